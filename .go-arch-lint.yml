@@ -13,12 +13,12 @@ components:
   event: { in: event }
   store: { in: store }
   meta: { in: meta }
-  meta-kinds: { in: [meta/file, meta/mysql, meta/zookeeper, meta/metatest] }
+  meta-kinds: { in: [meta/file, meta/mysql, meta/zookeeper, meta/metatest, meta/internal/**] }
   server: { in: server/** }
   metatest-forwarder: { in: server/metatest }
   bridge: { in: bridge }
   transform: { in: internal/transform }
-  schemaregistry: { in: internal/schemaregistry }
+  schemaregistry: { in: internal/encoding/schemaregistry }
   connector: { in: connector/** }
   codec: { in: codec }
   codec-kinds: { in: codec/** }
@@ -28,12 +28,12 @@ components:
   client: { in: client }
   config: { in: config }
   tablefilter: { in: tablefilter }
-  telemetry: { in: [internal/otlp, internal/traffic] }
+  telemetry: { in: [internal/cli/otlp, engine/internal/traffic] }
   migrate: { in: internal/migrate }
-  memlimit: { in: internal/memlimit }
-  configdiff: { in: internal/configdiff }
-  configdoc: { in: internal/configdoc/** }
-  awsiam: { in: internal/awsiam }
+  memlimit: { in: engine/internal/memlimit }
+  configdiff: { in: engine/internal/configdiff }
+  configdoc: { in: config/internal/configdoc/** }
+  awsiam: { in: internal/auth/awsiam }
   factory: { in: internal/factory }
   state: { in: internal/state }
   verify: { in: internal/verify/** }
@@ -49,7 +49,7 @@ commonComponents: [helpers]
 deps:
   store: { mayDependOn: [event] }
   meta: { mayDependOn: [event] }
-  meta-kinds: { mayDependOn: [event, meta] }
+  meta-kinds: { mayDependOn: [event, meta, meta-kinds] }
   metatest-forwarder: { mayDependOn: [meta, meta-kinds] }
   server: { mayDependOn: [event, store, meta, server] }
   transform: { mayDependOn: [codec, event, sink] }

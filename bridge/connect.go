@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/codec"
-	"github.com/binlogmq/binlogmq/internal/avro"
-	"github.com/binlogmq/binlogmq/internal/jsontext"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 )
 
 // Kafka Connect schemas of Debezium's heartbeats and transaction metadata.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/inttext"
+	"github.com/binlogmq/binlogmq/internal/encoding/inttext"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

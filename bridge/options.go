@@ -13,8 +13,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
-	"github.com/binlogmq/binlogmq/internal/topicname"
 	"github.com/binlogmq/binlogmq/internal/transform"
 	"github.com/binlogmq/binlogmq/sink"
 )

@@ -1,7 +1,7 @@
 package bridge
 
 import (
-	"github.com/binlogmq/binlogmq/internal/avro"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/binlogmq/binlogmq/internal/topicname"
+	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 )
 
 // Names selects a broker's topic naming rules.

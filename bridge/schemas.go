@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/codec"
-	"github.com/binlogmq/binlogmq/internal/avro"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink"

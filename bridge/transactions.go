@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/jsontext"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

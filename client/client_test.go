@@ -12,8 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/codec/canalpb"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/canalwire"
-	"github.com/binlogmq/binlogmq/internal/leak"
+	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }

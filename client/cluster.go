@@ -14,10 +14,10 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/binlogmq/binlogmq/internal/canalfilter"
-	"github.com/binlogmq/binlogmq/internal/canalzk"
+	canalfilter "github.com/binlogmq/binlogmq/internal/canal/filter"
+	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
+	zkdial "github.com/binlogmq/binlogmq/internal/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/retry"
-	"github.com/binlogmq/binlogmq/internal/zkdial"
 )
 
 // Defaults for ClusterOptions. They match Canal's cluster client, except for

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/canalfilter"
+	canalfilter "github.com/binlogmq/binlogmq/internal/canal/filter"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/server/canalview"
 )

@@ -3,7 +3,7 @@ package client
 import (
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/internal/canalwire"
+	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
 )
 
 // EntryType is the kind of an [Entry] (EntryProtocol.proto, EntryType).

@@ -14,7 +14,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/binlogmq/binlogmq/internal/canalwire"
+	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
 )
 
 // DefaultClientID is the client id of Canal's own Java client.

@@ -12,7 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/debezium"
 	"github.com/binlogmq/binlogmq/codec/flat"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
-	"github.com/binlogmq/binlogmq/internal/leak"
+	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }

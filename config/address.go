@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/sourceurl"
+	"github.com/binlogmq/binlogmq/internal/syntax/sourceurl"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 

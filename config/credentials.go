@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/credential"
+	"github.com/binlogmq/binlogmq/internal/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/canalzk"
+	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
 )
 
 // DefaultHeaders is the default of Sink.Headers.

@@ -8,4 +8,4 @@
 // docs/configuration.md describes every key.
 package config
 
-//go:generate go run ../internal/configdoc ..
+//go:generate go run ./internal/configdoc ..

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/envelope"
+	"github.com/binlogmq/binlogmq/internal/encoding/envelope"
 )
 
 // Flat holds the options of the flat codec.

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/topicname"
+	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 )
 
 // Heartbeat makes a sink publish its progress at regular intervals.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/canalzk"
-	"github.com/binlogmq/binlogmq/internal/condition"
+	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
+	"github.com/binlogmq/binlogmq/internal/syntax/condition"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/mysqldial"
+	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
 )
 
 // session is one connection to the source, for statements. Not for concurrent use.

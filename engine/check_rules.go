@@ -14,7 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/topicname"
+	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

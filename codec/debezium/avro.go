@@ -6,8 +6,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/avro"
-	"github.com/binlogmq/binlogmq/internal/envelope"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/encoding/envelope"
 )
 
 // The functions in this file write fields in the order of the schemas in plan.go.

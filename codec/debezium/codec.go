@@ -11,8 +11,8 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/avro"
-	"github.com/binlogmq/binlogmq/internal/jsontext"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 )
 
 // Version is the value of source.version: the Debezium release that the format

@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/leak"
+	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }

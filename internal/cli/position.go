@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/operator"
-	"github.com/binlogmq/binlogmq/internal/units"
+	"github.com/binlogmq/binlogmq/internal/syntax/units"
 )
 
 const positionHelp = `A position is one of:

@@ -10,8 +10,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine"
+	"github.com/binlogmq/binlogmq/internal/cli/otlp"
 	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/otlp"
 )
 
 func (a *app) runCommand() *cobra.Command {

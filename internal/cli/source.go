@@ -7,7 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/sourceurl"
+	"github.com/binlogmq/binlogmq/internal/syntax/sourceurl"
 )
 
 const passwordVariable = "MYSQL_PWD"

@@ -5,8 +5,8 @@ import (
 	"log/slog"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/syntax/units"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
-	"github.com/binlogmq/binlogmq/internal/units"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/server/canaltcp"
 	"github.com/binlogmq/binlogmq/server/canalview"

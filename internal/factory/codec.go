@@ -11,7 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/flat"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/units"
+	"github.com/binlogmq/binlogmq/internal/syntax/units"
 )
 
 func newCodec(s *config.Sink) (codec.Codec, error) {

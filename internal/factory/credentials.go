@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/awsiam"
-	"github.com/binlogmq/binlogmq/internal/credential"
-	"github.com/binlogmq/binlogmq/internal/oauth"
+	"github.com/binlogmq/binlogmq/internal/auth/awsiam"
+	"github.com/binlogmq/binlogmq/internal/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/auth/oauth"
 )
 
 // secretFile returns a source that rereads path, or nil if path is empty. It

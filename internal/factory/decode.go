@@ -8,9 +8,9 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec/debezium"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/avro"
-	"github.com/binlogmq/binlogmq/internal/envelope"
-	"github.com/binlogmq/binlogmq/internal/schemaregistry"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/encoding/envelope"
+	"github.com/binlogmq/binlogmq/internal/encoding/schemaregistry"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar"
 )

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/credential"
-	"github.com/binlogmq/binlogmq/internal/schemaregistry"
+	"github.com/binlogmq/binlogmq/internal/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/encoding/schemaregistry"
 )
 
 // NewRegistry returns the schema registry of a sink, or nil if it uses none.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/topicname"
+	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 )
 
 // compile returns an option's expression, which must match a whole name.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/envelope"
+	"github.com/binlogmq/binlogmq/internal/encoding/envelope"
 )
 
 // smt is one of Connect's single message transforms.

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/canalfilter"
+	canalfilter "github.com/binlogmq/binlogmq/internal/canal/filter"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 

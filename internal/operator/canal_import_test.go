@@ -8,7 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/canalzk"
+	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 )

@@ -9,7 +9,7 @@ import (
 	"os"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/credential"
+	"github.com/binlogmq/binlogmq/internal/auth/credential"
 )
 
 // adminToken returns the token for the running process, or "".

@@ -9,7 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/topicname"
+	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 )
 
 // OutboxRule publishes the inserted rows of some tables as application events.

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"strconv"
 
-	"github.com/binlogmq/binlogmq/internal/jsontext"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 )
 
 // Debezium expands a payload by inferring a Kafka Connect schema and writing

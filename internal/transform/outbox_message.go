@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/jsontext"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/units"
+	"github.com/binlogmq/binlogmq/internal/syntax/units"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/topicname"
+	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 )
 
 // Route overrides the topic of some tables. The first matching route applies.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/extsort"
+	"github.com/binlogmq/binlogmq/internal/verify/extsort"
 )
 
 // comparison is the state of verifying one topic.

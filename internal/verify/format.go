@@ -5,10 +5,10 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/avro"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/units"
+	"github.com/binlogmq/binlogmq/internal/syntax/units"
 	"github.com/binlogmq/binlogmq/internal/verify/message"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/placement"
+	"github.com/binlogmq/binlogmq/meta/internal/placement"
 )
 
 // Show implements meta.Placement.

@@ -12,7 +12,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/internal/mysqldial"
+	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
 )
 
 const (

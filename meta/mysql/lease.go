@@ -10,9 +10,9 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/binlogmq/binlogmq/internal/bootclock"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/meta/internal/bootclock"
 )
 
 // writeTimeout ends a write that keeps failing although the lease is renewed,

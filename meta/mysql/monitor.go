@@ -4,8 +4,8 @@ import (
 	"maps"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/bootclock"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/meta/internal/bootclock"
 )
 
 // maxPollInterval limits the delay of a graceful handover.

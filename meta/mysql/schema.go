@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	"github.com/binlogmq/binlogmq/internal/mysqldial"
+	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/binlogmq/binlogmq/internal/placement"
+	"github.com/binlogmq/binlogmq/meta/internal/placement"
 )
 
 // DefaultRebalanceDelay is how long cluster membership must be stable before a

@@ -19,10 +19,10 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/bootclock"
-	"github.com/binlogmq/binlogmq/internal/credential"
+	"github.com/binlogmq/binlogmq/internal/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/meta/internal/bootclock"
 	"github.com/binlogmq/binlogmq/meta/metatest"
 )
 

@@ -12,9 +12,9 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/binlogmq/binlogmq/internal/bootclock"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/meta/internal/bootclock"
 )
 
 // owner is what the owner node says. Only people and error messages read it.

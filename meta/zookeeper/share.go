@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/internal/placement"
+	"github.com/binlogmq/binlogmq/meta/internal/placement"
 )
 
 // MaxWeight is the highest weight of a process.

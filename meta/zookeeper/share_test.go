@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/placement"
+	"github.com/binlogmq/binlogmq/meta/internal/placement"
 )
 
 // FuzzNodes: what anybody writes into our nodes is read or refused.

@@ -17,8 +17,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	zkdial "github.com/binlogmq/binlogmq/internal/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/zkdial"
 	"github.com/binlogmq/binlogmq/meta"
 )
 

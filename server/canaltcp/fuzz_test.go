@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/canalwire"
+	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
 )
 
 // FuzzConversation sends a server whatever bytes: all that it answers is packets, and it lets go of everything when its client has gone.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/client"
-	"github.com/binlogmq/binlogmq/internal/canalwire"
+	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
 )
 
 // TestHostile: whatever some clients send, or do not, another one is served (I9).

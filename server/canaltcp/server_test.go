@@ -20,8 +20,8 @@ import (
 	"github.com/binlogmq/binlogmq/codec/canalpb"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/canalwire"
-	"github.com/binlogmq/binlogmq/internal/leak"
+	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/server/canalview"
 )

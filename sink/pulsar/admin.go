@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/credential"
+	"github.com/binlogmq/binlogmq/internal/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )

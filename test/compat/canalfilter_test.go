@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/canalfilter"
+	canalfilter "github.com/binlogmq/binlogmq/internal/canal/filter"
 )
 
 // TestFiltersAsCanal holds the verdicts of our filters to those of Canal's own class.

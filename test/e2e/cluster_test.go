@@ -21,9 +21,9 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/client"
-	"github.com/binlogmq/binlogmq/internal/canalzk"
+	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
+	zkdial "github.com/binlogmq/binlogmq/internal/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/testenv"
-	"github.com/binlogmq/binlogmq/internal/zkdial"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 

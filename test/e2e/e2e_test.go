@@ -16,8 +16,8 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/internal/leak"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/test/process"
 	"github.com/binlogmq/binlogmq/test/workload"
 )

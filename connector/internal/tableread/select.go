@@ -11,8 +11,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/mysqldial"
 )
 
 // selection runs the statements of one Query and collects their rows.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/mysqldial"
+	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
 

@@ -12,8 +12,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/event"
+	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/mysqldial"
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
 

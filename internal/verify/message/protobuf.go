@@ -5,8 +5,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/binlogmq/binlogmq/internal/canalwire"
-	"github.com/binlogmq/binlogmq/internal/jsontext"
+	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 )
 
 // Field numbers from CanalProtocol.proto and EntryProtocol.proto.
