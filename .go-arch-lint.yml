@@ -6,7 +6,7 @@ workdir: .
 allow:
   depOnAnyVendor: true
   deepScan: false
-exclude: [test, testenv, internal/testenv, codec/codectest]
+exclude: [test, tools, testenv, internal/testenv, codec/codectest]
 excludeFiles: ['.*_test\.go$']
 
 components:

@@ -46,8 +46,7 @@ TEST_PARALLEL ?= 3
 TEST_FIRST := ./sink/pulsar ./sink/kafka ./connector ./test/compat
 # These suites test the binary from outside, so only the binary needs the race detector.
 # Instrumenting their own checks of large outputs would multiply their run time.
-TEST_BLACK_BOX := ./test/e2e ./test/operations ./test/corner ./test/release ./test/chaos ./test/bounds ./test/oversize ./test/demo \
-	./test/verify ./test/telemetry ./test/lifecycle ./test/install ./test/dashboard
+TEST_BLACK_BOX := ./test/e2e/... ./test/release ./test/chaos ./tools/demo
 GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)
 
 # Stops the test servers when a recipe exits, also on Ctrl-C.
@@ -83,7 +82,7 @@ test test-full:
 	{ status=0; \
 	  $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) $$others || status=$$?; \
 	  BINLOGMQ_TEST_RACE=$(or $(RACE),1) $(GO_TEST) $(TEST_BLACK_BOX); \
-	  exit $$status; } | go run ./test/report
+	  exit $$status; } | go run ./tools/report
 
 test-unit:
 	go test -timeout 5m ./...
@@ -93,7 +92,7 @@ lint:
 	go vet ./...
 	go vet -tags integration,bench ./...
 	go vet -C test/bench/peers -tags bench .
-	go vet -C test/telemetry/collector .
+	go vet -C test/e2e/telemetry/collector .
 	go run $(STATICCHECK) -tags integration,bench ./...
 	go run $(ARCH_LINT) check --project-path . --output-color=false
 	for script in .ci/run $$(git ls-files '*.sh'); do bash -n $$script; done
@@ -123,10 +122,10 @@ chaos: prepare
 
 soak: prepare
 	$(STOP_SERVERS); \
-	BINLOGMQ_SOAK_DURATION=$(DURATION) go test -tags integration,bench -count=1 -v -timeout 0 -run TestSoak ./test/lifecycle
+	BINLOGMQ_SOAK_DURATION=$(DURATION) go test -tags integration,bench -count=1 -v -timeout 0 -run TestSoak ./test/e2e/lifecycle
 
 mutants:
-	go run ./test/mutation -run '$(MUTANTS)'
+	go run ./tools/mutation -run '$(MUTANTS)'
 
 # go test can fuzz only one target per run.
 fuzz:
@@ -138,7 +137,7 @@ fuzz:
 demo:
 	testenv/prepare.sh demo
 	$(MAKE) build
-	ONESHOT=$(ONESHOT) test/demo/run.sh
+	ONESHOT=$(ONESHOT) tools/demo/run.sh
 
 servers: prepare
 	testenv/servers.sh up mysql mysql57 mysql84 mariadb kafka pulsar

@@ -24,11 +24,16 @@ const (
 	apidiff = "golang.org/x/exp/cmd/apidiff@v0.0.0-20261121134650-e1094eeca1b5"
 )
 
+// movedSuites matches the test suites and tools that moved. They exported nothing.
+var movedSuites = regexp.MustCompile(`(?m)^- package ` + module +
+	`/test/(e2e|operations|corner|bounds|oversize|verify|telemetry|lifecycle|install|dashboard|demo|mutation|report): removed\n`)
+
 func TestGoAPI(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
 		export := filepath.Join(t.TempDir(), "api")
 		output(t, r.dir, "go", "run", apidiff, "-m", "-w", export, module)
-		if changes := output(t, repository, "go", "run", apidiff, "-m", "-incompatible", export, module); changes != "" {
+		changes := output(t, repository, "go", "run", apidiff, "-m", "-incompatible", export, module)
+		if changes = movedSuites.ReplaceAllString(changes, ""); changes != "" {
 			t.Errorf("incompatible changes:\n%s", changes)
 		}
 	})

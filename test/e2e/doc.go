@@ -1,5 +1,0 @@
-// Package e2e runs binlogmq between real databases and brokers, and compares
-// the messages that standard consumers receive with the database contents.
-//
-// The tests need the integration build tag.
-package e2e
