@@ -1,0 +1,56 @@
+package admin
+
+import (
+	"context"
+	"time"
+)
+
+// Recoverer is a [Controller] that can restart what has stopped.
+type Recoverer interface {
+	// Recover lists the stops of a destination, and applies request.Choice unless
+	// that is empty.
+	Recover(ctx context.Context, destination string, request RecoverRequest) (RecoverResult, error)
+}
+
+// RecoverRequest selects stops, and optionally a choice to apply to them.
+type RecoverRequest struct {
+	Sink   string `json:"sink,omitempty"`   // only the stops that affect this sink
+	Choice string `json:"choice,omitempty"` // "" changes nothing
+	// Stops has the IDs of the stops that the operator has reviewed. If set, only
+	// those are changed, and the request fails with [ErrConflict] if one is gone.
+	Stops []string `json:"stops,omitempty"`
+}
+
+// RecoverResult lists the selected stops, as they were before the choice.
+type RecoverResult struct {
+	Stops []Stop `json:"stops"`
+}
+
+// Stop is a failure of a destination or of one subscription.
+type Stop struct {
+	ID          string    `json:"id"` // changes with the cause and the position
+	Destination string    `json:"destination"`
+	Sink        string    `json:"sink,omitempty"` // a sink or client; "" for the whole destination
+	Code        string    `json:"code"`
+	Error       string    `json:"error"`
+	Since       time.Time `json:"since,omitzero"`
+	Choices     []Choice  `json:"choices"`           // safest first
+	Applied     string    `json:"applied,omitempty"` // the choice that this request applied
+}
+
+// Choice is one way to end a [Stop].
+type Choice struct {
+	Name    string   `json:"name"`
+	Summary string   `json:"summary"`
+	Safe    bool     `json:"safe"`              // it skips, repeats and deletes nothing, and fences no other process
+	Effects []Effect `json:"effects,omitempty"` // none if Safe
+	Command string   `json:"command"`           // applies the choice
+}
+
+// Effect says what a [Choice] costs one sink or client.
+type Effect struct {
+	Sink    string `json:"sink"`
+	Skips   string `json:"skips,omitempty"`
+	Repeats string `json:"repeats,omitempty"`
+	Deletes string `json:"deletes,omitempty"`
+}
