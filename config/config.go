@@ -11,9 +11,17 @@ type Config struct {
 	Log          Log           `yaml:"log"`
 	StopTimeout  Duration      `yaml:"stop_timeout"`
 	Memory       Bytes         `yaml:"memory"`
+	OnFailure    string        `yaml:"on_failure" enum:"exit,wait"`
 
 	origin origin
 }
+
+// Values of Config.OnFailure, the policy for a process whose destinations have
+// all failed.
+const (
+	FailureExit = "exit"
+	FailureWait = "wait" // stay up and unhealthy, so that an operator can recover
+)
 
 // Destination is one source and its change stream.
 type Destination struct {

@@ -14,6 +14,7 @@ var DefaultHeaders = []string{"seq", "gtid", "row", "tables"}
 func (c *Config) setDefaults() {
 	def(&c.Deployment, "default")
 	def(&c.StopTimeout, Duration(30*time.Second))
+	def(&c.OnFailure, FailureExit)
 	if z := c.Meta.ZooKeeper; z != nil {
 		def(&z.SessionTimeout, Duration(10*time.Second))
 		def(&z.Root, "/binlogmq")

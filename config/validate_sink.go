@@ -42,7 +42,7 @@ func (r *report) checkSink(key string, s *Sink, ring Ring) {
 		r.require(len(k.Columns) > 0, entryKey+".columns", "at least one column is required")
 	}
 	r.checkTables(key+".tables", s.Tables)
-	r.require(s.Workers >= 0 && s.Workers <= 256, key+".workers", "must be between 1 and 256, or 0 for one per CPU")
+	r.require(s.Workers >= 0 && s.Workers <= 256, key+".workers", "must be between 1 and 256, or 0 for the default")
 	r.require(s.Window >= 1<<20, key+".window", "must be at least 1MiB")
 }
 

@@ -38,6 +38,9 @@ func (c *Config) Warnings() []Warning {
 		}
 	}
 	r.warnAdmin(&c.Admin)
+	if c.OnFailure == FailureWait && c.Admin.Listen == "" {
+		r.warn("on_failure", "on_failure: wait without an admin listener", "a failed process stays up, but probes, status and recover cannot reach it; set admin.listen")
+	}
 	if strings.HasPrefix(c.Meta.File.Directory, "~") {
 		r.warn("meta.file.directory", "~ is not expanded", "the path is relative to the working directory; write ${HOME} or an absolute path, and move any existing state there")
 	}

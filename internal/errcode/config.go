@@ -14,6 +14,8 @@ var (
 		"Export the variable, or write `${NAME:-default}`. Write `$$` for a literal `$`.")
 	ConfigTooLarge = define("CONFIG_TOO_LARGE", "YAML aliases or merge keys expand to too many values, or refer to themselves.",
 		"Remove circular references and use fewer nested aliases.")
+	ConfigFileTooLarge = define("CONFIG_FILE_TOO_LARGE", "A file, pipe or standard input exceeds the size limit for its kind. The message states the limit.",
+		"Check that the path names the right file. The limits are far above the size of real files.")
 	ConfigSecretFile = define("CONFIG_SECRET_FILE", "A password, token or credentials file is unreadable, empty or malformed.",
 		"Write the secret to the file and make it readable for the user that runs binlogmq. A running process reads it again for the next connection.")
 	ConfigOAuth = define("CONFIG_OAUTH_FAILED", "The OAuth server is unreachable or did not issue a token. The sink retries.",
