@@ -93,14 +93,27 @@ func controlHandlers(r *router, c Controller, m *monitor) {
 	handleChange(r, sink+"/rewind", func(q *http.Request, request RewindRequest) (any, error) {
 		return c.Rewind(q.Context(), q.PathValue("destination"), q.PathValue("sink"), request)
 	})
+	if recoverer, ok := c.(Recoverer); ok {
+		recoverHandlers(r, recoverer)
+	}
 }
 
-// handleChange adds a POST route whose JSON body is a T.
+// handleChange is handlePost for a path that has no other method.
 func handleChange[T any](r *router, path string, change func(*http.Request, T) (any, error)) {
+	allowMethods(r, path, http.MethodPost)
+	handlePost(r, path, change)
+}
+
+// allowMethods answers 405 to the methods for which path has no route.
+func allowMethods(r *router, path, methods string) {
 	r.HandleFunc(path, func(w http.ResponseWriter, q *http.Request) {
-		w.Header().Set("Allow", http.MethodPost)
-		refuse(w, fmt.Errorf("%w: %s: use POST", errMethod, q.Method))
+		w.Header().Set("Allow", methods)
+		refuse(w, fmt.Errorf("%w: %s: use %s", errMethod, q.Method, methods))
 	})
+}
+
+// handlePost adds a POST route whose JSON body is a T.
+func handlePost[T any](r *router, path string, change func(*http.Request, T) (any, error)) {
 	r.HandleFunc("POST "+path, func(w http.ResponseWriter, q *http.Request) {
 		var request T
 		var result any

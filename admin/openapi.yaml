@@ -158,6 +158,32 @@ paths:
           description: The request is saved, unless it was a dry run.
           content: {application/json: {schema: {$ref: "#/components/schemas/RewindResult"}}}
         default: {$ref: "#/components/responses/Error"}
+  /api/destinations/{destination}/recover:
+    get:
+      operationId: getStops
+      summary: What has stopped, and the choices that restart it
+      description: This may contact the source, and take several seconds.
+      parameters:
+        - {$ref: "#/components/parameters/destination"}
+        - {name: sink, in: query, schema: {type: string}, description: "only the stops that affect this sink"}
+      responses:
+        "200":
+          description: The stops; none if there is nothing to recover.
+          content: {application/json: {schema: {$ref: "#/components/schemas/RecoverResult"}}}
+        default: {$ref: "#/components/responses/Error"}
+    post:
+      operationId: recover
+      summary: Apply a choice to what has stopped
+      description: A choice can skip, repeat or delete data. List the stops first, and send their IDs in `stops`.
+      parameters: [{$ref: "#/components/parameters/destination"}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/RecoverRequest"}}}
+      responses:
+        "200":
+          description: The selected stops, as they were before the choice.
+          content: {application/json: {schema: {$ref: "#/components/schemas/RecoverResult"}}}
+        default: {$ref: "#/components/responses/Error"}
   /api/destinations/{destination}/snapshot:
     get:
       operationId: getSnapshots
@@ -324,6 +350,42 @@ components:
       properties:
         from: {type: string}
         until: {type: string}
+    RecoverRequest:
+      type: object
+      properties:
+        sink: {type: string, description: "only the stops that affect this sink"}
+        choice: {type: string, description: "the name of a listed choice; none changes nothing"}
+        stops: {type: array, items: {type: string}, description: "IDs of the reviewed stops; only those are changed, and the answer is 409 if one is gone"}
+    RecoverResult:
+      type: object
+      properties:
+        stops: {type: array, items: {$ref: "#/components/schemas/Stop"}}
+    Stop:
+      type: object
+      properties:
+        id: {type: string, description: "changes with the cause and the position"}
+        destination: {type: string}
+        sink: {type: string, description: "a sink or client; absent for the whole destination"}
+        code: {type: string}
+        error: {type: string}
+        since: {type: string, format: date-time}
+        choices: {type: array, items: {$ref: "#/components/schemas/Choice"}, description: "safest first"}
+        applied: {type: string, description: "the choice that this request applied"}
+    Choice:
+      type: object
+      properties:
+        name: {type: string, description: "such as retry, skip, snapshot or reconcile"}
+        summary: {type: string}
+        safe: {type: boolean, description: "it skips, repeats and deletes nothing, and fences no other process"}
+        effects: {type: array, items: {$ref: "#/components/schemas/Effect"}}
+        command: {type: string, description: "applies the choice"}
+    Effect:
+      type: object
+      properties:
+        sink: {type: string, description: "a sink or client"}
+        skips: {type: string}
+        repeats: {type: string}
+        deletes: {type: string}
     ReloadRequest:
       type: object
       properties:

@@ -27,7 +27,7 @@ type apiDescription struct {
 
 // describedServer returns a server with a token, and the description that it serves.
 func describedServer(t *testing.T) (s *Server, api apiDescription) {
-	s = serve(t, Options{Controller: struct{ Controller }{}, Access: func() Access { return Access{Token: credential.Static("s3cret")} }})
+	s = serve(t, Options{Controller: new(controller), Access: func() Access { return Access{Token: credential.Static("s3cret")} }})
 	if err := yaml.Unmarshal(call(s, "GET /api/openapi.yaml").Body.Bytes(), &api); err != nil {
 		t.Fatal(err)
 	}
@@ -93,6 +93,7 @@ func TestOpenAPIMatchesTheTypes(t *testing.T) {
 	for name, value := range map[string]any{
 		"Report": Report{}, "History": []series{}, "Answer": Answer{}, "CancelRequest": CancelOrder{},
 		"ReloadRequest": ReloadRequest{}, "ReloadResult": ReloadResult{}, "RewindRequest": RewindRequest{}, "RewindResult": RewindResult{},
+		"RecoverRequest": RecoverRequest{}, "RecoverResult": RecoverResult{},
 	} {
 		compare(name, api.Components.Schemas[name], reflect.TypeOf(value))
 	}

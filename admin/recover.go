@@ -2,6 +2,8 @@ package admin
 
 import (
 	"context"
+	"fmt"
+	"net/http"
 	"time"
 )
 
@@ -53,4 +55,31 @@ type Effect struct {
 	Skips   string `json:"skips,omitempty"`
 	Repeats string `json:"repeats,omitempty"`
 	Deletes string `json:"deletes,omitempty"`
+}
+
+func recoverHandlers(r *router, c Recoverer) {
+	const path, methods = "/api/destinations/{destination}/recover", "GET, HEAD, POST"
+	run := func(q *http.Request, request RecoverRequest) (any, error) {
+		result, err := c.Recover(q.Context(), q.PathValue("destination"), request)
+		if result.Stops == nil {
+			result.Stops = []Stop{} // so that JSON clients need no check for null
+		}
+		return result, err
+	}
+	allowMethods(r, path, methods)
+	handlePost(r, path, run)
+	r.HandleFunc("GET "+path, func(w http.ResponseWriter, q *http.Request) {
+		query := q.URL.Query()
+		if query.Has("choice") {
+			refuse(w, fmt.Errorf("%w: GET only lists the choices; fix: send the choice in the body of a POST", ErrOrder))
+			return
+		}
+		extendDeadline(w, controlTimeout)
+		result, err := run(q, RecoverRequest{Sink: query.Get("sink")})
+		if err != nil {
+			refuse(w, err)
+			return
+		}
+		answer(w, http.StatusOK, result)
+	})
 }

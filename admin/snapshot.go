@@ -118,12 +118,8 @@ func snapshotHandlers(mux *router, report func() Report, s Snapshots, log *slog.
 	mux.HandleFunc("/api/", func(w http.ResponseWriter, q *http.Request) {
 		refuse(w, fmt.Errorf("path %q: %w", q.URL.Path, ErrUnknown))
 	})
-	for path, methods := range map[string]string{"": "GET, HEAD, POST", "/cancel": "POST"} {
-		mux.HandleFunc("/api/destinations/{destination}/snapshot"+path, func(w http.ResponseWriter, q *http.Request) {
-			w.Header().Set("Allow", methods)
-			refuse(w, fmt.Errorf("%w: %s: use %s", errMethod, q.Method, methods))
-		})
-	}
+	allowMethods(mux, "/api/destinations/{destination}/snapshot", "GET, HEAD, POST")
+	allowMethods(mux, "/api/destinations/{destination}/snapshot/cancel", "POST")
 	mux.HandleFunc("GET /api/destinations/{destination}/snapshot", func(w http.ResponseWriter, q *http.Request) {
 		r, name := report(), q.PathValue("destination")
 		i := slices.IndexFunc(r.Destinations, func(d Destination) bool { return d.Name == name })
