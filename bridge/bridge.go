@@ -313,6 +313,7 @@ func (b *Bridge) reset(s *session, hard context.Context, at *heldError) error {
 				err = s.acknowledge(hard)
 			}
 			if err == nil && at != nil && !s.lost.Load() {
+				s.observeStop(at.ordinal)
 				// Everything before the change is confirmed and nothing else was sent,
 				// so move the cursor to just before it.
 				err = b.acknowledgeUpTo(hard, s, at.ordinal-1)

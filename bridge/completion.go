@@ -90,6 +90,8 @@ type part struct {
 	e   *event.Event
 	p   *plan // of rows, of a truncate for the table's topic, or of transaction metadata; else nil
 	ddl bool  // DDL: the statement is published
+
+	dropped uint32 // rows that the encoder wrote no message for
 }
 
 // chunk is one encoding task: consecutive events of one batch. An event never

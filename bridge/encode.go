@@ -92,7 +92,7 @@ func (x *encoder) encode(c *chunk, yield func(*slab) bool) error {
 				x.end()
 			}
 		default:
-			stop = x.rows(p.e, p.p)
+			stop = x.rows(p)
 		}
 		if stop != nil {
 			break
@@ -147,7 +147,8 @@ func (x *encoder) flush(more bool) error {
 	return nil
 }
 
-func (x *encoder) rows(e *event.Event, p *plan) error {
+func (x *encoder) rows(part *part) error {
+	e, p := part.e, part.p
 	x.sc.Reset(e)
 	x.counter = x.session.counter.forRows(e, p)
 	next := e.Ordinal + int64(e.Skip)
@@ -171,6 +172,9 @@ func (x *encoder) rows(e *event.Event, p *plan) error {
 				err = replayConflict(err)
 			}
 			return held(err, next)
+		}
+		if len(x.s.msgs) == n {
+			part.dropped++
 		}
 		if x.counter != nil {
 			x.counter.commit(row)

@@ -37,7 +37,7 @@ func encodeAll(t *testing.T, b *Bridge, events []*event.Event) ([]*record, error
 				return nil, err
 			}
 			if publish || pl != nil {
-				c.parts = append(c.parts, part{e, pl, publish})
+				c.parts = append(c.parts, part{e: e, p: pl, ddl: publish})
 			}
 		}
 	}

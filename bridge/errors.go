@@ -22,7 +22,13 @@ type StopError struct {
 	Err         error
 	Remedy      string // how to fix it
 	Code        string // stable code, used unless Err has its own
+
+	txn event.TxnID // of the change that caused the stop; zero if none did
 }
+
+// Transaction returns the transaction or snapshot chunk whose row or statement
+// caused the stop. It returns false if the cause is not a particular change.
+func (e *StopError) Transaction() (event.TxnID, bool) { return e.txn, e.txn != event.TxnID{} }
 
 // Error returns the problem, its location and the fix.
 func (e *StopError) Error() string {
@@ -64,11 +70,25 @@ var ErrDrain = errors.New("bridge: stopped with unconfirmed messages; they are r
 
 // stopAt makes a StopError for an event.
 func stopAt(code errcode.Code, e *event.Event, err error, remedy string) *StopError {
-	s := &StopError{Code: string(code), Position: where(e), Err: err, Remedy: remedy}
+	s := &StopError{Code: string(code), Err: err, Remedy: remedy}
+	s.locate(e)
 	if e.Table != nil {
 		s.Table = e.Table.Schema + "." + e.Table.Name
 	}
 	return s
+}
+
+// locate records the event at which the sink stops. The event is also the cause,
+// unless the problem is the state of a topic.
+func (e *StopError) locate(at *event.Event) {
+	e.Position = where(at)
+	switch errcode.Code(e.Code) {
+	case errcode.SinkPartitionsReduced, errcode.SinkLimitUnknown, errcode.SinkReconcileImpossible, errcode.SinkReconcileLimit:
+	default:
+		if at.Txn != nil {
+			e.txn = at.Txn.ID()
+		}
+	}
 }
 
 // where formats an event's position for display.

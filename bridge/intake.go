@@ -173,7 +173,7 @@ func (s *session) stuck(intake, ctx context.Context, c *chunk, e *event.Event, e
 	}
 	var stop *StopError
 	if errors.As(err, &stop) && stop.Position == "" {
-		stop.Position = where(e)
+		stop.locate(e)
 	}
 	err = held(err, e.Ordinal+int64(e.Skip))
 	if c != nil {

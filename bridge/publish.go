@@ -103,6 +103,7 @@ func (s *session) publish(ctx context.Context) error {
 		if failure != nil {
 			return failure
 		}
+		s.observeDropped(c)
 		if err != nil {
 			return err
 		}

@@ -274,6 +274,6 @@ func replayConflict(err error) error {
 	if cause.Remedy != "" {
 		text = fmt.Sprintf("%s; fix: %s", text, cause.Remedy)
 	}
-	return &StopError{Table: cause.Table, Position: cause.Position,
+	return &StopError{Table: cause.Table, Position: cause.Position, txn: cause.txn,
 		Err: errcode.SinkReplayConflict.Errorf("the replay after a crash cannot apply the new rules: %s; to give up the replay, %s", text, reconcileRemedy)}
 }

@@ -36,7 +36,7 @@ func eventEncoder(t testing.TB, rules Rules) func() {
 	x.fresh()
 	return func() {
 		x.s.msgs, x.s.hdrs, x.s.buf = x.s.msgs[:0], x.s.hdrs[:0], x.s.buf[:0]
-		if err := x.rows(e, p); err != nil || len(x.s.msgs) != codectest.BenchRows {
+		if err := x.rows(&part{e: e, p: p}); err != nil || len(x.s.msgs) != codectest.BenchRows {
 			t.Fatalf("%d messages: %v", len(x.s.msgs), err)
 		}
 	}

@@ -43,6 +43,7 @@ type session struct {
 	mu       sync.Mutex // guards the fields below
 	ledger   ledger
 	observed []observedBatch // one per open batch of the ledger
+	dropped  []droppedRows   // of those batches, in binlog order
 }
 
 func newSession(b *Bridge) *session {

@@ -49,6 +49,10 @@ type Status struct {
 	Hidden   int64 // DDL statements not sent because they carry secrets
 	Bugs     int64 // internal errors, counted for the whole process
 
+	// PublishedRows counts the row changes since New for which the broker has
+	// confirmed at least one message. Options.Confirmed reports the same rows.
+	PublishedRows int64
+
 	// Oversized messages since New by outcome, including replays. A stub with a
 	// dead letter counts only in DeadLetters.
 	Stubs, Splits, DeadLetters int64
@@ -62,7 +66,7 @@ type Status struct {
 type stats struct {
 	rows, messages, bytes, acks, failures, epochs, hidden, acked, stubs, splits, deadLetters, present atomic.Int64
 
-	outboxBadRows, outboxUpdates, heartbeatFailures atomic.Int64
+	publishedRows, outboxBadRows, outboxUpdates, heartbeatFailures atomic.Int64
 }
 
 // Status returns a snapshot.
@@ -70,7 +74,7 @@ func (b *Bridge) Status() Status {
 	s := Status{
 		Sink: b.o.Sink.Status(), Acked: b.stats.acked.Load(), Rows: b.stats.rows.Load(), Messages: b.stats.messages.Load(),
 		Bytes: b.stats.bytes.Load(), Acks: b.stats.acks.Load(), Failures: b.stats.failures.Load(), Epochs: b.stats.epochs.Load(),
-		Hidden: b.stats.hidden.Load(), Present: b.stats.present.Load(), Bugs: bugs.Count(),
+		Hidden: b.stats.hidden.Load(), Present: b.stats.present.Load(), Bugs: bugs.Count(), PublishedRows: b.stats.publishedRows.Load(),
 		Stubs: b.stats.stubs.Load(), Splits: b.stats.splits.Load(), DeadLetters: b.stats.deadLetters.Load(),
 		OutboxBadRows: b.stats.outboxBadRows.Load(), OutboxUpdates: b.stats.outboxUpdates.Load(), HeartbeatFailures: b.stats.heartbeatFailures.Load(),
 	}

@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"context"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,12 @@ type observedBatch struct {
 	trace  *batchTrace
 }
 
+// droppedRows counts the rows of an event that have no message.
+type droppedRows struct {
+	event *event.Event
+	rows  uint32
+}
+
 // observe starts the telemetry of a batch that was requested at the given time.
 func (s *session) observe(batch *server.Batch, requested time.Time) *batchTrace {
 	t := startTrace(&s.b.o, batch, requested)
@@ -30,14 +37,79 @@ func (s *session) observe(batch *server.Batch, requested time.Time) *batchTrace 
 	return t
 }
 
+// observeDropped notes the rows of an encoded chunk that have no message.
+func (s *session) observeDropped(c *chunk) {
+	for i := range c.parts {
+		if p := &c.parts[i]; p.dropped > 0 {
+			s.mu.Lock()
+			s.dropped = append(s.dropped, droppedRows{p.e, p.dropped})
+			s.mu.Unlock()
+		}
+	}
+}
+
+// countPublished reports confirmed events, without the rows from ordinal end on.
+func (s *session) countPublished(events []*event.Event, end int64) {
+	s.mu.Lock()
+	dropped := s.dropped
+	s.mu.Unlock()
+	var total int64
+	used, shared := 0, true // events belongs to the server, so it is copied at the first difference
+	published := events
+	for i, e := range events {
+		if e.Kind == event.Rows {
+			rows := max(min(int64(e.Rows), end-e.Ordinal)-int64(e.Skip), 0)
+			if used < len(dropped) && dropped[used].event == e {
+				rows -= int64(dropped[used].rows)
+				used++
+			}
+			total += rows
+			if skip := e.Rows - uint32(rows); skip != e.Skip || rows == 0 {
+				if shared {
+					published, shared = append(make([]*event.Event, 0, len(events)), events[:i]...), false
+				}
+				if rows == 0 {
+					continue
+				}
+				e = new(*e)
+				e.Skip = skip
+			}
+		}
+		if !shared {
+			published = append(published, e)
+		}
+	}
+	if used > 0 {
+		s.mu.Lock()
+		s.dropped = slices.Delete(s.dropped, 0, used)
+		s.mu.Unlock()
+	}
+	s.b.stats.publishedRows.Add(total)
+	if s.b.o.Confirmed != nil && len(published) > 0 {
+		s.b.o.Confirmed(published)
+	}
+}
+
+// observeStop reports the confirmed rows of the batch in which the session
+// stopped, at the given ordinal. The session must have ended.
+func (s *session) observeStop(ordinal int64) {
+	if len(s.observed) == 0 {
+		return
+	}
+	events := s.observed[0].events
+	if after := slices.IndexFunc(events, func(e *event.Event) bool { return e.Ordinal >= ordinal }); after >= 0 {
+		events = events[:after]
+	}
+	s.countPublished(events, ordinal)
+}
+
 // observeReceipt reports that the broker has confirmed the oldest batch.
 func (s *session) observeReceipt() *batchTrace {
 	s.mu.Lock()
 	oldest := s.observed[0]
+	s.observed[0].events = nil // a failed acknowledgement is repeated, but counts once
 	s.mu.Unlock()
-	if s.b.o.Confirmed != nil {
-		s.b.o.Confirmed(oldest.events)
-	}
+	s.countPublished(oldest.events, math.MaxInt64)
 	if oldest.trace != nil {
 		if sent := oldest.trace.sent.Load(); sent != nil {
 			oldest.trace.step("broker receipt", *sent)

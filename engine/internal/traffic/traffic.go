@@ -1,4 +1,4 @@
-// Package traffic counts a sink's confirmed row changes by table and by
+// Package traffic counts a sink's published row changes by table and by
 // latency. It works per binlog event, not per row, and takes one lock per batch.
 package traffic
 
@@ -49,7 +49,8 @@ func New() *Counter {
 	return &Counter{since: time.Now(), tables: map[tableName]*tableCounter{}, other: admin.TableRows{Table: admin.OtherTables}}
 }
 
-// Add counts a batch that the broker has just confirmed.
+// Add counts a batch that the broker has just confirmed, as
+// bridge.Options.Confirmed reports it: Skip covers the rows without a message.
 func (c *Counter) Add(events []*event.Event) {
 	now := time.Now()
 	micros := now.UnixMicro()
