@@ -76,6 +76,8 @@ func (r *reader) narrow(e *event.Event) (err error) {
 	}
 	stop := r.c.columnRuleStop(e.Table, err)
 	stop.File, stop.Offset, stop.GTID = e.File, e.Start, e.Txn.GTID
+	// Rows can be skipped. Skipping a rename would publish the column that it exposes.
+	stop.OfTable = e.Kind == event.Rows
 	return stop
 }
 

@@ -3,6 +3,7 @@ package connector
 import (
 	"fmt"
 
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -15,7 +16,8 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 		return nil
 	}
 	s := r.c.fatal(errcode.SourceGTIDOutOfOrder, "GTID "+t.GTID.String()+" is out of order: it follows "+r.last.GTIDs.ConnectState(),
-		"verify the tables that it changed, then move the cursor to the end of a transaction with a higher GTID: binlogmq cursor set; enable gtid_strict_mode to prevent this", nil)
+		fmt.Sprintf("enable gtid_strict_mode to prevent this; to resume, find the end of a transaction with a higher GTID with SHOW BINLOG EVENTS IN '%s' FROM %d, %s",
+			t.File, t.Start, remedy.Move("FILE:OFFSET")), nil)
 	s.File, s.Offset, s.GTID = t.File, t.Start, t.GTID
 	return s
 }
@@ -24,9 +26,8 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 // mid-transaction. The server, GTID and row counts must match, because
 // published rows cannot be recalled.
 func (r *reader) skipReplayed(e *event.Event) (skip bool, err error) {
-	const remedy = "part of the transaction is already published; compare its tables with their consumers, then run: binlogmq cursor set"
 	lost := func(what string) *StopError {
-		s := r.c.fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what, remedy, nil)
+		s := r.c.fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what, "part of the transaction is already published; "+remedy.Move("latest"), nil)
 		s.File, s.Offset, s.GTID = e.File, e.Start, e.Txn.GTID
 		return s
 	}

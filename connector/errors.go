@@ -11,6 +11,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -43,9 +44,9 @@ func (c *Connector) gone(class error, what, remedy string, err error) error {
 }
 
 func (c *Connector) purged(what string, err error) error {
-	return c.gone(event.ErrPurged, what, "the purged changes are lost; resume with `binlogmq cursor set --at earliest` (or set on_lost_position), "+
-		"then republish current rows with `binlogmq snapshot start`, which does not recover missed deletes; "+
-		"to keep binlogs longer: "+c.knownServer().purgeRemedy(), err)
+	return c.gone(event.ErrPurged, what, "the purged changes are lost; stop binlogmq, run `binlogmq cursor set --sink NAME --at earliest` for each sink that needs them "+
+		"(without --sink, all sinks move), then "+remedy.Repair+"; unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables; "+
+		"to automate this, set on_lost_position; to keep binlogs longer: "+c.knownServer().purgeRemedy(), err)
 }
 
 func (c *Connector) binlogDisabled(err error) error {
@@ -53,7 +54,16 @@ func (c *Connector) binlogDisabled(err error) error {
 }
 
 func (c *Connector) eventTooLarge(err error) *StopError {
-	return c.fatal(errcode.SourceEventTooLarge, "binlog event exceeds the size limit", "raise source.max_event (allow eight times that much memory), or move the cursor past the event: binlogmq cursor set", err)
+	return c.fatal(errcode.SourceEventTooLarge, "binlog event exceeds the size limit", "raise source.max_event (allow eight times that much memory)", err)
+}
+
+// offerSkip adds the command that skips the transaction of a stop, if there is one.
+func offerSkip(stop *StopError) bool {
+	id, ok := stop.Transaction()
+	if ok {
+		stop.Remedy += "; " + remedy.Skip(id)
+	}
+	return ok
 }
 
 // errRegister is in the chain of an error of registering as a replica.
@@ -170,13 +180,13 @@ func (c *Connector) classifyDumpError(err error, message string) error {
 		return c.gone(event.ErrNoPosition, "the source does not have the position to resume from", resetRemedy, err)
 	case has("AUTO_POSITION = 1"):
 		return c.fatal(errcode.SourceGTIDModeChanged, "gtid_mode was switched off and the next transactions have no GTIDs",
-			"move the cursor to the FILE:OFFSET where the last GTID transaction ends: binlogmq cursor set", err)
+			resumeByFile, err)
 	case has("Cannot replicate anonymous transaction"):
 		return c.fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions without GTIDs while gtid_mode is ON",
-			"SET GLOBAL gtid_mode=ON_PERMISSIVE until they are read, or skip them with: binlogmq cursor set", err)
+			"SET GLOBAL gtid_mode=ON_PERMISSIVE until they are read; to skip them and all later changes, "+remedy.Move("latest"), err)
 	case has("Cannot replicate GTID-transaction"):
 		return c.fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions with GTIDs while gtid_mode is OFF",
-			"SET GLOBAL gtid_mode=OFF_PERMISSIVE until they are read, or skip them with: binlogmq cursor set", err)
+			"SET GLOBAL gtid_mode=OFF_PERMISSIVE until they are read; to skip them and all later changes, "+remedy.Move("latest"), err)
 	case has("Binary log is not open"):
 		return c.binlogDisabled(err)
 	case has("max_allowed_packet"): // also the symptom of an offset inside an event

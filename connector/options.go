@@ -44,6 +44,10 @@ type Options struct {
 	// After one successful login, a rejected password is retried.
 	PasswordFunc func(ctx context.Context, address string) (string, error)
 
+	// SkipsAt is like Skips for transactions that are identified by position. Its
+	// keys have only ServerUUID, File and Start.
+	SkipsAt map[event.TxnID]int64
+
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
 }

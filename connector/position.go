@@ -9,6 +9,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -31,7 +32,7 @@ func (r *reader) checkServer(ctx context.Context, s *session, sv *server) error 
 	}
 	if !sv.gtid {
 		return c.fatal(errcode.SourceGTIDModeChanged, "the position is a GTID set, but gtid_mode is "+sv.vars["gtid_mode"]+" on the source",
-			"enable GTIDs (binlogmq check lists the steps), or set a position by file and offset with: binlogmq cursor set", nil)
+			"enable GTIDs (binlogmq check lists the steps), or "+resumeByFile, nil)
 	}
 	purged, err := s.gtidVariable(ctx, "gtid_purged")
 	if err != nil {
@@ -74,7 +75,9 @@ func (c *Connector) lacks(s *session, more event.GTIDSet, attempts *int) error {
 }
 
 const (
-	verifyAndMove = "compare the tables with their consumers, then choose a new position with: binlogmq cursor set (or automatically with on_lost_position)"
+	// resumeByFile loses nothing, so it needs no repair.
+	resumeByFile  = "stop binlogmq and run `binlogmq cursor set --at FILE:OFFSET` with the file and offset that `binlogmq cursor show` prints"
+	verifyAndMove = "stop binlogmq, run `binlogmq cursor set --at latest`, then " + remedy.Repair + " (on_lost_position can automate this)"
 	resetRemedy   = "the binlog was reset, lost its end, or belongs to another server; correct source.address, or " + verifyAndMove
 )
 
@@ -273,7 +276,7 @@ func (r *reader) checkFile(ctx context.Context, s *session, sv *server) error {
 	c := r.c
 	pos := &r.last
 	if pos.File == "" {
-		return c.fatal(errcode.SourceInvalidPosition, "the position is empty", "set one with: binlogmq cursor set", nil)
+		return c.fatal(errcode.SourceInvalidPosition, "the position is empty", remedy.Move("latest"), nil)
 	}
 	if pos.ServerUUID != "" && pos.ServerUUID != sv.uuid {
 		return c.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d belongs to server %s, but the source is now %s", pos.File, pos.Offset, pos.ServerUUID, sv.uuid),
@@ -326,5 +329,5 @@ func (r *reader) checkFile(ctx context.Context, s *session, sv *server) error {
 
 func (r *reader) stayByFile(before event.GTIDSet) {
 	r.c.log.Warn("saved position has no GTIDs; using file and offset",
-		"hint", "to use GTIDs, set the position again with: binlogmq cursor set", "gtids", before.String())
+		"hint", "to use GTIDs, "+resumeByFile, "gtids", before.String())
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
@@ -169,7 +170,11 @@ func (r *reader) classify(err error) error {
 	case errors.Is(err, binlog.ErrMalformed):
 		// A retry fixes corruption in transit, but not in the file.
 		if r.corrupt++; r.corrupt >= 3 {
-			return r.c.fatal(errcode.SourceBinlogCorrupt, "the binlog is corrupt", "read from another replica, or repair the affected rows and move the cursor past the event: binlogmq cursor set", err)
+			stop := r.c.fatal(errcode.SourceBinlogCorrupt, "the binlog is corrupt", "read from another replica", err)
+			if !offerSkip(stop) {
+				stop.Remedy += "; to skip the rest of the file, find the next one with SHOW BINARY LOGS, " + remedy.Move("FILE:4")
+			}
+			return stop
 		}
 		return err
 	case r.progress:

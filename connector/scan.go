@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -63,11 +64,8 @@ func (k *scan) close() {
 // transaction end and k.gtids at a file header.
 func (k *scan) feed() (*binlog.Raw, error) {
 	k.end = nil
-	raw, err := k.stream.Next()
+	raw, err := feedNext(k.m, k.stream)
 	if err != nil {
-		return nil, err
-	}
-	if err := k.m.Feed(&raw); err != nil {
 		return nil, err
 	}
 	if raw.Type == binlog.TypeFormatDescription {
@@ -118,11 +116,7 @@ func (c *Connector) skipTo(stream *binlog.Stream, file string, offset uint64) er
 	m := c.scanner(event.Position{File: file, Offset: 4}, func(*event.Event) error { return nil })
 	defer m.Close()
 	for {
-		raw, err := next(stream)
-		if err != nil {
-			return err
-		}
-		if err := m.Feed(&raw); err != nil {
+		if _, err := feedNext(m, stream); err != nil {
 			return err
 		}
 		at, o := m.Position()
@@ -130,7 +124,7 @@ func (c *Connector) skipTo(stream *binlog.Stream, file string, offset uint64) er
 			return nil
 		}
 		if at != file || o > offset {
-			return c.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("no transaction ends at %s:%d", file, offset), "set a new position with: binlogmq cursor set", nil)
+			return c.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("no transaction ends at %s:%d", file, offset), "choose the start of a transaction in SHOW BINLOG EVENTS, "+remedy.Move("FILE:OFFSET"), nil)
 		}
 	}
 }
@@ -139,6 +133,14 @@ func (c *Connector) skipTo(stream *binlog.Stream, file string, offset uint64) er
 func next(stream *binlog.Stream) (binlog.Raw, error) {
 	raw, err := stream.Next()
 	return raw, explainEOF(err)
+}
+
+// feedNext feeds the next event of a dump to m, and returns it.
+func feedNext(m *binlog.Machine, stream *binlog.Stream) (raw binlog.Raw, err error) {
+	if err := m.Next(stream, &raw); err != nil {
+		return raw, explainEOF(err)
+	}
+	return raw, m.Feed(&raw)
 }
 
 func explainEOF(err error) error {

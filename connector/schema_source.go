@@ -176,11 +176,7 @@ func (n *names) scan(from, to event.Position, tell func(*binlog.Statement) error
 	})
 	defer m.Close()
 	for {
-		raw, err := next(stream)
-		if err != nil {
-			return err
-		}
-		if err := m.Feed(&raw); err != nil {
+		if _, err := feedNext(m, stream); err != nil {
 			return err
 		}
 		if m.Open() {

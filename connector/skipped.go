@@ -7,9 +7,18 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// skipped logs and counts a transaction listed in Options.Skips.
-func (r *reader) skipped(g event.GTID, ordinals int64) {
-	r.c.log.Warn("skipping transaction as requested by cursor skip", "gtid", g.String(), "ordinals", ordinals)
+// skipAt returns the lookup in Options.SkipsAt, or nil if that is empty.
+func (r *reader) skipAt() func(event.TxnID) int64 {
+	if len(r.c.opt.SkipsAt) == 0 {
+		return nil
+	}
+	return func(id event.TxnID) int64 { return r.c.opt.SkipsAt[id] }
+}
+
+// skipped logs and counts a skipped transaction that m has read to its end.
+func (r *reader) skipped(m *binlog.Machine, g event.GTID, ordinals int64) {
+	file, offset := m.Position()
+	r.c.log.Warn("skipping transaction as requested by cursor skip", "gtid", g.String(), "ordinals", ordinals, "file", file, "end_offset", offset)
 	if r.main {
 		r.c.state.update(func(s *Status) { s.Skipped++ })
 	}

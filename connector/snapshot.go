@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
@@ -114,7 +115,7 @@ func (r *reader) insertChunks(ctx context.Context) error {
 // a chunk was inserted (I5: a replay gives the same sequences).
 func (r *reader) chunksMisplaced(err error) error {
 	stop := r.c.fatal(errcode.SnapshotPositionLost, "saved snapshot chunks do not fit the stream",
-		"the source lost transactions, or only part of the state was restored; compare the tables with their consumers, then run binlogmq cursor set and binlogmq snapshot start", err)
+		"the source lost transactions, or only part of the state was restored; "+remedy.Move("latest"), err)
 	stop.File, stop.Offset = r.last.File, r.last.Offset
 	if m := r.chunks.machine; m != nil {
 		stop.File, stop.Offset = m.Position()

@@ -29,7 +29,7 @@ type Status struct {
 	Bytes       int64         // read from dump connections
 	Events      int64         // events delivered
 	Rows        int64         // row changes delivered
-	Skipped     int64         // transactions skipped by Options.Skips; a reconnect can recount them
+	Skipped     int64         // transactions skipped by Options.Skips or SkipsAt; a reconnect can recount them
 	Unread      int64         // row changes skipped by Options.PassTables; likewise
 	PassedDML   int64         // statements skipped by Options.PassDML; likewise
 	Reconnects  int64         // reconnection attempts

@@ -78,7 +78,7 @@ func (r *reader) verifySource(ctx context.Context, s *session, sv *server) error
 }
 
 // newMachine returns the decoder for a stream that starts at r.last.
-func (r *reader) newMachine(ctx context.Context, look *names, view *schema.View) *binlog.Machine {
+func (r *reader) newMachine(ctx context.Context, look *names, view *schema.View) (m *binlog.Machine) {
 	c, sv, charsets := r.c, look.sv, look.charsets
 	from := r.last
 	from.GTIDs = r.last.GTIDs.Clone()
@@ -95,7 +95,7 @@ func (r *reader) newMachine(ctx context.Context, look *names, view *schema.View)
 	return binlog.NewMachine(binlog.Options{
 		Destination: c.opt.Destination, ServerUUID: sv.uuid, Server: sv.ddl(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build),
 		Emit: func(e *event.Event) error { return r.emit(ctx, e) }, Ended: ended, HideGTIDs: r.hideGTIDs, Position: from, Behind: r.passed, Ordinal: r.ordinal,
-		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, Skipped: r.skipped,
+		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },
 		MatchSchema: tables.MatchSchema, Spared: r.uncapturedDML(),
 		Passed: r.passedDML(), Reread: xa.read, MaxEvent: c.opt.MaxEvent, OnLarge: c.onLarge, HeldXA: c.opt.HeldXA,
 		Lookback: look.lookback, WritesIndirectly: look.cat.writesIndirectly,
@@ -179,7 +179,7 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 			}
 			r.passing.due()
 		}
-		if err := stream.NextInto(&raw); err != nil {
+		if err := m.Next(stream, &raw); err != nil {
 			return r.withPosition(m, explainEOF(err))
 		}
 		r.stalled = false
@@ -200,6 +200,7 @@ func (r *reader) withPosition(m *binlog.Machine, err error) error {
 	}
 	stop := r.c.eventTooLarge(err)
 	stop.File, stop.Offset = m.Position()
+	offerSkip(stop)
 	return stop
 }
 

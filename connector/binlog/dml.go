@@ -36,8 +36,7 @@ func (m *Machine) dml(r *Raw, q *Query, start uint64) (statement, error) {
 	if m.opt.Passed == nil {
 		return stmtDML, m.stop(errcode.BinlogStatementFormat, start,
 			"statement-format DML ("+verb(q.Statement)+") may have changed captured rows, which the binlog does not contain",
-			"set binlog_format=ROW for every session and tool, repair the affected rows, then "+moveCursor+
-				"; to skip and count such statements, set statement_format: skip")
+			"set binlog_format=ROW for every session and tool, or set statement_format: skip to skip and count such statements")
 	}
 	p := Passed{Verb: verb(q.Statement), Schema: string(q.Schema), File: m.file, Start: start}
 	if m.txn != nil {

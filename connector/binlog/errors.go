@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -24,7 +25,30 @@ type StopError struct {
 	Err         error  // the cause; may be nil
 	OfTable     bool   // only one table is affected; other tables remain readable
 	Code        string // stable error code; if empty, the code of Err applies
+
+	txn event.TxnID // see Transaction
 }
+
+// Transaction returns the transaction in which reading stopped. It reports false
+// unless skipping that transaction lets reading continue.
+func (e *StopError) Transaction() (event.TxnID, bool) {
+	if e.txn != (event.TxnID{}) {
+		return e.txn, true
+	}
+	if cause, ok := errors.AsType[*transactionError](e.Err); ok {
+		return cause.txn, true
+	}
+	return event.TxnID{}, false
+}
+
+// transactionError names the transaction that holds a malformed or oversized
+// event. The caller decides whether that is permanent.
+type transactionError struct {
+	error
+	txn event.TxnID
+}
+
+func (e *transactionError) Unwrap() error { return e.error }
 
 // ErrorCode returns Code or, if that is empty, the code of the cause.
 func (e *StopError) ErrorCode() string { return cmp.Or(e.Code, string(errcode.Of(e.Err))) }
@@ -76,12 +100,52 @@ func (m *Machine) addPosition(err error, start uint64) error {
 	return fmt.Errorf("destination %s: %s:%d: %w", m.opt.Destination, m.file, start, err)
 }
 
-const (
-	moveCursor     = "move the cursor past the transaction with: binlogmq cursor set"
-	compareAndMove = "compare the affected tables with their consumers, then " + moveCursor
-)
+// blameTransaction names the open transaction in an error that its contents
+// caused while an event of type t was processed, and adds the way past it.
+func (m *Machine) blameTransaction(err error, t EventType) error {
+	stop, stopped := errors.AsType[*StopError](err)
+	if !stopped {
+		var large *TooLargeError
+		unparsed := isRows(t) || t == TypeTableMap || t == TypePayload // in a skipped transaction
+		if errors.As(err, &large) || unparsed && errors.Is(err, ErrMalformed) && !errors.Is(err, ErrChecksum) {
+			return m.inTransaction(err)
+		}
+		return err
+	}
+	if m.txn == nil || m.opt.Scan || !stop.causedByContents() {
+		return err
+	}
+	advice := remedy.MovePast(m.txn.File, m.txn.Start)
+	if m.skippable() {
+		stop.txn = m.txn.ID()
+		advice = remedy.Skip(stop.txn)
+	}
+	if stop.Remedy != "" {
+		advice = stop.Remedy + "; " + advice
+	}
+	stop.Remedy = advice
+	return err
+}
 
-// stop returns an error about the event at start.
+// causedByContents reports whether the stop is about what one transaction holds.
+func (e *StopError) causedByContents() bool {
+	switch errcode.Code(e.Code) {
+	case errcode.BinlogStatementFormat, errcode.BinlogIncident, errcode.BinlogUnknownEvent, errcode.BinlogPartialJSON, errcode.BinlogRowImage,
+		errcode.BinlogRollbackAmbiguous, errcode.BinlogRollbackTooLarge, errcode.BinlogTransactionIncomplete, errcode.BinlogXAPurged, errcode.BinlogXASkip:
+		return true
+	}
+	return e.OfTable
+}
+
+// inTransaction names the open transaction in err, if it can be skipped.
+func (m *Machine) inTransaction(err error) error {
+	if !m.skippable() {
+		return err
+	}
+	return &transactionError{err, m.txn.ID()}
+}
+
+// stop returns an error about the event at start. Feed adds how to skip it.
 func (m *Machine) stop(code errcode.Code, start uint64, problem, fix string) *StopError {
 	e := &StopError{Code: string(code), Destination: m.opt.Destination, File: m.file, Offset: start, What: problem, Remedy: fix}
 	if m.txn != nil {

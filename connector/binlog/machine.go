@@ -1,6 +1,7 @@
 package binlog
 
 import (
+	"errors"
 	"io"
 	"math"
 
@@ -51,6 +52,7 @@ type Machine struct {
 	streaming     bool           // some events have been delivered
 	skip          int64          // ordinals that it takes if it is skipped; otherwise 0
 	skipped       event.GTID     // its GTID, if it is skipped
+	noSkip        bool           // a skip would not get past it, as for the parts of an XA transaction
 	tables        []tableRef
 
 	source    event.Position // file and offset of the last heartbeat
@@ -85,7 +87,7 @@ func (m *Machine) Feed(r *Raw) error {
 		return m.addPosition(err, start)
 	}
 	if err := m.step(r, start, m.pos); err != nil {
-		return m.addPosition(err, start)
+		return m.blameTransaction(m.addPosition(err, start), r.Type)
 	}
 	return nil
 }
@@ -142,8 +144,11 @@ func (m *Machine) step(r *Raw, start, next uint64) error {
 		if m.opt.Scan {
 			return nil
 		}
+		if skipped, err := m.skipLoneEvent(r, start, next); skipped {
+			return err
+		}
 		_, message := ParseIncident(r.Body())
-		return m.stop(errcode.BinlogIncident, start, "the source reports an incident: events are missing from its binlog ("+message+")", compareAndMove)
+		return m.stop(errcode.BinlogIncident, start, "the source reports an incident: events are missing from its binlog ("+message+")", "")
 	case TypeBeginLoadQuery, TypeAppendBlock, TypeDeleteFile: // the file of a LOAD DATA whose statement follows
 		return nil
 	case TypeStop, TypeIntvar, TypeRand, TypeUserVar, TypeIgnorable, TypeRowsQuery, TypePreviousGTIDs, TypeTransactionContext, TypeViewChange,
@@ -156,15 +161,29 @@ func (m *Machine) step(r *Raw, start, next uint64) error {
 		if r.Flags&FlagIgnorable != 0 || m.opt.Scan {
 			return nil
 		}
-		// An unknown event may carry changes, and nothing is dropped silently (I3).
-		return m.stop(errcode.BinlogUnknownEvent, start, "unsupported binlog event type: "+t.String(),
-			"upgrade binlogmq, or disable the server feature that writes the event")
+		return m.unknownEvent(r, start, next)
 	}
+}
+
+// unknownEvent stops the stream. The event may carry changes, and nothing is
+// dropped silently (I3).
+func (m *Machine) unknownEvent(r *Raw, start, next uint64) error {
+	if m.state == announced || m.state == standalone {
+		m.noSkip = true // the event may be all of the transaction, so a skip would find no end
+	}
+	if skipped, err := m.skipLoneEvent(r, start, next); skipped {
+		return err
+	}
+	return m.stop(errcode.BinlogUnknownEvent, start, "unsupported binlog event type: "+r.Type.String(),
+		"upgrade binlogmq, or disable the server feature that writes the event")
 }
 
 // payloadEvent processes the events of a compressed transaction. They all share
 // the position of the payload event.
 func (m *Machine) payloadEvent(r *Raw, start, next uint64) error {
+	if r.truncated() && m.opt.Scan && m.txn != nil {
+		return m.end(r, 0, start, next)
+	}
 	p, err := ParsePayload(r.Body())
 	if err != nil {
 		return err
@@ -181,6 +200,9 @@ func (m *Machine) payloadEvent(r *Raw, start, next uint64) error {
 			return nil
 		}
 		if err != nil {
+			if _, large := errors.AsType[*TooLargeError](err); large && m.opt.Scan && m.state == inside && !m.xa.open {
+				return m.end(r, 0, start, next) // a scan needs no rows
+			}
 			return err
 		}
 		switch inner.Type {

@@ -66,6 +66,7 @@ type Options struct {
 	Emit        func(*event.Event) error // receives the events in order; its error is returned as is
 	Ended       func() error             // called after each transaction; it may call [Machine.Insert]
 	Skip        func(event.GTID) int64   // returns the ordinal count of a transaction to skip, or 0 to read it
+	SkipAt      func(event.TxnID) int64  // like Skip, by ServerUUID, File and Start; the other fields are zero
 	Skipped     func(event.GTID, int64)  // called for each skipped transaction
 	Scan        bool                     // track positions and DDL only, and ignore events that would stop the stream
 	HideGTIDs   bool                     // leave Txn.GTID zero, because the destination uses file positions

@@ -32,6 +32,9 @@ func (m *Machine) query(r *Raw, start, next uint64) error {
 	s, name := classify(m.utf8(&q, q.Statement), q.SQLMode) // multibyte characters may contain ASCII bytes
 	if m.state == between && s != stmtEmpty {
 		m.open(r, announced, start) // MySQL 5.6 and older without GTIDs
+		if m.findSkip(event.GTID{}); m.skip > 0 {
+			return m.querySkipped(r, start, next)
+		}
 	}
 	if m.txn != nil && !m.begun && m.txn.ThreadID == 0 {
 		m.txn.ThreadID = q.ThreadID
@@ -49,7 +52,7 @@ func (m *Machine) query(r *Raw, start, next uint64) error {
 		m.state = inside
 		return nil
 	case stmtXAStart:
-		m.state, m.xa.open = inside, true
+		m.state, m.xa.open, m.noSkip = inside, true, true
 		m.xa.id, _ = xaID(q.Statement)
 		return nil
 	case stmtXAEnd:

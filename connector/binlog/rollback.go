@@ -69,7 +69,7 @@ func (m *Machine) savepoint(kind statement, name string, start uint64) error {
 	case known:
 		return m.rollBack(at, start)
 	case m.rows > 0:
-		return m.stop(errcode.BinlogRollbackAmbiguous, start, "ROLLBACK TO names an unknown savepoint; "+m.publishedText(), compareAndMove)
+		return m.stop(errcode.BinlogRollbackAmbiguous, start, "ROLLBACK TO names an unknown savepoint; "+m.publishedText(), "")
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (m *Machine) rollBack(from int64, start uint64) error {
 		return nil
 	}
 	if s.delivered > from && !s.recordOnly || m.xa.spilled || len(s.undone) >= maxSavepoints {
-		return m.stop(errcode.BinlogRollbackTooLarge, start, "ROLLBACK undoes more rows than are buffered; "+m.publishedText(), compareAndMove)
+		return m.stop(errcode.BinlogRollbackTooLarge, start, "ROLLBACK undoes more rows than are buffered; "+m.publishedText(), "")
 	}
 	s.add(rowRange{from, m.rows})
 	if s.recordOnly {
@@ -113,7 +113,7 @@ func (m *Machine) discardRows(e *event.Event) error {
 		}
 		if !ok {
 			return m.stopTable(errcode.BinlogRollbackAmbiguous, e.Start, &definition{schema: t.Schema, name: t.Name},
-				"ROLLBACK covers rows of a table that is not known to be transactional; "+m.publishedText(), compareAndMove, nil)
+				"ROLLBACK covers rows of a table that is not known to be transactional; "+m.publishedText(), "", nil)
 		}
 		putBounded(&m.rollback.checked, t, true)
 	}
@@ -193,7 +193,7 @@ func (m *Machine) scanForRollbacks() error {
 	}
 	if undone := scanner.rollback.undone; len(undone) > 0 {
 		if undone[0].from < s.delivered {
-			return m.stop(errcode.BinlogRollbackTooLarge, m.txn.Start, "ROLLBACK undoes more rows than are buffered; "+m.publishedText(), compareAndMove)
+			return m.stop(errcode.BinlogRollbackTooLarge, m.txn.Start, "ROLLBACK undoes more rows than are buffered; "+m.publishedText(), "")
 		}
 		s.undone, s.total = undone, scanner.rows
 	}

@@ -58,7 +58,7 @@ func (m *Machine) rowsEvent(r *Raw, start, next uint64) error {
 	if table != ref.table {
 		if h.Partial {
 			return m.stopTable(errcode.BinlogPartialJSON, start, ref.def, "cannot decode a partial JSON update in a table with hidden columns",
-				"SET GLOBAL binlog_row_value_options='' on the source, then "+moveCursor, nil)
+				"SET GLOBAL binlog_row_value_options='' on the source", nil)
 		}
 		if im, raw, err = ref.table.Strip(h.Op, im, raw); err != nil {
 			return malformed("%v", err)
@@ -83,7 +83,7 @@ func (m *Machine) versionedRows(r *Raw, d *definition, e event.Event) error {
 	runs, err := event.Live(e.Table, e.Op, e.Images, n, e.Raw)
 	if err != nil {
 		return m.stopTable(errcode.BinlogRowImage, e.Start, d, "cannot identify the current rows of a table WITH SYSTEM VERSIONING",
-			"SET GLOBAL binlog_row_image = FULL on the source, then "+moveCursor, err)
+			"SET GLOBAL binlog_row_image = FULL on the source", err)
 	}
 	for i := range runs {
 		e.Op, e.Rows, e.Raw = runs[i].Op, uint32(runs[i].Rows), runs[i].Raw

@@ -12,16 +12,40 @@ import (
 // are not parsed and may be anything. The request fixes the number of ordinals,
 // so replays match (I5).
 
-// skipOrder looks up whether the transaction that begins is to be skipped.
-func (m *Machine) skipOrder(g event.GTID) {
-	if m.opt.Skip != nil {
+// findSkip looks up whether to skip the transaction that was just opened. g is
+// its GTID in the binlog, or zero.
+func (m *Machine) findSkip(g event.GTID) {
+	m.skipped = g
+	if m.opt.Skip != nil && !g.IsZero() {
 		m.skip = m.opt.Skip(g)
-		m.skipped = g
+	}
+	if m.opt.SkipAt != nil && m.skip == 0 {
+		m.skip = m.opt.SkipAt(event.TxnID{ServerUUID: m.txn.ServerUUID, File: m.txn.File, Start: m.txn.Start})
 	}
 }
 
-// stepSkipped handles the events of a transaction that is skipped, as far as they decide where it ends.
-// own is false for those that have nothing to do with it.
+// skippable reports whether a skip would get past the open transaction.
+func (m *Machine) skippable() bool { return m.txn != nil && m.skip == 0 && !m.noSkip && !m.opt.Scan }
+
+// skipLoneEvent treats an unreadable event outside a transaction, such as an
+// incident on MariaDB, as a transaction of its own, so that it can be skipped.
+func (m *Machine) skipLoneEvent(r *Raw, start, next uint64) (skipped bool, err error) {
+	if m.state != between {
+		return false, nil
+	}
+	// It has no GTID, so a stream that starts right after it by GTID repeats it.
+	if from := &m.opt.Position; from.ServerUUID == m.opt.ServerUUID && from.File == m.file && next <= from.Offset {
+		return true, nil
+	}
+	m.open(r, announced, start)
+	if m.findSkip(event.GTID{}); m.skip == 0 {
+		return false, nil
+	}
+	return true, m.endSkipped(r, start, next)
+}
+
+// stepSkipped looks for the end of a skipped transaction. own is false for
+// events that are not part of it.
 func (m *Machine) stepSkipped(r *Raw, start, next uint64) (own bool, err error) {
 	switch r.Type {
 	case TypeRotate, TypeFormatDescription, TypeHeartbeat, TypeHeartbeatV2, TypeGTID, TypeAnonymousGTID, TypeGTIDTagged, TypeMariaGTID:
@@ -55,8 +79,10 @@ func (m *Machine) querySkipped(r *Raw, start, next uint64) error {
 	case stmtCommit, stmtRollback:
 		return m.endSkipped(r, start, next)
 	}
-	if !s.control() && s != stmtAccount && (s != stmtDML || m.creates(&q)) {
-		if _, err := m.applyDDL(r, &q, start, next); err != nil { // it is not published, but what it did holds
+	// A two-phase ALTER takes effect where its commit logs the statement again.
+	pending := m.alter&(mariaExtraStartAlter|mariaExtraRollbackAlter) != 0
+	if !pending && !s.control() && s != stmtAccount && (s != stmtDML || m.creates(&q)) {
+		if _, err := m.applyDDL(r, &q, start, next); err != nil { // the schema history needs it even if it is not published
 			return err
 		}
 	}
@@ -67,7 +93,7 @@ func (m *Machine) querySkipped(r *Raw, start, next uint64) error {
 }
 
 func (m *Machine) unskippable(start uint64) error {
-	return m.stop(errcode.BinlogXASkip, start, "cannot skip a part of an XA transaction: its rows and its commit are logged separately", moveCursor)
+	return m.stop(errcode.BinlogXASkip, start, "cannot skip a part of an XA transaction: its rows and its commit are logged separately", "")
 }
 
 // endSkipped emits the transaction.

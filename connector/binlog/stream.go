@@ -60,6 +60,8 @@ type Stream struct {
 	checksum byte
 	limit    int
 	onLarge  func(size int)
+
+	oversized oversizedEvent // valid after a *TooLargeError
 }
 
 // NewStream returns a Stream that reads from r, which it buffers.
@@ -182,6 +184,7 @@ func (s *Stream) large(r *Raw, n int) error {
 	}
 	size := int(eh.Size)
 	if s.limit > 0 && size > s.limit {
+		s.oversized = oversizedEvent{[HeaderSize]byte(head[1:]), n, n - len(head)}
 		return &TooLargeError{eh.Type, int64(size), s.limit} // I9
 	}
 	if s.onLarge != nil && size >= LargeEvent {

@@ -59,7 +59,9 @@ func (m *Machine) define(t *TableMap, start uint64) (*definition, error) {
 				if stop.OfTable && (m.opt.Unread == nil || m.opt.Unread.Decide == nil) && countable(t) != nil {
 					remedy += "; to skip and count such rows, set on_table_error: skip"
 				}
-				return nil, m.stopTable(errcode.Code(stop.Code), start, d, stop.What, remedy, stop.Err)
+				located := m.stopTable(errcode.Code(stop.Code), start, d, stop.What, remedy, stop.Err)
+				located.OfTable = stop.OfTable
+				return nil, located
 			case errors.Is(err, ErrMalformed):
 				return nil, fmt.Errorf("table %s.%s: %w", d.schema, d.name, err)
 			}

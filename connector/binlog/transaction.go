@@ -20,7 +20,7 @@ func (m *Machine) open(r *Raw, s state, start uint64) *event.Txn {
 
 func (m *Machine) reset() {
 	m.state, m.txn, m.begun, m.rows, m.skip = between, nil, false, 0, 0
-	m.alter, m.maria, m.held = 0, 0, nil
+	m.alter, m.maria, m.held, m.noSkip = 0, 0, nil, false
 	m.clearBuffer()
 	m.streaming = false
 	m.xa.close()
@@ -36,7 +36,8 @@ func (m *Machine) discardIncomplete(start uint64) error {
 		return nil
 	}
 	if m.streaming {
-		return m.stop(errcode.BinlogTransactionIncomplete, start, "the binlog ends inside a partly published transaction, probably after a source crash", compareAndMove)
+		m.noSkip = true // a skip needs an end, and the server may reuse the GTID
+		return m.stop(errcode.BinlogTransactionIncomplete, start, "the binlog ends inside a partly published transaction, probably after a source crash", "")
 	}
 	m.ordinal = m.base
 	m.reset()
@@ -48,7 +49,7 @@ func (m *Machine) mysqlGTID(r *Raw, e *GTIDEvent, start uint64) error {
 		return err
 	}
 	t := m.open(r, announced, start)
-	m.skipOrder(e.GTID)
+	m.findSkip(e.GTID)
 	m.rollback.possible = e.statements && m.opt.Server.Version < 80000
 	if !m.opt.HideGTIDs {
 		t.GTID = e.GTID
@@ -73,12 +74,13 @@ func (m *Machine) mariaGTID(r *Raw, start uint64) error {
 	}
 	t := m.open(r, s, start)
 	g := event.GTID{Domain: e.Domain, Server: r.ServerID, Seq: e.Seq}
-	m.skipOrder(g)
+	m.findSkip(g)
 	if !m.opt.HideGTIDs {
 		t.GTID = g
 	}
 	t.ThreadID = e.ThreadID
 	m.maria, m.alter, m.xa.open = e.Flags, e.Extra, e.Flags&mariaPreparedXA != 0
+	m.noSkip = e.Flags&(mariaPreparedXA|mariaCompletedXA) != 0
 	return nil
 }
 

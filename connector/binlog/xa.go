@@ -101,6 +101,7 @@ func (m *Machine) onePhase(r *Raw, start, next uint64) error {
 }
 
 func (m *Machine) xaPrepare(r *Raw, start, next uint64) error {
+	m.noSkip = true
 	x, err := ParseXAPrepare(r.Body())
 	if err != nil {
 		return err
@@ -134,7 +135,7 @@ func sameXID(a, b string) bool {
 func (m *Machine) prepare(r *Raw, xid string, start, next uint64) error {
 	if !m.xa.open { // the binlog shows no XA START
 		if m.streaming {
-			return m.stop(errcode.BinlogTransactionIncomplete, start, "XA transaction "+xid+" is prepared without XA START and is already partly published", compareAndMove)
+			return m.stop(errcode.BinlogTransactionIncomplete, start, "XA transaction "+xid+" is prepared without XA START and is already partly published", "")
 		}
 		m.xa.open = true
 		for _, e := range m.buffered {
@@ -189,6 +190,7 @@ func (m *Machine) Prepared() []Prepared {
 
 // xaEnd handles the statements XA PREPARE, COMMIT and ROLLBACK.
 func (m *Machine) xaEnd(r *Raw, q *Query, s statement, start, next uint64) error {
+	m.noSkip = true
 	if m.xa.open && s == stmtXACommit {
 		return m.end(r, 0, start, next) // in one phase
 	}
@@ -273,7 +275,7 @@ func (m *Machine) reread(p *Prepared, r *Raw, start, next uint64) error {
 	}
 	if err == nil && !found {
 		return m.stop(errcode.BinlogXAPurged, start, "XA transaction "+p.XID+" committed, but the binlog file with its rows is purged",
-			"keep binlogs for longer than transactions stay prepared; "+compareAndMove)
+			"keep binlogs for longer than transactions stay prepared")
 	}
 	return err
 }

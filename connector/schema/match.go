@@ -16,7 +16,7 @@ import (
 func (b *Builder) name(table *event.Table, cols *binlog.Columns, n ddl.Name, joined bool, hides hiding) error {
 	if b.opt.From == FromLog || b.opt.View == nil {
 		return stop(errcode.SchemaNoColumnNames, "the binlog has no column names",
-			FullMetadata(b.opt.MariaDB, b.opt.Version)+"; rows logged without names need schema: history, or must be skipped with: binlogmq cursor set", nil)
+			FullMetadata(b.opt.MariaDB, b.opt.Version)+"; rows logged without names need schema: history", nil)
 	}
 	agree := func(d *ddl.Table) error {
 		trial := *table
@@ -27,10 +27,10 @@ func (b *Builder) name(table *event.Table, cols *binlog.Columns, n ddl.Name, joi
 	verify := state == ddl.Known && def.CharsetAssumed && (agree(def) != nil || needsTableCharset(table, def))
 	if state != ddl.Known || verify {
 		var err error
-		def, err = b.opt.View.resolve(n, skipRows+b.prevention(), agree)
+		def, err = b.opt.View.resolve(n, excludeTable+b.prevention(), agree)
 		if verify && isTableError(err) && errcode.Of(err) != errcode.SchemaMismatch {
 			return stop(errcode.SchemaCharsetUnknown, "the server logged CREATE TABLE without a character set (a copy of a temporary table, "+
-				"or CREATE TABLE ... SELECT under sql_mode=ANSI), and the table can no longer be looked up", skipRows+b.prevention(), nil)
+				"or CREATE TABLE ... SELECT under sql_mode=ANSI), and the table can no longer be looked up", excludeTable+b.prevention(), nil)
 		}
 		if err != nil {
 			return err
@@ -245,7 +245,7 @@ func (b *Builder) countMismatch(t *event.Table, known []ddl.Column) error {
 	if keyless && len(t.Columns) == len(known)+1 && last.Type == event.TypeLongLong && !b.opt.MariaDB {
 		code = errcode.SchemaHiddenPrimaryKey
 		what += "; the extra BIGINT may be the hidden primary key of Aliyun RDS (__#alibaba_rds_row_id#__)"
-		remedy = "on Aliyun RDS, add a primary key and skip these rows with binlogmq cursor set, or exclude the table; " + remedy
+		remedy = "on Aliyun RDS, add a primary key for later rows, or exclude the table; " + remedy
 	}
 	return stop(code, what, remedy, nil)
 }

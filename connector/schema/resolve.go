@@ -6,13 +6,14 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
 // resolve finds and records the definition of a table that the history does not
 // know at the reader's position. agree checks a candidate against the binlog.
-func (v *View) resolve(n ddl.Name, remedy string, agree func(*ddl.Table) error) (*ddl.Table, error) {
+func (v *View) resolve(n ddl.Name, advice string, agree func(*ddl.Table) error) (*ddl.Table, error) {
 	here, err := v.src.Here()
 	if err != nil {
 		return nil, err
@@ -33,7 +34,7 @@ func (v *View) resolve(n ddl.Name, remedy string, agree func(*ddl.Table) error) 
 	}
 	t, err := v.fromBase(n, here)
 	if err == nil && t == nil {
-		t, err = v.fromSource(n, here, remedy)
+		t, err = v.fromSource(n, here, advice)
 	}
 	if err != nil {
 		return nil, err
@@ -74,7 +75,7 @@ const maxRenames = 10
 
 // fromSource derives a definition from information_schema by undoing the
 // statements that follow the reader's position.
-func (v *View) fromSource(n ddl.Name, here event.Position, remedy string) (*ddl.Table, error) {
+func (v *View) fromSource(n ddl.Name, here event.Position, advice string) (*ddl.Table, error) {
 	current := n
 	for range maxRenames {
 		t, upto, missing := v.src.Describe(current)
@@ -94,11 +95,12 @@ func (v *View) fromSource(n ddl.Name, here event.Position, remedy string) (*ddl.
 		}
 		if missing != nil {
 			return nil, stop(errcode.SchemaTableNotFound, "cannot look up the table's column names",
-				"grant SELECT on the table; if it was dropped, "+remedy, missing)
+				"grant SELECT on the table; if it was dropped, "+advice, missing)
 		}
 		if t = path.rewind(t); t == nil {
 			return nil, stop(errcode.SchemaAlteredLater,
-				"the table's definition for these rows is not in the schema history, and the later statement at "+path.last+" cannot be undone", remedy, nil)
+				"the table's definition for these rows is not in the schema history, and the later statement at "+path.last+" cannot be undone",
+				advice+"; to skip all changes up to that statement, "+remedy.Move(path.last), nil)
 		}
 		v.log.Debug("table definition looked up", "table", n.String(), "undone_statements", len(path.undo))
 		return t, nil

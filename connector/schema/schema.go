@@ -196,7 +196,9 @@ func unsupported(what string, err error) error {
 	return stop(errcode.SchemaUnsupportedColumn, what, "exclude the table, change the column, or upgrade binlogmq", err)
 }
 
-const skipRows = "exclude the table, or skip its rows with: binlogmq cursor set"
+// excludeTable is the remedy for rows that cannot be decoded. The decoder adds
+// the command that skips their transaction.
+const excludeTable = "exclude the table"
 
 func (b *Builder) build(t *binlog.TableMap, n ddl.Name) (*event.Table, error) {
 	cols, err := t.Columns()
@@ -265,7 +267,7 @@ func (b *Builder) live(t *event.Table, n ddl.Name, joined bool) error {
 		def, err = b.opt.View.resolve(n, "", func(*ddl.Table) error { return nil })
 		switch {
 		case errors.As(err, &unknown):
-			return stop(errcode.SchemaVersioningUnknown, "cannot determine whether the table was WITH SYSTEM VERSIONING (it has row_start and row_end columns)", skipRows, unknown.Err)
+			return stop(errcode.SchemaVersioningUnknown, "cannot determine whether the table was WITH SYSTEM VERSIONING (it has row_start and row_end columns)", excludeTable, unknown.Err)
 		case err != nil:
 			return fmt.Errorf("table %s: query information_schema: %w", n, err)
 		}

@@ -4,35 +4,35 @@ package errcode
 var (
 	BinlogStatementFormat = define("BINLOG_STATEMENT_FORMAT",
 		"A session logged DML as a statement, and the statement may write a captured table: directly, or through a view, trigger, stored function or foreign key. The binlog does not contain the changed rows.",
-		"Set `binlog_format=ROW` for every session. Repair the affected rows at the consumers, then move the cursor past the statement with `binlogmq cursor set`. To skip, log and count such statements, set `statement_format: skip`.")
+		"Set `binlog_format=ROW` for every session. Stop binlogmq, run the `binlogmq cursor skip` command in the message, start binlogmq and run `binlogmq verify --repair --delete-extra`. To skip, log and count such statements, set `statement_format: skip`.")
 	BinlogRollbackAmbiguous = define("BINLOG_ROLLBACK_AMBIGUOUS",
 		"The binlog contains rolled-back changes to a table that is not known to be transactional. The changes may have persisted.",
-		"Compare the transaction's tables with their consumers, then move the cursor past the transaction with `binlogmq cursor set`. Use InnoDB for captured tables.")
+		"Stop binlogmq, run the `binlogmq cursor skip` command in the message, start binlogmq and run `binlogmq verify --repair --delete-extra`. Use InnoDB for captured tables.")
 	BinlogRollbackTooLarge = define("BINLOG_ROLLBACK_TOO_LARGE",
 		"A rollback undoes rows that are no longer buffered. A transaction larger than 1 MiB is published before its end is read, so consumers may have these rows.",
-		"Repair the rows at the consumers, then move the cursor past the transaction with `binlogmq cursor set`. Create and drop temporary tables outside large transactions: they make the server log rolled-back rows.")
+		"Stop binlogmq, run the `binlogmq cursor skip` command in the message, start binlogmq and run `binlogmq verify --repair --delete-extra`. Create and drop temporary tables outside large transactions: they make the server log rolled-back rows.")
 	BinlogTransactionIncomplete = define("BINLOG_TRANSACTION_INCOMPLETE",
 		"A partly published transaction has no commit. The source lost its end in a crash, or logged `XA PREPARE` without `XA START`.",
-		"Compare the transaction's tables with their consumers, then move the cursor past it with `binlogmq cursor set`.")
+		"Stop binlogmq, move past it with `binlogmq cursor set --at FILE:OFFSET`, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
 	BinlogIncident = define("BINLOG_INCIDENT",
 		"The source logged an incident: changes are missing from its binlog.",
-		"Compare the tables with their consumers, then move the cursor past the incident with `binlogmq cursor set`. On MariaDB, use `FILE:OFFSET`. If the incident has a GTID, `binlogmq cursor skip` also works.")
+		"Stop binlogmq, run the `binlogmq cursor skip` command in the message, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
 	BinlogUnknownEvent = define("BINLOG_UNKNOWN_EVENT",
 		"The binlog contains an unsupported event type that is not marked as ignorable.",
 		"Upgrade binlogmq, or disable the server feature that writes the event.")
 	BinlogPartialJSON = define("BINLOG_PARTIAL_JSON",
 		"A partial JSON update cannot be decoded, because the table has hidden columns.",
-		"Set `binlog_row_value_options=''` on the source, then move the cursor past the row with `binlogmq cursor set`.")
+		"Set `binlog_row_value_options=''` on the source. Stop binlogmq, run the `binlogmq cursor skip` command in the message, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
 	BinlogRowImage = define("BINLOG_ROW_IMAGE",
 		"A row image of a system-versioned table lacks the column that distinguishes current rows from history.",
-		"Set `binlog_row_image=FULL` on the source, then move the cursor past the row with `binlogmq cursor set`.")
+		"Set `binlog_row_image=FULL` on the source. Stop binlogmq, run the `binlogmq cursor skip` command in the message, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
 	BinlogXAPurged = define("BINLOG_XA_PURGED",
 		"An XA transaction committed after the source purged the binlog file that contains its rows.",
-		"Compare its tables with their consumers, then move the cursor past it with `binlogmq cursor set`. Keep binlogs for longer than transactions stay prepared.")
+		"Stop binlogmq, move past it with `binlogmq cursor set --at FILE:OFFSET`, start binlogmq and run `binlogmq verify --repair --delete-extra`. Keep binlogs for longer than transactions stay prepared.")
 	BinlogXALimit = define("BINLOG_XA_LIMIT",
 		"Too many XA transactions are prepared but neither committed nor rolled back.",
 		"Run `XA RECOVER` on the source, and commit or roll back the abandoned transactions.")
 	BinlogXASkip = define("BINLOG_XA_SKIP",
 		"`cursor skip` names a part of an XA transaction. Its rows and its commit are logged separately, so it cannot be skipped by GTID.",
-		"Move the cursor past the transaction with `binlogmq cursor set`.")
+		"Stop binlogmq, move past it with `binlogmq cursor set --at FILE:OFFSET`, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
 )

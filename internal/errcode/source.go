@@ -43,16 +43,16 @@ var (
 		"See the source's error log; its `server_id` must not be 0. A complaint about `max_allowed_packet` usually means that the offset is inside an event.")
 	SourceBinlogCorrupt = define("SOURCE_BINLOG_CORRUPT",
 		"An event was corrupt on three consecutive reads.",
-		"Read from another replica, or repair the affected rows and move past the event with `binlogmq cursor set`.")
+		"Read from another replica, or follow the steps in the message to skip the transaction or the rest of the file.")
 	SourceEventTooLarge = define("SOURCE_EVENT_TOO_LARGE",
 		"A binlog event exceeds `source.max_event`.",
-		"Raise the limit and allow eight times that much memory, or move past the event with `binlogmq cursor set`.")
+		"Raise the limit and allow eight times that much memory, or skip the transaction with the `binlogmq cursor skip` command in the message.")
 	SourceBinlogPurged = define("SOURCE_BINLOG_PURGED",
 		"The source purged changes before binlogmq read them.",
-		"Resume with `binlogmq cursor set --at earliest`, or set `on_lost_position`. Then republish current rows with `binlogmq snapshot start`, which does not recover missed deletes. Increase binlog retention.")
+		"Stop binlogmq and run `binlogmq cursor set --sink NAME --at earliest` for each sink that needs the purged changes. Then start binlogmq and run `binlogmq verify --repair --delete-extra`. Unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables. `on_lost_position` resumes automatically. Increase binlog retention.")
 	SourcePositionLost = define("SOURCE_POSITION_LOST",
 		"The binlog does not contain the saved position: it was reset, lost transactions, or belongs to another server.",
-		"Correct `source.address`. Otherwise compare the tables with their consumers and run `binlogmq cursor set`, or set `on_lost_position`. Failover requires GTIDs.")
+		"Correct `source.address`. Otherwise stop binlogmq, run `binlogmq cursor set --at latest`, start binlogmq and run `binlogmq verify --repair --delete-extra`, or set `on_lost_position`. Failover requires GTIDs.")
 	SourceInvalidPosition = define("SOURCE_INVALID_POSITION",
 		"The requested position is not a transaction end in this server's binlog.",
 		"Correct `start` or `--at`. Use an offset from `SHOW BINLOG EVENTS`, or a GTID set between `gtid_purged` and `gtid_executed`.")
@@ -64,7 +64,7 @@ var (
 		"Verify the transaction's tables, then use `binlogmq cursor set` to move to a transaction with a higher number. Enable `gtid_strict_mode`.")
 	SourceTransactionChanged = define("SOURCE_TRANSACTION_CHANGED",
 		"After a reconnect, a partly published transaction is missing or different.",
-		"Compare its tables with their consumers, then move past it with `binlogmq cursor set`.")
+		"Stop binlogmq, run `binlogmq cursor set --at latest`, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
 )
 
 // Errors of snapshots.
@@ -95,7 +95,7 @@ var (
 		"Check for commits that wait for a semi-synchronous replica, and for stalled sinks. A busy source without GTIDs needs `binlog_order_commits=ON`.")
 	SnapshotPositionLost = define("SNAPSHOT_POSITION_LOST",
 		"Saved snapshot chunks no longer fit the stream: the source lost transactions, or only part of the state was restored.",
-		"Compare the tables with their consumers, run `binlogmq cursor set`, then `binlogmq snapshot start`.")
+		"Stop binlogmq, run `binlogmq cursor set --at latest`, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
 	SnapshotStateCorrupt = define("SNAPSHOT_STATE_CORRUPT",
 		"Saved snapshot state cannot be read.",
 		"Restore it from a backup, or discard it with `binlogmq cursor set` and request the snapshot again.")

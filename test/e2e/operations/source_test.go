@@ -156,7 +156,7 @@ func TestLogThatCannotBeRead(t *testing.T) {
 	t.Run("statement format", func(t *testing.T) {
 		stopsAt(t, db, nil, func(table string) []string {
 			return []string{"SET SESSION binlog_format=STATEMENT", "INSERT INTO " + table + " VALUES (2, 'statement')"}
-		}, []string{"statement-format DML", "binlogmq cursor set"}, func(s *setup, _ string) { moveTo(t, s, "latest") })
+		}, []string{"statement-format DML", "binlogmq cursor skip --gtid"}, func(s *setup, _ string) { moveTo(t, s, "latest") })
 	})
 	t.Run("row metadata", func(t *testing.T) {
 		defer db.Exec("SET GLOBAL binlog_row_metadata=FULL")
