@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -15,14 +16,17 @@ func (l *Log) Rewind(ctx context.Context) (above int64, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v, err := l.settle(ctx)
-	if err != nil || len(v.chunks) == 0 && v.Passed == 0 {
-		return 0, err
-	}
-	_, lowest, highest, err := l.cursors(ctx, 0)
 	if err != nil {
 		return 0, err
 	}
-	m := &moving{Oldest: lowest, Above: max(v.floor(), highest) + 1}
+	detached, err := l.detached(ctx)
+	if err != nil || len(v.chunks)+len(detached) == 0 && v.Passed == 0 && v.Reached == 0 {
+		return 0, err
+	}
+	m, err := l.beginMove(ctx, v, 0)
+	if err != nil {
+		return 0, err
+	}
 	s := v.state
 	s.Moving = m
 	unsettled := *v
@@ -35,8 +39,51 @@ func (l *Log) Rewind(ctx context.Context) (above int64, err error) {
 	return m.Above, nil
 }
 
+// beginMove records the cursors before a move. It ignores attached ones below base.
+func (l *Log) beginMove(ctx context.Context, v *view, base int64) (*moving, error) {
+	attached, detached, err := l.allCursors(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m := &moving{Above: max(v.floor(), highest(attached), highest(detached)) + 1}
+	_, m.Oldest = lowest(attached, base)
+	if len(v.chunks) > 0 {
+		m.Cursors = map[string]int64{}
+		maps.Copy(m.Cursors, attached)
+		maps.DeleteFunc(m.Cursors, func(_ string, ordinal int64) bool { return ordinal < base })
+		maps.Copy(m.Cursors, detached)
+	}
+	return m, nil
+}
+
+// lacking reports whether an attached recipient of r had not passed the chunk with
+// this end. It also lists those recipients, unless that is all of them.
+func (m *moving) lacking(r *Request, end int64, detached map[string]int64) (only []string, lacks bool) {
+	if len(m.Cursors) == 0 {
+		return nil, m.Oldest < end
+	}
+	recipients := r.Recipients()
+	if len(recipients) == 0 {
+		recipients = slices.Sorted(maps.Keys(m.Cursors))
+	}
+	for _, client := range recipients {
+		ordinal, ok := m.Cursors[client]
+		if !ok {
+			ordinal = m.Oldest // where a new subscription starts
+		}
+		if _, isDetached := detached[client]; ordinal < end && !isDetached {
+			only = append(only, client)
+		}
+	}
+	if len(only) == len(recipients) {
+		return nil, true
+	}
+	return only, len(only) > 0
+}
+
 // Rewound completes a cursor move. It discards all chunks and requeues the
-// requests whose rows were not fully acknowledged.
+// requests whose rows were not fully acknowledged. One that has ended is read
+// again only for the recipients that lack rows.
 func (l *Log) Rewound(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,38 +91,48 @@ func (l *Log) Rewound(ctx context.Context) error {
 	return err
 }
 
-// rewound drops all chunks. l.mu is held.
+// rewound drops all chunks. Their rows are read again for attached cursors, and
+// owed to detached ones. l.mu is held.
 func (l *Log) rewound(ctx context.Context, v *view) (*view, error) {
+	attached, detached, err := l.allCursors(ctx)
+	if err != nil {
+		return nil, err
+	}
 	s := v.state
-	dropped := v.chunks[v.passed(v.Moving.Oldest):]
-	begun := false
+	if s.queued(s.Progress.Request) {
+		s.pause(Paused{Progress: s.Progress})
+	}
+	var lost []entry // chunks that detached cursors do not get again
 	var again []Request
-	for i := range dropped {
-		id := dropped[i].request
-		e := slices.IndexFunc(s.Ended, func(e Ended) bool { return e.Request.ID == id })
-		if e >= 0 && s.Ended[e].Cancelled {
+	restored := map[string]bool{}
+	for i, c := range v.chunks {
+		r, ok := v.request(c.request)
+		if !ok {
 			continue
 		}
-		if !begun {
-			begun = true
-			c, err := l.chunk(ctx, v.Life, v.next()-int64(len(dropped)-i), &dropped[i])
+		if _, lacks := v.Moving.lacking(&r, c.end, detached); lacks && !restored[r.ID] {
+			p, err := l.progressBefore(ctx, v, i)
 			if err != nil {
 				return nil, err
 			}
-			s.Progress = c.Before
-			s.Progress.Step = v.Progress.Step
-			if p := &v.Progress; p.Request == c.Before.Request { // what was learnt since
-				s.Progress.add(p.Again)
-				s.Progress.Of, s.Progress.Noted = p.Of, p.Noted
+			s.pause(Paused{Progress: p})
+			restored[r.ID] = true
+			if !v.queued(r.ID) {
+				if only, _ := v.Moving.lacking(&r, v.lastOf(r.ID), detached); only != nil {
+					r.Remaining = only
+				}
+				again = append(again, r)
 			}
 		}
-		if e >= 0 {
-			again = append(again, s.Ended[e].Request)
-			s.Ended = slices.Delete(slices.Clone(s.Ended), e, e+1)
+		if !restored[r.ID] || !v.queued(r.ID) {
+			lost = append(lost, c)
 		}
 	}
-	s.Progress.Step++
+	s.owe(lost, detached)
+	s.Ended = slices.DeleteFunc(slices.Clone(s.Ended), func(e Ended) bool { return restored[e.Request.ID] })
 	s.Queue = append(again, s.Queue...)
+	s.resume()
+	l.closeDebts(&s, attached, detached)
 	s.First, s.Base, s.Passed, s.Moving = v.next(), v.Moving.Above, 0, nil
 	s.forget(nil)
 	return l.save(ctx, v, s, nil)
@@ -91,12 +148,11 @@ func (l *Log) Recount(ctx context.Context, counts string) error {
 	if err != nil || !v.otherwise(counts) {
 		return err
 	}
-	_, lowest, _, err := l.cursors(ctx, v.Base)
-	if err != nil {
+	u := *v
+	if u.Moving, err = l.beginMove(ctx, v, v.Base); err != nil {
 		return err
 	}
-	u := *v
-	u.Moving = &moving{Oldest: lowest, Above: v.Base}
+	u.Moving.Above = v.Base
 	if _, err = l.rewound(ctx, &u); err != nil {
 		return err
 	}
@@ -109,17 +165,21 @@ func (v *view) otherwise(counts string) bool {
 	return len(v.chunks) > 0 && v.chunks[len(v.chunks)-1].counts != counts // as all before it
 }
 
-// Floor returns the lowest ordinal at which a destination without cursors may
-// start.
+// Floor returns the lowest ordinal at which a destination without attached
+// cursors may start.
 func (l *Log) Floor(ctx context.Context) (int64, error) {
 	v, err := l.open(ctx)
 	if err != nil {
 		return 0, err
 	}
-	return v.floor(), nil
+	detached, err := l.detached(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return max(v.floor(), highest(detached)), nil
 }
 
-func (v *view) floor() int64 { return max(v.last(), v.Passed, v.Base) }
+func (v *view) floor() int64 { return max(v.last(), v.Passed, v.Base, v.Reached) }
 
 // Lacks reports whether a chunk after this ordinal was already deleted, so that
 // a reader starting there cannot reproduce later ordinals.

@@ -84,7 +84,7 @@ func (l *Log) Import(ctx context.Context, docs []Document, oldest int64) error {
 	if err != nil {
 		return err
 	}
-	if since := max(v.last(), v.Passed); since > oldest && (v.Life != t.Life || v.next() != t.next() || v.Base != t.Base) {
+	if since := max(v.last(), v.Passed, v.Reached); since > oldest && (v.Life != t.Life || v.next() != t.next() || v.Base != t.Base) {
 		return errcode.SnapshotPositionLost.Errorf("destination %s: the export predates snapshot chunks up to ordinal %d, so its ordinals are obsolete; fix: "+
 			"move to that position with new ordinals: binlogmq cursor set", l.keeper.Destination(), since)
 	}

@@ -95,6 +95,8 @@ type Log struct {
 	subscribing func() bool // see WatchSubscriptions; may be nil
 	lastCursors atomic.Pointer[map[string]int64]
 
+	retained atomic.Int32 // see Retain
+
 	held  atomic.Bool            // nothing is added before Recount
 	waits atomic.Pointer[string] // the client for whom chunks are kept; nil: none is known
 }
@@ -143,6 +145,7 @@ type Ended struct {
 type Status struct {
 	Queue    []Request `json:"queue,omitempty"`    // the first request is running
 	Progress *Progress `json:"progress,omitempty"` // of the first one
+	Paused   []Paused  `json:"paused,omitempty"`   // queued requests that wait for another turn
 	Ended    []Ended   `json:"ended,omitempty"`    // recently finished requests, oldest first
 	Chunks   int       `json:"chunks"`             // chunks in the stream that some cursor has not passed
 	Bytes    int64     `json:"bytes"`              // their stored size
@@ -241,11 +244,11 @@ func (l *Log) settle(ctx context.Context) (*view, error) {
 		l.unsure = 0
 	}
 	if v.Moving != nil {
-		_, _, highest, err := l.cursors(ctx, 0)
+		attached, err := l.cursors(ctx)
 		if err != nil {
 			return nil, err
 		}
-		if highest >= v.Moving.Above && !l.undo {
+		if highest(attached) >= v.Moving.Above && !l.undo {
 			v, err = l.rewound(ctx, v)
 		} else { // no cursor was moved
 			s := v.state
@@ -258,19 +261,8 @@ func (l *Log) settle(ctx context.Context) (*view, error) {
 		l.undo = false
 	}
 	if !l.clean {
-		if len(v.chunks) > 0 || v.Progress.Request != "" || len(v.Ended) > 0 {
-			client, _, _, err := l.cursors(ctx, 0)
-			if err != nil {
-				return nil, err
-			}
-			if client == "" { // the cursors were deleted: the destination and its requests restart
-				s := v.state
-				s.First, s.Base, s.Passed, s.Ended = v.next(), 0, 0, nil
-				s.Progress = Progress{Step: s.Progress.Step + 1}
-				if v, err = l.save(ctx, v, s, nil); err != nil {
-					return nil, err
-				}
-			}
+		if v, err = l.matchCursors(ctx, v); err != nil {
+			return nil, err
 		}
 		if err := l.discard(ctx, v.next()); err != nil { // pieces without a head
 			return nil, err
@@ -281,6 +273,30 @@ func (l *Log) settle(ctx context.Context) (*view, error) {
 	settled.settled = true
 	l.view.Store(&settled)
 	return &settled, nil
+}
+
+// matchCursors adapts the state to cursors that were deleted while no process ran.
+// l.mu is held.
+func (l *Log) matchCursors(ctx context.Context, v *view) (*view, error) {
+	if len(v.chunks)+len(v.Ended)+len(v.Paused)+len(v.Owed) == 0 && v.Progress.Request == "" {
+		return v, nil
+	}
+	attached, detached, err := l.allCursors(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s := v.state
+	if len(attached)+len(detached) == 0 { // the destination and its requests restart
+		s = state{Life: s.Life, From: s.From, First: v.next(), Queue: slices.Clone(s.Queue), Progress: Progress{Step: s.Progress.Step + 1}}
+		for i := range s.Queue {
+			s.Queue[i].Remaining = nil
+		}
+		return l.save(ctx, v, s, nil)
+	}
+	if l.closeDebts(&s, attached, detached) {
+		return l.save(ctx, v, s, v.chunks)
+	}
+	return v, nil
 }
 
 // save saves and shows a new state. l.mu is held.
@@ -405,7 +421,7 @@ func (l *Log) Status() Status {
 	if v == nil {
 		return Status{}
 	}
-	s := Status{Queue: v.Queue, Ended: v.Ended, Chunks: len(v.chunks), Bytes: v.bytes}
+	s := Status{Queue: v.Queue, Paused: v.Paused, Ended: v.Ended, Chunks: len(v.chunks), Bytes: v.bytes}
 	if len(v.Queue) > 0 {
 		p := v.progress()
 		s.Progress = &p

@@ -2,11 +2,10 @@ package snapshot
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -37,6 +36,17 @@ func (l *Log) Order(ctx context.Context, r Request) error {
 
 func (s *state) queued(id string) bool {
 	return slices.ContainsFunc(s.Queue, func(r Request) bool { return r.ID == id })
+}
+
+// request returns a queued or finished request, but not a canceled one.
+func (s *state) request(id string) (Request, bool) {
+	if i := slices.IndexFunc(s.Queue, func(r Request) bool { return r.ID == id }); i >= 0 {
+		return s.Queue[i], true
+	}
+	if i := slices.IndexFunc(s.Ended, func(e Ended) bool { return e.Request.ID == id && !e.Cancelled }); i >= 0 {
+		return s.Ended[i].Request, true
+	}
+	return Request{}, false
 }
 
 // Cancel removes a request from the queue, or all if id is empty. Saved chunks
@@ -84,14 +94,20 @@ func (l *Log) end(ctx context.Context, v *view, which func(*Request) bool, cance
 			continue
 		}
 		e := Ended{Request: *r, Cancelled: cancelled, At: time.Now().UTC(), End: v.lastOf(r.ID)}
-		if r.ID == v.Progress.Request {
-			e.Rows, e.Tables, e.Captured = v.Progress.Rows, int(v.Progress.Done), v.Progress.Captured
-			s.Progress = Progress{Step: v.Progress.Step + 1}
+		if p, ok := v.progressOf(r.ID); ok {
+			e.Rows, e.Tables, e.Captured = p.Rows, int(p.Done), p.Captured
+		}
+		if cancelled {
+			s.Owed = s.Owed.without(func(_ string, debt *Request) bool { return debt.ID == r.ID })
 		}
 		s.Ended = append(s.Ended, e)
 	}
 	if len(s.Queue) == len(v.Queue) {
 		return nil
+	}
+	s.Paused = slices.DeleteFunc(slices.Clone(s.Paused), func(p Paused) bool { return !s.queued(p.Progress.Request) })
+	if which(&v.Queue[0]) {
+		s.resume()
 	}
 	s.forget(v.chunks)
 	l.buffer = nil
@@ -99,13 +115,22 @@ func (l *Log) end(ctx context.Context, v *view, which func(*Request) bool, cance
 	return err
 }
 
-// forget trims the ended requests. One with retained chunks stays whole, because a
-// cursor move would queue it again.
+// forget trims what only dropped chunks needed. An ended request with retained
+// chunks stays whole, because a cursor move would queue it again.
 func (s *state) forget(chunks []entry) {
+	s.Rescans = slices.DeleteFunc(slices.Clone(s.Rescans), func(r rescan) bool { return r.Before <= s.First })
+	s.Settled = maps.Clone(s.Settled)
+	maps.DeleteFunc(s.Settled, func(_ string, end int64) bool { return len(chunks) == 0 || end < chunks[0].end })
+	if s.Reached <= max(s.Base, s.Passed) {
+		s.Reached = 0
+	}
 	var kept []Ended
 	snapshots, repairs, bytes := 0, 0, 0
 	for _, e := range slices.Backward(s.Ended) {
 		keep := slices.ContainsFunc(chunks, func(c entry) bool { return c.request == e.Request.ID })
+		if !keep {
+			e.Request.Remaining = nil
+		}
 		if repair := e.Request.Repair; repair != nil {
 			if !keep {
 				e.Request.Repair = &Repair{Table: repair.Table}
@@ -114,8 +139,7 @@ func (s *state) forget(chunks []entry) {
 			repairs++
 		} else {
 			keep = keep || snapshots < keepEnded && bytes < maxEndedBytes
-			text, _ := json.Marshal(e) // it is saved as JSON too
-			snapshots, bytes = snapshots+1, bytes+len(text)
+			snapshots, bytes = snapshots+1, bytes+jsonSize(e)
 		}
 		if keep {
 			kept = append(kept, e)
@@ -172,63 +196,6 @@ func (l *Log) Ordered(ctx context.Context) (Request, bool, error) {
 		return Request{}, false, err
 	}
 	return v.Queue[0], true, nil
-}
-
-const (
-	// maxAgain bounds Progress.Again.
-	maxAgain = 1000
-
-	// ofNothing is a Progress.Of that nothing is: all is to be read again.
-	ofNothing = "-"
-)
-
-// Again durably marks tables, or all tables, for a rescan by request id,
-// because they gained rows without row events. It returns ErrEnded if id is not
-// first in the queue.
-func (l *Log) Again(ctx context.Context, id string, tables []Table, all bool) error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	v, err := l.settle(ctx)
-	if err != nil {
-		return err
-	}
-	if len(v.Queue) == 0 || v.Queue[0].ID != id {
-		return ErrEnded
-	}
-	s := v.state
-	p := v.progress()
-	p.add(tables)
-	if all || len(p.Again) > maxAgain {
-		p.Of, p.Again = ofNothing, nil
-	}
-	p.Step++
-	p.Noted++
-	s.Progress = p
-	_, err = l.save(ctx, v, s, v.chunks)
-	return err
-}
-
-// add has tables read again.
-func (p *Progress) add(tables []Table) {
-	p.Again = slices.Clone(p.Again)
-	for _, t := range tables {
-		if !slices.Contains(p.Again, t) {
-			p.Again = append(p.Again, t)
-		}
-		// The server may ignore case. If it does not, the other table restarts too.
-		matches := func(o Table) bool { return strings.EqualFold(o.Schema, t.Schema) && strings.EqualFold(o.Name, t.Name) }
-		p.Active = slices.Clone(p.Active)
-		for i, active := range slices.Backward(p.Active) {
-			if active.Table == t {
-				p.Active = slices.Delete(p.Active, i, i+1)
-			} else if matches(active.Table) {
-				p.Active[i] = TableProgress{Table: active.Table}
-			}
-		}
-		if p.Table != nil && matches(*p.Table) {
-			p.Table, p.Key, p.Last, p.Most = nil, nil, nil, nil
-		}
-	}
 }
 
 // Advance saves the active request's progress and assigns its Step. It returns

@@ -50,7 +50,8 @@ func (l *Log) dropPassed(ctx context.Context) error {
 	}
 	// If so, the cursors include every subscription that began before the last mark.
 	complete := l.subscribing != nil && !l.subscribing()
-	client, oldest, _, err := l.cursors(ctx, v.Base)
+	attached, err := l.cursors(ctx)
+	client, oldest := lowest(attached, v.Base)
 	if err != nil || client == "" {
 		return err
 	}
@@ -58,6 +59,9 @@ func (l *Log) dropPassed(ctx context.Context) error {
 		client = ""
 	}
 	l.waits.Store(&client)
+	if l.retained.Load() > 0 {
+		return nil
+	}
 	if l.passed.at.IsZero() || oldest < l.passed.ordinal {
 		l.passed, complete = mark{oldest, time.Now()}, false
 	}
@@ -68,13 +72,29 @@ func (l *Log) dropPassed(ctx context.Context) error {
 	if l.passed = (mark{oldest, time.Now()}); n == 0 {
 		return nil
 	}
+	detached, err := l.detached(ctx)
+	if err != nil {
+		return err
+	}
 	s := v.state
-	s.First += int64(n)
-	s.Passed = v.chunks[n-1].end
-	left := slices.Clone(v.chunks[n:])
-	s.forget(left)
+	left := s.drop(v.chunks, n, detached)
+	l.closeDebts(&s, attached, detached)
 	_, err = l.save(ctx, v, s, left)
 	return err
+}
+
+// drop removes the first n chunks, which all attached cursors have passed, and
+// returns the others.
+func (s *state) drop(chunks []entry, n int, detached map[string]int64) []entry {
+	if n == 0 {
+		return chunks
+	}
+	s.owe(chunks[:n], detached)
+	s.First += int64(n)
+	s.Passed = chunks[n-1].end
+	left := slices.Clone(chunks[n:])
+	s.forget(left)
+	return left
 }
 
 // sweep deletes the documents of one dropped chunk, so that Append waits briefly.
@@ -94,25 +114,41 @@ func (l *Log) sweep(ctx context.Context) (more bool, err error) {
 	return true, nil
 }
 
-// cursors returns the client and ordinal of the lowest cursor, and the highest
-// ordinal. It ignores cursors below base, which use an earlier numbering. An
-// empty client means there are no cursors.
-func (l *Log) cursors(ctx context.Context, base int64) (client string, lowest, highest int64, err error) {
+// cursors returns the ordinals of the attached cursors.
+func (l *Log) cursors(ctx context.Context) (map[string]int64, error) {
 	all, err := l.keeper.Cursors(ctx)
 	if err != nil {
-		return "", 0, 0, fmt.Errorf("snapshots: %w", err)
+		return nil, fmt.Errorf("snapshots: %w", err)
 	}
 	l.lastCursors.Store(&all)
-	for c, o := range all {
-		if o < base {
-			continue
-		}
-		if client == "" || o < lowest || o == lowest && c < client {
-			client, lowest = c, o
-		}
-		highest = max(highest, o)
+	return all, nil
+}
+
+// allCursors returns the ordinals of the attached and the detached cursors.
+func (l *Log) allCursors(ctx context.Context) (attached, detached map[string]int64, err error) {
+	if attached, err = l.cursors(ctx); err == nil {
+		detached, err = l.detached(ctx)
 	}
-	return client, lowest, highest, nil
+	return attached, detached, err
+}
+
+// lowest returns the oldest cursor, or an empty client if there is none. It
+// ignores cursors below base, which use an earlier numbering.
+func lowest(cursors map[string]int64, base int64) (client string, ordinal int64) {
+	for c, o := range cursors {
+		if o >= base && (client == "" || o < ordinal || o == ordinal && c < client) {
+			client, ordinal = c, o
+		}
+	}
+	return client, ordinal
+}
+
+// highest returns the highest ordinal, or 0.
+func highest(cursors map[string]int64) (ordinal int64) {
+	for _, o := range cursors {
+		ordinal = max(ordinal, o)
+	}
+	return ordinal
 }
 
 // passed counts the chunks that end at or before an ordinal.
@@ -141,7 +177,7 @@ func (l *Log) acknowledged(v *view, r *Request) bool {
 		return end == 0
 	}
 	for client, ordinal := range *cursors {
-		if ordinal >= v.Base && ordinal < end && (len(r.Clients) == 0 || slices.Contains(r.Clients, client)) {
+		if ordinal >= v.Base && ordinal < end && r.reaches(client) {
 			return false
 		}
 	}

@@ -26,6 +26,10 @@ const (
 	// repairs and uncompressed chunks. Format 1 is still read.
 	logFormat = 2
 
+	// extendedFormat replaces logFormat in the state while it has a field that
+	// format 2 lacks, so that earlier releases can open it at all other times.
+	extendedFormat = 3
+
 	// logDocument holds the state.
 	logDocument = "snapshot"
 
@@ -59,19 +63,37 @@ type state struct {
 	Progress Progress  `json:"progress,omitzero"` // the latest that was saved without a chunk
 	Ended    []Ended   `json:"ended,omitempty"`   // finished requests
 	Moving   *moving   `json:"moving,omitempty"`  // cursors are being moved
+
+	// Format 3 adds these fields.
+	Paused  []Paused         `json:"paused,omitempty"`
+	Rescans []rescan         `json:"rescans,omitempty"`
+	Owed    debts            `json:"owed,omitempty"`
+	Settled map[string]int64 `json:"settled,omitempty"` // by client: the End up to which Rejoin has queued the retained chunks
+	Reached int64            `json:"reached,omitempty"` // Base or Passed before Rejoin lowered them
 }
 
 // moving is the state recorded when a cursor move begins.
 type moving struct {
 	Oldest int64 `json:"oldest"` // ordinal of the oldest cursor
 	Above  int64 `json:"above"`  // moved cursors, and only those, are at or above this ordinal
+
+	Cursors map[string]int64 `json:"cursors,omitempty"` // all ordinals before the move; format 3
 }
 
 func newState() state { return state{Format: logFormat, Life: newLife(), From: 1, First: 1} }
 
 func encodeState(s *state) ([]byte, error) {
-	s.Format = logFormat
+	if s.Format = logFormat; s.extended() {
+		s.Format = extendedFormat
+	}
 	return json.Marshal(s)
+}
+
+// extended reports whether a field of format 3 is in use.
+func (s *state) extended() bool {
+	extended := func(r Request) bool { return len(r.Published)+len(r.Remaining) > 0 }
+	return len(s.Paused)+len(s.Rescans)+len(s.Owed)+len(s.Settled) > 0 || s.Reached != 0 || s.Moving != nil && len(s.Moving.Cursors) > 0 ||
+		slices.ContainsFunc(s.Queue, extended) || slices.ContainsFunc(s.Ended, func(e Ended) bool { return extended(e.Request) })
 }
 
 func decodeState(data []byte, s *state) error {
@@ -79,14 +101,19 @@ func decodeState(data []byte, s *state) error {
 		return err
 	}
 	switch {
-	case s.Format < 1 || s.Format > logFormat:
-		return fmt.Errorf("unsupported format %d, expected %d", s.Format, logFormat)
+	case s.Format < 1 || s.Format > extendedFormat:
+		return fmt.Errorf("unsupported format %d, expected at most %d", s.Format, extendedFormat)
 	case s.Life == "" || s.From < 1 || s.First < s.From || s.First-s.From > maxLeft || s.First > math.MaxInt64/2:
 		return fmt.Errorf("invalid chunk range %d to %d", s.From, s.First)
 	}
 	for i := range s.Queue {
 		if s.Queue[i].ID == "" {
 			return fmt.Errorf("request %d has no id", i+1)
+		}
+	}
+	for client, owed := range s.Owed {
+		if len(owed) == 0 {
+			return fmt.Errorf("client %q has an empty list of missed requests", client)
 		}
 	}
 	return nil

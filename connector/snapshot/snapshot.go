@@ -12,6 +12,8 @@
 package snapshot
 
 import (
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,6 +30,37 @@ type Request struct {
 	Reason  string            `json:"reason,omitempty"`  // one of the constants below
 	At      time.Time         `json:"at"`                // time of the request
 	Repair  *Repair           `json:"repair,omitempty"`  // replaces Tables and Where
+
+	// Published has the table patterns of the recipients, by client ID. A recipient
+	// without patterns takes all tables. If Clients is empty, the entry [AnyClient]
+	// stands for the subscriptions that are not listed.
+	Published map[string][]string `json:"published,omitempty"`
+
+	// Remaining is set by the Log when a cursor move queues an ended request again.
+	// It lists the recipients that still lack rows, unless all do.
+	Remaining []string `json:"remaining,omitempty"`
+}
+
+// AnyClient is a key of Request.Published.
+const AnyClient = "*"
+
+// Recipients returns the clients that get the request's next chunks. An empty list
+// means all.
+func (r *Request) Recipients() []string {
+	if len(r.Remaining) > 0 {
+		return r.Remaining
+	}
+	return r.Clients
+}
+
+func (r *Request) reaches(client string) bool {
+	return len(r.Recipients()) == 0 || slices.Contains(r.Recipients(), client)
+}
+
+// SameRows reports whether both requests select their rows in the same way.
+func (r *Request) SameRows(o *Request) bool {
+	return r.Repair == nil && o.Repair == nil && slices.Equal(r.Tables, o.Tables) && maps.Equal(r.Where, o.Where) &&
+		maps.EqualFunc(r.Published, o.Published, slices.Equal)
 }
 
 // Reasons for a request. The values are stored.

@@ -65,7 +65,7 @@ func (r *Runner) Attach(ctx context.Context, source Source) *Stream {
 	s.reset()
 	// All subscriptions receive the changes that precede the destination's first
 	// snapshot, so that snapshot can omit those rows.
-	if queue := r.Store.Status().Queue; len(queue) > 0 && queue[0].Reason == snapshot.ReasonStart && len(queue[0].Clients) == 0 {
+	if queue := r.Store.Status().Queue; len(queue) > 0 && queue[0].Reason == snapshot.ReasonStart && len(queue[0].Recipients()) == 0 {
 		s.keyless.initial = queue[0].ID
 	}
 	r.calls.handOver(source.Wake, nil)
