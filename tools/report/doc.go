@@ -2,6 +2,9 @@
 // one line per package and the output of each failed test. It ends with the
 // slowest tests, a digest of failures and data races, and the totals.
 //
-// It exits with 1 if a test failed or was skipped, or if no test ran. Tests that
+// A package that fails outside its tests counts as one failure: a goroutine leak,
+// an exit in TestMain, a panic, a timeout, a build error or a data race.
+//
+// It exits with 1 after a failure or a skipped test, or if no test ran. Tests that
 // testenv.FullOnly assigns to the full tier are only counted.
 package main

@@ -9,19 +9,19 @@ import (
 	"maps"
 	"os"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 )
 
 // event is one line of go test -json; see "go doc test2json".
 type event struct {
-	Action     string
-	Package    string
-	ImportPath string
-	Test       string
-	Output     string
-	Elapsed    float64 // seconds
+	Action      string
+	Package     string
+	ImportPath  string
+	Test        string
+	FailedBuild string // the import path that did not compile
+	Output      string
+	Elapsed     float64 // seconds
 }
 
 func main() {
@@ -36,89 +36,45 @@ func main() {
 	}
 }
 
-// said is a line that a test has written by itself: t.Log, t.Error and the like.
-var said = regexp.MustCompile(`^\s+\w+_test\.go:\d+: `)
-
-// Bounds of the digest: characters of a line, lines of a test, lines of a data race.
-const (
-	digestLine  = 400
-	digestLines = 12
-	digestRace  = 60
-)
-
-// digest collects what the end of the report repeats.
-type digest struct {
-	races  map[string][]string // by package: lines of its data races
-	inRace map[string]int      // by package: lines of the race that is being printed, 0 between races
-	failed []string
-}
-
-// output takes a line that a package's test has printed, whichever test it is ascribed to.
-func (d *digest) output(pkg, line string) {
-	if strings.Contains(line, "WARNING: DATA RACE") {
-		d.inRace[pkg] = 1
-	}
-	if n := d.inRace[pkg]; n > 0 {
-		if n <= digestRace {
-			d.races[pkg] = append(d.races[pkg], line)
-		}
-		d.inRace[pkg]++
-		if strings.HasPrefix(line, "======") {
-			d.inRace[pkg] = 0
-		}
-	}
-}
-
-// fail takes all that a failed test has printed.
-func (d *digest) fail(pkg, test, text string) {
-	d.failed = append(d.failed, fmt.Sprintf("failed: %s %s\n", pkg, test))
-	n := 0
-	for line := range strings.Lines(text) {
-		if said.MatchString(line) {
-			if n++; n > digestLines {
-				break
-			}
-			if len(line) > digestLine {
-				line = line[:digestLine] + "...\n"
-			}
-			d.failed = append(d.failed, line)
-		}
-	}
-}
-
-func (d *digest) print(out *bufio.Writer) {
-	for _, line := range d.failed {
-		out.WriteString(line)
-	}
-	for _, pkg := range slices.Sorted(maps.Keys(d.races)) {
-		fmt.Fprintf(out, "data race in the tests of %s\n%s", pkg, strings.Join(d.races[pkg], ""))
-	}
-}
-
 // fullTierSkip is the message of testenv.FullOnly.
 const fullTierSkip = "runs in make test-full"
 
 const slowestListed = 20
 
 type reporter struct {
-	out    *bufio.Writer
-	digest digest
-	output map[testID][]byte // of running tests
-	timed  []event           // results of tests and their direct subtests
+	out      *bufio.Writer
+	digest   digest
+	output   map[testID][]byte      // of running tests
+	builds   map[string][]byte      // compiler output by import path
+	packages map[string]*packageRun // that have not finished
+	timed    []event                // results of tests and their direct subtests
 
-	passed, failed, skipped, fullTier, brokenPackages int
+	unclaimedBuilds map[string]bool // failed builds that no package's result has named
+
+	passed, failed, skipped, fullTier int
+	brokenPackages                    int // also counted in failed
+}
+
+// packageRun is the state of one package's test binary.
+type packageRun struct {
+	started    bool
+	running    []string // tests without a result
+	testFailed bool
 }
 
 // testID has an empty test for the package itself.
 type testID struct{ pkg, test string }
 
 func report(in io.Reader, out *bufio.Writer) (bool, error) {
-	r := reporter{out: out, output: map[testID][]byte{}, digest: digest{races: map[string][]string{}, inRace: map[string]int{}}}
+	r := reporter{
+		out: out, output: map[testID][]byte{}, builds: map[string][]byte{}, packages: map[string]*packageRun{}, unclaimedBuilds: map[string]bool{},
+		digest: digest{races: map[string][]string{}, inRace: map[string]int{}},
+	}
 	lines := bufio.NewReader(in)
 	for {
 		line, err := lines.ReadBytes('\n')
 		var e event
-		if json.Unmarshal(line, &e) == nil {
+		if json.Unmarshal(line, &e) == nil && cmp.Or(e.Package, e.ImportPath) != "" {
 			r.handle(e)
 		} else {
 			out.Write(line)
@@ -134,11 +90,20 @@ func report(in io.Reader, out *bufio.Writer) (bool, error) {
 
 func (r *reporter) handle(e event) {
 	id := testID{e.Package, e.Test}
+	if e.Package != "" && r.packages[e.Package] == nil {
+		r.packages[e.Package] = new(packageRun)
+	}
+	p := r.packages[e.Package]
 	switch e.Action {
 	case "build-output":
 		r.out.WriteString(e.Output)
+		r.builds[e.ImportPath] = append(r.builds[e.ImportPath], e.Output...)
 	case "build-fail":
-		r.brokenPackages++
+		r.unclaimedBuilds[e.ImportPath] = true
+	case "start":
+		p.started = true
+	case "run":
+		p.running = append(p.running, e.Test)
 	case "output":
 		r.output[id] = append(r.output[id], e.Output...)
 		r.digest.output(e.Package, e.Output)
@@ -146,6 +111,8 @@ func (r *reporter) handle(e event) {
 		if e.Test == "" {
 			r.finishPackage(e)
 		} else {
+			p.running = slices.DeleteFunc(p.running, func(test string) bool { return test == e.Test })
+			p.testFailed = p.testFailed || e.Action == "fail"
 			r.finishTest(e, string(r.output[id]))
 		}
 		delete(r.output, id)
@@ -153,22 +120,62 @@ func (r *reporter) handle(e event) {
 	}
 }
 
+// actionCutOff is the result of a package whose events end early.
+const actionCutOff = "cut off"
+
 func (r *reporter) finishPackage(e event) {
-	status := "ok"
-	switch e.Action {
-	case "skip":
+	p := r.packages[e.Package]
+	delete(r.packages, e.Package)
+	if e.Action == "skip" {
 		return
-	case "fail":
+	}
+	status := "ok"
+	if raced := len(r.digest.races[e.Package]) > 0; e.Action != "pass" || raced {
 		status = "FAIL"
-		r.brokenPackages++
-		// A panic or timeout is in the output of a test that never finished.
-		for id, text := range r.output {
-			if id.pkg == e.Package {
-				r.out.Write(text)
-			}
+		text := r.takeOutput(e.Package)
+		r.out.WriteString(text)
+		reason, details := explain(text)
+		switch {
+		case e.FailedBuild != "":
+			delete(r.unclaimedBuilds, e.FailedBuild)
+			reason, details = "build failed", string(r.builds[e.FailedBuild])
+		case e.Action == actionCutOff:
+			reason = "go test ended before the package did"
+		case reason != "":
+		case p.testFailed && len(p.running) == 0: // the failed tests explain it
+		case raced:
+			reason = "data race"
+		default:
+			reason = "the test binary exited with an error"
+		}
+		if len(p.running) > 0 {
+			details = "unfinished: " + strings.Join(p.running, ", ") + "\n" + details
+		}
+		if reason != "" {
+			r.failPackage(e.Package, reason, details)
 		}
 	}
 	fmt.Fprintf(r.out, "%-4s  %-60s %7.1f s\n", status, e.Package, e.Elapsed)
+}
+
+// takeOutput returns what a package printed outside of its finished tests. A
+// panic or timeout is in the output of a test that never finished.
+func (r *reporter) takeOutput(pkg string) string {
+	var text []byte
+	for _, id := range slices.SortedFunc(maps.Keys(r.output), func(a, b testID) int { return cmp.Compare(a.test, b.test) }) {
+		if id.pkg == pkg {
+			text = append(text, r.output[id]...)
+			delete(r.output, id)
+		}
+	}
+	return string(text)
+}
+
+// failPackage counts a failure that no failed test accounts for.
+func (r *reporter) failPackage(pkg, reason, details string) {
+	r.failed++
+	r.brokenPackages++
+	r.digest.failPackage(pkg, reason, details)
 }
 
 func (r *reporter) finishTest(e event, text string) {
@@ -194,6 +201,14 @@ func (r *reporter) finishTest(e event, text string) {
 
 // summarize prints the end of the report and returns whether the run succeeded.
 func (r *reporter) summarize() bool {
+	for _, pkg := range slices.Sorted(maps.Keys(r.packages)) {
+		if r.packages[pkg].started {
+			r.finishPackage(event{Action: actionCutOff, Package: pkg})
+		}
+	}
+	for _, importPath := range slices.Sorted(maps.Keys(r.unclaimedBuilds)) {
+		r.failPackage(importPath, "build failed", string(r.builds[importPath]))
+	}
 	if len(r.timed) > 0 {
 		fmt.Fprintln(r.out, "slowest tests:")
 	}
@@ -208,6 +223,9 @@ func (r *reporter) summarize() bool {
 	if r.fullTier > 0 {
 		fmt.Fprintf(r.out, "%d more run only in make test-full\n", r.fullTier)
 	}
+	if r.brokenPackages > 0 {
+		fmt.Fprintf(r.out, "failures of a package, outside its tests: %d\n", r.brokenPackages)
+	}
 	fmt.Fprintf(r.out, "%d passed, %d failed, %d skipped\n", r.passed, r.failed, r.skipped)
-	return r.passed > 0 && r.failed+r.skipped+r.brokenPackages == 0
+	return r.passed > 0 && r.failed+r.skipped == 0
 }

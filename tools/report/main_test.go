@@ -2,6 +2,9 @@ package main
 
 import (
 	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -48,6 +51,47 @@ func TestReport(t *testing.T) {
 			}
 			if c.not != "" && strings.Contains(b.String(), c.not) {
 				t.Errorf("%q should not be in:\n%s", c.not, &b)
+			}
+		})
+	}
+}
+
+func TestPackageFailuresAreCounted(t *testing.T) {
+	says := func(test, text string) event {
+		return event{Action: "output", Package: "p", Test: test, Output: text + "\n"}
+	}
+	start, failed := event{Action: "run", Package: "p", Test: "B"}, event{Action: "fail", Package: "p"}
+	build := []event{{Action: "build-output", ImportPath: "dep", Output: "d.go:1: oops\n"}, {Action: "build-fail", ImportPath: "dep"}}
+	for name, c := range map[string]struct {
+		events []event
+		want   string
+		failed int
+	}{
+		"leak":              {[]event{says("", "PASS"), says("", "goroutines are left behind by the tests: x"), failed}, "p (goroutine leak)\n    goroutines are left", 1},
+		"exit in TestMain":  {[]event{says("", "no server"), failed}, "p (the test binary exited with an error)\n    no server", 1},
+		"panic":             {[]event{start, says("B", "panic: x"), failed}, "p (panic)\n    unfinished: B\n    panic: x", 1},
+		"timeout":           {[]event{start, says("B", "panic: test timed out after 1s"), failed}, "p (timeout)\n    unfinished: B", 1},
+		"race":              {[]event{says("", "WARNING: DATA RACE"), failed}, "p (data race)", 1},
+		"race with exit 0":  {[]event{says("", "WARNING: DATA RACE"), {Action: "pass", Package: "p"}}, "p (data race)", 1},
+		"build":             {append(build, event{Action: "fail", Package: "p", FailedBuild: "dep"}), "p (build failed)\n    d.go:1: oops", 1},
+		"build, no package": {append(build, event{Action: "pass", Package: "p"}), "dep (build failed)", 1},
+		"go test is killed": {[]event{start}, "p (go test ended before the package did)\n    unfinished: B", 1},
+		"failed test":       {[]event{start, {Action: "fail", Package: "p", Test: "B"}, failed}, "p B", 1},
+		"failure, timeout":  {[]event{{Action: "fail", Package: "p", Test: "C"}, start, says("B", "panic: test timed out"), failed}, "p (timeout)", 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var in, out bytes.Buffer
+			for _, e := range append([]event{{Action: "start", Package: "p"}, {Action: "pass", Package: "p", Test: "A"}}, c.events...) {
+				if err := json.NewEncoder(&in).Encode(e); err != nil {
+					t.Fatal(err)
+				}
+			}
+			w := bufio.NewWriter(&out)
+			ok, err := report(&in, w)
+			w.Flush()
+			total := fmt.Sprintf("1 passed, %d failed, 0 skipped\n", c.failed)
+			if ok || err != nil || !strings.Contains(out.String(), "failed: "+c.want) || !strings.HasSuffix(out.String(), total) {
+				t.Errorf("ok %v, error %v; want %q and %q in:\n%s", ok, err, c.want, total, &out)
 			}
 		})
 	}
