@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func fakeCluster(t testing.TB, opts ...kfake.Opt) *kfake.Cluster {
@@ -16,6 +17,25 @@ func fakeCluster(t testing.TB, opts ...kfake.Opt) *kfake.Cluster {
 	}
 	t.Cleanup(c.Close)
 	return c
+}
+
+// freeze makes the cluster leave the matching requests unanswered, with their
+// connections open. The channel signals such a request.
+//
+// Do not use kfake's SleepControl for this. Close wakes a sleeping control
+// function, which then locks the cluster's control mutex for a loop that no
+// longer unlocks it. Whichever goroutine needs the mutex next is leaked.
+func freeze(cl *kfake.Cluster, key kmsg.Key, matches func() bool) <-chan struct{} {
+	frozen := make(chan struct{}, 1)
+	cl.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
+		cl.KeepControl()
+		if !matches() {
+			return nil, nil, false
+		}
+		notify(frozen)
+		return nil, nil, true
+	})
+	return frozen
 }
 
 // readAll reads n records of a topic, with some patience for more.

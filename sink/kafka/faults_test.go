@@ -513,14 +513,7 @@ func TestBrokerComesLate(t *testing.T) {
 // Close does not wait for a broker that never answers.
 func TestCloseWhilePartitionsWaits(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
-	thaw, asked := make(chan struct{}), make(chan struct{}, 100)
-	defer close(thaw)
-	cl.ControlKey(int16(kmsg.Metadata), func(kmsg.Request) (kmsg.Response, error, bool) {
-		cl.KeepControl()
-		asked <- struct{}{}
-		cl.SleepControl(func() { <-thaw })
-		return nil, nil, false
-	})
+	asked := freeze(cl, kmsg.Metadata, func() bool { return true })
 	s := newSink(t, Options{Brokers: cl.ListenAddrs(), RequestTimeout: time.Hour})
 	done := make(chan error, 1)
 	go func() {
@@ -561,18 +554,7 @@ func TestFrozenLeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	old := cl.LeaderFor("shop", 0)
-	thaw := make(chan struct{})
-	defer close(thaw)
-	frozen := make(chan struct{}, 100)
-	cl.ControlKey(int16(kmsg.Produce), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		cl.KeepControl()
-		if cl.CurrentNode() != old {
-			return nil, nil, false
-		}
-		frozen <- struct{}{}
-		cl.SleepControl(func() { <-thaw })
-		return nil, errors.New("frozen"), true
-	})
+	frozen := freeze(cl, kmsg.Produce, func() bool { return cl.CurrentNode() == old })
 	publish(10, 100)
 	<-frozen
 	if err := cl.MoveTopicPartition("shop", 0, 1-old); err != nil {
