@@ -103,12 +103,14 @@ func (s *Store) take(c *conn, destination string) (*lease, error) {
 		if row.revision < seen {
 			return errors.New("the state went back in time") // retried until the monitor has recorded it
 		}
-		leases, err := readLeases(c)
-		if err != nil {
-			return err
-		}
-		if current := leases[destination]; current.owned && current.session != s.session {
-			return &meta.OwnedError{Destination: destination, Owner: current.node, Epoch: current.epoch, Since: time.Unix(current.acquiredAt, 0)}
+		if row.session != 0 && row.session != s.session {
+			owner, alive, err := liveNode(c, row.session)
+			if err != nil {
+				return err
+			}
+			if alive {
+				return &meta.OwnedError{Destination: destination, Owner: owner, Epoch: row.epoch, Since: time.Unix(row.acquiredAt, 0)}
+			}
 		}
 		if s.member() {
 			if err := requireRecovered(c, destination, *row); err != nil {

@@ -106,6 +106,10 @@ func (c *conn) setUp(leaseTimeout time.Duration) error {
 	if err != nil {
 		return err
 	}
+	// A Galera node must apply the other nodes' commits before it answers.
+	if err := c.exec("SET SESSION wsrep_sync_wait = 1"); err != nil && mysqldial.ServerCode(err) != mysql.ER_UNKNOWN_SYSTEM_VARIABLE {
+		return err
+	}
 	isolation := "READ COMMITTED" // takes no gap locks, so destinations do not block each other
 	err = c.query(func(r row) {
 		if c.server = r.text(0); r.text(1) == "STATEMENT" {

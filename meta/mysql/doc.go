@@ -16,8 +16,15 @@
 // # Lost writes
 //
 // Each acquisition and write increments the destination's revision. A process
-// that reads a lower revision than it has seen records a rollback in the lease.
-// No cluster member then gets the lease until a tool has saved the cursors again.
+// that finds a lower revision than it has seen in the locked row records a
+// rollback there. No cluster member then gets the lease until a tool has saved
+// the cursors again.
+//
+// # Stale reads
+//
+// A proxy or a cluster node can answer an unlocked read with old data. Such a
+// read never ends a lease, takes one over or records a rollback. Reads of cursors
+// and documents include the revision, and are repeated if it is too old.
 //
 // # Goroutines
 //

@@ -74,14 +74,22 @@ func (l *lease) watch() {
 	}
 }
 
-// verify ends the lease unless the database still shows it. seen is the highest
+// contradiction returns an error unless row shows this lease. seen is the highest
 // revision known before the row was read.
-func (l *lease) verify(row leaseRow, seen int64) error {
+func (l *lease) contradiction(row leaseRow, seen int64) error {
 	switch {
 	case row.revision < seen:
-		l.end(fmt.Errorf("%w: the state went back from revision %d to %d", meta.ErrFenced, seen, row.revision))
+		return fmt.Errorf("%w: the state went back from revision %d to %d", meta.ErrFenced, seen, row.revision)
 	case row.epoch != l.epoch || row.session != l.s.session:
-		l.end(fmt.Errorf("%w: the state database no longer shows the lease of epoch %d", meta.ErrFenced, l.epoch))
+		return fmt.Errorf("%w: the state database no longer shows the lease of epoch %d", meta.ErrFenced, l.epoch)
+	}
+	return nil
+}
+
+// verify ends the lease unless the locked row still shows it.
+func (l *lease) verify(locked leaseRow, seen int64) error {
+	if err := l.contradiction(locked, seen); err != nil {
+		l.end(err)
 	}
 	return l.Err()
 }

@@ -26,6 +26,18 @@ func readLeases(c *conn) (map[string]leaseRow, error) {
 	return leases, err
 }
 
+// liveNode returns the name of a session's node, unless it has expired.
+func liveNode(c *conn, session int64) (name string, alive bool, err error) {
+	const query = "SELECT node FROM {nodes} WHERE {ours} AND session = %s AND expires_at > UTC_TIMESTAMP(6)"
+	found := func(r row) { name, alive = r.text(0), true }
+	// The first read may be stale and miss a renewal. Locking at once would let a
+	// frozen process block the renewals of a healthy owner.
+	if err = c.query(found, query, session); err == nil && !alive {
+		err = c.query(found, query+" FOR UPDATE", session)
+	}
+	return name, alive, err
+}
+
 func insertLease(c *conn, destination string) error {
 	return c.exec("INSERT INTO {leases} (deployment, destination) VALUES ({deployment}, %s) ON DUPLICATE KEY UPDATE epoch = epoch", destination)
 }
@@ -33,9 +45,7 @@ func insertLease(c *conn, destination string) error {
 // updateLease locks a lease and commits what change makes of it. seen is the
 // highest revision that this process knew before it took the lock.
 func (s *Store) updateLease(c *conn, destination string, change func(row *leaseRow, seen int64) error) error {
-	s.mu.Lock()
-	seen := s.revisions[destination]
-	s.mu.Unlock()
+	seen := s.seenRevision(destination)
 	var l leaseRow
 	err := c.transaction(func() error {
 		err := c.query(func(r row) { l = scanLease(r) }, "SELECT "+leaseColumns+" FROM {leases} WHERE {ours} AND destination = %s FOR UPDATE", destination)
@@ -52,6 +62,12 @@ func (s *Store) updateLease(c *conn, destination string, change func(row *leaseR
 		s.noteRevision(destination, l.revision)
 	}
 	return err
+}
+
+func (s *Store) seenRevision(destination string) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.revisions[destination]
 }
 
 func (s *Store) noteRevision(destination string, revision int64) {

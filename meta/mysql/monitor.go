@@ -102,6 +102,11 @@ func (m *monitor) poll(c *conn, next *view) (err error) {
 	if next.leases, err = m.verifyLeases(c); err != nil {
 		return err
 	}
+	if next.leases == nil { // move nothing until the next poll
+		last := s.currentView()
+		next.leases, next.assigned = last.leases, last.assigned
+		return nil
+	}
 	if err := s.freeAbandoned(c, next.leases); err != nil {
 		return err
 	}
@@ -112,7 +117,8 @@ func (m *monitor) poll(c *conn, next *view) (err error) {
 	return err
 }
 
-// verifyLeases compares the lease table with what this process knows.
+// verifyLeases compares the lease table with what this process knows. It returns
+// nil if the table as read contradicts that, since it is outdated either way.
 func (m *monitor) verifyLeases(c *conn) (map[string]leaseRow, error) {
 	s := m.s
 	// Only what was committed before the query must appear in its result.
@@ -124,20 +130,30 @@ func (m *monitor) verifyLeases(c *conn) (map[string]leaseRow, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range held {
-		if l.verify(rows[l.destination], seen[l.destination]) == nil {
-			l.extend(m.renewed)
-		}
-	}
+	suspects := map[string]*lease{}
 	for name, revision := range seen {
 		if rows[name].revision < revision {
-			if err := s.recordRollback(c, name); err != nil {
-				return nil, err
-			}
+			suspects[name] = nil
 		}
+	}
+	for _, l := range held {
+		if l.Err() == nil && l.contradiction(rows[l.destination], seen[l.destination]) != nil {
+			suspects[l.destination] = l
+		}
+	}
+	for name, l := range suspects {
+		if err := s.recheckLease(c, name, l); err != nil {
+			return nil, err
+		}
+	}
+	for _, l := range held {
+		l.extend(m.renewed)
 	}
 	for name, row := range rows {
 		s.noteRevision(name, row.revision)
+	}
+	if len(suspects) > 0 {
+		return nil, nil
 	}
 	return rows, nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/klauspost/compress/gzip"
 
@@ -27,16 +28,16 @@ const (
 // key names a value in the state table.
 type key struct{ kind, destination, name string }
 
-const matchKey = " WHERE {ours} AND kind = %s AND destination = %s AND name = %s"
+const matchKey = "kind = %s AND destination = %s AND name = %s"
 
 func cursorKey(id meta.Identity) key { return key{cursorKind, id.Destination, id.Client} }
 
 func (k key) corrupt(cause error) error {
-	fix := "restore the state from a backup"
+	fix := "stop binlogmq, restore the state from a backup"
 	if k.kind == cursorKind {
-		fix += ", or replace the cursor with binlogmq cursor set"
+		fix += " or replace the cursor with binlogmq cursor set"
 	}
-	return errcode.StateCorrupt.Errorf("%s %s/%s in the state database is %w: %v; fix: %s", k.kind, k.destination, k.name, meta.ErrDamaged, cause, fix)
+	return errcode.StateCorrupt.Errorf("%s %s/%s in the state database is %w: %v; fix: %s, then start binlogmq again", k.kind, k.destination, k.name, meta.ErrDamaged, cause, fix)
 }
 
 // Load implements meta.Store. Like all reads, it waits for an unavailable
@@ -80,11 +81,12 @@ func (s *Store) Delete(ctx context.Context, id meta.Identity) error {
 func (s *Store) List(ctx context.Context, destination string) (ids []meta.Identity, err error) {
 	err = s.read(ctx, func(c *conn) error {
 		ids = nil
-		return c.query(func(r row) { ids = append(ids, meta.Identity{Destination: r.text(0), Client: r.text(1)}) },
-			"SELECT DISTINCT destination, name FROM {state} WHERE {ours} AND kind = %s AND (destination = %[2]s OR LENGTH(%[2]s) = 0)", cursorKind, destination)
+		return queryState(c, destination, s.seenRevision(destination),
+			func(r row) { ids = append(ids, meta.Identity{Destination: r.text(0), Client: r.text(1)}) },
+			"destination, name", "kind = %s AND (destination = %s OR LENGTH(%s) = 0)", cursorKind, destination, destination)
 	})
 	meta.SortIdentities(ids)
-	return ids, err
+	return slices.Compact(ids), err
 }
 
 // LoadDocument implements meta.Documents.
@@ -128,14 +130,34 @@ func (s *Store) read(ctx context.Context, f func(*conn) error) error {
 	return nil
 }
 
+// queryState visits the columns of the state rows that match condition, in the
+// order of their parts. The same statement reads the destination's revision, so
+// a stale answer, one from before minRevision, is an error that callers retry.
+// After a real rollback, the monitor raises the revision again.
+func queryState(c *conn, destination string, minRevision int64, visit func(row), columns, condition string, args ...any) error {
+	var revision int64
+	err := c.query(func(r row) {
+		n := len(r) - 2
+		if revision = r.number(n + 1); r.number(n) == 1 {
+			visit(r[:n])
+		}
+	}, "SELECT "+columns+", part IS NOT NULL, IFNULL((SELECT l.revision FROM {leases} l WHERE l.{ours} AND l.destination = %s), 0) "+
+		"FROM (SELECT 1) at_least_one_row LEFT JOIN {state} ON {ours} AND "+condition+" ORDER BY part", append([]any{destination}, args...)...)
+	if err == nil && revision < minRevision {
+		return fmt.Errorf("stale read of destination %s: revision %d instead of %d", destination, revision, minRevision)
+	}
+	return err
+}
+
 // get uses one statement, which sees all parts of the same version.
 func (s *Store) get(ctx context.Context, k key) ([]byte, error) {
 	var data []byte
 	var found bool
 	err := s.read(ctx, func(c *conn) error {
 		data, found = nil, false
-		return c.query(func(r row) { data, found = append(data, r[0].AsString()...), true },
-			"SELECT data FROM {state}"+matchKey+" ORDER BY part", k.kind, k.destination, k.name)
+		return queryState(c, k.destination, s.seenRevision(k.destination),
+			func(r row) { data, found = append(data, r[0].AsString()...), true },
+			"data", matchKey, k.kind, k.destination, k.name)
 	})
 	if err != nil {
 		return nil, err
@@ -158,7 +180,7 @@ func (s *Store) put(ctx context.Context, k key, data []byte) error {
 		return fmt.Errorf("%s/%s: %w", k.destination, k.name, meta.ErrFenced)
 	}
 	return l.write(ctx, func(c *conn, revision int64) error {
-		err := c.exec("DELETE FROM {state}"+matchKey, k.kind, k.destination, k.name)
+		err := c.exec("DELETE FROM {state} WHERE {ours} AND "+matchKey, k.kind, k.destination, k.name)
 		for at := 0; err == nil && at < len(data); at += partBytes {
 			err = c.exec("INSERT INTO {state} (deployment, kind, destination, name, part, revision, data) VALUES ({deployment}, %s, %s, %s, %s, %s, %s)",
 				k.kind, k.destination, k.name, at/partBytes, revision, data[at:min(at+partBytes, len(data))])

@@ -10,16 +10,26 @@ import (
 // get at-least-once delivery, so an older cursor does not harm them.
 const sinkPrefix = "sink-"
 
-// recordRollback revokes the lease of a destination that has lost writes. The
-// evidence goes into the database, or a restart would forget it.
-func (s *Store) recordRollback(c *conn, destination string) error {
+// recheckLease decides under the row lock whether a destination has lost writes
+// or held, if set, has lost its lease. A read without the lock only raises the
+// suspicion, because a proxy or a lagging cluster node can answer with old data.
+//
+// A rollback revokes the lease. The evidence goes into the database, or a restart
+// would forget it.
+func (s *Store) recheckLease(c *conn, destination string, held *lease) error {
 	if err := insertLease(c, destination); err != nil {
 		return err
 	}
 	return s.updateLease(c, destination, func(row *leaseRow, seen int64) error {
+		if held != nil {
+			_ = held.verify(*row, seen) // the holder learns the result from Lost
+		}
+		if row.revision >= seen {
+			return nil
+		}
 		s.log.Error("state went back in time", "destination", destination, "revision", row.revision, "expected_revision", seen,
 			"hint", "the state database lost writes; see "+string(errcode.StateRolledBack))
-		row.revision = max(row.revision, seen) + 1
+		row.revision = seen + 1
 		row.session, row.rollbackRevision = 0, row.revision
 		return nil
 	})
@@ -33,19 +43,19 @@ func requireRecovered(c *conn, destination string, l leaseRow) error {
 	}
 	var outdated []string
 	saved := false
-	err := c.query(func(r row) {
+	err := queryState(c, destination, l.revision, func(r row) {
 		if r.number(1) > l.rollbackRevision {
 			saved = true
 		} else if sink, ok := strings.CutPrefix(r.text(0), sinkPrefix); ok {
 			outdated = append(outdated, sink)
 		}
-	}, "SELECT name, revision FROM {state} WHERE {ours} AND kind = %s AND destination = %s AND part = 0", cursorKind, destination)
+	}, "name, revision", "kind = %s AND destination = %s AND part = 0", cursorKind, destination)
 	if err != nil || saved && len(outdated) == 0 {
 		return err
 	}
-	fix := "choose a position with `binlogmq cursor set`"
+	fix := "stop all binlogmq nodes, choose a position with `binlogmq cursor set` and start them again"
 	if len(outdated) > 0 {
-		fix = "run `binlogmq sink reset` (with GTIDs, add --reconcile) for these sinks: " + strings.Join(outdated, ", ")
+		fix = "stop all binlogmq nodes, run `binlogmq sink reset` (with GTIDs, add --reconcile) and start them again, for these sinks: " + strings.Join(outdated, ", ")
 	}
 	return errcode.StateRolledBack.Errorf("the state database has lost writes of destination %s; fix: point meta.mysql at the newest state, or %s", destination, fix)
 }
