@@ -21,7 +21,7 @@ import (
 func lockFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
-		return nil, errcode.StateAccess.Errorf("state directory: %w; fix: make it writable, or change meta.file.directory", err)
+		return nil, errcode.StateAccess.Errorf("state directory: %w; fix: make it writable, or set meta.file.directory to a writable one and move any state there", err)
 	}
 	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		defer f.Close()

@@ -55,7 +55,7 @@ func Open(dir string) (*Store, error) {
 	chown := keepOwner(dir)
 	_, missing := os.Stat(dir)
 	if err := os.MkdirAll(dir, 0o750); err != nil {
-		return nil, errcode.StateAccess.Errorf("state directory: %w; fix: make it writable, or change meta.file.directory", err)
+		return nil, errcode.StateAccess.Errorf("state directory: %w; fix: make it writable, or set meta.file.directory to a writable one and move any state there", err)
 	}
 	lock, err := lockFile(filepath.Join(dir, lockName))
 	if err != nil {
@@ -105,7 +105,7 @@ func (e *LockedError) Error() string {
 	if e.PID > 0 {
 		who = fmt.Sprintf("process %d", e.PID)
 	}
-	return errcode.StateInUse.Prefix(fmt.Sprintf("state directory %s is in use by %s; fix: stop it, or change meta.file.directory", e.Directory, who))
+	return errcode.StateInUse.Prefix(fmt.Sprintf("state directory %s is in use by %s; fix: stop that process first (another meta.file.directory would start without this state; use one only for a separate pipeline)", e.Directory, who))
 }
 
 // ErrorCode returns STATE_IN_USE.
@@ -160,7 +160,7 @@ func (s *Store) Load(_ context.Context, id meta.Identity) (*meta.Record, error) 
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("cursor file %s of %s is %w: %w; fix: restore it from a backup, or set the cursor with: binlogmq cursor set", path, id, meta.ErrDamaged, err)
+		return nil, errcode.StateCorrupt.Errorf("cursor file %s of %s is %w: %w; fix: stop binlogmq, restore the file from a backup or run binlogmq cursor set, then start binlogmq again", path, id, meta.ErrDamaged, err)
 	}
 	return r, nil
 }

@@ -431,7 +431,7 @@ func (s *Store) Load(ctx context.Context, id meta.Identity) (*meta.Record, error
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w; fix: restore it with binlogmq cursor import, or set the cursor with: binlogmq cursor set", at, id, meta.ErrDamaged, err)
+		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w; fix: stop binlogmq, run binlogmq cursor import or binlogmq cursor set, then start binlogmq again", at, id, meta.ErrDamaged, err)
 	}
 	return r, nil
 }
