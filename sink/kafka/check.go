@@ -17,6 +17,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/internal/findings"
 )
 
 const (
@@ -51,7 +52,7 @@ func (s *Sink) CheckTopics(ctx context.Context, topics ...string) []sink.Finding
 	topics = slices.Compact(topics)
 	c := &checker{s: s, ctx: ctx}
 	if !c.brokers() {
-		return c.found
+		return c.result()
 	}
 	c.producerID()
 	if c.s.commits != nil {
@@ -73,12 +74,13 @@ func (s *Sink) CheckTopics(ctx context.Context, topics ...string) []sink.Finding
 	res, err := askMetadata(ctx, s.admin, ask)
 	if err != nil {
 		c.fail(errcode.KafkaUnreachable, c.cluster(), "failed to read metadata: "+err.Error(), "")
-		return c.found
+		return c.result()
 	}
+	slices.SortFunc(res.Topics, func(a, b metadata.ResponseTopic) int { return strings.Compare(a.Name, b.Name) })
 	for i := range res.Topics {
 		c.topic(res, &res.Topics[i])
 	}
-	return c.found
+	return c.result()
 }
 
 func askMetadata(ctx context.Context, t *control, topics []string) (*metadata.Response, error) {
@@ -99,6 +101,11 @@ func (c *checker) add(severity, where, what, remedy string) {
 
 func (c *checker) fail(code errcode.Code, where, what, remedy string) {
 	c.add(sink.SeverityError, where, code.Prefix(what), remedy)
+}
+
+// result returns the findings, with one for each problem that topics share.
+func (c *checker) result() []sink.Finding {
+	return findings.Merge(c.found, "topic", func(where string) (string, bool) { return strings.CutPrefix(where, "topic ") })
 }
 
 func (c *checker) cluster() string { return "Kafka at " + strings.Join(c.s.o.Brokers, ",") }

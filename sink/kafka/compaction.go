@@ -61,7 +61,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 		var code *Error
 		switch {
 		case err != nil && !errors.As(err, &code):
-			return c.found // CheckTopics reports unreachable brokers
+			return c.result() // CheckTopics reports unreachable brokers
 		case compacts(configs):
 			c.add(sink.SeverityError, "topic "+name,
 				errcode.KafkaCompactedTopic.Prefix("the topic is compacted, so Kafka will reject or discard "+contents[name]),
@@ -72,7 +72,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 				"make sure that retention.ms is long enough for its consumers")
 		}
 	}
-	return c.found
+	return c.result()
 }
 
 // internalTopicConfigs returns the settings of the cursor and marker topics.

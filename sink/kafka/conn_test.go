@@ -309,6 +309,13 @@ func TestCheck(t *testing.T) {
 		cl.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.PolicyViolation})
 		expect(t, s.CheckTopics(ctx, "missing"), sink.SeverityError, "missing", "Policy")
 	})
+	t.Run("a shared problem is reported once", func(t *testing.T) {
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: Topics{Create: true, ReplicationFactor: 1}})
+		found := s.CheckTopics(ctx, "e", "d", "c", "b", "a")
+		if len(found) != 1 || found[0].Where != "5 topics: a, b, c and 2 more" {
+			t.Errorf("findings %+v", found)
+		}
+	})
 	t.Run("the brokers' defaults", func(t *testing.T) {
 		s := newSink(t, Options{Brokers: cl.ListenAddrs()})
 		for _, c := range []struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/internal/findings"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
@@ -29,7 +30,7 @@ func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding 
 	back, err := s.connect()
 	if err != nil {
 		c.addError(sink.SeverityError, s.opt.URL, err)
-		return c.findings
+		return c.result(namespaces)
 	}
 	defer back.close()
 	usable := map[string]bool{}
@@ -38,7 +39,7 @@ func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding 
 	}
 	if s.admin == nil {
 		c.add(sink.SeverityInfo, s.opt.URL, "without admin_url, retention, schemas and topic size limits are not checked, and partitioned topics cannot be created", "set admin_url to http://BROKER:8080")
-		return c.findings
+		return c.result(namespaces)
 	}
 	for _, ns := range namespaces {
 		usable[ns] = c.checkNamespace(ctx, ns) && usable[ns]
@@ -48,7 +49,7 @@ func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding 
 			c.checkTopic(ctx, name)
 		}
 	}
-	return c.findings
+	return c.result(namespaces)
 }
 
 // checker collects the findings of one call of Check.
@@ -62,6 +63,18 @@ type checker struct {
 
 func (c *checker) add(severity, where, what, remedy string) {
 	c.findings = append(c.findings, sink.Finding{Severity: severity, What: what, Where: where, Remedy: remedy})
+}
+
+// result returns the findings, with one for each problem that topics or
+// namespaces share.
+func (c *checker) result(namespaces []string) []sink.Finding {
+	merged := findings.Merge(c.findings, "namespace", func(where string) (string, bool) {
+		name := strings.TrimPrefix(where, c.opt.URL+" ")
+		return name, slices.Contains(namespaces, name)
+	})
+	return findings.Merge(merged, "topic", func(where string) (string, bool) {
+		return where, !strings.Contains(where, " ") && where != c.opt.URL && !slices.Contains(namespaces, where)
+	})
 }
 
 func (c *checker) addError(severity, where string, err error) {
