@@ -497,10 +497,12 @@ func (ses *session) answerError(bt *batch, a *producePartition) error {
 		if slices.ContainsFunc(bt.entries, func(e entry) bool { return e.m.Key == nil }) {
 			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key; fix: %s", err, ses.s.alterCommand(bt.l.t.name, configCleanup+"=delete"))
 		}
-	case codeTopicNotAuthorized:
-		err = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, ses.s.grantCommand(bt.l.t.name, "Write"))
+	case codeOutOfOrder, codeUnknownProducer:
+		if bt.l.seq != nil && !bt.l.draining {
+			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s", err, lostRemedy)
+		}
 	}
-	return errcode.KafkaProduceRejected.Wrap(err)
+	return ses.s.explainPartitionError(bt.l.t.name, err)
 }
 
 // putBack puts a batch that was not acknowledged back to its lane. Its bytes

@@ -51,11 +51,12 @@ var (
 )
 
 const (
-	resetRemedy     = "run `binlogmq sink reset`, which may duplicate messages sent after the cursor"
+	resetRemedy     = "stop binlogmq, run `binlogmq sink reset` (may duplicate messages sent after the cursor) and start it again"
 	restoreRemedy   = "use the binlogmq version that wrote the cursor, restore it from a backup, or " + resetRemedy
 	drainRemedy     = "run the previous configuration and version until a graceful shutdown (SIGTERM), then apply the change; or "
-	reconcileRemedy = "run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates)"
+	reconcileRemedy = "stop binlogmq, run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates) and start it again"
 	duplicateRemedy = "stop one of the two processes, or give each its own deployment name"
+	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true; otherwise " + resetRemedy
 	recreatedHint   = "earlier messages were deleted with the topic; run `binlogmq snapshot start` to publish the rows again"
 )
 
@@ -72,12 +73,17 @@ func fewPartitions(topic string, was int32, now int) error {
 		"restore the partition count, or "+resetRemedy)
 }
 
+// possiblyLost is the error for a partition that ends too early, while it may
+// still be a new leader that is catching up. Unlike refusal's, it is retried.
+func possiblyLost(v verdict) error {
+	return errcode.KafkaMessagesLost.Errorf("%w: %s; fix: wait a minute in case a new leader is catching up; then, %s", ErrLostMessages, v.why, lostRemedy)
+}
+
 // refusal returns the error for an unsuccessful search.
 func refusal(id partitionID, v verdict) error {
 	switch v.outcome {
 	case truncated:
-		return stopError(errcode.KafkaMessagesLost, id, fmt.Errorf("%w: %s", ErrLostMessages, v.why),
-			"if the topic was deleted on purpose, set kafka.topics.recreate: true; otherwise "+resetRemedy)
+		return stopError(errcode.KafkaMessagesLost, id, fmt.Errorf("%w: %s", ErrLostMessages, v.why), lostRemedy)
 	case superseded:
 		return stopError(errcode.KafkaFenced, id, fmt.Errorf("%w: %s", ErrSuperseded, v.why), duplicateRemedy)
 	}

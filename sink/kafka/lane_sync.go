@@ -269,7 +269,7 @@ func (l *lane) apply(v verdict, end int64, searchErr error) ([]entry, error) {
 	case searchErr != nil:
 		l.withState(func(p *partitionState) { p.advance(v) })
 	case v.outcome == truncated && !l.stuck():
-		return nil, fmt.Errorf("%w: %s", ErrLostMessages, v.why)
+		return nil, possiblyLost(v)
 	case v.outcome != found:
 		return nil, refusal(l.id(), v)
 	default:
@@ -354,7 +354,7 @@ func (l *lane) retrySearch(ctx context.Context, err error) {
 	case !l.pending(): // the search got far enough to complete every message
 		l.trouble(nil)
 	case ctx.Err() == nil && l.ses.err == nil:
-		err = topicError(l.t.name, fmt.Errorf("synchronize partition %d: %w", l.partition, err))
+		err = l.ses.s.explainPartitionError(l.t.name, topicError(l.t.name, fmt.Errorf("synchronize partition %d: %w", l.partition, err)))
 		l.trouble(err)
 		l.ses.retries.Add(1)
 		l.pause(l.attempts.next())

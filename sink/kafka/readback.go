@@ -69,7 +69,7 @@ func (l *partitionLog) begin(from sink.From) (int64, error) {
 	}
 	state, err := parseState(from.State)
 	if err != nil {
-		return 0, stopError(errcode.KafkaStateInvalid, partitionID{l.topic, l.partition}, err, "run `binlogmq sink reset --reconcile --since begin`, which reads the topics from the start")
+		return 0, stopError(errcode.KafkaStateInvalid, partitionID{l.topic, l.partition}, err, "stop binlogmq, run `binlogmq sink reset --reconcile --since begin` (reads the topics from the start) and start it again")
 	}
 	end, err := l.offset(latestOffset)
 	if err != nil {

@@ -2,7 +2,6 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -117,7 +116,7 @@ func (s *Sink) countStored(ctx context.Context, searches map[partitionID]search)
 		case v.outcome == found:
 			stored[id] = v.count
 		case v.outcome == truncated && time.Since(since) < s.o.disagreeAfter:
-			return topicError(id.topic, errors.New(v.why))
+			return errcode.KafkaMessagesLost.Wrap(topicError(id.topic, fmt.Errorf("partition %d: %w", id.partition, possiblyLost(v))))
 		default:
 			return refusal(id, v)
 		}
@@ -134,7 +133,7 @@ func (s *Sink) countStored(ctx context.Context, searches map[partitionID]search)
 			}
 			if len(missing) > 0 {
 				if misses++; misses < goneAfter {
-					return topicError(missing[0], &Error{Code: codeUnknownTopic})
+					return s.deletedTopicError(missing[0])
 				}
 				s.o.Logger.Warn("kafka: previously used topics no longer exist", "topics", strings.Join(missing, " "))
 				for _, name := range missing {

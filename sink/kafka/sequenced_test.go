@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -627,4 +628,46 @@ func FuzzFetch(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestRecreatedTopicIsExplainedFromTheStart(t *testing.T) {
+	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
+	s := newSequenced(t, Options{Brokers: cl.ListenAddrs(), disagreeAfter: time.Hour}, nil, sink.Same)
+	ctx := ctxFor(t, patience)
+	var f fates
+	publish := func(first int) {
+		if _, err := s.Publish(ctx, numbered(&f, "shop", 1, first, 5)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// await checks every error that the status shows on the way to code.
+	await := func(code errcode.Code) {
+		for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+			err := s.Status().Err
+			if err != nil && (!strings.HasPrefix(err.Error(), "[KAFKA_") || !strings.Contains(err.Error(), "; fix: ")) {
+				t.Fatalf("no code or fix: %v", err)
+			}
+			if errcode.Of(err) == code {
+				return
+			}
+		}
+		t.Fatalf("no %s: %v", code, s.Status().Err)
+	}
+	publish(0)
+	if err := s.Flush(ctx); err != nil {
+		t.Fatal(err)
+	}
+	withAdmin(t, cl.ListenAddrs(), func(ctx context.Context, c *kadm.Client) error {
+		_, err := c.DeleteTopic(ctx, "shop")
+		return err
+	})
+	publish(5)
+	await(errcode.KafkaTopicDeleted)
+	if err := cl.CreateTopic("shop", 1, nil); err != nil {
+		t.Fatal(err)
+	}
+	await(errcode.KafkaMessagesLost)
+	if _, errs := f.count(); len(errs) > 0 {
+		t.Errorf("the sink stopped before its time: %v", errs)
+	}
 }

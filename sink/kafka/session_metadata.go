@@ -166,7 +166,7 @@ func (ses *session) assign(res *metadata.Response) (deleted []*topic, unresolved
 		// For example the topic of a dropped table. It matters again with its next message.
 		case mt.ErrorCode == codeUnknownTopic:
 			deleted = append(deleted, t.t)
-			unresolved = ses.s.deletedTopicError(t.t)
+			unresolved = ses.s.deletedTopicError(t.t.name)
 		case retriable(mt.ErrorCode):
 			unresolved = ses.s.topicCodeError(mt.Name, mt.ErrorCode)
 		default:

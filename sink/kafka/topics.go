@@ -171,12 +171,34 @@ func (s *Sink) topicCodeError(name string, code int16) error {
 	return err
 }
 
-func (s *Sink) deletedTopicError(t *topic) error {
-	err := topicError(t.name, &Error{Code: codeUnknownTopic})
-	if s.o.Topics.Recreate || s.isCursorTopic(t.name) {
-		return err
+func (s *Sink) deletedTopicError(name string) error {
+	return errcode.KafkaTopicDeleted.Errorf("%w: it was deleted while in use; fix: %s", topicError(name, &Error{Code: codeUnknownTopic}), s.deletedRemedy(name))
+}
+
+func (s *Sink) deletedRemedy(name string) string {
+	switch {
+	case s.isCursorTopic(name):
+		return "compare the topics with the source, then " + resetRemedy
+	case s.o.Topics.Recreate:
+		return "wait for the sink to create it again"
 	}
-	return errcode.KafkaTopicDeleted.Errorf("%w: it was deleted while in use; fix: set kafka.topics.recreate: true, or exclude its tables from the sink", err)
+	return "set kafka.topics.recreate: true, or exclude its tables from the sink"
+}
+
+// explainPartitionError gives a code and a fix to an error of a partition in use.
+func (s *Sink) explainPartitionError(topic string, err error) error {
+	_, fromBroker := errors.AsType[*Error](err)
+	switch {
+	case errcode.Of(err) != "":
+		return errcode.Of(err).Wrap(err) // moves the code to the front
+	case hasCode(err, codeUnknownTopic):
+		return errcode.KafkaTopicDeleted.Errorf("%w: the topic was deleted, unless the partition is moving; fix: if this persists, %s", err, s.deletedRemedy(topic))
+	case hasCode(err, codeTopicNotAuthorized):
+		return errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, s.grantCommand(topic, "Write"))
+	case fromBroker || errors.Is(err, errLogMoves):
+		return errcode.KafkaProduceRejected.Errorf("%w; fix: if this persists, check the broker's log", err)
+	}
+	return errcode.KafkaUnreachable.Errorf("%w; fix: if this persists, check the broker and the network", err)
 }
 
 // trackedPartitions returns a topic's partition count in the saved state, or 0.

@@ -100,5 +100,5 @@ func newerGeneration(there, saved int64) error {
 
 func (s *Sink) cursorBehind(committed, acked mark) error {
 	return stopError(errcode.KafkaCommitLost, partitionID{s.cursorTopic(), 0}, fmt.Errorf("%w: sequence %d instead of %d", ErrCursorBehind, committed.sequence, acked.sequence),
-		"compare the topics with the source and run `binlogmq cursor set` to where they end, or "+resetRemedy)
+		"stop binlogmq, compare the topics with the source, run `binlogmq cursor set` to where they end (or `binlogmq sink reset` to accept the loss) and start it again")
 }

@@ -119,5 +119,5 @@ func (t *transactor) findHanging(stalls map[partitionID]stall) (hanging []partit
 
 func (s *Sink) hanging(topic string, partition int32, why error) error {
 	return stopError(errcode.KafkaTransactionHanging, partitionID{topic, partition}, fmt.Errorf("%w: %w", ErrHanging, why),
-		"run `"+s.command("kafka-transactions.sh", "find-hanging --broker-id N")+"`, then `kafka-transactions.sh abort`; aborting drops confirmed rows, so move the cursor before them")
+		"run `"+s.command("kafka-transactions.sh", "find-hanging --broker-id N")+"`, then `kafka-transactions.sh abort`; aborting drops confirmed rows, so stop binlogmq, move the cursor before them with `binlogmq cursor set` and start it again")
 }

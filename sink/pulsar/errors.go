@@ -56,7 +56,7 @@ var (
 )
 
 const (
-	resetFix     = "run `binlogmq sink reset`, which may duplicate messages after the cursor"
+	resetFix     = "stop binlogmq, run `binlogmq sink reset` (may duplicate messages after the cursor) and start it again"
 	topicSizeFix = "raise the topic's limit (pulsar-admin topicPolicies set-max-message-size) or the broker's maxMessageSize"
 	gapFix       = "raise or remove the topic's maxMessageSize policy, then publish to another topic or under another deployment name"
 	schemaFix    = "use codec: avro, or run pulsar-admin namespaces set-schema-validation-enforce --disable NAMESPACE, or delete the topic's schema"
