@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -17,43 +18,66 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-// catalog answers from information_schema over a connection of its own, which
-// it opens when it is first asked.
-type catalog struct {
-	ctx  context.Context
-	c    *Connector
-	addr string
-	sv   *server
-	s    *session
+// catalogOptions configures a Catalog.
+type catalogOptions struct {
+	Server   *server
+	Address  string // of Server, for messages
+	Dial     func(context.Context) (*session, error)
+	End      func(context.Context, *session) (event.Position, error) // returns the end of the binlog
+	Captured *tablefilter.Filter
+	Narrowed func(ddl.Name) bool // reports whether column rules apply to a table
+	Logger   *slog.Logger
+
+	// Warned limits the warnings about ambiguous ENUM or SET values to one per
+	// column. If it is nil, there are none.
+	Warned *onces
 }
 
+// catalog reads the definitions of one server. Methods without a session
+// argument use a connection of its own, which it opens at their first call. It
+// is not safe for concurrent use.
+type catalog struct {
+	ctx context.Context
+	opt catalogOptions
+	sv  *server
+	s   *session
+}
+
+// newCatalog returns a Catalog whose queries end with ctx.
+func newCatalog(ctx context.Context, opt catalogOptions) *catalog {
+	return &catalog{ctx: ctx, opt: opt, sv: opt.Server}
+}
+
+// close closes the Catalog's own connection.
 func (k *catalog) close() { k.s.close() }
 
-// open runs a statement that opens a table and so waits for its locks. Other
+// queryLocking runs a statement that opens a table and so waits for its locks. Other
 // queries keep the server's lock timeout, because old servers omit tables from
 // information_schema when the wait times out.
-func (k *catalog) open(s *session, sql string) (result, error) {
-	if _, err := s.query(k.ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
+func (s *session) queryLocking(ctx context.Context, sql string) (result, error) {
+	if _, err := s.query(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
 		return result{}, err
 	}
-	r, err := s.query(k.ctx, sql)
+	r, err := s.query(ctx, sql)
 	if err != nil && serverCode(err) == 0 {
 		return r, err
 	}
-	if _, e := s.query(k.ctx, "SET SESSION lock_wait_timeout=DEFAULT"); e != nil {
+	if _, e := s.query(ctx, "SET SESSION lock_wait_timeout=DEFAULT"); e != nil {
 		return r, e
 	}
 	return r, err
 }
 
-// ask calls f with a session; once more on a fresh one if the idle connection may have been cut.
+// ask calls f with the own session. It retries once on a new one, because the
+// server may have closed an idle connection.
 func (k *catalog) ask(f func(*session) error) error {
 	for first := true; ; first = false {
 		fresh := k.s == nil
 		if fresh {
-			s, err := k.c.dial(k.ctx, k.addr)
+			s, err := k.opt.Dial(k.ctx)
 			if err != nil {
 				return err
 			}
@@ -73,12 +97,12 @@ func (k *catalog) ask(f func(*session) error) error {
 // that neither delay the position nor lock the table in the meantime.
 const settle = 500 * time.Millisecond
 
-// readTimeout bounds a question to information_schema. Old servers open every table to answer it.
+// readTimeout bounds a query of information_schema. Old servers open every table to answer it.
 const readTimeout = 10 * time.Minute
 
 // position returns the end of the binlog.
 func (k *catalog) position(s *session, hideGTIDs bool) (event.Position, error) {
-	pos, err := k.c.latest(k.ctx, s, k.sv)
+	pos, err := k.opt.End(k.ctx, s)
 	if hideGTIDs {
 		pos.GTIDs = event.GTIDSet{}
 	}
@@ -96,7 +120,7 @@ const (
 
 // tables reads the definitions in the schemas that scope selects, or only that of
 // table, and returns a binlog position at which all of them are valid. It reads
-// again what concurrent DDL changed. Tables that never hold still are omitted.
+// again what concurrent DDL changed. Tables that keep changing are omitted.
 func (k *catalog) tables(hideGTIDs bool, scope func(string) bool, table *ddl.Name, touched changeScanner) (map[ddl.Name]*ddl.Table, event.Position, error) {
 	set := k.newDefinitionSet()
 	var stale map[ddl.Name]bool // nil: everything
@@ -135,10 +159,10 @@ func (k *catalog) tables(hideGTIDs bool, scope func(string) bool, table *ddl.Nam
 		if relevant(changed, scope, table); len(changed) == 0 {
 			return set.all, after, nil
 		}
-		k.c.log.Debug("table definitions changed while being read", "changed", len(changed), "attempt", try)
+		k.opt.Logger.Debug("table definitions changed while being read", "changed", len(changed), "attempt", try)
 		switch {
 		case table != nil && try == maxTableReads:
-			return nil, after, fmt.Errorf("%s: table %s is altered faster than its definition can be read", k.addr, table)
+			return nil, after, fmt.Errorf("%s: table %s is altered faster than its definition can be read", k.opt.Address, table)
 		case table != nil:
 		case try == maxTableReads || try >= maxCatalogReads && !fewTables(changed):
 			without(set.all, changed)
@@ -167,7 +191,7 @@ func (k *catalog) awaitDDL(s *session, names map[ddl.Name]bool) error {
 		return retry.Sleep(k.ctx, settle)
 	}
 	for n := range names {
-		_, err := k.open(s, "SHOW CREATE TABLE "+tableName(n))
+		_, err := s.queryLocking(k.ctx, "SHOW CREATE TABLE "+tableName(n))
 		switch code := serverCode(err); {
 		case err == nil, code == mysql.ER_NO_SUCH_TABLE:
 		case code == 0:
@@ -317,11 +341,40 @@ func (k *catalog) readTables(s *session, in string, orderAll bool, set *definiti
 // owned returns a field as a string that does not keep the result in memory.
 func (r result) owned(row, col int) string { return strings.Clone(r.text(row, col)) }
 
-// refused reports whether the server says that a table is not there or may not be looked at.
+// refused reports whether the server says that a table does not exist or that access is denied.
 func refused(err error) bool {
 	switch serverCode(err) {
 	case mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR, mysql.ER_NO_SUCH_TABLE, mysql.ER_BAD_DB_ERROR:
 		return true
 	}
 	return false
+}
+
+// databases lists the databases at a binlog position. visible holds the LIKE
+// patterns for which the account's grants make the list complete.
+func (k *catalog) databases(hideGTIDs bool) (databases, visible []string, at event.Position, err error) {
+	err = k.ask(func(s *session) error {
+		databases, visible = nil, nil
+		grants, err := s.tablePrivileges(k.ctx, k.sv)
+		if serverCode(err) != 0 {
+			return nil // without SHOW GRANTS, the list proves nothing
+		}
+		if err != nil {
+			return err
+		}
+		for _, r := range slices.Concat(grants.granted, k.opt.Captured.Ranges(), []tablefilter.Range{tablefilter.LikeSchema("%")}) {
+			if pattern := r.SchemaLike(); grants.sees(tablefilter.LikeSchema(pattern)) && !slices.Contains(visible, pattern) {
+				visible = append(visible, pattern)
+			}
+		}
+		err = s.each(k.ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA", func(name string) bool {
+			databases = append(databases, name)
+			return true
+		})
+		if err == nil {
+			at, err = k.position(s, hideGTIDs)
+		}
+		return err
+	})
+	return databases, visible, at, err
 }

@@ -92,7 +92,7 @@ func (k *catalog) json(s *session, where string, tables map[ddl.Name]*ddl.Table)
 	}
 	for n := range renamed {
 		t := tables[n]
-		r, err := k.open(s, "SHOW CREATE TABLE "+snapshot.Quote(n.Schema)+"."+snapshot.Quote(n.Table))
+		r, err := s.queryLocking(k.ctx, "SHOW CREATE TABLE "+snapshot.Quote(n.Schema)+"."+snapshot.Quote(n.Table))
 		switch {
 		case err != nil && (serverCode(err) == 0 || tableread.Transient(err) && !refused(err)): // a retry may succeed
 			return err

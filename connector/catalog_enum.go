@@ -87,7 +87,7 @@ func (k *catalog) resolve(s *session, d *doubt, c *ddl.Column) error {
 			}
 			numbers[i] = fmt.Sprintf("SELECT %d i,CAST(%d AS UNSIGNED) n", at+1, stored) // else a DECIMAL, which has no room for the last of 64
 		}
-		r, err := k.open(s, fmt.Sprintf("WITH RECURSIVE r(i,l) AS (SELECT 0,t.%s FROM (SELECT 1) d LEFT JOIN %s.%s t ON FALSE UNION ALL SELECT k.i,k.n FROM r JOIN (%s) k ON r.i=0) SELECT i,%s FROM r WHERE i>0",
+		r, err := s.queryLocking(k.ctx, fmt.Sprintf("WITH RECURSIVE r(i,l) AS (SELECT 0,t.%s FROM (SELECT 1) d LEFT JOIN %s.%s t ON FALSE UNION ALL SELECT k.i,k.n FROM r JOIN (%s) k ON r.i=0) SELECT i,%s FROM r WHERE i>0",
 			name, snapshot.Quote(d.table.Schema), snapshot.Quote(d.table.Table), strings.Join(numbers, " UNION ALL "), shown))
 		if err != nil {
 			if serverCode(err) == 0 || tableread.Transient(err) && !refused(err) { // a retry may succeed
@@ -112,7 +112,7 @@ const sampledRows = 50_000
 // sampleValues reads the remaining ambiguous values from the table's first rows.
 // It is the only way on MySQL up to 8.4, whose CTEs do not keep an ENUM's type.
 func (k *catalog) sampleValues(s *session, d *doubt, c *ddl.Column) error {
-	if len(d.labels) == 0 || !k.c.tables(k.sv).Match(d.table.Schema, d.table.Table) {
+	if len(d.labels) == 0 || !k.opt.Captured.Match(d.table.Schema, d.table.Table) {
 		return nil
 	}
 	column := snapshot.Quote(c.Name)
@@ -120,7 +120,7 @@ func (k *catalog) sampleValues(s *session, d *doubt, c *ddl.Column) error {
 	if ofBytes(c) {
 		text = column
 	}
-	r, err := k.open(s, fmt.Sprintf("SELECT DISTINCT n, v FROM (SELECT %s|0 n, HEX(%s) v FROM %s LIMIT %d) sample WHERE n<>0 LIMIT 1000",
+	r, err := s.queryLocking(k.ctx, fmt.Sprintf("SELECT DISTINCT n, v FROM (SELECT %s|0 n, HEX(%s) v FROM %s LIMIT %d) sample WHERE n<>0 LIMIT 1000",
 		column, text, tableName(d.table), sampledRows))
 	if err != nil && (serverCode(err) == 0 || tableread.Transient(err) && !refused(err)) {
 		return err
@@ -156,18 +156,18 @@ const maxDoubted = 1000
 // warnAmbiguous warns once per column. A question mark is usually literal, so it
 // does not stop the stream.
 func (k *catalog) warnAmbiguous(d *doubt, c *ddl.Column) {
-	if k.sv.vars["binlog_row_metadata"] == "FULL" && k.c.snapshots == nil || !k.c.tables(k.sv).Match(d.table.Schema, d.table.Table) {
-		return // the binlog has the values, or the table is not captured
+	if k.opt.Warned == nil || !k.opt.Captured.Match(d.table.Schema, d.table.Table) {
+		return
 	}
 	column := d.table.String() + "." + c.Name
-	if !k.c.doubted.first(column) {
+	if !k.opt.Warned.first(column) {
 		return
 	}
 	var list []string
-	for _, at := range d.labels[:min(len(d.labels), mostNamed)] {
+	for _, at := range d.labels[:min(len(d.labels), 10)] {
 		list = append(list, c.Members[at])
 	}
-	k.c.log.Warn("ambiguous question mark in ENUM or SET values", "column", column, "values", list,
+	k.opt.Logger.Warn("ambiguous question mark in ENUM or SET values", "column", column, "values", list,
 		"hint", "they are published as shown; if ? stands for another character, set binlog_row_metadata=FULL, grant SELECT on the table, or rename the values")
 }
 

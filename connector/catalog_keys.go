@@ -124,7 +124,7 @@ func isRowEnd(t *ddl.Table, column string) bool {
 // orderKeys sorts unique keys into the server's order, which only SHOW INDEX
 // guarantees. They stay unordered if the table is gone or access is denied.
 func (k *catalog) orderKeys(s *session, n ddl.Name, keys *ddl.Keys) error {
-	r, err := k.open(s, "SHOW INDEX FROM "+tableName(n))
+	r, err := s.queryLocking(k.ctx, "SHOW INDEX FROM "+tableName(n))
 	if refused(err) {
 		return nil
 	}

@@ -1,10 +1,10 @@
 package connector
 
 import (
-	"context"
 	"fmt"
 	"maps"
 
+	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/connector/schema"
@@ -34,7 +34,7 @@ type definitionSet struct {
 }
 
 func (k *catalog) newDefinitionSet() *definitionSet {
-	return &definitionSet{all: map[ddl.Name]*ddl.Table{}, captured: k.c.tables(k.sv), canLogNames: k.sv.vars["binlog_row_metadata"] != ""}
+	return &definitionSet{all: map[ddl.Name]*ddl.Table{}, captured: k.opt.Captured, canLogNames: k.sv.vars["binlog_row_metadata"] != ""}
 }
 
 func (d *definitionSet) needs(n ddl.Name) bool {
@@ -83,16 +83,14 @@ func (d *definitionSet) tooLarge(what string) error {
 	if d.canLogNames {
 		remedy += ", or set binlog_row_metadata=FULL on the source"
 	}
-	return &StopError{Code: string(errcode.SchemaHistoryTooLarge), What: what, Remedy: remedy, Err: schema.ErrTooLarge}
+	return &binlog.StopError{Code: string(errcode.SchemaHistoryTooLarge), What: what, Remedy: remedy, Err: schema.ErrTooLarge}
 }
 
-// schemaLimit reads the definitions as a first start does. It returns a
-// StopError that wraps schema.ErrTooLarge if they do not fit the history.
-func (c *Connector) schemaLimit(ctx context.Context, s *session, sv *server) error {
-	k := &catalog{ctx: ctx, c: c, addr: s.addr, sv: sv}
-	defer k.close()
+// checkSize reads the definitions as a first start does. It returns a StopError
+// that wraps schema.ErrTooLarge if they do not fit the history.
+func (k *catalog) checkSize() error {
 	return k.ask(func(s *session) error {
-		_, err := k.read(s, c.tables(sv).MatchSchema, nil)
+		_, err := k.read(s, k.opt.Captured.MatchSchema, nil)
 		return err
 	})
 }

@@ -29,7 +29,7 @@ func (c *Connector) Unchanged(ctx context.Context, from, to event.Position, matc
 		return false, err
 	}
 	defer s.interruptOn(ctx)()
-	if err := s.requestBinlog(sv, id, at, flagNonBlocking|flagAnnotateOrHeartbeatV2); err != nil {
+	if err := requestBinlog(s, sv, id, at, flagNonBlocking|flagAnnotateOrHeartbeatV2); err != nil {
 		return false, err
 	}
 	changed := false

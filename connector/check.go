@@ -157,6 +157,7 @@ func (k *checker) replicationPrivileges(ctx context.Context) {
 	}
 }
 
+// denied reports whether the server rejected a statement for lack of a privilege.
 func denied(err error) bool {
 	switch serverCode(err) {
 	case mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR, mysql.ER_ACCESS_DENIED_ERROR, mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_COLUMNACCESS_DENIED_ERROR:

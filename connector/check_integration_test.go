@@ -92,7 +92,7 @@ func TestOldServersNeverSeeTheReplicaListUsed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := old.register(c.identity(checkSlot)); err != nil {
+			if err := register(old, c.identity(checkSlot)); err != nil {
 				t.Fatal(err)
 			}
 			old.close()
@@ -115,7 +115,7 @@ func TestNewServersDropAnOrphanedRegistration(t *testing.T) {
 			if err != nil || !sv.hasSafeReplicaList() {
 				t.Fatal(sv, err)
 			}
-			if err := session.register(c.identity(0)); err != nil {
+			if err := register(session, c.identity(0)); err != nil {
 				t.Fatal(err)
 			}
 			session.close()

@@ -53,7 +53,9 @@ func (k *checker) historySize(ctx context.Context) error {
 	if k.c.opt.SchemaFrom == schema.FromLog {
 		return nil
 	}
-	err := k.c.schemaLimit(ctx, k.s, k.sv)
+	cat := k.c.openCatalog(ctx, k.addr, k.sv)
+	defer cat.close()
+	err := cat.checkSize()
 	if !errors.Is(err, schema.ErrTooLarge) {
 		return err
 	}

@@ -195,7 +195,7 @@ func (k *catalog) columnGranted(s *session, tables map[ddl.Name]*ddl.Table) (_ m
 	var privileges *tablePrivileges
 	partial := map[ddl.Name]bool{}
 	for n := range tables {
-		if !k.c.narrows(k.sv.table(n)) {
+		if !k.opt.Narrowed(n) {
 			continue
 		}
 		if privileges == nil {

@@ -288,7 +288,7 @@ func TestStatementsFollowed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cat := &catalog{ctx: ctx, c: c, addr: s.Addr, sv: sv}
+			cat := c.openCatalog(ctx, s.Addr, sv)
 			defer cat.close()
 			sql := s.Connect(db)
 			defer func() { _ = sql.Close() }()

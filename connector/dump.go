@@ -102,17 +102,17 @@ func (c *Connector) dump(ctx context.Context, s *session, sv *server, id identit
 	if err := c.prepareDump(ctx, s, sv, id, pos); err != nil {
 		return err
 	}
-	nc := s.conn.Conn.Conn
+	nc := s.netConn()
 	_ = nc.SetDeadline(time.Now().Add(c.opt.DialTimeout))
 	defer func() { _ = nc.SetWriteDeadline(time.Time{}) }()
 	if sv.hasSafeReplicaList() {
-		if err := s.register(id); err != nil {
+		if err := register(s, id); err != nil {
 			return fmt.Errorf("%s: %w: %w", s.addr, errRegister, err)
 		}
 	}
 	c.log.Debug("requesting binlog", "address", s.addr, "server_id", id.serverID, "registered", sv.hasSafeReplicaList(),
 		"file", pos.File, "offset", pos.Offset, "gtids", pos.GTIDs.String())
-	return s.requestBinlog(sv, id, pos, flagAnnotateOrHeartbeatV2)
+	return requestBinlog(s, sv, id, pos, flagAnnotateOrHeartbeatV2)
 }
 
 // probeDump returns the error, if any, with which the server rejects a dump
@@ -128,7 +128,7 @@ func (c *Connector) probeDump(ctx context.Context, addr string, sv *server, id i
 		return err
 	}
 	defer s.interruptOn(ctx)()
-	if err := s.requestBinlog(sv, id, pos, flagNonBlocking); err != nil {
+	if err := requestBinlog(s, sv, id, pos, flagNonBlocking); err != nil {
 		return err
 	}
 	for stream := c.stream(ctx, s, nil); ; {
@@ -139,7 +139,7 @@ func (c *Connector) probeDump(ctx context.Context, addr string, sv *server, id i
 }
 
 // requestBinlog sends the dump command.
-func (s *session) requestBinlog(sv *server, id identity, pos event.Position, flags uint16) error {
+func requestBinlog(s *session, sv *server, id identity, pos event.Position, flags uint16) error {
 	s.conn.ResetSequence()
 	var cmd []byte
 	if sv.mariaDB || pos.GTIDs.IsEmpty() {
@@ -179,9 +179,9 @@ const flagNonBlocking = 0x01
 // LogPos is 0) and MySQL's USE_HEARTBEAT_EVENT_V2 (its offsets have 64 bits).
 const flagAnnotateOrHeartbeatV2 = 0x02
 
-// register announces us as a replica: SHOW REPLICAS lists us then. The user
-// and the password that the command has room for stay empty: every user with REPLICATION SLAVE could read them.
-func (s *session) register(id identity) error {
+// register adds us to SHOW REPLICAS. The command's user and password stay empty,
+// because every account with REPLICATION SLAVE could read them.
+func register(s *session, id identity) error {
 	cmd := append(make([]byte, 4, 128), mysql.COM_REGISTER_SLAVE)
 	cmd = binary.LittleEndian.AppendUint32(cmd, id.serverID)
 	cmd = append(cmd, byte(len(id.host)))
@@ -204,7 +204,7 @@ func (c *Connector) stream(ctx context.Context, s *session, n *counter) *binlog.
 }
 
 func (c *Connector) guard(ctx context.Context, s *session, n *counter) *readGuard {
-	return &readGuard{nc: s.conn.Conn.Conn, timeout: c.opt.ReadTimeout, ctx: ctx, n: n}
+	return &readGuard{nc: s.netConn(), timeout: c.opt.ReadTimeout, ctx: ctx, n: n}
 }
 
 func (c *Connector) framed(g *readGuard) *binlog.Stream {

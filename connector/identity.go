@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -47,35 +46,6 @@ func (c *Connector) identity(slot int) identity {
 	host := "binlogmq-" + c.opt.Destination + "@" + c.host
 	return identity{slot: slot, serverID: n, uuid: event.FormatUUID(id), host: host[:min(len(host), 60)]}
 }
-
-// slots numbers the concurrent readers of a Connector.
-type slots struct {
-	mu   sync.Mutex
-	used []bool
-}
-
-func (s *slots) take() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for i, u := range s.used {
-		if !u {
-			s.used[i] = true
-			return i
-		}
-	}
-	s.used = append(s.used, true)
-	return len(s.used) - 1
-}
-
-func (s *slots) release(i int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.used[i] = false
-}
-
-// checkSlot offsets the slots of checks, so that a check never evicts the
-// connection of a running process.
-const checkSlot = 1 << 18
 
 // hasSafeReplicaList reports whether the server is known to remove a replica's
 // registration whenever its connection ends.

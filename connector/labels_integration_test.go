@@ -29,7 +29,7 @@ func TestDoubtfulLabels(t *testing.T) {
 			}
 			defer session.close()
 			sv.vars["binlog_row_metadata"] = "MINIMAL"
-			k := &catalog{ctx: t.Context(), c: c, addr: s.Addr, sv: sv}
+			k := c.openCatalog(t.Context(), s.Addr, sv)
 			name := sv.ddl().Fold(ddl.Name{Schema: db, Table: "t"})
 			for range 2 {
 				all, err := k.read(session, func(schema string) bool { return schema == db }, nil)

@@ -10,9 +10,6 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// lookbackSlot is added to a reader's slot for its lookback connection.
-const lookbackSlot = 1 << 20
-
 // lookbackBytes is how much earlier binlog a lookback covers, rounded up to
 // whole files. Reading all retained files could stall the stream for hours.
 const lookbackBytes = 1 << 30

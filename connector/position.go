@@ -207,7 +207,8 @@ func (c *Connector) holds(ctx context.Context, s *session, sv *server, pos *even
 	return err == nil, err
 }
 
-// done returns what a server has done, and what of a set that is to be compared with.
+// done returns the transactions that the server has executed, and the part of
+// set that they must contain.
 func (s *session) done(ctx context.Context, sv *server, set event.GTIDSet) (has, part event.GTIDSet, err error) {
 	names := []string{"gtid_executed"}
 	if sv.mariaDB {
@@ -238,7 +239,7 @@ func (c *Connector) Keeps(ctx context.Context, pos event.Position) (held bool, e
 	return c.holds(ctx, s, sv, &pos)
 }
 
-// sizeOf returns the size of a binlog file in bytes; 0: there is none of that name.
+// sizeOf returns the size of a binlog file in bytes, or 0 if it is not listed.
 func sizeOf(files []logFile, name string) uint64 {
 	for _, f := range files {
 		if f.name == name {

@@ -21,7 +21,7 @@ type tablePrivileges struct {
 	caseless         bool
 }
 
-// grantLine takes a line of SHOW GRANTS that is about tables apart.
+// grantLine parses a line of SHOW GRANTS that concerns tables.
 var grantLine = regexp.MustCompile("^(GRANT|REVOKE) (.*?) ON (?:TABLE )?(\\*|`(?:[^`]|``)+`)\\.(\\*|`(?:[^`]|``)+`) (?:TO|FROM) ")
 
 var (
@@ -73,7 +73,8 @@ func (s *tablePrivileges) lists(r tablefilter.Range) bool {
 	return s.sees(r) || slices.ContainsFunc(s.partial, r.Within)
 }
 
-// unseen returns what patterns of both filters take in and the account may not read, as it would be granted.
+// unseen returns the GRANT statements that the account needs to see all tables
+// that both filters match.
 func (s *tablePrivileges) unseen(captured, wanted *tablefilter.Filter, account string) (grants []string) {
 	add := func(r tablefilter.Range) {
 		schema, table := r.Names()

@@ -7,7 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-func TestSight(t *testing.T) {
+func TestMissingGrants(t *testing.T) {
 	filter := func(text string) *tablefilter.Filter {
 		t.Helper()
 		f, err := tablefilter.New(strings.Fields(text))

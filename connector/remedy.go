@@ -13,6 +13,7 @@ import (
 // knownServer returns the server of the last login, for choosing a remedy.
 func (c *Connector) knownServer() *server { return cmp.Or(c.lastServer.Load(), &server{}) }
 
+// settingsLocation names the place where variables are set permanently.
 func (sv *server) settingsLocation() string {
 	if sv.provider != nil {
 		return sv.provider.settings
@@ -34,6 +35,7 @@ func (sv *server) setVariable(name, value string) string {
 	return "SET PERSIST " + setting
 }
 
+// enableBinlog describes how to switch the binlog on.
 func (sv *server) enableBinlog() string {
 	if sv.provider != nil {
 		return sv.provider.enableBinlog
@@ -54,7 +56,7 @@ func (sv *server) retentionRemedy() string {
 	return sv.setVariable("binlog_expire_logs_seconds", "604800")
 }
 
-// purgeRemedy is retentionRemedy, unless its seven days would be no increase.
+// purgeRemedy is RetentionRemedy, unless its seven days would be no increase.
 func (sv *server) purgeRemedy() string {
 	const day = 24 * 60 * 60
 	// A variable that this version lacks counts as 0.

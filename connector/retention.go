@@ -10,9 +10,6 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// retentionSlot offsets the slots of the connections that read file headers.
-const retentionSlot = 1 << 22
-
 // Retention describes how long the source keeps the binlog after a position. A
 // manual PURGE BINARY LOGS or a size limit can remove it sooner.
 type Retention struct {

@@ -3,14 +3,12 @@ package connector
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 // view returns the schema history at the reader's start position.
@@ -85,30 +83,7 @@ func (n *names) readDefinitions() (map[ddl.Name]*ddl.Table, event.Position, erro
 
 // listDatabases implements schema.Opening.Databases.
 func (n *names) listDatabases() (databases, visible []string, at event.Position, err error) {
-	err = n.cat.ask(func(s *session) error {
-		databases, visible = nil, nil
-		grants, err := s.tablePrivileges(n.ctx, n.sv)
-		if serverCode(err) != 0 {
-			return nil // without SHOW GRANTS, the list proves nothing
-		}
-		if err != nil {
-			return err
-		}
-		for _, r := range slices.Concat(grants.granted, n.r.c.tables(n.sv).Ranges(), []tablefilter.Range{tablefilter.LikeSchema("%")}) {
-			if pattern := r.SchemaLike(); grants.sees(tablefilter.LikeSchema(pattern)) && !slices.Contains(visible, pattern) {
-				visible = append(visible, pattern)
-			}
-		}
-		err = s.each(n.ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA", func(name string) bool {
-			databases = append(databases, name)
-			return true
-		})
-		if err == nil {
-			at, err = n.cat.position(s, n.r.hideGTIDs)
-		}
-		return err
-	})
-	return databases, visible, at, err
+	return n.cat.databases(n.r.hideGTIDs)
 }
 
 // holds reports whether the source's binlog still contains a position of the history.
@@ -153,7 +128,7 @@ func (r *reader) alignWithDefinitions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cat := &catalog{ctx: ctx, c: r.c, addr: s.addr, sv: sv}
+	cat := r.c.openCatalog(ctx, s.addr, sv)
 	defer cat.close()
 	n := &names{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.addr, charsets: charsets}
 	all, at, err := n.readDefinitions()

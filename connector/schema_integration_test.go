@@ -331,7 +331,8 @@ func TestSchemaRereadsTablesAlteredDuringTheRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	k := &catalog{ctx: t.Context(), c: c, addr: s.addr, sv: sv, s: s}
+	defer s.close()
+	k := c.openCatalog(t.Context(), s.addr, sv)
 	defer k.close()
 	busy, columns := ddl.Name{Schema: f.db, Table: "busy"}, 1
 	all, _, err := k.tables(true, c.tables(sv).MatchSchema, nil, func(_, _ event.Position, _ map[ddl.Name]*ddl.Table) (map[ddl.Name]bool, error) {

@@ -7,7 +7,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -15,10 +14,6 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
-
-// scanSlot is added to a reader's slot for the connection that scans other
-// parts of the binlog for statements.
-const scanSlot = 1 << 17
 
 // ddl returns the settings for parsing the server's statements.
 func (sv *server) ddl() ddl.Server {
@@ -40,7 +35,22 @@ func (c *Connector) tables(sv *server) *tablefilter.Filter {
 	return c.opt.Tables.For(sv.caseless())
 }
 
-// names finds what a reader's tables are called. It implements schema.Source.
+// openCatalog returns the catalog of the server at addr. It connects on demand.
+func (c *Connector) openCatalog(ctx context.Context, addr string, sv *server) *catalog {
+	o := catalogOptions{
+		Server: sv, Address: addr, Captured: c.tables(sv), Logger: c.log,
+		Dial:     func(ctx context.Context) (*session, error) { return c.dial(ctx, addr) },
+		End:      func(ctx context.Context, s *session) (event.Position, error) { return c.latest(ctx, s, sv) },
+		Narrowed: func(n ddl.Name) bool { return c.narrows(sv.table(n)) },
+	}
+	if sv.vars["binlog_row_metadata"] != "FULL" || c.snapshots != nil { // otherwise the binlog has the values
+		o.Warned = &c.doubted
+	}
+	return newCatalog(ctx, o)
+}
+
+// names connects a reader's schema history to the catalog and to binlog scans.
+// It implements schema.Source.
 type names struct {
 	ctx      context.Context
 	r        *reader
@@ -48,10 +58,10 @@ type names struct {
 	sv       *server
 	addr     string
 	charsets map[uint32]string
-	at       event.Position // how far the last scan has come, in transaction ends
+	at       event.Position // the last transaction end of the latest scan
 }
 
-// tap hears of statements in a log that is only looked through.
+// tap reports statements during a binlog scan.
 type tap struct {
 	tell func(*binlog.Statement) error
 }
@@ -85,7 +95,7 @@ func (n *names) Describe(t ddl.Name) (*ddl.Table, event.Position, error) {
 
 func (n *names) scope(name string) bool { return n.r.c.tables(n.sv).MatchSchema(name) }
 
-// listed is ddl.Tables for finding out which of some tables a statement touches.
+// listed is a ddl.Tables that knows only names, to find those that a statement touches.
 type listed map[ddl.Name]*ddl.Table
 
 func (listed) Lookup(ddl.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
@@ -155,8 +165,7 @@ func (n *names) scan(from, to event.Position, tell func(*binlog.Statement) error
 	if err := c.dump(ctx, s, n.sv, c.identity(scanSlot+n.r.id.slot), begin); err != nil {
 		return err
 	}
-	stop := context.AfterFunc(ctx, func() { _ = s.conn.Conn.Conn.SetDeadline(time.Unix(1, 0)) })
-	defer stop()
+	defer s.interruptOn(ctx)()
 	stream := c.stream(ctx, s, &c.state.bytes)
 	if begin.Offset != at.Offset {
 		if err := c.skipTo(stream, at.File, at.Offset); err != nil {

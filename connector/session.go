@@ -3,6 +3,7 @@ package connector
 import (
 	"context"
 	"fmt"
+	"net"
 	"strconv"
 	"strings"
 	"time"
@@ -34,6 +35,16 @@ func (c *Connector) dial(ctx context.Context, addr string) (*session, error) {
 		return nil, fmt.Errorf("connecting to %s: %w", addr, err)
 	}
 	c.loggedIn.Store(true)
+	s, err := newSession(ctx, conn, addr)
+	if err != nil {
+		return nil, err
+	}
+	c.log.Debug("source session opened", "address", addr, "connection_id", conn.GetConnectionID(), "tls", c.opt.TLS != nil)
+	return s, nil
+}
+
+// newSession prepares a connection for queries. It closes conn if that fails.
+func newSession(ctx context.Context, conn *client.Conn, addr string) (*session, error) {
 	s := &session{conn: conn, addr: addr, timeout: 30 * time.Second}
 	// Not every server knows the login's collation. Global settings may also
 	// truncate results (I3) or pin the session to its first read view.
@@ -49,16 +60,19 @@ func (c *Connector) dial(ctx context.Context, addr string) (*session, error) {
 		s.close()
 		return nil, err
 	}
-	c.log.Debug("source session opened", "address", addr, "connection_id", conn.GetConnectionID(), "tls", c.opt.TLS != nil)
 	return s, nil
 }
 
 // interruptOn aborts the session's I/O when ctx ends, until stop is called.
 func (s *session) interruptOn(ctx context.Context) (stop func() bool) {
-	nc := s.conn.Conn.Conn
+	nc := s.netConn()
 	return context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
 }
 
+// netConn returns the socket, from which a dump is read.
+func (s *session) netConn() net.Conn { return s.conn.Conn.Conn }
+
+// close closes the connection. s may be nil.
 func (s *session) close() {
 	if s != nil && s.conn != nil {
 		_ = s.conn.Close()
@@ -68,6 +82,10 @@ func (s *session) close() {
 // result is the rows of a statement.
 type result struct{ r *mysql.Result }
 
+// columns returns the number of columns. There must be a row.
+func (r result) columns() int { return r.r.ColumnNumber() }
+
+// rows returns the number of rows.
 func (r result) rows() int {
 	if r.r == nil || r.r.Resultset == nil {
 		return 0
@@ -96,6 +114,7 @@ func (r result) named(row int, names ...string) string {
 	return ""
 }
 
+// number returns a field as an unsigned integer, or 0.
 func (r result) number(row, col int) uint64 {
 	n, _ := strconv.ParseUint(r.text(row, col), 10, 64)
 	return n
@@ -133,12 +152,12 @@ func (s *session) each(ctx context.Context, sql string, more func(text string) b
 	})
 }
 
-// within calls f, which runs a statement, in the time that a statement has.
+// within calls f, which runs a statement, under the statement timeout.
 func (s *session) within(ctx context.Context, sql string, f func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	nc := s.conn.Conn.Conn
+	nc := s.netConn()
 	_ = nc.SetDeadline(time.Now().Add(s.timeout))
 	stop := context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
 	err := f()
@@ -167,10 +186,10 @@ func literal(text string) string { return tableread.Literal(text) }
 // tableName quotes the name of a table.
 func tableName(n ddl.Name) string { return snapshot.Quote(n.Schema) + "." + snapshot.Quote(n.Table) }
 
-// serverCode returns the server's error number, 0 if err is none of a server.
+// serverCode returns the server's error number, or 0 if err is not from the server.
 func serverCode(err error) uint16 { return mysqldial.ServerCode(err) }
 
-// server is what must be known of a source before reading it.
+// server describes a source server and its settings.
 type server struct {
 	vars     map[string]string
 	mariaDB  bool
@@ -189,6 +208,7 @@ var wantedVariables = []string{
 	"basedir", "version_comment", "aurora_version", "aad_auth_only", "cloudsql_iam_authentication", "rds_release_date",
 }
 
+// server reads the server's global variables.
 func (s *session) server(ctx context.Context) (*server, error) {
 	r, err := s.query(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('"+strings.Join(wantedVariables, "','")+"')")
 	if err != nil {
@@ -241,6 +261,7 @@ func (s *session) gtidVariable(ctx context.Context, name string) (event.GTIDSet,
 	return event.ParseGTIDSet(r.text(0, 0))
 }
 
+// showBinlogStatus runs SHOW MASTER STATUS in this version's spelling.
 func (s *session) showBinlogStatus(ctx context.Context, sv *server) (result, error) {
 	if !sv.mariaDB && ddl.ParseVersion(sv.version) >= 80200 {
 		return s.querySupported(ctx, "SHOW BINARY LOG STATUS", "SHOW MASTER STATUS")
@@ -266,6 +287,7 @@ type logFile struct {
 	size uint64
 }
 
+// binlogs lists the binlog files, oldest first.
 func (s *session) binlogs(ctx context.Context) ([]logFile, error) {
 	r, err := s.query(ctx, "SHOW BINARY LOGS")
 	if err != nil {

@@ -24,7 +24,7 @@ func (c *Connector) CheckCondition(ctx context.Context, table, condition string)
 	}
 	defer s.close()
 	database, name, _ := strings.Cut(table, ".")
-	_, err = (&catalog{ctx: ctx}).open(s, "SELECT 1 FROM "+tableName(ddl.Name{Schema: database, Table: name})+" WHERE ("+condition+"\n) LIMIT 0")
+	_, err = s.queryLocking(ctx, "SELECT 1 FROM "+tableName(ddl.Name{Schema: database, Table: name})+" WHERE ("+condition+"\n) LIMIT 0")
 	switch serverCode(err) {
 	case mysql.ER_BAD_FIELD_ERROR, mysql.ER_PARSE_ERROR, mysql.ER_WRONG_PARAMCOUNT_TO_NATIVE_FCT, mysql.ER_OPERAND_COLUMNS,
 		mysql.ER_NO_DB_ERROR: // a function that this version lacks

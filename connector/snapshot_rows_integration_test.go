@@ -61,7 +61,7 @@ func newRowSuite(t *testing.T, s *testenv.Server, change func(*Options)) *rowSui
 	if err != nil {
 		t.Fatal(err)
 	}
-	u.cat = &catalog{ctx: t.Context(), c: u.c, addr: s.Addr, sv: u.sv}
+	u.cat = u.c.openCatalog(t.Context(), s.Addr, u.sv)
 	t.Cleanup(u.cat.close)
 	u.opt = schema.Options{MariaDB: u.sv.mariaDB, Version: u.sv.version, Caseless: u.sv.caseless(), AllVersions: u.c.opt.AllVersions, Charsets: charsets}
 	u.query(snapshot.Session)

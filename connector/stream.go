@@ -32,7 +32,7 @@ func (r *reader) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cat := &catalog{ctx: ctx, c: c, addr: s.addr, sv: sv}
+	cat := c.openCatalog(ctx, s.addr, sv)
 	defer cat.close()
 	r.full = sv.vars["binlog_row_metadata"] == "FULL"
 	look := &names{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.addr, charsets: charsets}

@@ -26,7 +26,7 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 	if err != nil {
 		return nil, err
 	}
-	filter, cat := c.tables(sv), &catalog{ctx: ctx, c: c, addr: s.addr, sv: sv}
+	filter, cat := c.tables(sv), c.openCatalog(ctx, s.addr, sv)
 	var out []CapturedTable
 	var keys map[ddl.Name][]string
 	for database, table := range all {

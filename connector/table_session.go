@@ -86,7 +86,7 @@ func (t *tableSession) Query(ctx context.Context, sql string) ([][]string, error
 	r, err := t.s.query(ctx, sql)
 	rows := make([][]string, r.rows())
 	for i := range rows {
-		for column := range r.r.ColumnNumber() {
+		for column := range r.columns() {
 			rows[i] = append(rows[i], r.owned(i, column))
 		}
 	}
@@ -117,8 +117,8 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snap
 			return nil, false, err
 		}
 	}
-	catalog, folded := &catalog{ctx: ctx, c: c, addr: t.s.addr, sv: sv}, sv.ddl().Fold(name)
-	all, err := catalog.read(t.s, func(string) bool { return true }, &folded)
+	cat, folded := c.openCatalog(ctx, t.s.addr, sv), sv.ddl().Fold(name)
+	all, err := cat.read(t.s, func(string) bool { return true }, &folded)
 	def := all[folded]
 	if refused(err) || err == nil && def == nil {
 		return nil, false, nil
@@ -128,7 +128,7 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snap
 	}
 	logged := schema.Logged{Metadata: sv.vars["binlog_row_metadata"]}
 	if err == nil && !slices.ContainsFunc(def.Columns, func(c ddl.Column) bool { return c.Key > 0 }) {
-		logged.Unique, err = catalog.unique(t.s, name)
+		logged.Unique, err = cat.unique(t.s, name)
 	}
 	if err != nil {
 		return nil, false, err

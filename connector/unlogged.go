@@ -94,10 +94,12 @@ func (s *session) capturedDatabases(ctx context.Context, sv *server, tables *tab
 // the ignore list only if the do list is empty.
 type databaseFilter struct{ do, ignore []string }
 
+// databaseList splits the value of a do-db or ignore-db option.
 func (sv *server) databaseList(text string) []string {
 	return strings.FieldsFunc(sv.folded(text), func(r rune) bool { return r == ',' })
 }
 
+// passes reports whether the filter keeps a database.
 func (f databaseFilter) passes(database string) bool {
 	if len(f.do) > 0 {
 		return slices.Contains(f.do, database)
@@ -122,6 +124,7 @@ type replicationState struct {
 	stopped    bool // one is not receiving or not applying
 }
 
+// replicationState inspects the channels that can carry the given tables.
 func (s *session) replicationState(ctx context.Context, sv *server, tables *tablefilter.Filter) (state replicationState, err error) {
 	spellings := []string{"SHOW REPLICA STATUS", "SHOW SLAVE STATUS"}
 	if sv.mariaDB {
@@ -146,6 +149,7 @@ func (s *session) replicationState(ctx context.Context, sv *server, tables *tabl
 	return state, err
 }
 
+// replicaUpdatesVariable returns this version's name for log_replica_updates.
 func (sv *server) replicaUpdatesVariable() string {
 	if sv.vars["log_replica_updates"] != "" {
 		return "log_replica_updates"
@@ -153,8 +157,10 @@ func (sv *server) replicaUpdatesVariable() string {
 	return "log_slave_updates"
 }
 
+// logsReplicaUpdates reports whether replicated changes reach the binlog.
 func (sv *server) logsReplicaUpdates() bool { return sv.vars[sv.replicaUpdatesVariable()] != "OFF" }
 
+// replicaUpdatesRemedy describes how to log replicated changes.
 func (sv *server) replicaUpdatesRemedy() string {
 	return "set " + sv.replicaUpdatesVariable() + "=ON in " + sv.settingsLocation() + " and restart the server, or read from its primary"
 }

@@ -10,10 +10,6 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// rereadSlot is added to a reader's slot for the extra connection that rereads
-// prepared transactions.
-const rereadSlot = 1 << 16
-
 // prepared rereads XA transactions whose rows precede their commit. It searches
 // backward for those prepared before the reader started, so saved positions
 // need not list them.
