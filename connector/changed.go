@@ -18,17 +18,17 @@ func (c *Connector) Unchanged(ctx context.Context, from, to event.Position, matc
 	if err != nil {
 		return false, err
 	}
-	defer s.close()
-	if from.File == "" || from.Offset > math.MaxUint32 || from.ServerUUID != sv.uuid || to.ServerUUID != sv.uuid {
+	defer s.Close()
+	if from.File == "" || from.Offset > math.MaxUint32 || from.ServerUUID != sv.UUID || to.ServerUUID != sv.UUID {
 		return false, nil
 	}
 	slot := c.slots.take()
 	defer c.slots.release(slot)
-	id, at := c.identity(slot), event.Position{File: from.File, Offset: from.Offset, ServerUUID: sv.uuid}
+	id, at := c.identity(slot), event.Position{File: from.File, Offset: from.Offset, ServerUUID: sv.UUID}
 	if err := c.prepareDump(ctx, s, sv, id, at); err != nil {
 		return false, err
 	}
-	defer s.interruptOn(ctx)()
+	defer s.InterruptOn(ctx)()
 	if err := requestBinlog(s, sv, id, at, flagNonBlocking|flagAnnotateOrHeartbeatV2); err != nil {
 		return false, err
 	}

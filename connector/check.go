@@ -5,9 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -52,8 +51,8 @@ type checker struct {
 	c     *Connector
 	addr  string
 	id    identity
-	s     *session
-	sv    *server
+	s     *source.Session
+	sv    *source.Server
 	found []Finding
 }
 
@@ -89,10 +88,10 @@ func (k *checker) connect(ctx context.Context) (err error) {
 	if k.s, err = k.c.dial(ctx, k.addr); err != nil {
 		return err
 	}
-	if k.sv, err = k.s.server(ctx); err != nil {
+	if k.sv, err = k.s.Server(ctx); err != nil {
 		return err
 	}
-	k.s.detectRDS(ctx, k.sv)
+	k.s.DetectRDS(ctx, k.sv)
 	k.c.learnAccount(ctx, k.s)
 	k.c.lastServer.Store(k.sv)
 	return nil
@@ -100,14 +99,14 @@ func (k *checker) connect(ctx context.Context) (err error) {
 
 func (k *checker) run(ctx context.Context) {
 	err := k.connect(ctx)
-	defer k.s.close()
+	defer k.s.Close()
 	if err != nil {
 		k.failed(err)
 		return
 	}
-	k.add(OK, "", "connected to version %s as %s", k.sv.version, k.c.opt.User)
-	if k.sv.provider != nil {
-		k.add(OK, "", "the source runs on %s", k.sv.provider.name)
+	k.add(OK, "", "connected to version %s as %s", k.sv.Version, k.c.opt.User)
+	if k.sv.Provider != nil {
+		k.add(OK, "", "the source runs on %s", k.sv.Provider.Name)
 	}
 	k.logging()
 	k.coverage(ctx)
@@ -117,7 +116,7 @@ func (k *checker) run(ctx context.Context) {
 	k.durability()
 	k.gtids()
 	k.replicationPrivileges(ctx)
-	if err := k.c.checkIdentity(ctx, k.s, k.sv, k.id); err != nil && serverCode(err) == 0 {
+	if err := k.c.checkIdentity(ctx, k.s, k.sv, k.id); err != nil && source.ErrorCode(err) == 0 {
 		k.failed(err)
 	}
 	// Tables come last, because listing them can time out and break the session.
@@ -131,17 +130,17 @@ func (k *checker) replicationPrivileges(ctx context.Context) {
 		k.problem(Error, errcode.SourcePrivilegeMissing, "GRANT "+privilege+" ON *.* TO "+k.c.accountName(), "user %s may not %s", k.c.opt.User, action)
 	}
 	client := "REPLICATION CLIENT"
-	if k.sv.mariaDB && k.sv.ddl().Version >= 100502 {
+	if k.sv.MariaDB && k.sv.Dialect().Version >= 100502 {
 		client = "BINLOG MONITOR"
 	}
-	file, _, _, err := k.s.binlogStatus(ctx, k.sv)
+	file, _, _, err := k.s.BinlogStatus(ctx, k.sv)
 	if err == nil {
-		_, err = k.s.binlogs(ctx)
+		_, err = k.s.Binlogs(ctx)
 	}
 	switch {
-	case denied(err):
+	case source.Denied(err):
 		missing(client, "query the binlog position")
-	case err != nil && serverCode(err) != errBinlogOff:
+	case err != nil && source.ErrorCode(err) != errBinlogOff:
 		k.failed(err)
 	}
 	// The server checks the privilege first, so any other dump error proves it too.
@@ -155,13 +154,4 @@ func (k *checker) replicationPrivileges(ctx context.Context) {
 	default:
 		k.failed(err)
 	}
-}
-
-// denied reports whether the server rejected a statement for lack of a privilege.
-func denied(err error) bool {
-	switch serverCode(err) {
-	case mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR, mysql.ER_ACCESS_DENIED_ERROR, mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_COLUMNACCESS_DENIED_ERROR:
-		return true
-	}
-	return false
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
@@ -95,7 +96,7 @@ func TestOldServersNeverSeeTheReplicaListUsed(t *testing.T) {
 			if err := register(old, c.identity(checkSlot)); err != nil {
 				t.Fatal(err)
 			}
-			old.close()
+			old.Close()
 			wantFindings(t, c, "!error")
 			readInBackground(t, c)
 			if n := s.Query("SHOW GLOBAL STATUS LIKE 'Com_show_slave_hosts'")[0][1]; n != "1" {
@@ -112,13 +113,13 @@ func TestNewServersDropAnOrphanedRegistration(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			c := newConnector(t, s, "latest")
 			session, sv, err := c.connect(t.Context())
-			if err != nil || !sv.hasSafeReplicaList() {
+			if err != nil || !sv.HasSafeReplicaList() {
 				t.Fatal(sv, err)
 			}
 			if err := register(session, c.identity(0)); err != nil {
 				t.Fatal(err)
 			}
-			session.close()
+			session.Close()
 			wait(t, func() bool { return len(s.Query("SHOW SLAVE HOSTS")) == 0 })
 		})
 	}
@@ -223,7 +224,7 @@ func TestCheckRetention(t *testing.T) {
 
 	s.Exec("CREATE TABLE mysql.rds_configuration (name VARCHAR(100), value VARCHAR(100))")
 	s.Exec("INSERT INTO mysql.rds_configuration VALUES ('binlog retention hours', NULL)")
-	wantFindings(t, c, "warning binlog retention is not set: Amazon RDS", rdsRetention+";", "binlog_row_metadata=FULL in the DB parameter group", "!SET ", "!option file")
+	wantFindings(t, c, "warning binlog retention is not set: Amazon RDS", source.RDSRetentionRemedy+";", "binlog_row_metadata=FULL in the DB parameter group", "!SET ", "!option file")
 	s.Exec("UPDATE mysql.rds_configuration SET value='12'")
 	wantFindings(t, c, "purged after 12.0 hours")
 }

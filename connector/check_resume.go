@@ -16,16 +16,16 @@ func (c *Connector) CheckPosition(ctx context.Context, pos event.Position) (know
 	if err != nil {
 		return false, nil
 	}
-	defer s.close()
+	defer s.Close()
 	r := &reader{c: c, last: pos, decided: true, ahead: patienceForAhead}
 	r.last.GTIDs = pos.GTIDs.Clone()
-	if err := r.checkServer(ctx, s, sv); err != nil || !sv.mariaDB || pos.GTIDs.IsEmpty() {
+	if err := r.checkServer(ctx, s, sv); err != nil || !sv.MariaDB || pos.GTIDs.IsEmpty() {
 		return true, c.classify(err)
 	}
 	// MariaDB validates a GTID position only when a dump starts.
 	slot := c.slots.take()
 	defer c.slots.release(slot)
-	return true, c.classify(c.probeDump(ctx, s.addr, sv, c.identity(checkSlot+slot), pos))
+	return true, c.classify(c.probeDump(ctx, s.Address, sv, c.identity(checkSlot+slot), pos))
 }
 
 // CheckCursor is [Connector.CheckPosition] for a saved cursor. It also verifies
@@ -49,7 +49,7 @@ func (c *Connector) CheckStart(ctx context.Context) (pos event.Position, known b
 	if err != nil {
 		return pos, false, nil
 	}
-	s.close()
+	s.Close()
 	slot := c.slots.take()
 	defer c.slots.release(slot)
 	if pos, err = c.resolve(ctx, at, c.identity(checkSlot+slot)); err != nil {

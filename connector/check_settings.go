@@ -5,12 +5,13 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
 func (k *checker) logging() {
-	v := k.sv.vars
+	v := k.sv.Vars
 	if err := k.c.checkLogging(k.sv); err != nil {
 		k.failed(err)
 	}
@@ -19,13 +20,13 @@ func (k *checker) logging() {
 	}
 	k.add(OK, "", "the binary log is on")
 	if v["server_id"] == "0" {
-		k.problem(Error, errcode.SourceDumpFailed, k.sv.setVariable("server_id", "1"), "server_id is 0: the server rejects replicas")
+		k.problem(Error, errcode.SourceDumpFailed, k.sv.SetVariable("server_id", "1"), "server_id is 0: the server rejects replicas")
 	}
 	if image := v["binlog_row_image"]; image != "" && image != "FULL" {
-		k.add(Warning, k.sv.setVariable("binlog_row_image", "FULL"), "binlog_row_image is %s: messages omit columns that are not logged", image)
+		k.add(Warning, k.sv.SetVariable("binlog_row_image", "FULL"), "binlog_row_image is %s: messages omit columns that are not logged", image)
 	}
 	if v["binlog_checksum"] == "NONE" {
-		k.add(Warning, k.sv.setVariable("binlog_checksum", "CRC32"), "binlog_checksum is NONE: corrupt events may go undetected")
+		k.add(Warning, k.sv.SetVariable("binlog_checksum", "CRC32"), "binlog_checksum is NONE: corrupt events may go undetected")
 	}
 }
 
@@ -40,19 +41,19 @@ func (k *checker) coverage(ctx context.Context) {
 		k.failed(p)
 	}
 	const promoted = "; if it was promoted, remove its replication settings"
-	switch replica, err := k.s.replicationState(ctx, k.sv, k.c.tables(k.sv)); {
+	switch replica, err := k.s.ReplicationState(ctx, k.sv, k.c.tables(k.sv)); {
 	case err != nil:
 		k.failed(err)
-	case replica.stopped && !replica.applying && !k.sv.logsReplicaUpdates():
-		k.add(Warning, k.sv.replicaUpdatesRemedy()+promoted, "the source is a stopped replica with %s=OFF: replicated changes will not be in its binlog", k.sv.replicaUpdatesVariable())
-	case replica.stopped:
+	case replica.Stopped && !replica.Applying && !k.sv.LogsReplicaUpdates():
+		k.add(Warning, k.sv.ReplicaUpdatesRemedy()+promoted, "the source is a stopped replica with %s=OFF: replicated changes will not be in its binlog", k.sv.ReplicaUpdatesVariable())
+	case replica.Stopped:
 		k.add(Warning, "restart replication, or read from the primary"+promoted, "the source is a replica that is not replicating: changes on its primary do not arrive")
 	}
 }
 
 func (k *checker) metadata() {
-	metadata := k.sv.vars["binlog_row_metadata"]
-	remedy := k.sv.setVariable("binlog_row_metadata", "FULL")
+	metadata := k.sv.Vars["binlog_row_metadata"]
+	remedy := k.sv.SetVariable("binlog_row_metadata", "FULL")
 	history := k.c.opt.SchemaFrom == schema.FromHistory
 	switch {
 	case metadata == "FULL":
@@ -70,7 +71,7 @@ func (k *checker) metadata() {
 
 // sizes compares the largest row that clients can write with Options.MaxEvent.
 func (k *checker) sizes() {
-	packet, err := strconv.ParseInt(k.sv.vars["max_allowed_packet"], 10, 64)
+	packet, err := strconv.ParseInt(k.sv.Vars["max_allowed_packet"], 10, 64)
 	if limit := int64(k.c.opt.MaxEvent); err == nil && limit > 0 && packet > limit {
 		k.add(Warning, fmt.Sprintf("raise source.max_event to %dMiB (double for updates; allow eight times that much memory), or lower max_allowed_packet", (packet+1<<20-1)>>20),
 			"max_allowed_packet is %d MiB: a row above %d MiB (source.max_event) stops the destination", packet>>20, limit>>20)
@@ -79,16 +80,16 @@ func (k *checker) sizes() {
 
 func (k *checker) retention(ctx context.Context) {
 	const week = 7
-	p, remedy := k.sv.provider, k.sv.retentionRemedy()
+	p, remedy := k.sv.Provider, k.sv.RetentionRemedy()
 	policy := retentionPolicy(ctx, k.s, k.sv)
 	switch days := policy.Period.Hours() / 24; {
-	case policy.Hidden && (p == amazonRDS || p == amazonAurora):
+	case policy.Hidden && (p == source.AmazonRDS || p == source.AmazonAurora):
 		k.add(Warning, remedy+"; GRANT SELECT ON mysql.rds_configuration TO "+k.c.accountName(),
-			"binlog retention is unknown: mysql.rds_configuration is not readable, and by default %s purges binlogs as soon as possible", p.name)
+			"binlog retention is unknown: mysql.rds_configuration is not readable, and by default %s purges binlogs as soon as possible", p.Name)
 	case policy.Hidden:
-		k.add(Warning, remedy, "binlog retention is unknown: %s purges binlogs by a policy that is not visible in SQL", p.name)
+		k.add(Warning, remedy, "binlog retention is unknown: %s purges binlogs by a policy that is not visible in SQL", p.Name)
 	case p != nil && days == 0:
-		k.add(Warning, remedy, "binlog retention is not set: %s purges binlogs as soon as possible, so even a short outage loses changes", p.name)
+		k.add(Warning, remedy, "binlog retention is not set: %s purges binlogs as soon as possible, so even a short outage loses changes", p.Name)
 	case policy.Forever:
 		k.add(OK, "", "binlogs do not expire")
 	case days < 1:
@@ -102,24 +103,24 @@ func (k *checker) retention(ctx context.Context) {
 
 func (k *checker) durability() {
 	for _, name := range []string{"sync_binlog", "innodb_flush_log_at_trx_commit"} {
-		if value := k.sv.vars[name]; value != "" && value != "1" {
-			k.add(Warning, k.sv.setVariable(name, "1"), "%s is %s: a host crash can lose transactions that were already published", name, value)
+		if value := k.sv.Vars[name]; value != "" && value != "1" {
+			k.add(Warning, k.sv.SetVariable(name, "1"), "%s is %s: a host crash can lose transactions that were already published", name, value)
 		}
 	}
 }
 
 func (k *checker) gtids() {
-	if k.sv.mariaDB {
+	if k.sv.MariaDB {
 		return
 	}
-	if k.sv.gtid {
+	if k.sv.GTIDs {
 		k.add(OK, "", "GTIDs are on")
 		return
 	}
-	mode := k.sv.vars["gtid_mode"]
-	remedy := switchGTIDsOn(k.sv.version, mode)
-	if k.sv.provider != nil {
-		remedy = k.sv.setVariable("enforce_gtid_consistency", "ON") + ", then raise gtid_mode one step at a time: OFF_PERMISSIVE, ON_PERMISSIVE, ON"
+	mode := k.sv.Vars["gtid_mode"]
+	remedy := source.SwitchGTIDsOn(k.sv.Version, mode)
+	if k.sv.Provider != nil {
+		remedy = k.sv.SetVariable("enforce_gtid_consistency", "ON") + ", then raise gtid_mode one step at a time: OFF_PERMISSIVE, ON_PERMISSIVE, ON"
 	}
 	k.add(Warning, remedy, "gtid_mode is %s: positions are file and offset, so the stream cannot resume after a failover", mode)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -17,8 +18,8 @@ import (
 
 // tables checks the table patterns and the tables that they capture.
 func (k *checker) tables(ctx context.Context) error {
-	k.s.timeout = readTimeout
-	all, err := k.s.tableNames(ctx)
+	k.s.Timeout = source.CatalogTimeout
+	all, err := k.s.TableNames(ctx)
 	if err != nil {
 		return err
 	}
@@ -54,12 +55,12 @@ func (k *checker) historySize(ctx context.Context) error {
 		return nil
 	}
 	cat := k.c.openCatalog(ctx, k.addr, k.sv)
-	defer cat.close()
-	err := cat.checkSize()
+	defer cat.Close()
+	err := cat.CheckSize()
 	if !errors.Is(err, schema.ErrTooLarge) {
 		return err
 	}
-	if k.sv.vars["binlog_row_metadata"] == "FULL" {
+	if k.sv.Vars["binlog_row_metadata"] == "FULL" {
 		k.add(Warning, "narrow tables to keep the history", "the schema history is too large to save: definitions are looked up again after each restart")
 	} else {
 		k.failed(err)
@@ -74,29 +75,29 @@ func isExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpa
 // selectPrivileges checks that the account can see complete definitions. The
 // server silently omits other tables and columns from information_schema.
 func (k *checker) selectPrivileges(ctx context.Context, captured []ddl.Name) error {
-	privileges, err := k.s.tablePrivileges(ctx, k.sv)
+	privileges, err := k.s.Privileges(ctx, k.sv)
 	if err != nil {
 		return err
 	}
 	severity, effect := Warning, "types that the binlog does not record (tinyint(1); on MariaDB UUID, INET and JSON) are published as their storage types"
-	if k.c.opt.SchemaFrom == schema.FromHistory && k.sv.vars["binlog_row_metadata"] != "FULL" {
+	if k.c.opt.SchemaFrom == schema.FromHistory && k.sv.Vars["binlog_row_metadata"] != "FULL" {
 		severity, effect = Error, "column names cannot be read, so a change to such a table stops the destination"
 	}
 	var visible []tablefilter.Range
 	var partial, grants []string
 	probes := 0
 	for _, name := range captured {
-		table := tablefilter.One(k.sv.folded(name.Schema), k.sv.folded(name.Table))
+		table := tablefilter.One(k.sv.Folded(name.Schema), k.sv.Folded(name.Table))
 		visible = append(visible, table)
-		if probes == mostChecked || privileges.sees(table) {
+		if probes == mostChecked || privileges.CanRead(table) {
 			continue
 		}
 		probes++
-		_, err := k.s.query(ctx, k.c.readProbe(k.sv, name))
-		if denied(err) {
+		_, err := k.s.Query(ctx, k.c.readProbe(k.sv, name))
+		if source.Denied(err) {
 			partial = append(partial, name.String())
-			grants = append(grants, "GRANT SELECT ON "+tableName(name)+" TO "+k.c.accountName())
-		} else if err != nil && serverCode(err) == 0 {
+			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.accountName())
+		} else if err != nil && source.ErrorCode(err) == 0 {
 			return err
 		}
 	}
@@ -104,11 +105,13 @@ func (k *checker) selectPrivileges(ctx context.Context, captured []ddl.Name) err
 		k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on some or all columns of %s: %s", k.c.opt.User, named(partial), effect)
 	}
 	filter := k.c.tables(k.sv)
-	if grants = privileges.unseen(filter, filter, k.c.accountName()); len(grants) == 0 {
+	if grants = privileges.MissingGrants(filter, filter, k.c.accountName()); len(grants) == 0 {
 		return nil
 	}
 	// If each pattern has a visible table, narrower grants may cover all that exist.
-	if !slices.ContainsFunc(filter.Ranges(), func(r tablefilter.Range) bool { return !privileges.sees(r) && !slices.ContainsFunc(visible, r.Meets) }) {
+	if !slices.ContainsFunc(filter.Ranges(), func(r tablefilter.Range) bool {
+		return !privileges.CanRead(r) && !slices.ContainsFunc(visible, r.Meets)
+	}) {
 		severity = Warning
 	}
 	k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on tables that the patterns can match: %s", k.c.opt.User, effect)
@@ -126,10 +129,10 @@ var cascadingKey = regexp.MustCompile(`(?m)^  CONSTRAINT .* FOREIGN KEY .*\)[A-Z
 // cascades warns about foreign-key actions, which InnoDB applies without
 // logging the changed rows.
 func (k *checker) cascades(ctx context.Context, captured []ddl.Name) error {
-	if k.sv.vars["innodb_native_foreign_keys"] == "OFF" {
+	if k.sv.Vars["innodb_native_foreign_keys"] == "OFF" {
 		return nil // the SQL layer applies and logs them
 	}
-	if _, err := k.s.query(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
+	if _, err := k.s.Query(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
 		return err
 	}
 	var affected []string
@@ -138,7 +141,7 @@ func (k *checker) cascades(ctx context.Context, captured []ddl.Name) error {
 		if i == 0 || name.Schema != captured[i-1].Schema {
 			// MariaDB hides REFERENTIAL_CONSTRAINTS from accounts that only have SELECT.
 			clear(children)
-			err := k.s.each(ctx, "SELECT TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_NAME IS NOT NULL AND TABLE_SCHEMA="+literal(name.Schema), func(table string) bool {
+			err := k.s.Each(ctx, "SELECT TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_NAME IS NOT NULL AND TABLE_SCHEMA="+source.Literal(name.Schema), func(table string) bool {
 				children[table] = true
 				return true
 			})
@@ -149,11 +152,11 @@ func (k *checker) cascades(ctx context.Context, captured []ddl.Name) error {
 		if !children[name.Table] {
 			continue
 		}
-		r, err := k.s.query(ctx, "SHOW CREATE TABLE "+tableName(name))
-		if err != nil && !refused(err) {
+		r, err := k.s.Query(ctx, "SHOW CREATE TABLE "+source.QuoteTable(name))
+		if err != nil && !source.Refused(err) {
 			return err
 		}
-		if r.rows() > 0 && cascadingKey.MatchString(r.text(0, 1)) {
+		if r.Rows() > 0 && cascadingKey.MatchString(r.Text(0, 1)) {
 			if affected = append(affected, name.String()); len(affected) > mostNamed {
 				break
 			}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
@@ -19,7 +20,7 @@ func TestCheckComparesSizes(t *testing.T) {
 	}{
 		{"67108864", 256 << 20, false}, {"67108864", 64 << 20, false}, {"67108864", 63 << 20, true}, {"1073741824", 0, false}, {"", 1 << 20, false},
 	} {
-		k := &checker{c: &Connector{opt: Options{MaxEvent: c.limit}}, sv: &server{vars: map[string]string{"max_allowed_packet": c.packet}}}
+		k := &checker{c: &Connector{opt: Options{MaxEvent: c.limit}}, sv: &source.Server{Vars: map[string]string{"max_allowed_packet": c.packet}}}
 		k.sizes()
 		if warned := len(k.found) == 1 && k.found[0].Severity == Warning && strings.Contains(k.found[0].Remedy, "source.max_event to 64MiB"); warned != c.warn || !c.warn && len(k.found) > 0 {
 			t.Errorf("packet %q, limit %d: %+v", c.packet, c.limit, k.found)
@@ -50,20 +51,6 @@ func TestSelectGrants(t *testing.T) {
 		}
 		if got, want := asLines(stop.Remedy), "GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO 'u'@'h';\n"+c.want; got != want {
 			t.Errorf("%q:\n%s\nwant\n%s", c.patterns, got, want)
-		}
-	}
-}
-
-// The steps to GTIDs are those that the version takes.
-func TestSwitchGTIDsOn(t *testing.T) {
-	for _, c := range []struct{ version, mode, want string }{
-		{"8.4.0", "OFF", "SET PERSIST enforce_gtid_consistency=ON;\nSET PERSIST gtid_mode=OFF_PERMISSIVE;\nSET PERSIST gtid_mode=ON_PERMISSIVE;\nSET PERSIST gtid_mode=ON;"},
-		{"9.7.4-2", "ON_PERMISSIVE", "SET PERSIST enforce_gtid_consistency=ON;\nSET PERSIST gtid_mode=ON;"},
-		{"5.7.44-log", "ON_PERMISSIVE", "SET GLOBAL enforce_gtid_consistency=ON;\nSET GLOBAL gtid_mode=ON;\nand put gtid_mode=ON and enforce_gtid_consistency=ON under [mysqld] in its option file"},
-		{"5.6.24-log", "OFF", "put gtid_mode=ON, enforce_gtid_consistency=ON and log_slave_updates under [mysqld] in its option file, and restart it"},
-	} {
-		if got := switchGTIDsOn(c.version, c.mode); got != c.want {
-			t.Errorf("%s %s:\n%s\nwant\n%s", c.version, c.mode, got, c.want)
 		}
 	}
 }

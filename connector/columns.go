@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 // ColumnSelector chooses the columns that a destination captures. It must be
@@ -28,11 +28,6 @@ type ColumnSelector interface {
 // narrows reports whether the destination may remove columns of a table.
 func (c *Connector) narrows(t *event.Table) bool {
 	return c.opt.Columns != nil && c.opt.Columns.Covers(t)
-}
-
-// table returns a table that has only a name.
-func (sv *server) table(n ddl.Name) *event.Table {
-	return &event.Table{Schema: n.Schema, Name: n.Table, Caseless: sv.caseless()}
 }
 
 // columnRuleStop makes an error of the ColumnSelector permanent.
@@ -152,8 +147,8 @@ func (n *narrower) mark(c *Connector, e *event.Event) (*event.Table, error) {
 }
 
 // capturedColumns returns the definition of the columns that a query may select.
-func (c *Connector) capturedColumns(sv *server, n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
-	t := sv.table(n)
+func (c *Connector) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
+	t := sv.Table(n)
 	if !c.narrows(t) {
 		return def, nil
 	}
@@ -189,32 +184,11 @@ func (c *Connector) capturedColumns(sv *server, n ddl.Name, def *ddl.Table) (*dd
 	return &captured, nil
 }
 
-// columnGranted returns the tables with column rules on which the account may
-// have only column-level grants.
-func (k *catalog) columnGranted(s *session, tables map[ddl.Name]*ddl.Table) (_ map[ddl.Name]bool, err error) {
-	var privileges *tablePrivileges
-	partial := map[ddl.Name]bool{}
-	for n := range tables {
-		if !k.opt.Narrowed(n) {
-			continue
-		}
-		if privileges == nil {
-			if privileges, err = s.tablePrivileges(k.ctx, k.sv); err != nil {
-				return nil, err
-			}
-		}
-		if !privileges.sees(tablefilter.One(k.sv.folded(n.Schema), k.sv.folded(n.Table))) {
-			partial[n] = true
-		}
-	}
-	return partial, nil
-}
-
 // readProbe returns a query that is denied if the account lacks SELECT on a
 // table. Column-level grants suffice for a table with column rules.
-func (c *Connector) readProbe(sv *server, n ddl.Name) string {
-	if c.narrows(sv.table(n)) {
-		return "SELECT 1 FROM " + tableName(n) + " LIMIT 0"
+func (c *Connector) readProbe(sv *source.Server, n ddl.Name) string {
+	if c.narrows(sv.Table(n)) {
+		return "SELECT 1 FROM " + source.QuoteTable(n) + " LIMIT 0"
 	}
-	return "SELECT * FROM " + tableName(n) + " LIMIT 0"
+	return "SELECT * FROM " + source.QuoteTable(n) + " LIMIT 0"
 }

@@ -8,7 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -23,11 +25,11 @@ type Connector struct {
 	slots         slots
 	primary       primaryRole
 	state         status
-	account       atomic.Pointer[string] // in GRANT syntax; nil before the first login
-	lastServer    atomic.Pointer[server] // selects remedies; nil before the first login
-	tableWarnings sync.Once              // warnings about table patterns and privileges
-	doubted       onces                  // warnings about ambiguous ENUM or SET values
-	snapshots     *snapshotter.Runner    // nil if this Connector takes no snapshots
+	account       atomic.Pointer[string]        // in GRANT syntax; nil before the first login
+	lastServer    atomic.Pointer[source.Server] // selects remedies; nil before the first login
+	tableWarnings sync.Once                     // warnings about table patterns and privileges
+	enumWarnings  catalog.Warnings              // warnings about ambiguous ENUM or SET values
+	snapshots     *snapshotter.Runner           // nil if this Connector takes no snapshots
 
 	loggedIn atomic.Bool // a login has succeeded
 }

@@ -16,6 +16,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -246,7 +247,7 @@ func TestReplayOfOpenTransaction(t *testing.T) {
 }
 
 func TestDistance(t *testing.T) {
-	st := &status{files: []logFile{{"b.000001", 100}, {"b.000002", 200}, {"b.000003", 300}}}
+	st := &status{files: []source.BinlogFile{{Name: "b.000001", Size: 100}, {Name: "b.000002", Size: 200}, {Name: "b.000003", Size: 300}}}
 	for _, c := range []struct {
 		file   string
 		at     uint64

@@ -283,13 +283,13 @@ func TestStatementsFollowed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer ses.close()
-			charsets, err := ses.charsets(ctx, sv)
+			defer ses.Close()
+			charsets, err := ses.Charsets(ctx, sv)
 			if err != nil {
 				t.Fatal(err)
 			}
 			cat := c.openCatalog(ctx, s.Addr, sv)
-			defer cat.close()
+			defer cat.Close()
 			sql := s.Connect(db)
 			defer func() { _ = sql.Close() }()
 			if _, err := sql.Execute("SET NAMES utf8"); err != nil {
@@ -304,7 +304,7 @@ func TestStatementsFollowed(t *testing.T) {
 			}
 			var steps []step
 			scope := func(n string) bool { return n == db }
-			base, err := cat.read(ses, scope, nil)
+			base, err := cat.Read(ses, scope, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -325,7 +325,7 @@ func TestStatementsFollowed(t *testing.T) {
 				if _, err := sql.Execute(fmt.Sprintf("CREATE VIEW mark%d AS SELECT 1", len(steps))); err != nil {
 					t.Fatal(err)
 				}
-				now, err := cat.read(ses, scope, nil)
+				now, err := cat.Read(ses, scope, nil)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -340,8 +340,8 @@ func TestStatementsFollowed(t *testing.T) {
 			}
 			known := followed{db: db, m: base}
 			n, loose := 0, map[ddl.Name]bool{}
-			look := &names{ctx: ctx, r: &reader{c: c, id: c.identity(7)}, cat: cat, sv: sv, addr: s.Addr, charsets: charsets}
-			srv := sv.ddl()
+			look := &schemaSource{ctx: ctx, r: &reader{c: c, id: c.identity(7)}, cat: cat, sv: sv, addr: s.Addr, charsets: charsets}
+			srv := sv.Dialect()
 			err = look.Scan(from.Position, end, func(logged *binlog.Statement) {
 				st := schema.StatementOf(logged, charsets)
 				if n == len(steps) || st.Schema != db {

@@ -14,6 +14,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -70,7 +71,7 @@ func (g *readGuard) wake() {
 }
 
 // prepareDump sets the session variables that the dump thread reads.
-func (c *Connector) prepareDump(ctx context.Context, s *session, sv *server, id identity, pos event.Position) error {
+func (c *Connector) prepareDump(ctx context.Context, s *source.Session, sv *source.Server, id identity, pos event.Position) error {
 	ns := c.opt.Heartbeat.Nanoseconds()
 	statements := []string{
 		// The server verifies nothing: ask for checksums and verify them here.
@@ -80,7 +81,7 @@ func (c *Connector) prepareDump(ctx context.Context, s *session, sv *server, id 
 		// A full ring stops our reading for longer than the usual minute.
 		"SET SESSION net_write_timeout=86400, net_read_timeout=86400",
 	}
-	if sv.mariaDB {
+	if sv.MariaDB {
 		statements = append(statements, "SET @mariadb_slave_capability=4")
 		if !pos.GTIDs.IsEmpty() {
 			statements = append(statements,
@@ -89,7 +90,7 @@ func (c *Connector) prepareDump(ctx context.Context, s *session, sv *server, id 
 		}
 	}
 	for _, q := range statements {
-		if _, err := s.query(ctx, q); err != nil {
+		if _, err := s.Query(ctx, q); err != nil {
 			return err
 		}
 	}
@@ -98,19 +99,19 @@ func (c *Connector) prepareDump(ctx context.Context, s *session, sv *server, id 
 
 // dump turns the session into a dump connection that starts after pos. Without
 // GTIDs, the offset must be below 4 GiB.
-func (c *Connector) dump(ctx context.Context, s *session, sv *server, id identity, pos event.Position) error {
+func (c *Connector) dump(ctx context.Context, s *source.Session, sv *source.Server, id identity, pos event.Position) error {
 	if err := c.prepareDump(ctx, s, sv, id, pos); err != nil {
 		return err
 	}
-	nc := s.netConn()
+	nc := s.NetConn()
 	_ = nc.SetDeadline(time.Now().Add(c.opt.DialTimeout))
 	defer func() { _ = nc.SetWriteDeadline(time.Time{}) }()
-	if sv.hasSafeReplicaList() {
+	if sv.HasSafeReplicaList() {
 		if err := register(s, id); err != nil {
-			return fmt.Errorf("%s: %w: %w", s.addr, errRegister, err)
+			return fmt.Errorf("%s: %w: %w", s.Address, errRegister, err)
 		}
 	}
-	c.log.Debug("requesting binlog", "address", s.addr, "server_id", id.serverID, "registered", sv.hasSafeReplicaList(),
+	c.log.Debug("requesting binlog", "address", s.Address, "server_id", id.serverID, "registered", sv.HasSafeReplicaList(),
 		"file", pos.File, "offset", pos.Offset, "gtids", pos.GTIDs.String())
 	return requestBinlog(s, sv, id, pos, flagAnnotateOrHeartbeatV2)
 }
@@ -118,16 +119,16 @@ func (c *Connector) dump(ctx context.Context, s *session, sv *server, id identit
 // probeDump returns the error, if any, with which the server rejects a dump
 // from pos. It does not register, and the dump ends with the binlog, so nothing
 // remains on the server.
-func (c *Connector) probeDump(ctx context.Context, addr string, sv *server, id identity, pos event.Position) error {
+func (c *Connector) probeDump(ctx context.Context, addr string, sv *source.Server, id identity, pos event.Position) error {
 	s, err := c.dial(ctx, addr)
 	if err != nil {
 		return err
 	}
-	defer s.close()
+	defer s.Close()
 	if err := c.prepareDump(ctx, s, sv, id, pos); err != nil {
 		return err
 	}
-	defer s.interruptOn(ctx)()
+	defer s.InterruptOn(ctx)()
 	if err := requestBinlog(s, sv, id, pos, flagNonBlocking); err != nil {
 		return err
 	}
@@ -139,12 +140,12 @@ func (c *Connector) probeDump(ctx context.Context, addr string, sv *server, id i
 }
 
 // requestBinlog sends the dump command.
-func requestBinlog(s *session, sv *server, id identity, pos event.Position, flags uint16) error {
-	s.conn.ResetSequence()
+func requestBinlog(s *source.Session, sv *source.Server, id identity, pos event.Position, flags uint16) error {
+	s.Conn.ResetSequence()
 	var cmd []byte
-	if sv.mariaDB || pos.GTIDs.IsEmpty() {
+	if sv.MariaDB || pos.GTIDs.IsEmpty() {
 		file, offset := pos.File, pos.Offset
-		if sv.mariaDB && !pos.GTIDs.IsEmpty() {
+		if sv.MariaDB && !pos.GTIDs.IsEmpty() {
 			file, offset = "", 4 // @slave_connect_state gives the position
 		}
 		if offset > math.MaxUint32 {
@@ -165,8 +166,8 @@ func requestBinlog(s *session, sv *server, id identity, pos event.Position, flag
 		cmd = binary.LittleEndian.AppendUint32(cmd, uint32(len(set)))
 		cmd = append(cmd, set...)
 	}
-	if err := s.conn.WritePacket(cmd); err != nil {
-		return fmt.Errorf("%s: request binlog: %w", s.addr, err)
+	if err := s.Conn.WritePacket(cmd); err != nil {
+		return fmt.Errorf("%s: request binlog: %w", s.Address, err)
 	}
 	return nil
 }
@@ -181,7 +182,7 @@ const flagAnnotateOrHeartbeatV2 = 0x02
 
 // register adds us to SHOW REPLICAS. The command's user and password stay empty,
 // because every account with REPLICATION SLAVE could read them.
-func register(s *session, id identity) error {
+func register(s *source.Session, id identity) error {
 	cmd := append(make([]byte, 4, 128), mysql.COM_REGISTER_SLAVE)
 	cmd = binary.LittleEndian.AppendUint32(cmd, id.serverID)
 	cmd = append(cmd, byte(len(id.host)))
@@ -190,21 +191,21 @@ func register(s *session, id identity) error {
 	cmd = binary.LittleEndian.AppendUint16(cmd, 0)
 	cmd = binary.LittleEndian.AppendUint32(cmd, 0)
 	cmd = binary.LittleEndian.AppendUint32(cmd, 0)
-	s.conn.ResetSequence()
-	if err := s.conn.WritePacket(cmd); err != nil {
+	s.Conn.ResetSequence()
+	if err := s.Conn.WritePacket(cmd); err != nil {
 		return err
 	}
-	_, err := s.conn.ReadOKPacket()
+	_, err := s.Conn.ReadOKPacket()
 	return err
 }
 
 // stream returns the event stream of a session on which dump has been called.
-func (c *Connector) stream(ctx context.Context, s *session, n *counter) *binlog.Stream {
+func (c *Connector) stream(ctx context.Context, s *source.Session, n *counter) *binlog.Stream {
 	return c.framed(c.guard(ctx, s, n))
 }
 
-func (c *Connector) guard(ctx context.Context, s *session, n *counter) *readGuard {
-	return &readGuard{nc: s.netConn(), timeout: c.opt.ReadTimeout, ctx: ctx, n: n}
+func (c *Connector) guard(ctx context.Context, s *source.Session, n *counter) *readGuard {
+	return &readGuard{nc: s.NetConn(), timeout: c.opt.ReadTimeout, ctx: ctx, n: n}
 }
 
 func (c *Connector) framed(g *readGuard) *binlog.Stream {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -46,11 +47,11 @@ func (c *Connector) gone(class error, what, remedy string, err error) error {
 func (c *Connector) purged(what string, err error) error {
 	return c.gone(event.ErrPurged, what, "the purged changes are lost; stop binlogmq, run `binlogmq cursor set --sink NAME --at earliest` for each sink that needs them "+
 		"(without --sink, all sinks move), then "+remedy.Repair+"; unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables; "+
-		"to automate this, set on_lost_position; to keep binlogs longer: "+c.knownServer().purgeRemedy(), err)
+		"to automate this, set on_lost_position; to keep binlogs longer: "+c.knownServer().PurgeRemedy(), err)
 }
 
 func (c *Connector) binlogDisabled(err error) error {
-	return c.fatal(errcode.SourceBinlogDisabled, "the source's binary log is off", c.knownServer().enableBinlog(), err)
+	return c.fatal(errcode.SourceBinlogDisabled, "the source's binary log is off", c.knownServer().EnableBinlog(), err)
 }
 
 func (c *Connector) eventTooLarge(err error) *StopError {
@@ -91,12 +92,12 @@ func (c *Connector) selectGrants() (all []string) {
 }
 
 // learnAccount asks the server which of its accounts we are.
-func (c *Connector) learnAccount(ctx context.Context, s *session) {
-	r, err := s.query(ctx, "SELECT CURRENT_USER()")
-	if err != nil || r.rows() == 0 {
+func (c *Connector) learnAccount(ctx context.Context, s *source.Session) {
+	r, err := s.Query(ctx, "SELECT CURRENT_USER()")
+	if err != nil || r.Rows() == 0 {
 		return // it is for messages only
 	}
-	name := r.text(0, 0)
+	name := r.Text(0, 0)
 	if i := strings.LastIndexByte(name, '@'); i >= 0 {
 		name = "'" + name[:i] + "'@'" + name[i+1:] + "'"
 		c.account.Store(&name)
@@ -123,7 +124,7 @@ func (c *Connector) classify(err error) error {
 	if errors.As(err, &large) {
 		return c.eventTooLarge(err)
 	}
-	code, message := serverCode(err), err.Error()
+	code, message := source.ErrorCode(err), err.Error()
 	var se *binlog.ServerError
 	if errors.As(err, &se) {
 		code, message = se.Code, se.Message

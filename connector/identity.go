@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -47,45 +47,29 @@ func (c *Connector) identity(slot int) identity {
 	return identity{slot: slot, serverID: n, uuid: event.FormatUUID(id), host: host[:min(len(host), 60)]}
 }
 
-// hasSafeReplicaList reports whether the server is known to remove a replica's
-// registration whenever its connection ends.
-//
-// Older servers remove it only at the end of a dump. If the connection ends
-// before the dump starts, MySQL keeps a pointer to the freed session, and the
-// next SHOW SLAVE HOSTS can crash it. A client cannot rule that out, because it
-// can be killed or disconnected at any time. A dump works without registration,
-// so on these servers we neither register nor read the list, in which another
-// program may have left such an entry (I11: do no harm to the source).
-func (sv *server) hasSafeReplicaList() bool {
-	if sv.mariaDB {
-		return ddl.ParseVersion(sv.version) >= 100500
-	}
-	return ddl.ParseVersion(sv.version) >= 80020
-}
-
 const serverIDRemedy = "set source.server_id to a value that no other server or replica uses"
 
 // checkIdentity fails if the source or a listed replica has our server ID.
-func (c *Connector) checkIdentity(ctx context.Context, s *session, sv *server, id identity) error {
-	if id.serverID == sv.id {
+func (c *Connector) checkIdentity(ctx context.Context, s *source.Session, sv *source.Server, id identity) error {
+	if id.serverID == sv.ID {
 		return c.fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is the source's own", id.serverID), serverIDRemedy, nil)
 	}
-	if !sv.hasSafeReplicaList() {
+	if !sv.HasSafeReplicaList() {
 		return nil
 	}
-	r, err := s.querySupported(ctx, "SHOW REPLICAS", "SHOW SLAVE HOSTS")
-	if denied(err) {
+	r, err := s.QuerySupported(ctx, "SHOW REPLICAS", "SHOW SLAVE HOSTS")
+	if source.Denied(err) {
 		return nil // MariaDB requires an admin privilege; evictions reveal a conflict there
 	}
 	if err != nil {
 		return err
 	}
-	for i := range r.rows() {
-		if n, _ := strconv.ParseUint(r.named(i, "Server_Id"), 10, 32); uint32(n) != id.serverID {
+	for i := range r.Rows() {
+		if n, _ := strconv.ParseUint(r.Named(i, "Server_Id"), 10, 32); uint32(n) != id.serverID {
 			continue
 		}
 		// An entry with our identity is an orphaned connection, not a conflict.
-		uuid, host := r.named(i, "Replica_UUID", "Slave_UUID"), r.named(i, "Host")
+		uuid, host := r.Named(i, "Replica_UUID", "Slave_UUID"), r.Named(i, "Host")
 		if uuid != "" && !strings.EqualFold(uuid, id.uuid) || uuid == "" && host != id.host {
 			return c.fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is in use by another replica (host %q, UUID %q)", id.serverID, host, uuid), serverIDRemedy, nil)
 		}
@@ -97,12 +81,12 @@ func (c *Connector) checkIdentity(ctx context.Context, s *session, sv *server, i
 // a replica. Each dump connection tries to take a user lock named after its
 // identity. If another connection holds it after our stream ended, that
 // connection evicted us.
-func (r *reader) detectSilentEviction(ctx context.Context, s *session, sv *server) error {
-	if sv.mariaDB || sv.ddl().Version >= 50700 {
+func (r *reader) detectSilentEviction(ctx context.Context, s *source.Session, sv *source.Server) error {
+	if sv.MariaDB || sv.Dialect().Version >= 50700 {
 		return nil
 	}
-	locked, err := s.query(ctx, "SELECT GET_LOCK('binlogmq-"+r.id.uuid+"', 0)")
-	if err == nil && r.streamEnded && locked.rows() > 0 && locked.text(0, 0) == "0" {
+	locked, err := s.Query(ctx, "SELECT GET_LOCK('binlogmq-"+r.id.uuid+"', 0)")
+	if err == nil && r.streamEnded && locked.Rows() > 0 && locked.Text(0, 0) == "0" {
 		return r.countEviction(nil)
 	}
 	return err

@@ -969,7 +969,7 @@ func TestPatternsThatMeetNothing(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				look.close()
+				look.Close()
 				con.warnAboutTables(t.Context(), s.Addr, sv)
 				if got := strings.Contains(log.String(), "no existing table is captured"); got != c.nothing {
 					t.Errorf("%q: the log tells of it: %v\n%s", c.patterns, got, &log)

@@ -27,12 +27,12 @@ func TestDoubtfulLabels(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer session.close()
-			sv.vars["binlog_row_metadata"] = "MINIMAL"
+			defer session.Close()
+			sv.Vars["binlog_row_metadata"] = "MINIMAL"
 			k := c.openCatalog(t.Context(), s.Addr, sv)
-			name := sv.ddl().Fold(ddl.Name{Schema: db, Table: "t"})
+			name := sv.Dialect().Fold(ddl.Name{Schema: db, Table: "t"})
 			for range 2 {
-				all, err := k.read(session, func(schema string) bool { return schema == db }, nil)
+				all, err := k.Read(session, func(schema string) bool { return schema == db }, nil)
 				if err != nil {
 					t.Fatal(err)
 				}

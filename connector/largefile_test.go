@@ -64,6 +64,6 @@ func TestFileOver4GiB(t *testing.T) {
 		if (err == nil) != (off == 0) || err != nil && !strings.Contains(err.Error(), "no transaction ends at") {
 			t.Errorf("to %d: %v", last.Next-off, err)
 		}
-		conn.close()
+		conn.Close()
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -15,11 +16,11 @@ import (
 const lookbackBytes = 1 << 30
 
 // lookback implements binlog.Options.Lookback.
-func (n *names) lookback(seen, until event.Position, feed func(*binlog.Raw) (bool, error)) error {
+func (n *schemaSource) lookback(seen, until event.Position, feed func(*binlog.Raw) (bool, error)) error {
 	c := n.r.c
-	var files []logFile
-	err := n.cat.ask(func(s *session) (err error) {
-		files, err = s.binlogs(n.ctx)
+	var files []source.BinlogFile
+	err := n.cat.WithSession(func(s *source.Session) (err error) {
+		files, err = s.Binlogs(n.ctx)
 		return err
 	})
 	if err != nil {
@@ -46,13 +47,13 @@ func (n *names) lookback(seen, until event.Position, feed func(*binlog.Raw) (boo
 
 // lookbackFile returns the file at which a lookback from until starts, or "" if
 // the file of until is not listed.
-func lookbackFile(files []logFile, until event.Position) string {
-	i := slices.IndexFunc(files, func(f logFile) bool { return f.name == until.File })
+func lookbackFile(files []source.BinlogFile, until event.Position) string {
+	i := slices.IndexFunc(files, func(f source.BinlogFile) bool { return f.Name == until.File })
 	if i < 0 {
 		return ""
 	}
-	for covered := until.Offset; i > 0 && covered < lookbackBytes; covered += files[i].size {
+	for covered := until.Offset; i > 0 && covered < lookbackBytes; covered += files[i].Size {
 		i--
 	}
-	return files[i].name
+	return files[i].Name
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -40,15 +41,15 @@ func (c *Connector) locate(ctx context.Context, m Mark, id identity) (pos event.
 	if err != nil {
 		return pos, err
 	}
-	defer s.close()
-	files, err := s.binlogs(ctx)
+	defer s.Close()
+	files, err := s.Binlogs(ctx)
 	if err != nil {
 		return pos, err
 	}
-	if size := sizeOf(files, m.File); m.Offset < 4 || m.Offset >= size {
+	if size := source.SizeOf(files, m.File); m.Offset < 4 || m.Offset >= size {
 		return pos, c.positionNotFound(files, m.File, m.Offset)
 	}
-	k, err := c.scan(ctx, s.addr, sv, id, m.File)
+	k, err := c.scan(ctx, s.Address, sv, id, m.File)
 	if err != nil {
 		return pos, err
 	}
@@ -56,7 +57,7 @@ func (c *Connector) locate(ctx context.Context, m Mark, id identity) (pos event.
 	another := func(what string) error {
 		return c.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("the binlog has a different event at %s:%d: %s", m.File, m.Offset, what), "point source.address to the server that was read", nil)
 	}
-	pos = event.Position{File: m.File, Offset: 4, ServerUUID: sv.uuid, ByFile: !sv.gtid}
+	pos = event.Position{File: m.File, Offset: 4, ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
 	for {
 		_, start := k.m.Position()
 		raw, err := k.feed()
@@ -79,7 +80,7 @@ func (c *Connector) locate(ctx context.Context, m Mark, id identity) (pos event.
 			}
 		}
 		if met {
-			if sv.gtid {
+			if sv.GTIDs {
 				pos.GTIDs = k.gtids.Clone()
 			}
 			return pos, nil

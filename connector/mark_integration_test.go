@@ -110,10 +110,10 @@ func marksOf(t *testing.T, c *Connector, from, to event.Position) map[uint64]Mar
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.close()
+	defer s.Close()
 	slot := c.slots.take()
 	defer c.slots.release(slot)
-	k, err := c.scan(t.Context(), s.addr, sv, c.identity(slot), from.File)
+	k, err := c.scan(t.Context(), s.Address, sv, c.identity(slot), from.File)
 	if err != nil {
 		t.Fatal(err)
 	}

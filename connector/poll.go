@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
 
@@ -15,8 +16,8 @@ const pollsPerSettingsCheck = 5
 // while the reader is blocked.
 type poller struct {
 	c     *Connector
-	s     *session
-	sv    *server
+	s     *source.Session
+	sv    *source.Server
 	polls int
 }
 
@@ -34,7 +35,7 @@ func (c *Connector) poll(ctx context.Context) {
 }
 
 func (p *poller) disconnect() {
-	p.s.close()
+	p.s.Close()
 	p.s = nil
 }
 
@@ -43,22 +44,22 @@ func (p *poller) update(ctx context.Context) (err error) {
 	if status.Address == "" {
 		return nil
 	}
-	if p.s == nil || p.s.addr != status.Address || p.sv.uuid != status.ServerUUID {
+	if p.s == nil || p.s.Address != status.Address || p.sv.UUID != status.ServerUUID {
 		p.disconnect()
 		if p.s, err = c.dial(ctx, status.Address); err != nil {
 			return err
 		}
-		if p.sv, err = p.s.server(ctx); err != nil {
+		if p.sv, err = p.s.Server(ctx); err != nil {
 			return err
 		}
 	}
-	file, offset, _, err := p.s.binlogStatus(ctx, p.sv)
+	file, offset, _, err := p.s.BinlogStatus(ctx, p.sv)
 	if err != nil {
 		return err
 	}
-	var files []logFile
+	var files []source.BinlogFile
 	if status.File != file {
-		if files, err = p.s.binlogs(ctx); err != nil {
+		if files, err = p.s.Binlogs(ctx); err != nil {
 			return err
 		}
 	}

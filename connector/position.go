@@ -10,42 +10,43 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
 // checkServer makes sure that the position means something on this server.
-func (r *reader) checkServer(ctx context.Context, s *session, sv *server) error {
+func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.Server) error {
 	c := r.c
 	pos := &r.last
 	r.passed = false
 	if pos.GTIDs.IsEmpty() {
 		return r.checkFile(ctx, s, sv)
 	}
-	if pos.GTIDs.IsMariaDB() != sv.mariaDB {
+	if pos.GTIDs.IsMariaDB() != sv.MariaDB {
 		return c.fatal(errcode.SourcePositionLost, "position "+pos.GTIDs.String()+" is for a different server flavor", "correct source.address", nil)
 	}
-	if sv.mariaDB {
+	if sv.MariaDB {
 		var err error
 		r.passed, err = c.checkReset(ctx, s, sv, pos) // the dump thread looks for each domain's transaction in strict mode
 		return err
 	}
-	if !sv.gtid {
-		return c.fatal(errcode.SourceGTIDModeChanged, "the position is a GTID set, but gtid_mode is "+sv.vars["gtid_mode"]+" on the source",
+	if !sv.GTIDs {
+		return c.fatal(errcode.SourceGTIDModeChanged, "the position is a GTID set, but gtid_mode is "+sv.Vars["gtid_mode"]+" on the source",
 			"enable GTIDs (binlogmq check lists the steps), or "+resumeByFile, nil)
 	}
-	purged, err := s.gtidVariable(ctx, "gtid_purged")
+	purged, err := s.GTIDVariable(ctx, "gtid_purged")
 	if err != nil {
 		return err
 	}
 	if lost := purged.Subtract(pos.GTIDs); !lost.IsEmpty() {
 		// A replica reports transactions that it never logged as purged.
-		if replica, err := s.replicationState(ctx, sv, c.tables(sv)); err == nil && replica.configured && !sv.logsReplicaUpdates() {
-			return c.gone(event.ErrPurged, "the source is a replica with "+sv.replicaUpdatesVariable()+"=OFF and its binlog lacks "+lost.String(), sv.replicaUpdatesRemedy()+"; "+verifyAndMove, nil)
+		if replica, err := s.ReplicationState(ctx, sv, c.tables(sv)); err == nil && replica.Configured && !sv.LogsReplicaUpdates() {
+			return c.gone(event.ErrPurged, "the source is a replica with "+sv.ReplicaUpdatesVariable()+"=OFF and its binlog lacks "+lost.String(), sv.ReplicaUpdatesRemedy()+"; "+verifyAndMove, nil)
 		}
 		return c.purged("the source has purged transactions that have not been read yet: "+lost.String(), nil)
 	}
-	executed, err := s.gtidVariable(ctx, "gtid_executed")
+	executed, err := s.GTIDVariable(ctx, "gtid_executed")
 	if err != nil {
 		return err
 	}
@@ -62,7 +63,7 @@ const patienceForAhead = 6
 
 // lacks is the error of a source that does not have transactions that are published; nil if there are none. A replica that has
 // been promoted may need a moment: attempts counts how often they were missing.
-func (c *Connector) lacks(s *session, more event.GTIDSet, attempts *int) error {
+func (c *Connector) lacks(s *source.Session, more event.GTIDSet, attempts *int) error {
 	if more.IsEmpty() {
 		*attempts = 0
 		return nil
@@ -71,7 +72,7 @@ func (c *Connector) lacks(s *session, more event.GTIDSet, attempts *int) error {
 		return c.gone(event.ErrNoPosition, "the source lacks transactions that have been published: "+more.String(),
 			resetRemedy, nil)
 	}
-	return fmt.Errorf("%s: the source does not have transactions %s yet", s.addr, more.String())
+	return fmt.Errorf("%s: the source does not have transactions %s yet", s.Address, more.String())
 }
 
 const (
@@ -89,65 +90,65 @@ const (
 // also be done, through a previously read server. A binlog that cannot be
 // inspected proves nothing. On MariaDB, passed reports that the check ran and
 // that all visible transactions before the position are done.
-func (c *Connector) checkReset(ctx context.Context, s *session, sv *server, pos *event.Position) (passed bool, err error) {
-	if pos.ServerUUID != sv.uuid || pos.File == "" || strings.ContainsAny(pos.File, `'\`) {
+func (c *Connector) checkReset(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position) (passed bool, err error) {
+	if pos.ServerUUID != sv.UUID || pos.File == "" || strings.ContainsAny(pos.File, `'\`) {
 		return false, nil
 	}
 	reset := func(what string) (bool, error) {
 		return false, c.gone(event.ErrNoPosition, fmt.Sprintf("the binlog differs from the one that was read up to %s:%d: %s", pos.File, pos.Offset, what),
 			resetRemedy, nil)
 	}
-	files, err := s.binlogs(ctx)
+	files, err := s.Binlogs(ctx)
 	if err != nil || len(files) == 0 {
 		return false, err
 	}
-	size := sizeOf(files, pos.File)
-	switch last := files[len(files)-1].name; {
+	size := source.SizeOf(files, pos.File)
+	switch last := files[len(files)-1].Name; {
 	case event.FileNumber(pos.File) > event.FileNumber(last):
 		return reset("its last file is " + last)
 	case size == 0: // purged since, and nothing in it is needed
-		if follows, err := c.follows(ctx, s, sv, pos, files[0].name); err != nil || follows {
+		if follows, err := c.follows(ctx, s, sv, pos, files[0].Name); err != nil || follows {
 			return false, err
 		}
-		return reset("its first file is " + files[0].name + ", but the published transactions were not purged")
+		return reset("its first file is " + files[0].Name + ", but the published transactions were not purged")
 	case pos.Offset > size:
 		return reset(fmt.Sprintf("the file has %d bytes", size))
 	}
 	// The server reads the file for it, which may take longer than a statement has: on a session of its own.
-	own, err := c.dial(ctx, s.addr)
+	own, err := c.dial(ctx, s.Address)
 	if err != nil {
 		return false, err
 	}
-	defer own.close()
+	defer own.Close()
 	// I1: A proxy may route this connection to another server, whose binlog is
 	// irrelevant here.
-	if it, err := own.server(ctx); err != nil || !it.is(sv) {
+	if it, err := own.Server(ctx); err != nil || !it.Is(sv) {
 		return false, err
 	}
-	if sv.mariaDB && !pos.GTIDs.IsEmpty() {
-		at, err := own.mariaGTIDs(ctx, pos.File, pos.Offset)
+	if sv.MariaDB && !pos.GTIDs.IsEmpty() {
+		at, err := own.MariaGTIDs(ctx, pos.File, pos.Offset)
 		if err == nil && pos.GTIDs.Behind(at) {
 			return reset("its GTID state there is " + at.ConnectState() + ", expected " + pos.GTIDs.ConnectState())
 		}
 		passed = err == nil && !at.IsEmpty() && pos.GTIDs.ContainsSet(at)
 	}
-	r, err := own.query(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d LIMIT 1", pos.File, pos.Offset))
-	if serverCode(err) == mysql.ER_ERROR_WHEN_EXECUTING_COMMAND {
+	r, err := own.Query(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d LIMIT 1", pos.File, pos.Offset))
+	if source.ErrorCode(err) == mysql.ER_ERROR_WHEN_EXECUTING_COMMAND {
 		// It is the error of a file that has been purged meanwhile, too.
-		if files, err = own.binlogs(ctx); err != nil || sizeOf(files, pos.File) == 0 {
+		if files, err = own.Binlogs(ctx); err != nil || source.SizeOf(files, pos.File) == 0 {
 			return false, err
 		}
 		return reset("no event begins there")
 	}
-	if err != nil || r.rows() == 0 {
+	if err != nil || r.Rows() == 0 {
 		return passed, ctx.Err()
 	}
-	if at, err := strconv.ParseUint(r.named(0, "Pos"), 10, 64); err == nil && at != pos.Offset { // near the start of a file MySQL shows the next event
+	if at, err := strconv.ParseUint(r.Named(0, "Pos"), 10, 64); err == nil && at != pos.Offset { // near the start of a file MySQL shows the next event
 		return reset("no event begins there")
 	}
-	switch kind, _, _ := strings.Cut(r.named(0, "Event_type"), "_rows"); kind {
+	switch kind, _, _ := strings.Cut(r.Named(0, "Event_type"), "_rows"); kind {
 	case "Query":
-		if !pos.GTIDs.IsEmpty() || r.named(0, "Info") == "COMMIT" { // else a transaction may begin so
+		if !pos.GTIDs.IsEmpty() || r.Named(0, "Info") == "COMMIT" { // else a transaction may begin so
 			return reset("the position is inside a transaction")
 		}
 	case "Xid", "Annotate", "Table_map", "Write", "Update", "Delete":
@@ -159,38 +160,38 @@ func (c *Connector) checkReset(ctx context.Context, s *session, sv *server, pos 
 // follows reports whether the binlog starting at file first continues from a
 // position in a purged file. If so, the transactions up to that position are
 // purged too.
-func (c *Connector) follows(ctx context.Context, s *session, sv *server, pos *event.Position, first string) (bool, error) {
+func (c *Connector) follows(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position, first string) (bool, error) {
 	if pos.GTIDs.IsEmpty() {
 		return true, nil
 	}
-	if !sv.mariaDB {
-		purged, err := s.gtidVariable(ctx, "gtid_purged")
+	if !sv.MariaDB {
+		purged, err := s.GTIDVariable(ctx, "gtid_purged")
 		return err != nil || !purged.Intersect(pos.GTIDs).IsEmpty(), err
 	}
-	before, err := s.mariaGTIDs(ctx, first, 4)
+	before, err := s.MariaGTIDs(ctx, first, 4)
 	if err != nil {
 		return false, err
 	}
 	if !before.IsEmpty() {
 		return !before.Behind(pos.GTIDs), nil
 	}
-	files, err := s.binlogs(ctx) // it also does not report a file purged in the meantime
-	return err != nil || len(files) == 0 || files[0].name != first, err
+	files, err := s.Binlogs(ctx) // it also does not report a file purged in the meantime
+	return err != nil || len(files) == 0 || files[0].Name != first, err
 }
 
 // holds reports whether the server's binlog is unchanged and contains a
 // position seen earlier, either in it or (by GTID) on another server.
-func (c *Connector) holds(ctx context.Context, s *session, sv *server, pos *event.Position) (bool, error) {
+func (c *Connector) holds(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position) (bool, error) {
 	if !pos.GTIDs.IsEmpty() {
-		if pos.GTIDs.IsMariaDB() != sv.mariaDB {
+		if pos.GTIDs.IsMariaDB() != sv.MariaDB {
 			return false, nil
 		}
-		has, set, err := s.done(ctx, sv, pos.GTIDs)
+		has, set, err := s.ExecutedGTIDs(ctx, sv, pos.GTIDs)
 		if err != nil || !has.ContainsSet(set) {
 			return false, err
 		}
 	}
-	if pos.ServerUUID == sv.uuid && pos.File != "" {
+	if pos.ServerUUID == sv.UUID && pos.File != "" {
 		end, err := c.latest(ctx, s, sv)
 		if err != nil {
 			return false, err
@@ -207,26 +208,6 @@ func (c *Connector) holds(ctx context.Context, s *session, sv *server, pos *even
 	return err == nil, err
 }
 
-// done returns the transactions that the server has executed, and the part of
-// set that they must contain.
-func (s *session) done(ctx context.Context, sv *server, set event.GTIDSet) (has, part event.GTIDSet, err error) {
-	names := []string{"gtid_executed"}
-	if sv.mariaDB {
-		// Each domain's last GTID is enough to resume. On a cloned server, only the
-		// replica position has it.
-		names = []string{"gtid_binlog_state", "gtid_slave_pos"}
-		set = set.LastOfDomains()
-	}
-	for _, name := range names {
-		more, err := s.gtidVariable(ctx, name)
-		if err != nil {
-			return has, set, err
-		}
-		has = has.Union(more)
-	}
-	return has, set, nil
-}
-
 // Keeps reports whether the binlog still includes a position that was read
 // earlier. It does not after a reset, a truncation, or a failover that lost
 // transactions.
@@ -235,18 +216,8 @@ func (c *Connector) Keeps(ctx context.Context, pos event.Position) (held bool, e
 	if err != nil {
 		return false, err
 	}
-	defer s.close()
+	defer s.Close()
 	return c.holds(ctx, s, sv, &pos)
-}
-
-// sizeOf returns the size of a binlog file in bytes, or 0 if it is not listed.
-func sizeOf(files []logFile, name string) uint64 {
-	for _, f := range files {
-		if f.name == name {
-			return f.size
-		}
-	}
-	return 0
 }
 
 // Holds waits until the source has executed set, which can take a moment on a
@@ -259,11 +230,11 @@ func (c *Connector) Holds(ctx context.Context, set event.GTIDSet) error {
 		if err != nil {
 			return err
 		}
-		defer s.close()
-		if set.IsMariaDB() != sv.mariaDB {
+		defer s.Close()
+		if set.IsMariaDB() != sv.MariaDB {
 			return c.gone(event.ErrNoPosition, "the position "+set.String()+" is for a different server flavor", "correct source.address", nil)
 		}
-		has, part, err := s.done(ctx, sv, set)
+		has, part, err := s.ExecutedGTIDs(ctx, sv, set)
 		if err != nil {
 			return err
 		}
@@ -273,41 +244,41 @@ func (c *Connector) Holds(ctx context.Context, set event.GTIDSet) error {
 
 // checkFile checks a position by file and offset, and decides whether GTIDs
 // can be used from here on.
-func (r *reader) checkFile(ctx context.Context, s *session, sv *server) error {
+func (r *reader) checkFile(ctx context.Context, s *source.Session, sv *source.Server) error {
 	c := r.c
 	pos := &r.last
 	if pos.File == "" {
 		return c.fatal(errcode.SourceInvalidPosition, "the position is empty", remedy.Move("latest"), nil)
 	}
-	if pos.ServerUUID != "" && pos.ServerUUID != sv.uuid {
-		return c.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d belongs to server %s, but the source is now %s", pos.File, pos.Offset, pos.ServerUUID, sv.uuid),
+	if pos.ServerUUID != "" && pos.ServerUUID != sv.UUID {
+		return c.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d belongs to server %s, but the source is now %s", pos.File, pos.Offset, pos.ServerUUID, sv.UUID),
 			"failover requires GTIDs; correct source.address, or "+verifyAndMove, nil)
 	}
-	files, err := s.binlogs(ctx)
+	files, err := s.Binlogs(ctx)
 	if err != nil {
 		return err
 	}
 	found := false
 	for _, f := range files {
-		if f.name == pos.File {
+		if f.Name == pos.File {
 			found = true
-			if pos.Offset > f.size {
-				return c.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d is beyond the end of that file (%d)", pos.File, pos.Offset, f.size),
+			if pos.Offset > f.Size {
+				return c.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d is beyond the end of that file (%d)", pos.File, pos.Offset, f.Size),
 					resetRemedy, nil)
 			}
 		}
 	}
 	if !found {
-		if len(files) > 0 && event.FileNumber(pos.File) > event.FileNumber(files[len(files)-1].name) {
-			return c.gone(event.ErrNoPosition, fmt.Sprintf("the source does not have binlog file %s: its last one is %s", pos.File, files[len(files)-1].name), resetRemedy, nil)
+		if len(files) > 0 && event.FileNumber(pos.File) > event.FileNumber(files[len(files)-1].Name) {
+			return c.gone(event.ErrNoPosition, fmt.Sprintf("the source does not have binlog file %s: its last one is %s", pos.File, files[len(files)-1].Name), resetRemedy, nil)
 		}
 		return c.purged("the source has purged binlog file "+pos.File, nil)
 	}
 	if _, err := c.checkReset(ctx, s, sv, pos); err != nil {
 		return err
 	}
-	if !sv.gtid || r.decided {
-		r.hideGTIDs = r.hideGTIDs || !sv.gtid
+	if !sv.GTIDs || r.decided {
+		r.hideGTIDs = r.hideGTIDs || !sv.GTIDs
 		return nil
 	}
 	if pos.ByFile { // I5: the heads of files have taken numbers

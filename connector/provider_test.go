@@ -4,24 +4,25 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 )
 
 func TestManagedServices(t *testing.T) {
 	for _, tc := range []struct {
 		addr, variable, value string
-		want                  *provider
+		want                  *source.Provider
 	}{
-		{"proxy:3306", "basedir", "/rdsdbbin/mysql-8.0.35.R2/", amazonRDS},
-		{"db.x.eu-west-1.rds.amazonaws.com:3306", "aurora_version", "3.05.2", amazonAurora},
-		{"db.mysql.database.azure.com:3306", "version", "8.0.21", azureMySQL},
-		{"proxy:3306", "version", "8.0.31-google", cloudSQL},
-		{"proxy:3306", "rds_release_date", "20230630", aliyunRDS},
+		{"proxy:3306", "basedir", "/rdsdbbin/mysql-8.0.35.R2/", source.AmazonRDS},
+		{"db.x.eu-west-1.rds.amazonaws.com:3306", "aurora_version", "3.05.2", source.AmazonAurora},
+		{"db.mysql.database.azure.com:3306", "version", "8.0.21", source.AzureMySQL},
+		{"proxy:3306", "version", "8.0.31-google", source.CloudSQL},
+		{"proxy:3306", "rds_release_date", "20230630", source.AliyunRDS},
 		{"azure.example:3306", "version", "8.0.33", nil},
 	} {
-		sv := &server{vars: map[string]string{tc.variable: tc.value, "log_bin": "OFF", "binlog_row_metadata": "MINIMAL", "sync_binlog": "0"}}
-		if sv.provider = detectProvider(tc.addr, sv.vars); sv.provider != tc.want {
-			t.Fatalf("%+v: detected %+v", tc, sv.provider)
+		sv := &source.Server{Vars: map[string]string{tc.variable: tc.value, "log_bin": "OFF", "binlog_row_metadata": "MINIMAL", "sync_binlog": "0"}}
+		if sv.Provider = source.DetectProvider(tc.addr, sv.Vars); sv.Provider != tc.want {
+			t.Fatalf("%+v: detected %+v", tc, sv.Provider)
 		}
 		if tc.want == nil {
 			continue
@@ -35,12 +36,12 @@ func TestManagedServices(t *testing.T) {
 		k.failed(k.c.purged("purged", nil))
 		k.failed(&StopError{Remedy: schema.FullMetadata(false, "8.0.33")})
 		k.failed(&StopError{Remedy: schema.FullMetadata(true, "10.11.0")})
-		if tc.want.retention != rdsRetention { // that needs a server
+		if tc.want.Retention != source.RDSRetentionRemedy { // that needs a server
 			k.retention(t.Context())
 		}
 		for _, f := range k.found {
 			if f.Severity == OK || strings.Contains(f.Remedy, "SET ") || strings.Contains(f.Remedy, "option file") {
-				t.Errorf("%s: %+v", tc.want.name, f)
+				t.Errorf("%s: %+v", tc.want.Name, f)
 			}
 		}
 	}

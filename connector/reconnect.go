@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
@@ -22,20 +23,20 @@ const (
 func newBackoff() retry.Backoff { return retry.Backoff{Min: minBackOff, Max: maxBackOff} }
 
 // connect opens a session at the first address that has a readable binlog.
-func (c *Connector) connect(ctx context.Context) (*session, *server, error) {
+func (c *Connector) connect(ctx context.Context) (*source.Session, *source.Server, error) {
 	var errs []error
 	for _, addr := range c.opt.Addresses {
 		s, err := c.dial(ctx, addr)
 		if err == nil {
-			var sv *server
-			if sv, err = s.server(ctx); err == nil {
+			var sv *source.Server
+			if sv, err = s.Server(ctx); err == nil {
 				c.learnAccount(ctx, s)
 				c.lastServer.Store(sv)
 				if err = c.checkLogging(sv); err == nil {
 					return s, sv, nil
 				}
 			}
-			s.close()
+			s.Close()
 		}
 		if ctx.Err() != nil {
 			return nil, nil, ctx.Err()
@@ -64,12 +65,12 @@ func joined(errs []error) string {
 }
 
 // checkLogging rejects a server that does not log row changes.
-func (c *Connector) checkLogging(sv *server) error {
-	if sv.vars["log_bin"] == "OFF" {
+func (c *Connector) checkLogging(sv *source.Server) error {
+	if sv.Vars["log_bin"] == "OFF" {
 		return c.binlogDisabled(nil)
 	}
-	if f := sv.vars["binlog_format"]; f != "" && f != "ROW" {
-		return c.fatal(errcode.SourceBinlogFormat, "binlog_format is "+f+", so the binlog lacks row changes", sv.setVariable("binlog_format", "ROW")+"; then reconnect the source's clients", nil)
+	if f := sv.Vars["binlog_format"]; f != "" && f != "ROW" {
+		return c.fatal(errcode.SourceBinlogFormat, "binlog_format is "+f+", so the binlog lacks row changes", sv.SetVariable("binlog_format", "ROW")+"; then reconnect the source's clients", nil)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -16,7 +17,7 @@ func (c *Connector) resolve(ctx context.Context, at startAt, id identity) (event
 	if err != nil {
 		return event.Position{}, err
 	}
-	defer s.close()
+	defer s.Close()
 	switch at.kind {
 	case startGTIDs:
 		return c.resolveGTIDs(ctx, s, sv, at.gtids)
@@ -30,9 +31,9 @@ func (c *Connector) resolve(ctx context.Context, at startAt, id identity) (event
 	return c.latest(ctx, s, sv)
 }
 
-func (c *Connector) latest(ctx context.Context, s *session, sv *server) (event.Position, error) {
-	pos := event.Position{ServerUUID: sv.uuid, ByFile: !sv.gtid}
-	file, offset, executed, err := s.binlogStatus(ctx, sv)
+func (c *Connector) latest(ctx context.Context, s *source.Session, sv *source.Server) (event.Position, error) {
+	pos := event.Position{ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
+	file, offset, executed, err := s.BinlogStatus(ctx, sv)
 	if err != nil {
 		return pos, err
 	}
@@ -41,61 +42,52 @@ func (c *Connector) latest(ctx context.Context, s *session, sv *server) (event.P
 	}
 	pos.File, pos.Offset = file, offset
 	switch {
-	case sv.mariaDB:
-		pos.GTIDs, err = s.mariaGTIDs(ctx, file, offset)
-	case sv.gtid:
+	case sv.MariaDB:
+		pos.GTIDs, err = s.MariaGTIDs(ctx, file, offset)
+	case sv.GTIDs:
 		pos.GTIDs, err = event.ParseGTIDSet(executed)
 	}
 	return pos, err
 }
 
-func (c *Connector) earliest(ctx context.Context, s *session, sv *server) (event.Position, error) {
-	pos := event.Position{ServerUUID: sv.uuid, Offset: 4, ByFile: !sv.gtid}
-	files, err := s.binlogs(ctx)
+func (c *Connector) earliest(ctx context.Context, s *source.Session, sv *source.Server) (event.Position, error) {
+	pos := event.Position{ServerUUID: sv.UUID, Offset: 4, ByFile: !sv.GTIDs}
+	files, err := s.Binlogs(ctx)
 	if err != nil {
 		return pos, err
 	}
 	if len(files) == 0 {
 		return pos, c.binlogDisabled(nil)
 	}
-	pos.File = files[0].name
+	pos.File = files[0].Name
 	switch {
-	case sv.mariaDB:
-		pos.GTIDs, err = s.mariaGTIDs(ctx, pos.File, pos.Offset)
-	case sv.gtid:
-		pos.GTIDs, err = s.gtidVariable(ctx, "gtid_purged")
+	case sv.MariaDB:
+		pos.GTIDs, err = s.MariaGTIDs(ctx, pos.File, pos.Offset)
+	case sv.GTIDs:
+		pos.GTIDs, err = s.GTIDVariable(ctx, "gtid_purged")
 	}
 	return pos, err
 }
 
-// mariaGTIDs returns MariaDB's GTID state at a binlog position.
-func (s *session) mariaGTIDs(ctx context.Context, file string, offset uint64) (event.GTIDSet, error) {
-	r, err := s.query(ctx, fmt.Sprintf("SELECT BINLOG_GTID_POS(%s, %d)", literal(file), offset))
-	if err != nil || r.rows() == 0 {
-		return event.GTIDSet{}, err
-	}
-	return event.ParseGTIDSet(r.text(0, 0))
-}
-
-func (c *Connector) resolveGTIDs(ctx context.Context, s *session, sv *server, set event.GTIDSet) (event.Position, error) {
-	pos := event.Position{GTIDs: set, ServerUUID: sv.uuid}
-	if set.IsMariaDB() != sv.mariaDB {
+func (c *Connector) resolveGTIDs(ctx context.Context, s *source.Session, sv *source.Server, set event.GTIDSet) (event.Position, error) {
+	pos := event.Position{GTIDs: set, ServerUUID: sv.UUID}
+	if set.IsMariaDB() != sv.MariaDB {
 		return pos, c.fatal(errcode.SourceInvalidPosition, "start: GTID set "+set.String()+" is for a different server flavor", "use @@gtid_executed on MySQL and @@gtid_binlog_pos on MariaDB", nil)
 	}
-	if sv.mariaDB {
+	if sv.MariaDB {
 		return pos, nil
 	}
-	if !sv.gtid {
-		return pos, c.fatal(errcode.SourceInvalidPosition, "start is a GTID set, but gtid_mode is "+sv.vars["gtid_mode"]+" on the source", "use FILE:OFFSET, or enable GTIDs", nil)
+	if !sv.GTIDs {
+		return pos, c.fatal(errcode.SourceInvalidPosition, "start is a GTID set, but gtid_mode is "+sv.Vars["gtid_mode"]+" on the source", "use FILE:OFFSET, or enable GTIDs", nil)
 	}
-	executed, err := s.gtidVariable(ctx, "gtid_executed")
+	executed, err := s.GTIDVariable(ctx, "gtid_executed")
 	if err != nil {
 		return pos, err
 	}
 	if more := set.Subtract(executed); !more.IsEmpty() {
 		return pos, c.fatal(errcode.SourceInvalidPosition, "start: the source has not executed transactions "+more.String()+" of the GTID set", "use a subset of its @@gtid_executed", nil)
 	}
-	purged, err := s.gtidVariable(ctx, "gtid_purged")
+	purged, err := s.GTIDVariable(ctx, "gtid_purged")
 	if err != nil {
 		return pos, err
 	}
@@ -106,22 +98,22 @@ func (c *Connector) resolveGTIDs(ctx context.Context, s *session, sv *server, se
 }
 
 // gtidsAt returns the GTIDs up to a transaction end.
-func (c *Connector) gtidsAt(ctx context.Context, s *session, sv *server, id identity, file string, offset uint64) (event.GTIDSet, error) {
+func (c *Connector) gtidsAt(ctx context.Context, s *source.Session, sv *source.Server, id identity, file string, offset uint64) (event.GTIDSet, error) {
 	pos, err := c.resolveFile(ctx, s, sv, id, file, offset)
 	return pos.GTIDs, err
 }
 
-func (c *Connector) resolveFile(ctx context.Context, s *session, sv *server, id identity, file string, offset uint64) (event.Position, error) {
-	pos := event.Position{File: file, Offset: offset, ServerUUID: sv.uuid, ByFile: !sv.gtid}
-	files, err := s.binlogs(ctx)
+func (c *Connector) resolveFile(ctx context.Context, s *source.Session, sv *source.Server, id identity, file string, offset uint64) (event.Position, error) {
+	pos := event.Position{File: file, Offset: offset, ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
+	files, err := s.Binlogs(ctx)
 	if err != nil {
 		return pos, err
 	}
-	i := sort.Search(len(files), func(i int) bool { return event.FileNumber(files[i].name) >= event.FileNumber(file) })
-	if i == len(files) || files[i].name != file || offset > files[i].size {
+	i := sort.Search(len(files), func(i int) bool { return event.FileNumber(files[i].Name) >= event.FileNumber(file) })
+	if i == len(files) || files[i].Name != file || offset > files[i].Size {
 		return pos, c.positionNotFound(files, file, offset)
 	}
-	k, err := c.scan(ctx, s.addr, sv, id, file)
+	k, err := c.scan(ctx, s.Address, sv, id, file)
 	if err != nil {
 		return pos, err
 	}
@@ -140,27 +132,27 @@ func (c *Connector) resolveFile(ctx context.Context, s *session, sv *server, id 
 		}
 		break
 	}
-	if sv.gtid {
+	if sv.GTIDs {
 		pos.GTIDs = k.gtids.Clone()
 	}
 	return pos, nil
 }
 
-func (c *Connector) positionNotFound(files []logFile, file string, offset uint64) error {
+func (c *Connector) positionNotFound(files []source.BinlogFile, file string, offset uint64) error {
 	names := "none"
 	if len(files) > 0 {
-		names = files[0].name + " to " + files[len(files)-1].name
+		names = files[0].Name + " to " + files[len(files)-1].Name
 	}
 	return c.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("position %s:%d is not in the binlog (available files: %s)", file, offset, names), "use a position from SHOW BINARY LOGS and SHOW BINLOG EVENTS", nil)
 }
 
 // resolveTime finds the last transaction end before the first commit at or after t.
-func (c *Connector) resolveTime(ctx context.Context, s *session, sv *server, id identity, t time.Time) (event.Position, error) {
+func (c *Connector) resolveTime(ctx context.Context, s *source.Session, sv *source.Server, id identity, t time.Time) (event.Position, error) {
 	last, err := c.latest(ctx, s, sv)
 	if err != nil {
 		return last, err
 	}
-	files, err := s.binlogs(ctx)
+	files, err := s.Binlogs(ctx)
 	if err != nil {
 		return last, err
 	}
@@ -170,7 +162,7 @@ func (c *Connector) resolveTime(ctx context.Context, s *session, sv *server, id 
 		if failed != nil {
 			return true
 		}
-		k, err := c.scan(ctx, s.addr, sv, id, files[i].name)
+		k, err := c.scan(ctx, s.Address, sv, id, files[i].Name)
 		if err != nil {
 			failed = err
 			return true
@@ -188,12 +180,12 @@ func (c *Connector) resolveTime(ctx context.Context, s *session, sv *server, id 
 		c.log.Warn("start time precedes the binlog; starting at its beginning", "start", t)
 		return c.earliest(ctx, s, sv)
 	}
-	k, err := c.scan(ctx, s.addr, sv, id, files[i-1].name)
+	k, err := c.scan(ctx, s.Address, sv, id, files[i-1].Name)
 	if err != nil {
 		return last, err
 	}
 	defer k.close()
-	pos := event.Position{File: files[i-1].name, Offset: 4, ServerUUID: sv.uuid, ByFile: !sv.gtid}
+	pos := event.Position{File: files[i-1].Name, Offset: 4, ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
 	for {
 		if file, o := k.m.Position(); file == last.File && o >= last.Offset || event.FileNumber(file) > event.FileNumber(last.File) {
 			return last, nil
@@ -206,7 +198,7 @@ func (c *Connector) resolveTime(ctx context.Context, s *session, sv *server, id 
 			return pos, nil
 		}
 		pos.File, pos.Offset = k.m.Position()
-		if sv.gtid {
+		if sv.GTIDs {
 			pos.GTIDs = k.gtids.Clone()
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -26,13 +27,13 @@ func (c *Connector) Retention(ctx context.Context, pos event.Position) (Retentio
 	if err != nil {
 		return Retention{}, err
 	}
-	defer s.close()
+	defer s.Close()
 	r := retentionPolicy(ctx, s, sv)
-	files, err := s.binlogs(ctx)
+	files, err := s.Binlogs(ctx)
 	if err != nil || len(files) == 0 {
 		return r, err
 	}
-	i := slices.IndexFunc(files, func(f logFile) bool { return f.name == pos.File && pos.ServerUUID == sv.uuid })
+	i := slices.IndexFunc(files, func(f source.BinlogFile) bool { return f.Name == pos.File && pos.ServerUUID == sv.UUID })
 	if i < 0 && pos.GTIDs.IsEmpty() {
 		return r, nil
 	}
@@ -44,8 +45,8 @@ func (c *Connector) Retention(ctx context.Context, pos event.Position) (Retentio
 		}
 		var created time.Time
 		var before event.GTIDSet
-		created, before, err = c.fileHeader(ctx, s.addr, sv, later[n].name)
-		needs := pos.GTIDs.IsEmpty() || sv.mariaDB && pos.GTIDs.Behind(before) || !sv.mariaDB && !pos.GTIDs.ContainsSet(before)
+		created, before, err = c.fileHeader(ctx, s.Address, sv, later[n].Name)
+		needs := pos.GTIDs.IsEmpty() || sv.MariaDB && pos.GTIDs.Behind(before) || !sv.MariaDB && !pos.GTIDs.ContainsSet(before)
 		if needs {
 			r.Closed = created
 		}
@@ -55,58 +56,40 @@ func (c *Connector) Retention(ctx context.Context, pos event.Position) (Retentio
 		i += 1 + sort.Search(len(later)-1, func(n int) bool { return needsEarlier(n + 1) })
 	}
 	if i >= 0 {
-		r.File = files[i].name
+		r.File = files[i].Name
 	}
 	return r, err
 }
 
 // fileHeader returns when a file was created, and the GTIDs of earlier files.
-func (c *Connector) fileHeader(ctx context.Context, addr string, sv *server, file string) (time.Time, event.GTIDSet, error) {
+func (c *Connector) fileHeader(ctx context.Context, addr string, sv *source.Server, file string) (time.Time, event.GTIDSet, error) {
 	k, err := c.scan(ctx, addr, sv, c.identity(retentionSlot), file)
 	if err != nil {
 		return time.Time{}, event.GTIDSet{}, err
 	}
 	defer k.close()
-	for err == nil && (k.began == 0 || sv.gtid && !k.head) {
+	for err == nil && (k.began == 0 || sv.GTIDs && !k.head) {
 		_, err = k.feed()
 	}
 	return time.Unix(int64(k.began), 0), k.gtids, err
 }
 
 // retentionPolicy returns the fields of a Retention that apply to every file.
-func retentionPolicy(ctx context.Context, s *session, sv *server) Retention {
+func retentionPolicy(ctx context.Context, s *source.Session, sv *source.Server) Retention {
 	const day = 24 * time.Hour
-	days, _ := strconv.ParseFloat(sv.vars["expire_logs_days"], 64)
+	days, _ := strconv.ParseFloat(sv.Vars["expire_logs_days"], 64)
 	period := time.Duration(days * float64(day))
-	if seconds, _ := strconv.ParseInt(sv.vars["binlog_expire_logs_seconds"], 10, 64); seconds > 0 {
+	if seconds, _ := strconv.ParseInt(sv.Vars["binlog_expire_logs_seconds"], 10, 64); seconds > 0 {
 		period = time.Duration(seconds) * time.Second
 	}
-	switch p := sv.provider; {
-	case p == amazonRDS || p == amazonAurora:
-		period, readable := s.rdsRetention(ctx)
+	switch p := sv.Provider; {
+	case p == source.AmazonRDS || p == source.AmazonAurora:
+		period, readable := s.RDSRetention(ctx)
 		return Retention{Period: period, Hidden: !readable}
-	case p == aliyunRDS, p == cloudSQL && (period == 0 || period >= 7*day):
+	case p == source.AliyunRDS, p == source.CloudSQL && (period == 0 || period >= 7*day):
 		return Retention{Hidden: true}
-	case p == nil && (period == 0 || sv.vars["binlog_expire_logs_auto_purge"] == "OFF"):
+	case p == nil && (period == 0 || sv.Vars["binlog_expire_logs_auto_purge"] == "OFF"):
 		return Retention{Forever: true}
 	}
 	return Retention{Period: period}
-}
-
-// rdsRetention reads the setting of RDS and Aurora. It is 0 when unset.
-func (s *session) rdsRetention(ctx context.Context) (period time.Duration, readable bool) {
-	r, err := s.query(ctx, "SELECT value FROM mysql.rds_configuration WHERE name = 'binlog retention hours'")
-	if err == nil && r.rows() > 0 {
-		period = time.Duration(r.number(0, 0)) * time.Hour
-	}
-	return period, err == nil
-}
-
-// detectRDS recognizes an RDS server that its address and variables do not reveal.
-func (s *session) detectRDS(ctx context.Context, sv *server) {
-	if sv.provider == nil {
-		if _, readable := s.rdsRetention(ctx); readable {
-			sv.provider = amazonRDS
-		}
-	}
 }

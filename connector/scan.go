@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -17,7 +18,7 @@ type scan struct {
 	c       *Connector
 	m       *binlog.Machine
 	stream  *binlog.Stream
-	session *session
+	session *source.Session
 	stop    func() bool
 
 	gtids event.GTIDSet // at the last transaction end
@@ -26,18 +27,18 @@ type scan struct {
 	began uint32        // creation time of the current file
 }
 
-func (c *Connector) scan(ctx context.Context, addr string, sv *server, id identity, file string) (*scan, error) {
+func (c *Connector) scan(ctx context.Context, addr string, sv *source.Server, id identity, file string) (*scan, error) {
 	s, err := c.dial(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
 	pos := event.Position{File: file, Offset: 4}
 	if err := c.dump(ctx, s, sv, id, pos); err != nil {
-		s.close()
+		s.Close()
 		return nil, err
 	}
 	k := &scan{c: c, session: s, stream: c.stream(ctx, s, nil)}
-	k.stop = s.interruptOn(ctx)
+	k.stop = s.InterruptOn(ctx)
 	k.m = c.scanner(pos, func(e *event.Event) error {
 		if e.Kind == event.End {
 			k.end = e
@@ -57,7 +58,7 @@ func (c *Connector) scanner(pos event.Position, emit func(*event.Event) error) *
 func (k *scan) close() {
 	k.stop()
 	k.m.Close()
-	k.session.close()
+	k.session.Close()
 }
 
 // feed reads one event, valid until the next call. It sets k.end at a

@@ -6,13 +6,15 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
 // view returns the schema history at the reader's start position.
-func (n *names) view() (*schema.View, error) {
+func (n *schemaSource) view() (*schema.View, error) {
 	r := n.r
 	if err := r.history.Load(n.ctx); err != nil {
 		return nil, r.c.stopOf(err)
@@ -42,10 +44,10 @@ func (n *names) view() (*schema.View, error) {
 
 // openHistory brings the history up to the reader's position. It calls begin if
 // the history must be built from scratch.
-func (n *names) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.Position, error)) (*schema.View, error) {
+func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.Position, error)) (*schema.View, error) {
 	r, tables := n.r, n.r.c.tables(n.sv)
 	o := schema.ViewOptions{
-		Source: n, Server: n.sv.ddl(), Scope: n.scope, Charsets: n.charsets, Logger: r.c.log, Nameless: !r.full,
+		Source: n, Server: n.sv.Dialect(), Scope: n.scope, Charsets: n.charsets, Logger: r.c.log, Nameless: !r.full,
 		Captured: func(t ddl.Name) bool { return tables.Match(t.Schema, t.Table) },
 	}
 	return r.history.Open(r.last, o, schema.Opening{
@@ -53,7 +55,7 @@ func (n *names) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.Positio
 	})
 }
 
-func (n *names) scanGap(from event.Position, visit func(*binlog.Statement) error) error {
+func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement) error) error {
 	err := n.scan(from, n.r.last, visit)
 	var stop *StopError
 	if errors.As(n.r.c.classify(err), &stop) {
@@ -65,12 +67,12 @@ func (n *names) scanGap(from event.Position, visit func(*binlog.Statement) error
 
 // readDefinitions returns the base of a new history. Without a base, each table
 // is looked up at its first row.
-func (n *names) readDefinitions() (map[ddl.Name]*ddl.Table, event.Position, error) {
+func (n *schemaSource) readDefinitions() (map[ddl.Name]*ddl.Table, event.Position, error) {
 	r := n.r
 	if r.c.opt.SchemaFrom == schema.FromLog {
 		return nil, r.last, nil
 	}
-	all, at, err := n.cat.tables(r.hideGTIDs, n.scope, nil, n.touched)
+	all, at, err := n.cat.Tables(r.hideGTIDs, n.scope, nil, n.touched)
 	if r.full && errors.Is(err, schema.ErrTooLarge) {
 		r.c.log.Warn("too many table definitions; loading them on demand", "error", err)
 		return nil, r.last, nil
@@ -82,13 +84,13 @@ func (n *names) readDefinitions() (map[ddl.Name]*ddl.Table, event.Position, erro
 }
 
 // listDatabases implements schema.Opening.Databases.
-func (n *names) listDatabases() (databases, visible []string, at event.Position, err error) {
-	return n.cat.databases(n.r.hideGTIDs)
+func (n *schemaSource) listDatabases() (databases, visible []string, at event.Position, err error) {
+	return n.cat.Databases(n.r.hideGTIDs)
 }
 
 // holds reports whether the source's binlog still contains a position of the history.
-func (n *names) holds(p event.Position) (held bool, err error) {
-	err = n.cat.ask(func(s *session) (err error) {
+func (n *schemaSource) holds(p event.Position) (held bool, err error) {
+	err = n.cat.WithSession(func(s *source.Session) (err error) {
 		held, err = n.r.c.holds(n.ctx, s, n.sv, &p)
 		return err
 	})
@@ -120,17 +122,17 @@ func (r *reader) alignWithDefinitions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer s.close()
-	if sv.vars["binlog_row_metadata"] == "FULL" || sv.uuid != r.last.ServerUUID {
+	defer s.Close()
+	if sv.Vars["binlog_row_metadata"] == "FULL" || sv.UUID != r.last.ServerUUID {
 		return nil
 	}
-	charsets, err := s.charsets(ctx, sv)
+	charsets, err := s.Charsets(ctx, sv)
 	if err != nil {
 		return err
 	}
-	cat := r.c.openCatalog(ctx, s.addr, sv)
-	defer cat.close()
-	n := &names{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.addr, charsets: charsets}
+	cat := r.c.openCatalog(ctx, s.Address, sv)
+	defer cat.Close()
+	n := &schemaSource{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.Address, charsets: charsets}
 	all, at, err := n.readDefinitions()
 	if err != nil {
 		return err
@@ -150,14 +152,14 @@ func (r *reader) alignWithDefinitions(ctx context.Context) error {
 
 // losesDefinition reports whether a statement between two positions irreversibly
 // changes a table in a captured database that existed at the first.
-func (n *names) losesDefinition(from, to event.Position) (lost bool, err error) {
-	srv := n.sv.ddl()
+func (n *schemaSource) losesDefinition(from, to event.Position) (lost bool, err error) {
+	srv := n.sv.Dialect()
 	created := map[ddl.Name]bool{}
 	err = n.Scan(from, to, func(logged *binlog.Statement) {
 		st := schema.StatementOf(logged, n.charsets)
 		about := ddl.Describe(st, srv)
 		creates := about != nil && len(about.Changes) == 1 && about.Changes[0].Action == event.ActionCreate
-		for _, c := range ddl.Apply(st, srv, listed(nil)) {
+		for _, c := range ddl.Apply(st, srv, catalog.NameList(nil)) {
 			switch _, undo := ddl.Reverse(st, srv, c.Name); {
 			case !n.scope(c.Name.Schema), created[c.Name], undo != nil:
 			case creates:

@@ -331,11 +331,11 @@ func TestSchemaRereadsTablesAlteredDuringTheRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer s.close()
-	k := c.openCatalog(t.Context(), s.addr, sv)
-	defer k.close()
+	defer s.Close()
+	k := c.openCatalog(t.Context(), s.Address, sv)
+	defer k.Close()
 	busy, columns := ddl.Name{Schema: f.db, Table: "busy"}, 1
-	all, _, err := k.tables(true, c.tables(sv).MatchSchema, nil, func(_, _ event.Position, _ map[ddl.Name]*ddl.Table) (map[ddl.Name]bool, error) {
+	all, _, err := k.Tables(true, c.tables(sv).MatchSchema, nil, func(_, _ event.Position, _ map[ddl.Name]*ddl.Table) (map[ddl.Name]bool, error) {
 		if columns == 8 {
 			return nil, nil
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -54,13 +55,13 @@ type chunkInserter struct {
 
 // attachSnapshots prepares a connection for chunks. end is the binlog end at
 // connection time.
-func (r *reader) attachSnapshots(ctx context.Context, sv *server, m *binlog.Machine, guard *readGuard, end event.Position) (detach func()) {
+func (r *reader) attachSnapshots(ctx context.Context, sv *source.Server, m *binlog.Machine, guard *readGuard, end event.Position) (detach func()) {
 	r.chunks = chunkInserter{log: r.chunks.log, machine: m, numbering: r.c.numbering()}
 	if !r.main || r.c.snapshots == nil {
 		return func() {}
 	}
 	r.chunks.live = r.c.snapshots.Attach(ctx, snapshotter.Source{
-		Machine: m, Reading: r.chunks.log, Caseless: sv.caseless(), End: end, GTIDs: r.emittedGTIDs, Wake: guard.wake,
+		Machine: m, Reading: r.chunks.log, Caseless: sv.Caseless(), End: end, GTIDs: r.emittedGTIDs, Wake: guard.wake,
 		StoreError: func(err error) error { return &stateError{r.c.stopOf(err)} },
 	})
 	guard.idle = func() (bool, error) {

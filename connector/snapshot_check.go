@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
@@ -25,7 +26,7 @@ func (c *Connector) CheckSnapshots(ctx context.Context, tables *tablefilter.Filt
 	for _, addr := range c.opt.Addresses {
 		k := &checker{c: c, addr: addr}
 		k.snapshots(ctx, tables)
-		k.s.close()
+		k.s.Close()
 		out = append(out, k.found...)
 	}
 	return out
@@ -37,34 +38,34 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 		return
 	}
 	k.commitVisibility()
-	r, err := k.s.query(ctx, "SELECT t.TABLE_SCHEMA, t.TABLE_NAME, e.TRANSACTIONS FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e ON e.ENGINE=t.ENGINE "+
+	r, err := k.s.Query(ctx, "SELECT t.TABLE_SCHEMA, t.TABLE_NAME, e.TRANSACTIONS FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e ON e.ENGINE=t.ENGINE "+
 		"WHERE t.TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED') ORDER BY 1, 2")
 	if err != nil {
 		k.failed(err)
 		return
 	}
-	captured, wanted := k.c.tables(k.sv), tables.For(k.sv.caseless())
+	captured, wanted := k.c.tables(k.sv), tables.For(k.sv.Caseless())
 	seen := map[string]bool{}
 	var grants, keyless, plain []string
 	n := 0
-	for i := range r.rows() {
-		name := ddl.Name{Schema: r.text(i, 0), Table: r.text(i, 1)}
+	for i := range r.Rows() {
+		name := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
 		if !captured.Match(name.Schema, name.Table) || !wanted.Match(name.Schema, name.Table) {
 			continue
 		}
-		seen[k.sv.folded(name.Schema)] = true
+		seen[k.sv.Folded(name.Schema)] = true
 		if n++; n > mostChecked {
 			continue
 		}
-		if _, err := k.s.query(ctx, k.c.readProbe(k.sv, name)); denied(err) {
-			grants = append(grants, "GRANT SELECT ON "+tableName(name)+" TO "+k.c.accountName()+";")
+		if _, err := k.s.Query(ctx, k.c.readProbe(k.sv, name)); source.Denied(err) {
+			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.accountName()+";")
 		} else if err != nil {
 			k.problem(Error, errcode.SnapshotTableUnreadable, "repair the table, or exclude it in snapshot.tables", "table %s cannot be read: %v", name, err)
-			if serverCode(err) == 0 {
+			if source.ErrorCode(err) == 0 {
 				return // the connection is gone
 			}
 		}
-		if r.text(i, 2) == "NO" {
+		if r.Text(i, 2) == "NO" {
 			plain = append(plain, name.String())
 		}
 		if keyed, err := k.keyed(ctx, name); err != nil {
@@ -79,16 +80,16 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 	}
 	// What the user may not see at all is not listed.
 	for _, name := range k.c.opt.Tables.Schemas() {
-		if !seen[k.sv.folded(name)] && wanted.MatchSchema(name) {
+		if !seen[k.sv.Folded(name)] && wanted.MatchSchema(name) {
 			k.add(Warning, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+k.c.accountName()+";", "no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", name, k.c.opt.User)
 		}
 	}
-	may, err := k.s.tablePrivileges(ctx, k.sv)
+	may, err := k.s.Privileges(ctx, k.sv)
 	if err != nil {
 		k.failed(err)
 		return
 	}
-	if unseen := may.unseen(captured, wanted, k.c.accountName()); len(unseen) > 0 {
+	if unseen := may.MissingGrants(captured, wanted, k.c.accountName()); len(unseen) > 0 {
 		sev := Warning
 		if n == 0 {
 			sev = Error
@@ -111,27 +112,19 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 // commitVisibility warns where snapshots have weak evidence that commits are visible.
 func (k *checker) commitVisibility() {
 	switch {
-	case k.sv.gtid:
-	case k.sv.ddl().Version < 50706:
-		k.add(Warning, "enable GTIDs, or upgrade to MySQL 5.7 or later", "MySQL %s without GTIDs does not report pending commits: a commit that takes over a second can make a snapshot publish an outdated row", k.sv.version)
-	case k.sv.vars["binlog_order_commits"] == "OFF":
-		k.add(Warning, k.sv.setVariable("binlog_order_commits", "ON"), "binlog_order_commits and GTIDs are off: each snapshot chunk waits for a moment without commits")
+	case k.sv.GTIDs:
+	case k.sv.Dialect().Version < 50706:
+		k.add(Warning, "enable GTIDs, or upgrade to MySQL 5.7 or later", "MySQL %s without GTIDs does not report pending commits: a commit that takes over a second can make a snapshot publish an outdated row", k.sv.Version)
+	case k.sv.Vars["binlog_order_commits"] == "OFF":
+		k.add(Warning, k.sv.SetVariable("binlog_order_commits", "ON"), "binlog_order_commits and GTIDs are off: each snapshot chunk waits for a moment without commits")
 	}
-}
-
-// folded normalizes a name for comparison on case-insensitive servers.
-func (sv *server) folded(name string) string {
-	if sv.caseless() {
-		return strings.ToLower(name)
-	}
-	return name
 }
 
 // keyed reports whether a table has a key that allows reading in chunks.
 func (k *checker) keyed(ctx context.Context, n ddl.Name) (bool, error) {
-	r, err := k.s.query(ctx, fmt.Sprintf("SELECT INDEX_NAME FROM information_schema.STATISTICS WHERE TABLE_SCHEMA=%s AND TABLE_NAME=%s AND NON_UNIQUE=0 GROUP BY INDEX_NAME HAVING SUM(NULLABLE='YES')=0 AND (INDEX_NAME='PRIMARY' OR SUM(SUB_PART IS NOT NULL)=0)",
-		literal(n.Schema), literal(n.Table)))
-	return err == nil && r.rows() > 0, err
+	r, err := k.s.Query(ctx, fmt.Sprintf("SELECT INDEX_NAME FROM information_schema.STATISTICS WHERE TABLE_SCHEMA=%s AND TABLE_NAME=%s AND NON_UNIQUE=0 GROUP BY INDEX_NAME HAVING SUM(NULLABLE='YES')=0 AND (INDEX_NAME='PRIMARY' OR SUM(SUB_PART IS NOT NULL)=0)",
+		source.Literal(n.Schema), source.Literal(n.Table)))
+	return err == nil && r.Rows() > 0, err
 }
 
 func named(names []string) string {

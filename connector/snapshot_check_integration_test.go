@@ -78,7 +78,7 @@ func TestCheckSnapshots(t *testing.T) {
 			if k.s, err = con.dial(t.Context(), s.Addr); err != nil {
 				t.Fatal(err)
 			}
-			defer k.s.close()
+			defer k.s.Close()
 			for table, want := range map[string]bool{"a`b": true, "nullable": false} {
 				if got, err := k.keyed(t.Context(), ddl.Name{Schema: db, Table: table}); got != want || err != nil {
 					t.Errorf("%s has a key: %t, %v", table, got, err)

@@ -7,6 +7,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -22,10 +23,10 @@ func (c *Connector) CheckCondition(ctx context.Context, table, condition string)
 	if err != nil {
 		return nil
 	}
-	defer s.close()
+	defer s.Close()
 	database, name, _ := strings.Cut(table, ".")
-	_, err = s.queryLocking(ctx, "SELECT 1 FROM "+tableName(ddl.Name{Schema: database, Table: name})+" WHERE ("+condition+"\n) LIMIT 0")
-	switch serverCode(err) {
+	_, err = s.QueryLocking(ctx, "SELECT 1 FROM "+source.QuoteTable(ddl.Name{Schema: database, Table: name})+" WHERE ("+condition+"\n) LIMIT 0")
+	switch source.ErrorCode(err) {
 	case mysql.ER_BAD_FIELD_ERROR, mysql.ER_PARSE_ERROR, mysql.ER_WRONG_PARAMCOUNT_TO_NATIVE_FCT, mysql.ER_OPERAND_COLUMNS,
 		mysql.ER_NO_DB_ERROR: // a function that this version lacks
 		return errcode.SnapshotRequestRejected.Errorf("the source rejected the condition for %s: %w; fix: correct the condition", table, err)

@@ -20,6 +20,8 @@ import (
 	"github.com/binlogmq/binlogmq/codec/debezium"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
@@ -38,9 +40,9 @@ type rowSuite struct {
 	t      *testing.T
 	db     string
 	c      *Connector
-	s      *session
-	sv     *server
-	cat    *catalog
+	s      *source.Session
+	sv     *source.Server
+	cat    *catalog.Catalog
 	opt    schema.Options
 	codecs map[string]codec.Codec
 	errors int
@@ -53,17 +55,17 @@ func newRowSuite(t *testing.T, s *testenv.Server, change func(*Options)) *rowSui
 	if u.s, err = u.c.dial(t.Context(), s.Addr); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(u.s.close)
-	if u.sv, err = u.s.server(t.Context()); err != nil {
+	t.Cleanup(u.s.Close)
+	if u.sv, err = u.s.Server(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	charsets, err := u.s.charsets(t.Context(), u.sv)
+	charsets, err := u.s.Charsets(t.Context(), u.sv)
 	if err != nil {
 		t.Fatal(err)
 	}
 	u.cat = u.c.openCatalog(t.Context(), s.Addr, u.sv)
-	t.Cleanup(u.cat.close)
-	u.opt = schema.Options{MariaDB: u.sv.mariaDB, Version: u.sv.version, Caseless: u.sv.caseless(), AllVersions: u.c.opt.AllVersions, Charsets: charsets}
+	t.Cleanup(u.cat.Close)
+	u.opt = schema.Options{MariaDB: u.sv.MariaDB, Version: u.sv.Version, Caseless: u.sv.Caseless(), AllVersions: u.c.opt.AllVersions, Charsets: charsets}
 	u.query(snapshot.Session)
 	u.codecs = map[string]codec.Codec{}
 	add := func(name string, c codec.Codec, err error) {
@@ -92,9 +94,9 @@ func (u *rowSuite) errorf(format string, args ...any) {
 	}
 }
 
-func (u *rowSuite) query(q string) result {
+func (u *rowSuite) query(q string) source.Result {
 	u.t.Helper()
-	r, err := u.s.query(u.t.Context(), q)
+	r, err := u.s.Query(u.t.Context(), q)
 	if err != nil {
 		u.t.Fatalf("%v\n%.600s", err, q)
 	}
@@ -126,15 +128,15 @@ func (u *rowSuite) stream(from event.Cursor) (tables map[string]*event.Table, ro
 // reader reads the table's definition.
 func (u *rowSuite) reader(n ddl.Name) *snapshot.Reader {
 	u.t.Helper()
-	all, err := u.cat.read(u.s, func(schema string) bool { return schema == n.Schema }, &n)
+	all, err := u.cat.Read(u.s, func(schema string) bool { return schema == n.Schema }, &n)
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	key, err := u.cat.unique(u.s, n)
+	key, err := u.cat.UniqueKey(u.s, n)
 	if err != nil {
 		u.t.Fatal(err)
 	}
-	t, err := snapshot.Definition(n, all[n], u.opt, schema.Logged{Metadata: u.sv.vars["binlog_row_metadata"], Unique: key})
+	t, err := snapshot.Definition(n, all[n], u.opt, schema.Logged{Metadata: u.sv.Vars["binlog_row_metadata"], Unique: key})
 	if err != nil {
 		u.t.Fatal(err)
 	}
@@ -150,7 +152,7 @@ func (u *rowSuite) each(r *snapshot.Reader, more string, f func([]mysql.FieldVal
 	u.t.Helper()
 	n := 0
 	q := "SELECT " + strings.Join(r.Select(), ",") + " FROM " + r.From() + more
-	err := u.s.conn.ExecuteSelectStreaming(q, new(mysql.Result), func(row []mysql.FieldValue) error {
+	err := u.s.Conn.ExecuteSelectStreaming(q, new(mysql.Result), func(row []mysql.FieldValue) error {
 		n++
 		f(row)
 		return nil
@@ -392,7 +394,7 @@ func rowsAsLogged(t *testing.T, s *testenv.Server, change func(*Options)) {
 		if _, ok := r.Key(); ok {
 			u.walk(r, "TRUE")
 		}
-		def, err := u.cat.read(u.s, func(schema string) bool { return schema == u.db }, &ddl.Name{Schema: u.db, Table: tab.Name})
+		def, err := u.cat.Read(u.s, func(schema string) bool { return schema == u.db }, &ddl.Name{Schema: u.db, Table: tab.Name})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -509,7 +511,7 @@ func TestSnapshotDefinitionsOpenTheTable(t *testing.T) {
 			}
 			defer session.Close()
 			do("LOCK TABLES t WRITE")
-			if _, _, err := session.Define(t.Context(), x.query("t").Table); serverCode(err) != mysql.ER_LOCK_WAIT_TIMEOUT {
+			if _, _, err := session.Define(t.Context(), x.query("t").Table); source.ErrorCode(err) != mysql.ER_LOCK_WAIT_TIMEOUT {
 				t.Errorf("while the table is locked: %v", err)
 			}
 			do("UNLOCK TABLES")
@@ -570,7 +572,7 @@ func TestRowsByIndex(t *testing.T) {
 						q = strings.Replace(q, "EXPLAIN", "EXPLAIN FORMAT=TRADITIONAL", 1)
 					}
 					got := u.query(q)
-					how, by, extra := got.named(0, "type"), got.named(0, "key"), got.named(0, "Extra")
+					how, by, extra := got.Named(0, "type"), got.Named(0, "key"), got.Named(0, "Extra")
 					if by != "PRIMARY" || strings.Contains(extra, "filesort") || what == "a chunk" && how != "range" {
 						t.Errorf("%s, %s: %s by %q: %s\n%s", x.columns, what, how, by, extra, q)
 					}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -97,7 +98,7 @@ type status struct {
 	mu          sync.Mutex
 	s           Status
 	behindSince time.Time
-	files       []logFile
+	files       []source.BinlogFile
 }
 
 // Status returns the current status. Lag and position refer to the primary
@@ -143,13 +144,13 @@ func (st *status) distance() (uint64, bool) {
 	between := false
 	for _, f := range st.files {
 		switch {
-		case f.name == s.File:
+		case f.Name == s.File:
 			between = true
-			n += f.size - min(f.size, s.Offset)
-		case f.name == s.SourceFile:
+			n += f.Size - min(f.Size, s.Offset)
+		case f.Name == s.SourceFile:
 			return n + s.SourceAt, true
 		case between:
-			n += f.size
+			n += f.Size
 		}
 	}
 	return n + s.SourceAt, true

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
@@ -24,18 +25,18 @@ func (r *reader) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer s.close()
+	defer s.Close()
 	if err := r.verifySource(ctx, s, sv); err != nil {
 		return err
 	}
-	charsets, err := s.charsets(ctx, sv)
+	charsets, err := s.Charsets(ctx, sv)
 	if err != nil {
 		return err
 	}
-	cat := c.openCatalog(ctx, s.addr, sv)
-	defer cat.close()
-	r.full = sv.vars["binlog_row_metadata"] == "FULL"
-	look := &names{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.addr, charsets: charsets}
+	cat := c.openCatalog(ctx, s.Address, sv)
+	defer cat.Close()
+	r.full = sv.Vars["binlog_row_metadata"] == "FULL"
+	look := &schemaSource{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.Address, charsets: charsets}
 	view, err := look.view()
 	if err != nil {
 		return err
@@ -62,7 +63,7 @@ func (r *reader) loadSnapshots(ctx context.Context) error {
 
 // verifySource checks the position, the replica identity and, for the primary
 // reader, that the source logs the captured tables.
-func (r *reader) verifySource(ctx context.Context, s *session, sv *server) error {
+func (r *reader) verifySource(ctx context.Context, s *source.Session, sv *source.Server) error {
 	c := r.c
 	if err := r.checkServer(ctx, s, sv); err != nil {
 		return err
@@ -73,12 +74,12 @@ func (r *reader) verifySource(ctx context.Context, s *session, sv *server) error
 	if err := r.detectSilentEviction(ctx, s, sv); err != nil || !r.main {
 		return err
 	}
-	c.tableWarnings.Do(func() { r.background(func(ctx context.Context) { c.warnAboutTables(ctx, s.addr, sv) }) })
+	c.tableWarnings.Do(func() { r.background(func(ctx context.Context) { c.warnAboutTables(ctx, s.Address, sv) }) })
 	return c.reportUnlogged(ctx, s, sv)
 }
 
 // newMachine returns the decoder for a stream that starts at r.last.
-func (r *reader) newMachine(ctx context.Context, look *names, view *schema.View) (m *binlog.Machine) {
+func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schema.View) (m *binlog.Machine) {
 	c, sv, charsets := r.c, look.sv, look.charsets
 	from := r.last
 	from.GTIDs = r.last.GTIDs.Clone()
@@ -89,25 +90,25 @@ func (r *reader) newMachine(ctx context.Context, look *names, view *schema.View)
 		ended = func() error { return r.insertChunks(ctx) }
 	}
 	build := schema.New(schema.Options{
-		MariaDB: sv.mariaDB, Version: sv.version, Caseless: sv.caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: charsets, View: view,
+		MariaDB: sv.MariaDB, Version: sv.Version, Caseless: sv.Caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: charsets, View: view,
 		Narrowed: c.narrows,
 	})
 	return binlog.NewMachine(binlog.Options{
-		Destination: c.opt.Destination, ServerUUID: sv.uuid, Server: sv.ddl(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build),
+		Destination: c.opt.Destination, ServerUUID: sv.UUID, Server: sv.Dialect(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build),
 		Emit: func(e *event.Event) error { return r.emit(ctx, e) }, Ended: ended, HideGTIDs: r.hideGTIDs, Position: from, Behind: r.passed, Ordinal: r.ordinal,
 		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },
 		MatchSchema: tables.MatchSchema, Spared: r.uncapturedDML(),
 		Passed: r.passedDML(), Reread: xa.read, MaxEvent: c.opt.MaxEvent, OnLarge: c.onLarge, HeldXA: c.opt.HeldXA,
-		Lookback: look.lookback, WritesIndirectly: look.cat.writesIndirectly,
+		Lookback: look.lookback, WritesIndirectly: look.cat.WritesIndirectly,
 	})
 }
 
 // readStream requests the binlog on s and feeds it to m until an error occurs.
-func (r *reader) readStream(ctx context.Context, s *session, sv *server, m *binlog.Machine) (err error) {
+func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.Server, m *binlog.Machine) (err error) {
 	c := r.c
-	end := event.Position{ServerUUID: sv.uuid}
+	end := event.Position{ServerUUID: sv.UUID}
 	if r.main && c.snapshots != nil {
-		if end.File, end.Offset, _, err = s.binlogStatus(ctx, sv); err != nil {
+		if end.File, end.Offset, _, err = s.BinlogStatus(ctx, sv); err != nil {
 			return err
 		}
 	}
@@ -119,7 +120,7 @@ func (r *reader) readStream(ctx context.Context, s *session, sv *server, m *binl
 		return err
 	}
 	killpoint.Hit("connector.dump")
-	defer s.interruptOn(ctx)()
+	defer s.InterruptOn(ctx)()
 	guard := c.guard(ctx, s, &c.state.bytes)
 	stream := c.framed(guard)
 	if from.Offset != r.last.Offset {
@@ -128,16 +129,16 @@ func (r *reader) readStream(ctx context.Context, s *session, sv *server, m *binl
 		}
 	}
 	r.delivered = event.GTIDSet{}
-	if sv.mariaDB && !r.passed {
+	if sv.MariaDB && !r.passed {
 		r.delivered = r.last.GTIDs.Clone()
 	}
 	r.replay = r.open != nil
 	if r.main {
 		c.state.update(func(st *Status) {
-			st.Connected, st.Err, st.Address, st.Version, st.ServerUUID = true, nil, s.addr, sv.version, sv.uuid
+			st.Connected, st.Err, st.Address, st.Version, st.ServerUUID = true, nil, s.Address, sv.Version, sv.UUID
 		})
 	}
-	c.log.Info("reading the source", "address", s.addr, "version", sv.version, "server_uuid", sv.uuid, "gtids", r.last.GTIDs.String(),
+	c.log.Info("reading the source", "address", s.Address, "version", sv.Version, "server_uuid", sv.UUID, "gtids", r.last.GTIDs.String(),
 		"file", r.last.File, "offset", r.last.Offset, "ordinal", r.ordinal, "server_id", r.id.serverID)
 	if c.opt.Snapshots != nil {
 		defer r.attachSnapshots(ctx, sv, m, guard, end)()

@@ -10,6 +10,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/client"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -20,8 +21,8 @@ import (
 // tableSession implements tableread.Session.
 type tableSession struct {
 	c        *Connector
-	s        *session
-	sv       *server
+	s        *source.Session
+	sv       *source.Server
 	charsets map[uint32]string // loaded on first use
 }
 
@@ -58,44 +59,44 @@ func (c *Connector) dialServer(ctx context.Context, addr, uuid string) (tablerea
 	if err != nil {
 		return nil, err
 	}
-	sv, err := s.server(ctx)
-	if err == nil && sv.uuid != uuid {
-		err = fmt.Errorf("%s: connected to server %s, but the stream comes from %s", addr, sv.uuid, uuid)
+	sv, err := s.Server(ctx)
+	if err == nil && sv.UUID != uuid {
+		err = fmt.Errorf("%s: connected to server %s, but the stream comes from %s", addr, sv.UUID, uuid)
 	}
 	if err != nil {
-		s.close()
+		s.Close()
 		return nil, err
 	}
-	s.timeout = time.Minute // old servers open tables to describe them
+	s.Timeout = time.Minute // old servers open tables to describe them
 	return &tableSession{c: c, s: s, sv: sv}, nil
 }
 
 func (t *tableSession) Server() tableread.Server {
-	return tableread.Server{Server: t.sv.ddl(), Address: t.s.addr, UUID: t.sv.uuid, ID: t.sv.id, GTIDs: t.sv.gtid}
+	return tableread.Server{Server: t.sv.Dialect(), Address: t.s.Address, UUID: t.sv.UUID, ID: t.sv.ID, GTIDs: t.sv.GTIDs}
 }
 
-func (t *tableSession) Conn() *client.Conn { return t.s.conn }
+func (t *tableSession) Conn() *client.Conn { return t.s.Conn }
 
-func (t *tableSession) Close() { t.s.close() }
+func (t *tableSession) Close() { t.s.Close() }
 
 func (t *tableSession) Clone(ctx context.Context) (tableread.Session, error) {
-	return t.c.dialServer(ctx, t.s.addr, t.sv.uuid)
+	return t.c.dialServer(ctx, t.s.Address, t.sv.UUID)
 }
 
 func (t *tableSession) Query(ctx context.Context, sql string) ([][]string, error) {
-	r, err := t.s.query(ctx, sql)
-	rows := make([][]string, r.rows())
+	r, err := t.s.Query(ctx, sql)
+	rows := make([][]string, r.Rows())
 	for i := range rows {
-		for column := range r.columns() {
-			rows[i] = append(rows[i], r.owned(i, column))
+		for column := range r.Columns() {
+			rows[i] = append(rows[i], r.Owned(i, column))
 		}
 	}
 	return rows, err
 }
 
 func (t *tableSession) BinlogEnd(ctx context.Context) (end event.Position, err error) {
-	end.ServerUUID = t.sv.uuid
-	if end.File, end.Offset, _, err = t.s.binlogStatus(ctx, t.sv); err == nil && end.File == "" {
+	end.ServerUUID = t.sv.UUID
+	if end.File, end.Offset, _, err = t.s.BinlogStatus(ctx, t.sv); err == nil && end.File == "" {
 		err = t.c.binlogDisabled(nil)
 	}
 	return end, err
@@ -103,38 +104,38 @@ func (t *tableSession) BinlogEnd(ctx context.Context) (end event.Position, err e
 
 func (t *tableSession) MissingGrants(ctx context.Context, wanted *tablefilter.Filter) ([]string, error) {
 	t.c.learnAccount(ctx, t.s)
-	privileges, err := t.s.tablePrivileges(ctx, t.sv)
+	privileges, err := t.s.Privileges(ctx, t.sv)
 	if err != nil {
 		return nil, err
 	}
-	return privileges.unseen(t.c.tables(t.sv), wanted.For(t.sv.caseless()), t.c.accountName()), nil
+	return privileges.MissingGrants(t.c.tables(t.sv), wanted.For(t.sv.Caseless()), t.c.accountName()), nil
 }
 
 func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snapshot.Reader, complete bool, err error) {
 	c, sv := t.c, t.sv
 	if t.charsets == nil {
-		if t.charsets, err = t.s.charsets(ctx, sv); err != nil {
+		if t.charsets, err = t.s.Charsets(ctx, sv); err != nil {
 			return nil, false, err
 		}
 	}
-	cat, folded := c.openCatalog(ctx, t.s.addr, sv), sv.ddl().Fold(name)
-	all, err := cat.read(t.s, func(string) bool { return true }, &folded)
+	cat, folded := c.openCatalog(ctx, t.s.Address, sv), sv.Dialect().Fold(name)
+	all, err := cat.Read(t.s, func(string) bool { return true }, &folded)
 	def := all[folded]
-	if refused(err) || err == nil && def == nil {
+	if source.Refused(err) || err == nil && def == nil {
 		return nil, false, nil
 	}
 	if err == nil {
 		def, err = c.capturedColumns(sv, name, def)
 	}
-	logged := schema.Logged{Metadata: sv.vars["binlog_row_metadata"]}
+	logged := schema.Logged{Metadata: sv.Vars["binlog_row_metadata"]}
 	if err == nil && !slices.ContainsFunc(def.Columns, func(c ddl.Column) bool { return c.Key > 0 }) {
-		logged.Unique, err = cat.unique(t.s, name)
+		logged.Unique, err = cat.UniqueKey(t.s, name)
 	}
 	if err != nil {
 		return nil, false, err
 	}
 	table, err := snapshot.Definition(name, def, schema.Options{
-		MariaDB: sv.mariaDB, Version: sv.version, Caseless: sv.caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: t.charsets,
+		MariaDB: sv.MariaDB, Version: sv.Version, Caseless: sv.Caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: t.charsets,
 	}, logged)
 	if err == nil {
 		columns, err = snapshot.NewReader(table, def)
@@ -142,5 +143,5 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snap
 	if err != nil {
 		return nil, false, tableread.Unreadable(c.opt.Destination, name, err)
 	}
-	return columns, !c.narrows(sv.table(name)), nil
+	return columns, !c.narrows(sv.Table(name)), nil
 }

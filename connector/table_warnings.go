@@ -6,16 +6,17 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 // warnAboutTables logs likely mistakes in table patterns and grants. It uses
 // its own session, because old servers list tables slowly.
-func (c *Connector) warnAboutTables(ctx context.Context, addr string, sv *server) {
+func (c *Connector) warnAboutTables(ctx context.Context, addr string, sv *source.Server) {
 	s, err := c.dial(ctx, addr)
 	if err == nil {
-		defer s.close()
-		s.timeout = readTimeout
+		defer s.Close()
+		s.Timeout = source.CatalogTimeout
 		err = errors.Join(c.warnUnmatchedExclusions(ctx, s, sv), c.warnMissingSelect(ctx, s, sv), c.warnNothingCaptured(ctx, s, sv))
 	}
 	if err != nil {
@@ -25,16 +26,16 @@ func (c *Connector) warnAboutTables(ctx context.Context, addr string, sv *server
 
 // warnUnmatchedExclusions catches mistyped exclusions, which would publish the
 // table that they were meant to hide.
-func (c *Connector) warnUnmatchedExclusions(ctx context.Context, s *session, sv *server) error {
+func (c *Connector) warnUnmatchedExclusions(ctx context.Context, s *source.Session, sv *source.Server) error {
 	filter := c.tables(sv)
 	if !slices.ContainsFunc(filter.Patterns(), isExclusion) {
 		return nil
 	}
-	databases, err := s.query(ctx, "SHOW DATABASES")
+	databases, err := s.Query(ctx, "SHOW DATABASES")
 	unmatched := filter.Unmet(func(yield func(string, string) bool) {
-		for i, more := 0, true; i < databases.rows() && more && err == nil; i++ {
-			database := databases.text(i, 0)
-			err = s.each(ctx, "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+literal(database), func(table string) bool {
+		for i, more := 0, true; i < databases.Rows() && more && err == nil; i++ {
+			database := databases.Text(i, 0)
+			err = s.Each(ctx, "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(database), func(table string) bool {
 				more = yield(database, table)
 				return more
 			})
@@ -53,16 +54,16 @@ func (c *Connector) warnUnmatchedExclusions(ctx context.Context, s *session, sv 
 
 // warnMissingSelect covers the one case in which a missing grant changes values
 // without stopping the reader: MariaDB logs UUID and INET columns as binary.
-func (c *Connector) warnMissingSelect(ctx context.Context, s *session, sv *server) error {
-	if !sv.mariaDB || sv.vars["binlog_row_metadata"] != "FULL" {
+func (c *Connector) warnMissingSelect(ctx context.Context, s *source.Session, sv *source.Server) error {
+	if !sv.MariaDB || sv.Vars["binlog_row_metadata"] != "FULL" {
 		return nil
 	}
-	privileges, err := s.tablePrivileges(ctx, sv)
+	privileges, err := s.Privileges(ctx, sv)
 	if err != nil {
 		return err
 	}
 	tables := c.tables(sv)
-	if grants := privileges.unseen(tables, tables, c.accountName()); len(grants) > 0 {
+	if grants := privileges.MissingGrants(tables, tables, c.accountName()); len(grants) > 0 {
 		c.log.Warn("account lacks SELECT on captured tables", "user", c.opt.User,
 			"hint", "their UUID, INET4 and INET6 columns are published as raw bytes; run on the source: "+firstGrants(grants))
 	}
@@ -70,7 +71,7 @@ func (c *Connector) warnMissingSelect(ctx context.Context, s *session, sv *serve
 }
 
 // warnNothingCaptured distinguishes wrong patterns from an idle source.
-func (c *Connector) warnNothingCaptured(ctx context.Context, s *session, sv *server) error {
+func (c *Connector) warnNothingCaptured(ctx context.Context, s *source.Session, sv *source.Server) error {
 	tables := c.tables(sv)
 	captures, sees, err := c.captures(ctx, s, tables)
 	if err == nil && !captures && sees {
@@ -87,19 +88,19 @@ const mostViews = 100
 // captures reports whether an existing table is captured and whether the
 // account sees any user table. It lists only names, one database at a time, so
 // that old servers need not open every table.
-func (c *Connector) captures(ctx context.Context, s *session, tables *tablefilter.Filter) (captures, sees bool, err error) {
-	r, err := s.query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
+func (c *Connector) captures(ctx context.Context, s *source.Session, tables *tablefilter.Filter) (captures, sees bool, err error) {
+	r, err := s.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
 	if err != nil {
 		return false, false, err
 	}
 	const list = "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="
-	for i := range r.rows() {
-		schema := r.text(i, 0)
+	for i := range r.Rows() {
+		schema := r.Text(i, 0)
 		if !tables.MatchSchema(schema) {
 			continue
 		}
 		var names []string
-		if err := s.each(ctx, list+literal(schema), func(name string) bool {
+		if err := s.Each(ctx, list+source.Literal(schema), func(name string) bool {
 			sees = sees || !tablefilter.IsSystem(schema)
 			if tables.Match(schema, name) {
 				names = append(names, name)
@@ -112,19 +113,19 @@ func (c *Connector) captures(ctx context.Context, s *session, tables *tablefilte
 			return true, sees, nil
 		}
 		for _, name := range names {
-			r, err := s.query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+literal(schema)+" AND TABLE_NAME="+literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')")
-			if err != nil || r.rows() > 0 {
+			r, err := s.Query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(schema)+" AND TABLE_NAME="+source.Literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')")
+			if err != nil || r.Rows() > 0 {
 				return err == nil, sees, err
 			}
 		}
 	}
-	for i := 0; i < r.rows() && !sees; i++ {
-		if schema := r.text(i, 0); !tables.MatchSchema(schema) && !tablefilter.IsSystem(schema) {
-			found, err := s.query(ctx, list+literal(schema)+" LIMIT 1")
+	for i := 0; i < r.Rows() && !sees; i++ {
+		if schema := r.Text(i, 0); !tables.MatchSchema(schema) && !tablefilter.IsSystem(schema) {
+			found, err := s.Query(ctx, list+source.Literal(schema)+" LIMIT 1")
 			if err != nil {
 				return false, false, err
 			}
-			sees = found.rows() > 0
+			sees = found.Rows() > 0
 		}
 	}
 	return false, sees, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
@@ -24,7 +25,7 @@ func (c *Connector) Tables(ctx context.Context, most int) ([]TableName, error) {
 		if len(out) == most {
 			break
 		}
-		out = append(out, TableName{schema, table, sv.caseless()})
+		out = append(out, TableName{schema, table, sv.Caseless()})
 	}
 	return out, nil
 }
@@ -42,7 +43,7 @@ func (c *Connector) Unmet(ctx context.Context, lists ...[]string) (patterns []st
 			if err != nil {
 				return nil, err
 			}
-			patterns = append(patterns, f.For(sv.caseless()).Unmet(all)...)
+			patterns = append(patterns, f.For(sv.Caseless()).Unmet(all)...)
 		}
 		break
 	}
@@ -50,14 +51,14 @@ func (c *Connector) Unmet(ctx context.Context, lists ...[]string) (patterns []st
 }
 
 // captured lists the captured tables that exist now and that the user may see.
-func (c *Connector) captured(ctx context.Context) (iter.Seq2[string, string], *server, error) {
+func (c *Connector) captured(ctx context.Context) (iter.Seq2[string, string], *source.Server, error) {
 	s, sv, err := c.connect(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	defer s.close()
-	s.timeout = readTimeout
-	all, err := s.tableNames(ctx)
+	defer s.Close()
+	s.Timeout = source.CatalogTimeout
+	all, err := s.TableNames(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -69,19 +70,4 @@ func (c *Connector) captured(ctx context.Context) (iter.Seq2[string, string], *s
 			}
 		}
 	}, sv, nil
-}
-
-// tableNames lists all tables that the user may see, by schema and name.
-func (s *session) tableNames(ctx context.Context) (iter.Seq2[string, string], error) {
-	r, err := s.query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED') ORDER BY 1, 2")
-	if err != nil {
-		return nil, err
-	}
-	return func(yield func(string, string) bool) {
-		for i := range r.rows() {
-			if !yield(r.text(i, 0), r.text(i, 1)) {
-				return
-			}
-		}
-	}, nil
 }

@@ -53,7 +53,7 @@ func TestPromotedKeyMatchesServer(t *testing.T) {
 			exec("SET sql_mode=''")
 			name, from := ddl.Name{Schema: u.db, Table: "t"}, start(t, u.c)
 			describe := func() *ddl.Table {
-				all, err := u.cat.read(u.s, func(string) bool { return true }, &name)
+				all, err := u.cat.Read(u.s, func(string) bool { return true }, &name)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -75,10 +75,10 @@ func TestPromotedKeyMatchesServer(t *testing.T) {
 					script += "; " + st.Text
 					after := describe()
 					want, _ := after.PromotedKey()
-					if model = ddl.Apply(st, u.sv.ddl(), followed{m: map[ddl.Name]*ddl.Table{name: model}})[0].Table; model == nil || model.Keys == nil {
+					if model = ddl.Apply(st, u.sv.Dialect(), followed{m: map[ddl.Name]*ddl.Table{name: model}})[0].Table; model == nil || model.Keys == nil {
 						model = after
 					}
-					if _, undo := ddl.Reverse(st, u.sv.ddl(), name); undo != nil {
+					if _, undo := ddl.Reverse(st, u.sv.Dialect(), name); undo != nil {
 						checkUndone(t, script, undo(after), before)
 					}
 					before = after

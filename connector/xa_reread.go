@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -17,7 +18,7 @@ type prepared struct {
 	ctx  context.Context
 	c    *Connector
 	addr string
-	sv   *server
+	sv   *source.Server
 	id   identity
 
 	scanned string                     // oldest file that has been looked through
@@ -36,7 +37,7 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	defer s.close()
+	defer s.Close()
 	from := event.Position{File: x.File, Offset: x.Start}
 	if x.Start > math.MaxUint32 {
 		from.Offset = 4 // the dump command has 32 bits
@@ -44,7 +45,7 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 	if err := p.c.dump(p.ctx, s, p.sv, p.id, from); err != nil {
 		return false, err
 	}
-	defer s.interruptOn(p.ctx)()
+	defer s.InterruptOn(p.ctx)()
 	stream := p.c.stream(p.ctx, s, &p.c.state.bytes)
 	if from.Offset != x.Start {
 		if err := p.c.skipTo(stream, x.File, x.Start); err != nil {
@@ -72,8 +73,8 @@ func (p *prepared) find(x *binlog.Prepared) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	defer s.close()
-	files, err := s.binlogs(p.ctx)
+	defer s.Close()
+	files, err := s.Binlogs(p.ctx)
 	if err != nil {
 		return false, err
 	}
@@ -85,11 +86,11 @@ func (p *prepared) find(x *binlog.Prepared) (bool, error) {
 		}
 		file, before := x.BeforeFile, x.Before
 		if p.scanned != "" {
-			i := slices.IndexFunc(files, func(f logFile) bool { return f.name == p.scanned })
+			i := slices.IndexFunc(files, func(f source.BinlogFile) bool { return f.Name == p.scanned })
 			if i <= 0 {
 				return false, nil
 			}
-			file, before = files[i-1].name, math.MaxUint64
+			file, before = files[i-1].Name, math.MaxUint64
 		}
 		p.c.log.Info("searching earlier binlog for prepared XA transaction", "xid", x.XID, "file", file)
 		if err := p.look(file, before); err != nil {

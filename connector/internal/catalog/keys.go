@@ -1,4 +1,4 @@
-package connector
+package catalog
 
 import (
 	"fmt"
@@ -6,40 +6,41 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 )
 
-// indexes reads primary and unique keys, and adds the hidden columns of
+// readIndexes reads primary and unique keys, and adds the hidden columns of
 // functional indexes and of MariaDB's long hash keys.
-func (k *catalog) indexes(s *session, where string, tables map[ddl.Name]*ddl.Table, memory map[ddl.Name]bool) error {
+func (k *Catalog) readIndexes(s *source.Session, where string, tables map[ddl.Name]*ddl.Table, memory map[ddl.Name]bool) error {
 	expression := "''"
-	if !k.sv.mariaDB && k.sv.ddl().Version >= 80013 {
+	if !k.sv.MariaDB && k.sv.Dialect().Version >= 80013 {
 		expression = "EXPRESSION"
 	}
-	r, err := s.query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, SEQ_IN_INDEX, COLUMN_NAME, NON_UNIQUE, INDEX_TYPE, "+expression+", SUB_PART FROM information_schema.STATISTICS"+where+
+	r, err := s.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, SEQ_IN_INDEX, COLUMN_NAME, NON_UNIQUE, INDEX_TYPE, "+expression+", SUB_PART FROM information_schema.STATISTICS"+where+
 		" ORDER BY TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, SEQ_IN_INDEX")
 	if err != nil {
 		return err
 	}
-	for i := range r.rows() {
-		n := ddl.Name{Schema: r.text(i, 0), Table: r.text(i, 1)}
+	for i := range r.Rows() {
+		n := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
 		t := tables[n]
 		if t == nil {
 			continue
 		}
-		index, part := r.owned(i, 2), int(r.number(i, 3))
-		unique := r.number(i, 5) == 0
-		longHash := k.sv.mariaDB && unique && r.text(i, 6) == "HASH" && !memory[n]
+		index, part := r.Owned(i, 2), int(r.Number(i, 3))
+		unique := r.Number(i, 5) == 0
+		longHash := k.sv.MariaDB && unique && r.Text(i, 6) == "HASH" && !memory[n]
 		if index != "PRIMARY" {
-			addKeyPart(t, index, ddl.KeyPart{Column: r.owned(i, 4), Prefix: r.number(i, 8)}, unique && !longHash && r.text(i, 7) == "")
+			addKeyPart(t, index, ddl.KeyPart{Column: r.Owned(i, 4), Prefix: r.Number(i, 8)}, unique && !longHash && r.Text(i, 7) == "")
 		}
 		switch {
-		case r.text(i, 7) != "":
+		case r.Text(i, 7) != "":
 			t.Columns = append(t.Columns, ddl.Column{Name: ddl.HiddenName(index, part-1), Hidden: index, Invisible: true, AsLogged: true})
 		case index == "PRIMARY":
-			if j := slices.IndexFunc(t.Columns, func(c ddl.Column) bool { return c.Name == r.text(i, 4) }); j >= 0 {
+			if j := slices.IndexFunc(t.Columns, func(c ddl.Column) bool { return c.Name == r.Text(i, 4) }); j >= 0 {
 				t.Columns[j].Key = part
-			} else if t.Incomplete() && !isRowEnd(t, r.text(i, 4)) {
+			} else if t.Incomplete() && !isRowEnd(t, r.Text(i, 4)) {
 				t.MarkKeyUnreadable(part)
 			}
 		case longHash && part == 1:
@@ -55,25 +56,25 @@ func (k *catalog) indexes(s *session, where string, tables map[ddl.Name]*ddl.Tab
 	return nil
 }
 
-// unique returns the columns of the first unique key over whole NOT NULL
+// UniqueKey returns the columns of the first unique key over whole NOT NULL
 // columns, or nil. It is the Key of snapshot rows under FULL metadata.
-func (k *catalog) unique(s *session, n ddl.Name) ([]string, error) {
-	r, err := s.query(k.ctx, "SHOW INDEX FROM "+snapshot.Quote(n.Schema)+"."+snapshot.Quote(n.Table))
+func (k *Catalog) UniqueKey(s *source.Session, n ddl.Name) ([]string, error) {
+	r, err := s.Query(k.ctx, "SHOW INDEX FROM "+snapshot.Quote(n.Schema)+"."+snapshot.Quote(n.Table))
 	if err != nil {
 		return nil, err
 	}
 	var columns []string
 	fit := false
-	for i := range r.rows() {
-		if r.named(i, "Seq_in_index") == "1" {
+	for i := range r.Rows() {
+		if r.Named(i, "Seq_in_index") == "1" {
 			if fit {
 				break
 			}
 			columns, fit = nil, true
 		}
-		name := r.named(i, "Column_name")
+		name := r.Named(i, "Column_name")
 		// A part that is an expression has no name.
-		fit = fit && r.named(i, "Non_unique") == "0" && r.named(i, "Null") != "YES" && r.named(i, "Sub_part") == "" && name != ""
+		fit = fit && r.Named(i, "Non_unique") == "0" && r.Named(i, "Null") != "YES" && r.Named(i, "Sub_part") == "" && name != ""
 		columns = append(columns, name)
 	}
 	if !fit {
@@ -82,12 +83,12 @@ func (k *catalog) unique(s *session, n ddl.Name) ([]string, error) {
 	return columns, nil
 }
 
-// promotedKey returns the columns of the key that the server promotes in a table
+// PromotedKey returns the columns of the key that the server promotes in a table
 // without a primary key. Unlike unique, it rules out virtual and long hash keys.
-func (k *catalog) promotedKey(s *session, n ddl.Name) (columns []string, err error) {
+func (k *Catalog) PromotedKey(s *source.Session, n ddl.Name) (columns []string, err error) {
 	set := k.newDefinitionSet()
-	err = k.readTables(s, "= "+literal(n.Schema)+" AND TABLE_NAME="+literal(n.Table), true, set)
-	if t := set.all[k.sv.ddl().Fold(n)]; t != nil {
+	err = k.readTables(s, "= "+source.Literal(n.Schema)+" AND TABLE_NAME="+source.Literal(n.Table), true, set)
+	if t := set.all[k.sv.Dialect().Fold(n)]; t != nil {
 		key, _ := t.PromotedKey()
 		for _, i := range key {
 			columns = append(columns, t.Columns[i].Name)
@@ -123,17 +124,17 @@ func isRowEnd(t *ddl.Table, column string) bool {
 
 // orderKeys sorts unique keys into the server's order, which only SHOW INDEX
 // guarantees. They stay unordered if the table is gone or access is denied.
-func (k *catalog) orderKeys(s *session, n ddl.Name, keys *ddl.Keys) error {
-	r, err := s.queryLocking(k.ctx, "SHOW INDEX FROM "+tableName(n))
-	if refused(err) {
+func (k *Catalog) orderKeys(s *source.Session, n ddl.Name, keys *ddl.Keys) error {
+	r, err := s.QueryLocking(k.ctx, "SHOW INDEX FROM "+source.QuoteTable(n))
+	if source.Refused(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	order := map[string]int{}
-	for i := range r.rows() {
-		order[r.named(i, "Key_name")] = i
+	for i := range r.Rows() {
+		order[r.Named(i, "Key_name")] = i
 	}
 	slices.SortFunc(keys.Unique, func(a, b ddl.UniqueKey) int { return order[a.Name] - order[b.Name] })
 	keys.Unordered = false

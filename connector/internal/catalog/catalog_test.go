@@ -1,4 +1,4 @@
-package connector
+package catalog
 
 import (
 	"maps"
@@ -10,8 +10,8 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 )
 
-// I6: definitions that were read while statements came are kept but for what the statements may have changed.
-func TestCatalogBesideStatements(t *testing.T) {
+// I6: only the definitions that concurrent DDL may have changed are read again.
+func TestConcurrentDDLInvalidatesDefinitions(t *testing.T) {
 	name := func(s string) ddl.Name {
 		schema, table, _ := strings.Cut(s, ".")
 		return ddl.Name{Schema: schema, Table: table}
@@ -38,7 +38,7 @@ func TestCatalogBesideStatements(t *testing.T) {
 			all[name(n)] = &ddl.Table{}
 		}
 		changed := map[ddl.Name]bool{}
-		for _, n := range ddl.Touched(&ddl.Statement{Text: c.sql, Schema: "shop"}, ddl.Server{Version: 80400}, listed(all)) {
+		for _, n := range ddl.Touched(&ddl.Statement{Text: c.sql, Schema: "shop"}, ddl.Server{Version: 80400}, NameList(all)) {
 			changed[n] = true
 		}
 		relevant(changed, func(s string) bool { return s != "elsewhere" }, c.table)

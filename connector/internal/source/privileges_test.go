@@ -1,4 +1,4 @@
-package connector
+package source
 
 import (
 	"strings"
@@ -42,7 +42,7 @@ func TestMissingGrants(t *testing.T) {
 		"case counts":       {[]string{"GRANT SELECT ON `Shop`.* TO `u`@`%`"}, "SHOP.a", "", "`SHOP`.`a`", false, false},
 		"left out":          {nil, "shop.* !shop.* mysql.*", "", "", false, false},
 	} {
-		s := &tablePrivileges{literal: c.literal, caseless: c.fold}
+		s := &Privileges{literal: c.literal, caseless: c.fold}
 		for _, g := range c.grants {
 			s.add(g)
 		}
@@ -50,7 +50,7 @@ func TestMissingGrants(t *testing.T) {
 		for _, on := range strings.Fields(c.want) {
 			want = append(want, "GRANT SELECT ON "+on+" TO x")
 		}
-		if got := s.unseen(filter(c.captured).For(c.fold), filter(c.wanted).For(c.fold), "x"); strings.Join(got, ";") != strings.Join(want, ";") {
+		if got := s.MissingGrants(filter(c.captured).For(c.fold), filter(c.wanted).For(c.fold), "x"); strings.Join(got, ";") != strings.Join(want, ";") {
 			t.Errorf("%s: %q, not %q", name, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package connector
+package source
 
 import (
 	"context"
@@ -10,12 +10,12 @@ import (
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-// tablePrivileges holds the SELECT grants of an account. information_schema
+// Privileges holds the SELECT grants of an account. information_schema
 // omits inaccessible tables, so only the grants show whether a listing is
 // complete.
-type tablePrivileges struct {
+type Privileges struct {
 	all              bool // except for partial revokes
-	granted, revoked []tablefilter.Range
+	Granted, revoked []tablefilter.Range
 	partial          []tablefilter.Range // tables with column-level grants
 	literal          bool                // % and _ in database names are literal
 	caseless         bool
@@ -30,7 +30,7 @@ var (
 )
 
 // add parses a line of SHOW GRANTS.
-func (s *tablePrivileges) add(line string) {
+func (s *Privileges) add(line string) {
 	m := grantLine.FindStringSubmatch(line)
 	if m == nil {
 		return
@@ -52,30 +52,30 @@ func (s *tablePrivileges) add(line string) {
 	case m[3] == "*":
 		s.all = true
 	case m[4] != "*":
-		s.granted = append(s.granted, tablefilter.One(name(m[3]), name(m[4])))
+		s.Granted = append(s.Granted, tablefilter.One(name(m[3]), name(m[4])))
 	case s.literal:
-		s.granted = append(s.granted, tablefilter.One(name(m[3]), ""))
+		s.Granted = append(s.Granted, tablefilter.One(name(m[3]), ""))
 	default:
-		s.granted = append(s.granted, tablefilter.LikeSchema(name(m[3])))
+		s.Granted = append(s.Granted, tablefilter.LikeSchema(name(m[3])))
 	}
 }
 
-// sees reports whether all tables in a range are readable.
-func (s *tablePrivileges) sees(r tablefilter.Range) bool {
-	if slices.ContainsFunc(s.granted, r.Within) {
+// CanRead reports whether all tables in a range are readable.
+func (s *Privileges) CanRead(r tablefilter.Range) bool {
+	if slices.ContainsFunc(s.Granted, r.Within) {
 		return true
 	}
 	return s.all && !slices.ContainsFunc(s.revoked, r.Meets)
 }
 
 // lists reports whether information_schema shows all tables in a range.
-func (s *tablePrivileges) lists(r tablefilter.Range) bool {
-	return s.sees(r) || slices.ContainsFunc(s.partial, r.Within)
+func (s *Privileges) lists(r tablefilter.Range) bool {
+	return s.CanRead(r) || slices.ContainsFunc(s.partial, r.Within)
 }
 
-// unseen returns the GRANT statements that the account needs to see all tables
+// MissingGrants returns the GRANT statements that the account needs to see all tables
 // that both filters match.
-func (s *tablePrivileges) unseen(captured, wanted *tablefilter.Filter, account string) (grants []string) {
+func (s *Privileges) MissingGrants(captured, wanted *tablefilter.Filter, account string) (grants []string) {
 	add := func(r tablefilter.Range) {
 		schema, table := r.Names()
 		on := "*.*"
@@ -107,26 +107,26 @@ func (s *tablePrivileges) unseen(captured, wanted *tablefilter.Filter, account s
 	return grants
 }
 
-// tablePrivileges reads the account's grants, including those of active roles.
-func (s *session) tablePrivileges(ctx context.Context, sv *server) (*tablePrivileges, error) {
-	out := &tablePrivileges{caseless: sv.caseless()}
-	r, err := s.query(ctx, "SHOW VARIABLES LIKE 'partial\\_revokes'")
+// Privileges reads the account's grants, including those of active roles.
+func (s *Session) Privileges(ctx context.Context, sv *Server) (*Privileges, error) {
+	out := &Privileges{caseless: sv.Caseless()}
+	r, err := s.Query(ctx, "SHOW VARIABLES LIKE 'partial\\_revokes'")
 	if err != nil {
 		return nil, err
 	}
-	out.literal = r.rows() > 0 && r.text(0, 1) == "ON"
+	out.literal = r.Rows() > 0 && r.Text(0, 1) == "ON"
 	for _, q := range []string{"SHOW GRANTS", "SHOW GRANTS FOR PUBLIC"} {
-		r, err := s.query(ctx, q)
-		if q != "SHOW GRANTS" && serverCode(err) != 0 {
+		r, err := s.Query(ctx, q)
+		if q != "SHOW GRANTS" && ErrorCode(err) != 0 {
 			break // it knows no PUBLIC, or this one has got nothing
 		}
 		if err != nil {
 			return nil, err
 		}
-		for i := range r.rows() {
-			out.add(r.text(i, 0))
+		for i := range r.Rows() {
+			out.add(r.Text(i, 0))
 		}
-		if !sv.mariaDB {
+		if !sv.MariaDB {
 			break
 		}
 	}

@@ -1,4 +1,4 @@
-package connector
+package catalog
 
 import (
 	"encoding/hex"
@@ -10,16 +10,17 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// labels returns a column's ENUM or SET values in UTF-8, or nil if they cannot
+// enumValues returns a column's ENUM or SET values in UTF-8, or nil if they cannot
 // be parsed, and the indexes of ambiguous ones. information_schema shows "?" for
 // four-byte characters and for invalid bytes.
-func labels(c *ddl.Column) (list []string, doubtful []int) {
+func enumValues(c *ddl.Column) (list []string, doubtful []int) {
 	list, ok := schema.ParseMembers(c.SQLType)
 	if !ok {
 		return nil, nil
@@ -41,16 +42,16 @@ func labels(c *ddl.Column) (list []string, doubtful []int) {
 	return list, doubtful
 }
 
-// doubt lists the ambiguous ENUM or SET values of one column.
-type doubt struct {
-	table  ddl.Name
-	column int
-	labels []int
+// ambiguity lists the ambiguous ENUM or SET values of one column.
+type ambiguity struct {
+	table   ddl.Name
+	column  int
+	indexes []int
 }
 
-// resolveDoubts asks the server for ENUM and SET values that information_schema
+// resolveAmbiguities asks the server for ENUM and SET values that information_schema
 // may have garbled, and warns about those that stay ambiguous.
-func (k *catalog) resolveDoubts(s *session, doubts []doubt, tables map[ddl.Name]*ddl.Table) error {
+func (k *Catalog) resolveAmbiguities(s *source.Session, doubts []ambiguity, tables map[ddl.Name]*ddl.Table) error {
 	for i := range doubts {
 		d := &doubts[i]
 		c := &tables[d.table].Columns[d.column]
@@ -60,7 +61,7 @@ func (k *catalog) resolveDoubts(s *session, doubts []doubt, tables map[ddl.Name]
 		if err := k.sampleValues(s, d, c); err != nil {
 			return err
 		}
-		if len(d.labels) > 0 {
+		if len(d.indexes) > 0 {
 			k.warnAmbiguous(d, c)
 		}
 	}
@@ -70,15 +71,15 @@ func (k *catalog) resolveDoubts(s *session, doubts []doubt, tables map[ddl.Name]
 // resolve replaces ambiguous values with the real ones, and leaves in d those
 // that the server does not reveal. A recursive CTE casts numbers to the column's
 // type, so no row needs to hold the value.
-func (k *catalog) resolve(s *session, d *doubt, c *ddl.Column) error {
+func (k *Catalog) resolve(s *source.Session, d *ambiguity, c *ddl.Column) error {
 	name, shown := snapshot.Quote(c.Name), "HEX(CONVERT(l USING utf8mb4))"
 	if ofBytes(c) {
 		shown = "HEX(l)"
 	}
-	if _, err := s.query(k.ctx, "USE "+snapshot.Quote(d.table.Schema)); err != nil && serverCode(err) == 0 { // some servers take no such query without a database
+	if _, err := s.Query(k.ctx, "USE "+snapshot.Quote(d.table.Schema)); err != nil && source.ErrorCode(err) == 0 { // some servers take no such query without a database
 		return err
 	}
-	for part := range slices.Chunk(slices.Clone(d.labels), 500) {
+	for part := range slices.Chunk(slices.Clone(d.indexes), 500) {
 		numbers := make([]string, len(part))
 		for i, at := range part {
 			stored := uint64(at) + 1
@@ -87,19 +88,19 @@ func (k *catalog) resolve(s *session, d *doubt, c *ddl.Column) error {
 			}
 			numbers[i] = fmt.Sprintf("SELECT %d i,CAST(%d AS UNSIGNED) n", at+1, stored) // else a DECIMAL, which has no room for the last of 64
 		}
-		r, err := s.queryLocking(k.ctx, fmt.Sprintf("WITH RECURSIVE r(i,l) AS (SELECT 0,t.%s FROM (SELECT 1) d LEFT JOIN %s.%s t ON FALSE UNION ALL SELECT k.i,k.n FROM r JOIN (%s) k ON r.i=0) SELECT i,%s FROM r WHERE i>0",
+		r, err := s.QueryLocking(k.ctx, fmt.Sprintf("WITH RECURSIVE r(i,l) AS (SELECT 0,t.%s FROM (SELECT 1) d LEFT JOIN %s.%s t ON FALSE UNION ALL SELECT k.i,k.n FROM r JOIN (%s) k ON r.i=0) SELECT i,%s FROM r WHERE i>0",
 			name, snapshot.Quote(d.table.Schema), snapshot.Quote(d.table.Table), strings.Join(numbers, " UNION ALL "), shown))
 		if err != nil {
-			if serverCode(err) == 0 || tableread.Transient(err) && !refused(err) { // a retry may succeed
+			if source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err) { // a retry may succeed
 				return err
 			}
 			return nil // unsupported by the server, or access denied
 		}
-		for i := range r.rows() {
+		for i := range r.Rows() {
 			// MariaDB 10.3 and later give a SET one byte here, which fits only eight
 			// values.
-			if label, err := hex.DecodeString(r.text(i, 1)); err == nil {
-				d.settle(c, int(r.number(i, 0))-1, string(label))
+			if label, err := hex.DecodeString(r.Text(i, 1)); err == nil {
+				d.settle(c, int(r.Number(i, 0))-1, string(label))
 			}
 		}
 	}
@@ -111,8 +112,8 @@ const sampledRows = 50_000
 
 // sampleValues reads the remaining ambiguous values from the table's first rows.
 // It is the only way on MySQL up to 8.4, whose CTEs do not keep an ENUM's type.
-func (k *catalog) sampleValues(s *session, d *doubt, c *ddl.Column) error {
-	if len(d.labels) == 0 || !k.opt.Captured.Match(d.table.Schema, d.table.Table) {
+func (k *Catalog) sampleValues(s *source.Session, d *ambiguity, c *ddl.Column) error {
+	if len(d.indexes) == 0 || !k.opt.Captured.Match(d.table.Schema, d.table.Table) {
 		return nil
 	}
 	column := snapshot.Quote(c.Name)
@@ -120,14 +121,14 @@ func (k *catalog) sampleValues(s *session, d *doubt, c *ddl.Column) error {
 	if ofBytes(c) {
 		text = column
 	}
-	r, err := s.queryLocking(k.ctx, fmt.Sprintf("SELECT DISTINCT n, v FROM (SELECT %s|0 n, HEX(%s) v FROM %s LIMIT %d) sample WHERE n<>0 LIMIT 1000",
-		column, text, tableName(d.table), sampledRows))
-	if err != nil && (serverCode(err) == 0 || tableread.Transient(err) && !refused(err)) {
+	r, err := s.QueryLocking(k.ctx, fmt.Sprintf("SELECT DISTINCT n, v FROM (SELECT %s|0 n, HEX(%s) v FROM %s LIMIT %d) sample WHERE n<>0 LIMIT 1000",
+		column, text, source.QuoteTable(d.table), sampledRows))
+	if err != nil && (source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err)) {
 		return err
 	}
-	for i := range r.rows() {
-		stored := r.number(i, 0)
-		value, _ := hex.DecodeString(r.text(i, 1))
+	for i := range r.Rows() {
+		stored := r.Number(i, 0)
+		value, _ := hex.DecodeString(r.Text(i, 1))
 		if c.DataType == "enum" {
 			d.settle(c, int(stored)-1, string(value))
 			continue
@@ -143,19 +144,19 @@ func (k *catalog) sampleValues(s *session, d *doubt, c *ddl.Column) error {
 }
 
 // settle accepts the real text of an ambiguous value if it fits the displayed one.
-func (d *doubt) settle(c *ddl.Column, at int, value string) {
-	if i := slices.Index(d.labels, at); i >= 0 && shownAs(value, c.Members[at], ofBytes(c)) {
+func (d *ambiguity) settle(c *ddl.Column, at int, value string) {
+	if i := slices.Index(d.indexes, at); i >= 0 && shownAs(value, c.Members[at], ofBytes(c)) {
 		c.Members[at] = value
-		d.labels = slices.Delete(d.labels, i, i+1)
+		d.indexes = slices.Delete(d.indexes, i, i+1)
 	}
 }
 
-// maxDoubted bounds the warnings about ambiguous values.
-const maxDoubted = 1000
+// maxWarnings bounds the warnings about ambiguous values.
+const maxWarnings = 1000
 
 // warnAmbiguous warns once per column. A question mark is usually literal, so it
 // does not stop the stream.
-func (k *catalog) warnAmbiguous(d *doubt, c *ddl.Column) {
+func (k *Catalog) warnAmbiguous(d *ambiguity, c *ddl.Column) {
 	if k.opt.Warned == nil || !k.opt.Captured.Match(d.table.Schema, d.table.Table) {
 		return
 	}
@@ -164,30 +165,30 @@ func (k *catalog) warnAmbiguous(d *doubt, c *ddl.Column) {
 		return
 	}
 	var list []string
-	for _, at := range d.labels[:min(len(d.labels), 10)] {
+	for _, at := range d.indexes[:min(len(d.indexes), 10)] {
 		list = append(list, c.Members[at])
 	}
 	k.opt.Logger.Warn("ambiguous question mark in ENUM or SET values", "column", column, "values", list,
 		"hint", "they are published as shown; if ? stands for another character, set binlog_row_metadata=FULL, grant SELECT on the table, or rename the values")
 }
 
-// onces remembers which warnings were logged. It is safe for concurrent use.
-type onces struct {
-	mu   sync.Mutex
-	told map[string]bool
+// Warnings remembers which warnings were logged. It is safe for concurrent use.
+type Warnings struct {
+	mu     sync.Mutex
+	logged map[string]bool
 }
 
 // first reports whether text is new and the limit is not reached.
-func (o *onces) first(text string) bool {
+func (o *Warnings) first(text string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.told[text] || len(o.told) >= maxDoubted {
+	if o.logged[text] || len(o.logged) >= maxWarnings {
 		return false
 	}
-	if o.told == nil {
-		o.told = map[string]bool{}
+	if o.logged == nil {
+		o.logged = map[string]bool{}
 	}
-	o.told[text] = true
+	o.logged[text] = true
 	return true
 }
 

@@ -1,4 +1,4 @@
-package connector
+package catalog
 
 import (
 	"fmt"
@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -33,8 +34,8 @@ type definitionSet struct {
 	canLogNames  bool // the server has binlog_row_metadata
 }
 
-func (k *catalog) newDefinitionSet() *definitionSet {
-	return &definitionSet{all: map[ddl.Name]*ddl.Table{}, captured: k.opt.Captured, canLogNames: k.sv.vars["binlog_row_metadata"] != ""}
+func (k *Catalog) newDefinitionSet() *definitionSet {
+	return &definitionSet{all: map[ddl.Name]*ddl.Table{}, captured: k.opt.Captured, canLogNames: k.sv.Vars["binlog_row_metadata"] != ""}
 }
 
 func (d *definitionSet) needs(n ddl.Name) bool {
@@ -86,11 +87,11 @@ func (d *definitionSet) tooLarge(what string) error {
 	return &binlog.StopError{Code: string(errcode.SchemaHistoryTooLarge), What: what, Remedy: remedy, Err: schema.ErrTooLarge}
 }
 
-// checkSize reads the definitions as a first start does. It returns a StopError
+// CheckSize reads the definitions as a first start does. It returns a StopError
 // that wraps schema.ErrTooLarge if they do not fit the history.
-func (k *catalog) checkSize() error {
-	return k.ask(func(s *session) error {
-		_, err := k.read(s, k.opt.Captured.MatchSchema, nil)
+func (k *Catalog) CheckSize() error {
+	return k.WithSession(func(s *source.Session) error {
+		_, err := k.Read(s, k.opt.Captured.MatchSchema, nil)
 		return err
 	})
 }

@@ -1,4 +1,4 @@
-package connector
+package catalog
 
 import (
 	"context"
@@ -13,67 +13,50 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
-	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-// catalogOptions configures a Catalog.
-type catalogOptions struct {
-	Server   *server
+// Options configures a Catalog.
+type Options struct {
+	Server   *source.Server
 	Address  string // of Server, for messages
-	Dial     func(context.Context) (*session, error)
-	End      func(context.Context, *session) (event.Position, error) // returns the end of the binlog
+	Dial     func(context.Context) (*source.Session, error)
+	End      func(context.Context, *source.Session) (event.Position, error) // returns the end of the binlog
 	Captured *tablefilter.Filter
 	Narrowed func(ddl.Name) bool // reports whether column rules apply to a table
 	Logger   *slog.Logger
 
 	// Warned limits the warnings about ambiguous ENUM or SET values to one per
 	// column. If it is nil, there are none.
-	Warned *onces
+	Warned *Warnings
 }
 
-// catalog reads the definitions of one server. Methods without a session
+// Catalog reads the definitions of one server. Methods without a session
 // argument use a connection of its own, which it opens at their first call. It
 // is not safe for concurrent use.
-type catalog struct {
+type Catalog struct {
 	ctx context.Context
-	opt catalogOptions
-	sv  *server
-	s   *session
+	opt Options
+	sv  *source.Server
+	s   *source.Session
 }
 
-// newCatalog returns a Catalog whose queries end with ctx.
-func newCatalog(ctx context.Context, opt catalogOptions) *catalog {
-	return &catalog{ctx: ctx, opt: opt, sv: opt.Server}
+// New returns a Catalog whose queries end with ctx.
+func New(ctx context.Context, opt Options) *Catalog {
+	return &Catalog{ctx: ctx, opt: opt, sv: opt.Server}
 }
 
-// close closes the Catalog's own connection.
-func (k *catalog) close() { k.s.close() }
+// Close closes the Catalog's own connection.
+func (k *Catalog) Close() { k.s.Close() }
 
-// queryLocking runs a statement that opens a table and so waits for its locks. Other
-// queries keep the server's lock timeout, because old servers omit tables from
-// information_schema when the wait times out.
-func (s *session) queryLocking(ctx context.Context, sql string) (result, error) {
-	if _, err := s.query(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
-		return result{}, err
-	}
-	r, err := s.query(ctx, sql)
-	if err != nil && serverCode(err) == 0 {
-		return r, err
-	}
-	if _, e := s.query(ctx, "SET SESSION lock_wait_timeout=DEFAULT"); e != nil {
-		return r, e
-	}
-	return r, err
-}
-
-// ask calls f with the own session. It retries once on a new one, because the
+// WithSession calls f with the own session. It retries once on a new one, because the
 // server may have closed an idle connection.
-func (k *catalog) ask(f func(*session) error) error {
+func (k *Catalog) WithSession(f func(*source.Session) error) error {
 	for first := true; ; first = false {
 		fresh := k.s == nil
 		if fresh {
@@ -81,14 +64,14 @@ func (k *catalog) ask(f func(*session) error) error {
 			if err != nil {
 				return err
 			}
-			s.timeout = readTimeout
+			s.Timeout = source.CatalogTimeout
 			k.s = s
 		}
 		err := f(k.s)
-		if err == nil || serverCode(err) != 0 || errors.Is(err, schema.ErrTooLarge) || fresh || !first {
+		if err == nil || source.ErrorCode(err) != 0 || errors.Is(err, schema.ErrTooLarge) || fresh || !first {
 			return err
 		}
-		k.s.close()
+		k.s.Close()
 		k.s = nil
 	}
 }
@@ -97,11 +80,8 @@ func (k *catalog) ask(f func(*session) error) error {
 // that neither delay the position nor lock the table in the meantime.
 const settle = 500 * time.Millisecond
 
-// readTimeout bounds a query of information_schema. Old servers open every table to answer it.
-const readTimeout = 10 * time.Minute
-
 // position returns the end of the binlog.
-func (k *catalog) position(s *session, hideGTIDs bool) (event.Position, error) {
+func (k *Catalog) position(s *source.Session, hideGTIDs bool) (event.Position, error) {
 	pos, err := k.opt.End(k.ctx, s)
 	if hideGTIDs {
 		pos.GTIDs = event.GTIDSet{}
@@ -118,10 +98,10 @@ const (
 	maxTableReads   = 30
 )
 
-// tables reads the definitions in the schemas that scope selects, or only that of
+// Tables reads the definitions in the schemas that scope selects, or only that of
 // table, and returns a binlog position at which all of them are valid. It reads
 // again what concurrent DDL changed. Tables that keep changing are omitted.
-func (k *catalog) tables(hideGTIDs bool, scope func(string) bool, table *ddl.Name, touched changeScanner) (map[ddl.Name]*ddl.Table, event.Position, error) {
+func (k *Catalog) Tables(hideGTIDs bool, scope func(string) bool, table *ddl.Name, touched changeScanner) (map[ddl.Name]*ddl.Table, event.Position, error) {
 	set := k.newDefinitionSet()
 	var stale map[ddl.Name]bool // nil: everything
 	if table != nil {
@@ -129,13 +109,13 @@ func (k *catalog) tables(hideGTIDs bool, scope func(string) bool, table *ddl.Nam
 	}
 	var before, after event.Position
 	for try := 1; ; try++ {
-		err := k.ask(func(s *session) (err error) {
+		err := k.WithSession(func(s *source.Session) (err error) {
 			if before = after; try == 1 || table != nil {
 				if before, err = k.position(s, hideGTIDs); err != nil {
 					return err
 				}
 			}
-			if before.GTIDs.IsEmpty() && !k.sv.mariaDB {
+			if before.GTIDs.IsEmpty() && !k.sv.MariaDB {
 				if err := k.awaitDDL(s, stale); err != nil {
 					return err
 				}
@@ -186,13 +166,13 @@ func fewTables(names map[ddl.Name]bool) bool {
 // awaitDDL waits until information_schema shows the logged statements on names.
 // DDL holds its exclusive metadata lock until it is visible, so opening a table
 // is an exact barrier. Where that is not possible it waits a fixed time.
-func (k *catalog) awaitDDL(s *session, names map[ddl.Name]bool) error {
+func (k *Catalog) awaitDDL(s *source.Session, names map[ddl.Name]bool) error {
 	if !fewTables(names) {
 		return retry.Sleep(k.ctx, settle)
 	}
 	for n := range names {
-		_, err := s.queryLocking(k.ctx, "SHOW CREATE TABLE "+tableName(n))
-		switch code := serverCode(err); {
+		_, err := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+source.QuoteTable(n))
+		switch code := source.ErrorCode(err); {
 		case err == nil, code == mysql.ER_NO_SUCH_TABLE:
 		case code == 0:
 			return err
@@ -222,8 +202,8 @@ func without(all map[ddl.Name]*ddl.Table, changed map[ddl.Name]bool) {
 	maps.DeleteFunc(all, func(n ddl.Name, _ *ddl.Table) bool { return changed[ddl.Name{Schema: n.Schema}] })
 }
 
-// read returns the current definitions in scope, or only that of table.
-func (k *catalog) read(s *session, scope func(string) bool, table *ddl.Name) (map[ddl.Name]*ddl.Table, error) {
+// Read returns the current definitions in scope, or only that of table.
+func (k *Catalog) Read(s *source.Session, scope func(string) bool, table *ddl.Name) (map[ddl.Name]*ddl.Table, error) {
 	var only map[ddl.Name]bool
 	if table != nil {
 		only = map[ddl.Name]bool{*table: true}
@@ -236,30 +216,30 @@ func (k *catalog) read(s *session, scope func(string) bool, table *ddl.Name) (ma
 const tablesPerQuery = 500
 
 // refresh reads the stale tables and databases into set, or all if stale is nil.
-func (k *catalog) refresh(s *session, scope func(string) bool, stale map[ddl.Name]bool, set *definitionSet) error {
-	r, err := s.query(k.ctx, "SELECT SCHEMA_NAME, DEFAULT_CHARACTER_SET_NAME FROM information_schema.SCHEMATA")
+func (k *Catalog) refresh(s *source.Session, scope func(string) bool, stale map[ddl.Name]bool, set *definitionSet) error {
+	r, err := s.Query(k.ctx, "SELECT SCHEMA_NAME, DEFAULT_CHARACTER_SET_NAME FROM information_schema.SCHEMATA")
 	if err != nil {
 		return err
 	}
 	set.remove(func(n ddl.Name) bool { return stale == nil || stale[n] || stale[ddl.Name{Schema: n.Schema}] })
 	staleTables := map[string][]string{}
 	for n := range stale {
-		staleTables[n.Schema] = append(staleTables[n.Schema], literal(n.Table))
+		staleTables[n.Schema] = append(staleTables[n.Schema], source.Literal(n.Table))
 	}
-	for i := range r.rows() {
-		name := r.owned(i, 0)
-		database := k.sv.ddl().Fold(ddl.Name{Schema: name})
+	for i := range r.Rows() {
+		name := r.Owned(i, 0)
+		database := k.sv.Dialect().Fold(ddl.Name{Schema: name})
 		tables, whole := staleTables[database.Schema], stale == nil || stale[database]
 		if !scope(name) || !whole && tables == nil {
 			continue
 		}
-		if err := set.add(database, &ddl.Table{Charset: r.owned(i, 1)}); err != nil {
+		if err := set.add(database, &ddl.Table{Charset: r.Owned(i, 1)}); err != nil {
 			return err
 		}
 		if whole {
 			tables = nil
-			err := s.each(k.ctx, "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+literal(name), func(table string) bool {
-				tables = append(tables, literal(table))
+			err := s.Each(k.ctx, "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(name), func(table string) bool {
+				tables = append(tables, source.Literal(table))
 				return len(tables) <= maxTables
 			})
 			if err != nil {
@@ -270,7 +250,7 @@ func (k *catalog) refresh(s *session, scope func(string) bool, stale map[ddl.Nam
 			}
 		}
 		for batch := range slices.Chunk(tables, tablesPerQuery) {
-			in := "= " + literal(name)
+			in := "= " + source.Literal(name)
 			switch {
 			case whole && len(batch) == len(tables):
 			case len(batch) == 1: // old servers avoid a directory scan only for "="
@@ -288,21 +268,21 @@ func (k *catalog) refresh(s *session, scope func(string) bool, stale map[ddl.Nam
 
 // readTables adds tables to set. in is the SQL condition that follows the schema
 // column. With orderAll, unique keys are ordered even if there is a primary key.
-func (k *catalog) readTables(s *session, in string, orderAll bool, set *definitionSet) error {
+func (k *Catalog) readTables(s *source.Session, in string, orderAll bool, set *definitionSet) error {
 	where := " WHERE TABLE_SCHEMA " + in
-	r, err := s.query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, TABLE_COLLATION, ENGINE FROM information_schema.TABLES"+where)
+	r, err := s.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, TABLE_TYPE, TABLE_COLLATION, ENGINE FROM information_schema.TABLES"+where)
 	if err != nil {
 		return err
 	}
-	tables := make(map[ddl.Name]*ddl.Table, r.rows())
+	tables := make(map[ddl.Name]*ddl.Table, r.Rows())
 	memory := map[ddl.Name]bool{} // tables of the engine whose indexes are hashes by nature
-	named := func(i int) ddl.Name { return ddl.Name{Schema: r.owned(i, 0), Table: r.owned(i, 1)} }
-	for i := range r.rows() {
-		switch kind := r.text(i, 2); kind {
+	named := func(i int) ddl.Name { return ddl.Name{Schema: r.Owned(i, 0), Table: r.Owned(i, 1)} }
+	for i := range r.Rows() {
+		switch kind := r.Text(i, 2); kind {
 		case "BASE TABLE", "SYSTEM VERSIONED", "SEQUENCE":
 			versioned := kind == "SYSTEM VERSIONED"
-			tables[named(i)] = &ddl.Table{Charset: ddl.CharsetOf(r.owned(i, 3)), InnoDB: r.text(i, 4) == "InnoDB", Versioned: versioned, RowTimes: versioned, Keys: &ddl.Keys{}}
-			memory[named(i)] = r.text(i, 4) == "MEMORY"
+			tables[named(i)] = &ddl.Table{Charset: ddl.CharsetOf(r.Owned(i, 3)), InnoDB: r.Text(i, 4) == "InnoDB", Versioned: versioned, RowTimes: versioned, Keys: &ddl.Keys{}}
+			memory[named(i)] = r.Text(i, 4) == "MEMORY"
 		}
 	}
 	if len(tables) == 0 {
@@ -311,11 +291,11 @@ func (k *catalog) readTables(s *session, in string, orderAll bool, set *definiti
 	if err := k.readColumns(s, where, tables); err != nil {
 		return err
 	}
-	if err := k.indexes(s, where, tables, memory); err != nil {
+	if err := k.readIndexes(s, where, tables, memory); err != nil {
 		return err
 	}
-	if k.sv.mariaDB {
-		if err := k.json(s, " WHERE CONSTRAINT_SCHEMA "+in, tables); err != nil {
+	if k.sv.MariaDB {
+		if err := k.markJSONColumns(s, " WHERE CONSTRAINT_SCHEMA "+in, tables); err != nil {
 			return err
 		}
 	}
@@ -331,43 +311,31 @@ func (k *catalog) readTables(s *session, in string, orderAll bool, set *definiti
 				return err
 			}
 		}
-		if err := set.add(k.sv.ddl().Fold(n), t); err != nil {
+		if err := set.add(k.sv.Dialect().Fold(n), t); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// owned returns a field as a string that does not keep the result in memory.
-func (r result) owned(row, col int) string { return strings.Clone(r.text(row, col)) }
-
-// refused reports whether the server says that a table does not exist or that access is denied.
-func refused(err error) bool {
-	switch serverCode(err) {
-	case mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR, mysql.ER_NO_SUCH_TABLE, mysql.ER_BAD_DB_ERROR:
-		return true
-	}
-	return false
-}
-
-// databases lists the databases at a binlog position. visible holds the LIKE
+// Databases lists the databases at a binlog position. visible holds the LIKE
 // patterns for which the account's grants make the list complete.
-func (k *catalog) databases(hideGTIDs bool) (databases, visible []string, at event.Position, err error) {
-	err = k.ask(func(s *session) error {
+func (k *Catalog) Databases(hideGTIDs bool) (databases, visible []string, at event.Position, err error) {
+	err = k.WithSession(func(s *source.Session) error {
 		databases, visible = nil, nil
-		grants, err := s.tablePrivileges(k.ctx, k.sv)
-		if serverCode(err) != 0 {
+		grants, err := s.Privileges(k.ctx, k.sv)
+		if source.ErrorCode(err) != 0 {
 			return nil // without SHOW GRANTS, the list proves nothing
 		}
 		if err != nil {
 			return err
 		}
-		for _, r := range slices.Concat(grants.granted, k.opt.Captured.Ranges(), []tablefilter.Range{tablefilter.LikeSchema("%")}) {
-			if pattern := r.SchemaLike(); grants.sees(tablefilter.LikeSchema(pattern)) && !slices.Contains(visible, pattern) {
+		for _, r := range slices.Concat(grants.Granted, k.opt.Captured.Ranges(), []tablefilter.Range{tablefilter.LikeSchema("%")}) {
+			if pattern := r.SchemaLike(); grants.CanRead(tablefilter.LikeSchema(pattern)) && !slices.Contains(visible, pattern) {
 				visible = append(visible, pattern)
 			}
 		}
-		err = s.each(k.ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA", func(name string) bool {
+		err = s.Each(k.ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA", func(name string) bool {
 			databases = append(databases, name)
 			return true
 		})
@@ -377,4 +345,20 @@ func (k *catalog) databases(hideGTIDs bool) (databases, visible []string, at eve
 		return err
 	})
 	return databases, visible, at, err
+}
+
+// NameList is a ddl.Tables that knows only names, to find those that a statement touches.
+type NameList map[ddl.Name]*ddl.Table
+
+// Lookup implements ddl.Tables.
+func (NameList) Lookup(ddl.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
+
+// Names implements ddl.Tables.
+func (l NameList) Names(schema string) (out []ddl.Name) {
+	for n := range l {
+		if n.Table != "" && (schema == "" || n.Schema == schema) {
+			out = append(out, n)
+		}
+	}
+	return out
 }

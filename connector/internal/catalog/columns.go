@@ -1,0 +1,140 @@
+package catalog
+
+import (
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/internal/tableread"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
+)
+
+func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Name]*ddl.Table) error {
+	partial, err := k.columnGranted(s, tables)
+	if err != nil {
+		return err
+	}
+	expression := "''"
+	if k.sv.MariaDB && k.sv.Dialect().Version >= 100300 {
+		expression = "GENERATION_EXPRESSION"
+	}
+	r, err := s.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME, CHARACTER_OCTET_LENGTH, NUMERIC_PRECISION, NUMERIC_SCALE,"+
+		" DATETIME_PRECISION, IS_NULLABLE, EXTRA, "+expression+", ORDINAL_POSITION FROM information_schema.COLUMNS"+where+" ORDER BY TABLE_SCHEMA, TABLE_NAME, ORDINAL_POSITION")
+	if err != nil {
+		return err
+	}
+	var doubts []ambiguity
+	for i := range r.Rows() {
+		n := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
+		t := tables[n]
+		if t == nil {
+			continue
+		}
+		if partial[n] {
+			t.PadTo(int(r.Number(i, 13)) - 1)
+		}
+		c := ddl.Column{
+			Name: r.Owned(i, 2), DataType: strings.ToLower(r.Owned(i, 3)), SQLType: r.Owned(i, 4), Charset: r.Owned(i, 5),
+			Fraction: r.Number(i, 9), Nullable: r.Text(i, 10) == "YES", Invisible: strings.Contains(r.Text(i, 11), "INVISIBLE"),
+			Virtual: strings.Contains(r.Text(i, 11), "VIRTUAL"),
+		}
+		switch c.DataType {
+		case "char", "varchar", "binary", "varbinary":
+			c.Octets = r.Number(i, 6)
+		case "decimal", "bit":
+			c.Precision, c.Scale = r.Number(i, 7), r.Number(i, 8)
+		case "enum", "set":
+			var in []int
+			if c.Members, in = enumValues(&c); len(in) > 0 {
+				doubts = append(doubts, ambiguity{n, len(t.Columns), in})
+			}
+		}
+		switch r.Text(i, 12) {
+		case "ROW START":
+			t.RowTimes = false // the versioning columns are explicit
+		case "ROW END":
+			c.RowEnd = true
+		}
+		t.Columns = append(t.Columns, c)
+	}
+	for n := range partial {
+		if t := tables[n]; len(t.Columns) > 0 {
+			t.MarkIncomplete()
+		}
+	}
+	return k.resolveAmbiguities(s, doubts, tables)
+}
+
+// markJSONColumns marks MariaDB's JSON columns, which are LONGTEXT with a json_valid check.
+func (k *Catalog) markJSONColumns(s *source.Session, where string, tables map[ddl.Name]*ddl.Table) error {
+	r, err := s.Query(k.ctx, "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS"+where)
+	if err != nil {
+		if source.ErrorCode(err) != 0 {
+			return nil // before 10.2 there are no checks
+		}
+		return err
+	}
+	renamed := map[ddl.Name]bool{}
+	for i := range r.Rows() {
+		n, name, check := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}, r.Text(i, 2), r.Text(i, 3)
+		t := tables[n]
+		if t == nil {
+			continue
+		}
+		for j := range t.Columns {
+			switch c := &t.Columns[j]; {
+			case c.DataType != "longtext" || check != jsonCheck(c):
+			case name == c.Name:
+				c.JSON = true
+			default: // RENAME COLUMN leaves the check its name; it may be another column's, too
+				renamed[n] = true
+			}
+		}
+	}
+	for n := range renamed {
+		t := tables[n]
+		r, err := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+snapshot.Quote(n.Schema)+"."+snapshot.Quote(n.Table))
+		switch {
+		case err != nil && (source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err)): // a retry may succeed
+			return err
+		case err != nil:
+			continue // dropped, or access denied
+		case r.Rows() != 1:
+			continue
+		}
+		for line := range strings.SplitSeq(r.Text(0, 1), "\n") {
+			for j := range t.Columns {
+				c := &t.Columns[j]
+				if strings.HasPrefix(line, "  "+snapshot.Quote(c.Name)+" longtext ") && strings.HasSuffix(strings.TrimSuffix(line, ","), " CHECK ("+jsonCheck(c)+")") {
+					c.JSON = true
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// jsonCheck is the check that MariaDB gives to a JSON column.
+func jsonCheck(c *ddl.Column) string { return "json_valid(" + snapshot.Quote(c.Name) + ")" }
+
+// columnGranted returns the tables with column rules on which the account may
+// have only column-level grants.
+func (k *Catalog) columnGranted(s *source.Session, tables map[ddl.Name]*ddl.Table) (_ map[ddl.Name]bool, err error) {
+	var privileges *source.Privileges
+	partial := map[ddl.Name]bool{}
+	for n := range tables {
+		if !k.opt.Narrowed(n) {
+			continue
+		}
+		if privileges == nil {
+			if privileges, err = s.Privileges(k.ctx, k.sv); err != nil {
+				return nil, err
+			}
+		}
+		if !privileges.CanRead(tablefilter.One(k.sv.Folded(n.Schema), k.sv.Folded(n.Table))) {
+			partial[n] = true
+		}
+	}
+	return partial, nil
+}

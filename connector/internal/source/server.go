@@ -1,0 +1,141 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// Server describes a source server and its settings.
+type Server struct {
+	Vars     map[string]string
+	MariaDB  bool
+	Version  string
+	UUID     string // MariaDB: its server id
+	ID       uint32
+	GTIDs    bool      // positions by GTID
+	Provider *Provider // nil for a self-managed server
+}
+
+var wantedVariables = []string{
+	"version", "server_id", "server_uuid", "gtid_mode", "log_bin", "binlog_format", "binlog_row_image", "binlog_row_metadata", "binlog_checksum",
+	"binlog_expire_logs_seconds", "expire_logs_days", "sync_binlog", "innodb_flush_log_at_trx_commit", "gtid_strict_mode",
+	"log_slave_updates", "log_replica_updates", "max_allowed_packet", "lower_case_table_names", "default_storage_engine", "innodb_page_size", "hostname", "port",
+	"binlog_order_commits", "binlog_expire_logs_auto_purge", "innodb_native_foreign_keys",
+	"basedir", "version_comment", "aurora_version", "aad_auth_only", "cloudsql_iam_authentication", "rds_release_date",
+}
+
+// Server reads the server's global variables.
+func (s *Session) Server(ctx context.Context) (*Server, error) {
+	r, err := s.Query(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('"+strings.Join(wantedVariables, "','")+"')")
+	if err != nil {
+		return nil, err
+	}
+	sv := &Server{Vars: make(map[string]string, r.Rows())}
+	for i := range r.Rows() {
+		sv.Vars[strings.ToLower(r.Text(i, 0))] = r.Text(i, 1)
+	}
+	sv.Version = sv.Vars["version"]
+	sv.Provider = DetectProvider(s.Address, sv.Vars)
+	sv.MariaDB = strings.Contains(strings.ToLower(sv.Version), "mariadb")
+	id, _ := strconv.ParseUint(sv.Vars["server_id"], 10, 32)
+	sv.ID = uint32(id)
+	if sv.MariaDB {
+		sv.UUID, sv.GTIDs = sv.Vars["server_id"], true
+	} else {
+		sv.UUID, sv.GTIDs = sv.Vars["server_uuid"], sv.Vars["gtid_mode"] == "ON"
+	}
+	if sv.Version == "" || sv.UUID == "" && !sv.MariaDB {
+		return nil, fmt.Errorf("%s: the server reports no version or UUID", s.Address)
+	}
+	return sv, nil
+}
+
+// Is reports whether both are the same server, which a shared address does not
+// guarantee. MariaDB has no UUID, and several servers may share an ID.
+func (sv *Server) Is(other *Server) bool {
+	return sv.MariaDB == other.MariaDB && sv.UUID == other.UUID && sv.ID == other.ID && sv.Vars["hostname"] == other.Vars["hostname"] && sv.Vars["port"] == other.Vars["port"]
+}
+
+// statusCounter reads a global status variable, which needs no privilege.
+func (s *Session) statusCounter(ctx context.Context, name string) (uint64, error) {
+	r, err := s.Query(ctx, "SHOW GLOBAL STATUS LIKE '"+name+"'")
+	if err != nil || r.Rows() == 0 {
+		return 0, err
+	}
+	return r.Number(0, 1), nil
+}
+
+// Charsets reads which character set each collation id belongs to.
+func (s *Session) Charsets(ctx context.Context, sv *Server) (map[uint32]string, error) {
+	q := "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS"
+	if sv.MariaDB {
+		// COLLATIONS.ID is NULL for the collations that belong to several sets.
+		q = "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY"
+	}
+	r, err := s.Query(ctx, q)
+	if err != nil && sv.MariaDB { // before 10.10 the table has no ID
+		r, err = s.Query(ctx, "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS")
+	}
+	if err != nil {
+		return nil, err
+	}
+	m := make(map[uint32]string, r.Rows())
+	for i := range r.Rows() {
+		if id := r.Number(i, 0); id != 0 {
+			m[uint32(id)] = r.Text(i, 1)
+		}
+	}
+	if len(m) == 0 {
+		return nil, fmt.Errorf("%s: information_schema lists no collations", s.Address)
+	}
+	return m, nil
+}
+
+// Table returns a table that has only a name.
+func (sv *Server) Table(n ddl.Name) *event.Table {
+	return &event.Table{Schema: n.Schema, Name: n.Table, Caseless: sv.Caseless()}
+}
+
+// HasSafeReplicaList reports whether the server is known to remove a replica's
+// registration whenever its connection ends.
+//
+// Older servers remove it only at the end of a dump. If the connection ends
+// before the dump starts, MySQL keeps a pointer to the freed session, and the
+// next SHOW SLAVE HOSTS can crash it. A client cannot rule that out, because it
+// can be killed or disconnected at any time. A dump works without registration,
+// so on these servers we neither register nor read the list, in which another
+// program may have left such an entry (I11: do no harm to the source).
+func (sv *Server) HasSafeReplicaList() bool {
+	if sv.MariaDB {
+		return ddl.ParseVersion(sv.Version) >= 100500
+	}
+	return ddl.ParseVersion(sv.Version) >= 80020
+}
+
+// Dialect returns the settings for parsing the server's statements.
+func (sv *Server) Dialect() ddl.Server {
+	page, _ := strconv.ParseUint(sv.Vars["innodb_page_size"], 10, 32)
+	return ddl.Server{
+		MariaDB: sv.MariaDB, Version: ddl.ParseVersion(sv.Version), Caseless: sv.Caseless(),
+		InnoDB: strings.EqualFold(sv.Vars["default_storage_engine"], "InnoDB"), LongKeys: page >= 16<<10,
+	}
+}
+
+// Caseless reports whether the server compares names of databases and tables without regard to case.
+func (sv *Server) Caseless() bool {
+	lower := sv.Vars["lower_case_table_names"]
+	return lower == "1" || lower == "2"
+}
+
+// Folded normalizes a name for comparison on case-insensitive servers.
+func (sv *Server) Folded(name string) string {
+	if sv.Caseless() {
+		return strings.ToLower(name)
+	}
+	return name
+}

@@ -1,0 +1,142 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/client"
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/tableread"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+)
+
+// Session is one connection to the source, for statements. Not for concurrent use.
+type Session struct {
+	Conn    *client.Conn
+	Address string
+	Timeout time.Duration // of one statement
+}
+
+// NewSession prepares a connection for queries. It closes conn if that fails.
+func NewSession(ctx context.Context, conn *client.Conn, addr string) (*Session, error) {
+	s := &Session{Conn: conn, Address: addr, Timeout: 30 * time.Second}
+	// Not every server knows the login's collation. Global settings may also
+	// truncate results (I3) or pin the session to its first read view.
+	for _, q := range []string{"SET NAMES utf8mb4", "SET SESSION sql_mode='', time_zone='+00:00', autocommit=1, completion_type=0, sql_select_limit=18446744073709551615, sql_big_selects=1"} {
+		if _, err := s.Query(ctx, q); err != nil {
+			s.Close()
+			return nil, err
+		}
+	}
+	// MySQL can hide generated primary keys from information_schema although the
+	// binlog includes them. Servers without that feature report an empty query.
+	if _, err := s.Query(ctx, "/*!80030 SET SESSION show_gipk_in_create_table_and_information_schema=ON */"); err != nil && ErrorCode(err) == 0 {
+		s.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// InterruptOn aborts the session's I/O when ctx ends, until stop is called.
+func (s *Session) InterruptOn(ctx context.Context) (stop func() bool) {
+	nc := s.NetConn()
+	return context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
+}
+
+// NetConn returns the socket, from which a dump is read.
+func (s *Session) NetConn() net.Conn { return s.Conn.Conn.Conn }
+
+// Close closes the connection. s may be nil.
+func (s *Session) Close() {
+	if s != nil && s.Conn != nil {
+		_ = s.Conn.Close()
+	}
+}
+
+// Query runs a statement. A cancelled context or a slow server makes the session unusable.
+func (s *Session) Query(ctx context.Context, sql string) (Result, error) {
+	var r *mysql.Result
+	err := s.within(ctx, sql, func() (err error) {
+		r, err = s.Conn.Execute(sql)
+		return err
+	})
+	return Result{r}, err
+}
+
+// QuerySupported runs the first of several spellings that the server can parse.
+func (s *Session) QuerySupported(ctx context.Context, spellings ...string) (r Result, err error) {
+	for _, sql := range spellings {
+		if r, err = s.Query(ctx, sql); ErrorCode(err) != mysql.ER_PARSE_ERROR {
+			break
+		}
+	}
+	return r, err
+}
+
+// Each runs a statement and emits the first field of each row, without
+// retaining it, until more returns false. It still drains the result.
+func (s *Session) Each(ctx context.Context, sql string, more func(text string) bool) error {
+	enough := false
+	return s.within(ctx, sql, func() error {
+		return s.Conn.ExecuteSelectStreaming(sql, &mysql.Result{}, func(row []mysql.FieldValue) error {
+			enough = enough || !more(string(row[0].AsString()))
+			return nil
+		}, nil)
+	})
+}
+
+// within calls f, which runs a statement, under the statement timeout.
+func (s *Session) within(ctx context.Context, sql string, f func() error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	nc := s.NetConn()
+	_ = nc.SetDeadline(time.Now().Add(s.Timeout))
+	stop := context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
+	err := f()
+	if !stop() && ctx.Err() != nil && err != nil {
+		err = ctx.Err()
+	}
+	_ = nc.SetDeadline(time.Time{})
+	if err != nil {
+		return fmt.Errorf("%s: %s: %w", s.Address, firstWords(sql), err)
+	}
+	return nil
+}
+
+// firstWords shortens a statement for an error message.
+func firstWords(sql string) string {
+	sql, _, _ = strings.Cut(sql, " WHERE ") // conditions can contain row keys
+	if len(sql) > 60 {
+		return sql[:60] + "..."
+	}
+	return sql
+}
+
+// Literal returns text as an SQL literal that no sql_mode reads otherwise.
+func Literal(text string) string { return tableread.Literal(text) }
+
+// QuoteTable quotes the name of a table.
+func QuoteTable(n ddl.Name) string { return snapshot.Quote(n.Schema) + "." + snapshot.Quote(n.Table) }
+
+// QueryLocking runs a statement that opens a table and so waits for its locks. Other
+// queries keep the server's lock timeout, because old servers omit tables from
+// information_schema when the wait times out.
+func (s *Session) QueryLocking(ctx context.Context, sql string) (Result, error) {
+	if _, err := s.Query(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
+		return Result{}, err
+	}
+	r, err := s.Query(ctx, sql)
+	if err != nil && ErrorCode(err) == 0 {
+		return r, err
+	}
+	if _, e := s.Query(ctx, "SET SESSION lock_wait_timeout=DEFAULT"); e != nil {
+		return r, e
+	}
+	return r, err
+}

@@ -1,0 +1,63 @@
+package source
+
+import (
+	"context"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
+)
+
+// TableNames lists all tables that the user may see, by schema and name.
+func (s *Session) TableNames(ctx context.Context) (iter.Seq2[string, string], error) {
+	r, err := s.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED') ORDER BY 1, 2")
+	if err != nil {
+		return nil, err
+	}
+	return func(yield func(string, string) bool) {
+		for i := range r.Rows() {
+			if !yield(r.Text(i, 0), r.Text(i, 1)) {
+				return
+			}
+		}
+	}, nil
+}
+
+// CatalogTimeout bounds a query of information_schema. Old servers open every table to answer it.
+const CatalogTimeout = 10 * time.Minute
+
+// PrimaryKeys returns the primary key columns of a database's tables. A table
+// that has only other unique indexes has an empty entry.
+func (s *Session) PrimaryKeys(ctx context.Context, database string) (map[ddl.Name][]string, error) {
+	r, err := s.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, INDEX_NAME, COLUMN_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA="+Literal(database)+" ORDER BY SEQ_IN_INDEX")
+	keys := map[ddl.Name][]string{}
+	for i := range r.Rows() {
+		name := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
+		columns := keys[name]
+		if r.Text(i, 2) == "PRIMARY" {
+			columns = append(columns, r.Text(i, 3))
+		}
+		keys[name] = columns
+	}
+	return keys, err
+}
+
+// CapturedDatabases returns the captured databases that exist or that a pattern
+// names without wildcards.
+func (s *Session) CapturedDatabases(ctx context.Context, sv *Server, tables *tablefilter.Filter) (names []string, err error) {
+	add := func(name string) bool {
+		if name != "" && tables.MatchSchema(name) {
+			names = append(names, sv.Folded(name))
+		}
+		return true
+	}
+	for _, r := range tables.Ranges() {
+		name, _ := r.Names()
+		add(name)
+	}
+	err = s.Each(ctx, "SHOW DATABASES", add)
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
