@@ -70,19 +70,3 @@ func (s *Sink) readCursor(ctx context.Context, stable bool) (rec cursorRecord, f
 	}
 	return rec, found, err
 }
-
-// stableOffset returns a partition's high watermark and last stable offset.
-func stableOffset(ctx context.Context, c *conn, id partitionID) (end, lso int64, err error) {
-	var bad error
-	take := func(to *int64) func(int, int64, int16) {
-		return func(_ int, offset int64, code int16) {
-			if *to = offset; code != codeNoError {
-				bad = &Error{Code: code}
-			}
-		}
-	}
-	// In this order, so that a concurrent commit does not look like an open transaction.
-	err = errors.Join(c.offsets(ctx, readUncommitted, latestOffset, []partitionID{id}, take(&end)),
-		c.offsets(ctx, readCommitted, latestOffset, []partitionID{id}, take(&lso)))
-	return end, lso, errors.Join(err, bad)
-}

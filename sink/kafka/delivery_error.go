@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/segmentio/kafka-go/protocol"
+
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
@@ -62,6 +64,14 @@ const (
 
 func stopError(code errcode.Code, id partitionID, cause error, remedy string) error {
 	return &DeliveryError{Code: string(code), Topic: id.topic, Partition: id.partition, Err: cause, Remedy: remedy}
+}
+
+func unsupportedBroker(key protocol.ApiKey, cause error) error {
+	remedy := "use Apache Kafka 2.5 or newer"
+	if key == fetchKey {
+		remedy += ", or set delivery: at_least_once, which does not read topics"
+	}
+	return stopError(errcode.KafkaUnsupportedBroker, partitionID{}, cause, remedy)
 }
 
 func invalidState(cause error) error {

@@ -214,14 +214,11 @@ func (c *doorConn) Close() error {
 	return c.Conn.Close()
 }
 
-// settle returns when the brokers have no connection but the one that stays.
-func (d *door) settle(ctx context.Context, stays string) error {
+// settle returns when the brokers have no connection.
+func (d *door) settle(ctx context.Context) error {
 	for {
 		d.mu.Lock()
 		left := len(d.open)
-		if d.open[stays] {
-			left--
-		}
 		d.mu.Unlock()
 		if left == 0 {
 			return nil
@@ -245,13 +242,8 @@ func (s *settled) Reset(ctx context.Context) error {
 		if err := ses.end(ctx); err != nil {
 			return err
 		}
-		stays := ""
-		<-s.admin.lock
-		if s.admin.c != nil {
-			stays = s.admin.c.LocalAddr().String()
-		}
-		s.admin.lock <- struct{}{}
-		if err := s.d.settle(ctx, stays); err != nil {
+		s.admin.disconnect()
+		if err := s.d.settle(ctx); err != nil {
 			return err
 		}
 	}
@@ -262,7 +254,7 @@ func (s *settled) Close(ctx context.Context) error {
 	if err := s.Sink.Close(ctx); err != nil {
 		return err
 	}
-	return s.d.settle(ctx, "")
+	return s.d.settle(ctx)
 }
 
 func TestConformanceFake(t *testing.T) {

@@ -85,3 +85,7 @@ func (s *Sink) eachPartition(ctx context.Context, byLeader map[string][]partitio
 	}
 	return nil
 }
+
+func (s *Sink) openLog(ctx context.Context, c *conn, id partitionID) *partitionLog {
+	return c.openLog(ctx, id, s.o.Logger)
+}

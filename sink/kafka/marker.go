@@ -2,12 +2,10 @@ package kafka
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
-	"time"
 
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -98,7 +96,7 @@ func (s *Sink) markerError(err error) error {
 func (m *markerClient) withLeader(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(m.s.admin.end, func() { cancel(errClosed) })()
+	defer m.s.admin.afterClose(func() { cancel(errClosed) })()
 	select {
 	case m.busy <- struct{}{}:
 		defer func() { <-m.busy }()
@@ -187,29 +185,5 @@ func (m *markerClient) write(ctx context.Context, value string) error {
 	if err := m.s.o.Owner(); err != nil {
 		return err
 	}
-	c := m.conn
-	version, err := c.version(produceKey, minProduceVersion, maxProduceVersion)
-	if err != nil {
-		return err
-	}
-	params := batchParams{producerID: -1, epoch: -1, sequence: -1, time: time.Now().UnixMilli()}
-	entries := []entry{newEntry(&sink.Message{Key: m.key(), Value: []byte(value)}, 0)}
-	batch, _, err := appendBatch(nil, params, entries, &compressor{codec: codecNone}, nil)
-	if err != nil {
-		return err
-	}
-	frame, err := c.rawExchange(ctx, produceKey, version, func(dst []byte) []byte {
-		return appendSingleProduce(dst, partitionID{markerTopic, 0}, batch, m.s.o.RequestTimeout)
-	})
-	if err != nil {
-		return err
-	}
-	result := errShortResponse
-	err = parseProduce(frame[8:], version, func(p *producePartition) error {
-		if result = nil; p.code != codeNoError {
-			result = &Error{p.code, string(p.message)}
-		}
-		return nil
-	})
-	return cmp.Or(err, result)
+	return m.conn.produce(ctx, partitionID{markerTopic, 0}, &sink.Message{Key: m.key(), Value: []byte(value)}, m.s.o.RequestTimeout)
 }

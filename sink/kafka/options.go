@@ -135,7 +135,7 @@ type Topics struct {
 func (o Options) normalize() (_ Options, mech sasl.Mechanism, err error) {
 	o.setDefaults()
 	if o.SASL != nil {
-		mech, err = o.mechanism()
+		mech, err = newMechanism(login{Mechanism: o.SASL.Mechanism, User: o.SASL.User, Password: o.SASL.Password, Extensions: o.SASLExtensions, Secret: o.SASLSecret})
 	}
 	err = errors.Join(o.validate(), err)
 	o.Brokers = slices.Clone(o.Brokers)

@@ -40,19 +40,19 @@ func (s *Sink) ReadBack(ctx context.Context, topic string, partition int32, from
 				defer c.Close()
 				p := s.openLog(ctx, c, id)
 				if at < 0 {
-					if at, err = p.begin(from); err != nil {
+					if at, err = readBackStart(p, from); err != nil {
 						return s.readBackError(id, err)
 					}
 				}
-				return s.readBackError(id, p.readBack(&at, l, visit))
+				return s.readBackError(id, readBack(p, &at, l, visit))
 			}
 		}
 		return topicError(topic, fmt.Errorf("partition %d %w", partition, errNoLeader))
 	})
 }
 
-// begin finds where reading back begins.
-func (l *partitionLog) begin(from sink.From) (int64, error) {
+// readBackStart returns the offset at which reading back begins.
+func readBackStart(l *partitionLog, from sink.From) (int64, error) {
 	start, err := l.start()
 	if err != nil {
 		return 0, err
@@ -89,7 +89,7 @@ func (l *partitionLog) begin(from sink.From) (int64, error) {
 }
 
 // readBack visits the messages from offset at on, and advances at.
-func (l *partitionLog) readBack(at *int64, own producerIdentity, visit func(*sink.Stored) error) error {
+func readBack(l *partitionLog, at *int64, own producerIdentity, visit func(*sink.Stored) error) error {
 	end, err := l.offset(latestOffset)
 	if err != nil {
 		return err

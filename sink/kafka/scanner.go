@@ -2,22 +2,14 @@ package kafka
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/binlogmq/binlogmq/sink"
 )
 
 var _ sink.Scanner = (*Sink)(nil)
-
-// maxTimestampAt is the offset of a batch's highest timestamp.
-const maxTimestampAt = 35
-
-// abortedTransaction is an entry of a read_committed Fetch response.
-type abortedTransaction struct{ producerID, firstOffset int64 }
 
 // Scan implements sink.Scanner. At-least-once delivery has a new producer ID in
 // each run, so it recognizes none of its messages.
@@ -40,7 +32,7 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 			}
 			c.Overtaken = c.Overtaken || c.Offset > 0 && l.logStart > c.Offset
 			if l.committed(b, aborting) {
-				m.Own, m.Time = known && b.producerID == own, int64(binary.BigEndian.Uint64(b.raw[maxTimestampAt:]))
+				m.Own, m.Time = known && b.producerID == own, b.maxTimestamp()
 				if err := visitRecords(b, l.logStart, &m, visit); err != nil {
 					return fmt.Errorf("batch at offset %d: %w", b.base, err)
 				}
@@ -64,39 +56,6 @@ func visitRecords(b *batchHeader, start int64, m *sink.Record, visit func(*sink.
 		m.Key, m.Value = r.key, r.value
 		return visit(m)
 	})
-}
-
-// committed reports whether the next batch holds committed messages. aborting
-// tracks the producers whose current transaction ends in an abort.
-func (l *partitionLog) committed(b *batchHeader, aborting map[int64]bool) bool {
-	l.aborted = slices.DeleteFunc(l.aborted, func(t abortedTransaction) bool {
-		if t.firstOffset > b.last() {
-			return false
-		}
-		aborting[t.producerID] = true
-		return true
-	})
-	if b.attributes()&attrControl != 0 {
-		delete(aborting, b.producerID)
-		return false
-	}
-	return b.attributes()&attrTransactional == 0 || !aborting[b.producerID]
-}
-
-// awaitStable returns the current high watermark once all transactions below it
-// have ended. Kafka confirms a commit before it writes the markers.
-func (l *partitionLog) awaitStable(timeout time.Duration) (int64, error) {
-	id, deadline := partitionID{l.topic, l.partition}, time.Now().Add(timeout)
-	end, stable, err := stableOffset(l.ctx, l.c, id)
-	for tries := new(attempts); err == nil && stable < end; {
-		if time.Now().After(deadline) {
-			return 0, fmt.Errorf("a transaction at offset %d is still open", stable)
-		}
-		if err = tries.wait(l.ctx); err == nil {
-			_, stable, err = stableOffset(l.ctx, l.c, id)
-		}
-	}
-	return end, err
 }
 
 // ownProducer returns the producer ID that the sink keeps across runs and epochs.

@@ -3,20 +3,11 @@ package kafka
 import (
 	"errors"
 	"fmt"
-	"iter"
 	"math"
+	"strconv"
 )
 
-const (
-	noLimit   = math.MaxInt64
-	scanBytes = 1 << 20 // size of one Fetch
-)
-
-var (
-	errOutOfRange  = errors.New("offset out of range")
-	errNotReadable = errors.New("no READ permission on the topic")
-	errLogMoves    = errors.New("the partition changed while it was being read")
-)
+const noLimit = math.MaxInt64
 
 // search determines how many messages of a producer identity a partition holds
 // below its high watermark. It never asks for the broker's producer state,
@@ -36,29 +27,6 @@ type search struct {
 	canResend bool  // unconfirmed batches are recent enough to be deduplicated
 	refused   bool  // the broker rejected the sequence of message count
 }
-
-// logReader reads record batches of one partition.
-type logReader interface {
-	// fetch returns batches in order, beginning with the one that holds the offset, or the next
-	// one above: at least one if there is any. It returns errOutOfRange below the log's start or above its end.
-	fetch(offset int64, maxBytes int32) ([]batchHeader, error)
-	// start returns the offset of the first record that is not deleted.
-	start() (int64, error)
-	// highWatermark returns the high watermark as of the last fetch.
-	highWatermark() int64
-}
-
-// batchHeader is what a search needs of a record batch.
-type batchHeader struct {
-	base       int64 // offset of the first record
-	lastDelta  int32 // offset of the last record, less base
-	producerID int64
-	epoch      int16
-	sequence   int32  // of the first record
-	raw        []byte // the whole batch; nil where the answer ended within it
-}
-
-func (b *batchHeader) last() int64 { return b.base + int64(b.lastDelta) }
 
 type outcome uint8
 
@@ -162,6 +130,35 @@ func (q *search) evaluate(b *batchHeader) verdict {
 	return v
 }
 
+// lastMark returns the seq and sub headers of the last record that remains in a
+// batch. first is the number of the message that the batch started with.
+func lastMark(raw []byte, first int64) (replayCheck, error) {
+	rec, ok, err := lastRecord(raw)
+	if err != nil || !ok {
+		return replayCheck{}, err
+	}
+	headers, err := rec.appendHeaders(nil)
+	if err != nil {
+		return replayCheck{}, err
+	}
+	c := replayCheck{number: first + rec.offsetDelta}
+	for _, h := range headers {
+		switch h.Name {
+		case "seq":
+			c.seq, err = strconv.ParseInt(string(h.Value), 10, 64)
+			c.ok = true
+		case "sub":
+			var sub uint64
+			sub, err = strconv.ParseUint(string(h.Value), 10, 16)
+			c.sub = uint16(sub)
+		}
+		if err != nil {
+			return replayCheck{}, nil // the application uses these names for something else
+		}
+	}
+	return c, nil
+}
+
 // scan reads up to the high watermark. The verdict's offset stops at the first
 // gap after this producer's last batch. foreign reports any other batch.
 func (q *search) scan(l logReader, from int64) (v verdict, foreign bool, err error) {
@@ -245,43 +242,4 @@ func (q search) relocated(l logReader) (verdict, bool, error) {
 		err = nil
 	}
 	return v, ours && v.outcome == found && v.count > q.count && v.offset-v.count < lag, err
-}
-
-// readBatches yields the complete batches that remain between two offsets. An
-// error is the last element.
-func readBatches(l logReader, from, end int64) iter.Seq2[*batchHeader, error] {
-	return func(yield func(*batchHeader, error) bool) {
-		for at := max(from, 0); at < end; {
-			before := at
-			batches, err := l.fetch(at, scanBytes)
-			if errors.Is(err, errOutOfRange) {
-				if at, err = l.start(); err == nil && at <= before {
-					err = errLogMoves
-				}
-			}
-			for i := range batches {
-				b := &batches[i]
-				if b.base >= end {
-					return
-				}
-				if b.raw == nil || b.last() < at {
-					continue
-				}
-				if !yield(b, nil) {
-					return
-				}
-				at = b.last() + 1
-			}
-			if err == nil && at == before {
-				if len(batches) == 0 && l.highWatermark() >= end {
-					return // compaction removed the rest
-				}
-				err = errLogMoves
-			}
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-		}
-	}
 }

@@ -607,25 +607,15 @@ func TestLastMark(t *testing.T) {
 	}
 }
 
-func FuzzFetch(f *testing.F) {
-	var fs fates
-	c := mustCompressor(f, "none", 0)
-	raw, _, err := appendBatch(nil, batchParams{producerID: 4}, entriesOf(numbered(&fs, "shop", 1, 0, 3)), c, nil)
+func FuzzLastMark(f *testing.F) {
+	raw, _, err := appendBatch(nil, batchParams{}, entriesOf(numbered(nil, "shop", 1, 0, 3)), mustCompressor(f, "none", 0), nil)
 	if err != nil {
 		f.Fatal(err)
 	}
 	f.Add(raw)
-	f.Add(append(raw, raw[:70]...))
-	f.Fuzz(func(t *testing.T, data []byte) {
-		(&partitionLog{topic: "shop"}).parseFetch(data) //nolint:errcheck // must not panic
-		batches, err := parseBatches(data)
-		if err != nil {
-			return
-		}
-		for _, b := range batches {
-			if b.raw != nil && b.raw[batchAttrAt+1]&7 == 0 {
-				lastMark(b.raw, 0) //nolint:errcheck // must not panic
-			}
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		if len(raw) > 22 && raw[22]&7 == 0 { // uncompressed
+			lastMark(raw, 0) //nolint:errcheck // must not panic
 		}
 	})
 }

@@ -47,7 +47,7 @@ func New(o Options) (*Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dialer{clientID: o.ClientID, tls: o.TLS, caFile: o.CAFile, mech: mech, timeout: min(o.RequestTimeout, 10*time.Second)}
+	d := &dialer{clientID: o.ClientID, tls: o.TLS, caFile: o.CAFile, mech: mech, unsupported: unsupportedBroker, timeout: min(o.RequestTimeout, 10*time.Second)}
 	s := &Sink{
 		o:       o,
 		dial:    d,

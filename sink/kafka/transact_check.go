@@ -1,8 +1,6 @@
 package kafka
 
 import (
-	"context"
-	"encoding/binary"
 	"fmt"
 
 	"github.com/segmentio/kafka-go/protocol/findcoordinator"
@@ -11,99 +9,10 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// The flexible version of ApiVersions, which returns a broker's features
-// (KIP-584).
 const (
-	apiVersionsKey    = 18
-	featuresVersion   = 3
-	supportedFeatures = 0 // tag
-	metadataFeature   = "metadata.version"
-	kafka43, kafka44  = 30, 33 // levels of metadata.version that Kafka 4.3 begins and 4.4 ends with
+	kafka43, kafka44  = 30, 33 // the first metadata.version of Kafka 4.3, and the last of 4.4
 	lostCommitMarkers = "Kafka 4.3 and 4.4 can lose a commit marker while a partition has no leader, which blocks read_committed consumers"
 )
-
-// metadataLevel returns the broker's highest supported metadata.version, which
-// identifies its release, or 0 if unreported.
-func (c *conn) metadataLevel(ctx context.Context) (int16, error) {
-	if r := c.versions[apiVersionsKey]; !r.ok || r.max < featuresVersion {
-		return 0, nil
-	}
-	frame, err := c.converse(ctx, func() error {
-		be := binary.BigEndian
-		b := be.AppendUint16(make([]byte, 4, 64), apiVersionsKey)
-		b = be.AppendUint16(b, featuresVersion)
-		b = be.AppendUint32(b, uint32(c.corr))
-		b = be.AppendUint16(b, uint16(len(c.clientID)))
-		b = append(b, c.clientID...)
-		b = append(b, 0) // no tagged fields in the header
-		for _, s := range []string{"binlogmq", "1"} {
-			b = append(b, byte(len(s)+1))
-			b = append(b, s...)
-		}
-		b = append(b, 0)
-		be.PutUint32(b, uint32(len(b)-4))
-		_, err := c.Write(b)
-		return err
-	})
-	if err != nil {
-		return 0, err
-	}
-	return parseMetadataLevel(frame[8:])
-}
-
-// parseMetadataLevel parses an ApiVersions v3 or v4 response, starting after
-// the correlation ID.
-func parseMetadataLevel(b []byte) (int16, error) {
-	r := reader{b: b}
-	if code := r.int16(); r.err == nil && code != codeNoError {
-		return 0, &Error{Code: code}
-	}
-	for n := r.uvarint(); n > 1 && r.err == nil; n-- { // compact arrays and strings count one more than they hold
-		r.take(6)
-		r.skipTags()
-	}
-	r.int32() // throttle time
-	for n := r.uvarint(); n > 0 && r.err == nil; n-- {
-		tag, size := r.uvarint(), r.uvarint()
-		field := reader{b: r.take(int(size))}
-		if tag != supportedFeatures || r.err != nil {
-			continue
-		}
-		for k := field.uvarint(); k > 1 && field.err == nil; k-- {
-			name := field.take(int(field.uvarint()) - 1)
-			field.int16()
-			level := field.int16()
-			field.skipTags()
-			if field.err == nil && string(name) == metadataFeature {
-				return level, nil
-			}
-		}
-		if field.err != nil {
-			return 0, field.err
-		}
-	}
-	return 0, r.err
-}
-
-func (r *reader) uvarint() uint32 {
-	v, n := binary.Uvarint(r.b)
-	if n <= 0 || v > 1<<30 {
-		if r.err == nil {
-			r.err = errShortResponse
-		}
-		r.b = nil
-		return 0
-	}
-	r.b = r.b[n:]
-	return uint32(v)
-}
-
-func (r *reader) skipTags() {
-	for n := r.uvarint(); n > 0 && r.err == nil; n-- {
-		r.uvarint()
-		r.take(int(r.uvarint()))
-	}
-}
 
 // transactions looks at our right to the transactional id.
 func (c *checker) transactions() {

@@ -6,12 +6,29 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 
 	"github.com/segmentio/kafka-go/compress"
 
 	"github.com/binlogmq/binlogmq/sink"
 )
+
+// batchHeader describes a stored record batch.
+type batchHeader struct {
+	base       int64 // offset of the first record
+	lastDelta  int32 // offset of the last record, less base
+	producerID int64
+	epoch      int16
+	sequence   int32  // of the first record
+	raw        []byte // the whole batch; nil where the answer ended within it
+}
+
+// last returns the offset of the last record.
+func (b *batchHeader) last() int64 { return b.base + int64(b.lastDelta) }
+
+// maxTimestamp returns the highest timestamp of a complete batch, in milliseconds.
+func (b *batchHeader) maxTimestamp() int64 {
+	return int64(binary.BigEndian.Uint64(b.raw[batchMaxTimestampAt:]))
+}
 
 // parseBatches decodes batch headers. The last batch may be incomplete.
 func parseBatches(b []byte) ([]batchHeader, error) {
@@ -69,6 +86,7 @@ func eachRecord(raw []byte, visit func(record) error) error {
 	return nil
 }
 
+// appendHeaders decodes the record's headers.
 func (rec record) appendHeaders(dst []sink.Header) ([]sink.Header, error) {
 	r := recordReader{b: rec.headers}
 	for n := r.varint(); n > 0 && !r.bad; n-- {
@@ -87,35 +105,6 @@ func lastRecord(raw []byte) (last record, ok bool, err error) {
 		return nil
 	})
 	return last, ok, err
-}
-
-// lastMark returns the seq and sub headers of the last record that remains in a
-// batch. first is the number of the message that the batch started with.
-func lastMark(raw []byte, first int64) (replayCheck, error) {
-	rec, ok, err := lastRecord(raw)
-	if err != nil || !ok {
-		return replayCheck{}, err
-	}
-	headers, err := rec.appendHeaders(nil)
-	if err != nil {
-		return replayCheck{}, err
-	}
-	c := replayCheck{number: first + rec.offsetDelta}
-	for _, h := range headers {
-		switch h.Name {
-		case "seq":
-			c.seq, err = strconv.ParseInt(string(h.Value), 10, 64)
-			c.ok = true
-		case "sub":
-			var sub uint64
-			sub, err = strconv.ParseUint(string(h.Value), 10, 16)
-			c.sub = uint16(sub)
-		}
-		if err != nil {
-			return replayCheck{}, nil // the application uses these names for something else
-		}
-	}
-	return c, nil
 }
 
 // attributes returns the attribute bits of a complete batch.

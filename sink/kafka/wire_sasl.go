@@ -13,35 +13,44 @@ import (
 	"github.com/segmentio/kafka-go/sasl/scram"
 )
 
-// mechanism returns the SASL mechanism of o, whose SASL must be set.
-func (o *Options) mechanism() (sasl.Mechanism, error) {
-	m, err := o.SASL.mechanism(o.SASLExtensions)
-	if err != nil || o.SASLSecret == nil {
-		return m, err
-	}
-	return &rotatingMechanism{m, *o.SASL, o.SASLExtensions, o.SASLSecret}, nil
+// login holds the credentials for SASL.
+type login struct {
+	Mechanism, User, Password string
+	Extensions                map[string]string // for oauthbearer
+
+	// Secret, if set, replaces Password and is called for each login.
+	Secret func(context.Context) (string, error)
 }
 
-func (s *SASL) mechanism(extensions map[string]string) (sasl.Mechanism, error) {
-	name := strings.ToLower(s.Mechanism)
-	if name == "oauthbearer" {
-		return oauthBearer{s.Password, extensions}, nil
+// newMechanism returns the SASL mechanism for l.
+func newMechanism(l login) (sasl.Mechanism, error) {
+	m, err := l.mechanism()
+	if err != nil || l.Secret == nil {
+		return m, err
 	}
-	if s.User == "" {
+	return &rotatingMechanism{m, l}, nil
+}
+
+func (l *login) mechanism() (sasl.Mechanism, error) {
+	name := strings.ToLower(l.Mechanism)
+	if name == "oauthbearer" {
+		return oauthBearer{l.Password, l.Extensions}, nil
+	}
+	if l.User == "" {
 		return nil, errors.New("kafka: sasl: user is missing")
 	}
 	var algo scram.Algorithm
 	switch name {
 	case "plain":
-		return plain.Mechanism{Username: s.User, Password: s.Password}, nil
+		return plain.Mechanism{Username: l.User, Password: l.Password}, nil
 	case "scram-sha-256":
 		algo = scram.SHA256
 	case "scram-sha-512":
 		algo = scram.SHA512
 	default:
-		return nil, fmt.Errorf("kafka: sasl: unknown mechanism %q; use plain, scram-sha-256, scram-sha-512 or oauthbearer", s.Mechanism)
+		return nil, fmt.Errorf("kafka: sasl: unknown mechanism %q; use plain, scram-sha-256, scram-sha-512 or oauthbearer", l.Mechanism)
 	}
-	m, err := scram.Mechanism(algo, s.User, s.Password)
+	m, err := scram.Mechanism(algo, l.User, l.Password)
 	if err != nil {
 		// The library's text may quote what it was given.
 		return nil, errors.New("kafka: sasl: user or password contains characters that SCRAM does not allow")
@@ -52,17 +61,15 @@ func (s *SASL) mechanism(extensions map[string]string) (sasl.Mechanism, error) {
 // rotatingMechanism fetches the password or token for each login.
 type rotatingMechanism struct {
 	sasl.Mechanism // provides the name
-	login          SASL
-	extensions     map[string]string
-	secret         func(context.Context) (string, error)
+	login          login
 }
 
 func (r *rotatingMechanism) Start(ctx context.Context) (_ sasl.StateMachine, _ []byte, err error) {
 	login := r.login
-	if login.Password, err = r.secret(ctx); err != nil {
+	if login.Password, err = login.Secret(ctx); err != nil {
 		return nil, nil, err
 	}
-	m, err := login.mechanism(r.extensions)
+	m, err := login.mechanism()
 	if err != nil {
 		return nil, nil, err
 	}

@@ -36,6 +36,7 @@ func (w *sliceWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// newCompressor returns a compressor for a codec's name. Level 0 is its default.
 func newCompressor(name string, level int) (*compressor, error) {
 	bad := func(limit int) error {
 		return fmt.Errorf("kafka: compression level %d of %s is not between 1 and %d", level, name, limit)
@@ -124,6 +125,7 @@ func (c *compressor) append(dst, src []byte) ([]byte, error) {
 	return dst, nil
 }
 
+// close releases the encoder.
 func (c *compressor) close() {
 	if c.zs != nil {
 		c.zs.Close() //nolint:errcheck // there is no writer below that could fail

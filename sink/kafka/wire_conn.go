@@ -10,13 +10,10 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"strconv"
 	"time"
 
 	"github.com/segmentio/kafka-go/protocol"
 	"github.com/segmentio/kafka-go/protocol/apiversions"
-	"github.com/segmentio/kafka-go/protocol/saslauthenticate"
-	"github.com/segmentio/kafka-go/protocol/saslhandshake"
 	"github.com/segmentio/kafka-go/sasl"
 
 	"github.com/binlogmq/binlogmq/internal/auth/credential"
@@ -38,6 +35,9 @@ type dialer struct {
 	timeout  time.Duration // for a connection with its handshakes
 
 	requestTimeout time.Duration // for each later request; 0: none
+
+	// unsupported, if set, explains the error for an API version that a broker lacks.
+	unsupported func(protocol.ApiKey, error) error
 }
 
 // conn is a connection to one broker after its handshakes. The goroutine that
@@ -52,30 +52,15 @@ type conn struct {
 	expires  time.Time // the broker wants authentication again; zero: never
 	renewer  *dialer   // if set, logs in again when the session expires
 
-	timeout   time.Duration // for one request; 0: none
-	throttled int           // Fetch requests that a quota has delayed
+	timeout     time.Duration // for one request; 0: none
+	throttled   int           // Fetch requests that a quota has delayed
+	unsupported func(protocol.ApiKey, error) error
 }
 
 type versionRange struct {
 	min, max int16
 	ok       bool
 }
-
-// AuthError reports that a broker rejected the SASL login.
-type AuthError struct {
-	Broker string
-	Err    error
-}
-
-func (e *AuthError) Error() string {
-	return errcode.KafkaAuthentication.Prefix(fmt.Sprintf("kafka: authentication failed at broker %s: %v; fix: check the mechanism, user and password or token in kafka.sasl, and that the listener uses SASL", e.Broker, e.Err))
-}
-
-// ErrorCode returns the stable code of the error.
-func (e *AuthError) ErrorCode() string { return string(errcode.KafkaAuthentication) }
-
-// Unwrap returns the cause.
-func (e *AuthError) Unwrap() error { return e.Err }
 
 // dial connects to addr, with TLS and SASL as configured, and learns the
 // broker's API versions.
@@ -91,7 +76,7 @@ func (d *dialer) dial(ctx context.Context, addr string) (*conn, error) {
 		return nil, errcode.KafkaUnreachable.Errorf("kafka: connecting to broker %s: %w; fix: check that the broker is running and reachable at this address", addr, err)
 	}
 	raw = rawsock.Wrap(raw)
-	c := &conn{Conn: raw, addr: addr, clientID: d.clientID, timeout: d.requestTimeout}
+	c := &conn{Conn: raw, addr: addr, clientID: d.clientID, timeout: d.requestTimeout, unsupported: d.unsupported}
 	if conf != nil {
 		c.Conn = tls.Client(raw, conf)
 	}
@@ -132,50 +117,6 @@ func (d *dialer) handshake(ctx context.Context, c *conn) error {
 	return nil
 }
 
-func (d *dialer) authenticate(ctx context.Context, c *conn) error {
-	host, port, _ := net.SplitHostPort(c.addr)
-	n, _ := strconv.Atoi(port)
-	ctx = sasl.WithMetadata(ctx, &sasl.Metadata{Host: host, Port: n})
-
-	m, err := c.roundTrip(ctx, &saslhandshake.Request{Mechanism: d.mech.Name()})
-	if err != nil {
-		return fmt.Errorf("kafka: broker %s: SASL handshake: %w", c.addr, err)
-	}
-	if res := m.(*saslhandshake.Response); res.ErrorCode != codeNoError {
-		return &AuthError{c.addr, fmt.Errorf("%w; the broker offers %q, not %s", &Error{Code: res.ErrorCode}, res.Mechanisms, d.mech.Name())}
-	}
-	state, out, err := d.mech.Start(ctx)
-	if errcode.Of(err) != "" { // the secret is unavailable
-		return err
-	}
-	if err != nil {
-		return &AuthError{c.addr, err}
-	}
-	for done := false; !done; {
-		m, err := c.roundTrip(ctx, &saslauthenticate.Request{AuthBytes: out})
-		if err != nil {
-			if errors.Is(err, io.EOF) {
-				return &AuthError{c.addr, errors.New("connection closed")}
-			}
-			return fmt.Errorf("kafka: broker %s: SASL authentication: %w", c.addr, err)
-		}
-		res := m.(*saslauthenticate.Response)
-		if res.ErrorCode != codeNoError {
-			return &AuthError{c.addr, &Error{Code: res.ErrorCode, Message: res.ErrorMessage}}
-		}
-		if res.SessionLifetimeMs > 0 {
-			// KIP-368: Reconnect before the broker expires the session.
-			c.expires = time.Now().Add(time.Duration(res.SessionLifetimeMs) * time.Millisecond * 8 / 10)
-		}
-		if done, out, err = state.Next(ctx, res.AuthBytes); err != nil {
-			return &AuthError{c.addr, err}
-		}
-	}
-	return nil
-}
-
-func (c *conn) expired() bool { return !c.expires.IsZero() && time.Now().After(c.expires) }
-
 // version picks the highest version of an API within lo and hi that the broker has.
 func (c *conn) version(key protocol.ApiKey, lo, hi int16) (int16, error) {
 	var r versionRange
@@ -184,12 +125,11 @@ func (c *conn) version(key protocol.ApiKey, lo, hi int16) (int16, error) {
 	}
 	v := min(hi, r.max)
 	if !r.ok || v < lo || v < r.min {
-		remedy := "use Apache Kafka 2.5 or newer"
-		if key == fetchKey {
-			remedy += ", or set delivery: at_least_once, which does not read topics"
+		err := fmt.Errorf("broker %s supports %s versions %d to %d, but binlogmq needs %d to %d", c.addr, key, r.min, r.max, lo, hi)
+		if c.unsupported != nil {
+			err = c.unsupported(key, err)
 		}
-		return 0, &DeliveryError{Code: string(errcode.KafkaUnsupportedBroker), Remedy: remedy,
-			Err: fmt.Errorf("broker %s supports %s versions %d to %d, but binlogmq needs %d to %d", c.addr, key, r.min, r.max, lo, hi)}
+		return 0, err
 	}
 	return v, nil
 }

@@ -11,12 +11,15 @@ import (
 // Layout of a record batch, format v2 (Kafka's DefaultRecordBatch, KIP-98). Offsets of
 // the fields that are written after the records.
 const (
-	batchHeaderLen = 61
-	batchLengthAt  = 8
-	batchCRCAt     = 17
-	batchAttrAt    = 21 // where the CRC's range begins
+	batchHeaderLen      = 61
+	batchLengthAt       = 8
+	batchCRCAt          = 17
+	batchAttrAt         = 21 // where the CRC's range begins
+	batchMaxTimestampAt = 35
 
+	// Bits of a batch's attributes.
 	attrTransactional = 0x10
+	attrControl       = 0x20 // the batch ends a transaction
 
 	// Fixed record overhead: the attributes and timestamp delta, both 0. It
 	// excludes the key, value, headers, length varint and offset delta.
@@ -25,8 +28,8 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// entry is a message that waits in a lane or travels in a batch. payload is what
-// accounting calls its size; record is the encoded record's length without the
+// entry is a message with its sizes. Payload counts against the in-flight
+// limit; record is the encoded record's length without the
 // offset delta and its own length prefix.
 type entry struct {
 	m       *sink.Message
@@ -37,6 +40,7 @@ type entry struct {
 // maxPayload bounds a message so that sizes fit their fields; the broker's limits are lower.
 const maxPayload = 1 << 30
 
+// newEntry measures m, whose accounted size is payload.
 func newEntry(m *sink.Message, payload int) entry {
 	n := recordFixedLen + bytesLen(m.Key) + bytesLen(m.Value) + varintLen(int64(len(m.Headers)))
 	for i := range m.Headers {
@@ -104,7 +108,7 @@ func appendBatch(dst []byte, p batchParams, entries []entry, c *compressor, scra
 	h[16] = 2                        // magic
 	be.PutUint32(h[23:], uint32(len(entries)-1))
 	be.PutUint64(h[27:], uint64(p.time))
-	be.PutUint64(h[35:], uint64(p.time))
+	be.PutUint64(h[batchMaxTimestampAt:], uint64(p.time))
 	be.PutUint64(h[43:], uint64(p.producerID))
 	be.PutUint16(h[51:], uint16(p.epoch))
 	be.PutUint32(h[53:], uint32(p.sequence))

@@ -1,10 +1,13 @@
 package kafka
 
 import (
+	"cmp"
+	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"time"
+
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 // Versions of the Produce API that are written and read here. 3 is the first with
@@ -37,6 +40,34 @@ func appendProduceHeader(dst []byte, version int16, correlation int32, clientID,
 	return append(dst, 0, 0, 0, 0)
 }
 
+// produce stores one message, without a producer ID.
+func (c *conn) produce(ctx context.Context, id partitionID, m *sink.Message, timeout time.Duration) error {
+	version, err := c.version(produceKey, minProduceVersion, maxProduceVersion)
+	if err != nil {
+		return err
+	}
+	params := batchParams{producerID: -1, epoch: -1, sequence: -1, time: time.Now().UnixMilli()}
+	entries := []entry{newEntry(m, 0)}
+	batch, _, err := appendBatch(nil, params, entries, &compressor{codec: codecNone}, nil)
+	if err != nil {
+		return err
+	}
+	frame, err := c.rawExchange(ctx, produceKey, version, func(dst []byte) []byte {
+		return appendSingleProduce(dst, id, batch, timeout)
+	})
+	if err != nil {
+		return err
+	}
+	result := errShortResponse
+	err = parseProduce(frame[8:], version, func(p *producePartition) error {
+		if result = nil; p.code != codeNoError {
+			result = &Error{p.code, string(p.message)}
+		}
+		return nil
+	})
+	return cmp.Or(err, result)
+}
+
 // appendSingleProduce appends the body of a Produce request with one batch.
 func appendSingleProduce(dst []byte, id partitionID, batch []byte, timeout time.Duration) []byte {
 	be := binary.BigEndian
@@ -57,71 +88,6 @@ type producePartition struct {
 	code      int16
 	offset    int64
 	message   []byte // the broker's words, aliases the response; may be empty
-}
-
-var errShortResponse = errors.New("kafka: truncated response")
-
-// reader takes fields off a response. After the first fault every field is zero.
-type reader struct {
-	b   []byte
-	err error
-}
-
-func (r *reader) take(n int) []byte {
-	if r.err != nil || n < 0 || n > len(r.b) {
-		if r.err == nil {
-			r.err = errShortResponse
-		}
-		r.b = nil
-		return nil
-	}
-	b := r.b[:n:n]
-	r.b = r.b[n:]
-	return b
-}
-
-func (r *reader) int16() int16 {
-	if b := r.take(2); b != nil {
-		return int16(binary.BigEndian.Uint16(b))
-	}
-	return 0
-}
-
-func (r *reader) int32() int32 {
-	if b := r.take(4); b != nil {
-		return int32(binary.BigEndian.Uint32(b))
-	}
-	return 0
-}
-
-func (r *reader) int64() int64 {
-	if b := r.take(8); b != nil {
-		return int64(binary.BigEndian.Uint64(b))
-	}
-	return 0
-}
-
-// string returns a string that may be null (nil).
-func (r *reader) string() []byte {
-	n := r.int16()
-	if n < 0 {
-		return nil
-	}
-	return r.take(int(n))
-}
-
-// count returns the length of an array whose elements take at least size bytes.
-func (r *reader) count(size int) int {
-	n := int(r.int32())
-	if n <= 0 {
-		return 0
-	}
-	if n > len(r.b)/size {
-		r.err = errShortResponse
-		r.b = nil
-		return 0
-	}
-	return n
 }
 
 // parseProduce calls each for every partition of a Produce response, which

@@ -7,9 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math/bits"
 	"time"
-
-	"github.com/segmentio/kafka-go/protocol/listoffsets"
 
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
@@ -19,14 +18,11 @@ const (
 	fetchKey     = 1
 	fetchVersion = 11
 
-	codeOffsetOutOfRange = 1
-	latestOffset         = -1 // ListOffsets: the high watermark
-	earliestOffset       = -2 // ListOffsets: the log's start
+	latestOffset   = -1 // ListOffsets: the high watermark
+	earliestOffset = -2 // ListOffsets: the log's start
 
 	readUncommitted = 0
 	readCommitted   = 1
-
-	attrControl = 0x20 // a batch that holds the end of a transaction
 
 	maxUnpacked = 256 << 20 // what a batch may decompress to when its last record is looked at
 )
@@ -47,79 +43,16 @@ type partitionLog struct {
 	aborted  []abortedTransaction // with readCommitted only
 }
 
-func (s *Sink) openLog(ctx context.Context, c *conn, id partitionID) *partitionLog {
-	return &partitionLog{ctx: ctx, c: c, log: s.o.Logger, topic: id.topic, partition: id.partition}
-}
-
-// highWatermarks is endOffsets for callers that need every partition.
-func (c *conn) highWatermarks(ctx context.Context, ids []partitionID) ([]int64, error) {
-	ends := make([]int64, len(ids))
-	var failed error
-	err := c.endOffsets(ctx, latestOffset, ids, func(i int, offset int64, code int16) {
-		if ends[i] = offset; code != codeNoError {
-			failed = topicError(ids[i].topic, &Error{Code: code})
-		}
-	})
-	return ends, cmp.Or(err, failed)
-}
-
-// endOffsets asks for the high watermarks, or the starts, of partitions of which the broker
-// is the leader. each gets the index of the partition.
-func (c *conn) endOffsets(ctx context.Context, timestamp int64, lanes []partitionID, each func(i int, offset int64, code int16)) error {
-	return c.offsets(ctx, readUncommitted, timestamp, lanes, each)
-}
-
-// offsets is endOffsets with an isolation level. For readCommitted, the last
-// stable offset replaces the high watermark.
-func (c *conn) offsets(ctx context.Context, isolation int8, timestamp int64, lanes []partitionID, each func(i int, offset int64, code int16)) error {
-	req := &listoffsets.Request{ReplicaID: -1, IsolationLevel: isolation}
-	index := make(map[partitionID]int, len(lanes))
-	at := map[string]int{}
-	for i, l := range lanes {
-		index[l] = i
-		t, ok := at[l.topic]
-		if !ok {
-			t = len(req.Topics)
-			at[l.topic] = t
-			req.Topics = append(req.Topics, listoffsets.RequestTopic{Topic: l.topic})
-		}
-		req.Topics[t].Partitions = append(req.Topics[t].Partitions, listoffsets.RequestPartition{Partition: l.partition, CurrentLeaderEpoch: -1, Timestamp: timestamp})
-	}
-	m, err := c.roundTrip(ctx, req)
-	if err != nil {
-		return err
-	}
-	n := 0
-	for _, t := range m.(*listoffsets.Response).Topics {
-		for _, p := range t.Partitions {
-			id := partitionID{t.Topic, p.Partition}
-			i, ok := index[id]
-			if !ok {
-				return fmt.Errorf("kafka: broker %s: unexpected partition %s/%d in a ListOffsets response", c.addr, t.Topic, p.Partition)
-			}
-			delete(index, id)
-			n++
-			// No message is as young as a time asked for: then there is none.
-			if p.ErrorCode == codeNoError && p.Offset < 0 && timestamp < 0 {
-				return fmt.Errorf("kafka: broker %s: the ListOffsets response has no offset for %s/%d", c.addr, t.Topic, p.Partition)
-			}
-			each(i, p.Offset, p.ErrorCode)
-		}
-	}
-	if n != len(lanes) {
-		return fmt.Errorf("kafka: broker %s: the ListOffsets response covers %d of %d partitions", c.addr, n, len(lanes))
-	}
-	return nil
-}
-
-type partitionID struct {
-	topic     string
-	partition int32
+// openLog returns a reader for a partition that c's broker leads.
+func (c *conn) openLog(ctx context.Context, id partitionID, log *slog.Logger) *partitionLog {
+	return &partitionLog{ctx: ctx, c: c, log: log, topic: id.topic, partition: id.partition}
 }
 
 // start implements logReader.
 func (l *partitionLog) start() (int64, error) { return l.offset(earliestOffset) }
 
+// offset returns the first offset at or after a timestamp, or a special one such
+// as latestOffset.
 func (l *partitionLog) offset(timestamp int64) (offset int64, err error) {
 	var code int16
 	err = l.c.endOffsets(l.ctx, timestamp, []partitionID{{l.topic, l.partition}}, func(_ int, o int64, c int16) { offset, code = o, c })
@@ -145,7 +78,7 @@ func (l *partitionLog) fetch(offset int64, maxBytes int32) ([]batchHeader, error
 		if !errors.As(err, &throttled) {
 			return batches, err
 		}
-		if l.c.throttled++; shouldLog(l.c.throttled) {
+		if l.c.throttled++; bits.OnesCount(uint(l.c.throttled)) == 1 { // log the first, second, fourth and so on
 			l.log.Warn("kafka: read quota exceeded; waiting", "topic", l.topic, "partition", l.partition, "delay", throttled.delay,
 				"hint", "raise consumer_byte_rate for the sink's user to start faster")
 		}

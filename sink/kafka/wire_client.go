@@ -1,0 +1,191 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/segmentio/kafka-go/protocol"
+	"github.com/segmentio/kafka-go/protocol/metadata"
+
+	"github.com/binlogmq/binlogmq/internal/errcode"
+)
+
+// control sends requests that any broker answers, one at a time, over one
+// connection that it keeps. Safe for concurrent use.
+type control struct {
+	d       *dialer
+	seeds   []string
+	timeout time.Duration // for one request, and for each attempt to connect
+
+	lock  chan struct{} // holds a token while free
+	conn  *conn
+	addrs []string // what the last metadata listed
+	next  int
+
+	end  context.Context // ends with Close
+	stop context.CancelFunc
+}
+
+// errClosed is the error of requests after Close.
+var errClosed = errors.New("kafka: the sink is closed")
+
+// newControl returns a client that connects on first use.
+func newControl(d *dialer, seeds []string, timeout time.Duration) *control {
+	cl := &control{d: d, seeds: slices.Clone(seeds), timeout: timeout, lock: make(chan struct{}, 1)}
+	rand.Shuffle(len(cl.seeds), func(i, j int) { cl.seeds[i], cl.seeds[j] = cl.seeds[j], cl.seeds[i] })
+	cl.lock <- struct{}{}
+	cl.end, cl.stop = context.WithCancel(context.Background())
+	return cl
+}
+
+// do asks the connected broker, or the next of those known. It does not repeat.
+func (cl *control) do(ctx context.Context, msg protocol.Message) (protocol.Message, error) {
+	select {
+	case <-cl.lock:
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	defer func() { cl.lock <- struct{}{} }()
+	if cl.end.Err() != nil {
+		return nil, errClosed
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer cl.afterClose(func() { cancel(errClosed) })()
+
+	reused := cl.conn != nil
+	for {
+		if cl.conn == nil || cl.conn.expired() {
+			cl.hangUp()
+			c, err := cl.connect(ctx)
+			if err != nil {
+				return nil, err
+			}
+			cl.conn = c
+		}
+		res, err := cl.roundTrip(ctx, msg)
+		if err == nil {
+			if m, ok := res.(*metadata.Response); ok {
+				cl.learn(m)
+			}
+			return res, nil
+		}
+		addr := cl.conn.addr
+		cl.hangUp()
+		// The broker closes connections that were idle: then, and only then, once more.
+		if !reused || ctx.Err() != nil {
+			if errors.Is(err, io.EOF) && cl.d.mech == nil {
+				err = fmt.Errorf("connection closed (%w); fix: set kafka.sasl if the listener expects SASL", err)
+			}
+			return nil, errcode.KafkaUnreachable.Wrap(fmt.Errorf("kafka: broker %s: %w", addr, err))
+		}
+		reused = false
+	}
+}
+
+// supports returns an error unless the connected broker has an API version.
+func (cl *control) supports(ctx context.Context, key protocol.ApiKey, version int16) error {
+	select {
+	case <-cl.lock:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	defer func() { cl.lock <- struct{}{} }()
+	if cl.conn == nil {
+		return errors.New("kafka: the connection was closed")
+	}
+	_, err := cl.conn.version(key, version, version)
+	return err
+}
+
+func (cl *control) roundTrip(ctx context.Context, msg protocol.Message) (protocol.Message, error) {
+	ctx, cancel := context.WithTimeout(ctx, cl.timeout)
+	defer cancel()
+	return cl.conn.roundTrip(ctx, msg)
+}
+
+// connect tries every address once.
+func (cl *control) connect(ctx context.Context) (*conn, error) {
+	all := slices.Clone(cl.addrs)
+	for _, addr := range cl.seeds {
+		if !slices.Contains(all, addr) {
+			all = append(all, addr)
+		}
+	}
+	var errs []error
+	for range all {
+		addr := all[cl.next%len(all)]
+		cl.next++
+		c, err := cl.dial(ctx, addr)
+		if err == nil {
+			return c, nil
+		}
+		if !slices.ContainsFunc(errs, func(e error) bool { return e.Error() == err.Error() }) {
+			errs = append(errs, err)
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return nil, errors.Join(errs...)
+}
+
+func (cl *control) dial(ctx context.Context, addr string) (*conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, cl.timeout)
+	defer cancel()
+	return cl.d.dial(ctx, addr)
+}
+
+func (cl *control) learn(m *metadata.Response) {
+	cl.addrs = cl.addrs[:0]
+	for _, b := range m.Brokers {
+		cl.addrs = append(cl.addrs, brokerAddr(b))
+	}
+}
+
+func (cl *control) hangUp() {
+	if cl.conn != nil {
+		cl.conn.Close()
+		cl.conn = nil
+	}
+}
+
+// disconnect waits for the current request and closes the connection. The next
+// request opens another.
+func (cl *control) disconnect() {
+	<-cl.lock
+	cl.hangUp()
+	cl.lock <- struct{}{}
+}
+
+// close cancels the current request and closes the connection for good.
+func (cl *control) close() {
+	cl.stop()
+	cl.disconnect()
+}
+
+// afterClose calls f in its own goroutine once the client is closed, as
+// context.AfterFunc does.
+func (cl *control) afterClose(f func()) (stop func() bool) { return context.AfterFunc(cl.end, f) }
+
+// brokerAddr returns a broker's host:port.
+func brokerAddr(b metadata.ResponseBroker) string {
+	return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
+}
+
+// ask is do with the answer's type.
+func ask[R protocol.Message](ctx context.Context, cl *control, msg protocol.Message) (R, error) {
+	res, err := cl.do(ctx, msg)
+	if err != nil {
+		var zero R
+		return zero, err
+	}
+	return res.(R), nil
+}

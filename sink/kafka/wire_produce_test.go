@@ -1,0 +1,75 @@
+package kafka
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func sampleResponse(version int16) []byte {
+	r := kmsg.NewPtrProduceResponse()
+	r.Version = version
+	for _, topic := range []string{"a", "shop.orders"} {
+		t := kmsg.NewProduceResponseTopic()
+		t.Topic = topic
+		for p := range int32(3) {
+			tp := kmsg.NewProduceResponseTopicPartition()
+			tp.Partition, tp.ErrorCode, tp.BaseOffset, tp.LogAppendTime, tp.LogStartOffset = p, int16(p)*5, 1<<40+int64(p), -1, 7
+			if p == 2 {
+				e := kmsg.NewProduceResponseTopicPartitionErrorRecord()
+				e.RelativeOffset, e.ErrorMessage = 3, kmsg.StringPtr("record 3")
+				tp.ErrorRecords = append(tp.ErrorRecords, e)
+			}
+			if p == 1 {
+				tp.ErrorMessage = kmsg.StringPtr("whole batch")
+			}
+			t.Partitions = append(t.Partitions, tp)
+		}
+		r.Topics = append(r.Topics, t)
+	}
+	return r.AppendTo(nil)
+}
+
+func TestParseProduce(t *testing.T) {
+	for v := int16(minProduceVersion); v <= maxProduceVersion; v++ {
+		b := sampleResponse(v)
+		n := 0
+		err := parseProduce(b, v, func(p *producePartition) error {
+			topic := []string{"a", "shop.orders"}[n/3]
+			want := ""
+			if v >= 8 {
+				want = []string{"", "whole batch", "record 3"}[n%3]
+			}
+			if string(p.topic) != topic || p.partition != int32(n%3) || p.code != int16(n%3)*5 || p.offset != 1<<40+int64(n%3) || string(p.message) != want {
+				t.Errorf("v%d partition %d: %+v", v, n, p)
+			}
+			n++
+			return nil
+		})
+		if err != nil || n != 6 {
+			t.Fatalf("v%d: %d partitions, %v", v, n, err)
+		}
+		for cut := range b {
+			if err := parseProduce(b[:cut], v, func(*producePartition) error { return nil }); !errors.Is(err, errShortResponse) {
+				t.Fatalf("v%d cut at %d of %d: %v", v, cut, len(b), err)
+			}
+		}
+	}
+	if parseProduce(nil, 9, nil) == nil || parseProduce(nil, 2, nil) == nil {
+		t.Error("unknown versions are taken")
+	}
+}
+
+func FuzzParseProduce(f *testing.F) {
+	for v := int16(minProduceVersion); v <= maxProduceVersion; v++ {
+		f.Add(v, sampleResponse(v))
+	}
+	f.Fuzz(func(t *testing.T, v int16, b []byte) {
+		n := 0
+		_ = parseProduce(b, v, func(*producePartition) error { n++; return nil })
+		if n > len(b)/22 {
+			t.Fatalf("%d partitions from %d bytes", n, len(b))
+		}
+	})
+}
