@@ -6,23 +6,24 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
-func entriesOf(msgs []sink.Message) []entry {
-	es := make([]entry, len(msgs))
+func entriesOf(msgs []sink.Message) []wire.Entry {
+	es := make([]wire.Entry, len(msgs))
 	for i := range msgs {
-		es[i] = newEntry(&msgs[i], msgs[i].Size())
+		es[i] = wire.NewEntry(&msgs[i], msgs[i].Size())
 	}
 	return es
 }
 
-func mustCompressor(t testing.TB, name string, level int) *compressor {
+func mustCompressor(t testing.TB, name string, level int) *wire.Compressor {
 	t.Helper()
-	c, err := newCompressor(name, level)
+	c, err := wire.NewCompressor(name, level)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.close)
+	t.Cleanup(c.Close)
 	return c
 }
 
@@ -32,15 +33,15 @@ func BenchmarkAppendBatch(b *testing.B) {
 		b.Run(codec, func(b *testing.B) {
 			msgs := benchMessages(nil, "t", 1, 2000)
 			c := mustCompressor(b, codec, 0)
-			es := make([]entry, len(msgs))
+			es := make([]wire.Entry, len(msgs))
 			var buf, scratch []byte
 			var err error
 			b.ReportAllocs()
 			for b.Loop() {
 				for i := range msgs {
-					es[i] = newEntry(&msgs[i], msgs[i].Size())
+					es[i] = wire.NewEntry(&msgs[i], msgs[i].Size())
 				}
-				if buf, scratch, err = appendBatch(buf[:0], batchParams{}, es, c, scratch); err != nil {
+				if buf, scratch, err = wire.AppendBatch(buf[:0], wire.BatchParams{}, es, c, scratch); err != nil {
 					b.Fatal(err)
 				}
 			}

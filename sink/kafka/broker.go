@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/killpoint"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // broker is the leader of some lanes. Its goroutine runs for as long as the
@@ -37,7 +38,7 @@ type broker struct {
 // pipe is one connection to a broker with the requests in flight, oldest first.
 type pipe struct {
 	b       *broker
-	conn    *conn
+	conn    *wire.Conn
 	version int16 // of the Produce API
 
 	// Guarded by the session's mu.
@@ -89,12 +90,12 @@ func (b *broker) drop() {
 
 func (b *broker) run() {
 	defer b.ses.wg.Done()
-	comp, err := newCompressor(b.ses.s.o.Compression, b.ses.s.o.CompressionLevel)
+	comp, err := wire.NewCompressor(b.ses.s.o.Compression, b.ses.s.o.CompressionLevel)
 	if err != nil {
 		b.ses.fail(err)
 		return
 	}
-	defer comp.close()
+	defer comp.Close()
 	enc := &encoder{ses: b.ses, comp: comp}
 	var tries attempts
 	for b.waitReady() {
@@ -105,7 +106,7 @@ func (b *broker) run() {
 			b.ses.fail(err)
 			return
 		}
-		c, err := b.ses.s.dial.dial(b.ses.ctx, addr)
+		c, err := b.ses.s.dial.Dial(b.ses.ctx, addr)
 		if b.ses.ctx.Err() != nil {
 			if c != nil {
 				c.Close()
@@ -114,7 +115,7 @@ func (b *broker) run() {
 		}
 		var version int16
 		if err == nil {
-			version, err = c.version(produceKey, b.ses.s.minProduceVersion(), maxProduceVersion)
+			version, err = c.Version(wire.ProduceKey, b.ses.s.minProduceVersion(), wire.MaxProduceVersion)
 			if err != nil {
 				c.Close()
 			}
@@ -212,7 +213,7 @@ func (p *pipe) sendNext(enc *encoder) bool {
 			ses.mu.Unlock()
 			return false
 		}
-		if p.conn.expired() {
+		if p.conn.Expired() {
 			if len(p.sent) == 0 {
 				ses.mu.Unlock()
 				return false
@@ -323,7 +324,7 @@ func (p *pipe) read() {
 	var frame []byte
 	for {
 		var err error
-		if frame, err = p.conn.readFrame(frame); err == nil {
+		if frame, err = p.conn.ReadFrame(frame); err == nil {
 			err = p.handle(frame)
 		}
 		if cap(frame) > 1<<20 {
@@ -354,9 +355,9 @@ func (p *pipe) handle(frame []byte) error {
 	killpoint.Hit("kafka.answer") // under the lock: nothing else is sent meanwhile
 	// All answers are read before any takes effect: a torn response counts as none.
 	next, n := 0, 0
-	err := parseProduce(frame[8:], p.version, func(a *producePartition) error {
+	err := wire.ParseProduce(frame[8:], p.version, func(a *wire.ProduceResult) error {
 		if next = r.find(a, next); next < 0 || r.batches[next].answered {
-			return fmt.Errorf("kafka: unexpected partition %s/%d in a Produce response", a.topic, a.partition)
+			return fmt.Errorf("kafka: unexpected partition %s/%d in a Produce response", a.Topic, a.Partition)
 		}
 		r.batches[next].answered = true
 		n++
@@ -375,7 +376,7 @@ func (p *pipe) handle(frame []byte) error {
 
 	var fatal error
 	next = 0
-	_ = parseProduce(frame[8:], p.version, func(a *producePartition) error { // cannot fail: it has just not failed
+	_ = wire.ParseProduce(frame[8:], p.version, func(a *wire.ProduceResult) error { // cannot fail: it has just not failed
 		next = r.find(a, next)
 		bt := r.batches[next]
 		acked, err := ses.settle(bt, a)
@@ -392,10 +393,10 @@ func (p *pipe) handle(frame []byte) error {
 		p.buffers = append(p.buffers, r.buf)
 	}
 	r.buf = nil
-	if len(p.b.ready) > 0 || !p.conn.expires.IsZero() { // otherwise the sender has nothing to do
+	if len(p.b.ready) > 0 || !p.conn.Expires.IsZero() { // otherwise the sender has nothing to do
 		p.b.signal()
 	}
-	ended, rest := ses.err, []entry(nil)
+	ended, rest := ses.err, []wire.Entry(nil)
 	if ended != nil { // fail has been there before these came back to their lanes
 		for _, bt := range r.batches {
 			rest = bt.l.drain(rest)
@@ -429,10 +430,10 @@ func (p *pipe) reuse(r *request) {
 }
 
 // find returns the index of the batch that a answers, looking from hint on; -1: none.
-func (r *request) find(a *producePartition, hint int) int {
+func (r *request) find(a *wire.ProduceResult, hint int) int {
 	for i := range r.batches {
 		k := (hint + i) % len(r.batches)
-		if l := r.batches[k].l; l.partition == a.partition && l.t.name == string(a.topic) {
+		if l := r.batches[k].l; l.partition == a.Partition && l.t.name == string(a.Topic) {
 			return k
 		}
 	}
@@ -441,7 +442,7 @@ func (r *request) find(a *producePartition, hint int) int {
 
 // settle applies the broker's answer to a batch: it is acknowledged, or goes back
 // to its lane; then an error returned ends the session. Caller holds mu.
-func (ses *session) settle(bt *batch, a *producePartition) (acked bool, fatal error) {
+func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal error) {
 	l := bt.l
 	if l.seq != nil {
 		if err := l.recordResponse(bt, a); err != nil {
@@ -450,14 +451,14 @@ func (ses *session) settle(bt *batch, a *producePartition) (acked bool, fatal er
 		}
 	}
 	switch {
-	case a.code == codeNoError || a.code == codeDuplicate:
+	case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate:
 		l.answered(false)
 		if l.first < 0 {
-			l.first = a.offset
+			l.first = a.Offset
 		}
 		// The mark covers all earlier messages, so none of them may be in doubt.
 		if l.t.confirmed != nil && (len(l.retry) == 0 || l.retry[0].first > bt.first) {
-			m := bt.entries[len(bt.entries)-1].m
+			m := bt.entries[len(bt.entries)-1].Message
 			l.t.confirmed[l.partition] = mark{m.Sequence, m.SubIndex, true}
 		}
 		if l.err != nil && len(l.retry) == 0 {
@@ -467,17 +468,17 @@ func (ses *session) settle(bt *batch, a *producePartition) (acked bool, fatal er
 		l.poke()
 		return true, nil
 
-	case a.code == codeMessageTooLarge || a.code == codeRecordListTooLarge:
+	case a.Code == wire.CodeMessageTooLarge || a.Code == wire.CodeRecordListTooLarge:
 		return false, ses.tooLarge(bt)
 
 	// While an earlier batch awaits a retry, later in-flight batches of the lane
 	// are expected to be out of order.
-	case retriable(a.code) || a.code == codeOutOfOrder && l.draining || l.seq != nil && disagrees(a.code):
+	case wire.Retriable(a.Code) || a.Code == wire.CodeOutOfOrder && l.draining || l.seq != nil && disagrees(a.Code):
 		err := ses.answerError(bt, a)
 		ses.putBack(bt, err)
-		l.pause(l.attempts.nextQuick(a.code == codeNotEnoughReplicas || a.code == codeConcurrentTxns))
+		l.pause(l.attempts.nextQuick(a.Code == wire.CodeNotEnoughReplicas || a.Code == wire.CodeConcurrentTxns))
 		ses.s.logRetry("produce", l.attempts.n, err)
-		if movesLeader(a.code) {
+		if wire.MovesLeader(a.Code) {
 			ses.lookUp(l.t.name)
 		}
 		l.poke()
@@ -488,16 +489,16 @@ func (ses *session) settle(bt *batch, a *producePartition) (acked bool, fatal er
 	return false, err
 }
 
-func (ses *session) answerError(bt *batch, a *producePartition) error {
-	err := fmt.Errorf("kafka: topic %s partition %d: %w", bt.l.t.name, bt.l.partition, &Error{a.code, string(a.message)})
-	switch a.code {
-	case codeNotEnoughReplicas, 20:
+func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
+	err := fmt.Errorf("kafka: topic %s partition %d: %w", bt.l.t.name, bt.l.partition, &Error{Code: a.Code, Message: string(a.Message)})
+	switch a.Code {
+	case wire.CodeNotEnoughReplicas, 20:
 		err = errcode.KafkaReplicasUnavailable.Errorf("%w: fewer in-sync replicas than min.insync.replicas; fix: start the missing brokers", err)
-	case codeInvalidRecord, codeCorruptMessage:
-		if slices.ContainsFunc(bt.entries, func(e entry) bool { return e.m.Key == nil }) {
+	case wire.CodeInvalidRecord, wire.CodeCorruptMessage:
+		if slices.ContainsFunc(bt.entries, func(e wire.Entry) bool { return e.Message.Key == nil }) {
 			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key; fix: %s", err, ses.s.alterCommand(bt.l.t.name, configCleanup+"=delete"))
 		}
-	case codeOutOfOrder, codeUnknownProducer:
+	case wire.CodeOutOfOrder, wire.CodeUnknownProducer:
 		if bt.l.seq != nil && !bt.l.draining {
 			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s", err, lostRemedy)
 		}
@@ -547,7 +548,7 @@ func (ses *session) tooLarge(bt *batch) error {
 }
 
 func (ses *session) recordTooLarge(bt *batch, size int) error {
-	l, m := bt.l, bt.entries[0].m
+	l, m := bt.l, bt.entries[0].Message
 	limit := "max.message.bytes is unknown without the DescribeConfigs permission"
 	remedy := "run `" + ses.s.alterCommand(l.t.name, fmt.Sprintf("%s=%d", configMaxMessage, roundUp(size))) + "` and raise the consumers' fetch limits, or enable compression"
 	switch was := l.t.limit; {
@@ -585,7 +586,7 @@ func (p *pipe) giveBack() {
 		if err == nil || errors.Is(err, io.EOF) {
 			err = errors.New("connection closed")
 		}
-		err = errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s): %w", p.b.id, p.conn.addr, err)
+		err = errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s): %w", p.b.id, p.conn.Addr, err)
 		var lanes []*lane
 		for _, r := range sent {
 			for _, bt := range r.batches {

@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/internal/findings"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 const (
@@ -83,8 +84,8 @@ func (s *Sink) CheckTopics(ctx context.Context, topics ...string) []sink.Finding
 	return c.result()
 }
 
-func askMetadata(ctx context.Context, t *control, topics []string) (*metadata.Response, error) {
-	return ask[*metadata.Response](ctx, t, &metadata.Request{TopicNames: topics, IncludeTopicAuthorizedOperations: true})
+func askMetadata(ctx context.Context, t *wire.Client, topics []string) (*metadata.Response, error) {
+	return wire.Ask[*metadata.Response](ctx, t, &metadata.Request{TopicNames: topics, IncludeTopicAuthorizedOperations: true})
 }
 
 type checker struct {
@@ -118,15 +119,15 @@ func (c *checker) brokers() (any bool) {
 	}
 	var faults []fault
 	for _, addr := range c.s.o.Brokers {
-		conn, err := c.s.dial.dial(c.ctx, addr)
+		conn, err := c.s.dial.Dial(c.ctx, addr)
 		if err == nil {
-			_, err = conn.version(produceKey, c.s.minProduceVersion(), maxProduceVersion)
+			_, err = conn.Version(wire.ProduceKey, c.s.minProduceVersion(), wire.MaxProduceVersion)
 			if err == nil && c.s.ready != nil {
-				_, err = conn.version(fetchKey, fetchVersion, fetchVersion)
+				_, err = conn.Version(wire.FetchKey, wire.FetchVersion, wire.FetchVersion)
 			}
 			if err == nil && c.s.commits != nil {
 				ctx, cancel := context.WithTimeout(c.ctx, c.s.o.RequestTimeout)
-				if level, e := conn.metadataLevel(ctx); e == nil {
+				if level, e := conn.MetadataLevel(ctx); e == nil {
 					c.level = max(c.level, level)
 				}
 				cancel()
@@ -154,10 +155,10 @@ func (c *checker) producerID() {
 	var tries attempts
 	for tries.n < 10 { // a fresh broker asks for patience
 		var res *initproducerid.Response
-		res, err = ask[*initproducerid.Response](c.ctx, c.s.admin, &initproducerid.Request{TransactionTimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1})
-		if err == nil && res.ErrorCode != codeNoError {
+		res, err = wire.Ask[*initproducerid.Response](c.ctx, c.s.admin, &initproducerid.Request{TransactionTimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1})
+		if err == nil && res.ErrorCode != wire.CodeNoError {
 			err = &Error{Code: res.ErrorCode}
-			if !retriable(res.ErrorCode) {
+			if !wire.Retriable(res.ErrorCode) {
 				break
 			}
 		}
@@ -167,7 +168,7 @@ func (c *checker) producerID() {
 	}
 	var code *Error
 	switch {
-	case errors.As(err, &code) && code.Code == codeClusterNotAuth:
+	case errors.As(err, &code) && code.Code == wire.CodeClusterNotAuth:
 		c.fail(errcode.KafkaAccessDenied, c.cluster(), "failed to get a producer ID: "+err.Error(),
 			c.s.command("kafka-acls.sh", "--add --allow-principal User:NAME --operation Write --topic TOPIC (or --operation IdempotentWrite --cluster)"))
 	case err != nil:
@@ -178,11 +179,11 @@ func (c *checker) producerID() {
 func (c *checker) topic(res *metadata.Response, t *metadata.ResponseTopic) {
 	where := "topic " + t.Name
 	switch t.ErrorCode {
-	case codeNoError, codeLeaderNotAvailable:
-	case codeUnknownTopic:
+	case wire.CodeNoError, wire.CodeLeaderNotAvailable:
+	case wire.CodeUnknownTopic:
 		c.missing(res, t.Name)
 		return
-	case codeTopicNotAuthorized:
+	case wire.CodeTopicNotAuthorized:
 		c.fail(errcode.KafkaAccessDenied, where, "no DESCRIBE permission", c.s.grantCommand(t.Name, "Write"))
 		return
 	default:
@@ -271,11 +272,11 @@ func (c *checker) missing(res *metadata.Response, name string) {
 	switch {
 	case err != nil:
 		c.add(sink.SeverityWarning, where, "failed to check whether the topic can be created: "+err.Error(), "")
-	case r != nil && r.ErrorCode == codeNoError:
+	case r != nil && r.ErrorCode == wire.CodeNoError:
 		c.plannedTopic(res, where, r)
-	case r != nil && r.ErrorCode == codeInvalidTopic: // by hand it cannot be made either
-		c.fail(errcode.KafkaTopicName, where, (&Error{r.ErrorCode, r.ErrorMessage}).Error(), collisionRemedy)
-	case r != nil && r.ErrorCode != codeNoError && r.ErrorCode != codeTopicExists:
+	case r != nil && r.ErrorCode == wire.CodeInvalidTopic: // by hand it cannot be made either
+		c.fail(errcode.KafkaTopicName, where, (&Error{Code: r.ErrorCode, Message: r.ErrorMessage}).Error(), collisionRemedy)
+	case r != nil && r.ErrorCode != wire.CodeNoError && r.ErrorCode != wire.CodeTopicExists:
 		c.add(sink.SeverityError, where, c.s.createError(name, r).Error(), c.create(res, name))
 	}
 }

@@ -15,17 +15,18 @@ import (
 	"github.com/segmentio/kafka-go/protocol/initproducerid"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // coordinator talks to the broker that keeps the sink's transactions. One goroutine at a time uses it.
 type coordinator struct {
 	s   *Sink
-	ctl *control
-	c   *conn // nil: to be looked for
+	ctl *wire.Client
+	c   *wire.Conn // nil: to be looked for
 }
 
 func newCoordinator(s *Sink) *coordinator {
-	return &coordinator{s: s, ctl: newControl(s.dial, s.o.Brokers, min(s.o.RequestTimeout, 3*time.Second))}
+	return &coordinator{s: s, ctl: wire.NewClient(s.dial, s.o.Brokers, min(s.o.RequestTimeout, 3*time.Second))}
 }
 
 func (co *coordinator) hangUp() {
@@ -37,25 +38,25 @@ func (co *coordinator) hangUp() {
 
 func (co *coordinator) close() {
 	co.hangUp()
-	co.ctl.close()
+	co.ctl.Close()
 }
 
 // coordinatorKey is the kind of a transactional id in FindCoordinator.
 const coordinatorKey = 1
 
 func (co *coordinator) connect(ctx context.Context) error {
-	if co.c != nil && !co.c.expired() {
+	if co.c != nil && !co.c.Expired() {
 		return nil
 	}
 	co.hangUp()
-	res, err := ask[*findcoordinator.Response](ctx, co.ctl, &findcoordinator.Request{Key: co.s.transactionalID(), KeyType: coordinatorKey})
+	res, err := wire.Ask[*findcoordinator.Response](ctx, co.ctl, &findcoordinator.Request{Key: co.s.transactionalID(), KeyType: coordinatorKey})
 	if err != nil {
 		return err
 	}
-	if res.ErrorCode != codeNoError {
+	if res.ErrorCode != wire.CodeNoError {
 		return transactionError("finding the coordinator of", co.s.transactionalID(), res.ErrorCode)
 	}
-	co.c, err = co.s.dial.dial(ctx, net.JoinHostPort(res.Host, strconv.Itoa(int(res.Port))))
+	co.c, err = co.s.dial.Dial(ctx, net.JoinHostPort(res.Host, strconv.Itoa(int(res.Port))))
 	return err
 }
 
@@ -68,9 +69,9 @@ func roundTrip[R protocol.Message](ctx context.Context, co *coordinator, msg pro
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(co.s.o.RequestTimeout, 5*time.Second))
 	defer cancel()
-	res, err := co.c.roundTrip(ctx, msg)
+	res, err := co.c.RoundTrip(ctx, msg)
 	if err != nil {
-		err = errcode.KafkaUnreachable.Errorf("kafka: coordinator %s: %w", co.c.addr, err)
+		err = errcode.KafkaUnreachable.Errorf("kafka: coordinator %s: %w", co.c.Addr, err)
 		co.hangUp()
 		return zero, err
 	}
@@ -81,7 +82,7 @@ func roundTrip[R protocol.Message](ctx context.Context, co *coordinator, msg pro
 // if the coordinator moved.
 func (co *coordinator) responseError(what string, code int16) error {
 	switch code {
-	case codeNoError:
+	case wire.CodeNoError:
 		return nil
 	case 14, 15, 16: // COORDINATOR_LOAD_IN_PROGRESS, _NOT_AVAILABLE, NOT_COORDINATOR
 		co.hangUp()
@@ -93,12 +94,12 @@ func (co *coordinator) responseError(what string, code int16) error {
 func transactionError(what, id string, code int16) error {
 	err := fmt.Errorf("kafka: %s transactional id %s: %w", what, id, &Error{Code: code})
 	switch code {
-	case codeTransactionalIDNotAuth:
+	case wire.CodeTransactionalIDNotAuth:
 		err = errcode.KafkaAccessDenied.Errorf("%w; fix: kafka-acls.sh --add --allow-principal User:NAME --operation Write --operation Describe --transactional-id %s", err, id)
-	case codeInvalidTxnTimeout:
+	case wire.CodeInvalidTxnTimeout:
 		err = errcode.KafkaOptionsInvalid.Errorf("%w; fix: set kafka.transaction_timeout to no more than the brokers' transaction.max.timeout.ms", err)
 	}
-	if !retriable(code) {
+	if !wire.Retriable(code) {
 		return &finalError{err}
 	}
 	return err
@@ -107,18 +108,18 @@ func transactionError(what, id string, code int16) error {
 // fenced reports whether err means that the producer epoch was lost.
 func fenced(err error) bool {
 	var e *Error
-	return errors.As(err, &e) && (e.Code == codeInvalidEpoch || e.Code == codeFenced)
+	return errors.As(err, &e) && (e.Code == wire.CodeInvalidEpoch || e.Code == wire.CodeFenced)
 }
 
 // repeatable says whether a request that failed with err may be sent again as it was; short: very soon.
 func repeatable(err error) (again, short bool) {
 	var final *finalError
 	var stop *DeliveryError
-	if err == nil || errors.As(err, &final) || errors.As(err, &stop) || errors.Is(err, errClosed) {
+	if err == nil || errors.As(err, &final) || errors.As(err, &stop) || errors.Is(err, wire.ErrClosed) {
 		return false, false
 	}
 	var e *Error
-	return true, errors.As(err, &e) && e.Code == codeConcurrentTxns
+	return true, errors.As(err, &e) && e.Code == wire.CodeConcurrentTxns
 }
 
 // init takes the transactional id over: every other owner is fenced, its transaction aborted.
@@ -130,7 +131,7 @@ func (co *coordinator) init(ctx context.Context) (producerID int64, epoch int16,
 		return 0, 0, err
 	}
 	switch res.ErrorCode {
-	case codeInvalidEpoch, codeFenced: // lost a race: retry, then let the cursor record decide the owner
+	case wire.CodeInvalidEpoch, wire.CodeFenced: // lost a race: retry, then let the cursor record decide the owner
 		return 0, 0, fmt.Errorf("kafka: taking over transactional id %s: %w", co.s.transactionalID(), &Error{Code: res.ErrorCode})
 	}
 	return res.ProducerID, res.ProducerEpoch, co.responseError("taking over", res.ErrorCode)
@@ -157,14 +158,14 @@ func (co *coordinator) add(ctx context.Context, producerID int64, epoch int16, l
 	var bad error
 	for _, t := range res.Results {
 		for _, p := range t.Results {
-			if p.ErrorCode != codeNotAttempted { // since another one fails, whose code says why
+			if p.ErrorCode != wire.CodeNotAttempted { // since another one fails, whose code says why
 				n++
 			}
-			if p.ErrorCode == codeNoError || p.ErrorCode == codeNotAttempted || bad != nil {
+			if p.ErrorCode == wire.CodeNoError || p.ErrorCode == wire.CodeNotAttempted || bad != nil {
 				continue
 			}
 			bad = co.responseError(fmt.Sprintf("adding topic %s partition %d to the transaction of", t.Name, p.PartitionIndex), p.ErrorCode)
-			if p.ErrorCode == codeTopicNotAuthorized {
+			if p.ErrorCode == wire.CodeTopicNotAuthorized {
 				bad = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", bad, co.s.grantCommand(t.Name, "Write"))
 			}
 		}

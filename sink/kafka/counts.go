@@ -33,8 +33,8 @@ func (s *Sink) StoredCounts(ctx context.Context) (map[string][]int64, error) {
 	stored, err := s.countStored(ctx, searches)
 	all, ahead := s.AcknowledgedCounts(), map[string][]int64{}
 	for id, n := range stored {
-		if counts := all[id.topic]; int(id.partition) < len(counts) && n > counts[id.partition] {
-			counts[id.partition], ahead[id.topic] = n, counts
+		if counts := all[id.Topic]; int(id.Partition) < len(counts) && n > counts[id.Partition] {
+			counts[id.Partition], ahead[id.Topic] = n, counts
 		}
 	}
 	return ahead, err

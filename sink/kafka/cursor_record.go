@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // cursorVersion is the format version of cursorRecord and producerState.
@@ -32,10 +33,10 @@ func (r *cursorRecord) mark() mark {
 
 func parseCursor(value []byte) (r cursorRecord, err error) {
 	if err := json.Unmarshal(value, &r); err != nil {
-		return r, stopError(errcode.KafkaCursorTopicInvalid, partitionID{}, fmt.Errorf("decode the cursor record: %w", err), "make sure that no other producer writes to the cursor topic")
+		return r, stopError(errcode.KafkaCursorTopicInvalid, wire.PartitionID{}, fmt.Errorf("decode the cursor record: %w", err), "make sure that no other producer writes to the cursor topic")
 	}
 	if r.Version != cursorVersion {
-		return r, stopError(errcode.KafkaCursorTopicInvalid, partitionID{}, fmt.Errorf("the cursor record has version %d, but this binlogmq supports version %d", r.Version, cursorVersion),
+		return r, stopError(errcode.KafkaCursorTopicInvalid, wire.PartitionID{}, fmt.Errorf("the cursor record has version %d, but this binlogmq supports version %d", r.Version, cursorVersion),
 			"use the binlogmq version that wrote it")
 	}
 	return r, nil

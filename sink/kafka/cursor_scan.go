@@ -3,11 +3,13 @@ package kafka
 import (
 	"bytes"
 	"fmt"
+
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // searchCursor finds the last committed record between two offsets. It scans a
 // growing range at the end of the topic.
-func searchCursor(l *partitionLog, start, end int64) (cursorRecord, bool, error) {
+func searchCursor(l *wire.PartitionLog, start, end int64) (cursorRecord, bool, error) {
 	for span := int64(64); ; span *= 16 {
 		from := max(start, end-span)
 		scan, err := scanCursor(l, from, end)
@@ -57,26 +59,26 @@ func (c *cursorScan) end(producer int64, committed bool) error {
 	return nil
 }
 
-func scanCursor(l *partitionLog, from, end int64) (*cursorScan, error) {
+func scanCursor(l *wire.PartitionLog, from, end int64) (*cursorScan, error) {
 	scan := newCursorScan()
-	for b, err := range readBatches(l, from, end) {
+	for b, err := range wire.ReadBatches(l, from, end) {
 		if err != nil {
-			return nil, topicError(l.topic, err)
+			return nil, topicError(l.Topic, err)
 		}
-		rec, _, err := lastRecord(b.raw)
+		rec, _, err := wire.LastRecord(b.Raw)
 		switch {
 		case err != nil:
-			return nil, topicError(l.topic, fmt.Errorf("decode the batch at offset %d: %w", b.base, err))
-		case b.attributes()&attrControl != 0:
+			return nil, topicError(l.Topic, fmt.Errorf("decode the batch at offset %d: %w", b.Base, err))
+		case b.Attributes()&wire.AttrControl != 0:
 			// The key is a version and a type: 0 for abort, 1 for commit.
-			if len(rec.key) < 4 || rec.key[2] != 0 || rec.key[3] > 1 {
+			if len(rec.Key) < 4 || rec.Key[2] != 0 || rec.Key[3] > 1 {
 				continue
 			}
-			if err := scan.end(b.producerID, rec.key[3] == 1); err != nil {
-				return nil, topicError(l.topic, err)
+			if err := scan.end(b.ProducerID, rec.Key[3] == 1); err != nil {
+				return nil, topicError(l.Topic, err)
 			}
-		case bytes.Equal(rec.key, cursorKey):
-			scan.record(b.producerID, rec.value)
+		case bytes.Equal(rec.Key, cursorKey):
+			scan.record(b.ProducerID, rec.Value)
 		}
 	}
 	return scan, nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 var errUnstable = errors.New("a transaction on the cursor topic is still open")
@@ -26,12 +27,12 @@ func (s *Sink) prepareCursorTopic(ctx context.Context) error {
 		return err
 	}
 	if t.partitions != 1 {
-		return stopError(errcode.KafkaCursorTopicInvalid, partitionID{name, 0}, fmt.Errorf("the cursor topic has %d partitions instead of 1", t.partitions),
+		return stopError(errcode.KafkaCursorTopicInvalid, wire.PartitionID{Topic: name, Partition: 0}, fmt.Errorf("the cursor topic has %d partitions instead of 1", t.partitions),
 			"if no sink has used the topic, delete it and let binlogmq create it")
 	}
 	conf, err := s.describeTopic(ctx, name, configCleanup)
 	if policy, ok := conf[configCleanup]; err == nil && ok && !strings.Contains(policy, "compact") || strings.Contains(conf[configCleanup], "delete") {
-		return stopError(errcode.KafkaCursorTopicInvalid, partitionID{name, 0}, fmt.Errorf("the cursor topic has cleanup.policy=%s, so retention would delete the cursor", policy),
+		return stopError(errcode.KafkaCursorTopicInvalid, wire.PartitionID{Topic: name, Partition: 0}, fmt.Errorf("the cursor topic has cleanup.policy=%s, so retention would delete the cursor", policy),
 			s.alterCommand(name, configCleanup+"=compact"))
 	}
 	return nil // without DescribeConfigs, the policy cannot be checked
@@ -46,24 +47,24 @@ func (s *Sink) readCursor(ctx context.Context, stable bool) (rec cursorRecord, f
 		return rec, false, err
 	}
 	if len(missing) > 0 {
-		return rec, false, topicError(name, &Error{Code: codeUnknownTopic})
+		return rec, false, topicError(name, &Error{Code: wire.CodeUnknownTopic})
 	}
 	for addr := range by {
-		err = s.atLeader(ctx, addr, func(c *conn) error {
-			l := s.openLog(ctx, c, partitionID{name, 0})
-			end, lso, err := stableOffset(ctx, c, partitionID{name, 0})
+		err = s.atLeader(ctx, addr, func(c *wire.Conn) error {
+			l := s.openLog(ctx, c, wire.PartitionID{Topic: name, Partition: 0})
+			end, lso, err := wire.StableOffset(ctx, c, wire.PartitionID{Topic: name, Partition: 0})
 			switch {
 			case err != nil:
 				return topicError(name, err)
 			case stable && lso < end:
 				return fmt.Errorf("%w: last stable offset %d, high watermark %d", errUnstable, lso, end)
 			}
-			start, err := l.start()
+			start, err := l.Start()
 			if err == nil {
 				rec, found, err = searchCursor(l, start, lso)
 			}
-			if errors.Is(err, errNotReadable) {
-				return stopError(errcode.KafkaAccessDenied, partitionID{name, 0}, errNotReadable, s.grantCommand(name, "Read", "Write"))
+			if errors.Is(err, wire.ErrNotReadable) {
+				return stopError(errcode.KafkaAccessDenied, wire.PartitionID{Topic: name, Partition: 0}, wire.ErrNotReadable, s.grantCommand(name, "Read", "Write"))
 			}
 			return err
 		})

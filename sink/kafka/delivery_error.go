@@ -8,6 +8,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // DeliveryError stops a sink, because continuing could lose or duplicate messages.
@@ -62,24 +63,24 @@ const (
 	recreatedHint   = "earlier messages were deleted with the topic; run `binlogmq snapshot start` to publish the rows again"
 )
 
-func stopError(code errcode.Code, id partitionID, cause error, remedy string) error {
-	return &DeliveryError{Code: string(code), Topic: id.topic, Partition: id.partition, Err: cause, Remedy: remedy}
+func stopError(code errcode.Code, id wire.PartitionID, cause error, remedy string) error {
+	return &DeliveryError{Code: string(code), Topic: id.Topic, Partition: id.Partition, Err: cause, Remedy: remedy}
 }
 
 func unsupportedBroker(key protocol.ApiKey, cause error) error {
 	remedy := "use Apache Kafka 2.5 or newer"
-	if key == fetchKey {
+	if key == wire.FetchKey {
 		remedy += ", or set delivery: at_least_once, which does not read topics"
 	}
-	return stopError(errcode.KafkaUnsupportedBroker, partitionID{}, cause, remedy)
+	return stopError(errcode.KafkaUnsupportedBroker, wire.PartitionID{}, cause, remedy)
 }
 
 func invalidState(cause error) error {
-	return stopError(errcode.KafkaStateInvalid, partitionID{}, cause, restoreRemedy)
+	return stopError(errcode.KafkaStateInvalid, wire.PartitionID{}, cause, restoreRemedy)
 }
 
 func fewPartitions(topic string, was int32, now int) error {
-	return stopError(errcode.KafkaPartitionsChanged, partitionID{topic, was - 1}, fmt.Errorf("%w: %d instead of %d", ErrFewPartitions, now, was),
+	return stopError(errcode.KafkaPartitionsChanged, wire.PartitionID{Topic: topic, Partition: was - 1}, fmt.Errorf("%w: %d instead of %d", ErrFewPartitions, now, was),
 		"restore the partition count, or "+resetRemedy)
 }
 
@@ -90,7 +91,7 @@ func possiblyLost(v verdict) error {
 }
 
 // refusal returns the error for an unsuccessful search.
-func refusal(id partitionID, v verdict) error {
+func refusal(id wire.PartitionID, v verdict) error {
 	switch v.outcome {
 	case truncated:
 		return stopError(errcode.KafkaMessagesLost, id, fmt.Errorf("%w: %s", ErrLostMessages, v.why), lostRemedy)

@@ -20,9 +20,7 @@
 // returns. A sender encodes queued messages directly into the next Produce
 // request; there is no linger timer.
 //
-// The package uses kafka-go for SASL and for encoding most other requests. It
-// avoids that library's Transport, Writer and Reader, which neither pipeline
-// requests in order nor follow a moved leader promptly.
+// The protocol itself is in internal/wire.
 //
 // A lane is never reordered, and a message succeeds only after all in-sync
 // replicas have it.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 type deadConn struct{ net.Conn }
@@ -524,13 +525,13 @@ func TestCloseWhilePartitionsWaits(t *testing.T) {
 	if err := s.Close(ctxFor(t, patience)); err != nil {
 		t.Fatal(err)
 	}
-	if err := <-done; !errors.Is(err, errClosed) {
+	if err := <-done; !errors.Is(err, wire.ErrClosed) {
 		t.Errorf("Partitions: %v", err)
 	}
-	if n, err := s.Partitions(context.Background(), "shop"); n != 0 || !errors.Is(err, errClosed) {
+	if n, err := s.Partitions(context.Background(), "shop"); n != 0 || !errors.Is(err, wire.ErrClosed) {
 		t.Errorf("Partitions after Close = %d, %v", n, err)
 	}
-	if st := s.Status(); !errors.Is(st.Err, errClosed) {
+	if st := s.Status(); !errors.Is(st.Err, wire.ErrClosed) {
 		t.Errorf("status %+v", st)
 	}
 }

@@ -242,7 +242,7 @@ func (s *settled) Reset(ctx context.Context) error {
 		if err := ses.end(ctx); err != nil {
 			return err
 		}
-		s.admin.disconnect()
+		s.admin.Disconnect()
 		if err := s.d.settle(ctx); err != nil {
 			return err
 		}

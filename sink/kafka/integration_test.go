@@ -27,6 +27,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
@@ -479,10 +480,10 @@ func TestSecurity(t *testing.T) {
 	})
 	t.Run("a long read logs in again", func(t *testing.T) {
 		s := newSink(t, Options{Brokers: []string{k.SASL}, SASL: &SASL{"plain", k.User, k.Password}})
-		err := s.atLeader(ctx, k.SASL, func(c *conn) error {
-			c.expires = time.Unix(1, 0)
-			err := c.endOffsets(ctx, latestOffset, []partitionID{{topic, 0}}, func(int, int64, int16) {})
-			if c.expires.Unix() <= 1 {
+		err := s.atLeader(ctx, k.SASL, func(c *wire.Conn) error {
+			c.Expires = time.Unix(1, 0)
+			err := c.EndOffsets(ctx, wire.LatestOffset, []wire.PartitionID{{Topic: topic, Partition: 0}}, func(int, int64, int16) {})
+			if c.Expires.Unix() <= 1 {
 				t.Error("the session was not renewed")
 			}
 			return err

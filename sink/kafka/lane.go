@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // topic holds a topic's metadata for the sink's lifetime. The session's mu
@@ -88,7 +89,7 @@ type lane struct {
 type batch struct {
 	l       *lane
 	first   int64 // number of the first message
-	entries []entry
+	entries []wire.Entry
 	raw     []byte // encoded; nil: not yet
 	own     bool   // raw is the batch's own memory, not the request's
 	at, end int    // where the batch is in the buffer of the request being built
@@ -103,9 +104,9 @@ func (b *batch) size() int {
 	if b.raw != nil {
 		return len(b.raw)
 	}
-	n := batchHeaderLen
+	n := wire.BatchHeaderLen
 	for i := range b.entries {
-		n += b.entries[i].maxLen()
+		n += b.entries[i].MaxLen()
 	}
 	return n
 }
@@ -115,13 +116,13 @@ func (b *batch) sequence() int32 { return int32((b.first - b.base) & 0x7fffffff)
 
 // entryQueue is a first-in first-out queue in one slice.
 type entryQueue struct {
-	buf  []entry
+	buf  []wire.Entry
 	head int
 }
 
 func (q *entryQueue) len() int { return len(q.buf) - q.head }
 
-func (q *entryQueue) push(e entry) {
+func (q *entryQueue) push(e wire.Entry) {
 	if q.head > 1024 && q.head > len(q.buf)/2 {
 		n := copy(q.buf, q.buf[q.head:])
 		clear(q.buf[n:])
@@ -131,7 +132,7 @@ func (q *entryQueue) push(e entry) {
 }
 
 // take appends the first n entries to dst and removes them.
-func (q *entryQueue) take(dst []entry, n int) []entry {
+func (q *entryQueue) take(dst []wire.Entry, n int) []wire.Entry {
 	part := q.buf[q.head : q.head+n]
 	dst = append(dst, part...)
 	clear(part)
@@ -145,7 +146,9 @@ func (q *entryQueue) take(dst []entry, n int) []entry {
 	return dst
 }
 
-func (l *lane) id() partitionID { return partitionID{l.t.name, l.partition} }
+func (l *lane) id() wire.PartitionID {
+	return wire.PartitionID{Topic: l.t.name, Partition: l.partition}
+}
 
 // pending reports whether the lane has unconfirmed messages.
 func (l *lane) pending() bool { return l.inflight > 0 || len(l.retry) > 0 || l.queue.len() > 0 }
@@ -206,9 +209,9 @@ func (l *lane) takeBatch() *batch {
 		l.retry = slices.Delete(l.retry, 0, 1)
 		return b
 	}
-	n, size := 0, batchHeaderLen
+	n, size := 0, wire.BatchHeaderLen
 	for _, e := range l.queue.buf[l.queue.head:] {
-		size += e.maxLen()
+		size += e.MaxLen()
 		if n > 0 && size > l.t.batchBytes {
 			break
 		}
@@ -226,11 +229,11 @@ func (l *lane) nextSize() int {
 	if len(l.retry) > 0 {
 		return l.retry[0].size()
 	}
-	return max(l.t.batchBytes, batchHeaderLen+l.queue.buf[l.queue.head].maxLen())
+	return max(l.t.batchBytes, wire.BatchHeaderLen+l.queue.buf[l.queue.head].MaxLen())
 }
 
 // drain appends the messages that wait in the lane to dst and forgets them.
-func (l *lane) drain(dst []entry) []entry {
+func (l *lane) drain(dst []wire.Entry) []wire.Entry {
 	for _, b := range l.retry {
 		dst = append(dst, b.entries...)
 	}

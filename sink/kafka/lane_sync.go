@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/killpoint"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // sequence is a lane's state in sequenced delivery, guarded by the session's mu.
@@ -81,22 +82,24 @@ func (b *broker) takeUnknown() []*lane {
 }
 
 // disagrees says whether code means that the broker expects another sequence.
-func disagrees(code int16) bool { return code == codeOutOfOrder || code == codeUnknownProducer }
+func disagrees(code int16) bool {
+	return code == wire.CodeOutOfOrder || code == wire.CodeUnknownProducer
+}
 
 // recordResponse updates the partition state with the response to a batch. An
 // error ends the session. Caller holds mu.
-func (l *lane) recordResponse(bt *batch, a *producePartition) error {
-	if rejectedBeforeAppend(a.code) && !l.draining {
-		l.withState(func(p *partitionState) { p.reject(bt.first, bt.repeated, a.code == codeOutOfOrder) })
+func (l *lane) recordResponse(bt *batch, a *wire.ProduceResult) error {
+	if wire.RejectedBeforeAppend(a.Code) && !l.draining {
+		l.withState(func(p *partitionState) { p.reject(bt.first, bt.repeated, a.Code == wire.CodeOutOfOrder) })
 	}
 	switch {
-	case a.code == codeNoError || a.code == codeDuplicate:
-		return l.confirm(bt, a.offset)
-	case a.code == codeInvalidEpoch || a.code == codeFenced:
-		return refusal(l.id(), verdict{outcome: superseded, why: (&Error{Code: a.code}).Error()})
-	case disagrees(a.code) && !l.draining:
+	case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate:
+		return l.confirm(bt, a.Offset)
+	case a.Code == wire.CodeInvalidEpoch || a.Code == wire.CodeFenced:
+		return refusal(l.id(), verdict{outcome: superseded, why: (&Error{Code: a.Code}).Error()})
+	case disagrees(a.Code) && !l.draining:
 		if l.stuck() {
-			return stopError(errcode.KafkaSequenceRejected, l.id(), fmt.Errorf("%w: %w", ErrDisagree, &Error{a.code, string(a.message)}), resetRemedy)
+			return stopError(errcode.KafkaSequenceRejected, l.id(), fmt.Errorf("%w: %w", ErrDisagree, &Error{Code: a.Code, Message: string(a.Message)}), resetRemedy)
 		}
 	}
 	return nil
@@ -163,21 +166,21 @@ func (p *pipe) synchronize(ctx context.Context) {
 // temporary failure is retried later.
 func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 	ses := p.b.ses
-	ids := make([]partitionID, len(lanes))
+	ids := make([]wire.PartitionID, len(lanes))
 	for i, l := range lanes {
 		ids[i] = l.id()
 	}
 	ends, codes := make([]int64, len(lanes)), make([]int16, len(lanes))
-	c, connErr := ses.s.dial.dial(ctx, p.conn.addr)
+	c, connErr := ses.s.dial.Dial(ctx, p.conn.Addr)
 	if connErr == nil {
 		defer c.Close()
 		killpoint.Hit("kafka.search")
-		connErr = c.endOffsets(ctx, latestOffset, ids, func(i int, offset int64, code int16) { ends[i], codes[i] = offset, code })
+		connErr = c.EndOffsets(ctx, wire.LatestOffset, ids, func(i int, offset int64, code int16) { ends[i], codes[i] = offset, code })
 	}
 	var unsaved []*lane
 	for i, l := range lanes {
 		err := connErr
-		if err == nil && codes[i] != codeNoError {
+		if err == nil && codes[i] != wire.CodeNoError {
 			err = &Error{Code: codes[i]}
 		}
 		if err == nil {
@@ -193,7 +196,7 @@ func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 			continue
 		case errors.As(err, &stop):
 			return err
-		case !errors.As(err, &code) && !errors.Is(err, errLogMoves) && !errors.Is(err, ErrLostMessages):
+		case !errors.As(err, &code) && !errors.Is(err, wire.ErrLogMoves) && !errors.Is(err, ErrLostMessages):
 			connErr = err
 		}
 		l.retrySearch(ctx, err)
@@ -214,7 +217,7 @@ func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 
 // search finds the lane's stored messages and completes them. The lane sends
 // nothing meanwhile.
-func (l *lane) search(log logReader, end int64) error {
+func (l *lane) search(log wire.LogReader, end int64) error {
 	ses, o := l.ses, &l.ses.s.o
 	id := ses.s.sequences.identity()
 	var q search
@@ -261,7 +264,7 @@ func (l *lane) search(log logReader, end int64) error {
 
 // apply records the result of a search, or its progress up to searchErr. It
 // returns the messages that are already stored. Caller holds mu.
-func (l *lane) apply(v verdict, end int64, searchErr error) ([]entry, error) {
+func (l *lane) apply(v verdict, end int64, searchErr error) ([]wire.Entry, error) {
 	o, before := &l.ses.s.o, l.seq.stored
 	switch {
 	case l.ses.err != nil:
@@ -305,7 +308,7 @@ func (ses *session) isNew(m *sink.Message) bool {
 // can have sent, or noLimit. Caller holds mu.
 func (l *lane) firstNew() int64 {
 	for i, e := range l.queue.buf[l.queue.head:] {
-		if l.ses.isNew(e.m) {
+		if l.ses.isNew(e.Message) {
 			return l.number + int64(i)
 		}
 	}
@@ -365,7 +368,7 @@ func (l *lane) retrySearch(ctx context.Context, err error) {
 }
 
 // skip removes and returns the messages that are already stored. Caller holds mu.
-func (l *lane) skip() (skipped []entry) {
+func (l *lane) skip() (skipped []wire.Entry) {
 	to := l.seq.stored
 	kept := l.retry[:0]
 	for _, b := range l.retry {
@@ -400,11 +403,11 @@ func (l *lane) verify() error {
 	}
 	for _, b := range l.retry {
 		if i := c.number - b.first; i >= 0 && i < int64(len(b.entries)) {
-			return l.verifyOne(b.entries[i].m)
+			return l.verifyOne(b.entries[i].Message)
 		}
 	}
 	if i := c.number - l.number; i >= 0 && i < int64(l.queue.len()) {
-		return l.verifyOne(l.queue.buf[l.queue.head+int(i)].m)
+		return l.verifyOne(l.queue.buf[l.queue.head+int(i)].Message)
 	}
 	return nil
 }

@@ -3,6 +3,8 @@ package kafka
 import (
 	"log/slog"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // TestOneBatchAloneI4: until the broker has acknowledged a batch, in a new session, after an error and after a lane has been
@@ -21,7 +23,7 @@ func TestOneBatchAloneI4(t *testing.T) {
 		}
 		synchronized()
 		for range 8 {
-			l.queue.push(entry{})
+			l.queue.push(wire.Entry{})
 		}
 		alone := func(when string) {
 			t.Helper()

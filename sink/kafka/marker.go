@@ -8,6 +8,7 @@ import (
 	"net/url"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // markerTopic is a compacted topic whose partition 0 holds one record for each
@@ -25,9 +26,9 @@ type markerClient struct {
 	s    *Sink
 	busy chan struct{} // a cancelable lock for the fields below
 
-	conn  *conn  // to the leader, or nil
-	next  int64  // first unread offset
-	value string // this sink's last value before next
+	conn  *wire.Conn // to the leader, or nil
+	next  int64      // first unread offset
+	value string     // this sink's last value before next
 }
 
 // ReadMarker implements sink.Marker. It needs READ on the topic _binlogmq_markers.
@@ -65,7 +66,7 @@ func (s *Sink) WriteMarker(ctx context.Context, value string) error {
 	var tries attempts
 	for {
 		err := s.marker.withLeader(ctx, write)
-		starting := errors.Is(err, ErrNoTopic) || errors.Is(err, errNoLeader) || hasCode(err, codeUnknownTopic, codeNotLeader, codeLeaderNotAvailable)
+		starting := errors.Is(err, ErrNoTopic) || errors.Is(err, errNoLeader) || wire.HasCode(err, wire.CodeUnknownTopic, wire.CodeNotLeader, wire.CodeLeaderNotAvailable)
 		if !starting || tries.n == markerCreateAttempts || tries.wait(ctx) != nil {
 			return s.markerError(err)
 		}
@@ -80,11 +81,11 @@ func (s *Sink) markerError(err error) error {
 	switch {
 	case err == nil || errors.As(err, &auth):
 		return err
-	case errors.Is(err, errNotReadable) || hasCode(err, codeTopicNotAuthorized, codeClusterNotAuth):
+	case errors.Is(err, wire.ErrNotReadable) || wire.HasCode(err, wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth):
 		return fmt.Errorf("kafka: %w: access to topic %s denied; fix: %s", sink.ErrMarkerUnavailable, markerTopic, s.grantCommand(markerTopic, "Create", "Read", "Write"))
 	case errors.As(err, &unsupported):
 		return fmt.Errorf("kafka: %w: %w", sink.ErrMarkerUnavailable, unsupported.Err)
-	case errors.As(err, &code) && !retriable(code.Code) && code.Code != codeNotController:
+	case errors.As(err, &code) && !wire.Retriable(code.Code) && code.Code != wire.CodeNotController:
 		return fmt.Errorf("kafka: %w: %w; fix: %s", sink.ErrMarkerUnavailable, code,
 			s.command("kafka-topics.sh", "--create --topic "+markerTopic+" --partitions 1 --config cleanup.policy=compact"))
 	}
@@ -96,14 +97,14 @@ func (s *Sink) markerError(err error) error {
 func (m *markerClient) withLeader(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer m.s.admin.afterClose(func() { cancel(errClosed) })()
+	defer m.s.admin.AfterClose(func() { cancel(wire.ErrClosed) })()
 	select {
 	case m.busy <- struct{}{}:
 		defer func() { <-m.busy }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if m.conn != nil && !m.conn.expired() && f(ctx) == nil {
+	if m.conn != nil && !m.conn.Expired() && f(ctx) == nil {
 		return nil
 	}
 	m.disconnect()
@@ -127,7 +128,7 @@ func (m *markerClient) connect(ctx context.Context) error {
 		return ErrNoTopic
 	}
 	for addr := range byLeader {
-		m.conn, err = m.s.dial.dial(ctx, addr)
+		m.conn, err = m.s.dial.Dial(ctx, addr)
 		return err
 	}
 	return fmt.Errorf("partition 0 %w", errNoLeader)
@@ -155,22 +156,22 @@ func (m *markerClient) key() []byte {
 
 // read catches up with the topic. A tombstone removes the marker.
 func (m *markerClient) read(ctx context.Context) error {
-	log := m.s.openLog(ctx, m.conn, partitionID{markerTopic, 0})
-	end, err := log.offset(latestOffset)
+	log := m.s.openLog(ctx, m.conn, wire.PartitionID{Topic: markerTopic, Partition: 0})
+	end, err := log.Offset(wire.LatestOffset)
 	if err != nil {
 		return err
 	}
 	if end < m.next {
-		return errLogMoves
+		return wire.ErrLogMoves
 	}
 	key := m.key()
-	for b, err := range readBatches(log, m.next, end) {
+	for b, err := range wire.ReadBatches(log, m.next, end) {
 		if err != nil {
 			return err
 		}
-		if err := eachRecord(b.raw, func(r record) error {
-			if bytes.Equal(r.key, key) {
-				m.value = string(r.value)
+		if err := wire.EachRecord(b.Raw, func(r wire.Record) error {
+			if bytes.Equal(r.Key, key) {
+				m.value = string(r.Value)
 			}
 			return nil
 		}); err != nil {
@@ -185,5 +186,5 @@ func (m *markerClient) write(ctx context.Context, value string) error {
 	if err := m.s.o.Owner(); err != nil {
 		return err
 	}
-	return m.conn.produce(ctx, partitionID{markerTopic, 0}, &sink.Message{Key: m.key(), Value: []byte(value)}, m.s.o.RequestTimeout)
+	return m.conn.Produce(ctx, wire.PartitionID{Topic: markerTopic, Partition: 0}, &sink.Message{Key: m.key(), Value: []byte(value)}, m.s.o.RequestTimeout)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/segmentio/kafka-go/sasl"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // Delivery modes.
@@ -135,7 +136,7 @@ type Topics struct {
 func (o Options) normalize() (_ Options, mech sasl.Mechanism, err error) {
 	o.setDefaults()
 	if o.SASL != nil {
-		mech, err = newMechanism(login{Mechanism: o.SASL.Mechanism, User: o.SASL.User, Password: o.SASL.Password, Extensions: o.SASLExtensions, Secret: o.SASLSecret})
+		mech, err = wire.NewMechanism(wire.Login{Mechanism: o.SASL.Mechanism, User: o.SASL.User, Password: o.SASL.Password, Extensions: o.SASLExtensions, Secret: o.SASLSecret})
 	}
 	err = errors.Join(o.validate(), err)
 	o.Brokers = slices.Clone(o.Brokers)
@@ -180,7 +181,7 @@ func (o *Options) setDefaults() {
 }
 
 func (o *Options) validate() error {
-	_, err := newCompressor(o.Compression, o.CompressionLevel)
+	_, err := wire.NewCompressor(o.Compression, o.CompressionLevel)
 	errs := []error{err}
 	require := func(ok bool, format string, args ...any) {
 		if !ok {

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // FuzzHandle feeds the answer to a request with two batches: whatever it says,
@@ -17,7 +18,7 @@ func FuzzHandle(f *testing.F) {
 		return append(binary.BigEndian.AppendUint32(b, 1), body...)
 	}
 	ok := kmsg.NewPtrProduceResponse()
-	ok.Version = maxProduceVersion
+	ok.Version = wire.MaxProduceVersion
 	rt := kmsg.NewProduceResponseTopic()
 	rt.Topic = "t"
 	for p := range int32(2) {
@@ -47,7 +48,7 @@ func FuzzHandle(f *testing.F) {
 		}
 		ses.cancel = func(error) {}
 		br := &broker{ses: ses, wake: make(chan struct{}, 1)}
-		p := &pipe{b: br, conn: &conn{Conn: deadConn{}}, version: maxProduceVersion}
+		p := &pipe{b: br, conn: &wire.Conn{Conn: deadConn{}}, version: wire.MaxProduceVersion}
 		var owner fates
 		msgs := numbered(&owner, "t", 2, 0, 6)
 		tl := ses.addTopic(&topic{name: "t", partitions: 2, batchBytes: 1 << 20})
@@ -58,7 +59,7 @@ func FuzzHandle(f *testing.F) {
 			}
 			ses.msgs.Add(1)
 			ses.bytes.Add(int64(msgs[i].Size()))
-			l.queue.push(newEntry(&msgs[i], msgs[i].Size()))
+			l.queue.push(wire.NewEntry(&msgs[i], msgs[i].Size()))
 			l.lead(br)
 		}
 		r := p.take()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 var _ sink.Reader = (*Sink)(nil)
@@ -30,10 +31,10 @@ func (s *Sink) ReadBack(ctx context.Context, topic string, partition int32, from
 		}
 		for addr, lanes := range by {
 			for _, id := range lanes {
-				if id.partition != partition {
+				if id.Partition != partition {
 					continue
 				}
-				c, err := s.dial.dial(ctx, addr)
+				c, err := s.dial.Dial(ctx, addr)
 				if err != nil {
 					return err
 				}
@@ -52,15 +53,15 @@ func (s *Sink) ReadBack(ctx context.Context, topic string, partition int32, from
 }
 
 // readBackStart returns the offset at which reading back begins.
-func readBackStart(l *partitionLog, from sink.From) (int64, error) {
-	start, err := l.start()
+func readBackStart(l *wire.PartitionLog, from sink.From) (int64, error) {
+	start, err := l.Start()
 	if err != nil {
 		return 0, err
 	}
 	if !from.Since.IsZero() {
-		at, err := l.offset(from.Since.UnixMilli())
+		at, err := l.Offset(from.Since.UnixMilli())
 		if err == nil && at < 0 {
-			at, err = l.offset(latestOffset)
+			at, err = l.Offset(wire.LatestOffset)
 		}
 		return at, err
 	}
@@ -69,17 +70,17 @@ func readBackStart(l *partitionLog, from sink.From) (int64, error) {
 	}
 	state, err := parseState(from.State)
 	if err != nil {
-		return 0, stopError(errcode.KafkaStateInvalid, partitionID{l.topic, l.partition}, err, "stop binlogmq, run `binlogmq sink reset --reconcile --since begin` (reads the topics from the start) and start it again")
+		return 0, stopError(errcode.KafkaStateInvalid, wire.PartitionID{Topic: l.Topic, Partition: l.Partition}, err, "stop binlogmq, run `binlogmq sink reset --reconcile --since begin` (reads the topics from the start) and start it again")
 	}
-	end, err := l.offset(latestOffset)
+	end, err := l.Offset(wire.LatestOffset)
 	if err != nil {
 		return 0, err
 	}
 	for _, a := range state.topics {
-		if a.topic != l.topic || int(l.partition) >= len(a.partitions) {
+		if a.topic != l.Topic || int(l.Partition) >= len(a.partitions) {
 			continue
 		}
-		c := &a.partitions[l.partition]
+		c := &a.partitions[l.Partition]
 		if at := c.acked + c.lag; at >= start && at <= end {
 			return at, nil
 		}
@@ -89,31 +90,31 @@ func readBackStart(l *partitionLog, from sink.From) (int64, error) {
 }
 
 // readBack visits the messages from offset at on, and advances at.
-func readBack(l *partitionLog, at *int64, own producerIdentity, visit func(*sink.Stored) error) error {
-	end, err := l.offset(latestOffset)
+func readBack(l *wire.PartitionLog, at *int64, own producerIdentity, visit func(*sink.Stored) error) error {
+	end, err := l.Offset(wire.LatestOffset)
 	if err != nil {
 		return err
 	}
-	for b, err := range readBatches(l, *at, end) {
+	for b, err := range wire.ReadBatches(l, *at, end) {
 		if err != nil {
 			return err
 		}
 		// A transactional batch is another producer's and may yet be aborted.
-		if (b.producerID != own.producerID || b.epoch != own.epoch) && b.attributes()&(attrTransactional|attrControl) == 0 {
+		if (b.ProducerID != own.producerID || b.Epoch != own.epoch) && b.Attributes()&(wire.AttrTransactional|wire.AttrControl) == 0 {
 			if err := visitBatch(b, *at, visit); err != nil {
-				return &finalError{topicError(l.topic, fmt.Errorf("partition %d, batch at offset %d: %w", l.partition, b.base, err))}
+				return &finalError{topicError(l.Topic, fmt.Errorf("partition %d, batch at offset %d: %w", l.Partition, b.Base, err))}
 			}
 		}
-		*at = b.last() + 1
+		*at = b.Last() + 1
 	}
 	return nil
 }
 
-func visitBatch(b *batchHeader, from int64, visit func(*sink.Stored) error) error {
+func visitBatch(b *wire.BatchHeader, from int64, visit func(*sink.Stored) error) error {
 	var headers []sink.Header
-	return eachRecord(b.raw, func(r record) (err error) {
-		offset := b.base + r.offsetDelta
-		if headers, err = r.appendHeaders(headers[:0]); err != nil || offset < from {
+	return wire.EachRecord(b.Raw, func(r wire.Record) (err error) {
+		offset := b.Base + r.OffsetDelta
+		if headers, err = r.AppendHeaders(headers[:0]); err != nil || offset < from {
 			return err
 		}
 		return visit(&sink.Stored{Place: fmt.Sprintf("offset %d", offset), Headers: headers})
@@ -121,9 +122,9 @@ func visitBatch(b *batchHeader, from int64, visit func(*sink.Stored) error) erro
 }
 
 // readBackError makes a missing READ permission permanent.
-func (s *Sink) readBackError(id partitionID, err error) error {
-	if errors.Is(err, errNotReadable) {
-		return stopError(errcode.KafkaAccessDenied, id, fmt.Errorf("%w: %w", ErrUnknowable, err), s.grantCommand(id.topic, "Read"))
+func (s *Sink) readBackError(id wire.PartitionID, err error) error {
+	if errors.Is(err, wire.ErrNotReadable) {
+		return stopError(errcode.KafkaAccessDenied, id, fmt.Errorf("%w: %w", ErrUnknowable, err), s.grantCommand(id.Topic, "Read"))
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 const modelProducer = 7
@@ -24,9 +25,9 @@ type recoveryModel struct {
 
 	// The broker.
 	log       tape
-	stored    int64        // count of our messages, which are always a prefix
-	lastBatch *batchHeader // its producer state; nil once expired
-	foreign   bool         // another producer has written
+	stored    int64             // count of our messages, which are always a prefix
+	lastBatch *wire.BatchHeader // its producer state; nil once expired
+	foreign   bool              // another producer has written
 
 	// The sink.
 	state   sequencedState
@@ -88,7 +89,7 @@ func (m *recoveryModel) synchronize() {
 // produce applies the broker's sequence check.
 func (m *recoveryModel) produce(first, next int64) (offset int64, ok bool) {
 	if b := m.lastBatch; b != nil && first != m.stored {
-		return b.base, int64(b.sequence) == first && next == m.stored
+		return b.Base, int64(b.Sequence) == first && next == m.stored
 	}
 	if first != m.stored {
 		m.failf("message %d was stored after %d messages", first, m.stored)
@@ -96,7 +97,7 @@ func (m *recoveryModel) produce(first, next int64) (offset int64, ok bool) {
 	m.log.append(modelProducer, 0, first, int(next-first))
 	last := m.log.batches[len(m.log.batches)-1]
 	m.stored, m.lastBatch = next, &last
-	return last.base, true
+	return last.Base, true
 }
 
 func (m *recoveryModel) publish(arrives, answered bool) {
@@ -161,12 +162,12 @@ func (m *recoveryModel) step(action string) {
 		m.foreign = true
 	case "retention":
 		m.log.drop(m.log.end - m.rnd.Int64N(3))
-		if m.lastBatch != nil && m.lastBatch.last() < m.log.first { // and a broker restart
+		if m.lastBatch != nil && m.lastBatch.Last() < m.log.first { // and a broker restart
 			m.lastBatch, m.synced = nil, false
 		}
 	case "compaction": // keeps the last batch of an active producer
-		m.log.batches = slices.DeleteFunc(m.log.batches, func(b batchHeader) bool {
-			return (m.lastBatch == nil || b.base != m.lastBatch.base) && m.rnd.IntN(2) == 0
+		m.log.batches = slices.DeleteFunc(m.log.batches, func(b wire.BatchHeader) bool {
+			return (m.lastBatch == nil || b.Base != m.lastBatch.Base) && m.rnd.IntN(2) == 0
 		})
 	case "expiry":
 		m.now, m.lastBatch, m.synced = m.now.Add(24*time.Hour), nil, false

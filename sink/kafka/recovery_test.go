@@ -21,6 +21,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // driver owns a sink as the bridge does, across crashes and restarts. It
@@ -208,7 +209,7 @@ func TestUnansweredBatchIsResentWithoutRead(t *testing.T) {
 
 func TestOldFetchVersionIsRefusedAtTheStart(t *testing.T) {
 	versions := kversion.Stable()
-	versions.SetMaxKeyVersion(fetchKey, 6)
+	versions.SetMaxKeyVersion(wire.FetchKey, 6)
 	brokers := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"), kfake.MaxVersions(versions)).ListenAddrs()
 	for _, delivery := range []string{Sequenced, Transactional} {
 		s := newSink(t, Options{Brokers: brokers, Delivery: delivery, Deployment: "a", Destination: "b", Sink: "c"})
@@ -221,10 +222,10 @@ func TestOldFetchVersionIsRefusedAtTheStart(t *testing.T) {
 }
 
 func TestReplayCheckUsesTheSurvivingRecord(t *testing.T) {
-	raw, _, err := appendBatch(nil, batchParams{}, entriesOf(numbered(nil, "shop", 1, 0, 3)), mustCompressor(t, "none", 0), nil)
+	raw, _, err := wire.AppendBatch(nil, wire.BatchParams{}, entriesOf(numbered(nil, "shop", 1, 0, 3)), mustCompressor(t, "none", 0), nil)
 	must(t, err)
 	// Compaction removed the last two of five records; the header still counts them.
-	v := new(search).evaluate(&batchHeader{lastDelta: 4, raw: raw})
+	v := new(search).evaluate(&wire.BatchHeader{LastDelta: 4, Raw: raw})
 	if v.count != 5 || v.check != (replayCheck{number: 2, seq: 2, ok: true}) {
 		t.Errorf("%+v", v)
 	}

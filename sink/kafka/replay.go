@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 var (
@@ -24,14 +25,14 @@ func (s *Sink) Recount(ctx context.Context, topics []string) (map[string]int32, 
 	out := map[string]int32{}
 	for names := range slices.Chunk(topics, searchAtOnce) {
 		err := s.retryRequest(ctx, "count partitions", func() error {
-			res, err := ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: names})
+			res, err := wire.Ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: names})
 			if err != nil {
 				return err
 			}
 			for i := range res.Topics {
-				if t := &res.Topics[i]; t.ErrorCode == codeNoError || t.ErrorCode == codeLeaderNotAvailable {
+				if t := &res.Topics[i]; t.ErrorCode == wire.CodeNoError || t.ErrorCode == wire.CodeLeaderNotAvailable {
 					out[t.Name] = int32(len(t.Partitions))
-				} else if t.ErrorCode != codeUnknownTopic {
+				} else if t.ErrorCode != wire.CodeUnknownTopic {
 					return topicError(t.Name, &Error{Code: t.ErrorCode})
 				}
 			}
@@ -69,7 +70,7 @@ func (s *Sink) Replayed(ctx context.Context) (passed func() bool, err error) {
 		tracker.mu.Lock()
 		defer tracker.mu.Unlock()
 		for id, n := range stored {
-			if t := tracker.byTopic[id.topic]; t != nil && int(id.partition) < len(t.partitions) && t.partitions[id.partition].acked < n {
+			if t := tracker.byTopic[id.Topic]; t != nil && int(id.Partition) < len(t.partitions) && t.partitions[id.Partition].acked < n {
 				return false
 			}
 		}
@@ -78,11 +79,11 @@ func (s *Sink) Replayed(ctx context.Context) (passed func() bool, err error) {
 }
 
 // searches returns a search for each partition, without its high watermark.
-func (s *sequencedState) searches(firstNew int64) map[partitionID]search {
-	out := map[partitionID]search{}
+func (s *sequencedState) searches(firstNew int64) map[wire.PartitionID]search {
+	out := map[wire.PartitionID]search{}
 	for _, t := range s.topics {
 		for i := range t.partitions {
-			out[partitionID{t.topic, int32(i)}] = t.partitions[i].newSearch(s.id, 0, firstNew, time.Now())
+			out[wire.PartitionID{Topic: t.topic, Partition: int32(i)}] = t.partitions[i].newSearch(s.id, 0, firstNew, time.Now())
 		}
 	}
 	return out
@@ -94,14 +95,14 @@ const goneAfter = 12
 // countStored returns how many messages each partition holds, leaving out
 // deleted topics. It looks twice, because the last requests of a killed process
 // may still arrive.
-func (s *Sink) countStored(ctx context.Context, searches map[partitionID]search) (map[partitionID]int64, error) {
+func (s *Sink) countStored(ctx context.Context, searches map[wire.PartitionID]search) (map[wire.PartitionID]int64, error) {
 	topics := map[string]int32{}
 	for id := range searches {
-		topics[id.topic]++
+		topics[id.Topic]++
 	}
-	stored := map[partitionID]int64{}
+	stored := map[wire.PartitionID]int64{}
 	misses, since := 0, time.Now()
-	count := func(id partitionID, log logReader, end int64) error {
+	count := func(id wire.PartitionID, log wire.LogReader, end int64) error {
 		q := searches[id]
 		q.end = end
 		v, err := q.run(log)
@@ -111,12 +112,12 @@ func (s *Sink) countStored(ctx context.Context, searches map[partitionID]search)
 		}
 		switch {
 		case err != nil:
-			return topicError(id.topic, err)
+			return topicError(id.Topic, err)
 		case recreated:
 		case v.outcome == found:
 			stored[id] = v.count
 		case v.outcome == truncated && time.Since(since) < s.o.disagreeAfter:
-			return errcode.KafkaMessagesLost.Wrap(topicError(id.topic, fmt.Errorf("partition %d: %w", id.partition, possiblyLost(v))))
+			return errcode.KafkaMessagesLost.Wrap(topicError(id.Topic, fmt.Errorf("partition %d: %w", id.Partition, possiblyLost(v))))
 		default:
 			return refusal(id, v)
 		}
@@ -164,7 +165,7 @@ func (s *Sink) verifyDrained(ctx context.Context, saved *sequencedState) error {
 	}
 	for _, t := range saved.topics {
 		for i := range t.partitions {
-			id := partitionID{t.topic, int32(i)}
+			id := wire.PartitionID{Topic: t.topic, Partition: int32(i)}
 			if n := stored[id] - t.partitions[i].stored; n > 0 {
 				return stopError(errcode.KafkaNotDrained, id, fmt.Errorf("%w: %d messages", ErrNotDrained, n), drainRemedy+reconcileRemedy)
 			}

@@ -3,12 +3,14 @@ package kafka
 import (
 	"encoding/binary"
 	"time"
+
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // encoder builds Produce requests. It belongs to one broker's goroutine.
 type encoder struct {
 	ses     *session
-	comp    *compressor
+	comp    *wire.Compressor
 	scratch []byte
 	corr    int32
 }
@@ -19,12 +21,12 @@ func (e *encoder) encode(r *request, p *pipe) error {
 	ses := e.ses
 	e.corr++
 	r.corr = e.corr
-	params := batchParams{
-		producerID: ses.producerID, // does not change once the session has started
-		epoch:      ses.epoch,
-		time:       time.Now().UnixMilli(),
+	params := wire.BatchParams{
+		ProducerID: ses.producerID, // does not change once the session has started
+		Epoch:      ses.epoch,
+		Time:       time.Now().UnixMilli(),
 
-		transactional: ses.txn != nil,
+		Transactional: ses.txn != nil,
 	}
 	size := 512
 	for _, bt := range r.batches {
@@ -35,7 +37,7 @@ func (e *encoder) encode(r *request, p *pipe) error {
 		// Leave room, because requests grow gradually under load.
 		buf = make([]byte, 0, size+min(size, ses.s.o.BatchBytes))
 	}
-	buf = appendProduceHeader(buf, p.version, r.corr, ses.s.o.ClientID, ses.s.transactionalID(), int32(ses.s.o.RequestTimeout.Milliseconds()))
+	buf = wire.AppendProduceHeader(buf, p.version, r.corr, ses.s.o.ClientID, ses.s.transactionalID(), int32(ses.s.o.RequestTimeout.Milliseconds()))
 	topicsAt := len(buf) - 4
 	topics, partsAt, parts := 0, 0, 0
 	var last *topic
@@ -56,9 +58,9 @@ func (e *encoder) encode(r *request, p *pipe) error {
 		if bt.raw != nil {
 			buf = append(buf, bt.raw...)
 		} else {
-			params.sequence = bt.sequence()
+			params.Sequence = bt.sequence()
 			var err error
-			if buf, e.scratch, err = appendBatch(buf, params, bt.entries, e.comp, e.scratch); err != nil {
+			if buf, e.scratch, err = wire.AppendBatch(buf, params, bt.entries, e.comp, e.scratch); err != nil {
 				return err
 			}
 			if cap(e.scratch) > 4<<20 {

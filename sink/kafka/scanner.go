@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 var _ sink.Scanner = (*Sink)(nil)
@@ -18,28 +19,28 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 	if err != nil {
 		return err
 	}
-	return s.withLog(ctx, partitionID{c.Topic, c.Partition}, func(l *partitionLog) error {
-		end, err := l.awaitStable(s.o.RequestTimeout)
+	return s.withLog(ctx, wire.PartitionID{Topic: c.Topic, Partition: c.Partition}, func(l *wire.PartitionLog) error {
+		end, err := l.AwaitStable(s.o.RequestTimeout)
 		if err != nil {
 			return err
 		}
-		l.isolation = readCommitted
+		l.Isolation = wire.ReadCommitted
 		aborting := map[int64]bool{}
 		var m sink.Record
-		for b, err := range readBatches(l, c.Offset, end) {
+		for b, err := range wire.ReadBatches(l, c.Offset, end) {
 			if err != nil {
 				return err
 			}
-			c.Overtaken = c.Overtaken || c.Offset > 0 && l.logStart > c.Offset
-			if l.committed(b, aborting) {
-				m.Own, m.Time = known && b.producerID == own, b.maxTimestamp()
-				if err := visitRecords(b, l.logStart, &m, visit); err != nil {
-					return fmt.Errorf("batch at offset %d: %w", b.base, err)
+			c.Overtaken = c.Overtaken || c.Offset > 0 && l.LogStart > c.Offset
+			if l.Committed(b, aborting) {
+				m.Own, m.Time = known && b.ProducerID == own, b.MaxTimestamp()
+				if err := visitRecords(b, l.LogStart, &m, visit); err != nil {
+					return fmt.Errorf("batch at offset %d: %w", b.Base, err)
 				}
 			}
-			c.Offset = b.last() + 1
+			c.Offset = b.Last() + 1
 		}
-		start, err := l.start()
+		start, err := l.Start()
 		c.Untrimmed = err == nil && start == 0
 		c.Overtaken = c.Overtaken || c.Offset > 0 && start > c.Offset
 		return err
@@ -48,12 +49,12 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 
 // visitRecords skips the records before start, which were deleted although
 // their batch remains.
-func visitRecords(b *batchHeader, start int64, m *sink.Record, visit func(*sink.Record) error) error {
-	return eachRecord(b.raw, func(r record) (err error) {
-		if m.Headers, err = r.appendHeaders(m.Headers[:0]); err != nil || b.base+r.offsetDelta < start {
+func visitRecords(b *wire.BatchHeader, start int64, m *sink.Record, visit func(*sink.Record) error) error {
+	return wire.EachRecord(b.Raw, func(r wire.Record) (err error) {
+		if m.Headers, err = r.AppendHeaders(m.Headers[:0]); err != nil || b.Base+r.OffsetDelta < start {
 			return err
 		}
-		m.Key, m.Value = r.key, r.value
+		m.Key, m.Value = r.Key, r.Value
 		return visit(m)
 	})
 }
@@ -68,16 +69,16 @@ func (s *Sink) ownProducer(ctx context.Context, state []byte) (id int64, known b
 		return saved.id.producerID, err == nil, err
 	}
 	// Only this sink writes to its cursor topic.
-	err = s.withLog(ctx, partitionID{s.cursorTopic(), 0}, func(l *partitionLog) error {
-		end, err := l.offset(latestOffset)
+	err = s.withLog(ctx, wire.PartitionID{Topic: s.cursorTopic(), Partition: 0}, func(l *wire.PartitionLog) error {
+		end, err := l.Offset(wire.LatestOffset)
 		if err != nil {
 			return err
 		}
-		for b, err := range readBatches(l, end-1, end) {
+		for b, err := range wire.ReadBatches(l, end-1, end) {
 			if err != nil {
 				return err
 			}
-			id, known = b.producerID, b.attributes()&attrTransactional != 0
+			id, known = b.ProducerID, b.Attributes()&wire.AttrTransactional != 0
 		}
 		return nil
 	})
@@ -85,18 +86,18 @@ func (s *Sink) ownProducer(ctx context.Context, state []byte) (id int64, known b
 }
 
 // withLog calls read with a temporary connection to the partition's leader.
-func (s *Sink) withLog(ctx context.Context, id partitionID, read func(*partitionLog) error) error {
-	byLeader, missing, err := s.leaders(ctx, map[string]int32{id.topic: id.partition + 1})
+func (s *Sink) withLog(ctx context.Context, id wire.PartitionID, read func(*wire.PartitionLog) error) error {
+	byLeader, missing, err := s.leaders(ctx, map[string]int32{id.Topic: id.Partition + 1})
 	if err != nil {
 		return err
 	}
 	if len(missing) > 0 {
-		return topicError(id.topic, errors.New("it does not exist"))
+		return topicError(id.Topic, errors.New("it does not exist"))
 	}
 	for addr, ids := range byLeader {
 		if slices.Contains(ids, id) {
-			return s.atLeader(ctx, addr, func(c *conn) error { return read(s.openLog(ctx, c, id)) })
+			return s.atLeader(ctx, addr, func(c *wire.Conn) error { return read(s.openLog(ctx, c, id)) })
 		}
 	}
-	return topicError(id.topic, fmt.Errorf("partition %d %w", id.partition, errNoLeader))
+	return topicError(id.Topic, fmt.Errorf("partition %d %w", id.Partition, errNoLeader))
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 const noLimit = math.MaxInt64
@@ -58,7 +60,7 @@ type verdict struct {
 	why     string // for every result that is not proven
 }
 
-func (q search) run(l logReader) (verdict, error) {
+func (q search) run(l wire.LogReader) (verdict, error) {
 	v := verdict{count: q.count, offset: q.offset}
 	from := q.offset
 	if q.refused {
@@ -74,9 +76,9 @@ func (q search) run(l logReader) (verdict, error) {
 	// because a frozen predecessor may have written it.
 	last, ours, err := q.last(l)
 	switch {
-	case errors.Is(err, errNotReadable):
+	case errors.Is(err, wire.ErrNotReadable):
 		return q.conclude(l, v, false, "cannot be read without the READ permission")
-	case err != nil && !errors.Is(err, errOutOfRange):
+	case err != nil && !errors.Is(err, wire.ErrOutOfRange):
 		return v, err
 	case ours:
 		return last, nil
@@ -91,40 +93,42 @@ func (q search) run(l logReader) (verdict, error) {
 }
 
 // last evaluates the partition's last batch, if this producer wrote it.
-func (q *search) last(l logReader) (v verdict, ours bool, err error) {
+func (q *search) last(l wire.LogReader) (v verdict, ours bool, err error) {
 	if q.end == 0 {
 		return v, false, nil
 	}
-	batches, err := l.fetch(q.end-1, 1)
+	batches, err := l.Fetch(q.end-1, 1)
 	for i := range batches {
-		if b := &batches[i]; b.last() == q.end-1 && q.owns(b) {
+		if b := &batches[i]; b.Last() == q.end-1 && q.owns(b) {
 			return q.evaluate(b), true, nil
 		}
 	}
 	return v, false, err
 }
 
-func (q *search) owns(b *batchHeader) bool { return b.producerID == q.producerID && b.epoch >= q.epoch }
+func (q *search) owns(b *wire.BatchHeader) bool {
+	return b.ProducerID == q.producerID && b.Epoch >= q.epoch
+}
 
 // evaluate returns what a batch of this producer proves.
-func (q *search) evaluate(b *batchHeader) verdict {
-	if b.epoch > q.epoch {
-		return verdict{outcome: superseded, why: fmt.Sprintf("producer epoch %d wrote offset %d, and this process has epoch %d", b.epoch, b.last(), q.epoch)}
+func (q *search) evaluate(b *wire.BatchHeader) verdict {
+	if b.Epoch > q.epoch {
+		return verdict{outcome: superseded, why: fmt.Sprintf("producer epoch %d wrote offset %d, and this process has epoch %d", b.Epoch, b.Last(), q.epoch)}
 	}
 	// Sequences wrap at 2^31. Take the matching count that is closest to ours.
-	next := q.base + int64(b.sequence) + int64(b.lastDelta) + 1
+	next := q.base + int64(b.Sequence) + int64(b.LastDelta) + 1
 	n := q.count + int64(int32(uint32(next-q.count)<<1)>>1)
 	if n < q.count {
 		return verdict{outcome: truncated, why: fmt.Sprintf("%d messages are stored, but %d were confirmed", n, q.count)}
 	}
-	if n-q.count > b.last()+1-(q.offset-q.unread) {
-		return verdict{outcome: unknowable, why: fmt.Sprintf("message %d cannot be at offset %d unless the topic was replaced", n-1, b.last())}
+	if n-q.count > b.Last()+1-(q.offset-q.unread) {
+		return verdict{outcome: unknowable, why: fmt.Sprintf("message %d cannot be at offset %d unless the topic was replaced", n-1, b.Last())}
 	}
-	v := verdict{count: n, offset: b.last() + 1}
-	if n > q.count && b.raw != nil {
+	v := verdict{count: n, offset: b.Last() + 1}
+	if n > q.count && b.Raw != nil {
 		var err error
-		if v.check, err = lastMark(b.raw, n-1-int64(b.lastDelta)); err != nil {
-			return verdict{outcome: unknowable, why: fmt.Sprintf("cannot decode the batch at offset %d: %v", b.base, err)}
+		if v.check, err = lastMark(b.Raw, n-1-int64(b.LastDelta)); err != nil {
+			return verdict{outcome: unknowable, why: fmt.Sprintf("cannot decode the batch at offset %d: %v", b.Base, err)}
 		}
 	}
 	return v
@@ -133,15 +137,15 @@ func (q *search) evaluate(b *batchHeader) verdict {
 // lastMark returns the seq and sub headers of the last record that remains in a
 // batch. first is the number of the message that the batch started with.
 func lastMark(raw []byte, first int64) (replayCheck, error) {
-	rec, ok, err := lastRecord(raw)
+	rec, ok, err := wire.LastRecord(raw)
 	if err != nil || !ok {
 		return replayCheck{}, err
 	}
-	headers, err := rec.appendHeaders(nil)
+	headers, err := rec.AppendHeaders(nil)
 	if err != nil {
 		return replayCheck{}, err
 	}
-	c := replayCheck{number: first + rec.offsetDelta}
+	c := replayCheck{number: first + rec.OffsetDelta}
 	for _, h := range headers {
 		switch h.Name {
 		case "seq":
@@ -161,17 +165,17 @@ func lastMark(raw []byte, first int64) (replayCheck, error) {
 
 // scan reads up to the high watermark. The verdict's offset stops at the first
 // gap after this producer's last batch. foreign reports any other batch.
-func (q *search) scan(l logReader, from int64) (v verdict, foreign bool, err error) {
+func (q *search) scan(l wire.LogReader, from int64) (v verdict, foreign bool, err error) {
 	v = verdict{count: q.count, offset: q.offset}
 	var latest verdict
-	for b, err := range readBatches(l, from, q.end) {
+	for b, err := range wire.ReadBatches(l, from, q.end) {
 		if err != nil {
 			return v, foreign, err
 		}
 		if !q.owns(b) {
 			foreign = true
-			if b.base <= v.offset {
-				v.offset = max(v.offset, b.last()+1)
+			if b.Base <= v.offset {
+				v.offset = max(v.offset, b.Last()+1)
 			}
 			continue
 		}
@@ -179,7 +183,7 @@ func (q *search) scan(l logReader, from int64) (v verdict, foreign bool, err err
 		case found:
 			v = latest
 		case truncated: // from is only a lower bound, so newer batches may follow
-			v.offset = max(v.offset, b.last()+1)
+			v.offset = max(v.offset, b.Last()+1)
 		default:
 			return latest, foreign, nil
 		}
@@ -191,7 +195,7 @@ func (q *search) scan(l logReader, from int64) (v verdict, foreign bool, err err
 }
 
 // conclude accounts for the offsets from v.offset on, which were not read.
-func (q *search) conclude(l logReader, v verdict, foreign bool, reason string) (verdict, error) {
+func (q *search) conclude(l wire.LogReader, v verdict, foreign bool, reason string) (verdict, error) {
 	gap := q.end - v.offset
 	if gap <= 0 {
 		return v, nil
@@ -203,7 +207,7 @@ func (q *search) conclude(l logReader, v verdict, foreign bool, reason string) (
 	}
 	if q.canResend {
 		// A broker can forget a producer early once its records are deleted.
-		if start, err := l.start(); err != nil || start <= v.offset {
+		if start, err := l.Start(); err != nil || start <= v.offset {
 			v.basis = basisResend
 			return v, err
 		}
@@ -217,16 +221,16 @@ func (q *search) conclude(l logReader, v verdict, foreign bool, reason string) (
 
 // recreated reports whether the partition is complete from offset 0 and holds
 // nothing of this producer. That distinguishes a new topic from a truncated one.
-func (q search) recreated(l logReader) (bool, error) {
+func (q search) recreated(l wire.LogReader) (bool, error) {
 	next := int64(0)
-	for b, err := range readBatches(l, 0, q.end) {
-		if errors.Is(err, errNotReadable) {
+	for b, err := range wire.ReadBatches(l, 0, q.end) {
+		if errors.Is(err, wire.ErrNotReadable) {
 			return false, nil
 		}
-		if err != nil || b.base > next || b.producerID == q.producerID {
+		if err != nil || b.Base > next || b.ProducerID == q.producerID {
 			return false, err
 		}
-		next = b.last() + 1
+		next = b.Last() + 1
 	}
 	return next >= q.end, nil
 }
@@ -234,11 +238,11 @@ func (q search) recreated(l logReader) (bool, error) {
 // relocated reports whether the last batch holds new messages of this producer
 // at lower offsets than expected. A recreated topic can accept a batch before
 // the sink has noticed, and saved, that the offsets restarted.
-func (q search) relocated(l logReader) (verdict, bool, error) {
+func (q search) relocated(l wire.LogReader) (verdict, bool, error) {
 	lag := q.offset - q.unread - q.count
 	q.offset, q.unread = -q.count, 0
 	v, ours, err := q.last(l)
-	if errors.Is(err, errNotReadable) || errors.Is(err, errOutOfRange) {
+	if errors.Is(err, wire.ErrNotReadable) || errors.Is(err, wire.ErrOutOfRange) {
 		err = nil
 	}
 	return v, ours && v.outcome == found && v.count > q.count && v.offset-v.count < lag, err

@@ -5,20 +5,22 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // tape is a partition for tests of search. Batches are in order; some may be deleted or compacted away.
 type tape struct {
-	batches []batchHeader
+	batches []wire.BatchHeader
 	first   int64 // log start
 	end     int64
 	unread  bool
 	fetches int
 }
 
-func (l *tape) start() (int64, error) { return l.first, nil }
+func (l *tape) Start() (int64, error) { return l.first, nil }
 
-func (l *tape) highWatermark() int64 { return l.end }
+func (l *tape) HighWatermark() int64 { return l.end }
 
 // sharedAfter reports whether a partition counts as shared after a search.
 func sharedAfter(q search, v verdict) bool {
@@ -27,16 +29,16 @@ func sharedAfter(q search, v verdict) bool {
 	return p.shared
 }
 
-func (l *tape) fetch(offset int64, maxBytes int32) ([]batchHeader, error) {
+func (l *tape) Fetch(offset int64, maxBytes int32) ([]wire.BatchHeader, error) {
 	l.fetches++
 	if l.unread {
-		return nil, errNotReadable
+		return nil, wire.ErrNotReadable
 	}
 	if offset < l.first || offset > l.end || l.first == l.end {
-		return nil, errOutOfRange
+		return nil, wire.ErrOutOfRange
 	}
 	for i, b := range l.batches {
-		if b.last() >= offset {
+		if b.Last() >= offset {
 			n := 1
 			if maxBytes > 1 {
 				n = 1 + int(offset%5) // answers end anywhere
@@ -48,14 +50,14 @@ func (l *tape) fetch(offset int64, maxBytes int32) ([]batchHeader, error) {
 }
 
 func (l *tape) append(pid int64, epoch int16, number int64, n int) {
-	l.batches = append(l.batches, batchHeader{base: l.end, lastDelta: int32(n - 1), producerID: pid, epoch: epoch, sequence: int32(number & 0x7fffffff), raw: make([]byte, batchHeaderLen)})
+	l.batches = append(l.batches, wire.BatchHeader{Base: l.end, LastDelta: int32(n - 1), ProducerID: pid, Epoch: epoch, Sequence: int32(number & 0x7fffffff), Raw: make([]byte, wire.BatchHeaderLen)})
 	l.end += int64(n)
 }
 
 // drop deletes everything below an offset.
 func (l *tape) drop(offset int64) {
 	l.first = max(l.first, offset)
-	l.batches = slices.DeleteFunc(l.batches, func(b batchHeader) bool { return b.last() < offset })
+	l.batches = slices.DeleteFunc(l.batches, func(b wire.BatchHeader) bool { return b.Last() < offset })
 }
 
 func TestSearchScripts(t *testing.T) {
@@ -141,8 +143,8 @@ func TestSearchIsNeverWrong(t *testing.T) {
 			if step == saved { // the cursor is saved here; its offset is a lower bound when others write
 				q = search{producerID: pid, epoch: 1, count: number, offset: l.end, shared: foreign}
 				if len(l.batches) > 0 && rnd.IntN(3) == 0 {
-					if b := l.batches[len(l.batches)-1]; b.producerID == pid && b.lastDelta > 0 { // in the middle of a batch
-						back := 1 + rnd.Int64N(int64(b.lastDelta))
+					if b := l.batches[len(l.batches)-1]; b.ProducerID == pid && b.LastDelta > 0 { // in the middle of a batch
+						back := 1 + rnd.Int64N(int64(b.LastDelta))
 						q.count, q.offset = q.count-back, q.offset-back
 					}
 				}
@@ -158,15 +160,15 @@ func TestSearchIsNeverWrong(t *testing.T) {
 		}
 		switch rnd.IntN(4) {
 		case 0:
-			l.drop(l.batches[rnd.IntN(len(l.batches))].base)
+			l.drop(l.batches[rnd.IntN(len(l.batches))].Base)
 		case 1:
 			l.drop(l.end)
 		case 2: // compaction keeps the last batch of each producer
 			last := map[int64]int64{}
 			for _, b := range l.batches {
-				last[b.producerID] = b.base
+				last[b.ProducerID] = b.Base
 			}
-			l.batches = slices.DeleteFunc(l.batches, func(b batchHeader) bool { return last[b.producerID] != b.base && rnd.IntN(2) == 0 })
+			l.batches = slices.DeleteFunc(l.batches, func(b wire.BatchHeader) bool { return last[b.ProducerID] != b.Base && rnd.IntN(2) == 0 })
 		}
 		q.end, q.limit, q.firstNew = l.end, noLimit, noLimit
 		v, err := q.run(l)
@@ -182,7 +184,7 @@ func TestSearchIsNeverWrong(t *testing.T) {
 		}
 		newForeign := false
 		for _, b := range l.batches {
-			newForeign = newForeign || b.producerID != pid && b.base >= q.offset
+			newForeign = newForeign || b.ProducerID != pid && b.Base >= q.offset
 		}
 		if v.outcome == found && v.count != number && !q.shared && foreign && !newForeign {
 			continue // the first foreign records ever came after the cursor and are deleted: documented as not to be seen

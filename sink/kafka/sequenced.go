@@ -12,6 +12,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 var _ sink.Stateful = (*Sink)(nil)
@@ -124,19 +125,19 @@ func (s *Sink) install(ctx context.Context, replace func()) error {
 // so that this shows at the first start and not after the first crash.
 func (s *Sink) clusterID(ctx context.Context) (id string, err error) {
 	err = s.retryRequest(ctx, "get cluster ID", func() error {
-		res, err := ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: []string{}})
+		res, err := wire.Ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: []string{}})
 		if err != nil {
 			return err
 		}
 		id = res.ClusterID
-		return s.admin.supports(ctx, fetchKey, fetchVersion)
+		return s.admin.Supports(ctx, wire.FetchKey, wire.FetchVersion)
 	})
 	return id, err
 }
 
-func (s *Sink) newProducerID(ctx context.Context, ctl *control) (id int64, epoch int16, err error) {
+func (s *Sink) newProducerID(ctx context.Context, ctl *wire.Client) (id int64, epoch int16, err error) {
 	err = s.retryRequest(ctx, "get producer ID", func() error {
-		res, err := ask[*initproducerid.Response](ctx, ctl, &initproducerid.Request{TransactionTimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1})
+		res, err := wire.Ask[*initproducerid.Response](ctx, ctl, &initproducerid.Request{TransactionTimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1})
 		if err != nil {
 			return err
 		}
@@ -158,22 +159,22 @@ func (s *Sink) initialPartitions(ctx context.Context, topic string, n int32) ([]
 		return nil, err
 	}
 	if len(missing) > 0 {
-		return nil, topicError(topic, &Error{Code: codeUnknownTopic})
+		return nil, topicError(topic, &Error{Code: wire.CodeUnknownTopic})
 	}
 	producer := s.sequences.identity()
 	out := make([]partitionState, n)
-	return out, s.eachPartition(ctx, by, func(id partitionID, log logReader, end int64) error {
-		out[id.partition] = newPartitionState(end, time.Now())
+	return out, s.eachPartition(ctx, by, func(id wire.PartitionID, log wire.LogReader, end int64) error {
+		out[id.Partition] = newPartitionState(end, time.Now())
 		q := search{producerID: producer.producerID, epoch: producer.epoch, end: end}
 		switch v, ours, err := q.last(log); {
-		case errors.Is(err, errOutOfRange), errors.Is(err, errNotReadable):
+		case errors.Is(err, wire.ErrOutOfRange), errors.Is(err, wire.ErrNotReadable):
 		case err != nil:
-			return topicError(topic, fmt.Errorf("read partition %d: %w", id.partition, err))
+			return topicError(topic, fmt.Errorf("read partition %d: %w", id.Partition, err))
 		case ours && v.outcome != found:
 			return refusal(id, v)
 		case ours:
-			out[id.partition] = partitionState{}
-			out[id.partition].advance(v)
+			out[id.Partition] = partitionState{}
+			out[id.Partition].advance(v)
 		}
 		return nil
 	})

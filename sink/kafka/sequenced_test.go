@@ -18,6 +18,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // saved is a cursor with the state that belongs to it.
@@ -577,7 +578,7 @@ func TestLastMark(t *testing.T) {
 	for _, name := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
 		c := mustCompressor(t, name, 0)
 		for n := 1; n <= len(msgs); n++ {
-			raw, _, err := appendBatch(nil, batchParams{}, entriesOf(msgs[:n]), c, nil)
+			raw, _, err := wire.AppendBatch(nil, wire.BatchParams{}, entriesOf(msgs[:n]), c, nil)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -595,10 +596,10 @@ func TestLastMark(t *testing.T) {
 				}
 			}
 		}
-		c.close()
+		c.Close()
 	}
 	msgs[0].Headers = nil
-	raw, _, err := appendBatch(nil, batchParams{}, entriesOf(msgs[:1]), mustCompressor(t, "none", 0), nil)
+	raw, _, err := wire.AppendBatch(nil, wire.BatchParams{}, entriesOf(msgs[:1]), mustCompressor(t, "none", 0), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -608,7 +609,7 @@ func TestLastMark(t *testing.T) {
 }
 
 func FuzzLastMark(f *testing.F) {
-	raw, _, err := appendBatch(nil, batchParams{}, entriesOf(numbered(nil, "shop", 1, 0, 3)), mustCompressor(f, "none", 0), nil)
+	raw, _, err := wire.AppendBatch(nil, wire.BatchParams{}, entriesOf(numbered(nil, "shop", 1, 0, 3)), mustCompressor(f, "none", 0), nil)
 	if err != nil {
 		f.Fatal(err)
 	}

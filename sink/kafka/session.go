@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // session holds the lanes and connections between two resets. fail ends it.
@@ -16,7 +17,7 @@ type session struct {
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
 	wg      sync.WaitGroup
-	ctl     *control
+	ctl     *wire.Client
 	wake    chan struct{} // to the manager
 	space   chan struct{} // to Publish: something is done
 	msgs    atomic.Int64  // accepted and not done
@@ -48,7 +49,7 @@ type topicLanes struct {
 func newSession(s *Sink) *session {
 	ses := &session{
 		s:       s,
-		ctl:     newControl(s.dial, s.o.Brokers, min(s.o.RequestTimeout, 3*time.Second)),
+		ctl:     wire.NewClient(s.dial, s.o.Brokers, min(s.o.RequestTimeout, 3*time.Second)),
 		wake:    make(chan struct{}, 1),
 		space:   make(chan struct{}, 1),
 		retries: &s.retries,
@@ -92,7 +93,7 @@ func (ses *session) fail(err error) {
 	}
 	ses.err = err
 	ses.lastErr = err
-	var rest []entry
+	var rest []wire.Entry
 	for _, t := range ses.topics {
 		for _, l := range t.lanes {
 			if l == nil {
@@ -114,21 +115,21 @@ func (ses *session) fail(err error) {
 }
 
 // done reports the fate of messages. Caller does not hold mu.
-func (ses *session) done(entries []entry, err error) {
+func (ses *session) done(entries []wire.Entry, err error) {
 	if len(entries) == 0 {
 		return
 	}
 	n, size := int64(len(entries)), int64(0)
 	for i := range entries {
-		if entries[i].m.Owner == nil { // cursor records are not counted
+		if entries[i].Message.Owner == nil { // cursor records are not counted
 			n--
 			continue
 		}
-		size += int64(entries[i].payload)
+		size += int64(entries[i].Payload)
 	}
 	// A separate loop, so that the cache misses above overlap.
 	for i := range entries {
-		if m := entries[i].m; m.Owner != nil {
+		if m := entries[i].Message; m.Owner != nil {
 			m.Done(err)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // lookUp has the manager ask for the leaders of a topic. Caller holds mu.
@@ -22,7 +23,7 @@ func (ses *session) lookUp(topic string) {
 // manage starts the session, then keeps the lanes' leaders up to date.
 func (ses *session) manage() {
 	defer ses.wg.Done()
-	defer ses.ctl.close()
+	defer ses.ctl.Close()
 	if !ses.start() {
 		return
 	}
@@ -112,7 +113,7 @@ func (ses *session) refreshLeaders(topics []string) error {
 	if topics == nil {
 		topics = []string{} // a null list would request every topic
 	}
-	res, err := ask[*metadata.Response](ses.ctx, ses.ctl, &metadata.Request{TopicNames: topics})
+	res, err := wire.Ask[*metadata.Response](ses.ctx, ses.ctl, &metadata.Request{TopicNames: topics})
 	if err != nil {
 		return err
 	}
@@ -139,12 +140,12 @@ func (ses *session) assign(res *metadata.Response) (deleted []*topic, unresolved
 	}
 	if tracker := ses.s.sequences; tracker != nil {
 		if was := tracker.identity().cluster; res.ClusterID != was {
-			return nil, nil, stopError(errcode.KafkaClusterChanged, partitionID{}, fmt.Errorf("%w: %q instead of %q", ErrOtherCluster, res.ClusterID, was), "correct kafka.brokers")
+			return nil, nil, stopError(errcode.KafkaClusterChanged, wire.PartitionID{}, fmt.Errorf("%w: %q instead of %q", ErrOtherCluster, res.ClusterID, was), "correct kafka.brokers")
 		}
 	}
 	addrs := make(map[int32]string, len(res.Brokers))
 	for _, b := range res.Brokers {
-		addrs[b.NodeID] = brokerAddr(b)
+		addrs[b.NodeID] = wire.BrokerAddr(b)
 		if known := ses.brokers[b.NodeID]; known != nil {
 			known.addr = addrs[b.NodeID]
 		}
@@ -153,7 +154,7 @@ func (ses *session) assign(res *metadata.Response) (deleted []*topic, unresolved
 		mt := &res.Topics[i]
 		switch t := ses.topics[mt.Name]; {
 		case t == nil:
-		case mt.ErrorCode == codeNoError || mt.ErrorCode == codeLeaderNotAvailable:
+		case mt.ErrorCode == wire.CodeNoError || mt.ErrorCode == wire.CodeLeaderNotAvailable:
 			if err := ses.checkPartitionCount(t.t, len(mt.Partitions)); err != nil {
 				return nil, nil, err
 			}
@@ -164,10 +165,10 @@ func (ses *session) assign(res *metadata.Response) (deleted []*topic, unresolved
 			}
 		case !slices.ContainsFunc(t.lanes, func(l *lane) bool { return l != nil && l.pending() }):
 		// For example the topic of a dropped table. It matters again with its next message.
-		case mt.ErrorCode == codeUnknownTopic:
+		case mt.ErrorCode == wire.CodeUnknownTopic:
 			deleted = append(deleted, t.t)
 			unresolved = ses.s.deletedTopicError(t.t.name)
-		case retriable(mt.ErrorCode):
+		case wire.Retriable(mt.ErrorCode):
 			unresolved = ses.s.topicCodeError(mt.Name, mt.ErrorCode)
 		default:
 			return nil, nil, ses.s.topicCodeError(mt.Name, mt.ErrorCode)

@@ -9,13 +9,14 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // Sink publishes to one Kafka cluster. See sink.Sink for its concurrency rules.
 type Sink struct {
 	o       Options
-	dial    *dialer
-	admin   *control // for Partitions and Check
+	dial    *wire.Dialer
+	admin   *wire.Client // for Partitions and Check
 	retries atomic.Int64
 	marker  markerClient
 
@@ -47,16 +48,16 @@ func New(o Options) (*Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dialer{clientID: o.ClientID, tls: o.TLS, caFile: o.CAFile, mech: mech, unsupported: unsupportedBroker, timeout: min(o.RequestTimeout, 10*time.Second)}
+	d := &wire.Dialer{ClientID: o.ClientID, TLS: o.TLS, CAFile: o.CAFile, Mechanism: mech, Unsupported: unsupportedBroker, Timeout: min(o.RequestTimeout, 10*time.Second)}
 	s := &Sink{
 		o:       o,
 		dial:    d,
-		admin:   newControl(d, o.Brokers, o.RequestTimeout),
+		admin:   wire.NewClient(d, o.Brokers, o.RequestTimeout),
 		topics:  map[string]*topic{},
 		waits:   map[*attempts]error{},
 		keepAll: map[string]bool{},
 	}
-	d.requestTimeout = s.clientTimeout()
+	d.RequestTimeout = s.clientTimeout()
 	s.marker = markerClient{s: s, busy: make(chan struct{}, 1)}
 	if o.Delivery == Sequenced {
 		s.sequences, s.ready = &sequenceTracker{}, make(chan struct{})
@@ -74,16 +75,16 @@ func (s *Sink) clientTimeout() time.Duration { return s.o.RequestTimeout + s.o.R
 // minProduceVersion is the lowest version of the Produce API that knows the compression.
 func (s *Sink) minProduceVersion() int16 {
 	if s.o.Compression == "zstd" {
-		return zstdProduceVersion
+		return wire.ZstdProduceVersion
 	}
-	return minProduceVersion
+	return wire.MinProduceVersion
 }
 
 func (s *Sink) session() (*session, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed {
-		return nil, errClosed
+		return nil, wire.ErrClosed
 	}
 	return s.ses, nil
 }
@@ -148,7 +149,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 		}
 		l, err := ses.lane(t, m.Partition)
 		taken := false
-		if err == nil && size > maxPayload {
+		if err == nil && size > wire.MaxPayload {
 			err = sink.TooLarge(m, errcode.KafkaMessageTooLarge.Errorf("kafka: %w (%d bytes, more than any broker accepts), topic %s; fix: set the sink's oversize policy", ErrRecordTooLarge, size, m.Topic))
 		}
 		if err == nil && number != nil && ses.err == nil {
@@ -176,10 +177,10 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 		ses.msgs.Add(1)
 		ses.bytes.Add(int64(size))
 		if ses.txn != nil {
-			ses.txn.accept(l, newEntry(m, size), m.More)
+			ses.txn.accept(l, wire.NewEntry(m, size), m.More)
 			continue
 		}
-		l.queue.push(newEntry(m, size))
+		l.queue.push(wire.NewEntry(m, size))
 		if !l.listed {
 			l.poke()
 		}
@@ -259,7 +260,7 @@ func (s *Sink) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.closed = true
 	s.mu.Unlock()
-	s.admin.close()
+	s.admin.Close()
 	s.marker.close()
 	return nil
 }

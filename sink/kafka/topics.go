@@ -14,6 +14,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // ErrNoTopic is wrapped by the error from Partitions if a topic is missing and
@@ -42,7 +43,7 @@ func (s *Sink) topic(ctx context.Context, name string) (*topic, error) {
 	t, closed := s.topics[name], s.closed
 	s.mu.Unlock()
 	if closed {
-		return nil, errClosed
+		return nil, wire.ErrClosed
 	}
 	if t != nil {
 		return t, nil
@@ -72,7 +73,7 @@ func (s *Sink) topic(ctx context.Context, name string) (*topic, error) {
 			return nil, fmt.Errorf("%w (last error: %w)", context.Cause(ctx), err)
 		}
 		var again *temporaryError
-		if !errors.As(err, &again) || errors.Is(err, errClosed) {
+		if !errors.As(err, &again) || errors.Is(err, wire.ErrClosed) {
 			return nil, err
 		}
 		if time.Since(start) >= s.o.slowAfter { // a short wait for a new topic is normal
@@ -107,7 +108,7 @@ func (e *temporaryError) Unwrap() error { return e.error }
 func temporary(err error) error { return &temporaryError{err} }
 
 func (s *Sink) learnTopic(ctx context.Context, name string, created *bool) (*topic, error) {
-	res, err := ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: []string{name}})
+	res, err := wire.Ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: []string{name}})
 	if err != nil {
 		return nil, temporary(err)
 	}
@@ -116,9 +117,9 @@ func (s *Sink) learnTopic(ctx context.Context, name string, created *bool) (*top
 		return nil, temporary(topicError(name, errors.New("missing from the broker's response")))
 	}
 	switch m := &res.Topics[i]; {
-	case m.ErrorCode == codeUnknownTopic && *created:
+	case m.ErrorCode == wire.CodeUnknownTopic && *created:
 		return nil, temporary(topicError(name, errors.New("created, but not yet known to all brokers")))
-	case m.ErrorCode == codeUnknownTopic:
+	case m.ErrorCode == wire.CodeUnknownTopic:
 		if !s.o.Topics.Create {
 			return nil, errcode.KafkaTopicMissing.Errorf("kafka: %w: %s; fix: set kafka.topics.create: true, or run %s",
 				ErrNoTopic, name, s.command("kafka-topics.sh", "--create --topic "+name+" --partitions N --replication-factor R"))
@@ -128,9 +129,9 @@ func (s *Sink) learnTopic(ctx context.Context, name string, created *bool) (*top
 		}
 		*created = true
 		return nil, temporary(topicError(name, errors.New("was just created")))
-	case m.ErrorCode != codeNoError && m.ErrorCode != codeLeaderNotAvailable:
+	case m.ErrorCode != wire.CodeNoError && m.ErrorCode != wire.CodeLeaderNotAvailable:
 		err := s.topicCodeError(name, m.ErrorCode)
-		if retriable(m.ErrorCode) {
+		if wire.Retriable(m.ErrorCode) {
 			return nil, temporary(err)
 		}
 		return nil, err
@@ -165,14 +166,14 @@ func (s *Sink) learnTopic(ctx context.Context, name string, created *bool) (*top
 // topicCodeError explains a topic's error code in a metadata response.
 func (s *Sink) topicCodeError(name string, code int16) error {
 	err := topicError(name, &Error{Code: code})
-	if code == codeTopicNotAuthorized {
+	if code == wire.CodeTopicNotAuthorized {
 		return errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, s.grantCommand(name, "Write"))
 	}
 	return err
 }
 
 func (s *Sink) deletedTopicError(name string) error {
-	return errcode.KafkaTopicDeleted.Errorf("%w: it was deleted while in use; fix: %s", topicError(name, &Error{Code: codeUnknownTopic}), s.deletedRemedy(name))
+	return errcode.KafkaTopicDeleted.Errorf("%w: it was deleted while in use; fix: %s", topicError(name, &Error{Code: wire.CodeUnknownTopic}), s.deletedRemedy(name))
 }
 
 func (s *Sink) deletedRemedy(name string) string {
@@ -191,11 +192,11 @@ func (s *Sink) explainPartitionError(topic string, err error) error {
 	switch {
 	case errcode.Of(err) != "":
 		return errcode.Of(err).Wrap(err) // moves the code to the front
-	case hasCode(err, codeUnknownTopic):
+	case wire.HasCode(err, wire.CodeUnknownTopic):
 		return errcode.KafkaTopicDeleted.Errorf("%w: the topic was deleted, unless the partition is moving; fix: if this persists, %s", err, s.deletedRemedy(topic))
-	case hasCode(err, codeTopicNotAuthorized):
+	case wire.HasCode(err, wire.CodeTopicNotAuthorized):
 		return errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, s.grantCommand(topic, "Write"))
-	case fromBroker || errors.Is(err, errLogMoves):
+	case fromBroker || errors.Is(err, wire.ErrLogMoves):
 		return errcode.KafkaProduceRejected.Errorf("%w; fix: if this persists, check the broker's log", err)
 	}
 	return errcode.KafkaUnreachable.Errorf("%w; fix: if this persists, check the broker and the network", err)
@@ -244,7 +245,7 @@ func (s *Sink) trackTopic(ctx context.Context, t *topic) error {
 
 // describeTopic returns the topic's settings of these names, or all of them.
 func (s *Sink) describeTopic(ctx context.Context, name string, settings ...string) (map[string]string, error) {
-	res, err := ask[*describeconfigs.Response](ctx, s.admin, &describeconfigs.Request{
+	res, err := wire.Ask[*describeconfigs.Response](ctx, s.admin, &describeconfigs.Request{
 		Resources: []describeconfigs.RequestResource{{ResourceType: resourceTopic, ResourceName: name, ConfigNames: settings}},
 	})
 	if err != nil {
@@ -252,8 +253,8 @@ func (s *Sink) describeTopic(ctx context.Context, name string, settings ...strin
 	}
 	conf := map[string]string{}
 	for _, r := range res.Resources {
-		if r.ErrorCode != codeNoError {
-			return nil, topicError(name, fmt.Errorf("describe configs: %w", &Error{r.ErrorCode, r.ErrorMessage}))
+		if r.ErrorCode != wire.CodeNoError {
+			return nil, topicError(name, fmt.Errorf("describe configs: %w", &Error{Code: r.ErrorCode, Message: r.ErrorMessage}))
 		}
 		for _, e := range r.ConfigEntries {
 			conf[e.ConfigName] = e.ConfigValue
@@ -299,9 +300,9 @@ func (s *Sink) askController(ctx context.Context, res *metadata.Response, req *c
 	if i < 0 {
 		return nil, errors.New("kafka: the cluster has no active controller")
 	}
-	ctl := newControl(s.dial, []string{brokerAddr(res.Brokers[i])}, s.o.RequestTimeout)
-	defer ctl.close()
-	return ask[*createtopics.Response](ctx, ctl, req)
+	ctl := wire.NewClient(s.dial, []string{wire.BrokerAddr(res.Brokers[i])}, s.o.RequestTimeout)
+	defer ctl.Close()
+	return wire.Ask[*createtopics.Response](ctx, ctl, req)
 }
 
 // createTopic creates a topic. previous is its partition count if it existed before.
@@ -315,17 +316,17 @@ func (s *Sink) createTopic(ctx context.Context, meta *metadata.Response, name st
 	}
 	r := &res.Topics[0]
 	switch {
-	case r.ErrorCode == codeNoError && previous > 0:
+	case r.ErrorCode == wire.CodeNoError && previous > 0:
 		s.o.Logger.Warn("kafka: recreated a deleted topic", "topic", name, "partitions", previous, "hint", recreatedHint)
 		return nil
-	case r.ErrorCode == codeNoError:
+	case r.ErrorCode == wire.CodeNoError:
 		s.o.Logger.Info("kafka: topic created", "topic", name, "partitions", r.NumPartitions, "replication_factor", r.ReplicationFactor)
 		return nil
-	case r.ErrorCode == codeTopicExists:
+	case r.ErrorCode == wire.CodeTopicExists:
 		return nil
 	}
 	err = s.createError(name, r)
-	if retriable(r.ErrorCode) || r.ErrorCode == codeNotController {
+	if wire.Retriable(r.ErrorCode) || r.ErrorCode == wire.CodeNotController {
 		return temporary(err)
 	}
 	return err
@@ -335,13 +336,13 @@ func (s *Sink) createTopic(ctx context.Context, meta *metadata.Response, name st
 const collisionRemedy = "change the sink's topic template or exclude one of the two tables, because Kafka treats . and _ in topic names as equal"
 
 func (s *Sink) createError(name string, r *createtopics.ResponseTopic) error {
-	err := topicError(name, fmt.Errorf("create: %w", &Error{r.ErrorCode, r.ErrorMessage}))
+	err := topicError(name, fmt.Errorf("create: %w", &Error{Code: r.ErrorCode, Message: r.ErrorMessage}))
 	switch r.ErrorCode {
-	case codeTopicNotAuthorized, codeClusterNotAuth:
+	case wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth:
 		err = errcode.KafkaAccessDenied.Errorf("%w; fix: create the topic yourself, or run %s", err, s.grantCommand(name, "Create"))
 	case 37, 38, 40, 44: // partitions, replication factor, configuration, policy
 		err = fmt.Errorf("%w; fix: change the kafka.topics settings", err)
-	case codeInvalidTopic: // the name was validated, so it collides
+	case wire.CodeInvalidTopic: // the name was validated, so it collides
 		err = errcode.KafkaTopicName.Errorf("%w; fix: %s", err, collisionRemedy)
 	}
 	return errcode.KafkaTopicCreate.Wrap(err)

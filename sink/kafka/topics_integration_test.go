@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 func deleteTopic(t *testing.T, admin *kadm.Client, s *Sink, topic string) {
@@ -44,7 +45,7 @@ func TestDeletedTopicIsRecreated(t *testing.T) {
 				case "replaced":
 					k.CreateTopic(d.topic, 2)
 				}
-				if err := d.send(10, 0); hasCode(err, codeOutOfOrder) && delivery != Sequenced {
+				if err := d.send(10, 0); wire.HasCode(err, wire.CodeOutOfOrder) && delivery != Sequenced {
 					must(t, d.s.Reset(t.Context())) // as the bridge does
 					d.publish(10)
 				} else {

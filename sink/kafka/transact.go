@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/killpoint"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // transactor groups a session's messages into Kafka transactions and commits
@@ -33,16 +34,16 @@ type transactor struct {
 	last   mark // of the youngest message accepted
 	cursor *lane
 
-	open    bool      // a Kafka transaction takes messages
-	closing bool      // nothing more goes into it
-	whole   bool      // it ends at a source transaction boundary
-	started time.Time // when its first message entered
-	left    int       // messages in it that the brokers have not acknowledged
-	bytes   int64     // payload in it
-	entered mark      // the last message in it
-	acked   []entry   // acknowledged: done with the commit
-	members []*lane   // lanes in it
-	joining []*lane   // those of them whose partition is not asked for yet
+	open    bool         // a Kafka transaction takes messages
+	closing bool         // nothing more goes into it
+	whole   bool         // it ends at a source transaction boundary
+	started time.Time    // when its first message entered
+	left    int          // messages in it that the brokers have not acknowledged
+	bytes   int64        // payload in it
+	entered mark         // the last message in it
+	acked   []wire.Entry // acknowledged: done with the commit
+	members []*lane      // lanes in it
+	joining []*lane      // those of them whose partition is not asked for yet
 
 	waiting []waiting // for the next one, in order
 	bound   int       // waiting[:bound] ends with a source transaction
@@ -58,7 +59,7 @@ type transactor struct {
 
 type waiting struct {
 	l *lane
-	e entry
+	e wire.Entry
 }
 
 // transactionCounts are counters of a sink.
@@ -86,7 +87,7 @@ func (t *transactor) await(ctx context.Context) error {
 }
 
 // accept takes a message over. Caller holds mu.
-func (t *transactor) accept(l *lane, e entry, more bool) {
+func (t *transactor) accept(l *lane, e wire.Entry, more bool) {
 	if len(t.waiting) == 0 && !t.closing && (!more || !t.open || !t.whole) {
 		t.enter(l, e)
 		t.complete(!more)
@@ -114,15 +115,15 @@ func (t *transactor) complete(whole bool) {
 }
 
 // enter puts a message into the open Kafka transaction, or opens one. Caller holds mu.
-func (t *transactor) enter(l *lane, e entry) {
+func (t *transactor) enter(l *lane, e wire.Entry) {
 	if !t.open {
 		t.open, t.started = true, time.Now()
 		t.join(t.cursor)
 	}
 	t.join(l)
 	t.left++
-	t.bytes += int64(e.payload)
-	t.entered = mark{e.m.Sequence, e.m.SubIndex, true}
+	t.bytes += int64(e.Payload)
+	t.entered = mark{e.Message.Sequence, e.Message.SubIndex, true}
 	l.queue.push(e)
 	if !l.listed {
 		l.poke()
@@ -242,7 +243,7 @@ func (t *transactor) claim() {
 // caller holds mu.
 func (t *transactor) record(m mark) {
 	t.left++
-	t.cursor.queue.push(newEntry(t.ses.s.commits.record(t.ses.s.cursorTopic(), m), 0))
+	t.cursor.queue.push(wire.NewEntry(t.ses.s.commits.record(t.ses.s.cursorTopic(), m), 0))
 	if !t.cursor.listed {
 		t.cursor.poke()
 	}
@@ -272,7 +273,7 @@ func (ses *session) acknowledged(bt *batch) {
 
 // drain appends pending messages that are in no lane to dst. The caller holds
 // mu.
-func (t *transactor) drain(dst []entry) []entry {
+func (t *transactor) drain(dst []wire.Entry) []wire.Entry {
 	dst = append(dst, t.acked...)
 	for _, w := range t.waiting {
 		dst = append(dst, w.e)
@@ -336,7 +337,7 @@ func (t *transactor) add(lanes []*lane) error {
 	ses := t.ses
 	err := t.retryRequest("adding partitions to the transaction", func() error {
 		err := t.co.add(ses.ctx, ses.producerID, ses.epoch, lanes)
-		if hasCode(err, codeUnknownTopic) { // the manager reports or recreates the topic
+		if wire.HasCode(err, wire.CodeUnknownTopic) { // the manager reports or recreates the topic
 			ses.mu.Lock()
 			defer ses.mu.Unlock()
 			for _, l := range lanes {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 const (
@@ -19,8 +20,8 @@ func (c *checker) transactions() {
 	id := c.s.transactionalID()
 	var tries attempts
 	for {
-		res, err := ask[*findcoordinator.Response](c.ctx, c.s.admin, &findcoordinator.Request{Key: id, KeyType: coordinatorKey})
-		if err == nil && res.ErrorCode == codeNoError {
+		res, err := wire.Ask[*findcoordinator.Response](c.ctx, c.s.admin, &findcoordinator.Request{Key: id, KeyType: coordinatorKey})
+		if err == nil && res.ErrorCode == wire.CodeNoError {
 			return
 		}
 		if err == nil {

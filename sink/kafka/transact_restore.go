@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 var _ sink.Settler = (*Sink)(nil)
@@ -35,7 +36,7 @@ func (s *Sink) Settled(ctx context.Context, state []byte) error {
 	case committed.less(acked):
 		return s.cursorBehind(committed, acked)
 	case committed != acked:
-		return stopError(errcode.KafkaNotDrained, partitionID{}, fmt.Errorf("%w: committed up to sequence %d, acknowledged up to %d", ErrNotAcknowledged, committed.sequence, acked.sequence),
+		return stopError(errcode.KafkaNotDrained, wire.PartitionID{}, fmt.Errorf("%w: committed up to sequence %d, acknowledged up to %d", ErrNotAcknowledged, committed.sequence, acked.sequence),
 			"run with only the previous source server until a graceful shutdown (SIGTERM), then switch; or "+resetRemedy)
 	}
 	return nil
@@ -80,7 +81,7 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	case committed.less(acked):
 		return false, s.cursorBehind(committed, acked)
 	case how == sink.Changed && committed != acked:
-		return false, stopError(errcode.KafkaNotDrained, partitionID{}, fmt.Errorf("%w: committed up to sequence %d, acknowledged up to %d", ErrNotDrained, committed.sequence, acked.sequence), drainRemedy+resetRemedy)
+		return false, stopError(errcode.KafkaNotDrained, wire.PartitionID{}, fmt.Errorf("%w: committed up to sequence %d, acknowledged up to %d", ErrNotDrained, committed.sequence, acked.sequence), drainRemedy+resetRemedy)
 	case how == sink.Changed:
 		why = "configuration changed"
 	}
@@ -94,11 +95,11 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 }
 
 func newerGeneration(there, saved int64) error {
-	return stopError(errcode.KafkaFenced, partitionID{}, fmt.Errorf("%w: the cursor in Kafka has generation %d, and the saved cursor has %d", ErrSuperseded, there, saved),
+	return stopError(errcode.KafkaFenced, wire.PartitionID{}, fmt.Errorf("%w: the cursor in Kafka has generation %d, and the saved cursor has %d", ErrSuperseded, there, saved),
 		"stop the other process if there is one; then restore the newer cursor, or "+resetRemedy)
 }
 
 func (s *Sink) cursorBehind(committed, acked mark) error {
-	return stopError(errcode.KafkaCommitLost, partitionID{s.cursorTopic(), 0}, fmt.Errorf("%w: sequence %d instead of %d", ErrCursorBehind, committed.sequence, acked.sequence),
+	return stopError(errcode.KafkaCommitLost, wire.PartitionID{Topic: s.cursorTopic(), Partition: 0}, fmt.Errorf("%w: sequence %d instead of %d", ErrCursorBehind, committed.sequence, acked.sequence),
 		"stop binlogmq, compare the topics with the source, run `binlogmq cursor set` to where they end (or `binlogmq sink reset` to accept the loss) and start it again")
 }

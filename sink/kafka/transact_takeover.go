@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // takeover is the result of acquiring the transactional ID.
@@ -77,7 +78,7 @@ func (ses *session) takeOver() bool {
 		if err := s.retryRequest(ses.ctx, "read the cursor topic", func() error {
 			rec, found, err := s.readCursor(ses.ctx, false)
 			if err == nil && claimed && found && rec.Owner != ct.owner {
-				err = stopError(errcode.KafkaFenced, partitionID{}, fmt.Errorf("%w (transactional ID %s)", ErrFencedOut, s.transactionalID()), duplicateRemedy)
+				err = stopError(errcode.KafkaFenced, wire.PartitionID{}, fmt.Errorf("%w (transactional ID %s)", ErrFencedOut, s.transactionalID()), duplicateRemedy)
 			}
 			return err
 		}); err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 func committed(t *testing.T, brokers []string, topic string, parts int32) (out []*kgo.Record) {
@@ -681,22 +682,22 @@ func FuzzCursorRecord(f *testing.F) {
 	y := newCommitTracker()
 	y.state.Generation = 3
 	m := y.record("cursor", mark{7, 1, true})
-	raw, _, err := appendBatch(nil, batchParams{transactional: true}, []entry{newEntry(m, 0)}, mustCompressor(f, "none", 0), nil)
+	raw, _, err := wire.AppendBatch(nil, wire.BatchParams{Transactional: true}, []wire.Entry{wire.NewEntry(m, 0)}, mustCompressor(f, "none", 0), nil)
 	if err != nil {
 		f.Fatal(err)
 	}
-	last, found, err := lastRecord(raw)
-	if rec, e := parseCursor(last.value); err != nil || e != nil || !found || string(last.key) != "cursor" || rec.mark() != (mark{7, 1, true}) || rec.Generation != 3 || rec.Owner != y.owner {
+	last, found, err := wire.LastRecord(raw)
+	if rec, e := parseCursor(last.Value); err != nil || e != nil || !found || string(last.Key) != "cursor" || rec.mark() != (mark{7, 1, true}) || rec.Generation != 3 || rec.Owner != y.owner {
 		f.Fatalf("%+v %t %v", last, found, err)
 	}
 	f.Add(raw)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) > batchAttrAt+1 && b[batchAttrAt+1]&7 != 0 {
+		if len(b) > wire.BatchAttrAt+1 && b[wire.BatchAttrAt+1]&7 != 0 {
 			return
 		}
-		last, _, err := lastRecord(b)
+		last, _, err := wire.LastRecord(b)
 		if err == nil {
-			parseCursor(last.value) //nolint:errcheck // must not panic
+			parseCursor(last.Value) //nolint:errcheck // must not panic
 		}
 		parseProducerState(b) //nolint:errcheck // must not panic
 	})

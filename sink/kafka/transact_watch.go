@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 // stall is a partition whose last stable offset does not move.
@@ -27,7 +28,7 @@ func (t *transactor) watch() {
 	}
 	tick := time.NewTicker(ses.s.o.watchEvery)
 	defer tick.Stop()
-	stalls := map[partitionID]stall{}
+	stalls := map[wire.PartitionID]stall{}
 	troubled := false
 	for {
 		select {
@@ -48,7 +49,7 @@ func (t *transactor) watch() {
 		var fault error
 		if len(hanging) > 0 {
 			id := hanging[0]
-			fault = ses.s.hanging(id.topic, id.partition, fmt.Errorf("last stable offset stalled at %d for %v (%d partitions affected)", stalls[id].lso, time.Since(stalls[id].since).Round(time.Second), len(hanging)))
+			fault = ses.s.hanging(id.Topic, id.Partition, fmt.Errorf("last stable offset stalled at %d for %v (%d partitions affected)", stalls[id].lso, time.Since(stalls[id].since).Round(time.Second), len(hanging)))
 			if !troubled {
 				ses.s.o.Logger.Error("kafka: hanging transaction blocks consumers", "error", fault)
 			}
@@ -61,17 +62,17 @@ func (t *transactor) watch() {
 }
 
 // findHanging returns the partitions that have stood still for long.
-func (t *transactor) findHanging(stalls map[partitionID]stall) (hanging []partitionID, err error) {
+func (t *transactor) findHanging(stalls map[wire.PartitionID]stall) (hanging []wire.PartitionID, err error) {
 	ses := t.ses
-	by := map[string][]partitionID{}
-	first := map[partitionID]int64{} // of the open transaction
+	by := map[string][]wire.PartitionID{}
+	first := map[wire.PartitionID]int64{} // of the open transaction
 	ses.mu.Lock()
 	for _, tl := range ses.topics {
 		for _, l := range tl.lanes {
 			if l == nil || l.broker == nil {
 				continue
 			}
-			id := partitionID{tl.t.name, l.partition}
+			id := wire.PartitionID{Topic: tl.t.name, Partition: l.partition}
 			by[l.broker.addr] = append(by[l.broker.addr], id)
 			if l.member {
 				first[id] = l.first
@@ -84,15 +85,15 @@ func (t *transactor) findHanging(stalls map[partitionID]stall) (hanging []partit
 		var bad error
 		take := func(to []int64) func(int, int64, int16) {
 			return func(i int, offset int64, code int16) {
-				if code == codeUnknownTopic { // deleted, so nothing hangs there
+				if code == wire.CodeUnknownTopic { // deleted, so nothing hangs there
 					ends[i] = 0
-				} else if to[i] = offset; code != codeNoError {
-					bad = topicError(ids[i].topic, &Error{Code: code})
+				} else if to[i] = offset; code != wire.CodeNoError {
+					bad = topicError(ids[i].Topic, &Error{Code: code})
 				}
 			}
 		}
-		e := ses.s.atLeader(ses.ctx, addr, func(c *conn) error {
-			return errors.Join(c.offsets(ses.ctx, readUncommitted, latestOffset, ids, take(ends)), c.offsets(ses.ctx, readCommitted, latestOffset, ids, take(lsos)))
+		e := ses.s.atLeader(ses.ctx, addr, func(c *wire.Conn) error {
+			return errors.Join(c.Offsets(ses.ctx, wire.ReadUncommitted, wire.LatestOffset, ids, take(ends)), c.Offsets(ses.ctx, wire.ReadCommitted, wire.LatestOffset, ids, take(lsos)))
 		})
 		if err = errors.Join(err, e, bad); e != nil || bad != nil {
 			continue
@@ -118,6 +119,6 @@ func (t *transactor) findHanging(stalls map[partitionID]stall) (hanging []partit
 }
 
 func (s *Sink) hanging(topic string, partition int32, why error) error {
-	return stopError(errcode.KafkaTransactionHanging, partitionID{topic, partition}, fmt.Errorf("%w: %w", ErrHanging, why),
+	return stopError(errcode.KafkaTransactionHanging, wire.PartitionID{Topic: topic, Partition: partition}, fmt.Errorf("%w: %w", ErrHanging, why),
 		"run `"+s.command("kafka-transactions.sh", "find-hanging --broker-id N")+"`, then `kafka-transactions.sh abort`; aborting drops confirmed rows, so stop binlogmq, move the cursor before them with `binlogmq cursor set` and start it again")
 }

@@ -17,7 +17,7 @@ var mutants = []mutant{
 	{"I1", "a message that failed fails its slab", "bridge/completion.go",
 		"	if err != nil {\n		s.failed.Store(true)\n		s.chunk.session.messageFailed(m, err)\n	}\n", "	_, _ = m, err\n", "./bridge"},
 	{"I1", "Kafka: only the codes of success are a confirmation", "sink/kafka/broker.go",
-		"	switch {\n	case a.code == codeNoError || a.code == codeDuplicate:\n		l.answered(false)", "	switch {\n	case true:\n		l.answered(false)", "./sink/kafka"},
+		"	switch {\n	case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate:\n		l.answered(false)", "	switch {\n	case true:\n		l.answered(false)", "./sink/kafka"},
 
 	{"I2", "the cursor never moves back", "server/ack.go",
 		"if e.Ordinal <= c.Last() { // I2", "if false && e.Ordinal <= c.Last() {", "./server"},
@@ -106,7 +106,7 @@ var mutants = []mutant{
 	{"I7", "Kafka sequenced: what the log has is not sent again", "sink/kafka/lane_sync.go",
 		"		if stored { // the queue is empty then\n", "		if false {\n", "./sink/kafka"},
 	{"I7", "Kafka sequenced: a sequence that is refused (45) is looked into, not repeated", "sink/kafka/lane_sync.go",
-		"	case disagrees(a.code) && !l.draining:\n", "	case false:\n", "./sink/kafka"},
+		"	case disagrees(a.Code) && !l.draining:\n", "	case false:\n", "./sink/kafka"},
 	{"I7", "Pulsar: sending begins behind the broker's last sequence id", "sink/pulsar/wire/producer.go",
 		"p.queue.slot(p.sent).ID <= p.last {", "p.queue.slot(p.sent).ID < p.last {", "./sink/pulsar/wire"},
 	{"I7", "Pulsar: one message alone at the border of what is stored", "sink/pulsar/wire/producer.go",
@@ -123,7 +123,7 @@ var mutants = []mutant{
 	{"I8", "who lost the lease sends nothing", "bridge/publish.go",
 		"accepted, err := 0, s.b.o.Owner() // I8", "accepted, err := 0, error(nil)", "./bridge"},
 	{"I8", "Kafka sequenced: an older epoch is refused for good", "sink/kafka/lane_sync.go",
-		"	case a.code == codeInvalidEpoch || a.code == codeFenced:\n", "	case false:\n", "./sink/kafka"},
+		"	case a.Code == wire.CodeInvalidEpoch || a.Code == wire.CodeFenced:\n", "	case false:\n", "./sink/kafka"},
 
 	{"I9", "the bridge's window is bounded", "bridge/window.go",
 		"if batches < s.b.o.WindowBatches && bytes+s.encoded.Load() < s.b.o.WindowBytes {", "if batches >= 0 && bytes >= 0 {", "./bridge"},

@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"context"
@@ -13,8 +13,8 @@ import (
 	"github.com/segmentio/kafka-go/sasl/scram"
 )
 
-// login holds the credentials for SASL.
-type login struct {
+// Login holds the credentials for SASL.
+type Login struct {
 	Mechanism, User, Password string
 	Extensions                map[string]string // for oauthbearer
 
@@ -22,8 +22,8 @@ type login struct {
 	Secret func(context.Context) (string, error)
 }
 
-// newMechanism returns the SASL mechanism for l.
-func newMechanism(l login) (sasl.Mechanism, error) {
+// NewMechanism returns the SASL mechanism for l.
+func NewMechanism(l Login) (sasl.Mechanism, error) {
 	m, err := l.mechanism()
 	if err != nil || l.Secret == nil {
 		return m, err
@@ -31,7 +31,7 @@ func newMechanism(l login) (sasl.Mechanism, error) {
 	return &rotatingMechanism{m, l}, nil
 }
 
-func (l *login) mechanism() (sasl.Mechanism, error) {
+func (l *Login) mechanism() (sasl.Mechanism, error) {
 	name := strings.ToLower(l.Mechanism)
 	if name == "oauthbearer" {
 		return oauthBearer{l.Password, l.Extensions}, nil
@@ -61,7 +61,7 @@ func (l *login) mechanism() (sasl.Mechanism, error) {
 // rotatingMechanism fetches the password or token for each login.
 type rotatingMechanism struct {
 	sasl.Mechanism // provides the name
-	login          login
+	login          Login
 }
 
 func (r *rotatingMechanism) Start(ctx context.Context) (_ sasl.StateMachine, _ []byte, err error) {

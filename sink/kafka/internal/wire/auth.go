@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"context"
@@ -32,47 +32,47 @@ func (e *AuthError) ErrorCode() string { return string(errcode.KafkaAuthenticati
 // Unwrap returns the cause.
 func (e *AuthError) Unwrap() error { return e.Err }
 
-func (d *dialer) authenticate(ctx context.Context, c *conn) error {
-	host, port, _ := net.SplitHostPort(c.addr)
+func (d *Dialer) authenticate(ctx context.Context, c *Conn) error {
+	host, port, _ := net.SplitHostPort(c.Addr)
 	n, _ := strconv.Atoi(port)
 	ctx = sasl.WithMetadata(ctx, &sasl.Metadata{Host: host, Port: n})
 
-	m, err := c.roundTrip(ctx, &saslhandshake.Request{Mechanism: d.mech.Name()})
+	m, err := c.RoundTrip(ctx, &saslhandshake.Request{Mechanism: d.Mechanism.Name()})
 	if err != nil {
-		return fmt.Errorf("kafka: broker %s: SASL handshake: %w", c.addr, err)
+		return fmt.Errorf("kafka: broker %s: SASL handshake: %w", c.Addr, err)
 	}
-	if res := m.(*saslhandshake.Response); res.ErrorCode != codeNoError {
-		return &AuthError{c.addr, fmt.Errorf("%w; the broker offers %q, not %s", &Error{Code: res.ErrorCode}, res.Mechanisms, d.mech.Name())}
+	if res := m.(*saslhandshake.Response); res.ErrorCode != CodeNoError {
+		return &AuthError{c.Addr, fmt.Errorf("%w; the broker offers %q, not %s", &Error{Code: res.ErrorCode}, res.Mechanisms, d.Mechanism.Name())}
 	}
-	state, out, err := d.mech.Start(ctx)
+	state, out, err := d.Mechanism.Start(ctx)
 	if errcode.Of(err) != "" { // the secret is unavailable
 		return err
 	}
 	if err != nil {
-		return &AuthError{c.addr, err}
+		return &AuthError{c.Addr, err}
 	}
 	for done := false; !done; {
-		m, err := c.roundTrip(ctx, &saslauthenticate.Request{AuthBytes: out})
+		m, err := c.RoundTrip(ctx, &saslauthenticate.Request{AuthBytes: out})
 		if err != nil {
 			if errors.Is(err, io.EOF) {
-				return &AuthError{c.addr, errors.New("connection closed")}
+				return &AuthError{c.Addr, errors.New("connection closed")}
 			}
-			return fmt.Errorf("kafka: broker %s: SASL authentication: %w", c.addr, err)
+			return fmt.Errorf("kafka: broker %s: SASL authentication: %w", c.Addr, err)
 		}
 		res := m.(*saslauthenticate.Response)
-		if res.ErrorCode != codeNoError {
-			return &AuthError{c.addr, &Error{Code: res.ErrorCode, Message: res.ErrorMessage}}
+		if res.ErrorCode != CodeNoError {
+			return &AuthError{c.Addr, &Error{Code: res.ErrorCode, Message: res.ErrorMessage}}
 		}
 		if res.SessionLifetimeMs > 0 {
 			// KIP-368: Reconnect before the broker expires the session.
-			c.expires = time.Now().Add(time.Duration(res.SessionLifetimeMs) * time.Millisecond * 8 / 10)
+			c.Expires = time.Now().Add(time.Duration(res.SessionLifetimeMs) * time.Millisecond * 8 / 10)
 		}
 		if done, out, err = state.Next(ctx, res.AuthBytes); err != nil {
-			return &AuthError{c.addr, err}
+			return &AuthError{c.Addr, err}
 		}
 	}
 	return nil
 }
 
-// expired reports whether the broker is about to require a new login.
-func (c *conn) expired() bool { return !c.expires.IsZero() && time.Now().After(c.expires) }
+// Expired reports whether the broker is about to require a new login.
+func (c *Conn) Expired() bool { return !c.Expires.IsZero() && time.Now().After(c.Expires) }

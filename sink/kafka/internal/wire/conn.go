@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"bufio"
@@ -26,31 +26,31 @@ const (
 	maxApiKey   = 128      // keys above are not used here
 )
 
-// dialer opens connections. It is immutable and safe for concurrent use.
-type dialer struct {
-	clientID string
-	tls      *tls.Config
-	caFile   string
-	mech     sasl.Mechanism
-	timeout  time.Duration // for a connection with its handshakes
+// Dialer opens connections. It is immutable and safe for concurrent use.
+type Dialer struct {
+	ClientID  string
+	TLS       *tls.Config
+	CAFile    string
+	Mechanism sasl.Mechanism
+	Timeout   time.Duration // for a connection with its handshakes
 
-	requestTimeout time.Duration // for each later request; 0: none
+	RequestTimeout time.Duration // for each later request; 0: none
 
 	// unsupported, if set, explains the error for an API version that a broker lacks.
-	unsupported func(protocol.ApiKey, error) error
+	Unsupported func(protocol.ApiKey, error) error
 }
 
-// conn is a connection to one broker after its handshakes. The goroutine that
+// Conn is a connection to one broker after its handshakes. The goroutine that
 // opened it owns it.
-type conn struct {
+type Conn struct {
 	net.Conn
 	br       *bufio.Reader
-	addr     string
+	Addr     string
 	clientID string
 	versions [maxApiKey]versionRange
 	corr     int32
-	expires  time.Time // the broker wants authentication again; zero: never
-	renewer  *dialer   // if set, logs in again when the session expires
+	Expires  time.Time // the broker wants authentication again; zero: never
+	Renewer  *Dialer   // if set, logs in again when the session expires
 
 	timeout     time.Duration // for one request; 0: none
 	throttled   int           // Fetch requests that a quota has delayed
@@ -62,12 +62,12 @@ type versionRange struct {
 	ok       bool
 }
 
-// dial connects to addr, with TLS and SASL as configured, and learns the
+// Dial connects to addr, with TLS and SASL as configured, and learns the
 // broker's API versions.
-func (d *dialer) dial(ctx context.Context, addr string) (*conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
 	defer cancel()
-	conf, err := credential.ForAddress(d.tls, d.caFile, addr)
+	conf, err := credential.ForAddress(d.TLS, d.CAFile, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (d *dialer) dial(ctx context.Context, addr string) (*conn, error) {
 		return nil, errcode.KafkaUnreachable.Errorf("kafka: connecting to broker %s: %w; fix: check that the broker is running and reachable at this address", addr, err)
 	}
 	raw = rawsock.Wrap(raw)
-	c := &conn{Conn: raw, addr: addr, clientID: d.clientID, timeout: d.requestTimeout, unsupported: d.unsupported}
+	c := &Conn{Conn: raw, Addr: addr, clientID: d.ClientID, timeout: d.RequestTimeout, unsupported: d.Unsupported}
 	if conf != nil {
 		c.Conn = tls.Client(raw, conf)
 	}
@@ -88,44 +88,44 @@ func (d *dialer) dial(ctx context.Context, addr string) (*conn, error) {
 	return c, nil
 }
 
-func (d *dialer) handshake(ctx context.Context, c *conn) error {
+func (d *Dialer) handshake(ctx context.Context, c *Conn) error {
 	if t, ok := c.Conn.(*tls.Conn); ok {
 		if err := t.HandshakeContext(ctx); err != nil {
-			return errcode.KafkaTLS.Errorf("kafka: TLS with broker %s failed: %w; fix: check kafka.tls, and that the listener uses TLS", c.addr, err)
+			return errcode.KafkaTLS.Errorf("kafka: TLS with broker %s failed: %w; fix: check kafka.tls, and that the listener uses TLS", c.Addr, err)
 		}
 	}
 	// Version 0 is what every broker answers, whatever it is.
 	m, err := c.exchange(ctx, &apiversions.Request{}, 0)
 	if err != nil {
-		if d.tls == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
+		if d.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
 			err = fmt.Errorf("%w; fix: set kafka.tls if the listener expects TLS", err)
 		}
-		return errcode.KafkaUnreachable.Wrap(fmt.Errorf("kafka: handshake with broker %s failed: %w", c.addr, err))
+		return errcode.KafkaUnreachable.Wrap(fmt.Errorf("kafka: handshake with broker %s failed: %w", c.Addr, err))
 	}
 	res := m.(*apiversions.Response)
-	if res.ErrorCode != codeNoError {
-		return fmt.Errorf("kafka: broker %s: get API versions: %w", c.addr, &Error{Code: res.ErrorCode})
+	if res.ErrorCode != CodeNoError {
+		return fmt.Errorf("kafka: broker %s: get API versions: %w", c.Addr, &Error{Code: res.ErrorCode})
 	}
 	for _, k := range res.ApiKeys {
 		if k.ApiKey >= 0 && k.ApiKey < maxApiKey {
 			c.versions[k.ApiKey] = versionRange{k.MinVersion, k.MaxVersion, true}
 		}
 	}
-	if d.mech != nil {
+	if d.Mechanism != nil {
 		return d.authenticate(ctx, c)
 	}
 	return nil
 }
 
-// version picks the highest version of an API within lo and hi that the broker has.
-func (c *conn) version(key protocol.ApiKey, lo, hi int16) (int16, error) {
+// Version picks the highest version of an API within lo and hi that the broker has.
+func (c *Conn) Version(key protocol.ApiKey, lo, hi int16) (int16, error) {
 	var r versionRange
 	if key >= 0 && key < maxApiKey {
 		r = c.versions[key]
 	}
 	v := min(hi, r.max)
 	if !r.ok || v < lo || v < r.min {
-		err := fmt.Errorf("broker %s supports %s versions %d to %d, but binlogmq needs %d to %d", c.addr, key, r.min, r.max, lo, hi)
+		err := fmt.Errorf("broker %s supports %s versions %d to %d, but binlogmq needs %d to %d", c.Addr, key, r.min, r.max, lo, hi)
 		if c.unsupported != nil {
 			err = c.unsupported(key, err)
 		}
@@ -134,17 +134,17 @@ func (c *conn) version(key protocol.ApiKey, lo, hi int16) (int16, error) {
 	return v, nil
 }
 
-// roundTrip sends a request and waits for its answer, until ctx ends.
-func (c *conn) roundTrip(ctx context.Context, msg protocol.Message) (protocol.Message, error) {
+// RoundTrip sends a request and waits for its answer, until ctx ends.
+func (c *Conn) RoundTrip(ctx context.Context, msg protocol.Message) (protocol.Message, error) {
 	key := msg.ApiKey()
-	v, err := c.version(key, key.MinVersion(), key.MaxVersion())
+	v, err := c.Version(key, key.MinVersion(), key.MaxVersion())
 	if err != nil {
 		return nil, err
 	}
 	return c.exchange(ctx, msg, v)
 }
 
-func (c *conn) exchange(ctx context.Context, msg protocol.Message, version int16) (protocol.Message, error) {
+func (c *Conn) exchange(ctx context.Context, msg protocol.Message, version int16) (protocol.Message, error) {
 	frame, err := c.converse(ctx, func() error {
 		return protocol.WriteRequest(c.Conn, version, c.corr, c.clientID, msg)
 	})
@@ -156,8 +156,8 @@ func (c *conn) exchange(ctx context.Context, msg protocol.Message, version int16
 
 // rawExchange sends a request whose body is appended by body, and returns the
 // answer's frame. The version must be one that is not "flexible".
-func (c *conn) rawExchange(ctx context.Context, key protocol.ApiKey, version int16, body func([]byte) []byte) ([]byte, error) {
-	if _, err := c.version(key, version, version); err != nil {
+func (c *Conn) rawExchange(ctx context.Context, key protocol.ApiKey, version int16, body func([]byte) []byte) ([]byte, error) {
+	if _, err := c.Version(key, version, version); err != nil {
 		return nil, err
 	}
 	frame, err := c.converse(ctx, func() error {
@@ -182,10 +182,10 @@ func (c *conn) rawExchange(ctx context.Context, key protocol.ApiKey, version int
 }
 
 // converse writes one request and reads one answer, until ctx ends.
-func (c *conn) converse(ctx context.Context, write func() error) (_ []byte, err error) {
-	if c.renewer != nil && c.expired() {
-		c.expires = time.Time{}
-		if err := c.renewer.authenticate(ctx, c); err != nil {
+func (c *Conn) converse(ctx context.Context, write func() error) (_ []byte, err error) {
+	if c.Renewer != nil && c.Expired() {
+		c.Expires = time.Time{}
+		if err := c.Renewer.authenticate(ctx, c); err != nil {
 			return nil, err
 		}
 	}
@@ -208,22 +208,22 @@ func (c *conn) converse(ctx context.Context, write func() error) (_ []byte, err 
 	if err := write(); err != nil {
 		return nil, err
 	}
-	return c.readFrame(nil)
+	return c.ReadFrame(nil)
 }
 
-// readFrame reads one response into buf, grown as needed: its size, its
+// ReadFrame reads one response into buf, grown as needed: its size, its
 // correlation id and its body.
-func (c *conn) readFrame(buf []byte) ([]byte, error) {
+func (c *Conn) ReadFrame(buf []byte) ([]byte, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(c.br, head[:]); err != nil {
 		return nil, err
 	}
 	n := binary.BigEndian.Uint32(head[:])
 	if head[0] == 0x15 && head[1] == 3 { // a TLS alert
-		return nil, errcode.KafkaTLS.Errorf("the listener at %s expects TLS; fix: set kafka.tls", c.addr)
+		return nil, errcode.KafkaTLS.Errorf("the listener at %s expects TLS; fix: set kafka.tls", c.Addr)
 	}
 	if n < 4 || n > maxResponse {
-		return nil, errcode.KafkaUnreachable.Errorf("%s does not speak the Kafka protocol (first bytes %q); fix: check the port and kafka.tls", c.addr, head[:])
+		return nil, errcode.KafkaUnreachable.Errorf("%s does not speak the Kafka protocol (first bytes %q); fix: check the port and kafka.tls", c.Addr, head[:])
 	}
 	size := 4 + int(n)
 	buf = append(buf[:0], head[:]...)

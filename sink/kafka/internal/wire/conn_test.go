@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"bufio"
@@ -34,8 +34,8 @@ func TestNotKafka(t *testing.T) {
 				c.(*net.TCPConn).Close()
 			}
 		}()
-		d := &dialer{clientID: "t", timeout: 5 * time.Minute}
-		c, err := d.dial(context.Background(), l.Addr().String())
+		d := &Dialer{ClientID: "t", Timeout: 5 * time.Minute}
+		c, err := d.Dial(context.Background(), l.Addr().String())
 		if err == nil {
 			c.Close()
 			t.Errorf("%q is taken for Kafka", answer)
@@ -51,20 +51,20 @@ func TestNotKafka(t *testing.T) {
 }
 
 func TestOldBrokerIsRefusedByName(t *testing.T) {
-	c := &conn{addr: "b:1"}
-	c.versions[produceKey] = versionRange{0, 2, true}
-	if _, err := c.version(produceKey, minProduceVersion, maxProduceVersion); err == nil || !strings.Contains(err.Error(), "Produce") {
+	c := &Conn{Addr: "b:1"}
+	c.versions[ProduceKey] = versionRange{0, 2, true}
+	if _, err := c.Version(ProduceKey, MinProduceVersion, MaxProduceVersion); err == nil || !strings.Contains(err.Error(), "Produce") {
 		t.Errorf("error %v", err)
 	}
-	c.versions[produceKey] = versionRange{9, 13, true}
-	if _, err := c.version(produceKey, minProduceVersion, maxProduceVersion); err == nil {
+	c.versions[ProduceKey] = versionRange{9, 13, true}
+	if _, err := c.Version(ProduceKey, MinProduceVersion, MaxProduceVersion); err == nil {
 		t.Error("a broker without our versions is taken")
 	}
-	c.versions[produceKey] = versionRange{0, 5, true}
-	if v, err := c.version(produceKey, minProduceVersion, maxProduceVersion); v != 5 || err != nil {
+	c.versions[ProduceKey] = versionRange{0, 5, true}
+	if v, err := c.Version(ProduceKey, MinProduceVersion, MaxProduceVersion); v != 5 || err != nil {
 		t.Errorf("version %d, %v", v, err)
 	}
-	if _, err := c.version(protocol.ApiKey(500), 0, 1); err == nil {
+	if _, err := c.Version(protocol.ApiKey(500), 0, 1); err == nil {
 		t.Error("an unknown API is taken")
 	}
 }
@@ -74,8 +74,8 @@ func FuzzReadFrame(f *testing.F) {
 	f.Add([]byte("HTTP/1.1"))
 	f.Add([]byte("\x03\xff\xff\xffabcd"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		c := &conn{br: bufio.NewReader(bytes.NewReader(b))}
-		frame, err := c.readFrame(nil)
+		c := &Conn{br: bufio.NewReader(bytes.NewReader(b))}
+		frame, err := c.ReadFrame(nil)
 		if err == nil && (len(frame) < 8 || len(frame) != int(binary.BigEndian.Uint32(frame))+4) {
 			t.Fatalf("frame %x", frame)
 		}

@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"cmp"
@@ -15,63 +15,63 @@ import (
 
 // Fetch version 11 is the last one without the "flexible" encoding.
 const (
-	fetchKey     = 1
-	fetchVersion = 11
+	FetchKey     = 1
+	FetchVersion = 11
 
-	latestOffset   = -1 // ListOffsets: the high watermark
+	LatestOffset   = -1 // ListOffsets: the high watermark
 	earliestOffset = -2 // ListOffsets: the log's start
 
-	readUncommitted = 0
-	readCommitted   = 1
+	ReadUncommitted = 0
+	ReadCommitted   = 1
 
 	maxUnpacked = 256 << 20 // what a batch may decompress to when its last record is looked at
 )
 
-// partitionLog implements logReader over a connection to the partition leader.
+// PartitionLog implements LogReader over a connection to the partition leader.
 // It does not own the connection.
-type partitionLog struct {
+type PartitionLog struct {
 	ctx       context.Context
-	c         *conn
+	c         *Conn
 	log       *slog.Logger
-	topic     string
-	partition int32
-	isolation int8
+	Topic     string
+	Partition int32
+	Isolation int8
 
 	// From the last Fetch.
 	high     int64
-	logStart int64
-	aborted  []abortedTransaction // with readCommitted only
+	LogStart int64
+	aborted  []abortedTransaction // with ReadCommitted only
 }
 
-// openLog returns a reader for a partition that c's broker leads.
-func (c *conn) openLog(ctx context.Context, id partitionID, log *slog.Logger) *partitionLog {
-	return &partitionLog{ctx: ctx, c: c, log: log, topic: id.topic, partition: id.partition}
+// OpenLog returns a reader for a partition that c's broker leads.
+func (c *Conn) OpenLog(ctx context.Context, id PartitionID, log *slog.Logger) *PartitionLog {
+	return &PartitionLog{ctx: ctx, c: c, log: log, Topic: id.Topic, Partition: id.Partition}
 }
 
-// start implements logReader.
-func (l *partitionLog) start() (int64, error) { return l.offset(earliestOffset) }
+// Start implements LogReader.
+func (l *PartitionLog) Start() (int64, error) { return l.Offset(earliestOffset) }
 
-// offset returns the first offset at or after a timestamp, or a special one such
-// as latestOffset.
-func (l *partitionLog) offset(timestamp int64) (offset int64, err error) {
+// Offset returns the first offset at or after a timestamp, or a special one such
+// as LatestOffset.
+func (l *PartitionLog) Offset(timestamp int64) (offset int64, err error) {
 	var code int16
-	err = l.c.endOffsets(l.ctx, timestamp, []partitionID{{l.topic, l.partition}}, func(_ int, o int64, c int16) { offset, code = o, c })
-	if err == nil && code != codeNoError {
+	err = l.c.EndOffsets(l.ctx, timestamp, []PartitionID{{l.Topic, l.Partition}}, func(_ int, o int64, c int16) { offset, code = o, c })
+	if err == nil && code != CodeNoError {
 		err = &Error{Code: code}
 	}
 	return offset, err
 }
 
-// highWatermark implements logReader.
-func (l *partitionLog) highWatermark() int64 { return l.high }
+// HighWatermark implements LogReader.
+func (l *PartitionLog) HighWatermark() int64 { return l.high }
 
 // throttledError is an empty Fetch response from a broker that enforces a quota.
 type throttledError struct{ delay time.Duration }
 
 func (e *throttledError) Error() string { return "fetch throttled for " + e.delay.String() }
 
-// fetch implements logReader. It waits while a read quota is exceeded.
-func (l *partitionLog) fetch(offset int64, maxBytes int32) ([]batchHeader, error) {
+// Fetch implements LogReader. It waits while a read quota is exceeded.
+func (l *PartitionLog) Fetch(offset int64, maxBytes int32) ([]BatchHeader, error) {
 	for {
 		batches, err := l.fetchOnce(offset, maxBytes)
 		var throttled *throttledError
@@ -79,7 +79,7 @@ func (l *partitionLog) fetch(offset int64, maxBytes int32) ([]batchHeader, error
 			return batches, err
 		}
 		if l.c.throttled++; bits.OnesCount(uint(l.c.throttled)) == 1 { // log the first, second, fourth and so on
-			l.log.Warn("kafka: read quota exceeded; waiting", "topic", l.topic, "partition", l.partition, "delay", throttled.delay,
+			l.log.Warn("kafka: read quota exceeded; waiting", "topic", l.Topic, "partition", l.Partition, "delay", throttled.delay,
 				"hint", "raise consumer_byte_rate for the sink's user to start faster")
 		}
 		if err := retry.Sleep(l.ctx, throttled.delay); err != nil {
@@ -88,9 +88,9 @@ func (l *partitionLog) fetch(offset int64, maxBytes int32) ([]batchHeader, error
 	}
 }
 
-func (l *partitionLog) fetchOnce(offset int64, maxBytes int32) ([]batchHeader, error) {
-	frame, err := l.c.rawExchange(l.ctx, fetchKey, fetchVersion, func(dst []byte) []byte {
-		return appendFetch(dst, l.topic, l.partition, l.isolation, offset, maxBytes)
+func (l *PartitionLog) fetchOnce(offset int64, maxBytes int32) ([]BatchHeader, error) {
+	frame, err := l.c.rawExchange(l.ctx, FetchKey, FetchVersion, func(dst []byte) []byte {
+		return appendFetch(dst, l.Topic, l.Partition, l.Isolation, offset, maxBytes)
 	})
 	if err != nil {
 		return nil, err
@@ -100,11 +100,11 @@ func (l *partitionLog) fetchOnce(offset int64, maxBytes int32) ([]batchHeader, e
 	switch {
 	case err != nil:
 		return nil, err
-	case code == codeOffsetOutOfRange:
-		return nil, errOutOfRange
-	case code == codeTopicNotAuthorized:
-		return nil, errNotReadable
-	case code != codeNoError:
+	case code == CodeOffsetOutOfRange:
+		return nil, ErrOutOfRange
+	case code == CodeTopicNotAuthorized:
+		return nil, ErrNotReadable
+	case code != CodeNoError:
 		return nil, &Error{Code: code}
 	}
 	return batches, nil
@@ -134,12 +134,12 @@ func appendFetch(dst []byte, topic string, partition int32, isolation int8, offs
 }
 
 // parseFetch reads a Fetch response for one partition. The batches alias b.
-func (l *partitionLog) parseFetch(b []byte) (batches []batchHeader, high int64, code int16, err error) {
+func (l *PartitionLog) parseFetch(b []byte) (batches []BatchHeader, high int64, code int16, err error) {
 	r := reader{b: b}
 	throttle := time.Duration(r.int32()) * time.Millisecond
 	code = r.int16()
 	r.int32() // session id
-	if r.err == nil && code != codeNoError {
+	if r.err == nil && code != CodeNoError {
 		return nil, high, code, nil
 	}
 	topics := r.count(6)
@@ -157,7 +157,7 @@ func (l *partitionLog) parseFetch(b []byte) (batches []batchHeader, high int64, 
 	code = r.int16()
 	high = r.int64()
 	r.int64() // last stable offset
-	l.logStart, l.aborted = r.int64(), l.aborted[:0]
+	l.LogStart, l.aborted = r.int64(), l.aborted[:0]
 	for n := r.count(16); n > 0; n-- {
 		l.aborted = append(l.aborted, abortedTransaction{r.int64(), r.int64()})
 	}
@@ -166,10 +166,10 @@ func (l *partitionLog) parseFetch(b []byte) (batches []batchHeader, high int64, 
 	if r.err != nil {
 		return nil, 0, 0, r.err
 	}
-	if string(name) != l.topic || p != l.partition {
+	if string(name) != l.Topic || p != l.Partition {
 		return nil, 0, 0, fmt.Errorf("kafka: unexpected partition %s/%d in a Fetch response", name, p)
 	}
-	if code != codeNoError {
+	if code != CodeNoError {
 		return nil, high, code, nil
 	}
 	batches, err = parseBatches(records)

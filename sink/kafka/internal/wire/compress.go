@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"fmt"
@@ -19,8 +19,8 @@ const (
 	codecZstd   = 4
 )
 
-// compressor compresses the records of batches. One goroutine at a time.
-type compressor struct {
+// Compressor compresses the records of batches. One goroutine at a time.
+type Compressor struct {
 	codec int16
 	gz    *gzip.Writer
 	lz    *lz4.Writer
@@ -36,12 +36,12 @@ func (w *sliceWriter) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// newCompressor returns a compressor for a codec's name. Level 0 is its default.
-func newCompressor(name string, level int) (*compressor, error) {
+// NewCompressor returns a compressor for a codec's name. Level 0 is its default.
+func NewCompressor(name string, level int) (*Compressor, error) {
 	bad := func(limit int) error {
 		return fmt.Errorf("kafka: compression level %d of %s is not between 1 and %d", level, name, limit)
 	}
-	c := &compressor{}
+	c := &Compressor{}
 	var err error
 	switch name {
 	case "none":
@@ -87,7 +87,7 @@ func newCompressor(name string, level int) (*compressor, error) {
 }
 
 // append appends the compressed src to dst.
-func (c *compressor) append(dst, src []byte) ([]byte, error) {
+func (c *Compressor) append(dst, src []byte) ([]byte, error) {
 	switch c.codec {
 	case codecGzip:
 		c.out.b = dst
@@ -125,8 +125,8 @@ func (c *compressor) append(dst, src []byte) ([]byte, error) {
 	return dst, nil
 }
 
-// close releases the encoder.
-func (c *compressor) close() {
+// Close releases the encoder.
+func (c *Compressor) Close() {
 	if c.zs != nil {
 		c.zs.Close() //nolint:errcheck // there is no writer below that could fail
 	}

@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"bytes"
@@ -21,6 +21,24 @@ import (
 
 var update = flag.Bool("update", false, "write golden files")
 
+func entriesOf(msgs []sink.Message) []Entry {
+	es := make([]Entry, len(msgs))
+	for i := range msgs {
+		es[i] = NewEntry(&msgs[i], msgs[i].Size())
+	}
+	return es
+}
+
+func mustCompressor(t testing.TB, name string, level int) *Compressor {
+	t.Helper()
+	c, err := NewCompressor(name, level)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	return c
+}
+
 var sampleMessages = []sink.Message{
 	{Key: []byte("k1"), Value: []byte(`{"id":1}`), Headers: []sink.Header{{Name: "seq", Value: []byte("1")}, {Name: "gtid", Value: []byte("a:1")}}},
 	{Key: nil, Value: []byte("no key")},
@@ -29,13 +47,13 @@ var sampleMessages = []sink.Message{
 	{Key: bytes.Repeat([]byte("k"), 64), Value: bytes.Repeat([]byte("0123456789"), 40)},
 }
 
-var sampleParams = batchParams{producerID: 4711, epoch: 3, sequence: 0x7ffffffe, time: 1_700_000_000_123}
+var sampleParams = BatchParams{ProducerID: 4711, Epoch: 3, Sequence: 0x7ffffffe, Time: 1_700_000_000_123}
 
 func TestBatchGolden(t *testing.T) {
 	for _, txn := range []bool{false, true} {
 		p := sampleParams
-		p.transactional = txn
-		b, _, err := appendBatch([]byte("before"), p, entriesOf(sampleMessages), mustCompressor(t, "none", 0), nil)
+		p.Transactional = txn
+		b, _, err := AppendBatch([]byte("before"), p, entriesOf(sampleMessages), mustCompressor(t, "none", 0), nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -70,13 +88,13 @@ func TestBatchDecodedByOthers(t *testing.T) {
 			for _, level := range []int{0, 1, 9} {
 				t.Run(fmt.Sprintf("%s-%d/%s", codec, level, name), func(t *testing.T) {
 					es := entriesOf(msgs)
-					b, _, err := appendBatch(nil, sampleParams, es, mustCompressor(t, codec, level), nil)
+					b, _, err := AppendBatch(nil, sampleParams, es, mustCompressor(t, codec, level), nil)
 					if err != nil {
 						t.Fatal(err)
 					}
-					most := batchHeaderLen
+					most := BatchHeaderLen
 					for i := range es {
-						most += es[i].maxLen()
+						most += es[i].MaxLen()
 					}
 					if len(b) > most {
 						t.Errorf("%d bytes, announced at most %d", len(b), most)
@@ -99,7 +117,7 @@ func decodeFranz(t *testing.T, raw []byte, msgs []sink.Message) {
 		t.Fatal(err)
 	}
 	p := sampleParams
-	if b.ProducerID != p.producerID || b.ProducerEpoch != p.epoch || b.FirstSequence != p.sequence || b.FirstTimestamp != p.time || b.MaxTimestamp != p.time ||
+	if b.ProducerID != p.ProducerID || b.ProducerEpoch != p.Epoch || b.FirstSequence != p.Sequence || b.FirstTimestamp != p.Time || b.MaxTimestamp != p.Time ||
 		int(b.NumRecords) != len(msgs) || int(b.LastOffsetDelta) != len(msgs)-1 || b.Magic != 2 || int(b.Length) != len(raw)-12 {
 		t.Errorf("batch %+v", b)
 	}
@@ -160,7 +178,7 @@ func TestCompressorRefuses(t *testing.T) {
 		name  string
 		level int
 	}{{"brotli", 0}, {"gzip", 10}, {"gzip", -1}, {"lz4", 10}, {"zstd", 23}, {"zstd", -5}} {
-		if _, err := newCompressor(c.name, c.level); err == nil {
+		if _, err := NewCompressor(c.name, c.level); err == nil {
 			t.Errorf("%s level %d is taken", c.name, c.level)
 		}
 	}

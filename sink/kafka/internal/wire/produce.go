@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"cmp"
@@ -13,18 +13,18 @@ import (
 // Versions of the Produce API that are written and read here. 3 is the first with
 // record batches v2, 7 the first with zstd, 8 the last one that is not "flexible".
 const (
-	produceKey         = 0
-	minProduceVersion  = 3
-	zstdProduceVersion = 7
-	maxProduceVersion  = 8
+	ProduceKey         = 0
+	MinProduceVersion  = 3
+	ZstdProduceVersion = 7
+	MaxProduceVersion  = 8
 )
 
-// appendProduceHeader appends everything of a Produce request before its topics,
+// AppendProduceHeader appends everything of a Produce request before its topics,
 // with room for the size in front and for the number of topics at the end.
-func appendProduceHeader(dst []byte, version int16, correlation int32, clientID, transactionalID string, timeoutMs int32) []byte {
+func AppendProduceHeader(dst []byte, version int16, correlation int32, clientID, transactionalID string, timeoutMs int32) []byte {
 	be := binary.BigEndian
 	dst = append(dst, 0, 0, 0, 0)
-	dst = be.AppendUint16(dst, produceKey)
+	dst = be.AppendUint16(dst, ProduceKey)
 	dst = be.AppendUint16(dst, uint16(version))
 	dst = be.AppendUint32(dst, uint32(correlation))
 	dst = be.AppendUint16(dst, uint16(len(clientID)))
@@ -40,28 +40,28 @@ func appendProduceHeader(dst []byte, version int16, correlation int32, clientID,
 	return append(dst, 0, 0, 0, 0)
 }
 
-// produce stores one message, without a producer ID.
-func (c *conn) produce(ctx context.Context, id partitionID, m *sink.Message, timeout time.Duration) error {
-	version, err := c.version(produceKey, minProduceVersion, maxProduceVersion)
+// Produce stores one message, without a producer ID.
+func (c *Conn) Produce(ctx context.Context, id PartitionID, m *sink.Message, timeout time.Duration) error {
+	version, err := c.Version(ProduceKey, MinProduceVersion, MaxProduceVersion)
 	if err != nil {
 		return err
 	}
-	params := batchParams{producerID: -1, epoch: -1, sequence: -1, time: time.Now().UnixMilli()}
-	entries := []entry{newEntry(m, 0)}
-	batch, _, err := appendBatch(nil, params, entries, &compressor{codec: codecNone}, nil)
+	params := BatchParams{ProducerID: -1, Epoch: -1, Sequence: -1, Time: time.Now().UnixMilli()}
+	entries := []Entry{NewEntry(m, 0)}
+	batch, _, err := AppendBatch(nil, params, entries, &Compressor{codec: codecNone}, nil)
 	if err != nil {
 		return err
 	}
-	frame, err := c.rawExchange(ctx, produceKey, version, func(dst []byte) []byte {
+	frame, err := c.rawExchange(ctx, ProduceKey, version, func(dst []byte) []byte {
 		return appendSingleProduce(dst, id, batch, timeout)
 	})
 	if err != nil {
 		return err
 	}
 	result := errShortResponse
-	err = parseProduce(frame[8:], version, func(p *producePartition) error {
-		if result = nil; p.code != codeNoError {
-			result = &Error{p.code, string(p.message)}
+	err = ParseProduce(frame[8:], version, func(p *ProduceResult) error {
+		if result = nil; p.Code != CodeNoError {
+			result = &Error{p.Code, string(p.Message)}
 		}
 		return nil
 	})
@@ -69,39 +69,39 @@ func (c *conn) produce(ctx context.Context, id partitionID, m *sink.Message, tim
 }
 
 // appendSingleProduce appends the body of a Produce request with one batch.
-func appendSingleProduce(dst []byte, id partitionID, batch []byte, timeout time.Duration) []byte {
+func appendSingleProduce(dst []byte, id PartitionID, batch []byte, timeout time.Duration) []byte {
 	be := binary.BigEndian
 	dst = be.AppendUint16(dst, 0xffff) // no transactional ID
 	dst = be.AppendUint16(dst, 0xffff) // acks: all in-sync replicas
 	dst = be.AppendUint32(dst, uint32(timeout.Milliseconds()))
 	dst = be.AppendUint32(dst, 1)
-	dst = append(be.AppendUint16(dst, uint16(len(id.topic))), id.topic...)
+	dst = append(be.AppendUint16(dst, uint16(len(id.Topic))), id.Topic...)
 	dst = be.AppendUint32(dst, 1)
-	dst = be.AppendUint32(dst, uint32(id.partition))
+	dst = be.AppendUint32(dst, uint32(id.Partition))
 	return append(be.AppendUint32(dst, uint32(len(batch))), batch...)
 }
 
-// producePartition is the answer for one partition.
-type producePartition struct {
-	topic     []byte // aliases the response
-	partition int32
-	code      int16
-	offset    int64
-	message   []byte // the broker's words, aliases the response; may be empty
+// ProduceResult is the answer for one partition.
+type ProduceResult struct {
+	Topic     []byte // aliases the response
+	Partition int32
+	Code      int16
+	Offset    int64
+	Message   []byte // the broker's words, aliases the response; may be empty
 }
 
-// parseProduce calls each for every partition of a Produce response, which
+// ParseProduce calls each for every partition of a Produce response, which
 // begins after the correlation id. It allocates nothing.
-func parseProduce(b []byte, version int16, each func(*producePartition) error) error {
-	if version < minProduceVersion || version > maxProduceVersion {
+func ParseProduce(b []byte, version int16, each func(*ProduceResult) error) error {
+	if version < MinProduceVersion || version > MaxProduceVersion {
 		return fmt.Errorf("kafka: unsupported Produce version %d", version)
 	}
 	r := reader{b: b}
 	for topics := r.count(6); topics > 0; topics-- {
-		var p producePartition
-		p.topic = r.string()
+		var p ProduceResult
+		p.Topic = r.string()
 		for n := r.count(22); n > 0; n-- {
-			p.partition, p.code, p.offset, p.message = r.int32(), r.int16(), r.int64(), nil
+			p.Partition, p.Code, p.Offset, p.Message = r.int32(), r.int16(), r.int64(), nil
 			r.int64() // log append time
 			if version >= 5 {
 				r.int64() // log start offset
@@ -109,12 +109,12 @@ func parseProduce(b []byte, version int16, each func(*producePartition) error) e
 			if version >= 8 {
 				for e := r.count(6); e > 0; e-- {
 					r.int32()
-					if s := r.string(); p.message == nil {
-						p.message = s
+					if s := r.string(); p.Message == nil {
+						p.Message = s
 					}
 				}
 				if s := r.string(); len(s) > 0 {
-					p.message = s
+					p.Message = s
 				}
 			}
 			if r.err != nil {

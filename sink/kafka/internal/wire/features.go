@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"context"
@@ -14,9 +14,9 @@ const (
 	metadataFeature   = "metadata.version"
 )
 
-// metadataLevel returns the broker's highest supported metadata.version, which
+// MetadataLevel returns the broker's highest supported metadata.version, which
 // identifies its release, or 0 if unreported.
-func (c *conn) metadataLevel(ctx context.Context) (int16, error) {
+func (c *Conn) MetadataLevel(ctx context.Context) (int16, error) {
 	if r := c.versions[apiVersionsKey]; !r.ok || r.max < featuresVersion {
 		return 0, nil
 	}
@@ -47,7 +47,7 @@ func (c *conn) metadataLevel(ctx context.Context) (int16, error) {
 // the correlation ID.
 func parseMetadataLevel(b []byte) (int16, error) {
 	r := reader{b: b}
-	if code := r.int16(); r.err == nil && code != codeNoError {
+	if code := r.int16(); r.err == nil && code != CodeNoError {
 		return 0, &Error{Code: code}
 	}
 	for n := r.uvarint(); n > 1 && r.err == nil; n-- { // compact arrays and strings count one more than they hold

@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"encoding/binary"
@@ -11,15 +11,15 @@ import (
 // Layout of a record batch, format v2 (Kafka's DefaultRecordBatch, KIP-98). Offsets of
 // the fields that are written after the records.
 const (
-	batchHeaderLen      = 61
+	BatchHeaderLen      = 61
 	batchLengthAt       = 8
 	batchCRCAt          = 17
-	batchAttrAt         = 21 // where the CRC's range begins
+	BatchAttrAt         = 21 // where the CRC's range begins
 	batchMaxTimestampAt = 35
 
 	// Bits of a batch's attributes.
-	attrTransactional = 0x10
-	attrControl       = 0x20 // the batch ends a transaction
+	AttrTransactional = 0x10
+	AttrControl       = 0x20 // the batch ends a transaction
 
 	// Fixed record overhead: the attributes and timestamp delta, both 0. It
 	// excludes the key, value, headers, length varint and offset delta.
@@ -28,30 +28,30 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// entry is a message with its sizes. Payload counts against the in-flight
+// Entry is a message with its sizes. Payload counts against the in-flight
 // limit; record is the encoded record's length without the
 // offset delta and its own length prefix.
-type entry struct {
-	m       *sink.Message
+type Entry struct {
+	Message *sink.Message
 	record  int32
-	payload int32
+	Payload int32
 }
 
-// maxPayload bounds a message so that sizes fit their fields; the broker's limits are lower.
-const maxPayload = 1 << 30
+// MaxPayload bounds a message so that sizes fit their fields; the broker's limits are lower.
+const MaxPayload = 1 << 30
 
-// newEntry measures m, whose accounted size is payload.
-func newEntry(m *sink.Message, payload int) entry {
+// NewEntry measures m, whose accounted size is payload.
+func NewEntry(m *sink.Message, payload int) Entry {
 	n := recordFixedLen + bytesLen(m.Key) + bytesLen(m.Value) + varintLen(int64(len(m.Headers)))
 	for i := range m.Headers {
 		h := &m.Headers[i]
 		n += varintLen(int64(len(h.Name))) + len(h.Name) + varintLen(int64(len(h.Value))) + len(h.Value)
 	}
-	return entry{m, int32(n), int32(payload)}
+	return Entry{m, int32(n), int32(payload)}
 }
 
-// maxLen is the most bytes that e takes in any batch.
-func (e *entry) maxLen() int { return int(e.record) + 2*binary.MaxVarintLen32 }
+// MaxLen is the most bytes that e takes in any batch.
+func (e *Entry) MaxLen() int { return int(e.record) + 2*binary.MaxVarintLen32 }
 
 // bytesLen is the encoded length of a nullable byte string.
 func bytesLen(b []byte) int {
@@ -83,35 +83,35 @@ func appendBytes(dst, b []byte) []byte {
 	return append(appendLen(dst, len(b)), b...)
 }
 
-// batchParams are the fields of a batch that do not come from its messages.
-type batchParams struct {
-	producerID    int64
-	epoch         int16
-	sequence      int32
-	transactional bool
-	time          int64 // of all records, milliseconds since 1970 UTC: the time of sending
+// BatchParams are the fields of a batch that do not come from its messages.
+type BatchParams struct {
+	ProducerID    int64
+	Epoch         int16
+	Sequence      int32
+	Transactional bool
+	Time          int64 // of all records, milliseconds since 1970 UTC: the time of sending
 }
 
-// appendBatch appends one record batch with the messages of entries, which are
+// AppendBatch appends one record batch with the messages of entries, which are
 // at least one. scratch holds the records before compression and is returned grown.
 // The batch is stored uncompressed where compression does not make it smaller, so
-// it is never larger than batchHeaderLen plus the sum of maxLen.
-func appendBatch(dst []byte, p batchParams, entries []entry, c *compressor, scratch []byte) (_, _ []byte, err error) {
+// it is never larger than BatchHeaderLen plus the sum of MaxLen.
+func AppendBatch(dst []byte, p BatchParams, entries []Entry, c *Compressor, scratch []byte) (_, _ []byte, err error) {
 	start := len(dst)
 	be := binary.BigEndian
 	attr := uint16(0)
-	if p.transactional {
-		attr |= attrTransactional
+	if p.Transactional {
+		attr |= AttrTransactional
 	}
-	var h [batchHeaderLen]byte
+	var h [BatchHeaderLen]byte
 	be.PutUint32(h[12:], 0xffffffff) // partition leader epoch: the broker's to fill
 	h[16] = 2                        // magic
 	be.PutUint32(h[23:], uint32(len(entries)-1))
-	be.PutUint64(h[27:], uint64(p.time))
-	be.PutUint64(h[batchMaxTimestampAt:], uint64(p.time))
-	be.PutUint64(h[43:], uint64(p.producerID))
-	be.PutUint16(h[51:], uint16(p.epoch))
-	be.PutUint32(h[53:], uint32(p.sequence))
+	be.PutUint64(h[27:], uint64(p.Time))
+	be.PutUint64(h[batchMaxTimestampAt:], uint64(p.Time))
+	be.PutUint64(h[43:], uint64(p.ProducerID))
+	be.PutUint16(h[51:], uint16(p.Epoch))
+	be.PutUint32(h[53:], uint32(p.Sequence))
 	be.PutUint32(h[57:], uint32(len(entries)))
 	dst = append(dst, h[:]...)
 
@@ -132,8 +132,8 @@ func appendBatch(dst []byte, p batchParams, entries []entry, c *compressor, scra
 
 	b := dst[start:]
 	be.PutUint32(b[batchLengthAt:], uint32(len(b)-batchLengthAt-4))
-	be.PutUint16(b[batchAttrAt:], attr)
-	be.PutUint32(b[batchCRCAt:], crc32.Checksum(b[batchAttrAt:], castagnoli))
+	be.PutUint16(b[BatchAttrAt:], attr)
+	be.PutUint32(b[batchCRCAt:], crc32.Checksum(b[BatchAttrAt:], castagnoli))
 	return dst, scratch, nil
 }
 
@@ -145,12 +145,12 @@ const prefetchGroup = 16
 // result only keeps the compiler from removing the loads.
 //
 //go:noinline
-func prefetch(entries []entry) (sum int) {
+func prefetch(entries []Entry) (sum int) {
 	for i := range entries {
-		sum += len(entries[i].m.Key) + len(entries[i].m.Headers)
+		sum += len(entries[i].Message.Key) + len(entries[i].Message.Headers)
 	}
 	for i := range entries {
-		m := entries[i].m
+		m := entries[i].Message
 		for j := range m.Headers {
 			sum += len(m.Headers[j].Value)
 		}
@@ -161,13 +161,13 @@ func prefetch(entries []entry) (sum int) {
 	return sum
 }
 
-func appendRecords(dst []byte, entries []entry) []byte {
+func appendRecords(dst []byte, entries []Entry) []byte {
 	for i := range entries {
 		if i%prefetchGroup == 0 {
 			prefetch(entries[i:min(i+prefetchGroup, len(entries))])
 		}
 		e := &entries[i]
-		m := e.m
+		m := e.Message
 		dst = appendLen(dst, int(e.record)+varintLen(int64(i)))
 		dst = append(dst, 0, 0) // attributes, timestamp delta
 		dst = appendLen(dst, i)

@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"errors"
@@ -32,16 +32,16 @@ func sampleResponse(version int16) []byte {
 }
 
 func TestParseProduce(t *testing.T) {
-	for v := int16(minProduceVersion); v <= maxProduceVersion; v++ {
+	for v := int16(MinProduceVersion); v <= MaxProduceVersion; v++ {
 		b := sampleResponse(v)
 		n := 0
-		err := parseProduce(b, v, func(p *producePartition) error {
+		err := ParseProduce(b, v, func(p *ProduceResult) error {
 			topic := []string{"a", "shop.orders"}[n/3]
 			want := ""
 			if v >= 8 {
 				want = []string{"", "whole batch", "record 3"}[n%3]
 			}
-			if string(p.topic) != topic || p.partition != int32(n%3) || p.code != int16(n%3)*5 || p.offset != 1<<40+int64(n%3) || string(p.message) != want {
+			if string(p.Topic) != topic || p.Partition != int32(n%3) || p.Code != int16(n%3)*5 || p.Offset != 1<<40+int64(n%3) || string(p.Message) != want {
 				t.Errorf("v%d partition %d: %+v", v, n, p)
 			}
 			n++
@@ -51,23 +51,23 @@ func TestParseProduce(t *testing.T) {
 			t.Fatalf("v%d: %d partitions, %v", v, n, err)
 		}
 		for cut := range b {
-			if err := parseProduce(b[:cut], v, func(*producePartition) error { return nil }); !errors.Is(err, errShortResponse) {
+			if err := ParseProduce(b[:cut], v, func(*ProduceResult) error { return nil }); !errors.Is(err, errShortResponse) {
 				t.Fatalf("v%d cut at %d of %d: %v", v, cut, len(b), err)
 			}
 		}
 	}
-	if parseProduce(nil, 9, nil) == nil || parseProduce(nil, 2, nil) == nil {
+	if ParseProduce(nil, 9, nil) == nil || ParseProduce(nil, 2, nil) == nil {
 		t.Error("unknown versions are taken")
 	}
 }
 
 func FuzzParseProduce(f *testing.F) {
-	for v := int16(minProduceVersion); v <= maxProduceVersion; v++ {
+	for v := int16(MinProduceVersion); v <= MaxProduceVersion; v++ {
 		f.Add(v, sampleResponse(v))
 	}
 	f.Fuzz(func(t *testing.T, v int16, b []byte) {
 		n := 0
-		_ = parseProduce(b, v, func(*producePartition) error { n++; return nil })
+		_ = ParseProduce(b, v, func(*ProduceResult) error { n++; return nil })
 		if n > len(b)/22 {
 			t.Fatalf("%d partitions from %d bytes", n, len(b))
 		}

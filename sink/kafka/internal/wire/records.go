@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"bytes"
@@ -12,59 +12,59 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// batchHeader describes a stored record batch.
-type batchHeader struct {
-	base       int64 // offset of the first record
-	lastDelta  int32 // offset of the last record, less base
-	producerID int64
-	epoch      int16
-	sequence   int32  // of the first record
-	raw        []byte // the whole batch; nil where the answer ended within it
+// BatchHeader describes a stored record batch.
+type BatchHeader struct {
+	Base       int64 // offset of the first record
+	LastDelta  int32 // offset of the last record, less base
+	ProducerID int64
+	Epoch      int16
+	Sequence   int32  // of the first record
+	Raw        []byte // the whole batch; nil where the answer ended within it
 }
 
-// last returns the offset of the last record.
-func (b *batchHeader) last() int64 { return b.base + int64(b.lastDelta) }
+// Last returns the offset of the last record.
+func (b *BatchHeader) Last() int64 { return b.Base + int64(b.LastDelta) }
 
-// maxTimestamp returns the highest timestamp of a complete batch, in milliseconds.
-func (b *batchHeader) maxTimestamp() int64 {
-	return int64(binary.BigEndian.Uint64(b.raw[batchMaxTimestampAt:]))
+// MaxTimestamp returns the highest timestamp of a complete batch, in milliseconds.
+func (b *BatchHeader) MaxTimestamp() int64 {
+	return int64(binary.BigEndian.Uint64(b.Raw[batchMaxTimestampAt:]))
 }
 
 // parseBatches decodes batch headers. The last batch may be incomplete.
-func parseBatches(b []byte) ([]batchHeader, error) {
+func parseBatches(b []byte) ([]BatchHeader, error) {
 	be := binary.BigEndian
-	var out []batchHeader
-	for len(b) >= batchHeaderLen {
+	var out []BatchHeader
+	for len(b) >= BatchHeaderLen {
 		if b[16] != 2 {
 			return nil, fmt.Errorf("kafka: unsupported record format %d at offset %d: messages from Kafka before 0.11 cannot be read", b[16], be.Uint64(b))
 		}
-		h := batchHeader{
-			base: int64(be.Uint64(b)), lastDelta: int32(be.Uint32(b[23:])), producerID: int64(be.Uint64(b[43:])),
-			epoch: int16(be.Uint16(b[51:])), sequence: int32(be.Uint32(b[53:])),
+		h := BatchHeader{
+			Base: int64(be.Uint64(b)), LastDelta: int32(be.Uint32(b[23:])), ProducerID: int64(be.Uint64(b[43:])),
+			Epoch: int16(be.Uint16(b[51:])), Sequence: int32(be.Uint32(b[53:])),
 		}
 		size := int64(int32(be.Uint32(b[batchLengthAt:]))) + batchLengthAt + 4
-		if size < batchHeaderLen || h.base < 0 || h.lastDelta < 0 {
+		if size < BatchHeaderLen || h.Base < 0 || h.LastDelta < 0 {
 			return nil, errors.New("kafka: invalid record batch header")
 		}
 		if size > int64(len(b)) {
 			return append(out, h), nil
 		}
-		h.raw = b[:size:size]
+		h.Raw = b[:size:size]
 		out = append(out, h)
 		b = b[size:]
 	}
 	return out, nil
 }
 
-// record is a decoded Kafka record. It aliases its batch.
-type record struct {
-	offsetDelta int64
-	key, value  []byte
+// Record is a decoded Kafka record. It aliases its batch.
+type Record struct {
+	OffsetDelta int64
+	Key, Value  []byte
 	headers     []byte // encoded
 }
 
-// eachRecord visits the records of a batch. Compaction may have removed any of them.
-func eachRecord(raw []byte, visit func(record) error) error {
+// EachRecord visits the records of a batch. Compaction may have removed any of them.
+func EachRecord(raw []byte, visit func(Record) error) error {
 	body, n, err := unpack(raw)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func eachRecord(raw []byte, visit func(record) error) error {
 		r := recordReader{b: batch.take(batch.varint())}
 		r.take(1)   // attributes
 		r.varlong() // timestamp delta
-		rec := record{offsetDelta: int64(r.varint()), key: r.bytes(), value: r.bytes()}
+		rec := Record{OffsetDelta: int64(r.varint()), Key: r.bytes(), Value: r.bytes()}
 		if batch.bad || r.bad {
 			return errShortResponse
 		}
@@ -86,8 +86,8 @@ func eachRecord(raw []byte, visit func(record) error) error {
 	return nil
 }
 
-// appendHeaders decodes the record's headers.
-func (rec record) appendHeaders(dst []sink.Header) ([]sink.Header, error) {
+// AppendHeaders decodes the record's headers.
+func (rec Record) AppendHeaders(dst []sink.Header) ([]sink.Header, error) {
 	r := recordReader{b: rec.headers}
 	for n := r.varint(); n > 0 && !r.bad; n-- {
 		dst = append(dst, sink.Header{Name: string(r.bytes()), Value: r.bytes()})
@@ -98,29 +98,29 @@ func (rec record) appendHeaders(dst []sink.Header) ([]sink.Header, error) {
 	return dst, nil
 }
 
-// lastRecord returns the last record that remains in a batch.
-func lastRecord(raw []byte) (last record, ok bool, err error) {
-	err = eachRecord(raw, func(r record) error {
+// LastRecord returns the last record that remains in a batch.
+func LastRecord(raw []byte) (last Record, ok bool, err error) {
+	err = EachRecord(raw, func(r Record) error {
 		last, ok = r, true
 		return nil
 	})
 	return last, ok, err
 }
 
-// attributes returns the attribute bits of a complete batch.
-func (b *batchHeader) attributes() uint16 { return binary.BigEndian.Uint16(b.raw[batchAttrAt:]) }
+// Attributes returns the attribute bits of a complete batch.
+func (b *BatchHeader) Attributes() uint16 { return binary.BigEndian.Uint16(b.Raw[BatchAttrAt:]) }
 
 // unpack returns the decompressed records of a batch and their count.
 func unpack(raw []byte) (body []byte, n int32, err error) {
 	be := binary.BigEndian
-	if len(raw) < batchHeaderLen {
+	if len(raw) < BatchHeaderLen {
 		return nil, 0, errShortResponse
 	}
-	attr := be.Uint16(raw[batchAttrAt:])
+	attr := be.Uint16(raw[BatchAttrAt:])
 	if n = int32(be.Uint32(raw[57:])); n <= 0 {
 		return nil, 0, nil
 	}
-	body = raw[batchHeaderLen:]
+	body = raw[BatchHeaderLen:]
 	codec := compress.Compression(attr & 7)
 	if codec == compress.None {
 		return body, n, nil

@@ -1,4 +1,4 @@
-package kafka
+package wire
 
 import (
 	"context"
@@ -17,15 +17,15 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
-// control sends requests that any broker answers, one at a time, over one
+// Client sends requests that any broker answers, one at a time, over one
 // connection that it keeps. Safe for concurrent use.
-type control struct {
-	d       *dialer
+type Client struct {
+	d       *Dialer
 	seeds   []string
 	timeout time.Duration // for one request, and for each attempt to connect
 
 	lock  chan struct{} // holds a token while free
-	conn  *conn
+	conn  *Conn
 	addrs []string // what the last metadata listed
 	next  int
 
@@ -33,12 +33,12 @@ type control struct {
 	stop context.CancelFunc
 }
 
-// errClosed is the error of requests after Close.
-var errClosed = errors.New("kafka: the sink is closed")
+// ErrClosed is the error of requests after Close.
+var ErrClosed = errors.New("kafka: the sink is closed")
 
-// newControl returns a client that connects on first use.
-func newControl(d *dialer, seeds []string, timeout time.Duration) *control {
-	cl := &control{d: d, seeds: slices.Clone(seeds), timeout: timeout, lock: make(chan struct{}, 1)}
+// NewClient returns a client that connects on first use.
+func NewClient(d *Dialer, seeds []string, timeout time.Duration) *Client {
+	cl := &Client{d: d, seeds: slices.Clone(seeds), timeout: timeout, lock: make(chan struct{}, 1)}
 	rand.Shuffle(len(cl.seeds), func(i, j int) { cl.seeds[i], cl.seeds[j] = cl.seeds[j], cl.seeds[i] })
 	cl.lock <- struct{}{}
 	cl.end, cl.stop = context.WithCancel(context.Background())
@@ -46,7 +46,7 @@ func newControl(d *dialer, seeds []string, timeout time.Duration) *control {
 }
 
 // do asks the connected broker, or the next of those known. It does not repeat.
-func (cl *control) do(ctx context.Context, msg protocol.Message) (protocol.Message, error) {
+func (cl *Client) do(ctx context.Context, msg protocol.Message) (protocol.Message, error) {
 	select {
 	case <-cl.lock:
 	case <-ctx.Done():
@@ -54,15 +54,15 @@ func (cl *control) do(ctx context.Context, msg protocol.Message) (protocol.Messa
 	}
 	defer func() { cl.lock <- struct{}{} }()
 	if cl.end.Err() != nil {
-		return nil, errClosed
+		return nil, ErrClosed
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer cl.afterClose(func() { cancel(errClosed) })()
+	defer cl.AfterClose(func() { cancel(ErrClosed) })()
 
 	reused := cl.conn != nil
 	for {
-		if cl.conn == nil || cl.conn.expired() {
+		if cl.conn == nil || cl.conn.Expired() {
 			cl.hangUp()
 			c, err := cl.connect(ctx)
 			if err != nil {
@@ -77,11 +77,11 @@ func (cl *control) do(ctx context.Context, msg protocol.Message) (protocol.Messa
 			}
 			return res, nil
 		}
-		addr := cl.conn.addr
+		addr := cl.conn.Addr
 		cl.hangUp()
 		// The broker closes connections that were idle: then, and only then, once more.
 		if !reused || ctx.Err() != nil {
-			if errors.Is(err, io.EOF) && cl.d.mech == nil {
+			if errors.Is(err, io.EOF) && cl.d.Mechanism == nil {
 				err = fmt.Errorf("connection closed (%w); fix: set kafka.sasl if the listener expects SASL", err)
 			}
 			return nil, errcode.KafkaUnreachable.Wrap(fmt.Errorf("kafka: broker %s: %w", addr, err))
@@ -90,8 +90,8 @@ func (cl *control) do(ctx context.Context, msg protocol.Message) (protocol.Messa
 	}
 }
 
-// supports returns an error unless the connected broker has an API version.
-func (cl *control) supports(ctx context.Context, key protocol.ApiKey, version int16) error {
+// Supports returns an error unless the connected broker has an API version.
+func (cl *Client) Supports(ctx context.Context, key protocol.ApiKey, version int16) error {
 	select {
 	case <-cl.lock:
 	case <-ctx.Done():
@@ -101,18 +101,18 @@ func (cl *control) supports(ctx context.Context, key protocol.ApiKey, version in
 	if cl.conn == nil {
 		return errors.New("kafka: the connection was closed")
 	}
-	_, err := cl.conn.version(key, version, version)
+	_, err := cl.conn.Version(key, version, version)
 	return err
 }
 
-func (cl *control) roundTrip(ctx context.Context, msg protocol.Message) (protocol.Message, error) {
+func (cl *Client) roundTrip(ctx context.Context, msg protocol.Message) (protocol.Message, error) {
 	ctx, cancel := context.WithTimeout(ctx, cl.timeout)
 	defer cancel()
-	return cl.conn.roundTrip(ctx, msg)
+	return cl.conn.RoundTrip(ctx, msg)
 }
 
 // connect tries every address once.
-func (cl *control) connect(ctx context.Context) (*conn, error) {
+func (cl *Client) connect(ctx context.Context) (*Conn, error) {
 	all := slices.Clone(cl.addrs)
 	for _, addr := range cl.seeds {
 		if !slices.Contains(all, addr) {
@@ -137,51 +137,51 @@ func (cl *control) connect(ctx context.Context) (*conn, error) {
 	return nil, errors.Join(errs...)
 }
 
-func (cl *control) dial(ctx context.Context, addr string) (*conn, error) {
+func (cl *Client) dial(ctx context.Context, addr string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, cl.timeout)
 	defer cancel()
-	return cl.d.dial(ctx, addr)
+	return cl.d.Dial(ctx, addr)
 }
 
-func (cl *control) learn(m *metadata.Response) {
+func (cl *Client) learn(m *metadata.Response) {
 	cl.addrs = cl.addrs[:0]
 	for _, b := range m.Brokers {
-		cl.addrs = append(cl.addrs, brokerAddr(b))
+		cl.addrs = append(cl.addrs, BrokerAddr(b))
 	}
 }
 
-func (cl *control) hangUp() {
+func (cl *Client) hangUp() {
 	if cl.conn != nil {
 		cl.conn.Close()
 		cl.conn = nil
 	}
 }
 
-// disconnect waits for the current request and closes the connection. The next
+// Disconnect waits for the current request and closes the connection. The next
 // request opens another.
-func (cl *control) disconnect() {
+func (cl *Client) Disconnect() {
 	<-cl.lock
 	cl.hangUp()
 	cl.lock <- struct{}{}
 }
 
-// close cancels the current request and closes the connection for good.
-func (cl *control) close() {
+// Close cancels the current request and closes the connection for good.
+func (cl *Client) Close() {
 	cl.stop()
-	cl.disconnect()
+	cl.Disconnect()
 }
 
-// afterClose calls f in its own goroutine once the client is closed, as
+// AfterClose calls f in its own goroutine once the client is closed, as
 // context.AfterFunc does.
-func (cl *control) afterClose(f func()) (stop func() bool) { return context.AfterFunc(cl.end, f) }
+func (cl *Client) AfterClose(f func()) (stop func() bool) { return context.AfterFunc(cl.end, f) }
 
-// brokerAddr returns a broker's host:port.
-func brokerAddr(b metadata.ResponseBroker) string {
+// BrokerAddr returns a broker's host:port.
+func BrokerAddr(b metadata.ResponseBroker) string {
 	return net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 }
 
-// ask is do with the answer's type.
-func ask[R protocol.Message](ctx context.Context, cl *control, msg protocol.Message) (R, error) {
+// Ask is do with the answer's type.
+func Ask[R protocol.Message](ctx context.Context, cl *Client, msg protocol.Message) (R, error) {
 	res, err := cl.do(ctx, msg)
 	if err != nil {
 		var zero R
