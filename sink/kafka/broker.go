@@ -115,7 +115,7 @@ func (b *broker) run() {
 		}
 		var version int16
 		if err == nil {
-			version, err = c.Version(wire.ProduceKey, b.ses.s.minProduceVersion(), wire.MaxProduceVersion)
+			version, err = c.Version(wire.ProduceKey, b.ses.s.o.minProduceVersion(), wire.MaxProduceVersion)
 			if err != nil {
 				c.Close()
 			}
@@ -124,7 +124,7 @@ func (b *broker) run() {
 		if err != nil {
 			delay := tries.next()
 			b.ses.retries.Add(1)
-			b.ses.s.logRetry("connect to leader", tries.n, err)
+			b.ses.s.retrier.warn("connect to leader", tries.n, err)
 			if retry.Sleep(b.ses.ctx, delay) != nil {
 				return
 			}
@@ -255,7 +255,7 @@ func (p *pipe) sendNext(enc *encoder) bool {
 		ses.fail(err)
 		return false
 	}
-	p.conn.SetWriteDeadline(r.at.Add(ses.s.clientTimeout())) //nolint:errcheck // Write reports it
+	p.conn.SetWriteDeadline(r.at.Add(ses.s.o.clientTimeout())) //nolint:errcheck // Write reports it
 	killpoint.Hit("kafka.send")
 	if _, err := p.conn.Write(buf); err != nil {
 		ses.mu.Lock()
@@ -306,7 +306,7 @@ func (p *pipe) take() *request {
 func (p *pipe) setReadDeadline() {
 	var t time.Time
 	if len(p.sent) > 0 {
-		t = time.Now().Add(p.b.ses.s.clientTimeout())
+		t = time.Now().Add(p.b.ses.s.o.clientTimeout())
 	}
 	p.conn.SetReadDeadline(t) //nolint:errcheck // a broken connection shows in read
 }
@@ -477,7 +477,7 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 		err := ses.answerError(bt, a)
 		ses.putBack(bt, err)
 		l.pause(l.attempts.nextQuick(a.Code == wire.CodeNotEnoughReplicas || a.Code == wire.CodeConcurrentTxns))
-		ses.s.logRetry("produce", l.attempts.n, err)
+		ses.s.retrier.warn("produce", l.attempts.n, err)
 		if wire.MovesLeader(a.Code) {
 			ses.lookUp(l.t.name)
 		}
@@ -496,14 +496,14 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 		err = errcode.KafkaReplicasUnavailable.Errorf("%w: fewer in-sync replicas than min.insync.replicas; fix: start the missing brokers", err)
 	case wire.CodeInvalidRecord, wire.CodeCorruptMessage:
 		if slices.ContainsFunc(bt.entries, func(e wire.Entry) bool { return e.Message.Key == nil }) {
-			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key; fix: %s", err, ses.s.alterCommand(bt.l.t.name, configCleanup+"=delete"))
+			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key; fix: %s", err, ses.s.commands.alter(bt.l.t.name, configCleanup+"=delete"))
 		}
 	case wire.CodeOutOfOrder, wire.CodeUnknownProducer:
 		if bt.l.seq != nil && !bt.l.draining {
 			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s", err, lostRemedy)
 		}
 	}
-	return ses.s.explainPartitionError(bt.l.t.name, err)
+	return ses.s.topicAdmin.explainPartitionError(bt.l.t.name, err)
 }
 
 // putBack puts a batch that was not acknowledged back to its lane. Its bytes
@@ -550,7 +550,7 @@ func (ses *session) tooLarge(bt *batch) error {
 func (ses *session) recordTooLarge(bt *batch, size int) error {
 	l, m := bt.l, bt.entries[0].Message
 	limit := "max.message.bytes is unknown without the DescribeConfigs permission"
-	remedy := "run `" + ses.s.alterCommand(l.t.name, fmt.Sprintf("%s=%d", configMaxMessage, roundUp(size))) + "` and raise the consumers' fetch limits, or enable compression"
+	remedy := "run `" + ses.s.commands.alter(l.t.name, fmt.Sprintf("%s=%d", configMaxMessage, roundUp(size))) + "` and raise the consumers' fetch limits, or enable compression"
 	switch was := l.t.limit; {
 	case size > maxBatchBytes:
 		limit = fmt.Sprintf("a request is limited to %d", maxBatchBytes)
@@ -601,7 +601,7 @@ func (p *pipe) giveBack() {
 			if delay := l.attempts.next(); l.attempts.n > 1 {
 				l.pause(delay)
 			}
-			ses.s.logRetry("produce", l.attempts.n, err)
+			ses.s.retrier.warn("produce", l.attempts.n, err)
 			ses.lookUp(l.t.name)
 			l.poke()
 		}

@@ -36,13 +36,7 @@ const (
 
 // Check inspects the brokers, the ACLs and the topics in use. It changes nothing.
 func (s *Sink) Check(ctx context.Context) []sink.Finding {
-	s.mu.Lock()
-	var topics []string
-	for name := range s.topics {
-		topics = append(topics, name)
-	}
-	s.mu.Unlock()
-	return s.CheckTopics(ctx, topics...)
+	return s.CheckTopics(ctx, s.topics.names()...)
 }
 
 // CheckTopics is Check for the given topics, which need not exist yet. It may run
@@ -59,7 +53,7 @@ func (s *Sink) CheckTopics(ctx context.Context, topics ...string) []sink.Finding
 	if c.s.commits != nil {
 		c.transactions()
 		c.affectedVersion()
-		topics = append(topics, c.s.cursorTopic())
+		topics = append(topics, c.s.o.cursorTopic())
 	}
 	var ask []string
 	for _, name := range topics {
@@ -121,7 +115,7 @@ func (c *checker) brokers() (any bool) {
 	for _, addr := range c.s.o.Brokers {
 		conn, err := c.s.dial.Dial(c.ctx, addr)
 		if err == nil {
-			_, err = conn.Version(wire.ProduceKey, c.s.minProduceVersion(), wire.MaxProduceVersion)
+			_, err = conn.Version(wire.ProduceKey, c.s.o.minProduceVersion(), wire.MaxProduceVersion)
 			if err == nil && c.s.ready != nil {
 				_, err = conn.Version(wire.FetchKey, wire.FetchVersion, wire.FetchVersion)
 			}
@@ -170,7 +164,7 @@ func (c *checker) producerID() {
 	switch {
 	case errors.As(err, &code) && code.Code == wire.CodeClusterNotAuth:
 		c.fail(errcode.KafkaAccessDenied, c.cluster(), "failed to get a producer ID: "+err.Error(),
-			c.s.command("kafka-acls.sh", "--add --allow-principal User:NAME --operation Write --topic TOPIC (or --operation IdempotentWrite --cluster)"))
+			c.s.commands.line("kafka-acls.sh", "--add --allow-principal User:NAME --operation Write --topic TOPIC (or --operation IdempotentWrite --cluster)"))
 	case err != nil:
 		c.fail(errcode.KafkaUnreachable, c.cluster(), "failed to get a producer ID: "+err.Error(), "")
 	}
@@ -184,18 +178,18 @@ func (c *checker) topic(res *metadata.Response, t *metadata.ResponseTopic) {
 		c.missing(res, t.Name)
 		return
 	case wire.CodeTopicNotAuthorized:
-		c.fail(errcode.KafkaAccessDenied, where, "no DESCRIBE permission", c.s.grantCommand(t.Name, "Write"))
+		c.fail(errcode.KafkaAccessDenied, where, "no DESCRIBE permission", c.s.commands.grant(t.Name, "Write"))
 		return
 	default:
 		c.add(sink.SeverityError, where, (&Error{Code: t.ErrorCode}).Error(), "")
 		return
 	}
 	if ops := t.TopicAuthorizedOperations; ops != operationsUnknown && ops != 0 && ops&(1<<operationWrite) == 0 {
-		c.fail(errcode.KafkaAccessDenied, where, "no WRITE permission", c.s.grantCommand(t.Name, "Write"))
+		c.fail(errcode.KafkaAccessDenied, where, "no WRITE permission", c.s.commands.grant(t.Name, "Write"))
 	}
 	if ops := t.TopicAuthorizedOperations; c.s.sequences != nil && ops != operationsUnknown && ops != 0 && ops&(1<<operationRead) == 0 {
 		c.add(sink.SeverityWarning, where, "no READ permission: crash recovery assumes that this sink is the only writer, and can lose changes or stop if it is not",
-			c.s.grantCommand(t.Name, "Read"))
+			c.s.commands.grant(t.Name, "Read"))
 	}
 	replicas, leaderless, behind := 0, 0, 0
 	for _, p := range t.Partitions {
@@ -217,7 +211,7 @@ func (c *checker) topic(res *metadata.Response, t *metadata.ResponseTopic) {
 	var more string // replicas that are to be had
 	if replicas == 1 {
 		more = c.replicate(res, t) + "\n"
-		c.add(sink.SeverityWarning, where, "the replication factor is 1: one disk failure loses confirmed messages", more+c.s.alterCommand(t.Name, configMinISR+"=2"))
+		c.add(sink.SeverityWarning, where, "the replication factor is 1: one disk failure loses confirmed messages", more+c.s.commands.alter(t.Name, configMinISR+"=2"))
 	}
 	c.settings(t.Name, replicas, more)
 }
@@ -254,7 +248,7 @@ func (c *checker) replicate(res *metadata.Response, t *metadata.ResponseTopic) s
 		return fmt.Sprintf("the cluster has %d of the %d brokers required: add the others, then run check again for the command", len(brokers), safeReplicas)
 	}
 	text, _ := json.Marshal(plan) // of these types it cannot fail
-	return "echo '" + string(text) + "' > replicas.json\n" + c.s.command("kafka-reassign-partitions.sh", "--execute --reassignment-json-file replicas.json")
+	return "echo '" + string(text) + "' > replicas.json\n" + c.s.commands.line("kafka-reassign-partitions.sh", "--execute --reassignment-json-file replicas.json")
 }
 
 func (c *checker) missing(res *metadata.Response, name string) {
@@ -265,7 +259,7 @@ func (c *checker) missing(res *metadata.Response, name string) {
 		return
 	}
 	var r *createtopics.ResponseTopic
-	ans, err := c.s.askController(c.ctx, res, c.s.createRequest(name, 0, true))
+	ans, err := c.s.topicAdmin.askController(c.ctx, res, c.s.topicAdmin.createRequest(name, 0, true))
 	if err == nil && len(ans.Topics) == 1 {
 		r = &ans.Topics[0]
 	}
@@ -277,20 +271,20 @@ func (c *checker) missing(res *metadata.Response, name string) {
 	case r != nil && r.ErrorCode == wire.CodeInvalidTopic: // by hand it cannot be made either
 		c.fail(errcode.KafkaTopicName, where, (&Error{Code: r.ErrorCode, Message: r.ErrorMessage}).Error(), collisionRemedy)
 	case r != nil && r.ErrorCode != wire.CodeNoError && r.ErrorCode != wire.CodeTopicExists:
-		c.add(sink.SeverityError, where, c.s.createError(name, r).Error(), c.create(res, name))
+		c.add(sink.SeverityError, where, c.s.topicAdmin.createError(name, r).Error(), c.create(res, name))
 	}
 }
 
 // create returns the command that makes a topic by hand, as safe as the brokers allow.
 func (c *checker) create(res *metadata.Response, name string) string {
 	args := "--create --topic " + name + " --partitions N"
-	if c.s.isCursorTopic(name) {
+	if c.s.o.isCursorTopic(name) {
 		args = "--create --topic " + name + " --partitions 1 --config " + configCleanup + "=compact"
 	}
 	if len(res.Brokers) < safeReplicas {
-		return c.s.command("kafka-topics.sh", args+fmt.Sprintf(" --replication-factor %d", max(len(res.Brokers), 1)))
+		return c.s.commands.line("kafka-topics.sh", args+fmt.Sprintf(" --replication-factor %d", max(len(res.Brokers), 1)))
 	}
-	return c.s.command("kafka-topics.sh", args+fmt.Sprintf(" --replication-factor %d --config %s=2", safeReplicas, configMinISR))
+	return c.s.commands.line("kafka-topics.sh", args+fmt.Sprintf(" --replication-factor %d --config %s=2", safeReplicas, configMinISR))
 }
 
 // plannedTopic warns of what a topic that is to be created would be: as configured, or by the brokers' defaults where that says nothing.
@@ -315,7 +309,7 @@ func (c *checker) plannedTopic(res *metadata.Response, where string, r *createto
 	switch {
 	case replicas < 1:
 		c.add(sink.SeverityInfo, where, "the topic will get the brokers' default replication factor, which is not visible without the DescribeConfigs permission",
-			c.s.grantCommand(r.Name, "DescribeConfigs"))
+			c.s.commands.grant(r.Name, "DescribeConfigs"))
 	case replicas == 1:
 		c.add(sink.SeverityWarning, where, "the topic will be created with replication factor 1, from "+origin+": one disk failure loses confirmed messages", remedy)
 	case replicas > 1 && minISR == 1:
@@ -330,22 +324,22 @@ func (c *checker) plannedTopic(res *metadata.Response, where string, r *createto
 // settings looks at a topic's settings. more is how to have more replicas, where there is but one.
 func (c *checker) settings(name string, replicas int, more string) {
 	where := "topic " + name
-	conf, err := c.s.describeTopic(c.ctx, name)
+	conf, err := c.s.topicAdmin.describe(c.ctx, name)
 	if c.s.commits != nil {
 		n, _ := strconv.ParseInt(conf[configMinISR], 10, 64) // 0: not known
-		c.underReplicated(where, replicas, n, more+c.s.alterCommand(name, configMinISR+"=2"))
+		c.underReplicated(where, replicas, n, more+c.s.commands.alter(name, configMinISR+"=2"))
 		c.cursorPolicy(name, conf)
 	}
 	if err != nil {
 		c.add(sink.SeverityInfo, where, "the topic's settings cannot be read ("+err.Error()+"): the size limit is unknown until the broker rejects a message",
-			c.s.grantCommand(name, "DescribeConfigs"))
+			c.s.commands.grant(name, "DescribeConfigs"))
 		return
 	}
 	number := func(key string) (int64, bool) {
 		n, err := strconv.ParseInt(conf[key], 10, 64)
 		return n, err == nil
 	}
-	alter := func(setting string) string { return c.s.alterCommand(name, setting) }
+	alter := func(setting string) string { return c.s.commands.alter(name, setting) }
 	switch n, ok := number(configMinISR); {
 	case !ok:
 	case int(n) > max(replicas, 1):
@@ -365,7 +359,7 @@ func (c *checker) settings(name string, replicas int, more string) {
 	if n, ok := number(configRetentionBytes); ok && deletes && n >= 0 {
 		c.add(sink.SeverityInfo, where, fmt.Sprintf("a partition keeps its last %d bytes only (retention.bytes)", n), "")
 	}
-	if strings.Contains(conf[configCleanup], "compact") && !c.s.isCursorTopic(name) {
+	if strings.Contains(conf[configCleanup], "compact") && !c.s.o.isCursorTopic(name) {
 		c.add(sink.SeverityInfo, where, "the topic is compacted: the broker rejects messages without a key", "")
 	}
 	if n, ok := number(configMaxMessage); ok && n < DefaultBatchBytes {

@@ -20,35 +20,7 @@ func compacts(configs map[string]string) bool {
 // with cleanup.policy=delete, and warns if it exists and is compacted. Call it
 // before Partitions, from any goroutine.
 func (s *Sink) KeepAllMessages(topic string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.keepAll[topic] {
-		return
-	}
-	s.keepAll[topic] = true
-	if t := s.topics[topic]; t != nil {
-		s.warnIfCompacted(t)
-	}
-}
-
-// warnIfCompacted is called with s.mu held.
-func (s *Sink) warnIfCompacted(t *topic) {
-	if t.compacted && s.keepAll[t.name] {
-		s.o.Logger.Warn("kafka: compacted topic receives messages without a unique key", "topic", t.name, "code", errcode.KafkaCompactedTopic,
-			"hint", "Kafka will reject or discard some of them; run "+s.alterCommand(t.name, configCleanup+"=delete"))
-	}
-}
-
-// topicConfigs returns the settings to create a topic with.
-func (s *Sink) topicConfigs(name string) map[string]string {
-	configs := map[string]string{}
-	maps.Copy(configs, s.o.Topics.Configs)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.keepAll[name] {
-		configs[configCleanup] = "delete" // also overrides the broker's default
-	}
-	return configs
+	s.topics.keepAllMessages(topic)
 }
 
 // CheckCompaction reports conflicts between compaction and topics that must
@@ -57,7 +29,7 @@ func (s *Sink) topicConfigs(name string) map[string]string {
 func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) []sink.Finding {
 	c := &checker{s: s, ctx: ctx}
 	for _, name := range slices.Sorted(maps.Keys(contents)) {
-		configs, err := s.describeTopic(ctx, name, configCleanup)
+		configs, err := s.topicAdmin.describe(ctx, name, configCleanup)
 		var code *Error
 		switch {
 		case err != nil && !errors.As(err, &code):
@@ -65,7 +37,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 		case compacts(configs):
 			c.add(sink.SeverityError, "topic "+name,
 				errcode.KafkaCompactedTopic.Prefix("the topic is compacted, so Kafka will reject or discard "+contents[name]),
-				s.alterCommand(name, configCleanup+"=delete"))
+				s.commands.alter(name, configCleanup+"=delete"))
 		case err != nil && s.o.Topics.Create && compacts(s.o.Topics.Configs):
 			c.add(sink.SeverityWarning, "topic "+name,
 				"a compacted topic would reject or discard "+contents[name]+", so binlogmq creates this one with cleanup.policy=delete, despite kafka.topics.configs",

@@ -49,12 +49,12 @@ func (co *coordinator) connect(ctx context.Context) error {
 		return nil
 	}
 	co.hangUp()
-	res, err := wire.Ask[*findcoordinator.Response](ctx, co.ctl, &findcoordinator.Request{Key: co.s.transactionalID(), KeyType: coordinatorKey})
+	res, err := wire.Ask[*findcoordinator.Response](ctx, co.ctl, &findcoordinator.Request{Key: co.s.o.transactionalID(), KeyType: coordinatorKey})
 	if err != nil {
 		return err
 	}
 	if res.ErrorCode != wire.CodeNoError {
-		return transactionError("finding the coordinator of", co.s.transactionalID(), res.ErrorCode)
+		return transactionError("finding the coordinator of", co.s.o.transactionalID(), res.ErrorCode)
 	}
 	co.c, err = co.s.dial.Dial(ctx, net.JoinHostPort(res.Host, strconv.Itoa(int(res.Port))))
 	return err
@@ -87,7 +87,7 @@ func (co *coordinator) responseError(what string, code int16) error {
 	case 14, 15, 16: // COORDINATOR_LOAD_IN_PROGRESS, _NOT_AVAILABLE, NOT_COORDINATOR
 		co.hangUp()
 	}
-	return transactionError(what, co.s.transactionalID(), code)
+	return transactionError(what, co.s.o.transactionalID(), code)
 }
 
 // transactionError says what a code means for a transactional id.
@@ -125,21 +125,21 @@ func repeatable(err error) (again, short bool) {
 // init takes the transactional id over: every other owner is fenced, its transaction aborted.
 func (co *coordinator) init(ctx context.Context) (producerID int64, epoch int16, err error) {
 	res, err := roundTrip[*initproducerid.Response](ctx, co, &initproducerid.Request{
-		TransactionalID: co.s.transactionalID(), TransactionTimeoutMs: int32(co.s.o.TransactionTimeout.Milliseconds()), ProducerID: -1, ProducerEpoch: -1,
+		TransactionalID: co.s.o.transactionalID(), TransactionTimeoutMs: int32(co.s.o.TransactionTimeout.Milliseconds()), ProducerID: -1, ProducerEpoch: -1,
 	})
 	if err != nil {
 		return 0, 0, err
 	}
 	switch res.ErrorCode {
 	case wire.CodeInvalidEpoch, wire.CodeFenced: // lost a race: retry, then let the cursor record decide the owner
-		return 0, 0, fmt.Errorf("kafka: taking over transactional id %s: %w", co.s.transactionalID(), &Error{Code: res.ErrorCode})
+		return 0, 0, fmt.Errorf("kafka: taking over transactional id %s: %w", co.s.o.transactionalID(), &Error{Code: res.ErrorCode})
 	}
 	return res.ProducerID, res.ProducerEpoch, co.responseError("taking over", res.ErrorCode)
 }
 
 // add adds the partitions of lanes to the transaction, or begins it.
 func (co *coordinator) add(ctx context.Context, producerID int64, epoch int16, lanes []*lane) error {
-	req := &addpartitionstotxn.Request{TransactionalID: co.s.transactionalID(), ProducerID: producerID, ProducerEpoch: epoch}
+	req := &addpartitionstotxn.Request{TransactionalID: co.s.o.transactionalID(), ProducerID: producerID, ProducerEpoch: epoch}
 	at := map[string]int{}
 	for _, l := range lanes {
 		i, ok := at[l.t.name]
@@ -166,7 +166,7 @@ func (co *coordinator) add(ctx context.Context, producerID int64, epoch int16, l
 			}
 			bad = co.responseError(fmt.Sprintf("adding topic %s partition %d to the transaction of", t.Name, p.PartitionIndex), p.ErrorCode)
 			if p.ErrorCode == wire.CodeTopicNotAuthorized {
-				bad = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", bad, co.s.grantCommand(t.Name, "Write"))
+				bad = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", bad, co.s.commands.grant(t.Name, "Write"))
 			}
 		}
 	}
@@ -180,7 +180,7 @@ func (co *coordinator) add(ctx context.Context, producerID int64, epoch int16, l
 // request.
 func (co *coordinator) end(ctx context.Context, producerID int64, epoch int16, commit bool) error {
 	res, err := roundTrip[*endtxn.Response](ctx, co, &endtxn.Request{
-		TransactionalID: co.s.transactionalID(), ProducerID: producerID, ProducerEpoch: epoch, Committed: commit,
+		TransactionalID: co.s.o.transactionalID(), ProducerID: producerID, ProducerEpoch: epoch, Committed: commit,
 	})
 	if err != nil {
 		return err

@@ -5,24 +5,29 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 var errUnstable = errors.New("a transaction on the cursor topic is still open")
 
-// cursorTopic names the single-partition topic that holds the cursor records.
-func (s *Sink) cursorTopic() string {
-	return "binlogmq." + s.o.Deployment + "." + s.o.Destination + "." + s.o.Sink + ".cursor"
+// cursorLog reads the cursor topic of transactional delivery.
+type cursorLog struct {
+	o          *Options
+	commands   commands
+	retrier    *retrier
+	logs       *logAccess
+	topicAdmin *topicAdmin
+	topics     *topicCache
 }
 
-func (s *Sink) isCursorTopic(name string) bool { return s.commits != nil && name == s.cursorTopic() }
-
-// prepareCursorTopic creates the cursor topic if needed and validates it.
-func (s *Sink) prepareCursorTopic(ctx context.Context) error {
-	name := s.cursorTopic()
-	t, err := s.topic(ctx, name)
+// prepare creates the cursor topic if needed and validates it.
+func (cl *cursorLog) prepare(ctx context.Context) error {
+	name := cl.o.cursorTopic()
+	t, err := cl.topics.get(ctx, name)
 	if err != nil {
 		return err
 	}
@@ -30,19 +35,19 @@ func (s *Sink) prepareCursorTopic(ctx context.Context) error {
 		return stopError(errcode.KafkaCursorTopicInvalid, wire.PartitionID{Topic: name, Partition: 0}, fmt.Errorf("the cursor topic has %d partitions instead of 1", t.partitions),
 			"if no sink has used the topic, delete it and let binlogmq create it")
 	}
-	conf, err := s.describeTopic(ctx, name, configCleanup)
+	conf, err := cl.topicAdmin.describe(ctx, name, configCleanup)
 	if policy, ok := conf[configCleanup]; err == nil && ok && !strings.Contains(policy, "compact") || strings.Contains(conf[configCleanup], "delete") {
 		return stopError(errcode.KafkaCursorTopicInvalid, wire.PartitionID{Topic: name, Partition: 0}, fmt.Errorf("the cursor topic has cleanup.policy=%s, so retention would delete the cursor", policy),
-			s.alterCommand(name, configCleanup+"=compact"))
+			cl.commands.alter(name, configCleanup+"=compact"))
 	}
 	return nil // without DescribeConfigs, the policy cannot be checked
 }
 
-// readCursor returns the last committed cursor record. If stable is set, an open
+// read returns the last committed cursor record. If stable is set, an open
 // transaction on the topic is an error.
-func (s *Sink) readCursor(ctx context.Context, stable bool) (rec cursorRecord, found bool, err error) {
-	name := s.cursorTopic()
-	by, missing, err := s.leaders(ctx, map[string]int32{name: 1})
+func (cl *cursorLog) read(ctx context.Context, stable bool) (rec cursorRecord, found bool, err error) {
+	name := cl.o.cursorTopic()
+	by, missing, err := cl.logs.leaders(ctx, map[string]int32{name: 1})
 	if err != nil {
 		return rec, false, err
 	}
@@ -50,8 +55,8 @@ func (s *Sink) readCursor(ctx context.Context, stable bool) (rec cursorRecord, f
 		return rec, false, topicError(name, &Error{Code: wire.CodeUnknownTopic})
 	}
 	for addr := range by {
-		err = s.atLeader(ctx, addr, func(c *wire.Conn) error {
-			l := s.openLog(ctx, c, wire.PartitionID{Topic: name, Partition: 0})
+		err = cl.logs.atLeader(ctx, addr, func(c *wire.Conn) error {
+			l := cl.logs.open(ctx, c, wire.PartitionID{Topic: name, Partition: 0})
 			end, lso, err := wire.StableOffset(ctx, c, wire.PartitionID{Topic: name, Partition: 0})
 			switch {
 			case err != nil:
@@ -64,10 +69,41 @@ func (s *Sink) readCursor(ctx context.Context, stable bool) (rec cursorRecord, f
 				rec, found, err = searchCursor(l, start, lso)
 			}
 			if errors.Is(err, wire.ErrNotReadable) {
-				return stopError(errcode.KafkaAccessDenied, wire.PartitionID{Topic: name, Partition: 0}, wire.ErrNotReadable, s.grantCommand(name, "Read", "Write"))
+				return stopError(errcode.KafkaAccessDenied, wire.PartitionID{Topic: name, Partition: 0}, wire.ErrNotReadable, cl.commands.grant(name, "Read", "Write"))
 			}
 			return err
 		})
 	}
 	return rec, found, err
+}
+
+// takeOver fences other producers of this sink, then reads the committed cursor.
+// It retries until ctx ends.
+func (cl *cursorLog) takeOver(ctx context.Context, co *coordinator) (t *takeover, err error) {
+	if err := cl.prepare(ctx); err != nil {
+		return nil, err
+	}
+	t = &takeover{}
+	err = cl.retrier.do(ctx, "initialize transactions", func() error {
+		for n := 0; ; n++ {
+			t.producerID, t.epoch, err = co.init(ctx)
+			// The predecessor's transaction is being ended, which takes a moment.
+			if _, short := repeatable(err); !short || n == 100 || retry.Sleep(ctx, 5*time.Millisecond) != nil {
+				return err
+			}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	// The predecessor's transaction has now been committed or aborted.
+	begin := time.Now()
+	err = cl.retrier.do(ctx, "read the cursor topic", func() error {
+		t.cursor, t.found, err = cl.read(ctx, true)
+		if errors.Is(err, errUnstable) && time.Since(begin) >= cl.o.disagreeAfter {
+			return hangingError(cl.commands, cl.o.cursorTopic(), 0, err)
+		}
+		return err
+	})
+	return t, err
 }

@@ -3,7 +3,6 @@ package kafka
 import (
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/segmentio/kafka-go/protocol"
 
@@ -100,17 +99,4 @@ func refusal(id wire.PartitionID, v verdict) error {
 	}
 	return stopError(errcode.KafkaRecoveryAmbiguous, id, fmt.Errorf("%w: %s", ErrUnknowable, v.why),
 		"grant READ on the topic if it is missing; otherwise "+resetRemedy)
-}
-
-// command returns a Kafka command line for a remedy.
-func (s *Sink) command(tool, args string) string {
-	return tool + " --bootstrap-server " + s.o.Brokers[0] + " " + args
-}
-
-func (s *Sink) alterCommand(topic, settings string) string {
-	return s.command("kafka-configs.sh", "--alter --entity-type topics --entity-name "+topic+" --add-config "+settings)
-}
-
-func (s *Sink) grantCommand(topic string, operations ...string) string {
-	return s.command("kafka-acls.sh", "--add --allow-principal User:NAME --operation "+strings.Join(operations, " --operation ")+" --topic "+topic)
 }

@@ -371,9 +371,9 @@ func TestTopics(t *testing.T) {
 		if n != 5 || err != nil {
 			t.Fatalf("Partitions = %d, %v", n, err)
 		}
-		conf, err := s.describeTopic(ctx, "created")
-		if err != nil || conf["retention.ms"] != "1234567" || s.topics["created"].batchBytes != 4321 {
-			t.Errorf("settings %v, %v; %+v", conf, err, s.topics["created"])
+		conf, err := s.topicAdmin.describe(ctx, "created")
+		if err != nil || conf["retention.ms"] != "1234567" || s.topics.known["created"].batchBytes != 4321 {
+			t.Errorf("settings %v, %v; %+v", conf, err, s.topics.known["created"])
 		}
 	})
 	t.Run("created by the broker's defaults", func(t *testing.T) {

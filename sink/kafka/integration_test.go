@@ -85,7 +85,7 @@ func TestLargeMessages(t *testing.T) {
 	if _, err := s.Partitions(ctx, topic); err != nil {
 		t.Fatal(err)
 	}
-	if l := s.topics[topic].limit; l != 1048588 {
+	if l := s.topics.known[topic].limit; l != 1048588 {
 		t.Errorf("limit %d", l)
 	}
 	var f fates
@@ -357,13 +357,13 @@ func TestMarkerTwice(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	txns, err := kadm.NewClient(c).DescribeTransactions(ctx, s.transactionalID())
+	txns, err := kadm.NewClient(c).DescribeTransactions(ctx, s.o.transactionalID())
 	if err != nil {
 		t.Fatal(err)
 	}
-	txn := txns[s.transactionalID()]
+	txn := txns[s.o.transactionalID()]
 	topic := kmsg.NewWriteTxnMarkersRequestMarkerTopic()
-	topic.Topic, topic.Partitions = s.cursorTopic(), []int32{0}
+	topic.Topic, topic.Partitions = s.o.cursorTopic(), []int32{0}
 	marker := kmsg.NewWriteTxnMarkersRequestMarker()
 	marker.ProducerID, marker.ProducerEpoch, marker.Committed, marker.Topics = txn.ProducerID, txn.ProducerEpoch, true, []kmsg.WriteTxnMarkersRequestMarkerTopic{topic}
 	req := kmsg.NewPtrWriteTxnMarkersRequest()
@@ -480,7 +480,7 @@ func TestSecurity(t *testing.T) {
 	})
 	t.Run("a long read logs in again", func(t *testing.T) {
 		s := newSink(t, Options{Brokers: []string{k.SASL}, SASL: &SASL{"plain", k.User, k.Password}})
-		err := s.atLeader(ctx, k.SASL, func(c *wire.Conn) error {
+		err := s.logs.atLeader(ctx, k.SASL, func(c *wire.Conn) error {
 			c.Expires = time.Unix(1, 0)
 			err := c.EndOffsets(ctx, wire.LatestOffset, []wire.PartitionID{{Topic: topic, Partition: 0}}, func(int, int64, int16) {})
 			if c.Expires.Unix() <= 1 {
@@ -540,7 +540,7 @@ func TestRealCheck(t *testing.T) {
 	tx := newSink(t, Options{Brokers: k.Bootstrap, Delivery: Transactional, Deployment: "test", Destination: "shop", Sink: "out", Topics: Topics{Create: true}})
 	all := tx.CheckTopics(ctxFor(t, patience), topic)
 	found = fmt.Sprintf("%+v", all)
-	for _, part := range []string{"on brokers of Kafka 4.3 or 4.4", "replication factor 1, from the brokers' default", tx.cursorTopic(), "add the others"} {
+	for _, part := range []string{"on brokers of Kafka 4.3 or 4.4", "replication factor 1, from the brokers' default", tx.o.cursorTopic(), "add the others"} {
 		if !strings.Contains(found, part) {
 			t.Errorf("transactional: %q is not in %s", part, found)
 		}

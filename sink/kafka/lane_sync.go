@@ -184,7 +184,7 @@ func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 			err = &Error{Code: codes[i]}
 		}
 		if err == nil {
-			err = l.search(ses.s.openLog(ctx, c, ids[i]), ends[i])
+			err = l.search(ses.s.logs.open(ctx, c, ids[i]), ends[i])
 		}
 		var stop *DeliveryError
 		var code *Error
@@ -357,11 +357,11 @@ func (l *lane) retrySearch(ctx context.Context, err error) {
 	case !l.pending(): // the search got far enough to complete every message
 		l.trouble(nil)
 	case ctx.Err() == nil && l.ses.err == nil:
-		err = l.ses.s.explainPartitionError(l.t.name, topicError(l.t.name, fmt.Errorf("synchronize partition %d: %w", l.partition, err)))
+		err = l.ses.s.topicAdmin.explainPartitionError(l.t.name, topicError(l.t.name, fmt.Errorf("synchronize partition %d: %w", l.partition, err)))
 		l.trouble(err)
 		l.ses.retries.Add(1)
 		l.pause(l.attempts.next())
-		l.ses.s.logRetry("synchronize partition", l.attempts.n, err)
+		l.ses.s.retrier.warn("synchronize partition", l.attempts.n, err)
 		l.ses.lookUp(l.t.name)
 	}
 	l.poke()

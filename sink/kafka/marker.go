@@ -23,7 +23,13 @@ var _ sink.Marker = (*Sink)(nil)
 // markerClient follows the marker topic. It keeps its connection and offset, so
 // a poll costs one ListOffsets request.
 type markerClient struct {
-	s    *Sink
+	o          *Options
+	dial       *wire.Dialer
+	admin      *wire.Client
+	commands   commands
+	logs       *logAccess
+	topicAdmin *topicAdmin
+
 	busy chan struct{} // a cancelable lock for the fields below
 
 	conn  *wire.Conn // to the leader, or nil
@@ -33,7 +39,16 @@ type markerClient struct {
 
 // ReadMarker implements sink.Marker. It needs READ on the topic _binlogmq_markers.
 func (s *Sink) ReadMarker(ctx context.Context) (value string, err error) {
-	m := &s.marker
+	return s.marker.get(ctx)
+}
+
+// WriteMarker implements sink.Marker. It needs WRITE on the topic
+// _binlogmq_markers, and creates that topic regardless of Topics.Create.
+func (s *Sink) WriteMarker(ctx context.Context, value string) error {
+	return s.marker.set(ctx, value)
+}
+
+func (m *markerClient) get(ctx context.Context) (value string, err error) {
 	err = m.withLeader(ctx, func(ctx context.Context) error {
 		err := m.read(ctx)
 		value = m.value
@@ -43,38 +58,36 @@ func (s *Sink) ReadMarker(ctx context.Context) (value string, err error) {
 	case errors.Is(err, ErrNoTopic):
 		return "", nil
 	case err != nil:
-		return "", s.markerError(err)
+		return "", m.explain(err)
 	}
 	return value, nil
 }
 
-// WriteMarker implements sink.Marker. It needs WRITE on the topic
-// _binlogmq_markers, and creates that topic regardless of Topics.Create.
-func (s *Sink) WriteMarker(ctx context.Context, value string) error {
-	write := func(ctx context.Context) error { return s.marker.write(ctx, value) }
-	err := s.marker.withLeader(ctx, write)
+func (m *markerClient) set(ctx context.Context, value string) error {
+	write := func(ctx context.Context) error { return m.write(ctx, value) }
+	err := m.withLeader(ctx, write)
 	if !errors.Is(err, ErrNoTopic) {
-		return s.markerError(err)
+		return m.explain(err)
 	}
-	cluster, err := askMetadata(ctx, s.admin, []string{})
+	cluster, err := askMetadata(ctx, m.admin, []string{})
 	if err == nil {
-		err = s.createTopic(ctx, cluster, markerTopic, 0)
+		err = m.topicAdmin.create(ctx, cluster, markerTopic, 0)
 	}
 	if err != nil {
-		return s.markerError(err)
+		return m.explain(err)
 	}
 	var tries attempts
 	for {
-		err := s.marker.withLeader(ctx, write)
+		err := m.withLeader(ctx, write)
 		starting := errors.Is(err, ErrNoTopic) || errors.Is(err, errNoLeader) || wire.HasCode(err, wire.CodeUnknownTopic, wire.CodeNotLeader, wire.CodeLeaderNotAvailable)
 		if !starting || tries.n == markerCreateAttempts || tries.wait(ctx) != nil {
-			return s.markerError(err)
+			return m.explain(err)
 		}
 	}
 }
 
-// markerError adds sink.ErrMarkerUnavailable to errors that a retry cannot fix.
-func (s *Sink) markerError(err error) error {
+// explain adds sink.ErrMarkerUnavailable to errors that a retry cannot fix.
+func (m *markerClient) explain(err error) error {
 	var auth *AuthError
 	var code *Error
 	var unsupported *DeliveryError
@@ -82,12 +95,12 @@ func (s *Sink) markerError(err error) error {
 	case err == nil || errors.As(err, &auth):
 		return err
 	case errors.Is(err, wire.ErrNotReadable) || wire.HasCode(err, wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth):
-		return fmt.Errorf("kafka: %w: access to topic %s denied; fix: %s", sink.ErrMarkerUnavailable, markerTopic, s.grantCommand(markerTopic, "Create", "Read", "Write"))
+		return fmt.Errorf("kafka: %w: access to topic %s denied; fix: %s", sink.ErrMarkerUnavailable, markerTopic, m.commands.grant(markerTopic, "Create", "Read", "Write"))
 	case errors.As(err, &unsupported):
 		return fmt.Errorf("kafka: %w: %w", sink.ErrMarkerUnavailable, unsupported.Err)
 	case errors.As(err, &code) && !wire.Retriable(code.Code) && code.Code != wire.CodeNotController:
 		return fmt.Errorf("kafka: %w: %w; fix: %s", sink.ErrMarkerUnavailable, code,
-			s.command("kafka-topics.sh", "--create --topic "+markerTopic+" --partitions 1 --config cleanup.policy=compact"))
+			m.commands.line("kafka-topics.sh", "--create --topic "+markerTopic+" --partitions 1 --config cleanup.policy=compact"))
 	}
 	return fmt.Errorf("access the marker topic %s: %w", markerTopic, err)
 }
@@ -97,7 +110,7 @@ func (s *Sink) markerError(err error) error {
 func (m *markerClient) withLeader(ctx context.Context, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer m.s.admin.AfterClose(func() { cancel(wire.ErrClosed) })()
+	defer m.admin.AfterClose(func() { cancel(wire.ErrClosed) })()
 	select {
 	case m.busy <- struct{}{}:
 		defer func() { <-m.busy }()
@@ -119,7 +132,7 @@ func (m *markerClient) withLeader(ctx context.Context, f func(context.Context) e
 }
 
 func (m *markerClient) connect(ctx context.Context) error {
-	byLeader, missing, err := m.s.leaders(ctx, map[string]int32{markerTopic: 1})
+	byLeader, missing, err := m.logs.leaders(ctx, map[string]int32{markerTopic: 1})
 	switch {
 	case errors.Is(err, ErrFewPartitions): // still being created
 	case err != nil:
@@ -128,7 +141,7 @@ func (m *markerClient) connect(ctx context.Context) error {
 		return ErrNoTopic
 	}
 	for addr := range byLeader {
-		m.conn, err = m.s.dial.Dial(ctx, addr)
+		m.conn, err = m.dial.Dial(ctx, addr)
 		return err
 	}
 	return fmt.Errorf("partition 0 %w", errNoLeader)
@@ -150,13 +163,13 @@ func (m *markerClient) close() {
 }
 
 func (m *markerClient) key() []byte {
-	o := &m.s.o
+	o := m.o
 	return []byte(url.PathEscape(o.Deployment) + "/" + url.PathEscape(o.Destination) + "/" + url.PathEscape(o.Sink))
 }
 
 // read catches up with the topic. A tombstone removes the marker.
 func (m *markerClient) read(ctx context.Context) error {
-	log := m.s.openLog(ctx, m.conn, wire.PartitionID{Topic: markerTopic, Partition: 0})
+	log := m.logs.open(ctx, m.conn, wire.PartitionID{Topic: markerTopic, Partition: 0})
 	end, err := log.Offset(wire.LatestOffset)
 	if err != nil {
 		return err
@@ -183,8 +196,8 @@ func (m *markerClient) read(ctx context.Context) error {
 }
 
 func (m *markerClient) write(ctx context.Context, value string) error {
-	if err := m.s.o.Owner(); err != nil {
+	if err := m.o.Owner(); err != nil {
 		return err
 	}
-	return m.conn.Produce(ctx, wire.PartitionID{Topic: markerTopic, Partition: 0}, &sink.Message{Key: m.key(), Value: []byte(value)}, m.s.o.RequestTimeout)
+	return m.conn.Produce(ctx, wire.PartitionID{Topic: markerTopic, Partition: 0}, &sink.Message{Key: m.key(), Value: []byte(value)}, m.o.RequestTimeout)
 }

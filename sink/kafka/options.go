@@ -216,3 +216,31 @@ func setDefault[T comparable](p *T, v T) {
 		*p = v
 	}
 }
+
+// cursorTopic names the single-partition topic that holds the cursor records.
+func (o *Options) cursorTopic() string {
+	return "binlogmq." + o.Deployment + "." + o.Destination + "." + o.Sink + ".cursor"
+}
+
+func (o *Options) isCursorTopic(name string) bool {
+	return o.Delivery == Transactional && name == o.cursorTopic()
+}
+
+// clientTimeout is how long we wait for an answer to a Produce request.
+func (o *Options) clientTimeout() time.Duration { return o.RequestTimeout + o.RequestTimeout/2 }
+
+// minProduceVersion is the lowest version of the Produce API that knows the compression.
+func (o *Options) minProduceVersion() int16 {
+	if o.Compression == "zstd" {
+		return wire.ZstdProduceVersion
+	}
+	return wire.MinProduceVersion
+}
+
+// transactionalID is "" in the other delivery modes.
+func (o *Options) transactionalID() string {
+	if o.Delivery != Transactional {
+		return ""
+	}
+	return o.Deployment + "/" + o.Destination + "/" + o.Sink
+}

@@ -41,9 +41,9 @@ func FuzzHandle(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		s := &Sink{o: o}
+		s := assemble(o, nil)
 		ses := &session{
-			s: s, retries: &s.retries, wake: make(chan struct{}, 1), space: make(chan struct{}, 1),
+			s: s, retries: &s.retrier.count, wake: make(chan struct{}, 1), space: make(chan struct{}, 1),
 			topics: map[string]*topicLanes{}, brokers: map[int32]*broker{}, refresh: map[string]struct{}{}, started: true,
 		}
 		ses.cancel = func(error) {}

@@ -24,8 +24,8 @@ func (s *Sink) ReadBack(ctx context.Context, topic string, partition int32, from
 		l = s.sequences.identity()
 	}
 	at := int64(-1)
-	return s.retryRequest(ctx, "read back messages", func() error {
-		by, missing, err := s.leaders(ctx, map[string]int32{topic: partition + 1})
+	return s.retrier.do(ctx, "read back messages", func() error {
+		by, missing, err := s.logs.leaders(ctx, map[string]int32{topic: partition + 1})
 		if err != nil || len(missing) > 0 {
 			return err
 		}
@@ -39,7 +39,7 @@ func (s *Sink) ReadBack(ctx context.Context, topic string, partition int32, from
 					return err
 				}
 				defer c.Close()
-				p := s.openLog(ctx, c, id)
+				p := s.logs.open(ctx, c, id)
 				if at < 0 {
 					if at, err = readBackStart(p, from); err != nil {
 						return s.readBackError(id, err)
@@ -124,7 +124,7 @@ func visitBatch(b *wire.BatchHeader, from int64, visit func(*sink.Stored) error)
 // readBackError makes a missing READ permission permanent.
 func (s *Sink) readBackError(id wire.PartitionID, err error) error {
 	if errors.Is(err, wire.ErrNotReadable) {
-		return stopError(errcode.KafkaAccessDenied, id, fmt.Errorf("%w: %w", ErrUnknowable, err), s.grantCommand(id.Topic, "Read"))
+		return stopError(errcode.KafkaAccessDenied, id, fmt.Errorf("%w: %w", ErrUnknowable, err), s.commands.grant(id.Topic, "Read"))
 	}
 	return err
 }

@@ -216,7 +216,7 @@ func (b *policyBroker) testMarkers(t *testing.T) {
 		expect(first, "two")
 		first.marker.conn.Close()
 		expect(first, "two")
-		if configs, err := first.describeTopic(ctx, markerTopic); configs[configCleanup] != "compact" {
+		if configs, err := first.topicAdmin.describe(ctx, markerTopic); configs[configCleanup] != "compact" {
 			t.Errorf("marker topic: %v, %v", configs, err)
 		}
 	}

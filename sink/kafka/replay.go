@@ -24,7 +24,7 @@ var (
 func (s *Sink) Recount(ctx context.Context, topics []string) (map[string]int32, error) {
 	out := map[string]int32{}
 	for names := range slices.Chunk(topics, searchAtOnce) {
-		err := s.retryRequest(ctx, "count partitions", func() error {
+		err := s.retrier.do(ctx, "count partitions", func() error {
 			res, err := wire.Ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: names})
 			if err != nil {
 				return err
@@ -127,21 +127,21 @@ func (s *Sink) countStored(ctx context.Context, searches map[wire.PartitionID]se
 		if err := retry.Sleep(ctx, time.Duration(pass)*time.Second); err != nil {
 			return nil, err
 		}
-		err := s.retryRequest(ctx, "find unacknowledged messages", func() error {
-			by, missing, err := s.leaders(ctx, topics)
+		err := s.retrier.do(ctx, "find unacknowledged messages", func() error {
+			by, missing, err := s.logs.leaders(ctx, topics)
 			if err != nil {
 				return err
 			}
 			if len(missing) > 0 {
 				if misses++; misses < goneAfter {
-					return s.deletedTopicError(missing[0])
+					return s.topicAdmin.deletedError(missing[0])
 				}
 				s.o.Logger.Warn("kafka: previously used topics no longer exist", "topics", strings.Join(missing, " "))
 				for _, name := range missing {
 					delete(topics, name)
 				}
 			}
-			return s.eachPartition(ctx, by, count)
+			return s.logs.eachPartition(ctx, by, count)
 		})
 		if err != nil {
 			return nil, err

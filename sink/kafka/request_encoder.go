@@ -37,7 +37,7 @@ func (e *encoder) encode(r *request, p *pipe) error {
 		// Leave room, because requests grow gradually under load.
 		buf = make([]byte, 0, size+min(size, ses.s.o.BatchBytes))
 	}
-	buf = wire.AppendProduceHeader(buf, p.version, r.corr, ses.s.o.ClientID, ses.s.transactionalID(), int32(ses.s.o.RequestTimeout.Milliseconds()))
+	buf = wire.AppendProduceHeader(buf, p.version, r.corr, ses.s.o.ClientID, ses.s.o.transactionalID(), int32(ses.s.o.RequestTimeout.Milliseconds()))
 	topicsAt := len(buf) - 4
 	topics, partsAt, parts := 0, 0, 0
 	var last *topic

@@ -3,6 +3,9 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/retry"
@@ -39,36 +42,57 @@ func (a *attempts) wait(ctx context.Context) error { return retry.Sleep(ctx, a.n
 // shouldLog selects occurrences 1, 2, 4, 8 and so on.
 func shouldLog(n int) bool { return n&(n-1) == 0 }
 
-func (s *Sink) logRetry(operation string, n int, err error) {
+// retrier repeats requests outside a session, and tracks their errors for Status.
+// It is safe for concurrent use.
+type retrier struct {
+	log   *slog.Logger
+	count atomic.Int64 // all retries of the sink, including those of sessions
+
+	mu    sync.Mutex
+	waits map[*attempts]error // operations that are being retried
+}
+
+// err returns the error of any operation that is being retried.
+func (r *retrier) err() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, err := range r.waits {
+		return err
+	}
+	return nil
+}
+
+// warn logs attempt n of an operation, less often as n grows.
+func (r *retrier) warn(operation string, n int, err error) {
 	if shouldLog(n) {
-		s.o.Logger.Warn("kafka: request failed; retrying", "operation", operation, "attempt", n, "error", err)
+		r.log.Warn("kafka: request failed; retrying", "operation", operation, "attempt", n, "error", err)
 	}
 }
 
 // reportWait shows err in Status for the operation that a paces. nil clears it.
-func (s *Sink) reportWait(a *attempts, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (r *retrier) reportWait(a *attempts, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if err == nil {
-		delete(s.waits, a)
+		delete(r.waits, a)
 	} else {
-		s.waits[a] = err
+		r.waits[a] = err
 	}
 }
 
-// retryRequest calls f until it succeeds, it fails permanently or ctx ends.
-func (s *Sink) retryRequest(ctx context.Context, operation string, f func() error) error {
+// do calls f until it succeeds, it fails permanently or ctx ends.
+func (r *retrier) do(ctx context.Context, operation string, f func() error) error {
 	var tries attempts
-	defer s.reportWait(&tries, nil)
+	defer r.reportWait(&tries, nil)
 	for {
 		err := f()
 		if again, _ := repeatable(err); !again {
 			return err
 		}
 		if ctx.Err() == nil {
-			s.retries.Add(1)
-			s.reportWait(&tries, err)
-			s.logRetry(operation, tries.n+1, err)
+			r.count.Add(1)
+			r.reportWait(&tries, err)
+			r.warn(operation, tries.n+1, err)
 		}
 		if end := tries.wait(ctx); end != nil {
 			return fmt.Errorf("%w (last error: %w)", end, err)

@@ -2,9 +2,7 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
@@ -19,7 +17,7 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 	if err != nil {
 		return err
 	}
-	return s.withLog(ctx, wire.PartitionID{Topic: c.Topic, Partition: c.Partition}, func(l *wire.PartitionLog) error {
+	return s.logs.withLog(ctx, wire.PartitionID{Topic: c.Topic, Partition: c.Partition}, func(l *wire.PartitionLog) error {
 		end, err := l.AwaitStable(s.o.RequestTimeout)
 		if err != nil {
 			return err
@@ -69,7 +67,7 @@ func (s *Sink) ownProducer(ctx context.Context, state []byte) (id int64, known b
 		return saved.id.producerID, err == nil, err
 	}
 	// Only this sink writes to its cursor topic.
-	err = s.withLog(ctx, wire.PartitionID{Topic: s.cursorTopic(), Partition: 0}, func(l *wire.PartitionLog) error {
+	err = s.logs.withLog(ctx, wire.PartitionID{Topic: s.o.cursorTopic(), Partition: 0}, func(l *wire.PartitionLog) error {
 		end, err := l.Offset(wire.LatestOffset)
 		if err != nil {
 			return err
@@ -83,21 +81,4 @@ func (s *Sink) ownProducer(ctx context.Context, state []byte) (id int64, known b
 		return nil
 	})
 	return id, known, err
-}
-
-// withLog calls read with a temporary connection to the partition's leader.
-func (s *Sink) withLog(ctx context.Context, id wire.PartitionID, read func(*wire.PartitionLog) error) error {
-	byLeader, missing, err := s.leaders(ctx, map[string]int32{id.Topic: id.Partition + 1})
-	if err != nil {
-		return err
-	}
-	if len(missing) > 0 {
-		return topicError(id.Topic, errors.New("it does not exist"))
-	}
-	for addr, ids := range byLeader {
-		if slices.Contains(ids, id) {
-			return s.atLeader(ctx, addr, func(c *wire.Conn) error { return read(s.openLog(ctx, c, id)) })
-		}
-	}
-	return topicError(id.Topic, fmt.Errorf("partition %d %w", id.Partition, errNoLeader))
 }

@@ -2,9 +2,7 @@ package kafka
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"time"
 
@@ -110,9 +108,7 @@ func (s *Sink) install(ctx context.Context, replace func()) error {
 		return err
 	}
 	replace()
-	s.mu.Lock()
-	maps.DeleteFunc(s.topics, func(name string, _ *topic) bool { return !s.isCursorTopic(name) })
-	s.mu.Unlock()
+	s.topics.forget()
 	if s.restored {
 		return s.Reset(ctx)
 	}
@@ -124,7 +120,7 @@ func (s *Sink) install(ctx context.Context, replace func()) error {
 // clusterID also rejects brokers that cannot serve the reads of crash recovery,
 // so that this shows at the first start and not after the first crash.
 func (s *Sink) clusterID(ctx context.Context) (id string, err error) {
-	err = s.retryRequest(ctx, "get cluster ID", func() error {
+	err = s.retrier.do(ctx, "get cluster ID", func() error {
 		res, err := wire.Ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: []string{}})
 		if err != nil {
 			return err
@@ -136,7 +132,7 @@ func (s *Sink) clusterID(ctx context.Context) (id string, err error) {
 }
 
 func (s *Sink) newProducerID(ctx context.Context, ctl *wire.Client) (id int64, epoch int16, err error) {
-	err = s.retryRequest(ctx, "get producer ID", func() error {
+	err = s.retrier.do(ctx, "get producer ID", func() error {
 		res, err := wire.Ask[*initproducerid.Response](ctx, ctl, &initproducerid.Request{TransactionTimeoutMs: 60_000, ProducerID: -1, ProducerEpoch: -1})
 		if err != nil {
 			return err
@@ -148,34 +144,4 @@ func (s *Sink) newProducerID(ctx context.Context, ctl *wire.Client) (id int64, e
 		return nil
 	})
 	return id, epoch, err
-}
-
-// initialPartitions returns the state of a topic's first n partitions at its
-// first use. Messages start at the high watermark, unless a frozen predecessor
-// with the same identity reached the topic first.
-func (s *Sink) initialPartitions(ctx context.Context, topic string, n int32) ([]partitionState, error) {
-	by, missing, err := s.leaders(ctx, map[string]int32{topic: n})
-	if err != nil {
-		return nil, err
-	}
-	if len(missing) > 0 {
-		return nil, topicError(topic, &Error{Code: wire.CodeUnknownTopic})
-	}
-	producer := s.sequences.identity()
-	out := make([]partitionState, n)
-	return out, s.eachPartition(ctx, by, func(id wire.PartitionID, log wire.LogReader, end int64) error {
-		out[id.Partition] = newPartitionState(end, time.Now())
-		q := search{producerID: producer.producerID, epoch: producer.epoch, end: end}
-		switch v, ours, err := q.last(log); {
-		case errors.Is(err, wire.ErrOutOfRange), errors.Is(err, wire.ErrNotReadable):
-		case err != nil:
-			return topicError(topic, fmt.Errorf("read partition %d: %w", id.Partition, err))
-		case ours && v.outcome != found:
-			return refusal(id, v)
-		case ours:
-			out[id.Partition] = partitionState{}
-			out[id.Partition].advance(v)
-		}
-		return nil
-	})
 }

@@ -52,7 +52,7 @@ func newSession(s *Sink) *session {
 		ctl:     wire.NewClient(s.dial, s.o.Brokers, min(s.o.RequestTimeout, 3*time.Second)),
 		wake:    make(chan struct{}, 1),
 		space:   make(chan struct{}, 1),
-		retries: &s.retries,
+		retries: &s.retrier.count,
 		topics:  map[string]*topicLanes{},
 		brokers: map[int32]*broker{},
 		refresh: map[string]struct{}{},

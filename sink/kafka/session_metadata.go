@@ -82,7 +82,7 @@ func (ses *session) refreshUntilResolved() {
 		if err == nil {
 			return
 		}
-		ses.s.logRetry("refresh metadata", tries.n+1, err)
+		ses.s.retrier.warn("refresh metadata", tries.n+1, err)
 		if tries.wait(ses.ctx) != nil {
 			return
 		}
@@ -125,8 +125,8 @@ func (ses *session) refreshLeaders(topics []string) error {
 		return fatal
 	}
 	for _, t := range deleted {
-		if ses.s.o.Topics.Recreate && !ses.s.isCursorTopic(t.name) {
-			unresolved = cmp.Or(ses.s.createTopic(ses.ctx, res, t.name, t.partitions), unresolved)
+		if ses.s.o.Topics.Recreate && !ses.s.o.isCursorTopic(t.name) {
+			unresolved = cmp.Or(ses.s.topicAdmin.create(ses.ctx, res, t.name, t.partitions), unresolved)
 		}
 	}
 	return unresolved
@@ -167,11 +167,11 @@ func (ses *session) assign(res *metadata.Response) (deleted []*topic, unresolved
 		// For example the topic of a dropped table. It matters again with its next message.
 		case mt.ErrorCode == wire.CodeUnknownTopic:
 			deleted = append(deleted, t.t)
-			unresolved = ses.s.deletedTopicError(t.t.name)
+			unresolved = ses.s.topicAdmin.deletedError(t.t.name)
 		case wire.Retriable(mt.ErrorCode):
-			unresolved = ses.s.topicCodeError(mt.Name, mt.ErrorCode)
+			unresolved = ses.s.topicAdmin.codeError(mt.Name, mt.ErrorCode)
 		default:
-			return nil, nil, ses.s.topicCodeError(mt.Name, mt.ErrorCode)
+			return nil, nil, ses.s.topicAdmin.codeError(mt.Name, mt.ErrorCode)
 		}
 	}
 	return deleted, unresolved, nil

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"context"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/segmentio/kafka-go/sasl"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -14,11 +15,17 @@ import (
 
 // Sink publishes to one Kafka cluster. See sink.Sink for its concurrency rules.
 type Sink struct {
-	o       Options
-	dial    *wire.Dialer
-	admin   *wire.Client // for Partitions and Check
-	retries atomic.Int64
-	marker  markerClient
+	o     Options
+	dial  *wire.Dialer
+	admin *wire.Client // for requests outside a session
+
+	commands   commands
+	retrier    *retrier
+	logs       *logAccess
+	topicAdmin *topicAdmin
+	topics     *topicCache
+	marker     *markerClient
+	cursors    *cursorLog // used by transactional delivery only
 
 	restored bool // owned by the goroutine that calls Restore
 
@@ -31,12 +38,9 @@ type Sink struct {
 	commits *commitTracker // transactional delivery; nil with other kinds
 	counts  transactionCounts
 
-	mu      sync.Mutex
-	topics  map[string]*topic
-	ses     *session
-	closed  bool
-	waits   map[*attempts]error // operations outside a session that are being retried
-	keepAll map[string]bool     // see KeepAllMessages
+	mu     sync.Mutex
+	ses    *session
+	closed bool
 }
 
 var _ sink.Sink = (*Sink)(nil)
@@ -48,36 +52,37 @@ func New(o Options) (*Sink, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &wire.Dialer{ClientID: o.ClientID, TLS: o.TLS, CAFile: o.CAFile, Mechanism: mech, Unsupported: unsupportedBroker, Timeout: min(o.RequestTimeout, 10*time.Second)}
-	s := &Sink{
-		o:       o,
-		dial:    d,
-		admin:   wire.NewClient(d, o.Brokers, o.RequestTimeout),
-		topics:  map[string]*topic{},
-		waits:   map[*attempts]error{},
-		keepAll: map[string]bool{},
-	}
-	d.RequestTimeout = s.clientTimeout()
-	s.marker = markerClient{s: s, busy: make(chan struct{}, 1)}
-	if o.Delivery == Sequenced {
-		s.sequences, s.ready = &sequenceTracker{}, make(chan struct{})
-	}
-	if o.Delivery == Transactional {
-		s.commits, s.ready = newCommitTracker(), make(chan struct{})
-	}
+	s := assemble(o, mech)
 	s.ses = newSession(s)
 	return s, nil
 }
 
-// clientTimeout is how long we wait for an answer to a Produce request.
-func (s *Sink) clientTimeout() time.Duration { return s.o.RequestTimeout + s.o.RequestTimeout/2 }
-
-// minProduceVersion is the lowest version of the Produce API that knows the compression.
-func (s *Sink) minProduceVersion() int16 {
-	if s.o.Compression == "zstd" {
-		return wire.ZstdProduceVersion
+// assemble returns a sink without a session. o must be normalized.
+func assemble(options Options, mech sasl.Mechanism) *Sink {
+	s := &Sink{o: options}
+	o := &s.o
+	switch o.Delivery {
+	case Sequenced:
+		s.sequences, s.ready = &sequenceTracker{}, make(chan struct{})
+	case Transactional:
+		s.commits, s.ready = newCommitTracker(), make(chan struct{})
 	}
-	return wire.MinProduceVersion
+	s.dial = &wire.Dialer{
+		ClientID: o.ClientID, TLS: o.TLS, CAFile: o.CAFile, Mechanism: mech, Unsupported: unsupportedBroker,
+		Timeout: min(o.RequestTimeout, 10*time.Second), RequestTimeout: o.clientTimeout(),
+	}
+	s.admin = wire.NewClient(s.dial, o.Brokers, o.RequestTimeout)
+	s.commands = commands{broker: o.Brokers[0]}
+	s.retrier = &retrier{log: o.Logger, waits: map[*attempts]error{}}
+	s.logs = &logAccess{log: o.Logger, dial: s.dial, admin: s.admin}
+	s.topicAdmin = &topicAdmin{o: o, dial: s.dial, admin: s.admin, commands: s.commands, keepAll: map[string]bool{}}
+	s.topics = &topicCache{
+		o: o, admin: s.admin, commands: s.commands, retrier: s.retrier, logs: s.logs, topicAdmin: s.topicAdmin,
+		sequences: s.sequences, ready: s.ready, known: map[string]*topic{},
+	}
+	s.marker = &markerClient{o: o, dial: s.dial, admin: s.admin, commands: s.commands, logs: s.logs, topicAdmin: s.topicAdmin, busy: make(chan struct{}, 1)}
+	s.cursors = &cursorLog{o: o, commands: s.commands, retrier: s.retrier, logs: s.logs, topicAdmin: s.topicAdmin, topics: s.topics}
+	return s
 }
 
 func (s *Sink) session() (*session, error) {
@@ -135,7 +140,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 		if t == nil || t.t.name != m.Topic {
 			if t = ses.topics[m.Topic]; t == nil {
 				ses.mu.Unlock()
-				known, err := s.topic(ctx, m.Topic)
+				known, err := s.topics.get(ctx, m.Topic)
 				if err != nil {
 					if ctx.Err() != nil {
 						return i, err
@@ -260,6 +265,7 @@ func (s *Sink) Close(ctx context.Context) error {
 	s.mu.Lock()
 	s.closed = true
 	s.mu.Unlock()
+	s.topics.close()
 	s.admin.Close()
 	s.marker.close()
 	return nil
@@ -274,7 +280,7 @@ func (s *Sink) Status() sink.Status {
 	st := sink.Status{
 		InFlight: ses.msgs.Load(),
 		Bytes:    ses.bytes.Load(),
-		Retries:  s.retries.Load(),
+		Retries:  s.retrier.count.Load(),
 		Commits:  s.counts.commits.Load(),
 		Spread:   s.counts.spread.Load(),
 		Hanging:  s.counts.hanging.Load(),
@@ -284,10 +290,6 @@ func (s *Sink) Status() sink.Status {
 		st.Err = ses.lastErr
 	}
 	ses.mu.Unlock()
-	s.mu.Lock()
-	for _, err := range s.waits {
-		st.Err = cmp.Or(st.Err, err)
-	}
-	s.mu.Unlock()
+	st.Err = cmp.Or(st.Err, s.retrier.err())
 	return st
 }

@@ -243,7 +243,7 @@ func (t *transactor) claim() {
 // caller holds mu.
 func (t *transactor) record(m mark) {
 	t.left++
-	t.cursor.queue.push(wire.NewEntry(t.ses.s.commits.record(t.ses.s.cursorTopic(), m), 0))
+	t.cursor.queue.push(wire.NewEntry(t.ses.s.commits.record(t.ses.s.o.cursorTopic(), m), 0))
 	if !t.cursor.listed {
 		t.cursor.poke()
 	}
@@ -428,7 +428,7 @@ func (t *transactor) retryRequest(what string, f func() error) error {
 		if !short || tries.n > quickAttempts {
 			ses.retries.Add(1)
 			trouble(fmt.Errorf("kafka: %s: %w", what, err))
-			ses.s.logRetry(what, tries.n, err)
+			ses.s.retrier.warn(what, tries.n, err)
 		}
 		if retry.Sleep(ses.ctx, d) != nil {
 			return context.Cause(ses.ctx)

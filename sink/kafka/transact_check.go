@@ -17,7 +17,7 @@ const (
 
 // transactions looks at our right to the transactional id.
 func (c *checker) transactions() {
-	id := c.s.transactionalID()
+	id := c.s.o.transactionalID()
 	var tries attempts
 	for {
 		res, err := wire.Ask[*findcoordinator.Response](c.ctx, c.s.admin, &findcoordinator.Request{Key: id, KeyType: coordinatorKey})
@@ -29,7 +29,7 @@ func (c *checker) transactions() {
 		}
 		if again, _ := repeatable(err); !again || tries.n == 9 || tries.wait(c.ctx) != nil { // a fresh broker asks for patience
 			c.add(sink.SeverityError, c.cluster(), err.Error(),
-				c.s.command("kafka-acls.sh", "--add --allow-principal User:NAME --operation Write --operation Describe --transactional-id "+id))
+				c.s.commands.line("kafka-acls.sh", "--add --allow-principal User:NAME --operation Write --operation Describe --transactional-id "+id))
 			return
 		}
 	}
@@ -66,8 +66,8 @@ func (c *checker) underReplicated(where string, replicas int, minISR int64, reme
 
 // cursorPolicy makes sure that the cursor topic keeps the cursor.
 func (c *checker) cursorPolicy(name string, conf map[string]string) {
-	if name == c.s.cursorTopic() && conf[configCleanup] != "" && conf[configCleanup] != "compact" {
+	if name == c.s.o.cursorTopic() && conf[configCleanup] != "" && conf[configCleanup] != "compact" {
 		c.fail(errcode.KafkaCursorTopicInvalid, "topic "+name, fmt.Sprintf("the cursor topic has cleanup.policy=%s, so retention would delete the cursor", conf[configCleanup]),
-			c.s.alterCommand(name, configCleanup+"=compact"))
+			c.s.commands.alter(name, configCleanup+"=compact"))
 	}
 }

@@ -25,7 +25,7 @@ func (s *Sink) Settled(ctx context.Context, state []byte) error {
 	}
 	co := newCoordinator(s)
 	defer co.close()
-	taken, err := s.takeOver(ctx, co)
+	taken, err := s.cursors.takeOver(ctx, co)
 	if err != nil || !taken.found || taken.cursor.Generation < was.Generation {
 		return err
 	}
@@ -50,7 +50,7 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	}
 	co := newCoordinator(s)
 	defer co.close()
-	taken, err := s.takeOver(ctx, co)
+	taken, err := s.cursors.takeOver(ctx, co)
 	if err != nil {
 		return false, err
 	}
@@ -89,7 +89,7 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	if why != "" {
 		fresh, acked, committed = true, mark{}, mark{}
 		t.Generation = max(was.Generation, taken.cursor.Generation) + 1
-		s.o.Logger.Info("kafka: new sequence generation", "reason", why, "generation", t.Generation, "transactional_id", s.transactionalID(), "cluster", cluster)
+		s.o.Logger.Info("kafka: new sequence generation", "reason", why, "generation", t.Generation, "transactional_id", s.o.transactionalID(), "cluster", cluster)
 	}
 	return fresh, s.install(ctx, func() { s.commits.begin(t, acked, committed, taken) })
 }
@@ -100,6 +100,6 @@ func newerGeneration(there, saved int64) error {
 }
 
 func (s *Sink) cursorBehind(committed, acked mark) error {
-	return stopError(errcode.KafkaCommitLost, wire.PartitionID{Topic: s.cursorTopic(), Partition: 0}, fmt.Errorf("%w: sequence %d instead of %d", ErrCursorBehind, committed.sequence, acked.sequence),
+	return stopError(errcode.KafkaCommitLost, wire.PartitionID{Topic: s.o.cursorTopic(), Partition: 0}, fmt.Errorf("%w: sequence %d instead of %d", ErrCursorBehind, committed.sequence, acked.sequence),
 		"stop binlogmq, compare the topics with the source, run `binlogmq cursor set` to where they end (or `binlogmq sink reset` to accept the loss) and start it again")
 }

@@ -1,13 +1,9 @@
 package kafka
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
@@ -17,45 +13,6 @@ type takeover struct {
 	epoch      int16
 	cursor     cursorRecord
 	found      bool // there is a cursor record
-}
-
-// transactionalID is "" in the other delivery modes.
-func (s *Sink) transactionalID() string {
-	if s.commits == nil {
-		return ""
-	}
-	return s.o.Deployment + "/" + s.o.Destination + "/" + s.o.Sink
-}
-
-// takeOver fences other producers of this sink, then reads the committed cursor.
-// It retries until ctx ends.
-func (s *Sink) takeOver(ctx context.Context, co *coordinator) (t *takeover, err error) {
-	if err := s.prepareCursorTopic(ctx); err != nil {
-		return nil, err
-	}
-	t = &takeover{}
-	err = s.retryRequest(ctx, "initialize transactions", func() error {
-		for n := 0; ; n++ {
-			t.producerID, t.epoch, err = co.init(ctx)
-			// The predecessor's transaction is being ended, which takes a moment.
-			if _, short := repeatable(err); !short || n == 100 || retry.Sleep(ctx, 5*time.Millisecond) != nil {
-				return err
-			}
-		}
-	})
-	if err != nil {
-		return nil, err
-	}
-	// The predecessor's transaction has now been committed or aborted.
-	begin := time.Now()
-	err = s.retryRequest(ctx, "read the cursor topic", func() error {
-		t.cursor, t.found, err = s.readCursor(ctx, true)
-		if errors.Is(err, errUnstable) && time.Since(begin) >= s.o.disagreeAfter {
-			return s.hanging(s.cursorTopic(), 0, err)
-		}
-		return err
-	})
-	return t, err
 }
 
 // takeOver starts a transactional session. The first session reuses the takeover
@@ -75,17 +32,17 @@ func (ses *session) takeOver() bool {
 	ct.mu.Unlock()
 	if taken == nil {
 		// Fencing a successor would make the two processes alternate forever.
-		if err := s.retryRequest(ses.ctx, "read the cursor topic", func() error {
-			rec, found, err := s.readCursor(ses.ctx, false)
+		if err := s.retrier.do(ses.ctx, "read the cursor topic", func() error {
+			rec, found, err := s.cursors.read(ses.ctx, false)
 			if err == nil && claimed && found && rec.Owner != ct.owner {
-				err = stopError(errcode.KafkaFenced, wire.PartitionID{}, fmt.Errorf("%w (transactional ID %s)", ErrFencedOut, s.transactionalID()), duplicateRemedy)
+				err = stopError(errcode.KafkaFenced, wire.PartitionID{}, fmt.Errorf("%w (transactional ID %s)", ErrFencedOut, s.o.transactionalID()), duplicateRemedy)
 			}
 			return err
 		}); err != nil {
 			return fail(err)
 		}
 		var err error
-		if taken, err = s.takeOver(ses.ctx, t.co); err != nil {
+		if taken, err = s.cursors.takeOver(ses.ctx, t.co); err != nil {
 			return fail(err)
 		}
 	}
@@ -105,7 +62,7 @@ func (ses *session) takeOver() bool {
 	if s.o.without == skipping {
 		resume = mark{}
 	}
-	topic, err := s.topic(ses.ctx, s.cursorTopic())
+	topic, err := s.topics.get(ses.ctx, s.o.cursorTopic())
 	if err != nil {
 		return fail(err)
 	}
@@ -121,6 +78,6 @@ func (ses *session) takeOver() bool {
 	}
 	t.claim()
 	close(t.begun)
-	s.o.Logger.Debug("kafka: session started", "transactional_id", s.transactionalID(), "producer_id", taken.producerID, "epoch", taken.epoch, "sequence", resume.sequence)
+	s.o.Logger.Debug("kafka: session started", "transactional_id", s.o.transactionalID(), "producer_id", taken.producerID, "epoch", taken.epoch, "sequence", resume.sequence)
 	return true
 }

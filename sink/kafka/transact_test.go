@@ -528,21 +528,21 @@ func TestCursorIsFound(t *testing.T) {
 		if err := other.BeginTransaction(); err != nil {
 			t.Fatal(err)
 		}
-		if err := other.ProduceSync(ctx, &kgo.Record{Topic: s.cursorTopic(), Key: cursorKey, Value: fmt.Appendf(nil, "{%d", i)}).FirstErr(); err != nil {
+		if err := other.ProduceSync(ctx, &kgo.Record{Topic: s.o.cursorTopic(), Key: cursorKey, Value: fmt.Appendf(nil, "{%d", i)}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 		if err := other.EndTransaction(ctx, kgo.TryAbort); err != nil {
 			t.Fatal(err)
 		}
 	}
-	rec, found, err := s.readCursor(ctx, true)
+	rec, found, err := s.cursors.read(ctx, true)
 	if err != nil || !found || rec.Sequence == nil || *rec.Sequence != 4 {
 		t.Fatalf("%+v, %t, %v", rec, found, err)
 	}
 	if err := firstError(t, s, "shop", 1, 5, 1); err != nil {
 		t.Fatal(err)
 	}
-	if rec, _, err = s.readCursor(ctx, true); err != nil || *rec.Sequence != 5 {
+	if rec, _, err = s.cursors.read(ctx, true); err != nil || *rec.Sequence != 5 {
 		t.Errorf("%+v, %v", rec, err)
 	}
 }
@@ -564,7 +564,7 @@ func TestHangingTransaction(t *testing.T) {
 	if err := other.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	for _, topic := range []string{"shop", s.cursorTopic()} {
+	for _, topic := range []string{"shop", s.o.cursorTopic()} {
 		if err := other.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte("x")}).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
@@ -630,7 +630,7 @@ func TestCursorTopic(t *testing.T) {
 		return err
 	})
 	s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), Topics: Topics{Partitions: 7}}, nil, sink.Same)
-	conf, err := s.describeTopic(ctxFor(t, patience), s.cursorTopic(), configCleanup)
+	conf, err := s.topicAdmin.describe(ctxFor(t, patience), s.o.cursorTopic(), configCleanup)
 	if err != nil || conf[configCleanup] != "compact" {
 		t.Errorf("%v, %v", conf, err)
 	}
@@ -665,7 +665,7 @@ func TestTransactionalCheck(t *testing.T) {
 		}
 	}
 	withAdmin(t, cl.ListenAddrs(), func(ctx context.Context, c *kadm.Client) error {
-		_, err := c.CreateTopic(ctx, 1, 1, nil, s.cursorTopic())
+		_, err := c.CreateTopic(ctx, 1, 1, nil, s.o.cursorTopic())
 		return err
 	})
 	h := cl.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.FindCoordinator}, Err: kerr.TransactionalIDAuthorizationFailed, Count: -1})

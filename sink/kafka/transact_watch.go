@@ -49,7 +49,7 @@ func (t *transactor) watch() {
 		var fault error
 		if len(hanging) > 0 {
 			id := hanging[0]
-			fault = ses.s.hanging(id.Topic, id.Partition, fmt.Errorf("last stable offset stalled at %d for %v (%d partitions affected)", stalls[id].lso, time.Since(stalls[id].since).Round(time.Second), len(hanging)))
+			fault = hangingError(ses.s.commands, id.Topic, id.Partition, fmt.Errorf("last stable offset stalled at %d for %v (%d partitions affected)", stalls[id].lso, time.Since(stalls[id].since).Round(time.Second), len(hanging)))
 			if !troubled {
 				ses.s.o.Logger.Error("kafka: hanging transaction blocks consumers", "error", fault)
 			}
@@ -92,7 +92,7 @@ func (t *transactor) findHanging(stalls map[wire.PartitionID]stall) (hanging []w
 				}
 			}
 		}
-		e := ses.s.atLeader(ses.ctx, addr, func(c *wire.Conn) error {
+		e := ses.s.logs.atLeader(ses.ctx, addr, func(c *wire.Conn) error {
 			return errors.Join(c.Offsets(ses.ctx, wire.ReadUncommitted, wire.LatestOffset, ids, take(ends)), c.Offsets(ses.ctx, wire.ReadCommitted, wire.LatestOffset, ids, take(lsos)))
 		})
 		if err = errors.Join(err, e, bad); e != nil || bad != nil {
@@ -118,7 +118,8 @@ func (t *transactor) findHanging(stalls map[wire.PartitionID]stall) (hanging []w
 	return hanging, err
 }
 
-func (s *Sink) hanging(topic string, partition int32, why error) error {
+// hangingError is the error for a partition with a hanging transaction.
+func hangingError(cmd commands, topic string, partition int32, why error) error {
 	return stopError(errcode.KafkaTransactionHanging, wire.PartitionID{Topic: topic, Partition: partition}, fmt.Errorf("%w: %w", ErrHanging, why),
-		"run `"+s.command("kafka-transactions.sh", "find-hanging --broker-id N")+"`, then `kafka-transactions.sh abort`; aborting drops confirmed rows, so stop binlogmq, move the cursor before them with `binlogmq cursor set` and start it again")
+		"run `"+cmd.line("kafka-transactions.sh", "find-hanging --broker-id N")+"`, then `kafka-transactions.sh abort`; aborting drops confirmed rows, so stop binlogmq, move the cursor before them with `binlogmq cursor set` and start it again")
 }

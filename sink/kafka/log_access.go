@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"github.com/segmentio/kafka-go/protocol/metadata"
@@ -13,14 +14,22 @@ import (
 
 var errNoLeader = errors.New("has no leader")
 
+// logAccess finds the leaders of partitions and reads from them over temporary
+// connections. It is safe for concurrent use.
+type logAccess struct {
+	log   *slog.Logger
+	dial  *wire.Dialer
+	admin *wire.Client
+}
+
 // leaders groups partitions by the address of their leader. Topics that do not exist are left out and returned.
-func (s *Sink) leaders(ctx context.Context, topics map[string]int32) (by map[string][]wire.PartitionID, missing []string, err error) {
+func (la *logAccess) leaders(ctx context.Context, topics map[string]int32) (by map[string][]wire.PartitionID, missing []string, err error) {
 	names := make([]string, 0, len(topics))
 	for name := range topics {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	res, err := wire.Ask[*metadata.Response](ctx, s.admin, &metadata.Request{TopicNames: names})
+	res, err := wire.Ask[*metadata.Response](ctx, la.admin, &metadata.Request{TopicNames: names})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -59,24 +68,24 @@ func (s *Sink) leaders(ctx context.Context, topics map[string]int32) (by map[str
 }
 
 // atLeader calls f with a temporary connection.
-func (s *Sink) atLeader(ctx context.Context, addr string, f func(*wire.Conn) error) error {
-	c, err := s.dial.Dial(ctx, addr)
+func (la *logAccess) atLeader(ctx context.Context, addr string, f func(*wire.Conn) error) error {
+	c, err := la.dial.Dial(ctx, addr)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	c.Renewer = s.dial // reading a partition can outlast a token
+	c.Renewer = la.dial // reading a partition can outlast a token
 	return f(c)
 }
 
 // eachPartition visits the partitions that leaders returned, with their high watermarks.
-func (s *Sink) eachPartition(ctx context.Context, byLeader map[string][]wire.PartitionID, visit func(id wire.PartitionID, log wire.LogReader, end int64) error) error {
+func (la *logAccess) eachPartition(ctx context.Context, byLeader map[string][]wire.PartitionID, visit func(id wire.PartitionID, log wire.LogReader, end int64) error) error {
 	for addr, all := range byLeader {
 		for ids := range slices.Chunk(all, searchAtOnce) {
-			err := s.atLeader(ctx, addr, func(c *wire.Conn) error {
+			err := la.atLeader(ctx, addr, func(c *wire.Conn) error {
 				ends, err := c.HighWatermarks(ctx, ids)
 				for i := 0; err == nil && i < len(ids); i++ {
-					err = visit(ids[i], s.openLog(ctx, c, ids[i]), ends[i])
+					err = visit(ids[i], la.open(ctx, c, ids[i]), ends[i])
 				}
 				return err
 			})
@@ -88,6 +97,23 @@ func (s *Sink) eachPartition(ctx context.Context, byLeader map[string][]wire.Par
 	return nil
 }
 
-func (s *Sink) openLog(ctx context.Context, c *wire.Conn, id wire.PartitionID) *wire.PartitionLog {
-	return c.OpenLog(ctx, id, s.o.Logger)
+func (la *logAccess) open(ctx context.Context, c *wire.Conn, id wire.PartitionID) *wire.PartitionLog {
+	return c.OpenLog(ctx, id, la.log)
+}
+
+// withLog calls read with a temporary connection to the partition's leader.
+func (la *logAccess) withLog(ctx context.Context, id wire.PartitionID, read func(*wire.PartitionLog) error) error {
+	byLeader, missing, err := la.leaders(ctx, map[string]int32{id.Topic: id.Partition + 1})
+	if err != nil {
+		return err
+	}
+	if len(missing) > 0 {
+		return topicError(id.Topic, errors.New("it does not exist"))
+	}
+	for addr, ids := range byLeader {
+		if slices.Contains(ids, id) {
+			return la.atLeader(ctx, addr, func(c *wire.Conn) error { return read(la.open(ctx, c, id)) })
+		}
+	}
+	return topicError(id.Topic, fmt.Errorf("partition %d %w", id.Partition, errNoLeader))
 }

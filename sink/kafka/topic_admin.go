@@ -1,0 +1,207 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/segmentio/kafka-go/protocol/createtopics"
+	"github.com/segmentio/kafka-go/protocol/describeconfigs"
+	"github.com/segmentio/kafka-go/protocol/metadata"
+
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
+)
+
+// resourceTopic is the kind of a topic in DescribeConfigs.
+const resourceTopic = 2
+
+// collisionRemedy applies to a name that collides with an existing topic.
+const collisionRemedy = "change the sink's topic template or exclude one of the two tables, because Kafka treats . and _ in topic names as equal"
+
+// topicAdmin describes and creates topics, and explains their errors. It is safe
+// for concurrent use.
+type topicAdmin struct {
+	o        *Options
+	dial     *wire.Dialer
+	admin    *wire.Client
+	commands commands
+
+	mu      sync.Mutex
+	keepAll map[string]bool // see Sink.KeepAllMessages
+}
+
+// keepAllMessages rules out compaction for a topic. It reports whether that is new.
+func (ta *topicAdmin) keepAllMessages(name string) bool {
+	ta.mu.Lock()
+	defer ta.mu.Unlock()
+	known := ta.keepAll[name]
+	ta.keepAll[name] = true
+	return !known
+}
+
+func (ta *topicAdmin) warnIfCompacted(t *topic) {
+	ta.mu.Lock()
+	defer ta.mu.Unlock()
+	if t.compacted && ta.keepAll[t.name] {
+		ta.o.Logger.Warn("kafka: compacted topic receives messages without a unique key", "topic", t.name, "code", errcode.KafkaCompactedTopic,
+			"hint", "Kafka will reject or discard some of them; run "+ta.commands.alter(t.name, configCleanup+"=delete"))
+	}
+}
+
+// configs returns the settings to create a topic with.
+func (ta *topicAdmin) configs(name string) map[string]string {
+	configs := map[string]string{}
+	maps.Copy(configs, ta.o.Topics.Configs)
+	ta.mu.Lock()
+	defer ta.mu.Unlock()
+	if ta.keepAll[name] {
+		configs[configCleanup] = "delete" // also overrides the broker's default
+	}
+	return configs
+}
+
+// codeError explains a topic's error code in a metadata response.
+func (ta *topicAdmin) codeError(name string, code int16) error {
+	err := topicError(name, &Error{Code: code})
+	if code == wire.CodeTopicNotAuthorized {
+		return errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, ta.commands.grant(name, "Write"))
+	}
+	return err
+}
+
+func (ta *topicAdmin) deletedError(name string) error {
+	return errcode.KafkaTopicDeleted.Errorf("%w: it was deleted while in use; fix: %s", topicError(name, &Error{Code: wire.CodeUnknownTopic}), ta.deletedRemedy(name))
+}
+
+func (ta *topicAdmin) deletedRemedy(name string) string {
+	switch {
+	case ta.o.isCursorTopic(name):
+		return "compare the topics with the source, then " + resetRemedy
+	case ta.o.Topics.Recreate:
+		return "wait for the sink to create it again"
+	}
+	return "set kafka.topics.recreate: true, or exclude its tables from the sink"
+}
+
+// explainPartitionError gives a code and a fix to an error of a partition in use.
+func (ta *topicAdmin) explainPartitionError(topic string, err error) error {
+	_, fromBroker := errors.AsType[*Error](err)
+	switch {
+	case errcode.Of(err) != "":
+		return errcode.Of(err).Wrap(err) // moves the code to the front
+	case wire.HasCode(err, wire.CodeUnknownTopic):
+		return errcode.KafkaTopicDeleted.Errorf("%w: the topic was deleted, unless the partition is moving; fix: if this persists, %s", err, ta.deletedRemedy(topic))
+	case wire.HasCode(err, wire.CodeTopicNotAuthorized):
+		return errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, ta.commands.grant(topic, "Write"))
+	case fromBroker || errors.Is(err, wire.ErrLogMoves):
+		return errcode.KafkaProduceRejected.Errorf("%w; fix: if this persists, check the broker's log", err)
+	}
+	return errcode.KafkaUnreachable.Errorf("%w; fix: if this persists, check the broker and the network", err)
+}
+
+// describe returns the topic's settings of these names, or all of them.
+func (ta *topicAdmin) describe(ctx context.Context, name string, settings ...string) (map[string]string, error) {
+	res, err := wire.Ask[*describeconfigs.Response](ctx, ta.admin, &describeconfigs.Request{
+		Resources: []describeconfigs.RequestResource{{ResourceType: resourceTopic, ResourceName: name, ConfigNames: settings}},
+	})
+	if err != nil {
+		return nil, err
+	}
+	conf := map[string]string{}
+	for _, r := range res.Resources {
+		if r.ErrorCode != wire.CodeNoError {
+			return nil, topicError(name, fmt.Errorf("describe configs: %w", &Error{Code: r.ErrorCode, Message: r.ErrorMessage}))
+		}
+		for _, e := range r.ConfigEntries {
+			conf[e.ConfigName] = e.ConfigValue
+		}
+	}
+	return conf, nil
+}
+
+// createRequest asks to create a topic as configured. A nonzero partitions
+// overrides the configured count.
+func (ta *topicAdmin) createRequest(name string, partitions int32, validateOnly bool) *createtopics.Request {
+	t := createtopics.RequestTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}
+	if n := cmp.Or(partitions, ta.o.Topics.Partitions); n > 0 {
+		t.NumPartitions = n
+	}
+	if ta.o.Topics.ReplicationFactor > 0 {
+		t.ReplicationFactor = ta.o.Topics.ReplicationFactor
+	}
+	configs := ta.configs(name)
+	if ta.o.isCursorTopic(name) || name == markerTopic {
+		t.NumPartitions, configs = 1, internalTopicConfigs(configs)
+	}
+	for k, v := range configs {
+		t.Configs = append(t.Configs, createtopics.RequestConfig{Name: k, Value: v})
+	}
+	slices.SortFunc(t.Configs, func(a, b createtopics.RequestConfig) int {
+		if a.Name < b.Name {
+			return -1
+		}
+		return 1
+	})
+	return &createtopics.Request{
+		Topics:       []createtopics.RequestTopic{t},
+		TimeoutMs:    int32(ta.o.RequestTimeout.Milliseconds()),
+		ValidateOnly: validateOnly,
+	}
+}
+
+// askController sends a request to the controller that res names, which brokers
+// before KRaft want. (KRaft brokers name one of themselves and forward.)
+func (ta *topicAdmin) askController(ctx context.Context, res *metadata.Response, req *createtopics.Request) (*createtopics.Response, error) {
+	i := slices.IndexFunc(res.Brokers, func(b metadata.ResponseBroker) bool { return b.NodeID == res.ControllerID })
+	if i < 0 {
+		return nil, errors.New("kafka: the cluster has no active controller")
+	}
+	ctl := wire.NewClient(ta.dial, []string{wire.BrokerAddr(res.Brokers[i])}, ta.o.RequestTimeout)
+	defer ctl.Close()
+	return wire.Ask[*createtopics.Response](ctx, ctl, req)
+}
+
+// create creates a topic. previous is its partition count if it existed before.
+func (ta *topicAdmin) create(ctx context.Context, meta *metadata.Response, name string, previous int32) error {
+	res, err := ta.askController(ctx, meta, ta.createRequest(name, previous, false))
+	if err != nil {
+		return temporary(err)
+	}
+	if len(res.Topics) != 1 {
+		return temporary(topicError(name, errors.New("create: missing from the broker's response")))
+	}
+	r := &res.Topics[0]
+	switch {
+	case r.ErrorCode == wire.CodeNoError && previous > 0:
+		ta.o.Logger.Warn("kafka: recreated a deleted topic", "topic", name, "partitions", previous, "hint", recreatedHint)
+		return nil
+	case r.ErrorCode == wire.CodeNoError:
+		ta.o.Logger.Info("kafka: topic created", "topic", name, "partitions", r.NumPartitions, "replication_factor", r.ReplicationFactor)
+		return nil
+	case r.ErrorCode == wire.CodeTopicExists:
+		return nil
+	}
+	err = ta.createError(name, r)
+	if wire.Retriable(r.ErrorCode) || r.ErrorCode == wire.CodeNotController {
+		return temporary(err)
+	}
+	return err
+}
+
+func (ta *topicAdmin) createError(name string, r *createtopics.ResponseTopic) error {
+	err := topicError(name, fmt.Errorf("create: %w", &Error{Code: r.ErrorCode, Message: r.ErrorMessage}))
+	switch r.ErrorCode {
+	case wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth:
+		err = errcode.KafkaAccessDenied.Errorf("%w; fix: create the topic yourself, or run %s", err, ta.commands.grant(name, "Create"))
+	case 37, 38, 40, 44: // partitions, replication factor, configuration, policy
+		err = fmt.Errorf("%w; fix: change the kafka.topics settings", err)
+	case wire.CodeInvalidTopic: // the name was validated, so it collides
+		err = errcode.KafkaTopicName.Errorf("%w; fix: %s", err, collisionRemedy)
+	}
+	return errcode.KafkaTopicCreate.Wrap(err)
+}
