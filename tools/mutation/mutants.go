@@ -114,6 +114,10 @@ var mutants = []mutant{
 	{"I7", "Pulsar: what was skipped is done after a receipt of the new session", "sink/pulsar/wire/producer.go",
 		"		p.probe = m.ID\n", "		p.probe = -1\n", "./sink/pulsar/wire"},
 
+	{"I8", "MySQL: only the locked row proves a rollback", "meta/mysql/rollback.go",
+		"if row.revision >= seen {", "if false {", "-tags integration -run StaleReads ./meta/mysql"},
+	{"I8", "MySQL: a stale read of a cursor is repeated", "meta/mysql/records.go",
+		"if err == nil && revision < minRevision {", "if false {", "-tags integration -run StaleReads ./meta/mysql"},
 	{"I8", "MySQL rejects the writes of an earlier epoch", "meta/mysql/lease.go",
 		"case row.epoch != l.epoch || row.session", "case row.session", "-tags integration -run Fences ./meta/mysql"},
 	{"I8", "the cursor directory is locked", "meta/file/lock_unix.go",
