@@ -17,6 +17,7 @@ import (
 var version = ""
 
 func main() {
+	abortOnCrash()
 	soft, stop := context.WithCancelCause(context.Background())
 	hard, abort := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
