@@ -4,6 +4,16 @@
 #   docker compose exec kafka /opt/kafka/bin/kafka-console-consumer.sh --bootstrap-server kafka:9092 --topic shop.customers --from-beginning
 #   docker compose exec pulsar bin/pulsar-client consume -s mine -n 0 -p Earliest persistent://public/default/shop.customers
 #
+# Operate it with:
+#
+#   docker compose exec binlogmq binlogmq status     # likewise recover, reload and snapshot start
+#
+# For a command that needs the process stopped:
+#
+#   docker compose stop binlogmq
+#   docker compose run --rm binlogmq cursor set --at latest
+#   docker compose start binlogmq
+#
 # From the host: MySQL 127.0.0.1:3306, Kafka 127.0.0.1:19092, Pulsar pulsar://127.0.0.1:16650,
 # and the dashboard at http://127.0.0.1:8088 with the token local-demo-token.
 # All data survives "docker compose down". Add --volumes to delete it.
@@ -75,6 +85,8 @@ services:
   binlogmq:
     build: .
     image: binlogmq
+    # Commands find config.yaml here.
+    working_dir: /etc/binlogmq
     depends_on:
       mysql: { condition: service_healthy }
       kafka: { condition: service_healthy }

@@ -1,5 +1,4 @@
-// Package deploy holds what docker-compose.yml mounts. Its test checks the files that only a container engine would
-// read otherwise.
+// Package deploy tests the files that otherwise only a container engine or a package manager would read.
 package deploy
 
 import (
@@ -16,6 +15,7 @@ import (
 
 type service struct {
 	Image       string
+	WorkingDir  string `yaml:"working_dir"`
 	Ports       []string
 	StopGrace   time.Duration `yaml:"stop_grace_period"`
 	Volumes     []string
@@ -88,5 +88,20 @@ func TestComposeIsComplete(t *testing.T) {
 	}
 	if grace := compose.Services["binlogmq"].StopGrace; grace <= cfg.StopTimeout.Value() {
 		t.Errorf("stop_grace_period %v does not cover stop_timeout", grace)
+	}
+	if s := compose.Services["binlogmq"]; !slices.Contains(s.Volumes, "./deploy/compose.yaml:"+s.WorkingDir+"/config.yaml:ro") {
+		t.Errorf("commands do not find config.yaml in the working directory %q", s.WorkingDir)
+	}
+}
+
+func TestShippedConfigurationsWaitForRecovery(t *testing.T) {
+	for _, path := range []string{"compose.yaml", "package/config.yaml", "../config.yaml.example"} {
+		cfg, err := config.LoadWithoutSecrets(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if cfg.OnFailure != config.FailureWait || len(cfg.Warnings()) > 0 {
+			t.Errorf("%s: on_failure is %s, with the warnings %v", path, cfg.OnFailure, cfg.Warnings())
+		}
 	}
 }

@@ -1,6 +1,7 @@
 # Edit this file and write the password file. Then run:
-#   binlogmq check --config /etc/binlogmq/config.yaml
-#   systemctl enable --now binlogmq
+#   sudo -u binlogmq binlogmq check --config /etc/binlogmq/config.yaml
+#   sudo systemctl enable --now binlogmq
+# Run status, recover and the other commands in the same way as check.
 # /usr/share/doc/binlogmq/config.yaml.example shows every key.
 destinations:
   - name: shop
@@ -18,3 +19,6 @@ meta:
     directory: /var/lib/binlogmq/data
 admin:
   listen: 127.0.0.1:8088
+  token_file: /etc/binlogmq/admin-token # generated during installation
+# After a failure, stay up for status, recover and the dashboard.
+on_failure: wait

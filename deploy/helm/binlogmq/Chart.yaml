@@ -2,4 +2,4 @@ apiVersion: v2
 name: binlogmq
 description: Change data capture from MySQL and MariaDB to Kafka and Pulsar
 type: application
-version: 0.1.0
+version: 0.2.0

@@ -5,13 +5,20 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# binlogmq's configuration. The chart sets admin.listen, admin.token_file and meta.file.
+# binlogmq's configuration. The chart sets admin.listen, admin.token_file and meta.file,
+# and on_failure defaults to wait.
 # With meta.mysql or meta.zookeeper, the chart creates a Deployment without volumes.
 # Otherwise it creates a StatefulSet that keeps the state in a volume.
 config: {}
 
 # More than one replica requires meta.mysql or meta.zookeeper.
 replicaCount: 1
+
+maintenance:
+  # A binlogmq command that needs the process stopped, as words or as a list. While it is set,
+  # the workload has no pods, and a Job runs the command with their volume, configuration and
+  # secrets. For example: cursor set --at latest --yes
+  command: ""
 
 # With false, a changed configuration takes effect at the next "binlogmq reload".
 restartOnConfigChange: true

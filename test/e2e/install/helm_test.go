@@ -61,18 +61,18 @@ type podSpec struct {
 	Volumes []struct {
 		Name      string
 		ConfigMap struct{ Name string }
+		Claim     struct{ ClaimName string } `json:"persistentVolumeClaim"`
 		Projected struct {
 			Sources []struct{ Secret struct{ Name string } }
 		}
 	}
 }
 
-// runPod does a kubelet's work without a container: it writes the volumes below
-// a directory, starts the command and calls the probes.
-func (c cluster) runPod(t *testing.T, spec string, j job) {
-	var pod podSpec
+// mount does a kubelet's work without a container: it writes a pod's volumes
+// below root.
+func (c cluster) mount(t *testing.T, root, spec string, j job) (pod podSpec) {
 	must(t, json.Unmarshal([]byte(spec), &pod))
-	root, container, mounts := t.TempDir(), pod.Containers[0], map[string]string{}
+	container, mounts := pod.Containers[0], map[string]string{}
 	relocations := []string{"listen: :8088", "listen: " + j.admin}
 	for _, m := range container.VolumeMounts {
 		mounts[m.Name] = root + m.MountPath
@@ -91,12 +91,38 @@ func (c cluster) runPod(t *testing.T, spec string, j job) {
 			}
 		}
 	}
+	return pod
+}
+
+// runPod starts the workload's command and calls the probes.
+func (c cluster) runPod(t *testing.T, root, spec string, j job) {
+	container := c.mount(t, root, spec, j).Containers[0]
 	d := start(t, root+container.WorkingDir, append([]string{process.Binary(t)}, container.Args...)...)
 	d.awaitURL("http://" + j.admin + container.LivenessProbe.HTTPGet.Path)
 	d.awaitURL("http://" + j.admin + container.ReadinessProbe.HTTPGet.Path)
 	j.stream(d)
 	run(t, d.Dir, d.Path, "reload") // needs the admin token
+	run(t, d.Dir, d.Path, "status")
 	d.stop()
+}
+
+// maintain moves the cursor that the workload has saved below root.
+func (c cluster) maintain(t *testing.T, root, release, kind string, j job) {
+	workload := kind + "/" + release + "-binlogmq"
+	replicas := c.get(t, workload, ".spec.replicas")
+	run(t, "", c.helm, "upgrade", release, chart, "--reuse-values", "--set=maintenance.command=cursor set --at latest --yes")
+	if got := c.get(t, workload, ".spec.replicas"); got != "0" {
+		t.Errorf("%s replicas during maintenance", got)
+	}
+	pod := c.mount(t, root, c.get(t, "jobs", ".items[0].spec.template.spec"), j)
+	if claim := pod.Volumes[len(pod.Volumes)-1].Claim.ClaimName; (claim == "data-"+release+"-binlogmq-0") != (kind == "statefulset") {
+		t.Errorf("the Job of a %s mounts the claim %q", kind, claim)
+	}
+	run(t, root+pod.Containers[0].WorkingDir, append([]string{process.Binary(t)}, pod.Containers[0].Args...)...)
+	run(t, "", c.helm, "upgrade", release, chart, "--reuse-values", "--set=maintenance.command=")
+	if got, jobs := c.get(t, workload, ".spec.replicas"), c.get(t, "jobs", ".items[*].metadata.name"); got != replicas || jobs != "" {
+		t.Errorf("after maintenance: %s replicas and the Jobs %q", got, jobs)
+	}
 }
 
 func (c cluster) install(t *testing.T, release, kind, moreConfig string, j job, flags ...string) {
@@ -121,7 +147,12 @@ config:
 	if checksum == c.get(t, kind+"/"+name, ".spec.template.metadata.annotations") {
 		t.Error("a new configuration does not restart the pods")
 	}
-	c.runPod(t, c.get(t, kind+"/"+name, ".spec.template.spec"), j)
+	if text := c.get(t, "configmap/"+name, `.data.config\.yaml`); !strings.Contains(text, "on_failure: wait") {
+		t.Errorf("a failed pod would exit:\n%s", text)
+	}
+	root := t.TempDir()
+	c.runPod(t, root, c.get(t, kind+"/"+name, ".spec.template.spec"), j)
+	c.maintain(t, root, release, kind, j)
 }
 
 func TestHelmChart(t *testing.T) {

@@ -67,6 +67,10 @@ func TestDeb(t *testing.T) {
 		writeFile(t, path, relocate.Replace(readFile(t, path)))
 	}
 	writeFile(t, root+"/etc/binlogmq/mysql-password", j.db.ReplPassword+"\n")
+	if !strings.Contains(readFile(t, root+"/DEBIAN/postinst"), "/etc/binlogmq/admin-token") {
+		t.Error("the installation does not generate the admin token")
+	}
+	writeFile(t, root+"/etc/binlogmq/admin-token", "generated")
 	run(t, root, "systemd-analyze", "verify", "--recursive-errors=no", unit)
 	run(t, root, "systemd-analyze", "security", "--offline=true", "--threshold=20", unit)
 

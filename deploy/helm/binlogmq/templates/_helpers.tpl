@@ -27,5 +27,5 @@ labels:
 {{- if not (include "binlogmq.diskless" .) -}}
 {{- $_ := set $fixed "meta" (dict "file" (dict "directory" "/data/state")) -}}
 {{- end -}}
-{{- mergeOverwrite (deepCopy .Values.config) $fixed | toYaml -}}
+{{- mergeOverwrite (dict "on_failure" "wait") (deepCopy .Values.config) $fixed | toYaml -}}
 {{- end }}

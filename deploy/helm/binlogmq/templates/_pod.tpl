@@ -1,0 +1,63 @@
+{{/* The pod of the workload or, with a command, of the maintenance Job. */}}
+{{- define "binlogmq.pod" -}}
+{{- $command := .command -}}
+{{- with .root -}}
+{{- $name := include "binlogmq.name" . -}}
+{{- $diskless := include "binlogmq.diskless" . -}}
+{{- $scheme := empty (.Values.config.admin).tls | ternary "HTTP" "HTTPS" -}}
+serviceAccountName: {{ $name }}
+# Service variables such as MYSQL_PORT would override defaults in the configuration.
+enableServiceLinks: false
+securityContext: {{ toJson .Values.podSecurityContext }}
+{{- pick .Values "terminationGracePeriodSeconds" "imagePullSecrets" "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" | toYaml | nindent 0 }}
+containers:
+  - name: binlogmq
+    image: "{{ required "image.repository is required" .Values.image.repository }}:{{ required "image.tag is required" .Values.image.tag }}"
+    imagePullPolicy: {{ .Values.image.pullPolicy }}
+    args: {{ $command | default (list "run") | toJson }}
+    # Commands in "kubectl exec" find config.yaml here too.
+    workingDir: /etc/binlogmq/config
+    {{- pick .Values "env" "envFrom" "resources" | toYaml | nindent 4 }}
+    {{- if not $command }}
+    ports:
+      - name: admin
+        containerPort: {{ .Values.admin.port }}
+    # A process that waits for recovery is live, but not ready.
+    livenessProbe:
+      httpGet: { path: /livez, port: admin, scheme: {{ $scheme }} }
+      timeoutSeconds: 5
+      failureThreshold: 6
+    readinessProbe:
+      httpGet: { path: /readyz, port: admin, scheme: {{ $scheme }} }
+      timeoutSeconds: 5
+      periodSeconds: 5
+    {{- end }}
+    securityContext:
+      allowPrivilegeEscalation: false
+      readOnlyRootFilesystem: true
+      capabilities: { drop: [ALL] }
+    volumeMounts:
+      - { name: config, mountPath: /etc/binlogmq/config, readOnly: true }
+      - { name: secrets, mountPath: /etc/binlogmq/secrets, readOnly: true }
+      - { name: tmp, mountPath: /tmp }
+      {{- if not $diskless }}
+      - { name: data, mountPath: /data }
+      {{- end }}
+volumes:
+  - name: config
+    configMap: { name: {{ $name }} }
+  - name: secrets
+    projected:
+      defaultMode: 0440
+      sources:
+        {{- range concat (list $name .Values.admin.existingSecret) .Values.existingSecrets | compact | uniq }}
+        - secret: { name: {{ quote . }} }
+        {{- end }}
+  - name: tmp
+    emptyDir: {}
+  {{- if and $command (not $diskless) }}
+  - name: data
+    persistentVolumeClaim: { claimName: data-{{ $name }}-0 }
+  {{- end }}
+{{- end }}
+{{- end }}
