@@ -38,7 +38,8 @@ func (a *app) tailCommand() *cobra.Command {
 		Use:   "tail URL",
 		Short: "Print changes as JSON lines, without a configuration",
 		Long: `Print row changes to standard output, one JSON object per line. tail needs no
-configuration file and no broker, and it saves no state.
+configuration file and no broker, and it saves no state. The default format is
+Maxwell's, which is compact and shows ENUM and SET values by name.
 
 The URL is mysql://user@host:port/database. Without a database, all are included.
 The password comes from the URL, --ask-password or MYSQL_PWD. Add
@@ -59,7 +60,7 @@ The password comes from the URL, --ask-password or MYSQL_PWD. Add
 			return a.tail(cmd.Context(), &o)
 		},
 	}
-	o.register(cmd, "canal-json", "maxwell", "debezium")
+	o.register(cmd, "maxwell", "canal-json", "debezium")
 	f := cmd.Flags()
 	f.StringVar(&o.from, "from", "latest", "start at this `position`")
 	f.BoolVar(&o.ddl, "ddl", false, "also print DDL statements")
