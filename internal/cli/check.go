@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -60,6 +61,7 @@ func (a *app) check(ctx context.Context) error {
 		options.Logger = factory.NewLogger(cfg.Log, a.errs)
 	}
 	report := checkReport{Findings: engine.Check(ctx, cfg, options)}
+	sortWarnings(report.Findings)
 	for _, f := range report.Findings {
 		switch f.Severity {
 		case engine.SeverityError:
@@ -78,6 +80,22 @@ func (a *app) check(ctx context.Context) error {
 		return errReported
 	}
 	return nil
+}
+
+// sortWarnings orders adjacent warnings about a destination, because brokers
+// list topics in no particular order. Those about tables or the file are in order.
+func sortWarnings(findings []engine.Finding) {
+	sortable := func(f engine.Finding) bool {
+		return f.Severity == engine.SeverityWarning && f.Table == nil && f.Section != "configuration"
+	}
+	for len(findings) > 0 {
+		n := 0
+		for n < len(findings) && sortable(findings[n]) && findings[n].Section == findings[0].Section {
+			n++
+		}
+		slices.SortStableFunc(findings[:n], func(a, b engine.Finding) int { return strings.Compare(a.Message, b.Message) })
+		findings = findings[max(n, 1):]
+	}
 }
 
 func (a *app) printCheck(report checkReport) {
