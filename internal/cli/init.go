@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -32,7 +33,10 @@ func (a *app) initCommand() *cobra.Command {
 questions. Without a sink, the configuration prints changes to standard output.
 
 The file reads the password from MYSQL_PWD. A password that you type or put in
-the URL is stored in the file instead, which only you can read.`,
+the URL is stored in the file instead, which only you can read.
+
+The file enables the dashboard and commands such as status on a free loopback
+port. Their token is in a private file next to it. An existing token is kept.`,
 		Example: `  binlogmq init
   binlogmq init mysql://user@db:3306/shop --kafka kafka:9092 --snapshot
   binlogmq init mysql://user@db/shop --pulsar pulsar://mq:6650 -c shop.yaml`,
@@ -56,7 +60,7 @@ the URL is stored in the file instead, which only you can read.`,
 	f.StringVar(&o.file, "file", "", "append JSON lines to this `file`")
 	f.StringVar(&o.name, "name", "", "destination `name` (default: the database)")
 	f.StringVar(&o.stateDir, "state-dir", "", "state `directory` (default: data, next to the file)")
-	f.StringVar(&o.admin, "admin", "", "`address` for the dashboard, metrics and live control")
+	f.StringVar(&o.admin, "admin", "", "dashboard and live control `address`, or off (default: a free port)")
 	f.BoolVar(&o.force, "force", false, "overwrite an existing file")
 	f.BoolVar(&o.noCheck, "no-check", false, "do not check the result")
 	return cmd
@@ -76,9 +80,6 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 	if err != nil {
 		return err
 	}
-	for _, w := range cfg.Warnings() {
-		fmt.Fprintln(a.errs, "warning:", w)
-	}
 	source := &cfg.Destinations[0].Source
 	if o.askPassword || interactive && source.Password == "" && os.Getenv(passwordVariable) == "" {
 		typed, err := a.askPassword(ctx)
@@ -87,22 +88,64 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 		}
 		source.Password = cmp.Or(config.Secret(typed), source.Password)
 	}
+	if err := a.writeInitFiles(cfg); err != nil {
+		return err
+	}
+	a.printInitWarnings(cfg, !o.noCheck)
+	if !o.noCheck {
+		err = a.check(ctx)
+	}
+	if err != nil {
+		a.printf("\nFix the errors, then run: binlogmq check --config %s", a.configPath)
+	} else {
+		a.printf("\nStart publishing with: binlogmq run --config %s", a.configPath)
+	}
+	if cfg.Admin.Listen != "" {
+		a.printf("While it runs, the dashboard is at %s", dashboardURL(cfg.Admin.Listen))
+		a.printf("Sign in with the token in %s", cfg.Admin.TokenFile)
+	}
+	return err
+}
+
+// writeInitFiles writes the configuration and its admin token, or neither.
+func (a *app) writeInitFiles(cfg *config.Config) (err error) {
+	token, newToken := cfg.Admin.TokenFile, false
+	if token != "" {
+		if newToken, err = ensureToken(token); err != nil {
+			return fmt.Errorf("cannot write the admin token: %w", err)
+		}
+	}
 	if err := writeConfig(a.configPath, cfg); err != nil {
+		if newToken {
+			err = errors.Join(err, os.Remove(token))
+		}
 		return fmt.Errorf("cannot write %s: %w", a.configPath, err)
 	}
-	if source.Password == "" {
+	if cfg.Destinations[0].Source.Password == "" {
 		a.printf("Wrote %s. It reads the password from %s.", a.configPath, passwordVariable)
 	} else {
 		a.printf("Wrote %s. It contains the password, so keep it out of version control.", a.configPath)
 	}
-	if !o.noCheck {
-		if err := a.check(ctx); err != nil {
-			a.printf("\nFix the errors, then run: binlogmq check --config %s", a.configPath)
-			return err
+	if newToken {
+		a.printf("Wrote the admin token to %s. Keep it out of version control.", token)
+	} else if token != "" {
+		a.printf("Kept the admin token in %s.", token)
+	}
+	return nil
+}
+
+// printInitWarnings leaves out the warnings that a check of the written file
+// will print. The others concern the flags, such as ignored URL parameters.
+func (a *app) printInitWarnings(cfg *config.Config, willCheck bool) {
+	var checked []config.Warning
+	if written, err := config.Load(a.configPath); err == nil && willCheck {
+		checked = written.Warnings()
+	}
+	for _, w := range cfg.Warnings() {
+		if !slices.ContainsFunc(checked, func(c config.Warning) bool { return c.Key == w.Key && c.Message == w.Message }) {
+			fmt.Fprintln(a.errs, "warning:", w)
 		}
 	}
-	a.printf("\nStart publishing with: binlogmq run --config %s", a.configPath)
-	return nil
 }
 
 // interview asks for the settings that no flag has provided.
@@ -182,15 +225,47 @@ func (o *initOptions) config(path string) (*config.Config, error) {
 	if o.file != "" || len(d.Sinks) == 0 {
 		d.Sinks = append(d.Sinks, config.Sink{Name: "file", Codec: o.format, File: &config.File{Path: cmp.Or(o.file, "-")}})
 	}
-	cfg := &config.Config{Destinations: []config.Destination{d}, Admin: config.Admin{Listen: o.admin}}
-	// With an absolute path, commands find the state from any working directory.
-	if cfg.Meta.File.Directory, err = filepath.Abs(cmp.Or(o.stateDir, filepath.Join(filepath.Dir(path), "data"))); err != nil {
+	if path, err = filepath.Abs(path); err != nil {
 		return nil, err
+	}
+	cfg := &config.Config{Destinations: []config.Destination{d}}
+	cfg.Meta.File.Directory = cmp.Or(o.stateDir, filepath.Join(filepath.Dir(path), "data"))
+	if o.admin != adminOff {
+		cfg.OnFailure, cfg.Admin = config.FailureWait, config.Admin{Listen: o.admin, TokenFile: tokenPath(path)}
+	}
+	if o.admin == "" {
+		if cfg.Admin.Listen, err = defaultListener(path); err != nil {
+			return nil, err
+		}
 	}
 	if cfg, err = cfg.Resolve(); err != nil {
 		return nil, configError{err}
 	}
-	return cfg, nil
+	return cfg, makePathsAbsolute(cfg)
+}
+
+// makePathsAbsolute lets commands use cfg from any working directory.
+func makePathsAbsolute(cfg *config.Config) (err error) {
+	d := &cfg.Destinations[0]
+	paths := []*string{&cfg.Meta.File.Directory}
+	for i := range d.Sinks {
+		if f := d.Sinks[i].File; f != nil && f.Path != "-" {
+			paths = append(paths, &f.Path)
+		}
+	}
+	if t := d.Source.TLS; t != nil {
+		for _, path := range []*string{&t.CA, &t.Cert, &t.Key} {
+			if _, err := os.Stat(*path); err == nil { // a missing file may be meant for another machine
+				paths = append(paths, path)
+			}
+		}
+	}
+	for _, path := range paths {
+		if *path, err = filepath.Abs(*path); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func withScheme(scheme, address string) string {

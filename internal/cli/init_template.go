@@ -64,9 +64,16 @@ destinations:
 meta:
   file:
     directory: {{quote .Meta.File.Directory}}
+{{- if .Admin.Listen}}
 
-# Health checks, metrics, and snapshot requests while binlogmq runs.
-{{if not .Admin.Listen}}# {{end}}admin: {listen: {{quote (or .Admin.Listen "127.0.0.1:8088")}}}
+# The dashboard, health checks, metrics, and commands such as status and reload.
+admin:
+  listen: {{quote .Admin.Listen}}
+  token_file: {{quote .Admin.TokenFile}}
+
+# After a failure, stay up for "binlogmq recover" and the dashboard.
+on_failure: {{.OnFailure}}
+{{- end}}
 `
 
 // writeConfig replaces path atomically. A file with a password is private.

@@ -2,7 +2,9 @@ package cli
 
 import (
 	"fmt"
+	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -37,5 +39,83 @@ func TestInitWritesWhatWasAsked(t *testing.T) {
 				t.Errorf("a file with a password must be private: %v, %v", info, err)
 			}
 		})
+	}
+}
+
+// runInit writes a configuration without checking it.
+func runInit(t *testing.T, path string, flags ...string) (cfg *config.Config, output string) {
+	t.Helper()
+	code, out, errs := call(t, "", append([]string{"init", "mysql://u@db/shop", "--no-check", "-c", path}, flags...)...)
+	cfg, err := config.Load(path)
+	if code != 0 || err != nil {
+		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
+	}
+	return cfg, out + errs
+}
+
+func readToken(t *testing.T, cfg *config.Config) string {
+	t.Helper()
+	data, err := os.ReadFile(cfg.Admin.TokenFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(data))
+}
+
+func TestInitWritesListenerAndPrivateToken(t *testing.T) {
+	t.Chdir(t.TempDir())
+	cfg, out := runInit(t, "sub/shop.yaml", "--file", "out.jsonl")
+	token := readToken(t, cfg)
+	if info, err := os.Stat("sub/shop.admin-token"); err != nil || info.Mode().Perm() != 0o600 || len(token) < 26 {
+		t.Errorf("want a private file with a long token: %v, %v", info, err)
+	}
+	if !strings.HasPrefix(cfg.Admin.Listen, "127.0.0.1:") || cfg.OnFailure != config.FailureWait || len(cfg.Warnings()) > 0 {
+		t.Errorf("listen %s, on_failure %s, warnings %v", cfg.Admin.Listen, cfg.OnFailure, cfg.Warnings())
+	}
+	for _, path := range []string{cfg.Admin.TokenFile, cfg.Meta.File.Directory, cfg.Destinations[0].Sinks[0].File.Path} {
+		if !filepath.IsAbs(path) {
+			t.Errorf("%s depends on the working directory", path)
+		}
+	}
+	if !strings.Contains(out, "http://"+cfg.Admin.Listen) || !strings.Contains(out, cfg.Admin.TokenFile) || strings.Contains(out, token) {
+		t.Errorf("want the dashboard's address and the token's path, but not the token:\n%s", out)
+	}
+
+	running, err := net.Listen("tcp", cfg.Admin.Listen)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer running.Close()
+	if again, out := runInit(t, "sub/shop.yaml", "--force"); again.Admin != cfg.Admin || readToken(t, again) != token || !strings.Contains(out, "Kept") {
+		t.Errorf("--force changed the access to the running process: %v\n%s", again.Admin, out)
+	}
+	if err := os.RemoveAll("sub"); err != nil {
+		t.Fatal(err)
+	}
+	if fresh, _ := runInit(t, "sub/shop.yaml"); fresh.Admin.Listen == cfg.Admin.Listen || readToken(t, fresh) == token {
+		t.Errorf("a new configuration has the busy port or the old token: %v", fresh.Admin)
+	}
+}
+
+func TestInitAdminFlag(t *testing.T) {
+	t.Chdir(t.TempDir())
+	if cfg, _ := runInit(t, "off.yaml", "--admin", "off"); cfg.Admin != (config.Admin{}) || cfg.OnFailure != config.FailureExit {
+		t.Errorf("--admin off: %v, on_failure %s", cfg.Admin, cfg.OnFailure)
+	}
+	if cfg, out := runInit(t, "all.yaml", "--admin", ":9000"); cfg.Admin.Listen != ":9000" || readToken(t, cfg) == "" || !strings.Contains(out, "http://localhost:9000") {
+		t.Errorf("--admin :9000: %v\n%s", cfg.Admin, out)
+	}
+}
+
+func TestInitRefusesReadableToken(t *testing.T) {
+	t.Chdir(t.TempDir())
+	cfg, _ := runInit(t, "config.yaml")
+	token := readToken(t, cfg)
+	if err := os.Chmod(cfg.Admin.TokenFile, 0o644); err != nil {
+		t.Fatal(err)
+	}
+	code, _, errs := call(t, "", "init", "mysql://u@db/shop", "--no-check", "--force")
+	if code != 1 || !strings.HasPrefix(errs, "binlogmq: [CLI_FILE_EXISTS]") || readToken(t, cfg) != token {
+		t.Errorf("exit code %d: %s", code, errs)
 	}
 }

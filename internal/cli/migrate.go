@@ -21,8 +21,9 @@ func (a *app) migrateCommand() *cobra.Command {
 		SuggestFor: []string{"convert"},
 		Short:      "Translate a Debezium, Maxwell or Canal configuration",
 		Long: `Print the binlogmq configuration that publishes the same messages as a Debezium
-connector, Maxwell or Canal. Passwords become environment variables. The command
-connects to nothing. The file name - means standard input.
+connector, Maxwell or Canal. Passwords become environment variables, as does
+the token of a loopback admin listener. The command connects to nothing. The
+file name - means standard input.
 
 Standard error lists each option as mapped, unnecessary or unsupported. If an
 unsupported option would change messages, the command fails.`,
@@ -119,9 +120,8 @@ func printMigrationReport(w io.Writer, result migrate.Result) {
 	for _, warning := range result.Warnings {
 		fmt.Fprintln(table, "warning:", warning)
 	}
-	if len(result.Variables) > 0 {
-		fmt.Fprintln(table, "\nSet these environment variables:")
-	}
+	fmt.Fprintf(table, "\nWhile binlogmq runs, the dashboard is at %s. Give each process its own admin.listen.\n", dashboardURL(migrate.AdminListen))
+	fmt.Fprintln(table, "\nSet these environment variables:")
 	for _, v := range result.Variables {
 		fmt.Fprintf(table, "  %s\t%s\n", v.Name, v.Purpose)
 	}

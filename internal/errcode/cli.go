@@ -9,7 +9,7 @@ var (
 	CLINotConfirmed = define("CLI_NOT_CONFIRMED", "The prompt was not answered with `yes`. Nothing was changed.",
 		"Type `yes`, or pass `--yes` in scripts.")
 	CLIFileExists = define("CLI_FILE_EXISTS", "`binlogmq init` would overwrite a file.",
-		"Choose another path with `--config`, or pass `--force`.")
+		"Choose another path with `--config`, or pass `--force`. A token file is never overwritten: delete it, or make it private.")
 	CLINotFound = define("CLI_NOT_FOUND", "The cursor, table, snapshot or transaction that a command names does not exist.",
 		"List what is saved with `binlogmq cursor show`, `schema show` or `snapshot status`.")
 	CLIAdminUnreachable = define("CLI_ADMIN_UNREACHABLE", "The command needs the running process, but cannot reach its admin server.",

@@ -97,6 +97,7 @@ func Translate(in Input) (Result, error) {
 		return t.result, errcode.MigrateUnsupported.Errorf("cannot migrate %s; fix: replace each with --set OPTION=VALUE, "+
 			"or accept different messages with --ignore OPTION", strings.Join(fatal, ", "))
 	}
+	t.addAdmin()
 	text, err := t.render(tool)
 	if err == nil {
 		_, err = config.Parse(text, t.exampleValue)
@@ -145,6 +146,16 @@ func (t *translator) translate() (string, error) {
 	}
 	return "", errcode.MigrateUnreadable.New("the input has no options of Debezium, Maxwell or Canal; " +
 		"fix: pass a connector's JSON, YAML or properties file, Maxwell's config.properties, or canal.properties")
+}
+
+// AdminListen is the address of the admin listener in every translated configuration.
+const AdminListen = "127.0.0.1:8088"
+
+// addAdmin makes the process operable: it gets a dashboard and live control,
+// and stays up after a failure.
+func (t *translator) addAdmin() {
+	token := t.variable("BINLOGMQ_ADMIN_TOKEN", "a new secret for the dashboard and live control; generate it with: openssl rand -hex 32", "secret")
+	t.root.set("on_failure", config.FailureWait).child("admin").set("listen", AdminListen).set("token", token)
 }
 
 var illegalInName = regexp.MustCompile(`[^\w-]+`)

@@ -206,6 +206,6 @@ const (
 	reasonState    = "binlogmq keeps positions and schema history in meta"
 	reasonServerID = "binlogmq derives its own replica ID, so both tools can run at once"
 	reasonUnused   = "not used in this configuration"
-	adviceMetrics  = "set admin.listen for health checks and Prometheus metrics"
+	adviceMetrics  = "admin.listen serves health checks and Prometheus metrics"
 	adviceErrors   = "binlogmq stops instead of skipping; see on_table_error and oversize"
 )

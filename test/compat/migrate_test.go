@@ -40,6 +40,7 @@ func startMigrated(t *testing.T, db *testenv.Server, args ...string) *process.Ch
 	if err != nil {
 		t.Fatalf("migrate %v: %v\n%s", args, err, &report)
 	}
+	config, _, _ = bytes.Cut(config, []byte("on_failure:")) // StartWith adds a listener on a free port
 	child := process.StartWith(t, fmt.Sprintf("%sdeployment: %s\nmeta: {file: {directory: %q}}", config, testenv.Name(t), t.TempDir()),
 		process.Options{Env: []string{"MYSQL_PWD=" + db.ReplPassword, "HASH_SALT=pepper"}})
 	child.AwaitReady()

@@ -108,7 +108,7 @@ func TestTail(t *testing.T) {
 			table := newSetup(t, db).table(t, db)
 			sh, url := shell{t, t.TempDir(), db.ReplPassword}, sourceURL(db, table)
 
-			first, second := sh.start("tail", url), sh.start("tail", url, "--format", "maxwell", "--tables", "t,typo")
+			first, second := sh.start("tail", url, "--format", "canal-json"), sh.start("tail", url, "--tables", "t,typo")
 			second.await(second.stderr, "typo matches no table")
 			first.await(first.stderr, "Waiting for changes")
 			second.await(second.stderr, "Waiting for changes")
@@ -148,6 +148,11 @@ func TestInitThenRun(t *testing.T) {
 	sh := shell{t, t.TempDir(), db.ReplPassword}
 	holds(t, "init", sh.expect(0, "\n0 errors", "init", sourceURL(db, table), "--snapshot"), table)
 	run := sh.start("run")
+	run.await(run.stdout, `"one"`)
+	elsewhere, path := shell{t: t, dir: t.TempDir()}, filepath.Join(sh.dir, "config.yaml")
+	for _, line := range []string{"status", "reload", "snapshot start"} {
+		elsewhere.expect(0, "", append(strings.Fields(line), "-c", path)...)
+	}
 	run.await(run.stdout, `"one"`)
 	run.interrupt()
 	sh.expect(0, `"ok": true`, "check", "--json")
