@@ -17,9 +17,11 @@ import (
 func serve(t *testing.T, o Options) *Server {
 	t.Helper()
 	o.Address, o.Snapshots = "127.0.0.1:0", new(clerk)
-	o.Report = func() Report {
-		queue := []SnapshotOrder{{Where: map[string]string{"shop.users": "name = 'Ann'"}}}
-		return Report{Destinations: []Destination{{Name: "shop", Connected: true, Snapshot: &Snapshot{Queue: queue}}}}
+	if o.Report == nil {
+		o.Report = func() Report {
+			queue := []SnapshotOrder{{Where: map[string]string{"shop.users": "name = 'Ann'"}}}
+			return Report{Destinations: []Destination{{Name: "shop", Connected: true, Snapshot: &Snapshot{Queue: queue}}}}
+		}
 	}
 	s, err := Serve(o)
 	if err != nil {

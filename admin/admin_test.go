@@ -100,6 +100,24 @@ func TestHealthReadyMetrics(t *testing.T) {
 	}
 }
 
+func TestAPurgedBinlogIsUnhealthy(t *testing.T) {
+	s := serve(t, Options{Report: func() Report {
+		return Report{Destinations: []Destination{
+			{Name: "kept", Connected: true, Retention: &Retention{NeededBy: "out", SecondsLeft: 60}},
+			{Name: "purged", Connected: true, Retention: &Retention{NeededBy: "out", Purged: true}, Sinks: []Sink{{Name: "out", State: Paused}}},
+		}}
+	}})
+	if health, ready := call(s, "GET /healthz").Code, call(s, "GET /readyz").Code; health != 503 || ready != 200 {
+		t.Errorf("/healthz %d and /readyz %d, want 503 and 200", health, ready)
+	}
+	metrics := call(s, "GET /metrics").Body.String()
+	for _, want := range []string{`binlogmq_destination_up{destination="kept"} 1`, `binlogmq_destination_up{destination="purged"} 0`} {
+		if !strings.Contains(metrics, want) {
+			t.Errorf("the metrics lack %s", want)
+		}
+	}
+}
+
 // What the address serves is health, metrics and snapshots: nothing else, however it is asked for.
 func TestNothingElseIsServed(t *testing.T) {
 	s, err := Listen("127.0.0.1:0", func() Report { return Report{} }, nil, slog.New(slog.DiscardHandler))

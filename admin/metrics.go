@@ -36,8 +36,8 @@ func sinkValue(f func(*Sink) int64) func(*Sink) (float64, bool) {
 
 // Metrics lists every destination and sink metric.
 var Metrics = []Metric{
-	{Name: "binlogmq_destination_up", Help: "1 if the destination is healthy.",
-		dest: func(d *Destination) (float64, bool) { return flag(d.Error == ""), true }},
+	{Name: "binlogmq_destination_up", Help: "1 if the destination has no error, and no binlog that it needs is purged.",
+		dest: func(d *Destination) (float64, bool) { return flag(d.up()), true }},
 	{Name: "binlogmq_lease_owner", Help: "1 if this process owns the destination.",
 		dest: func(d *Destination) (float64, bool) { return flag(d.Owner), true }},
 	{Name: "binlogmq_lease_epoch", Help: "Epoch of this process's current or last lease; 0 without a cluster.",
@@ -97,7 +97,7 @@ var Metrics = []Metric{
 		sink: func(s *Sink) (float64, bool) { return flag(s.Healthy()), true }},
 	{Name: "binlogmq_sink_paused", Help: "1 if the sink is paused.",
 		sink: func(s *Sink) (float64, bool) { return flag(s.State == Paused), true }},
-	{Name: "binlogmq_sink_rows", Help: "Row changes whose messages the broker has confirmed.", Counter: true,
+	{Name: "binlogmq_sink_rows", Help: "Row changes that the sink has published and the broker has confirmed.", Counter: true,
 		sink: sinkValue(func(s *Sink) int64 { return s.Rows })},
 	{Name: "binlogmq_sink_messages", Help: "Messages that the broker has confirmed.", Counter: true,
 		sink: sinkValue(func(s *Sink) int64 { return s.Messages })},

@@ -85,7 +85,7 @@ type Sink struct {
 	Kind        string `json:"kind"`
 	State       string `json:"state"`
 	Error       string `json:"error,omitempty"`
-	Rows        int64  `json:"rows"`     // row changes confirmed
+	Rows        int64  `json:"rows"`     // row changes published and confirmed; not those that the sink filters out
 	Messages    int64  `json:"messages"` // messages confirmed by the broker
 	Bytes       int64  `json:"bytes"`    // their keys, values and headers
 	InFlight    int64  `json:"in_flight_messages"`
@@ -137,9 +137,15 @@ const Waiting = "waiting"
 // for.
 const Standby = "standby"
 
-// Healthy reports whether the destination and its snapshots work.
+// Healthy reports whether the destination and its snapshots work, and the source
+// still has every binlog that a sink or client needs.
 func (d *Destination) Healthy() bool {
-	return d.Error == "" && (d.Snapshot == nil || d.Snapshot.Error == "")
+	return d.up() && (d.Snapshot == nil || d.Snapshot.Error == "")
+}
+
+// up is Healthy without the snapshots, which have their own metric.
+func (d *Destination) up() bool {
+	return d.Error == "" && (d.Retention == nil || !d.Retention.Purged)
 }
 
 // Healthy reports whether the sink works.
