@@ -70,7 +70,7 @@ const (
 	retentionTimeout = 3 * time.Second
 )
 
-func controlHandlers(r *router, c Controller, m *monitor) {
+func statusHandlers(r *router, c Controller, m *monitor, events *watcher) {
 	r.HandleFunc("GET /api/status", func(w http.ResponseWriter, q *http.Request) {
 		ctx, cancel := context.WithTimeout(q.Context(), retentionTimeout)
 		defer cancel()
@@ -80,6 +80,13 @@ func controlHandlers(r *router, c Controller, m *monitor) {
 		answer(w, http.StatusOK, report)
 	})
 	r.HandleFunc("GET /api/history", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, m.history()) })
+	r.HandleFunc("GET /api/events", func(w http.ResponseWriter, _ *http.Request) {
+		events.observe()
+		answer(w, http.StatusOK, events.log.list())
+	})
+}
+
+func controlHandlers(r *router, c Controller) {
 	handleChange(r, "/api/reload", func(q *http.Request, request ReloadRequest) (any, error) { return c.Reload(q.Context(), request) })
 	const destination, sink = "/api/destinations/{destination}", "/api/destinations/{destination}/sinks/{sink}"
 	for _, target := range []string{destination, sink} {
@@ -93,9 +100,6 @@ func controlHandlers(r *router, c Controller, m *monitor) {
 	handleChange(r, sink+"/rewind", func(q *http.Request, request RewindRequest) (any, error) {
 		return c.Rewind(q.Context(), q.PathValue("destination"), q.PathValue("sink"), request)
 	})
-	if recoverer, ok := c.(Recoverer); ok {
-		recoverHandlers(r, recoverer)
-	}
 }
 
 // handleChange is handlePost for a path that has no other method.

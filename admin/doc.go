@@ -2,5 +2,6 @@
 //
 // It gets a [Report] from a function, so metrics cost the row path nothing. A
 // [Server] owns one goroutine that accepts connections and one that samples
-// rates. Close ends both. Responses never contain a secret or a row.
+// rates and events. Close ends both. Responses never contain a secret or a row,
+// but an error can name a row's key.
 package admin

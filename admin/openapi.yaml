@@ -56,7 +56,7 @@ paths:
           description: Everything works.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
         "503":
-          description: A destination, sink or snapshot has an error.
+          description: A destination, sink or snapshot has an error, or a needed binlog is purged.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
   /metrics:
     get:
@@ -93,6 +93,15 @@ paths:
         "200":
           description: One series per source and sink.
           content: {application/json: {schema: {$ref: "#/components/schemas/History"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/events:
+    get:
+      operationId: getEvents
+      summary: Recent failures, recoveries, requests and snapshots
+      responses:
+        "200":
+          description: At most 200 events since the process started, newest first.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Events"}}}
         default: {$ref: "#/components/responses/Error"}
   /api/reload:
     post:
@@ -240,6 +249,27 @@ components:
       content: {application/json: {schema: {$ref: "#/components/schemas/Answer"}}}
   schemas:
     History: {type: array, items: {$ref: "#/components/schemas/Series"}}
+    Events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+    Event:
+      type: object
+      properties:
+        time: {type: string, format: date-time, description: "of the last occurrence"}
+        kind:
+          type: string
+          description: |
+            started, added, removed, failing, failed, recovered, retried, paused, resumed, choice_applied, choice_refused,
+            rewind_requested, rewind_canceled, rewind_started, rewind_ended, reload_applied, reload_refused,
+            source_connected, source_disconnected, source_changed, owner_changed, position_lost, binlog_purged,
+            snapshot_queued, snapshot_finished, snapshot_canceled, snapshot_failing or snapshot_recovered.
+            Later releases may add kinds.
+        level: {type: string, description: "info, warning or error"}
+        destination: {type: string, description: "absent for the whole process"}
+        sink: {type: string, description: "a sink or client; absent for the whole destination"}
+        message: {type: string}
+        code: {type: string, description: "of the error"}
+        error: {type: string}
+        count: {type: integer, description: "occurrences since first"}
+        first: {type: string, format: date-time}
     Report:
       type: object
       properties:
@@ -312,7 +342,7 @@ components:
         kind: {type: string}
         state: {type: string, description: "idle, running, retrying, draining, stopped, paused or rewinding; connected for a client"}
         error: {type: string}
-        rows: {type: integer, format: int64, description: "row changes confirmed"}
+        rows: {type: integer, format: int64, description: "row changes published and confirmed; not those that the sink filters out"}
         messages: {type: integer, format: int64, description: "messages confirmed by the broker"}
         bytes: {type: integer, format: int64, description: "their keys, values and headers"}
         in_flight_messages: {type: integer, format: int64}

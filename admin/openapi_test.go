@@ -91,7 +91,7 @@ func TestOpenAPIMatchesTheTypes(t *testing.T) {
 		}
 	}
 	for name, value := range map[string]any{
-		"Report": Report{}, "History": []series{}, "Answer": Answer{}, "CancelRequest": CancelOrder{},
+		"Report": Report{}, "History": []series{}, "Events": []event{}, "Answer": Answer{}, "CancelRequest": CancelOrder{},
 		"ReloadRequest": ReloadRequest{}, "ReloadResult": ReloadResult{}, "RewindRequest": RewindRequest{}, "RewindResult": RewindResult{},
 		"RecoverRequest": RecoverRequest{}, "RecoverResult": RecoverResult{},
 	} {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
@@ -84,14 +83,20 @@ func Serve(o Options) (*Server, error) {
 	s.http.RegisterOnShutdown(cancel)
 	r.handleOpen("GET /metrics", promhttp.HandlerFor(reg, promhttp.HandlerOpts{}).ServeHTTP)
 	probeHandlers(r, o.Report)
-	snapshotHandlers(r, o.Report, o.Snapshots, log)
 	pprofHandlers(r)
 	if o.Controller != nil {
-		m := &monitor{report: o.Report}
-		controlHandlers(r, o.Controller, m)
+		w := &watcher{report: o.Report}
+		m := &monitor{report: w.observe}
+		o.Snapshots = recordedSnapshots{o.Snapshots, w}
+		statusHandlers(r, o.Controller, m, w)
+		controlHandlers(r, recordedController{o.Controller, w})
+		if recoverer, ok := o.Controller.(Recoverer); ok {
+			recoverHandlers(r, recordedRecoverer{recoverer, w})
+		}
 		fileHandlers(r)
 		s.tasks.Go(func() { m.run(ctx) })
 	}
+	snapshotHandlers(r, o.Report, o.Snapshots, log)
 	s.tasks.Go(func() {
 		if err := s.http.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 			log.Error("admin server failed", "error", err)
@@ -108,7 +113,7 @@ func probeHandlers(r *router, report func() Report) {
 				code = http.StatusServiceUnavailable
 			}
 			if r.authenticate(r.access(), q) != nil {
-				hideConditions(&now)
+				hideValues(&now)
 			}
 			answer(w, code, now)
 		}
@@ -118,20 +123,6 @@ func probeHandlers(r *router, report func() Report) {
 	})
 	r.handleOpen("GET /healthz", show((*Report).Healthy))
 	r.handleOpen("GET /readyz", show((*Report).Ready))
-}
-
-// hideConditions removes snapshot conditions, which can contain column values.
-func hideConditions(r *Report) {
-	r.Destinations = slices.Clone(r.Destinations)
-	for i := range r.Destinations {
-		if d := &r.Destinations[i]; d.Snapshot != nil {
-			d.Snapshot = new(*d.Snapshot)
-			d.Snapshot.Queue = slices.Clone(d.Snapshot.Queue)
-			for j := range d.Snapshot.Queue {
-				d.Snapshot.Queue[j].Where = nil
-			}
-		}
-	}
 }
 
 // extendDeadline gives a handler that has read its request more time to answer.
