@@ -13,11 +13,17 @@ var files embed.FS
 func fileHandlers(r *router) {
 	for _, f := range []struct{ path, name, contentType string }{
 		{"/{$}", "dashboard/index.html", "text/html"},
+		{"/assets/api.js", "dashboard/api.js", "text/javascript"},
 		{"/assets/app.js", "dashboard/app.js", "text/javascript"},
 		{"/assets/chart.js", "dashboard/chart.js", "text/javascript"},
 		{"/assets/dom.js", "dashboard/dom.js", "text/javascript"},
+		{"/assets/events.js", "dashboard/events.js", "text/javascript"},
 		{"/assets/format.js", "dashboard/format.js", "text/javascript"},
+		{"/assets/problems.js", "dashboard/problems.js", "text/javascript"},
+		{"/assets/report.js", "dashboard/report.js", "text/javascript"},
+		{"/assets/stops.js", "dashboard/stops.js", "text/javascript"},
 		{"/assets/views.js", "dashboard/views.js", "text/javascript"},
+		{"/assets/widgets.js", "dashboard/widgets.js", "text/javascript"},
 		{"/assets/style.css", "dashboard/style.css", "text/css"},
 		{"/assets/logo.svg", "dashboard/logo.svg", "image/svg+xml"},
 		{"/api/openapi.yaml", "openapi.yaml", "application/yaml"},

@@ -1,45 +1,35 @@
 // Polls the admin API and handles the operator's actions.
 
+import { get, pathOf, post, tokenKey } from "./api.js";
 import { historySpan } from "./chart.js";
 import { h, patch } from "./dom.js";
-import { controllableSinks, pageView, problem, processView, seriesKey } from "./views.js";
+import { confirmationView } from "./problems.js";
+import { controllableSinks, destinationFailed, isPaused, seriesKey, sinkFailed, sinksOf } from "./report.js";
+import { listStops, StopCache } from "./stops.js";
+import { pageView, processView } from "./views.js";
+import { problem } from "./widgets.js";
 
 const pollInterval = 2000;
-const pollTimeout = 15_000;
-const tokenKey = "binlogmq-token";
 
-const model = { report: null, history: null, busy: new Set() };
+const model = { report: null, history: null, events: [], allEvents: false, stops: new StopCache(render), busy: new Set() };
 const byId = (id) => document.getElementById(id);
 const snapshotForm = byId("snapshot").querySelector("form");
 let timer;
 let polls = 0;
 
-class Unauthorized extends Error {}
-
-/** Sends a GET, or a POST if there is a body. Paths are relative, for proxies. */
-async function api(path, body) {
-  const token = sessionStorage.getItem(tokenKey);
-  const response = await fetch(`api/${path}`, {
-    headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) },
-    ...(body ? { method: "POST", body: JSON.stringify(body) } : { signal: AbortSignal.timeout(pollTimeout) }),
-  });
-  if (response.ok) return response.json();
-  const { error = `HTTP ${response.status}` } = await response.json().catch(() => ({}));
-  throw response.status === 401 ? new Unauthorized(error) : new Error(error);
-}
-
 async function poll(refill = !model.history) {
   clearTimeout(timer);
   const current = ++polls;
   try {
-    const history = refill ? new Map((await api("history")).map((s) => [seriesKey(s.destination, s.sink), s.samples])) : model.history;
-    const report = await api("status");
+    const history = refill ? new Map((await get("history")).map((s) => [seriesKey(s.destination, s.sink), s.samples])) : model.history;
+    const [report, events] = await Promise.all([get("status"), get("events")]);
     if (current !== polls) return;
-    Object.assign(model, { report, history: extend(history, report) });
+    Object.assign(model, { report, events, history: extend(history, report) });
+    model.stops.update(report);
     byId("offline").hidden = byId("login").hidden = true;
   } catch (error) {
     if (current !== polls) return;
-    if (error instanceof Unauthorized) return askForToken();
+    if (error.status === 401) return askForToken();
     byId("offline").textContent = `No answer from binlogmq (${error.message}). This page is out of date; retrying.`;
     byId("offline").hidden = false;
   }
@@ -70,19 +60,24 @@ function render() {
 function askForToken() {
   model.report = model.history = null;
   render();
-  byId("snapshot").close();
+  closeDialogs();
   byId("offline").hidden = true;
   byId("login-error").hidden = !sessionStorage.getItem(tokenKey);
   byId("login").hidden = false;
   byId("login").token.focus();
 }
 
-async function change({ destination, sink }, action, body = {}) {
+function closeDialogs() {
+  document.querySelectorAll("dialog").forEach((dialog) => dialog.close());
+}
+
+/** Disables the buttons of a destination or sink while work runs. */
+async function whileBusy({ destination, sink }, work) {
   const key = seriesKey(destination, sink);
   model.busy.add(key);
   render();
   try {
-    await api(["destinations", destination, ...(sink ? ["sinks", sink] : [])].map(encodeURIComponent).join("/") + `/${action}`, body);
+    return await work();
   } finally {
     await poll();
     model.busy.delete(key);
@@ -90,14 +85,78 @@ async function change({ destination, sink }, action, body = {}) {
   }
 }
 
+const change = (target, action, body = {}) => whileBusy(target, () => post(pathOf(target, action), body));
 const findDestination = (target) => model.report.destinations.find((d) => d.name === target.destination);
+const retryChoice = (stop) => stop.choices?.find((choice) => choice.name === "retry");
+
+/** Applies a choice. The IDs make the server refuse it if a stop has changed since it was shown. */
+async function applyChoice({ destination, sink }, stops, choice) {
+  try {
+    await post(pathOf({ destination }, "recover"), { sink, choice, stops: stops.map((stop) => stop.id) });
+  } catch (error) {
+    if (error.status === 409) error.title = "Not applied; review the current choices";
+    throw error;
+  } finally {
+    model.stops.forget(destination);
+  }
+}
+
+/** Asks the operator, and returns whether the choice was applied. */
+async function confirmChoice(destination, stop, choice) {
+  const dialog = byId("confirm");
+  if (dialog.open) return false; // never replace a question that is being read
+  patch(byId("confirm-body"), confirmationView(destination, stop, choice));
+  byId("confirm-apply").textContent = `Apply ${choice.name}`;
+  byId("confirm-apply").classList.toggle("danger", !choice.safe);
+  dialog.returnValue = "";
+  dialog.showModal();
+  await new Promise((resolve) => dialog.addEventListener("close", resolve, { once: true }));
+  if (dialog.returnValue !== "apply") return false;
+  await applyChoice({ destination, sink: stop.sink }, [stop], choice.name);
+  return true;
+}
+
+/** Confirms and applies each retry that is not safe. Returns false if the operator declines one. */
+async function confirmRetries(destination, stops) {
+  for (const stop of stops.filter((s) => retryChoice(s) && !retryChoice(s).safe)) {
+    if (!await confirmChoice(destination, stop, retryChoice(stop))) return false;
+  }
+  return true;
+}
+
+async function retry(target) {
+  const stops = await listStops(target);
+  if (!stops.length) {
+    // Resuming an unpaused sink retries its destination, and keeps the others paused.
+    const sink = target.sink ?? controllableSinks(findDestination(target)).find((s) => !isPaused(s))?.name;
+    return post(pathOf({ ...target, sink }, "resume"), {});
+  }
+  if (!stops.some(retryChoice)) throw new Error("A retry cannot end this stop; fix: follow its advice, or apply one of its choices");
+  const safe = stops.filter((stop) => retryChoice(stop)?.safe);
+  if (await confirmRetries(target.destination, stops) && safe.length) await applyChoice(target, safe, "retry");
+}
+
+/** Resuming also retries what has failed, so it needs the same confirmation. */
+async function resume(target) {
+  const d = findDestination(target);
+  const failed = destinationFailed(d) || sinksOf(d).some((s) => sinkFailed(s) && s.name === (target.sink ?? s.name));
+  if (!failed || await confirmRetries(d.name, await listStops(target))) await post(pathOf(target, "resume"), {});
+}
 
 const actions = {
   pause: (target) => change(target, "pause"),
-  resume: (target) => change(target, "resume"),
-  // Resuming an unpaused sink retries its destination, and keeps the others paused.
-  retry: (target) => change({ ...target, sink: controllableSinks(findDestination(target)).find((s) => s.state !== "paused")?.name }, "resume"),
-  close: () => byId("snapshot").close(),
+  resume: (target) => whileBusy(target, () => resume(target)),
+  retry: (target) => whileBusy(target, () => retry(target)),
+  choose(target) {
+    const stop = model.stops.of(target.destination).stops.find((s) => s.id === target.stop);
+    return stop && whileBusy(target, () => confirmChoice(target.destination, stop, stop.choices.find((c) => c.name === target.choice)));
+  },
+  apply: () => byId("confirm").close("apply"),
+  close: closeDialogs,
+  toggleEvents() {
+    model.allEvents = !model.allEvents;
+    render();
+  },
   dismiss: () => patch(byId("toast"), []),
   async cancel(target) {
     const { id } = findDestination(target).snapshot.queue[0];
@@ -115,10 +174,11 @@ const actions = {
 
 document.addEventListener("click", async (event) => {
   const target = { ...event.target.closest("[data-action]")?.dataset };
+  if (target.destination) actions.dismiss();
   try {
     await actions[target.action]?.(target);
   } catch (error) {
-    patch(byId("toast"), [problem("bad", "Request failed", error.message), h("button", { "data-action": "dismiss" }, "Dismiss")]);
+    patch(byId("toast"), [problem("bad", error.title ?? "Request failed", error.message), h("button", { "data-action": "dismiss" }, "Dismiss")]);
   }
 });
 

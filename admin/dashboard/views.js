@@ -2,20 +2,18 @@
 
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
+import { eventsView } from "./events.js";
 import { bytes, count, duration, secondsBetween } from "./format.js";
+import { problemsView } from "./problems.js";
+import { controllableSinks, destinationFailed, hasProblem, isPaused, seriesKey, sinkFailed, sinksOf } from "./report.js";
+import { button, pill } from "./widgets.js";
 
 const kinds = { kafka: "Kafka", pulsar: "Pulsar", file: "File", canal: "Canal client", embedded: "Embedded client" };
 const shownTables = 6;
+const shownRequests = 5;
+const snapshotReasons = { start: "first start", on_lost_position: "lost position", ordered: "requested", repair: "repair" };
 
-const sinksOf = (d) => d.sinks ?? [];
-export const controllableSinks = (d) => sinksOf(d).filter((s) => s.kind !== "canal" && s.kind !== "embedded");
-export const seriesKey = (destination, sink = "") => `${destination}/${sink}`;
 const sinkColor = (index) => `color-${index % 6}`;
-const isPaused = (part) => part.state === "paused";
-const hasFailed = (s) => Boolean(s.error) && ["stopped", "idle", "rewinding"].includes(s.state);
-const hasProblem = (d) => Boolean(d.error || d.snapshot?.error || sinksOf(d).some((s) => s.error));
-
-const pill = (tone, text) => h(`span.pill.${tone}`, text);
 const fact = (label, value) => h("div.fact", h("span.muted", label), h("strong", value));
 const bar = (label, value, max) => h("progress", { value, max: Math.max(max, value) || 1, "aria-label": label });
 
@@ -28,7 +26,7 @@ export function processView({ report }) {
 }
 
 export function pageView(model) {
-  return [summary(model.report), model.report.destinations.map((d) => destination(model, d))];
+  return [summary(model.report), model.report.destinations.map((d) => destination(model, d)), eventsView(model)];
 }
 
 function summary(report) {
@@ -63,58 +61,33 @@ function retention(r) {
   return h("span.bad", r.purged ? "purged" : duration(r.seconds_left));
 }
 
-function button(model, label, action, d, sink) {
-  const busy = model.busy.has(seriesKey(d.name, sink?.name));
-  return h("button", {
-    "data-action": action, "data-destination": d.name, "data-sink": sink?.name,
-    "aria-label": `${label}: ${(sink ?? d).name}`, "aria-busy": busy, disabled: Boolean(model.report.read_only) || busy,
-    title: model.report.read_only && "Changes need admin.token or a loopback listener, and no admin.read_only",
-  }, label);
-}
-
 function destination(model, d) {
   const sinks = d.owner ? controllableSinks(d) : [];
   return h("article.card.destination", { id: `destination-${d.name}` },
     h("header", h("h2", d.name), destinationPill(d), h("span.muted", d.owner_node && `on ${d.owner_node}`),
       h("div.actions",
-        (d.phase === "failed" || d.state === "failed") && button(model, "Retry", "retry", d),
+        destinationFailed(d) && button(model, "Retry", "retry", d),
         sinks.some(isPaused) && button(model, "Resume all", "resume", d),
         !sinks.every(isPaused) && button(model, "Pause all", "pause", d),
         d.owner && button(model, "Snapshot…", "snapshot", d))),
-    h("div.problems", problems(model.report, d)),
+    problemsView(model, d),
     d.state === "standby"
       ? h("p.panel.muted", `This node is standing by for ${d.source}. The owner's dashboard shows the pipeline.`)
       : [flow(model, d), trends(model, d), snapshot(model, d)]);
 }
 
 function destinationPill(d) {
-  if (d.error) return pill("bad", d.phase === "failed" ? "Failed" : "Failing");
+  if (d.error) return pill("bad", destinationFailed(d) ? "Failed" : "Failing");
+  const sinks = (n) => (n === 1 ? "1 sink" : `${n} sinks`);
+  const failing = sinksOf(d).filter((s) => s.error);
+  if (failing.some(sinkFailed)) return pill("bad", `${sinks(failing.filter(sinkFailed).length)} failed`);
+  if (failing.length) return pill("bad", `${sinks(failing.length)} retrying`);
+  if (d.retention?.purged) return pill("bad", "Binlog purged");
+  if (d.snapshot?.error) return pill("bad", "Snapshot failing");
   if (isPaused(d)) return pill("warn", "Paused");
   if (d.phase !== "running") return pill("neutral", d.phase);
   if (d.connected) return pill("good", "Streaming");
   return pill("neutral", d.state === "waiting" ? "Waiting for a client" : "Connecting");
-}
-
-/** Shows a message of the form "[CODE] problem; fix: advice". */
-export function problem(tone, subject, message) {
-  const [, code, text, fix] = message.match(/^(?:\[([A-Z0-9_]+)\] )?(.*?)(?:; fix: (.*))?$/s);
-  return h(`div.problem.${tone}`, h("div", h("b", subject), code && h("code", code)), h("p", text), fix && h("p.fix", h("b", "Fix: "), fix));
-}
-
-function problems(report, d) {
-  const of = (subject, { error, last_error: last }) => {
-    if (error) return problem("bad", subject, error);
-    const age = last && secondsBetween(last.time, report.time);
-    return age < 3600 && problem("neutral", `${subject}, last error ${duration(age)} ago`, last.error.split("; fix: ")[0]);
-  };
-  return [
-    of("Destination", d), of("Snapshot", d.snapshot ?? {}),
-    d.snapshot?.warning && problem("warn", "Snapshot", d.snapshot.warning),
-    sinksOf(d).map((s) => [
-      of(`Sink ${s.name}`, s),
-      s.holds_snapshot && problem("warn", `Sink ${s.name}`, `A snapshot cannot finish while this sink is ${s.state}.`),
-    ]),
-  ];
 }
 
 function flow(model, d) {
@@ -129,7 +102,7 @@ function flow(model, d) {
 }
 
 function sink(model, d, s, index) {
-  const [label, action] = isPaused(s) ? ["Resume", "resume"] : hasFailed(s) ? ["Retry", "resume"] : ["Pause", "pause"];
+  const [label, action] = isPaused(s) ? ["Resume", "resume"] : sinkFailed(s) ? ["Retry", "retry"] : ["Pause", "pause"];
   return h("div.stage.sink",
     h("div.fact.name", h("span.muted", kinds[s.kind]), h("b", h(`i.swatch.${sinkColor(index)}`), s.name)),
     sinkPill(model.report, s),
@@ -138,7 +111,7 @@ function sink(model, d, s, index) {
 }
 
 function sinkPill(report, s) {
-  if (s.error) return pill("bad", hasFailed(s) ? "Failed" : "Retrying");
+  if (s.error) return pill("bad", sinkFailed(s) ? "Failed" : "Retrying");
   if (isPaused(s)) return pill("warn", `Paused ${duration(Math.floor(secondsBetween(s.paused_since, report.time)))}`);
   if (s.replaying) return pill("warn", "Replaying");
   if (s.catching_up) return pill("warn", "Catching up");
@@ -163,7 +136,7 @@ function busiest(tables) {
 }
 
 function tableRow(name, value, max, text) {
-  return h("div.table-row", h("span", { title: name }, name), bar(name, value, max), h("span.muted", text));
+  return h("div.table-row", h("span.name", name), bar(name, value, max), h("span.muted", text));
 }
 
 function snapshot(model, d) {
@@ -174,12 +147,20 @@ function snapshot(model, d) {
   const progress = (p) => count(p.rows) + (p.estimated_rows > p.rows && p.state !== "done" ? ` of about ${count(p.estimated_rows)}` : "") + " rows";
   const notes = [
     `${s.tables_done} of ${s.tables} tables`, progress(s), s.seconds_left && `about ${duration(s.seconds_left)} left`,
-    s.state === "waiting" && s.waits_for && `waiting for ${s.waits_for}`, s.queue.length > 1 && `${s.queue.length - 1} more queued`,
+    s.state === "waiting" && s.waits_for && `waiting for ${s.waits_for}`,
   ];
   return h("section.panel.snapshot",
     h("header", h("h3", "Snapshot"), h("span", notes.filter(Boolean).join(" · ")), h("div.actions", button(model, "Cancel snapshot", "cancel", d))),
+    snapshotRequest(s.queue[0]),
     s.estimated_rows ? bar("Snapshot", s.rows, s.estimated_rows) : bar("Snapshot", s.tables_done, s.tables),
     h("div.snapshot-tables", tables.slice(0, shownTables).map((t) => (t.state === "done"
       ? tableRow(t.table, 1, 1, `done, ${progress(t)}`)
-      : tableRow(t.table, t.rows, t.estimated_rows ?? 0, t.state === "reading" ? progress(t) : t.state)))));
+      : tableRow(t.table, t.rows, t.estimated_rows ?? 0, t.state === "reading" ? progress(t) : t.state)))),
+    s.queue.length > 1 && h("div.queue", h("h3", `${s.queue.length - 1} more queued`), s.queue.slice(1, 1 + shownRequests).map(snapshotRequest)));
+}
+
+function snapshotRequest({ id, sinks, tables, reason }) {
+  const detail = (label, value) => value && h("span", h("span.muted", `${label} `), value);
+  return h("p.request", h("code", id),
+    detail("For", sinks?.join(", ") || "all sinks and clients"), detail("Reason", snapshotReasons[reason] ?? reason), detail("Tables", tables?.join(", ")));
 }

@@ -62,7 +62,7 @@ destinations:
 	p = start("read_only: true")
 	b.open("http://" + p.Admin() + "/")
 	b.see("#process", "Read-only")
-	b.await("!document.querySelector('main button:enabled')")
+	b.await("!document.querySelector('.destination button:enabled')")
 	p.Stop()
 
 	visitAnotherSite(b, start(""), schema)
@@ -81,6 +81,8 @@ func readPage(b *browser) {
 	b.see(".problem code", "SINK_KEY_COLUMN_MISSING")
 	b.see(".problem", markup)
 	b.see(".problem .fix", "Fix: ")
+	b.see(".destination > header .pill", "1 sink failed")
+	b.see("#events code", "SINK_KEY_COLUMN_MISSING")
 	b.await("document.querySelectorAll('.chart .line').length >= 6")
 	b.await("!document.querySelector('#injected') && !/row-data|NaN|undefined/.test(document.body.outerHTML)")
 }
@@ -107,6 +109,7 @@ func pressButtons(b *browser, p *process.Child) {
 	b.eval("window.confirm = () => true")
 	b.click("[data-action=cancel]")
 	b.await("!document.querySelector('.snapshot')")
+	b.see("#events", "canceled after")
 }
 
 // visitAnotherSite proves that only the dashboard itself can use a loopback

@@ -1,0 +1,15 @@
+// Interprets the report of /api/status.
+
+export const sinksOf = (d) => d.sinks ?? [];
+export const controllableSinks = (d) => sinksOf(d).filter((s) => s.kind !== "canal" && s.kind !== "embedded");
+export const seriesKey = (destination, sink = "") => `${destination}/${sink}`;
+export const isPaused = (part) => part.state === "paused";
+export const destinationFailed = (d) => d.phase === "failed" || d.state === "failed";
+export const sinkFailed = (s) => Boolean(s.error) && ["stopped", "idle", "rewinding", "paused"].includes(s.state);
+export const hasProblem = (d) => Boolean(d.error || d.snapshot?.error || d.retention?.purged || sinksOf(d).some((s) => s.error));
+
+/** Splits an error of the form "[CODE] problem; fix: advice; or run: command". */
+export function parseError(message = "") {
+  const [, code, text, fix, run] = message.match(/^(?:\[([A-Z0-9_]+)\] )?(.*?)(?:; fix: (.*?))?(?:; or run: (.*))?$/s);
+  return { code, text, fix, run };
+}

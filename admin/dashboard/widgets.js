@@ -1,0 +1,25 @@
+// Elements that several parts of the page use.
+
+import { h } from "./dom.js";
+import { parseError, seriesKey } from "./report.js";
+
+export const pill = (tone, text) => h(`span.pill.${tone}`, text);
+
+/** Creates a button for an action on a destination or sink. data adds attributes. */
+export function button(model, label, action, d, sink, data = {}) {
+  const busy = model.busy.has(seriesKey(d.name, sink?.name));
+  return h("button", {
+    "data-action": action, "data-destination": d.name, "data-sink": sink?.name,
+    "aria-label": `${label}: ${sink?.name ?? d.name}`, "aria-busy": busy, disabled: Boolean(model.report.read_only) || busy,
+    title: Boolean(model.report.read_only) && "Changes need admin.token or a loopback listener, and no admin.read_only",
+    ...data,
+  }, label);
+}
+
+/** Shows an error with its code and advice. */
+export function problem(tone, subject, message, ...details) {
+  const { code, text, fix, run } = parseError(message);
+  return h(`div.problem.${tone}`,
+    h("div", h("b", subject), code && h("code", code)), h("p", text),
+    fix && h("p.fix", h("b", "Fix: "), fix), run && h("p.run", h("b", "Or run: "), run), details);
+}

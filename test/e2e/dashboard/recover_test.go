@@ -1,0 +1,215 @@
+//go:build integration
+
+package dashboard
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+)
+
+const (
+	badge       = ".destination > header .pill"
+	longTable   = "shop.order_fulfillment_status_history_archive"
+	fitsTheView = "document.documentElement.scrollWidth <= innerWidth"
+)
+
+func oversized(id, position string) admin.Stop {
+	const command = "binlogmq recover --config /etc/binlogmq/binlogmq.yaml --destination shop --sink search --yes --choice "
+	return admin.Stop{
+		ID: id, Destination: "shop", Sink: "search", Code: "SINK_MESSAGE_TOO_LARGE", Since: time.Now(),
+		Error: "[SINK_MESSAGE_TOO_LARGE] a row of " + markup + " at " + position + " is too large; fix: raise the limit; or run: " + command + "skip",
+		Choices: []admin.Choice{
+			{Name: "retry", Summary: "Start the sink again at its cursor.", Safe: true, Command: command + "retry"},
+			{Name: "skip", Summary: "Skip the failing transaction.", Command: command + "skip",
+				Effects: []admin.Effect{{Sink: "search", Skips: "one transaction at " + position}}},
+			{Name: "start-over", Summary: "Resume at the end of the binlog, and take a snapshot.", Command: command + "start-over",
+				Effects: []admin.Effect{{Sink: "search", Repeats: "every row of " + markup, Deletes: "keys that the source no longer has"}}},
+		},
+	}
+}
+
+func fenced(sink string) admin.Stop {
+	return admin.Stop{
+		ID: "fenced", Destination: "shop", Sink: sink, Code: "SINK_FENCED", Error: "[SINK_FENCED] another producer has taken over",
+		Choices: []admin.Choice{{Name: "retry", Summary: "Fence the other producer.", Command: "binlogmq recover --choice retry --yes"}},
+	}
+}
+
+func TestDashboardWithAFakeEngine(t *testing.T) {
+	b := newBrowser(t)
+	for name, test := range map[string]func(*testing.T, *browser){
+		"apply a choice":           applyChoice,
+		"changed stop":             refuseChangedStop,
+		"read-only":                showChoicesReadOnly,
+		"safe retry":               retrySafely,
+		"unsafe retry":             confirmUnsafeRetry,
+		"resume with unsafe retry": confirmResume,
+		"no retry":                 refuseRetry,
+		"badge":                    showBadge,
+		"snapshots":                showSnapshots,
+	} {
+		t.Run(name, func(t *testing.T) {
+			test(t, b)
+			b.await("!document.querySelector('#injected') && !/NaN|undefined|\\[object/.test(document.body.outerHTML)")
+		})
+	}
+	if len(b.failures) > 0 {
+		t.Errorf("the browser reported %s", b.failures)
+	}
+}
+
+// decline cancels the confirmation, and waits until its request has ended.
+func decline(b *browser) {
+	b.t.Helper()
+	b.click("#confirm [data-action=close]")
+	b.await("!document.querySelector('dialog[open], [aria-busy]')")
+}
+
+func applyChoice(t *testing.T, b *browser) {
+	e := newFakeEngine(oversized("a", "binlog.000007:4120"))
+	e.show(t, b, admin.Access{})
+	b.see(badge, "1 sink failed")
+	b.await("[...document.querySelectorAll('.stop .choice header b')].map(e => e.textContent).join() === 'retry,skip,start-over'")
+	b.see(".stop .effects", "search repeats every row of "+markup)
+	b.see(".stop .effects", "search deletes keys")
+	b.see(".stop .command", "--choice start-over")
+	b.await("document.querySelectorAll('.problem').length === 1")
+	b.screenshot("choices")
+	b.emulate(390, "light")
+	b.await("innerWidth === 390 && " + fitsTheView)
+	b.screenshot("choices-phone")
+
+	b.click("[data-choice=skip]")
+	b.see("#confirm", "search skips one transaction at binlog.000007:4120")
+	b.screenshot("confirm-phone")
+	b.emulate(1280, "light")
+	decline(b)
+	e.expect(t)
+
+	b.click("[data-choice=skip]")
+	b.click("#confirm-apply")
+	b.see(badge, "Streaming")
+	e.expect(t, "skip [a]")
+	b.await("!document.querySelector('.stop')")
+	b.await("/Recovered.*Applied choice \"skip\".*Failed/s.test(document.querySelector('#events').innerText)")
+}
+
+func refuseChangedStop(t *testing.T, b *browser) {
+	e := newFakeEngine(oversized("a", "binlog.000007:4120"))
+	e.show(t, b, admin.Access{})
+	b.click("[data-choice=skip]")
+	e.update(func() { e.stops[0] = oversized("b", "binlog.000009:77") })
+	b.see(".stop", "binlog.000009:77")
+	b.see("#confirm", "binlog.000007:4120") // the question does not change while it is open
+	b.click("#confirm-apply")
+	b.see("#toast", "review the current choices")
+	e.expect(t)
+
+	b.click("[data-stop=b][data-choice=skip]")
+	b.click("#confirm-apply")
+	b.see(badge, "Streaming")
+	e.expect(t, "skip [b]")
+}
+
+func showChoicesReadOnly(t *testing.T, b *browser) {
+	newFakeEngine(oversized("a", "binlog.000007:4120")).show(t, b, admin.Access{ReadOnly: true})
+	b.see(".stop .command", "--choice skip")
+	b.await("!document.querySelector('.stop button, .destination button:enabled')")
+}
+
+func retrySafely(t *testing.T, b *browser) {
+	e := newFakeEngine(oversized("a", "binlog.000007:4120"), fenced("archive"))
+	e.show(t, b, admin.Access{})
+	b.see(badge, "2 sinks failed")
+	b.click("[data-sink=search][data-action=retry]")
+	b.see(badge, "1 sink failed")
+	e.expect(t, "retry [a]")
+}
+
+func confirmUnsafeRetry(t *testing.T, b *browser) {
+	for _, sink := range []string{"search", ""} {
+		e := newFakeEngine(fenced(sink))
+		e.show(t, b, admin.Access{})
+		b.click("[data-action=retry]")
+		b.see("#confirm", "Fence the other producer")
+		decline(b)
+		e.expect(t)
+
+		b.click("[data-action=retry]")
+		b.click("#confirm-apply")
+		b.see(badge, "Streaming")
+		e.expect(t, "retry [fenced]")
+	}
+}
+
+func confirmResume(t *testing.T, b *browser) {
+	e := newFakeEngine(fenced("search"))
+	e.destination.Sinks[1].State, e.destination.Sinks[1].PausedSince = admin.Paused, time.Now()
+	e.show(t, b, admin.Access{})
+	b.click("header [data-action=resume]")
+	decline(b)
+	e.expect(t)
+
+	b.click("header [data-action=resume]")
+	b.click("#confirm-apply")
+	b.await("!document.querySelector('[data-action=resume]')")
+	e.expect(t, "retry [fenced]", "resume")
+}
+
+func refuseRetry(t *testing.T, b *browser) {
+	stop := oversized("a", "binlog.000007:4120")
+	stop.Choices = stop.Choices[1:]
+	e := newFakeEngine(stop)
+	e.show(t, b, admin.Access{})
+	b.click("[data-action=retry]")
+	b.see("#toast", "A retry cannot end this stop")
+
+	e = newFakeEngine(fenced("search"))
+	e.listErr = errors.New("the state store is unreachable")
+	e.show(t, b, admin.Access{})
+	b.see(".problem", "Cannot list the recovery choices")
+	b.see(".problem", "another producer has taken over")
+	b.click("[data-action=retry]")
+	b.see("#toast", "the state store is unreachable")
+	e.expect(t)
+}
+
+func showBadge(t *testing.T, b *browser) {
+	for want, change := range map[string]func(*admin.Destination){
+		"1 sink retrying":  func(d *admin.Destination) { d.Sinks[0].State, d.Sinks[0].Error = "retrying", "no broker" },
+		"Binlog purged":    func(d *admin.Destination) { d.Retention = &admin.Retention{NeededBy: "archive", Purged: true} },
+		"Snapshot failing": func(d *admin.Destination) { d.Snapshot.Error = "no privilege" },
+	} {
+		e := newFakeEngine()
+		change(&e.destination)
+		e.show(t, b, admin.Access{})
+		b.see(badge+".bad", want)
+		b.see("#process", "Needs attention")
+		b.await("!!document.querySelector('.problem.bad')")
+	}
+}
+
+func showSnapshots(t *testing.T, b *browser) {
+	e := newFakeEngine()
+	e.destination.Snapshot = &admin.Snapshot{
+		State: "reading", Tables: 2, Rows: 925, EstimatedRows: 2400,
+		Queue: []admin.SnapshotOrder{{ID: "s1", Sinks: []string{"search"}, Reason: "on_lost_position"}, {ID: "s2", Reason: "ordered", Tables: []string{markup}}},
+		TableProgress: []admin.SnapshotTable{
+			{Table: longTable, State: "reading", Rows: 925, EstimatedRows: 1500}, {Table: "shop.order_items", State: "pending"},
+		},
+	}
+	e.show(t, b, admin.Access{})
+	b.see(".snapshot > .request", "For searchReason lost position")
+	b.see(".queue .request", "For all sinks and clientsReason requestedTables "+markup)
+	b.see("#events", "Snapshot s1 queued for search, after a lost position")
+	b.screenshot("snapshots")
+	b.emulate(390, "dark")
+	defer b.emulate(1280, "light")
+	b.await("innerWidth === 390 && " + fitsTheView)
+	b.see(".snapshot-tables .name", longTable)
+	b.await("[...document.querySelectorAll('.table-row .name')].every(e => e.scrollWidth <= e.clientWidth && e.clientWidth > 300)")
+	b.screenshot("snapshots-phone")
+}
