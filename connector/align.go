@@ -6,30 +6,29 @@ import (
 	"errors"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
 
 // resolveOffset is like resolveFile, but also accepts the offset of an event
 // inside a transaction. Debezium saves that of BEGIN, and Maxwell that of the commit.
-func (c *Connector) resolveOffset(ctx context.Context, s *source.Session, sv *source.Server, id identity, file string, offset uint64) (event.Position, error) {
-	pos, err := c.resolveFile(ctx, s, sv, id, file, offset)
+func (r *resolver) resolveOffset(ctx context.Context, file string, offset uint64) (event.Position, error) {
+	pos, err := r.resolveFile(ctx, file, offset)
 	if !errors.Is(err, errInsideTransaction) {
 		return pos, err
 	}
-	aligned, scanErr := c.alignOffset(ctx, s, sv, id, file, offset)
+	aligned, scanErr := r.alignOffset(ctx, file, offset)
 	if scanErr != nil || aligned == offset {
 		return pos, cmp.Or(scanErr, err)
 	}
-	return c.resolveFile(ctx, s, sv, id, file, aligned)
+	return r.resolveFile(ctx, file, aligned)
 }
 
 var errInsideTransaction = errors.New("position inside a transaction")
 
 // alignOffset returns the end of the transaction if only its commit follows
 // offset, and otherwise its start. If no event begins at offset, it returns offset.
-func (c *Connector) alignOffset(ctx context.Context, s *source.Session, sv *source.Server, id identity, file string, offset uint64) (uint64, error) {
-	k, err := c.scan(ctx, s.Address, sv, id, file)
+func (r *resolver) alignOffset(ctx context.Context, file string, offset uint64) (uint64, error) {
+	k, err := r.c.scan(ctx, r.s.Address, r.sv, r.id, file)
 	if err != nil {
 		return 0, err
 	}

@@ -62,7 +62,7 @@ func (r *reader) flush(ctx context.Context) error {
 	if r.history.Unsaved() {
 		// Save definitions first, so that a replay decodes these rows the same way.
 		if err := r.saveHistory(ctx); err != nil {
-			return &stateError{r.c.stopOf(err)}
+			return &stateError{r.c.diag.stopOf(err)}
 		}
 		r.historySaved = time.Now()
 	}

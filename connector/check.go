@@ -71,7 +71,7 @@ func (k *checker) problem(s Severity, code errcode.Code, remedy, what string, ar
 // failed adds err as an Error, with the code and remedy that Read would report.
 func (k *checker) failed(err error) {
 	var stop *StopError
-	if !errors.As(k.c.adaptRemedy(k.c.classify(err)), &stop) {
+	if !errors.As(k.c.diag.adaptRemedy(k.c.diag.classify(err)), &stop) {
 		code, remedy := connectionRemedy(err)
 		k.problem(Error, code, remedy, "%v", err)
 		return
@@ -92,8 +92,8 @@ func (k *checker) connect(ctx context.Context) (err error) {
 		return err
 	}
 	k.s.DetectRDS(ctx, k.sv)
-	k.c.learnAccount(ctx, k.s)
-	k.c.lastServer.Store(k.sv)
+	k.c.diag.learnAccount(ctx, k.s)
+	k.c.diag.lastServer.Store(k.sv)
 	return nil
 }
 
@@ -127,7 +127,7 @@ func (k *checker) run(ctx context.Context) {
 
 func (k *checker) replicationPrivileges(ctx context.Context) {
 	missing := func(privilege, action string) {
-		k.problem(Error, errcode.SourcePrivilegeMissing, "GRANT "+privilege+" ON *.* TO "+k.c.accountName(), "user %s may not %s", k.c.opt.User, action)
+		k.problem(Error, errcode.SourcePrivilegeMissing, "GRANT "+privilege+" ON *.* TO "+k.c.diag.accountName(), "user %s may not %s", k.c.opt.User, action)
 	}
 	client := "REPLICATION CLIENT"
 	if k.sv.MariaDB && k.sv.Dialect().Version >= 100502 {
@@ -149,7 +149,7 @@ func (k *checker) replicationPrivileges(ctx context.Context) {
 	switch {
 	case err == nil, errors.As(err, &rejected) && rejected.Code == errMasterFatal:
 		k.add(OK, "", "user %s may read the binlog", k.c.opt.User)
-	case errcode.Of(k.c.classify(err)) == errcode.SourcePrivilegeMissing:
+	case errcode.Of(k.c.diag.classify(err)) == errcode.SourcePrivilegeMissing:
 		missing("REPLICATION SLAVE", "read the binlog")
 	default:
 		k.failed(err)

@@ -20,12 +20,12 @@ func (c *Connector) CheckPosition(ctx context.Context, pos event.Position) (know
 	r := &reader{c: c, last: pos, decided: true, ahead: patienceForAhead}
 	r.last.GTIDs = pos.GTIDs.Clone()
 	if err := r.checkServer(ctx, s, sv); err != nil || !sv.MariaDB || pos.GTIDs.IsEmpty() {
-		return true, c.classify(err)
+		return true, c.diag.classify(err)
 	}
 	// MariaDB validates a GTID position only when a dump starts.
 	slot := c.slots.take()
 	defer c.slots.release(slot)
-	return true, c.classify(c.probeDump(ctx, s.Address, sv, c.identity(checkSlot+slot), pos))
+	return true, c.diag.classify(c.probeDump(ctx, s.Address, sv, c.identity(checkSlot+slot), pos))
 }
 
 // CheckCursor is [Connector.CheckPosition] for a saved cursor. It also verifies
@@ -53,7 +53,7 @@ func (c *Connector) CheckStart(ctx context.Context) (pos event.Position, known b
 	slot := c.slots.take()
 	defer c.slots.release(slot)
 	if pos, err = c.resolve(ctx, at, c.identity(checkSlot+slot)); err != nil {
-		return pos, true, c.classify(err)
+		return pos, true, c.diag.classify(err)
 	}
 	known, err = c.CheckPosition(ctx, pos)
 	return pos, known, err
@@ -62,9 +62,9 @@ func (c *Connector) CheckStart(ctx context.Context) (pos event.Position, known b
 // CheckState verifies that Options.History and Options.Snapshots, including all
 // pending chunks, are readable. It saves nothing and does not connect.
 func (c *Connector) CheckState(ctx context.Context) error {
-	err := c.stopOf(c.opt.History.Load(ctx))
+	err := c.diag.stopOf(c.opt.History.Load(ctx))
 	if c.opt.Snapshots != nil {
-		err = errors.Join(err, c.stopOf(c.opt.Snapshots.Verify(ctx)))
+		err = errors.Join(err, c.diag.stopOf(c.opt.Snapshots.Verify(ctx)))
 	}
 	return err
 }

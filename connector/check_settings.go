@@ -12,7 +12,7 @@ import (
 
 func (k *checker) logging() {
 	v := k.sv.Vars
-	if err := k.c.checkLogging(k.sv); err != nil {
+	if err := k.c.diag.checkLogging(k.sv); err != nil {
 		k.failed(err)
 	}
 	if v["log_bin"] == "OFF" {
@@ -84,7 +84,7 @@ func (k *checker) retention(ctx context.Context) {
 	policy := retentionPolicy(ctx, k.s, k.sv)
 	switch days := policy.Period.Hours() / 24; {
 	case policy.Hidden && (p == source.AmazonRDS || p == source.AmazonAurora):
-		k.add(Warning, remedy+"; GRANT SELECT ON mysql.rds_configuration TO "+k.c.accountName(),
+		k.add(Warning, remedy+"; GRANT SELECT ON mysql.rds_configuration TO "+k.c.diag.accountName(),
 			"binlog retention is unknown: mysql.rds_configuration is not readable, and by default %s purges binlogs as soon as possible", p.Name)
 	case policy.Hidden:
 		k.add(Warning, remedy, "binlog retention is unknown: %s purges binlogs by a policy that is not visible in SQL", p.Name)

@@ -96,7 +96,7 @@ func (k *checker) selectPrivileges(ctx context.Context, captured []ddl.Name) err
 		_, err := k.s.Query(ctx, k.c.readProbe(k.sv, name))
 		if source.Denied(err) {
 			partial = append(partial, name.String())
-			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.accountName())
+			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.diag.accountName())
 		} else if err != nil && source.ErrorCode(err) == 0 {
 			return err
 		}
@@ -105,7 +105,7 @@ func (k *checker) selectPrivileges(ctx context.Context, captured []ddl.Name) err
 		k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on some or all columns of %s: %s", k.c.opt.User, named(partial), effect)
 	}
 	filter := k.c.tables(k.sv)
-	if grants = privileges.MissingGrants(filter, filter, k.c.accountName()); len(grants) == 0 {
+	if grants = privileges.MissingGrants(filter, filter, k.c.diag.accountName()); len(grants) == 0 {
 		return nil
 	}
 	// If each pattern has a visible table, narrower grants may cover all that exist.

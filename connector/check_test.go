@@ -28,7 +28,7 @@ func TestCheckComparesSizes(t *testing.T) {
 	}
 }
 
-// What is to be granted is what the patterns name, each statement on a line of its own.
+// The grants cover the databases that the patterns name, one statement per line.
 func TestSelectGrants(t *testing.T) {
 	for _, c := range []struct {
 		patterns []string
@@ -42,7 +42,7 @@ func TestSelectGrants(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k := &Connector{opt: Options{Tables: f}}
+		k := &diagnoser{opt: &Options{Tables: f}}
 		account := "'u'@'h'"
 		k.account.Store(&account)
 		var stop *StopError

@@ -31,9 +31,9 @@ func (c *Connector) narrows(t *event.Table) bool {
 }
 
 // columnRuleStop makes an error of the ColumnSelector permanent.
-func (c *Connector) columnRuleStop(t *event.Table, err error) *StopError {
+func (d *diagnoser) columnRuleStop(t *event.Table, err error) *StopError {
 	problem, fix, _ := strings.Cut(err.Error(), "; fix: ")
-	stop := c.fatal(errcode.SourceColumnRule, problem, fix, nil)
+	stop := d.fatal(errcode.SourceColumnRule, problem, fix, nil)
 	if t != nil {
 		stop.Schema, stop.Table = t.Schema, t.Name
 	}
@@ -69,7 +69,7 @@ func (r *reader) narrow(e *event.Event) (err error) {
 	if err == nil {
 		return nil
 	}
-	stop := r.c.columnRuleStop(e.Table, err)
+	stop := r.c.diag.columnRuleStop(e.Table, err)
 	stop.File, stop.Offset, stop.GTID = e.File, e.Start, e.Txn.GTID
 	// Rows can be skipped. Skipping a rename would publish the column that it exposes.
 	stop.OfTable = e.Kind == event.Rows
@@ -153,7 +153,7 @@ func (c *Connector) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Tabl
 		return def, nil
 	}
 	if def.KeyUnreadable() {
-		return nil, c.fatal(errcode.SourceColumnRule, "user "+c.opt.User+" lacks SELECT on a primary key column of table "+n.String(), "grant it", nil)
+		return nil, c.diag.fatal(errcode.SourceColumnRule, "user "+c.opt.User+" lacks SELECT on a primary key column of table "+n.String(), "grant it", nil)
 	}
 	for i, k := range def.Columns {
 		if k.Unreadable() || k.Hidden != "" {
@@ -172,7 +172,7 @@ func (c *Connector) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Tabl
 	}
 	removed, err := c.opt.Columns.Removed(t, unreadable)
 	if err != nil {
-		return nil, c.columnRuleStop(t, err)
+		return nil, c.diag.columnRuleStop(t, err)
 	}
 	captured := *def
 	captured.Columns = nil

@@ -5,12 +5,10 @@ import (
 	"log/slog"
 	"os"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
-	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -25,13 +23,10 @@ type Connector struct {
 	slots         slots
 	primary       primaryRole
 	state         status
-	account       atomic.Pointer[string]        // in GRANT syntax; nil before the first login
-	lastServer    atomic.Pointer[source.Server] // selects remedies; nil before the first login
-	tableWarnings sync.Once                     // warnings about table patterns and privileges
-	enumWarnings  catalog.Warnings              // warnings about ambiguous ENUM or SET values
-	snapshots     *snapshotter.Runner           // nil if this Connector takes no snapshots
-
-	loggedIn atomic.Bool // a login has succeeded
+	diag          diagnoser
+	tableWarnings sync.Once           // warnings about table patterns and privileges
+	enumWarnings  catalog.Warnings    // warnings about ambiguous ENUM or SET values
+	snapshots     *snapshotter.Runner // nil if this Connector takes no snapshots
 }
 
 // New validates the options and returns a Connector. It does not connect.
@@ -70,6 +65,7 @@ func New(opt Options) (*Connector, error) {
 		host = "unknown"
 	}
 	c := &Connector{opt: opt, log: opt.Logger.With("destination", opt.Destination), host: host}
+	c.diag.opt = &c.opt
 	if opt.Snapshots != nil && opt.Reader == 0 {
 		c.snapshots = c.newSnapshotRunner()
 	}

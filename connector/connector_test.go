@@ -110,7 +110,7 @@ func TestAwayRemedies(t *testing.T) {
 		{errors.New("the MySQL Server does not support TLS required by the client"), "check source.tls (ca, server_name"},
 	} {
 		var stop *StopError
-		if err := c.classify(x.err); errors.As(err, &stop) || errcode.Of(err) == "" || !strings.Contains(err.Error(), "fix: "+x.want) || !errors.Is(err, x.err) {
+		if err := c.diag.classify(x.err); errors.As(err, &stop) || errcode.Of(err) == "" || !strings.Contains(err.Error(), "fix: "+x.want) || !errors.Is(err, x.err) {
 			t.Errorf("%v: %v, want %q", x.err, err, x.want)
 		}
 	}
@@ -118,7 +118,7 @@ func TestAwayRemedies(t *testing.T) {
 
 // TestInsideAnEvent: what the source says of an offset that somebody has mistaken is no matter of packets alone.
 func TestInsideAnEvent(t *testing.T) {
-	err := newUnit(t).classify(&binlog.ServerError{Code: 1236, Message: "log event entry exceeded max_allowed_packet; Increase max_allowed_packet on source; the first event 'binlog.000001' at 5"})
+	err := newUnit(t).diag.classify(&binlog.ServerError{Code: 1236, Message: "log event entry exceeded max_allowed_packet; Increase max_allowed_packet on source; the first event 'binlog.000001' at 5"})
 	var stop *StopError
 	if !errors.As(err, &stop) || !strings.Contains(stop.Remedy, "offset where a transaction ends") {
 		t.Error(err)
@@ -129,7 +129,7 @@ func TestJudge(t *testing.T) {
 	c := newUnit(t)
 	stops := func(err error) string {
 		var stop *StopError
-		if errors.As(c.classify(err), &stop) {
+		if errors.As(c.diag.classify(err), &stop) {
 			if stop.Remedy == "" {
 				t.Errorf("no remedy: %v", stop)
 			}
@@ -159,13 +159,13 @@ func TestJudge(t *testing.T) {
 		{dump(1236, "Binary log is not open"), "SOURCE_BINLOG_DISABLED"},
 		{dump(1236, "A replica with the same server_uuid/server_id as this replica has connected to the source"), ""},
 		{dump(4052, "A slave with the same server_id is already connected"), ""},
-		{c.fatal("X", "x", "y", nil), "X"},
+		{c.diag.fatal("X", "x", "y", nil), "X"},
 	} {
 		if got := stops(x.err); (got == "") != (x.want == "") || !strings.Contains(got, x.want) {
 			t.Errorf("%v: %q, want %q", x.err, got, x.want)
 		}
 	}
-	if c.classify(nil) != nil {
+	if c.diag.classify(nil) != nil {
 		t.Error("nil is judged an error")
 	}
 }

@@ -15,7 +15,7 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 	if r.delivered.IsEmpty() || t.GTID.IsZero() || !r.delivered.Contains(t.GTID) {
 		return nil
 	}
-	s := r.c.fatal(errcode.SourceGTIDOutOfOrder, "GTID "+t.GTID.String()+" is out of order: it follows "+r.last.GTIDs.ConnectState(),
+	s := r.c.diag.fatal(errcode.SourceGTIDOutOfOrder, "GTID "+t.GTID.String()+" is out of order: it follows "+r.last.GTIDs.ConnectState(),
 		fmt.Sprintf("enable gtid_strict_mode to prevent this; to resume, find the end of a transaction with a higher GTID with SHOW BINLOG EVENTS IN '%s' FROM %d, %s",
 			t.File, t.Start, remedy.Move("FILE:OFFSET")), nil)
 	s.File, s.Offset, s.GTID = t.File, t.Start, t.GTID
@@ -27,7 +27,7 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 // published rows cannot be recalled.
 func (r *reader) skipReplayed(e *event.Event) (skip bool, err error) {
 	lost := func(what string) *StopError {
-		s := r.c.fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what, "part of the transaction is already published; "+remedy.Move("latest"), nil)
+		s := r.c.diag.fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what, "part of the transaction is already published; "+remedy.Move("latest"), nil)
 		s.File, s.Offset, s.GTID = e.File, e.Start, e.Txn.GTID
 		return s
 	}

@@ -17,7 +17,7 @@ func (c *Connector) dial(ctx context.Context, addr string) (*source.Session, err
 	if err != nil {
 		return nil, fmt.Errorf("connecting to %s: %w", addr, err)
 	}
-	c.loggedIn.Store(true)
+	c.diag.loggedIn.Store(true)
 	s, err := source.NewSession(ctx, conn, addr)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -30,32 +31,41 @@ type classified struct {
 
 func (e *classified) Unwrap() []error { return []error{e.StopError, e.class} }
 
+// diagnoser turns failures into errors with a code and a remedy that fits the
+// account and the server. It is safe for concurrent use.
+type diagnoser struct {
+	opt        *Options
+	account    atomic.Pointer[string]        // in GRANT syntax; nil before the first login
+	lastServer atomic.Pointer[source.Server] // nil before the first login
+	loggedIn   atomic.Bool                   // a login has succeeded
+}
+
 // fatal returns an error that ends Read.
-func (c *Connector) fatal(code errcode.Code, what, remedy string, err error) *StopError {
-	return &StopError{Code: string(code), Destination: c.opt.Destination, What: what, Remedy: remedy, Err: err}
+func (d *diagnoser) fatal(code errcode.Code, what, remedy string, err error) *StopError {
+	return &StopError{Code: string(code), Destination: d.opt.Destination, What: what, Remedy: remedy, Err: err}
 }
 
 // gone reports a lost position. class is event.ErrPurged or event.ErrNoPosition.
-func (c *Connector) gone(class error, what, remedy string, err error) error {
+func (d *diagnoser) gone(class error, what, remedy string, err error) error {
 	code := errcode.SourcePositionLost
 	if errors.Is(class, event.ErrPurged) {
 		code = errcode.SourceBinlogPurged
 	}
-	return &classified{c.fatal(code, what, remedy, err), class}
+	return &classified{d.fatal(code, what, remedy, err), class}
 }
 
-func (c *Connector) purged(what string, err error) error {
-	return c.gone(event.ErrPurged, what, "the purged changes are lost; stop binlogmq, run `binlogmq cursor set --sink NAME --at earliest` for each sink that needs them "+
+func (d *diagnoser) purged(what string, err error) error {
+	return d.gone(event.ErrPurged, what, "the purged changes are lost; stop binlogmq, run `binlogmq cursor set --sink NAME --at earliest` for each sink that needs them "+
 		"(without --sink, all sinks move), then "+remedy.Repair+"; unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables; "+
-		"to automate this, set on_lost_position; to keep binlogs longer: "+c.knownServer().PurgeRemedy(), err)
+		"to automate this, set on_lost_position; to keep binlogs longer: "+d.knownServer().PurgeRemedy(), err)
 }
 
-func (c *Connector) binlogDisabled(err error) error {
-	return c.fatal(errcode.SourceBinlogDisabled, "the source's binary log is off", c.knownServer().EnableBinlog(), err)
+func (d *diagnoser) binlogDisabled(err error) error {
+	return d.fatal(errcode.SourceBinlogDisabled, "the source's binary log is off", d.knownServer().EnableBinlog(), err)
 }
 
-func (c *Connector) eventTooLarge(err error) *StopError {
-	return c.fatal(errcode.SourceEventTooLarge, "binlog event exceeds the size limit", "raise source.max_event (allow eight times that much memory)", err)
+func (d *diagnoser) eventTooLarge(err error) *StopError {
+	return d.fatal(errcode.SourceEventTooLarge, "binlog event exceeds the size limit", "raise source.max_event (allow eight times that much memory)", err)
 }
 
 // offerSkip adds the command that skips the transaction of a stop, if there is one.
@@ -72,27 +82,27 @@ var errRegister = errors.New("registering as a replica")
 
 // accountName returns our account in GRANT syntax, as the server reported it or
 // else with a placeholder host.
-func (c *Connector) accountName() string {
-	if a := c.account.Load(); a != nil {
+func (d *diagnoser) accountName() string {
+	if a := d.account.Load(); a != nil {
 		return *a
 	}
-	return "'" + c.opt.User + "'@'HOST'"
+	return "'" + d.opt.User + "'@'HOST'"
 }
 
-// selectGrants are the statements that let us see the definitions of the tables captured, and of no others where the patterns
-// name their databases.
-func (c *Connector) selectGrants() (all []string) {
-	for _, name := range c.opt.Tables.Schemas() {
-		all = append(all, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+c.accountName())
+// selectGrants returns the statements that grant access to the captured tables,
+// limited to their databases if the patterns name them.
+func (d *diagnoser) selectGrants() (all []string) {
+	for _, name := range d.opt.Tables.Schemas() {
+		all = append(all, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+d.accountName())
 	}
 	if len(all) == 0 {
-		return []string{"GRANT SELECT ON *.* TO " + c.accountName()}
+		return []string{"GRANT SELECT ON *.* TO " + d.accountName()}
 	}
 	return all
 }
 
 // learnAccount asks the server which of its accounts we are.
-func (c *Connector) learnAccount(ctx context.Context, s *source.Session) {
+func (d *diagnoser) learnAccount(ctx context.Context, s *source.Session) {
 	r, err := s.Query(ctx, "SELECT CURRENT_USER()")
 	if err != nil || r.Rows() == 0 {
 		return // it is for messages only
@@ -100,7 +110,7 @@ func (c *Connector) learnAccount(ctx context.Context, s *source.Session) {
 	name := r.Text(0, 0)
 	if i := strings.LastIndexByte(name, '@'); i >= 0 {
 		name = "'" + name[:i] + "'@'" + name[i+1:] + "'"
-		c.account.Store(&name)
+		d.account.Store(&name)
 	}
 }
 
@@ -115,48 +125,48 @@ const (
 
 // classify turns a permanent source error into a *StopError. Callers retry all
 // other errors.
-func (c *Connector) classify(err error) error {
+func (d *diagnoser) classify(err error) error {
 	var stop *StopError
 	if err == nil || errors.As(err, &stop) {
 		return err
 	}
 	var large *binlog.TooLargeError
 	if errors.As(err, &large) {
-		return c.eventTooLarge(err)
+		return d.eventTooLarge(err)
 	}
 	code, message := source.ErrorCode(err), err.Error()
 	var se *binlog.ServerError
 	if errors.As(err, &se) {
 		code, message = se.Code, se.Message
 	}
-	grants := "run on the source: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO " + c.accountName() + "; " + strings.Join(c.selectGrants(), "; ")
+	grants := "run on the source: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO " + d.accountName() + "; " + strings.Join(d.selectGrants(), "; ")
 	// Registration reports a missing privilege as a failed login.
 	if errors.Is(err, errRegister) && code == mysql.ER_ACCESS_DENIED_ERROR || se != nil && code == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR {
-		return c.fatal(errcode.SourcePrivilegeMissing, "user "+c.opt.User+" may not read the binlog", grants, err)
+		return d.fatal(errcode.SourcePrivilegeMissing, "user "+d.opt.User+" may not read the binlog", grants, err)
 	}
 	switch code {
 	case mysql.ER_ACCESS_DENIED_ERROR, 1698, 1862, 3118: // wrong, missing or expired password; locked account
-		if c.opt.PasswordFunc != nil && c.loggedIn.Load() {
+		if d.opt.PasswordFunc != nil && d.loggedIn.Load() {
 			// During a rotation, the account and the file cannot change at the same moment.
-			return errcode.SourceLoginFailed.Errorf("login failed for user %s: %w; fix: update source.password_file or the IAM policy; no restart is needed", c.opt.User, err)
+			return errcode.SourceLoginFailed.Errorf("login failed for user %s: %w; fix: update source.password_file or the IAM policy; no restart is needed", d.opt.User, err)
 		}
 		remedy := "check the account's user name, password and host"
-		if c.opt.TLS == nil {
+		if d.opt.TLS == nil {
 			remedy += "; if it has REQUIRE SSL, set source.tls"
 		}
-		return c.fatal(errcode.SourceLoginFailed, "login failed for user "+c.opt.User, remedy, err)
+		return d.fatal(errcode.SourceLoginFailed, "login failed for user "+d.opt.User, remedy, err)
 	case errInsecure:
-		return c.fatal(errcode.SourceTLS, "the source requires TLS", "set source.tls, with ca if a private CA signed the server certificate", err)
+		return d.fatal(errcode.SourceTLS, "the source requires TLS", "set source.tls, with ca if a private CA signed the server certificate", err)
 	case mysql.ER_HOST_NOT_PRIVILEGED:
-		return c.fatal(errcode.SourceLoginFailed, "the source has no account for user "+c.opt.User+" from this host", "create one, or correct its host part", err)
+		return d.fatal(errcode.SourceLoginFailed, "the source has no account for user "+d.opt.User+" from this host", "create one, or correct its host part", err)
 	case mysql.ER_HOST_IS_BLOCKED:
-		return c.fatal(errcode.SourceHostBlocked, "the source has blocked this host after too many failed connections", "run on the source: TRUNCATE TABLE performance_schema.host_cache (older servers: FLUSH HOSTS)", err)
+		return d.fatal(errcode.SourceHostBlocked, "the source has blocked this host after too many failed connections", "run on the source: TRUNCATE TABLE performance_schema.host_cache (older servers: FLUSH HOSTS)", err)
 	case mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR:
-		return c.fatal(errcode.SourcePrivilegeMissing, "user "+c.opt.User+" lacks a privilege on the source", grants, err)
+		return d.fatal(errcode.SourcePrivilegeMissing, "user "+d.opt.User+" lacks a privilege on the source", grants, err)
 	case errBinlogOff:
-		return c.binlogDisabled(err)
+		return d.binlogDisabled(err)
 	case errMasterFatal:
-		return c.classifyDumpError(err, message)
+		return d.classifyDumpError(err, message)
 	}
 	var dial *net.OpError
 	var lookup *net.DNSError
@@ -168,7 +178,7 @@ func (c *Connector) classify(err error) error {
 }
 
 // classifyDumpError handles error 1236, whose causes differ only in the message.
-func (c *Connector) classifyDumpError(err error, message string) error {
+func (d *diagnoser) classifyDumpError(err error, message string) error {
 	has := func(parts ...string) bool {
 		return slices.ContainsFunc(parts, func(p string) bool { return strings.Contains(message, p) })
 	}
@@ -176,24 +186,24 @@ func (c *Connector) classifyDumpError(err error, message string) error {
 	case evicted(err):
 		return err
 	case has("purged", "Could not find first log file", "could not find"):
-		return c.purged("the source has purged binlogs that have not been read yet", err)
+		return d.purged("the source has purged binlogs that have not been read yet", err)
 	case has("not in the master's binlog", "impossible position", "exceeds"):
-		return c.gone(event.ErrNoPosition, "the source does not have the position to resume from", resetRemedy, err)
+		return d.gone(event.ErrNoPosition, "the source does not have the position to resume from", resetRemedy, err)
 	case has("AUTO_POSITION = 1"):
-		return c.fatal(errcode.SourceGTIDModeChanged, "gtid_mode was switched off and the next transactions have no GTIDs",
+		return d.fatal(errcode.SourceGTIDModeChanged, "gtid_mode was switched off and the next transactions have no GTIDs",
 			resumeByFile, err)
 	case has("Cannot replicate anonymous transaction"):
-		return c.fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions without GTIDs while gtid_mode is ON",
+		return d.fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions without GTIDs while gtid_mode is ON",
 			"SET GLOBAL gtid_mode=ON_PERMISSIVE until they are read; to skip them and all later changes, "+remedy.Move("latest"), err)
 	case has("Cannot replicate GTID-transaction"):
-		return c.fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions with GTIDs while gtid_mode is OFF",
+		return d.fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions with GTIDs while gtid_mode is OFF",
 			"SET GLOBAL gtid_mode=OFF_PERMISSIVE until they are read; to skip them and all later changes, "+remedy.Move("latest"), err)
 	case has("Binary log is not open"):
-		return c.binlogDisabled(err)
+		return d.binlogDisabled(err)
 	case has("max_allowed_packet"): // also the symptom of an offset inside an event
-		return c.fatal(errcode.SourceDumpFailed, "the source cannot send its binlog", "use an offset where a transaction ends (SHOW BINLOG EVENTS), or raise max_allowed_packet on the source", err)
+		return d.fatal(errcode.SourceDumpFailed, "the source cannot send its binlog", "use an offset where a transaction ends (SHOW BINLOG EVENTS), or raise max_allowed_packet on the source", err)
 	}
-	return c.fatal(errcode.SourceDumpFailed, "the source cannot send its binlog", "see the source's error log", err)
+	return d.fatal(errcode.SourceDumpFailed, "the source cannot send its binlog", "see the source's error log", err)
 }
 
 // connectionRemedy returns the code and advice for a failed connection.
@@ -224,4 +234,13 @@ func evicted(err error) bool {
 		return false
 	}
 	return se.Code == errSameID || se.Code == errMasterFatal && strings.Contains(se.Message, "same server_uuid/server_id")
+}
+
+// stopOf adds the destination's name to a stop.
+func (d *diagnoser) stopOf(err error) error {
+	var stop *StopError
+	if errors.As(err, &stop) && stop.Destination == "" {
+		return &StopError{Destination: d.opt.Destination, Code: stop.Code, What: stop.What, Remedy: stop.Remedy, Err: stop.Err}
+	}
+	return err
 }

@@ -52,7 +52,7 @@ const serverIDRemedy = "set source.server_id to a value that no other server or 
 // checkIdentity fails if the source or a listed replica has our server ID.
 func (c *Connector) checkIdentity(ctx context.Context, s *source.Session, sv *source.Server, id identity) error {
 	if id.serverID == sv.ID {
-		return c.fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is the source's own", id.serverID), serverIDRemedy, nil)
+		return c.diag.fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is the source's own", id.serverID), serverIDRemedy, nil)
 	}
 	if !sv.HasSafeReplicaList() {
 		return nil
@@ -71,7 +71,7 @@ func (c *Connector) checkIdentity(ctx context.Context, s *source.Session, sv *so
 		// An entry with our identity is an orphaned connection, not a conflict.
 		uuid, host := r.Named(i, "Replica_UUID", "Slave_UUID"), r.Named(i, "Host")
 		if uuid != "" && !strings.EqualFold(uuid, id.uuid) || uuid == "" && host != id.host {
-			return c.fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is in use by another replica (host %q, UUID %q)", id.serverID, host, uuid), serverIDRemedy, nil)
+			return c.diag.fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is in use by another replica (host %q, UUID %q)", id.serverID, host, uuid), serverIDRemedy, nil)
 		}
 	}
 	return nil
@@ -103,7 +103,7 @@ func (r *reader) countEviction(cause error) error {
 	if len(r.evictions) < 3 {
 		return nil
 	}
-	return r.c.fatal(errcode.SourceServerIDConflict,
+	return r.c.diag.fatal(errcode.SourceServerIDConflict,
 		fmt.Sprintf("another replica uses our server ID %d or UUID %s; the source closed the stream %d times", r.id.serverID, r.id.uuid, len(r.evictions)),
 		"stop the other process, or "+serverIDRemedy, cause)
 }

@@ -27,7 +27,12 @@ func (c *Connector) Locate(ctx context.Context, m Mark) (pos event.Position, err
 	slot := c.slots.take()
 	defer c.slots.release(slot)
 	err = c.withRetries(ctx, func() error {
-		pos, err = c.locate(ctx, m, c.identity(slot))
+		s, sv, err := c.connect(ctx)
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		pos, err = (&resolver{c, s, sv, c.identity(slot)}).locate(ctx, m)
 		return err
 	})
 	if err != nil {
@@ -36,28 +41,23 @@ func (c *Connector) Locate(ctx context.Context, m Mark) (pos event.Position, err
 	return pos, nil
 }
 
-func (c *Connector) locate(ctx context.Context, m Mark, id identity) (pos event.Position, err error) {
-	s, sv, err := c.connect(ctx)
-	if err != nil {
-		return pos, err
-	}
-	defer s.Close()
-	files, err := s.Binlogs(ctx)
+func (r *resolver) locate(ctx context.Context, m Mark) (pos event.Position, err error) {
+	files, err := r.s.Binlogs(ctx)
 	if err != nil {
 		return pos, err
 	}
 	if size := source.SizeOf(files, m.File); m.Offset < 4 || m.Offset >= size {
-		return pos, c.positionNotFound(files, m.File, m.Offset)
+		return pos, r.positionNotFound(files, m.File, m.Offset)
 	}
-	k, err := c.scan(ctx, s.Address, sv, id, m.File)
+	k, err := r.c.scan(ctx, r.s.Address, r.sv, r.id, m.File)
 	if err != nil {
 		return pos, err
 	}
 	defer k.close()
 	another := func(what string) error {
-		return c.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("the binlog has a different event at %s:%d: %s", m.File, m.Offset, what), "point source.address to the server that was read", nil)
+		return r.c.diag.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("the binlog has a different event at %s:%d: %s", m.File, m.Offset, what), "point source.address to the server that was read", nil)
 	}
-	pos = event.Position{File: m.File, Offset: 4, ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
+	pos = event.Position{File: m.File, Offset: 4, ServerUUID: r.sv.UUID, ByFile: !r.sv.GTIDs}
 	for {
 		_, start := k.m.Position()
 		raw, err := k.feed()
@@ -80,7 +80,7 @@ func (c *Connector) locate(ctx context.Context, m Mark, id identity) (pos event.
 			}
 		}
 		if met {
-			if sv.GTIDs {
+			if r.sv.GTIDs {
 				pos.GTIDs = k.gtids.Clone()
 			}
 			return pos, nil

@@ -15,24 +15,24 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
-// checkServer makes sure that the position means something on this server.
+// checkServer verifies that the position is valid on this server.
 func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.Server) error {
-	c := r.c
+	c, check := r.c, &positionChecker{r.c, s, sv}
 	pos := &r.last
 	r.passed = false
 	if pos.GTIDs.IsEmpty() {
 		return r.checkFile(ctx, s, sv)
 	}
 	if pos.GTIDs.IsMariaDB() != sv.MariaDB {
-		return c.fatal(errcode.SourcePositionLost, "position "+pos.GTIDs.String()+" is for a different server flavor", "correct source.address", nil)
+		return c.diag.fatal(errcode.SourcePositionLost, "position "+pos.GTIDs.String()+" is for a different server flavor", "correct source.address", nil)
 	}
 	if sv.MariaDB {
 		var err error
-		r.passed, err = c.checkReset(ctx, s, sv, pos) // the dump thread looks for each domain's transaction in strict mode
+		r.passed, err = check.checkReset(ctx, pos) // the dump thread looks for each domain's transaction in strict mode
 		return err
 	}
 	if !sv.GTIDs {
-		return c.fatal(errcode.SourceGTIDModeChanged, "the position is a GTID set, but gtid_mode is "+sv.Vars["gtid_mode"]+" on the source",
+		return c.diag.fatal(errcode.SourceGTIDModeChanged, "the position is a GTID set, but gtid_mode is "+sv.Vars["gtid_mode"]+" on the source",
 			"enable GTIDs (binlogmq check lists the steps), or "+resumeByFile, nil)
 	}
 	purged, err := s.GTIDVariable(ctx, "gtid_purged")
@@ -42,18 +42,18 @@ func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.
 	if lost := purged.Subtract(pos.GTIDs); !lost.IsEmpty() {
 		// A replica reports transactions that it never logged as purged.
 		if replica, err := s.ReplicationState(ctx, sv, c.tables(sv)); err == nil && replica.Configured && !sv.LogsReplicaUpdates() {
-			return c.gone(event.ErrPurged, "the source is a replica with "+sv.ReplicaUpdatesVariable()+"=OFF and its binlog lacks "+lost.String(), sv.ReplicaUpdatesRemedy()+"; "+verifyAndMove, nil)
+			return c.diag.gone(event.ErrPurged, "the source is a replica with "+sv.ReplicaUpdatesVariable()+"=OFF and its binlog lacks "+lost.String(), sv.ReplicaUpdatesRemedy()+"; "+verifyAndMove, nil)
 		}
-		return c.purged("the source has purged transactions that have not been read yet: "+lost.String(), nil)
+		return c.diag.purged("the source has purged transactions that have not been read yet: "+lost.String(), nil)
 	}
 	executed, err := s.GTIDVariable(ctx, "gtid_executed")
 	if err != nil {
 		return err
 	}
-	if err := c.lacks(s, pos.GTIDs.Subtract(executed), &r.ahead); err != nil {
+	if err := check.checkMissing(pos.GTIDs.Subtract(executed), &r.ahead); err != nil {
 		return err
 	}
-	_, err = c.checkReset(ctx, s, sv, pos)
+	_, err = check.checkReset(ctx, pos)
 	return err
 }
 
@@ -61,18 +61,25 @@ func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.
 // published transactions.
 const patienceForAhead = 6
 
-// lacks is the error of a source that does not have transactions that are published; nil if there are none. A replica that has
-// been promoted may need a moment: attempts counts how often they were missing.
-func (c *Connector) lacks(s *source.Session, more event.GTIDSet, attempts *int) error {
+// positionChecker decides whether saved positions are valid on one server.
+type positionChecker struct {
+	c  *Connector
+	s  *source.Session
+	sv *source.Server
+}
+
+// checkMissing fails if the source lacks published transactions. A promoted
+// replica may need a moment, so the error is permanent only after several attempts.
+func (p *positionChecker) checkMissing(more event.GTIDSet, attempts *int) error {
 	if more.IsEmpty() {
 		*attempts = 0
 		return nil
 	}
 	if *attempts++; *attempts > patienceForAhead {
-		return c.gone(event.ErrNoPosition, "the source lacks transactions that have been published: "+more.String(),
+		return p.c.diag.gone(event.ErrNoPosition, "the source lacks transactions that have been published: "+more.String(),
 			resetRemedy, nil)
 	}
-	return fmt.Errorf("%s: the source does not have transactions %s yet", s.Address, more.String())
+	return fmt.Errorf("%s: the source does not have transactions %s yet", p.s.Address, more.String())
 }
 
 const (
@@ -90,15 +97,15 @@ const (
 // also be done, through a previously read server. A binlog that cannot be
 // inspected proves nothing. On MariaDB, passed reports that the check ran and
 // that all visible transactions before the position are done.
-func (c *Connector) checkReset(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position) (passed bool, err error) {
-	if pos.ServerUUID != sv.UUID || pos.File == "" || strings.ContainsAny(pos.File, `'\`) {
+func (p *positionChecker) checkReset(ctx context.Context, pos *event.Position) (passed bool, err error) {
+	if pos.ServerUUID != p.sv.UUID || pos.File == "" || strings.ContainsAny(pos.File, `'\`) {
 		return false, nil
 	}
 	reset := func(what string) (bool, error) {
-		return false, c.gone(event.ErrNoPosition, fmt.Sprintf("the binlog differs from the one that was read up to %s:%d: %s", pos.File, pos.Offset, what),
+		return false, p.c.diag.gone(event.ErrNoPosition, fmt.Sprintf("the binlog differs from the one that was read up to %s:%d: %s", pos.File, pos.Offset, what),
 			resetRemedy, nil)
 	}
-	files, err := s.Binlogs(ctx)
+	files, err := p.s.Binlogs(ctx)
 	if err != nil || len(files) == 0 {
 		return false, err
 	}
@@ -107,25 +114,25 @@ func (c *Connector) checkReset(ctx context.Context, s *source.Session, sv *sourc
 	case event.FileNumber(pos.File) > event.FileNumber(last):
 		return reset("its last file is " + last)
 	case size == 0: // purged since, and nothing in it is needed
-		if follows, err := c.follows(ctx, s, sv, pos, files[0].Name); err != nil || follows {
+		if follows, err := p.follows(ctx, pos, files[0].Name); err != nil || follows {
 			return false, err
 		}
 		return reset("its first file is " + files[0].Name + ", but the published transactions were not purged")
 	case pos.Offset > size:
 		return reset(fmt.Sprintf("the file has %d bytes", size))
 	}
-	// The server reads the file for it, which may take longer than a statement has: on a session of its own.
-	own, err := c.dial(ctx, s.Address)
+	// The server reads the file, which can time out and break the session.
+	own, err := p.c.dial(ctx, p.s.Address)
 	if err != nil {
 		return false, err
 	}
 	defer own.Close()
 	// I1: A proxy may route this connection to another server, whose binlog is
 	// irrelevant here.
-	if it, err := own.Server(ctx); err != nil || !it.Is(sv) {
+	if it, err := own.Server(ctx); err != nil || !it.Is(p.sv) {
 		return false, err
 	}
-	if sv.MariaDB && !pos.GTIDs.IsEmpty() {
+	if p.sv.MariaDB && !pos.GTIDs.IsEmpty() {
 		at, err := own.MariaGTIDs(ctx, pos.File, pos.Offset)
 		if err == nil && pos.GTIDs.Behind(at) {
 			return reset("its GTID state there is " + at.ConnectState() + ", expected " + pos.GTIDs.ConnectState())
@@ -160,39 +167,39 @@ func (c *Connector) checkReset(ctx context.Context, s *source.Session, sv *sourc
 // follows reports whether the binlog starting at file first continues from a
 // position in a purged file. If so, the transactions up to that position are
 // purged too.
-func (c *Connector) follows(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position, first string) (bool, error) {
+func (p *positionChecker) follows(ctx context.Context, pos *event.Position, first string) (bool, error) {
 	if pos.GTIDs.IsEmpty() {
 		return true, nil
 	}
-	if !sv.MariaDB {
-		purged, err := s.GTIDVariable(ctx, "gtid_purged")
+	if !p.sv.MariaDB {
+		purged, err := p.s.GTIDVariable(ctx, "gtid_purged")
 		return err != nil || !purged.Intersect(pos.GTIDs).IsEmpty(), err
 	}
-	before, err := s.MariaGTIDs(ctx, first, 4)
+	before, err := p.s.MariaGTIDs(ctx, first, 4)
 	if err != nil {
 		return false, err
 	}
 	if !before.IsEmpty() {
 		return !before.Behind(pos.GTIDs), nil
 	}
-	files, err := s.Binlogs(ctx) // it also does not report a file purged in the meantime
+	files, err := p.s.Binlogs(ctx) // it also does not report a file purged in the meantime
 	return err != nil || len(files) == 0 || files[0].Name != first, err
 }
 
 // holds reports whether the server's binlog is unchanged and contains a
 // position seen earlier, either in it or (by GTID) on another server.
-func (c *Connector) holds(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position) (bool, error) {
+func (p *positionChecker) holds(ctx context.Context, pos *event.Position) (bool, error) {
 	if !pos.GTIDs.IsEmpty() {
-		if pos.GTIDs.IsMariaDB() != sv.MariaDB {
+		if pos.GTIDs.IsMariaDB() != p.sv.MariaDB {
 			return false, nil
 		}
-		has, set, err := s.ExecutedGTIDs(ctx, sv, pos.GTIDs)
+		has, set, err := p.s.ExecutedGTIDs(ctx, p.sv, pos.GTIDs)
 		if err != nil || !has.ContainsSet(set) {
 			return false, err
 		}
 	}
-	if pos.ServerUUID == sv.UUID && pos.File != "" {
-		end, err := c.latest(ctx, s, sv)
+	if pos.ServerUUID == p.sv.UUID && pos.File != "" {
+		end, err := p.c.latest(ctx, p.s, p.sv)
 		if err != nil {
 			return false, err
 		}
@@ -201,7 +208,7 @@ func (c *Connector) holds(ctx context.Context, s *source.Session, sv *source.Ser
 			return false, nil
 		}
 	}
-	_, err := c.checkReset(ctx, s, sv, pos)
+	_, err := p.checkReset(ctx, pos)
 	if errors.Is(err, event.ErrNoPosition) {
 		return false, nil
 	}
@@ -217,7 +224,7 @@ func (c *Connector) Keeps(ctx context.Context, pos event.Position) (held bool, e
 		return false, err
 	}
 	defer s.Close()
-	return c.holds(ctx, s, sv, &pos)
+	return (&positionChecker{c, s, sv}).holds(ctx, &pos)
 }
 
 // Holds waits until the source has executed set, which can take a moment on a
@@ -232,13 +239,13 @@ func (c *Connector) Holds(ctx context.Context, set event.GTIDSet) error {
 		}
 		defer s.Close()
 		if set.IsMariaDB() != sv.MariaDB {
-			return c.gone(event.ErrNoPosition, "the position "+set.String()+" is for a different server flavor", "correct source.address", nil)
+			return c.diag.gone(event.ErrNoPosition, "the position "+set.String()+" is for a different server flavor", "correct source.address", nil)
 		}
 		has, part, err := s.ExecutedGTIDs(ctx, sv, set)
 		if err != nil {
 			return err
 		}
-		return c.lacks(s, part.Subtract(has), &attempts)
+		return (&positionChecker{c, s, sv}).checkMissing(part.Subtract(has), &attempts)
 	})
 }
 
@@ -248,10 +255,10 @@ func (r *reader) checkFile(ctx context.Context, s *source.Session, sv *source.Se
 	c := r.c
 	pos := &r.last
 	if pos.File == "" {
-		return c.fatal(errcode.SourceInvalidPosition, "the position is empty", remedy.Move("latest"), nil)
+		return c.diag.fatal(errcode.SourceInvalidPosition, "the position is empty", remedy.Move("latest"), nil)
 	}
 	if pos.ServerUUID != "" && pos.ServerUUID != sv.UUID {
-		return c.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d belongs to server %s, but the source is now %s", pos.File, pos.Offset, pos.ServerUUID, sv.UUID),
+		return c.diag.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d belongs to server %s, but the source is now %s", pos.File, pos.Offset, pos.ServerUUID, sv.UUID),
 			"failover requires GTIDs; correct source.address, or "+verifyAndMove, nil)
 	}
 	files, err := s.Binlogs(ctx)
@@ -263,18 +270,18 @@ func (r *reader) checkFile(ctx context.Context, s *source.Session, sv *source.Se
 		if f.Name == pos.File {
 			found = true
 			if pos.Offset > f.Size {
-				return c.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d is beyond the end of that file (%d)", pos.File, pos.Offset, f.Size),
+				return c.diag.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d is beyond the end of that file (%d)", pos.File, pos.Offset, f.Size),
 					resetRemedy, nil)
 			}
 		}
 	}
 	if !found {
 		if len(files) > 0 && event.FileNumber(pos.File) > event.FileNumber(files[len(files)-1].Name) {
-			return c.gone(event.ErrNoPosition, fmt.Sprintf("the source does not have binlog file %s: its last one is %s", pos.File, files[len(files)-1].Name), resetRemedy, nil)
+			return c.diag.gone(event.ErrNoPosition, fmt.Sprintf("the source does not have binlog file %s: its last one is %s", pos.File, files[len(files)-1].Name), resetRemedy, nil)
 		}
-		return c.purged("the source has purged binlog file "+pos.File, nil)
+		return c.diag.purged("the source has purged binlog file "+pos.File, nil)
 	}
-	if _, err := c.checkReset(ctx, s, sv, pos); err != nil {
+	if _, err := (&positionChecker{c, s, sv}).checkReset(ctx, pos); err != nil {
 		return err
 	}
 	if !sv.GTIDs || r.decided {
@@ -288,13 +295,13 @@ func (r *reader) checkFile(ctx context.Context, s *source.Session, sv *source.Se
 	}
 	// GTIDs are on but the position has none. That is right on a server that had executed none there; on any other
 	// one a set that begins here would claim that nothing came before.
-	before, err := c.gtidsAt(ctx, s, sv, r.id, pos.File, pos.Offset)
+	before, err := (&resolver{c, s, sv, r.id}).resolveFile(ctx, pos.File, pos.Offset)
 	if err != nil {
 		return err
 	}
 	r.decided = true
-	if r.hideGTIDs = !before.IsEmpty(); r.hideGTIDs {
-		r.stayByFile(before)
+	if r.hideGTIDs = !before.GTIDs.IsEmpty(); r.hideGTIDs {
+		r.stayByFile(before.GTIDs)
 	}
 	return nil
 }

@@ -28,12 +28,12 @@ func TestManagedServices(t *testing.T) {
 			continue
 		}
 		k := &checker{c: newUnit(t), sv: sv}
-		k.c.lastServer.Store(sv)
+		k.c.diag.lastServer.Store(sv)
 		k.logging()
 		k.metadata()
 		k.durability()
 		k.gtids()
-		k.failed(k.c.purged("purged", nil))
+		k.failed(k.c.diag.purged("purged", nil))
 		k.failed(&StopError{Remedy: schema.FullMetadata(false, "8.0.33")})
 		k.failed(&StopError{Remedy: schema.FullMetadata(true, "10.11.0")})
 		if tc.want.Retention != source.RDSRetentionRemedy { // that needs a server

@@ -105,7 +105,7 @@ func (c *Connector) read(ctx context.Context, from event.Cursor, put func(contex
 		r.chunks.log = log.Begin(from.Ordinal)
 		defer r.chunks.log.Close()
 	}
-	err := c.adaptRemedy(r.run(ctx))
+	err := c.diag.adaptRemedy(r.run(ctx))
 	r.saveHistoryOnExit(ctx)
 	if r.main {
 		c.state.update(func(s *Status) {

@@ -30,9 +30,9 @@ func (c *Connector) connect(ctx context.Context) (*source.Session, *source.Serve
 		if err == nil {
 			var sv *source.Server
 			if sv, err = s.Server(ctx); err == nil {
-				c.learnAccount(ctx, s)
-				c.lastServer.Store(sv)
-				if err = c.checkLogging(sv); err == nil {
+				c.diag.learnAccount(ctx, s)
+				c.diag.lastServer.Store(sv)
+				if err = c.diag.checkLogging(sv); err == nil {
 					return s, sv, nil
 				}
 			}
@@ -49,7 +49,7 @@ func (c *Connector) connect(ctx context.Context) (*source.Session, *source.Serve
 	// Retry as long as one of the errors may be temporary.
 	for _, err := range errs {
 		var stop *StopError
-		if !errors.As(c.classify(err), &stop) {
+		if !errors.As(c.diag.classify(err), &stop) {
 			return nil, nil, errors.New(joined(errs))
 		}
 	}
@@ -65,12 +65,12 @@ func joined(errs []error) string {
 }
 
 // checkLogging rejects a server that does not log row changes.
-func (c *Connector) checkLogging(sv *source.Server) error {
+func (d *diagnoser) checkLogging(sv *source.Server) error {
 	if sv.Vars["log_bin"] == "OFF" {
-		return c.binlogDisabled(nil)
+		return d.binlogDisabled(nil)
 	}
 	if f := sv.Vars["binlog_format"]; f != "" && f != "ROW" {
-		return c.fatal(errcode.SourceBinlogFormat, "binlog_format is "+f+", so the binlog lacks row changes", sv.SetVariable("binlog_format", "ROW")+"; then reconnect the source's clients", nil)
+		return d.fatal(errcode.SourceBinlogFormat, "binlog_format is "+f+", so the binlog lacks row changes", sv.SetVariable("binlog_format", "ROW")+"; then reconnect the source's clients", nil)
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (c *Connector) checkLogging(sv *source.Server) error {
 func (c *Connector) withRetries(ctx context.Context, f func() error) error {
 	backoff := newBackoff()
 	for {
-		err := c.classify(f())
+		err := c.diag.classify(f())
 		if err != nil && ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -159,7 +159,7 @@ func interruption(err error) string {
 	return "source connection lost; reconnecting"
 }
 
-// classify extends [Connector.classify] with errors that are permanent only if they
+// classify extends [diagnoser.classify] with errors that are permanent only if they
 // recur.
 func (r *reader) classify(err error) error {
 	r.streamEnded = errors.Is(err, binlog.ErrStreamEnd)
@@ -171,7 +171,7 @@ func (r *reader) classify(err error) error {
 	case errors.Is(err, binlog.ErrMalformed):
 		// A retry fixes corruption in transit, but not in the file.
 		if r.corrupt++; r.corrupt >= 3 {
-			stop := r.c.fatal(errcode.SourceBinlogCorrupt, "the binlog is corrupt", "read from another replica", err)
+			stop := r.c.diag.fatal(errcode.SourceBinlogCorrupt, "the binlog is corrupt", "read from another replica", err)
 			if !offerSkip(stop) {
 				stop.Remedy += "; to skip the rest of the file, find the next one with SHOW BINARY LOGS, " + remedy.Move("FILE:4")
 			}
@@ -181,5 +181,5 @@ func (r *reader) classify(err error) error {
 	case r.progress:
 		r.corrupt = 0
 	}
-	return r.c.classify(err)
+	return r.c.diag.classify(err)
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // knownServer returns the server of the last login, for choosing a remedy.
-func (c *Connector) knownServer() *source.Server {
-	return cmp.Or(c.lastServer.Load(), &source.Server{})
+func (d *diagnoser) knownServer() *source.Server {
+	return cmp.Or(d.lastServer.Load(), &source.Server{})
 }
 
 // setStatement matches advice to change a variable on a self-managed server.
@@ -19,9 +19,9 @@ var setStatement = regexp.MustCompile(`(?:run on the source: |run )?SET (?:GLOBA
 
 // adaptRemedy rewrites the advice in err for a managed service. The decoder and
 // the schema history create their errors without knowing where the source runs.
-func (c *Connector) adaptRemedy(err error) error {
+func (d *diagnoser) adaptRemedy(err error) error {
 	var stop *StopError
-	if sv := c.knownServer(); sv.Provider != nil && errors.As(err, &stop) {
+	if sv := d.knownServer(); sv.Provider != nil && errors.As(err, &stop) {
 		stop.Remedy = setStatement.ReplaceAllString(stop.Remedy, sv.SetVariable("${1}", "${2}"))
 	}
 	return err

@@ -11,6 +11,14 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
+// resolver finds transaction ends in the binlog of one server.
+type resolver struct {
+	c  *Connector
+	s  *source.Session
+	sv *source.Server
+	id identity // for the connections that scan the binlog
+}
+
 // resolve makes one attempt to find the binlog position for at.
 func (c *Connector) resolve(ctx context.Context, at startAt, id identity) (event.Position, error) {
 	s, sv, err := c.connect(ctx)
@@ -18,15 +26,16 @@ func (c *Connector) resolve(ctx context.Context, at startAt, id identity) (event
 		return event.Position{}, err
 	}
 	defer s.Close()
+	r := &resolver{c, s, sv, id}
 	switch at.kind {
 	case startGTIDs:
-		return c.resolveGTIDs(ctx, s, sv, at.gtids)
+		return r.resolveGTIDs(ctx, at.gtids)
 	case startEarliest:
-		return c.earliest(ctx, s, sv)
+		return r.earliest(ctx)
 	case startFile:
-		return c.resolveOffset(ctx, s, sv, id, at.file, at.offset)
+		return r.resolveOffset(ctx, at.file, at.offset)
 	case startTime:
-		return c.resolveTime(ctx, s, sv, id, at.time)
+		return r.resolveTime(ctx, at.time)
 	}
 	return c.latest(ctx, s, sv)
 }
@@ -38,7 +47,7 @@ func (c *Connector) latest(ctx context.Context, s *source.Session, sv *source.Se
 		return pos, err
 	}
 	if file == "" {
-		return pos, c.binlogDisabled(nil)
+		return pos, c.diag.binlogDisabled(nil)
 	}
 	pos.File, pos.Offset = file, offset
 	switch {
@@ -50,70 +59,65 @@ func (c *Connector) latest(ctx context.Context, s *source.Session, sv *source.Se
 	return pos, err
 }
 
-func (c *Connector) earliest(ctx context.Context, s *source.Session, sv *source.Server) (event.Position, error) {
-	pos := event.Position{ServerUUID: sv.UUID, Offset: 4, ByFile: !sv.GTIDs}
-	files, err := s.Binlogs(ctx)
+func (r *resolver) earliest(ctx context.Context) (event.Position, error) {
+	pos := event.Position{ServerUUID: r.sv.UUID, Offset: 4, ByFile: !r.sv.GTIDs}
+	files, err := r.s.Binlogs(ctx)
 	if err != nil {
 		return pos, err
 	}
 	if len(files) == 0 {
-		return pos, c.binlogDisabled(nil)
+		return pos, r.c.diag.binlogDisabled(nil)
 	}
 	pos.File = files[0].Name
 	switch {
-	case sv.MariaDB:
-		pos.GTIDs, err = s.MariaGTIDs(ctx, pos.File, pos.Offset)
-	case sv.GTIDs:
-		pos.GTIDs, err = s.GTIDVariable(ctx, "gtid_purged")
+	case r.sv.MariaDB:
+		pos.GTIDs, err = r.s.MariaGTIDs(ctx, pos.File, pos.Offset)
+	case r.sv.GTIDs:
+		pos.GTIDs, err = r.s.GTIDVariable(ctx, "gtid_purged")
 	}
 	return pos, err
 }
 
-func (c *Connector) resolveGTIDs(ctx context.Context, s *source.Session, sv *source.Server, set event.GTIDSet) (event.Position, error) {
-	pos := event.Position{GTIDs: set, ServerUUID: sv.UUID}
-	if set.IsMariaDB() != sv.MariaDB {
-		return pos, c.fatal(errcode.SourceInvalidPosition, "start: GTID set "+set.String()+" is for a different server flavor", "use @@gtid_executed on MySQL and @@gtid_binlog_pos on MariaDB", nil)
+func (r *resolver) resolveGTIDs(ctx context.Context, set event.GTIDSet) (event.Position, error) {
+	pos := event.Position{GTIDs: set, ServerUUID: r.sv.UUID}
+	if set.IsMariaDB() != r.sv.MariaDB {
+		return pos, r.c.diag.fatal(errcode.SourceInvalidPosition, "start: GTID set "+set.String()+" is for a different server flavor", "use @@gtid_executed on MySQL and @@gtid_binlog_pos on MariaDB", nil)
 	}
-	if sv.MariaDB {
+	if r.sv.MariaDB {
 		return pos, nil
 	}
-	if !sv.GTIDs {
-		return pos, c.fatal(errcode.SourceInvalidPosition, "start is a GTID set, but gtid_mode is "+sv.Vars["gtid_mode"]+" on the source", "use FILE:OFFSET, or enable GTIDs", nil)
+	if !r.sv.GTIDs {
+		return pos, r.c.diag.fatal(errcode.SourceInvalidPosition, "start is a GTID set, but gtid_mode is "+r.sv.Vars["gtid_mode"]+" on the source", "use FILE:OFFSET, or enable GTIDs", nil)
 	}
-	executed, err := s.GTIDVariable(ctx, "gtid_executed")
+	executed, err := r.s.GTIDVariable(ctx, "gtid_executed")
 	if err != nil {
 		return pos, err
 	}
 	if more := set.Subtract(executed); !more.IsEmpty() {
-		return pos, c.fatal(errcode.SourceInvalidPosition, "start: the source has not executed transactions "+more.String()+" of the GTID set", "use a subset of its @@gtid_executed", nil)
+		return pos, r.c.diag.fatal(errcode.SourceInvalidPosition, "start: the source has not executed transactions "+more.String()+" of the GTID set", "use a subset of its @@gtid_executed", nil)
 	}
-	purged, err := s.GTIDVariable(ctx, "gtid_purged")
+	purged, err := r.s.GTIDVariable(ctx, "gtid_purged")
 	if err != nil {
 		return pos, err
 	}
 	if lost := purged.Subtract(set); !lost.IsEmpty() {
-		return pos, c.fatal(errcode.SourceInvalidPosition, "start: the source has purged transactions that the GTID set does not contain: "+lost.String(), "use a set that contains its @@gtid_purged", nil)
+		return pos, r.c.diag.fatal(errcode.SourceInvalidPosition, "start: the source has purged transactions that the GTID set does not contain: "+lost.String(), "use a set that contains its @@gtid_purged", nil)
 	}
 	return pos, nil
 }
 
-// gtidsAt returns the GTIDs up to a transaction end.
-func (c *Connector) gtidsAt(ctx context.Context, s *source.Session, sv *source.Server, id identity, file string, offset uint64) (event.GTIDSet, error) {
-	pos, err := c.resolveFile(ctx, s, sv, id, file, offset)
-	return pos.GTIDs, err
-}
-
-func (c *Connector) resolveFile(ctx context.Context, s *source.Session, sv *source.Server, id identity, file string, offset uint64) (event.Position, error) {
-	pos := event.Position{File: file, Offset: offset, ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
-	files, err := s.Binlogs(ctx)
+// resolveFile returns the position, with GTIDs, of the transaction end at an offset.
+func (r *resolver) resolveFile(ctx context.Context, file string, offset uint64) (event.Position, error) {
+	pos := event.Position{File: file, Offset: offset, ServerUUID: r.sv.UUID, ByFile: !r.sv.GTIDs}
+	files, err := r.s.Binlogs(ctx)
 	if err != nil {
 		return pos, err
 	}
 	i := sort.Search(len(files), func(i int) bool { return event.FileNumber(files[i].Name) >= event.FileNumber(file) })
 	if i == len(files) || files[i].Name != file || offset > files[i].Size {
-		return pos, c.positionNotFound(files, file, offset)
+		return pos, r.positionNotFound(files, file, offset)
 	}
-	k, err := c.scan(ctx, s.Address, sv, id, file)
+	k, err := r.c.scan(ctx, r.s.Address, r.sv, r.id, file)
 	if err != nil {
 		return pos, err
 	}
@@ -127,32 +131,32 @@ func (c *Connector) resolveFile(ctx context.Context, s *source.Session, sv *sour
 		case at == file && o < offset:
 			continue
 		case at == file && o > offset && k.end != nil:
-			return pos, &classified{c.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("%s:%d is inside a transaction that ends at %d", file, offset, o),
+			return pos, &classified{r.c.diag.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("%s:%d is inside a transaction that ends at %d", file, offset, o),
 				"use a position where a transaction ends", nil), errInsideTransaction}
 		}
 		break
 	}
-	if sv.GTIDs {
+	if r.sv.GTIDs {
 		pos.GTIDs = k.gtids.Clone()
 	}
 	return pos, nil
 }
 
-func (c *Connector) positionNotFound(files []source.BinlogFile, file string, offset uint64) error {
+func (r *resolver) positionNotFound(files []source.BinlogFile, file string, offset uint64) error {
 	names := "none"
 	if len(files) > 0 {
 		names = files[0].Name + " to " + files[len(files)-1].Name
 	}
-	return c.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("position %s:%d is not in the binlog (available files: %s)", file, offset, names), "use a position from SHOW BINARY LOGS and SHOW BINLOG EVENTS", nil)
+	return r.c.diag.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("position %s:%d is not in the binlog (available files: %s)", file, offset, names), "use a position from SHOW BINARY LOGS and SHOW BINLOG EVENTS", nil)
 }
 
 // resolveTime finds the last transaction end before the first commit at or after t.
-func (c *Connector) resolveTime(ctx context.Context, s *source.Session, sv *source.Server, id identity, t time.Time) (event.Position, error) {
-	last, err := c.latest(ctx, s, sv)
+func (r *resolver) resolveTime(ctx context.Context, t time.Time) (event.Position, error) {
+	last, err := r.c.latest(ctx, r.s, r.sv)
 	if err != nil {
 		return last, err
 	}
-	files, err := s.Binlogs(ctx)
+	files, err := r.s.Binlogs(ctx)
 	if err != nil {
 		return last, err
 	}
@@ -162,7 +166,7 @@ func (c *Connector) resolveTime(ctx context.Context, s *source.Session, sv *sour
 		if failed != nil {
 			return true
 		}
-		k, err := c.scan(ctx, s.Address, sv, id, files[i].Name)
+		k, err := r.c.scan(ctx, r.s.Address, r.sv, r.id, files[i].Name)
 		if err != nil {
 			failed = err
 			return true
@@ -177,15 +181,15 @@ func (c *Connector) resolveTime(ctx context.Context, s *source.Session, sv *sour
 		return last, failed
 	}
 	if i == 0 {
-		c.log.Warn("start time precedes the binlog; starting at its beginning", "start", t)
-		return c.earliest(ctx, s, sv)
+		r.c.log.Warn("start time precedes the binlog; starting at its beginning", "start", t)
+		return r.earliest(ctx)
 	}
-	k, err := c.scan(ctx, s.Address, sv, id, files[i-1].Name)
+	k, err := r.c.scan(ctx, r.s.Address, r.sv, r.id, files[i-1].Name)
 	if err != nil {
 		return last, err
 	}
 	defer k.close()
-	pos := event.Position{File: files[i-1].Name, Offset: 4, ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
+	pos := event.Position{File: files[i-1].Name, Offset: 4, ServerUUID: r.sv.UUID, ByFile: !r.sv.GTIDs}
 	for {
 		if file, o := k.m.Position(); file == last.File && o >= last.Offset || event.FileNumber(file) > event.FileNumber(last.File) {
 			return last, nil
@@ -198,7 +202,7 @@ func (c *Connector) resolveTime(ctx context.Context, s *source.Session, sv *sour
 			return pos, nil
 		}
 		pos.File, pos.Offset = k.m.Position()
-		if sv.GTIDs {
+		if r.sv.GTIDs {
 			pos.GTIDs = k.gtids.Clone()
 		}
 	}

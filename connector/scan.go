@@ -125,7 +125,7 @@ func (c *Connector) skipTo(stream *binlog.Stream, file string, offset uint64) er
 			return nil
 		}
 		if at != file || o > offset {
-			return c.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("no transaction ends at %s:%d", file, offset), "choose the start of a transaction in SHOW BINLOG EVENTS, "+remedy.Move("FILE:OFFSET"), nil)
+			return c.diag.fatal(errcode.SourceInvalidPosition, fmt.Sprintf("no transaction ends at %s:%d", file, offset), "choose the start of a transaction in SHOW BINLOG EVENTS, "+remedy.Move("FILE:OFFSET"), nil)
 		}
 	}
 }

@@ -17,11 +17,11 @@ import (
 func (n *schemaSource) view() (*schema.View, error) {
 	r := n.r
 	if err := r.history.Load(n.ctx); err != nil {
-		return nil, r.c.stopOf(err)
+		return nil, r.c.diag.stopOf(err)
 	}
 	if kept := r.c.opt.History; kept != nil && kept != r.history {
 		if err := kept.Load(n.ctx); err != nil {
-			return nil, r.c.stopOf(err)
+			return nil, r.c.diag.stopOf(err)
 		}
 		if skipped, _ := kept.PassesOver(ddl.Name{}); skipped {
 			return nil, &StopError{
@@ -33,11 +33,11 @@ func (n *schemaSource) view() (*schema.View, error) {
 	}
 	v, err := n.openHistory(n.readDefinitions)
 	if err != nil {
-		return nil, r.c.stopOf(err)
+		return nil, r.c.diag.stopOf(err)
 	}
 	// Save now: on an idle source, a crash would otherwise lose the definitions.
 	if err := r.saveHistory(n.ctx); err != nil {
-		return nil, &stateError{r.c.stopOf(err)}
+		return nil, &stateError{r.c.diag.stopOf(err)}
 	}
 	return v, nil
 }
@@ -58,7 +58,7 @@ func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.
 func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement) error) error {
 	err := n.scan(from, n.r.last, visit)
 	var stop *StopError
-	if errors.As(n.r.c.classify(err), &stop) {
+	if errors.As(n.r.c.diag.classify(err), &stop) {
 		n.r.c.log.Warn("cannot update the schema history; rebuilding it", "error", err)
 		return schema.ErrNoGap
 	}
@@ -91,7 +91,7 @@ func (n *schemaSource) listDatabases() (databases, visible []string, at event.Po
 // holds reports whether the source's binlog still contains a position of the history.
 func (n *schemaSource) holds(p event.Position) (held bool, err error) {
 	err = n.cat.WithSession(func(s *source.Session) (err error) {
-		held, err = n.r.c.holds(n.ctx, s, n.sv, &p)
+		held, err = (&positionChecker{n.r.c, s, n.sv}).holds(n.ctx, &p)
 		return err
 	})
 	if err == nil && !held {

@@ -2,7 +2,6 @@ package connector
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 
@@ -168,13 +167,4 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 			return nil
 		}
 	}
-}
-
-// stopOf gives a stop the destination's name.
-func (c *Connector) stopOf(err error) error {
-	var stop *StopError
-	if errors.As(err, &stop) && stop.Destination == "" {
-		return &StopError{Destination: c.opt.Destination, Code: stop.Code, What: stop.What, Remedy: stop.Remedy, Err: stop.Err}
-	}
-	return err
 }

@@ -19,7 +19,7 @@ func (c *Connector) newSnapshotRunner() *snapshotter.Runner {
 		Limits: snapshotter.Limits(c.opt.Snapshot), Destination: c.opt.Destination, User: c.opt.User,
 		Captured: c.opt.Tables, Numbering: c.numbering(), Store: c.opt.Snapshots, Logger: c.log,
 		NewReader: func() snapshotter.Reader { return c.tableReader() },
-		Classify:  c.classify,
+		Classify:  c.diag.classify,
 		OnLarge: func(size int) {
 			if c.onLarge != nil {
 				c.onLarge(size)
@@ -62,7 +62,7 @@ func (r *reader) attachSnapshots(ctx context.Context, sv *source.Server, m *binl
 	}
 	r.chunks.live = r.c.snapshots.Attach(ctx, snapshotter.Source{
 		Machine: m, Reading: r.chunks.log, Caseless: sv.Caseless(), End: end, GTIDs: r.emittedGTIDs, Wake: guard.wake,
-		StoreError: func(err error) error { return &stateError{r.c.stopOf(err)} },
+		StoreError: func(err error) error { return &stateError{r.c.diag.stopOf(err)} },
 	})
 	guard.idle = func() (bool, error) {
 		if !r.canServeSnapshots() {
@@ -100,7 +100,7 @@ func (r *reader) insertChunks(ctx context.Context) error {
 		case errors.Is(err, snapshot.ErrMissed):
 			return r.chunksMisplaced(err)
 		case err != nil:
-			return &stateError{r.c.stopOf(err)}
+			return &stateError{r.c.diag.stopOf(err)}
 		case chunk == nil && r.canServeSnapshots():
 			return r.chunks.live.Serve()
 		case chunk == nil:
@@ -115,7 +115,7 @@ func (r *reader) insertChunks(ctx context.Context) error {
 // chunksMisplaced returns the stop error for a stream whose ordinals changed after
 // a chunk was inserted (I5: a replay gives the same sequences).
 func (r *reader) chunksMisplaced(err error) error {
-	stop := r.c.fatal(errcode.SnapshotPositionLost, "saved snapshot chunks do not fit the stream",
+	stop := r.c.diag.fatal(errcode.SnapshotPositionLost, "saved snapshot chunks do not fit the stream",
 		"the source lost transactions, or only part of the state was restored; "+remedy.Move("latest"), err)
 	stop.File, stop.Offset = r.last.File, r.last.Offset
 	if m := r.chunks.machine; m != nil {

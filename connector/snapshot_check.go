@@ -58,7 +58,7 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 			continue
 		}
 		if _, err := k.s.Query(ctx, k.c.readProbe(k.sv, name)); source.Denied(err) {
-			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.accountName()+";")
+			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.diag.accountName()+";")
 		} else if err != nil {
 			k.problem(Error, errcode.SnapshotTableUnreadable, "repair the table, or exclude it in snapshot.tables", "table %s cannot be read: %v", name, err)
 			if source.ErrorCode(err) == 0 {
@@ -81,7 +81,7 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 	// What the user may not see at all is not listed.
 	for _, name := range k.c.opt.Tables.Schemas() {
 		if !seen[k.sv.Folded(name)] && wanted.MatchSchema(name) {
-			k.add(Warning, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+k.c.accountName()+";", "no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", name, k.c.opt.User)
+			k.add(Warning, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+k.c.diag.accountName()+";", "no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", name, k.c.opt.User)
 		}
 	}
 	may, err := k.s.Privileges(ctx, k.sv)
@@ -89,7 +89,7 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 		k.failed(err)
 		return
 	}
-	if unseen := may.MissingGrants(captured, wanted, k.c.accountName()); len(unseen) > 0 {
+	if unseen := may.MissingGrants(captured, wanted, k.c.diag.accountName()); len(unseen) > 0 {
 		sev := Warning
 		if n == 0 {
 			sev = Error

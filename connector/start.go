@@ -30,7 +30,7 @@ func (c *Connector) Start(ctx context.Context) (event.Cursor, error) {
 	start := event.Cursor{Position: pos}
 	if c.opt.Snapshots != nil { // start above the ordinals of leftover chunks
 		if start.Ordinal, err = c.opt.Snapshots.Floor(ctx); err != nil {
-			return event.Cursor{}, c.stopOf(err)
+			return event.Cursor{}, c.diag.stopOf(err)
 		}
 	}
 	return start, nil
@@ -43,7 +43,7 @@ func (c *Connector) Recount(ctx context.Context) error {
 	if c.opt.Snapshots == nil {
 		return nil
 	}
-	return c.stopOf(c.opt.Snapshots.Recount(ctx, c.numbering()))
+	return c.diag.stopOf(c.opt.Snapshots.Recount(ctx, c.numbering()))
 }
 
 // Earliest returns the oldest position in the binlog. It retries like Start.

@@ -53,7 +53,7 @@ func (r *reader) loadSnapshots(ctx context.Context) error {
 		return nil
 	}
 	if err := log.Load(ctx); err != nil {
-		return &stateError{r.c.stopOf(err)}
+		return &stateError{r.c.diag.stopOf(err)}
 	}
 	if log.Lacks(r.ordinal) {
 		return r.chunksMisplaced(fmt.Errorf("%w: chunks after ordinal %d were already deleted", snapshot.ErrMissed, r.ordinal))
@@ -199,7 +199,7 @@ func (r *reader) withPosition(m *binlog.Machine, err error) error {
 	if !errors.As(err, &large) {
 		return err
 	}
-	stop := r.c.eventTooLarge(err)
+	stop := r.c.diag.eventTooLarge(err)
 	stop.File, stop.Offset = m.Position()
 	offerSkip(stop)
 	return stop

@@ -97,18 +97,18 @@ func (t *tableSession) Query(ctx context.Context, sql string) ([][]string, error
 func (t *tableSession) BinlogEnd(ctx context.Context) (end event.Position, err error) {
 	end.ServerUUID = t.sv.UUID
 	if end.File, end.Offset, _, err = t.s.BinlogStatus(ctx, t.sv); err == nil && end.File == "" {
-		err = t.c.binlogDisabled(nil)
+		err = t.c.diag.binlogDisabled(nil)
 	}
 	return end, err
 }
 
 func (t *tableSession) MissingGrants(ctx context.Context, wanted *tablefilter.Filter) ([]string, error) {
-	t.c.learnAccount(ctx, t.s)
+	t.c.diag.learnAccount(ctx, t.s)
 	privileges, err := t.s.Privileges(ctx, t.sv)
 	if err != nil {
 		return nil, err
 	}
-	return privileges.MissingGrants(t.c.tables(t.sv), wanted.For(t.sv.Caseless()), t.c.accountName()), nil
+	return privileges.MissingGrants(t.c.tables(t.sv), wanted.For(t.sv.Caseless()), t.c.diag.accountName()), nil
 }
 
 func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snapshot.Reader, complete bool, err error) {

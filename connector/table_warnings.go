@@ -10,6 +10,13 @@ import (
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
+// tableWarner compares the table patterns and grants with one server's tables.
+type tableWarner struct {
+	c  *Connector
+	s  *source.Session
+	sv *source.Server
+}
+
 // warnAboutTables logs likely mistakes in table patterns and grants. It uses
 // its own session, because old servers list tables slowly.
 func (c *Connector) warnAboutTables(ctx context.Context, addr string, sv *source.Server) {
@@ -17,25 +24,26 @@ func (c *Connector) warnAboutTables(ctx context.Context, addr string, sv *source
 	if err == nil {
 		defer s.Close()
 		s.Timeout = source.CatalogTimeout
-		err = errors.Join(c.warnUnmatchedExclusions(ctx, s, sv), c.warnMissingSelect(ctx, s, sv), c.warnNothingCaptured(ctx, s, sv))
+		w := &tableWarner{c, s, sv}
+		err = errors.Join(w.unmatchedExclusions(ctx), w.missingSelect(ctx), w.nothingCaptured(ctx))
 	}
 	if err != nil {
 		c.log.Debug("could not check table patterns", "error", err)
 	}
 }
 
-// warnUnmatchedExclusions catches mistyped exclusions, which would publish the
+// unmatchedExclusions catches mistyped exclusions, which would publish the
 // table that they were meant to hide.
-func (c *Connector) warnUnmatchedExclusions(ctx context.Context, s *source.Session, sv *source.Server) error {
-	filter := c.tables(sv)
+func (w *tableWarner) unmatchedExclusions(ctx context.Context) error {
+	filter := w.c.tables(w.sv)
 	if !slices.ContainsFunc(filter.Patterns(), isExclusion) {
 		return nil
 	}
-	databases, err := s.Query(ctx, "SHOW DATABASES")
+	databases, err := w.s.Query(ctx, "SHOW DATABASES")
 	unmatched := filter.Unmet(func(yield func(string, string) bool) {
 		for i, more := 0, true; i < databases.Rows() && more && err == nil; i++ {
 			database := databases.Text(i, 0)
-			err = s.Each(ctx, "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(database), func(table string) bool {
+			err = w.s.Each(ctx, "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(database), func(table string) bool {
 				more = yield(database, table)
 				return more
 			})
@@ -46,36 +54,36 @@ func (c *Connector) warnUnmatchedExclusions(ctx context.Context, s *source.Sessi
 	}
 	for _, pattern := range unmatched {
 		if isExclusion(pattern) {
-			c.log.Warn("table exclusion matches no table", "pattern", pattern, "hint", patternHint)
+			w.c.log.Warn("table exclusion matches no table", "pattern", pattern, "hint", patternHint)
 		}
 	}
 	return nil
 }
 
-// warnMissingSelect covers the one case in which a missing grant changes values
+// missingSelect covers the one case in which a missing grant changes values
 // without stopping the reader: MariaDB logs UUID and INET columns as binary.
-func (c *Connector) warnMissingSelect(ctx context.Context, s *source.Session, sv *source.Server) error {
-	if !sv.MariaDB || sv.Vars["binlog_row_metadata"] != "FULL" {
+func (w *tableWarner) missingSelect(ctx context.Context) error {
+	if !w.sv.MariaDB || w.sv.Vars["binlog_row_metadata"] != "FULL" {
 		return nil
 	}
-	privileges, err := s.Privileges(ctx, sv)
+	privileges, err := w.s.Privileges(ctx, w.sv)
 	if err != nil {
 		return err
 	}
-	tables := c.tables(sv)
-	if grants := privileges.MissingGrants(tables, tables, c.accountName()); len(grants) > 0 {
-		c.log.Warn("account lacks SELECT on captured tables", "user", c.opt.User,
+	tables := w.c.tables(w.sv)
+	if grants := privileges.MissingGrants(tables, tables, w.c.diag.accountName()); len(grants) > 0 {
+		w.c.log.Warn("account lacks SELECT on captured tables", "user", w.c.opt.User,
 			"hint", "their UUID, INET4 and INET6 columns are published as raw bytes; run on the source: "+firstGrants(grants))
 	}
 	return nil
 }
 
-// warnNothingCaptured distinguishes wrong patterns from an idle source.
-func (c *Connector) warnNothingCaptured(ctx context.Context, s *source.Session, sv *source.Server) error {
-	tables := c.tables(sv)
-	captures, sees, err := c.captures(ctx, s, tables)
+// nothingCaptured distinguishes wrong patterns from an idle source.
+func (w *tableWarner) nothingCaptured(ctx context.Context) error {
+	tables := w.c.tables(w.sv)
+	captures, sees, err := w.captures(ctx, tables)
 	if err == nil && !captures && sees {
-		c.log.Warn("no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", c.opt.User,
+		w.c.log.Warn("no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", w.c.opt.User,
 			"hint", "run binlogmq check to see which patterns match nothing")
 	}
 	return err
@@ -88,8 +96,8 @@ const mostViews = 100
 // captures reports whether an existing table is captured and whether the
 // account sees any user table. It lists only names, one database at a time, so
 // that old servers need not open every table.
-func (c *Connector) captures(ctx context.Context, s *source.Session, tables *tablefilter.Filter) (captures, sees bool, err error) {
-	r, err := s.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
+func (w *tableWarner) captures(ctx context.Context, tables *tablefilter.Filter) (captures, sees bool, err error) {
+	r, err := w.s.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
 	if err != nil {
 		return false, false, err
 	}
@@ -100,7 +108,7 @@ func (c *Connector) captures(ctx context.Context, s *source.Session, tables *tab
 			continue
 		}
 		var names []string
-		if err := s.Each(ctx, list+source.Literal(schema), func(name string) bool {
+		if err := w.s.Each(ctx, list+source.Literal(schema), func(name string) bool {
 			sees = sees || !tablefilter.IsSystem(schema)
 			if tables.Match(schema, name) {
 				names = append(names, name)
@@ -113,7 +121,7 @@ func (c *Connector) captures(ctx context.Context, s *source.Session, tables *tab
 			return true, sees, nil
 		}
 		for _, name := range names {
-			r, err := s.Query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(schema)+" AND TABLE_NAME="+source.Literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')")
+			r, err := w.s.Query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(schema)+" AND TABLE_NAME="+source.Literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')")
 			if err != nil || r.Rows() > 0 {
 				return err == nil, sees, err
 			}
@@ -121,7 +129,7 @@ func (c *Connector) captures(ctx context.Context, s *source.Session, tables *tab
 	}
 	for i := 0; i < r.Rows() && !sees; i++ {
 		if schema := r.Text(i, 0); !tables.MatchSchema(schema) && !tablefilter.IsSystem(schema) {
-			found, err := s.Query(ctx, list+source.Literal(schema)+" LIMIT 1")
+			found, err := w.s.Query(ctx, list+source.Literal(schema)+" LIMIT 1")
 			if err != nil {
 				return false, false, err
 			}

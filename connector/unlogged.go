@@ -38,7 +38,7 @@ func (c *Connector) findUnlogged(ctx context.Context, s *source.Session, sv *sou
 			return nil, err
 		}
 		if replica.Applying {
-			problems = append(problems, c.fatal(errcode.SourceReplicaNotLogging,
+			problems = append(problems, c.diag.fatal(errcode.SourceReplicaNotLogging,
 				"the source is a replica with "+sv.ReplicaUpdatesVariable()+"=OFF, so replicated changes are not in its binlog", sv.ReplicaUpdatesRemedy(), nil))
 		}
 	}
@@ -68,6 +68,6 @@ func (c *Connector) findUnlogged(ctx context.Context, s *source.Session, sv *sou
 	if len(filter.Do) > 0 {
 		setting, change = "binlog-do-db="+strings.Join(filter.Do, ","), "add binlog-do-db for each of these databases"
 	}
-	return append(problems, c.fatal(errcode.SourceBinlogFiltered, setting+" keeps captured databases out of the binlog: "+named(excluded),
+	return append(problems, c.diag.fatal(errcode.SourceBinlogFiltered, setting+" keeps captured databases out of the binlog: "+named(excluded),
 		change+" in "+sv.SettingsLocation()+" and restart the server, or exclude them in tables", nil)), nil
 }
