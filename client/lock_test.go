@@ -58,9 +58,9 @@ func TestContractByZooKeeper(t *testing.T) {
 	}, true})
 }
 
-// TestOneWorksAsTheClient: of the processes with one client id one works, found by Canal's nodes; another takes its place 5 s after it
+// TestOneProcessHoldsTheClientID: of the processes with one client id one works, found by Canal's nodes; another takes its place 5 s after it
 // has gone, or at an operator's order.
-func TestOneWorksAsTheClient(t *testing.T) {
+func TestOneProcessHoldsTheClientID(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, &meta.Memory{}, &source{table: codectest.Shop(t), n: 3})
 	n.serve()
@@ -144,7 +144,7 @@ func TestOneWorksAsTheClient(t *testing.T) {
 	if _, err := conn.Set(running, []byte(`{"active":false,"address":"x","clientId":1001}`), -1); err != nil {
 		t.Fatal(err)
 	}
-	for b.clientLock.mine == 0 || len(b.clientLock.changed) == 0 { // the watch
+	for b.clientLock.session == 0 || len(b.clientLock.changed) == 0 { // the watch
 		time.Sleep(time.Millisecond)
 		if ctx.Err() != nil {
 			t.Fatal("no watch")
@@ -187,15 +187,15 @@ func TestMissedWatch(t *testing.T) {
 		return s
 	}
 	a, b := open(), open()
-	if err := a.take(ctx); err != nil {
+	if err := a.acquire(ctx); err != nil {
 		t.Fatal(err)
 	}
-	n, err := b.look(ctx)
-	if err != nil || !n.there {
-		t.Fatalf("%v, %v", n.there, err)
+	n, err := b.readNode(ctx)
+	if err != nil || !n.exists {
+		t.Fatalf("%v, %v", n.exists, err)
 	}
 	n.changed = nil
-	if err := a.conn.Delete(a.at, -1); err != nil {
+	if err := a.conn.Delete(a.path, -1); err != nil {
 		t.Fatal(err)
 	}
 	if err := b.await(ctx, n); err != nil {
@@ -204,16 +204,16 @@ func TestMissedWatch(t *testing.T) {
 	if err := b.create(ctx); err != nil {
 		t.Fatal(err)
 	}
-	a.changed, a.linked = nil, a.links.Load()-1
+	a.changed, a.watchConnection = nil, a.connections.Load()-1
 	if held, err := a.held(ctx); held || err != nil {
 		t.Fatalf("held although another has it: %v, %v", held, err)
 	}
-	b.mine = b.conn.SessionID()
-	b.linked = b.links.Load() - 1
+	b.session = b.conn.SessionID()
+	b.watchConnection = b.connections.Load() - 1
 	if held, err := b.held(ctx); !held || err != nil {
 		t.Fatalf("not held any more: %v, %v", held, err)
 	}
-	if b.linked != b.links.Load() || b.changed == nil {
-		t.Error("no watch was set anew")
+	if b.watchConnection != b.connections.Load() || b.changed == nil {
+		t.Error("the watch was not renewed")
 	}
 }
