@@ -132,11 +132,11 @@ func (c *Cluster) do(ctx context.Context, f func(*TCP) error) error {
 			}
 		}
 		c.drop()
-		if try == c.o.Retries || ctx.Err() != nil {
+		if try == c.o.Retries || ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) {
 			return err
 		}
 		c.next++
-		if retry.Sleep(ctx, c.o.RetryInterval) != nil {
+		if ctx.Err() != nil || retry.Sleep(ctx, c.o.RetryInterval) != nil {
 			return fmt.Errorf("%w (%w)", err, context.Cause(ctx))
 		}
 	}
