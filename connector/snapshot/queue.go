@@ -11,7 +11,8 @@ import (
 
 // Order queues a request, unless its ID is already known. A request with
 // ReasonOrdered or a Repair can fail with [ErrQueueFull]; automatic snapshots are
-// always accepted, because recovery depends on them.
+// always accepted, because recovery depends on them. One with ReasonOrdered can
+// also fail with [ErrUnpublished].
 func (l *Log) Order(ctx context.Context, r Request) error {
 	if r.ID == "" {
 		return errors.New("snapshots: the request has no id")
@@ -27,6 +28,12 @@ func (l *Log) Order(ctx context.Context, r Request) error {
 	}
 	if !v.admits(&r) {
 		return ErrQueueFull
+	}
+	if err := l.includeUnlisted(ctx, &r); err != nil {
+		return err
+	}
+	if r.Reason == ReasonOrdered && errors.Is(r.CheckScope(), ErrUnpublished) {
+		return ErrUnpublished
 	}
 	s := v.state
 	s.Queue = append(slices.Clone(s.Queue), r)
@@ -130,6 +137,9 @@ func (s *state) forget(chunks []entry) {
 		keep := slices.ContainsFunc(chunks, func(c entry) bool { return c.request == e.Request.ID })
 		if !keep {
 			e.Request.Remaining = nil
+			if e.Request.Scope() == nil { // it skipped no table
+				e.Request.Published = nil
+			}
 		}
 		if repair := e.Request.Repair; repair != nil {
 			if !keep {

@@ -31,30 +31,14 @@ type Request struct {
 	At      time.Time         `json:"at"`                // time of the request
 	Repair  *Repair           `json:"repair,omitempty"`  // replaces Tables and Where
 
-	// Published has the table patterns of the recipients, by client ID. A recipient
-	// without patterns takes all tables. If Clients is empty, the entry [AnyClient]
-	// stands for the subscriptions that are not listed.
+	// Published has the table patterns of the recipients, by client ID; see
+	// [Request.Scope]. A recipient without patterns takes all tables. A request for
+	// all clients must list every one that may subscribe, or [AnyClient].
 	Published map[string][]string `json:"published,omitempty"`
 
 	// Remaining is set by the Log when a cursor move queues an ended request again.
 	// It lists the recipients that still lack rows, unless all do.
 	Remaining []string `json:"remaining,omitempty"`
-}
-
-// AnyClient is a key of Request.Published.
-const AnyClient = "*"
-
-// Recipients returns the clients that get the request's next chunks. An empty list
-// means all.
-func (r *Request) Recipients() []string {
-	if len(r.Remaining) > 0 {
-		return r.Remaining
-	}
-	return r.Clients
-}
-
-func (r *Request) reaches(client string) bool {
-	return len(r.Recipients()) == 0 || slices.Contains(r.Recipients(), client)
 }
 
 // SameRows reports whether both requests select their rows in the same way.

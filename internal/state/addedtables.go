@@ -16,13 +16,13 @@ func (d *Destination) RequestAddedTables(ctx context.Context, tables, clients []
 	if err := d.Snapshots.Load(ctx); err != nil {
 		return err
 	}
+	r := d.automaticRequest(reasonAdded, clients)
+	r.Tables = tables
 	if slices.ContainsFunc(d.Snapshots.Status().Queue, func(q snapshot.Request) bool {
-		return q.Reason == reasonAdded && slices.Equal(q.Tables, tables) && covers(q.Clients, clients)
+		return q.Reason == reasonAdded && slices.Equal(q.Tables, tables) && serves(&q, &r)
 	}) {
 		return nil
 	}
-	r := newRequest(d.Config, reasonAdded, clients)
-	r.Tables = tables
 	if err := d.Snapshots.Order(ctx, r); err != nil {
 		return err
 	}

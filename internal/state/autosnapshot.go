@@ -24,8 +24,12 @@ func (d *Destination) RequestInitialSnapshot(ctx context.Context) error {
 	}
 	var clients []string
 	if len(ids) > 0 {
+		if err := d.Snapshots.Load(ctx); err != nil {
+			return err
+		}
 		for i := range d.Config.Sinks {
-			if id := SinkID(d.Config.Name, d.Config.Sinks[i].Name); !slices.Contains(ids, id) {
+			s := &d.Config.Sinks[i]
+			if id := SinkID(d.Config.Name, s.Name); !slices.Contains(ids, id) || d.outgrewInitialSnapshot(ctx, s) {
 				clients = append(clients, id.Client)
 			}
 		}
@@ -36,6 +40,41 @@ func (d *Destination) RequestInitialSnapshot(ctx context.Context) error {
 	return d.RequestSnapshot(ctx, snapshot.ReasonStart, clients)
 }
 
+// outgrewInitialSnapshot reports whether a sink's tables changed after its initial
+// snapshot was limited to them, and before the sink saved any settings. Without
+// saved settings, nothing else notices the added tables.
+func (d *Destination) outgrewInitialSnapshot(ctx context.Context, s *config.Sink) bool {
+	id, st := SinkID(d.Config.Name, s.Name), d.Snapshots.Status()
+	requests := slices.Clone(st.Queue)
+	for _, e := range st.Ended {
+		requests = append(requests, e.Request)
+	}
+	outgrown := false
+	for _, r := range requests {
+		if patterns, ok := r.TablesFor(id.Client); ok && r.Reason == snapshot.ReasonStart {
+			if r.Scope() == nil || slices.Equal(patterns, s.Tables) {
+				return false
+			}
+			outgrown = true
+		}
+	}
+	if !outgrown {
+		return false
+	}
+	record, err := d.Store.Load(ctx, id) // the sink reports an unreadable cursor
+	return err == nil && len(record.Cursor.State) == 0
+}
+
+// automaticRequest returns a request that also serves the clients which may
+// subscribe later.
+func (d *Destination) automaticRequest(reason string, clients []string) snapshot.Request {
+	r := newRequest(d.Config, reason, clients)
+	if len(clients) == 0 && r.Published != nil && !d.SinksOnly {
+		r.Published[snapshot.AnyClient] = nil
+	}
+	return r
+}
+
 // RequestSnapshot queues an automatic snapshot for clients, or for all if
 // there are none, unless an equivalent one is waiting. It cancels earlier
 // automatic snapshots that the new one covers.
@@ -43,16 +82,17 @@ func (d *Destination) RequestSnapshot(ctx context.Context, reason string, client
 	if err := d.Snapshots.Load(ctx); err != nil {
 		return err
 	}
-	r := newRequest(d.Config, reason, clients)
+	r := d.automaticRequest(reason, clients)
 	st := d.Snapshots.Status()
 	var superseded []string
-	for i, q := range st.Queue {
-		begun := i == 0 && st.Progress.Begun()
+	for _, q := range st.Queue {
+		progress := st.ProgressOf(q.ID)
+		begun := progress != nil && progress.Begun()
 		switch {
 		case q.Reason == snapshot.ReasonOrdered || q.Repair != nil || !slices.Equal(q.Tables, r.Tables) || !maps.Equal(q.Where, r.Where):
-		case q.Reason == reason && covers(q.Clients, clients) && !begun:
+		case q.Reason == reason && serves(&q, &r) && !begun:
 			return nil // requested just before a crash
-		case covers(clients, q.Clients):
+		case covers(clients, q.Recipients()):
 			superseded = append(superseded, q.ID)
 		}
 	}
@@ -67,6 +107,20 @@ func (d *Destination) RequestSnapshot(ctx context.Context, reason string, client
 		d.Log.Info("snapshot superseded", "destination", d.Config.Name, "id", id)
 	}
 	return nil
+}
+
+// serves reports whether request a has the recipients of b, with their tables.
+func serves(a, b *snapshot.Request) bool {
+	if !covers(a.Recipients(), b.Recipients()) {
+		return false
+	}
+	have, want := a.Scope(), b.Scope()
+	if have == nil || want == nil {
+		return have == nil
+	}
+	return !slices.ContainsFunc(want, func(w []string) bool {
+		return !slices.ContainsFunc(have, func(h []string) bool { return slices.Equal(h, w) })
+	})
 }
 
 // covers reports whether the clients a include the clients b. An empty list

@@ -23,6 +23,10 @@ type Destination struct {
 	Lease  meta.Lease
 	Pauses *Pauses
 	Log    *slog.Logger
+
+	// SinksOnly means that no Canal client or embedding program can subscribe, so
+	// automatic snapshots may skip the tables that no sink publishes.
+	SinksOnly bool
 }
 
 // Load returns the saved state of a destination. The schema history and the

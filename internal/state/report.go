@@ -45,7 +45,7 @@ func SnapshotReport(st snapshot.Status, at connector.Snapshot) *admin.Snapshot {
 		if r.Repair != nil {
 			q.Tables = []string{r.Repair.Table.Schema + "." + r.Repair.Table.Name}
 		}
-		for _, c := range r.Clients {
+		for _, c := range r.Recipients() {
 			q.Sinks = append(q.Sinks, strings.TrimPrefix(c, SinkPrefix))
 		}
 		out.Queue = append(out.Queue, q)

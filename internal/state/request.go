@@ -31,7 +31,24 @@ func newRequest(d *config.Destination, reason string, clients []string) snapshot
 	_, _ = rand.Read(salt[:]) // never fails
 	return snapshot.Request{
 		ID: fmt.Sprintf("%s-%s-%x", name, now.Format("20060102T150405Z"), salt), Clients: clients, Tables: d.Snapshot.Tables, Where: d.Snapshot.Where, Reason: reason, At: now,
+		Published: publishedTables(d, clients),
 	}
+}
+
+// publishedTables returns the table patterns of the sinks among clients, or of all
+// sinks if there are none. It returns nil if none of them limits its tables.
+func publishedTables(d *config.Destination, clients []string) map[string][]string {
+	published, limited := map[string][]string{}, false
+	for i := range d.Sinks {
+		s := &d.Sinks[i]
+		if client := SinkID(d.Name, s.Name).Client; len(clients) == 0 || slices.Contains(clients, client) {
+			published[client], limited = s.Tables, limited || len(s.Tables) > 0
+		}
+	}
+	if !limited {
+		return nil
+	}
+	return published
 }
 
 // NewSnapshotRequest validates an operator's request and fills in the
@@ -56,7 +73,7 @@ func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot
 			return fail("%w", err)
 		}
 		r := newRequest(d, snapshot.ReasonRepair, clients)
-		r.Tables, r.Where, r.Repair = nil, nil, repair
+		r.Tables, r.Where, r.Published, r.Repair = nil, nil, nil, repair
 		return r, nil
 	}
 	if err := tablefilter.Check(o.Tables); err != nil {
@@ -77,6 +94,11 @@ func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot
 	}
 	if err := checkScope(d, o, wanted); err != nil {
 		return fail("%w", err)
+	}
+	// For a request to all clients, the log decides, because it knows their cursors.
+	if len(clients) > 0 && r.CheckScope() != nil {
+		return fail("none of the tables %s is published by %s; fix: request other tables or sinks, or add them to the sink's tables and reload",
+			patternsText(wanted), strings.Join(o.Sinks, " or "))
 	}
 	if len(o.Where) > 0 {
 		where := maps.Clone(r.Where)

@@ -69,7 +69,7 @@ func (c *comparison) loadSnapshots(ctx context.Context) error {
 func (c *comparison) explainAbsence(t *table, in int32, firstRow uint64) verdict {
 	result := neverSnapshotted
 	for i, s := range c.snapshots {
-		if !readsAll(&s, t) {
+		if !readsAll(&s, t) || !c.readFor(&s, t) {
 			continue
 		}
 		retained := len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool {
@@ -93,6 +93,13 @@ func readsAll(s *snapshot.Ended, t *table) bool {
 		}
 	}
 	return matches(s.Captured, t.name) && matches(s.Request.Tables, t.name) && !t.layout.SkipsSnapshots
+}
+
+// readFor reports whether the sink published a table when a snapshot was requested.
+// The snapshot may have skipped it otherwise.
+func (c *comparison) readFor(s *snapshot.Ended, t *table) bool {
+	patterns, ok := s.Request.TablesFor(state.SinkID(c.destination.Name, c.sink.Name).Client)
+	return ok && matches(patterns, t.name)
 }
 
 // reachedTopic reports whether a snapshot ran with the table's current topic,

@@ -10,7 +10,6 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 // listTables queues the tables that remain to be read, and reports whether all
@@ -19,18 +18,23 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 	j.mu.Lock()
 	first, noted := !j.listed, j.progress.Noted
 	j.mu.Unlock()
-	var names []ddl.Name
+	var names, visible []ddl.Name // visible includes those that no recipient publishes
 	var grants []string
 	var estimates map[ddl.Name]int64
 	if repair := j.request.Repair; repair != nil {
 		names = []ddl.Name{nameOf(repair.Table)}
+		visible = names
 		estimates = map[ddl.Name]int64{names[0]: int64(len(repair.Keys) + len(repair.Deletes))}
 	} else {
-		wanted, err := tablefilter.New(j.request.Tables)
+		scope, err := newScope(&j.request)
 		if err != nil {
 			return false, j.fatal(errcode.SnapshotRequestRejected, "snapshot "+j.request.ID+": "+err.Error(), "cancel it with: "+tableread.CancelCommand+", and start it again")
 		}
-		if names, grants, err = reader.List(ctx, source.End.ServerUUID, wanted); err != nil {
+		if visible, grants, err = reader.List(ctx, source.End.ServerUUID, scope.wanted); err != nil {
+			return false, err
+		}
+		names = slices.DeleteFunc(slices.Clone(visible), func(n ddl.Name) bool { return !scope.match(n.Schema, n.Table, source.Caseless) })
+		if grants, err = scope.neededGrants(ctx, reader, source.End.ServerUUID, grants); err != nil {
 			return false, err
 		}
 		if first {
@@ -41,8 +45,11 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 	defer j.mu.Unlock()
 	j.caseless, j.grants = source.Caseless, grants
 	if first {
-		if err := j.checkCoverage(names); err != nil {
+		if err := j.checkCoverage(visible); err != nil {
 			return false, err
+		}
+		if len(names) == 0 && len(visible) > 0 {
+			j.log.Warn("snapshot matches no table that a recipient publishes", "tables", j.request.Tables, "hint", "check the tables of the sinks")
 		}
 		j.estimates = estimates
 		for _, name := range names { // an earlier process started the tables in this order
