@@ -29,6 +29,18 @@ type failure struct {
 	minDelay time.Duration
 	retryAt  time.Time
 	err      error // the error to report; nil while it looks harmless
+
+	took  time.Duration // of the last attempt
+	stale bool          // the last attempt was made in an earlier turn
+}
+
+// blocks reports whether the failure is reported and has had its retry for now.
+func (f *failure) blocks() bool { return f.err != nil && (!f.stale || !f.due()) }
+
+// inherited returns the failure for the next turn.
+func (f failure) inherited() failure {
+	f.stale = true
+	return f
 }
 
 func (f *failure) due() bool { return !time.Now().Before(f.retryAt) }
@@ -39,6 +51,7 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 		return // a parallel read has reported the same trouble
 	}
 	f.count++
+	f.stale = false
 	f.backoff.Min, f.backoff.Max = 50*time.Millisecond, 15*time.Second
 	delay, level, message := f.backoff.Next(), slog.LevelWarn, "snapshot chunk failed; retrying"
 	reread := errors.Is(err, errInvalidated) || errors.Is(err, tableread.ErrYielded)

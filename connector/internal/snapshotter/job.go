@@ -47,7 +47,10 @@ type job struct {
 	throttle   throttle
 	speed      speed
 	lastDone   []snapshot.TableReport
-	ended      bool
+	ended      bool // finished or paused
+
+	advanced     bool // a chunk was committed
+	keylessScans int  // in progress
 }
 
 func newJob(r *Runner, request snapshot.Request, saved snapshot.Progress, stop context.CancelFunc) *job {
@@ -62,6 +65,7 @@ func newJob(r *Runner, request snapshot.Request, saved snapshot.Progress, stop c
 	}
 	j.log.Info(message, "reason", request.Reason, "tables", request.Tables, "where", request.Where, "clients", request.Clients, "workers", r.Workers)
 	j.restore(saved)
+	j.inheritFailures()
 	return j
 }
 
@@ -71,6 +75,9 @@ func (j *job) slots() int { return j.Workers + j.Workers/2 }
 
 // run returns once the job has stopped and its goroutines have ended.
 func (j *job) run(ctx context.Context) {
+	j.mu.Lock()
+	j.yield(ctx)
+	j.mu.Unlock()
 	for range j.Workers {
 		j.readers <- j.NewReader()
 	}
@@ -116,6 +123,7 @@ func (j *job) monitor(ctx context.Context) {
 			_ = j.saveProgress(ctx) // only saves work after a crash; chunks and finish report errors
 		}
 		j.checkStall()
+		j.yield(ctx)
 		if time.Since(logged) > logInterval {
 			logged = time.Now()
 			j.logProgress()

@@ -13,6 +13,8 @@ const quietSearch = time.Second
 
 // scanKeyless reads a whole table from one read view. It cannot resume.
 func (t *task) scanKeyless(ctx context.Context, reader Reader) error {
+	t.countKeylessScans(1)
+	defer t.countKeylessScans(-1)
 	t.query.Rows, t.query.Timeout = t.ChunkRows, 0 // the view gives way to DDL instead
 	for begin := time.Now(); ; {
 		scan := &keylessScan{task: t}
@@ -35,6 +37,12 @@ func (t *task) scanKeyless(ctx context.Context, reader Reader) error {
 			return err
 		}
 	}
+}
+
+func (j *job) countKeylessScans(n int) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.keylessScans += n
 }
 
 // keylessScan is one attempt to read a keyless table.

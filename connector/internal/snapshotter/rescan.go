@@ -8,27 +8,45 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 // Some events move rows into a range that is already read, without publishing
 // them. The table is then read again (I3: nothing is dropped silently). That is
 // saved before the event is emitted, because a restart may resume after it.
 
+// scanning returns the requests that may have read rows: the active one and the
+// paused ones, except repairs.
+func (r *Runner) scanning(ctx context.Context) (requests []snapshot.Request, err error) {
+	if _, ok, err := r.Store.Ordered(ctx); err != nil || !ok {
+		return nil, err
+	}
+	saved := r.Store.Status()
+	for _, request := range saved.Queue {
+		if request.Repair == nil && saved.ProgressOf(request.ID) != nil {
+			requests = append(requests, request)
+		}
+	}
+	return requests, nil
+}
+
 // rescanAfterDDL handles tables that gain rows through a statement.
 func (s *Stream) rescanAfterDDL(ctx context.Context, e *event.Event) error {
-	r := s.runner
-	request, ok, err := r.Store.Ordered(ctx)
-	if err != nil || !ok || request.Repair != nil {
-		return err
+	requests, err := s.runner.scanning(ctx)
+	for i := 0; i < len(requests) && err == nil; i++ {
+		err = s.rescanMovedTables(ctx, e, &requests[i])
 	}
-	wanted, err := tablefilter.New(request.Tables)
+	return err
+}
+
+func (s *Stream) rescanMovedTables(ctx context.Context, e *event.Event, request *snapshot.Request) error {
+	r := s.runner
+	scope, err := newScope(request)
 	if err != nil {
 		return nil // the job reports it
 	}
 	var tables []snapshot.Table
 	all := !e.Stmt.Brought(func(schema, name string) {
-		if r.Captured.For(s.Caseless).Match(schema, name) && wanted.For(s.Caseless).Match(schema, name) {
+		if r.Captured.For(s.Caseless).Match(schema, name) && scope.match(schema, name, s.Caseless) {
 			tables = append(tables, snapshot.Table{Schema: schema, Name: name})
 		}
 	}) && mayMoveRows(e.Raw)
@@ -53,17 +71,27 @@ func (s *Stream) rescanAfterKeyChange(ctx context.Context, e *event.Event) error
 	if e.Op != event.Update || !hasKey(e.Table) || e.Table.Present(e.Images.After) == len(e.Table.Columns) || e.Ordinal <= r.Store.Last() {
 		return nil // changes before a saved chunk were handled before it was saved
 	}
-	request, ok, err := r.Store.Ordered(ctx)
-	if err != nil || !ok || request.Repair != nil || !s.scanner.movesPartialRow(e) {
+	requests, err := r.scanning(ctx)
+	if len(requests) == 0 || !s.scanner.movesPartialRow(e) {
 		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var begun []snapshot.TableProgress
-	if saved := r.Store.Status().Progress; saved != nil {
-		begun = upgrade(*saved).Active
+	for i := 0; i < len(requests) && err == nil; i++ {
+		err = s.rescanIfBegun(ctx, e, &requests[i])
 	}
-	if r.job != nil {
+	return err
+}
+
+// rescanIfBegun restarts the event's table if the request has read a part of it.
+// Runner.mu is held.
+func (s *Stream) rescanIfBegun(ctx context.Context, e *event.Event, request *snapshot.Request) error {
+	r, saved := s.runner, s.runner.Store.Status()
+	var begun []snapshot.TableProgress
+	if p := saved.ProgressOf(request.ID); p != nil {
+		begun = upgrade(*p).Active
+	}
+	if r.job != nil && r.job.request.ID == request.ID {
 		begun = slices.Concat(begun, r.job.currentProgress().Active)
 	}
 	for _, t := range begun {
@@ -80,10 +108,10 @@ func (s *Stream) rescanAfterKeyChange(ctx context.Context, e *event.Event) error
 func (r *Runner) rescan(ctx context.Context, id string, tables []snapshot.Table, all bool) error {
 	err := r.Store.Again(ctx, id, tables, all)
 	if errors.Is(err, snapshot.ErrEnded) {
-		return nil // the next request has read nothing yet
+		return nil // it was canceled or has finished meanwhile
 	}
 	j := r.job
-	if err != nil || j == nil {
+	if err != nil || j == nil || j.request.ID != id {
 		return err
 	}
 	j.progress.Step++

@@ -74,11 +74,12 @@ type Runner struct {
 	calls  callQueue
 	status atomic.Pointer[Status]
 
-	// mu guards job, everything mutable in it, and storeErr. It is held while
-	// progress is saved, but never while the source is read or events are emitted.
+	// mu guards job, everything mutable in it, and the fields after it. It is held
+	// while progress is saved, but never while the source is read or events are emitted.
 	mu       sync.Mutex
 	job      *job
 	storeErr error
+	setbacks map[string]*setback // by request ID
 }
 
 // New returns a Runner. Limits that are not positive get their defaults.
@@ -90,7 +91,7 @@ func New(opt Options) *Runner {
 	if opt.RowsPerSecond > 0 {
 		opt.ChunkRows = min(opt.ChunkRows, opt.RowsPerSecond)
 	}
-	r := &Runner{Options: opt, blockedDelay: time.Minute, stallTimeout: time.Minute}
+	r := &Runner{Options: opt, blockedDelay: time.Minute, stallTimeout: time.Minute, setbacks: map[string]*setback{}}
 	r.status.Store(&Status{})
 	return r
 }

@@ -44,6 +44,7 @@ func (r *Runner) publishStatus() {
 	if j := r.job; j != nil && !j.ended {
 		j.describe(s)
 	}
+	r.describeSetbacks(s)
 	if s.Err != nil && s.State != Waiting {
 		s.State = Failing
 	}

@@ -38,6 +38,7 @@ func (j *job) work(ctx context.Context) {
 	var t *task
 	for j.waitUntil(ctx, func() bool { t = j.claim(); return t != nil }) == nil {
 		var err error
+		begin := time.Now()
 		if t.split {
 			t.splitSpan(ctx)
 		} else {
@@ -52,6 +53,7 @@ func (j *job) work(ctx context.Context) {
 		j.mu.Lock()
 		t.span.busy = false
 		if err != nil && ctx.Err() == nil && t.current() {
+			t.table.failure.took = time.Since(begin)
 			t.fail(err)
 		}
 		j.changed.Broadcast()
