@@ -18,6 +18,7 @@ components:
   metatest-forwarder: { in: server/metatest }
   bridge: { in: bridge }
   transform: { in: internal/transform }
+  encode: { in: internal/encoding/encode }
   schemaregistry: { in: internal/encoding/schemaregistry }
   connector: { in: connector/** }
   codec: { in: codec }
@@ -53,7 +54,8 @@ deps:
   metatest-forwarder: { mayDependOn: [meta, meta-kinds] }
   server: { mayDependOn: [event, store, meta, server] }
   transform: { mayDependOn: [codec, event, sink] }
-  bridge: { mayDependOn: [event, server, sink, codec, transform] }
+  encode: { mayDependOn: [event, sink, codec, transform] }
+  bridge: { mayDependOn: [event, server, sink, codec, transform, encode] }
   schemaregistry: { mayDependOn: [codec, sink] }
   client: { mayDependOn: [event, server] }
   connector: { mayDependOn: [event, connector] }
@@ -65,11 +67,11 @@ deps:
   memlimit: { mayDependOn: [config] }
   configdiff: { mayDependOn: [config] }
   configdoc: { mayDependOn: [config] }
-  factory: { mayDependOn: [schemaregistry, transform, awsiam, config, event, connector, server, bridge, codec, codec-kinds, sink, sink-kinds, meta, meta-kinds] }
+  factory: { mayDependOn: [schemaregistry, transform, awsiam, config, event, connector, server, bridge, encode, codec, codec-kinds, sink, sink-kinds, meta, meta-kinds] }
   state: { mayDependOn: [factory, config, event, connector, server, bridge, meta, admin] }
-  verify: { mayDependOn: [verify, state, factory, config, event, connector, bridge, sink, meta, admin] }
-  operator: { mayDependOn: [verify, state, factory, config, event, connector, bridge, sink, sink-kinds, meta, meta-kinds, admin] }
-  engine: { mayDependOn: [engine, telemetry, state, factory, configdiff, memlimit, config, event, connector, server, bridge, sink, meta, admin] }
+  verify: { mayDependOn: [verify, state, factory, config, event, connector, bridge, encode, sink, meta, admin] }
+  operator: { mayDependOn: [verify, state, factory, config, event, connector, bridge, encode, sink, sink-kinds, meta, meta-kinds, admin] }
+  engine: { mayDependOn: [engine, telemetry, state, factory, configdiff, memlimit, config, event, connector, server, bridge, encode, sink, meta, admin] }
   cli: { mayDependOn: [verify, migrate, engine, telemetry, operator, state, factory, config, event, connector, meta, admin] }
   examples: { mayDependOn: [engine, config, event, server] }
   cmd: { mayDependOn: [cli] }

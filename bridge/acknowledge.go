@@ -60,7 +60,7 @@ func (s *session) settled(ctx context.Context) error {
 // acknowledgeReady acknowledges batches as they become ready.
 func (s *session) acknowledgeReady(ctx context.Context) {
 	var look <-chan time.Time
-	if s.b.Status().Reconciling {
+	if s.b.reconciler.active() {
 		t := time.NewTicker(reconcilePeriod)
 		defer t.Stop()
 		look = t.C
@@ -68,9 +68,7 @@ func (s *session) acknowledgeReady(ctx context.Context) {
 	for {
 		select {
 		case <-look:
-			s.b.ackMu.Lock()
-			s.b.reconciled(ctx)
-			s.b.ackMu.Unlock()
+			s.b.reconciler.finishIfDone(ctx)
 		case <-s.acks:
 			if err := s.acknowledge(ctx); err != nil && ctx.Err() == nil {
 				s.fail(err)
@@ -84,8 +82,8 @@ func (s *session) acknowledgeReady(ctx context.Context) {
 
 // acknowledge acknowledges the batches that are ready, oldest first.
 func (s *session) acknowledge(ctx context.Context) error {
-	s.b.ackMu.Lock()
-	defer s.b.ackMu.Unlock()
+	s.b.saved.ackMu.Lock()
+	defer s.b.saved.ackMu.Unlock()
 	for {
 		s.mu.Lock()
 		batch, last, ok := s.ledger.ready()
@@ -103,7 +101,7 @@ func (s *session) acknowledge(ctx context.Context) error {
 		confirmed := s.observeReceipt().now()
 		// I1: the oldest batch, and the broker has confirmed all of it.
 		killpoint.Hit("bridge.acknowledge")
-		version, err := s.b.acknowledge(ctx, batch, mark, s.counts)
+		version, err := s.b.saved.acknowledge(ctx, batch, mark, s.counts)
 		if err != nil {
 			var unsaved *server.SaveError
 			if !errors.As(err, &unsaved) {
@@ -119,7 +117,29 @@ func (s *session) acknowledge(ctx context.Context) error {
 			bug(s.b.o.Logger, err)
 		}
 		s.observeAck(confirmed)
-		s.b.acked(last, version)
+		s.b.saved.noteWritten(version)
+		s.b.acked(last)
 		signal(s.room)
+	}
+}
+
+// acknowledgeUpTo acknowledges delivered events up to an ordinal, which may be
+// inside a batch. The session must have ended.
+func (s *session) acknowledgeUpTo(ctx context.Context, ordinal int64) error {
+	var mark int64
+	if s.b.stateful != nil && s.sent.Load() { // else the mark is that of an older session, which may have published more than was confirmed
+		mark = s.b.stateful.Mark()
+	}
+	return s.b.saved.acknowledgeUpTo(ctx, ordinal, mark, s.encoding.OpenTransaction())
+}
+
+// acked counts an acknowledgement, which also ends a failure.
+func (b *Bridge) acked(ordinal int64) {
+	b.stats.acks.Add(1)
+	if ordinal > 0 {
+		b.stats.acked.Store(ordinal)
+	}
+	if b.health.failing() {
+		b.health.recovered()
 	}
 }

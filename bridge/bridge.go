@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
@@ -19,92 +19,69 @@ import (
 // called from any goroutine.
 type Bridge struct {
 	o           Options
-	c           *compiled
-	destination []byte
 	recipe      *Recipe
 	fingerprint string
-	stateful    sink.Stateful // Options.Sink, if it keeps state
+	encoder     *encode.Encoder
 
+	stateful      sink.Stateful      // Options.Sink, if it keeps state
 	transactional sink.Transactional // Options.Sink, if it keeps source transactions whole
 	drains        bool               // the sink itself ensures that a configuration change needs no replay
-	newStubs      bool               // see adoptStubs
 
-	marker          sink.Marker // Options.Sink, if Options.Identity is set
-	markerForbidden bool        // owned by the run loop or, during a session, by watchMarker
-	revisedAt       int64       // see advanceRevision; owned like markerForbidden
-	warned          sync.Map    // messages of warnOnce
-	sequential      atomic.Bool // one goroutine encodes, because gaps are tracked in order
+	saved      savedState
+	topics     *topics
+	identity   *identity
+	reconciler reconciler
+	replay     replayBounds
+	health     health
+	stats      stats
 
-	ackMu          sync.Mutex // keeps the cursor from moving while a state is encoded and saved; taken before mu
-	checkpoints    bool       // guarded by ackMu
+	session        atomic.Pointer[session]
+	rejected       atomic.Pointer[encode.Rejection] // the change whose message is too large for the broker; nil: none
 	checkpointOnce sync.Once
+	sourceErr      error // set by the last session under Options.StopWithSource
 
-	stats   stats
-	ddlTo   atomic.Pointer[target]  // where DDL statements go
-	refused atomic.Pointer[refused] // the change whose message is too large for the broker; nil: none
+	lifecycle
+}
 
-	registered registered
-
+// lifecycle coordinates Run and Drain.
+type lifecycle struct {
 	ran       atomic.Bool
 	drain     chan struct{} // closed when Drain is called
 	drainOnce sync.Once
 	cut       context.Context // canceled when draining must stop
 	cutNow    context.CancelFunc
 	ended     chan struct{} // closed when Run has returned
-
-	mu      sync.Mutex
-	state   RunState
-	err     error // why publishing is not healthy now
-	feedErr error // why the intake waits: for the server or the schema registry
-	result  error // of Run
-	saved   State // state to store in the cursor; Partitions only grows
-	version int64 // counts the changes of saved
-	written int64 // version that is in the cursor
-	durable int64 // version that is known to be saved
-	session *session
-	text    []byte // saved without the sink's state, encoded, at version textOf
-	textOf  int64
-
-	dirty bool // the broker may hold messages after the loaded cursor, numbered and partitioned per saved
-
-	reconciling *reconciliation // nil unless messages are compared with the topic contents
-	lost        *Reconcile      // for a cursor without state; owned by Run
-
-	mark   int64              // of the batch being acknowledged; guarded by ackMu
-	counts *TransactionCounts // likewise
-	whole  bool               // every stored message is acknowledged; owned by Run
-
-	sourceErr error // set by the last session under Options.StopWithSource
-
-	notes     int64           // the sink's Notes at the last save; owned by Run
-	farthest  int64           // last ordinal that this run passed to the sink; owned by Run
-	replayEnd *event.Position // binlog end at startup, which bounds what earlier runs sent; nil if unknown
-	passed    bool            // the cursor is past everything earlier runs sent
+	result    error         // of Run; set before ended is closed
 }
 
 // New validates the options and returns a bridge. The error lists every invalid
 // option.
 func New(o Options) (*Bridge, error) {
 	o.Tables = append([]string(nil), o.Tables...)
-	c, err := o.complete()
+	o.setDefaults()
+	encoder, err := o.newEncoder()
+	if faults := o.check(); faults != nil {
+		return nil, fmt.Errorf("bridge: %w", errors.Join(faults, err))
+	}
 	if err != nil {
 		return nil, err
 	}
-	b := &Bridge{o: o, c: c, destination: []byte(o.Destination), recipe: o.recipe(), fingerprint: o.fingerprint(),
-		drain: make(chan struct{}), ended: make(chan struct{})}
+	b := &Bridge{o: o, encoder: encoder, recipe: o.recipe(), fingerprint: o.fingerprint(), transactional: o.transactionalSink()}
 	if s, ok := o.Sink.(sink.Stateful); ok && s.KeepsState() {
 		b.stateful = s
 		_, forgets := s.(sink.Forgetful)
 		b.drains = !forgets
 	}
-	if s, ok := o.Sink.(sink.Transactional); ok && s.KeepsTransactions() {
-		b.transactional = s
-	}
-	if o.Identity != nil {
-		b.marker, _ = o.Sink.(sink.Marker)
-	}
-	b.adoptStubs()
+	b.drain, b.ended = make(chan struct{}), make(chan struct{})
 	b.cut, b.cutNow = context.WithCancel(context.Background())
+	b.health.log = o.Logger
+	b.saved = savedState{o: &b.o, stateful: b.stateful, cut: b.cut}
+	b.reconciler = reconciler{o: &b.o, saved: &b.saved, ddlTopic: encoder.DDLTopic()}
+	b.topics = &topics{schemaCache: &schemaCache{o: &b.o, health: &b.health},
+		o: &b.o, saved: &b.saved, replay: &b.replay, reconciler: &b.reconciler, stats: &b.stats}
+	if marker, ok := o.Sink.(sink.Marker); ok && o.Identity != nil {
+		b.identity = &identity{o: &b.o, broker: marker, saved: &b.saved, health: &b.health, stats: &b.stats, warned: map[string]bool{}}
+	}
 	return b, nil
 }
 
@@ -144,7 +121,7 @@ func (b *Bridge) Run(ctx context.Context) error {
 		case <-hard.Done():
 			return
 		}
-		b.enter(Draining)
+		b.health.enter(Draining)
 		t := time.NewTimer(b.o.DrainTimeout)
 		defer t.Stop()
 		select {
@@ -154,7 +131,7 @@ func (b *Bridge) Run(ctx context.Context) error {
 		}
 	})
 	err := b.run(soft, hard)
-	if final := b.final(err); final != nil {
+	if final := b.o.final(err); final != nil {
 		err = final
 		b.o.Logger.Error("sink stopped", "error", err)
 		// A stopped subscription must not block the others on the destination.
@@ -163,22 +140,18 @@ func (b *Bridge) Run(ctx context.Context) error {
 		}
 	}
 	b.cutNow()
-	b.allowCheckpoints(false)
+	b.saved.allowCheckpoints(false)
 	wg.Wait()
-	err = cmp.Or(err, b.sourceErr)
-	b.mu.Lock()
-	b.state, b.result = Stopped, err
-	b.err = err
-	if err == nil {
-		b.session = nil // partly processed batches are redelivered at the next start
+	if b.result = cmp.Or(err, b.sourceErr); b.result == nil {
+		b.session.Store(nil) // partly processed batches are redelivered at the next start
 	}
-	b.mu.Unlock()
-	return err
+	b.health.stop(b.result)
+	return b.result
 }
 
 // run starts sessions until one ends intentionally.
 func (b *Bridge) run(soft, hard context.Context) error {
-	b.enter(Running)
+	b.health.enter(Running)
 	backoff, failures := b.backoff(), 0
 	logged := "" // the failure logged last
 	asking, stopAsking := context.WithCancel(soft)
@@ -191,7 +164,7 @@ func (b *Bridge) run(soft, hard context.Context) error {
 			err = b.load(soft)
 			loaded = err == nil
 			if loaded && b.o.SourceEnd != nil {
-				asked.Go(func() { b.fetchReplayEnd(asking) })
+				asked.Go(func() { b.replay.fetchEnd(asking, &b.o) })
 			}
 		}
 		if err == nil {
@@ -204,27 +177,27 @@ func (b *Bridge) run(soft, hard context.Context) error {
 			}
 			b.stats.failures.Add(1)
 		}
-		if final := b.final(err); final != nil {
+		if final := b.o.final(err); final != nil {
 			return final
 		}
 		if hard.Err() != nil {
 			return ErrDrain
 		}
 		var re *repartitionError
-		if errors.As(err, &re) && b.whole {
+		if errors.As(err, &re) && b.replay.whole {
 			if err = b.repartition(soft, re); err == nil {
 				continue
 			}
 			loaded = false // the sink may be restored to an epoch that was not saved
 		}
-		b.unhealthy(err)
+		b.health.fail(err)
 		if soft.Err() != nil {
 			if !loaded {
 				return nil // nothing was in flight
 			}
 			return fmt.Errorf("%w (%w)", ErrDrain, err)
 		}
-		b.enter(Retrying)
+		b.health.enter(Retrying)
 		d := backoff.Next()
 		failures++
 		// Log a persistent failure on its 1st, 2nd, 4th, 8th... occurrence. Status
@@ -243,22 +216,19 @@ func (b *Bridge) run(soft, hard context.Context) error {
 // flight, and the server redelivers unacknowledged events.
 func (b *Bridge) runSession(soft, hard context.Context) error {
 	s := newSession(b)
-	b.mu.Lock()
-	b.session = s
-	b.mu.Unlock()
-	b.whole = false
+	b.session.Store(s)
+	b.replay.whole = false
 	if err := b.o.Owner(); err != nil { // I8
 		return err
 	}
-	var err error
-	if s.withholding, err = b.startWithholding(soft); err != nil {
+	if err := s.startEncoding(soft); err != nil {
 		return err
 	}
-	err = s.run(soft, hard)
+	err := s.run(soft, hard)
 	if err == nil {
 		if s.whole() {
 			b.recordCleanShutdown(hard)
-			b.markFinalRevision(hard)
+			b.identity.markFinalRevision(hard)
 		}
 		return nil
 	}
@@ -277,9 +247,9 @@ func (b *Bridge) runSession(soft, hard context.Context) error {
 	if rerr := b.reset(s, hard, at); rerr != nil {
 		return errors.Join(err, rerr)
 	}
-	b.saveNotes(hard)
-	if b.whole && b.final(err) != nil {
-		if !at.late() && !b.stopsForNewStubs(err) {
+	b.saved.saveNotes(hard)
+	if b.replay.whole && b.o.final(err) != nil {
+		if !at.late() && !b.encoder.StopsForNewStubs(err) {
 			b.Passed() // earlier runs could not pass this change either
 		}
 		b.recordCleanShutdown(hard)
@@ -293,7 +263,7 @@ func (b *Bridge) settles(err error) bool {
 		return false // I8: a fenced process does not wait for in-flight messages
 	}
 	var re *repartitionError
-	return b.final(err) != nil || errors.As(err, &re)
+	return b.o.final(err) != nil || errors.As(err, &re)
 }
 
 // reset ends the sink's session and rolls the server back to the last
@@ -316,8 +286,8 @@ func (b *Bridge) reset(s *session, hard context.Context, at *heldError) error {
 				s.observeStop(at.ordinal)
 				// Everything before the change is confirmed and nothing else was sent,
 				// so move the cursor to just before it.
-				err = b.acknowledgeUpTo(hard, s, at.ordinal-1)
-				b.whole = err == nil && b.farthest < at.ordinal
+				err = s.acknowledgeUpTo(hard, at.ordinal-1)
+				b.replay.whole = err == nil && b.replay.farthest < at.ordinal
 			}
 			if err != nil && hard.Err() == nil {
 				b.o.Logger.Warn("cannot acknowledge confirmed batches; they will be resent", "error", err)
@@ -330,11 +300,11 @@ func (b *Bridge) reset(s *session, hard context.Context, at *heldError) error {
 		case err == nil:
 			step++
 			continue
-		case hard.Err() != nil || b.final(err) != nil:
+		case hard.Err() != nil || b.o.final(err) != nil:
 			return err
 		}
-		b.unhealthy(err)
-		b.enter(Retrying)
+		b.health.fail(err)
+		b.health.enter(Retrying)
 		d := backoff.Next()
 		b.o.Logger.Warn("cannot reset the sink session; retrying", "error", err, "pause", d)
 		if retry.Sleep(hard, d) != nil {

@@ -553,16 +553,16 @@ func (refusal) Permanent() bool { return true }
 func TestPermanentSinkErrorI3(t *testing.T) {
 	b := testBridge(t, nil)
 	var stop *StopError
-	if err := b.final(fmt.Errorf("publish: %w", refusal{})); !errors.As(err, &stop) || !errors.As(err, &refusal{}) || stop.Remedy == "" {
+	if err := b.o.final(fmt.Errorf("publish: %w", refusal{})); !errors.As(err, &stop) || !errors.As(err, &refusal{}) || stop.Remedy == "" {
 		t.Errorf("marked: %v", err)
 	}
 	for _, err := range []error{errors.New("link lost"), sink.ErrReset, context.DeadlineExceeded, &server.DestinationError{Err: errors.New("no link")}, nil} {
-		if got := b.final(err); got != nil {
+		if got := b.o.final(err); got != nil {
 			t.Errorf("%v: final as %v", err, got)
 		}
 	}
 	for _, err := range []error{server.ErrStopped, server.ErrNotSubscribed, fmt.Errorf("save: %w", meta.ErrFenced)} {
-		if got := b.final(err); !errors.As(got, &stop) || !errors.Is(got, err) {
+		if got := b.o.final(err); !errors.As(got, &stop) || !errors.Is(got, err) {
 			t.Errorf("%v: %v", err, got)
 		}
 	}

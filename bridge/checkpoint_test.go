@@ -28,7 +28,7 @@ func TestBlockedCheckpointDoesNotBlockShutdown(t *testing.T) {
 		synctest.Wait()
 		client.down.Store(true)
 		saved := make(chan error)
-		go func() { saved <- b.checkpoint(context.Background()) }()
+		go func() { saved <- b.saved.checkpoint(context.Background()) }()
 		synctest.Wait()
 		expired, cancel := context.WithCancel(t.Context())
 		cancel()

@@ -3,6 +3,8 @@ package bridge
 import (
 	"fmt"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 )
 
 // DDL chooses the statements that are published.
@@ -31,9 +33,9 @@ type Key uint8
 // Message key modes. Rows without a key are partitioned by table, so that
 // replay is deterministic (I5).
 const (
-	PrimaryKey Key = iota // the table's primary key, in the codec's form
-	TableKey              // "schema.table": all rows of a table in one partition
-	NoKey                 // messages have no key; partitioned by table
+	PrimaryKey Key = Key(encode.PrimaryKey) // the table's primary key, in the codec's form
+	TableKey   Key = Key(encode.TableKey)   // "schema.table": all rows of a table in one partition
+	NoKey      Key = Key(encode.NoKey)      // messages have no key; partitioned by table
 )
 
 var keyNames = []string{"primary_key", "table", "none"}
@@ -105,6 +107,38 @@ func ParseKeyChange(s string) (KeyChange, error) {
 	i, err := parseName("key_change", keyChangeNames, s)
 	return KeyChange(i), err
 }
+
+// Oversize selects how to handle a message that exceeds its topic's limit.
+type Oversize uint8
+
+// Oversize policies. The last three use Options.MaxMessageBytes if set, or else
+// the topic's limit at its first use in the epoch. A replay therefore makes the
+// same decisions even if the broker's limit has changed (I5).
+const (
+	StopOversize       Oversize = Oversize(encode.StopOversize)       // stop before the message; without MaxMessageBytes the broker decides, so compression may make it fit
+	StubOversize       Oversize = Oversize(encode.StubOversize)       // the largest columns are replaced by their lengths and digests
+	SplitOversize      Oversize = Oversize(encode.SplitOversize)      // the value is split across several messages
+	DeadLetterOversize Oversize = Oversize(encode.DeadLetterOversize) // send a stub, and the full message to DeadLetterTopic, split if necessary
+)
+
+// String returns the choice as it is written in a configuration.
+func (o Oversize) String() string { return name(encode.OversizeNames, int(o)) }
+
+// ParseOversize is the inverse of String; "" is StopOversize.
+func ParseOversize(s string) (Oversize, error) {
+	i, err := parseName("oversize", encode.OversizeNames, s)
+	return Oversize(i), err
+}
+
+// Names selects a broker's topic naming rules.
+type Names uint8
+
+// The rules for topic names.
+const (
+	AnyNames    Names = Names(encode.AnyNames)    // no rule: any non-empty name
+	KafkaNames  Names = Names(encode.KafkaNames)  // 1 to 249 of A-Z a-z 0-9 . _ -, neither "." nor ".."
+	PulsarNames Names = Names(encode.PulsarNames) // [persistent://tenant/namespace/]topic; no character that breaks a URL
+)
 
 func name(names []string, i int) string {
 	if i < len(names) {

@@ -5,25 +5,18 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"unsafe"
 
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/bugs"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// slab is a group of messages published in one call. One buffer backs their
-// keys, values and header values. The slab owns its messages and is reused only
-// after all of them are done.
+// slab is a group of messages published in one call. It owns its messages and is
+// reused only after all of them are done.
 type slab struct {
-	msgs    []sink.Message
-	hdrs    []sink.Header
-	buf     []byte
-	rows    int64 // row changes
-	payload int64 // bytes of all messages
-	size    int64 // bytes of memory, as the window counts them
-	small   bool  // taken from smallSlabs
-	ended   bool  // the preceding messages' transaction has ended; for sink.Transactional
+	encode.Slab
+	size  int64 // bytes of memory, as the window counts them
+	small bool  // taken from smallSlabs
 
 	chunk  *chunk
 	left   atomic.Int64 // messages not done
@@ -32,24 +25,23 @@ type slab struct {
 
 // Slabs are kept in two sizes, so that a single row does not hold the memory of a thousand.
 var (
-	smallSlabs = sync.Pool{New: func() any { return new(slab) }}
-	largeSlabs = sync.Pool{New: newLargeSlab}
+	smallSlabs = sync.Pool{New: func() any { return newSlab(false) }}
+	largeSlabs = sync.Pool{New: func() any { return newSlab(true) }}
 )
 
-// newLargeSlab allocates the whole buffer at once, because messages would keep
-// each outgrown buffer alive. The margin is for the row that fills the slab.
-func newLargeSlab() any { return &slab{buf: make([]byte, 0, slabBytes+slabBytes/8)} }
+func newSlab(large bool) *slab {
+	s := new(slab)
+	if s.Owner = s; large {
+		s.Preallocate()
+	}
+	return s
+}
 
 const (
 	smallRaw  = 2 << 10  // chunks up to this size get a small slab
 	smallSlab = 32 << 10 // maximum memory of a small slab
 	largeSlab = 2 << 20  // maximum memory of any reused slab
 )
-
-// memory returns the slab's size in bytes.
-func (s *slab) memory() int64 {
-	return int64(cap(s.buf)) + int64(cap(s.msgs))*int64(unsafe.Sizeof(sink.Message{})) + int64(cap(s.hdrs))*int64(unsafe.Sizeof(sink.Header{}))
-}
 
 // MessageDone records the outcome of one message. It neither blocks nor calls
 // the sink.
@@ -72,26 +64,15 @@ func (s *slab) drop(n int64) {
 }
 
 func (s *slab) recycle() {
-	clear(s.msgs)
-	clear(s.hdrs)
-	s.msgs, s.hdrs, s.buf = s.msgs[:0], s.hdrs[:0], s.buf[:0]
-	s.chunk, s.rows, s.payload, s.size, s.ended = nil, 0, 0, 0, false
+	s.Reset()
+	s.chunk, s.size = nil, 0
 	s.failed.Store(false)
-	switch m := s.memory(); {
+	switch m := s.Memory(); {
 	case s.small && m <= smallSlab:
 		smallSlabs.Put(s)
 	case m <= largeSlab: // do not retain the buffer of a huge row
 		largeSlabs.Put(s)
 	}
-}
-
-// part is one event of a chunk.
-type part struct {
-	e   *event.Event
-	p   *plan // of rows, of a truncate for the table's topic, or of transaction metadata; else nil
-	ddl bool  // DDL: the statement is published
-
-	dropped uint32 // rows that the encoder wrote no message for
 }
 
 // chunk is one encoding task: consecutive events of one batch. An event never
@@ -100,10 +81,10 @@ type chunk struct {
 	session *session
 	ticket  int64 // of its batch in the ledger
 	trace   *batchTrace
-	parts   []part
+	parts   []encode.Part
 	raw     int64
 	err     error // why encoding ended; set before the nil in out
-	ended   bool  // as in slab, but after the last slab; set before the nil in out
+	ended   bool  // like Slab.Ended, but after the last slab; set before the nil in out
 
 	claimed atomic.Bool  // a goroutine is encoding the chunk
 	out     chan *slab   // a worker's output, terminated by nil; a chunk without out only carries err
@@ -120,8 +101,8 @@ func (c *chunk) slabDone(s *slab) {
 	if s.failed.Load() {
 		c.failed.Store(true)
 	} else {
-		se.b.stats.messages.Add(int64(len(s.msgs)))
-		se.b.stats.bytes.Add(s.payload)
+		se.b.stats.messages.Add(int64(len(s.Messages)))
+		se.b.stats.bytes.Add(s.Payload)
 	}
 	s.recycle()
 	se.encoded.Add(-size)

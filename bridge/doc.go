@@ -1,6 +1,6 @@
 // Package bridge connects a subscription of the embedded server to a sink. It
-// prefetches batches of events, routes and encodes them, and publishes the
-// messages. It acknowledges the batches in order as the sink confirms them.
+// prefetches batches of events, has an encoder turn them into messages, and
+// publishes those. It acknowledges the batches in order as the sink confirms them.
 //
 // A [Bridge] serves one subscription and one sink. Completion propagates
 // through layers, each of which knows only the previous one:

@@ -1,12 +1,11 @@
 package bridge
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
@@ -31,33 +30,34 @@ type StopError struct {
 func (e *StopError) Transaction() (event.TxnID, bool) { return e.txn, e.txn != event.TxnID{} }
 
 // Error returns the problem, its location and the fix.
-func (e *StopError) Error() string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "destination %s, sink %s: stopped", e.Destination, e.Sink)
-	if e.Table != "" {
-		fmt.Fprintf(&b, " at table %s", e.Table)
-	}
-	if e.Position != "" {
-		fmt.Fprintf(&b, ", position %s", e.Position)
-	}
-	fmt.Fprintf(&b, ": %v", e.Err)
-	if e.Remedy != "" {
-		separator := "; fix: "
-		if strings.Contains(b.String(), separator) {
-			separator = "; or " // the cause has its own advice
-		}
-		b.WriteString(separator + e.Remedy)
-	}
-	return errcode.Code(e.ErrorCode()).Prefix(b.String())
-}
+func (e *StopError) Error() string { return e.internal().Error() }
 
 // ErrorCode returns the stable code that docs/errors.md lists.
-func (e *StopError) ErrorCode() string {
-	return string(cmp.Or(errcode.Of(e.Err), errcode.Code(e.Code), errcode.SinkFailed))
+func (e *StopError) ErrorCode() string { return e.internal().ErrorCode() }
+
+func (e *StopError) internal() *encode.StopError {
+	return &encode.StopError{Destination: e.Destination, Sink: e.Sink, Table: e.Table, Position: e.Position,
+		Err: e.Err, Remedy: e.Remedy, Code: errcode.Code(e.Code), Txn: e.txn}
+}
+
+// exportError replaces the encoder's StopError with this package's. It returns
+// other errors unchanged.
+func exportError(err error) error {
+	e, ok := errors.AsType[*encode.StopError](err)
+	if _, exported := errors.AsType[*StopError](err); exported || !ok {
+		return err
+	}
+	return &StopError{Table: e.Table, Position: e.Position, Err: e.Err, Remedy: e.Remedy, Code: string(e.Code), txn: e.Txn}
 }
 
 func stop(code errcode.Code, err error, remedy string) *StopError {
 	return &StopError{Code: string(code), Err: err, Remedy: remedy}
+}
+
+// generalStop returns a stop for the encoder to locate, whose cause is not the
+// change that meets it.
+func generalStop(code errcode.Code, err error, remedy string) error {
+	return &encode.StopError{Code: code, Err: err, Remedy: remedy, General: true}
 }
 
 // Unwrap returns the cause.
@@ -67,41 +67,6 @@ func (e *StopError) Unwrap() error { return e.Err }
 // confirms all messages. No data is lost: unconfirmed messages are resent at
 // the next start.
 var ErrDrain = errors.New("bridge: stopped with unconfirmed messages; they are resent at the next start")
-
-// stopAt makes a StopError for an event.
-func stopAt(code errcode.Code, e *event.Event, err error, remedy string) *StopError {
-	s := &StopError{Code: string(code), Err: err, Remedy: remedy}
-	s.locate(e)
-	if e.Table != nil {
-		s.Table = e.Table.Schema + "." + e.Table.Name
-	}
-	return s
-}
-
-// locate records the event at which the sink stops. The event is also the cause,
-// unless the problem is the state of a topic.
-func (e *StopError) locate(at *event.Event) {
-	e.Position = where(at)
-	switch errcode.Code(e.Code) {
-	case errcode.SinkPartitionsReduced, errcode.SinkLimitUnknown, errcode.SinkReconcileImpossible, errcode.SinkReconcileLimit:
-	default:
-		if at.Txn != nil {
-			e.txn = at.Txn.ID()
-		}
-	}
-}
-
-// where formats an event's position for display.
-func where(e *event.Event) string {
-	s := fmt.Sprintf("%s:%d", e.File, e.Start)
-	switch snapshot := e.Snapshot(); {
-	case snapshot != nil:
-		s += " (snapshot " + snapshot.String() + ")"
-	case e.Txn != nil && !e.Txn.GTID.IsZero():
-		s += " (" + e.Txn.GTID.String() + ")"
-	}
-	return s
-}
 
 // repartitionError reports that a topic's partition count differs from the
 // saved one. A replay would route rows differently, so a new epoch begins.
@@ -133,7 +98,7 @@ func (e *heldError) Unwrap() error { return e.error }
 
 // held attributes an error to the change with the given ordinal.
 func held(err error, ordinal int64) error {
-	var stop *StopError
+	var stop *encode.StopError
 	var re *repartitionError
 	if errors.As(err, &stop) || errors.As(err, &re) {
 		return &heldError{err, ordinal}
@@ -151,26 +116,26 @@ type permanent interface{ Permanent() bool }
 
 // final returns the error to stop with, or nil if err is worth a retry. It is
 // the one place where the bridge decides that.
-func (b *Bridge) final(err error) error {
+func (o *Options) final(err error) error {
 	var stop *StopError
-	if errors.As(err, &stop) {
+	if errors.As(exportError(err), &stop) {
 		if stop.Destination == "" {
 			c := *stop
-			c.Destination, c.Sink = b.o.Destination, b.o.Name
+			c.Destination, c.Sink = o.Destination, o.Name
 			return &c
 		}
 		return err
 	}
 	var p permanent
 	if errors.As(err, &p) && p.Permanent() {
-		return &StopError{Destination: b.o.Destination, Sink: b.o.Name, Err: err, Remedy: sinkRemedy(err)}
+		return &StopError{Destination: o.Destination, Sink: o.Name, Err: err, Remedy: sinkRemedy(err)}
 	}
 	if errors.Is(err, server.ErrFenced) { // I8
-		return &StopError{Destination: b.o.Destination, Sink: b.o.Name, Err: err, Remedy: "another process owns the destination; stop one of the two"}
+		return &StopError{Destination: o.Destination, Sink: o.Name, Err: err, Remedy: "another process owns the destination; stop one of the two"}
 	}
 	for _, e := range []error{server.ErrStopped, server.ErrNotSubscribed, server.ErrUnknownDestination} {
 		if errors.Is(err, e) {
-			return &StopError{Destination: b.o.Destination, Sink: b.o.Name, Err: err, Remedy: "subscribe and run the sink again"}
+			return &StopError{Destination: o.Destination, Sink: o.Name, Err: err, Remedy: "subscribe and run the sink again"}
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"hash/fnv"
 	"maps"
 
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -28,14 +29,25 @@ const maxKeyGaps = 2048
 
 // mustSend reports whether reconciliation sends m, which the topic may already
 // hold. Messages must be passed in binlog order.
-func (b *Bridge) mustSend(m *sink.Message, published, truncate bool) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	r := b.saved.Reconciling
-	if r == nil || !r.KeepOrder {
-		return !published
+func (rc *reconciler) mustSend(m *sink.Message, published, truncate bool) (send bool) {
+	rc.saved.update(func(st *State) (changed bool) {
+		send, changed = st.Reconciling.mustSend(m, published, truncate)
+		return changed
+	})
+	if send && published {
+		rc.gapWarning.Do(func() {
+			rc.o.Logger.Warn("filled a gap; republishing later changes to keep key order", "topic", m.Topic)
+		})
 	}
-	position := m.Sequence*(maxSub+1) + int64(m.SubIndex)
+	return send
+}
+
+// mustSend also reports whether it recorded a gap. r may be nil.
+func (r *Reconcile) mustSend(m *sink.Message, published, truncate bool) (send, recorded bool) {
+	if r == nil || !r.KeepOrder {
+		return !published, false
+	}
+	position := m.Sequence*(encode.MaxSubIndex+1) + int64(m.SubIndex)
 	afterGap := func(scope uint64) bool {
 		first, ok := r.Gaps[scope]
 		return ok && first < position
@@ -44,7 +56,7 @@ func (b *Bridge) mustSend(m *sink.Message, published, truncate bool) bool {
 	partition := hash(partitionScope+m.Topic, binary.BigEndian.AppendUint32(nil, uint32(m.Partition)))
 	truncated, anyKey := hash(truncateScope+m.Topic, nil), hash(anyScope+m.Topic, nil)
 	if published && !afterGap(key) && !afterGap(partition) && !afterGap(truncated) && !(truncate && afterGap(anyKey)) {
-		return false
+		return false, false
 	}
 	scope := key
 	if _, known := r.Gaps[key]; truncate {
@@ -54,14 +66,10 @@ func (b *Bridge) mustSend(m *sink.Message, published, truncate bool) bool {
 	}
 	for _, s := range []uint64{scope, anyKey} {
 		if first, known := r.Gaps[s]; !known || position < first {
-			r.Gaps[s] = position
-			b.version++
+			r.Gaps[s], recorded = position, true
 		}
 	}
-	if published {
-		b.warnOnce("filled a gap; republishing later changes to keep key order", "topic", m.Topic)
-	}
-	return true
+	return true, recorded
 }
 
 // clone returns a copy whose Gaps can be modified.

@@ -65,14 +65,14 @@ func TestReconcileLeavesTheNewestValueLast(t *testing.T) {
 
 func TestGapScopes(t *testing.T) {
 	b := testBridge(t, nil)
-	b.saved.Reconciling = (&Reconcile{KeepOrder: true}).clone()
+	b.saved.state.Reconciling = (&Reconcile{KeepOrder: true}).clone()
 	// The second pass is a replay that starts with all gaps already saved.
 	for range 2 {
 		sequence := int64(0)
 		expect := func(want bool, key string, partition int32, published, truncate bool) {
 			t.Helper()
 			sequence++
-			if got := b.mustSend(&sink.Message{Topic: "t", Partition: partition, Key: []byte(key), Sequence: sequence}, published, truncate); got != want {
+			if got := b.reconciler.mustSend(&sink.Message{Topic: "t", Partition: partition, Key: []byte(key), Sequence: sequence}, published, truncate); got != want {
 				t.Errorf("message %d, key %q: sent %t, want %t", sequence, key, got, want)
 			}
 		}
@@ -89,7 +89,7 @@ func TestGapScopes(t *testing.T) {
 		expect(true, "", 1, true, true)
 		expect(true, "c", 1, true, false)
 	}
-	if n := len(b.saved.Reconciling.Gaps); n > maxKeyGaps+3 {
+	if n := len(b.saved.state.Reconciling.Gaps); n > maxKeyGaps+3 {
 		t.Errorf("%d gaps are saved", n)
 	}
 }

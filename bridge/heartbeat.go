@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -43,14 +44,13 @@ type heartbeater struct {
 	session  *session
 	producer sink.Sink // from Open; nil if none is open
 	sequence int64
-	format   *connectFormat
+	writer   *encode.HeartbeatWriter
 }
 
 // sendHeartbeats runs until ctx ends. A failure is logged and never delays changes.
 func (s *session) sendHeartbeats(ctx context.Context) {
 	b := s.b
-	h := &heartbeater{Heartbeat: b.o.Heartbeat, session: s}
-	h.format = newConnectFormat(h.Schemas, heartbeatKeySchema, heartbeatValueSchema)
+	h := &heartbeater{Heartbeat: b.o.Heartbeat, session: s, writer: s.encoding.NewHeartbeatWriter()}
 	defer h.close()
 	for pause, failures := time.Duration(0), 0; retry.Sleep(ctx, pause) == nil; {
 		if h.Connected != nil && !h.Connected() {
@@ -65,7 +65,7 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 		}
 		b.stats.heartbeatFailures.Add(1)
 		if failures++; failures&(failures-1) == 0 {
-			b.o.Logger.Warn("cannot publish a heartbeat", "topic", b.c.heartbeatTopic, "error", err)
+			b.o.Logger.Warn("cannot publish a heartbeat", "topic", h.writer.Topic(), "error", err)
 		}
 		h.close()
 		pause = max(h.Interval, time.Second)
@@ -74,20 +74,16 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 
 func (h *heartbeater) send(ctx context.Context) error {
 	b := h.session.b
-	b.mu.Lock()
-	_, hasChanges := b.saved.Partitions[b.c.heartbeatTopic]
-	b.mu.Unlock()
+	var hasChanges bool
+	b.saved.read(func(st *State) { _, hasChanges = st.Partitions[h.writer.Topic()] })
 	if hasChanges {
 		return errors.New("the sink publishes changes to this topic; fix: choose another heartbeat.topic")
 	}
 	ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout)
 	defer cancel()
-	// Without a registry, the heartbeat's own producer registers the schema.
-	framing, err := b.frame(ctx, b.c.heartbeatTopic, h.format.schemas, b.o.Registry != nil)
-	if err != nil {
+	if err := h.writer.Register(ctx); err != nil {
 		return err
 	}
-	h.format.framing = framing
 	cursor, err := b.o.Client.Cursor(ctx) // I1: the broker has confirmed everything up to here
 	if err = cmp.Or(err, b.o.Owner()); err != nil {
 		return err
@@ -126,7 +122,7 @@ func (h *heartbeater) publish(ctx context.Context, msgs []sink.Message) (err err
 func (h *heartbeater) message(cursor *event.Cursor, owner sink.Owner) []sink.Message {
 	b, now := h.session.b, time.Now().UnixMilli()
 	headers := []sink.Header{
-		{Name: "destination", Value: b.destination},
+		{Name: "destination", Value: []byte(b.o.Destination)},
 		{Name: "sink", Value: []byte(b.o.Name)},
 		{Name: "watermark_seq", Value: fmt.Append(nil, cursor.Ordinal+h.session.offset)},
 	}
@@ -137,11 +133,9 @@ func (h *heartbeater) message(cursor *event.Cursor, owner sink.Owner) []sink.Mes
 		headers = append(headers, sink.Header{Name: "watermark_gtids", Value: []byte(gtids.String())})
 	}
 	h.sequence = max(h.sequence+1, now) // Pulsar drops a message unless its sequence is higher
-	return []sink.Message{{
-		Topic: b.c.heartbeatTopic, Sequence: h.sequence, Time: now, Headers: headers, Owner: owner, Schema: h.format.brokerSchema,
-		Key:   h.format.appendKey(nil, []byte(h.Name)),
-		Value: h.format.appendValue(nil, fmt.Appendf(nil, `{"ts_ms":%d}`, now)),
-	}}
+	msgs := []sink.Message{{Sequence: h.sequence, Headers: headers, Owner: owner}}
+	h.writer.Fill(&msgs[0], now)
+	return msgs
 }
 
 func (h *heartbeater) close() {

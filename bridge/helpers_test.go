@@ -361,6 +361,16 @@ type record struct {
 	time    int64
 }
 
+func (r *record) String() string {
+	text := func(b []byte) string {
+		if b == nil {
+			return "nil"
+		}
+		return string(b)
+	}
+	return fmt.Sprintf("%s/%d %d.%d [%s] %s", r.topic, r.part, r.seq, r.sub, text(r.key), text(r.value))
+}
+
 type lane struct {
 	topic string
 	part  int32

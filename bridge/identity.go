@@ -61,38 +61,54 @@ func (m marker) String() string {
 	return strings.Join(fields, "-")
 }
 
-func (b *Bridge) markerFor(st *State) marker {
+// CheckIdentity compares the broker's marker with st, the saved state or nil.
+// It changes nothing. A *StopError is the error that Run would stop with; any
+// other error means that the marker could not be read.
+func (b *Bridge) CheckIdentity(ctx context.Context, st *State) error {
+	if b.identity == nil {
+		return nil
+	}
+	_, err := b.identity.readMarker(ctx, st)
+	return err
+}
+
+// identity checks and maintains a sink's marker. It is nil if the sink has none;
+// the methods that a bridge calls then do nothing. It is owned by the run loop
+// or, during a session, by watchMarker. readMarker changes nothing, so anyone
+// may call it.
+type identity struct {
+	o      *Options
+	broker sink.Marker
+	saved  *savedState
+	health *health
+	stats  *stats
+
+	forbidden bool            // the broker denies access to the marker
+	revisedAt int64           // see advanceRevision
+	warned    map[string]bool // messages of warnOnce
+}
+
+func (id *identity) markerFor(st *State) marker {
 	rule := LegacyKeys
 	if st.UniqueKeys {
 		rule = UniqueKeys
 	}
 	short := func(text string) string { return fmt.Sprintf("%08x", uint32(hash(text, nil))) }
-	return marker{st.ID, rule.String(), short(b.o.Topic), short(fmt.Sprint(b.o.Identity.Source, b.o.Tables, b.o.Filter)), st.Revision}
+	return marker{st.ID, rule.String(), short(id.o.Topic), short(fmt.Sprint(id.o.Identity.Source, id.o.Tables, id.o.Filter)), st.Revision}
 }
 
-// CheckIdentity compares the broker's marker with st, the saved state or nil.
-// It changes nothing. A *StopError is the error that Run would stop with; any
-// other error means that the marker could not be read.
-func (b *Bridge) CheckIdentity(ctx context.Context, st *State) error {
-	if b.marker == nil {
-		return nil
-	}
-	_, err := b.readMarker(ctx, st)
-	return err
-}
-
-func (b *Bridge) readMarker(ctx context.Context, st *State) (marker, error) {
+func (id *identity) readMarker(ctx context.Context, st *State) (marker, error) {
 	attempt, cancel := context.WithTimeout(ctx, markerTimeout)
 	defer cancel()
-	value, err := b.marker.ReadMarker(attempt)
+	value, err := id.broker.ReadMarker(attempt)
 	if err != nil || value == "" {
 		return marker{}, err
 	}
-	found, own := parseMarker(value), b.markerFor(new(State))
+	found, own := parseMarker(value), id.markerFor(new(State))
 	switch {
 	case found.topics != own.topics: // another pipeline with the same names
 	case st == nil:
-		if explicit := b.o.Identity.ExplicitStart; explicit != nil {
+		if explicit := id.o.Identity.ExplicitStart; explicit != nil {
 			if ok, err := explicit(ctx); ok || err != nil {
 				return found, err
 			}
@@ -101,139 +117,136 @@ func (b *Bridge) readMarker(ctx context.Context, st *State) (marker, error) {
 			"restore the state; or resume from before the loss with `binlogmq cursor set --at TIME` (with GTIDs, add --reconcile to avoid duplicates); "+
 				"or accept the gap with `binlogmq cursor set --at latest`, then `binlogmq snapshot start`; "+
 				"if another process runs this sink, keep only one; for a separate pipeline, choose another deployment or sink name")
-	case b.rolledBack(st, found):
-		err = b.rollbackError(st, found)
+	case id.rolledBack(st, found):
+		err = id.rollbackError(st, found)
 	case st != nil && st.Marked && found.stateID != st.ID && found.source == own.source:
 		err = stop(errcode.SinkIdentityConflict, errors.New("another process with separate state publishes under the same deployment, destination and sink name"),
 			"run only one, or share the state in MySQL or ZooKeeper; to keep this one, stop the other and run `binlogmq sink reset`")
 	}
-	return found, b.final(err)
+	return found, id.o.final(err)
 }
 
-// verifyIdentity runs before the sink is restored, because restoring can fence
+// verify runs before the sink is restored, because restoring can fence
 // the rightful process. Only a new state waits for the marker: an established
 // sink must not depend on the marker topic's availability.
-func (b *Bridge) verifyIdentity(ctx context.Context, st *State) (marker, error) {
-	if b.marker == nil {
+func (id *identity) verify(ctx context.Context, st *State) (marker, error) {
+	if id == nil {
 		return marker{}, nil
 	}
-	backoff := retry.Backoff{Min: b.o.BackoffMin, Max: 2 * time.Second}
+	backoff := retry.Backoff{Min: id.o.BackoffMin, Max: 2 * time.Second}
 	for attempt := 0; ; attempt++ {
-		found, err := b.readMarker(ctx, st)
+		found, err := id.readMarker(ctx, st)
 		switch {
 		case errors.Is(err, sink.ErrMarkerUnavailable):
 			return found, nil
-		case err == nil || b.final(err) != nil || ctx.Err() != nil:
+		case err == nil || id.o.final(err) != nil || ctx.Err() != nil:
 			return found, err
 		case st != nil && st.ID != "":
 			return found, nil
 		case attempt == 0:
-			b.o.Logger.Warn("cannot read the identity marker; retrying", "error", err)
+			id.o.Logger.Warn("cannot read the identity marker; retrying", "error", err)
 		}
-		b.unhealthy(err)
+		id.health.fail(err)
 		if err := backoff.Wait(ctx); err != nil {
 			return found, err
 		}
 	}
 }
 
-// assignIdentity gives a new state its ID, and the key rule of the lost state
+// assign gives a new state its ID, and the key rule of the lost state
 // that it replaces.
-func (b *Bridge) assignIdentity(st *State, found marker) {
-	if b.marker == nil || st.ID != "" {
+func (id *identity) assign(st *State, found marker) {
+	if id == nil || st.ID != "" {
 		return
 	}
 	st.ID = strings.ToLower(rand.Text()[:16])
-	if found.topics == b.markerFor(st).topics {
+	if found.topics == id.markerFor(st).topics {
 		st.UniqueKeys = found.keyRule == UniqueKeys.String()
-		b.o.Logger.Warn("replacing the sink's lost state", "hint", "unpublished changes before the chosen position are skipped; later ones may be duplicated")
+		id.o.Logger.Warn("replacing the sink's lost state", "hint", "unpublished changes before the chosen position are skipped; later ones may be duplicated")
 	}
 }
 
 // refreshMarker writes the marker if it is missing or outdated. It returns
 // only errors that stop the sink; the next call retries after any other.
-func (b *Bridge) refreshMarker(ctx context.Context, found marker) error {
-	st := b.identityState()
-	own := b.markerFor(st)
+func (id *identity) refreshMarker(ctx context.Context, found marker) error {
+	st := id.current()
+	own := id.markerFor(st)
 	if found.stateID != "" && found.stateID != own.stateID && (found.topics != own.topics || found.source != own.source) {
-		b.warnOnce("another pipeline has used this sink's identity", "hint", "give each pipeline its own deployment name, so that lost state is detected")
+		id.warnOnce("another pipeline has used this sink's identity", "hint", "give each pipeline its own deployment name, so that lost state is detected")
 		if st.Marked {
 			return nil
 		}
 	}
-	if err := b.o.Owner(); err != nil {
+	if err := id.o.Owner(); err != nil {
 		return err
 	}
-	if err := b.advanceRevision(ctx, found); err != nil {
+	if err := id.advanceRevision(ctx, found); err != nil {
 		if ctx.Err() != nil {
 			return nil
 		}
-		return b.final(err)
+		return id.o.final(err)
 	}
-	if own = b.markerFor(b.identityState()); found != own {
+	if own = id.markerFor(id.current()); found != own {
 		ctx, cancel := context.WithTimeout(ctx, markerTimeout)
 		defer cancel()
-		if err := b.marker.WriteMarker(ctx, own.String()); err != nil {
-			b.markerFailed(ctx, err)
+		if err := id.broker.WriteMarker(ctx, own.String()); err != nil {
+			id.markerFailed(ctx, err)
 			return nil
 		}
 	}
 	if st.Marked {
 		return nil
 	}
-	b.mu.Lock()
-	b.saved.Marked = true
-	b.version++
-	b.mu.Unlock()
-	b.ackMu.Lock()
-	defer b.ackMu.Unlock()
-	return b.final(b.saveChanges(ctx))
+	id.saved.update(func(st *State) bool { st.Marked = true; return true })
+	return id.o.final(id.saved.save(ctx))
 }
 
-// identityState returns the fields of the current state that the marker uses.
-func (b *Bridge) identityState() *State {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return &State{ID: b.saved.ID, Marked: b.saved.Marked, Revision: b.saved.Revision, UniqueKeys: b.saved.UniqueKeys}
+// current returns the fields of the current state that the marker uses.
+func (id *identity) current() (fields *State) {
+	id.saved.read(func(st *State) {
+		fields = &State{ID: st.ID, Marked: st.Marked, Revision: st.Revision, UniqueKeys: st.UniqueKeys}
+	})
+	return fields
 }
 
 // syncMarker checks the marker and refreshes it.
-func (b *Bridge) syncMarker(ctx context.Context) error {
-	if b.marker == nil || b.markerForbidden {
+func (id *identity) syncMarker(ctx context.Context) error {
+	if id == nil || id.forbidden {
 		return nil
 	}
-	found, err := b.readMarker(ctx, b.identityState())
+	found, err := id.readMarker(ctx, id.current())
 	switch {
 	case err == nil:
-		return b.refreshMarker(ctx, found)
+		return id.refreshMarker(ctx, found)
 	case errcode.Of(err) == errcode.SinkIdentityConflict, errcode.Of(err) == errcode.StateRolledBack:
 		return err
 	}
-	b.markerFailed(ctx, err)
+	id.markerFailed(ctx, err)
 	return nil
 }
 
-func (b *Bridge) markerFailed(ctx context.Context, err error) {
+func (id *identity) markerFailed(ctx context.Context, err error) {
 	switch {
 	case errors.Is(err, sink.ErrMarkerUnavailable):
 		// Repeating a denied request would flood the broker's audit log.
-		b.markerForbidden = true
-		b.o.Logger.Warn("identity marker unavailable; lost state will go unnoticed", "error", err)
+		id.forbidden = true
+		id.o.Logger.Warn("identity marker unavailable; lost state will go unnoticed", "error", err)
 	case !errors.Is(ctx.Err(), context.Canceled):
-		b.warnOnce("cannot refresh the identity marker; retrying", "error", err)
+		id.warnOnce("cannot refresh the identity marker; retrying", "error", err)
 	}
 }
 
-func (b *Bridge) warnOnce(message string, args ...any) {
-	if _, logged := b.warned.LoadOrStore(message, true); !logged {
-		b.o.Logger.Warn(message, args...)
+func (id *identity) warnOnce(message string, args ...any) {
+	if !id.warned[message] {
+		id.warned[message] = true
+		id.o.Logger.Warn(message, args...)
 	}
 }
 
 // watchMarker ends the session when another state takes over the identity.
 func (s *session) watchMarker(ctx context.Context) {
 	for retry.Sleep(ctx, markerInterval) == nil {
-		if err := s.b.syncMarker(ctx); err != nil {
+		if err := s.b.identity.syncMarker(ctx); err != nil {
 			s.fail(err)
 			return
 		}

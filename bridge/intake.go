@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -15,8 +14,6 @@ import (
 // returns when intake ends or after queuing an error chunk.
 func (s *session) pull(intake, ctx context.Context) {
 	b := s.b
-	p := b.planner()
-	p.withholding = s.withholding
 	size := server.Size{Events: b.o.BatchEvents, Bytes: b.o.BatchBytes}
 	backoff, failing := b.backoff(), false
 	for {
@@ -29,12 +26,12 @@ func (s *session) pull(intake, ctx context.Context) {
 			return // a batch delivered this late is rolled back
 		}
 		if err != nil {
-			if b.final(err) != nil {
+			if b.o.final(err) != nil {
 				s.enqueue(ctx, s.errorChunk(fmt.Errorf("get: %w", err)))
 				return
 			}
 			// In-flight messages are unaffected.
-			b.feed(err)
+			b.health.feed(err)
 			var stopped *server.DestinationError
 			if errors.As(err, &stopped) && b.o.StopWithSource {
 				if s.awaitAcknowledged(intake) {
@@ -54,12 +51,12 @@ func (s *session) pull(intake, ctx context.Context) {
 		if failing {
 			failing = false
 			backoff.Reset()
-			b.feed(nil)
+			b.health.feed(nil)
 		}
 		if len(batch.Events) == 0 {
 			continue
 		}
-		if !s.take(intake, ctx, batch, p, s.observe(batch, requested)) {
+		if !s.take(intake, ctx, batch, s.observe(batch, requested)) {
 			return
 		}
 	}
@@ -67,7 +64,7 @@ func (s *session) pull(intake, ctx context.Context) {
 
 // take adds a batch to the ledger and queues its chunks. It returns false to
 // end the intake.
-func (s *session) take(intake, ctx context.Context, batch *server.Batch, p *planner, trace *batchTrace) bool {
+func (s *session) take(intake, ctx context.Context, batch *server.Batch, trace *batchTrace) bool {
 	var weight, last int64
 	for _, e := range batch.Events {
 		weight += int64(e.Size)
@@ -94,7 +91,7 @@ func (s *session) take(intake, ctx context.Context, batch *server.Batch, p *plan
 		return s.enqueue(ctx, ready)
 	}
 	for _, e := range batch.Events {
-		next, needed, err := s.partOf(intake, p, e, last)
+		next, needed, err := s.encoding.Plan(intake, e, last)
 		if err != nil {
 			return s.stuck(intake, ctx, c, e, err)
 		}
@@ -118,62 +115,11 @@ func (s *session) take(intake, ctx context.Context, batch *server.Batch, p *plan
 	return true
 }
 
-// partOf plans an event, and reports whether an encoder needs it. last is the
-// highest ordinal of its batch.
-func (s *session) partOf(ctx context.Context, p *planner, e *event.Event, last int64) (next part, needed bool, err error) {
-	next.e = e
-	switch {
-	case e.Kind == event.Rows && e.Skip < e.Rows:
-		if next.p, err = p.of(ctx, e.Table); err == nil && next.p.replay != nil && len(next.p.replay.checks) > 0 {
-			s.b.extendWithheld(s.withholding, last)
-		}
-	case e.Kind == event.DDL:
-		if next.ddl, err = s.statement(ctx, p, e); err == nil {
-			next.p, err = p.emptied(ctx, e)
-		}
-	case e.Kind == event.End:
-		next.p, err = p.ofTransaction(ctx, e)
-		needed = s.b.transactional != nil
-	}
-	return next, needed || next.p != nil || next.ddl, err
-}
-
-// statement reports whether to publish a DDL event, and resolves its topic.
-func (s *session) statement(ctx context.Context, p *planner, e *event.Event) (publish bool, err error) {
-	if err := p.checkRenames(e); err != nil {
-		return false, err
-	}
-	c := s.b.c
-	switch {
-	case c.ddlTopic == "":
-		return false, nil
-	case len(e.Raw) == 0:
-		// The connector takes the text out of statements that carry secrets.
-		s.b.stats.hidden.Add(1)
-		return false, nil
-	case s.b.o.DDL != AllDDL && !c.concerns(e.Stmt):
-		return false, nil
-	}
-	p.keepAll(c.ddlTopic)
-	to, err := p.resolve(ctx, c.ddlTopic, s.b.o.MaxMessageBytes)
-	if d, ok := s.b.o.Codec.(codec.Describer); ok && err == nil {
-		to.framing, err = s.b.frame(ctx, c.ddlTopic, d.DescribeDDL(), true)
-	}
-	if err == nil {
-		s.b.ddlTo.Store(&to)
-	}
-	return true, err
-}
-
 // stuck ends the intake at an event that cannot be planned. Earlier events are
 // still sent.
 func (s *session) stuck(intake, ctx context.Context, c *chunk, e *event.Event, err error) bool {
 	if intake.Err() != nil {
 		return false
-	}
-	var stop *StopError
-	if errors.As(err, &stop) && stop.Position == "" {
-		stop.locate(e)
 	}
 	err = held(err, e.Ordinal+int64(e.Skip))
 	if c != nil {

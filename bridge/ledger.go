@@ -3,6 +3,8 @@ package bridge
 import (
 	"errors"
 	"fmt"
+
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 )
 
 // ledger tracks completed chunks to determine which batches can be
@@ -29,8 +31,8 @@ type entry struct {
 	sealed bool  // no chunk follows
 	failed bool
 
-	counts  *TransactionCounts // of the transaction that is open after the batch
-	counted bool               // counts is set; a batch without chunks changes none
+	counts  *encode.TransactionCounts // of the transaction that is open after the batch
+	counted bool                      // counts is set; a batch without chunks changes none
 }
 
 // errLedger indicates a bug: a layer reported a completion twice, or for
@@ -113,7 +115,7 @@ func (l *ledger) mark(ticket, mark int64) error {
 }
 
 // count records the open transaction after the batch's published messages.
-func (l *ledger) count(ticket int64, counts *TransactionCounts) error {
+func (l *ledger) count(ticket int64, counts *encode.TransactionCounts) error {
 	e, err := l.at(ticket)
 	if err == nil {
 		e.counts, e.counted = counts, true
@@ -122,7 +124,7 @@ func (l *ledger) count(ticket int64, counts *TransactionCounts) error {
 }
 
 // frontCounts returns the open transaction after the oldest batch, given that before it.
-func (l *ledger) frontCounts(before *TransactionCounts) *TransactionCounts {
+func (l *ledger) frontCounts(before *encode.TransactionCounts) *encode.TransactionCounts {
 	if e := &l.open[l.head]; e.counted {
 		return e.counts
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -133,7 +134,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 						sl := smallSlabs.Get().(*slab)
 						k := 1 + rng.IntN(4)
 						for i := range k {
-							sl.msgs = append(sl.msgs, sink.Message{Sequence: int64(i), Owner: sl})
+							sl.Messages = append(sl.Messages, sink.Message{Sequence: int64(i), Owner: sl})
 						}
 						sl.chunk = c
 						sl.left.Store(int64(k))
@@ -142,7 +143,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 						for i := range k {
 							key := [2]int{n, i}
 							mb.open[key] = true
-							live = append(live, pending{&sl.msgs[i], mb, key})
+							live = append(live, pending{&sl.Messages[i], mb, key})
 						}
 						n++
 					}
@@ -198,18 +199,18 @@ func TestSecondCompletionPanics(t *testing.T) {
 	b := testBridge(t, nil)
 	s := newSession(b)
 	c := s.chunk(s.ledger.begin(1, 1, 1))
-	sl := &slab{chunk: c, msgs: make([]sink.Message, 2)}
-	for i := range sl.msgs {
-		sl.msgs[i].Owner = sl
+	sl := &slab{chunk: c, Slab: encode.Slab{Messages: make([]sink.Message, 2)}}
+	for i := range sl.Messages {
+		sl.Messages[i].Owner = sl
 	}
 	sl.left.Store(2)
 	c.left.Add(1)
 	s.outstanding.Add(1)
-	sl.msgs[0].Done(nil)
-	panics("message", func() { sl.msgs[0].Done(nil) })
+	sl.Messages[0].Done(nil)
+	panics("message", func() { sl.Messages[0].Done(nil) })
 	other := &slab{chunk: c}
 	panics("slab", func() { other.drop(1) })
 	c.drop()
-	sl.msgs[1].Done(nil)
+	sl.Messages[1].Done(nil)
 	panics("chunk", func() { s.chunkDone(0, true) })
 }

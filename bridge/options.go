@@ -3,19 +3,14 @@ package bridge
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"runtime"
-	"slices"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
-	"github.com/binlogmq/binlogmq/internal/transform"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -134,20 +129,13 @@ type Options struct {
 // handoff, and small enough for two cores to share a batch.
 const chunkBytes = 64 << 10
 
-// slabBytes is how much encoded data is published at once.
-const slabBytes = 56 << 10
-
 // chunkSlabs is how many slabs a worker may encode ahead of the publisher.
 const chunkSlabs = 8
 
-// slabMessages bounds the messages published at once.
-const slabMessages = 4096
-
-// complete applies defaults and compiles the options. It reports all errors
-// together.
-func (o *Options) complete() (*compiled, error) {
+// check reports all invalid options that the encoder does not use.
+func (o *Options) check() error {
 	var faults []error
-	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
+	fault := func(text string) { faults = append(faults, errors.New(text)) }
 	if o.Destination == "" {
 		fault("no destination")
 	}
@@ -157,6 +145,13 @@ func (o *Options) complete() (*compiled, error) {
 	if o.Client == nil || o.Sink == nil || o.Codec == nil {
 		fault("client, sink and codec are required")
 	}
+	if h := o.Heartbeat; h != nil && (h.Interval <= 0 || h.Open == nil && o.Exact) {
+		fault("heartbeat: needs an interval and, with exactly-once delivery, a producer of its own")
+	}
+	return errors.Join(faults...)
+}
+
+func (o *Options) setDefaults() {
 	if o.Workers == 0 {
 		o.Workers = min(runtime.GOMAXPROCS(0)-1, 3)
 	}
@@ -177,100 +172,18 @@ func (o *Options) complete() (*compiled, error) {
 		o.Logger = slog.Default()
 	}
 	o.Logger = o.Logger.With("destination", o.Destination, "sink", o.Name)
-
-	c := new(compiled)
-	var err error
-	if c.topics, err = newRouter(o.Topic, o.Destination, o.Names, topicname.OfTable); err != nil {
-		fault("topic: %w", err)
-	}
-	o.completeFixedTopics(c, fault)
-	o.completeOversize(c, fault)
-	o.completeDDL(c, fault)
-	if o.Key > NoKey {
-		fault("key: unknown choice %d", o.Key)
-	}
-	if o.KeyRule > LegacyKeys {
-		fault("key_rule: unknown choice %d", o.KeyRule)
-	}
-	if o.KeyChange > UpdateKeyChange {
-		fault("key_change: unknown choice %d", o.KeyChange)
-	}
-	for i, k := range o.KeyColumns {
-		f, err := tablefilter.New(k.Tables)
-		switch {
-		case err != nil:
-			fault("key columns %d: %w", i, err)
-		case len(k.Tables) == 0 || len(k.Columns) == 0:
-			fault("key columns %d: tables and columns are required", i)
-		}
-		c.keys = append(c.keys, keyOverride{f, k.Columns})
-	}
-	if c.headers, err = parseHeaders(o.headers()); err != nil {
-		faults = append(faults, err)
-	}
-	c.commitTime = slices.Contains(c.headers, headerCommitTime)
-	c.codecFeatures = featuresOf(o.Codec)
-	if l, ok := o.Codec.(codec.KeyLinker); ok {
-		c.newKeyHeader, c.oldKeyHeader = l.KeyHeaders()
-	}
-	if len(faults) > 0 {
-		return nil, fmt.Errorf("bridge: %w", errors.Join(faults...))
-	}
-	return c, o.compileRules(c)
 }
 
-// completeFixedTopics compiles the topics that belong to no table.
-func (o *Options) completeFixedTopics(c *compiled, fault func(string, ...any)) {
-	expand := func(key, template string) (topic string) {
-		if r, err := newRouter(template, o.Destination, o.Names, topicname.OfNone); err != nil {
-			fault("%s: %w", key, err)
-		} else {
-			topic, _ = r.topic("", "")
-		}
-		return topic
+// transactionalSink returns the sink if it keeps source transactions whole.
+func (o *Options) transactionalSink() sink.Transactional {
+	if s, ok := o.Sink.(sink.Transactional); ok && s.KeepsTransactions() {
+		return s
 	}
-	if o.DDLTopic != "" {
-		c.ddlTopic = expand("ddl_topic", o.DDLTopic)
-	}
-	if o.Transactions != nil {
-		c.transactionTopic = expand("transactions.topic", o.Transactions.Topic)
-	}
-	if o.Heartbeat != nil {
-		if c.heartbeatTopic = expand("heartbeat.topic", o.Heartbeat.Topic); o.Heartbeat.Interval <= 0 || o.Heartbeat.Open == nil && o.Exact {
-			fault("heartbeat: needs an interval and, with exactly-once delivery, a producer of its own")
-		}
-	}
+	return nil
 }
 
 func defaults[T int | int64 | time.Duration](v *T, d T) {
 	if *v <= 0 {
 		*v = d
 	}
-}
-
-// compiled holds the values derived from Options.
-type compiled struct {
-	topics  *router
-	dead    *router // DeadLetterOversize; else nil
-	keys    []keyOverride
-	headers []header
-	taken   []*tablefilter.Filter // the sink receives tables that match all of these
-
-	ddlTopic, transactionTopic, heartbeatTopic string // "" if disabled
-
-	rules           *transform.Program
-	routed          *routedTopics
-	successor       *transform.Program // nil without Options.Successor
-	successorTables []*tablefilter.Filter
-
-	commitTime bool // one of headers is headerCommitTime
-
-	newKeyHeader, oldKeyHeader string // those of a codec.KeyLinker; else empty
-
-	codecFeatures
-}
-
-type keyOverride struct {
-	filter  *tablefilter.Filter
-	columns []string
 }

@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -16,7 +14,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/testenv/lockedbuf"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -82,7 +79,7 @@ func joined(t *testing.T, rs []*record, limit int) (out []*record, parts int) {
 		if size > limit {
 			t.Fatalf("%d bytes, the limit is %d: %v", size, limit, r)
 		}
-		text, ok := r.headers[partHeader]
+		text, ok := r.headers["part"]
 		if !ok {
 			if whole != nil {
 				t.Fatalf("%v comes between parts", r)
@@ -116,20 +113,6 @@ func joined(t *testing.T, rs []*record, limit int) (out []*record, parts int) {
 	return out, parts
 }
 
-// consecutive holds the sub-indexes of each change's messages to be 0, 1, 2, ...
-func consecutive(t *testing.T, rs []*record) {
-	t.Helper()
-	for i, r := range rs {
-		if i > 0 && rs[i-1].seq == r.seq {
-			if rs[i-1].sub+1 != r.sub {
-				t.Fatalf("I5: %v follows %v", r, rs[i-1])
-			}
-		} else if r.sub != 0 {
-			t.Fatalf("I5: %v comes first of its change", r)
-		}
-	}
-}
-
 // frameOf is what sink.Message.Framed adds to key and value.
 func frameOf(r *record) int {
 	m := sink.Message{}
@@ -137,185 +120,6 @@ func frameOf(r *record) int {
 		m.Headers = append(m.Headers, sink.Header{Name: name, Value: []byte(v)})
 	}
 	return m.Framed()
-}
-
-// TestSplitI5: parts put together are the messages that there would be without a limit, at any limit; none is above it,
-// they have one key and one lane, and their sub-indexes follow each other, key changes and tombstones included.
-func TestSplitI5(t *testing.T) {
-	total := 0
-	for seed := range uint64(30) {
-		rng := rand.New(rand.NewPCG(seed, 3))
-		h := randomHistory(t, rng, 20)
-		tombstones := func(o *Options) { o.Tombstones = seed%2 == 0; o.Codec = &stubCodec{} }
-		want, err := encodeAll(t, testBridge(t, tombstones), h.events)
-		if err != nil {
-			t.Fatal(err)
-		}
-		limit := 300 + rng.IntN(100)
-		b := testBridge(t, func(o *Options) { oversize(SplitOversize, limit)(o); tombstones(o) })
-		rs, err := encodeAll(t, b, h.events)
-		if err != nil {
-			t.Fatal(err)
-		}
-		consecutive(t, rs)
-		got, parts := joined(t, rs, limit)
-		total += parts
-		if len(got) != len(want) {
-			t.Fatalf("%d messages, not %d", len(got), len(want))
-		}
-		splits := 0
-		for i := range got {
-			g, w := got[i], want[i]
-			if _, ok := g.headers[partHeader]; ok {
-				splits++
-			}
-			if g.seq != w.seq || g.topic != w.topic || g.part != w.part || !bytes.Equal(g.key, w.key) || !bytes.Equal(g.value, w.value) || (g.value == nil) != (w.value == nil) ||
-				g.headers["gtid"] != w.headers["gtid"] || g.headers["snapshot"] != w.headers["snapshot"] || g.headers["row"] != w.headers["row"] || g.headers["seq"] != w.headers["seq"] {
-				t.Fatalf("%v, not %v", g, w)
-			}
-		}
-		if n := b.Status().Splits; n != int64(splits) {
-			t.Errorf("%d counted, %d split", n, splits)
-		}
-		again, err := encodeAll(t, b, h.events)
-		if err != nil || strings.Join(lines(again), "\n") != strings.Join(lines(rs), "\n") {
-			t.Fatalf("I5: another time other messages (%v)", err)
-		}
-	}
-	if total < 300 {
-		t.Errorf("only %d parts", total)
-	}
-}
-
-// TestStubs: a stub has the number, key and headers of its message and the sum of its value; with dead letters the whole value
-// follows in another topic, in parts if it must.
-func TestStubs(t *testing.T) {
-	const limit = 420
-	for _, how := range []Oversize{StubOversize, DeadLetterOversize} {
-		for _, deadLimit := range []int64{300, 420, 100_000} {
-			h := &history{offset: 4}
-			h.begin()
-			keyed := testTable(t, "a", true)
-			big := strings.Repeat("x", 250)
-			h.rows(keyed, change{nil, &testRow{1, big, 0}}, change{nil, &testRow{2, "small", 0}})
-			h.rows(keyed, change{&testRow{1, big, 0}, &testRow{3, big, 1}})
-			h.rows(keyed, change{&testRow{3, big, 0}, nil})
-			h.ddl("alter table a "+strings.Repeat("y", 400), "ddl")
-			h.end()
-			h.chunk(keyed, &testRow{4, big, 0}, &testRow{5, "small", 0})
-			fs := newFaultSink(1, 0)
-			s := &limitSink{faultSink: fs}
-			s.limit.Store(deadLimit)
-			change := func(o *Options) { oversize(how, limit)(o); o.Tombstones = true; o.Sink = s }
-			b := testBridge(t, change)
-			want, err := encodeAll(t, testBridge(t, func(o *Options) { o.Tombstones = true }), h.events)
-			if err != nil {
-				t.Fatal(err)
-			}
-			got, err := encodeAll(t, b, h.events)
-			if err != nil {
-				t.Fatal(err)
-			}
-			var letters, inPlace []*record
-			consecutive(t, got)
-			for _, r := range got {
-				if strings.HasSuffix(r.topic, ".large") {
-					letters = append(letters, r)
-				} else {
-					inPlace = append(inPlace, r)
-				}
-			}
-			stubs, dead := 0, 0
-			if len(inPlace) != len(want) {
-				t.Fatalf("%v", lines(inPlace))
-			}
-			letters, _ = joined(t, letters, max(int(deadLimit), limit))
-			for i, r := range inPlace {
-				w := want[i]
-				if r.seq != w.seq || r.topic != w.topic || r.part != w.part || !bytes.Equal(r.key, w.key) || r.headers["seq"] != w.headers["seq"] {
-					t.Fatalf("%v, not %v", r, w)
-				}
-				sum, isStub := r.headers[stubHeader]
-				if !isStub {
-					if !bytes.Equal(r.value, w.value) {
-						t.Errorf("%v, not %v", r, w)
-					}
-					continue
-				}
-				stubs++
-				if sum != string(codec.AppendSum(nil, w.value)) || !json.Valid([]byte(sum)) || !strings.HasPrefix(string(r.value), "stub of ") {
-					t.Errorf("%v with sum %s", r, sum)
-				}
-				if how == DeadLetterOversize && w.topic != "ddl" {
-					if l := letters[dead]; l.seq != r.seq || !bytes.Equal(l.key, r.key) || !bytes.Equal(l.value, w.value) || l.topic != w.topic+".large" || l.headers["gtid"] != w.headers["gtid"] || l.headers["snapshot"] != w.headers["snapshot"] {
-						t.Errorf("dead letter %v of %v", l, w)
-					}
-					dead++
-				}
-			}
-			if stubs != 6 || dead != len(letters) || how == DeadLetterOversize && dead != 5 {
-				t.Errorf("%s: %d stubs, %d dead letters of %d", how, stubs, dead, len(letters))
-			}
-			if st := b.Status(); st.Stubs+st.DeadLetters != 6 || st.DeadLetters != int64(dead) {
-				t.Errorf("counted %+v", st)
-			}
-			if err := fs.Close(context.Background()); err != nil {
-				t.Error(err)
-			}
-		}
-	}
-}
-
-// TestTooLargeI3: what no choice makes small enough stops, with an error that names table, key, size, limit, position and
-// remedy; what comes before is encoded.
-func TestTooLargeI3(t *testing.T) {
-	keyed := testTable(t, "a", true)
-	for _, c := range []struct {
-		name  string
-		how   Oversize
-		limit int
-		lack  string
-	}{
-		{"stop", StopOversize, 300, "set oversize"},
-		{"no room for a part", SplitOversize, 230, "key and headers leave"},
-		{"no room for a stub", StubOversize, 240, "its stub cannot be made"},
-	} {
-		h := &history{offset: 4}
-		h.begin()
-		h.rows(keyed, change{nil, &testRow{1, "", 0}}, change{nil, &testRow{2, strings.Repeat("x", 250), 0}})
-		h.end()
-		var log lockedbuf.Buffer
-		b := testBridge(t, func(o *Options) {
-			oversize(c.how, c.limit)(o)
-			o.Logger = slog.New(slog.NewTextHandler(&log, nil))
-		})
-		got, err := encodeAll(t, b, h.events)
-		var stop *StopError
-		if !errors.As(err, &stop) || len(got) != 1 {
-			t.Fatalf("%s: %v, %v", c.name, lines(got), err)
-		}
-		text := b.final(err).Error()
-		for _, part := range []string{"table shop.a", "[SINK_MESSAGE_TOO_LARGE]", "larger than the limit", fmt.Sprint("limit is ", c.limit), "position log.1:", "fix: ", c.lack} {
-			if !strings.Contains(text, part) {
-				t.Errorf("%s: %q is not in: %s", c.name, part, text)
-			}
-		}
-		if strings.Contains(text+log.String(), "a/2") {
-			t.Errorf("%s: the row key is logged", c.name)
-		}
-		if c.how != StopOversize && !strings.Contains(log.String(), "table=shop.a") {
-			t.Errorf("%s: not in the log: %s", c.name, log.String())
-		}
-	}
-	// More parts than a sequence id has room for.
-	h := &history{offset: 4}
-	h.begin()
-	h.ddl("alter table a "+strings.Repeat("y", 100_000), "ddl")
-	h.end()
-	b := testBridge(t, oversize(SplitOversize, 281))
-	if _, err := encodeAll(t, b, h.events); err == nil || !strings.Contains(err.Error(), "at most 1024 messages") {
-		t.Errorf("error %v", err)
-	}
 }
 
 // TestLimitIsKeptI5: killed again and again while the topics' limits change, the program cuts every row as it did the first time:
@@ -340,7 +144,7 @@ func TestLimitIsKeptI5(t *testing.T) {
 					if err := r.stop(); err != nil {
 						t.Fatal(err)
 					}
-					last = r.bridge.saved
+					last = r.bridge.saved.state
 					break
 				}
 				at := fs.now()
@@ -366,7 +170,7 @@ func TestLimitIsKeptI5(t *testing.T) {
 				if was := first[id]; was == nil {
 					first[id] = r
 					all = append(all, r)
-				} else if was.String() != r.String() || was.headers[partHeader] != r.headers[partHeader] || was.headers[stubHeader] != r.headers[stubHeader] {
+				} else if was.String() != r.String() || was.headers["part"] != r.headers["part"] || was.headers["stub"] != r.headers["stub"] {
 					t.Fatalf("I5: message %s is first %v, then %v", id, was, r)
 				}
 			}
@@ -377,7 +181,7 @@ func TestLimitIsKeptI5(t *testing.T) {
 			values := map[string]string{}
 			stubs := 0
 			for _, r := range whole {
-				if r.headers[stubHeader] != "" {
+				if r.headers["stub"] != "" {
 					stubs++
 					if how == StubOversize {
 						values[fmt.Sprint(r.seq, string(r.key))] = ""
@@ -563,53 +367,6 @@ func TestOversizeOptions(t *testing.T) {
 	for _, o := range []Oversize{StopOversize, StubOversize, SplitOversize, DeadLetterOversize} {
 		if got, err := ParseOversize(o.String()); got != o || err != nil {
 			t.Errorf("%v: %v, %v", o, got, err)
-		}
-	}
-	// I3: without a limit nothing can be decided.
-	s := &limitSink{faultSink: newFaultSink(1, 0)}
-	b := testBridge(t, func(o *Options) { oversize(SplitOversize, 0)(o); o.Sink = s })
-	var stop *StopError
-	if _, err := b.pinLimit(context.Background(), s, "t"); !errors.As(err, &stop) || !strings.Contains(stop.Remedy, "max_message_bytes") {
-		t.Errorf("error %v", err)
-	}
-	// Two tables, one of them named as the other's dead letters.
-	b = testBridge(t, func(o *Options) {
-		oversize(DeadLetterOversize, 1000)(o)
-		o.Topic, o.DeadLetterTopic = "{table}", "large"
-	})
-	b.saved = *(&State{}).clone()
-	if _, err := b.planner().of(context.Background(), testTable(t, "large", true)); !errors.As(err, &stop) || !strings.Contains(err.Error(), "dead_letter_topic") {
-		t.Errorf("error %v", err)
-	}
-	if err := s.Close(context.Background()); err != nil {
-		t.Error(err)
-	}
-}
-
-// TestOversizeTablesI3: what a statement is about leaves room for the statement itself in each of its messages.
-func TestOversizeTablesI3(t *testing.T) {
-	sql := "DROP TABLE a"
-	for i := range 3000 {
-		sql += fmt.Sprintf(", table_%d", i)
-	}
-	h := &history{offset: 4}
-	h.begin()
-	h.ddl(sql, "ddl")
-	h.end()
-	for _, how := range []Oversize{SplitOversize, StubOversize, DeadLetterOversize} {
-		for _, limit := range []int{1000, 16 << 10, 20 << 10} {
-			got, err := encodeAll(t, testBridge(t, func(o *Options) {
-				oversize(how, limit)(o)
-				o.Headers = nil
-			}), h.events)
-			if err != nil || len(got) == 0 || how == SplitOversize && len(got) < 2 {
-				t.Errorf("%s, limit %d: %d messages, %v", how, limit, len(got), err)
-			}
-			for _, r := range got {
-				if list := r.headers["tables"]; len(list) > limit/4+30 || len(list) < limit/8 && limit > 1000 || !strings.HasSuffix(list, `,{"action":"unknown"}]`) {
-					t.Errorf("%s, limit %d: %d bytes of tables", how, limit, len(list))
-				}
-			}
 		}
 	}
 }

@@ -6,54 +6,15 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// partitions returns a topic's partition count from the sink. During a replay
-// it keeps the saved count even if the topic has grown, so that routing stays
-// the same (I5).
-func (b *Bridge) partitions(ctx context.Context, topic string) (int32, error) {
-	n, err := b.o.Sink.Partitions(ctx, topic)
-	if err != nil {
-		return 0, err
-	}
-	b.mu.Lock()
-	was, known := b.saved.Partitions[topic]
-	dirty := b.dirty
-	b.mu.Unlock()
-	switch {
-	case !known || !dirty || n == was:
-		return n, nil
-	case n < was:
-		return 0, &StopError{Code: string(errcode.SinkPartitionsReduced), Err: fmt.Errorf("topic %s has %d partitions instead of %d, so it was deleted and created again", topic, n, was), Remedy: reconcileRemedy}
-	}
-	b.o.Logger.Warn("new partitions are unused until the next graceful restart", "topic", topic, "partitions", n, "used", was)
-	return was, nil
-}
-
-// pin records a topic's partition count in the state.
-func (b *Bridge) pin(topic string, n int32) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	was, ok := b.saved.Partitions[topic]
-	if ok && was != n {
-		return &repartitionError{topic, was, n}
-	}
-	if !ok {
-		b.saved.Partitions[topic] = n
-		b.version++
-	}
-	return nil
-}
-
 // repartition begins a new epoch because a topic's number of partitions changed.
 func (b *Bridge) repartition(ctx context.Context, re *repartitionError) error {
-	b.mu.Lock()
-	st := b.saved.clone()
-	b.mu.Unlock()
+	var st *State
+	b.saved.read(func(current *State) { st = current.clone() })
 	was := st.Epoch
-	b.allowCheckpoints(false)
+	b.saved.allowCheckpoints(false)
 	if b.stateful != nil {
 		if _, err := b.stateful.Restore(ctx, b.stateful.AppendState(nil), sink.Changed); err != nil {
 			return err
@@ -64,7 +25,7 @@ func (b *Bridge) repartition(ctx context.Context, re *repartitionError) error {
 		st.Partitions[re.topic] = re.now
 	}
 	st.next(b.recipe)
-	if err := b.adopt(ctx, st); err != nil {
+	if err := b.saved.adopt(ctx, st); err != nil {
 		return err
 	}
 	b.stats.epochs.Add(1)

@@ -2,9 +2,11 @@ package bridge
 
 import (
 	"context"
+	"errors"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -16,6 +18,32 @@ type Placement struct {
 	Schemas  codec.Schemas
 }
 
+// Layout describes how the sink's settings shape the rows of a table.
+type Layout struct {
+	KeyField string       // as in Placement
+	KeyValue string       // the value of KeyField
+	Key      []int        // the source columns in the message key; empty if the key does not identify a row
+	Value    *event.Table // the columns in message values
+
+	Filtered       bool       // a condition selects rows
+	Skipped        []event.Op // operations that filters drop
+	SkipsSnapshots bool
+}
+
+// NewPreviewer returns what [Bridge.Preview] and [Bridge.Layout] use, for
+// callers that publish nothing. It needs no Options.Client.
+func NewPreviewer(o Options) (*encode.Previewer, error) {
+	if o.Sink == nil || o.Codec == nil {
+		return nil, errors.New("bridge: sink and codec are required")
+	}
+	o.setDefaults()
+	encoder, err := o.newEncoder()
+	if err != nil {
+		return nil, err
+	}
+	return encoder.NewPreviewer(o.KeyRule.For(nil) == UniqueKeys, o.recipe().encode()), nil
+}
+
 // Preview calls visit with each message of a rows event, and publishes nothing.
 // A message is valid only during the call. An event without rows only checks
 // the rules against its table, and a table without columns is only routed.
@@ -24,41 +52,16 @@ type Placement struct {
 // Preview asks the sink for partition counts, which may create topics. It must
 // not be called concurrently, or on a bridge that runs.
 func (b *Bridge) Preview(ctx context.Context, e *event.Event, visit func(*sink.Message)) (Placement, error) {
-	planner := b.previewPlanner()
-	to, err := planner.route(e.Table)
-	placement := Placement{Topic: to.Topic, KeyField: to.KeyField}
-	if b.c.rules.IsOutbox(e.Table) {
-		placement = Placement{Outbox: true}
-		placement.Topic, err = planner.outboxTopics(e.Table)
-	}
-	if err != nil || len(e.Table.Columns) == 0 {
-		return placement, err
-	}
-	p, err := planner.of(ctx, e.Table)
-	if err != nil {
-		return placement, err
-	}
-	if placement.Schemas = p.to.schemas; e.Rows == 0 {
-		return placement, nil
-	}
-	if visit, err = decodingVisitor(p, visit); err != nil {
-		return placement, err
-	}
-	c := &chunk{parts: []part{{e: e, p: p}}, raw: int64(len(e.Raw))}
-	x := newSession(b).encoder()
-	x.ctx = ctx
-	return placement, x.encode(c, func(s *slab) bool {
-		for i := range s.msgs {
-			visit(&s.msgs[i])
-		}
-		s.recycle()
-		return true
-	})
+	placement, err := b.previewer().Preview(ctx, e, visit)
+	return Placement(placement), exportError(err)
 }
 
-func (b *Bridge) previewPlanner() *planner {
-	b.saved = State{Epoch: 1, UniqueKeys: true, Partitions: map[string]int32{}}
-	planner := b.planner()
-	planner.previewing = true
-	return planner
+// Layout applies the rules to a table. It has the restrictions of Preview.
+func (b *Bridge) Layout(ctx context.Context, t *event.Table) (Layout, error) {
+	layout, err := b.previewer().Layout(ctx, t)
+	return Layout(layout), exportError(err)
+}
+
+func (b *Bridge) previewer() *encode.Previewer {
+	return b.encoder.NewPreviewer(b.o.KeyRule.For(nil) == UniqueKeys, nil)
 }

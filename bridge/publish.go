@@ -5,44 +5,44 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
 // serial reports whether the publisher encodes all chunks itself, because
 // messages depend on earlier ones.
 func (s *session) serial() bool {
-	return s.encodingChangesState() || s.withholding != nil || s.counter != nil
+	return s.b.reconciler.sequential.Load() || s.encoding.Serial()
 }
 
 // encodingChangesState reports whether the encoder may record gaps or outbox
 // topics, which must be saved before its messages are sent.
 func (s *session) encodingChangesState() bool {
-	return s.b.sequential.Load() || len(s.b.o.Rules.Outbox) > 0
+	return s.b.reconciler.sequential.Load() || s.encoding.WriterAddsTopics()
 }
 
 // encodeWork encodes chunks ahead of the publisher. A chunk received from work
 // may since have been sent, recycled and queued again. Claiming it is still
 // safe.
 func (s *session) encodeWork(ctx context.Context) {
-	x := s.encoder()
+	var c *chunk
+	x := &chunkEncoder{writer: s.encoding.NewWriter(ctx), yield: func(sl *slab) bool {
+		select {
+		case c.out <- sl:
+			return true
+		case <-ctx.Done():
+			s.encoded.Add(-sl.size)
+			return false
+		}
+	}}
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case c := <-s.work:
+		case c = <-s.work:
 			if !c.claim() {
 				continue
 			}
-			c.err = x.encode(c, func(sl *slab) bool {
-				select {
-				case c.out <- sl:
-					return true
-				case <-ctx.Done():
-					s.encoded.Add(-sl.size)
-					return false
-				}
-			})
+			c.err = x.encode(c)
 			select {
 			case c.out <- nil:
 			case <-ctx.Done():
@@ -52,21 +52,15 @@ func (s *session) encodeWork(ctx context.Context) {
 	}
 }
 
-func (s *session) encoder() *encoder {
-	w, ok := s.b.o.Codec.(codec.JSONWriter)
-	return &encoder{b: s.b, session: s, json: ok && w.WritesJSON()}
-}
-
 // publish passes messages to the sink in order until the queue closes.
 func (s *session) publish(ctx context.Context) error {
-	x := s.encoder()
-	x.ctx = ctx
 	var c *chunk
 	var failure error
 	send := func(sl *slab) bool {
 		failure = s.send(ctx, c, sl)
 		return failure == nil
 	}
+	x := &chunkEncoder{writer: s.encoding.NewWriter(ctx), yield: send}
 	for {
 		select {
 		case next, ok := <-s.order:
@@ -82,7 +76,7 @@ func (s *session) publish(ctx context.Context) error {
 		case c.out == nil:
 			return c.err
 		case c.claim():
-			err = x.encode(c, send)
+			err = x.encode(c)
 		default:
 			for err == nil {
 				var sl *slab
@@ -119,7 +113,7 @@ func (s *session) publish(ctx context.Context) error {
 // mark records the sink's mark and the transaction counts for a batch, before
 // its last chunk can complete.
 func (s *session) mark(ticket int64) {
-	if s.b.stateful == nil && s.counter == nil {
+	if s.b.stateful == nil && s.b.o.Transactions == nil {
 		return
 	}
 	var m int64
@@ -127,7 +121,7 @@ func (s *session) mark(ticket int64) {
 		m = s.b.stateful.Mark()
 	}
 	s.mu.Lock()
-	err := cmp.Or(s.ledger.mark(ticket, m), s.ledger.count(ticket, s.counter.open()))
+	err := cmp.Or(s.ledger.mark(ticket, m), s.ledger.count(ticket, s.encoding.OpenTransaction()))
 	s.mu.Unlock()
 	if err != nil {
 		bug(s.b.o.Logger, err)
@@ -137,8 +131,8 @@ func (s *session) mark(ticket int64) {
 // send publishes one slab. Once the sink accepts all of its messages, the slab
 // may be recycled at any time.
 func (s *session) send(ctx context.Context, c *chunk, sl *slab) error {
-	n := len(sl.msgs)
-	s.b.stats.rows.Add(sl.rows)
+	n := len(sl.Messages)
+	s.b.stats.rows.Add(sl.Rows)
 	sl.chunk = c
 	sl.left.Store(int64(n))
 	c.left.Add(1)
@@ -148,15 +142,15 @@ func (s *session) send(ctx context.Context, c *chunk, sl *slab) error {
 		err = s.saveChanges(ctx)
 	}
 	if err == nil {
-		if sl.ended {
+		if sl.Ended {
 			s.b.transactional.EndTransaction()
 		}
 		s.sent.Store(true)
 		if n > 0 {
-			s.b.farthest = max(s.b.farthest, sl.msgs[n-1].Sequence-s.offset)
+			s.b.replay.farthest = max(s.b.replay.farthest, sl.Messages[n-1].Sequence-s.offset)
 		}
 		started := c.trace.now()
-		accepted, err = s.publishToSink(ctx, sl.msgs)
+		accepted, err = s.publishToSink(ctx, sl.Messages)
 		c.trace.published(started, accepted)
 	}
 	if accepted < n {
@@ -167,7 +161,7 @@ func (s *session) send(ctx context.Context, c *chunk, sl *slab) error {
 		sl.drop(int64(n - accepted))
 	}
 	if err != nil {
-		s.b.refuse(err, s.offset)
+		s.noteRejection(err)
 		return fmt.Errorf("publish: %w", err)
 	}
 	return nil

@@ -2,13 +2,12 @@ package bridge
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/transform"
 )
 
@@ -74,7 +73,7 @@ func (o *Options) recipe() *Recipe {
 		r.Oversize, r.MaxMessageBytes, r.DeadLetterTopic, r.Headers = o.Oversize.String(), o.MaxMessageBytes, o.DeadLetterTopic, slices.Clone(o.headers())
 		if o.DDLTopic == "" {
 			// This header appears only on DDL messages.
-			r.Headers = slices.DeleteFunc(r.Headers, func(h string) bool { return h == headerNames[headerTables] })
+			r.Headers = slices.DeleteFunc(r.Headers, func(h string) bool { return h == encode.TablesHeader })
 		}
 	}
 	return r
@@ -93,10 +92,7 @@ func (r *Recipe) encode() []byte {
 }
 
 // fingerprint hashes the settings.
-func (r *Recipe) fingerprint() string {
-	h := sha256.Sum256(r.encode())
-	return hex.EncodeToString(h[:16])
-}
+func (r *Recipe) fingerprint() string { return encode.Fingerprint(r.encode()) }
 
 // fingerprint hashes the output settings of the options.
 func (o *Options) fingerprint() string { return o.recipe().fingerprint() }

@@ -81,9 +81,14 @@ func TestRecipeOfRefusedPatternsI5(t *testing.T) {
 	if b.Fingerprint() != was.fingerprint() {
 		t.Errorf("it becomes %s", b.Recipe().encode())
 	}
+	s := newSession(b)
+	must(t, s.startEncoding(t.Context()))
+	var h history
+	h.begin()
 	for table, want := range map[string]bool{"orders": true, "order_d": false, "order_1": true, "tmp": false} {
-		if got := b.c.takes("shop", table, false); got != want {
-			t.Errorf("shop.%s: %v, want %v", table, got, want)
+		h.ddl("DROP TABLE "+table, "")
+		if _, got, err := s.encoding.Plan(t.Context(), h.events[len(h.events)-1], h.ord); got != want || err != nil {
+			t.Errorf("shop.%s: %v (%v), want %v", table, got, err, want)
 		}
 	}
 }
@@ -125,8 +130,8 @@ func FuzzParseRecipe(f *testing.F) {
 	})
 }
 
-// savedState returns what the store holds of the test's subscription.
-func savedState(t *testing.T, m meta.Store) (*State, event.Cursor) {
+// cursorState returns what the store holds of the test's subscription.
+func cursorState(t *testing.T, m meta.Store) (*State, event.Cursor) {
 	t.Helper()
 	r, err := m.Load(context.Background(), testID)
 	if err != nil {
@@ -180,7 +185,7 @@ func TestStopRightBeforeTheChangeI1(t *testing.T) {
 		if err := r.stop(); err != nil {
 			t.Fatal(err)
 		}
-		st, c := savedState(t, mem)
+		st, c := cursorState(t, mem)
 		if !st.Clean {
 			t.Errorf("seed %d: the state is not clean", seed)
 		}
@@ -194,13 +199,13 @@ func TestStopRightBeforeTheChangeI1(t *testing.T) {
 		bad = 0
 		r = start()
 		r.wait(h.want[len(h.want)-1].ordinal)
-		if st, _ := savedState(t, mem); st.Clean {
+		if st, _ := cursorState(t, mem); st.Clean {
 			t.Errorf("seed %d: the state is clean while the sink runs (I5)", seed)
 		}
 		if err := r.stop(); err != nil {
 			t.Fatal(err)
 		}
-		if st, _ := savedState(t, mem); !st.Clean || st.Epoch != 1 && !stateful {
+		if st, _ := cursorState(t, mem); !st.Clean || st.Epoch != 1 && !stateful {
 			t.Errorf("seed %d: after a stop in order: %+v", seed, st)
 		}
 		checkLog(t, h, broker, 3)

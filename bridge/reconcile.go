@@ -5,13 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
-	"sort"
-	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -95,111 +94,6 @@ func (s *State) Elsewhere(last int64, exact, reads bool) {
 	s.Reconciling = r
 }
 
-// maxPresent bounds the memory that tracks published changes, in bytes (I9).
-// maxSnapshots is a separate bound for snapshot rows.
-const (
-	maxPresent   = 64 << 20
-	maxSnapshots = 16 << 20
-)
-
-// Approximate sizes in bytes of a transaction, a sub-index and a span.
-const (
-	txnBytes  = 200
-	subBytes  = 40
-	spanBytes = 16
-)
-
-// present indexes a topic's already published changes after the cursor. One
-// goroutine builds it, and it is read-only afterwards.
-type present struct {
-	txns atomic.Pointer[map[txnID]*txnRows] // nil: all is sent
-}
-
-// txnID names a transaction: by its GTID, or as a chunk of a snapshot.
-type txnID struct {
-	gtid     event.GTID
-	snapshot string
-	chunk    int64
-}
-
-func idOf(t *event.Txn) txnID {
-	if s := t.Snapshot; s != nil {
-		return txnID{snapshot: s.ID, chunk: s.Chunk}
-	}
-	return txnID{gtid: t.GTID}
-}
-
-// txnRows lists the published messages of one transaction in a topic.
-type txnRows struct{ subs []subRows }
-
-// subRows lists the rows whose message with a given sub-index is published.
-// Rows count from 1 within the transaction. 0 denotes the transaction's
-// statement, and emptiedRow a truncate.
-type subRows struct {
-	sub   uint16
-	spans []rowSpan
-}
-
-// rowSpan is a run of rows from first to last.
-type rowSpan struct{ first, last int64 }
-
-// empty reports whether no message of the topic can be skipped.
-func (p *present) empty() bool {
-	if p == nil {
-		return true
-	}
-	txns := p.txns.Load()
-	return txns == nil || len(*txns) == 0
-}
-
-// has reports whether a change's message is already published. A nil receiver
-// is empty.
-func (p *present) has(id txnID, row int64, sub uint16) bool {
-	if p == nil {
-		return false
-	}
-	txns := p.txns.Load()
-	if txns == nil {
-		return false
-	}
-	t := (*txns)[id]
-	if t == nil {
-		return false
-	}
-	for i := range t.subs {
-		if t.subs[i].sub == sub {
-			j := t.subs[i].behind(row)
-			return j > 0 && row <= t.subs[i].spans[j-1].last
-		}
-	}
-	return false
-}
-
-// behind returns the index of the first span that starts after a row.
-func (s *subRows) behind(row int64) int {
-	return sort.Search(len(s.spans), func(i int) bool { return s.spans[i].first > row })
-}
-
-// add notes a message and returns how many bytes that took. Rows mostly come in order.
-func (t *txnRows) add(row int64, sub uint16) (bytes int) {
-	i := 0
-	for i < len(t.subs) && t.subs[i].sub != sub {
-		i++
-	}
-	if i == len(t.subs) {
-		t.subs = append(t.subs, subRows{sub: sub})
-		bytes += subBytes
-	}
-	s := &t.subs[i]
-	j := s.behind(row)
-	if j > 0 && row <= s.spans[j-1].last+1 {
-		s.spans[j-1].last = max(s.spans[j-1].last, row)
-		return bytes
-	}
-	s.spans = slices.Insert(s.spans, j, rowSpan{row, row})
-	return bytes + spanBytes
-}
-
 var (
 	// ErrNoHeaders is wrapped by the error for a topic whose messages do not
 	// identify their changes.
@@ -211,84 +105,84 @@ var (
 
 const noReconcileRemedy = "run `binlogmq sink reset` without --reconcile, which may publish duplicates"
 
+// reconciler decides whether the bridge reconciles, and reads the topics if it does.
+type reconciler struct {
+	o        *Options
+	saved    *savedState
+	ddlTopic string
+
+	lost       *Reconcile   // for a cursor without state; owned by Run
+	sequential atomic.Bool  // one goroutine encodes, because gaps are tracked in order
+	skipped    atomic.Int64 // messages that were already published
+	gapWarning sync.Once
+
+	mu      sync.Mutex
+	current *reconciliation // nil unless messages are compared with the topic contents
+}
+
+// active reports whether a reconciliation is unfinished.
+func (rc *reconciler) active() bool { return rc.running() != nil }
+
+func (rc *reconciler) running() *reconciliation {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	return rc.current
+}
+
+// set starts a reconciliation, or ends it if r is nil.
+func (rc *reconciler) set(r *reconciliation) {
+	rc.mu.Lock()
+	defer rc.mu.Unlock()
+	rc.current = r
+	rc.sequential.Store(r != nil && r.KeepOrder)
+}
+
+// reconciledTopic implements encode.Published.
+type reconciledTopic struct {
+	reconciler *reconciler
+	present    *present
+}
+
+// Skip implements encode.Published.
+func (t reconciledTopic) Skip(m *sink.Message, txn *event.Txn, row int64) bool {
+	if t.present.empty() {
+		return false
+	}
+	sub, truncate := m.SubIndex, row == encode.TruncateRow
+	if truncate {
+		sub = 0 // see parseMark
+	}
+	if t.reconciler.mustSend(m, t.present.has(idOf(txn), row, sub), truncate) {
+		return false
+	}
+	t.reconciler.skipped.Add(1)
+	return true
+}
+
 // reconciliation is the runtime state of an unfinished Reconcile.
 type reconciliation struct {
 	Reconcile
 	end    *event.Position
-	behind event.GTIDSet       // transactions before the cursor, which need no tracking
+	before event.GTIDSet       // transactions before the cursor, which need no tracking
 	topics map[string]*present // that have been read
 	bytes  int                 // of transactions
 	chunks int                 // bytes of chunks of snapshots
 	asked  bool                // requested by the user: an unidentifiable message stops the sink
 }
 
-// emptiedRow is the row in the mark of a truncate message. The sub-index is
-// ignored because it depends on whether the statement is also published.
-const emptiedRow = -1
-
-// mark identifies a message's change, as parsed from its headers.
-type mark struct {
-	id  txnID
-	row int64 // plus one; 0: a statement; emptiedRow
-	sub uint16
-}
-
-// parseMark parses the headers of a stored message. ok is false if they do not
-// identify a change. statements is true if the topic may contain DDL. Truncates
-// are recognized by the op header, which they always have.
-func parseMark(headers []sink.Header, statements bool) (m mark, ok bool) {
-	var err error
-	emptied := false
-	for _, h := range headers {
-		v := string(h.Value)
-		switch h.Name {
-		case headerNames[headerGTID]:
-			if m.id.gtid, err = event.ParseGTID(v); err != nil {
-				return mark{}, false
-			}
-		case snapshotHeader:
-			s, err := event.ParseSnapshot(v)
-			if err != nil {
-				return mark{}, false
-			}
-			m.id.snapshot, m.id.chunk = s.ID, s.Chunk
-		case headerNames[headerRow]:
-			if m.row, err = strconv.ParseInt(v, 10, 64); err != nil || m.row < 0 {
-				return mark{}, false
-			}
-			m.row++
-		case headerNames[headerOp]:
-			emptied = v == string(opTruncate)
-		case subHeader:
-			n, err := strconv.ParseUint(v, 10, 16)
-			if err != nil {
-				return mark{}, false
-			}
-			m.sub = uint16(n)
-		}
-	}
-	if emptied && m.row == 0 {
-		m.row, m.sub = emptiedRow, 0
-	}
-	if m.id.chunk > 0 {
-		return m, m.id.gtid.IsZero() && m.row > 0
-	}
-	return m, !m.id.gtid.IsZero() && (m.row != 0 || statements)
-}
-
 // find reads and indexes a topic, once.
-func (b *Bridge) find(ctx context.Context, topic string, partitions int32) (*present, error) {
-	b.mu.Lock()
-	r := b.reconciling
+func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) (*present, error) {
+	rc.mu.Lock()
+	r := rc.current
 	var known *present
 	if r != nil {
 		known = r.topics[topic]
 	}
-	b.mu.Unlock()
+	rc.mu.Unlock()
 	if r == nil || known != nil {
 		return known, nil
 	}
-	reader := b.o.Sink.(sink.Reader) // checked by load
+	reader := rc.o.Sink.(sink.Reader) // checked by prepare
 	from := sink.From{State: r.State, After: r.After}
 	if r.Since > 0 {
 		from.Since = time.UnixMilli(r.Since)
@@ -302,17 +196,17 @@ func (b *Bridge) find(ctx context.Context, topic string, partitions int32) (*pre
 			part = -1
 		}
 		err := reader.ReadBack(ctx, topic, part, from, func(s *sink.Stored) error {
-			m, ok := parseMark(s.Headers, topic == b.c.ddlTopic)
+			m, ok := parseMark(s.Headers, topic == rc.ddlTopic)
 			if !ok {
 				if !r.asked {
 					return nil // presumably from another producer
 				}
-				return &StopError{Code: string(errcode.SinkReconcileImpossible), Err: fmt.Errorf("topic %s, partition %d, %s: %w", topic, part, s.Place, ErrNoHeaders), Remedy: noReconcileRemedy}
+				return generalStop(errcode.SinkReconcileImpossible, fmt.Errorf("topic %s, partition %d, %s: %w", topic, part, s.Place, ErrNoHeaders), noReconcileRemedy)
 			}
 			all, size := txns, &bytes
 			if m.id.chunk > 0 {
 				all, size = chunks, &chunkBytes
-			} else if r.behind.Contains(m.id.gtid) {
+			} else if r.before.Contains(m.id.gtid) {
 				return nil
 			}
 			t := all[m.id]
@@ -330,8 +224,8 @@ func (b *Bridge) find(ctx context.Context, topic string, partitions int32) (*pre
 				chunks, chunkBytes, forgotten = map[txnID]*txnRows{}, 0, true
 			}
 			if before+bytes > maxPresent {
-				return &StopError{Code: string(errcode.SinkReconcileLimit), Err: fmt.Errorf("topic %s: %w: %d MiB", topic, ErrTooMuch, maxPresent>>20),
-					Remedy: "read fewer messages with `binlogmq sink reset --reconcile --since TIME`, or " + noReconcileRemedy}
+				return generalStop(errcode.SinkReconcileLimit, fmt.Errorf("topic %s: %w: %d MiB", topic, ErrTooMuch, maxPresent>>20),
+					"read fewer messages with `binlogmq sink reset --reconcile --since TIME`, or "+noReconcileRemedy)
 			}
 			return nil
 		})
@@ -342,31 +236,28 @@ func (b *Bridge) find(ctx context.Context, topic string, partitions int32) (*pre
 	maps.Copy(txns, chunks)
 	p := new(present)
 	p.txns.Store(&txns)
-	b.mu.Lock()
+	rc.mu.Lock()
 	r.topics[topic] = p
 	r.bytes, r.chunks = before+bytes, r.chunks+chunkBytes
-	ended := b.reconciling != r
-	b.mu.Unlock()
+	ended := rc.current != r
+	rc.mu.Unlock()
 	if ended {
 		p.txns.Store(nil)
 	}
 	if forgotten {
-		b.o.Logger.Warn("too many snapshot rows to reconcile; some may be duplicated", "topic", topic)
+		rc.o.Logger.Warn("too many snapshot rows to reconcile; some may be duplicated", "topic", topic)
 	}
-	b.o.Logger.Info("topic read for reconciliation", "topic", topic, "messages", found, "transactions", len(txns), "took", time.Since(begin).Round(time.Millisecond))
+	rc.o.Logger.Info("topic read for reconciliation", "topic", topic, "messages", found, "transactions", len(txns), "took", time.Since(begin).Round(time.Millisecond))
 	return p, nil
 }
 
-// reconcile prepares a reconciliation if the state requests or needs one. It
+// prepare starts a reconciliation if the state requests or needs one. It
 // modifies st.Reconciling, which the caller must save.
-func (b *Bridge) reconcile(ctx context.Context, st *State, cursor *event.Cursor) error {
-	b.mu.Lock()
-	b.reconciling = nil
-	b.sequential.Store(false)
-	b.mu.Unlock()
-	b.lost = nil
-	reader, able := b.o.Sink.(sink.Reader)
-	able = able && reader.KeepsReadable() && b.o.SourceEnd != nil
+func (rc *reconciler) prepare(ctx context.Context, st *State, cursor *event.Cursor) error {
+	rc.set(nil)
+	rc.lost = nil
+	reader, able := rc.o.Sink.(sink.Reader)
+	able = able && reader.KeepsReadable() && rc.o.SourceEnd != nil
 	asked := st != nil && st.Reconciling != nil
 	if !able || cursor.Position.GTIDs.IsEmpty() {
 		if asked {
@@ -378,11 +269,11 @@ func (b *Bridge) reconcile(ctx context.Context, st *State, cursor *event.Cursor)
 		}
 		return nil
 	}
-	if !asked && (!b.o.Exact || st != nil) {
+	if !asked && (!rc.o.Exact || st != nil) {
 		return nil
 	}
 	if !asked || st.Reconciling.End == nil {
-		end, err := b.o.SourceEnd(ctx)
+		end, err := rc.o.SourceEnd(ctx)
 		switch {
 		case err != nil:
 			return fmt.Errorf("read the end of the binlog: %w", err)
@@ -392,58 +283,52 @@ func (b *Bridge) reconcile(ctx context.Context, st *State, cursor *event.Cursor)
 			st.Reconciling.KeepOrder = st.Reconciling.KeepOrder || !st.Reconciling.Auto
 		default:
 			// Either the cursor was lost or the sink is new. The topics show which.
-			b.lost = &Reconcile{End: endOf(end), Auto: true, KeepOrder: true}
+			rc.lost = &Reconcile{End: endOf(end), Auto: true, KeepOrder: true}
 		}
 	}
-	r := b.lost
+	r := rc.lost
 	if st != nil {
 		r = st.Reconciling
 	}
-	c := &reconciliation{Reconcile: *r, end: r.End.position(), behind: cursor.Position.GTIDs.Clone(), topics: map[string]*present{}, asked: !r.Auto}
+	c := &reconciliation{Reconcile: *r, end: r.End.position(), before: cursor.Position.GTIDs.Clone(), topics: map[string]*present{}, asked: !r.Auto}
 	if cursor.Done != nil {
-		c.behind = c.behind.Union(cursor.Done.GTIDs)
+		c.before = c.before.Union(cursor.Done.GTIDs)
 	}
 	if cursor.Progress == 0 && cursor.Position.Reached(c.end) {
 		if st != nil {
 			st.Reconciling = nil
 		}
-		b.lost = nil
+		rc.lost = nil
 		return nil
 	}
-	b.mu.Lock()
-	b.reconciling = c
-	b.sequential.Store(c.KeepOrder)
-	b.mu.Unlock()
+	rc.set(c)
 	return nil
 }
 
 // reconcilePeriod is the interval between checks for the end of reconciliation.
 const reconcilePeriod = 200 * time.Millisecond
 
-// reconciled finishes reconciliation once the cursor reaches its end position.
-// The caller holds ackMu.
-func (b *Bridge) reconciled(ctx context.Context) {
-	b.mu.Lock()
-	r := b.reconciling
-	b.mu.Unlock()
+// finishIfDone ends the reconciliation once the cursor reaches its end position.
+func (rc *reconciler) finishIfDone(ctx context.Context) {
+	rc.saved.ackMu.Lock()
+	defer rc.saved.ackMu.Unlock()
+	r := rc.running()
 	if r == nil {
 		return
 	}
-	cursor, err := b.o.Client.Cursor(ctx)
+	cursor, err := rc.o.Client.Cursor(ctx)
 	if err != nil || !cursor.Position.Reached(r.end) {
 		return
 	}
-	b.mu.Lock()
-	b.reconciling, b.saved.Reconciling = nil, nil
-	b.sequential.Store(false)
-	b.version++
-	topics := slices.Collect(maps.Values(r.topics))
-	b.mu.Unlock()
-	for _, p := range topics {
+	rc.saved.update(func(st *State) bool { st.Reconciling = nil; return true })
+	rc.set(nil)
+	rc.mu.Lock()
+	for _, p := range r.topics {
 		p.txns.Store(nil)
 	}
-	if err := b.saveChanges(ctx); err != nil { // tried again with the next acknowledgement
-		b.o.Logger.Warn("cannot save the end of reconciliation; retrying", "error", err)
+	rc.mu.Unlock()
+	if err := rc.saved.saveChanges(ctx); err != nil { // tried again with the next acknowledgement
+		rc.o.Logger.Warn("cannot save the end of reconciliation; retrying", "error", err)
 	}
-	b.o.Logger.Info("reconciliation complete", "already_there", b.stats.present.Load())
+	rc.o.Logger.Info("reconciliation complete", "already_there", rc.skipped.Load())
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -92,8 +93,8 @@ func TestParseMark(t *testing.T) {
 		{h("gtid", g, "row", "-1"), false, false, 0, 0},
 		{h("gtid", g, "row", "1", "sub", "70000"), false, false, 0, 0},
 		{nil, true, false, 0, 0},
-		{h("gtid", g, "sub", "1", "op", "truncate"), false, true, emptiedRow, 0},
-		{h("op", "truncate", "gtid", g), true, true, emptiedRow, 0},
+		{h("gtid", g, "sub", "1", "op", "truncate"), false, true, encode.TruncateRow, 0},
+		{h("op", "truncate", "gtid", g), true, true, encode.TruncateRow, 0},
 		{h("gtid", g, "op", "insert"), false, false, 0, 0}, // a row's message under headers without row
 		{h("gtid", g, "row", "3", "op", "truncate"), false, true, 4, 0},
 		{h("op", "truncate"), true, false, 0, 0},
@@ -247,9 +248,9 @@ func TestManyChunksI9(t *testing.T) {
 	const size = txnBytes + subBytes + spanBytes + 1 // of a chunk of snapshot s with one row
 	chunks := maxSnapshots/size + 1000
 	b := testBridge(t, func(o *Options) { o.Sink = chunkReader{nullSink{}, chunks} })
-	b.reconciling = &reconciliation{topics: map[string]*present{}, asked: true}
+	b.reconciler.current = &reconciliation{topics: map[string]*present{}, asked: true}
 	for _, topic := range []string{"a", "b"} {
-		p, err := b.find(context.Background(), topic, 0)
+		p, err := b.reconciler.find(context.Background(), topic, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -267,8 +268,8 @@ func TestManyChunksI9(t *testing.T) {
 			t.Errorf("topic %s: %d chunks of %d are known, the last one: %t", topic, known, chunks, last)
 		}
 	}
-	if b.reconciling.chunks > maxSnapshots {
-		t.Errorf("%d bytes of chunks", b.reconciling.chunks)
+	if b.reconciler.current.chunks > maxSnapshots {
+		t.Errorf("%d bytes of chunks", b.reconciler.current.chunks)
 	}
 }
 

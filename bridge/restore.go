@@ -14,12 +14,12 @@ import (
 // load reads the saved state, restores the sink and starts a new epoch if the
 // output settings changed.
 func (b *Bridge) load(ctx context.Context) error {
-	b.allowCheckpoints(false)
+	b.saved.allowCheckpoints(false)
 	cursor, st, err := b.readCursor(ctx)
 	if err != nil {
 		return err
 	}
-	found, err := b.verifyIdentity(ctx, st)
+	found, err := b.identity.verify(ctx, st)
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (b *Bridge) load(ctx context.Context) error {
 		return err
 	}
 	changed := reason != ""
-	if err := b.reconcile(ctx, st, &cursor); err != nil {
+	if err := b.reconciler.prepare(ctx, st, &cursor); err != nil {
 		return err
 	}
 	// The sink may refuse changed settings, so nothing is saved before this.
@@ -49,7 +49,7 @@ func (b *Bridge) load(ctx context.Context) error {
 		// A lost cursor may have used sequences, which the broker would now drop
 		// as duplicates. NewState starts above them.
 		st = NewState(b.o.Born)
-		st.Reconciling = b.lost
+		st.Reconciling = b.reconciler.lost
 	case changed:
 		drained := st.Clean || b.drains && st.Sink != nil && st.Fingerprint != MovedFingerprint
 		st.next(b.recipe)
@@ -60,18 +60,16 @@ func (b *Bridge) load(ctx context.Context) error {
 	case fresh:
 		st.forget() // the sink looks up its topics again
 	}
-	b.assignIdentity(st, found)
+	b.identity.assign(st, found)
 	st.follow(b.recipe) // clears Clean, which must be saved before anything is sent
-	if err := b.adopt(ctx, st); err != nil {
+	if err := b.saved.adopt(ctx, st); err != nil {
 		return err
 	}
-	b.mu.Lock()
-	b.dirty = !clean
-	b.mu.Unlock()
+	b.replay.setDirty(!clean)
 	b.stats.acked.Store(cursor.Last())
 	b.o.Logger.Debug("sink state restored", "epoch", st.Epoch, "ordinal", cursor.Last(), "replay", !clean)
-	b.healthy()
-	return b.syncMarker(ctx)
+	b.health.recovered()
+	return b.identity.syncMarker(ctx)
 }
 
 // readCursor returns the acknowledged cursor and its state, which may be nil.
@@ -121,7 +119,7 @@ func (b *Bridge) restore(ctx context.Context, st *State, changed bool) (fresh bo
 		return st != nil && len(st.Sink) > 0, nil
 	}
 	if s, ok := b.stateful.(sink.Checkpointer); ok {
-		b.checkpointOnce.Do(func() { s.SetCheckpoint(b.checkpoint, st != nil && st.Clean) })
+		b.checkpointOnce.Do(func() { s.SetCheckpoint(b.saved.checkpoint, st != nil && st.Clean) })
 	}
 	var state []byte
 	how := sink.Same
@@ -143,31 +141,6 @@ func (b *Bridge) restore(ctx context.Context, st *State, changed bool) (fresh bo
 	return fresh, nil
 }
 
-// adopt makes st the source of sequence numbers. I5: It is saved before first
-// use, so that a later run cannot assign its sequences to other messages.
-func (b *Bridge) adopt(ctx context.Context, st *State) error {
-	b.ackMu.Lock()
-	defer b.ackMu.Unlock()
-	st = st.clone()
-	st.Sink = nil // the sink has it
-	text, err := st.Encode()
-	if err != nil {
-		return err
-	}
-	if b.stateful != nil {
-		text = appendState(nil, text, b.stateful.AppendState(nil))
-	}
-	if err := b.o.Client.SaveState(ctx, text); err != nil {
-		return fmt.Errorf("save epoch %d: %w", st.Epoch, err)
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.saved, b.checkpoints = *st, true
-	b.version++
-	b.written, b.durable = b.version, b.version
-	return nil
-}
-
 // otherVersion annotates a configuration change error if a different binlogmq
 // version caused it.
 func otherVersion(err error, st *State) error {
@@ -177,7 +150,4 @@ func otherVersion(err error, st *State) error {
 	return err
 }
 
-const (
-	unfinishedRemedy = "run the previous configuration and version until the sink shuts down gracefully (SIGTERM), then apply the change; otherwise run `binlogmq sink reset --reconcile`, which skips published messages, or `binlogmq sink reset`, which may publish duplicates"
-	reconcileRemedy  = "run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates)"
-)
+const unfinishedRemedy = "run the previous configuration and version until the sink shuts down gracefully (SIGTERM), then apply the change; otherwise run `binlogmq sink reset --reconcile`, which skips published messages, or `binlogmq sink reset`, which may publish duplicates"

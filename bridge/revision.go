@@ -4,51 +4,47 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
 // rolledBack reports whether the marker proves that st lacks a completed save.
 // A reset clears Marked, which accepts the loss.
-func (b *Bridge) rolledBack(st *State, found marker) bool {
-	return b.o.Identity.DetectRollback && st.Marked && found.stateID == st.ID && found.revision > st.Revision
+func (id *identity) rolledBack(st *State, found marker) bool {
+	return id.o.Identity.DetectRollback && st.Marked && found.stateID == st.ID && found.revision > st.Revision
 }
 
-func (b *Bridge) rollbackError(st *State, found marker) error {
-	if err := b.o.Owner(); err != nil {
+func (id *identity) rollbackError(st *State, found marker) error {
+	if err := id.o.Owner(); err != nil {
 		return err // the next owner wrote the marker
 	}
 	return stop(errcode.StateRolledBack,
 		fmt.Errorf("the state went back in time: the broker has seen revision %d, but revision %d is saved", found.revision, st.Revision),
-		"restore the newest state, or "+reconcileRemedy)
+		"restore the newest state, or "+encode.ResetRemedy)
 }
 
 // advanceRevision saves a new revision at the start of a run and after messages
 // were published. The marker may show a revision only once it is durable.
-func (b *Bridge) advanceRevision(ctx context.Context, found marker) error {
-	if !b.o.Identity.DetectRollback {
+func (id *identity) advanceRevision(ctx context.Context, found marker) error {
+	if !id.o.Identity.DetectRollback {
 		return nil
 	}
-	if progress := 1 + b.stats.messages.Load(); progress != b.revisedAt {
-		b.revisedAt = progress
-		b.mu.Lock()
-		b.saved.Revision = max(b.saved.Revision, found.revision) + 1
-		b.version++
-		b.mu.Unlock()
+	if progress := 1 + id.stats.messages.Load(); progress != id.revisedAt {
+		id.revisedAt = progress
+		id.saved.update(func(st *State) bool { st.Revision = max(st.Revision, found.revision) + 1; return true })
 	}
-	b.ackMu.Lock()
-	defer b.ackMu.Unlock()
-	return b.saveChanges(ctx)
+	return id.saved.save(ctx)
 }
 
 // markFinalRevision covers the messages since the last refresh of the marker.
 // No session may be running.
-func (b *Bridge) markFinalRevision(ctx context.Context) {
-	if b.marker == nil || !b.o.Identity.DetectRollback {
+func (id *identity) markFinalRevision(ctx context.Context) {
+	if id == nil || !id.o.Identity.DetectRollback {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, markerInterval)
 	defer cancel()
-	if err := b.syncMarker(ctx); err != nil {
-		b.markerFailed(ctx, err)
+	if err := id.syncMarker(ctx); err != nil {
+		id.markerFailed(ctx, err)
 	}
 }

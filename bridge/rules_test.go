@@ -1,7 +1,6 @@
 package bridge
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,12 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/codec"
-	"github.com/binlogmq/binlogmq/codec/canaljson"
-	"github.com/binlogmq/binlogmq/codec/canalpb"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/codec/debezium"
-	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -25,60 +20,6 @@ func built[T any](v T, err error) T {
 		panic(err)
 	}
 	return v
-}
-
-func TestRulesDecideMessages(t *testing.T) {
-	positive := []FilterRule{{Where: "n > 0"}}
-	byN := []PartitionRule{{By: "columns", Columns: []string{"n"}, Hash: "maxwell"}}
-	for name, c := range map[string]struct {
-		filters       []FilterRule
-		before, after *testRow
-		want          string
-	}{
-		"enters":           {positive, &testRow{1, "a", 0}, &testRow{2, "a", 1}, "1 t/2 insert t ->2,a,1;"},
-		"leaves":           {positive, &testRow{1, "a", 1}, &testRow{2, "a", 0}, "1 t/1 delete t 1,a,1>-;1 t/1 ;"},
-		"stays inside":     {positive, &testRow{1, "a", 1}, &testRow{1, "b", 1}, "1 t/1 update t 1,a,1>1,b,1;"},
-		"stays outside":    {positive, &testRow{1, "a", 0}, &testRow{1, "b", 0}, ""},
-		"partition change": {nil, &testRow{1, "a", 1}, &testRow{1, "a", 2}, "1 t/1 delete t 1,a,1>-;1 t/1 ;2 t/1 insert t ->1,a,2;"},
-		"skipped delete":   {[]FilterRule{{Skip: []string{"delete"}}}, &testRow{1, "a", 1}, nil, ""},
-		"skipped half":     {[]FilterRule{{Skip: []string{"delete"}}}, &testRow{1, "a", 1}, &testRow{2, "a", 1}, "1 t/2 insert t ->2,a,1;"},
-		"not a snapshot":   {[]FilterRule{{Skip: []string{"snapshot"}}}, nil, &testRow{1, "a", 0}, "0 t/1 insert t ->1,a,0;"},
-	} {
-		var h history
-		h.begin()
-		b := testBridge(t, func(o *Options) { o.Tombstones, o.Rules = true, Rules{Filters: c.filters, Partitioning: byN} })
-		got := ""
-		_, err := b.Preview(t.Context(), h.rows(testTable(t, "t", true), change{c.before, c.after}), func(m *sink.Message) {
-			got += fmt.Sprintf("%d %s %s;", m.Partition, m.Key, m.Value)
-		})
-		if got != c.want || err != nil {
-			t.Errorf("%s: got %s (%v), want %s", name, got, err, c.want)
-		}
-	}
-}
-
-func TestRoutes(t *testing.T) {
-	b := testBridge(t, func(o *Options) {
-		o.Names, o.Topic = PulsarNames, "persistent://a/b/p.{schema}.{table}"
-		o.Rules.Routes = []Route{
-			{Table: "shop.t_0", Topic: "c/d/first"},
-			{Regex: `shop\.(\S+)_(\d)`, Topic: "$1_all", Lowercase: true, KeyField: "shard", KeyValue: "{destination}-$2"},
-			{TopicRegex: `p\.shop\.log.*`, Topic: "logs", KeyField: "shard", KeyValue: "$1", KeyRegex: `.*(\d)`},
-		}
-	})
-	for table, want := range map[string]string{
-		"t_0": "c/d/first t_0/1", "T_2": "persistent://a/b/t_all T_2/1/d-2", "t_2x": "persistent://a/b/p.shop.t_2x t_2x/1",
-		"log7": "persistent://a/b/logs log7/1/7", "log": "persistent://a/b/logs log/1/p.shop.log",
-		"{/_3": "persistent://a/b/" + escapeName("{/") + "_all {/_3/1/d-3",
-	} {
-		var h history
-		h.begin()
-		got := ""
-		_, err := b.Preview(t.Context(), h.rows(testTable(t, table, true), change{nil, &testRow{id: 1}}), func(m *sink.Message) { got = m.Topic + " " + string(m.Key) })
-		if got != want || err != nil {
-			t.Errorf("got %s (%v), want %s", got, err, want)
-		}
-	}
 }
 
 // userUpdate changes every column of a row. Its email is the primary key.
@@ -99,31 +40,6 @@ func userUpdate(t *testing.T, hidden string, bioBytes int, newEmail string) *eve
 func userRules(secret string) Rules {
 	return Rules{Columns: []ColumnRule{{Table: "shop.users", Exclude: []string{"password"}, Mask: []string{"phone"},
 		Hash: []string{"email"}, HashSecret: secret, Truncate: map[string]int{"bio": 5000}}}}
-}
-
-// Output that does not depend on a hidden value cannot leak it, not even in a stub's digest.
-func TestColumnRulesCoverEveryMessagePart(t *testing.T) {
-	canal := built(canaljson.New(canaljson.Options{}))
-	for _, format := range []codec.Codec{canal, built(canalpb.New(canalpb.Options{}, canal)),
-		built(maxwell.New(maxwell.Options{PrimaryKeys: true})), built(debezium.New(debezium.Options{Name: "p"}))} {
-		for _, policy := range []Oversize{StubOversize, SplitOversize, DeadLetterOversize} {
-			b := testBridge(t, func(o *Options) {
-				o.Codec, o.Rules, o.Tombstones, o.Oversize, o.MaxMessageBytes = format, userRules(""), true, policy, 3000
-				if policy == DeadLetterOversize {
-					o.DeadLetterTopic = "dead"
-				}
-			})
-			output := func(hidden string) (all []byte) {
-				for _, email := range []string{"private@a", "private@b"} {
-					built(b.Preview(t.Context(), userUpdate(t, hidden, 5000, email), func(m *sink.Message) { all = fmt.Appendf(all, "%s %s %s\n", m.Key, m.Value, m.Headers) }))
-				}
-				return all
-			}
-			if first := output("private"); len(first) == 0 || bytes.Contains(first, []byte("private")) || bytes.Contains(first, []byte("password")) || !bytes.Equal(first, output("other")) {
-				t.Errorf("%T, %s: %s", format, policy, first)
-			}
-		}
-	}
 }
 
 func TestReplayWithNewColumnRules(t *testing.T) {
@@ -210,24 +126,25 @@ func TestWithheldRowsStayWithheldAfterAnotherCrash(t *testing.T) {
 		b := testBridge(t, func(o *Options) {
 			o.Topic, o.Sink, o.Successor = "all", countedTopic{nullSink{1}, run.stored}, run.successor
 		})
-		b.saved = *state.clone()
-		s, p, c := newSession(b), b.planner(), new(chunk)
-		s.withholding = built(b.startWithholding(t.Context()))
-		p.withholding = s.withholding
+		b.saved.state = *state.clone()
+		s := newSession(b)
+		must(t, s.startEncoding(t.Context()))
+		c := &chunk{session: s}
 		for _, e := range h.events[1 : 1+run.rows] {
-			c.parts = append(c.parts, part{e: e, p: built(p.of(t.Context(), e.Table))})
+			part, _, err := s.encoding.Plan(t.Context(), e, run.rows)
+			must(t, err)
+			c.parts = append(c.parts, part)
 		}
-		b.extendWithheld(s.withholding, run.rows)
 		var keys []string
-		err := s.encoder().encode(c, func(sl *slab) bool {
-			for i := range sl.msgs {
-				keys = append(keys, string(sl.msgs[i].Key))
+		x := &chunkEncoder{writer: s.encoding.NewWriter(t.Context()), yield: func(sl *slab) bool {
+			for i := range sl.Messages {
+				keys = append(keys, string(sl.Messages[i].Key))
 			}
 			return true
-		})
-		if err != nil || !slices.Equal(keys, strings.Fields(run.want)) {
+		}}
+		if err := x.encode(c); err != nil || !slices.Equal(keys, strings.Fields(run.want)) {
 			t.Fatalf("got %v (%v), want %s", keys, err, run.want)
 		}
-		state = built(ParseState(built(b.saved.Encode())))
+		state = built(ParseState(built(b.saved.state.Encode())))
 	}
 }

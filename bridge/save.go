@@ -4,181 +4,240 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
+// savedState holds the State of a running bridge and writes it to the cursor. It
+// counts changes, so that it saves only what the cursor lacks.
+type savedState struct {
+	o        *Options
+	stateful sink.Stateful   // nil unless the sink keeps state
+	cut      context.Context // ends checkpoints
+	notes    int64           // the sink's Notes at the last save; owned by Run
+
+	// ackMu keeps the cursor from moving while a state is encoded and saved. It is
+	// taken before mu.
+	ackMu       sync.Mutex
+	checkpoints bool                      // see allowCheckpoints
+	mark        int64                     // of the batch being acknowledged
+	counts      *encode.TransactionCounts // likewise
+
+	mu      sync.Mutex
+	state   State  // without the sink's state; Partitions only grows
+	version int64  // counts the changes of state
+	written int64  // version that is in the cursor
+	durable int64  // version that is known to be saved
+	text    []byte // state, encoded at version textOf
+	textOf  int64
+}
+
+// read passes the state to a function that neither changes nor keeps it.
+func (s *savedState) read(view func(*State)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	view(&s.state)
+}
+
+// update passes the state to a function that reports whether it changed it. The
+// next save or acknowledgement includes the change.
+func (s *savedState) update(change func(*State) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if change(&s.state) {
+		s.version++
+	}
+}
+
+// adopt makes st the source of sequence numbers. I5: It is saved before first
+// use, so that a later run cannot assign its sequences to other messages.
+func (s *savedState) adopt(ctx context.Context, st *State) error {
+	s.ackMu.Lock()
+	defer s.ackMu.Unlock()
+	st = st.clone()
+	st.Sink = nil // the sink has it
+	text, err := st.Encode()
+	if err != nil {
+		return err
+	}
+	if s.stateful != nil {
+		text = appendState(nil, text, s.stateful.AppendState(nil))
+	}
+	if err := s.o.Client.SaveState(ctx, text); err != nil {
+		return fmt.Errorf("save epoch %d: %w", st.Epoch, err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.state, s.checkpoints = *st, true
+	s.version++
+	s.written, s.durable = s.version, s.version
+	return nil
+}
+
 // checkpoint saves the state on behalf of a sink.Checkpointer.
-func (b *Bridge) checkpoint(ctx context.Context) error {
+func (s *savedState) checkpoint(ctx context.Context) error {
 	// The sink's context may outlive Run, which needs ackMu to finish.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(b.cut, cancel)()
-	b.ackMu.Lock()
-	defer b.ackMu.Unlock()
-	if !b.checkpoints {
+	defer context.AfterFunc(s.cut, cancel)()
+	s.ackMu.Lock()
+	defer s.ackMu.Unlock()
+	if !s.checkpoints {
 		return errors.New("bridge: the sink is not running")
 	}
-	if err := b.o.Owner(); err != nil { // I8
+	if err := s.o.Owner(); err != nil { // I8
 		return err
 	}
-	b.mu.Lock()
-	b.version++
-	b.mu.Unlock()
-	return b.saveChanges(ctx)
+	s.mu.Lock()
+	s.version++
+	s.mu.Unlock()
+	return s.saveChanges(ctx)
 }
 
 // allowCheckpoints is off while the sink's state and the bridge's may belong to
 // different epochs, and after Run.
-func (b *Bridge) allowCheckpoints(allow bool) {
-	b.ackMu.Lock()
-	defer b.ackMu.Unlock()
-	b.checkpoints = allow
+func (s *savedState) allowCheckpoints(allow bool) {
+	s.ackMu.Lock()
+	defer s.ackMu.Unlock()
+	s.checkpoints = allow
 }
 
-// changesSaved reports whether the values recorded by pin are saved.
-func (b *Bridge) changesSaved() bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.durable == b.version
+// isDurable reports whether all changes are saved.
+func (s *savedState) isDurable() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.durable == s.version
 }
 
-// saveChanges saves the values recorded by pin. The caller ensures that no
-// acknowledgement with an older state is in flight.
-func (b *Bridge) saveChanges(ctx context.Context) error {
-	b.mu.Lock()
-	version := b.version
-	if b.durable == version {
-		b.mu.Unlock()
+// save is saveChanges for a caller that does not hold ackMu.
+func (s *savedState) save(ctx context.Context) error {
+	s.ackMu.Lock()
+	defer s.ackMu.Unlock()
+	return s.saveChanges(ctx)
+}
+
+// saveChanges saves the state if it has changed. The caller holds ackMu, so that
+// no acknowledgement with an older state is in flight.
+func (s *savedState) saveChanges(ctx context.Context) error {
+	s.mu.Lock()
+	version := s.version
+	if s.durable == version {
+		s.mu.Unlock()
 		return nil
 	}
-	text, err := b.encode()
-	b.mu.Unlock()
+	text, err := s.encode()
+	s.mu.Unlock()
 	if err != nil {
 		return err
 	}
-	if err := b.o.Client.SaveState(ctx, text); err != nil {
+	if err := s.o.Client.SaveState(ctx, text); err != nil {
 		return fmt.Errorf("save the number of partitions of new topics: %w", err)
 	}
-	b.mu.Lock()
-	b.written, b.durable = max(b.written, version), version
-	b.mu.Unlock()
+	s.mu.Lock()
+	s.written, s.durable = max(s.written, version), version
+	s.mu.Unlock()
 	return nil
 }
 
 // saveNotes saves sink state that must persist even if no acknowledgement
 // follows. No session may be running.
-func (b *Bridge) saveNotes(ctx context.Context) {
-	noting, ok := b.o.Sink.(sink.Noting)
+func (s *savedState) saveNotes(ctx context.Context) {
+	noting, ok := s.o.Sink.(sink.Noting)
 	if !ok {
 		return
 	}
 	n := noting.Notes()
-	if n == b.notes {
+	if n == s.notes {
 		return
 	}
-	if err := b.checkpoint(ctx); err != nil {
-		b.o.Logger.Warn("cannot save the sink state after a failure", "error", err)
+	if err := s.checkpoint(ctx); err != nil {
+		s.o.Logger.Warn("cannot save the sink state after a failure", "error", err)
 		return
 	}
-	b.notes = n
+	s.notes = n
 }
 
 // encode returns the state to save with the acknowledged position. The caller
 // holds mu.
-func (b *Bridge) encode() ([]byte, error) {
-	if b.stateful == nil {
-		return b.saved.Encode()
+func (s *savedState) encode() ([]byte, error) {
+	if s.stateful == nil {
+		return s.state.Encode()
 	}
-	if b.text == nil || b.textOf != b.version {
-		text, err := b.saved.Encode()
+	if s.text == nil || s.textOf != s.version {
+		text, err := s.state.Encode()
 		if err != nil {
 			return nil, err
 		}
-		b.text, b.textOf = text, b.version
+		s.text, s.textOf = text, s.version
 	}
-	return appendState(nil, b.text, b.stateful.AppendState(nil)), nil
+	return appendState(nil, s.text, s.stateful.AppendState(nil)), nil
 }
 
 // acknowledge acknowledges a batch together with the resulting state, and
 // returns the state's version. The caller holds ackMu.
-func (b *Bridge) acknowledge(ctx context.Context, batch, mark int64, counts *TransactionCounts) (version int64, err error) {
-	if b.stateful == nil && b.o.Transactions == nil {
-		state, version, err := b.stateBytes()
+func (s *savedState) acknowledge(ctx context.Context, batch, mark int64, counts *encode.TransactionCounts) (version int64, err error) {
+	if s.stateful == nil && s.o.Transactions == nil {
+		state, version, err := s.stateBytes()
 		if err != nil {
 			return 0, err
 		}
-		return version, b.o.Client.Ack(ctx, batch, state)
+		return version, s.o.Client.Ack(ctx, batch, state)
 	}
-	b.mark, b.counts = mark, counts
-	b.mu.Lock()
-	version = b.version
-	b.mu.Unlock()
-	return version, b.o.Client.AckLazy(ctx, batch, (*lazyState)(b))
+	s.mark, s.counts = mark, counts
+	s.mu.Lock()
+	version = s.version
+	s.mu.Unlock()
+	return version, s.o.Client.AckLazy(ctx, batch, s)
 }
 
-// acknowledgeUpTo acknowledges delivered events up to an ordinal, which may be
-// inside a batch. No session may be running.
-func (b *Bridge) acknowledgeUpTo(ctx context.Context, s *session, ordinal int64) error {
-	b.ackMu.Lock()
-	defer b.ackMu.Unlock()
-	if b.stateful == nil && b.o.Transactions == nil {
-		return b.o.Client.AckUpTo(ctx, ordinal, nil)
+// acknowledgeUpTo is like acknowledge for an ordinal, which may be inside a
+// batch. It takes ackMu itself.
+func (s *savedState) acknowledgeUpTo(ctx context.Context, ordinal, mark int64, counts *encode.TransactionCounts) error {
+	s.ackMu.Lock()
+	defer s.ackMu.Unlock()
+	if s.stateful == nil && s.o.Transactions == nil {
+		return s.o.Client.AckUpTo(ctx, ordinal, nil)
 	}
-	b.mark, b.counts = 0, s.counter.open()
-	if b.stateful != nil && s.sent.Load() { // else the mark is that of an older session, which may have published more than was confirmed
-		b.mark = b.stateful.Mark()
-	}
-	return b.o.Client.AckUpTo(ctx, ordinal, (*lazyState)(b))
+	s.mark, s.counts = mark, counts
+	return s.o.Client.AckUpTo(ctx, ordinal, s)
 }
 
 // stateBytes returns the state to save with the next acknowledgement, and its
 // version; nil when the cursor has it.
-func (b *Bridge) stateBytes() ([]byte, int64, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.written == b.version {
-		return nil, b.version, nil
+func (s *savedState) stateBytes() ([]byte, int64, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.written == s.version {
+		return nil, s.version, nil
 	}
-	text, err := b.saved.Encode()
-	return text, b.version, err
+	text, err := s.state.Encode()
+	return text, s.version, err
 }
 
-// acked records the state version that the server accepted with an
-// acknowledgement.
-func (b *Bridge) acked(ordinal, version int64) {
-	b.stats.acks.Add(1)
-	if ordinal > 0 {
-		b.stats.acked.Store(ordinal)
-	}
-	b.mu.Lock()
-	b.written = max(b.written, version)
-	red := b.err != nil
-	b.mu.Unlock()
-	if red {
-		b.healthy()
-	}
+// noteWritten records the version that the server accepted with an acknowledgement.
+func (s *savedState) noteWritten(version int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.written = max(s.written, version)
 }
-
-// lazyState supplies a state that changes with the cursor to the server on demand.
-type lazyState Bridge
 
 // Acknowledged implements server.LazyState. AckLazy calls it.
-func (s *lazyState) Acknowledged(int64) {
+func (s *savedState) Acknowledged(int64) {
 	if s.mark > 0 { // else the batch has no messages
 		s.stateful.Acknowledge(s.mark)
 	}
 	if s.o.Transactions != nil {
 		s.mu.Lock()
-		s.saved.Transaction, s.text = s.counts, nil
+		s.state.Transaction, s.text = savedCounts(s.counts), nil
 		s.mu.Unlock()
 	}
 }
 
 // State implements server.LazyState.
-func (s *lazyState) State() ([]byte, error) {
-	b := (*Bridge)(s)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.encode()
+func (s *savedState) State() ([]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.encode()
 }

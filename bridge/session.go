@@ -2,10 +2,12 @@ package bridge
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
 
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/killpoint"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -13,15 +15,12 @@ import (
 // session spans the time between two sink resets. Its state is then discarded,
 // so results of a failed attempt cannot count toward the next one.
 type session struct {
-	b      *Bridge
-	offset int64
-	epoch  []byte
+	b        *Bridge
+	encoding *encode.Session // set by startEncoding
+	offset   int64           // sequence = ordinal + offset
 
-	withholding *withholding        // nil unless a replay leaves out rows; then one goroutine encodes
-	counter     *transactionCounter // nil without transaction metadata; likewise
-
-	publishing sync.Mutex         // serializes Sink.Publish, which heartbeats may share
-	counts     *TransactionCounts // after the last acknowledged batch; guarded by Bridge.ackMu
+	publishing sync.Mutex                // serializes Sink.Publish, which heartbeats may share
+	counts     *encode.TransactionCounts // after the last acknowledged batch; guarded by savedState.ackMu
 
 	order chan *chunk // encoding tasks in the order of their messages
 	work  chan *chunk // the same tasks, for idle workers
@@ -47,17 +46,11 @@ type session struct {
 }
 
 func newSession(b *Bridge) *session {
-	b.mu.Lock()
-	offset, epoch, counts := b.saved.Offset, b.saved.Epoch, b.saved.Transaction
-	b.mu.Unlock()
 	queue := 4 * (b.o.Workers + 1)
 	s := &session{
-		b: b, offset: offset, epoch: fmt.Append(nil, epoch),
+		b:     b,
 		order: make(chan *chunk, queue), work: make(chan *chunk, queue),
 		failed: make(chan struct{}), idle: make(chan struct{}, 1), room: make(chan struct{}, 1), acks: make(chan struct{}, 1),
-	}
-	if b.o.Transactions != nil {
-		s.counter, s.counts = newTransactionCounter(counts), counts
 	}
 	s.chunks.New = func() any {
 		c := &chunk{session: s, out: make(chan *slab, chunkSlabs)}
@@ -65,6 +58,22 @@ func newSession(b *Bridge) *session {
 		return c
 	}
 	return s
+}
+
+// startEncoding lets the session continue from the current state.
+func (s *session) startEncoding(ctx context.Context) (err error) {
+	b := s.b
+	start := encode.Start{Rejected: b.rejected.Load()}
+	b.saved.read(func(st *State) {
+		start.Epoch, start.Offset, start.Transaction = st.Epoch, st.Offset, st.Transaction.restore()
+		start.UniqueKeys = b.o.KeyRule.For(st) == UniqueKeys
+		for _, w := range st.withheldAfter(b.stats.acked.Load()) {
+			start.Withheld = append(start.Withheld, encode.Selection(w))
+		}
+	})
+	s.offset, s.counts = start.Offset, start.Transaction
+	s.encoding, err = b.encoder.NewSession(ctx, b.topics, start)
+	return err
 }
 
 // fail ends the session with its first failure.
@@ -93,13 +102,26 @@ func (s *session) whole() bool {
 // messageFailed fails the session, because one failed message fails its batch.
 func (s *session) messageFailed(m *sink.Message, err error) {
 	s.lost.Store(true)
-	s.b.refuse(err, s.offset)
+	s.noteRejection(err)
 	select {
 	case <-s.failed:
 		return
 	default:
 	}
 	s.fail(fmt.Errorf("message %d.%d to topic %s, partition %d: %w", m.Sequence, m.SubIndex, m.Topic, m.Partition, err))
+}
+
+// noteRejection records err if it is a permanent rejection of a message. The
+// next session stops at the earliest rejected change.
+func (s *session) noteRejection(err error) {
+	large, ok := errors.AsType[*sink.TooLargeError](err)
+	if !ok {
+		return
+	}
+	r := &encode.Rejection{Ordinal: large.Sequence - s.offset, Err: err}
+	if was := s.b.rejected.Load(); was == nil || r.Ordinal < was.Ordinal {
+		s.b.rejected.Store(r)
+	}
 }
 
 // run publishes until soft ends (then it drains and returns nil), hard ends, or something fails.
@@ -130,7 +152,7 @@ func (s *session) run(soft, hard context.Context) error {
 	if s.b.o.Heartbeat != nil {
 		wg.Go(func() { s.sendHeartbeats(intake) })
 	}
-	if s.b.marker != nil {
+	if s.b.identity != nil {
 		wg.Go(func() { s.watchMarker(ctx) })
 	}
 	if ring, ok := s.b.o.Client.(ring); ok && s.b.transactional != nil {
@@ -156,11 +178,11 @@ func (s *session) run(soft, hard context.Context) error {
 
 // saveChanges saves the state if a topic was pinned.
 func (s *session) saveChanges(ctx context.Context) error {
-	if s.b.changesSaved() {
+	if s.b.saved.isDurable() {
 		return nil
 	}
-	s.b.ackMu.Lock() // no acknowledgement with an older state meanwhile
-	defer s.b.ackMu.Unlock()
+	s.b.saved.ackMu.Lock() // no acknowledgement with an older state meanwhile
+	defer s.b.saved.ackMu.Unlock()
 	killpoint.Hit("bridge.pin")
-	return s.b.saveChanges(ctx)
+	return s.b.saved.saveChanges(ctx)
 }

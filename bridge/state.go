@@ -6,7 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 )
 
 const (
@@ -57,6 +60,61 @@ type State struct {
 	Transaction  *TransactionCounts  `json:"transaction,omitempty"`   // if the cursor is inside a counted transaction; immutable
 
 	Sink []byte `json:"sink,omitempty"` // the sink's own state, opaque to the bridge
+}
+
+// Withheld records that a replay left out the rows that newer settings no
+// longer select. It is saved before any is left out, so that a replay after
+// another crash leaves out the same rows, whatever the settings are by then.
+type Withheld struct {
+	Tables  []string     `json:"tables,omitempty"`
+	Filter  string       `json:"filter,omitempty"`
+	Filters []FilterRule `json:"filters,omitempty"`
+	Until   int64        `json:"until"` // the last ordinal that it applies to
+
+	// Stored has the message counts of partitions, by topic, for a broker that
+	// deduplicates by count. Messages below the count were already published.
+	// They still go to the sink, which counts and discards them.
+	Stored map[string][]int64 `json:"stored,omitempty"`
+}
+
+// TransactionCounts counts the row messages of an unfinished transaction. It is
+// saved with the cursor, because acknowledged rows are not delivered again.
+type TransactionCounts struct {
+	ID      string       `json:"id"`
+	NextRow int64        `json:"next_row"` // index after the last counted row
+	Total   int64        `json:"total"`
+	Tables  []TableCount `json:"tables"`
+}
+
+// TableCount counts one table's messages in a transaction.
+type TableCount struct {
+	Name     string `json:"name"`
+	Messages int64  `json:"messages"`
+	Withheld int64  `json:"withheld,omitempty"` // those that a replay left out
+}
+
+// savedCounts converts an encoder's counts to their stored form. c may be nil.
+func savedCounts(c *encode.TransactionCounts) *TransactionCounts {
+	if c == nil {
+		return nil
+	}
+	saved := &TransactionCounts{ID: c.ID, NextRow: c.NextRow, Total: c.Total}
+	for _, t := range c.Tables {
+		saved.Tables = append(saved.Tables, TableCount(t))
+	}
+	return saved
+}
+
+// restore is the inverse of savedCounts.
+func (c *TransactionCounts) restore() *encode.TransactionCounts {
+	if c == nil {
+		return nil
+	}
+	counts := &encode.TransactionCounts{ID: c.ID, NextRow: c.NextRow, Total: c.Total}
+	for _, t := range c.Tables {
+		counts.Tables = append(counts.Tables, encode.TableCount(t))
+	}
+	return counts
 }
 
 // sequenceOrigin is the second from which NewState counts: the start of 2020.
@@ -147,6 +205,11 @@ func (s *State) forget() {
 	clear(s.Partitions)
 	clear(s.Limits)
 	clear(s.OutboxTopics)
+}
+
+// withheldAfter returns a copy of the records that reach past an ordinal.
+func (s *State) withheldAfter(ordinal int64) []Withheld {
+	return slices.DeleteFunc(slices.Clone(s.Withheld), func(w Withheld) bool { return w.Until <= ordinal })
 }
 
 // next starts a new epoch, so that no sequence already sent is reused (I5).

@@ -279,13 +279,13 @@ func TestNotesI3(t *testing.T) {
 		if s.refused.Load() < 5 {
 			return false
 		}
-		st, _ = savedState(t, m)
+		st, _ = cursorState(t, m)
 		return len(st.Sink) == 8 && binary.BigEndian.Uint64(st.Sink) >= 4
 	}, func() string { return fmt.Sprintf("saved: %v", st.Sink) })
 	r.cancel()
 	r.result <- <-r.result // nil where no session ran just then
 	_ = r.stop()
-	if st, _ = savedState(t, m); st.Clean {
+	if st, _ = cursorState(t, m); st.Clean {
 		t.Error("a clean stop though what was sent was refused")
 	}
 	if err := fs.Close(context.Background()); err != nil {

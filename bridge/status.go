@@ -62,73 +62,30 @@ type Status struct {
 	HeartbeatFailures int64
 }
 
-// stats holds the counters that Status reports.
+// stats holds the bridge's own counters.
 type stats struct {
-	rows, messages, bytes, acks, failures, epochs, hidden, acked, stubs, splits, deadLetters, present atomic.Int64
-
-	publishedRows, outboxBadRows, outboxUpdates, heartbeatFailures atomic.Int64
+	rows, publishedRows, messages, bytes, acks, failures, epochs, acked, heartbeatFailures atomic.Int64
 }
 
 // Status returns a snapshot.
 func (b *Bridge) Status() Status {
+	encoded := b.encoder.Counts()
 	s := Status{
-		Sink: b.o.Sink.Status(), Acked: b.stats.acked.Load(), Rows: b.stats.rows.Load(), Messages: b.stats.messages.Load(),
-		Bytes: b.stats.bytes.Load(), Acks: b.stats.acks.Load(), Failures: b.stats.failures.Load(), Epochs: b.stats.epochs.Load(),
-		Hidden: b.stats.hidden.Load(), Present: b.stats.present.Load(), Bugs: bugs.Count(), PublishedRows: b.stats.publishedRows.Load(),
-		Stubs: b.stats.stubs.Load(), Splits: b.stats.splits.Load(), DeadLetters: b.stats.deadLetters.Load(),
-		OutboxBadRows: b.stats.outboxBadRows.Load(), OutboxUpdates: b.stats.outboxUpdates.Load(), HeartbeatFailures: b.stats.heartbeatFailures.Load(),
+		Sink: b.o.Sink.Status(), Acked: b.stats.acked.Load(), Rows: b.stats.rows.Load(), PublishedRows: b.stats.publishedRows.Load(),
+		Messages: b.stats.messages.Load(), Bytes: b.stats.bytes.Load(), Acks: b.stats.acks.Load(), Failures: b.stats.failures.Load(),
+		Epochs: b.stats.epochs.Load(), HeartbeatFailures: b.stats.heartbeatFailures.Load(), Bugs: bugs.Count(),
+		Reconciling: b.reconciler.active(), Present: b.reconciler.skipped.Load(),
+		Hidden: encoded.Hidden, Stubs: encoded.Stubs, Splits: encoded.Splits, DeadLetters: encoded.DeadLetters,
+		OutboxBadRows: encoded.OutboxBadRows, OutboxUpdates: encoded.OutboxUpdates,
 	}
-	b.mu.Lock()
-	s.State, s.Err, s.Epoch, s.Offset = b.state, b.err, b.saved.Epoch, b.saved.Offset
-	s.Reconciling = b.reconciling != nil
-	se := b.session
-	if s.Err == nil {
-		s.Err = b.feedErr
-	}
-	b.mu.Unlock()
-	if s.Err == nil {
+	if s.State, s.Err = b.health.get(); s.Err == nil {
 		s.Err = s.Sink.Err
 	}
-	if se != nil {
+	b.saved.read(func(st *State) { s.Epoch, s.Offset = st.Epoch, st.Offset })
+	if se := b.session.Load(); se != nil {
 		batches, bytes := se.held()
 		s.Batches, s.Slabs = batches, se.outstanding.Load()
 		s.Window = bytes + se.encoded.Load()
 	}
 	return s
-}
-
-// enter changes the state, unless that would hide that the bridge is stopping.
-func (b *Bridge) enter(s RunState) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.state < Draining || s > b.state {
-		b.state = s
-	}
-}
-
-// unhealthy shows err in Status until healthy is called.
-func (b *Bridge) unhealthy(err error) {
-	b.mu.Lock()
-	b.err = err
-	b.mu.Unlock()
-}
-
-func (b *Bridge) healthy() {
-	b.mu.Lock()
-	was := b.err
-	b.err = nil
-	if b.state == Retrying {
-		b.state = Running
-	}
-	b.mu.Unlock()
-	if was != nil {
-		b.o.Logger.Info("sink recovered")
-	}
-}
-
-// feed records whether fetching from the server succeeds.
-func (b *Bridge) feed(err error) {
-	b.mu.Lock()
-	b.feedErr = err
-	b.mu.Unlock()
 }

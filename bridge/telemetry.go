@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -40,9 +41,9 @@ func (s *session) observe(batch *server.Batch, requested time.Time) *batchTrace 
 // observeDropped notes the rows of an encoded chunk that have no message.
 func (s *session) observeDropped(c *chunk) {
 	for i := range c.parts {
-		if p := &c.parts[i]; p.dropped > 0 {
+		if p := &c.parts[i]; p.Dropped > 0 {
 			s.mu.Lock()
-			s.dropped = append(s.dropped, droppedRows{p.e, p.dropped})
+			s.dropped = append(s.dropped, droppedRows{p.Event, p.Dropped})
 			s.mu.Unlock()
 		}
 	}
@@ -171,7 +172,7 @@ func startTrace(o *Options, batch *server.Batch, requested time.Time) *batchTrac
 	}
 	root.SetAttributes(
 		attribute.String("binlogmq.destination", o.Destination), attribute.String("binlogmq.sink", o.Name),
-		attribute.String("binlogmq.position", where(first)),
+		attribute.String("binlogmq.position", encode.Position(first)),
 		attribute.Int64("binlogmq.batch.id", batch.ID), attribute.Int64("binlogmq.batch.rows", rows),
 	)
 	t := &batchTrace{tracer: o.Tracer, root: root}

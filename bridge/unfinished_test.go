@@ -132,7 +132,7 @@ func TestRefusedLateI5(t *testing.T) {
 	if err := ends(run(nil)); !errors.As(err, &large) {
 		t.Fatalf("%v, want a refusal", err)
 	}
-	if st, c := savedState(t, m); st.Clean || c.Progress != 1 {
+	if st, c := cursorState(t, m); st.Clean || c.Progress != 1 {
 		t.Errorf("after the refusal: clean %v, progress %d", st.Clean, c.Progress)
 	}
 	s.large = 0

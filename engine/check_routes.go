@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
@@ -18,7 +19,7 @@ import (
 
 // routes lists the tables of a sink and returns its distinct topics, fixed names
 // first.
-func (c *checker) routes(ctx context.Context, destination string, s *config.Sink, rule bridge.KeyRule, previewer *bridge.Bridge, tables []connector.CapturedTable) []string {
+func (c *checker) routes(ctx context.Context, destination string, s *config.Sink, rule bridge.KeyRule, previewer *encode.Previewer, tables []connector.CapturedTable) []string {
 	_, names := factory.Kind(s)
 	wanted := matchAll(s.Tables)
 	keyOf := messageKeys(s, rule)
@@ -40,7 +41,7 @@ func (c *checker) routes(ctx context.Context, destination string, s *config.Sink
 			if !wanted(t.TableName) {
 				continue
 			}
-			var to bridge.Placement
+			var to encode.Placement
 			if i == 0 {
 				to, err = previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
 			} else if to.Topic, err = topicOf(t.Schema, t.Table); err != nil {

@@ -8,10 +8,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
@@ -72,7 +72,7 @@ func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, so
 
 // rules does the same for a sink's rules and codec. It returns the tables that
 // have Avro schemas.
-func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Sink, previewer *bridge.Bridge, source *connector.Connector, tables []connector.CapturedTable) (placed []placedTable) {
+func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Sink, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) (placed []placedTable) {
 	scopes := ruleScopes(s)
 	c.unusedRules(scopes, factory.SinkLines(c.cfg, d, s), errcode.SinkRuleInvalid, tables)
 	for _, k := range s.KeyColumns {
@@ -141,7 +141,7 @@ func (c *checker) eachDefinition(ctx context.Context, source *connector.Connecto
 // tableFailed records the error with which the sink would stop at a table.
 func (c *checker) tableFailed(t connector.TableName, err error) {
 	code, fix := errcode.Of(err), ""
-	if stop, ok := errors.AsType[*bridge.StopError](err); ok {
+	if stop, ok := errors.AsType[*encode.StopError](err); ok {
 		err, fix = stop.Err, stop.Remedy
 	}
 	if code == errcode.SinkTopicInvalid {

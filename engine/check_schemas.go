@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -14,7 +14,7 @@ import (
 // placedTable is a table that suits a sink's rules and codec.
 type placedTable struct {
 	name connector.TableName
-	bridge.Placement
+	encode.Placement
 }
 
 // schemaChecker is a sink that can test a schema without registering it.

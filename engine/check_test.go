@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
@@ -184,7 +185,7 @@ func TestRoutesReportTopicCollisions(t *testing.T) {
 }
 
 // previewerFor returns a previewer with the topic of s.
-func previewerFor(t *testing.T, s config.Sink) *bridge.Bridge {
+func previewerFor(t *testing.T, s config.Sink) *encode.Previewer {
 	cfg, err := newConfig(t, config.Destination{Name: "shop", Source: config.Source{Address: []string{"db"}, User: "u"},
 		Sinks: []config.Sink{{Name: "out", Topic: s.Topic, File: &config.File{Path: "-"}}}}).Resolve()
 	must(t, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -57,10 +58,10 @@ func SinkLines(cfg *config.Config, d *config.Destination, s *config.Sink) func(k
 	return func(key string) int { return line(fmt.Sprintf("sinks[%d].%s", j, key)) }
 }
 
-// NewPreviewer returns a bridge that supports only Preview. partitions returns
-// a topic's partition count, or 0 if it is unknown.
-func NewPreviewer(cfg *config.Config, d *config.Destination, s *config.Sink, rule bridge.KeyRule, partitions func(topic string) int32) (*bridge.Bridge, error) {
-	o, err := BridgeOptions(d, s, struct{ bridge.Client }{}, offlineSink{partitions: partitions}, 0, slog.New(slog.DiscardHandler))
+// NewPreviewer returns an encoder of the sink's messages that needs no broker.
+// partitions returns a topic's partition count, or 0 if it is unknown.
+func NewPreviewer(cfg *config.Config, d *config.Destination, s *config.Sink, rule bridge.KeyRule, partitions func(topic string) int32) (*encode.Previewer, error) {
+	o, err := BridgeOptions(d, s, nil, offlineSink{partitions: partitions}, 0, slog.New(slog.DiscardHandler))
 	if err != nil {
 		return nil, err
 	}
@@ -68,7 +69,7 @@ func NewPreviewer(cfg *config.Config, d *config.Destination, s *config.Sink, rul
 	if o.MaxMessageBytes == 0 { // only the broker knows the limit
 		o.Oversize, o.DeadLetterTopic = bridge.StopOversize, ""
 	}
-	return bridge.New(o)
+	return bridge.NewPreviewer(o)
 }
 
 // offlineSink answers the only question that planning asks of a broker.

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
@@ -86,7 +87,7 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 		if err == nil {
 			return show(result)
 		}
-		if stop, ok := errors.AsType[*bridge.StopError](err); ok {
+		if stop, ok := errors.AsType[*encode.StopError](err); ok {
 			stop.Destination, stop.Sink, stop.Position = d.Name, s.Name, ""
 		} else {
 			err = errcode.CLIFailed.Wrap(fmt.Errorf("table %s: %w", result.Table, err))
@@ -117,7 +118,7 @@ func (o *Operator) warnAboutUnusedRules(ctx context.Context, source *connector.C
 }
 
 // encode collects the messages of the first limit rows that produce any.
-func (t *TablePreview) encode(ctx context.Context, previewer *bridge.Bridge, e *event.Event, limit int) error {
+func (t *TablePreview) encode(ctx context.Context, previewer *encode.Previewer, e *event.Event, limit int) error {
 	rows := 0
 	placement, err := previewer.Preview(ctx, e, func(m *sink.Message) {
 		if m.SubIndex == 0 {

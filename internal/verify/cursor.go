@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"time"
 
@@ -94,17 +93,15 @@ func (v *Verifier) checkNotRewinding(ctx context.Context) error {
 // would yield false differences, and repairs that were checked under other rules.
 func (v *Verifier) checkSettings() error {
 	if v.settings == nil {
-		o, err := factory.BridgeOptions(v.destination, v.sink, struct{ bridge.Client }{}, v.broker, 0, v.log)
+		o, err := factory.BridgeOptions(v.destination, v.sink, nil, v.broker, 0, v.log)
 		if err != nil {
 			return err
 		}
-		b, err := bridge.New(o)
+		previewer, err := bridge.NewPreviewer(o)
 		if err != nil {
 			return err
 		}
-		if v.settings, err = json.Marshal(b.Recipe()); err != nil {
-			return err
-		}
+		v.settings = previewer.Settings()
 	}
 	if len(v.saved.Recipe) > 0 && !bytes.Equal(v.saved.Recipe, v.settings) {
 		return errcode.VerifySettingsDiffer.Errorf("the sink's saved output settings differ from those in %s; fix: use the file that binlogmq runs with, or apply this one with: binlogmq reload", v.cfg.Path())

@@ -3,8 +3,8 @@ package verify
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/verify/message"
 	"github.com/binlogmq/binlogmq/sink"
@@ -47,7 +47,7 @@ func (f *format) typesOf(avroSchema string) message.Types {
 }
 
 // preview visits the messages that rows would produce, decoded like published ones.
-func (f *format) preview(ctx context.Context, previewer *bridge.Bridge, rows *event.Event, visit func(*sink.Message, *message.Key, *message.Value) error) (failed error) {
+func (f *format) preview(ctx context.Context, previewer *encode.Previewer, rows *event.Event, visit func(*sink.Message, *message.Key, *message.Value) error) (failed error) {
 	var keyTypes, valueTypes message.Types
 	if f.avro != nil {
 		to, err := previewer.Preview(ctx, &event.Event{Table: rows.Table}, nil)

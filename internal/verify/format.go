@@ -6,6 +6,7 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/syntax/units"
@@ -19,8 +20,8 @@ type format struct {
 	avro       *factory.AvroDecoder     // nil for other codecs
 	avroTypes  map[string]message.Types // by schema
 
-	shaped     *bridge.Bridge
-	unmasked   *bridge.Bridge // without masks, hashes and truncation
+	shaped     *encode.Previewer
+	unmasked   *encode.Previewer // without masks, hashes and truncation
 	partitions map[string]int32
 }
 
@@ -37,7 +38,7 @@ func (v *Verifier) newFormat() (f *format, err error) {
 	if err != nil {
 		return nil, err
 	}
-	previewer := func() (*bridge.Bridge, error) {
+	previewer := func() (*encode.Previewer, error) {
 		return factory.NewPreviewer(v.cfg, v.destination, &s, rule.For(v.saved), func(topic string) int32 { return f.partitions[topic] })
 	}
 	// Each row must yield one message with all its columns.

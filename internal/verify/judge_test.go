@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/verify/message"
 )
 
@@ -31,7 +31,7 @@ func TestInterleavings(t *testing.T) {
 		"e1 r9 l2 | r8 l3":    "changing",
 		"r1 l2 l3 | r4 l4 l5": "",
 	} {
-		items := &table{layout: bridge.Layout{Value: new(event.Table)}}
+		items := &table{layout: encode.Layout{Value: new(event.Table)}}
 		v := &Verifier{opts: Options{Progress: func(Progress) {}}, sink: new(config.Sink), tables: []*table{items}}
 		c := newComparison(v, &topic{tables: v.tables})
 		for scan := range strings.SplitSeq(steps, "|") {

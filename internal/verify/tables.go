@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/verify/message"
@@ -20,7 +20,7 @@ type table struct {
 	id         int32 // index in Verifier.tables
 	name       connector.TableName
 	definition *event.Table
-	layout     bridge.Layout
+	layout     encode.Layout
 	imager     *message.Imager // nil unless extra keys are to be deleted, and can be
 
 	tally

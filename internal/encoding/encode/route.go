@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"fmt"
@@ -164,11 +164,10 @@ func newRouter(template, destination string, names Names, fields []string) (*rou
 	return r, nil
 }
 
-// Topics returns a function that maps tables to topics using an [Options.Topic]
-// template, for callers that inspect topics before a bridge runs. The function
-// is safe for concurrent use. It fails if a name violates the broker's rules or
-// collides with that of a previously resolved table.
-func Topics(template, destination string, names Names) (topic func(schema, table string) (string, error), err error) {
+// TopicNames returns a function that maps tables to topics by a template. The
+// function is safe for concurrent use. It fails if a name violates the broker's
+// rules or collides with that of a previously resolved table.
+func TopicNames(template, destination string, names Names) (topic func(schema, table string) (string, error), err error) {
 	r, err := newRouter(template, destination, names, topicname.OfTable)
 	if err != nil {
 		return nil, err

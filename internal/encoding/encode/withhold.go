@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"context"
@@ -12,19 +12,19 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// Withheld records that a replay left out the rows that newer settings no
+// Selection records that a replay left out the rows that newer settings no
 // longer select. It is saved before any is left out, so that a replay after
 // another crash leaves out the same rows, whatever the settings are by then.
-type Withheld struct {
-	Tables  []string     `json:"tables,omitempty"`
-	Filter  string       `json:"filter,omitempty"`
-	Filters []FilterRule `json:"filters,omitempty"`
-	Until   int64        `json:"until"` // the last ordinal that it applies to
+type Selection struct {
+	Tables  []string
+	Filter  string
+	Filters []transform.FilterRule
+	Until   int64 // the last ordinal that it applies to
 
 	// Stored has the message counts of partitions, by topic, for a broker that
 	// deduplicates by count. Messages below the count were already published.
 	// They still go to the sink, which counts and discards them.
-	Stored map[string][]int64 `json:"stored,omitempty"`
+	Stored map[string][]int64
 }
 
 // counter is a sink that may deduplicate by each partition's message count. If
@@ -34,9 +34,9 @@ type counter interface {
 	StoredCounts(ctx context.Context) (map[string][]int64, error)
 }
 
-// selection is a compiled Withheld.
+// selection is a compiled Selection.
 type selection struct {
-	Withheld
+	Selection
 	tables  []*tablefilter.Filter
 	filters *transform.Program
 	current bool // it is the successor's, so it applies to every ordinal
@@ -48,24 +48,22 @@ type withholding struct {
 	countErr   error // why the current selection has no stored counts
 	until      int64 // of the current selection as saved; owned by the planner
 
-	counts map[string][]int64 // messages so far; owned by the session's only encoder
+	counts map[string][]int64 // messages so far; owned by the session's only writer
 }
 
-// startWithholding returns nil if the next session publishes all its rows.
-func (b *Bridge) startWithholding(ctx context.Context) (*withholding, error) {
+// newWithholding returns nil if a session publishes all its rows.
+func newWithholding(ctx context.Context, o *Options, saved []Selection) (*withholding, error) {
 	w := new(withholding)
-	b.mu.Lock()
-	for _, saved := range b.unfinishedWithheld() {
-		w.selections = append(w.selections, &selection{Withheld: saved})
+	for _, s := range saved {
+		w.selections = append(w.selections, &selection{Selection: s})
 	}
-	b.mu.Unlock()
-	broker, counts := b.o.Sink.(counter)
-	if next := b.o.Successor; next != nil {
-		s := &selection{Withheld: Withheld{Tables: next.Tables, Filter: next.Filter}, current: true}
-		if !reflect.DeepEqual(next.Rules.Filters, b.o.Rules.Filters) {
+	broker, counts := o.Sink.(counter)
+	if next := o.Successor; next != nil {
+		s := &selection{Selection: Selection{Tables: next.Tables, Filter: next.Filter}, current: true}
+		if !reflect.DeepEqual(next.Rules.Filters, o.Rules.Filters) {
 			s.Filters = next.Rules.Filters
 		}
-		if len(s.Filters) > 0 || s.Filter != b.o.Filter || !slices.Equal(s.Tables, b.o.Tables) {
+		if len(s.Filters) > 0 || s.Filter != o.Filter || !slices.Equal(s.Tables, o.Tables) {
 			if w.selections = append(w.selections, s); counts {
 				s.Stored, w.countErr = broker.StoredCounts(ctx)
 			}
@@ -78,9 +76,9 @@ func (b *Bridge) startWithholding(ctx context.Context) (*withholding, error) {
 		w.counts = broker.AcknowledgedCounts()
 	}
 	for _, s := range w.selections {
-		rules := Rules{Filters: s.Filters}
+		rules := transform.Rules{Filters: s.Filters}
 		if s.current {
-			rules.Line = b.o.Successor.Rules.Line
+			rules.Line = o.Successor.Rules.Line
 		}
 		var err error
 		if s.tables, err = tableFilters(s.Tables, s.Filter); err == nil {
@@ -93,25 +91,16 @@ func (b *Bridge) startWithholding(ctx context.Context) (*withholding, error) {
 	return w, nil
 }
 
-// unfinishedWithheld returns a copy of the records that reach past the cursor.
-// The caller holds mu.
-func (b *Bridge) unfinishedWithheld() []Withheld {
-	return slices.DeleteFunc(slices.Clone(b.saved.Withheld), func(w Withheld) bool { return w.Until <= b.stats.acked.Load() })
-}
-
-// extendWithheld notes in the state that the current selection applies up to an ordinal.
-func (b *Bridge) extendWithheld(w *withholding, ordinal int64) {
+// extend records that the current selection applies up to an ordinal.
+func (w *withholding) extend(topics Topics, ordinal int64) {
 	s := w.selections[len(w.selections)-1]
 	if !s.current || ordinal <= w.until {
 		return
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if w.until == 0 {
-		b.saved.Withheld = append(b.unfinishedWithheld(), s.Withheld)
-	}
-	w.until, b.saved.Withheld[len(b.saved.Withheld)-1].Until = ordinal, ordinal
-	b.version++
+	record := s.Selection
+	record.Until = ordinal
+	topics.Withhold(record, w.until == 0)
+	w.until = ordinal
 }
 
 // selectionCheck is a selection bound to a table that it restricts.
@@ -148,7 +137,7 @@ func (w *withholding) bind(t *event.Table) (checks []selectionCheck, err error) 
 
 // applySelections notes which selections reject o. It turns an update into an
 // insert or a delete if the row crosses the current filter.
-func (x *encoder) applySelections(o *outgoing) error {
+func (x *Writer) applySelections(o *outgoing) error {
 	for _, check := range o.p.replay.checks {
 		if !check.current && o.r.Ordinal > check.Until {
 			continue

@@ -1,17 +1,16 @@
-package bridge
+package encode
 
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/inttext"
 	"github.com/binlogmq/binlogmq/sink"
 )
-
-// DefaultHeaders are the headers of a message unless others are chosen.
-var DefaultHeaders = []string{"seq", "gtid", "row", "tables"}
 
 // header identifies an optional message header.
 type header uint8
@@ -30,13 +29,20 @@ const (
 	headerTables
 )
 
-var headerNames = []string{"seq", "gtid", "row", "destination", "schema", "table", "op", "position", "commit_time", "epoch", "tables"}
+// The headers that identify the change of a published message.
+const (
+	GTIDHeader     = "gtid"
+	SnapshotHeader = "snapshot" // replaces gtid on snapshot rows
+	RowHeader      = "row"
+	SubHeader      = "sub" // accompanies seq on the second and later messages of a change
+	OpHeader       = "op"
+	TruncateOp     = "truncate" // the op of a truncate message, which always has that header
+)
 
-// subHeader accompanies seq on the second and later messages of a change.
-const subHeader = "sub"
+// TablesHeader appears only on DDL messages.
+const TablesHeader = "tables"
 
-// snapshotHeader replaces gtid on snapshot rows.
-const snapshotHeader = "snapshot"
+var headerNames = []string{"seq", GTIDHeader, RowHeader, "destination", "schema", "table", OpHeader, "position", "commit_time", "epoch", TablesHeader}
 
 func parseHeaders(names []string) ([]header, error) {
 	var hs []header
@@ -45,9 +51,9 @@ func parseHeaders(names []string) ([]header, error) {
 		if n == "" {
 			return nil, errors.New("headers: empty name")
 		}
-		i, err := parseName("headers", headerNames, n)
-		if err != nil {
-			return nil, err
+		i := slices.Index(headerNames, n)
+		if i < 0 {
+			return nil, fmt.Errorf("headers: unknown value %q, expected one of %s", n, strings.Join(headerNames, ", "))
 		}
 		if seen[n] {
 			return nil, fmt.Errorf("headers: %q is named twice", n)
@@ -58,20 +64,12 @@ func parseHeaders(names []string) ([]header, error) {
 	return hs, nil
 }
 
-// headers returns the names of the enabled message headers.
-func (o *Options) headers() []string {
-	if o.Headers == nil {
-		return DefaultHeaders
-	}
-	return o.Headers
-}
-
 // headers writes the headers of one message. p is nil for DDL, and row is
 // negative if the message is not a row.
-func (x *encoder) headers(e *event.Event, p *plan, op []byte, seq, row int64, sub uint16) []sink.Header {
+func (x *Writer) headers(e *event.Event, p *plan, op []byte, seq, row int64, sub uint16) []sink.Header {
 	s := x.s
 	start := len(s.hdrs)
-	for _, h := range x.b.c.headers {
+	for _, h := range x.c.headers {
 		var v []byte
 		switch h {
 		case headerSeq:
@@ -81,7 +79,7 @@ func (x *encoder) headers(e *event.Event, p *plan, op []byte, seq, row int64, su
 			v = x.seq
 			if sub > 0 {
 				s.hdrs = append(s.hdrs, sink.Header{Name: headerNames[h], Value: v})
-				s.hdrs = append(s.hdrs, sink.Header{Name: subHeader, Value: x.number(int64(sub))})
+				s.hdrs = append(s.hdrs, sink.Header{Name: SubHeader, Value: x.number(int64(sub))})
 				continue
 			}
 		case headerGTID:
@@ -90,7 +88,7 @@ func (x *encoder) headers(e *event.Event, p *plan, op []byte, seq, row int64, su
 				continue
 			}
 			if e.Txn.Snapshot != nil {
-				s.hdrs = append(s.hdrs, sink.Header{Name: snapshotHeader, Value: v})
+				s.hdrs = append(s.hdrs, sink.Header{Name: SnapshotHeader, Value: v})
 				continue
 			}
 		case headerRow:
@@ -108,7 +106,7 @@ func (x *encoder) headers(e *event.Event, p *plan, op []byte, seq, row int64, su
 			if x.about != e {
 				x.about = e
 				i := len(s.buf)
-				if limit := x.b.ddlTo.Load().limit; limit > 0 {
+				if limit := x.session.ddlTo.Load().limit; limit > 0 {
 					// Every piece of a split message repeats this header.
 					s.buf = codec.AppendTablesWithin(s.buf, e.Stmt, limit/4)
 				} else {
@@ -118,7 +116,7 @@ func (x *encoder) headers(e *event.Event, p *plan, op []byte, seq, row int64, su
 			}
 			v = x.tables
 		case headerDestination:
-			v = x.b.destination
+			v = x.c.destination
 		case headerSchema:
 			if p == nil {
 				v = []byte(e.Schema)
@@ -156,7 +154,7 @@ func (x *encoder) headers(e *event.Event, p *plan, op []byte, seq, row int64, su
 }
 
 // number writes n as decimal text.
-func (x *encoder) number(n int64) []byte {
+func (x *Writer) number(n int64) []byte {
 	i := len(x.s.buf)
 	x.s.buf = inttext.AppendInt(x.s.buf, n)
 	return x.s.buf[i:len(x.s.buf):len(x.s.buf)]
@@ -164,7 +162,7 @@ func (x *encoder) number(n int64) []byte {
 
 // transaction writes the values shared by a transaction's messages, once per
 // slab.
-func (x *encoder) transaction(t *event.Txn) {
+func (x *Writer) transaction(t *event.Txn) {
 	if x.txn == t {
 		return
 	}
@@ -177,7 +175,7 @@ func (x *encoder) transaction(t *event.Txn) {
 		s.buf = t.GTID.Append(s.buf)
 	}
 	x.gtid = s.buf[i:len(s.buf):len(s.buf)]
-	if x.b.c.commitTime {
+	if x.c.commitTime {
 		x.commit = x.number(t.Time)
 	}
 }

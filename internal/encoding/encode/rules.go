@@ -1,9 +1,8 @@
-package bridge
+package encode
 
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -15,25 +14,11 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-type (
-	// Rules shape a sink's messages. The fields of these types follow the
-	// configuration keys in docs/shaping.md.
-	Rules = transform.Rules
-	// ColumnRule removes, masks, hashes or truncates columns.
-	ColumnRule = transform.ColumnRule
-	// Route overrides the topic of some tables.
-	Route = transform.Route
-	// PartitionRule chooses the partitions of some tables.
-	PartitionRule = transform.PartitionRule
-	// FilterRule selects the changes to publish.
-	FilterRule = transform.FilterRule
-)
-
 func (o *Options) compileRules(c *compiled) (err error) {
 	if len(o.Rules.Outbox) > 0 && o.OutboxEncoder == nil {
-		return errors.New("bridge: outbox rules need an OutboxEncoder")
+		return errors.New("outbox rules need an OutboxEncoder")
 	}
-	var successor Rules
+	var successor transform.Rules
 	if o.Successor != nil {
 		successor = o.Successor.Rules
 		if c.successor, err = transform.Compile(successor); err != nil {
@@ -87,7 +72,7 @@ func (p *planner) route(t *event.Table) (to transform.Routing, err error) {
 		}
 	}
 	if to.Topic, err = p.c.topics.topic(t.Schema, t.Name); err != nil {
-		return to, &StopError{Code: string(errcode.SinkTopicInvalid), Table: t.Schema + "." + t.Name, Err: err,
+		return to, &StopError{Code: errcode.SinkTopicInvalid, Table: t.Schema + "." + t.Name, Err: err,
 			Remedy: "change the sink's topic template, add a route for the table, or exclude it from the sink"}
 	}
 	return to, nil
@@ -98,13 +83,13 @@ func ruleError(t *event.Table, err error) error {
 	if err == nil {
 		return nil
 	}
-	return &StopError{Code: string(errcode.SinkRuleInvalid), Table: t.Schema + "." + t.Name, Err: err}
+	return &StopError{Code: errcode.SinkRuleInvalid, Table: t.Schema + "." + t.Name, Err: err}
 }
 
 // shaping is the part of a plan that comes from rules. Rows keep their source
 // form until a key or a value is encoded.
 type shaping struct {
-	shaped      bool // encoder.shape has work to do
+	shaped      bool // Writer.shape has work to do
 	routing     transform.Routing
 	filter      *transform.Filter
 	columns     transform.Columns
@@ -119,7 +104,7 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	if pl.partitioner, err = rules.Partitioner(t, pl.key); err != nil || len(t.Columns) == 0 {
 		return ruleError(t, err)
 	}
-	if pl.identity = pl.key; pl.partitioner != nil && p.o.KeyChange == SplitKeyChange {
+	if pl.identity = pl.key; pl.partitioner != nil && !p.o.WholeUpdates {
 		pl.identity = slices.Concat(pl.key, pl.partitioner.Columns())
 	}
 	if pl.filter, err = rules.Filter(t); err != nil {
@@ -196,7 +181,7 @@ func (p *planner) checkRenames(e *event.Event) error {
 	return nil
 }
 
-// ruleBuffers hold the rows that an encoder derives. A filtered row is the
+// ruleBuffers hold the rows that a writer derives. A filtered row is the
 // input of a projection, so they cannot share memory.
 type ruleBuffers struct {
 	filter, replayFilter, projection transform.Buffer
@@ -209,7 +194,7 @@ type ruleBuffers struct {
 }
 
 // appendKey encodes the key of a source row. projection may be nil.
-func (x *encoder) appendKey(c codec.Codec, dst []byte, r *event.Row, key []int, projection *transform.Projection) (_ []byte, err error) {
+func (x *Writer) appendKey(c codec.Codec, dst []byte, r *event.Row, key []int, projection *transform.Projection) (_ []byte, err error) {
 	if projection != nil {
 		if r, err = projection.KeyRow(r, &x.buffers.projection); err != nil {
 			return nil, err
@@ -220,7 +205,7 @@ func (x *encoder) appendKey(c codec.Codec, dst []byte, r *event.Row, key []int, 
 }
 
 // prepare numbers the row message o in its transaction, and shapes it.
-func (x *encoder) prepare(o *outgoing) (err error) {
+func (x *Writer) prepare(o *outgoing) (err error) {
 	if x.counter != nil {
 		x.counter.number(o.r)
 	}
@@ -234,11 +219,11 @@ func (x *encoder) prepare(o *outgoing) (err error) {
 }
 
 // shape chooses the partition of o and replaces its source row with the row to encode.
-func (x *encoder) shape(o *outgoing) (err error) {
+func (x *Writer) shape(o *outgoing) (err error) {
 	p, key := o.p, o.key
 	if p.replay != nil && p.replay.rekeyed {
 		// The broker recognizes a replayed message only in its earlier partition.
-		if key, err = x.appendKey(x.b.o.Codec, slices.Clone(o.to.keyPrefix), o.r, p.key, p.replay.previous.Key); err == nil {
+		if key, err = x.appendKey(x.o.Codec, slices.Clone(o.to.keyPrefix), o.r, p.key, p.replay.previous.Key); err == nil {
 			o.partition, o.partitioned = partition(x.partitionKey(o.to, key), o.to.partitions), true
 		}
 	}
@@ -261,19 +246,4 @@ func (x *encoder) shape(o *outgoing) (err error) {
 // repartitions reports whether an update changes a partition column.
 func repartitions(r *event.Row, p *plan) bool {
 	return slices.ContainsFunc(p.identity[len(p.key):], func(i int) bool { return !r.After[i].IsAbsent() && !r.After[i].Equal(r.Before[i]) })
-}
-
-// replayConflict marks a stop as caused by newer settings. Unlike other stops,
-// it does not prove that earlier runs ended at the same change.
-func replayConflict(err error) error {
-	cause, ok := errors.AsType[*StopError](err)
-	if !ok {
-		return err
-	}
-	text := cause.Err.Error()
-	if cause.Remedy != "" {
-		text = fmt.Sprintf("%s; fix: %s", text, cause.Remedy)
-	}
-	return &StopError{Table: cause.Table, Position: cause.Position, txn: cause.txn,
-		Err: errcode.SinkReplayConflict.Errorf("the replay after a crash cannot apply the new rules: %s; to give up the replay, %s", text, reconcileRemedy)}
 }

@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"github.com/binlogmq/binlogmq/codec"
@@ -25,16 +25,16 @@ func featuresOf(c codec.Codec) (f codecFeatures) {
 }
 
 // appendValue encodes a shaped row. It appends nothing for a null value.
-func (x *encoder) appendValue(dst []byte, r *event.Row, p *plan) ([]byte, error) {
+func (x *Writer) appendValue(dst []byte, r *event.Row, p *plan) ([]byte, error) {
 	if p.omitsDeletes && r.Op == event.Delete {
 		// I5: a replay's new filter has made a delete of an update, which keeps its message.
 		return dst, nil
 	}
 	prefix := p.to.valuePrefix
 	if prefix == nil {
-		return x.b.o.Codec.AppendRow(dst, r)
+		return x.o.Codec.AppendRow(dst, r)
 	}
-	out, err := x.b.o.Codec.AppendRow(append(dst, prefix...), r)
+	out, err := x.o.Codec.AppendRow(append(dst, prefix...), r)
 	if len(out) == len(dst)+len(prefix) {
 		return dst, err
 	}
@@ -42,11 +42,11 @@ func (x *encoder) appendValue(dst []byte, r *event.Row, p *plan) ([]byte, error)
 }
 
 // link returns the header that points to r, the other half of a key change.
-func (x *encoder) link(name string, r *event.Row, p *plan, key []byte) (sink.Header, error) {
-	if x.b.c.linkCodec == nil || len(p.key) == 0 {
+func (x *Writer) link(name string, r *event.Row, p *plan, key []byte) (sink.Header, error) {
+	if x.c.linkCodec == nil || len(p.key) == 0 {
 		return sink.Header{Name: name, Value: key}, nil
 	}
-	buf, err := x.appendKey(x.b.c.linkCodec, x.s.buf, r, p.key, p.columns.Key)
+	buf, err := x.appendKey(x.c.linkCodec, x.s.buf, r, p.key, p.columns.Key)
 	if err != nil {
 		return sink.Header{}, stopAt(errcode.SinkEncodeFailed, r.Event, err, "")
 	}
@@ -63,9 +63,9 @@ const (
 )
 
 // addCodecHeaders appends the headers of a codec.HeaderWriter.
-func (x *encoder) addCodecHeaders(o *outgoing) {
-	s, writer := x.s, x.b.c.headerWriter
-	for i, name := range x.b.c.codecHeaders {
+func (x *Writer) addCodecHeaders(o *outgoing) {
+	s, writer := x.s, x.c.headerWriter
+	for i, name := range x.c.codecHeaders {
 		switch o.content {
 		case tombstoneContent:
 			if value := writer.TombstoneHeader(i); value != nil {

@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"context"
@@ -18,9 +18,9 @@ type Layout struct {
 	SkipsSnapshots bool
 }
 
-// Layout applies the rules to a table. It has the restrictions of Preview.
-func (b *Bridge) Layout(ctx context.Context, t *event.Table) (Layout, error) {
-	p, err := b.previewPlanner().of(ctx, t)
+// Layout applies the rules to a table.
+func (v *Previewer) Layout(ctx context.Context, t *event.Table) (Layout, error) {
+	p, err := v.session().planner.of(ctx, t)
 	if err != nil {
 		return Layout{}, err
 	}

@@ -1,7 +1,6 @@
-package bridge
+package encode
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,68 +11,6 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// encodeAll plans and encodes events in one session and returns the messages as text.
-func encodeAll(t *testing.T, b *Bridge, events []*event.Event) ([]*record, error) {
-	t.Helper()
-	b.saved = State{Version: 1, Epoch: 4, Offset: 1000, Partitions: map[string]int32{}}
-	s := newSession(b)
-	p := b.planner()
-	c := s.chunk(s.ledger.begin(1, 1, 1))
-	for _, e := range events {
-		switch e.Kind {
-		case event.Rows:
-			pl, err := p.of(context.Background(), e.Table)
-			if err != nil {
-				return nil, err
-			}
-			c.parts = append(c.parts, part{e: e, p: pl})
-		case event.DDL:
-			publish, err := s.statement(context.Background(), p, e)
-			if err != nil {
-				return nil, err
-			}
-			pl, err := p.emptied(context.Background(), e)
-			if err != nil {
-				return nil, err
-			}
-			if publish || pl != nil {
-				c.parts = append(c.parts, part{e: e, p: pl, ddl: publish})
-			}
-		}
-	}
-	var out []*record
-	err := s.encoder().encode(c, func(sl *slab) bool {
-		for i := range sl.msgs {
-			m := &sl.msgs[i]
-			r := &record{topic: m.Topic, part: m.Partition, seq: m.Sequence, sub: m.SubIndex, key: m.Key, value: m.Value, time: m.Time, headers: map[string]string{}}
-			for _, h := range m.Headers {
-				r.headers[h.Name] = string(h.Value)
-			}
-			out = append(out, r)
-		}
-		return true
-	})
-	return out, err
-}
-
-func (r *record) String() string {
-	text := func(b []byte) string {
-		if b == nil {
-			return "nil"
-		}
-		return string(b)
-	}
-	return fmt.Sprintf("%s/%d %d.%d [%s] %s", r.topic, r.part, r.seq, r.sub, text(r.key), text(r.value))
-}
-
-func lines(rs []*record) []string {
-	var out []string
-	for _, r := range rs {
-		out = append(out, r.String())
-	}
-	return out
-}
-
 // TestMessagesI4I5 shows which messages row changes yield under each choice, their keys, numbers and places.
 func TestMessagesI4I5(t *testing.T) {
 	keyed, keyless := testTable(t, "a", true), testTable(t, "b", false)
@@ -83,7 +20,7 @@ func TestMessagesI4I5(t *testing.T) {
 	h.rows(keyed, change{&testRow{1, "x", 0}, &testRow{1, "y", 0}}, change{&testRow{1, "y", 0}, &testRow{2, "y", 0}})
 	h.rows(keyed, change{&testRow{2, "y", 0}, nil})
 	h.rows(keyless, change{nil, &testRow{1, "x", 0}}, change{nil, &testRow{2, "x", 0}})
-	h.ddl("create table x", "ddl")
+	h.ddl("create table x")
 	h.end()
 
 	at := func(key string) int32 { return sink.Partition([]byte(key), 3) }
@@ -107,7 +44,7 @@ func TestMessagesI4I5(t *testing.T) {
 			a("1003.1", "a/2", "insert a ->2,y,0"),
 			a("1004.0", "a/2", "delete a 2,y,0>-"),
 			b1, b2, ddl}},
-		{"update", func(o *Options) { o.KeyChange = UpdateKeyChange }, []string{
+		{"update", func(o *Options) { o.WholeUpdates = true }, []string{
 			a("1001.0", "a/1", "insert a ->1,x,0"),
 			a("1002.0", "a/1", "update a 1,x,0>1,y,0"),
 			a("1003.0", "a/2", "update a 1,y,0>2,y,0"),
@@ -150,7 +87,7 @@ func TestMessagesI4I5(t *testing.T) {
 			row("shop.b", at("b/1"), "1005.0", "b/1", "insert b ->1,x,0"),
 			row("shop.b", at("b/2"), "1006.0", "b/2", "insert b ->2,x,0"),
 			ddl}},
-		{"no partitions", func(o *Options) { o.Sink = nullSink{0}; o.Topic = "all"; o.KeyChange = UpdateKeyChange }, []string{
+		{"no partitions", func(o *Options) { o.Sink = fixedSink{partitions: 0}; o.Topic = "all"; o.WholeUpdates = true }, []string{
 			"all/-1 1001.0 [a/1] insert a ->1,x,0",
 			"all/-1 1002.0 [a/1] update a 1,x,0>1,y,0",
 			"all/-1 1003.0 [a/2] update a 1,y,0>2,y,0",
@@ -160,7 +97,7 @@ func TestMessagesI4I5(t *testing.T) {
 			"ddl/-1 1007.0 [nil] ddl create table x"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := encodeAll(t, testBridge(t, c.change), h.events)
+			got, err := encodeAll(t, testEncoder(t, c.change), h.events)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -184,7 +121,7 @@ func TestKeyColumnsInAnyCase(t *testing.T) {
 		table.Caseless = c.caseless
 		h.rows(table, change{nil, &testRow{1, "x", 0}})
 		h.end()
-		got, err := encodeAll(t, testBridge(t, func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{c.tables}, []string{"V"}}} }), h.events)
+		got, err := encodeAll(t, testEncoder(t, func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{c.tables}, []string{"V"}}} }), h.events)
 		if err != nil || len(got) != 1 || string(got[0].key) != c.want {
 			t.Errorf("%+v: %v, %+v", c, err, got)
 		}
@@ -196,7 +133,7 @@ func TestHeaders(t *testing.T) {
 	h.begin()
 	h.rows(testTable(t, "a", true), change{nil, &testRow{1, "x", 0}})
 	h.rows(testTable(t, "a", true), change{&testRow{1, "x", 0}, &testRow{2, "x", 0}})
-	h.ddl("create table x", "ddl")
+	h.ddl("create table x")
 	h.end()
 	h.chunk(testTable(t, "b", false), &testRow{1, "x", 0})
 	gtid := "01000000-0000-0000-0000-000000000000:1"
@@ -204,7 +141,7 @@ func TestHeaders(t *testing.T) {
 		names []string
 		want  []string
 	}{
-		{nil, []string{
+		{testOptions(nil).Headers, []string{
 			"map[gtid:" + gtid + " row:0 seq:1001]",
 			"map[gtid:" + gtid + " row:1 seq:1002]",
 			"map[gtid:" + gtid + " row:1 seq:1002 sub:1]",
@@ -218,7 +155,7 @@ func TestHeaders(t *testing.T) {
 			"map[commit_time:1000000 destination:d epoch:4 op:ddl position:log.1:304 schema:shop]",
 			"map[commit_time:1000000 destination:d epoch:4 op:snapshot position:log.1:504 schema:shop table:b]"}},
 	} {
-		got, err := encodeAll(t, testBridge(t, func(o *Options) { o.Headers = c.names }), h.events)
+		got, err := encodeAll(t, testEncoder(t, func(o *Options) { o.Headers = c.names }), h.events)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -232,7 +169,7 @@ func TestHeaders(t *testing.T) {
 		}
 	}
 	h.events[0].Txn.GTID = event.GTID{}
-	got, err := encodeAll(t, testBridge(t, nil), h.events[:2])
+	got, err := encodeAll(t, testEncoder(t, nil), h.events[:2])
 	if err != nil || fmt.Sprint(got[0].headers) != "map[row:0 seq:1001]" {
 		t.Errorf("without GTIDs: %v, %v", got[0].headers, err)
 	}
@@ -254,7 +191,7 @@ func TestKeyLinksI4(t *testing.T) {
 	h.begin()
 	h.rows(testTable(t, "a", true), change{nil, &testRow{1, strings.Repeat("x", 250), 0}})
 	h.rows(testTable(t, "a", true), change{&testRow{1, strings.Repeat("x", 250), 0}, &testRow{2, "x", 0}})
-	h.ddl("create table x", "ddl")
+	h.ddl("create table x")
 	h.end()
 	for _, c := range []struct {
 		change func(*Options)
@@ -265,7 +202,7 @@ func TestKeyLinksI4(t *testing.T) {
 			"a/1 map[part:1/2]", "a/1 map[part:2/2]",
 			"a/1 map[new:a/2 part:1/2]", "a/1 map[new:a/2 part:2/2]", "a/1 map[new:a/2]", "a/2 map[old:a/1]", "key of shop map[]"}},
 	} {
-		got, err := encodeAll(t, testBridge(t, func(o *Options) {
+		got, err := encodeAll(t, testEncoder(t, func(o *Options) {
 			o.Codec, o.Tombstones, o.Headers = &linkingCodec{}, true, []string{}
 			c.change(o)
 		}), h.events)
@@ -321,7 +258,7 @@ func TestPartialImagesI3(t *testing.T) {
 		{"minimal", 1, 2, same, nil, []string{"[a/1] update a 1,?,?>?,y,?"}, ""},
 		{"noblob moved", 7, 5, moved, nil, []string{"[a/1] delete a 1,x,5>-", "[a/2] insert a ->2,x,5"}, ""},
 		{"minimal moved", 1, 1, moved, nil, nil, `lacks column "v"`},
-		{"minimal moved, update", 1, 1, moved, func(o *Options) { o.KeyChange = UpdateKeyChange }, []string{"[a/2] update a 1,?,?>2,?,?"}, ""},
+		{"minimal moved, update", 1, 1, moved, func(o *Options) { o.WholeUpdates = true }, []string{"[a/2] update a 1,?,?>2,?,?"}, ""},
 		{"other key", 1, 2, same, func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{"shop.a"}, []string{"v"}}} }, nil, `lacks key column "v"`},
 		{"key in no image", 1, 2, same, func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{"shop.a"}, []string{"n"}}} }, nil, "message key"},
 	} {
@@ -329,7 +266,7 @@ func TestPartialImagesI3(t *testing.T) {
 			h := &history{offset: 4}
 			h.begin()
 			e := partial(t, testTable(t, "a", true), h, c.before, c.after, c.c)
-			got, err := encodeAll(t, testBridge(t, c.opt), []*event.Event{e})
+			got, err := encodeAll(t, testEncoder(t, c.opt), []*event.Event{e})
 			if c.err != "" {
 				var stop *StopError
 				if !errors.As(err, &stop) || !strings.Contains(err.Error(), c.err) || stop.Table != "shop.a" ||
@@ -359,7 +296,7 @@ func TestPlanErrorsI3(t *testing.T) {
 		"SINK_TOPIC_INVALID":            func(o *Options) { o.Topic = strings.Repeat("x", 245) + "{table}" },
 		`"nothing" is not in the table`: func(o *Options) { o.Topic = "all"; o.KeyColumns = []KeyColumns{{[]string{"*.*"}, []string{"nothing"}}} },
 	} {
-		_, err := encodeAll(t, testBridge(t, change), h.events)
+		_, err := encodeAll(t, testEncoder(t, change), h.events)
 		var stop *StopError
 		if !errors.As(err, &stop) || !strings.Contains(err.Error(), want) || stop.Table != "shop.gelöscht" || stop.Remedy == "" {
 			t.Errorf("error %v, want one with %q", err, want)
@@ -376,32 +313,19 @@ func TestBigEventIsCutI9(t *testing.T) {
 		cs = append(cs, change{nil, &testRow{i, strings.Repeat("y", 100), i}})
 	}
 	h.rows(testTable(t, "a", true), cs...)
-	b := testBridge(t, nil)
-	b.saved = State{Partitions: map[string]int32{}}
-	s := newSession(b)
-	p := b.planner()
-	pl, err := p.of(context.Background(), h.events[1].Table)
+	s := testSession(t, testEncoder(t, nil))
+	part, _, err := s.Plan(t.Context(), h.events[1], h.ord)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := s.chunk(s.ledger.begin(1, 1, 1))
-	c.raw = 1 << 20
-	c.parts = append(c.parts, part{e: h.events[1], p: pl})
-	slabs, next := 0, int64(1)
-	err = s.encoder().encode(c, func(sl *slab) bool {
-		slabs++
-		if len(sl.buf) > slabBytes+1000 {
-			t.Errorf("slab of %d bytes", len(sl.buf))
+	slab, next := new(Slab), int64(1001)
+	_, err = s.NewWriter(t.Context()).Write([]Part{part}, visitor{slab, func(m *sink.Message) {
+		if len(slab.buf) > slabBytes+1000 || m.Sequence != next {
+			t.Fatalf("sequence %d in a slab of %d bytes, want %d", m.Sequence, len(slab.buf), next)
 		}
-		for i := range sl.msgs {
-			if sl.msgs[i].Sequence != next {
-				t.Fatalf("sequence %d, want %d", sl.msgs[i].Sequence, next)
-			}
-			next++
-		}
-		return true
-	})
-	if err != nil || next != 20001 || slabs < 5 {
-		t.Errorf("%v, %d slabs, up to %d", err, slabs, next-1)
+		next++
+	}})
+	if err != nil || next != 21001 {
+		t.Errorf("%v, up to %d", err, next-1)
 	}
 }

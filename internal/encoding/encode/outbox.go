@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"context"
@@ -12,16 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/transform"
 )
 
-type (
-	// OutboxRule publishes a table's inserted rows as application events. Its
-	// fields follow the configuration keys in docs/outbox.md.
-	OutboxRule = transform.OutboxRule
-	// OutboxField adds a column to outbox messages.
-	OutboxField = transform.OutboxField
-)
-
 // outboxPlan is the part of a plan for an outbox table. Its rows choose their
-// topics, so the session's only encoder resolves those as it meets them.
+// topics, so the session's only writer resolves those as it meets them.
 type outboxPlan struct {
 	*transform.Outbox
 	template string
@@ -100,7 +92,7 @@ func (p *planner) bindOutboxReplay(pl *plan) error {
 }
 
 // outboxChange writes the event of an outbox row, if it has one.
-func (x *encoder) outboxChange(r *event.Row, p *plan) error {
+func (x *Writer) outboxChange(r *event.Row, p *plan) error {
 	box := p.outbox
 	switch {
 	case r.Op == event.Delete: // applications delete events once they are logged
@@ -108,8 +100,9 @@ func (x *encoder) outboxChange(r *event.Row, p *plan) error {
 	case r.Op == event.Update && box.OnUpdate == "stop":
 		return stopAt(errcode.SinkOutboxRow, r.Event, box.RowError("on_update", "an outbox row was updated"), "set on_update: skip")
 	case r.Op == event.Update:
-		x.b.stats.outboxUpdates.Add(1)
-		x.b.warnOnce("skipping updates of outbox rows", "table", string(p.name), "hint", "only inserts are events")
+		if x.counters.outboxUpdates.Add(1) == 1 {
+			x.o.Logger.Warn("skipping updates of outbox rows", "table", string(p.name), "hint", "only inserts are events")
+		}
 		return nil
 	}
 	to, partition, err := x.placeEvent(r, p)
@@ -136,13 +129,13 @@ func (x *encoder) outboxChange(r *event.Row, p *plan) error {
 	return err
 }
 
-func (x *encoder) badRow(r *event.Row, p *plan, cause error) error {
+func (x *Writer) badRow(r *event.Row, p *plan, cause error) error {
 	box := p.outbox
 	if box.OnBadRow != "skip" && box.diverted == nil {
 		return stopAt(errcode.SinkOutboxRow, r.Event, cause, "set on_bad_row to divert or skip")
 	}
-	x.b.stats.outboxBadRows.Add(1)
-	x.b.o.Logger.Warn("outbox row is not a valid event", "on_bad_row", box.OnBadRow, "table", string(p.name), "position", where(r.Event), "row", r.Index, "error", cause)
+	x.counters.outboxBadRows.Add(1)
+	x.o.Logger.Warn("outbox row is not a valid event", "on_bad_row", box.OnBadRow, "table", string(p.name), "position", Position(r.Event), "row", r.Index, "error", cause)
 	if box.diverted == nil {
 		return nil
 	}
@@ -155,7 +148,7 @@ func (x *encoder) badRow(r *event.Row, p *plan, cause error) error {
 }
 
 // placeEvent returns an event's topic, and its partition or -1.
-func (x *encoder) placeEvent(r *event.Row, p *plan) (to *target, partition int32, err error) {
+func (x *Writer) placeEvent(r *event.Row, p *plan) (to *target, partition int32, err error) {
 	box, e := p.outbox, r.Event
 	if p.columns.Value != nil {
 		r, err = p.columns.Value.Row(r, &x.buffers.projection)
@@ -175,7 +168,7 @@ func (x *encoder) placeEvent(r *event.Row, p *plan) (to *target, partition int32
 			box.targets[string(route)] = to
 		}
 	}
-	if x.b.o.Names == AnyNames { // a file has no partitions to choose from
+	if x.o.Names == AnyNames { // a file has no partitions to choose from
 		return to, -1, nil
 	}
 	if partition, err = box.Partition(r, to.partitions); errcode.Of(err) == errcode.SinkRowImageIncomplete {
@@ -184,57 +177,49 @@ func (x *encoder) placeEvent(r *event.Row, p *plan) (to *target, partition int32
 	return to, partition, err
 }
 
-func (x *encoder) resolveRoute(p *plan, route string) (*target, error) {
-	b, box := x.b, p.outbox
+func (x *Writer) resolveRoute(p *plan, route string) (*target, error) {
+	box := p.outbox
 	topic, err := box.TopicOf(box.template, route)
 	if err != nil {
 		return nil, err
 	}
-	if b.o.Names.check(topic) != nil { // its text would quote the row
+	if x.o.Names.check(topic) != nil { // its text would quote the row
 		return nil, box.RowError("route_by", "the value does not give a legal topic name")
 	}
-	if topic == b.c.ddlTopic || topic == b.c.transactionTopic || p.dead != nil && topic == p.dead.topic {
+	if topic == x.c.ddlTopic || topic == x.c.transactionTopic || p.dead != nil && topic == p.dead.topic {
 		return nil, box.RowError("route_by", "topic "+topic+" is reserved for other messages")
 	}
-	if err := b.admitTopic(box, topic); err != nil {
+	if err := box.admit(topic); err != nil {
 		return nil, err
 	}
-	if !box.TombstoneOnEmpty || b.o.Oversize == SplitOversize {
+	if !box.TombstoneOnEmpty || x.o.Oversize == SplitOversize {
 		box.planner.keepAll(topic)
 	}
-	to, err := box.planner.resolve(x.ctx, topic, b.o.MaxMessageBytes)
+	to, err := box.planner.resolve(x.ctx, topic, x.o.MaxMessageBytes)
 	if err == nil && p.partitioner != nil {
 		err = ruleError(p.table, p.partitioner.CheckCount(topic, to.partitions))
 	}
 	return &to, err
 }
 
-// admitTopic counts a topic toward its rule's limit. The list only grows within
-// an epoch and is saved before the next send, so a replay decides alike (I5).
-func (b *Bridge) admitTopic(box *outboxPlan, topic string) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	topics := b.saved.OutboxTopics[box.Table]
+// admit counts a topic toward its rule's limit. The list only grows within an
+// epoch and is saved before the next send, so a replay decides alike (I5).
+func (box *outboxPlan) admit(topic string) error {
 	collides := func(other string) bool {
 		return strings.ReplaceAll(other, ".", "_") == strings.ReplaceAll(topic, ".", "_")
 	}
-	switch {
-	case slices.Contains(topics, topic):
+	return box.planner.topics.AddOutboxTopic(box.Table, topic, func(used []string) error {
+		switch {
+		case len(used) >= box.MaxTopics:
+			return box.RowError("max_topics", fmt.Sprintf("the row needs a new topic, but %d are in use; fix: raise max_topics", len(used)))
+		case box.planner.o.Names == KafkaNames && slices.ContainsFunc(used, collides):
+			return box.RowError("route_by", "topic "+topic+" differs from another only in . and _, which Kafka does not allow")
+		}
 		return nil
-	case len(topics) >= box.MaxTopics:
-		return box.RowError("max_topics", fmt.Sprintf("the row needs a new topic, but %d are in use; fix: raise max_topics", len(topics)))
-	case b.o.Names == KafkaNames && slices.ContainsFunc(topics, collides):
-		return box.RowError("route_by", "topic "+topic+" differs from another only in . and _, which Kafka does not allow")
-	}
-	if b.saved.OutboxTopics == nil {
-		b.saved.OutboxTopics = map[string][]string{}
-	}
-	b.saved.OutboxTopics[box.Table] = append(topics, topic)
-	b.version++
-	return nil
+	})
 }
 
-func (x *encoder) eventKey(r *event.Row, p *plan) (_ []byte, err error) {
+func (x *Writer) eventKey(r *event.Row, p *plan) (_ []byte, err error) {
 	if p.columns.Key != nil {
 		if r, err = p.columns.Key.KeyRow(r, &x.buffers.projection); err != nil {
 			return nil, err
@@ -250,7 +235,7 @@ func (x *encoder) eventKey(r *event.Row, p *plan) (_ []byte, err error) {
 }
 
 // eventContent writes the headers and the value of o, whose row is projected.
-func (x *encoder) eventContent(o *outgoing) error {
+func (x *Writer) eventContent(o *outgoing) error {
 	buf, headers, err := o.p.outbox.AppendHeaders(x.s.buf, x.buffers.headers[:0], o.r)
 	if err != nil {
 		return err

@@ -1,8 +1,9 @@
-package bridge
+package encode
 
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/codec"
@@ -21,23 +22,31 @@ var (
 	errSizeDecides   = errors.New("they change an oversized message, and so the number of its parts")
 )
 
+// Successor holds the current settings, in a replay under saved ones.
+type Successor struct {
+	Tables          []string
+	Filter          string
+	Rules           transform.Rules
+	Stubs           bool // the policy is StubOversize
+	MaxMessageBytes int
+}
+
 // adoptStubs lets a replay pass a message that the broker rejected for its size,
 // if the user has since chosen stubs. A stub takes the place of exactly one
-// message, so sequences and partitions stay as they were (I5). It must be called
-// after the output settings are recorded.
-func (b *Bridge) adoptStubs() {
-	next := b.o.Successor
-	_, able := b.o.Codec.(codec.Stubber)
-	if able && next != nil && next.Oversize == StubOversize.String() && b.o.Oversize <= StubOversize {
-		b.newStubs = b.o.Oversize != StubOversize || b.o.MaxMessageBytes != next.MaxMessageBytes
-		b.o.Oversize, b.o.MaxMessageBytes = StubOversize, next.MaxMessageBytes
+// message, so sequences and partitions stay as they were (I5).
+func (e *Encoder) adoptStubs() {
+	o, next := &e.o, e.o.Successor
+	_, able := o.Codec.(codec.Stubber)
+	if able && next != nil && next.Stubs && o.Oversize <= StubOversize {
+		e.newStubs = o.Oversize != StubOversize || o.MaxMessageBytes != next.MaxMessageBytes
+		o.Oversize, o.MaxMessageBytes = StubOversize, next.MaxMessageBytes
 	}
 }
 
-// stopsForNewStubs reports whether err may come from adoptStubs, so that an
-// earlier run need not have met it.
-func (b *Bridge) stopsForNewStubs(err error) bool {
-	return b.newStubs && (errors.Is(err, errOversize) || errcode.Of(err) == errcode.SinkLimitUnknown)
+// StopsForNewStubs reports whether err may come from the successor's stubs, so
+// that an earlier run need not have met it.
+func (e *Encoder) StopsForNewStubs(err error) bool {
+	return e.newStubs && (errors.Is(err, errOversize) || errcode.Of(err) == errcode.SinkLimitUnknown)
 }
 
 // replayPlan is the effect of newer settings on one table.
@@ -81,12 +90,12 @@ func (p *planner) bindReplay(pl *plan) (err error) {
 }
 
 // shapeReplay applies newer selections to o, whose key was previousKey.
-func (x *encoder) shapeReplay(o *outgoing, previousKey []byte) error {
+func (x *Writer) shapeReplay(o *outgoing, previousKey []byte) error {
 	source, replay := o.r, o.p.replay
 	if err := x.applySelections(o); err != nil {
 		return err
 	}
-	if policy := x.b.o.Oversize; policy != SplitOversize && policy != DeadLetterOversize || !replay.reshaped && o.r == source {
+	if policy := x.o.Oversize; policy != SplitOversize && policy != DeadLetterOversize || !replay.reshaped && o.r == source {
 		return nil
 	}
 	// The message must fit under both settings, or its number of parts could differ.
@@ -105,10 +114,10 @@ func (x *encoder) shapeReplay(o *outgoing, previousKey []byte) error {
 	previous.key = previousKey
 	if replay.rekeyed && o.link.Name != "" {
 		other := &x.old
-		if o.link.Name == x.b.c.newKeyHeader {
+		if o.link.Name == x.c.newKeyHeader {
 			other = &x.new
 		}
-		if previous.link.Value, err = x.appendKey(cmp.Or(x.b.c.linkCodec, x.b.o.Codec), nil, other, o.p.key, replay.previous.Key); err != nil {
+		if previous.link.Value, err = x.appendKey(cmp.Or(x.c.linkCodec, x.o.Codec), nil, other, o.p.key, replay.previous.Key); err != nil {
 			return err
 		}
 	}
@@ -117,4 +126,19 @@ func (x *encoder) shapeReplay(o *outgoing, previousKey []byte) error {
 		return errSizeDecides
 	}
 	return nil
+}
+
+// replayConflict marks a stop as caused by newer settings. Unlike other stops,
+// it does not prove that earlier runs ended at the same change.
+func replayConflict(err error) error {
+	cause, ok := errors.AsType[*StopError](err)
+	if !ok {
+		return err
+	}
+	text := cause.Err.Error()
+	if cause.Remedy != "" {
+		text = fmt.Sprintf("%s; fix: %s", text, cause.Remedy)
+	}
+	return &StopError{Table: cause.Table, Position: cause.Position, Txn: cause.Txn,
+		Err: errcode.SinkReplayConflict.Errorf("the replay after a crash cannot apply the new rules: %s; to give up the replay, %s", text, ResetRemedy)}
 }

@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"context"
@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -36,10 +35,10 @@ type plan struct {
 // target is a topic that messages go to.
 type target struct {
 	topic      string
-	partitions int32    // 0: the sink has none
-	home       int32    // partition of rows without key
-	present    *present // already published changes to skip; nil if unknown
-	limit      int      // maximum sink.Message.Framed; 0 if not enforced
+	partitions int32     // 0: the sink has none
+	home       int32     // partition of rows without key
+	published  Published // messages to skip; nil if unknown
+	limit      int       // maximum sink.Message.Framed; 0 if not enforced
 
 	framing
 }
@@ -48,27 +47,23 @@ type target struct {
 // Beyond it, plans have to be rebuilt.
 const maxPlans = 32 << 20
 
-// planner makes plans. It belongs to the goroutine that pulls, except that the
-// encoder of outbox rows calls resolve.
+// planner makes plans. It belongs to the goroutine that calls Session.Plan,
+// except that the writer of outbox rows calls resolve, and heartbeats call frame.
 type planner struct {
-	withholding  *withholding // of the session
-	transactions *plan        // of transaction metadata; nil before its first use
-	resolving    *sync.Mutex  // guards pins
+	o           *Options
+	c           *compiled
+	topics      Topics
+	withholding *withholding // of the session
+	uniqueKeys  bool
+	previewing  bool // schemas must not be registered
 
-	o          *Options
-	c          *compiled
-	plans      map[*event.Table]*plan
-	size       int // bytes of plans
-	last       *plan
-	uniqueKeys bool
-	pins       map[string]target                                  // topics resolved in this session, without home
-	pin        func(topic string, n int32) error                  // records a topic's partition count in the state, or reports a change
-	count      func(ctx context.Context, t string) (int32, error) // asks the sink
-	find       func(ctx context.Context, t string, n int32) (*present, error)
-	limit      func(ctx context.Context, t string) (int, error) // returns the topic's saved size limit; nil if not enforced
+	plans        map[*event.Table]*plan
+	size         int // bytes of plans
+	last         *plan
+	transactions *plan // of transaction metadata; nil before its first use
 
-	frame      func(ctx context.Context, topic string, schemas codec.Schemas, register bool) (framing, error)
-	previewing bool // schemas must not be registered
+	resolving *sync.Mutex       // guards pins
+	pins      map[string]target // topics resolved in this session, without home
 }
 
 // of returns the plan of a table. It may wait for the broker, until ctx ends.
@@ -106,7 +101,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 	}
 	topic := routing.Topic
 	if topic == p.c.transactionTopic {
-		return nil, &StopError{Code: string(errcode.SinkTopicInvalid), Table: name, Err: fmt.Errorf("topic %s would hold rows and transaction metadata", topic),
+		return nil, &StopError{Code: errcode.SinkTopicInvalid, Table: name, Err: fmt.Errorf("topic %s would hold rows and transaction metadata", topic),
 			Remedy: "change transactions.topic"}
 	}
 	pl := &plan{table: t, rule: p.o.Key, name: []byte(name), schema: []byte(t.Schema), tableName: []byte(t.Name)}
@@ -125,7 +120,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 		for _, column := range k.columns {
 			i := columnIndex(t, column)
 			if i < 0 {
-				return nil, &StopError{Code: string(errcode.SinkKeyColumnMissing), Table: name, Err: fmt.Errorf("key column %q is not in the table", column),
+				return nil, &StopError{Code: errcode.SinkKeyColumnMissing, Table: name, Err: fmt.Errorf("key column %q is not in the table", column),
 					Remedy: "correct the sink's key columns for this table"}
 			}
 			pl.key = append(pl.key, i)
@@ -166,32 +161,6 @@ func (p *planner) keepAll(topic string) {
 	}
 }
 
-// truncates reports whether table topics carry truncate messages.
-func truncates(c codec.Codec) bool {
-	t, ok := c.(codec.Truncater)
-	return ok && t.Truncates()
-}
-
-// emptied returns the table's plan if the event is a truncate to publish on the
-// table's topic, and nil otherwise.
-func (p *planner) emptied(ctx context.Context, e *event.Event) (*plan, error) {
-	if !truncates(p.o.Codec) {
-		return nil, nil
-	}
-	first := e.Stmt.First()
-	if first.Action != event.ActionTruncate || first.Object != event.ObjectTable || !p.c.takes(first.Schema, first.Name, e.Stmt.Caseless) {
-		return nil, nil
-	}
-	t := &event.Table{Schema: first.Schema, Name: first.Name, Caseless: e.Stmt.Caseless}
-	if p.c.rules.IsOutbox(t) {
-		return nil, nil
-	}
-	// The message has no key, so it is partitioned like keyless rows.
-	o := *p
-	o.c = &compiled{topics: p.c.topics, rules: p.c.rules, routed: p.c.routed}
-	return o.make(ctx, t)
-}
-
 // resolve returns a topic's properties, which then stay fixed. A nonzero limit
 // overrides the topic's own.
 func (p *planner) resolve(ctx context.Context, topic string, limit int) (target, error) {
@@ -200,20 +169,17 @@ func (p *planner) resolve(ctx context.Context, topic string, limit int) (target,
 	if t, ok := p.pins[topic]; ok {
 		return t, nil
 	}
-	n, err := p.count(ctx, topic)
+	n, err := p.topics.Partitions(ctx, topic)
 	if err != nil {
 		return target{}, fmt.Errorf("topic %s: %w", topic, err)
 	}
-	if err := p.pin(topic, n); err != nil {
-		return target{}, err
-	}
-	if limit == 0 && p.limit != nil {
-		if limit, err = p.limit(ctx, topic); err != nil {
+	if limit == 0 {
+		if limit, err = p.limitOf(ctx, topic); err != nil {
 			return target{}, fmt.Errorf("topic %s: its limit: %w", topic, err)
 		}
 	}
 	t := target{topic: topic, partitions: n, limit: limit}
-	if t.present, err = p.find(ctx, topic, n); err != nil {
+	if t.published, err = p.topics.Published(ctx, topic, n); err != nil {
 		return target{}, err
 	}
 	p.pins[topic] = t
@@ -231,16 +197,4 @@ func partition(key []byte, n int32) int32 {
 		return -1
 	}
 	return sink.Partition(key, n)
-}
-
-// planner returns a planner for a session.
-func (b *Bridge) planner() *planner {
-	p := &planner{o: &b.o, c: b.c, plans: map[*event.Table]*plan{}, pins: map[string]target{}, pin: b.pin, count: b.partitions, find: b.find, frame: b.frame, resolving: new(sync.Mutex)}
-	b.mu.Lock()
-	p.uniqueKeys = b.o.KeyRule.For(&b.saved) == UniqueKeys
-	b.mu.Unlock()
-	if l, ok := b.o.Sink.(sink.Limiter); ok && b.o.Oversize != StopOversize {
-		p.limit = func(ctx context.Context, topic string) (int, error) { return b.pinLimit(ctx, l, topic) }
-	}
-	return p
 }

@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"slices"
@@ -30,13 +30,13 @@ const (
 // Schemas says which parts of heartbeats and transaction metadata include their
 // Kafka Connect schema.
 type Schemas struct {
-	Key   bool `json:"key,omitempty"`
-	Value bool `json:"value,omitempty"`
+	Key   bool
+	Value bool
 
 	// Alternatives to JSON.
-	AvroKey   bool `json:"avro_key,omitempty"`
-	AvroValue bool `json:"avro_value,omitempty"`
-	StringKey bool `json:"string_key,omitempty"` // as StringConverter writes it
+	AvroKey   bool
+	AvroValue bool
+	StringKey bool // as StringConverter writes it
 }
 
 // appendConnect appends a JSON payload, wrapped with its schema if withSchema is set.

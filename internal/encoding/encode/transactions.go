@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"context"
@@ -11,30 +11,30 @@ import (
 )
 
 // Transactions configures transaction metadata: a BEGIN and an END message for
-// each source transaction. Its JSON is part of the saved output settings.
+// each source transaction.
 type Transactions struct {
-	Topic   string  `json:"topic"`           // template with {destination}
-	Empty   bool    `json:"empty,omitempty"` // include transactions without published rows
-	Schemas Schemas `json:"schemas,omitzero"`
+	Topic   string // template with {destination}
+	Empty   bool   // include transactions without published rows
+	Schemas Schemas
 }
 
 // TransactionCounts counts the row messages of an unfinished transaction. It is
 // saved with the cursor, because acknowledged rows are not delivered again.
 type TransactionCounts struct {
-	ID      string       `json:"id"`
-	NextRow int64        `json:"next_row"` // index after the last counted row
-	Total   int64        `json:"total"`
-	Tables  []TableCount `json:"tables"`
+	ID      string
+	NextRow int64 // index after the last counted row
+	Total   int64
+	Tables  []TableCount
 }
 
 // TableCount counts one table's messages in a transaction.
 type TableCount struct {
-	Name     string `json:"name"`
-	Messages int64  `json:"messages"`
-	Withheld int64  `json:"withheld,omitempty"` // those that a replay left out
+	Name     string
+	Messages int64
+	Withheld int64 // those that a replay left out
 }
 
-// transactionCounter belongs to a session's only encoder.
+// transactionCounter belongs to a session's only writer.
 type transactionCounter struct {
 	TransactionCounts
 	txn    *event.Txn // the one that ID names; nil for restored counts
@@ -104,14 +104,14 @@ func (c *transactionCounter) commit(r *event.Row) {
 
 // transactionEnd writes BEGIN and END. Both take the ordinal of the end,
 // because the start of a transaction has none.
-func (x *encoder) transactionEnd(e *event.Event, p *plan) error {
+func (x *Writer) transactionEnd(e *event.Event, p *plan) error {
 	if p == nil {
 		return nil
 	}
 	if err := x.barred(e, e.Ordinal); err != nil {
 		return err
 	}
-	c, options := x.session.counter, x.b.o.Transactions
+	c, options := x.session.counter, x.o.Transactions
 	c.enter(e)
 	changedRows := e.XID != 0 || e.Index > 0 // unlike DDL and file headers
 	if c.Total == 0 && !(options.Empty && changedRows) {
@@ -126,17 +126,10 @@ func (x *encoder) transactionEnd(e *event.Event, p *plan) error {
 	for sub, status := range []string{"BEGIN", "END"} {
 		c.text = c.appendStatus(c.text[:0], status)
 		x.put(&o, o.to, x.adopt(p.metadata.appendValue(x.s.buf, c.text)), uint16(sub), sink.Header{})
-		x.keep(&o, o.to, uint16(sub))
+		x.keep(&o, o.to)
 	}
 	c.TransactionCounts, c.txn = TransactionCounts{Tables: c.Tables[:0]}, nil
 	return nil
-}
-
-// adopt makes buf the slab's buffer, and returns what was appended to it.
-func (x *encoder) adopt(buf []byte) []byte {
-	start := len(x.s.buf)
-	x.s.buf = buf
-	return slices.Clip(buf[start:])
 }
 
 func (c *transactionCounter) appendStatus(dst []byte, status string) []byte {

@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"strings"
@@ -7,11 +7,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-// completeDDL compiles the sink's table filters.
-func (o *Options) completeDDL(c *compiled, fault func(string, ...any)) {
-	if o.DDL > AllDDL {
-		fault("ddl: unknown choice %d", o.DDL)
-	}
+// compileTables compiles the sink's table filters.
+func (o *Options) compileTables(c *compiled, fault func(string, ...any)) {
 	var err error
 	if c.taken, err = tableFilters(o.Tables, o.Filter); err == nil && o.Successor != nil {
 		c.successorTables, err = tableFilters(o.Successor.Tables, o.Successor.Filter)

@@ -1,4 +1,4 @@
-package bridge
+package encode
 
 import (
 	"github.com/binlogmq/binlogmq/internal/encoding/avro"

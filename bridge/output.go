@@ -1,0 +1,120 @@
+package bridge
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/transform"
+)
+
+type (
+	// Rules shape a sink's messages. The fields of these types follow the
+	// configuration keys in docs/shaping.md.
+	Rules = transform.Rules
+	// ColumnRule removes, masks, hashes or truncates columns.
+	ColumnRule = transform.ColumnRule
+	// Route overrides the topic of some tables.
+	Route = transform.Route
+	// PartitionRule chooses the partitions of some tables.
+	PartitionRule = transform.PartitionRule
+	// FilterRule selects the changes to publish.
+	FilterRule = transform.FilterRule
+)
+
+type (
+	// OutboxRule publishes a table's inserted rows as application events. Its
+	// fields follow the configuration keys in docs/outbox.md.
+	OutboxRule = transform.OutboxRule
+	// OutboxField adds a column to outbox messages.
+	OutboxField = transform.OutboxField
+)
+
+// DefaultHeaders are the headers of a message unless others are chosen.
+var DefaultHeaders = []string{"seq", "gtid", "row", "tables"}
+
+// headers returns the names of the enabled message headers.
+func (o *Options) headers() []string {
+	if o.Headers == nil {
+		return DefaultHeaders
+	}
+	return o.Headers
+}
+
+// Transactions configures transaction metadata: a BEGIN and an END message for
+// each source transaction. Its JSON is part of the saved output settings.
+type Transactions struct {
+	Topic   string  `json:"topic"`           // template with {destination}
+	Empty   bool    `json:"empty,omitempty"` // include transactions without published rows
+	Schemas Schemas `json:"schemas,omitzero"`
+}
+
+// Schemas says which parts of heartbeats and transaction metadata include their
+// Kafka Connect schema.
+type Schemas struct {
+	Key   bool `json:"key,omitempty"`
+	Value bool `json:"value,omitempty"`
+
+	// Alternatives to JSON.
+	AvroKey   bool `json:"avro_key,omitempty"`
+	AvroValue bool `json:"avro_value,omitempty"`
+	StringKey bool `json:"string_key,omitempty"` // as StringConverter writes it
+}
+
+// Topics returns a function that maps tables to topics using an [Options.Topic]
+// template, for callers that inspect topics before a bridge runs. The function
+// is safe for concurrent use. It fails if a name violates the broker's rules or
+// collides with that of a previously resolved table.
+func Topics(template, destination string, names Names) (topic func(schema, table string) (string, error), err error) {
+	return encode.TopicNames(template, destination, encode.Names(names))
+}
+
+// newEncoder compiles the output settings, and completes o.Rules with the check
+// values of their secrets. The options must have their defaults.
+func (o *Options) newEncoder() (*encode.Encoder, error) {
+	var faults []error
+	if o.DDL > AllDDL {
+		faults = append(faults, fmt.Errorf("ddl: unknown choice %d", o.DDL))
+	}
+	if o.KeyRule > LegacyKeys {
+		faults = append(faults, fmt.Errorf("key_rule: unknown choice %d", o.KeyRule))
+	}
+	if o.KeyChange > UpdateKeyChange {
+		faults = append(faults, fmt.Errorf("key_change: unknown choice %d", o.KeyChange))
+	}
+	encoder, err := encode.New(o.encoding())
+	switch {
+	case len(faults) > 0:
+		return nil, errors.Join(append(faults, err)...)
+	case err != nil:
+		return nil, err
+	}
+	o.Rules = encoder.Rules()
+	return encoder, nil
+}
+
+// encoding returns the options of the encoder.
+func (o *Options) encoding() encode.Options {
+	e := encode.Options{
+		Destination: o.Destination, Sink: o.Sink, Codec: o.Codec, Logger: o.Logger,
+		Registry: o.Registry != nil, Transactional: o.transactionalSink() != nil,
+		Tables: o.Tables, Filter: o.Filter, Topic: o.Topic, Names: encode.Names(o.Names), DDLTopic: o.DDLTopic, AllDDL: o.DDL == AllDDL,
+		Key: encode.Key(o.Key), WholeUpdates: o.KeyChange == UpdateKeyChange, Tombstones: o.Tombstones, Headers: o.headers(),
+		Rules: o.Rules, OutboxEncoder: o.OutboxEncoder,
+		Oversize: encode.Oversize(o.Oversize), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic,
+	}
+	for _, k := range o.KeyColumns {
+		e.KeyColumns = append(e.KeyColumns, encode.KeyColumns(k))
+	}
+	if t := o.Transactions; t != nil {
+		e.Transactions = &encode.Transactions{Topic: t.Topic, Empty: t.Empty, Schemas: encode.Schemas(t.Schemas)}
+	}
+	if h := o.Heartbeat; h != nil {
+		e.Heartbeat = &encode.Heartbeat{Topic: h.Topic, Name: h.Name, Schemas: encode.Schemas(h.Schemas)}
+	}
+	if s := o.Successor; s != nil {
+		e.Successor = &encode.Successor{Tables: s.Tables, Filter: s.Filter, Rules: s.Rules,
+			Stubs: s.Oversize == StubOversize.String(), MaxMessageBytes: s.MaxMessageBytes}
+	}
+	return e
+}

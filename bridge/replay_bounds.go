@@ -1,0 +1,64 @@
+package bridge
+
+import (
+	"context"
+	"sync"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// replayBounds tracks how far past the cursor the broker may hold messages.
+type replayBounds struct {
+	// Owned by Run and the publisher of its session.
+	farthest int64 // last ordinal that this run passed to the sink
+	whole    bool  // every message that the last session stored is acknowledged
+
+	mu     sync.Mutex
+	dirty  bool            // the broker may hold messages after the loaded cursor, numbered and partitioned per the saved state
+	end    *event.Position // binlog end at startup, which bounds what earlier runs sent; nil if unknown
+	passed bool            // the cursor is past everything earlier runs sent
+}
+
+func (r *replayBounds) setDirty(dirty bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.dirty = dirty
+}
+
+func (r *replayBounds) isDirty() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.dirty
+}
+
+// pass records that the cursor is past everything earlier runs sent.
+func (r *replayBounds) pass() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.passed = true
+}
+
+// fetchEnd fetches the binlog end if earlier runs may have sent unacknowledged
+// messages.
+func (r *replayBounds) fetchEnd(ctx context.Context, o *Options) {
+	if !r.isDirty() {
+		return
+	}
+	end, err := o.SourceEnd(ctx)
+	switch {
+	case err == nil:
+		r.mu.Lock()
+		r.end = &end
+		r.mu.Unlock()
+	case ctx.Err() == nil:
+		o.Logger.Warn("cannot read the end of the binlog; the next start will replay", "error", err)
+	}
+}
+
+// endedAt reports whether a cursor is past every message that this run, in any
+// session, or earlier runs may have stored.
+func (r *replayBounds) endedAt(cursor *event.Cursor) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return cursor.Last() >= r.farthest && (!r.dirty || r.passed || r.end != nil && cursor.Position.Reached(r.end))
+}

@@ -1,0 +1,124 @@
+package bridge
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink"
+)
+
+// topics implements encode.Topics. It pins each answer in the state at first
+// use, so that a replay gets the same one (I5).
+type topics struct {
+	*schemaCache
+	o          *Options
+	saved      *savedState
+	replay     *replayBounds
+	reconciler *reconciler
+	stats      *stats
+}
+
+// Partitions returns a topic's partition count from the sink. During a replay it
+// keeps the saved count even if the topic has grown. At other times, a change is
+// a *repartitionError.
+func (t *topics) Partitions(ctx context.Context, topic string) (int32, error) {
+	n, err := t.o.Sink.Partitions(ctx, topic)
+	if err != nil {
+		return 0, err
+	}
+	var was int32
+	t.saved.update(func(st *State) (added bool) { was, added = pin(&st.Partitions, topic, n); return added })
+	switch {
+	case n == was:
+		return n, nil
+	case !t.replay.isDirty():
+		return 0, &repartitionError{topic, was, n}
+	case n < was:
+		return 0, generalStop(errcode.SinkPartitionsReduced,
+			fmt.Errorf("topic %s has %d partitions instead of %d, so it was deleted and created again", topic, n, was), encode.ResetRemedy)
+	}
+	t.o.Logger.Warn("new partitions are unused until the next graceful restart", "topic", topic, "partitions", n, "used", was)
+	return was, nil
+}
+
+// Limit returns the size limit that a topic had at its first use.
+func (t *topics) Limit(ctx context.Context, topic string) (limit int, err error) {
+	now, err := t.o.Sink.(sink.Limiter).MessageLimit(ctx, topic)
+	if err != nil {
+		return 0, err
+	}
+	if now <= 0 {
+		t.saved.read(func(st *State) { limit = st.Limits[topic] })
+		return limit, nil
+	}
+	t.saved.update(func(st *State) (added bool) { limit, added = pin(&st.Limits, topic, now); return added })
+	if now != limit {
+		t.o.Logger.Warn("topic size limit changed; oversize still uses the saved limit", "topic", topic, "limit", limit, "limit_now", now)
+	}
+	return limit, nil
+}
+
+// PinKeySchema returns the first ID that a key schema had. The ID 0 stands for
+// an unregistered schema.
+func (t *topics) PinKeySchema(name string, id int32) (first int32) {
+	if id == 0 {
+		t.saved.read(func(st *State) { first = st.KeySchemas[name] })
+		return first
+	}
+	t.saved.update(func(st *State) (added bool) { first, added = pin(&st.KeySchemas, name, id); return added })
+	return first
+}
+
+// pin adds a value to a map unless the name has one, and returns the one in effect.
+func pin[V any](m *map[string]V, name string, value V) (pinned V, added bool) {
+	if pinned, ok := (*m)[name]; ok {
+		return pinned, false
+	}
+	if *m == nil {
+		*m = map[string]V{}
+	}
+	(*m)[name] = value
+	return value, true
+}
+
+// AddOutboxTopic implements encode.Topics.
+func (t *topics) AddOutboxTopic(rule, topic string, check func(used []string) error) (err error) {
+	t.saved.update(func(st *State) bool {
+		used := st.OutboxTopics[rule]
+		if slices.Contains(used, topic) {
+			return false
+		}
+		if err = check(used); err != nil {
+			return false
+		}
+		if st.OutboxTopics == nil {
+			st.OutboxTopics = map[string][]string{}
+		}
+		st.OutboxTopics[rule] = append(used, topic)
+		return true
+	})
+	return err
+}
+
+// Withhold implements encode.Topics.
+func (t *topics) Withhold(s encode.Selection, first bool) {
+	t.saved.update(func(st *State) bool {
+		if first {
+			st.Withheld = append(st.withheldAfter(t.stats.acked.Load()), Withheld(s))
+		}
+		st.Withheld[len(st.Withheld)-1].Until = s.Until
+		return true
+	})
+}
+
+// Published implements encode.Topics.
+func (t *topics) Published(ctx context.Context, topic string, partitions int32) (encode.Published, error) {
+	p, err := t.reconciler.find(ctx, topic, partitions)
+	if p == nil {
+		return nil, err
+	}
+	return reconciledTopic{t.reconciler, p}, nil
+}
