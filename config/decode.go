@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -11,8 +12,10 @@ import (
 )
 
 const (
-	aliasBudget   = 250_000 // values that aliases may add to a file
-	sectionCost   = 8       // a section counts as this many values
+	aliasBudget   = 250_000   // values that aliases may add to a file
+	sectionCost   = 8         // a section counts as this many values
+	maxBudget     = 3_000_000 // values after expansion, whatever the size of the file
+	maxListed     = 100_000   // destinations, sinks and rules, which take up to 2 KiB each
 	maxMergeDepth = 32
 )
 
@@ -23,6 +26,7 @@ type decoder struct {
 	env          func(string) (string, bool)
 	exclamations map[position]bool
 	budget       int // negative once decoding is abandoned
+	listed       int // sections in lists so far
 }
 
 // spend charges the budget and reports whether decoding may continue.
@@ -33,6 +37,16 @@ func (d *decoder) spend(n *yaml.Node, cost int) bool {
 	if d.budget -= cost; d.budget < 0 {
 		d.problems = []problem{{code: errcode.ConfigTooLarge, line: n.Line,
 			text: "aliases expand to too many values; fix: remove circular references and use fewer nested aliases"}}
+	}
+	return d.budget >= 0
+}
+
+// countListed counts a list of sections and reports whether decoding may continue.
+func (d *decoder) countListed(list *yaml.Node) bool {
+	if d.listed += len(list.Content); d.listed > maxListed {
+		d.budget = -1
+		d.problems = []problem{{code: errcode.ConfigTooLarge, line: list.Line,
+			text: fmt.Sprintf("more than %d destinations, sinks and rules; fix: use table patterns, or split the file between deployments", maxListed)}}
 	}
 	return d.budget >= 0
 }
@@ -140,12 +154,14 @@ func (d *decoder) decodeMap(n *yaml.Node, v reflect.Value, key string) {
 func (d *decoder) decodeList(n *yaml.Node, v reflect.Value, key string) {
 	switch {
 	case n.Kind == yaml.SequenceNode:
-		list := reflect.MakeSlice(v.Type(), 0, 0)
+		if v.Type().Elem().Kind() == reflect.Struct && !d.countListed(n) {
+			return
+		}
+		list := reflect.MakeSlice(v.Type(), len(n.Content), len(n.Content))
 		for i, item := range n.Content {
 			if d.budget < 0 {
 				return
 			}
-			list = reflect.Append(list, reflect.Zero(v.Type().Elem()))
 			d.lines[indexKey(key, i)] = item.Line
 			d.decode(item, list.Index(i), indexKey(key, i))
 		}

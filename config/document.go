@@ -17,17 +17,21 @@ import (
 )
 
 var (
-	lineBreak     = regexp.MustCompile("\r\n|[\r\n\u0085\u2028\u2029]")
+	lineBreaks    = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n")
 	syntaxMessage = regexp.MustCompile(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)$`)
 	unknownAnchor = regexp.MustCompile(`unknown anchor '(.*)'`)
 )
 
-// readDocument returns the root of the first YAML document, or nil after
-// recording a problem.
-func (d *decoder) readDocument(data []byte) *yaml.Node {
-	// The YAML parser reports encoding errors.
+// decodeText converts UTF-16 to UTF-8. The YAML parser reports encoding errors.
+func decodeText(data []byte) string {
 	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
-	lines := lineBreak.Split(string(text), -1)
+	return string(text)
+}
+
+// readDocument returns the root of the first YAML document, or nil after
+// recording a problem. text is the result of decodeText.
+func (d *decoder) readDocument(data []byte, text string) *yaml.Node {
+	lines := strings.Split(lineBreaks.Replace(text), "\n")
 	d.exclamations = findExclamations(lines)
 
 	documents := yaml.NewDecoder(bytes.NewReader(data))

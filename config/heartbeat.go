@@ -36,22 +36,23 @@ func (s *Sink) setMetadataDefaults() {
 	}
 }
 
-// checkMetadata checks Heartbeat and Transactions. earlier are the
-// destination's sinks before s.
-func (r *report) checkMetadata(key string, s *Sink, earlier []Sink) {
-	taken := []string{s.Topic, s.DDLTopic, s.DeadLetter}
-	for _, other := range earlier {
-		if s.sharesBroker(&other) && other.Heartbeat != nil {
-			taken = append(taken, other.Heartbeat.Topic)
-		}
-		if s.sharesBroker(&other) && other.Transactions != nil {
-			taken = append(taken, other.Transactions.Topic)
-		}
+// brokerTopic identifies a topic among the sinks of a destination.
+type brokerTopic struct{ broker, topic string }
+
+// checkMetadata checks Heartbeat and Transactions, and adds their topics to
+// taken, which has those of the destination's earlier sinks.
+func (r *report) checkMetadata(key string, s *Sink, taken map[brokerTopic]bool) {
+	broker := key // a file sink shares nothing
+	if s.Kafka != nil {
+		broker = strings.Join(s.Kafka.Brokers, ",")
+	} else if s.Pulsar != nil {
+		broker = s.Pulsar.URL
 	}
 	checkTopic := func(key, topic string) {
 		r.checkTemplate(key, topic, topicname.OfNone)
-		r.require(!slices.Contains(taken, topic), key, "%s is already used by this or another sink; fix: choose a topic of its own", show(topic))
-		taken = append(taken, topic)
+		used := taken[brokerTopic{broker, topic}] || slices.Contains([]string{s.Topic, s.DDLTopic, s.DeadLetter}, topic)
+		r.require(!used, key, "%s is already used by this or another sink; fix: choose a topic of its own", show(topic))
+		taken[brokerTopic{broker, topic}] = true
 	}
 	if h := s.Heartbeat; h != nil {
 		r.require(h.Interval.Value() >= 100*time.Millisecond, key+".heartbeat.interval", "must be at least 100ms; remove the section to disable heartbeats")
@@ -60,9 +61,4 @@ func (r *report) checkMetadata(key string, s *Sink, earlier []Sink) {
 	if t := s.Transactions; t != nil {
 		checkTopic(key+".transactions.topic", t.Topic)
 	}
-}
-
-func (s *Sink) sharesBroker(other *Sink) bool {
-	return s.Kafka != nil && other.Kafka != nil && slices.Equal(s.Kafka.Brokers, other.Kafka.Brokers) ||
-		s.Pulsar != nil && other.Pulsar != nil && s.Pulsar.URL == other.Pulsar.URL
 }

@@ -1,12 +1,17 @@
 package config
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"reflect"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/syntax/userfile"
 )
+
+// maxFileBytes leaves room for several thousand destinations.
+const maxFileBytes = 8 << 20
 
 // origin records where a Config came from. It is read-only after loading.
 type origin struct {
@@ -50,7 +55,10 @@ func Parse(data []byte, env func(string) (string, bool)) (*Config, error) {
 }
 
 func load(path string, d *decoder) (*Config, error) {
-	data, err := os.ReadFile(path)
+	data, err := userfile.Read(path, maxFileBytes)
+	if errcode.Of(err) == errcode.ConfigFileTooLarge {
+		return nil, err
+	}
 	if err == nil {
 		d.path, err = filepath.Abs(path)
 	}
@@ -61,9 +69,13 @@ func load(path string, d *decoder) (*Config, error) {
 }
 
 func parse(data []byte, d *decoder) (*Config, error) {
+	text := decodeText(data)
+	if err := userfile.CheckValues(cmp.Or(d.path, "the configuration"), text); err != nil {
+		return nil, err
+	}
 	d.lines = map[string]int{}
-	d.budget = aliasBudget + len(data)
-	root := d.readDocument(data)
+	d.budget = min(aliasBudget+len(data), maxBudget)
+	root := d.readDocument(data, text)
 	if root == nil {
 		return nil, d.err()
 	}

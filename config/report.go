@@ -32,11 +32,17 @@ type report struct {
 	optionalSecrets bool // see LoadWithoutSecrets
 }
 
+// full reports whether further problems would be dropped.
+func (r *report) full() bool { return len(r.problems) >= maxProblems }
+
 func (r *report) record(p problem) {
+	if r.full() {
+		return
+	}
 	redundant := slices.ContainsFunc(r.problems, func(q problem) bool {
 		return q == p || q.unreadable && !p.unreadable && within(p.key, q.key)
 	})
-	if !redundant && len(r.problems) < maxProblems {
+	if !redundant {
 		r.problems = append(r.problems, p)
 	}
 }

@@ -82,10 +82,11 @@ func (s *Sink) setRuleDefaults() {
 		def(&c.HashFormat, "hmac")
 		def(&c.HashAlgorithm, "sha-256")
 	}
+	selections := selectionsByTopic(s.Routes)
 	for i := range s.Routes {
 		r := &s.Routes[i]
 		// Maxwell's keys name the table already.
-		def(&r.UniqueKeys, new(r.KeyField != "" || r.KeyValue != "" || s.Codec != "maxwell" && s.mergesTables(i)))
+		def(&r.UniqueKeys, new(r.KeyField != "" || r.KeyValue != "" || s.Codec != "maxwell" && r.mergesTables(selections[r.Topic])))
 		if s.followsDebezium() {
 			def(&r.KeyField, "__dbz__physicalTableIdentifier")
 			def(&r.KeyValue, "{topic}")
@@ -105,18 +106,32 @@ func (s *Sink) setRuleDefaults() {
 	}
 }
 
-// mergesTables reports whether route i may give several tables one topic. Only
-// the configuration decides, so that keys do not change when a table is created.
-func (s *Sink) mergesTables(i int) bool {
-	r := &s.Routes[i]
-	schema, table, _ := strings.Cut(cmp.Or(r.Table, "*.*"), ".")
-	manySchemas, manyTables := strings.ContainsAny(schema, "*?"), strings.ContainsAny(table, "*?")
-	for _, other := range s.Routes {
-		if other.Topic == r.Topic {
-			otherSchema, otherTable, _ := strings.Cut(other.Table, ".")
-			manySchemas, manyTables = manySchemas || otherSchema != schema, manyTables || otherTable != table
+// selection summarizes the table patterns of the routes to one topic.
+type selection struct {
+	schema, table           string // of the first route
+	manySchemas, manyTables bool   // a later route has another
+}
+
+func selectionsByTopic(routes []Route) map[string]selection {
+	all := map[string]selection{}
+	for _, r := range routes {
+		schema, table, _ := strings.Cut(r.Table, ".")
+		s, seen := all[r.Topic]
+		if !seen {
+			s.schema, s.table = schema, table
 		}
+		s.manySchemas, s.manyTables = s.manySchemas || schema != s.schema, s.manyTables || table != s.table
+		all[r.Topic] = s
 	}
+	return all
+}
+
+// mergesTables reports whether the route may give several tables one topic. Only
+// the configuration decides, so that keys do not change when a table is created.
+func (r *Route) mergesTables(sameTopic selection) bool {
+	schema, table, _ := strings.Cut(cmp.Or(r.Table, "*.*"), ".")
+	manySchemas := sameTopic.manySchemas || strings.ContainsAny(schema, "*?")
+	manyTables := sameTopic.manyTables || strings.ContainsAny(table, "*?")
 	return manySchemas && !strings.Contains(r.Topic, "{schema}") || manyTables && !strings.Contains(r.Topic, "{table}")
 }
 

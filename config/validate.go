@@ -159,12 +159,12 @@ func (r *report) checkDestination(key string, d *Destination) {
 	r.checkSnapshot(key+".snapshot", &d.Snapshot, d.Tables)
 	r.require(d.Ring.Events > 0, key+".ring.events", "must be positive")
 	r.require(d.Ring.Bytes >= 1<<20, key+".ring.bytes", "must be at least 1MiB")
-	names := map[string]string{}
+	names, topics := map[string]string{}, map[brokerTopic]bool{}
 	for i := range d.Sinks {
 		sinkKey := indexKey(key+".sinks", i)
 		r.checkName(sinkKey+".name", d.Sinks[i].Name, names)
 		r.checkSink(sinkKey, &d.Sinks[i], d.Ring)
-		r.checkMetadata(sinkKey, &d.Sinks[i], d.Sinks[:i])
+		r.checkMetadata(sinkKey, &d.Sinks[i], topics)
 	}
 }
 
@@ -176,16 +176,41 @@ func (r *report) checkSnapshot(key string, s *Snapshot, captured []string) {
 			r.invalid(key+".where", "%v", err)
 		}
 	}
-	if tables, err := tablefilter.New(captured); err == nil && tablefilter.Check(captured) == nil {
-		for _, p := range tables.Outside(s.Tables) {
-			r.invalid(key+".tables", "%s is not in the destination's tables", p)
-		}
-		for _, table := range conditioned {
-			r.require(!strings.Contains(table, ".") || tables.MayTakeNamed(table), key+".where", "%s is not in the destination's tables", table)
-		}
-	}
+	r.checkSnapshotScope(key, s.Tables, conditioned, captured)
 	r.require(s.Workers >= 1 && s.Workers <= 32, key+".workers", "must be between 1 and 32")
 	r.require(s.RowsPerSecond >= 0, key+".rows_per_second", "must be positive, or 0 for no limit")
 	r.require(s.ChunkBytes >= 16<<10 && s.ChunkBytes <= 8<<20, key+".chunk_bytes", "must be between 16KiB and 8MiB")
 	r.require(s.MaxPending >= 4*s.ChunkBytes, key+".max_pending", "must be at least four times chunk_bytes (%d bytes)", s.ChunkBytes)
+}
+
+// checkSnapshotScope rejects patterns and conditioned tables that are not captured.
+func (r *report) checkSnapshotScope(key string, patterns, conditioned, captured []string) {
+	tables, err := tablefilter.New(captured)
+	if err != nil || tablefilter.Check(captured) != nil {
+		return
+	}
+	// Comparing two long lists is slow. An entry of both needs only the exclusions.
+	listed := map[string]bool{}
+	var exclusions []string
+	for _, p := range captured {
+		if strings.HasPrefix(strings.TrimSpace(p), "!") {
+			exclusions = append(exclusions, p)
+		} else {
+			listed[p] = true
+		}
+	}
+	check := func(key string, entries []string, takes func(*tablefilter.Filter, string) bool) {
+		for _, p := range entries {
+			if listed[p] {
+				if own, err := tablefilter.New(append([]string{p}, exclusions...)); err == nil && takes(own, p) {
+					continue
+				}
+			}
+			r.require(r.full() || takes(tables, p), key, "%s is not in the destination's tables", p)
+		}
+	}
+	check(key+".tables", patterns, func(f *tablefilter.Filter, p string) bool { return len(f.Outside([]string{p})) == 0 })
+	check(key+".where", conditioned, func(f *tablefilter.Filter, table string) bool {
+		return !strings.Contains(table, ".") || f.MayTakeNamed(table)
+	})
 }

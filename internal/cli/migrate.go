@@ -1,9 +1,9 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"text/tabwriter"
 
@@ -11,6 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/migrate"
+	"github.com/binlogmq/binlogmq/internal/syntax/userfile"
 )
 
 func (a *app) migrateCommand() *cobra.Command {
@@ -33,7 +34,7 @@ unsupported option would change messages, the command fails.`,
     binlogmq migrate config.properties --offsets -
   binlogmq migrate canal/conf/canal.properties`,
 		Args: cobra.ArbitraryArgs,
-		RunE: func(_ *cobra.Command, paths []string) error { return a.migrate(in, paths, offsets) },
+		RunE: func(cmd *cobra.Command, paths []string) error { return a.migrate(cmd.Context(), in, paths, offsets) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&offsets, "offsets", "", "`file` with Debezium's offsets or Maxwell's positions")
@@ -46,33 +47,26 @@ unsupported option would change messages, the command fails.`,
 	return cmd
 }
 
-func (a *app) migrate(in migrate.Input, paths []string, offsets string) (err error) {
+func (a *app) migrate(ctx context.Context, in migrate.Input, paths []string, offsets string) (err error) {
 	if len(paths) == 0 {
 		return errcode.CLIUsage.New("a configuration file of Debezium, Maxwell or Canal is required")
 	}
 	if offsets == "-" && slices.Contains(paths, "-") {
 		return errcode.CLIUsage.New("only one file can come from standard input")
 	}
-	if in.Files, err = a.readInputs(paths...); err != nil {
+	if in.Files, err = a.readInputs(ctx, paths); err != nil {
 		return err
 	}
-	if len(paths) == 1 {
-		related, err := a.readInputs(migrate.RelatedFiles(in.Files[0])...)
-		if err != nil {
-			return err
-		}
-		in.Files = append(in.Files, related...)
-	}
 	if offsets != "" {
-		files, err := a.readInputs(offsets)
+		f, err := a.readInput(ctx, offsets, migrate.MaxOffsetsBytes)
 		if err != nil {
 			return err
 		}
-		in.Offsets = &files[0]
+		in.Offsets = &f
 	}
 	result, err := migrate.Translate(in)
 	printMigrationReport(a.errs, result)
-	if errcode.Of(err) == errcode.MigrateUnreadable {
+	if code := errcode.Of(err); code == errcode.MigrateUnreadable || code == errcode.ConfigFileTooLarge {
 		return configError{err}
 	} else if err != nil {
 		return err
@@ -81,20 +75,40 @@ func (a *app) migrate(in migrate.Input, paths []string, offsets string) (err err
 	return err
 }
 
-func (a *app) readInputs(paths ...string) (files []migrate.File, err error) {
-	for _, path := range paths {
-		f := migrate.File{Name: path}
-		if path == "-" {
-			f.Data, err = io.ReadAll(a.stdin)
-		} else {
-			f.Data, err = os.ReadFile(path)
-		}
+// readInputs reads the files, and those that belong to a single file.
+func (a *app) readInputs(ctx context.Context, paths []string) (files []migrate.File, err error) {
+	total := 0
+	for i := 0; i < len(paths); i++ {
+		f, err := a.readInput(ctx, paths[i], migrate.MaxInputBytes)
 		if err != nil {
-			return nil, configError{errcode.MigrateUnreadable.Errorf("%w; fix: pass the path of a readable file", err)}
+			return nil, err
 		}
-		files = append(files, f)
+		if total += len(f.Data); total > migrate.MaxInputBytes {
+			return nil, configError{userfile.TooLarge("the total of the files up to "+f.Name, migrate.MaxInputBytes)}
+		}
+		if files = append(files, f); len(paths) == 1 {
+			paths = slices.Concat(paths, migrate.RelatedFiles(f))
+		}
 	}
 	return files, nil
+}
+
+func (a *app) readInput(ctx context.Context, path string, limit int64) (migrate.File, error) {
+	text, err := interruptible(ctx, func() ([]byte, error) {
+		if path == "-" {
+			return userfile.ReadFrom(a.stdin, "standard input", limit)
+		}
+		return userfile.Read(path, limit)
+	})
+	switch {
+	case err == nil:
+		return migrate.File{Name: path, Data: []byte(text)}, nil
+	case ctx.Err() != nil:
+		return migrate.File{}, err
+	case errcode.Of(err) == "":
+		err = errcode.MigrateUnreadable.Errorf("%w; fix: pass the path of a readable file", err)
+	}
+	return migrate.File{}, configError{err}
 }
 
 // printMigrationReport puts the lines that need attention last.

@@ -12,10 +12,10 @@ var (
 		"Correct the reported key; see [Configuration](configuration.md).")
 	ConfigVariableUnset = define("CONFIG_VARIABLE_UNSET", "The file refers to an environment variable that is not set.",
 		"Export the variable, or write `${NAME:-default}`. Write `$$` for a literal `$`.")
-	ConfigTooLarge = define("CONFIG_TOO_LARGE", "YAML aliases or merge keys expand to too many values, or refer to themselves.",
-		"Remove circular references and use fewer nested aliases.")
-	ConfigFileTooLarge = define("CONFIG_FILE_TOO_LARGE", "A file, pipe or standard input exceeds the size limit for its kind. The message states the limit.",
-		"Check that the path names the right file. The limits are far above the size of real files.")
+	ConfigTooLarge = define("CONFIG_TOO_LARGE", "YAML aliases or merge keys expand to too many values or refer to themselves, or the file has more than 100,000 destinations, sinks and rules.",
+		"Remove circular references, use fewer nested aliases, and combine rules with table patterns.")
+	ConfigFileTooLarge = define("CONFIG_FILE_TOO_LARGE", "A file, pipe or standard input is too large, or has too many values.",
+		"Check that the path names the right file. The [limits](configuration.md#size-limits) are far above the size of real files.")
 	ConfigSecretFile = define("CONFIG_SECRET_FILE", "A password, token or credentials file is unreadable, empty or malformed.",
 		"Write the secret to the file and make it readable for the user that runs binlogmq. A running process reads it again for the next connection.")
 	ConfigOAuth = define("CONFIG_OAUTH_FAILED", "The OAuth server is unreachable or did not issue a token. The sink retries.",

@@ -26,8 +26,9 @@ func RelatedFiles(f File) (paths []string) {
 		options, _ := parseFile(f, "") // Translate reports the error
 		t.use(optionFile{options: options})
 		entries, _ := os.ReadDir(dir) // Translate reports that there is no instance
+		scan, listed := t.peek("canal.auto.scan").boolean(false), t.peek("canal.destinations").list(",")
 		for _, entry := range entries {
-			if t.peek("canal.auto.scan").boolean(false) || slices.Contains(t.peek("canal.destinations").list(","), entry.Name()) {
+			if scan || slices.Contains(listed, entry.Name()) {
 				paths = append(paths, filepath.Join(dir, entry.Name(), "instance.properties"))
 			}
 		}
@@ -56,6 +57,9 @@ func (t *translator) translateCanal(files []optionFile, overrides optionFile) er
 	}
 	var names []string
 	for _, instance := range instances {
+		if !t.spend(0) {
+			return errTooComplex
+		}
 		t.use(append(slices.Clone(server), instance, overrides)...)
 		name := t.canalInstanceName(instance.name, len(instances))
 		names = append(names, name)

@@ -8,7 +8,7 @@ import (
 
 // onlyOutbox reports whether every captured table is an outbox.
 func (d *debezium) onlyOutbox() bool {
-	return d.outboxTables != nil && covers(d.outboxTables, d.captured)
+	return d.outboxTables != nil && d.covers(d.outboxTables, d.captured)
 }
 
 func (s smt) translateOutbox() {

@@ -75,11 +75,11 @@ func (s smt) predicateTables() (tables []string) {
 		s.predicate.option.reject("requires the default topic.delimiter")
 	}
 	for _, parts := range s.names(s.predicate.pattern, s.predicate.pattern.value, n+2) {
-		if covers([]string{strings.Join(parts[:n], `\.`) + ".*"}, []string{glob(s.prefix) + ".*"}) {
-			tables = appendNew(tables, parts[n]+"."+parts[n+1])
+		if s.covers([]string{strings.Join(parts[:n], `\.`) + ".*"}, []string{glob(s.prefix) + ".*"}) {
+			tables = append(tables, parts[n]+"."+parts[n+1])
 		}
 	}
-	return tables
+	return unique(tables)
 }
 
 func (d *debezium) tablesAreListed() bool { return isLiteral(strings.Join(d.captured, "")) }
@@ -97,9 +97,9 @@ func (s smt) appliesToAllRows() bool {
 	case s.routers != nil:
 		return false
 	case s.predicate.negate:
-		return !overlaps(s.predicateTables(), s.captured)
+		return !s.overlaps(s.predicateTables(), s.captured)
 	}
-	return covers(s.predicateTables(), s.captured)
+	return s.covers(s.predicateTables(), s.captured)
 }
 
 // router is a RegexRouter or a logical table router.
@@ -127,7 +127,9 @@ func (s smt) readRouter(kind string) {
 	if r.topic = replacement(s.takeRaw("routes.topic", prefix+"replacement"), "", r.regex); r.expr == "" || r.topic == "" {
 		s.class.reject("the regex or the replacement is missing")
 	}
-	r.dependent = !s.appliesToAllRows() || slices.ContainsFunc(s.routers, func(earlier router) bool { return r.mayMatch(earlier.topic) })
+	r.dependent = !s.appliesToAllRows() || slices.ContainsFunc(s.routers, func(earlier router) bool {
+		return s.spend(stepsPerPattern) && r.mayMatch(earlier.topic)
+	})
 	if s.outboxTopic != "" && r.mayMatch(s.outboxTopic) {
 		s.class.reject("routes do not apply to outbox topics; put the final name in route.topic.replacement")
 	}
@@ -165,6 +167,9 @@ func (r router) mayMatch(template string) bool {
 
 // route passes a topic through the chain, and also returns the routers that matched.
 func (d *debezium) route(topic string) (_ string, matched []router) {
+	if !d.spend(stepsPerMatch * len(d.routers)) {
+		return topic, nil
+	}
 	for _, r := range d.routers {
 		if groups := r.regex.FindStringSubmatch(topic); groups != nil && r.predicate.accepts(topic) {
 			topic, matched = topicname.ReplaceGroups(r.topic, groups), append(matched, r)

@@ -12,20 +12,26 @@ import (
 func (d *debezium) translateTables() {
 	databases := product(d.includeList(d.take("tables", "database.include.list", "database.whitelist"), 1), ".", []string{"*"})
 	include := d.take("tables", "table.include.list", "table.whitelist")
+	databaseRanges := d.tableRanges(databases)
 	for _, table := range d.includeList(include, 2) {
+		if !d.spend(stepsPerMatch * len(databases)) {
+			break
+		}
 		schema, name, _ := strings.Cut(table, ".")
-		for _, database := range databases {
-			switch a, b := tableRange(schema+".*"), tableRange(database); {
+		a := tableRange(schema + ".*")
+		for i, b := range databaseRanges {
+			switch {
 			case a.Within(b):
-				d.captured = appendNew(d.captured, table)
+				d.captured = append(d.captured, table)
 			case b.Within(a):
-				d.captured = appendNew(d.captured, strings.TrimSuffix(database, "*")+name)
+				d.spend(stepsPerPattern)
+				d.captured = append(d.captured, strings.TrimSuffix(databases[i], "*")+name)
 			case a.Meets(b):
 				include.reject(table + " partly overlaps the database list; name the databases in only one list")
 			}
 		}
 	}
-	if len(d.captured) == 0 && len(databases) > 0 {
+	if d.captured = unique(d.captured); len(d.captured) == 0 && len(databases) > 0 {
 		include.reject("matches no table of the included databases")
 	}
 	excluded := product(d.patternList(d.take("tables", "database.exclude.list", "database.blacklist"), 1), ".", []string{"*"})
@@ -77,18 +83,19 @@ var (
 func (d *debezium) translateColumns() {
 	include := d.take("columns.include", "column.include.list", "column.whitelist")
 	tables := d.addColumnRules(include, func(rule *section, columns []string) { rule.set("include", columns) })
-	if include.value != "" && !covers(tables, d.captured) {
+	if include.value != "" && !d.covers(tables, d.captured) {
 		include.reject("Debezium publishes empty rows for captured tables that are not in this list; remove those with table.include.list")
 	}
 	d.addColumnRules(d.take("columns.exclude", "column.exclude.list", "column.blacklist"), func(rule *section, columns []string) { rule.set("exclude", columns) })
-	var salts, changed []string
+	var salts []string
+	changed := map[string]bool{}
 	for _, o := range d.pending("column.mask.* column.truncate.*") {
 		d.take("columns", o.key)
 		for _, column := range d.patternList(o, 3) {
-			if slices.Contains(changed, column) {
+			if changed[column] {
 				o.reject(column + " has two rules, of which Debezium applies only one; remove the other")
 			}
-			changed = append(changed, column)
+			changed[column] = true
 		}
 		if m := lengthOption.FindStringSubmatch(o.key); m != nil {
 			length, _ := strconv.Atoi(m[2]) // at most nine digits
@@ -135,8 +142,9 @@ func (d *debezium) addColumnRules(o *option, fill func(rule *section, columns []
 	for _, pattern := range d.patternList(o, 3) {
 		dot := strings.LastIndexByte(pattern, '.')
 		table := pattern[:dot]
-		tables, columns[table] = appendNew(tables, table), append(columns[table], pattern[dot+1:])
+		tables, columns[table] = append(tables, table), append(columns[table], pattern[dot+1:])
 	}
+	tables = unique(tables)
 	for _, table := range tables {
 		rule := d.sink.add("columns").set("table", table)
 		fill(rule, columns[table])

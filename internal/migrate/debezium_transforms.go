@@ -22,6 +22,9 @@ func (s smt) option(target string, names ...string) *option {
 func (d *debezium) translateTransforms() {
 	chain := d.take("see each transform", "transforms")
 	for _, name := range chain.list(",") {
+		if !d.spend(stepsPerExpansion + len(d.all) + len(d.captured)) {
+			return
+		}
 		s := smt{debezium: d, keyPrefix: "transforms." + name + "."}
 		if s.class = s.option("", "type"); s.class.value == "" {
 			if !slices.ContainsFunc(d.all, func(o *option) bool { return o.key == s.keyPrefix+"type" }) {

@@ -19,6 +19,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 	"gopkg.in/yaml.v3"
+
+	"github.com/binlogmq/binlogmq/internal/syntax/userfile"
 )
 
 var plainSpacing = strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "", "\u200b", "", "\x1a", "")
@@ -43,6 +45,9 @@ var (
 
 func parseFile(f File, connectorName string) ([]*option, error) {
 	text := decodeText(f.Data)
+	if err := userfile.CheckValues("the file", text); err != nil {
+		return nil, err
+	}
 	isJSON := jsonConnector.MatchString(text)
 	if yamlFileName.MatchString(f.Name) || yamlResource.MatchString(text) {
 		documents, err := parseYAML(text)
@@ -71,6 +76,9 @@ func parseProperties(text string) (options []*option, err error) {
 	if err != nil {
 		return nil, err
 	}
+	if p.Len() > maxOptions {
+		return nil, errTooComplex
+	}
 	for _, key := range p.Keys() {
 		options = append(options, newOption(key, quotedValue.ReplaceAllString(p.GetString(key, ""), "$1$2")))
 	}
@@ -78,11 +86,19 @@ func parseProperties(text string) (options []*option, err error) {
 }
 
 func parseYAML(text string) (documents []any, err error) {
+	cost := 0
 	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
-		var document any
-		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
+		var root yaml.Node
+		if err := decoder.Decode(&root); errors.Is(err, io.EOF) {
 			return documents, nil
 		} else if err != nil {
+			return nil, err
+		}
+		if err := checkYAML(&root, 0, &cost); err != nil {
+			return nil, err
+		}
+		var document any
+		if err := root.Decode(&document); err != nil {
 			return nil, err
 		}
 		documents = append(documents, document)
@@ -90,9 +106,10 @@ func parseYAML(text string) (documents []any, err error) {
 }
 
 var (
-	objectStart = regexp.MustCompile(`\{\s*(?:(?:(?://|#).*\n|/\*[\s\S]*?\*/)\s*)*["'“]`)
-	jsonToken   = regexp.MustCompile(`^(?:"(?:[^"\\]|\\[\s\S])*"|(?://|#).*|/\*[\s\S]*?\*/|\$\{[^{}"]*\}|[\s\S])`)
-	shellSplice = regexp.MustCompile(`'"?\$\{?(\w+)\}?"?'`)
+	objectStart  = regexp.MustCompile(`\{\s*(?:(?:(?://|#).*\n|/\*[\s\S]*?\*/)\s*)*["'“]`)
+	commentStart = regexp.MustCompile(`\{\s*[/#]`)
+	jsonToken    = regexp.MustCompile(`^(?:"(?:[^"\\]|\\[\s\S])*"|(?://|#).*|/\*[\s\S]*?\*/|\$\{[^{}"]*\}|[\s\S])`)
+	shellSplice  = regexp.MustCompile(`'"?\$\{?(\w+)\}?"?'`)
 	// Here-documents escape $, and curl -d removes the line breaks of a file.
 	looseString = strings.NewReplacer(`\\`, `\\`, `\$`, `$`, "\\\n", "", "\n", "", "\t", " ")
 )
@@ -103,6 +120,10 @@ func extractJSON(text string) (objects []any, err error) {
 		text = strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(text) // inside a shell's double quotes
 	}
 	text = shellSplice.ReplaceAllString(text, "$${$1}")
+	// Each object that opens with a comment can make the search read to the end.
+	if len(commentStart.FindAllStringIndex(text, -1))*len(text) > maxRescanBytes {
+		return nil, errTooComplex
+	}
 	for at := 0; ; {
 		found := objectStart.FindStringIndex(text[at:])
 		if found == nil {
@@ -130,7 +151,7 @@ func extractJSON(text string) (objects []any, err error) {
 // trailing commas. It keeps the line numbers and returns the length consumed.
 func standardizeObject(text string) (strict []byte, length int) {
 	for depth := 0; length == 0 || depth > 0 && length < len(text); {
-		token := jsonToken.FindString(text[length:])
+		token := nextToken(text[length:])
 		length += len(token)
 		lineBreaks := strings.Repeat("\n", strings.Count(token, "\n"))
 		switch {
@@ -153,6 +174,17 @@ func standardizeObject(text string) (strict []byte, length int) {
 	return strict, length
 }
 
+// nextToken returns the string, comment, placeholder or byte at the start of text.
+func nextToken(text string) string {
+	switch {
+	case !strings.Contains(`"/#$`, text[:1]):
+		return text[:1]
+	case strings.HasPrefix(text, "/*") && !strings.Contains(text[2:], "*/"):
+		return text // an unclosed comment
+	}
+	return jsonToken.FindString(text)
+}
+
 // findConnectors returns the connector configurations anywhere in a decoded
 // document, so that requests, REST responses and Strimzi resources all work.
 func findConnectors(value any, name string) (found []map[string]any) {
@@ -163,7 +195,7 @@ func findConnectors(value any, name string) (found []map[string]any) {
 		}
 	case map[string]any:
 		metadata, _ := value["metadata"].(map[string]any)
-		name = cmp.Or(optionText(value["name"]), optionText(metadata["name"]), name)
+		name = cmp.Or(scalarText(value["name"]), scalarText(metadata["name"]), name)
 		if inner, ok := value["config"].(map[string]any); ok && value["class"] != nil {
 			inner["connector.class"] = value["class"]
 		}
@@ -201,6 +233,15 @@ func chooseConnector(found []map[string]any, name string) (options []*option, er
 		options = append(options, newOption(key, optionText(found[i][key])))
 	}
 	return options, nil
+}
+
+// scalarText is like optionText, but returns "" for an object or a list.
+func scalarText(value any) string {
+	switch value.(type) {
+	case map[string]any, []any:
+		return ""
+	}
+	return optionText(value)
 }
 
 func optionText(value any) string {

@@ -105,8 +105,9 @@ func (t *translator) translateMaxwellFormat() {
 	o := t.take("columns.exclude", "exclude_columns")
 	var columns []string
 	for _, name := range o.list(",") {
-		columns = appendNew(columns, t.patterns(o, strings.Trim(name, "/"), 1)...)
+		columns = append(columns, t.patterns(o, strings.Trim(name, "/"), 1)...)
 	}
+	columns = unique(columns)
 	if columns != nil {
 		t.sink.add("columns").set("table", "*.*").set("exclude", columns).set("if_exists", true).set("clear_key", true)
 	}

@@ -33,14 +33,14 @@ func (t *translator) translateMaxwellFilter() {
 		t.peek("include_dbs", "include_tables", "exclude_dbs", "exclude_tables").reject("excludes every table")
 	}
 	own := []string{glob(t.take("tables", "schema_database").or("maxwell")) + ".*"}
-	if overlaps(own, slices.DeleteFunc(slices.Clone(r.tables), func(p string) bool { return p[0] == '!' })) {
+	if t.overlaps(own, slices.DeleteFunc(slices.Clone(r.tables), func(p string) bool { return p[0] == '!' })) {
 		r.blacklist = append(r.blacklist, own...)
 	}
 	t.destination.set("tables", append(r.tables, exclusions(r.blacklist)...))
 }
 
 func (r *tableRules) addFilter(o *option) {
-	for rest := o.value; rest != ""; {
+	for rest := o.value; rest != "" && r.spend(0); {
 		m := maxwellRule.FindStringSubmatch(rest)
 		if rest[0] == '.' {
 			o.reject(adviceRowFilter)
@@ -74,7 +74,11 @@ func (r *tableRules) addOldOptions() {
 }
 
 func (r *tableRules) add(o *option, action, database, table string) {
-	patterns := product(r.patterns(o, maxwellRegex(database), 1), ".", r.patterns(o, maxwellRegex(table), 1))
+	databases, tables := r.patterns(o, maxwellRegex(database), 1), r.patterns(o, maxwellRegex(table), 1)
+	if !r.spend(stepsPerPattern * len(databases) * len(tables)) {
+		return
+	}
+	patterns := product(databases, ".", tables)
 	switch {
 	case action == "include":
 		r.tables = append(r.tables, patterns...)

@@ -71,9 +71,11 @@ type Result struct {
 type translator struct {
 	in     Input
 	result Result
+	steps  int // see spend
 
 	all     []*option          // in report order
 	options map[string]*option // those in effect for the current destination
+	active  []*option          // the same, in report order
 
 	root, destination, sink *section
 	variablePrefix          string // separates the secrets of several sources
@@ -83,6 +85,9 @@ type translator struct {
 func Translate(in Input) (Result, error) {
 	t := &translator{in: in, root: &section{}}
 	tool, err := t.translate()
+	if !t.spend(0) {
+		return Result{}, errTooComplex
+	}
 	if err != nil {
 		return Result{}, errcode.MigrateUnreadable.Wrap(err)
 	}
@@ -118,7 +123,9 @@ func (t *translator) translate() (string, error) {
 			return "", fmt.Errorf("%s: %w", f.Name, err)
 		}
 		files = append(files, optionFile{f.Name, options})
-		t.all = append(t.all, options...)
+		if t.all = append(t.all, options...); len(t.all) > maxOptions {
+			return "", errTooComplex
+		}
 	}
 	var overrides optionFile
 	for _, assignment := range t.in.Set {
@@ -130,7 +137,8 @@ func (t *translator) translate() (string, error) {
 	}
 	t.all = append(t.all, overrides.options...)
 	ignored := keyPatterns(strings.Join(t.in.Ignore, " "))
-	for _, o := range t.all {
+	for i, o := range t.all {
+		o.index = i
 		if ignored.MatchString(o.Option) {
 			o.resolve(Ignored, "left out by --ignore")
 		}
@@ -173,7 +181,7 @@ func (t *translator) addSink(kind string) *section {
 }
 
 func (t *translator) warn(format string, args ...any) {
-	if text := fmt.Sprintf(format, args...); !slices.Contains(t.result.Warnings, text) {
+	if text := fmt.Sprintf(format, args...); t.spend(len(t.result.Warnings)) && !slices.Contains(t.result.Warnings, text) {
 		t.result.Warnings = append(t.result.Warnings, text)
 	}
 }

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"cmp"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,13 +14,14 @@ type option struct {
 	Finding
 	key   string // without a wrapper's prefix; unlike Option, it may contain a salt
 	value string
+	index int // in translator.all
 }
 
 var saltInKey = regexp.MustCompile(`(?is)(\.salt\.).*`)
 
 func newOption(key, value string) *option {
 	key = strings.TrimSpace(key)
-	return &option{Finding{Option: saltInKey.ReplaceAllString(key, "${1}***")}, key, strings.TrimSpace(value)}
+	return &option{Finding: Finding{Option: saltInKey.ReplaceAllString(key, "${1}***")}, key: key, value: strings.TrimSpace(value)}
 }
 
 // resolve records an outcome, unless the option is already rejected or ignored.
@@ -104,6 +106,8 @@ func (t *translator) use(files ...optionFile) {
 			t.options[o.key] = o
 		}
 	}
+	t.spend(len(t.options) * stepsPerMatch)
+	t.active = slices.SortedFunc(maps.Values(t.options), func(a, b *option) int { return a.index - b.index })
 }
 
 // peek returns the first of the keys that has a value, or an empty option.
@@ -139,9 +143,12 @@ func (t *translator) take(target string, keys ...string) *option {
 
 // pending returns the matching options that have a value but no outcome yet.
 func (t *translator) pending(patterns string) (found []*option) {
+	if !t.spend(len(t.active) + stepsPerPattern) {
+		return nil
+	}
 	keys := keyPatterns(patterns)
-	for _, o := range t.all {
-		if t.options[o.key] == o && o.Status == "" && o.value != "" && keys.MatchString(o.key) {
+	for _, o := range t.active {
+		if o.Status == "" && o.value != "" && t.options[o.key] == o && t.spend(stepsPerMatch) && keys.MatchString(o.key) {
 			found = append(found, o)
 		}
 	}

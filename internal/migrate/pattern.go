@@ -23,6 +23,7 @@ const (
 	textEnd   = "\x05" // $
 
 	maxShapes    = 1024
+	maxShapeSize = 1024 // bytes; far above a topic prefix and three names
 	maxWildcards = 16
 	maxClassSize = 16
 )
@@ -98,16 +99,26 @@ func expandGroup(re *syntax.Regexp, widen bool) (shapes []string, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if re.Op == syntax.OpConcat {
-			shapes = product(shapes, "", next)
-		} else {
+		switch {
+		case re.Op != syntax.OpConcat:
 			shapes = append(shapes, next...)
+		case len(shapes)*len(next) > maxShapes || longest(shapes)+longest(next) > maxShapeSize:
+			return nil, errInexact
+		default:
+			shapes = product(shapes, "", next)
 		}
 		if len(shapes) > maxShapes {
 			return nil, errInexact
 		}
 	}
 	return shapes, nil
+}
+
+func longest(texts []string) (n int) {
+	for _, text := range texts {
+		n = max(n, len(text))
+	}
+	return n
 }
 
 // product joins every head with every tail.
@@ -170,6 +181,9 @@ func glob(shape string) string {
 
 // names translates an expression of option o into patterns for n dot-separated names.
 func (t *translator) names(o *option, expr string, n int) (all [][]string) {
+	if !t.spend(stepsPerMatch * len(expr)) {
+		return nil
+	}
 	shapes, err := expand(expr, false)
 	if errors.Is(err, errInexact) && t.in.Widen {
 		shapes, err = expand(expr, true)
@@ -179,6 +193,7 @@ func (t *translator) names(o *option, expr string, n int) (all [][]string) {
 		err = errors.New("has too many wildcards")
 	}
 	if err != nil {
+		t.spend(stepsPerExpansion)
 		o.reject(fmt.Sprintf("%s %v", expr, err))
 		return nil
 	}
@@ -189,15 +204,19 @@ func (t *translator) names(o *option, expr string, n int) (all [][]string) {
 			all = append(all, splitShape(strings.ReplaceAll(shape, anyRun+anyOne, anyFilled), n)...)
 		}
 	}
+	if !t.spend(stepsPerPattern * max(len(shapes), len(all))) {
+		return nil
+	}
 	return all
 }
 
 // patterns is like names, with each pattern joined by dots.
 func (t *translator) patterns(o *option, expr string, n int) (all []string) {
 	for _, parts := range t.names(o, expr, n) {
-		all = appendNew(all, strings.Join(parts, "."))
+		all = append(all, strings.Join(parts, "."))
 	}
-	if len(all) == 0 && !o.Fatal {
+	all = unique(all)
+	if len(all) == 0 && !o.Fatal && t.spend(stepsPerPattern) {
 		t.warn("%s: %s is left out, because it cannot match a %s", o.Option, expr, [...]string{"name", "database.table", "database.table.column"}[n-1])
 	}
 	return all
@@ -207,10 +226,10 @@ func (t *translator) patterns(o *option, expr string, n int) (all []string) {
 func (t *translator) patternList(o *option, n int) (all []string) {
 	for _, expr := range canalfilter.Split(o.value) {
 		if expr = strings.TrimSpace(expr); expr != "" {
-			all = appendNew(all, t.patterns(o, expr, n)...)
+			all = append(all, t.patterns(o, expr, n)...)
 		}
 	}
-	return all
+	return unique(all)
 }
 
 // includeList is patternList for an option that selects everything by default.
@@ -223,6 +242,16 @@ func (t *translator) includeList(o *option, n int) []string {
 		o.reject("matches nothing; tables need the form database.table")
 	}
 	return all
+}
+
+// unique removes the later copies of each item.
+func unique(list []string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(list, func(item string) bool {
+		duplicate := seen[item]
+		seen[item] = true
+		return duplicate
+	})
 }
 
 func appendNew(list []string, items ...string) []string {
@@ -247,17 +276,28 @@ func tableRange(pattern string) tablefilter.Range {
 	return f.Ranges()[0]
 }
 
+func (t *translator) tableRanges(patterns []string) (ranges []tablefilter.Range) {
+	if t.spend(stepsPerPattern / 10 * len(patterns)) {
+		for _, pattern := range patterns {
+			ranges = append(ranges, tableRange(pattern))
+		}
+	}
+	return ranges
+}
+
 // covers reports whether each of the tables is within one of the patterns.
-func covers(patterns, tables []string) bool {
-	return !slices.ContainsFunc(tables, func(table string) bool {
-		return !slices.ContainsFunc(patterns, func(p string) bool { return tableRange(table).Within(tableRange(p)) })
+func (t *translator) covers(patterns, tables []string) bool {
+	outer := t.tableRanges(patterns)
+	return !slices.ContainsFunc(t.tableRanges(tables), func(table tablefilter.Range) bool {
+		return t.spend(len(outer)/2) && !slices.ContainsFunc(outer, table.Within)
 	})
 }
 
 // overlaps reports whether a table can match both lists.
-func overlaps(a, b []string) bool {
-	return slices.ContainsFunc(a, func(x string) bool {
-		return slices.ContainsFunc(b, func(y string) bool { return tableRange(x).Meets(tableRange(y)) })
+func (t *translator) overlaps(a, b []string) bool {
+	others := t.tableRanges(b)
+	return slices.ContainsFunc(t.tableRanges(a), func(r tablefilter.Range) bool {
+		return t.spend(len(others)) && slices.ContainsFunc(others, r.Meets)
 	})
 }
 

@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/syntax/userfile"
 )
 
 var (
@@ -60,6 +62,9 @@ func (d *debezium) savedPosition(text string) (string, error) {
 
 // maxwellPosition finds a client's row in a printout of Maxwell's positions table.
 func maxwellPosition(text, client string) (string, error) {
+	if len(text) > maxPositionsBytes {
+		return "", userfile.TooLarge("the printout", maxPositionsBytes)
+	}
 	rows := slices.DeleteFunc(parseTable(text), func(row map[string]string) bool {
 		id, named := row["client_id"]
 		return named && id != client || row["binlog_position"]+row["gtid_set"] == ""

@@ -7,23 +7,35 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
+	"strings"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/syntax/userfile"
 )
+
+// maxPEMBytes is about twenty times the size of a system's CA bundle.
+const maxPEMBytes = 4 << 20
 
 // ReadCA loads the certificate authorities in a PEM file.
 func ReadCA(path string) (*x509.CertPool, error) {
-	pem, err := os.ReadFile(path)
+	pem, err := userfile.Read(path, maxPEMBytes)
 	if err != nil {
-		return nil, errcode.ConfigTLSFile.Errorf("tls.ca: %w", err)
+		return nil, fileError("tls.ca", err)
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(pem) {
 		return nil, errcode.ConfigTLSFile.Errorf("tls.ca: %s contains no PEM certificate", path)
 	}
 	return pool, nil
+}
+
+// fileError gives every unusable file the same code, which a running process retries.
+func fileError(key string, err error) error {
+	if code := errcode.Of(err); code != "" {
+		return errcode.ConfigTLSFile.New(key + ": " + strings.TrimPrefix(err.Error(), code.Tag()+" "))
+	}
+	return errcode.ConfigTLSFile.Errorf("%s: %w", key, err)
 }
 
 // ForAddress returns a copy of base for one connection to address. If caFile is
@@ -102,17 +114,29 @@ type KeyPair struct {
 
 // LoadKeyPair fails unless the files are usable now.
 func LoadKeyPair(certFile, keyFile string) (*KeyPair, error) {
-	c, err := tls.LoadX509KeyPair(certFile, keyFile)
+	c, err := readKeyPair(certFile, keyFile)
 	if err != nil {
-		return nil, errcode.ConfigTLSFile.Errorf("tls.cert, tls.key: %w", err)
+		return nil, fileError("tls.cert, tls.key", err)
 	}
 	return &KeyPair{certFile: certFile, keyFile: keyFile, last: &c}, nil
+}
+
+func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := userfile.Read(certFile, maxPEMBytes)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := userfile.Read(keyFile, maxPEMBytes)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
 }
 
 // Current rereads the files. Two files cannot be replaced atomically, so it
 // returns the last valid pair while they are unusable.
 func (p *KeyPair) Current() *tls.Certificate {
-	c, err := tls.LoadX509KeyPair(p.certFile, p.keyFile)
+	c, err := readKeyPair(p.certFile, p.keyFile)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err == nil {

@@ -22,7 +22,7 @@ func Read(path string, limit int64) ([]byte, error) {
 	}
 	defer f.Close()
 	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > limit {
-		return nil, tooLarge(path, limit)
+		return nil, TooLarge(path, limit)
 	}
 	return ReadFrom(f, path, limit)
 }
@@ -34,12 +34,13 @@ func ReadFrom(r io.Reader, name string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if int64(len(data)) > limit {
-		return nil, tooLarge(name, limit)
+		return nil, TooLarge(name, limit)
 	}
 	return data, nil
 }
 
-func tooLarge(name string, limit int64) error {
+// TooLarge returns the error for an input that exceeds limit bytes.
+func TooLarge(name string, limit int64) error {
 	return errcode.ConfigFileTooLarge.Errorf("%s is larger than the limit of %s; fix: check that this is the right file", name, formatSize(limit))
 }
 

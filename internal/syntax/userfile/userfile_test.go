@@ -39,3 +39,14 @@ func TestMissingFileLeavesTheCodeToTheCaller(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestCheckValuesCountsEveryNotation(t *testing.T) {
+	for _, value := range []string{"a,", "- ", "-\n", "a: ", "? ", "[", "{", "\r\n\r\n", "!!"} {
+		if err := CheckValues("input", strings.Repeat(value, maxValues/2)); err != nil {
+			t.Errorf("%q below the limit: %v", value, err)
+		}
+		if err := CheckValues("input", strings.Repeat(value, maxValues+1)); errcode.Of(err) != errcode.ConfigFileTooLarge {
+			t.Errorf("%q above the limit: got %v", value, err)
+		}
+	}
+}
