@@ -537,7 +537,7 @@ func TestRealCheck(t *testing.T) {
 			t.Errorf("%q is not in %s", part, found)
 		}
 	}
-	tx := newSink(t, Options{Brokers: k.Bootstrap, Delivery: Transactional, Deployment: "test", Destination: "shop", Sink: "out", Topics: Topics{Create: true}})
+	tx := newSink(t, Options{Brokers: k.Bootstrap, Delivery: Transactional, Deployment: "test", Destination: "shop", Sink: testenv.Name(t), Topics: Topics{Create: true}})
 	all := tx.CheckTopics(ctxFor(t, patience), topic)
 	found = fmt.Sprintf("%+v", all)
 	for _, part := range []string{"on brokers of Kafka 4.3 or 4.4", "replication factor 1, from the brokers' default", tx.o.cursorTopic(), "add the others"} {
@@ -545,7 +545,7 @@ func TestRealCheck(t *testing.T) {
 			t.Errorf("transactional: %q is not in %s", part, found)
 		}
 	}
-	if strings.Count(found, "delivery: transactional with replication factor 1 and min.insync.replicas 1") != 2 || hasError(all) {
+	if strings.Count(found, "delivery: transactional with replication factor 1 and min.insync.replicas 1") != 1 || !strings.Contains(found, "2 topics: ") || hasError(all) {
 		t.Errorf("transactional: %s", found)
 	}
 	if _, err := s.Partitions(ctxFor(t, patience), "not_there_yet"); err == nil || !strings.Contains(err.Error(), "topics settings") {
