@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/segmentio/kafka-go/protocol"
-
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -64,14 +62,6 @@ const (
 
 func stopError(code errcode.Code, id wire.PartitionID, cause error, remedy string) error {
 	return &DeliveryError{Code: string(code), Topic: id.Topic, Partition: id.Partition, Err: cause, Remedy: remedy}
-}
-
-func unsupportedBroker(key protocol.ApiKey, cause error) error {
-	remedy := "use Apache Kafka 2.5 or newer"
-	if key == wire.FetchKey {
-		remedy += ", or set delivery: at_least_once, which does not read topics"
-	}
-	return stopError(errcode.KafkaUnsupportedBroker, wire.PartitionID{}, cause, remedy)
 }
 
 func invalidState(cause error) error {

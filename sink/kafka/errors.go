@@ -3,18 +3,63 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strconv"
+
+	kafkago "github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/protocol"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
-// Error is an error from a broker. Its field Code is the protocol's error code,
-// and Message is the broker's explanation, which is often empty.
-type Error = wire.Error
+// Error is an error code from a broker.
+type Error struct {
+	Code    int16  // https://kafka.apache.org/protocol#protocol_error_codes
+	Message string // the broker's explanation; often empty
+}
 
-// AuthError reports that a broker rejected the SASL login. Its fields are Broker,
-// the address, and Err, the cause.
-type AuthError = wire.AuthError
+func (e *Error) Error() string {
+	s := "Kafka error " + strconv.Itoa(int(e.Code))
+	if t := kafkago.Error(e.Code).Title(); t != "" {
+		s += " (" + t + ")"
+	}
+	if e.Message != "" {
+		s += ": " + e.Message
+	}
+	return s
+}
+
+// AuthError reports that a broker rejected the SASL login.
+type AuthError struct {
+	Broker string
+	Err    error
+}
+
+func (e *AuthError) Error() string {
+	return errcode.KafkaAuthentication.Prefix(fmt.Sprintf("kafka: authentication failed at broker %s: %v; fix: check the mechanism, user and password or token in kafka.sasl, and that the listener uses SASL", e.Broker, e.Err))
+}
+
+// ErrorCode returns the stable code of the error.
+func (e *AuthError) ErrorCode() string { return string(errcode.KafkaAuthentication) }
+
+// Unwrap returns the cause.
+func (e *AuthError) Unwrap() error { return e.Err }
+
+// wireErrors implements wire.Errors.
+type wireErrors struct{}
+
+func (wireErrors) Broker(code int16, message string) error { return &Error{code, message} }
+
+func (wireErrors) Auth(addr string, cause error) error { return &AuthError{addr, cause} }
+
+func (wireErrors) Unsupported(key protocol.ApiKey, cause error) error {
+	remedy := "use Apache Kafka 2.5 or newer"
+	if key == wire.FetchKey {
+		remedy += ", or set delivery: at_least_once, which does not read topics"
+	}
+	return stopError(errcode.KafkaUnsupportedBroker, wire.PartitionID{}, cause, remedy)
+}
 
 // ErrRecordTooLarge means that the broker rejected a single message for its size.
 var ErrRecordTooLarge = errors.New("the message is larger than the topic allows")
@@ -46,4 +91,10 @@ func (e *finalError) Unwrap() error { return e.error }
 
 func topicError(topic string, err error) error {
 	return fmt.Errorf("kafka: topic %s: %w", topic, err)
+}
+
+// hasCode reports whether err is a broker error with one of the codes.
+func hasCode(err error, codes ...int16) bool {
+	var e *Error
+	return errors.As(err, &e) && slices.Contains(codes, e.Code)
 }

@@ -79,7 +79,7 @@ func (m *markerClient) set(ctx context.Context, value string) error {
 	var tries attempts
 	for {
 		err := m.withLeader(ctx, write)
-		starting := errors.Is(err, ErrNoTopic) || errors.Is(err, errNoLeader) || wire.HasCode(err, wire.CodeUnknownTopic, wire.CodeNotLeader, wire.CodeLeaderNotAvailable)
+		starting := errors.Is(err, ErrNoTopic) || errors.Is(err, errNoLeader) || hasCode(err, wire.CodeUnknownTopic, wire.CodeNotLeader, wire.CodeLeaderNotAvailable)
 		if !starting || tries.n == markerCreateAttempts || tries.wait(ctx) != nil {
 			return m.explain(err)
 		}
@@ -94,7 +94,7 @@ func (m *markerClient) explain(err error) error {
 	switch {
 	case err == nil || errors.As(err, &auth):
 		return err
-	case errors.Is(err, wire.ErrNotReadable) || wire.HasCode(err, wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth):
+	case errors.Is(err, wire.ErrNotReadable) || hasCode(err, wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth):
 		return fmt.Errorf("kafka: %w: access to topic %s denied; fix: %s", sink.ErrMarkerUnavailable, markerTopic, m.commands.grant(markerTopic, "Create", "Read", "Write"))
 	case errors.As(err, &unsupported):
 		return fmt.Errorf("kafka: %w: %w", sink.ErrMarkerUnavailable, unsupported.Err)

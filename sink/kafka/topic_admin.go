@@ -94,9 +94,9 @@ func (ta *topicAdmin) explainPartitionError(topic string, err error) error {
 	switch {
 	case errcode.Of(err) != "":
 		return errcode.Of(err).Wrap(err) // moves the code to the front
-	case wire.HasCode(err, wire.CodeUnknownTopic):
+	case hasCode(err, wire.CodeUnknownTopic):
 		return errcode.KafkaTopicDeleted.Errorf("%w: the topic was deleted, unless the partition is moving; fix: if this persists, %s", err, ta.deletedRemedy(topic))
-	case wire.HasCode(err, wire.CodeTopicNotAuthorized):
+	case hasCode(err, wire.CodeTopicNotAuthorized):
 		return errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, ta.commands.grant(topic, "Write"))
 	case fromBroker || errors.Is(err, wire.ErrLogMoves):
 		return errcode.KafkaProduceRejected.Errorf("%w; fix: if this persists, check the broker's log", err)

@@ -45,7 +45,7 @@ func TestDeletedTopicIsRecreated(t *testing.T) {
 				case "replaced":
 					k.CreateTopic(d.topic, 2)
 				}
-				if err := d.send(10, 0); wire.HasCode(err, wire.CodeOutOfOrder) && delivery != Sequenced {
+				if err := d.send(10, 0); hasCode(err, wire.CodeOutOfOrder) && delivery != Sequenced {
 					must(t, d.s.Reset(t.Context())) // as the bridge does
 					d.publish(10)
 				} else {

@@ -337,7 +337,7 @@ func (t *transactor) add(lanes []*lane) error {
 	ses := t.ses
 	err := t.retryRequest("adding partitions to the transaction", func() error {
 		err := t.co.add(ses.ctx, ses.producerID, ses.epoch, lanes)
-		if wire.HasCode(err, wire.CodeUnknownTopic) { // the manager reports or recreates the topic
+		if hasCode(err, wire.CodeUnknownTopic) { // the manager reports or recreates the topic
 			ses.mu.Lock()
 			defer ses.mu.Unlock()
 			for _, l := range lanes {

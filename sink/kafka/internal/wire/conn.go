@@ -36,8 +36,7 @@ type Dialer struct {
 
 	RequestTimeout time.Duration // for each later request; 0: none
 
-	// unsupported, if set, explains the error for an API version that a broker lacks.
-	Unsupported func(protocol.ApiKey, error) error
+	Errors Errors // required
 }
 
 // Conn is a connection to one broker after its handshakes. The goroutine that
@@ -52,9 +51,9 @@ type Conn struct {
 	Expires  time.Time // the broker wants authentication again; zero: never
 	Renewer  *Dialer   // if set, logs in again when the session expires
 
-	timeout     time.Duration // for one request; 0: none
-	throttled   int           // Fetch requests that a quota has delayed
-	unsupported func(protocol.ApiKey, error) error
+	timeout   time.Duration // for one request; 0: none
+	throttled int           // Fetch requests that a quota has delayed
+	errs      Errors
 }
 
 type versionRange struct {
@@ -76,7 +75,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
 		return nil, errcode.KafkaUnreachable.Errorf("kafka: connecting to broker %s: %w; fix: check that the broker is running and reachable at this address", addr, err)
 	}
 	raw = rawsock.Wrap(raw)
-	c := &Conn{Conn: raw, Addr: addr, clientID: d.ClientID, timeout: d.RequestTimeout, unsupported: d.Unsupported}
+	c := &Conn{Conn: raw, Addr: addr, clientID: d.ClientID, timeout: d.RequestTimeout, errs: d.Errors}
 	if conf != nil {
 		c.Conn = tls.Client(raw, conf)
 	}
@@ -104,7 +103,7 @@ func (d *Dialer) handshake(ctx context.Context, c *Conn) error {
 	}
 	res := m.(*apiversions.Response)
 	if res.ErrorCode != CodeNoError {
-		return fmt.Errorf("kafka: broker %s: get API versions: %w", c.Addr, &Error{Code: res.ErrorCode})
+		return fmt.Errorf("kafka: broker %s: get API versions: %w", c.Addr, c.errs.Broker(res.ErrorCode, ""))
 	}
 	for _, k := range res.ApiKeys {
 		if k.ApiKey >= 0 && k.ApiKey < maxApiKey {
@@ -126,10 +125,7 @@ func (c *Conn) Version(key protocol.ApiKey, lo, hi int16) (int16, error) {
 	v := min(hi, r.max)
 	if !r.ok || v < lo || v < r.min {
 		err := fmt.Errorf("broker %s supports %s versions %d to %d, but binlogmq needs %d to %d", c.Addr, key, r.min, r.max, lo, hi)
-		if c.unsupported != nil {
-			err = c.unsupported(key, err)
-		}
-		return 0, err
+		return 0, c.errs.Unsupported(key, err)
 	}
 	return v, nil
 }

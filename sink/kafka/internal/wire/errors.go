@@ -1,11 +1,7 @@
 package wire
 
 import (
-	"errors"
-	"slices"
-	"strconv"
-
-	kafkago "github.com/segmentio/kafka-go"
+	"github.com/segmentio/kafka-go/protocol"
 )
 
 // The protocol's error codes that get special handling.
@@ -40,21 +36,15 @@ const (
 	CodeFenced          = 90
 )
 
-// Error is an error code from a broker.
-type Error struct {
-	Code    int16  // https://kafka.apache.org/protocol#protocol_error_codes
-	Message string // the broker's explanation; often empty
-}
-
-func (e *Error) Error() string {
-	s := "Kafka error " + strconv.Itoa(int(e.Code))
-	if t := kafkago.Error(e.Code).Title(); t != "" {
-		s += " (" + t + ")"
-	}
-	if e.Message != "" {
-		s += ": " + e.Message
-	}
-	return s
+// Errors builds the errors that callers inspect. Their types are part of the
+// sink's public API, so this package cannot define them.
+type Errors interface {
+	// Broker is an error code in a response. message is often empty.
+	Broker(code int16, message string) error
+	// Auth is a rejected SASL login.
+	Auth(addr string, cause error) error
+	// Unsupported is an API version that a broker lacks.
+	Unsupported(key protocol.ApiKey, cause error) error
 }
 
 // Retriable reports whether a request that failed with code may be resent
@@ -95,10 +85,4 @@ func MovesLeader(code int16) bool {
 		return true
 	}
 	return false
-}
-
-// HasCode reports whether err is a broker error with one of the codes.
-func HasCode(err error, codes ...int16) bool {
-	var e *Error
-	return errors.As(err, &e) && slices.Contains(codes, e.Code)
 }

@@ -3,6 +3,7 @@ package wire
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 )
 
 // The flexible version of ApiVersions, which returns a broker's features
@@ -48,7 +49,7 @@ func (c *Conn) MetadataLevel(ctx context.Context) (int16, error) {
 func parseMetadataLevel(b []byte) (int16, error) {
 	r := reader{b: b}
 	if code := r.int16(); r.err == nil && code != CodeNoError {
-		return 0, &Error{Code: code}
+		return 0, fmt.Errorf("kafka: get the broker's features: error %d", code)
 	}
 	for n := r.uvarint(); n > 1 && r.err == nil; n-- { // compact arrays and strings count one more than they hold
 		r.take(6)

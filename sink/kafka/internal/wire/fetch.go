@@ -57,7 +57,7 @@ func (l *PartitionLog) Offset(timestamp int64) (offset int64, err error) {
 	var code int16
 	err = l.c.EndOffsets(l.ctx, timestamp, []PartitionID{{l.Topic, l.Partition}}, func(_ int, o int64, c int16) { offset, code = o, c })
 	if err == nil && code != CodeNoError {
-		err = &Error{Code: code}
+		err = l.c.errs.Broker(code, "")
 	}
 	return offset, err
 }
@@ -105,7 +105,7 @@ func (l *PartitionLog) fetchOnce(offset int64, maxBytes int32) ([]BatchHeader, e
 	case code == CodeTopicNotAuthorized:
 		return nil, ErrNotReadable
 	case code != CodeNoError:
-		return nil, &Error{Code: code}
+		return nil, l.c.errs.Broker(code, "")
 	}
 	return batches, nil
 }
