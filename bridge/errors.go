@@ -23,13 +23,15 @@ type StopError struct {
 	Code        string // stable code, used unless Err has its own
 
 	txn event.TxnID // of the change that caused the stop; zero if none did
+	key string      // of that change's row, as Error shows it
 }
 
 // Transaction returns the transaction or snapshot chunk whose row or statement
 // caused the stop. It returns false if the cause is not a particular change.
 func (e *StopError) Transaction() (event.TxnID, bool) { return e.txn, e.txn != event.TxnID{} }
 
-// Error returns the problem, its location and the fix.
+// Error returns the problem, its location and the fix. The location of a row
+// includes its key, without the values that column rules protect.
 func (e *StopError) Error() string { return e.internal().Error() }
 
 // ErrorCode returns the stable code that docs/errors.md lists.
@@ -37,7 +39,7 @@ func (e *StopError) ErrorCode() string { return e.internal().ErrorCode() }
 
 func (e *StopError) internal() *encode.StopError {
 	return &encode.StopError{Destination: e.Destination, Sink: e.Sink, Table: e.Table, Position: e.Position,
-		Err: e.Err, Remedy: e.Remedy, Code: errcode.Code(e.Code), Txn: e.txn}
+		Err: e.Err, Remedy: e.Remedy, Code: errcode.Code(e.Code), Txn: e.txn, Key: e.key}
 }
 
 // exportError replaces the encoder's StopError with this package's. It returns
@@ -47,7 +49,7 @@ func exportError(err error) error {
 	if _, exported := errors.AsType[*StopError](err); exported || !ok {
 		return err
 	}
-	return &StopError{Table: e.Table, Position: e.Position, Err: e.Err, Remedy: e.Remedy, Code: string(e.Code), txn: e.Txn}
+	return &StopError{Table: e.Table, Position: e.Position, Err: e.Err, Remedy: e.Remedy, Code: string(e.Code), txn: e.Txn, key: e.Key}
 }
 
 func stop(code errcode.Code, err error, remedy string) *StopError {

@@ -7,7 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-func TestStopNamesItsTransaction(t *testing.T) {
+func TestStopNamesItsTransactionAndKey(t *testing.T) {
 	const badOrdinal = 3 // after one row and its commit
 	large := &testRow{2, strings.Repeat("z", 250), 0}
 	for name, c := range map[string]struct {
@@ -39,6 +39,9 @@ func TestStopNamesItsTransaction(t *testing.T) {
 			stop := start(t, h, &meta.Memory{}, s.faultSink, 0, func(o *Options) { o.Sink = s; c.options(o, s) }).awaitStop()
 			if id, ok := stop.Transaction(); ok == c.general || ok && id != h.txn.ID() {
 				t.Errorf("%s, snapshot %t: transaction %v, %t: %v", name, snapshot, id, ok, stop)
+			}
+			if aboutRow := !c.general && name != "rule"; strings.Contains(stop.Error(), `, key {"id":2}: `) != aboutRow {
+				t.Errorf("%s, snapshot %t: %v", name, snapshot, stop)
 			}
 			_ = s.Close(t.Context())
 		}

@@ -103,7 +103,7 @@ var (
 	ErrTooMuch = errors.New("too many published transactions after the cursor to reconcile")
 )
 
-const noReconcileRemedy = "run `binlogmq sink reset` without --reconcile, which may publish duplicates"
+const noReconcileRemedy = "stop binlogmq, run `binlogmq sink reset` without --reconcile, which may publish duplicates, then start binlogmq"
 
 // reconciler decides whether the bridge reconciles, and reads the topics if it does.
 type reconciler struct {
@@ -225,7 +225,7 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 			}
 			if before+bytes > maxPresent {
 				return generalStop(errcode.SinkReconcileLimit, fmt.Errorf("topic %s: %w: %d MiB", topic, ErrTooMuch, maxPresent>>20),
-					"read fewer messages with `binlogmq sink reset --reconcile --since TIME`, or "+noReconcileRemedy)
+					"to read fewer messages, stop binlogmq, run `binlogmq sink reset --reconcile --since TIME`, then start binlogmq; or "+noReconcileRemedy)
 			}
 			return nil
 		})

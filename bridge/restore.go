@@ -84,7 +84,7 @@ func (b *Bridge) readCursor(ctx context.Context) (cursor event.Cursor, st *State
 		return cursor, nil, fmt.Errorf("read the cursor: %w", err)
 	}
 	if st, err = ParseState(cursor.State); err != nil {
-		return cursor, nil, stop(errcode.SinkStateUnreadable, err, "run the version that wrote it, or restore the state from a backup")
+		return cursor, nil, stop(errcode.SinkStateUnreadable, err, "run the version that wrote it; or stop binlogmq, restore the state from a backup, then start binlogmq")
 	}
 	return cursor, st, nil
 }
@@ -150,4 +150,5 @@ func otherVersion(err error, st *State) error {
 	return err
 }
 
-const unfinishedRemedy = "run the previous configuration and version until the sink shuts down gracefully (SIGTERM), then apply the change; otherwise run `binlogmq sink reset --reconcile`, which skips published messages, or `binlogmq sink reset`, which may publish duplicates"
+const unfinishedRemedy = "run the previous configuration and version until the sink shuts down gracefully (SIGTERM), then apply the change; " +
+	"otherwise stop binlogmq, run `binlogmq sink reset --reconcile`, which skips published messages, or `binlogmq sink reset`, which may publish duplicates, then start binlogmq"

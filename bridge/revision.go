@@ -20,7 +20,7 @@ func (id *identity) rollbackError(st *State, found marker) error {
 	}
 	return stop(errcode.StateRolledBack,
 		fmt.Errorf("the state went back in time: the broker has seen revision %d, but revision %d is saved", found.revision, st.Revision),
-		"restore the newest state, or "+encode.ResetRemedy)
+		"stop binlogmq, restore the newest state, then start binlogmq; or "+encode.ResetRemedy)
 }
 
 // advanceRevision saves a new revision at the start of a run and after messages

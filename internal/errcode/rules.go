@@ -13,6 +13,6 @@ var (
 		"Guard the operation with `&&` and restart.")
 	SinkReplayConflict = define("SINK_REPLAY_CONFLICT",
 		"The rules changed after a crash, and the replay cannot both obey them and reproduce the earlier messages.",
-		"Correct the cause in the message. Or run `binlogmq sink reset`, with `--reconcile` if the source has GTIDs; otherwise it may publish duplicates. "+
+		"Correct the cause in the message. Or stop binlogmq and run `binlogmq sink reset`, with `--reconcile` if the source has GTIDs; otherwise it may publish duplicates. "+
 			"Or, if publishing under the old rules is acceptable, run the previous configuration until a graceful shutdown.")
 )

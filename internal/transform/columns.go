@@ -123,6 +123,12 @@ func (p *Program) selectors(t *event.Table) (all []selector) {
 	return all
 }
 
+// Protects reports whether a rule removes or alters the values of a column, even
+// if message keys keep them. p may be nil.
+func (p *Program) Protects(t *event.Table, column string) bool {
+	return p != nil && treatmentOf(column, append(p.selectors(t), p.capture.exclusions(t)...)).action != included
+}
+
 // treatmentOf returns the strongest treatment that applies to a column.
 func treatmentOf(column string, selectors []selector) (strongest treatment) {
 	var includer *columnRule

@@ -2,6 +2,7 @@ package verify
 
 import (
 	"context"
+	"errors"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
@@ -68,6 +69,9 @@ func (f *format) preview(ctx context.Context, previewer *encode.Previewer, rows 
 			failed = visit(m, key, value)
 		}
 	})
+	if stop, ok := errors.AsType[*encode.StopError](err); ok && previewer == f.unmasked {
+		stop.Key = "" // this previewer lacks the rules that protect it
+	}
 	if err != nil {
 		return err
 	}

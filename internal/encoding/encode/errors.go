@@ -16,6 +16,7 @@ type StopError struct {
 	Sink        string
 	Table       string // "schema.table", or "" if not applicable
 	Position    string // FILE:OFFSET and GTID of the event, or "" if not applicable
+	Key         string // of the failing row, or "" if not applicable
 	Err         error
 	Remedy      string
 	Code        errcode.Code // used unless Err has its own
@@ -33,6 +34,10 @@ func (e *StopError) Error() string {
 	}
 	if e.Position != "" {
 		fmt.Fprintf(&b, ", position %s", e.Position)
+	}
+	if e.Key != "" {
+		// Unauthenticated health probes get the text only up to these words.
+		fmt.Fprintf(&b, ", key %s", e.Key)
 	}
 	fmt.Fprintf(&b, ": %v", e.Err)
 	if e.Remedy != "" {
@@ -83,5 +88,15 @@ func Position(e *event.Event) string {
 	return s
 }
 
-// ResetRemedy is the advice for starting a new epoch at the cursor.
-const ResetRemedy = "run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates)"
+// ResetRemedy is the advice for starting a new epoch at the cursor. The commands
+// that change saved state refuse to run alongside the process.
+const ResetRemedy = "stop binlogmq, run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates), then start binlogmq"
+
+// orSkip returns the alternative of skipping an event's transaction, to append
+// to a remedy. The command needs a GTID.
+func orSkip(e *event.Event) string {
+	if e.Txn == nil || e.Txn.GTID.IsZero() {
+		return ""
+	}
+	return "; or, to skip its transaction on all sinks, stop binlogmq, run `binlogmq cursor skip --gtid " + e.Txn.GTID.String() + "`, then start binlogmq"
+}

@@ -255,13 +255,13 @@ func TestTooLargeI3(t *testing.T) {
 			t.Fatalf("%s: %v, %v", c.name, lines(got), err)
 		}
 		text := err.Error()
-		for _, part := range []string{"table shop.a", "[SINK_MESSAGE_TOO_LARGE]", "larger than the limit", fmt.Sprint("limit is ", c.limit), "position log.1:", "fix: ", c.lack} {
+		for _, part := range []string{"table shop.a", "[SINK_MESSAGE_TOO_LARGE]", "larger than the limit", fmt.Sprint("limit is ", c.limit), "position log.1:", `, key {"id":2}: `, "fix: ", c.lack} {
 			if !strings.Contains(text, part) {
 				t.Errorf("%s: %q is not in: %s", c.name, part, text)
 			}
 		}
 		if strings.Contains(text+log.String(), "a/2") {
-			t.Errorf("%s: the row key is logged", c.name)
+			t.Errorf("%s: the encoded key is shown", c.name)
 		}
 		if c.how != StopOversize && !strings.Contains(log.String(), "table=shop.a") {
 			t.Errorf("%s: not in the log: %s", c.name, log.String())

@@ -129,6 +129,9 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 			if p.replay.mayFail() {
 				err = replayConflict(err)
 			}
+			if stop, ok := errors.AsType[*StopError](err); ok && !stop.General {
+				stop.Key = x.c.describeKey(row, p)
+			}
 			return next, err
 		}
 		if len(x.s.Messages) == n {
