@@ -56,7 +56,7 @@ func (s *session) pull(intake, ctx context.Context) {
 		if len(batch.Events) == 0 {
 			continue
 		}
-		if !s.take(intake, ctx, batch, s.observe(batch, requested)) {
+		if !s.take(intake, ctx, batch, requested) {
 			return
 		}
 	}
@@ -64,17 +64,19 @@ func (s *session) pull(intake, ctx context.Context) {
 
 // take adds a batch to the ledger and queues its chunks. It returns false to
 // end the intake.
-func (s *session) take(intake, ctx context.Context, batch *server.Batch, trace *batchTrace) bool {
-	var weight, last int64
+func (s *session) take(intake, ctx context.Context, batch *server.Batch, requested time.Time) bool {
+	var weight, last, rows int64
 	for _, e := range batch.Events {
 		weight += int64(e.Size)
 		switch e.Kind {
 		case event.Rows:
 			last = e.Ordinal + int64(e.Rows) - 1
+			rows += int64(e.Rows - min(e.Skip, e.Rows))
 		case event.DDL, event.End:
 			last = e.Ordinal
 		}
 	}
+	trace := s.observe(batch, rows, requested)
 	s.mu.Lock()
 	ticket := s.ledger.begin(batch.ID, weight, last)
 	s.mu.Unlock()
@@ -91,6 +93,9 @@ func (s *session) take(intake, ctx context.Context, batch *server.Batch, trace *
 		return s.enqueue(ctx, ready)
 	}
 	for _, e := range batch.Events {
+		if e.Kind == event.Begin {
+			continue // it has no messages
+		}
 		next, needed, err := s.encoding.Plan(intake, e, last)
 		if err != nil {
 			return s.stuck(intake, ctx, c, e, err)

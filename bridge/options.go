@@ -108,9 +108,9 @@ type Options struct {
 	Tracer trace.Tracer
 
 	// Confirmed, if set, receives the events of each batch once the broker has
-	// confirmed it and all earlier ones. It must not block. Rows events without a
-	// published row are left out. In the others, Rows-Skip is the number of rows
-	// with at least one message.
+	// confirmed it and all earlier ones. It must not block. In a rows event,
+	// Rows-Skip is the number of rows with at least one message. Events without
+	// any may be left out.
 	Confirmed func([]*event.Event)
 
 	Workers       int           // encoding goroutines in addition to the publisher; 0 = cores-1, at most 3; negative = none

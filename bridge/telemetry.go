@@ -20,6 +20,7 @@ import (
 // observedBatch is what telemetry keeps of a batch until its acknowledgement.
 type observedBatch struct {
 	events []*event.Event
+	rows   int64 // in events, without the skipped ones
 	trace  *batchTrace
 }
 
@@ -30,65 +31,59 @@ type droppedRows struct {
 }
 
 // observe starts the telemetry of a batch that was requested at the given time.
-func (s *session) observe(batch *server.Batch, requested time.Time) *batchTrace {
-	t := startTrace(&s.b.o, batch, requested)
+func (s *session) observe(batch *server.Batch, rows int64, requested time.Time) *batchTrace {
+	t := startTrace(&s.b.o, batch, rows, requested)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.observed = append(s.observed, observedBatch{batch.Events, t})
+	s.observed = append(s.observed, observedBatch{batch.Events, rows, t})
 	return t
 }
 
 // observeDropped notes the rows of an encoded chunk that have no message.
 func (s *session) observeDropped(c *chunk) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	for i := range c.parts {
 		if p := &c.parts[i]; p.Dropped > 0 {
-			s.mu.Lock()
 			s.dropped = append(s.dropped, droppedRows{p.Event, p.Dropped})
-			s.mu.Unlock()
 		}
 	}
 }
 
-// countPublished reports confirmed events, without the rows from ordinal end on.
-func (s *session) countPublished(events []*event.Event, end int64) {
+// countPublished reports confirmed events and the number of their published rows.
+func (s *session) countPublished(events []*event.Event, rows int64) {
+	s.b.stats.publishedRows.Add(rows)
+	if s.b.o.Confirmed != nil && len(events) > 0 {
+		s.b.o.Confirmed(events)
+	}
+}
+
+// withoutDropped returns the events of the oldest batch as Options.Confirmed
+// reports them, and their published rows. Those from ordinal end on do not count.
+func (s *session) withoutDropped(events []*event.Event, end int64) (published []*event.Event, total int64) {
 	s.mu.Lock()
-	dropped := s.dropped
-	s.mu.Unlock()
-	var total int64
-	used, shared := 0, true // events belongs to the server, so it is copied at the first difference
-	published := events
-	for i, e := range events {
-		if e.Kind == event.Rows {
+	defer s.mu.Unlock()
+	published = make([]*event.Event, 0, len(events))
+	used := 0
+	for _, e := range events {
+		if e.Kind == event.Rows && e.Skip < e.Rows {
 			rows := max(min(int64(e.Rows), end-e.Ordinal)-int64(e.Skip), 0)
-			if used < len(dropped) && dropped[used].event == e {
-				rows -= int64(dropped[used].rows)
+			if used < len(s.dropped) && s.dropped[used].event == e {
+				rows -= int64(s.dropped[used].rows)
 				used++
 			}
-			total += rows
-			if skip := e.Rows - uint32(rows); skip != e.Skip || rows == 0 {
-				if shared {
-					published, shared = append(make([]*event.Event, 0, len(events)), events[:i]...), false
-				}
-				if rows == 0 {
-					continue
-				}
-				e = new(*e)
+			if total += rows; rows == 0 {
+				continue
+			}
+			if skip := e.Rows - uint32(rows); skip != e.Skip {
+				e = new(*e) // other subscriptions share the event
 				e.Skip = skip
 			}
 		}
-		if !shared {
-			published = append(published, e)
-		}
+		published = append(published, e)
 	}
-	if used > 0 {
-		s.mu.Lock()
-		s.dropped = slices.Delete(s.dropped, 0, used)
-		s.mu.Unlock()
-	}
-	s.b.stats.publishedRows.Add(total)
-	if s.b.o.Confirmed != nil && len(published) > 0 {
-		s.b.o.Confirmed(published)
-	}
+	s.dropped = slices.Delete(s.dropped, 0, used)
+	return published, total
 }
 
 // observeStop reports the confirmed rows of the batch in which the session
@@ -101,16 +96,21 @@ func (s *session) observeStop(ordinal int64) {
 	if after := slices.IndexFunc(events, func(e *event.Event) bool { return e.Ordinal >= ordinal }); after >= 0 {
 		events = events[:after]
 	}
-	s.countPublished(events, ordinal)
+	s.countPublished(s.withoutDropped(events, ordinal))
 }
 
 // observeReceipt reports that the broker has confirmed the oldest batch.
 func (s *session) observeReceipt() *batchTrace {
 	s.mu.Lock()
 	oldest := s.observed[0]
-	s.observed[0].events = nil // a failed acknowledgement is repeated, but counts once
+	s.observed[0].events, s.observed[0].rows = nil, 0 // a failed acknowledgement is repeated, but counts once
+	dropsRows := len(s.dropped) > 0
 	s.mu.Unlock()
-	s.countPublished(oldest.events, math.MaxInt64)
+	if dropsRows {
+		s.countPublished(s.withoutDropped(oldest.events, math.MaxInt64))
+	} else {
+		s.countPublished(oldest.events, oldest.rows)
+	}
 	if oldest.trace != nil {
 		if sent := oldest.trace.sent.Load(); sent != nil {
 			oldest.trace.step("broker receipt", *sent)
@@ -153,7 +153,7 @@ type batchTrace struct {
 	sent   atomic.Pointer[time.Time] // when the sink last accepted messages
 }
 
-func startTrace(o *Options, batch *server.Batch, requested time.Time) *batchTrace {
+func startTrace(o *Options, batch *server.Batch, rows int64, requested time.Time) *batchTrace {
 	if o.Tracer == nil {
 		return nil
 	}
@@ -165,10 +165,6 @@ func startTrace(o *Options, batch *server.Batch, requested time.Time) *batchTrac
 	_, root := o.Tracer.Start(context.Background(), "batch", trace.WithTimestamp(requested), trace.WithSpanKind(trace.SpanKindProducer))
 	if !root.IsRecording() {
 		return nil
-	}
-	var rows int64
-	for _, e := range batch.Events {
-		rows += int64(e.Rows - min(e.Skip, e.Rows))
 	}
 	root.SetAttributes(
 		attribute.String("binlogmq.destination", o.Destination), attribute.String("binlogmq.sink", o.Name),
