@@ -37,7 +37,7 @@ func oversize(how Oversize, limit int) func(*Options) {
 	}
 }
 
-// joined are messages with the parts put together as a consumer does, and how many parts there were.
+// joined reassembles split messages as a consumer does, and counts the parts.
 func joined(t *testing.T, rs []*record, limit int) (out []*record, parts int) {
 	t.Helper()
 	var whole *record
@@ -90,7 +90,7 @@ func frameOf(r *record) int {
 	return m.Framed()
 }
 
-// consecutive holds the sub-indexes of each change's messages to be 0, 1, 2, ...
+// consecutive checks that each change's sub-indexes are 0, 1, 2, ...
 func consecutive(t *testing.T, rs []*record) {
 	t.Helper()
 	for i, r := range rs {
@@ -104,8 +104,8 @@ func consecutive(t *testing.T, rs []*record) {
 	}
 }
 
-// TestSplitI5: parts put together are the messages that there would be without a limit, at any limit; none is above it,
-// they have one key and one lane, and their sub-indexes follow each other, key changes and tombstones included.
+// At any limit, the joined parts equal the unsplit messages. Parts fit the limit,
+// share a key and a partition, and have consecutive sub-indexes.
 func TestSplitI5(t *testing.T) {
 	total := 0
 	for seed := range uint64(30) {
@@ -152,8 +152,8 @@ func TestSplitI5(t *testing.T) {
 	}
 }
 
-// TestStubs: a stub has the number, key and headers of its message and the sum of its value; with dead letters the whole value
-// follows in another topic, in parts if it must.
+// A stub has its message's sequence, key and headers, and a digest of the value.
+// With dead letters, the whole value follows in another topic, split if necessary.
 func TestStubs(t *testing.T) {
 	const limit = 420
 	for _, how := range []Oversize{StubOversize, DeadLetterOversize} {
@@ -226,8 +226,8 @@ func TestStubs(t *testing.T) {
 	}
 }
 
-// TestTooLargeI3: what no choice makes small enough stops, with an error that names table, key, size, limit, position and
-// remedy; what comes before is encoded.
+// A row that no policy can shrink stops the sink after the earlier rows. The error
+// names the table, key, size, limit, position and fix.
 func TestTooLargeI3(t *testing.T) {
 	keyed := testTable(t, "a", true)
 	for _, c := range []struct {
@@ -278,7 +278,7 @@ func TestTooLargeI3(t *testing.T) {
 	}
 }
 
-// TestOversizeTablesI3: what a statement is about leaves room for the statement itself in each of its messages.
+// The tables header leaves room for the statement in each of its messages.
 func TestOversizeTablesI3(t *testing.T) {
 	sql := "DROP TABLE a"
 	for i := range 3000 {

@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// TestStatementsOfCapturedTables: a statement is published if it is about a table that the sink takes, whatever else it is about.
+// A statement is published if any of its tables belongs to the sink.
 func TestStatementsOfCapturedTables(t *testing.T) {
 	for sql, want := range map[string]string{ // "captured": published with both choices; "all": with that one only
 		"CREATE TABLE a (id INT)":                               "captured",
@@ -70,8 +70,8 @@ func (c *truncating) AppendTruncate(dst []byte, e *event.Event, schema, table st
 	return fmt.Appendf(dst, "empty %s.%s%s", schema, table, strings.Repeat(".", c.padding))
 }
 
-// TestTruncateI4I5: the emptying of a table is a message in the table's topic, in the partition of rows without key, under the
-// number of its statement; whether the statement itself is published decides nothing but its place behind it.
+// A truncate message goes to the partition of keyless rows, with the statement's
+// sequence. It follows the DDL message if there is one.
 func TestTruncateI4I5(t *testing.T) {
 	for _, c := range []struct {
 		sql, topic string
@@ -113,8 +113,8 @@ func TestTruncateI4I5(t *testing.T) {
 	}
 }
 
-// TestTruncateSaysSo: whatever headers are chosen, it shows that a message in a table's topic is no row.
-func TestTruncateSaysSo(t *testing.T) {
+// A truncate message always has the op header.
+func TestTruncateHasOpHeader(t *testing.T) {
 	h := &history{offset: 4}
 	h.begin()
 	h.ddl("TRUNCATE a")
@@ -130,7 +130,7 @@ func TestTruncateSaysSo(t *testing.T) {
 	}
 }
 
-// TestTruncateTooLargeI3: what cannot be sent of a change stops before all of it.
+// If one message of a statement is too large, none is written.
 func TestTruncateTooLargeI3(t *testing.T) {
 	h := &history{offset: 4}
 	h.begin()
@@ -166,9 +166,9 @@ func (c *definingCodec) AppendDDLKey(dst []byte, e *event.Event) []byte {
 	return append(append(dst, "key of "...), e.Schema...)
 }
 
-// TestDefinitionsDecideNothingI5: how many messages a statement yields, and which of them there are, does not depend on what was known of tables: definitions are
-// left out where there is no room for them.
-func TestDefinitionsDecideNothingI5(t *testing.T) {
+// Table definitions are left out if they do not fit, so they never change the
+// number of messages.
+func TestDefinitionsKeepMessageCountI5(t *testing.T) {
 	const limit = 500
 	cut := 0
 	for _, how := range []Oversize{StopOversize, StubOversize, SplitOversize, DeadLetterOversize} {

@@ -11,7 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// TestMessagesI4I5 shows which messages row changes yield under each choice, their keys, numbers and places.
+// Each key setting gives these messages, keys, sequences and partitions.
 func TestMessagesI4I5(t *testing.T) {
 	keyed, keyless := testTable(t, "a", true), testTable(t, "b", false)
 	h := &history{offset: 4}
@@ -108,7 +108,7 @@ func TestMessagesI4I5(t *testing.T) {
 	}
 }
 
-// Names of key columns are written in any case, as in SQL; those of tables where the source takes them so.
+// Column names ignore case, as in SQL. Table names do so only if the source does.
 func TestKeyColumnsInAnyCase(t *testing.T) {
 	for _, c := range []struct {
 		caseless bool
@@ -184,8 +184,8 @@ func (*linkingCodec) AppendDDLKey(dst []byte, e *event.Event) []byte {
 	return append(append(dst, "key of "...), e.Schema...)
 }
 
-// TestKeyLinksI4: the messages of a change of the key name each other's key, its tombstone too, and a DDL message has the key
-// that its codec gives it; whatever the headers chosen are, and in each part of a large message.
+// The messages of a key change, including its tombstone and each part of a split
+// message, have a header with the other key. A DDL message has the codec's key.
 func TestKeyLinksI4(t *testing.T) {
 	h := &history{offset: 4}
 	h.begin()
@@ -243,7 +243,7 @@ func partial(t *testing.T, tab *event.Table, h *history, before, after byte, c c
 	return e
 }
 
-// TestPartialImagesI3: row images that are not FULL are sent where that is right, and stop the sink where it is not.
+// A partial row image is published if its messages are correct, and stops the sink otherwise.
 func TestPartialImagesI3(t *testing.T) {
 	same := change{&testRow{1, "x", 5}, &testRow{1, "y", 5}}
 	moved := change{&testRow{1, "x", 5}, &testRow{2, "x", 5}}
@@ -287,7 +287,7 @@ func TestPartialImagesI3(t *testing.T) {
 	}
 }
 
-// TestPlanErrorsI3: what cannot be routed names the table and the remedy.
+// A routing error names the table and the fix.
 func TestPlanErrorsI3(t *testing.T) {
 	h := &history{offset: 4}
 	h.begin()
@@ -304,8 +304,8 @@ func TestPlanErrorsI3(t *testing.T) {
 	}
 }
 
-// TestBigEventIsCutI9: an event that yields more than a slab comes in several, in order, none much larger than the bound.
-func TestBigEventIsCutI9(t *testing.T) {
+// A large event fills several bounded slabs, in order.
+func TestLargeEventSpansSlabsI9(t *testing.T) {
 	h := &history{offset: 4}
 	h.begin()
 	var cs []change
