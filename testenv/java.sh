@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # Small Java programs, run from source, with libraries from Maven.
 #
-#   java.sh run GROUP:ARTIFACT:VERSION[,...] FILE.java [ARG...]
+#   java.sh run GROUP:ARTIFACT:VERSION[,...] FILE.java [ARG...]      FILE names the main class
 #   java.sh classpath GROUP:ARTIFACT:VERSION[,...]      print the class path; resolved once, then from the cache
 #
 # Needs a JDK 17 or newer, and Maven for the first call with a list of libraries.
 NAME=java
 # shellcheck source=testenv/lib.sh
 . "${BASH_SOURCE[0]%/*}/lib.sh"
+
+FLAGS=(-XX:+UseSerialGC -XX:TieredStopAtLevel=1)
 
 classpath() { # LIBRARIES
   local dir library words=()
@@ -36,10 +38,27 @@ classpath() { # LIBRARIES
   cat "$dir/classpath"
 }
 
+# Prints the directory of a program's classes. Compiling takes longer than most programs run, so
+# the classes are cached by source text, class path and Java version.
+classes() { # CLASSPATH FILE
+  local dir
+  dir=$CACHE/binlogmq-java/classes/$({ "$JAVA" -fullversion 2>&1 && echo "$1" && cat "$2"; } | sha256sum | cut -c1-32)
+  lock "$dir.lock"
+  if [ ! -d "$dir" ]; then
+    rm -rf "$dir.new"
+    "$JAVA" "${FLAGS[@]}" -m jdk.compiler/com.sun.tools.javac.Main -encoding UTF-8 -proc:none -nowarn \
+      -cp "$1" -d "$dir.new" "$2" >"$dir.log" 2>&1 </dev/null || tail_and_die "$2 does not compile" "$dir.log"
+    mv "$dir.new" "$dir"
+  fi
+  unlock
+  echo "$dir"
+}
+
 case ${1:-} in
   classpath) [ $# -eq 2 ] || usage; classpath "$2" ;;
   run) [ $# -ge 3 ] || usage
     path=$(classpath "$2")
-    exec "$JAVA" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$path" "${@:3}" ;;
+    program=$(classes "$path" "$3")
+    exec "$JAVA" "${FLAGS[@]}" -cp "$program:$path" "$(basename "$3" .java)" "${@:4}" ;;
   *) usage ;;
 esac

@@ -70,6 +70,12 @@ END
   esac
   case $1 in mysql56 | mysql84 | mysql97) printf '%s\n' 'gtid_mode = ON' 'enforce_gtid_consistency = ON' ;; esac
   case $1 in mysql84 | mysql97 | mariadb | mariadb11 | mariadb114) echo 'binlog_row_metadata = FULL' ;; esac
+  # Tests kill servers but never the machine, so DDL needs no fsync either. The performance schema
+  # takes most of a server's memory, and nothing reads it.
+  case $1 in
+    mysql | mysql8*) printf '%s\n' 'innodb_flush_method = nosync' 'performance_schema = OFF' ;;
+    mariadb) printf '%s\n' 'innodb_flush_method = nosync' debug_no_sync ;;
+  esac
   # conda-forge compiles in utf8mb3. Use the defaults of the official builds.
   case $1 in
     mysql57) echo 'character_set_server = latin1' ;;
