@@ -8,6 +8,7 @@
 # make bench         run the benchmarks; prints "figure NAME VALUE UNIT" lines
 # make bench-peers   compare with Maxwell and Debezium; writes a table and a chart to bin/bench
 # make chaos         run the long fault injection test; see the variables below
+# make simulate      run SCHEDULES random fault schedules against the engine, without servers; SEED repeats a run
 # make soak          check that memory, goroutines and descriptors stay flat; DURATION defaults to 30m
 # make mutants       remove safety checks one at a time and expect tests to fail; MUTANTS=regexp selects some
 # make fuzz          run each fuzz target for FUZZTIME
@@ -27,6 +28,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 DIST_VERSION ?= $(shell git describe --tags 2>/dev/null || git log -1 --format=0.0.0+%ct.g%h)
 TEST_TIMEOUT ?= 60m
 FUZZTIME ?= 10s
+SCHEDULES ?= 10000
 # Variables of make chaos:
 #   KILLS     number of SIGKILLs
 #   SINKS     Kafka: sequenced, compacted, transactional, at_least_once; Pulsar: wire, batched, client
@@ -40,13 +42,14 @@ FUZZTIME ?= 10s
 KILLS ?= 300
 SINKS ?= sequenced,compacted,transactional,at_least_once,wire,batched,client
 PAUSES ?= 0
-# Number of packages tested concurrently. Tests mostly wait, so this can exceed the number of cores.
-TEST_PARALLEL ?= 3
+# Number of packages tested concurrently in each of two groups: TEST_BLACK_BOX and the rest.
+# Tests often wait, so the total can exceed the number of cores.
+TEST_PARALLEL ?= 2
 # Start the slowest packages first, so that none runs alone at the end.
-TEST_FIRST := ./sink/pulsar ./sink/kafka ./connector ./test/compat
+TEST_FIRST := ./connector ./sink/pulsar ./test/compat ./sink/kafka ./engine
 # These suites test the binary from outside, so only the binary needs the race detector.
 # Instrumenting their own checks of large outputs would multiply their run time.
-TEST_BLACK_BOX := ./test/e2e/... ./test/release ./test/chaos ./tools/demo
+TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/chaos ./test/release ./test/e2e/... ./tools/demo
 GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)
 
 # Stops the test servers when a recipe exits, also on Ctrl-C.
@@ -55,7 +58,7 @@ STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ARCH_LINT := github.com/fe3dback/go-arch-lint@v1.15.0
 
-.PHONY: build dist test test-full test-unit lint bench bench-peers chaos soak mutants fuzz demo prepare servers servers-down clean
+.PHONY: build dist test test-full test-unit lint bench bench-peers chaos simulate soak mutants fuzz demo prepare servers servers-down clean
 
 build:
 	CGO_ENABLED=0 go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/binlogmq ./cmd/binlogmq
@@ -68,24 +71,25 @@ dist:
 prepare:
 	testenv/prepare.sh
 
-test-full chaos: export BINLOGMQ_TEST_FULL := 1
+# Mutants must face the long loops, which the quick tier shortens.
+test-full chaos mutants: export BINLOGMQ_TEST_FULL := 1
 # By default the race detector delays every exit by one second.
 test test-full: export GORACE := atexit_sleep_ms=0 suppressions=$(CURDIR)/internal/testenv/race.suppressions
 
-# RACE=0 runs the tests without the race detector.
+# RACE=0 runs the tests without the race detector. TEST_JSON=FILE saves the events of go test -json.
 # Download first, so that downloads do not count against test timeouts.
+# The pipe between the two groups carries no data. It runs them concurrently, and unlike with &,
+# Ctrl-C reaches both and the failure of either fails the recipe.
 test test-full:
 	testenv/prepare.sh $@
 	testenv/servers.sh fetch
 	$(STOP_SERVERS); \
 	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF "$$(go list $(TEST_BLACK_BOX))"); \
-	{ status=0; \
-	  $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) $$others || status=$$?; \
-	  BINLOGMQ_TEST_RACE=$(or $(RACE),1) $(GO_TEST) $(TEST_BLACK_BOX); \
-	  exit $$status; } | go run ./tools/report
+	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) $$others >&3 3>&- | \
+	  BINLOGMQ_TEST_RACE=$(or $(RACE),1) $(GO_TEST) $(TEST_BLACK_BOX) 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
 
 test-unit:
-	go test -timeout 5m ./...
+	go test -vet=off -ldflags=-w -p 4 -timeout 5m ./...
 
 lint:
 	unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt -w $$unformatted"; exit 1; }
@@ -120,11 +124,17 @@ chaos: prepare
 	BINLOGMQ_CHAOS_SERVER=$(SERVER) BINLOGMQ_CHAOS_NAMES=$(NAMES) \
 	go test $(if $(filter 1,$(RACE)),-race) -tags integration -count=1 -v -timeout 24h -run '^TestChaos$$' ./test/chaos
 
+simulate:
+	BINLOGMQ_SIM_SCHEDULES=$(SCHEDULES) BINLOGMQ_SIM_SEED=$(SEED) go test -count=1 -timeout 2h -run '^TestSimulation$$' ./engine
+
 soak: prepare
 	$(STOP_SERVERS); \
 	BINLOGMQ_SOAK_DURATION=$(DURATION) go test -tags integration,bench -count=1 -v -timeout 0 -run TestSoak ./test/e2e/lifecycle
 
 mutants:
+	testenv/prepare.sh test-full
+	testenv/servers.sh fetch
+	$(STOP_SERVERS); \
 	go run ./tools/mutation -run '$(MUTANTS)'
 
 # go test can fuzz only one target per run.
