@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
@@ -314,11 +315,7 @@ func TestFaultsI1I2I4I5(t *testing.T) {
 // TestKillsI7 kills the process again and again at random moments: the next life begins at the saved cursor, loses
 // nothing and gives every message its old number.
 func TestKillsI7(t *testing.T) {
-	seeds := uint64(8)
-	if testing.Short() {
-		seeds = 2
-	}
-	for seed := range seeds {
+	for seed := range testenv.ByTier[uint64](3, 8) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		h := randomHistory(t, rng, 120)
 		disk := &meta.Memory{}

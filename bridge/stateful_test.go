@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
@@ -115,7 +116,7 @@ func (j *judge) Save(ctx context.Context, id meta.Identity, r *meta.Record) erro
 
 // TestSinkStateI2: whatever fails, and whenever the process is killed, the sink's state is saved with the cursor that it belongs to.
 func TestSinkStateI2(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range testenv.ByTier[uint64](1, 12) {
 		rng := rand.New(rand.NewPCG(seed, 9))
 		h := randomHistory(t, rng, 150)
 		mem := new(meta.Memory)

@@ -167,7 +167,7 @@ func TestUnloggedTablesAreReported(t *testing.T) {
 }
 
 func TestCheckPrivilegesKeysAndCascades(t *testing.T) {
-	for _, kind := range testenv.Kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql84", "mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()

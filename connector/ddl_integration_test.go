@@ -273,7 +273,7 @@ ALTER TABLE oldtimes DROP COLUMN c2
 
 // What is made of each statement as logged is what the server itself shows after it.
 func TestStatementsFollowed(t *testing.T) {
-	for _, kind := range testenv.ByTier([]string{"mysql", "mysql57", "mariadb"}, testenv.Kinds) {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()

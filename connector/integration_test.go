@@ -366,7 +366,7 @@ func TestDumpKilled(t *testing.T) {
 
 // TestLargeRows reads packets of 16 MiB and more.
 func TestLargeRows(t *testing.T) {
-	for _, kind := range kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()
@@ -488,7 +488,7 @@ func TestBackPressure(t *testing.T) {
 
 // TestServerRestart: the source dies and comes back; reading goes on, and Status says what is.
 func TestServerRestart(t *testing.T) {
-	for _, kind := range kinds {
+	for _, kind := range testenv.ByTier([]string{"mariadb"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind, "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1")
 			s.Exec("CREATE DATABASE shop")

@@ -99,7 +99,7 @@ func (x *scenario) expect(want ...string) []*event.Event {
 }
 
 func TestDDLInStoredProcedures(t *testing.T) {
-	eachScenario(t, testenv.Kinds, func(t *testing.T, x *scenario) {
+	eachScenario(t, testenv.ByTier([]string{"mysql84"}, testenv.Kinds), func(t *testing.T, x *scenario) {
 		// Each prelude sets the thread flag for the rest of the CALL on some server.
 		for _, prelude := range []string{
 			"CREATE TEMPORARY TABLE x (i INT); INSERT INTO x VALUES (1)",
@@ -125,7 +125,7 @@ func TestDDLInStoredProcedures(t *testing.T) {
 }
 
 func TestTemporaryTableShadowsCapturedTable(t *testing.T) {
-	eachScenario(t, testenv.Kinds, func(t *testing.T, x *scenario) {
+	eachScenario(t, testenv.ByTier([]string{"mysql57"}, testenv.Kinds), func(t *testing.T, x *scenario) {
 		x.exec("CREATE TABLE u (id INT PRIMARY KEY)", "CREATE PROCEDURE p() BEGIN SET @id = CONNECTION_ID(); TRUNCATE t; TRUNCATE u; END")
 		shadowed := executor(t, x.s.Connect(x.db))
 		shadowed("SET binlog_format=STATEMENT", "CREATE TEMPORARY TABLE t (id INT, a INT, b INT)")

@@ -15,7 +15,7 @@ func TestLoggedRollbacks(t *testing.T) {
 	const create, drop = "CREATE TEMPORARY TABLE x (i INT)", "DROP TEMPORARY TABLE x"
 	insert := func(id string) string { return "INSERT INTO t (id) VALUES (" + id + ")" }
 	large := "INSERT INTO big SELECT id, REPEAT('x', 600000) FROM t"
-	eachScenario(t, testenv.InTier("mysql57", "mariadb", "mysql", "mysql84", "mariadb102", "mariadb11"), func(t *testing.T, x *scenario) {
+	eachScenario(t, testenv.ByTier([]string{"mysql", "mariadb"}, []string{"mysql57", "mariadb", "mysql", "mysql84", "mariadb102", "mariadb11"}), func(t *testing.T, x *scenario) {
 		x.exec("CREATE TABLE big (id INT PRIMARY KEY, v MEDIUMTEXT)")
 		x.exec("BEGIN", insert("1"), create, drop, "ROLLBACK", insert("2"))
 		x.exec(create, "BEGIN", insert("1"), drop, "ROLLBACK")

@@ -247,7 +247,7 @@ func snapshotLife(t *testing.T) int {
 // TestSnapshotOfALivingTable reads a table in small chunks while rows of it come, go, change and move, and it is altered. Applied in order the events
 // give the table (I4), what nobody touched comes once (I7), and the stream is the same when it is read again (I5).
 func TestSnapshotOfALivingTable(t *testing.T) {
-	for _, kind := range testenv.Kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql", "mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			total := snapshotLife(t)
@@ -261,7 +261,7 @@ func TestSnapshotOfALivingTable(t *testing.T) {
 // I7: nor does it lose or double anything when the server dies meanwhile.
 func TestSnapshotOutlivesTheServer(t *testing.T) {
 	t.Parallel()
-	for _, kind := range kinds {
+	for _, kind := range testenv.ByTier([]string{"mariadb"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.NewMySQL(t, kind)
@@ -511,7 +511,7 @@ func readLivingTable(t *testing.T, s *testenv.Server, l livingTable, during func
 
 // I3: tables that get the rows of others, which were not read under that name, are read again.
 func TestSnapshotOfTablesThatAreExchanged(t *testing.T) {
-	for _, kind := range testenv.InTier("mysql", "mariadb", "mysql56", "mariadb11") {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mariadb", "mysql56", "mariadb11"}) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.MySQL(t, kind)

@@ -71,7 +71,7 @@ func keylessTable(t *testing.T, kind string) (s *testenv.Server, db string, c *C
 }
 
 func TestSnapshotOfKeylessTableUnderWrites(t *testing.T) {
-	for _, kind := range []string{"mysql", "mysql57", "mariadb"} {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mariadb"}) {
 		t.Run(kind, func(t *testing.T) {
 			s, db, c := keylessTable(t, kind)
 			from, write := start(t, c), executor(t, s.Connect(db))

@@ -172,7 +172,7 @@ func (x *excerpts) walk(q tableread.Query) (all []string, chunks int) {
 
 // TestSnapshotChunks reads tables whose keys, names and engines are of all kinds: every row comes once.
 func TestSnapshotChunks(t *testing.T) {
-	for _, kind := range testenv.Kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.MySQL(t, kind)
@@ -350,7 +350,7 @@ func TestSnapshotChunks(t *testing.T) {
 // TestSnapshotStatementsAreDisturbed: what is locked, slow or killed is given up, and read by the next attempt.
 func TestSnapshotStatementsAreDisturbed(t *testing.T) {
 	t.Parallel()
-	for _, kind := range testenv.Kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.MySQL(t, kind)

@@ -343,7 +343,7 @@ func keyed(t *testing.T, r *snapshot.Reader, def func(*event.Table) (*snapshot.R
 // I3, I4: rows that are read from tables are those that the log has of them, byte for byte, for every type's edge values and in every format, and
 // tables are described as the stream describes them; and whatever type a key has, chunks are together the whole table.
 func TestRowsAsLogged(t *testing.T) {
-	for _, kind := range testenv.ByTier([]string{"mysql", "mysql57", "mariadb"}, testenv.Kinds) {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) { rowsAsLogged(t, testenv.MySQL(t, kind), func(*Options) {}) })
 	}
 	t.Run("names from the log", func(t *testing.T) {

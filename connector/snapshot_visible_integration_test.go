@@ -18,7 +18,7 @@ import (
 // Semi-synchronous replication without a replica holds a logged commit back. A
 // snapshot must not publish the old row after the update.
 func TestSnapshotWaitsForSlowCommit(t *testing.T) {
-	for _, kind := range testenv.ByTier([]string{"mysql", "mysql57"}, []string{"mysql", "mysql57", "mysql84"}) {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mysql84"}) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.NewMySQL(t, kind, "--gtid-mode=OFF")

@@ -44,7 +44,7 @@ func randomKeyStatement(rnd *rand.Rand) string {
 // definition, information_schema and, where available, a binlog with FULL
 // metadata. Undoing a statement must restore the columns and invent no key.
 func TestPromotedKeyMatchesServer(t *testing.T) {
-	for _, kind := range testenv.Kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			u := newRowSuite(t, s, func(*Options) {})

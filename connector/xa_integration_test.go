@@ -44,7 +44,7 @@ func endXA(t *testing.T, s *testenv.Server, q string) {
 // TestPreparedXA proves I3, I5 and I7 for XA in two phases: rows come with their commit, also when they were prepared before
 // the destination began or before a restart, in another file, or are too large to be kept; rolled back ones never come.
 func TestPreparedXA(t *testing.T) {
-	for _, kind := range testenv.InTier("mysql", "mysql84", "mariadb", "mysql97", "mariadb11") {
+	for _, kind := range testenv.ByTier([]string{"mysql84", "mariadb"}, []string{"mysql", "mysql84", "mariadb", "mysql97", "mariadb11"}) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			s.Exec("CREATE DATABASE shop")

@@ -54,7 +54,7 @@ func serverRunes(t *testing.T, c *client.Conn, charset, prefix string, size, fro
 // and four-byte codes, of every character set that we show what the server
 // shows. With -update it writes the tables from the server's answers.
 func TestCharsetsAsServer(t *testing.T) {
-	for _, kind := range []string{"mysql", "mariadb"} {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mariadb"}) {
 		t.Run(kind, func(t *testing.T) {
 			c := testenv.MySQL(t, kind).Connect("")
 			if kind == "mysql" {

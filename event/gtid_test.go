@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
 const (
@@ -135,7 +137,7 @@ func randomSet(r *rand.Rand) (GTIDSet, bitmap) {
 
 func TestGTIDSetAlgebra(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for range 2000 {
+	for range testenv.ByTier(300, 2000) {
 		a, ma := randomSet(r)
 		b, mb := randomSet(r)
 		ma.check(t, "add", a)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/codectest"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 )
 
@@ -39,6 +40,9 @@ func read(parts ...string) func(value []byte) (codectest.Message, error) {
 func TestConformance(t *testing.T) {
 	for _, o := range []Options{{}, {Binary: "base64", Enum: "label"}} {
 		t.Run(fmt.Sprintf("%s%s", o.Binary, o.Enum), func(t *testing.T) {
+			if o.Enum != "" {
+				testenv.FullOnly(t)
+			}
 			codectest.Run(t, codectest.Format{
 				New:          func() codec.Codec { return newCodec(t, o) },
 				Read:         read(`"es":1700000000000,`, `"gtid":"3e11fa47-71ca-11e1-9e33-c80aa9429562:23",`),

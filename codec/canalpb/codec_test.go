@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/event"
 	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 )
 
@@ -90,6 +91,9 @@ func properties(header codectest.Fields) (map[string]string, error) {
 func TestConformance(t *testing.T) {
 	for _, o := range []Options{{}, {Enum: "label"}} {
 		t.Run(o.Enum, func(t *testing.T) {
+			if o.Enum != "" {
+				testenv.FullOnly(t)
+			}
 			codectest.Run(t, codectest.Format{
 				New:          func() codec.Codec { return newCodec(t, o) },
 				Read:         read,

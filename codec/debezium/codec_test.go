@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 )
 
@@ -163,6 +164,9 @@ func digestOf(o Options, v, w json.RawMessage) bool {
 func TestConformance(t *testing.T) {
 	for name, o := range map[string]Options{"plain": plainOptions, "schemas": schemaOptions, "other": otherOptions, "third": thirdOptions} {
 		t.Run(name, func(t *testing.T) {
+			if name != "plain" && name != "schemas" {
+				testenv.FullOnly(t)
+			}
 			f := codectest.Format{
 				New: func() codec.Codec { return newCodec(t, o) }, Read: read(o, false), ReadSnapshot: read(o, true), Text: modes(o).Text, Lost: codectest.DebeziumLost, TableKey: true,
 			}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
 // world is a source, the readers of its stream, and a driver that reads one table for a snapshot. Each of its transactions takes one ordinal.
@@ -215,8 +216,8 @@ func (w *world) act() (err error) {
 func TestCrashI5I7(t *testing.T) {
 	ctx := context.Background()
 	table := items(t)
-	died := 0
-	for seed := range uint64(4) {
+	died, seeds := 0, testenv.ByTier(1, 4)
+	for seed := range uint64(seeds) {
 		for n := 0; ; n++ {
 			w := &world{t: t, seed: seed, death: n, k: newBox(), rng: rand.New(rand.NewPCG(seed, 0)), table: table, seen: map[int64]string{}, shown: map[int]bool{},
 				places: map[string]place{"a": {}, "b": {}}, readers: map[string]*reading{"a": {}, "b": {}}}
@@ -255,7 +256,7 @@ func TestCrashI5I7(t *testing.T) {
 			w.finish(seed, n)
 		}
 	}
-	if died < 200 {
+	if died < 50*seeds {
 		t.Error("too few deaths: ", died)
 	}
 }

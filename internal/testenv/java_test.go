@@ -11,6 +11,7 @@ import (
 )
 
 func TestJavaProgramReachesTheBroker(t *testing.T) {
+	FullOnly(t) // test/compat runs Java programs in the quick tier
 	t.Parallel()
 	k := Kafka(t)
 	topic := k.Topic(2)

@@ -183,7 +183,7 @@ func TestRecoveryModel(t *testing.T) {
 	actions := []string{"publish", "publish", "publish", "publish", "lose response", "lose request", "acknowledge", "idle",
 		"reset", "crash", "shut down", "shut down", "retention", "compaction", "expiry", "foreign write"}
 	seen := map[string]int{}
-	for seed := range uint64(testenv.ByTier(10_000, 50_000)) {
+	for seed := range uint64(testenv.ByTier(3000, 50_000)) {
 		m := &recoveryModel{t: t, rnd: rand.New(rand.NewPCG(seed, 0)), now: time.Unix(1e9, 0), seen: seen, trace: []string{fmt.Sprint("seed ", seed)}}
 		m.log.unread = seed%3 == 0
 		m.state = sequencedState{id: producerIdentity{producerID: modelProducer}, topics: []*topicState{{"t", []partitionState{newPartitionState(0, m.now)}}}}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -115,7 +116,7 @@ func TestReplaysStoreOnce(t *testing.T) {
 				cut.every.Store(every)
 				o := o
 				o.Brokers, o.BatchBytes, o.RequestBytes = cl.ListenAddrs(), 2000, 4000
-				const total = 8000
+				total := testenv.ByTier(2000, 8000)
 				if err := replays(t, o, "shop", 6, total, uint64(every)+uint64(o.RequestsInFlight), func(rnd *rand.Rand) {
 					if rnd.IntN(2) == 0 {
 						cl.ShufflePartitionLeaders()

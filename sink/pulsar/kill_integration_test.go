@@ -211,7 +211,12 @@ func killLoops(t *testing.T, b *testenv.PulsarBroker) {
 	}
 	t.Logf("seed %d", seed)
 	for i, k := range kinds {
-		t.Run(k.name, func(t *testing.T) { killLoop(t, b, k, kills, rand.New(rand.NewPCG(seed, uint64(i)))) })
+		t.Run(k.name, func(t *testing.T) {
+			if k.name != "wire" {
+				testenv.FullOnly(t)
+			}
+			killLoop(t, b, k, kills, rand.New(rand.NewPCG(seed, uint64(i))))
+		})
 	}
 }
 

@@ -320,7 +320,7 @@ func unloaded(t *testing.T, k kind) {
 			time.Sleep(5 * time.Millisecond)
 		}
 	}()
-	for i := range 6 {
+	for i := range testenv.ByTier(2, 6) {
 		time.Sleep(100 * time.Millisecond)
 		if i%2 == 0 {
 			unload(t, b, topic)

@@ -46,6 +46,9 @@ func tailVerification(t *testing.T, k kind) {
 		}
 	}
 	for i, compression := range []string{"none", "lz4", "zlib", "zstd", "snappy"} {
+		if compression != "zstd" && !testenv.Full() {
+			continue // its round has both a closed ledger and foreign messages
+		}
 		o.Compression = compression
 		for _, gap := range []bool{false, true} {
 			topic := fmt.Sprintf("persistent://%s/%s-%v", ns, compression, gap)

@@ -192,7 +192,7 @@ destinations:
 				}
 			}
 		}
-		if err := w.Run(context.Background(), 150); err != nil {
+		if err := w.Run(context.Background(), testenv.ByTier(50, 150)); err != nil {
 			t.Fatal(err)
 		}
 		db.Exec(fmt.Sprintf("INSERT INTO %s.last%d VALUES (1)", schema, phase))

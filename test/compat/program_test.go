@@ -135,7 +135,7 @@ destinations:
 	for i := range 2 {
 		w := workload.NewWriter(db.Connect(""), schema, i, 2, 11)
 		w.Large = 300
-		if err := w.Run(context.Background(), 400); err != nil {
+		if err := w.Run(context.Background(), testenv.ByTier(60, 400)); err != nil {
 			t.Fatal(err)
 		}
 		committed += w.Changes

@@ -29,6 +29,9 @@ func TestReadmeSteps(t *testing.T) {
 		"mysql84": {"--max-allowed-packet=64M", "--gtid-mode=OFF", "--enforce-gtid-consistency=OFF", "--binlog-row-metadata=MINIMAL"},
 	} {
 		t.Run(kind, func(t *testing.T) {
+			if kind != "mysql" {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			followReadme(t, testenv.NewMySQL(t, kind, defaults...))
 		})

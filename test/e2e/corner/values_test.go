@@ -385,7 +385,7 @@ func (v *valueSuite) read(c *connector.Connector, from event.Cursor, check func(
 // I3, I4, I5: what every format says of every type's edge values is what each server itself shows, or the format's documented encoding of
 // it, in every image of every operation and in keys; what an image leaves out is left out and never NULL.
 func TestValues(t *testing.T) {
-	for _, kind := range testenv.ByTier([]string{"mysql", "mariadb"}, testenv.Kinds) {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		if only := os.Getenv("BINLOGMQ_TEST_VALUES"); only != "" && only != kind {
 			continue
 		}

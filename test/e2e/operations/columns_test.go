@@ -38,7 +38,7 @@ func (s ruledSink) awaitOutput(t *testing.T, p *process.Child, wants ...string) 
 // that is added later has the same type as that one, and must not get its values.
 func TestColumnGrantsSuffice(t *testing.T) {
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql", "mariadb"}, []string{"mysql", "mariadb", "mysql57", "mysql84"}) {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mariadb", "mysql57", "mysql84"}) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := newRuledSink(t, kind)

@@ -102,7 +102,7 @@ func (j *job) interrupt() {
 
 func TestTail(t *testing.T) {
 	t.Parallel()
-	for _, kind := range testenv.Kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			db := testenv.MySQL(t, kind)
 			table := newSetup(t, db).table(t, db)

@@ -158,7 +158,7 @@ func TestChangedAfterKill(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name == "pulsar" {
+			if name != "kafka" {
 				testenv.FullOnly(t)
 			}
 			t.Parallel()

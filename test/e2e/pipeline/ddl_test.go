@@ -97,7 +97,7 @@ func listed(t *testing.T, header string) string {
 // partitions they lie in: by the numbers over all topics, by the lines of a file, and TRUNCATE within its partition. No secret is published, logged or kept.
 func TestStatementsInOrder(t *testing.T) {
 	t.Parallel()
-	for _, kind := range testenv.InTier("mysql", "mariadb", "mysql97", "mariadb11") {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mariadb", "mysql97", "mariadb11"}) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			db := testenv.MySQL(t, kind)

@@ -149,7 +149,7 @@ func kinds(db string) []string {
 	if db == databases[0] {
 		return []string{"kafka", "kafka-at-least-once", "pulsar", "pulsar-wire", "pulsar-batched", "file"}
 	}
-	return testenv.ByTier([]string{"kafka", "pulsar"}, []string{"kafka", "pulsar", "file"})
+	return testenv.ByTier([]string{"kafka"}, []string{"kafka", "pulsar", "file"})
 }
 
 func targets(t *testing.T, name string) target {
@@ -183,7 +183,7 @@ func perDatabase(t *testing.T, databases []string, f func(t *testing.T, db strin
 // TestEveryChangeOnceInOrder proves I1, I3, I4 and I5 end to end: the tables
 // rebuilt from the topics equal the source's.
 func TestEveryChangeOnceInOrder(t *testing.T) {
-	perDatabase(t, testenv.InTier("mysql", "mysql57", "mysql84", "mariadb", "mysql97", "mariadb11"), func(t *testing.T, db string) {
+	perDatabase(t, testenv.ByTier([]string{"mysql", "mariadb"}, []string{"mysql", "mysql57", "mysql84", "mariadb", "mysql97", "mariadb11"}), func(t *testing.T, db string) {
 		for _, to := range kinds(db) {
 			t.Run(to, func(t *testing.T) {
 				r := newRun(t, testenv.MySQL(t, db), targets(t, to))
@@ -205,7 +205,7 @@ func TestEveryChangeOnceInOrder(t *testing.T) {
 // the program loses nothing, and what it repeats has the numbers it had.
 func TestStopAndRestart(t *testing.T) {
 	perDatabase(t, databases, func(t *testing.T, db string) {
-		for _, to := range kinds(db) {
+		for _, to := range testenv.ByTier([]string{"kafka", "pulsar-wire", "file"}, kinds(db)) {
 			t.Run(to, func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(*seed, 1))
 				r := newRun(t, testenv.MySQL(t, db), targets(t, to))

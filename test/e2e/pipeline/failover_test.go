@@ -407,6 +407,7 @@ func TestFailoverForthAndBack(t *testing.T) {
 // program that is killed while it changes over lose and double nothing. Where they do not, the program refuses to go on with another server, and
 // does so once it has finished with the former one.
 func TestFailoverTransactional(t *testing.T) {
+	testenv.FullOnly(t) // the quick tier fails over with sequenced delivery
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(*seed, 9))
 	cluster := testenv.Kafka(t)

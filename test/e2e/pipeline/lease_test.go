@@ -135,7 +135,8 @@ func TestTwoNodesI8(t *testing.T) {
 	t.Parallel()
 	rounds := setting(t, "BINLOGMQ_LEASE_ROUNDS", 2, strconv.Atoi)
 	pause := setting(t, "BINLOGMQ_LEASE_PAUSE", 7*time.Second, time.ParseDuration)
-	for _, name := range []string{"zookeeper/kafka", "zookeeper/pulsar-wire", "mysql/pulsar-wire"} {
+	names := []string{"zookeeper/kafka", "mysql/pulsar-wire", "zookeeper/pulsar-wire"}
+	for _, name := range testenv.ByTier(names[:2], names) {
 		store, kind, _ := strings.Cut(name, "/")
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -42,7 +42,7 @@ func TestParallelSnapshotKills(t *testing.T) {
 	if n, err := strconv.Atoi(os.Getenv("BINLOGMQ_SNAPSHOT_KILLS")); err == nil {
 		total = n
 	}
-	for _, kind := range []string{"mysql", "mysql84"} { // without and with GTIDs
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql84"}) { // without and with GTIDs
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			r := newRun(t, testenv.MySQL(t, kind), &kafkaTarget{testenv.Kafka(t), testenv.Name(t), "canal-json"})
