@@ -405,6 +405,9 @@ func rowsAsLogged(t *testing.T, s *testenv.Server, change func(*Options)) {
 			if c.Generated || i < 2 || r.Table().Columns[i].Class == event.ClassJSON || r.Table().Columns[i].Class == event.ClassGeometry || r.Table().Columns[i].Class == event.ClassVector {
 				continue
 			}
+			if i%testenv.ByTier(5, 1) != 0 { // the quick tier samples the key types
+				continue
+			}
 			by := keyed(t, r, again, i, 0)
 			if _, ok := by.Key(); ok {
 				u.walk(by, snapshot.Quote(c.Name)+" IS NOT NULL")

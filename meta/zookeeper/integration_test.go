@@ -290,6 +290,7 @@ func TestServerAway(t *testing.T) {
 // Three servers: the suite, then each server stops in its turn, the leader among them. The lease outlives that or is
 // taken anew; no save is lost, and none is half.
 func TestEnsemble(t *testing.T) {
+	testenv.FullOnly(t) // starts three servers
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
 	defer cancel()
 	z := testenv.NewZooKeeper(t, 3)

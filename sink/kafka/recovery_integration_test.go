@@ -245,6 +245,7 @@ func TestOutdatedIdleFlag(t *testing.T) {
 
 // The leader dies while nothing is in flight, and never returns.
 func TestDepartedLeader(t *testing.T) {
+	testenv.FullOnly(t) // starts three brokers; TestChaos loses a leader in the quick tier
 	t.Parallel()
 	k := testenv.NewKafka(t, 3)
 	var drivers []*driver

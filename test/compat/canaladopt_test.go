@@ -42,7 +42,8 @@ func commandOut(t *testing.T, config string, args ...string) (string, error) {
 // not begin anew unasked (I2, I3). In the second case the destination has a sink already that has read further.
 func TestCanalsCursorsAreTakenOver(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct{ kind, keep string }{{"mysql", "zookeeper"}, {"mariadb", "file"}} {
+	cases := []struct{ kind, keep string }{{"mysql", "zookeeper"}, {"mariadb", "file"}}
+	for _, c := range testenv.ByTier(cases[:1], cases) {
 		t.Run(c.keep+" on "+c.kind, func(t *testing.T) { takeOver(t, c.kind, c.keep == "zookeeper") })
 	}
 }

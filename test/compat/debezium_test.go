@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/codec/debezium"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
 // connectReads lets Kafka Connect's JsonConverter and Debezium's ExtractNewRecordState read the messages of a sink with
@@ -111,7 +112,7 @@ func TestConnectReadsEveryValue(t *testing.T) {
 		{Schemas: true},
 		{Schemas: true, Decimal: "string", Time: "microseconds", BigintUnsigned: "precise", Binary: "hex"},
 		{Schemas: true, Decimal: "double", Binary: "base64-url-safe"},
-	} {
+	}[:testenv.ByTier(1, 3)] {
 		o.Name = "peer"
 		c, err := debezium.New(o)
 		if err != nil {

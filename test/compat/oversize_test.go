@@ -19,6 +19,7 @@ import (
 // Flink's parsers of the JSON formats, as rows of the table's own types: the small columns as they are, and the digest that
 // the source gives in the place of the large ones.
 func TestForeignClientsReadStubs(t *testing.T) {
+	testenv.FullOnly(t) // a variant of TestForeignClientsReadTheProgramsMessages
 	db, k := testenv.MySQL(t, "mysql"), testenv.Kafka(t)
 	table := db.Database() + ".t"
 	db.Exec("CREATE TABLE " + table + " (id INT PRIMARY KEY, n DECIMAL(10,2), body LONGTEXT, scan LONGBLOB, doc JSON)")

@@ -19,6 +19,7 @@ import (
 
 // The Java clients find what the Go clients find, and nothing of an aborted transaction.
 func TestJavaFindsTheSame(t *testing.T) {
+	testenv.FullOnly(t) // only the full tier audits with the Java clients
 	limit := func(t *testing.T) context.Context {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		t.Cleanup(cancel)

@@ -38,7 +38,10 @@ func TestBounds(t *testing.T) {
 	db := source(t, "mysql", "--innodb-redo-log-capacity=2147483648", "--innodb-file-per-table=OFF")
 	cluster := testenv.NewKafka(t, 1, "message.max.bytes=100000000")
 	t.Run("large transaction", func(t *testing.T) { largeTransaction(t, db) })
-	t.Run("compressed/mysql", func(t *testing.T) { compressed(t, db) })
+	t.Run("compressed/mysql", func(t *testing.T) {
+		testenv.FullOnly(t)
+		compressed(t, db)
+	})
 	t.Run("compressed/mariadb", func(t *testing.T) {
 		testenv.FullOnly(t)
 		compressed(t, source(t, "mariadb"))

@@ -103,7 +103,7 @@ func (r *run) noise() (stop func()) {
 				r.t.Error(err)
 				return
 			}
-			time.Sleep(5 * time.Millisecond)
+			time.Sleep(testenv.ByTier(50*time.Millisecond, 5*time.Millisecond))
 		}
 	}()
 	stop = func() { cancel(); <-done }
@@ -169,7 +169,7 @@ func TestChangedAfterKill(t *testing.T) {
 			ws := r.writers(500)
 			p := process.Start(t, r.config)
 			p.AwaitReady()
-			stop := r.writeOn(ws, testenv.ByTier(30*time.Millisecond, 2*time.Millisecond))
+			stop := r.writeOn(ws, testenv.ByTier(100*time.Millisecond, 2*time.Millisecond))
 			finished := 0
 			change := func(what string, f func()) {
 				p.Await("progress", patience, func(rep *admin.Report) bool { return rep.Destinations[0].Sinks[0].Rows > 0 })

@@ -123,6 +123,7 @@ func TestLinkCutI4I7(t *testing.T) {
 
 // TestDatabaseCrash: the source is killed while rows of it are on their way, and comes back.
 func TestDatabaseCrash(t *testing.T) {
+	testenv.FullOnly(t) // the connector's TestServerRestart kills a source in the quick tier
 	perDatabase(t, databases, func(t *testing.T, kind string) {
 		db := testenv.NewMySQL(t, kind)
 		to := &fileTarget{filepath.Join(t.TempDir(), "out.jsonl"), "canal-json"}

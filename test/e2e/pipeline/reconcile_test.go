@@ -58,6 +58,7 @@ func logged(p *process.Child, text string, times int) {
 // TestLostCursor proves I7: the cursors are gone, the topics are not: the source is read from its start again, and
 // what the topics hold is not sent again, also when the program is killed while it compares.
 func TestLostCursor(t *testing.T) {
+	testenv.FullOnly(t) // TestCursorMovedBack reconciles in the quick tier
 	t.Parallel()
 	r, kafka, pulsar := both(t, testenv.MySQL(t, "mysql84"))
 	ws := r.writers(500)

@@ -144,7 +144,11 @@ func newShapingRun(t *testing.T) *shapingRun {
 			db.Exec(strings.ReplaceAll(sql, "$DB", r.schema))
 		}
 		r.cases = append(r.cases, c)
-		for _, broker := range []string{"kafka", "pulsar", "transactional"} {
+		brokers := []string{"kafka", "pulsar", "transactional"}
+		if c.name != "outbox" { // the quick tier runs one case on every broker
+			brokers = testenv.ByTier(brokers[:1], brokers)
+		}
+		for _, broker := range brokers {
 			if broker != "transactional" || c.transactional {
 				r.sinks = append(r.sinks, &shapingSink{r, c, broker, fmt.Sprintf("%s.s%d", r.schema, len(r.sinks))})
 			}

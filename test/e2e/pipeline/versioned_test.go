@@ -18,6 +18,7 @@ import (
 // TestAnotherViewAfterKill proves I5 and I7: the view of system-versioned tables is changed after a kill. What was sent under the former one is finished under
 // it, each change once, and all else shows as it is stored, in a new epoch.
 func TestAnotherViewAfterKill(t *testing.T) {
+	testenv.FullOnly(t) // a variant of TestChangedAfterKill
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(*seed, 10))
 	db := testenv.MySQL(t, "mariadb")

@@ -116,7 +116,7 @@ func received(t *testing.T, output string) (batches []string, totals map[string]
 
 func TestCollectorReceivesTracesAndMetrics(t *testing.T) {
 	binary := filepath.Join(t.TempDir(), "collector")
-	if out, err := exec.Command("go", "build", "-C", "collector", "-o", binary, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-C", "collector", "-ldflags=-s -w", "-o", binary, ".").CombinedOutput(); err != nil {
 		t.Fatalf("building the collector: %v\n%s", err, out)
 	}
 	for _, protocol := range []string{"grpc", "http/protobuf"} {
