@@ -6,6 +6,9 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"runtime/debug"
+	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -18,11 +21,28 @@ const crashVariable = "BINLOGMQ_TEST_CRASH"
 var crashes = map[string]func(){
 	"panic: bug":        func() { panic("bug") },
 	"fatal error: sync": func() { new(sync.Mutex).Unlock() },
-	"out of memory":     exhaustMemory,
+	outOfMemory():       exhaustMemory,
 }
 
+func outOfMemory() string {
+	if build, ok := debug.ReadBuildInfo(); ok && slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		return "too many address space collisions"
+	}
+	return "out of memory"
+}
+
+// exhaustMemory leaves room for new threads, whose failure would be a different crash.
 func exhaustMemory() {
-	if err := syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: 1 << 30, Max: 1 << 30}); err != nil {
+	statm, err := os.ReadFile("/proc/self/statm")
+	if err != nil {
+		panic(err)
+	}
+	pages, err := strconv.ParseUint(strings.Fields(string(statm))[0], 10, 64)
+	if err != nil {
+		panic(err)
+	}
+	limit := pages*uint64(os.Getpagesize()) + 1<<30
+	if err := syscall.Setrlimit(syscall.RLIMIT_AS, &syscall.Rlimit{Cur: limit, Max: limit}); err != nil {
 		panic(err)
 	}
 	runtime.KeepAlive(make([]byte, 2<<30))
