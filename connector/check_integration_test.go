@@ -108,6 +108,7 @@ func TestOldServersNeverSeeTheReplicaListUsed(t *testing.T) {
 
 // This verifies the version bounds of hasSafeReplicaList.
 func TestNewServersDropAnOrphanedRegistration(t *testing.T) {
+	t.Parallel()
 	for _, kind := range []string{"mysql8020", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
@@ -126,6 +127,7 @@ func TestNewServersDropAnOrphanedRegistration(t *testing.T) {
 }
 
 func TestUnloggedTablesAreReported(t *testing.T) {
+	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql57", "mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind, "--binlog-ignore-db=ignored", "--log-slave-updates=OFF", "--loose-gtid-mode=OFF")
@@ -215,6 +217,7 @@ func TestCheckPrivilegesKeysAndCascades(t *testing.T) {
 }
 
 func TestCheckRetention(t *testing.T) {
+	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql", "--expire-logs-days=1")
 	c := newConnector(t, s, "latest")
 	const remedy = "SET PERSIST expire_logs_days=7;"
@@ -230,6 +233,7 @@ func TestCheckRetention(t *testing.T) {
 }
 
 func TestUnixSocketAndUnknownLag(t *testing.T) {
+	t.Parallel()
 	dir, err := os.MkdirTemp("", "sock") // t.TempDir can exceed the limit for socket paths
 	if err != nil {
 		t.Fatal(err)

@@ -243,6 +243,7 @@ func workload(s *testenv.Server) {
 
 // TestReplay reads everything, then again from every transaction end: every number and every byte is the same (I5).
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	for _, kind := range testenv.InTier("mysql", "mysql84", "mariadb", "mysql97", "mariadb11") {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
@@ -316,6 +317,7 @@ func TestReplay(t *testing.T) {
 // TestDumpKilled kills the dump thread in the middle of a transaction of
 // 20,000 rows: nothing is lost, nothing comes twice (D2).
 func TestDumpKilled(t *testing.T) {
+	t.Parallel()
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
@@ -406,6 +408,7 @@ func TestLargeRows(t *testing.T) {
 }
 
 func TestStartAtTimeAndGTID(t *testing.T) {
+	t.Parallel()
 	for _, kind := range gtidKinds {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
@@ -540,6 +543,7 @@ func wait(t *testing.T, ok func() bool) {
 
 // TestStops: each of these ends Read with one message that says what, where and what to do.
 func TestStops(t *testing.T) {
+	t.Parallel()
 	for _, kind := range gtidKinds {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
@@ -623,7 +627,7 @@ func TestStops(t *testing.T) {
 
 // TestIdentityClash: two processes with one identity, and a server id that somebody else has.
 func TestIdentityClash(t *testing.T) {
-	for _, kind := range testenv.Kinds { // each says it in its own words
+	for _, kind := range testenv.ByTier([]string{"mysql", "mariadb"}, testenv.Kinds) { // each says it in its own words
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			same, tables := testenv.Name(t), s.Database()+".*" // what others do on the server is nothing to it
@@ -658,6 +662,7 @@ func TestIdentityClash(t *testing.T) {
 // TestLogins: with each way to log in and to be sure of the server, also while the server has not the password at hand and asks for the whole
 // of it: the first login behind FLUSH PRIVILEGES, and those that follow.
 func TestLogins(t *testing.T) {
+	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql")
 	for _, plugin := range []string{"caching_sha2_password", "sha256_password"} {
 		s.Exec("CREATE USER " + plugin + " IDENTIFIED WITH " + plugin + " BY 'secret'")
@@ -745,6 +750,7 @@ func TestReadersLeaveNothing(t *testing.T) {
 // TestFirstStartBehindPurged: a first start, without a position, on a server that has executed transactions which its log does not hold, as one
 // that was restored from a dump; the set has gaps.
 func TestFirstStartBehindPurged(t *testing.T) {
+	t.Parallel()
 	t.Run("mysql84", func(t *testing.T) {
 		const purged = "11111111-1111-4111-8111-111111111111:1-5:8-10:15,22222222-2222-4222-8222-222222222222:1-3:tag:2-4:6"
 		s := testenv.NewMySQL(t, "mysql84")
@@ -870,6 +876,7 @@ func TestSeveralReads(t *testing.T) {
 
 // TestChecksumNone: binlogs without checksums, and files that change from one to the other.
 func TestChecksumNone(t *testing.T) {
+	t.Parallel()
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind, "--binlog-checksum=NONE")

@@ -12,6 +12,7 @@ import (
 // The servers are private, because statement-format DML would stop the readers
 // of other tests.
 func TestMaintenanceStatements(t *testing.T) {
+	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql57", "mysql", "mariadb"}) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)

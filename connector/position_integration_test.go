@@ -93,6 +93,7 @@ func TestDisorderOfMariaDB(t *testing.T) {
 // TestGTIDsSwitchedOn proves I5: numbers that were given while GTIDs were off stay what they are when they are switched on, and no file's start
 // is taken for that of a log without GTIDs. What the source does not send in a mode is told with what to do.
 func TestGTIDsSwitchedOn(t *testing.T) {
+	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql84", "--gtid-mode=OFF")
 	s.Exec("RESET BINARY LOGS AND GTIDS")
 	s.Exec("CREATE DATABASE shop")

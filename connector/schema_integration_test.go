@@ -396,6 +396,7 @@ func TestSchemaHistorySavedWithoutKeys(t *testing.T) {
 
 // The quick tier exceeds the column limit with fewer, wider tables.
 func TestSchemaOfManyTenants(t *testing.T) {
+	t.Parallel()
 	tables, columns := testenv.ByTier(510, 8000), testenv.ByTier(600, 40)
 	s := testenv.NewMySQL(t, "mysql57", "--sync-frm=OFF")
 	var wide strings.Builder

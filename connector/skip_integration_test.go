@@ -15,6 +15,7 @@ import (
 
 // TestSkipWithoutGTIDs skips each transaction that a stop names, and no other.
 func TestSkipWithoutGTIDs(t *testing.T) {
+	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql", "--gtid-mode=OFF")
 	run := executor(t, s.Connect(""))
 	run("CREATE DATABASE shop", "CREATE TABLE shop.t (id INT PRIMARY KEY, v LONGBLOB)")

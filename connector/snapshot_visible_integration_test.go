@@ -97,6 +97,7 @@ func TestSnapshotProceedsWhileCommitsArePending(t *testing.T) {
 
 // Idle appliers and prepared XA transactions must not count as pending commits.
 func TestSnapshotFromIdleReplica(t *testing.T) {
+	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57"}) {
 		t.Run(kind, func(t *testing.T) {
 			primary, replica := testenv.NewMySQL(t, kind), testenv.NewMySQL(t, kind, "--log-slave-updates")

@@ -13,6 +13,7 @@ import (
 // TestStatementFormat proves I3 for sessions that log statements: those of tables that are not captured do not stop
 // the stream, on each server kind; where they reach captured tables they do.
 func TestStatementFormat(t *testing.T) {
+	t.Parallel()
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind, "--local-infile=1")

@@ -44,6 +44,7 @@ func endXA(t *testing.T, s *testenv.Server, q string) {
 // TestPreparedXA proves I3, I5 and I7 for XA in two phases: rows come with their commit, also when they were prepared before
 // the destination began or before a restart, in another file, or are too large to be kept; rolled back ones never come.
 func TestPreparedXA(t *testing.T) {
+	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql84", "mariadb"}, []string{"mysql", "mysql84", "mariadb", "mysql97", "mariadb11"}) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
@@ -134,6 +135,7 @@ func fileBefore(s *testenv.Server) string {
 
 // TestIdleRotation proves I3 without GTIDs: a source that only begins new files, and purges the old ones, loses nothing.
 func TestIdleRotation(t *testing.T) {
+	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql", "--gtid-mode=OFF", "--enforce-gtid-consistency=OFF")
 	s.Exec("CREATE DATABASE shop")
 	s.Exec("CREATE TABLE shop.a (id INT PRIMARY KEY)")
