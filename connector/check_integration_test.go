@@ -128,7 +128,7 @@ func TestNewServersDropAnOrphanedRegistration(t *testing.T) {
 
 func TestUnloggedTablesAreReported(t *testing.T) {
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql57", "mariadb"}, testenv.Kinds) {
+	for _, kind := range testenv.ByTier([]string{"mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind, "--binlog-ignore-db=ignored", "--log-slave-updates=OFF", "--loose-gtid-mode=OFF")
 			s.Exec("CREATE DATABASE shop")

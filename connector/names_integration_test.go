@@ -200,7 +200,7 @@ DROP TABLE wide
 // I6, I5, I7: a backlog with many definitions of tables, of which none is left as it was, reads with the names of each place; and the same to the byte when
 // the reader is stopped anywhere and goes on from its last transaction end with what it has saved.
 func TestNamelessBacklog(t *testing.T) {
-	for _, k := range namelessKinds {
+	for _, k := range testenv.ByTier(namelessKinds[:1], namelessKinds) {
 		t.Run(k.name, func(t *testing.T) {
 			s, db := nameless(t, k.kind, k.options)
 			sql := s.Connect(db)
@@ -339,7 +339,7 @@ func readSome(t *testing.T, c *Connector, from event.Cursor, n int, enough func(
 
 // I6: where names cannot be proven the destination stops, and says what to do.
 func TestNamelessStops(t *testing.T) {
-	for _, k := range namelessKinds {
+	for _, k := range testenv.ByTier(namelessKinds[:1], namelessKinds) {
 		if k.options != nil || k.kind == "mariadb114" {
 			continue
 		}

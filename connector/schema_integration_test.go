@@ -394,16 +394,16 @@ func TestSchemaHistorySavedWithoutKeys(t *testing.T) {
 	f.expect(from, want)
 }
 
-// The quick tier exceeds the column limit with fewer, wider tables.
 func TestSchemaOfManyTenants(t *testing.T) {
+	testenv.FullOnly(t) // creates thousands of tables
 	t.Parallel()
-	tables, columns := testenv.ByTier(510, 8000), testenv.ByTier(600, 40)
+	const tables, columns = 8000, 40
 	s := testenv.NewMySQL(t, "mysql57", "--sync-frm=OFF")
 	var wide strings.Builder
 	for i := range columns {
 		fmt.Fprintf(&wide, ", c%d TINYINT", i)
 	}
-	for _, alike := range testenv.ByTier([]bool{true}, []bool{true, false}) {
+	for _, alike := range []bool{true, false} {
 		f := &schemaFixture{t: t, s: s, db: s.Database(), saved: &drawer{}}
 		f.exec = executor(t, s.Connect(f.db))
 		for i := range tables {

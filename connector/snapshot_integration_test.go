@@ -282,6 +282,7 @@ func TestSnapshotWithoutGTIDs(t *testing.T) {
 
 // I5: readers that catch up while the main one is slow, and come to the place of a chunk before it does, give the same numbers as it.
 func TestSnapshotBesideOtherReaders(t *testing.T) {
+	testenv.FullOnly(t) // a longer variant of TestSnapshotOfALivingTable
 	readLivingTable(t, testenv.MySQL(t, "mysql"), livingTable{total: 3 * snapshotLife(t), beside: true}, func(string) {})
 }
 

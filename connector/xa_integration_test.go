@@ -45,7 +45,7 @@ func endXA(t *testing.T, s *testenv.Server, q string) {
 // the destination began or before a restart, in another file, or are too large to be kept; rolled back ones never come.
 func TestPreparedXA(t *testing.T) {
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql84", "mariadb"}, []string{"mysql", "mysql84", "mariadb", "mysql97", "mariadb11"}) {
+	for _, kind := range testenv.ByTier([]string{"mysql84"}, []string{"mysql", "mysql84", "mariadb", "mysql97", "mariadb11"}) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			s.Exec("CREATE DATABASE shop")

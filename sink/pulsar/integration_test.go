@@ -36,10 +36,10 @@ type kind struct {
 
 var kinds = []kind{{"client", ProducerClient, false}, {"wire", ProducerWire, false}, {"batched", ProducerWire, true}}
 
-// each runs f with each kind of producer, two at a time.
+// each runs f with each kind of producer, two at a time. The quick tier leaves out batching.
 func each(t *testing.T, f func(t *testing.T, k kind)) {
 	t.Parallel()
-	for _, k := range kinds {
+	for _, k := range testenv.ByTier(kinds[:2], kinds) {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			f(t, k)

@@ -32,5 +32,8 @@ func TestPrivateBroker(t *testing.T) {
 	})
 	t.Run("rejections", func(t *testing.T) { rejections(t, b) })
 	t.Run("kills", func(t *testing.T) { killLoops(t, b) })
-	t.Run("outages", func(t *testing.T) { outages(t, b, b) })
+	t.Run("outages", func(t *testing.T) {
+		testenv.FullOnly(t) // restarts the broker three times
+		outages(t, b, b)
+	})
 }

@@ -48,7 +48,7 @@ func TestUpgrade(t *testing.T) {
 		{server: "mysql84", zookeeper: true, killed: true, snapshot: true},
 	}
 	forEachRelease(t, func(t *testing.T, r release) {
-		for _, s := range testenv.ByTier(scenarios[1:3], scenarios) {
+		for _, s := range testenv.ByTier(scenarios[1:2], scenarios) {
 			t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
 				t.Parallel()
 				s.run(t, r)

@@ -16,11 +16,11 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// TestManyRowsInAStatement: statements that change 8,000 rows, 4 MiB each, give a message a row with each codec, in their order and far below what a
+// TestManyRowsInAStatement: statements that change more rows than the ring holds give a message a row with each codec, in their order and far below what a
 // topic takes, however little that is.
 func TestManyRowsInAStatement(t *testing.T) {
 	t.Parallel()
-	const rows = 8000
+	rows := testenv.ByTier(2500, 8000)
 	db := testenv.MySQL(t, "mysql")
 	k, b := testenv.Kafka(t), testenv.Pulsar(t)
 	s := newSetup(t, db)
@@ -49,14 +49,14 @@ func TestManyRowsInAStatement(t *testing.T) {
 	}
 	p.Await("all messages of all sinks", patience, func(r *admin.Report) bool {
 		for _, k := range r.Destinations[0].Sinks {
-			if k.Messages != 2*rows {
+			if int(k.Messages) != 2*rows {
 				return false
 			}
 		}
 		return r.Healthy()
 	})
 	p.Stop()
-	if n := kafkaRows(t, k, kafkaTopic); n != 2*rows {
+	if n := kafkaRows(t, k, kafkaTopic); int(n) != 2*rows {
 		t.Errorf("Kafka: %d records", n)
 	}
 	if n := pulsarRows(t, b, pulsarTopic); n != 2*rows {

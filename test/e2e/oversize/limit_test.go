@@ -64,6 +64,7 @@ func limitPulsar(t testing.TB, b *testenv.PulsarBroker, topic string, size int) 
 // too large by itself stops each sink before it with an error that says which and why, without a loop; once the limit is what
 // it was, everything arrives once, in order, and cut as before.
 func TestLimitLowered(t *testing.T) {
+	testenv.FullOnly(t) // TestStubAfterRejection covers rejected messages in the quick tier
 	db, k := testenv.MySQL(t, "mysql84"), testenv.Kafka(t)
 	b := testenv.Pulsar(t)
 	s := newSource(t, db)

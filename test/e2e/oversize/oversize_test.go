@@ -384,6 +384,8 @@ func TestLargeRowsKilled(t *testing.T) {
 		{name: "client", how: "dead_letter", codec: "maxwell", sink: with("producer: client,"), broker: b, topic: ptopic + ".client", dead: ptopic + ".letters"},
 		{name: "lines", how: "split", codec: "maxwell", sink: fmt.Sprintf("file: { path: %q }\n        max_message_bytes: 300KiB", lines), file: lines, topic: "lines", repeats: true},
 	}
+	// The quick tier has one sink for each policy.
+	outlets = testenv.ByTier([]*outlet{outlets[0], outlets[1], outlets[4]}, outlets)
 	config := begin(t, s, outlets)
 	p := process.Start(t, config)
 	p.AwaitReady()

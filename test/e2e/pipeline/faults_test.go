@@ -74,6 +74,7 @@ func flakyLink(t *testing.T, to string) (addr string, cuts *atomic.Int64, mend f
 // TestLinkCutI4I7: the dump threads are killed over and over, in transactions far larger than the ring, the
 // program is killed too, and the sink falls behind: what was put before is not put again, and nothing is missing.
 func TestLinkCutI4I7(t *testing.T) {
+	testenv.FullOnly(t) // the connector's TestDumpKilled cuts the link in the quick tier
 	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"file positions"}, []string{"file positions", "mysql84", "mariadb", "mariadb11"}) {
 		t.Run(kind, func(t *testing.T) {

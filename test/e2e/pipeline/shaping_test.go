@@ -137,6 +137,9 @@ func newShapingRun(t *testing.T) *shapingRun {
 			"email VARCHAR(50), phone VARCHAR(20), password VARCHAR(20), bio TEXT)", r.schema, table))
 	}
 	for _, c := range shapingCases {
+		if strings.Contains(c.name, "Avro") && !testenv.Full() {
+			continue // test/compat covers Avro in the quick tier
+		}
 		if c.prepare != nil {
 			c.prepare(t, &c)
 		}
