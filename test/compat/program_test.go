@@ -245,6 +245,7 @@ destinations:
 	}
 
 	t.Run("Java producer's partitions", func(t *testing.T) {
+		testenv.FullOnly(t) // see TestJavaProducerChoosesTheSamePartition
 		partitions := map[string]int32{}
 		for i := range byJava {
 			r := &byJava[i]

@@ -220,7 +220,7 @@ func TestJavaProducerChoosesTheSamePartition(t *testing.T) {
 		}
 		keys = append(keys, key, fmt.Appendf(nil, `{"id":"%d"}`, n))
 	}
-	for _, n := range []int32{1, 2, 3, 7, 12} {
+	for _, n := range testenv.ByTier([]int32{7}, []int32{1, 2, 3, 7, 12}) {
 		topic := k.Topic(int(n))
 		for i, p := range partitionsByJava(t, k, topic, keys) {
 			if want := sink.Partition(keys[i], n); p != want {

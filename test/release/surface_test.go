@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -29,14 +32,27 @@ var movedSuites = regexp.MustCompile(`(?m)^- package ` + module +
 	`/test/(e2e|operations|corner|bounds|oversize|verify|telemetry|lifecycle|install|dashboard|demo|mutation|report): removed\n`)
 
 func TestGoAPI(t *testing.T) {
+	current := filepath.Join(t.TempDir(), "api")
+	output(t, repository, "go", "run", apidiff, "-m", "-w", current, module)
 	forEachRelease(t, func(t *testing.T, r release) {
-		export := filepath.Join(t.TempDir(), "api")
-		output(t, r.dir, "go", "run", apidiff, "-m", "-w", export, module)
-		changes := output(t, repository, "go", "run", apidiff, "-m", "-incompatible", export, module)
+		changes := output(t, repository, "go", "run", apidiff, "-m", "-incompatible", releasedAPI(t, r), current)
 		if changes = movedSuites.ReplaceAllString(changes, ""); changes != "" {
 			t.Errorf("incompatible changes:\n%s", changes)
 		}
 	})
+}
+
+// releasedAPI exports a release's API once, because that compiles all its packages.
+func releasedAPI(t *testing.T, r release) string {
+	export := filepath.Join(r.dir, path.Base(apidiff)+"-"+runtime.Version())
+	if _, err := os.Stat(export); err != nil {
+		partial := fmt.Sprint(export, ".", os.Getpid())
+		output(t, r.dir, "go", "run", apidiff, "-m", "-w", partial, module)
+		if err := os.Rename(partial, export); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return export
 }
 
 func TestConfigKeys(t *testing.T) {
