@@ -22,7 +22,7 @@ import (
 // addedTables returns a pattern for each existing table that was added to a sink
 // since its last run. It looks only if the user wants existing rows: start:
 // snapshot covers just a sink's first start.
-func addedTables(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector) ([]string, error) {
+func addedTables(ctx context.Context, d *state.Destination, s *config.Sink, source factory.Source) ([]string, error) {
 	if d.Config.Start != config.StartSnapshot && !d.Config.Snapshot.AddedTables {
 		return nil, nil
 	}

@@ -91,11 +91,12 @@ func Check(ctx context.Context, cfg *config.Config, opts Options) []Finding {
 }
 
 type checker struct {
-	cfg    *config.Config
-	log    *slog.Logger
-	store  meta.Backend
-	server *server.Server // never started; bridges need a client
-	update *update        // set while a reload is checked
+	cfg     *config.Config
+	log     *slog.Logger
+	store   meta.Backend
+	drivers *factory.Drivers
+	server  *server.Server // never started; bridges need a client
+	update  *update        // set while a reload is checked
 
 	section    string
 	findings   []Finding

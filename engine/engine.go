@@ -71,6 +71,7 @@ type Engine struct {
 	cfg     *config.Config // at startup; valid for the keys that a reload cannot change
 	node    string
 	opts    Options
+	drivers *factory.Drivers // nil outside simulations
 	log     *slog.Logger
 	started time.Time
 	store   meta.Backend
@@ -90,7 +91,9 @@ type Engine struct {
 // New validates a copy of cfg, fills in defaults, opens the state store and
 // builds the components. It does not wait for any server. Call [Engine.Run] or
 // [Engine.Shutdown] to release the engine's resources.
-func New(cfg *config.Config, opts Options) (*Engine, error) {
+func New(cfg *config.Config, opts Options) (*Engine, error) { return newEngine(cfg, opts, nil) }
+
+func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Engine, error) {
 	cfg, err := cfg.Resolve()
 	if err != nil {
 		return nil, err
@@ -99,7 +102,7 @@ func New(cfg *config.Config, opts Options) (*Engine, error) {
 		opts.LogLevel = new(slog.LevelVar)
 		opts.Logger = factory.NewAdjustableLogger(cfg.Log, opts.LogLevel, os.Stderr)
 	}
-	e := &Engine{cfg: cfg, opts: opts, log: opts.Logger, started: time.Now(), store: opts.State, done: make(chan struct{})}
+	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, log: opts.Logger, started: time.Now(), store: opts.State, done: make(chan struct{})}
 	for _, w := range cfg.Warnings() {
 		e.log.Warn(w.Message, "key", w.Key, "line", w.Line, "hint", w.Hint)
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/engine/internal/failover"
 	"github.com/binlogmq/binlogmq/engine/internal/replay"
 	"github.com/binlogmq/binlogmq/event"
@@ -27,7 +26,7 @@ type pipeline struct {
 
 	engine       *Engine
 	created      time.Time
-	source       *connector.Connector
+	source       factory.Source
 	sourceFailed chan error
 	tasks        sync.WaitGroup
 	blocked      atomic.Pointer[error] // why start waits for the operator
@@ -71,7 +70,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, lostPos
 			p.closeSinks()
 		}
 	}()
-	if p.source, err = factory.NewSource(p.Config, p.SourceState, e.log); err != nil {
+	if p.source, err = e.drivers.NewReader(p.Config, p.SourceState, e.log, 0); err != nil {
 		return nil, err
 	}
 	name := p.Config.Name
@@ -119,7 +118,7 @@ func (p *pipeline) replayer(cfg *settings) *replay.Replayer {
 
 func (p *pipeline) sinkEnv() factory.SinkEnv {
 	e := p.engine
-	return factory.SinkEnv{Deployment: e.cfg.Deployment, Destination: p.Config.Name, Owner: p.Lease.Err, Stdout: e.opts.Stdout, Logger: e.log}
+	return factory.SinkEnv{Deployment: e.cfg.Deployment, Destination: p.Config.Name, Owner: p.Lease.Err, Stdout: e.opts.Stdout, Logger: e.log, Drivers: e.drivers}
 }
 
 func (p *pipeline) publishers() (all []*factory.Publisher) {

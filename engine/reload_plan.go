@@ -139,7 +139,7 @@ func (e *Engine) validateReload(ctx context.Context, plan *reloadPlan, force boo
 	if _, err := loadAdminFiles(ctx, &plan.cfg.Admin); err != nil {
 		return err
 	}
-	c := &checker{cfg: plan.cfg, log: slog.New(slog.DiscardHandler), store: e.store, server: server.New(server.Options{}), section: "configuration"}
+	c := &checker{cfg: plan.cfg, log: slog.New(slog.DiscardHandler), store: e.store, drivers: e.drivers, server: server.New(server.Options{}), section: "configuration"}
 	defer func() { _ = c.server.Stop(context.WithoutCancel(ctx)) }() // it has no cursors to save
 	c.sharedFiles()
 	if !force && len(plan.updates) > 0 {
@@ -195,7 +195,7 @@ func (u *update) checkTableSwitch() error {
 // build returns the error that building the destination's pipeline would return.
 func (c *checker) build(ctx context.Context, s *settings) error {
 	source, err := factory.NewSource(s.Destination, factory.SourceState{}, c.log)
-	env := factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: s.Name, Logger: c.log}
+	env := factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: s.Name, Logger: c.log, Drivers: c.drivers}
 	for i := 0; err == nil && i < len(s.Sinks); i++ {
 		sink := &s.Sinks[i]
 		defer factory.OutputCleanup(sink)()

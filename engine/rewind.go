@@ -28,7 +28,7 @@ func (e *Engine) Rewind(ctx context.Context, destination, sink string, request a
 		if err != nil {
 			return err
 		}
-		start, err := r.rewind().Plan(ctx, p.Config, request, cursor.Position, e.log)
+		start, err := r.rewind().Plan(ctx, p.Config, request, cursor.Position, e.drivers, e.log)
 		result = admin.RewindResult{From: state.PositionText(start), Until: state.PositionText(cursor.Position)}
 		if err != nil || request.DryRun {
 			return err

@@ -6,13 +6,12 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka"
 )
 
 // Heartbeat returns the heartbeat options of a sink, or nil if it sends none.
-func Heartbeat(s *config.Sink, source *connector.Connector, env SinkEnv) *bridge.Heartbeat {
+func Heartbeat(s *config.Sink, source Source, env SinkEnv) *bridge.Heartbeat {
 	if s.Heartbeat == nil {
 		return nil
 	}

@@ -8,13 +8,12 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
 
 // identityOptions enable the detection of lost state.
-func identityOptions(d *config.Destination, client bridge.Client, source *connector.Connector) *bridge.IdentityOptions {
+func identityOptions(d *config.Destination, client bridge.Client, source Source) *bridge.IdentityOptions {
 	o := &bridge.IdentityOptions{Source: strings.Join(d.Source.Address, ",")}
 	if startsAtEnd(d.Start) {
 		return o

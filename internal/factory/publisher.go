@@ -7,7 +7,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 )
 
 // Publisher is a configured sink together with the bridge that feeds it.
@@ -18,7 +17,7 @@ type Publisher struct {
 }
 
 // NewPublisher builds a sink and its bridge. The caller closes the sink.
-func NewPublisher(cfg *config.Config, d *config.Destination, s *config.Sink, client bridge.Client, source *connector.Connector, env SinkEnv) (*Publisher, error) {
+func NewPublisher(cfg *config.Config, d *config.Destination, s *config.Sink, client bridge.Client, source Source, env SinkEnv) (*Publisher, error) {
 	out, err := NewSink(s, env)
 	if err != nil {
 		return nil, err

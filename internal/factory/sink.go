@@ -32,6 +32,7 @@ type SinkEnv struct {
 	Owner       func() error // fails once the lease is lost; nil if the sink never publishes
 	Stdout      io.Writer    // output of a file sink with the path "-"; nil means os.Stdout
 	Logger      *slog.Logger
+	Drivers     *Drivers
 
 	Tracer    trace.Tracer         // optional; see bridge.Options
 	Confirmed func([]*event.Event) // likewise
@@ -41,6 +42,8 @@ type SinkEnv struct {
 func NewSink(s *config.Sink, env SinkEnv) (out Sink, err error) {
 	log := env.Logger.With("destination", env.Destination, "sink", s.Name)
 	switch {
+	case env.Drivers != nil:
+		out = env.Drivers.Sink(s, env)
 	case s.Kafka != nil:
 		out, err = newKafka(s, env, log)
 	case s.Pulsar != nil:

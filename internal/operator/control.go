@@ -87,7 +87,7 @@ func (o *Operator) rewindStopped(ctx context.Context, store state.Store, d *conf
 		return err
 	}
 	rewind, cursor := state.NewRewind(store, id), record.Cursor.Position
-	start, err := rewind.Plan(ctx, d, request, cursor, o.Log)
+	start, err := rewind.Plan(ctx, d, request, cursor, o.Drivers, o.Log)
 	if err == nil {
 		err = o.confirmRewind(id, request, admin.RewindResult{From: state.PositionText(start), Until: state.PositionText(cursor)})
 	}

@@ -21,7 +21,7 @@ func (o *Operator) SetCursors(ctx context.Context, d *config.Destination, positi
 	return o.edit(ctx, d.Name, func(store meta.Backend) error {
 		target := *d
 		target.Start = position
-		source, err := factory.NewSource(&target, factory.SourceState{}, o.Log)
+		source, err := o.Drivers.NewReader(&target, factory.SourceState{}, o.Log, 0)
 		if err != nil {
 			return err
 		}

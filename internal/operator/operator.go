@@ -26,6 +26,7 @@ type Operator struct {
 	AdminURL string // of the running process; "" derives it from admin.listen
 	AdminCA  string // file with the authorities of its certificate
 	Log      *slog.Logger
+	Drivers  *factory.Drivers
 
 	Out     io.Writer    // receives the description and result of a change
 	Confirm func() error // returns nil to apply the described change
@@ -47,7 +48,7 @@ func (o *Operator) edit(ctx context.Context, destination string, change func(met
 }
 
 func (o *Operator) withLease(ctx context.Context, destination string, change func(meta.Backend) error) error {
-	store, release, err := state.Take(ctx, o.Config, destination)
+	store, release, err := state.Take(ctx, o.Config, o.Drivers, destination)
 	if err != nil {
 		return errcode.StateAccess.Wrap(err)
 	}
@@ -61,7 +62,7 @@ func (o *Operator) inspect(ctx context.Context, read func(context.Context, state
 	if process := o.findProcess(ctx, ""); process != nil && filepath.IsAbs(process.StateLocation) && factory.HasState(&cfg, process.StateLocation) {
 		cfg.Meta.File.Directory = process.StateLocation
 	}
-	store, release, err := state.Inspect(&cfg)
+	store, release, err := state.Inspect(&cfg, o.Drivers)
 	if err != nil {
 		return "", errcode.StateAccess.Wrap(err)
 	}

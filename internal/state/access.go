@@ -22,8 +22,8 @@ type Store interface {
 
 // Inspect opens the store for reading, even while binlogmq runs. The store is
 // nil if it does not exist yet.
-func Inspect(cfg *config.Config) (s Store, release func() error, err error) {
-	b, err := factory.ReadState(cfg)
+func Inspect(cfg *config.Config, drivers *factory.Drivers) (s Store, release func() error, err error) {
+	b, err := drivers.ReadState(cfg)
 	if b == nil || err != nil {
 		return nil, func() error { return nil }, err
 	}
@@ -32,8 +32,8 @@ func Inspect(cfg *config.Config) (s Store, release func() error, err error) {
 
 // Take opens the store and acquires the lease of a stopped destination, so
 // that its state can be changed. free releases both.
-func Take(ctx context.Context, cfg *config.Config, destination string) (s meta.Backend, free func() error, err error) {
-	if s, err = factory.OpenState(cfg, slog.New(slog.DiscardHandler)); err != nil {
+func Take(ctx context.Context, cfg *config.Config, drivers *factory.Drivers, destination string) (s meta.Backend, free func() error, err error) {
+	if s, err = drivers.OpenState(cfg, slog.New(slog.DiscardHandler)); err != nil {
 		return nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)

@@ -53,7 +53,7 @@ func (r *Rewind) RequireInactive(ctx context.Context) error {
 
 // Plan validates a request and returns the position that it names. cursor is the
 // sink's acknowledged position. Plan changes nothing.
-func (r *Rewind) Plan(ctx context.Context, d *config.Destination, request admin.RewindRequest, cursor event.Position, log *slog.Logger) (event.Position, error) {
+func (r *Rewind) Plan(ctx context.Context, d *config.Destination, request admin.RewindRequest, cursor event.Position, drivers *factory.Drivers, log *slog.Logger) (event.Position, error) {
 	invalid := func(format string, args ...any) (event.Position, error) {
 		return event.Position{}, errcode.ControlRewindInvalid.Errorf("%w: %s: %w", admin.ErrOrder, r.id, fmt.Errorf(format, args...))
 	}
@@ -78,7 +78,7 @@ func (r *Rewind) Plan(ctx context.Context, d *config.Destination, request admin.
 	if target.Start, err = config.ParseStart(request.At); err != nil {
 		return invalid("%w", err)
 	}
-	source, err := factory.NewSource(&target, factory.SourceState{}, log)
+	source, err := drivers.NewReader(&target, factory.SourceState{}, log, 0)
 	if err != nil {
 		return event.Position{}, err
 	}

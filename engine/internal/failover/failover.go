@@ -26,7 +26,7 @@ import (
 type Aligner struct {
 	*state.Destination
 
-	Source *connector.Connector
+	Source factory.Source
 	Sinks  []*factory.Publisher
 }
 

@@ -4,14 +4,14 @@ import (
 	"context"
 	"sync"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/factory"
 )
 
 // gate is a source whose readers can all be stopped at the same transaction
 // end.
 type gate struct {
-	*connector.Connector
+	factory.Source
 
 	// closesBefore, if set, sees each event while the gate is open. It may close
 	// the gate before a Begin.
@@ -24,12 +24,12 @@ type gate struct {
 
 // Read implements server.Source.
 func (g *gate) Read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
-	return g.Connector.Read(ctx, from, g.until(from, put))
+	return g.Source.Read(ctx, from, g.until(from, put))
 }
 
 // ReadBeside implements server.BesideSource.
 func (g *gate) ReadBeside(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
-	return g.Connector.ReadBeside(ctx, from, g.until(from, put))
+	return g.Source.ReadBeside(ctx, from, g.until(from, put))
 }
 
 // until wraps put so that it blocks at the limit.

@@ -17,7 +17,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/engine/internal/memlimit"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -44,7 +43,7 @@ type Replayer struct {
 
 // Parts are the components that stand in for a sink during a replay.
 type Parts struct {
-	Source *connector.Connector
+	Source factory.Source
 	Server *server.Server
 	Bridge *bridge.Bridge
 }

@@ -37,12 +37,12 @@ func (r *Replayer) Rewind(soft, hard context.Context, index int, s *config.Sink,
 		return err
 	}
 	w := &rewind{id: id, store: state.NewRewind(r.Store, id), end: own.Cursor.Position}
-	source, err := factory.NewReader(r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips}, r.Log, firstSinkReader+index)
+	source, err := r.SinkEnv.Drivers.NewReader(r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips}, r.Log, firstSinkReader+index)
 	if err != nil {
 		return err
 	}
 	source.OnLarge(r.Limiter.Track(r.Config.RowFactor()))
-	w.gate = &gate{Connector: source, limit: -1, closesBefore: w.isAfterEnd}
+	w.gate = &gate{Source: source, limit: -1, closesBefore: w.isAfterEnd}
 	w.server = server.New(server.Options{Meta: w.store, Logger: r.Log, SaveInterval: r.Global.Meta.SaveInterval.Value()})
 	publisher, err := factory.NewPublisher(r.Global, r.Config, s, w.server.Client(id), source, env)
 	if err == nil {

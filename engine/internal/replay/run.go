@@ -57,12 +57,12 @@ func (r *Replayer) run(soft, hard context.Context, reader int, jobs []*job) erro
 	}
 	shared := r.SourceState
 	shared.Replay = recipe
-	source, err := factory.NewReader(&s.previous, shared, r.Log, reader)
+	source, err := r.SinkEnv.Drivers.NewReader(&s.previous, shared, r.Log, reader)
 	if err != nil {
 		return err
 	}
 	source.OnLarge(r.Limiter.Track(s.previous.RowFactor()))
-	s.gate = &gate{Connector: source, limit: -1}
+	s.gate = &gate{Source: source, limit: -1}
 	s.server = server.New(server.Options{Meta: r.Store, Logger: r.Log, SaveInterval: r.Global.Meta.SaveInterval.Value()})
 
 	var names []string
@@ -103,7 +103,7 @@ func (s *session) start(ctx context.Context) (end event.Position, err error) {
 		if err := s.build(j); err != nil {
 			return end, err
 		}
-		s.Observe(j.current.Config.Name, &Parts{s.gate.Connector, s.server, j.bridge})
+		s.Observe(j.current.Config.Name, &Parts{s.gate.Source, s.server, j.bridge})
 		if err := s.server.Subscribe(ctx, s.id(j.current), j.saved.recipe.Filter, s.SubscribeOptions()...); err != nil {
 			return end, err
 		}
@@ -133,7 +133,7 @@ func (s *session) build(j *job) error {
 	if err := j.saved.recipe.Follow(&o); err != nil {
 		return err
 	}
-	o.Heartbeat = factory.Heartbeat(j.current.Config, s.gate.Connector, s.SinkEnv)
+	o.Heartbeat = factory.Heartbeat(j.current.Config, s.gate.Source, s.SinkEnv)
 	// Heartbeats have the current format, which may be Avro even if the rows are not.
 	if registry, err := factory.NewRegistry(j.current.Config); err != nil {
 		return err
