@@ -1,0 +1,153 @@
+package engine_test
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
+)
+
+// schedule is a deployment and what happens to it.
+type schedule struct {
+	gtids, cluster bool
+	start, onLost  string
+	steps          []step
+}
+
+// step applies the action with that name. arg selects a sink, a table and so on.
+type step struct {
+	action string
+	arg    int
+}
+
+func (s schedule) String() string {
+	var steps []string
+	for _, step := range s.steps {
+		steps = append(steps, fmt.Sprintf("%s:%d", step.action, step.arg))
+	}
+	return fmt.Sprintf("gtids=%t cluster=%t start=%s on_lost_position=%s %s", s.gtids, s.cluster, s.start, s.onLost, strings.Join(steps, " "))
+}
+
+// parseSchedule reverses String.
+func parseSchedule(t *testing.T, text string) schedule {
+	s := schedule{start: "latest", onLost: "stop"}
+	for field := range strings.FieldsSeq(text) {
+		switch key, value, _ := strings.Cut(field, "="); key {
+		case "gtids":
+			s.gtids = value == "true"
+		case "cluster":
+			s.cluster = value == "true"
+		case "start":
+			s.start = value
+		case "on_lost_position":
+			s.onLost = value
+		default:
+			action, arg, _ := strings.Cut(field, ":")
+			n, err := strconv.Atoi(cmp.Or(arg, "0"))
+			if err != nil || actions[action].apply == nil {
+				t.Fatalf("invalid step %q", field)
+			}
+			s.steps = append(s.steps, step{action, n})
+		}
+	}
+	return s
+}
+
+// randomSchedule uses only some of the actions, so that rare ones meet more often.
+func randomSchedule(seed uint64) schedule {
+	r := rand.New(rand.NewPCG(seed, 0))
+	pick := func(values ...string) string { return values[r.IntN(len(values))] }
+	s := schedule{
+		gtids: r.IntN(2) == 0, cluster: r.IntN(3) == 0,
+		start: pick("latest", "latest", "snapshot"), onLost: pick("stop", "stop", "earliest", "snapshot"),
+	}
+	var pool []string
+	for _, name := range actionNames() {
+		if name == "write" || r.IntN(2) == 0 {
+			pool = append(pool, slices.Repeat([]string{name}, actions[name].weight)...)
+		}
+	}
+	for range 10 + r.IntN(20) {
+		s.steps = append(s.steps, step{pick(pool...), r.IntN(12)})
+	}
+	return s
+}
+
+// run returns the first violated invariant, or "".
+func (s schedule) run(t *testing.T) (violation string) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, s)
+		defer w.close()
+		for _, step := range s.steps {
+			if w.violation == "" {
+				w.log.Info("STEP", "action", step.action, "arg", step.arg)
+				actions[step.action].apply(w, step.arg)
+				w.observe()
+			}
+		}
+		w.finish()
+		violation = w.violation
+	})
+	return violation
+}
+
+// shrink removes steps for as long as the same invariant fails.
+func (s schedule) shrink(t *testing.T, violation string) (schedule, string) {
+	invariant, _, _ := strings.Cut(violation, " ")
+	for shrunk := true; shrunk; {
+		shrunk = false
+		for i := len(s.steps) - 1; i >= 0; i-- {
+			shorter := s
+			shorter.steps = slices.Delete(slices.Clone(s.steps), i, i+1)
+			if got := shorter.run(t); strings.HasPrefix(got, invariant+" ") {
+				s, violation, shrunk = shorter, got, true
+			}
+		}
+	}
+	return s, violation
+}
+
+// TestSimulation runs the real engine and commands through random schedules.
+//
+// BINLOGMQ_SIM_SCHEDULES sets their number and BINLOGMQ_SIM_SEED the first seed.
+// BINLOGMQ_SIM_SCHEDULE runs one printed schedule, and shows its log.
+func TestSimulation(t *testing.T) {
+	if text := os.Getenv("BINLOGMQ_SIM_SCHEDULE"); text != "" {
+		if violation := parseSchedule(t, text).run(t); violation != "" {
+			t.Fatal(violation)
+		}
+		return
+	}
+	first, count := envNumber(t, "BINLOGMQ_SIM_SEED", 1), envNumber(t, "BINLOGMQ_SIM_SCHEDULES", testenv.ByTier[uint64](150, 2000))
+	var next, failures atomic.Uint64
+	for range runtime.GOMAXPROCS(0) {
+		t.Run("worker", func(t *testing.T) {
+			t.Parallel()
+			for n := next.Add(1); n <= count && failures.Load() < 5; n = next.Add(1) {
+				s := randomSchedule(first + n - 1)
+				if violation := s.run(t); violation != "" {
+					failures.Add(1)
+					s, violation = s.shrink(t, violation)
+					defer t.Errorf("seed %d: %s\nBINLOGMQ_SIM_SCHEDULE='%s'", first+n-1, violation, s)
+				}
+			}
+		})
+	}
+}
+
+func envNumber(t *testing.T, name string, fallback uint64) uint64 {
+	n, err := strconv.ParseUint(cmp.Or(os.Getenv(name), fmt.Sprint(fallback)), 10, 64)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return n
+}

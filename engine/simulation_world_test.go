@@ -1,0 +1,282 @@
+package engine_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/engine"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/operator"
+	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
+	"github.com/binlogmq/binlogmq/meta"
+)
+
+const destination = "shop"
+
+var (
+	sinkNames = []string{"a", "b", "c"}
+	allTables = []string{"t1", "t2", "t3"}
+	tableSets = [][]string{{"t1", "t2"}, {"t1"}, {"t1", "t2", "t3"}}
+)
+
+// world is a deployment in simulated time, and what its consumers may expect.
+type world struct {
+	schedule
+	t     *testing.T
+	dir   string
+	log   *slog.Logger
+	db    *simulated.Database
+	store *simulated.Store
+	nodes []*node
+
+	// The configuration file has these, and the settings in each consumer.
+	tables     []string
+	tombstones bool
+
+	consumers []*consumer // the sinks, then a client
+	violation string
+}
+
+// node is one machine. Its engine is nil while no process runs.
+type node struct {
+	process *simulated.Process
+	engine  *engine.Engine
+	exited  chan struct{}
+}
+
+func newWorld(t *testing.T, s schedule) *world {
+	w := &world{
+		schedule: s, t: t, dir: t.TempDir(), log: slog.New(slog.DiscardHandler), tables: tableSets[0],
+		db: simulated.NewDatabase(s.gtids, allTables...), store: simulated.NewStore(), nodes: []*node{{}},
+	}
+	if os.Getenv("BINLOGMQ_SIM_SCHEDULE") != "" {
+		w.log = slog.New(slog.NewTextHandler(os.Stderr, nil))
+	}
+	if s.cluster {
+		w.nodes = append(w.nodes, &node{})
+	}
+	for i, name := range sinkNames {
+		w.consumers = append(w.consumers, newConsumer(name, state.SinkID(destination, name), i < 2))
+	}
+	w.consumers = append(w.consumers, newConsumer("1001", meta.Identity{Destination: destination, Client: "1001"}, false))
+	w.writeConfig()
+	return w
+}
+
+func (w *world) sinks() []*consumer { return w.consumers[:len(sinkNames)] }
+func (w *world) client() *consumer  { return w.consumers[len(sinkNames)] }
+func (w *world) sink(arg int) *consumer {
+	return w.consumers[arg%len(sinkNames)]
+}
+
+func (w *world) configPath() string { return filepath.Join(w.dir, "config.yaml") }
+
+func (w *world) writeConfig() {
+	text := fmt.Sprintf(`
+on_failure: wait
+stop_timeout: 2s
+meta: { file: { directory: /simulated } }
+destinations:
+  - name: %s
+    source: { address: "db:3306", user: cdc, password: x }
+    tables: [shop.%s]
+    start: %s
+    on_lost_position: %s
+    ring: { events: 16 }
+    sinks:
+`, destination, strings.Join(w.tables, ", shop."), w.start, w.onLost)
+	for _, c := range w.sinks() {
+		columns := ""
+		if c.masked {
+			columns = `columns: [{ table: "shop.*", exclude: [secret, padding] }],`
+		}
+		if c.configured {
+			text += fmt.Sprintf("      - { name: %[1]s, topic: %[1]s, codec: maxwell, workers: 1, tombstones: %[2]t, %[3]s pulsar: { url: \"pulsar://%[1]s:6650\" } }\n",
+				c.name, w.tombstones, columns)
+		}
+	}
+	time.Sleep(time.Millisecond) // so that edits and loads have an order
+	w.must(os.WriteFile(w.configPath(), []byte(text), 0o600))
+	w.must(os.Chtimes(w.configPath(), time.Now(), time.Now()))
+	time.Sleep(time.Millisecond)
+}
+
+func (w *world) must(err error) {
+	if err != nil {
+		w.t.Helper()
+		w.t.Fatal(err)
+	}
+}
+
+func (w *world) loadConfig() *config.Config {
+	cfg, err := config.Load(w.configPath())
+	w.must(err)
+	return cfg
+}
+
+func (w *world) drivers(p *simulated.Process) *factory.Drivers {
+	store := w.store.Open(p, w.cluster)
+	compact := func(ctx context.Context) error {
+		_, err := (&state.HistoryStore{Store: store, Name: destination}).Cursors(ctx)
+		return err
+	}
+	return &factory.Drivers{
+		State: func() meta.Backend { return store },
+		Source: func(d *config.Destination, k factory.SourceState, number int) factory.Source {
+			return w.db.Connect(d, k, number, compact)
+		},
+		Sink: func(s *config.Sink, _ factory.SinkEnv) factory.Sink {
+			return w.consumers[s.Name[0]-'a'].broker.Connect(p)
+		},
+	}
+}
+
+// command runs a command on the saved state, until it succeeds without a crash.
+// No process may be running.
+func (w *world) command(run func(*operator.Operator, *config.Destination) error) error {
+	for {
+		p, cfg := simulated.NewProcess(), w.loadConfig()
+		o := &operator.Operator{Config: cfg, Log: w.log, Drivers: w.drivers(p), Out: io.Discard, Confirm: func() error { return nil }}
+		err := run(o, &cfg.Destinations[0])
+		crashed := p.Dead()
+		if p.Kill(); !crashed {
+			return err
+		}
+	}
+}
+
+// boot starts a process on every node that has none, or whose process has died.
+func (w *world) boot() (started bool) {
+	for i, n := range w.nodes {
+		if n.engine != nil && (n.process.Dead() || n.hasExited()) {
+			n.kill()
+		}
+		if n.engine != nil {
+			continue
+		}
+		started, n.process, n.exited = true, simulated.NewProcess(), make(chan struct{})
+		drivers := w.drivers(n.process)
+		e, err := engine.NewWithDrivers(w.loadConfig(), engine.Options{Logger: w.log.With("node", i), State: drivers.State()}, drivers)
+		w.must(err)
+		n.engine = e
+		go func() {
+			defer close(n.exited)
+			_ = e.Run(context.Background()) // the checks see its effects
+		}()
+		synctest.Wait()
+	}
+	return started
+}
+
+func (n *node) hasExited() bool {
+	select {
+	case <-n.exited:
+		return true
+	default:
+		return false
+	}
+}
+
+func (n *node) kill() {
+	if n.engine != nil {
+		n.process.Kill()
+		n.stop()
+	}
+}
+
+// stop shuts the process down, gracefully unless it dies.
+func (n *node) stop() {
+	if n.engine != nil {
+		_ = n.engine.Shutdown(n.process.Context)
+		<-n.exited
+		n.process.Kill()
+		n.engine = nil
+	}
+}
+
+// stopAll stops the standby first, so that it does not take over.
+func (w *world) stopAll() {
+	if n := w.standby(); n != nil {
+		n.stop()
+	}
+	for _, n := range w.nodes {
+		n.stop()
+	}
+}
+
+func (w *world) close() {
+	for _, n := range w.nodes {
+		n.kill()
+	}
+}
+
+func (n *node) status() admin.Destination { return n.engine.Status().Destinations[0] }
+
+// owner returns the node that runs the destination, or else one where it has failed.
+func (w *world) owner() *node {
+	w.boot()
+	found := w.nodes[0]
+	for _, n := range w.nodes {
+		if status := n.status(); status.Owner {
+			return n
+		} else if status.Phase == "failed" && !strings.Contains(status.Error, "CONTROL_CONFIG_OUTDATED") {
+			found = n
+		}
+	}
+	return found
+}
+
+func (w *world) standby() *node {
+	for _, n := range w.nodes {
+		if n.engine != nil && !n.process.Dead() && n.status().Phase == "standby" {
+			return n
+		}
+	}
+	return nil
+}
+
+// control makes a request of the owner, and repeats it if that process dies.
+func (w *world) control(request func(*engine.Engine) error) error {
+	for {
+		n := w.owner()
+		if err := request(n.engine); !n.process.Dead() {
+			return err
+		}
+	}
+}
+
+// settle lets the deployment do all that it can.
+func (w *world) settle() {
+	w.boot()
+	for range 4 {
+		if time.Sleep(50 * time.Second); !w.boot() {
+			break
+		}
+	}
+	synctest.Wait()
+}
+
+// reload applies the edited file on the owner, as an operator would.
+func (w *world) reload() {
+	w.writeConfig()
+	w.must(w.control(func(e *engine.Engine) error {
+		_, err := e.Reload(w.t.Context(), admin.ReloadRequest{Force: true})
+		if err != nil { // a refused change needs a restart
+			w.log.Info("RESTART", "error", err)
+			w.stopAll()
+			w.boot()
+		}
+		return nil
+	}))
+}

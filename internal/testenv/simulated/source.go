@@ -1,0 +1,171 @@
+package simulated
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
+)
+
+// Source is a connector for a [Database].
+type Source struct {
+	db       *Database
+	config   *config.Destination
+	saved    factory.SourceState
+	tables   *tablefilter.Filter
+	snapshot bool // its primary reader takes snapshots
+	compact  func(context.Context) error
+
+	mu     sync.Mutex
+	status connector.Status
+}
+
+// Connect returns a connector. compact stands for the compaction of the schema
+// history, without which a reader does not continue.
+func (db *Database) Connect(d *config.Destination, k factory.SourceState, number int, compact func(context.Context) error) *Source {
+	tables, err := tablefilter.New(d.Tables)
+	if err != nil {
+		panic(err)
+	}
+	return &Source{db: db, config: d, saved: k, tables: tables, snapshot: number == 0 && k.Snapshots != nil, compact: compact}
+}
+
+func (s *Source) capture() string { return fmt.Sprintf("false %q", s.tables.Patterns()) }
+
+// Start implements factory.Source.
+func (s *Source) Start(ctx context.Context) (c event.Cursor, err error) {
+	if c.Position, _, _ = s.CheckStart(ctx); s.saved.Snapshots != nil {
+		c.Ordinal, err = s.saved.Snapshots.Floor(ctx)
+	}
+	return c, err
+}
+
+// CheckStart implements factory.Source.
+func (s *Source) CheckStart(ctx context.Context) (at event.Position, reachable bool, err error) {
+	if at, err = s.End(ctx); s.config.Start == "earliest" {
+		at, err = s.Earliest(ctx)
+	}
+	return at, true, err
+}
+
+// Earliest implements factory.Source.
+func (s *Source) Earliest(context.Context) (event.Position, error) {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	return s.db.position(s.db.first, 4, s.db.purged), nil
+}
+
+// End implements factory.Source.
+func (s *Source) End(context.Context) (event.Position, error) {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	return s.db.position(s.db.last, s.db.size, s.db.executed), nil
+}
+
+// CheckPosition implements factory.Source.
+func (s *Source) CheckPosition(_ context.Context, at event.Position) (bool, error) {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	return true, s.check(at)
+}
+
+func (s *Source) check(at event.Position) error {
+	if s.db.has(at) {
+		return nil
+	}
+	return &connector.StopError{Destination: s.config.Name, Code: string(errcode.SourceBinlogPurged), What: "cannot read", Err: event.ErrPurged}
+}
+
+// Recount implements factory.Source.
+func (s *Source) Recount(ctx context.Context) error {
+	return s.saved.Snapshots.Recount(ctx, s.capture())
+}
+
+// Retention implements factory.Source.
+func (s *Source) Retention(ctx context.Context, at event.Position) (r connector.Retention, _ error) {
+	if _, err := s.CheckPosition(ctx, at); err == nil {
+		r.File, r.Forever = "binlog", true
+	}
+	return r, nil
+}
+
+// Tables implements factory.Source.
+func (s *Source) Tables(context.Context, int) (names []connector.TableName, _ error) {
+	for _, table := range s.db.Tables {
+		if s.tables.Match(Schema, table) {
+			names = append(names, connector.TableName{Schema: Schema, Table: table})
+		}
+	}
+	return names, nil
+}
+
+// Holds implements factory.Source. Replicas are never behind.
+func (s *Source) Holds(context.Context, event.GTIDSet) error { return nil }
+
+// Keeps implements factory.Source. The binlog is never reset.
+func (s *Source) Keeps(context.Context, event.Position) (bool, error) { return true, nil }
+
+// Unmet implements factory.Source.
+func (s *Source) Unmet(context.Context, ...[]string) ([]string, error) { return nil, nil }
+
+// CheckCondition implements factory.Source.
+func (s *Source) CheckCondition(context.Context, string, string) error { return nil }
+
+// OnLarge implements factory.Source.
+func (s *Source) OnLarge(func(int)) {}
+
+// Status implements factory.Source.
+func (s *Source) Status() connector.Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
+}
+
+// Read implements factory.Source.
+func (s *Source) Read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
+	return s.read(ctx, from, put, true)
+}
+
+// ReadBeside implements factory.Source.
+func (s *Source) ReadBeside(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
+	return s.read(ctx, from, put, false)
+}
+
+func (s *Source) read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error, primary bool) (err error) {
+	r := &reader{Source: s, at: from.Position, ordinal: from.Ordinal, put: put, primary: primary}
+	r.at.GTIDs = r.at.GTIDs.Clone()
+	if log := s.saved.Snapshots; log != nil {
+		r.chunks = log.Begin(from.Ordinal)
+		defer r.chunks.Close()
+	}
+	for err == nil {
+		if err = ctx.Err(); err == nil {
+			err = r.step(ctx)
+		}
+	}
+	r.report(func(s *connector.Status) { s.Connected = false })
+	return err
+}
+
+// sleep waits for a change of the database, or for a second.
+func sleep(ctx context.Context, changed <-chan struct{}) {
+	t := time.NewTimer(time.Second)
+	defer t.Stop()
+	select {
+	case <-ctx.Done():
+	case <-changed:
+	case <-t.C:
+	}
+}
+
+func (s *Source) captured(rows []Row) []Row {
+	return slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !s.tables.Match(Schema, r.Table) })
+}
