@@ -30,6 +30,8 @@ type RewindRequest struct {
 	At     string `json:"at,omitempty"` // a value of the start key
 	Cancel bool   `json:"cancel,omitempty"`
 	DryRun bool   `json:"dry_run,omitempty"`
+	// Move also accepts a later position, and a sink whose cursor is lost or corrupt.
+	Move bool `json:"move,omitempty"`
 }
 
 // RewindResult is the binlog range that a rewind repeats, or that a canceled one
@@ -37,6 +39,8 @@ type RewindRequest struct {
 type RewindResult struct {
 	From  string `json:"from"`
 	Until string `json:"until"`
+	// Moved describes the effect if the cursor itself moves, from Until to From.
+	Moved string `json:"moved,omitempty"`
 }
 
 // ReloadRequest holds the options of a reload.

@@ -277,6 +277,7 @@ components:
         started: {type: string, format: date-time}
         destinations: {type: array, items: {$ref: "#/components/schemas/Destination"}}
         deployment: {type: string}
+        config: {type: string, description: "absolute path of the configuration file"}
         state_location: {type: string, description: "absolute directory, database or ZooKeeper path"}
         node: {type: string, description: "this process's name"}
         time: {type: string, format: date-time}
@@ -374,12 +375,14 @@ components:
       properties:
         at: {type: string, description: "earliest, FILE:OFFSET, gtid:SET or an RFC 3339 time"}
         cancel: {type: boolean}
+        move: {type: boolean, description: "also accept a later position, and a sink whose cursor is lost or corrupt"}
         dry_run: {type: boolean}
     RewindResult:
       type: object
       properties:
         from: {type: string}
         until: {type: string}
+        moved: {type: string, description: "the effect, if the cursor itself moves from until to from"}
     RecoverRequest:
       type: object
       properties:

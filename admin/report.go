@@ -10,6 +10,7 @@ type Report struct {
 
 	Deployment    string `json:"deployment,omitempty"`
 	StateLocation string `json:"state_location,omitempty"` // absolute directory, database or ZooKeeper path
+	Config        string `json:"config,omitempty"`         // absolute path of the configuration file
 	Node          string `json:"node,omitempty"`           // this process's name
 
 	// Only /api/status sets these.

@@ -14,9 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/engine/internal/failover"
 	"github.com/binlogmq/binlogmq/engine/internal/memlimit"
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
@@ -160,7 +158,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	saved := &state.Destination{Config: d, Store: c.store, Log: c.log}
 	saved.Snapshots = snapshot.NewLog(nil)
 	withTimeout(ctx, func(ctx context.Context) {
-		if loaded, err := state.Load(ctx, d, c.store, nil, c.log); !c.failed(err) {
+		if loaded, err := state.Open(ctx, d, c.store, nil, c.log); !c.failed(err) {
 			saved = loaded
 		}
 	})
@@ -200,23 +198,26 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	}
 	c.section = fmt.Sprintf("destination %s: saved state", d.Name)
 	if c.update != nil && c.update.old != nil {
-		// The state is in use and changing. Only another server could invalidate it.
+		// The state is in use and changing. Only another server could invalidate it, and
+		// a sink that cannot resume is no reason to refuse a change of the others.
 		if !slices.Equal(c.update.old.Source.Address, d.Source.Address) {
-			probe := func(ctx context.Context, at event.Cursor) (bool, error) {
-				return source.CheckPosition(ctx, at.Position)
+			withTimeout(ctx, func(ctx context.Context) { c.savedState(ctx, saved, source, publishers) })
+			return
+		}
+		first := len(c.findings)
+		withTimeout(ctx, func(ctx context.Context) { c.savedState(ctx, saved, source, publishers) })
+		for i := range c.findings[first:] {
+			if f := &c.findings[first+i]; f.Severity == SeverityError {
+				f.Severity = SeverityWarning
 			}
-			withTimeout(ctx, func(ctx context.Context) { c.cursors(ctx, d, probe) })
 		}
 		return
 	}
 	withTimeout(ctx, func(ctx context.Context) {
-		if !c.failed(source.CheckState(ctx)) {
-			c.failed((&failover.Aligner{Destination: saved, Sinks: publishers}).Check(ctx))
-		}
-		if empty := c.cursors(ctx, d, source.CheckCursor); empty {
+		c.failed(source.CheckState(ctx))
+		if empty := c.savedState(ctx, saved, source, publishers); empty {
 			c.start(ctx, d, source)
 		}
-		c.controlState(ctx, saved, publishers)
 	})
 }
 

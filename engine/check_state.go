@@ -1,19 +1,18 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
-	"strings"
+	"maps"
+	"time"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/engine/internal/failover"
-	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/recovery"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -50,41 +49,6 @@ func (c *checker) openState(ctx context.Context) {
 	c.infof("reachable, saved cursors: %d", len(ids))
 }
 
-// cursorProbe asks the source whether reading can resume from a cursor. known is
-// false if the source is unreachable.
-type cursorProbe func(context.Context, event.Cursor) (known bool, err error)
-
-// cursors checks every cursor that a run would use. It reports whether the
-// destination has no cursors at all.
-func (c *checker) cursors(ctx context.Context, d *config.Destination, probe cursorProbe) (empty bool) {
-	ids, err := c.store.List(ctx, d.Name)
-	if c.failed(err) {
-		return false
-	}
-	reachable := true
-	for _, id := range ids {
-		isSink := strings.HasPrefix(id.Client, state.SinkPrefix)
-		if isSink && !state.IsConfiguredSink(c.cfg, id) || !isSink && !servesClients(c.cfg, d) {
-			continue
-		}
-		record, err := c.store.Load(ctx, id)
-		if c.failed(err) {
-			continue
-		}
-		if _, err := bridge.ParseState(record.Cursor.State); isSink && err != nil {
-			c.failed(errcode.StateCorrupt.Wrap(fmt.Errorf("%s: %w", id, err)))
-		}
-		at := state.PositionText(record.Cursor.Position)
-		if !reachable || at == "" {
-			continue
-		}
-		if reachable, err = probe(ctx, record.Cursor); reachable {
-			c.add(positionFinding(d, id, at, err))
-		}
-	}
-	return len(ids) == 0
-}
-
 // start checks the position at which a destination without cursors starts.
 func (c *checker) start(ctx context.Context, d *config.Destination, source *connector.Connector) {
 	at, reachable, err := source.CheckStart(ctx)
@@ -100,25 +64,70 @@ func (c *checker) start(ctx context.Context, d *config.Destination, source *conn
 	}
 }
 
-func positionFinding(d *config.Destination, id meta.Identity, at string, err error) Finding {
+// savedState rehearses a start with the planner that a run uses.
+func (c *checker) savedState(ctx context.Context, d *state.Destination, source factory.Source, publishers []*factory.Publisher) (empty bool) {
+	settings := newSettings(c.cfg, d.Config).forRecovery(d.Store, publishers)
+	if c.update != nil { // it is chosen now
+		settings.Revision = nil
+	}
+	x := &executor.Executor{Destination: d, Source: source, Settings: func() *recovery.Settings { return settings }}
+	survey, err := x.Survey(ctx)
+	if c.failed(err) {
+		return false
+	}
+	empty = true
+	lost := maps.Clone(survey.Facts.Positions)
+	for _, s := range survey.Saved.Subscriptions {
+		empty = empty && s.IsNew()
+		c.subscription(d, s, survey, settings)
+	}
+	for _, outcome := range x.Rehearse(survey) {
+		stop, stops := outcome.Step.(recovery.Stop)
+		if stops && lost[outcome.Client] == nil && !(outcome.Client == "" && recovery.PositionLost(stop.Err)) {
+			failure := recovery.NewFailure(outcome.Client, stop.Err, time.Time{})
+			c.failed(&advised{stop.Err, x.Advice(ctx, c.cfg.Path(), failure)})
+		}
+	}
+	return empty
+}
+
+// subscription reports a pause, and whether the source has the cursor's position.
+func (c *checker) subscription(d *state.Destination, s *state.Subscription, survey executor.Survey, settings *recovery.Settings) {
+	if s.Role == state.Paused {
+		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("sink %s has been paused since %s", s.Name(), d.Pauses.Since(s.Name()).Format(time.RFC3339)),
+			Fix: fmt.Sprintf("binlogmq resume --destination %s --sink %s", d.Config.Name, s.Name())})
+	}
+	if unused := s.Role == state.Removed || s.Role == state.Client && !settings.Clients; unused && s.Err != nil {
+		c.add(Finding{Severity: SeverityWarning, Message: "an unused cursor cannot be read: " + errorText(s.Err),
+			Fix: fmt.Sprintf("binlogmq cursor forget --destination %s --of %s", d.Config.Name, s.Name())})
+	} else if !unused && s.HasPosition() && survey.Reachable {
+		err := cmp.Or(survey.Facts.Positions[s.ID.Client], survey.Unsure[s.ID.Client])
+		c.add(c.positionFinding(d.Config, s, settings.Outputs[s.Name()], err))
+	}
+}
+
+func (c *checker) positionFinding(d *config.Destination, s *state.Subscription, output recovery.SinkSettings, err error) Finding {
+	at := state.PositionText(s.Record.Cursor.Position)
 	if err == nil {
-		return Finding{Message: fmt.Sprintf("%s can resume at %s", id, at)}
+		return Finding{Message: fmt.Sprintf("%s can resume at %s", s.ID, at)}
 	}
 	stop, ok := errors.AsType[*connector.StopError](err)
 	if !ok {
-		return Finding{Severity: SeverityWarning, Message: fmt.Sprintf("failed to verify that %s can resume at %s: %v", id, at, err)}
+		return Finding{Severity: SeverityWarning, Message: fmt.Sprintf("failed to verify that %s can resume at %s: %v", s.ID, at, err)}
 	}
-	f := Finding{Severity: SeverityError, Code: stop.ErrorCode(), Message: fmt.Sprintf("%s: %s", id, stop.What), Fix: stop.Remedy}
+	f := Finding{Severity: SeverityError, Code: stop.ErrorCode(), Message: fmt.Sprintf("%s: %s", s.ID, stop.What), Fix: stop.Remedy}
 	if stop.Err != nil {
 		f.Message += ": " + stop.Err.Error()
 	}
 	switch {
-	case failover.PositionLost(err) && d.OnLostPosition != config.LostStop:
+	case recovery.PositionLost(err) && d.OnLostPosition != config.LostStop:
 		f.Severity = SeverityWarning
 		f.Fix += "\nor let the next run apply on_lost_position: " + d.OnLostPosition
-	case slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return state.SinkID(d.Name, s.Name) == id && factory.Transactional(&s) }):
+	case output.Transactional:
 		f.Severity = SeverityWarning
 		f.Message += " (the cursor topic may hold a later position)"
+	default:
+		f.Fix += "\nor see the choices: " + executor.Command(c.cfg.Path(), d.Name, s.Name(), "")
 	}
 	return f
 }

@@ -53,10 +53,12 @@ func TestCheckPositions(t *testing.T) {
 			}
 			k := &checker{cfg: cfg, store: store}
 			asked := 0
-			k.cursors(t.Context(), &cfg.Destinations[0], func(context.Context, event.Cursor) (bool, error) {
+			saved, err := state.Open(t.Context(), &cfg.Destinations[0], store, nil, nil)
+			must(t, err)
+			k.savedState(t.Context(), saved, probedSource{probe: func() (bool, error) {
 				asked++
 				return c.known, c.err
-			})
+			}}, nil)
 			if !c.known && asked != 1 {
 				t.Errorf("a source that is away is asked %d times", asked)
 			}
@@ -65,6 +67,20 @@ func TestCheckPositions(t *testing.T) {
 			}
 		})
 	}
+}
+
+// probedSource gives one answer for every position.
+type probedSource struct {
+	factory.Source
+	probe func() (reachable bool, err error)
+}
+
+func (s probedSource) CheckPosition(context.Context, event.Position) (bool, error) { return s.probe() }
+func (probedSource) End(context.Context) (event.Position, error) {
+	return event.Position{File: "binlog.000001", Offset: 9000}, nil
+}
+func (probedSource) Earliest(context.Context) (event.Position, error) {
+	return event.Position{File: "binlog.000001", Offset: 4}, nil
 }
 
 // savedCursors makes a store with a cursor of each of these sinks of destination shop, and returns its configuration.

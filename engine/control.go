@@ -55,7 +55,8 @@ func (e *Engine) RestartDestination(destination string) error {
 	if err != nil {
 		return err
 	}
-	if s.observe().phase == failed {
+	names, _ := s.selectSinks("")
+	if s.failures.release(names...); s.observe().phase == failed {
 		s.retry.trigger()
 		return nil
 	}
@@ -106,6 +107,8 @@ func (e *Engine) StartSnapshot(ctx context.Context, destination string, o admin.
 	}
 	if err = p.Snapshots.Order(ctx, r); errors.Is(err, snapshot.ErrQueueFull) {
 		return "", errcode.SnapshotQueueFull.Errorf("destination %s: %w: %w", destination, admin.ErrTooMany, err)
+	} else if errors.Is(err, snapshot.ErrUnpublished) {
+		return "", fmt.Errorf("destination %s: %w: %w", destination, admin.ErrOrder, err)
 	}
 	return r.ID, err
 }

@@ -55,6 +55,10 @@ type Options struct {
 	// standard output.
 	Stdout io.Writer
 
+	// OnlySinks declares that the program never subscribes through [Engine.Server], so
+	// that snapshots need not read tables which no sink publishes.
+	OnlySinks bool
+
 	// LimitMemory lets the engine set the garbage collector's memory limit from
 	// the configured bound, unless GOMEMLIMIT is set. It then also adjusts GOGC,
 	// unless that is set. Both apply to the whole process.
@@ -78,7 +82,7 @@ type Engine struct {
 	server  *server.Server
 	limiter *memlimit.Limiter
 
-	reloading      sync.Mutex // held to replace the next two fields
+	reloading      lock // held to replace the next two fields
 	current        atomic.Pointer[config.Config]
 	supervisorList atomic.Pointer[[]*supervisor]
 
@@ -102,7 +106,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		opts.LogLevel = new(slog.LevelVar)
 		opts.Logger = factory.NewAdjustableLogger(cfg.Log, opts.LogLevel, os.Stderr)
 	}
-	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, log: opts.Logger, started: time.Now(), store: opts.State, done: make(chan struct{})}
+	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, log: opts.Logger, started: time.Now(), store: opts.State, reloading: newLock(), done: make(chan struct{})}
 	for _, w := range cfg.Warnings() {
 		e.log.Warn(w.Message, "key", w.Key, "line", w.Line, "hint", w.Hint)
 	}
@@ -140,8 +144,8 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 	return e, nil
 }
 
-// Run publishes until ctx ends, [Engine.Shutdown] is called or every destination
-// has failed. It then waits up to stop_timeout for messages in flight, saves the
+// Run publishes until ctx ends, [Engine.Shutdown] is called or, unless on_failure is
+// wait, every destination has failed. It then waits up to stop_timeout for messages in flight, saves the
 // cursors and releases all resources. It returns the errors of the destinations
 // and sinks that had failed and not recovered. An engine runs only once.
 func (e *Engine) Run(ctx context.Context) (err error) {
@@ -234,16 +238,18 @@ func (e *Engine) close() error {
 	return errors.Join(errs...)
 }
 
-// stopIfAllFailed ends Run once no destination works or stands by. Outdated
-// settings do not count, because a reload fixes them.
+// stopIfAllFailed ends Run once no destination works or stands by, unless on_failure
+// is wait. Outdated settings do not count, because a reload fixes them.
 func (e *Engine) stopIfAllFailed() {
-	if !slices.ContainsFunc(e.supervisors(), func(s *supervisor) bool {
+	if !e.waitsOnFailure() && !slices.ContainsFunc(e.supervisors(), func(s *supervisor) bool {
 		now := s.observe()
 		return now.phase != failed || isOutdated(now.err)
 	}) {
 		e.scope.stop(ErrClosed)
 	}
 }
+
+func (e *Engine) waitsOnFailure() bool { return e.current.Load().OnFailure == config.FailureWait }
 
 // oneLine formats joined errors without line breaks.
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -66,7 +67,7 @@ func TestOnlyHarmlessFailuresAreRetried(t *testing.T) {
 		errors.Join(&server.DestinationError{Err: login}):                    true,
 		errcode.EngineFailed.Wrap(errors.Join(errors.Join(login, conflict))): false,
 	} {
-		if retryable(err) != want {
+		if recovery.Temporary(err) != want {
 			t.Errorf("%v: retryable = %t", err, !want)
 		}
 	}

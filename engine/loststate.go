@@ -26,22 +26,17 @@ const (
 	renamedHint    = "if it was renamed, restore its name or set the position with `binlogmq cursor set`; otherwise changes since its last run are skipped"
 )
 
-// refuseLostState stops a destination that has no cursors although one of its
-// sinks has run before. It runs before any state is created, so that the
-// operator can still restore the old state or configure an earlier start.
-func (p *pipeline) refuseLostState(ctx context.Context) error {
-	if ids, err := p.Store.List(ctx, p.Config.Name); err != nil || len(ids) > 0 {
-		return err
-	}
+// findLostState fails if a sink of a destination without cursors has run before.
+func (p *pipeline) findLostState(ctx context.Context) error {
 	if name := possibleFormerName(ctx, p.settings.Load().global, p.Destination); name != "" {
 		p.Log.Warn(renamedWarning, "destination", p.Config.Name, "unused", name, "hint", renamedHint)
 	}
 	ctx, cancel := context.WithTimeout(ctx, lostStateTimeout)
 	defer cancel()
 	var checks errgroup.Group
-	for _, publisher := range p.publishers() {
+	for _, r := range p.sinks() {
 		checks.Go(func() error {
-			if err := publisher.Bridge.CheckIdentity(ctx, nil); errcode.Of(err) == errcode.SinkStateLost {
+			if err := r.publisher.Load().Bridge.CheckIdentity(ctx, nil); errcode.Of(err) == errcode.SinkStateLost {
 				return err
 			}
 			return nil

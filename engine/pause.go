@@ -2,15 +2,10 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/engine/internal/replay"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/state"
 )
 
 // Pause stops one sink, or all sinks of the destination for "", until
@@ -42,13 +37,9 @@ func (e *Engine) Resume(ctx context.Context, destination, sink string) error {
 	if err != nil {
 		return err
 	}
-	if now := s.observe(); now.phase == failed {
-		s.retry.trigger()
-		select {
-		case <-now.changed:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
+	s.failures.release(names...)
+	if err := s.retryIfFailed(ctx); err != nil {
+		return err
 	}
 	return s.setPaused(ctx, false, names)
 }
@@ -88,78 +79,6 @@ func (s *supervisor) setPaused(ctx context.Context, paused bool, names []string)
 	})
 	if err != nil && s.engine.running.Load() {
 		return p.restartAndWait(ctx, "pause or resume")
-	}
-	return nil
-}
-
-// planTableSwitch reports whether the sinks need a replay to switch to new
-// captured tables. It fails if a pause or rewind prevents the switch.
-func planTableSwitch(ctx context.Context, r *replay.Replayer, sinks []*factory.Publisher) (needed bool, err error) {
-	for _, s := range sinks {
-		id := state.SinkID(r.Config.Name, s.Config.Name)
-		active, err := state.NewRewind(r.Store, id).Active(ctx)
-		if err != nil {
-			return false, err
-		}
-		if !active {
-			continue
-		}
-		previous, err := savedRecipe(ctx, r.Destination, s.Config)
-		if err != nil {
-			return false, err
-		}
-		if previous != nil && !previous.Counts(s.Bridge.Recipe()) {
-			return false, errcode.ControlRewindActive.Errorf("the captured tables changed while %s is rewinding; fix: restore them until the rewind has finished", id)
-		}
-	}
-	names, err := r.Switching(ctx, sinks)
-	for _, name := range names {
-		if !r.Pauses.Since(name).IsZero() {
-			return false, pausedDuringSwitch(r.Config.Name, name)
-		}
-	}
-	return len(names) > 0, err
-}
-
-func pausedDuringSwitch(destination, sink string) error {
-	return errcode.ControlSinkPaused.Errorf("the sinks of destination %s must switch to new tables together, but %s is paused; "+
-		"fix: run binlogmq resume, or restore the previous tables", destination, sink)
-}
-
-// whollyPaused reports whether nobody is waiting for the destination's changes.
-func whollyPaused(s *settings, pauses *state.Pauses) bool {
-	for i := range s.Sinks {
-		if pauses.Since(s.Sinks[i].Name).IsZero() {
-			return false
-		}
-	}
-	return !servesClients(s.global, s.Destination)
-}
-
-// switchTables brings the sinks to one position if the captured tables changed.
-// If that needs the operator, it waits for the restart that their command causes.
-func (p *pipeline) switchTables() error {
-	replayer := p.replayer(p.settings.Load())
-	needed, err := planTableSwitch(p.soft, replayer, p.publishers())
-	if code := errcode.Of(err); code == errcode.ControlSinkPaused || code == errcode.ControlRewindActive {
-		p.Log.Warn("destination is waiting for the operator", "destination", p.Config.Name, "error", err)
-		p.blocked.Store(&err)
-		<-p.soft.Done()
-		return errors.Join(err, p.soft.Err())
-	}
-	if !needed {
-		return err
-	}
-	for _, r := range p.sinks() {
-		r.close() // the replay opens the same outputs, and a file allows one writer
-	}
-	return replayer.ReplayTables(p.soft, p.hard, p.publishers())
-}
-
-// blockedError returns why start waits, unless a pause of all sinks explains it.
-func (p *pipeline) blockedError() error {
-	if err := p.blocked.Load(); err != nil && !whollyPaused(p.settings.Load(), p.Pauses) {
-		return *err
 	}
 	return nil
 }

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/engine/internal/failover"
 	"github.com/binlogmq/binlogmq/engine/internal/replay"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/recovery"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
 
@@ -29,10 +31,14 @@ type pipeline struct {
 	source       factory.Source
 	sourceFailed chan error
 	tasks        sync.WaitGroup
-	blocked      atomic.Pointer[error] // why start waits for the operator
+	executor     *executor.Executor
+	failures     *failures
+	lags         *lags
+	startup      startup
+	replays      sync.Map // the cursors of running replays, by client ID
 
 	// A reload can replace sinks, so Config.Sinks may be out of date.
-	changing sync.Mutex // held to change this group, and to launch or halt sinks
+	changing lock // held to change this group, and to launch or halt sinks
 	settings atomic.Pointer[settings]
 	sinkList atomic.Pointer[[]*sinkRunner]
 	built    int // sink runners so far
@@ -41,14 +47,16 @@ type pipeline struct {
 	measuring sync.Mutex
 	retention atomic.Pointer[retention]
 
-	mu        sync.Mutex
-	startErr  error
-	sourceErr error
-	final     *server.DestinationStatus // set by close
+	mu       sync.Mutex
+	startErr error
+	final    *server.DestinationStatus // set by close
 }
 
 // restart is the stop cause that asks for a new pipeline under the same lease.
-type restart struct{ error }
+type restart struct {
+	error
+	known recovery.Facts // for its recovery
+}
 
 // requestedRestart is like restart, but not caused by a failure.
 type requestedRestart string
@@ -59,10 +67,11 @@ func (r requestedRestart) Error() string { return string(r) }
 type allSinksFailed struct{ error }
 
 // newPipeline builds the components without waiting for any server.
-// lostPosition is the error of the previous pipeline, if it lost its position.
-func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, lostPosition error) (_ *pipeline, err error) {
+// known is what the previous pipeline found out.
+func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known recovery.Facts) (_ *pipeline, err error) {
 	e := s.engine
-	p := &pipeline{Destination: saved, scope: s.leaseScope.child(), engine: e, created: time.Now(), sourceFailed: make(chan error, 1)}
+	p := &pipeline{Destination: saved, scope: s.leaseScope.child(), engine: e, created: time.Now(), sourceFailed: make(chan error, 1),
+		failures: s.failures, lags: &s.lags, changing: newLock(), startup: startup{known: known, lock: newLock()}}
 	p.settings.Store(cfg)
 	p.sinkList.Store(new([]*sinkRunner))
 	defer func() {
@@ -73,6 +82,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, lostPos
 	if p.source, err = e.drivers.NewReader(p.Config, p.SourceState, e.log, 0); err != nil {
 		return nil, err
 	}
+	p.executor = p.newExecutor(func() { s.relocations.Add(1) })
 	name := p.Config.Name
 	p.Snapshots.WatchSubscriptions(func() bool { return e.server.Subscribing(name) })
 	if s.onLargeEvent != nil {
@@ -87,22 +97,8 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, lostPos
 	}
 	o := factory.ServerOptions(p.Config)
 	o.Failed = p.readerFailed
-	// Clients may subscribe as soon as the destination is added. The server calls
-	// Prepare before it loads or creates any cursor.
-	o.Prepare = func(ctx context.Context) error {
-		if err := p.refuseLostState(ctx); err != nil {
-			return err
-		}
-		aligner := failover.Aligner{Destination: saved, Source: p.source, Sinks: p.publishers()}
-		relocated, err := aligner.Align(ctx, lostPosition)
-		if err != nil {
-			return err
-		}
-		if relocated {
-			s.relocations.Add(1)
-		}
-		return p.RequestInitialSnapshot(ctx)
-	}
+	o.Admit = p.admit
+	o.Prepare = func(context.Context) error { return nil } // makes readers report a server change
 	return p, e.server.AddDestination(p.Config.Name, p.source, o)
 }
 
@@ -110,22 +106,19 @@ func (p *pipeline) sinks() []*sinkRunner { return *p.sinkList.Load() }
 
 func (p *pipeline) replayer(cfg *settings) *replay.Replayer {
 	return &replay.Replayer{
-		Destination: p.With(cfg.Destination), Global: cfg.global, SinkEnv: p.sinkEnv(), Limiter: p.engine.limiter,
-		Failed:  func(err error) { p.restartIfRecoverable(err) },
-		Observe: func(name string, parts *replay.Parts) { p.sink(name).replaying.Store(parts) },
+		Destination: p.With(cfg.Destination), Global: cfg.global, Limiter: p.engine.limiter,
+		Observe: func(name string, parts *replay.Parts) {
+			r := p.sink(name)
+			if old := r.replaying.Swap(parts); old != nil {
+				r.earlierRows.Add(old.Bridge.Status().PublishedRows)
+			}
+		},
 	}
 }
 
 func (p *pipeline) sinkEnv() factory.SinkEnv {
 	e := p.engine
 	return factory.SinkEnv{Deployment: e.cfg.Deployment, Destination: p.Config.Name, Owner: p.Lease.Err, Stdout: e.opts.Stdout, Logger: e.log, Drivers: e.drivers}
-}
-
-func (p *pipeline) publishers() (all []*factory.Publisher) {
-	for _, r := range p.sinks() {
-		all = append(all, r.publisher.Load())
-	}
-	return all
 }
 
 func (p *pipeline) sink(name string) *sinkRunner {
@@ -146,15 +139,10 @@ func servesClients(cfg *config.Config, d *config.Destination) bool {
 // start recovers the saved state, then starts the reader and the sinks.
 func (p *pipeline) start() error {
 	p.tasks.Go(p.watchRetention)
-	if err := p.engine.server.Prepare(p.soft, p.Config.Name); err != nil {
+	if err := p.recoverDestination(p.soft); err != nil {
 		return err
 	}
-	if err := p.switchTables(); err != nil {
-		return err
-	}
-	if err := p.source.Recount(p.soft); err != nil {
-		return err
-	}
+	p.tasks.Go(p.watchSnapshots)
 	// Subscribe first, so that reading starts at the oldest cursor.
 	if err := p.prepareSinks(p.sinks()); err != nil {
 		return err
@@ -165,6 +153,7 @@ func (p *pipeline) start() error {
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.launched = true
+	p.failures.save()
 	for _, r := range p.sinks() {
 		r.launch()
 	}
@@ -173,22 +162,28 @@ func (p *pipeline) start() error {
 
 // failStart stops the pipeline after start returned err.
 func (p *pipeline) failStart(err error) {
-	if p.restartIfRecoverable(err) || p.stopping() {
+	if p.restartIfRecoverable("", err) || p.stopping() {
 		return
 	}
+	err = p.fail("", err)
 	p.mu.Lock()
 	p.startErr = err
 	p.mu.Unlock()
 	p.stop(err)
 }
 
-// restartIfRecoverable requests a restart if realigning the cursors resolves err.
-func (p *pipeline) restartIfRecoverable(err error) bool {
-	recoverable := errors.Is(err, event.ErrAnotherServer) || failover.PositionLost(err) && p.Config.OnLostPosition != config.LostStop
-	if recoverable {
-		p.stop(&restart{err})
+// restartIfRecoverable requests a restart if recovery can resolve the error of that
+// subscription, or for "" of the destination.
+func (p *pipeline) restartIfRecoverable(client string, err error) bool {
+	switch {
+	case errors.Is(err, event.ErrAnotherServer):
+		p.stop(&restart{error: err})
+	case recovery.PositionLost(err) && p.Config.OnLostPosition != config.LostStop:
+		p.stop(&restart{err, recovery.Facts{Lost: err, Returning: recovery.Restart{Client: client}}})
+	default:
+		return false
 	}
-	return recoverable
+	return true
 }
 
 func (p *pipeline) restartReason() error {
@@ -203,12 +198,13 @@ func (p *pipeline) restartReason() error {
 
 // readerFailed is called by the server, which holds a lock, when a reader stops.
 func (p *pipeline) readerFailed(err error) {
-	if p.restartIfRecoverable(err) || !isSourceFailure(err) {
+	client := ""
+	if stop, ok := errors.AsType[*server.DestinationError](err); ok {
+		client = stop.Client
+	}
+	if p.restartIfRecoverable(client, err) || !isSourceFailure(err) {
 		return
 	}
-	p.mu.Lock()
-	p.sourceErr = err
-	p.mu.Unlock()
 	select {
 	case p.sourceFailed <- err:
 	default:
@@ -222,18 +218,29 @@ func isSourceFailure(err error) bool {
 	return ok && stop.Client == ""
 }
 
-func (p *pipeline) sourceError() error {
+// ring returns the server's status of the destination, or the last one.
+func (p *pipeline) ring() server.DestinationStatus {
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.sourceErr
+	final := p.final
+	p.mu.Unlock()
+	if final != nil {
+		return *final
+	}
+	return destinationStatus(p.engine.server.Status(), p.Config.Name)
+}
+
+// sourceError returns why the main reader has stopped, or nil.
+func (p *pipeline) sourceError() error {
+	if err := p.ring().Err; !errors.Is(err, meta.ErrFenced) {
+		return err
+	}
+	return nil
 }
 
 // resumeSource restarts the failed reader. Clients stay connected.
 func (p *pipeline) resumeSource() {
 	p.Log.Info("retrying source", "destination", p.Config.Name)
-	p.mu.Lock()
-	p.sourceErr = nil
-	p.mu.Unlock()
+	p.failures.clear("")
 	if err := p.engine.server.Restart(p.soft, p.Config.Name); err != nil {
 		p.failStart(err)
 	}
@@ -272,7 +279,7 @@ func (p *pipeline) wait() error {
 	}
 	_, err := p.sinkErrors()
 	if len(p.sinks()) == 0 && p.engine.cfg.Canal == nil {
-		err = p.sourceError() // no sink reports it to the embedding program
+		err = p.failures.withAdvice("", p.sourceError()) // no sink reports it to the embedding program
 	}
 	return errors.Join(p.startErr, err)
 }
@@ -283,7 +290,7 @@ func (p *pipeline) close() error {
 	if p.final != nil {
 		return nil
 	}
-	final := destinationStatus(p.engine.server.Status(), p.Config.Name)
+	final := p.ring()
 	p.mu.Lock()
 	p.final = &final
 	p.mu.Unlock()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -128,6 +127,11 @@ func (e *Engine) applyReload(plan *reloadPlan) {
 func (u *update) apply() {
 	s := u.supervisor
 	s.settings.Store(u.next)
+	for _, sink := range u.next.Sinks {
+		if u.changesSink(sink.Name) {
+			s.failures.release(sink.Name)
+		}
+	}
 	// A pipeline that starts after this point sees the new settings.
 	if now := s.observe(); now.phase.holdsLease() {
 		p := now.pipeline
@@ -152,8 +156,8 @@ func (u *update) await(ctx context.Context) error {
 		case now.phase == standby && shared:
 			return nil
 		case !now.phase.holdsLease() || now.pipeline.settings.Load() != u.next || now.pipeline.stopping():
-		case now.phase == running || now.pipeline.blocked.Load() != nil:
-			return now.pipeline.blockedError()
+		case now.phase == running:
+			return nil
 		case now.pipeline.source.Status().Err != nil:
 			return now.pipeline.source.Status().Err
 		}
@@ -205,29 +209,38 @@ func (e *Engine) pruneCursors(ctx context.Context, d *config.Destination, reques
 	}
 	ctx, cancel := context.WithTimeout(ctx, state.Timeout)
 	defer cancel()
-	ids, err := e.store.List(ctx, d.Name)
-	for _, id := range ids {
-		name, isSink := strings.CutPrefix(id.Client, state.SinkPrefix)
-		if !isSink || findSink(d, name) != nil {
+	saved, err := p.With(d).Load(ctx)
+	if err != nil {
+		return err
+	}
+	for _, sub := range saved.Subscriptions {
+		if sub.Role != state.Removed {
 			continue
 		}
 		if !request.Prune {
-			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the cursor of removed sink %s/%s holds up snapshots and sets the start of new sinks; "+
-				"fix: unless the sink will return, run: binlogmq reload --prune", d.Name, name))
+			plan.Warnings = append(plan.Warnings, fmt.Sprintf("the cursor of removed sink %s/%s keeps old table definitions and may set the start of new sinks; "+
+				"fix: unless the sink will return, run: binlogmq reload --prune", d.Name, sub.Name()))
 			continue
 		}
 		if !request.DryRun {
 			// A running pipeline has saved the cursors of new sinks, which start at this one.
-			if err := p.changeSinks(func() error {
-				if err := state.ForgetSink(ctx, e.store, p.Pauses, name); err != nil {
-					return err
-				}
-				return e.server.Unsubscribe(ctx, id)
-			}); err != nil {
+			if err := p.changeSinks(func() error { return p.forgetSink(ctx, sub) }); err != nil {
 				return err
 			}
 		}
-		plan.Actions = append(plan.Actions, "delete the cursor of sink "+d.Name+"/"+name)
+		plan.Actions = append(plan.Actions, "delete the cursor of sink "+d.Name+"/"+sub.Name())
 	}
-	return err
+	return nil
+}
+
+func (p *pipeline) forgetSink(ctx context.Context, sub *state.Subscription) error {
+	unlock, err := p.executor.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if err := state.ForgetSink(ctx, p.Store, p.Pauses, sub.Name()); err != nil {
+		return err
+	}
+	return p.engine.server.Unsubscribe(ctx, sub.ID)
 }

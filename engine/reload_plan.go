@@ -19,7 +19,7 @@ import (
 
 // reloadableKeys are the keys outside destinations that need no restart.
 var reloadableKeys = []string{
-	"log.level", "memory", "stop_timeout",
+	"log.level", "on_failure", "memory", "stop_timeout",
 	"admin.token", "admin.token_file", "admin.read_only", "admin.pprof", "admin.allow_sql_conditions",
 }
 
@@ -99,7 +99,7 @@ func (e *Engine) planReload(cfg *config.Config, force bool) (*reloadPlan, error)
 		u.next.revision.Reloaded = true
 		if u.supervisor, _ = e.supervisor(u.next.Name); u.supervisor != nil {
 			u.old = u.supervisor.settings.Load()
-			if u.old.revision.Digest == u.next.revision.Digest && !force {
+			if u.old.revision.Same(u.next.revision) && !force {
 				u.next.revision = u.old.revision // rereading an outdated file does not renew it
 			}
 		}
@@ -146,7 +146,7 @@ func (e *Engine) validateReload(ctx context.Context, plan *reloadPlan, force boo
 		c.sharedPulsarTopics()
 	}
 	for _, u := range plan.updates {
-		if err := cmp.Or(u.checkTableSwitch(), c.build(ctx, u.next)); err != nil {
+		if err := c.build(ctx, u.next); err != nil {
 			return err
 		}
 		if c.update = u; !force {
@@ -166,30 +166,6 @@ func (e *Engine) validateReload(ctx context.Context, plan *reloadPlan, force boo
 		return errcode.ControlCheckFailed.Errorf("the new configuration does not work (if a server is only down, use --force):\n%s", strings.Join(problems, "\n"))
 	}
 	return ctx.Err()
-}
-
-// checkTableSwitch rejects new captured tables if one sink would hold up the rest.
-func (u *update) checkTableSwitch() error {
-	if u.old == nil || slices.Equal(u.old.Tables, u.next.Tables) && u.old.Versioned == u.next.Versioned {
-		return nil
-	}
-	now := u.supervisor.observe()
-	if now.phase != running {
-		return nil
-	}
-	for _, r := range now.pipeline.sinks() {
-		switch {
-		case findSink(u.next.Destination, r.cfg.Name) == nil:
-		case r.rewinding.Load():
-			return errcode.ControlRewindActive.Errorf("the captured tables cannot change while %s is rewinding; fix: reload once it has finished", r.client.Identity())
-		case r.paused() && !whollyPaused(u.next, now.pipeline.Pauses):
-			return pausedDuringSwitch(u.next.Name, r.cfg.Name)
-		case r.failure() != nil && !isSourceFailure(r.failure()):
-			return errcode.EngineCaptureChanged.Errorf("the captured tables cannot change while %s has failed; "+
-				"fix: repair or remove that sink first, or exclude the table in the sink's own tables", r.client.Identity())
-		}
-	}
-	return nil
 }
 
 // build returns the error that building the destination's pipeline would return.

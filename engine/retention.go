@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -10,9 +12,10 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/meta"
 )
 
 const (
@@ -39,9 +42,13 @@ func (e *Engine) RefreshRetention(ctx context.Context) {
 	wg.Wait()
 }
 
+// watchRetention measures more often while a sink is not publishing, because only
+// this reveals that its binlog is purged.
 func (p *pipeline) watchRetention() {
-	for retry.Sleep(p.soft, retentionInterval) == nil {
-		withTimeout(p.soft, p.refreshRetention)
+	for tick := 1; retry.Sleep(p.soft, retentionMaxAge) == nil; tick++ {
+		if tick%int(retentionInterval/retentionMaxAge) == 0 || slices.ContainsFunc(p.sinks(), (*sinkRunner).detached) {
+			withTimeout(p.soft, p.refreshRetention)
+		}
 	}
 }
 
@@ -69,29 +76,37 @@ func (p *pipeline) refreshRetention(ctx context.Context) {
 	p.retention.Store(r)
 }
 
-// oldestPosition returns the earliest saved position of a sink or client.
+// oldestPosition returns the earliest position that a sink or client still needs.
 func (p *pipeline) oldestPosition(ctx context.Context) (client string, oldest event.Position, err error) {
-	ids, err := p.Store.List(ctx, p.Config.Name)
-	for _, id := range ids {
-		var store meta.Store = p.Store
-		if name, isSink := strings.CutPrefix(id.Client, state.SinkPrefix); isSink {
-			r := p.sink(name)
-			if r == nil {
-				continue // a removed sink
-			}
-			if r.rewinding.Load() {
-				store = r.rewind()
-			}
+	cfg := p.settings.Load()
+	saved, err := p.With(cfg.Destination).Load(ctx)
+	if err != nil {
+		return "", oldest, err
+	}
+	running := p.cursorsInUse(ctx, p.ring())
+	for _, s := range saved.Subscriptions {
+		if s.Role == state.Removed || !s.HasPosition() {
+			continue
 		}
-		switch record, err := store.Load(ctx, id); {
-		case errors.Is(err, meta.ErrNotFound):
-		case err != nil:
-			return "", oldest, err
-		case client == "" || !record.Cursor.Position.Reached(&oldest):
-			client, oldest = id.Client, record.Cursor.Position
+		at := cmp.Or(s.Rewind, s.Record).Cursor.Position
+		if c, ok := running[s.ID.Client]; ok && s.Rewind == nil {
+			at = c.Position
+		}
+		if client == "" || !at.Reached(&oldest) {
+			client, oldest = s.ID.Client, at
 		}
 	}
-	return client, oldest, err
+	return client, oldest, nil
+}
+
+// purgedError returns an error if a subscription is known to need a purged binlog.
+func (p *pipeline) purgedError(client string) error {
+	name := strings.TrimPrefix(client, state.SinkPrefix)
+	if r := p.retention.Load().report(); r == nil || !r.Purged || r.NeededBy != name {
+		return nil
+	}
+	return errcode.SourceBinlogPurged.Errorf("the source has purged changes that %s has not published; fix: %s",
+		name, executor.Command(p.engine.cfg.Path(), p.Config.Name, name, ""))
 }
 
 // report returns nil while the retention is unknown. r may be nil.

@@ -2,47 +2,11 @@ package engine
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
-
-// retryableCodes lists the failures that an operator fixes outside binlogmq and
-// that are harmless to try again. Others are never retried automatically: a
-// fenced producer would fence its successor, and a missing binlog position may
-// later exist again with different contents.
-var retryableCodes = []errcode.Code{
-	errcode.StateAccess, errcode.StateUnreachable, errcode.ControlConfigOutdated,
-	errcode.ConfigSecretFile, errcode.ConfigTLSFile, errcode.ConfigOAuth, errcode.ConfigAWSCredentials,
-	errcode.SourceLoginFailed, errcode.SourcePrivilegeMissing, errcode.SourceHostBlocked, errcode.SourceTLS,
-	errcode.SourceBinlogDisabled, errcode.SourceBinlogFormat, errcode.SourceMetadataRequired,
-	errcode.KafkaUnreachable, errcode.KafkaAuthentication, errcode.KafkaAccessDenied,
-	errcode.PulsarUnreachable, errcode.PulsarAccessDenied, errcode.FileOpenFailed,
-}
-
-// retryable reports whether err has a code, and all codes in it are retryable.
-func retryable(err error) bool {
-	codes := codesIn(err)
-	return len(codes) > 0 && !slices.ContainsFunc(codes, func(c errcode.Code) bool { return !slices.Contains(retryableCodes, c) })
-}
-
-func codesIn(err error) (codes []errcode.Code) {
-	if code := errcode.Of(err); code != "" {
-		codes = append(codes, code)
-	}
-	if joined, ok := errors.AsType[interface {
-		error
-		Unwrap() []error
-	}](err); ok {
-		for _, e := range joined.Unwrap() {
-			codes = append(codes, codesIn(e)...)
-		}
-	}
-	return codes
-}
 
 // retrier schedules the next attempt of a failed destination or sink.
 type retrier struct {
@@ -58,7 +22,7 @@ func newRetrier() *retrier {
 // ends first.
 func (r *retrier) wait(ctx context.Context, err error) bool {
 	var due <-chan time.Time
-	if retryable(err) {
+	if recovery.Temporary(err) {
 		due = time.After(r.backoff.Next())
 	}
 	select {

@@ -2,16 +2,35 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
 )
 
 // Rewind makes one sink publish the changes since an earlier position again,
 // while the other sinks keep running. It returns once the request is saved.
 func (e *Engine) Rewind(ctx context.Context, destination, sink string, request admin.RewindRequest) (result admin.RewindResult, err error) {
+	s, err := e.supervisor(destination)
+	if err != nil {
+		return result, err
+	}
+	if findSink(s.settings.Load().Destination, sink) == nil {
+		return result, fmt.Errorf("destination %s, sink %q: %w", destination, sink, admin.ErrUnknown)
+	}
+	plan := func(ctx context.Context, x *executor.Executor) (apply func(context.Context) error, err error) {
+		result, apply, err = x.PlanRewind(ctx, sink, request)
+		return apply, err
+	}
+	if now := s.observe(); request.Move && (now.phase == failed || now.phase == running && now.pipeline.sourceError() != nil) {
+		err = s.rewindStopped(ctx, request, plan)
+		return result, err
+	}
 	p, err := e.pipeline(destination)
 	if err != nil {
 		return result, err
@@ -24,64 +43,58 @@ func (e *Engine) Rewind(ctx context.Context, destination, sink string, request a
 		if r == nil {
 			return fmt.Errorf("destination %s, sink %q: %w", destination, sink, admin.ErrUnknown)
 		}
-		cursor, err := r.client.Cursor(ctx)
-		if err != nil {
-			return err
-		}
-		start, err := r.rewind().Plan(ctx, p.Config, request, cursor.Position, e.drivers, e.log)
-		result = admin.RewindResult{From: state.PositionText(start), Until: state.PositionText(cursor.Position)}
+		apply, err := plan(ctx, p.executor)
 		if err != nil || request.DryRun {
 			return err
 		}
-		r.log.Warn("sink rewind requested", "from", result.From, "until", result.Until, "cancel", request.Cancel)
-		haltSinks([]*sinkRunner{r})
-		defer r.launch()
-		if request.Cancel {
-			err = r.rewind().End(ctx)
-		} else {
-			err = r.beginRewind(ctx, start)
-		}
-		if err == nil {
-			r.rewinding.Store(!request.Cancel)
-			p.retention.Store(nil)
-		}
-		return err
+		r.log.Warn("sink rewind requested", "from", result.From, "until", result.Until, "cancel", request.Cancel, "moved", result.Moved != "")
+		return p.editCursor(ctx, r.client.Identity(), apply)
 	})
 	return result, err
+}
+
+// rewindStopped moves a sink of a destination whose reader has failed.
+func (s *supervisor) rewindStopped(ctx context.Context, request admin.RewindRequest, plan func(context.Context, *executor.Executor) (func(context.Context) error, error)) error {
+	x, err := s.inspector(ctx)
+	if err == nil {
+		_, err = plan(ctx, x)
+	}
+	if err != nil || request.DryRun {
+		return err
+	}
+	return s.editStopped(ctx, func(x *executor.Executor) error {
+		apply, err := plan(ctx, x)
+		if err != nil {
+			return err
+		}
+		return apply(ctx)
+	})
 }
 
 func (r *sinkRunner) rewind() *state.Rewind {
 	return state.NewRewind(r.pipeline.Store, r.client.Identity())
 }
 
-func (r *sinkRunner) beginRewind(ctx context.Context, start event.Position) error {
-	// A successful disconnect proves that the server is not still retrying a save,
-	// which could overwrite the result of the rewind.
-	if err := r.subscribe(ctx); err != nil {
-		return err
-	}
-	if err := r.disconnect(r.pipeline.hard); err != nil {
-		return err
-	}
-	return r.rewind().Begin(ctx, start)
-}
-
-// finishRewind runs the sink's rewind, if it has one, to its end.
+// finishRewind runs the sink's rewind to its end.
 func (r *sinkRunner) finishRewind(ctx context.Context) error {
-	active, err := r.rewind().Active(ctx)
-	if err != nil {
-		return err
-	}
-	if r.rewinding.Store(active); !active {
-		return nil
-	}
+	r.rewinding.Store(true)
 	// The end of the rewind erases the settings that reveal added tables.
 	if err := r.awaitAddedTables(ctx); err != nil {
 		return err
 	}
 	r.close()
 	r.log.Info("sink rewinding")
-	if err := r.replayer.Rewind(ctx, r.pipeline.hard, r.index, r.cfg, r.env()); err != nil {
+	if err := r.replayer.Rewind(r.job(ctx)); errors.Is(err, event.ErrAnotherServer) {
+		return retry.Sleep(ctx, time.Second) // the next attempt continues on the new server
+	} else if err != nil {
+		return err
+	}
+	unlock, err := r.pipeline.executor.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if err := r.rewind().End(ctx); err != nil {
 		return err
 	}
 	r.rewinding.Store(false)

@@ -1,9 +1,7 @@
 package engine
 
 import (
-	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -11,11 +9,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/meta"
 )
 
 // settings is the configuration of one destination. A reload replaces it whole.
@@ -27,7 +22,7 @@ type settings struct {
 
 func newSettings(cfg *config.Config, d *config.Destination) *settings {
 	now := time.Now()
-	s := &settings{d, cfg, state.Revision{Digest: outputDigest(cfg, d), Loaded: now, Modified: now}}
+	s := &settings{d, cfg, state.Revision{Digest: outputDigest(cfg, d), Secrets: factory.SecretChecks(d), Loaded: now, Modified: now}}
 	if info, err := os.Stat(cfg.Path()); err == nil {
 		s.revision.Modified = info.ModTime()
 	}
@@ -50,58 +45,6 @@ func outputDigest(cfg *config.Config, d *config.Destination) string {
 		text = fmt.Appendf(text, " %q %q %q", c.Table, c.Include, c.Exclude)
 	}
 	return fmt.Sprintf("%.16x", sha256.Sum256(text))
-}
-
-// claimGeneration records the settings that the destination is about to run with.
-// If another node has replaced them, it fails and returns the newer digest.
-func (p *pipeline) claimGeneration(s *settings) (newer string, err error) {
-	if _, shared := p.Store.(meta.Remote); !shared {
-		return "", nil
-	}
-	backoff := retry.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
-	for attempt := 0; ; attempt++ {
-		g, err := loadGeneration(p.soft, p.Store, s)
-		if isOutdated(err) {
-			return g.Digest, err
-		}
-		if err == nil {
-			err = g.Advance(p.soft, p.Store, s.Name, s.revision)
-		}
-		if err == nil || errors.Is(err, meta.ErrDamaged) || errors.Is(err, meta.ErrFenced) || backoff.Wait(p.soft) != nil {
-			return "", err
-		}
-		if attempt == 0 {
-			p.Log.Error("cannot record the output settings; retrying", "destination", s.Name, "error", err)
-		}
-	}
-}
-
-// loadGeneration fails if the saved generation outdates s.
-func loadGeneration(ctx context.Context, store meta.Documents, s *settings) (state.Generation, error) {
-	g, err := state.LoadGeneration(ctx, store, s.Name)
-	if err == nil && g.Outdates(s.revision) {
-		err = errcode.ControlConfigOutdated.Errorf("this node's output settings for destination %s were replaced at %s; "+
-			"fix: update its configuration file; to return to the older settings, run: binlogmq reload --force", s.Name, g.Loaded.UTC().Format(time.RFC3339))
-	}
-	return g, err
-}
-
-func isOutdated(err error) bool { return errcode.Of(err) == errcode.ControlConfigOutdated }
-
-// followFile adopts the destination's settings from the configuration file if
-// they have the given digest. A standby whose file is current then needs no
-// reload before it takes over.
-func (s *supervisor) followFile(outdated *settings, digest string) {
-	cfg, err := s.engine.loadConfig()
-	if err != nil {
-		s.log.Warn("cannot reread the configuration", "error", oneLine(err))
-		return
-	}
-	if d := findDestination(cfg, s.name); d != nil {
-		if next := newSettings(cfg, d); next.revision.Digest == digest && s.settings.CompareAndSwap(outdated, next) {
-			s.log.Info("destination reloaded to match its previous owner")
-		}
-	}
 }
 
 func findDestination(cfg *config.Config, name string) *config.Destination {

@@ -73,7 +73,7 @@ func (w *world) write(arg int, large, unreadable bool) {
 	}
 	for _, c := range subscribed {
 		for _, row := range rows {
-			if !unreadable && slices.Contains(w.tables, row.Table) && !(c.lost && w.onLost == "snapshot") {
+			if !unreadable && slices.Contains(w.tables, row.Table) && slices.Contains(c.captured, row.Table) && !(c.lost && w.onLost == "snapshot") {
 				c.missing[row.Version] = change{row, large}
 			}
 		}
@@ -87,7 +87,7 @@ func (w *world) purge(int) {
 	w.db.Purge()
 	for _, c := range w.consumers {
 		if !c.current {
-			c.lost = true
+			c.lost, c.relocated = true, true
 			clear(c.missing)
 		}
 	}
@@ -112,12 +112,17 @@ func (w *world) corrupt(arg int) {
 	w.stopAll()
 	if c := w.consumers[arg%len(w.consumers)]; w.store.Corrupt(c.id) {
 		c.corrupt, c.snapshots = true, nil
+		time.Sleep(30 * 24 * time.Hour) // a new state takes its sequences from the clock
 	}
 }
 
 func (w *world) changeTables(arg int) {
 	w.tables = tableSets[arg%len(tableSets)]
 	for _, c := range w.consumers {
+		// A sink that must first replay switches to added tables later.
+		c.captured = slices.DeleteFunc(slices.Clone(w.tables), func(table string) bool {
+			return !slices.Contains(c.captured, table) && w.has("crash", "kill", "broker", "pause", "sink", "takeover", "corrupt", "export", "failover", "rewind")
+		})
 		maps.DeleteFunc(c.missing, func(_ int64, m change) bool { return !slices.Contains(w.tables, m.Table) })
 		maps.DeleteFunc(c.snapshots, func(table string, _ int) bool { return !slices.Contains(w.tables, table) })
 	}
@@ -174,7 +179,7 @@ func (w *world) togglePause(arg int) {
 
 func (w *world) rewind(arg int) {
 	c := w.sink(arg)
-	c.mayRepeat, c.rewound = c.newest, true
+	c.mayRepeat = c.newest
 	_ = w.control(func(e *engine.Engine) error { // it is refused if there is nothing to repeat
 		_, err := e.Rewind(w.t.Context(), destination, c.name, admin.RewindRequest{At: "earliest"})
 		return err
@@ -224,7 +229,41 @@ func (w *world) exportAndImport(int) {
 }
 
 // recover applies one of the choices of each stop.
-func (w *world) recover(arg int) {}
+func (w *world) recover(arg int) {
+	w.settle()
+	call := func(request admin.RecoverRequest) (result admin.RecoverResult, err error) {
+		if arg%2 == 0 {
+			n := w.owner()
+			return n.engine.Recover(w.t.Context(), destination, request)
+		}
+		w.stopAll()
+		err = w.command(func(o *operator.Operator, d *config.Destination) (err error) {
+			result, _, err = o.Recover(w.t.Context(), d, request)
+			return err
+		})
+		return result, err
+	}
+	listed, err := call(admin.RecoverRequest{})
+	w.log.Info("STOPS", "count", len(listed.Stops), "error", err)
+	for _, stop := range listed.Stops {
+		// Prefer the choice after retry, which the error recommends.
+		choice := stop.Choices[min(1+arg/4, len(stop.Choices)-1)]
+		w.log.Info("CHOICE", "sink", stop.Sink, "code", stop.Code, "choice", choice.Name, "effects", choice.Effects)
+		w.observe()
+		for _, effect := range choice.Effects {
+			w.consumers[slices.IndexFunc(w.consumers, func(c *consumer) bool { return c.name == effect.Sink })].accept(choice.Name, effect)
+		}
+		if _, err := call(admin.RecoverRequest{Choice: choice.Name, Stops: []string{stop.ID}}); err != nil {
+			w.log.Info("REFUSED", "error", err)
+		} else if choice.Name == "snapshot" {
+			for _, effect := range choice.Effects {
+				if c := w.consumers[slices.IndexFunc(w.consumers, func(c *consumer) bool { return c.name == effect.Sink })]; c != w.client() {
+					c.expectSnapshot(w.tables, c.seen)
+				}
+			}
+		}
+	}
+}
 
 // runClient connects an embedded subscriber until no more events come.
 func (w *world) runClient(int) {

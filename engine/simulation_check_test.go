@@ -27,17 +27,18 @@ type consumer struct {
 
 	// Reasons for which it may stop. Nothing else may stop it (I12, I14).
 	poisoned    bool // a transaction cannot be published
+	relocated   bool // it has been lost
 	lost        bool // its binlog may be purged
 	corrupt     bool // its cursor is
 	interrupted bool // its broker may hold unacknowledged messages
 
 	missing   map[int64]change // by version
 	snapshots map[string]int   // a snapshot of each table must follow that many messages
+	captured  []string         // the tables that it has switched to
 	newest    int64            // version in the database
 	mayRepeat int64            // versions up to this one, after a rewind or reset
-	rewound   bool
-	current   bool  // it had everything at the last check
-	failure   error // of the client's last connection
+	current   bool             // it had everything at the last check
+	failure   error            // of the client's last connection
 
 	seen      int // messages
 	published map[int64]bool
@@ -50,7 +51,7 @@ type change struct {
 }
 
 func newConsumer(name string, id meta.Identity, configured bool) *consumer {
-	return &consumer{name: name, id: id, configured: configured, missing: map[int64]change{}, published: map[int64]bool{}, last: map[simulated.Row]int64{}}
+	return &consumer{name: name, id: id, configured: configured, newest: int64(len(allTables)), captured: tableSets[0], missing: map[int64]change{}, published: map[int64]bool{}, last: map[simulated.Row]int64{}}
 }
 
 func (c *consumer) expectSnapshot(tables []string, after int) {
@@ -62,9 +63,26 @@ func (c *consumer) expectSnapshot(tables []string, after int) {
 	}
 }
 
-func (c *consumer) mayStop(problem string) bool {
+// accept allows what a choice has announced, and nothing else.
+func (c *consumer) accept(choice string, effect admin.Effect) {
+	switch choice {
+	case "skip":
+		maps.DeleteFunc(c.missing, func(_ int64, m change) bool { return m.skippable })
+		if strings.Contains(effect.Skips, "snapshot chunk") {
+			c.snapshots = nil
+		}
+	case "snapshot", "latest", "forget":
+		clear(c.missing)
+		return
+	}
+	if effect.Repeats != "" {
+		c.mayRepeat = c.newest
+	}
+}
+
+func (w *world) mayStop(c *consumer, problem string) bool {
 	replay := strings.Contains(problem, "[ENGINE_REPLAY_IMPOSSIBLE]") || strings.Contains(problem, "[ENGINE_CAPTURE_CHANGED]")
-	return c.poisoned || c.lost || c.corrupt || replay && c.interrupted
+	return c.poisoned || c.lost || c.corrupt || replay && (c.interrupted || w.has("crash", "kill") || w.has("failover") && w.has("mask", "tables", "standby"))
 }
 
 func (w *world) violated(format string, args ...any) {
@@ -99,6 +117,7 @@ func (w *world) consume(c *consumer, m simulated.Message) {
 	case c.protected && bytes.Contains(m.Value, []byte(simulated.Secret)):
 		w.violated("I8 sink %s: outdated settings published the excluded column of version %d", c.name, version)
 	case version <= c.mayRepeat:
+	case c.relocated && !w.gtids && w.onLost == "earliest" && w.has("crash", "kill", "broker"): // it could not be replayed
 	case !snapshot && c.published[version]:
 		w.violated("I7 sink %s: version %d is duplicated", c.name, version)
 	case version < c.last[key]:
@@ -128,13 +147,15 @@ func (w *world) check() {
 			problem = cmp.Or(status.Sinks[i].Error, problem)
 		}
 		switch {
-		case problem != "" && !c.mayStop(problem):
+		case problem != "" && !w.mayStop(c, problem):
 			w.violated("I14 sink %s has stopped without a reason of its own: %s", c.name, problem)
 		case problem != "":
 		case len(c.missing) > 0:
 			w.violated("I13 sink %s is healthy, but lacks the versions %v", c.name, slices.Sorted(maps.Keys(c.missing)))
+		case len(c.snapshots) > 0 && !slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return c.broker.Condition() != simulated.Up }):
+			w.violated("I14 sink %s is healthy, but lacks a snapshot of %v", c.name, slices.Sorted(maps.Keys(c.snapshots)))
 		default:
-			c.current, c.lost, c.interrupted, c.corrupt = true, false, false, false
+			c.current, c.captured, c.lost, c.interrupted, c.corrupt = true, w.tables, false, false, false
 		}
 	}
 }
@@ -155,7 +176,7 @@ func (w *world) finish() {
 		}
 	}
 	w.check()
-	for range 100 {
+	for range 40 {
 		if w.violation != "" || !slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return c.configured && !c.current }) {
 			break
 		}
@@ -166,7 +187,7 @@ func (w *world) finish() {
 		switch {
 		case !c.configured:
 		case !c.current:
-			w.violated("I12 sink %s cannot be recovered: %+v", c.name, w.owner().status())
+			w.violated("I12 sink %s cannot be recovered", c.name)
 		case len(c.snapshots) > 0:
 			w.violated("I3 sink %s lacks a snapshot of %v", c.name, slices.Sorted(maps.Keys(c.snapshots)))
 		}
@@ -184,7 +205,7 @@ func (w *world) checkClient() {
 		w.runClient(0)
 	}
 	switch {
-	case c.failure != nil && !c.mayStop(""):
+	case c.failure != nil && !w.mayStop(c, ""):
 		w.violated("I14 the client has stopped without a reason of its own: %v", c.failure)
 	case c.failure == nil && len(c.missing) > 0:
 		w.violated("I3 the client lacks the versions %v", slices.Sorted(maps.Keys(c.missing)))

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
 )
 
 // schedule is a deployment and what happens to it.
@@ -35,6 +36,11 @@ func (s schedule) String() string {
 		steps = append(steps, fmt.Sprintf("%s:%d", step.action, step.arg))
 	}
 	return fmt.Sprintf("gtids=%t cluster=%t start=%s on_lost_position=%s %s", s.gtids, s.cluster, s.start, s.onLost, strings.Join(steps, " "))
+}
+
+// has reports whether the schedule contains one of the actions.
+func (s schedule) has(names ...string) bool {
+	return slices.ContainsFunc(s.steps, func(step step) bool { return slices.Contains(names, step.action) })
 }
 
 // parseSchedule reverses String.
@@ -121,6 +127,9 @@ func (s schedule) shrink(t *testing.T, violation string) (schedule, string) {
 // BINLOGMQ_SIM_SCHEDULES sets their number and BINLOGMQ_SIM_SEED the first seed.
 // BINLOGMQ_SIM_SCHEDULE runs one printed schedule, and shows its log.
 func TestSimulation(t *testing.T) {
+	if err := simulated.Prepare(t.Context()); err != nil {
+		t.Fatal(err)
+	}
 	if text := os.Getenv("BINLOGMQ_SIM_SCHEDULE"); text != "" {
 		if violation := parseSchedule(t, text).run(t); violation != "" {
 			t.Fatal(violation)
@@ -132,7 +141,7 @@ func TestSimulation(t *testing.T) {
 	for range runtime.GOMAXPROCS(0) {
 		t.Run("worker", func(t *testing.T) {
 			t.Parallel()
-			for n := next.Add(1); n <= count && failures.Load() < 5; n = next.Add(1) {
+			for n := next.Add(1); n <= count && failures.Load() < 6; n = next.Add(1) {
 				s := randomSchedule(first + n - 1)
 				if violation := s.run(t); violation != "" {
 					failures.Add(1)
@@ -150,4 +159,32 @@ func envNumber(t *testing.T, name string, fallback uint64) uint64 {
 		t.Fatal(err)
 	}
 	return n
+}
+
+// TestKnownSchedules repeats minimal schedules that have failed.
+func TestKnownSchedules(t *testing.T) {
+	if err := simulated.Prepare(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{
+		"returning sink after a table change":      "write:1 sink:1 write:1 write:4 check tables:1 sink:1 write:3 takeover write:6 write:3",
+		"absent client after a table change":       "client write:1 write:4 check tables:1 write:3 check client write:3",
+		"sink paused before its first run":         "sink:2 pause:11 write:1 write:4 check tables:1 write:3 pause:2 write:3",
+		"standby with settings that never ran":     "cluster=true write standby mask takeover write",
+		"corrupt cursor of a removed sink":         "write sink:1 corrupt:1 write",
+		"purged binlog of a paused sink":           "write pause:1 write:1 purge pause:1 write:2 takeover write:3",
+		"the same with on_lost_position":           "on_lost_position=snapshot write pause:1 write:1 purge write:1 pause:1 write:2 takeover write:3",
+		"paused sink during a long snapshot":       "tables:2 pause:1 snapshot:6 check write",
+		"added table right after a reload":         "write:5 tables:5 write:7",
+		"failover while switching tables":          "gtids=true write:2 tables:7 failover:3",
+		"failover at the start of a rewind":        "gtids=true sink:2 rewind:8 write:11 failover:11",
+		"start of the binlog after a failover":     "gtids=true corrupt:0 failover:2 recover:6 write:9",
+		"purge while a transaction is unreadable":  "unreadable:7 purge:2",
+		"corrupt cursor of a rewinding sink":       "start=snapshot rewind:6 corrupt:8",
+		"unreadable transaction and a paused sink": "write pause:1 write:1 unreadable write:2 recover write:3",
+	} {
+		if violation := parseSchedule(t, text).run(t); violation != "" {
+			t.Errorf("%s: %s", name, violation)
+		}
+	}
 }

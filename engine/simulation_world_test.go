@@ -56,6 +56,7 @@ type node struct {
 }
 
 func newWorld(t *testing.T, s schedule) *world {
+	time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)))
 	w := &world{
 		schedule: s, t: t, dir: t.TempDir(), log: slog.New(slog.DiscardHandler), tables: tableSets[0],
 		db: simulated.NewDatabase(s.gtids, allTables...), store: simulated.NewStore(), nodes: []*node{{}},
@@ -260,7 +261,7 @@ func (w *world) control(request func(*engine.Engine) error) error {
 func (w *world) settle() {
 	w.boot()
 	for range 4 {
-		if time.Sleep(50 * time.Second); !w.boot() {
+		if time.Sleep(40 * time.Second); !w.boot() {
 			break
 		}
 	}

@@ -2,11 +2,11 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/internal/recovery"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 )
 
 var errNotRunning = fmt.Errorf("%w: the destination is starting or stopping; fix: see binlogmq status, and retry", admin.ErrConflict)
@@ -33,27 +33,17 @@ func (p *pipeline) restartAndWait(ctx context.Context, reason string) error {
 	}
 }
 
-// prepareSinks subscribes the sinks that can publish right away. This needs no
-// broker, so lag is measured even if a broker is down.
+// prepareSinks gives new sinks a cursor, and subscribes those that can publish right
+// away. This needs no broker, so lag is measured even if a broker is down.
 func (p *pipeline) prepareSinks(runners []*sinkRunner) error {
 	var subscribed []*sinkRunner
 	for _, r := range runners {
-		rewinding, err := r.rewind().Active(p.soft)
+		ready, err := r.prepare(p.soft)
 		if err != nil {
 			return err
 		}
-		if r.rewinding.Store(rewinding); r.detached() {
-			if err := r.ensureCursor(p.soft); err != nil {
-				return err
-			}
-			continue
-		}
-		changed, err := r.replayer.SettingsChanged(p.soft, r.publisher.Load())
-		if err == nil && !changed {
-			subscribed, err = append(subscribed, r), r.subscribe(p.soft)
-		}
-		if err != nil {
-			return err
+		if ready {
+			subscribed = append(subscribed, r)
 		}
 	}
 	p.warnAboutUnusedRules(runners)
@@ -61,17 +51,30 @@ func (p *pipeline) prepareSinks(runners []*sinkRunner) error {
 	return nil
 }
 
-// ensureCursor gives a sink that was paused before its first run a position.
-func (r *sinkRunner) ensureCursor(ctx context.Context) error {
-	cursor, err := r.client.Cursor(ctx)
-	r.haltedAt.Store(cursor.Last())
-	if !errors.Is(err, meta.ErrNotFound) {
-		return err
+// prepare returns only errors that concern all sinks. The sink reports the others
+// when it runs.
+func (r *sinkRunner) prepare(ctx context.Context) (subscribed bool, err error) {
+	task := &executor.Task{Client: r.client.Identity().Client, Quick: true, OnlyCreate: r.paused()}
+	step, err := r.pipeline.executor.Run(ctx, task)
+	if _, own := step.(recovery.Stop); err != nil && !own {
+		return false, err
 	}
-	if err := r.subscribe(ctx); err != nil {
-		return err
+	rewinding, _ := r.rewind().Active(ctx)
+	r.rewinding.Store(rewinding)
+	r.noteHalt()
+	if step != nil || r.detached() {
+		return false, nil
 	}
-	return r.disconnect(ctx)
+	return true, r.subscribe(ctx)
+}
+
+// noteHalt lets the status show the position of a sink that is not subscribed.
+func (r *sinkRunner) noteHalt() {
+	ctx, cancel := context.WithTimeout(r.pipeline.hard, saveTimeout)
+	defer cancel()
+	if cursor, err := r.client.Cursor(ctx); err == nil {
+		r.haltedAt.Store(cursor.Last())
+	}
 }
 
 func (r *sinkRunner) paused() bool { return !r.pipeline.Pauses.Since(r.cfg.Name).IsZero() }
@@ -101,11 +104,7 @@ func haltSinks(runners []*sinkRunner) {
 	for _, r := range runners {
 		r.goroutine.Wait()
 		r.cancel = nil
-		ctx, cancel := context.WithTimeout(r.pipeline.hard, saveTimeout)
-		if cursor, err := r.client.Cursor(ctx); err == nil {
-			r.haltedAt.Store(cursor.Last())
-		}
-		cancel()
+		r.noteHalt()
 		r.leaveRing()
 		r.close()
 		r.setFailure(nil)

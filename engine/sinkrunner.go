@@ -6,13 +6,11 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine/internal/replay"
 	"github.com/binlogmq/binlogmq/engine/internal/traffic"
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
@@ -35,7 +33,8 @@ type sinkRunner struct {
 	cancel        context.CancelFunc // nil unless launched; guarded by pipeline.changing
 	haltedAt      atomic.Int64       // the last ordinal acknowledged before a halt, or -1
 	rewinding     atomic.Bool
-	tablesHandled bool // by handleAddedTables
+	earlierRows   atomic.Int64 // published through bridges that it no longer has
+	tablesHandled bool         // by handleAddedTables
 
 	publisher atomic.Pointer[factory.Publisher]
 	replaying atomic.Pointer[replay.Parts] // set during a replay or rewind
@@ -43,7 +42,6 @@ type sinkRunner struct {
 	mu          sync.Mutex
 	stopAttempt context.CancelFunc // nil before the first attempt
 	err         error
-	failedAt    time.Time // the first failure since it last published
 }
 
 func newSinkRunner(p *pipeline, destination *settings, cfg *config.Sink) (*sinkRunner, error) {
@@ -72,7 +70,9 @@ func (r *sinkRunner) build() error {
 	if err != nil {
 		return err
 	}
-	r.publisher.Store(publisher)
+	if old := r.publisher.Swap(publisher); old != nil {
+		r.earlierRows.Add(old.Bridge.Status().PublishedRows)
+	}
 	r.open.Store(true)
 	return nil
 }
@@ -80,13 +80,17 @@ func (r *sinkRunner) build() error {
 // run publishes until ctx ends.
 func (r *sinkRunner) run(ctx context.Context) {
 	p := r.pipeline
+	r.retry.discardTrigger()
 	for {
-		err := r.attempt(ctx)
+		err := p.failures.held(r.cfg.Name)
+		if err == nil {
+			err = r.attempt(ctx)
+		}
 		if err == nil && ctx.Err() != nil {
 			return
 		}
 		r.leaveRing()
-		if err != nil {
+		if r.noteHalt(); err != nil {
 			r.setFailure(err)
 			p.stopIfAllSinksFailed()
 			if !r.retry.wait(ctx, err) {
@@ -106,10 +110,10 @@ func (r *sinkRunner) attempt(ctx context.Context) error {
 	r.mu.Lock()
 	r.stopAttempt, r.err = cancel, nil
 	r.mu.Unlock()
+	p.failures.clear(r.client.Identity().Client)
 	if err := r.recover(ctx); err != nil {
-		// If a rewind loses its position, the destination's cursors are still valid.
-		own := r.rewinding.Load() && !errors.Is(err, event.ErrAnotherServer)
-		if !own && p.restartIfRecoverable(err) || ctx.Err() != nil {
+		// If a rewind loses its position, the sink's own cursor is still valid.
+		if !r.rewinding.Load() && p.restartIfRecoverable(r.client.Identity().Client, err) || ctx.Err() != nil {
 			r.warnIfUnclean(nil)
 			return nil
 		}
@@ -125,37 +129,6 @@ func (r *sinkRunner) attempt(ctx context.Context) error {
 	}
 	r.warnIfUnclean(err)
 	return nil
-}
-
-// recover finishes a rewind, or what a crash left undone under previous
-// settings, and subscribes.
-func (r *sinkRunner) recover(ctx context.Context) error {
-	if err := r.finishRewind(ctx); err != nil {
-		return err
-	}
-	if !r.open.Load() {
-		if err := r.build(); err != nil {
-			return err
-		}
-	}
-	p, publisher := r.pipeline, r.publisher.Load()
-	needed, err := r.replayer.Needed(ctx, publisher)
-	if err != nil {
-		return err
-	}
-	if needed {
-		// The replay moves the cursor through a server of its own.
-		if err := r.disconnect(ctx); err != nil {
-			return err
-		}
-		if err := r.replayer.ReplaySink(ctx, p.hard, r.index, publisher); err != nil {
-			return err
-		}
-	}
-	if err := r.awaitAddedTables(ctx); err != nil {
-		return err
-	}
-	return r.subscribe(ctx)
 }
 
 // leaveRing keeps the ring from waiting for a stopped sink. Its cursor stays.
@@ -205,31 +178,26 @@ func (r *sinkRunner) restart() {
 	defer r.mu.Unlock()
 	switch {
 	case r.err != nil:
+		r.pipeline.failures.release(r.cfg.Name)
 		r.retry.trigger()
 	case r.stopAttempt != nil:
 		r.stopAttempt()
 	}
 }
 
+// setFailure records why the sink has stopped, or with nil that it has not.
 func (r *sinkRunner) setFailure(err error) {
+	switch p, client := r.pipeline, r.client.Identity().Client; {
+	case err == nil:
+		p.failures.clear(client)
+	case isSourceFailure(err):
+		err = p.fail("", err)
+	default:
+		err = p.fail(client, err)
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.err = err
-	if err == nil {
-		r.failedAt = time.Time{}
-	} else if r.failedAt.IsZero() || r.publisher.Load().Bridge.Status().Messages > 0 {
-		r.failedAt = time.Now()
-	}
-}
-
-// failedFor returns how long the sink has been failing, or 0.
-func (r *sinkRunner) failedFor() time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.err == nil {
-		return 0
-	}
-	return time.Since(r.failedAt)
 }
 
 func (r *sinkRunner) failure() error {

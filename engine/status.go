@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"errors"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -10,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
@@ -18,6 +20,9 @@ import (
 // Status returns the report that the health endpoints and metrics show.
 func (e *Engine) Status() admin.Report {
 	report := admin.Report{Version: e.opts.Version, Started: e.started, Deployment: e.cfg.Deployment, Node: e.node}
+	if path := e.cfg.Path(); path != "" {
+		report.Config, _ = filepath.Abs(path)
+	}
 	if e.opts.State == nil {
 		report.StateLocation = factory.StateLocation(e.cfg)
 	}
@@ -73,7 +78,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 	}
 	out := admin.Destination{
 		Name: p.Config.Name, State: ring.State.String(), Epoch: p.Lease.Epoch(), Position: state.PositionText(ring.Position),
-		Error: errorText(cmp.Or(startErr, p.blockedError(), ring.Err, link.Err, link.Unlogged)), Connected: link.Connected,
+		Error: errorText(cmp.Or(startErr, p.failures.withAdvice("", ring.Err), link.Err, link.Unlogged)), Connected: link.Connected,
 		LagKnown: link.LagKnown, LagSeconds: link.Lag.Seconds(), LagBytes: int64(link.LagBytes),
 		Bytes: main.Bytes, Events: main.Events, Rows: main.Rows, Reconnects: main.Reconnects,
 		Skipped: main.Skipped, PassedDML: main.PassedDML, Unread: main.Unread,
@@ -88,8 +93,10 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 		out.State = admin.Waiting
 	}
 	for _, r := range p.sinks() {
-		sink, snapshot := r.status(ring), out.Snapshot
-		sink.HoldsSnapshot = r.detached() && (len(snapshot.Queue) > 0 || snapshot.Chunks > 0 && snapshot.Waits == sink.Name)
+		sink := r.status(ring)
+		sink.HoldsSnapshot = r.detached() && slices.ContainsFunc(out.Snapshot.Queue, func(q admin.SnapshotOrder) bool {
+			return len(p.sinks()) == 1 || slices.Equal(q.Sinks, []string{sink.Name})
+		})
 		out.Sinks = append(out.Sinks, sink)
 	}
 	out.Sinks = append(out.Sinks, p.clientStatus(ring)...)
@@ -129,9 +136,14 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 	addSubscription(&out, &sub)
 	if sub.Identity != id && r.haltedAt.Load() >= 0 { // halted, and not subscribed again yet
 		out.Ordinal = r.haltedAt.Load()
-		out.Behind = max(0, read-out.Ordinal)
+		if out.Behind = max(0, read-out.Ordinal); out.Behind >= recovery.NumberingGap {
+			out.Behind = 1 // its ordinal is of an earlier numbering
+		}
 	}
-	out.LagSeconds = max(out.LagSeconds, r.failedFor().Seconds()) // the ring does not track a failed sink
+	out.Rows = r.earlierRows.Load() + r.publisher.Load().Bridge.Status().PublishedRows
+	if parts != nil {
+		out.Rows += b.PublishedRows
+	}
 	out.Replaying = parts != nil && !r.rewinding.Load()
 	if r.rewinding.Load() {
 		out.State, out.Behind = admin.Rewinding, max(1, out.Behind) // the rest of the rewind is not counted yet
@@ -146,7 +158,10 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 	if isSourceFailure(err) && ring.Err != nil {
 		err = nil // the destination shows it
 	}
-	out.Error = errorText(errors.Join(err, sub.SaveErr))
+	out.Error = errorText(errors.Join(cmp.Or(err, r.pipeline.purgedError(id.Client)), sub.SaveErr))
+	// The ring knows the age of a backlog only while the sink is subscribed and fed.
+	measured := sub.Identity == id && err == nil && ring.Err == nil || out.State == admin.Paused && out.Behind == 0 && ring.State == server.Reading
+	out.LagSeconds = r.pipeline.lags.steady(r.cfg.Name, out.Ordinal, out.LagSeconds, measured)
 	return out
 }
 

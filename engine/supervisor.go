@@ -9,8 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/engine/internal/failover"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
@@ -51,7 +51,10 @@ type supervisor struct {
 	retry        *retrier
 	restartDelay retry.Backoff
 	onLargeEvent func(size int) // takes the memory that the event needs
-	relocations  atomic.Int64   // how often on_lost_position was applied
+	failures     *failures
+	lags         lags
+	edits        chan *edit   // holds one that waits for the next pipeline
+	relocations  atomic.Int64 // how often on_lost_position was applied
 
 	lease      meta.Lease // nil unless held
 	leaseScope scope
@@ -76,7 +79,7 @@ func newSupervisor(e *Engine, cfg *settings) *supervisor {
 		log: e.log.With("destination", cfg.Name), retry: newRetrier(),
 		restartDelay: retry.Backoff{Min: 100 * time.Millisecond, Max: 15 * time.Second},
 		observation:  observation{phase: standby, changed: make(chan struct{})},
-		onLargeEvent: e.limiter.Track(1),
+		onLargeEvent: e.limiter.Track(1), failures: newFailures(), edits: make(chan *edit, 1),
 	}
 	s.settings.Store(cfg)
 	return s
@@ -154,7 +157,7 @@ func (s *supervisor) start() phase {
 	s.retry.discardTrigger()
 	p, cfg := s.pipeline, s.settings.Load()
 	newer, err := p.claimGeneration(cfg)
-	if newer != "" {
+	if isOutdated(err) {
 		s.followFile(cfg, newer)
 	}
 	if s.settings.Load() != p.settings.Load() {
@@ -184,6 +187,7 @@ func (s *supervisor) watch() phase {
 		case <-p.soft.Done():
 			return draining
 		case err := <-p.sourceFailed:
+			_ = p.fail("", err)
 			stays := servesClients(s.engine.cfg, p.Config) || slices.ContainsFunc(p.sinks(), (*sinkRunner).detached)
 			if stays && s.retry.wait(p.soft, err) {
 				p.resumeSource()
@@ -219,10 +223,11 @@ func (s *supervisor) restart() phase {
 	if err := old.close(); err != nil {
 		s.log.Warn("cursors not saved; resuming from the last save", "error", oneLine(err))
 	}
-	if !failover.PositionLost(reason) {
-		reason = nil
+	var known recovery.Facts
+	if cause, ok := context.Cause(old.soft).(*restart); ok {
+		known = cause.known
 	}
-	if err := s.build(old.Destination, reason); err != nil {
+	if err := s.build(old.Destination, known); err != nil {
 		return s.finish(err)
 	}
 	return starting
@@ -256,10 +261,13 @@ func (s *supervisor) awaitRetry() phase {
 // next phase.
 func (s *supervisor) finish(err error) phase {
 	moved := s.lease != nil && (s.leaseScope.stopping() || s.lease.Err() != nil)
+	if err != nil && !moved {
+		err = s.explain(err)
+	}
 	err = errors.Join(err, s.release())
 	shutdown := s.scope.stopping()
 	if moved && !shutdown {
-		if err != nil {
+		if s.failures.forget(); err != nil {
 			s.log.Warn("error while giving up the destination", "error", oneLine(err))
 		}
 		return standby
@@ -275,8 +283,8 @@ func (s *supervisor) finish(err error) phase {
 	if placement, ok := s.engine.store.(meta.Placement); ok {
 		placement.Decline(s.name)
 	}
-	if len(s.engine.supervisors()) > 1 || isOutdated(err) { // otherwise Run is about to return the error
-		s.log.Error("destination failed", "error", oneLine(s.err), "will_retry", retryable(s.err))
+	if len(s.engine.supervisors()) > 1 || isOutdated(err) || s.engine.waitsOnFailure() { // otherwise Run is about to return the error
+		s.log.Error("destination failed", "error", oneLine(s.err), "will_retry", recovery.Temporary(s.err))
 	}
 	return failed
 }
@@ -284,6 +292,7 @@ func (s *supervisor) finish(err error) phase {
 // acquire waits for the lease and builds the pipeline.
 func (s *supervisor) acquire() error {
 	s.attempt(s.settings.Load())
+	s.failures.forget()
 	lease, err := s.engine.store.Acquire(s.scope.soft, s.name)
 	if err != nil {
 		return err
@@ -297,22 +306,29 @@ func (s *supervisor) adopt(lease meta.Lease) error {
 	leaseScope := s.scope.child()
 	s.lease, s.leaseScope = lease, leaseScope
 	s.watcher.Go(func() { leaseScope.watchLease(lease) })
-	saved, err := state.Load(leaseScope.soft, s.settings.Load().Destination, s.engine.store, lease, s.engine.log)
+	saved, err := state.Open(leaseScope.soft, s.settings.Load().Destination, s.engine.store, lease, s.engine.log)
 	if err != nil {
 		return err
 	}
-	return s.build(saved, nil)
+	return s.build(saved, recovery.Facts{})
 }
 
-func (s *supervisor) build(saved *state.Destination, lostPosition error) error {
+func (s *supervisor) build(saved *state.Destination, known recovery.Facts) error {
 	cfg := s.settings.Load()
 	s.attempt(cfg)
-	if saved.Config != cfg.Destination {
-		saved = saved.With(cfg.Destination)
+	changed := saved.Config != cfg.Destination
+	if saved = saved.With(cfg.Destination); changed {
 		// As after a process restart: the history in memory reflects the old tables.
 		saved.History = state.NewHistory(saved.Store, s.name)
 	}
-	p, err := newPipeline(s, cfg, saved, lostPosition)
+	s.applyEdit(cfg, saved)
+	cursors, err := state.ListCursors(s.leaseScope.soft, saved.Store, s.name)
+	if err != nil {
+		return err
+	}
+	saved.Skips, saved.SinksOnly = cursors.Skips(), s.engine.opts.OnlySinks && !servesClients(cfg.global, cfg.Destination)
+	s.failures.begin(s.leaseScope.hard, saved)
+	p, err := newPipeline(s, cfg, saved, known)
 	if err != nil {
 		return err
 	}
@@ -333,6 +349,7 @@ func (s *supervisor) release() (err error) {
 	if s.lease.Err() != nil && errors.Is(err, meta.ErrFenced) {
 		err = nil // the next owner resumes from the last save
 	}
+	s.failures.end()
 	s.leaseScope.abort()
 	s.watcher.Wait()
 	ctx, cancel := context.WithTimeout(context.Background(), saveTimeout)

@@ -124,6 +124,7 @@ type Cursor struct {
 	Progress int64    // ordinals of the following transaction that are acknowledged as well
 	Open     GTID     // that transaction, if Progress is above 0 and it has a GTID
 	Done     *Done    // later transactions that are already acknowledged, or nil; immutable
+	Omit     []TxnID  // later transactions that this subscription alone skips; immutable
 	State    []byte   // opaque to everyone but the subscriber
 }
 

@@ -1,6 +1,9 @@
 package event
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // TxnID identifies a transaction or a snapshot chunk. It is stored.
 type TxnID struct {
@@ -40,4 +43,14 @@ func (id TxnID) String() string {
 		return fmt.Sprintf("%s:%d", id.File, id.Start)
 	}
 	return fmt.Sprintf("%s:%d (%s)", id.File, id.Start, id.GTID)
+}
+
+// FailedTransaction returns the transaction that caused err, if skipping it would
+// avoid the error.
+func FailedTransaction(err error) (TxnID, bool) {
+	var cause interface{ Transaction() (TxnID, bool) }
+	if errors.As(err, &cause) {
+		return cause.Transaction()
+	}
+	return TxnID{}, false
 }

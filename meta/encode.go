@@ -8,14 +8,16 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
 )
 
 const (
-	// recordVersion is the number of the format; a change of the fields' meaning is a new version.
-	recordVersion = 1
+	// recordVersion is the newest format. Version 2 added the numbering, omitted
+	// transactions and skips without a GTID.
+	recordVersion = 2
 
 	// MaxRecord bounds an encoded record, in bytes. A record with the state of some
 	// thousand partitions takes less than a hundredth of it.
@@ -37,6 +39,15 @@ type savedRecord struct {
 	SavedAt     time.Time   `json:"saved_at"`
 	Cursor      savedCursor `json:"cursor"`
 	Skips       []Skip      `json:"skips,omitempty"`
+	Numbering   Numbering   `json:"numbering,omitzero"`
+}
+
+// version returns the oldest format that holds the record.
+func (r *savedRecord) version() int {
+	if r.Numbering == (Numbering{}) && len(r.Cursor.Omit) == 0 && !slices.ContainsFunc(r.Skips, func(s Skip) bool { return s.GTID == "" }) {
+		return 1
+	}
+	return recordVersion
 }
 
 type savedCursor struct {
@@ -49,6 +60,7 @@ type savedCursor struct {
 	Progress   int64         `json:"progress"`
 	Open       event.GTID    `json:"open,omitzero"`
 	Done       *event.Done   `json:"done,omitempty"`
+	Omit       []event.TxnID `json:"omit,omitempty"`
 	State      []byte        `json:"state,omitempty"`
 }
 
@@ -66,9 +78,9 @@ func EncodeRecord(id Identity, r *Record) ([]byte, error) {
 		Destination: id.Destination, Client: id.Client, Filter: r.Filter, BatchFloor: r.BatchFloor, SavedAt: r.SavedAt.UTC(),
 		Cursor: savedCursor{
 			File: p.File, Offset: p.Offset, GTIDs: p.GTIDs, ServerUUID: p.ServerUUID, ByFile: p.ByFile,
-			Ordinal: r.Cursor.Ordinal, Progress: r.Cursor.Progress, Open: r.Cursor.Open, Done: r.Cursor.Done, State: r.Cursor.State,
+			Ordinal: r.Cursor.Ordinal, Progress: r.Cursor.Progress, Open: r.Cursor.Open, Done: r.Cursor.Done, Omit: r.Cursor.Omit, State: r.Cursor.State,
 		},
-		Skips: r.Skips,
+		Skips: r.Skips, Numbering: r.Numbering,
 	}
 	if err := rec.check(); err != nil {
 		return nil, err
@@ -77,7 +89,7 @@ func EncodeRecord(id Identity, r *Record) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := json.MarshalIndent(envelope{recordVersion, checksum(compact), compact}, "", "  ")
+	out, err := json.MarshalIndent(envelope{rec.version(), checksum(compact), compact}, "", "  ")
 	if err == nil && len(out) >= MaxRecord {
 		err = fmt.Errorf("record of %d bytes, %d are allowed", len(out), MaxRecord)
 	}
@@ -92,8 +104,8 @@ func DecodeRecord(data []byte) (Identity, *Record, error) {
 	if err := unmarshal(data, &env); err != nil {
 		return fail(err)
 	}
-	if env.Version != recordVersion {
-		return fail(fmt.Errorf("format version %d is not supported, expected %d", env.Version, recordVersion))
+	if env.Version < 1 || env.Version > recordVersion {
+		return fail(fmt.Errorf("format version %d is not supported, expected up to %d", env.Version, recordVersion))
 	}
 	var compact bytes.Buffer
 	if err := json.Compact(&compact, env.Record); err != nil {
@@ -113,9 +125,9 @@ func DecodeRecord(data []byte) (Identity, *Record, error) {
 	return Identity{Destination: rec.Destination, Client: rec.Client}, &Record{
 		Cursor: event.Cursor{
 			Position: event.Position{File: c.File, Offset: c.Offset, GTIDs: c.GTIDs, ServerUUID: c.ServerUUID, ByFile: c.ByFile},
-			Ordinal:  c.Ordinal, Progress: c.Progress, Open: c.Open, Done: c.Done, State: c.State,
+			Ordinal:  c.Ordinal, Progress: c.Progress, Open: c.Open, Done: c.Done, Omit: c.Omit, State: c.State,
 		},
-		Filter: rec.Filter, BatchFloor: rec.BatchFloor, SavedAt: rec.SavedAt, Skips: rec.Skips,
+		Filter: rec.Filter, BatchFloor: rec.BatchFloor, SavedAt: rec.SavedAt, Skips: rec.Skips, Numbering: rec.Numbering,
 	}, nil
 }
 
@@ -150,7 +162,7 @@ func (r *savedRecord) check() error {
 		}
 	}
 	for _, s := range r.Skips {
-		if _, err := event.ParseGTID(s.GTID); err != nil || s.Ordinals < 1 {
+		if s.Transaction() == (event.TxnID{}) || s.Ordinals < 1 {
 			return fmt.Errorf("invalid skip of transaction %.100q with %d ordinals", s.GTID, s.Ordinals)
 		}
 	}

@@ -65,6 +65,21 @@ type Record struct {
 	BatchFloor int64     // highest batch ID that may have been issued
 	SavedAt    time.Time // when the record was written; for display only
 	Skips      []Skip    // transactions that the operator chose to skip
+	Numbering  Numbering
+}
+
+// Numbering says which count of a destination's changes a cursor's ordinal belongs
+// to. Ordinals of different numberings cannot be compared. Records of versions
+// before 0.3 have the zero value.
+type Numbering struct {
+	ID      int64  `json:"id"`      // rises with each numbering
+	Capture string `json:"capture"` // identifies the settings that decide which rows count
+	// Detached means that only the cursor's position is valid. It needs a new
+	// ordinal before it can subscribe.
+	Detached bool `json:"detached,omitempty"`
+	// Unrepeatable means that the changes after a detached cursor cannot be read
+	// again with their old ordinals.
+	Unrepeatable bool `json:"unrepeatable,omitempty"`
 }
 
 // Skip marks a transaction that is not published. It takes a fixed number of
@@ -72,6 +87,16 @@ type Record struct {
 type Skip struct {
 	GTID     string `json:"gtid"`
 	Ordinals int64  `json:"ordinals"` // at least 1: the transaction's end
+	// At names a transaction that has no GTID.
+	At event.TxnID `json:"at,omitzero"`
+}
+
+// Transaction returns the skipped transaction.
+func (s Skip) Transaction() event.TxnID {
+	if gtid, err := event.ParseGTID(s.GTID); err == nil {
+		return event.TxnID{GTID: gtid}
+	}
+	return s.At
 }
 
 // Clone returns a copy that shares no memory with r.

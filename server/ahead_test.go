@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 
@@ -18,7 +19,7 @@ type burst struct {
 func (b burst) Read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
 	var all []*event.Event
 	return b.Source.Read(ctx, from, func(ctx context.Context, events []*event.Event) error {
-		if all = append(all, events...); len(all) < 3*b.transactions {
+		if all = append(all, events...); len(all) < 3*(b.transactions-int(from.Ordinal/2)) {
 			return nil
 		}
 		return put(ctx, all)
@@ -39,6 +40,45 @@ func TestFullRingResumesForALaterCursor(t *testing.T) {
 			r.must(first.Disconnect(ctx))
 			r.must(r.m.Save(ctx, id("b"), &meta.Record{Cursor: r.h.cursor(2 * at)}))
 			r.follow(r.subscribe("b", ""), r.follower(2*at))
+		})
+	}
+}
+
+// purgedSource cannot read from before an ordinal.
+type purgedSource struct {
+	Source
+	first int64
+}
+
+func (s purgedSource) Read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
+	if from.Ordinal < s.first {
+		return event.ErrPurged
+	}
+	return s.Source.Read(ctx, from, put)
+}
+
+// I14: It does not matter whether the later cursor connects before or after the failure.
+func TestPurgedCursorFailsAlone(t *testing.T) {
+	for _, late := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t, Options{})
+			r.must(r.s.RemoveDestination(ctx, "shop"))
+			r.must(r.s.AddDestination("shop", purgedSource{r.h, 4}, DestinationOptions{}))
+			r.oneRow(5)
+			r.must(r.m.Save(ctx, id("a"), &meta.Record{Cursor: r.h.cursor(2)}))
+			r.must(r.m.Save(ctx, id("b"), &meta.Record{Cursor: r.h.cursor(6)}))
+			lost := r.subscribe("a", "")
+			if late {
+				r.start()
+				synctest.Wait()
+			}
+			healthy := r.subscribe("b", "")
+			r.start()
+			r.follow(healthy, r.follower(6))
+			_, err := lost.GetWithoutAck(ctx, Size{}, WaitAny)
+			if stop, ok := errors.AsType[*DestinationError](err); !ok || stop.Client != "a" || !errors.Is(err, event.ErrPurged) || r.s.Status()[0].Err != nil {
+				t.Errorf("late %t: %v; destination: %v", late, err, r.s.Status()[0].Err)
+			}
 		})
 	}
 }

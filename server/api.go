@@ -112,6 +112,11 @@ type DestinationOptions struct {
 	// nil, cursors are not aligned and readers continue.
 	Prepare func(ctx context.Context) error
 
+	// Admit, if set, is called by each Subscribe of a subscription that is not
+	// connected, without any lock. It may create or change the saved cursor, and
+	// then calls connect.
+	Admit func(ctx context.Context, id Identity, connect func() error) error
+
 	// Failed is called when a reader fails permanently or a cursor does not match
 	// the stream. It must not block or call the server. If it is nil, only gets
 	// report the error.
@@ -339,6 +344,7 @@ type DestinationStatus struct {
 	Rows          int64          // row changes read into the main ring since start
 	Bytes         int64          // bytes read into the main ring since start
 	Subscriptions []SubscriptionStatus
+	Unsaved       []Identity // disconnected subscriptions whose cursors have yet to be saved
 }
 
 // SubscriptionStatus describes a connected subscription for health checks and

@@ -3,6 +3,7 @@ package server
 import (
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -105,6 +106,9 @@ func (s *sub) done(e *event.Event, i int64) (cut int64, err error) {
 			err = fmt.Errorf("%w: %w", event.ErrAnotherServer, err)
 		}
 		return 0, err
+	}
+	if len(s.cursor.Omit) > 0 && slices.ContainsFunc(s.cursor.Omit, e.Txn.ID().Same) {
+		return math.MaxInt64, nil
 	}
 	d := s.cursor.Done
 	if d == nil || g.IsZero() {

@@ -27,7 +27,7 @@ func (c *core) detach(s *sub) {
 // at a transaction end.
 func (c *core) join(f *feed) (bool, error) {
 	m := c.main
-	if m == nil || f.open != nil || f.ring.Last() != f.tail.Ordinal {
+	if m == nil || f.open != nil || f.tail.Ordinal < m.floor || f.ring.Last() != f.tail.Ordinal {
 		return false, nil
 	}
 	i, ok := m.ring.After(f.tail.Ordinal)

@@ -31,6 +31,7 @@ type sub struct {
 	weigher       Weigher              // of matcher; nil: it has none
 	cursor        event.Cursor         // acknowledged
 	skips         []meta.Skip          // saved with the cursor; applied by the code that creates the source
+	numbering     meta.Numbering       // likewise saved, and never interpreted
 	lazy          LazyState            // source of cursor.State; nil if cursor.State is current
 	cut           int64                // ordinals up to this one are done and not redelivered
 	cutAt         int64                // the cursor's ordinal when it was loaded
@@ -115,6 +116,7 @@ func (c *core) attach(s *sub) error {
 	switch {
 	case m == nil:
 		return c.begin()
+	case cur.Ordinal < m.floor: // the ring may have other changes at that ordinal
 	case cur.Ordinal > m.tail.Ordinal:
 		if m.ring.Last() >= cur.Ordinal {
 			return misplaced(s, m, "the stream has no transaction end there")
@@ -123,7 +125,7 @@ func (c *core) attach(s *sub) error {
 		m.subs = append(m.subs, s)
 		return nil
 	}
-	if i, ok := m.ring.After(cur.Ordinal); ok {
+	if i, ok := m.ring.After(cur.Ordinal); ok && cur.Ordinal >= m.floor {
 		if why := m.agrees(i, cur); why != "" {
 			return misplaced(s, m, why)
 		}

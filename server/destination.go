@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -178,7 +179,13 @@ func (d *destination) connect(s *sub) error {
 		return nil
 	}
 	old := d.main
+	if old != nil && len(old.subs) == 0 && !old.continues(&s.cursor) {
+		d.main = d.newFeed(nil, s.cursor)
+	}
 	err := d.attach(s)
+	if err == nil && s.ahead && d.main.err != nil {
+		d.isolate()
+	}
 	if err != nil {
 		d.tell(err)
 		d.drop(s)
@@ -210,6 +217,9 @@ func (d *destination) drop(s *sub) {
 	case f == nil:
 	case f.owner == s:
 		d.leave(f, errLeft)
+	case f.err == nil && len(f.subs) > 0 && !slices.ContainsFunc(f.subs, func(x *sub) bool { return !x.ahead }):
+		d.leave(f, errLeft) // nobody needs what it reads
+		d.restartAt(f.subs)
 	default:
 		f.relieve()
 		f.freed()

@@ -18,6 +18,7 @@ type feed struct {
 	start  event.Cursor  // transaction end before the first event ever put
 	tail   event.Cursor  // last transaction end put
 	open   *event.Txn    // transaction after tail whose Begin, but not End, has been put
+	floor  int64         // lower ordinals have been assigned again; see Server.Renumbered
 	again  bool          // a new Read began at tail: skip events already put
 	pin    *store.Reader // in a main ring: held for a catch-up reader that is close
 	pinBy  *feed         // which one

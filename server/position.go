@@ -2,6 +2,7 @@ package server
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -10,7 +11,7 @@ import (
 // transactionEnd returns a copy of the cursor without progress and state.
 func transactionEnd(c event.Cursor) event.Cursor {
 	c.Position.GTIDs = c.Position.GTIDs.Clone()
-	c.Progress, c.Open, c.Done, c.State = 0, event.GTID{}, nil, nil
+	c.Progress, c.Open, c.Done, c.Omit, c.State = 0, event.GTID{}, nil, nil, nil
 	return c
 }
 
@@ -26,6 +27,9 @@ func moveTo(c *event.Cursor, e *event.Event) {
 	c.Ordinal, c.Progress, c.Open = e.Ordinal, 0, event.GTID{}
 	if d := c.Done; d != nil && d.Passed(e.Txn.GTID, p.GTIDs) {
 		c.Done = nil
+	}
+	if len(c.Omit) > 0 {
+		c.Omit = slices.DeleteFunc(slices.Clone(c.Omit), e.Txn.ID().Same)
 	}
 }
 
@@ -44,6 +48,7 @@ func (f *feed) agrees(i int64, c *event.Cursor) string {
 	switch {
 	case e == nil:
 		return "the stream has no transaction end there"
+	case acrossFiles(e.File, p.File) && !p.GTIDs.IsEmpty() && f.leads(i, p):
 	case e.Txn.ServerUUID != p.ServerUUID && e.Txn.GTID.IsZero() && (e.Txn.Snapshot == nil || p.GTIDs.IsEmpty()):
 		return unproven
 	case e.Txn.ServerUUID == p.ServerUUID && (e.File != p.File || e.Next != p.Offset), !p.GTIDs.Contains(e.Txn.GTID),
@@ -76,10 +81,16 @@ func samePosition(a, b *event.Position) bool {
 	if a.GTIDs.IsMariaDB() && b.GTIDs.IsMariaDB() {
 		same = a.GTIDs.ConnectState() == b.GTIDs.ConnectState()
 	}
-	if a.ServerUUID == b.ServerUUID {
+	if a.ServerUUID == b.ServerUUID && !acrossFiles(a.File, b.File) {
 		return same && a.File == b.File && a.Offset == b.Offset
 	}
 	return same && !a.GTIDs.IsEmpty()
+}
+
+// acrossFiles reports whether only GTIDs can compare positions in these files. With
+// GTIDs, the start of a file is also the end of the transaction before it.
+func acrossFiles(a, b string) bool {
+	return a != b && (a == "" || b == "" || event.FileNumber(a) > 0 && event.FileNumber(b) > 0)
 }
 
 // misplaced is the error of a cursor that does not agree with the stream.

@@ -74,6 +74,9 @@ func (d *destination) readEnded(f *feed, err error) {
 			err = errors.New("the source ended without an error")
 		}
 		f.err = &DestinationError{Destination: d.name, Client: client, Err: err} // I3: stop, with the error where all can see it
+		if f == d.main && d.isolate() {
+			break
+		}
 		d.tell(f.err)
 		at := []any{"destination", d.name, "error", err, "file", f.tail.Position.File, "offset", f.tail.Position.Offset, "ordinal", f.ring.Last()}
 		if client != "" {

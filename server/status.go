@@ -41,6 +41,7 @@ func (d *destination) status() DestinationStatus {
 	}
 	for _, x := range sortedSubs(d.subs) {
 		if !x.run.connected {
+			st.Unsaved = append(st.Unsaved, x.id)
 			continue
 		}
 		ss := x.status(st.Put)

@@ -44,6 +44,14 @@ func (s *Server) Subscribe(ctx context.Context, id Identity, filter string, opts
 	if err != nil {
 		return err
 	}
+	connect := func() error { return d.subscribe(ctx, id, filter, o) }
+	if d.opts.Admit == nil || s.withSub(id, func(*destination, *sub) error { return nil }) == nil {
+		return connect()
+	}
+	return d.ended(d.opts.Admit(ctx, id, connect))
+}
+
+func (d *destination) subscribe(ctx context.Context, id Identity, filter string, o subscribeOptions) error {
 	ctx, leave, err := d.enter(ctx)
 	if err != nil {
 		return err
@@ -283,12 +291,12 @@ func (d *destination) subscription(ctx context.Context, id Identity, filter stri
 		if err != nil {
 			return nil, false, err
 		}
-		x.nextID, x.skips = old.nextID, old.skips
+		x.nextID, x.skips, x.numbering = old.nextID, old.skips, old.numbering
 	} else {
 		r, err := d.s.store.Load(ctx, id)
 		switch {
 		case err == nil:
-			x.cursor, x.nextID, x.skips = r.Cursor, r.BatchFloor+1, r.Skips
+			x.cursor, x.nextID, x.skips, x.numbering = r.Cursor, r.BatchFloor+1, r.Skips, r.Numbering
 		case errors.Is(err, meta.ErrNotFound):
 			if x.cursor, x.skips, err = d.firstCursor(ctx); err != nil {
 				return nil, false, err // the source's errors say where they come from

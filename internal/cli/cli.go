@@ -48,7 +48,7 @@ type app struct {
 // Run executes a command line and returns the exit code. The end of stop starts
 // a graceful shutdown, and the end of abort cuts it short.
 func Run(stop, abort context.Context, args []string, in io.Reader, out, errs io.Writer) int {
-	a := &app{abort: abort, stdin: in, answers: bufio.NewReader(in), out: out, errs: errs}
+	a := &app{abort: abort, stdin: in, answers: bufio.NewReader(io.LimitReader(in, maxAnswerBytes)), out: out, errs: errs}
 	root := a.rootCommand()
 	root.SetArgs(normalizeArgs(root, args))
 	cmd, err := root.ExecuteContextC(stop)
@@ -90,7 +90,7 @@ Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration.`,
 	_ = root.MarkPersistentFlagFilename("config", "yaml", "yml") // the flag exists
 	root.AddCommand(a.runCommand(), a.checkCommand(), a.previewCommand(), a.verifyCommand(), a.initCommand(), a.migrateCommand(), a.tailCommand(),
 		a.cursorCommand(), a.sinkCommand(), a.schemaCommand(), a.snapshotCommand(), a.versionCommand())
-	root.AddCommand(a.statusCommand(), a.pauseCommand(), a.resumeCommand(), a.reloadCommand())
+	root.AddCommand(a.statusCommand(), a.pauseCommand(), a.resumeCommand(), a.reloadCommand(), a.recoverCommand())
 	root.InitDefaultCompletionCmd()
 	walk(root, func(cmd *cobra.Command) {
 		if cmd.HasSubCommands() {

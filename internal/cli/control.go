@@ -25,7 +25,9 @@ func (a *app) onProcess(cmd *cobra.Command, run func(context.Context, *operator.
 		if err != nil && (a.adminURL == "" || cmd.Flag("config").Changed) {
 			return configError{err}
 		}
-		return run(cmd.Context(), a.newOperator(cmd.Context(), cmp.Or(cfg, new(config.Config))))
+		o := a.newOperator(cmd.Context(), cmp.Or(cfg, new(config.Config)))
+		o.AnyProcess = a.adminURL != "" && !cmd.Flag("config").Changed
+		return run(cmd.Context(), o)
 	}
 }
 
@@ -33,18 +35,8 @@ func (a *app) onProcess(cmd *cobra.Command, run func(context.Context, *operator.
 func (a *app) onRunningDestination(cmd *cobra.Command, run destinationFunc) {
 	a.destinationFlag(cmd, "destination `name` (required if there are several)")
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
-		if o.Config.Path() == "" { // only the process knows the names
-			report, err := o.Status(ctx)
-			if err != nil {
-				return err
-			}
-			for _, d := range report.Destinations {
-				named := config.Destination{Name: d.Name}
-				for _, s := range d.Sinks {
-					named.Sinks = append(named.Sinks, config.Sink{Name: s.Name})
-				}
-				o.Config.Destinations = append(o.Config.Destinations, named)
-			}
+		if err := learnDestinations(ctx, o); err != nil {
+			return err
 		}
 		i, err := choose("destination", a.destination, destinationNames(o.Config))
 		if err != nil {
@@ -52,6 +44,22 @@ func (a *app) onRunningDestination(cmd *cobra.Command, run destinationFunc) {
 		}
 		return run(ctx, o, &o.Config.Destinations[i])
 	})
+}
+
+// learnDestinations asks the process for the names, if there is no file.
+func learnDestinations(ctx context.Context, o *operator.Operator) error {
+	if o.Config.Path() != "" {
+		return nil
+	}
+	report, err := o.Status(ctx)
+	for _, d := range report.Destinations {
+		named := config.Destination{Name: d.Name}
+		for _, s := range d.Sinks {
+			named.Sinks = append(named.Sinks, config.Sink{Name: s.Name})
+		}
+		o.Config.Destinations = append(o.Config.Destinations, named)
+	}
+	return err
 }
 
 // chooseSink resolves --sink. A standby lists no sinks, so its answer decides.
@@ -80,7 +88,7 @@ binlogmq is stopped. Resume before the source purges the binlog; see "status".`,
 func (a *app) resumeCommand() *cobra.Command {
 	return a.pauseOrResume(false, "resumed", &cobra.Command{
 		Use:        "resume",
-		SuggestFor: []string{"unpause", "retry"},
+		SuggestFor: []string{"unpause"},
 		Short:      "Resume a paused sink, or retry a failed one",
 		Long:       "Continue at the cursor. This also retries a failed sink or destination.",
 		Example:    "  binlogmq resume --sink orders\n  binlogmq resume --destination shop",
@@ -143,8 +151,10 @@ func (a *app) rewind(ctx context.Context, o *operator.Operator, d *config.Destin
 	if err != nil {
 		return err
 	}
-	target, err := o.Rewind(ctx, d, sink, request, func() error { return requireSource(o.Config, d) })
-	if err == nil {
+	result, target, err := o.Rewind(ctx, d, sink, request, func() error { return requireSource(o.Config, d) })
+	if err == nil && result.Moved != "" {
+		a.printf("cursor moved (%s)", targetText(target))
+	} else if err == nil {
 		a.printf("rewind %s (%s)", outcome, targetText(target))
 	}
 	return err

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -31,10 +33,11 @@ Stop binlogmq before you change a cursor. show and export work at any time.`,
 func (a *app) cursorSetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set --at POSITION",
-		Short: "Move all cursors of a destination",
+		Short: "Move the cursors of a destination, or of one sink",
 		Long: `Move all cursors of a stopped destination. Moving forward skips changes, and
 moving back repeats them. The command shows the effect and asks before it saves.
-With --sink, it is the same as "sink rewind", and works while binlogmq runs.
+With --sink, it moves only that sink, and also works while binlogmq runs. Moving
+it back is the same as "sink rewind".
 
 ` + positionHelp,
 		Example: `  binlogmq cursor set --at -1h
@@ -43,7 +46,7 @@ With --sink, it is the same as "sink rewind", and works while binlogmq runs.
 	}
 	at := cmd.Flags().String("at", "", "the new `position`")
 	completeValues(cmd, "at", "earliest", "latest")
-	sink := cmd.Flags().String("sink", "", "rewind only the sink with this `name`")
+	sink := cmd.Flags().String("sink", "", "move only the sink with this `name`")
 	a.completeSinks(cmd, "sink")
 	var flags reconcileFlags
 	flags.register(cmd, "begin")
@@ -56,7 +59,7 @@ With --sink, it is the same as "sink rewind", and works while binlogmq runs.
 			if flags != (reconcileFlags{}) {
 				return errcode.CLIUsage.New("--sink cannot be combined with --reconcile or --since")
 			}
-			return a.rewind(ctx, o, d, *sink, admin.RewindRequest{At: *at})
+			return a.rewind(ctx, o, d, *sink, admin.RewindRequest{At: *at, Move: true})
 		}
 		position, err := parsePosition("--at", *at, time.Now())
 		if err != nil {
@@ -76,31 +79,49 @@ With --sink, it is the same as "sink rewind", and works while binlogmq runs.
 
 func (a *app) cursorSkipCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "skip --gtid GTID",
+		Use:   "skip (--gtid GTID | --at FILE:OFFSET)",
 		Short: "Skip one transaction that cannot be published",
-		Long: `Skip the transaction that stopped a destination. The error gives its GTID.
-Without GTIDs, use "cursor set" with a position after the transaction.`,
+		Long: `Skip the transaction that stopped a destination. The error gives its GTID, or
+the position where it starts. "recover --choice skip" does the same, and also
+works while binlogmq runs.`,
 		Example: "  binlogmq cursor skip --gtid 3e11fa47-71ca-11e1-9e33-c80aa9429562:23",
 	}
-	text := cmd.Flags().String("gtid", "", "`GTID` of the transaction")
+	gtid := cmd.Flags().String("gtid", "", "`GTID` of the transaction")
+	at := cmd.Flags().String("at", "", "`position` of its first event, as FILE:OFFSET")
 	a.yesFlag(cmd)
 	a.onSource(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
-		gtid, err := event.ParseGTID(*text)
+		t, err := parseTransaction(*gtid, *at)
 		if err != nil {
-			return errcode.CLIUsage.Errorf("--gtid must name one transaction: %w", err)
+			return err
 		}
-		return o.SkipTransaction(ctx, d, gtid)
+		return o.SkipTransaction(ctx, d, t)
 	})
 	return cmd
+}
+
+func parseTransaction(gtid, at string) (t event.TxnID, err error) {
+	if at == "" {
+		if t.GTID, err = event.ParseGTID(gtid); err != nil {
+			return t, errcode.CLIUsage.Errorf("--gtid must name one transaction: %w", err)
+		}
+		return t, nil
+	}
+	file, offset, _ := strings.Cut(at, ":")
+	if t.Start, err = strconv.ParseUint(offset, 10, 64); err != nil || gtid != "" || event.FileNumber(file) == 0 {
+		return t, errcode.CLIUsage.Errorf("--at must be FILE:OFFSET, without --gtid; got %q", at)
+	}
+	t.File = file
+	return t, nil
 }
 
 func (a *app) cursorForgetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "forget --of NAME",
 		SuggestFor: []string{"delete", "remove"},
-		Short:      "Delete the cursor of a removed sink or a retired client",
+		Short:      "Delete the cursor of one sink or client",
 		Long: `Delete a cursor that is no longer used. Until then, binlogmq keeps the schema
-history and snapshot chunks that the cursor has not passed.`,
+history that the cursor has not passed. A sink that is still configured starts
+like a new one.`,
 		Example: "  binlogmq cursor forget --of old-sink\n  binlogmq cursor forget --of 1001",
 	}
 	name := cmd.Flags().String("of", "", "sink `name` or client ID")

@@ -92,9 +92,13 @@ func (a *app) printCursor(c *operator.Cursor) {
 		}
 	}
 	for _, skip := range c.Skips {
-		a.field("skips", fmt.Sprintf("%s (%d ordinals)", skip.GTID, skip.Ordinals))
+		a.field("skips", fmt.Sprintf("%s (%d ordinals)", skip.Transaction(), skip.Ordinals))
 	}
 	a.field("filter", c.Filter)
+	if c.Detached {
+		a.field("numbering", "detached; it gets a new ordinal when it next runs")
+	}
 	a.field("error", c.Error)
+	a.field("stopped", withoutControls(c.Stopped))
 	a.field("saved", c.SavedAt.Format(time.RFC3339))
 }

@@ -1,12 +1,10 @@
 package cli
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -155,7 +153,6 @@ const maxAnswerBytes = 64 << 10
 
 // interview asks for the settings that no flag has provided.
 func (a *app) interview(ctx context.Context, o *initOptions) (err error) {
-	a.answers = bufio.NewReader(io.LimitReader(a.answers, maxAnswerBytes))
 	// ask repeats the question until accept succeeds, and keeps the first failure.
 	ask := func(question, fallback string, accept func(string) error) {
 		for err == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/operator"
+	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/syntax/units"
 )
 
@@ -74,7 +75,7 @@ func (r *reconcileFlags) parse() (out operator.Reconcile, err error) {
 	case !r.enabled:
 		return out, errcode.CLIUsage.New("--since requires --reconcile")
 	case r.since == "begin":
-		out.Since = operator.TopicStart
+		out.Since = recovery.TopicStart
 	default:
 		if out.Since, err = parsePastTime(r.since, time.Now()); err != nil {
 			return out, errcode.CLIUsage.Errorf("--since: %w", err)

@@ -62,7 +62,7 @@ func (a *app) run(ctx context.Context, cfg *config.Config, reload func() (*confi
 	log.Info("binlogmq starting", "version", version(), "config", cfg.Path(), "destinations", len(cfg.Destinations))
 	telemetry := otlp.New(version(), cfg.Deployment, log)
 	e, err := engine.New(cfg, engine.Options{
-		Logger: log, LogLevel: level, LoadConfig: reload, Version: version(), LimitMemory: true, TracerProvider: telemetry.StartTraces(ctx),
+		Logger: log, LogLevel: level, LoadConfig: reload, Version: version(), LimitMemory: true, OnlySinks: true, TracerProvider: telemetry.StartTraces(ctx),
 	})
 	if err == nil {
 		telemetry.StartMetrics(ctx, e.Status)

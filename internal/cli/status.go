@@ -20,9 +20,11 @@ func (a *app) statusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the state, lag, rate and errors of the running process",
 		Long: `Show each destination and sink, and how long the source keeps the binlog that
-they still need. The exit code is 0 if the process answers, even if unhealthy.`,
+they still need. The exit code is 0 if the process answers, even if unhealthy,
+unless you pass --require-healthy.`,
 		Example: "  binlogmq status\n  binlogmq status --admin https://cdc-1:8088 --json",
 	}
+	strict := cmd.Flags().Bool("require-healthy", false, "exit with 1 if the process is unhealthy")
 	a.jsonFlag(cmd)
 	a.destinationFlag(cmd, "only the destination with this `name`")
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
@@ -41,18 +43,20 @@ they still need. The exit code is 0 if the process answers, even if unhealthy.`,
 			}
 			report.Destinations = report.Destinations[i : i+1]
 		}
-		if a.json {
-			return a.printJSON(report)
-		}
 		health := "healthy"
 		if !report.Healthy() {
-			health = "UNHEALTHY"
+			if health = "UNHEALTHY"; *strict {
+				err = errReported
+			}
+		}
+		if a.json {
+			return cmp.Or(a.printJSON(report), err)
 		}
 		a.printf("binlogmq %s on %s, up %s: %s", report.Version, report.Node, secondsText(report.Time.Sub(report.Started).Seconds()), health)
 		for i := range report.Destinations {
 			a.printDestination(&report.Destinations[i], report.Time)
 		}
-		return nil
+		return err
 	})
 	return cmd
 }
@@ -103,6 +107,8 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 
 func sinkStateText(s *admin.Sink, now time.Time) string {
 	switch {
+	case s.State == admin.Paused && s.Error != "":
+		return "paused, failed"
 	case s.State == admin.Paused:
 		return "paused for " + secondsText(now.Sub(s.PausedSince).Seconds())
 	case s.Error != "" && (s.State == "stopped" || s.State == "idle"):

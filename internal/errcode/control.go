@@ -12,12 +12,16 @@ var (
 		"Restart binlogmq, or revert the keys in the message and reload.")
 	ControlCheckFailed = define("CONTROL_CHECK_FAILED", "A source or broker rejected the settings of a reload, or is unreachable. Nothing was changed.",
 		"Fix the listed problems. If they are temporary, use `binlogmq reload --force`.")
-	ControlSinkPaused = define("CONTROL_SINK_PAUSED", "A destination's captured tables changed while a sink is paused. All its sinks must switch at the same position.",
-		"Resume the sink, or restore the previous tables.")
+	ControlSinkPaused = define("CONTROL_SINK_PAUSED", "Reported only before 0.3: a destination's captured tables changed while a sink was paused.",
+		"Upgrade, or resume the sink.")
 	ControlRewindActive = define("CONTROL_REWIND_ACTIVE", "The change is not possible while a sink is rewinding.",
 		"Let the rewind finish with the previous settings, or end it with `binlogmq sink rewind --cancel`.")
 	ControlRewindInvalid = define("CONTROL_REWIND_INVALID", "The position of a rewind is not before the sink's cursor, or there is nothing to rewind or cancel.",
-		"Choose a position before the one in `binlogmq cursor show`. Only `binlogmq cursor set` moves forward.")
+		"Choose a position before the one in `binlogmq cursor show`. `binlogmq cursor set --sink` also moves forward.")
+	ControlChoiceInvalid = define("CONTROL_CHOICE_INVALID", "The choice does not apply to what has stopped, or the failure has changed since it was listed.",
+		"List the current choices with `binlogmq recover`.")
+	ControlOtherState = define("CONTROL_OTHER_STATE", "The process at `admin.listen` uses other saved state than the command's configuration names, so it belongs to another deployment.",
+		"Pass that process's file with `-c`, or give each deployment its own `admin.listen`.")
 	ControlConfigOutdated = define("CONTROL_CONFIG_OUTDATED", "Another node has replaced the output settings in this node's file. Taking over would undo that change, such as a new mask.",
 		"Update this node's file. To return to the older settings on purpose, run `binlogmq reload --force`.")
 )

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/transform"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -80,4 +81,19 @@ type offlineSink struct {
 
 func (s offlineSink) Partitions(_ context.Context, topic string) (int32, error) {
 	return s.partitions(topic), nil
+}
+
+// SecretChecks returns a value that changes with any hash secret of a destination,
+// and gives little help in guessing one.
+func SecretChecks(d *config.Destination) string {
+	var checks []string
+	for i := range d.Sinks {
+		// Building the pipeline reports invalid rules.
+		checked, _ := transform.WithSecretChecks(rules(d, &d.Sinks[i]), bridge.Rules{}, d.Name)
+		for _, c := range checked.Columns {
+			checks = append(checks, c.SecretCheck)
+		}
+	}
+	slices.Sort(checks)
+	return "v1:" + strings.Join(checks, "")
 }

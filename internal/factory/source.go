@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
 
@@ -19,7 +20,7 @@ import (
 type SourceState struct {
 	History   *schema.History
 	Snapshots *snapshot.Log
-	Skips     map[event.GTID]int64
+	Skips     []meta.Skip
 
 	Replay *bridge.Recipe       // the saved output settings, for the reader of a replay
 	Line   func(key string) int // see DestinationLines; may be nil
@@ -57,6 +58,14 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 	if start == config.StartSnapshot {
 		start = "latest" // the snapshot covers the existing rows
 	}
+	byGTID, byPosition := map[event.GTID]int64{}, map[event.TxnID]int64{}
+	for _, skip := range k.Skips {
+		if t := skip.Transaction(); t.GTID.IsZero() {
+			byPosition[t] = skip.Ordinals
+		} else {
+			byGTID[t.GTID] = skip.Ordinals
+		}
+	}
 	c, err := connector.New(connector.Options{
 		Destination: d.Name,
 		Addresses:   d.Source.Address,
@@ -66,7 +75,8 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Tables:      tables,
 		Columns:     columns,
 		Snapshots:   k.Snapshots,
-		Skips:       k.Skips,
+		Skips:       byGTID,
+		SkipsAt:     byPosition,
 		Start:       start,
 		Reader:      number,
 		ServerID:    d.Source.ServerID,

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,8 +19,14 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/syntax/userfile"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/zookeeper"
+)
+
+const (
+	commandReader     = 1000 // gives the import its own replica identity
+	maxCanalMetaBytes = 1 << 20
 )
 
 // CanalImport selects the cursors to import from Canal.
@@ -48,16 +53,18 @@ func (o *Operator) ImportCanal(ctx context.Context, d *config.Destination, from 
 	if err != nil {
 		return errcode.CLIImportInvalid.Wrap(err)
 	}
-	return o.edit(ctx, d.Name, func(store meta.Backend) error { return o.importClients(ctx, store, d, clients, from.Sink) })
+	return o.edit(ctx, d.Name, func(store meta.Backend, _ meta.Lease) error {
+		return o.importClients(ctx, store, d, clients, from.Sink)
+	})
 }
 
 func (o *Operator) importClients(ctx context.Context, store state.Store, d *config.Destination, clients []canalzk.ClientData, sink string) error {
-	ids, saved, err := loadRecords(ctx, store, d.Name)
-	if err != nil {
+	saved, err := state.ListCursors(ctx, store, d.Name)
+	if err = errors.Join(err, saved.Err()); err != nil {
 		return err
 	}
-	skips := pendingSkips(saved)
-	source, err := factory.NewReader(d, factory.SourceState{History: state.NewHistory(store, d.Name), Skips: skipsByGTID(skips)}, o.Log, commandReader)
+	skips := saved.Skips()
+	source, err := factory.NewReader(d, factory.SourceState{History: state.NewHistory(store, d.Name), Skips: skips}, o.Log, commandReader)
 	if err != nil {
 		return err
 	}
@@ -73,8 +80,12 @@ func (o *Operator) importClients(ctx context.Context, store state.Store, d *conf
 		return err
 	}
 	all := slices.Clone(added)
-	for _, id := range ids {
-		all = append(all, &cursorPosition{id: id, at: saved[id].Cursor.Position, known: true, ordinal: saved[id].Cursor.Ordinal})
+	numbering := meta.Numbering{ID: saved.Numbering(), Capture: state.Capture(d.Tables, d.Versioned == config.VersionedRaw), Detached: len(saved) > 0}
+	for _, c := range saved {
+		if c.Attached {
+			all = append(all, &cursorPosition{id: c.ID, at: c.Record.Cursor.Position, known: true, ordinal: c.Ordinal()})
+			numbering = c.Record.Numbering
+		}
 	}
 	if err := numberPositions(ctx, source, withoutAbandoned(d, all, added[0].at.ServerUUID, o.Out)); err != nil {
 		return errcode.CLIImportConflict.Wrap(err)
@@ -89,7 +100,7 @@ func (o *Operator) importClients(ctx context.Context, store state.Store, d *conf
 		return err
 	}
 	for _, p := range added {
-		r := &meta.Record{Cursor: event.Cursor{Position: p.at, Ordinal: p.ordinal}, Filter: p.filter, SavedAt: time.Now(), Skips: skips}
+		r := &meta.Record{Cursor: event.Cursor{Position: p.at, Ordinal: p.ordinal}, Filter: p.filter, SavedAt: time.Now(), Skips: skips, Numbering: numbering}
 		if err := store.Save(ctx, p.id, r); err != nil {
 			return err
 		}
@@ -99,13 +110,13 @@ func (o *Operator) importClients(ctx context.Context, store state.Store, d *conf
 }
 
 // locateClients finds the binlog position of each client that has no cursor yet.
-func (o *Operator) locateClients(ctx context.Context, source *connector.Connector, d *config.Destination, saved records, clients []canalzk.ClientData, sink string) (added []*cursorPosition, err error) {
+func (o *Operator) locateClients(ctx context.Context, source *connector.Connector, d *config.Destination, saved state.Cursors, clients []canalzk.ClientData, sink string) (added []*cursorPosition, err error) {
 	for _, c := range clients {
 		p := &cursorPosition{id: meta.Identity{Destination: d.Name, Client: strconv.Itoa(int(c.ID))}, filter: c.Filter}
 		if sink != "" {
 			p.id, p.filter = state.SinkID(d.Name, sink), ""
 		}
-		if saved[p.id] != nil {
+		if c := saved.Find(p.id); c != nil && !c.Forgotten() {
 			o.printf("%s already has a cursor, which is kept.", p.id)
 			continue
 		}
@@ -128,7 +139,7 @@ func (o *Operator) locateClients(ctx context.Context, source *connector.Connecto
 // readCanal reads Canal's cursors from a meta.dat file or from ZooKeeper.
 func readCanal(ctx context.Context, cfg *config.Config, destination, from, servers string) (clients []canalzk.ClientData, where string, err error) {
 	if from != "" {
-		data, err := os.ReadFile(from)
+		data, err := userfile.Read(from, maxCanalMetaBytes)
 		if err != nil {
 			return nil, "", err
 		}

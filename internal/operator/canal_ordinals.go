@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -88,7 +89,7 @@ func numberPositions(ctx context.Context, src *connector.Connector, positions []
 	}
 	pass(last.Position.File, last.Position.Offset)
 	if next < len(positions) {
-		err := readUpTo(ctx, src, begin, positions[len(positions)-1].at, func(events []*event.Event) error {
+		err := executor.ReadUpTo(ctx, src, begin, positions[len(positions)-1].at, func(events []*event.Event) error {
 			for _, e := range events {
 				switch e.Kind {
 				case event.Begin:
@@ -101,16 +102,16 @@ func numberPositions(ctx context.Context, src *connector.Connector, positions []
 					p.File, p.Offset, p.ServerUUID, last.Ordinal = e.File, e.Next, e.Txn.ServerUUID, e.Ordinal
 					p.GTIDs.Add(e.Txn.GTID)
 					if pass(e.File, e.Next); next == len(positions) {
-						return errFound
+						return executor.ErrFound
 					}
 				}
 			}
 			return nil
 		})
 		switch {
-		case errors.Is(err, errEndReached):
+		case errors.Is(err, executor.ErrEndReached):
 			pass(positions[len(positions)-1].at.File, positions[len(positions)-1].at.Offset)
-		case err != nil && !errors.Is(err, errFound):
+		case err != nil && !errors.Is(err, executor.ErrFound):
 			return err
 		}
 	}

@@ -1,26 +1,50 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"syscall"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
 // Status returns the report of the running process.
 func (o *Operator) Status(ctx context.Context) (report admin.Report, err error) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	limited, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err = o.callAPI(ctx, "/api/status", nil, &report)
+	if err = o.callAPI(limited, "/api/status", nil, &report); o.isStopped(err) && o.Config.Path() != "" {
+		err = o.explainStopped(ctx, err)
+	}
 	return report, err
+}
+
+// explainStopped says that no process answers, and why the last one failed.
+func (o *Operator) explainStopped(ctx context.Context, unreachable error) error {
+	if o.adminURL() != "" {
+		unreachable = errcode.CLIAdminUnreachable.Errorf("binlogmq is not running: nothing listens at %s; fix: start it with: binlogmq run", o.adminURL())
+	}
+	errs := []error{unreachable}
+	_, _ = o.inspect(ctx, func(ctx context.Context, store state.Store) error { // it only adds detail
+		for _, name := range o.destinations("") {
+			failures, _ := state.LoadFailures(ctx, store, name)
+			for _, f := range failures {
+				errs = append(errs, fmt.Errorf("last fatal error, at %s: %s\nto see the choices, run: %s",
+					f.Since.Format(time.RFC3339), f.Error, executor.Command(o.Config.Path(), name, "", "")))
+			}
+		}
+		return nil
+	})
+	return errors.Join(errs...)
 }
 
 // Reload makes the running process reread its configuration file.
@@ -45,7 +69,7 @@ func (o *Operator) SetPaused(ctx context.Context, d *config.Destination, sink st
 			names = append(names, s.Name)
 		}
 	}
-	return Target{Location: factory.StateLocation(o.Config)}, o.editStopped(ctx, d, err, func(store meta.Backend) error {
+	return Target{Location: factory.StateLocation(o.Config)}, o.editStopped(ctx, d, err, func(store meta.Backend, _ meta.Lease) error {
 		pauses, err := state.LoadPauses(ctx, store, d.Name)
 		if err != nil {
 			return err
@@ -54,50 +78,43 @@ func (o *Operator) SetPaused(ctx context.Context, d *config.Destination, sink st
 	})
 }
 
-// Rewind starts or cancels the rewind of one sink, after confirmation. Without a
-// running process it needs the source's password, which requireSource verifies.
-func (o *Operator) Rewind(ctx context.Context, d *config.Destination, sink string, request admin.RewindRequest, requireSource func() error) (Target, error) {
+// Rewind starts or cancels the rewind of one sink, or moves its cursor, after
+// confirmation. Without a running process it needs the source's password, which
+// requireSource verifies.
+func (o *Operator) Rewind(ctx context.Context, d *config.Destination, sink string, request admin.RewindRequest, requireSource func() error) (plan admin.RewindResult, _ Target, _ error) {
 	id, path, preview := state.SinkID(d.Name, sink), sinkPath(d, sink)+"/rewind", request
 	preview.DryRun = true
-	var plan admin.RewindResult
 	err := o.callAPI(ctx, path, preview, &plan)
-	if o.isStopped(err) {
-		if err := requireSource(); err != nil && !request.Cancel {
-			return Target{}, err
+	if !o.isStopped(err) {
+		if err == nil {
+			err = o.confirmRewind(id, request, plan)
 		}
-		return Target{Location: factory.StateLocation(o.Config)}, o.editStopped(ctx, d, err, func(store meta.Backend) error {
-			return o.rewindStopped(ctx, store, d, id, request)
-		})
+		if err == nil {
+			err = o.callAPI(ctx, path, request, &plan)
+		}
+		return plan, Target{Running: true, Location: o.adminURL()}, err
 	}
-	if err == nil {
-		err = o.confirmRewind(id, request, plan)
+	if err := requireSource(); err != nil && !request.Cancel {
+		return plan, Target{}, err
 	}
-	if err == nil {
-		err = o.callAPI(ctx, path, request, &plan)
-	}
-	return Target{Running: true, Location: o.adminURL()}, err
-}
-
-func (o *Operator) rewindStopped(ctx context.Context, store state.Store, d *config.Destination, id meta.Identity, request admin.RewindRequest) error {
-	record, err := store.Load(ctx, id)
-	if errors.Is(err, meta.ErrNotFound) {
-		return errcode.CLINotFound.Errorf("%s has no cursor in %s; fix: run the sink once", id, factory.StateLocation(o.Config))
-	}
-	if err != nil {
+	err = o.editStopped(ctx, d, err, func(store meta.Backend, lease meta.Lease) error {
+		x, err := executor.Offline(ctx, o.Config, d, store, lease, o.Drivers, o.Log)
+		if err != nil {
+			return err
+		}
+		var apply func(context.Context) error
+		if plan, apply, err = x.PlanRewind(ctx, sink, request); err == nil {
+			err = o.confirmRewind(id, request, plan)
+		}
+		if err == nil {
+			err = apply(ctx)
+		}
+		if err == nil {
+			err = state.SaveFailures(ctx, store, d.Name, nil)
+		}
 		return err
-	}
-	rewind, cursor := state.NewRewind(store, id), record.Cursor.Position
-	start, err := rewind.Plan(ctx, d, request, cursor, o.Drivers, o.Log)
-	if err == nil {
-		err = o.confirmRewind(id, request, admin.RewindResult{From: state.PositionText(start), Until: state.PositionText(cursor)})
-	}
-	switch {
-	case err != nil:
-		return err
-	case request.Cancel:
-		return rewind.End(ctx)
-	}
-	return rewind.Begin(ctx, start)
+	})
+	return plan, Target{Location: factory.StateLocation(o.Config)}, err
 }
 
 func (o *Operator) confirmRewind(id meta.Identity, request admin.RewindRequest, plan admin.RewindResult) error {
@@ -105,17 +122,21 @@ func (o *Operator) confirmRewind(id meta.Identity, request admin.RewindRequest, 
 	if request.Cancel {
 		effect = "SKIPS the rest of the rewind; consumers may keep OLD VALUES until you take a snapshot"
 	}
-	o.printf("%s\n  from    %s\n  until   %s\n  effect  %s", id, plan.From, plan.Until, effect)
+	if plan.Moved != "" {
+		o.printf("%s\n  old position  %s\n  new position  %s\n  effect        %s; other sinks are not affected", id, cmp.Or(plan.Until, "none"), plan.From, plan.Moved)
+	} else {
+		o.printf("%s\n  from    %s\n  until   %s\n  effect  %s", id, plan.From, plan.Until, effect)
+	}
 	return o.Confirm()
 }
 
 // isStopped reports whether the error of a request suggests that no process runs.
 func (o *Operator) isStopped(err error) bool {
-	return o.AdminURL == "" && (o.adminURL() == "" || errors.Is(err, syscall.ECONNREFUSED))
+	return err != nil && o.AdminURL == "" && (o.adminURL() == "" || errors.Is(err, syscall.ECONNREFUSED))
 }
 
 // editStopped changes the saved state instead of a process that was unreachable.
-func (o *Operator) editStopped(ctx context.Context, d *config.Destination, unreachable error, change func(meta.Backend) error) error {
+func (o *Operator) editStopped(ctx context.Context, d *config.Destination, unreachable error, change func(meta.Backend, meta.Lease) error) error {
 	if err := o.Config.RequireSecrets("meta"); err != nil {
 		return errors.Join(unreachable, err)
 	}

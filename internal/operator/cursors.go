@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/binlogmq/binlogmq/bridge"
@@ -34,6 +35,8 @@ type Cursor struct {
 	Filter       string      `json:"filter,omitempty"`
 	Sink         *SinkState  `json:"sink,omitempty"`
 	Error        string      `json:"error,omitempty"`
+	Detached     bool        `json:"detached,omitempty"` // it gets a new ordinal when it next runs
+	Stopped      string      `json:"stopped,omitempty"`  // the error that it last stopped with
 	SavedAt      time.Time   `json:"saved_at"`
 }
 
@@ -52,13 +55,22 @@ type SinkState struct {
 func (o *Operator) Cursors(ctx context.Context, destination string) (report CursorReport, err error) {
 	report.Cursors = []Cursor{}
 	report.Location, err = o.inspect(ctx, func(ctx context.Context, store state.Store) error {
-		ids, saved, err := loadRecords(ctx, store, destination)
-		for _, id := range ids {
-			if r := saved[id]; r != nil {
-				report.Cursors = append(report.Cursors, o.describeCursor(id, r))
+		cursors, err := state.ListCursors(ctx, store, destination)
+		for _, c := range cursors {
+			if c.Record == nil || c.Forgotten() {
+				continue
 			}
+			out := o.describeCursor(c.ID, c.Record)
+			out.Detached = !c.Attached
+			failures, _ := state.LoadFailures(ctx, store, c.ID.Destination) // they only add detail
+			for _, f := range failures {
+				if f.Client == c.ID.Client || f.Client == "" && out.Configured {
+					out.Stopped = f.Error
+				}
+			}
+			report.Cursors = append(report.Cursors, out)
 		}
-		return err
+		return errors.Join(err, cursors.Err())
 	})
 	return report, err
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// exportVersion is the version of the export format.
-const exportVersion = 1
+// exportVersion is the version of the export format. Version 2 added the generations.
+const exportVersion = 2
 
 // exported is the export format. Records keep their stored form and checksum.
 type exported struct {
@@ -25,6 +25,7 @@ type exported struct {
 	Snapshots []exportedLog       `json:"snapshots,omitempty"`
 	Paused    map[string][]string `json:"paused,omitempty"` // sinks by destination
 
+	Generations map[string]state.Generation `json:"generations,omitempty"` // by destination
 	// Only histories that record skipped rows are exported, because a replay must
 	// skip the same rows (I5). The others are rebuilt after the import.
 	Histories []exportedHistory `json:"schema_histories,omitempty"`
@@ -70,46 +71,62 @@ func (o *Operator) ExportCursors(ctx context.Context, destination string, w io.W
 }
 
 func exportOnce(ctx context.Context, store state.Store, destination string) (*exported, error) {
-	ids, err := store.List(ctx, destination)
+	cursors, err := state.ListCursors(ctx, store, destination)
 	if err != nil {
 		return nil, err
 	}
-	before, err := exportSnapshots(ctx, store, ids)
+	before, err := exportSnapshots(ctx, store, cursors.Destinations())
 	if err != nil {
 		return nil, err
 	}
-	ids, saved, err := loadRecords(ctx, store, destination)
-	if err != nil {
+	if cursors, err = state.ListCursors(ctx, store, destination); err != nil || cursors.Err() != nil {
+		return nil, errors.Join(err, cursors.Err())
+	}
+	all, names := &exported{Version: exportVersion}, cursors.Destinations()
+	if all.Generations, err = exportGenerations(ctx, store, names); err != nil {
 		return nil, err
 	}
-	if err := refuseRewinding(ctx, store, ids...); err != nil {
+	if all.Paused, err = exportPauses(ctx, store, names); err != nil {
 		return nil, err
 	}
-	all := &exported{Version: exportVersion}
-	if all.Paused, err = exportPauses(ctx, store, ids); err != nil {
-		return nil, err
-	}
-	for _, id := range ids {
-		record, err := meta.EncodeRecord(id, saved[id])
+	for _, c := range cursors {
+		if err := refuseRewinding(ctx, store, c.ID); err != nil {
+			return nil, err
+		}
+		record, err := meta.EncodeRecord(c.ID, c.Record)
 		if err != nil {
 			return nil, err
 		}
 		all.Records = append(all.Records, record)
 	}
-	if all.Snapshots, err = exportSnapshots(ctx, store, ids); err != nil {
+	if all.Snapshots, err = exportSnapshots(ctx, store, names); err != nil {
 		return nil, err
 	}
 	if !reflect.DeepEqual(before, all.Snapshots) {
 		return nil, errcode.CLISnapshotActive.New("the snapshot state kept changing during the export; fix: retry, or stop binlogmq first")
 	}
 	// A history is saved before cursors advance, so read it after them.
-	all.Histories, err = exportHistories(ctx, store, ids)
+	all.Histories, err = exportHistories(ctx, store, names)
 	return all, err
 }
 
-func exportPauses(ctx context.Context, store state.Store, ids []meta.Identity) (map[string][]string, error) {
+func exportGenerations(ctx context.Context, store state.Store, names []string) (map[string]state.Generation, error) {
+	all := map[string]state.Generation{}
+	for _, name := range names {
+		g, err := state.LoadGeneration(ctx, store, name)
+		if err != nil {
+			return nil, err
+		}
+		if g.Digest != "" {
+			all[name] = g
+		}
+	}
+	return all, nil
+}
+
+func exportPauses(ctx context.Context, store state.Store, names []string) (map[string][]string, error) {
 	all := map[string][]string{}
-	for _, name := range destinationsOf(ids) {
+	for _, name := range names {
 		pauses, err := state.LoadPauses(ctx, store, name)
 		if err != nil {
 			return nil, err
@@ -121,8 +138,8 @@ func exportPauses(ctx context.Context, store state.Store, ids []meta.Identity) (
 	return all, nil
 }
 
-func exportSnapshots(ctx context.Context, store state.Store, ids []meta.Identity) (all []exportedLog, err error) {
-	for _, name := range destinationsOf(ids) {
+func exportSnapshots(ctx context.Context, store state.Store, names []string) (all []exportedLog, err error) {
+	for _, name := range names {
 		documents, err := snapshot.Export(ctx, &state.SnapshotStore{Store: store, Name: name})
 		if err != nil {
 			return nil, err
@@ -134,8 +151,8 @@ func exportSnapshots(ctx context.Context, store state.Store, ids []meta.Identity
 	return all, nil
 }
 
-func exportHistories(ctx context.Context, store state.Store, ids []meta.Identity) (all []exportedHistory, err error) {
-	for _, name := range destinationsOf(ids) {
+func exportHistories(ctx context.Context, store state.Store, names []string) (all []exportedHistory, err error) {
+	for _, name := range names {
 		data, err := (&state.HistoryStore{Store: store, Name: name}).Load(ctx)
 		if err != nil {
 			return nil, err

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"os"
 	"slices"
 	"strings"
 
@@ -17,15 +16,22 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/syntax/userfile"
 	"github.com/binlogmq/binlogmq/meta"
 )
+
+// maxExportBytes is far above an export with the default limit of pending snapshot chunks.
+const maxExportBytes = 1 << 30
 
 // ImportCursors saves the exported state of a destination, or of all for "".
 func (o *Operator) ImportCursors(ctx context.Context, destination, path string) error {
 	var all *imported
-	data, err := os.ReadFile(path)
+	data, err := userfile.Read(path, maxExportBytes)
 	if err == nil {
 		all, err = readExport(data)
+	}
+	if errcode.Of(err) != "" && data == nil {
+		return err
 	}
 	if err != nil {
 		return errcode.CLIImportInvalid.Errorf("cannot import %s: %w; fix: use the unchanged output of binlogmq cursor export", path, err)
@@ -35,7 +41,7 @@ func (o *Operator) ImportCursors(ctx context.Context, destination, path string) 
 		return errcode.CLINotFound.Errorf("%s has no cursor of destination %q", path, destination)
 	}
 	for _, name := range names {
-		if err := o.edit(ctx, name, func(store meta.Backend) error { return o.importDestination(ctx, store, name, all) }); err != nil {
+		if err := o.edit(ctx, name, func(store meta.Backend, _ meta.Lease) error { return o.importDestination(ctx, store, name, all) }); err != nil {
 			return err
 		}
 	}
@@ -43,8 +49,8 @@ func (o *Operator) ImportCursors(ctx context.Context, destination, path string) 
 }
 
 func (o *Operator) importDestination(ctx context.Context, store state.Store, name string, all *imported) error {
-	_, old, err := loadRecords(ctx, store, name)
-	if err != nil && !errors.Is(err, meta.ErrDamaged) {
+	old, err := state.ListCursors(ctx, store, name)
+	if err != nil {
 		return err
 	}
 	ids := slices.DeleteFunc(slices.Clone(all.ids), func(id meta.Identity) bool { return id.Destination != name })
@@ -53,12 +59,22 @@ func (o *Operator) importDestination(ctx context.Context, store state.Store, nam
 	}
 	oldest := int64(math.MaxInt64)
 	for _, id := range ids {
-		c := all.records[id].Cursor
-		o.describeMove(id, old[id], c.Position)
-		oldest = min(oldest, c.Ordinal)
+		r := all.records[id]
+		if o.describeMove(id, old.Find(id), r.Cursor.Position); !r.Numbering.Detached {
+			oldest = min(oldest, r.Cursor.Ordinal)
+		}
 	}
 	o.printf("Only exactly-once sinks can deduplicate repeated changes.\nThe process that used these cursors must stay stopped.")
 	if err := o.Confirm(); err != nil {
+		return err
+	}
+	// First, so that no node runs the imported cursors with settings that they have left behind.
+	if g, ok := all.generations[name]; ok {
+		if err := g.Save(ctx, store, name); err != nil {
+			return err
+		}
+	}
+	if err := detachOthers(ctx, store, old, all); err != nil {
 		return err
 	}
 	if err := state.NewSnapshotLog(store, name).Import(ctx, all.snapshots[name], oldest); err != nil {
@@ -96,13 +112,29 @@ func (o *Operator) importDestination(ctx context.Context, store state.Store, nam
 	return nil
 }
 
+// detachOthers takes the cursors that an import does not replace out of their
+// numbering, which the imported ones need not share.
+func detachOthers(ctx context.Context, store state.Store, old state.Cursors, all *imported) error {
+	for _, c := range old {
+		if c.Record == nil || all.records[c.ID] != nil {
+			continue
+		}
+		c.Record.Numbering.ID, c.Record.Numbering.Detached = 0, true
+		if err := store.Save(ctx, c.ID, c.Record); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // imported is a validated export.
 type imported struct {
-	ids       []meta.Identity // sorted
-	records   map[meta.Identity]*meta.Record
-	snapshots map[string][]snapshot.Document // by destination
-	paused    map[string][]string            // by destination
-	histories map[string][]byte              // by destination
+	ids         []meta.Identity // sorted
+	records     map[meta.Identity]*meta.Record
+	snapshots   map[string][]snapshot.Document // by destination
+	paused      map[string][]string            // by destination
+	generations map[string]state.Generation    // by destination
+	histories   map[string][]byte              // by destination
 }
 
 func readExport(data []byte) (*imported, error) {
@@ -115,10 +147,10 @@ func readExport(data []byte) (*imported, error) {
 	if _, err := d.Token(); err != io.EOF {
 		return nil, errors.New("unexpected data after the JSON object")
 	}
-	if all.Version != exportVersion {
-		return nil, fmt.Errorf("format version %d is not supported, expected %d", all.Version, exportVersion)
+	if all.Version < 1 || all.Version > exportVersion {
+		return nil, fmt.Errorf("format version %d is not supported, expected up to %d", all.Version, exportVersion)
 	}
-	m := &imported{paused: all.Paused, records: map[meta.Identity]*meta.Record{}, snapshots: map[string][]snapshot.Document{}, histories: map[string][]byte{}}
+	m := &imported{generations: all.Generations, paused: all.Paused, records: map[meta.Identity]*meta.Record{}, snapshots: map[string][]snapshot.Document{}, histories: map[string][]byte{}}
 	for i, raw := range all.Records {
 		id, r, err := meta.DecodeRecord(raw)
 		if err != nil {

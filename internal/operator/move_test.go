@@ -6,54 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/file"
 )
-
-// TestMove proves I5 of a cursor that is moved by hand: ordinals go on above all that any sink had, and no number is
-// used again, even by a sink whose own past is lost.
-func TestMove(t *testing.T) {
-	ctx := context.Background()
-	store := new(meta.Memory)
-	id := func(client string) meta.Identity { return meta.Identity{Destination: "shop", Client: client} }
-	sinkState := &bridge.State{Version: 1, Epoch: 3, Offset: 2 << 32, Fingerprint: "x", Partitions: map[string]int32{"t": 3}}
-	text, err := sinkState.Encode()
-	if err != nil {
-		t.Fatal(err)
-	}
-	old := &meta.Record{Cursor: event.Cursor{Ordinal: 10, Progress: 7, State: text}, Filter: "a.*", BatchFloor: 5}
-	if err := store.Save(ctx, id("sink-a"), old); err != nil {
-		t.Fatal(err)
-	}
-	ids := []meta.Identity{id("sink-a"), id("sink-new")}
-	start := event.Cursor{Position: event.Position{File: "binlog.000009", Offset: 157}}
-	records, err := state.Move(ctx, store, ids, start)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, i := range ids {
-		c := records[i].Cursor
-		if c.Ordinal != 17 || c.Progress != 0 || c.Position.File != "binlog.000009" || c.Position.Offset != 157 {
-			t.Errorf("%s: %+v", i, c)
-		}
-		s, err := bridge.ParseState(c.State)
-		if err != nil || s == nil {
-			t.Fatal(s, err)
-		}
-		if s.Fingerprint != bridge.MovedFingerprint {
-			t.Errorf("%s: fingerprint %s begins no new epoch", i, s.Fingerprint)
-		}
-		if s.Offset < 2<<32 {
-			t.Errorf("%s: offset %d", i, s.Offset)
-		}
-	}
-	if r := records[id("sink-a")]; r.Filter != "a.*" || r.BatchFloor != 5 {
-		t.Errorf("what the move does not concern has changed: %+v", r)
-	}
-}
 
 // I6: what was known of the tables does not answer for a log that does not have a cursor's place.
 func TestHistoryOfAnotherLogIsForgotten(t *testing.T) {
@@ -74,10 +32,11 @@ func TestHistoryOfAnotherLogIsForgotten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	_, saved, err := loadRecords(ctx, store, "shop")
+	cursors, err := state.ListCursors(ctx, store, "shop")
 	if err != nil {
 		t.Fatal(err)
 	}
+	saved := []*state.Subscription{{Cursor: cursors[0]}, {Cursor: cursors[1]}}
 	away := errors.New("away")
 	for end, want := range map[uint64]bool{100: true, 200: false} {
 		another, err := anyPositionLost(ctx, saved, func(_ context.Context, p event.Position) (bool, error) { return p.Offset <= end, nil })
@@ -121,7 +80,7 @@ func TestMoveEffect(t *testing.T) {
 		"SKIPS the transactions " + uuid + ":6-9": {after(uuid + ":1-5"), after(uuid + ":1-9")},
 		"REPEATS the transactions up to 0-1-9":    {after("0-1-9"), after("0-1-5")},
 	} {
-		if got := moveEffect(move[0], move[1]); !strings.Contains(got, want) {
+		if got := executor.MoveEffect(move[0], move[1]); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

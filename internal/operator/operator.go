@@ -16,17 +16,22 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/recovery"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
 // Operator works on the state of one configuration.
 type Operator struct {
-	Config   *config.Config
-	AdminURL string // of the running process; "" derives it from admin.listen
-	AdminCA  string // file with the authorities of its certificate
-	Log      *slog.Logger
-	Drivers  *factory.Drivers
+	Config     *config.Config
+	AdminURL   string // of the running process; "" derives it from admin.listen
+	AnyProcess bool   // AdminURL need not belong to Config, which the user has not named
+	AdminCA    string // file with the authorities of its certificate
+	Log        *slog.Logger
+	Drivers    *factory.Drivers
+
+	verified bool // the running process is known to use the configured state
 
 	Out     io.Writer    // receives the description and result of a change
 	Confirm func() error // returns nil to apply the described change
@@ -36,23 +41,53 @@ func (o *Operator) printf(format string, args ...any) { fmt.Fprintf(o.Out, forma
 
 // edit describes the state's location and calls change while holding the lease
 // of a stopped destination.
-func (o *Operator) edit(ctx context.Context, destination string, change func(meta.Backend) error) error {
+func (o *Operator) edit(ctx context.Context, destination string, change func(meta.Backend, meta.Lease) error) error {
 	if process := o.findProcess(ctx, destination); process != nil {
 		return errcode.StateInUse.Errorf("destination %s is in use by the process at %s, with state in %q; fix: stop it, then rerun the command from its working directory",
 			destination, o.adminURL(), process.StateLocation)
 	}
-	return o.withLease(ctx, destination, func(store meta.Backend) error {
+	return o.withLease(ctx, destination, func(store meta.Backend, lease meta.Lease) error {
 		o.printf("State: %s", factory.StateLocation(o.Config))
-		return change(store)
+		if err := change(store, lease); err != nil {
+			return err
+		}
+		return state.SaveFailures(ctx, store, destination, nil) // the next run finds those that remain
 	})
 }
 
-func (o *Operator) withLease(ctx context.Context, destination string, change func(meta.Backend) error) error {
-	store, release, err := state.Take(ctx, o.Config, o.Drivers, destination)
+// editCursors is edit for a change that the planner works out.
+func (o *Operator) editCursors(ctx context.Context, d *config.Destination, change func(*executor.Executor, recovery.Editor, *state.Saved) error) error {
+	return o.edit(ctx, d.Name, func(store meta.Backend, lease meta.Lease) error {
+		x, err := executor.Offline(ctx, o.Config, d, store, lease, o.Drivers, o.Log)
+		if err != nil {
+			return err
+		}
+		editor, saved, err := x.Edit(ctx)
+		if err != nil {
+			return err
+		}
+		return change(x, editor, saved)
+	})
+}
+
+// confirmAndApply writes a change that has been described.
+func (o *Operator) confirmAndApply(ctx context.Context, x *executor.Executor, w recovery.Write, done string) error {
+	if err := o.Confirm(); err != nil {
+		return err
+	}
+	if err := x.Apply(ctx, w); err != nil {
+		return err
+	}
+	o.printf("%s", done)
+	return nil
+}
+
+func (o *Operator) withLease(ctx context.Context, destination string, change func(meta.Backend, meta.Lease) error) error {
+	store, lease, release, err := state.Take(ctx, o.Config, o.Drivers, destination)
 	if err != nil {
 		return errcode.StateAccess.Wrap(err)
 	}
-	return errors.Join(change(store), release())
+	return errors.Join(change(store, lease), release())
 }
 
 // inspect calls read without taking a lock, and returns the state's location. It
@@ -83,29 +118,4 @@ func (o *Operator) destinations(name string) (names []string) {
 		}
 	}
 	return names
-}
-
-// records holds saved cursors by subscription.
-type records map[meta.Identity]*meta.Record
-
-// loadRecords returns the cursors of a destination, or of all for "". If some are
-// corrupt, it returns the others with an error that wraps meta.ErrDamaged.
-func loadRecords(ctx context.Context, store meta.Store, destination string) ([]meta.Identity, records, error) {
-	ids, err := store.List(ctx, destination)
-	if err != nil {
-		return nil, nil, err
-	}
-	saved := records{}
-	var corrupt []error
-	for _, id := range ids {
-		switch r, err := store.Load(ctx, id); {
-		case errors.Is(err, meta.ErrDamaged):
-			corrupt = append(corrupt, err)
-		case err != nil:
-			return nil, nil, err
-		default:
-			saved[id] = r
-		}
-	}
-	return ids, saved, errors.Join(corrupt...)
 }

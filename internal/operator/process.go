@@ -9,6 +9,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
 )
 
 const (
@@ -69,6 +72,45 @@ func (o *Operator) findProcess(ctx context.Context, destination string) *admin.R
 	return &report
 }
 
+// verifyProcess refuses a process that only happens to listen at the address.
+func (o *Operator) verifyProcess(ctx context.Context) error {
+	if o.verified || o.Config.Path() == "" || o.AnyProcess {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var report admin.Report
+	if _, body, err := o.send(ctx, "/healthz", "", nil); err != nil || json.Unmarshal(body, &report) != nil {
+		return nil // the request itself reports that
+	}
+	if o.verified = report.StateLocation == "" || o.usesConfiguredState(&report); o.verified {
+		return nil
+	}
+	return errcode.ControlOtherState.Errorf("the process at %s uses the state in %s, but %s names %s; "+
+		"fix: pass that process's configuration with -c, or give this one another admin.listen", o.adminURL(), report.StateLocation, o.Config.Path(), factory.StateLocation(o.Config))
+}
+
+func (o *Operator) usesConfiguredState(process *admin.Report) bool {
+	own, other := factory.StateLocation(o.Config), process.StateLocation
+	dir := o.Config.Meta.File.Directory
+	switch remote := o.AdminURL != ""; {
+	case o.Config.Meta.Shared() && remote: // another node may reach the store under another name
+		return path.Base(own) == path.Base(other)
+	case o.Config.Meta.Shared() || filepath.IsAbs(dir):
+		return own == other || sameFile(own, other)
+	case remote || process.Config == "" || sameFile(process.Config, o.Config.Path()):
+		// Only the process knows its working directory.
+		return strings.HasSuffix(other, strings.TrimLeft(filepath.Clean(dir), "./"))
+	}
+	return sameFile(own, other) || sameFile(filepath.Join(filepath.Dir(o.Config.Path()), dir), other)
+}
+
+func sameFile(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(first, second)
+}
+
 // callProcess calls a route of the destination in the admin API.
 func (o *Operator) callProcess(ctx context.Context, destination, route string, request, response any) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -78,12 +120,19 @@ func (o *Operator) callProcess(ctx context.Context, destination, route string, r
 
 func (o *Operator) callAPI(ctx context.Context, path string, request, response any) error {
 	token, err := o.adminToken(ctx)
+	if err == nil {
+		err = o.verifyProcess(ctx)
+	}
 	if err != nil {
 		return err
 	}
 	status, body, err := o.send(ctx, path, token, request)
 	if err != nil {
-		return errcode.CLIAdminUnreachable.Errorf("cannot reach the running process: %w; fix: start it with admin.listen set, or pass its address with --admin", err)
+		fix := "start it with admin.listen set, or pass its address with --admin"
+		if o.adminURL() != "" {
+			fix = "start it with: binlogmq run; or pass its address with --admin"
+		}
+		return errcode.CLIAdminUnreachable.Errorf("cannot reach the running process: %w; fix: %s", err, fix)
 	}
 	if status < http.StatusMultipleChoices && json.Unmarshal(body, response) == nil {
 		return nil

@@ -66,7 +66,7 @@ Make sure that the current columns match the rows that are not yet published.`
 
 // ForgetSchemas deletes a destination's schema history, even if it is corrupt.
 func (o *Operator) ForgetSchemas(ctx context.Context, d *config.Destination) error {
-	return o.edit(ctx, d.Name, func(store meta.Backend) error {
+	return o.edit(ctx, d.Name, func(store meta.Backend, _ meta.Lease) error {
 		o.printf("This deletes all saved table definitions of destination %s.\n%s", d.Name, reloadNotice)
 		history := state.NewHistory(store, d.Name)
 		loadErr := history.Load(ctx)
@@ -91,7 +91,7 @@ sink is past them, or reset the sinks afterwards with: binlogmq sink reset`)
 
 // ForgetTable deletes one table from a destination's schema history.
 func (o *Operator) ForgetTable(ctx context.Context, d *config.Destination, schema, table string) error {
-	return o.edit(ctx, d.Name, func(store meta.Backend) error {
+	return o.edit(ctx, d.Name, func(store meta.Backend, _ meta.Lease) error {
 		name, history := ddl.Name{Schema: schema, Table: table}, state.NewHistory(store, d.Name)
 		if err := history.Load(ctx); err != nil {
 			return err

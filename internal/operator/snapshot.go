@@ -63,7 +63,7 @@ func (o *Operator) CancelSnapshot(ctx context.Context, d *config.Destination, id
 func (o *Operator) changeSnapshots(ctx context.Context, destination string, online func() error, offline func(*snapshot.Log) error) (Target, error) {
 	var owned *meta.OwnedError
 	if o.findProcess(ctx, destination) == nil {
-		err := o.withLease(ctx, destination, func(store meta.Backend) error { return offline(state.NewSnapshotLog(store, destination)) })
+		err := o.withLease(ctx, destination, func(store meta.Backend, _ meta.Lease) error { return offline(state.NewSnapshotLog(store, destination)) })
 		var locked *file.LockedError
 		if !errors.As(err, &locked) && !errors.As(err, &owned) {
 			return Target{Location: factory.StateLocation(o.Config)}, err
@@ -83,7 +83,7 @@ func (o *Operator) Snapshots(ctx context.Context, destination string) ([]Snapsho
 	for _, name := range o.destinations(destination) {
 		s := SnapshotStatus{Destination: name, Target: Target{Running: true, Location: o.adminURL()}}
 		err := o.callProcess(ctx, name, "/snapshot", nil, &s.Snapshot)
-		if err != nil && o.AdminURL == "" {
+		if err != nil && o.AdminURL == "" && errcode.Of(err) != errcode.ControlOtherState {
 			s.Running = false
 			s.Location, err = o.inspect(ctx, func(ctx context.Context, store state.Store) error {
 				log := state.NewSnapshotLog(store, name)

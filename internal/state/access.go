@@ -32,17 +32,17 @@ func Inspect(cfg *config.Config, drivers *factory.Drivers) (s Store, release fun
 
 // Take opens the store and acquires the lease of a stopped destination, so
 // that its state can be changed. free releases both.
-func Take(ctx context.Context, cfg *config.Config, drivers *factory.Drivers, destination string) (s meta.Backend, free func() error, err error) {
+func Take(ctx context.Context, cfg *config.Config, drivers *factory.Drivers, destination string) (s meta.Backend, lease meta.Lease, free func() error, err error) {
 	if s, err = drivers.OpenState(cfg, slog.New(slog.DiscardHandler)); err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	lease, err := s.TryAcquire(ctx, destination)
+	lease, err = s.TryAcquire(ctx, destination)
 	if err != nil {
-		return nil, nil, errors.Join(factory.ExplainStateTimeout(cfg, err), s.Close())
+		return nil, nil, nil, errors.Join(factory.ExplainStateTimeout(cfg, err), s.Close())
 	}
-	return s, func() error {
+	return s, lease, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), Timeout)
 		defer cancel()
 		return errors.Join(lease.Release(ctx), s.Close())

@@ -18,18 +18,19 @@ func (d *Destination) RequestInitialSnapshot(ctx context.Context) error {
 	if d.Config.Start != config.StartSnapshot {
 		return nil
 	}
-	ids, err := d.Store.List(ctx, d.Config.Name)
+	cursors, err := ListCursors(ctx, d.Store, d.Config.Name)
 	if err != nil {
 		return err
 	}
 	var clients []string
-	if len(ids) > 0 {
+	if len(cursors) > 0 {
 		if err := d.Snapshots.Load(ctx); err != nil {
 			return err
 		}
 		for i := range d.Config.Sinks {
 			s := &d.Config.Sinks[i]
-			if id := SinkID(d.Config.Name, s.Name); !slices.Contains(ids, id) || d.outgrewInitialSnapshot(ctx, s) {
+			id := SinkID(d.Config.Name, s.Name)
+			if c := cursors.Find(id); c == nil || c.Forgotten() || d.outgrewInitialSnapshot(ctx, s) {
 				clients = append(clients, id.Client)
 			}
 		}

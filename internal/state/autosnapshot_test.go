@@ -19,7 +19,7 @@ func TestInitialSnapshotIsRequestedOnceI7(t *testing.T) {
 	queue := func() (all []string) {
 		t.Helper()
 		// A process that begins knows what is saved, and no more.
-		d, err := Load(ctx, cfg, store, nil, slog.New(slog.DiscardHandler))
+		d, err := Open(ctx, cfg, store, nil, slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)
 		}

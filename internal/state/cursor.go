@@ -1,13 +1,9 @@
 package state
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"strings"
-	"time"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/meta"
@@ -47,39 +43,4 @@ func IsConfiguredSink(cfg *config.Config, id meta.Identity) bool {
 		}
 	}
 	return false
-}
-
-// Move returns the records of ids moved to start, without saving them. They
-// get a common ordinal that none has exceeded, and each starts a new epoch.
-func Move(ctx context.Context, store meta.Store, ids []meta.Identity, start event.Cursor) (map[meta.Identity]*meta.Record, error) {
-	records := make(map[meta.Identity]*meta.Record, len(ids))
-	for _, id := range ids {
-		r, err := store.Load(ctx, id)
-		if errors.Is(err, meta.ErrNotFound) || errors.Is(err, meta.ErrDamaged) {
-			r = new(meta.Record)
-		} else if err != nil {
-			return nil, err
-		}
-		records[id] = r
-		start.Ordinal = max(start.Ordinal, r.Cursor.Last())
-	}
-	for _, id := range ids {
-		r := records[id]
-		sinkState, err := bridge.ParseState(r.Cursor.State)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", id, err)
-		}
-		r.Cursor = event.Cursor{Position: start.Position, Ordinal: start.Ordinal}
-		r.Cursor.Position.GTIDs = start.Position.GTIDs.Clone()
-		r.SavedAt = time.Now()
-		if sinkState == nil {
-			sinkState = bridge.NewState(time.Now())
-		}
-		sinkState.Moved()
-		r.Skips = nil // their ordinals belong to the old numbering
-		if r.Cursor.State, err = sinkState.Encode(); err != nil {
-			return nil, err
-		}
-	}
-	return records, nil
 }

@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
+	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -29,21 +28,45 @@ type Destination struct {
 	SinksOnly bool
 }
 
-// Load returns the saved state of a destination. The schema history and the
-// snapshot log are read on first use. lease may be nil if nothing is written.
-func Load(ctx context.Context, cfg *config.Destination, store meta.Backend, lease meta.Lease, log *slog.Logger) (*Destination, error) {
-	skips, err := loadSkips(ctx, store, cfg.Name)
-	if err != nil {
+// Open returns the state of a destination. The schema history and the snapshot log
+// are read on first use. lease may be nil if nothing is written.
+func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, lease meta.Lease, log *slog.Logger) (*Destination, error) {
+	pauses, err := LoadPauses(ctx, store, cfg.Name)
+	if err != nil && !errors.Is(err, meta.ErrDamaged) { // Load reports that
 		return nil, err
 	}
-	pauses, err := LoadPauses(ctx, store, cfg.Name)
+	cursors, err := ListCursors(ctx, store, cfg.Name)
 	if err != nil {
 		return nil, err
 	}
 	return &Destination{
-		SourceState: factory.SourceState{History: NewHistory(store, cfg.Name), Snapshots: NewSnapshotLog(store, cfg.Name), Skips: skips},
+		SourceState: factory.SourceState{History: NewHistory(store, cfg.Name), Snapshots: NewSnapshotLog(store, cfg.Name), Skips: cursors.Skips()},
 		Config:      cfg, Store: store, Lease: lease, Pauses: pauses, Log: log,
 	}, nil
+}
+
+// SaveCursor saves a record. It retries a remote store for as long as the lease
+// lasts.
+func (d *Destination) SaveCursor(ctx context.Context, id meta.Identity, r *meta.Record) error {
+	_, remote := d.Store.(meta.Remote)
+	backoff := retry.Backoff{Min: 100 * time.Millisecond, Max: 15 * time.Second}
+	for attempt := 0; ; attempt++ {
+		r.SavedAt = time.Now()
+		err := d.Store.Save(ctx, id, r)
+		if err == nil || !remote || errors.Is(err, meta.ErrFenced) || ctx.Err() != nil {
+			return err
+		}
+		if attempt == 0 {
+			d.Log.Error("cannot save the cursor; retrying", "destination", id.Destination, "client", id.Client, "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-d.Lease.Lost():
+			return errors.Join(d.Lease.Err(), err)
+		case <-time.After(backoff.Next()):
+		}
+	}
 }
 
 // With returns a view of the same state under another configuration.
@@ -60,42 +83,4 @@ func (d *Destination) SubscribeOptions() []server.SubscribeOption {
 		return []server.SubscribeOption{server.UntilSaved()}
 	}
 	return nil
-}
-
-// loadSkips returns the transactions to skip. Every cursor before such a
-// transaction must list it, or subscriptions would disagree about ordinals.
-func loadSkips(ctx context.Context, store meta.Store, destination string) (map[event.GTID]int64, error) {
-	ids, err := store.List(ctx, destination)
-	if err != nil {
-		return nil, err
-	}
-	all := map[event.GTID]int64{}
-	records := make([]*meta.Record, 0, len(ids))
-	for _, id := range ids {
-		r, err := store.Load(ctx, id)
-		if errors.Is(err, meta.ErrNotFound) || errors.Is(err, meta.ErrDamaged) {
-			continue // its subscriber reports this
-		}
-		if err != nil {
-			return nil, err
-		}
-		records = append(records, r)
-		for _, k := range r.Skips {
-			g, err := event.ParseGTID(k.GTID)
-			if err != nil {
-				return nil, err
-			}
-			all[g] = k.Ordinals
-		}
-	}
-	for g, n := range all {
-		k := meta.Skip{GTID: g.String(), Ordinals: n}
-		for _, r := range records {
-			if !r.Cursor.Position.GTIDs.Contains(g) && !slices.Contains(r.Skips, k) {
-				return nil, errcode.StateSkipInterrupted.Errorf("the skip of transaction %[1]s was interrupted before all cursors of destination %[2]s were updated; "+
-					"fix: rerun binlogmq cursor skip --destination %[2]s --gtid %[1]s", g, destination)
-			}
-		}
-	}
-	return all, nil
 }

@@ -3,31 +3,31 @@ package state
 import (
 	"context"
 	"encoding/json"
-	"slices"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-const (
-	generationDocument = "generation"
-	maxReplaced        = 64
-)
+const generationDocument = "generation"
 
 // Revision identifies the output settings that one node has for a destination.
 type Revision struct {
 	Digest   string    `json:"digest"`
+	Secrets  string    `json:"secrets,omitempty"` // check value of the hash secrets; absent before 0.3
 	Loaded   time.Time `json:"loaded"`
 	Reloaded bool      `json:"reloaded,omitempty"` // loaded by a reload, not at startup
-	Modified time.Time `json:"-"`                  // of the configuration file
+	Modified time.Time `json:"modified,omitzero"`  // of the configuration file
+}
+
+// Same reports whether both revisions publish the same messages.
+func (r Revision) Same(other Revision) bool {
+	return r.Digest == other.Digest && (r.Secrets == other.Secrets || r.Secrets == "" || other.Secrets == "")
 }
 
 // Generation is the revision that a destination last ran with. It keeps a node
 // with an older file from undoing a change when it takes over.
-type Generation struct {
-	Revision
-	Replaced []string `json:"replaced,omitempty"` // earlier digests, oldest first
-}
+type Generation struct{ Revision }
 
 // LoadGeneration returns the saved generation, or the zero value.
 func LoadGeneration(ctx context.Context, store meta.Documents, destination string) (g Generation, err error) {
@@ -35,26 +35,40 @@ func LoadGeneration(ctx context.Context, store meta.Documents, destination strin
 	return g, err
 }
 
-// Outdates reports whether r was replaced and not chosen again since. A later
-// restart is a deliberate rollback, but after a reload only if the file is newer.
+// Outdates reports whether r differs from the generation and was chosen before it.
+// A restart counts as a choice. After a reload it does so only with a file that is
+// at least as new, because other nodes may have missed the edit.
 func (g Generation) Outdates(r Revision) bool {
 	chosen := r.Loaded
-	if g.Reloaded && !r.Reloaded {
+	if g.Reloaded && !r.Reloaded && !r.Modified.Equal(g.Modified) {
 		chosen = r.Modified
 	}
-	return r.Digest != g.Digest && slices.Contains(g.Replaced, r.Digest) && chosen.Before(g.Loaded)
+	return !g.Same(r) && chosen.Before(g.Loaded)
+}
+
+// Admit returns an error if the generation outdates r.
+func (g Generation) Admit(destination string, r Revision) error {
+	if !g.Outdates(r) {
+		return nil
+	}
+	return errcode.ControlConfigOutdated.Errorf("this node's output settings for destination %s were replaced at %s; "+
+		"fix: update its configuration file; to return to the older settings, run: binlogmq reload --force", destination, g.Loaded.UTC().Format(time.RFC3339))
 }
 
 // Advance saves r as the successor of g, if it differs.
 func (g Generation) Advance(ctx context.Context, store meta.Documents, destination string, r Revision) error {
-	if r.Digest == g.Digest {
-		return nil
+	if g.Same(r) {
+		if g.Secrets == r.Secrets {
+			return nil
+		}
+		r.Loaded, r.Reloaded, r.Modified = g.Loaded, g.Reloaded, g.Modified
 	}
-	replaced := g.Replaced[max(0, len(g.Replaced)-maxReplaced):]
-	if g.Digest != "" && !slices.Contains(replaced, g.Digest) {
-		replaced = append(slices.Clone(replaced), g.Digest)
-	}
-	data, err := json.Marshal(Generation{r, replaced})
+	return Generation{r}.Save(ctx, store, destination)
+}
+
+// Save replaces the saved generation.
+func (g Generation) Save(ctx context.Context, store meta.Documents, destination string) error {
+	data, err := json.Marshal(g)
 	if err != nil {
 		return err
 	}

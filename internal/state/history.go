@@ -48,24 +48,16 @@ func (k *HistoryStore) Save(ctx context.Context, data []byte) error {
 	return err
 }
 
-// Cursors implements schema.Keeper.
-func (k *HistoryStore) Cursors(ctx context.Context) ([]event.Position, error) {
-	ids, err := k.Store.List(ctx, k.Name)
-	if err != nil {
-		return nil, err
-	}
-	var all []event.Position
-	for _, id := range ids {
-		r, err := k.Store.Load(ctx, id)
-		if errors.Is(err, meta.ErrNotFound) {
-			continue
+// Cursors implements schema.Keeper. A corrupt cursor needs no definitions, because
+// it cannot resume where it was.
+func (k *HistoryStore) Cursors(ctx context.Context) (positions []event.Position, err error) {
+	cursors, err := ListCursors(ctx, k.Store, k.Name)
+	for _, c := range cursors {
+		if c.HasPosition() {
+			positions = append(positions, c.Record.Cursor.Position)
 		}
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, r.Cursor.Position)
 	}
-	return all, nil
+	return positions, err
 }
 
 // ForgetHistory deletes the schema history, because it describes another

@@ -87,7 +87,7 @@ func loadJSON(ctx context.Context, store meta.Documents, destination, name strin
 		return err
 	}
 	if err := json.Unmarshal(data, v); err != nil {
-		return fmt.Errorf("document %s of destination %s is %w: %w; fix: restore or delete it", name, destination, meta.ErrDamaged, err)
+		return fmt.Errorf("document %s of destination %s is %w: %w; fix: restore it from a backup", name, destination, meta.ErrDamaged, err)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ func filteredDestination(t *testing.T, clients ...string) *Destination {
 	cfg := &config.Destination{Name: "shop", Start: config.StartSnapshot, Sinks: []config.Sink{
 		{Name: "a", Tables: []string{"shop.a*"}}, {Name: "b", Tables: []string{"shop.b"}},
 	}}
-	d, err := Load(t.Context(), cfg, new(meta.Memory), nil, slog.New(slog.DiscardHandler))
+	d, err := Open(t.Context(), cfg, new(meta.Memory), nil, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,20 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/bridge"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// Rewind is the saved state of one sink's rewind. A destination's cursors share
-// one numbering, so the sink's cursor stays in place. A second cursor, with its
+// Rewind is the saved state of one sink's rewind. The sink's cursor stays in place,
+// because the destination's numbering may not reach back far enough. A second cursor, with its
 // own numbering and schema history, runs from the earlier position up to it.
 //
 // Rewind is the [Store] of that second cursor, and keeps everything in documents.
@@ -51,56 +49,17 @@ func (r *Rewind) RequireInactive(ctx context.Context) error {
 	return errcode.ControlRewindActive.Errorf("%w: %s is rewinding; fix: let it finish, or run: binlogmq sink rewind --cancel", admin.ErrConflict, r.id)
 }
 
-// Plan validates a request and returns the position that it names. cursor is the
-// sink's acknowledged position. Plan changes nothing.
-func (r *Rewind) Plan(ctx context.Context, d *config.Destination, request admin.RewindRequest, cursor event.Position, drivers *factory.Drivers, log *slog.Logger) (event.Position, error) {
-	invalid := func(format string, args ...any) (event.Position, error) {
-		return event.Position{}, errcode.ControlRewindInvalid.Errorf("%w: %s: %w", admin.ErrOrder, r.id, fmt.Errorf(format, args...))
-	}
-	if request.Cancel == (request.At != "") {
-		return invalid("give either a position or cancel")
-	}
-	if request.Cancel {
-		record, err := r.Load(ctx, r.id)
-		if errors.Is(err, meta.ErrNotFound) {
-			return invalid("no rewind is active")
-		}
-		if err != nil {
-			return event.Position{}, err
-		}
-		return record.Cursor.Position, nil
-	}
-	err := r.RequireInactive(ctx)
-	if err != nil {
-		return event.Position{}, err
-	}
-	target := *d
-	if target.Start, err = config.ParseStart(request.At); err != nil {
-		return invalid("%w", err)
-	}
-	source, err := drivers.NewReader(&target, factory.SourceState{}, log, 0)
-	if err != nil {
-		return event.Position{}, err
-	}
-	switch start, reachable, err := source.CheckStart(ctx); {
-	case !reachable:
-		return start, fmt.Errorf("cannot connect to the source of destination %s; fix: run binlogmq check", d.Name)
-	case err != nil:
-		return invalid("%w", err)
-	case start.Reached(&cursor) || !cursor.Reached(&start):
-		return invalid("%s is not before the cursor, %s; fix: choose an earlier position", PositionText(start), PositionText(cursor))
-	default:
-		return start, nil
-	}
-}
-
 // Begin saves the second cursor, in a new epoch. The sink must be disconnected.
 func (r *Rewind) Begin(ctx context.Context, start event.Position) error {
 	if err := r.RequireInactive(ctx); err != nil {
 		return err
 	}
-	moved, err := Move(ctx, r.store, []meta.Identity{r.id}, event.Cursor{Position: start})
+	own, err := r.store.Load(ctx, r.id)
 	if err != nil {
+		return err
+	}
+	second := &meta.Record{Cursor: event.Cursor{Position: start, Ordinal: own.Cursor.Last(), State: own.Cursor.State}, SavedAt: time.Now()}
+	if err := RestartCursor(&second.Cursor, 0); err != nil {
 		return err
 	}
 	history, err := (&HistoryStore{Store: r.store, Name: r.id.Destination}).Load(ctx)
@@ -110,7 +69,7 @@ func (r *Rewind) Begin(ctx context.Context, start event.Position) error {
 	if err != nil {
 		return err
 	}
-	return r.Save(ctx, r.id, moved[r.id])
+	return r.Save(ctx, r.id, second)
 }
 
 // End makes the sink continue at its own cursor, in a new epoch. The sink must be
@@ -145,12 +104,15 @@ func (r *Rewind) End(ctx context.Context) error {
 // with sequences raised by lead.
 func RestartCursor(c *event.Cursor, lead int64) error {
 	saved, err := bridge.ParseState(c.State)
+	if err != nil {
+		return errcode.SinkStateUnreadable.Wrap(err)
+	}
 	if saved == nil {
-		return errcode.SinkStateUnreadable.Wrap(errors.Join(errors.New("the cursor of a rewind has no usable state"), err))
+		saved = bridge.NewState(time.Now())
 	}
 	saved.Moved()
 	saved.Offset += lead
-	*c = event.Cursor{Position: c.Position, Ordinal: c.Ordinal}
+	*c = event.Cursor{Position: c.Position, Ordinal: c.Ordinal, Omit: c.Omit}
 	c.State, err = saved.Encode()
 	return err
 }

@@ -66,25 +66,20 @@ func (k *SnapshotStore) Local() bool {
 	return binary && !remote
 }
 
-// Cursors implements snapshot.Keeper. It includes removed sinks, because a new
-// subscription starts at the oldest cursor.
+// Cursors implements snapshot.Keeper. Between two numberings no cursor is attached,
+// and the members of the last one decide which chunks are read again.
 func (k *SnapshotStore) Cursors(ctx context.Context) (map[string]int64, error) {
-	ids, err := k.Store.List(ctx, k.Name)
-	if err != nil {
-		return nil, err
+	cursors, err := ListCursors(ctx, k.Store, k.Name)
+	if attached := cursors.ordinals(func(c *Cursor) bool { return c.Attached }); len(attached) > 0 {
+		return attached, err
 	}
-	all := map[string]int64{}
-	for _, id := range ids {
-		r, err := k.Store.Load(ctx, id)
-		switch {
-		case errors.Is(err, meta.ErrNotFound):
-		case errors.Is(err, meta.ErrDamaged): // its position is unknown, so keep every chunk
-			all[id.Client] = 0
-		case err != nil:
-			return nil, err
-		default:
-			all[id.Client] = r.Cursor.Ordinal
-		}
-	}
-	return all, nil
+	newest := cursors.Numbering()
+	return cursors.ordinals(func(c *Cursor) bool { return c.HasPosition() && c.Record.Numbering.ID == newest }), err
+}
+
+// Detached implements snapshot.DetachingKeeper. A corrupt cursor has missed every
+// chunk.
+func (k *SnapshotStore) Detached(ctx context.Context) (map[string]int64, error) {
+	cursors, err := ListCursors(ctx, k.Store, k.Name)
+	return cursors.ordinals(func(c *Cursor) bool { return !c.Attached && (c.HasPosition() || c.Err != nil) }), err
 }

@@ -4,8 +4,6 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/bridge"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -69,30 +67,6 @@ func TestGateStopsAllReadersAtOneTransaction(t *testing.T) {
 			if r := &readers[i]; r.last != want {
 				t.Fatalf("seed %d: reader %d ends at %d, limit %d, want %d", seed, i, r.last, limit, want)
 			}
-		}
-	}
-}
-
-func TestCountedDifferentlyI5(t *testing.T) {
-	_, why := bridge.ParseRecipe([]byte(`{"v":1,"rule":"1"}`))
-	_, none := bridge.ParseRecipe(nil)
-	for name, c := range map[string]struct {
-		why     error
-		cursor  event.Cursor
-		pattern string
-		want    bool
-	}{
-		"inside":               {why, event.Cursor{Progress: 3}, "Shop.*", true},
-		"between transactions": {why, event.Cursor{}, "Shop.*", false},
-		"inside a later one":   {why, event.Cursor{Done: &event.Done{Parts: []event.Part{{Ordinals: 2}}}}, "Shop.*", true},
-		"no capitals":          {why, event.Cursor{Progress: 3}, "shop.*", false},
-		"no recipe":            {none, event.Cursor{Progress: 3}, "Shop.*", false},
-		"the same rule":        {nil, event.Cursor{Progress: 3}, "Shop.*", false},
-	} {
-		v := &saved{cursor: c.cursor, recipeErr: c.why}
-		got := v.countedDifferently(&config.Destination{Tables: config.Strings{"b.*", c.pattern}})
-		if got != c.want {
-			t.Errorf("%s: %v", name, got)
 		}
 	}
 }

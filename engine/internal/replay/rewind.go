@@ -7,91 +7,74 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/bridge"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
 
-// rewind is a temporary pipeline that runs the second cursor of a [state.Rewind].
+// Rewind runs the second cursor of a [state.Rewind] up to the sink's own. The caller
+// then ends the rewind.
+func (r *Replayer) Rewind(job Job) error {
+	id := state.SinkID(r.Config.Name, job.Config.Name)
+	own, err := r.Store.Load(job.Soft, id)
+	if err != nil {
+		return err
+	}
+	w := &rewind{store: state.NewRewind(r.Store, id), end: own.Cursor.Position}
+	if w.pipeline, err = r.open(job, r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips}, w.store); err != nil {
+		return err
+	}
+	w.gate.closesBefore = w.isAfterEnd
+	publisher, err := factory.NewPublisher(r.Global, r.Config, job.Config, w.server.Client(id), w.gate.Source, job.Env)
+	if err == nil {
+		w.sink, w.bridge = publisher.Sink, publisher.Bridge
+		err = w.align(job.Soft)
+	}
+	var stopped error
+	if err == nil {
+		stopped, err = w.publish(factory.Filter(job.Config), w.complete, nil)
+	}
+	if _, reading := errors.AsType[*server.DestinationError](stopped); reading {
+		if c, _ := w.server.Cursor(job.Soft, id); c.Position.Reached(&w.end) {
+			stopped = nil // it concerns what comes after the rewind
+		}
+	}
+	return errors.Join(w.ownError(cmp.Or(stopped, err)), w.close())
+}
+
 type rewind struct {
-	id     meta.Identity
-	store  *state.Rewind
-	gate   *gate
-	server *server.Server
-	end    event.Position // of the sink's own cursor
+	*pipeline
+	store *state.Rewind
+	end   event.Position // of the sink's own cursor
 
 	read    event.Position // last transaction end that passed the gate
-	arrived atomic.Bool    // the gate has stopped the reader at end
-}
-
-// Rewind continues the active rewind of a closed, disconnected sink, and returns
-// nil once it has ended. index distinguishes the sink from its siblings.
-func (r *Replayer) Rewind(soft, hard context.Context, index int, s *config.Sink, env factory.SinkEnv) error {
-	id := state.SinkID(r.Config.Name, s.Name)
-	own, err := r.Store.Load(soft, id)
-	if err != nil {
-		return err
-	}
-	w := &rewind{id: id, store: state.NewRewind(r.Store, id), end: own.Cursor.Position}
-	source, err := r.SinkEnv.Drivers.NewReader(r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips}, r.Log, firstSinkReader+index)
-	if err != nil {
-		return err
-	}
-	source.OnLarge(r.Limiter.Track(r.Config.RowFactor()))
-	w.gate = &gate{Source: source, limit: -1, closesBefore: w.isAfterEnd}
-	w.server = server.New(server.Options{Meta: w.store, Logger: r.Log, SaveInterval: r.Global.Meta.SaveInterval.Value()})
-	publisher, err := factory.NewPublisher(r.Global, r.Config, s, w.server.Client(id), source, env)
-	if err == nil {
-		r.Observe(s.Name, &Parts{source, w.server, publisher.Bridge})
-		if err = w.start(soft, r.Destination, publisher); err == nil {
-			err = w.publish(soft, hard, publisher.Bridge)
-		}
-		r.Observe(s.Name, nil)
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(hard), saveTimeout)
-	defer cancel()
-	err = errors.Join(err, w.server.Stop(ctx))
-	if publisher != nil {
-		if err := publisher.Sink.Close(hard); err != nil && hard.Err() == nil {
-			r.Log.Warn("failed to close sink", "destination", id.Destination, "sink", s.Name, "error", err)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return w.store.End(soft)
-}
-
-func (w *rewind) start(ctx context.Context, d *state.Destination, publisher *factory.Publisher) error {
-	o := factory.ServerOptions(d.Config)
-	o.Prepare = func(ctx context.Context) error { return w.align(ctx, publisher.Bridge.Fingerprint()) }
-	if err := w.server.AddDestination(w.id.Destination, w.gate, o); err != nil {
-		return err
-	}
-	if err := w.server.Subscribe(ctx, w.id, factory.Filter(publisher.Config), d.SubscribeOptions()...); err != nil {
-		return err
-	}
-	return w.server.Start(ctx, w.id.Destination)
+	arrived atomic.Bool    // the gate has let the reader reach end
 }
 
 // align starts a new epoch if an interrupted rewind cannot be replayed exactly.
 // That can repeat some changes once more, which a rewind's consumers tolerate.
-func (w *rewind) align(ctx context.Context, fingerprint string) error {
+func (w *rewind) align(ctx context.Context) error {
 	record, err := w.store.Load(ctx, w.id)
 	if err != nil {
 		return err
 	}
+	now, err := w.gate.End(ctx)
+	if err != nil {
+		return err
+	}
 	c := &record.Cursor
-	moved := c.Position.ServerUUID != w.end.ServerUUID && !c.Position.GTIDs.IsEmpty()
-	if moved {
-		c.Position = event.Position{GTIDs: c.Position.GTIDs, ServerUUID: w.end.ServerUUID}
+	moved := c.Position.ServerUUID != now.ServerUUID && !w.end.GTIDs.IsEmpty()
+	if moved && !c.Position.GTIDs.IsEmpty() {
+		c.Position = event.Position{GTIDs: c.Position.GTIDs, ServerUUID: now.ServerUUID}
+	} else if moved { // it is before the very first transaction
+		if c.Position, err = w.gate.Earliest(ctx); err != nil {
+			return err
+		}
 	}
 	w.read = record.Clone().Cursor.Position
-	if saved, _ := bridge.ParseState(c.State); !moved && saved != nil && (saved.Clean || saved.Fingerprint == fingerprint) {
+	w.arrived.Store(w.read.Reached(&w.end))
+	if saved, _ := bridge.ParseState(c.State); !moved && saved != nil && (saved.Clean && c.Progress == 0 || saved.Fingerprint == w.bridge.Fingerprint()) {
 		return nil
 	}
 	if err := state.RestartCursor(c, 0); err != nil {
@@ -109,37 +92,16 @@ func (w *rewind) isAfterEnd(e *event.Event) bool {
 	case event.Begin:
 		start := event.Position{File: e.Txn.File, Offset: e.Txn.Start, ServerUUID: e.Txn.ServerUUID}
 		w.arrived.Store(w.read.Reached(&w.end) || start.Reached(&w.end))
+		return w.arrived.Load()
 	}
-	return w.arrived.Load()
+	return false
 }
 
-// publish returns nil once everything up to the end is acknowledged.
-func (w *rewind) publish(soft, hard context.Context, b *bridge.Bridge) error {
-	ctx, cancel := context.WithCancel(soft)
-	defer cancel()
-	defer context.AfterFunc(hard, func() { _ = b.Drain(hard) })()
-	result := make(chan error, 1)
-	go func() {
-		defer cancel()
-		result <- b.Run(ctx)
-	}()
-	for retry.Sleep(ctx, progressInterval) == nil {
-		if w.complete() {
-			cancel()
-			return <-result
-		}
-	}
-	return cmp.Or(<-result, ctx.Err())
-}
-
-func (w *rewind) complete() bool {
-	reader := w.gate.Status() // first, so that the ring has all that it reports
-	ring := w.server.Status()[0]
-	read := event.Position{File: reader.File, Offset: reader.Offset, ServerUUID: reader.ServerUUID}
+func (w *rewind) complete(now progress) (bool, error) {
 	// On an idle source, no later transaction closes the gate.
-	if len(ring.Subscriptions) == 0 || !w.arrived.Load() && !read.Reached(&w.end) && !ring.Position.Reached(&w.end) {
-		return false
+	if !w.arrived.Load() && !now.reached(&w.end) {
+		return false, nil
 	}
-	acknowledged := ring.Subscriptions[0].Cursor.Ordinal
-	return acknowledged >= w.gate.close(acknowledged)
+	acknowledged := now.cursor().Ordinal
+	return acknowledged >= w.gate.close(acknowledged), nil
 }

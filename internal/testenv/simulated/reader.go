@@ -72,7 +72,13 @@ func (r *reader) step(ctx context.Context) error {
 func (r *reader) emitTransaction(ctx context.Context, t Transaction, server string) error {
 	txn := &event.Txn{GTID: t.gtid, File: fileName(t.file), Start: t.start, ServerUUID: server, Time: time.Now().UnixMicro(), ByFile: !r.db.gtids}
 	var events []*event.Event
-	switch skipped := r.saved.Skips[txn.GTID]; {
+	skipped := int64(0)
+	for _, skip := range r.saved.Skips {
+		if skip.Transaction().Same(txn.ID()) {
+			skipped = skip.Ordinals
+		}
+	}
+	switch {
 	case skipped > 1:
 		events = append(events, &event.Event{Kind: event.Rows, Rows: uint32(skipped - 1)})
 	case skipped == 1:
@@ -192,4 +198,19 @@ func (r *reader) nextTable(request snapshot.Request, done *snapshot.Table) strin
 		}
 	}
 	return ""
+}
+
+// Prepare must be called once outside synctest. The compressor of snapshot chunks is
+// global, and would otherwise belong to the first bubble that uses it.
+func Prepare(ctx context.Context) error {
+	log := snapshot.NewLog(nil)
+	chunk := &snapshot.Chunk{
+		End: 2, Table: definition("t"), Snapshot: &event.Snapshot{ID: "r"}, After: snapshot.Progress{Request: "r"},
+		Parts: []snapshot.Part{{Rows: 1, Raw: Row{}.appendImage(nil)}},
+	}
+	if err := errors.Join(log.Order(ctx, snapshot.Request{ID: "r"}), log.Append(ctx, chunk)); err != nil {
+		return err
+	}
+	_, err := log.At(ctx, 0, "")
+	return err
 }

@@ -78,6 +78,9 @@ func (s *Source) CheckPosition(_ context.Context, at event.Position) (bool, erro
 }
 
 func (s *Source) check(at event.Position) error {
+	if at.GTIDs.IsEmpty() && at.ServerUUID != s.db.uuid() {
+		return &connector.StopError{Destination: s.config.Name, Code: string(errcode.SourcePositionLost), What: "cannot read", Err: event.ErrNoPosition}
+	}
 	if s.db.has(at) {
 		return nil
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// Store keeps records in their stored form, and grants one lease at a time.
+// Store keeps what survives encoding, and grants one lease at a time.
 type Store struct {
 	mu        sync.Mutex
-	records   map[meta.Identity][]byte
+	records   map[meta.Identity]*meta.Record // nil if corrupt
 	documents map[string][]byte
 	lease     *meta.Sole
 	owner     *Process
@@ -24,7 +24,7 @@ type Store struct {
 
 // NewStore returns an empty store for one destination.
 func NewStore() *Store {
-	return &Store{records: map[meta.Identity][]byte{}, documents: map[string][]byte{}}
+	return &Store{records: map[meta.Identity]*meta.Record{}, documents: map[string][]byte{}}
 }
 
 // CrashAfter kills the process that makes the nth write from now, right after that
@@ -35,13 +35,13 @@ func (s *Store) CrashAfter(n int) {
 	s.crashIn = n
 }
 
-// Corrupt truncates a record, and reports whether it existed.
+// Corrupt makes a record unreadable, and reports whether it existed.
 func (s *Store) Corrupt(id meta.Identity) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	data, ok := s.records[id]
+	_, ok := s.records[id]
 	if ok {
-		s.records[id] = data[:len(data)/2]
+		s.records[id] = nil
 	}
 	return ok
 }
@@ -136,24 +136,26 @@ func (c *connection) write(change func()) error {
 
 func (c *connection) Load(_ context.Context, id meta.Identity) (*meta.Record, error) {
 	c.mu.Lock()
-	data, ok := c.records[id]
+	record, ok := c.records[id]
 	c.mu.Unlock()
 	if !ok {
 		return nil, meta.ErrNotFound
 	}
-	_, record, err := meta.DecodeRecord(data)
-	if err != nil {
-		return nil, fmt.Errorf("the cursor of %s is %w: %w", id, meta.ErrDamaged, err)
+	if record == nil {
+		return nil, fmt.Errorf("the cursor of %s is %w", id, meta.ErrDamaged)
 	}
-	return record, nil
+	return record.Clone(), nil
 }
 
 func (c *connection) Save(_ context.Context, id meta.Identity, r *meta.Record) error {
 	data, err := meta.EncodeRecord(id, r)
+	if err == nil {
+		_, r, err = meta.DecodeRecord(data)
+	}
 	if err != nil {
 		return err
 	}
-	return c.write(func() { c.records[id] = data })
+	return c.write(func() { c.records[id] = r })
 }
 
 func (c *connection) Delete(_ context.Context, id meta.Identity) error {

@@ -1,0 +1,157 @@
+// Package replay runs one sink in a temporary pipeline of its own.
+//
+// After a crash, the broker may hold messages after the cursor. It recognizes them
+// as duplicates only if they are resent with the same output settings, sequences and
+// partitions (I5). If any of those is about to change, a replay first runs with the
+// saved settings until it has passed everything that may have been sent. A rewind
+// runs a second cursor from an earlier position up to the sink's own.
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/engine/internal/memlimit"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/server"
+)
+
+const (
+	progressInterval = 50 * time.Millisecond
+	saveTimeout      = 5 * time.Second
+	// maxSinkReaders keeps reader numbers, and so replica identities, below those of scans.
+	maxSinkReaders = 498
+)
+
+// Replayer runs the replays and rewinds of one destination. It is safe for
+// concurrent use.
+type Replayer struct {
+	*state.Destination
+	Global  *config.Config
+	Limiter *memlimit.Limiter
+	// Observe receives a sink's temporary components, and nil when they are gone.
+	Observe func(sink string, parts *Parts)
+}
+
+// Parts are the components that stand in for a sink.
+type Parts struct {
+	Source factory.Source
+	Server *server.Server
+	Bridge *bridge.Bridge
+}
+
+// Job names a sink that is closed and disconnected.
+type Job struct {
+	Config *config.Sink
+	Env    factory.SinkEnv
+	Index  int // distinguishes it from its siblings
+
+	// Sent, if set, is a position after all that the sink has published.
+	Sent *event.Position
+
+	Soft, Hard context.Context // stop it gracefully, and at once
+}
+
+// pipeline is a reader, a ring and one sink.
+type pipeline struct {
+	*Replayer
+	Job
+	id     meta.Identity
+	gate   *gate
+	server *server.Server
+	sink   factory.Sink
+	bridge *bridge.Bridge
+}
+
+// open builds the reader and the ring. The caller adds the sink, and calls close.
+func (r *Replayer) open(job Job, d *config.Destination, k factory.SourceState, cursors meta.Store) (*pipeline, error) {
+	source, err := job.Env.Drivers.NewReader(d, k, r.Log, 2+job.Index%maxSinkReaders)
+	if err != nil {
+		return nil, err
+	}
+	source.OnLarge(r.Limiter.Track(d.RowFactor()))
+	p := &pipeline{Replayer: r, Job: job, id: state.SinkID(d.Name, job.Config.Name), gate: &gate{Source: source, limit: -1}}
+	p.server = server.New(server.Options{Meta: cursors, Logger: r.Log, SaveInterval: r.Global.Meta.SaveInterval.Value()})
+	o := factory.ServerOptions(d)
+	o.Prepare = func(context.Context) error { return nil } // makes readers report a server change
+	if err := p.server.AddDestination(d.Name, p.gate, o); err != nil {
+		return nil, errors.Join(err, p.close())
+	}
+	return p, nil
+}
+
+// publish runs the bridge until complete returns true or an error. It samples
+// progress, so that the row path needs no hooks for these rare cases. stopped is the
+// error of the bridge. background runs alongside, and may be nil.
+func (p *pipeline) publish(filter string, complete func(progress) (bool, error), background func(context.Context)) (stopped, err error) {
+	p.Observe(p.Job.Config.Name, &Parts{p.gate.Source, p.server, p.bridge})
+	defer p.Observe(p.Job.Config.Name, nil)
+	if err := p.server.Subscribe(p.Soft, p.id, filter, p.SubscribeOptions()...); err != nil {
+		return nil, err
+	}
+	if err := p.server.Start(p.Soft, p.id.Destination); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(p.Soft)
+	defer context.AfterFunc(p.Hard, func() { _ = p.bridge.Drain(p.Hard) })()
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		defer cancel()
+		stopped = p.bridge.Run(ctx)
+	})
+	if background != nil {
+		wg.Go(func() { background(ctx) })
+	}
+	for done := false; !done && err == nil && retry.Sleep(ctx, progressInterval) == nil; {
+		reader := p.gate.Status() // first, so that the ring has all that it reports
+		if ring := p.server.Status()[0]; len(ring.Subscriptions) > 0 {
+			done, err = complete(progress{event.Position{File: reader.File, Offset: reader.Offset, ServerUUID: reader.ServerUUID}, ring})
+		}
+	}
+	cancel()
+	wg.Wait()
+	return stopped, cmp.Or(err, p.Soft.Err())
+}
+
+// progress is one sample of a running pipeline.
+type progress struct {
+	read event.Position
+	ring server.DestinationStatus
+}
+
+func (s progress) reached(end *event.Position) bool {
+	return s.read.Reached(end) || s.ring.Position.Reached(end)
+}
+
+func (s progress) cursor() *event.Cursor { return &s.ring.Subscriptions[0].Cursor }
+
+// close saves the cursor and closes the sink.
+func (p *pipeline) close() error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.Hard), saveTimeout)
+	defer cancel()
+	err := p.server.Stop(ctx)
+	if p.sink != nil {
+		if err := p.sink.Close(p.Hard); err != nil && p.Hard.Err() == nil {
+			p.Log.Warn("failed to close sink", "destination", p.id.Destination, "sink", p.Job.Config.Name, "error", err)
+		}
+	}
+	return err
+}
+
+// ownError keeps the error of a temporary reader from counting as one of the
+// destination's.
+func (p *pipeline) ownError(err error) error {
+	if stop, ok := errors.AsType[*server.DestinationError](err); ok && stop.Client == "" {
+		return &server.DestinationError{Destination: stop.Destination, Client: p.id.Client, Err: stop.Err}
+	}
+	return err
+}

@@ -1,0 +1,169 @@
+package replay
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/recovery"
+	"github.com/binlogmq/binlogmq/sink"
+)
+
+// ErrStalled means that a replay with a patience has waited too long for its broker.
+var ErrStalled = errors.New("the replay makes no progress")
+
+// Replay performs a step of recovery. successor has the sink's new settings. If
+// patience is positive, it gives up after that long without an acknowledgment.
+func (r *Replayer) Replay(job Job, step recovery.Replay, successor *bridge.Recipe, patience time.Duration) (err error) {
+	recipe, previous, k := step.Saved.Recipe, *r.Config, r.SourceState
+	previous.Tables, previous.Versioned, k.Replay = recipe.Tables, config.VersionedLive, recipe
+	if recipe.AllVersions {
+		previous.Versioned = config.VersionedRaw
+	}
+	if !step.Saved.Attached {
+		k.Snapshots = nil // its chunks belong to another numbering
+	}
+	p, err := r.open(job, &previous, k, r.Store)
+	if err != nil {
+		return err
+	}
+	log := r.Log.With("destination", r.Config.Name, "sink", job.Config.Name)
+	log.Info("replaying with previous settings", "hint", "the configuration or a partition count changed since the last run")
+	w := &replay{pipeline: p, unfinished: step.Unfinished, limit: -1, patience: patience, advanced: time.Now()}
+	var stopped error
+	if err = w.build(&previous, recipe, successor); err == nil {
+		w.end, err = p.gate.End(job.Soft)
+	}
+	if err == nil {
+		if job.Sent != nil && job.Sent.ServerUUID == w.end.ServerUUID {
+			w.end = *job.Sent
+		}
+		p.gate.closesBefore = w.isAfterEnd
+		stopped, err = p.publish(recipe.Filter, w.complete, w.askBroker)
+	}
+	if err = errors.Join(p.ownError(err), p.close()); err != nil {
+		return err
+	}
+	if stopped != nil {
+		if err := w.judge(stopped); err != nil {
+			return err
+		}
+		log.Warn("previous settings stop at this change; switching", "error", stopped)
+	}
+	log.Info("replay with previous settings complete")
+	return nil
+}
+
+type replay struct {
+	*pipeline
+	unfinished bool
+	end        event.Position              // of the binlog, which bounds what earlier runs have sent
+	passed     atomic.Pointer[func() bool] // reports that all stored messages are acknowledged
+	arrived    atomic.Bool                 // the gate has stopped the reader at end
+	limit      int64                       // the ordinal at which the gate has closed, or -1
+
+	patience     time.Duration
+	acknowledged int64
+	advanced     time.Time
+}
+
+// build creates the sink and the bridge of the saved settings.
+func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) error {
+	current := w.Job.Config
+	cfg, err := factory.PreviousSink(current, recipe)
+	if err != nil {
+		return errcode.EngineReplayImpossible.Errorf("%s: %w; fix: run the previous version and configuration until a graceful shutdown", w.id, err)
+	}
+	if w.sink, err = factory.NewSink(cfg, w.Env); err != nil {
+		return err
+	}
+	o, err := factory.BridgeOptions(d, cfg, w.server.Client(w.id), w.sink, w.Global.StopTimeout.Value(), w.Log.With("replay", true))
+	if err != nil {
+		return err
+	}
+	o.Owner, o.SourceEnd, o.Successor = w.Env.Owner, w.gate.End, successor
+	if err := recipe.Follow(&o); err != nil {
+		return err
+	}
+	o.Heartbeat = factory.Heartbeat(current, w.gate.Source, w.Env)
+	// Heartbeats have the current format, which may be Avro even if the rows are not.
+	if registry, err := factory.NewRegistry(current); err != nil {
+		return err
+	} else if registry != nil {
+		o.Registry = registry
+	}
+	w.bridge, err = bridge.New(o)
+	return err
+}
+
+// isAfterEnd leaves the changes that no earlier run has seen to the new settings.
+func (w *replay) isAfterEnd(e *event.Event) bool {
+	start := event.Position{File: e.Txn.File, Offset: e.Txn.Start, ServerUUID: e.Txn.ServerUUID}
+	if e.Kind == event.Begin && e.Txn.Snapshot == nil && start.Reached(&w.end) && !w.bridge.Status().Reconciling {
+		w.arrived.Store(true)
+	}
+	return w.arrived.Load()
+}
+
+// askBroker lets the replay end before the end of the binlog.
+func (w *replay) askBroker(ctx context.Context) {
+	broker, ok := w.sink.(sink.Replayer)
+	if !ok || !w.unfinished {
+		return
+	}
+	passed, err := broker.Replayed(ctx)
+	if err != nil && ctx.Err() == nil {
+		w.Log.Warn("sink progress unknown; replaying to the end of the binlog", "destination", w.id.Destination, "sink", w.Job.Config.Name, "error", err)
+	}
+	if passed != nil {
+		w.passed.Store(&passed)
+	}
+}
+
+// complete closes the gate once everything that was sent has been read, then waits
+// for the cursor to reach it.
+func (w *replay) complete(now progress) (bool, error) {
+	c, passed := now.cursor(), w.passed.Load()
+	if c.Last() != w.acknowledged {
+		w.acknowledged, w.advanced = c.Last(), time.Now()
+	}
+	partial := c.Done != nil && len(c.Done.Parts) > 0
+	early := !partial && (!w.unfinished || passed != nil && (*passed)())
+	if w.limit < 0 && (early || w.arrived.Load() || now.reached(&w.end)) && !w.bridge.Status().Reconciling {
+		w.limit = w.gate.close(c.Last())
+	}
+	switch err := cmp.Or(now.ring.Err, now.ring.Subscriptions[0].Err); {
+	case w.limit >= 0 && c.Ordinal >= w.limit:
+		w.bridge.Passed()
+		return true, nil
+	case err != nil && c.Last() >= now.ring.Put: // after all that was read is published
+		return false, err
+	case w.patience > 0 && time.Since(w.advanced) > w.patience:
+		return false, ErrStalled
+	}
+	return false, nil
+}
+
+// judge returns nil if the sink can switch although its previous settings have stopped
+// at a change. The previous process cannot have passed that change either.
+func (w *replay) judge(stopped error) error {
+	if _, permanent := errors.AsType[*bridge.StopError](stopped); !permanent || errcode.Of(stopped) == errcode.SinkReplayConflict {
+		return stopped
+	}
+	record, err := w.Store.Load(w.Soft, w.id)
+	if err != nil {
+		return err
+	}
+	if saved, _ := bridge.ParseState(record.Cursor.State); w.unfinished && saved != nil && !saved.Clean {
+		return errcode.EngineReplayImpossible.Errorf("the previous settings of %s stop at a change, and later changes may already be published (%w); "+
+			"fix: stop binlogmq, then run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates)", w.id, stopped)
+	}
+	return nil
+}

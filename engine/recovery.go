@@ -1,0 +1,237 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/engine/internal/replay"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/recovery"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/server"
+	"github.com/binlogmq/binlogmq/sink"
+)
+
+// replayPatience is how long a destination's start waits for the broker of a sink
+// whose replay needs the pending snapshot chunks.
+const replayPatience = 30 * time.Second
+
+// startup is the recovery of the destination itself, which precedes any subscription.
+type startup struct {
+	lock  lock
+	known recovery.Facts
+	done  bool
+	end   *event.Position // of the binlog, before any sink of this pipeline ran
+}
+
+func (s *settings) forRecovery(store meta.Backend, publishers []*factory.Publisher) *recovery.Settings {
+	out := executor.NewSettings(s.global, s.Destination, publishers)
+	if _, shared := store.(meta.Remote); shared {
+		out.Revision = &s.revision
+	}
+	return out
+}
+
+func (p *pipeline) newExecutor(relocated func()) *executor.Executor {
+	return &executor.Executor{
+		Destination: p.Destination, Source: p.source, Drivers: p.engine.drivers, AskBroker: p.askBroker, Relocated: relocated,
+		Renumbered: func(ordinal int64) { p.engine.server.Renumbered(p.Config.Name, ordinal) },
+		Settings: func() *recovery.Settings {
+			var publishers []*factory.Publisher
+			for _, r := range p.sinks() {
+				publishers = append(publishers, r.publisher.Load())
+			}
+			return p.settings.Load().forRecovery(p.Store, publishers)
+		},
+		Observe: func(ctx context.Context, facts *recovery.Facts) {
+			ring := p.ring()
+			facts.InUse, facts.Reading = p.cursorsInUse(ctx, ring), ring.State != server.Idle
+		},
+	}
+}
+
+// cursorsInUse returns the cursors that the server or a replay may save.
+func (p *pipeline) cursorsInUse(ctx context.Context, ring server.DestinationStatus) map[string]event.Cursor {
+	cursors := map[string]event.Cursor{}
+	for client, cursor := range p.replays.Range {
+		cursors[client.(string)] = cursor.(event.Cursor)
+	}
+	for _, sub := range ring.Subscriptions {
+		cursors[sub.Identity.Client] = sub.Cursor
+	}
+	for _, id := range ring.Unsaved {
+		if cursor, err := p.engine.server.Cursor(ctx, id); err == nil {
+			cursors[id.Client] = cursor
+		}
+	}
+	return cursors
+}
+
+func (p *pipeline) askBroker(ctx context.Context, ask recovery.Ask) error {
+	if ask.Kind == recovery.LostState {
+		return p.findLostState(ctx)
+	}
+	out := p.sink(strings.TrimPrefix(ask.Client, state.SinkPrefix)).publisher.Load().Sink
+	saved, err := bridge.ParseState(ask.State)
+	if err != nil {
+		return err
+	}
+	if broker, ok := out.(sink.Settler); ok && ask.Kind == recovery.Settled {
+		return broker.Settled(ctx, saved.Sink)
+	}
+	if broker, ok := out.(sink.Recounter); ok && ask.Kind == recovery.Grown {
+		if grown, err := bridge.Grown(ctx, broker, saved); err != nil || len(grown) > 0 {
+			return cmp.Or(err, recovery.ErrGrown)
+		}
+	}
+	return nil
+}
+
+// recoverDestination runs once. A client that subscribes early runs it too.
+func (p *pipeline) recoverDestination(ctx context.Context) error {
+	if err := p.startup.lock.lockUnless(ctx); err != nil {
+		return err
+	}
+	defer p.startup.lock.Unlock()
+	for task := (&executor.Task{Facts: p.startup.known}); !p.startup.done; {
+		step, err := p.executor.Run(ctx, task)
+		if err != nil {
+			return err
+		}
+		if replay, ok := step.(recovery.Replay); ok {
+			// After an error the sink is left behind, and meets the consequences alone.
+			if err := p.sink(replay.Saved.Name()).replay(ctx, task, replay, replayPatience); err != nil {
+				return err
+			}
+			continue
+		}
+		if err := errors.Join(p.source.Recount(ctx), p.RequestInitialSnapshot(ctx)); err != nil {
+			return err
+		}
+		p.startup.done, p.startup.end = true, task.Facts.End
+	}
+	return nil
+}
+
+// admit makes a subscription's cursor valid before the server loads it.
+func (p *pipeline) admit(ctx context.Context, id meta.Identity, connect func() error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(p.soft, cancel)()
+	err := p.recoverDestination(ctx)
+	if err == nil {
+		_, err = p.executor.Run(ctx, &executor.Task{Client: id.Client, Then: func(step recovery.Step) error {
+			if step == nil {
+				return connect()
+			}
+			return p.interrupt(id.Client, step)
+		}})
+	}
+	if err != nil && p.stopping() {
+		return fmt.Errorf("%s: %w: %w", id, server.ErrStopped, err)
+	}
+	return err
+}
+
+// errNotReady means that a sink must recover again before it subscribes.
+var errNotReady = errors.New("the sink has a replay or rewind to finish")
+
+// interrupt handles a step that keeps a subscription from connecting.
+func (p *pipeline) interrupt(client string, step recovery.Step) error {
+	returning, ok := step.(recovery.Restart)
+	if !ok {
+		return errNotReady
+	}
+	err := fmt.Errorf("%s needs a new numbering", client)
+	p.stop(&restart{err, recovery.Facts{Returning: returning}})
+	return err
+}
+
+// recover performs the steps that the sink needs, and subscribes.
+func (r *sinkRunner) recover(ctx context.Context) error {
+	p, client := r.pipeline, r.client.Identity().Client
+	task := &executor.Task{Client: client, Facts: recovery.Facts{Partitions: true}, Then: func(step recovery.Step) error {
+		if replay, ok := step.(recovery.Replay); ok {
+			p.replays.Store(client, replay.Saved.Record.Cursor)
+		}
+		return nil
+	}}
+	for {
+		if !r.open.Load() {
+			if err := r.build(); err != nil {
+				return err
+			}
+		}
+		step, err := p.executor.Run(ctx, task)
+		if err != nil {
+			return err
+		}
+		switch step := step.(type) {
+		case recovery.Replay:
+			err = r.replay(ctx, task, step, 0)
+		case recovery.Rewind:
+			err = r.finishRewind(ctx)
+		case recovery.Restart:
+			err = p.interrupt(client, step)
+		default:
+			r.rewinding.Store(false)
+			if err = r.awaitAddedTables(ctx); err == nil {
+				err = r.subscribe(ctx)
+			}
+			if !errors.Is(err, errNotReady) {
+				return err
+			}
+			err = nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// replay records its result for the planner. It returns only errors that end recovery.
+func (r *sinkRunner) replay(ctx context.Context, task *executor.Task, step recovery.Replay, patience time.Duration) error {
+	defer r.pipeline.replays.Delete(step.Client)
+	// The replay saves the cursor through a server of its own, and a file allows one writer.
+	if err := r.disconnect(ctx); err != nil {
+		return err
+	}
+	r.close()
+	job := r.job(ctx)
+	if !step.Saved.Attached { // it has not run in this pipeline
+		job.Sent = r.pipeline.startup.end
+	}
+	err := r.replayer.Replay(job, step, r.publisher.Load().Bridge.Recipe(), patience)
+	if ctx.Err() != nil || errors.Is(err, event.ErrAnotherServer) {
+		return cmp.Or(ctx.Err(), err)
+	}
+	task.Facts.Answers[recovery.Question{Kind: recovery.Replayed, Client: step.Client}] = err
+	return r.build()
+}
+
+func (r *sinkRunner) job(ctx context.Context) replay.Job {
+	return replay.Job{Config: r.cfg, Env: r.env(), Index: r.index, Soft: ctx, Hard: r.pipeline.hard}
+}
+
+// watchSnapshots keeps a subscription that is not running from stalling the snapshots
+// of the others (I14).
+func (p *pipeline) watchSnapshots() {
+	for retry.Sleep(p.soft, time.Second) == nil {
+		if p.source.Status().Snapshot.State != connector.SnapshotWaiting {
+			continue
+		}
+		if err := p.executor.Evict(p.soft); err != nil && !p.stopping() {
+			p.Log.Warn("cannot detach the subscriptions that hold up a snapshot", "destination", p.Config.Name, "error", err)
+		}
+	}
+}
