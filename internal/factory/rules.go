@@ -87,12 +87,13 @@ func (s offlineSink) Partitions(_ context.Context, topic string) (int32, error) 
 // and gives little help in guessing one.
 func SecretChecks(d *config.Destination) string {
 	var checks []string
+	var known bridge.Rules // a check value is slow to compute
 	for i := range d.Sinks {
-		// Building the pipeline reports invalid rules.
-		checked, _ := transform.WithSecretChecks(rules(d, &d.Sinks[i]), bridge.Rules{}, d.Name)
+		checked, _ := transform.WithSecretChecks(rules(d, &d.Sinks[i]), known, d.Name) // building the pipeline reports an error
 		for _, c := range checked.Columns {
 			checks = append(checks, c.SecretCheck)
 		}
+		known.Columns = append(known.Columns, checked.Columns...)
 	}
 	slices.Sort(checks)
 	return "v1:" + strings.Join(checks, "")

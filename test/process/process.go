@@ -224,7 +224,7 @@ func (c *Child) Report() (r admin.Report, ok bool) {
 func (c *Child) Await(what string, atMost time.Duration, f func(*admin.Report) bool) {
 	c.t.Helper()
 	deadline := time.Now().Add(atMost)
-	for {
+	for pause := 20 * time.Millisecond; ; pause = min(pause+pause/4, 200*time.Millisecond) {
 		r, ok := c.Report()
 		if ok && f(&r) {
 			return
@@ -232,7 +232,7 @@ func (c *Child) Await(what string, atMost time.Duration, f func(*admin.Report) b
 		select {
 		case <-c.done:
 			c.t.Fatalf("waiting for %s: the program has ended", what)
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(pause):
 		}
 		if time.Now().After(deadline) {
 			b, _ := json.Marshal(r)

@@ -5,6 +5,8 @@ package release
 import (
 	"cmp"
 	"fmt"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -16,6 +18,9 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 	"github.com/binlogmq/binlogmq/test/workload"
 )
+
+// firstRelease has no live control, and no state in MySQL.
+const firstRelease = "899e6c0"
 
 const patience = 3 * time.Minute
 
@@ -32,6 +37,8 @@ var sinks = []struct{ name, codec, kafka, pulsar string }{
 type scenario struct {
 	server                      string
 	zookeeper, killed, snapshot bool
+	// The state is in MySQL, and has a paused sink and the cursor of a removed one.
+	controlled bool
 }
 
 // TestUpgrade replaces a released binary with the current one under writes.
@@ -48,7 +55,12 @@ func TestUpgrade(t *testing.T) {
 		{server: "mysql84", zookeeper: true, killed: true, snapshot: true},
 	}
 	forEachRelease(t, func(t *testing.T, r release) {
-		for _, s := range testenv.ByTier(scenarios[1:2], scenarios) {
+		selected := testenv.ByTier(scenarios[1:2], scenarios)
+		if r.commit != firstRelease {
+			controlled := []scenario{{server: "mysql", controlled: true, killed: true}, {server: "mysql84", controlled: true, snapshot: true}}
+			selected = testenv.ByTier(controlled[:1], slices.Concat(scenarios, controlled))
+		}
+		for _, s := range selected {
 			t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
 				t.Parallel()
 				s.run(t, r)
@@ -77,6 +89,9 @@ func (s scenario) run(t *testing.T, r release) {
 		oldConfig = strings.Replace(config, "chunk_bytes:", "rows_per_second: 2, chunk_bytes:", 1)
 	}
 	before := writer.Changes
+	if s.controlled {
+		oldConfig += fmt.Sprintf("      - { name: removed, file: { path: %q } }\n", filepath.Join(t.TempDir(), "removed"))
+	}
 
 	p := process.StartWith(t, oldConfig, process.Options{Binary: r.binary})
 	p.Await("streaming", patience, func(r *admin.Report) bool { return r.Destinations[0].Connected })
@@ -87,6 +102,9 @@ func (s scenario) run(t *testing.T, r release) {
 			progress := r.Destinations[0].Snapshot
 			return progress.Rows > 0 && len(progress.Queue) > 0
 		})
+	}
+	if s.controlled {
+		output(t, ".", r.binary, "pause", "--sink", "wire", "-c", p.ConfigFile())
 	}
 	write(20)
 	var writing sync.WaitGroup
@@ -100,6 +118,13 @@ func (s scenario) run(t *testing.T, r release) {
 
 	p = process.Start(t, config)
 	writing.Wait()
+	if s.controlled {
+		p.Await("the saved pause", patience, func(r *admin.Report) bool {
+			return r.Ready() && slices.ContainsFunc(r.Destinations[0].Sinks, func(k admin.Sink) bool { return k.Name == "wire" && k.State == admin.Paused })
+		})
+		output(t, ".", process.Binary(t), "resume", "-c", p.ConfigFile())
+		output(t, ".", process.Binary(t), "reload", "--prune", "-c", p.ConfigFile())
+	}
 	p.Await("the end of the snapshot", patience, func(r *admin.Report) bool {
 		progress := r.Destinations[0].Snapshot
 		return r.Ready() && progress != nil && len(progress.Queue) == 0
@@ -127,6 +152,10 @@ func (s scenario) config(t *testing.T, db *testenv.Server, schema string) string
 	store, start := fmt.Sprintf("file: { directory: %q }", t.TempDir()), "latest"
 	if s.zookeeper {
 		store = fmt.Sprintf("zookeeper: { servers: [%q], session_timeout: 10s, root: /%s }", testenv.ZooKeeper(t).Servers[0], schema)
+	}
+	if s.controlled {
+		store = fmt.Sprintf("mysql: { address: %q, user: %s, password: %q, database: %s_state, lease_timeout: 10s }", db.Addr, db.User, db.Password, schema)
+		db.Exec("CREATE DATABASE " + schema + "_state")
 	}
 	if s.snapshot {
 		start = "snapshot"
