@@ -134,10 +134,12 @@ func (s progress) reached(end *event.Position) bool {
 
 func (s progress) cursor() *event.Cursor { return &s.ring.Subscriptions[0].Cursor }
 
-// close saves the cursor and closes the sink.
+// close saves the cursor and closes the sink. Only an aborted shutdown limits the
+// time: a finished replay must not fail because the machine is busy.
 func (p *pipeline) close() error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(p.Hard), saveTimeout)
+	ctx, cancel := context.WithCancel(context.WithoutCancel(p.Hard))
 	defer cancel()
+	defer context.AfterFunc(p.Hard, func() { time.AfterFunc(saveTimeout, cancel) })()
 	err := p.server.Stop(ctx)
 	if p.sink != nil {
 		if err := p.sink.Close(p.Hard); err != nil && p.Hard.Err() == nil {
