@@ -102,7 +102,18 @@ func (o *Operator) usesConfiguredState(process *admin.Report) bool {
 		// Only the process knows its working directory.
 		return strings.HasSuffix(other, strings.TrimLeft(filepath.Clean(dir), "./"))
 	}
-	return sameFile(own, other) || sameFile(filepath.Join(filepath.Dir(o.Config.Path()), dir), other)
+	for _, named := range []string{own, filepath.Join(filepath.Dir(o.Config.Path()), dir)} {
+		if _, err := os.Stat(named); err == nil {
+			return sameFile(named, other)
+		}
+	}
+	return sameContent(process.Config, o.Config.Path()) // a copy of the process's file, without state of its own
+}
+
+func sameContent(a, b string) bool {
+	first, errA := os.ReadFile(a)
+	second, errB := os.ReadFile(b)
+	return errA == nil && errB == nil && bytes.Equal(first, second)
 }
 
 func sameFile(a, b string) bool {
