@@ -37,6 +37,7 @@ components:
   awsiam: { in: internal/auth/awsiam }
   factory: { in: internal/factory }
   state: { in: internal/state }
+  recovery: { in: internal/recovery/** }
   verify: { in: internal/verify/** }
   operator: { in: internal/operator }
   engine: { in: engine/** }
@@ -69,9 +70,10 @@ deps:
   configdoc: { mayDependOn: [config] }
   factory: { mayDependOn: [schemaregistry, transform, awsiam, config, event, connector, server, bridge, encode, codec, codec-kinds, sink, sink-kinds, meta, meta-kinds] }
   state: { mayDependOn: [factory, config, event, connector, server, bridge, meta, admin] }
+  recovery: { mayDependOn: [recovery, state, factory, config, event, connector, bridge, meta, admin] }
   verify: { mayDependOn: [verify, state, factory, config, event, connector, bridge, encode, sink, meta, admin] }
-  operator: { mayDependOn: [verify, state, factory, config, event, connector, bridge, encode, sink, sink-kinds, meta, meta-kinds, admin] }
-  engine: { mayDependOn: [engine, telemetry, state, factory, configdiff, memlimit, config, event, connector, server, bridge, encode, sink, meta, admin] }
-  cli: { mayDependOn: [verify, migrate, engine, telemetry, operator, state, factory, config, event, connector, meta, admin] }
+  operator: { mayDependOn: [recovery, verify, state, factory, config, event, connector, bridge, encode, sink, sink-kinds, meta, meta-kinds, admin] }
+  engine: { mayDependOn: [recovery, engine, telemetry, state, factory, configdiff, memlimit, config, event, connector, server, bridge, encode, sink, meta, admin] }
+  cli: { mayDependOn: [recovery, verify, migrate, engine, telemetry, operator, state, factory, config, event, connector, meta, admin] }
   examples: { mayDependOn: [engine, config, event, server] }
   cmd: { mayDependOn: [cli] }

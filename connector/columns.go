@@ -3,7 +3,6 @@ package connector
 import (
 	"math"
 	"slices"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
@@ -32,7 +31,7 @@ func (c *Connector) narrows(t *event.Table) bool {
 
 // columnRuleStop makes an error of the ColumnSelector permanent.
 func (d *diagnoser) columnRuleStop(t *event.Table, err error) *StopError {
-	problem, fix, _ := strings.Cut(err.Error(), "; fix: ")
+	problem, fix := errcode.Split(err.Error())
 	stop := d.fatal(errcode.SourceColumnRule, problem, fix, nil)
 	if t != nil {
 		stop.Schema, stop.Table = t.Schema, t.Name

@@ -1,25 +1,11 @@
 package engine
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"log/slog"
-	"regexp"
-	"slices"
-	"strings"
-	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/engine/internal/memlimit"
-	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/engine/internal/check"
 	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
-	"github.com/binlogmq/binlogmq/meta"
-	"github.com/binlogmq/binlogmq/server"
 )
 
 // Severity says how a [Finding] affects a run.
@@ -51,194 +37,22 @@ type TableRoute struct {
 	Topic  string   `json:"topic,omitempty"`
 }
 
-// checkTimeout limits each step of a check.
-const checkTimeout = 30 * time.Second
-
 // Check tests the configuration, the saved state, the sources and the brokers,
 // and returns all findings, grouped by section. It builds the same components as
 // [New], but takes no lock and saves nothing, so it can run alongside an engine.
 func Check(ctx context.Context, cfg *config.Config, opts Options) []Finding {
-	c := &checker{section: "configuration"}
-	cfg, err := cfg.Resolve()
-	if c.failed(err) {
-		return c.findings
+	var findings []Finding
+	for _, f := range check.All(ctx, cfg, check.Options{Logger: opts.Logger, State: opts.State, AdminFiles: checkAdminFiles, Revision: newRevision}) {
+		findings = append(findings, Finding{f.Section, Severity(f.Severity), f.Code, f.Message, f.Location, f.Fix, (*TableRoute)(f.Table)})
 	}
-	c.cfg, c.log = cfg, cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
-	c.server = server.New(server.Options{})
-	defer func() { _ = c.server.Stop(context.WithoutCancel(ctx)) }() // it has no cursors to save
-	for _, w := range cfg.Warnings() {
-		c.add(Finding{Severity: SeverityWarning, Message: w.Message, Location: w.Key, Fix: w.Hint})
-	}
-	if cfg.Canal != nil {
-		_, err := factory.NewCanalServer(cfg, c.server, c.log)
-		c.failed(err)
-	}
-	_, err = loadAdminFiles(ctx, &cfg.Admin)
-	c.failed(err)
-	c.sharedPulsarTopics()
-	c.sharedFiles()
-	c.memory("/")
-	if c.store = opts.State; c.store == nil {
-		withTimeout(ctx, c.openState)
-		defer func() { _ = c.store.Close() }() // opened for reading only
-	}
-	for i := range cfg.Destinations {
-		c.destination(ctx, &cfg.Destinations[i])
-	}
-	return c.findings
+	return findings
 }
 
-type checker struct {
-	cfg     *config.Config
-	log     *slog.Logger
-	store   meta.Backend
-	drivers *factory.Drivers
-	server  *server.Server // never started; bridges need a client
-	update  *update        // set while a reload is checked
-
-	section    string
-	findings   []Finding
-	topicUsers map[topicUse]string
+func checkAdminFiles(ctx context.Context, a *config.Admin) error {
+	_, err := loadAdminFiles(ctx, a)
+	return err
 }
 
-func withTimeout(ctx context.Context, step func(context.Context)) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	step(ctx)
-}
-
-var codeTag = regexp.MustCompile(`^\[([A-Z][A-Z0-9_]+)\] `)
-
-// add records a finding. It moves a code or a fix from the message to its own
-// field, and drops an error that an earlier step of the section has found.
-func (c *checker) add(f Finding) {
-	f.Section, f.Severity = c.section, cmp.Or(f.Severity, SeverityInfo)
-	if tag := codeTag.FindStringSubmatch(f.Message); tag != nil {
-		f.Code, f.Message = tag[1], f.Message[len(tag[0]):]
-	}
-	if f.Fix == "" {
-		f.Message, f.Fix, _ = strings.Cut(f.Message, "; fix: ")
-	}
-	if f.Severity != SeverityError || !slices.Contains(c.findings, f) {
-		c.findings = append(c.findings, f)
-	}
-}
-
-func (c *checker) infof(format string, args ...any) {
-	c.add(Finding{Message: fmt.Sprintf(format, args...)})
-}
-
-// failed records err, if any, and reports whether there was one.
-func (c *checker) failed(err error) bool {
-	if err != nil {
-		c.add(Finding{Severity: SeverityError, Message: errorText(err)})
-	}
-	return err != nil
-}
-
-func (c *checker) sectionFailed() bool {
-	return slices.ContainsFunc(c.findings, func(f Finding) bool { return f.Section == c.section && f.Severity == SeverityError })
-}
-
-func (c *checker) addFromSource(found []connector.Finding) {
-	for _, f := range found {
-		c.add(Finding{Severity: severity(f.Severity.String()), Message: f.What, Location: f.Address, Fix: f.Remedy})
-	}
-}
-
-func severity(name string) Severity {
-	if s := Severity(name); s == SeverityError || s == SeverityWarning {
-		return s
-	}
-	return SeverityInfo
-}
-
-func (c *checker) destination(ctx context.Context, d *config.Destination) {
-	c.section = fmt.Sprintf("destination %s: source %s", d.Name, strings.Join(d.Source.Address, ", "))
-	saved := &state.Destination{Config: d, Store: c.store, Log: c.log}
-	saved.Snapshots = snapshot.NewLog(nil)
-	withTimeout(ctx, func(ctx context.Context) {
-		if loaded, err := state.Open(ctx, d, c.store, nil, c.log); !c.failed(err) {
-			saved = loaded
-		}
-	})
-	saved.Line = factory.DestinationLines(c.cfg, d)
-	source, err := factory.NewSource(d, saved.SourceState, c.log)
-	if c.failed(err) {
-		return
-	}
-	var tables []connector.CapturedTable
-	whole := c.update == nil || c.update.restartsWhole()
-	if whole {
-		withTimeout(ctx, func(ctx context.Context) { c.addFromSource(source.Check(ctx)) })
-	}
-	withTimeout(ctx, func(ctx context.Context) {
-		// After an error, the cause of a failure here is already listed.
-		if tables, err = source.CapturedTables(ctx); err != nil && !c.sectionFailed() {
-			c.add(Finding{Severity: SeverityWarning, Message: "failed to list the captured tables: " + oneLine(err)})
-		}
-	})
-	withTimeout(ctx, func(ctx context.Context) { c.capturedColumns(ctx, d, source, tables) })
-	if len(d.Sinks) == 0 {
-		for _, t := range tables {
-			c.addTable(TableRoute{Schema: t.Schema, Name: t.Table, Key: t.PrimaryKey}, primaryKey)
-		}
-	}
-	if filter, err := tablefilter.New(d.Snapshot.Tables); whole && d.Snapshots() && !c.failed(err) {
-		withTimeout(ctx, func(ctx context.Context) { c.addFromSource(source.CheckSnapshots(ctx, filter)) })
-	}
-	var publishers []*factory.Publisher
-	for i := range d.Sinks {
-		if !whole && !c.update.changesSink(d.Sinks[i].Name) {
-			continue
-		}
-		if p := c.sink(ctx, saved, &d.Sinks[i], source, tables); p != nil {
-			publishers = append(publishers, p)
-		}
-	}
-	c.section = fmt.Sprintf("destination %s: saved state", d.Name)
-	if c.update != nil && c.update.old != nil {
-		// The state is in use and changing. Only another server could invalidate it, and
-		// a sink that cannot resume is no reason to refuse a change of the others.
-		if !slices.Equal(c.update.old.Source.Address, d.Source.Address) {
-			withTimeout(ctx, func(ctx context.Context) { c.savedState(ctx, saved, source, publishers) })
-			return
-		}
-		first := len(c.findings)
-		withTimeout(ctx, func(ctx context.Context) { c.savedState(ctx, saved, source, publishers) })
-		for i := range c.findings[first:] {
-			if f := &c.findings[first+i]; f.Severity == SeverityError {
-				f.Severity = SeverityWarning
-			}
-		}
-		return
-	}
-	withTimeout(ctx, func(ctx context.Context) {
-		c.failed(source.CheckState(ctx))
-		if empty := c.savedState(ctx, saved, source, publishers); empty {
-			c.start(ctx, d, source)
-		}
-	})
-}
-
-// memory compares the memory bound with what the machine under root offers.
-func (c *checker) memory(root string) {
-	c.section = "memory"
-	bound := c.cfg.MemoryBound()
-	c.infof("bounded at %s", bound)
-	for i := range c.cfg.Destinations {
-		d := &c.cfg.Destinations[i]
-		c.infof("destination %s accepts binlog events of up to %d MiB and reserves %d times as much", d.Name, d.Source.MaxEvent>>20, d.RowFactor())
-		if int64(d.Source.MaxEvent) < binlog.LargeEvent {
-			c.add(Finding{Severity: SeverityWarning, Fix: "raise source.max_event, or memory if it is set",
-				Message: fmt.Sprintf("a row or compressed transaction larger than %d MiB stops destination %s", d.Source.MaxEvent>>20, d.Name)})
-		}
-	}
-	switch have, limitedBy, err := memlimit.Available(root); {
-	case err != nil:
-		c.add(Finding{Severity: SeverityWarning, Message: "available memory is unknown: " + err.Error()})
-	case bound.Total() > have:
-		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("%s has only %d MiB", limitedBy, have>>20),
-			Fix: fmt.Sprintf("set memory: %dMiB, which lowers the largest accepted row; or lower source.max_event, ring.bytes or window", have*3/4>>20)})
-	}
+func newRevision(cfg *config.Config, d *config.Destination) state.Revision {
+	return newSettings(cfg, d).revision
 }

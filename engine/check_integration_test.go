@@ -17,7 +17,7 @@ func expectFindings(t *testing.T, cfg *config.Config, errs int, texts ...string)
 	t.Helper()
 	findings := Check(t.Context(), cfg, Options{})
 	all := fmt.Sprint(findings)
-	if min(count(findings, SeverityError), 1) != errs || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(all, s) }) {
+	if slices.ContainsFunc(findings, func(f Finding) bool { return f.Severity == SeverityError }) != (errs > 0) || slices.ContainsFunc(texts, func(s string) bool { return !strings.Contains(all, s) }) {
 		t.Errorf("want %d errors and %q in %s", errs, texts, all)
 	}
 }

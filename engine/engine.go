@@ -8,7 +8,6 @@ import (
 	"net"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -250,6 +249,3 @@ func (e *Engine) stopIfAllFailed() {
 }
 
 func (e *Engine) waitsOnFailure() bool { return e.current.Load().OnFailure == config.FailureWait }
-
-// oneLine formats joined errors without line breaks.
-func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }

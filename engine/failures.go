@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
@@ -31,21 +32,6 @@ type failures struct {
 type failure struct {
 	state.Failure
 	advice string
-}
-
-// advised is an error with the commands that end it.
-type advised struct {
-	error
-	advice string
-}
-
-func (e *advised) Unwrap() error { return e.error }
-
-func (e *advised) Error() string {
-	if text := e.error.Error(); strings.Contains(text, "; fix: ") {
-		return text + "; " + e.advice
-	}
-	return e.error.Error() + "; fix: " + strings.TrimPrefix(e.advice, "or ")
 }
 
 func newFailures() *failures {
@@ -131,7 +117,7 @@ func (f *failures) withAdvice(client string, err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if advice := f.current[client].advice; err != nil && advice != "" {
-		return &advised{err, advice}
+		return errcode.Advise(err, advice)
 	}
 	return err
 }
@@ -161,10 +147,12 @@ func (p *pipeline) fail(client string, err error) error {
 	defer cancel()
 	f := recovery.NewFailure(client, err, time.Now())
 	advice := p.executor.Advice(ctx, p.engine.cfg.Path(), f)
-	if p.failures.add(f, advice, err) && !recovery.Temporary(err) {
+	// A pipeline with one subscriber ends here, and its last message has the advice.
+	others := len(p.sinks()) > 1 || servesClients(p.engine.cfg, p.Config)
+	if p.failures.add(f, advice, err) && others && !recovery.Temporary(err) {
 		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", strings.TrimPrefix(advice, "or "))
 	}
-	return &advised{err, advice}
+	return errcode.Advise(err, advice)
 }
 
 // explain records an error that ends the destination, unless its pipeline has.
@@ -174,5 +162,5 @@ func (s *supervisor) explain(err error) error {
 	}
 	advice := "to see the choices, run: " + executor.Command(s.engine.cfg.Path(), s.name, "", "")
 	s.failures.add(recovery.NewFailure("", err, time.Now()), advice, err)
-	return &advised{err, advice}
+	return errcode.Advise(err, advice)
 }

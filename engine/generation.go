@@ -42,7 +42,7 @@ func isOutdated(err error) bool { return errcode.Of(err) == errcode.ControlConfi
 func (s *supervisor) followFile(outdated *settings, newer state.Revision) {
 	cfg, err := s.engine.loadConfig()
 	if err != nil {
-		s.log.Warn("cannot reread the configuration", "error", oneLine(err))
+		s.log.Warn("cannot reread the configuration", "error", errcode.Line(err))
 		return
 	}
 	if d := findDestination(cfg, s.name); d != nil {

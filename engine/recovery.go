@@ -34,14 +34,6 @@ type startup struct {
 	end   *event.Position // of the binlog, before any sink of this pipeline ran
 }
 
-func (s *settings) forRecovery(store meta.Backend, publishers []*factory.Publisher) *recovery.Settings {
-	out := executor.NewSettings(s.global, s.Destination, publishers)
-	if _, shared := store.(meta.Remote); shared {
-		out.Revision = &s.revision
-	}
-	return out
-}
-
 func (p *pipeline) newExecutor(relocated func()) *executor.Executor {
 	return &executor.Executor{
 		Destination: p.Destination, Source: p.source, Drivers: p.engine.drivers, AskBroker: p.askBroker, Relocated: relocated,
@@ -51,7 +43,8 @@ func (p *pipeline) newExecutor(relocated func()) *executor.Executor {
 			for _, r := range p.sinks() {
 				publishers = append(publishers, r.publisher.Load())
 			}
-			return p.settings.Load().forRecovery(p.Store, publishers)
+			cfg := p.settings.Load()
+			return executor.NewSettings(cfg.global, cfg.Destination, publishers).Shared(p.Store, cfg.revision)
 		},
 		Observe: func(ctx context.Context, facts *recovery.Facts) {
 			ring := p.ring()

@@ -43,7 +43,7 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 		err = e.validateReload(ctx, plan, request.Force)
 	}
 	if err != nil {
-		e.log.Warn("reload refused", "error", oneLine(err))
+		e.log.Warn("reload refused", "error", errcode.Line(err))
 		return admin.ReloadResult{}, errcode.ConfigInvalid.Wrap(fmt.Errorf("%w, so nothing was changed: %w", admin.ErrOrder, err))
 	}
 	plan.Config = cfg.Path()
@@ -55,7 +55,7 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 	}
 	for i := range cfg.Destinations {
 		if err := e.pruneCursors(ctx, &cfg.Destinations[i], request, plan); err != nil {
-			plan.Warnings = append(plan.Warnings, "cannot clean up removed sinks: "+errorText(err))
+			plan.Warnings = append(plan.Warnings, "cannot clean up removed sinks: "+errcode.Text(err))
 		}
 	}
 	return plan.ReloadResult, nil
@@ -116,7 +116,7 @@ func (e *Engine) applyReload(plan *reloadPlan) {
 	}
 	for _, u := range plan.updates {
 		if err := u.await(ctx); err != nil {
-			plan.Errors = append(plan.Errors, "destination "+u.next.Name+": "+errorText(err))
+			plan.Errors = append(plan.Errors, "destination "+u.next.Name+": "+errcode.Text(err))
 		}
 	}
 	plan.Applied = true

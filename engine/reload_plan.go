@@ -3,18 +3,14 @@ package engine
 import (
 	"cmp"
 	"context"
-	"log/slog"
 	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/engine/internal/check"
 	"github.com/binlogmq/binlogmq/engine/internal/configdiff"
 	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/server"
 )
 
 // reloadableKeys are the keys outside destinations that need no restart.
@@ -136,51 +132,18 @@ func (e *Engine) canalServerAccepts(s *settings) bool {
 // validateReload builds everything that the plan restarts, and unless force is set
 // also checks it against the sources and brokers.
 func (e *Engine) validateReload(ctx context.Context, plan *reloadPlan, force bool) error {
-	if _, err := loadAdminFiles(ctx, &plan.cfg.Admin); err != nil {
+	if err := checkAdminFiles(ctx, &plan.cfg.Admin); err != nil {
 		return err
 	}
-	c := &checker{cfg: plan.cfg, log: slog.New(slog.DiscardHandler), store: e.store, drivers: e.drivers, server: server.New(server.Options{}), section: "configuration"}
-	defer func() { _ = c.server.Stop(context.WithoutCancel(ctx)) }() // it has no cursors to save
-	c.sharedFiles()
-	if !force && len(plan.updates) > 0 {
-		c.sharedPulsarTopics()
-	}
+	var updates []*check.Update
 	for _, u := range plan.updates {
-		if err := c.build(ctx, u.next); err != nil {
-			return err
+		update := &check.Update{Next: u.next.Destination, Whole: u.restartsWhole(), ChangesSink: u.changesSink}
+		if u.old != nil {
+			update.Old = u.old.Destination
 		}
-		if c.update = u; !force {
-			c.destination(ctx, u.next.Destination)
-		}
+		updates = append(updates, update)
 	}
-	var problems []string
-	for _, f := range c.findings {
-		text := strings.TrimSuffix(f.Section+": "+errcode.Code(f.Code).Prefix(f.Message)+"; fix: "+f.Fix, "; fix: ")
-		if f.Severity == SeverityError {
-			problems = append(problems, text)
-		} else if f.Severity == SeverityWarning && !strings.Contains(f.Section, ": source ") { // those concern the server
-			plan.Warnings = append(plan.Warnings, text)
-		}
-	}
-	if len(problems) > 0 {
-		return errcode.ControlCheckFailed.Errorf("the new configuration does not work (if a server is only down, use --force):\n%s", strings.Join(problems, "\n"))
-	}
-	return ctx.Err()
-}
-
-// build returns the error that building the destination's pipeline would return.
-func (c *checker) build(ctx context.Context, s *settings) error {
-	source, err := factory.NewSource(s.Destination, factory.SourceState{}, c.log)
-	env := factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: s.Name, Logger: c.log, Drivers: c.drivers}
-	for i := 0; err == nil && i < len(s.Sinks); i++ {
-		sink := &s.Sinks[i]
-		defer factory.OutputCleanup(sink)()
-		var p *factory.Publisher
-		if p, err = factory.NewPublisher(c.cfg, s.Destination, sink, c.server.Client(state.SinkID(s.Name, sink.Name)), source, env); err == nil {
-			err = p.Sink.Close(ctx)
-		} else if factory.OutputInUse(err) {
-			_, err = factory.NewPreviewer(c.cfg, s.Destination, sink, bridge.AutoKeys, nil)
-		}
-	}
+	warnings, err := check.Reload(ctx, plan.cfg, updates, force, check.Options{State: e.store, Drivers: e.drivers})
+	plan.Warnings = append(plan.Warnings, warnings...)
 	return err
 }

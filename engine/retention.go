@@ -47,7 +47,9 @@ func (e *Engine) RefreshRetention(ctx context.Context) {
 func (p *pipeline) watchRetention() {
 	for tick := 1; retry.Sleep(p.soft, retentionMaxAge) == nil; tick++ {
 		if tick%int(retentionInterval/retentionMaxAge) == 0 || slices.ContainsFunc(p.sinks(), (*sinkRunner).detached) {
-			withTimeout(p.soft, p.refreshRetention)
+			ctx, cancel := context.WithTimeout(p.soft, state.Timeout)
+			p.refreshRetention(ctx)
+			cancel()
 		}
 	}
 }

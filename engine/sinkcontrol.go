@@ -110,3 +110,24 @@ func haltSinks(runners []*sinkRunner) {
 		r.setFailure(nil)
 	}
 }
+
+// warnAboutUnusedRules logs column rules that protect nothing. Check reports
+// them too, but a run may start without one.
+func (p *pipeline) warnAboutUnusedRules(runners []*sinkRunner) {
+	var patterns []string
+	for _, rule := range p.Config.Columns {
+		patterns = append(patterns, rule.Table)
+	}
+	for _, r := range runners {
+		for _, rule := range r.cfg.Columns {
+			patterns = append(patterns, rule.Table)
+		}
+	}
+	if len(patterns) == 0 {
+		return
+	}
+	unmatched, _ := p.source.Unmet(p.soft, patterns) // the reader reports an unreachable source
+	for _, pattern := range unmatched {
+		p.Log.Warn("column rule matches no captured table", "destination", p.Config.Name, "table", pattern, "hint", "correct the pattern, unless the table will be created later")
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine/internal/replay"
 	"github.com/binlogmq/binlogmq/engine/internal/traffic"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
@@ -117,7 +118,7 @@ func (r *sinkRunner) attempt(ctx context.Context) error {
 			r.warnIfUnclean(nil)
 			return nil
 		}
-		r.log.Error("sink failed to start", "error", oneLine(err))
+		r.log.Error("sink failed to start", "error", errcode.Line(err))
 		return err
 	}
 	r.haltedAt.Store(-1)
@@ -154,7 +155,7 @@ func (r *sinkRunner) disconnect(ctx context.Context) error {
 func (r *sinkRunner) warnIfUnclean(drainErr error) {
 	log := r.log
 	if drainErr != nil {
-		log = log.With("error", oneLine(drainErr))
+		log = log.With("error", errcode.Line(drainErr))
 	} else if !r.mayHaveUnacknowledged() {
 		return
 	}

@@ -51,11 +51,11 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 	}
 	switch {
 	case now.phase == standby:
-		out.State, out.Error = admin.Standby, errorText(storeErr)
+		out.State, out.Error = admin.Standby, errcode.Text(storeErr)
 		out.Retention = nil
 		out.Connected, out.Since, out.LagKnown, out.Sinks, out.Snapshot = false, "", false, nil, nil
 	case now.err != nil:
-		out.Error = errorText(now.err)
+		out.Error = errcode.Text(now.err)
 	}
 	return out
 }
@@ -78,7 +78,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 	}
 	out := admin.Destination{
 		Name: p.Config.Name, State: ring.State.String(), Epoch: p.Lease.Epoch(), Position: state.PositionText(ring.Position),
-		Error: errorText(cmp.Or(startErr, p.failures.withAdvice("", ring.Err), link.Err, link.Unlogged)), Connected: link.Connected,
+		Error: errcode.Text(cmp.Or(startErr, p.failures.withAdvice("", ring.Err), link.Err, link.Unlogged)), Connected: link.Connected,
 		LagKnown: link.LagKnown, LagSeconds: link.Lag.Seconds(), LagBytes: int64(link.LagBytes),
 		Bytes: main.Bytes, Events: main.Events, Rows: main.Rows, Reconnects: main.Reconnects,
 		Skipped: main.Skipped, PassedDML: main.PassedDML, Unread: main.Unread,
@@ -158,7 +158,7 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 	if isSourceFailure(err) && ring.Err != nil {
 		err = nil // the destination shows it
 	}
-	out.Error = errorText(errors.Join(cmp.Or(err, r.pipeline.purgedError(id.Client)), sub.SaveErr))
+	out.Error = errcode.Text(errors.Join(cmp.Or(err, r.pipeline.purgedError(id.Client)), sub.SaveErr))
 	// The ring knows the age of a backlog only while the sink is subscribed and fed.
 	measured := sub.Identity == id && err == nil && ring.Err == nil || out.State == admin.Paused && out.Behind == 0 && ring.State == server.Reading
 	out.LagSeconds = r.pipeline.lags.steady(r.cfg.Name, out.Ordinal, out.LagSeconds, measured)
@@ -175,7 +175,7 @@ func (p *pipeline) clientStatus(ring server.DestinationStatus) (clients []admin.
 		if strings.HasPrefix(sub.Identity.Client, state.SinkPrefix) {
 			continue
 		}
-		out := admin.Sink{Name: sub.Identity.Client, Kind: kind, State: "connected", Error: errorText(errors.Join(sub.Err, sub.SaveErr))}
+		out := admin.Sink{Name: sub.Identity.Client, Kind: kind, State: "connected", Error: errcode.Text(errors.Join(sub.Err, sub.SaveErr))}
 		addSubscription(&out, &sub)
 		clients = append(clients, out)
 	}
@@ -200,12 +200,4 @@ func destinationStatus(all []server.DestinationStatus, name string) server.Desti
 		}
 	}
 	return server.DestinationStatus{}
-}
-
-// errorText formats err for the report, starting with its code if it has one.
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return errcode.Of(err).Prefix(oneLine(err))
 }

@@ -216,12 +216,12 @@ func (s *supervisor) restart() phase {
 	if _, requested := reason.(requestedRestart); !requested {
 		level, delay = slog.LevelWarn, s.restartDelay.Next()
 	}
-	s.log.Log(s.scope.hard, level, "restarting destination", "reason", oneLine(reason), "delay", delay.Round(time.Millisecond))
+	s.log.Log(s.scope.hard, level, "restarting destination", "reason", errcode.Line(reason), "delay", delay.Round(time.Millisecond))
 	if retry.Sleep(s.leaseScope.soft, delay) != nil || s.leaseScope.stopping() {
 		return s.finish(nil)
 	}
 	if err := old.close(); err != nil {
-		s.log.Warn("cursors not saved; resuming from the last save", "error", oneLine(err))
+		s.log.Warn("cursors not saved; resuming from the last save", "error", errcode.Line(err))
 	}
 	var known recovery.Facts
 	if cause, ok := context.Cause(old.soft).(*restart); ok {
@@ -268,7 +268,7 @@ func (s *supervisor) finish(err error) phase {
 	shutdown := s.scope.stopping()
 	if moved && !shutdown {
 		if s.failures.forget(); err != nil {
-			s.log.Warn("error while giving up the destination", "error", oneLine(err))
+			s.log.Warn("error while giving up the destination", "error", errcode.Line(err))
 		}
 		return standby
 	}
@@ -284,7 +284,7 @@ func (s *supervisor) finish(err error) phase {
 		placement.Decline(s.name)
 	}
 	if len(s.engine.supervisors()) > 1 || isOutdated(err) || s.engine.waitsOnFailure() { // otherwise Run is about to return the error
-		s.log.Error("destination failed", "error", oneLine(s.err), "will_retry", recovery.Temporary(s.err))
+		s.log.Error("destination failed", "error", errcode.Line(s.err), "will_retry", recovery.Temporary(s.err))
 	}
 	return failed
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/operator"
 )
 
@@ -125,11 +126,11 @@ func sinkStateText(s *admin.Sink, now time.Time) string {
 
 // printProblem prints the current error, or else the last one.
 func (a *app) printProblem(subject, current string, last admin.PastError, now time.Time) {
-	if problem, fix, _ := strings.Cut(withoutControls(current), "; fix: "); current != "" {
+	if problem, fix := errcode.Split(withoutControls(current)); current != "" {
 		a.field("ERROR", subject+problem)
 		a.field("  fix", fix)
 	} else if last.Error != "" {
-		problem, _, _ = strings.Cut(withoutControls(last.Error), "; fix: ")
+		problem, _ = errcode.Split(withoutControls(last.Error))
 		a.field("last error", fmt.Sprintf("%s ago: %s%s", secondsText(now.Sub(last.Time).Seconds()), subject, problem))
 	}
 }

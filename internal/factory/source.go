@@ -3,6 +3,7 @@ package factory
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
@@ -111,4 +112,18 @@ func ServerOptions(d *config.Destination) server.DestinationOptions {
 		readAhead = 1 << 20
 	}
 	return server.DestinationOptions{ReadAhead: readAhead, RingEvents: d.Ring.Events, RingBytes: int64(d.Ring.Bytes), DetachAfter: detach}
+}
+
+// MatchTables returns a test for the tables that every list of validated patterns
+// includes.
+func MatchTables(lists ...[]string) func(connector.TableName) bool {
+	var filters []*tablefilter.Filter
+	for _, patterns := range lists {
+		if f, err := tablefilter.New(patterns); err == nil {
+			filters = append(filters, f)
+		}
+	}
+	return func(t connector.TableName) bool {
+		return !slices.ContainsFunc(filters, func(f *tablefilter.Filter) bool { return !f.For(t.Caseless).Match(t.Schema, t.Table) })
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/meta"
 )
 
 // Settings is the configuration of a destination.
@@ -104,3 +105,11 @@ const MaxSteps = 1000
 
 // ErrEndless means that recovery makes no progress.
 var ErrEndless = errcode.EngineFailed.New("recovery does not end; fix: report this as a bug")
+
+// Shared sets Revision if other nodes share the store, and returns s.
+func (s *Settings) Shared(store meta.Backend, revision state.Revision) *Settings {
+	if _, shared := store.(meta.Remote); shared {
+		s.Revision = &revision
+	}
+	return s
+}

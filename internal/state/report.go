@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
 // SnapshotReport combines the saved snapshot queue with the reader's progress.
@@ -31,7 +32,7 @@ func SnapshotReport(st snapshot.Status, at connector.Snapshot) *admin.Snapshot {
 		out.EstimatedRows, out.RowsPerSecond, out.SecondsLeft = max(r.EstimatedRows, out.Rows), int64(r.RowsPerSecond), int64(r.Left.Seconds())
 		for _, t := range r.Tables {
 			out.TableProgress = append(out.TableProgress, admin.SnapshotTable{
-				Table: t.Table, State: t.State, Rows: t.Rows, EstimatedRows: t.EstimatedRows, SecondsLeft: int64(t.Left.Seconds()), Error: errorLine(t.Err),
+				Table: t.Table, State: t.State, Rows: t.Rows, EstimatedRows: t.EstimatedRows, SecondsLeft: int64(t.Left.Seconds()), Error: errcode.Line(t.Err),
 			})
 		}
 	}
@@ -39,7 +40,7 @@ func SnapshotReport(st snapshot.Status, at connector.Snapshot) *admin.Snapshot {
 		out.Since = at.Since.UTC().Format(time.RFC3339)
 	}
 	out.Warning = strings.Join(strings.Fields(at.Warning), " ")
-	out.Error = errorLine(at.Err)
+	out.Error = errcode.Line(at.Err)
 	for _, r := range st.Queue {
 		q := admin.SnapshotOrder{ID: r.ID, Reason: r.Reason, Tables: r.Tables, Where: r.Where, At: r.At.UTC().Format(time.RFC3339)}
 		if r.Repair != nil {
@@ -51,11 +52,4 @@ func SnapshotReport(st snapshot.Status, at connector.Snapshot) *admin.Snapshot {
 		out.Queue = append(out.Queue, q)
 	}
 	return out
-}
-
-func errorLine(err error) string {
-	if err == nil {
-		return ""
-	}
-	return strings.ReplaceAll(err.Error(), "\n", "; ")
 }

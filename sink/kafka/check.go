@@ -90,7 +90,7 @@ type checker struct {
 }
 
 func (c *checker) add(severity, where, what, remedy string) {
-	what, advice, _ := strings.Cut(what, "; fix: ") // an error carries its own remedy
+	what, advice := errcode.Split(what) // an error carries its own remedy
 	c.found = append(c.found, sink.Finding{Severity: severity, What: what, Where: where, Remedy: cmp.Or(advice, remedy)})
 }
 

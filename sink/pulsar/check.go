@@ -78,7 +78,7 @@ func (c *checker) result(namespaces []string) []sink.Finding {
 }
 
 func (c *checker) addError(severity, where string, err error) {
-	what, remedy, _ := strings.Cut(err.Error(), "; fix: ")
+	what, remedy := errcode.Split(err.Error())
 	c.add(severity, where, what, remedy)
 }
 

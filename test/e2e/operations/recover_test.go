@@ -70,15 +70,6 @@ func control(t *testing.T, p *process.Child, args ...string) result {
 	return r
 }
 
-func purge(t *testing.T, db *testenv.Server, p *process.Child) {
-	t.Helper()
-	p.Await("the purge", patience, func(*admin.Report) bool { // a reader may still have the file open
-		file, _ := db.LogEnd()
-		db.Exec("PURGE BINARY LOGS TO '" + file + "'")
-		return len(db.Query("SHOW BINARY LOGS")) == 1
-	})
-}
-
 // I14: The sink that has lost its binlog is recovered alone.
 func TestRecoverPurgedSink(t *testing.T) {
 	t.Parallel()
@@ -98,7 +89,8 @@ func TestRecoverPurgedSink(t *testing.T) {
 			db.Exec("FLUSH BINARY LOGS")
 			db.Exec("INSERT INTO " + table + " (id) VALUES (3)")
 			s.awaitIDs(t, p, 1, 2, 3)
-			purge(t, db, p)
+			file, _ := db.LogEnd()
+			purge(t, db, file)
 			holds(t, "status", control(t, p, "status").out, "UNHEALTHY", "SOURCE_BINLOG_PURGED")
 			control(t, p, "resume", "--sink", "second")
 			p.Stop()

@@ -1,4 +1,4 @@
-package engine
+package check
 
 import (
 	"context"
@@ -21,7 +21,7 @@ import (
 // first.
 func (c *checker) routes(ctx context.Context, destination string, s *config.Sink, rule bridge.KeyRule, previewer *encode.Previewer, tables []connector.CapturedTable) []string {
 	_, names := factory.Kind(s)
-	wanted := matchAll(s.Tables)
+	wanted := factory.MatchTables(s.Tables)
 	keyOf := messageKeys(s, rule)
 	fixed, perTable := map[string]bool{}, map[string]bool{}
 	metadata := factory.MetadataTopics(s, destination)
@@ -95,7 +95,8 @@ const primaryKey = "primary key"
 func (c *checker) keyRule(ctx context.Context, d *state.Destination, s *config.Sink) bridge.KeyRule {
 	rule, err := bridge.ParseKeyRule(s.KeyRule)
 	c.failed(err)
-	if rule = rule.For(savedSinkState(ctx, d, s)); rule == bridge.UniqueKeys {
+	saved, _ := d.SinkState(ctx, s) // the check of the saved state reports an error
+	if rule = rule.For(saved); rule == bridge.UniqueKeys {
 		c.infof("key rule unique: a table without a primary key uses its first unique NOT NULL key")
 	} else {
 		c.add(Finding{Message: "key rule legacy: a table without a primary key uses a unique key only with binlog_row_metadata=FULL",
@@ -108,7 +109,7 @@ func (c *checker) keyRule(ctx context.Context, d *state.Destination, s *config.S
 func messageKeys(s *config.Sink, rule bridge.KeyRule) func(connector.CapturedTable) (columns []string, origin string) {
 	var overrides []func(connector.TableName) bool
 	for _, k := range s.KeyColumns {
-		overrides = append(overrides, matchAll([]string{k.Table}))
+		overrides = append(overrides, factory.MatchTables([]string{k.Table}))
 	}
 	key, _ := bridge.ParseKey(s.Key) // validated
 	return func(t connector.CapturedTable) ([]string, string) {

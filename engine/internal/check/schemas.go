@@ -1,4 +1,4 @@
-package engine
+package check
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -68,7 +69,7 @@ func (c *checker) brokerSchemas(ctx context.Context, destination string, s *conf
 		return out.(schemaChecker).CheckSchema(ctx, t.Topic, &sink.Schema{Definition: t.Schemas.Value.Definition})
 	})
 	if err != nil {
-		c.infof("schema compatibility was not checked: %s", oneLine(err))
+		c.infof("schema compatibility was not checked: %s", errcode.Line(err))
 	}
 }
 

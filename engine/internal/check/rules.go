@@ -1,4 +1,4 @@
-package engine
+package check
 
 import (
 	"cmp"
@@ -27,7 +27,7 @@ type ruleScope struct {
 
 func ruleScopes(s *config.Sink) (all []ruleScope) {
 	add := func(list string, i int, pattern string, protects bool) {
-		all = append(all, ruleScope{fmt.Sprintf("%s[%d]", list, i), matchAll([]string{cmp.Or(pattern, "*.*")}), protects})
+		all = append(all, ruleScope{fmt.Sprintf("%s[%d]", list, i), factory.MatchTables([]string{cmp.Or(pattern, "*.*")}), protects})
 	}
 	for i, r := range s.Columns {
 		add("columns", i, r.Table, !r.IfExists)
@@ -55,7 +55,7 @@ func ruleScopes(s *config.Sink) (all []ruleScope) {
 func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, source *connector.Connector, tables []connector.CapturedTable) {
 	var scopes []ruleScope
 	for i, r := range d.Columns {
-		scopes = append(scopes, ruleScope{fmt.Sprintf("columns[%d]", i), matchAll([]string{r.Table}), !r.IfExists})
+		scopes = append(scopes, ruleScope{fmt.Sprintf("columns[%d]", i), factory.MatchTables([]string{r.Table}), !r.IfExists})
 	}
 	c.unusedRules(scopes, factory.DestinationLines(c.cfg, d), errcode.SourceColumnRule, tables)
 	c.eachDefinition(ctx, source, selectTables(tables, nil, scopes), func(t connector.TableName, e *event.Event, err error) {
@@ -76,10 +76,10 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 	scopes := ruleScopes(s)
 	c.unusedRules(scopes, factory.SinkLines(c.cfg, d, s), errcode.SinkRuleInvalid, tables)
 	for _, k := range s.KeyColumns {
-		scopes = append(scopes, ruleScope{matches: matchAll([]string{k.Table})})
+		scopes = append(scopes, ruleScope{matches: factory.MatchTables([]string{k.Table})})
 	}
 	if codecInspectsTables(s) {
-		scopes = append(scopes, ruleScope{matches: matchAll(s.Tables)})
+		scopes = append(scopes, ruleScope{matches: factory.MatchTables(s.Tables)})
 	}
 	c.eachDefinition(ctx, source, selectTables(tables, s.Tables, scopes), func(t connector.TableName, e *event.Event, err error) {
 		if err != nil {
@@ -113,7 +113,7 @@ func (c *checker) unusedRules(scopes []ruleScope, line func(string) int, code er
 
 // selectTables returns the tables that match the patterns and one of the scopes.
 func selectTables(tables []connector.CapturedTable, patterns []string, scopes []ruleScope) (selected []connector.TableName) {
-	wanted := matchAll(patterns)
+	wanted := factory.MatchTables(patterns)
 	for _, t := range tables {
 		if wanted(t.TableName) && slices.ContainsFunc(scopes, func(scope ruleScope) bool { return scope.matches(t.TableName) }) {
 			selected = append(selected, t.TableName)
@@ -129,12 +129,12 @@ func (c *checker) eachDefinition(ctx context.Context, source *connector.Connecto
 		if err == nil || errcode.Of(err) == errcode.SourceColumnRule {
 			visit(t, e, err)
 		} else {
-			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("failed to verify the rules for table %s.%s: %s", t.Schema, t.Table, oneLine(err))})
+			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("failed to verify the rules for table %s.%s: %s", t.Schema, t.Table, errcode.Line(err))})
 		}
 		return nil
 	})
 	if err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "failed to verify the rules for all tables: " + oneLine(err)})
+		c.add(Finding{Severity: SeverityWarning, Message: "failed to verify the rules for all tables: " + errcode.Line(err)})
 	}
 }
 
@@ -215,26 +215,5 @@ func (c *checker) sharedTopic(destination string, s *config.Sink, t TableRoute, 
 		c.add(Finding{Severity: SeverityWarning, Location: t.Topic,
 			Message: fmt.Sprintf("keys of table %s may collide with those of %s, so compaction or a tombstone could remove the other's row", table, other),
 			Fix:     "merge the tables with a route that has unique_keys: true, unless their keys never overlap"})
-	}
-}
-
-// warnAboutUnusedRules logs column rules that protect nothing. Check reports
-// them too, but a run may start without one.
-func (p *pipeline) warnAboutUnusedRules(runners []*sinkRunner) {
-	var patterns []string
-	for _, rule := range p.Config.Columns {
-		patterns = append(patterns, rule.Table)
-	}
-	for _, r := range runners {
-		for _, rule := range r.cfg.Columns {
-			patterns = append(patterns, rule.Table)
-		}
-	}
-	if len(patterns) == 0 {
-		return
-	}
-	unmatched, _ := p.source.Unmet(p.soft, patterns) // the reader reports an unreachable source
-	for _, pattern := range unmatched {
-		p.Log.Warn("column rule matches no captured table", "destination", p.Config.Name, "table", pattern, "hint", "correct the pattern, unless the table will be created later")
 	}
 }

@@ -1,4 +1,4 @@
-package engine
+package check
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/file"
 )
@@ -202,11 +203,21 @@ func TestRoutesReportTopicCollisions(t *testing.T) {
 
 // previewerFor returns a previewer with the topic of s.
 func previewerFor(t *testing.T, s config.Sink) *encode.Previewer {
-	cfg, err := newConfig(t, config.Destination{Name: "shop", Source: config.Source{Address: []string{"db"}, User: "u"},
-		Sinks: []config.Sink{{Name: "out", Topic: s.Topic, File: &config.File{Path: "-"}}}}).Resolve()
+	unresolved := config.Config{Destinations: []config.Destination{{Name: "shop", Source: config.Source{Address: []string{"db"}, User: "u"},
+		Sinks: []config.Sink{{Name: "out", Topic: s.Topic, File: &config.File{Path: "-"}}}}}}
+	cfg, err := unresolved.Resolve()
 	must(t, err)
 	d := &cfg.Destinations[0]
 	previewer, err := factory.NewPreviewer(cfg, d, &d.Sinks[0], bridge.UniqueKeys, nil)
 	must(t, err)
 	return previewer
+}
+
+func TestMain(m *testing.M) { leak.Main(m) }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }

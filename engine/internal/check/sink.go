@@ -1,4 +1,4 @@
-package engine
+package check
 
 import (
 	"cmp"
@@ -72,7 +72,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
 	withTimeout(ctx, func(ctx context.Context) {
 		if err := p.Sink.Close(ctx); err != nil {
-			c.add(Finding{Severity: SeverityWarning, Message: errorText(err)})
+			c.add(Finding{Severity: SeverityWarning, Message: errcode.Text(err)})
 		}
 	})
 	return p
@@ -96,8 +96,8 @@ func (c *checker) broker(ctx context.Context, out factory.Sink, topics []string)
 // sinkTables warns about patterns that match nothing, and about added tables.
 // The source check reports query errors.
 func (c *checker) sinkTables(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector) {
-	if added, _ := addedTables(ctx, d, s, source); len(added) > 0 && !d.Config.Snapshot.AddedTables {
-		c.add(Finding{Severity: SeverityWarning, Message: addedTablesWarning, Fix: snapshotCommand(d.Config.Name, s.Name, added)})
+	if added, _ := d.AddedTables(ctx, s, source); len(added) > 0 && !d.Config.Snapshot.AddedTables {
+		c.add(Finding{Severity: SeverityWarning, Message: state.AddedTablesWarning, Fix: state.SnapshotCommand(d.Config.Name, s.Name, added)})
 	}
 	if len(s.Tables)+len(s.KeyColumns) == 0 {
 		return

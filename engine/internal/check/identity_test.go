@@ -1,4 +1,4 @@
-package engine
+package check
 
 import (
 	"context"
@@ -25,9 +25,9 @@ type markerSink struct {
 func (m markerSink) ReadMarker(context.Context) (string, error) { return m.read(), nil }
 
 func TestCheckDistinguishesARunningSinkFromARollback(t *testing.T) {
-	cfg, err := newConfig(t, config.Destination{
-		Name: "shop", Source: config.Source{Address: []string{"unused:3306"}, User: "u"}, Sinks: []config.Sink{fileSink(t, "out")},
-	}).Resolve()
+	cfg, err := (&config.Config{Destinations: []config.Destination{{
+		Name: "shop", Source: config.Source{Address: []string{"unused:3306"}, User: "u"}, Sinks: []config.Sink{{Name: "out", File: &config.File{Path: "-"}}},
+	}}}).Resolve()
 	must(t, err)
 	d := &state.Destination{Config: &cfg.Destinations[0], Store: new(meta.Memory)}
 	save := func(revision int64) {

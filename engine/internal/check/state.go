@@ -1,4 +1,4 @@
-package engine
+package check
 
 import (
 	"cmp"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/recovery/executor"
@@ -66,9 +67,9 @@ func (c *checker) start(ctx context.Context, d *config.Destination, source *conn
 
 // savedState rehearses a start with the planner that a run uses.
 func (c *checker) savedState(ctx context.Context, d *state.Destination, source factory.Source, publishers []*factory.Publisher) (empty bool) {
-	settings := newSettings(c.cfg, d.Config).forRecovery(d.Store, publishers)
-	if c.update != nil { // it is chosen now
-		settings.Revision = nil
+	settings := executor.NewSettings(c.cfg, d.Config, publishers)
+	if c.revision != nil {
+		settings.Shared(d.Store, c.revision(c.cfg, d.Config))
 	}
 	x := &executor.Executor{Destination: d, Source: source, Settings: func() *recovery.Settings { return settings }}
 	survey, err := x.Survey(ctx)
@@ -85,7 +86,7 @@ func (c *checker) savedState(ctx context.Context, d *state.Destination, source f
 		stop, stops := outcome.Step.(recovery.Stop)
 		if stops && lost[outcome.Client] == nil && !(outcome.Client == "" && recovery.PositionLost(stop.Err)) {
 			failure := recovery.NewFailure(outcome.Client, stop.Err, time.Time{})
-			c.failed(&advised{stop.Err, x.Advice(ctx, c.cfg.Path(), failure)})
+			c.failed(errcode.Advise(stop.Err, x.Advice(ctx, c.cfg.Path(), failure)))
 		}
 	}
 	return empty
@@ -98,7 +99,7 @@ func (c *checker) subscription(d *state.Destination, s *state.Subscription, surv
 			Fix: fmt.Sprintf("binlogmq resume --destination %s --sink %s", d.Config.Name, s.Name())})
 	}
 	if unused := s.Role == state.Removed || s.Role == state.Client && !settings.Clients; unused && s.Err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "an unused cursor cannot be read: " + errorText(s.Err),
+		c.add(Finding{Severity: SeverityWarning, Message: "an unused cursor cannot be read: " + errcode.Text(s.Err),
 			Fix: fmt.Sprintf("binlogmq cursor forget --destination %s --of %s", d.Config.Name, s.Name())})
 	} else if !unused && s.HasPosition() && survey.Reachable {
 		err := cmp.Or(survey.Facts.Positions[s.ID.Client], survey.Unsure[s.ID.Client])

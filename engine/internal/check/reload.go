@@ -1,0 +1,70 @@
+package check
+
+import (
+	"context"
+	"log/slog"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/server"
+)
+
+// Update is the change of one destination in a reload.
+type Update struct {
+	Old, Next   *config.Destination // Old is nil for an added destination
+	Whole       bool                // replacing single sinks is not enough
+	ChangesSink func(name string) bool
+}
+
+// Reload builds everything that the updates restart, and unless force is set also
+// checks it against the sources and brokers.
+func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bool, opts Options) (warnings []string, _ error) {
+	c := &checker{cfg: cfg, log: slog.New(slog.DiscardHandler), store: opts.State, drivers: opts.Drivers, server: server.New(server.Options{}), section: "configuration"}
+	defer func() { _ = c.server.Stop(context.WithoutCancel(ctx)) }() // it has no cursors to save
+	c.sharedFiles()
+	if !force && len(updates) > 0 {
+		c.sharedPulsarTopics()
+	}
+	for _, u := range updates {
+		if err := c.build(ctx, u.Next); err != nil {
+			return nil, err
+		}
+		if c.update = u; !force {
+			c.destination(ctx, u.Next)
+		}
+	}
+	var problems []string
+	for _, f := range c.findings {
+		text := strings.TrimSuffix(f.Section+": "+errcode.Code(f.Code).Prefix(f.Message)+"; fix: "+f.Fix, "; fix: ")
+		if f.Severity == SeverityError {
+			problems = append(problems, text)
+		} else if f.Severity == SeverityWarning && !strings.Contains(f.Section, ": source ") { // those concern the server
+			warnings = append(warnings, text)
+		}
+	}
+	if len(problems) > 0 {
+		return nil, errcode.ControlCheckFailed.Errorf("the new configuration does not work (if a server is only down, use --force):\n%s", strings.Join(problems, "\n"))
+	}
+	return warnings, ctx.Err()
+}
+
+// build returns the error that building the destination's pipeline would return.
+func (c *checker) build(ctx context.Context, s *config.Destination) error {
+	source, err := factory.NewSource(s, factory.SourceState{}, c.log)
+	env := factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: s.Name, Logger: c.log, Drivers: c.drivers}
+	for i := 0; err == nil && i < len(s.Sinks); i++ {
+		sink := &s.Sinks[i]
+		defer factory.OutputCleanup(sink)()
+		var p *factory.Publisher
+		if p, err = factory.NewPublisher(c.cfg, s, sink, c.server.Client(state.SinkID(s.Name, sink.Name)), source, env); err == nil {
+			err = p.Sink.Close(ctx)
+		} else if factory.OutputInUse(err) {
+			_, err = factory.NewPreviewer(c.cfg, s, sink, bridge.AutoKeys, nil)
+		}
+	}
+	return err
+}

@@ -1,0 +1,41 @@
+package errcode
+
+import "strings"
+
+// fixSeparator starts the advice in a message.
+const fixSeparator = "; fix: "
+
+// Line formats an error, which may be joined or nil, without line breaks.
+func Line(err error) string {
+	if err == nil {
+		return ""
+	}
+	return strings.ReplaceAll(err.Error(), "\n", "; ")
+}
+
+// Text is Line, starting with the error's code if it has one.
+func Text(err error) string { return Of(err).Prefix(Line(err)) }
+
+// Split separates the problem in a message from its advice, which may be "".
+func Split(message string) (problem, fix string) {
+	problem, fix, _ = strings.Cut(message, fixSeparator)
+	return problem, fix
+}
+
+// Advise adds advice to an error, after any that it has. The advice may start with "or ".
+func Advise(err error, advice string) error { return &advised{err, advice} }
+
+type advised struct {
+	error
+	advice string
+}
+
+func (e *advised) Unwrap() error { return e.error }
+
+func (e *advised) Error() string {
+	text := e.error.Error()
+	if strings.Contains(text, fixSeparator) {
+		return text + "; " + e.advice
+	}
+	return text + fixSeparator + strings.TrimPrefix(e.advice, "or ")
+}
