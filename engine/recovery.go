@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/engine/internal/replay"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/recovery/executor"
@@ -121,6 +122,10 @@ func (p *pipeline) admit(ctx context.Context, id meta.Identity, connect func() e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(p.soft, cancel)()
+	// The planner sees only our own cursors, and would start this client as a new one.
+	if _, err := p.Store.Load(ctx, id); errcode.Of(err) == errcode.StateCanalCursor {
+		return err
+	}
 	err := p.recoverDestination(ctx)
 	if err == nil {
 		_, err = p.executor.Run(ctx, &executor.Task{Client: id.Client, Then: func(step recovery.Step) error {
