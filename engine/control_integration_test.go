@@ -85,7 +85,7 @@ func awaitIDs(t *testing.T, want string, sinks ...config.Sink) {
 
 func (s shop) insert(id int) { s.exec(fmt.Sprintf("INSERT INTO $.items (id) VALUES (%d)", id)) }
 
-func TestPauseSurvivesARestartAndHoldsUpASnapshot(t *testing.T) {
+func TestPauseSurvivesARestartAndHoldsUpNoSnapshot(t *testing.T) {
 	t.Parallel()
 	s, a, b, ctx := newShop(t), valuesSink(t, "a"), valuesSink(t, "b"), t.Context()
 	cfg := newConfig(t, s.destination(a, b))
@@ -110,7 +110,7 @@ func TestPauseSurvivesARestartAndHoldsUpASnapshot(t *testing.T) {
 	_, err := e.StartSnapshot(ctx, s.name, admin.SnapshotOrder{})
 	must(t, err)
 	awaitIDs(t, "1 1", b)
-	e.await("the held snapshot", func(d admin.Destination) bool { return d.Sinks[0].HoldsSnapshot && d.Sinks[0].Behind > 0 })
+	e.await("the end of the snapshot", func(d admin.Destination) bool { return len(d.Snapshot.Queue) == 0 && d.Sinks[0].Behind > 0 })
 	awaitIDs(t, "", a)
 	must(t, e.Resume(ctx, s.name, ""))
 	s.insert(2)
@@ -202,9 +202,6 @@ func TestAddedTablesAreSnapshottedAfterAPause(t *testing.T) {
 	awaitIDs(t, "1 2", b)
 
 	e.edit(func(_ *config.Config, d *config.Destination) { d.Tables = []string{s.name + ".*"} })
-	_, err := e.Reload(ctx, admin.ReloadRequest{})
-	wantCode(t, err, errcode.ControlSinkPaused)
-	must(t, e.Pause(ctx, s.name, ""))
 	e.reload(admin.ReloadRequest{}, "restart destination "+s.name)
 	awaitIDs(t, "1", a)
 	must(t, e.Resume(ctx, s.name, ""))

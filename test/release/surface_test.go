@@ -3,6 +3,7 @@
 package release
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -16,9 +17,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/client"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/meta/zookeeper"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
@@ -31,15 +35,42 @@ const (
 var movedSuites = regexp.MustCompile(`(?m)^- package ` + module +
 	`/test/(e2e|operations|corner|bounds|oversize|verify|telemetry|lifecycle|install|dashboard|demo|mutation|report): removed\n`)
 
+// movedTypes matches aliases of types whose internal package moved. apidiff cannot
+// follow them, so TestAliasesOfMovedTypes checks them.
+var movedTypes = regexp.MustCompile(`(?m)^- \./(client\.[\w.]+|meta/zookeeper\.\S*Canal\w+): changed from .*(internal/canal(wire|zk)\.|CanalClient).* to .*\n`)
+
 func TestGoAPI(t *testing.T) {
 	current := filepath.Join(t.TempDir(), "api")
 	output(t, repository, "go", "run", apidiff, "-m", "-w", current, module)
 	forEachRelease(t, func(t *testing.T, r release) {
 		changes := output(t, repository, "go", "run", apidiff, "-m", "-incompatible", releasedAPI(t, r), current)
-		if changes = movedSuites.ReplaceAllString(changes, ""); changes != "" {
+		if changes = movedTypes.ReplaceAllString(movedSuites.ReplaceAllString(changes, ""), ""); changes != "" {
 			t.Errorf("incompatible changes:\n%s", changes)
 		}
 	})
+}
+
+// The conversions compile only while the types have their released members.
+func TestAliasesOfMovedTypes(t *testing.T) {
+	_ = zookeeper.CanalCursor(struct {
+		File      string
+		Offset    int64
+		GTID      string
+		Included  bool
+		ServerID  int64
+		Timestamp time.Time
+	}{})
+	_ = zookeeper.CanalClient(struct {
+		ID     int16
+		Filter string
+		Cursor zookeeper.CanalCursor
+	}{})
+	var _ func(*zookeeper.Store, context.Context, string, string) ([]zookeeper.CanalClient, string, error) = (*zookeeper.Store).CanalClients
+	types := []client.EventType{client.Header{}.EventType, client.Insert, client.Update, client.Delete, client.Create, client.Alter,
+		client.Erase, client.Query, client.Truncate, client.Rename, client.CIndex, client.DIndex, client.RowChange{}.EventType}
+	if got, want := fmt.Sprintf("%d %s", types, client.Insert), "[0 1 2 3 4 5 6 7 8 9 10 11 0] INSERT"; got != want {
+		t.Errorf("event types: %s, want %s", got, want)
+	}
 }
 
 // releasedAPI exports a release's API once, because that compiles all its packages.

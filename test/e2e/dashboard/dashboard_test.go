@@ -97,7 +97,7 @@ func pressButtons(b *browser, p *process.Child) {
 	b.see(".snapshot-tables", markup)
 
 	b.click("[data-sink=archive][data-action=pause]")
-	b.see(".problem", "A snapshot cannot finish while this sink is paused")
+	p.Await("the sink to pause", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].State == "paused" })
 	b.emulate(1280, "dark")
 	b.screenshot("dark")
 	b.emulate(390, "light")
