@@ -1,4 +1,5 @@
 # Prometheus alert rules. They assume one scrape job per deployment, with "binlogmq" in its name.
+# docs/runbook.md says what to do when a destination or sink has stopped.
 groups:
   - name: binlogmq
     rules:
@@ -8,7 +9,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: binlogmq {{ $labels.instance }} is not responding
-          description: Check the process and its log.
+          description: Check the process and its log. If it has exited, binlogmq recover shows why.
 
       - alert: BinlogmqDestinationFailing
         expr: binlogmq_destination_up == 0
@@ -16,7 +17,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Destination {{ $labels.destination }} is failing
-          description: Run binlogmq status for the error and its fix.
+          description: Run binlogmq status for the error and its fix. If the destination has stopped, run binlogmq recover.
 
       - alert: BinlogmqDestinationWithoutOwner
         expr: sum by (job, destination) (binlogmq_lease_owner) == 0
@@ -32,7 +33,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Sink {{ $labels.destination }}/{{ $labels.sink }} is failing
-          description: Run binlogmq status for the error and its fix, then binlogmq resume.
+          description: Run binlogmq status for the error and its fix. If the sink has stopped, run binlogmq recover.
 
       - alert: BinlogmqBinlogExpiring
         # A current pipeline is safe even if the source keeps its binlog for under six hours.
@@ -43,7 +44,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: The source may purge a binlog that {{ $labels.destination }} needs in {{ $value | humanizeDuration }}
-          description: Raise the source's binlog retention, and resume or fix the slowest sink.
+          description: Raise the source's binlog retention, and resume or recover the slowest sink.
 
       - alert: BinlogmqChangesSkipped
         # The counters can rise before the first scrape, which increase() would miss.
@@ -55,7 +56,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: A skip policy dropped changes of {{ $labels.destination }}
-          description: The log says which. Run binlogmq verify --repair.
+          description: The log says which. Run binlogmq verify --repair --delete-extra.
 
       - alert: BinlogmqLagging
         expr: binlogmq_lag_seconds > 300
