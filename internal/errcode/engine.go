@@ -4,22 +4,22 @@ package errcode
 var (
 	EngineFailed = define("ENGINE_FAILED",
 		"A destination could not start or continue, for a reason without a code of its own.",
-		"Fix the cause that the message names, run `binlogmq check`, and restart.")
+		"Fix the cause that the message names, run `binlogmq check`, then `binlogmq recover --choice retry` or restart.")
 	EngineListen = define("ENGINE_LISTEN",
 		"The address in `admin.listen` or `canal.listen` is in use or does not belong to this host.",
 		"Choose another address, or stop the process that uses it.")
 	EngineCaptureChanged = define("ENGINE_CAPTURE_CHANGED",
 		"`tables`, `system_versioned` or the version changed while a sink was inside a transaction, or sinks last ran with different values. Their ordinals no longer identify the same rows.",
-		"Run the previous settings until a graceful shutdown, then change them. To get past a failing table, exclude it in the sink's own `tables`. Otherwise use `binlogmq cursor set`.")
+		"Run the previous settings until a graceful shutdown, then change them. To get past a failing table, exclude it in the sink's own `tables`. Otherwise see the choices of `binlogmq recover`, or use `binlogmq cursor set`.")
 	EngineFailoverAmbiguous = define("ENGINE_FAILOVER_AMBIGUOUS",
 		"The source server changed, and binlogmq cannot determine which changes after the cursor are already published.",
-		"Run against the previous server until a graceful shutdown. If it is gone, use `binlogmq sink reset` or `binlogmq cursor set`, as the message advises.")
+		"Run against the previous server until a graceful shutdown. If it is gone, run `binlogmq recover --choice reset`, or stop binlogmq and use `binlogmq sink reset` or `binlogmq cursor set`.")
 	EngineReplayImpossible = define("ENGINE_REPLAY_IMPOSSIBLE",
 		"The output settings changed after an unclean shutdown, and the unacknowledged messages cannot be reproduced.",
-		"Run the previous version and configuration until a graceful shutdown, or use `binlogmq sink reset` (with GTIDs, add `--reconcile` to avoid duplicates).")
+		"Run the previous version and configuration until a graceful shutdown, or run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
 	EngineReplayIncomplete = define("ENGINE_REPLAY_INCOMPLETE",
 		"The replay with the previous output settings ended before the broker confirmed everything.",
-		"Check the broker and restart binlogmq. The replay resumes.")
+		"Check the broker, then run `binlogmq recover --choice retry` or restart. The replay resumes.")
 	EngineTopicShared = define("ENGINE_TOPIC_SHARED",
 		"Two Pulsar sinks have the same topic template, but a topic allows one exclusive producer.",
 		"Add `{destination}` or a distinct literal to one of the templates.")

@@ -4,7 +4,7 @@ package errcode
 var (
 	SinkOutboxRow = define("SINK_OUTBOX_ROW",
 		"An outbox row names no valid topic or partition, needs more topics than `max_topics`, or was updated under `on_update: stop`. The cursor is before the row.",
-		"Change the outbox setting that the message names, then restart. `on_bad_row: divert` keeps such rows in the table's own topic.")
+		"Change the outbox setting that the message names, then reload or restart. Or drop the transaction with `binlogmq recover --choice skip`. `on_bad_row: divert` keeps such rows in the table's own topic.")
 	SourceColumnRule = define("SOURCE_COLUMN_RULE",
 		"A destination's `columns` rule names an unknown column, removes a key column, or no longer covers a renamed table or column. Reading stops before the change.",
 		"Correct the rule, then restart. Around a rename, list both names and set `if_exists: true`.")

@@ -59,16 +59,16 @@ var (
 			"Another producer's open transaction also hides the end of a topic. If the data is lost, compare the topic with the source and run `binlogmq sink reset`. Stop binlogmq before you change its cursor, and start it afterward.")
 	PulsarDeliveryUnknown = define("PULSAR_DELIVERY_UNKNOWN",
 		"Messages may have been in flight, and the broker has since dropped both the topic's messages and its deduplication state.",
-		"Run `binlogmq sink reset`, which may duplicate messages after the cursor. To prevent this, set a retention longer than your longest outage. Stop binlogmq before you change its cursor, and start it afterward.")
+		"Run `binlogmq recover --choice reset`, which may duplicate messages after the cursor. With binlogmq stopped, `binlogmq sink reset` does the same. To prevent this, set a retention longer than your longest outage.")
 	PulsarSequenceConflict = define("PULSAR_SEQUENCE_CONFLICT",
 		"The broker has seen higher sequences under this producer name and would drop new messages. The state is outdated, or two installations share deployment, destination and sink names.",
-		"Restore the most recent state, or choose another `deployment`.")
+		"Restore the most recent state, or choose another `deployment`. Then run `binlogmq recover --choice retry`.")
 	PulsarSequenceGap = define("PULSAR_SEQUENCE_GAP",
 		"The broker rejected a message but stored later ones, so it now drops that message as a duplicate.",
 		"Raise the topic's `maxMessageSize`, then publish to another topic or under another `deployment`. Do not lower that limit below 128 KiB while binlogmq runs.")
 	PulsarStateCorrupt = define("PULSAR_STATE_CORRUPT",
 		"The sink state in the cursor is corrupt, or a newer version wrote it.",
-		"Restore the cursor from a backup, or run `binlogmq sink reset`, which may duplicate messages after the cursor. Stop binlogmq before you change its cursor, and start it afterward.")
+		"Restore the cursor from a backup, or run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
 	PulsarCheckpointFailed = define("PULSAR_CHECKPOINT_FAILED",
 		"The sink cannot save its state, which it must do before it publishes to an idle partition. It retries.",
 		"Check the state store.")

@@ -10,9 +10,9 @@ var (
 		"Put the new name in the rule and restart.")
 	SinkFilterFailed = define("SINK_FILTER_FAILED",
 		"A filter's `where` fails on a row, for example with a division by zero. The sink stops before the row.",
-		"Guard the operation with `&&` and restart.")
+		"Guard the operation with `&&` and reload or restart. Or drop the transaction with `binlogmq recover --choice skip`.")
 	SinkReplayConflict = define("SINK_REPLAY_CONFLICT",
 		"The rules changed after a crash, and the replay cannot both obey them and reproduce the earlier messages.",
-		"Correct the cause in the message. Or stop binlogmq and run `binlogmq sink reset`, with `--reconcile` if the source has GTIDs; otherwise it may publish duplicates. "+
+		"Correct the cause in the message. Or run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`. "+
 			"Or, if publishing under the old rules is acceptable, run the previous configuration until a graceful shutdown.")
 )

@@ -4,30 +4,30 @@ package errcode
 var (
 	SinkFailed = define("SINK_FAILED",
 		"The sink met an error that a retry cannot fix. Its cursor is unchanged.",
-		"Correct the cause that the message names, then restart.")
+		"Correct the cause that the message names, then run `binlogmq recover --choice retry` or restart. `binlogmq recover` lists the other choices.")
 	SinkStateLost = define("SINK_STATE_LOST",
 		"The broker has this sink's identity marker, but the state store has no cursor for it. Starting at the end of the binlog would leave a gap.",
-		"Stop binlogmq first. Restore the state. Or resume from before the loss with `binlogmq cursor set --at TIME` (with GTIDs, `--reconcile` skips what is already published). "+
+		"Restore the state. Or run `binlogmq recover --choice reconcile` (needs GTIDs), or resume from before the loss with `binlogmq cursor set --sink NAME --at TIME`. Or accept the gap with `--choice snapshot` or `--choice latest`, then run `binlogmq verify --repair --delete-extra`. For a separate pipeline, choose another `deployment` or sink name."+
 			"Or accept the gap with `binlogmq cursor set --at latest`, start binlogmq, then run `binlogmq verify --repair --delete-extra`. `binlogmq snapshot start` also covers tables without a key, but repeats every row and misses deletes. "+
 			"If other sinks still have their cursors, `binlogmq sink reset` accepts the gap for this sink alone. For a separate pipeline, choose another `deployment` or sink name.")
 	SinkIdentityConflict = define("SINK_IDENTITY_CONFLICT",
 		"Another process with separate state uses the same deployment, destination and sink name. Running both would duplicate every message.",
-		"Keep one process, or let both share their state in MySQL or ZooKeeper. To keep this one, stop both, run `binlogmq sink reset`, then start this one.")
+		"Keep one process, or let both share their state in MySQL or ZooKeeper. To keep this one, stop the other and run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
 	SinkStateUnreadable = define("SINK_STATE_UNREADABLE",
 		"The sink's saved state is corrupt, or a newer version wrote it.",
 		"Run the version that wrote it, or restore the state from a backup.")
 	SinkReplayRequired = define("SINK_REPLAY_REQUIRED",
 		"The output settings or the source server changed while messages after the cursor may already be published, and they cannot be replayed with the previous settings.",
-		"Run the previous configuration and version until the sink shuts down gracefully. Otherwise stop binlogmq and run `binlogmq sink reset --reconcile` (needs GTIDs), or `binlogmq sink reset`, which may publish duplicates.")
+		"Run the previous configuration and version until the sink shuts down gracefully. Otherwise run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
 	SinkPartitionsReduced = define("SINK_PARTITIONS_REDUCED",
 		"A topic has fewer partitions than before, so it was deleted and created again.",
-		"Stop binlogmq and run `binlogmq sink reset`, with `--reconcile` if the source has GTIDs. A snapshot refills the topic.")
+		"Run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`. A snapshot refills the topic.")
 	SinkReconcileImpossible = define("SINK_RECONCILE_IMPOSSIBLE",
 		"Reconciliation needs GTIDs, readable topics, and the headers `gtid` and `row` on every message.",
-		"Stop binlogmq and run `binlogmq sink reset` without `--reconcile`. It may publish duplicates.")
+		"Run `binlogmq recover --choice reset`, or stop binlogmq and run `binlogmq sink reset` without `--reconcile`. Both may publish duplicates.")
 	SinkReconcileLimit = define("SINK_RECONCILE_LIMIT",
 		"The index of already published transactions exceeds 64 MiB.",
-		"Stop binlogmq and read fewer messages with `binlogmq sink reset --reconcile --since TIME`.")
+		"Stop binlogmq and read fewer messages with `binlogmq sink reset --reconcile --since TIME`. Or accept duplicates with `binlogmq recover --choice reset`.")
 	SinkTopicInvalid = define("SINK_TOPIC_INVALID",
 		"A table's topic name is too long, or collides with that of another table or of the dead letters.",
 		"Change `topic` or `dead_letter_topic`, or exclude the table from the sink.")
@@ -36,13 +36,13 @@ var (
 		"Correct `key_columns`.")
 	SinkRowImageIncomplete = define("SINK_ROW_IMAGE_INCOMPLETE",
 		"A row was logged without a column that its message or key needs.",
-		"Set `binlog_row_image=FULL` on the source. For rows already logged, change the sink setting that the message names, or stop binlogmq and run `binlogmq cursor skip`.")
+		"Set `binlog_row_image=FULL` on the source. For rows already logged, change the sink setting that the message names, or drop the transaction with `binlogmq recover --choice skip` or `binlogmq cursor skip`.")
 	SinkEncodeFailed = define("SINK_ENCODE_FAILED",
 		"A row or statement cannot be decoded, or the codec cannot represent it.",
 		"Choose another codec or exclude the table from the sink. Report a row that cannot be decoded as a bug.")
 	SinkMessageTooLarge = define("SINK_MESSAGE_TOO_LARGE",
 		"A message exceeds `max_message_bytes` or the topic's limit. The cursor is before its row.",
-		"Raise the limit, set `oversize` to `stub`, `split` or `dead_letter`, or exclude the table.")
+		"Raise the limit, set `oversize` to `stub`, `split` or `dead_letter`, or exclude the table. Or drop the transaction for this sink with `binlogmq recover --choice skip`.")
 	SinkLimitUnknown = define("SINK_LIMIT_UNKNOWN",
 		"The `oversize` policy needs the topic's size limit, which cannot be read.",
 		"Grant DESCRIBE_CONFIGS on the Kafka topic, or set `max_message_bytes`.")
@@ -52,7 +52,7 @@ var (
 var (
 	StateCursorDiverged = define("STATE_CURSOR_DIVERGED",
 		"A cursor does not match the source's binlog. The source lost transactions, was restored, or is a different server.",
-		"Compare the tables with the topics, then choose a position with `binlogmq cursor set`.")
+		"Compare the tables with the topics, then choose a position with `binlogmq cursor set`. Or run `binlogmq recover --choice snapshot`.")
 	EngineStreamInvalid = define("ENGINE_STREAM_INVALID",
 		"The change stream violates an internal ordering rule. Nothing after it was published.",
 		"Restart, and report the message as a bug.")

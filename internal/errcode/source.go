@@ -37,7 +37,7 @@ var (
 		"Set `log_replica_updates=ON` (older servers and MariaDB: `log_slave_updates`) and restart the server, or read from its primary. Then take a snapshot.")
 	SourceServerIDConflict = define("SOURCE_SERVER_ID_CONFLICT",
 		"The source or another replica uses the same server ID.",
-		"Set a unique `source.server_id`, or stop the other process.")
+		"Set a unique `source.server_id`, or stop the other process. Then run `binlogmq recover --choice retry`.")
 	SourceDumpFailed = define("SOURCE_DUMP_FAILED",
 		"The source cannot send its binlog.",
 		"See the source's error log; its `server_id` must not be 0. A complaint about `max_allowed_packet` usually means that the offset is inside an event.")
@@ -46,13 +46,13 @@ var (
 		"Read from another replica, or follow the steps in the message to skip the transaction or the rest of the file.")
 	SourceEventTooLarge = define("SOURCE_EVENT_TOO_LARGE",
 		"A binlog event exceeds `source.max_event`.",
-		"Raise the limit and allow eight times that much memory, or skip the transaction with the `binlogmq cursor skip` command in the message.")
+		"Raise the limit and allow eight times that much memory, or skip the transaction with `binlogmq recover --choice skip` or the `binlogmq cursor skip` command in the message.")
 	SourceBinlogPurged = define("SOURCE_BINLOG_PURGED",
 		"The source purged changes before binlogmq read them.",
-		"Stop binlogmq and run `binlogmq cursor set --sink NAME --at earliest` for each sink that needs the purged changes. Then start binlogmq and run `binlogmq verify --repair --delete-extra`. Unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables. `on_lost_position` resumes automatically. Increase binlog retention.")
+		"Run `binlogmq recover --choice earliest` or `--choice snapshot`, or `binlogmq cursor set --sink NAME --at earliest` for each sink that needs the purged changes. Then run `binlogmq verify --repair --delete-extra`. Unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables. `on_lost_position` resumes automatically. Increase binlog retention.")
 	SourcePositionLost = define("SOURCE_POSITION_LOST",
 		"The binlog does not contain the saved position: it was reset, lost transactions, or belongs to another server.",
-		"Correct `source.address`. Otherwise stop binlogmq, run `binlogmq cursor set --at latest`, start binlogmq and run `binlogmq verify --repair --delete-extra`, or set `on_lost_position`. Failover requires GTIDs.")
+		"Correct `source.address` and run `binlogmq recover --choice retry`. Otherwise use `--choice snapshot` or `--choice latest`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra`. `on_lost_position` resumes automatically. Failover requires GTIDs.")
 	SourceInvalidPosition = define("SOURCE_INVALID_POSITION",
 		"The requested position is not a transaction end in this server's binlog.",
 		"Correct `start` or `--at`. Use an offset from `SHOW BINLOG EVENTS`, or a GTID set between `gtid_purged` and `gtid_executed`.")
@@ -64,7 +64,7 @@ var (
 		"Verify the transaction's tables, then use `binlogmq cursor set` to move to a transaction with a higher number. Enable `gtid_strict_mode`.")
 	SourceTransactionChanged = define("SOURCE_TRANSACTION_CHANGED",
 		"After a reconnect, a partly published transaction is missing or different.",
-		"Stop binlogmq, run `binlogmq cursor set --at latest`, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
+		"Run `binlogmq recover --choice latest` or `--choice snapshot`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra`.")
 )
 
 // Errors of snapshots.
@@ -89,14 +89,14 @@ var (
 		"Correct `tables` and `snapshot.tables`, or run the `GRANT` in the message. If there is nothing to read, run `binlogmq snapshot cancel`.")
 	SnapshotStalled = define("SNAPSHOT_STALLED",
 		"`snapshot.max_pending` is reached and a subscription has acknowledged no chunk for a minute.",
-		"Fix that sink or client. If it was removed, stop binlogmq and run `binlogmq cursor forget --of NAME`.")
+		"Fix that sink or client, or let the snapshot continue without it: pause the sink, or disconnect the client.")
 	SnapshotCommitPending = define("SNAPSHOT_COMMIT_PENDING",
 		"The source has not confirmed for a minute that logged transactions are visible to SELECT. The snapshot keeps retrying.",
 		"Check for commits that wait for a semi-synchronous replica, and for stalled sinks. A busy source without GTIDs needs `binlog_order_commits=ON`.")
 	SnapshotPositionLost = define("SNAPSHOT_POSITION_LOST",
 		"Saved snapshot chunks no longer fit the stream: the source lost transactions, or only part of the state was restored.",
-		"Stop binlogmq, run `binlogmq cursor set --at latest`, start binlogmq and run `binlogmq verify --repair --delete-extra`.")
+		"Run `binlogmq recover --choice latest` or `--choice snapshot`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra`.")
 	SnapshotStateCorrupt = define("SNAPSHOT_STATE_CORRUPT",
 		"Saved snapshot state cannot be read.",
-		"Restore it from a backup, or discard it with `binlogmq cursor set` and request the snapshot again.")
+		"Restore it from a backup, or discard it with `binlogmq recover --choice discard` or `binlogmq cursor set`, and request the snapshot again.")
 )

@@ -7,7 +7,7 @@ var (
 		"Check `meta.zookeeper` (`servers`, `tls`, `auth`) and that a majority of the servers is running, or check `meta.mysql` (`address`, `tls`) and that a listed server is writable.")
 	StateCorrupt = define("STATE_CORRUPT",
 		"A saved cursor or document is truncated, was edited, or was written by a newer version.",
-		"Restore it from a backup or run the newer version. Otherwise replace a cursor with `binlogmq cursor set`, or the schema history with `binlogmq schema forget`.")
+		"Restore it from a backup or run the newer version. Otherwise `binlogmq recover` offers a new position for a cursor, and `discard` or `reload-schema` for a document. `binlogmq cursor set` and `binlogmq schema forget` also work.")
 	StateTooLarge = define("STATE_TOO_LARGE",
 		"A cursor, the schema history or the snapshot state exceeds the limit of the store (about 1 MiB, compressed, in ZooKeeper).",
 		"Split the tables among several sinks or destinations, snapshot fewer tables at a time, or use `meta.file` or `meta.mysql`.")
@@ -28,8 +28,8 @@ var (
 		"Run the same `binlogmq cursor skip` command again.")
 	StateRolledBack = define("STATE_ROLLED_BACK",
 		"The state database has lost committed writes, after a lossy failover or a restore. Continuing could lose or duplicate messages.",
-		"Point `meta.mysql` at the server with the newest state, or follow [When the state goes back in time](high-availability.md#when-the-state-goes-back-in-time).")
+		"Point `meta.mysql` at the server with the newest state. Otherwise run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages), as the [runbook](runbook.md#lost-or-corrupt-state) describes. With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
 	StateInconsistent = define("STATE_INCONSISTENT",
 		"A cursor is older than the snapshot state, usually because it was restored alone.",
-		"Restore the whole state from one backup, or start a new epoch with `binlogmq cursor set`.")
+		"Restore the whole state from one backup, or start a new epoch with `binlogmq recover --choice reset` or `binlogmq cursor set`.")
 )

@@ -16,6 +16,7 @@ const introduction = `# Errors
 
 An error that stops a command, a destination or a sink starts with a stable code in brackets, followed by the problem,
 its location and the fix. Match on the code; the text may change. A stop never moves a cursor past an unpublished change.
+The [runbook](runbook.md) explains how to recover, and what each choice skips or repeats.
 `
 
 func reference() string {
