@@ -20,7 +20,7 @@ func (a *app) cursorCommand() *cobra.Command {
 		Use:   "cursor",
 		Short: "Show, move, export and import saved positions",
 		Long: `A cursor is the saved binlog position of one sink or client.
-Stop binlogmq before you change a cursor. show and export work at any time.`,
+show, export and set --sink work at any time. Stop binlogmq for other changes.`,
 		Example: "  binlogmq cursor show\n  binlogmq cursor set --at -1h",
 	}
 	formerName := a.sinkResetCommand()

@@ -39,7 +39,7 @@ func TestReadExport(t *testing.T) {
 	}
 	good := string(export(t, a))
 	for name, bad := range map[string]string{
-		"empty": "", "version": strings.Replace(good, `"binlogmq_cursors":1`, `"binlogmq_cursors":3`, 1), "twice": string(export(t, a, a)),
+		"empty": "", "version": strings.Replace(good, `"binlogmq_cursors":2`, `"binlogmq_cursors":3`, 1), "twice": string(export(t, a, a)),
 		"edited": strings.Replace(good, `"ordinal":0`, `"ordinal":7`, 1), "more": good + "{}", "field": strings.Replace(good, `"records"`, `"x":1,"records"`, 1),
 	} {
 		if bad == good {

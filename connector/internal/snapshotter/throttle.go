@@ -46,7 +46,7 @@ func (j *job) checkStall() {
 		t.stalledAt, t.stalledSince, t.stallErr = saved.Bytes, time.Now(), nil
 	case t.stallErr == nil && time.Since(t.stalledSince) > j.stallTimeout:
 		t.stallErr = j.fatal(errcode.SnapshotStalled, fmt.Sprintf("the snapshot has %d unacknowledged bytes and subscription %q makes no progress", saved.Bytes, saved.Waits),
-			"fix that subscription; if it was removed, stop binlogmq and run: binlogmq cursor forget --of "+saved.Waits)
+			"fix that subscription or pause its sink; if it was removed, stop binlogmq and run: binlogmq cursor forget --of "+saved.Waits)
 		j.log.Warn("snapshot stalled by a subscription", "client", saved.Waits, "error", t.stallErr)
 	}
 }
