@@ -55,7 +55,7 @@ func (d *diagnoser) gone(class error, what, remedy string, err error) error {
 }
 
 func (d *diagnoser) purged(what string, err error) error {
-	return d.gone(event.ErrPurged, what, "the purged changes are lost; stop binlogmq, run `binlogmq cursor set --sink NAME --at earliest` for each sink that needs them "+
+	return d.gone(event.ErrPurged, what, "the purged changes are lost; stop binlogmq, run `binlogmq cursor set "+errcode.SinkFlag+" --at earliest` for each sink that needs them "+
 		"(without --sink, all sinks move), then "+remedy.Repair+"; unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables; "+
 		"to automate this, set on_lost_position; to keep binlogs longer: "+d.knownServer().PurgeRemedy(), err)
 }

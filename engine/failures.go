@@ -31,6 +31,7 @@ type failures struct {
 
 type failure struct {
 	state.Failure
+	sink   string // the only sink that has stopped, or ""
 	advice string
 }
 
@@ -88,17 +89,17 @@ func (f *failures) save() {
 }
 
 // add records a failure, and reports whether it is new.
-func (f *failures) add(added state.Failure, advice string, err error) bool {
+func (f *failures) add(added failure, err error) bool {
 	defer f.save()
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if sink, ok := strings.CutPrefix(added.Client, state.SinkPrefix); ok && recovery.Conflict(err) && !errors.Is(err, meta.ErrFenced) {
+	if sink := added.Sink(); sink != "" && recovery.Conflict(err) && !errors.Is(err, meta.ErrFenced) {
 		f.conflicts[sink] = err
 	}
 	if f.current[added.Client].Error == added.Error {
 		return false
 	}
-	f.current[added.Client] = failure{added, advice}
+	f.current[added.Client] = added
 	return true
 }
 
@@ -116,8 +117,8 @@ func (f *failures) clear(client string) {
 func (f *failures) withAdvice(client string, err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if advice := f.current[client].advice; err != nil && advice != "" {
-		return errcode.Advise(err, advice)
+	if known := f.current[client]; err != nil && known.advice != "" {
+		return errcode.Advise(err, known.sink, known.advice)
 	}
 	return err
 }
@@ -147,12 +148,16 @@ func (p *pipeline) fail(client string, err error) error {
 	defer cancel()
 	f := recovery.NewFailure(client, err, time.Now())
 	advice := p.executor.Advice(ctx, p.engine.cfg.Path(), f)
+	sink, sinks := f.Sink(), p.sinks()
+	if client == "" && len(sinks) == 1 {
+		sink = sinks[0].cfg.Name
+	}
 	// A pipeline with one subscriber ends here, and its last message has the advice.
-	others := len(p.sinks()) > 1 || servesClients(p.engine.cfg, p.Config)
-	if p.failures.add(f, advice, err) && others && !recovery.Temporary(err) {
+	others := len(sinks) > 1 || servesClients(p.engine.cfg, p.Config)
+	if p.failures.add(failure{f, sink, advice}, err) && others && !recovery.Temporary(err) {
 		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", strings.TrimPrefix(advice, "or "))
 	}
-	return errcode.Advise(err, advice)
+	return errcode.Advise(err, sink, advice)
 }
 
 // explain records an error that ends the destination, unless its pipeline has.
@@ -161,6 +166,6 @@ func (s *supervisor) explain(err error) error {
 		return err
 	}
 	advice := "to see the choices, run: " + executor.Command(s.engine.cfg.Path(), s.name, "", "")
-	s.failures.add(recovery.NewFailure("", err, time.Now()), advice, err)
-	return errcode.Advise(err, advice)
+	s.failures.add(failure{Failure: recovery.NewFailure("", err, time.Now()), advice: advice}, err)
+	return errcode.Advise(err, "", advice)
 }

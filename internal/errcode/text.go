@@ -22,18 +22,25 @@ func Split(message string) (problem, fix string) {
 	return problem, fix
 }
 
-// Advise adds advice to an error, after any that it has. The advice may start with "or ".
-func Advise(err error, advice string) error { return &advised{err, advice} }
+// SinkFlag stands for the sink in a fix, where the error's author does not know it.
+const SinkFlag = "--sink NAME"
+
+// Advise adds advice to an error, after any that it has. The advice may start with
+// "or ". Unless sink is "", it completes each [SinkFlag].
+func Advise(err error, sink, advice string) error { return &advised{err, sink, advice} }
 
 type advised struct {
 	error
-	advice string
+	sink, advice string
 }
 
 func (e *advised) Unwrap() error { return e.error }
 
 func (e *advised) Error() string {
 	text := e.error.Error()
+	if e.sink != "" {
+		text = strings.ReplaceAll(text, SinkFlag, "--sink "+e.sink)
+	}
 	if strings.Contains(text, fixSeparator) {
 		return text + "; " + e.advice
 	}

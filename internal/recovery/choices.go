@@ -168,15 +168,19 @@ func (c *chooser) reset() {
 	if len(subs) == 0 {
 		return
 	}
+	var refill, lost string
+	if c.failure.Code == errcode.KafkaMessagesLost {
+		refill, lost = "; then `binlogmq snapshot start` restores the rows that the broker lost", "the messages that the broker lost"
+	}
 	impossible := c.failure.Code == errcode.SinkReconcileImpossible || c.failure.Code == errcode.SinkReconcileLimit
 	if !impossible && !slices.ContainsFunc(subs, func(s *subscription) bool { return s.Role <= state.Rewinding && !c.p.canReconcile(s) }) {
 		if w, err := c.Reset(subs, Reconcile{Enabled: true}); err == nil {
-			c.add(Choice{Write: w}, Reconciled, "continue at the cursor in a new epoch, and omit the changes that the topics already hold",
-				admin.Effect{Repeats: "only changes that follow a missing one"})
+			c.add(Choice{Write: w}, Reconciled, "continue at the cursor in a new epoch, and omit the changes that the topics already hold"+refill,
+				admin.Effect{Skips: lost, Repeats: "only changes that follow a missing one"})
 		}
 	}
 	w, _ := c.Reset(subs, Reconcile{})
-	c.add(Choice{Write: w}, Reset, "continue at the cursor in a new epoch", admin.Effect{Repeats: "any messages that were published after its cursor"})
+	c.add(Choice{Write: w}, Reset, "continue at the cursor in a new epoch"+refill, admin.Effect{Skips: lost, Repeats: "any messages that were published after its cursor"})
 }
 
 func (c *chooser) skip() {
@@ -188,6 +192,7 @@ func (c *chooser) skip() {
 	if t.Chunk != "" {
 		summary = "skips the rest of " + t.String()
 	}
+	summary += "; then `binlogmq verify --repair --delete-extra` repairs the missed rows"
 	subs := c.subs
 	if c.failure.Reading {
 		subs = c.Before(t)

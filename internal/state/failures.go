@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -43,4 +44,12 @@ func SaveFailures(ctx context.Context, store meta.Documents, destination string,
 		}
 	}
 	return store.SaveDocument(ctx, destination, failuresDocument, data)
+}
+
+// Sink returns the name of the sink that failed, or "" for a client or a destination.
+func (f Failure) Sink() string {
+	if name, ok := strings.CutPrefix(f.Client, SinkPrefix); ok {
+		return name
+	}
+	return ""
 }

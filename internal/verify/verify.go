@@ -71,7 +71,7 @@ type Verifier struct {
 // New returns a Verifier, which the caller closes. It only reads from store.
 func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.Store, opts Options, log *slog.Logger) (*Verifier, error) {
 	if s.Kafka == nil && s.Pulsar == nil {
-		return nil, errcode.VerifyNotComparable.New("the sink has no topics to read; fix: choose a Kafka or Pulsar sink with --sink")
+		return nil, errcode.VerifyNotComparable.New("the sink has no topics to read; fix: choose a Kafka or Pulsar sink with --sink, or publish all rows again with `binlogmq snapshot start`")
 	}
 	// Concurrent runs must not share a replica identity, or the source evicts one.
 	source, err := factory.NewReader(d, factory.SourceState{}, log, 1<<20+rand.IntN(1<<30))

@@ -86,7 +86,7 @@ func (c *checker) savedState(ctx context.Context, d *state.Destination, source f
 		stop, stops := outcome.Step.(recovery.Stop)
 		if stops && lost[outcome.Client] == nil && !(outcome.Client == "" && recovery.PositionLost(stop.Err)) {
 			failure := recovery.NewFailure(outcome.Client, stop.Err, time.Time{})
-			c.failed(errcode.Advise(stop.Err, x.Advice(ctx, c.cfg.Path(), failure)))
+			c.failed(errcode.Advise(stop.Err, failure.Sink(), x.Advice(ctx, c.cfg.Path(), failure)))
 		}
 	}
 	return empty

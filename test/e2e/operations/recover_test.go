@@ -82,7 +82,6 @@ func TestRecoverPurgedSink(t *testing.T) {
 			p.AwaitReady()
 			db.Exec("INSERT INTO " + table + " (id) VALUES (1)")
 			second.awaitIDs(t, p, 1)
-			holds(t, "recover", control(t, p, "recover").out, "nothing to recover")
 
 			control(t, p, "pause", "--sink", "second")
 			db.Exec("INSERT INTO " + table + " (id) VALUES (2)")
@@ -91,19 +90,23 @@ func TestRecoverPurgedSink(t *testing.T) {
 			s.awaitIDs(t, p, 1, 2, 3)
 			file, _ := db.LogEnd()
 			purge(t, db, file)
-			holds(t, "status", control(t, p, "status").out, "UNHEALTHY", "SOURCE_BINLOG_PURGED")
+			p.Await("status to notice the purge", patience, func(*admin.Report) bool { // it reuses a recent measurement
+				out := control(t, p, "status").out
+				return strings.Contains(out, "UNHEALTHY") && strings.Contains(out, "SOURCE_BINLOG_PURGED")
+			})
 			control(t, p, "resume", "--sink", "second")
 			p.Stop()
 
 			db.Exec("INSERT INTO " + table + " (id) VALUES (4)")
 			p = process.Start(t, s.text())
 			s.awaitIDs(t, p, 1, 2, 3, 4)
-			followAdvice(t, red(t, p, patience, "SOURCE_BINLOG_PURGED", "--sink second --choice"), "snapshot")
+			followAdvice(t, red(t, p, patience, "SOURCE_BINLOG_PURGED", "--sink second --at earliest", "--sink second --choice"), "snapshot")
 			second.awaitIDs(t, p, 1, 1, 2, 3, 4)
 			db.Exec("INSERT INTO " + table + " (id) VALUES (5)")
 			second.awaitIDs(t, p, 1, 1, 2, 3, 4, 5)
 			s.awaitIDs(t, p, 1, 2, 3, 4, 5)
 			green(t, p)
+			holds(t, "recover", control(t, p, "recover").out, "nothing to recover")
 		})
 	}
 }
