@@ -56,7 +56,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: A skip policy dropped changes of {{ $labels.destination }}
-          description: The log says which. Run binlogmq verify --repair --delete-extra.
+          description: The log says which. Run binlogmq verify --repair --delete-extra --strict.
 
       - alert: BinlogmqLagging
         expr: binlogmq_lag_seconds > 300

@@ -7,8 +7,8 @@ var (
 		"Correct the cause that the message names, then run `binlogmq recover --choice retry` or restart. `binlogmq recover` lists the other choices.")
 	SinkStateLost = define("SINK_STATE_LOST",
 		"The broker has this sink's identity marker, but the state store has no cursor for it. Starting at the end of the binlog would leave a gap.",
-		"Restore the state. Or run `binlogmq recover --choice reconcile` (needs GTIDs), or resume from before the loss with `binlogmq cursor set --sink NAME --at TIME`. Or accept the gap with `--choice snapshot` or `--choice latest`, then run `binlogmq verify --repair --delete-extra`. For a separate pipeline, choose another `deployment` or sink name."+
-			"Or accept the gap with `binlogmq cursor set --at latest`, start binlogmq, then run `binlogmq verify --repair --delete-extra`. `binlogmq snapshot start` also covers tables without a key, but repeats every row and misses deletes. "+
+		"Restore the state. Or run `binlogmq recover --choice reconcile` (needs GTIDs), or resume from before the loss with `binlogmq cursor set --sink NAME --at TIME`. Or accept the gap with `--choice snapshot` or `--choice latest`, then run `binlogmq verify --repair --delete-extra --strict`. For a separate pipeline, choose another `deployment` or sink name."+
+			"Or accept the gap with `binlogmq cursor set --at latest`, start binlogmq, then run `binlogmq verify --repair --delete-extra --strict`. `binlogmq snapshot start` also covers tables without a key, but repeats every row and misses deletes. "+
 			"If other sinks still have their cursors, `binlogmq sink reset` accepts the gap for this sink alone. For a separate pipeline, choose another `deployment` or sink name.")
 	SinkIdentityConflict = define("SINK_IDENTITY_CONFLICT",
 		"Another process with separate state uses the same deployment, destination and sink name. Running both would duplicate every message.",

@@ -49,10 +49,10 @@ var (
 		"Raise the limit and allow eight times that much memory, or skip the transaction with `binlogmq recover --choice skip` or the `binlogmq cursor skip` command in the message.")
 	SourceBinlogPurged = define("SOURCE_BINLOG_PURGED",
 		"The source purged changes before binlogmq read them.",
-		"Run `binlogmq recover --choice earliest` or `--choice snapshot`, or `binlogmq cursor set --sink NAME --at earliest` for each sink that needs the purged changes. Then run `binlogmq verify --repair --delete-extra`. Unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables. `on_lost_position` resumes automatically. Increase binlog retention.")
+		"Run `binlogmq recover --choice earliest` or `--choice snapshot`, or `binlogmq cursor set --sink NAME --at earliest` for each sink that needs the purged changes. Then run `binlogmq verify --repair --delete-extra --strict`. Unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables. `on_lost_position` resumes automatically. Increase binlog retention.")
 	SourcePositionLost = define("SOURCE_POSITION_LOST",
 		"The binlog does not contain the saved position: it was reset, lost transactions, or belongs to another server.",
-		"Correct `source.address` and run `binlogmq recover --choice retry`. Otherwise use `--choice snapshot` or `--choice latest`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra`. `on_lost_position` resumes automatically. Failover requires GTIDs.")
+		"Correct `source.address` and run `binlogmq recover --choice retry`. Otherwise use `--choice snapshot` or `--choice latest`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra --strict`. `on_lost_position` resumes automatically. Failover requires GTIDs.")
 	SourceInvalidPosition = define("SOURCE_INVALID_POSITION",
 		"The requested position is not a transaction end in this server's binlog.",
 		"Correct `start` or `--at`. Use an offset from `SHOW BINLOG EVENTS`, or a GTID set between `gtid_purged` and `gtid_executed`.")
@@ -64,7 +64,7 @@ var (
 		"Verify the transaction's tables, then use `binlogmq cursor set` to move to a transaction with a higher number. Enable `gtid_strict_mode`.")
 	SourceTransactionChanged = define("SOURCE_TRANSACTION_CHANGED",
 		"After a reconnect, a partly published transaction is missing or different.",
-		"Run `binlogmq recover --choice latest` or `--choice snapshot`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra`.")
+		"Run `binlogmq recover --choice latest` or `--choice snapshot`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra --strict`.")
 )
 
 // Errors of snapshots.
@@ -95,7 +95,7 @@ var (
 		"Check for commits that wait for a semi-synchronous replica, and for stalled sinks. A busy source without GTIDs needs `binlog_order_commits=ON`.")
 	SnapshotPositionLost = define("SNAPSHOT_POSITION_LOST",
 		"Saved snapshot chunks no longer fit the stream: the source lost transactions, or only part of the state was restored.",
-		"Run `binlogmq recover --choice latest` or `--choice snapshot`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra`.")
+		"Run `binlogmq recover --choice latest` or `--choice snapshot`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra --strict`.")
 	SnapshotStateCorrupt = define("SNAPSHOT_STATE_CORRUPT",
 		"Saved snapshot state cannot be read.",
 		"Restore it from a backup, or discard it with `binlogmq recover --choice discard` or `binlogmq cursor set`, and request the snapshot again.")

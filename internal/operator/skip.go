@@ -31,7 +31,7 @@ func (o *Operator) SkipTransaction(ctx context.Context, d *config.Destination, t
 			return err
 		}
 		o.printf("%s\n  position  %s (unchanged)\n  effect    SKIPS transaction %s (%d ordinals)", d.Name, state.PositionText(before[0].Record.Cursor.Position), t, extent.Ordinals)
-		o.printf("Its unpublished changes will never be published. Nothing is repeated.\nRepair the affected rows afterwards with: binlogmq verify --repair --delete-extra")
+		o.printf("Its unpublished changes will never be published. Nothing is repeated.\nRepair the affected rows afterwards with: binlogmq verify --repair --delete-extra --strict")
 		return o.confirmAndApply(ctx, x, editor.Skip(t, extent), "Skip saved. Start binlogmq to resume.")
 	})
 }

@@ -192,7 +192,7 @@ func (c *chooser) skip() {
 	if t.Chunk != "" {
 		summary = "skips the rest of " + t.String()
 	}
-	summary += "; then `binlogmq verify --repair --delete-extra` repairs the missed rows"
+	summary += "; then `binlogmq verify --repair --delete-extra --strict` repairs the missed rows"
 	subs := c.subs
 	if c.failure.Reading {
 		subs = c.Before(t)
@@ -256,7 +256,7 @@ func (c *chooser) move(name string) {
 				}
 			}
 		}
-		c.add(choice, name, "resume at the start of the binlog"+at+"; then `binlogmq verify --repair --delete-extra` repairs the missed rows", effect)
+		c.add(choice, name, "resume at the start of the binlog"+at+"; then `binlogmq verify --repair --delete-extra --strict` repairs the missed rows", effect)
 	}
 }
 

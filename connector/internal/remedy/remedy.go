@@ -10,8 +10,9 @@ import (
 )
 
 // Repair is the last step after changes were lost. Unlike a snapshot, it removes
-// deleted rows and does not repeat the rows of keyless tables.
-const Repair = "start binlogmq and run `binlogmq verify --repair --delete-extra`"
+// deleted rows and does not repeat the rows of keyless tables. Without --strict, it
+// would miss inserted rows in a table that never had a snapshot.
+const Repair = "start binlogmq and run `binlogmq verify --repair --delete-extra --strict`"
 
 // Skip describes how to skip exactly one transaction.
 func Skip(id event.TxnID) string {
