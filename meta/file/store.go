@@ -160,7 +160,8 @@ func (s *Store) Load(_ context.Context, id meta.Identity) (*meta.Record, error) 
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("cursor file %s of %s is %w: %w; fix: stop binlogmq, restore the file from a backup or run binlogmq cursor set, then start binlogmq again", path, id, meta.ErrDamaged, err)
+		return nil, errcode.StateCorrupt.Errorf("cursor file %s of %s is %w: %w; fix: stop binlogmq, restore the file from a backup or run binlogmq cursor set %s --at TIME, then start binlogmq again",
+			path, id, meta.ErrDamaged, err, errcode.SinkFlag)
 	}
 	return r, nil
 }

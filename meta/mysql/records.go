@@ -35,7 +35,7 @@ func cursorKey(id meta.Identity) key { return key{cursorKind, id.Destination, id
 func (k key) corrupt(cause error) error {
 	fix := "stop binlogmq, restore the state from a backup"
 	if k.kind == cursorKind {
-		fix += " or replace the cursor with binlogmq cursor set"
+		fix += " or replace the cursor with binlogmq cursor set " + errcode.SinkFlag + " --at TIME"
 	}
 	return errcode.StateCorrupt.Errorf("%s %s/%s in the state database is %w: %v; fix: %s, then start binlogmq again", k.kind, k.destination, k.name, meta.ErrDamaged, cause, fix)
 }

@@ -431,7 +431,8 @@ func (s *Store) Load(ctx context.Context, id meta.Identity) (*meta.Record, error
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w; fix: stop binlogmq, run binlogmq cursor import or binlogmq cursor set, then start binlogmq again", at, id, meta.ErrDamaged, err)
+		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w; fix: stop binlogmq, run binlogmq cursor import or binlogmq cursor set %s --at TIME, then start binlogmq again",
+			at, id, meta.ErrDamaged, err, errcode.SinkFlag)
 	}
 	return r, nil
 }
