@@ -201,7 +201,7 @@ func (r *recoverRun) printStops(ctx context.Context, stops []admin.Stop) {
 		r.printf("nothing to recover (%s)", targetText(r.output.Target))
 		if r.output.Running {
 			if report, err := r.operator.Status(ctx); err == nil && !report.Healthy() {
-				r.printf("Nothing has stopped, but the process is unhealthy and keeps retrying; see: binlogmq status")
+				r.printf("The process is unhealthy: it is retrying, or something that you did not select has stopped; see: binlogmq status")
 			}
 		}
 	}

@@ -69,7 +69,7 @@ func (c *comparison) awaitSink(ctx context.Context) error {
 		case cursor.Last() != last:
 			last, moved = cursor.Last(), time.Now()
 		case stalled:
-			return errcode.VerifySinkBehind.Errorf("the sink has unpublished changes, and has stayed at %s for %v; fix: start binlogmq or resume the sink, or raise --wait",
+			return errcode.VerifySinkBehind.Errorf("the sink has unpublished changes, and has stayed at %s for %v; fix: start binlogmq or resume the sink, or raise --wait; if the sink has failed, run `binlogmq recover`",
 				state.PositionText(cursor.Position), c.opts.Wait)
 		}
 		if err := backoff.Wait(ctx); err != nil {
