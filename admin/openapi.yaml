@@ -402,6 +402,7 @@ components:
         code: {type: string}
         error: {type: string}
         since: {type: string, format: date-time}
+        transaction: {type: string, description: "the one that the choice skip would skip"}
         choices: {type: array, items: {$ref: "#/components/schemas/Choice"}, description: "safest first"}
         applied: {type: string, description: "the choice that this request applied"}
     Choice:

@@ -36,8 +36,9 @@ type Stop struct {
 	Code        string    `json:"code"`
 	Error       string    `json:"error"`
 	Since       time.Time `json:"since,omitzero"`
-	Choices     []Choice  `json:"choices"`           // safest first
-	Applied     string    `json:"applied,omitempty"` // the choice that this request applied
+	Transaction string    `json:"transaction,omitempty"` // the one that the choice skip would skip
+	Choices     []Choice  `json:"choices"`               // safest first
+	Applied     string    `json:"applied,omitempty"`     // the choice that this request applied
 }
 
 // Choice is one way to end a [Stop].

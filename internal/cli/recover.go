@@ -40,6 +40,7 @@ The exit code is 1 if a stop remains.`,
 	r := &recoverRun{app: a}
 	cmd.Flags().StringVar(&r.sink, "sink", "", "only the sink or client with this `name`")
 	cmd.Flags().StringVar(&r.choice, "choice", "", "apply the choice with this `name`")
+	cmd.Flags().StringVar(&r.at, "at", "", "apply the choice only to a stop at this `transaction`, as in the printed command")
 	a.completeSinks(cmd, "sink")
 	completeValues(cmd, "choice", recovery.Names...)
 	a.yesFlag(cmd)
@@ -52,7 +53,7 @@ The exit code is 1 if a stop remains.`,
 // recoverRun is one invocation.
 type recoverRun struct {
 	*app
-	sink, choice string
+	sink, choice, at string
 
 	operator *operator.Operator
 	output   struct {
@@ -164,11 +165,16 @@ func (r *recoverRun) apply(ctx context.Context, destinations []*config.Destinati
 	name := cmp.Or(r.choice, recovery.Retry)
 	chosen := map[string][]string{} // stop IDs by destination
 	for _, s := range r.output.Stops {
+		if r.at != "" && s.Transaction != r.at {
+			continue
+		}
 		if slices.ContainsFunc(s.Choices, func(c admin.Choice) bool { return c.Name == name && (r.choice != "" || r.yes && c.Safe) }) {
 			chosen[s.Destination] = append(chosen[s.Destination], s.ID)
 		}
 	}
 	switch {
+	case len(chosen) == 0 && r.at != "" && len(r.output.Stops) > 0:
+		return false, errcode.ControlChoiceInvalid.Errorf("no stop at %q offers the choice %q; fix: use one of the listed commands", r.at, name)
 	case len(chosen) == 0 && r.choice != "" && len(r.output.Stops) > 0:
 		return false, errcode.ControlChoiceInvalid.Errorf("no stop offers the choice %q; fix: use one of the listed choices", r.choice)
 	case len(chosen) == 0:

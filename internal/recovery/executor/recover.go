@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/state"
@@ -146,10 +147,10 @@ func Report(destination, config, sink string, stops []Stop) admin.RecoverResult 
 	for _, s := range stops {
 		out := admin.Stop{
 			ID: recovery.FailureID(s.Failure), Destination: destination, Sink: strings.TrimPrefix(s.Client, state.SinkPrefix),
-			Code: string(s.Code), Error: s.Error, Since: s.Since,
+			Code: string(s.Code), Error: s.Error, Since: s.Since, Transaction: transactionName(s.Transaction),
 		}
 		for _, c := range s.Choices {
-			c.Command = Command(config, destination, cmp.Or(out.Sink, sink), c.Name)
+			c.Command = commandAt(config, destination, cmp.Or(out.Sink, sink), c.Name, s.Transaction)
 			out.Choices = append(out.Choices, c.Choice)
 		}
 		result.Stops = append(result.Stops, out)
@@ -168,11 +169,33 @@ func MarkApplied(result *admin.RecoverResult, selected []Stop, choice string) {
 
 // Command returns the command that applies a choice, or for "" lists them.
 func Command(config, destination, sink, choice string) string {
+	return commandAt(config, destination, sink, choice, event.TxnID{})
+}
+
+// transactionName returns the value of --at for t, or "" if t is zero.
+func transactionName(t event.TxnID) string {
+	switch {
+	case t == event.TxnID{}:
+		return ""
+	case t.Chunk != "":
+		return t.Chunk
+	case t.File != "":
+		return fmt.Sprintf("%s:%d", t.File, t.Start)
+	}
+	return t.GTID.String()
+}
+
+// commandAt ties a skip to t, so that running the command twice skips nothing else.
+func commandAt(config, destination, sink, choice string, t event.TxnID) string {
+	var at string
+	if choice == recovery.Skip {
+		at = transactionName(t)
+	}
 	if abs, err := filepath.Abs(config); err == nil && config != "" {
 		config = abs
 	}
 	text := "binlogmq recover"
-	for _, flag := range [][2]string{{"-c", config}, {"--destination", destination}, {"--sink", sink}, {"--choice", choice}} {
+	for _, flag := range [][2]string{{"-c", config}, {"--destination", destination}, {"--sink", sink}, {"--at", at}, {"--choice", choice}} {
 		if value := flag[1]; plainWord.MatchString(value) {
 			text += " " + flag[0] + " " + value
 		} else if value != "" {
@@ -191,7 +214,7 @@ var plainWord = regexp.MustCompile(`^[\w./][\w./:@-]*$`)
 // contact the source.
 func (x *Executor) Advice(ctx context.Context, config string, f state.Failure) string {
 	sink := strings.TrimPrefix(f.Client, state.SinkPrefix)
-	command := func(choice string) string { return Command(config, x.Config.Name, sink, choice) }
+	command := func(choice string) string { return commandAt(config, x.Config.Name, sink, choice, f.Transaction) }
 	saved, err := x.Load(ctx)
 	if err != nil {
 		return "to see the choices, run: " + command("")

@@ -143,7 +143,8 @@ func TestRecoverSkipsOneTransaction(t *testing.T) {
 			file := writeFile(t, string(config))
 			status := command(t, patience, "", "status", "-c", file)
 			holds(t, "status", status.errs, "not running", "BINLOG_STATEMENT_FORMAT")
-			followAdvice(t, strings.ReplaceAll(p.Log(), p.ConfigFile(), file), "skip")
+			firstAdvice := strings.ReplaceAll(p.Log(), p.ConfigFile(), file)
+			followAdvice(t, firstAdvice, "skip")
 
 			s.top = "on_failure: wait"
 			p = process.Start(t, s.text())
@@ -153,6 +154,8 @@ func TestRecoverSkipsOneTransaction(t *testing.T) {
 			if r := command(t, patience, "", "recover", "--yes", "-c", p.ConfigFile()); r.code != 1 {
 				t.Fatalf("--yes alone must not skip: %+v", r)
 			}
+			again := strings.ReplaceAll(advisedCommand.FindStringSubmatch(firstAdvice)[1], file, p.ConfigFile())
+			holds(t, "the first skip, repeated", command(t, patience, "", strings.Fields(again)...).errs, "CONTROL_CHOICE_INVALID")
 			followAdvice(t, problem, "skip")
 			s.awaitIDs(t, p, 1, 2, 3, 4)
 			green(t, p)
