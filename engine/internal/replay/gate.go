@@ -2,6 +2,7 @@ package replay
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -16,6 +17,9 @@ type gate struct {
 	// closesBefore, if set, sees each event while the gate is open. It may close
 	// the gate before a Begin.
 	closesBefore func(*event.Event) bool
+	// hides, if set, selects transactions whose changes keep their ordinals but are
+	// not published.
+	hides func(*event.Txn) bool
 
 	mu    sync.Mutex
 	high  int64 // highest ordinal that any reader has delivered
@@ -39,7 +43,7 @@ func (g *gate) until(from event.Cursor, put func(context.Context, []*event.Event
 		if !ended {
 			var open []*event.Event
 			if open, ended = g.pass(events, &end); len(open) > 0 {
-				if err := put(ctx, open); err != nil {
+				if err := put(ctx, g.hide(open)); err != nil {
 					return err
 				}
 			}
@@ -76,6 +80,23 @@ func (g *gate) pass(events []*event.Event, end *int64) (open []*event.Event, end
 		g.high = max(g.high, last)
 	}
 	return events, false
+}
+
+// hide replaces the changes of hidden transactions by rows without a table.
+func (g *gate) hide(events []*event.Event) []*event.Event {
+	hidden := func(e *event.Event) bool { return (e.Kind == event.Rows || e.Kind == event.DDL) && g.hides(e.Txn) }
+	if g.hides == nil || !slices.ContainsFunc(events, hidden) {
+		return events
+	}
+	events = slices.Clone(events)
+	for i, e := range events {
+		if hidden(e) {
+			blank := *e
+			blank.Kind, blank.Rows, blank.Table, blank.Stmt, blank.Raw = event.Rows, max(e.Rows, 1), nil, nil, nil
+			events[i] = &blank
+		}
+	}
+	return events
 }
 
 // close sets the limit, once, to the highest delivered ordinal or least,

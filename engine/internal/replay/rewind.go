@@ -25,7 +25,7 @@ func (r *Replayer) Rewind(job Job) error {
 	if w.pipeline, err = r.open(job, r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips}, w.store); err != nil {
 		return err
 	}
-	w.gate.closesBefore = w.isAfterEnd
+	w.gate.closesBefore, w.gate.hides = w.isAfterEnd, w.isUnpublished
 	publisher, err := factory.NewPublisher(r.Global, r.Config, job.Config, w.server.Client(id), w.gate.Source, job.Env)
 	if err == nil {
 		w.sink, w.bridge = publisher.Sink, publisher.Bridge
@@ -38,6 +38,8 @@ func (r *Replayer) Rewind(job Job) error {
 	if _, reading := errors.AsType[*server.DestinationError](stopped); reading {
 		if c, _ := w.server.Cursor(job.Soft, id); c.Position.Reached(&w.end) {
 			stopped = nil // it concerns what comes after the rewind
+		} else if errors.Is(stopped, event.ErrNoPosition) && w.failedOver(job.Soft) {
+			stopped = event.ErrAnotherServer
 		}
 	}
 	return errors.Join(w.ownError(cmp.Or(stopped, err)), w.close())
@@ -48,6 +50,7 @@ type rewind struct {
 	store *state.Rewind
 	end   event.Position // of the sink's own cursor
 
+	aligned string         // the server that align has seen
 	read    event.Position // last transaction end that passed the gate
 	arrived atomic.Bool    // the gate has let the reader reach end
 }
@@ -64,6 +67,7 @@ func (w *rewind) align(ctx context.Context) error {
 		return err
 	}
 	c := &record.Cursor
+	w.aligned = now.ServerUUID
 	moved := c.Position.ServerUUID != now.ServerUUID && !w.end.GTIDs.IsEmpty()
 	if moved && !c.Position.GTIDs.IsEmpty() {
 		c.Position = event.Position{GTIDs: c.Position.GTIDs, ServerUUID: now.ServerUUID}
@@ -83,6 +87,13 @@ func (w *rewind) align(ctx context.Context) error {
 	return w.store.Save(ctx, w.id, record)
 }
 
+// failedOver reports whether align would continue on another server now. A reader at
+// the start of the binlog has no GTIDs with which to follow a failover by itself.
+func (w *rewind) failedOver(ctx context.Context) bool {
+	now, err := w.gate.End(ctx)
+	return err == nil && now.ServerUUID != w.aligned && !w.end.GTIDs.IsEmpty()
+}
+
 // isAfterEnd reports whether e begins a transaction after the sink's own cursor.
 func (w *rewind) isAfterEnd(e *event.Event) bool {
 	switch e.Kind {
@@ -95,6 +106,12 @@ func (w *rewind) isAfterEnd(e *event.Event) bool {
 		return w.arrived.Load()
 	}
 	return false
+}
+
+// isUnpublished reports whether the sink's own cursor has yet to publish t. After a
+// failover, such a transaction can precede some that it has published.
+func (w *rewind) isUnpublished(t *event.Txn) bool {
+	return !w.end.ByFile && !w.end.GTIDs.IsEmpty() && !t.GTID.IsZero() && !w.end.GTIDs.Contains(t.GTID)
 }
 
 func (w *rewind) complete(now progress) (bool, error) {
