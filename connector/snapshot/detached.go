@@ -44,6 +44,21 @@ func (l *Log) Retain() (release func()) {
 	return sync.OnceFunc(func() { l.retained.Add(-1) })
 }
 
+// Beyond returns the ordinal at which a detached cursor continues, if its binlog
+// position has been found at ordinal now. Chunks take no room in the binlog, so it
+// may have passed some that follow. Receiving those again would put their rows
+// after newer changes that it has published (I4).
+func (l *Log) Beyond(ctx context.Context, was, now int64) (int64, error) {
+	v, err := l.open(ctx)
+	if err != nil {
+		return 0, err
+	}
+	for i, ok := v.find(now); ok && v.chunks[i].end <= was; i, ok = v.find(now) {
+		now = v.chunks[i].end
+	}
+	return now, nil
+}
+
 // Rejoin prepares the return of a detached cursor, whose ordinal changes from was
 // to now. It queues the requests that the client has missed, for that client
 // alone. oldest is the lowest ordinal of the attached cursors, or now if there are

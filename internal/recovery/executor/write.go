@@ -91,6 +91,13 @@ func (x *Executor) renumber(ctx context.Context, step recovery.Renumber) error {
 
 func (x *Executor) join(ctx context.Context, step recovery.Join) error {
 	ordinal := step.Record.Cursor.Ordinal
+	if ordinal >= step.Oldest { // otherwise it was counted without chunks
+		var err error
+		if ordinal, err = x.Snapshots.Beyond(ctx, step.Was, ordinal); err != nil {
+			return err
+		}
+		step.Record.Cursor.Ordinal = ordinal
+	}
 	if chunks, _ := x.Snapshots.Pending(); chunks > 0 && ordinal < step.Oldest {
 		x.joins++
 	}
