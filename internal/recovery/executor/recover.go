@@ -131,7 +131,7 @@ func (x *Executor) Resolve(ctx context.Context, f state.Failure, request admin.R
 		if len(before) == 0 {
 			return nil // all have passed it
 		}
-		extent, err := x.Measure(ctx, before, &f.Transaction)
+		extent, err := x.measureFailed(ctx, before, &f.Transaction)
 		if err != nil {
 			return err
 		}

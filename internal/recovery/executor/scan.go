@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/meta"
 )
 
 const (
@@ -125,8 +126,25 @@ func (x *Executor) count(ctx context.Context, step recovery.Count) *recovery.Cou
 // Measure finds a transaction after the cursors that have yet to pass it. No reader
 // of the destination may run. It completes t, if that lacks the server.
 func (x *Executor) Measure(ctx context.Context, before []*state.Subscription, t *event.TxnID) (recovery.Extent, error) {
+	return x.measure(ctx, x.SourceState, before, t)
+}
+
+// measureFailed measures a transaction that is known to fail. After a failover, other
+// unreadable ones may precede it. They are left for the next stop to report.
+func (x *Executor) measureFailed(ctx context.Context, before []*state.Subscription, t *event.TxnID) (recovery.Extent, error) {
+	for k := x.SourceState; ; {
+		extent, err := x.measure(ctx, k, before, t)
+		other, blocked := event.FailedTransaction(err)
+		if !blocked || other.Same(*t) || slices.ContainsFunc(k.Skips, func(s meta.Skip) bool { return s.Transaction().Same(other) }) {
+			return extent, err
+		}
+		k.Skips = append(slices.Clone(k.Skips), recovery.NewSkip(other, 1))
+	}
+}
+
+func (x *Executor) measure(ctx context.Context, k factory.SourceState, before []*state.Subscription, t *event.TxnID) (recovery.Extent, error) {
 	// Start at the newest of them, which is the least likely to be purged or blocked.
-	k, origin := x.SourceState, before[0]
+	origin := before[0]
 	for _, s := range before {
 		if after, _ := recovery.Reached(s.Record.Cursor.Position, origin.Record.Cursor.Position); after && s.Attached == origin.Attached {
 			origin = s
