@@ -100,3 +100,19 @@ func must(t *testing.T, err error) {
 		t.Fatal(err)
 	}
 }
+
+func TestMessagesAfterTheTopicsEndFillNoGap(t *testing.T) {
+	id := func(n uint64) txnID { return txnID{gtid: event.GTID{SID: [16]byte{1}, Seq: n}} }
+	rows, p := new(txnRows), new(present)
+	rows.add(2, 0)
+	p.txns.Store(&map[txnID]*txnRows{id(2): rows})
+	for _, step := range []struct {
+		txn  uint64
+		row  int64
+		more bool
+	}{{1, 5, true}, {2, 1, true}, {2, 2, true}, {2, 3, false}, {3, 1, false}} {
+		if got := p.reach(id(step.txn), step.row); got != step.more {
+			t.Errorf("transaction %d, row %d: %t, want %t", step.txn, step.row, got, step.more)
+		}
+	}
+}

@@ -26,9 +26,10 @@ const (
 )
 
 // present indexes a topic's already published changes after the cursor. One
-// goroutine builds it, and it is read-only afterwards.
+// goroutine builds the index, and it is read-only afterwards.
 type present struct {
-	txns atomic.Pointer[map[txnID]*txnRows] // nil: all is sent
+	txns    atomic.Pointer[map[txnID]*txnRows] // nil: all is sent
+	reached atomic.Int64                       // how many of them the stream has reached
 }
 
 // txnID names a transaction: by its GTID, or as a chunk of a snapshot.
@@ -46,7 +47,10 @@ func idOf(t *event.Txn) txnID {
 }
 
 // txnRows lists the published messages of one transaction in a topic.
-type txnRows struct{ subs []subRows }
+type txnRows struct {
+	subs    []subRows
+	reached atomic.Bool
+}
 
 // subRows lists the rows whose message with a given sub-index is published.
 // Rows count from 1 within the transaction. 0 denotes the transaction's
@@ -89,6 +93,22 @@ func (p *present) has(id txnID, row int64, sub uint16) bool {
 		}
 	}
 	return false
+}
+
+// reach notes that the stream is at a row, and reports whether the topic may hold
+// that change or a later one. Rows must be passed in binlog order.
+func (p *present) reach(id txnID, row int64) (more bool) {
+	txns := p.txns.Load()
+	if txns == nil {
+		return false
+	}
+	if t := (*txns)[id]; t != nil {
+		if !t.reached.Swap(true) {
+			p.reached.Add(1)
+		}
+		more = slices.ContainsFunc(t.subs, func(s subRows) bool { return s.spans[len(s.spans)-1].last >= row || row <= 0 })
+	}
+	return more || p.reached.Load() < int64(len(*txns))
 }
 
 // after returns the index of the first span that starts after a row.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -145,7 +146,8 @@ type reconciledTopic struct {
 
 // Skip implements encode.Published.
 func (t reconciledTopic) Skip(m *sink.Message, txn *event.Txn, row int64) bool {
-	if t.present.empty() {
+	// A message after all that the topic holds fills no gap.
+	if t.present.empty() || t.reconciler.sequential.Load() && !t.present.reach(idOf(txn), row) {
 		return false
 	}
 	sub, truncate := m.SubIndex, row == encode.TruncateRow
@@ -162,12 +164,13 @@ func (t reconciledTopic) Skip(m *sink.Message, txn *event.Txn, row int64) bool {
 // reconciliation is the runtime state of an unfinished Reconcile.
 type reconciliation struct {
 	Reconcile
-	end    *event.Position
-	before event.GTIDSet       // transactions before the cursor, which need no tracking
-	topics map[string]*present // that have been read
-	bytes  int                 // of transactions
-	chunks int                 // bytes of chunks of snapshots
-	asked  bool                // requested by the user: an unidentifiable message stops the sink
+	end     *event.Position
+	before  event.GTIDSet       // transactions before the cursor, which need no tracking
+	omitted []event.TxnID       // nor do those that the sink skips
+	topics  map[string]*present // that have been read
+	bytes   int                 // of transactions
+	chunks  int                 // bytes of chunks of snapshots
+	asked   bool                // requested by the user: an unidentifiable message stops the sink
 }
 
 // find reads and indexes a topic, once.
@@ -206,7 +209,7 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 			all, size := txns, &bytes
 			if m.id.chunk > 0 {
 				all, size = chunks, &chunkBytes
-			} else if r.before.Contains(m.id.gtid) {
+			} else if r.before.Contains(m.id.gtid) || slices.ContainsFunc(r.omitted, event.TxnID{GTID: m.id.gtid}.Same) {
 				return nil
 			}
 			t := all[m.id]
@@ -294,6 +297,7 @@ func (rc *reconciler) prepare(ctx context.Context, st *State, cursor *event.Curs
 	if cursor.Done != nil {
 		c.before = c.before.Union(cursor.Done.GTIDs)
 	}
+	c.omitted = cursor.Omit
 	if cursor.Progress == 0 && cursor.Position.Reached(c.end) {
 		if st != nil {
 			st.Reconciling = nil
