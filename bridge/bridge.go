@@ -161,7 +161,7 @@ func (b *Bridge) run(soft, hard context.Context) error {
 	for loaded := false; ; {
 		var err error
 		if !loaded {
-			err = b.load(soft)
+			err = b.load(soft, hard)
 			loaded = err == nil
 			if loaded && b.o.SourceEnd != nil {
 				asked.Go(func() { b.replay.fetchEnd(asking, &b.o) })
@@ -192,7 +192,7 @@ func (b *Bridge) run(soft, hard context.Context) error {
 		}
 		b.health.fail(err)
 		if soft.Err() != nil {
-			if !loaded {
+			if b.stopUnused(hard) || !loaded {
 				return nil // nothing was in flight
 			}
 			return fmt.Errorf("%w (%w)", ErrDrain, err)
@@ -207,6 +207,7 @@ func (b *Bridge) run(soft, hard context.Context) error {
 			b.o.Logger.Warn("publishing failed; retrying from the last acknowledgement", "error", err, "pause", d.Round(time.Millisecond))
 		}
 		if retry.Sleep(soft, d) != nil {
+			b.stopUnused(hard)
 			return nil // nothing is in flight
 		}
 	}

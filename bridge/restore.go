@@ -12,8 +12,9 @@ import (
 )
 
 // load reads the saved state, restores the sink and starts a new epoch if the
-// output settings changed.
-func (b *Bridge) load(ctx context.Context) error {
+// output settings changed. It saves the state under hard, so that a graceful stop
+// knows what is saved.
+func (b *Bridge) load(ctx, hard context.Context) error {
 	b.saved.allowCheckpoints(false)
 	cursor, st, err := b.readCursor(ctx)
 	if err != nil {
@@ -62,7 +63,7 @@ func (b *Bridge) load(ctx context.Context) error {
 	}
 	b.identity.assign(st, found)
 	st.follow(b.recipe) // clears Clean, which must be saved before anything is sent
-	if err := b.saved.adopt(ctx, st); err != nil {
+	if err := b.saved.adopt(hard, st); err != nil {
 		return err
 	}
 	b.replay.setDirty(!clean)

@@ -104,6 +104,12 @@ func (s *savedState) allowCheckpoints(allow bool) {
 	s.checkpoints = allow
 }
 
+func (s *savedState) checkpointsAllowed() bool {
+	s.ackMu.Lock()
+	defer s.ackMu.Unlock()
+	return s.checkpoints
+}
+
 // isDurable reports whether all changes are saved.
 func (s *savedState) isDurable() bool {
 	s.mu.Lock()

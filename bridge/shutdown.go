@@ -37,3 +37,13 @@ func (b *Bridge) recordCleanShutdown(ctx context.Context) {
 		b.o.Logger.Warn("cannot record the graceful shutdown", "error", err)
 	}
 }
+
+// stopUnused reports whether this run has sent no change. If so, it restores the
+// clean mark that load has cleared.
+func (b *Bridge) stopUnused(ctx context.Context) bool {
+	unused := b.replay.farthest == 0
+	if unused && b.saved.checkpointsAllowed() {
+		b.recordCleanShutdown(ctx)
+	}
+	return unused
+}
