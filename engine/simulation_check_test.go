@@ -102,6 +102,29 @@ func (w *world) observe() {
 			w.consume(c, m)
 		}
 	}
+	w.checkResources()
+}
+
+func (w *world) checkResources() {
+	switch audit := w.db.Audit(); {
+	// A cursor that is moved back reads with definitions that the source supplies again.
+	case audit.Unknown != "" && !w.has("rewind", "corrupt", "purge"):
+		w.violated("I6 %s", audit.Unknown)
+	case audit.Evicted != "":
+		w.violated("I11 %s", audit.Evicted)
+	case audit.Peak > 1+len(w.consumers):
+		w.violated("I11 the source had %d readers at once", audit.Peak)
+	}
+	for _, n := range w.nodes {
+		if n.engine == nil {
+			continue
+		}
+		for _, ring := range n.engine.Server().Status() {
+			if ring.RingEvents > ring.MaxEvents {
+				w.violated("I9 the ring holds %d events, but its limit is %d", ring.RingEvents, ring.MaxEvents)
+			}
+		}
+	}
 }
 
 func (w *world) consume(c *consumer, m simulated.Message) {

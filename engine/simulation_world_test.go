@@ -128,14 +128,11 @@ func (w *world) loadConfig() *config.Config {
 
 func (w *world) drivers(p *simulated.Process) *factory.Drivers {
 	store := w.store.Open(p, w.cluster)
-	compact := func(ctx context.Context) error {
-		_, err := (&state.HistoryStore{Store: store, Name: destination}).Cursors(ctx)
-		return err
-	}
+	history := &state.HistoryStore{Store: store, Name: destination}
 	return &factory.Drivers{
 		State: func() meta.Backend { return store },
 		Source: func(d *config.Destination, k factory.SourceState, number int) factory.Source {
-			return w.db.Connect(d, k, number, compact)
+			return w.db.Connect(p, d, k, number, history.Cursors)
 		},
 		Sink: func(s *config.Sink, _ factory.SinkEnv) factory.Sink {
 			return w.consumers[s.Name[0]-'a'].broker.Connect(p)

@@ -51,11 +51,13 @@ type Database struct {
 	versions    int64
 	rows        map[Row]Row   // by table and key
 	changed     chan struct{} // closed at each change
+	audit       Audit
 }
 
 // NewDatabase returns a database with one row in each table.
 func NewDatabase(gtids bool, tables ...string) *Database {
 	db := &Database{Tables: tables, gtids: gtids, server: 1, first: 1, rows: map[Row]Row{}, changed: make(chan struct{})}
+	db.audit.pruned = map[int64]bool{}
 	db.Rotate()
 	for _, table := range tables {
 		db.Commit(Transaction{Rows: []Row{{Table: table}}})
@@ -149,13 +151,20 @@ func (db *Database) has(at event.Position) bool {
 
 // after returns the first transaction after a position.
 func (db *Database) after(at event.Position) (Transaction, bool) {
-	file := int(event.FileNumber(at.File))
 	for _, t := range db.binlog {
-		if db.gtids && !at.GTIDs.Contains(t.gtid) || !db.gtids && (t.file > file || t.file == file && t.start >= at.Offset) {
+		if db.isAfter(t, at) {
 			return t, true
 		}
 	}
 	return Transaction{}, false
+}
+
+func (db *Database) isAfter(t Transaction, at event.Position) bool {
+	if db.gtids {
+		return !at.GTIDs.Contains(t.gtid)
+	}
+	file := int(event.FileNumber(at.File))
+	return t.file > file || t.file == file && t.start >= at.Offset
 }
 
 func (db *Database) selectAll(table string) []Row {

@@ -53,10 +53,12 @@ func (r *reader) step(ctx context.Context) error {
 		}
 	}
 	if found {
-		if r.compact(ctx) != nil {
+		cursors, err := r.cursors(ctx)
+		if err != nil {
 			sleep(ctx, nil)
 			return nil
 		}
+		db.decode(next, cursors)
 		return r.emitTransaction(ctx, next, end.ServerUUID)
 	}
 	r.report(func(s *connector.Status) { s.File, s.Offset, s.ServerUUID = end.File, end.Offset, end.ServerUUID })

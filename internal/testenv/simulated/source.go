@@ -18,24 +18,26 @@ import (
 // Source is a connector for a [Database].
 type Source struct {
 	db       *Database
+	process  *Process
 	config   *config.Destination
 	saved    factory.SourceState
 	tables   *tablefilter.Filter
 	snapshot bool // its primary reader takes snapshots
-	compact  func(context.Context) error
+	number   int
+	cursors  func(context.Context) ([]event.Position, error)
 
 	mu     sync.Mutex
 	status connector.Status
 }
 
-// Connect returns a connector. compact stands for the compaction of the schema
-// history, without which a reader does not continue.
-func (db *Database) Connect(d *config.Destination, k factory.SourceState, number int, compact func(context.Context) error) *Source {
+// Connect returns a connector of process p. cursors returns the positions that the schema history
+// must cover. A reader does not continue without them.
+func (db *Database) Connect(p *Process, d *config.Destination, k factory.SourceState, number int, cursors func(context.Context) ([]event.Position, error)) *Source {
 	tables, err := tablefilter.New(d.Tables)
 	if err != nil {
 		panic(err)
 	}
-	return &Source{db: db, config: d, saved: k, tables: tables, snapshot: number == 0 && k.Snapshots != nil, compact: compact}
+	return &Source{db: db, process: p, config: d, saved: k, tables: tables, snapshot: number == 0 && k.Snapshots != nil, number: number, cursors: cursors}
 }
 
 func (s *Source) capture() string { return fmt.Sprintf("false %q", s.tables.Patterns()) }
@@ -145,6 +147,9 @@ func (s *Source) ReadBeside(ctx context.Context, from event.Cursor, put func(con
 func (s *Source) read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error, primary bool) (err error) {
 	r := &reader{Source: s, at: from.Position, ordinal: from.Ordinal, put: put, primary: primary}
 	r.at.GTIDs = r.at.GTIDs.Clone()
+	ctx, disconnect := context.WithCancel(ctx)
+	defer disconnect()
+	s.db.connect(ctx, s)
 	if log := s.saved.Snapshots; log != nil {
 		r.chunks = log.Begin(from.Ordinal)
 		defer r.chunks.Close()
