@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -54,8 +53,7 @@ func readMembers(c *conn) (members []placement.Member, err error) {
 
 // balancer remembers for how long the cluster has been as it is.
 type balancer struct {
-	members      string
-	stableSince  time.Time
+	stability    placement.Stability
 	unownedSince map[string]time.Time
 	moving       *lease // the last one asked to hand over
 }
@@ -64,9 +62,7 @@ type balancer struct {
 // cluster is stable, it hands over one that another process should run.
 func (b *balancer) balance(s *Store, members []placement.Member, leases map[string]leaseRow) map[string]bool {
 	now := time.Now()
-	if text := fmt.Sprint(members); text != b.members {
-		b.members, b.stableSince = text, now
-	}
+	b.stability.Observe(members, now)
 	owners := map[string]int64{}
 	for name, row := range leases {
 		if row.owned {
@@ -90,7 +86,7 @@ func (b *balancer) balance(s *Store, members []placement.Member, leases map[stri
 		}
 	}
 	b.unownedSince = unowned
-	if s.member() && len(unowned) == 0 && now.Sub(b.stableSince) >= s.opt.RebalanceDelay {
+	if s.member() && len(unowned) == 0 && b.stability.Age(now) >= s.opt.RebalanceDelay {
 		b.handOver(s, targets, leases)
 	}
 	return assigned
@@ -105,7 +101,7 @@ func (b *balancer) handOver(s *Store, targets map[string]int64, leases map[strin
 		if target := targets[l.destination]; target != 0 && target != s.session && leases[l.destination].epoch == l.epoch {
 			s.log.Info("handing over destination", "destination", l.destination, "epoch", l.epoch, "reason", "rebalancing")
 			b.moving = l
-			close(l.asked)
+			l.Ask()
 			return
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/meta/internal/bootclock"
 	"github.com/binlogmq/binlogmq/meta/metatest"
 )
 
@@ -135,7 +136,7 @@ func TestDatabaseFencesFormerOwner(t *testing.T) {
 	first := acquire(t, s, "shop").(*lease)
 	must(t, first.Release(limited(t)))
 	acquire(t, s, "shop")
-	stale := newLease(s, "shop", first.epoch, time.Duration(first.renewed.Load()))
+	stale := newLease(s, "shop", first.epoch, bootclock.Now())
 	must(t, stale.Err())
 	expectCode(t, stale.write(limited(t), func(*conn, int64) error { return nil }), errcode.StateLeaseLost)
 }

@@ -5,71 +5,50 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/meta"
-	"github.com/binlogmq/binlogmq/meta/internal/bootclock"
+	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )
 
 // writeTimeout ends a write that keeps failing although the lease is renewed,
 // so that the caller can report it.
 const writeTimeout = 2 * time.Minute
 
-var errReleased = fmt.Errorf("%w: the lease was released", meta.ErrFenced)
-
 // lease is one period of ownership.
 type lease struct {
+	*leasestate.State
 	s           *Store
 	destination string
 	epoch       int64
-	renewed     atomic.Int64        // boot time at which the last confirmed renewal was sent
 	writing     *semaphore.Weighted // writes wait here instead of at the row lock
-
-	ctx context.Context // ends with the lease
-	end context.CancelCauseFunc
-
-	asked chan struct{} // closed by the monitor
 }
 
-func newLease(s *Store, destination string, epoch int64, renewed time.Duration) *lease {
-	l := &lease{s: s, destination: destination, epoch: epoch, writing: semaphore.NewWeighted(1), asked: make(chan struct{})}
-	l.ctx, l.end = context.WithCancelCause(context.Background())
-	l.renewed.Store(int64(renewed))
-	return l
+func newLease(s *Store, destination string, epoch int64, sent time.Duration) *lease {
+	state := leasestate.New(sent, leasestate.Options{
+		TTL: func() time.Duration { return s.opt.LeaseTimeout * 2 / 3 },
+		Expired: func(_, _ time.Duration) error {
+			return fmt.Errorf("%w: the lease (epoch %d) could not be renewed in time", meta.ErrFenced, epoch)
+		},
+	})
+	return &lease{State: state, s: s, destination: destination, epoch: epoch, writing: semaphore.NewWeighted(1)}
 }
 
-func (l *lease) Lost() <-chan struct{}  { return l.ctx.Done() }
-func (l *lease) Asked() <-chan struct{} { return l.asked }
-func (l *lease) Epoch() int64           { return l.epoch }
-
-func (l *lease) Err() error {
-	if l.remaining() <= 0 {
-		l.end(fmt.Errorf("%w: the lease (epoch %d) could not be renewed in time", meta.ErrFenced, l.epoch))
-	}
-	return context.Cause(l.ctx)
-}
-
-func (l *lease) remaining() time.Duration {
-	return time.Duration(l.renewed.Load()) + l.s.opt.LeaseTimeout*2/3 - bootclock.Now()
-}
+func (l *lease) Epoch() int64 { return l.epoch }
 
 // extend never revives an expired lease, which may have another owner by now.
 func (l *lease) extend(sent time.Duration) {
-	if l.Err() == nil && int64(sent) > l.renewed.Load() {
-		l.renewed.Store(int64(sent))
+	if l.Err() == nil {
+		l.Renew(sent)
 	}
 }
 
-// watch ends the lease on time, even if nobody calls Err.
+// watch ends the lease on time and logs its loss.
 func (l *lease) watch() {
-	for l.Err() == nil {
-		_ = retry.Sleep(l.ctx, l.remaining())
-	}
-	if err := l.Err(); !errors.Is(err, errReleased) {
+	l.Watch()
+	if err := l.Err(); !errors.Is(err, leasestate.ErrReleased) {
 		l.s.log.Error("lease lost; stopping destination", "destination", l.destination, "epoch", l.epoch, "error", err)
 	}
 }
@@ -89,7 +68,7 @@ func (l *lease) contradiction(row leaseRow, seen int64) error {
 // verify ends the lease unless the locked row still shows it.
 func (l *lease) verify(locked leaseRow, seen int64) error {
 	if err := l.contradiction(locked, seen); err != nil {
-		l.end(err)
+		l.End(err)
 	}
 	return l.Err()
 }
@@ -98,7 +77,7 @@ func (l *lease) verify(locked leaseRow, seen int64) error {
 func (l *lease) write(ctx context.Context, change func(c *conn, revision int64) error) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	defer context.AfterFunc(l.ctx, cancel)()
+	defer context.AfterFunc(l.Context(), cancel)()
 	if err := l.writing.Acquire(ctx, 1); err != nil {
 		return cmp.Or(l.Err(), err)
 	}
@@ -121,7 +100,7 @@ func (l *lease) write(ctx context.Context, change func(c *conn, revision int64) 
 // Release makes one attempt. If it fails, the monitor frees the lease later.
 func (l *lease) Release(ctx context.Context) error {
 	s := l.s
-	l.end(errReleased)
+	l.End(leasestate.ErrReleased)
 	err := s.attempt(ctx, s.renewTimeout(), func(c *conn) error { return s.free(c, l.destination, l.epoch) })
 	s.mu.Lock()
 	defer s.mu.Unlock()

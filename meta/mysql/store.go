@@ -18,6 +18,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/meta"
+	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )
 
 const (
@@ -135,7 +136,7 @@ func (s *Store) Close() error {
 	defer s.pool.close()
 	defer s.cancel()
 	for _, l := range s.heldLeases() {
-		l.end(errReleased)
+		l.End(leasestate.ErrReleased)
 	}
 	// Let a renewal finish, or it could recreate the node after its deletion.
 	defer time.AfterFunc(closeTimeout, s.cancel).Stop()

@@ -38,10 +38,9 @@ type balance struct {
 	unowned  map[string]time.Time // since when
 
 	// Of the loop alone.
-	members string    // what it has seen of them
-	since   time.Time // when that changed
-	told    string
-	missed  bool // ZooKeeper did not answer the last time
+	stability placement.Stability
+	told      string
+	missed    bool // ZooKeeper did not answer the last time
 }
 
 func newBalance(s *Store) *balance {
@@ -133,7 +132,7 @@ func (b *balance) run(ctx context.Context) {
 			b.s.log.Error("failed to assign destinations", "error", err)
 		}
 		pause := b.s.opt.SessionTimeout / 4
-		if left := b.s.opt.RebalanceDelay - time.Since(b.since); left > 0 {
+		if left := b.s.opt.RebalanceDelay - b.stability.Age(time.Now()); left > 0 {
 			pause = min(pause, left+time.Millisecond)
 		}
 		t := time.NewTimer(pause)
@@ -162,9 +161,7 @@ func (b *balance) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if text := fmt.Sprint(members); text != b.members {
-		b.members, b.since = text, time.Now()
-	}
+	b.stability.Observe(members, time.Now())
 	targets := placement.Assign(members, owners)
 	b.decide(session, targets, owners, names)
 	b.move(session, targets, owners)
@@ -314,7 +311,7 @@ func (b *balance) decide(session int64, targets, owners map[string]int64, names 
 
 // move asks for one destination that another process should have, once nothing else is in motion.
 func (b *balance) move(session int64, targets, owners map[string]int64) {
-	if time.Since(b.since) < b.s.opt.RebalanceDelay {
+	if b.stability.Age(time.Now()) < b.s.opt.RebalanceDelay {
 		return
 	}
 	for d := range targets {

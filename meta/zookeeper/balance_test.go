@@ -141,7 +141,7 @@ func TestLeftOver(t *testing.T) {
 			first = l.(*lease)
 		}
 	}
-	first.lose(errors.New("test: ZooKeeper was away"))
+	first.End(errors.New("test: ZooKeeper was away"))
 	a.mu.Lock()
 	delete(a.leases, "d1")
 	a.mu.Unlock()

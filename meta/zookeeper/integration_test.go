@@ -236,8 +236,7 @@ func TestBelievingOwnerIsFenced(t *testing.T) {
 		t.Fatal(err)
 	}
 	lb := acquire(t, b)
-	stale := &lease{s: a, destination: la.destination, epoch: la.epoch, version: la.version, lost: make(chan struct{}), cancel: func() {}}
-	stale.prove(bootclock.Now())
+	stale := newLease(a, la.destination, la.epoch, la.version, bootclock.Now())
 	op := []any{&zk.SetDataRequest{Path: must(a.record(shop)), Data: []byte("x"), Version: -1}}
 	if err := stale.do(ctx, op); !errors.Is(err, meta.ErrFenced) {
 		t.Fatalf("an earlier epoch wrote: %v", err)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -15,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/internal/bootclock"
+	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )
 
 // owner is what the owner node says. Only people and error messages read it.
@@ -26,60 +26,38 @@ type owner struct {
 
 // lease is one period of ownership.
 type lease struct {
+	*leasestate.State
 	s           *Store
 	destination string
 	epoch       int64
-	version     int32        // of the epoch node; the owner node has version 0
-	proved      atomic.Int64 // bootclock.Now() when the last proof was sent
-	cancel      context.CancelFunc
+	version     int32 // of the epoch node; the owner node has version 0
 	wg          sync.WaitGroup
-
-	mu    sync.Mutex
-	err   error
-	lost  chan struct{} // closed with err
-	asked chan struct{} // closed when another process shall have it
 }
 
-var errReleased = fmt.Errorf("%w: the lease was released", meta.ErrFenced)
-
-// Err implements meta.Lease. I8: the first thing asked before anything is sent or saved.
-func (l *lease) Err() error {
-	if left := l.left(); left <= 0 {
-		l.lose(fmt.Errorf("%w: the lease (epoch %d) was last renewed %v ago and expired after %v",
-			meta.ErrFenced, l.epoch, (l.s.hold() - left).Round(time.Millisecond), l.s.hold()))
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.err
+func newLease(s *Store, destination string, epoch int64, version int32, sent time.Duration) *lease {
+	state := leasestate.New(sent, leasestate.Options{
+		TTL: s.hold,
+		Expired: func(age, ttl time.Duration) error {
+			return fmt.Errorf("%w: the lease (epoch %d) was last renewed %v ago and expired after %v",
+				meta.ErrFenced, epoch, age.Round(time.Millisecond), ttl)
+		},
+		OnLoss: func(err error) {
+			s.log.Error("lease lost; stopping destination", "destination", destination, "epoch", epoch, "error", err)
+		},
+	})
+	return &lease{State: state, s: s, destination: destination, epoch: epoch, version: version}
 }
-
-// left is for how long the lease lasts without another proof.
-func (l *lease) left() time.Duration {
-	return l.s.hold() - (bootclock.Now() - time.Duration(l.proved.Load()))
-}
-
-// Lost implements meta.Lease.
-func (l *lease) Lost() <-chan struct{} { return l.lost }
-
-// Asked implements meta.Lease.
-func (l *lease) Asked() <-chan struct{} { return l.asked }
 
 // ask requests that the holder release the lease gracefully.
 func (l *lease) ask(why string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	select {
-	case <-l.asked:
-		return
-	default:
+	if l.Ask() {
+		l.s.log.Info("handing over destination", "destination", l.destination, "epoch", l.epoch, "reason", why)
 	}
-	close(l.asked)
-	l.s.log.Info("handing over destination", "destination", l.destination, "epoch", l.epoch, "reason", why)
 }
 
 func (l *lease) isAsked() bool {
 	select {
-	case <-l.asked:
+	case <-l.Asked():
 		return true
 	default:
 		return false
@@ -88,31 +66,6 @@ func (l *lease) isAsked() bool {
 
 // Epoch implements meta.Lease.
 func (l *lease) Epoch() int64 { return l.epoch }
-
-// lose ends the lease. The first reason is kept.
-func (l *lease) lose(err error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.err != nil {
-		return
-	}
-	l.err = err
-	close(l.lost)
-	l.cancel()
-	if !errors.Is(err, errReleased) {
-		l.s.log.Error("lease lost; stopping destination", "destination", l.destination, "epoch", l.epoch, "error", err)
-	}
-}
-
-// prove notes a proof that was sent at the given time.
-func (l *lease) prove(sent time.Duration) {
-	for {
-		old := l.proved.Load()
-		if int64(sent) <= old || l.proved.CompareAndSwap(old, int64(sent)) {
-			return
-		}
-	}
-}
 
 // do executes ops only if the lease is still held, which also confirms the
 // lease. Errors from ops are returned unchanged.
@@ -127,18 +80,18 @@ func (l *lease) do(ctx context.Context, ops []any) error {
 	}, ops...)...)
 	switch {
 	case err == nil, failed >= 2:
-		l.prove(sent)
+		l.Renew(sent)
 		return err
 	case failed >= 0: // I8
-		l.lose(fmt.Errorf("%w: ZooKeeper refused the lease of epoch %d: %w", meta.ErrFenced, l.epoch, err))
+		l.End(fmt.Errorf("%w: ZooKeeper refused the lease of epoch %d: %w", meta.ErrFenced, l.epoch, err))
 		return l.Err()
 	}
 	return err
 }
 
-// beat proves the lease at intervals.
-func (l *lease) beat(ctx context.Context) {
-	defer l.wg.Done()
+// heartbeat renews the lease until it ends.
+func (l *lease) heartbeat() {
+	ctx := l.Context()
 	pause := l.s.hold() / 4 // S/6
 	for {
 		if l.s.sleep(ctx, pause) != nil {
@@ -151,16 +104,6 @@ func (l *lease) beat(ctx context.Context) {
 	}
 }
 
-// watch ends the lease when ownership can no longer be proven.
-func (l *lease) watch(ctx context.Context) {
-	defer l.wg.Done()
-	for l.Err() == nil {
-		if l.s.sleep(ctx, max(l.left(), time.Millisecond)) != nil {
-			return
-		}
-	}
-}
-
 // Release implements meta.Lease.
 func (l *lease) Release(ctx context.Context) error {
 	if v := l.s.canal; v != nil && l.Err() == nil {
@@ -168,7 +111,7 @@ func (l *lease) Release(ctx context.Context) error {
 		v.writeCursors(short, l.destination) // final write; nothing else waits for it
 		cancel()
 	}
-	l.lose(errReleased)
+	l.End(leasestate.ErrReleased)
 	l.wg.Wait()
 	l.s.mu.Lock()
 	if l.s.leases[l.destination] == l {
@@ -319,30 +262,26 @@ func (s *Store) try(ctx context.Context, destination string) (_ *lease, changed 
 	if err != nil || n < 0 {
 		return nil, nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s holds %.40q, not a lease epoch; fix: set it to the highest epoch in the logs", epochAt, last.data)
 	}
-	l := &lease{s: s, destination: destination, epoch: n + 1, version: last.stat.Version + 1, lost: make(chan struct{}), asked: make(chan struct{})}
-	text, err := json.Marshal(owner{Node: s.opt.Node, Epoch: l.epoch, Since: time.Now().UTC()})
+	epoch := n + 1
+	text, err := json.Marshal(owner{Node: s.opt.Node, Epoch: epoch, Since: time.Now().UTC()})
 	if err != nil {
 		return nil, nil, err
 	}
 	sent := bootclock.Now()
 	failed, err := s.multi(ctx,
 		&zk.CreateRequest{Path: ownerAt, Data: text, Acl: s.acl, Flags: zk.FlagEphemeral},
-		&zk.SetDataRequest{Path: epochAt, Data: strconv.AppendInt(nil, l.epoch, 10), Version: last.stat.Version})
+		&zk.SetDataRequest{Path: epochAt, Data: strconv.AppendInt(nil, epoch, 10), Version: last.stat.Version})
 	switch {
 	case err == nil:
-		ctx, cancel := context.WithCancel(context.Background())
-		l.cancel = cancel
-		l.prove(sent)
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		if s.closed {
-			cancel()
 			return nil, nil, errClosed
 		}
+		l := newLease(s, destination, epoch, last.stat.Version+1, sent)
 		s.leases[destination] = l
-		l.wg.Add(2)
-		go l.beat(ctx)
-		go l.watch(ctx)
+		l.wg.Go(l.heartbeat)
+		l.wg.Go(l.Watch)
 		s.hub.pokeAll()
 		s.log.Info("lease acquired", "destination", destination, "epoch", l.epoch)
 		return l, nil, nil

@@ -20,6 +20,7 @@ import (
 	zkdial "github.com/binlogmq/binlogmq/internal/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/meta"
+	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )
 
 // Defaults and limits.
@@ -201,7 +202,7 @@ func (s *Store) Close() error {
 	}
 	s.mu.Unlock()
 	for _, l := range held {
-		l.lose(errReleased)
+		l.End(leasestate.ErrReleased)
 		l.wg.Wait()
 	}
 	s.end()
