@@ -13,7 +13,8 @@ import (
 
 // Unchanged reports whether the binlog between two positions provably changes
 // no rows of the matching tables. It reads only up to the first such change.
-func (c *Connector) Unchanged(ctx context.Context, from, to event.Position, match func(schema, table string) bool) (bool, error) {
+func (c *Connector) Unchanged(ctx context.Context, from, to event.Position, match func(schema, table string) bool) (_ bool, err error) {
+	defer func() { err = c.diag.classify(err) }()
 	s, sv, err := c.connect(ctx)
 	if err != nil {
 		return false, err

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
@@ -57,7 +58,9 @@ func (c *comparison) awaitSink(ctx context.Context) error {
 			// A cursor does not follow binlog rotations, and may be saved late while
 			// only other tables change.
 			if reached, err = c.source.Unchanged(ctx, cursor.Position, end, c.index.has); err != nil {
-				return err
+				if err = c.explainUnreadable(ctx, c.source.CheckPosition, cursor.Position, err); err != nil {
+					return err
+				}
 			}
 		}
 		switch reached = reached && cursor.Last() >= c.snapshotsEnd; {
@@ -76,6 +79,19 @@ func (c *comparison) awaitSink(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// explainUnreadable handles err, a failure to read the binlog at the cursor. It
+// returns nil if the cursor's file is purged but the sink can still resume by GTID.
+func (v *Verifier) explainUnreadable(ctx context.Context, check func(context.Context, event.Position) (bool, error), at event.Position, err error) error {
+	if !errors.Is(err, event.ErrPurged) {
+		return err
+	}
+	if known, err := check(ctx, at); known && err == nil && !at.GTIDs.IsEmpty() {
+		return nil
+	}
+	return errcode.SourceBinlogPurged.Errorf("the sink's cursor is at %s, which the source has purged; fix: choose a new position, then verify again; to see the choices, run: %s",
+		state.PositionText(at), executor.Command(v.cfg.Path(), v.destination.Name, v.sink.Name, ""))
 }
 
 // checkNotRewinding fails while the sink republishes old changes, which its
