@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"text/tabwriter"
@@ -30,6 +31,9 @@ unless you pass --require-healthy.`,
 	a.destinationFlag(cmd, "only the destination with this `name`")
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
 		report, err := o.Status(ctx)
+		if a.json && errcode.Of(err) == errcode.CLIAdminUnreachable {
+			return errors.Join(err, a.printJSON(newUnreachableReport(err)))
+		}
 		if err != nil {
 			return err
 		}
@@ -60,6 +64,21 @@ unless you pass --require-healthy.`,
 		return err
 	})
 	return cmd
+}
+
+// unreachableReport is the JSON output of status when no process answers.
+type unreachableReport struct {
+	Code     errcode.Code           `json:"code"`
+	Error    string                 `json:"error"`
+	Failures []operator.LastFailure `json:"failures"`
+}
+
+func newUnreachableReport(err error) unreachableReport {
+	failures := []operator.LastFailure{}
+	if stopped, ok := errors.AsType[*operator.StoppedError](err); ok {
+		err, failures = stopped.Unreachable, append(failures, stopped.Failures...)
+	}
+	return unreachableReport{Code: errcode.Of(err), Error: err.Error(), Failures: failures}
 }
 
 func (a *app) printDestination(d *admin.Destination, now time.Time) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"strings"
 	"syscall"
 	"time"
 
@@ -28,23 +29,50 @@ func (o *Operator) Status(ctx context.Context) (report admin.Report, err error) 
 	return report, err
 }
 
-// explainStopped says that no process answers, and why the last one failed.
+// StoppedError says that no process answers, and why the last one failed.
+type StoppedError struct {
+	Unreachable error
+	Failures    []LastFailure
+}
+
+// LastFailure is a fatal error that a process has saved.
+type LastFailure struct {
+	Destination string       `json:"destination"`
+	Sink        string       `json:"sink,omitempty"` // or client; "" for the destination
+	Code        errcode.Code `json:"code"`
+	Error       string       `json:"error"`
+	Since       time.Time    `json:"since"`
+	Command     string       `json:"command"` // lists the choices
+}
+
+func (e *StoppedError) Unwrap() error { return e.Unreachable }
+
+func (e *StoppedError) Error() string {
+	lines := []string{e.Unreachable.Error()}
+	for _, f := range e.Failures {
+		lines = append(lines, fmt.Sprintf("last fatal error, at %s: %s\nto see the choices, run: %s", f.Since.Format(time.RFC3339), f.Error, f.Command))
+	}
+	return strings.Join(lines, "\n")
+}
+
 func (o *Operator) explainStopped(ctx context.Context, unreachable error) error {
 	if o.adminURL() != "" {
 		unreachable = errcode.CLIAdminUnreachable.Errorf("binlogmq is not running: nothing listens at %s; fix: start it with: binlogmq run", o.adminURL())
 	}
-	errs := []error{unreachable}
+	stopped := &StoppedError{Unreachable: unreachable}
 	_, _ = o.inspect(ctx, func(ctx context.Context, store state.Store) error { // it only adds detail
 		for _, name := range o.destinations("") {
 			failures, _ := state.LoadFailures(ctx, store, name)
 			for _, f := range failures {
-				errs = append(errs, fmt.Errorf("last fatal error, at %s: %s\nto see the choices, run: %s",
-					f.Since.Format(time.RFC3339), f.Error, executor.Command(o.Config.Path(), name, "", "")))
+				stopped.Failures = append(stopped.Failures, LastFailure{
+					Destination: name, Sink: strings.TrimPrefix(f.Client, state.SinkPrefix), Code: f.Code, Error: f.Error, Since: f.Since,
+					Command: executor.Command(o.Config.Path(), name, "", ""),
+				})
 			}
 		}
 		return nil
 	})
-	return errors.Join(errs...)
+	return stopped
 }
 
 // Reload makes the running process reread its configuration file.

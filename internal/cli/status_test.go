@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/meta/file"
+)
+
+func TestStatusJSONWhileStopped(t *testing.T) {
+	path, dir := settings(t)
+	store, err := file.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	if err := state.SaveFailures(t.Context(), store, "shop", []state.Failure{{Client: "sink-out", Code: errcode.SourceBinlogPurged, Error: "purged"}}); err != nil {
+		t.Fatal(err)
+	}
+	code, out, errs := call(t, "", "status", "-c", path, "--json")
+	var report unreachableReport
+	if err := json.Unmarshal([]byte(out), &report); err != nil || code != 1 || report.Code != errcode.CLIAdminUnreachable || len(report.Failures) != 1 {
+		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
+	}
+	if f := report.Failures[0]; f.Destination != "shop" || f.Sink != "out" || f.Code != errcode.SourceBinlogPurged || !strings.Contains(errs, f.Command) {
+		t.Errorf("%+v\n%s", f, errs)
+	}
+}
