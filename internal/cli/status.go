@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -107,7 +108,9 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		a.field("snapshot", fmt.Sprintf("%d queued; %d of %d tables done, %d rows", len(s.Queue), s.Done, s.Tables, s.Rows))
 		a.printProblem("snapshot: ", s.Error, admin.PastError{}, now)
 	}
-	a.printProblem("", d.Error, d.LastError, now)
+	if !repeatsSinks(d) {
+		a.printProblem("", d.Error, d.LastError, now)
+	}
 	if len(d.Sinks) == 0 {
 		return
 	}
@@ -124,6 +127,23 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		a.printProblem("sink "+s.Name+": ", s.Error, s.LastError, now)
 	}
 }
+
+// repeatsSinks reports whether a destination's error consists of its sinks' errors.
+func repeatsSinks(d *admin.Destination) bool {
+	all := codeTag.ReplaceAllString(d.Error, "")
+	rest := all
+	for _, s := range d.Sinks {
+		rest = strings.Replace(rest, codeTag.ReplaceAllString(s.Error, ""), "", 1)
+	}
+	for part := range strings.SplitSeq(rest, "; ") {
+		if part != "" && !strings.HasSuffix(part, ": ") { // more than a prefix such as "sink orders: "
+			return false
+		}
+	}
+	return rest != all
+}
+
+var codeTag = regexp.MustCompile(`\[[A-Z0-9_]+\] `)
 
 func sinkStateText(s *admin.Sink, now time.Time) string {
 	switch {

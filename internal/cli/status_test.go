@@ -4,7 +4,9 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta/file"
@@ -27,5 +29,22 @@ func TestStatusJSONWhileStopped(t *testing.T) {
 	}
 	if f := report.Failures[0]; f.Destination != "shop" || f.Sink != "out" || f.Code != errcode.SourceBinlogPurged || !strings.Contains(errs, f.Command) {
 		t.Errorf("%+v\n%s", f, errs)
+	}
+}
+
+func TestStatusPrintsEachErrorOnce(t *testing.T) {
+	const failure = "the row is too large; fix: raise the limit"
+	for own, want := range map[string]int{
+		"[SINK_MESSAGE_TOO_LARGE] " + failure:                        1,
+		"[SINK_MESSAGE_TOO_LARGE] sink out: " + failure:              1,
+		"[SINK_MESSAGE_TOO_LARGE] " + failure + "; the disk is full": 2,
+		"[STATE_ACCESS] the disk is full":                            2,
+	} {
+		var out strings.Builder
+		d := &admin.Destination{Name: "shop", Error: own, Sinks: []admin.Sink{{Name: "out", Error: "[SINK_MESSAGE_TOO_LARGE] " + failure}}}
+		(&app{out: &out}).printDestination(d, time.Now())
+		if got := strings.Count(out.String(), "ERROR"); got != want || !strings.Contains(out.String(), "sink out: [SINK_MESSAGE_TOO_LARGE]") {
+			t.Errorf("%d errors, want %d:\n%s", got, want, &out)
+		}
 	}
 }
