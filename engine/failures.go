@@ -154,6 +154,7 @@ func (p *pipeline) fail(client string, err error) error {
 	}
 	// A pipeline with one subscriber ends here, and its last message has the advice.
 	others := len(sinks) > 1 || servesClients(p.engine.cfg, p.Config)
+	advice += p.engine.stopFirstAdvice(others)
 	if p.failures.add(failure{f, sink, advice}, err) && others && !recovery.Temporary(err) {
 		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", strings.TrimPrefix(advice, "or "))
 	}
@@ -165,7 +166,16 @@ func (s *supervisor) explain(err error) error {
 	if len(s.failures.list()) > 0 || isOutdated(err) {
 		return err
 	}
-	advice := "to see the choices, run: " + executor.Command(s.engine.cfg.Path(), s.name, "", "")
+	advice := "to see the choices, run: " + executor.Command(s.engine.cfg.Path(), s.name, "", "") + s.engine.stopFirstAdvice(false)
 	s.failures.add(failure{Failure: recovery.NewFailure("", err, time.Now()), advice: advice}, err)
 	return errcode.Advise(err, "", advice)
+}
+
+// stopFirstAdvice completes the advice to run recover, if the command cannot reach a
+// process that stays up. others is whether other subscribers keep it up.
+func (e *Engine) stopFirstAdvice(others bool) string {
+	if e.cfg.Admin.Listen != "" || !others && !e.waitsOnFailure() {
+		return ""
+	}
+	return "; admin.listen is not set, so stop binlogmq before you run recover, and start it afterward"
 }

@@ -108,7 +108,7 @@ func (p *pipeline) purgedError(client string) error {
 		return nil
 	}
 	return errcode.SourceBinlogPurged.Errorf("the source has purged changes that %s has not published; fix: %s",
-		name, executor.Command(p.engine.cfg.Path(), p.Config.Name, name, ""))
+		name, executor.Command(p.engine.cfg.Path(), p.Config.Name, name, "")+p.engine.stopFirstAdvice(true))
 }
 
 // report returns nil while the retention is unknown. r may be nil.

@@ -168,6 +168,10 @@ func (o *Operator) editStopped(ctx context.Context, d *config.Destination, unrea
 	if err := o.Config.RequireSecrets("meta"); err != nil {
 		return errors.Join(unreachable, err)
 	}
+	if o.adminURL() == "" {
+		unreachable = errcode.CLIAdminUnreachable.New("binlogmq is running, but the configuration has no admin.listen address to reach it at; " +
+			"fix: stop binlogmq, rerun this command, then start it again; or, if it has an admin server, pass its address with --admin")
+	}
 	err := o.withLease(ctx, d.Name, change)
 	if owned, ok := errors.AsType[*meta.OwnedError](err); ok {
 		return fmt.Errorf("destination %s runs on %s: %w", d.Name, owned.Owner, unreachable)
