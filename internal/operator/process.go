@@ -49,6 +49,17 @@ func (o *Operator) adminURL() string {
 	return scheme + net.JoinHostPort(host, port)
 }
 
+// probe returns the health report of the process at the admin address, or nil.
+func (o *Operator) probe(ctx context.Context) *admin.Report {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var report admin.Report
+	if _, body, err := o.send(ctx, "/healthz", "", nil); err != nil || json.Unmarshal(body, &report) != nil {
+		return nil
+	}
+	return &report
+}
+
 // findProcess returns the status of a process that runs the destination (any
 // configured one for "") and that the state's lock might not reveal: a relative
 // directory depends on the working directory, and AdminURL may name another host.
@@ -56,10 +67,8 @@ func (o *Operator) findProcess(ctx context.Context, destination string) *admin.R
 	if m := o.Config.Meta; m.Shared() || filepath.IsAbs(m.File.Directory) && o.AdminURL == "" {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	var report admin.Report
-	if _, body, err := o.send(ctx, "/healthz", "", nil); err != nil || json.Unmarshal(body, &report) != nil {
+	report := o.probe(ctx)
+	if report == nil {
 		return nil
 	}
 	if report.Deployment != "" && report.Deployment != o.Config.Deployment && o.AdminURL == "" {
@@ -69,7 +78,7 @@ func (o *Operator) findProcess(ctx context.Context, destination string) *admin.R
 	if !slices.ContainsFunc(report.Destinations, func(d admin.Destination) bool { return slices.Contains(names, d.Name) }) {
 		return nil
 	}
-	return &report
+	return report
 }
 
 // verifyProcess refuses a process that only happens to listen at the address.
@@ -77,13 +86,11 @@ func (o *Operator) verifyProcess(ctx context.Context) error {
 	if o.verified || o.Config.Path() == "" || o.AnyProcess {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	var report admin.Report
-	if _, body, err := o.send(ctx, "/healthz", "", nil); err != nil || json.Unmarshal(body, &report) != nil {
+	report := o.probe(ctx)
+	if report == nil {
 		return nil // the request itself reports that
 	}
-	if o.verified = report.StateLocation == "" || o.usesConfiguredState(&report); o.verified {
+	if o.verified = report.StateLocation == "" || o.usesConfiguredState(report); o.verified {
 		return nil
 	}
 	return errcode.ControlOtherState.Errorf("the process at %s uses the state in %s, but %s names %s; "+
