@@ -18,33 +18,29 @@ type measure struct {
 	scenario   string
 	metric     rig.Metric
 	mode, over string
-	relation   string
-	goal       float64
 }
 
-const atMost, atLeast = "≤", "≥"
-
 var measures = []measure{
-	{"Backlog, CPU: Maxwell / binlogmq", "backlog", rig.CPU, "maxwell", "binlogmq", atLeast, 12},
-	{"Backlog, CPU: zstd / uncompressed", "backlog", rig.CPU, "zstd", "binlogmq", atMost, 1.7},
-	{"Backlog, CPU: stdout / Kafka", "backlog", rig.CPU, "stdout", "binlogmq", atMost, 1},
-	{"Backlog, peak RSS in MiB", "backlog", rig.RSS, "binlogmq", "", atMost, 64},
-	{"Single-row transactions, CPU: binlogmq / " + rig.Release, "single", rig.CPU, "binlogmq", "release", atMost, 0.5},
-	{"2,000 rows/s, CPU: Maxwell / binlogmq", "steady", rig.CPU, "maxwell", "binlogmq", atLeast, 3},
-	{"2,000 rows/s, median latency in ms: binlogmq / " + rig.Release, "steady", rig.P50, "binlogmq", "release", atMost, 1},
-	{"2,000 rows/s, p99 latency in ms: binlogmq / " + rig.Release, "steady", rig.P99, "binlogmq", "release", atMost, 1},
-	{"Snapshot, seconds: binlogmq / `mysql --quick`", "snapshot", rig.Elapsed, "binlogmq", "select", atMost, 2},
-	{"Snapshot, rows/s: binlogmq / Debezium", "snapshot", rig.Rate, "binlogmq", "debezium_initial", atLeast, 3},
-	{"Snapshot, CPU: snapshot / streaming", "snapshot", rig.CPU, "binlogmq", "streaming", atMost, 1.5},
-	{"Snapshot, seconds: without / with GTIDs", "snapshot", rig.Elapsed, "no_gtids", "binlogmq", atMost, 1.2},
-	{"Snapshot under writes, seconds: without / with GTIDs", "snapshot", rig.Elapsed, "writes_no_gtids", "writes", atMost, 1.2},
-	{"Snapshot, peak RSS in MiB", "snapshot", rig.RSS, "binlogmq", "", atMost, 128},
-	{"Snapshot of small tables, rows/s: binlogmq / " + rig.Release, "tables", rig.Rate, "binlogmq", "release", atLeast, 50},
+	{"Backlog, CPU: Maxwell / binlogmq", "backlog", rig.CPU, "maxwell", "binlogmq"},
+	{"Backlog, CPU: zstd / uncompressed", "backlog", rig.CPU, "zstd", "binlogmq"},
+	{"Backlog, CPU: stdout / Kafka", "backlog", rig.CPU, "stdout", "binlogmq"},
+	{"Backlog, peak RSS in MiB", "backlog", rig.RSS, "binlogmq", ""},
+	{"Single-row transactions, CPU: binlogmq / " + rig.ReleaseVersion, "single", rig.CPU, "binlogmq", "release"},
+	{"2,000 rows/s, CPU: Maxwell / binlogmq", "steady", rig.CPU, "maxwell", "binlogmq"},
+	{"2,000 rows/s, median latency in ms: binlogmq / " + rig.ReleaseVersion, "steady", rig.P50, "binlogmq", "release"},
+	{"2,000 rows/s, p99 latency in ms: binlogmq / " + rig.ReleaseVersion, "steady", rig.P99, "binlogmq", "release"},
+	{"Snapshot, seconds: binlogmq / `mysql --quick`", "snapshot", rig.Elapsed, "binlogmq", "select"},
+	{"Snapshot, rows/s: binlogmq / Debezium", "snapshot", rig.Rate, "binlogmq", "debezium_initial"},
+	{"Snapshot, CPU: snapshot / streaming", "snapshot", rig.CPU, "binlogmq", "streaming"},
+	{"Snapshot, seconds: without / with GTIDs", "snapshot", rig.Elapsed, "no_gtids", "binlogmq"},
+	{"Snapshot under writes, seconds: without / with GTIDs", "snapshot", rig.Elapsed, "writes_no_gtids", "writes"},
+	{"Snapshot, peak RSS in MiB", "snapshot", rig.RSS, "binlogmq", ""},
+	{"Snapshot of small tables, rows/s: binlogmq / " + rig.ReleaseVersion, "tables", rig.Rate, "binlogmq", "release"},
 }
 
 // TestReport writes the table and the chart from each scenario's latest results.
 func TestReport(t *testing.T) {
-	table := "| Measure | Medians | Result | Goal | Met |\n|---|---|---|---|---|\n"
+	table := "| Measure | Medians | Result |\n|---|---|---|\n"
 	for _, m := range measures {
 		table += m.row(rig.Saved(t, m.scenario))
 	}
@@ -63,11 +59,7 @@ func (m measure) row(r rig.Results) string {
 	if value == 0 || divisor == 0 {
 		return ""
 	}
-	met := "no"
-	if value /= divisor; m.relation == atMost && value <= m.goal || m.relation == atLeast && value >= m.goal {
-		met = "yes"
-	}
-	return fmt.Sprintf("| %s | %s | **%s** | %s %g | %s |\n", m.title, medians, rounded(value), m.relation, m.goal, met)
+	return fmt.Sprintf("| %s | %s | **%s** |\n", m.title, medians, rounded(value/divisor))
 }
 
 // rounded formats v with three significant digits and thousands separators.
@@ -95,7 +87,7 @@ type bar struct{ mode, label, color string }
 
 var bars = []bar{
 	{"binlogmq", "binlogmq", "#0969da"},
-	{"release", "binlogmq " + rig.Release, "#9cc3f0"},
+	{"release", "binlogmq " + rig.ReleaseVersion, "#9cc3f0"},
 	{"maxwell", "Maxwell " + maxwellVersion, "#8c959f"},
 	{"debezium", "Debezium " + debeziumVersion, "#8c959f"},
 	{"debezium_initial", "Debezium " + debeziumVersion, "#8c959f"},

@@ -87,6 +87,9 @@ func (j *Job) confirmed(t *testing.T) (n int) {
 // Release is the commit that the benchmarks compare with.
 const Release = "899e6c0"
 
+// ReleaseVersion is the name of Release in reports.
+const ReleaseVersion = "0.1"
+
 // Released is a [Program] that runs Release. It builds it on first use.
 func Released(t *testing.T, j *Job) []string {
 	path := filepath.Join(Root(), "bin", "binlogmq-"+Release)
