@@ -24,7 +24,7 @@
 # `start` leaves a running broker alone and restarts a stopped one with its data. It prints the
 # service URL and the admin URL.
 #
-# Requires Java 17 or later and Maven. Environment: PULSAR_VERSION, PULSAR_HEAP, PULSAR_JAVA_OPTS,
+# Requires JDK 17 or later and Maven. Environment: PULSAR_VERSION, PULSAR_HEAP, PULSAR_JAVA_OPTS,
 # and PULSAR_ADMIN_TOKEN for brokers with authentication.
 NAME=pulsar
 # shellcheck source=testenv/lib.sh
@@ -196,6 +196,17 @@ await_broker() {
   cat "$1/urls"
 }
 
+# A killed broker leaves its bookie's registration in the metadata, and the next broker deletes it
+# while registering. If the notification of that deletion arrives late, the bookie deletes and
+# recreates its registration in an endless loop. That takes a core, and many new ledgers fail with
+# "Not enough non-faulty bookies". So remove the registration before the broker starts.
+unregister_bookie() { # DIR
+  [ -f "$1/metadata/CURRENT" ] || return 0
+  "$JAVA" -Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(tr : '\n' <"$HOME_DIR/classpath" | grep /rocksdbjni/)" \
+    "${BASH_SOURCE[0]%/*}/UnregisterBookie.java" "$1/metadata" "127.0.0.1:$(cat "$1/bookie.port")" ||
+    die "cannot remove the bookie's registration from $1/metadata"
+}
+
 launch_broker() { # PORT HTTP_PORT DIR [KEY=VALUE...]
   local port=$1 http=$2 dir=$3 pid begin kept=()
   shift 3
@@ -211,6 +222,7 @@ launch_broker() { # PORT HTTP_PORT DIR [KEY=VALUE...]
   printf '%s\n' "$port" "$http" "$@" >"$dir/start.args"
   write_config "$port" "$http" "$@" >"$dir/standalone.conf"
   begin=$(now_ms)
+  unregister_bookie "$dir"
   java_server "$dir" "$HEAP" org.apache.pulsar.PulsarStandaloneStarter \
     --config "$dir/standalone.conf" --no-functions-worker --no-stream-storage \
     --metadata-dir "$dir/metadata" --bookkeeper-dir "$dir/bookie" --bookkeeper-port "$(cat "$dir/bookie.port")"
