@@ -1,6 +1,7 @@
 package testenv
 
 import (
+	"context"
 	"io"
 	"net/http"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
 // PulsarBroker is a Pulsar standalone broker. Its methods end the test at the first error, so they belong
@@ -115,24 +117,46 @@ func (p *PulsarBroker) Topic() string { return "persistent://public/default/" + 
 
 // Admin calls the REST API and returns the response body. The path is relative
 // to /admin/v2/ and may start with a full topic name.
+//
+// It retries network and server errors, because a restarted broker can fail to
+// open topics for minutes after it reports that it is ready.
 func (p *PulsarBroker) Admin(method, path, body string) string {
 	p.t.Helper()
-	req, err := http.NewRequest(method, p.AdminURL+"/admin/v2/"+strings.Replace(path, "://", "/", 1), strings.NewReader(body))
+	ctx, cancel := context.WithTimeout(context.Background(), adminTimeout)
+	defer cancel()
+	for retried := false; ; retried = true {
+		status, text, err := p.request(ctx, method, path, body)
+		// A failed attempt may have taken effect.
+		applied := retried && (method == http.MethodPut && status == http.StatusConflict || method == http.MethodDelete && status == http.StatusNotFound)
+		if err == nil && (status < http.StatusMultipleChoices || applied) {
+			return text
+		}
+		if err == nil && status < http.StatusInternalServerError || ctx.Err() != nil {
+			p.t.Fatalf("%s %s: status %d: %s (%v)", method, path, status, text, err)
+		}
+		if !retried {
+			p.t.Logf("retrying %s %s: status %d: %.200q (%v)", method, path, status, text, err)
+		}
+		time.Sleep(200 * time.Millisecond)
+	}
+}
+
+// request makes one attempt at a call of the REST API.
+func (p *PulsarBroker) request(ctx context.Context, method, path, body string) (status int, text string, err error) {
+	p.t.Helper()
+	req, err := http.NewRequestWithContext(ctx, method, p.AdminURL+"/admin/v2/"+strings.Replace(path, "://", "/", 1), strings.NewReader(body))
 	if err != nil {
 		p.t.Fatal(err)
 	}
 	req.Header.Set("Content-Type", "application/json")
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: adminTimeout}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: adminTimeout / 3}
 	resp, err := client.Do(req)
 	if err != nil {
-		p.t.Fatal(err)
+		return 0, "", err
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(resp.Body)
-	if err != nil || resp.StatusCode >= 300 {
-		p.t.Fatalf("%s %s: %s: %s (%v)", method, path, resp.Status, text, err)
-	}
-	return string(text)
+	b, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(b), err
 }
 
 // Kill ends a broker of t's own with SIGKILL; Restart starts it again with its data.

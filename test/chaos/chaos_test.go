@@ -163,7 +163,7 @@ func (r *run) execute(steps []step) *process.Child {
 		if s.controls() {
 			p = r.control(p, s, next)
 		} else {
-			r.fault(s)
+			r.fault(p, s)
 			p = r.deed(p, s, next)
 		}
 		r.note("%s", s)

@@ -20,7 +20,7 @@ import (
 func (r *run) control(p *process.Child, s, next step) *process.Child {
 	p = r.replace(p, step{}) // a zombie may have fenced it
 	r.awaitPublishing(p)
-	r.fault(s)
+	r.fault(p, s)
 	index := s.sink % len(r.sinks)
 	sinkPath := "/api/destinations/" + r.schema + "/sinks/" + r.sinks[index]
 	path, body := sinkPath+"/pause", "{}"

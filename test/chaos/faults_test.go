@@ -22,7 +22,7 @@ func (r *run) repairAll() {
 }
 
 // fault does something to a server or a link.
-func (r *run) fault(s step) {
+func (r *run) fault(p *process.Child, s step) {
 	r.t.Helper()
 	if s.fault != "" {
 		r.note("fault %s (%d, %d)", s.fault, s.target, s.size)
@@ -35,6 +35,9 @@ func (r *run) fault(s step) {
 		for end := time.Now().Add(10 * time.Second); time.Now().Before(end); time.Sleep(20 * time.Millisecond) { // the program may just start
 			if n := r.db.KillDumps(); n > 0 {
 				r.did["dump threads killed"] += n
+				break
+			}
+			if ended(p) || stopped(p.PID()) { // it reached its kill point before it connected
 				break
 			}
 		}
@@ -173,6 +176,15 @@ func (r *run) ousted(p *process.Child) bool {
 func tail(p *process.Child) string {
 	s := p.Log()
 	return s[max(0, len(s)-3000):]
+}
+
+func ended(p *process.Child) bool {
+	select {
+	case <-p.Ended():
+		return true
+	default:
+		return false
+	}
 }
 
 // stopped tells whether a process is frozen.

@@ -132,23 +132,27 @@ func (r *run) writeForeign(topics []string) int {
 	if len(topics) == 0 {
 		return 0
 	}
-	c, err := kgo.NewClient(kgo.SeedBrokers(r.kafka.Bootstrap...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	defer c.Close()
-	var records []*kgo.Record
-	for _, topic := range topics {
-		for i := range int32(3 * kafkaPartitions) {
-			records = append(records, &kgo.Record{Topic: topic, Partition: i % kafkaPartitions, Key: []byte(foreignKey), Value: []byte("test message")})
+	const perTopic = 3 * kafkaPartitions
+	r.await("the foreign records", func() bool { // the audit ignores them, so duplicates are harmless
+		c, err := kgo.NewClient(kgo.SeedBrokers(r.kafka.Bootstrap...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
+		if err != nil {
+			r.t.Fatal(err)
 		}
-	}
-	ctx, cancel := context.WithTimeout(r.t.Context(), timeout)
-	defer cancel()
-	if err := c.ProduceSync(ctx, records...).FirstErr(); err != nil {
-		r.t.Fatalf("writing foreign records: %v", err)
-	}
-	return len(records)
+		defer c.Close()
+		var records []*kgo.Record
+		for _, topic := range topics {
+			for i := range int32(perTopic) {
+				records = append(records, &kgo.Record{Topic: topic, Partition: i % kafkaPartitions, Key: []byte(foreignKey), Value: []byte("test message")})
+			}
+		}
+		ctx, cancel := context.WithTimeout(r.t.Context(), timeout)
+		defer cancel()
+		if err = c.ProduceSync(ctx, records...).FirstErr(); err != nil {
+			r.t.Logf("writing foreign records: %v", err)
+		}
+		return err == nil
+	})
+	return perTopic * len(topics)
 }
 
 func (r *run) setRetention(topics []string, retention time.Duration) {

@@ -120,6 +120,9 @@ func (w *writer) back(records, steps int) {
 
 func num(n int64) string { return strconv.FormatInt(n, 10) }
 
+// reconnectAttempts, 100 ms apart, outlast a database's crash recovery on a busy machine.
+const reconnectAttempts = 3000
+
 // errRollback is how a transaction asks for its end.
 var errRollback = errors.New("rolled back on purpose")
 
@@ -137,12 +140,12 @@ func (w *writer) run(ctx context.Context, pause time.Duration, gate sync.Locker)
 		}
 		// The server is or was unreachable. A persistent error is a bug in this
 		// test.
-		if failures++; failures > 600 {
+		if failures++; failures > reconnectAttempts {
 			return fmt.Errorf("writer %s: %w", w.kind, err)
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	for range 600 { // the last end may still be unknown
+	for range reconnectAttempts { // the last end may still be unknown
 		if w.conn != nil {
 			return nil
 		}
@@ -251,7 +254,7 @@ func (w *writer) commit() {
 func (w *writer) resolve(xid int64) error {
 	w.unknown++
 	var err error
-	for range 1200 {
+	for range reconnectAttempts {
 		var c *client.Conn
 		if c, err = w.connect(); err == nil {
 			r, qerr := c.Execute(fmt.Sprintf("SELECT 1 FROM `%s`.ledger WHERE id=%d", w.schema, xid))

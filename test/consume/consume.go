@@ -101,7 +101,7 @@ func limits(ctx context.Context, admin *kadm.Client, topic string, committed boo
 			if err == nil {
 				return left, nil
 			}
-		case !kerr.IsRetriable(err) || errors.Is(err, kerr.UnknownTopicOrPartition):
+		case !transient(err):
 			return nil, fmt.Errorf("the ends of %s: %w", topic, err)
 		}
 		select {
@@ -110,6 +110,12 @@ func limits(ctx context.Context, admin *kadm.Client, topic string, committed boo
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
+}
+
+// transient reports whether err is a network error or a retriable broker error.
+func transient(err error) bool {
+	code, fromBroker := errors.AsType[*kerr.Error](err)
+	return !fromBroker || code.Retriable && !errors.Is(code, kerr.UnknownTopicOrPartition)
 }
 
 // Pulsar delivers all messages of a topic, one partition at a time and in
