@@ -5,7 +5,9 @@ package kafka
 import (
 	"cmp"
 	"errors"
+	"io"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -24,6 +26,23 @@ type policyBroker struct {
 	brokers []string // without authentication; allows everything
 	admin   *kadm.Client
 	limited Options // may only WRITE to topics
+}
+
+// untilAnswered repeats a request while the broker closes its connection. A
+// broker also counts a connection as idle while it works on a request, so on a
+// busy machine the short idle timeout can hit any request.
+func untilAnswered(t *testing.T, request func() error) (err error) {
+	t.Helper()
+	eventually(t, "a response", func() bool {
+		err = request()
+		_, duringLogin := errors.AsType[*AuthError](err) // the credentials are valid
+		closed := duringLogin || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+		if closed {
+			t.Logf("retrying: %v", err)
+		}
+		return !closed
+	})
+	return err
 }
 
 func (b *policyBroker) topic(t *testing.T, configs map[string]string) string {
@@ -46,8 +65,10 @@ func (b *policyBroker) awaitProducerExpiry(t *testing.T, topic string) {
 func (b *policyBroker) deleteRecords(t *testing.T, topic string) {
 	var all kadm.Offsets
 	all.AddOffset(topic, 0, -1, -1)
-	res, err := b.admin.DeleteRecords(t.Context(), all)
-	must(t, cmp.Or(err, res.Error()))
+	must(t, untilAnswered(t, func() error {
+		res, err := b.admin.DeleteRecords(t.Context(), all)
+		return cmp.Or(err, res.Error())
+	}))
 }
 
 // concurrently runs subtests that mostly wait, without the limit of -parallel.
@@ -64,8 +85,10 @@ func TestBrokerPolicies(t *testing.T) {
 	k := testenv.NewSecureKafka(t, testenv.KafkaShortTimers(
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS", "quota.window.num=3")...)
 	b := &policyBroker{k.Bootstrap, k.Admin(), Options{Brokers: []string{k.SASL}, SASL: &SASL{"plain", k.User, k.Password}}}
-	_, err := b.admin.CreateACLs(t.Context(), kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:"+k.User).AllowHosts("*").Operations(kadm.OpWrite))
-	must(t, err)
+	must(t, untilAnswered(t, func() error {
+		_, err := b.admin.CreateACLs(t.Context(), kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:"+k.User).AllowHosts("*").Operations(kadm.OpWrite))
+		return err
+	}))
 	concurrently(t, map[string]func(*testing.T){
 		"foreign records": b.testForeignRecords, "shared compacted topic": b.testSharedCompactedTopic,
 		"crash without READ": b.testCrashWithoutRead, "new changes after a crash": b.testNewChangesAfterCrash,
@@ -177,11 +200,13 @@ func (b *policyBroker) testNewChangesAfterCrash(t *testing.T) {
 
 func (b *policyBroker) testReadQuota(t *testing.T) {
 	client := "throttled"
-	_, err := b.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
-		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: &client}},
-		Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1 << 20}},
-	}})
-	must(t, err)
+	must(t, untilAnswered(t, func() error {
+		_, err := b.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: &client}},
+			Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1 << 20}},
+		}})
+		return err
+	}))
 	d := newDriver(t, Options{Brokers: b.brokers, ClientID: client}, b.topic(t, nil))
 	must(t, d.send(5, 0))
 	d.stop()
@@ -197,30 +222,46 @@ func (b *policyBroker) testMarkers(t *testing.T) {
 		o.Delivery, o.Deployment, o.Destination, o.Sink = delivery, "test", "shop", delivery
 		return newSink(t, o)
 	}
+	// The marker methods make one attempt and leave retries to their caller.
+	write := func(s *Sink, value string) error {
+		return untilAnswered(t, func() error { return s.WriteMarker(ctx, value) })
+	}
+	read := func(s *Sink) (value string, err error) {
+		err = untilAnswered(t, func() (err error) {
+			value, err = s.ReadMarker(ctx)
+			return err
+		})
+		return value, err
+	}
 	expect := func(s *Sink, want string) {
 		t.Helper()
-		if got, err := s.ReadMarker(ctx); got != want || err != nil {
+		if got, err := read(s); got != want || err != nil {
 			t.Fatalf("marker %q, %v; want %q", got, err, want)
 		}
 	}
 	limited := open(b.limited, Sequenced)
-	if err := limited.WriteMarker(ctx, "x"); !errors.Is(err, sink.ErrMarkerUnavailable) {
+	if err := write(limited, "x"); !errors.Is(err, sink.ErrMarkerUnavailable) {
 		t.Errorf("without CREATE: %v", err)
 	}
 	for _, delivery := range []string{AtLeastOnce, Sequenced, Transactional} {
 		first, second := open(Options{Brokers: b.brokers}, delivery), open(Options{Brokers: b.brokers}, delivery)
 		expect(first, "")
-		must(t, first.WriteMarker(ctx, "one"))
+		must(t, write(first, "one"))
 		expect(second, "one")
-		must(t, second.WriteMarker(ctx, "two"))
+		must(t, write(second, "two"))
 		expect(first, "two")
 		first.marker.conn.Close()
 		expect(first, "two")
-		if configs, err := first.topicAdmin.describe(ctx, markerTopic); configs[configCleanup] != "compact" {
+		var configs map[string]string
+		err := untilAnswered(t, func() (err error) {
+			configs, err = first.topicAdmin.describe(ctx, markerTopic)
+			return err
+		})
+		if configs[configCleanup] != "compact" {
 			t.Errorf("marker topic: %v, %v", configs, err)
 		}
 	}
-	if _, err := limited.ReadMarker(ctx); !errors.Is(err, sink.ErrMarkerUnavailable) {
+	if _, err := read(limited); !errors.Is(err, sink.ErrMarkerUnavailable) {
 		t.Errorf("without READ: %v", err)
 	}
 }
