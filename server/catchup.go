@@ -87,6 +87,21 @@ func (c *core) unpin() {
 	}
 }
 
+// overtaken reports whether nobody uses the main ring, and a catch-up reader is past
+// its end. The main reader must then follow, because only it takes snapshots.
+func (c *core) overtaken() bool {
+	m := c.main
+	if m == nil || m.ring.Readers() > 0 {
+		return false
+	}
+	for _, s := range c.subs {
+		if f := s.feed; f != nil && f.owner == s && f.ring.Last() > m.ring.Last() {
+			return true
+		}
+	}
+	return false
+}
+
 // laggards returns the slowest subscriptions if they block the feed's ring
 // while another has acknowledged everything.
 func (f *feed) laggards() []*sub {

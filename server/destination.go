@@ -223,6 +223,9 @@ func (d *destination) drop(s *sub) {
 	default:
 		f.relieve()
 		f.freed()
+		if f.ring.Readers() == 0 { // no acknowledgement will wake its reader
+			f.signal()
+		}
 	}
 	if d.main != nil && d.main != f {
 		d.main.freed() // it may have been held for the reader that left

@@ -125,7 +125,9 @@ func (d *destination) put(ctx context.Context, f *feed, events []*event.Event) e
 				if err != nil || joined {
 					return cmp.Or(err, errLeft)
 				}
-				d.near(f)
+				if d.near(f); d.overtaken() {
+					d.main.signal()
+				}
 			}
 			if len(events) == 0 {
 				return nil
@@ -167,7 +169,9 @@ func (d *destination) makeRoom(f *feed) bool {
 		return false
 	}
 	low := f.ring.Low()
-	d.unpin()
+	if d.unpin(); d.overtaken() {
+		f.ring.Drop(f.ring.Next())
+	}
 	behind := f.laggards()
 	if len(behind) > 0 {
 		if until := f.run.idleUntil; f.run.idleSince.IsZero() || !until.IsZero() && now.Sub(until) > d.opts.DetachAfter {
