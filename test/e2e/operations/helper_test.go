@@ -96,9 +96,10 @@ type result struct {
 // command runs the program to its end.
 func command(t *testing.T, atMost time.Duration, stdin string, args ...string) result {
 	t.Helper()
+	binary := process.Binary(t) // the first call builds it, which must not count
 	ctx, cancel := context.WithTimeout(context.Background(), atMost)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, process.Binary(t), args...)
+	cmd := exec.CommandContext(ctx, binary, args...)
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
 	err := cmd.Run()
