@@ -19,6 +19,7 @@ type Connector struct {
 	log  *slog.Logger
 	host string // this machine's name, part of the replica identity
 
+	selector      *Selector
 	onLarge       func(size int)
 	slots         slots
 	primary       primaryRole
@@ -66,6 +67,9 @@ func New(opt Options) (*Connector, error) {
 	}
 	c := &Connector{opt: opt, log: opt.Logger.With("destination", opt.Destination), host: host}
 	c.diag.opt = &c.opt
+	if c.selector = opt.Selector; c.selector == nil {
+		c.selector = NewSelector(nil)
+	}
 	if opt.Snapshots != nil && opt.Reader == 0 {
 		c.snapshots = c.newSnapshotRunner()
 	}

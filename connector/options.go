@@ -48,6 +48,10 @@ type Options struct {
 	// keys have only ServerUUID, File and Start.
 	SkipsAt map[event.TxnID]int64
 
+	// Selector is shared by a destination's Connectors. If it is nil, the Connector
+	// chooses among Addresses on its own.
+	Selector *Selector
+
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
 }

@@ -22,6 +22,7 @@ type SourceState struct {
 	History   *schema.History
 	Snapshots *snapshot.Log
 	Skips     []meta.Skip
+	Selector  *connector.Selector
 
 	Replay *bridge.Recipe       // the saved output settings, for the reader of a replay
 	Line   func(key string) int // see DestinationLines; may be nil
@@ -92,7 +93,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Snapshot: connector.SnapshotOptions{
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
 		},
-		Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
+		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)

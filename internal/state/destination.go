@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/meta"
@@ -40,9 +42,37 @@ func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, leas
 		return nil, err
 	}
 	return &Destination{
-		SourceState: factory.SourceState{History: NewHistory(store, cfg.Name), Snapshots: NewSnapshotLog(store, cfg.Name), Skips: cursors.Skips()},
-		Config:      cfg, Store: store, Lease: lease, Pauses: pauses, Log: log,
+		SourceState: factory.SourceState{
+			History: NewHistory(store, cfg.Name), Snapshots: NewSnapshotLog(store, cfg.Name), Skips: cursors.Skips(),
+			Selector: connector.NewSelector(func(ctx context.Context) (event.Position, error) { return currentPosition(ctx, store, cfg.Name) }),
+		},
+		Config: cfg, Store: store, Lease: lease, Pauses: pauses, Log: log,
 	}, nil
+}
+
+// currentPosition returns the position of the cursor that was last in use.
+func currentPosition(ctx context.Context, store Store, destination string) (event.Position, error) {
+	cursors, err := ListCursors(ctx, store, destination)
+	var newest *meta.Record
+	for _, c := range cursors {
+		if r := c.Record; c.HasPosition() && (newest == nil || usedAfter(r, newest)) {
+			newest = r
+		}
+	}
+	if newest == nil {
+		return event.Position{}, err
+	}
+	return newest.Cursor.Position, err
+}
+
+func usedAfter(a, b *meta.Record) bool {
+	switch {
+	case a.Numbering.ID != b.Numbering.ID:
+		return a.Numbering.ID > b.Numbering.ID
+	case a.Numbering.Detached != b.Numbering.Detached:
+		return b.Numbering.Detached
+	}
+	return a.SavedAt.After(b.SavedAt)
 }
 
 // SaveCursor saves a record. It retries a remote store for as long as the lease
