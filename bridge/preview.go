@@ -41,7 +41,9 @@ func NewPreviewer(o Options) (*encode.Previewer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return encoder.NewPreviewer(o.KeyRule.For(nil) == UniqueKeys, o.recipe().encode()), nil
+	previewer := encoder.NewPreviewer(o.KeyRule.For(nil) == UniqueKeys, o.recipe().encode())
+	previewer.Digest = o.recipe().digest()
+	return previewer, nil
 }
 
 // Preview calls visit with each message of a rows event, and publishes nothing.

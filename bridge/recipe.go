@@ -48,7 +48,7 @@ type Recipe struct {
 	Headers         []string `json:"headers,omitempty"`
 
 	Rules     Rules `json:"rules,omitzero"`      // hash secrets are never encoded
-	Semantics int   `json:"semantics,omitempty"` // version of the meaning of Rules
+	Semantics int   `json:"semantics,omitempty"` // version of the meaning of Tables, Filter and Rules
 
 	Transactions *Transactions `json:"transactions,omitempty"`
 }
@@ -64,8 +64,9 @@ func (o *Options) recipe() *Recipe {
 		r.DDL = o.DDL.String()
 	}
 	if !o.Rules.IsZero() {
-		r.Rules, r.Semantics = o.Rules, transform.Semantics
+		r.Rules = o.Rules
 	}
+	r.Semantics = r.versioned().Semantics()
 	if o.KeyRule != AutoKeys {
 		r.KeyRule = o.KeyRule.String()
 	}
@@ -79,6 +80,14 @@ func (o *Options) recipe() *Recipe {
 	return r
 }
 
+func (r *Recipe) versioned() transform.Versioned {
+	return transform.Versioned{Tables: r.Tables, Filter: r.Filter, Rules: r.Rules}
+}
+
+func (r *Recipe) setVersioned(v transform.Versioned) {
+	r.Tables, r.Filter, r.Rules = v.Tables, v.Filter, v.Rules
+}
+
 // Counts reports whether both settings count the same row changes of the
 // destination. If not, their ordinals are not comparable.
 func (r *Recipe) Counts(other *Recipe) bool {
@@ -87,8 +96,21 @@ func (r *Recipe) Counts(other *Recipe) bool {
 
 // encode serializes the settings deterministically.
 func (r *Recipe) encode() []byte {
-	b, _ := json.Marshal(r) // strings, numbers and booleans always encode
+	stored := *r
+	stored.setVersioned(r.versioned().Stored(r.Semantics))
+	b, _ := json.Marshal(&stored) // strings, numbers and booleans always encode
 	return b
+}
+
+// digest hashes the settings as the user wrote them. Unlike the fingerprint, it
+// is the same in releases that give them different meanings.
+func (r *Recipe) digest() string {
+	written := *r
+	if written.Semantics = 0; !r.Rules.IsZero() {
+		written.Semantics = 1
+	}
+	b, _ := json.Marshal(&written)
+	return encode.Fingerprint(b)
 }
 
 // fingerprint hashes the settings.
@@ -130,9 +152,10 @@ func ParseRecipe(b []byte) (*Recipe, error) {
 	if r.Rule != countingRule {
 		return nil, fmt.Errorf("%w: %w: it used rule %q, this version uses rule %q", ErrRecipe, ErrRule, r.Rule, countingRule)
 	}
-	if !r.Rules.IsZero() && r.Semantics != transform.Semantics {
-		return nil, fmt.Errorf("%w: %w: its rules have semantics version %d, not %d", ErrRecipe, ErrRule, r.Semantics, transform.Semantics)
+	if r.Semantics > transform.Semantics {
+		return nil, fmt.Errorf("%w: %w: its rules have semantics version %d, this program supports up to version %d", ErrRecipe, ErrRule, r.Semantics, transform.Semantics)
 	}
+	r.setVersioned(r.versioned().Restored(r.Semantics))
 	return r, nil
 }
 

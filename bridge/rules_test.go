@@ -86,7 +86,7 @@ func TestReplayWithNewColumnRules(t *testing.T) {
 	}
 }
 
-func TestReplayRefusesOtherSemantics(t *testing.T) {
+func TestReplayRefusesNewerSemantics(t *testing.T) {
 	r := *testBridge(t, func(o *Options) { o.Rules = userRules("") }).Recipe()
 	r.Semantics++
 	if _, err := ParseRecipe(r.encode()); !errors.Is(err, ErrRecipe) {

@@ -68,7 +68,7 @@ func (s *session) startEncoding(ctx context.Context) (err error) {
 		start.Epoch, start.Offset, start.Transaction = st.Epoch, st.Offset, st.Transaction.restore()
 		start.UniqueKeys = b.o.KeyRule.For(st) == UniqueKeys
 		for _, w := range st.withheldAfter(b.stats.acked.Load()) {
-			start.Withheld = append(start.Withheld, encode.Selection(w))
+			start.Withheld = append(start.Withheld, w.restore())
 		}
 	})
 	s.offset, s.counts = start.Offset, start.Transaction

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/transform"
 )
 
 const (
@@ -75,6 +76,20 @@ type Withheld struct {
 	// deduplicates by count. Messages below the count were already published.
 	// They still go to the sink, which counts and discards them.
 	Stored map[string][]int64 `json:"stored,omitempty"`
+
+	Semantics int `json:"semantics,omitempty"` // as in Recipe
+}
+
+// savedSelection converts an encoder's selection to its stored form.
+func savedSelection(s encode.Selection) Withheld {
+	v := transform.Versioned{Tables: s.Tables, Filter: s.Filter, Rules: Rules{Filters: s.Filters}}
+	return Withheld{Tables: s.Tables, Filter: s.Filter, Filters: s.Filters, Until: s.Until, Stored: s.Stored, Semantics: v.Semantics()}
+}
+
+// restore is the inverse of savedSelection.
+func (w Withheld) restore() encode.Selection {
+	v := transform.Versioned{Tables: w.Tables, Filter: w.Filter, Rules: Rules{Filters: w.Filters}}.Restored(w.Semantics)
+	return encode.Selection{Tables: v.Tables, Filter: v.Filter, Filters: v.Rules.Filters, Until: w.Until, Stored: w.Stored}
 }
 
 // TransactionCounts counts the row messages of an unfinished transaction. It is

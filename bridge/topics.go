@@ -107,7 +107,7 @@ func (t *topics) AddOutboxTopic(rule, topic string, check func(used []string) er
 func (t *topics) Withhold(s encode.Selection, first bool) {
 	t.saved.update(func(st *State) bool {
 		if first {
-			st.Withheld = append(st.withheldAfter(t.stats.acked.Load()), Withheld(s))
+			st.Withheld = append(st.withheldAfter(t.stats.acked.Load()), savedSelection(s))
 		}
 		st.Withheld[len(st.Withheld)-1].Until = s.Until
 		return true

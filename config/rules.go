@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 // ColumnRule removes or obscures columns in a sink's messages.
@@ -115,7 +116,7 @@ type selection struct {
 func selectionsByTopic(routes []Route) map[string]selection {
 	all := map[string]selection{}
 	for _, r := range routes {
-		schema, table, _ := strings.Cut(r.Table, ".")
+		schema, table, _ := strings.Cut(tablefilter.WithoutFlag(r.Table), ".")
 		s, seen := all[r.Topic]
 		if !seen {
 			s.schema, s.table = schema, table
@@ -129,7 +130,7 @@ func selectionsByTopic(routes []Route) map[string]selection {
 // mergesTables reports whether the route may give several tables one topic. Only
 // the configuration decides, so that keys do not change when a table is created.
 func (r *Route) mergesTables(sameTopic selection) bool {
-	schema, table, _ := strings.Cut(cmp.Or(r.Table, "*.*"), ".")
+	schema, table, _ := strings.Cut(cmp.Or(tablefilter.WithoutFlag(r.Table), "*.*"), ".")
 	manySchemas := sameTopic.manySchemas || strings.ContainsAny(schema, "*?")
 	manyTables := sameTopic.manyTables || strings.ContainsAny(table, "*?")
 	return manySchemas && !strings.Contains(r.Topic, "{schema}") || manyTables && !strings.Contains(r.Topic, "{table}")

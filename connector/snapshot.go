@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 func (c *Connector) newSnapshotRunner() *snapshotter.Runner {
@@ -30,7 +31,7 @@ func (c *Connector) newSnapshotRunner() *snapshotter.Runner {
 
 // numbering names the capture settings that ordinals depend on. It is stored.
 func (c *Connector) numbering() string {
-	return fmt.Sprintf("%t %q", c.opt.AllVersions, c.opt.Tables.Patterns())
+	return fmt.Sprintf("%t %q", c.opt.AllVersions, tablefilter.Identity(c.opt.Tables.Patterns()))
 }
 
 func (c *Connector) snapshotStatus() Snapshot {

@@ -53,7 +53,7 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 		if !captured.Match(name.Schema, name.Table) || !wanted.Match(name.Schema, name.Table) {
 			continue
 		}
-		seen[k.sv.Folded(name.Schema)] = true
+		seen[strings.ToLower(name.Schema)] = true
 		if n++; n > mostChecked {
 			continue
 		}
@@ -80,7 +80,7 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 	}
 	// What the user may not see at all is not listed.
 	for _, name := range k.c.opt.Tables.Schemas() {
-		if !seen[k.sv.Folded(name)] && wanted.MatchSchema(name) {
+		if !seen[strings.ToLower(name)] && wanted.MatchSchema(name) {
 			k.add(Warning, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+k.c.diag.accountName()+";", "no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", name, k.c.opt.User)
 		}
 	}

@@ -34,6 +34,7 @@ type pipeline struct {
 	executor     *executor.Executor
 	failures     *failures
 	lags         *lags
+	letterCase   *factory.CaseWatch
 	startup      startup
 	replays      sync.Map // the cursors of running replays, by client ID
 
@@ -79,7 +80,10 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 			p.closeSinks()
 		}
 	}()
-	if p.source, err = e.drivers.NewReader(p.Config, p.SourceState, e.log, 0); err != nil {
+	p.letterCase = factory.NewCaseWatch(cfg.global, cfg.Destination, p.warnAboutCase)
+	watched := p.SourceState
+	watched.OnTable = p.letterCase.Table
+	if p.source, err = e.drivers.NewReader(p.Config, watched, e.log, 0); err != nil {
 		return nil, err
 	}
 	p.executor = p.newExecutor(func() { s.relocations.Add(1) })
@@ -100,6 +104,11 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	o.Admit = p.admit
 	o.Prepare = func(context.Context) error { return nil } // makes readers report a server change
 	return p, e.server.AddDestination(p.Config.Name, p.source, o)
+}
+
+func (p *pipeline) warnAboutCase(m factory.CaseMiss) {
+	p.engine.log.Warn("pattern protects a table whose letter case differs", "destination", p.Config.Name,
+		"key", m.Key, "line", m.Line, "pattern", m.Pattern, "table", m.Table, "hint", factory.CaseMissHint)
 }
 
 func (p *pipeline) sinks() []*sinkRunner { return *p.sinkList.Load() }

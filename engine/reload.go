@@ -191,6 +191,7 @@ func (p *pipeline) replaceSinks(u *update) error {
 	}
 	p.sinkList.Store(&all)
 	p.settings.Store(u.next)
+	p.letterCase.Follow(u.next.global, u.next.Destination)
 	if err := p.prepareSinks(added); err != nil {
 		return err
 	}

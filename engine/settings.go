@@ -36,7 +36,7 @@ func outputDigest(cfg *config.Config, d *config.Destination) string {
 	for i := range d.Sinks {
 		// Building the pipeline reports an invalid sink.
 		if b, err := factory.NewPreviewer(cfg, d, &d.Sinks[i], bridge.AutoKeys, nil); err == nil {
-			sinks = append(sinks, d.Sinks[i].Name+" "+b.Fingerprint())
+			sinks = append(sinks, d.Sinks[i].Name+" "+b.Digest)
 		}
 	}
 	slices.Sort(sinks)

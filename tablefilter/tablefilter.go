@@ -16,6 +16,9 @@ type Filter = tablefilter.Filter
 // table that matches no pattern is selected only if the list is empty or starts
 // with an exclusion. System schemas match only when a pattern names them.
 //
+// Inclusions are case-sensitive, and exclusions are not. The flags (?i) and (?-i)
+// before the schema override that, as in "(?i)shop.*" and "!(?-i)shop.Tmp".
+//
 // New rejects patterns that are recognizably regular expressions.
 func New(patterns []string) (*Filter, error) {
 	if err := tablefilter.Check(patterns); err != nil {

@@ -26,6 +26,8 @@ type SourceState struct {
 
 	Replay *bridge.Recipe       // the saved output settings, for the reader of a replay
 	Line   func(key string) int // see DestinationLines; may be nil
+
+	OnTable func(schema, table string) // see tablefilter.Observe; may be nil
 }
 
 // NewSource returns the main connector of a destination.
@@ -40,6 +42,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 	if err != nil {
 		return nil, err
 	}
+	tablefilter.Observe(tables, k.OnTable)
 	tls, err := d.Source.TLS.Client()
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: source.%w", d.Name, err)

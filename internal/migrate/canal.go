@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 const canalAddress = "canal.instance.master.address"
@@ -74,7 +75,6 @@ func (t *translator) translateCanal(files []optionFile, overrides optionFile) er
 			t.warn("destination %s is left out; pass its instance.properties to include it", name)
 		}
 	}
-	t.warn(warningCase)
 	t.warn("Canal writes TIMESTAMP values in its JVM's time zone; set time_zone if that is not UTC")
 	t.warn("run binlogmq cursor import-canal to resume where Canal stopped")
 	return nil
@@ -107,8 +107,8 @@ func (t *translator) translateCanalInstance() {
 	t.setSource(address, "canal.instance.dbUsername", "canal.instance.dbPassword")
 	const master = "canal.instance.master."
 	t.setSourceTLS(t.take("source.tls", master+"sslMode"), master+"trustCertificateKeyStoreUrl", master+"clientCertificateKeyStoreUrl")
-	t.destination.set("tables", append(t.includeList(t.take("tables", "canal.instance.filter.regex"), 2),
-		exclusions(t.patternList(t.take("tables", "canal.instance.filter.black.regex"), 2))...))
+	t.destination.set("tables", anyCase(append(t.includeList(t.take("tables", "canal.instance.filter.regex"), 2),
+		exclusions(t.patternList(t.take("tables", "canal.instance.filter.black.regex"), 2))...)))
 	t.destination.set("start", t.canalStart(gtids))
 	if o := t.takeRaw("meta.zookeeper", "canal.zkServers"); o.value != "" {
 		t.root.child("meta").child("zookeeper").set("servers", t.setting(o, "ZOOKEEPER_SERVERS", "zookeeper:2181"))
@@ -184,7 +184,7 @@ func (t *translator) translateCanalFields(parent *section) {
 				o.reject("expected DATABASE.TABLE:COLUMN/COLUMN")
 			} else if table := strings.ToLower(parts[0]); !seen[table] {
 				seen[table] = true
-				parent.add("columns").set("table", parts[0]).set(list[0], splitAny(parts[1], "/")).set("if_exists", true)
+				parent.add("columns").set("table", tablefilter.IgnoreCase(parts[0])).set(list[0], splitAny(parts[1], "/")).set("if_exists", true)
 			}
 		}
 	}

@@ -110,7 +110,7 @@ func (t *translator) translateCanalPartitioning() int64 {
 		if i := strings.LastIndexByte(entry, ':'); i > 0 {
 			expr, columns = entry[:i], entry[i+1:]
 		}
-		for _, table := range t.patterns(o, expr, 2) {
+		for _, table := range anyCase(t.patterns(o, expr, 2)) {
 			rule := t.sink.add("partitioning").set("table", table).set("by", "table").set("hash", "canal")
 			if strings.EqualFold(columns, "$pk$") {
 				rule.set("by", "key")

@@ -16,13 +16,16 @@ func (s smt) translateOutbox() {
 	if s.unwrapped || s.outboxTables != nil {
 		s.class.reject("must not follow ExtractNewRecordState or another EventRouter")
 	}
-	if s.outboxTables = s.captured; !s.appliesToAllRows() {
+	s.outboxTables = s.captured
+	tables := anyCase(s.captured)
+	if !s.appliesToAllRows() {
 		if s.outboxTables = s.predicateTables(); s.predicate.negate || s.routers != nil || s.outboxTables == nil {
 			s.predicate.option.reject("must match the default topics of the outbox tables")
 		}
+		tables = s.predicateCase(s.outboxTables)
 	}
 	rule := s.outboxRule()
-	for _, table := range s.outboxTables {
+	for _, table := range tables {
 		entry := s.sink.add("outbox").set("table", table)
 		entry.keys = append(entry.keys, rule.keys...)
 		maps.Copy(entry.values, rule.values)

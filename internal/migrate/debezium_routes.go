@@ -82,6 +82,15 @@ func (s smt) predicateTables() (tables []string) {
 	return unique(tables)
 }
 
+// predicateCase gives tables the predicate's treatment of letter case, which
+// unlike Debezium's own lists respects it by default.
+func (s smt) predicateCase(tables []string) []string {
+	if ignoresCase(s.predicate.pattern.value) {
+		return anyCase(tables)
+	}
+	return tables
+}
+
 func (d *debezium) tablesAreListed() bool { return isLiteral(strings.Join(d.captured, "")) }
 
 // appliesToAllRows reports whether the predicate certainly accepts every captured table.

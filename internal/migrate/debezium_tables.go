@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 // translateTables combines the database and table lists. A table must pass both.
@@ -36,8 +38,7 @@ func (d *debezium) translateTables() {
 	}
 	excluded := product(d.patternList(d.take("tables", "database.exclude.list", "database.blacklist"), 1), ".", []string{"*"})
 	excluded = append(excluded, d.patternList(d.take("tables", "table.exclude.list", "table.blacklist"), 2)...)
-	d.destination.set("tables", slices.Concat(d.captured, exclusions(excluded)))
-	d.warn(warningCase)
+	d.destination.set("tables", anyCase(slices.Concat(d.captured, exclusions(excluded))))
 }
 
 func (d *debezium) translateStart() (err error) {
@@ -58,7 +59,7 @@ func (d *debezium) translateStart() (err error) {
 	}
 	d.destination.set("start", start)
 	if o := d.take("snapshot.tables", "snapshot.include.collection.list"); o.value != "" {
-		d.destination.child("snapshot").set("tables", d.includeList(o, 2))
+		d.destination.child("snapshot").set("tables", anyCase(d.includeList(o, 2)))
 	}
 	const overrides = "snapshot.select.statement.overrides"
 	for _, table := range d.take("snapshot.where", overrides).list(",") {
@@ -92,10 +93,10 @@ func (d *debezium) translateColumns() {
 	for _, o := range d.pending("column.mask.* column.truncate.*") {
 		d.take("columns", o.key)
 		for _, column := range d.patternList(o, 3) {
-			if changed[column] {
+			if changed[strings.ToLower(column)] {
 				o.reject(column + " has two rules, of which Debezium applies only one; remove the other")
 			}
-			changed[column] = true
+			changed[strings.ToLower(column)] = true
 		}
 		if m := lengthOption.FindStringSubmatch(o.key); m != nil {
 			length, _ := strconv.Atoi(m[2]) // at most nine digits
@@ -146,7 +147,7 @@ func (d *debezium) addColumnRules(o *option, fill func(rule *section, columns []
 	}
 	tables = unique(tables)
 	for _, table := range tables {
-		rule := d.sink.add("columns").set("table", table)
+		rule := d.sink.add("columns").set("table", tablefilter.IgnoreCase(table))
 		fill(rule, columns[table])
 		// A key that Connect copied from the masked value must not reveal the original.
 		rule.set("if_exists", true).set("clear_key", !d.keyFromValue)
@@ -163,7 +164,7 @@ func (d *debezium) translateKeyColumns() {
 			o.reject("expected TABLE:COLUMN,COLUMN with plain column names")
 		}
 		for _, table := range d.patterns(o, strings.TrimSpace(tables), 2) {
-			d.sink.add("key_columns").set("table", table).set("columns", columns)
+			d.sink.add("key_columns").set("table", tablefilter.IgnoreCase(table)).set("columns", columns)
 		}
 	}
 }

@@ -38,5 +38,5 @@ func TestDuplicateYAMLKeysAreReportedOnce(t *testing.T) {
 
 func TestThousandsOfTablesAreTranslated(t *testing.T) {
 	text := connectorBase + "table.include.list=" + numbered("shop.t%d,", 2000) + "\ncolumn.include.list=" + numbered("shop.t%d.id,", 2000)
-	expect(t, describe(t, Input{}, text), "table: shop.t1999")
+	expect(t, describe(t, Input{}, text), "table: (?i)shop.t1999")
 }

@@ -79,6 +79,9 @@ func (r *tableRules) add(o *option, action, database, table string) {
 		return
 	}
 	patterns := product(databases, ".", tables)
+	if ignoresCase(database) || ignoresCase(table) {
+		patterns = r.withoutCase(o, action, patterns, (ignoresCase(database) || !hasLetters(databases)) && (ignoresCase(table) || !hasLetters(tables)))
+	}
 	switch {
 	case action == "include":
 		r.tables = append(r.tables, patterns...)
@@ -90,6 +93,20 @@ func (r *tableRules) add(o *option, action, database, table string) {
 		r.tables = append(r.tables, exclusions(patterns)...)
 	}
 }
+
+// withoutCase translates a rule with the flag (?i). A pattern ignores case in both
+// names or in neither, so the result may hide more than Maxwell, but never less.
+func (r *tableRules) withoutCase(o *option, action string, patterns []string, bothNames bool) []string {
+	if !bothNames {
+		r.warn("%s: only one name of %s ignores letter case; compare the tables that binlogmq check lists", o.Option, strings.Join(patterns, ", "))
+		if action == "include" {
+			return patterns
+		}
+	}
+	return anyCase(patterns)
+}
+
+func hasLetters(patterns []string) bool { return !slices.Equal(anyCase(patterns), patterns) }
 
 // maxwellRegex converts a name in a rule. A /regex/ may match any part of the name.
 func maxwellRegex(name string) string {

@@ -32,7 +32,7 @@ var errInexact = errors.New("has no exact form with * and ?; list the names with
 
 // expand returns the shapes that together match the same names as a regular expression.
 func expand(expr string, widen bool) ([]string, error) {
-	tree, err := syntax.Parse(strings.TrimPrefix(expr, "(?i)"), syntax.Perl)
+	tree, err := syntax.Parse(strings.ReplaceAll(expr, "(?i)", ""), syntax.Perl)
 	if err != nil {
 		return nil, errors.New("is not valid in RE2, which has no lookaround or backreferences")
 	}
@@ -301,4 +301,16 @@ func (t *translator) overlaps(a, b []string) bool {
 	})
 }
 
-const warningCase = "table patterns are case-sensitive here unless the server has lower_case_table_names; binlogmq check reports those that match no table"
+// anyCase makes table patterns ignore letter case, as all of Debezium's and Canal's do.
+func anyCase(patterns []string) []string {
+	all := make([]string, len(patterns))
+	for i, p := range patterns {
+		all[i] = tablefilter.IgnoreCase(p)
+	}
+	return all
+}
+
+// ignoresCase reports whether a regular expression has the flag for that.
+func ignoresCase(expr string) bool {
+	return strings.Contains(expr, "(?i)") || strings.Contains(expr, "(?i:")
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -62,7 +63,7 @@ type Saved struct {
 
 // Capture identifies the settings that decide which rows take ordinals.
 func Capture(tables []string, allVersions bool) string {
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%t %q", allVersions, tables)))
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%t %q", allVersions, tablefilter.Identity(tables))))
 }
 
 // Load reads and classifies all saved state but the schema history.

@@ -19,6 +19,7 @@ type Filter struct {
 	allowAll bool // the first rule excludes: start from "everything"
 	text     []string
 	fold     bool // names are compared in lower case
+	observer func(schema, table string)
 
 	mu     sync.RWMutex
 	cache  map[name]bool
@@ -31,6 +32,24 @@ type rule struct {
 	exclude       bool
 	schema, table glob
 	explicit      bool // the schema is spelled out: may name a system schema
+
+	flag                    string
+	fold                    bool // letter case is ignored
+	lowerSchema, lowerTable glob
+}
+
+func (r *rule) matchesSchema(schema string) bool {
+	if r.fold {
+		return r.lowerSchema.match(strings.ToLower(schema))
+	}
+	return r.schema.match(schema)
+}
+
+func (r *rule) matches(schema, table string) bool {
+	if r.fold {
+		return r.matchesSchema(schema) && r.lowerTable.match(strings.ToLower(table))
+	}
+	return r.schema.match(schema) && r.table.match(table)
 }
 
 // New compiles patterns of the form "schema.table". In both parts, * matches
@@ -39,8 +58,9 @@ type rule struct {
 // last matching pattern wins. An unmatched table is excluded, unless the list
 // is empty or starts with an exclusion.
 //
-// Matching is case-sensitive, like table names on most server platforms; see
-// [Filter.Folded] for others.
+// Inclusions are case-sensitive, like table names on most server platforms; see
+// [Filter.Folded] for others. Exclusions ignore case. The flags (?i) and (?-i)
+// before the schema override these defaults.
 //
 // The system schemas (mysql, sys, performance_schema, information_schema) match
 // only patterns that name them literally.
@@ -102,7 +122,7 @@ func (f *Filter) Folded() *Filter {
 	if f.folded == nil {
 		f.folded = &Filter{allowAll: f.allowAll, text: f.text, fold: true}
 		for _, r := range f.rules {
-			r.schema, r.table = r.schema.lower(), r.table.lower()
+			r.schema, r.table = r.lowerSchema, r.lowerTable
 			f.folded.rules = append(f.folded.rules, r)
 		}
 	}
@@ -121,9 +141,12 @@ func (f *Filter) Match(schema, table string) bool {
 	if ok {
 		return v
 	}
-	v = f.match(schema, table)
+	v, _ = f.decide(schema, table, (*rule).matches)
 	// The names may share memory with a network buffer: keep copies.
 	k = name{strings.Clone(schema), strings.Clone(table)}
+	if f.observer != nil {
+		f.observer(k.schema, k.table)
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.cache == nil || len(f.cache) >= maxCached {
@@ -133,22 +156,23 @@ func (f *Filter) Match(schema, table string) bool {
 	return v
 }
 
-func (f *Filter) match(schema, table string) bool {
+// decide returns the verdict on a table, and the index of the last rule that matches it.
+func (f *Filter) decide(schema, table string, matches func(r *rule, schema, table string) bool) (take bool, by int) {
 	if f.fold {
 		schema, table = strings.ToLower(schema), strings.ToLower(table)
 	}
 	system := IsSystem(schema)
-	take := f.allowAll && !system
+	take = f.allowAll && !system
 	for i := range f.rules {
 		r := &f.rules[i]
 		if system && !r.exclude && !r.explicit {
 			continue
 		}
-		if r.schema.match(schema) && r.table.match(table) {
-			take = !r.exclude
+		if matches(r, schema, table) {
+			take, by = !r.exclude, i
 		}
 	}
-	return take && !reserved(table)
+	return take && !reserved(table), by
 }
 
 // MatchSchema reports whether the filter may take a table of the schema. It may answer true where none is taken,
@@ -164,7 +188,7 @@ func (f *Filter) MatchSchema(schema string) bool {
 	take := f.allowAll && !system
 	for i := range f.rules {
 		r := &f.rules[i]
-		if system && !r.exclude && !r.explicit || !r.schema.match(schema) {
+		if system && !r.exclude && !r.explicit || !r.matchesSchema(schema) {
 			continue
 		}
 		if !r.exclude {
@@ -215,8 +239,10 @@ func parse(p string, wary bool) (rule, error) {
 	if s == "" {
 		return r, fmt.Errorf("table pattern is empty: write schema.table, such as \"shop.*\"")
 	}
-	if s[0] == '!' {
-		r.exclude, s = true, s[1:]
+	r.exclude = s[0] == '!'
+	_, r.flag, s = split(s)
+	if wary && (strings.Contains(s, ignoreCase) || strings.Contains(s, exactCase) || r.flag != "" && strings.HasPrefix(s, "!")) {
+		return r, fmt.Errorf("table pattern %q has a misplaced flag; write it once, before the schema, as in \"(?i)shop.*\" or \"!(?i)shop.tmp\"", p)
 	}
 	var halves []glob
 	var cur glob
@@ -253,7 +279,11 @@ func parse(p string, wary bool) (rule, error) {
 		return r, fmt.Errorf("table pattern %q is not of the form schema.table; write schema.* for a whole database, and \\. for a dot in a name", p)
 	}
 	r.schema, r.table = halves[0], halves[1]
-	r.explicit = !r.schema.wild()
+	r.lowerSchema, r.lowerTable = r.schema.lower(), r.table.lower()
+	r.explicit, r.fold = !r.schema.wild(), r.flag == ignoreCase
+	if r.exclude {
+		r.protect()
+	}
 	return r, nil
 }
 

@@ -51,7 +51,7 @@ func TestMatch(t *testing.T) {
 
 // A server that folds names has them in lower case, or as they were written, and compares neither by case.
 func TestFolded(t *testing.T) {
-	f, err := New([]string{"Shop.*", "!SHOP.Tmp_*", `É\.B.?x`})
+	f, err := New([]string{"Shop.*", "!(?-i)SHOP.Tmp_*", `É\.B.?x`})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +160,7 @@ func TestUnmet(t *testing.T) {
 	}{
 		{nil, false, ""},
 		{[]string{"shop.*", "!shop.tmp_*"}, false, "!shop.tmp_*"},
-		{[]string{"shop.*", "!shop.Orders", "!shop.orders", "!sys.*"}, false, "!shop.Orders"},
+		{[]string{"shop.*", "!(?-i)shop.Orders", "!shop.orders", "!sys.*"}, false, "!(?-i)shop.Orders"},
 		{[]string{"*.*"}, false, ""},
 		{[]string{"shop.items", "Shop.Items", `a\.b.?`}, false, "shop.items"},
 		{[]string{"shop.items", "SHOP.ORDERS"}, true, ""},

@@ -1,10 +1,15 @@
 package tablefilter
 
-import "strings"
+import (
+	"slices"
+	"strings"
+	"unicode"
+)
 
 // Range is a set of tables: those whose names two patterns match, one for the schema and one for the table.
 type Range struct {
 	schema, table []symbol
+	fold          bool // it has these names in any letter case
 }
 
 // symbol is a part of a pattern that stands for characters, not for bytes as in a glob.
@@ -60,7 +65,7 @@ func like(text string) (out []symbol) {
 }
 
 func (r *rule) tables() Range {
-	return Range{schema: symbols(r.schema), table: symbols(r.table)}
+	return Range{schema: symbols(r.schema), table: symbols(r.table), fold: r.fold}
 }
 
 // everything is all tables.
@@ -82,11 +87,43 @@ func One(schema, table string) Range {
 	return r
 }
 
-// Within reports whether each table of r is one of o.
-func (r Range) Within(o Range) bool { return covers(o.schema, r.schema) && covers(o.table, r.table) }
+// IgnoresCase reports whether r has its names in any letter case.
+func (r Range) IgnoresCase() bool { return r.fold }
+
+// comparable returns both ranges in lower case, if one ignores case.
+func (r Range) comparable(o Range) (Range, Range) {
+	if !r.fold && !o.fold {
+		return r, o
+	}
+	return Range{schema: lower(r.schema), table: lower(r.table)}, Range{schema: lower(o.schema), table: lower(o.table)}
+}
+
+func lower(g []symbol) []symbol {
+	g = slices.Clone(g)
+	for i := range g {
+		g[i].char = unicode.ToLower(g[i].char)
+	}
+	return g
+}
+
+// Within reports whether each table of r is one of o. If r ignores case, one
+// spelling suffices: a grant names a database as it exists.
+func (r Range) Within(o Range) bool {
+	r, o = r.comparable(o)
+	return covers(o.schema, r.schema) && covers(o.table, r.table)
+}
+
+// excludedBy reports whether an exclusion has each table of r, in every spelling.
+func (r Range) excludedBy(o Range) bool {
+	hasCase := func(s symbol) bool { return unicode.SimpleFold(s.char) != s.char }
+	return r.Within(o) && (o.fold || !r.fold || !slices.ContainsFunc(slices.Concat(o.schema, o.table), hasCase))
+}
 
 // Meets reports whether some name may be that of a table of both.
-func (r Range) Meets(o Range) bool { return meet(r.schema, o.schema) && meet(r.table, o.table) }
+func (r Range) Meets(o Range) bool {
+	r, o = r.comparable(o)
+	return meet(r.schema, o.schema) && meet(r.table, o.table)
+}
 
 // Names returns the schema and the table, if r has only one; an empty one stands for a pattern with wildcards.
 func (r Range) Names() (schema, table string) { return spelled(r.schema), spelled(r.table) }
@@ -135,7 +172,7 @@ func (f *Filter) Ranges() []Range {
 		if f.rules[i].exclude {
 			kept := all[:0]
 			for _, a := range all {
-				if !a.Within(r) {
+				if !a.excludedBy(r) {
 					kept = append(kept, a)
 				}
 			}
@@ -158,7 +195,7 @@ func (f *Filter) MayTake(r Range) bool {
 	for i := range f.rules {
 		x := &f.rules[i]
 		switch t := x.tables(); {
-		case x.exclude && r.Within(t):
+		case x.exclude && r.excludedBy(t):
 			take = false
 		case !x.exclude && (!system || x.explicit) && r.Meets(t):
 			take = true
@@ -175,7 +212,7 @@ func (f *Filter) Outside(patterns []string) (out []string) {
 			continue
 		}
 		folded := r
-		folded.schema, folded.table = r.schema.lower(), r.table.lower()
+		folded.schema, folded.table = r.lowerSchema, r.lowerTable
 		if !f.MayTake(r.tables()) && !f.Folded().MayTake(folded.tables()) {
 			out = append(out, p)
 		}

@@ -54,7 +54,7 @@ func TestMayTake(t *testing.T) {
 }
 
 func TestOutside(t *testing.T) {
-	f := mustFilter(t, "Shop.*", "!shop.secret*")
+	f := mustFilter(t, "Shop.*", "!(?-i)shop.secret*")
 	if got := f.Outside([]string{"SHOP.a", "other.*", "!x.y", "shop.secret_1", "Shop.secret_1", "*.secret_1", "x"}); strings.Join(got, " ") != "other.* shop.secret_1" {
 		t.Errorf("%q", got)
 	}

@@ -14,13 +14,16 @@ func (f *Filter) Unmet(tables iter.Seq2[string, string]) (patterns []string) {
 	}
 	met := make([]bool, len(f.rules))
 	for schema, table := range tables {
+		if f.observer != nil {
+			f.observer(schema, table)
+		}
 		system := IsSystem(schema)
 		if f.fold {
 			schema, table = strings.ToLower(schema), strings.ToLower(table)
 		}
 		for i := range f.rules {
 			if r := &f.rules[i]; !met[i] && (!system || r.exclude || r.explicit) {
-				met[i] = r.schema.match(schema) && r.table.match(table)
+				met[i] = r.matches(schema, table)
 			}
 		}
 	}

@@ -58,9 +58,11 @@ type selector struct {
 	pattern *regexp.Regexp
 }
 
-// missingFrom reports whether t lacks a column that the selector requires.
+// missingFrom reports whether t lacks a column that the selector requires. A
+// table that the rule spells in another case may be a different one.
 func (s selector) missingFrom(t *event.Table) bool {
-	return !s.rule.IfExists && !slices.ContainsFunc(t.Columns, func(c event.Column) bool { return s.pattern.MatchString(c.Name) })
+	return !s.rule.IfExists && !slices.ContainsFunc(t.Columns, func(c event.Column) bool { return s.pattern.MatchString(c.Name) }) &&
+		!s.rule.missesByCase(t)
 }
 
 func (s selector) unknownColumn(t *event.Table) error {
@@ -110,7 +112,7 @@ func newColumnRule(spec ColumnRule, e entry) (r *columnRule, err error) {
 	if r.hasher, err = newHasher(r); err != nil {
 		return nil, err
 	}
-	return r, r.selectTables(r.Table)
+	return r, r.protectTables(r.Table)
 }
 
 // selectors returns the selectors of all rules that apply to t.

@@ -11,6 +11,8 @@ type FilterRule struct {
 	Table string   `json:"table,omitempty"`
 	Skip  []string `json:"skip,omitempty"`  // insert, update, delete or snapshot
 	Where string   `json:"where,omitempty"` // a CEL expression over the columns
+
+	legacy bool // Where was saved with semantics 1
 }
 
 // snapshotOp indexes snapshot rows, next to the event.Op values.
@@ -35,7 +37,7 @@ func newFilterRule(spec FilterRule, e entry) (*filterRule, error) {
 			return nil, err
 		}
 	}
-	return r, r.selectTables(r.Table)
+	return r, r.protectTables(r.Table)
 }
 
 // Filter selects changes of one table.

@@ -68,7 +68,7 @@ func evaluate(r *event.Row, where string) (result string, err error) {
 
 // goldenConditions maps expressions to their results.
 func goldenConditions(t testing.TB) map[string]string {
-	data, err := os.ReadFile(fmt.Sprintf("testdata/semantics-%d.txt", Semantics))
+	data, err := os.ReadFile("testdata/semantics-1.txt")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,9 +11,9 @@ import (
 var wildcards = strings.NewReplacer(`\*`, ".*", `\?`, ".")
 
 // columnPattern compiles a column name that may contain * and ?. As in SQL,
-// letter case is ignored.
+// letter case is ignored, with or without the flag that table patterns have.
 func columnPattern(name string) (*regexp.Regexp, error) {
-	return regexp.Compile("(?is)^" + wildcards.Replace(regexp.QuoteMeta(name)) + "$")
+	return regexp.Compile("(?is)^" + wildcards.Replace(regexp.QuoteMeta(strings.TrimPrefix(name, "(?i)"))) + "$")
 }
 
 // findColumn returns the index of a column, or -1.

@@ -16,10 +16,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-// Semantics versions the meaning of rules and is saved with them. Raise it if a
-// golden test of this package has to change, also after a cel-go upgrade.
-const Semantics = 1
-
 // Rules are the rules of one sink. Their JSON is a stored format: add fields
 // only with omitempty.
 type Rules struct {
@@ -96,14 +92,28 @@ type entry struct {
 	tables *tablefilter.Filter // nil selects all
 }
 
-func (e *entry) selectTables(pattern string) (err error) {
+func (e *entry) selectTables(pattern string) error {
+	return e.setTables(pattern, func(p string) (*tablefilter.Filter, error) { return tablefilter.New([]string{p}) })
+}
+
+// protectTables is selectTables for a rule that hides data.
+func (e *entry) protectTables(pattern string) error {
+	return e.setTables(pattern, tablefilter.NewProtective)
+}
+
+func (e *entry) setTables(pattern string, compile func(string) (*tablefilter.Filter, error)) (err error) {
 	if pattern == "" {
 		return nil
 	}
-	if e.tables, err = tablefilter.New([]string{pattern}); err != nil {
+	if e.tables, err = compile(pattern); err != nil {
 		return e.errorf("table", "%v", err)
 	}
 	return nil
+}
+
+// missesByCase reports whether the rule matches t only because it is protective.
+func (e *entry) missesByCase(t *event.Table) bool {
+	return e.tables != nil && !t.Caseless && tablefilter.CaseMiss(e.tables, t.Schema, t.Name) != ""
 }
 
 func (e *entry) matches(t *event.Table) bool {

@@ -76,7 +76,7 @@ func TestMatchStatement(t *testing.T) {
 
 // TestCaseless: patterns of the configuration know no case where the source knows none.
 func TestCaseless(t *testing.T) {
-	tables, err := tablefilter.New([]string{"Shop.*", "!shop.TMP_*"})
+	tables, err := tablefilter.New([]string{"Shop.*", "!(?-i)shop.TMP_*"})
 	if err != nil {
 		t.Fatal(err)
 	}

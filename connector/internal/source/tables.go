@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -53,11 +54,13 @@ func (s *Session) CapturedDatabases(ctx context.Context, sv *Server, tables *tab
 		}
 		return true
 	}
+	err = s.Each(ctx, "SHOW DATABASES", add)
 	for _, r := range tables.Ranges() {
 		name, _ := r.Names()
-		add(name)
+		if !r.IgnoresCase() || !slices.ContainsFunc(names, func(existing string) bool { return strings.EqualFold(existing, name) }) {
+			add(name)
+		}
 	}
-	err = s.Each(ctx, "SHOW DATABASES", add)
 	slices.Sort(names)
 	return slices.Compact(names), err
 }

@@ -174,6 +174,8 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 		}
 	})
 	saved.Line = factory.DestinationLines(c.cfg, d)
+	var misses []factory.CaseMiss
+	saved.OnTable = factory.NewCaseWatch(c.cfg, d, func(m factory.CaseMiss) { misses = append(misses, m) }).Table
 	source, err := factory.NewSource(d, saved.SourceState, c.log)
 	if c.failed(err) {
 		return
@@ -207,6 +209,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 			publishers = append(publishers, p)
 		}
 	}
+	c.caseMisses(d, misses)
 	c.section = fmt.Sprintf("destination %s: saved state", d.Name)
 	if c.update != nil && c.update.Old != nil {
 		// The state is in use and changing. Only another server could invalidate it, and

@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -30,10 +31,10 @@ func ruleScopes(s *config.Sink) (all []ruleScope) {
 		all = append(all, ruleScope{fmt.Sprintf("%s[%d]", list, i), factory.MatchTables([]string{cmp.Or(pattern, "*.*")}), protects})
 	}
 	for i, r := range s.Columns {
-		add("columns", i, r.Table, !r.IfExists)
+		add("columns", i, tablefilter.IgnoreCase(r.Table), !r.IfExists)
 	}
 	for i, r := range s.Filters {
-		add("filters", i, r.Table, false)
+		add("filters", i, tablefilter.IgnoreCase(r.Table), false)
 	}
 	for i, r := range s.Partitioning {
 		add("partitioning", i, r.Table, false)
@@ -55,7 +56,7 @@ func ruleScopes(s *config.Sink) (all []ruleScope) {
 func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, source *connector.Connector, tables []connector.CapturedTable) {
 	var scopes []ruleScope
 	for i, r := range d.Columns {
-		scopes = append(scopes, ruleScope{fmt.Sprintf("columns[%d]", i), factory.MatchTables([]string{r.Table}), !r.IfExists})
+		scopes = append(scopes, ruleScope{fmt.Sprintf("columns[%d]", i), factory.MatchTables([]string{tablefilter.IgnoreCase(r.Table)}), !r.IfExists})
 	}
 	c.unusedRules(scopes, factory.DestinationLines(c.cfg, d), errcode.SourceColumnRule, tables)
 	c.eachDefinition(ctx, source, selectTables(tables, nil, scopes), func(t connector.TableName, e *event.Event, err error) {
@@ -108,6 +109,18 @@ func (c *checker) unusedRules(scopes []ruleScope, line func(string) int, code er
 			f.Severity, f.Code, f.Fix = SeverityError, string(code), "correct the pattern, or set if_exists: true until the table is created"
 		}
 		c.add(f)
+	}
+}
+
+// caseMisses warns about protective patterns that match only because they ignore case.
+func (c *checker) caseMisses(d *config.Destination, misses []factory.CaseMiss) {
+	c.section = fmt.Sprintf("destination %s: table patterns", d.Name)
+	for _, m := range misses {
+		message := fmt.Sprintf("%s: %s protects table %s, although their letter case differs", m.Key, m.Pattern, m.Table)
+		if m.Line > 0 {
+			message = fmt.Sprintf("line %d: %s", m.Line, message)
+		}
+		c.add(Finding{Severity: SeverityWarning, Message: message, Fix: factory.CaseMissHint})
 	}
 }
 

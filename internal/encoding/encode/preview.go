@@ -14,6 +14,8 @@ import (
 // Previewer shows the messages of rows without publishing them. It is used by
 // one goroutine.
 type Previewer struct {
+	Digest string // hashes the output settings as written, for comparing nodes
+
 	encoder    *Encoder
 	uniqueKeys bool
 	settings   []byte
@@ -28,9 +30,6 @@ func (e *Encoder) NewPreviewer(uniqueKeys bool, settings []byte) *Previewer {
 
 // Settings returns the output settings as a sink would save them.
 func (v *Previewer) Settings() []byte { return v.settings }
-
-// Fingerprint returns the hash of the output settings.
-func (v *Previewer) Fingerprint() string { return Fingerprint(v.settings) }
 
 // Fingerprint hashes the saved form of output settings. The result is stored.
 func Fingerprint(settings []byte) string {

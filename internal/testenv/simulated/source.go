@@ -40,7 +40,9 @@ func (db *Database) Connect(p *Process, d *config.Destination, k factory.SourceS
 	return &Source{db: db, process: p, config: d, saved: k, tables: tables, snapshot: number == 0 && k.Snapshots != nil, number: number, cursors: cursors}
 }
 
-func (s *Source) capture() string { return fmt.Sprintf("false %q", s.tables.Patterns()) }
+func (s *Source) capture() string {
+	return fmt.Sprintf("false %q", tablefilter.Identity(s.tables.Patterns()))
+}
 
 // Start implements factory.Source.
 func (s *Source) Start(ctx context.Context) (c event.Cursor, err error) {

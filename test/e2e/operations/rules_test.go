@@ -147,3 +147,27 @@ func TestRulesStopBeforeTheRow(t *testing.T) {
 		t.Errorf("%v\n%s", err, data)
 	}
 }
+
+func TestRulesProtectTablesInAnotherCase(t *testing.T) {
+	t.Parallel()
+	s := newRuledSink(t, "mysql")
+	s.tables = "!" + s.database + ".payroll"
+	s.set(`tables: ["$DB.*", "!$DB.audit"]`, `columns: [{table: "$DB.people", exclude: [password, phone, email]}]`, `filters: [{table: "$DB.PEOPLE", where: "n > 1"}]`)
+	s.exec("CREATE TABLE $DB.People LIKE $DB.users")
+	p := process.Start(t, s.text())
+	p.AwaitReady()
+	s.exec("CREATE TABLE $DB.Payroll LIKE $DB.users", "CREATE TABLE $DB.Audit LIKE $DB.users")
+	for _, table := range []string{"Payroll", "Audit", "People"} {
+		s.insert(table, 1, 2)
+	}
+	settled(t, s.db, p)
+	p.Stop()
+	if data, err := os.ReadFile(s.lines); err != nil || strings.Count(string(data), "\n") != 1 || strings.Contains(string(data), secret) {
+		t.Errorf("%v\n%s", err, data)
+	}
+	for where, text := range map[string]string{"log": p.Log(), "check": s.expect(t, 0, "check", "line 14: sinks[0].columns[0].table")} {
+		if strings.Count(text, "letter case differs") != 4 {
+			t.Errorf("the %s lacks one warning for each pattern:\n%s", where, text)
+		}
+	}
+}
