@@ -947,7 +947,7 @@ func TestPatternsThatMeetNothing(t *testing.T) {
 				nothing  bool   // told by a reader
 			}{
 				{[]string{db + ".*", "!" + db + ".orders_"}, false, "!" + db + ".orders_", false},
-				{[]string{db + ".*", "!" + db + ".Orders"}, false, "!" + db + ".Orders", false},
+				{[]string{db + ".*", "!(?-i)" + db + ".Orders"}, false, "!(?-i)" + db + ".Orders", false},
 				{[]string{db + ".orders", db + ".order_*"}, false, db + ".order_*", false},
 				{[]string{db + ".order_*", db + "0.*"}, false, db + ".order_* " + db + "0.*", true},
 				{[]string{db + ".*", "!" + db + `\.order.*`}, false, "!" + db + `\.order.*`, false},

@@ -241,7 +241,7 @@ func TestSnapshotChunks(t *testing.T) {
 				s.Exec("INSERT INTO `" + name + "` SELECT " + d[1] + " FROM (" + strings.Join(numbers, " UNION ALL ") + ") q")
 			}
 			slices.Sort(names)
-			wanted, err := tablefilter.New([]string{x.db + ".*", "!*.Upper"})
+			wanted, err := tablefilter.New([]string{x.db + ".*", "!(?-i)*.Upper"})
 			if err != nil {
 				t.Fatal(err)
 			}
