@@ -24,7 +24,7 @@ var functions = []string{"bytes", "contains", "decimal", "double", "endsWith", "
 // and no result depends on the iteration order of a map.
 var environment = sync.OnceValues(func() (*cel.Env, error) {
 	lower := cel.MemberOverload("string_lower_ascii", []*cel.Type{cel.StringType}, cel.StringType, cel.UnaryBinding(lowerASCII))
-	return cel.NewEnv(append(decimalLibrary(), cel.ClearMacros(), cel.CrossTypeNumericComparisons(true),
+	return cel.NewEnv(append(slices.Concat(decimalLibrary(), conversionLibrary()), cel.ClearMacros(), cel.CrossTypeNumericComparisons(true),
 		cel.HomogeneousAggregateLiterals(), cel.Function("lowerAscii", lower))...)
 })
 
@@ -50,10 +50,11 @@ type condition struct {
 
 // variable is a column that the expression names, or a decimal constant.
 type variable struct {
-	name     string
-	typ      *cel.Type
-	column   int
-	constant ref.Val
+	name      string
+	typ       *cel.Type
+	column    int
+	floatBits int // the precision in which the text of a double is read
+	constant  ref.Val
 }
 
 func (r *filterRule) parse() (*cel.Env, *cel.Ast, error) {
@@ -78,7 +79,7 @@ func (r *filterRule) bind(t *event.Table) (*condition, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := newBinder(t, r.Where, tree.NativeRep())
+	b := newBinder(t, r, tree.NativeRep())
 	if b.bind(tree.NativeRep().Expr()); b.err != nil {
 		return nil, r.errorf("where", "%v", b.err)
 	}
@@ -150,7 +151,7 @@ func (v *variables) ResolveName(name string) (any, bool) {
 		case bound.constant != nil:
 			return bound.constant, true
 		default:
-			value, err := v.decode(current(v.row, bound.column), bound.typ)
+			value, err := v.decode(current(v.row, bound.column), bound)
 			if err != nil {
 				v.err = err
 			}
@@ -160,7 +161,8 @@ func (v *variables) ResolveName(name string) (any, bool) {
 	return nil, false
 }
 
-func (v *variables) decode(value *event.Value, typ *cel.Type) (_ ref.Val, err error) {
+func (v *variables) decode(value *event.Value, bound *variable) (_ ref.Val, err error) {
+	typ := bound.typ
 	switch {
 	case value.IsAbsent():
 		return nil, missingFromImage(&v.condition.rule.entry, "where", value.Column())
@@ -178,8 +180,8 @@ func (v *variables) decode(value *event.Value, typ *cel.Type) (_ ref.Val, err er
 		return nil, err
 	}
 	switch typ {
-	case cel.DoubleType: // through text, so that the FLOAT 1.1 equals the literal 1.1
-		f, err := strconv.ParseFloat(string(v.text), 64)
+	case cel.DoubleType:
+		f, err := strconv.ParseFloat(string(v.text), bound.floatBits)
 		return types.Double(f), err
 	case decimalType:
 		return parseDecimal(string(v.text)), nil

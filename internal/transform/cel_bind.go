@@ -32,9 +32,11 @@ var (
 //
 // Columns become numbered variables, because their names ignore case and may
 // clash with CEL's own, such as "type". Numbers take the type of the operand
-// next to them, because CEL would reject id == 5 for an unsigned id.
+// next to them, because CEL would reject id == 5 for an unsigned id. The operands
+// of a comparison with a date become keys that sort like their values.
 type binder struct {
 	table     *event.Table
+	legacy    bool // semantics 1
 	source    []rune
 	info      *ast.SourceInfo
 	factory   ast.ExprFactory
@@ -43,15 +45,15 @@ type binder struct {
 	err       error
 }
 
-func newBinder(t *event.Table, source string, tree *ast.AST) *binder {
-	return &binder{table: t, source: []rune(source), info: tree.SourceInfo(), factory: ast.NewExprFactory(), lastID: ast.MaxID(tree)}
+func newBinder(t *event.Table, r *filterRule, tree *ast.AST) *binder {
+	return &binder{table: t, legacy: r.legacy, source: []rune(r.Where), info: tree.SourceInfo(), factory: ast.NewExprFactory(), lastID: ast.MaxID(tree)}
 }
 
 func (b *binder) failf(format string, args ...any) {
 	b.err = cmp.Or(b.err, fmt.Errorf(format, args...))
 }
 
-// bind rewrites e. It returns e's type if that is numeric.
+// bind rewrites e. It returns e's type if that is numeric or a domain's.
 func (b *binder) bind(e ast.Expr) *cel.Type {
 	if name, ok := columnName(e); ok {
 		i := findColumn(b.table, name)
@@ -59,13 +61,16 @@ func (b *binder) bind(e ast.Expr) *cel.Type {
 			b.failf("unknown column %q (the table has %s); fix: correct the name, or put text in quotes", name, listColumns(b.table))
 			return nil
 		}
-		return b.declare(e, variable{typ: typeOf(&b.table.Columns[i]), column: i})
+		return b.declareColumn(e, i)
 	}
 	switch e.Kind() {
 	case ast.LiteralKind:
 		typ, _ := e.AsLiteral().Type().(*cel.Type)
 		return typ
 	case ast.CallKind:
+		if !b.legacy {
+			b.splitIn(e)
+		}
 		return b.bindCall(e.AsCall())
 	}
 	b.failf(`only columns, literals, operators and functions are supported; fix: write a column as name or row["name"], and a list only after "in"`)
@@ -89,46 +94,95 @@ func columnName(e ast.Expr) (string, bool) {
 }
 
 // declare replaces e with a new variable.
-func (b *binder) declare(e ast.Expr, v variable) *cel.Type {
+func (b *binder) declare(e ast.Expr, v variable) {
 	v.name = "v" + strconv.Itoa(len(b.variables))
 	b.variables = append(b.variables, v)
 	e.SetKindCase(b.factory.NewIdent(e.ID(), v.name))
+}
+
+func (b *binder) declareColumn(e ast.Expr, i int) *cel.Type {
+	c := &b.table.Columns[i]
+	v := variable{typ: typeOf(c), column: i, floatBits: 64}
+	// SQL widens a FLOAT, so 1.1 does not equal the literal. FLOAT(M,D) is compared in its digits.
+	if c.Class == event.ClassFloat && !b.legacy && !strings.Contains(c.SQLType, ",") {
+		v.floatBits = 32
+	}
+	b.declare(e, v)
+	if d := domainsByClass[c.Class]; d != nil && !b.legacy {
+		return d.typ
+	}
 	return v.typ
+}
+
+// columnOf returns the column that a bound expression is, or nil.
+func (b *binder) columnOf(e ast.Expr) *event.Column {
+	i := slices.IndexFunc(b.variables, func(v variable) bool { return v.constant == nil && v.name == e.AsIdent() })
+	if i < 0 {
+		return nil
+	}
+	return &b.table.Columns[b.variables[i].column]
+}
+
+func (b *binder) newID() int64 {
+	b.lastID++
+	return b.lastID
+}
+
+// wrap replaces e with a call that has e as its argument.
+func (b *binder) wrap(e ast.Expr, function string) {
+	inner := b.factory.NewUnspecifiedExpr(b.newID())
+	inner.SetKindCase(e)
+	e.SetKindCase(b.factory.NewCall(e.ID(), function, inner))
 }
 
 func (b *binder) bindCall(call ast.CallExpr) *cel.Type {
 	name, args := call.FunctionName(), call.Args()
 	switch {
 	case name == operators.In && args[1].Kind() == ast.ListKind:
-		b.unify(slices.Concat(args[:1], args[1].AsList().Elements()))
+		b.compare(slices.Concat(args[:1], args[1].AsList().Elements()))
 	case slices.Contains(comparisons, name):
-		b.unify(args)
+		b.compare(args)
 	case slices.Contains(arithmetic, name):
-		return b.unify(args)
+		return b.widen(args, b.bindAll(args))
 	case name == operators.Conditional:
 		b.bind(args[0])
-		return b.unify(args[1:])
+		found := b.bindAll(args[1:])
+		if d := b.domainOf(found); d != nil {
+			return d.typ
+		}
+		return b.widen(args[1:], found)
 	case name == "decimal" && len(args) == 1 && args[0].Kind() == ast.LiteralKind:
 		b.declareDecimal(args[0])
 	case slices.Contains(functions, name), slices.Contains(logic, name):
 		if call.IsMemberFunction() {
 			b.bind(call.Target())
 		}
-		for _, arg := range args {
-			b.bind(arg)
-		}
+		b.bindAll(args)
 	default:
-		b.failf("%s is not supported; fix: use one of %s; compare dates as text, such as '2026-01-31'", name, strings.Join(functions, ", "))
+		b.failf("%s is not supported; fix: use one of %s; write dates in quotes, such as '2026-01-31'", name, strings.Join(functions, ", "))
 	}
 	return numericResults[name]
 }
 
-// unify binds operands and widens them to one numeric type, where that is exact.
-func (b *binder) unify(operands []ast.Expr) *cel.Type {
+func (b *binder) bindAll(operands []ast.Expr) []*cel.Type {
 	found := make([]*cel.Type, len(operands))
 	for i, e := range operands {
 		found[i] = b.bind(e)
 	}
+	return found
+}
+
+// widen gives bound operands one numeric type, and returns it.
+func (b *binder) widen(operands []ast.Expr, found []*cel.Type) *cel.Type {
+	if target := b.commonType(operands, found); target != nil && !b.legacy {
+		b.convertNumbers(operands, found, target)
+		return target
+	}
+	return b.widenExactly(operands, found)
+}
+
+// widenExactly converts only those operands that keep their value.
+func (b *binder) widenExactly(operands []ast.Expr, found []*cel.Type) *cel.Type {
 	widest := slices.IndexFunc(widestFirst, func(t *cel.Type) bool { return slices.Contains(found, t) })
 	if widest < 0 {
 		return nil
@@ -141,10 +195,7 @@ func (b *binder) unify(operands []ast.Expr) *cel.Type {
 		case target == decimalType && e.Kind() == ast.LiteralKind:
 			b.declareDecimal(e)
 		case target == decimalType && found[i] != cel.DoubleType:
-			b.lastID++
-			inner := b.factory.NewUnspecifiedExpr(b.lastID)
-			inner.SetKindCase(e)
-			e.SetKindCase(b.factory.NewCall(e.ID(), "decimal", inner))
+			b.wrap(e, "decimal")
 		case target == cel.DoubleType && isInt && -1<<53 <= n && n <= 1<<53, target == cel.UintType && isInt && n >= 0:
 			e.SetKindCase(b.factory.NewLiteral(e.ID(), n.ConvertToType(target)))
 		}
@@ -169,8 +220,7 @@ var plainNumber = regexp.MustCompile(`[0-9.]+`)
 
 // digits returns a literal as it was written, since the parser has rounded it to f.
 func (b *binder) digits(id int64, f float64) ref.Val {
-	at, _ := b.info.GetOffsetRange(id)
-	text := plainNumber.FindString(string(b.source[min(max(int(at.Start), 0), len(b.source)):]))
+	text := plainNumber.FindString(b.sourceFrom(id))
 	if math.Signbit(f) {
 		text = "-" + text
 	}
@@ -178,4 +228,10 @@ func (b *binder) digits(id int64, f float64) ref.Val {
 		return types.NullValue
 	}
 	return types.String(text)
+}
+
+// sourceFrom returns the expression's text, starting at a literal.
+func (b *binder) sourceFrom(id int64) string {
+	at, _ := b.info.GetOffsetRange(id)
+	return string(b.source[min(max(int(at.Start), 0), len(b.source)):])
 }

@@ -43,6 +43,22 @@ func typedRow(t testing.TB) *event.Row {
 	add("größe", event.Column{Type: event.TypeVarchar, Meta: 20, Charset: "latin1"}, text("gr\xfc\xdfe"))
 	add("type", event.Column{Type: event.TypeEnum, Meta: 1, Members: []string{"new", "paid"}}, text("\x02"))
 	add("day", event.Column{Type: event.TypeDate}, codectest.V(codectest.Le(2026<<9|1<<5|31, 3)))
+	datetime := func(year, month, day, hour, minute, second, micros uint64) codectest.Cell {
+		packed := 1<<39 | (year*13+month)<<22 | day<<17 | hour<<12 | minute<<6 | second
+		return codectest.V(binary.BigEndian.AppendUint64(nil, packed<<24|micros))
+	}
+	datetime6 := event.Column{Type: event.TypeDatetime2, Meta: 6}
+	add("midnight", datetime6, datetime(2026, 1, 31, 0, 0, 0, 0))
+	add("sent", datetime6, datetime(2026, 1, 31, 10, 5, 0, 500000))
+	add("zero_date", datetime6, datetime(0, 0, 0, 0, 0, 0, 0))
+	add("stamp", event.Column{Type: event.TypeTimestamp2}, codectest.V(binary.BigEndian.AppendUint32(nil, 1769853900))) // 2026-01-31 10:05
+	duration := func(hours int) codectest.Cell {
+		return codectest.V(binary.BigEndian.AppendUint32(nil, uint32(1<<23+hours<<12))[1:])
+	}
+	add("transit", event.Column{Type: event.TypeTime2}, duration(120))
+	add("early", event.Column{Type: event.TypeTime2}, duration(-2))
+	add("built", event.Column{Type: event.TypeYear}, text("\x7c"))
+	add("no_day", event.Column{Type: event.TypeDate}, codectest.Null)
 	add("token", event.Column{Type: event.TypeString, Meta: 3, Charset: "binary"}, text("\xffa"))
 	add("no_int", long, codectest.Null)
 	add("no_text", varchar, codectest.Null)
@@ -51,8 +67,8 @@ func typedRow(t testing.TB) *event.Row {
 	return codectest.Row(t, codectest.Compile(t, table), nil, cells)
 }
 
-func evaluate(r *event.Row, where string) (result string, err error) {
-	p, err := Compile(Rules{Filters: []FilterRule{{Where: where}}})
+func evaluate(r *event.Row, where string, semantics int) (result string, err error) {
+	p, err := Compile(Versioned{Rules: Rules{Filters: []FilterRule{{Where: where}}}}.Restored(semantics).Rules)
 	if err != nil {
 		return "invalid", err
 	}
@@ -66,16 +82,19 @@ func evaluate(r *event.Row, where string) (result string, err error) {
 	return fmt.Sprint(r != nil), nil
 }
 
-// goldenConditions maps expressions to their results.
-func goldenConditions(t testing.TB) map[string]string {
-	data, err := os.ReadFile("testdata/semantics-1.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+// goldenConditions maps expressions to their results. Each version's file adds to
+// the earlier ones, and overrides them.
+func goldenConditions(t testing.TB, semantics int) map[string]string {
 	all := map[string]string{}
-	for line := range strings.Lines(string(data)) {
-		if result, where, ok := strings.Cut(line, " "); ok && result != "#" {
-			all[strings.TrimSpace(where)] = result
+	for i := range semantics {
+		data, err := os.ReadFile(fmt.Sprintf("testdata/semantics-%d.txt", i+1))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for line := range strings.Lines(string(data)) {
+			if result, where, ok := strings.Cut(line, " "); ok && result != "#" {
+				all[strings.TrimSpace(where)] = result
+			}
 		}
 	}
 	return all
@@ -83,21 +102,46 @@ func goldenConditions(t testing.TB) map[string]string {
 
 func TestGoldenConditions(t *testing.T) {
 	r := typedRow(t)
-	for where, want := range goldenConditions(t) {
-		if got, err := evaluate(r, where); got != want || got == "fails" && strings.Contains(err.Error(), "alice") {
-			t.Errorf("%s: %s (%v), want %s", where, got, err, want)
+	for semantics := 1; semantics <= Semantics; semantics++ {
+		for where, want := range goldenConditions(t, semantics) {
+			if got, err := evaluate(r, where, semantics); got != want || got == "fails" && strings.Contains(err.Error(), "alice") {
+				t.Errorf("semantics %d: %s: %s (%v), want %s", semantics, where, got, err, want)
+			}
 		}
 	}
 }
 
+func TestUnreadableLiteralNamesItsLine(t *testing.T) {
+	p := compile(t, Rules{Filters: []FilterRule{{Where: "day > 'yesterday'"}}, Line: func(string) int { return 12 }})
+	if _, err := p.Filter(typedRow(t).Table); err == nil || !strings.Contains(err.Error(), `line 12: filters[0].where: "yesterday" is not a valid date; fix: `) {
+		t.Error(err)
+	}
+}
+
+func FuzzTemporalLiteral(f *testing.F) {
+	for _, text := range []string{"2026-01-31T10:05:00.5+02:00", "260131100500", "0000-00-00", "-1 10:05:00.25", "1005"} {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		if key, ok := datetimeKey(text, true); ok {
+			if again, _ := datetimeKey(key, false); again != key || len(key) != 26 {
+				t.Errorf("the key %q is read as %q", key, again)
+			}
+		}
+		if key, ok := timeKey(text, true); ok && len(key) != 14 {
+			t.Errorf("the key %q does not sort with the others", key)
+		}
+	})
+}
+
 func FuzzCondition(f *testing.F) {
 	r := typedRow(f)
-	for where := range goldenConditions(f) {
+	for where := range goldenConditions(f, Semantics) {
 		f.Add(where)
 	}
 	f.Fuzz(func(t *testing.T, where string) {
-		first, _ := evaluate(r, where)
-		if second, _ := evaluate(r, where); first != second {
+		first, _ := evaluate(r, where, Semantics)
+		if second, _ := evaluate(r, where, Semantics); first != second {
 			t.Errorf("%s, then %s", first, second)
 		}
 	})
