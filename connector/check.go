@@ -112,6 +112,7 @@ func (k *checker) run(ctx context.Context) {
 	k.coverage(ctx)
 	k.metadata()
 	k.sizes()
+	k.connections(ctx)
 	k.retention(ctx)
 	k.durability()
 	k.gtids()

@@ -12,6 +12,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -170,12 +171,27 @@ func (d *diagnoser) classify(err error) error {
 	}
 	var dial *net.OpError
 	var lookup *net.DNSError
+	if budget.Refused(err) || errors.Is(err, budget.ErrLimit) {
+		return errcode.SourceConnectionLimit.Errorf("%w; fix: %s", err, limitRemedy)
+	}
 	if errors.As(err, &lookup) || errors.As(err, &dial) && dial.Op == "dial" || isTLSError(err) {
 		code, remedy := connectionRemedy(err)
 		return code.Errorf("the source cannot be reached: %w; fix: %s", err, remedy)
 	}
 	return err
 }
+
+// dialFailed gives a failed login its code, also for callers that do not classify errors.
+func (d *diagnoser) dialFailed(err error) error {
+	classified := d.classify(err)
+	if _, permanent := errors.AsType[*StopError](classified); permanent {
+		return classified
+	}
+	return errcode.Of(classified).Wrap(err)
+}
+
+const limitRemedy = "raise the limit that the error names (MAX_USER_CONNECTIONS of the account, or max_user_connections or max_connections of the server); " +
+	"binlogmq check shows how many connections are needed"
 
 // classifyDumpError handles error 1236, whose causes differ only in the message.
 func (d *diagnoser) classifyDumpError(err error, message string) error {
@@ -210,6 +226,9 @@ func (d *diagnoser) classifyDumpError(err error, message string) error {
 func connectionRemedy(err error) (errcode.Code, string) {
 	if code := errcode.Of(err); code == errcode.ConfigAWSCredentials || code == errcode.ConfigSecretFile {
 		return code, "check source.aws_iam or source.password_file"
+	}
+	if budget.Refused(err) {
+		return errcode.SourceConnectionLimit, limitRemedy
 	}
 	if _, ok := errors.AsType[x509.HostnameError](err); ok {
 		return errcode.SourceTLS, "check source.tls: set server_name, or verify: ca for a certificate without host names, such as the one that MySQL generates"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -13,6 +14,8 @@ import (
 // destination share one, so that they agree. It is safe for concurrent use.
 type Selector struct {
 	cursor func(context.Context) (event.Position, error)
+
+	budget budget.Budget
 
 	mu sync.Mutex
 }

@@ -16,11 +16,12 @@ import (
 )
 
 func (c *Connector) newSnapshotRunner() *snapshotter.Runner {
+	tables := c.tableReader()
+	tables.Budget = &c.selector.budget
 	return snapshotter.New(snapshotter.Options{
 		Limits: snapshotter.Limits(c.opt.Snapshot), Destination: c.opt.Destination, User: c.opt.User,
 		Captured: c.opt.Tables, Numbering: c.numbering(), Store: c.opt.Snapshots, Logger: c.log,
-		NewReader: func() snapshotter.Reader { return c.tableReader() },
-		Classify:  c.diag.classify,
+		Reader: tables, Classify: c.diag.classify,
 		OnLarge: func(size int) {
 			if c.onLarge != nil {
 				c.onLarge(size)

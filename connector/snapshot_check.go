@@ -97,6 +97,7 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 		k.problem(sev, errcode.SourcePrivilegeMissing, firstGrants(unseen), "user %s may not read all tables that the snapshot patterns can match; snapshots omit them", k.c.opt.User)
 	}
 	if len(keyless) > 0 {
+		k.keylessConnections(keyless)
 		k.add(Warning, "add a primary key or a unique NOT NULL key, or exclude them in snapshot.tables",
 			"tables without a key repeat their rows if a snapshot is interrupted: %s", named(keyless))
 	}

@@ -145,10 +145,12 @@ func (x *excerpts) walk(q tableread.Query) (all []string, chunks int) {
 			x.t.Fatalf("%s: gone %t, begun %t", q.Table, got.Definition == nil, got.Restarted)
 		}
 		if q.Definition = got.Definition; q.Definition.Key == nil {
-			err := x.k.WithView(x.t.Context(), q, func(_ context.Context, view tableread.View) error {
-				return view.Scan(func(c *tableread.Chunk) error {
-					all, chunks = append(all, x.text(c)...), chunks+1
-					return nil
+			err := x.k.WithScan(x.t.Context(), "", func(scan *tableread.Scan) error {
+				return scan.WithView(x.t.Context(), q, func(_ context.Context, view tableread.View) error {
+					return view.Scan(func(c *tableread.Chunk) error {
+						all, chunks = append(all, x.text(c)...), chunks+1
+						return nil
+					})
 				})
 			})
 			if err != nil {
@@ -525,17 +527,6 @@ func (w *writing) Write(p []byte) (int, error) {
 	return w.Conn.Write(p)
 }
 
-// exposingSession reveals its clone, on which a Reader selects rows.
-type exposingSession struct {
-	tableread.Session
-	clone *tableread.Session
-}
-
-func (s exposingSession) Clone(ctx context.Context) (_ tableread.Session, err error) {
-	*s.clone, err = s.Session.Clone(ctx)
-	return *s.clone, err
-}
-
 // Rows that come between the look for the end of a chunk and its rows push none of them out (I3).
 func TestSnapshotWithConditionWhileRowsCome(t *testing.T) {
 	for _, kind := range testenv.InTier("mysql", "mysql56") {
@@ -550,9 +541,9 @@ func TestSnapshotWithConditionWhileRowsCome(t *testing.T) {
 			}
 			other := s.Connect(x.db)
 			var data tableread.Session
-			x.k.Connect = func(ctx context.Context, uuid string) (tableread.Session, error) {
-				s, err := x.c.connectTo(ctx, uuid)
-				return exposingSession{s, &data}, err
+			x.k.Connect = func(ctx context.Context, uuid string) (_ tableread.Session, err error) {
+				data, err = x.c.connectTo(ctx, uuid)
+				return data, err
 			}
 			if _, err := x.read(x.query("a")); err != nil { // the link is there
 				t.Fatal(err)

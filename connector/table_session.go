@@ -3,18 +3,19 @@ package connector
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/client"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
@@ -26,8 +27,11 @@ type tableSession struct {
 	charsets map[uint32]string // loaded on first use
 }
 
+// tableReader returns a Reader with a budget of its own, so that it never waits for a snapshot.
 func (c *Connector) tableReader() *tableread.Reader {
-	return &tableread.Reader{Destination: c.opt.Destination, Captured: c.opt.Tables, MaxRow: c.opt.MaxEvent, Settle: tableread.DefaultSettle, Connect: c.connectTo}
+	return &tableread.Reader{
+		Destination: c.opt.Destination, Captured: c.opt.Tables, MaxRow: c.opt.MaxEvent, Settle: tableread.DefaultSettle, Connect: c.connectTo, Budget: new(budget.Budget),
+	}
 }
 
 // connectTo finds the server with the given UUID, or the source for "".
@@ -55,33 +59,29 @@ func (c *Connector) connectTo(ctx context.Context, uuid string) (tableread.Sessi
 }
 
 func (c *Connector) dialServer(ctx context.Context, addr, uuid string) (tableread.Session, error) {
-	s, err := c.dial(ctx, addr)
+	s, sv, err := c.dialUntil(ctx, addr, func(sv *source.Server) bool { return sv.UUID == uuid })
 	if err != nil {
 		return nil, err
 	}
-	sv, err := s.Server(ctx)
-	if err == nil && sv.UUID != uuid {
-		err = fmt.Errorf("%s: connected to server %s, but the stream comes from %s", addr, sv.UUID, uuid)
-	}
-	if err != nil {
+	if sv.UUID != uuid {
 		s.Close()
-		return nil, err
+		return nil, errcode.SourceUnreachable.Errorf("%s leads to server %s, but the stream comes from %s; "+
+			"fix: unless this is a failover, make each source.address lead to one server at a time", addr, sv.UUID, uuid)
 	}
 	s.Timeout = time.Minute // old servers open tables to describe them
 	return &tableSession{c: c, s: s, sv: sv}, nil
 }
 
 func (t *tableSession) Server() tableread.Server {
-	return tableread.Server{Server: t.sv.Dialect(), Address: t.s.Address, UUID: t.sv.UUID, ID: t.sv.ID, GTIDs: t.sv.GTIDs}
+	return tableread.Server{
+		Server: t.sv.Dialect(), Address: t.s.Address, UUID: t.sv.UUID, ID: t.sv.ID, GTIDs: t.sv.GTIDs,
+		TimeZone: t.s.TimeZone, SQLMode: t.s.SQLMode, ConnectionLimit: t.s.ConnectionLimit,
+	}
 }
 
 func (t *tableSession) Conn() *client.Conn { return t.s.Conn }
 
 func (t *tableSession) Close() { t.s.Close() }
-
-func (t *tableSession) Clone(ctx context.Context) (tableread.Session, error) {
-	return t.c.dialServer(ctx, t.s.Address, t.sv.UUID)
-}
 
 func (t *tableSession) Query(ctx context.Context, sql string) ([][]string, error) {
 	r, err := t.s.Query(ctx, sql)

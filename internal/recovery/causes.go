@@ -31,7 +31,7 @@ const (
 var temporary = []errcode.Code{
 	errcode.StateAccess, errcode.StateUnreachable, errcode.ControlConfigOutdated,
 	errcode.ConfigSecretFile, errcode.ConfigTLSFile, errcode.ConfigOAuth, errcode.ConfigAWSCredentials,
-	errcode.SourceLoginFailed, errcode.SourcePrivilegeMissing, errcode.SourceHostBlocked, errcode.SourceTLS,
+	errcode.SourceLoginFailed, errcode.SourcePrivilegeMissing, errcode.SourceHostBlocked, errcode.SourceTLS, errcode.SourceConnectionLimit,
 	errcode.SourceBinlogDisabled, errcode.SourceBinlogFormat, errcode.SourceMetadataRequired,
 	errcode.KafkaUnreachable, errcode.KafkaAuthentication, errcode.KafkaAccessDenied,
 	errcode.PulsarUnreachable, errcode.PulsarAccessDenied, errcode.FileOpenFailed,

@@ -19,6 +19,8 @@ var errInvalidated = errors.New("the chunk must be read again")
 
 func invalidated(reason string) error { return fmt.Errorf("%w: %s", errInvalidated, reason) }
 
+var errDetached = invalidated("the source connection was lost")
+
 // quietAttempts is how often an expected failure recurs before it is reported.
 const quietAttempts = 5
 
@@ -54,14 +56,15 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 	f.stale = false
 	f.backoff.Min, f.backoff.Max = 50*time.Millisecond, 15*time.Second
 	delay, level, message := f.backoff.Next(), slog.LevelWarn, "snapshot chunk failed; retrying"
-	reread := errors.Is(err, errInvalidated) || errors.Is(err, tableread.ErrYielded)
+	reread := errors.Is(err, errInvalidated) || errors.Is(err, tableread.ErrYielded) || errors.Is(err, tableread.ErrRevoked)
+	err = r.Classify(err)
 	var stop *binlog.StopError
 	switch {
 	case reread && f.count < quietAttempts:
 		level, message = slog.LevelInfo, "rereading snapshot chunk"
 	case reread:
 		message = "snapshot chunk is repeatedly invalidated"
-	case errors.As(r.Classify(err), &stop):
+	case errors.As(err, &stop):
 		stop = new(*stop)
 		if request != "" { // without an ID, the command cancels the whole queue
 			stop.Remedy = strings.Replace(stop.Remedy, tableread.CancelCommand, tableread.CancelCommand+" --id "+request, 1)
@@ -70,7 +73,7 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 		fallthrough
 	case mysqldial.ServerCode(err) != 0 && !tableread.Transient(err) && f.count >= quietAttempts:
 		delay, message = r.blockedDelay, "snapshot blocked; streaming continues"
-	case f.count <= r.Workers: // each reader may have lost an idle connection
+	case f.count <= r.Workers: // each worker may have found a lost connection
 		level, message = slog.LevelInfo, "retrying snapshot chunk"
 	}
 	delay = max(delay, f.minDelay)

@@ -95,7 +95,7 @@ func (f *fakeSource) runUntil(opt Options, done func(Status) bool) {
 	f.store = snapshot.NewLog(f)
 	f.must(f.store.Load(f.t.Context()))
 	opt.Store, opt.Logger = f.store, slog.New(slog.NewTextHandler(&f.output, nil))
-	opt.NewReader, opt.Classify = func() Reader { return f }, func(err error) error { return err }
+	opt.Reader, opt.Classify = f, func(err error) error { return err }
 	f.runner = New(opt)
 	f.runner.blockedDelay, f.runner.stallTimeout = 0, 0
 	ctx, cancel := context.WithTimeout(f.t.Context(), 2*time.Minute)

@@ -25,7 +25,7 @@ type job struct {
 	request snapshot.Request
 	log     *slog.Logger
 	stop    context.CancelFunc
-	readers chan Reader   // idle readers
+	reading chan struct{} // has an element for each use of the Reader
 	large   chan struct{} // held by the one chunk that may contain a large row
 	changed *sync.Cond
 
@@ -56,7 +56,7 @@ type job struct {
 func newJob(r *Runner, request snapshot.Request, saved snapshot.Progress, stop context.CancelFunc) *job {
 	j := &job{
 		Runner: r, request: request, log: r.Logger.With("snapshot", request.ID), stop: stop,
-		readers: make(chan Reader, r.Workers), large: make(chan struct{}, 1), changed: sync.NewCond(&r.mu),
+		reading: make(chan struct{}, r.Workers), large: make(chan struct{}, 1), changed: sync.NewCond(&r.mu),
 		finished: map[ddl.Name]bool{}, vanished: map[ddl.Name]int{}, speed: newSpeed(saved.Rows),
 	}
 	message := "snapshot started"
@@ -78,9 +78,6 @@ func (j *job) run(ctx context.Context) {
 	j.mu.Lock()
 	j.yield(ctx)
 	j.mu.Unlock()
-	for range j.Workers {
-		j.readers <- j.NewReader()
-	}
 	var running sync.WaitGroup
 	running.Go(func() { j.plan(ctx) })
 	for range j.slots() {
@@ -88,9 +85,7 @@ func (j *job) run(ctx context.Context) {
 	}
 	j.monitor(ctx)
 	running.Wait()
-	for range j.Workers {
-		(<-j.readers).Close()
-	}
+	j.Reader.Close()
 	j.calls.post(context.Background(), func(s *Stream) error {
 		s.reset()
 		return nil
@@ -148,12 +143,12 @@ func (j *job) waitUntil(ctx context.Context, ready func() bool) error {
 	return context.Cause(ctx)
 }
 
-// withReader calls f with a reader of its own.
+// withReader calls f once fewer than Workers calls are in progress.
 func (j *job) withReader(ctx context.Context, f func(Reader) error) error {
 	select {
-	case reader := <-j.readers:
-		defer func() { j.readers <- reader }()
-		return f(reader)
+	case j.reading <- struct{}{}:
+		defer func() { <-j.reading }()
+		return f(j.Reader)
 	case <-ctx.Done():
 		return ctx.Err()
 	}

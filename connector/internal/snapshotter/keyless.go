@@ -16,6 +16,14 @@ func (t *task) scanKeyless(ctx context.Context, reader Reader) error {
 	t.countKeylessScans(1)
 	defer t.countKeylessScans(-1)
 	t.query.Rows, t.query.Timeout = t.ChunkRows, 0 // the view gives way to DDL instead
+	return reader.WithScan(ctx, t.query.After.Position.ServerUUID, func(source *tableread.Scan) error { return t.scanWith(ctx, source) })
+}
+
+func (t *task) scanWith(ctx context.Context, source *tableread.Scan) error {
+	// The scan cannot outlive its stream, and the next stream may need its connections.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(t.stream.attached, func() { cancel(errDetached) })()
 	for begin := time.Now(); ; {
 		scan := &keylessScan{task: t}
 		w, err := t.openWindow(ctx, func(s *Stream, w *window) {
@@ -28,7 +36,7 @@ func (t *task) scanKeyless(ctx context.Context, reader Reader) error {
 		if w.definition == nil {
 			err = invalidated("a statement may have changed the table")
 		} else {
-			err = reader.WithView(ctx, t.query, func(ctx context.Context, view tableread.View) error {
+			err = source.WithView(ctx, t.query, func(ctx context.Context, view tableread.View) error {
 				return scan.run(ctx, view, time.Since(begin) > quietSearch)
 			})
 		}

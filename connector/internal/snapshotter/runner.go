@@ -21,15 +21,18 @@ import (
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
+// DefaultWorkers is the default of Limits.Workers.
+const DefaultWorkers = 2
+
 const (
-	defaultWorkers    = 2
 	defaultMaxPending = 256 << 20
 
 	// tick is the interval at which requests, cursors and delays are checked.
 	tick = 200 * time.Millisecond
 )
 
-// Reader is the part of a *tableread.Reader that snapshots use.
+// Reader is the part of a *tableread.Reader that snapshots use. It is safe for
+// concurrent use.
 type Reader interface {
 	List(ctx context.Context, uuid string, wanted *tablefilter.Filter) (names []ddl.Name, grants []string, err error)
 	Estimate(ctx context.Context, uuid string, names []ddl.Name) map[ddl.Name]int64
@@ -37,7 +40,7 @@ type Reader interface {
 	Read(ctx context.Context, q tableread.Query) (*tableread.Chunk, error)
 	Split(ctx context.Context, q tableread.Query) ([]string, error)
 	Lookup(ctx context.Context, q tableread.Query, layout string, images [][]byte, absent bool) (*tableread.Chunk, error)
-	WithView(ctx context.Context, q tableread.Query, f func(context.Context, tableread.View) error) error
+	WithScan(ctx context.Context, uuid string, f func(*tableread.Scan) error) error
 	Close()
 }
 
@@ -60,9 +63,9 @@ type Options struct {
 	Store       *snapshot.Log
 	Logger      *slog.Logger
 
-	NewReader func() Reader
-	Classify  func(error) error // turns permanent source errors into a *binlog.StopError
-	OnLarge   func(size int)    // announces a large row
+	Reader   Reader
+	Classify func(error) error // turns permanent source errors into a *binlog.StopError
+	OnLarge  func(size int)    // announces a large row
 }
 
 // Runner runs the snapshots of one destination.
@@ -87,7 +90,7 @@ func New(opt Options) *Runner {
 	setDefault(&opt.ChunkBytes, tableread.DefaultChunkBytes)
 	setDefault(&opt.ChunkRows, tableread.DefaultChunkRows)
 	setDefault(&opt.MaxPending, defaultMaxPending)
-	setDefault(&opt.Workers, defaultWorkers)
+	setDefault(&opt.Workers, DefaultWorkers)
 	if opt.RowsPerSecond > 0 {
 		opt.ChunkRows = min(opt.ChunkRows, opt.RowsPerSecond)
 	}

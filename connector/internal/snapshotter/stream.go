@@ -47,6 +47,9 @@ type Stream struct {
 	runner *Runner
 	ctx    context.Context // the reader's; canceling a job must not interrupt a save
 
+	attached context.Context // ends with Detach; workers may use it
+	detach   context.CancelFunc
+
 	waiting  []call
 	saved    *snapshot.Chunk // set by a call: the chunk to insert next
 	storeErr error           // set by a call: a chunk may or may not be saved
@@ -62,6 +65,7 @@ type Stream struct {
 // Attach connects the binlog reader. The snapshot log must be loaded.
 func (r *Runner) Attach(ctx context.Context, source Source) *Stream {
 	s := &Stream{Source: source, runner: r, ctx: ctx}
+	s.attached, s.detach = context.WithCancel(ctx)
 	s.reset()
 	// All subscriptions receive the changes that precede the destination's first
 	// snapshot, so that snapshot can omit those rows.
@@ -73,7 +77,10 @@ func (r *Runner) Attach(ctx context.Context, source Source) *Stream {
 }
 
 // Detach ends the Stream. Chunks in progress are read again.
-func (s *Stream) Detach() { s.runner.calls.handOver(nil, s.waiting) }
+func (s *Stream) Detach() {
+	s.detach()
+	s.runner.calls.handOver(nil, s.waiting)
+}
 
 // reset forgets the state of a job.
 func (s *Stream) reset() {
@@ -180,7 +187,7 @@ func (s *Stream) openWindow(name ddl.Name) *window {
 func (s *Stream) await(w *window, high event.Position) error {
 	switch {
 	case w.stream != s:
-		return invalidated("the source connection was lost")
+		return errDetached
 	case high.ServerUUID != s.End.ServerUUID:
 		return invalidated("the source server changed")
 	case w.invalid != "":

@@ -27,9 +27,10 @@ type task struct {
 	table      *table
 	span       *span
 	query      tableread.Query
-	offset     int  // see tableState
-	split      bool // divide the span instead of reading it
-	retry      bool // the last attempt failed, so take no shortcuts
+	stream     *Stream // of the latest window
+	offset     int     // see tableState
+	split      bool    // divide the span instead of reading it
+	retry      bool    // the last attempt failed, so take no shortcuts
 	holdsLarge bool
 }
 
@@ -129,7 +130,7 @@ func (t *task) openWindow(ctx context.Context, setup func(*Stream, *window)) (*w
 	if err != nil {
 		return nil, err
 	}
-	t.query.After, t.query.Definition = w.low, w.definition
+	t.stream, t.query.After, t.query.Definition = w.stream, w.low, w.definition
 	return w, nil
 }
 

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"strings"
@@ -20,14 +21,26 @@ type Session struct {
 	Conn    *client.Conn
 	Address string
 	Timeout time.Duration // of one statement
+	OnClose func()        // may be nil
+
+	// These are the settings with which the server starts the account's sessions.
+	TimeZone, SQLMode string
+	ConnectionLimit   int // 0: none
 }
 
 // NewSession prepares a connection for queries. It closes conn if that fails.
 func NewSession(ctx context.Context, conn *client.Conn, addr string) (*Session, error) {
 	s := &Session{Conn: conn, Address: addr, Timeout: 30 * time.Second}
+	r, err := s.Query(ctx, "SELECT @@SESSION.time_zone, @@SESSION.sql_mode, @@max_user_connections LIMIT 1")
+	if err != nil {
+		s.Close()
+		return nil, err
+	}
+	s.TimeZone, s.SQLMode, s.ConnectionLimit = r.Owned(0, 0), r.Owned(0, 1), int(r.Number(0, 2))
 	// Not every server knows the login's collation. Global settings may also
-	// truncate results (I3) or pin the session to its first read view.
-	for _, q := range []string{"SET NAMES utf8mb4", "SET SESSION sql_mode='', time_zone='+00:00', autocommit=1, completion_type=0, sql_select_limit=18446744073709551615, sql_big_selects=1"} {
+	// truncate results (I3) or pin the session to its first read view. The SQL mode
+	// is a number, because MariaDB's EMPTY_STRING_IS_NULL rejects an empty string.
+	for _, q := range []string{"SET NAMES utf8mb4", "SET SESSION sql_mode=0, time_zone='+00:00', autocommit=1, completion_type=0, sql_select_limit=18446744073709551615, sql_big_selects=1"} {
 		if _, err := s.Query(ctx, q); err != nil {
 			s.Close()
 			return nil, err
@@ -51,10 +64,18 @@ func (s *Session) InterruptOn(ctx context.Context) (stop func() bool) {
 // NetConn returns the socket, from which a dump is read.
 func (s *Session) NetConn() net.Conn { return s.Conn.Conn.Conn }
 
-// Close closes the connection. s may be nil.
+// Close closes the connection. s may be nil. Unlike other methods, Close may be called
+// while the session is in use.
 func (s *Session) Close() {
-	if s != nil && s.Conn != nil {
-		_ = s.Conn.Close()
+	if s == nil || s.Conn == nil {
+		return
+	}
+	socket := s.NetConn()
+	if secure, ok := socket.(*tls.Conn); ok {
+		socket = secure.NetConn() // closing TLS writes to the server, which can block
+	}
+	if _ = socket.Close(); s.OnClose != nil {
+		s.OnClose()
 	}
 }
 

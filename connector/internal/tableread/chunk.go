@@ -104,7 +104,7 @@ func (r *Reader) read(ctx context.Context, q Query, fetch func(*selection) error
 		}
 		s.seal()
 		chunk = s.chunk
-		chunk.High, err = l.meta.BinlogEnd(ctx)
+		chunk.High, err = l.BinlogEnd(ctx)
 		return err
 	})
 	return chunk, err

@@ -45,9 +45,12 @@ func openTable(name ddl.Name, columns string) string {
 
 // define loads a definition. It returns nil if the table does not exist.
 func (l *link) define(ctx context.Context, name ddl.Name) (*Definition, error) {
+	if err := l.forRows(ctx, LockWait, 0); err != nil {
+		return nil, err
+	}
 	// Opening the table waits for DDL that is logged but not yet visible. It also
 	// detects columns that information_schema hides from this account.
-	_, denied := l.data.Query(ctx, openTable(name, "*"))
+	_, denied := l.Query(ctx, openTable(name, "*"))
 	switch mysqldial.ServerCode(denied) {
 	case mysql.ER_NO_SUCH_TABLE, mysql.ER_BAD_DB_ERROR:
 		return nil, nil
@@ -57,7 +60,10 @@ func (l *link) define(ctx context.Context, name ddl.Name) (*Definition, error) {
 			return nil, denied
 		}
 	}
-	columns, complete, err := l.meta.Define(ctx, name)
+	if err := l.forMetadata(ctx); err != nil {
+		return nil, err
+	}
+	columns, complete, err := l.Define(ctx, name)
 	if err == nil && denied != nil && (complete || columns == nil) {
 		err = l.unreadable(name, denied)
 	}
@@ -100,7 +106,7 @@ func (l *link) describeKey(ctx context.Context, columns *snapshot.Reader) (key [
 func (l *link) chooseCollations(ctx context.Context, columns *snapshot.Reader) (map[string]string, error) {
 	t := columns.Table()
 	where := " WHERE TABLE_SCHEMA=" + Literal(t.Schema) + " AND TABLE_NAME=" + Literal(t.Name)
-	rows, err := l.meta.Query(ctx, "SELECT COLUMN_NAME, COLLATION_NAME FROM information_schema.COLUMNS"+where)
+	rows, err := l.Query(ctx, "SELECT COLUMN_NAME, COLLATION_NAME FROM information_schema.COLUMNS"+where)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +114,7 @@ func (l *link) chooseCollations(ctx context.Context, columns *snapshot.Reader) (
 	for _, row := range rows {
 		collations[row[0]] = row[1]
 	}
-	parts, err := l.meta.Query(ctx, "SELECT COLUMN_NAME, SUB_PART, COLLATION, (SELECT ENGINE FROM information_schema.TABLES"+where+
+	parts, err := l.Query(ctx, "SELECT COLUMN_NAME, SUB_PART, COLLATION, (SELECT ENGINE FROM information_schema.TABLES"+where+
 		") FROM information_schema.STATISTICS"+where+" AND INDEX_NAME="+Literal(columns.Index()))
 	if err != nil {
 		return nil, err

@@ -16,6 +16,7 @@ var (
 	ErrConnect = errors.New("cannot open a session to read tables")
 	ErrTimeout = errors.New("query timed out")
 	ErrYielded = errors.New("the scan gave way to a statement that waits for the table")
+	ErrRevoked = errors.New("the stream needed the connection")
 	ErrBadKeys = errors.New("the given rows do not fit the table")
 )
 

@@ -15,7 +15,7 @@ import (
 func (r *Reader) List(ctx context.Context, uuid string, wanted *tablefilter.Filter) (names []ddl.Name, grants []string, err error) {
 	err = r.use(ctx, uuid, func(l *link) error {
 		if names, err = l.list(ctx, r.Captured.For(l.server.Caseless), wanted.For(l.server.Caseless)); err == nil {
-			grants, err = l.meta.MissingGrants(ctx, wanted)
+			grants, err = l.MissingGrants(ctx, wanted)
 		}
 		return err
 	})
@@ -26,7 +26,10 @@ func (r *Reader) List(ctx context.Context, uuid string, wanted *tablefilter.Filt
 }
 
 func (l *link) list(ctx context.Context, captured, wanted *tablefilter.Filter) (names []ddl.Name, err error) {
-	schemas, err := l.meta.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
+	if err := l.forMetadata(ctx); err != nil {
+		return nil, err
+	}
+	schemas, err := l.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +38,7 @@ func (l *link) list(ctx context.Context, captured, wanted *tablefilter.Filter) (
 		if tablefilter.IsSystem(schema) || !captured.MatchSchema(schema) || !wanted.MatchSchema(schema) {
 			continue
 		}
-		tables, err := l.meta.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+Literal(schema)+
+		tables, err := l.Query(ctx, "SELECT TABLE_SCHEMA, TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+Literal(schema)+
 			" AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED')")
 		if err != nil {
 			return nil, err
@@ -59,9 +62,12 @@ func (r *Reader) Estimate(ctx context.Context, uuid string, names []ddl.Name) ma
 	defer cancel()
 	estimates := map[ddl.Name]int64{}
 	_ = r.use(ctx, uuid, func(l *link) error { // reading the tables reports lasting errors
+		if err := l.forMetadata(ctx); err != nil {
+			return err
+		}
 		if !l.server.MariaDB && l.server.Version >= 80003 {
 			// Cached statistics can be a day old, and refreshing the cache is a write.
-			if _, err := l.meta.Query(ctx, "SET SESSION information_schema_stats_expiry=0"); err != nil {
+			if _, err := l.Query(ctx, "SET SESSION information_schema_stats_expiry=0"); err != nil {
 				return err
 			}
 		}
@@ -71,7 +77,7 @@ func (r *Reader) Estimate(ctx context.Context, uuid string, names []ddl.Name) ma
 				list += "," + Literal(names[n].Table)
 			}
 			names = names[n:]
-			rows, err := l.meta.Query(ctx, "SELECT TABLE_NAME, TABLE_ROWS FROM information_schema.TABLES WHERE TABLE_SCHEMA="+Literal(schema)+" AND TABLE_NAME IN ("+list[1:]+")")
+			rows, err := l.Query(ctx, "SELECT TABLE_NAME, TABLE_ROWS FROM information_schema.TABLES WHERE TABLE_SCHEMA="+Literal(schema)+" AND TABLE_NAME IN ("+list[1:]+")")
 			if err != nil {
 				return err
 			}

@@ -12,7 +12,7 @@ import (
 )
 
 // Read returns the first rows of q.Range in key order. For a keyless table it
-// returns only the definition; see [Reader.WithView].
+// returns only the definition; see [Reader.WithScan].
 func (r *Reader) Read(ctx context.Context, q Query) (*Chunk, error) {
 	return r.read(ctx, q, func(s *selection) error {
 		if !slices.Equal(s.def.Key, q.Key) {

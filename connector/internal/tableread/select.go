@@ -25,45 +25,24 @@ type selection struct {
 	discarded int // bytes of rows that did not fit the chunk
 }
 
-// setTimeout makes the server end slow statements. It reports whether the server
-// supports that.
-func (l *link) setTimeout(ctx context.Context, timeout time.Duration) (bool, error) {
-	var setting string
-	switch {
-	case l.timeout == timeout:
-		return true, nil
-	case l.server.MariaDB && l.server.Version >= 100101:
-		setting = fmt.Sprintf("max_statement_time=%.3f", timeout.Seconds())
-	case !l.server.MariaDB && l.server.Version >= 50708:
-		setting = fmt.Sprintf("max_execution_time=%d", timeout.Milliseconds())
-	default:
-		return false, nil
-	}
-	if _, err := l.data.Query(ctx, "SET SESSION "+setting); err != nil {
-		return false, err
-	}
-	l.timeout = timeout
-	return true, nil
-}
-
 // run executes a SELECT within the query's timeout. Its errors omit the SQL,
 // which contains row keys.
 func (s *selection) run(ctx context.Context, sql string, visit func([]mysql.FieldValue) error) error {
 	timeout := s.q.Timeout
-	enforced, err := s.setTimeout(ctx, timeout)
+	err := s.forRows(ctx, LockWait, timeout)
 	if err != nil {
 		return err
 	}
-	conn := s.data.Conn()
+	conn := s.Conn()
 	if timeout > 0 {
-		if enforced {
+		if s.timeoutSetting(timeout) != "" {
 			timeout += LockWait*time.Second + timeout/2 // let the server end it first
 		}
 		_ = conn.SetDeadline(time.Now().Add(timeout))
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	s.results.onLarge = s.q.OnLarge
-	err = s.results.query(conn, sql, visit)
+	err = s.results.query(conn, s.tag+sql, visit)
 	if !stop() {
 		err = context.Cause(ctx)
 	}
@@ -72,7 +51,9 @@ func (s *selection) run(ctx context.Context, sql string, visit func([]mysql.Fiel
 		return nil
 	}
 	code := mysqldial.ServerCode(err)
-	s.broken = s.broken || code == 0
+	if code == 0 {
+		s.broken, s.running = true, true
+	}
 	switch {
 	case errors.As(err, new(*binlog.StopError)):
 		return err

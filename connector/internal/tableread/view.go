@@ -2,6 +2,7 @@ package tableread
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -10,9 +11,9 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/event"
 	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
-	"github.com/binlogmq/binlogmq/internal/retry"
 )
 
 // View is a consistent read view of one table.
@@ -25,53 +26,99 @@ type View struct {
 	Scan func(visit func(*Chunk) error) error
 }
 
-// WithView calls f with a view of a table that cannot be read by key. q must have
-// a Definition.
+// Scan has the connections for reading a table that cannot be read by key.
+type Scan struct {
+	rows     *link
+	probe    *link // see watchLock
+	observer *link // the stream may take it
+}
+
+// WithScan acquires every connection that a scan of the given server needs, and then
+// calls f. A scan cannot resume, so it must not run short after its first row.
+func (r *Reader) WithScan(ctx context.Context, uuid string, f func(*Scan) error) error {
+	leases, err := r.Budget.AcquireScan(ctx, r.request(uuid))
+	switch {
+	case errors.Is(err, budget.ErrLimit): // other tables need fewer
+		return fmt.Errorf("a table without a key needs %d connections besides the stream's %d: %w", budget.Scan, budget.Stream, err)
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrConnect, err)
+	}
+	s := &Scan{rows: leases[0].Conn.(*link), probe: leases[1].Conn.(*link), observer: leases[budget.Scan].Conn.(*link)}
+	s.probe.settings = "" // the statement also shows that the connection is alive
+	if err = s.probe.forRows(ctx, 1, 0); err == nil {
+		err = f(s)
+	}
+	revoked := leases[1].Release(!s.probe.broken)
+	for _, lease := range leases[budget.Scan:] {
+		lease.Release(!lease.Conn.(*link).broken)
+	}
+	if err = r.release(leases[0], err); err != nil && revoked {
+		return ErrRevoked
+	}
+	return err
+}
+
+// WithView calls f with a view of a table. q must have a Definition. After an error,
+// the Scan is unusable.
 //
 // The view holds the table's metadata lock. DDL would wait for it, and writers
 // would wait for the DDL. So if anything queues for the table, WithView drops the
 // view, cancels f's context and returns ErrYielded.
-func (r *Reader) WithView(ctx context.Context, q Query, f func(context.Context, View) error) error {
+func (s *Scan) WithView(ctx context.Context, q Query, f func(context.Context, View) error) error {
 	q.Timeout = 0
-	return r.use(ctx, q.After.Position.ServerUUID, func(l *link) error {
-		s, err := l.prepare(ctx, &q)
-		if err != nil {
-			return err
-		}
-		if err = s.withView(ctx, f); err == nil {
-			_, err = l.data.Query(ctx, "COMMIT")
-		}
-		l.broken = err != nil // disconnecting ends the transaction
+	selected, err := s.rows.prepare(ctx, &q)
+	if err != nil {
 		return err
-	})
+	}
+	if err = selected.openView(ctx); err == nil {
+		empty := *selected.chunk
+		err = s.watched(ctx, q.Table, func(ctx context.Context) error {
+			return f(ctx, View{High: empty.High, Scan: func(visit func(*Chunk) error) error { return selected.scan(ctx, empty, visit) }})
+		})
+	}
+	if err == nil {
+		// f has succeeded, even if the watcher has closed the connection since.
+		_, err := s.rows.Query(ctx, "COMMIT")
+		s.rows.broken = err != nil
+		return nil
+	}
+	s.rows.broken = true // disconnecting ends the transaction
+	return err
 }
 
-func (s *selection) withView(ctx context.Context, f func(context.Context, View) error) (err error) {
+func (s *selection) openView(ctx context.Context) (err error) {
+	if err := s.forRows(ctx, LockWait, 0); err != nil {
+		return err
+	}
 	for _, sql := range []string{"START TRANSACTION WITH CONSISTENT SNAPSHOT", openTable(s.q.Table, "1")} {
-		if _, err := s.data.Query(ctx, sql); err != nil {
+		if _, err := s.Query(ctx, sql); err != nil {
 			return err
 		}
 	}
-	if s.chunk.High, err = s.meta.BinlogEnd(ctx); err != nil {
-		return err
-	}
+	s.chunk.High, err = s.BinlogEnd(ctx)
+	return err
+}
+
+// watched calls f, and ends it and the view if anything waits for the table.
+func (s *Scan) watched(ctx context.Context, name ddl.Name, f func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
-	defer cancel(nil)
-	socket := s.data.Conn().Conn.Conn
+	done := make(chan struct{}) // unlike ctx, it lets a probe finish and keep its connection
+	defer close(done)
 	watcher.Go(func() {
-		if err := watchLock(ctx, s.meta, s.q.Table); ctx.Err() == nil {
+		if err := s.watchLock(ctx, done, name); err != nil {
 			cancel(err)
-			_ = socket.Close() // f may be slow to return
+			s.rows.Close() // f may be slow to return
 		}
 	})
-	empty := *s.chunk
-	err = f(ctx, View{High: empty.High, Scan: func(visit func(*Chunk) error) error { return s.scan(ctx, empty, visit) }})
-	if err != nil && ctx.Err() != nil {
+	err := f(ctx)
+	if err != nil {
+		cancel(err)
 		return context.Cause(ctx)
 	}
-	return err
+	return nil
 }
 
 func (s *selection) scan(ctx context.Context, empty Chunk, visit func(*Chunk) error) error {
@@ -100,29 +147,20 @@ const probeInterval = 50 * time.Millisecond
 // watchLock returns ErrYielded as soon as queries on the table would have to wait.
 // Seeing other accounts' statements needs the PROCESS privilege, so one session
 // opens the table repeatedly and a second one checks whether the first is blocked.
-func watchLock(ctx context.Context, origin Session, name ddl.Name) error {
-	if err := retry.Sleep(ctx, probeInterval); err != nil { // small tables finish first
-		return err
-	}
-	probe, err := clone(ctx, origin, "SET SESSION lock_wait_timeout=1")
-	if err != nil {
-		return err
-	}
-	defer probe.Close()
-	observer, err := clone(ctx, origin, "SET SESSION wait_timeout=86400")
-	if err != nil {
-		return err
-	}
-	defer observer.Close()
-	for err == nil {
-		if err = probeLock(ctx, probe, observer, name); err == nil {
-			err = retry.Sleep(ctx, probeInterval)
+func (s *Scan) watchLock(ctx context.Context, done <-chan struct{}, name ddl.Name) error {
+	for {
+		select {
+		case <-done:
+			return nil
+		case <-time.After(probeInterval):
+		}
+		if err := probeLock(ctx, s.probe, s.observer, name); err != nil {
+			return err
 		}
 	}
-	return err
 }
 
-func probeLock(ctx context.Context, probe, observer Session, name ddl.Name) error {
+func probeLock(ctx context.Context, probe, observer *link, name ddl.Name) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -59,7 +59,7 @@ type visibility struct {
 // WaitVisible waits until SELECT sees every transaction that is logged now.
 func (r *Reader) WaitVisible(ctx context.Context) error {
 	return r.use(ctx, "", func(l *link) error {
-		end, err := l.meta.BinlogEnd(ctx)
+		end, err := l.BinlogEnd(ctx)
 		if err == nil {
 			_, err = l.waitVisible(ctx, Watermark{Position: end})
 		}
@@ -93,7 +93,7 @@ func (l *link) waitVisible(ctx context.Context, w Watermark) (assumed bool, err 
 func (l *link) waitMySQL(ctx context.Context, w Watermark) (assumed bool, err error) {
 	if gtids := w.Position.GTIDs; l.server.GTIDs && !gtids.IsEmpty() {
 		err := l.poll(ctx, func() (bool, error) {
-			subset, err := queryValue(ctx, l.meta, "SELECT GTID_SUBSET('"+gtids.String()+"', @@GLOBAL.gtid_executed)")
+			subset, err := queryValue(ctx, l, "SELECT GTID_SUBSET('"+gtids.String()+"', @@GLOBAL.gtid_executed)")
 			return subset == "1", err
 		})
 		// Before 5.7, gtid_executed includes logged but uncommitted transactions.
@@ -116,7 +116,7 @@ var gtidOwner = regexp.MustCompile(`#\d+`)
 func (l *link) waitOwnedGTIDs(ctx context.Context) error {
 	var initial event.GTIDSet
 	return l.poll(ctx, func() (bool, error) {
-		text, err := queryValue(ctx, l.meta, "SELECT @@GLOBAL.gtid_owned")
+		text, err := queryValue(ctx, l, "SELECT @@GLOBAL.gtid_owned")
 		if err != nil {
 			return false, err
 		}
@@ -141,7 +141,7 @@ func (l *link) waitAnonymous(ctx context.Context, w Watermark) (assumed bool, er
 		if w.Later != nil {
 			later = w.Later()
 		}
-		count, err := queryValue(ctx, l.meta, "SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'")
+		count, err := queryValue(ctx, l, "SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'")
 		if err != nil || count == "0" || count == "" && l.server.GTIDs {
 			return true, err
 		}
@@ -154,7 +154,7 @@ func (l *link) waitAnonymous(ctx context.Context, w Watermark) (assumed bool, er
 			}
 			return false, err
 		}
-		ordered, err := queryValue(ctx, l.meta, "SELECT @@GLOBAL.binlog_order_commits")
+		ordered, err := queryValue(ctx, l, "SELECT @@GLOBAL.binlog_order_commits")
 		return ordered == "1", err
 	})
 	return assumed, err
@@ -164,7 +164,7 @@ func (l *link) waitAnonymous(ctx context.Context, w Watermark) (assumed bool, er
 // past them.
 func (l *link) countAnonymous(ctx context.Context, pos *event.Position, count uint64) (uint64, error) {
 	const start, kind, end = 1, 2, 4 // result columns
-	events, err := l.meta.Query(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d LIMIT 1000", mysql.Escape(pos.File), pos.Offset))
+	events, err := l.Query(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d LIMIT 1000", mysql.Escape(pos.File), pos.Offset))
 	if mysqldial.ServerCode(err) != 0 {
 		return count, nil // a count of zero remains as evidence
 	}
@@ -186,7 +186,7 @@ func (l *link) countAnonymous(ctx context.Context, pos *event.Position, count ui
 // wait for. XA RECOVER lists a transaction until its commit is visible. It does
 // not say which ones are committing, so those that outlast Settle count as idle.
 func (l *link) waitXACommits(ctx context.Context, w Watermark) (assumed bool, err error) {
-	commits, err := queryValue(ctx, l.meta, "SHOW GLOBAL STATUS LIKE 'Com_xa_commit'")
+	commits, err := queryValue(ctx, l, "SHOW GLOBAL STATUS LIKE 'Com_xa_commit'")
 	if err != nil || commits == "0" {
 		return false, err
 	}
@@ -199,7 +199,7 @@ func (l *link) waitXACommits(ctx context.Context, w Watermark) (assumed bool, er
 		if time.Since(v.xaSince) > l.reader.Settle {
 			return true, nil
 		}
-		rows, err := l.meta.Query(ctx, "XA RECOVER")
+		rows, err := l.Query(ctx, "XA RECOVER")
 		remaining := map[string]bool{}
 		for _, row := range rows {
 			if xid := row[len(row)-1]; pending == nil || pending[xid] {
@@ -216,7 +216,7 @@ func (l *link) waitXACommits(ctx context.Context, w Watermark) (assumed bool, er
 func (l *link) viewIncludes(ctx context.Context, pos event.Position) (bool, error) {
 	view := event.Position{ServerUUID: l.server.UUID}
 	for _, sql := range []string{"START TRANSACTION WITH CONSISTENT SNAPSHOT", "SHOW STATUS LIKE 'binlog_snapshot_%'", "COMMIT"} {
-		rows, err := l.data.Query(ctx, sql)
+		rows, err := l.Query(ctx, sql)
 		if err != nil {
 			l.broken = true // later reads must not inherit the view
 			return false, err

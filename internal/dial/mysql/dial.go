@@ -57,9 +57,25 @@ func (d Dialer) Dial(ctx context.Context, address string) (*client.Conn, error) 
 	}
 	if err != nil {
 		_ = raw.Close()
+		if ServerCode(err) == mysql.ER_PLUGIN_IS_NOT_LOADED {
+			err = unknownAccount{err}
+		}
 		return nil, err
 	}
 	return conn, nil
+}
+
+// unknownAccount is error 1524 at login. MySQL hides that an account is unknown by
+// assigning it an arbitrary plugin, which may be disabled. So [ServerCode] reports
+// the error as "access denied", like any other wrong user name.
+type unknownAccount struct{ err error }
+
+func (e unknownAccount) Error() string {
+	return "the account does not exist, or uses a disabled authentication plugin: " + e.err.Error()
+}
+
+func (e unknownAccount) Unwrap() error {
+	return &mysql.MyError{Code: mysql.ER_ACCESS_DENIED_ERROR, Message: e.Error()}
 }
 
 // ServerCode returns the server's error number, or 0 for any other error.
