@@ -24,6 +24,9 @@ func (c *Connector) CheckCondition(ctx context.Context, table, condition string)
 		return nil
 	}
 	defer s.Close()
+	if _, err := s.Query(ctx, "SET SESSION "+tableread.Defaults(s.TimeZone, s.SQLMode)); err != nil {
+		return nil
+	}
 	database, name, _ := strings.Cut(table, ".")
 	_, err = s.QueryLocking(ctx, "SELECT 1 FROM "+source.QuoteTable(ddl.Name{Schema: database, Table: name})+" WHERE ("+condition+"\n) LIMIT 0")
 	switch source.ErrorCode(err) {

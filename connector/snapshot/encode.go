@@ -41,6 +41,9 @@ var errValue = errors.New("the server returned a value that is invalid for the c
 
 // append appends a value.
 func (c *column) append(dst []byte, f *mysql.FieldValue) ([]byte, error) {
+	if c.selectsEpoch() {
+		f = new(c.inUTC(f))
+	}
 	b := f.AsString()
 	switch c.form {
 	case formInteger:

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
 	"slices"
@@ -44,8 +45,11 @@ func (r *Reader) Literals(fields []mysql.FieldValue) ([]string, error) {
 	}
 	out := make([]string, len(r.key))
 	for i, k := range r.key {
-		var ok bool
-		if out[i], ok = r.columns[k].literal(&fields[k]); !ok {
+		f, ok := fields[k], false
+		if r.columns[k].selectsEpoch() {
+			f = r.columns[k].inUTC(&f)
+		}
+		if out[i], ok = r.columns[k].literal(&f); !ok {
 			return nil, fmt.Errorf("table %s.%s: column %q (%s) of the key: %w", r.table.Schema, r.table.Name, r.columns[k].Name, r.columns[k].SQLType, errValue)
 		}
 	}
@@ -90,13 +94,16 @@ func (c *column) compared() string {
 	case c.Type == event.TypeSet:
 		return c.sql // by itself it would be compared with a number as one of less than 64 bits
 	case c.bytes:
-		return "CAST(" + Quote(c.Name) + " AS BINARY)"
+		return "CAST(" + cmp.Or(c.neutral, Quote(c.Name)) + " AS BINARY)"
 	}
 	return Quote(c.Name)
 }
 
 // against compares the column with a literal.
 func (c *column) against(op, literal string) string {
+	if c.neutral != "" {
+		return c.againstNeutral(op, literal)
+	}
 	// Servers use an index range for an ENUM with IN, but not with < or >.
 	n, err := strconv.Atoi(literal)
 	if c.Type != event.TypeEnum || len(c.Members) > enumLimit || err != nil || op == "=" {
@@ -144,13 +151,12 @@ func (r *Reader) beyond(key []string, op, final string) string {
 	var or []string
 	equal := ""
 	for i, k := range r.key {
-		name := r.columns[k].compared()
 		how := op
 		if i == len(r.key)-1 {
 			how = final
 		}
 		or = append(or, "("+equal+r.columns[k].against(how, key[i])+")")
-		equal += name + "=" + key[i] + " AND "
+		equal += r.columns[k].against("=", key[i]) + " AND "
 	}
 	return "(" + strings.Join(or, " OR ") + ")"
 }

@@ -50,6 +50,9 @@ type column struct {
 
 	unordered bool // the server does not compare values in the order in which it sorts them
 	bytes     bool // text is compared and sorted by its bytes
+	virtual   bool // the server computes it whenever it is read
+
+	neutral string // if set, the value in a form that does not depend on the session; see WithMode
 }
 
 // form says what the text of a selected expression is.
@@ -126,6 +129,7 @@ func (c *column) plan(k *ddl.Column) error {
 	if c.Virtual == event.VirtualNull {
 		c.form, c.sql = formNull, "NULL"
 	}
+	c.virtual = k.Virtual && c.form != formNull
 	return nil
 }
 

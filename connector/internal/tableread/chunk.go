@@ -122,7 +122,12 @@ func (l *link) prepare(ctx context.Context, q *Query) (s *selection, err error) 
 			return nil, err
 		}
 	}
-	s.chunk.Definition = s.def
+	if s.chunk.Definition = s.def; s.def != nil {
+		s.columns, s.evaluates = s.def.columns, q.Where != "" || s.def.columns.Computed()
+	}
+	if s.evaluates {
+		s.columns = s.columns.WithMode(l.server.SQLMode)
+	}
 	s.chunk.Time, err = l.now(ctx)
 	return s, err
 }
@@ -141,7 +146,7 @@ func (r *Reader) Sample(ctx context.Context, q Query) (chunk *Chunk, err error) 
 			return nil
 		}
 		defer s.seal()
-		return s.collect(ctx, fmt.Sprintf("%s LIMIT %d", s.def.selectRows, q.Rows), s.add)
+		return s.collect(ctx, fmt.Sprintf("%s LIMIT %d", s.selectRows(), q.Rows), s.add)
 	})
 	return chunk, err
 }

@@ -24,9 +24,7 @@ type Definition struct {
 	// description. It is saved with the progress. It is nil for a keyless table.
 	Key []string
 
-	columns    *snapshot.Reader
-	selectRows string // SELECT and FROM clauses
-	selectKeys string // the same, with NULL for columns outside the key
+	columns *snapshot.Reader
 }
 
 // Literal returns text as an SQL literal that is independent of sql_mode.
@@ -45,7 +43,7 @@ func openTable(name ddl.Name, columns string) string {
 
 // define loads a definition. It returns nil if the table does not exist.
 func (l *link) define(ctx context.Context, name ddl.Name) (*Definition, error) {
-	if err := l.forRows(ctx, LockWait, 0); err != nil {
+	if err := l.apply(ctx, l.rowSettings(LockWait, 0)); err != nil {
 		return nil, err
 	}
 	// Opening the table waits for DDL that is logged but not yet visible. It also
@@ -71,14 +69,6 @@ func (l *link) define(ctx context.Context, name ddl.Name) (*Definition, error) {
 		return nil, err
 	}
 	def := &Definition{Table: columns.Table(), Loaded: time.Now(), columns: columns}
-	list := columns.Select()
-	def.selectRows = "SELECT " + strings.Join(list, ",") + " FROM " + columns.From()
-	for i := range list {
-		if !slices.Contains(def.Table.WithUniqueKey().Key, i) {
-			list[i] = "NULL"
-		}
-	}
-	def.selectKeys = "SELECT " + strings.Join(list, ",") + " FROM " + columns.From()
 	if _, keyed := columns.Key(); keyed {
 		def.Key, err = l.describeKey(ctx, columns)
 	}

@@ -88,9 +88,18 @@ func (l *link) forMetadata(ctx context.Context) error {
 	return l.apply(ctx, "SET SESSION character_set_results=utf8mb4, time_zone='+00:00', sql_mode=0, lock_wait_timeout=DEFAULT"+l.timeoutSetting(0))
 }
 
-// forRows applies the settings for reading a table. A timeout of 0 means none.
-func (l *link) forRows(ctx context.Context, lockWait int, timeout time.Duration) error {
-	return l.apply(ctx, fmt.Sprintf("%s, lock_wait_timeout=%d%s", snapshot.Session, lockWait, l.timeoutSetting(timeout)))
+// rowSettings returns the SET statement for reading a table. A timeout of 0 means none.
+func (l *link) rowSettings(lockWait int, timeout time.Duration) string {
+	return fmt.Sprintf("%s, lock_wait_timeout=%d%s", snapshot.Session, lockWait, l.timeoutSetting(timeout))
+}
+
+// Defaults returns the part of a SET statement that restores a time zone and SQL mode.
+func Defaults(timeZone, sqlMode string) string {
+	mode := "0" // '' may stand for NULL
+	if sqlMode != "" {
+		mode = Literal(sqlMode)
+	}
+	return "time_zone=" + Literal(timeZone) + ", sql_mode=" + mode
 }
 
 // timeoutSetting returns the part of a SET statement that makes the server end slow

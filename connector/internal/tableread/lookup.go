@@ -19,13 +19,13 @@ func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]
 	for n := min(len(images), q.Rows, maxLookup); ; n = max(1, n/4) {
 		truncated := false
 		chunk, err := r.read(ctx, q, func(s *selection) error {
-			condition, err := s.def.matchKeys(layout, images[:n])
+			condition, err := s.matchKeys(layout, images[:n])
 			if err != nil {
 				return err
 			}
-			from := s.def.selectRows
+			from := s.selectRows()
 			if absent {
-				from = s.def.selectKeys
+				from = s.selectKeys()
 			}
 			err = s.collect(ctx, from+" WHERE "+condition, s.add)
 			s.chunk.Scanned, truncated = n, s.discarded > 0
@@ -44,7 +44,8 @@ func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]
 }
 
 // matchKeys validates images and returns the condition that selects their keys.
-func (d *Definition) matchKeys(layout string, images [][]byte) (string, error) {
+func (s *selection) matchKeys(layout string, images [][]byte) (string, error) {
+	d := s.def
 	if d.Key == nil || layout != snapshot.Layout(d.Table) {
 		return "", fmt.Errorf("%w: its definition changed, or it has no key", ErrBadKeys)
 	}
@@ -53,7 +54,7 @@ func (d *Definition) matchKeys(layout string, images [][]byte) (string, error) {
 		ok := false
 		one := Chunk{Definition: d, Raw: image, Ends: []int{len(image)}}
 		_, err := one.Filter(func(row []event.Value) bool {
-			terms[i], ok = d.columns.Match(row)
+			terms[i], ok = s.columns.Match(row)
 			return true
 		})
 		if err != nil || !ok {

@@ -37,7 +37,7 @@ func (r *Reader) Split(ctx context.Context, q Query) (key []string, err error) {
 			return err
 		}
 		// Without the hint, the server may sort a secondary index that covers the key.
-		key, err = s.findKey(ctx, s.def.selectKeys+" FORCE INDEX ("+snapshot.Quote(s.def.columns.Index())+")", q.Range, false, q.Rows-1)
+		key, err = s.findKey(ctx, s.selectKeys()+" FORCE INDEX ("+snapshot.Quote(s.columns.Index())+")", q.Range, false, q.Rows-1)
 		return err
 	})
 	if slices.Equal(key, q.Most) {
@@ -48,7 +48,7 @@ func (r *Reader) Split(ctx context.Context, q Query) (key []string, err error) {
 
 // findKey returns the key at an offset in a range, or nil if there is none.
 func (s *selection) findKey(ctx context.Context, from string, in snapshot.Range, descending bool, offset int) (key []string, err error) {
-	columns := s.def.columns
+	columns := s.columns
 	sql := fmt.Sprintf("%s WHERE %s ORDER BY %s LIMIT %d, 1", from, columns.Where(in.Last, in.Most), columns.Order(descending), offset)
 	err = s.run(ctx, sql, func(fields []mysql.FieldValue) (err error) {
 		key, err = columns.Literals(fields)
@@ -58,7 +58,7 @@ func (s *selection) findKey(ctx context.Context, from string, in snapshot.Range,
 }
 
 func (s *selection) greatestKey(ctx context.Context, in snapshot.Range) ([]string, error) {
-	return s.findKey(ctx, s.def.selectRows, in, true, 0)
+	return s.findKey(ctx, s.selectRows(), in, true, 0)
 }
 
 func (s *selection) readRange(ctx context.Context) (err error) {
@@ -73,7 +73,7 @@ func (s *selection) readRange(ctx context.Context) (err error) {
 	scan := q.Range
 	if q.Where != "" {
 		// Few rows may match the condition, so also limit the rows scanned.
-		if bound, err = s.findKey(ctx, s.def.selectRows, q.Range, false, q.Rows-1); err != nil {
+		if bound, err = s.findKey(ctx, s.selectRows(), q.Range, false, q.Rows-1); err != nil {
 			return err
 		}
 		if bound != nil {
@@ -101,10 +101,10 @@ func (s *selection) readRange(ctx context.Context) (err error) {
 
 // readRows fills the chunk and returns the key of its last row.
 func (s *selection) readRows(ctx context.Context, in snapshot.Range) ([]string, error) {
-	columns, key := s.def.columns, s.def.Table.WithUniqueKey().Key
+	columns, key := s.columns, s.def.Table.WithUniqueKey().Key
 	last := make([]mysql.FieldValue, len(s.def.Table.Columns))
 	s.chunk.Ends = make([]int, 0, s.q.Rows)
-	sql := fmt.Sprintf("%s WHERE %s%s ORDER BY %s LIMIT %d", s.def.selectRows, columns.Where(in.Last, in.Most), s.condition("AND"), columns.Order(false), s.q.Rows)
+	sql := fmt.Sprintf("%s WHERE %s%s ORDER BY %s LIMIT %d", s.selectRows(), columns.Where(in.Last, in.Most), s.condition("AND"), columns.Order(false), s.q.Rows)
 	err := s.collect(ctx, sql, func(fields []mysql.FieldValue) error {
 		if err := s.add(fields); err != nil {
 			return err

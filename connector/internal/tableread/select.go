@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
 	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -22,14 +24,47 @@ type selection struct {
 	def   *Definition
 	chunk *Chunk
 
+	// evaluates means that there is a condition or a virtual column, which must mean
+	// what it means in an ordinary session. Other reads use the fixed settings of
+	// snapshot.Session, under which key ranges are exact for the index too.
+	evaluates bool
+	columns   *snapshot.Reader // for those settings
+
 	discarded int // bytes of rows that did not fit the chunk
+}
+
+// applySettings prepares the session for the selection's statements.
+func (s *selection) applySettings(ctx context.Context) error {
+	settings := s.rowSettings(LockWait, s.q.Timeout)
+	if s.evaluates {
+		settings += ", " + Defaults(s.server.TimeZone, s.server.SQLMode)
+	}
+	return s.apply(ctx, settings)
+}
+
+// selectRows returns the SELECT and FROM clauses.
+func (s *selection) selectRows() string { return s.selectList(s.columns.Select()) }
+
+// selectKeys is selectRows with NULL for the columns outside the key.
+func (s *selection) selectKeys() string {
+	list, key := s.columns.Select(), s.def.Table.WithUniqueKey().Key
+	for i := range list {
+		if !slices.Contains(key, i) {
+			list[i] = "NULL"
+		}
+	}
+	return s.selectList(list)
+}
+
+func (s *selection) selectList(list []string) string {
+	return "SELECT " + strings.Join(list, ",") + " FROM " + s.columns.From()
 }
 
 // run executes a SELECT within the query's timeout. Its errors omit the SQL,
 // which contains row keys.
 func (s *selection) run(ctx context.Context, sql string, visit func([]mysql.FieldValue) error) error {
 	timeout := s.q.Timeout
-	err := s.forRows(ctx, LockWait, timeout)
+	err := s.applySettings(ctx)
 	if err != nil {
 		return err
 	}
@@ -69,7 +104,7 @@ func (s *selection) run(ctx context.Context, sql string, visit func([]mysql.Fiel
 // add appends a row to the chunk.
 func (s *selection) add(fields []mysql.FieldValue) (err error) {
 	start := len(s.scratch)
-	if s.scratch, err = s.def.columns.Append(s.scratch, fields); err != nil {
+	if s.scratch, err = s.columns.Append(s.scratch, fields); err != nil {
 		return s.unreadable(s.q.Table, err)
 	}
 	if limit := s.reader.MaxRow; limit > 0 && len(s.scratch)-start > limit {
@@ -117,7 +152,7 @@ func (s *selection) condition(keyword string) string {
 // blameCondition attributes an error to the condition if the table is readable
 // without it.
 func (s *selection) blameCondition(ctx context.Context, err error) error {
-	if s.q.Where == "" || mysqldial.ServerCode(err) == 0 || Transient(err) || s.run(ctx, s.def.selectRows+" LIMIT 0", s.discard) != nil {
+	if s.q.Where == "" || mysqldial.ServerCode(err) == 0 || Transient(err) || s.run(ctx, s.selectRows()+" LIMIT 0", s.discard) != nil {
 		return err
 	}
 	return s.fatal(errcode.SnapshotRequestRejected, fmt.Sprintf("the source rejected the snapshot condition for table %s: %s", s.q.Table, s.q.Where),

@@ -45,7 +45,7 @@ func (r *Reader) WithScan(ctx context.Context, uuid string, f func(*Scan) error)
 	}
 	s := &Scan{rows: leases[0].Conn.(*link), probe: leases[1].Conn.(*link), observer: leases[budget.Scan].Conn.(*link)}
 	s.probe.settings = "" // the statement also shows that the connection is alive
-	if err = s.probe.forRows(ctx, 1, 0); err == nil {
+	if err = s.probe.apply(ctx, s.probe.rowSettings(1, 0)); err == nil {
 		err = f(s)
 	}
 	revoked := leases[1].Release(!s.probe.broken)
@@ -87,7 +87,7 @@ func (s *Scan) WithView(ctx context.Context, q Query, f func(context.Context, Vi
 }
 
 func (s *selection) openView(ctx context.Context) (err error) {
-	if err := s.forRows(ctx, LockWait, 0); err != nil {
+	if err := s.applySettings(ctx); err != nil {
 		return err
 	}
 	for _, sql := range []string{"START TRANSACTION WITH CONSISTENT SNAPSHOT", openTable(s.q.Table, "1")} {
@@ -129,7 +129,7 @@ func (s *selection) scan(ctx context.Context, empty Chunk, visit func(*Chunk) er
 		chunk.End, chunk.Scanned, s.chunk = end, len(chunk.Ends), new(empty)
 		return visit(chunk)
 	}
-	err := s.run(ctx, s.def.selectRows+s.condition("WHERE"), func(fields []mysql.FieldValue) error {
+	err := s.run(ctx, s.selectRows()+s.condition("WHERE"), func(fields []mysql.FieldValue) error {
 		if err := s.add(fields); err != nil || len(s.scratch) < s.q.Bytes && len(s.chunk.Ends) < s.q.Rows {
 			return err
 		}
