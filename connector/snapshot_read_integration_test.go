@@ -397,6 +397,19 @@ func TestSnapshotStatementsAreDisturbed(t *testing.T) {
 			}
 			whole()
 
+			// An abandoned SELECT must not keep the table's lock (I11).
+			q.Timeout, q.Where = 4*time.Minute, "BENCHMARK(1e11, id+1) = 0" // unlike SLEEP, it ignores a closed connection
+			running := func() bool {
+				return len(s.Query("SELECT 1 FROM information_schema.processlist WHERE user='"+s.ReplUser+"' AND info LIKE '%"+x.db+"%BENCHMARK%'")) > 0
+			}
+			ctx, cancel := context.WithCancel(t.Context())
+			var abandoned sync.WaitGroup
+			abandoned.Go(func() { _, _ = x.k.Read(ctx, q) }) // it is canceled
+			wait(t, running)
+			cancel()
+			abandoned.Wait()
+			wait(t, func() bool { return !running() })
+
 			// It is killed; or its connection is.
 			for _, what := range []string{"QUERY ", ""} {
 				var wg sync.WaitGroup

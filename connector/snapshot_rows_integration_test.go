@@ -569,6 +569,8 @@ func TestRowsByIndex(t *testing.T) {
 				for what, more := range map[string]string{
 					"the last row": " ORDER BY " + r.Order(true) + " LIMIT 1",
 					"a chunk":      " WHERE " + r.Where(bounds[0], bounds[1]) + " ORDER BY " + r.Order(false) + " LIMIT 50",
+
+					"a chunk in any session": " WHERE " + r.WithMode("PAD_CHAR_TO_FULL_LENGTH").Where(bounds[0], bounds[1]) + " ORDER BY " + r.Order(false) + " LIMIT 50",
 				} {
 					q := "EXPLAIN SELECT " + strings.Join(r.Select(), ",") + " FROM " + r.From() + more
 					if kind == "mysql97" { // it defaults to a tree
@@ -576,7 +578,7 @@ func TestRowsByIndex(t *testing.T) {
 					}
 					got := u.query(q)
 					how, by, extra := got.Named(0, "type"), got.Named(0, "key"), got.Named(0, "Extra")
-					if by != "PRIMARY" || strings.Contains(extra, "filesort") || what == "a chunk" && how != "range" {
+					if by != "PRIMARY" || strings.Contains(extra, "filesort") || what != "the last row" && how != "range" {
 						t.Errorf("%s, %s: %s by %q: %s\n%s", x.columns, what, how, by, extra, q)
 					}
 				}

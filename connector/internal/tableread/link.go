@@ -21,7 +21,7 @@ type link struct {
 	Session
 	reader   *Reader
 	server   Server
-	tag      string // a comment that identifies its SELECTs in the process list
+	tag      string // begins its SELECTs, and identifies them in the process list
 	settings string // the statement that was last applied
 
 	results *resultReader
@@ -46,7 +46,7 @@ func (r *Reader) connect(ctx context.Context, uuid string) (budget.Conn, error) 
 			return nil, err
 		}
 	}
-	return &link{Session: s, reader: r, server: s.Server(), tag: "/* binlogmq " + rand.Text() + " */ ", results: newResultReader(s.Conn(), r.MaxRow)}, nil
+	return &link{Session: s, reader: r, server: s.Server(), tag: "SELECT /* binlogmq " + rand.Text() + " */ ", results: newResultReader(s.Conn(), r.MaxRow)}, nil
 }
 
 // Origin implements budget.Conn.

@@ -96,10 +96,13 @@ func (r *Reader) release(lease *budget.Lease, err error) error {
 	return err
 }
 
+// killTimeout allows for a new connection, and bounds the delay of a shutdown.
+const killTimeout = 3 * time.Second
+
 // kill ends the SELECT of a closed link, which holds a metadata lock. The server
 // notices a closed connection only when it next sends a row.
 func (r *Reader) kill(closed *link) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), killTimeout)
 	defer cancel()
 	_ = r.use(ctx, closed.server.UUID, func(l *link) error { // the statement's timeout remains
 		// An ID may belong to somebody else after a restart of the server.

@@ -77,7 +77,7 @@ func (s *selection) run(ctx context.Context, sql string, visit func([]mysql.Fiel
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	s.results.onLarge = s.q.OnLarge
-	err = s.results.query(conn, s.tag+sql, visit)
+	err = s.results.query(conn, s.tag+strings.TrimPrefix(sql, "SELECT "), visit)
 	if !stop() {
 		err = context.Cause(ctx)
 	}
