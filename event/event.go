@@ -1,6 +1,9 @@
 package event
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Kind is the type of an [Event].
 type Kind uint8
@@ -63,6 +66,8 @@ type Txn struct {
 	Time       int64  // commit time in Unix microseconds; some servers log whole seconds
 	ByFile     bool   // this stream is counted by file and offset, see Position.ByFile
 
+	Evidence Evidence // zero for snapshots
+
 	// Snapshot is set if the rows come from a snapshot. They are then inserts that
 	// show the rows as of the end of the previous transaction. GTID is zero, and
 	// File and Start point to that end.
@@ -114,6 +119,8 @@ type Position struct {
 	GTIDs      GTIDSet // all transactions up to here; empty without GTIDs
 	ServerUUID string  // the server to which File and Offset refer
 	ByFile     bool    // reading began without GTIDs, and keeps using file positions if they are enabled later
+
+	Fingerprint Fingerprint
 }
 
 // Cursor records a subscription's acknowledged progress. It is saved
@@ -168,6 +175,9 @@ var (
 	ErrAnotherServer = errors.New("the source server changed")
 	// ErrPurged means that the source purged the next events to read.
 	ErrPurged = errors.New("the source has purged the binlog position")
+	// ErrUnlogged means that the source has transactions that it never logged, as after
+	// a restore. It also matches ErrPurged.
+	ErrUnlogged = fmt.Errorf("%w: it was never logged", ErrPurged)
 	// ErrNoPosition means that the source never had the position, or lost it.
 	ErrNoPosition = errors.New("the position is not in the source's binlog")
 )

@@ -16,8 +16,8 @@ import (
 
 const (
 	// recordVersion is the newest format. Version 2 added the numbering, omitted
-	// transactions and skips without a GTID.
-	recordVersion = 2
+	// transactions and skips without a GTID. Version 3 added the fingerprint.
+	recordVersion = 3
 
 	// MaxRecord bounds an encoded record, in bytes. A record with the state of some
 	// thousand partitions takes less than a hundredth of it.
@@ -44,10 +44,13 @@ type savedRecord struct {
 
 // version returns the oldest format that holds the record.
 func (r *savedRecord) version() int {
+	if r.Cursor.Fingerprint != (event.Fingerprint{}) {
+		return recordVersion
+	}
 	if r.Numbering == (Numbering{}) && len(r.Cursor.Omit) == 0 && !slices.ContainsFunc(r.Skips, func(s Skip) bool { return s.GTID == "" }) {
 		return 1
 	}
-	return recordVersion
+	return 2
 }
 
 type savedCursor struct {
@@ -62,6 +65,8 @@ type savedCursor struct {
 	Done       *event.Done   `json:"done,omitempty"`
 	Omit       []event.TxnID `json:"omit,omitempty"`
 	State      []byte        `json:"state,omitempty"`
+
+	Fingerprint event.Fingerprint `json:"fingerprint,omitzero"`
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -77,7 +82,7 @@ func EncodeRecord(id Identity, r *Record) ([]byte, error) {
 	rec := savedRecord{
 		Destination: id.Destination, Client: id.Client, Filter: r.Filter, BatchFloor: r.BatchFloor, SavedAt: r.SavedAt.UTC(),
 		Cursor: savedCursor{
-			File: p.File, Offset: p.Offset, GTIDs: p.GTIDs, ServerUUID: p.ServerUUID, ByFile: p.ByFile,
+			File: p.File, Offset: p.Offset, GTIDs: p.GTIDs, ServerUUID: p.ServerUUID, ByFile: p.ByFile, Fingerprint: p.Fingerprint,
 			Ordinal: r.Cursor.Ordinal, Progress: r.Cursor.Progress, Open: r.Cursor.Open, Done: r.Cursor.Done, Omit: r.Cursor.Omit, State: r.Cursor.State,
 		},
 		Skips: r.Skips, Numbering: r.Numbering,
@@ -124,7 +129,7 @@ func DecodeRecord(data []byte) (Identity, *Record, error) {
 	c := &rec.Cursor
 	return Identity{Destination: rec.Destination, Client: rec.Client}, &Record{
 		Cursor: event.Cursor{
-			Position: event.Position{File: c.File, Offset: c.Offset, GTIDs: c.GTIDs, ServerUUID: c.ServerUUID, ByFile: c.ByFile},
+			Position: event.Position{File: c.File, Offset: c.Offset, GTIDs: c.GTIDs, ServerUUID: c.ServerUUID, ByFile: c.ByFile, Fingerprint: c.Fingerprint},
 			Ordinal:  c.Ordinal, Progress: c.Progress, Open: c.Open, Done: c.Done, Omit: c.Omit, State: c.State,
 		},
 		Filter: rec.Filter, BatchFloor: rec.BatchFloor, SavedAt: rec.SavedAt, Skips: rec.Skips, Numbering: rec.Numbering,

@@ -18,8 +18,7 @@ func transactionEnd(c event.Cursor) event.Cursor {
 // moveTo moves a cursor to the transaction end e.
 func moveTo(c *event.Cursor, e *event.Event) {
 	p := &c.Position
-	p.File, p.Offset, p.ServerUUID = e.File, e.Next, e.Txn.ServerUUID
-	p.GTIDs.Add(e.Txn.GTID)
+	p.Advance(e)
 	// I5: Ordinals must be reproducible. A cursor from a version without ByFile
 	// gains it after moving in a stream where file headers consume ordinals. They
 	// consume none if the cursor has GTIDs or the source's GTIDs are read.

@@ -33,6 +33,7 @@ type Machine struct {
 
 	file    string // current binlog file
 	pos     uint64 // offset after the last event
+	created uint32 // Unix time at which the file was created
 	ordinal int64  // last assigned ordinal
 	base    int64  // last ordinal before the open transaction
 	last    place  // last transaction end
@@ -97,8 +98,14 @@ func (m *Machine) step(r *Raw, start, next uint64) error {
 	if m.xa.rereading {
 		return m.stepReread(r, start, next)
 	}
+	if r.Type == TypeFormatDescription {
+		m.created = r.Time
+	}
 	if !m.pastStart && m.beforeStart(r.Type, next) {
 		return nil
+	}
+	if m.txn != nil && m.txn.Evidence.Began == 0 {
+		m.noteChange(r)
 	}
 	if m.skip > 0 {
 		if own, err := m.stepSkipped(r, start, next); own || err != nil {

@@ -84,6 +84,14 @@ type Options struct {
 	// calls it at most once, to find temporary tables and triggers.
 	Lookback func(seen, until event.Position, feed func(*Raw) (done bool, err error)) error
 
+	// Reorders reports whether the source may log the transactions of a server in
+	// another order than that server did.
+	Reorders func(serverID uint32) bool
+
+	// Reopened is called before the rows of a captured table that is new to the Machine
+	// or has a new table ID. The source assigns one whenever it opens a definition.
+	Reopened func() error
+
 	// WritesIndirectly reports whether a write to a table can change other
 	// tables, because it is a view, has triggers or is a foreign key's parent.
 	WritesIndirectly func(schema, table string) (bool, error)

@@ -17,6 +17,7 @@ type tableRef struct {
 
 type definition struct {
 	schema, name string
+	id           uint64       // the table ID that it had last
 	table        *event.Table // nil: not captured
 	unread       *StopError   // why its rows are skipped; if set, table can only count rows
 }
@@ -30,12 +31,18 @@ func (m *Machine) tableMap(r *Raw, start uint64) error {
 		return err
 	}
 	d, ok := m.defs[string(t.Definition)]
+	if (!ok || d.id != t.ID) && m.opt.Reopened != nil && m.opt.Match(string(t.Schema), string(t.Table)) {
+		if err := m.opt.Reopened(); err != nil {
+			return err
+		}
+	}
 	if !ok {
 		first := t // escapes, unlike t
 		if d, err = m.define(&first, start); err != nil {
 			return err
 		}
 	}
+	d.id = t.ID
 	for i := range m.tables {
 		if m.tables[i].id == t.ID {
 			m.tables[i] = tableRef{t.ID, d.table, d}

@@ -14,6 +14,7 @@ func (m *Machine) open(r *Raw, s state, start uint64) *event.Txn {
 	t := m.alloc.txn()
 	t.File, t.Start, t.ByFile = m.file, start, m.opt.HideGTIDs
 	t.ServerUUID, t.ServerID, t.Time = m.opt.ServerUUID, r.ServerID, int64(r.Time)*1e6
+	t.Evidence.Created, t.Evidence.Reordered = m.created, m.opt.Reorders != nil && m.opt.Reorders(r.ServerID)
 	m.txn = t
 	return t
 }
@@ -55,7 +56,7 @@ func (m *Machine) mysqlGTID(r *Raw, e *GTIDEvent, start uint64) error {
 		t.GTID = e.GTID
 	}
 	if e.Original != 0 {
-		t.Time = e.Original
+		t.Time, t.Evidence.OriginalTime = e.Original, true
 	}
 	return nil
 }

@@ -1,0 +1,38 @@
+package binlog
+
+import (
+	"bytes"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// summed is how many bytes of a transaction's first change go into its stamp.
+const summed = 128
+
+// noteChange records the evidence of the open transaction, if r changes data. It
+// does not depend on which tables are captured.
+func (m *Machine) noteChange(r *Raw) {
+	content := r.Body()
+	switch {
+	case isRows(r.Type):
+		content = content[min(len(content), 8):] // after the table ID and flags, which differ between servers
+	case r.Type == TypeQuery && (bytes.HasSuffix(content, []byte("\x00BEGIN")) || bytes.HasSuffix(content, []byte("\x00COMMIT"))):
+		return
+	case r.Type == TypeQuery, r.Type == TypeQueryCompressed:
+		if q, err := ParseQuery(r.Type, content); err == nil {
+			content = q.Statement
+		}
+	default:
+		return
+	}
+	e := &m.txn.Evidence
+	e.Began, e.Sum = max(r.Time, 1), eventChecksum(content[:min(len(content), summed)])
+}
+
+// Stamp describes the open transaction. It is zero before its first change.
+func (m *Machine) Stamp() event.Stamp {
+	if m.txn == nil {
+		return event.Stamp{}
+	}
+	return m.txn.Stamp()
+}

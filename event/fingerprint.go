@@ -1,0 +1,125 @@
+package event
+
+// Fingerprint identifies the binlog that leads to a position by its content. File
+// names, offsets and GTIDs do not, because a reset or a restore reuses them (I15).
+// A zero field is unknown, and proves nothing.
+type Fingerprint struct {
+	Created uint32 `json:"created,omitempty"` // Unix time at which the position's file was created
+	Last    Stamp  `json:"last,omitzero"`     // the last transaction that changed anything
+
+	// Without GTIDs, these say what else has been read: all that was committed up to
+	// Since, and what each of the other recent origins committed up to its entry.
+	Since  int64     `json:"since,omitempty"`
+	Others [3]Origin `json:"others,omitzero"`
+}
+
+// Origin names a transaction by where and when it was first committed. Since MySQL
+// 8.0, replicas log both unchanged, with or without GTIDs.
+type Origin struct {
+	ServerID uint32 `json:"server_id,omitempty"`
+	Commit   int64  `json:"commit,omitempty"` // Unix microseconds; 0 if not logged
+}
+
+// Stamp describes a transaction well enough to recognize it.
+type Stamp struct {
+	Origin
+	GTID      GTID   `json:"gtid,omitzero"`
+	Began     uint32 `json:"began"`               // Unix time of its first change
+	Sum       uint32 `json:"sum,omitempty"`       // of the beginning of that change
+	Reordered bool   `json:"reordered,omitempty"` // it was read from a replica that may change the commit order
+
+	// These hold only on the position's server.
+	File  string `json:"file,omitempty"`
+	Start uint64 `json:"start,omitempty"`
+}
+
+// IsZero reports whether s describes no transaction.
+func (s Stamp) IsZero() bool { return s.Began == 0 }
+
+// Same reports whether two stamps from different servers may describe one transaction.
+// A replica keeps its times, but may log its rows in another layout. One that is applied
+// by hand keeps only its content.
+func (s Stamp) Same(other Stamp) bool {
+	return s.Sum == other.Sum || s.ServerID == other.ServerID && (s.Began == other.Began || s.Commit != 0 && s.Commit == other.Commit)
+}
+
+// Origin returns where and when t was first committed.
+func (t *Txn) Origin() Origin {
+	if !t.Evidence.OriginalTime {
+		return Origin{ServerID: t.ServerID}
+	}
+	return Origin{t.ServerID, t.Time}
+}
+
+// Stamp describes t. It is zero if t changes nothing.
+func (t *Txn) Stamp() Stamp {
+	e := &t.Evidence
+	if e.Began == 0 {
+		return Stamp{}
+	}
+	return Stamp{Origin: t.Origin(), GTID: t.GTID, Began: e.Began, Reordered: e.Reordered, File: t.File, Start: t.Start, Sum: e.Sum}
+}
+
+// Evidence is what a transaction contributes to a [Fingerprint].
+type Evidence struct {
+	Created      uint32 // Unix time at which its file was created
+	Began        uint32 // Unix time of its first change; 0 if it has none
+	Sum          uint32 // of the beginning of that change
+	OriginalTime bool   // Txn.Time is the commit time at its origin, in microseconds
+	Reordered    bool   // it comes from a replica that may change the commit order
+}
+
+// Elsewhere returns the part of f that holds on every server.
+func (f Fingerprint) Elsewhere() Fingerprint {
+	f.Created, f.Last.File, f.Last.Start = 0, "", 0
+	return f
+}
+
+// Covers reports whether a transaction is before the position, as far as commit
+// times show.
+func (f *Fingerprint) Covers(t Origin) bool {
+	if t.ServerID == f.Last.ServerID {
+		return t.Commit <= f.Last.Commit
+	}
+	for _, o := range f.Others {
+		if o.ServerID == t.ServerID {
+			return t.Commit <= o.Commit
+		}
+	}
+	return t.Commit <= f.Since
+}
+
+// Advance moves p to the End event of the next transaction.
+func (p *Position) Advance(end *Event) {
+	t, f := end.Txn, &p.Fingerprint
+	if p.ServerUUID != t.ServerUUID {
+		*f = f.Elsewhere()
+	}
+	p.File, p.Offset, p.ServerUUID = end.File, end.Next, t.ServerUUID
+	p.GTIDs.Add(t.GTID)
+	if t.Snapshot != nil {
+		return
+	}
+	if f.Created = t.Evidence.Created; t.Evidence.Began == 0 {
+		return
+	}
+	if t.Evidence.OriginalTime && t.GTID.IsZero() {
+		f.noteOrigin(t.Origin())
+	}
+	f.Last = t.Stamp()
+}
+
+// noteOrigin keeps the last commit of the origin that next takes over from.
+func (f *Fingerprint) noteOrigin(next Origin) {
+	switch {
+	case f.Last.Commit == 0:
+		f.Since = next.Commit
+	case f.Last.ServerID != next.ServerID:
+		kept := f.Last.Origin
+		for i := range f.Others {
+			if f.Others[i], kept = kept, f.Others[i]; kept.ServerID == next.ServerID {
+				break
+			}
+		}
+	}
+}
