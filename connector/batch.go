@@ -81,7 +81,7 @@ func (r *reader) flush(ctx context.Context) error {
 			r.open = e.Txn
 		case event.End:
 			r.done, r.ordinal, r.open = e.Ordinal, e.Ordinal, nil
-			r.last.GTIDs.Add(e.Txn.GTID)
+			r.last.Advance(e)
 			end = e
 		case event.Rows:
 			rows += int64(e.Rows)
@@ -90,11 +90,11 @@ func (r *reader) flush(ctx context.Context) error {
 			r.done = e.Ordinal
 		}
 	}
-	if end != nil {
-		r.last.File, r.last.Offset, r.last.ServerUUID = end.File, end.Next, end.Txn.ServerUUID
-		if r.main {
-			r.c.state.update(func(s *Status) { s.LastCommit = time.UnixMicro(end.Txn.Time) })
-		}
+	if end != nil && r.main {
+		r.c.state.update(func(s *Status) {
+			s.LastCommit = time.UnixMicro(end.Txn.Time)
+			r.sharePosition()
+		})
 	}
 	if end != nil && begin.Sub(r.historySaved) > historySaveInterval {
 		r.history.Advance(r.last) // saved with the next batch
@@ -106,6 +106,12 @@ func (r *reader) flush(ctx context.Context) error {
 	clear(r.batch)
 	r.batch, r.size = r.batch[:0], 0
 	return nil
+}
+
+// sharePosition lets the watchers see r.last. The caller holds the status lock.
+func (r *reader) sharePosition() {
+	st := &r.c.state
+	st.byGTID, st.fingerprint, st.endFile, st.endOffset = !r.hideGTIDs, r.last.Fingerprint, r.last.File, r.last.Offset
 }
 
 // saveHistory saves the schema history. An oversized history is dropped if a

@@ -43,6 +43,9 @@ func (c *Connector) Check(ctx context.Context) []Finding {
 		k.run(ctx)
 		out = append(out, k.found...)
 	}
+	if len(c.opt.Addresses) > 1 {
+		out = append(out, c.failovers(ctx)...)
+	}
 	return out
 }
 
@@ -109,7 +112,9 @@ func (k *checker) run(ctx context.Context) {
 		k.add(OK, "", "the source runs on %s", k.sv.Provider.Name)
 	}
 	k.logging()
+	k.oneServer(ctx)
 	k.coverage(ctx)
+	k.replication(ctx)
 	k.metadata()
 	k.sizes()
 	k.connections(ctx)

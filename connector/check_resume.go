@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -12,20 +13,33 @@ import (
 // check itself failed. known is false if no source is usable; [Connector.Check]
 // reports why. CheckPosition does not retry and does not disturb a reader.
 func (c *Connector) CheckPosition(ctx context.Context, pos event.Position) (known bool, err error) {
-	s, sv, err := c.connect(ctx)
+	s, sv, err := c.connectFor(ctx, pos)
 	if err != nil {
 		return false, nil
 	}
 	defer s.Close()
-	r := &reader{c: c, last: pos, decided: true, ahead: patienceForAhead}
+	err = c.checkPositionAt(ctx, s, sv, pos)
+	if isLost(err) && c.findServerWith(ctx, pos, s) != (choice{}) {
+		return true, nil
+	}
+	return true, err
+}
+
+// checkPositionAt checks a position on one server.
+func (c *Connector) checkPositionAt(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position) error {
+	r := &reader{c: c, last: pos, decided: true}
 	r.last.GTIDs = pos.GTIDs.Clone()
-	if err := r.checkServer(ctx, s, sv); err != nil || !sv.MariaDB || pos.GTIDs.IsEmpty() {
-		return true, c.diag.classify(err)
+	err := r.checkServer(ctx, s, sv)
+	if _, translatable := errors.AsType[*movedError](err); translatable {
+		return nil
+	}
+	if err != nil || !sv.MariaDB || pos.GTIDs.IsEmpty() {
+		return c.diag.classify(err)
 	}
 	// MariaDB validates a GTID position only when a dump starts.
 	slot := c.slots.take()
 	defer c.slots.release(slot)
-	return true, c.diag.classify(c.probeDump(ctx, s.Address, sv, c.identity(checkSlot+slot), pos))
+	return c.diag.classify(c.probeDump(ctx, s.Address, sv, c.identity(checkSlot+slot), pos))
 }
 
 // CheckCursor is [Connector.CheckPosition] for a saved cursor. It also verifies

@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -40,14 +41,13 @@ func (k *checker) coverage(ctx context.Context) {
 	for _, p := range problems {
 		k.failed(p)
 	}
-	const promoted = "; if it was promoted, remove its replication settings"
-	switch replica, err := k.s.ReplicationState(ctx, k.sv, k.c.tables(k.sv)); {
-	case err != nil:
+	replica, err := k.s.Replication(ctx, k.sv)
+	var filtered error
+	if err == nil {
+		filtered, err = k.c.findFiltered(ctx, k.s, k.sv, replica.For(k.c.tables(k.sv)))
+	}
+	if err = cmp.Or(err, filtered); err != nil {
 		k.failed(err)
-	case replica.Stopped && !replica.Applying && !k.sv.LogsReplicaUpdates():
-		k.add(Warning, k.sv.ReplicaUpdatesRemedy()+promoted, "the source is a stopped replica with %s=OFF: replicated changes will not be in its binlog", k.sv.ReplicaUpdatesVariable())
-	case replica.Stopped:
-		k.add(Warning, "restart replication, or read from the primary"+promoted, "the source is a replica that is not replicating: changes on its primary do not arrive")
 	}
 }
 
@@ -122,5 +122,9 @@ func (k *checker) gtids() {
 	if k.sv.Provider != nil {
 		remedy = k.sv.SetVariable("enforce_gtid_consistency", "ON") + ", then raise gtid_mode one step at a time: OFF_PERMISSIVE, ON_PERMISSIVE, ON"
 	}
-	k.add(Warning, remedy, "gtid_mode is %s: positions are file and offset, so the stream cannot resume after a failover", mode)
+	failover := "the stream cannot resume after a failover"
+	if k.sv.Dialect().Version >= 80000 {
+		failover = "a failover depends on commit times, and is refused in more cases"
+	}
+	k.add(Warning, remedy, "gtid_mode is %s: positions are file and offset, so %s", mode, failover)
 }

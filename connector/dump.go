@@ -120,7 +120,7 @@ func (c *Connector) dump(ctx context.Context, s *source.Session, sv *source.Serv
 // from pos. It does not register, and the dump ends with the binlog, so nothing
 // remains on the server.
 func (c *Connector) probeDump(ctx context.Context, addr string, sv *source.Server, id identity, pos event.Position) error {
-	s, err := c.dial(ctx, addr)
+	s, err := c.dialSame(ctx, addr, sv)
 	if err != nil {
 		return err
 	}

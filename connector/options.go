@@ -15,7 +15,7 @@ import (
 // Options configures a [Connector].
 type Options struct {
 	Destination string
-	Addresses   []string             // host:port, or the absolute path of a Unix socket; several form a failover group and are tried in order
+	Addresses   []string             // host:port, or the absolute path of a Unix socket; several form a failover group; see [Selector]
 	User        string               // needs REPLICATION SLAVE, REPLICATION CLIENT (BINLOG MONITOR on MariaDB) and SELECT
 	Password    string               // never logged
 	TLS         *tls.Config          // nil: plain text; an empty ServerName is set to the address's host

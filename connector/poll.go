@@ -2,23 +2,29 @@ package connector
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
 
-// pollsPerSettingsCheck spaces out the checks for unlogged tables. They repeat
-// because a running server can become a replica or gain a database.
+// pollsPerSettingsCheck spaces out the checks for unlogged and filtered tables. They
+// repeat because a running server can become a replica or gain a database.
 const pollsPerSettingsCheck = 5
 
-// poller queries the source on its own connection, so that lag stays current
-// while the reader is blocked.
+// poller watches the server that is read on its own connection, so that lag stays
+// current while the reader is blocked.
 type poller struct {
 	c     *Connector
 	s     *source.Session
 	sv    *source.Server
 	polls int
+
+	purged   event.GTIDSet
+	stalls   stallWatch
+	filtered error
 }
 
 // poll updates Status until ctx ends. The reader reports connection errors.
@@ -28,7 +34,7 @@ func (c *Connector) poll(ctx context.Context) {
 	for retry.Sleep(ctx, c.opt.PollPeriod) == nil {
 		if err := p.update(ctx); err != nil {
 			c.log.Debug("source position poll failed", "error", err)
-			c.state.update(func(s *Status) { s.LagKnown = false })
+			c.state.update(func(s *Status) { s.LagKnown, s.ReplicaDelayKnown = false, false })
 			p.disconnect()
 		}
 	}
@@ -40,36 +46,60 @@ func (p *poller) disconnect() {
 }
 
 func (p *poller) update(ctx context.Context) (err error) {
-	c, status := p.c, p.c.Status()
-	if status.Address == "" {
+	c, status, read := p.c, p.c.Status(), p.c.state.server()
+	if read == nil {
 		return nil
 	}
-	if p.s == nil || p.s.Address != status.Address || p.sv.UUID != status.ServerUUID {
+	if p.s == nil || p.s.Address != status.Address || !p.sv.Is(read) {
 		p.disconnect()
-		if p.s, err = c.dial(ctx, status.Address); err != nil {
+		if p.s, err = c.dialSame(ctx, status.Address, read); err != nil {
 			return err
 		}
-		if p.sv, err = p.s.Server(ctx); err != nil {
-			return err
-		}
+		p.sv, p.polls, p.filtered = read, 0, nil
 	}
-	file, offset, _, err := p.s.BinlogStatus(ctx, p.sv)
+	o, err := c.observe(ctx, p.s, p.sv)
 	if err != nil {
 		return err
 	}
+	if err := errors.Join(p.reportLag(ctx, &status, &o), p.noticePurge(ctx)); err != nil {
+		return err
+	}
+	if p.polls++; p.polls%pollsPerSettingsCheck == 1 {
+		c.log.Debug("source progress", "file", status.File, "offset", status.Offset, "source_file", o.file, "source_offset", o.offset, "rows", status.Rows)
+		if p.filtered, err = c.findFiltered(ctx, p.s, o.server, o.replica); err == nil {
+			err = c.reportUnlogged(ctx, p.s, o.server)
+		}
+	}
+	position, _ := c.state.readPosition()
+	c.setStalled(errors.Join(p.stalls.update(&o, position.Fingerprint.Last, time.Now()), p.filtered))
+	return err
+}
+
+func (p *poller) reportLag(ctx context.Context, status *Status, o *observation) (err error) {
 	var files []source.BinlogFile
-	if status.File != file {
+	if o.file != "" && status.File != o.file {
 		if files, err = p.s.Binlogs(ctx); err != nil {
 			return err
 		}
 	}
-	c.state.update(func(s *Status) {
-		c.state.files = files
-		s.SourceFile, s.SourceAt, s.SourceAsked, s.LagKnown = file, offset, time.Now(), true
+	state := &p.c.state
+	state.update(func(s *Status) {
+		state.files, state.observed = files, *o
+		s.SourceFile, s.SourceAt, s.SourceAsked, s.LagKnown = o.file, o.offset, time.Now(), o.file != ""
+		s.ReplicaDelay, s.ReplicaDelayKnown = o.replica.Delay()
 	})
-	if p.polls++; p.polls%pollsPerSettingsCheck != 0 {
+	return nil
+}
+
+// noticePurge lets the reader, which knows what it has read, look at a new gtid_purged.
+func (p *poller) noticePurge(ctx context.Context) error {
+	if p.sv.MariaDB || !p.sv.GTIDs {
 		return nil
 	}
-	c.log.Debug("source progress", "file", status.File, "offset", status.Offset, "source_file", file, "source_offset", offset, "rows", status.Rows)
-	return c.reportUnlogged(ctx, p.s, p.sv)
+	purged, err := p.s.GTIDVariable(ctx, "gtid_purged")
+	if err == nil && !purged.Equal(p.purged) {
+		p.purged = purged
+		p.c.state.purgedChanged.Store(true)
+	}
+	return err
 }

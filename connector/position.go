@@ -27,7 +27,13 @@ func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.
 		return c.diag.fatal(errcode.SourcePositionLost, "position "+pos.GTIDs.String()+" is for a different server flavor", "correct source.address", nil)
 	}
 	if sv.MariaDB {
-		var err error
+		err := check.checkGTID(ctx, pos)
+		if err == nil && !sv.WasNamed(pos.ServerUUID) {
+			err = check.checkExecuted(ctx, pos.GTIDs)
+		}
+		if err != nil {
+			return err
+		}
 		r.passed, err = check.checkReset(ctx, pos) // the dump thread looks for each domain's transaction in strict mode
 		return err
 	}
@@ -35,31 +41,25 @@ func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.
 		return c.diag.fatal(errcode.SourceGTIDModeChanged, "the position is a GTID set, but gtid_mode is "+sv.Vars["gtid_mode"]+" on the source",
 			"enable GTIDs (binlogmq check lists the steps), or "+resumeByFile, nil)
 	}
-	purged, err := s.GTIDVariable(ctx, "gtid_purged")
+	lost, err := check.checkUnlogged(ctx, pos.GTIDs)
 	if err != nil {
 		return err
 	}
-	if lost := purged.Subtract(pos.GTIDs); !lost.IsEmpty() {
+	if !lost.IsEmpty() {
 		// A replica reports transactions that it never logged as purged.
-		if replica, err := s.ReplicationState(ctx, sv, c.tables(sv)); err == nil && replica.Configured && !sv.LogsReplicaUpdates() {
+		if replica, err := s.Replication(ctx, sv); err == nil && len(replica.For(c.tables(sv)).Channels) > 0 && !sv.LogsReplicaUpdates() {
 			return c.diag.gone(event.ErrPurged, "the source is a replica with "+sv.ReplicaUpdatesVariable()+"=OFF and its binlog lacks "+lost.String(), sv.ReplicaUpdatesRemedy()+"; "+verifyAndMove, nil)
 		}
 		return c.diag.purged("the source has purged transactions that have not been read yet: "+lost.String(), nil)
 	}
-	executed, err := s.GTIDVariable(ctx, "gtid_executed")
-	if err != nil {
+	if _, err := check.checkReset(ctx, pos); err != nil {
 		return err
 	}
-	if err := check.checkMissing(pos.GTIDs.Subtract(executed), &r.ahead); err != nil {
+	if err := check.checkExecuted(ctx, pos.GTIDs); err != nil {
 		return err
 	}
-	_, err = check.checkReset(ctx, pos)
-	return err
+	return check.checkGTID(ctx, pos)
 }
-
-// patienceForAhead is the number of attempts allowed while the source lacks
-// published transactions.
-const patienceForAhead = 6
 
 // positionChecker decides whether saved positions are valid on one server.
 type positionChecker struct {
@@ -68,32 +68,27 @@ type positionChecker struct {
 	sv *source.Server
 }
 
-// checkMissing fails if the source lacks published transactions. A promoted
-// replica may need a moment, so the error is permanent only after several attempts.
-func (p *positionChecker) checkMissing(more event.GTIDSet, attempts *int) error {
-	if more.IsEmpty() {
-		*attempts = 0
-		return nil
+// checkExecuted fails if the server lacks published transactions.
+func (p *positionChecker) checkExecuted(ctx context.Context, set event.GTIDSet) error {
+	has, part, err := p.s.ExecutedGTIDs(ctx, p.sv, set)
+	if missing := part.Subtract(has); err == nil && !missing.IsEmpty() {
+		return &behindError{p.c.diag.gone(event.ErrNoPosition, "the source lacks transactions that have been published: "+missing.String(), resetRemedy, nil)}
 	}
-	if *attempts++; *attempts > patienceForAhead {
-		return p.c.diag.gone(event.ErrNoPosition, "the source lacks transactions that have been published: "+more.String(),
-			resetRemedy, nil)
-	}
-	return fmt.Errorf("%s: the source does not have transactions %s yet", p.s.Address, more.String())
+	return err
 }
 
 const (
 	// resumeByFile loses nothing, so it needs no repair.
 	resumeByFile  = "stop binlogmq and run `binlogmq cursor set --at FILE:OFFSET` with the file and offset that `binlogmq cursor show` prints"
 	verifyAndMove = "stop binlogmq, run `binlogmq cursor set --at latest`, then " + remedy.Repair + " (on_lost_position can automate this)"
-	resetRemedy   = "the binlog was reset, lost its end, or belongs to another server; correct source.address, or " + verifyAndMove
+	resetRemedy   = "the binlog was reset, restored from a backup, lost its end, or belongs to another server; correct source.address, or " + verifyAndMove
 )
 
 // checkReset verifies that the server has not reset its binlog. After a reset
 // it reuses GTIDs, so the saved set may exist but denote other transactions.
 //
-// The check uses the file and offset of a position on the same server: a
-// transaction must end there, and all earlier ones must be done. Later ones may
+// The check uses the fingerprint, and for older positions the file and offset on the
+// same server: a transaction must end there, and all earlier ones must be done. Later ones may
 // also be done, through a previously read server. A binlog that cannot be
 // inspected proves nothing. On MariaDB, passed reports that the check ran and
 // that all visible transactions before the position are done.
@@ -121,17 +116,19 @@ func (p *positionChecker) checkReset(ctx context.Context, pos *event.Position) (
 	case pos.Offset > size:
 		return reset(fmt.Sprintf("the file has %d bytes", size))
 	}
+	proven, difference, err := p.compareFiles(ctx, pos, files)
+	if err != nil || proven && !p.sv.MariaDB && pos.Fingerprint.Created != 0 {
+		return false, err
+	}
+	if difference != "" {
+		return reset(difference)
+	}
 	// The server reads the file, which can time out and break the session.
-	own, err := p.c.dial(ctx, p.s.Address)
+	own, err := p.c.dialSame(ctx, p.s.Address, p.sv)
 	if err != nil {
 		return false, err
 	}
 	defer own.Close()
-	// I1: A proxy may route this connection to another server, whose binlog is
-	// irrelevant here.
-	if it, err := own.Server(ctx); err != nil || !it.Is(p.sv) {
-		return false, err
-	}
 	if p.sv.MariaDB && !pos.GTIDs.IsEmpty() {
 		at, err := own.MariaGTIDs(ctx, pos.File, pos.Offset)
 		if err == nil && pos.GTIDs.Behind(at) {
@@ -216,7 +213,7 @@ func (p *positionChecker) holds(ctx context.Context, pos *event.Position) (bool,
 }
 
 // Keeps reports whether the binlog still includes a position that was read
-// earlier. It does not after a reset, a truncation, or a failover that lost
+// earlier. It does not after a reset, a restore, a truncation, or a failover that lost
 // transactions.
 func (c *Connector) Keeps(ctx context.Context, pos event.Position) (held bool, err error) {
 	s, sv, err := c.connect(ctx)
@@ -224,16 +221,23 @@ func (c *Connector) Keeps(ctx context.Context, pos event.Position) (held bool, e
 		return false, err
 	}
 	defer s.Close()
-	return (&positionChecker{c, s, sv}).holds(ctx, &pos)
+	check := &positionChecker{c, s, sv}
+	if !pos.GTIDs.IsEmpty() {
+		if _, err := check.checkUnlogged(ctx, pos.GTIDs); errors.Is(err, event.ErrUnlogged) {
+			return false, nil
+		}
+	}
+	return check.holds(ctx, &pos)
 }
 
 // Holds waits until the source has executed set, which can take a moment on a
 // promoted replica. It retries like Start, and returns a *[StopError] if
 // transactions stay missing.
 func (c *Connector) Holds(ctx context.Context, set event.GTIDSet) error {
-	attempts := 0
+	var wait patience
+	pos := event.Position{GTIDs: set}
 	return c.withRetries(ctx, func() error {
-		s, sv, err := c.connect(ctx)
+		s, sv, err := c.connectFor(ctx, pos)
 		if err != nil {
 			return err
 		}
@@ -241,13 +245,16 @@ func (c *Connector) Holds(ctx context.Context, set event.GTIDSet) error {
 		if set.IsMariaDB() != sv.MariaDB {
 			return c.diag.gone(event.ErrNoPosition, "the position "+set.String()+" is for a different server flavor", "correct source.address", nil)
 		}
-		has, part, err := s.ExecutedGTIDs(ctx, sv, set)
-		if err != nil {
-			return err
-		}
-		return (&positionChecker{c, s, sv}).checkMissing(part.Subtract(has), &attempts)
+		check := &positionChecker{c, s, sv}
+		return wait.judge(ctx, check, &pos, check.checkExecuted(ctx, set))
 	})
 }
+
+// movedError means that a position without GTIDs continues on the new server, at the
+// result of [Connector.Translate]. It matches event.ErrAnotherServer.
+type movedError struct{ error }
+
+func (e *movedError) Unwrap() []error { return []error{e.error, event.ErrAnotherServer} }
 
 // checkFile checks a position by file and offset, and decides whether GTIDs
 // can be used from here on.
@@ -257,9 +264,13 @@ func (r *reader) checkFile(ctx context.Context, s *source.Session, sv *source.Se
 	if pos.File == "" {
 		return c.diag.fatal(errcode.SourceInvalidPosition, "the position is empty", remedy.Move("latest"), nil)
 	}
-	if pos.ServerUUID != "" && pos.ServerUUID != sv.UUID {
-		return c.diag.gone(event.ErrNoPosition, fmt.Sprintf("the position %s:%d belongs to server %s, but the source is now %s", pos.File, pos.Offset, pos.ServerUUID, sv.UUID),
-			"failover requires GTIDs; correct source.address, or "+verifyAndMove, nil)
+	if pos.ServerUUID != "" && !sv.WasNamed(pos.ServerUUID) {
+		check := &positionChecker{c, s, sv}
+		if _, _, err := check.translate(ctx, &event.Cursor{Position: *pos}); err != nil {
+			return err
+		}
+		// Its ordinals do not hold there, so the cursors must be moved first.
+		return &movedError{check.otherServer(event.ErrNoPosition, pos, "the cursors must be translated")}
 	}
 	files, err := s.Binlogs(ctx)
 	if err != nil {

@@ -37,7 +37,8 @@ type reader struct {
 	evictions   []time.Time
 	streamEnded bool // the source ended the last stream without an error
 	corrupt     int  // consecutive attempts that read a corrupt event
-	ahead       int  // consecutive attempts at which the source lacked delivered transactions
+	patience    patience
+	restores    *restoreWatch // of the current stream
 
 	history      *schema.History // the destination's; a private one with schema.FromLog
 	historySaved time.Time
@@ -92,7 +93,7 @@ func (c *Connector) read(ctx context.Context, from event.Cursor, put func(contex
 	defer c.slots.release(slot)
 	r := &reader{
 		c: c, id: c.identity(slot), main: main, put: put, ordinal: from.Ordinal, done: from.Ordinal,
-		last: from.Position,
+		last: from.Position, patience: patience{stay: !main},
 	}
 	r.last.GTIDs = from.Position.GTIDs.Clone()
 	r.passing = unreadRows{log: c.log, told: map[string]*toldOf{}}

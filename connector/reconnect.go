@@ -3,7 +3,6 @@ package connector
 import (
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"time"
 
@@ -21,48 +20,6 @@ const (
 )
 
 func newBackoff() retry.Backoff { return retry.Backoff{Min: minBackOff, Max: maxBackOff} }
-
-// connect opens a session at the first address that has a readable binlog.
-func (c *Connector) connect(ctx context.Context) (*source.Session, *source.Server, error) {
-	var errs []error
-	for _, addr := range c.opt.Addresses {
-		s, err := c.dial(ctx, addr)
-		if err == nil {
-			var sv *source.Server
-			if sv, err = s.Server(ctx); err == nil {
-				c.diag.learnAccount(ctx, s)
-				c.diag.lastServer.Store(sv)
-				if err = c.diag.checkLogging(sv); err == nil {
-					return s, sv, nil
-				}
-			}
-			s.Close()
-		}
-		if ctx.Err() != nil {
-			return nil, nil, ctx.Err()
-		}
-		errs = append(errs, err)
-	}
-	if len(errs) == 1 {
-		return nil, nil, errs[0]
-	}
-	// Retry as long as one of the errors may be temporary.
-	for _, err := range errs {
-		var stop *StopError
-		if !errors.As(c.diag.classify(err), &stop) {
-			return nil, nil, errors.New(joined(errs))
-		}
-	}
-	return nil, nil, errors.Join(errs...)
-}
-
-func joined(errs []error) string {
-	var s []string
-	for _, e := range errs {
-		s = append(s, e.Error())
-	}
-	return strings.Join(s, "; ")
-}
 
 // checkLogging rejects a server that does not log row changes.
 func (d *diagnoser) checkLogging(sv *source.Server) error {
@@ -104,6 +61,7 @@ func (r *reader) run(ctx context.Context) error {
 		pctx, cancel := context.WithCancel(ctx)
 		var wg sync.WaitGroup
 		wg.Go(func() { r.c.poll(pctx) })
+		wg.Go(func() { r.c.compareServers(pctx) })
 		if r.c.snapshots != nil {
 			wg.Go(func() { r.c.snapshots.Run(pctx) })
 		}
@@ -181,5 +139,5 @@ func (r *reader) classify(err error) error {
 	case r.progress:
 		r.corrupt = 0
 	}
-	return r.c.diag.classify(err)
+	return r.c.outageIfBinlogOff(r.c.diag.classify(err))
 }

@@ -43,12 +43,12 @@ func (c *Connector) Retention(ctx context.Context, pos event.Position) (Retentio
 		if err != nil {
 			return true
 		}
-		var created time.Time
-		var before event.GTIDSet
-		created, before, err = c.fileHeader(ctx, s.Address, sv, later[n].Name)
+		var header fileHeader
+		header, err = c.readHeader(ctx, s.Address, sv, later[n].Name)
+		before := header.before
 		needs := pos.GTIDs.IsEmpty() || sv.MariaDB && pos.GTIDs.Behind(before) || !sv.MariaDB && !pos.GTIDs.ContainsSet(before)
 		if needs {
-			r.Closed = created
+			r.Closed = time.Unix(int64(header.created), 0)
 		}
 		return needs
 	}
@@ -59,19 +59,6 @@ func (c *Connector) Retention(ctx context.Context, pos event.Position) (Retentio
 		r.File = files[i].Name
 	}
 	return r, err
-}
-
-// fileHeader returns when a file was created, and the GTIDs of earlier files.
-func (c *Connector) fileHeader(ctx context.Context, addr string, sv *source.Server, file string) (time.Time, event.GTIDSet, error) {
-	k, err := c.scan(ctx, addr, sv, c.identity(retentionSlot), file)
-	if err != nil {
-		return time.Time{}, event.GTIDSet{}, err
-	}
-	defer k.close()
-	for err == nil && (k.began == 0 || sv.GTIDs && !k.head) {
-		_, err = k.feed()
-	}
-	return time.Unix(int64(k.began), 0), k.gtids, err
 }
 
 // retentionPolicy returns the fields of a Retention that apply to every file.

@@ -28,7 +28,7 @@ type scan struct {
 }
 
 func (c *Connector) scan(ctx context.Context, addr string, sv *source.Server, id identity, file string) (*scan, error) {
-	s, err := c.dial(ctx, addr)
+	s, err := c.dialSame(ctx, addr, sv)
 	if err != nil {
 		return nil, err
 	}
@@ -76,12 +76,15 @@ func (k *scan) feed() (*binlog.Raw, error) {
 		return &raw, nil
 	}
 	k.head = true
-	if raw.Type == binlog.TypePreviousGTIDs {
-		k.gtids, err = event.DecodeGTIDSet(raw.Body())
-	} else {
-		k.gtids, err = binlog.ParseMariaGTIDList(raw.Body())
-	}
+	k.gtids, err = parseGTIDHeader(&raw)
 	return &raw, err
+}
+
+func parseGTIDHeader(raw *binlog.Raw) (event.GTIDSet, error) {
+	if raw.Type == binlog.TypePreviousGTIDs {
+		return event.DecodeGTIDSet(raw.Body())
+	}
+	return binlog.ParseMariaGTIDList(raw.Body())
 }
 
 // isGTIDHeader reports whether the event lists the GTIDs of earlier files.

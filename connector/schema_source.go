@@ -23,7 +23,7 @@ func (c *Connector) tables(sv *source.Server) *tablefilter.Filter {
 func (c *Connector) openCatalog(ctx context.Context, addr string, sv *source.Server) *catalog.Catalog {
 	o := catalog.Options{
 		Server: sv, Address: addr, Captured: c.tables(sv), Logger: c.log,
-		Dial:     func(ctx context.Context) (*source.Session, error) { return c.dial(ctx, addr) },
+		Dial:     func(ctx context.Context) (*source.Session, error) { return c.dialSame(ctx, addr, sv) },
 		End:      func(ctx context.Context, s *source.Session) (event.Position, error) { return c.latest(ctx, s, sv) },
 		Narrowed: func(n ddl.Name) bool { return c.narrows(sv.Table(n)) },
 	}
@@ -105,7 +105,7 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 		return nil
 	}
 	c, ctx := n.r.c, n.ctx
-	s, err := c.dial(ctx, n.addr)
+	s, err := c.dialSame(ctx, n.addr, n.sv)
 	if err != nil {
 		return err
 	}

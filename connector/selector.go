@@ -2,6 +2,8 @@ package connector
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
@@ -17,13 +19,109 @@ type Selector struct {
 
 	budget budget.Budget
 
-	mu sync.Mutex
+	mu          sync.Mutex
+	current     choice
+	read        bool                   // a stream has run
+	unreachable bool                   // an address did not answer when the current server was last missed
+	diverged    map[string]*Divergence // by address
+}
+
+// choice names a server. Its address is "" if unknown.
+type choice struct{ address, uuid string }
+
+// Divergence describes a listed server that gets transactions which the stream misses.
+type Divergence struct {
+	Err error
+	End event.Position // of that server's binlog
 }
 
 // NewSelector returns a Selector that prefers the server of the position which cursor
 // returns. cursor may be nil, and may return an empty position.
 func NewSelector(cursor func(context.Context) (event.Position, error)) *Selector {
-	return &Selector{cursor: cursor}
+	return &Selector{cursor: cursor, diverged: map[string]*Divergence{}}
+}
+
+// Prefer makes the server with that UUID the current one, because the cursors have
+// been moved there. s may be nil.
+func (s *Selector) Prefer(uuid string) {
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.current.uuid != uuid {
+		s.current = choice{uuid: uuid}
+		clear(s.diverged)
+	}
+}
+
+// Divergence returns one of the servers that have diverged, or nil. s may be nil.
+func (s *Selector) Divergence() *Divergence {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.diverged) == 0 {
+		return nil
+	}
+	return s.diverged[slices.Min(slices.Collect(maps.Keys(s.diverged)))]
+}
+
+func (s *Selector) setDivergence(address string, d *Divergence) (was bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	was = s.diverged[address] != nil
+	if delete(s.diverged, address); d != nil {
+		s.diverged[address] = d
+	}
+	return was
+}
+
+func (s *Selector) chosen() choice {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.current
+}
+
+func (s *Selector) choose(address, uuid string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.current = choice{address, uuid}
+}
+
+// reading records that the primary reader streams from a server.
+func (s *Selector) reading(address, uuid string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.current, s.read = choice{address, uuid}, true
+	maps.DeleteFunc(s.diverged, func(at string, _ *Divergence) bool { return at == address })
+}
+
+func (s *Selector) hasRead() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.read
+}
+
+func (s *Selector) noteUnreachable(some bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unreachable = some
+}
+
+func (s *Selector) missesAddress() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unreachable
+}
+
+// orSaved returns pos, or if that is empty the position of the saved cursors.
+func (s *Selector) orSaved(ctx context.Context, pos event.Position) event.Position {
+	if pos.ServerUUID == "" && pos.GTIDs.IsEmpty() && s.cursor != nil {
+		pos, _ = s.cursor(ctx) // recovery reports a store that fails
+	}
+	return pos
 }
 
 // redials is how often an address is dialed in search of one server, because a proxy

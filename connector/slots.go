@@ -11,11 +11,10 @@ import "sync"
 // these offsets. Changing an offset changes an identity, so the source would
 // keep a connection that an earlier release has orphaned.
 const (
-	rereadSlot    = 1 << 16 // rereads a prepared or large transaction
-	scanSlot      = 1 << 17 // scans other parts of the binlog for DDL
-	checkSlot     = 1 << 18 // a check, which must not evict a running process
-	lookbackSlot  = 1 << 20 // scans earlier files for temporary tables and triggers
-	retentionSlot = 1 << 22 // reads file headers
+	rereadSlot   = 1 << 16 // rereads a prepared or large transaction
+	scanSlot     = 1 << 17 // scans other parts of the binlog for DDL
+	checkSlot    = 1 << 18 // a check, which must not evict a running process
+	lookbackSlot = 1 << 20 // scans earlier files for temporary tables and triggers
 )
 
 // slots numbers the concurrent readers of a Connector.

@@ -1,6 +1,8 @@
 package connector
 
 import (
+	"errors"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -52,6 +54,14 @@ type Status struct {
 	// Unlogged names a source setting that keeps changes of captured tables out
 	// of the binlog. Reading continues, but the stream is incomplete.
 	Unlogged error
+
+	// Stalled says why changes of captured tables do not reach the server that is read.
+	// Reading continues.
+	Stalled error
+
+	// ReplicaDelay is how far that server is behind its own source, if ReplicaDelayKnown.
+	ReplicaDelay      time.Duration
+	ReplicaDelayKnown bool
 }
 
 // Snapshot describes the progress of the active snapshot.
@@ -95,10 +105,53 @@ type status struct {
 	events atomic.Int64
 	rows   atomic.Int64
 
+	purgedChanged atomic.Bool // the poller has seen a new gtid_purged
+
 	mu          sync.Mutex
 	s           Status
 	behindSince time.Time
 	files       []source.BinlogFile
+	observed    observation // the latest of the poller
+
+	// Of the primary reader's stream.
+	sv          *source.Server
+	stream      net.Conn
+	byGTID      bool
+	fingerprint event.Fingerprint
+	endFile     string // with endOffset, its last transaction end
+	endOffset   uint64
+}
+
+func (st *status) server() *source.Server {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.sv
+}
+
+// observation returns the latest one of the server that is streaming, if any.
+func (st *status) observation() (observation, bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	return st.observed, st.s.Connected && st.observed.server != nil && st.observed.server.Is(st.sv)
+}
+
+// readPosition returns the position of the primary reader. It is complete only if
+// caughtUp, because the reader then has the server's GTIDs.
+func (st *status) readPosition() (pos event.Position, caughtUp bool) {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	pos = event.Position{File: st.endFile, Offset: st.endOffset, ServerUUID: st.s.ServerUUID, ByFile: !st.byGTID, Fingerprint: st.fingerprint}
+	if st.byGTID {
+		pos.GTIDs = st.observed.executed
+	}
+	_, behind := st.distance()
+	return pos, !behind
+}
+
+func (st *status) closeStream() {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	_ = st.stream.Close()
 }
 
 // Status returns the current status. Lag and position refer to the primary
@@ -110,6 +163,10 @@ func (c *Connector) Status() Status {
 	s.Snapshot = c.snapshotStatus()
 	s.Bytes, s.Events, s.Rows = c.state.bytes.n.Load(), c.state.events.Load(), c.state.rows.Load()
 	s.LagKnown = s.LagKnown && s.Connected && time.Since(s.SourceAsked) < c.opt.PollPeriod+c.opt.ReadTimeout
+	s.ReplicaDelayKnown = s.ReplicaDelayKnown && s.LagKnown
+	if d := c.selector.Divergence(); d != nil {
+		s.Stalled = errors.Join(d.Err, s.Stalled)
+	}
 	s.LagBytes, s.Behind = c.state.distance()
 	switch {
 	case !s.Behind:

@@ -21,7 +21,7 @@ func (r *reader) attempt(ctx context.Context) error {
 	if err := r.loadSnapshots(ctx); err != nil {
 		return err
 	}
-	s, sv, err := c.connect(ctx)
+	s, sv, err := c.connectFor(ctx, r.last)
 	if err != nil {
 		return err
 	}
@@ -41,7 +41,9 @@ func (r *reader) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.restores = &restoreWatch{r: r, sv: sv, catalog: cat}
 	m := r.newMachine(ctx, look, view)
+	r.restores.machine = m
 	defer m.Close()
 	return r.readStream(ctx, s, sv, m)
 }
@@ -65,7 +67,7 @@ func (r *reader) loadSnapshots(ctx context.Context) error {
 // reader, that the source logs the captured tables.
 func (r *reader) verifySource(ctx context.Context, s *source.Session, sv *source.Server) error {
 	c := r.c
-	if err := r.checkServer(ctx, s, sv); err != nil {
+	if err := r.patience.judge(ctx, &positionChecker{c, s, sv}, &r.last, r.checkServer(ctx, s, sv)); err != nil {
 		return err
 	}
 	if err := c.checkIdentity(ctx, s, sv, r.id); err != nil {
@@ -93,7 +95,12 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 		MariaDB: sv.MariaDB, Version: sv.Version, Caseless: sv.Caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: charsets, View: view,
 		Narrowed: c.narrows,
 	})
+	var reorders func(uint32) bool
+	if !sv.KeepsCommitOrder() {
+		reorders = func(origin uint32) bool { return origin != sv.ID }
+	}
 	return binlog.NewMachine(binlog.Options{
+		Reorders: reorders, Reopened: func() error { return r.restores.beforeRows(ctx) },
 		Destination: c.opt.Destination, ServerUUID: sv.UUID, Server: sv.Dialect(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build),
 		Emit: func(e *event.Event) error { return r.emit(ctx, e) }, Ended: ended, HideGTIDs: r.hideGTIDs, Position: from, Behind: r.passed, Ordinal: r.ordinal,
 		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },
@@ -136,7 +143,10 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.S
 	if r.main {
 		c.state.update(func(st *Status) {
 			st.Connected, st.Err, st.Address, st.Version, st.ServerUUID = true, nil, s.Address, sv.Version, sv.UUID
+			c.state.sv, c.state.stream = sv, s.NetConn()
+			r.sharePosition()
 		})
+		c.selector.reading(s.Address, sv.UUID)
 	}
 	c.log.Info("reading the source", "address", s.Address, "version", sv.Version, "server_uuid", sv.UUID, "gtids", r.last.GTIDs.String(),
 		"file", r.last.File, "offset", r.last.Offset, "ordinal", r.ordinal, "server_id", r.id.serverID)
@@ -179,6 +189,12 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 				r.reportPosition(m)
 			}
 			r.passing.due()
+			if changed := &r.c.state.purgedChanged; r.main && changed.Load() {
+				changed.Store(false)
+				if err := r.restores.check(ctx); err != nil {
+					return err
+				}
+			}
 		}
 		if err := m.Next(stream, &raw); err != nil {
 			return r.withPosition(m, explainEOF(err))

@@ -20,7 +20,7 @@ type tableWarner struct {
 // warnAboutTables logs likely mistakes in table patterns and grants. It uses
 // its own session, because old servers list tables slowly.
 func (c *Connector) warnAboutTables(ctx context.Context, addr string, sv *source.Server) {
-	s, err := c.dial(ctx, addr)
+	s, err := c.dialSame(ctx, addr, sv)
 	if err == nil {
 		defer s.Close()
 		s.Timeout = source.CatalogTimeout

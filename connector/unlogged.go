@@ -33,13 +33,17 @@ func (c *Connector) reportUnlogged(ctx context.Context, s *source.Session, sv *s
 // captured tables out of the binlog.
 func (c *Connector) findUnlogged(ctx context.Context, s *source.Session, sv *source.Server) (problems []error, err error) {
 	if !sv.LogsReplicaUpdates() {
-		replica, err := s.ReplicationState(ctx, sv, c.tables(sv))
+		replica, err := s.Replication(ctx, sv)
 		if err != nil {
 			return nil, err
 		}
-		if replica.Applying {
+		role := "a replica"
+		if sv.Galera() {
+			role = "a Galera node"
+		}
+		if sv.Galera() || replica.For(c.tables(sv)).Applying() {
 			problems = append(problems, c.diag.fatal(errcode.SourceReplicaNotLogging,
-				"the source is a replica with "+sv.ReplicaUpdatesVariable()+"=OFF, so replicated changes are not in its binlog", sv.ReplicaUpdatesRemedy(), nil))
+				"the source is "+role+" with "+sv.ReplicaUpdatesVariable()+"=OFF, so replicated changes are not in its binlog", sv.ReplicaUpdatesRemedy(), nil))
 		}
 	}
 	r, err := s.ShowBinlogStatus(ctx, sv)

@@ -33,7 +33,7 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 			return false, err
 		}
 	}
-	s, err := p.c.dial(p.ctx, p.addr)
+	s, err := p.c.dialSame(p.ctx, p.addr, p.sv)
 	if err != nil {
 		return false, err
 	}
@@ -69,7 +69,7 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 // find fills in the position of x. It scans each relevant file once, newest
 // first.
 func (p *prepared) find(x *binlog.Prepared) (bool, error) {
-	s, err := p.c.dial(p.ctx, p.addr)
+	s, err := p.c.dialSame(p.ctx, p.addr, p.sv)
 	if err != nil {
 		return false, err
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
@@ -279,7 +280,7 @@ var mysql, mariadb = []byte("mysql"), []byte("mariadb")
 // connectorOf names the connector of Debezium that reads such a server. Only MySQL's servers have a UUID.
 func connectorOf(e *event.Event) []byte {
 	const uuid = len("3e11fa47-71ca-11e1-9e33-c80aa9429562")
-	if t := e.Txn; t != nil && (t.GTID.IsMariaDB() || t.GTID.IsZero() && t.ServerUUID != "" && len(t.ServerUUID) != uuid) {
+	if t := e.Txn; t != nil && (t.GTID.IsMariaDB() || t.GTID.IsZero() && t.ServerUUID != "" && (len(t.ServerUUID) != uuid || strings.Contains(t.ServerUUID, "@"))) {
 		return mariadb
 	}
 	return mysql

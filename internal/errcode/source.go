@@ -50,12 +50,24 @@ var (
 	SourceEventTooLarge = define("SOURCE_EVENT_TOO_LARGE",
 		"A binlog event exceeds `source.max_event`.",
 		"Raise the limit and allow eight times that much memory, or skip the transaction with `binlogmq recover --choice skip` or the `binlogmq cursor skip` command in the message.")
+	SourceReplicationStopped = define("SOURCE_REPLICATION_STOPPED",
+		"The source is a replica that does not replicate, or a Galera node outside its cluster. The destination runs but is unhealthy, until changes arrive again.",
+		"Restart replication, or list the primary in `source.address`. If the replica was promoted, make it writable and remove its replication settings.")
+	SourceReplicationFiltered = define("SOURCE_REPLICATION_FILTERED",
+		"The source is a replica whose `replicate-*` filters exclude captured tables. The destination runs but is unhealthy.",
+		"Remove the filter, restore the tables on the replica and take a snapshot; or exclude them in `tables`; or read from the primary.")
+	SourceDiverged = define("SOURCE_DIVERGED",
+		"Another listed server gets transactions that do not reach the one that is read, and lacks some that were published. The destination runs but is unhealthy.",
+		"Repair replication, or remove the wrong server from `source.address`. To continue on the other server, run `binlogmq recover --choice snapshot`, then `binlogmq verify --repair --delete-extra`.")
+	SourceUnloggedTransactions = define("SOURCE_UNLOGGED_TRANSACTIONS",
+		"`gtid_purged` has gained transactions that were never in the binlog, usually from a loaded dump. Rows and table definitions may have changed.",
+		"Run `binlogmq recover --choice snapshot`, then `binlogmq verify --repair --delete-extra`. If no captured table changed, `--choice earliest` skips nothing else. `on_lost_position` resumes automatically.")
 	SourceBinlogPurged = define("SOURCE_BINLOG_PURGED",
 		"The source purged changes before binlogmq read them.",
 		"Run `binlogmq recover --choice earliest` or `--choice snapshot`, or `binlogmq cursor set --sink NAME --at earliest` for each sink that needs the purged changes. Then run `binlogmq verify --repair --delete-extra --strict`. Unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables. `on_lost_position` resumes automatically. Increase binlog retention.")
 	SourcePositionLost = define("SOURCE_POSITION_LOST",
-		"The binlog does not contain the saved position: it was reset, lost transactions, or belongs to another server.",
-		"Correct `source.address` and run `binlogmq recover --choice retry`. Otherwise use `--choice snapshot` or `--choice latest`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra --strict`. `on_lost_position` resumes automatically. Failover requires GTIDs.")
+		"The binlog does not contain the saved position: it was reset or restored from a backup, lost transactions, or belongs to another server.",
+		"Correct `source.address` and run `binlogmq recover --choice retry`. Otherwise use `--choice snapshot` or `--choice latest`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra --strict`. `on_lost_position` resumes automatically.")
 	SourceInvalidPosition = define("SOURCE_INVALID_POSITION",
 		"The requested position is not a transaction end in this server's binlog.",
 		"Correct `start` or `--at`. Use an offset from `SHOW BINLOG EVENTS`, or a GTID set between `gtid_purged` and `gtid_executed`.")

@@ -3,68 +3,125 @@ package source
 import (
 	"context"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-// DatabaseFilter is a pair of do-db and ignore-db options. The server consults
-// the ignore list only if the do list is empty.
-type DatabaseFilter struct{ Do, Ignore []string }
-
-// DatabaseList splits the value of a do-db or ignore-db option.
-func (sv *Server) DatabaseList(text string) []string {
-	return strings.FieldsFunc(sv.Folded(text), func(r rune) bool { return r == ',' })
+// Channel is one stream through which the source itself replicates.
+type Channel struct {
+	SourceID  uint32 // of the server that it replicates from; 0 if unknown
+	Receiving bool
+	Applying  bool
+	Errno     string        // of the applier; "" if it has not failed
+	Delay     time.Duration // negative if unknown
+	Filter    ReplicationFilter
 }
 
-// Passes reports whether the filter keeps a database.
-func (f DatabaseFilter) Passes(database string) bool {
-	if len(f.Do) > 0 {
-		return slices.Contains(f.Do, database)
-	}
-	return !slices.Contains(f.Ignore, database)
+// Replication describes how a server gets the transactions of others.
+type Replication struct {
+	Channels []Channel
+	// Hidden means that the account may not list the channels, so Channels is a guess
+	// from counters.
+	Hidden bool
+	// Isolated describes why a Galera node is not part of a working cluster, or is "".
+	Isolated string
 }
 
-// ExcludesAll reports whether no database that tables can match passes f.
-func (f DatabaseFilter) ExcludesAll(tables *tablefilter.Filter) bool {
-	if len(f.Do) > 0 {
-		return !slices.ContainsFunc(f.Do, tables.MatchSchema)
-	}
-	names := tables.Schemas()
-	return len(names) > 0 && !slices.ContainsFunc(names, f.Passes)
-}
-
-// replicationState summarizes the channels through which the source itself
-// replicates captured databases.
-type replicationState struct {
-	Configured bool // such a channel exists
-	Applying   bool // one has a running applier
-	Stopped    bool // one is not receiving or not applying
-}
-
-// ReplicationState inspects the channels that can carry the given tables.
-func (s *Session) ReplicationState(ctx context.Context, sv *Server, tables *tablefilter.Filter) (state replicationState, err error) {
+// Replication inspects the server's channels.
+func (s *Session) Replication(ctx context.Context, sv *Server) (state Replication, err error) {
 	spellings := []string{"SHOW REPLICA STATUS", "SHOW SLAVE STATUS"}
 	if sv.MariaDB {
 		spellings = []string{"SHOW ALL SLAVES STATUS"}
 	}
 	r, err := s.QuerySupported(ctx, spellings...)
 	if ErrorCode(err) != 0 {
-		// MariaDB requires SLAVE MONITOR, but its counter of appliers is public.
-		n, err := s.statusCounter(ctx, "Slaves_running")
-		return replicationState{Configured: n > 0, Applying: n > 0}, err
+		state, err = s.guessReplication(ctx, sv)
 	}
 	for i := range r.Rows() {
-		filter := DatabaseFilter{sv.DatabaseList(r.Named(i, "Replicate_Do_DB")), sv.DatabaseList(r.Named(i, "Replicate_Ignore_DB"))}
-		if filter.ExcludesAll(tables) {
-			continue
+		field := func(names ...string) string { return r.Named(i, names...) }
+		id, _ := strconv.ParseUint(field("Source_Server_Id", "Master_Server_Id"), 10, 32)
+		c := Channel{
+			SourceID: uint32(id), Delay: -1, Errno: strings.TrimLeft(field("Last_SQL_Errno"), "0"),
+			Receiving: field("Replica_IO_Running", "Slave_IO_Running") == "Yes", Applying: field("Replica_SQL_Running", "Slave_SQL_Running") == "Yes",
+			Filter: sv.parseReplicationFilter(func(name string) string { return field(name) }),
 		}
-		applying := r.Named(i, "Replica_SQL_Running", "Slave_SQL_Running") == "Yes"
-		state.Configured = true
-		state.Applying = state.Applying || applying
-		state.Stopped = state.Stopped || !applying || r.Named(i, "Replica_IO_Running", "Slave_IO_Running") != "Yes"
+		if seconds, err := strconv.ParseInt(field("Seconds_Behind_Source", "Seconds_Behind_Master"), 10, 32); err == nil {
+			c.Delay = time.Duration(seconds) * time.Second
+		}
+		state.Channels = append(state.Channels, c)
+	}
+	if err == nil && sv.Galera() {
+		var status map[string]string
+		if status, err = s.globals(ctx, "STATUS", "wsrep_ready", "wsrep_cluster_status"); status["wsrep_ready"] != "ON" {
+			state.Isolated = "wsrep_ready is " + status["wsrep_ready"] + " and wsrep_cluster_status is " + status["wsrep_cluster_status"]
+		}
 	}
 	return state, err
+}
+
+// guessReplication serves MariaDB accounts without SLAVE MONITOR. The number of
+// appliers, the replica's position and the default channel's filters are public.
+func (s *Session) guessReplication(ctx context.Context, sv *Server) (Replication, error) {
+	state := Replication{Hidden: true}
+	status, err := s.globals(ctx, "STATUS", "slaves_running", "slave_running", "slave_heartbeat_period")
+	if err != nil {
+		return state, err
+	}
+	vars, err := s.globals(ctx, "VARIABLES", "gtid_slave_pos", "replicate_do_db", "replicate_ignore_db",
+		"replicate_do_table", "replicate_ignore_table", "replicate_wild_do_table", "replicate_wild_ignore_table")
+	appliers, _ := strconv.Atoi(status["slaves_running"])
+	// Only a configured default channel has a heartbeat period, and Slave_running is about that channel.
+	period, _ := strconv.ParseFloat(status["slave_heartbeat_period"], 64)
+	if appliers > 0 || period > 0 && vars["gtid_slave_pos"] != "" {
+		state.Channels = []Channel{{
+			Applying: appliers > 0, Receiving: status["slave_running"] == "ON" || period == 0, Delay: -1,
+			Filter: sv.parseReplicationFilter(func(name string) string { return vars[strings.ToLower(name)] }),
+		}}
+	}
+	return state, err
+}
+
+// For returns the channels that can carry the given tables.
+func (r Replication) For(tables *tablefilter.Filter) Replication {
+	r.Channels = slices.DeleteFunc(slices.Clone(r.Channels), func(c Channel) bool { return c.Filter.Databases.ExcludesAll(tables) })
+	return r
+}
+
+// Applying reports whether a channel has a running applier.
+func (r Replication) Applying() bool {
+	return slices.ContainsFunc(r.Channels, func(c Channel) bool { return c.Applying })
+}
+
+// Running reports whether c receives and applies transactions.
+func (c Channel) Running() bool { return c.Applying && c.Receiving }
+
+// Stopped returns the first channel that is not running, or nil.
+func (r Replication) Stopped() *Channel {
+	if i := slices.IndexFunc(r.Channels, func(c Channel) bool { return !c.Running() }); i >= 0 {
+		return &r.Channels[i]
+	}
+	return nil
+}
+
+// Delay returns the largest known delay of a channel.
+func (r Replication) Delay() (delay time.Duration, known bool) {
+	for _, c := range r.Channels {
+		delay, known = max(delay, c.Delay), known || c.Delay >= 0
+	}
+	return delay, known
+}
+
+// HasFilters reports whether every channel has a filter.
+func (r Replication) HasFilters() bool {
+	return len(r.Channels) > 0 && !slices.ContainsFunc(r.Channels, func(c Channel) bool { return c.Filter.isEmpty() })
+}
+
+// Applies reports whether a channel applies the row changes of a table.
+func (r Replication) Applies(schema, table string) bool {
+	return slices.ContainsFunc(r.Channels, func(c Channel) bool { return c.Filter.applies(schema, table) })
 }
 
 // ReplicaUpdatesVariable returns this version's name for log_replica_updates.
@@ -77,3 +134,30 @@ func (sv *Server) ReplicaUpdatesVariable() string {
 
 // LogsReplicaUpdates reports whether replicated changes reach the binlog.
 func (sv *Server) LogsReplicaUpdates() bool { return sv.Vars[sv.ReplicaUpdatesVariable()] != "OFF" }
+
+// KeepsCommitOrder reports whether the server, as a replica, logs transactions in the
+// order of its source.
+func (sv *Server) KeepsCommitOrder() bool {
+	v := sv.Vars
+	workers, _ := strconv.Atoi(v["replica_parallel_workers"])
+	legacy, _ := strconv.Atoi(v["slave_parallel_workers"])
+	return max(workers, legacy) <= 1 || v["replica_preserve_commit_order"] == "ON" || v["slave_preserve_commit_order"] == "ON"
+}
+
+// ReadOnly reports whether the server refuses the writes of applications.
+func (sv *Server) ReadOnly() bool {
+	return sv.Vars["read_only"] != "" && sv.Vars["read_only"] != "OFF" || sv.Vars["innodb_read_only"] == "ON"
+}
+
+// Galera reports whether the server is a node of a Galera cluster.
+func (sv *Server) Galera() bool { return sv.Vars["wsrep_on"] == "ON" }
+
+// NumbersLocally reports whether the server gives replicated transactions GTIDs of
+// its own, so that they mean nothing on other servers.
+func (sv *Server) NumbersLocally() bool { return sv.Galera() && sv.Vars["wsrep_gtid_mode"] == "OFF" }
+
+// WasNamed reports whether a saved server name may refer to sv. Before release 0.3,
+// Galera nodes had only their server ID.
+func (sv *Server) WasNamed(name string) bool {
+	return name == sv.UUID || sv.MariaDB && name == sv.Vars["server_id"]
+}

@@ -3,6 +3,7 @@ package source
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strconv"
 	"strings"
 
@@ -15,7 +16,7 @@ type Server struct {
 	Vars     map[string]string
 	MariaDB  bool
 	Version  string
-	UUID     string // MariaDB: its server id
+	UUID     string // MariaDB: its server ID, and on a Galera node also its host and port
 	ID       uint32
 	GTIDs    bool      // positions by GTID
 	Provider *Provider // nil for a self-managed server
@@ -25,20 +26,19 @@ var wantedVariables = []string{
 	"version", "server_id", "server_uuid", "gtid_mode", "log_bin", "binlog_format", "binlog_row_image", "binlog_row_metadata", "binlog_checksum",
 	"binlog_expire_logs_seconds", "expire_logs_days", "sync_binlog", "innodb_flush_log_at_trx_commit", "gtid_strict_mode",
 	"log_slave_updates", "log_replica_updates", "max_allowed_packet", "lower_case_table_names", "default_storage_engine", "innodb_page_size", "hostname", "port",
+	"read_only", "innodb_read_only", "wsrep_on", "wsrep_gtid_mode",
+	"replica_parallel_workers", "slave_parallel_workers", "replica_preserve_commit_order", "slave_preserve_commit_order",
 	"binlog_order_commits", "binlog_expire_logs_auto_purge", "innodb_native_foreign_keys",
 	"basedir", "version_comment", "aurora_version", "aad_auth_only", "cloudsql_iam_authentication", "rds_release_date",
 }
 
 // Server reads the server's global variables.
 func (s *Session) Server(ctx context.Context) (*Server, error) {
-	r, err := s.Query(ctx, "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('"+strings.Join(wantedVariables, "','")+"')")
+	vars, err := s.globals(ctx, "VARIABLES", wantedVariables...)
 	if err != nil {
 		return nil, err
 	}
-	sv := &Server{Vars: make(map[string]string, r.Rows())}
-	for i := range r.Rows() {
-		sv.Vars[strings.ToLower(r.Text(i, 0))] = r.Text(i, 1)
-	}
+	sv := &Server{Vars: vars}
 	sv.Version = sv.Vars["version"]
 	sv.Provider = DetectProvider(s.Address, sv.Vars)
 	sv.MariaDB = strings.Contains(strings.ToLower(sv.Version), "mariadb")
@@ -46,6 +46,9 @@ func (s *Session) Server(ctx context.Context) (*Server, error) {
 	sv.ID = uint32(id)
 	if sv.MariaDB {
 		sv.UUID, sv.GTIDs = sv.Vars["server_id"], true
+		if sv.Galera() { // the nodes of a cluster often share their ID
+			sv.UUID += "@" + vars["hostname"] + ":" + vars["port"]
+		}
 	} else {
 		sv.UUID, sv.GTIDs = sv.Vars["server_uuid"], sv.Vars["gtid_mode"] == "ON"
 	}
@@ -61,13 +64,15 @@ func (sv *Server) Is(other *Server) bool {
 	return sv.MariaDB == other.MariaDB && sv.UUID == other.UUID && sv.ID == other.ID && sv.Vars["hostname"] == other.Vars["hostname"] && sv.Vars["port"] == other.Vars["port"]
 }
 
-// statusCounter reads a global status variable, which needs no privilege.
-func (s *Session) statusCounter(ctx context.Context, name string) (uint64, error) {
-	r, err := s.Query(ctx, "SHOW GLOBAL STATUS LIKE '"+name+"'")
-	if err != nil || r.Rows() == 0 {
-		return 0, err
+// globals reads global "VARIABLES" or "STATUS" values, which needs no privilege. The
+// result has their names in lower case.
+func (s *Session) globals(ctx context.Context, kind string, names ...string) (map[string]string, error) {
+	r, err := s.Query(ctx, "SHOW GLOBAL "+kind+" WHERE Variable_name IN ('"+strings.Join(names, "','")+"')")
+	values := make(map[string]string, r.Rows())
+	for i := range r.Rows() {
+		values[strings.ToLower(r.Text(i, 0))] = r.Owned(i, 1)
 	}
-	return r.Number(0, 1), nil
+	return values, err
 }
 
 // Charsets reads which character set each collation id belongs to.
@@ -138,4 +143,18 @@ func (sv *Server) Folded(name string) string {
 		return strings.ToLower(name)
 	}
 	return name
+}
+
+// WithReadOnly returns a copy of sv with the current value of read_only.
+func (s *Session) WithReadOnly(ctx context.Context, sv *Server) (*Server, error) {
+	r, err := s.Query(ctx, "SELECT @@GLOBAL.read_only")
+	if err != nil || r.Rows() == 0 {
+		return sv, err
+	}
+	now := *sv
+	now.Vars = maps.Clone(sv.Vars)
+	if now.Vars["read_only"] = "ON"; r.Text(0, 0) == "0" || r.Text(0, 0) == "OFF" {
+		now.Vars["read_only"] = "OFF"
+	}
+	return &now, nil
 }
