@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 	"maps"
+	"math"
 
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -70,6 +71,16 @@ func (r *Reconcile) mustSend(m *sink.Message, published, truncate bool) (send, r
 		}
 	}
 	return true, recorded
+}
+
+// afterFirstGap returns a test for the sequences of messages that were sent after a gap
+// was filled. Those are in order, also if a later epoch gives them other sequences.
+func (r *Reconcile) afterFirstGap() func(sequence int64) bool {
+	first := int64(math.MaxInt64)
+	for _, position := range r.Gaps {
+		first = min(first, position/(encode.MaxSubIndex+1))
+	}
+	return func(sequence int64) bool { return sequence >= first }
 }
 
 // clone returns a copy whose Gaps can be modified.

@@ -29,11 +29,13 @@ const (
 // goroutine builds the index, and it is read-only afterwards.
 type present struct {
 	txns    atomic.Pointer[map[txnID]*txnRows] // nil: all is sent
+	resent  *present                           // those that were sent after a gap was filled; may be nil
 	reached atomic.Int64                       // how many of them the stream has reached
 }
 
-// txnID names a transaction: by its GTID, or as a chunk of a snapshot.
+// txnID names a transaction: by its GTID, by its origin, or as a chunk of a snapshot.
 type txnID struct {
+	origin   event.Origin
 	gtid     event.GTID
 	snapshot string
 	chunk    int64
@@ -42,6 +44,9 @@ type txnID struct {
 func idOf(t *event.Txn) txnID {
 	if s := t.Snapshot; s != nil {
 		return txnID{snapshot: s.ID, chunk: s.Chunk}
+	}
+	if t.GTID.IsZero() {
+		return txnID{origin: t.Origin()}
 	}
 	return txnID{gtid: t.GTID}
 }
@@ -70,6 +75,12 @@ func (p *present) empty() bool {
 	}
 	txns := p.txns.Load()
 	return txns == nil || len(*txns) == 0
+}
+
+// release frees the index. All messages are sent from then on.
+func (p *present) release() {
+	p.txns.Store(nil)
+	p.resent.txns.Store(nil)
 }
 
 // has reports whether a change's message is already published. A nil receiver
@@ -138,9 +149,20 @@ func (t *txnRows) add(row int64, sub uint16) (bytes int) {
 
 // mark identifies a message's change, as parsed from its headers.
 type mark struct {
-	id  txnID
-	row int64 // plus one; 0: a statement; encode.TruncateRow
-	sub uint16
+	id       txnID
+	row      int64 // plus one; 0: a statement; encode.TruncateRow
+	sub      uint16
+	sequence int64 // 0 without that header
+}
+
+// addTo notes the message in an index, and returns how many bytes that took.
+func (m *mark) addTo(index map[txnID]*txnRows) (bytes int) {
+	t := index[m.id]
+	if t == nil {
+		t, bytes = new(txnRows), txnBytes+len(m.id.snapshot)
+		index[m.id] = t
+	}
+	return bytes + t.add(m.row, m.sub)
 }
 
 // parseMark parses the headers of a stored message. ok is false if they do not
@@ -156,6 +178,8 @@ func parseMark(headers []sink.Header, statements bool) (m mark, ok bool) {
 			if m.id.gtid, err = event.ParseGTID(v); err != nil {
 				return mark{}, false
 			}
+		case encode.OriginHeader:
+			m.id.origin = encode.ParseOrigin(v)
 		case encode.SnapshotHeader:
 			s, err := event.ParseSnapshot(v)
 			if err != nil {
@@ -167,6 +191,8 @@ func parseMark(headers []sink.Header, statements bool) (m mark, ok bool) {
 				return mark{}, false
 			}
 			m.row++
+		case encode.SeqHeader:
+			m.sequence, _ = strconv.ParseInt(v, 10, 64)
 		case encode.OpHeader:
 			truncate = v == encode.TruncateOp
 		case encode.SubHeader:
@@ -184,5 +210,5 @@ func parseMark(headers []sink.Header, statements bool) (m mark, ok bool) {
 	if m.id.chunk > 0 {
 		return m, m.id.gtid.IsZero() && m.row > 0
 	}
-	return m, !m.id.gtid.IsZero() && (m.row != 0 || statements)
+	return m, m.id != txnID{} && (m.row != 0 || statements)
 }

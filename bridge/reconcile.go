@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,8 +18,8 @@ import (
 )
 
 // When a replay cannot be proven to reproduce every sequence, the bridge
-// reconciles. It reads the topics and identifies published changes by GTID (or
-// snapshot chunk) and row. It skips those and sends the rest in a new epoch,
+// reconciles. It reads the topics and identifies published changes by GTID, origin
+// or snapshot chunk, and by row. It skips those and sends the rest in a new epoch,
 // with unused sequences. Reconciliation ends when the cursor passes the binlog
 // end recorded at its start, because no previously stored message can belong to
 // a later transaction.
@@ -154,7 +155,7 @@ func (t reconciledTopic) Skip(m *sink.Message, txn *event.Txn, row int64) bool {
 	if truncate {
 		sub = 0 // see parseMark
 	}
-	if t.reconciler.mustSend(m, t.present.has(idOf(txn), row, sub), truncate) {
+	if !t.present.resent.has(idOf(txn), row, sub) && t.reconciler.mustSend(m, t.present.has(idOf(txn), row, sub), truncate) {
 		return false
 	}
 	t.reconciler.skipped.Add(1)
@@ -166,11 +167,20 @@ type reconciliation struct {
 	Reconcile
 	end     *event.Position
 	before  event.GTIDSet       // transactions before the cursor, which need no tracking
+	read    event.Fingerprint   // the same without GTIDs
 	omitted []event.TxnID       // nor do those that the sink skips
 	topics  map[string]*present // that have been read
 	bytes   int                 // of transactions
 	chunks  int                 // bytes of chunks of snapshots
 	asked   bool                // requested by the user: an unidentifiable message stops the sink
+}
+
+// passed reports whether a transaction will not be delivered.
+func (r *reconciliation) passed(id txnID) bool {
+	if id.gtid.IsZero() {
+		return r.read.Covers(id.origin)
+	}
+	return r.before.Contains(id.gtid) || slices.ContainsFunc(r.omitted, event.TxnID{GTID: id.gtid}.Same)
 }
 
 // find reads and indexes a topic, once.
@@ -191,7 +201,9 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 		from.Since = time.UnixMilli(r.Since)
 	}
 	begin, forgotten := time.Now(), false
-	txns, chunks := map[txnID]*txnRows{}, map[txnID]*txnRows{}
+	txns, chunks, resent := map[txnID]*txnRows{}, map[txnID]*txnRows{}, map[txnID]*txnRows{}
+	var afterGap func(int64) bool
+	rc.saved.read(func(st *State) { afterGap = cmp.Or(st.Reconciling, &Reconcile{}).afterFirstGap() })
 	found, before, bytes, chunkBytes := 0, r.bytes, 0, 0
 	room := (maxSnapshots - r.chunks) / 2 // leave half for the remaining topics
 	for part := range max(partitions, 1) {
@@ -209,16 +221,12 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 			all, size := txns, &bytes
 			if m.id.chunk > 0 {
 				all, size = chunks, &chunkBytes
-			} else if r.before.Contains(m.id.gtid) || slices.ContainsFunc(r.omitted, event.TxnID{GTID: m.id.gtid}.Same) {
+			} else if r.passed(m.id) {
 				return nil
 			}
-			t := all[m.id]
-			if t == nil {
-				t = new(txnRows)
-				all[m.id] = t
-				*size += txnBytes + len(m.id.snapshot)
+			if *size += m.addTo(all); m.id.chunk == 0 && afterGap(m.sequence) {
+				*size += m.addTo(resent)
 			}
-			*size += t.add(m.row, m.sub)
 			found++
 			if chunkBytes > room {
 				// It is unknown which chunks precede the cursor, but the topic's first
@@ -237,15 +245,16 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 		}
 	}
 	maps.Copy(txns, chunks)
-	p := new(present)
+	p := &present{resent: new(present)}
 	p.txns.Store(&txns)
+	p.resent.txns.Store(&resent)
 	rc.mu.Lock()
 	r.topics[topic] = p
 	r.bytes, r.chunks = before+bytes, r.chunks+chunkBytes
 	ended := rc.current != r
 	rc.mu.Unlock()
 	if ended {
-		p.txns.Store(nil)
+		p.release()
 	}
 	if forgotten {
 		rc.o.Logger.Warn("too many snapshot rows to reconcile; some may be duplicated", "topic", topic)
@@ -262,7 +271,8 @@ func (rc *reconciler) prepare(ctx context.Context, st *State, cursor *event.Curs
 	reader, able := rc.o.Sink.(sink.Reader)
 	able = able && reader.KeepsReadable() && rc.o.SourceEnd != nil
 	asked := st != nil && st.Reconciling != nil
-	if !able || cursor.Position.GTIDs.IsEmpty() {
+	byOrigin := asked && st.Origins && cursor.Position.Fingerprint.Last.Commit != 0
+	if !able || cursor.Position.GTIDs.IsEmpty() && !byOrigin {
 		if asked {
 			why := "the source has no GTIDs at the cursor"
 			if !able {
@@ -297,7 +307,7 @@ func (rc *reconciler) prepare(ctx context.Context, st *State, cursor *event.Curs
 	if cursor.Done != nil {
 		c.before = c.before.Union(cursor.Done.GTIDs)
 	}
-	c.omitted = cursor.Omit
+	c.omitted, c.read = cursor.Omit, cursor.Position.Fingerprint
 	if cursor.Progress == 0 && cursor.Position.Reached(c.end) {
 		if st != nil {
 			st.Reconciling = nil
@@ -328,7 +338,7 @@ func (rc *reconciler) finishIfDone(ctx context.Context) {
 	rc.set(nil)
 	rc.mu.Lock()
 	for _, p := range r.topics {
-		p.txns.Store(nil)
+		p.release()
 	}
 	rc.mu.Unlock()
 	if err := rc.saved.saveChanges(ctx); err != nil { // tried again with the next acknowledgement

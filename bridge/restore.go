@@ -61,6 +61,7 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 	case fresh:
 		st.forget() // the sink looks up its topics again
 	}
+	st.Origins = st.Origins || clean && cursor.Position.GTIDs.IsEmpty()
 	b.identity.assign(st, found)
 	st.follow(b.recipe) // clears Clean, which must be saved before anything is sent
 	if err := b.saved.adopt(hard, st); err != nil {

@@ -66,7 +66,7 @@ func (s *session) startEncoding(ctx context.Context) (err error) {
 	start := encode.Start{Rejected: b.rejected.Load()}
 	b.saved.read(func(st *State) {
 		start.Epoch, start.Offset, start.Transaction = st.Epoch, st.Offset, st.Transaction.restore()
-		start.UniqueKeys = b.o.KeyRule.For(st) == UniqueKeys
+		start.UniqueKeys, start.Origins = b.o.KeyRule.For(st) == UniqueKeys, st.Origins
 		for _, w := range st.withheldAfter(b.stats.acked.Load()) {
 			start.Withheld = append(start.Withheld, w.restore())
 		}

@@ -16,8 +16,8 @@ import (
 const (
 	// stateVersion is the format version of State. Version 2 added the output
 	// settings and the clean shutdown flag. Version 3 added the ID, key rule and
-	// gaps.
-	stateVersion = 3
+	// gaps. Version 4 added Origins.
+	stateVersion = 4
 
 	// countingRule versions the rules that turn rows into numbered messages.
 	// Changing it changes the fingerprint. Rule 1 published statements with
@@ -56,6 +56,10 @@ type State struct {
 	UniqueKeys  bool             `json:"unique_keys,omitempty"` // the key rule in effect; a reset keeps it
 	KeySchemas  map[string]int32 `json:"key_schemas,omitempty"` // the first ID of each Avro key schema, by topic and name; a new epoch keeps them
 	Withheld    []Withheld       `json:"withheld,omitempty"`    // rows that replays of this epoch left out
+
+	// Origins means that the messages after the cursor name the origin of a transaction
+	// without a GTID. It changes their size, so it cannot begin during a replay (I5).
+	Origins bool `json:"origins,omitempty"`
 
 	OutboxTopics map[string][]string `json:"outbox_topics,omitempty"` // by the table pattern of their rule; pinned like Partitions
 	Transaction  *TransactionCounts  `json:"transaction,omitempty"`   // if the cursor is inside a counted transaction; immutable

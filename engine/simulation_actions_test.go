@@ -30,6 +30,7 @@ var actions = map[string]action{
 	"large":      {1, func(w *world, arg int) { w.write(arg, true, false) }},
 	"unreadable": {1, func(w *world, arg int) { w.write(arg, false, true) }},
 	"purge":      {1, (*world).purge},
+	"restore":    {1, (*world).restore},
 	"failover":   {2, (*world).failover},
 	"broker":     {2, (*world).changeBroker},
 
@@ -94,8 +95,19 @@ func (w *world) purge(int) {
 }
 
 func (w *world) failover(arg int) {
-	if w.gtids {
+	// Without GTIDs, a cursor at the start of the binlog cannot be found on another server.
+	if w.gtids || !w.has("purge", "corrupt", "rewind", "restore") {
 		w.db.Failover(arg%2 == 0)
+	}
+}
+
+// restore takes every position away. Each subscription must stop, or apply on_lost_position.
+func (w *world) restore(int) {
+	w.check()
+	w.db.Restore()
+	for _, c := range w.consumers {
+		c.lost, c.relocated = true, true
+		clear(c.missing)
 	}
 }
 

@@ -108,7 +108,7 @@ func (w *world) observe() {
 func (w *world) checkResources() {
 	switch audit := w.db.Audit(); {
 	// A cursor that is moved back reads with definitions that the source supplies again.
-	case audit.Unknown != "" && !w.has("rewind", "corrupt", "purge"):
+	case audit.Unknown != "" && !w.has("rewind", "corrupt", "purge", "restore"):
 		w.violated("I6 %s", audit.Unknown)
 	case audit.Evicted != "":
 		w.violated("I11 %s", audit.Evicted)

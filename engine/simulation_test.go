@@ -187,6 +187,11 @@ func TestKnownSchedules(t *testing.T) {
 		"unreadable transactions in another order":         "gtids=true unreadable:4 unreadable:0 check failover:2",
 		"sink returns right after a snapshot chunk":        "gtids=true write:7 broker:10 write:6 snapshot:7 sink:10 write:3 broker:3 sink:7 sink:3",
 		"catch-up reader passes the ring of a failed sink": "gtids=true cluster=true start=snapshot pause:1 client:6 snapshot:9 pause:0 large:11 write:4 write:7 write:3 client:11 mask:1",
+		"failover while a new sink reconciles":             "gtids=true start=snapshot sink:3 write:7 sink:2 sink:6 kill:10 failover:7",
+		"reconcile after a change of tables":               "gtids=true cluster=true tables:2 large:11 tables:7",
+		"kill and failover without GTIDs":                  "write check write:1 broker:1 write:2 kill failover write:3",
+		"binlog reset":                                     "write restore write:1 recover write:2",
+		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
 	} {
 		if violation := parseSchedule(t, text).run(t); violation != "" {
 			t.Errorf("%s: %s", name, violation)

@@ -20,6 +20,8 @@ type Source interface {
 	End(context.Context) (event.Position, error)
 	Holds(context.Context, event.GTIDSet) error
 	Keeps(context.Context, event.Position) (bool, error)
+	Translate(context.Context, event.Cursor) (event.Position, error)
+	Fingerprint(context.Context, event.Position) event.Position
 	Recount(context.Context) error
 	Retention(context.Context, event.Position) (connector.Retention, error)
 	Tables(ctx context.Context, most int) ([]connector.TableName, error)

@@ -41,7 +41,7 @@ var kinds = map[kind][]errcode.Code{
 	external: append([]errcode.Code{
 		errcode.EngineFailed, errcode.StateTooLarge, errcode.StateInUse, errcode.SourceInvalidOptions, errcode.SchemaHistoryTooLarge,
 		errcode.KafkaUnsupportedBroker, errcode.KafkaOptionsInvalid, errcode.KafkaCursorTopicInvalid, errcode.KafkaTransactionHanging,
-		errcode.PulsarOptions, errcode.FileInUse,
+		errcode.SourceReplicationStopped, errcode.SourceReplicationFiltered, errcode.PulsarOptions, errcode.FileInUse,
 	}, temporary...),
 	conflict: {
 		errcode.SinkIdentityConflict, errcode.KafkaFenced, errcode.KafkaClusterChanged, errcode.PulsarFenced, errcode.PulsarSequenceConflict,
@@ -55,9 +55,9 @@ var kinds = map[kind][]errcode.Code{
 		errcode.KafkaStateInvalid, errcode.KafkaCommitLost, errcode.KafkaPartitionsChanged,
 		errcode.PulsarDeliveryUnknown, errcode.PulsarStateCorrupt, errcode.PulsarReadFailed,
 	},
-	purge: {errcode.SourceBinlogPurged},
+	purge: {errcode.SourceBinlogPurged, errcode.SourceUnloggedTransactions},
 	otherBinlog: {
-		errcode.SourcePositionLost, errcode.SourceInvalidPosition, errcode.SourceTransactionChanged, errcode.StateCursorDiverged, errcode.SnapshotPositionLost,
+		errcode.SourcePositionLost, errcode.SourceDiverged, errcode.SourceInvalidPosition, errcode.SourceTransactionChanged, errcode.StateCursorDiverged, errcode.SnapshotPositionLost,
 	},
 	noCursor:      {errcode.SinkStateLost},
 	schemaHistory: {errcode.SchemaHistoryCorrupt},

@@ -111,7 +111,7 @@ func (e Editor) Choices(f state.Failure, sink string) []Choice {
 		c.cancelRewind()
 	} else if kind != external && kind != conflict && kind != snapshotState && kind != schemaHistory && (kind != otherState || f.Client != "") {
 		c.move(Snapshot)
-		if kind == purge || kind == otherBinlog || kind == noCursor {
+		if kind == purge || kind == otherBinlog && f.Code != errcode.SourceDiverged || kind == noCursor {
 			c.move(FromEarliest)
 		}
 		c.move(FromLatest)
@@ -219,6 +219,12 @@ func (c *chooser) move(name string) {
 	} else if !latest && p.facts.Earliest != nil {
 		to = *p.facts.Earliest
 	}
+	if c.failure.Code == errcode.SourceDiverged {
+		if p.facts.Rival == nil {
+			return
+		}
+		to = *p.facts.Rival
+	}
 	if name == Reconciled && slices.ContainsFunc(c.subs, func(s *subscription) bool { return !p.output(s).Exact || !p.output(s).Readable }) {
 		return
 	}
@@ -227,7 +233,9 @@ func (c *chooser) move(name string) {
 		return
 	}
 	// Other subscriptions that are reading need the definitions, and keep them current.
-	w.ForgetHistory = kindOf(c.failure.Code) == otherBinlog && p.everyone(c.subs) || name == Snapshot && (c.failure.Client == "" || p.everyone(c.subs))
+	outdated := name == Snapshot || c.failure.Code == errcode.SourceUnloggedTransactions
+	w.ForgetHistory = kindOf(c.failure.Code) == otherBinlog && p.everyone(c.subs) || outdated && (c.failure.Client == "" || p.everyone(c.subs))
+	w.Server = to.ServerUUID
 	choice, at := Choice{Write: w, Moves: true, Exclusive: w.ForgetHistory}, state.PositionText(to)
 	if at != "" {
 		at = " (" + at + ")"
@@ -248,7 +256,7 @@ func (c *chooser) move(name string) {
 		if purged {
 			effect.Repeats = ""
 			for i, s := range c.subs {
-				if unclean(s) && !p.canReconcile(s) {
+				if unclean(s) && (!p.canReconcile(s) || byFile(s)) {
 					effect.Repeats = "any messages that were published after its cursor"
 				}
 				if s.HasPosition() && !state.IsEmpty(to) && p.facts.End != nil {

@@ -56,7 +56,7 @@ func (r Reconcile) possibleAt(at event.Position) error {
 // Reset starts a new epoch at each sink's position.
 func (e Editor) Reset(subs []*subscription, reconcile Reconcile) (w Write, err error) {
 	for _, s := range subs {
-		if err := reconcile.possibleAt(s.Record.Cursor.Position); err != nil {
+		if err := reconcile.possibleAt(s.Record.Cursor.Position); err != nil && !identifiable(s) {
 			return w, err
 		}
 		e.p.change(&w, s, func(r *meta.Record) {
@@ -66,7 +66,7 @@ func (e Editor) Reset(subs []*subscription, reconcile Reconcile) (w Write, err e
 			if r.Numbering.Unrepeatable = false; s.Role != state.Client {
 				r.Cursor.State = newEpoch(r.Cursor.State, e.p.facts.Now, reconcile)
 			}
-			if e.p.facts.End != nil && e.p.onOtherServer(s) && r.Cursor.Open.IsZero() {
+			if e.p.facts.End != nil && e.p.onOtherServer(s) && r.Cursor.Open.IsZero() && !byFile(s) {
 				r.Cursor.Progress = 0
 			}
 		})
@@ -106,8 +106,10 @@ func (p *planner) omit(s *subscription, t event.TxnID) (w Write) {
 	return w
 }
 
+// canReconcile is false after a change of tables, because a message names its row by
+// its index among the captured ones.
 func (p *planner) canReconcile(s *subscription) bool {
-	return p.output(s).Exact && p.output(s).Readable && s.HasPosition() && !s.Record.Cursor.Position.GTIDs.IsEmpty()
+	return p.output(s).Exact && p.output(s).Readable && s.HasPosition() && identifiable(s) && !p.captureChanged(s)
 }
 
 // Before returns the subscriptions that have yet to pass a transaction, oldest

@@ -85,6 +85,13 @@ func (f *fixture) Start(context.Context) (event.Cursor, error) {
 	return event.Cursor{Position: f.end}, nil
 }
 func (f *fixture) Holds(context.Context, event.GTIDSet) error { return nil }
+func (f *fixture) Translate(_ context.Context, c event.Cursor) (event.Position, error) {
+	if c.Position.GTIDs.IsEmpty() {
+		return event.Position{}, errcode.SourcePositionLost.Wrap(event.ErrNoPosition)
+	}
+	return c.Position, nil
+}
+func (f *fixture) Fingerprint(_ context.Context, p event.Position) event.Position { return p }
 func (f *fixture) CheckPosition(_ context.Context, p event.Position) (bool, error) {
 	if p.GTIDs.ContainsSet(f.first.GTIDs) || p.File != "" && p.GTIDs.IsEmpty() && f.first.GTIDs.IsEmpty() {
 		return true, nil

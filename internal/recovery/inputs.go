@@ -45,6 +45,8 @@ type Facts struct {
 	Positions     map[string]error   // why reading cannot resume, by client ID
 	Answers       map[Question]error // nil for "all is well"
 	Counted       *Counted
+	Translated    map[string]event.Position // on the current server, of cursors without GTIDs; see Holds
+	Rival         *event.Position           // the end of the binlog of a server that has diverged
 }
 
 // Question is something to find out. Client is "" for the destination.
@@ -63,7 +65,7 @@ const (
 	Start
 	Positions
 	LostState // has a sink run before, according to its broker?
-	Holds     // does the source have the transactions that were published?
+	Holds     // does the source have the history that was published?
 	Settled   // has a transactional sink committed nothing after its cursor?
 	Grown     // have the sink's topics as many partitions as before? See ErrGrown
 	Replayed  // set by the caller after a [Replay]
@@ -90,9 +92,11 @@ func PositionLost(err error) bool {
 	return errors.Is(err, event.ErrPurged) || errors.Is(err, event.ErrNoPosition)
 }
 
-// Relocated forgets the losses that a write with a Cause has resolved.
+// Relocated forgets what was known about the cursors that a write has moved to its Server.
 func (f *Facts) Relocated(w Write) {
-	f.Lost = nil
+	if w.Cause != nil {
+		f.Lost = nil
+	}
 	for _, c := range w.Cursors {
 		delete(f.Positions, c.ID.Client)
 		delete(f.Answers, Question{Holds, c.ID.Client})

@@ -46,13 +46,16 @@ func (p *planner) join(s *subscription) Step {
 		return step
 	}
 	if p.onOtherServer(s) {
-		step, err := p.answer(Ask{Question: Question{Holds, s.ID.Client}, GTIDs: p.progressOf(s).touched()})
+		step, err := p.askHistory(s)
 		if err != nil {
 			return p.handleLoss(s, err)
 		}
 		if step != nil {
 			return step
 		}
+	}
+	if p.needsTranslation(s) {
+		return Write{Message: "source server changed; continuing by commit time", Server: p.facts.End.ServerUUID, Cursors: []Change{{s.ID, p.portable(s)}}}
 	}
 	if p.onOtherServer(s) || s.Record.Numbering.Unrepeatable {
 		return Write{Cursors: []Change{{s.ID, p.portable(s)}}}

@@ -28,16 +28,13 @@ func (p *planner) purged(at event.Position) bool {
 
 // loss returns why the subscription cannot resume at its position, or nil.
 func (p *planner) loss(s *subscription) error {
-	at, end := s.Record.Cursor.Position, p.facts.End
+	at := s.Record.Cursor.Position
 	switch err := p.facts.Positions[s.ID.Client]; {
 	case err != nil:
 		return err
 	case p.purged(at):
 		return errcode.SourceBinlogPurged.Errorf("%s is at %s: %w; fix: the purged changes are lost; stop binlogmq, then run: binlogmq cursor set --sink %s --at earliest",
 			s.ID, state.PositionText(at), event.ErrPurged, s.Name())
-	case at.GTIDs.IsEmpty() && end != nil && at.ServerUUID != "" && end.ServerUUID != "" && at.ServerUUID != end.ServerUUID:
-		return errcode.SourcePositionLost.Errorf("%s is at %s on server %s, but the source is now %s: %w; fix: failover requires GTIDs; correct source.address",
-			s.ID, state.PositionText(at), at.ServerUUID, end.ServerUUID, event.ErrNoPosition)
 	}
 	return nil
 }
@@ -94,14 +91,15 @@ func (p *planner) relocate(subs []*subscription, why error) Step {
 	if state.IsEmpty(*p.facts.Earliest) {
 		return Stop{why}
 	}
-	w := Write{Message: "position lost; applying on_lost_position", Cause: why}
+	w := Write{Message: "position lost; applying on_lost_position", Cause: why, Server: p.facts.End.ServerUUID}
 	var missed []*subscription
 	for _, s := range subs {
 		if w.Cursors = append(w.Cursors, Change{s.ID, p.relocated(s, policy != config.LostEarliest, why)}); !p.missedNothing(s, why) {
 			missed = append(missed, s)
 		}
 	}
-	w.ForgetHistory = !errors.Is(why, event.ErrPurged) && p.everyone(subs)
+	alone := !p.facts.Reading && len(p.facts.InUse) == 0
+	w.ForgetHistory = !errors.Is(why, event.ErrPurged) && p.everyone(subs) || errors.Is(why, event.ErrUnlogged) && alone
 	if policy == config.LostSnapshot && len(missed) > 0 {
 		w.Snapshot, w.Recipients = snapshot.ReasonLost, p.recipients(missed)
 	}
@@ -140,7 +138,9 @@ func (p *planner) relocated(s *subscription, latest bool, why error) *meta.Recor
 			base, done = end.GTIDs, progress{}
 		}
 		if !base.IsEmpty() { // an empty set is not a position
-			return p.rebased(s, base, done)
+			r := p.rebased(s, base, done)
+			r.Cursor.Position.Fingerprint = event.Fingerprint{} // it describes the lost history
+			return r
 		}
 	}
 	if latest {

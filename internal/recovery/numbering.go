@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -13,11 +14,12 @@ import (
 // be up to this many changes earlier.
 const NumberingGap = 1 << 32
 
-// onOtherServer reports whether the cursor needs its GTIDs to continue on the
-// current server. Without GTIDs, it has lost its position instead.
+func byFile(s *subscription) bool { return s.Record.Cursor.Position.GTIDs.IsEmpty() }
+
+// onOtherServer reports whether the cursor was saved on another than the current server.
 func (p *planner) onOtherServer(s *subscription) bool {
 	now, at := p.facts.End.ServerUUID, s.Record.Cursor.Position
-	if now == "" || at.GTIDs.IsEmpty() {
+	if now == "" {
 		return false
 	}
 	if s.State != nil && s.State.Reconciling != nil && s.State.Reconciling.End != nil && s.State.Reconciling.End.ServerUUID != now {
@@ -44,6 +46,36 @@ func (p *planner) wanted(s *subscription) bool {
 	return (s.Role == state.Active || s.ID.Client == p.facts.Returning.Client) && s.Err == nil && s.HasPosition()
 }
 
+// askHistory asks whether the source continues the history of s.
+func (p *planner) askHistory(s *subscription) (Step, error) {
+	return p.answer(Ask{Question: Question{Holds, s.ID.Client}, GTIDs: p.progressOf(s).touched(), Cursors: []event.Cursor{p.detached(s).Cursor}})
+}
+
+func (p *planner) needsTranslation(s *subscription) bool { return byFile(s) && p.onOtherServer(s) }
+
+// translate looks for the running cursors without GTIDs on a new server. If it has
+// any of them, the others stop only their own subscriptions.
+func (p *planner) translate() Step {
+	var lost error
+	running, failed := p.all(p.wanted), 0
+	for _, s := range running {
+		if !p.needsTranslation(s) {
+			continue
+		}
+		step, err := p.askHistory(s)
+		if step != nil {
+			return step
+		}
+		if err != nil && !errors.Is(err, event.ErrPurged) {
+			lost, failed = err, failed+1
+		}
+	}
+	if failed > 0 && failed == len(running) {
+		return p.loseAll(lost)
+	}
+	return nil
+}
+
 // renumber begins a new numbering if the old one has become invalid, and detaches
 // the cursors that are left behind.
 func (p *planner) renumber() Step {
@@ -53,7 +85,7 @@ func (p *planner) renumber() Step {
 		return s.Record != nil && !s.Record.Numbering.Detached && (!p.current(s) && s.Err == nil || unknown)
 	})
 	back := p.Find(p.facts.Returning.Client)
-	forced := (p.facts.Returning.Alone || p.facts.Returning.Along) && p.wanted(back) && !back.Attached
+	forced := (p.facts.Returning.Alone || p.facts.Returning.Along) && p.wanted(back) && !back.Attached && !p.needsTranslation(back)
 	if len(outdated) == 0 && !forced {
 		return p.recordNumbering()
 	}
@@ -102,7 +134,7 @@ func (p *planner) members() []*subscription {
 		return (p.wanted(s) || recentClient) && p.loss(s) == nil && p.finishOldNumbering(s) == nil
 	})
 	if p.facts.Returning.Along || slices.ContainsFunc(ready, p.onOtherServer) {
-		return slices.DeleteFunc(ready, func(s *subscription) bool { return s.Record.Cursor.Position.GTIDs.IsEmpty() })
+		return slices.DeleteFunc(ready, byFile)
 	}
 	if ready = slices.DeleteFunc(ready, func(s *subscription) bool { return !p.wanted(s) }); len(ready) == 0 {
 		return nil
@@ -119,10 +151,14 @@ func (p *planner) begin(members []*subscription) Step {
 	common := members[0].Record.Cursor.Position.GTIDs
 	if rebase {
 		var published event.GTIDSet
+		var cursors []event.Cursor
 		for _, s := range members {
+			if p.onOtherServer(s) {
+				cursors = append(cursors, s.Record.Cursor)
+			}
 			common, published = common.Intersect(s.Record.Cursor.Position.GTIDs), published.Union(p.progressOf(s).touched())
 		}
-		step, err := p.answer(Ask{Question: Question{Kind: Holds}, GTIDs: published})
+		step, err := p.answer(Ask{Question: Question{Kind: Holds}, GTIDs: published, Cursors: cursors})
 		if err != nil {
 			return p.loseAll(err)
 		}
@@ -158,6 +194,8 @@ func (p *planner) begin(members []*subscription) Step {
 // no exact replay.
 func (p *planner) portable(s *subscription) *meta.Record {
 	switch {
+	case p.needsTranslation(s):
+		return p.translated(s)
 	case p.onOtherServer(s):
 		return p.rebased(s, s.Record.Cursor.Position.GTIDs, p.progressOf(s))
 	case p.detached(s).Numbering.Unrepeatable:

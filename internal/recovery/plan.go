@@ -28,7 +28,7 @@ func Plan(saved *state.Saved, settings *Settings, facts *Facts, client string) S
 	case client != "":
 		return p.subscription(saved.Find(client))
 	}
-	return first(p.checkGeneration, p.checkLostState, p.askEnd, p.applyLostPosition, p.spreadSkips, p.createCursors, p.renumber, p.joinReady)
+	return first(p.checkGeneration, p.checkLostState, p.askEnd, p.applyLostPosition, p.translate, p.spreadSkips, p.createCursors, p.renumber, p.joinReady)
 }
 
 // first returns the step of the first stage that has one.

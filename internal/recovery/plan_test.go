@@ -89,7 +89,7 @@ func TestWhoTakesPartInAFailover(t *testing.T) {
 		"same server":                  {"", "B", sidA + ":1-5", false, false},
 		"unknown server":               {"", "", sidA + ":1-5", false, false},
 		"other server":                 {"", "A", sidA + ":1-5", false, true},
-		"without GTIDs":                {"", "A", "", false, false},
+		"without GTIDs":                {"", "A", "", true, false},
 		"purged and read":              {sidA + ":1-5", "A", sidA + ":1-5", false, true},
 		"purged":                       {sidA + ":1-5", "A", sidA + ":1-4", true, false},
 		"purged from another origin":   {sidA + ":1-5," + sidB + ":1", "A", sidA + ":1-9", true, false},

@@ -133,7 +133,8 @@ func (done progress) touched() event.GTIDSet {
 func (p *planner) rebased(s *subscription, at event.GTIDSet, done progress) *meta.Record {
 	r := p.withoutReplay(s)
 	c := &r.Cursor
-	c.Position, c.Progress, c.Open, c.Done = event.Position{GTIDs: at.Clone(), ServerUUID: p.facts.End.ServerUUID}, 0, event.GTID{}, nil
+	c.Position = event.Position{GTIDs: at.Clone(), ServerUUID: p.facts.End.ServerUUID, Fingerprint: c.Position.Fingerprint.Elsewhere()}
+	c.Progress, c.Open, c.Done = 0, event.GTID{}, nil
 	after := event.Done{GTIDs: done.whole.Subtract(at)}
 	for _, part := range done.parts {
 		if !at.Contains(part.GTID) && !after.GTIDs.Contains(part.GTID) {
@@ -144,6 +145,25 @@ func (p *planner) rebased(s *subscription, at event.GTIDSet, done progress) *met
 		c.Done = &after
 	}
 	return r
+}
+
+// translated returns the detached record of s, which has no GTIDs, at its position on
+// the current server. The same transaction follows there, so its progress holds.
+func (p *planner) translated(s *subscription) *meta.Record {
+	r := p.withoutReplay(s)
+	at, known := p.facts.Translated[s.ID.Client]
+	if !known { // a rehearsal
+		at = *p.facts.End
+	}
+	r.Cursor.Position = at
+	return r
+}
+
+// identifiable reports whether the messages after the cursor of s name their changes
+// in a way that holds on any server.
+func identifiable(s *subscription) bool {
+	at := &s.Record.Cursor.Position
+	return !at.GTIDs.IsEmpty() || at.Fingerprint.Last.Commit != 0 && s.State != nil && s.State.Origins
 }
 
 // withoutReplay returns the detached record of a subscription that cannot repeat

@@ -46,6 +46,8 @@ func rehearse(saved *state.Saved, settings *Settings, facts *Facts, client strin
 		case Write:
 			if assume(step.Cursors...); step.Cause != nil {
 				outcome.Lost = step.Cause
+			}
+			if step.Cause != nil || step.Server != "" {
 				facts.Relocated(step)
 			}
 		case Renumber:

@@ -113,12 +113,15 @@ func (p *planner) finishOldNumbering(s *subscription) Step {
 		return Write{Cursors: []Change{{s.ID, p.portable(s)}}}
 	case splits:
 		return stopInsideTransaction(s)
-	case moved && c.Progress > 0 && !s.InChunk && c.Open.IsZero():
+	case moved && c.Progress > 0 && !s.InChunk && c.Open.IsZero() && !byFile(s):
 		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s is inside a transaction with an unknown GTID, and %s; "+
 			"fix: run against the previous server until a graceful shutdown", s.ID, p.serverChange(s))}
 	case unfinished && moved && p.outputChanged(s):
 		return Stop{errcode.EngineReplayImpossible.Errorf("%s: %s: %w; fix: run the previous configuration until a graceful shutdown", s.ID, p.serverChange(s), bridge.ErrUnfinished)}
-	case unfinished && !repeatable && (p.outputChanged(s) || c.Position.GTIDs.IsEmpty()):
+	case unfinished && moved && !identifiable(s) && !p.output(s).Transactional:
+		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s may have published messages after its cursor that cannot be recognized, and %s; "+
+			"fix: run against the previous server until a graceful shutdown", s.ID, p.serverChange(s))}
+	case unfinished && !repeatable && (p.outputChanged(s) || !moved && !identifiable(s)):
 		return Stop{errcode.EngineReplayImpossible.Errorf("%s may have published messages after its cursor, and the snapshot rows among them are no longer saved; "+
 			"fix: stop binlogmq, then run: binlogmq sink reset --sink %s", s.ID, s.Name())}
 	case repeatable || !unclean(s) || !p.output(s).Transactional:

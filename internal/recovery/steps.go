@@ -15,8 +15,9 @@ type Stop struct{ Err error }
 // Ask gathers a fact.
 type Ask struct {
 	Question
-	GTIDs event.GTIDSet // for Holds
-	State []byte        // the bridge's, for Settled and Grown
+	GTIDs   event.GTIDSet  // for Holds
+	Cursors []event.Cursor // likewise; they were saved on another server
+	State   []byte         // the bridge's, for Settled and Grown
 }
 
 // Change replaces a cursor, or deletes it if Record is nil.
@@ -29,6 +30,7 @@ type Change struct {
 type Write struct {
 	Message string // for the log; "" for routine work
 	Cause   error  // the lost position, if this applies on_lost_position
+	Server  string // the server to which it moves the cursors, or ""
 
 	DiscardCorrupt  bool // the pauses and the generation
 	ForgetHistory   bool

@@ -44,10 +44,15 @@ func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, leas
 	return &Destination{
 		SourceState: factory.SourceState{
 			History: NewHistory(store, cfg.Name), Snapshots: NewSnapshotLog(store, cfg.Name), Skips: cursors.Skips(),
-			Selector: connector.NewSelector(func(ctx context.Context) (event.Position, error) { return currentPosition(ctx, store, cfg.Name) }),
+			Selector: NewSelector(store, cfg.Name),
 		},
 		Config: cfg, Store: store, Lease: lease, Pauses: pauses, Log: log,
 	}, nil
+}
+
+// NewSelector returns a selector that prefers the server of a destination's cursors.
+func NewSelector(store Store, destination string) *connector.Selector {
+	return connector.NewSelector(func(ctx context.Context) (event.Position, error) { return currentPosition(ctx, store, destination) })
 }
 
 // currentPosition returns the position of the cursor that was last in use.

@@ -22,7 +22,7 @@ func (r *Replayer) Rewind(job Job) error {
 		return err
 	}
 	w := &rewind{store: state.NewRewind(r.Store, id), end: own.Cursor.Position}
-	if w.pipeline, err = r.open(job, r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips}, w.store); err != nil {
+	if w.pipeline, err = r.open(job, r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips, Selector: r.Selector}, w.store); err != nil {
 		return err
 	}
 	w.gate.closesBefore, w.gate.hides = w.isAfterEnd, w.isUnpublished
@@ -68,13 +68,23 @@ func (w *rewind) align(ctx context.Context) error {
 	}
 	c := &record.Cursor
 	w.aligned = now.ServerUUID
-	moved := c.Position.ServerUUID != now.ServerUUID && !w.end.GTIDs.IsEmpty()
-	if moved && !c.Position.GTIDs.IsEmpty() {
-		c.Position = event.Position{GTIDs: c.Position.GTIDs, ServerUUID: now.ServerUUID}
-	} else if moved { // it is before the very first transaction
-		if c.Position, err = w.gate.Earliest(ctx); err != nil {
+	if w.end.GTIDs.IsEmpty() && w.end.ServerUUID != now.ServerUUID {
+		if w.end, err = w.gate.Translate(ctx, event.Cursor{Position: w.end}); err != nil {
 			return err
 		}
+	}
+	moved := c.Position.ServerUUID != now.ServerUUID
+	switch {
+	case !moved:
+	case !c.Position.GTIDs.IsEmpty():
+		c.Position = event.Position{GTIDs: c.Position.GTIDs, ServerUUID: now.ServerUUID}
+	case w.end.GTIDs.IsEmpty():
+		c.Position, err = w.gate.Translate(ctx, event.Cursor{Position: c.Position})
+	default: // it is before the very first transaction
+		c.Position, err = w.gate.Earliest(ctx)
+	}
+	if err != nil {
+		return err
 	}
 	w.read = record.Clone().Cursor.Position
 	w.arrived.Store(w.read.Reached(&w.end))
@@ -98,8 +108,7 @@ func (w *rewind) failedOver(ctx context.Context) bool {
 func (w *rewind) isAfterEnd(e *event.Event) bool {
 	switch e.Kind {
 	case event.End:
-		w.read.File, w.read.Offset, w.read.ServerUUID = e.File, e.Next, e.Txn.ServerUUID
-		w.read.GTIDs.Add(e.Txn.GTID)
+		w.read.Advance(e)
 	case event.Begin:
 		start := event.Position{File: e.Txn.File, Offset: e.Txn.Start, ServerUUID: e.Txn.ServerUUID}
 		w.arrived.Store(w.read.Reached(&w.end) || start.Reached(&w.end))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/codec"
@@ -31,8 +32,10 @@ const (
 
 // The headers that identify the change of a published message.
 const (
+	SeqHeader      = "seq"
 	GTIDHeader     = "gtid"
-	SnapshotHeader = "snapshot" // replaces gtid on snapshot rows
+	SnapshotHeader = "snapshot"   // replaces gtid on snapshot rows
+	OriginHeader   = "origin_txn" // replaces gtid without GTIDs: the first server ID and commit time
 	RowHeader      = "row"
 	SubHeader      = "sub" // accompanies seq on the second and later messages of a change
 	OpHeader       = "op"
@@ -42,7 +45,7 @@ const (
 // TablesHeader appears only on DDL messages.
 const TablesHeader = "tables"
 
-var headerNames = []string{"seq", GTIDHeader, RowHeader, "destination", "schema", "table", OpHeader, "position", "commit_time", "epoch", TablesHeader}
+var headerNames = []string{SeqHeader, GTIDHeader, RowHeader, "destination", "schema", "table", OpHeader, "position", "commit_time", "epoch", TablesHeader}
 
 func parseHeaders(names []string) ([]header, error) {
 	var hs []header
@@ -89,6 +92,10 @@ func (x *Writer) headers(e *event.Event, p *plan, op []byte, seq, row int64, sub
 			}
 			if e.Txn.Snapshot != nil {
 				s.hdrs = append(s.hdrs, sink.Header{Name: SnapshotHeader, Value: v})
+				continue
+			}
+			if e.Txn.GTID.IsZero() {
+				s.hdrs = append(s.hdrs, sink.Header{Name: OriginHeader, Value: v})
 				continue
 			}
 		case headerRow:
@@ -169,13 +176,27 @@ func (x *Writer) transaction(t *event.Txn) {
 	x.txn = t
 	s := x.s
 	i := len(s.buf)
-	if t.Snapshot != nil {
+	switch {
+	case t.Snapshot != nil:
 		s.buf = t.Snapshot.Append(s.buf)
-	} else {
+	case t.GTID.IsZero() && t.Evidence.OriginalTime && x.session.origins:
+		s.buf = inttext.AppendInt(append(inttext.AppendUint(s.buf, uint64(t.ServerID)), ':'), t.Time)
+	default:
 		s.buf = t.GTID.Append(s.buf)
 	}
 	x.gtid = s.buf[i:len(s.buf):len(s.buf)]
 	if x.c.commitTime {
 		x.commit = x.number(t.Time)
 	}
+}
+
+// ParseOrigin parses the value of OriginHeader. It returns zero for any other text.
+func ParseOrigin(text string) event.Origin {
+	server, commit, _ := strings.Cut(text, ":")
+	id, idErr := strconv.ParseUint(server, 10, 32)
+	at, atErr := strconv.ParseInt(commit, 10, 64)
+	if idErr != nil || atErr != nil || at <= 0 {
+		return event.Origin{}
+	}
+	return event.Origin{ServerID: uint32(id), Commit: at}
 }

@@ -55,6 +55,7 @@ type Start struct {
 	Epoch       int64
 	Offset      int64              // sequence = ordinal + Offset
 	UniqueKeys  bool               // a table without a primary key uses a unique key
+	Origins     bool               // see OriginHeader
 	Transaction *TransactionCounts // if the cursor is inside a counted transaction
 	Withheld    []Selection        // those that reach past the cursor
 	Rejected    *Rejection         // nil if the broker has rejected no change
@@ -66,6 +67,7 @@ type Session struct {
 	encoder  *Encoder
 	planner  *planner
 	offset   int64
+	origins  bool
 	epoch    []byte
 	rejected *Rejection
 	ddlTo    atomic.Pointer[target] // where DDL statements go
@@ -86,6 +88,7 @@ func (e *Encoder) NewSession(ctx context.Context, topics Topics, start Start) (_
 
 func (e *Encoder) newSession(topics Topics, start Start) *Session {
 	s := &Session{encoder: e, offset: start.Offset, epoch: strconv.AppendInt(nil, start.Epoch, 10), rejected: start.Rejected}
+	s.origins = start.Origins
 	s.planner = &planner{o: &e.o, c: &e.c, topics: topics, uniqueKeys: start.UniqueKeys,
 		plans: map[*event.Table]*plan{}, pins: map[string]target{}, resolving: new(sync.Mutex)}
 	if e.o.Transactions != nil {

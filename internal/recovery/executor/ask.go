@@ -19,6 +19,9 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 	switch ask.Kind {
 	case recovery.End:
 		end, err := x.Source.End(ctx)
+		if err == nil && facts.Lost != nil { // cursors may move there
+			end = x.Source.Fingerprint(ctx, end)
+		}
 		facts.End = &end
 		return err
 	case recovery.Earliest:
@@ -38,7 +41,7 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 		}
 		return errors.Join(err, ctx.Err())
 	case recovery.Holds:
-		if answer = x.Source.Holds(ctx, ask.GTIDs); answer != nil {
+		if answer = x.holds(ctx, ask, facts); answer != nil {
 			facts.End, facts.Earliest = nil, nil // it has waited for the missing transactions
 		}
 	default:
@@ -48,6 +51,31 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 	}
 	facts.Answers[ask.Question] = answer
 	return ctx.Err()
+}
+
+// holds asks whether the source continues the history of cursors from another server.
+func (x *Executor) holds(ctx context.Context, ask recovery.Ask, facts *recovery.Facts) error {
+	if !ask.GTIDs.IsEmpty() {
+		if err := x.Source.Holds(ctx, ask.GTIDs); err != nil {
+			return err
+		}
+	}
+	for _, cursor := range ask.Cursors {
+		at, err := x.Source.Translate(ctx, cursor)
+		if err != nil {
+			return err
+		}
+		if !cursor.Position.GTIDs.IsEmpty() {
+			continue
+		}
+		if facts.Translated == nil {
+			facts.Translated = map[string]event.Position{}
+		}
+		if facts.Translated[ask.Client] = at; at.ServerUUID != facts.End.ServerUUID {
+			facts.End, facts.Earliest = nil, nil
+		}
+	}
+	return nil
 }
 
 // probe asks once whether each cursor can resume. It reports false if the source does
@@ -77,6 +105,7 @@ type Survey struct {
 	Facts     *recovery.Facts
 	Reachable bool             // the source answered
 	Unsure    map[string]error // positions that could not be checked, by client ID
+	Diverged  error            // the stream runs, but misses the transactions of another server
 }
 
 // Survey reads the state and asks the source, without waiting for one that is down.
@@ -91,6 +120,9 @@ func (x *Executor) Survey(ctx context.Context) (s Survey, err error) {
 		*s.Facts.End, _ = x.Source.End(ctx) // they stay empty after an error
 		*s.Facts.Earliest, _ = x.Source.Earliest(ctx)
 		s.Reachable, s.Unsure = x.probe(ctx, s.Saved, s.Facts)
+	}
+	if d := x.Selector.Divergence(); d != nil {
+		s.Facts.Rival, s.Diverged = &d.End, d.Err
 	}
 	s.Facts.Start = &event.Cursor{Position: event.Position{File: "start"}}
 	return s, nil

@@ -144,9 +144,9 @@ func (x *Executor) next(ctx context.Context, t *Task) (step recovery.Step, done 
 	case recovery.Stop:
 		return step, true, step.Err
 	case recovery.Write:
-		if err = x.Apply(ctx, step); err == nil && step.Cause != nil {
+		if err = x.Apply(ctx, step); err == nil && (step.Cause != nil || step.Server != "") {
 			t.dropCount()
-			if t.Facts.Relocated(step); x.Relocated != nil {
+			if t.Facts.Relocated(step); step.Cause != nil && x.Relocated != nil {
 				x.Relocated()
 			}
 		}

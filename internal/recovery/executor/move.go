@@ -21,7 +21,7 @@ func (x *Executor) Locate(ctx context.Context, at string) (position event.Positi
 	if target.Start, err = config.ParseStart(at); err != nil {
 		return position, fmt.Errorf("%w: %w", admin.ErrOrder, err)
 	}
-	source, err := x.Drivers.NewReader(&target, factory.SourceState{}, x.Log, x.nextReader())
+	source, err := x.Drivers.NewReader(&target, factory.SourceState{Selector: x.Selector}, x.Log, x.nextReader())
 	if err != nil {
 		return position, err
 	}
@@ -32,7 +32,7 @@ func (x *Executor) Locate(ctx context.Context, at string) (position event.Positi
 	case err != nil:
 		return position, fmt.Errorf("%w: %w", admin.ErrOrder, err)
 	}
-	return position, nil
+	return source.Fingerprint(ctx, position), nil
 }
 
 // PlanRewind validates a request for one sink, and changes nothing. The caller stops

@@ -52,6 +52,9 @@ func (x *Executor) Stops(ctx context.Context, known []state.Failure, sink string
 			failures = append(failures, recovery.NewFailure(outcome.Client, stop.Err, time.Time{}))
 		}
 	}
+	if survey.Diverged != nil {
+		failures = append(failures, recovery.NewFailure("", survey.Diverged, time.Time{}))
+	}
 	editor := recovery.Edit(survey.Saved, x.Settings(), survey.Facts)
 	var stops []Stop
 	for _, f := range failures {
@@ -109,6 +112,9 @@ func (x *Executor) Resolve(ctx context.Context, f state.Failure, request admin.R
 	survey, err := x.Survey(ctx)
 	if err != nil {
 		return err
+	}
+	if survey.Reachable {
+		*survey.Facts.End = x.Source.Fingerprint(ctx, *survey.Facts.End)
 	}
 	unlock, err := x.Lock(ctx)
 	if err != nil {

@@ -75,9 +75,8 @@ func (x *Executor) nextReader() int { return firstScanReader + int(x.readers.Add
 
 // advance moves a cursor to the transaction end e.
 func advance(c *event.Cursor, e *event.Event) {
-	p := &c.Position
-	p.File, p.Offset, p.ServerUUID, c.Ordinal = e.File, e.Next, e.Txn.ServerUUID, e.Ordinal
-	p.GTIDs.Add(e.Txn.GTID)
+	c.Position.Advance(e)
+	c.Ordinal = e.Ordinal
 }
 
 func (x *Executor) count(ctx context.Context, step recovery.Count) *recovery.Counted {

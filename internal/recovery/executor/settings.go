@@ -47,6 +47,6 @@ func For(cfg *config.Config, saved *state.Destination, drivers *factory.Drivers)
 	x, settings := &Executor{Destination: saved, Drivers: drivers}, NewSettings(cfg, saved.Config, nil)
 	x.Settings = func() *recovery.Settings { return settings }
 	var err error
-	x.Source, err = x.newScanner(factory.SourceState{})
+	x.Source, err = x.newScanner(factory.SourceState{Selector: saved.Selector})
 	return x, err
 }

@@ -40,6 +40,9 @@ func (x *Executor) Apply(ctx context.Context, w recovery.Write) error {
 		do(c.Record == nil && isSink, func() error { return state.ForgetSink(ctx, x.Store, x.Pauses, name) })
 		do(c.Record == nil, func() error { return x.Store.Delete(ctx, c.ID) })
 	}
+	if err == nil && w.Server != "" {
+		x.Selector.Prefer(w.Server)
+	}
 	for _, id := range w.DropRewinds {
 		do(true, func() error { return state.NewRewind(x.Store, id).Delete(ctx, id) })
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -31,6 +32,7 @@ type Transaction struct {
 	Unreadable bool // stops a reader, like statement-format DML
 
 	gtid       event.GTID
+	origin     event.Origin
 	file       int
 	start, end uint64
 }
@@ -43,6 +45,9 @@ type Database struct {
 	mu          sync.Mutex
 	gtids       bool
 	server      byte
+	resets      uint32
+	committed   int64 // the last commit time
+	unlogged    event.GTIDSet
 	binlog      []Transaction
 	purged      event.GTIDSet
 	executed    event.GTIDSet
@@ -87,6 +92,8 @@ func (db *Database) Commit(t Transaction) []Row {
 		t.gtid = event.GTID{SID: [16]byte{db.server}, Seq: uint64(db.versions)}
 		db.executed.Add(t.gtid)
 	}
+	db.committed = max(db.committed+1, time.Now().UnixMicro())
+	t.origin = event.Origin{ServerID: uint32(db.server), Commit: db.committed}
 	db.log(t)
 	return t.Rows
 }
@@ -113,18 +120,56 @@ func (db *Database) Purge() {
 }
 
 // Failover replaces the server by a replica. With reorder, the replica has applied
-// the last two transactions in the other order, if they are independent.
+// the last two transactions in the other order, if they are independent and
+// have GTIDs.
 func (db *Database) Failover(reorder bool) {
 	defer db.change()()
 	old := slices.Clone(db.binlog)
-	if n := len(old); reorder && n > 1 && !conflict(old[n-2].Rows, old[n-1].Rows) {
+	if n := len(old); reorder && db.gtids && n > 1 && !conflict(old[n-2].Rows, old[n-1].Rows) {
 		old[n-2], old[n-1] = old[n-1], old[n-2]
 	}
 	db.server++
 	db.binlog, db.first, db.last, db.size = nil, 1, 1, 4
-	for _, t := range old {
-		db.log(t)
+	for i, t := range old {
+		if i == 0 || len(t.Rows) > 0 { // it has one file
+			db.log(t)
+		}
 	}
+}
+
+// Restore loads a dump, which with GTIDs is not logged. Without them, it resets the binlog.
+func (db *Database) Restore() {
+	defer db.change()()
+	if db.resets++; db.gtids {
+		dump := event.GTID{SID: [16]byte{0, 1}, Seq: uint64(db.resets)}
+		db.executed.Add(dump)
+		db.purged.Add(dump)
+		db.unlogged.Add(dump)
+		return
+	}
+	db.binlog, db.first, db.last, db.size = nil, 1, 1, 4
+	db.log(Transaction{})
+}
+
+// created returns the creation time of the binlog's files.
+func (db *Database) created() uint32 {
+	if db.gtids {
+		return 1
+	}
+	return 1 + db.resets
+}
+
+// begin returns a logged transaction as a reader sees it.
+func (db *Database) begin(t Transaction) *event.Txn {
+	txn := &event.Txn{GTID: t.gtid, File: fileName(t.file), Start: t.start, ServerUUID: db.uuid(), ServerID: t.origin.ServerID, Time: time.Now().UnixMicro(), ByFile: !db.gtids}
+	if txn.Evidence.Created = db.created(); len(t.Rows) > 0 {
+		txn.Time, txn.Evidence.Began, txn.Evidence.OriginalTime = t.origin.Commit, 1, true
+	}
+	return txn
+}
+
+func (db *Database) advance(at *event.Position, t Transaction) {
+	at.Advance(&event.Event{File: fileName(t.file), Next: t.end, Txn: db.begin(t)})
 }
 
 func conflict(a, b []Row) bool {
@@ -138,7 +183,8 @@ func (db *Database) uuid() string { return event.FormatUUID([16]byte{db.server})
 func fileName(number int) string { return fmt.Sprintf("binlog.%06d", number) }
 
 func (db *Database) position(file int, offset uint64, gtids event.GTIDSet) event.Position {
-	return event.Position{File: fileName(file), Offset: offset, GTIDs: gtids.Clone(), ServerUUID: db.uuid(), ByFile: !db.gtids}
+	return event.Position{File: fileName(file), Offset: offset, GTIDs: gtids.Clone(), ServerUUID: db.uuid(), ByFile: !db.gtids,
+		Fingerprint: event.Fingerprint{Created: db.created()}}
 }
 
 // has reports whether the transactions after a position are in the binlog.

@@ -40,6 +40,9 @@ func (r *reader) step(ctx context.Context) error {
 	db.mu.Lock()
 	err, changed, end := r.check(r.at), db.changed, db.position(db.last, db.size, db.executed)
 	next, found := db.after(r.at)
+	txn, after := db.begin(next), r.at
+	after.GTIDs = after.GTIDs.Clone()
+	db.advance(&after, next)
 	db.mu.Unlock()
 	if err != nil {
 		return err
@@ -59,7 +62,7 @@ func (r *reader) step(ctx context.Context) error {
 			return nil
 		}
 		db.decode(next, cursors)
-		return r.emitTransaction(ctx, next, end.ServerUUID)
+		return r.emitTransaction(ctx, next, txn, after)
 	}
 	r.report(func(s *connector.Status) { s.File, s.Offset, s.ServerUUID = end.File, end.Offset, end.ServerUUID })
 	if r.primary && r.snapshot {
@@ -71,8 +74,7 @@ func (r *reader) step(ctx context.Context) error {
 	return nil
 }
 
-func (r *reader) emitTransaction(ctx context.Context, t Transaction, server string) error {
-	txn := &event.Txn{GTID: t.gtid, File: fileName(t.file), Start: t.start, ServerUUID: server, Time: time.Now().UnixMicro(), ByFile: !r.db.gtids}
+func (r *reader) emitTransaction(ctx context.Context, t Transaction, txn *event.Txn, after event.Position) error {
 	var events []*event.Event
 	skipped := int64(0)
 	for _, skip := range r.saved.Skips {
@@ -94,8 +96,7 @@ func (r *reader) emitTransaction(ctx context.Context, t Transaction, server stri
 	if r.chunks != nil {
 		r.chunks.Beyond()
 	}
-	r.at.File, r.at.Offset, r.at.ServerUUID = txn.File, t.end, server
-	r.at.GTIDs.Add(t.gtid)
+	r.at = after
 	return r.emit(ctx, txn, events)
 }
 

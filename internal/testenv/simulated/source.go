@@ -2,6 +2,7 @@ package simulated
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -49,6 +50,7 @@ func (s *Source) Start(ctx context.Context) (c event.Cursor, err error) {
 	if c.Position, _, _ = s.CheckStart(ctx); s.saved.Snapshots != nil {
 		c.Ordinal, err = s.saved.Snapshots.Floor(ctx)
 	}
+	c.Position = s.Fingerprint(ctx, c.Position)
 	return c, err
 }
 
@@ -78,17 +80,66 @@ func (s *Source) End(context.Context) (event.Position, error) {
 func (s *Source) CheckPosition(_ context.Context, at event.Position) (bool, error) {
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
-	return true, s.check(at)
+	if err := s.check(at); !errors.Is(err, event.ErrAnotherServer) {
+		return true, err
+	}
+	return true, nil
+}
+
+func (s *Source) stop(code errcode.Code, class ...error) error {
+	return &connector.StopError{Destination: s.config.Name, Code: string(code), What: "cannot read", Err: errors.Join(class...)}
 }
 
 func (s *Source) check(at event.Position) error {
-	if at.GTIDs.IsEmpty() && at.ServerUUID != s.db.uuid() {
-		return &connector.StopError{Destination: s.config.Name, Code: string(errcode.SourcePositionLost), What: "cannot read", Err: event.ErrNoPosition}
+	db := s.db
+	switch byFile := at.GTIDs.IsEmpty(); {
+	case byFile && at.ServerUUID != db.uuid():
+		if _, err := s.translate(at); err != nil {
+			return err
+		}
+		return s.stop(errcode.SourcePositionLost, event.ErrNoPosition, event.ErrAnotherServer)
+	case byFile && at.Fingerprint.Created != db.created():
+		return s.stop(errcode.SourcePositionLost, event.ErrNoPosition)
+	case !at.GTIDs.ContainsSet(db.unlogged):
+		return s.stop(errcode.SourceUnloggedTransactions, event.ErrUnlogged)
+	case !db.has(at):
+		return s.stop(errcode.SourceBinlogPurged, event.ErrPurged)
 	}
-	if s.db.has(at) {
-		return nil
+	return nil
+}
+
+// Translate implements factory.Source.
+func (s *Source) Translate(_ context.Context, c event.Cursor) (event.Position, error) {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	if !c.Position.GTIDs.IsEmpty() || c.Position.ServerUUID == s.db.uuid() {
+		return c.Position, nil
 	}
-	return &connector.StopError{Destination: s.config.Name, Code: string(errcode.SourceBinlogPurged), What: "cannot read", Err: event.ErrPurged}
+	return s.translate(c.Position)
+}
+
+func (s *Source) translate(at event.Position) (event.Position, error) {
+	for _, t := range s.db.binlog {
+		if len(t.Rows) > 0 && t.origin == at.Fingerprint.Last.Origin {
+			s.db.advance(&at, t)
+			return at, nil
+		}
+	}
+	return at, s.stop(errcode.SourcePositionLost, event.ErrNoPosition)
+}
+
+// Fingerprint implements factory.Source.
+func (s *Source) Fingerprint(_ context.Context, at event.Position) event.Position {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	var read event.Position
+	for _, t := range s.db.binlog {
+		if !s.db.isAfter(t, at) {
+			s.db.advance(&read, t)
+		}
+	}
+	at.Fingerprint.Last = read.Fingerprint.Last
+	return at
 }
 
 // Recount implements factory.Source.
@@ -117,8 +168,11 @@ func (s *Source) Tables(context.Context, int) (names []connector.TableName, _ er
 // Holds implements factory.Source. Replicas are never behind.
 func (s *Source) Holds(context.Context, event.GTIDSet) error { return nil }
 
-// Keeps implements factory.Source. The binlog is never reset.
-func (s *Source) Keeps(context.Context, event.Position) (bool, error) { return true, nil }
+// Keeps implements factory.Source.
+func (s *Source) Keeps(ctx context.Context, at event.Position) (bool, error) {
+	_, err := s.CheckPosition(ctx, at)
+	return !errors.Is(err, event.ErrNoPosition) && !errors.Is(err, event.ErrUnlogged), nil
+}
 
 // Unmet implements factory.Source.
 func (s *Source) Unmet(context.Context, ...[]string) ([]string, error) { return nil, nil }
