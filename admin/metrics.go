@@ -54,6 +54,15 @@ var Metrics = []Metric{
 		dest: always(func(d *Destination) int64 { return d.Unread })},
 	{Name: "binlogmq_source_connected", Help: "1 while the binlog stream is connected.",
 		dest: func(d *Destination) (float64, bool) { return flag(d.Connected), true }},
+	{Name: "binlogmq_source_stalled", Help: "1 while changes do not reach the server that is read.",
+		dest: func(d *Destination) (float64, bool) { return flag(d.Stalled), true }},
+	{Name: "binlogmq_source_replica_delay_seconds", Help: "How far the source is behind its own source; absent unless it is a replica that reports it.", Float: true,
+		dest: func(d *Destination) (float64, bool) {
+			if d.ReplicaDelay == nil {
+				return 0, false
+			}
+			return *d.ReplicaDelay, true
+		}},
 	{Name: "binlogmq_source_read_bytes", Help: "Binlog bytes read.", Counter: true,
 		dest: always(func(d *Destination) int64 { return d.Bytes })},
 	{Name: "binlogmq_source_events", Help: "Binlog events read.", Counter: true,

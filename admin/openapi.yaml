@@ -297,6 +297,8 @@ components:
         position: {type: string, description: "of the reader"}
         lag_known: {type: boolean, description: "false while the source's position is unknown"}
         lag_seconds: {type: number, description: "age of the oldest change not yet acknowledged by every sink; 0 when there is none"}
+        source_stalled: {type: boolean, description: "changes do not reach the server that is read; error says why"}
+        replica_delay_seconds: {type: number, description: "how far that server is behind its own source; absent unless it is a replica that reports it"}
         lag_bytes: {type: integer, format: int64, description: "binlog bytes not read yet"}
         bytes: {type: integer, format: int64, description: "binlog bytes read"}
         events: {type: integer, format: int64, description: "binlog events read"}

@@ -48,6 +48,9 @@ type Destination struct {
 
 	Snapshot *Snapshot `json:"snapshot,omitempty"` // nil while another process owns the destination
 
+	Stalled      bool     `json:"source_stalled,omitempty"`        // changes do not reach the server that is read; Error says why
+	ReplicaDelay *float64 `json:"replica_delay_seconds,omitempty"` // of that server, if it is a replica; nil while unknown
+
 	Source    string     `json:"source,omitempty"`     // the server's address
 	OwnerNode string     `json:"owner_node,omitempty"` // the name of the process that has the lease
 	Retention *Retention `json:"retention,omitempty"`  // nil while unknown

@@ -78,13 +78,16 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 	}
 	out := admin.Destination{
 		Name: p.Config.Name, State: ring.State.String(), Epoch: p.Lease.Epoch(), Position: state.PositionText(ring.Position),
-		Error: errcode.Text(cmp.Or(startErr, p.failures.withAdvice("", ring.Err), link.Err, link.Unlogged)), Connected: link.Connected,
+		Error: errcode.Text(cmp.Or(startErr, p.failures.withAdvice("", ring.Err), link.Err, link.Unlogged, link.Stalled)), Connected: link.Connected,
 		LagKnown: link.LagKnown, LagSeconds: link.Lag.Seconds(), LagBytes: int64(link.LagBytes),
 		Bytes: main.Bytes, Events: main.Events, Rows: main.Rows, Reconnects: main.Reconnects,
 		Skipped: main.Skipped, PassedDML: main.PassedDML, Unread: main.Unread,
 		Source: link.Address, Retention: p.retention.Load().report(),
 		RingEvents: int64(ring.RingEvents), RingBytes: ring.RingBytes, RingLimit: ring.MaxBytes,
 		Snapshot: state.SnapshotReport(p.Snapshots.Status(), main.Snapshot),
+	}
+	if out.Stalled = link.Stalled != nil; link.ReplicaDelayKnown {
+		out.ReplicaDelay = new(link.ReplicaDelay.Seconds())
 	}
 	if !link.Since.IsZero() {
 		out.Since = link.Since.UTC().Format(time.RFC3339)

@@ -66,6 +66,14 @@ groups:
           summary: Destination {{ $labels.destination }} lags by {{ $value | humanizeDuration }}
           description: A full ring buffer points to a sink; an empty one to the source or the network.
 
+      - alert: BinlogmqSourceLagging
+        expr: binlogmq_source_replica_delay_seconds > 300
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: The source of {{ $labels.destination }} is {{ $value | humanizeDuration }} behind its primary
+          description: The source is a replica, and its delay adds to the lag. See SHOW REPLICA STATUS there.
+
       - alert: BinlogmqSinkPaused
         expr: binlogmq_sink_paused == 1
         for: 1h

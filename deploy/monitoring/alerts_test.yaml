@@ -42,6 +42,7 @@ tests:
       - { series: 'binlogmq_meta_connected{job="binlogmq",instance="a",destination="shop"}', values: 0x90 }
       - { series: 'binlogmq_snapshot_up{job="binlogmq",instance="a",destination="shop"}', values: 0x90 }
       - { series: 'binlogmq_lag_seconds{job="binlogmq",instance="a",destination="shop"}', values: 0+60x90 }
+      - { series: 'binlogmq_source_replica_delay_seconds{job="binlogmq",instance="a",destination="shop"}', values: 0+60x90 }
       - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="shop",sink="kafka"}', values: 0x90 }
       - { series: 'binlogmq_sink_hanging_partitions{job="binlogmq",instance="a",destination="shop",sink="kafka"}', values: 1x90 }
     promql_expr_test:
@@ -56,6 +57,7 @@ tests:
           - { labels: '{alertname="BinlogmqStateStoreUnreachable"}', value: 1 }
           - { labels: '{alertname="BinlogmqSnapshotFailing"}', value: 1 }
           - { labels: '{alertname="BinlogmqLagging"}', value: 1 }
+          - { labels: '{alertname="BinlogmqSourceLagging"}', value: 1 }
           - { labels: '{alertname="BinlogmqSinkFailing"}', value: 1 }
           - { labels: '{alertname="BinlogmqHangingTransaction"}', value: 1 }
 

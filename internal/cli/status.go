@@ -101,6 +101,9 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		}
 		a.field("position", d.Position)
 		a.field("lag", lag)
+		if d.ReplicaDelay != nil {
+			a.field("replica", secondsText(*d.ReplicaDelay)+" behind its source")
+		}
 		a.field("rate", rateText(d.RowsPerSecond)+" rows/s")
 		a.field("binlog", retentionText(d.Retention))
 	}
