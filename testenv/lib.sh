@@ -210,6 +210,25 @@ apt_private() { # STATE-DIR TOOL ARGS...
     -o Acquire::IndexTargets::deb::Contents-deb::DefaultEnabled=false "$@"
 }
 
+# wrap_debian TREE PROGRAM [DIR] writes a script into DIR, by default TREE/bin, that starts an unpacked
+# program through the loader of its own packages, because they may need a newer libc.
+wrap_debian() {
+  local tree=$1 program=$2 dir=${3:-$1/bin} loader="" libs="" p
+  for p in "$tree"/{usr/,}lib64/ld-linux-*.so.* "$tree"/{usr/,}lib/*/ld-linux-*.so.* "$tree"/{usr/,}lib/ld-linux-*.so.*; do
+    [ ! -f "$p" ] || { loader=$p && break; }
+  done
+  [ -n "$loader" ] || die "no dynamic loader among the unpacked packages"
+  for p in "$tree"/{usr/,}lib/*-linux-gnu*; do
+    [ ! -d "$p" ] || libs=$libs${libs:+:}$p
+  done
+  mkdir -p "$dir"
+  cat >"$dir/${program##*/}" <<END
+#!/bin/sh
+exec "$loader" --argv0 "$dir/${program##*/}" --library-path "$libs" "$program" "\$@"
+END
+  chmod +x "$dir/${program##*/}"
+}
+
 # unpack_debian SUITE DIR PACKAGE...: the packages and all that they need, unpacked under DIR without
 # installing anything: apt works on a private, empty package state.
 unpack_debian() (

@@ -34,6 +34,7 @@ here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 # shellcheck source=testenv/mysql_fetch.sh
 . "$here/mysql_fetch.sh"
 
+PATH=$PATH:$here/galera # for --wsrep-sst-method=copied
 START_TIMEOUT=${START_TIMEOUT:-600}
 
 server_pid() { pid_of "$1/server.pid" "--defaults-file=$1/my.cnf"; }

@@ -85,27 +85,10 @@ fetch_debian() { # KIND
   link_programs
 }
 
-# Debian packages may need a newer libc, so wrappers start them through their own loader.
 wrap_binaries() {
-  local loader="" libs="" p name
-  for p in "$ROOT"/tree/{usr/,}lib64/ld-linux-*.so.* \
-    "$ROOT"/tree/{usr/,}lib/*/ld-linux-*.so.* "$ROOT"/tree/{usr/,}lib/ld-linux-*.so.*; do
-    [ ! -f "$p" ] || { loader=$p && break; }
-  done
-  [ -n "$loader" ] || die "no dynamic loader among the unpacked packages"
-  for p in "$ROOT"/tree/{usr/,}lib/*-linux-gnu*; do
-    [ ! -d "$p" ] || libs=$libs${libs:+:}$p
-  done
-  mkdir -p "$ROOT/bin"
-  for p in "$ROOT"/tree/usr/{s,}bin/*; do
-    name=${p##*/}
-    case $name in mysql* | mariadb*) ;; *) continue ;; esac
-    [ "$(head -c4 "$p" | tr -d '\0')" = $'\x7fELF' ] || continue
-    cat >"$ROOT/bin/$name" <<END
-#!/bin/sh
-exec "$loader" --argv0 "$ROOT/bin/$name" --library-path "$libs" "$p" "\$@"
-END
-    chmod +x "$ROOT/bin/$name"
+  local p
+  for p in "$ROOT"/tree/usr/{s,}bin/{mysql,mariadb}*; do
+    [ ! -f "$p" ] || [ "$(head -c4 "$p" | tr -d '\0')" != $'\x7fELF' ] || wrap_debian "$ROOT/tree" "$p" "$ROOT/bin"
   done
 }
 

@@ -1,26 +1,35 @@
 #!/usr/bin/env bash
-# Installs a pinned tool from conda-forge into the cache directory and prints its path.
+# Installs a pinned tool into the cache directory and prints its path.
 #
-#   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd
+#   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd   from conda-forge
+#   tool.sh haproxy|galera                                from Debian bookworm; galera is a library
 NAME=tool
 here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 # shellcheck source=testenv/lib.sh
 . "$here/lib.sh"
 
+path=bin/${1:-}
 case ${1:-} in
   goreleaser) package=goreleaser=2.11.2 ;;
   helm) package=kubernetes-helm=4.2.0 ;;
   kubectl) package=kubernetes-client=1.34.3 ;;
   kube-apiserver) package=kubernetes-server=1.34.3 ;;
   etcd) package=etcd=3.4.16 ;;
+  haproxy) package=haproxy debian=1 ;;
+  galera) package=galera-4 debian=1 path=usr/lib/galera/libgalera_smm.so ;;
   *) usage ;;
 esac
 dir=$CACHE/binlogmq-tools/${package/=/-}
 lock "$dir.lock"
 if [ ! -f "$dir/installed" ]; then
   rm -rf "$dir"
-  "$here/conda.sh" "$dir" "$package"
+  if [ -z "${debian:-}" ]; then
+    "$here/conda.sh" "$dir" "$package"
+  else
+    unpack_debian bookworm "$dir" "$package"
+    [ "$1" = galera ] || wrap_debian "$dir" "$dir/usr/sbin/$1"
+  fi
   touch "$dir/installed"
 fi
 unlock
-echo "$dir/bin/$1"
+echo "$dir/$path"

@@ -41,9 +41,10 @@ func (r *run) binlogmq(args ...string) string {
 	if err := os.WriteFile(file, []byte(r.config), 0o600); err != nil {
 		r.t.Fatal(err)
 	}
+	binary := process.Binary(r.t) // the first call builds it, which must not count
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
-	out, err := exec.CommandContext(ctx, process.Binary(r.t), append(args, "-c", file)...).CombinedOutput()
+	out, err := exec.CommandContext(ctx, binary, append(args, "-c", file)...).CombinedOutput()
 	if err != nil {
 		r.t.Fatalf("binlogmq %v: %v\n%s", args, err, out)
 	}
