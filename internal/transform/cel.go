@@ -50,11 +50,13 @@ type condition struct {
 
 // variable is a column that the expression names, or a decimal constant.
 type variable struct {
-	name      string
-	typ       *cel.Type
-	column    int
-	floatBits int // the precision in which the text of a double is read
-	constant  ref.Val
+	name     string
+	typ      *cel.Type
+	column   int
+	constant ref.Val
+
+	float32  bool // the column is a FLOAT
+	decimals int  // its D in FLOAT(M,D), or -1
 }
 
 func (r *filterRule) parse() (*cel.Env, *cel.Ast, error) {
@@ -181,7 +183,7 @@ func (v *variables) decode(value *event.Value, bound *variable) (_ ref.Val, err 
 	}
 	switch typ {
 	case cel.DoubleType:
-		f, err := strconv.ParseFloat(string(v.text), bound.floatBits)
+		f, err := bound.parseFloat(string(v.text))
 		return types.Double(f), err
 	case decimalType:
 		return parseDecimal(string(v.text)), nil
@@ -189,6 +191,19 @@ func (v *variables) decode(value *event.Value, bound *variable) (_ ref.Val, err 
 		return types.Bytes(slices.Clone(v.text)), nil
 	}
 	return types.String(v.text), nil
+}
+
+// parseFloat widens a FLOAT as SQL does, so its 1.1 exceeds the literal 1.1 unless
+// the column declares its digits.
+func (v *variable) parseFloat(text string) (float64, error) {
+	if !v.float32 {
+		return strconv.ParseFloat(text, 64)
+	}
+	f, err := strconv.ParseFloat(text, 32)
+	if err != nil || v.decimals < 0 {
+		return f, err
+	}
+	return strconv.ParseFloat(strconv.FormatFloat(f, 'f', v.decimals, 64), 64)
 }
 
 // typeOf returns the CEL type of a column. Only columns that int cannot hold are uint.

@@ -102,10 +102,9 @@ func (b *binder) declare(e ast.Expr, v variable) {
 
 func (b *binder) declareColumn(e ast.Expr, i int) *cel.Type {
 	c := &b.table.Columns[i]
-	v := variable{typ: typeOf(c), column: i, floatBits: 64}
-	// SQL widens a FLOAT, so 1.1 does not equal the literal. FLOAT(M,D) is compared in its digits.
-	if c.Class == event.ClassFloat && !b.legacy && !strings.Contains(c.SQLType, ",") {
-		v.floatBits = 32
+	v := variable{typ: typeOf(c), column: i}
+	if c.Class == event.ClassFloat && !b.legacy {
+		v.float32, v.decimals = true, declaredDecimals(c)
 	}
 	b.declare(e, v)
 	if d := domainsByClass[c.Class]; d != nil && !b.legacy {

@@ -67,12 +67,22 @@ func (b *binder) compare(operands []ast.Expr) {
 	}
 	if !b.legacy && slices.ContainsFunc(operands, b.isYear) {
 		for _, e := range operands {
-			if n, ok := e.AsLiteral().(types.Int); ok && 0 < n && n < 100 {
-				e.SetKindCase(b.factory.NewLiteral(e.ID(), types.Int(fullYear(int(n)))))
-			}
+			b.readYear(e)
 		}
 	}
 	b.widen(operands, found)
+}
+
+// readYear gives a literal that is compared with a YEAR its century.
+func (b *binder) readYear(e ast.Expr) {
+	switch n := e.AsLiteral().(type) {
+	case types.Int:
+		if 0 < n && n < 100 {
+			e.SetKindCase(b.factory.NewLiteral(e.ID(), types.Int(fullYear(int(n)))))
+		}
+	case types.Double: // the server would round it
+		b.failf("%v is not a valid year; fix: write an integer", n)
+	}
 }
 
 func (b *binder) isYear(e ast.Expr) bool {
@@ -127,7 +137,8 @@ func (b *binder) splitIn(e ast.Expr) {
 	}
 	list := call.Args()[1].AsList().Elements()
 	if !slices.ContainsFunc(list, func(item ast.Expr) bool {
-		return item.Kind() != ast.LiteralKind || item.AsLiteral().Type() != list[0].AsLiteral().Type()
+		return item.Kind() != ast.LiteralKind || item.AsLiteral().Type() != list[0].AsLiteral().Type() ||
+			b.isApproximate(item) != b.isApproximate(list[0])
 	}) {
 		return
 	}

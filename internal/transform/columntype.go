@@ -39,6 +39,16 @@ func declaredLength(c *event.Column) int {
 	return n
 }
 
+// declaredDecimals returns D for FLOAT(M,D), and otherwise -1.
+func declaredDecimals(c *event.Column) int {
+	_, rest, _ := strings.Cut(c.SQLType, ",")
+	digits, _, _ := strings.Cut(rest, ")")
+	if n, err := strconv.Atoi(digits); err == nil {
+		return n
+	}
+	return -1
+}
+
 func textColumn(name string, length int) event.Column {
 	return event.Column{Name: name, Type: event.TypeVarchar, Meta: uint16(min(4*length, math.MaxUint16)), Charset: "utf8mb4"}
 }
