@@ -12,6 +12,19 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
+// SQLMode returns the sql_mode in which the source reads snapshot conditions, or "" if
+// the source cannot answer.
+func (c *Connector) SQLMode(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, tableread.MinTimeout)
+	defer cancel()
+	s, _, err := c.connect(ctx)
+	if err != nil {
+		return ""
+	}
+	defer s.Close()
+	return s.SQLMode
+}
+
 // CheckCondition returns an error if the source rejects a snapshot condition
 // for table ("schema.table") because of an unknown column or invalid syntax.
 // It returns nil if the source cannot answer, so that requests can be queued

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -95,9 +96,10 @@ func (e *Engine) StartSnapshot(ctx context.Context, destination string, o admin.
 		return "", err
 	}
 	if !e.current.Load().Admin.AllowSQLConditions {
+		mode := sync.OnceValue(func() string { return p.source.SQLMode(ctx) })
 		// Only the caller's conditions are untrusted; r also has the configured ones.
 		for table, text := range o.Where {
-			if r.Where[table], err = condition.Restrict(table, text); err == nil {
+			if r.Where[table], err = condition.Restrict(table, text, mode()); err == nil {
 				err = p.source.CheckCondition(ctx, table, r.Where[table])
 			}
 			if err != nil {

@@ -35,7 +35,7 @@ func Check(text string) error {
 	for i := 0; i < len(text); i++ {
 		switch x := text[i]; x {
 		case '\'', '"', '`':
-			n := quoted(text[i:])
+			n := quoted(text[i:], x != '`')
 			if n == 0 {
 				return fmt.Errorf("unterminated quote %c in %q", x, text)
 			}
@@ -65,12 +65,12 @@ func Check(text string) error {
 }
 
 // quoted returns the length of the string or identifier with which text begins; 0: it does not end.
-func quoted(text string) int {
+func quoted(text string, backslashEscapes bool) int {
 	q := text[0]
 	for i := 1; i < len(text); i++ {
 		switch text[i] {
 		case '\\':
-			if q != '`' {
+			if backslashEscapes {
 				i++
 			}
 		case q:

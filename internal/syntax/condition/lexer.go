@@ -3,6 +3,7 @@ package condition
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -28,13 +29,18 @@ var (
 	symbolPattern = regexp.MustCompile(`^(?:<=>|->>|->|<=|>=|<>|!=|<<|>>|&&|\|\||[-+*/%=<>!~&|^(),.])`)
 )
 
-// tokenize splits text as MySQL does with an empty sql_mode.
-func tokenize(text string) (tokens []token, err error) {
+// sqlMode lists the flags of an sql_mode. Servers expand combinations such as ANSI.
+type sqlMode []string
+
+func (m sqlMode) has(flag string) bool { return slices.Contains(m, flag) }
+
+// tokenize splits text as MySQL does.
+func tokenize(text string, mode sqlMode) (tokens []token, err error) {
 	for {
 		if text = strings.TrimLeft(text, " \t\r\n"); text == "" {
 			return append(tokens, token{kind: tokenEnd}), nil
 		}
-		t, n := nextToken(text)
+		t, n := nextToken(text, mode)
 		if n == 0 {
 			return nil, fmt.Errorf("unexpected character %.1q", text)
 		}
@@ -43,14 +49,19 @@ func tokenize(text string) (tokens []token, err error) {
 }
 
 // nextToken returns the first token and its length, which is 0 if it is invalid.
-func nextToken(text string) (token, int) {
+func nextToken(text string, mode sqlMode) (token, int) {
 	if quote := text[0]; quote == '\'' || quote == '"' || quote == '`' {
-		n := quoted(text)
+		kind := tokenString
+		if quote == '`' || quote == '"' && mode.has("ANSI_QUOTES") {
+			kind = tokenName
+		}
+		escapes := kind == tokenString && !mode.has("NO_BACKSLASH_ESCAPES")
+		n := quoted(text, escapes)
 		switch {
 		case n == 0:
 			return token{}, 0
-		case quote == '`':
-			return token{tokenName, strings.ReplaceAll(text[1:n-1], "``", "`")}, n
+		case !escapes:
+			return token{kind, strings.ReplaceAll(text[1:n-1], text[:1]+text[:1], text[:1])}, n
 		}
 		return token{tokenString, unescape(text[1:n-1], quote)}, n
 	}

@@ -14,6 +14,7 @@ import (
 // first error discards the remaining tokens, which ends every rule.
 type parser struct {
 	table            string
+	mode             sqlMode
 	tokens           []token // always ends with tokenEnd
 	depth, callDepth int
 	err              error
@@ -86,6 +87,10 @@ var (
 	logicalOperators    = [][]string{{"OR", "||"}, {"XOR"}, {"AND", "&&"}}
 	arithmeticOperators = [][]string{{"|"}, {"&"}, {"<<", ">>"}, {"+", "-"}, {"*", "/", "%", "DIV", "MOD"}, {"^"}}
 
+	// Where || concatenates, it is one of the arithmetic operators.
+	ansiOperators   = append(slices.Clone(arithmeticOperators), []string{"||"})
+	oracleOperators = [][]string{{"|"}, {"&"}, {"<<", ">>"}, {"+", "-", "||"}, {"*", "/", "%", "DIV", "MOD"}, {"^"}}
+
 	// standardSpelling replaces operators that depend on sql_mode.
 	standardSpelling = map[string]string{"||": "OR", "&&": "AND", "!": "NOT", "%": "MOD"}
 )
@@ -94,7 +99,15 @@ func (p *parser) expression() string {
 	return p.nested(func() string { return p.binary(logicalOperators, p.negation) })
 }
 
-func (p *parser) arithmetic() string { return p.binary(arithmeticOperators, p.unary) }
+func (p *parser) arithmetic() string {
+	switch {
+	case !p.mode.has("PIPES_AS_CONCAT"):
+		return p.binary(arithmeticOperators, p.unary)
+	case p.mode.has("ORACLE"):
+		return p.binary(oracleOperators, p.unary)
+	}
+	return p.binary(ansiOperators, p.unary)
+}
 
 func (p *parser) binary(levels [][]string, operand func() string) string {
 	if len(levels) == 0 {
@@ -102,7 +115,9 @@ func (p *parser) binary(levels [][]string, operand func() string) string {
 	}
 	parts := []string{p.binary(levels[1:], operand)}
 	for op := p.accept(levels[0]...); op != ""; op = p.accept(levels[0]...) {
-		op = cmp.Or(standardSpelling[op], op)
+		if op != "||" || !p.mode.has("PIPES_AS_CONCAT") {
+			op = cmp.Or(standardSpelling[op], op)
+		}
 		// The server flattens AND and OR, but recurses for other chains.
 		if op != "AND" && op != "OR" && len(parts) > maxDepth {
 			return p.fail(errTooComplex)
@@ -116,7 +131,7 @@ func (p *parser) binary(levels [][]string, operand func() string) string {
 }
 
 func (p *parser) negation() string {
-	if p.accept("NOT") != "" {
+	if !p.mode.has("HIGH_NOT_PRECEDENCE") && p.accept("NOT") != "" {
 		return group("NOT", p.nested(p.negation))
 	}
 	return p.comparison()
@@ -178,6 +193,9 @@ func (p *parser) list() []string {
 func (p *parser) unary() string {
 	if op := p.accept("-", "+", "~", "!", "BINARY"); op != "" {
 		return group(cmp.Or(standardSpelling[op], op), p.nested(p.unary))
+	}
+	if p.mode.has("HIGH_NOT_PRECEDENCE") && p.accept("NOT") != "" {
+		return group("NOT", p.nested(p.unary))
 	}
 	value := p.primary()
 	if p.accept("COLLATE") != "" {

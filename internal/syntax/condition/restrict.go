@@ -2,6 +2,7 @@ package condition
 
 import (
 	"errors"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -20,10 +21,11 @@ var errTooComplex = errors.New("the condition is too long or too deeply nested")
 // it as SQL that can read only the current row. It accepts columns, literals,
 // operators and an allowlist of built-in functions.
 //
-// Names and strings are quoted again and operations are parenthesized, so the
-// result has the same structure under every sql_mode.
-func Restrict(table, text string) (string, error) {
-	sql, err := render(table, text)
+// sqlMode is the source's, and decides what text means. Names and strings are quoted
+// again and operations are parenthesized, so the result has the same structure under
+// every sql_mode.
+func Restrict(table, text, sqlMode string) (string, error) {
+	sql, err := render(table, text, strings.Split(sqlMode, ","))
 	if err != nil {
 		return "", errcode.SnapshotConditionNotAllowed.Errorf("condition for %s: %w; fix: use only that table's columns, literals, operators and basic functions, "+
 			"or use snapshot.where in the config file, or set admin.allow_sql_conditions", table, err)
@@ -31,7 +33,7 @@ func Restrict(table, text string) (string, error) {
 	return sql, nil
 }
 
-func render(table, text string) (string, error) {
+func render(table, text string, mode sqlMode) (string, error) {
 	if len(text) > maxLength {
 		return "", errTooComplex
 	}
@@ -41,11 +43,11 @@ func render(table, text string) (string, error) {
 	if err := Check(text); err != nil {
 		return "", err
 	}
-	tokens, err := tokenize(text)
+	tokens, err := tokenize(text, mode)
 	if err != nil {
 		return "", err
 	}
-	p := &parser{table: table, tokens: tokens}
+	p := &parser{table: table, tokens: tokens, mode: mode}
 	sql := p.expression()
 	if p.tokens[0].kind != tokenEnd {
 		p.unexpected()

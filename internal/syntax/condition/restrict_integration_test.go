@@ -25,7 +25,7 @@ func TestRestrictSelectsTheSameRows(t *testing.T) {
 			}
 			for _, text := range accepted {
 				text = strings.ReplaceAll(text, "shop.", db+".")
-				sql, err := Restrict(db+".t", text)
+				sql, err := Restrict(db+".t", text, "")
 				if err != nil {
 					t.Fatalf("%s: %v", text, err)
 				}

@@ -37,15 +37,29 @@ func TestRestrictRenders(t *testing.T) {
 		"`a``b` + 2nd + 价格": "(`a``b` + `2nd` + `价格`)",
 		"doc->>'$.a'":       "JSON_UNQUOTE(JSON_EXTRACT(`doc`, '$.a'))",
 	} {
-		if got, err := Restrict("shop.t", text); got != want {
+		if got, err := Restrict("shop.t", text, ""); got != want {
 			t.Errorf("%s: got %s, %v; want %s", text, got, err, want)
+		}
+	}
+}
+
+func TestRestrictFollowsTheSQLMode(t *testing.T) {
+	for _, c := range []struct{ mode, text, want string }{
+		{"ANSI_QUOTES", `"ki""nd" = 'kiosk'`, "(`ki\"nd` = 'kiosk')"},
+		{"NO_BACKSLASH_ESCAPES", `a = 'C:\n'`, "(`a` = _utf8mb4 X'433A5C6E')"},
+		{"PIPES_AS_CONCAT", "a + b || c = 1", "((`a` + (`b` || `c`)) = 1)"},
+		{"PIPES_AS_CONCAT,ORACLE", "a + b || c = 1", "((`a` + `b` || `c`) = 1)"},
+		{"HIGH_NOT_PRECEDENCE", "NOT a = 2", "((NOT `a`) = 2)"},
+	} {
+		if got, err := Restrict("shop.t", c.text, c.mode); got != c.want {
+			t.Errorf("%s in mode %s: got %s, %v; want %s", c.text, c.mode, got, err, c.want)
 		}
 	}
 }
 
 func TestRestrictRejects(t *testing.T) {
 	for _, text := range rejected {
-		if got, err := Restrict("shop.t", text); errcode.Of(err) != errcode.SnapshotConditionNotAllowed {
+		if got, err := Restrict("shop.t", text, ""); errcode.Of(err) != errcode.SnapshotConditionNotAllowed {
 			t.Errorf("%.80q: got %.80q, %v", text, got, err)
 		}
 	}
@@ -55,17 +69,18 @@ func TestRestrictRejects(t *testing.T) {
 // every sql_mode reads the same way.
 func FuzzRestrict(f *testing.F) {
 	for _, text := range slices.Concat(accepted, rejected) {
-		f.Add(text)
+		f.Add(text, "")
+		f.Add(text, "ANSI_QUOTES,NO_BACKSLASH_ESCAPES,PIPES_AS_CONCAT,HIGH_NOT_PRECEDENCE")
 	}
 	words := slices.Concat(functions, clocks, timeUnits, castTypes, strings.Fields(`AND OR XOR NOT IS NULL TRUE FALSE UNKNOWN IN BETWEEN LIKE ESCAPE
 		REGEXP RLIKE DIV COLLATE CASE WHEN THEN ELSE END INTERVAL CAST AS INTEGER EXTRACT FROM TIMESTAMPADD TIMESTAMPDIFF _utf8mb4`))
 	portableQuotes := regexp.MustCompile("`[^`]*`|[xXbB]?'[^'\\\\]*'")
-	f.Fuzz(func(t *testing.T, text string) {
-		sql, err := Restrict("shop.t", text)
+	f.Fuzz(func(t *testing.T, text, mode string) {
+		sql, err := Restrict("shop.t", text, mode)
 		if err != nil {
 			return
 		}
-		tokens, err := tokenize(portableQuotes.ReplaceAllString(sql, " 0 "))
+		tokens, err := tokenize(portableQuotes.ReplaceAllString(sql, " 0 "), nil)
 		if err != nil || Check(sql) != nil {
 			t.Fatalf("%q became %q, which is malformed", text, sql)
 		}

@@ -177,6 +177,9 @@ func (s *Source) Keeps(ctx context.Context, at event.Position) (bool, error) {
 // Unmet implements factory.Source.
 func (s *Source) Unmet(context.Context, ...[]string) ([]string, error) { return nil, nil }
 
+// SQLMode implements factory.Source.
+func (s *Source) SQLMode(context.Context) string { return "" }
+
 // CheckCondition implements factory.Source.
 func (s *Source) CheckCondition(context.Context, string, string) error { return nil }
 
