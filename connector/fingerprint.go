@@ -60,10 +60,17 @@ func (p *positionChecker) fingerprint(ctx context.Context, pos *event.Position) 
 			f.Last = at.Fingerprint.Last
 		}
 	}
-	if f.Created = header.created; pos.ByFile {
+	if f.File, f.Offset, f.Created = pos.File, pos.Offset, header.created; pos.ByFile {
 		f.Since, f.Last.Reordered = f.Last.Commit, f.Last.ServerID != p.sv.ID && !f.Last.IsZero() && !p.sv.KeepsCommitOrder()
 	}
 	return f, err
+}
+
+// dropStaleFingerprint serves programs that move a position without [event.Position.Advance].
+func dropStaleFingerprint(pos *event.Position) {
+	if f := &pos.Fingerprint; f.File != pos.File || f.Offset != pos.Offset {
+		*f = event.Fingerprint{}
+	}
 }
 
 // compareFiles compares the fingerprint with the files that it names. difference is

@@ -20,6 +20,7 @@ func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.
 	c, check := r.c, &positionChecker{r.c, s, sv}
 	pos := &r.last
 	r.passed = false
+	dropStaleFingerprint(pos)
 	if pos.GTIDs.IsEmpty() {
 		return r.checkFile(ctx, s, sv)
 	}
@@ -28,7 +29,7 @@ func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.
 	}
 	if sv.MariaDB {
 		err := check.checkGTID(ctx, pos)
-		if err == nil && !sv.WasNamed(pos.ServerUUID) {
+		if err == nil && pos.ServerUUID != "" && !sv.WasNamed(pos.ServerUUID) {
 			err = check.checkExecuted(ctx, pos.GTIDs)
 		}
 		if err != nil {
@@ -186,7 +187,7 @@ func (p *positionChecker) follows(ctx context.Context, pos *event.Position, firs
 // holds reports whether the server's binlog is unchanged and contains a
 // position seen earlier, either in it or (by GTID) on another server.
 func (p *positionChecker) holds(ctx context.Context, pos *event.Position) (bool, error) {
-	if !pos.GTIDs.IsEmpty() {
+	if dropStaleFingerprint(pos); !pos.GTIDs.IsEmpty() {
 		if pos.GTIDs.IsMariaDB() != p.sv.MariaDB {
 			return false, nil
 		}

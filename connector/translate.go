@@ -26,6 +26,7 @@ const (
 // history. It retries like [Connector.Holds].
 func (c *Connector) Translate(ctx context.Context, cursor event.Cursor) (pos event.Position, err error) {
 	var wait patience
+	dropStaleFingerprint(&cursor.Position)
 	err = c.withRetries(ctx, func() error {
 		s, sv, err := c.connectFor(ctx, cursor.Position)
 		if err != nil {

@@ -4,6 +4,11 @@ package event
 // names, offsets and GTIDs do not, because a reset or a restore reuses them (I15).
 // A zero field is unknown, and proves nothing.
 type Fingerprint struct {
+	// File and Offset are those of the position. If a program changes only the
+	// position's, the fingerprint is ignored.
+	File   string `json:"file,omitempty"`
+	Offset uint64 `json:"offset,omitempty"`
+
 	Created uint32 `json:"created,omitempty"` // Unix time at which the position's file was created
 	Last    Stamp  `json:"last,omitzero"`     // the last transaction that changed anything
 
@@ -71,7 +76,7 @@ type Evidence struct {
 
 // Elsewhere returns the part of f that holds on every server.
 func (f Fingerprint) Elsewhere() Fingerprint {
-	f.Created, f.Last.File, f.Last.Start = 0, "", 0
+	f.File, f.Offset, f.Created, f.Last.File, f.Last.Start = "", 0, 0, "", 0
 	return f
 }
 
@@ -100,7 +105,10 @@ func (p *Position) Advance(end *Event) {
 	if t.Snapshot != nil {
 		return
 	}
-	if f.Created = t.Evidence.Created; t.Evidence.Began == 0 {
+	if f.Created = t.Evidence.Created; f.Created != 0 {
+		f.File, f.Offset = p.File, p.Offset
+	}
+	if t.Evidence.Began == 0 {
 		return
 	}
 	if t.Evidence.OriginalTime && t.GTID.IsZero() {
