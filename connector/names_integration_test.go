@@ -360,7 +360,7 @@ func TestNamelessStops(t *testing.T) {
 			h := schema.NewHistory(&drawer{})
 			from := start(t, newConnector(t, s, "latest"))
 			// Nobody has looked at the tables before they are altered.
-			exec("INSERT INTO kept VALUES (1, 2)", "INSERT INTO altered VALUES (1, 2)", "ALTER TABLE altered CHANGE a b INT, CHANGE b a INT", "INSERT INTO altered VALUES (3, 4)", "CREATE TABLE m1 (x INT)")
+			exec("INSERT INTO kept VALUES (1, 2)", "INSERT INTO altered VALUES (1, 2)", "ALTER TABLE altered MODIFY b INT FIRST", "INSERT INTO altered VALUES (3, 4)", "CREATE TABLE m1 (x INT)")
 			if err := readError(t, with(h, db+".*"), from); !strings.Contains(err.Error(), "altered") || errcode.Of(err) != errcode.SchemaAlteredLater {
 				t.Error(err)
 			}

@@ -228,11 +228,67 @@ func TestSchemaUndoesReversibleStatements(t *testing.T) {
 	})
 }
 
+// Each of these tables is altered before binlogmq reads its rows.
+func TestSchemaBeforeLaterModify(t *testing.T) {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
+		t.Run(kind, func(t *testing.T) {
+			t.Parallel()
+			f := newSchemaFixture(t, kind)
+			template := f.s.Database()
+			f.run("CREATE TABLE " + template + ".t (id INT UNSIGNED PRIMARY KEY, s VARCHAR(20), e ENUM('a','b')) CHARSET cp1251")
+			f.run("CREATE TABLE old (id INT UNSIGNED PRIMARY KEY, s VARCHAR(20) CHARSET cp1251)")
+			var want []string
+			from := f.now()
+			if f.s.MySQL8() { // its table maps have signedness and character sets
+				want = f.run(`INSERT INTO old VALUES (4000000000, 'ж')
+					> i old: id=4000000000 s=ж
+					ALTER TABLE old MODIFY id BIGINT, CHANGE s text TEXT CHARSET utf8mb4`)
+			}
+			f.expect(from, want)
+			from = f.now()
+			want = f.run(`CREATE TABLE copied LIKE ` + template + `.t
+				INSERT INTO copied VALUES (1, 'ж', 'b')
+				> i copied: id=1 s=ж e=b
+				SET NAMES binary
+				CREATE TABLE loaded (s VARCHAR(20), e ENUM('é','ж')) CHARSET utf8mb4
+				SET NAMES utf8mb4
+				INSERT INTO loaded VALUES ('ж', 2)
+				> i loaded: s=ж e=ж
+				SET sql_mode=ANSI
+				CREATE TABLE selected CHARSET utf8mb4 AS SELECT s, e FROM loaded
+				> i selected: s=ж e=ж
+				CREATE TABLE narrow CHARSET cp1251 AS SELECT s, 'é' COLLATE utf8mb4_bin w FROM copied
+				> i narrow: s=ж w=é
+				SET sql_mode=''
+				ALTER TABLE copied MODIFY s VARCHAR(200), MODIFY e ENUM('b','a')
+				ALTER TABLE loaded MODIFY e ENUM('ж','é')
+				ALTER TABLE selected MODIFY s VARCHAR(200)
+				ALTER TABLE narrow MODIFY s VARCHAR(200) CHARSET utf8mb4, MODIFY w TEXT`)
+			if f.s.MariaDB() && kind != "mariadb102" {
+				want = append(want, f.run(`CREATE TABLE links (id INT PRIMARY KEY, url VARCHAR(2048) UNIQUE) CHARSET utf8mb4
+					INSERT INTO links VALUES (1, 'ж')
+					> i links: id=1 url=ж
+					ALTER TABLE links MODIFY url VARCHAR(3000)`)...)
+			}
+			if f.s.MySQL8() && kind != "mysql8020" {
+				want = append(want, f.run(`SET sql_generate_invisible_primary_key=ON
+					CREATE TABLE generated_key (e ENUM('a','b'))
+					SET sql_generate_invisible_primary_key=OFF
+					ALTER TABLE generated_key ADD tenant INT FIRST
+					INSERT INTO generated_key VALUES (7, 'b')
+					> i generated_key: my_row_id=1 tenant=7 e=b
+					ALTER TABLE generated_key MODIFY e ENUM('b','a')`)...)
+			}
+			f.expect(from, want)
+		})
+	}
+}
+
 func TestSchemaStopsAtIrreversibleStatements(t *testing.T) {
 	f := newSchemaFixture(t, "mysql")
 	statements := []string{
 		"ALTER TABLE # MODIFY b INT AFTER id", "ALTER TABLE # DROP a, ADD c INT", "ALTER TABLE # DROP PRIMARY KEY",
-		"ALTER TABLE # ADD INDEX (a), CONVERT TO CHARACTER SET cp1251", "DROP TABLE #\nCREATE TABLE IF NOT EXISTS # (id INT PRIMARY KEY, b INT, a INT)",
+		"DROP TABLE #\nCREATE TABLE IF NOT EXISTS # (id INT PRIMARY KEY, b INT, a INT)",
 	}
 	for i := range statements {
 		f.run(fmt.Sprintf("CREATE TABLE t%d (id INT PRIMARY KEY, a INT, b INT)", i))

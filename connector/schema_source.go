@@ -64,7 +64,7 @@ func (n *schemaSource) Here() (event.Position, error) {
 
 // Describe implements schema.Source.
 func (n *schemaSource) Describe(t ddl.Name) (*ddl.Table, event.Position, error) {
-	all, upto, err := n.cat.Tables(n.r.hideGTIDs, n.scope, &t, n.touched)
+	all, upto, err := n.cat.Tables(n.r.hideGTIDs, func(string) bool { return true }, &t, n.touched)
 	if source.Refused(err) {
 		return nil, upto, fmt.Errorf("%w: %w", schema.ErrNoTable, err)
 	}

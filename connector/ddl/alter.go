@@ -102,7 +102,10 @@ func (a *applier) edit(n Name, list [][]token) bool {
 		a.record(list)
 		return true
 	}
-	e := &editor{a: a, table: t.clone(), schema: n.Schema}
+	e := &editor{a: a, table: t.clone(), schema: n.Schema, innoDB: t.InnoDB}
+	for i := range e.table.Columns {
+		e.table.Columns[i].CharsetAssumed = false
+	}
 	if t.Incomplete() && slices.ContainsFunc(list, conditional) || !e.alter(list) || !e.finish() {
 		a.set(n, Unknown, nil, Name{})
 		return true

@@ -48,6 +48,25 @@ func (a *applier) charsetOption(p *parser, given, def string) (charset string, f
 	return charset, found
 }
 
+// WithCharset returns the definition that a table with an assumed character set
+// has if its real one is charset, or nil if that cannot be determined.
+func (t *Table) WithCharset(charset string) *Table {
+	if !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.CharsetAssumed }) {
+		return nil
+	}
+	out := t.clone()
+	out.Charset, out.CharsetAssumed = charset, false
+	for i := range out.Columns {
+		c := &out.Columns[i]
+		// The server logs TEXT types without a length.
+		if c.CharsetAssumed && (width(c.Charset) == 0 || !c.encode(charset, c.Octets/width(c.Charset))) {
+			return nil
+		}
+		c.CharsetAssumed = false
+	}
+	return out
+}
+
 // convertDefault returns the target of CONVERT TO CHARACTER SET DEFAULT, or ""
 // if it is unknown. Recent MariaDB uses the table's database; other servers use
 // the session's.

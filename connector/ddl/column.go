@@ -15,7 +15,7 @@ type definition struct {
 	primary  bool
 	unique   bool
 	foreign  bool  // has a REFERENCES clause
-	raw      []int // Members given as hexadecimal or bit literals
+	raw      []int // Members given as bytes
 	rowStart bool  // MariaDB: AS ROW START
 	versions bool  // MariaDB: WITH SYSTEM VERSIONING, which one column needs for the table to be so
 	first    bool
@@ -118,7 +118,7 @@ func (r *reader) dataType(d *definition) bool {
 		return true
 	case "SERIAL":
 		d.DataType, d.SQLType, d.Nullable = "bigint", r.integer("BIGINT", 0, 0, true, false), false
-		d.unique = true
+		d.unique, d.AutoIncrement = true, true
 		return true
 	case "DATE":
 		return plain("date")
@@ -340,7 +340,11 @@ func (r *reader) members(d *definition, name string) bool {
 		if len(part) != 1 || part[0].kind != text || strings.ContainsRune(part[0].s, '\uFFFD') {
 			return false // not a plain string, or in an unsupported character set
 		}
-		if s := part[0].s; r.connection != "" && !isASCII(s) && !event.Holds(r.connection, s) {
+		switch s := part[0].s; {
+		case r.connection == "" || isASCII(s):
+		case r.connection == "binary": // SET NAMES binary, as myloader sends it
+			d.raw = append(d.raw, len(d.Members))
+		case !event.Holds(r.connection, s):
 			return false
 		}
 		d.Members = append(d.Members, part[0].s)
@@ -473,7 +477,7 @@ func (r *reader) attributes(d *definition) bool {
 			d.Virtual = false
 		case "AUTO_INCREMENT":
 			d.Nullable, d.AsLogged = false, false
-			counts = true
+			counts, d.AutoIncrement = true, true
 		case "VIRTUAL", "ENFORCED", "VISIBLE", "COMPRESSED":
 			if t.is("COMPRESSED") && p.sign("=") {
 				p.next()
@@ -481,7 +485,7 @@ func (r *reader) attributes(d *definition) bool {
 		case "INVISIBLE":
 			d.Invisible = true
 		case "SERIAL":
-			ok, d.unique = p.word("DEFAULT", "VALUE"), true
+			ok, d.unique, d.AutoIncrement = p.word("DEFAULT", "VALUE"), true, true
 			d.Nullable, d.AsLogged = false, false
 		case "PRIMARY":
 			p.word("KEY")

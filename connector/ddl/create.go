@@ -97,7 +97,6 @@ func (a *applier) definition(n Name) (State, *Table) {
 		return Known, t
 	}
 	// Read the options first: they set the columns' default character set.
-	e := &editor{a: a, table: &Table{Keys: &Keys{}}, schema: n.Schema}
 	o := parser{t: p.t[p.i:]}
 	options := o.t
 	depth := 0
@@ -124,12 +123,22 @@ func (a *applier) definition(n Name) (State, *Table) {
 			versioned = true
 		}
 	}
-	var explicit bool
-	e.table.Charset, explicit = a.charsetOption(&parser{t: options}, a.schemaCharset(n.Schema), a.schemaCharset(n.Schema))
-	e.table.CharsetAssumed = !explicit && a.mayOmitCharset()
+	charset, explicit := a.charsetOption(&parser{t: options}, a.schemaCharset(n.Schema), a.schemaCharset(n.Schema))
 	name := engine(options)
-	e.table.InnoDB = name == "" && a.srv.InnoDB || strings.EqualFold(name, "InnoDB")
-	for _, c := range clauses(inner) {
+	t := Table{Charset: charset, CharsetAssumed: !explicit && a.mayOmitCharset(), InnoDB: name == "" && a.srv.InnoDB || strings.EqualFold(name, "InnoDB")}
+	state, table := a.newTable(n, t, inner, versioned)
+	if state != Known && t.CharsetAssumed {
+		t.Charset = "utf8mb4" // the database's may be unknown, or unable to hold the ENUM values
+		return a.newTable(n, t, inner, versioned)
+	}
+	return state, table
+}
+
+// newTable adds the columns and keys of CREATE TABLE to a table that has its options.
+func (a *applier) newTable(n Name, t Table, elements []token, versioned bool) (State, *Table) {
+	t.Keys = &Keys{}
+	e := &editor{a: a, table: &t, schema: n.Schema, assumes: t.CharsetAssumed}
+	for _, c := range clauses(elements) {
 		if !e.element(c, false) {
 			return Unknown, nil
 		}

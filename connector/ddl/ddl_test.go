@@ -97,13 +97,13 @@ func TestTemporaryTables(t *testing.T) {
 	}
 }
 
-// I6: MariaDB makes long unique keys by hash, with a hidden column that statements do not tell.
+// I6: MariaDB makes long unique keys by hash, with a hidden column. The limit depends on the engine.
 func TestUniqueKeys(t *testing.T) {
 	for sql, known := range map[string]bool{
-		"CREATE TABLE n (a VARCHAR(255) UNIQUE)": true, "CREATE TABLE n (a VARCHAR(768), UNIQUE KEY (a))": true, "CREATE TABLE n (UNIQUE KEY (a), a VARCHAR(769))": false,
-		"CREATE TABLE n (UNIQUE (a), a TEXT)": false, "CREATE TABLE n (UNIQUE (a(100)), a TEXT)": true, "CREATE TABLE n (UNIQUE (a(769)), a TEXT)": false, "CREATE TABLE n (a BLOB UNIQUE)": false,
+		"CREATE TABLE n (a VARCHAR(255) UNIQUE)": true, "CREATE TABLE n (a VARCHAR(768), UNIQUE KEY (a))": true, "CREATE TABLE n (UNIQUE KEY (a), a VARCHAR(769))": true,
+		"CREATE TABLE n (UNIQUE (a), a TEXT)": true, "CREATE TABLE n (UNIQUE (a(100)), a TEXT)": true, "CREATE TABLE n (UNIQUE (a(769)), a TEXT)": true, "CREATE TABLE n (a BLOB UNIQUE)": true,
 		"CREATE TABLE n (a VARCHAR(255) UNIQUE) COMMENT='ENGINE=MyISAM'": true, "CREATE TABLE n (a VARCHAR(255) UNIQUE) ENGINE MyISAM": false, "CREATE TABLE n (a VARCHAR(255) UNIQUE) ENGINE='innodb'": true,
-		"CREATE TABLE n (a VARCHAR(400), b VARCHAR(300), UNIQUE (a, b))": true, "CREATE TABLE n (a VARCHAR(400), b VARCHAR(400), UNIQUE (a, b))": false, "CREATE TABLE n (a INT, b UUID, UNIQUE (a, b) USING HASH)": false,
+		"CREATE TABLE n (a VARCHAR(400), b VARCHAR(300), UNIQUE (a, b))": true, "CREATE TABLE n (a VARCHAR(400), b VARCHAR(400), UNIQUE (a, b))": true, "CREATE TABLE n (a INT, b UUID, UNIQUE (a, b) USING HASH)": false,
 		"ALTER TABLE i ADD UNIQUE (a)": true, "ALTER TABLE i ADD UNIQUE (a), ENGINE=Aria": false, "ALTER TABLE i ENGINE=Aria": false, "ALTER TABLE i ENGINE=InnoDB, CHANGE a b TEXT, ADD UNIQUE (b)": false,
 		"CREATE UNIQUE INDEX u ON i (a)": true, "CREATE UNIQUE INDEX u ON m (a)": false, "CREATE INDEX u ON m (a)": true,
 	} {
@@ -265,7 +265,7 @@ func TestApply(t *testing.T) {
 		{maria, "CREATE TABLE n (a NUMBER, b VARCHAR2(5))", modeOracle, "shop.n (a b)"},
 		{Server{MariaDB: true, Version: 100213}, "CREATE TABLE n (a DATE)", modeOracle, "shop.n ?"},
 		{maria, "CREATE TABLE n (a VARCHAR2(5 CHAR))", modeOracle, "shop.n ?"},
-		{maria, "CREATE TABLE n (a TEXT, UNIQUE (a))", 0, "shop.n ?"},
+		{maria, "CREATE TABLE n (a TEXT, UNIQUE (a))", 0, "shop.n (a DB_ROW_HASH_1)"},
 		{maria, "CREATE TABLE n (a INT, UNIQUE (a) USING HASH)", 0, "shop.n ?"},
 		{maria, "ALTER TABLE t CONVERT PARTITION p TO TABLE u", 0, "shop.t (id#1 a b); shop.u (id#1 a b)"},
 		{maria, "ALTER TABLE q CONVERT PARTITION p TO TABLE other.n", 0, "shop.q ?; other.n ?"},

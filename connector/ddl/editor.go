@@ -13,11 +13,12 @@ type editor struct {
 	schema   string
 	rowTimes bool     // the statement declares its own system-versioning columns
 	period   []string // columns of MariaDB's PERIOD FOR
+	assumes  bool     // the statement creates a table whose character set is assumed
+	innoDB   bool     // the engine before the statement
 
 	open        bool
 	gipk        bool // the first column looks like a generated invisible primary key
 	hidden      []Column
-	unique      [][]token    // parts of new unique keys
 	fresh       []definition // new and changed columns, in clause order
 	old         []string     // the column that each of fresh replaces; "" if it is new
 	conditional bool         // a column or primary key is added with IF NOT EXISTS
@@ -56,21 +57,26 @@ func generatedKey(c *Column) bool {
 	return strings.EqualFold(c.Name, "my_row_id") && c.SQLType == "bigint unsigned" && c.Invisible && c.Key == 1
 }
 
-func (e *editor) add(d definition, old string) {
-	e.detachHidden()
+// addKeys records the keys that a column's attributes declare.
+func (e *editor) addKeys(d *definition) {
 	if d.primary {
 		e.pk = append(e.pk, d.Name)
 	}
 	if d.unique {
-		e.unique = append(e.unique, []token{{quoted, d.Name}})
 		e.indexes.add("", []token{{quoted, d.Name}}, true)
 	}
 	if d.foreign {
 		e.indexes.others = append(e.indexes.others, d.Name)
 	}
+}
+
+func (e *editor) add(d definition, old string) {
+	e.detachHidden()
+	e.addKeys(&d)
 	if d.rowStart {
 		e.rowTimes, e.table.RowTimes = true, false
 	}
+	d.CharsetAssumed = e.assumes && d.text && !d.fixed
 	e.fresh = append(e.fresh, d)
 	e.old = append(e.old, old)
 }
@@ -107,13 +113,10 @@ func (e *editor) finish() bool {
 	if !ok || len(list) == 0 || len(list) > 4096 || !e.applyConstraints(list, key) {
 		return false
 	}
-	if e.a.srv.MariaDB && slices.ContainsFunc(e.unique, func(parts []token) bool { return e.mayUseHash(parts, list) }) {
-		return false
-	}
 	e.table.Columns = append(list, e.hidden...)
 	e.table.Keys = e.newKeys()
 	e.open = false
-	return true
+	return !e.a.srv.MariaDB || e.hashLongKeys()
 }
 
 // replacement returns the index in fresh of a column's new definition, or -1.
@@ -218,9 +221,7 @@ func (e *editor) orderColumns() ([]Column, bool) {
 			list = append(list, d.Column)
 		}
 	}
-	if e.gipk && slices.IndexFunc(list, func(c Column) bool { return strings.EqualFold(c.Name, t.Columns[0].Name) }) > 0 {
-		// A generated primary key stays first. Whether this column is one depends
-		// on AUTO_INCREMENT, engine and partitioning, which are not tracked.
+	if e.gipk && !e.keepGeneratedKeyFirst(list) {
 		return nil, false
 	}
 	if t.RowTimes && len(tail) == 0 && !slices.ContainsFunc(list, func(c Column) bool { return c.Name == "row_start" }) {
@@ -229,6 +230,24 @@ func (e *editor) orderColumns() ([]Column, bool) {
 		tail = implicit.Columns
 	}
 	return append(list, tail...), true
+}
+
+// keepGeneratedKeyFirst moves a generated invisible primary key back to the
+// front, as the server does. It returns false if the column may be an ordinary one.
+func (e *editor) keepGeneratedKeyFirst(list []Column) bool {
+	key := e.table.Columns[0]
+	at := slices.IndexFunc(list, func(c Column) bool { return strings.EqualFold(c.Name, key.Name) })
+	if at <= 0 {
+		return true
+	}
+	partitions := slices.ContainsFunc(e.a.p.t, func(t token) bool { return t.is("PARTITION") || t.is("PARTITIONING") })
+	if !key.AutoIncrement || !e.innoDB || !e.table.InnoDB || partitions || e.dropPK || e.assignsName(key.Name) {
+		return false
+	}
+	key = list[at]
+	copy(list[1:], list[:at])
+	list[0] = key
+	return true
 }
 
 // applyConstraints marks key and period columns. It returns false if the server

@@ -3,7 +3,6 @@ package ddl
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -113,9 +112,6 @@ func (e *editor) index(name string, parts []token, unique bool) bool {
 			continue
 		}
 	}
-	if unique {
-		e.unique = append(e.unique, parts)
-	}
 	e.indexes.add(name, parts, unique)
 	return true
 }
@@ -136,35 +132,6 @@ func (e *editor) functionalIndexName() string {
 			return name
 		}
 	}
-}
-
-// mayUseHash reports whether MariaDB may implement a unique key as a hash in a
-// hidden column.
-func (e *editor) mayUseHash(parts []token, list []Column) bool {
-	octets, most := uint64(0), uint64(767)
-	if e.table.InnoDB && e.a.srv.LongKeys {
-		most = 3072
-	}
-	for _, part := range clauses(parts) {
-		if len(part) > 2 && part[1].kind == sign && part[1].s == "(" { // a prefix
-			n, err := strconv.ParseUint(part[2].s, 10, 16)
-			if err != nil {
-				return true
-			}
-			octets += 4 * n
-			continue
-		}
-		i := slices.IndexFunc(list, func(c Column) bool { return len(part) > 0 && strings.EqualFold(c.Name, part[0].s) })
-		switch {
-		case i < 0, strings.HasSuffix(list[i].DataType, "text"), strings.HasSuffix(list[i].DataType, "blob"):
-			return true
-		case list[i].Octets > 0:
-			octets += list[i].Octets
-		default:
-			octets += 32 // no other type takes more
-		}
-	}
-	return octets > most
 }
 
 func dropIndexClause(name string) []token {

@@ -83,6 +83,16 @@ type Column struct {
 	JSON      bool     `json:"json,omitempty"`    // MariaDB: a JSON column, which is a longtext with a check
 	Hidden    string   `json:"index,omitempty"`   // the functional index that owns this column, which is in the binlog but not information_schema
 	Key       int      `json:"key,omitempty"`     // position in the primary key, from 1; 0: no part of it
+
+	AutoIncrement bool `json:"auto_increment,omitempty"` // false also if it is not known
+
+	// CharsetAssumed marks the columns that took the table's assumed character
+	// set in CREATE TABLE. An ALTER clears it.
+	CharsetAssumed bool `json:"charset_assumed,omitempty"`
+
+	// Redefined is set by [Unwind]: only the name, position and key part are
+	// those of the earlier column. The rest describes the later one.
+	Redefined bool `json:"-"`
 }
 
 // Table is a table definition. For a database, only the character set is used.
@@ -97,7 +107,7 @@ type Table struct {
 	Keys *Keys `json:"keys,omitempty"`
 
 	// CharsetAssumed is set if the logged CREATE TABLE may have omitted the
-	// table's character set. Charset is then the database's, and needs verifying.
+	// table's character set. Charset is then usually the database's, and needs verifying.
 	CharsetAssumed bool `json:"charset_assumed,omitempty"`
 }
 

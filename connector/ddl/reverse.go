@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -15,6 +16,16 @@ import (
 // Dropped indexes are not restored. The earlier definition may therefore lack a
 // unique key, but every key that it has did exist.
 func Reverse(st *Statement, srv Server, n Name) (after Name, undo func(*Table) *Table) {
+	return reverse(st, srv, n, false)
+}
+
+// Unwind is like [Reverse], but also accepts statements that redefine columns
+// without moving them. It marks those columns as Redefined.
+func Unwind(st *Statement, srv Server, n Name) (after Name, undo func(*Table) *Table) {
+	return reverse(st, srv, n, true)
+}
+
+func reverse(st *Statement, srv Server, n Name, partial bool) (after Name, undo func(*Table) *Table) {
 	var list [][]token
 	a := &applier{st: st, srv: srv, known: onlyTable(n), record: func(c [][]token) { list = c }}
 	a.run()
@@ -31,7 +42,7 @@ func Reverse(st *Statement, srv Server, n Name) (after Name, undo func(*Table) *
 	}
 	r := &reversal{editor: editor{a: a, table: &Table{Charset: "binary"}}}
 	for _, c := range list {
-		if !r.read(c) {
+		if !r.read(c) && !(partial && r.readRedefinition(c)) {
 			return n, nil
 		}
 	}
@@ -67,6 +78,8 @@ type reversal struct {
 	editor
 	columns                 []renaming
 	setsCharset, setsEngine bool
+	redefined               []string // by their new names
+	converts                bool     // all character columns are redefined
 }
 
 // read records a clause and reports whether it is reversible.
@@ -77,6 +90,8 @@ func (r *reversal) read(c []token) bool {
 		return true
 	case p.word("ADD"), p.word("RENAME", "INDEX"), p.word("RENAME", "KEY"):
 		return r.clause(c)
+	case p.oneOf("CHANGE", "MODIFY", "CONVERT"):
+		return false
 	case p.word("DROP"):
 		return p.oneOf("INDEX", "KEY", "CONSTRAINT", "FOREIGN", "CHECK") && r.clause(c)
 	case p.word("RENAME", "COLUMN"):
@@ -101,6 +116,31 @@ func (r *reversal) read(c []token) bool {
 	return option(c) && !slices.ContainsFunc(c, func(t token) bool { return t.is("VERSIONING") }) && r.clause(c)
 }
 
+// readRedefinition records a clause, and reports whether it only redefines
+// columns in place.
+func (r *reversal) readRedefinition(c []token) bool {
+	p := parser{t: c}
+	if p.word("CONVERT", "TO") {
+		r.converts, r.setsCharset = true, true
+		return true
+	}
+	if !p.oneOf("CHANGE", "MODIFY") || conditional(c) {
+		return false
+	}
+	p.word("COLUMN")
+	old := ""
+	if c[0].is("CHANGE") {
+		old, _ = p.column()
+	}
+	d, ok := r.reader(p.t[p.i:]).definition()
+	if !ok || d.first || d.after != "" || d.rowStart || d.RowEnd {
+		return false
+	}
+	r.columns, r.redefined = append(r.columns, renaming{cmp.Or(old, d.Name), d.Name}), append(r.redefined, d.Name)
+	r.addKeys(&d)
+	return true
+}
+
 func (r *reversal) undo(after *Table) *Table {
 	t := after.clone()
 	for i := range r.fresh {
@@ -116,6 +156,10 @@ func (r *reversal) undo(after *Table) *Table {
 	t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool { return c.Hidden != "" && r.addsIndex(c.Hidden) })
 	for i := range t.Columns {
 		c := &t.Columns[i]
+		named := func(name string) bool { return strings.EqualFold(name, c.Name) }
+		if slices.ContainsFunc(r.redefined, named) || r.converts && (c.Charset != "" || strings.HasSuffix(c.DataType, "binary") || strings.HasSuffix(c.DataType, "blob")) {
+			c.Redefined = true
+		}
 		c.Name, c.Hidden = oldName(r.columns, c.Name), oldName(r.indexes.renamed, c.Hidden)
 		if c.Key > 0 && len(r.pk) > 0 {
 			c.Key, c.AsLogged = 0, true // the new primary key made it NOT NULL
@@ -138,6 +182,8 @@ func (r *reversal) oldKeys(after *Table) *Keys {
 		return nil
 	}
 	keys := &Keys{Unique: slices.Clone(after.Keys.Unique), Unordered: after.Keys.Unordered, Others: slices.Concat(after.Keys.Others, r.indexes.dropped)}
+	// The server orders keys by the nullability of their columns.
+	keys.Unordered = keys.Unordered || len(r.redefined) > 0 && len(keys.Unique) > 1
 	for _, added := range r.indexes.added {
 		if !after.normalize(added.Parts) {
 			return nil

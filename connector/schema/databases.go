@@ -81,13 +81,18 @@ func (h *History) listDatabases(op Opening) error {
 }
 
 // beforeStatement is the ddl.Tables that a statement is applied to: the view,
-// plus the databases that are known not to exist. h.mu is held.
+// plus the databases that are known not to exist and a table that was looked up.
+// h.mu is held.
 type beforeStatement struct {
 	*View
-	st *binlog.Statement
+	st       *binlog.Statement
+	original original
 }
 
 func (b beforeStatement) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
+	if b.original.def != nil && n == b.original.name {
+		return ddl.Known, b.original.def
+	}
 	state, t := b.View.Lookup(n)
 	if state != ddl.Unknown || n.Table != "" || b.behind || !b.follows(n.Schema) || b.at(n) != nil {
 		return state, t

@@ -27,7 +27,11 @@ func (b *Builder) name(table *event.Table, cols *binlog.Columns, n ddl.Name, joi
 	verify := state == ddl.Known && def.CharsetAssumed && (agree(def) != nil || needsTableCharset(table, def))
 	if state != ddl.Known || verify {
 		var err error
-		def, err = b.opt.View.resolve(n, excludeTable+b.prevention(), agree)
+		restorers := []restorer{b.fromTableMap(table, cols)}
+		if verify {
+			restorers = append(restorers, created(def))
+		}
+		def, err = b.opt.View.resolve(n, excludeTable+b.prevention(), agree, restorers...)
 		if verify && isTableError(err) && errcode.Of(err) != errcode.SchemaMismatch {
 			return stop(errcode.SchemaCharsetUnknown, "the server logged CREATE TABLE without a character set (a copy of a temporary table, "+
 				"or CREATE TABLE ... SELECT under sql_mode=ANSI), and the table can no longer be looked up", excludeTable+b.prevention(), nil)
@@ -111,7 +115,7 @@ func (b *Builder) adopt(t *event.Table, cols *binlog.Columns, def *ddl.Table, jo
 		c.Name = k.Name
 		c.Invisible, c.Hidden = k.Invisible, k.Hidden != ""
 		if isNumeric(c.Type) && cols.Unsigned == nil {
-			c.Unsigned = strings.Contains(k.SQLType, "unsigned") || strings.Contains(k.SQLType, "zerofill")
+			c.Unsigned = isUnsigned(k)
 		}
 		if c.Charset == "" && c.Type != event.TypeVector && c.Type != event.TypeGeometry {
 			switch {

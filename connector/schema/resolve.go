@@ -13,7 +13,7 @@ import (
 
 // resolve finds and records the definition of a table that the history does not
 // know at the reader's position. agree checks a candidate against the binlog.
-func (v *View) resolve(n ddl.Name, advice string, agree func(*ddl.Table) error) (*ddl.Table, error) {
+func (v *View) resolve(n ddl.Name, advice string, agree func(*ddl.Table) error, restorers ...restorer) (*ddl.Table, error) {
 	here, err := v.src.Here()
 	if err != nil {
 		return nil, err
@@ -32,9 +32,9 @@ func (v *View) resolve(n ddl.Name, advice string, agree func(*ddl.Table) error) 
 	if s, t := v.def(n); s == ddl.Known && !t.CharsetAssumed {
 		return t, agree(t)
 	}
-	t, err := v.fromBase(n, here)
+	t, err := v.fromBase(n, here, restorers)
 	if err == nil && t == nil {
-		t, err = v.fromSource(n, here, advice)
+		t, err = v.fromSource(n, here, advice, restorers...)
 	}
 	if err != nil {
 		return nil, err
@@ -48,7 +48,7 @@ func (v *View) resolve(n ddl.Name, advice string, agree func(*ddl.Table) error) 
 
 // fromBase derives a definition from the history's base, for a reader that is
 // before it. It returns nil if that is not possible.
-func (v *View) fromBase(n ddl.Name, here event.Position) (*ddl.Table, error) {
+func (v *View) fromBase(n ddl.Name, here event.Position, restorers []restorer) (*ddl.Table, error) {
 	if !v.behind {
 		return nil, nil
 	}
@@ -67,7 +67,7 @@ func (v *View) fromBase(n ddl.Name, here event.Position) (*ddl.Table, error) {
 	if outdated || t == nil || t.CharsetAssumed {
 		return nil, nil
 	}
-	return path.rewind(t), nil
+	return path.rewind(t, restorers...), nil
 }
 
 // maxRenames bounds the lookups for a table that keeps being renamed.
@@ -75,7 +75,7 @@ const maxRenames = 10
 
 // fromSource derives a definition from information_schema by undoing the
 // statements that follow the reader's position.
-func (v *View) fromSource(n ddl.Name, here event.Position, advice string) (*ddl.Table, error) {
+func (v *View) fromSource(n ddl.Name, here event.Position, advice string, restorers ...restorer) (*ddl.Table, error) {
 	current := n
 	for range maxRenames {
 		t, upto, missing := v.src.Describe(current)
@@ -97,7 +97,7 @@ func (v *View) fromSource(n ddl.Name, here event.Position, advice string) (*ddl.
 			return nil, stop(errcode.SchemaTableNotFound, "cannot look up the table's column names",
 				"grant SELECT on the table; if it was dropped, "+advice, missing)
 		}
-		if t = path.rewind(t); t == nil {
+		if t = path.rewind(t, restorers...); t == nil {
 			return nil, stop(errcode.SchemaAlteredLater,
 				"the table's definition for these rows is not in the schema history, and the later statement at "+path.last+" cannot be undone",
 				advice+"; to skip all changes up to that statement, "+remedy.Move(path.last), nil)
@@ -112,8 +112,9 @@ func (v *View) fromSource(n ddl.Name, here event.Position, advice string) (*ddl.
 type tablePath struct {
 	name         ddl.Name // at the end
 	undo         []func(*ddl.Table) *ddl.Table
-	last         string // position of the last statement followed
-	irreversible bool   // that statement cannot be undone
+	last         string // position of the last statement that loses information, or else of the last one
+	lossy        bool   // there is such a statement
+	irreversible bool   // it cannot be undone at all
 }
 
 // maxUndo bounds the memory of a tablePath.
@@ -128,24 +129,34 @@ func (v *View) trace(n ddl.Name, here, to event.Position) (*tablePath, error) {
 			// CREATE TABLE ... SELECT precedes its rows in the open transaction.
 			path = &tablePath{name: n}
 		case !path.irreversible && (u.wildcard || slices.Contains(u.names, path.name)):
-			name, undo := ddl.Reverse(u.statement, v.srv, path.name)
-			path.name, path.undo = name, append(path.undo, undo)
-			path.last = fmt.Sprintf("%s:%d", u.at.File, u.at.Start)
-			path.irreversible = undo == nil || len(path.undo) > maxUndo
+			path.follow(u, v.srv)
 		}
 	})
 	return path, err
 }
 
+func (p *tablePath) follow(u *upcoming, srv ddl.Server) {
+	name, undo := ddl.Reverse(u.statement, srv, p.name)
+	if undo == nil || !p.lossy {
+		p.last = fmt.Sprintf("%s:%d", u.at.File, u.at.Start)
+	}
+	if undo == nil {
+		p.lossy = true
+		name, undo = ddl.Unwind(u.statement, srv, p.name)
+	}
+	p.name, p.undo = name, append(p.undo, undo)
+	p.irreversible = undo == nil || len(p.undo) > maxUndo
+}
+
 // rewind turns the definition at the end of the path into that at its start, or nil.
-func (p *tablePath) rewind(t *ddl.Table) *ddl.Table {
+func (p *tablePath) rewind(t *ddl.Table, restorers ...restorer) *ddl.Table {
 	if p.irreversible {
 		return nil
 	}
 	for _, undo := range slices.Backward(p.undo) {
 		if t = undo(t); t == nil {
-			break
+			return nil
 		}
 	}
-	return t
+	return restored(t, restorers...)
 }

@@ -57,7 +57,7 @@ func (v *View) resolveKeys(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err := v.fromSource(n, here, "")
+	found, err := v.fromSource(n, here, "", unchanged)
 	if err != nil && !isTableError(err) {
 		return nil, err
 	}

@@ -220,6 +220,10 @@ func (v *View) Changed(st *binlog.Statement) error {
 	if err := v.prepare(st); err != nil {
 		return err
 	}
+	copied, err := v.findOriginal(st)
+	if err != nil {
+		return err
+	}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	if !v.h.known {
@@ -231,7 +235,7 @@ func (v *View) Changed(st *binlog.Statement) error {
 			v.cur[x.name()] = x
 		}
 	} else {
-		for _, c := range ddl.Apply(v.statement(st), v.srv, beforeStatement{v, st}) {
+		for _, c := range ddl.Apply(v.statement(st), v.srv, beforeStatement{v, st, copied}) {
 			v.add(st, &c)
 		}
 	}

@@ -9,7 +9,7 @@ var (
 		"The table is not in the schema history, and it was dropped or the account cannot see it.",
 		"Grant SELECT on the table. If it was dropped, exclude it or skip its rows with `binlogmq recover --choice skip` or the `binlogmq cursor skip` command in the message.")
 	SchemaAlteredLater = define("SCHEMA_ALTERED_LATER",
-		"The rows predate the schema history, or follow a statement that binlogmq cannot parse. A later statement, such as DROP COLUMN or MODIFY, makes their definition unrecoverable.",
+		"The rows predate the schema history, or follow a statement that binlogmq cannot parse. A later statement, such as DROP COLUMN or a MODIFY of an ENUM, makes their definition unrecoverable.",
 		"Exclude the table, skip one transaction with `binlogmq recover --choice skip`, or follow the steps in the message to skip all changes up to the reported statement. `binlog_row_metadata=FULL` prevents this.")
 	SchemaMismatch = define("SCHEMA_MISMATCH",
 		"The columns in the binlog differ from the known definition. The account has SELECT on only some columns, or the table was altered with `sql_log_bin=0` or in a skipped transaction.",

@@ -304,7 +304,7 @@ func (k *Catalog) readTables(s *source.Session, in string, orderAll bool, set *d
 			continue // the account cannot see it
 		}
 		if t.RowTimes {
-			t.AddRowTimes()
+			addRowTimes(t)
 		}
 		if t.Keys.Unordered && (orderAll || !slices.ContainsFunc(t.Columns, func(c ddl.Column) bool { return c.Key > 0 })) {
 			if err := k.orderKeys(s, n, t.Keys); err != nil {

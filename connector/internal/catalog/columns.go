@@ -37,7 +37,7 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 		c := ddl.Column{
 			Name: r.Owned(i, 2), DataType: strings.ToLower(r.Owned(i, 3)), SQLType: r.Owned(i, 4), Charset: r.Owned(i, 5),
 			Fraction: r.Number(i, 9), Nullable: r.Text(i, 10) == "YES", Invisible: strings.Contains(r.Text(i, 11), "INVISIBLE"),
-			Virtual: strings.Contains(r.Text(i, 11), "VIRTUAL"),
+			Virtual: strings.Contains(r.Text(i, 11), "VIRTUAL"), AutoIncrement: strings.Contains(r.Text(i, 11), "auto_increment"),
 		}
 		switch c.DataType {
 		case "char", "varchar", "binary", "varbinary":

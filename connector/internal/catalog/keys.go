@@ -118,6 +118,17 @@ func addKeyPart(t *ddl.Table, index string, part ddl.KeyPart, promotable bool) {
 	keys.Unordered = len(keys.Unique) > 1
 }
 
+// addRowTimes adds the implicit system-versioning columns, which precede the
+// hidden columns of long unique keys.
+func addRowTimes(t *ddl.Table) {
+	var hidden []ddl.Column
+	if i := slices.IndexFunc(t.Columns, func(c ddl.Column) bool { return c.Hidden != "" }); i >= 0 {
+		t.Columns, hidden = t.Columns[:i], slices.Clone(t.Columns[i:])
+	}
+	t.AddRowTimes()
+	t.Columns = append(t.Columns, hidden...)
+}
+
 func isRowEnd(t *ddl.Table, column string) bool {
 	return t.RowTimes && column == "row_end" || slices.ContainsFunc(t.Columns, func(c ddl.Column) bool { return c.RowEnd && c.Name == column })
 }

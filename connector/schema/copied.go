@@ -1,0 +1,60 @@
+package schema
+
+import (
+	"slices"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// original is the table that CREATE TABLE ... LIKE copies.
+type original struct {
+	name ddl.Name
+	def  *ddl.Table
+}
+
+// findOriginal looks up the definition that a statement copies from an unknown
+// table, such as a template in a database that is not captured. It asks for the
+// copy first, and for the original if the copy was altered or dropped since.
+// The result has no definition if both fail or none is needed.
+func (v *View) findOriginal(st *binlog.Statement) (original, error) {
+	from, to, needed := v.copiesUnknown(st)
+	if !needed {
+		return original{}, nil
+	}
+	here, err := v.src.Here()
+	if err != nil {
+		return original{}, err
+	}
+	for _, n := range []ddl.Name{to, from} {
+		if def, err := v.fromSource(n, here, ""); !isTableError(err) {
+			return original{from, def}, err
+		}
+	}
+	return original{}, nil
+}
+
+// copiesUnknown reports whether st is a new CREATE TABLE ... LIKE that would
+// leave a table unknown although its rows need a definition.
+func (v *View) copiesUnknown(st *binlog.Statement) (from, to ddl.Name, ok bool) {
+	if !v.nameless || st.Temporary || st.Error != 0 {
+		return from, to, false
+	}
+	parsed := v.statement(st)
+	c := ddl.Describe(parsed, v.srv).First()
+	if c.Object != event.ObjectTable || c.Like == (event.Name{}) {
+		return from, to, false
+	}
+	from, to = ddl.Name{Schema: c.Like.Schema, Table: c.Like.Name}, ddl.Name{Schema: c.Schema, Table: c.Name}
+	v.h.mu.Lock()
+	defer v.h.mu.Unlock()
+	if !v.h.known || !v.follows(to.Schema) || len(v.h.places[v.said]) > 0 {
+		return from, to, false
+	}
+	known := func(o original) bool {
+		changes := ddl.Apply(parsed, v.srv, beforeStatement{v, st, o})
+		return slices.ContainsFunc(changes, func(c ddl.Change) bool { return c.State == ddl.Known })
+	}
+	return from, to, !known(original{}) && known(original{from, &ddl.Table{}})
+}
