@@ -49,14 +49,16 @@ func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.
 	o := schema.ViewOptions{
 		Source: n, Server: n.sv.Dialect(), Scope: n.scope, Charsets: n.charsets, Logger: r.c.log, Nameless: !r.full,
 		Captured: func(t ddl.Name) bool { return tables.Match(t.Schema, t.Table) },
+		Supplier: schema.Supplier{UUID: n.sv.UUID, Host: n.sv.Vars["hostname"] + ":" + n.sv.Vars["port"], ID: n.sv.ID},
 	}
 	return r.history.Open(r.last, o, schema.Opening{
 		Here: func() event.Position { return n.at }, Holds: n.holds, Gap: n.scanGap, Begin: begin, Databases: n.listDatabases,
+		Current: n.definitionsIn, Scan: n.scan,
 	})
 }
 
 func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement) error) error {
-	err := n.scan(from, n.r.last, visit)
+	_, err := n.scan(from, n.r.last, visit, nil)
 	var stop *StopError
 	if errors.As(n.r.c.diag.classify(err), &stop) {
 		n.r.c.log.Warn("cannot update the schema history; rebuilding it", "error", err)
@@ -68,11 +70,16 @@ func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement
 // readDefinitions returns the base of a new history. Without a base, each table
 // is looked up at its first row.
 func (n *schemaSource) readDefinitions() (map[ddl.Name]*ddl.Table, event.Position, error) {
+	return n.definitionsIn(n.scope)
+}
+
+// definitionsIn implements schema.Opening.Current.
+func (n *schemaSource) definitionsIn(scope func(string) bool) (map[ddl.Name]*ddl.Table, event.Position, error) {
 	r := n.r
 	if r.c.opt.SchemaFrom == schema.FromLog {
 		return nil, r.last, nil
 	}
-	all, at, err := n.cat.Tables(r.hideGTIDs, n.scope, nil, n.touched)
+	all, at, err := n.cat.Tables(r.hideGTIDs, scope, nil, n.touched)
 	if r.full && errors.Is(err, schema.ErrTooLarge) {
 		r.c.log.Warn("too many table definitions; loading them on demand", "error", err)
 		return nil, r.last, nil

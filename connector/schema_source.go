@@ -94,52 +94,72 @@ func (n *schemaSource) touched(from, to event.Position, all map[ddl.Name]*ddl.Ta
 
 // Scan implements schema.Source.
 func (n *schemaSource) Scan(from, to event.Position, tell func(*binlog.Statement)) error {
-	return n.scan(from, to, func(st *binlog.Statement) error {
+	_, err := n.scan(from, to, func(st *binlog.Statement) error {
 		tell(st)
 		return nil
-	})
+	}, nil)
+	return err
 }
 
-func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement) error) error {
-	if from.Reached(&to) {
-		return nil
-	}
-	c, ctx := n.r.c, n.ctx
-	s, err := c.dialSame(ctx, n.addr, n.sv)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	end, err := c.latest(ctx, s, n.sv)
+// checkReaches fails if a scan would wait for a position that the binlog does not have.
+func (n *schemaSource) checkReaches(s *source.Session, to event.Position) error {
+	end, err := n.r.c.latest(n.ctx, s, n.sv)
 	if err != nil {
 		return err
 	}
 	reached := end.Reached(&to)
 	if !reached && !to.GTIDs.IsEmpty() {
-		has, part, err := s.ExecutedGTIDs(ctx, n.sv, to.GTIDs)
+		has, part, err := s.ExecutedGTIDs(n.ctx, n.sv, to.GTIDs)
 		if err != nil {
 			return err
 		}
 		reached = has.ContainsSet(part)
 	}
-	if !reached { // else we would wait for what may never come
+	if !reached {
 		return fmt.Errorf("%s: cannot scan for DDL: the binlog ends at %s:%d (%s), before %s:%d (%s)", n.addr, end.File, end.Offset, end.GTIDs.String(), to.File, to.Offset, to.GTIDs.String())
 	}
-	n.at = from
+	return nil
+}
+
+// changesCaptured reports whether an event announces changes to captured rows.
+// A compressed transaction is assumed to.
+func (n *schemaSource) changesCaptured(raw *binlog.Raw) bool {
+	if raw.Type != binlog.TypeTableMap {
+		return raw.Type == binlog.TypePayload
+	}
+	t, err := binlog.ParseTableMap(raw.Body())
+	return err == nil && n.r.c.tables(n.sv).Match(string(t.Schema), string(t.Table))
+}
+
+// scan implements schema.Opening.Scan.
+func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement) error, rows func(uint32, *event.Position)) (last event.Position, err error) {
+	if from.Reached(&to) {
+		return from, nil
+	}
+	c, ctx := n.r.c, n.ctx
+	s, err := c.dialSame(ctx, n.addr, n.sv)
+	if err != nil {
+		return last, err
+	}
+	defer s.Close()
+	if err := n.checkReaches(s, to); err != nil {
+		return last, err
+	}
+	n.at, last = from, from
 	at := &n.at
-	at.GTIDs = from.GTIDs.Clone()
+	at.GTIDs, last.GTIDs = from.GTIDs.Clone(), from.GTIDs.Clone()
 	begin := n.at
 	if begin.GTIDs.IsEmpty() && begin.Offset > math.MaxUint32 {
 		begin.Offset = 4 // the dump command has 32 bits
 	}
 	if err := c.dump(ctx, s, n.sv, c.identity(scanSlot+n.r.id.slot), begin); err != nil {
-		return err
+		return last, err
 	}
 	defer s.InterruptOn(ctx)()
 	stream := c.stream(ctx, s, &c.state.bytes)
 	if begin.Offset != at.Offset {
 		if err := c.skipTo(stream, at.File, at.Offset); err != nil {
-			return err
+			return last, err
 		}
 	}
 	m := binlog.NewMachine(binlog.Options{
@@ -149,14 +169,23 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 		Emit: func(e *event.Event) error {
 			if e.Kind == event.End {
 				at.GTIDs.Add(e.Txn.GTID)
+				last.GTIDs.Add(e.Txn.GTID)
+				last.File, last.Offset, last.ServerUUID = e.File, e.Next, n.sv.UUID
 			}
 			return nil
 		},
 	})
 	defer m.Close()
 	for {
-		if _, err := feedNext(m, stream); err != nil {
-			return err
+		var raw binlog.Raw
+		if err := m.Next(stream, &raw); err != nil {
+			return last, explainEOF(err)
+		}
+		if rows != nil && n.changesCaptured(&raw) {
+			rows(raw.ServerID, &last)
+		}
+		if err := m.Feed(&raw); err != nil {
+			return last, err
 		}
 		if m.Open() {
 			continue
@@ -164,7 +193,7 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 		at.ServerUUID = n.sv.UUID
 		at.File, at.Offset = m.Position()
 		if at.Reached(&to) {
-			return nil
+			return last, nil
 		}
 	}
 }

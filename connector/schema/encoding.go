@@ -14,26 +14,21 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
-const (
-	// formatPlain stores every definition in full. Small histories use it, so
-	// that earlier releases can still read them.
-	formatPlain = 1
-
-	// formatShared stores each distinct definition once, and can omit definitions.
-	formatShared = 2
-
-	// maxPlainColumns is the size above which a history uses formatShared.
-	maxPlainColumns = 20_000
-)
+// format is the version that is written. Format 1 stores every definition in
+// full, and format 2 each distinct one once. Format 3 ties them to servers. A
+// field can be added without a new version if its absence means "not known".
+const format = 3
 
 type savedHistory struct {
 	Format    int            `json:"format"`
 	MariaDB   bool           `json:"mariadb,omitempty"`
 	Caseless  bool           `json:"caseless,omitempty"`
+	Supplier  Supplier       `json:"supplier,omitzero"`
 	At        savedPlace     `json:"tables_at"`
 	Read      savedPlace     `json:"read"`
 	Tables    []savedTable   `json:"tables"`
 	Versions  []savedVersion `json:"versions,omitempty"`
+	Earlier   []savedEarlier `json:"earlier,omitempty"`
 	Shared    []*ddl.Table   `json:"definitions,omitempty"`
 	Databases *databaseList  `json:"databases,omitempty"`
 	Passed    []*decision    `json:"passed_over,omitempty"`
@@ -52,6 +47,11 @@ type savedVersion struct {
 	Ref int `json:"ref,omitempty"` // 1 + index into Shared
 }
 
+type savedEarlier struct {
+	savedTable
+	Digest string `json:"digest"`
+}
+
 type savedPlace struct {
 	File       string        `json:"file"`
 	Offset     uint64        `json:"offset"`
@@ -63,42 +63,33 @@ func (p *savedPlace) position() event.Position {
 	return event.Position{File: p.File, Offset: p.Offset, GTIDs: p.GTIDs, ServerUUID: p.ServerUUID}
 }
 
-func (h *History) format() int {
-	columns := 0
-	for t := range h.definitions {
-		if columns += len(t.Columns); columns > maxPlainColumns || t == tablepool.Omitted {
-			return formatShared
-		}
-	}
-	return formatPlain
-}
-
 // encode returns the history as JSON. h.mu is held.
 func (h *History) encode() ([]byte, error) {
 	s := savedHistory{
-		Format: h.format(), MariaDB: h.srv.MariaDB, Caseless: h.srv.Caseless,
+		Format: format, MariaDB: h.srv.MariaDB, Caseless: h.srv.Caseless, Supplier: h.supplier,
 		At: saved(&h.at), Read: saved(&h.read), Tables: []savedTable{}, Databases: h.databases,
 	}
 	refs := map[*ddl.Table]int{}
-	store := func(t *ddl.Table) (*ddl.Table, int) {
-		if t == nil || s.Format == formatPlain {
-			return t, 0
-		}
-		if refs[t] == 0 {
+	store := func(t *ddl.Table) int {
+		if t != nil && refs[t] == 0 {
 			s.Shared = append(s.Shared, t)
 			refs[t] = len(s.Shared)
 		}
-		return nil, refs[t]
+		return refs[t]
 	}
 	for _, n := range slices.SortedFunc(maps.Keys(h.base), compareNames) {
-		def, ref := store(h.baseDefinition(n))
-		s.Tables = append(s.Tables, savedTable{n.Schema, n.Table, def, ref, h.base[n] == tablepool.Omitted})
+		s.Tables = append(s.Tables, savedTable{Schema: n.Schema, Table: n.Table, Ref: store(h.baseDefinition(n)), Omitted: h.base[n] == tablepool.Omitted})
 	}
 	for _, n := range slices.SortedFunc(maps.Keys(h.lists), compareNames) {
 		for _, v := range h.lists[n] {
 			x := savedVersion{version: *v}
-			x.Def, x.Ref = store(v.Def)
+			x.Def, x.Ref = nil, store(v.Def)
 			s.Versions = append(s.Versions, x)
+		}
+	}
+	for _, n := range slices.SortedFunc(maps.Keys(h.earlier), compareNames) {
+		for _, x := range h.earlier[n] {
+			s.Earlier = append(s.Earlier, savedEarlier{savedTable{Schema: n.Schema, Table: n.Table, Ref: store(x.Def)}, x.Digest})
 		}
 	}
 	for _, n := range slices.SortedFunc(maps.Keys(h.decisions), compareNames) {
@@ -121,10 +112,32 @@ func (h *History) decode(data []byte) error {
 	if err := json.Unmarshal(data, &s); err != nil {
 		return err
 	}
-	if s.Format != formatPlain && s.Format != formatShared {
-		return fmt.Errorf("unsupported format %d; the newest supported is %d", s.Format, formatShared)
+	if s.Format < 1 || s.Format > format {
+		return fmt.Errorf("unsupported format %d; the newest supported is %d", s.Format, format)
 	}
 	h.clear()
+	if err := h.decodeDefinitions(&s); err != nil {
+		return err
+	}
+	decisions := map[ddl.Name][]*decision{}
+	for _, d := range s.Passed {
+		if d == nil || d.Schema == "" || d.Table == "" || d.Definition == "" {
+			return errors.New("invalid record of skipped rows")
+		}
+		decisions[d.name()] = append(decisions[d.name()], d)
+	}
+	h.decisions, h.databases = decisions, s.Databases
+	h.srv.MariaDB, h.srv.Caseless = s.MariaDB, s.Caseless
+	h.at, h.read = s.At.position(), s.Read.position()
+	if h.supplier = s.Supplier; s.Format < 3 {
+		h.supplier = Supplier{UUID: s.At.ServerUUID}
+	}
+	h.known = true
+	h.added = len(s.Versions) + len(s.Passed)
+	return nil
+}
+
+func (h *History) decodeDefinitions(s *savedHistory) (err error) {
 	var stale []ddl.Name
 	interned := map[*ddl.Table]*ddl.Table{}
 	load := func(n ddl.Name, state ddl.State, t *ddl.Table, ref int) (*ddl.Table, error) {
@@ -143,7 +156,6 @@ func (h *History) decode(data []byte) error {
 		}
 		return interned[t], nil
 	}
-	var err error
 	for _, t := range s.Tables {
 		if t.Omitted {
 			t.Def = tablepool.Omitted
@@ -158,27 +170,28 @@ func (h *History) decode(data []byte) error {
 		if v.Def, err = load(v.name(), v.State, v.Def, x.Ref); err != nil {
 			return err
 		}
-		h.lists[v.name()] = append(h.lists[v.name()], v)
-		if !v.Looked {
-			h.places[v.place()] = append(h.places[v.place()], v)
-		}
+		h.append(v)
 	}
-	decisions := map[ddl.Name][]*decision{}
-	for _, d := range s.Passed {
-		if d == nil || d.Schema == "" || d.Table == "" || d.Definition == "" {
-			return errors.New("invalid record of skipped rows")
+	for _, x := range s.Earlier {
+		n := ddl.Name{Schema: x.Schema, Table: x.Table}
+		def, err := load(n, ddl.Unknown, nil, x.Ref)
+		if err != nil {
+			return err
 		}
-		decisions[d.name()] = append(decisions[d.name()], d)
+		h.inherit(n, &inherited{Digest: x.Digest, Def: def})
 	}
-	h.decisions, h.databases = decisions, s.Databases
-	h.srv.MariaDB, h.srv.Caseless = s.MariaDB, s.Caseless
-	h.at, h.read = s.At.position(), s.Read.position()
-	h.known = true
-	h.added = len(s.Versions) + len(s.Passed)
 	for _, n := range stale {
 		h.forget(n)
 	}
 	return nil
+}
+
+// append adds a table's newest version. h.mu is held.
+func (h *History) append(v *version) {
+	h.lists[v.name()] = append(h.lists[v.name()], v)
+	if !v.Looked {
+		h.places[v.place()] = append(h.places[v.place()], v)
+	}
 }
 
 // rowEnd marks the ROW END column of a system-versioned table, which early

@@ -43,7 +43,7 @@ func TestLargePlainHistoryMigratesToSharedFormat(t *testing.T) {
 	if err := h.Save(t.Context(), place(9000)); err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.HasPrefix(k.data, []byte(`{"format":2,`)) || len(k.data) > plain/10 {
+	if !bytes.HasPrefix(k.data, []byte(`{"format":3,`)) || len(k.data) > plain/10 {
 		t.Errorf("%d bytes became %d: %.20s", plain, len(k.data), k.data)
 	}
 	if again := reload(t, k); !reflect.DeepEqual(again.base, h.base) || !reflect.DeepEqual(again.lists, h.lists) {

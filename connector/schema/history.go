@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -48,6 +49,9 @@ type History struct {
 	opening sync.Mutex // held while a reader brings it up to its start; taken before the others
 	saving  sync.Mutex // held while it is saved; taken before mu
 
+	// rewrites counts the server changes that replaced versions. They outdate all views.
+	rewrites atomic.Int64
+
 	mu     sync.Mutex
 	loaded bool
 	known  bool           // at, read and base are
@@ -57,6 +61,9 @@ type History struct {
 	base   map[ddl.Name]*ddl.Table
 	lists  map[ddl.Name][]*version
 	places map[string][]*version // by the statement
+
+	supplier Supplier                  // the server with which the newest definitions agree
+	earlier  map[ddl.Name][]*inherited // for readers before at, from a server with other positions
 
 	pool      tablepool.Pool
 	databases *databaseList       // nil: not listed yet
@@ -82,9 +89,17 @@ type version struct {
 	State  ddl.State  `json:"state"`
 	Def    *ddl.Table `json:"definition,omitempty"` // if the state is unknown: an unverified lookup, never used for column names
 
+	// Digest identifies the statement on a server with other positions.
+	Digest string `json:"digest,omitempty"`
+
 	// Looked means that the version was looked up for a reader at End, not
 	// derived from a statement.
-	Looked bool `json:"looked_up,omitempty"`
+	Looked bool          `json:"looked_up,omitempty"`
+	GTIDs  event.GTIDSet `json:"gtids,omitzero"` // of that reader
+
+	// Supplier is set if the lookup was a comparison with another server, which
+	// has this definition instead of the preceding one.
+	Supplier Supplier `json:"supplier,omitzero"`
 
 	// The definitions emitted with a statement must be the same in every replay
 	// (I5), regardless of later lookups.
@@ -108,7 +123,20 @@ func (v *version) within(pos *event.Position) bool {
 	if !v.GTID.IsZero() && !pos.GTIDs.IsEmpty() {
 		return pos.GTIDs.Contains(v.GTID)
 	}
-	return pos.Reached(&event.Position{File: v.File, Offset: v.End, ServerUUID: v.Server})
+	end := v.position()
+	return pos.Reached(&end)
+}
+
+func (v *version) position() event.Position {
+	return event.Position{File: v.File, Offset: v.End, ServerUUID: v.Server, GTIDs: v.GTIDs}
+}
+
+// lookedUp returns a version that holds from a transaction end.
+func lookedUp(n ddl.Name, at *event.Position, state ddl.State, t *ddl.Table) *version {
+	return &version{
+		Schema: n.Schema, Table: n.Table, Server: at.ServerUUID, File: at.File, Start: at.Offset, End: at.Offset, GTIDs: at.GTIDs.Clone(),
+		State: state, Def: t, Looked: true,
+	}
 }
 
 // NewHistory returns a History that is loaded from k when it is first used. k may be nil.
@@ -120,7 +148,7 @@ func NewHistory(k Keeper) *History {
 
 func (h *History) clear() {
 	h.known, h.added = false, 0
-	h.pool, h.databases = tablepool.Pool{}, nil
+	h.pool, h.databases, h.earlier = tablepool.Pool{}, nil, nil
 	h.at, h.read = event.Position{}, event.Position{}
 	h.base = map[ddl.Name]*ddl.Table{}
 	h.lists = map[ddl.Name][]*version{}
@@ -269,7 +297,7 @@ func (h *History) compact(cursors []event.Position) {
 	if oldest < 0 || !cursors[oldest].Reached(&h.at) {
 		return // what base holds is not proven for all
 	}
-	h.at = cursors[oldest]
+	h.at, h.earlier = cursors[oldest], nil
 	passed := func(v *version) bool { return v.within(&h.at) }
 	for n, list := range h.lists {
 		keep := 0
@@ -288,23 +316,29 @@ func (h *History) compact(cursors []event.Position) {
 				keep++
 			}
 		}
-		for _, v := range list[:keep] {
-			if v.Looked {
-				continue
-			}
-			p := v.place()
-			if left := slices.DeleteFunc(h.places[p], func(x *version) bool { return x == v }); len(left) > 0 {
-				h.places[p] = left
-			} else {
-				delete(h.places, p)
-			}
+		h.dropVersions(n, func(i int, _ *version) bool { return i < keep })
+	}
+}
+
+// dropVersions removes some of a table's versions, and reports whether there
+// were any. h.mu is held.
+func (h *History) dropVersions(n ddl.Name, drop func(i int, v *version) bool) bool {
+	var kept []*version
+	for i, v := range h.lists[n] {
+		if !drop(i, v) {
+			kept = append(kept, v)
+			continue
 		}
-		if list = slices.Clone(list[keep:]); len(list) > 0 {
-			h.lists[n] = list
-		} else {
-			delete(h.lists, n)
+		p := v.place()
+		if h.places[p] = slices.DeleteFunc(h.places[p], func(x *version) bool { return x == v }); len(h.places[p]) == 0 {
+			delete(h.places, p)
 		}
 	}
+	dropped := len(kept) < len(h.lists[n])
+	if h.lists[n] = kept; len(kept) == 0 {
+		delete(h.lists, n)
+	}
+	return dropped
 }
 
 // omitUncaptured drops the definitions of tables that are not captured. They are
@@ -328,6 +362,13 @@ func (h *History) definitions(yield func(*ddl.Table) bool) {
 	for _, list := range h.lists {
 		for _, v := range list {
 			if v.Def != nil && !yield(v.Def) {
+				return
+			}
+		}
+	}
+	for _, list := range h.earlier {
+		for _, x := range list {
+			if x.Def != nil && !yield(x.Def) {
 				return
 			}
 		}
@@ -358,7 +399,7 @@ func (h *History) Unused(ctx context.Context) (bool, error) {
 func (h *History) covers(pos *event.Position, srv ddl.Server) coverage {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.known || h.srv.MariaDB != srv.MariaDB || h.srv.Caseless != srv.Caseless {
+	if !h.describes(srv) {
 		return coverNothing
 	}
 	h.srv = srv
@@ -371,12 +412,23 @@ func (h *History) covers(pos *event.Position, srv ddl.Server) coverage {
 	return coverNothing
 }
 
-// reach returns the positions that identify the history's binlog.
-func (h *History) reach() []event.Position {
+// describes reports whether the history can apply to this kind of server. h.mu is held.
+func (h *History) describes(srv ddl.Server) bool {
+	return h.known && h.srv.MariaDB == srv.MariaDB && h.srv.Caseless == srv.Caseless
+}
+
+// span returns the positions of the base and of the last statement processed.
+func (h *History) span() (at, read event.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	at, read := h.at, h.read
+	at, read = h.at, h.read
 	at.GTIDs, read.GTIDs = at.GTIDs.Clone(), read.GTIDs.Clone()
+	return at, read
+}
+
+// reach returns the positions that identify the history's binlog.
+func (h *History) reach() []event.Position {
+	at, read := h.span()
 	if at.File == read.File && at.Offset == read.Offset && at.ServerUUID == read.ServerUUID && at.GTIDs.Equal(read.GTIDs) {
 		return []event.Position{read}
 	}
@@ -433,6 +485,7 @@ func (h *History) forget(n ddl.Name) bool {
 	_, there := h.base[n]
 	there = there || len(h.lists[n]) > 0
 	delete(h.base, n)
+	delete(h.earlier, n)
 	for _, v := range h.lists[n] {
 		v.State, v.Def, v.Late = ddl.Unknown, nil, true
 	}

@@ -505,7 +505,7 @@ func TestHistoryDamaged(t *testing.T) {
 	}
 	good := string(k.data)
 	for name, data := range map[string]string{
-		"empty": "", "cut": good[:len(good)/2], "format": strings.Replace(good, `"format":1`, `"format":3`, 1), "state": strings.Replace(good, `"state":1`, `"state":7`, 1),
+		"empty": "", "cut": good[:len(good)/2], "format": strings.Replace(good, `"format":3`, `"format":4`, 1), "state": strings.Replace(good, `"state":1`, `"state":7`, 1),
 		"a definition of nothing": strings.Replace(good, `"state":1`, `"state":0`, 1), "no schema": strings.ReplaceAll(good, `"schema":"shop"`, `"schema":""`), "null": `{"format":1,"versions":[null]}`,
 	} {
 		h := NewHistory(&box{data: []byte(data)})

@@ -10,7 +10,7 @@ import (
 
 // upcoming is a DDL statement that the reader has not reached yet.
 type upcoming struct {
-	at        version // only its position is set
+	at        version // only its position and digest are set
 	statement *ddl.Statement
 	names     []ddl.Name
 	wildcard  bool // it may change tables that it does not name, like DROP DATABASE
@@ -50,7 +50,7 @@ func (v *View) scanAhead(here, to event.Position, visit func(*upcoming)) error {
 	}
 	if !cache.to.Reached(&to) {
 		err := v.src.Scan(cache.to, to, func(st *binlog.Statement) {
-			u := &upcoming{at: version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next}, statement: v.statement(st)}
+			u := &upcoming{at: version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next, Digest: digestOf(st)}, statement: v.statement(st)}
 			u.names = ddl.Touched(u.statement, v.srv, u)
 			visit(u)
 			cache.bytes += len(st.Text) + 512

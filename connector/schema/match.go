@@ -24,6 +24,9 @@ func (b *Builder) name(table *event.Table, cols *binlog.Columns, n ddl.Name, joi
 		return b.adopt(&trial, cols, d, joined, hides)
 	}
 	state, def := b.opt.View.def(n)
+	if own := b.opt.View.upcomingOwn(n); own != nil && state == ddl.Known && agree(def) != nil && agree(own) == nil {
+		def = own // this server had changed the table before it replicated the row
+	}
 	verify := state == ddl.Known && def.CharsetAssumed && (agree(def) != nil || needsTableCharset(table, def))
 	if state != ddl.Known || verify {
 		var err error

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -61,6 +62,9 @@ func (v *View) fromBase(n ddl.Name, here event.Position, restorers []restorer) (
 	}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
+	if t := v.h.inheritedBefore(n, path.first); t != nil {
+		return t, nil
+	}
 	// Compaction can move the base, and leaves an outdated entry for an unknown version.
 	outdated := !at.Reached(&v.h.at) || slices.ContainsFunc(v.h.lists[path.name], func(x *version) bool { return (x.Late || x.Looked) && x.within(&at) })
 	t := v.h.baseDefinition(path.name)
@@ -111,6 +115,7 @@ func (v *View) fromSource(n ddl.Name, here event.Position, advice string, restor
 // tablePath describes what happens to a table after the reader's position.
 type tablePath struct {
 	name         ddl.Name // at the end
+	first        string   // digest of the first statement
 	undo         []func(*ddl.Table) *ddl.Table
 	last         string // position of the last statement that loses information, or else of the last one
 	lossy        bool   // there is such a statement
@@ -136,6 +141,7 @@ func (v *View) trace(n ddl.Name, here, to event.Position) (*tablePath, error) {
 }
 
 func (p *tablePath) follow(u *upcoming, srv ddl.Server) {
+	p.first = cmp.Or(p.first, u.at.Digest)
 	name, undo := ddl.Reverse(u.statement, srv, p.name)
 	if undo == nil || !p.lossy {
 		p.last = fmt.Sprintf("%s:%d", u.at.File, u.at.Start)

@@ -106,6 +106,15 @@ func (b *Builder) Changed(st *binlog.Statement) error {
 	return b.opt.View.Changed(st)
 }
 
+// Outdated reports whether the reader has reached another server's definitions
+// since the last call, so that tables that were built earlier no longer apply.
+func (b *Builder) Outdated() (bool, error) {
+	if b.opt.View == nil {
+		return false, nil
+	}
+	return b.opt.View.cross()
+}
+
 func (b *Builder) origin(n ddl.Name) (o origin) {
 	o.wrote = b.wrote
 	if b.opt.View != nil {
@@ -152,6 +161,9 @@ func (b *Builder) Decide(t *binlog.TableMap, _ *binlog.StopError) (bool, error) 
 
 // Table implements binlog.Tables.
 func (b *Builder) Table(t *binlog.TableMap) (*event.Table, error) {
+	if _, err := b.Outdated(); err != nil {
+		return nil, err
+	}
 	n := b.tableName(t)
 	if b.wrote = t.Version; b.wrote == 0 {
 		b.wrote = ddl.ParseVersion(b.opt.Version)

@@ -48,6 +48,10 @@ type View struct {
 	cur    map[ddl.Name]*version // nil: none
 	said   string                // the last statement, by placeOf
 
+	supplier Supplier
+	rewrites int64      // of the history when the view began
+	pending  []*version // from other servers, after the reader
+
 	scanned statementCache
 }
 
@@ -55,6 +59,7 @@ type View struct {
 type ViewOptions struct {
 	Source   Source
 	Server   ddl.Server
+	Supplier Supplier                 // the server that is read; zero: it never changes
 	Scope    func(schema string) bool // schemas that are followed; nil: all
 	Charsets map[uint32]string        // collation id -> character set, as the server has them
 	Logger   *slog.Logger             // nil: nothing is logged
@@ -75,6 +80,8 @@ func (h *History) View(start event.Position, o ViewOptions) *View {
 	v := &View{h: h, src: o.Source, srv: o.Server, scope: o.Scope, charsets: o.Charsets, log: o.Logger, nameless: o.Nameless, start: start, cur: map[ddl.Name]*version{}}
 	h.captured = o.Captured
 	v.start.GTIDs = start.GTIDs.Clone()
+	v.supplier, v.rewrites = o.Supplier, h.rewrites.Load()
+	v.pending = slices.DeleteFunc(h.supplied(), func(x *version) bool { return x.within(&start) })
 	v.behind = h.known && !start.Reached(&h.at)
 	if v.scope == nil {
 		v.scope = func(string) bool { return true }
@@ -130,8 +137,13 @@ func (v *View) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
 
 // follows reports whether statements about a schema are kept: it is captured, or any reader of the destination has followed it. h.mu is held.
 func (v *View) follows(schema string) bool {
+	return v.scope(schema) || v.h.tracks(schema)
+}
+
+// tracks reports whether the history has an entry for a database. h.mu is held.
+func (h *History) tracks(schema string) bool {
 	n := ddl.Name{Schema: schema}
-	return v.scope(schema) || v.h.base[n] != nil || len(v.h.lists[n]) > 0
+	return h.base[n] != nil || len(h.lists[n]) > 0
 }
 
 // Names implements ddl.Tables. h.mu is held.
@@ -211,6 +223,9 @@ func (v *View) pass() error {
 // processed it before, the recorded result is reused so that replays match
 // (I5). Otherwise the result is added to the history.
 func (v *View) Changed(st *binlog.Statement) error {
+	if _, err := v.cross(); err != nil {
+		return err
+	}
 	if err := v.pass(); err != nil {
 		return err
 	}
@@ -226,8 +241,8 @@ func (v *View) Changed(st *binlog.Statement) error {
 	}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
-	if !v.h.known {
-		return nil
+	if err := v.current(); err != nil || !v.h.known {
+		return err
 	}
 	place := placeOf(st.GTID, st.ServerUUID, st.File, st.Start)
 	if old := v.h.places[place]; len(old) > 0 {
@@ -235,8 +250,9 @@ func (v *View) Changed(st *binlog.Statement) error {
 			v.cur[x.name()] = x
 		}
 	} else {
+		digest := digestOf(st)
 		for _, c := range ddl.Apply(v.statement(st), v.srv, beforeStatement{v, st, copied}) {
-			v.add(st, &c)
+			v.add(st, digest, &c)
 		}
 	}
 	st.Defined = v.defined(v.h.places[place])
@@ -275,6 +291,10 @@ func (v *View) prepare(st *binlog.Statement) error {
 
 // settle makes what base says of an unknown version. h.mu is held.
 func (v *View) settle(x *version) {
+	list := v.h.lists[x.name()]
+	if slices.ContainsFunc(list[:slices.Index(list, x)+1], (*version).supplied) {
+		return // base is another server's
+	}
 	if t := v.h.baseDefinition(x.name()); t != nil {
 		x.State, x.Def = ddl.Known, t
 		v.h.changes++
@@ -282,7 +302,7 @@ func (v *View) settle(x *version) {
 }
 
 // add adds what a statement made of a table. h.mu is held.
-func (v *View) add(st *binlog.Statement, c *ddl.Change) {
+func (v *View) add(st *binlog.Statement, digest string, c *ddl.Change) {
 	if !v.follows(c.Name.Schema) {
 		if c.State != ddl.Absent && v.h.databases.add(c.Name.Schema) {
 			v.h.changes++
@@ -295,7 +315,7 @@ func (v *View) add(st *binlog.Statement, c *ddl.Change) {
 	}
 	x := &version{
 		Schema: c.Name.Schema, Table: c.Name.Table, GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next,
-		State: c.State, Def: v.h.pool.Intern(c.Table), Late: c.State == ddl.Unknown,
+		Digest: digest, State: c.State, Def: v.h.pool.Intern(c.Table), Late: c.State == ddl.Unknown,
 	}
 	if s, _ := v.Lookup(c.Name); s == ddl.Known {
 		x.Before = before == nil || !before.Looked && !before.Late
@@ -395,99 +415,5 @@ func (v *View) remember(n ddl.Name, t *ddl.Table, state ddl.State, here *event.P
 		return
 	}
 	// I6: it holds from here on, not where base was read.
-	v.insert(&version{Schema: n.Schema, Table: n.Table, Server: here.ServerUUID, File: here.File, Start: here.Offset, End: here.Offset, State: state, Def: t, Looked: true}, x)
-}
-
-// ErrNoGap is returned by Opening.Gap when the statements cannot be read any more.
-var ErrNoGap = errors.New("binlog since the last schema history save is unavailable")
-
-// Opening holds the callbacks that bring a history up to a reader's start
-// position.
-type Opening struct {
-	// Gap reports every statement between a position and the reader's start. It
-	// returns ErrNoGap if they are no longer available.
-	Gap func(from event.Position, tell func(*binlog.Statement) error) error
-
-	// Here returns the last transaction end that Gap has reached.
-	Here func() event.Position
-
-	// Holds reports whether the position belongs to the current binlog. If Holds
-	// is nil, that is assumed.
-	Holds func(event.Position) (bool, error)
-
-	// Begin returns all definitions and a position up to which they are valid. It
-	// returns none if tables are to be looked up on demand.
-	Begin func() (map[ddl.Name]*ddl.Table, event.Position, error)
-
-	// Databases lists all databases, LIKE patterns for the names that the account
-	// can see, and the end of the binlog after the listing. It may be nil.
-	Databases func() (names, visible []string, at event.Position, err error)
-}
-
-// looking is the Source of a view that only looks at statements.
-type looking struct {
-	Source
-	here func() event.Position
-}
-
-func (l looking) Here() (event.Position, error) { return l.here(), nil }
-
-// Open brings the history up to start, rebuilding it if necessary, and returns
-// the view at that position.
-func (h *History) Open(start event.Position, o ViewOptions, op Opening) (*View, error) {
-	h.opening.Lock()
-	defer h.opening.Unlock()
-	if err := h.catchUp(start, o, op); err != nil {
-		return nil, err
-	}
-	if err := h.listDatabases(op); err != nil {
-		return nil, err
-	}
-	return h.View(start, o), nil
-}
-
-// catchUp applies the statements up to start, or rebuilds the history. h.opening is held.
-func (h *History) catchUp(start event.Position, o ViewOptions, op Opening) error {
-	cover := h.covers(&start, o.Server)
-	if cover != coverNothing && op.Holds != nil {
-		// I6: After a reset, the binlog has other statements at the same positions.
-		for _, p := range h.reach() {
-			held, err := op.Holds(p)
-			if err != nil {
-				return err
-			}
-			if !held {
-				cover = coverNothing
-				break
-			}
-		}
-	}
-	switch cover {
-	case coverAll:
-		return nil
-	case coverGap:
-		h.mu.Lock()
-		from := h.read
-		from.GTIDs = h.read.GTIDs.Clone()
-		h.mu.Unlock()
-		look := o
-		look.Source, look.Nameless = looking{o.Source, op.Here}, false // the binlog is already being read
-		err := op.Gap(from, h.View(from, look).Changed)
-		if err == nil {
-			h.Advance(start)
-			return nil
-		}
-		if !errors.Is(err, ErrNoGap) {
-			return err
-		}
-	}
-	base, at, err := op.Begin()
-	if err != nil {
-		return err
-	}
-	if base == nil {
-		base = map[ddl.Name]*ddl.Table{}
-	}
-	h.begin(o.Server, start, at, base)
-	return nil
+	v.insert(lookedUp(n, here, state, t), x)
 }

@@ -1,0 +1,125 @@
+package schema
+
+import (
+	"slices"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/tablepool"
+)
+
+// Without GTIDs, the positions of a history mean nothing on another server. Its
+// statements are the same there, so they are recognized by their text.
+
+// digestOf identifies a statement's text.
+func digestOf(st *binlog.Statement) string { return definitionOf(st.Text)[:16] }
+
+// inherited is a table's definition before a statement whose position on the
+// current server is not known.
+type inherited struct {
+	Digest string
+	Def    *ddl.Table // nil: not known
+}
+
+// inherit adds the newest inherited definition of a table. h.mu is held.
+func (h *History) inherit(n ddl.Name, x *inherited) {
+	if h.earlier == nil {
+		h.earlier = map[ddl.Name][]*inherited{}
+	}
+	h.earlier[n] = append(h.earlier[n], x)
+}
+
+// inheritedBefore returns a table's definition before a statement, or nil if it
+// is not known or the same statement ran on different definitions. h.mu is held.
+func (h *History) inheritedBefore(n ddl.Name, digest string) (t *ddl.Table) {
+	for _, x := range h.earlier[n] {
+		if x.Digest != digest {
+			continue
+		}
+		if x.Def == nil || t != nil && t != x.Def {
+			return nil
+		}
+		t = x.Def
+	}
+	return t
+}
+
+// rebase makes the definitions at the reader's start the base of the history,
+// in the positions of the new server.
+func (x *handover) rebase() error {
+	upcoming := map[ddl.Name][]string{}
+	v := x.looker(x.h, x.start)
+	_, err := x.op.Scan(x.start, x.end, func(st *binlog.Statement) error {
+		digest := digestOf(st)
+		for _, n := range v.touched(st) {
+			if list := upcoming[n]; len(list) < maxUndo {
+				upcoming[n] = append(list, digest)
+			}
+		}
+		return nil
+	}, nil)
+	if err != nil {
+		return err
+	}
+	h := x.h
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for n, list := range h.lists {
+		h.fold(n, list, upcoming[n])
+	}
+	h.lists, h.places, h.databases = map[ddl.Name][]*version{}, map[string][]*version{}, nil
+	h.at, h.read = x.start, x.start
+	h.at.GTIDs, h.read.GTIDs = x.start.GTIDs.Clone(), x.start.GTIDs.Clone()
+	h.pool.Retain(h.definitions)
+	h.changes++
+	h.rewrites.Add(1)
+	return nil
+}
+
+// fold moves a table's versions into base, up to those that the upcoming
+// statements will make again. h.mu is held.
+func (h *History) fold(n ddl.Name, list []*version, upcoming []string) {
+	repeated, sure := firstRepeated(list, upcoming)
+	t := h.base[n] // nil: absent
+	if list[0].within(&h.at) {
+		t = tablepool.Omitted // base was read after it
+	}
+	for _, v := range list[:repeated] {
+		if !v.Looked && v.Digest != "" {
+			before := &inherited{Digest: v.Digest}
+			if t != nil && t != tablepool.Omitted && !t.CharsetAssumed {
+				before.Def = t
+			}
+			h.inherit(n, before)
+		}
+		if t = v.Def; v.State == ddl.Unknown {
+			t = tablepool.Omitted
+		}
+	}
+	if !sure {
+		t = tablepool.Omitted
+	}
+	if h.base[n] = t; t == nil {
+		delete(h.base, n)
+	}
+}
+
+// firstRepeated returns the index of the first version whose statement is among
+// the upcoming ones. sure is false unless all later versions follow in order.
+func firstRepeated(list []*version, upcoming []string) (first int, sure bool) {
+	first = len(list)
+	rest := upcoming
+	for i, v := range list {
+		at := slices.Index(rest, v.Digest)
+		switch {
+		case v.Looked, len(upcoming) == 0:
+		case v.Digest == "": // saved before format 3
+			return len(list), false
+		case at >= 0:
+			first, rest = min(first, i), rest[at+1:]
+		case first < i:
+			return first, false
+		}
+	}
+	return first, true
+}
