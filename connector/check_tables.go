@@ -46,7 +46,40 @@ func (k *checker) tables(ctx context.Context) error {
 	if err := k.historySize(ctx); err != nil {
 		return err
 	}
+	if err := k.periods(ctx, captured); err != nil {
+		return err
+	}
 	return k.cascades(ctx, captured)
+}
+
+// periods warns about system-versioned tables whose history rows are published
+// although system_versioned is not raw.
+func (k *checker) periods(ctx context.Context, captured []ddl.Name) error {
+	if !k.sv.MariaDB || k.sv.Dialect().Version < 100300 || k.c.opt.AllVersions {
+		return nil
+	}
+	var affected []string
+	for i, name := range captured {
+		if i > 0 && name.Schema == captured[i-1].Schema {
+			continue
+		}
+		err := k.s.Each(ctx, "SELECT DISTINCT TABLE_NAME FROM information_schema.COLUMNS WHERE TABLE_SCHEMA="+source.Literal(name.Schema)+
+			" AND DATA_TYPE='timestamp' AND (GENERATION_EXPRESSION='ROW START' AND BINARY COLUMN_NAME<>'row_start' OR GENERATION_EXPRESSION='ROW END' AND BINARY COLUMN_NAME<>'row_end')",
+			func(table string) bool {
+				if k.c.tables(k.sv).Match(name.Schema, table) {
+					affected = append(affected, name.Schema+"."+table)
+				}
+				return len(affected) <= mostNamed
+			})
+		if err != nil {
+			return err
+		}
+	}
+	if len(affected) > 0 {
+		k.add(Warning, "name the period columns row_start and row_end, or ignore rows whose period has ended in the consumers",
+			"history rows of system-versioned tables with other period columns are published as if they were current, with the period's end in the key: %s", named(affected))
+	}
+	return nil
 }
 
 // historySize checks that the table definitions fit into the schema history.
