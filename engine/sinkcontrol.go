@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 )
@@ -126,7 +127,7 @@ func (p *pipeline) warnAboutUnusedRules(runners []*sinkRunner) {
 	if len(patterns) == 0 {
 		return
 	}
-	unmatched, _ := p.source.Unmet(p.soft, patterns) // the reader reports an unreachable source
+	unmatched, _ := factory.UnusedRules(p.soft, p.source, patterns) // the reader reports an unreachable source
 	for _, pattern := range unmatched {
 		p.Log.Warn("column rule matches no captured table", "destination", p.Config.Name, "table", pattern, "hint", "correct the pattern, unless the table will be created later")
 	}

@@ -110,7 +110,7 @@ func (o *Operator) warnAboutUnusedRules(ctx context.Context, source *connector.C
 	if len(patterns) == 0 {
 		return nil
 	}
-	unmatched, err := source.Unmet(ctx, patterns)
+	unmatched, err := factory.UnusedRules(ctx, source, patterns)
 	for _, pattern := range unmatched {
 		o.Log.Warn("column rule matches no captured table", "sink", s.Name, "table", pattern, "hint", "run binlogmq check")
 	}

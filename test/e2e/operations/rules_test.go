@@ -166,7 +166,7 @@ func TestRulesProtectTablesInAnotherCase(t *testing.T) {
 		t.Errorf("%v\n%s", err, data)
 	}
 	for where, text := range map[string]string{"log": p.Log(), "check": s.expect(t, 0, "check", "line 14: sinks[0].columns[0].table")} {
-		if strings.Count(text, "letter case differs") != 4 {
+		if strings.Count(text, "letter case differs") != 4 || strings.Contains(text, "matches no captured table") {
 			t.Errorf("the %s lacks one warning for each pattern:\n%s", where, text)
 		}
 	}
