@@ -26,20 +26,21 @@ type Options struct {
 
 	// The following fields determine which messages a row produces and where they
 	// go. They are all part of the fingerprint; see Recipe.
-	Delivery    string       // sink type and delivery mode; selects the sink used for a replay
-	CodecID     string       // the codec's name and options
-	Tables      []string     // tables that the destination captures
-	AllVersions bool         // include history rows of system-versioned tables; see connector.Options.AllVersions
-	Filter      string       // the subscription's own filter
-	Topic       string       // template with {destination}, {schema}, {table}
-	DDLTopic    string       // template with {destination}; DDL goes to its partition 0; "" disables it
-	DDL         DDL          // which statements to publish
-	Key         Key          //
-	KeyColumns  []KeyColumns // exceptions to Key; the first entry that matches a table decides
-	KeyRule     KeyRule      // for tables without a primary key
-	KeyChange   KeyChange    //
-	Tombstones  bool         // a delete with a key is followed by a message with that key and no value, for compacted topics
-	Rules       Rules        // column rules, routes, partitioning, filters and outbox tables
+	Delivery        string       // sink type and delivery mode; selects the sink used for a replay
+	CodecID         string       // the codec's name and options
+	Tables          []string     // tables that the destination captures
+	AllVersions     bool         // include history rows of system-versioned tables; see connector.Options.AllVersions
+	DeclaredPeriods bool         // see connector.Options.DeclaredPeriods
+	Filter          string       // the subscription's own filter
+	Topic           string       // template with {destination}, {schema}, {table}
+	DDLTopic        string       // template with {destination}; DDL goes to its partition 0; "" disables it
+	DDL             DDL          // which statements to publish
+	Key             Key          //
+	KeyColumns      []KeyColumns // exceptions to Key; the first entry that matches a table decides
+	KeyRule         KeyRule      // for tables without a primary key
+	KeyChange       KeyChange    //
+	Tombstones      bool         // a delete with a key is followed by a message with that key and no value, for compacted topics
+	Rules           Rules        // column rules, routes, partitioning, filters and outbox tables
 
 	// Transactions enables transaction metadata. It is part of the fingerprint.
 	Transactions *Transactions

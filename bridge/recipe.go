@@ -51,6 +51,8 @@ type Recipe struct {
 	Semantics int   `json:"semantics,omitempty"` // version of the meaning of Tables, Filter and Rules
 
 	Transactions *Transactions `json:"transactions,omitempty"`
+
+	DeclaredPeriods bool `json:"declared_periods,omitempty"`
 }
 
 // recipe returns the output settings of the options.
@@ -58,7 +60,7 @@ func (o *Options) recipe() *Recipe {
 	r := &Recipe{
 		Version: recipeVersion, Rule: countingRule, Delivery: o.Delivery, Codec: o.CodecID, Destination: o.Destination, Tables: o.Tables, AllVersions: o.AllVersions, Filter: o.Filter,
 		Topic: o.Topic, DDLTopic: o.DDLTopic, Key: o.Key.String(), KeyColumns: o.KeyColumns, KeyChange: o.KeyChange.String(), Tombstones: o.Tombstones,
-		Transactions: o.Transactions,
+		Transactions: o.Transactions, DeclaredPeriods: o.DeclaredPeriods,
 	}
 	if o.DDLTopic != "" && o.DDL != AllDDL {
 		r.DDL = o.DDL.String()
@@ -91,7 +93,7 @@ func (r *Recipe) setVersioned(v transform.Versioned) {
 // Counts reports whether both settings count the same row changes of the
 // destination. If not, their ordinals are not comparable.
 func (r *Recipe) Counts(other *Recipe) bool {
-	return slices.Equal(r.Tables, other.Tables) && r.AllVersions == other.AllVersions
+	return slices.Equal(r.Tables, other.Tables) && r.AllVersions == other.AllVersions && r.DeclaredPeriods == other.DeclaredPeriods
 }
 
 // encode serializes the settings deterministically.
@@ -179,6 +181,7 @@ func (r *Recipe) Follow(o *Options) error {
 		}
 	}
 	o.Delivery, o.CodecID, o.Destination, o.Tables, o.Filter, o.Topic, o.DDLTopic = r.Delivery, r.Codec, r.Destination, r.Tables, r.Filter, r.Topic, r.DDLTopic
+	o.DeclaredPeriods = r.DeclaredPeriods
 	o.AllVersions, o.Key, o.KeyColumns, o.KeyChange, o.Tombstones = r.AllVersions, key, r.KeyColumns, change, r.Tombstones
 	if o.Oversize, err = ParseOversize(r.Oversize); err != nil {
 		return fmt.Errorf("%w: %w", ErrRecipe, err)

@@ -30,7 +30,7 @@ type Destination struct {
 	Tables      []string `yaml:"tables"`
 	Start       string   `yaml:"start"`
 	Schema      string   `yaml:"schema" enum:"history,log,information_schema"`
-	Versioned   string   `yaml:"system_versioned" enum:"live,raw"`
+	Versioned   string   `yaml:"system_versioned" enum:"current,live,raw"`
 	Ring        Ring     `yaml:"ring"`
 	DetachAfter Duration `yaml:"detach_after"`
 	Sinks       []Sink   `yaml:"sinks"`
@@ -63,8 +63,9 @@ const SchemaFormer = "information_schema"
 
 // Values of Destination.Versioned, for MariaDB's system-versioned tables.
 const (
-	VersionedLive = "live" // changes to current rows
-	VersionedRaw  = "raw"  // all logged changes, including history rows
+	VersionedCurrent = "current" // changes to current rows
+	VersionedLive    = "live"    // likewise, but only if the period columns are row_start and row_end
+	VersionedRaw     = "raw"     // all logged changes, including history rows
 )
 
 // Values of Destination.OnLostPosition, the policy for a saved position that is

@@ -53,9 +53,9 @@ func (k *checker) tables(ctx context.Context) error {
 }
 
 // periods warns about system-versioned tables whose history rows are published
-// although system_versioned is not raw.
+// under system_versioned: live.
 func (k *checker) periods(ctx context.Context, captured []ddl.Name) error {
-	if !k.sv.MariaDB || k.sv.Dialect().Version < 100300 || k.c.opt.AllVersions {
+	if !k.sv.MariaDB || k.sv.Dialect().Version < 100300 || k.c.opt.AllVersions || k.c.opt.DeclaredPeriods {
 		return nil
 	}
 	var affected []string
@@ -76,7 +76,7 @@ func (k *checker) periods(ctx context.Context, captured []ddl.Name) error {
 		}
 	}
 	if len(affected) > 0 {
-		k.add(Warning, "name the period columns row_start and row_end, or ignore rows whose period has ended in the consumers",
+		k.add(Warning, "set system_versioned: current, which changes the keys of these tables",
 			"history rows of system-versioned tables with other period columns are published as if they were current, with the period's end in the key: %s", named(affected))
 	}
 	return nil

@@ -178,6 +178,8 @@ func (c *Connector) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Tabl
 	for i, k := range def.Columns {
 		if !removed[i] {
 			captured.Columns = append(captured.Columns, k)
+		} else if k.RowEnd && !c.opt.AllVersions {
+			captured.Versioned = false // or the query would select history rows
 		}
 	}
 	return &captured, nil

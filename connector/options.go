@@ -52,6 +52,10 @@ type Options struct {
 	// chooses among Addresses on its own.
 	Selector *Selector
 
+	// DeclaredPeriods also omits the history rows of system-versioned tables whose
+	// period columns are not called row_start and row_end. It affects ordinals.
+	DeclaredPeriods bool
+
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
 }

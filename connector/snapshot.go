@@ -32,7 +32,11 @@ func (c *Connector) newSnapshotRunner() *snapshotter.Runner {
 
 // numbering names the capture settings that ordinals depend on. It is stored.
 func (c *Connector) numbering() string {
-	return fmt.Sprintf("%t %q", c.opt.AllVersions, tablefilter.Identity(c.opt.Tables.Patterns()))
+	name := fmt.Sprintf("%t %q", c.opt.AllVersions, tablefilter.Identity(c.opt.Tables.Patterns()))
+	if c.opt.DeclaredPeriods {
+		name += " declared periods"
+	}
+	return name
 }
 
 func (c *Connector) snapshotStatus() Snapshot {

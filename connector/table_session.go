@@ -136,6 +136,7 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snap
 	}
 	table, err := snapshot.Definition(name, def, schema.Options{
 		MariaDB: sv.MariaDB, Version: sv.Version, Caseless: sv.Caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: t.charsets,
+		DeclaredPeriods: c.opt.DeclaredPeriods,
 	}, logged)
 	if err == nil {
 		columns, err = snapshot.NewReader(table, def)

@@ -65,6 +65,31 @@ func TestColumnsByWriter(t *testing.T) {
 	}
 }
 
+func TestDeclaredPeriod(t *testing.T) {
+	const create = "create table t (id int primary key, a timestamp(6) as row start, b timestamp(6) as row end, period for system_time (a, b)) with system versioning"
+	named := tableMap(t, "\x03\x11\x11", "\x06\x06", "\x00", "\x04", names("id", "a", "b"), "\x08", "\x00\x02")
+	for _, c := range []struct {
+		declared, all bool
+		end, key      int
+	}{{true, false, 3, 1}, {false, false, 0, 2}, {true, true, 0, 2}} {
+		o := Options{MariaDB: true, Version: "11.8.1-MariaDB", Charsets: charsets, DeclaredPeriods: c.declared, AllVersions: c.all, View: knowing(&present{}, true, nil)}
+		b := New(o)
+		if err := b.Changed(said(200, create)); err != nil {
+			t.Fatal(err)
+		}
+		_, def := o.View.def(shopT)
+		for source, build := range map[string]func() (*event.Table, error){
+			"named":    func() (*event.Table, error) { return b.Table(named) },
+			"nameless": func() (*event.Table, error) { return b.Table(tableMap(t, "\x03\x11\x11", "\x06\x06", "\x00")) },
+			"snapshot": func() (*event.Table, error) { return Present(shopT, def, o, Logged{}) },
+		} {
+			if table, err := build(); err != nil || table.RowEnd != c.end || len(table.Key) != c.key {
+				t.Errorf("%s, %+v: %+v, %v", source, c, table, err)
+			}
+		}
+	}
+}
+
 // I5, I6: which rows of a table WITH SYSTEM VERSIONING show depends on what is known for sure.
 func TestSystemVersioning(t *testing.T) {
 	const own = "create table t (id int not null, row_start timestamp(6) not null, row_end timestamp(6) not null, primary key (id, row_end))"

@@ -59,6 +59,7 @@ func Present(n ddl.Name, def *ddl.Table, o Options, log Logged) (*event.Table, e
 	if end := endColumn(table, false); o.MariaDB && !o.AllVersions && own.Versioned && end >= 0 {
 		presentRows(table, end)
 	}
+	b.useDeclaredPeriod(table, &own)
 	if err := table.Compile(); err != nil {
 		return nil, unsupported("the table cannot be decoded", err)
 	}

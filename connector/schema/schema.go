@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -29,6 +30,10 @@ type Options struct {
 	AllVersions bool              // no table has RowEnd: rows of MariaDB's tables WITH SYSTEM VERSIONING are shown as they are stored
 	Charsets    map[uint32]string // collation id -> character set, as the server has them
 	View        *View             // nil: use only the metadata in the binlog
+
+	// DeclaredPeriods gives RowEnd to system-versioned tables whose period columns
+	// are not called row_start and row_end.
+	DeclaredPeriods bool
 
 	// Narrowed reports whether a table may have columns that the account cannot
 	// see. They get no name, and the caller must remove them. It may be nil.
@@ -231,6 +236,7 @@ func (b *Builder) build(t *binlog.TableMap, n ddl.Name) (*event.Table, error) {
 	if named && b.sequence(table) {
 		return nil, nil
 	}
+	var supplement *ddl.Table
 	switch {
 	case !named:
 		if err := b.name(table, cols, n, joined, b.hides()); err != nil {
@@ -240,17 +246,18 @@ func (b *Builder) build(t *binlog.TableMap, n ddl.Name) (*event.Table, error) {
 			return nil, nil
 		}
 	case b.opt.View != nil:
-		def, err := b.opt.View.enrichment(n)
-		if err != nil {
+		if supplement, err = b.opt.View.enrichment(n); err != nil {
 			return nil, fmt.Errorf("table %s: query information_schema: %w", n, err)
 		}
 		state, _ := b.opt.View.def(n)
-		b.enrich(table, def, joined, state == ddl.Known)
+		b.enrich(table, supplement, joined, state == ddl.Known)
 	}
 	if b.opt.MariaDB && b.opt.View != nil && !b.opt.AllVersions {
 		if err := b.live(table, n, joined); err != nil {
 			return nil, err
 		}
+		_, def := b.opt.View.def(n)
+		b.useDeclaredPeriod(table, cmp.Or(def, supplement))
 	}
 	if err := table.Compile(); err != nil {
 		return nil, unsupported("the table cannot be decoded", err)
@@ -263,51 +270,6 @@ func (b *Builder) build(t *binlog.TableMap, n ddl.Name) (*event.Table, error) {
 // the optional side of an outer join.
 func (b *Builder) joined(t *event.Table) bool {
 	return (b.opt.MariaDB || b.wrote < 80000) && !slices.ContainsFunc(t.Columns, func(c event.Column) bool { return !c.Nullable })
-}
-
-// live has the events of a table WITH SYSTEM VERSIONING show its present rows. That it is one says the history; where that does not know
-// the table, nothing is guessed of one that looks like it, since messages and their numbers depend on it (I5, I6).
-func (b *Builder) live(t *event.Table, n ddl.Name, joined bool) error {
-	end := endColumn(t, joined)
-	if end < 0 {
-		return nil
-	}
-	state, def := b.opt.View.def(n)
-	if state != ddl.Known {
-		var err error
-		var unknown *binlog.StopError
-		def, err = b.opt.View.resolve(n, "", func(*ddl.Table) error { return nil })
-		switch {
-		case errors.As(err, &unknown):
-			return stop(errcode.SchemaVersioningUnknown, "cannot determine whether the table was WITH SYSTEM VERSIONING (it has row_start and row_end columns)", excludeTable, unknown.Err)
-		case err != nil:
-			return fmt.Errorf("table %s: query information_schema: %w", n, err)
-		}
-	}
-	if def.Versioned {
-		presentRows(t, end)
-	}
-	return nil
-}
-
-// endColumn returns the column that says until when a row is valid if the table looks like one WITH SYSTEM VERSIONING, else -1.
-func endColumn(t *event.Table, joined bool) int {
-	index := func(name string) int {
-		return slices.IndexFunc(t.Columns, func(c event.Column) bool {
-			return c.Name == name && (joined || !c.Nullable) && (c.Type == event.TypeTimestamp2 && c.Meta == 6 || c.Type == event.TypeTimestamp)
-		})
-	}
-	if index("row_start") < 0 {
-		return -1
-	}
-	return index("row_end")
-}
-
-// presentRows has the table's events show its present rows.
-func presentRows(t *event.Table, end int) {
-	t.RowEnd = end + 1
-	t.Key = slices.DeleteFunc(slices.Clone(t.Key), func(k int) bool { return k == end })
-	t.UniqueKey = slices.DeleteFunc(t.UniqueKey, func(k int) bool { return k == end })
 }
 
 // logsSign reports whether a type has a bit in the signedness metadata of a

@@ -37,6 +37,7 @@ destinations:
     {{- end}}
     tables: {{if .Tables}}{{list .Tables}}{{else}}["*.*"]{{end}}
     start: {{.Start}}  # first run only; "snapshot" includes the existing rows
+    system_versioned: current  # MariaDB: omit the history rows of such tables
     sinks:
       {{- range .Sinks}}
       - name: {{.Name}}

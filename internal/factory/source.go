@@ -97,11 +97,23 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
 		},
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
+		DeclaredPeriods: d.Versioned == config.VersionedCurrent,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)
 	}
 	return c, nil
+}
+
+// Versioned returns the value of system_versioned in saved output settings.
+func Versioned(r *bridge.Recipe) string {
+	switch {
+	case r.AllVersions:
+		return config.VersionedRaw
+	case r.DeclaredPeriods:
+		return config.VersionedCurrent
+	}
+	return config.VersionedLive
 }
 
 // ServerOptions returns the ring settings of a destination.

@@ -80,7 +80,7 @@ func (o *Operator) importClients(ctx context.Context, store state.Store, d *conf
 		return err
 	}
 	all := slices.Clone(added)
-	numbering := meta.Numbering{ID: saved.Numbering(), Capture: state.Capture(d.Tables, d.Versioned == config.VersionedRaw), Detached: len(saved) > 0}
+	numbering := meta.Numbering{ID: saved.Numbering(), Capture: state.Capture(d.Tables, d.Versioned), Detached: len(saved) > 0}
 	for _, c := range saved {
 		if c.Attached {
 			all = append(all, &cursorPosition{id: c.ID, at: c.Record.Cursor.Position, known: true, ordinal: c.Ordinal()})

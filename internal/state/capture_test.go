@@ -13,10 +13,10 @@ func TestCaptureOfOlderExclusions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := Capture(saved.Tables, false); got != before {
+	if got := Capture(saved.Tables, "live"); got != before {
 		t.Errorf("a replay would count in numbering %s", got)
 	}
-	if Capture([]string{"erp.*", "!erp.payroll"}, false) == before {
+	if Capture([]string{"erp.*", "!erp.payroll"}, "live") == before {
 		t.Error("the old ordinals are kept")
 	}
 }

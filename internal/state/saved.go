@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -62,8 +63,12 @@ type Saved struct {
 }
 
 // Capture identifies the settings that decide which rows take ordinals.
-func Capture(tables []string, allVersions bool) string {
-	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%t %q", allVersions, tablefilter.Identity(tables))))
+func Capture(tables []string, versioned string) string {
+	text := fmt.Appendf(nil, "%t %q", versioned == config.VersionedRaw, tablefilter.Identity(tables))
+	if versioned == config.VersionedCurrent {
+		text = append(text, " declared periods"...)
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256(text))
 }
 
 // Load reads and classifies all saved state but the schema history.
@@ -184,7 +189,7 @@ func (s *Saved) newSubscription(c Cursor) *Subscription {
 		sub.Recipe, sub.RecipeErr = bridge.ParseRecipe(sub.State.Recipe)
 	}
 	if sub.Capture == "" && sub.Recipe != nil { // saved before 0.3
-		sub.Capture = Capture(sub.Recipe.Tables, sub.Recipe.AllVersions)
+		sub.Capture = Capture(sub.Recipe.Tables, factory.Versioned(sub.Recipe))
 	}
 	return sub
 }

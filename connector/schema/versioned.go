@@ -1,0 +1,74 @@
+package schema
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+)
+
+// live has the events of a table WITH SYSTEM VERSIONING show its present rows. That it is one says the history; where that does not know
+// the table, nothing is guessed of one that looks like it, since messages and their numbers depend on it (I5, I6).
+func (b *Builder) live(t *event.Table, n ddl.Name, joined bool) error {
+	end := endColumn(t, joined)
+	if end < 0 {
+		return nil
+	}
+	state, def := b.opt.View.def(n)
+	if state != ddl.Known {
+		var err error
+		var unknown *binlog.StopError
+		def, err = b.opt.View.resolve(n, "", func(*ddl.Table) error { return nil })
+		switch {
+		case errors.As(err, &unknown):
+			return stop(errcode.SchemaVersioningUnknown, "cannot determine whether the table was WITH SYSTEM VERSIONING (it has row_start and row_end columns)", excludeTable, unknown.Err)
+		case err != nil:
+			return fmt.Errorf("table %s: query information_schema: %w", n, err)
+		}
+	}
+	if def.Versioned {
+		presentRows(t, end)
+	}
+	return nil
+}
+
+// endColumn returns the column that says until when a row is valid if the table looks like one WITH SYSTEM VERSIONING, else -1.
+func endColumn(t *event.Table, joined bool) int {
+	index := func(name string) int {
+		return slices.IndexFunc(t.Columns, func(c event.Column) bool {
+			return c.Name == name && (joined || !c.Nullable) && (c.Type == event.TypeTimestamp2 && c.Meta == 6 || c.Type == event.TypeTimestamp)
+		})
+	}
+	if index("row_start") < 0 {
+		return -1
+	}
+	return index("row_end")
+}
+
+// presentRows has the table's events show its present rows.
+func presentRows(t *event.Table, end int) {
+	t.RowEnd = end + 1
+	t.Key = slices.DeleteFunc(slices.Clone(t.Key), func(k int) bool { return k == end })
+	t.UniqueKey = slices.DeleteFunc(t.UniqueKey, func(k int) bool { return k == end })
+}
+
+// useDeclaredPeriod makes the events of a system-versioned table show its current
+// rows, whatever its period columns are called. def may be nil. Periods of
+// transaction IDs are left as stored, because the binlog lacks their final values.
+func (b *Builder) useDeclaredPeriod(t *event.Table, def *ddl.Table) {
+	if !b.opt.DeclaredPeriods || b.opt.AllVersions || t.RowEnd > 0 || def == nil || !def.Versioned {
+		return
+	}
+	declared := slices.IndexFunc(def.Columns, func(k ddl.Column) bool { return k.RowEnd })
+	end := slices.IndexFunc(t.Columns, func(c event.Column) bool {
+		return declared >= 0 && c.Name == def.Columns[declared].Name && c.Type == event.TypeTimestamp2 && c.Meta == 6
+	})
+	// The row end is part of every key, which exposes a definition from a later time.
+	if end >= 0 && (len(t.Key) == 0 || slices.Contains(t.Key, end)) {
+		presentRows(t, end)
+	}
+}
