@@ -63,7 +63,9 @@ func TestSchemaAfterRollingChange(t *testing.T) {
 				> i t: state=idle note=é n=1 x=2 y=3
 				INSERT INTO same (e) VALUES ('a')
 				> i same: e=a flag=NULL d=NULL s=NULL at=NULL
-				ALTER TABLE same MODIFY e ENUM('b','a')`)
+				ALTER TABLE same MODIFY e ENUM('b','a')
+				INSERT INTO t VALUES ('busy', 'é', 1, 2, 3)
+				> i t: state=busy note=é n=1 x=2 y=3`)
 			a.read(a.connector(), a.now())
 			caughtUp()
 			b.run(`SET sql_log_bin=0

@@ -13,7 +13,11 @@ import (
 //	Transactional(schema, table string) (bool, error)
 //
 // to report that a table is known to use a transactional engine at the current
-// position. Without that method, rolled-back rows stop the stream.
+// position. Without that method, rolled-back rows stop the stream. With
+//
+//	Outdated() (bool, error)
+//
+// it can report, before each TABLE_MAP, that its earlier tables no longer apply.
 type Tables interface {
 	// Table returns the compiled table for t. It returns nil, nil if the rows
 	// are not captured although the name matches, as for MariaDB sequences.
@@ -33,6 +37,7 @@ type Statement struct {
 	Collation  uint16 // ID of collation_server; 0 if not logged
 	Connection uint16 // ID of collation_connection; 0 if not logged
 	Version    int    // version of the server that wrote the event
+	Time       uint32 // when it began, in Unix seconds; replicas log the same value
 	GTID       event.GTID
 	ServerUUID string
 	File       string

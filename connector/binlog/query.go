@@ -178,7 +178,7 @@ func (m *Machine) applyDDL(r *Raw, q *Query, start, next uint64) (*event.Stateme
 	st := Statement{
 		Text: text, Schema: q.Schema, SQLMode: q.SQLMode, Collation: q.ServerCollation, Connection: q.Connection, Version: m.opt.Server.Version,
 		ServerUUID: m.opt.ServerUUID, File: m.file, Start: start, Next: next, Temporary: use == someTemporary, Error: q.ErrorCode,
-		UsedTemporary: r.Flags&FlagThread != 0 && m.state != inside,
+		UsedTemporary: r.Flags&FlagThread != 0 && m.state != inside, Time: r.Time,
 	}
 	if m.txn != nil {
 		st.GTID = m.txn.GTID

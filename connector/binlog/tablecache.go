@@ -30,6 +30,15 @@ func (m *Machine) tableMap(r *Raw, start uint64) error {
 	if err != nil {
 		return err
 	}
+	if tables, ok := m.opt.Tables.(interface{ Outdated() (bool, error) }); ok {
+		outdated, err := tables.Outdated()
+		if err != nil {
+			return err
+		}
+		if outdated {
+			m.clearTableCache()
+		}
+	}
 	d, ok := m.defs[string(t.Definition)]
 	if (!ok || d.id != t.ID) && m.opt.Reopened != nil && m.opt.Match(string(t.Schema), string(t.Table)) {
 		if err := m.opt.Reopened(); err != nil {

@@ -17,6 +17,7 @@ import (
 type transaction struct {
 	sql    string
 	writer uint32
+	time   uint32
 	gtid   event.GTID
 }
 
@@ -66,7 +67,7 @@ func (s *node) unlogged(sql string) {
 // write logs transactions and replicates them. replica may be nil.
 func (s *node) write(replica *node, statements ...string) {
 	for _, sql := range statements {
-		x := transaction{sql: sql, writer: s.id}
+		x := transaction{sql: sql, writer: s.id, time: uint32(len(s.log))}
 		if s.gtids {
 			x.gtid = event.GTID{SID: [16]byte{byte(s.id)}, Seq: uint64(len(s.log) + 1)}
 		}
@@ -91,7 +92,7 @@ func (s *node) after(n int) event.Position {
 func (s *node) statement(i int) *binlog.Statement {
 	end := s.after(i + 1)
 	st := said(end.Offset, s.log[i].sql)
-	st.ServerUUID, st.GTID = end.ServerUUID, s.log[i].gtid
+	st.ServerUUID, st.GTID, st.Time = end.ServerUUID, s.log[i].gtid, s.log[i].time
 	return st
 }
 
@@ -234,6 +235,15 @@ func TestSavedDefinitionsSurviveAServerChange(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestMigrationThatRunsAgainAfterAFailover(t *testing.T) {
+	eachPair(t, func(t *testing.T, a, b *node, k *box) {
+		a.write(b, reorder)
+		a.read(k, 2)
+		b.write(nil, row, reorder)
+		b.expect(k, 3, "broken/n")
+	})
 }
 
 func TestStatementLostInAFailover(t *testing.T) {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
@@ -9,10 +10,12 @@ import (
 )
 
 // Without GTIDs, the positions of a history mean nothing on another server. Its
-// statements are the same there, so they are recognized by their text.
+// statements are the same there, so they are recognized by their text and time.
 
-// digestOf identifies a statement's text.
-func digestOf(st *binlog.Statement) string { return definitionOf(st.Text)[:16] }
+// digestOf identifies a statement. The time distinguishes a migration that ran twice.
+func digestOf(st *binlog.Statement) string {
+	return definitionOf(fmt.Appendf(nil, "%d %s", st.Time, st.Text))[:16]
+}
 
 // inherited is a table's definition before a statement whose position on the
 // current server is not known.
