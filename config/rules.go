@@ -20,6 +20,7 @@ type ColumnRule struct {
 	Hash           []string       `yaml:"hash"`
 	Truncate       map[string]int `yaml:"truncate"`
 	IfExists       bool           `yaml:"if_exists"`
+	Inherit        *bool          `yaml:"inherit"` // nil means true
 	ClearKey       bool           `yaml:"clear_key"`
 	MaskLength     *int           `yaml:"mask_length"`
 	TruncateUTF16  bool           `yaml:"truncate_utf16"`
@@ -35,6 +36,7 @@ type ColumnSelection struct {
 	Include  []string `yaml:"include"`
 	Exclude  []string `yaml:"exclude"`
 	IfExists bool     `yaml:"if_exists"`
+	Inherit  *bool    `yaml:"inherit"` // nil means true
 }
 
 // Route overrides the topic of some tables.
@@ -169,17 +171,26 @@ func (r *report) checkRuleTable(rule, pattern string) {
 		"expected one schema.table pattern, with * or ? as wildcards and without !, quotes or commas")
 }
 
+// checkInherit reports whether a rule has inherit: false.
+func (r *report) checkInherit(key, table string, inherit *bool) bool {
+	releases := inherit != nil && !*inherit
+	r.require(!releases || !strings.ContainsAny(tablefilter.WithoutFlag(table), "*?"), key+".inherit", "false needs a table without wildcards; fix: add an entry for each table")
+	return releases
+}
+
 func (r *report) checkColumnSelection(key string, c *ColumnSelection) {
 	r.require(c.Table != "", key+".table", "required")
 	r.checkRuleTable(key, c.Table)
-	r.require(len(c.Include)+len(c.Exclude) > 0, key, "include or exclude is required")
+	releases := r.checkInherit(key, c.Table, c.Inherit)
+	r.require(releases || len(c.Include)+len(c.Exclude) > 0, key, "include or exclude is required")
 	r.require(len(c.Include) > 0 || r.lines[key+".include"] == 0, key+".include", "at least one column is required")
 }
 
 func (r *report) checkColumnRule(key string, c *ColumnRule) {
 	r.require(c.Table != "", key+".table", "required")
 	r.checkRuleTable(key, c.Table)
-	r.require(len(c.Include)+len(c.Exclude)+len(c.Mask)+len(c.Hash)+len(c.Truncate) > 0, key, "one of include, exclude, mask, hash and truncate is required")
+	releases := r.checkInherit(key, c.Table, c.Inherit)
+	r.require(releases || len(c.Include)+len(c.Exclude)+len(c.Mask)+len(c.Hash)+len(c.Truncate) > 0, key, "one of include, exclude, mask, hash and truncate is required")
 	r.require(len(c.Include) > 0 || r.lines[key+".include"] == 0, key+".include", "at least one column is required")
 	r.require(*c.MaskLength >= 0 && *c.MaskLength <= 4096, key+".mask_length", "must be between 0 and 4096")
 	r.require(c.HashSecret != "" || r.lines[key+".hash_secret"] == 0, key+".hash_secret", "is empty; fix: set it, or remove the key to hash without a secret")

@@ -23,6 +23,9 @@ const historySaveInterval = time.Minute
 
 // emit adds an event to the batch and flushes a full batch.
 func (r *reader) emit(ctx context.Context, e *event.Event) error {
+	if err := r.trackLineage(ctx, e); err != nil {
+		return err
+	}
 	if r.c.opt.Columns != nil {
 		if err := r.narrow(e); err != nil {
 			return err

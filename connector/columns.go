@@ -13,7 +13,7 @@ import (
 // ColumnSelector chooses the columns that a destination captures. It must be
 // safe for concurrent use. Its errors stop the reader.
 type ColumnSelector interface {
-	// Covers reports, from its name, whether columns of a table may be removed.
+	// Covers reports, from its name and lineage, whether columns of a table may be removed.
 	Covers(t *event.Table) bool
 
 	// Removed reports which columns of a covered table are removed. That includes
@@ -47,11 +47,12 @@ const (
 
 // narrower removes columns from the events of one reader.
 type narrower struct {
-	tables  map[*event.Table]*event.Table // with the removed columns Hidden; nil if there are none
-	size    int
-	scratch []byte
-	bitmaps []byte
-	logged  map[ddl.Name]bool
+	tables    map[*event.Table]*event.Table // with the removed columns Hidden; nil if there are none
+	size      int
+	scratch   []byte
+	bitmaps   []byte
+	logged    map[ddl.Name]bool
+	inherited map[string]bool // rules that were logged
 }
 
 // narrow removes the columns that are not captured from an event that nobody
@@ -79,7 +80,7 @@ func (n *narrower) rows(c *Connector, e *event.Event) (err error) {
 	marked, known := n.tables[e.Table]
 	if !known {
 		if n.tables == nil || n.size > maxNarrowedTables {
-			*n = narrower{tables: map[*event.Table]*event.Table{}, logged: map[ddl.Name]bool{}}
+			*n = narrower{tables: map[*event.Table]*event.Table{}, logged: map[ddl.Name]bool{}, inherited: map[string]bool{}}
 		}
 		if marked, err = n.mark(c, e); err != nil {
 			return err
@@ -130,6 +131,7 @@ func (n *narrower) mark(c *Connector, e *event.Event) (*event.Table, error) {
 		n.logged[name] = true
 		c.log.Info("columns without a SELECT grant are not captured", "table", name.String(), "columns", unreadable)
 	}
+	n.logInherited(c, t)
 	if e.Snapshot() != nil {
 		unreadable = math.MaxInt // the query has left out the excluded columns
 	}
@@ -145,9 +147,24 @@ func (n *narrower) mark(c *Connector, e *event.Event) (*event.Table, error) {
 	return &marked, marked.Compile()
 }
 
+// logInherited logs each rule that a table inherits once.
+func (n *narrower) logInherited(c *Connector, t *event.Table) {
+	rules, ok := c.opt.Columns.(interface{ Inherited(*event.Table) []string })
+	if !ok {
+		return
+	}
+	table := t.Schema + "." + t.Name
+	for _, rule := range rules.Inherited(t) {
+		if !n.inherited[table+rule] {
+			n.inherited[table+rule] = true
+			c.log.Info("table inherits a column rule", "table", table, "rule", rule)
+		}
+	}
+}
+
 // capturedColumns returns the definition of the columns that a query may select.
 func (c *Connector) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
-	t := sv.Table(n)
+	t := c.tableNamed(sv, n)
 	if !c.narrows(t) {
 		return def, nil
 	}

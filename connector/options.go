@@ -52,6 +52,10 @@ type Options struct {
 	// chooses among Addresses on its own.
 	Selector *Selector
 
+	// LaterNames makes a reader search its backlog for renames before it starts,
+	// so that the lineage of a row includes the later names of its table.
+	LaterNames bool
+
 	// DeclaredPeriods also omits the history rows of system-versioned tables whose
 	// period columns are not called row_start and row_end. It affects ordinals.
 	DeclaredPeriods bool

@@ -44,8 +44,9 @@ type reader struct {
 	historySaved time.Time
 	full         bool // binlog_row_metadata=FULL
 
-	passing  unreadRows // reports skipped rows
-	narrower narrower
+	passing     unreadRows // reports skipped rows
+	narrower    narrower
+	chunkTables chunkTables
 
 	chunks chunkInserter
 }

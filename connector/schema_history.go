@@ -32,9 +32,13 @@ func (n *schemaSource) view() (*schema.View, error) {
 		}
 	}
 	v, err := n.openHistory(n.readDefinitions)
+	if err == nil && r.c.opt.LaterNames {
+		err = n.traceLaterNames(v)
+	}
 	if err != nil {
 		return nil, r.c.diag.stopOf(err)
 	}
+	r.chunkTables = chunkTables{view: v}
 	// Save now: on an idle source, a crash would otherwise lose the definitions.
 	if err := r.saveHistory(n.ctx); err != nil {
 		return nil, &stateError{r.c.diag.stopOf(err)}
@@ -48,6 +52,7 @@ func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.
 	r, tables := n.r, n.r.c.tables(n.sv)
 	o := schema.ViewOptions{
 		Source: n, Server: n.sv.Dialect(), Scope: n.scope, Charsets: n.charsets, Logger: r.c.log, Nameless: !r.full,
+		Lineage: r.c.opt.History, Unprotected: !r.c.opt.LaterNames && r.c.opt.Columns == nil,
 		Captured: func(t ddl.Name) bool { return tables.Match(t.Schema, t.Table) },
 		Supplier: schema.Supplier{UUID: n.sv.UUID, Host: n.sv.Vars["hostname"] + ":" + n.sv.Vars["port"], ID: n.sv.ID},
 	}

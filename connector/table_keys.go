@@ -11,8 +11,9 @@ import (
 type CapturedTable struct {
 	TableName
 	PrimaryKey   []string
-	UniqueKey    []string // the first unique NOT NULL key; set only without a primary key
-	FullMetadata bool     // binlog_row_metadata=FULL: the binlog marks UniqueKey as the primary key
+	UniqueKey    []string    // the first unique NOT NULL key; set only without a primary key
+	FullMetadata bool        // binlog_row_metadata=FULL: the binlog marks UniqueKey as the primary key
+	Aliases      []TableName // its earlier names, and the tables that it was copied from
 }
 
 // CapturedTables lists the captured tables that the account can see, by name.
@@ -27,6 +28,7 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 	if err != nil {
 		return nil, err
 	}
+	_ = c.opt.History.Load(ctx) // Check reports a corrupt history
 	filter, cat := c.tables(sv), c.openCatalog(ctx, s.Address, sv)
 	var out []CapturedTable
 	var keys map[ddl.Name][]string
@@ -42,6 +44,9 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 		name := ddl.Name{Schema: database, Table: table}
 		primary, hasUniqueIndex := keys[name]
 		t := CapturedTable{TableName: TableName{database, table, sv.Caseless()}, PrimaryKey: primary, FullMetadata: sv.Vars["binlog_row_metadata"] == "FULL"}
+		for _, a := range c.tableNamed(sv, name).Aliases("") {
+			t.Aliases = append(t.Aliases, TableName{a.Schema, a.Table, sv.Caseless()})
+		}
 		if hasUniqueIndex && len(primary) == 0 {
 			if t.UniqueKey, err = cat.PromotedKey(s, name); err != nil && !source.Refused(err) {
 				return nil, err

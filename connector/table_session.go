@@ -113,6 +113,10 @@ func (t *tableSession) MissingGrants(ctx context.Context, wanted *tablefilter.Fi
 
 func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snapshot.Reader, complete bool, err error) {
 	c, sv := t.c, t.sv
+	if err := c.opt.History.Load(ctx); err != nil { // column rules need its lineage
+		return nil, false, c.diag.stopOf(err)
+	}
+	named := c.tableNamed(sv, name)
 	if t.charsets == nil {
 		if t.charsets, err = t.s.Charsets(ctx, sv); err != nil {
 			return nil, false, err
@@ -139,10 +143,14 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snap
 		DeclaredPeriods: c.opt.DeclaredPeriods,
 	}, logged)
 	if err == nil {
+		table.Lineage = named.Lineage
+		err = table.Compile()
+	}
+	if err == nil {
 		columns, err = snapshot.NewReader(table, def)
 	}
 	if err != nil {
 		return nil, false, tableread.Unreadable(c.opt.Destination, name, err)
 	}
-	return columns, !c.narrows(sv.Table(name)), nil
+	return columns, !c.narrows(named), nil
 }

@@ -7,7 +7,7 @@ func (t *Table) withoutHidden() *Table {
 	if !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Hidden }) {
 		return nil
 	}
-	shown := &Table{Schema: t.Schema, Name: t.Name, Caseless: t.Caseless, ServerVersion: t.ServerVersion}
+	shown := &Table{Schema: t.Schema, Name: t.Name, Caseless: t.Caseless, ServerVersion: t.ServerVersion, Lineage: t.Lineage}
 	at := make([]int, len(t.Columns)) // new column indexes
 	for i := range t.Columns {
 		at[i] = -1

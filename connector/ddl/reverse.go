@@ -52,6 +52,25 @@ func reverse(st *Statement, srv Server, n Name, partial bool) (after Name, undo 
 	return after, r.undo
 }
 
+// AddedColumns returns the columns that an ALTER TABLE certainly adds.
+func AddedColumns(st *Statement, srv Server) (names []string) {
+	c := Describe(st, srv).First()
+	n := Name{cmp.Or(c.Old.Schema, c.Schema), cmp.Or(c.Old.Name, c.Name)}
+	a := &applier{st: st, srv: srv, known: onlyTable(n)}
+	a.record = func(list [][]token) {
+		for _, clause := range list {
+			e := &editor{a: a, table: &Table{Charset: "binary"}}
+			if len(clause) > 0 && clause[0].is("ADD") && !conditional(clause) && e.clause(clause) {
+				for i := range e.fresh {
+					names = append(names, e.fresh[i].Name)
+				}
+			}
+		}
+	}
+	a.run()
+	return names
+}
+
 // tracked stands for the table that Reverse follows through a statement.
 var tracked = &Table{}
 

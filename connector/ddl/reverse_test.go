@@ -62,6 +62,7 @@ func FuzzReverse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, sql string) {
 		st, srv, tables := &Statement{Text: sql, Schema: "shop"}, Server{Version: 80033}, keyed()
+		AddedColumns(st, srv)
 		_, undo := Unwind(st, srv, Name{"shop", "t"}) // it includes Reverse
 		for _, c := range Apply(st, srv, tables) {
 			if c.Table != nil && undo != nil {

@@ -32,6 +32,8 @@ type savedHistory struct {
 	Shared    []*ddl.Table   `json:"definitions,omitempty"`
 	Databases *databaseList  `json:"databases,omitempty"`
 	Passed    []*decision    `json:"passed_over,omitempty"`
+	Lineage   []step         `json:"lineage,omitempty"`
+	Blank     bool           `json:"blank,omitempty"` // it has only lineage
 }
 
 type savedTable struct {
@@ -65,9 +67,12 @@ func (p *savedPlace) position() event.Position {
 
 // encode returns the history as JSON. h.mu is held.
 func (h *History) encode() ([]byte, error) {
+	if !h.known || h.loose {
+		return json.Marshal(&savedHistory{Format: format, Lineage: h.lineage.saved(), Blank: true})
+	}
 	s := savedHistory{
 		Format: format, MariaDB: h.srv.MariaDB, Caseless: h.srv.Caseless, Supplier: h.supplier,
-		At: saved(&h.at), Read: saved(&h.read), Tables: []savedTable{}, Databases: h.databases,
+		At: saved(&h.at), Read: saved(&h.read), Tables: []savedTable{}, Databases: h.databases, Lineage: h.lineage.saved(),
 	}
 	refs := map[*ddl.Table]int{}
 	store := func(t *ddl.Table) int {
@@ -116,6 +121,9 @@ func (h *History) decode(data []byte) error {
 		return fmt.Errorf("unsupported format %d; the newest supported is %d", s.Format, format)
 	}
 	h.clear()
+	if _, err := h.lineage.adopt(s.Lineage); err != nil || s.Blank {
+		return err
+	}
 	if err := h.decodeDefinitions(&s); err != nil {
 		return err
 	}

@@ -69,6 +69,9 @@ type History struct {
 	databases *databaseList       // nil: not listed yet
 	captured  func(ddl.Name) bool // of the latest reader; nil: all tables
 
+	lineage     lineage
+	unprotected bool // the latest reader has no column rules
+
 	decisions map[ddl.Name][]*decision // row skips; they outlive all other history so that replays match (I5)
 
 	added   int // versions since the last compaction
@@ -143,6 +146,7 @@ func lookedUp(n ddl.Name, at *event.Position, state ddl.State, t *ddl.Table) *ve
 func NewHistory(k Keeper) *History {
 	h := &History{keeper: k, decisions: map[ddl.Name][]*decision{}}
 	h.clear()
+	h.lineage.clear()
 	return h
 }
 
@@ -187,11 +191,13 @@ func (h *History) Save(ctx context.Context, read event.Position) error {
 	h.saving.Lock()
 	defer h.saving.Unlock()
 	h.mu.Lock()
-	if !h.known || h.keeper == nil {
+	if h.keeper == nil {
 		h.mu.Unlock()
 		return nil
 	}
-	h.advance(&read)
+	if h.known {
+		h.advance(&read)
+	}
 	if h.changes == h.saved {
 		h.mu.Unlock()
 		return nil
@@ -206,7 +212,7 @@ func (h *History) Save(ctx context.Context, read event.Position) error {
 }
 
 // write saves the history. With shrink, it first omits the definitions of tables
-// that are not captured. h.saving is held.
+// that are not captured, and lineage that no rule needs. h.saving is held.
 func (h *History) write(ctx context.Context, compact, shrink bool) error {
 	var cursors []event.Position
 	if compact {
@@ -221,9 +227,12 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 	}
 	if shrink {
 		h.omitUncaptured()
+		if h.unprotected {
+			h.lineage.clear()
+		}
 	}
 	changes := h.changes
-	if h.loose {
+	if (h.loose || !h.known) && len(h.lineage.saved()) == 0 {
 		h.saved = changes
 		h.mu.Unlock()
 		return nil
@@ -244,8 +253,8 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 	return nil
 }
 
-// Detach keeps all further changes in memory only. The saved history is
-// unchanged.
+// Detach keeps all further definitions in memory only. If there is lineage, it
+// replaces the saved history.
 func (h *History) Detach() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -298,6 +307,9 @@ func (h *History) compact(cursors []event.Position) {
 		return // what base holds is not proven for all
 	}
 	h.at, h.earlier = cursors[oldest], nil
+	defer h.lineage.prune(&h.at, func(n ddl.Name) bool {
+		return h.base[ddl.Name{Schema: n.Schema}] != nil && h.base[n] == nil && len(h.lists[n]) == 0
+	})
 	passed := func(v *version) bool { return v.within(&h.at) }
 	for n, list := range h.lists {
 		keep := 0
@@ -456,6 +468,9 @@ const (
 func (h *History) begin(srv ddl.Server, pos, at event.Position, base map[ddl.Name]*ddl.Table) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.known {
+		h.lineage.unplace()
+	}
 	h.clear()
 	h.known, h.loaded = true, true
 	h.srv, h.at, h.read, h.base = srv, at, pos, base
@@ -464,7 +479,7 @@ func (h *History) begin(srv ddl.Server, pos, at event.Position, base map[ddl.Nam
 }
 
 // Forget discards a table's definition so that it is looked up again. The zero
-// Name selects all tables.
+// Name selects all tables. Lineage is kept.
 func (h *History) Forget(n ddl.Name) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -472,6 +487,7 @@ func (h *History) Forget(n ddl.Name) bool {
 	if n == (ddl.Name{}) {
 		h.clear()
 		clear(h.decisions)
+		h.lineage.unplace()
 		h.loaded = true // do not reload the saved history
 		return true
 	}

@@ -63,6 +63,8 @@ type origin struct {
 	state ddl.State
 	def   *ddl.Table
 	wrote int
+
+	lineage event.Lineage
 }
 
 // generation bounds the bytes of the tables that are remembered of one generation, of which there are two (I9).
@@ -124,6 +126,7 @@ func (b *Builder) origin(n ddl.Name) (o origin) {
 	o.wrote = b.wrote
 	if b.opt.View != nil {
 		o.state, o.def = b.opt.View.def(n)
+		o.lineage = b.opt.View.Lineage(n)
 	}
 	return o
 }
@@ -223,6 +226,9 @@ func (b *Builder) build(t *binlog.TableMap, n ddl.Name) (*event.Table, error) {
 		return nil, err
 	}
 	table := &event.Table{Schema: string(t.Schema), Name: string(t.Table), ServerVersion: b.wrote, Caseless: b.opt.Caseless, Columns: make([]event.Column, len(cols.Types))}
+	if b.opt.View != nil {
+		table.Lineage = b.opt.View.Lineage(n)
+	}
 	if err := b.columns(table, cols); err != nil {
 		return nil, err
 	}

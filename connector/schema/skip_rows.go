@@ -203,7 +203,7 @@ func (h *History) endDecisions(n ddl.Name) {
 	}
 }
 
-// Adopt imports the row skips from another history of the same binlog, as saved
+// Adopt imports the row skips and the lineage from another history of the same binlog, as saved
 // by [History.Save]. It reports whether there were any.
 func (h *History) Adopt(data []byte) (bool, error) {
 	other := NewHistory(nil)
@@ -212,8 +212,12 @@ func (h *History) Adopt(data []byte) (bool, error) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	steps := other.lineage.saved()
+	if added, _ := h.lineage.adopt(steps); added { // decode has validated them
+		h.changes++
+	}
 	if len(other.decisions) == 0 {
-		return false, nil
+		return len(steps) > 0, nil
 	}
 	if !h.known {
 		loaded := h.loaded

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"slices"
@@ -48,6 +49,9 @@ type View struct {
 	cur    map[ddl.Name]*version // nil: none
 	said   string                // the last statement, by placeOf
 
+	lineage  *History // where lineage is recorded
+	lastStep *step    // that the reader has passed
+
 	supplier Supplier
 	rewrites int64      // of the history when the view began
 	pending  []*version // from other servers, after the reader
@@ -68,6 +72,12 @@ type ViewOptions struct {
 	// is too large for all; nil: every table.
 	Captured func(ddl.Name) bool
 
+	// Lineage, if set, keeps the lineage instead of the view's own history.
+	Lineage *History
+
+	// Unprotected lets a history that is too large drop its lineage.
+	Unprotected bool
+
 	// Nameless means that the binlog has no column names, so rows require
 	// verified definitions.
 	Nameless bool
@@ -78,8 +88,10 @@ func (h *History) View(start event.Position, o ViewOptions) *View {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	v := &View{h: h, src: o.Source, srv: o.Server, scope: o.Scope, charsets: o.Charsets, log: o.Logger, nameless: o.Nameless, start: start, cur: map[ddl.Name]*version{}}
-	h.captured = o.Captured
+	h.captured, h.unprotected = o.Captured, o.Unprotected
 	v.start.GTIDs = start.GTIDs.Clone()
+	v.lineage = cmp.Or(o.Lineage, h)
+	v.lastStep = v.lineage.lineage.reached(&start)
 	v.supplier, v.rewrites = o.Supplier, h.rewrites.Load()
 	v.pending = slices.DeleteFunc(h.supplied(), func(x *version) bool { return x.within(&start) })
 	v.behind = h.known && !start.Reached(&h.at)
@@ -232,6 +244,7 @@ func (v *View) Changed(st *binlog.Statement) error {
 	if err := v.ends(st); err != nil {
 		return err
 	}
+	v.lastStep = v.recordLineage(v.lastStep, &version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next}, v.statement(st))
 	if err := v.prepare(st); err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ var (
 		"A column rule, route, partitioning rule or filter is invalid, or does not fit a table. The sink stops before the table's next row.",
 		"Correct the rule at the line in the message, verify it with `binlogmq preview`, and restart.")
 	SinkRuleEscaped = define("SINK_RULE_ESCAPED",
-		"A protected table or column is renamed, and no rule covers the new name. The sink stops before the statement.",
-		"Put the new name in the rule and restart.")
+		"A filtered table is renamed, and the new name has neither the same condition nor a filter that names it exactly. The sink stops before the statement.",
+		"Add a filter for the new name and restart.")
 	SinkFilterFailed = define("SINK_FILTER_FAILED",
 		"A filter's `where` fails on a row, for example with a division by zero. The sink stops before the row.",
 		"Guard the operation with `&&` and reload or restart. Or drop the transaction with `binlogmq recover --choice skip`.")

@@ -7,15 +7,35 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/transform"
 )
 
 // capturedColumns converts a destination's column rules to their stored form.
 func capturedColumns(d *config.Destination) (rules []bridge.ColumnRule) {
 	for _, c := range d.Columns {
-		rules = append(rules, bridge.ColumnRule{Table: c.Table, Include: c.Include, Exclude: c.Exclude, IfExists: c.IfExists})
+		rules = append(rules, bridge.ColumnRule{Table: c.Table, Include: c.Include, Exclude: c.Exclude, IfExists: c.IfExists, NoInherit: isFalse(c.Inherit)})
 	}
 	return rules
+}
+
+func isFalse(b *bool) bool { return b != nil && !*b }
+
+// hasColumnRules reports whether a destination or one of its sinks protects columns.
+func hasColumnRules(d *config.Destination) bool {
+	return len(d.Columns) > 0 || slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return len(s.Columns) > 0 })
+}
+
+// Inheritance describes the column rules that a table inherits, and the filters
+// that it does not.
+func Inheritance(cfg *config.Config, d *config.Destination, s *config.Sink, t *event.Table) (inherited, unfiltered []string, err error) {
+	r := rules(d, s)
+	r.Line = SinkLines(cfg, d, s)
+	p, err := transform.Compile(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	return p.Inherited(t), p.Unfiltered(t), nil
 }
 
 // columnSelector returns nil if the reader removes no columns.

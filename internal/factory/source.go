@@ -97,7 +97,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
 		},
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
-		DeclaredPeriods: d.Versioned == config.VersionedCurrent,
+		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)

@@ -160,11 +160,11 @@ func exportHistories(ctx context.Context, store state.Store, names []string) (al
 		if data == nil {
 			continue
 		}
-		skipsRows, err := schema.NewHistory(nil).Adopt(data)
+		irreplaceable, err := schema.NewHistory(nil).Adopt(data)
 		if err != nil {
 			return nil, errcode.StateCorrupt.Errorf("cannot read the schema history of destination %s: %w", name, err)
 		}
-		if skipsRows {
+		if irreplaceable { // it has skipped rows or lineage
 			all = append(all, exportedHistory{name, data})
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
@@ -101,7 +102,9 @@ func (o *Operator) importDestination(ctx context.Context, store state.Store, nam
 		if err := history.Save(ctx, event.Position{}); err != nil {
 			return err
 		}
-		o.printf("Rows skipped by on_table_error stay skipped; binlogmq schema show lists the tables.")
+		if skipped, _ := history.PassesOver(ddl.Name{}); skipped {
+			o.printf("Rows skipped by on_table_error stay skipped; binlogmq schema show lists the tables.")
+		}
 	}
 	for _, id := range ids {
 		if err := store.Save(ctx, id, all.records[id]); err != nil {

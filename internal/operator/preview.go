@@ -10,10 +10,12 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -45,7 +47,7 @@ type PreviewMessage struct {
 	Key, Value []byte
 }
 
-// Preview encodes existing rows as a sink would. It connects only to the source.
+// Preview encodes existing rows as a sink would. It connects to no broker.
 // A table that fails does not hide the others.
 func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config.Sink, opts PreviewOptions, show func(TablePreview) error) error {
 	rule, err := bridge.ParseKeyRule(s.KeyRule)
@@ -56,7 +58,7 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 	if err != nil {
 		return err
 	}
-	source, err := factory.NewSource(d, factory.SourceState{Line: factory.DestinationLines(o.Config, d)}, o.Log)
+	source, err := factory.NewSource(d, factory.SourceState{History: o.savedLineage(ctx, d, s), Line: factory.DestinationLines(o.Config, d)}, o.Log)
 	if err != nil {
 		return err
 	}
@@ -96,6 +98,23 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 		return nil
 	})
 	return errors.Join(append(failures, err)...)
+}
+
+// savedLineage returns the loaded schema history if column rules may need its
+// lineage, or nil.
+func (o *Operator) savedLineage(ctx context.Context, d *config.Destination, s *config.Sink) (history *schema.History) {
+	if len(d.Columns)+len(s.Columns) == 0 {
+		return nil
+	}
+	_, err := o.inspect(ctx, func(ctx context.Context, store state.Store) error {
+		history = state.NewHistory(store, d.Name)
+		return history.Load(ctx)
+	})
+	if err != nil {
+		o.Log.Warn("cannot read the saved state", "error", err, "hint", "the preview ignores the rules that renamed or copied tables inherit")
+		return nil
+	}
+	return history
 }
 
 // warnAboutUnusedRules explains a column that a mistyped table pattern leaves exposed.

@@ -61,13 +61,20 @@ func (k *HistoryStore) Cursors(ctx context.Context) (positions []event.Position,
 }
 
 // ForgetHistory deletes the schema history, because it describes another
-// binlog. It also clears h, which may be nil. No reader may be running.
+// binlog. It keeps the lineage, on which column rules depend (I16). It also
+// clears h, which may be nil. No reader may be running.
 func ForgetHistory(ctx context.Context, s Store, destination string, h *schema.History) error {
-	if err := s.SaveDocument(ctx, destination, meta.SchemaHistory, nil); err != nil {
+	data, err := s.LoadDocument(ctx, destination, meta.SchemaHistory)
+	if err != nil && !errors.Is(err, meta.ErrNotFound) && !errors.Is(err, meta.ErrDamaged) {
 		return err
 	}
-	if h != nil {
-		h.Forget(ddl.Name{})
+	lineage := schema.WithoutDefinitions(data)
+	if err := s.SaveDocument(ctx, destination, meta.SchemaHistory, lineage); err != nil || h == nil {
+		return err
+	}
+	if h.Forget(ddl.Name{}); lineage != nil {
+		_, err := h.Adopt(lineage) // it may not have been loaded
+		return err
 	}
 	return nil
 }

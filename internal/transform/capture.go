@@ -1,7 +1,6 @@
 package transform
 
 import (
-	"regexp"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -35,8 +34,16 @@ func (c *Capture) Replaying(previous *Capture) *Capture {
 
 // Covers reports whether a rule matches the table.
 func (c *Capture) Covers(t *event.Table) bool {
-	return len(c.applied.selectors(t))+len(c.checked.selectors(t)) > 0
+	return c.applied.covers(t) || c.checked.covers(t)
 }
+
+func (p *Program) covers(t *event.Table) bool {
+	own, inherited := p.rulesOf(t)
+	return slices.ContainsFunc(append(own, inherited...), func(r *columnRule) bool { return len(r.selectors) > 0 })
+}
+
+// Inherited is [Program.Inherited] for the destination's rules.
+func (c *Capture) Inherited(t *event.Table) []string { return c.checked.Inherited(t) }
 
 // Removed reports which columns of t are removed. The table has up to
 // unreadable columns whose names the account cannot see.
@@ -52,12 +59,9 @@ func (c *Capture) Removed(t *event.Table, unreadable int) ([]bool, error) {
 }
 
 func (p *Program) removed(t *event.Table, unreadable int) ([]bool, error) {
-	selectors, missing := p.selectors(t), map[string]bool{}
-	for _, s := range selectors {
-		if !s.missingFrom(t) {
-			continue
-		}
-		if missing[s.name] = true; s.action != excluded || len(missing) > unreadable {
+	selectors, absent := p.selectors(t), map[string]bool{}
+	for _, s := range missing(selectors, t) {
+		if absent[s.name] = true; s.action != excluded || len(absent) > unreadable {
 			return nil, s.unknownColumn(t)
 		}
 	}
@@ -76,9 +80,9 @@ func (p *Program) removed(t *event.Table, unreadable int) ([]bool, error) {
 	return removed, nil
 }
 
-// CheckRenames is [Program.CheckRenames] for the captured tables.
-func (c *Capture) CheckRenames(s *event.Statement, captured func(schema, table string, caseless bool) bool) error {
-	return c.checked.CheckRenames(s, captured)
+// CheckRenames implements connector.ColumnSelector. No rename escapes these rules.
+func (*Capture) CheckRenames(*event.Statement, func(schema, table string, caseless bool) bool) error {
+	return nil
 }
 
 // Succeed notes that p shapes rows that were captured under the previous rules.
@@ -92,7 +96,7 @@ func (c *Capture) exclusions(t *event.Table) (all []selector) {
 	for i := range t.Columns {
 		name := t.Columns[i].Name
 		if how := treatmentOf(name, selectors); how.action >= omitted {
-			all = append(all, selector{how, name, regexp.MustCompile("^" + regexp.QuoteMeta(name) + "$")})
+			all = append(all, selector{treatment: how, name: name, pattern: exactly(name)})
 		}
 	}
 	return all
@@ -101,5 +105,8 @@ func (c *Capture) exclusions(t *event.Table) (all []selector) {
 // excludes reports whether the destination excludes a column by name. An include
 // list does not count, because it would excuse any misspelled name.
 func (c *Capture) excludes(t *event.Table, name string) bool {
-	return treatmentOf(name, c.applied.selectors(t)).action == excluded
+	selectors := c.applied.selectors(t)
+	return treatmentOf(name, selectors).action == excluded || slices.ContainsFunc(t.Aliases(name), func(a event.Alias) bool {
+		return treatmentOf(a.Column, c.applied.selectors(tableOf(a, t))).action == excluded
+	})
 }

@@ -18,8 +18,9 @@ type ColumnRule struct {
 	Hash     []string       `json:"hash,omitempty"`
 	Truncate map[string]int `json:"truncate,omitempty"`
 
-	IfExists      bool `json:"if_exists,omitempty"` // named columns may be missing
-	ClearKey      bool `json:"clear_key,omitempty"` // message keys keep the original values
+	IfExists      bool `json:"if_exists,omitempty"`  // named columns may be missing
+	ClearKey      bool `json:"clear_key,omitempty"`  // message keys keep the original values
+	NoInherit     bool `json:"no_inherit,omitempty"` // the table inherits no rule
 	MaskLength    int  `json:"mask_length,omitempty"`
 	TruncateUTF16 bool `json:"truncate_utf16,omitempty"`
 
@@ -56,6 +57,7 @@ type selector struct {
 	treatment
 	name    string
 	pattern *regexp.Regexp
+	via     *event.Alias // if set, pattern is a column that the rule names as this alias
 }
 
 // missingFrom reports whether t lacks a column that the selector requires. A
@@ -115,16 +117,6 @@ func newColumnRule(spec ColumnRule, e entry) (r *columnRule, err error) {
 	return r, r.protectTables(r.Table)
 }
 
-// selectors returns the selectors of all rules that apply to t.
-func (p *Program) selectors(t *event.Table) (all []selector) {
-	for _, r := range p.columns {
-		if r.protects(t) {
-			all = append(all, r.selectors...)
-		}
-	}
-	return all
-}
-
 // Protects reports whether a rule removes or alters the values of a column, even
 // if message keys keep them. p may be nil.
 func (p *Program) Protects(t *event.Table, column string) bool {
@@ -159,8 +151,8 @@ type Columns struct {
 // Columns binds the column rules to t. key indexes the columns of the message key.
 func (p *Program) Columns(t *event.Table, key []int, to Routing) (c Columns, err error) {
 	selectors := p.selectors(t)
-	for _, s := range selectors {
-		if s.missingFrom(t) && !p.capture.excludes(t, s.name) {
+	for _, s := range missing(selectors, t) {
+		if !p.capture.excludes(t, s.name) {
 			return c, s.unknownColumn(t)
 		}
 	}

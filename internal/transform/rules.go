@@ -9,10 +9,12 @@ package transform
 
 import (
 	"fmt"
-	"regexp"
+	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
@@ -120,26 +122,15 @@ func (e *entry) matches(t *event.Table) bool {
 	return e.tables == nil || e.tables.For(t.Caseless).Match(t.Schema, t.Name)
 }
 
-// migrationCopy matches the tables that pt-online-schema-change and gh-ost create.
-var migrationCopy = regexp.MustCompile(`^_(.+?)(_\d{14})?_(new|old|gho|del)$`)
-
 // protects is like matches, but includes a table's migration copies, which hold
 // the same data.
 func (e *entry) protects(t *event.Table) bool {
-	if e.matches(t) {
-		return true
-	}
-	m := migrationCopy.FindStringSubmatch(t.Name)
-	if m == nil {
-		return false
-	}
-	// Percona's tool adds underscores until the name is unused.
-	for name := m[1]; !e.tables.For(t.Caseless).Match(t.Schema, name); name = name[1:] {
-		if name == "" || name[0] != '_' {
-			return false
-		}
-	}
-	return true
+	return e.matches(t) || slices.ContainsFunc(toolcopy.Originals(t.Name), func(name string) bool { return e.tables.For(t.Caseless).Match(t.Schema, name) })
+}
+
+// names reports whether the entry's pattern is the table's name, without wildcards.
+func (e *entry) names(pattern string, t *event.Table) bool {
+	return pattern != "" && !strings.ContainsAny(tablefilter.WithoutFlag(pattern), "*?") && e.matches(t) && !e.missesByCase(t)
 }
 
 func (e *entry) locate(field string) string {

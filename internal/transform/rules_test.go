@@ -91,25 +91,21 @@ func TestGoldenSavedSecret(t *testing.T) {
 
 func TestRenames(t *testing.T) {
 	p := compile(t, Rules{
-		Columns: []ColumnRule{{Table: "shop.users", Exclude: list("password*"), Mask: list("phone")}, {Table: "shop.people", Exclude: list("password")}},
-		Filters: []FilterRule{{Table: "shop.orders", Where: "id > 0"}},
+		Columns: []ColumnRule{{Table: "shop.users", Exclude: list("password")}},
+		Filters: []FilterRule{
+			{Table: "shop.orders", Where: "id > 0"}, {Table: "shop.old_*", Where: "id > 1"}, {Table: "shop.all_*", Where: "id > 0"}, {Table: "shop.sales", Where: "true"},
+		},
 	})
 	for sql, stops := range map[string]bool{
-		"ALTER TABLE users RENAME COLUMN phone TO mobile":                   true,
-		"ALTER TABLE users ADD phone TEXT, CHANGE COLUMN `PHONE` old TEXT":  true,
-		"ALTER TABLE users CHANGE users.phone users.old TEXT":               true,
-		"ALTER TABLE users RENAME TO people, CHANGE password pw TEXT":       true,
-		"ALTER TABLE _users_gho CHANGE IF EXISTS phone mobile TEXT":         true,
-		"RENAME TABLE users TO customers":                                   true,
-		"RENAME TABLE orders TO orders_2025":                                true,
-		"RENAME TABLE users TO hidden, hidden TO customers":                 true,
-		"ALTER TABLE users CHANGE phone Phone TEXT, CHANGE name title TEXT": false,
-		"ALTER TABLE users RENAME COLUMN password TO password_hash":         false,
-		"ALTER TABLE items RENAME COLUMN phone TO mobile":                   false,
-		"RENAME TABLE users TO __users_old, _users_new TO users":            false,
-		"RENAME TABLE users TO _users_20260131120000_del":                   false,
-		"RENAME TABLE users TO swap, hidden TO users, swap TO hidden":       false,
-		"RENAME TABLE users TO people":                                      false,
+		"RENAME TABLE orders TO orders_2025":                            true,
+		"RENAME TABLE orders TO old_orders":                             true,
+		"RENAME TABLE orders TO hidden, hidden TO customers":            true,
+		"RENAME TABLE orders TO all_orders":                             false,
+		"RENAME TABLE orders TO sales":                                  false,
+		"RENAME TABLE orders TO __orders_old, _orders_new TO orders":    false,
+		"RENAME TABLE orders TO _orders_20260131120000_del":             false,
+		"RENAME TABLE orders TO swap, hidden TO orders, swap TO hidden": false,
+		"ALTER TABLE users RENAME TO people, CHANGE password pw TEXT":   false,
 	} {
 		err := p.CheckRenames(codectest.DDL("shop", sql).Stmt, func(_, table string, _ bool) bool { return table != "hidden" })
 		if (err != nil) != stops {

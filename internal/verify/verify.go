@@ -74,7 +74,7 @@ func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.
 		return nil, errcode.VerifyNotComparable.New("the sink has no topics to read; fix: choose a Kafka or Pulsar sink with --sink, or publish all rows again with `binlogmq snapshot start`")
 	}
 	// Concurrent runs must not share a replica identity, or the source evicts one.
-	source, err := factory.NewReader(d, factory.SourceState{Selector: state.NewSelector(store, d.Name)}, log, 1<<20+rand.IntN(1<<30))
+	source, err := factory.NewReader(d, factory.SourceState{Selector: state.NewSelector(store, d.Name), History: state.NewHistory(store, d.Name)}, log, 1<<20+rand.IntN(1<<30))
 	if err != nil {
 		return nil, err
 	}

@@ -91,6 +91,12 @@ var mutants = []mutant{
 	{"I6", "the known definition has as many columns as the log", "connector/schema/match.go",
 		"if len(info) != len(t.Columns) {", "if false {", "./connector/schema"},
 
+	{"I15", "definitions are compared on another server", "connector/schema/handover.go",
+		"if len(differing) == 0 {", "if true {", "./connector/schema"},
+
+	{"I16", "a rule covers a column's other names", "internal/transform/inherit.go",
+		"if len(own)+len(inherited) == 0 || p.released(t) {", "if true {", "./internal/transform"},
+
 	{"I7", "what a cursor says is done is not handed out", "server/batch.go",
 		"	if d.GTIDs.Contains(g) {\n		return math.MaxInt64, nil\n	}\n", "", "./server"},
 	{"I3", "progress is taken off the transaction that the cursor names only", "server/batch.go",

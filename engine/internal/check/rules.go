@@ -24,11 +24,16 @@ type ruleScope struct {
 	key      string
 	matches  func(connector.TableName) bool
 	protects bool // if it selects nothing, a typo may be exposing data
+	follows  bool // it concerns the tables that were renamed or copied from those that it matches
+}
+
+func (s ruleScope) selects(t connector.CapturedTable) bool {
+	return s.matches(t.TableName) || s.follows && slices.ContainsFunc(t.Aliases, s.matches)
 }
 
 func ruleScopes(s *config.Sink) (all []ruleScope) {
 	add := func(list string, i int, pattern string, protects bool) {
-		all = append(all, ruleScope{fmt.Sprintf("%s[%d]", list, i), factory.MatchTables([]string{cmp.Or(pattern, "*.*")}), protects})
+		all = append(all, ruleScope{fmt.Sprintf("%s[%d]", list, i), factory.MatchTables([]string{cmp.Or(pattern, "*.*")}), protects, list == "columns"})
 	}
 	for i, r := range s.Columns {
 		add("columns", i, tablefilter.IgnoreCase(r.Table), !r.IfExists)
@@ -56,7 +61,7 @@ func ruleScopes(s *config.Sink) (all []ruleScope) {
 func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, source *connector.Connector, tables []connector.CapturedTable) {
 	var scopes []ruleScope
 	for i, r := range d.Columns {
-		scopes = append(scopes, ruleScope{fmt.Sprintf("columns[%d]", i), factory.MatchTables([]string{tablefilter.IgnoreCase(r.Table)}), !r.IfExists})
+		scopes = append(scopes, ruleScope{fmt.Sprintf("columns[%d]", i), factory.MatchTables([]string{tablefilter.IgnoreCase(r.Table)}), !r.IfExists, true})
 	}
 	c.unusedRules(scopes, factory.DestinationLines(c.cfg, d), errcode.SourceColumnRule, tables)
 	c.eachDefinition(ctx, source, selectTables(tables, nil, scopes), func(t connector.TableName, e *event.Event, err error) {
@@ -68,7 +73,31 @@ func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, so
 			names = append(names, e.Table.Columns[i].Name)
 		}
 		c.infof("table %s.%s: captured columns: %s", t.Schema, t.Table, strings.Join(names, ", "))
+		for _, a := range e.Table.Aliases("") {
+			if slices.ContainsFunc(scopes, func(s ruleScope) bool {
+				return s.matches(connector.TableName{Schema: a.Schema, Table: a.Table, Caseless: t.Caseless})
+			}) {
+				c.infof("table %s.%s: related to %s.%s, whose rules it inherits unless inherit is false", t.Schema, t.Table, a.Schema, a.Table)
+			}
+		}
 	})
+}
+
+// inheritance reports what a table's lineage means for a sink's rules.
+func (c *checker) inheritance(d *config.Destination, s *config.Sink, t *event.Table) {
+	if len(t.Aliases("")) == 0 && !slices.ContainsFunc(t.Columns, func(k event.Column) bool { return len(t.Aliases(k.Name)) > 0 }) {
+		return
+	}
+	inherited, unfiltered, err := factory.Inheritance(c.cfg, d, s, t)
+	if c.failed(err) {
+		return
+	}
+	for _, note := range inherited {
+		c.infof("table %s.%s inherits a rule: %s", t.Schema, t.Name, note)
+	}
+	for _, note := range unfiltered {
+		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("table %s.%s: %s", t.Schema, t.Name, note), Fix: "add a filter that names it, or exclude it in tables"})
+	}
 }
 
 // rules does the same for a sink's rules and codec. It returns the tables that
@@ -76,6 +105,9 @@ func (c *checker) capturedColumns(ctx context.Context, d *config.Destination, so
 func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Sink, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) (placed []placedTable) {
 	scopes := ruleScopes(s)
 	c.unusedRules(scopes, factory.SinkLines(c.cfg, d, s), errcode.SinkRuleInvalid, tables)
+	for _, r := range s.Filters { // to warn about copies
+		scopes = append(scopes, ruleScope{matches: factory.MatchTables([]string{cmp.Or(tablefilter.IgnoreCase(r.Table), "*.*")}), follows: true})
+	}
 	for _, k := range s.KeyColumns {
 		scopes = append(scopes, ruleScope{matches: factory.MatchTables([]string{k.Table})})
 	}
@@ -86,6 +118,7 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 		if err != nil {
 			return // capturedColumns has reported it
 		}
+		c.inheritance(d, s, e.Table)
 		if placement, err := previewer.Preview(ctx, e, nil); err != nil {
 			c.tableFailed(t, err)
 		} else if placement.Schemas.Value.Definition != "" {
@@ -98,7 +131,7 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 // unusedRules reports rules that match no table.
 func (c *checker) unusedRules(scopes []ruleScope, line func(string) int, code errcode.Code, tables []connector.CapturedTable) {
 	for _, scope := range scopes {
-		if len(tables) == 0 || slices.ContainsFunc(tables, func(t connector.CapturedTable) bool { return scope.matches(t.TableName) }) {
+		if len(tables) == 0 || slices.ContainsFunc(tables, scope.selects) {
 			continue
 		}
 		f := Finding{Severity: SeverityWarning, Message: scope.key + " matches no captured table", Fix: "correct the pattern, unless the table will be created later"}
@@ -128,7 +161,7 @@ func (c *checker) caseMisses(d *config.Destination, misses []factory.CaseMiss) {
 func selectTables(tables []connector.CapturedTable, patterns []string, scopes []ruleScope) (selected []connector.TableName) {
 	wanted := factory.MatchTables(patterns)
 	for _, t := range tables {
-		if wanted(t.TableName) && slices.ContainsFunc(scopes, func(scope ruleScope) bool { return scope.matches(t.TableName) }) {
+		if wanted(t.TableName) && slices.ContainsFunc(scopes, func(scope ruleScope) bool { return scope.selects(t) }) {
 			selected = append(selected, t.TableName)
 		}
 	}

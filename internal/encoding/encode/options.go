@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
@@ -78,6 +79,9 @@ type compiled struct {
 	routed          *routedTopics
 	successor       *transform.Program // nil without Options.Successor
 	successorTables []*tablefilter.Filter
+
+	notesMu sync.Mutex
+	notes   map[string]bool // see logLineage
 
 	commitTime bool // one of headers is headerCommitTime
 

@@ -28,6 +28,7 @@ func (o *Options) compileRules(c *compiled) (err error) {
 	if o.Rules, err = transform.WithSecretChecks(o.Rules, successor, o.Destination); err != nil {
 		return err
 	}
+	c.notes = map[string]bool{}
 	c.routed = &routedTopics{destination: o.Destination, names: o.Names, routers: map[string]*router{}}
 	if c.rules, err = transform.Compile(o.Rules); err == nil && c.successor != nil {
 		c.successor.Succeed(c.rules)
@@ -116,8 +117,40 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	if err := p.bindReplay(pl); err != nil {
 		return replayConflict(ruleError(t, err))
 	}
+	p.logLineage(t)
 	pl.shaped = pl.columns.Value != nil || pl.partitioner != nil || pl.replay != nil
 	return nil
+}
+
+// maxLineageNotes bounds the memory of logLineage (I9).
+const maxLineageNotes = 10_000
+
+// logLineage logs, once each, the rules that a table inherits and the conditions
+// that it does not.
+func (p *planner) logLineage(t *event.Table) {
+	if p.o.Logger == nil {
+		return
+	}
+	table := t.Schema + "." + t.Name
+	first := func(note string) bool {
+		p.c.notesMu.Lock()
+		defer p.c.notesMu.Unlock()
+		if p.c.notes[table+note] || len(p.c.notes) >= maxLineageNotes {
+			return false
+		}
+		p.c.notes[table+note] = true
+		return true
+	}
+	for _, note := range p.c.rules.Inherited(t) {
+		if first(note) {
+			p.o.Logger.Info("table inherits a column rule", "table", table, "rule", note)
+		}
+	}
+	for _, note := range p.c.rules.Unfiltered(t) {
+		if first(note) {
+			p.o.Logger.Warn("table does not inherit a filter", "table", table, "rule", note, "hint", "add a filter that names it, or exclude it in tables")
+		}
+	}
 }
 
 // bindPartitions completes a plan that has its target.

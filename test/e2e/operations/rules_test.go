@@ -129,10 +129,8 @@ func TestRulesStopBeforeTheRow(t *testing.T) {
 	s.insert("users", 5)
 	s.exec("RENAME TABLE $DB.users TO $DB.people")
 	s.insert("people", 6, 7)
-	s.exec("ALTER TABLE $DB.people DROP password", "DELETE FROM $DB.people WHERE id = 1")
+	s.exec("RENAME TABLE $DB.people TO $DB.users", "ALTER TABLE $DB.users DROP password", "DELETE FROM $DB.users WHERE id = 1")
 	for _, step := range []struct{ stop, old, new string }{
-		{"SINK_RULE_ESCAPED", "phone", "mobile"},
-		{"SINK_RULE_ESCAPED", "users", "people"},
 		{"SINK_FILTER_FAILED", "10 /", "n == 7 || 10 /"},
 		{"SINK_RULE_INVALID", "exclude", "if_exists: true, exclude"},
 	} {

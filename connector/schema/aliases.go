@@ -1,0 +1,145 @@
+package schema
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// tableLineage implements event.Lineage for the table that has a name after a
+// step. Equal values give equal results.
+type tableLineage struct {
+	l    *lineage
+	name ddl.Name
+	last *step // nil: before all steps of that name
+}
+
+// Aliases implements event.Lineage.
+func (t tableLineage) Aliases(column string) []event.Alias {
+	t.l.mu.Lock()
+	defer t.l.mu.Unlock()
+	if len(t.l.byName[t.name]) == 0 {
+		return nil
+	}
+	start := trail{table: t.name, column: column}
+	w := &walk{l: t.l, found: []event.Alias{start.alias()}, tables: map[ddl.Name]bool{t.name: true}, visited: map[visit]bool{}}
+	w.back(start, indexOf(t.last)+1)
+	w.forward(start, indexOf(t.last))
+	return w.found[1:]
+}
+
+// trail is the name that a column has at some point of a walk.
+type trail struct {
+	table  ddl.Name
+	column string
+	added  bool
+}
+
+func (t trail) alias() event.Alias {
+	return event.Alias{Schema: t.table.Schema, Table: t.table.Table, Column: t.column, Added: t.added}
+}
+
+func (t trail) in(table ddl.Name) trail {
+	t.table = table
+	return t
+}
+
+// after returns the trail after a statement has renamed columns.
+func (t trail) after(s *step) trail {
+	if i := slices.IndexFunc(s.Renamed, func(r event.RenamedColumn) bool { return strings.EqualFold(r.Old, t.column) }); i >= 0 {
+		t.column = s.Renamed[i].New
+	}
+	return t
+}
+
+// before is the inverse of after.
+func (t trail) before(s *step) trail {
+	if i := slices.IndexFunc(s.Renamed, func(r event.RenamedColumn) bool { return strings.EqualFold(r.New, t.column) }); i >= 0 {
+		t.column = s.Renamed[i].Old
+	} else if slices.ContainsFunc(s.Added, func(name string) bool { return strings.EqualFold(name, t.column) }) {
+		t.added = true
+	}
+	return t
+}
+
+// walk collects the aliases of one column. l.mu is held.
+type walk struct {
+	l       *lineage
+	found   []event.Alias
+	tables  map[ddl.Name]bool // the names that the walk back has reached
+	visited map[visit]bool    // each swap doubles the paths to earlier steps
+}
+
+type visit struct {
+	trail
+	step *step
+}
+
+func (w *walk) add(t trail) trail {
+	if a := t.alias(); !slices.Contains(w.found, a) {
+		w.found = append(w.found, a)
+	}
+	return t
+}
+
+// back follows the steps before an index. A table that is renamed into a name
+// replaces the former one, as in a migration, so it inherits from both.
+func (w *walk) back(t trail, before int) {
+	for _, s := range slices.Backward(w.l.byName[t.table]) {
+		if s.index >= before || s.To != t.table {
+			continue
+		}
+		if w.visited[visit{t, s}] || s.Kind == stepCreate {
+			return
+		}
+		w.visited[visit{t, s}] = true
+		if s.Kind == stepColumns {
+			t = w.add(t.before(s))
+			continue
+		}
+		origin := w.add(t.in(s.From))
+		// The original's later names count, unless this copy has taken its place.
+		if s.Kind == stepCopy && !w.tables[s.From] {
+			w.forward(origin, s.index)
+		}
+		w.tables[s.From] = true
+		w.back(origin, s.index)
+	}
+}
+
+// forward follows the renames after an index, and the tables that replace this one.
+func (w *walk) forward(t trail, after int) {
+	moved := false
+	for _, s := range w.l.byName[t.table] {
+		switch {
+		case s.index <= after:
+		case s.Kind == stepCreate:
+			return
+		case s.Kind == stepColumns:
+			t = w.add(t.after(s))
+		case s.Kind == stepRename && s.To == t.table:
+			t = w.add(w.inReplacement(t, s))
+		case s.Kind == stepRename && !moved:
+			moved = true
+			w.forward(w.add(t.in(s.To)), s.index)
+		}
+	}
+}
+
+// inReplacement returns a column's name in the table that a rename puts in the
+// place of its own.
+func (w *walk) inReplacement(t trail, rename *step) trail {
+	renamed := t
+	for _, s := range w.l.byName[rename.From] {
+		switch {
+		case s.index >= rename.index:
+		case s.Kind == stepColumns:
+			renamed = renamed.after(s)
+		default: // another table had that name before
+			renamed = t
+		}
+	}
+	return renamed
+}

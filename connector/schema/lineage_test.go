@@ -1,0 +1,111 @@
+package schema
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+func aliasesOf(l event.Lineage, column string) (names string) {
+	for _, a := range l.Aliases(column) {
+		names += a.Table + "." + a.Column + " "
+	}
+	return names
+}
+
+// I16: lineage cannot be looked up again, so nothing that drops definitions may drop it.
+func TestLineageOutlivesDefinitions(t *testing.T) {
+	k := &box{cursors: []event.Position{place(900)}}
+	h := begun(k, 100, 100)
+	v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+	_ = v.Changed(said(200, "CREATE TABLE w LIKE t"))
+	_ = v.Changed(said(300, "ALTER TABLE w CHANGE a z INT"))
+	h.added = compactAfter
+	if err := h.Save(t.Context(), place(900)); err != nil {
+		t.Fatal(err)
+	}
+	imported, detached := NewHistory(nil), &box{data: k.data}
+	if exported, err := imported.Adopt(k.data); err != nil || !exported {
+		t.Fatal(exported, err)
+	}
+	large := reload(t, detached)
+	large.Detach()
+	large.Forget(shopT)
+	if err := large.Save(t.Context(), place(900)); err != nil {
+		t.Fatal(err)
+	}
+	h.Forget(ddl.Name{})
+	for name, h := range map[string]*History{
+		"compacted": reload(t, k), "forgotten": h, "reduced": reload(t, &box{data: WithoutDefinitions(k.data)}), "imported": imported, "detached": reload(t, detached),
+	} {
+		if got := aliasesOf(h.Lineage(ddl.Name{Schema: "shop", Table: "w"}), "z"); got != "w.a t.a " {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
+
+func TestLaterNamesInABacklog(t *testing.T) {
+	h := begun(nil, 100, 100)
+	src := &present{log: []*binlog.Statement{said(200, "RENAME TABLE t TO w"), said(300, "CREATE TABLE t (a INT)")}}
+	for range 2 {
+		v := h.View(place(100), ViewOptions{Source: src, Server: srv})
+		if err := v.TraceLaterNames(place(400)); err != nil {
+			t.Fatal(err)
+		}
+		before := v.Lineage(shopT)
+		for _, st := range src.log {
+			_ = v.Changed(st)
+		}
+		if got := aliasesOf(before, "a") + "|" + aliasesOf(v.Lineage(shopT), "a"); got != "w.a |" || len(h.lineage.steps) != 2 || src.scans != 1 {
+			t.Errorf("got %q from %d steps and %d scans", got, len(h.lineage.steps), src.scans)
+		}
+	}
+}
+
+// I9: a job that copies or replaces a table every day does not fill the history.
+func TestLineageIsPruned(t *testing.T) {
+	for _, job := range []string{
+		"CREATE TABLE day# LIKE w; DROP TABLE day#",
+		"DROP TABLE IF EXISTS backup; CREATE TABLE backup LIKE w",
+		"CREATE TABLE new# LIKE w; RENAME TABLE w TO old#, new# TO w; DROP TABLE old#",
+		"CREATE TABLE new LIKE w; DROP TABLE IF EXISTS old; RENAME TABLE w TO old, new TO w",
+		"CREATE TABLE new (z INT); RENAME TABLE w TO old, new TO w; DROP TABLE old",
+		"DROP TABLE IF EXISTS old; RENAME TABLE w TO old; CREATE TABLE w LIKE old",
+	} {
+		h := begun(nil, 100, 100)
+		v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+		at := uint64(100)
+		run := func(script string) {
+			for sql := range strings.SplitSeq(script, "; ") {
+				at += 20
+				_ = v.Changed(said(at, sql))
+				h.Passed(place(at))
+			}
+		}
+		run("CREATE TABLE gone LIKE t; ALTER TABLE gone CHANGE a z INT; CREATE TABLE w LIKE gone; DROP TABLE gone")
+		for i := range 2 * pruneAbove {
+			run(strings.ReplaceAll(job, "#", fmt.Sprint(i)))
+		}
+		got := aliasesOf(v.Lineage(ddl.Name{Schema: "shop", Table: "w"}), "z")
+		if !strings.Contains(got, "t.a ") || len(h.lineage.steps) > pruneAbove+compactAfter {
+			t.Errorf("%s: got %.100q from %d steps", job, got, len(h.lineage.steps))
+		}
+	}
+}
+
+func TestFullHistoryDropsUnusedLineage(t *testing.T) {
+	for _, unprotected := range []bool{true, false} {
+		h := begun(&smallBox{box{cursors: []event.Position{place(900)}}}, 100, 100)
+		v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv, Unprotected: unprotected})
+		for i := range uint64(10) {
+			_ = v.Changed(said(200+20*i, fmt.Sprintf("CREATE TABLE t%d LIKE t", i)))
+		}
+		if err := h.Save(t.Context(), place(900)); (err == nil) != unprotected {
+			t.Errorf("unprotected %t: %v", unprotected, err)
+		}
+	}
+}

@@ -1,0 +1,100 @@
+package schema
+
+import (
+	"regexp"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/syntax/toolcopy"
+)
+
+var ifNotExists = regexp.MustCompile(`(?i)\bIF\s+NOT\s+EXISTS\b`)
+
+// stepsOf returns a statement's effects on lineage. It needs no definitions, so
+// it also covers tables that are unknown or not captured.
+func stepsOf(st *ddl.Statement, srv ddl.Server) (steps []*step) {
+	about := ddl.Describe(st, srv)
+	var first ddl.Name
+	for i, c := range about.Changes {
+		if c.Object != event.ObjectTable {
+			continue
+		}
+		n := ddl.Name{Schema: c.Schema, Table: c.Name}
+		switch {
+		case c.Action == event.ActionRename:
+			steps = append(steps, &step{Kind: stepRename, From: ddl.Name{Schema: c.Old.Schema, Table: c.Old.Name}, To: n})
+		case c.Action == event.ActionCreate:
+			steps = append(steps, creationOf(st, n, &c)...)
+		case c.Action == event.ActionAlter && first == ddl.Name{}:
+			first = n
+			if added := ddl.AddedColumns(st, srv); len(added)+len(about.RenamedColumns) > 0 {
+				steps = append(steps, &step{Kind: stepColumns, To: n, Renamed: about.RenamedColumns, Added: added})
+			}
+			continue
+		}
+		// Partitions are exchanged with a second table, or converted to or from it.
+		if c.Moved && first != (ddl.Name{}) {
+			steps = append(steps, &step{Kind: stepCopy, From: first, To: n})
+		}
+		if i > 0 && about.Changes[i-1].Moved && first != (ddl.Name{}) {
+			steps = append(steps, &step{Kind: stepCopy, From: n, To: first})
+		}
+	}
+	return steps
+}
+
+func creationOf(st *ddl.Statement, n ddl.Name, c *event.Change) (steps []*step) {
+	if st.Error == 0 && !ifNotExists.MatchString(st.Text) { // otherwise the former table may remain
+		steps = append(steps, &step{Kind: stepCreate, To: n})
+	}
+	if c.Like != (event.Name{}) {
+		return append(steps, &step{Kind: stepCopy, From: ddl.Name{Schema: c.Like.Schema, Table: c.Like.Name}, To: n})
+	}
+	for _, original := range toolcopy.Originals(n.Table) { // pt-online-schema-change does not use LIKE
+		steps = append(steps, &step{Kind: stepCopy, From: ddl.Name{Schema: n.Schema, Table: original}, To: n})
+	}
+	return steps
+}
+
+// recordLineage records a statement that follows a step, and returns the last
+// step up to it.
+func (v *View) recordLineage(after *step, at *version, st *ddl.Statement) *step {
+	steps := stepsOf(st, v.srv)
+	if len(steps) == 0 {
+		return after
+	}
+	last, added := v.lineage.lineage.record(after, at, steps, v.scope)
+	if added > 0 {
+		v.lineage.mu.Lock()
+		defer v.lineage.mu.Unlock()
+		v.lineage.changes++
+		v.lineage.added += added
+	}
+	return last
+}
+
+// Lineage returns the lineage of a table at the reader's position. Equal results
+// describe the same table.
+func (v *View) Lineage(n ddl.Name) event.Lineage {
+	return v.lineage.lineage.of(v.srv.Fold(n), v.lastStep)
+}
+
+// TraceLaterNames records the renames between the view's start and a later
+// position, so that a rule for a new name protects the rows before the rename.
+func (v *View) TraceLaterNames(to event.Position) error {
+	l := &v.lineage.lineage
+	l.mu.Lock()
+	begin, from := l.tracedFrom, l.tracedTo
+	l.mu.Unlock()
+	if !v.start.Reached(&begin) || !from.Reached(&v.start) {
+		begin, from = v.start, v.start
+	}
+	last := l.reached(&from)
+	if err := v.scanAhead(from, to, func(u *upcoming) { last = v.recordLineage(last, u.at.end(), u.statement) }); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.tracedFrom, l.tracedTo = begin, to
+	return nil
+}

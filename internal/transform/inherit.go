@@ -1,0 +1,140 @@
+package transform
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// A column rule follows the data (I16): it also covers a column that has the
+// names in the rule earlier or later, or that was copied from such a column.
+
+// released reports whether an entry with inherit: false names the table.
+func (p *Program) released(t *event.Table) bool {
+	return slices.ContainsFunc(p.columns, func(r *columnRule) bool { return r.NoInherit && r.names(r.Table, t) })
+}
+
+// rulesOf returns the column rules that apply to a table by its present name, and
+// those that it inherits from its other names.
+func (p *Program) rulesOf(t *event.Table) (own, inherited []*columnRule) {
+	if len(p.columns) == 0 {
+		return nil, nil
+	}
+	if p.released(t) {
+		return slices.DeleteFunc(slices.Clone(p.columns), func(r *columnRule) bool { return !r.matches(t) }), nil
+	}
+	aliases := t.Aliases("")
+	for _, r := range p.columns {
+		if r.protects(t) {
+			own = append(own, r)
+		} else if slices.ContainsFunc(aliases, func(a event.Alias) bool { return r.protects(tableOf(a, t)) }) {
+			inherited = append(inherited, r)
+		}
+	}
+	return own, inherited
+}
+
+// tableOf returns the table that an alias of t names.
+func tableOf(a event.Alias, t *event.Table) *event.Table {
+	return &event.Table{Schema: a.Schema, Name: a.Table, Caseless: t.Caseless}
+}
+
+// selectors returns the selectors of all rules that apply to t.
+func (p *Program) selectors(t *event.Table) (all []selector) {
+	own, inherited := p.rulesOf(t)
+	for _, r := range own {
+		all = append(all, r.selectors...)
+	}
+	if len(own)+len(inherited) == 0 || p.released(t) {
+		return all
+	}
+	for i := range t.Columns {
+		if name := t.Columns[i].Name; name != "" {
+			all = inheritColumn(all, t, name, own, inherited)
+		}
+	}
+	return all
+}
+
+// inheritColumn adds the selectors that reach a column through its aliases.
+func inheritColumn(all []selector, t *event.Table, column string, own, inherited []*columnRule) []selector {
+	add := func(how treatment, a event.Alias, name string) {
+		all = append(all, selector{treatment: how, name: name, pattern: exactly(column), via: &a})
+	}
+	var includer *columnRule
+	var hiddenAs event.Alias
+	listed := false
+	aliases := t.Aliases(column)
+	for _, r := range slices.Concat(own, inherited) {
+		isOwn := slices.Contains(own, r)
+		for _, a := range aliases {
+			if !r.protects(tableOf(a, t)) {
+				continue
+			}
+			for _, s := range r.selectors {
+				named := s.pattern.MatchString(a.Column)
+				switch {
+				case s.action == included && !isOwn:
+					// It hides only what it hid in the original.
+					if listed = listed || named; !a.Added {
+						includer, hiddenAs = r, a
+					}
+				case named && !(isOwn && s.pattern.MatchString(column)):
+					add(s.treatment, a, s.name)
+				}
+			}
+		}
+	}
+	if includer != nil && !listed {
+		add(treatment{action: omitted, rule: includer}, hiddenAs, column)
+	}
+	return all
+}
+
+func exactly(name string) *regexp.Regexp {
+	return regexp.MustCompile("^" + regexp.QuoteMeta(name) + "$")
+}
+
+// missing returns the selectors whose column t has under no name.
+func missing(selectors []selector, t *event.Table) []selector {
+	return slices.DeleteFunc(slices.Clone(selectors), func(s selector) bool {
+		renamed := func(o selector) bool { return o.via != nil && o.rule == s.rule && o.name == s.name }
+		return s.via != nil || !s.missingFrom(t) || slices.ContainsFunc(selectors, renamed)
+	})
+}
+
+// Inherited describes the protection that t has only through its lineage.
+func (p *Program) Inherited(t *event.Table) (notes []string) {
+	selectors := p.selectors(t)
+	own := slices.DeleteFunc(slices.Clone(selectors), func(s selector) bool { return s.via != nil })
+	for _, s := range selectors {
+		i := slices.IndexFunc(t.Columns, func(c event.Column) bool { return s.via != nil && s.pattern.MatchString(c.Name) })
+		if i < 0 || s.action <= treatmentOf(t.Columns[i].Name, own).action {
+			continue
+		}
+		note := fmt.Sprintf("%s covers column %s through %s.%s.%s", s.rule.locate(actionFields[s.action]), t.Columns[i].Name, s.via.Schema, s.via.Table, s.via.Column)
+		if !slices.Contains(notes, note) {
+			notes = append(notes, note)
+		}
+	}
+	return notes
+}
+
+// Unfiltered describes the conditions that t escapes although they apply to one
+// of its other names. Inheriting them would drop rows silently.
+func (p *Program) Unfiltered(t *event.Table) (notes []string) {
+	if len(p.filters) == 0 {
+		return nil
+	}
+	for _, a := range t.Aliases("") {
+		if lost := p.lostCondition(tableOf(a, t), t); lost != nil {
+			note := fmt.Sprintf("%s selects rows of %s.%s, but not of this table", lost.locate("where"), a.Schema, a.Table)
+			if !slices.Contains(notes, note) {
+				notes = append(notes, note)
+			}
+		}
+	}
+	return notes
+}
