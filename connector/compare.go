@@ -98,6 +98,7 @@ type rival struct {
 // compareServers watches all addresses until ctx ends. Each has its own goroutine,
 // because one that does not answer must not delay the others.
 func (c *Connector) compareServers(ctx context.Context) {
+	c.selector.forgetUnlisted(c.opt.Addresses)
 	var wg sync.WaitGroup
 	for _, address := range c.opt.Addresses {
 		wg.Go(func() {
@@ -159,6 +160,7 @@ func (r *rival) compare(ctx context.Context) (err error) {
 	idle := current.sameEnd(&r.seen)
 	r.seen = current
 	if found, err := r.connect(ctx, &current, idle); !found {
+		c.setDivergence(r.address, nil)
 		return err
 	}
 	other, err := c.observe(ctx, r.s, r.sv)

@@ -10,9 +10,12 @@ import (
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
 
-// pollsPerSettingsCheck spaces out the checks for unlogged and filtered tables. They
-// repeat because a running server can become a replica or gain a database.
-const pollsPerSettingsCheck = 5
+// The checks for unlogged and filtered tables repeat, because a running server can
+// become a replica or gain a table.
+const (
+	pollsPerSettingsCheck = 5
+	filterCheckInterval   = time.Minute
+)
 
 // poller watches the server that is read on its own connection, so that lag stays
 // current while the reader is blocked.
@@ -22,9 +25,11 @@ type poller struct {
 	sv    *source.Server
 	polls int
 
-	purged   event.GTIDSet
-	stalls   stallWatch
-	filtered error
+	purged    event.GTIDSet
+	stalls    stallWatch
+	filtered  error
+	filters   string // that filtered was found with
+	filtersAt time.Time
 }
 
 // poll updates Status until ctx ends. The reader reports connection errors.
@@ -55,7 +60,7 @@ func (p *poller) update(ctx context.Context) (err error) {
 		if p.s, err = c.dialSame(ctx, status.Address, read); err != nil {
 			return err
 		}
-		p.sv, p.polls, p.filtered = read, 0, nil
+		p.sv, p.polls, p.filtersAt = read, 0, time.Time{}
 	}
 	o, err := c.observe(ctx, p.s, p.sv)
 	if err != nil {
@@ -66,9 +71,12 @@ func (p *poller) update(ctx context.Context) (err error) {
 	}
 	if p.polls++; p.polls%pollsPerSettingsCheck == 1 {
 		c.log.Debug("source progress", "file", status.File, "offset", status.Offset, "source_file", o.file, "source_offset", o.offset, "rows", status.Rows)
-		if p.filtered, err = c.findFiltered(ctx, p.s, o.server, o.replica); err == nil {
-			err = c.reportUnlogged(ctx, p.s, o.server)
-		}
+		err = c.reportUnlogged(ctx, p.s, o.server)
+	}
+	// Listing the tables is costly, so new tables may take a while to count.
+	if filters := o.replica.Filters(); err == nil && (filters != p.filters || time.Since(p.filtersAt) > filterCheckInterval) {
+		p.filters, p.filtersAt = filters, time.Now()
+		p.filtered, err = c.findFiltered(ctx, p.s, o.server, o.replica)
 	}
 	position, _ := c.state.readPosition()
 	c.setStalled(errors.Join(p.stalls.update(&o, position.Fingerprint.Last, time.Now()), p.filtered))

@@ -78,6 +78,13 @@ func (s *Selector) setDivergence(address string, d *Divergence) (was bool) {
 	return was
 }
 
+// forgetUnlisted ends the divergence of servers that a reload has removed.
+func (s *Selector) forgetUnlisted(addresses []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.diverged, func(address string, _ *Divergence) bool { return !slices.Contains(addresses, address) })
+}
+
 func (s *Selector) chosen() choice {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -95,7 +102,7 @@ func (s *Selector) reading(address, uuid string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.current, s.read = choice{address, uuid}, true
-	maps.DeleteFunc(s.diverged, func(at string, _ *Divergence) bool { return at == address })
+	delete(s.diverged, address)
 }
 
 func (s *Selector) hasRead() bool {

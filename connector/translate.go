@@ -196,7 +196,9 @@ func (o *originSearch) scan(ctx context.Context, file string) (created uint32, e
 		case touched && !o.read.Covers(t.Origin):
 			unread = t
 		}
-		return o.matches > 0 || t.Commit <= last.Commit+clockSkew.Microseconds()
+		// A match after such a transaction would be out of order, or would be refused.
+		past := t.Commit > last.Commit && (t.ServerID == last.ServerID || touched) || t.Commit > last.Commit+clockSkew.Microseconds()
+		return o.matches > 0 || !past
 	})
 	if o.matches > 0 && o.unread.IsZero() {
 		o.unread = unread

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -62,4 +63,16 @@ func FuzzRecord(f *testing.F) {
 			t.Fatalf("parsed but not written: %v", err)
 		}
 	})
+}
+
+func TestFingerprintNeedsVersion3(t *testing.T) {
+	last := event.Stamp{Origin: event.Origin{ServerID: 1, Commit: 5}, Began: 2, Sum: 3, File: "binlog.1", Start: 4}
+	want := event.Fingerprint{File: "binlog.2", Offset: 126, Created: 7, Last: last, Since: 1, Others: [3]event.Origin{{ServerID: 2, Commit: 4}}}
+	data, err := EncodeRecord(Identity{Destination: "shop", Client: "1"}, &Record{Cursor: event.Cursor{Position: event.Position{Fingerprint: want}}})
+	if err != nil || !strings.Contains(string(data), `"binlogmq_cursor": 3`) {
+		t.Fatalf("%s, %v", data, err)
+	}
+	if _, got, err := DecodeRecord(data); err != nil || got.Cursor.Position.Fingerprint != want {
+		t.Errorf("%+v, %v", got, err)
+	}
 }

@@ -39,23 +39,32 @@ type ReplicationFilter struct {
 	Databases          DatabaseFilter
 	do, ignore         []string
 	wildDo, wildIgnore []*regexp.Regexp
+	text               string // all options; "" if there are none
 }
 
 // parseReplicationFilter reads the options, which option returns by their names in
 // SHOW REPLICA STATUS.
 func (sv *Server) parseReplicationFilter(option func(name string) string) ReplicationFilter {
-	list := func(name string) []string { return sv.DatabaseList(option(name)) }
+	text := ""
+	list := func(name string) []string {
+		if value := option(name); value != "" {
+			text += name + "=" + value + " "
+		}
+		return sv.DatabaseList(option(name))
+	}
 	patterns := func(name string) (compiled []*regexp.Regexp) {
 		for _, pattern := range list(name) {
 			compiled = append(compiled, compileLike(pattern))
 		}
 		return compiled
 	}
-	return ReplicationFilter{
+	f := ReplicationFilter{
 		Databases: DatabaseFilter{list("Replicate_Do_DB"), list("Replicate_Ignore_DB")},
 		do:        list("Replicate_Do_Table"), ignore: list("Replicate_Ignore_Table"),
 		wildDo: patterns("Replicate_Wild_Do_Table"), wildIgnore: patterns("Replicate_Wild_Ignore_Table"),
 	}
+	f.text = text
+	return f
 }
 
 func compileLike(pattern string) *regexp.Regexp {
@@ -72,10 +81,6 @@ func compileLike(pattern string) *regexp.Regexp {
 		escaped = r == '\\' && !escaped
 	}
 	return regexp.MustCompile(expression + "$")
-}
-
-func (f *ReplicationFilter) isEmpty() bool {
-	return len(f.Databases.Do)+len(f.Databases.Ignore)+len(f.do)+len(f.ignore)+len(f.wildDo)+len(f.wildIgnore) == 0
 }
 
 // applies evaluates the options for a row event, in the server's order.

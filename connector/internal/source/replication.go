@@ -116,7 +116,17 @@ func (r Replication) Delay() (delay time.Duration, known bool) {
 
 // HasFilters reports whether every channel has a filter.
 func (r Replication) HasFilters() bool {
-	return len(r.Channels) > 0 && !slices.ContainsFunc(r.Channels, func(c Channel) bool { return c.Filter.isEmpty() })
+	return len(r.Channels) > 0 && !slices.ContainsFunc(r.Channels, func(c Channel) bool { return c.Filter.text == "" })
+}
+
+// Filters describes the filters of the running appliers.
+func (r Replication) Filters() (text string) {
+	for _, c := range r.Channels {
+		if c.Applying {
+			text += c.Filter.text
+		}
+	}
+	return text
 }
 
 // Applies reports whether a channel applies the row changes of a table.
