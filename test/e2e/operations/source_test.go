@@ -363,11 +363,11 @@ func positionGone(t *testing.T, db *testenv.Server) {
 		} else {
 			db.Exec("RESET BINARY LOGS AND GTIDS")
 			r := command(t, patience, "", "run", "-c", s.file(t))
-			if n := len(loud(r.errs)); r.code != 1 || n > 10 { // a replica just promoted would be given some seconds
+			if n := len(loud(r.errs)); r.code != 1 || n > 10 {
 				t.Errorf("exit code %d, %d loud lines", r.code, n)
 			}
 			neat(t, r.errs)
-			holds(t, "the log", r.errs, "lacks transactions that have been published", "binlogmq cursor set")
+			holds(t, "the log", r.errs, "the binlog differs from the one that was read", "binlogmq cursor set")
 		}
 		goesOn(t, s, table)
 	})

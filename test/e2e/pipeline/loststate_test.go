@@ -146,7 +146,7 @@ func TestMessageKeysSurviveResetsAndLostState(t *testing.T) {
 	r.config += "        key_rule: legacy\n"
 	r.publish(insert)
 	r.config = auto
-	r.expectCommand(1, "sink", "reset", "--reconcile", "--yes") // this source has no GTIDs
+	r.expectCommand(1, "cursor", "set", "--at", "latest", "--reconcile", "--yes") // this source has no GTIDs
 	r.expectCommand(0, "sink", "reset", "--yes")
 	r.publish(insert)
 	r.loseState()
