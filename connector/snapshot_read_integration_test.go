@@ -452,6 +452,16 @@ func TestSnapshotStatementsAreDisturbed(t *testing.T) {
 			s.Exec("DELETE FROM a WHERE id=4")
 			whole()
 
+			// Rows that are much larger than expected make the reader abandon their result.
+			s.Exec("UPDATE a SET v=REPEAT('q', 500000)")
+			small := x.query("a")
+			small.Bytes = 1000
+			if got, err := x.read(small); err != nil || len(got.Ends) != 1 || got.End {
+				t.Errorf("of an abandoned result: %v", err)
+			}
+			s.Exec("UPDATE a SET v='x'")
+			whole()
+
 			// Another server than the stream's, which is one of a group.
 			if _, err := x.readAfter(t.Context(), event.Position{ServerUUID: "another", File: "x.000001", Offset: 4}, x.query("a")); err == nil || !strings.Contains(err.Error(), "another") {
 				t.Errorf("of another server: %v", err)

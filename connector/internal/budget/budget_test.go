@@ -123,14 +123,19 @@ func TestWorkersShareWhatTheServerAllows(t *testing.T) {
 	run(t, 5, func(t *testing.T, s *server) {
 		s.stream(3)
 		s.work(8, 50)
-		if s.open != 5 || s.refused > 6 || s.dials-s.refused != 5 {
-			t.Errorf("%d open after %d dials, %d of them refused", s.open, s.dials, s.refused)
-		}
-		s.limit = 100
+		s.locked(func() {
+			if s.open != 5 || s.refused > 6 || s.dials-s.refused != 5 {
+				t.Errorf("%d open after %d dials, %d of them refused", s.open, s.dials, s.refused)
+			}
+			s.limit = 100
+		})
 		time.Sleep(memory)
-		if s.work(8, 50); s.open != 3+8 {
-			t.Errorf("%d open after the limit was raised", s.open)
-		}
+		s.work(8, 50)
+		s.locked(func() {
+			if s.open != 3+8 {
+				t.Errorf("%d open after the limit was raised", s.open)
+			}
+		})
 	})
 }
 
@@ -140,9 +145,12 @@ func TestVisibleLimitLeavesRoomForTheStream(t *testing.T) {
 		s.stream(2)
 		s.acquire().Release(true)
 		s.work(8, 20)
-		if s.stream(2); s.open != 7 || s.refused > 0 {
-			t.Errorf("%d open, %d refused", s.open, s.refused)
-		}
+		s.stream(2)
+		s.locked(func() {
+			if s.open != 7 || s.refused > 0 {
+				t.Errorf("%d open, %d refused", s.open, s.refused)
+			}
+		})
 	})
 }
 

@@ -94,6 +94,7 @@ func (c *Chunk) Keys() (map[string]bool, error) {
 // read calls fetch if the table exists. The rows that it selects are no older than
 // q.After and no newer than Chunk.High, because a visible commit is in the binlog.
 func (r *Reader) read(ctx context.Context, q Query, fetch func(*selection) error) (chunk *Chunk, err error) {
+	abandoned := false
 	err = r.use(ctx, q.After.Position.ServerUUID, func(l *link) error {
 		s, err := l.prepare(ctx, &q)
 		if err == nil && s.def != nil {
@@ -103,10 +104,14 @@ func (r *Reader) read(ctx context.Context, q Query, fetch func(*selection) error
 			return err
 		}
 		s.seal()
-		chunk = s.chunk
-		chunk.High, err = l.BinlogEnd(ctx)
+		if chunk, abandoned = s.chunk, l.broken; !abandoned {
+			chunk.High, err = l.BinlogEnd(ctx)
+		}
 		return err
 	})
+	if err == nil && abandoned { // its connection was in the middle of the result
+		chunk.High, err = r.BinlogEnd(ctx, q.After.Position.ServerUUID)
+	}
 	return chunk, err
 }
 
