@@ -383,8 +383,10 @@ func TestFailoverForthAndBack(t *testing.T) {
 
 			p.r.db = one
 			p.back(one, mixed(rng, maria, before, after, locals, later, more))
+			two.Stop() // or the program would stay there
 			c = process.Start(t, p.r.config)
 			logged(c, movedText, 1)
+			p.back(two, nil)
 			last := p.makeOrigin(rng, 60)
 			p.commit(two, mixed(rng, maria, last)...)
 			p.commit(one, last...)
@@ -445,7 +447,8 @@ func TestFailoverTransactional(t *testing.T) {
 	c.Kill()
 
 	p.back(one, mixed(rng, false, locals, more))
-	c = process.Start(t, p.r.config)
+	onlyOne := strings.Replace(p.r.config, fmt.Sprintf(", %q]", two.Addr), "]", 1) // or the program would stay on the second
+	c = process.Start(t, onlyOne)
 	<-c.Ended()
 	if !strings.Contains(c.Log(), "which may order transactions differently") {
 		t.Errorf("gone on with another server:\n%s", c.Log())
@@ -456,7 +459,7 @@ func TestFailoverTransactional(t *testing.T) {
 	c.Stop()
 	p.r.db = one
 	p.back(one, p.makeOrigin(rng, 10))
-	c = process.Start(t, p.r.config)
+	c = process.Start(t, onlyOne)
 	logged(c, movedText, 1)
 	p.r.settle(c)
 	c.Stop()
