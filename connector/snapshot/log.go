@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -179,11 +180,25 @@ func (l *Log) load(ctx context.Context) (*view, error) {
 	if v := l.view.Load(); v != nil {
 		return v, nil
 	}
-	v := &view{}
-	data, err := l.keeper.Load(ctx, logDocument)
-	if err != nil {
-		return nil, fmt.Errorf("snapshots: %w", err)
+	// A command may read while the owner deletes chunks. The owner saves the log first,
+	// so a missing chunk is corrupt only if the log is unchanged.
+	var previous []byte
+	for {
+		data, err := l.keeper.Load(ctx, logDocument)
+		if err != nil {
+			return nil, fmt.Errorf("snapshots: %w", err)
+		}
+		v, err := l.loadChunks(ctx, data)
+		if !errors.Is(err, ErrDamaged) || bytes.Equal(data, previous) {
+			return v, err
+		}
+		previous = data
 	}
+}
+
+// loadChunks completes the state in data. l.mu is held.
+func (l *Log) loadChunks(ctx context.Context, data []byte) (*view, error) {
+	v := &view{}
 	if data == nil {
 		v.state = newState()
 		v.settled, l.clean = true, true

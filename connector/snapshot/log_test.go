@@ -755,3 +755,34 @@ func TestRace(t *testing.T) {
 	})
 	wg.Wait()
 }
+
+// releasingStore lets the owner release chunks after a reader has loaded the log.
+type releasingStore struct {
+	*box
+	release func()
+}
+
+func (s *releasingStore) Load(ctx context.Context, name string) ([]byte, error) {
+	data, err := s.box.Load(ctx, name)
+	if name == logDocument && s.release != nil {
+		s.release()
+		s.release = nil
+	}
+	return data, err
+}
+
+func TestLoadWhileTheOwnerReleasesChunks(t *testing.T) {
+	ctx := context.Background()
+	b := newBox()
+	owner := fresh(b)
+	must(t, owner.Order(ctx, Request{ID: "one"}))
+	must(t, owner.Append(ctx, chunkAt(items(t), "one", 10, "x")))
+	reader := fresh(&releasingStore{b, func() {
+		b.cursors["a"] = 100
+		must(t, owner.Release(ctx))
+	}})
+	must(t, reader.Load(ctx))
+	if chunks, _ := reader.Pending(); chunks != 0 {
+		t.Fatalf("the reader sees %d released chunks", chunks)
+	}
+}
