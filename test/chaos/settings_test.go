@@ -66,8 +66,9 @@ func readSettings(t *testing.T) settings {
 		names:   variable("NAMES") == "1",
 		brokers: 3,
 	}
-	if variable("KILLS") != "" { // a long run has the machine to itself
-		s.pace = 20 * time.Millisecond
+	if variable("KILLS") != "" {
+		// Write faster, but keep the topics of a long run small enough to audit in minutes.
+		s.pace = 20 * time.Millisecond * time.Duration(max(1, s.kills/60))
 	}
 	s.idlePeriods = 1 + s.kills/20
 	if list := variable("SINKS"); list != "" {
