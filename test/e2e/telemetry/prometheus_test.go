@@ -50,6 +50,9 @@ func TestGrafanaQueriesAreValid(t *testing.T) {
 func TestAlertsAndGrafanaUseServedMetrics(t *testing.T) {
 	p := publish(t)
 	for _, m := range regexp.MustCompile(`((?:binlogmq|process)_\w+)[^\w(]`).FindAllStringSubmatch(read(t, "alerts.yaml")+read(t, "grafana.json"), -1) {
+		if m[1] == "binlogmq_source_replica_delay_seconds" {
+			continue // only a replica has it; see TestStalledReplica
+		}
 		p.Await("the metric "+m[1], patience, func(*admin.Report) bool {
 			p.Get("/api/status") // measures the binlog retention now, not after a minute
 			_, served := p.Metrics()[m[1]]

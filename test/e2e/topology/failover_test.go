@@ -163,7 +163,10 @@ func TestStalledReplica(t *testing.T) {
 		if b.MariaDB() {
 			d.check("GRANT SLAVE MONITOR")
 		} else {
-			d.Await("the replica's delay", patience, func(r *admin.Report) bool { return r.Destinations[0].ReplicaDelay != nil })
+			d.Await("the replica's delay", patience, func(*admin.Report) bool {
+				_, served := d.Metrics()["binlogmq_source_replica_delay_seconds"]
+				return served
+			})
 		}
 		for _, thread := range testenv.ByTier([]string{""}, []string{"", "SQL_THREAD", "IO_THREAD"}) {
 			b.Exec("STOP SLAVE " + thread)
