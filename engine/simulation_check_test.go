@@ -200,7 +200,9 @@ func (w *world) finish() {
 		}
 	}
 	w.check()
-	for range 40 {
+	for round := range 60 {
+		// Sinks that fail on the same snapshot rows detach each other if they take turns.
+		w.sinkBySink = round >= 10
 		if w.violation != "" || !slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return c.configured && !c.current }) {
 			break
 		}

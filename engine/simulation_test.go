@@ -190,6 +190,10 @@ func TestKnownSchedules(t *testing.T) {
 		"failover while a new sink reconciles":             "gtids=true start=snapshot sink:3 write:7 sink:2 sink:6 kill:10 failover:7",
 		"reconcile after a change of tables":               "gtids=true cluster=true tables:2 large:11 tables:7",
 		"kill and failover without GTIDs":                  "write check write:1 broker:1 write:2 kill failover write:3",
+		"three sinks fail on one snapshot":                 "gtids=true start=snapshot large:9 sink:8 large:4",
+		"failover without GTIDs after a stop":              "unreadable:6 wait:11 failover:9",
+		"absent client after a restore":                    "start=snapshot pause:1 pause:6 write:1 client:7 restore:1",
+		"rewinding sink after a restore":                   "write:11 broker:1 tables:10 restore:8 crash:10 rewind:6 snapshot:1 write:3",
 		"binlog reset":                                     "write restore write:1 recover write:2",
 		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
 	} {

@@ -92,7 +92,9 @@ func (e Editor) Choices(f state.Failure, sink string) []Choice {
 	if len(c.subs) == 1 && f.Client != "" && c.subs[0].Record == nil {
 		kind = noCursor
 	}
-	c.retry(kind)
+	if c.retry(kind); c.failedElsewhere() {
+		return c.choices
+	}
 	if f.Code == errcode.SchemaMismatch || kind == schemaHistory || kind == otherState && f.Client == "" && e.p.Err == nil {
 		c.reloadSchema()
 	}
@@ -144,8 +146,18 @@ func (c *chooser) rewinding() bool {
 	return c.failure.Client != "" && c.subs[0].Rewind != nil && c.subs[0].Err == nil
 }
 
+// failedElsewhere reports whether the failure names its transaction by an offset on a
+// former server. Only another attempt finds it on the current one.
+func (c *chooser) failedElsewhere() bool {
+	t, end := c.failure.Transaction, c.p.facts.End
+	return c.failure.Reading && t.GTID.IsZero() && t.ServerUUID != "" && end != nil && end.ServerUUID != "" && end.ServerUUID != t.ServerUUID
+}
+
 func (c *chooser) retry(kind kind) {
 	choice, summary := Choice{}, "try again, once the cause is fixed"
+	if c.failedElsewhere() {
+		summary = "the source server has changed; try again there, to get the other choices"
+	}
 	switch kind {
 	case conflict:
 		summary = "try again; this fences or duplicates the other process, unless you have stopped it"

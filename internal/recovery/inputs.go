@@ -74,6 +74,9 @@ const (
 // Answers that Plan acts on.
 var (
 	ErrGrown = errors.New("a topic has more partitions")
+	// ErrAnchorLost means that the source no longer has the position of the attached
+	// cursor that a count needs.
+	ErrAnchorLost = errors.New("the attached cursor has lost its position")
 	// ErrNoMeeting means that the source orders the transactions between two cursors
 	// so that no reader passes through both.
 	ErrNoMeeting = errors.New("the cursors do not lie on one path through the binlog")

@@ -103,9 +103,9 @@ func (p *planner) count(s *subscription, anchors []*subscription) Step {
 			return p.rewindFrom(s, oldest)
 		case !ok:
 			return Restart{Client: s.ID.Client, Along: true}
-		case order == 0:
+		case order == 0 && !differentHistories(c.Position, at):
 			return p.attach(s, c.Position, c.Ordinal, oldest.Ordinal)
-		case order < 0:
+		case order <= 0:
 			step.From, step.To, step.Anchor, step.Backward = event.Cursor{Position: c.Position, Ordinal: c.Ordinal}, at, c.Ordinal, false
 		}
 	}
@@ -115,6 +115,13 @@ func (p *planner) count(s *subscription, anchors []*subscription) Step {
 	return step
 }
 
+// differentHistories reports whether equal positions may be from before and after a
+// restore of their server.
+func differentHistories(a, b event.Position) bool {
+	f, g := &a.Fingerprint, &b.Fingerprint
+	return a.ServerUUID == b.ServerUUID && (f.Created != 0 && g.Created != 0 && f.Created != g.Created || !f.Last.IsZero() && !g.Last.IsZero() && !f.Last.Same(g.Last))
+}
+
 func (p *planner) counted(s *subscription, c *Counted, oldest event.Cursor) Step {
 	_, unreadable := event.FailedTransaction(c.Err)
 	switch {
@@ -122,7 +129,7 @@ func (p *planner) counted(s *subscription, c *Counted, oldest event.Cursor) Step
 		return Restart{Client: s.ID.Client, Along: true}
 	case errors.Is(c.Err, event.ErrAnotherServer):
 		return Restart{Client: s.ID.Client}
-	case !c.Backward && (unreadable || errors.Is(c.Err, event.ErrPurged)): // the anchor cannot get here
+	case errors.Is(c.Err, ErrAnchorLost), !c.Backward && (unreadable || errors.Is(c.Err, event.ErrPurged)): // the anchor cannot get here
 		return p.beginAlone(s)
 	case PositionLost(c.Err):
 		return p.handleLoss(s, c.Err)

@@ -79,14 +79,33 @@ func advance(c *event.Cursor, e *event.Event) {
 	c.Ordinal = e.Ordinal
 }
 
+// checkEnds verifies both positions of a count. After a restore, a reader would wait
+// for the later one, and then find other transactions before it (I15).
+func checkEnds(ctx context.Context, source factory.Source, step recovery.Count) error {
+	anchor, own := step.From.Position, step.To
+	if step.Backward {
+		anchor, own = own, anchor
+	}
+	if _, err := source.CheckPosition(ctx, own); recovery.PositionLost(err) {
+		return err
+	}
+	if _, err := source.CheckPosition(ctx, anchor); recovery.PositionLost(err) {
+		return recovery.ErrAnchorLost
+	}
+	return nil
+}
+
 func (x *Executor) count(ctx context.Context, step recovery.Count) *recovery.Counted {
 	k := x.SourceState
 	if step.Backward {
 		k.Snapshots = nil
 	}
 	source, err := x.newScanner(k)
-	if err != nil {
-		return &recovery.Counted{Count: step, Err: err}
+	if err == nil {
+		err = checkEnds(ctx, source, step)
+	}
+	if _, there := recovery.Reached(step.From.Position, step.To); err != nil || there {
+		return &recovery.Counted{Count: step, Reached: step.From.Position, Err: err}
 	}
 	x.Log.Info("counting changes to rejoin the numbering", "destination", x.Config.Name,
 		"from", state.PositionText(step.From.Position), "to", state.PositionText(step.To))
