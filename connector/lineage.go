@@ -2,6 +2,7 @@ package connector
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -32,6 +33,35 @@ func (n *schemaSource) traceLaterNames(v *schema.View) error {
 		end.GTIDs = event.GTIDSet{}
 	}
 	return v.TraceLaterNames(end)
+}
+
+// TraceLineage adds the renames and copies between a cursor and the end of the binlog
+// to the history in memory. It serves commands that look at current tables, and is
+// safe while another process reads.
+func (c *Connector) TraceLineage(ctx context.Context, from event.Position) error {
+	if !c.opt.LaterNames || from.File == "" && from.GTIDs.IsEmpty() {
+		return nil
+	}
+	if err := c.opt.History.Load(ctx); err != nil {
+		return err
+	}
+	s, sv, err := c.connectFor(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if from.GTIDs.IsEmpty() && !sv.WasNamed(from.ServerUUID) {
+		return fmt.Errorf("the cursor is from server %s, but the source is now %s", from.ServerUUID, sv.UUID)
+	}
+	charsets, err := s.Charsets(ctx, sv)
+	if err != nil {
+		return err
+	}
+	cat := c.openCatalog(ctx, s.Address, sv)
+	defer cat.Close()
+	r := &reader{c: c, id: c.identity(checkSlot), history: c.opt.History, last: from, hideGTIDs: from.GTIDs.IsEmpty()}
+	n := &schemaSource{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.Address, charsets: charsets}
+	return n.traceLaterNames(r.history.View(from, schema.ViewOptions{Source: n, Server: sv.Dialect(), Scope: n.scope, Charsets: charsets, Logger: c.log}))
 }
 
 // maxChunkTables bounds a chunkTables (I9).

@@ -58,13 +58,18 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 	if err != nil {
 		return err
 	}
-	source, err := factory.NewSource(d, factory.SourceState{History: o.savedLineage(ctx, d, s), Line: factory.DestinationLines(o.Config, d)}, o.Log)
+	history, cursor := o.savedLineage(ctx, d, s)
+	source, err := factory.NewSource(d, factory.SourceState{History: history, Line: factory.DestinationLines(o.Config, d)}, o.Log)
 	if err != nil {
 		return err
 	}
 	tables, err := source.Tables(ctx, math.MaxInt)
 	if err != nil {
 		return err
+	}
+	// After the listing, so that no table is newer than its lineage.
+	if err := source.TraceLineage(ctx, cursor); err != nil {
+		o.Log.Warn("cannot search the unread binlog for renames", "error", err, "hint", lineageHint)
 	}
 	if err := o.warnAboutUnusedRules(ctx, source, d, s); err != nil {
 		return err
@@ -100,21 +105,26 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 	return errors.Join(append(failures, err)...)
 }
 
-// savedLineage returns the loaded schema history if column rules may need its
-// lineage, or nil.
-func (o *Operator) savedLineage(ctx context.Context, d *config.Destination, s *config.Sink) (history *schema.History) {
+const lineageHint = "the preview ignores the rules that renamed or copied tables inherit"
+
+// savedLineage returns the loaded schema history and the position that has been
+// read, if column rules may need them.
+func (o *Operator) savedLineage(ctx context.Context, d *config.Destination, s *config.Sink) (history *schema.History, cursor event.Position) {
 	if len(d.Columns)+len(s.Columns) == 0 {
-		return nil
+		return nil, cursor
 	}
-	_, err := o.inspect(ctx, func(ctx context.Context, store state.Store) error {
+	_, err := o.inspect(ctx, func(ctx context.Context, store state.Store) (err error) {
+		if cursor, err = state.CurrentPosition(ctx, store, d.Name); err != nil {
+			return err
+		}
 		history = state.NewHistory(store, d.Name)
 		return history.Load(ctx)
 	})
 	if err != nil {
-		o.Log.Warn("cannot read the saved state", "error", err, "hint", "the preview ignores the rules that renamed or copied tables inherit")
-		return nil
+		o.Log.Warn("cannot read the saved state", "error", err, "hint", lineageHint)
+		return nil, event.Position{}
 	}
-	return history
+	return history, cursor
 }
 
 // warnAboutUnusedRules explains a column that a mistyped table pattern leaves exposed.

@@ -52,11 +52,11 @@ func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, leas
 
 // NewSelector returns a selector that prefers the server of a destination's cursors.
 func NewSelector(store Store, destination string) *connector.Selector {
-	return connector.NewSelector(func(ctx context.Context) (event.Position, error) { return currentPosition(ctx, store, destination) })
+	return connector.NewSelector(func(ctx context.Context) (event.Position, error) { return CurrentPosition(ctx, store, destination) })
 }
 
-// currentPosition returns the position of the cursor that was last in use.
-func currentPosition(ctx context.Context, store Store, destination string) (event.Position, error) {
+// CurrentPosition returns the position of the cursor that was last in use.
+func CurrentPosition(ctx context.Context, store Store, destination string) (event.Position, error) {
 	cursors, err := ListCursors(ctx, store, destination)
 	var newest *meta.Record
 	for _, c := range cursors {
