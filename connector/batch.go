@@ -26,6 +26,9 @@ func (r *reader) emit(ctx context.Context, e *event.Event) error {
 	if err := r.trackLineage(ctx, e); err != nil {
 		return err
 	}
+	if e.Kind == event.DDL && e.Stmt != nil && r.c.opt.OnStatement != nil {
+		r.c.opt.OnStatement(e.Stmt)
+	}
 	if r.c.opt.Columns != nil {
 		if err := r.narrow(e); err != nil {
 			return err

@@ -56,6 +56,10 @@ type Options struct {
 	// so that the lineage of a row includes the later names of its table.
 	LaterNames bool
 
+	// OnStatement, if set, is called for each DDL statement that a reader emits. It
+	// must not block.
+	OnStatement func(*event.Statement)
+
 	// DeclaredPeriods also omits the history rows of system-versioned tables whose
 	// period columns are not called row_start and row_end. It affects ordinals.
 	DeclaredPeriods bool

@@ -35,6 +35,7 @@ type pipeline struct {
 	failures     *failures
 	lags         *lags
 	letterCase   *factory.CaseWatch
+	exposures    *exposureWatch
 	startup      startup
 	replays      sync.Map // the cursors of running replays, by client ID
 
@@ -81,8 +82,9 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 		}
 	}()
 	p.letterCase = factory.NewCaseWatch(cfg.global, cfg.Destination, p.warnAboutCase)
+	p.exposures = newExposureWatch(cfg)
 	watched := p.SourceState
-	watched.OnTable = p.letterCase.Table
+	watched.OnTable, watched.OnStatement = p.letterCase.Table, p.exposures.statement
 	if p.source, err = e.drivers.NewReader(p.Config, watched, e.log, 0); err != nil {
 		return nil, err
 	}
@@ -159,6 +161,7 @@ func (p *pipeline) start() error {
 	if err := p.engine.server.Start(p.soft, p.Config.Name); err != nil {
 		return err
 	}
+	p.tasks.Go(func() { p.exposures.run(p.soft, p.source, p.engine.log.With("destination", p.Config.Name)) })
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.launched = true

@@ -192,6 +192,7 @@ func (p *pipeline) replaceSinks(u *update) error {
 	p.sinkList.Store(&all)
 	p.settings.Store(u.next)
 	p.letterCase.Follow(u.next.global, u.next.Destination)
+	p.exposures.follow(u.next)
 	if err := p.prepareSinks(added); err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ type Source interface {
 	Recount(context.Context) error
 	Retention(context.Context, event.Position) (connector.Retention, error)
 	Tables(ctx context.Context, most int) ([]connector.TableName, error)
+	Outlines(ctx context.Context, tables []connector.TableName, visit func(connector.Outline)) error
 	Unmet(ctx context.Context, lists ...[]string) ([]string, error)
 	CheckStart(context.Context) (at event.Position, reachable bool, err error)
 	CheckPosition(context.Context, event.Position) (reachable bool, err error)

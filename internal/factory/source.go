@@ -27,7 +27,8 @@ type SourceState struct {
 	Replay *bridge.Recipe       // the saved output settings, for the reader of a replay
 	Line   func(key string) int // see DestinationLines; may be nil
 
-	OnTable func(schema, table string) // see tablefilter.Observe; may be nil
+	OnTable     func(schema, table string) // see tablefilter.Observe; may be nil
+	OnStatement func(*event.Statement)     // see connector.Options; may be nil
 }
 
 // NewSource returns the main connector of a destination.
@@ -97,7 +98,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
 		},
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
-		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d),
+		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d), OnStatement: k.OnStatement,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)

@@ -185,6 +185,9 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	if whole {
 		withTimeout(ctx, func(ctx context.Context) { c.addFromSource(source.Check(ctx)) })
 	}
+	if c.update == nil && !c.sectionFailed() { // a running process has read its backlog
+		withTimeout(ctx, func(ctx context.Context) { c.traceLineage(ctx, d, source) })
+	}
 	withTimeout(ctx, func(ctx context.Context) {
 		// After an error, the cause of a failure here is already listed.
 		if tables, err = source.CapturedTables(ctx); err != nil && !c.sectionFailed() {
@@ -210,6 +213,9 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 		}
 	}
 	c.caseMisses(d, misses)
+	if len(tables) > 0 {
+		withTimeout(ctx, func(ctx context.Context) { c.exposures(ctx, d, source) })
+	}
 	c.section = fmt.Sprintf("destination %s: saved state", d.Name)
 	if c.update != nil && c.update.Old != nil {
 		// The state is in use and changing. Only another server could invalidate it, and

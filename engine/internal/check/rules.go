@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 	"github.com/binlogmq/binlogmq/sink"
@@ -154,6 +155,29 @@ func (c *checker) caseMisses(d *config.Destination, misses []factory.CaseMiss) {
 			message = fmt.Sprintf("line %d: %s", m.Line, message)
 		}
 		c.add(Finding{Severity: SeverityWarning, Message: message, Fix: factory.CaseMissHint})
+	}
+}
+
+// traceLineage finds the renames and copies that a start would find.
+func (c *checker) traceLineage(ctx context.Context, d *config.Destination, source *connector.Connector) {
+	cursor, _ := state.CurrentPosition(ctx, c.store, d.Name) // savedState reports the error
+	if err := source.TraceLineage(ctx, cursor); err != nil {
+		c.add(Finding{Severity: SeverityWarning, Message: "failed to search the unread binlog for renames, so inherited rules may be missing: " + errcode.Line(err)})
+	}
+}
+
+// exposures warns about unprotected columns that may hold protected values.
+func (c *checker) exposures(ctx context.Context, d *config.Destination, source *connector.Connector) {
+	c.section = fmt.Sprintf("destination %s: column rules", d.Name)
+	found, err := factory.NewExposureSearch(c.cfg, d).Run(ctx, source, nil)
+	for _, x := range found {
+		if x.Sink != "" {
+			x.Message = "sink " + x.Sink + ": " + x.Message
+		}
+		c.add(Finding{Severity: SeverityWarning, Message: x.Message, Fix: factory.ExposureFix})
+	}
+	if err != nil {
+		c.add(Finding{Severity: SeverityWarning, Message: "failed to search for unprotected copies of protected columns: " + errcode.Line(err)})
 	}
 }
 

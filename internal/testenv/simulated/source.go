@@ -186,6 +186,11 @@ func (s *Source) CheckCondition(context.Context, string, string) error { return 
 // OnLarge implements factory.Source.
 func (s *Source) OnLarge(func(int)) {}
 
+// Outlines implements factory.Source. The simulated tables have no copies.
+func (s *Source) Outlines(context.Context, []connector.TableName, func(connector.Outline)) error {
+	return nil
+}
+
 // Status implements factory.Source.
 func (s *Source) Status() connector.Status {
 	s.mu.Lock()

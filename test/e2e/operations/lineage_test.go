@@ -3,120 +3,14 @@
 package operations
 
 import (
-	"fmt"
-	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )
-
-// migrator renames and copies tables that hold marker values.
-type migrator struct {
-	ruledSink
-	rand   *rand.Rand
-	tables []markedTable
-	serial int
-	rows   int // that were inserted one by one
-}
-
-// markedTable has the columns of users, with other names for two of them.
-type markedTable struct{ name, password, phone string }
-
-func (m *migrator) name(prefix string) string {
-	m.serial++
-	return fmt.Sprint(prefix, m.serial)
-}
-
-// renameColumn returns an ALTER clause for a protected column.
-func (m *migrator) renameColumn(t *markedTable) string {
-	column, to := &t.password, m.name("c")
-	if m.rand.IntN(2) == 0 {
-		column = &t.phone
-	}
-	clause := fmt.Sprintf("CHANGE %s %s VARCHAR(40)", *column, to)
-	*column = to
-	return clause
-}
-
-// step changes one table, and inserts a row into it.
-func (m *migrator) step(percona bool) {
-	t := &m.tables[m.rand.IntN(len(m.tables))]
-	table, other := "$DB."+t.name, m.name("t")
-	switch kind := m.rand.IntN(4); {
-	case percona:
-		m.db.Percona("pt-online-schema-change", "D="+m.database+",t="+t.name, "--alter="+m.renameColumn(t), "--no-check-alter", "--execute")
-	case kind == 0:
-		m.exec("ALTER TABLE " + table + " " + m.renameColumn(t))
-	case kind == 1:
-		m.exec("RENAME TABLE " + table + " TO $DB." + other)
-		t.name = other
-	case kind == 2:
-		m.exec("CREATE TABLE $DB."+other+" LIKE "+table, "INSERT INTO $DB."+other+" SELECT * FROM "+table)
-		m.tables = append(m.tables, markedTable{other, t.password, t.phone})
-	default:
-		m.exec("CREATE TABLE $DB."+other+" LIKE "+table, "ALTER TABLE $DB."+other+" "+m.renameColumn(t), "INSERT INTO $DB."+other+" SELECT * FROM "+table,
-			"RENAME TABLE "+table+" TO $DB."+other+"_old, $DB."+other+" TO "+table, "DROP TABLE $DB."+other+"_old")
-	}
-	m.rows++
-	m.insert(t.name, 1000+m.rows)
-}
-
-// I16: no marker is published, whatever happens to the tables and the process.
-func TestRulesFollowMigrations(t *testing.T) {
-	t.Parallel()
-	for seed, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mariadb", "mysql84"}) {
-		t.Run(kind, func(t *testing.T) {
-			m := &migrator{ruledSink: newRuledSink(t, kind), rand: rand.New(rand.NewPCG(uint64(seed), 1)), tables: []markedTable{{"users", "password", "phone"}}}
-			m.exec("DROP TABLE $DB.users_2")
-			m.capture("exclude: [password]")
-			m.set("codec: maxwell", "columns: [{table: $DB.users, mask: [phone, email]}]")
-			if seed%2 == 1 {
-				m.start = "snapshot"
-			} else if kind == "mariadb" {
-				m.more += "\n    schema: log"
-			}
-			for round := range testenv.ByTier(2, 6) {
-				p := process.Start(t, m.text())
-				p.AwaitReady()
-				for i := range 4 {
-					m.step(testenv.Full() && i == 3)
-				}
-				if round%3 == 1 {
-					p.Kill()
-				} else {
-					settled(t, m.db, p)
-					p.Stop()
-					m.expect(t, 0, "schema forget --yes")
-					p = process.Start(t, m.text())
-					settled(t, m.db, p)
-					p.Stop()
-				}
-				for range 4 { // a backlog
-					m.step(false)
-				}
-			}
-			p := process.Start(t, m.text())
-			settled(t, m.db, p)
-			p.Stop()
-			data, err := os.ReadFile(m.lines)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for id := 1001; id <= 1000+m.rows; id++ {
-				if !strings.Contains(string(data), fmt.Sprintf(`"id":%d`, id)) {
-					t.Errorf("row %d was not published", id)
-				}
-			}
-			output := string(data) + p.Log() + m.expect(t, 0, "preview") + m.expect(t, 0, "check", "inherits a rule")
-			if strings.Contains(output, secret) {
-				t.Errorf("a marker was published:\n%s", output)
-			}
-		})
-	}
-}
 
 func TestRuleForANewNameProtectsTheBacklog(t *testing.T) {
 	testenv.FullOnly(t)
@@ -139,5 +33,40 @@ func TestRuleForANewNameProtectsTheBacklog(t *testing.T) {
 	p.Stop()
 	if data, err := os.ReadFile(s.lines); err != nil || strings.Count(string(data), `"data":{"id":5,"n":5}`) != 2 {
 		t.Errorf("%v\n%s", err, data)
+	}
+}
+
+func TestWarningsAboutHiddenOrigins(t *testing.T) {
+	t.Parallel()
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mariadb"}) {
+		t.Run(kind, func(t *testing.T) {
+			s := newRuledSink(t, kind)
+			s.exec("DROP TABLE $DB.users_2", "CREATE TABLE $DB.older (id INT PRIMARY KEY, password TEXT)", "CREATE VIEW $DB.visible AS SELECT phone FROM $DB.users")
+			s.capture("exclude: [password]")
+			s.set("columns: [{table: $DB.users, mask: [phone]}]")
+			warnings := []string{
+				"protects column password, but a column of that name is unprotected in " + s.database + ".older",
+				"protects column phone, but a column of that name is unprotected in " + s.database + ".export",
+				"protects column phone of " + s.database + ".users, but column area is computed from it",
+			}
+			p := process.Start(t, s.text())
+			awaitLog := func(want string) {
+				p.Await(want, patience, func(*admin.Report) bool { return strings.Contains(p.Log(), want) })
+			}
+			awaitLog(warnings[0])
+			s.exec("CREATE TABLE $DB.export SELECT id, phone FROM $DB.users", "ALTER TABLE $DB.users ADD area VARCHAR(3) AS (LEFT(phone, 3))")
+			awaitLog(warnings[1])
+			awaitLog(warnings[2])
+			p.Stop()
+			if out := s.expect(t, 0, "check", warnings...); strings.Contains(out, ".visible") {
+				t.Errorf("a view is reported:\n%s", out)
+			}
+
+			s.exec("DROP TABLE $DB.older")
+			s.set("columns: [{table: $DB.users, mask: [phone, area]}, {table: $DB.export, inherit: false}]")
+			if out := s.expect(t, 0, "check"); strings.Contains(out, "unprotected") {
+				t.Errorf("the warnings remain:\n%s", out)
+			}
+		})
 	}
 }

@@ -1,0 +1,101 @@
+package connector
+
+import (
+	"context"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// Outline is a current table of which only the names are read.
+type Outline struct {
+	Table  *event.Table        // has its name, its lineage and the names of its columns
+	Inputs map[string][]string // by generated column: the columns that it is computed from
+}
+
+// Outlines calls visit for the given tables, or without any for all tables. It
+// skips those that are not captured or do not exist.
+func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func(Outline)) error {
+	s, sv, err := c.connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	s.Timeout = source.CatalogTimeout
+	if err := c.opt.History.Load(ctx); err != nil {
+		return err
+	}
+	if len(tables) == 0 {
+		databases, err := s.CapturedDatabases(ctx, sv, c.tables(sv))
+		if err != nil {
+			return err
+		}
+		for _, database := range databases {
+			tables = append(tables, TableName{Schema: database})
+		}
+	}
+	for _, t := range tables {
+		if err := c.readOutlines(ctx, s, sv, ddl.Name{Schema: t.Schema, Table: t.Table}, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readOutlines reads one table, or a database if the name has no table.
+func (c *Connector) readOutlines(ctx context.Context, s *source.Session, sv *source.Server, n ddl.Name, visit func(Outline)) error {
+	where := " WHERE TABLE_SCHEMA=" + source.Literal(n.Schema)
+	if n.Table != "" {
+		where += " AND TABLE_NAME=" + source.Literal(n.Table)
+	}
+	wanted := map[string]bool{}
+	err := s.Each(ctx, "SELECT TABLE_NAME FROM information_schema.TABLES"+where+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')", func(table string) bool {
+		wanted[strings.Clone(table)] = c.tables(sv).Match(n.Schema, table)
+		return true
+	})
+	if err != nil {
+		return err
+	}
+	expression := "''"
+	if version := sv.Dialect().Version; sv.MariaDB && version >= 100205 || !sv.MariaDB && version >= 50706 {
+		expression = "GENERATION_EXPRESSION"
+	}
+	r, err := s.Query(ctx, "SELECT TABLE_NAME, COLUMN_NAME, "+expression+" FROM information_schema.COLUMNS"+where+" ORDER BY BINARY TABLE_NAME, ORDINAL_POSITION")
+	if err != nil {
+		return err
+	}
+	for row := 0; row < r.Rows(); {
+		table := r.Owned(row, 0)
+		var columns []event.Column
+		expressions := map[string]string{}
+		for ; row < r.Rows() && r.Text(row, 0) == table; row++ {
+			name := r.Owned(row, 1)
+			if columns = append(columns, event.Column{Name: name}); r.Text(row, 2) != "" {
+				expressions[name] = r.Text(row, 2)
+			}
+		}
+		if wanted[table] {
+			t := c.tableNamed(sv, ddl.Name{Schema: n.Schema, Table: table})
+			t.Columns = columns
+			visit(Outline{t, inputsOf(expressions, columns)})
+		}
+	}
+	return nil
+}
+
+// inputsOf relies on the server to quote every column in an expression.
+func inputsOf(expressions map[string]string, columns []event.Column) map[string][]string {
+	inputs := map[string][]string{}
+	for generated, expression := range expressions {
+		for i := range columns {
+			for _, quote := range []string{"`", `"`} {
+				if name := columns[i].Name; strings.Contains(strings.ToLower(expression), quote+strings.ReplaceAll(strings.ToLower(name), quote, quote+quote)+quote) {
+					inputs[generated] = append(inputs[generated], name)
+				}
+			}
+		}
+	}
+	return inputs
+}

@@ -1,0 +1,114 @@
+package engine
+
+import (
+	"context"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/retry"
+)
+
+const (
+	maxChangedTables   = 256    // above this, all tables are searched
+	maxLoggedExposures = 10_000 // bounds the memory of a watch (I9)
+	exposurePause      = time.Second
+	exposureRetry      = time.Minute
+)
+
+// exposureWatch logs unprotected columns that may hold protected values. It searches
+// all tables when the rules change, and single tables after DDL.
+type exposureWatch struct {
+	wake chan struct{}
+
+	mu      sync.Mutex
+	search  *factory.ExposureSearch
+	all     bool
+	changed map[connector.TableName]bool
+}
+
+func newExposureWatch(cfg *settings) *exposureWatch {
+	w := &exposureWatch{wake: make(chan struct{}, 1), changed: map[connector.TableName]bool{}}
+	w.follow(cfg)
+	return w
+}
+
+// follow switches to new settings.
+func (w *exposureWatch) follow(cfg *settings) {
+	search := factory.NewExposureSearch(cfg.global, cfg.Destination)
+	w.request(func() { w.search, w.all = search, true })
+}
+
+// statement is called by readers, and does not block.
+func (w *exposureWatch) statement(s *event.Statement) {
+	for _, c := range s.Changes {
+		if c.Object == event.ObjectTable && (c.Action == event.ActionCreate || c.Action == event.ActionAlter || c.Action == event.ActionRename) {
+			w.request(func() {
+				if w.all = w.all || len(w.changed) >= maxChangedTables; !w.all {
+					w.changed[connector.TableName{Schema: c.Schema, Table: c.Name}] = true
+				}
+			})
+		}
+	}
+}
+
+func (w *exposureWatch) request(edit func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	edit()
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// take returns the requested search. Its tables are nil for all tables.
+func (w *exposureWatch) take() (search *factory.ExposureSearch, tables []connector.TableName, requested bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if requested = w.all || len(w.changed) > 0; !w.all {
+		tables = slices.Collect(maps.Keys(w.changed))
+	}
+	w.all = false
+	clear(w.changed)
+	return w.search, tables, requested
+}
+
+// run searches until ctx ends.
+func (w *exposureWatch) run(ctx context.Context, source factory.Source, log *slog.Logger) {
+	logged := map[factory.Exposure]bool{}
+	for pause := exposurePause; ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-w.wake:
+		}
+		// Once it is connected, the reader has found the renames in its backlog.
+		for retry.Sleep(ctx, pause) == nil && !source.Status().Connected {
+			pause = exposurePause
+		}
+		search, tables, requested := w.take()
+		if !requested || ctx.Err() != nil {
+			continue
+		}
+		began := time.Now()
+		found, err := search.Run(ctx, source, tables)
+		for _, x := range found {
+			if !logged[x] && len(logged) < maxLoggedExposures {
+				logged[x] = true
+				log.Warn("column may hold protected values", "sink", x.Sink, "finding", x.Message, "hint", factory.ExposureFix)
+			}
+		}
+		pause = max(exposurePause, 9*time.Since(began)) // the source comes first
+		if err != nil {
+			log.Debug("cannot search for unprotected columns", "error", err)
+			w.request(func() { w.all = true })
+			pause = exposureRetry
+		}
+	}
+}

@@ -1,0 +1,55 @@
+package transform
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+)
+
+func TestExposures(t *testing.T) {
+	const (
+		copied   = "columns[0].%s protects column ssn, but a column of that name is unprotected in shop.copy"
+		computed = "columns[0].%s protects column ssn of shop.users, but column last4 is computed from it and is unprotected"
+	)
+	both := func(field string) []string { return []string{fmt.Sprintf(computed, field), fmt.Sprintf(copied, field)} }
+	mask := ColumnRule{Table: "shop.users", Mask: list("ssn")}
+	for name, c := range map[string]struct {
+		rules    Rules
+		creation string
+		want     []string
+	}{
+		"name":      {rules: Rules{Columns: []ColumnRule{mask}}, want: both("mask")},
+		"pattern":   {rules: Rules{Columns: []ColumnRule{{Table: "shop.users", Exclude: list("s*")}}}, want: both("exclude")},
+		"include":   {rules: Rules{Columns: []ColumnRule{{Table: "shop.users", Include: list("id last4")}}}, want: both("include")},
+		"inherited": {rules: Rules{Columns: []ColumnRule{mask}}, creation: "CREATE TABLE copy LIKE users", want: both("mask")[:1]},
+		"released":  {rules: Rules{Columns: []ColumnRule{mask, {Table: "shop.copy", NoInherit: true}}}, want: both("mask")[:1]},
+		"protected": {rules: Rules{Columns: []ColumnRule{{Table: "shop.*", Mask: list("ssn last4"), IfExists: true}}}},
+		"removed":   {rules: Rules{Columns: []ColumnRule{mask}, Captured: []ColumnRule{{Table: "shop.*", Exclude: list("ssn last4"), IfExists: true}}}},
+	} {
+		x := compile(t, c.rules).Exposures()
+		script := "CREATE TABLE other (id INT)"
+		if c.creation != "" {
+			script = c.creation
+		}
+		x.Add(tableAfter(t, script, "copy id SSN"), nil, true)
+		x.Add(tableAfter(t, script, "private id ssn"), nil, false)
+		x.Add(tableAfter(t, script, "users id ssn last4"), map[string][]string{"last4": {"ssn"}}, true)
+		if got := x.Findings(); !slices.Equal(got, c.want) {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+		if got := x.Findings(); len(got) > 0 {
+			t.Errorf("%s: repeated %q", name, got)
+		}
+	}
+}
+
+func TestExposuresOfManyTablesAreCounted(t *testing.T) {
+	x := compile(t, Rules{Columns: []ColumnRule{{Table: "shop.users", Exclude: list("ssn")}}}).Exposures()
+	for i := range 7 {
+		x.Add(tableAfter(t, "ROW", fmt.Sprintf("t%d ssn", i)), nil, true)
+	}
+	want := "columns[0].exclude protects column ssn, but a column of that name is unprotected in shop.t0, shop.t1, shop.t2, shop.t3, shop.t4 and 2 more tables"
+	if got := x.Findings(); !slices.Equal(got, []string{want}) {
+		t.Error(got)
+	}
+}
