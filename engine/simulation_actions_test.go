@@ -257,9 +257,6 @@ func (w *world) recover(arg int) {
 	}
 	listed, err := call(admin.RecoverRequest{})
 	w.log.Info("STOPS", "count", len(listed.Stops), "error", err)
-	if w.sinkBySink {
-		listed.Stops = listed.Stops[:min(1, len(listed.Stops))]
-	}
 	for _, stop := range listed.Stops {
 		// Prefer the choice after retry, which the error recommends.
 		choice := stop.Choices[min(1+arg/4, len(stop.Choices)-1)]

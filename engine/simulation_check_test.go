@@ -32,6 +32,8 @@ type consumer struct {
 	corrupt     bool // its cursor is
 	interrupted bool // its broker may hold unacknowledged messages
 
+	skippedChunk bool // snapshots wait for it while it is stopped
+
 	missing   map[int64]change // by version
 	snapshots map[string]int   // a snapshot of each table must follow that many messages
 	captured  []string         // the tables that it has switched to
@@ -69,7 +71,7 @@ func (c *consumer) accept(choice string, effect admin.Effect) {
 	case "skip":
 		maps.DeleteFunc(c.missing, func(_ int64, m change) bool { return m.skippable })
 		if strings.Contains(effect.Skips, "snapshot chunk") {
-			c.snapshots = nil
+			c.snapshots, c.skippedChunk = nil, true
 		}
 	case "snapshot", "latest", "forget":
 		clear(c.missing)
@@ -161,6 +163,10 @@ func (w *world) check() {
 	w.settle()
 	w.observe()
 	status := w.owner().status()
+	holdsSnapshots := func(c *consumer) bool {
+		stopped := func(s admin.Sink) bool { return s.Name == c.name && s.Error != "" }
+		return c.broker.Condition() != simulated.Up || c.skippedChunk && slices.ContainsFunc(status.Sinks, stopped)
+	}
 	for _, c := range w.sinks() {
 		c.current = false
 		if !c.configured || c.paused || c.broker.Condition() != simulated.Up {
@@ -176,7 +182,7 @@ func (w *world) check() {
 		case problem != "":
 		case len(c.missing) > 0:
 			w.violated("I13 sink %s is healthy, but lacks the versions %v", c.name, slices.Sorted(maps.Keys(c.missing)))
-		case len(c.snapshots) > 0 && !slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return c.broker.Condition() != simulated.Up }):
+		case len(c.snapshots) > 0 && !slices.ContainsFunc(w.sinks(), holdsSnapshots):
 			w.violated("I14 sink %s is healthy, but lacks a snapshot of %v", c.name, slices.Sorted(maps.Keys(c.snapshots)))
 		default:
 			c.current, c.captured, c.lost, c.interrupted, c.corrupt = true, w.tables, false, false, false
@@ -200,9 +206,7 @@ func (w *world) finish() {
 		}
 	}
 	w.check()
-	for round := range 60 {
-		// Sinks that fail on the same snapshot rows detach each other if they take turns.
-		w.sinkBySink = round >= 10
+	for range 40 {
 		if w.violation != "" || !slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return c.configured && !c.current }) {
 			break
 		}

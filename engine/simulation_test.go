@@ -194,8 +194,9 @@ func TestKnownSchedules(t *testing.T) {
 		"failover without GTIDs after a stop":              "unreadable:6 wait:11 failover:9",
 		"absent client after a restore":                    "start=snapshot pause:1 pause:6 write:1 client:7 restore:1",
 		"rewinding sink after a restore":                   "write:11 broker:1 tables:10 restore:8 crash:10 rewind:6 snapshot:1 write:3",
-		"binlog reset":                                     "write restore write:1 recover write:2",
-		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
+		"three sinks fail on their own snapshots":          "gtids=true on_lost_position=snapshot sink:5 large:6 sink:11 sink:3 sink:8 sink:9 restore:0",
+		"binlog reset": "write restore write:1 recover write:2",
+		"loaded dump":  "gtids=true write restore write:1 recover write:2",
 	} {
 		if violation := parseSchedule(t, text).run(t); violation != "" {
 			t.Errorf("%s: %s", name, violation)

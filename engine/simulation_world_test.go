@@ -44,9 +44,8 @@ type world struct {
 	tables     []string
 	tombstones bool
 
-	consumers  []*consumer // the sinks, then a client
-	sinkBySink bool        // the operator recovers only the first stop
-	violation  string
+	consumers []*consumer // the sinks, then a client
+	violation string
 }
 
 // node is one machine. Its engine is nil while no process runs.

@@ -200,8 +200,19 @@ func (p *planner) subscription(s *subscription) Step {
 		return p.handleLoss(s, p.facts.Positions[s.ID.Client])
 	case !s.Attached || p.captureChanged(s):
 		return p.join(s)
+	case omitsChunk(s) && len(p.Snapshots) == 0 && s.Ordinal() >= p.LastChunk: // it was detached before it got there
+		r := s.Record.Clone()
+		r.Cursor.Omit = slices.DeleteFunc(slices.Clone(r.Cursor.Omit), isChunk)
+		return Write{Cursors: []Change{{s.ID, r}}}
 	}
 	return p.replayIfChanged(s)
+}
+
+func isChunk(t event.TxnID) bool { return t.Chunk != "" }
+
+// omitsChunk reports whether an operator has chosen to skip a snapshot chunk that s has not passed.
+func omitsChunk(s *subscription) bool {
+	return s.Record != nil && slices.ContainsFunc(s.Record.Cursor.Omit, isChunk)
 }
 
 // Evict returns the step that detaches the subscriptions which keep a snapshot from
@@ -217,7 +228,10 @@ func Evict(saved *state.Saved, settings *Settings, facts *Facts) Step {
 	if !slices.ContainsFunc(p.Snapshots, waits) {
 		return nil
 	}
-	w := p.detach(p.all(func(s *subscription) bool { return s.Attached && !p.inUse(s) && s.Ordinal() < p.LastChunk }))
+	w := p.detach(p.all(func(s *subscription) bool {
+		// Detached again, a sink would return to the row that it is meant to skip.
+		return s.Attached && !p.inUse(s) && s.Ordinal() < p.LastChunk && !(s.Role == state.Active && omitsChunk(s))
+	}))
 	w.Message = "snapshot continues without subscriptions that are not running"
 	return w.orNil()
 }
