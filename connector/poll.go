@@ -66,6 +66,10 @@ func (p *poller) update(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	// The status is older than the observation, so only a reset puts it after the end.
+	if read, end := event.FileNumber(status.File), event.FileNumber(o.file); o.file != "" && (end < read || end == read && o.offset < status.Offset) {
+		c.state.doubted.Store(true)
+	}
 	if err := errors.Join(p.reportLag(ctx, &status, &o), p.noticePurge(ctx)); err != nil {
 		return err
 	}
@@ -107,7 +111,7 @@ func (p *poller) noticePurge(ctx context.Context) error {
 	purged, err := p.s.GTIDVariable(ctx, "gtid_purged")
 	if err == nil && !purged.Equal(p.purged) {
 		p.purged = purged
-		p.c.state.purgedChanged.Store(true)
+		p.c.state.doubted.Store(true)
 	}
 	return err
 }

@@ -271,7 +271,8 @@ func (r *reader) checkFile(ctx context.Context, s *source.Session, sv *source.Se
 			return err
 		}
 		// Its ordinals do not hold there, so the cursors must be moved first.
-		return &movedError{check.otherServer(event.ErrNoPosition, pos, "the cursors must be translated")}
+		return &movedError{c.diag.gone(event.ErrNoPosition, fmt.Sprintf("the source is now server %s, which has the position %s:%d at another offset", sv.UUID, pos.File, pos.Offset),
+			"none is needed: binlogmq run translates its cursors", nil)}
 	}
 	files, err := s.Binlogs(ctx)
 	if err != nil {

@@ -2,6 +2,7 @@ package connector
 
 import (
 	"context"
+	"errors"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
@@ -45,14 +46,17 @@ func (p *positionChecker) checkUnlogged(ctx context.Context, read event.GTIDSet)
 	return lost, nil
 }
 
-// restoreWatch runs checkUnlogged while a stream is read. A restore leaves no trace
-// in the binlog, but a table that it replaces gets a new table ID.
+// restoreWatch repeats the checks of a connect while a stream is read. A loaded dump
+// leaves no trace in the binlog, but a table that it replaces gets a new table ID.
+// After a binlog reset, the server keeps the deleted file open, and later continues
+// with the new file that has the next number.
 type restoreWatch struct {
 	r       *reader
 	sv      *source.Server
 	catalog *catalog.Catalog
 	machine *binlog.Machine
 	checked event.Position // the end of the binlog before the last check
+	inFile  bool           // a file has begun, and its own ROTATE event has not ended it
 }
 
 // watches reports whether a stream can be compared with gtid_purged.
@@ -81,4 +85,53 @@ func (w *restoreWatch) check(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// recheck follows up on a doubt of the poller.
+func (w *restoreWatch) recheck(ctx context.Context) error {
+	if err := w.checkReset(ctx); err != nil {
+		return err
+	}
+	return w.check(ctx)
+}
+
+// rotated is called before each ROTATE event. The server makes one up at the start of
+// every file, but only an orderly rotation has logged one before it.
+func (w *restoreWatch) rotated(ctx context.Context, raw *binlog.Raw) error {
+	abrupt := w.inFile && raw.Flags&binlog.FlagArtificial != 0
+	if w.inFile = raw.Flags&binlog.FlagArtificial != 0; !abrupt {
+		return nil
+	}
+	if err := w.r.flush(ctx); err != nil {
+		return err
+	}
+	return w.checkReset(ctx)
+}
+
+// errBinlogReplaced ends a stream. The reconnect decides whether the position is lost.
+var errBinlogReplaced = errors.New("the binlog has been replaced")
+
+func (w *restoreWatch) checkReset(ctx context.Context) error {
+	pos := w.r.last
+	dropStaleFingerprint(&pos)
+	var differs bool
+	err := w.catalog.WithSession(func(s *source.Session) error {
+		_, err := (&positionChecker{w.r.c, s, w.sv}).checkReset(ctx, &pos)
+		if differs = errors.Is(err, event.ErrNoPosition); differs {
+			return nil
+		}
+		return err
+	})
+	if differs {
+		return errBinlogReplaced
+	}
+	return err
+}
+
+// explain replaces the error of a failed dump if a reset has caused it.
+func (w *restoreWatch) explain(ctx context.Context, err error) error {
+	if refusal, ok := errors.AsType[*binlog.ServerError](err); ok && refusal.Code == errMasterFatal && !evicted(err) && errors.Is(w.checkReset(ctx), errBinlogReplaced) {
+		return errBinlogReplaced
+	}
+	return err
 }

@@ -105,7 +105,7 @@ type status struct {
 	events atomic.Int64
 	rows   atomic.Int64
 
-	purgedChanged atomic.Bool // the poller has seen a new gtid_purged
+	doubted atomic.Bool // the poller has seen a sign of a restore or a reset
 
 	mu          sync.Mutex
 	s           Status

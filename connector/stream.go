@@ -189,17 +189,22 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 				r.reportPosition(m)
 			}
 			r.passing.due()
-			if changed := &r.c.state.purgedChanged; r.main && changed.Load() {
-				changed.Store(false)
-				if err := r.restores.check(ctx); err != nil {
+			if doubt := &r.c.state.doubted; r.main && doubt.Load() {
+				doubt.Store(false)
+				if err := r.restores.recheck(ctx); err != nil {
 					return err
 				}
 			}
 		}
 		if err := m.Next(stream, &raw); err != nil {
-			return r.withPosition(m, explainEOF(err))
+			return r.withPosition(m, r.restores.explain(ctx, explainEOF(err)))
 		}
 		r.stalled = false
+		if raw.Type == binlog.TypeRotate {
+			if err := r.restores.rotated(ctx, &raw); err != nil {
+				return err
+			}
+		}
 		if raw.Type == binlog.TypeAnonymousGTID && r.chunks.live != nil {
 			r.chunks.live.CountAnonymous()
 		}

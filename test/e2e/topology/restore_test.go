@@ -21,6 +21,24 @@ func single(t *testing.T, f flavor) (*testenv.Server, *deployment) {
 	return db, d
 }
 
+// The server does not end the dump, and the next file has the expected name.
+func TestBinlogResetWhileReading(t *testing.T) {
+	eachFlavor(t, "files", "gtids mariadb", func(t *testing.T, f flavor) {
+		db, d := single(t, f)
+		for _, afterReset := range []func(){
+			func() { d.insert(db, 1) },
+			func() { d.insert(db, 1); db.Exec("FLUSH BINARY LOGS"); d.insert(db, 1) },
+			func() { d.insert(db, 20) }, // the reader is in a file that no longer exists
+			func() { d.insert(db, 40) }, // the new file outgrows the old one
+		} {
+			db.Exec("RESET MASTER")
+			afterReset()
+			d.awaitError("SOURCE_POSITION_LOST", "reset")
+			d.recover(db)
+		}
+	})
+}
+
 // Every file and offset that the cursor names exists again afterward.
 func TestBinlogReset(t *testing.T) {
 	eachFlavor(t, "files", "gtids mariadb", func(t *testing.T, f flavor) {
