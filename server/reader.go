@@ -82,7 +82,11 @@ func (d *destination) readEnded(f *feed, err error) {
 		if client != "" {
 			at = append(at, "client", client)
 		}
-		d.s.log.Error("reading stopped", at...)
+		if errors.Is(err, event.ErrAnotherServer) { // the owner realigns the cursors
+			d.s.log.Warn("reading stopped", at...)
+		} else {
+			d.s.log.Error("reading stopped", at...)
+		}
 	}
 	f.wake() // report an error, or let a get restart a parked reader
 	if f == d.main {

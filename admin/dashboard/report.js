@@ -8,8 +8,9 @@ export const destinationFailed = (d) => d.phase === "failed" || d.state === "fai
 export const sinkFailed = (s) => Boolean(s.error) && ["stopped", "idle", "rewinding", "paused"].includes(s.state);
 export const hasProblem = (d) => Boolean(d.error || d.snapshot?.error || d.retention?.purged || sinksOf(d).some((s) => s.error));
 
-/** Splits an error of the form "[CODE] problem; fix: advice; or run: command". */
+/** Splits an error of the form "[CODE] problem; fix: advice; or run: command". The command may come first. */
 export function parseError(message = "") {
+  message = message.replace(/; fix: run: (.*?); without recover: (.*)$/s, "; fix: $2; or run: $1");
   const [, code, text, fix, run] = message.match(/^(?:\[([A-Z0-9_]+)\] )?(.*?)(?:; fix: (.*?))?(?:; or run: (.*))?$/s);
   return { code, text, fix, run };
 }

@@ -32,3 +32,14 @@ func TestDefinitionsAreCompleteAndUnique(t *testing.T) {
 		seen[e.Code] = true
 	}
 }
+
+func TestAdvicePrecedesManualCursorEdits(t *testing.T) {
+	for fix, want := range map[string]string{
+		"raise the limit": "failed; fix: raise the limit; or run: recover",
+		"stop, and run `binlogmq cursor set " + SinkFlag + "`": "failed; fix: run: recover; without recover: stop, and run `binlogmq cursor set --sink a`",
+	} {
+		if got := Advise(errors.New("failed; fix: "+fix), "a", "or run: recover").Error(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -25,8 +25,8 @@ func Split(message string) (problem, fix string) {
 // SinkFlag stands for the sink in a fix, where the error's author does not know it.
 const SinkFlag = "--sink NAME"
 
-// Advise adds advice to an error, after any that it has. The advice may start with
-// "or ". Unless sink is "", it completes each [SinkFlag].
+// Advise adds advice to an error. Advice that starts with "or " precedes a fix that
+// edits cursors by hand, and follows any other. Unless sink is "", it completes each [SinkFlag].
 func Advise(err error, sink, advice string) error { return &advised{err, sink, advice} }
 
 type advised struct {
@@ -41,8 +41,12 @@ func (e *advised) Error() string {
 	if e.sink != "" {
 		text = strings.ReplaceAll(text, SinkFlag, "--sink "+e.sink)
 	}
-	if strings.Contains(text, fixSeparator) {
+	command, isChoice := strings.CutPrefix(e.advice, "or ")
+	switch problem, fix, found := strings.Cut(text, fixSeparator); {
+	case found && isChoice && strings.Contains(fix, "`binlogmq cursor "): // one command instead of several
+		return problem + fixSeparator + command + "; without recover: " + fix
+	case found:
 		return text + "; " + e.advice
 	}
-	return text + fixSeparator + strings.TrimPrefix(e.advice, "or ")
+	return text + fixSeparator + command
 }

@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/bridge"
@@ -105,6 +106,9 @@ func codesIn(err error) (codes []errcode.Code) {
 func NewFailure(client string, err error, now time.Time) state.Failure {
 	code := errcode.Of(errcode.EngineFailed.Wrap(err))
 	f := state.Failure{Client: client, Code: code, Error: code.Prefix(errcode.Line(err)), Since: now.UTC()}
+	if sink := f.Sink(); sink != "" {
+		f.Error = strings.ReplaceAll(f.Error, errcode.SinkFlag, "--sink "+sink)
+	}
 	// A replay that must match earlier messages cannot omit any.
 	if t, ok := event.FailedTransaction(err); ok && (kindOf(code) == content || code == errcode.SinkReplayConflict) {
 		_, publishing := errors.AsType[*bridge.StopError](err)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -277,6 +278,9 @@ func (c *chooser) move(name string) {
 			}
 		}
 		c.add(choice, name, "resume at the start of the binlog"+at+"; then `binlogmq verify --repair --delete-extra --strict` repairs the missed rows", effect)
+	}
+	if d := p.settings; len(d.Columns) > 0 || slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return len(s.Columns) > 0 }) {
+		c.choices[len(c.choices)-1].Summary += "; column rules cannot follow renames in skipped binlog, so first run `binlogmq check`"
 	}
 }
 

@@ -56,7 +56,7 @@ const (
 	drainRemedy     = "run the previous configuration and version until a graceful shutdown (SIGTERM), then apply the change; or "
 	reconcileRemedy = "stop binlogmq, run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates) and start it again"
 	duplicateRemedy = "stop one of the two processes, or give each its own deployment name"
-	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true; otherwise " + resetRemedy
+	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true, reload, and refill it with `binlogmq snapshot start`; otherwise " + resetRemedy
 	recreatedHint   = "earlier messages were deleted with the topic; run `binlogmq snapshot start` to publish the rows again"
 )
 

@@ -244,6 +244,6 @@ func (x *Writer) barred(e *event.Event, ordinal int64) error {
 	if r == nil || r.Ordinal != ordinal {
 		return nil
 	}
-	return stopAt(errcode.SinkMessageTooLarge, e, r.Err, "set oversize: stub (and max_message_bytes if the limit was lowered), or exclude the table; "+
+	return stopAt(errcode.SinkMessageTooLarge, e, r.Err, "set oversize: stub (and max_message_bytes if the limit was lowered), or exclude the table, then run `binlogmq reload`; "+
 		"to switch to or from split or dead_letter, also "+ResetRemedy)
 }
