@@ -75,7 +75,7 @@ func (w *world) write(arg int, large, unreadable bool) {
 	for _, c := range subscribed {
 		for _, row := range rows {
 			if !unreadable && slices.Contains(w.tables, row.Table) && slices.Contains(c.captured, row.Table) && !(c.lost && w.onLost == "snapshot") {
-				c.missing[row.Version] = change{row, large}
+				c.missing[row.Version] = change{row, large, rows[0].Version}
 			}
 		}
 	}
@@ -263,7 +263,7 @@ func (w *world) recover(arg int) {
 		w.log.Info("CHOICE", "sink", stop.Sink, "code", stop.Code, "choice", choice.Name, "effects", choice.Effects)
 		w.observe()
 		for _, effect := range choice.Effects {
-			w.consumers[slices.IndexFunc(w.consumers, func(c *consumer) bool { return c.name == effect.Sink })].accept(choice.Name, effect)
+			w.consumers[slices.IndexFunc(w.consumers, func(c *consumer) bool { return c.name == effect.Sink })].accept(choice.Name, effect, w.has("tables"))
 		}
 		if _, err := call(admin.RecoverRequest{Choice: choice.Name, Stops: []string{stop.ID}}); err != nil {
 			w.log.Info("REFUSED", "error", err)

@@ -49,7 +49,8 @@ type consumer struct {
 
 type change struct {
 	simulated.Row
-	skippable bool // its transaction has a large row
+	skippable bool  // its transaction has a large row
+	first     int64 // version in its transaction
 }
 
 func newConsumer(name string, id meta.Identity, configured bool) *consumer {
@@ -66,8 +67,19 @@ func (c *consumer) expectSnapshot(tables []string, after int) {
 }
 
 // accept allows what a choice has announced, and nothing else.
-func (c *consumer) accept(choice string, effect admin.Effect) {
+func (c *consumer) accept(choice string, effect admin.Effect, tablesChanged bool) {
 	switch choice {
+	case "reconcile":
+		if tablesChanged && strings.Contains(effect.Skips, "partly published") {
+			maps.DeleteFunc(c.missing, func(version int64, m change) bool {
+				for v := m.first; v < version; v++ {
+					if c.published[v] {
+						return true
+					}
+				}
+				return false
+			})
+		}
 	case "skip":
 		maps.DeleteFunc(c.missing, func(_ int64, m change) bool { return m.skippable })
 		if strings.Contains(effect.Skips, "snapshot chunk") {

@@ -195,8 +195,11 @@ func TestKnownSchedules(t *testing.T) {
 		"absent client after a restore":                    "start=snapshot pause:1 pause:6 write:1 client:7 restore:1",
 		"rewinding sink after a restore":                   "write:11 broker:1 tables:10 restore:8 crash:10 rewind:6 snapshot:1 write:3",
 		"three sinks fail on their own snapshots":          "gtids=true on_lost_position=snapshot sink:5 large:6 sink:11 sink:3 sink:8 sink:9 restore:0",
-		"binlog reset": "write restore write:1 recover write:2",
-		"loaded dump":  "gtids=true write restore write:1 recover write:2",
+		"table change after a failover without GTIDs":      "write:1 takeover:8 write:2 broker:7 wait:6 failover:1 takeover:1 tables:11",
+		"lost position after a table change":               "gtids=true start=snapshot on_lost_position=earliest broker:5 large:3 sink:2 tables:1 restore:10",
+		"corrupt cursor and a loaded dump":                 "gtids=true cluster=true write:9 corrupt:8 client:6 tables:10 sink:10 restore:4 recover:6",
+		"binlog reset":                                     "write restore write:1 recover write:2",
+		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
 	} {
 		if violation := parseSchedule(t, text).run(t); violation != "" {
 			t.Errorf("%s: %s", name, violation)

@@ -263,13 +263,18 @@ func (c *chooser) move(name string) {
 		c.add(choice, name, "resume at the end of the binlog"+at, admin.Effect{Skips: "all unpublished changes"})
 	case Reconciled:
 		c.add(choice, name, "resume at the start of the binlog"+at+", and omit the changes that the topics already hold",
-			admin.Effect{Skips: "unpublished changes that the source has purged", Repeats: "changes that the topics no longer hold"})
+			admin.Effect{
+				Skips:   "unpublished changes that the source has purged; if tables has changed, maybe the rest of a partly published transaction",
+				Repeats: "changes that the topics no longer hold, or that were published with other tables",
+			})
 	case FromEarliest:
 		effect := admin.Effect{Skips: "unpublished changes that the source no longer has", Repeats: "all published changes that it still has"}
 		if purged {
 			effect.Repeats = ""
 			for i, s := range c.subs {
-				if unclean(s) && (!p.canReconcile(s) || byFile(s)) {
+				if !s.HasPosition() {
+					effect.Repeats = "all published changes that the source still has, for a sink without a cursor"
+				} else if effect.Repeats == "" && unclean(s) && (!p.canReconcile(s) || byFile(s)) {
 					effect.Repeats = "any messages that were published after its cursor"
 				}
 				if s.HasPosition() && !state.IsEmpty(to) && p.facts.End != nil {

@@ -97,8 +97,16 @@ func stopInsideTransaction(s *subscription) Step {
 
 // finishOldNumbering plans what a sink must do before its ordinals change.
 func (p *planner) finishOldNumbering(s *subscription) Step {
-	if s.Role == state.Client || s.State == nil || s.State.Fingerprint == bridge.MovedFingerprint {
+	if s.Role == state.Client || s.State == nil {
 		return nil // it may get the start of a transaction again
+	}
+	if s.State.Fingerprint == bridge.MovedFingerprint {
+		// A message names its row by its index among the captured ones.
+		if r := s.State.Reconciling; r != nil && r.Auto && p.captureChanged(s) {
+			return Stop{errcode.EngineCaptureChanged.Errorf("tables or system_versioned changed before %s has compared its topics with the binlog; "+
+				"fix: restore both until it has caught up", s.ID)}
+		}
+		return nil
 	}
 	c := &s.Record.Cursor
 	moved, unfinished := p.onOtherServer(s), p.unfinished(s)
