@@ -260,8 +260,10 @@ func (r *scanner) send(typ int, body []byte) error {
 	return err
 }
 
-// await returns when a command of the type comes whose field holds the number; it is in r.f then. rest is what follows it.
+// await waits for a command of that type whose field has that number, and leaves it in
+// r.f. rest is the data after it. The broker's pings do not extend the timeout.
 func (r *scanner) await(typ int, field protowire.Number, number uint64) (rest []byte, err error) {
+	r.n.nc.SetReadDeadline(time.Now().Add(r.c.o.OperationTimeout))
 	for {
 		got, body, rest, err := r.frame()
 		if err == nil {
@@ -292,7 +294,6 @@ func (r *scanner) await(typ int, field protowire.Number, number uint64) (rest []
 
 // frame reads the next frame. What it returns is valid until the next call.
 func (r *scanner) frame() (typ int, body, rest []byte, err error) {
-	r.n.nc.SetReadDeadline(time.Now().Add(r.c.o.OperationTimeout))
 	var h [4]byte
 	if _, err := io.ReadFull(r.br, h[:]); err != nil {
 		return 0, nil, nil, mapTimeout(err)
