@@ -78,42 +78,51 @@ func dropStaleFingerprint(pos *event.Position) {
 func (p *positionChecker) compareFiles(ctx context.Context, pos *event.Position, files []source.BinlogFile) (proven bool, difference string, err error) {
 	want := pos.Fingerprint.Last
 	size := source.SizeOf(files, want.File)
-	created := map[string]uint32{}
-	var found event.Stamp
 	if size > 0 && want.Start >= size {
 		return false, fmt.Sprintf("%s has %d bytes", want.File, size), nil
 	}
-	if size > 0 && want.Start <= math.MaxUint32 { // the limit of the dump command
-		err = p.c.walk(ctx, p.s.Address, p.sv, event.Position{File: want.File, Offset: want.Start}, func(s *walkStep) bool {
-			if file, _ := s.machine.Position(); s.raw.Type == binlog.TypeFormatDescription {
-				created[file] = s.raw.Time
-			}
-			if found = s.machine.Stamp(); s.end() != nil {
-				found = s.end().Txn.Stamp()
-			}
-			return found.IsZero() && s.end() == nil
-		})
-		if noEventThere(err) || !found.IsZero() && (found.File != want.File || found.Start != want.Start || found.Sum != want.Sum || found.Began != want.Began || found.Origin != want.Origin) {
-			difference, err = fmt.Sprintf("it has another transaction at %s:%d", want.File, want.Start), nil
+	if was := pos.Fingerprint.Created; was != 0 && source.SizeOf(files, pos.File) > 0 {
+		header, err := p.c.readHeader(ctx, p.s.Address, p.sv, pos.File)
+		if err != nil {
+			return false, "", withoutServerError(err)
+		}
+		if header.created != was {
+			return false, fmt.Sprintf("the file was created at %s, not at %s", unixTime(header.created), unixTime(was)), nil
 		}
 	}
-	if was := pos.Fingerprint.Created; err == nil && was != 0 && source.SizeOf(files, pos.File) > 0 {
-		header := fileHeader{created: created[pos.File]}
-		if header.created == 0 {
-			header, err = p.c.readHeader(ctx, p.s.Address, p.sv, pos.File)
-		}
-		if err == nil && header.created != was {
-			difference = fmt.Sprintf("the file was created at %s, not at %s", unixTime(header.created), unixTime(was))
-		}
+	if size == 0 || want.Start > math.MaxUint32 { // the limit of the dump command
+		return false, "", nil
 	}
-	return !found.IsZero() && difference == "", difference, withoutServerError(err)
+	found, err := p.stampAt(ctx, want.File, want.Start)
+	if errors.Is(err, binlog.ErrMalformed) { // it may have been corrupted in transit
+		found, err = p.stampAt(ctx, want.File, want.Start)
+	}
+	if noEventThere(err) || !found.IsZero() && (found.File != want.File || found.Start != want.Start || found.Sum != want.Sum || found.Began != want.Began || found.Origin != want.Origin) {
+		return false, fmt.Sprintf("it has another transaction at %s:%d", want.File, want.Start), nil
+	}
+	return !found.IsZero(), "", withoutServerError(err)
 }
 
-// noEventThere reports whether a dump has failed because it began inside an event.
+// stampAt returns the stamp of the first transaction from an offset on.
+func (p *positionChecker) stampAt(ctx context.Context, file string, offset uint64) (found event.Stamp, err error) {
+	err = p.c.walk(ctx, p.s.Address, p.sv, event.Position{File: file, Offset: offset}, func(s *walkStep) bool {
+		if found = s.machine.Stamp(); s.end() != nil {
+			found = s.end().Txn.Stamp()
+		}
+		return found.IsZero() && s.end() == nil
+	})
+	return found, err
+}
+
+// noEventThere reports whether a dump has failed because it began inside an event. The
+// server notices that only if the bytes there are no plausible header.
 func noEventThere(err error) bool {
-	refusal, ok := errors.AsType[*binlog.ServerError](err)
-	return ok && refusal.Code == errMasterFatal && slices.ContainsFunc([]string{"bogus data", "max_allowed_packet", "truncated in the middle", "failed crc"},
-		func(text string) bool { return strings.Contains(refusal.Message, text) })
+	if refusal, ok := errors.AsType[*binlog.ServerError](err); ok {
+		return refusal.Code == errMasterFatal && slices.ContainsFunc([]string{"bogus data", "max_allowed_packet", "truncated in the middle", "failed crc"},
+			func(text string) bool { return strings.Contains(refusal.Message, text) })
+	}
+	_, tooLarge := errors.AsType[*binlog.TooLargeError](err)
+	return tooLarge || errors.Is(err, binlog.ErrMalformed)
 }
 
 func unixTime(seconds uint32) string { return time.Unix(int64(seconds), 0).UTC().Format(time.RFC3339) }
