@@ -74,7 +74,8 @@ type walk struct {
 
 type visit struct {
 	trail
-	step *step
+	step           *step
+	forward, moved bool
 }
 
 func (w *walk) add(t trail) trail {
@@ -91,10 +92,10 @@ func (w *walk) back(t trail, before int) {
 		if s.index >= before || s.To != t.table {
 			continue
 		}
-		if w.visited[visit{t, s}] || s.Kind == stepCreate {
+		if w.visited[visit{trail: t, step: s}] || s.Kind == stepCreate {
 			return
 		}
-		w.visited[visit{t, s}] = true
+		w.visited[visit{trail: t, step: s}] = true
 		if s.Kind == stepColumns {
 			t = w.add(t.before(s))
 			continue
@@ -111,16 +112,21 @@ func (w *walk) back(t trail, before int) {
 
 // forward follows the renames after an index, and the tables that replace this one.
 func (w *walk) forward(t trail, after int) {
-	moved := false
+	moved := false // no table has this name at the moment
 	for _, s := range w.l.byName[t.table] {
-		switch {
-		case s.index <= after:
-		case s.Kind == stepCreate:
+		if s.index <= after {
+			continue
+		}
+		here := visit{t, s, true, moved}
+		if w.visited[here] || s.Kind == stepCreate {
 			return
+		}
+		w.visited[here] = true
+		switch {
 		case s.Kind == stepColumns:
 			t = w.add(t.after(s))
 		case s.Kind == stepRename && s.To == t.table:
-			t = w.add(w.inReplacement(t, s))
+			t, moved = w.add(w.inReplacement(t, s)), false
 		case s.Kind == stepRename && !moved:
 			moved = true
 			w.forward(w.add(t.in(s.To)), s.index)

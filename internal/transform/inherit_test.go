@@ -2,6 +2,8 @@ package transform
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -122,5 +124,72 @@ func TestInheritanceIsDescribed(t *testing.T) {
 	table := tableAfter(t, "CREATE TABLE a LIKE users", "a id ssn")
 	if got := fmt.Sprint(p.Inherited(table), p.Unfiltered(table)); got != "[columns[0].exclude covers column ssn through shop.users.ssn] [filters[0].where selects rows of shop.users, but not of this table]" {
 		t.Error(got)
+	}
+}
+
+// modelTable is a table of a random migration history.
+type modelTable struct {
+	name, column string
+	origin       *modelTable // the table that it was copied from
+}
+
+func (m *modelTable) descendsFrom(other *modelTable) bool {
+	return m != nil && (m == other || m.origin.descendsFrom(other))
+}
+
+// moment is the names that a table has after some statements.
+type moment struct {
+	table        *modelTable
+	name, column string
+	statements   int
+}
+
+// randomMigrations returns statements, and the names of each table between migrations.
+func randomMigrations(r *rand.Rand, steps int) (script []string, moments []moment) {
+	tables := []*modelTable{{name: "users", column: "ssn"}}
+	for n := range steps {
+		m, table, column := tables[r.IntN(len(tables))], fmt.Sprint("t", n), fmt.Sprint("c", n)
+		swap := "; ALTER TABLE NEW CHANGE $c $d TEXT; RENAME TABLE $t TO OLD, NEW TO $t; DROP TABLE OLD"
+		kinds := []string{
+			"RENAME TABLE $t TO $u",
+			"CREATE TABLE $u LIKE $t",
+			"ALTER TABLE $t CHANGE $c $d TEXT",
+			"ALTER TABLE $t CHANGE $c $d TEXT, RENAME TO $u",
+			strings.NewReplacer("NEW", "$u", "OLD", "$u_old").Replace("CREATE TABLE NEW LIKE $t" + swap),
+			strings.NewReplacer("NEW", "scratch", "OLD", "trash").Replace("CREATE TABLE NEW LIKE $t" + swap),
+			strings.NewReplacer("NEW", "_$t_new", "OLD", "_$t_old").Replace("CREATE TABLE NEW (id INT)" + swap),
+		}
+		kind := r.IntN(len(kinds))
+		script = append(script, strings.Split(strings.NewReplacer("$t", m.name, "$u", table, "$c", m.column, "$d", column).Replace(kinds[kind]), "; ")...)
+		if kind == 1 {
+			tables = append(tables, &modelTable{table, m.column, m})
+		}
+		if kind == 0 || kind == 3 {
+			m.name = table
+		}
+		if kind >= 2 {
+			m.column = column
+		}
+		for _, m := range tables {
+			moments = append(moments, moment{m, m.name, m.column, len(script)})
+		}
+	}
+	return script, moments
+}
+
+// I16: a rule with the names that a table has at any time covers that table and its
+// copies at all times, and no other table.
+func TestRulesFollowRandomMigrations(t *testing.T) {
+	for seed := range uint64(1500) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		script, moments := randomMigrations(r, 2+r.IntN(12))
+		ruled, row := moments[r.IntN(len(moments))], moments[r.IntN(len(moments))]
+		text := strings.Join(slices.Insert(script, row.statements, "ROW"), "; ")
+		table := tableAfter(t, text, row.name+" id "+row.column)
+		rule := ColumnRule{Table: "shop." + ruled.name, Exclude: list(ruled.column)}
+		columns, err := compile(t, Rules{Columns: []ColumnRule{rule}}).Columns(table, nil, Routing{})
+		if err != nil || len(columns.Value.tableOr(table).Columns) == 1 != row.table.descendsFrom(ruled.table) {
+			t.Fatalf("seed %d: wrong result (%v) for %s.%s under a rule for %s.%s: %s", seed, err, row.name, row.column, ruled.name, ruled.column, text)
+		}
 	}
 }

@@ -265,12 +265,15 @@ func TestRulesFollowMigrations(t *testing.T) {
 					r.disturb(faults[i])
 				}
 			}
+			for range 2 { // verify needs a complete message under the table's last name
+				m.insert(m.tables[0].name)
+			}
 			r.run("resume --sink late")
 			r.awaitIdle()
 			r.inspect()
 
 			m.exec("SET sql_log_bin=0", "UPDATE $DB."+m.tables[0].name+" SET note = 'repaired'", "SET sql_log_bin=1")
-			r.run("verify --sink out --repair --yes")
+			verified := r.run("verify --sink out --repair --yes")
 			r.awaitIdle()
 			r.owner.Stop()
 			r.output.WriteString(r.owner.Log())
@@ -298,7 +301,7 @@ func TestRulesFollowMigrations(t *testing.T) {
 					}
 				}
 				if topics[1].Len() == 0 || sink == "out" && !strings.Contains(topics[0].String(), "repaired") {
-					t.Errorf("sink %s has no dead letter or no repair", sink)
+					t.Errorf("sink %s has no dead letter or no repair; verify printed:\n%s", sink, verified)
 				}
 			}
 			if !r.stored {
