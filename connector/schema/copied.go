@@ -58,3 +58,30 @@ func (v *View) copiesUnknown(st *binlog.Statement) (from, to ddl.Name, ok bool) 
 	}
 	return from, to, !known(original{}) && known(original{from, &ddl.Table{}})
 }
+
+// followsTable reports whether statements about a name are kept. A table that is
+// copied or moved out of the followed databases is followed while it exists,
+// because a migration may swap it back in. h.mu is held.
+func (v *View) followsTable(n ddl.Name) bool {
+	switch {
+	case v.follows(n.Schema):
+		return true
+	case len(v.h.lists[n]) > 0 && v.at(n) != nil:
+		return v.at(n).State != ddl.Absent
+	}
+	return v.h.base[n] != nil
+}
+
+// exportedBy returns the tables that a statement makes from followed ones. It returns
+// none in a replay, because the statements after it were passed over. h.mu is held.
+func (v *View) exportedBy(st *binlog.Statement) (names []ddl.Name) {
+	if at := (version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, End: st.Next}); at.within(&v.h.read) {
+		return nil
+	}
+	for _, s := range stepsOf(v.statement(st), v.srv) {
+		if s.From.Table != "" && (v.followsTable(s.From) || slices.Contains(names, s.From)) {
+			names = append(names, s.To)
+		}
+	}
+	return names
+}

@@ -568,3 +568,38 @@ func FuzzHistory(f *testing.F) {
 		}
 	})
 }
+
+// A migration may alter its copy in a database that is not captured. The source
+// cannot tell the result once the table has been swapped again.
+func TestCopyInAnotherDatabaseStaysKnown(t *testing.T) {
+	script := []string{
+		"CREATE TABLE other.unrelated (z INT) CHARSET utf8mb4", "CREATE TABLE other.new LIKE t", "ALTER TABLE other.new CHANGE a c INT",
+		"RENAME TABLE t TO other.old, other.new TO t", "RENAME TABLE u TO other.u", "ALTER TABLE other.u ADD y INT", "RENAME TABLE other.u TO w", "DROP DATABASE other",
+	}
+	for _, restart := range []bool{false, true} {
+		k := &box{}
+		h, o := begun(k, 100, 100), ViewOptions{Source: &present{}, Server: srv, Scope: func(schema string) bool { return schema == "shop" }}
+		v := h.View(place(100), o)
+		for i, sql := range script {
+			at := uint64(200 + 100*i)
+			if err := v.Changed(said(at, sql)); err != nil {
+				t.Fatal(err)
+			}
+			if s, _ := v.def(ddl.Name{Schema: "other", Table: "unrelated"}); s != ddl.Unknown {
+				t.Fatal("an unrelated table is followed")
+			}
+			if restart || i == len(script)-1 {
+				k.cursors, h.added = []event.Position{place(at + 50)}, compactAfter
+				if err := h.Save(t.Context(), k.cursors[0]); err != nil {
+					t.Fatal(err)
+				}
+				h = reload(t, k)
+				v = h.View(k.cursors[0], o)
+			}
+		}
+		tables, _, _ := h.Tables()
+		if got := columnsOf(v, "t") + "," + columnsOf(v, "w"); got != "c b,x y" || len(tables) != 2 {
+			t.Errorf("restart %t: got %q and the tables %v", restart, got, tables)
+		}
+	}
+}

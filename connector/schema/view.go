@@ -121,7 +121,7 @@ func (v *View) at(n ddl.Name) *version {
 
 // Lookup implements ddl.Tables. h.mu is held.
 func (v *View) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
-	if !v.h.known || !v.follows(n.Schema) {
+	if !v.h.known || !v.followsTable(n) {
 		return ddl.Unknown, nil
 	}
 	if x := v.at(n); x != nil {
@@ -263,9 +263,14 @@ func (v *View) Changed(st *binlog.Statement) error {
 			v.cur[x.name()] = x
 		}
 	} else {
-		digest := digestOf(st)
+		digest, exported := digestOf(st), v.exportedBy(st)
 		for _, c := range ddl.Apply(v.statement(st), v.srv, beforeStatement{v, st, copied}) {
-			v.add(st, digest, &c)
+			if !v.follows(c.Name.Schema) && c.State != ddl.Absent && v.h.databases.add(c.Name.Schema) {
+				v.h.changes++
+			}
+			if v.followsTable(c.Name) || c.State == ddl.Known && slices.Contains(exported, c.Name) {
+				v.add(st, digest, &c)
+			}
 		}
 	}
 	st.Defined = v.defined(v.h.places[place])
@@ -316,12 +321,6 @@ func (v *View) settle(x *version) {
 
 // add adds what a statement made of a table. h.mu is held.
 func (v *View) add(st *binlog.Statement, digest string, c *ddl.Change) {
-	if !v.follows(c.Name.Schema) {
-		if c.State != ddl.Absent && v.h.databases.add(c.Name.Schema) {
-			v.h.changes++
-		}
-		return
-	}
 	before := v.at(c.Name)
 	if s, _ := v.Lookup(c.Name); s == ddl.Absent && c.State == ddl.Absent {
 		return

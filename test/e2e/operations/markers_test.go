@@ -154,6 +154,9 @@ func (r *markerRun) awaitIdle() {
 	file, offset := r.db.LogEnd()
 	r.owner.Await("the sinks to be idle", patience, func(report *admin.Report) bool {
 		d := report.Destinations[0]
+		if strings.Contains(d.Error, "reading stopped") {
+			r.t.Fatal(d.Error)
+		}
 		at, _, _ := strings.Cut(d.Position, " ")
 		atFile, atOffset, _ := strings.Cut(at, ":")
 		n, _ := strconv.ParseInt(atOffset, 10, 64)
