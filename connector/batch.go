@@ -124,7 +124,11 @@ func (r *reader) sharePosition() {
 // replay does not need it: the binlog has column names and no rows were
 // skipped.
 func (r *reader) saveHistory(ctx context.Context) error {
-	err := r.history.Save(ctx, event.Position{})
+	var read event.Position
+	if r.history.Unsaved() { // compaction stops there, but it is not worth a write of its own
+		read = r.last
+	}
+	err := r.history.Save(ctx, read)
 	if passes, _ := r.history.PassesOver(ddl.Name{}); r.full && !passes && errors.Is(err, schema.ErrTooLarge) {
 		r.c.log.Warn("schema history is too large; no longer saving it", "hint", "definitions are looked up again after a restart; narrow tables to keep the history",
 			"error", err)

@@ -267,6 +267,7 @@ func (h *History) Passed(pos event.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.keeper == nil && h.added >= compactAfter {
+		h.advance(&pos)
 		h.compact([]event.Position{pos})
 	}
 }
@@ -300,6 +301,9 @@ func (h *History) compact(cursors []event.Position) {
 	defer h.pool.Retain(h.definitions)
 	h.added = 0
 	h.dropDecisions(cursors)
+	if len(cursors) > 0 { // the next reader applies the statements after read again
+		cursors = append(slices.Clone(cursors), h.read)
+	}
 	oldest := slices.IndexFunc(cursors, func(p event.Position) bool {
 		return !slices.ContainsFunc(cursors, func(q event.Position) bool { return !q.Reached(&p) })
 	})

@@ -603,3 +603,26 @@ func TestCopyInAnotherDatabaseStaysKnown(t *testing.T) {
 		}
 	}
 }
+
+// A reader that opens after the history's read position applies the statements from
+// there. That must not include those that compaction has folded into the base.
+func TestCompactionStopsAtTheReadPosition(t *testing.T) {
+	k, drop := &box{cursors: []event.Position{place(300)}}, said(200, "ALTER TABLE t DROP COLUMN a")
+	h, o := begun(k, 100, 100), ViewOptions{Source: &present{}, Server: srv}
+	if err := h.View(place(100), o).Changed(drop); err != nil {
+		t.Fatal(err)
+	}
+	h.added = compactAfter
+	if err := h.Save(t.Context(), event.Position{}); err != nil {
+		t.Fatal(err)
+	}
+	for name, h := range map[string]*History{"catch-up reader": h, "after a crash": reload(t, k)} {
+		v, err := h.Open(place(300), o, Opening{
+			Gap:  func(_ event.Position, tell func(*binlog.Statement) error) error { return tell(drop) },
+			Here: func() event.Position { return place(200) },
+		})
+		if err != nil || columnsOf(v, "t") != "b" {
+			t.Errorf("%s: columns %q, %v", name, columnsOf(v, "t"), err)
+		}
+	}
+}
