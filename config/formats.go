@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -39,6 +40,8 @@ type Registry struct {
 	User            string   `yaml:"user"`
 	Password        Secret   `yaml:"password"`
 	PasswordFile    string   `yaml:"password_file"`
+	TokenFile       string   `yaml:"token_file"`
+	OAuth           *OAuth   `yaml:"oauth"`
 	TLS             *TLS     `yaml:"tls"`
 	AutoRegister    *bool    `yaml:"auto_register"`
 	SubjectStrategy string   `yaml:"subject_strategy" enum:"topic,record,topic_record"`
@@ -162,8 +165,16 @@ func (r *report) checkRegistry(key string, registry *Registry) {
 			r.require(registry.TLS == nil || u.Scheme == "https", key+".tls", "requires an https:// URL")
 		}
 	}
-	if registry.User != "" || registry.Password != "" || registry.PasswordFile != "" {
+	basic := registry.User != "" || registry.Password != "" || registry.PasswordFile != ""
+	if basic {
 		r.checkUser(key+".user", registry.User)
+	}
+	r.require(countSet(basic, registry.TokenFile != "", registry.OAuth != nil) <= 1, key, "has several logins; fix: keep one of user, token_file and oauth")
+	if o := registry.OAuth; o != nil {
+		r.checkOAuth(key+".oauth", o)
+		for _, name := range slices.Sorted(maps.Keys(o.Extensions)) {
+			r.require(name == "logicalCluster" || name == "identityPoolId", childKey(key+".oauth.extensions", name), "a registry takes only logicalCluster and identityPoolId")
+		}
 	}
 	r.checkSecret(key+".password", registry.Password, registry.PasswordFile)
 	r.checkTLS(key+".tls", registry.TLS)

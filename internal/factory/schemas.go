@@ -18,7 +18,16 @@ func NewRegistry(s *config.Sink) (*schemaregistry.Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("avro.registry.%w", err)
 	}
+	token, err := bearerToken("avro.registry", r.TokenFile, r.OAuth)
+	if err != nil {
+		return nil, err
+	}
+	var extensions map[string]string
+	if r.OAuth != nil {
+		extensions = r.OAuth.Extensions
+	}
 	return schemaregistry.New(schemaregistry.Options{
+		Token: token, LogicalCluster: extensions["logicalCluster"], IdentityPool: extensions["identityPoolId"],
 		URLs: r.URL, Transport: credential.Transport(tls, r.TLS.CAFile()),
 		User: r.User, Password: credential.From("avro.registry.password_file", r.Password.Reveal(), r.PasswordFile),
 		AutoRegister: *r.AutoRegister, SubjectStrategy: r.SubjectStrategy,

@@ -23,17 +23,20 @@ const (
 	requestTimeout   = 30 * time.Second
 	conflictAttempts = 3
 	latestVersion    = -1
+	allVersions      = -2 // as many as the subject's compatibility level requires
 	anyID            = -1
 )
 
 // Options configures a [Client].
 type Options struct {
-	URLs            []string // nodes of one registry, without credentials
-	Transport       *http.Transport
-	User            string // "" disables basic authentication
-	Password        credential.Source
-	AutoRegister    bool
-	SubjectStrategy string // topic, record or topic_record
+	URLs                         []string // nodes of one registry, without credentials
+	Transport                    *http.Transport
+	User                         string // "" disables basic authentication
+	Password                     credential.Source
+	Token                        credential.Source // a bearer token instead of User; may be nil
+	LogicalCluster, IdentityPool string            // sent with Token, for Confluent Cloud
+	AutoRegister                 bool
+	SubjectStrategy              string // topic, record or topic_record
 }
 
 // Client is safe for concurrent use. Requests are rare, so it keeps no
@@ -60,6 +63,16 @@ func New(o Options) (*Client, error) {
 }
 
 func (c *Client) authenticate(request *http.Request) error {
+	if c.o.Token != nil {
+		token, err := c.o.Token(request.Context())
+		request.Header.Set("Authorization", "Bearer "+token)
+		for name, value := range map[string]string{"Target-Sr-Cluster": c.o.LogicalCluster, "Confluent-Identity-Pool-Id": c.o.IdentityPool} {
+			if value != "" {
+				request.Header.Set(name, value)
+			}
+		}
+		return err
+	}
 	if c.o.User == "" {
 		return nil
 	}
@@ -110,12 +123,16 @@ func (c *Client) Check(ctx context.Context, topic string, s codec.Schema) error 
 		if _, err := c.lookUp(ctx, node, subject, schema); !notFound(err) {
 			return explainRejection(subject, err)
 		}
-		result, err := node.CheckCompatibility(ctx, subject, latestVersion, schema)
+		verbose := sr.WithParams(ctx, sr.Verbose)
+		result, err := node.CheckCompatibility(verbose, subject, allVersions, schema)
+		if code := status(err); code == http.StatusNotFound || code == http.StatusMethodNotAllowed { // older registries
+			result, err = node.CheckCompatibility(verbose, subject, latestVersion, schema)
+		}
 		switch {
 		case notFound(err): // a new subject
 			return nil
 		case err == nil && !result.Is:
-			return incompatible(subject, "it is incompatible with the latest version")
+			return incompatible(subject, describe(errors.New(strings.Join(append([]string{"it is incompatible with an earlier version"}, result.Messages...), ": "))))
 		}
 		return explainRejection(subject, err)
 	})
@@ -163,7 +180,7 @@ func (c *Client) call(request func(*sr.Client) error) (err error) {
 			c.preferred.Store(int32(i))
 			return err
 		case code == http.StatusUnauthorized || code == http.StatusForbidden:
-			return errcode.SinkRegistryDenied.Errorf("schema registry %s denies access: %s; fix: check avro.registry.user, its password and its permissions",
+			return errcode.SinkRegistryDenied.Errorf("schema registry %s denies access: %s; fix: check the credentials in avro.registry and their permissions",
 				c.o.URLs[i], describe(err))
 		}
 		err = errcode.SinkRegistryUnavailable.Errorf("schema registry %s is unavailable: %s; "+
