@@ -354,6 +354,8 @@ components:
         commits: {type: integer, format: int64, description: "Kafka transactions committed"}
         spread_transactions: {type: integer, format: int64}
         hanging_partitions: {type: integer, format: int64}
+        throttled: {type: boolean, description: A broker's quota is delaying messages.}
+        throttled_seconds: {type: number}
         rollbacks: {type: integer, format: int64, description: "replays from the last acknowledgement"}
         stubs: {type: integer, format: int64, description: "oversized messages replaced by a stub"}
         splits: {type: integer, format: int64, description: "messages above the limit that were split"}

@@ -103,6 +103,9 @@ type Sink struct {
 	Splits      int64  `json:"splits"`    // messages above the limit that were split
 	DeadLetters int64  `json:"dead_letters"`
 
+	Throttled        bool    `json:"throttled,omitempty"` // by a broker's quota
+	ThrottledSeconds float64 `json:"throttled_seconds,omitempty"`
+
 	OutboxBadRows     int64 `json:"outbox_bad_rows,omitempty"`
 	OutboxUpdates     int64 `json:"outbox_updates,omitempty"`
 	HeartbeatFailures int64 `json:"heartbeat_failures,omitempty"`

@@ -133,6 +133,7 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 		Name: r.cfg.Name, Kind: kind, State: b.State.String(), Traffic: r.traffic,
 		Messages: b.Messages, Bytes: b.Bytes, InFlight: b.Sink.InFlight, FlightBytes: b.Sink.Bytes,
 		Retries: b.Sink.Retries, Commits: b.Sink.Commits, Spread: b.Sink.Spread, Hanging: b.Sink.Hanging,
+		Throttled: b.Sink.Throttled, ThrottledSeconds: b.Sink.ThrottledFor.Seconds(),
 		Rollbacks: b.Failures, Stubs: b.Stubs, Splits: b.Splits, DeadLetters: b.DeadLetters, InternalErrors: b.Bugs,
 		OutboxBadRows: b.OutboxBadRows, OutboxUpdates: b.OutboxUpdates, HeartbeatFailures: b.HeartbeatFailures,
 	}

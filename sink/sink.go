@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync/atomic"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/bugs"
 )
@@ -82,6 +83,9 @@ type Status struct {
 	InFlight int64 // messages accepted and not done
 	Bytes    int64 // their payload bytes
 	Retries  int64 // sends repeated since start
+
+	Throttled    bool          // a broker's quota is delaying messages
+	ThrottledFor time.Duration // the sum of such delays since start
 
 	// Set only by a Transactional sink.
 	Commits int64 // transactions committed since start

@@ -114,6 +114,7 @@ function sinkPill(report, s) {
   if (s.error) return pill("bad", sinkFailed(s) ? "Failed" : "Retrying");
   if (isPaused(s)) return pill("warn", `Paused ${duration(Math.floor(secondsBetween(s.paused_since, report.time)))}`);
   if (s.replaying) return pill("warn", "Replaying");
+  if (s.throttled) return pill("warn", "Throttled");
   if (s.catching_up) return pill("warn", "Catching up");
   return pill({ running: "good", connected: "good", rewinding: "warn" }[s.state] ?? "neutral", s.state);
 }

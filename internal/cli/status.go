@@ -160,6 +160,8 @@ func sinkStateText(s *admin.Sink, now time.Time) string {
 		return "failing"
 	case s.Replaying:
 		return "replaying"
+	case s.Throttled:
+		return "throttled by the broker's quota"
 	case s.CatchingUp:
 		return "catching up"
 	}

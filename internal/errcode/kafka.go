@@ -13,7 +13,7 @@ var (
 		"Check the mechanism, user and password in `kafka.sasl`, and that the listener uses SASL. PLAIN and SCRAM are supported; OAUTHBEARER and Kerberos are not.")
 	KafkaAccessDenied = define("KAFKA_ACCESS_DENIED",
 		"The sink's user lacks an ACL.",
-		"Run the `kafka-acls.sh` command in the message.")
+		"Run the `kafka-acls.sh` command in the message, or allow the IAM actions that it names.")
 	KafkaUnsupportedBroker = define("KAFKA_UNSUPPORTED_BROKER",
 		"The broker lacks a required API version.",
 		"Use Apache Kafka 2.5 or newer. If only Fetch version 11 is missing, `delivery: at_least_once` works.")

@@ -81,6 +81,7 @@ func newKafka(s *config.Sink, env SinkEnv, log *slog.Logger) (Sink, error) {
 		if o.SASLSecret, err = kafkaSecret(k); err != nil {
 			return nil, err
 		}
+		o.AWSIAM = a.AWSIAM != nil
 		if a.OAuth != nil {
 			o.SASLExtensions = a.OAuth.Extensions
 		}

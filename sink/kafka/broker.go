@@ -33,6 +33,10 @@ type broker struct {
 	unknown []*lane // to be synchronized before they send; likewise
 	pipe    *pipe   // nil: not connected
 	err     error   // why it cannot be reached or does not answer
+
+	requestLimit int // no request with several batches is larger
+	cuts         int // large requests in a row that ended the connection
+	throttles    int // periods under a quota
 }
 
 // pipe is one connection to a broker with the requests in flight, oldest first.
@@ -46,6 +50,8 @@ type pipe struct {
 	free    []*request
 	buffers [][]byte // of answered requests
 	err     error    // why the connection is of no more use
+
+	mutedUntil time.Time // by a quota
 }
 
 // request is one Produce request.
@@ -61,7 +67,7 @@ func (b *broker) signal() { notify(b.wake) }
 
 // slow says whether the oldest request has been in flight for long. Caller holds mu.
 func (b *broker) slow() bool {
-	return b.pipe != nil && len(b.pipe.sent) > 0 && time.Since(b.pipe.sent[0].at) >= b.ses.s.o.slowAfter
+	return b.pipe != nil && len(b.pipe.sent) > 0 && time.Since(b.pipe.clockStart(b.pipe.sent[0].at)) >= b.ses.s.o.slowAfter
 }
 
 // hasReady drops stale entries and says whether a lane is left. Caller holds mu.
@@ -249,13 +255,13 @@ func (p *pipe) sendNext(enc *encoder) bool {
 	if len(p.sent) == 1 {
 		p.setReadDeadline()
 	}
+	p.conn.SetWriteDeadline(p.clockStart(r.at).Add(ses.s.o.clientTimeout())) //nolint:errcheck // Write reports it
 	ses.mu.Unlock()
 
 	if err := ses.s.o.Owner(); err != nil { // I8: the last moment to know
 		ses.fail(err)
 		return false
 	}
-	p.conn.SetWriteDeadline(r.at.Add(ses.s.o.clientTimeout())) //nolint:errcheck // Write reports it
 	killpoint.Hit("kafka.send")
 	if _, err := p.conn.Write(buf); err != nil {
 		ses.mu.Lock()
@@ -265,6 +271,9 @@ func (p *pipe) sendNext(enc *encoder) bool {
 	}
 	return true
 }
+
+// batchOverhead is what a request needs for each batch, apart from the topic's name.
+const batchOverhead = 16
 
 // take builds the next request's list of batches: at most one per lane. Caller holds mu.
 func (p *pipe) take() *request {
@@ -283,7 +292,7 @@ func (p *pipe) take() *request {
 	size := 0
 	for size < b.ses.s.o.RequestBytes && b.hasReady() {
 		l := b.ready[0]
-		if size > 0 && size+l.nextSize() > maxBatchBytes {
+		if size += len(l.t.name) + batchOverhead; len(r.batches) > 0 && !l.nextFits(b.requestLimit-size) {
 			break
 		}
 		b.drop()
@@ -306,9 +315,10 @@ func (p *pipe) take() *request {
 func (p *pipe) setReadDeadline() {
 	var t time.Time
 	if len(p.sent) > 0 {
-		t = time.Now().Add(p.b.ses.s.o.clientTimeout())
+		t = p.clockStart(time.Now()).Add(p.b.ses.s.o.clientTimeout())
 	}
-	p.conn.SetReadDeadline(t) //nolint:errcheck // a broken connection shows in read
+	p.conn.SetReadDeadline(t)  //nolint:errcheck // a broken connection shows in read
+	p.conn.SetWriteDeadline(t) //nolint:errcheck // a pipelined request waits for the same broker
 }
 
 // fail notes why the connection is of no more use. Caller holds mu.
@@ -371,7 +381,11 @@ func (p *pipe) handle(frame []byte) error {
 		return err
 	}
 	p.sent = slices.Delete(p.sent, 0, 1)
+	p.throttle(wire.ProduceThrottle(frame))
 	p.setReadDeadline()
+	if len(r.buf) > ses.s.o.BatchBytes {
+		p.b.cuts = 0
+	}
 	p.b.setErr(nil)
 
 	var fatal error
@@ -587,6 +601,7 @@ func (p *pipe) giveBack() {
 			err = errors.New("connection closed")
 		}
 		err = errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s): %w", p.b.id, p.conn.Addr, err)
+		p.b.noteCut(sent[0])
 		var lanes []*lane
 		for _, r := range sent {
 			for _, bt := range r.batches {

@@ -75,6 +75,7 @@ func (s *Sink) CheckTopics(ctx context.Context, topics ...string) []sink.Finding
 	for i := range res.Topics {
 		c.topic(res, &res.Topics[i])
 	}
+	c.markerTopic()
 	return c.result()
 }
 
@@ -164,7 +165,7 @@ func (c *checker) producerID() {
 	switch {
 	case errors.As(err, &code) && code.Code == wire.CodeClusterNotAuth:
 		c.fail(errcode.KafkaAccessDenied, c.cluster(), "failed to get a producer ID: "+err.Error(),
-			c.s.commands.line("kafka-acls.sh", "--add --allow-principal User:NAME --operation Write --topic TOPIC (or --operation IdempotentWrite --cluster)"))
+			c.s.commands.grantProducerID())
 	case err != nil:
 		c.fail(errcode.KafkaUnreachable, c.cluster(), "failed to get a producer ID: "+err.Error(), "")
 	}
@@ -258,27 +259,37 @@ func (c *checker) missing(res *metadata.Response, name string) {
 			c.create(res, name)+", or set kafka.topics.create: true")
 		return
 	}
-	var r *createtopics.ResponseTopic
-	ans, err := c.s.topicAdmin.askController(c.ctx, res, c.s.topicAdmin.createRequest(name, 0, true))
-	if err == nil && len(ans.Topics) == 1 {
-		r = &ans.Topics[0]
-	}
+	r, err := c.s.topicAdmin.request(c.ctx, res, name, 0, true)
 	switch {
 	case err != nil:
 		c.add(sink.SeverityWarning, where, "failed to check whether the topic can be created: "+err.Error(), "")
-	case r != nil && r.ErrorCode == wire.CodeNoError:
+	case r.ErrorCode == wire.CodeNoError:
 		c.plannedTopic(res, where, r)
-	case r != nil && r.ErrorCode == wire.CodeInvalidTopic: // by hand it cannot be made either
+	case r.ErrorCode == wire.CodeInvalidTopic: // by hand it cannot be made either
 		c.fail(errcode.KafkaTopicName, where, (&Error{Code: r.ErrorCode, Message: r.ErrorMessage}).Error(), collisionRemedy)
-	case r != nil && r.ErrorCode != wire.CodeNoError && r.ErrorCode != wire.CodeTopicExists:
+	case r.ErrorCode != wire.CodeTopicExists:
 		c.add(sink.SeverityError, where, c.s.topicAdmin.createError(name, r).Error(), c.create(res, name))
+	}
+}
+
+// markerTopic warns if the marker topic is missing and cannot be created. The check of
+// the sink's identity covers an existing one.
+func (c *checker) markerTopic() {
+	res, err := askMetadata(c.ctx, c.s.admin, []string{markerTopic})
+	if err != nil || len(res.Topics) != 1 || res.Topics[0].ErrorCode != wire.CodeUnknownTopic {
+		return
+	}
+	r, err := c.s.topicAdmin.request(c.ctx, res, markerTopic, 0, true)
+	if err == nil && r.ErrorCode != wire.CodeNoError && r.ErrorCode != wire.CodeTopicExists {
+		c.add(sink.SeverityWarning, "topic "+markerTopic, "lost state will go unnoticed, because the topic cannot be created: "+(&Error{Code: r.ErrorCode, Message: r.ErrorMessage}).Error(),
+			c.create(res, markerTopic))
 	}
 }
 
 // create returns the command that makes a topic by hand, as safe as the brokers allow.
 func (c *checker) create(res *metadata.Response, name string) string {
 	args := "--create --topic " + name + " --partitions N"
-	if c.s.o.isCursorTopic(name) {
+	if c.s.topicAdmin.isInternal(name) {
 		args = "--create --topic " + name + " --partitions 1 --config " + configCleanup + "=compact"
 	}
 	if len(res.Brokers) < safeReplicas {

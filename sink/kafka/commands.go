@@ -3,7 +3,10 @@ package kafka
 import "strings"
 
 // commands builds the Kafka command lines that remedies quote.
-type commands struct{ broker string }
+type commands struct {
+	broker string
+	iam    bool // Amazon MSK ignores ACLs for IAM roles
+}
 
 // line returns the command line of a Kafka tool.
 func (c commands) line(tool, args string) string {
@@ -14,6 +17,38 @@ func (c commands) alter(topic, settings string) string {
 	return c.line("kafka-configs.sh", "--alter --entity-type topics --entity-name "+topic+" --add-config "+settings)
 }
 
+// iamActions are the equivalents of the ACL operations on a topic.
+var iamActions = map[string]string{"Create": "CreateTopic", "Read": "ReadData", "Write": "WriteData", "DescribeConfigs": "DescribeTopicDynamicConfiguration"}
+
 func (c commands) grant(topic string, operations ...string) string {
-	return c.line("kafka-acls.sh", "--add --allow-principal User:NAME --operation "+strings.Join(operations, " --operation ")+" --topic "+topic)
+	if !c.iam {
+		return c.addACL("--topic "+topic, operations...)
+	}
+	actions := []string{"DescribeTopic"}
+	for _, operation := range operations {
+		actions = append(actions, iamActions[operation])
+	}
+	return allowInIAM("topic "+topic, actions...)
+}
+
+func (c commands) grantTransactions(id string) string {
+	if c.iam {
+		return allowInIAM("transactional ID "+id, "DescribeTransactionalId", "AlterTransactionalId")
+	}
+	return c.addACL("--transactional-id "+id, "Write", "Describe")
+}
+
+func (c commands) grantProducerID() string {
+	if c.iam {
+		return allowInIAM("the cluster", "WriteDataIdempotently")
+	}
+	return c.addACL("--cluster", "IdempotentWrite")
+}
+
+func (c commands) addACL(resource string, operations ...string) string {
+	return c.line("kafka-acls.sh", "--add --allow-principal User:NAME --operation "+strings.Join(operations, " --operation ")+" "+resource)
+}
+
+func allowInIAM(resource string, actions ...string) string {
+	return "in the role's IAM policy, allow kafka-cluster:" + strings.Join(actions, ", kafka-cluster:") + " on " + resource
 }

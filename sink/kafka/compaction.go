@@ -47,12 +47,14 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 	return c.result()
 }
 
-// internalTopicConfigs returns the settings of the cursor and marker topics.
-// Small segments let compaction keep them short.
-func internalTopicConfigs(of map[string]string) map[string]string {
-	c := map[string]string{configCleanup: "compact", "segment.bytes": "16777216", "segment.ms": "3600000", "min.cleanable.dirty.ratio": "0.1"}
-	if v, ok := of[configMinISR]; ok {
-		c[configMinISR] = v
+// internalTopicConfigs returns the settings to try for the cursor and marker topics.
+// Small segments let compaction keep them short, but hosted services forbid them.
+func internalTopicConfigs(user map[string]string) []map[string]string {
+	required := map[string]string{configCleanup: "compact"}
+	if v, ok := user[configMinISR]; ok {
+		required[configMinISR] = v
 	}
-	return c
+	tuned := map[string]string{"segment.bytes": "16777216", "segment.ms": "3600000", "min.cleanable.dirty.ratio": "0.1"}
+	maps.Copy(tuned, required)
+	return []map[string]string{tuned, required}
 }

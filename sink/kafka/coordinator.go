@@ -54,7 +54,7 @@ func (co *coordinator) connect(ctx context.Context) error {
 		return err
 	}
 	if res.ErrorCode != wire.CodeNoError {
-		return transactionError("finding the coordinator of", co.s.o.transactionalID(), res.ErrorCode)
+		return transactionError(co.s.commands, "finding the coordinator of", co.s.o.transactionalID(), res.ErrorCode)
 	}
 	co.c, err = co.s.dial.Dial(ctx, net.JoinHostPort(res.Host, strconv.Itoa(int(res.Port))))
 	return err
@@ -87,15 +87,15 @@ func (co *coordinator) responseError(what string, code int16) error {
 	case 14, 15, 16: // COORDINATOR_LOAD_IN_PROGRESS, _NOT_AVAILABLE, NOT_COORDINATOR
 		co.hangUp()
 	}
-	return transactionError(what, co.s.o.transactionalID(), code)
+	return transactionError(co.s.commands, what, co.s.o.transactionalID(), code)
 }
 
 // transactionError says what a code means for a transactional id.
-func transactionError(what, id string, code int16) error {
+func transactionError(c commands, what, id string, code int16) error {
 	err := fmt.Errorf("kafka: %s transactional id %s: %w", what, id, &Error{Code: code})
 	switch code {
 	case wire.CodeTransactionalIDNotAuth:
-		err = errcode.KafkaAccessDenied.Errorf("%w; fix: kafka-acls.sh --add --allow-principal User:NAME --operation Write --operation Describe --transactional-id %s", err, id)
+		err = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, c.grantTransactions(id))
 	case wire.CodeInvalidTxnTimeout:
 		err = errcode.KafkaOptionsInvalid.Errorf("%w; fix: set kafka.transaction_timeout to no more than the brokers' transaction.max.timeout.ms", err)
 	}

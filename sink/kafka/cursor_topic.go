@@ -55,7 +55,7 @@ func (cl *cursorLog) read(ctx context.Context, stable bool) (rec cursorRecord, f
 		return rec, false, topicError(name, &Error{Code: wire.CodeUnknownTopic})
 	}
 	for addr := range by {
-		err = cl.logs.atLeader(ctx, addr, func(c *wire.Conn) error {
+		err = cl.logs.conns.With(ctx, addr, func(c *wire.Conn) error {
 			l := cl.logs.open(ctx, c, wire.PartitionID{Topic: name, Partition: 0})
 			end, lso, err := wire.StableOffset(ctx, c, wire.PartitionID{Topic: name, Partition: 0})
 			switch {

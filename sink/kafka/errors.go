@@ -70,13 +70,13 @@ var ErrPartitionsChanged = errors.New("the number of partitions changed")
 
 // producerIDError is the error of an InitProducerID that was answered with code, nil if there is
 // none. It is permanent unless a retry makes sense.
-func producerIDError(code int16) error {
+func producerIDError(c commands, code int16) error {
 	if code == wire.CodeNoError {
 		return nil
 	}
 	err := fmt.Errorf("kafka: get producer ID: %w", &Error{Code: code})
 	if code == wire.CodeClusterNotAuth {
-		err = errcode.KafkaAccessDenied.Errorf("%w; fix: kafka-acls.sh --add --allow-principal User:NAME --operation IdempotentWrite --cluster (or WRITE on any topic)", err)
+		err = errcode.KafkaAccessDenied.Errorf("%w; fix: %s", err, c.grantProducerID())
 	}
 	if !wire.Retriable(code) {
 		return &finalError{err}

@@ -243,6 +243,7 @@ func (s *settled) Reset(ctx context.Context) error {
 			return err
 		}
 		s.admin.Disconnect()
+		s.logs.conns.Disconnect()
 		if err := s.d.settle(ctx); err != nil {
 			return err
 		}

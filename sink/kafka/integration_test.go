@@ -480,7 +480,7 @@ func TestSecurity(t *testing.T) {
 	})
 	t.Run("a long read logs in again", func(t *testing.T) {
 		s := newSink(t, Options{Brokers: []string{k.SASL}, SASL: &SASL{"plain", k.User, k.Password}})
-		err := s.logs.atLeader(ctx, k.SASL, func(c *wire.Conn) error {
+		err := s.logs.conns.With(ctx, k.SASL, func(c *wire.Conn) error {
 			c.Expires = time.Unix(1, 0)
 			err := c.EndOffsets(ctx, wire.LatestOffset, []wire.PartitionID{{Topic: topic, Partition: 0}}, func(int, int64, int16) {})
 			if c.Expires.Unix() <= 1 {

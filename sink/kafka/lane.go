@@ -111,8 +111,10 @@ func (b *batch) size() int {
 	return n
 }
 
+const maxSequence = 1<<31 - 1
+
 // sequence is the base sequence: message numbers modulo 2^31.
-func (b *batch) sequence() int32 { return int32((b.first - b.base) & 0x7fffffff) }
+func (b *batch) sequence() int32 { return int32((b.first - b.base) & maxSequence) }
 
 // entryQueue is a first-in first-out queue in one slice.
 type entryQueue struct {
@@ -209,14 +211,7 @@ func (l *lane) takeBatch() *batch {
 		l.retry = slices.Delete(l.retry, 0, 1)
 		return b
 	}
-	n, size := 0, wire.BatchHeaderLen
-	for _, e := range l.queue.buf[l.queue.head:] {
-		size += e.MaxLen()
-		if n > 0 && size > l.t.batchBytes {
-			break
-		}
-		n++
-	}
+	n, _ := l.measure()
 	b := l.ses.newBatch(l)
 	b.first = l.number
 	b.entries = l.queue.take(b.entries, n)
@@ -224,12 +219,34 @@ func (l *lane) takeBatch() *batch {
 	return b
 }
 
-// nextSize is at least what the next batch will take.
-func (l *lane) nextSize() int {
-	if len(l.retry) > 0 {
-		return l.retry[0].size()
+// measure returns how many queued messages form the next batch, and its largest
+// size. A batch ends where sequences wrap, because Redpanda rejects one that spans that.
+func (l *lane) measure() (n, size int) {
+	first := l.number
+	if l.seq != nil {
+		first -= l.seq.base
 	}
-	return max(l.t.batchBytes, wire.BatchHeaderLen+l.queue.buf[l.queue.head].MaxLen())
+	queued := l.queue.buf[l.queue.head:]
+	size = wire.BatchHeaderLen
+	for _, e := range queued[:min(int64(len(queued)), maxSequence+1-first&maxSequence)] {
+		if n > 0 && size+e.MaxLen() > l.t.batchBytes {
+			break
+		}
+		n, size = n+1, size+e.MaxLen()
+	}
+	return n, size
+}
+
+// nextFits reports whether the next batch takes at most room bytes.
+func (l *lane) nextFits(room int) bool {
+	if len(l.retry) > 0 {
+		return l.retry[0].size() <= room
+	}
+	if max(l.t.batchBytes, wire.BatchHeaderLen+l.queue.buf[l.queue.head].MaxLen()) <= room {
+		return true // without a pass over the queue
+	}
+	_, size := l.measure()
+	return size <= room
 }
 
 // drain appends the messages that wait in the lane to dst and forgets them.

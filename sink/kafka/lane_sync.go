@@ -22,6 +22,7 @@ type sequence struct {
 	c *partitionState
 
 	// Copied from c, so that publishing a message does not lock the tracker.
+	base    int64
 	stored  int64
 	assumed bool
 	check   replayCheck
@@ -38,7 +39,7 @@ func (l *lane) withState(f func(*partitionState)) {
 	tracker.mu.Lock()
 	defer tracker.mu.Unlock()
 	f(q.c)
-	q.stored, q.assumed, q.check = q.c.stored, q.c.assumed, q.c.check
+	q.base, q.stored, q.assumed, q.check = q.c.base, q.c.stored, q.c.assumed, q.c.check
 }
 
 // synchronized says whether the lane may send over its broker's connection.
@@ -137,7 +138,7 @@ func (l *lane) stuck() bool {
 	return time.Since(l.seq.since) >= l.ses.s.o.disagreeAfter
 }
 
-// synchronize searches the log for the broker's unknown lanes, over connections of its own, until ctx ends.
+// synchronize searches the log for the broker's unknown lanes, over a second connection, until ctx ends.
 func (p *pipe) synchronize(ctx context.Context) {
 	b, ses := p.b, p.b.ses
 	for ctx.Err() == nil {
@@ -166,40 +167,42 @@ func (p *pipe) synchronize(ctx context.Context) {
 // temporary failure is retried later.
 func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 	ses := p.b.ses
-	ids := make([]wire.PartitionID, len(lanes))
-	for i, l := range lanes {
-		ids[i] = l.id()
-	}
-	ends, codes := make([]int64, len(lanes)), make([]int16, len(lanes))
-	c, connErr := ses.s.dial.Dial(ctx, p.conn.Addr)
-	if connErr == nil {
-		defer c.Close()
-		killpoint.Hit("kafka.search")
-		connErr = c.EndOffsets(ctx, wire.LatestOffset, ids, func(i int, offset int64, code int16) { ends[i], codes[i] = offset, code })
-	}
 	var unsaved []*lane
-	for i, l := range lanes {
-		err := connErr
-		if err == nil && codes[i] != wire.CodeNoError {
-			err = &Error{Code: codes[i]}
-		}
-		if err == nil {
-			err = l.search(ses.s.logs.open(ctx, c, ids[i]), ends[i])
-		}
-		var stop *DeliveryError
-		var code *Error
-		switch {
-		case err == nil:
-			if !l.release(p, false) {
-				unsaved = append(unsaved, l)
-			}
-			continue
-		case errors.As(err, &stop):
+	connErr := ses.s.logs.conns.With(ctx, p.conn.Addr, func(c *wire.Conn) error {
+		killpoint.Hit("kafka.search")
+		ends, codes, err := highWatermarks(ctx, c, lanes)
+		if err != nil {
 			return err
-		case !errors.As(err, &code) && !errors.Is(err, wire.ErrLogMoves) && !errors.Is(err, ErrLostMessages):
-			connErr = err
 		}
-		l.retrySearch(ctx, err)
+		for i, l := range lanes {
+			var err error = &Error{Code: codes[i]}
+			if codes[i] == wire.CodeNoError {
+				err = l.search(ses.s.logs.open(ctx, c, l.id()), ends[i])
+			}
+			var stop *DeliveryError
+			var code *Error
+			switch {
+			case err == nil:
+				if !l.release(p, false) {
+					unsaved = append(unsaved, l)
+				}
+			case errors.As(err, &stop):
+				fatal = err
+				return err
+			case errors.As(err, &code), errors.Is(err, wire.ErrLogMoves), errors.Is(err, ErrLostMessages):
+				l.retrySearch(ctx, err)
+			default:
+				return err
+			}
+			lanes = lanes[1:]
+		}
+		return nil
+	})
+	if fatal != nil {
+		return fatal
+	}
+	for _, l := range lanes { // not reached
+		l.retrySearch(ctx, connErr)
 	}
 	if len(unsaved) == 0 {
 		return nil
@@ -213,6 +216,16 @@ func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 		}
 	}
 	return nil
+}
+
+func highWatermarks(ctx context.Context, c *wire.Conn, lanes []*lane) (ends []int64, codes []int16, err error) {
+	ids := make([]wire.PartitionID, len(lanes))
+	for i, l := range lanes {
+		ids[i] = l.id()
+	}
+	ends, codes = make([]int64, len(lanes)), make([]int16, len(lanes))
+	err = c.EndOffsets(ctx, wire.LatestOffset, ids, func(i int, offset int64, code int16) { ends[i], codes[i] = offset, code })
+	return ends, codes, err
 }
 
 // search finds the lane's stored messages and completes them. The lane sends

@@ -14,11 +14,10 @@ import (
 
 var errNoLeader = errors.New("has no leader")
 
-// logAccess finds the leaders of partitions and reads from them over temporary
-// connections. It is safe for concurrent use.
+// logAccess finds the leaders of partitions and reads from them. It is safe for concurrent use.
 type logAccess struct {
 	log   *slog.Logger
-	dial  *wire.Dialer
+	conns *wire.Pool
 	admin *wire.Client
 }
 
@@ -67,22 +66,11 @@ func (la *logAccess) leaders(ctx context.Context, topics map[string]int32) (by m
 	return by, missing, nil
 }
 
-// atLeader calls f with a temporary connection.
-func (la *logAccess) atLeader(ctx context.Context, addr string, f func(*wire.Conn) error) error {
-	c, err := la.dial.Dial(ctx, addr)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	c.Renewer = la.dial // reading a partition can outlast a token
-	return f(c)
-}
-
 // eachPartition visits the partitions that leaders returned, with their high watermarks.
 func (la *logAccess) eachPartition(ctx context.Context, byLeader map[string][]wire.PartitionID, visit func(id wire.PartitionID, log wire.LogReader, end int64) error) error {
 	for addr, all := range byLeader {
 		for ids := range slices.Chunk(all, searchAtOnce) {
-			err := la.atLeader(ctx, addr, func(c *wire.Conn) error {
+			err := la.conns.With(ctx, addr, func(c *wire.Conn) error {
 				ends, err := c.HighWatermarks(ctx, ids)
 				for i := 0; err == nil && i < len(ids); i++ {
 					err = visit(ids[i], la.open(ctx, c, ids[i]), ends[i])
@@ -101,7 +89,7 @@ func (la *logAccess) open(ctx context.Context, c *wire.Conn, id wire.PartitionID
 	return c.OpenLog(ctx, id, la.log)
 }
 
-// withLog calls read with a temporary connection to the partition's leader.
+// withLog calls read with a connection to the partition's leader.
 func (la *logAccess) withLog(ctx context.Context, id wire.PartitionID, read func(*wire.PartitionLog) error) error {
 	byLeader, missing, err := la.leaders(ctx, map[string]int32{id.Topic: id.Partition + 1})
 	if err != nil {
@@ -112,7 +100,7 @@ func (la *logAccess) withLog(ctx context.Context, id wire.PartitionID, read func
 	}
 	for addr, ids := range byLeader {
 		if slices.Contains(ids, id) {
-			return la.atLeader(ctx, addr, func(c *wire.Conn) error { return read(la.open(ctx, c, id)) })
+			return la.conns.With(ctx, addr, func(c *wire.Conn) error { return read(la.open(ctx, c, id)) })
 		}
 	}
 	return topicError(id.Topic, fmt.Errorf("partition %d %w", id.Partition, errNoLeader))

@@ -54,6 +54,7 @@ type Options struct {
 	// SASLSecret, if set, replaces SASL.Password and is called for each connection.
 	SASLSecret     func(context.Context) (string, error)
 	SASLExtensions map[string]string // for oauthbearer
+	AWSIAM         bool              // errors name IAM actions instead of ACLs
 
 	// These names identify the sink in its saved state, its transactional ID and
 	// its marker. Sequenced and Transactional delivery require them.

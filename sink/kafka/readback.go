@@ -34,18 +34,17 @@ func (s *Sink) ReadBack(ctx context.Context, topic string, partition int32, from
 				if id.Partition != partition {
 					continue
 				}
-				c, err := s.dial.Dial(ctx, addr)
-				if err != nil {
-					return err
-				}
-				defer c.Close()
-				p := s.logs.open(ctx, c, id)
-				if at < 0 {
-					if at, err = readBackStart(p, from); err != nil {
-						return s.readBackError(id, err)
+				return s.readBackError(id, s.logs.conns.With(ctx, addr, func(c *wire.Conn) error {
+					p := s.logs.open(ctx, c, id)
+					if at < 0 {
+						start, err := readBackStart(p, from)
+						if err != nil {
+							return err
+						}
+						at = start
 					}
-				}
-				return s.readBackError(id, readBack(p, &at, l, visit))
+					return readBack(p, &at, l, visit)
+				}))
 			}
 		}
 		return topicError(topic, fmt.Errorf("partition %d %w", partition, errNoLeader))

@@ -30,7 +30,7 @@ func (e *encoder) encode(r *request, p *pipe) error {
 	}
 	size := 512
 	for _, bt := range r.batches {
-		size += len(bt.l.t.name) + 16 + bt.size()
+		size += len(bt.l.t.name) + batchOverhead + bt.size()
 	}
 	buf := r.buf[:0]
 	if size > cap(buf) {

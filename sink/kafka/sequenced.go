@@ -137,7 +137,7 @@ func (s *Sink) newProducerID(ctx context.Context, ctl *wire.Client) (id int64, e
 		if err != nil {
 			return err
 		}
-		if err := producerIDError(res.ErrorCode); err != nil {
+		if err := producerIDError(s.commands, res.ErrorCode); err != nil {
 			return err
 		}
 		id, epoch = res.ProducerID, res.ProducerEpoch

@@ -38,6 +38,8 @@ type Sink struct {
 	commits *commitTracker // transactional delivery; nil with other kinds
 	counts  transactionCounts
 
+	throttled throttleClock
+
 	mu     sync.Mutex
 	ses    *session
 	closed bool
@@ -72,10 +74,10 @@ func assemble(options Options, mech sasl.Mechanism) *Sink {
 		Timeout: min(o.RequestTimeout, 10*time.Second), RequestTimeout: o.clientTimeout(),
 	}
 	s.admin = wire.NewClient(s.dial, o.Brokers, o.RequestTimeout)
-	s.commands = commands{broker: o.Brokers[0]}
+	s.commands = commands{broker: o.Brokers[0], iam: o.AWSIAM}
 	s.retrier = &retrier{log: o.Logger, waits: map[*attempts]error{}}
-	s.logs = &logAccess{log: o.Logger, dial: s.dial, admin: s.admin}
-	s.topicAdmin = &topicAdmin{o: o, dial: s.dial, admin: s.admin, commands: s.commands, keepAll: map[string]bool{}}
+	s.logs = &logAccess{log: o.Logger, conns: wire.NewPool(s.dial), admin: s.admin}
+	s.topicAdmin = &topicAdmin{o: o, conns: s.logs.conns, admin: s.admin, commands: s.commands, keepAll: map[string]bool{}}
 	s.topics = &topicCache{
 		o: o, admin: s.admin, commands: s.commands, retrier: s.retrier, logs: s.logs, topicAdmin: s.topicAdmin,
 		sequences: s.sequences, ready: s.ready, known: map[string]*topic{},
@@ -267,6 +269,7 @@ func (s *Sink) Close(ctx context.Context) error {
 	s.mu.Unlock()
 	s.topics.close()
 	s.admin.Close()
+	s.logs.conns.Close()
 	s.marker.close()
 	return nil
 }
@@ -284,6 +287,9 @@ func (s *Sink) Status() sink.Status {
 		Commits:  s.counts.commits.Load(),
 		Spread:   s.counts.spread.Load(),
 		Hanging:  s.counts.hanging.Load(),
+
+		Throttled:    s.throttled.active(),
+		ThrottledFor: time.Duration(s.throttled.total.Load()),
 	}
 	ses.mu.Lock()
 	if ses.err != nil || ses.troubled > 0 {

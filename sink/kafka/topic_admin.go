@@ -17,9 +17,6 @@ import (
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
-// resourceTopic is the kind of a topic in DescribeConfigs.
-const resourceTopic = 2
-
 // collisionRemedy applies to a name that collides with an existing topic.
 const collisionRemedy = "change the sink's topic template or exclude one of the two tables, because Kafka treats . and _ in topic names as equal"
 
@@ -27,7 +24,7 @@ const collisionRemedy = "change the sink's topic template or exclude one of the 
 // for concurrent use.
 type topicAdmin struct {
 	o        *Options
-	dial     *wire.Dialer
+	conns    *wire.Pool
 	admin    *wire.Client
 	commands commands
 
@@ -107,7 +104,7 @@ func (ta *topicAdmin) explainPartitionError(topic string, err error) error {
 // describe returns the topic's settings of these names, or all of them.
 func (ta *topicAdmin) describe(ctx context.Context, name string, settings ...string) (map[string]string, error) {
 	res, err := wire.Ask[*describeconfigs.Response](ctx, ta.admin, &describeconfigs.Request{
-		Resources: []describeconfigs.RequestResource{{ResourceType: resourceTopic, ResourceName: name, ConfigNames: settings}},
+		Resources: []describeconfigs.RequestResource{{ResourceType: wire.ResourceTopic, ResourceName: name, ConfigNames: settings}},
 	})
 	if err != nil {
 		return nil, err
@@ -124,58 +121,64 @@ func (ta *topicAdmin) describe(ctx context.Context, name string, settings ...str
 	return conf, nil
 }
 
-// createRequest asks to create a topic as configured. A nonzero partitions
-// overrides the configured count.
-func (ta *topicAdmin) createRequest(name string, partitions int32, validateOnly bool) *createtopics.Request {
-	t := createtopics.RequestTopic{Name: name, NumPartitions: -1, ReplicationFactor: -1}
-	if n := cmp.Or(partitions, ta.o.Topics.Partitions); n > 0 {
-		t.NumPartitions = n
+// request asks the controller to create a topic as configured, or only to validate
+// that. A nonzero partitions overrides the configured count.
+func (ta *topicAdmin) request(ctx context.Context, meta *metadata.Response, name string, partitions int32, validateOnly bool) (r *createtopics.ResponseTopic, err error) {
+	t := createtopics.RequestTopic{
+		Name: name, NumPartitions: cmp.Or(partitions, ta.o.Topics.Partitions, -1), ReplicationFactor: cmp.Or(ta.o.Topics.ReplicationFactor, -1),
 	}
-	if ta.o.Topics.ReplicationFactor > 0 {
-		t.ReplicationFactor = ta.o.Topics.ReplicationFactor
+	candidates := []map[string]string{ta.configs(name)}
+	if ta.isInternal(name) {
+		t.NumPartitions, candidates = 1, internalTopicConfigs(candidates[0])
 	}
-	configs := ta.configs(name)
-	if ta.o.isCursorTopic(name) || name == markerTopic {
-		t.NumPartitions, configs = 1, internalTopicConfigs(configs)
-	}
-	for k, v := range configs {
-		t.Configs = append(t.Configs, createtopics.RequestConfig{Name: k, Value: v})
-	}
-	slices.SortFunc(t.Configs, func(a, b createtopics.RequestConfig) int {
-		if a.Name < b.Name {
-			return -1
+	for _, configs := range candidates {
+		t.Configs = nil
+		for _, key := range slices.Sorted(maps.Keys(configs)) {
+			t.Configs = append(t.Configs, createtopics.RequestConfig{Name: key, Value: configs[key]})
 		}
-		return 1
-	})
-	return &createtopics.Request{
-		Topics:       []createtopics.RequestTopic{t},
-		TimeoutMs:    int32(ta.o.RequestTimeout.Milliseconds()),
-		ValidateOnly: validateOnly,
+		r, err = ta.askController(ctx, meta, &createtopics.Request{
+			Topics: []createtopics.RequestTopic{t}, TimeoutMs: int32(ta.o.RequestTimeout.Milliseconds()), ValidateOnly: validateOnly,
+		})
+		if err != nil || r.ErrorCode != wire.CodeInvalidConfig && r.ErrorCode != wire.CodePolicyViolation {
+			break
+		}
 	}
+	return r, err
 }
 
-// askController sends a request to the controller that res names, which brokers
-// before KRaft want. (KRaft brokers name one of themselves and forward.)
-func (ta *topicAdmin) askController(ctx context.Context, res *metadata.Response, req *createtopics.Request) (*createtopics.Response, error) {
-	i := slices.IndexFunc(res.Brokers, func(b metadata.ResponseBroker) bool { return b.NodeID == res.ControllerID })
+func (ta *topicAdmin) isInternal(name string) bool {
+	return ta.o.isCursorTopic(name) || name == markerTopic
+}
+
+// askController sends a request for one topic to the controller that meta names.
+// Brokers with ZooKeeper require that; KRaft brokers name one of themselves and forward.
+func (ta *topicAdmin) askController(ctx context.Context, meta *metadata.Response, req *createtopics.Request) (r *createtopics.ResponseTopic, err error) {
+	i := slices.IndexFunc(meta.Brokers, func(b metadata.ResponseBroker) bool { return b.NodeID == meta.ControllerID })
 	if i < 0 {
 		return nil, errors.New("kafka: the cluster has no active controller")
 	}
-	ctl := wire.NewClient(ta.dial, []string{wire.BrokerAddr(res.Brokers[i])}, ta.o.RequestTimeout)
-	defer ctl.Close()
-	return wire.Ask[*createtopics.Response](ctx, ctl, req)
+	addr := wire.BrokerAddr(meta.Brokers[i])
+	err = ta.conns.With(ctx, addr, func(c *wire.Conn) error {
+		res, err := c.RoundTrip(ctx, req)
+		if err != nil {
+			return errcode.KafkaUnreachable.Wrap(fmt.Errorf("kafka: broker %s: %w", addr, err))
+		}
+		topics := res.(*createtopics.Response).Topics
+		if len(topics) != 1 {
+			return topicError(req.Topics[0].Name, errors.New("create: missing from the broker's response"))
+		}
+		r = &topics[0]
+		return nil
+	})
+	return r, err
 }
 
 // create creates a topic. previous is its partition count if it existed before.
 func (ta *topicAdmin) create(ctx context.Context, meta *metadata.Response, name string, previous int32) error {
-	res, err := ta.askController(ctx, meta, ta.createRequest(name, previous, false))
+	r, err := ta.request(ctx, meta, name, previous, false)
 	if err != nil {
 		return temporary(err)
 	}
-	if len(res.Topics) != 1 {
-		return temporary(topicError(name, errors.New("create: missing from the broker's response")))
-	}
-	r := &res.Topics[0]
 	switch {
 	case r.ErrorCode == wire.CodeNoError && previous > 0:
 		ta.o.Logger.Warn("kafka: recreated a deleted topic", "topic", name, "partitions", previous, "hint", recreatedHint)
@@ -197,8 +200,8 @@ func (ta *topicAdmin) createError(name string, r *createtopics.ResponseTopic) er
 	err := topicError(name, fmt.Errorf("create: %w", &Error{Code: r.ErrorCode, Message: r.ErrorMessage}))
 	switch r.ErrorCode {
 	case wire.CodeTopicNotAuthorized, wire.CodeClusterNotAuth:
-		err = errcode.KafkaAccessDenied.Errorf("%w; fix: create the topic yourself, or run %s", err, ta.commands.grant(name, "Create"))
-	case 37, 38, 40, 44: // partitions, replication factor, configuration, policy
+		err = errcode.KafkaAccessDenied.Errorf("%w; fix: %s, or create the topic yourself", err, ta.commands.grant(name, "Create"))
+	case wire.CodeInvalidPartitions, wire.CodeInvalidReplicas, wire.CodeInvalidConfig, wire.CodePolicyViolation:
 		err = fmt.Errorf("%w; fix: change the kafka.topics settings", err)
 	case wire.CodeInvalidTopic: // the name was validated, so it collides
 		err = errcode.KafkaTopicName.Errorf("%w; fix: %s", err, collisionRemedy)

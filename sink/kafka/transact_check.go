@@ -25,11 +25,11 @@ func (c *checker) transactions() {
 			return
 		}
 		if err == nil {
-			err = transactionError("finding the coordinator of", id, res.ErrorCode)
+			err = transactionError(c.s.commands, "finding the coordinator of", id, res.ErrorCode)
 		}
 		if again, _ := repeatable(err); !again || tries.n == 9 || tries.wait(c.ctx) != nil { // a fresh broker asks for patience
 			c.add(sink.SeverityError, c.cluster(), err.Error(),
-				c.s.commands.line("kafka-acls.sh", "--add --allow-principal User:NAME --operation Write --operation Describe --transactional-id "+id))
+				c.s.commands.grantTransactions(id))
 			return
 		}
 	}

@@ -92,7 +92,7 @@ func (t *transactor) findHanging(stalls map[wire.PartitionID]stall) (hanging []w
 				}
 			}
 		}
-		e := ses.s.logs.atLeader(ses.ctx, addr, func(c *wire.Conn) error {
+		e := ses.s.logs.conns.With(ses.ctx, addr, func(c *wire.Conn) error {
 			return errors.Join(c.Offsets(ses.ctx, wire.ReadUncommitted, wire.LatestOffset, ids, take(ends)), c.Offsets(ses.ctx, wire.ReadCommitted, wire.LatestOffset, ids, take(lsos)))
 		})
 		if err = errors.Join(err, e, bad); e != nil || bad != nil {

@@ -214,6 +214,7 @@ func TestEveryMetricMoves(t *testing.T) {
 		"binlogmq_sink_commits_total":                "delivery is not transactional",
 		"binlogmq_sink_spread_transactions_total":    "the same",
 		"binlogmq_sink_hanging_partitions":           "the same",
+		"binlogmq_sink_throttled_seconds_total":      "there is no quota",
 		"binlogmq_sink_internal_errors_total":        "it counts bugs",
 		"binlogmq_sink_stubs_total":                  "no message is too large",
 		"binlogmq_sink_splits_total":                 "the same",

@@ -21,7 +21,11 @@ const (
 	CodeTopicNotAuthorized = 29
 	CodeClusterNotAuth     = 31
 	CodeTopicExists        = 36
+	CodeInvalidPartitions  = 37
+	CodeInvalidReplicas    = 38
+	CodeInvalidConfig      = 40
 	CodeNotController      = 41
+	CodePolicyViolation    = 44
 	CodeOutOfOrder         = 45
 	CodeDuplicate          = 46
 	CodeInvalidEpoch       = 47

@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"log/slog"
 	"math/bits"
+	"strings"
 	"time"
+
+	"github.com/segmentio/kafka-go/protocol/describeconfigs"
 
 	"github.com/binlogmq/binlogmq/internal/retry"
 )
@@ -20,6 +23,8 @@ const (
 
 	LatestOffset   = -1 // ListOffsets: the high watermark
 	earliestOffset = -2 // ListOffsets: the log's start
+
+	ResourceTopic = 2 // in DescribeConfigs
 
 	ReadUncommitted = 0
 	ReadCommitted   = 1
@@ -39,6 +44,7 @@ type PartitionLog struct {
 
 	// From the last Fetch.
 	high     int64
+	readable int64 // the high watermark, or with ReadCommitted the last stable offset
 	LogStart int64
 	aborted  []abortedTransaction // with ReadCommitted only
 }
@@ -70,8 +76,56 @@ type throttledError struct{ delay time.Duration }
 
 func (e *throttledError) Error() string { return "fetch throttled for " + e.delay.String() }
 
-// Fetch implements LogReader. It waits while a read quota is exceeded.
+// gapAttempts is how many empty responses suggest that compaction removed the
+// end of a partition.
+const gapAttempts = 3
+
+// Fetch implements LogReader. A broker also responds without records and without an
+// error when a read from tiered storage times out, so only a compacted topic may
+// have none below the high watermark.
 func (l *PartitionLog) Fetch(offset int64, maxBytes int32) ([]BatchHeader, error) {
+	backoff := retry.Backoff{Min: 10 * time.Millisecond, Max: time.Second}
+	for attempt, begin := 1, time.Now(); ; attempt++ {
+		batches, err := l.fetchWithinQuota(offset, maxBytes)
+		if err != nil || len(batches) > 0 || offset >= l.readable {
+			return batches, err
+		}
+		if attempt == gapAttempts {
+			if compacted, err := l.compacted(); compacted || err != nil {
+				return nil, err
+			}
+		}
+		if attempt >= gapAttempts && time.Since(begin) >= l.c.timeout {
+			return nil, l.c.errs.Broker(CodeRequestTimedOut, fmt.Sprintf("no records at offset %d, below the high watermark %d; "+
+				"with tiered storage, raise the brokers' remote.fetch.max.wait.ms; on a compacted topic, grant DescribeConfigs", offset, l.high))
+		}
+		if err := retry.Sleep(l.ctx, backoff.Next()); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// compacted is false if the topic's settings cannot be read.
+func (l *PartitionLog) compacted() (bool, error) {
+	const policy = "cleanup.policy"
+	res, err := l.c.RoundTrip(l.ctx, &describeconfigs.Request{
+		Resources: []describeconfigs.RequestResource{{ResourceType: ResourceTopic, ResourceName: l.Topic, ConfigNames: []string{policy}}},
+	})
+	if err != nil {
+		return false, err
+	}
+	for _, r := range res.(*describeconfigs.Response).Resources {
+		for _, e := range r.ConfigEntries {
+			if e.ConfigName == policy && strings.Contains(e.ConfigValue, "compact") {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+// fetchWithinQuota waits while a read quota is exceeded.
+func (l *PartitionLog) fetchWithinQuota(offset int64, maxBytes int32) ([]BatchHeader, error) {
 	for {
 		batches, err := l.fetchOnce(offset, maxBytes)
 		var throttled *throttledError
@@ -90,7 +144,7 @@ func (l *PartitionLog) Fetch(offset int64, maxBytes int32) ([]BatchHeader, error
 
 func (l *PartitionLog) fetchOnce(offset int64, maxBytes int32) ([]BatchHeader, error) {
 	frame, err := l.c.rawExchange(l.ctx, FetchKey, FetchVersion, func(dst []byte) []byte {
-		return appendFetch(dst, l.Topic, l.Partition, l.Isolation, offset, maxBytes)
+		return appendFetch(dst, l.Topic, l.Partition, l.Isolation, offset, maxBytes, l.c.timeout/2)
 	})
 	if err != nil {
 		return nil, err
@@ -110,12 +164,13 @@ func (l *PartitionLog) fetchOnce(offset int64, maxBytes int32) ([]BatchHeader, e
 	return batches, nil
 }
 
-// appendFetch appends the body of a Fetch request for one partition that waits for nothing.
-func appendFetch(dst []byte, topic string, partition int32, isolation int8, offset int64, maxBytes int32) []byte {
+// appendFetch appends the body of a Fetch request for one partition. It asks for
+// no minimum size, so the broker waits only for tiered storage.
+func appendFetch(dst []byte, topic string, partition int32, isolation int8, offset int64, maxBytes int32, wait time.Duration) []byte {
 	be := binary.BigEndian
 	dst = be.AppendUint32(dst, 0xffffffff) // replica: none
-	dst = be.AppendUint32(dst, 0)          // wait: not at all
-	dst = be.AppendUint32(dst, 0)          // for so many bytes
+	dst = be.AppendUint32(dst, uint32(wait.Milliseconds()))
+	dst = be.AppendUint32(dst, 0) // minimum size
 	dst = be.AppendUint32(dst, maxResponse/2)
 	dst = append(dst, byte(isolation))
 	dst = be.AppendUint32(dst, 0)          // session id
@@ -156,7 +211,9 @@ func (l *PartitionLog) parseFetch(b []byte) (batches []BatchHeader, high int64, 
 	p := r.int32()
 	code = r.int16()
 	high = r.int64()
-	r.int64() // last stable offset
+	if l.readable = r.int64(); l.Isolation != ReadCommitted {
+		l.readable = high
+	}
 	l.LogStart, l.aborted = r.int64(), l.aborted[:0]
 	for n := r.count(16); n > 0; n-- {
 		l.aborted = append(l.aborted, abortedTransaction{r.int64(), r.int64()})

@@ -125,6 +125,12 @@ func ParseProduce(b []byte, version int16, each func(*ProduceResult) error) erro
 			}
 		}
 	}
-	r.int32() // throttle time: the broker stops reading from us by itself
+	r.int32() // see ProduceThrottle
 	return r.err
+}
+
+// ProduceThrottle returns the delay that a quota imposes, from a response that
+// ParseProduce has accepted.
+func ProduceThrottle(b []byte) time.Duration {
+	return time.Duration(int32(binary.BigEndian.Uint32(b[len(b)-4:]))) * time.Millisecond
 }

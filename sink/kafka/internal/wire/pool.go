@@ -1,0 +1,96 @@
+package wire
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/segmentio/kafka-go/protocol/apiversions"
+)
+
+const (
+	probeAfter   = time.Second // of idleness, after which the broker may have closed a connection
+	probeTimeout = 2 * time.Second
+)
+
+// Pool keeps one idle connection per broker, because hosted services limit the
+// rate of new connections. It is safe for concurrent use.
+type Pool struct {
+	d *Dialer
+
+	mu     sync.Mutex
+	idle   map[string]idleConn // by address
+	closed bool
+}
+
+type idleConn struct {
+	*Conn
+	since time.Time
+}
+
+// NewPool returns an empty pool.
+func NewPool(d *Dialer) *Pool { return &Pool{d: d, idle: map[string]idleConn{}} }
+
+// With lends f a connection to a broker. An error from f closes the connection.
+func (p *Pool) With(ctx context.Context, addr string, f func(*Conn) error) (err error) {
+	c := p.take(ctx, addr)
+	if c == nil {
+		if c, err = p.d.Dial(ctx, addr); err != nil {
+			return err
+		}
+		c.Renewer = p.d // reading a partition can outlast a token
+	}
+	// A canceled request may still be setting the connection's deadline.
+	if err = f(c); err != nil || ctx.Err() != nil || !p.keep(c) {
+		c.Close()
+	}
+	return err
+}
+
+// take returns a working idle connection, or nil.
+func (p *Pool) take(ctx context.Context, addr string) *Conn {
+	p.mu.Lock()
+	c, found := p.idle[addr]
+	delete(p.idle, addr)
+	p.mu.Unlock()
+	if !found {
+		return nil
+	}
+	if time.Since(c.since) >= probeAfter {
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		if _, err := c.exchange(ctx, &apiversions.Request{}, 0); err != nil {
+			c.Close()
+			return nil
+		}
+	}
+	return c.Conn
+}
+
+func (p *Pool) keep(c *Conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if _, occupied := p.idle[c.Addr]; occupied || p.closed {
+		return false
+	}
+	p.idle[c.Addr] = idleConn{c, time.Now()}
+	return true
+}
+
+// Disconnect closes the idle connections.
+func (p *Pool) Disconnect() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, c := range p.idle {
+		c.Close()
+	}
+	clear(p.idle)
+}
+
+// Close is Disconnect, and closes lent connections when they return.
+func (p *Pool) Close() {
+	p.mu.Lock()
+	p.closed = true
+	p.mu.Unlock()
+	p.Disconnect()
+}
