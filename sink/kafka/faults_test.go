@@ -413,8 +413,11 @@ func TestTopics(t *testing.T) {
 		if n, err := s.Publish(ctx, msgs); n != 1 || err == nil {
 			t.Errorf("Publish = %d, %v", n, err)
 		}
-		if _, errs := f.count(); len(errs) != 1 {
-			t.Errorf("errors %v", errs)
+		if err := s.Flush(ctx); err != nil { // the accepted message may be in flight
+			t.Fatal(err)
+		}
+		if ok, errs := f.count(); ok+len(errs) != 1 {
+			t.Errorf("%d confirmed, errors %v", ok, errs)
 		}
 	})
 }

@@ -50,7 +50,7 @@ func newRegistryGateway(t *testing.T) *registryGateway {
 		case user != "cdc" || password != "right":
 			w.WriteHeader(http.StatusUnauthorized)
 		default:
-			if strings.HasSuffix(r.URL.Path, "/versions") {
+			if strings.HasSuffix(r.URL.Path, "/versions") && !strings.Contains(r.URL.Path, "/compatibility/") {
 				g.registrations.Add(1)
 			}
 			r.Header.Del("Authorization")

@@ -192,16 +192,15 @@ func TestEveryMetricMoves(t *testing.T) {
 
 	// What does not move in such a run, and why.
 	still := map[string]string{
-		"binlogmq_ring_limit_bytes":             "a setting",
-		"binlogmq_source_stalled":               "the source is no replica; see TestStalledReplica",
-		"binlogmq_source_replica_delay_seconds": "likewise",
-		"binlogmq_sink_rollbacks_total":         "sessions survive outages",
-		"binlogmq_lag_bytes":                    "the reader is quicker than the poll",
-		"binlogmq_sink_cursor_age_seconds":      "cursors are saved at once; TestFullDisk sees it grow",
-		"binlogmq_sink_catching_up":             "what waits in flight may be less than the ring",
-		"binlogmq_sink_up":                      "the other sink stays up",
-		"binlogmq_sink_in_flight_messages":      "confirmed between two looks",
-		"binlogmq_sink_in_flight_bytes":         "confirmed between two looks",
+		"binlogmq_ring_limit_bytes":        "a setting",
+		"binlogmq_source_stalled":          "the source is no replica; see TestStalledReplica",
+		"binlogmq_sink_rollbacks_total":    "sessions survive outages",
+		"binlogmq_lag_bytes":               "the reader is quicker than the poll",
+		"binlogmq_sink_cursor_age_seconds": "cursors are saved at once; TestFullDisk sees it grow",
+		"binlogmq_sink_catching_up":        "what waits in flight may be less than the ring",
+		"binlogmq_sink_up":                 "the other sink stays up",
+		"binlogmq_sink_in_flight_messages": "confirmed between two looks",
+		"binlogmq_sink_in_flight_bytes":    "confirmed between two looks",
 
 		"binlogmq_lease_owner":                       "with cursors in files there is one owner ever",
 		"binlogmq_lease_epoch":                       "the same",
@@ -229,8 +228,11 @@ func TestEveryMetricMoves(t *testing.T) {
 		if m.Counter {
 			name += "_total"
 		}
-		if _, ok := highest[name]; !ok {
-			t.Errorf("%s is not exposed", name)
+		_, exposed := highest[name]
+		if want := name != "binlogmq_source_replica_delay_seconds"; exposed != want { // only a replica has one
+			t.Errorf("%s: exposed is %t", name, exposed)
+		}
+		if !exposed {
 			continue
 		}
 		if highest[name] == lowest[name] && still[name] == "" {

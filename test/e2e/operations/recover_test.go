@@ -177,7 +177,7 @@ func TestRecoverSkipsForOneSink(t *testing.T) {
 	for id, size := range []int{1, 1900_000, 1} {
 		db.Exec(fmt.Sprintf("INSERT INTO %s VALUES (%d, REPEAT('x', %d))", table, id+1, size))
 	}
-	followAdvice(t, red(t, p, patience, "MESSAGE_TOO_LARGE", `key {"id":2}`), "skip")
+	followAdvice(t, red(t, p, patience, "MESSAGE_TOO_LARGE", `key {"id":2}`, "--choice skip"), "skip")
 	s.awaitIDs(t, p, 1, 2, 3)
 	p.Await("both rows that fit", patience, func(r *admin.Report) bool { return r.Healthy() && r.Destinations[0].Sinks[1].Rows == 2 })
 	p.Stop()
