@@ -39,6 +39,7 @@ func TestLazyStateIsThatOfItsCursor(t *testing.T) {
 			r.must(a.AckLazy(ctx, b.ID, st))
 			if i%10 == 0 {
 				time.Sleep(2 * time.Second)
+				synctest.Wait()
 				if last, state := saved(); last != int64(2*i) || state != strconv.Itoa(i) {
 					t.Fatalf("saved %d with state %q after %d batches", last, state, i)
 				}
@@ -69,6 +70,7 @@ func TestLazyStateIsThatOfItsCursor(t *testing.T) {
 		st.err = errors.New("broken")
 		r.must(a.AckLazy(ctx, b.ID, st))
 		time.Sleep(2 * time.Second)
+		synctest.Wait()
 		if last, _ := saved(); last != 42 || r.sub("a").SaveErr == nil {
 			t.Errorf("saved %d, error %v", last, r.sub("a").SaveErr)
 		}
