@@ -165,7 +165,7 @@ func (v *canalView) run(ctx context.Context) {
 // warn logs a node's problem once. A nil error clears it.
 func (v *canalView) warn(at string, err error) {
 	text := ""
-	if err != nil && !unreachable(err) && !errors.Is(err, meta.ErrFenced) && !errors.Is(err, context.Canceled) {
+	if err != nil && !unreachable(err) && !errors.Is(err, meta.ErrFenced) && !errors.Is(err, context.Canceled) && !errors.Is(err, errClosed) {
 		text = err.Error()
 	}
 	if text != "" && v.told[at] != text {
