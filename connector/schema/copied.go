@@ -73,7 +73,7 @@ func (v *View) followsTable(n ddl.Name) bool {
 }
 
 // exportedBy returns the tables that a statement makes from followed ones. It returns
-// none in a replay, because the statements after it were passed over. h.mu is held.
+// none in a replay, because the statements after it were skipped. h.mu is held.
 func (v *View) exportedBy(st *binlog.Statement) (names []ddl.Name) {
 	if at := (version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, End: st.Next}); at.within(&v.h.read) {
 		return nil

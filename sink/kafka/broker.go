@@ -253,7 +253,7 @@ func (p *pipe) sendNext(enc *encoder) bool {
 		return false
 	}
 	if len(p.sent) == 1 {
-		p.setReadDeadline()
+		p.setDeadlines()
 	}
 	p.conn.SetWriteDeadline(p.clockStart(r.at).Add(ses.s.o.clientTimeout())) //nolint:errcheck // Write reports it
 	ses.mu.Unlock()
@@ -311,8 +311,8 @@ func (p *pipe) take() *request {
 	return r
 }
 
-// setReadDeadline starts the clock for the oldest request. Caller holds mu.
-func (p *pipe) setReadDeadline() {
+// setDeadlines starts the clock for the oldest request. Caller holds mu.
+func (p *pipe) setDeadlines() {
 	var t time.Time
 	if len(p.sent) > 0 {
 		t = p.clockStart(time.Now()).Add(p.b.ses.s.o.clientTimeout())
@@ -382,7 +382,7 @@ func (p *pipe) handle(frame []byte) error {
 	}
 	p.sent = slices.Delete(p.sent, 0, 1)
 	p.throttle(wire.ProduceThrottle(frame))
-	p.setReadDeadline()
+	p.setDeadlines()
 	if len(r.buf) > ses.s.o.BatchBytes {
 		p.b.cuts = 0
 	}

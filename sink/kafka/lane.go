@@ -243,7 +243,7 @@ func (l *lane) nextFits(room int) bool {
 		return l.retry[0].size() <= room
 	}
 	if max(l.t.batchBytes, wire.BatchHeaderLen+l.queue.buf[l.queue.head].MaxLen()) <= room {
-		return true // without a pass over the queue
+		return true // no need to measure the queue
 	}
 	_, size := l.measure()
 	return size <= room

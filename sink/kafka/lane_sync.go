@@ -201,7 +201,7 @@ func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 	if fatal != nil {
 		return fatal
 	}
-	for _, l := range lanes { // not reached
+	for _, l := range lanes { // the connection failed before their turn
 		l.retrySearch(ctx, connErr)
 	}
 	if len(unsaved) == 0 {
