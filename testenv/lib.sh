@@ -151,12 +151,16 @@ with_retries() {
   return 1
 }
 
+MAVEN_SETTINGS=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)/maven-settings.xml
+
 # maven LOG ARGS...: one at a time, since all of them write into one repository.
 maven() (
   mkdir -p "$HOME/.m2"
   exec 7>"$HOME/.m2/binlogmq.lock"
   flock 7
-  with_retries "$1" mvn -B -q "${@:2}"
+  local settings=$HOME/.m2/settings.xml
+  [ -f "$settings" ] || settings=$MAVEN_SETTINGS
+  with_retries "$1" mvn -B -q -s "$settings" "${@:2}"
 )
 
 # maven_classpath DIR: writes DIR/classpath, the jars of the dependencies that DIR/pom.xml names.
