@@ -19,6 +19,8 @@ components:
   bridge: { in: bridge }
   transform: { in: internal/transform }
   encode: { in: internal/encoding/encode }
+  sqlvalue: { in: internal/encoding/sqlvalue }
+  keyform: { in: internal/encoding/keyform }
   schemaregistry: { in: internal/encoding/schemaregistry }
   connector: { in: connector/** }
   codec: { in: codec }
@@ -55,11 +57,13 @@ deps:
   metatest-forwarder: { mayDependOn: [meta, meta-kinds] }
   server: { mayDependOn: [event, store, meta, server] }
   transform: { mayDependOn: [codec, event, sink] }
-  encode: { mayDependOn: [event, sink, codec, transform] }
-  bridge: { mayDependOn: [event, server, sink, codec, transform, encode] }
+  sqlvalue: { mayDependOn: [event] }
+  keyform: { mayDependOn: [event, sqlvalue] }
+  encode: { mayDependOn: [event, sink, codec, transform, keyform, sqlvalue] }
+  bridge: { mayDependOn: [event, server, sink, codec, transform, encode, keyform] }
   schemaregistry: { mayDependOn: [codec, sink] }
   client: { mayDependOn: [event, server] }
-  connector: { mayDependOn: [event, connector] }
+  connector: { mayDependOn: [event, connector, sqlvalue] }
   codec: { mayDependOn: [event, codec-kinds] }
   codec-kinds: { mayDependOn: [event, codec, codec-kinds] }
   sink-kinds: { mayDependOn: [sink, sink-kinds] }

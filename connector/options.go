@@ -64,6 +64,10 @@ type Options struct {
 	// period columns are not called row_start and row_end. It affects ordinals.
 	DeclaredPeriods bool
 
+	// Defaults makes readers look up the column defaults that neither the schema
+	// history nor a statement determines.
+	Defaults bool
+
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
 }

@@ -93,7 +93,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 	}
 	build := schema.New(schema.Options{
 		MariaDB: sv.MariaDB, Version: sv.Version, Caseless: sv.Caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: charsets, View: view,
-		Narrowed: c.narrows, DeclaredPeriods: c.opt.DeclaredPeriods,
+		Narrowed: c.narrows, DeclaredPeriods: c.opt.DeclaredPeriods, Defaults: c.opt.Defaults,
 	})
 	var reorders func(uint32) bool
 	if !sv.KeepsCommitOrder() {

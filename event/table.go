@@ -71,6 +71,9 @@ func (t *Table) Memory() int {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		n += int(unsafe.Sizeof(*c)) + len(c.Name) + len(c.SQLType) + 32 // their own overheads
+		if c.Default != nil {
+			n += int(unsafe.Sizeof(*c.Default)+unsafe.Sizeof(*c)) + len(c.Default.Value.raw)
+		}
 		for _, m := range c.Members {
 			n += int(unsafe.Sizeof(m)) + len(m)
 		}
@@ -106,6 +109,10 @@ type Column struct {
 	Logical   Logical  // the declared type, if the TABLE_MAP cannot express it
 	Virtual   Virtual  // reliability of a MariaDB virtual column's logged values
 
+	// Default is nil if the column's default is NULL, missing, unknown, or an
+	// expression other than the current time.
+	Default *Default `json:"-"`
+
 	// Set by a sink's column rules, for message schemas.
 	Masked      bool `json:"-"` // values are masks or hashes
 	TruncatedTo int  `json:"-"` // longer values are cut to this length; 0 if none are
@@ -117,6 +124,12 @@ type Column struct {
 	version    int32    // Table.ServerVersion
 	compressed bool     // MariaDB COMPRESSED: values are packed
 	set        *charset // text classes: how to turn bytes into UTF-8
+}
+
+// Default is the default of a column. It is immutable.
+type Default struct {
+	Now   bool  // CURRENT_TIMESTAMP
+	Value Value // unless Now; text is in UTF-8, whatever the column's character set
 }
 
 // Logical identifies column types that the binlog shows only as their storage

@@ -202,7 +202,11 @@ func (e *editor) alterClause(p *parser) bool {
 		e.table.Columns[i].Invisible = true
 	case p.word("SET", "VISIBLE"):
 		e.table.Columns[i].Invisible = false
-	case p.word("SET", "DEFAULT"), p.word("DROP", "DEFAULT"):
+	case p.word("SET", "DEFAULT"):
+		c := &e.table.Columns[i]
+		c.Default, e.setsDefault = e.reader(nil).declaredDefault(c, p.t[p.i:]), true
+	case p.word("DROP", "DEFAULT"):
+		e.table.Columns[i].Default = Default{}
 	default:
 		return false
 	}

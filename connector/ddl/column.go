@@ -23,6 +23,8 @@ type definition struct {
 	text     bool   // has a character set
 	chars    uint64 // length in characters
 	fixed    bool   // the character set was given
+
+	defaultTokens []token // what follows DEFAULT
 }
 
 // reader reads definitions under the defaults that hold.
@@ -67,7 +69,15 @@ func (r *reader) definition() (definition, bool) {
 	if d.primary {
 		d.Nullable, d.AsLogged = false, false
 	}
-	return d, !d.text || r.finish(&d)
+	if d.text && !r.finish(&d) {
+		return d, false
+	}
+	if d.defaultTokens != nil {
+		d.Default = r.declaredDefault(&d.Column, d.defaultTokens)
+	} else if d.DataType == "timestamp" && !d.Virtual && !d.rowStart && !d.RowEnd {
+		d.Default.Kind = DefaultUnread // it depends on explicit_defaults_for_timestamp
+	}
+	return d, true
 }
 
 // numbers consumes (n) or (n,m).
@@ -435,7 +445,7 @@ func (d *definition) collated(collation string) bool {
 	switch {
 	case d.text, d.Charset != "":
 		return d.collate(collation)
-	case strings.HasSuffix(d.DataType, "binary"), strings.HasSuffix(d.DataType, "blob"):
+	case d.isBinary():
 		return strings.EqualFold(collation, "binary") // MariaDB makes texts of them by any other
 	}
 	return true
@@ -470,7 +480,9 @@ func (r *reader) attributes(d *definition) bool {
 			d.Nullable, d.AsLogged = true, false
 			null = true
 		case "DEFAULT":
+			from := p.i
 			ok = r.expression()
+			d.defaultTokens = p.t[from:p.i]
 		case "ON":
 			ok = p.word("UPDATE") && r.expression()
 		case "STORED", "PERSISTENT":

@@ -136,7 +136,7 @@ func (a *applier) definition(n Name) (State, *Table) {
 
 // newTable adds the columns and keys of CREATE TABLE to a table that has its options.
 func (a *applier) newTable(n Name, t Table, elements []token, versioned bool) (State, *Table) {
-	t.Keys = &Keys{}
+	t.Keys, t.Defaults = &Keys{}, DefaultsDeclared
 	e := &editor{a: a, table: &t, schema: n.Schema, assumes: t.CharsetAssumed}
 	for _, c := range clauses(elements) {
 		if !e.element(c, false) {

@@ -26,6 +26,7 @@ type editor struct {
 	rename      map[string]string
 	pk          []string // the new primary key
 	dropPK      bool
+	setsDefault bool
 	indexes     indexEdits
 }
 
@@ -114,7 +115,7 @@ func (e *editor) finish() bool {
 		return false
 	}
 	e.table.Columns = append(list, e.hidden...)
-	e.table.Keys = e.newKeys()
+	e.table.Keys, e.table.Defaults = e.newKeys(), e.defaultsAfterEdit()
 	e.open = false
 	return !e.a.srv.MariaDB || e.hashLongKeys()
 }

@@ -86,6 +86,8 @@ type Column struct {
 
 	AutoIncrement bool `json:"auto_increment,omitempty"` // false also if it is not known
 
+	Default Default `json:"default,omitzero"` // valid if the table's Defaults are known
+
 	// CharsetAssumed marks the columns that took the table's assumed character
 	// set in CREATE TABLE. An ALTER clears it.
 	CharsetAssumed bool `json:"charset_assumed,omitempty"`
@@ -105,6 +107,8 @@ type Table struct {
 
 	// Keys describes the unique keys other than the primary key; nil: not known.
 	Keys *Keys `json:"keys,omitempty"`
+
+	Defaults DefaultsOrigin `json:"defaults,omitempty"`
 
 	// CharsetAssumed is set if the logged CREATE TABLE may have omitted the
 	// table's character set. Charset is then usually the database's, and needs verifying.

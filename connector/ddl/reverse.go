@@ -176,7 +176,7 @@ func (r *reversal) undo(after *Table) *Table {
 	for i := range t.Columns {
 		c := &t.Columns[i]
 		named := func(name string) bool { return strings.EqualFold(name, c.Name) }
-		if slices.ContainsFunc(r.redefined, named) || r.converts && (c.Charset != "" || strings.HasSuffix(c.DataType, "binary") || strings.HasSuffix(c.DataType, "blob")) {
+		if slices.ContainsFunc(r.redefined, named) || r.converts && (c.Charset != "" || c.isBinary()) {
 			c.Redefined = true
 		}
 		c.Name, c.Hidden = oldName(r.columns, c.Name), oldName(r.indexes.renamed, c.Hidden)

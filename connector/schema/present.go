@@ -29,6 +29,7 @@ type Logged struct {
 // collation IDs other than "binary", and whether a temporal column has the
 // pre-5.6 format. Present assumes the current format.
 func Present(n ddl.Name, def *ddl.Table, o Options, log Logged) (*event.Table, error) {
+	o.View = nil
 	b := New(o)
 	b.wrote = ddl.ParseVersion(o.Version)
 	own := *def
@@ -63,7 +64,7 @@ func Present(n ddl.Name, def *ddl.Table, o Options, log Logged) (*event.Table, e
 	if err := table.Compile(); err != nil {
 		return nil, unsupported("the table cannot be decoded", err)
 	}
-	return table, nil
+	return table, b.defaults(table, n, &own)
 }
 
 // loggedAs returns a column's expected TABLE_MAP type and metadata, in the form

@@ -35,6 +35,9 @@ type Options struct {
 	// are not called row_start and row_end.
 	DeclaredPeriods bool
 
+	// Defaults allows looking up column defaults that the history lacks.
+	Defaults bool
+
 	// Narrowed reports whether a table may have columns that the account cannot
 	// see. They get no name, and the caller must remove them. It may be nil.
 	Narrowed func(*event.Table) bool
@@ -267,6 +270,12 @@ func (b *Builder) build(t *binlog.TableMap, n ddl.Name) (*event.Table, error) {
 	}
 	if err := table.Compile(); err != nil {
 		return nil, unsupported("the table cannot be decoded", err)
+	}
+	if !named {
+		_, supplement = b.opt.View.def(n)
+	}
+	if err := b.defaults(table, n, supplement); err != nil {
+		return nil, fmt.Errorf("table %s: look up column defaults: %w", n, err)
 	}
 	return table, nil
 }

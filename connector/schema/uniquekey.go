@@ -81,8 +81,13 @@ func (v *View) resolveKeys(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
 	if !reflect.DeepEqual(current.Keys, def.Keys) && len(current.Columns) == len(def.Columns) {
 		return current, nil // another reader was first
 	}
-	def = v.h.pool.Intern(&complete)
-	x := v.at(n)
+	return v.amend(n, current, &complete), nil
+}
+
+// amend replaces the definition at the reader's position with a more complete
+// one, and returns that. h.mu is held.
+func (v *View) amend(n ddl.Name, current, complete *ddl.Table) *ddl.Table {
+	def, x := v.h.pool.Intern(complete), v.at(n)
 	if x != nil {
 		x.Def = def
 	}
@@ -91,5 +96,5 @@ func (v *View) resolveKeys(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
 		v.h.base[n] = def
 	}
 	v.h.changes++
-	return def, nil
+	return def
 }

@@ -281,7 +281,8 @@ func (k *Catalog) readTables(s *source.Session, in string, orderAll bool, set *d
 		switch kind := r.Text(i, 2); kind {
 		case "BASE TABLE", "SYSTEM VERSIONED", "SEQUENCE":
 			versioned := kind == "SYSTEM VERSIONED"
-			tables[named(i)] = &ddl.Table{Charset: ddl.CharsetOf(r.Owned(i, 3)), InnoDB: r.Text(i, 4) == "InnoDB", Versioned: versioned, RowTimes: versioned, Keys: &ddl.Keys{}}
+			tables[named(i)] = &ddl.Table{Charset: ddl.CharsetOf(r.Owned(i, 3)), InnoDB: r.Text(i, 4) == "InnoDB", Versioned: versioned, RowTimes: versioned,
+				Keys: &ddl.Keys{}, Defaults: ddl.DefaultsShown}
 			memory[named(i)] = r.Text(i, 4) == "MEMORY"
 		}
 	}

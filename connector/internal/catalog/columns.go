@@ -20,7 +20,8 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 		expression = "GENERATION_EXPRESSION"
 	}
 	r, err := s.Query(k.ctx, "SELECT TABLE_SCHEMA, TABLE_NAME, COLUMN_NAME, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME, CHARACTER_OCTET_LENGTH, NUMERIC_PRECISION, NUMERIC_SCALE,"+
-		" DATETIME_PRECISION, IS_NULLABLE, EXTRA, "+expression+", ORDINAL_POSITION FROM information_schema.COLUMNS"+where+" ORDER BY TABLE_SCHEMA, TABLE_NAME, ORDINAL_POSITION")
+		" DATETIME_PRECISION, IS_NULLABLE, EXTRA, "+expression+", ORDINAL_POSITION, COLUMN_DEFAULT, COLUMN_DEFAULT IS NOT NULL"+
+		" FROM information_schema.COLUMNS"+where+" ORDER BY TABLE_SCHEMA, TABLE_NAME, ORDINAL_POSITION")
 	if err != nil {
 		return err
 	}
@@ -50,6 +51,9 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 				doubts = append(doubts, ambiguity{n, len(t.Columns), in})
 			}
 		}
+		if r.Number(i, 15) == 1 {
+			c.Default = ddl.ShownDefault(&c, r.Owned(i, 14), r.Text(i, 11), k.sv.Dialect())
+		}
 		switch r.Text(i, 12) {
 		case "ROW START":
 			t.RowTimes = false // the versioning columns are explicit
@@ -61,6 +65,11 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 	for n := range partial {
 		if t := tables[n]; len(t.Columns) > 0 {
 			t.MarkIncomplete()
+		}
+	}
+	if !k.sv.MariaDB && k.sv.Dialect().Version >= 80000 {
+		if err := k.correctTimestampDefaults(s, tables); err != nil {
+			return err
 		}
 	}
 	return k.resolveAmbiguities(s, doubts, tables)
@@ -94,21 +103,56 @@ func (k *Catalog) markJSONColumns(s *source.Session, where string, tables map[dd
 	}
 	for n := range renamed {
 		t := tables[n]
-		r, err := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+snapshot.Quote(n.Schema)+"."+snapshot.Quote(n.Table))
-		switch {
-		case err != nil && (source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err)): // a retry may succeed
+		statement, err := k.showCreate(s, n)
+		if err != nil {
 			return err
-		case err != nil:
-			continue // dropped, or access denied
-		case r.Rows() != 1:
-			continue
 		}
-		for line := range strings.SplitSeq(r.Text(0, 1), "\n") {
+		for line := range strings.SplitSeq(statement, "\n") {
 			for j := range t.Columns {
 				c := &t.Columns[j]
 				if strings.HasPrefix(line, "  "+snapshot.Quote(c.Name)+" longtext ") && strings.HasSuffix(strings.TrimSuffix(line, ","), " CHECK ("+jsonCheck(c)+")") {
 					c.JSON = true
 				}
+			}
+		}
+	}
+	return nil
+}
+
+// showCreate returns a table's CREATE TABLE, or "" if it is dropped or access is denied.
+func (k *Catalog) showCreate(s *source.Session, n ddl.Name) (string, error) {
+	r, err := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+source.QuoteTable(n))
+	switch {
+	case err != nil && (source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err)): // a retry may succeed
+		return "", err
+	case err != nil || r.Rows() != 1:
+		return "", nil
+	}
+	return r.Owned(0, 1), nil
+}
+
+// correctTimestampDefaults replaces the constant TIMESTAMP defaults, which MySQL 8 shows in
+// the time zone of the session that declared them. That takes a query for each table, so a
+// read of many tables leaves them to a later lookup.
+func (k *Catalog) correctTimestampDefaults(s *source.Session, tables map[ddl.Name]*ddl.Table) error {
+	for n, t := range tables {
+		for i := range t.Columns {
+			c := &t.Columns[i]
+			if c.DataType != "timestamp" || c.Default.Kind != ddl.DefaultText || strings.HasPrefix(c.Default.Text, "0000") {
+				continue
+			}
+			if len(tables) > 1 {
+				c.Default, t.Defaults = ddl.Default{Kind: ddl.DefaultUnread}, ddl.DefaultsDeclared
+				continue
+			}
+			statement, err := k.showCreate(s, n)
+			if err != nil {
+				return err
+			}
+			_, definition, _ := strings.Cut(statement, "\n  "+snapshot.Quote(c.Name)+" timestamp")
+			_, literal, found := strings.Cut(definition, " DEFAULT '")
+			if c.Default.Text, _, _ = strings.Cut(literal, "'"); !found {
+				c.Default = ddl.Default{}
 			}
 		}
 	}
