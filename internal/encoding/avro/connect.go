@@ -97,7 +97,7 @@ func (t *Type) record(enclosing string, defined map[string]bool) string {
 	for i, f := range t.Fields {
 		fields[i] = `{"name":` + quote(f.Field) + `,"type":` + f.union(namespace, defined)
 		if f.Optional || f.Default != nil {
-			fields[i] += `,"default":` + cmp.Or(string(f.Default), "null")
+			fields[i] += `,"default":` + cmp.Or(f.defaultValue(), "null")
 		}
 		fields[i] += `}`
 	}
@@ -123,11 +123,21 @@ func (t *Type) attributes() string {
 	add(t.Doc != "", "connect.doc", quote(t.Doc))
 	add(t.Version != 0, "connect.version", strconv.Itoa(t.Version))
 	add(t.Parameters != nil, "connect.parameters", string(t.Parameters))
-	add(t.Default != nil, "connect.default", string(t.Default))
+	add(t.Default != nil, "connect.default", t.defaultValue())
 	add(name != "", "connect.name", quote(name))
 	add(t.Type == "int16", "connect.type", quote(t.Type))
 	add(logical != "", "logicalType", quote(logical))
 	return b.String()
+}
+
+// defaultValue returns the default in Avro's JSON, which has one character per byte
+// where Connect's has base64.
+func (t *Type) defaultValue() string {
+	var content []byte
+	if t.Type == "bytes" && json.Unmarshal(t.Default, &content) == nil {
+		return string(jsontext.AppendLatin1(nil, content))
+	}
+	return string(t.Default)
 }
 
 func quote(s string) string { return string(jsontext.AppendString(nil, []byte(s))) }

@@ -2,6 +2,7 @@
 package schemaregistry
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/internal/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -111,7 +113,7 @@ func (c *Client) SchemaID(ctx context.Context, topic string, s codec.Schema) (in
 		if err == nil && id <= 0 {
 			return errors.New("the response has no schema ID")
 		}
-		return explainRejection(subject, err)
+		return explainRejection(ctx, node, subject, schema, err)
 	})
 	return int32(id), err
 }
@@ -121,7 +123,7 @@ func (c *Client) Check(ctx context.Context, topic string, s codec.Schema) error 
 	subject, schema := c.subject(topic, s), sr.Schema{Schema: s.Definition}
 	return c.call(func(node *sr.Client) error {
 		if _, err := c.lookUp(ctx, node, subject, schema); !notFound(err) {
-			return explainRejection(subject, err)
+			return explainRejection(ctx, node, subject, schema, err)
 		}
 		verbose := sr.WithParams(ctx, sr.Verbose)
 		result, err := node.CheckCompatibility(verbose, subject, allVersions, schema)
@@ -132,10 +134,23 @@ func (c *Client) Check(ctx context.Context, topic string, s codec.Schema) error 
 		case notFound(err): // a new subject
 			return nil
 		case err == nil && !result.Is:
-			return incompatible(subject, describe(errors.New(strings.Join(append([]string{"it is incompatible with an earlier version"}, result.Messages...), ": "))))
+			return incompatible(ctx, node, subject, schema, describe(errors.New(strings.Join(append([]string{"it is incompatible with an earlier version"}, result.Messages...), ": "))))
 		}
-		return explainRejection(subject, err)
+		return explainRejection(ctx, node, subject, schema, err)
 	})
+}
+
+// LatestSchema returns the newest definition in the subject of a topic's schema, or
+// "" if there is none.
+func (c *Client) LatestSchema(ctx context.Context, topic string, s codec.Schema) (definition string, err error) {
+	err = c.call(func(node *sr.Client) error {
+		latest, err := node.SchemaByVersion(ctx, c.subject(topic, s), latestVersion)
+		if definition = latest.Schema.Schema; notFound(err) {
+			return nil
+		}
+		return err
+	})
+	return definition, err
 }
 
 // Ping tests the address and the credentials.
@@ -190,19 +205,26 @@ func (c *Client) call(request func(*sr.Client) error) (err error) {
 }
 
 // explainRejection decides by HTTP status, because the error codes of registries differ.
-func explainRejection(subject string, err error) error {
+func explainRejection(ctx context.Context, node *sr.Client, subject string, schema sr.Schema, err error) error {
 	switch status(err) {
 	case http.StatusConflict:
-		return incompatible(subject, describe(err))
+		return incompatible(ctx, node, subject, schema, describe(err))
 	case http.StatusUnprocessableEntity, http.StatusRequestEntityTooLarge:
 		return rejected(subject, describe(err), "check the registry's mode, rules and size limit, or exclude the table from the sink")
 	}
 	return err
 }
 
-func incompatible(subject, reason string) error {
-	return rejected(subject, reason, fmt.Sprintf(`if consumers can handle the change, set the subject's compatibility to NONE (Confluent: PUT /config/%s; Apicurio: an artifact rule); `+
-		"otherwise route the table to a new topic, or exclude the changed column", url.PathEscape(subject)))
+// incompatible replaces the registry's reason with the columns that differ, if it finds them.
+func incompatible(ctx context.Context, node *sr.Client, subject string, schema sr.Schema, reason string) error {
+	level := "NONE"
+	if latest, err := node.SchemaByVersion(ctx, subject, latestVersion); err == nil {
+		if columns, policy := avro.Explain(latest.Schema.Schema, schema.Schema); columns != "" {
+			reason, level = columns, cmp.Or(policy, level)
+		}
+	}
+	return rejected(subject, reason, fmt.Sprintf(`if consumers can handle the change, set the subject's compatibility to %s (Confluent: PUT /config/%s; Apicurio: an artifact rule); `+
+		"otherwise route the table to a new topic, or exclude the changed column", level, url.PathEscape(subject)))
 }
 
 func rejected(subject, reason, fix string) error {
