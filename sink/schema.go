@@ -5,8 +5,21 @@ import (
 	"errors"
 )
 
-// Schema is the Avro schema of message values. It is immutable.
-type Schema struct{ Definition string }
+// Schema is the schema of message values. It is immutable.
+type Schema struct {
+	Definition string // in Avro's notation; "" for StringSchema
+	Type       SchemaType
+}
+
+// SchemaType is the encoding of the values that a [Schema] describes.
+type SchemaType uint8
+
+// The types of schemas.
+const (
+	AvroSchema SchemaType = iota
+	JSONSchema
+	StringSchema
+)
 
 // SchemaStore is a sink whose broker stores the schemas of topics.
 type SchemaStore interface {
@@ -15,6 +28,12 @@ type SchemaStore interface {
 	// RegisterSchema adds a schema to a topic unless it is there. Like Partitions,
 	// it may be called from any goroutine and retries until ctx ends.
 	RegisterSchema(ctx context.Context, topic string, s *Schema) error
+}
+
+// SchemaHistory is a SchemaStore that can read schemas back.
+type SchemaHistory interface {
+	// LatestSchema returns a topic's newest schema, or the zero value if it has none.
+	LatestSchema(ctx context.Context, topic string) (Schema, error)
 }
 
 // ErrSchemaRejected is wrapped by errors for a schema that retrying cannot register.

@@ -10,7 +10,7 @@ var (
 		"Match `kafka.tls` to the listener, and check the CA and the server name.")
 	KafkaAuthentication = define("KAFKA_AUTHENTICATION",
 		"The broker rejected the SASL login, or expects one.",
-		"Check the mechanism, user and password in `kafka.sasl`, and that the listener uses SASL. PLAIN and SCRAM are supported; OAUTHBEARER and Kerberos are not.")
+		"Check the mechanism and the credentials in `kafka.sasl`, and that the listener uses SASL. PLAIN, SCRAM and OAUTHBEARER are supported; Kerberos is not.")
 	KafkaAccessDenied = define("KAFKA_ACCESS_DENIED",
 		"The sink's user lacks an ACL.",
 		"Run the `kafka-acls.sh` command in the message, or allow the IAM actions that it names.")

@@ -35,9 +35,12 @@ var (
 	PulsarBacklogQuota = define("PULSAR_BACKLOG_QUOTA",
 		"The topic's backlog quota is full. The sink retries.",
 		"Let consumers catch up, or run `pulsar-admin namespaces set-backlog-quota`.")
+	PulsarCompactedTopic = define("PULSAR_COMPACTED_TOPIC",
+		"A topic with a compaction threshold receives DDL statements, dead letters, split messages or rows of a table without a key, which compacted reads would miss. Or it receives compressed batches, which the broker cannot compact.",
+		"Set the topic's compaction threshold to 0, use another topic, or give the table a primary key. For batches, turn off `compression` or `batching`.")
 	PulsarSchemaEnforced = define("PULSAR_SCHEMA_ENFORCED",
 		"The topic has a schema and rejects producers without one. The sink retries.",
-		"Run `pulsar-admin namespaces set-schema-validation-enforce --disable NAMESPACE`, or delete the topic's schema.")
+		"Set `pulsar.schema`, run `pulsar-admin namespaces set-schema-validation-enforce --disable NAMESPACE`, or delete the topic's schema.")
 	PulsarDeduplicationOff = define("PULSAR_DEDUPLICATION_OFF",
 		"Deduplication is off in the namespace. The sink retries.",
 		"Run `pulsar-admin namespaces set-deduplication NAMESPACE --enable`, or accept duplicates with `require_deduplication: false`.")

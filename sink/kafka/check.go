@@ -319,7 +319,7 @@ func (c *checker) plannedTopic(res *metadata.Response, where string, r *createto
 	}
 	switch {
 	case replicas < 1:
-		c.add(sink.SeverityInfo, where, "the topic will get the brokers' default replication factor, which is not visible without the DescribeConfigs permission",
+		c.add(sink.SeverityWarning, where, "the topic will get the brokers' default replication factor, which is not visible without the DescribeConfigs permission",
 			c.s.commands.grant(r.Name, "DescribeConfigs"))
 	case replicas == 1:
 		c.add(sink.SeverityWarning, where, "the topic will be created with replication factor 1, from "+origin+": one disk failure loses confirmed messages", remedy)
@@ -342,7 +342,7 @@ func (c *checker) settings(name string, replicas int, more string) {
 		c.cursorPolicy(name, conf)
 	}
 	if err != nil {
-		c.add(sink.SeverityInfo, where, "the topic's settings cannot be read ("+err.Error()+"): the size limit is unknown until the broker rejects a message",
+		c.add(sink.SeverityWarning, where, "the topic's settings cannot be read ("+err.Error()+"): the size limit is unknown until the broker rejects a message",
 			c.s.commands.grant(name, "DescribeConfigs"))
 		return
 	}

@@ -47,6 +47,21 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 	return c.result()
 }
 
+// CompactedTopics returns those of the topics that are compacted, or that the sink
+// would create so.
+func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted []string) {
+	for _, name := range topics {
+		configs, err := s.topicAdmin.describe(ctx, name, configCleanup)
+		if _, answered := errors.AsType[*Error](err); err != nil && !answered {
+			break
+		}
+		if compacts(configs) || err != nil && s.o.Topics.Create && compacts(s.o.Topics.Configs) {
+			compacted = append(compacted, name)
+		}
+	}
+	return compacted
+}
+
 // internalTopicConfigs returns the settings to try for the cursor and marker topics.
 // Small segments let compaction keep them short, but hosted services forbid them.
 func internalTopicConfigs(user map[string]string) []map[string]string {

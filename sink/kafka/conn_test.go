@@ -241,7 +241,7 @@ func TestCheck(t *testing.T) {
 			{1, "2", 0, sink.SeverityWarning, "replication factor 1", "replication_factor to 3"},
 			{-1, "", 1, sink.SeverityWarning, "replication factor 1, from the sink's kafka.topics.replication_factor", "replication_factor to 3"},
 			{3, "1", 0, sink.SeverityWarning, "min.insync.replicas 1", "min.insync.replicas: 2"},
-			{-1, "", 0, sink.SeverityInfo, "not visible", "--operation DescribeConfigs --topic new"},
+			{-1, "", 0, sink.SeverityWarning, "not visible", "--operation DescribeConfigs --topic new"},
 			{3, "2", 0, "", "", ""},
 			{3, "", 0, "", "", ""},
 			{-1, "", 3, "", "", ""},
@@ -300,7 +300,7 @@ func TestCheck(t *testing.T) {
 		defer h.Remove()
 		found := s.CheckTopics(ctx, "plain")
 		expect(t, found, sink.SeverityError, "Kafka at", "producer ID")
-		expect(t, found, sink.SeverityInfo, "plain", "cannot be read")
+		expect(t, found, sink.SeverityWarning, "plain", "cannot be read")
 	})
 	t.Run("nobody there", func(t *testing.T) {
 		s := newSink(t, Options{Brokers: []string{"127.0.0.1:1"}})

@@ -199,6 +199,24 @@ func (a *admin) retention(ctx context.Context, n topicName) (r retention, err er
 	return r, err
 }
 
+// backlogQuota returns the limits that apply to each partition. They are not positive if there are none.
+func (a *admin) backlogQuota(ctx context.Context, n topicName) (Hold, error) {
+	var quotas map[string]struct{ LimitSize, LimitTime int64 }
+	err := a.do(ctx, http.MethodGet, n.path()+"/backlogQuotaMap?applied=true", nil, &quotas)
+	return Hold{Time: time.Duration(quotas["message_age"].LimitTime) * time.Second, Bytes: quotas["destination_storage"].LimitSize}, err
+}
+
+// compacts reports whether the broker compacts a topic automatically, or would after creating it.
+func (a *admin) compacts(ctx context.Context, n topicName) (bool, error) {
+	const policy = "/compactionThreshold?applied=true"
+	var threshold int64
+	err := a.do(ctx, http.MethodGet, n.path()+policy, nil, &threshold)
+	if isStatus(err, http.StatusNotFound) || isStatus(err, http.StatusMethodNotAllowed) { // the latter without topic policies
+		err = a.do(ctx, http.MethodGet, "namespaces/"+n.namespace+policy, nil, &threshold)
+	}
+	return threshold > 0, err
+}
+
 func (a *admin) subscriptions(ctx context.Context, n topicName) (names []string, err error) {
 	err = a.do(ctx, http.MethodGet, n.path()+"/subscriptions", nil, &names)
 	return names, err

@@ -3,10 +3,10 @@ package pulsar
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -22,7 +22,7 @@ func (s *Sink) Check(ctx context.Context) []sink.Finding { return s.CheckTopics(
 
 // CheckTopics is like Check, for topics in addition to Options.CheckTopics.
 func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding {
-	c := &checker{sink: s, opt: &s.opt, admin: s.admin, notAdmin: map[string]bool{}}
+	c := &checker{sink: s, opt: &s.opt, admin: s.admin, notAdmin: map[string]bool{}, holds: map[string]bool{}}
 	if s.opt.tokens() != nil && strings.HasPrefix(s.opt.URL, "pulsar://") {
 		c.add(sink.SeverityWarning, s.opt.URL, "the token is sent unencrypted", "use pulsar+ssl:// and a TLS port")
 	}
@@ -37,8 +37,18 @@ func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding 
 	for _, ns := range namespaces {
 		usable[ns] = c.checkAccess(ctx, back, ns)
 	}
+	for _, name := range topics {
+		if usable[name.namespace] && ctx.Err() == nil {
+			c.checkSchemaType(ctx, name)
+		}
+	}
 	if s.admin == nil {
-		c.add(sink.SeverityInfo, s.opt.URL, "without admin_url, retention, schemas and topic size limits are not checked, and partitioned topics cannot be created", "set admin_url to http://BROKER:8080")
+		c.add(sink.SeverityWarning, s.opt.URL, "without admin_url, retention, backlog quotas, compaction and size limits are not checked, and partitioned topics cannot be created", "set admin_url to http://BROKER:8080")
+		for _, ns := range namespaces {
+			if usable[ns] && !c.holds[ns] {
+				c.add(sink.SeverityWarning, ns, unknownRetention, retentionFix(ns))
+			}
+		}
 		return c.result(namespaces)
 	}
 	for _, ns := range namespaces {
@@ -47,10 +57,13 @@ func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding 
 	for _, name := range topics {
 		if usable[name.namespace] && ctx.Err() == nil {
 			c.checkTopic(ctx, name)
+			c.checkCompaction(ctx, name)
 		}
 	}
 	return c.result(namespaces)
 }
+
+const unknownRetention = "retention is unknown, and by default topics without a subscription lose their messages"
 
 // checker collects the findings of one call of Check.
 type checker struct {
@@ -58,6 +71,7 @@ type checker struct {
 	opt      *Options
 	admin    *admin
 	notAdmin map[string]bool // namespaces that the role may not administer
+	holds    map[string]bool // namespaces in which Options.Hold works
 	findings []sink.Finding
 }
 
@@ -94,7 +108,7 @@ func (c *checker) targets(templates []string) (namespaces []string, topics []top
 			continue
 		}
 		if isTemplate(name.namespace) {
-			c.add(sink.SeverityInfo, template, "the namespace depends on the table, so the template is not checked", "")
+			c.add(sink.SeverityWarning, template, "the namespace depends on the table, so only those of existing tables are checked", "")
 			continue
 		}
 		if !slices.Contains(namespaces, name.namespace) {
@@ -131,18 +145,68 @@ func (c *checker) checkAccess(ctx context.Context, back backend, ns string) bool
 	if fix := readRemedy(err, ns); fix != "" {
 		c.add(sink.SeverityWarning, ns, "the sink cannot consume, so it cannot detect lost state or verify duplicates after a crash: "+err.Error(), fix)
 	}
+	if c.opt.Hold != nil {
+		c.checkHold(ctx, ns, topic)
+	}
 	return true
 }
 
-// retryDeduplicationTest retries while another connection holds the producer name.
-func retryDeduplicationTest(ctx context.Context, back backend, topic string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
-	defer cancel()
-	for wait := newBackoff(); ; {
-		on, err := back.deduplicates(ctx, topic)
-		if err == nil || !isFenced(err.Error()) || wait.Wait(ctx) != nil {
-			return on, err
+// checkHold creates and deletes the subscription on the test topic.
+func (c *checker) checkHold(ctx context.Context, ns, topic string) {
+	client := c.sink.marker.client
+	if _, err := client.Hold(ctx, topic); err != nil {
+		c.add(sink.SeverityWarning, ns, "the sink cannot hold messages for later subscribers: "+err.Error(), holdFix(err, ns))
+		return
+	}
+	_ = client.EndHold(ctx, topic) // it fails while another check uses the subscription, which then deletes it
+	c.holds[ns] = true
+}
+
+// checkSchemaType warns about a topic whose consumers expect another encoding.
+func (c *checker) checkSchemaType(ctx context.Context, name topicName) {
+	latest, _ := c.sink.LatestSchema(ctx, name.full) // checkAccess reports errors
+	sendsAvro := c.opt.Schema != nil && *c.opt.Schema == sink.AvroSchema
+	if latest != (sink.Schema{}) && latest.Type == sink.AvroSchema && !sendsAvro {
+		c.add(sink.SeverityWarning, name.full, "the topic has an Avro schema, so its consumers will fail at messages of this codec",
+			"publish to a new topic and take a snapshot, or restore codec: avro")
+	}
+}
+
+// CompactedTopics returns those of the topics that the broker compacts
+// automatically, as far as the sink may read that.
+func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted []string) {
+	for _, topic := range topics {
+		if name, err := parseTopic(topic); err == nil && s.admin != nil {
+			if yes, _ := s.admin.compacts(ctx, name); yes {
+				compacted = append(compacted, topic)
+			}
 		}
+	}
+	return compacted
+}
+
+// CheckCompaction reports conflicts between compaction and topics that must keep
+// all messages. contents maps each such topic to a description of those messages.
+func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) []sink.Finding {
+	c := &checker{sink: s, opt: &s.opt}
+	for _, topic := range s.CompactedTopics(ctx, slices.Sorted(maps.Keys(contents))) {
+		c.add(sink.SeverityError, topic, errcode.PulsarCompactedTopic.Prefix("the topic is compacted, so compacted reads will miss "+contents[topic]), compactionFix(topic))
+	}
+	return c.result(nil)
+}
+
+func compactionFix(topic string) string {
+	return "create the topic, then run pulsar-admin topicPolicies set-compaction-threshold --threshold 0 " + topic
+}
+
+// checkCompaction reports an unreadable policy, and settings under which compaction fails.
+func (c *checker) checkCompaction(ctx context.Context, name topicName) {
+	switch compacts, err := c.admin.compacts(ctx, name); {
+	case err != nil && !c.notAdmin[name.namespace]:
+		c.add(sink.SeverityWarning, name.full, "the compaction policy is not checked: "+errcode.Line(err), "")
+	case compacts && c.opt.Batching && c.opt.Compression != "none":
+		c.add(sink.SeverityError, name.full, errcode.PulsarCompactedTopic.Prefix("the topic is compacted, and compaction fails on compressed batches"),
+			"set compression: none or batching: false")
 	}
 }
 
@@ -154,21 +218,23 @@ func (c *checker) checkNamespace(ctx context.Context, ns string) bool {
 		c.add(sink.SeverityError, ns, errcode.PulsarTopicMissing.Prefix("the namespace does not exist"), "pulsar-admin namespaces create "+ns)
 		return false
 	case isDenied(err):
-		c.notAdmin[ns] = true
+		if c.notAdmin[ns] = true; !c.holds[ns] {
+			c.add(sink.SeverityWarning, ns, unknownRetention, retentionFix(ns))
+		}
 		c.add(sink.SeverityWarning, ns, "the role is not a tenant admin, so policies are not checked and the sink cannot create partitioned topics", "create partitioned topics in advance, or use a tenant admin role")
 		return true
 	case err != nil:
 		c.addError(sink.SeverityWarning, ns, err)
 		return false
 	}
-	if c.admin.enforcesSchema(ctx, "namespaces/"+ns) {
+	if c.opt.Schema == nil && c.admin.enforcesSchema(ctx, "namespaces/"+ns) {
 		c.add(sink.SeverityWarning, ns, "schema validation is enforced, so any topic with a schema rejects the sink", schemaFix)
 	}
 	// The test topic shows the effective policy, including broker defaults.
 	switch r, err := c.admin.retention(ctx, newTopicName(ns, dedupTestTopic)); {
 	case err != nil:
-		c.addError(sink.SeverityInfo, ns, err)
-	case r == (retention{}):
+		c.addError(sink.SeverityWarning, ns, err)
+	case r == (retention{}) && !c.holds[ns]:
 		c.add(sink.SeverityWarning, ns, "retention is 0, so topics without a subscription lose their messages", retentionFix(ns))
 	}
 	return true
@@ -193,7 +259,7 @@ func (c *checker) checkTopic(ctx context.Context, name topicName) {
 }
 
 func (c *checker) checkTopicPolicies(ctx context.Context, name topicName, partitions int) {
-	if c.admin.hasSchema(ctx, name) {
+	if c.opt.Schema == nil && c.admin.hasSchema(ctx, name) {
 		switch {
 		case c.notAdmin[name.namespace]:
 			c.add(sink.SeverityWarning, name.full, "the topic has a schema, so it rejects the sink if schema validation is enforced", schemaFix)
@@ -204,7 +270,7 @@ func (c *checker) checkTopicPolicies(ctx context.Context, name topicName, partit
 	if size, err := c.admin.maxMessageSize(ctx, name); err == nil && size > 0 && size < c.opt.MaxMessageBytes {
 		c.add(sink.SeverityWarning, name.full, fmt.Sprintf("the topic limits messages to %d bytes", size), "pulsar-admin topicPolicies remove-max-message-size "+name.full)
 	}
-	if r, err := c.admin.retention(ctx, name); err != nil || r != (retention{}) {
+	if r, err := c.admin.retention(ctx, name); err != nil || r != (retention{}) || c.holds[name.namespace] {
 		return
 	}
 	first := name

@@ -99,7 +99,7 @@ func TestPartitionIsNotIdleDuringReplay(t *testing.T) {
 	crashed := newTracker()
 	crashed.restore(from, origin{})
 	s := opened(t, cl, nil)
-	restore(t, s, crashed.append(nil), false)
+	restore(t, s, crashed.append(nil, false), false)
 	for _, last := range []int64{50, 99} {
 		must(t, publish(t, s, 40, last))
 		must(t, s.Reset(limit(t)))
@@ -120,7 +120,7 @@ func TestInterruptedFirstMessageAfterExpiry(t *testing.T) {
 		stopped := newTracker()
 		stopped.confirm(stopped.partition(topic), 10<<subIndexBits)
 		s := opened(t, cl, nil)
-		store := restore(t, s, stopped.append(nil), true)
+		store := restore(t, s, stopped.append(nil, false), true)
 		if publish(t, s, 11, 11) == nil {
 			t.Fatal("the message was not rejected")
 		}

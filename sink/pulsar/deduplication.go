@@ -2,6 +2,8 @@ package pulsar
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -16,7 +18,20 @@ func (s *Sink) testDeduplication(ctx context.Context, back backend, namespace st
 	if err != nil {
 		return false, err
 	}
-	return back.deduplicates(ctx, topic)
+	return retryDeduplicationTest(ctx, back, topic)
+}
+
+// retryDeduplicationTest retries while another connection holds the producer name,
+// such as that of `check` or of the sink's heartbeats.
+func retryDeduplicationTest(ctx context.Context, back backend, topic string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	for wait := newBackoff(); ; {
+		on, err := back.deduplicates(ctx, topic)
+		if err == nil || !isFenced(err.Error()) || wait.Wait(ctx) != nil {
+			return on, err
+		}
+	}
 }
 
 // requireDeduplication tests a namespace once. It fails if deduplication is off,
@@ -33,13 +48,28 @@ func (s *Sink) requireDeduplication(ctx context.Context, back backend, namespace
 	if err := s.updateDeduplication(ctx, back, namespace); err != nil {
 		return err
 	}
-	if s.admin != nil {
-		if r, err := s.admin.retention(ctx, newTopicName(namespace, dedupTestTopic)); err == nil && r == (retention{}) {
-			s.opt.Logger.Warn("pulsar: retention is 0; unsubscribed topics lose messages", "namespace", namespace, "hint", retentionFix(namespace))
-		}
-	}
+	s.warnRetention(ctx, namespace)
 	return nil
 }
+
+// warnRetention warns unless messages are known to wait for their first consumer.
+func (s *Sink) warnRetention(ctx context.Context, namespace string) {
+	if s.opt.Hold != nil || s.opt.Transient {
+		return
+	}
+	r, err := retention{}, errNoAdmin
+	if s.admin != nil {
+		r, err = s.admin.retention(ctx, newTopicName(namespace, dedupTestTopic))
+	}
+	switch {
+	case err != nil:
+		s.opt.Logger.Warn("pulsar: retention is unknown; by default, unsubscribed topics lose messages", "namespace", namespace, "reason", errcode.Line(err), "hint", retentionFix(namespace))
+	case r == (retention{}):
+		s.opt.Logger.Warn("pulsar: retention is 0; unsubscribed topics lose messages", "namespace", namespace, "hint", retentionFix(namespace))
+	}
+}
+
+var errNoAdmin = errors.New("admin_url is not set")
 
 // retestDeduplication repeats the test after the broker lost a producer's state,
 // which also happens when deduplication is turned off.
@@ -88,7 +118,7 @@ func (s *Sink) reliesOnDeduplication(partition string) bool {
 }
 
 func retentionFix(namespace string) string {
-	return "run pulsar-admin namespaces set-retention " + namespace + " --time 7d --size -1, or subscribe consumers before the first message"
+	return "set pulsar.hold, or run pulsar-admin namespaces set-retention " + namespace + " --time 7d --size -1, or create the topics and then subscribe before the first message"
 }
 
 func dedupCommand(namespace string) string {

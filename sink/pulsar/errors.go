@@ -59,7 +59,7 @@ const (
 	resetFix     = "stop binlogmq, run `binlogmq sink reset` (may duplicate messages after the cursor) and start it again"
 	topicSizeFix = "raise the topic's limit (pulsar-admin topicPolicies set-max-message-size) or the broker's maxMessageSize"
 	gapFix       = "raise or remove the topic's maxMessageSize policy, then publish to another topic or under another deployment name"
-	schemaFix    = "use codec: avro, or run pulsar-admin namespaces set-schema-validation-enforce --disable NAMESPACE, or delete the topic's schema"
+	schemaFix    = "set pulsar.schema, or use codec: avro, or run pulsar-admin namespaces set-schema-validation-enforce --disable NAMESPACE, or delete the topic's schema"
 )
 
 // setupError is a problem that an operator must fix. Methods that retry an
@@ -121,7 +121,7 @@ func diagnose(text string) (errcode.Code, string) {
 		return errcode.PulsarTopicMissing, "create the topic and its namespace, or set topics.create and admin_url, or set allowAutoTopicCreation=true on the broker"
 	case has("TopicTerminated"):
 		return errcode.PulsarTopicTerminated, "the topic is terminated; publish to another topic, or delete it"
-	case has("QuotaExceeded"):
+	case isQuotaFull(text):
 		return errcode.PulsarBacklogQuota, "the backlog quota is full; let consumers catch up, or run pulsar-admin namespaces set-backlog-quota"
 	case has("IncompatibleSchema"):
 		return errcode.PulsarSchemaEnforced, schemaFix
@@ -156,6 +156,8 @@ func describe(e *entry, id int64) string {
 func isFenced(text string) bool {
 	return strings.Contains(text, "ProducerFenced") || strings.Contains(text, "ProducerBusy") || strings.Contains(text, "producer fenced")
 }
+
+func isQuotaFull(text string) bool { return strings.Contains(text, "QuotaExceeded") }
 
 // isFinalRejection reports a send error after which pulsar-client-go never
 // calls back (see its connection.handleSendError).

@@ -44,7 +44,7 @@ func TestFailedScanNamesItsCause(t *testing.T) {
 	}
 	crashed := newTracker()
 	crashed.restore(from, origin{})
-	s := next(t, cl, crashed.append(nil), sink.Same, nil)
+	s := next(t, cl, crashed.append(nil, false), sink.Same, nil)
 	_, err := s.Publish(limit(t), sinktest.Messages(sinktest.NewRecorder(nil), topic, 0, 40, 1))
 	must(t, err)
 	awaitCode(t, s, errcode.PulsarReadFailed)

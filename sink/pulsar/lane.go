@@ -25,7 +25,8 @@ type lane struct {
 	// run sets these when it opens the producer.
 	prod  producer // nil while asleep
 	state *partitionState
-	where string // full name of the partition
+	held  *heldPartition // may be nil
+	where string         // full name of the partition
 
 	closing chan struct{} // closed when the previous producer is closed; may be nil
 	wake    chan struct{} // wakes run; capacity 1
@@ -260,6 +261,9 @@ func (l *lane) take(id int64, duplicate bool) {
 	l.receipts++
 	l.confirm(id)
 	l.largest = max(l.largest, e.wire)
+	if l.held != nil {
+		l.held.published.Add(int64(e.wire + metadataRoom))
+	}
 	wake := l.waiting && l.sent <= l.wakeAt
 	l.alone = false
 	if wake {

@@ -85,10 +85,16 @@ func (l *lane) tryOpen() error {
 		prod, last, err = n.backend.open(n.ctx, where, l)
 	}
 	if err != nil {
+		if isQuotaFull(err.Error() + n.backend.lastError()) {
+			s.holder.quotaFull(where)
+		}
 		return err
 	}
 	killpoint.Hit("pulsar.opened")
 	r, err := s.recoverPartition(n.ctx, n.backend, where, prod, last)
+	if err == nil {
+		err = s.holder.prepare(n.ctx, where)
+	}
 	if err == nil {
 		err = l.attach(prod, where, policy, r)
 	}
@@ -119,7 +125,7 @@ func (l *lane) attach(prod producer, where string, policy int, r recovery) error
 	}
 	l.prod, l.where, l.policy, l.state, l.recovery = prod, where, policy, state, r
 	l.suspect, l.known, l.active = state.suspect.Load(), confirmed, false
-	l.schemas = schemaVersions{}
+	l.schemas, l.held = schemaVersions{}, l.s.sink.holder.partition(where)
 	l.s.producers.Add(1)
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 // Limits and defaults of Options. Sizes are bytes.
@@ -108,6 +109,16 @@ type Options struct {
 	// marker. It defaults to the namespace of the first entry of CheckTopics, or
 	// to public/default if that namespace has variables.
 	MarkerNamespace string
+
+	// Hold keeps messages for later subscribers. If it is nil, the sink deletes the
+	// subscriptions of earlier runs, and warns unless it finds a retention policy.
+	Hold *Hold
+
+	// Transient means that messages matter only to current subscribers.
+	Transient bool
+
+	// Schema is the type of schema that messages carry, for Check. It is nil if they have none.
+	Schema *sink.SchemaType
 
 	Logger *slog.Logger // slog.Default()
 }
@@ -214,6 +225,9 @@ func (o *Options) normalizeProducer(bad reportFunc) {
 	if o.Compression == "" {
 		o.Compression = "none"
 	}
+	if o.Compression == "zlib" {
+		o.Producer = ProducerWire // the client compresses empty tombstones, which Python consumers discard
+	}
 	if _, ok := compressions[o.Compression]; !ok {
 		bad("compression: unknown value %q; use none, lz4, zlib, zstd or snappy", o.Compression)
 	}
@@ -222,6 +236,9 @@ func (o *Options) normalizeProducer(bad reportFunc) {
 func (o *Options) normalizeLimits(bad reportFunc) {
 	if o.MaxInFlightMessages < 0 || o.MaxInFlightBytes < 0 || o.MaxMessageBytes < 0 {
 		bad("limits must not be negative")
+	}
+	if h := o.Hold; h != nil && (h.Time <= 0 || h.Bytes <= 0) {
+		bad("hold: time and bytes must be positive")
 	}
 	if o.MaxInFlightMessages == 0 {
 		o.MaxInFlightMessages = DefaultMaxInFlightMessages

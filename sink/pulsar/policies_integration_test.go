@@ -92,7 +92,7 @@ func TestForeignSequences(t *testing.T) {
 		twin := open(t, o)
 		send(t, twin, topic, 1<<32, 1<<32+5)
 		must(t, twin.Close(within(t)))
-		if err := stops(t, resume(t, o, newTracker().append(nil)), topic, 1, 10); errcode.Of(err) != errcode.PulsarSequenceConflict {
+		if err := stops(t, resume(t, o, newTracker().append(nil, false)), topic, 1, 10); errcode.Of(err) != errcode.PulsarSequenceConflict {
 			t.Errorf("got %v", err)
 		}
 	})

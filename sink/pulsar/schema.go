@@ -1,6 +1,7 @@
 package pulsar
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,12 +9,16 @@ import (
 	"net/url"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
-var _ sink.SchemaStore = (*Sink)(nil)
+var (
+	_ sink.SchemaStore   = (*Sink)(nil)
+	_ sink.SchemaHistory = (*Sink)(nil)
+)
 
 // maxLaneSchemas bounds the schema versions that a lane remembers (I9).
 const maxLaneSchemas = 64
@@ -33,8 +38,8 @@ func (s *Sink) RegisterSchema(ctx context.Context, topic string, schema *sink.Sc
 		if isMissing(err) && s.recreate(ctx, info) {
 			err = w.registerSchema(ctx, info, schema)
 		}
-		if wire.SchemaRejected(err) {
-			return &setupError{schemaRejected(topic, err)}
+		if errors.Is(err, sink.ErrSchemaRejected) {
+			return &setupError{err}
 		}
 		return err
 	})
@@ -47,16 +52,53 @@ func (b *wireBackend) registerSchema(ctx context.Context, info *topicInfo, schem
 	if info.partitions > 0 {
 		where = info.name.partition(0) // partitions share their schemas
 	}
-	if _, err := b.wire.RegisterSchema(ctx, where, schema.Definition); !isMissing(err) {
+	return b.withSchema(ctx, where, *schema, func(s sink.Schema) error {
+		if _, err := b.wire.AddSchema(ctx, where, s); !isMissing(err) {
+			return err
+		}
+		// The broker auto-creates a topic only for a producer.
+		o := wire.ProducerOptions{Topic: where, Name: b.producerName + "/schema", Owner: b.s.opt.Owner, Schema: s.Definition, SchemaType: s.Type}
+		p, err := b.wire.Open(ctx, o, make(receiptChan, 1))
+		if err == nil {
+			p.Close()
+		}
+		return err
+	})
+}
+
+// withSchema makes a request that needs the broker to accept a schema, which may be
+// zero. JSON text can be read without its schema, so if the broker rejects that, the
+// request is repeated with the topic's own. A consumer may have registered it first.
+func (b *wireBackend) withSchema(ctx context.Context, partition string, schema sink.Schema, request func(sink.Schema) error) error {
+	cause := request(schema)
+	if schema == (sink.Schema{}) || !wire.SchemaRejected(cause) {
+		return cause
+	}
+	latest, err := b.wire.LatestSchema(ctx, partition)
+	if schema.Type != sink.AvroSchema && err != nil {
 		return err
 	}
-	// The broker auto-creates a topic only for a producer.
-	o := wire.ProducerOptions{Topic: where, Name: b.producerName + "/schema", Owner: b.s.opt.Owner, Schema: schema.Definition}
-	p, err := b.wire.Open(ctx, o, make(receiptChan, 1))
-	if err == nil {
-		p.Close()
+	if schema.Type != sink.AvroSchema && latest.Type != sink.AvroSchema {
+		b.s.warnOtherSchema.Do(func() {
+			reason, _ := avro.Explain(latest.Definition, schema.Definition)
+			b.s.opt.Logger.Warn("pulsar: the topic keeps its own schema; messages are unchanged", "topic", topicOf(partition).full, "difference", reason,
+				"hint", "typed consumers may need other field types than that schema shows")
+		})
+		if cause = request(latest); !wire.SchemaRejected(cause) {
+			return cause
+		}
 	}
-	return err
+	return schemaRejected(topicOf(partition).full, latest, schema, cause)
+}
+
+// LatestSchema implements sink.SchemaHistory.
+func (s *Sink) LatestSchema(ctx context.Context, topic string) (sink.Schema, error) {
+	name, err := parseTopic(topic)
+	if err != nil {
+		return sink.Schema{}, err
+	}
+	latest, err := s.marker.client.LatestSchema(ctx, name.full)
+	return latest, explain("cannot read the schema of topic "+topic, err, "")
 }
 
 // CheckSchema returns an error that wraps sink.ErrSchemaRejected if a schema is
@@ -68,7 +110,7 @@ func (s *Sink) CheckSchema(ctx context.Context, topic string, schema *sink.Schem
 		return err
 	}
 	if s.admin == nil {
-		return errors.New("admin_url is not set")
+		return errNoAdmin
 	}
 	payload := map[string]any{"type": "AVRO", "schema": schema.Definition, "properties": struct{}{}}
 	var result struct{ Compatibility, IsCompatibility bool } // the name depends on the broker's version
@@ -77,7 +119,8 @@ func (s *Sink) CheckSchema(ctx context.Context, topic string, schema *sink.Schem
 	case isStatus(err, http.StatusNotFound):
 		return nil
 	case wire.SchemaRejected(err), err == nil && !result.Compatibility && !result.IsCompatibility:
-		return schemaRejected(topic, errors.New("it is incompatible with an earlier version"))
+		latest, _ := s.LatestSchema(ctx, topic) // only for the explanation
+		return schemaRejected(topic, latest, *schema, errors.New("it is incompatible with an earlier version"))
 	}
 	return err
 }
@@ -92,13 +135,24 @@ func (s *Sink) SchemaDefinition(ctx context.Context, topic string, version []byt
 	return definition, explain("cannot read a schema of topic "+topic, err, "")
 }
 
-func schemaRejected(topic string, cause error) error {
+// schemaRejected explains a rejection. latest is zero if it is unknown.
+func schemaRejected(topic string, latest, rejected sink.Schema, cause error) error {
 	reason, _, _ := strings.Cut(cause.Error(), "\n") // whole schemas follow
-	fix := "if consumers can handle the change, run pulsar-admin topicPolicies set-schema-compatibility-strategy -s BACKWARD " + topic +
-		" (or ALWAYS_COMPATIBLE, unless a type was only widened); otherwise route the table to a new topic, or exclude the changed column"
-	if strings.Contains(reason, "auto updating is disabled") {
-		fix = "upload the schema that `binlogmq preview --schemas` prints, or run pulsar-admin namespaces set-is-allow-auto-update-schema --enable"
+	strategy := "ALWAYS_COMPATIBLE"
+	columns, policy := avro.Explain(latest.Definition, rejected.Definition)
+	switch {
+	case strings.Contains(reason, "auto updating is disabled"):
+		return rejection(topic, reason, "upload the schema that `binlogmq preview --schemas` prints, or run pulsar-admin namespaces set-is-allow-auto-update-schema --enable")
+	case latest != (sink.Schema{}) && latest.Type != rejected.Type:
+		return rejection(topic, "the topic has a schema of another type", "publish to a new topic, or run pulsar-admin schemas delete "+topic)
+	case columns != "":
+		reason, strategy = columns, cmp.Or(policy, strategy)
 	}
+	return rejection(topic, reason, "if consumers can handle the change, run pulsar-admin topicPolicies set-schema-compatibility-strategy -s "+strategy+" "+topic+
+		"; otherwise route the table to a new topic, or exclude the changed column")
+}
+
+func rejection(topic, reason, fix string) error {
 	return errcode.SinkSchemaRejected.Errorf("%w for topic %s: %.500s; fix: %s; then restart", sink.ErrSchemaRejected, topic, strings.TrimSuffix(reason, ": "), fix)
 }
 
@@ -132,11 +186,11 @@ func (l *lane) fetchVersion(schema *sink.Schema) bool {
 	err := errNeedsWire
 	if w, ok := n.backend.(*wireBackend); ok {
 		n.opening <- struct{}{}
-		version, err = w.wire.RegisterSchema(n.ctx, l.where, schema.Definition)
+		err = w.withSchema(n.ctx, l.where, *schema, func(s sink.Schema) (err error) {
+			version, err = w.wire.AddSchema(n.ctx, l.where, s)
+			return err
+		})
 		<-n.opening
-	}
-	if wire.SchemaRejected(err) {
-		err = schemaRejected(l.topic, err)
 	}
 	if err != nil {
 		if n.ctx.Err() == nil {
@@ -154,12 +208,12 @@ func (l *lane) fetchVersion(schema *sink.Schema) bool {
 }
 
 // firstSchema returns the schema for a new producer, which needs one if the
-// namespace enforces schemas.
-func (l *lane) firstSchema() string {
+// namespace enforces schemas. It may be zero.
+func (l *lane) firstSchema() sink.Schema {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.queue.len() == 0 || l.queue.at(0).m.Schema == nil {
-		return ""
+		return sink.Schema{}
 	}
-	return l.queue.at(0).m.Schema.Definition
+	return *l.queue.at(0).m.Schema
 }

@@ -28,6 +28,7 @@ type Sink struct {
 	gate    gate
 	tracker *tracker
 	marker  markerClient
+	holder  holder
 
 	retries    atomic.Int64
 	duplicates atomic.Int64
@@ -49,7 +50,7 @@ type Sink struct {
 	checking sync.Mutex // serializes deduplication tests
 	opened   sync.Map   // partitions on which this sink has opened a producer
 
-	warnUnreadable, warnLimitDenied sync.Once
+	warnUnreadable, warnLimitDenied, warnOtherSchema sync.Once
 
 	// Only the publishing goroutine uses these.
 	accepted int64
@@ -85,6 +86,8 @@ func (s *Sink) start() error {
 	if s.marker.client, err = s.opt.wireClient(); err != nil {
 		return err
 	}
+	s.holder = holder{opt: &s.opt, client: s.marker.client, admin: s.admin, partitions: map[string]*heldPartition{}}
+	s.holder.used.Store(s.opt.Hold != nil)
 	s.current, err = s.newSession(nil)
 	return err
 }

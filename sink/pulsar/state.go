@@ -14,7 +14,8 @@ import (
 
 // The saved state is a version byte, the time of the last receipt, and as many
 // lists as the version number: confirmed IDs, suspect IDs and phases. Empty
-// lists at the end are omitted.
+// lists at the end are omitted. Version 4 has three lists, and means that partitions
+// may have the subscription of Options.Hold.
 //
 // A list is a count followed by entries sorted by partition name. An entry is
 // the length of the prefix shared with the previous name, the length of the
@@ -23,6 +24,7 @@ const (
 	stateVersion    = 1
 	suspectsVersion = 2
 	phasesVersion   = 3
+	holdVersion     = 4
 
 	maxSavedPartitions = 1 << 24
 )
@@ -41,10 +43,11 @@ type savedState struct {
 	confirmed   map[string]int64
 	suspects    map[string]int64
 	phases      map[string]int64
+	held        bool
 }
 
 // append appends the encoded state to dst.
-func (t *tracker) append(dst []byte) []byte {
+func (t *tracker) append(dst []byte, held bool) []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.receiptSeen.Swap(false) {
@@ -64,6 +67,9 @@ func (t *tracker) append(dst []byte) []byte {
 	}
 	if dst, n = t.appendList(dst, t.savedPhase); n > 0 {
 		dst[start], end = phasesVersion, len(dst)
+	}
+	if held {
+		dst[start], end = holdVersion, len(dst)
 	}
 	return dst[:end]
 }
@@ -119,7 +125,7 @@ func parseState(b []byte) (savedState, error) {
 		return savedState{}, ErrBadState
 	}
 	version, r := b[0], stateReader{rest: b[1:]}
-	s := savedState{lastReceipt: int64(r.number(math.MaxInt64))}
+	s := savedState{lastReceipt: int64(r.number(math.MaxInt64)), held: version == holdVersion}
 	s.confirmed = r.list()
 	if version >= suspectsVersion {
 		s.suspects = r.list()
@@ -127,7 +133,7 @@ func parseState(b []byte) (savedState, error) {
 	if version >= phasesVersion {
 		s.phases = r.list()
 	}
-	if version < stateVersion || version > phasesVersion || r.failed || len(r.rest) > 0 {
+	if version < stateVersion || version > holdVersion || r.failed || len(r.rest) > 0 {
 		return savedState{}, fmt.Errorf("%w (version %d, %d bytes)", ErrBadState, version, len(b))
 	}
 	return s, nil
@@ -218,7 +224,7 @@ func (s *Sink) Acknowledge(int64) {}
 func (s *Sink) Notes() int64 { return s.tracker.suspects.Load() }
 
 // AppendState implements sink.Stateful.
-func (s *Sink) AppendState(dst []byte) []byte { return s.tracker.append(dst) }
+func (s *Sink) AppendState(dst []byte) []byte { return s.tracker.append(dst, s.holder.used.Load()) }
 
 // Restore implements sink.Stateful. It does not wait for the broker: each
 // partition is recovered when it is opened. From now on, the sink probes the
@@ -237,6 +243,12 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 			return false, &DeliveryError{Code: string(errcode.PulsarStateCorrupt), Err: err, Remedy: "restore the cursor from a backup, or " + resetFix}
 		}
 		o.expired = time.Since(time.UnixMilli(from.lastReceipt)) > s.opt.DeduplicationWindow
+	}
+	if saved, err := parseState(state); err == nil && (saved.held || s.opt.Hold != nil) { // also after a move
+		s.holder.used.Store(true)
+		for name := range saved.confirmed {
+			s.holder.partition(name)
+		}
 	}
 	s.tracker.restore(from, o)
 	s.opt.Logger.Debug("pulsar: state restored", "partitions", len(from.confirmed), "drained", o.drained,

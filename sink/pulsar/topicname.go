@@ -59,3 +59,9 @@ func parseTopic(s string) (topicName, error) {
 func namespaceOf(full string) string {
 	return strings.TrimPrefix(full[:max(strings.LastIndexByte(full, '/'), 0)], "persistent://")
 }
+
+// topicOf returns the topic of a full partition name.
+func topicOf(partition string) topicName {
+	full, _, _ := strings.Cut(partition, "-partition-")
+	return newTopicName(namespaceOf(full), full[strings.LastIndexByte(full, '/')+1:])
+}

@@ -22,7 +22,7 @@ func TestState(t *testing.T) {
 		want[name] = int64(i) << 30
 	}
 	b.partition("unused")
-	state := b.append(nil)
+	state := b.append(nil, false)
 	if len(state) > 300*24 {
 		t.Errorf("%d bytes for 300 topics", len(state))
 	}
@@ -45,14 +45,14 @@ func TestState(t *testing.T) {
 		}
 	}
 	b.restore(from, origin{})
-	if again := b.append(nil); string(again) != string(state) {
+	if again := b.append(nil, false); string(again) != string(state) {
 		t.Error("a restored state differs")
 	}
 
 	// I3: what may have been refused is saved too, also of a topic of which nothing is confirmed.
 	b.partition("unused").suspect.Store(7)
 	b.partition("persistent://public/default/shop.table0-partition-0").suspect.Store(1 << 40)
-	state = b.append([]byte("before"))[len("before"):]
+	state = b.append([]byte("before"), false)[len("before"):]
 	if from, err = parseState(state); err != nil || len(from.confirmed) != len(want) || len(from.suspects) != 2 {
 		t.Fatal(len(from.confirmed), from.suspects, err)
 	}
@@ -66,7 +66,7 @@ func TestState(t *testing.T) {
 	if id := b.partition("unused").suspect.Load(); id != 7 {
 		t.Error(id)
 	}
-	if again := b.append(nil); string(again) != string(state) {
+	if again := b.append(nil, false); string(again) != string(state) {
 		t.Error("a restored state differs")
 	}
 }
@@ -75,12 +75,12 @@ func FuzzParseState(f *testing.F) {
 	b := newTracker()
 	b.confirm(b.partition("persistent://a/b/c"), 5)
 	b.confirm(b.partition("persistent://a/b/d"), 0)
-	f.Add(b.append(nil))
+	f.Add(b.append(nil, false))
 	f.Add([]byte{stateVersion, 0, 0})
 	b.partition("persistent://a/b/d").suspect.Store(1)
-	f.Add(b.append(nil))
+	f.Add(b.append(nil, false))
 	b.savePhases = true
-	f.Add(b.append(nil))
+	f.Add(b.append(nil, false))
 	f.Fuzz(func(t *testing.T, state []byte) {
 		from, err := parseState(state)
 		if err != nil {
@@ -89,7 +89,7 @@ func FuzzParseState(f *testing.F) {
 		b := newTracker()
 		b.savePhases = true
 		b.restore(from, origin{})
-		again, err := parseState(b.append(nil))
+		again, err := parseState(b.append(nil, false))
 		if err != nil || len(again.confirmed) > len(from.confirmed) || len(again.suspects) > len(from.suspects) {
 			t.Fatal(err, again, from)
 		}
@@ -134,9 +134,9 @@ func TestForgottenBroker(t *testing.T) {
 		from.lastReceipt = time.Now().Add(-DefaultDeduplicationWindow - time.Minute).UnixMilli()
 		b := newTracker()
 		b.restore(from, origin{})
-		return b.append(nil)
+		return b.append(nil, false)
 	}
-	empty := old(newTracker().append(nil))
+	empty := old(newTracker().append(nil, false))
 	for name, c := range map[string]struct {
 		confirmed int64 // by the first sink
 		last, end int64 // what the broker remembers then, and the topic holds
@@ -156,7 +156,7 @@ func TestForgottenBroker(t *testing.T) {
 		"forgot, cursor moved":      {20, -1, -1, nil, sink.Moved, nil, seqRange(1, 40), 0},
 		"unknown topic, long ago":   {0, -1, id(7), func([]byte) []byte { return empty }, sink.Same, nil, seqRange(8, 33), 1},
 		"new topic, long ago":       {0, -1, -1, func([]byte) []byte { return empty }, sink.Same, nil, seqRange(1, 40), 1},
-		"new topic":                 {0, -1, id(7), func([]byte) []byte { return newTracker().append(nil) }, sink.Same, nil, nil, 1},
+		"new topic":                 {0, -1, id(7), func([]byte) []byte { return newTracker().append(nil, false) }, sink.Same, nil, nil, 1},
 		"no cursor":                 {20, id(20), id(20), func([]byte) []byte { return nil }, sink.Same, ErrNoCursor, nil, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -164,7 +164,7 @@ func TestForgottenBroker(t *testing.T) {
 				c.state = func([]byte) []byte { // saved now
 					b := newTracker()
 					b.receiptSeen.Store(true)
-					return b.append(nil)
+					return b.append(nil, false)
 				}
 				c.stored, c.tails = seqRange(1, 40), 0
 			}

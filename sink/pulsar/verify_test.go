@@ -153,7 +153,7 @@ func TestTailScansAreRare(t *testing.T) {
 		from.confirmed[topic] = 50 << subIndexBits
 		b := newTracker()
 		b.restore(from, origin{})
-		return b.append(nil)
+		return b.append(nil, false)
 	}()
 	if err := s.Close(limit(t)); err != nil {
 		t.Fatal(err)
@@ -311,7 +311,7 @@ func restarted(t *testing.T, cl *cluster, from savedState, last int64) (*Sink, *
 	t.Helper()
 	b := newTracker()
 	b.restore(from, origin{})
-	s := next(t, cl, b.append(nil), sink.Same, nil)
+	s := next(t, cl, b.append(nil, false), sink.Same, nil)
 	r := sinktest.NewRecorder(nil)
 	_, _ = s.Publish(limit(t), sinktest.Messages(r, topic, 0, 15, int(last)-14)) // the session may have ended while it was under way
 	settled(s)
@@ -414,7 +414,7 @@ func TestOvertaken(t *testing.T) {
 		}
 		b := newTracker()
 		b.restore(state, origin{})
-		s := next(t, cl, b.append(nil), sink.Same, nil)
+		s := next(t, cl, b.append(nil, false), sink.Same, nil)
 		r := sinktest.NewRecorder(nil)
 		if _, err := s.Publish(limit(t), alike(r, 40, 60, "large")); err != nil {
 			t.Fatal(err)
@@ -483,7 +483,7 @@ func TestSlowScanIsReported(t *testing.T) {
 			return nil, ctx.Err()
 		}
 	}
-	s := next(t, cl, b.append(nil), sink.Same, nil)
+	s := next(t, cl, b.append(nil, false), sink.Same, nil)
 	r := sinktest.NewRecorder(nil)
 	msgs := sinktest.Messages(r, topic, 0, 15, 136)
 	if _, err := s.Publish(limit(t), msgs); err != nil {

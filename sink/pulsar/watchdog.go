@@ -39,7 +39,7 @@ func (n *session) inspectLanes(now time.Time) (slowest *lane, unused []*lane) {
 	n.mu.Lock()
 	lanes := n.all()
 	n.mu.Unlock()
-	delay := idleDelay(int(n.producers.Load()))
+	delay, quotaFull := idleDelay(int(n.producers.Load())), isQuotaFull(n.backend.lastError())
 	for _, l := range lanes {
 		l.mu.Lock()
 		progressed := l.receipts != l.seenReceipts
@@ -51,6 +51,9 @@ func (n *session) inspectLanes(now time.Time) (slowest *lane, unused []*lane) {
 			l.waitingSince = time.Time{}
 		} else if progressed || l.waitingSince.IsZero() {
 			l.waitingSince = now
+		}
+		if quotaFull && l.held != nil && !l.waitingSince.IsZero() && now.Sub(l.waitingSince) >= holdTick {
+			l.held.blocked.Store(true)
 		}
 		if !l.isUnused() || l.seenID != l.lastID {
 			l.seenID, l.unusedSince = l.lastID, now

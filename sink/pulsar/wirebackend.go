@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
@@ -50,14 +51,17 @@ func (b *wireBackend) prepare(e *entry) {
 
 func (b *wireBackend) open(ctx context.Context, topic string, r receiver) (producer, int64, error) {
 	o := b.s.exclusive(topic)
-	if l, ok := r.(*lane); ok {
-		o.Schema = l.firstSchema()
-	}
 	o.Batching, o.Compression = b.s.opt.Batching, b.s.opt.Compression
-	p, err := b.wire.Open(ctx, o, wireReceiver{r})
-	if o.Schema != "" && wire.SchemaRejected(err) {
-		err = schemaRejected(topic, err)
+	var schema sink.Schema
+	if l, ok := r.(*lane); ok {
+		schema = l.firstSchema()
 	}
+	var p *wire.Producer
+	err := b.withSchema(ctx, topic, schema, func(s sink.Schema) (err error) {
+		o.Schema, o.SchemaType = s.Definition, s.Type
+		p, err = b.wire.Open(ctx, o, wireReceiver{r})
+		return err
+	})
 	if err != nil {
 		return nil, 0, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/killpoint"
 	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 // Access is the access mode of a producer (ProducerAccessMode).
@@ -39,7 +40,10 @@ type ProducerOptions struct {
 	Name  string // the name by which the broker remembers ids
 
 	Access Access
-	Schema string // the Avro schema to open with; "" for none
+
+	// The schema to open with. The zero values mean none.
+	Schema     string
+	SchemaType sink.SchemaType
 
 	// Owner, if set, is called before each attempt to open the producer or to fence
 	// another. An error means that this process must not send. It must not block.
@@ -244,8 +248,8 @@ func (p *Producer) create(ctx context.Context, n *conn, id uint64, access Access
 	b = appendNum(b, 2, id)
 	b = appendNum(b, 3, request)
 	b = appendText(b, 4, p.o.Name)
-	if p.o.Schema != "" {
-		b = appendData(b, 7, encodeSchema(p.o.Schema))
+	if s := (sink.Schema{Definition: p.o.Schema, Type: p.o.SchemaType}); s != (sink.Schema{}) {
+		b = appendData(b, 7, encodeSchema(s))
 	}
 	b = appendNum(b, 9, 1) // the name is ours, not one that the broker gave
 	b = appendNum(b, 10, uint64(access))

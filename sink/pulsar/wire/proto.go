@@ -23,6 +23,7 @@ const (
 	cmdMessage             = 9
 	cmdAck                 = 10
 	cmdFlow                = 11
+	cmdUnsubscribe         = 12
 	cmdSuccess             = 13
 	cmdError               = 14
 	cmdCloseProducer       = 15
@@ -34,6 +35,9 @@ const (
 	cmdPartitionedAnswer   = 22
 	cmdLookup              = 23
 	cmdLookupAnswer        = 24
+	cmdConsumerStats       = 25
+	cmdConsumerStatsAnswer = 26
+	cmdSeek                = 28
 	cmdGetLastMessageID    = 29
 	cmdLastMessageID       = 30
 	cmdAuthChallenge       = 36

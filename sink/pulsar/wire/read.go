@@ -152,6 +152,7 @@ type scanner struct {
 	f, id fields
 
 	compacted bool
+	seeking   bool // a seek closes the consumer before it responds
 }
 
 func (r *scanner) scan(from From, visit func(*Stored) error) (all bool, err error) {
@@ -284,7 +285,9 @@ func (r *scanner) await(typ int, field protowire.Number, number uint64) (rest []
 		case cmdAuthChallenge:
 			err = r.n.client.answerChallenge(r.send)
 		case cmdCloseConsumer:
-			err = errors.New("the broker closed the consumer")
+			if !r.seeking {
+				err = errors.New("the broker closed the consumer")
+			}
 		}
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: broker %s: %w", r.topic, r.n.addr.broker, err)

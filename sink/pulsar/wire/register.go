@@ -75,14 +75,7 @@ func (g *Register) Write(ctx context.Context, writer, value string) error {
 	}
 	defer r.close()
 	return r.do(ctx, func() error {
-		request := g.client.ids.Add(1)
-		b := appendText(nil, 1, g.topic)
-		b = appendText(b, 2, registerSubscription)
-		b = appendNum(b, 3, 2) // Failover, so that a stale connection blocks no writer
-		b = appendNum(b, 4, registerConsumer)
-		b = appendNum(b, 5, request)
-		b = appendNum(b, 13, 1) // start at the earliest message
-		if err := r.call(cmdSubscribe, request, b); err != nil {
+		if err := r.subscribeDurably(registerConsumer, registerSubscription, true); err != nil {
 			return err
 		}
 		ledger, entry, err := r.lastPosition(registerConsumer)
@@ -92,12 +85,8 @@ func (g *Register) Write(ctx context.Context, writer, value string) error {
 		if err := g.produce(ctx, writer, value); err != nil {
 			return err
 		}
-		if entry >= 0 {
-			// A cumulative acknowledgement releases the earlier values.
-			ack := appendData(appendNum(appendNum(nil, 1, registerConsumer), 2, 1), 3, messageID(ledger, entry))
-			if err := r.send(cmdAck, ack); err != nil {
-				return err
-			}
+		if err := r.acknowledgeUpTo(registerConsumer, ledger, entry); err != nil { // releases the earlier values
+			return err
 		}
 		return r.closeConsumer(registerConsumer)
 	})

@@ -3,6 +3,8 @@ package wire
 import (
 	"context"
 	"strings"
+
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 const (
@@ -10,31 +12,56 @@ const (
 	cmdGetSchemaAnswer         = 35
 	cmdGetOrCreateSchema       = 39
 	cmdGetOrCreateSchemaAnswer = 40
-
-	schemaTypeAvro = 4
 )
+
+// schemaTypes has the numbers of Schema.Type in PulsarApi.proto.
+var schemaTypes = map[sink.SchemaType]uint64{sink.StringSchema: 1, sink.JSONSchema: 2, sink.AvroSchema: 4}
 
 // SchemaVersion is the broker's opaque name for one of a topic's schemas.
 type SchemaVersion string
 
 // encodeSchema encodes the message Schema of PulsarApi.proto.
-func encodeSchema(definition string) []byte {
-	return appendNum(appendText(appendText(nil, 1, ""), 3, definition), 4, schemaTypeAvro)
+func encodeSchema(s sink.Schema) []byte {
+	return appendNum(appendText(appendText(nil, 1, ""), 3, s.Definition), 4, schemaTypes[s.Type])
 }
 
 // RegisterSchema returns the version of an Avro schema in an existing topic or
 // partition, and adds the schema if it is new.
 func (c *Client) RegisterSchema(ctx context.Context, topic, definition string) (SchemaVersion, error) {
-	version, err := c.schemaRequest(ctx, "registering a schema for", topic, cmdGetOrCreateSchema, cmdGetOrCreateSchemaAnswer, encodeSchema(definition))
-	return SchemaVersion(version), err
+	return c.AddSchema(ctx, topic, sink.Schema{Definition: definition})
+}
+
+// AddSchema is like RegisterSchema, for a schema of any type.
+func (c *Client) AddSchema(ctx context.Context, topic string, s sink.Schema) (SchemaVersion, error) {
+	f, err := c.schemaRequest(ctx, "registering a schema for", topic, cmdGetOrCreateSchema, cmdGetOrCreateSchemaAnswer, encodeSchema(s))
+	return SchemaVersion(f.bytes(4)), err
+}
+
+// LatestSchema returns a topic's newest schema. It is zero if there is none, or
+// one of a type that sink.Schema cannot express.
+func (c *Client) LatestSchema(ctx context.Context, topic string) (sink.Schema, error) {
+	answer, err := c.schemaRequest(ctx, "reading the schema of", topic, cmdGetSchema, cmdGetSchemaAnswer, nil)
+	var f fields
+	if err == nil {
+		err = f.parse(answer.bytes(4))
+	}
+	if Code(err) == CodeTopicNotFound { // also for a topic without a schema
+		err = nil
+	}
+	for t, number := range schemaTypes {
+		if number == f.uint(4) {
+			return sink.Schema{Definition: string(f.bytes(3)), Type: t}, err
+		}
+	}
+	return sink.Schema{}, err
 }
 
 // Schema returns the definition of a schema version.
 func (c *Client) Schema(ctx context.Context, topic string, version SchemaVersion) (string, error) {
-	schema, err := c.schemaRequest(ctx, "reading a schema of", topic, cmdGetSchema, cmdGetSchemaAnswer, []byte(version))
+	answer, err := c.schemaRequest(ctx, "reading a schema of", topic, cmdGetSchema, cmdGetSchemaAnswer, []byte(version))
 	var f fields
 	if err == nil {
-		err = f.parse(schema)
+		err = f.parse(answer.bytes(4))
 	}
 	return string(f.bytes(3)), err
 }
@@ -42,27 +69,31 @@ func (c *Client) Schema(ctx context.Context, topic string, version SchemaVersion
 // schemaRequest runs either schema command, whose layouts match. It has its own
 // connection, because responses and errors quote whole schemas and can exceed
 // the frame size of a producer's connection.
-func (c *Client) schemaRequest(ctx context.Context, op, topic string, command, answer int, argument []byte) ([]byte, error) {
+func (c *Client) schemaRequest(ctx context.Context, op, topic string, command, answer int, argument []byte) (*fields, error) {
 	r, err := c.newScanner(ctx, topic)
 	if err != nil {
-		return nil, err
+		return new(fields), err
 	}
 	defer r.close()
 	err = r.do(ctx, func() error {
 		request := c.ids.Add(1)
-		if err := r.send(command, appendData(appendText(appendNum(nil, 1, request), 2, topic), 3, argument)); err != nil {
+		body := appendText(appendNum(nil, 1, request), 2, topic)
+		if argument != nil {
+			body = appendData(body, 3, argument)
+		}
+		if err := r.send(command, body); err != nil {
 			return err
 		}
 		_, err := r.await(answer, 1, request)
 		return err
 	})
+	if code := r.f.int(2, -1); err == nil && code >= 0 {
+		err = &Error{Code: int(code), Op: op, Topic: topic, Broker: r.n.addr.broker, Message: r.f.text(3)}
+	}
 	if err != nil {
-		return nil, err
+		return new(fields), err
 	}
-	if code := r.f.int(2, -1); code >= 0 {
-		return nil, &Error{Code: int(code), Op: op, Topic: topic, Broker: r.n.addr.broker, Message: r.f.text(3)}
-	}
-	return r.f.bytes(4), nil
+	return &r.f, nil
 }
 
 // SchemaRejected reports that a topic's policies do not allow a schema. Some

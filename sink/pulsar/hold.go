@@ -1,0 +1,224 @@
+package pulsar
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
+)
+
+// Hold makes the broker keep recent messages for consumers that subscribe later,
+// whatever its retention. A message is released at the first of the two limits.
+type Hold struct {
+	Time  time.Duration
+	Bytes int64 // per partition
+}
+
+const (
+	holdTick  = time.Second
+	holdRetry = 30 * time.Second
+	holdSteps = 16 // a limit is enforced in steps of this fraction
+)
+
+// heldPartition accounts for the messages that one partition keeps.
+type heldPartition struct {
+	published atomic.Int64 // bytes, including those held at the start
+	blocked   atomic.Bool  // the backlog quota is full
+
+	mu       sync.Mutex // held during requests
+	ready    bool       // the subscription is as the options demand
+	retryAt  time.Time
+	limit    Hold
+	released int64      // the part of published that is no longer held
+	marks    []holdMark // of held messages, oldest first
+}
+
+// holdMark says that the first bytes of a partition were published before a time.
+type holdMark struct {
+	before time.Time
+	bytes  int64
+}
+
+// due returns the latest mark that is past a limit, and removes no mark.
+func (p *heldPartition) due(now time.Time) (m holdMark, ok bool) {
+	published, last := p.published.Load(), holdMark{bytes: p.released}
+	if n := len(p.marks); n > 0 {
+		last = p.marks[n-1]
+	}
+	if added := published - last.bytes; added > p.limit.Bytes/holdSteps || added > 0 && now.Sub(last.before) > p.limit.Time/holdSteps {
+		p.marks = append(p.marks, holdMark{now, published})
+	}
+	start := p.released
+	for _, next := range p.marks {
+		if now.Sub(next.before) < p.limit.Time && published-start <= p.limit.Bytes {
+			break
+		}
+		m, ok, start = next, true, next.bytes
+	}
+	return m, ok
+}
+
+// holder manages wire.HoldSubscription on a sink's partitions.
+type holder struct {
+	opt    *Options
+	client *wire.Client
+	admin  *admin // may be nil
+
+	used       atomic.Bool // this run or an earlier one has created subscriptions
+	warnDenied sync.Once
+
+	mu         sync.Mutex
+	partitions map[string]*heldPartition
+}
+
+// partition returns the account of a partition, or nil if the sink has never held messages.
+func (h *holder) partition(name string) *heldPartition {
+	if !h.used.Load() {
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.partitions[name] == nil {
+		h.partitions[name] = new(heldPartition)
+	}
+	return h.partitions[name]
+}
+
+// prepare creates the subscription of an existing partition, or deletes it if
+// Options.Hold is no longer set. A broker that forbids it does not stop the sink.
+func (h *holder) prepare(ctx context.Context, name string) error {
+	p := h.partition(name)
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return h.prepareLocked(ctx, name, p)
+}
+
+func (h *holder) prepareLocked(ctx context.Context, name string, p *heldPartition) (err error) {
+	var backlog wire.Backlog
+	if h.opt.Hold != nil {
+		backlog, err = h.client.Hold(ctx, name)
+	} else if !p.ready {
+		err = h.client.EndHold(ctx, name)
+	}
+	switch {
+	case isMissing(err): // the lane prepares it again when it recreates the topic
+	case wire.Forbidden(err) && h.opt.Hold != nil:
+		h.warnDenied.Do(func() {
+			h.opt.Logger.Warn("pulsar: cannot hold messages; topics without a subscription may lose them", "error", err, "hint", holdFix(err, namespaceOf(name)))
+		})
+	case err != nil && !wire.Forbidden(err):
+		return err
+	}
+	if p.ready || h.opt.Hold == nil {
+		p.ready = true
+		return nil
+	}
+	p.ready, p.limit = true, h.limit(ctx, name)
+	if !backlog.Oldest.IsZero() {
+		// The times of an earlier run's messages are unknown, so spread them evenly.
+		published, span := p.published.Add(backlog.Bytes), time.Since(backlog.Oldest)
+		for i := range int64(holdSteps) {
+			p.marks = append(p.marks, holdMark{backlog.Oldest.Add(span / holdSteps * time.Duration(i+1)), published * (i + 1) / holdSteps})
+		}
+	}
+	return nil
+}
+
+// limit returns Options.Hold, but at most half of a backlog quota that the sink can read.
+func (h *holder) limit(ctx context.Context, partition string) Hold {
+	limit := *h.opt.Hold
+	if h.admin == nil {
+		return limit
+	}
+	quota, _ := h.admin.backlogQuota(ctx, topicOf(partition))
+	if quota.Bytes > 0 {
+		limit.Bytes = min(limit.Bytes, quota.Bytes/2)
+	}
+	if quota.Time > 0 {
+		limit.Time = min(limit.Time, quota.Time/2)
+	}
+	return limit
+}
+
+// quotaFull makes the next tick release a partition's messages.
+func (h *holder) quotaFull(name string) {
+	if p := h.partition(name); p != nil && h.opt.Hold != nil {
+		p.blocked.Store(true)
+	}
+}
+
+// run releases messages until ctx ends.
+func (h *holder) run(ctx context.Context) {
+	for retry.Sleep(ctx, holdTick) == nil {
+		h.mu.Lock()
+		all := maps.Clone(h.partitions)
+		h.mu.Unlock()
+		for name, p := range all {
+			if ctx.Err() != nil || !p.mu.TryLock() {
+				continue
+			}
+			if now := time.Now(); now.After(p.retryAt) || p.blocked.Load() {
+				if err := h.release(ctx, name, p, now); err != nil && ctx.Err() == nil {
+					p.retryAt = now.Add(holdRetry)
+					h.opt.Logger.Debug("pulsar: cannot release held messages; retrying", "topic", name, "error", err)
+				}
+			}
+			p.mu.Unlock()
+		}
+	}
+}
+
+func (h *holder) release(ctx context.Context, name string, p *heldPartition, now time.Time) error {
+	if !p.ready {
+		if err := h.prepareLocked(ctx, name, p); err != nil {
+			return err
+		}
+	}
+	if h.opt.Hold == nil {
+		return nil
+	}
+	if p.blocked.Swap(false) {
+		return h.releaseAll(ctx, name, p, now)
+	}
+	m, due := p.due(now)
+	if !due {
+		return nil
+	}
+	if err := h.client.Release(ctx, name, m.before); err != nil && !wire.Forbidden(err) {
+		return err
+	}
+	p.released = m.bytes
+	p.marks = slices.DeleteFunc(p.marks, func(other holdMark) bool { return !other.before.After(m.before) })
+	return nil
+}
+
+// releaseAll frees a full backlog quota. It lowers the limits to half of what was
+// held, so that the quota is not reached again.
+func (h *holder) releaseAll(ctx context.Context, name string, p *heldPartition, now time.Time) error {
+	published := p.published.Load()
+	if err := h.client.ReleaseAll(ctx, name); err != nil || published == p.released {
+		return err
+	}
+	if p.limit.Bytes = min(p.limit.Bytes, (published-p.released)/2); len(p.marks) > 0 {
+		p.limit.Time = min(p.limit.Time, now.Sub(p.marks[0].before)/2)
+	}
+	p.released, p.marks = published, nil
+	h.opt.Logger.Warn("pulsar: released held messages because the backlog quota is full", "topic", name,
+		"hint", "later subscribers miss them; lower pulsar.hold, or set admin_url so that the sink can read the quota")
+	return nil
+}
+
+func holdFix(err error, namespace string) string {
+	if fix := readRemedy(err, namespace); fix != "" {
+		return fix + "; the subscription " + wire.HoldSubscription + " is durable and of type Failover"
+	}
+	return "allow creating the subscription " + wire.HoldSubscription + ", or " + retentionFix(namespace)
+}

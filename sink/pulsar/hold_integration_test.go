@@ -1,0 +1,121 @@
+//go:build integration
+
+package pulsar
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
+)
+
+// heldEntries returns the backlog of the hold subscription, or -1 if there is none.
+func heldEntries(t testing.TB, b *testenv.PulsarBroker, topic topicName) int {
+	var stats struct {
+		Subscriptions map[string]struct{ MsgBacklog int }
+	}
+	must(t, json.Unmarshal([]byte(b.Admin(http.MethodGet, topic.path()+"/stats?getPreciseBacklog=true", "")), &stats))
+	if s, ok := stats.Subscriptions[wire.HoldSubscription]; ok {
+		return s.MsgBacklog
+	}
+	return -1
+}
+
+func TestHold(t *testing.T) {
+	t.Parallel()
+	b, ns := retained(t)
+	policies := func() string { return b.Admin(http.MethodGet, "namespaces/"+ns, "") }
+	before := policies()
+	start := func(name string, hold *Hold, state []byte) (*Sink, topicName) {
+		o := options(b, kinds[0], name)
+		o.AdminURL, o.Hold = "", hold
+		return resume(t, o, state), newTopicName(ns, name)
+	}
+
+	t.Run("across restarts, until the setting is removed", func(t *testing.T) {
+		var state []byte
+		for i, want := range []int{10, 20, -1} {
+			hold := &Hold{Time: time.Hour, Bytes: 1 << 30}
+			if want < 0 {
+				hold = nil
+			}
+			s, topic := start("kept", hold, state)
+			send(t, s, topic.full, int64(10*i+1), int64(10*i+10))
+			if got := heldEntries(t, b, topic); got != want {
+				t.Errorf("run %d holds %d messages, want %d", i, got, want)
+			}
+			state = s.AppendState(nil)
+			must(t, s.Close(within(t)))
+		}
+	})
+	t.Run("released by time", func(t *testing.T) {
+		s, topic := start("time", &Hold{Time: time.Second, Bytes: 1 << 30}, nil)
+		send(t, s, topic.full, 1, 10)
+		eventually(t, "the release", func() bool { return heldEntries(t, b, topic) == 0 })
+	})
+	t.Run("released by size, oldest first", func(t *testing.T) {
+		s, topic := start("size", &Hold{Time: time.Hour, Bytes: 20_000}, nil)
+		sent, held := 0, 0
+		eventually(t, "a release", func() bool {
+			send(t, s, topic.full, int64(sent+1), int64(sent+4))
+			sent, held = sent+4, heldEntries(t, b, topic)
+			return held < sent
+		})
+		if held <= 0 {
+			t.Errorf("%d of %d messages are held", held, sent)
+		}
+	})
+	t.Run("released after a restart without new messages", func(t *testing.T) {
+		s, topic := start("quiet", &Hold{Time: time.Hour, Bytes: 1 << 30}, nil)
+		send(t, s, topic.full, 1, 10)
+		state := s.AppendState(nil)
+		must(t, s.Close(within(t)))
+		start("quiet", &Hold{Time: time.Second, Bytes: 1 << 30}, state)
+		eventually(t, "the release", func() bool { return heldEntries(t, b, topic) == 0 })
+	})
+	if after := policies(); after != before {
+		t.Errorf("the policies changed from %s to %s", before, after)
+	}
+}
+
+// Held messages must not block the sink, even if it cannot read the quota.
+func TestHoldYieldsToBacklogQuota(t *testing.T) {
+	each(t, func(t *testing.T, k kind) {
+		b, ns := testenv.Pulsar(t), "public/"+testenv.Name(t)
+		rest(t, b, http.MethodPut, "namespaces/"+ns, "{}")
+		rest(t, b, http.MethodPost, "namespaces/"+ns+"/backlogQuota", `{"limitSize": 2000, "policy": "producer_request_hold"}`)
+		o, topic := options(b, k, "quota"), newTopicName(ns, "t")
+		o.AdminURL, o.Hold = "", &Hold{Time: time.Hour, Bytes: 1 << 30}
+		s := open(t, o)
+		send(t, s, topic.full, 1, 200)
+		unload(t, b, topic.full) // the broker applies the quota to a new producer at once
+		send(t, s, topic.full, 201, 210)
+		if held := heldEntries(t, b, topic); held > 10 {
+			t.Errorf("%d messages are held", held)
+		}
+	})
+}
+
+func TestCheckFindsCompactionConflicts(t *testing.T) {
+	t.Parallel()
+	b, ns := retained(t)
+	o, topic := options(b, kinds[0], "compacted"), newTopicName(ns, "t").full
+	o.Producer, o.Batching, o.Compression, o.CheckTopics = "wire", true, "zstd", []string{topic}
+	s := open(t, o)
+	findings := func() string {
+		return checkErrors(t, s) + fmt.Sprint(s.CheckCompaction(within(t), map[string]string{topic: "rows without a key"}))
+	}
+	if text := findings(); text != "[]" {
+		t.Errorf("without compaction: %s", text)
+	}
+	rest(t, b, http.MethodPut, "namespaces/"+ns+"/compactionThreshold", "1000")
+	if text := findings(); strings.Count(text, errcode.PulsarCompactedTopic.Tag()) != 2 || !strings.Contains(text, "compressed batches") || !strings.Contains(text, "rows without a key") {
+		t.Errorf("with compaction: %s", text)
+	}
+}

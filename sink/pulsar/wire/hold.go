@@ -1,0 +1,143 @@
+package wire
+
+import (
+	"context"
+	"time"
+)
+
+// HoldSubscription is the durable subscription that keeps messages for consumers
+// that have not subscribed yet. Nothing is consumed through it.
+const HoldSubscription = "binlogmq-hold"
+
+const (
+	holdConsumer = 1
+
+	// Limits of the entries from which Backlog.Bytes is estimated.
+	sampledEntries = 20
+	sampledBytes   = 1 << 20
+)
+
+// Backlog describes the messages that HoldSubscription keeps in a partition.
+type Backlog struct {
+	Oldest time.Time // publish time; zero if there are none
+	Bytes  int64     // an estimate
+}
+
+// Hold makes an existing partition keep all later messages, and returns those that
+// it keeps already.
+func (c *Client) Hold(ctx context.Context, topic string) (b Backlog, err error) {
+	err = c.onHold(ctx, topic, func(r *scanner) (err error) {
+		if b, err = r.backlog(sampledEntries); err != nil {
+			return err
+		}
+		return r.closeConsumer(holdConsumer)
+	})
+	return b, err
+}
+
+// Release stops keeping the messages that were published before a time.
+func (c *Client) Release(ctx context.Context, topic string, before time.Time) error {
+	return c.onHold(ctx, topic, func(r *scanner) error {
+		// A seek could also move backwards, into messages that retention has kept.
+		if b, err := r.backlog(1); err != nil || b.Oldest.IsZero() || !b.Oldest.Before(before) {
+			return err
+		}
+		request := c.ids.Add(1)
+		r.seeking = true
+		return r.call(cmdSeek, request, appendNum(appendNum(appendNum(nil, 1, holdConsumer), 2, request), 4, uint64(before.UnixMilli())))
+	})
+}
+
+// ReleaseAll stops keeping the current messages.
+func (c *Client) ReleaseAll(ctx context.Context, topic string) error {
+	return c.onHold(ctx, topic, func(r *scanner) error {
+		ledger, entry, err := r.lastPosition(holdConsumer)
+		if err == nil {
+			err = r.acknowledgeUpTo(holdConsumer, ledger, entry)
+		}
+		if err != nil {
+			return err
+		}
+		return r.closeConsumer(holdConsumer)
+	})
+}
+
+// EndHold deletes the subscription.
+func (c *Client) EndHold(ctx context.Context, topic string) error {
+	return c.onHold(ctx, topic, func(r *scanner) error {
+		request := c.ids.Add(1)
+		return r.call(cmdUnsubscribe, request, closeBody(holdConsumer, request))
+	})
+}
+
+func (c *Client) onHold(ctx context.Context, topic string, use func(*scanner) error) error {
+	r, err := c.newScanner(ctx, topic)
+	if err != nil {
+		return err
+	}
+	defer r.close()
+	return r.do(ctx, func() error {
+		if err := r.subscribeDurably(holdConsumer, HoldSubscription, false); err != nil {
+			return err
+		}
+		return use(r)
+	})
+}
+
+// backlog counts the subscription's entries, and reads the first ones.
+func (r *scanner) backlog(sample int64) (b Backlog, err error) {
+	const entriesField, publishTimeField = 15, 3
+	request := r.c.ids.Add(1)
+	if err := r.send(cmdConsumerStats, appendNum(appendNum(nil, 1, request), 4, holdConsumer)); err != nil {
+		return b, err
+	}
+	if _, err := r.await(cmdConsumerStatsAnswer, 1, request); err != nil {
+		return b, err
+	}
+	entries, read := r.f.int(entriesField, 0), int64(0)
+	for need := 1; read < min(entries, sample) && b.Bytes < sampledBytes; read++ {
+		// A batch takes a permit for each of its messages.
+		if err := r.send(cmdFlow, appendNum(appendNum(nil, 1, holdConsumer), 2, uint64(need))); err != nil {
+			return b, err
+		}
+		rest, err := r.await(cmdMessage, 1, holdConsumer)
+		var e Stored
+		if err == nil {
+			err = e.parse(rest, &r.f)
+		}
+		if err != nil {
+			return b, err
+		}
+		if read == 0 {
+			b.Oldest = time.UnixMilli(r.f.int(publishTimeField, 0))
+		}
+		b.Bytes, need = b.Bytes+int64(len(rest)), e.Messages
+	}
+	b.Bytes = b.Bytes / max(read, 1) * entries
+	return b, nil
+}
+
+// subscribeDurably joins a subscription of the type Failover, in which a stale
+// connection blocks nobody. A new one starts at the earliest or after the latest message.
+func (r *scanner) subscribeDurably(consumer uint64, name string, earliest bool) error {
+	request := r.c.ids.Add(1)
+	b := appendText(nil, 1, r.topic)
+	b = appendText(b, 2, name)
+	b = appendNum(b, 3, 2)
+	b = appendNum(b, 4, consumer)
+	b = appendNum(b, 5, request)
+	if earliest {
+		b = appendNum(b, 13, 1)
+	} else {
+		b = appendNum(b, 15, 0) // do not create the topic
+	}
+	return r.call(cmdSubscribe, request, b)
+}
+
+// acknowledgeUpTo sends a cumulative acknowledgement, unless there is no such entry.
+func (r *scanner) acknowledgeUpTo(consumer uint64, ledger, entry int64) error {
+	if entry < 0 {
+		return nil
+	}
+	return r.send(cmdAck, appendData(appendNum(appendNum(nil, 1, consumer), 2, 1), 3, messageID(ledger, entry)))
+}
