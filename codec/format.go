@@ -66,3 +66,21 @@ type OptionError struct {
 
 // Error returns the option, the problem and the fix.
 func (e *OptionError) Error() string { return e.Option + ": " + e.Problem + "; fix: " + e.Fix }
+
+// Revised is a codec whose messages have changed since an earlier release, under
+// the same options. Its keys and the number of its messages have not.
+type Revised interface {
+	Codec
+
+	// Earlier returns the codec for repeating messages that such a release sent.
+	Earlier() Codec
+}
+
+// JSONDescriber is a codec whose rows are JSON objects with typed fields.
+type JSONDescriber interface {
+	Codec
+
+	// DescribeJSON returns an Avro record schema for the values of a table. keyed is
+	// as for [Flattener].
+	DescribeJSON(t *event.Table, keyed bool) string
+}

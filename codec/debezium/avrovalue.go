@@ -40,6 +40,10 @@ func (c *Codec) appendAvroValue(dst []byte, v *event.Value, col *column) (_ []by
 		return dst, nil
 	case float:
 		return appendAvroFloat(dst, v)
+	case widened:
+		// ALTER TABLE converts a FLOAT in the same way, so its value stays the same.
+		f := math.Float32frombits(binary.LittleEndian.Uint32(raw))
+		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(float64(f))), nil
 	case unscaled:
 		var buf [32]byte
 		dst, n, err := unscaledBytes(dst, v, &buf)

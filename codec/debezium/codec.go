@@ -40,6 +40,14 @@ type Options struct {
 	KeyField     string  // the key is the bare value of this field, as with ExtractField$Key
 	SchemaNames  string  // schema.name.adjustment.mode: "none" (default; with Avro it means "avro"), "avro" or "avro_unicode"
 	FieldNames   string  // field.name.adjustment.mode, with the same values
+
+	// ExactKeys writes keys and key-change headers byte for byte as Debezium does.
+	// Otherwise key schemas have no defaults, and escapes may differ.
+	ExactKeys bool
+
+	// StableTypes chooses field types that stay the same when a column is widened.
+	// It needs Avro, and overrides Decimal, Time and BigintUnsigned.
+	StableTypes bool
 }
 
 // The values of the options that are not free text, the defaults first.
@@ -82,6 +90,8 @@ type Codec struct {
 	keySchemas              bool
 	keyField                string
 	schemaNames, fieldNames avro.Adjustment
+	exactKeys, stableTypes  bool
+	earlier                 bool // see Earlier
 }
 
 var (
@@ -92,6 +102,7 @@ var (
 	_ codec.DDLKeyer     = (*Codec)(nil)
 	_ codec.Definer      = (*Codec)(nil)
 	_ codec.Truncater    = (*Codec)(nil)
+	_ codec.Revised      = (*Codec)(nil)
 )
 
 // New returns a codec, or an error that names the invalid option.
@@ -123,6 +134,7 @@ func New(o Options) (*Codec, error) {
 	c.keySchemas = c.keys == jsonKeys && *cmp.Or(o.KeySchemas, &c.schemas)
 	c.schemaNames = avro.Adjustment(mode("schema.name.adjustment.mode", o.SchemaNames, adjustmentModes))
 	c.fieldNames = avro.Adjustment(mode("field.name.adjustment.mode", o.FieldNames, adjustmentModes))
+	c.exactKeys, c.stableTypes = o.ExactKeys, o.StableTypes && o.Avro
 	if o.Avro {
 		c.avroHeads.mysql, c.avroHeads.mariadb = avroSourceHead(mysql, o.Name), avroSourceHead(mariadb, o.Name)
 		c.schemaNames, c.fieldNames = max(c.schemaNames, avro.Underscore), max(c.fieldNames, avro.Underscore)
@@ -141,6 +153,15 @@ func New(o Options) (*Codec, error) {
 	c.head = append(quoted([]byte(`","name":`), o.Name), `,"ts_ms":`...)
 	c.plans = plans.New(c.newPlan)
 	return c, nil
+}
+
+// Earlier implements [codec.Revised]. Its schemas have no column defaults, and its
+// key-change headers repeat a JSON key with its schema.
+func (c *Codec) Earlier() codec.Codec {
+	earlier := *c
+	earlier.earlier = true
+	earlier.plans = plans.New(earlier.newPlan)
+	return &earlier
 }
 
 func appendBase64URL(dst, content []byte) []byte {

@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/codec"
+	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 )
 
 // Indexes of keyConverters.
@@ -13,6 +15,7 @@ const (
 	jsonKeys = iota
 	stringKeys
 	avroKeys
+	headerKeys // not an option; see LinkCodec
 )
 
 // AppendKey implements [codec.Codec]. By default, the key is an object of the
@@ -36,6 +39,8 @@ func (c *Codec) AppendKey(dst []byte, r *event.Row, key []int) (_ []byte, err er
 		dst, err = c.appendJSONKey(dst, p, r, key)
 	case stringKeys:
 		dst, err = c.appendStringKey(dst, p, r, key)
+	case headerKeys:
+		dst, err = c.appendHeaderKey(dst, p, r, key)
 	default:
 		dst, err = c.appendAvroKey(dst, p, r, key)
 	}
@@ -65,16 +70,17 @@ func (c *Codec) keyColumns(p *plan, key []int) ([]int, error) {
 
 func (c *Codec) appendKeySchema(dst []byte, p *plan, key []int) []byte {
 	if c.keyField != "" {
-		return append(dst, p.columns[key[0]].schema...)
+		return append(dst, p.columns[key[0]].keySchema...)
 	}
-	dst = append(append(dst, structOf...), p.columns[key[0]].field[1:]...)
+	dst = append(append(dst, structOf...), p.columns[key[0]].keyField[1:]...)
 	for _, k := range key[1:] {
-		dst = append(dst, p.columns[k].field...)
+		dst = append(dst, p.columns[k].keyField...)
 	}
 	return append(dst, p.keyTail...)
 }
 
 func (c *Codec) appendJSONKey(dst []byte, p *plan, r *event.Row, key []int) (_ []byte, err error) {
+	first := len(dst)
 	if c.keySchemas {
 		dst = append(c.appendKeySchema(append(dst, `{"schema":`...), p, key), `,"payload":`...)
 	}
@@ -83,7 +89,7 @@ func (c *Codec) appendJSONKey(dst []byte, p *plan, r *event.Row, key []int) (_ [
 		if object {
 			dst = append(dst, p.columns[k].name...)
 		}
-		if dst, err = c.appendValue(dst, keyValue(r, k), &p.columns[k]); err != nil {
+		if dst, err = c.appendKeyValue(dst, keyValue(r, k), &p.columns[k]); err != nil {
 			return nil, err
 		}
 	}
@@ -94,7 +100,17 @@ func (c *Codec) appendJSONKey(dst []byte, p *plan, r *event.Row, key []int) (_ [
 	if c.keySchemas {
 		dst = append(dst, '}')
 	}
+	if c.exactKeys {
+		dst = jsontext.EscapeLikeJackson(dst, first)
+	}
 	return dst, nil
+}
+
+func (c *Codec) appendKeyValue(dst []byte, v *event.Value, col *column) ([]byte, error) {
+	if c.exactKeys && col.encoding == float && !v.IsNull() {
+		return jsonvalue.AppendJavaFloat(dst, v)
+	}
+	return c.appendValue(dst, v, col)
 }
 
 // appendStringKey writes Java's text of the key, as StringConverter does.
@@ -115,7 +131,7 @@ func (c *Codec) appendStringKey(dst []byte, p *plan, r *event.Row, key []int) (_
 		if object {
 			dst = append(append(dst, col.fieldName...), '=')
 		}
-		if dst, err = c.appendText(dst, v, col); err != nil {
+		if dst, err = c.appendJavaText(dst, v, col); err != nil {
 			return nil, err
 		}
 	}
@@ -137,22 +153,6 @@ func (c *Codec) appendText(dst []byte, v *event.Value, col *column) ([]byte, err
 		dst = slices.Delete(dst[:len(dst)-1], at, at+1)
 	}
 	return dst, err
-}
-
-// KeyHeaders implements [codec.KeyLinker].
-func (c *Codec) KeyHeaders() (onDelete, onInsert string) {
-	return "__debezium.newkey", "__debezium.oldkey"
-}
-
-// LinkCodec implements [codec.LinkEncoder]. Connect applies neither the key's
-// converter nor its transforms to headers.
-func (c *Codec) LinkCodec() codec.Codec {
-	if c.keys == jsonKeys && c.keyField == "" {
-		return nil
-	}
-	links := *c
-	links.keys, links.keyField, links.keySchemas = jsonKeys, "", false
-	return &links
 }
 
 // AppendDDLKey implements [codec.DDLKeyer]: the key is the database.

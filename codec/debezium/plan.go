@@ -37,6 +37,8 @@ const (
 	zoned                        // TIMESTAMP: ISO 8601 in UTC
 	geometry                     // {"wkb","srid"}
 	point                        // {"x","y","wkb","srid"}
+	trimmed                      // DECIMAL: its text in quotes, without trailing zeros
+	widened                      // FLOAT in a field that is declared double
 )
 
 type column struct {
@@ -46,6 +48,8 @@ type column struct {
 	nullable  bool
 	schema    []byte // `{"type":…}`
 	field     []byte // schema: `,{"type":…,"field":"name"}`
+	keySchema []byte // like schema and field, in a key
+	keyField  []byte
 	absent    []byte // placeholder for a value missing from both images; nil if none
 	empty     uint64 // bit of a SET's empty value; 0 if it has none
 }
@@ -112,7 +116,7 @@ func (c *Codec) newPlan(t *event.Table) (*plan, int) {
 	weight := 200
 	for i := range t.Columns {
 		p.columns[i] = c.newColumn(&t.Columns[i])
-		weight += 200 + 3*len(p.columns[i].field)
+		weight += 250 + 4*len(p.columns[i].field)
 		if p.columns[i].fieldName == c.keyField {
 			p.keyField = i
 		}
@@ -151,8 +155,14 @@ func (c *Codec) newColumn(col *event.Column) column {
 	}
 	open := `{"type":` + schema.typ + `,"optional":` + strconv.FormatBool(col.Nullable) + schema.more + ruleParameters(col)
 	out.name = append(quoted([]byte{','}, out.fieldName), ':')
-	out.schema = []byte(open + "}")
-	out.field = append(quoted([]byte(","+open+`,"field":`), out.fieldName), '}')
+	field := func(defaultValue string) []byte {
+		return append(quoted([]byte(","+open+defaultValue+`,"field":`), out.fieldName), '}')
+	}
+	inValue, inKey := c.defaults(col, &out)
+	out.schema, out.field = []byte(open+"}"), field(inValue)
+	if out.keySchema, out.keyField = out.schema, out.field; inKey != inValue || inKey != "" {
+		out.keySchema, out.keyField = []byte(open+inKey+"}"), field(inKey)
+	}
 	return out
 }
 
@@ -257,7 +267,29 @@ func members(name string, labels []string) fieldSchema {
 
 // encodingOf returns a column's value encoding and field schema.
 func (c *Codec) encodingOf(col *event.Column) (encoding, fieldSchema) {
-	basic := func(typ string) fieldSchema { return fieldSchema{typ: `"` + typ + `"`} }
+	if c.stableTypes {
+		switch col.Class {
+		case event.ClassInt:
+			return number, basic("int64")
+		case event.ClassUint:
+			return wrapped, basic("int64")
+		case event.ClassFloat:
+			return widened, basic("double")
+		case event.ClassDecimal:
+			return trimmed, basic("string")
+		case event.ClassTime:
+			return clock, named("int64", "io.debezium.time.MicroTime")
+		case event.ClassDatetime, event.ClassTimestamp:
+			return moment, named("int64", "io.debezium.time.MicroTimestamp")
+		}
+	}
+	return c.declaredEncoding(col)
+}
+
+func basic(typ string) fieldSchema { return fieldSchema{typ: `"` + typ + `"`} }
+
+// declaredEncoding follows the column's declared type, as Debezium does.
+func (c *Codec) declaredEncoding(col *event.Column) (encoding, fieldSchema) {
 	switch col.Class {
 	case event.ClassInt:
 		switch col.Type {
@@ -358,9 +390,9 @@ func (c *Codec) encodingOf(col *event.Column) (encoding, fieldSchema) {
 // structType is the type of a field that has fields.
 func structType(fields string) string { return `"struct","fields":[` + fields }
 
-// digits is the number of fraction digits of a DATETIME column.
+// digits is the number of fraction digits of a DATETIME or TIMESTAMP column.
 func digits(col *event.Column) int {
-	if col.Type != event.TypeDatetime {
+	if col.Type != event.TypeDatetime && col.Type != event.TypeTimestamp {
 		return int(col.Meta)
 	}
 	// Of the old format only the declaration knows: datetime(n).

@@ -1,6 +1,7 @@
 package debezium
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -39,8 +40,17 @@ func (c *Codec) appendValue(dst []byte, v *event.Value, col *column) ([]byte, er
 			return nil, err
 		}
 		return jsontext.Close(dst, at), nil
-	case float:
+	case float, widened:
 		return jsonvalue.AppendFloat(dst, v)
+	case trimmed:
+		at := len(dst)
+		if dst, err = v.AppendText(append(dst, '"')); err != nil {
+			return nil, err
+		}
+		if slices.Contains(dst[at:], '.') {
+			dst = bytes.TrimSuffix(bytes.TrimRight(dst, "0"), []byte("."))
+		}
+		return append(dst, '"'), nil
 	case unscaled:
 		return appendUnscaled(dst, v)
 	case zoned:

@@ -29,6 +29,10 @@ type Options struct {
 	KeyFormat         string // kafka_key_format: "hash" (default) or "array"
 	Definitions       bool   // DDL: old and def where they are known; Maxwell always has them
 
+	// ExactKeys writes keys byte for byte as Maxwell does. Otherwise they are equal
+	// as JSON, but may differ in escapes and in the notation of floats.
+	ExactKeys bool
+
 	// Location is the time zone of TIMESTAMP values; nil is UTC, as in Maxwell.
 	Location *time.Location
 }
@@ -338,6 +342,14 @@ func appendGeometry(dst []byte, v *event.Value) ([]byte, error) {
 // key columns it writes a _uuid that is unique per row change and stable across
 // replays. It fails if a key column is missing from both row images.
 func (c *Codec) AppendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
+	out, err := c.appendKey(dst, r, key)
+	if c.ExactKeys && err == nil {
+		out = jsontext.EscapeLikeJackson(out, len(dst))
+	}
+	return out, err
+}
+
+func (c *Codec) appendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 	p := c.plans.Get(r.Table)
 	if c.array {
 		dst = append(dst, p.array...)
@@ -365,8 +377,12 @@ func (c *Codec) AppendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 		} else {
 			dst = append(dst, p.keyName[k]...)
 		}
-		skip = 0
-		if dst, err = c.appendValue(dst, v, &p.columns[k]); err != nil {
+		if skip = 0; c.ExactKeys && p.columns[k].encoding == float && !v.IsNull() {
+			dst, err = jsonvalue.AppendJavaFloat(dst, v)
+		} else {
+			dst, err = c.appendValue(dst, v, &p.columns[k])
+		}
+		if err != nil {
 			return nil, wrap(r, err)
 		}
 		if c.array {

@@ -2,6 +2,7 @@ package jsonvalue
 
 import (
 	"fmt"
+	"strconv"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
@@ -39,6 +40,20 @@ func AppendFloat(dst []byte, v *event.Value) ([]byte, error) {
 		}
 	}
 	return append(dst, ".0"...), nil
+}
+
+// AppendJavaFloat is like AppendFloat, in Java's notation.
+func AppendJavaFloat(dst []byte, v *event.Value) ([]byte, error) {
+	at, bits := len(dst), 64
+	if v.Column().Class == event.ClassFloat {
+		bits = 32
+	}
+	dst, err := v.AppendText(dst)
+	if err != nil {
+		return nil, err
+	}
+	f, err := strconv.ParseFloat(string(dst[at:]), bits)
+	return jsontext.AppendJavaFloat(dst[:at], f, bits), err
 }
 
 // AppendBase64 appends the content of a byte string in base64, in quotes.

@@ -1,0 +1,61 @@
+package debezium
+
+import (
+	"regexp"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// defaults returns a column's `,"default":…` for value schemas and for key schemas,
+// or "" where it has none.
+//
+// Values have only the constant defaults of required fields. JsonConverter would
+// replace NULL with the default of an optional field, and a JDBC sink would create
+// its column with 1970, which Debezium writes for CURRENT_TIMESTAMP. Avro values
+// need none, because all their fields are optional.
+func (c *Codec) defaults(source *event.Column, col *column) (inValue, inKey string) {
+	d := source.Default
+	if d == nil || c.earlier {
+		return "", ""
+	}
+	strict := *c
+	strict.fail = true
+	var text []byte
+	if !d.Now {
+		text, _ = strict.appendKeyValue(nil, &d.Value, col) // an invalid date is no default
+	}
+	const label = `,"default":`
+	if len(text) > 0 && !col.nullable && !c.avro {
+		inValue = label + string(text)
+		if source.Class == event.ClassChar && !c.exactKeys && len(d.Value.Raw()) > 0 {
+			inValue = lengthParameters(source.SQLType) + inValue
+		}
+	}
+	switch {
+	case !c.exactKeys || col.nullable && c.keys == avroKeys:
+	case len(text) > 0:
+		inKey = label + sqlEscapes.Replace(string(text))
+	case col.encoding == zoned:
+		inKey = label + `"` + zeroTime + `"`
+	case d.Now || !col.nullable:
+		inKey = label + "0"
+	}
+	return inValue, inKey
+}
+
+// sqlEscapes adds the escapes of SHOW CREATE TABLE to a JSON string. Debezium leaves them in a default.
+var sqlEscapes = strings.NewReplacer(`'`, `''`, `\\`, `\\\\`, `\n`, `\\n`, `\r`, `\\r`, `\u0000`, `\\0`)
+
+// lengthParameters describes a CHAR or VARCHAR column, as Debezium's
+// column.propagate.source.type does. Without a length, the JDBC sink adds the column as
+// LONGTEXT, which cannot have a default, and leaves it empty in existing rows.
+func lengthParameters(sqlType string) string {
+	m := charType.FindStringSubmatch(sqlType)
+	if m == nil {
+		return ""
+	}
+	return `,"parameters":{"__debezium.source.column.type":"` + strings.ToUpper(m[1]) + `","__debezium.source.column.length":"` + m[2] + `"}`
+}
+
+var charType = regexp.MustCompile(`^((?:var)?char)\((\d+)\)`)

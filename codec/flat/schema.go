@@ -1,0 +1,90 @@
+package flat
+
+import (
+	"encoding/json"
+
+	"github.com/binlogmq/binlogmq/codec"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+)
+
+var _ codec.JSONDescriber = (*Codec)(nil)
+
+type schemaField struct {
+	Name    string `json:"name"`
+	Type    any    `json:"type"`
+	Default any    `json:"default"`
+}
+
+// zeros has the default of each required type. With a default for every field,
+// adding or dropping a column is compatible in both directions.
+var zeros = map[string]any{"int": 0, "long": 0, "float": 0, "double": 0, "boolean": false, "string": ""}
+
+// DescribeJSON implements [codec.JSONDescriber]. It leaves out the columns that Avro
+// cannot name, and JSON columns, whose values have no fixed type.
+func (c *Codec) DescribeJSON(t *event.Table, keyed bool) string {
+	fields := []schemaField{}
+	add := func(name, avroType string, nullable bool) {
+		f := schemaField{name, avroType, zeros[avroType]}
+		switch {
+		case avroType == "" || avro.Underscore.Field(name) != name:
+			return
+		case avroType == "array":
+			f.Type, f.Default = json.RawMessage(`{"type":"array","items":"string"}`), []string{}
+		}
+		if nullable {
+			f.Type, f.Default = []any{"null", f.Type}, nil
+		}
+		fields = append(fields, f)
+	}
+	for i := range t.Columns {
+		column := &t.Columns[i]
+		add(column.Name, c.avroType(column), column.Nullable)
+	}
+	if !c.OmitsDeletes(keyed) {
+		add(c.o.Prefix+"deleted", "boolean", false)
+	}
+	for _, name := range c.o.Metadata {
+		avroType := "string"
+		if name == "ts_ms" || name == "row" || name == "server_id" {
+			avroType = "long"
+		}
+		add(c.o.Prefix+name, avroType, name == "gtid")
+	}
+	text, _ := json.Marshal(map[string]any{"type": "record", "name": "Row", "fields": fields}) // plain data
+	return string(text)
+}
+
+// avroType returns the narrowest type of a column's values, which suits most readers.
+func (c *Codec) avroType(column *event.Column) string {
+	switch column.Class {
+	case event.ClassInt, event.ClassUint:
+		if column.Type == event.TypeLongLong || column.Type == event.TypeLong && column.Unsigned {
+			return "long"
+		}
+		return "int"
+	case event.ClassYear:
+		return "int"
+	case event.ClassBit:
+		if column.Meta < 32 {
+			return "int"
+		}
+		return "long"
+	case event.ClassFloat:
+		return "float"
+	case event.ClassDouble:
+		return "double"
+	case event.ClassDecimal:
+		if !c.o.DecimalStrings {
+			return "double"
+		}
+	case event.ClassSet:
+		return "array"
+	case event.ClassJSON, event.ClassVector:
+		return ""
+	}
+	if column.Logical == event.LogicalJSON {
+		return ""
+	}
+	return "string"
+}
