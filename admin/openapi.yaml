@@ -356,6 +356,19 @@ components:
         hanging_partitions: {type: integer, format: int64}
         throttled: {type: boolean, description: A broker's quota is delaying messages.}
         throttled_seconds: {type: number}
+        warnings: {type: array, items: {type: string}, description: They do not affect health.}
+        drift:
+          type: array
+          description: Tables whose messages may no longer match their rows. It does not affect health.
+          items:
+            type: object
+            required: [table, cause, since]
+            properties:
+              table: {type: string}
+              cause: {type: string}
+              detail: {type: string}
+              since: {type: string, format: date-time}
+              fix: {type: string}
         rollbacks: {type: integer, format: int64, description: "replays from the last acknowledgement"}
         stubs: {type: integer, format: int64, description: "oversized messages replaced by a stub"}
         splits: {type: integer, format: int64, description: "messages above the limit that were split"}

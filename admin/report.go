@@ -118,6 +118,9 @@ type Sink struct {
 
 	InternalErrors int64 `json:"internal_errors"` // accounting errors, which indicate a bug
 
+	Warnings []string `json:"warnings,omitempty"` // they do not affect health
+	Drift    []Drift  `json:"drift,omitempty"`    // likewise
+
 	Traffic Traffic `json:"-"` // nil for clients
 
 	Replaying     bool      `json:"replaying,omitempty"` // finishing unacknowledged changes with its previous settings
@@ -127,6 +130,15 @@ type Sink struct {
 	// Only /api/status sets these.
 	RowsPerSecond *float64  `json:"rows_per_second,omitempty"`
 	LastError     PastError `json:"last_error,omitzero"`
+}
+
+// Drift says that a sink's messages of a table may no longer match its rows.
+type Drift struct {
+	Table  string    `json:"table"` // schema.table
+	Cause  string    `json:"cause"`
+	Detail string    `json:"detail,omitempty"` // of the latest event
+	Since  time.Time `json:"since"`
+	Fix    string    `json:"fix,omitempty"`
 }
 
 // Paused is the State of a paused sink, and of a destination that has no other

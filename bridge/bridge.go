@@ -34,6 +34,7 @@ type Bridge struct {
 	replay     replayBounds
 	health     health
 	stats      stats
+	warnings   warnings
 
 	session        atomic.Pointer[session]
 	rejected       atomic.Pointer[encode.Rejection] // the change whose message is too large for the broker; nil: none
@@ -77,7 +78,7 @@ func New(o Options) (*Bridge, error) {
 	b.health.log = o.Logger
 	b.saved = savedState{o: &b.o, stateful: b.stateful, cut: b.cut}
 	b.reconciler = reconciler{o: &b.o, saved: &b.saved, ddlTopic: encoder.DDLTopic()}
-	b.topics = &topics{schemaCache: &schemaCache{o: &b.o, health: &b.health},
+	b.topics = &topics{schemaCache: &schemaCache{o: &b.o, health: &b.health, warnings: &b.warnings},
 		o: &b.o, saved: &b.saved, replay: &b.replay, reconciler: &b.reconciler, stats: &b.stats}
 	if marker, ok := o.Sink.(sink.Marker); ok && o.Identity != nil {
 		b.identity = &identity{o: &b.o, broker: marker, saved: &b.saved, health: &b.health, stats: &b.stats, warned: map[string]bool{}}

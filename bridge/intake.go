@@ -92,9 +92,14 @@ func (s *session) take(intake, ctx context.Context, batch *server.Batch, request
 		}
 		return s.enqueue(ctx, ready)
 	}
+	asked := false
 	for _, e := range batch.Events {
 		if e.Kind == event.Begin {
 			continue // it has no messages
+		}
+		if s.upgrading && !asked {
+			asked = true
+			s.finishUpgrade(ctx, e.Ordinal)
 		}
 		next, needed, err := s.encoding.Plan(intake, e, last)
 		if err != nil {

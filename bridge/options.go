@@ -24,6 +24,11 @@ type Options struct {
 	Codec       codec.Codec
 	Registry    Registry // for Avro, unless Sink is a sink.SchemaStore
 
+	// TextSchema gives the values of a JSON codec a schema at a sink.SchemaStore, which
+	// does not change them. With sink.JSONSchema, values that the codec cannot describe
+	// get sink.StringSchema. The zero value means no schema.
+	TextSchema sink.SchemaType
+
 	// The following fields determine which messages a row produces and where they
 	// go. They are all part of the fingerprint; see Recipe.
 	Delivery        string       // sink type and delivery mode; selects the sink used for a replay
@@ -41,6 +46,10 @@ type Options struct {
 	KeyChange       KeyChange    //
 	Tombstones      bool         // a delete with a key is followed by a message with that key and no value, for compacted topics
 	Rules           Rules        // column rules, routes, partitioning, filters and outbox tables
+
+	// Compatibility is "" or the profile of the tool whose topic names and key bytes the
+	// sink reproduces. The codec must write exact keys. It is part of the fingerprint.
+	Compatibility string
 
 	// Transactions enables transaction metadata. It is part of the fingerprint.
 	Transactions *Transactions

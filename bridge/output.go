@@ -30,6 +30,12 @@ type (
 	OutboxField = transform.OutboxField
 )
 
+// Values of Options.Compatibility. They are stored, so other behavior needs a new version.
+const (
+	DebeziumProfile = "debezium/1"
+	MaxwellProfile  = "maxwell/1"
+)
+
 // DefaultHeaders are the headers of a message unless others are chosen.
 var DefaultHeaders = []string{"seq", "gtid", "row", "tables"}
 
@@ -66,7 +72,7 @@ type Schemas struct {
 // is safe for concurrent use. It fails if a name violates the broker's rules or
 // collides with that of a previously resolved table.
 func Topics(template, destination string, names Names) (topic func(schema, table string) (string, error), err error) {
-	return encode.TopicNames(template, destination, encode.Names(names))
+	return encode.TopicNames(template, destination, encode.Names(names), false)
 }
 
 // newEncoder compiles the output settings, and completes o.Rules with the check
@@ -81,6 +87,9 @@ func (o *Options) newEncoder() (*encode.Encoder, error) {
 	}
 	if o.KeyChange > UpdateKeyChange {
 		faults = append(faults, fmt.Errorf("key_change: unknown choice %d", o.KeyChange))
+	}
+	if o.Compatibility != "" && o.Compatibility != DebeziumProfile && o.Compatibility != MaxwellProfile {
+		faults = append(faults, fmt.Errorf("compatibility: unknown profile %q", o.Compatibility))
 	}
 	encoder, err := encode.New(o.encoding())
 	switch {
@@ -97,10 +106,10 @@ func (o *Options) newEncoder() (*encode.Encoder, error) {
 func (o *Options) encoding() encode.Options {
 	e := encode.Options{
 		Destination: o.Destination, Sink: o.Sink, Codec: o.Codec, Logger: o.Logger,
-		Registry: o.Registry != nil, Transactional: o.transactionalSink() != nil,
+		Registry: o.Registry != nil, TextSchema: o.TextSchema, Transactional: o.transactionalSink() != nil,
 		Tables: o.Tables, Filter: o.Filter, Topic: o.Topic, Names: encode.Names(o.Names), DDLTopic: o.DDLTopic, AllDDL: o.DDL == AllDDL,
 		Key: encode.Key(o.Key), WholeUpdates: o.KeyChange == UpdateKeyChange, Tombstones: o.Tombstones, Headers: o.headers(),
-		Rules: o.Rules, OutboxEncoder: o.OutboxEncoder,
+		Rules: o.Rules, OutboxEncoder: o.OutboxEncoder, Compatible: o.Compatibility != "",
 		Oversize: encode.Oversize(o.Oversize), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic,
 	}
 	for _, k := range o.KeyColumns {

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -66,4 +68,37 @@ func Grown(ctx context.Context, r sink.Recounter, st *State) ([]string, error) {
 	}
 	slices.Sort(more)
 	return more, nil
+}
+
+// UnusedPartitions describes the result of Grown, which must not be empty.
+func UnusedPartitions(topics []string) (problem, fix string) {
+	problem = "topic " + topics[0]
+	if len(topics) > 1 {
+		problem += fmt.Sprintf(" and %d more", len(topics)-1)
+	}
+	return problem + ": added partitions are not in use yet; the sink's next graceful restart or reload uses them, which moves keys between partitions",
+		"if consumers need the order per key, let them catch up before that restart"
+}
+
+// recountInterval is the time between two counts of up to 100 topics.
+const recountInterval = 15 * time.Second
+
+// watchPartitions warns while topics have partitions that the sink does not use.
+func (b *Bridge) watchPartitions(ctx context.Context, r sink.Recounter) {
+	const subject = "partitions"
+	b.warnings.set(subject, "")
+	for used := new(State); retry.Sleep(ctx, recountInterval*time.Duration(1+len(used.Partitions)/100)) == nil; {
+		b.saved.read(func(st *State) { used.Partitions = maps.Clone(st.Partitions) })
+		if len(used.Partitions) == 0 {
+			continue
+		}
+		attempt, cancel := context.WithTimeout(ctx, recountInterval)
+		grown, err := Grown(attempt, r, used)
+		if cancel(); err != nil || len(grown) == 0 { // the sink reports an outage itself
+			continue
+		}
+		if problem, fix := UnusedPartitions(grown); b.warnings.set(subject, problem+"; fix: "+fix) {
+			b.o.Logger.Warn("added partitions are unused until the next graceful restart, which moves keys", "topics", grown[:min(len(grown), 10)], "hint", fix)
+		}
+	}
 }

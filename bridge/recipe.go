@@ -53,6 +53,8 @@ type Recipe struct {
 	Transactions *Transactions `json:"transactions,omitempty"`
 
 	DeclaredPeriods bool `json:"declared_periods,omitempty"`
+
+	Compatibility string `json:"compatibility,omitempty"`
 }
 
 // recipe returns the output settings of the options.
@@ -60,7 +62,7 @@ func (o *Options) recipe() *Recipe {
 	r := &Recipe{
 		Version: recipeVersion, Rule: countingRule, Delivery: o.Delivery, Codec: o.CodecID, Destination: o.Destination, Tables: o.Tables, AllVersions: o.AllVersions, Filter: o.Filter,
 		Topic: o.Topic, DDLTopic: o.DDLTopic, Key: o.Key.String(), KeyColumns: o.KeyColumns, KeyChange: o.KeyChange.String(), Tombstones: o.Tombstones,
-		Transactions: o.Transactions, DeclaredPeriods: o.DeclaredPeriods,
+		Transactions: o.Transactions, DeclaredPeriods: o.DeclaredPeriods, Compatibility: o.Compatibility,
 	}
 	if o.DDLTopic != "" && o.DDL != AllDDL {
 		r.DDL = o.DDL.String()
@@ -181,7 +183,7 @@ func (r *Recipe) Follow(o *Options) error {
 		}
 	}
 	o.Delivery, o.CodecID, o.Destination, o.Tables, o.Filter, o.Topic, o.DDLTopic = r.Delivery, r.Codec, r.Destination, r.Tables, r.Filter, r.Topic, r.DDLTopic
-	o.DeclaredPeriods = r.DeclaredPeriods
+	o.DeclaredPeriods, o.Compatibility = r.DeclaredPeriods, r.Compatibility
 	o.AllVersions, o.Key, o.KeyColumns, o.KeyChange, o.Tombstones = r.AllVersions, key, r.KeyColumns, change, r.Tombstones
 	if o.Oversize, err = ParseOversize(r.Oversize); err != nil {
 		return fmt.Errorf("%w: %w", ErrRecipe, err)

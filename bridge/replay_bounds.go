@@ -2,6 +2,7 @@ package bridge
 
 import (
 	"context"
+	"math"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -58,7 +59,28 @@ func (r *replayBounds) fetchEnd(ctx context.Context, o *Options) {
 // endedAt reports whether a cursor is past every message that this run, in any
 // session, or earlier runs may have stored.
 func (r *replayBounds) endedAt(cursor *event.Cursor) bool {
+	return cursor.Last() >= r.farthest && r.pastEarlierRuns(cursor)
+}
+
+func (r *replayBounds) pastEarlierRuns(cursor *event.Cursor) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return cursor.Last() >= r.farthest && (!r.dirty || r.passed || r.end != nil && cursor.Position.Reached(r.end))
+	return !r.dirty || r.passed || r.end != nil && cursor.Position.Reached(r.end)
+}
+
+// unbounded is State.EarlierBefore until the replay after an upgrade has ended.
+const unbounded = math.MaxInt64
+
+// finishUpgrade starts the current message format at an event that is not planned
+// yet, if no message in the earlier format can follow it. The ordinal is saved
+// before the event's messages are sent.
+func (s *session) finishUpgrade(ctx context.Context, ordinal int64) {
+	b := s.b
+	cursor, err := b.o.Client.Cursor(ctx)
+	if err != nil || ordinal <= s.sentBefore || !b.replay.pastEarlierRuns(&cursor) || b.reconciler.active() {
+		return
+	}
+	b.saved.update(func(st *State) bool { st.EarlierBefore = ordinal; return true })
+	s.encoding.EndEarlierFormat(ordinal)
+	s.upgrading = false
 }

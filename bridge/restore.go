@@ -62,6 +62,9 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 		st.forget() // the sink looks up its topics again
 	}
 	st.Origins = st.Origins || clean && cursor.Position.GTIDs.IsEmpty()
+	if clean {
+		st.EarlierBefore = 0
+	}
 	b.identity.assign(st, found)
 	st.follow(b.recipe) // clears Clean, which must be saved before anything is sent
 	if err := b.saved.adopt(hard, st); err != nil {

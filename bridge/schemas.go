@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/binlogmq/binlogmq/codec"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
@@ -29,8 +31,9 @@ const (
 // schemaCache registers schemas and caches their IDs, so that known tables need
 // no registry. It is safe for concurrent use.
 type schemaCache struct {
-	o      *Options
-	health *health
+	o        *Options
+	health   *health
+	warnings *warnings
 
 	mu  sync.Mutex
 	ids map[[sha256.Size]byte]int32
@@ -38,14 +41,36 @@ type schemaCache struct {
 
 // SchemaID implements encode.Topics.
 func (c *schemaCache) SchemaID(ctx context.Context, topic string, s codec.Schema) (int32, error) {
-	key := sha256.Sum256([]byte(topic + " " + s.Definition))
+	return c.cached(topic, s.Definition, func() (int32, error) { return c.register(ctx, topic, s) })
+}
+
+// RegisterText implements encode.Topics.
+func (c *schemaCache) RegisterText(ctx context.Context, topic string, s *sink.Schema) error {
+	_, err := c.cached(topic, s.Definition, func() (int32, error) { return 0, c.store(ctx, topic, s) })
+	return err
+}
+
+func (c *schemaCache) store(ctx context.Context, topic string, s *sink.Schema) error {
+	store, ok := c.o.Sink.(sink.SchemaStore)
+	if !ok {
+		return errNoSchemaStore()
+	}
+	return store.RegisterSchema(ctx, topic, s)
+}
+
+func errNoSchemaStore() error {
+	return generalStop(errcode.SinkEncodeFailed, errors.New("the sink cannot store the codec's schemas"), "configure a schema registry")
+}
+
+func (c *schemaCache) cached(topic, definition string, register func() (int32, error)) (int32, error) {
+	key := sha256.Sum256([]byte(topic + " " + definition))
 	c.mu.Lock()
 	id, known := c.ids[key]
 	c.mu.Unlock()
 	if known {
 		return id, nil
 	}
-	id, err := c.register(ctx, topic, s)
+	id, err := register()
 	if errors.Is(err, sink.ErrSchemaRejected) {
 		err = &encode.StopError{Code: errcode.SinkSchemaRejected, Err: err}
 	}
@@ -64,11 +89,15 @@ func (c *schemaCache) SchemaID(ctx context.Context, topic string, s codec.Schema
 // register waits while the registry is unavailable. In-flight messages are unaffected.
 func (c *schemaCache) register(ctx context.Context, topic string, s codec.Schema) (int32, error) {
 	if c.o.Registry == nil {
-		store, ok := c.o.Sink.(sink.SchemaStore)
-		if !ok || s.Key {
-			return 0, generalStop(errcode.SinkEncodeFailed, errors.New("the sink cannot store the codec's schemas"), "configure a schema registry")
+		if s.Key {
+			return 0, errNoSchemaStore()
 		}
-		return 0, store.RegisterSchema(ctx, topic, &sink.Schema{Definition: s.Definition})
+		changes := c.unitChanges(ctx, topic, s)
+		err := c.store(ctx, topic, &sink.Schema{Definition: s.Definition})
+		if err == nil {
+			c.warnUnits(topic, changes)
+		}
+		return 0, err
 	}
 	backoff := retry.Backoff{Min: min(c.o.BackoffMin, maxRegistryBackoff), Max: maxRegistryBackoff}
 	defer c.health.feed(nil)
@@ -76,7 +105,11 @@ func (c *schemaCache) register(ctx context.Context, topic string, s codec.Schema
 		if err := c.o.Owner(); err != nil { // I8
 			return 0, err
 		}
+		changes := c.unitChanges(ctx, topic, s)
 		id, err := c.o.Registry.SchemaID(ctx, topic, s)
+		if err == nil {
+			c.warnUnits(topic, changes)
+		}
 		if err == nil && attempt > 1 {
 			c.o.Logger.Info("schema registry recovered")
 		}
@@ -90,5 +123,31 @@ func (c *schemaCache) register(ctx context.Context, topic string, s codec.Schema
 		if err := backoff.Wait(ctx); err != nil {
 			return 0, err
 		}
+	}
+}
+
+// unitChanges compares a value schema with the topic's latest one. It only informs,
+// so it ignores errors.
+func (c *schemaCache) unitChanges(ctx context.Context, topic string, s codec.Schema) []string {
+	if s.Key || !avro.HasUnits(s.Definition) {
+		return nil
+	}
+	var latest string
+	if r, ok := c.o.Registry.(interface {
+		LatestSchema(context.Context, string, codec.Schema) (string, error)
+	}); ok {
+		latest, _ = r.LatestSchema(ctx, topic, s)
+	} else if store, ok := c.o.Sink.(sink.SchemaHistory); ok && c.o.Registry == nil {
+		schema, _ := store.LatestSchema(ctx, topic)
+		latest = schema.Definition
+	}
+	return avro.UnitChanges(latest, s.Definition)
+}
+
+func (c *schemaCache) warnUnits(topic string, changes []string) {
+	if len(changes) > 0 {
+		text := strings.Join(changes, ", ")
+		c.o.Logger.Warn("the scale or time unit of an Avro field changed", "topic", topic, "change", text, "hint", avro.UnitAdvice)
+		c.warnings.set("unit "+topic, "topic "+topic+": "+text+": "+avro.UnitAdvice)
 	}
 }

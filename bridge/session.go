@@ -19,6 +19,10 @@ type session struct {
 	encoding *encode.Session // set by startEncoding
 	offset   int64           // sequence = ordinal + offset
 
+	// See finishUpgrade.
+	upgrading  bool
+	sentBefore int64 // the last ordinal that earlier sessions of this run sent
+
 	publishing sync.Mutex                // serializes Sink.Publish, which heartbeats may share
 	counts     *encode.TransactionCounts // after the last acknowledged batch; guarded by savedState.ackMu
 
@@ -67,10 +71,12 @@ func (s *session) startEncoding(ctx context.Context) (err error) {
 	b.saved.read(func(st *State) {
 		start.Epoch, start.Offset, start.Transaction = st.Epoch, st.Offset, st.Transaction.restore()
 		start.UniqueKeys, start.Origins = b.o.KeyRule.For(st) == UniqueKeys, st.Origins
+		start.EarlierBefore = st.EarlierBefore
 		for _, w := range st.withheldAfter(b.stats.acked.Load()) {
 			start.Withheld = append(start.Withheld, w.restore())
 		}
 	})
+	s.upgrading, s.sentBefore = start.EarlierBefore == unbounded, b.replay.farthest
 	s.offset, s.counts = start.Offset, start.Transaction
 	s.encoding, err = b.encoder.NewSession(ctx, b.topics, start)
 	return err
@@ -154,6 +160,9 @@ func (s *session) run(soft, hard context.Context) error {
 	}
 	if s.b.identity != nil {
 		wg.Go(func() { s.watchMarker(ctx) })
+	}
+	if r, ok := s.b.o.Sink.(sink.Recounter); ok {
+		wg.Go(func() { s.b.watchPartitions(intake, r) })
 	}
 	if ring, ok := s.b.o.Client.(ring); ok && s.b.transactional != nil {
 		wg.Go(func() { s.yieldToRing(ctx, ring) })

@@ -10,14 +10,15 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
 	"github.com/binlogmq/binlogmq/internal/transform"
 )
 
 const (
 	// stateVersion is the format version of State. Version 2 added the output
 	// settings and the clean shutdown flag. Version 3 added the ID, key rule and
-	// gaps. Version 4 added Origins.
-	stateVersion = 4
+	// gaps. Version 4 added Origins, and version 5 KeyForms, EarlierBefore and Drift.
+	stateVersion = 5
 
 	// countingRule versions the rules that turn rows into numbered messages.
 	// Changing it changes the fingerprint. Rule 1 published statements with
@@ -60,6 +61,15 @@ type State struct {
 	// Origins means that the messages after the cursor name the origin of a transaction
 	// without a GTID. It changes their size, so it cannot begin during a replay (I5).
 	Origins bool `json:"origins,omitempty"`
+
+	// KeyForms keeps rows in their partitions when key columns are altered. A new epoch keeps it.
+	KeyForms keyform.Set `json:"key_forms,omitzero"`
+
+	// EarlierBefore is the ordinal below which a release with state version 4 or less
+	// may have sent messages, which a replay must repeat in their format (I5).
+	EarlierBefore int64 `json:"earlier_before,omitempty"`
+
+	Drift []Drift `json:"drift,omitempty"` // immutable
 
 	OutboxTopics map[string][]string `json:"outbox_topics,omitempty"` // by the table pattern of their rule; pinned like Partitions
 	Transaction  *TransactionCounts  `json:"transaction,omitempty"`   // if the cursor is inside a counted transaction; immutable
@@ -186,6 +196,9 @@ func ParseState(b []byte) (*State, error) {
 		// older state gets the same ID.
 		s.ID = fmt.Sprintf("%x", s.Offset%epochStride)
 	}
+	if s.Version < 5 {
+		s.EarlierBefore, s.KeyForms = unbounded, keyform.Upgraded(slices.Collect(maps.Keys(s.Partitions)))
+	}
 	s.Version = stateVersion
 	return s, nil
 }
@@ -211,7 +224,7 @@ func (s *State) clone() *State {
 		c.Partitions = map[string]int32{}
 	}
 	c.OutboxTopics = maps.Clone(s.OutboxTopics)
-	c.KeySchemas = maps.Clone(s.KeySchemas)
+	c.KeySchemas, c.KeyForms = maps.Clone(s.KeySchemas), s.KeyForms.Clone()
 	c.Limits = maps.Clone(s.Limits)
 	if c.Limits == nil {
 		c.Limits = map[string]int{}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -70,6 +71,11 @@ func (t *topics) PinKeySchema(name string, id int32) (first int32) {
 	}
 	t.saved.update(func(st *State) (added bool) { first, added = pin(&st.KeySchemas, name, id); return added })
 	return first
+}
+
+// KeyForms implements encode.Topics.
+func (t *topics) KeyForms(use func(*keyform.Set) bool) {
+	t.saved.update(func(st *State) bool { return use(&st.KeyForms) })
 }
 
 // pin adds a value to a map unless the name has one, and returns the one in effect.

@@ -152,6 +152,7 @@ type Sink struct {
 	Key           string        `yaml:"key" enum:"primary_key,table,none"`
 	KeyColumns    []KeyColumns  `yaml:"key_columns"`
 	KeyRule       string        `yaml:"key_rule" enum:"auto,unique,legacy"`
+	Compatibility string        `yaml:"compatibility" enum:"none,debezium,maxwell"`
 	KeyChange     string        `yaml:"key_change" enum:"split,update"`
 	Tombstones    *bool         `yaml:"tombstones"`
 	Oversize      string        `yaml:"oversize" enum:"stop,stub,split,dead_letter"`
@@ -181,6 +182,14 @@ const (
 	KeyRuleAuto   = "auto"   // unique for a sink that has never published; other sinks keep their rule
 	KeyRuleUnique = "unique" // a unique key whose columns are NOT NULL
 	KeyRuleLegacy = "legacy" // only a key that the binlog metadata names
+)
+
+// Values of Sink.Compatibility, which names the tool whose topic names and key
+// bytes a sink reproduces exactly.
+const (
+	CompatibleNone     = "none"
+	CompatibleDebezium = "debezium"
+	CompatibleMaxwell  = "maxwell"
 )
 
 // KeyColumns names the key columns of the tables that a pattern matches.
@@ -245,6 +254,14 @@ type Pulsar struct {
 	IdleTimeout          Duration     `yaml:"idle_timeout"`
 	MaxProducers         int          `yaml:"max_producers"`
 	MarkerNamespace      string       `yaml:"marker_namespace"`
+	Schema               string       `yaml:"schema" enum:"bytes,string,json"`
+	Hold                 *PulsarHold  `yaml:"hold"`
+}
+
+// PulsarHold keeps recent messages for consumers that subscribe later.
+type PulsarHold struct {
+	Time  Duration `yaml:"time"`
+	Bytes Bytes    `yaml:"bytes"`
 }
 
 // PulsarTopics configures topic creation.

@@ -95,6 +95,7 @@ func (s *Sink) setDefaults() {
 	def(&s.Key, "primary_key")
 	def(&s.KeyRule, KeyRuleAuto)
 	def(&s.KeyChange, "split")
+	def(&s.Compatibility, CompatibleNone)
 	def(&s.Oversize, "stop")
 	def(&s.DDL, "captured")
 	def(&s.Definitions, new(s.supportsDefinitions()))
@@ -146,6 +147,11 @@ func (s *Sink) setDefaults() {
 		def(&p.Compression, "none")
 		def(&p.Topics.Create, new(true))
 		def(&p.Topics.Partitions, 1)
+		def(&p.Schema, "bytes")
+		if h := p.Hold; h != nil {
+			def(&h.Time, Duration(24*time.Hour))
+			def(&h.Bytes, 1<<30)
+		}
 		def(&p.RequireDeduplication, new(true))
 		def(&p.Watchdog, Duration(30*time.Second))
 		def(&p.MaxMessageBytes, 5<<20-10<<10)

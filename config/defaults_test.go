@@ -57,7 +57,7 @@ func example(key string) map[string]any {
 	out := map[string]any{"name": "out"}
 	switch kind, _, _ := strings.Cut(key, "."); {
 	case kind == "pulsar":
-		out["pulsar"] = map[string]any{"url": "pulsar://a:1"}
+		out["pulsar"] = map[string]any{"url": "pulsar://a:1", "hold": map[string]any{}}
 	case kind == "file":
 		out["file"] = map[string]any{"path": "-"}
 	case key == "kafka.commit_interval", key == "kafka.transaction_timeout":

@@ -31,6 +31,7 @@ type Unwrap struct {
 // Avro holds the options of the avro codec, which also uses those in [Debezium].
 type Avro struct {
 	Layout   string    `yaml:"layout" enum:"envelope,flat"`
+	Types    string    `yaml:"types" enum:"declared,stable"`
 	Registry *Registry `yaml:"registry"`
 }
 
@@ -59,6 +60,7 @@ func (s *Sink) setFormatDefaults() {
 		s.setAvroDefaults()
 	}
 	def(&s.Avro.Layout, "envelope")
+	def(&s.Avro.Types, "declared")
 	def(&d.KeyConverter, "json")
 	def(&d.SchemaNames, "none")
 	def(&d.FieldNames, "none")
@@ -133,6 +135,8 @@ func (r *report) checkFormat(key string, s *Sink) {
 	}
 	r.require(s.Debezium.KeyConverter != "avro" || s.Codec == "avro" && s.Pulsar == nil, key+".debezium.key.converter",
 		"avro keys need codec: avro with a schema registry; fix: use json or string")
+	r.require(s.Compatibility != CompatibleDebezium || s.followsDebezium(), key+".compatibility", "debezium needs codec: debezium or avro; fix: remove the key")
+	r.require(s.Compatibility != CompatibleMaxwell || s.Codec == "maxwell", key+".compatibility", "maxwell needs codec: maxwell; fix: remove the key")
 	if s.Codec == "avro" {
 		r.checkAvro(key, s)
 	}
@@ -143,6 +147,12 @@ func (r *report) checkAvro(key string, s *Sink) {
 	r.require(s.Avro.Layout != "envelope" || !unwrapped, key+".avro.layout", "contradicts debezium.unwrap; fix: remove one of them")
 	r.require(s.Debezium.Skipped == "" || unwrapped, key+".debezium.skipped.operations",
 		"codec avro has no truncate messages; fix: remove the key, and read TRUNCATE from ddl_topic")
+	if d := &s.Debezium; s.Avro.Types == "stable" {
+		const fix = "contradicts avro.types: stable; fix: remove one of them"
+		r.require(d.Decimal != "double", key+".debezium.decimal.handling.mode", fix)
+		r.require(d.Time != "connect", key+".debezium.time.precision.mode", fix)
+		r.require(d.BigintUnsigned != "precise", key+".debezium.bigint.unsigned.handling.mode", fix)
+	}
 	switch {
 	case s.Pulsar != nil:
 		r.require(s.Avro.Registry == nil, key+".avro.registry", "Pulsar stores schemas itself; fix: remove the key")

@@ -20,6 +20,7 @@ func (r *report) checkSink(key string, s *Sink, ring Ring) {
 	if s.Pulsar != nil {
 		kinds++
 		r.checkPulsar(key+".pulsar", s.Pulsar)
+		r.checkPulsarSchema(key, s)
 	}
 	if s.File != nil {
 		kinds++
@@ -103,8 +104,24 @@ func (r *report) checkPulsar(key string, p *Pulsar) {
 	r.require(!p.Batching || p.Producer == "wire", key+".batching", "requires producer: wire, because the client's batches are not exactly-once across a restart")
 	r.require(p.Watchdog.Value() >= time.Second, key+".watchdog", "must be at least 1s")
 	r.require(p.IdleTimeout.Value() >= time.Second && p.IdleTimeout < p.DeduplicationWindow, key+".idle_timeout", "must be at least 1s and less than deduplication_window")
+	if h := p.Hold; h != nil {
+		r.require(h.Time.Value() >= time.Second, key+".hold.time", "must be at least 1s")
+		r.require(h.Bytes >= 1<<10, key+".hold.bytes", "must be at least 1KiB")
+	}
 	r.require(p.MaxProducers > 0, key+".max_producers", "must be positive")
 	r.require(p.Topics.Partitions > 0, key+".topics.partitions", "must be positive")
 	r.checkTLS(key+".tls", p.TLS)
 	r.checkPulsarLogin(key, p)
+}
+
+func (r *report) checkPulsarSchema(key string, s *Sink) {
+	schema, field := s.Pulsar.Schema, key+".pulsar.schema"
+	if schema == "bytes" {
+		return
+	}
+	r.require(s.Codec != "avro" && s.Codec != "canal-protobuf", field, "%s needs a JSON codec, not %s; fix: remove the key", schema, s.Codec)
+	r.require(schema != "json" || s.Codec == "flat", field, "json needs codec: flat; fix: use string")
+	r.require(schema != "json" || s.DDLTopic != s.Topic, field, "json does not describe DDL messages; fix: choose another ddl_topic, or use string")
+	r.require(s.Pulsar.Producer == "wire", field, "requires producer: wire; fix: remove one of the keys")
+	r.require(s.Oversize != "split", field, "parts of a message do not match a schema; fix: remove the key, or choose another oversize policy")
 }

@@ -75,6 +75,10 @@ func (r *report) warnSink(key string, s *Sink) {
 			unused(strings.ReplaceAll(codec, "-", "_"), "codec: "+codec)
 		}
 	}
+	if p := s.Pulsar; p != nil && p.Producer == "client" && p.Compression == "zlib" {
+		r.warn(key+".pulsar.producer", "producer: client is not used with zlib",
+			"Python consumers would discard its deletes, so the sink uses producer: wire; remove the key, or choose another compression")
+	}
 	if s.DDLTopic == "" && s.DDL == "all" {
 		unused("ddl", "ddl_topic")
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/engine/internal/check"
 	"github.com/binlogmq/binlogmq/engine/internal/configdiff"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
 )
 
 // reloadableKeys are the keys outside destinations that need no restart.
@@ -43,7 +44,8 @@ func (u *update) restartsWhole() bool {
 	// A new sink's snapshot request and first cursor need a stopped reader.
 	needsSnapshot := after.Start == config.StartSnapshot &&
 		slices.ContainsFunc(u.next.Sinks, func(s config.Sink) bool { return findSink(u.old.Destination, s.Name) == nil })
-	return needsSnapshot || len(configdiff.Compare(before, after)) > 0
+	needsDefaults := factory.NeedsDefaults(u.next.Destination) && !factory.NeedsDefaults(u.old.Destination) // a setting of the reader
+	return needsSnapshot || needsDefaults || len(configdiff.Compare(before, after)) > 0
 }
 
 // changesSink reports whether the sink is added, removed or edited.

@@ -22,6 +22,8 @@ export function problemsView(model, d) {
     sinksOf(d).map((s) => [
       unlessStopped(subjectOf(s.name), s, stopsOf(s.name)),
       s.holds_snapshot && problem("warn", subjectOf(s.name), `A snapshot cannot finish while this sink is ${s.state}.`),
+      (s.warnings ?? []).map((text) => problem("warn", subjectOf(s.name), text)),
+      (s.drift ?? []).map((drift) => driftView(model.report, s, drift)),
     ]),
     error && problem("warn", "Cannot list the recovery choices", error),
     loading && !expires && (destinationFailed(d) || sinksOf(d).some(sinkFailed)) && h("p.muted", "Looking for recovery choices…"));
@@ -32,6 +34,11 @@ function reported(report, subject, { error, last_error: last }, stopped) {
   if (error) return problem("bad", subject, error);
   const age = last && secondsBetween(last.time, report.time);
   return !stopped && age < 3600 && problem("neutral", `${subject}, last error ${duration(age)} ago`, last.error.split(/; (?:fix|or run): /)[0]);
+}
+
+function driftView(report, sink, { table, cause, detail, since, fix }) {
+  const age = duration(Math.floor(secondsBetween(since, report.time)));
+  return problem("neutral", `Sink ${sink.name} may differ from ${table}`, `${cause} ${age} ago${detail ? `: ${detail}` : ""}`, fix && h("code.command", fix));
 }
 
 function stopView(model, d, stop) {

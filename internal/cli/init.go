@@ -21,6 +21,7 @@ type initOptions struct {
 	sourceFlags
 	name, stateDir, admin            string
 	kafka, pulsar, pulsarAdmin, file string
+	registry                         string
 	force, noCheck                   bool
 }
 
@@ -51,12 +52,13 @@ port. Their token is in a private file next to it. An existing token is kept.`,
 			return a.initialize(cmd.Context(), &o)
 		},
 	}
-	o.register(cmd, "canal-json", "canal-protobuf", "maxwell", "debezium", "flat")
+	o.register(cmd, "canal-json", "canal-protobuf", "maxwell", "debezium", "flat", "avro")
 	f := cmd.Flags()
 	f.StringVar(&o.url, "source", "", "source `URL`: mysql://user@host:port/database")
 	f.StringVar(&o.kafka, "kafka", "", "publish to these comma-separated Kafka `brokers`")
 	f.StringVar(&o.pulsar, "pulsar", "", "publish to this Pulsar `URL`")
 	f.StringVar(&o.pulsarAdmin, "pulsar-admin", "", "`URL` of Pulsar's admin service")
+	f.StringVar(&o.registry, "registry", "", "`URL` of the schema registry, for Avro on Kafka or in a file")
 	f.StringVar(&o.file, "file", "", "append JSON lines to this `file`")
 	f.StringVar(&o.name, "name", "", "destination `name` (default: the database)")
 	f.StringVar(&o.stateDir, "state-dir", "", "state `directory` (default: data, next to the file)")
@@ -121,7 +123,7 @@ func (a *app) writeInitFiles(cfg *config.Config) (err error) {
 		}
 		return fmt.Errorf("cannot write %s: %w", a.configPath, err)
 	}
-	if cfg.Destinations[0].Source.Password == "" {
+	if !hasPassword(cfg) {
 		a.printf("Wrote %s. It reads the password from %s.", a.configPath, passwordVariable)
 	} else {
 		a.printf("Wrote %s. It contains the password, so keep it out of version control.", a.configPath)
@@ -201,13 +203,24 @@ func (a *app) interview(ctx context.Context, o *initOptions) (err error) {
 	case "file":
 		ask("File", "changes.jsonl", set(&o.file))
 	}
-	ask("Format: canal-json, canal-protobuf, maxwell or debezium", o.format, set(&o.format))
+	ask("Format: canal-json, canal-protobuf, maxwell, debezium, flat or avro", o.format, func(answer string) error {
+		if o.format = answer; answer == "avro" {
+			return nil // it may need the next answer
+		}
+		return set(&o.format)(answer)
+	})
+	if o.format == "avro" && o.registry == "" && (o.pulsar == "" || o.kafka+o.file != "") {
+		ask("Schema registry URL", "http://localhost:8081", set(&o.registry))
+	}
 	if !o.snapshot {
 		ask("Also publish the existing rows", "no", pick(&existing, "yes", "no"))
 		o.snapshot = existing == "yes"
 	}
 	return err
 }
+
+// pulsarSchemas has the most specific pulsar.schema of each JSON codec.
+var pulsarSchemas = map[string]string{"flat": "json", "canal-json": "string", "maxwell": "string", "debezium": "string"}
 
 var usableName = regexp.MustCompile(`[A-Za-z0-9][\w-]{0,63}`)
 
@@ -222,11 +235,20 @@ func (o *initOptions) config(path string) (*config.Config, error) {
 		d.Sinks = append(d.Sinks, config.Sink{Name: "kafka", Codec: o.format, Kafka: &config.Kafka{Brokers: config.Strings{o.kafka}}})
 	}
 	if o.pulsar+o.pulsarAdmin != "" {
-		pulsar := &config.Pulsar{URL: withScheme("pulsar", o.pulsar), AdminURL: withScheme("http", o.pulsarAdmin)}
+		pulsar := &config.Pulsar{URL: withScheme("pulsar", o.pulsar), AdminURL: withScheme("http", o.pulsarAdmin), Hold: new(config.PulsarHold), Schema: pulsarSchemas[o.format]}
 		d.Sinks = append(d.Sinks, config.Sink{Name: "pulsar", Codec: o.format, Pulsar: pulsar})
 	}
 	if o.file != "" || len(d.Sinks) == 0 {
 		d.Sinks = append(d.Sinks, config.Sink{Name: "file", Codec: o.format, File: &config.File{Path: cmp.Or(o.file, "-")}})
+	}
+	for i := range d.Sinks {
+		if s := &d.Sinks[i]; o.format == "avro" {
+			if s.Avro.Types = "stable"; s.Pulsar == nil && o.registry == "" {
+				return nil, errcode.CLIUsage.New("--format avro needs --registry, except on Pulsar")
+			} else if s.Pulsar == nil {
+				s.Avro.Registry = &config.Registry{URL: []string{o.registry}}
+			}
+		}
 	}
 	if path, err = filepath.Abs(path); err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"text/template"
@@ -51,12 +52,28 @@ destinations:
           {{- if .AdminURL}}
           admin_url: {{quote .AdminURL}}
           {{- end}}
+          {{- if ne .Schema "bytes"}}
+          schema: {{.Schema}}  # for typed consumers; others can still read bytes
+          {{- end}}
+          hold: {time: 24h, bytes: 1GiB}  # per partition, for consumers that subscribe later
         {{- end}}
         {{- with .File}}
         file:
           path: {{quote .Path}}
         {{- end}}
         codec: {{.Codec}}
+        {{- if eq .Codec "avro"}}
+        avro:
+          types: {{.Avro.Types}}  # widening a column changes no field's type
+          {{- with .Avro.Registry}}
+          registry:
+            url: {{list .URL}}
+            {{- if .User}}
+            user: {{quote .User}}
+            password: {{quote .Password.Reveal}}
+            {{- end}}
+          {{- end}}
+        {{- end}}
         topic: {{quote .Topic}}
       {{- end}}
 {{- end}}
@@ -91,13 +108,18 @@ func writeConfig(path string, cfg *config.Config) error {
 		return err
 	}
 	defer os.Remove(f.Name())
-	if cfg.Destinations[0].Source.Password == "" {
+	if !hasPassword(cfg) {
 		err = f.Chmod(0o644)
 	}
 	if err := errors.Join(err, t.Execute(f, cfg), f.Close()); err != nil {
 		return err
 	}
 	return os.Rename(f.Name(), path)
+}
+
+func hasPassword(cfg *config.Config) bool {
+	d := &cfg.Destinations[0]
+	return d.Source.Password != "" || slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.Avro.Registry != nil && s.Avro.Registry.Password != "" })
 }
 
 // quoteValue returns a YAML string that variable expansion restores to text.

@@ -119,3 +119,17 @@ func TestInitRefusesReadableToken(t *testing.T) {
 		t.Errorf("exit code %d: %s", code, errs)
 	}
 }
+
+func TestInitWritesSettingsForConsumers(t *testing.T) {
+	cfg, _ := runInit(t, filepath.Join(t.TempDir(), "config.yaml"), "--format", "avro", "--kafka", "k", "--registry", "http://r:8081", "--pulsar", "p")
+	kafka, pulsar := cfg.Destinations[0].Sinks[0], cfg.Destinations[0].Sinks[1]
+	if kafka.Avro.Types != "stable" || kafka.Avro.Registry.URL[0] != "http://r:8081" || pulsar.Avro.Types != "stable" || pulsar.Pulsar.Hold == nil {
+		t.Errorf("got %+v and %+v", kafka, pulsar)
+	}
+	for format, want := range map[string]string{"flat": "json", "maxwell": "string", "canal-protobuf": "bytes"} {
+		cfg, _ := runInit(t, filepath.Join(t.TempDir(), "config.yaml"), "--format", format, "--pulsar", "p")
+		if got := cfg.Destinations[0].Sinks[0].Pulsar.Schema; got != want {
+			t.Errorf("%s: the schema is %s, want %s", format, got, want)
+		}
+	}
+}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -69,11 +71,38 @@ func (a *app) migrate(ctx context.Context, in migrate.Input, paths []string, off
 	if code := errcode.Of(err); code == errcode.MigrateUnreadable || code == errcode.ConfigFileTooLarge {
 		return configError{err}
 	} else if err != nil {
+		// The advice ends with the flag, so complete it to a command.
+		if problem, flag, found := strings.Cut(err.Error(), "with: --ignore "); found {
+			return errcode.MigrateUnsupported.Errorf("%swith: %s --ignore %s", codeTag.ReplaceAllString(problem, ""), migrateCommandLine(in, paths, offsets), flag)
+		}
 		return err
 	}
 	_, err = a.out.Write(result.Config)
 	return err
 }
+
+// migrateCommandLine repeats the command without --ignore. It hides the values of
+// --set that may be secrets.
+func migrateCommandLine(in migrate.Input, paths []string, offsets string) string {
+	words := slices.Concat([]string{"binlogmq", "migrate"}, paths)
+	for _, flag := range [][2]string{{"--offsets", offsets}, {"--kafka", in.Brokers}, {"--connector", in.Connector}, {"--debezium-version", in.DebeziumVersion}} {
+		if flag[1] != "" {
+			words = append(words, flag[:]...)
+		}
+	}
+	for _, assignment := range in.Set {
+		words = append(words, "--set", secretOption.ReplaceAllString(assignment, "${1}SECRET"))
+	}
+	if in.Widen {
+		words = append(words, "--widen")
+	}
+	for i, word := range words {
+		words[i] = errcode.ShellWord(word)
+	}
+	return strings.Join(words, " ")
+}
+
+var secretOption = regexp.MustCompile(`(?is)^([^=]*?\.salt\.|[^=]*(?:pass|secret|token|jaas|auth|credential|ssl\.key|url)[^=]*=).*`)
 
 // readInputs reads the files, and those that belong to a single file.
 func (a *app) readInputs(ctx context.Context, paths []string) (files []migrate.File, err error) {

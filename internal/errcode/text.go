@@ -1,6 +1,9 @@
 package errcode
 
-import "strings"
+import (
+	"regexp"
+	"strings"
+)
 
 // fixSeparator starts the advice in a message.
 const fixSeparator = "; fix: "
@@ -49,4 +52,14 @@ func (e *advised) Error() string {
 		return text + "; " + e.advice
 	}
 	return text + fixSeparator + command
+}
+
+var plainWord = regexp.MustCompile(`^[\w./-][\w./:@,=-]*$`)
+
+// ShellWord quotes a word of a suggested command, unless a shell reads it as it is.
+func ShellWord(word string) string {
+	if plainWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }

@@ -8,11 +8,21 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
 // Filter returns the subscription filter of a sink.
 func Filter(s *config.Sink) string { return strings.Join(s.Tables, ",") }
+
+// profiles has the current version of each value of config.Sink.Compatibility.
+var profiles = map[string]string{config.CompatibleDebezium: bridge.DebeziumProfile, config.CompatibleMaxwell: bridge.MaxwellProfile}
+
+// TopicNames is like bridge.Topics, with the naming rules of a sink.
+func TopicNames(s *config.Sink, template, destination string) (topic func(schema, table string) (string, error), err error) {
+	_, names := Kind(s)
+	return encode.TopicNames(template, destination, encode.Names(names), profiles[s.Compatibility] != "")
+}
 
 // BridgeOptions returns the options that connect a subscription, a codec and a
 // sink.
@@ -64,13 +74,13 @@ func BridgeOptions(d *config.Destination, s *config.Sink, c bridge.Client, out s
 	}
 	_, names := Kind(s)
 	return bridge.Options{
-		Destination: d.Name, Name: s.Name, Client: c, Sink: out, Codec: cd, Registry: registry,
+		Destination: d.Name, Name: s.Name, Client: c, Sink: out, Codec: cd, Registry: registry, TextSchema: textSchema(s),
 		Delivery: delivery(s), Exact: ExactlyOnce(s),
 		CodecID: id, Tables: d.Tables, AllVersions: d.Versioned == config.VersionedRaw, Filter: Filter(s),
 		DeclaredPeriods: d.Versioned == config.VersionedCurrent,
 		Topic:           s.Topic, DDLTopic: s.DDLTopic, DDL: statements,
 		Key: key, KeyRule: keyRule, KeyColumns: columns, KeyChange: change, Rules: rules(d, s),
-		OutboxEncoder: values, Transactions: transactions(s),
+		OutboxEncoder: values, Transactions: transactions(s), Compatibility: profiles[s.Compatibility],
 		Oversize: oversize, MaxMessageBytes: int(s.MaxMessage), DeadLetterTopic: s.DeadLetter,
 		Tombstones: *s.Tombstones, Names: names, Headers: *s.Headers,
 		Workers: s.Workers, WindowBytes: int64(s.Window), Born: time.Now(), DrainTimeout: drain, Logger: log,

@@ -30,6 +30,7 @@ func newCodec(s *config.Sink) (codec.Codec, error) {
 			Nulls: *m.Nulls, CommitInfo: *m.CommitInfo, XOffset: *m.Xoffset, BinlogPosition: m.BinlogPosition, GTIDPosition: m.GTIDPosition,
 			ServerID: m.ServerID, ThreadID: m.ThreadID, PrimaryKeys: m.PrimaryKeys, PrimaryKeyColumns: m.PrimaryKeyColumns,
 			NullZeroDates: m.NullZeroDates, KeyFormat: m.KeyFormat, Definitions: *s.Definitions, Location: zone,
+			ExactKeys: s.Compatibility == config.CompatibleMaxwell,
 		})
 	case "debezium", "avro":
 		return newDebezium(s)
@@ -46,6 +47,7 @@ func newDebezium(s *config.Sink) (*debezium.Codec, error) {
 		Name: d.Prefix, Schemas: *d.Schemas, Decimal: d.Decimal, Time: d.Time, BigintUnsigned: d.BigintUnsigned,
 		Binary: d.Binary, Failure: d.Failure, Skipped: d.Skipped, Definitions: *s.Definitions, Avro: s.Codec == "avro",
 		KeyConverter: d.KeyConverter, KeySchemas: d.KeySchemas, KeyField: d.KeyField, SchemaNames: d.SchemaNames, FieldNames: d.FieldNames,
+		ExactKeys: s.Compatibility == config.CompatibleDebezium, StableTypes: s.Avro.Types == "stable",
 	}
 	if u := d.Unwrap; u != nil {
 		o.Unwrap = &debezium.Unwrap{Deletes: u.Deletes, Fields: u.Fields, FieldPrefix: *u.FieldPrefix,
@@ -62,4 +64,13 @@ func newCanalEncoder(enum string, zone *time.Location) (*canalpb.Codec, error) {
 		return nil, err
 	}
 	return canalpb.New(canalpb.Options{Enum: enum, Location: zone}, keys)
+}
+
+// DeletesKeys reports whether a delete ends with a null value, which compaction honors.
+func DeletesKeys(s *config.Sink) bool {
+	u := s.Debezium.Unwrap
+	if u == nil || s.Codec != "debezium" && s.Codec != "avro" {
+		return *s.Tombstones
+	}
+	return *s.Tombstones || u.Deletes == "delete-to-tombstone" || u.Deletes == "tombstone" && s.Codec == "avro"
 }

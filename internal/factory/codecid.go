@@ -26,6 +26,7 @@ type codecID struct {
 	Definitions bool             `json:"ddl_definitions,omitempty"`
 	Flat        *flatID          `json:"flat,omitempty"`
 	Registry    *registryID      `json:"registry,omitempty"`
+	StableTypes bool             `json:"stable_types,omitempty"`
 }
 
 type canalJSONID struct {
@@ -129,6 +130,7 @@ func identify(s *config.Sink) (string, error) {
 	case "flat":
 		id.Flat = (*flatID)(&s.Flat)
 	}
+	id.StableTypes = s.Codec == "avro" && s.Avro.Types == "stable"
 	if r := s.Avro.Registry; r != nil && s.Codec == "avro" {
 		id.Registry = &registryID{r.URL, *r.AutoRegister, r.SubjectStrategy}
 	}
@@ -160,7 +162,9 @@ func restoreCodec(s *config.Sink, text string) error {
 	if id.Flat != nil {
 		s.Flat = config.Flat(*id.Flat)
 	}
-	s.Avro.Registry = nil
+	if s.Avro.Registry, s.Avro.Types = nil, "declared"; id.StableTypes {
+		s.Avro.Types = "stable"
+	}
 	if r := id.Registry; r != nil {
 		s.Avro.Registry = &config.Registry{URL: r.URL, AutoRegister: &r.AutoRegister, SubjectStrategy: r.SubjectStrategy}
 	}

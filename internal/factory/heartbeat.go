@@ -29,6 +29,7 @@ func Heartbeat(s *config.Sink, source Source, env SinkEnv) *bridge.Heartbeat {
 	case s.Pulsar != nil:
 		p := *s.Pulsar
 		p.RequireDeduplication, p.Topics.Partitions = new(false), 1
+		p.Hold, env.Transient = nil, true
 		producer.Pulsar = &p
 	default:
 		return h // a file has one writer

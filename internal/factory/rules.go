@@ -73,6 +73,41 @@ func NewPreviewer(cfg *config.Config, d *config.Destination, s *config.Sink, rul
 	return bridge.NewPreviewer(o)
 }
 
+// ComparablePreviewers returns previewers of a sink's saved output settings and of
+// the configured ones. Both have the saved partition counts, and no partitions in
+// a topic that the sink has not used.
+func ComparablePreviewers(cfg *config.Config, d *config.Destination, s *config.Sink, saved *bridge.State, recipe *bridge.Recipe) (before, after *encode.Previewer, err error) {
+	counts := func(topic string) int32 { return saved.Partitions[topic] }
+	previous, err := PreviousSink(s, recipe)
+	if err != nil {
+		return nil, nil, err
+	}
+	o, err := BridgeOptions(d, previous, nil, offlineSink{partitions: counts}, 0, slog.New(slog.DiscardHandler))
+	if err != nil {
+		return nil, nil, err
+	}
+	rule := o.KeyRule
+	configured, err := transform.WithSecretChecks(o.Rules, transform.Rules{}, d.Name)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := recipe.Follow(&o); err != nil {
+		return nil, nil, err
+	}
+	if o.Rules, err = transform.WithSecretChecks(o.Rules, configured, d.Name); err != nil {
+		return nil, nil, err
+	}
+	o.KeyRule, o.Oversize, o.DeadLetterTopic = o.KeyRule.For(saved), bridge.StopOversize, ""
+	if before, err = bridge.NewPreviewer(o); err != nil {
+		return nil, nil, err
+	}
+	if after, err = NewPreviewer(cfg, d, s, rule.For(saved), counts); err != nil {
+		return nil, nil, err
+	}
+	before.KeyForms, after.KeyForms = saved.KeyForms, saved.KeyForms
+	return before, after, nil
+}
+
 // offlineSink answers the only question that planning asks of a broker.
 type offlineSink struct {
 	sink.Sink

@@ -1,6 +1,7 @@
 package factory
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -33,6 +34,7 @@ type SinkEnv struct {
 	Stdout      io.Writer    // output of a file sink with the path "-"; nil means os.Stdout
 	Logger      *slog.Logger
 	Drivers     *Drivers
+	Transient   bool // messages matter only to current subscribers
 
 	Tracer    trace.Tracer         // optional; see bridge.Options
 	Confirmed func([]*event.Event) // likewise
@@ -99,6 +101,14 @@ func newPulsar(s *config.Sink, env SinkEnv) (Sink, error) {
 	if err != nil {
 		return nil, err
 	}
+	var hold *pulsar.Hold
+	if h := p.Hold; h != nil {
+		hold = &pulsar.Hold{Time: h.Time.Value(), Bytes: int64(h.Bytes)}
+	}
+	var schema *sink.SchemaType
+	if t := textSchema(s); t != sink.AvroSchema || s.Codec == "avro" {
+		schema = &t
+	}
 	return pulsar.New(pulsar.Options{
 		Owner: env.Owner,
 		URL:   p.URL, AdminURL: p.AdminURL, Token: p.Token.Reveal(), TokenFunc: token, TLS: tls, CAFile: p.TLS.CAFile(),
@@ -109,8 +119,16 @@ func newPulsar(s *config.Sink, env SinkEnv) (Sink, error) {
 		CheckTopics:     TopicTemplates(s, env.Destination),
 		WatchdogTimeout: p.Watchdog.Value(), MaxMessageBytes: int(p.MaxMessageBytes), Logger: env.Logger,
 		DeduplicationWindow: p.DeduplicationWindow.Value(), IdleTimeout: p.IdleTimeout.Value(), MaxProducers: p.MaxProducers,
-		MarkerNamespace: p.MarkerNamespace,
+		MarkerNamespace: p.MarkerNamespace, Hold: hold, Transient: env.Transient, Schema: schema,
 	})
+}
+
+// textSchema returns the value of bridge.Options.TextSchema. A replay may have an earlier codec.
+func textSchema(s *config.Sink) sink.SchemaType {
+	if s.Pulsar == nil || s.Codec == "avro" || s.Codec == "canal-protobuf" {
+		return sink.AvroSchema
+	}
+	return map[string]sink.SchemaType{"json": sink.JSONSchema, "string": sink.StringSchema}[s.Pulsar.Schema]
 }
 
 // TopicTemplates returns the data, DDL and dead-letter topics of a sink, with
@@ -158,6 +176,7 @@ func PreviousSink(s *config.Sink, r *bridge.Recipe) (*config.Sink, error) {
 	if err := restoreCodec(&c, r.Codec); err != nil {
 		return nil, err
 	}
+	c.Compatibility, _, _ = strings.Cut(cmp.Or(r.Compatibility, config.CompatibleNone), "/")
 	if s.Avro.Registry != nil && c.Avro.Registry != nil {
 		c.Avro.Registry = s.Avro.Registry // it has the credentials, and schema IDs do not affect sequences
 	}

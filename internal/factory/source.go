@@ -98,12 +98,19 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
 		},
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
-		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d), OnStatement: k.OnStatement,
+		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)
 	}
 	return c, nil
+}
+
+// NeedsDefaults reports whether messages of a destination show column defaults.
+func NeedsDefaults(d *config.Destination) bool {
+	return slices.ContainsFunc(d.Sinks, func(s config.Sink) bool {
+		return s.Compatibility == config.CompatibleDebezium || s.Codec == "debezium" && *s.Debezium.Schemas
+	})
 }
 
 // Versioned returns the value of system_versioned in saved output settings.

@@ -27,6 +27,7 @@ type debezium struct {
 	key, value        converter
 	routers           []router
 
+	snapshots    bool // the destination starts with a snapshot
 	tombstones   bool
 	unwrapped    bool
 	keyFromValue bool
@@ -44,6 +45,7 @@ func (t *translator) translateDebezium(files []optionFile, overrides optionFile)
 	if class := t.take("source", "connector.class").or("MySql"); !mysqlConnector.MatchString(class) {
 		return errcode.MigrateUnsupported.Errorf("connector.class is %q; fix: pass a configuration of Debezium's MySQL or MariaDB connector", class)
 	}
+	t.apply(unnecessary("comment_* comment.* _comment* #* //*", "a comment"))
 	d := &debezium{translator: t}
 	d.prefix = t.take("topic, debezium.topic.prefix", "topic.prefix", "database.server.name").value
 	d.delimiter = t.take("topic", "topic.delimiter").or(".")
@@ -61,6 +63,7 @@ func (t *translator) translateDebezium(files []optionFile, overrides optionFile)
 	}
 	d.translateBroker()
 	d.translateFormat()
+	t.sink.set("compatibility", "debezium")
 	d.translateTransforms()
 	d.translateConverters()
 	d.translateColumns()

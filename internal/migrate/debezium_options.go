@@ -5,7 +5,7 @@ const debeziumMessageKeys = "column.* table.* topic.* include.* *.handling.mode 
 
 // debeziumVerdicts cover the options of Debezium 1.0 to 3.6 and of its runtimes that are not mapped.
 var debeziumVerdicts = []verdict{
-	rejectedUnless("false", "include.query include.schema.comments skip.messages.without.change"),
+	rejectedUnless("false", "include.query skip.messages.without.change"),
 	rejectedUnless("true", "table.ignore.builtin"),
 	rejectedUnless("v2", "source.struct.version"),
 	rejectedUnless("__debezium_unavailable_value", "unavailable.value.placeholder"),
@@ -17,6 +17,8 @@ var debeziumVerdicts = []verdict{
 	rejected("column.propagate.source.type datatype.propagate.source.type", "schemas have no source type parameters"),
 	rejected("gtid.source.includes gtid.source.excludes", "transactions cannot be filtered by their origin"),
 
+	unnecessary("include.delete", "Debezium has no such option; deletes are always published"),
+	dropped("include.schema.comments", "schemas have no comments of tables or columns"),
 	dropped("enable.time.adjuster", "years below 100 are never adjusted"),
 	dropped("*converter.replace.null.with.default", "NULL always stays null"),
 	dropped("extended.headers.enabled", "messages have no __debezium.context headers"),

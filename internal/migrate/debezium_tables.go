@@ -58,6 +58,7 @@ func (d *debezium) translateStart() (err error) {
 		return fmt.Errorf("%s: %w", d.in.Offsets.Name, err)
 	}
 	d.destination.set("start", start)
+	d.snapshots = start == "snapshot"
 	if o := d.take("snapshot.tables", "snapshot.include.collection.list"); o.value != "" {
 		d.destination.child("snapshot").set("tables", anyCase(d.includeList(o, 2)))
 	}

@@ -71,6 +71,13 @@ func (s smt) translate() {
 			o.reject("only columns can be removed")
 		}
 		s.sink.add("columns").set("table", "*.*").set("exclude", o.list(",")).set("if_exists", true).set("clear_key", true)
+	case "ReadToInsertEvent":
+		if !s.snapshots {
+			s.class.resolve(Unnecessary, "the migrated sink takes no snapshot")
+			s.warn("%s: the rows of later snapshots have op r, not c", s.class.Option)
+			return
+		}
+		s.class.reject("snapshot rows have op r; pass --offsets to continue without a snapshot")
 	case "Filter":
 		s.class.reject("conditions are not translated; ignore this option and write the condition in filters")
 	default:

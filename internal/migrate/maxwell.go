@@ -94,7 +94,7 @@ func (t *translator) translateMaxwellPartitioning() {
 }
 
 func (t *translator) translateMaxwellFormat() {
-	t.sink.set("codec", "maxwell").set("key_change", "update").set("key_rule", "legacy")
+	t.sink.set("codec", "maxwell").set("compatibility", "maxwell").set("key_change", "update").set("key_rule", "legacy")
 	format := t.sink.child("maxwell").set("kafka_key_format", t.take("maxwell.kafka_key_format", "kafka_key_format").choice("hash", "array"))
 	for _, key := range []string{"output_nulls", "output_commit_info", "output_xoffset"} {
 		format.set(key, t.take("maxwell."+key, key).boolean(true))

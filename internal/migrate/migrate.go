@@ -100,7 +100,7 @@ func Translate(in Input) (Result, error) {
 	}
 	if len(fatal) > 0 {
 		return t.result, errcode.MigrateUnsupported.Errorf("cannot migrate %s; fix: replace each with --set OPTION=VALUE, "+
-			"or accept different messages with --ignore OPTION", strings.Join(fatal, ", "))
+			"or accept different messages with: --ignore %s", strings.Join(fatal, ", "), errcode.ShellWord(strings.Join(slices.Concat(in.Ignore, fatal), ",")))
 	}
 	t.addAdmin()
 	text, err := t.render(tool)

@@ -103,6 +103,8 @@ func TestMappedOptions(t *testing.T) {
 		{connectorBase + "column.mask.with.3.chars=shop.t_.*.pin", "table: (?i)shop.t_* mask: [pin, '*pin']"},
 		{connectorBase + "snapshot.mode=when_needed", "on_lost_position: snapshot"},
 		{connectorBase + "skipped.operations=u", "skip: [update] ... skipped.operations: none"},
+		{connectorBase + "comment_time.precision.mode=x\ninclude.delete=true\ninclude.schema.comments=true", "compatibility: debezium ... unnecessary comment_time"},
+		{unwrapBase + "snapshot.mode=no_data\ntransforms.t.type=io.debezium.connector.mysql.transforms.ReadToInsertEvent", "start: latest ... have op r, not c"},
 		{connectorBase + "retention.ms=1\ninclude.query=FALSE", "unsupported retention.ms ... unnecessary include.query"},
 		{connectorBase + avroOption + "value.converter.schema.registry.url=http://u:s3cr3t@r:8081", "codec: avro ... url: http://r:8081 user: ${REGISTRY_USER}"},
 		{connectorBase + "debezium.sink.type=pulsar\ndebezium.format.schemas.enable=false", "persistent://public/default/app.{schema} ... schemas.enable: false"},

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -21,7 +22,7 @@ type PartitionRule struct {
 	By         string   `json:"by"` // key, columns, table, database or fixed
 	Columns    []string `json:"columns,omitempty"`
 	Fallback   string   `json:"fallback,omitempty"` // replaces By if Columns are missing or empty
-	Hash       string   `json:"hash,omitempty"`     // murmur2 (default), maxwell, maxwell_murmur3, canal or canal_no_database
+	Hash       string   `json:"hash,omitempty"`     // murmur2 (default), collation, maxwell, maxwell_murmur3, canal or canal_no_database
 	Partition  int32    `json:"partition,omitempty"`
 	Partitions int32    `json:"partitions,omitempty"` // use only this many
 	TimeZone   string   `json:"time_zone,omitempty"`  // of hashed TIMESTAMP values; UTC by default
@@ -31,6 +32,7 @@ type partitionRule struct {
 	PartitionRule
 	entry
 	maxwell, canal bool
+	folds          bool // hash: collation
 	reduce         func(text []byte, partitions int32) int32
 	zone           *time.Location
 }
@@ -41,6 +43,8 @@ func newPartitionRule(spec PartitionRule, e entry) (r *partitionRule, err error)
 	switch r.Hash {
 	case "", "murmur2":
 		r.reduce = sink.Partition
+	case "collation":
+		r.folds, r.reduce = true, sink.Partition
 	case "maxwell":
 		r.maxwell = true
 	case "maxwell_murmur3":
@@ -107,6 +111,8 @@ func (r *partitionRule) bind(by string, t *event.Table, key []int) *Partitioner 
 	switch {
 	case by == "database":
 		p.constant = database
+	case r.folds && by == "key":
+		p.columns = key
 	case !r.maxwell && !r.canal:
 		p.byKey = by == "key" && len(key) > 0
 	case by == "table":
@@ -130,6 +136,14 @@ func (p *Partitioner) Columns() []int {
 	return p.columns
 }
 
+// OwnColumns is like Columns, without those of a fallback.
+func (p *Partitioner) OwnColumns() []int { return p.columns }
+
+// Identity distinguishes the rules that hash different values. It is stored.
+func (p *Partitioner) Identity() string {
+	return fmt.Sprintf("%s %s %q", p.rule.By, p.rule.Hash, p.rule.Columns)
+}
+
 // HashesKey reports whether a partition can depend on the encoded key.
 func (p *Partitioner) HashesKey() bool { return p.byKey || p.fallback != nil && p.fallback.byKey }
 
@@ -142,8 +156,8 @@ func (p *Partitioner) CheckCount(topic string, n int32) error {
 }
 
 // Partition returns the partition among n > 0 of a row with the encoded key.
-// r and b may be nil if the partitioner has no columns.
-func (p *Partitioner) Partition(r *event.Row, key []byte, n int32, b *Buffer) (_ int32, err error) {
+// values stand for its OwnColumns. r and b may be nil if there are none.
+func (p *Partitioner) Partition(r *event.Row, values []event.Value, key []byte, n int32, b *Buffer) (_ int32, err error) {
 	rule := p.rule
 	if rule.Partitions > 0 {
 		n = rule.Partitions
@@ -157,12 +171,12 @@ func (p *Partitioner) Partition(r *event.Row, key []byte, n int32, b *Buffer) (_
 		return rule.reduce(p.constant, n), nil
 	}
 	text, combined, empty := b.scratch[:0], p.seed, true
-	for i, column := range p.columns {
+	for i := range values {
 		if i > 0 && !rule.maxwell {
 			text = append(text, 0)
 		}
 		start := len(text)
-		if text, err = rule.appendValue(text, current(r, column)); err != nil {
+		if text, err = rule.appendValue(text, &values[i]); err != nil {
 			return 0, err
 		}
 		if empty = empty && len(text) == start; rule.canal {
@@ -172,7 +186,11 @@ func (p *Partitioner) Partition(r *event.Row, key []byte, n int32, b *Buffer) (_
 	b.scratch = text
 	switch {
 	case empty && p.fallback != nil:
-		return p.fallback.Partition(r, key, n, b)
+		values = nil
+		for _, i := range p.fallback.columns {
+			values = append(values, *current(r, i))
+		}
+		return p.fallback.Partition(r, values, key, n, b)
 	case rule.canal:
 		return javaPartition(combined, n), nil
 	case empty:
@@ -194,6 +212,9 @@ func (r *partitionRule) appendValue(dst []byte, v *event.Value) ([]byte, error) 
 		return strconv.AppendUint(dst, n, 10), err
 	}
 	dst, err := v.AppendTextIn(dst, r.zone)
+	if r.folds && isText(c) {
+		return foldText(dst, start), err
+	}
 	if r.canal && hasClass(c, event.ClassDecimal) {
 		return dst[:start+canalDecimalLength(dst[start:])], err
 	}

@@ -155,8 +155,15 @@ func TestGoldenPartitions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := p.Partition(r, []byte("key"), n, new(Buffer)); got != c.want || err != nil {
+		if got, err := p.Partition(r, ownValues(p, r), []byte("key"), n, new(Buffer)); got != c.want || err != nil {
 			t.Errorf("%+v: %d (%v), want %d", c.rule, got, err, c.want)
 		}
 	}
+}
+
+func ownValues(p *Partitioner, r *event.Row) (values []event.Value) {
+	for _, i := range p.OwnColumns() {
+		values = append(values, *current(r, i))
+	}
+	return values
 }

@@ -39,7 +39,11 @@ func (v *Verifier) newFormat() (f *format, err error) {
 		return nil, err
 	}
 	previewer := func() (*encode.Previewer, error) {
-		return factory.NewPreviewer(v.cfg, v.destination, &s, rule.For(v.saved), func(topic string) int32 { return f.partitions[topic] })
+		p, err := factory.NewPreviewer(v.cfg, v.destination, &s, rule.For(v.saved), func(topic string) int32 { return f.partitions[topic] })
+		if err == nil {
+			p.KeyForms = v.saved.KeyForms
+		}
+		return p, err
 	}
 	// Each row must yield one message with all its columns.
 	s.MaxMessage, s.Maxwell.Nulls, s.Headers, s.Transactions = 0, new(true), &[]string{}, nil
@@ -66,6 +70,9 @@ func messageFormat(s *config.Sink) (f message.Format, err error) {
 		d, asJSON := &s.Debezium, s.Codec == "debezium" // decoded Avro has readable decimals
 		f = message.Format{Envelope: message.Debezium, Connect: true, Binary: d.Binary, TimePrecision: d.Time,
 			UnscaledDecimals: asJSON && d.Decimal == "precise", UnscaledUnsigned: asJSON && d.BigintUnsigned == "precise"}
+		if !asJSON && s.Avro.Types == "stable" {
+			f.TimePrecision, f.NumericTimestamps = "microseconds", true
+		}
 	}
 	if flat := factory.FlatLayout(s); flat != nil {
 		if flat.DropsDeletes {

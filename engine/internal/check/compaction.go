@@ -2,8 +2,10 @@ package check
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"strings"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/sink"
@@ -12,6 +14,7 @@ import (
 // compactionChecker is a sink whose broker can compact topics.
 type compactionChecker interface {
 	CheckCompaction(ctx context.Context, contents map[string]string) []sink.Finding
+	CompactedTopics(ctx context.Context, topics []string) []string
 }
 
 // compaction reports topics where compaction would reject or discard messages.
@@ -21,14 +24,14 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 	if !ok {
 		return
 	}
-	_, names := factory.Kind(s)
+	var keyed []string
 	contents := map[string]string{}
 	keep := func(template string, t *TableRoute, what string) {
 		if template == "" || len(contents) >= maxCheckedTopics {
 			return
 		}
 		// routes reports invalid templates and names.
-		if topicOf, err := bridge.Topics(template, destination, names); err == nil {
+		if topicOf, err := factory.TopicNames(s, template, destination); err == nil {
 			if topic, err := topicOf(t.Schema, t.Name); err == nil {
 				contents[topic] = what
 			}
@@ -48,9 +51,26 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 			keep(t.Topic, t, "rows of table "+t.Schema+"."+t.Name+", which have no unique message key")
 		} else if s.Oversize == "split" {
 			keep(t.Topic, t, "parts of large messages (oversize: split)")
+		} else if len(keyed) < maxCheckedTopics && !slices.Contains(keyed, t.Topic) {
+			keyed = append(keyed, t.Topic)
+		}
+	}
+	if !factory.DeletesKeys(s) {
+		if compacted := broker.CompactedTopics(ctx, keyed); len(compacted) > 0 {
+			c.add(Finding{Severity: SeverityWarning, Location: listNames(compacted),
+				Message: "the sink sends no tombstones, so compaction keeps the last message of every deleted row", Fix: "set tombstones: true"})
 		}
 	}
 	for _, f := range broker.CheckCompaction(ctx, contents) {
 		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy})
 	}
+}
+
+// listNames lists the first few names.
+func listNames(names []string) string {
+	const shown = 3
+	if len(names) <= shown {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
 }

@@ -20,7 +20,6 @@ import (
 // routes lists the tables of a sink and returns its distinct topics, fixed names
 // first.
 func (c *checker) routes(ctx context.Context, destination string, s *config.Sink, rule bridge.KeyRule, previewer *encode.Previewer, tables []connector.CapturedTable) []string {
-	_, names := factory.Kind(s)
 	wanted := factory.MatchTables(s.Tables)
 	keyOf := messageKeys(s, rule)
 	fixed, perTable := map[string]bool{}, map[string]bool{}
@@ -30,7 +29,7 @@ func (c *checker) routes(ctx context.Context, destination string, s *config.Sink
 		c.sharedTopic(destination, s, TableRoute{Topic: topic}, "")
 	}
 	for i, template := range factory.TopicTemplates(s, destination) {
-		topicOf, err := bridge.Topics(template, destination, names)
+		topicOf, err := factory.TopicNames(s, template, destination)
 		if c.failed(err) {
 			continue
 		}

@@ -3,9 +3,12 @@ package check
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
@@ -47,13 +50,17 @@ func (c *checker) schemas(ctx context.Context, destination string, s *config.Sin
 	}
 	c.infof("the schema registry is reachable")
 	err = c.eachSchema(tables, func(t placedTable) error {
+		if avro.HasUnits(t.Schemas.Value.Definition) {
+			latest, _ := registry.LatestSchema(ctx, t.Topic, t.Schemas.Value) // Check reports an error
+			c.unitChanges(t, latest)
+		}
 		if err := registry.Check(ctx, t.Topic, t.Schemas.Value); err != nil || t.Schemas.Key.Definition == "" {
 			return err
 		}
 		return registry.Check(ctx, t.Topic, t.Schemas.Key)
 	})
 	if err != nil && ctx.Err() != nil {
-		c.infof("ran out of time before all schemas were checked")
+		c.add(Finding{Severity: SeverityWarning, Message: "ran out of time before all schemas were checked"})
 		return
 	}
 	c.failed(err)
@@ -66,10 +73,21 @@ func (c *checker) brokerSchemas(ctx context.Context, destination string, s *conf
 	}
 	defer out.Close(ctx)
 	err = c.eachSchema(tables, func(t placedTable) error {
+		if avro.HasUnits(t.Schemas.Value.Definition) {
+			latest, _ := out.(sink.SchemaHistory).LatestSchema(ctx, t.Topic) // the broker check reports an error
+			c.unitChanges(t, latest.Definition)
+		}
 		return out.(schemaChecker).CheckSchema(ctx, t.Topic, &sink.Schema{Definition: t.Schemas.Value.Definition})
 	})
 	if err != nil {
-		c.infof("schema compatibility was not checked: %s", errcode.Line(err))
+		c.add(Finding{Severity: SeverityWarning, Message: "schema compatibility was not checked: " + errcode.Line(err)})
+	}
+}
+
+func (c *checker) unitChanges(t placedTable, latest string) {
+	if changes := avro.UnitChanges(latest, t.Schemas.Value.Definition); len(changes) > 0 {
+		c.add(Finding{Severity: SeverityWarning, Location: t.Topic, Fix: avro.UnitAdvice,
+			Message: fmt.Sprintf("table %s.%s: %s", t.name.Schema, t.name.Table, strings.Join(changes, ", "))})
 	}
 }
 

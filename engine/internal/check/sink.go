@@ -71,6 +71,11 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	withTimeout(ctx, func(ctx context.Context) { c.compaction(ctx, name, s, p.Sink) })
 	withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
 	withTimeout(ctx, func(ctx context.Context) {
+		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error
+		c.unusedPartitions(ctx, saved, p.Sink)
+		c.movedKeys(ctx, d, s, saved, p, source, tables)
+	})
+	withTimeout(ctx, func(ctx context.Context) {
 		if err := p.Sink.Close(ctx); err != nil {
 			c.add(Finding{Severity: SeverityWarning, Message: errcode.Text(err)})
 		}

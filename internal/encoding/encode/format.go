@@ -9,15 +9,24 @@ import (
 
 // codecFeatures holds the optional parts of a codec that the row path uses.
 type codecFeatures struct {
-	linkCodec    codec.Codec // for the headers of a key change; nil if they hold the message key
 	headerWriter codec.HeaderWriter
 	codecHeaders []string
 }
 
-func featuresOf(c codec.Codec) (f codecFeatures) {
+// rowCodecs encode the rows of a plan.
+type rowCodecs struct {
+	codec     codec.Codec
+	linkCodec codec.Codec // for the headers of a key change; nil if they hold the message key
+}
+
+func newRowCodecs(c codec.Codec) rowCodecs {
 	if links, ok := c.(codec.LinkEncoder); ok {
-		f.linkCodec = links.LinkCodec()
+		return rowCodecs{c, links.LinkCodec()}
 	}
+	return rowCodecs{codec: c}
+}
+
+func featuresOf(c codec.Codec) (f codecFeatures) {
 	if f.headerWriter, _ = c.(codec.HeaderWriter); f.headerWriter != nil {
 		f.codecHeaders = f.headerWriter.HeaderNames()
 	}
@@ -32,9 +41,9 @@ func (x *Writer) appendValue(dst []byte, r *event.Row, p *plan) ([]byte, error) 
 	}
 	prefix := p.to.valuePrefix
 	if prefix == nil {
-		return x.o.Codec.AppendRow(dst, r)
+		return p.codec.AppendRow(dst, r)
 	}
-	out, err := x.o.Codec.AppendRow(append(dst, prefix...), r)
+	out, err := p.codec.AppendRow(append(dst, prefix...), r)
 	if len(out) == len(dst)+len(prefix) {
 		return dst, err
 	}
@@ -43,10 +52,10 @@ func (x *Writer) appendValue(dst []byte, r *event.Row, p *plan) ([]byte, error) 
 
 // link returns the header that points to r, the other half of a key change.
 func (x *Writer) link(name string, r *event.Row, p *plan, key []byte) (sink.Header, error) {
-	if x.c.linkCodec == nil || len(p.key) == 0 {
+	if p.linkCodec == nil || len(p.key) == 0 {
 		return sink.Header{Name: name, Value: key}, nil
 	}
-	buf, err := x.appendKey(x.c.linkCodec, x.s.buf, r, p.key, p.columns.Key)
+	buf, err := x.appendKey(p.linkCodec, x.s.buf, r, p.key, p.columns.Key)
 	if err != nil {
 		return sink.Header{}, stopAt(errcode.SinkEncodeFailed, r.Event, err, "")
 	}

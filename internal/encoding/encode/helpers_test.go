@@ -14,6 +14,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -311,7 +312,7 @@ func testEncoder(t testing.TB, change func(*Options)) *Encoder {
 }
 
 func testSession(t testing.TB, e *Encoder) *Session {
-	return built(e.NewSession(t.Context(), &previewTopics{e.o.Sink, map[string][]string{}}, Start{Epoch: 4, Offset: 1000}))
+	return built(e.NewSession(t.Context(), &previewTopics{e.o.Sink, map[string][]string{}, &keyform.Set{}}, Start{Epoch: 4, Offset: 1000}))
 }
 
 // encodeAll plans and writes events in one session, and returns the messages.

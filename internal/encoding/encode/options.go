@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
@@ -22,8 +23,9 @@ type Options struct {
 	Codec       codec.Codec
 	Logger      *slog.Logger
 
-	Registry      bool // Avro messages start with a schema ID; otherwise the broker stores the schemas
-	Transactional bool // the sink keeps transactions whole, so their ends are marked
+	Registry      bool            // Avro messages start with a schema ID; otherwise the broker stores the schemas
+	TextSchema    sink.SchemaType // sink.AvroSchema means none
+	Transactional bool            // the sink keeps transactions whole, so their ends are marked
 
 	Tables       []string
 	Filter       string
@@ -36,6 +38,7 @@ type Options struct {
 	WholeUpdates bool // do not split an update of the key into a delete and an insert
 	Tombstones   bool
 	Headers      []string // nil means none
+	Compatible   bool     // topics and keys are exactly those of the tool that the codec follows
 
 	Rules         transform.Rules
 	OutboxEncoder codec.ColumnEncoder
@@ -83,6 +86,8 @@ type compiled struct {
 	notesMu sync.Mutex
 	notes   map[string]bool // see logLineage
 
+	formsFull atomic.Bool // see saveForms
+
 	commitTime bool // one of headers is headerCommitTime
 
 	newKeyHeader, oldKeyHeader string // those of a codec.KeyLinker; else empty
@@ -100,7 +105,7 @@ func (o *Options) compile(c *compiled) (err error) {
 	var faults []error
 	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
 	c.destination = []byte(o.Destination)
-	if c.topics, err = newRouter(o.Topic, o.Destination, o.Names, topicname.OfTable); err != nil {
+	if c.topics, err = newRouter(o.Topic, o.Destination, o.naming(), topicname.OfTable); err != nil {
 		fault("topic: %w", err)
 	}
 	o.compileFixedTopics(c, fault)
@@ -121,7 +126,7 @@ func (o *Options) compile(c *compiled) (err error) {
 // compileFixedTopics compiles the topics that belong to no table.
 func (o *Options) compileFixedTopics(c *compiled, fault func(string, ...any)) {
 	expand := func(key, template string) (topic string) {
-		if r, err := newRouter(template, o.Destination, o.Names, topicname.OfNone); err != nil {
+		if r, err := newRouter(template, o.Destination, o.naming(), topicname.OfNone); err != nil {
 			fault("%s: %w", key, err)
 		} else {
 			topic, _ = r.topic("", "")

@@ -77,7 +77,7 @@ func (o *Options) compileOversize(c *compiled, fault func(string, ...any)) {
 	case o.Oversize == DeadLetterOversize && (o.DeadLetterTopic == o.Topic || o.DeadLetterTopic == o.DDLTopic):
 		fault("dead letter topic: must differ from topic and ddl_topic")
 	case o.Oversize == DeadLetterOversize:
-		r, err := newRouter(o.DeadLetterTopic, o.Destination, o.Names, topicname.OfTable)
+		r, err := newRouter(o.DeadLetterTopic, o.Destination, o.naming(), topicname.OfTable)
 		if err != nil {
 			fault("dead letter topic: %w", err)
 		}
@@ -214,7 +214,7 @@ func (x *Writer) stub(o *outgoing, size int, sum []byte) error {
 			buf, err = codec.Fits(append(x.s.buf, codec.Digest(x.s.buf[o.from:o.until])...), start, room)
 		default:
 			_, key := o.p.valueTable()
-			buf, err = stubber.AppendStub(buf, o.r, key, room)
+			buf, err = o.p.codec.(codec.Stubber).AppendStub(buf, o.r, key, room)
 		}
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -15,19 +16,22 @@ import (
 // plan is everything that one table's rows have in common. It is immutable and
 // shared by the goroutines that encode.
 type plan struct {
-	table     *event.Table
-	keyed     *event.Table // table, with the key that the key rule selects
-	to        target
-	dead      *target // dead-letter target for oversized messages, or nil
-	key       []int   // indexes of the key columns; nil: none, or not used
-	rule      Key
-	name      []byte // "schema.table"
-	schema    []byte
-	tableName []byte
+	table      *event.Table
+	keyed      *event.Table // table, with the key that the key rule selects
+	to         target
+	dead       *target  // dead-letter target for oversized messages, or nil
+	key        []int    // indexes of the key columns; nil: none, or not used
+	keyColumns []string // those of Options.KeyColumns that chose key; else nil
+	rule       Key
+	name       []byte // "schema.table"
+	schema     []byte
+	tableName  []byte
 
 	omitsDeletes bool // see codec.Flattener
 
+	rowCodecs
 	shaping
+	earlierForms
 	outbox   *outboxPlan    // nil for other tables
 	metadata *connectFormat // only for transaction metadata
 }
@@ -56,6 +60,9 @@ type planner struct {
 	withholding *withholding // of the session
 	uniqueKeys  bool
 	previewing  bool // schemas must not be registered
+	sampling    bool // only keys matter, and a hash may lack its secret
+	earlier     bool // see Start.EarlierBefore
+	rows        rowCodecs
 
 	plans        map[*event.Table]*plan
 	size         int // bytes of plans
@@ -93,7 +100,21 @@ func (p *planner) of(ctx context.Context, t *event.Table) (*plan, error) {
 	return pl, nil
 }
 
-func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
+// useFormat selects the format of later plans.
+func (p *planner) useFormat(earlier bool) {
+	if p.rows.codec != nil && earlier == p.earlier {
+		return
+	}
+	c := p.o.Codec
+	if revised, ok := c.(codec.Revised); ok && earlier {
+		c = revised.Earlier()
+	}
+	p.earlier, p.rows = earlier, newRowCodecs(c)
+	p.plans, p.size, p.last = map[*event.Table]*plan{}, 0, nil
+}
+
+// shapePlan returns a plan with the table's routing, key and rules, but no target.
+func (p *planner) shapePlan(t *event.Table) (*plan, error) {
 	name := t.Schema + "." + t.Name
 	routing, err := p.route(t)
 	if err != nil {
@@ -104,7 +125,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 		return nil, &StopError{Code: errcode.SinkTopicInvalid, Table: name, Err: fmt.Errorf("topic %s would hold rows and transaction metadata", topic),
 			Remedy: "change transactions.topic"}
 	}
-	pl := &plan{table: t, rule: p.o.Key, name: []byte(name), schema: []byte(t.Schema), tableName: []byte(t.Name)}
+	pl := &plan{table: t, rule: p.o.Key, name: []byte(name), schema: []byte(t.Schema), tableName: []byte(t.Name), rowCodecs: p.rows}
 	pl.keyed, pl.routing = t, routing
 	if p.uniqueKeys {
 		pl.keyed = t.WithUniqueKey()
@@ -116,7 +137,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 		if !k.filter.For(t.Caseless).Match(t.Schema, t.Name) {
 			continue
 		}
-		pl.rule, pl.key = PrimaryKey, nil
+		pl.rule, pl.key, pl.keyColumns = PrimaryKey, nil, k.columns
 		for _, column := range k.columns {
 			i := columnIndex(t, column)
 			if i < 0 {
@@ -130,6 +151,16 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 	if err := p.bindRules(pl); err != nil {
 		return nil, err
 	}
+	return pl, nil
+}
+
+func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
+	pl, err := p.shapePlan(t)
+	if err != nil {
+		return nil, err
+	}
+	p.logLineage(t)
+	topic := pl.routing.Topic
 	// The plan of a TRUNCATE has no columns and says nothing about the key.
 	if len(t.Columns) > 0 && len(pl.key) == 0 || p.o.Oversize == SplitOversize {
 		p.keepAll(topic)
@@ -145,6 +176,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 	if err := p.bindFormat(ctx, pl); err != nil {
 		return nil, err
 	}
+	p.bindForms(pl)
 	if p.c.dead != nil {
 		if pl.dead, err = p.deadLetters(ctx, pl); err != nil {
 			return nil, err

@@ -8,6 +8,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
+	"github.com/binlogmq/binlogmq/internal/encoding/sqlvalue"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -15,6 +17,8 @@ import (
 // one goroutine.
 type Previewer struct {
 	Digest string // hashes the output settings as written, for comparing nodes
+
+	KeyForms keyform.Set // those that the sink has saved; may be empty
 
 	encoder    *Encoder
 	uniqueKeys bool
@@ -77,9 +81,43 @@ func (v *Previewer) Preview(ctx context.Context, e *event.Event, visit func(*sin
 	return placement, err
 }
 
+// KeySample is where a sink publishes one row.
+type KeySample struct {
+	Topic     string
+	Key       string // Avro starts with its schema
+	Partition int32
+}
+
+// SampleKeys places some arbitrary rows of a table, ignoring filters. Comparing the
+// results of two previewers shows whether a change of settings moves keys. There are
+// none for an outbox table.
+func (v *Previewer) SampleKeys(ctx context.Context, t *event.Table) (samples []KeySample, err error) {
+	s := v.session()
+	s.planner.sampling = true
+	p, err := s.planner.of(ctx, t)
+	if err != nil || p.outbox != nil {
+		return nil, err
+	}
+	x := s.NewWriter(ctx)
+	x.s = new(Slab)
+	for n := range sqlvalue.Samples {
+		r := sampleRow(p.keyed, n)
+		o := outgoing{e: r.Event, r: r, p: p, to: &p.to}
+		if o.key, err = x.key(r, p); err == nil {
+			err = x.shape(&o)
+		}
+		if err != nil {
+			return nil, err
+		}
+		m := x.put(&o, o.to, nil, 0, sink.Header{})
+		samples = append(samples, KeySample{m.Topic, p.to.schemas.Key.Definition + string(m.Key), m.Partition})
+	}
+	return samples, nil
+}
+
 // session starts afresh, so that each call sees the current partition counts.
 func (v *Previewer) session() *Session {
-	topics := &previewTopics{sink: v.encoder.o.Sink, outbox: map[string][]string{}}
+	topics := &previewTopics{sink: v.encoder.o.Sink, outbox: map[string][]string{}, forms: &v.KeyForms}
 	s := v.encoder.newSession(topics, Start{Epoch: 1, UniqueKeys: v.uniqueKeys})
 	s.planner.previewing = true
 	return s
@@ -108,7 +146,10 @@ func (v visitor) Emit() bool {
 type previewTopics struct {
 	sink   sink.Sink
 	outbox map[string][]string // topics by rule
+	forms  *keyform.Set
 }
+
+func (t *previewTopics) KeyForms(use func(*keyform.Set) bool) { use(t.forms) }
 
 func (t *previewTopics) Partitions(ctx context.Context, topic string) (int32, error) {
 	return t.sink.Partitions(ctx, topic)
@@ -132,4 +173,6 @@ func (t *previewTopics) AddOutboxTopic(rule, topic string, check func(used []str
 func (*previewTopics) Published(context.Context, string, int32) (Published, error)   { return nil, nil }
 func (*previewTopics) SchemaID(context.Context, string, codec.Schema) (int32, error) { return 0, nil }
 func (*previewTopics) PinKeySchema(_ string, id int32) int32                         { return id }
+func (*previewTopics) RegisterText(context.Context, string, *sink.Schema) error      { return nil }
+func (*previewTopics) KeyChanged(*event.Table, string)                               {}
 func (*previewTopics) Withhold(Selection, bool)                                      {}

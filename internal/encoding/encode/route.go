@@ -90,10 +90,18 @@ func checkPulsar(topic string) error {
 
 func kafkaRune(r rune) bool { return r != '=' && r != ':' && namespaceRune(r) }
 
-// escapeName makes a schema or table name legal on every broker. It replaces
-// each illegal character with "_" and appends the name's CRC-32, which keeps
-// different names apart regardless of the order in which they appear.
-func escapeName(name string) string {
+// naming decides how schema and table names appear in topics.
+type naming struct {
+	Names
+	compatible bool // see Options.Compatible
+}
+
+func (o *Options) naming() naming { return naming{o.Names, o.Compatible} }
+
+// Escape makes a schema or table name legal on every broker. It replaces each
+// illegal character with "_". Unlike Debezium and Maxwell, it then appends the
+// name's CRC-32, which keeps different names apart whichever appears first.
+func (n naming) Escape(name string) string {
 	if checkKafka(name) == nil && checkPulsar(name) == nil {
 		return name
 	}
@@ -103,6 +111,9 @@ func escapeName(name string) string {
 		}
 		return '_'
 	}, name)
+	if n.compatible {
+		return legal
+	}
 	return fmt.Sprintf("%s_%08x", legal, crc32.ChecksumIEEE([]byte(name)))
 }
 
@@ -123,7 +134,7 @@ func digits(s string) bool {
 type router struct {
 	text  string
 	parts []piece
-	names Names
+	names naming
 
 	mu    sync.Mutex
 	taken map[string]tableOf // owning table of each topic whose name could collide
@@ -142,7 +153,7 @@ type piece struct {
 
 // newRouter parses a template: text with {destination}, {schema} and {table}.
 // Only the fields given are allowed. A template that no table could satisfy is an error.
-func newRouter(template, destination string, names Names, fields []string) (*router, error) {
+func newRouter(template, destination string, names naming, fields []string) (*router, error) {
 	pieces, err := topicname.Parse(template, fields)
 	if err != nil {
 		return nil, err
@@ -167,8 +178,8 @@ func newRouter(template, destination string, names Names, fields []string) (*rou
 // TopicNames returns a function that maps tables to topics by a template. The
 // function is safe for concurrent use. It fails if a name violates the broker's
 // rules or collides with that of a previously resolved table.
-func TopicNames(template, destination string, names Names) (topic func(schema, table string) (string, error), err error) {
-	r, err := newRouter(template, destination, names, topicname.OfTable)
+func TopicNames(template, destination string, names Names, compatible bool) (topic func(schema, table string) (string, error), err error) {
+	r, err := newRouter(template, destination, naming{names, compatible}, topicname.OfTable)
 	if err != nil {
 		return nil, err
 	}
@@ -237,10 +248,10 @@ func (r *router) ambiguous(schema, table string) bool {
 
 // legal expands the template, and escapes the names if the broker requires it.
 func (r *router) legal(schema, table string) (string, error) {
-	if topic, err := r.expand(schema, table); err == nil {
+	if topic, err := r.expand(schema, table); err == nil && !r.names.compatible {
 		return topic, nil
 	}
-	return r.expand(escapeName(schema), escapeName(table))
+	return r.expand(r.names.Escape(schema), r.names.Escape(table))
 }
 
 func (r *router) expand(schema, table string) (string, error) {

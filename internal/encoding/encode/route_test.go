@@ -51,7 +51,7 @@ func TestRouter(t *testing.T) {
 		{"{}", AnyNames, "", "", "", "unknown field {}"},
 	} {
 		var got string
-		r, err := newRouter(c.template, "dest", c.names, topicname.OfTable)
+		r, err := newRouter(c.template, "dest", naming{Names: c.names}, topicname.OfTable)
 		if err == nil {
 			got, err = r.topic(c.schema, c.table)
 		}
@@ -86,7 +86,7 @@ func TestRouterCollision(t *testing.T) {
 		{"{table}", table{"a", "b"}, table{"c", "b"}, false}, // asked for
 		{"all", table{"a", "b"}, table{"c", "d"}, false},
 	} {
-		r, err := newRouter(c.template, "dest", AnyNames, topicname.OfTable)
+		r, err := newRouter(c.template, "dest", naming{Names: AnyNames}, topicname.OfTable)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,7 +108,7 @@ func FuzzRouter(f *testing.F) {
 	f.Add("persistent://a/b/{table}", "d", "s", "t-partition-1")
 	f.Fuzz(func(t *testing.T, template, destination, schema, table string) {
 		for _, n := range []Names{AnyNames, KafkaNames, PulsarNames} {
-			r, err := newRouter(template, destination, n, topicname.OfTable)
+			r, err := newRouter(template, destination, naming{Names: n}, topicname.OfTable)
 			if err != nil {
 				continue
 			}

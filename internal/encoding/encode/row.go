@@ -3,6 +3,7 @@ package encode
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -141,15 +142,18 @@ func (x *Writer) key(r *event.Row, p *plan) ([]byte, error) {
 		return nil, nil
 	}
 	start := len(x.s.buf)
-	buf, err := x.appendKey(x.o.Codec, append(x.s.buf, p.to.keyPrefix...), r, p.key, p.columns.Key)
+	buf, err := x.appendKey(p.codec, append(x.s.buf, p.to.keyPrefix...), r, p.key, p.columns.Key)
 	if err != nil {
 		return nil, stopAt(errcode.SinkRowImageIncomplete, r.Event, fmt.Errorf("message key: %w", err), "key columns outside the primary key need binlog_row_image = FULL")
 	}
 	x.s.buf = buf
-	if len(buf) == start {
-		return nil, nil
+	switch {
+	case len(buf) > start:
+		return buf[start:len(buf):len(buf)], nil
+	case x.o.Compatible && len(p.key) > 0 && !slices.ContainsFunc(p.key, func(i int) bool { return newestValue(r, i).IsNull() }):
+		return []byte{}, nil // an empty string
 	}
-	return buf[start:len(buf):len(buf)], nil
+	return nil, nil
 }
 
 // message writes a row's message, or several if the row is large, and returns

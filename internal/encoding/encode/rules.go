@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
 	"github.com/binlogmq/binlogmq/internal/transform"
@@ -29,7 +30,7 @@ func (o *Options) compileRules(c *compiled) (err error) {
 		return err
 	}
 	c.notes = map[string]bool{}
-	c.routed = &routedTopics{destination: o.Destination, names: o.Names, routers: map[string]*router{}}
+	c.routed = &routedTopics{destination: o.Destination, naming: o.naming(), routers: map[string]*router{}}
 	if c.rules, err = transform.Compile(o.Rules); err == nil && c.successor != nil {
 		c.successor.Succeed(c.rules)
 	}
@@ -40,20 +41,18 @@ func (o *Options) compileRules(c *compiled) (err error) {
 // which detects colliding names.
 type routedTopics struct {
 	destination string
-	names       Names
+	naming
 
 	mu      sync.Mutex
 	routers map[string]*router
 }
-
-func (*routedTopics) Escape(name string) string { return escapeName(name) }
 
 func (t *routedTopics) Topic(template, schema, table string) (_ string, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r := t.routers[template]
 	if r == nil {
-		if r, err = newRouter(template, t.destination, t.names, topicname.OfTable); err != nil {
+		if r, err = newRouter(template, t.destination, t.naming, topicname.OfTable); err != nil {
 			return "", err
 		}
 		if len(t.routers) >= maxTaken {
@@ -117,7 +116,6 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	if err := p.bindReplay(pl); err != nil {
 		return replayConflict(ruleError(t, err))
 	}
-	p.logLineage(t)
 	pl.shaped = pl.columns.Value != nil || pl.partitioner != nil || pl.replay != nil
 	return nil
 }
@@ -159,7 +157,7 @@ func (pl *plan) bindPartitions() (err error) {
 		return nil
 	}
 	if len(pl.table.Columns) == 0 { // a TRUNCATE
-		pl.to.home, err = pl.partitioner.Partition(nil, nil, pl.to.partitions, nil)
+		pl.to.home, err = pl.partitioner.Partition(nil, nil, nil, pl.to.partitions, nil)
 	}
 	return ruleError(pl.table, cmp.Or(err, pl.partitioner.CheckCount(pl.to.topic, pl.to.partitions)))
 }
@@ -220,6 +218,11 @@ type ruleBuffers struct {
 	filter, replayFilter, projection transform.Buffer
 	key                              []byte // see partitionKey
 
+	// For earlier forms.
+	values  []event.Value
+	forms   keyform.Buffer
+	formRow event.Row
+
 	// Of an outbox event.
 	payload transform.Buffer
 	route   []byte
@@ -256,12 +259,10 @@ func (x *Writer) shape(o *outgoing) (err error) {
 	p, key := o.p, o.key
 	if p.replay != nil && p.replay.rekeyed {
 		// The broker recognizes a replayed message only in its earlier partition.
-		if key, err = x.appendKey(x.o.Codec, slices.Clone(o.to.keyPrefix), o.r, p.key, p.replay.previous.Key); err == nil {
-			o.partition, o.partitioned = partition(x.partitionKey(o.to, key), o.to.partitions), true
-		}
+		key, err = x.appendKey(p.codec, slices.Clone(o.to.keyPrefix), o.r, p.key, p.replay.previous.Key)
 	}
-	if err == nil && p.partitioner != nil && o.to.partitions > 0 {
-		o.partition, err = p.partitioner.Partition(o.r, x.partitionKey(o.to, key), o.to.partitions, &x.buffers.projection)
+	if err == nil && o.to.partitions > 0 && (len(p.key) > 0 || p.partitioner != nil) {
+		o.partition, err = x.partitionOf(o, key)
 		o.partitioned = true
 	}
 	if err == nil && p.replay != nil {
@@ -274,6 +275,22 @@ func (x *Writer) shape(o *outgoing) (err error) {
 		return stopAt(errcode.SinkEncodeFailed, o.e, err, "")
 	}
 	return nil
+}
+
+// partitionOf returns the partition of a source row that has the given message key.
+func (x *Writer) partitionOf(o *outgoing, key []byte) (int32, error) {
+	p, converted := o.p, false
+	var hashed []byte
+	if len(p.earlierKeys) > 0 {
+		hashed, converted = x.earlierKeyOf(o.r, p)
+	}
+	if !converted {
+		hashed = x.partitionKey(o.to, key)
+	}
+	if p.partitioner == nil {
+		return partition(hashed, o.to.partitions), nil
+	}
+	return p.partitioner.Partition(o.r, x.partitionValues(o.r, p), hashed, o.to.partitions, &x.buffers.projection)
 }
 
 // repartitions reports whether an update changes a partition column.

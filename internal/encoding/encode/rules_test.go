@@ -59,7 +59,7 @@ func TestRoutes(t *testing.T) {
 	for table, want := range map[string]string{
 		"t_0": "c/d/first t_0/1", "T_2": "persistent://a/b/t_all T_2/1/d-2", "t_2x": "persistent://a/b/p.shop.t_2x t_2x/1",
 		"log7": "persistent://a/b/logs log7/1/7", "log": "persistent://a/b/logs log/1/p.shop.log",
-		"{/_3": "persistent://a/b/" + escapeName("{/") + "_all {/_3/1/d-3",
+		"{/_3": "persistent://a/b/" + naming{}.Escape("{/") + "_all {/_3/1/d-3",
 	} {
 		var h history
 		h.begin()

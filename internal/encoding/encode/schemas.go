@@ -31,31 +31,44 @@ func (x *Writer) partitionKey(to *target, key []byte) []byte {
 }
 
 // bindFormat completes a plan that has its rules and target.
-func (p *planner) bindFormat(ctx context.Context, pl *plan) error {
-	if f, ok := p.o.Codec.(codec.Flattener); ok {
+func (p *planner) bindFormat(ctx context.Context, pl *plan) (err error) {
+	if f, ok := pl.codec.(codec.Flattener); ok {
 		pl.omitsDeletes = f.OmitsDeletes(len(pl.key) > 0)
 	}
 	t := pl.table
-	d, ok := p.o.Codec.(codec.Describer)
-	if !ok || len(t.Columns) == 0 {
-		return nil
-	}
 	valueTable, _ := pl.valueTable()
-	keyTable, key := pl.keyTable()
-	schemas, err := d.Describe(valueTable, keyTable, key)
-	if err != nil {
-		if err = ruleError(t, p.withLine(err)); pl.replay.mayFail() {
-			return replayConflict(err)
+	var schemas codec.Schemas
+	if d, ok := pl.codec.(codec.Describer); ok && len(t.Columns) > 0 {
+		keyTable, key := pl.keyTable()
+		if schemas, err = d.Describe(valueTable, keyTable, key); err != nil {
+			if err = ruleError(t, p.withLine(err)); pl.replay.mayFail() {
+				return replayConflict(err)
+			}
+			return err
 		}
-		return err
 	}
 	// A replay publishes nothing new from a table that is now excluded.
 	excluded := p.c.successor != nil && !takes(p.c.successorTables, t.Schema, t.Name, t.Caseless)
-	pl.to.framing, err = p.frame(ctx, pl.to.topic, schemas, !p.previewing && !excluded)
+	register := !p.previewing && !excluded
+	if d, ok := pl.codec.(codec.JSONDescriber); ok && p.o.TextSchema == sink.JSONSchema {
+		pl.to.framing, err = p.frameText(ctx, pl.to.topic, &sink.Schema{Type: sink.JSONSchema, Definition: d.DescribeJSON(valueTable, len(pl.key) > 0)}, register)
+	} else {
+		pl.to.framing, err = p.frame(ctx, pl.to.topic, schemas, register)
+	}
 	if stop, ok := errors.AsType[*StopError](err); ok {
 		stop.Table = string(pl.name)
 	}
 	return err
+}
+
+var stringSchema = &sink.Schema{Type: sink.StringSchema}
+
+// frameText is like frame, for values that are not Avro.
+func (p *planner) frameText(ctx context.Context, topic string, s *sink.Schema, register bool) (f framing, err error) {
+	if register {
+		err = p.topics.RegisterText(ctx, topic, s)
+	}
+	return framing{brokerSchema: s}, err
 }
 
 // withLine adds the configuration line to a codec.OptionError.
@@ -72,6 +85,9 @@ func (p *planner) withLine(err error) error {
 // schema IDs are 0.
 func (p *planner) frame(ctx context.Context, topic string, schemas codec.Schemas, register bool) (f framing, err error) {
 	if f.schemas = schemas; schemas.Value.Definition == "" {
+		if p.o.TextSchema != sink.AvroSchema {
+			return p.frameText(ctx, topic, stringSchema, register)
+		}
 		return f, nil
 	}
 	var keyID, valueID int32

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -27,8 +28,14 @@ type Topics interface {
 	Published(ctx context.Context, topic string, partitions int32) (Published, error)
 	// SchemaID returns the ID of a topic's schema, and may register it.
 	SchemaID(ctx context.Context, topic string, s codec.Schema) (int32, error)
+	// RegisterText adds a JSON or STRING schema to a topic of a sink.SchemaStore.
+	RegisterText(ctx context.Context, topic string, s *sink.Schema) error
 	// PinKeySchema returns the first ID that the named key schema had.
 	PinKeySchema(name string, id int32) int32
+	// KeyForms passes the saved forms to a function that reports whether it changed them.
+	KeyForms(use func(*keyform.Set) (changed bool))
+	// KeyChanged reports that the keys of a table's rows have other bytes from now on.
+	KeyChanged(t *event.Table, detail string)
 	// AddOutboxTopic adds a new topic to those of an outbox rule, unless check,
 	// which gets the earlier ones, returns an error.
 	AddOutboxTopic(rule, topic string, check func(used []string) error) error
@@ -59,6 +66,10 @@ type Start struct {
 	Transaction *TransactionCounts // if the cursor is inside a counted transaction
 	Withheld    []Selection        // those that reach past the cursor
 	Rejected    *Rejection         // nil if the broker has rejected no change
+
+	// EarlierBefore is the ordinal below which an earlier release may have sent
+	// messages. Those are repeated in its format, and without saved key forms.
+	EarlierBefore int64
 }
 
 // Session encodes consecutive events, starting at a cursor. The properties of a
@@ -68,6 +79,7 @@ type Session struct {
 	planner  *planner
 	offset   int64
 	origins  bool
+	earlier  int64 // see Start.EarlierBefore
 	epoch    []byte
 	rejected *Rejection
 	ddlTo    atomic.Pointer[target] // where DDL statements go
@@ -88,14 +100,18 @@ func (e *Encoder) NewSession(ctx context.Context, topics Topics, start Start) (_
 
 func (e *Encoder) newSession(topics Topics, start Start) *Session {
 	s := &Session{encoder: e, offset: start.Offset, epoch: strconv.AppendInt(nil, start.Epoch, 10), rejected: start.Rejected}
-	s.origins = start.Origins
+	s.origins, s.earlier = start.Origins, start.EarlierBefore
 	s.planner = &planner{o: &e.o, c: &e.c, topics: topics, uniqueKeys: start.UniqueKeys,
-		plans: map[*event.Table]*plan{}, pins: map[string]target{}, resolving: new(sync.Mutex)}
+		pins: map[string]target{}, resolving: new(sync.Mutex)}
+	s.planner.useFormat(false)
 	if e.o.Transactions != nil {
 		s.counter = newTransactionCounter(start.Transaction)
 	}
 	return s
 }
+
+// EndEarlierFormat lowers Start.EarlierBefore. Only the caller of Plan may call it.
+func (s *Session) EndEarlierFormat(ordinal int64) { s.earlier = ordinal }
 
 // Serial reports whether one writer must encode all parts in order, because
 // messages depend on earlier ones.
@@ -124,12 +140,16 @@ type Part struct {
 func (s *Session) Plan(ctx context.Context, e *event.Event, last int64) (part Part, needed bool, err error) {
 	p := s.planner
 	part.Event = e
+	if s.earlier > 0 {
+		p.useFormat(e.Ordinal < s.earlier)
+	}
 	switch {
 	case e.Kind == event.Rows && e.Skip < e.Rows:
 		if part.plan, err = p.of(ctx, e.Table); err == nil && part.plan.replay != nil && len(part.plan.replay.checks) > 0 {
 			s.withholding.extend(p.topics, last)
 		}
 	case e.Kind == event.DDL:
+		p.followForms(e.Stmt)
 		if part.ddl, err = s.planStatement(ctx, e); err == nil {
 			part.plan, err = p.emptied(ctx, e)
 		}

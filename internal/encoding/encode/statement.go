@@ -30,8 +30,12 @@ func (s *Session) planStatement(ctx context.Context, e *event.Event) (publish bo
 	}
 	p.keepAll(topic)
 	to, err := p.resolve(ctx, topic, p.o.MaxMessageBytes)
-	if d, ok := p.o.Codec.(codec.Describer); ok && err == nil {
-		to.framing, err = p.frame(ctx, topic, d.DescribeDDL(), true)
+	var schemas codec.Schemas
+	if d, ok := p.o.Codec.(codec.Describer); ok {
+		schemas = d.DescribeDDL()
+	}
+	if err == nil {
+		to.framing, err = p.frame(ctx, topic, schemas, true)
 	}
 	if err == nil {
 		s.ddlTo.Store(&to)

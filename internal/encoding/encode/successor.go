@@ -3,7 +3,6 @@ package encode
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/codec"
@@ -65,6 +64,9 @@ func (r *replayPlan) mayFail() bool {
 
 // bindReplay replaces a plan's column rules with the successor's.
 func (p *planner) bindReplay(pl *plan) (err error) {
+	if p.sampling {
+		return nil
+	}
 	t, r := pl.keyed, replayPlan{previous: pl.columns}
 	if r.checks, err = p.withholding.bind(t); err != nil {
 		return err
@@ -117,7 +119,7 @@ func (x *Writer) shapeReplay(o *outgoing, previousKey []byte) error {
 		if o.link.Name == x.c.newKeyHeader {
 			other = &x.new
 		}
-		if previous.link.Value, err = x.appendKey(cmp.Or(x.c.linkCodec, x.o.Codec), nil, other, o.p.key, replay.previous.Key); err != nil {
+		if previous.link.Value, err = x.appendKey(cmp.Or(o.p.linkCodec, o.p.codec), nil, other, o.p.key, replay.previous.Key); err != nil {
 			return err
 		}
 	}
@@ -135,10 +137,10 @@ func replayConflict(err error) error {
 	if !ok {
 		return err
 	}
-	text := cause.Err.Error()
+	fix := ""
 	if cause.Remedy != "" {
-		text = fmt.Sprintf("%s; fix: %s", text, cause.Remedy)
+		fix = "; fix: " + cause.Remedy
 	}
 	return &StopError{Table: cause.Table, Position: cause.Position, Txn: cause.Txn,
-		Err: errcode.SinkReplayConflict.Errorf("the replay after a crash cannot apply the new rules: %s; to give up the replay, %s", text, ResetRemedy)}
+		Err: errcode.SinkReplayConflict.Errorf("the replay after a crash cannot apply the new rules: %v%s; to give up the replay, %s", cause.Err, fix, ResetRemedy)}
 }

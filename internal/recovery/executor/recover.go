@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -202,10 +201,8 @@ func commandAt(config, destination, sink, choice string, t event.TxnID) string {
 	}
 	text := "binlogmq recover"
 	for _, flag := range [][2]string{{"-c", config}, {"--destination", destination}, {"--sink", sink}, {"--at", at}, {"--choice", choice}} {
-		if value := flag[1]; plainWord.MatchString(value) {
-			text += " " + flag[0] + " " + value
-		} else if value != "" {
-			text += fmt.Sprintf(" %s '%s'", flag[0], strings.ReplaceAll(value, "'", `'\''`))
+		if flag[1] != "" {
+			text += " " + flag[0] + " " + errcode.ShellWord(flag[1])
 		}
 	}
 	if choice != "" {
@@ -213,8 +210,6 @@ func commandAt(config, destination, sink, choice string, t event.TxnID) string {
 	}
 	return text
 }
-
-var plainWord = regexp.MustCompile(`^[\w./][\w./:@-]*$`)
 
 // Advice returns the commands that end a failure, to follow its error. It does not
 // contact the source.

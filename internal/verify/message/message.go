@@ -26,13 +26,14 @@ type Format struct {
 	Added    []string // fields of a Flat row that are not columns
 	Deleted  string   // the field that flags a deleted Flat row
 
-	Connect          bool // values have Debezium's types, and may come with a schema
-	UnscaledDecimals bool
-	UnscaledUnsigned bool   // BIGINT UNSIGNED is written like DECIMAL
-	TimePrecision    string // Debezium's time.precision.mode
-	Binary           string // latin1, hex or base64-url-safe; anything else means base64
-	EnumOrdinals     bool
-	Zone             *time.Location // of TIMESTAMP values
+	Connect           bool // values have Debezium's types, and may come with a schema
+	UnscaledDecimals  bool
+	UnscaledUnsigned  bool   // BIGINT UNSIGNED is written like DECIMAL
+	TimePrecision     string // Debezium's time.precision.mode
+	NumericTimestamps bool   // TIMESTAMP is written like DATETIME
+	Binary            string // latin1, hex or base64-url-safe; anything else means base64
+	EnumOrdinals      bool
+	Zone              *time.Location // of TIMESTAMP values
 }
 
 // Kind is the effect of a message.

@@ -134,7 +134,7 @@ const (
 )
 
 func (f *Format) temporal(c *event.Column, text string, millis bool) ([]byte, error) {
-	if c.Class == event.ClassTimestamp && !strings.HasPrefix(text, "0000") {
+	if c.Class == event.ClassTimestamp && !f.NumericTimestamps && !strings.HasPrefix(text, "0000") {
 		layout := time.DateTime
 		if f.Connect {
 			layout = time.RFC3339
@@ -152,7 +152,7 @@ func (f *Format) temporal(c *event.Column, text string, millis bool) ([]byte, er
 	if millis || f.TimePrecision == "connect" || f.TimePrecision != "microseconds" && c.Class == event.ClassDatetime && c.Meta <= 3 {
 		n *= 1000
 	}
-	if c.Class == event.ClassDatetime {
+	if c.Class != event.ClassTime {
 		return withFraction(c, time.UnixMicro(n).UTC().Format(microsecondLayout)), err
 	}
 	sign := ""

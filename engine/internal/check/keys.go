@@ -1,0 +1,100 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/sink"
+)
+
+// unusedPartitions warns that the sink's next start will move keys.
+func (c *checker) unusedPartitions(ctx context.Context, saved *bridge.State, out sink.Sink) {
+	broker, ok := out.(sink.Recounter)
+	if !ok || saved == nil || len(saved.Partitions) == 0 || c.sectionFailed() {
+		return
+	}
+	if grown, _ := bridge.Grown(ctx, broker, saved); len(grown) > 0 { // the broker check reports an error
+		problem, fix := bridge.UnusedPartitions(grown)
+		c.add(Finding{Severity: SeverityWarning, Message: problem, Fix: fix})
+	}
+}
+
+// movedKeys warns if the settings give rows other topics, keys or partitions than the
+// saved ones, under which the sink has published.
+func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config.Sink, saved *bridge.State, p *factory.Publisher, source *connector.Connector, tables []connector.CapturedTable) {
+	if saved == nil || s.File != nil || saved.Fingerprint == p.Bridge.Fingerprint() {
+		return
+	}
+	recipe, err := bridge.ParseRecipe(saved.Recipe)
+	if err != nil {
+		return // none are saved after a reset
+	}
+	before, after, err := factory.ComparablePreviewers(c.cfg, d.Config, s, saved, recipe)
+	if err != nil {
+		c.add(Finding{Severity: SeverityWarning, Message: "cannot tell whether the changed settings move keys: " + errcode.Line(err)})
+		return
+	}
+	published, moved := factory.MatchTables(recipe.Tables), map[string][]string{}
+	filter := factory.MatchTables(strings.FieldsFunc(recipe.Filter, func(r rune) bool { return r == ',' }))
+	both := []ruleScope{{matches: func(t connector.TableName) bool { return published(t) && filter(t) }}}
+	_ = source.Sample(ctx, selectTables(tables, s.Tables, both), 0, func(t connector.TableName, e *event.Event, err error) error {
+		if err == nil { // the check of the rules reports errors
+			if what := keyChange(ctx, before, after, e.Table); what != "" {
+				moved[what] = append(moved[what], t.Schema+"."+t.Table)
+			}
+		}
+		return nil
+	})
+	for _, what := range []string{movesTopic, movesKeys, movesPartitions} {
+		if names := moved[what]; len(names) > 0 {
+			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf(what, listNames(names)), Fix: movedKeysFix[what]})
+		}
+	}
+	if len(moved) == 0 && recipe.Compatibility != p.Bridge.Recipe().Compatibility {
+		c.add(Finding{Severity: SeverityWarning, Fix: movedKeysFix[movesKeys],
+			Message: "changing compatibility changes the bytes and partitions of keys with emoji, control characters or empty strings"})
+	}
+}
+
+// The ways in which settings can move a table's rows.
+const (
+	movesTopic      = "the new settings publish %s to other topics, which lack the earlier messages"
+	movesKeys       = "the new settings change the message keys of %s in topics that hold messages, so rows move to other partitions and deletes miss the earlier keys"
+	movesPartitions = "the new settings move the keys of %s to other partitions in topics that hold messages, so a row's new messages can overtake its earlier ones"
+)
+
+var movedKeysFix = map[string]string{
+	movesTopic:      "take a snapshot after the change",
+	movesKeys:       "publish to a new topic and take a snapshot",
+	movesPartitions: "let consumers catch up first; for a compacted topic, publish to a new one and take a snapshot",
+}
+
+// keyChange returns how a table's rows move, or "" if they stay or have no messages.
+func keyChange(ctx context.Context, before, after *encode.Previewer, t *event.Table) string {
+	old, oldErr := before.SampleKeys(ctx, t)
+	now, err := after.SampleKeys(ctx, t)
+	differ := func(field func(encode.KeySample) any) bool {
+		return !slices.EqualFunc(old, now, func(a, b encode.KeySample) bool { return field(a) == field(b) })
+	}
+	switch {
+	case oldErr != nil || err != nil || len(old) == 0 || len(now) == 0 || old[0].Partition < 0:
+		return ""
+	case old[0].Topic != now[0].Topic:
+		return movesTopic
+	case differ(func(s encode.KeySample) any { return s.Key }):
+		return movesKeys
+	case differ(func(s encode.KeySample) any { return s.Partition }):
+		return movesPartitions
+	}
+	return ""
+}
