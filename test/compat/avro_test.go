@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -164,10 +165,7 @@ func TestAvro(t *testing.T) {
 		t.Fatal("preview or check registered a schema")
 	}
 	p := process.Start(t, r.config)
-	p.Await("the snapshot", patience, func(report *admin.Report) bool {
-		s := report.Destinations[0].Snapshot
-		return s != nil && s.Finished != ""
-	})
+	awaitSnapshot(p)
 	r.exec("UPDATE item SET id = 3 WHERE id = 2", "ALTER TABLE item MODIFY code VARCHAR(10)")
 	r.settle(p)
 
@@ -185,6 +183,9 @@ func TestAvro(t *testing.T) {
 	r.exec("ALTER TABLE item MODIFY code INT, MODIFY id BIGINT", "UPDATE item SET qty = 6")
 	if p.Wait(patience) == 0 || strings.Count(p.Log(), `error="`+errcode.SinkSchemaRejected.Tag()) < 3 {
 		t.Fatal("the incompatible schema did not stop every sink")
+	}
+	if n := strings.Count(p.Log(), "column code changed from string to int"); n < 3 {
+		t.Errorf("%d of 3 rejections name the column:\n%s", n, p.Log())
 	}
 	r.command("check", errcode.SinkSchemaRejected.Tag(), 2) // without admin_url, it cannot know
 	allowAnySchema(t, r.name+"-value")
@@ -208,6 +209,54 @@ func TestAvro(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectItemHistory(t, python(t, pulsarPython, "avro_pulsar", r.pulsar.URL, string(schema.Value), "public/"+r.name+"/item", strconv.Itoa(len(itemHistory))))
+}
+
+// TestAvroStableTypes widens every kind of number. Nothing may stop, and a reader with
+// the first schema must see the right values.
+func TestAvroStableTypes(t *testing.T) {
+	r := newAvroRun(t)
+	r.config = strings.NewReplacer("avro: {registry", "avro: {types: stable, registry", "item\n        codec: avro\n", "item\n        codec: avro\n        avro: {types: stable}\n",
+		"codec: avro}", "codec: avro, tables: [none.none]}").Replace(r.config)
+	r.write("config.yaml", r.config)
+	r.exec("CREATE TABLE item (id INT PRIMARY KEY, small TINYINT, weight FLOAT, price DECIMAL(10,2), sold DATETIME, opens TIME, seen TIMESTAMP NULL)",
+		"INSERT INTO item VALUES (1, 2, 0.5, 12.34, '2024-01-01', '01:00', '2024-01-01')")
+	schemas := func() []byte { return r.command("preview --sink pulsar --schemas --json", `"name":"Envelope"`, 1) }
+	first := schemas()
+	p := process.Start(t, r.config)
+	awaitSnapshot(p)
+	r.exec("ALTER TABLE item MODIFY id BIGINT UNSIGNED, MODIFY small INT UNSIGNED, MODIFY weight DOUBLE, MODIFY price DECIMAL(12,4), "+
+		"MODIFY sold DATETIME(6), MODIFY opens TIME(6), MODIFY seen TIMESTAMP(6) NULL", "UPDATE item SET id = 2")
+	r.settle(p)
+	p.Stop()
+	if now := schemas(); !bytes.Equal(now, first) {
+		t.Errorf("the schema changed from\n%s\nto\n%s", first, now)
+	}
+	var schema struct{ Value json.RawMessage }
+	if err := json.Unmarshal(first, &schema); err != nil {
+		t.Fatal(err)
+	}
+	messages := python(t, pulsarPython, "avro_pulsar", r.pulsar.URL, string(schema.Value), "public/"+r.name+"/item", "4")
+	row := regexp.MustCompile(`"small": 2, "weight": 0.5, "price": "12.34", "sold": 1704067200000000, "opens": 3600000000, "seen": 1704067200000000`)
+	if all := bytes.Join(messages, []byte("\n")); len(row.FindAll(all, -1)) != 3 {
+		t.Errorf("want the same row three times in\n%s", all)
+	}
+}
+
+// TestAvroReportsUnitChanges makes changes that registries accept although they alter values.
+func TestAvroReportsUnitChanges(t *testing.T) {
+	r := newAvroRun(t)
+	r.exec("CREATE TABLE item (id INT PRIMARY KEY, price DECIMAL(10,2), sold DATETIME)", "INSERT INTO item VALUES (1, 12.34, NOW())")
+	p := process.Start(t, r.config)
+	awaitSnapshot(p)
+	r.settle(p)
+	r.exec("ALTER TABLE item MODIFY price DECIMAL(12,4), MODIFY sold DATETIME(6)")
+	const change = "column price changed from bytes (decimal with scale 2) to bytes (decimal with scale 4), column sold changed from long (milliseconds) to long (microseconds)"
+	r.command("check", change, 3)
+	r.exec("UPDATE item SET price = 1")
+	p.Await("a warning of each sink", patience, func(report *admin.Report) bool {
+		return report.Healthy() && !slices.ContainsFunc(report.Destinations[0].Sinks, func(s admin.Sink) bool { return !strings.Contains(fmt.Sprint(s.Warnings), change) })
+	})
+	p.Stop()
 }
 
 // itemHistory has each message's key, op, price, quantity and linked key.

@@ -66,8 +66,7 @@ type connectorCase struct {
 	child              *process.Child
 }
 
-func connectorCases(t *testing.T, k *testenv.KafkaCluster, plain, withGTIDs *testenv.Server) (cases []*connectorCase) {
-	var all map[string]map[string]string
+func readConnectors(t *testing.T) (all map[string]map[string]string) {
 	text, err := os.ReadFile("testdata/connectors.yaml")
 	if err == nil {
 		err = yaml.Unmarshal(text, &all)
@@ -75,6 +74,10 @@ func connectorCases(t *testing.T, k *testenv.KafkaCluster, plain, withGTIDs *tes
 	if err != nil {
 		t.Fatal(err)
 	}
+	return all
+}
+
+func connectorCases(t *testing.T, k *testenv.KafkaCluster, plain, withGTIDs *testenv.Server, all map[string]map[string]string) (cases []*connectorCase) {
 	for i, name := range slices.Sorted(maps.Keys(all)) {
 		c := &connectorCase{name: name, prefix: testenv.Name(t), db: plain}
 		if strings.HasSuffix(name, "gtid") {
@@ -108,7 +111,7 @@ func TestMigratedDebezium(t *testing.T) {
 		execScript(t, withGTIDs, schema, script)
 	}
 	onBoth("", shopTables)
-	cases := connectorCases(t, k, plain, withGTIDs)
+	cases := connectorCases(t, k, plain, withGTIDs, readConnectors(t))
 	var files []string
 	for _, c := range cases {
 		files, c.child = append(files, c.file), startMigrated(t, c.db, c.file)
@@ -176,7 +179,7 @@ var (
 	needsGTIDs     = regexp.MustCompile(`"ts_[mun]s":\d+|,pos=\d+`)
 	tableCounts    = regexp.MustCompile(`(\{"data_collection":[^{}]*\},?)+`)
 	ddlText        = regexp.MustCompile(`"ddl":"ALTER[^"]*"`)
-	toolHeader     = regexp.MustCompile(`^(seq|sub|gtid|row|snapshot|tables|__debezium\..*)$`)
+	toolHeader     = regexp.MustCompile(`^(seq|sub|gtid|row|snapshot|tables|__debezium\.context\..*)$`)
 )
 
 // byTopic renders the records without their documented differences.

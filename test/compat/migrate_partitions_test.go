@@ -57,7 +57,7 @@ func placements(records []record) (ours, theirs []string) {
 			if len(r.Headers) > 0 {
 				ours = append(ours, line)
 			} else {
-				theirs = append(theirs, strings.ReplaceAll(line, `\uD83D\uDE00`, "😀")) // Maxwell escapes emoji
+				theirs = append(theirs, line)
 			}
 		}
 	}
@@ -66,10 +66,10 @@ func placements(records []record) (ours, theirs []string) {
 	return ours, theirs
 }
 
-func samePlacements(t *testing.T, records []record, configs int) {
+func samePlacements(t *testing.T, records []record, want int) {
 	t.Helper()
 	ours, theirs := placements(records)
-	if want := configs * partitionChangeCount; len(ours) != want || len(theirs) != want {
+	if len(ours) != want || len(theirs) != want {
 		t.Fatalf("%d changes, the original has %d, want %d", len(ours), len(theirs), want)
 	}
 	for i := range ours {
@@ -93,7 +93,9 @@ func maxwellPartitions(t *testing.T, db *testenv.Server, k *testenv.KafkaCluster
 	lines(t, "javac", exec.Command("javac", "--release", "17", "-d", filepath.Dir(stub), stub), nil)
 	t.Setenv("JAVA_TOOL_OPTIONS", "-Xbootclasspath/a:"+filepath.Dir(stub))
 	schema := db.Database()
-	execScript(t, db, schema, partitionTables)
+	generatedTables, generatedChanges := generateKeyTables(3)
+	changeCount := partitionChangeCount + len(keyTypes)*keyChangesPerTable
+	execScript(t, db, schema, generatedTables+strings.TrimSpace(partitionTables))
 	host, port, _ := strings.Cut(db.Addr, ":")
 	var files []string
 	for i, options := range []string{
@@ -121,19 +123,19 @@ func maxwellPartitions(t *testing.T, db *testenv.Server, k *testenv.KafkaCluster
 	defer kill()
 	startJava(ctx, t, maxwellDaemon, "MaxwellDaemons", files...)
 	before := positions()
-	execScript(t, db, schema, partitionChanges)
+	execScript(t, db, schema, generatedChanges+strings.TrimSpace(partitionChanges))
 	_, end := db.LogEnd()
 	eventually(t, "Maxwell's messages and positions", func() bool {
 		const commitEventSize = 31
 		_, theirs := placements(readTopics(t, k, schema))
-		return len(theirs) >= len(files)*partitionChangeCount && len(db.Query("SELECT 1 FROM maxwell.positions WHERE binlog_position < ?", end-commitEventSize)) == 0
+		return len(theirs) >= len(files)*changeCount && len(db.Query("SELECT 1 FROM maxwell.positions WHERE binlog_position < ?", end-commitEventSize)) == 0
 	})
 	kill()
 	for _, file := range files {
 		catchUpAndStop(db, startMigrated(t, db, file, "--offsets", before))
 	}
 	catchUpAndStop(db, startMigrated(t, db, files[0], "--offsets", positions())) // must repeat nothing
-	samePlacements(t, readTopics(t, k, schema), len(files))
+	samePlacements(t, readTopics(t, k, schema), len(files)*changeCount)
 }
 
 func canalPartitions(t *testing.T, db *testenv.Server, k *testenv.KafkaCluster) {
@@ -166,5 +168,5 @@ func canalPartitions(t *testing.T, db *testenv.Server, k *testenv.KafkaCluster) 
 	for _, file := range files {
 		catchUpAndStop(db, startMigrated(t, db, file))
 	}
-	samePlacements(t, readTopics(t, k, schema), len(files))
+	samePlacements(t, readTopics(t, k, schema), len(files)*partitionChangeCount)
 }

@@ -1,3 +1,5 @@
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import io.debezium.transforms.ExtractNewRecordState;
 import java.io.BufferedOutputStream;
 import java.io.BufferedReader;
@@ -17,6 +19,7 @@ import org.apache.kafka.connect.data.SchemaAndValue;
 import org.apache.kafka.connect.data.Struct;
 import org.apache.kafka.connect.json.JsonConverter;
 import org.apache.kafka.connect.source.SourceRecord;
+import org.apache.kafka.connect.storage.SimpleHeaderConverter;
 
 /**
  * Reads keys, values and key headers with Kafka Connect's JsonConverter, schemas enabled, validates them against their
@@ -31,8 +34,7 @@ public class ConnectReader {
     JsonConverter keys = new JsonConverter();
     keys.configure(Map.of("schemas.enable", true), true);
     JsonConverter values = new JsonConverter();
-    // Else NULL in a column with a default becomes the default.
-    values.configure(Map.of("schemas.enable", true, "replace.null.with.default", false), false);
+    values.configure(Map.of("schemas.enable", true), false);
     ExtractNewRecordState<SourceRecord> unwrap = new ExtractNewRecordState<>();
     unwrap.configure(Map.of("delete.tombstone.handling.mode", "rewrite", "add.fields", "op,table,source.ts_ms"));
     BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
@@ -66,10 +68,22 @@ public class ConnectReader {
         check((Struct) flat.value(), after == null ? before : after, message);
       }
       out.println("{\"rows\":[" + String.join(",", rows) + "],\"key\":" + name(key) + ",\"value\":" + name(value)
-          + ",\"keyText\":" + text(key) + ",\"newKey\":" + text(keys.toConnectData(topic, bytes(words[3])))
-          + ",\"oldKey\":" + text(keys.toConnectData(topic, bytes(words[4]))) + "}");
+          + ",\"keyText\":" + text(key) + ",\"newKey\":" + linked(keys, topic, words[1], words[3])
+          + ",\"oldKey\":" + linked(keys, topic, words[1], words[4]) + "}");
     }
     out.flush();
+  }
+
+  /** Reads a header that has another key's fields, with the schema of the message's own key. */
+  private static String linked(JsonConverter keys, String topic, String key, String header) throws Exception {
+    if (header.equals("-")) {
+      return "null";
+    }
+    new SimpleHeaderConverter().toConnectHeader(topic, "link", bytes(header)); // as a worker does
+    ObjectMapper json = new ObjectMapper();
+    ObjectNode other = (ObjectNode) json.readTree(bytes(key));
+    other.set("payload", json.readTree(bytes(header)));
+    return text(keys.toConnectData(topic, json.writeValueAsBytes(other)));
   }
 
   /** Fails unless the flattened record has the row's columns and what was asked for beside them. */

@@ -1,0 +1,133 @@
+//go:build integration
+
+package compat
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/process"
+)
+
+var jdbcSink = []string{"org.apache.kafka:connect-runtime:4.3.1", "io.debezium:debezium-connector-jdbc:3.4.0.Final", "com.mysql:mysql-connector-j:9.7.0"}
+
+const storeTables = `
+CREATE TABLE customer (id INT AUTO_INCREMENT PRIMARY KEY, email VARCHAR(80) NOT NULL, country CHAR(2) NULL DEFAULT 'DE', born DATE, tier ENUM('basic','gold') NOT NULL DEFAULT 'basic', active TINYINT(1) NOT NULL DEFAULT 1, created TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP)
+CREATE TABLE orders (id BIGINT PRIMARY KEY, customer INT NOT NULL, total DECIMAL(10,2) NOT NULL DEFAULT 0, placed DATETIME(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3), note TEXT, receipt BLOB, weight DOUBLE)
+CREATE TABLE line (order_id BIGINT, n SMALLINT DEFAULT 1, sku VARCHAR(20) NOT NULL DEFAULT '', PRIMARY KEY (order_id, n))
+CREATE TABLE handle (name VARCHAR(20) PRIMARY KEY, customer INT)
+INSERT INTO customer (email, country, born) WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 60) SELECT CONCAT('zoë', n, '@example.com'), IF(n % 3, 'FR', NULL), '1990-01-01' + INTERVAL n DAY FROM s
+INSERT INTO orders (id, customer, total, note, receipt, weight) SELECT id, id, id * 1.25, IF(id % 2, '😀 gift', NULL), X'00FF', id / 8 FROM customer
+INSERT INTO line (order_id) SELECT id FROM orders
+INSERT INTO handle SELECT CONCAT('User', id), id FROM customer`
+
+// The process is killed after each step.
+var storeSteps = []string{`
+UPDATE customer SET country = NULL, tier = 'gold' WHERE id % 4 = 0
+UPDATE orders SET id = id + 1000 WHERE id % 2 = 0
+UPDATE handle SET name = LOWER(name)`, `
+ALTER TABLE orders ADD cost DECIMAL(6,2) NOT NULL DEFAULT 9.50, ADD quantity INT NOT NULL DEFAULT 1, ADD channel VARCHAR(10) NOT NULL DEFAULT 'web'
+UPDATE orders SET cost = 3 WHERE id % 5 = 0
+DELETE FROM line WHERE order_id % 3 = 0`, `
+ALTER TABLE customer ADD since DATE NOT NULL DEFAULT '2020-02-29', ADD nick VARCHAR(20)
+INSERT INTO customer (email) VALUES ('new@example.com')
+UPDATE line SET n = 2 WHERE order_id % 2 = 0
+DELETE FROM handle WHERE customer > 50`}
+
+// TestJDBCSinkCopiesADatabase runs a Kafka Connect worker with the manual's settings.
+func TestJDBCSinkCopiesADatabase(t *testing.T) {
+	testenv.FullOnly(t)
+	const section = "Kafka Connect"
+	source, target, k := testenv.MySQL(t, "mysql84"), testenv.MySQL(t, "mysql"), testenv.Kafka(t)
+	schema, copied := source.Database(), target.Database()
+	execScript(t, source, schema, storeTables)
+	config := fmt.Sprintf(`
+meta: {file: {directory: %q}}
+destinations:
+  - name: %[2]s
+    source: {address: %[3]q, user: %s, password: %s}
+    tables: [%[2]s.*]
+    start: snapshot
+    sinks:
+      - name: out
+        kafka: {brokers: [%[6]q], topics: {partitions: 3}}
+        %s`, t.TempDir(), schema, source.Addr, source.ReplUser, source.ReplPassword, k.Bootstrap[0],
+		strings.ReplaceAll(strings.TrimSpace(manualExample(t, section, "yaml")), "\n", "\n        ")+"\n")
+	p := process.Start(t, config)
+
+	rest := process.FreeAddress(t)
+	worker := tempFile(t, "worker.properties", manualExample(t, section, "properties")+fmt.Sprintf(`
+bootstrap.servers=%s
+listeners=http://%s
+offset.storage.file.filename=%s/offsets
+plugin.discovery=service_load
+consumer.metadata.max.age.ms=1000
+consumer.enable.metrics.push=false`, k.Bootstrap[0], rest, t.TempDir()))
+	connector := tempFile(t, "copy.json", `{"name": "copy", "config": `+manualExample(t, section, "json",
+		"shop", schema, "replica:3306/copy", target.Addr+"/"+copied, `"sink"`, `"`+target.User+`"`, "secret", target.Password)+"}")
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	startJava(ctx, t, jdbcSink, "ConnectWorker", worker, connector)
+
+	awaitEqual := func() {
+		t.Helper()
+		for deadline := time.Now().Add(patience); ; time.Sleep(500 * time.Millisecond) {
+			difference := ""
+			for _, table := range source.Query("SHOW TABLES FROM " + schema) {
+				if want, got := dump(source, schema, table[0]), dump(target, copied, table[0]); got != want {
+					difference = fmt.Sprintf("table %s has\n%.600s\nwant\n%.600s", table[0], got, want)
+				}
+			}
+			if difference == "" {
+				return
+			}
+			if status := connectorStatus(rest); strings.Contains(status, "FAILED") || time.Now().After(deadline) {
+				t.Fatalf("%s\n%s", difference, strings.ReplaceAll(status, `\n`, "\n"))
+			}
+		}
+	}
+	awaitEqual()
+	for _, step := range storeSteps {
+		execScript(t, source, schema, step)
+		p.Kill()
+		p = process.Start(t, config)
+		p.AwaitReady()
+	}
+	catchUpAndStop(source, p)
+	awaitEqual()
+}
+
+// dump returns a table's rows. It shows times with six digits, as the sink creates them.
+func dump(db *testenv.Server, schema, table string) string {
+	var values []string
+	for _, c := range db.Query("SELECT column_name, data_type FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY 1", schema, table) {
+		value := "`" + c[0] + "`"
+		if c[1] == "datetime" || c[1] == "timestamp" {
+			value = "CAST(" + value + " AS DATETIME(6))"
+		} else if strings.HasSuffix(c[1], "blob") {
+			value = "HEX(" + value + ")"
+		}
+		values = append(values, "QUOTE("+value+")")
+	}
+	if len(values) == 0 {
+		return "no table"
+	}
+	return fmt.Sprintf("%q", db.Query(fmt.Sprintf("SELECT CAST(CONCAT_WS(' ', %s) AS BINARY) FROM %s.%s ORDER BY 1", strings.Join(values, ", "), schema, table)))
+}
+
+func connectorStatus(address string) string {
+	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	response, err := client.Get("http://" + address + "/connectors/copy/status")
+	if err != nil {
+		return err.Error()
+	}
+	defer response.Body.Close()
+	text, _ := io.ReadAll(response.Body)
+	return string(text)
+}
