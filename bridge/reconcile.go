@@ -224,8 +224,9 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 			} else if r.passed(m.id) {
 				return nil
 			}
-			if *size += m.addTo(all); m.id.chunk == 0 && afterGap(m.sequence) {
-				*size += m.addTo(resent)
+			// Resent snapshot rows are never forgotten: repeating one would undo the later changes that are skipped.
+			if *size += m.addTo(all); afterGap(m.sequence) {
+				bytes += m.addTo(resent)
 			}
 			found++
 			if chunkBytes > room {
