@@ -77,7 +77,7 @@ deps:
   recovery: { mayDependOn: [recovery, state, factory, config, event, connector, bridge, meta, admin] }
   verify: { mayDependOn: [verify, state, factory, config, event, connector, bridge, encode, sink, meta, admin] }
   operator: { mayDependOn: [recovery, verify, state, factory, config, event, connector, bridge, encode, sink, sink-kinds, meta, meta-kinds, admin] }
-  engine: { mayDependOn: [recovery, engine, telemetry, state, factory, configdiff, memlimit, config, event, connector, server, bridge, encode, sink, meta, admin] }
+  engine: { mayDependOn: [recovery, verify, engine, telemetry, state, factory, configdiff, memlimit, config, event, connector, server, bridge, encode, sink, meta, admin] }
   cli: { mayDependOn: [recovery, verify, migrate, engine, telemetry, operator, state, factory, config, event, connector, meta, admin] }
   examples: { mayDependOn: [engine, config, event, server] }
   cmd: { mayDependOn: [cli] }

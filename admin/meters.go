@@ -32,7 +32,8 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 	meter := provider.Meter(meterName)
 	info, infoErr := meter.Int64ObservableGauge("binlogmq_build_info", metric.WithDescription("Always 1; the label holds the version."))
 	tables, tablesErr := meter.Int64ObservableCounter("binlogmq_sink_table_rows", metric.WithDescription("Confirmed row changes by table and operation."))
-	if err := errors.Join(infoErr, tablesErr); err != nil {
+	repairs, repairsErr := newRepairMeters(meter)
+	if err := errors.Join(infoErr, tablesErr, repairsErr); err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}
 	all := make(instruments, len(Metrics))
@@ -49,13 +50,14 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 			all.observe(o, &d, nil, attribute.String("destination", d.Name))
 			for _, s := range d.Sinks {
 				all.observe(o, nil, &s, sinkLabels(&d, &s)...)
+				repairs.observe(o, &d, &s)
 				if s.Traffic != nil {
 					observeTables(o, tables, &d, &s)
 				}
 			}
 		}
 		return nil
-	}, append(instruments{info, tables}, all...)...)
+	}, append(instruments{info, tables, repairs.drift, repairs.waiting, repairs.equal, repairs.repaired}, all...)...)
 	if err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}

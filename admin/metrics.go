@@ -140,6 +140,8 @@ var Metrics = []Metric{
 		sink: sinkValue(func(s *Sink) int64 { return s.OutboxUpdates })},
 	{Name: "binlogmq_sink_heartbeat_failures", Help: "Heartbeats that could not be published.", Counter: true,
 		sink: sinkValue(func(s *Sink) int64 { return s.HeartbeatFailures })},
+	{Name: "binlogmq_sink_unrepaired_seconds", Help: "Age of the oldest drift that is not repaired yet; absent without auto_repair.", Float: true,
+		sink: func(s *Sink) (float64, bool) { return s.Notes().unrepairedFor().Seconds(), s.Notes().AutoRepair }},
 	{Name: "binlogmq_sink_internal_errors", Help: "Acknowledgement accounting errors in this process; report any as a bug.", Counter: true,
 		sink: sinkValue(func(s *Sink) int64 { return s.InternalErrors })},
 	{Name: "binlogmq_sink_ordinal", Help: "Highest ordinal acknowledged.",

@@ -360,15 +360,9 @@ components:
         drift:
           type: array
           description: Tables whose messages may no longer match their rows. It does not affect health.
-          items:
-            type: object
-            required: [table, cause, since]
-            properties:
-              table: {type: string}
-              cause: {type: string}
-              detail: {type: string}
-              since: {type: string, format: date-time}
-              fix: {type: string}
+          items: {$ref: "#/components/schemas/Drift"}
+        auto_repair: {type: boolean}
+        checked: {type: array, items: {$ref: "#/components/schemas/CheckedTable"}}
         rollbacks: {type: integer, format: int64, description: "replays from the last acknowledgement"}
         stubs: {type: integer, format: int64, description: "oversized messages replaced by a stub"}
         splits: {type: integer, format: int64, description: "messages above the limit that were split"}
@@ -400,16 +394,56 @@ components:
         from: {type: string}
         until: {type: string}
         moved: {type: string, description: "the effect, if the cursor itself moves from until to from"}
+    Drift:
+      type: object
+      properties:
+        table: {type: string, description: "schema.table; * stands for all"}
+        cause: {type: string}
+        detail: {type: string}
+        since: {type: string, format: date-time}
+        last: {type: string, format: date-time, description: "no event was read after it"}
+        fix: {type: string, description: "a command"}
+        deletes_waiting: {type: integer, format: int64, description: "for the recovery choice delete"}
+    SinkDrift:
+      type: object
+      properties:
+        destination: {type: string}
+        sink: {type: string}
+        table: {type: string, description: "schema.table; * stands for all"}
+        cause: {type: string}
+        detail: {type: string}
+        since: {type: string, format: date-time}
+        last: {type: string, format: date-time, description: "no event was read after it"}
+        fix: {type: string, description: "a command"}
+        deletes_waiting: {type: integer, format: int64, description: "for the recovery choice delete"}
+    CheckedTable:
+      type: object
+      properties:
+        table: {type: string}
+        equal: {type: string, format: date-time, description: "when it was last proven equal"}
+        repaired_rows: {type: integer, format: int64}
+        deleted_keys: {type: integer, format: int64}
+        problem: {type: string, description: "of the last attempt"}
+        uncovered: {type: boolean, description: "it cannot be compared"}
+    StoredKey:
+      type: object
+      properties:
+        partition: {type: integer, format: int32}
+        key: {type: string, format: byte}
     RecoverRequest:
       type: object
       properties:
         sink: {type: string, description: "only the stops that affect this sink"}
         choice: {type: string, description: "the name of a listed choice; none changes nothing"}
         stops: {type: array, items: {type: string}, description: "IDs of the reviewed stops; only those are changed, and the answer is 409 if one is gone"}
+        tables: {type: array, items: {type: string}, description: "patterns of the drift records for the choices acknowledge and delete; none means all"}
+        exact: {type: boolean, description: "a pattern selects only the record that is written like it"}
+        up_to: {type: string, format: date-time, description: "acknowledge only the events up to this time"}
     RecoverResult:
       type: object
       properties:
         stops: {type: array, items: {$ref: "#/components/schemas/Stop"}}
+        drift: {type: array, items: {$ref: "#/components/schemas/SinkDrift"}}
     Stop:
       type: object
       properties:
@@ -516,6 +550,8 @@ components:
         layout: {type: string}
         keys: {type: array, items: {type: string, format: byte}}
         deletes: {type: array, items: {type: string, format: byte}}
+        reason: {type: string, description: "for the header repair"}
+        tombstones: {type: array, items: {$ref: "#/components/schemas/StoredKey"}, description: "instead of keys and deletes, for one sink"}
     SnapshotRequest:
       type: object
       properties:

@@ -21,11 +21,24 @@ type RecoverRequest struct {
 	// Stops has the IDs of the stops that the operator has reviewed. If set, only
 	// those are changed, and the request fails with [ErrConflict] if one is gone.
 	Stops []string `json:"stops,omitempty"`
+
+	// These select drift records, for the choices acknowledge and delete.
+	Tables []string  `json:"tables,omitempty"` // patterns; none means all
+	Exact  bool      `json:"exact,omitempty"`  // a pattern selects only the record that is written like it
+	UpTo   time.Time `json:"up_to,omitzero"`   // acknowledge only the events up to this Drift.Last
 }
 
 // RecoverResult lists the selected stops, as they were before the choice.
 type RecoverResult struct {
-	Stops []Stop `json:"stops"`
+	Stops []Stop      `json:"stops"`
+	Drift []SinkDrift `json:"drift,omitempty"`
+}
+
+// SinkDrift is a drift record with its sink.
+type SinkDrift struct {
+	Destination string `json:"destination"`
+	Sink        string `json:"sink"`
+	Drift
 }
 
 // Stop is a failure of a destination or of one subscription.

@@ -1,6 +1,9 @@
 package admin
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Report is the status of the whole process.
 type Report struct {
@@ -118,8 +121,7 @@ type Sink struct {
 
 	InternalErrors int64 `json:"internal_errors"` // accounting errors, which indicate a bug
 
-	Warnings []string `json:"warnings,omitempty"` // they do not affect health
-	Drift    []Drift  `json:"drift,omitempty"`    // likewise
+	*SinkNotes // may be nil; see Notes. The pointer keeps Sink comparable.
 
 	Traffic Traffic `json:"-"` // nil for clients
 
@@ -132,13 +134,52 @@ type Sink struct {
 	LastError     PastError `json:"last_error,omitzero"`
 }
 
+// SinkNotes is information about a sink that does not affect its health.
+type SinkNotes struct {
+	Warnings   []string       `json:"warnings,omitempty"`
+	Drift      []Drift        `json:"drift,omitempty"`
+	AutoRepair bool           `json:"auto_repair,omitempty"`
+	Checked    []CheckedTable `json:"checked,omitempty"` // by automatic comparisons
+}
+
+// Notes returns the notes of a sink, which are empty if it has none.
+func (s *Sink) Notes() SinkNotes {
+	if s.SinkNotes == nil {
+		return SinkNotes{}
+	}
+	return *s.SinkNotes
+}
+
 // Drift says that a sink's messages of a table may no longer match its rows.
 type Drift struct {
 	Table  string    `json:"table"` // schema.table
 	Cause  string    `json:"cause"`
 	Detail string    `json:"detail,omitempty"` // of the latest event
 	Since  time.Time `json:"since"`
-	Fix    string    `json:"fix,omitempty"`
+	Last   time.Time `json:"last,omitzero"` // no event was read after it
+	Fix    string    `json:"fix,omitempty"` // a command
+
+	DeletesWaiting int64 `json:"deletes_waiting,omitempty"` // for the recovery choice delete
+}
+
+// CheckedTable is the outcome of the automatic comparisons of one table.
+type CheckedTable struct {
+	Table     string    `json:"table"`
+	Equal     time.Time `json:"equal,omitzero"` // when it was last proven equal
+	Rows      int64     `json:"repaired_rows"`
+	Deletes   int64     `json:"deleted_keys"`
+	Problem   string    `json:"problem,omitempty"`   // of the last attempt
+	Uncovered bool      `json:"uncovered,omitempty"` // it cannot be compared
+}
+
+// unrepairedFor returns the age of the oldest drift that auto_repair should have resolved.
+func (s SinkNotes) unrepairedFor() (age time.Duration) {
+	for _, d := range s.Drift {
+		if !slices.ContainsFunc(s.Checked, func(t CheckedTable) bool { return t.Table == d.Table && t.Uncovered }) {
+			age = max(age, time.Since(d.Since))
+		}
+	}
+	return age
 }
 
 // Paused is the State of a paused sink, and of a destination that has no other

@@ -63,6 +63,15 @@ type SnapshotRepair struct {
 	Layout  string   `json:"layout"`
 	Keys    [][]byte `json:"keys,omitempty"`
 	Deletes [][]byte `json:"deletes,omitempty"`
+	Reason  string   `json:"reason,omitempty"`
+
+	Tombstones []StoredKey `json:"tombstones,omitempty"` // instead of Keys and Deletes, for one sink
+}
+
+// StoredKey is a message key with its partition.
+type StoredKey struct {
+	Partition int32  `json:"partition"`
+	Key       []byte `json:"key"`
 }
 
 // SnapshotOrder is a snapshot request.

@@ -114,6 +114,9 @@ type Options struct {
 	// disables the check.
 	Owner func() error
 
+	// Drift, if set, is told when the key of a table changes form.
+	Drift event.DriftRecorder
+
 	// Tracer records a trace for each sampled batch. Nil disables tracing.
 	Tracer trace.Tracer
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -50,7 +51,7 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 		// A lost cursor may have used sequences, which the broker would now drop
 		// as duplicates. NewState starts above them.
 		st = NewState(b.o.Born)
-		st.Reconciling = b.reconciler.lost
+		st.Reconciling, st.Settings = b.reconciler.lost, b.fingerprint
 	case changed:
 		drained := st.Clean || b.drains && st.Sink != nil && st.Fingerprint != MovedFingerprint
 		st.next(b.recipe)
@@ -64,6 +65,9 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 	st.Origins = st.Origins || clean && cursor.Position.GTIDs.IsEmpty()
 	if clean {
 		st.EarlierBefore = 0
+	}
+	if st.Settings != b.fingerprint {
+		st.Settings, st.SettingsSince = b.fingerprint, time.Now().UTC()
 	}
 	b.identity.assign(st, found)
 	st.follow(b.recipe) // clears Clean, which must be saved before anything is sent

@@ -190,6 +190,11 @@ func (s *session) saveChanges(ctx context.Context) error {
 	if s.b.saved.isDurable() {
 		return nil
 	}
+	if drift := s.b.o.Drift; drift != nil { // first, because a saved key form is not reported again
+		if err := drift.Save(ctx); err != nil {
+			return err
+		}
+	}
 	s.b.saved.ackMu.Lock() // no acknowledgement with an older state meanwhile
 	defer s.b.saved.ackMu.Unlock()
 	killpoint.Hit("bridge.pin")

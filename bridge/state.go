@@ -17,7 +17,7 @@ import (
 const (
 	// stateVersion is the format version of State. Version 2 added the output
 	// settings and the clean shutdown flag. Version 3 added the ID, key rule and
-	// gaps. Version 4 added Origins, and version 5 KeyForms, EarlierBefore and Drift.
+	// gaps. Version 4 added Origins, and version 5 KeyForms, EarlierBefore and Settings.
 	stateVersion = 5
 
 	// countingRule versions the rules that turn rows into numbered messages.
@@ -69,7 +69,10 @@ type State struct {
 	// may have sent messages, which a replay must repeat in their format (I5).
 	EarlierBefore int64 `json:"earlier_before,omitempty"`
 
-	Drift []Drift `json:"drift,omitempty"` // immutable
+	// Settings is the fingerprint that the sink last ran with, and SettingsSince a time since
+	// which it has. Unlike Fingerprint, they outlast a reset.
+	Settings      string    `json:"settings,omitempty"`
+	SettingsSince time.Time `json:"settings_since,omitzero"`
 
 	OutboxTopics map[string][]string `json:"outbox_topics,omitempty"` // by the table pattern of their rule; pinned like Partitions
 	Transaction  *TransactionCounts  `json:"transaction,omitempty"`   // if the cursor is inside a counted transaction; immutable

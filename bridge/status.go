@@ -38,9 +38,6 @@ type Status struct {
 
 	Reconciling bool // messages are being compared with the topic contents
 
-	Warnings []string // each with its fix; they do not make the sink unhealthy
-	Drift    []Drift  // must not be modified
-
 	// Since New, replays included.
 	Rows     int64 // row changes encoded and handed to the sink
 	Messages int64 // messages confirmed
@@ -84,8 +81,7 @@ func (b *Bridge) Status() Status {
 	if s.State, s.Err = b.health.get(); s.Err == nil {
 		s.Err = s.Sink.Err
 	}
-	b.saved.read(func(st *State) { s.Epoch, s.Offset, s.Drift = st.Epoch, st.Offset, st.Drift })
-	s.Warnings = b.warnings.list()
+	b.saved.read(func(st *State) { s.Epoch, s.Offset = st.Epoch, st.Offset })
 	if se := b.session.Load(); se != nil {
 		batches, bytes := se.held()
 		s.Batches, s.Slabs = batches, se.outstanding.Load()

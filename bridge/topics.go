@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -76,6 +77,13 @@ func (t *topics) PinKeySchema(name string, id int32) (first int32) {
 // KeyForms implements encode.Topics.
 func (t *topics) KeyForms(use func(*keyform.Set) bool) {
 	t.saved.update(func(st *State) bool { return use(&st.KeyForms) })
+}
+
+// KeyChanged implements encode.Topics.
+func (t *topics) KeyChanged(table *event.Table, detail string) {
+	if t.o.Drift != nil {
+		t.o.Drift.Record(event.Drift{Schema: table.Schema, Table: table.Name, Caseless: table.Caseless, Cause: event.DriftKeyChange, Detail: detail})
+	}
 }
 
 // pin adds a value to a map unless the name has one, and returns the one in effect.

@@ -38,3 +38,6 @@ func (w *warnings) list() []string {
 	defer w.mu.Unlock()
 	return slices.Sorted(maps.Values(w.bySubject))
 }
+
+// Warnings returns the problems that do not make the sink unhealthy, each with its fix.
+func (b *Bridge) Warnings() []string { return b.warnings.list() }

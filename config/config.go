@@ -169,6 +169,7 @@ type Sink struct {
 	Filters      []FilterRule    `yaml:"filters"`
 	Outbox       []Outbox        `yaml:"outbox"`
 
+	AutoRepair   *AutoRepair   `yaml:"auto_repair"`
 	Heartbeat    *Heartbeat    `yaml:"heartbeat"`
 	Transactions *Transactions `yaml:"transactions"`
 }

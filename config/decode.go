@@ -77,7 +77,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, key string) {
 }
 
 // switchable lists the sections that may also be written as true or false.
-var switchable = []string{"tls", "heartbeat", "transactions", "unwrap"}
+var switchable = []string{"tls", "heartbeat", "transactions", "unwrap", "auto_repair"}
 
 func (d *decoder) decodePointer(n *yaml.Node, v reflect.Value, key string) {
 	p := reflect.New(v.Type().Elem())

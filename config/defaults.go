@@ -96,6 +96,9 @@ func (s *Sink) setDefaults() {
 	def(&s.KeyRule, KeyRuleAuto)
 	def(&s.KeyChange, "split")
 	def(&s.Compatibility, CompatibleNone)
+	if s.AutoRepair != nil {
+		s.AutoRepair.setDefaults()
+	}
 	def(&s.Oversize, "stop")
 	def(&s.DDL, "captured")
 	def(&s.Definitions, new(s.supportsDefinitions()))

@@ -65,7 +65,7 @@ func example(key string) map[string]any {
 	default:
 		out["kafka"] = map[string]any{"brokers": "a:1"}
 	}
-	if section, _, _ := strings.Cut(key, "."); section == "heartbeat" || section == "transactions" {
+	if section, _, _ := strings.Cut(key, "."); section == "auto_repair" || section == "heartbeat" || section == "transactions" {
 		out[section] = true
 	}
 	out["debezium"] = map[string]any{"unwrap": map[string]any{}}

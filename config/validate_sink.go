@@ -17,6 +17,9 @@ func (r *report) checkSink(key string, s *Sink, ring Ring) {
 		r.checkKafka(key+".kafka", s.Kafka)
 		r.checkTransactions(key+".kafka", s.Kafka, s.Window, ring)
 	}
+	if s.AutoRepair != nil {
+		r.checkAutoRepair(key+".auto_repair", s.AutoRepair)
+	}
 	if s.Pulsar != nil {
 		kinds++
 		r.checkPulsar(key+".pulsar", s.Pulsar)

@@ -26,8 +26,10 @@ func (r *reader) emit(ctx context.Context, e *event.Event) error {
 	if err := r.trackLineage(ctx, e); err != nil {
 		return err
 	}
-	if e.Kind == event.DDL && e.Stmt != nil && r.c.opt.OnStatement != nil {
-		r.c.opt.OnStatement(e.Stmt)
+	if e.Kind == event.DDL && e.Stmt != nil {
+		if r.c.observeStatement(e.Stmt); r.c.opt.OnStatement != nil {
+			r.c.opt.OnStatement(e.Stmt)
+		}
 	}
 	if r.c.opt.Columns != nil {
 		if err := r.narrow(e); err != nil {
@@ -71,6 +73,11 @@ func (r *reader) flush(ctx context.Context) error {
 			return &stateError{r.c.diag.stopOf(err)}
 		}
 		r.historySaved = time.Now()
+	}
+	if drift := r.c.opt.Drift; drift != nil {
+		if err := drift.Save(ctx); err != nil {
+			return &stateError{r.c.diag.stopOf(err)}
+		}
 	}
 	begin := time.Now()
 	if err := r.put(ctx, r.batch); err != nil {

@@ -3,14 +3,12 @@ package connector
 import (
 	"context"
 	"errors"
-	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
@@ -49,7 +47,7 @@ func (k *checker) tables(ctx context.Context) error {
 	if err := k.periods(ctx, captured); err != nil {
 		return err
 	}
-	return k.cascades(ctx, captured)
+	return k.cascades(ctx)
 }
 
 // periods warns about system-versioned tables whose history rows are published
@@ -155,49 +153,28 @@ func firstGrants(grants []string) string {
 	return strings.Join(grants[:min(len(grants), mostNamed)], "; ")
 }
 
-// cascadingKey matches a foreign key that modifies its table, in the output of
-// SHOW CREATE TABLE.
-var cascadingKey = regexp.MustCompile(`(?m)^  CONSTRAINT .* FOREIGN KEY .*\)[A-Z ]* ON (?:DELETE|UPDATE) (?:CASCADE|SET NULL)`)
-
 // cascades warns about foreign-key actions, which InnoDB applies without
 // logging the changed rows.
-func (k *checker) cascades(ctx context.Context, captured []ddl.Name) error {
-	if k.sv.Vars["innodb_native_foreign_keys"] == "OFF" {
-		return nil // the SQL layer applies and logs them
+func (k *checker) cascades(ctx context.Context) error {
+	if catalog.LogsCascades(k.sv) || k.c.opt.RepairsCascades {
+		return nil
 	}
-	if _, err := k.s.Query(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
-		return err
-	}
+	cat := k.c.openCatalog(ctx, k.addr, k.sv)
+	defer cat.Close()
+	children, err := cat.Children(k.s)
+	slices.SortFunc(children, func(a, b ddl.Name) int { return strings.Compare(a.String(), b.String()) })
 	var affected []string
-	children := map[string]bool{}
-	for i, name := range captured {
-		if i == 0 || name.Schema != captured[i-1].Schema {
-			// MariaDB hides REFERENTIAL_CONSTRAINTS from accounts that only have SELECT.
-			clear(children)
-			err := k.s.Each(ctx, "SELECT TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_NAME IS NOT NULL AND TABLE_SCHEMA="+source.Literal(name.Schema), func(table string) bool {
-				children[table] = true
-				return true
-			})
-			if err != nil {
-				return err
-			}
-		}
-		if !children[name.Table] {
-			continue
-		}
-		r, err := k.s.Query(ctx, "SHOW CREATE TABLE "+source.QuoteTable(name))
-		if err != nil && !source.Refused(err) {
-			return err
-		}
-		if r.Rows() > 0 && cascadingKey.MatchString(r.Text(0, 1)) {
-			if affected = append(affected, name.String()); len(affected) > mostNamed {
-				break
+	for i := 0; err == nil && i < len(children) && len(affected) <= mostNamed; i++ {
+		if n := children[i]; k.c.tables(k.sv).Match(n.Schema, n.Table) {
+			var keys []catalog.ForeignKey
+			if keys, err = cat.ForeignKeys(k.s, n); len(keys) > 0 {
+				affected = append(affected, n.String())
 			}
 		}
 	}
 	if len(affected) > 0 {
-		k.add(Warning, "change the child rows with explicit statements, or apply the cascade in the consumers",
+		k.add(Warning, "set auto_repair: true on the sinks, or change the child rows with explicit statements",
 			"rows changed by foreign key cascades (CASCADE, SET NULL) are not in the binlog and are not published: %s", named(affected))
 	}
-	return nil
+	return err
 }

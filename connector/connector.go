@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
 	"github.com/binlogmq/binlogmq/connector/schema"
@@ -25,8 +26,9 @@ type Connector struct {
 	primary       primaryRole
 	state         status
 	diag          diagnoser
-	tableWarnings sync.Once           // warnings about table patterns and privileges
-	enumWarnings  catalog.Warnings    // warnings about ambiguous ENUM or SET values
+	tableWarnings sync.Once        // warnings about table patterns and privileges
+	enumWarnings  catalog.Warnings // warnings about ambiguous ENUM or SET values
+	foreignKeys   cascade.Graph
 	snapshots     *snapshotter.Runner // nil if this Connector takes no snapshots
 }
 

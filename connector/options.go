@@ -60,6 +60,13 @@ type Options struct {
 	// must not block.
 	OnStatement func(*event.Statement)
 
+	// Drift, if set, receives the events that change captured tables without row events.
+	// Readers save them before they deliver later events.
+	Drift event.DriftRecorder
+
+	// RepairsCascades silences the warning of Check about foreign key actions.
+	RepairsCascades bool
+
 	// DeclaredPeriods also omits the history rows of system-versioned tables whose
 	// period columns are not called row_start and row_end. It affects ordinals.
 	DeclaredPeriods bool

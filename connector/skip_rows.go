@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/event"
 )
 
 // unreadEvery is how often a table's skipped rows are logged. The counter
@@ -82,6 +83,7 @@ func (r *reader) unread(b *schema.Builder) *binlog.UnreadOptions {
 			r.c.state.update(func(s *Status) { s.Unread += int64(u.Rows) })
 		}
 		r.passing.take(u)
+		r.c.recordDrift(event.Drift{Schema: u.Schema, Table: u.Table, Cause: event.DriftSkipped, Detail: "rows that cannot be decoded"})
 	}}
 	if r.c.opt.PassTables {
 		o.Decide = b.Decide

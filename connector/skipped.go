@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"fmt"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
@@ -19,6 +20,7 @@ func (r *reader) skipAt() func(event.TxnID) int64 {
 func (r *reader) skipped(m *binlog.Machine, g event.GTID, ordinals int64) {
 	file, offset := m.Position()
 	r.c.log.Warn("skipping transaction as requested by cursor skip", "gtid", g.String(), "ordinals", ordinals, "file", file, "end_offset", offset)
+	r.c.recordDrift(event.Drift{Cause: event.DriftSkipped, Detail: fmt.Sprintf("the transaction that ends at %s:%d", file, offset)})
 	if r.main {
 		r.c.state.update(func(s *Status) { s.Skipped++ })
 	}
@@ -33,6 +35,7 @@ func (r *reader) passedDML() func(*binlog.Passed) {
 	return func(p *binlog.Passed) {
 		r.c.log.Warn("skipping statement-format DML", "hint", "statement_format is skip; the changed rows are not published",
 			"statement", p.Verb, "default_schema", p.Schema, "file", p.File, "offset", p.Start, "gtid", p.GTID.String())
+		r.c.recordDrift(event.Drift{Cause: event.DriftSkipped, Detail: fmt.Sprintf("statement-format DML at %s:%d", p.File, p.Start)})
 		if r.main {
 			r.c.state.update(func(s *Status) { s.PassedDML++ })
 		}

@@ -16,6 +16,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine/internal/memlimit"
+	"github.com/binlogmq/binlogmq/engine/internal/repair"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/meta"
@@ -80,6 +81,7 @@ type Engine struct {
 	store   meta.Backend
 	server  *server.Server
 	limiter *memlimit.Limiter
+	pacer   *repair.Pacer
 
 	reloading      lock // held to replace the next two fields
 	current        atomic.Pointer[config.Config]
@@ -105,7 +107,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		opts.LogLevel = new(slog.LevelVar)
 		opts.Logger = factory.NewAdjustableLogger(cfg.Log, opts.LogLevel, os.Stderr)
 	}
-	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, log: opts.Logger, started: time.Now(), store: opts.State, reloading: newLock(), done: make(chan struct{})}
+	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), log: opts.Logger, started: time.Now(), store: opts.State, reloading: newLock(), done: make(chan struct{})}
 	for _, w := range cfg.Warnings() {
 		e.log.Warn(w.Message, "key", w.Key, "line", w.Line, "hint", w.Hint)
 	}

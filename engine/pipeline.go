@@ -84,7 +84,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	p.letterCase = factory.NewCaseWatch(cfg.global, cfg.Destination, p.warnAboutCase)
 	p.exposures = newExposureWatch(cfg)
 	watched := p.SourceState
-	watched.OnTable, watched.OnStatement = p.letterCase.Table, p.exposures.statement
+	watched.OnTable, watched.OnStatement, watched.Drift = p.letterCase.Table, p.exposures.statement, p.driftRecorder("")
 	if p.source, err = e.drivers.NewReader(p.Config, watched, e.log, 0); err != nil {
 		return nil, err
 	}
@@ -162,6 +162,7 @@ func (p *pipeline) start() error {
 		return err
 	}
 	p.tasks.Go(func() { p.exposures.run(p.soft, p.source, p.engine.log.With("destination", p.Config.Name)) })
+	p.tasks.Go(p.runRepairs)
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.launched = true

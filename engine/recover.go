@@ -31,13 +31,23 @@ func (e *Engine) Recover(ctx context.Context, destination string, request admin.
 			return result, err
 		}
 	}
+	if state.IsDriftChoice(request.Choice) {
+		p, err := e.pipeline(destination)
+		if err == nil {
+			result.Drift, err = p.Drifts.ApplyChoice(ctx, e.cfg.Path(), p.settings.Load().Destination, request)
+		}
+		return result, err
+	}
 	x, err := s.inspector(ctx)
 	if err != nil {
 		return result, err
 	}
 	stops, err := x.Stops(ctx, s.knownFailures(), request.Sink)
-	result = executor.Report(destination, e.cfg.Path(), request.Sink, stops)
-	if err != nil || request.Choice == "" {
+	if result = executor.Report(destination, e.cfg.Path(), request.Sink, stops); err != nil {
+		return result, err
+	}
+	if request.Choice == "" {
+		result.Drift, err = x.Drifts.ApplyChoice(ctx, e.cfg.Path(), s.settings.Load().Destination, request)
 		return result, err
 	}
 	selected, err := executor.Select(stops, request)

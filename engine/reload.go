@@ -241,7 +241,8 @@ func (p *pipeline) forgetSink(ctx context.Context, sub *state.Subscription) erro
 		return err
 	}
 	defer unlock()
-	if err := state.ForgetSink(ctx, p.Store, p.Pauses, sub.Name()); err != nil {
+	p.Drifts.Forget(sub.Name())
+	if err := errors.Join(p.Drifts.Save(ctx), state.ForgetSink(ctx, p.Store, p.Pauses, sub.Name())); err != nil {
 		return err
 	}
 	return p.engine.server.Unsubscribe(ctx, sub.ID)

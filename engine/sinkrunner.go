@@ -59,7 +59,7 @@ func newSinkRunner(p *pipeline, destination *settings, cfg *config.Sink) (*sinkR
 func (r *sinkRunner) env() factory.SinkEnv {
 	p := r.pipeline
 	env := p.sinkEnv()
-	env.Confirmed = r.traffic.Add
+	env.Confirmed, env.Drift = r.traffic.Add, p.driftRecorder(r.cfg.Name)
 	if provider := p.engine.opts.TracerProvider; provider != nil {
 		env.Tracer = provider.Tracer("github.com/binlogmq/binlogmq/bridge")
 	}

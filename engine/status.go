@@ -137,10 +137,7 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 		Rollbacks: b.Failures, Stubs: b.Stubs, Splits: b.Splits, DeadLetters: b.DeadLetters, InternalErrors: b.Bugs,
 		OutboxBadRows: b.OutboxBadRows, OutboxUpdates: b.OutboxUpdates, HeartbeatFailures: b.HeartbeatFailures,
 	}
-	out.Warnings = b.Warnings
-	for _, d := range b.Drift {
-		out.Drift = append(out.Drift, admin.Drift{Table: d.Schema + "." + d.Table, Cause: d.Cause, Detail: d.Detail, Since: d.Since})
-	}
+	out.SinkNotes = r.notes(active.Warnings())
 	addSubscription(&out, &sub)
 	if sub.Identity != id && r.haltedAt.Load() >= 0 { // halted, and not subscribed again yet
 		out.Ordinal = r.haltedAt.Load()

@@ -12,6 +12,17 @@ type Snapshot struct {
 	ID      string   `json:"id"`                // names the snapshot in its destination
 	Chunk   int64    `json:"chunk"`             // 1-based chunk number, unique within the destination
 	Clients []string `json:"clients,omitempty"` // client IDs of the receiving subscriptions; empty means all
+
+	Reason string `json:"reason,omitempty"` // why a repair publishes the rows
+
+	// Tombstones, if set, has an entry for each row. The rows are only placeholders for them.
+	Tombstones []StoredKey `json:"tombstones,omitempty"`
+}
+
+// StoredKey is a message key as the topic of a table holds it.
+type StoredKey struct {
+	Partition int32  `json:"partition"`
+	Key       []byte `json:"key"`
 }
 
 // For reports whether a subscription receives the rows. A nil Snapshot means

@@ -41,6 +41,7 @@ type Change struct {
 	Action Action
 	Object Object
 	Moved  bool   // the table gains unlogged rows, from a partition exchange or conversion or a tablespace import
+	Purged bool   `json:",omitempty"` // the table loses the rows of dropped or truncated partitions
 	Index  Action // ActionCreate or ActionDrop if the first clause creates or drops an index
 	Schema string
 	Name   string // empty for a database

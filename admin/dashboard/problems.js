@@ -5,6 +5,8 @@ import { duration, secondsBetween } from "./format.js";
 import { destinationFailed, parseError, sinkFailed, sinksOf } from "./report.js";
 import { button, pill, problem } from "./widgets.js";
 
+const shownDrift = 5;
+const shownChecked = 10;
 const subjectOf = (sink) => (sink ? `Sink ${sink}` : "Destination");
 
 export function problemsView(model, d) {
@@ -23,7 +25,9 @@ export function problemsView(model, d) {
       unlessStopped(subjectOf(s.name), s, stopsOf(s.name)),
       s.holds_snapshot && problem("warn", subjectOf(s.name), `A snapshot cannot finish while this sink is ${s.state}.`),
       (s.warnings ?? []).map((text) => problem("warn", subjectOf(s.name), text)),
-      (s.drift ?? []).map((drift) => driftView(model.report, s, drift)),
+      (s.drift ?? []).slice(0, shownDrift).map((drift) => driftView(model.report, s, drift)),
+      s.drift?.length > shownDrift && problem("neutral", subjectOf(s.name), `${s.drift.length - shownDrift} more drift records; binlogmq recover lists all.`),
+      s.checked?.length > 0 && checkedView(model.report, s),
     ]),
     error && problem("warn", "Cannot list the recovery choices", error),
     loading && !expires && (destinationFailed(d) || sinksOf(d).some(sinkFailed)) && h("p.muted", "Looking for recovery choices…"));
@@ -36,10 +40,20 @@ function reported(report, subject, { error, last_error: last }, stopped) {
   return !stopped && age < 3600 && problem("neutral", `${subject}, last error ${duration(age)} ago`, last.error.split(/; (?:fix|or run): /)[0]);
 }
 
-function driftView(report, sink, { table, cause, detail, since, fix }) {
-  const age = duration(Math.floor(secondsBetween(since, report.time)));
-  return problem("neutral", `Sink ${sink.name} may differ from ${table}`, `${cause} ${age} ago${detail ? `: ${detail}` : ""}`, fix && h("code.command", fix));
+function driftView(report, sink, { table, cause, detail, since, fix, deletes_waiting: waiting }) {
+  const text = `${cause} ${ago(report, since)}${detail ? `: ${detail}` : ""}${waiting ? `; ${waiting} deletes wait for approval` : ""}`;
+  return problem(waiting ? "warn" : "neutral", `Sink ${sink.name} may differ from ${table}`, text, fix && h("code.command", fix));
 }
+
+function checkedView(report, sink) {
+  const lines = sink.checked.slice(-shownChecked).reverse().map((t) => [
+    `${t.table}: ${t.equal ? `equal ${ago(report, t.equal)}` : "never proven equal"}`,
+    t.repaired_rows + t.deleted_keys > 0 && `${t.repaired_rows} rows republished, ${t.deleted_keys} keys deleted`, t.problem,
+  ].filter(Boolean).join("; "));
+  return problem("neutral", `Sink ${sink.name}, latest comparisons`, lines.join("\n"));
+}
+
+const ago = (report, time) => `${duration(Math.max(0, Math.floor(secondsBetween(time, report.time))))} ago`;
 
 function stopView(model, d, stop) {
   const choices = stop.choices ?? [];

@@ -30,6 +30,7 @@ type Machine struct {
 	defSize  int // bytes of defs
 	objects  objectTracker
 	indirect map[event.Name]bool // cached results of Options.WritesIndirectly
+	scanner  event.Scanner       // of a parent's updates
 
 	file    string // current binlog file
 	pos     uint64 // offset after the last event

@@ -97,6 +97,11 @@ type Options struct {
 	// or has a new table ID. The source assigns one whenever it opens a definition.
 	Reopened func() error
 
+	// Cascades returns what foreign keys do when the rows of a table change, or nil.
+	// The answer is used until the next DDL statement. Drift receives what applies.
+	Cascades func(schema, table string) (*Cascades, error)
+	Drift    func(event.Drift)
+
 	// WritesIndirectly reports whether a write to a table can change other
 	// tables, because it is a view, has triggers or is a foreign key's parent.
 	WritesIndirectly func(schema, table string) (bool, error)

@@ -9,6 +9,8 @@ type RowsHead struct {
 	Partial bool // PARTIAL_UPDATE_ROWS
 	EndStmt bool // last rows event of its statement
 
+	NoForeignKeyChecks bool // the session had foreign_key_checks=0, so nothing cascaded
+
 	compressed bool
 	body       []byte // from the column count on
 }
@@ -26,7 +28,8 @@ func isRows(t EventType) bool {
 func ParseRowsHead(t EventType, body []byte) (RowsHead, error) {
 	c := cursor{b: body}
 	r := RowsHead{TableID: c.u48()}
-	r.EndStmt = c.u16()&1 != 0
+	flags := c.u16()
+	r.EndStmt, r.NoForeignKeyChecks = flags&1 != 0, flags&2 != 0
 	v2 := false
 	switch t {
 	case TypeWriteRowsV1, TypeWriteRows, TypeWriteRowsCompressedV1, TypeWriteRowsCompressed:

@@ -20,6 +20,8 @@ type definition struct {
 	id           uint64       // the table ID that it had last
 	table        *event.Table // nil: not captured
 	unread       *StopError   // why its rows are skipped; if set, table can only count rows
+	cascades     *Cascades    // nil if its changes affect no captured table
+	bare         *event.Table // without names, to compare the keys of an uncaptured parent; may be nil
 }
 
 // maxDefinitions bounds the bytes of cached table definitions.
@@ -84,6 +86,9 @@ func (m *Machine) define(t *TableMap, start uint64) (*definition, error) {
 			return nil, err
 		}
 		d.table, d.unread = table, unread
+	}
+	if err := m.findCascades(d, t); err != nil {
+		return nil, err
 	}
 	size := len(t.Definition) + len(d.schema) + len(d.name) + 256
 	if d.table != nil {

@@ -321,6 +321,7 @@ func (d *describer) alterTable() bool {
 	st := *d.st
 	st.Schema = cmp.Or(st.Schema, n.Schema) // the session's database, not the table's
 	var to, other event.Name
+	purged := false
 	first, others, dropped, created, altered, renamed, moved := event.Action(""), 0, false, false, false, false, false
 	for i, c := range clauses(p.t[p.i:]) {
 		q := &describer{st: &st, srv: d.srv, p: parser{t: c}}
@@ -333,6 +334,7 @@ func (d *describer) alterTable() bool {
 		}
 		others++
 		d.columnRename(parser{t: c})
+		purged = purged || (q.p.at(0).is("DROP") || q.p.at(0).is("TRUNCATE")) && q.p.at(1).is("PARTITION")
 		if i == 0 {
 			first = q.p.indexed()
 		}
@@ -374,7 +376,7 @@ func (d *describer) alterTable() bool {
 	}
 	if others > 0 {
 		c := d.add(event.ActionAlter, event.ObjectTable, called)
-		c.Index, c.Moved = first, moved || altered || dropped
+		c.Index, c.Moved, c.Purged = first, moved || altered || dropped, purged
 	}
 	switch {
 	case altered:

@@ -24,13 +24,26 @@ type Repair struct {
 	Layout  string   `json:"layout"`            // [Layout] of the images
 	Keys    [][]byte `json:"keys,omitempty"`    // the rows with these keys are republished if they exist
 	Deletes [][]byte `json:"deletes,omitempty"` // published as deletes if no row has a byte-identical key
+	Reason  string   `json:"reason,omitempty"`  // for the header of its messages
+
+	// Tombstones replaces Keys and Deletes. It has keys of a form that the table no longer has.
+	Tombstones []event.StoredKey `json:"tombstones,omitempty"`
 }
+
+// Len returns the number of rows and keys.
+func (r *Repair) Len() int { return len(r.Keys) + len(r.Deletes) + len(r.Tombstones) }
+
+// TombstoneOverhead is what a key adds to [Repair.Size] besides its bytes.
+const TombstoneOverhead = 32
 
 // Size returns the bytes of the images, plus four for each. r may be nil.
 func (r *Repair) Size() (n int) {
 	if r != nil {
 		for _, image := range slices.Concat(r.Keys, r.Deletes) {
 			n += len(image) + 4
+		}
+		for _, stored := range r.Tombstones {
+			n += len(stored.Key) + TombstoneOverhead
 		}
 	}
 	return n

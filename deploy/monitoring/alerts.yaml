@@ -105,3 +105,19 @@ groups:
         annotations:
           summary: A hanging Kafka transaction blocks consumers of {{ $labels.destination }}/{{ $labels.sink }}
           description: Find and abort it with kafka-transactions.sh.
+
+      - alert: BinlogmqRepairOverdue
+        expr: binlogmq_sink_unrepaired_seconds > 3600
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: auto_repair has not repaired a table of {{ $labels.destination }}/{{ $labels.sink }} for an hour
+          description: Run binlogmq status for the table and the reason.
+
+      - alert: BinlogmqDeletesWaiting
+        expr: binlogmq_sink_deletes_waiting > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Deletes for {{ $labels.table }} in {{ $labels.destination }}/{{ $labels.sink }} wait for approval
+          description: If the source is right, run binlogmq recover --choice delete.

@@ -95,3 +95,21 @@ tests:
         eval_time: 55m
         exp_samples:
           - { labels: '{alertname="BinlogmqChangesSkipped"}', value: 1 }
+
+
+  - name: drift alerts only with auto_repair
+    interval: 1m
+    input_series:
+      - { series: 'up{job="binlogmq",instance="a"}', values: 1x90 }
+      - { series: 'binlogmq_sink_drift{job="binlogmq",instance="a",destination="shop",sink="plain",table="shop.t",cause="cascade"}', values: 1x90 }
+      - { series: 'binlogmq_sink_unrepaired_seconds{job="binlogmq",instance="a",destination="shop",sink="mirror"}', values: 0+60x90 }
+      - { series: 'binlogmq_sink_deletes_waiting{job="binlogmq",instance="a",destination="shop",sink="mirror",table="shop.t"}', values: _x60 500x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 55m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 70m
+        exp_samples:
+          - { labels: '{alertname="BinlogmqRepairOverdue"}', value: 1 }
+          - { labels: '{alertname="BinlogmqDeletesWaiting"}', value: 1 }

@@ -22,7 +22,7 @@ type initOptions struct {
 	name, stateDir, admin            string
 	kafka, pulsar, pulsarAdmin, file string
 	registry                         string
-	force, noCheck                   bool
+	force, noCheck, mirror           bool
 }
 
 func (a *app) initCommand() *cobra.Command {
@@ -63,6 +63,7 @@ port. Their token is in a private file next to it. An existing token is kept.`,
 	f.StringVar(&o.name, "name", "", "destination `name` (default: the database)")
 	f.StringVar(&o.stateDir, "state-dir", "", "state `directory` (default: data, next to the file)")
 	f.StringVar(&o.admin, "admin", "", "dashboard and live control `address`, or off (default: a free port)")
+	f.BoolVar(&o.mirror, "mirror", false, "keep the topics equal to the tables: a snapshot, compaction, tombstones and auto_repair")
 	f.BoolVar(&o.force, "force", false, "overwrite an existing file")
 	f.BoolVar(&o.noCheck, "no-check", false, "do not check the result")
 	return cmd
@@ -240,6 +241,15 @@ func (o *initOptions) config(path string) (*config.Config, error) {
 	}
 	if o.file != "" || len(d.Sinks) == 0 {
 		d.Sinks = append(d.Sinks, config.Sink{Name: "file", Codec: o.format, File: &config.File{Path: cmp.Or(o.file, "-")}})
+	}
+	if o.mirror {
+		if o.file != "" || o.kafka+o.pulsar == "" {
+			return nil, errcode.CLIUsage.New("--mirror needs --kafka or --pulsar, and no --file")
+		}
+		d.Start = config.StartSnapshot
+		for i := range d.Sinks {
+			d.Sinks[i].AutoRepair, d.Sinks[i].Tombstones = new(config.AutoRepair), new(true)
+		}
 	}
 	for i := range d.Sinks {
 		if s := &d.Sinks[i]; o.format == "avro" {

@@ -41,10 +41,14 @@ destinations:
     system_versioned: current  # MariaDB: omit the history rows of such tables
     sinks:
       {{- range .Sinks}}
+      {{- $mirror := .AutoRepair}}
       - name: {{.Name}}
         {{- with .Kafka}}
         kafka:
           brokers: {{list .Brokers}}
+          {{- if $mirror}}
+          topics: {configs: {cleanup.policy: compact}}
+          {{- end}}
         {{- end}}
         {{- with .Pulsar}}
         pulsar:
@@ -75,6 +79,10 @@ destinations:
           {{- end}}
         {{- end}}
         topic: {{quote .Topic}}
+        {{- if $mirror}}
+        tombstones: true
+        auto_repair: true  # after cascades, TRUNCATE and unlogged writes; see docs/repair.md
+        {{- end}}
       {{- end}}
 {{- end}}
 

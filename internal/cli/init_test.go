@@ -53,6 +53,17 @@ func runInit(t *testing.T, path string, flags ...string) (cfg *config.Config, ou
 	return cfg, out + errs
 }
 
+func TestInitMirror(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for _, broker := range []string{"kafka", "pulsar"} {
+		cfg, _ := runInit(t, broker+".yaml", "--mirror", "--"+broker, "localhost")
+		d := cfg.Destinations[0]
+		if s := d.Sinks[0]; fmt.Sprint(d.Start) != "snapshot" || !*s.Tombstones || s.AutoRepair == nil || s.Kafka != nil && s.Kafka.Topics.Configs["cleanup.policy"] != "compact" {
+			t.Errorf("%s: start %v, sink %+v", broker, d.Start, s)
+		}
+	}
+}
+
 func readToken(t *testing.T, cfg *config.Config) string {
 	t.Helper()
 	data, err := os.ReadFile(cfg.Admin.TokenFile)

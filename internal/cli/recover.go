@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/operator"
 	"github.com/binlogmq/binlogmq/internal/recovery"
 	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/state"
 )
 
 // recoverWatch is how long the command waits to see whether a stop returns.
@@ -31,6 +32,9 @@ func (a *app) recoverCommand() *cobra.Command {
 --choice applies one to the stops that offer it, and changes nothing else. --yes
 alone only retries, and not after a conflict with another process.
 
+The choices acknowledge and delete apply to drift: the first clears its records, and
+the second approves the deletes that a repair has withheld.
+
 The command works on the running process, or on the saved state if none runs.
 The exit code is 1 if a stop remains.`,
 		Example: `  binlogmq recover
@@ -41,6 +45,7 @@ The exit code is 1 if a stop remains.`,
 	cmd.Flags().StringVar(&r.sink, "sink", "", "only the sink or client with this `name`")
 	cmd.Flags().StringVar(&r.choice, "choice", "", "apply the choice with this `name`")
 	cmd.Flags().StringVar(&r.at, "at", "", "apply the choice only to a stop at this `transaction`, as in the printed command")
+	cmd.Flags().StringVar(&r.tables, "tables", "", "with acknowledge or delete, only these tables, as comma-separated `patterns`")
 	a.completeSinks(cmd, "sink")
 	completeValues(cmd, "choice", recovery.Names...)
 	a.yesFlag(cmd)
@@ -53,13 +58,15 @@ The exit code is 1 if a stop remains.`,
 // recoverRun is one invocation.
 type recoverRun struct {
 	*app
-	sink, choice, at string
+	sink, choice, at, tables string
 
 	operator *operator.Operator
 	output   struct {
 		operator.Target
 		Stops     []admin.Stop `json:"stops"`     // before any choice
 		Remaining []admin.Stop `json:"remaining"` // afterwards
+
+		Drift []admin.SinkDrift `json:"drift,omitempty"` // before any choice
 	}
 }
 
@@ -77,6 +84,11 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	if err != nil {
 		return err
 	}
+	if state.IsDriftChoice(r.choice) {
+		return r.applyToDrift(ctx, destinations)
+	} else if r.tables != "" {
+		return errcode.CLIUsage.New("--tables needs --choice acknowledge or --choice delete")
+	}
 	out := &r.output
 	if out.Stops, err = r.list(ctx, destinations); err != nil {
 		return err
@@ -84,6 +96,7 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	out.Remaining = out.Stops
 	if !r.json {
 		r.printStops(ctx, out.Stops)
+		r.printDrift(out.Drift)
 	}
 	applied, err := r.apply(ctx, destinations)
 	if err != nil {
@@ -142,6 +155,7 @@ func (r *recoverRun) destinations(ctx context.Context) (selected []*config.Desti
 func (r *recoverRun) list(ctx context.Context, destinations []*config.Destination) ([]admin.Stop, error) {
 	stops := []admin.Stop{}
 	var elsewhere []error
+	r.output.Drift = nil
 	for _, d := range destinations {
 		result, target, err := r.operator.Recover(ctx, d, admin.RecoverRequest{Sink: r.sink})
 		if err != nil && strings.Contains(err.Error(), admin.ErrElsewhere.Error()) {
@@ -150,6 +164,7 @@ func (r *recoverRun) list(ctx context.Context, destinations []*config.Destinatio
 			return nil, err
 		}
 		stops, r.output.Target = append(stops, result.Stops...), target
+		r.output.Drift = append(r.output.Drift, result.Drift...)
 	}
 	if len(elsewhere) == len(destinations) {
 		return nil, errors.Join(elsewhere...)

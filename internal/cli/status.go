@@ -127,13 +127,10 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		if s.HoldsSnapshot {
 			a.field("warning", fmt.Sprintf("sink %s is %s, which holds up a snapshot", s.Name, s.State))
 		}
-		for _, text := range s.Warnings {
+		for _, text := range s.Notes().Warnings {
 			a.field("warning", "sink "+s.Name+": "+withoutControls(text))
 		}
-		for _, d := range s.Drift {
-			a.field("drift", withoutControls(fmt.Sprintf("sink %s: table %s: %s %s ago: %s", s.Name, d.Table, d.Cause, secondsText(now.Sub(d.Since).Seconds()), d.Detail)))
-			a.field("  fix", withoutControls(d.Fix))
-		}
+		a.printRepairs(s.Name, s.Notes(), now)
 		a.printProblem("sink "+s.Name+": ", s.Error, s.LastError, now)
 	}
 }

@@ -109,6 +109,7 @@ func countsText(r *verify.Result) string {
 type verifyTotals struct {
 	verify.Result
 	compared, failed, refusedTables int
+	mostlyUnknown                   []string // tables
 }
 
 func sumResults(results []*verify.Result) *verifyTotals {
@@ -121,6 +122,9 @@ func sumResults(results []*verify.Result) *verifyTotals {
 			t.failed++
 		case r.Table != "":
 			t.refusedTables++
+		}
+		if r.MostlyUnknown() {
+			t.mostlyUnknown = append(t.mostlyUnknown, r.Table)
 		}
 		t.Equal += r.Equal
 		t.Missing += r.Missing
@@ -144,6 +148,9 @@ func (p *verifyPrinter) summary(t *verifyTotals, opts *verify.Options) {
 		outcome = "No proven differences"
 	}
 	a.printf("\n%s: %s.", outcome, countsText(&t.Result))
+	if n := len(t.mostlyUnknown); n > 0 {
+		a.printf("Most rows could not be judged in %d of %d tables, such as %s.", n, t.compared, t.mostlyUnknown[0])
+	}
 	if t.refusedTables > 0 {
 		a.printf("Tables that cannot be compared: %d.", t.refusedTables)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"strings"
+	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
@@ -38,6 +39,18 @@ type SinkEnv struct {
 
 	Tracer    trace.Tracer         // optional; see bridge.Options
 	Confirmed func([]*event.Event) // likewise
+	Drift     event.DriftRecorder  // likewise
+}
+
+// topicRecreated saves at once, because nothing replays the discovery.
+func (env SinkEnv) topicRecreated(topic string) {
+	if env.Drift == nil {
+		return
+	}
+	env.Drift.Record(event.Drift{Cause: event.DriftTopicRecreated, Detail: "topic " + topic})
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	_ = env.Drift.Save(ctx) // the reader retries, and reports the error
 }
 
 // NewSink returns the broker side of a sink.
@@ -73,7 +86,7 @@ func newKafka(s *config.Sink, env SinkEnv, log *slog.Logger) (Sink, error) {
 		Deployment: env.Deployment, Destination: env.Destination, Sink: s.Name, Owner: env.Owner,
 		Topics: kafka.Topics{
 			Create: *k.Topics.Create, Partitions: k.Topics.Partitions, ReplicationFactor: k.Topics.ReplicationFactor, Configs: k.Topics.Configs,
-			Recreate: k.Topics.Recreate,
+			Recreate: k.Topics.Recreate, OnRecreated: env.topicRecreated,
 		},
 		MaxInFlightBytes: int64(s.Window), BatchBytes: int(k.BatchBytes), RequestTimeout: k.RequestTimeout.Value(), Logger: log,
 		CommitInterval: k.CommitInterval.Value(), MaxTransactionBytes: int64(k.MaxTransactionBytes), TransactionTimeout: k.TransactionTimeout.Value(),

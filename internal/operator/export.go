@@ -25,6 +25,8 @@ type exported struct {
 	Snapshots []exportedLog       `json:"snapshots,omitempty"`
 	Paused    map[string][]string `json:"paused,omitempty"` // sinks by destination
 
+	Drift map[string]json.RawMessage `json:"drift,omitempty"` // documents by destination
+
 	Generations map[string]state.Generation `json:"generations,omitempty"` // by destination
 	// Only histories that record skipped rows are exported, because a replay must
 	// skip the same rows (I5). The others are rebuilt after the import.
@@ -106,8 +108,23 @@ func exportOnce(ctx context.Context, store state.Store, destination string) (*ex
 		return nil, errcode.CLISnapshotActive.New("the snapshot state kept changing during the export; fix: retry, or stop binlogmq first")
 	}
 	// A history is saved before cursors advance, so read it after them.
-	all.Histories, err = exportHistories(ctx, store, names)
+	if all.Histories, err = exportHistories(ctx, store, names); err != nil {
+		return nil, err
+	}
+	all.Drift, err = exportDrift(ctx, store, names) // likewise
 	return all, err
+}
+
+func exportDrift(ctx context.Context, store state.Store, names []string) (map[string]json.RawMessage, error) {
+	all := map[string]json.RawMessage{}
+	for _, name := range names {
+		if data, err := store.LoadDocument(ctx, name, state.DriftDocument); err == nil {
+			all[name] = data
+		} else if !errors.Is(err, meta.ErrNotFound) {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
 func exportGenerations(ctx context.Context, store state.Store, names []string) (map[string]state.Generation, error) {

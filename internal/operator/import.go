@@ -106,6 +106,11 @@ func (o *Operator) importDestination(ctx context.Context, store state.Store, nam
 			o.printf("Rows skipped by on_table_error stay skipped; binlogmq schema show lists the tables.")
 		}
 	}
+	if data := all.drift[name]; data != nil {
+		if err := store.SaveDocument(ctx, name, state.DriftDocument, data); err != nil {
+			return err
+		}
+	}
 	for _, id := range ids {
 		if err := store.Save(ctx, id, all.records[id]); err != nil {
 			return err
@@ -138,6 +143,7 @@ type imported struct {
 	paused      map[string][]string            // by destination
 	generations map[string]state.Generation    // by destination
 	histories   map[string][]byte              // by destination
+	drift       map[string]json.RawMessage     // by destination
 }
 
 func readExport(data []byte) (*imported, error) {
@@ -153,7 +159,7 @@ func readExport(data []byte) (*imported, error) {
 	if all.Version < 1 || all.Version > exportVersion {
 		return nil, fmt.Errorf("format version %d is not supported, expected up to %d", all.Version, exportVersion)
 	}
-	m := &imported{generations: all.Generations, paused: all.Paused, records: map[meta.Identity]*meta.Record{}, snapshots: map[string][]snapshot.Document{}, histories: map[string][]byte{}}
+	m := &imported{generations: all.Generations, paused: all.Paused, drift: all.Drift, records: map[meta.Identity]*meta.Record{}, snapshots: map[string][]snapshot.Document{}, histories: map[string][]byte{}}
 	for i, raw := range all.Records {
 		id, r, err := meta.DecodeRecord(raw)
 		if err != nil {

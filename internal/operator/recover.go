@@ -44,6 +44,10 @@ func (o *Operator) recoverStopped(ctx context.Context, d *config.Destination, st
 	if err != nil {
 		return result, err
 	}
+	if state.IsDriftChoice(request.Choice) {
+		result.Drift, err = x.Drifts.ApplyChoice(ctx, o.Config.Path(), d, request)
+		return result, err
+	}
 	known, err := state.LoadFailures(ctx, store, d.Name)
 	if err != nil {
 		return result, err
@@ -55,7 +59,11 @@ func (o *Operator) recoverStopped(ctx context.Context, d *config.Destination, st
 		known = []state.Failure{recovery.NewFailure("", err, time.Time{})}
 	}
 	stops, err := x.Stops(ctx, known, request.Sink)
-	if result = executor.Report(d.Name, o.Config.Path(), request.Sink, stops); err != nil || request.Choice == "" {
+	if result = executor.Report(d.Name, o.Config.Path(), request.Sink, stops); err != nil {
+		return result, err
+	}
+	if request.Choice == "" {
+		result.Drift, err = x.Drifts.ApplyChoice(ctx, o.Config.Path(), d, request)
 		return result, err
 	}
 	selected, err := executor.Select(stops, request)

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
@@ -16,6 +17,8 @@ import (
 // ask for it. It calls show with each result, and again after a repair. With an
 // error, it returns the results that it has.
 func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.Sink, opts verify.Options, show func(*verify.Result)) (results []*verify.Result, failed error) {
+	drift := o.liveDrift(ctx, d, s)
+	opts.Reason = "verify"
 	// The verifier limits each access to the store, not the whole run.
 	_, err := o.inspect(ctx, func(_ context.Context, store state.Store) error {
 		var v *verify.Verifier
@@ -31,11 +34,59 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 			return nil
 		}
 		if failed = o.Confirm(); failed == nil {
-			failed = v.Repair(ctx, func(r *admin.SnapshotRepair) error { return o.repair(ctx, d, s, r, opts.Wait) }, show)
+			failed = v.Repair(ctx, func(order admin.SnapshotOrder) error { return o.repair(ctx, d, order, opts.Wait) }, show)
 		}
 		return nil
 	})
-	return results, errors.Join(failed, err)
+	if err = errors.Join(failed, err); err == nil {
+		o.clearDrift(ctx, d, s, drift, results, len(opts.Tables) == 0)
+	}
+	return results, err
+}
+
+// liveDrift returns the drift that the running process reports for a sink, if it answers.
+func (o *Operator) liveDrift(ctx context.Context, d *config.Destination, s *config.Sink) []admin.Drift {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var report admin.Report
+	if o.adminURL() == "" || o.callAPI(ctx, "/api/status", nil, &report) != nil {
+		return nil
+	}
+	for _, destination := range report.Destinations {
+		for _, sink := range destination.Sinks {
+			if destination.Name == d.Name && sink.Name == s.Name {
+				return sink.Notes().Drift
+			}
+		}
+	}
+	return nil
+}
+
+// clearDrift clears the events from before the comparison, for the tables that it settled.
+func (o *Operator) clearDrift(ctx context.Context, d *config.Destination, s *config.Sink, drift []admin.Drift, results []*verify.Result, all bool) {
+	settled := map[string]state.SinkTable{}
+	for _, r := range results {
+		if all = all && (r.Settled() || r.Refused()); r.Settled() {
+			settled[r.Table] = state.SinkTable{Schema: r.Name().Schema, Table: r.Name().Table}
+		}
+	}
+	if all && len(settled) > 0 {
+		settled[state.SinkTable{}.Name()] = state.SinkTable{}
+	}
+	request := admin.RecoverRequest{Sink: s.Name, Choice: state.Acknowledge, Exact: true}
+	for _, record := range drift {
+		if table, ok := settled[record.Table]; ok {
+			if request.Tables = append(request.Tables, table.Pattern()); record.Last.After(request.UpTo) {
+				request.UpTo = record.Last
+			}
+		}
+	}
+	if len(request.Tables) == 0 {
+		return
+	}
+	if err := o.callAPI(ctx, sinkPath(d, "")+"/recover", request, new(admin.RecoverResult)); err != nil {
+		o.Log.Warn("cannot clear the drift records of the compared tables", "error", err)
+	}
 }
 
 // describeRepairs prints the plan, and reports whether there is one.
@@ -49,6 +100,12 @@ func (o *Operator) describeRepairs(s *config.Sink, results []*verify.Result) (pl
 		}
 		planned = true
 		o.printf("  %s -> %s: rows to republish: %d, keys to delete: %d", r.Table, r.Topic, r.Plan.Rows, r.Plan.Deletes)
+		if r.Snapshot {
+			o.printf("    Then all its rows are republished, because a database may map a deleted key to a live row.")
+		}
+		if r.Risky > 0 {
+			o.printf("    WARNING: %d deleted keys may be in another partition than their rows. A consumer that reads the tombstone last loses the row.", r.Risky)
+		}
 	}
 	if planned {
 		o.printf("Rows are reread and published in stream order. A key is deleted only if its row does not exist then.")
@@ -58,8 +115,11 @@ func (o *Operator) describeRepairs(s *config.Sink, results []*verify.Result) (pl
 
 // repair has the running process publish one request. It withdraws a request
 // that does not finish, so that no repair happens unattended.
-func (o *Operator) repair(ctx context.Context, d *config.Destination, s *config.Sink, r *admin.SnapshotRepair, wait time.Duration) error {
-	id, target, err := o.StartSnapshot(ctx, d, admin.SnapshotOrder{Sinks: []string{s.Name}, Repair: r})
+func (o *Operator) repair(ctx context.Context, d *config.Destination, order admin.SnapshotOrder, wait time.Duration) error {
+	if order.Repair == nil {
+		wait = math.MaxInt64 // a whole table
+	}
+	id, target, err := o.StartSnapshot(ctx, d, order)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ const (
 )
 
 // Names lists all choices.
-var Names = []string{Retry, Reconciled, ReloadSchema, Reset, Skip, Snapshot, FromEarliest, FromLatest, CancelRewind, Discard, Forget}
+var Names = []string{Retry, Reconciled, ReloadSchema, Reset, Skip, Snapshot, FromEarliest, FromLatest, CancelRewind, Discard, Forget, state.Acknowledge, state.ApproveDelete}
 
 // Choice is one way to end a failure.
 type Choice struct {
@@ -182,17 +182,21 @@ func (c *chooser) reset() {
 		return
 	}
 	var refill, lost string
+	var drift Drift
 	if c.failure.Code == errcode.KafkaMessagesLost {
 		refill, lost = "; then `binlogmq snapshot start` restores the rows that the broker lost", "the messages that the broker lost"
+		drift = driftOf(subs, event.DriftTopicRecreated, "the broker lost messages")
 	}
 	impossible := c.failure.Code == errcode.SinkReconcileImpossible || c.failure.Code == errcode.SinkReconcileLimit
 	if !impossible && !slices.ContainsFunc(subs, func(s *subscription) bool { return s.Role <= state.Rewinding && !c.p.canReconcile(s) }) {
 		if w, err := c.Reset(subs, Reconcile{Enabled: true}); err == nil {
+			w.Drift = drift
 			c.add(Choice{Write: w}, Reconciled, "continue at the cursor in a new epoch, and omit the changes that the topics already hold"+refill,
 				admin.Effect{Skips: lost, Repeats: "only changes that follow a missing one"})
 		}
 	}
 	w, _ := c.Reset(subs, Reconcile{})
+	w.Drift = drift
 	c.add(Choice{Write: w}, Reset, "continue at the cursor in a new epoch"+refill, admin.Effect{Skips: lost, Repeats: "any messages that were published after its cursor"})
 }
 
@@ -248,7 +252,7 @@ func (c *chooser) move(name string) {
 	// Other subscriptions that are reading need the definitions, and keep them current.
 	outdated := name == Snapshot || c.failure.Code == errcode.SourceUnloggedTransactions
 	w.ForgetHistory = kindOf(c.failure.Code) == otherBinlog && p.everyone(c.subs) || outdated && (c.failure.Client == "" || p.everyone(c.subs))
-	w.Server = to.ServerUUID
+	w.Server, w.Drift.Cause, w.Drift.Repair = to.ServerUUID, lostCause(c.failure.Code), name == Snapshot
 	choice, at := Choice{Write: w, Moves: true, Exclusive: w.ForgetHistory}, state.PositionText(to)
 	if at != "" {
 		at = " (" + at + ")"
@@ -257,7 +261,7 @@ func (c *chooser) move(name string) {
 	case Snapshot:
 		choice.Write.Snapshot, choice.Write.Recipients = snapshot.ReasonLost, p.recipients(c.subs)
 		c.add(choice, name, "resume at the end of the binlog"+at+" and publish all current rows; "+
-			"then `binlogmq verify --repair --delete-extra` removes rows that were deleted meanwhile",
+			"Kafka and Pulsar sinks then remove the rows that were deleted meanwhile",
 			admin.Effect{Skips: "all unpublished changes, including deletes", Repeats: "every current row, which duplicates the rows of tables without a key"})
 	case FromLatest:
 		c.add(choice, name, "resume at the end of the binlog"+at, admin.Effect{Skips: "all unpublished changes"})

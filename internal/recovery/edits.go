@@ -23,7 +23,8 @@ func (e Editor) Move(subs []*subscription, to event.Position, reconcile Reconcil
 	if reconcile.Since.IsZero() {
 		reconcile.Since = TopicStart // the old state says nothing about the new position
 	}
-	var w Write
+	// Moving back also causes drift: it repeats rows that cascades have deleted since.
+	w := Write{Drift: driftOf(subs, event.DriftLostPosition, "the cursor was moved")}
 	everyone := e.p.everyone(subs)
 	for _, s := range subs {
 		if err := reconcile.possibleAt(to); err != nil {
@@ -96,6 +97,7 @@ func (e Editor) Forget(s *subscription) Write {
 
 // omit makes one sink skip a transaction that it cannot publish.
 func (p *planner) omit(s *subscription, t event.TxnID) (w Write) {
+	w.Drift = driftOf([]*subscription{s}, event.DriftSkipped, t.String())
 	p.change(&w, s, func(r *meta.Record) {
 		r.Cursor.Omit = append(slices.Clone(r.Cursor.Omit), t)
 		// The broker may hold a part of it, which a replay would no longer match.

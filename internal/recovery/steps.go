@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -32,6 +33,8 @@ type Write struct {
 	Cause   error  // the lost position, if this applies on_lost_position
 	Server  string // the server to which it moves the cursors, or ""
 
+	Drift Drift
+
 	DiscardCorrupt  bool // the pauses and the generation
 	ForgetHistory   bool
 	InitialSnapshot bool     // for the sinks that have no position yet, with start: snapshot
@@ -42,6 +45,30 @@ type Write struct {
 	Cursors         []Change
 	DropRewinds     []meta.Identity
 	ResetSnapshots  bool
+}
+
+// Drift says that a write makes sinks miss changes. The zero value means that it does not.
+type Drift struct {
+	Cause   event.DriftCause
+	Detail  string
+	Clients []string
+	Repair  bool // even without auto_repair
+}
+
+func driftOf(subs []*subscription, cause event.DriftCause, detail string) Drift {
+	d := Drift{Cause: cause, Detail: detail}
+	for _, s := range subs {
+		d.Clients = append(d.Clients, s.ID.Client)
+	}
+	return d
+}
+
+// lostCause returns the cause of drift after a position was lost with an error of this code.
+func lostCause(code errcode.Code) event.DriftCause {
+	if code == errcode.SourceUnloggedTransactions {
+		return event.DriftUnlogged
+	}
+	return event.DriftLostPosition
 }
 
 // Renumber begins a numbering with these cursors, which are at one position. Their

@@ -23,6 +23,7 @@ type Destination struct {
 	Store  meta.Backend
 	Lease  meta.Lease
 	Pauses *Pauses
+	Drifts *DriftLog
 	Log    *slog.Logger
 
 	// SinksOnly means that no Canal client or embedding program can subscribe, so
@@ -37,6 +38,14 @@ func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, leas
 	if err != nil && !errors.Is(err, meta.ErrDamaged) { // Load reports that
 		return nil, err
 	}
+	drifts, err := LoadDrift(ctx, store, cfg.Name)
+	if errors.Is(err, meta.ErrDamaged) {
+		for _, s := range cfg.Sinks {
+			drifts.Record(DriftRecord{SinkTable: SinkTable{Sink: s.Name}, Cause: event.DriftAudit, Detail: "the saved drift records were corrupt"})
+		}
+	} else if err != nil {
+		return nil, err
+	}
 	cursors, err := ListCursors(ctx, store, cfg.Name)
 	if err != nil {
 		return nil, err
@@ -46,7 +55,7 @@ func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, leas
 			History: NewHistory(store, cfg.Name), Snapshots: NewSnapshotLog(store, cfg.Name), Skips: cursors.Skips(),
 			Selector: NewSelector(store, cfg.Name),
 		},
-		Config: cfg, Store: store, Lease: lease, Pauses: pauses, Log: log,
+		Config: cfg, Store: store, Lease: lease, Pauses: pauses, Drifts: drifts, Log: log,
 	}, nil
 }
 

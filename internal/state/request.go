@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/syntax/condition"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
@@ -111,9 +113,18 @@ func NewSnapshotRequest(d *config.Destination, o *admin.SnapshotOrder) (snapshot
 	return r, nil
 }
 
+var repairReason = regexp.MustCompile(`^[a-z_]{0,32}$`)
+
 func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair, error) {
 	wanted := o.Repair
-	repair := &snapshot.Repair{Table: snapshot.Table{Schema: wanted.Schema, Name: wanted.Table}, Layout: wanted.Layout, Keys: wanted.Keys, Deletes: wanted.Deletes}
+	repair := &snapshot.Repair{Table: snapshot.Table{Schema: wanted.Schema, Name: wanted.Table}, Layout: wanted.Layout, Keys: wanted.Keys, Deletes: wanted.Deletes,
+		Reason: wanted.Reason}
+	for _, stored := range wanted.Tombstones {
+		if stored.Partition < 0 || len(stored.Key) == 0 || len(o.Sinks) != 1 || len(wanted.Keys)+len(wanted.Deletes) > 0 {
+			return nil, errors.New("tombstones need a key, a partition and exactly one sink, and cannot be combined with keys or deletes")
+		}
+		repair.Tombstones = append(repair.Tombstones, event.StoredKey(stored))
+	}
 	const maxNames = 1024 // bytes
 	captured, err := tablefilter.New(d.Tables)
 	switch {
@@ -123,6 +134,8 @@ func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair,
 		return nil, errors.New("repair cannot be combined with tables or where")
 	case wanted.Schema == "" || wanted.Table == "" || wanted.Layout == "" || repair.Size() == 0 || len(wanted.Schema+wanted.Table+wanted.Layout) > maxNames:
 		return nil, errors.New("repair needs a valid schema, table and layout, and keys or deletes")
+	case !repairReason.MatchString(wanted.Reason):
+		return nil, errors.New("the reason of a repair may have only 32 lowercase letters and underscores")
 	case repair.Size() > snapshot.MaxRepairBytes:
 		return nil, fmt.Errorf("repair has %d bytes of rows, and %d are allowed", repair.Size(), snapshot.MaxRepairBytes)
 	case !captured.MayTakeNamed(wanted.Schema + "." + wanted.Table):

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/verify/extsort"
 )
 
@@ -21,8 +23,10 @@ type comparison struct {
 	partitions   []*partition
 
 	entries       *extsort.Sorter
-	added, judged uint64 // counts of entries
-	rechecking    bool   // only keys with flagRecheck are judged
+	added, judged uint64    // counts of entries
+	bytes         int64     // of the added entries
+	scanned       time.Time // before the first scan
+	rechecking    bool      // only keys with flagRecheck are judged
 
 	record  []byte // scratch space
 	columns digests
@@ -53,6 +57,7 @@ func (c *comparison) run(ctx context.Context) error {
 	if err := c.readTopic(ctx, phaseEarlier); err != nil {
 		return err
 	}
+	c.scanned = time.Now()
 	if err := c.scanAndJudge(ctx); err != nil {
 		return err
 	}
@@ -93,6 +98,9 @@ func (c *comparison) add(e *entry) error {
 	c.added++
 	e.index = c.added
 	c.record = e.append(c.record[:0])
+	if c.bytes += int64(len(c.record)); c.opts.TempBytes > 0 && c.bytes > c.opts.TempBytes {
+		return errcode.VerifyTempFile.Errorf("the comparison needs more than %d bytes of temporary disk space; fix: raise auto_repair.temp_bytes", c.opts.TempBytes)
+	}
 	return tempFileError(c.entries.Add(c.record))
 }
 
@@ -114,7 +122,7 @@ func (c *comparison) judgeAll(ctx context.Context) error {
 			if err := c.settle(ctx, &g); err != nil {
 				return err
 			}
-			g = keyGroup{key: e.key, histories: g.histories[:0]}
+			g = keyGroup{key: e.key, histories: g.histories[:0], slots: g.slots[:0]}
 		}
 		c.extend(&g, e)
 		if err := progress.add(ctx, 1); err != nil {

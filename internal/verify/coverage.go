@@ -105,6 +105,9 @@ func (c *comparison) readFor(s *snapshot.Ended, t *table) bool {
 // reachedTopic reports whether a snapshot ran with the table's current topic,
 // key and filter.
 func (c *comparison) reachedTopic(number int, t *table) bool {
+	if c.saved.Settings != "" && c.snapshots[number-1].Request.At.After(c.saved.SettingsSince) && !t.rekeyed {
+		return true
+	}
 	if last, seen := t.lastSequence[number]; seen && (!t.layout.Filtered || last >= c.saved.Offset) {
 		return true
 	}

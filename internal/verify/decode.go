@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/verify/message"
@@ -23,7 +24,7 @@ func (f *format) decode(ctx context.Context, topic string, r *sink.Record) (*mes
 		return nil, nil, err
 	}
 	key := f.Key(text)
-	f.typesOf(f.avro.Definition(topic, r.Key, nil)).Apply(key.Fields)
+	f.typesOf(f.avro.Definition(topic, r.Key, nil)).applyToKey(key)
 	if text, err = f.avro.Value(ctx, topic, r.Value, r.SchemaVersion); err != nil {
 		if errcode.Of(err) == "" {
 			err = nil
@@ -37,19 +38,29 @@ func (f *format) decode(ctx context.Context, topic string, r *sink.Record) (*mes
 	return key, value, nil
 }
 
-// typesOf restores what the conversion from Avro to JSON loses.
-func (f *format) typesOf(avroSchema string) message.Types {
-	types, ok := f.avroTypes[avroSchema]
+// avroSchema has what the conversion from Avro to JSON loses.
+type avroSchema struct {
+	message.Types
+	signature string
+}
+
+func (s avroSchema) applyToKey(key *message.Key) {
+	s.Apply(key.Fields)
+	key.Avro = s.signature
+}
+
+func (f *format) typesOf(definition string) avroSchema {
+	s, ok := f.avroTypes[definition]
 	if !ok {
-		types = message.ParseTypes([]byte(avroSchema))
-		f.avroTypes[avroSchema] = types
+		s = avroSchema{message.ParseTypes([]byte(definition)), avro.Signature(definition)}
+		f.avroTypes[definition] = s
 	}
-	return types
+	return s
 }
 
 // preview visits the messages that rows would produce, decoded like published ones.
 func (f *format) preview(ctx context.Context, previewer *encode.Previewer, rows *event.Event, visit func(*sink.Message, *message.Key, *message.Value) error) (failed error) {
-	var keyTypes, valueTypes message.Types
+	var keyTypes, valueTypes avroSchema
 	if f.avro != nil {
 		to, err := previewer.Preview(ctx, &event.Event{Table: rows.Table}, nil)
 		if err != nil {
@@ -64,7 +75,7 @@ func (f *format) preview(ctx context.Context, previewer *encode.Previewer, rows 
 		}
 		if failed == nil {
 			key := f.Key(m.Key)
-			keyTypes.Apply(key.Fields)
+			keyTypes.applyToKey(key)
 			valueTypes.Apply(value.Row)
 			failed = visit(m, key, value)
 		}

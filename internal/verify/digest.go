@@ -85,6 +85,7 @@ func (d *digester) setKey(e *entry, key *message.Key) {
 	for i, seed := range d.seeds {
 		binary.BigEndian.PutUint64(e.key[8*i:], maphash.Bytes(seed, d.text))
 	}
+	e.keyBytes = (maphash.Bytes(d.seeds[0], key.Bytes) + maphash.String(d.seeds[1], key.Avro)) | 1
 	e.label = key.Text[:min(len(key.Text), maxLabelBytes)]
 }
 

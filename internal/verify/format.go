@@ -17,8 +17,8 @@ import (
 type format struct {
 	message.Decoder
 	omitsNulls bool
-	avro       *factory.AvroDecoder     // nil for other codecs
-	avroTypes  map[string]message.Types // by schema
+	avro       *factory.AvroDecoder  // nil for other codecs
+	avroTypes  map[string]avroSchema // by definition
 
 	shaped     *encode.Previewer
 	unmasked   *encode.Previewer // without masks, hashes and truncation
@@ -27,7 +27,7 @@ type format struct {
 
 func (v *Verifier) newFormat() (f *format, err error) {
 	s := *v.sink
-	f = &format{omitsNulls: s.Codec == "maxwell" && !*s.Maxwell.Nulls, partitions: map[string]int32{}, avroTypes: map[string]message.Types{}}
+	f = &format{omitsNulls: s.Codec == "maxwell" && !*s.Maxwell.Nulls, partitions: map[string]int32{}, avroTypes: map[string]avroSchema{}}
 	if f.Format, err = messageFormat(&s); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 type keyGroup struct {
 	key       keyDigest
 	histories []*history
+	slots     []slot
 }
 
 // history is what is known about one key of one table. Its size does not depend
@@ -17,10 +18,11 @@ type keyGroup struct {
 type history struct {
 	table   *table
 	row     *entry   // nil if the scan found none
-	last    []*entry // the last message in each partition
+	last    []*entry // the last message in each slot
 	shared  bool     // the messages may belong to several rows
 	foreign bool     // some message is not provably this sink's
 	recheck bool
+	resent  bool // a repair republishes the row
 
 	touched bool    // messages arrived during the scan
 	best    verdict // if touched, of all states that the scan can have seen
@@ -38,7 +40,13 @@ func (g *keyGroup) of(t *table) *history {
 
 // extend adds a key's next entry: first its rows, then its messages in order.
 func (c *comparison) extend(g *keyGroup, e *entry) {
-	if e.table == anyTable {
+	if e.phase != phaseRow {
+		c.fillSlot(g, e)
+	}
+	switch {
+	case e.table == otherTable || e.is(flagTombstone):
+		return
+	case e.table == anyTable:
 		if len(g.histories) == 0 {
 			if i := slices.IndexFunc(c.topic.tables, func(t *table) bool { return t.hasKeyLike(e) }); i >= 0 {
 				g.of(c.topic.tables[i])
@@ -72,7 +80,7 @@ func (c *comparison) apply(h *history, m *entry) {
 		h.best = min(h.best, c.judge(h, m, nil))
 	}
 	h.recheck, h.foreign = h.recheck || m.is(flagRecheck), h.foreign || !m.is(flagOwn)
-	if i := slices.IndexFunc(h.last, func(e *entry) bool { return e.partition == m.partition }); i >= 0 {
+	if i := slices.IndexFunc(h.last, m.sharesSlot); i >= 0 {
 		h.last[i] = m
 	} else {
 		h.last = append(h.last, m)
@@ -80,13 +88,13 @@ func (c *comparison) apply(h *history, m *entry) {
 	h.table.observe(h.row, m)
 }
 
-// latest returns the key's last message, or nil. A key is in several partitions
-// after its partition column or the partition count has changed.
+// latest returns the key's last message, or nil. A key is in several slots after its
+// form, its partition column or the partition count has changed.
 func (h *history) latest() (latest *entry) {
 	for _, m := range h.last {
 		// Send times do not order partitions reliably, but a row's last message is
 		// normally in its current partition.
-		if m.sequence == 0 && h.row != nil && m.partition == h.row.partition {
+		if m.sequence == 0 && h.row != nil && m.partition == h.row.partition && m.keyBytes == h.row.keyBytes {
 			return m
 		}
 		// The two halves of a move have the same sequence.
@@ -167,28 +175,33 @@ func (c *comparison) settle(ctx context.Context, g *keyGroup) error {
 			h.best = c.judge(h, h.latest(), nil)
 			h.table.sharesKeys = h.table.sharesKeys || h.shared
 		}
+		g.judgeSharedSlots(h)
 		var err error
 		if h.touched && h.best.differs() && !c.rechecking {
 			err = c.postpone(h)
 		} else {
-			err = c.count(h, c.qualify(ctx, h))
+			err = c.count(h, c.qualify(ctx, g, h))
 		}
 		if err != nil {
 			return err
 		}
 	}
-	return nil
+	if c.rechecking {
+		return nil
+	}
+	return c.settleSlots(g)
 }
 
 // postpone keeps a key for the second scan, because a message that followed the
 // read may have removed the difference.
 func (c *comparison) postpone(h *history) error {
 	h.table.unsettled = true
-	for _, m := range h.last {
+	for _, last := range h.last {
+		m := *last
 		if m.phase, m.flags = phaseEarlier, m.flags|flagRecheck; h.foreign {
 			m.flags &^= flagOwn
 		}
-		if err := c.add(m); err != nil {
+		if err := c.add(&m); err != nil {
 			return err
 		}
 	}
@@ -197,7 +210,7 @@ func (c *comparison) postpone(h *history) error {
 
 // qualify turns a difference into unknown if the evidence is incomplete, and
 // decides whether an extra key may be deleted.
-func (c *comparison) qualify(ctx context.Context, h *history) verdict {
+func (c *comparison) qualify(ctx context.Context, g *keyGroup, h *history) verdict {
 	switch {
 	case !h.best.differs():
 		return h.best
@@ -207,10 +220,10 @@ func (c *comparison) qualify(ctx context.Context, h *history) verdict {
 		return expired
 	case h.best != noRow:
 		return h.best
-	case h.foreign:
+	case h.foreign || g.slotOf(h.latest()).foreign:
 		return foreignKey
-	case c.opts.DeleteExtra && !c.canDelete(ctx, h):
-		return irreversibleKey
+	case c.opts.DeleteExtra:
+		return c.rehearseDelete(ctx, h)
 	}
 	return noRow
 }

@@ -23,7 +23,7 @@ const minBrokerWait = 10 * time.Second
 type partition struct {
 	sink.ScanCursor
 	oldest     time.Time // when its first remaining message was published
-	lastDelete keyDigest // of the previous message, if that was a delete
+	lastDelete uint64    // keyBytes of the previous message, if that was a delete
 
 	parts    []byte // of the split value that is being read
 	partsKey []byte
@@ -106,25 +106,32 @@ func (c *comparison) addMessage(ctx context.Context, p *partition, when phase, r
 	}
 	c.digester.setKey(&e, key)
 	// A tombstone does not name its table, but the delete before it does.
-	if len(r.Value) == 0 && e.key == p.lastDelete {
+	if len(r.Value) == 0 && e.keyBytes == p.lastDelete {
 		return nil
 	}
-	if p.lastDelete = (keyDigest{}); value.Kind == message.Delete {
-		p.lastDelete, e.flags = e.key, e.flags|flagDeleted
+	if p.lastDelete = 0; value.Kind == message.Delete {
+		p.lastDelete, e.flags = e.keyBytes, e.flags|flagDeleted
 	}
-	var selected bool
-	if e.table, selected = c.index.find(key, value); !selected {
-		return nil
+	if len(r.Value) == 0 {
+		e.flags |= flagTombstone
+	}
+	if e.table = c.index.find(key, value); e.table == otherTable {
+		if e.is(flagOwn) && c.topic.partial {
+			return nil // the keys of the tables that were left out differ from these
+		}
+		e.label = nil
+		return c.add(&e)
 	}
 	if value.Kind == message.Upsert {
 		c.setRow(&e, key, value.Row)
+		c.keepKey(&e, key, r.Key)
 	}
 	if err := c.add(&e); err != nil || c.sink.KeyChange != "update" || !key.Revert(value.Before) {
 		return err
 	}
 	// This update also stands for the delete of its old key.
 	c.digester.setKey(&e, key)
-	e.flags |= flagDeleted
+	e.flags, e.keyBytes = e.flags|flagDeleted, 0
 	return c.add(&e)
 }
 

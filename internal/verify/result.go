@@ -1,6 +1,9 @@
 package verify
 
 import (
+	"slices"
+	"time"
+
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -23,8 +26,11 @@ type Result struct {
 	Unknown  int64     `json:"unknown"`
 	Findings []Finding `json:"findings,omitempty"`
 
-	Plan     Repairs `json:"-"`
-	Repaired Repairs `json:"repaired,omitzero"` // the counts above then come from a second comparison
+	Scanned  time.Time `json:"-"` // the comparison covers all that was committed before it
+	Plan     Repairs   `json:"-"`
+	Risky    int64     `json:"-"`                 // planned deletes that a consumer may apply after the row's newer message
+	Snapshot bool      `json:"-"`                 // the plan ends with a snapshot of the table
+	Repaired Repairs   `json:"repaired,omitzero"` // the counts above then come from a second comparison
 }
 
 // Repairs counts the keys in repair requests.
@@ -35,6 +41,20 @@ type Repairs struct {
 
 // Differences counts the keys that provably differ.
 func (r *Result) Differences() int64 { return r.Missing + r.Stale + r.Extra }
+
+// Name returns the table's name.
+func (r *Result) Name() connector.TableName { return r.name }
+
+// Settled reports whether the comparison found no difference in the keys of this sink,
+// and was not disturbed by changes.
+func (r *Result) Settled() bool {
+	return r.Err == nil && !slices.ContainsFunc(r.Findings, func(f Finding) bool {
+		return f.Status != Unknown && f.Reason != descriptions[foreignKey].reason || f.Reason == descriptions[changing].reason
+	})
+}
+
+// MostlyUnknown reports whether most rows could not be judged.
+func (r *Result) MostlyUnknown() bool { return r.Unknown > r.Rows/2 }
 
 // Refused reports whether a comparison would have no meaning.
 func (r *Result) Refused() bool { return errcode.Of(r.Err) == errcode.VerifyNotComparable }
@@ -72,6 +92,10 @@ const (
 	noRow
 	foreignKey
 	irreversibleKey
+	outdatedKey
+	movedKey
+	otherKeyFields
+	protectedKey
 	verdicts
 )
 
@@ -98,6 +122,10 @@ var descriptions = [verdicts]struct{ status, reason, text string }{
 	noRow:            {Extra, "no_row", "the key has no row"},
 	foreignKey:       {Extra, "other_producer", "the key has no row, and nothing proves that this sink wrote it, so it is never deleted"},
 	irreversibleKey:  {Extra, "not_deletable", "the key has no row, but the sink's key, filters or column rules allow no safe delete"},
+	outdatedKey:      {Extra, "outdated_key", "the key has an earlier form, so no change of the row replaces it"},
+	movedKey:         {Extra, "other_partition", "the key remains in a partition that its row has left"},
+	otherKeyFields:   {Extra, "other_key_fields", "the key has other fields than the table's key has now"},
+	protectedKey:     {Extra, "protected_key", "the key is outdated, but is not sent again, because column rules may hide its value"},
 }
 
 // count returns the counter of a status.

@@ -22,6 +22,8 @@ type table struct {
 	definition *event.Table
 	layout     encode.Layout
 	imager     *message.Imager // nil unless extra keys are to be deleted, and can be
+	revealed   []string        // the fields that are not masked or hashed
+	hides      bool            // column rules may apply to it
 
 	tally
 	result Result
@@ -35,6 +37,8 @@ type topic struct {
 	// anonymous means that it has several tables, and that a message does not say
 	// to which it belongs.
 	anonymous bool
+
+	partial bool // the sink also publishes tables to it that are not compared
 }
 
 // findTables groups the selected tables by topic.
@@ -63,7 +67,9 @@ func (v *Verifier) findTables(ctx context.Context) error {
 	return context.Cause(ctx)
 }
 
-func (v *Verifier) selected(name connector.TableName) bool { return matches(v.opts.Tables, name) }
+func (v *Verifier) selected(name connector.TableName) bool {
+	return matches(v.opts.Tables, name) && (v.opts.Skip == nil || !v.opts.Skip(name))
+}
 
 // matches applies validated patterns.
 func matches(patterns []string, name connector.TableName) bool {
@@ -75,21 +81,27 @@ func (v *Verifier) addTopic(ctx context.Context, name string, routed []connector
 	topic, flat := &topic{name: name}, v.format.Envelope == message.Flat
 	var tables []*table
 	origins := map[string]bool{}
-	for _, n := range routed {
-		if !flat && !v.selected(n) {
-			continue
-		}
-		t := &table{name: n, result: Result{name: n, Destination: v.destination.Name, Sink: v.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
-		t.result.Err = v.describe(ctx, t)
-		if tables = append(tables, t); len(t.layout.Key) > 0 {
-			topic.anonymous = topic.anonymous || flat && origins[t.layout.KeyValue]
-			origins[t.layout.KeyValue] = true
+	rivals := map[connector.TableName]bool{} // their rows can have the keys of selected ones
+	for _, selected := range []bool{true, false} {
+		for _, n := range routed {
+			if v.selected(n) != selected {
+				continue
+			}
+			if rivals[n] = !selected && v.canShareKeys(ctx, tables[0], n); !flat && !selected && !rivals[n] {
+				continue
+			}
+			t := &table{name: n, result: Result{name: n, Destination: v.destination.Name, Sink: v.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
+			t.result.Err = v.describe(ctx, t)
+			if tables = append(tables, t); len(t.layout.Key) > 0 {
+				topic.anonymous = topic.anonymous || flat && origins[t.layout.KeyValue]
+				origins[t.layout.KeyValue] = true
+			}
 		}
 	}
 	// Only the rows of all its tables explain the messages of an anonymous topic.
 	obstacle := slices.IndexFunc(tables, func(t *table) bool { return t.result.Err != nil && len(t.layout.Key) > 0 })
 	for _, t := range tables {
-		if !topic.anonymous && !v.selected(t.name) {
+		if !topic.anonymous && !v.selected(t.name) && (!rivals[t.name] || t.result.Err != nil) {
 			continue
 		}
 		if topic.anonymous && obstacle >= 0 && t.result.Err == nil {
@@ -100,9 +112,24 @@ func (v *Verifier) addTopic(ctx context.Context, name string, routed []connector
 			topic.tables = append(topic.tables, t)
 		}
 	}
-	if len(topic.tables) > 0 {
+	if topic.partial = len(topic.tables) < len(routed); len(topic.tables) > 0 {
 		v.topics = append(v.topics, topic)
 	}
+}
+
+// canShareKeys reports whether the sink's keys fail to tell a table from another one.
+func (v *Verifier) canShareKeys(ctx context.Context, t *table, other connector.TableName) bool {
+	if t.definition == nil {
+		return false
+	}
+	twin := *t.definition
+	twin.Schema, twin.Name, twin.Columns = other.Schema, other.Table, slices.Clone(twin.Columns)
+	if twin.Compile() != nil {
+		return true
+	}
+	own, ownErr := v.format.shaped.SampleKeys(ctx, t.definition)
+	theirs, err := v.format.shaped.SampleKeys(ctx, &twin)
+	return ownErr != nil || err != nil || len(own) > 0 && len(theirs) > 0 && own[0].Key == theirs[0].Key
 }
 
 // describe loads a table's definition and layout, and rejects tables whose topic
@@ -127,9 +154,13 @@ func (v *Verifier) describe(ctx context.Context, t *table) (err error) {
 		return errcode.VerifyNotComparable.Errorf("a filter drops the table's %ss; fix: remove them from skip, or leave the table out with --tables", t.layout.Skipped[0])
 	case v.opts.Repair && t.layout.SkipsSnapshots:
 		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip, or run without --repair")
-	case v.opts.DeleteExtra && t.keyIsUnique():
-		t.imager, err = message.NewImager(&v.format.Format, t.definition, v.revealedFields(t))
 	}
+	fields := v.revealedFields(t)
+	if t.revealed = slices.DeleteFunc(slices.Clone(fields), func(f string) bool { return f == "" }); v.opts.DeleteExtra && t.keyIsUnique() {
+		t.imager, err = message.NewImager(&v.format.Format, t.definition, fields)
+	}
+	t.hides = len(t.revealed) < len(fields) || len(v.destination.Columns) > 0 ||
+		slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.TruncatedTo > 0 })
 	return err
 }
 
@@ -179,11 +210,14 @@ func (x *tableIndex) fold(schema, table string) [2]string {
 
 func (x *tableIndex) has(schema, table string) bool { return x.byName[x.fold(schema, table)] != nil }
 
-// anyTable is the table of a message that may belong to several.
-const anyTable = -1
+// Table IDs of messages that do not belong to one compared table.
+const (
+	anyTable   = -1 // it may belong to several
+	otherTable = -2
+)
 
-// find returns the ID of a message's table, or false if it is none of these.
-func (x *tableIndex) find(key *message.Key, value *message.Value) (int32, bool) {
+// find returns the ID of a message's table.
+func (x *tableIndex) find(key *message.Key, value *message.Value) int32 {
 	var origin []byte
 	for i := 0; i < len(x.keyFields) && origin == nil; i++ {
 		origin = key.Field(x.keyFields[i])
@@ -192,10 +226,10 @@ func (x *tableIndex) find(key *message.Key, value *message.Value) (int32, bool) 
 	if len(value.Table) > 0 {
 		t = x.byName[x.fold(string(value.Schema), string(value.Table))]
 	} else if t != nil && len(x.byOrigin) < len(x.byName) {
-		return anyTable, true
+		return anyTable
 	}
 	if t == nil || t.layout.KeyValue != string(origin) { // another server may have a table of the same name
-		return 0, false
+		return otherTable
 	}
-	return t.id, true
+	return t.id
 }

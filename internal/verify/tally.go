@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
 )
 
 // tally is what a comparison has learned about a table.
@@ -57,13 +58,11 @@ func (c *comparison) count(h *history, v verdict) error {
 		return nil
 	case noMessage:
 		id.partition = h.row.partition
+	case outdatedKey, movedKey:
+		return c.countStored(h, h.latest(), v)
 	}
-	subject, b := cmp.Or(h.row, h.latest()), t.buckets[id]
-	if b == nil {
-		b = &bucket{firstRow: subject.index}
-		t.buckets[id] = b
-	}
-	b.keys, b.firstRow = b.keys+1, min(b.firstRow, subject.index)
+	subject := cmp.Or(h.row, h.latest())
+	b := t.addKey(id, subject)
 	if len(b.examples) < c.opts.Examples {
 		example := Example{Key: printable(string(subject.label))}
 		c.judge(h, h.latest(), &example.Columns)
@@ -72,14 +71,48 @@ func (c *comparison) count(h *history, v verdict) error {
 	switch {
 	case !c.opts.Repair:
 		return nil
-	case h.row != nil && (v.differs() || c.opts.Strict && v != oversized):
+	case h.row != nil && (v.differs() || c.opts.repairsUnknown(v)):
 		b.repairs.Rows++
+		h.resent = v.differs() && v != noMessage
+		return c.proposeRepair(t, id, stepRow, subject, subject.image)
 	case v == noRow && c.opts.DeleteExtra:
 		b.repairs.Deletes++
-	default:
+		return c.proposeRepair(t, id, stepDelete, subject, subject.image)
+	}
+	return nil
+}
+
+func (t *tally) addKey(id bucketID, e *entry) *bucket {
+	b := t.buckets[id]
+	if b == nil {
+		b = &bucket{firstRow: e.index}
+		t.buckets[id] = b
+	}
+	b.keys, b.firstRow = b.keys+1, min(b.firstRow, e.index)
+	return b
+}
+
+// countStored records a message that needs a tombstone. A database may map its key and
+// the row's current one to the same row, so a repair republishes the row afterwards.
+func (c *comparison) countStored(h *history, m *entry, v verdict) error {
+	if m.is(flagProtected) {
+		v = protectedKey
+	}
+	t, id := h.table, bucketID{verdict: v}
+	b := t.addKey(id, m)
+	if len(b.examples) < c.opts.Examples && v != protectedKey {
+		b.examples = append(b.examples, Example{Key: printable(string(m.label))})
+	}
+	if !c.opts.Repair || len(m.stored) == 0 || c.opts.Unattended && (v != outdatedKey || !factory.DeletesKeys(c.sink)) {
 		return nil
 	}
-	return c.proposeRepair(t, id, subject)
+	b.repairs.Deletes++
+	if err := c.proposeRepair(t, id, stepTombstone, m, m.stored); err != nil || h.row == nil || h.resent {
+		return err
+	}
+	b.repairs.Rows++
+	h.resent = true
+	return c.proposeRepair(t, id, stepRow, h.row, h.row.image)
 }
 
 // printable keeps other producers' keys from controlling the terminal.
@@ -93,7 +126,7 @@ func printable(key string) string {
 // summarize turns a table's tally into its result.
 func (c *comparison) summarize(t *table) {
 	r := &t.result
-	*r = Result{name: r.name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired}
+	*r = Result{name: r.name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Scanned: c.scanned}
 	if t.sharesKeys {
 		r.Err = errcode.VerifyNotComparable.New("several rows have the same message key; fix: choose unique key_columns, or set unique_keys: true on a route that merges tables")
 		return
@@ -107,10 +140,14 @@ func (c *comparison) summarize(t *table) {
 		}
 		findings[v].Count += b.keys
 		findings[v].Examples, b.examples = append(findings[v].Examples, b.examples...), nil
-		if b.planned = v.differs() || c.opts.Strict; b.planned {
+		if b.planned = v.differs() || c.opts.repairsUnknown(v); b.planned {
 			r.Plan.Rows += b.repairs.Rows
 			r.Plan.Deletes += b.repairs.Deletes
 		}
+		if v == movedKey || v == otherKeyFields && len(c.partitions) > 1 {
+			r.Risky += b.repairs.Deletes
+		}
+		r.Snapshot = r.Snapshot || v == otherKeyFields && b.repairs.Deletes > 0 // the rows of those keys are unknown
 	}
 	for i := range verdicts {
 		v := (noMessage + i) % verdicts // differences come first

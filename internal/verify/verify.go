@@ -43,7 +43,19 @@ type Options struct {
 	Repair      bool
 	DeleteExtra bool
 
+	OlderColumns bool   // a repair also republishes rows whose last message has older columns
+	Unattended   bool   // a repair leaves out the deletes that need an operator's judgment
+	Reason       string // for the header of repairs
+	TempBytes    int64  // the most temporary disk space for one topic; 0 means unlimited
+
+	Skip func(connector.TableName) bool // narrows Tables; may be nil
+
 	Progress func(Progress) // called often; required
+}
+
+// repairsUnknown reports whether a repair republishes rows with an inconclusive verdict.
+func (o *Options) repairsUnknown(v verdict) bool {
+	return o.Strict && v != oversized || o.OlderColumns && v == olderColumns
 }
 
 // Verifier verifies one sink. It starts no goroutines and is not safe for
@@ -117,7 +129,11 @@ func (v *Verifier) Compare(ctx context.Context, report func(*Result)) (err error
 func (v *Verifier) compareTopics(ctx context.Context, topics []*topic, report func(*Result)) error {
 	for _, topic := range topics {
 		if err := newComparison(v, topic).run(ctx); err != nil {
-			return fmt.Errorf("topic %s: %w", topic.name, err)
+			failed := &TopicError{error: fmt.Errorf("topic %s: %w", topic.name, err)}
+			for _, t := range topic.tables {
+				failed.Tables = append(failed.Tables, t.name)
+			}
+			return failed
 		}
 		for _, t := range topic.tables {
 			report(&t.result)
@@ -125,6 +141,14 @@ func (v *Verifier) compareTopics(ctx context.Context, topics []*topic, report fu
 	}
 	return nil
 }
+
+// TopicError is the failure of one topic's comparison.
+type TopicError struct {
+	error
+	Tables []connector.TableName
+}
+
+func (e *TopicError) Unwrap() error { return e.error }
 
 func tempFileError(err error) error {
 	if err == nil {

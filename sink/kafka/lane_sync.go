@@ -127,6 +127,7 @@ func (l *lane) confirm(bt *batch, offset int64) error {
 
 func (l *lane) warnRecreated() {
 	l.ses.s.o.Logger.Warn("kafka: continuing in a recreated topic", "topic", l.t.name, "partition", l.partition, "hint", recreatedHint)
+	l.ses.s.o.Topics.reportRecreated(l.t.name)
 }
 
 // stuck records a disagreement with the broker and reports whether it has

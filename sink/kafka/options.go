@@ -131,6 +131,9 @@ type Topics struct {
 	// Recreate lets the sink continue, with a warning, after a topic in use was
 	// deleted. The topic's earlier messages are not sent again. It requires Create.
 	Recreate bool
+
+	// OnRecreated, if set, is called when the sink continues in such a topic.
+	OnRecreated func(topic string)
 }
 
 // normalize applies defaults and reports all invalid options at once.
@@ -244,4 +247,10 @@ func (o *Options) transactionalID() string {
 		return ""
 	}
 	return o.Deployment + "/" + o.Destination + "/" + o.Sink
+}
+
+func (t *Topics) reportRecreated(topic string) {
+	if t.OnRecreated != nil {
+		t.OnRecreated(topic)
+	}
 }

@@ -182,6 +182,7 @@ func (ta *topicAdmin) create(ctx context.Context, meta *metadata.Response, name 
 	switch {
 	case r.ErrorCode == wire.CodeNoError && previous > 0:
 		ta.o.Logger.Warn("kafka: recreated a deleted topic", "topic", name, "partitions", previous, "hint", recreatedHint)
+		ta.o.Topics.reportRecreated(name)
 		return nil
 	case r.ErrorCode == wire.CodeNoError:
 		ta.o.Logger.Info("kafka: topic created", "topic", name, "partitions", r.NumPartitions, "replication_factor", r.ReplicationFactor)

@@ -254,7 +254,7 @@ func TestAvroReportsUnitChanges(t *testing.T) {
 	r.command("check", change, 3)
 	r.exec("UPDATE item SET price = 1")
 	p.Await("a warning of each sink", patience, func(report *admin.Report) bool {
-		return report.Healthy() && !slices.ContainsFunc(report.Destinations[0].Sinks, func(s admin.Sink) bool { return !strings.Contains(fmt.Sprint(s.Warnings), change) })
+		return report.Healthy() && !slices.ContainsFunc(report.Destinations[0].Sinks, func(s admin.Sink) bool { return !strings.Contains(fmt.Sprint(s.Notes().Warnings), change) })
 	})
 	p.Stop()
 }

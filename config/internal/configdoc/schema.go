@@ -59,7 +59,8 @@ func valueSchema(t reflect.Type, choices []string) object {
 		return matching("integer", `0|([0-9.]+ *[A-Za-zµ]+ *)+`)
 	case reflect.TypeFor[config.Bytes]():
 		return matching("integer", `[0-9_.]+ *([KkMmGgTt][Ii]?)?[Bb]?`)
-	case reflect.TypeFor[config.TLS](), reflect.TypeFor[config.ServerTLS](), reflect.TypeFor[config.Heartbeat](), reflect.TypeFor[config.Transactions](), reflect.TypeFor[config.Unwrap]():
+	case reflect.TypeFor[config.TLS](), reflect.TypeFor[config.ServerTLS](), reflect.TypeFor[config.Heartbeat](), reflect.TypeFor[config.Transactions](), reflect.TypeFor[config.Unwrap](),
+		reflect.TypeFor[config.AutoRepair]():
 		return anyOf(section, boolean)
 	case reflect.TypeFor[config.Source](), reflect.TypeFor[config.MetaMySQL]():
 		return anyOf(section, object{"type": "string"})

@@ -25,9 +25,12 @@ func (t *task) insert(ctx context.Context, s *Stream, w *window, chunk *tablerea
 	if err := s.awaitTurn(w, chunk.High); err != nil {
 		return err
 	}
-	kept, err := w.unchangedRows()
-	if err != nil {
-		return err
+	kept := chunk
+	if len(t.tombstones()) == 0 {
+		var err error
+		if kept, err = w.unchangedRows(); err != nil {
+			return err
+		}
 	}
 	if chunk.Assumed && s.recent == nil {
 		s.recent = &recentEvents{since: time.Now()}
@@ -71,7 +74,7 @@ func (t *task) checkCurrent(ctx context.Context) error {
 func (t *task) stateAfter(chunk *tableread.Chunk) tableState {
 	next := t.table.tableState
 	if repair := t.request.Repair; repair != nil {
-		if next.offset += chunk.Scanned; next.offset == len(repair.Deletes)+len(repair.Keys) {
+		if next.offset += chunk.Scanned; next.offset == repair.Len() {
 			next.spans = nil
 		}
 		return next
@@ -124,6 +127,9 @@ func (t *task) saveChunk(s *Stream, rows *tableread.Chunk, after snapshot.Progre
 		Ordinal: ordinal, End: ordinal + int64(len(rows.Ends)) + 1, Counts: t.Numbering,
 		Snapshot: &event.Snapshot{ID: t.request.ID, Clients: t.request.Recipients()}, ServerID: rows.ServerID, Time: rows.Time,
 		Before: t.currentProgress(), After: after, Table: rows.Definition.Table, Parts: splitParts(rows), Delete: t.deleting(),
+	}
+	if repair := t.request.Repair; repair != nil {
+		chunk.Snapshot.Reason, chunk.Snapshot.Tombstones = repair.Reason, repair.Tombstones
 	}
 	killpoint.Hit("snapshot.append")
 	switch err := t.save(func() error { return s.Reading.Append(s.ctx, chunk) }); {

@@ -24,7 +24,7 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 	if repair := j.request.Repair; repair != nil {
 		names = []ddl.Name{nameOf(repair.Table)}
 		visible = names
-		estimates = map[ddl.Name]int64{names[0]: int64(len(repair.Keys) + len(repair.Deletes))}
+		estimates = map[ddl.Name]int64{names[0]: int64(repair.Len())}
 	} else {
 		scope, err := newScope(&j.request)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
 )
 
 const (
@@ -211,8 +212,11 @@ func (t *task) fetch(ctx context.Context, reader Reader, caseless bool) (*tabler
 	if t.deleting() {
 		images = repair.Deletes
 	}
-	if t.offset >= len(images) || !t.Captured.For(caseless).Match(repair.Table.Schema, repair.Table.Name) {
+	if t.offset >= repair.Len() || !t.Captured.For(caseless).Match(repair.Table.Schema, repair.Table.Name) {
 		return nil, fmt.Errorf("%w: there are none, or it is not captured", tableread.ErrBadKeys)
+	}
+	if len(repair.Tombstones) > 0 {
+		return t.fetchPlaceholders(ctx, reader)
 	}
 	chunk, err := reader.Lookup(ctx, t.query, repair.Layout, images[t.offset:], t.deleting())
 	if err == nil && chunk.Definition == nil {
@@ -221,10 +225,39 @@ func (t *task) fetch(ctx context.Context, reader Reader, caseless bool) (*tabler
 	return chunk, err
 }
 
+// tombstones returns the stored keys that the task's request removes.
+func (t *task) tombstones() []event.StoredKey {
+	if t.request.Repair == nil {
+		return nil
+	}
+	return t.request.Repair.Tombstones
+}
+
+// fetchPlaceholders returns a row of NULLs for each tombstone. They give the tombstones
+// ordinals, and the table's current definition.
+func (t *task) fetchPlaceholders(ctx context.Context, reader Reader) (*tableread.Chunk, error) {
+	q := t.query
+	q.Rows = 1
+	chunk, err := reader.Read(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	d := chunk.Definition
+	if d == nil || d.Key == nil || snapshot.Layout(d.Table) != t.request.Repair.Layout {
+		return nil, fmt.Errorf("%w: it was dropped or altered", tableread.ErrBadKeys)
+	}
+	chunk.Raw, chunk.Ends, chunk.Scanned = nil, nil, len(t.tombstones())
+	for range chunk.Scanned {
+		chunk.Raw = append(chunk.Raw, d.Table.AllColumns()...)
+		chunk.Ends = append(chunk.Ends, len(chunk.Raw))
+	}
+	return chunk, nil
+}
+
 // deleting reports whether the task emits a repair's deletes. They come first,
 // because a consumer's collation may equate a deleted key with a republished one.
 func (t *task) deleting() bool {
-	return t.request.Repair != nil && t.offset < len(t.request.Repair.Deletes)
+	return t.request.Repair != nil && t.offset < len(t.request.Repair.Deletes)+len(t.tombstones())
 }
 
 // acquireLarge admits one chunk with a large row at a time, because the memory

@@ -69,6 +69,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		withTimeout(ctx, func(ctx context.Context) { counts = partitionCounts(ctx, p.Sink, topics) })
 	}
 	withTimeout(ctx, func(ctx context.Context) { c.compaction(ctx, name, s, p.Sink) })
+	withTimeout(ctx, func(ctx context.Context) { c.repairCoverage(ctx, s, p.Sink) })
 	withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
 	withTimeout(ctx, func(ctx context.Context) {
 		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error

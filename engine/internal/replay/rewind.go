@@ -22,7 +22,7 @@ func (r *Replayer) Rewind(job Job) error {
 		return err
 	}
 	w := &rewind{store: state.NewRewind(r.Store, id), end: own.Cursor.Position}
-	if w.pipeline, err = r.open(job, r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips, Selector: r.Selector}, w.store); err != nil {
+	if w.pipeline, err = r.open(job, r.Config, factory.SourceState{History: state.NewHistory(w.store, id.Destination), Skips: r.Skips, Selector: r.Selector, Drift: job.Env.Drift}, w.store); err != nil {
 		return err
 	}
 	w.gate.closesBefore, w.gate.hides = w.isAfterEnd, w.isUnpublished

@@ -124,3 +124,13 @@ func rowFields(definition string) (fields []fieldType) {
 	}
 	return fields
 }
+
+// Signature lists the fields of a record schema with their types and units. Unlike
+// the definition, it does not depend on how a registry formats that.
+func Signature(definition string) string {
+	var b strings.Builder
+	for _, f := range rowFields(definition) {
+		fmt.Fprintf(&b, "%s %s;", f.name, f)
+	}
+	return b.String()
+}

@@ -16,6 +16,10 @@ func (x *Writer) change(r *event.Row, p *plan) error {
 	if err := x.barred(r.Event, r.Ordinal); err != nil {
 		return err
 	}
+	if s := r.Event.Snapshot(); s != nil && len(s.Tombstones) > 0 {
+		x.storedTombstone(r, p, s.Tombstones[r.Index])
+		return nil
+	}
 	if p.filter != nil {
 		selected, err := p.filter.Apply(r, &x.buffers.filter)
 		if err != nil {
@@ -126,9 +130,10 @@ func (x *Writer) messages(r *event.Row, p *plan) error {
 	if err != nil {
 		return err
 	}
-	sub, err := x.message(r, p, key, 0, sink.Header{})
+	reason := repairHeader(r.Event)
+	sub, err := x.message(r, p, key, 0, reason)
 	if err == nil && x.o.Tombstones && r.Op == event.Delete && len(p.key) > 0 {
-		_, err = x.tombstone(r, p, key, sub, sink.Header{})
+		_, err = x.tombstone(r, p, key, sub, reason)
 	}
 	return err
 }
@@ -197,6 +202,25 @@ func (x *Writer) tombstone(r *event.Row, p *plan, key []byte, sub uint16, link s
 	}
 	x.keep(&o, o.to)
 	return sub + 1, nil
+}
+
+// storedTombstone removes a key that the sink no longer writes, with its original bytes.
+func (x *Writer) storedTombstone(r *event.Row, p *plan, stored event.StoredKey) {
+	if p.outbox != nil || stored.Partition >= max(p.to.partitions, 1) {
+		return // the settings or the topic have changed since the request
+	}
+	o := outgoing{e: r.Event, r: r, p: p, to: &p.to, op: opDelete, key: stored.Key, link: repairHeader(r.Event), content: tombstoneContent,
+		partition: stored.Partition, partitioned: p.to.partitions > 0}
+	x.put(&o, o.to, nil, 0, sink.Header{})
+	x.keep(&o, o.to)
+}
+
+// repairHeader returns the header with the reason for a repair, or one without a name.
+func repairHeader(e *event.Event) sink.Header {
+	if s := e.Snapshot(); s != nil && s.Reason != "" {
+		return sink.Header{Name: "repair", Value: []byte(s.Reason)}
+	}
+	return sink.Header{}
 }
 
 func operation(r *event.Row) []byte {

@@ -114,7 +114,7 @@ func (x *Writer) shapeReplay(o *outgoing, previousKey []byte) error {
 	}
 	previous := *o
 	previous.key = previousKey
-	if replay.rekeyed && o.link.Name != "" {
+	if replay.rekeyed && o.link.Name != "" && o.e.Snapshot() == nil {
 		other := &x.old
 		if o.link.Name == x.c.newKeyHeader {
 			other = &x.new

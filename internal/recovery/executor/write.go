@@ -26,6 +26,7 @@ func (x *Executor) Apply(ctx context.Context, w recovery.Write) error {
 			err = write()
 		}
 	}
+	do(len(w.Drift.Clients) > 0, func() error { return x.recordDrift(ctx, w.Drift) })
 	do(w.DiscardCorrupt, func() error { return x.DiscardCorrupt(ctx) })
 	do(w.ForgetHistory, func() error { return state.ForgetHistory(ctx, x.Store, x.Config.Name, x.History) })
 	do(w.InitialSnapshot, func() error { return x.current().RequestInitialSnapshot(ctx) })
@@ -38,6 +39,7 @@ func (x *Executor) Apply(ctx context.Context, w recovery.Write) error {
 		name, isSink := strings.CutPrefix(c.ID.Client, state.SinkPrefix)
 		do(c.Record != nil, func() error { return x.SaveCursor(ctx, c.ID, c.Record) })
 		do(c.Record == nil && isSink, func() error { return state.ForgetSink(ctx, x.Store, x.Pauses, name) })
+		do(c.Record == nil && isSink, func() error { x.Drifts.Forget(name); return x.Drifts.Save(ctx) })
 		do(c.Record == nil, func() error { return x.Store.Delete(ctx, c.ID) })
 	}
 	if err == nil && w.Server != "" {
@@ -48,6 +50,15 @@ func (x *Executor) Apply(ctx context.Context, w recovery.Write) error {
 	}
 	do(w.ResetSnapshots, func() error { return x.Snapshots.Reset(ctx) })
 	return err
+}
+
+func (x *Executor) recordDrift(ctx context.Context, d recovery.Drift) error {
+	for _, client := range d.Clients {
+		if name, isSink := strings.CutPrefix(client, state.SinkPrefix); isSink {
+			x.Drifts.Report(x.Log, "", x.current().Config, state.DriftRecord{SinkTable: state.SinkTable{Sink: name}, Cause: d.Cause, Detail: d.Detail, Requested: d.Repair})
+		}
+	}
+	return x.Drifts.Save(ctx)
 }
 
 func clientsOf(changes []recovery.Change) string {

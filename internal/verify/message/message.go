@@ -57,6 +57,8 @@ type Value struct {
 
 // Key is a decoded message key.
 type Key struct {
+	Bytes  []byte  // as passed to the Decoder
+	Avro   string  // the caller may set it to the avro.Signature of the key's schema
 	Text   []byte  // without a schema
 	Fields []Field // a key that is not a JSON object is one field without a name
 }
@@ -109,10 +111,10 @@ type Decoder struct {
 // Key decodes a message key.
 func (d *Decoder) Key(data []byte) *Key {
 	var types Types
-	if d.Connect {
+	k := &d.key
+	if k.Bytes, k.Avro = data, ""; d.Connect {
 		data, types = d.keySchema.strip(data)
 	}
-	k := &d.key
 	k.Text, k.Fields = data, k.Fields[:0]
 	var err error
 	if d.Envelope == Maxwell {

@@ -79,7 +79,7 @@ func TestAlteredKeysKeepTheirPartitions(t *testing.T) {
 	forEach(func(i int) string { return "ALTER TABLE $T " + keyMigrations[i].first })
 	forEach(update)
 	settle(p, db)
-	holds(t, "the log", p.Log(), "a table's message key changed form", "key (id int) became (nr bigint)")
+	holds(t, "the log", p.Log(), "topic may no longer match its table", "key (id int) became (nr bigint)")
 	p.Kill()
 	forEach(func(i int) string { return "ALTER TABLE $T " + keyMigrations[i].second })
 	forEach(update)
@@ -157,7 +157,7 @@ func TestWarningsAboutMovingKeys(t *testing.T) {
 	}
 	const unused = "added partitions are not in use yet"
 	p.Await("a warning", patience, func(r *admin.Report) bool {
-		return r.Healthy() && strings.Contains(fmt.Sprint(r.Destinations[0].Sinks[0].Warnings), unused)
+		return r.Healthy() && strings.Contains(fmt.Sprint(r.Destinations[0].Sinks[0].Notes().Warnings), unused)
 	})
 	edit("\n        codec: maxwell")
 	holds(t, "status", run("status"), unused)

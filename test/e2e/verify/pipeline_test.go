@@ -4,12 +4,14 @@ package verify
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -33,11 +35,15 @@ type pipeline struct {
 	file  string // the configuration for commands
 	child *process.Child
 
+	destination string                // further keys of the destination, one line
+	addresses   string                // of the source, if it has several
+	copies      map[string]*tableCopy // by topic
+
 	writing sync.Mutex // held to pause the background writer
 }
 
 func newPipeline(t *testing.T, server *testenv.Server, statements ...string) *pipeline {
-	p := &pipeline{t: t, mysql: server, db: server.Database(), file: filepath.Join(t.TempDir(), "config.yaml"),
+	p := &pipeline{t: t, mysql: server, db: server.Database(), copies: map[string]*tableCopy{}, file: filepath.Join(t.TempDir(), "config.yaml"),
 		meta: fmt.Sprintf("file: {directory: %q}", t.TempDir())}
 	p.exec(statements...)
 	return p
@@ -80,11 +86,12 @@ func (p *pipeline) configure(start string, sinks ...string) string {
 meta: {save_interval: 20ms, %s}
 destinations:
   - name: $DB
-    source: {address: %q, user: %q, password: %q}
+    source: {address: [%s], heartbeat: 1s, user: %q, password: %q}
     tables: ["$DB.*"]
     start: %s
     sinks: [%s]
-`, p.meta, p.mysql.Addr, p.mysql.ReplUser, p.mysql.ReplPassword, start, strings.Join(sinks, ", ")))
+    %s
+`, p.meta, cmp.Or(p.addresses, strconv.Quote(p.mysql.Addr)), p.mysql.ReplUser, p.mysql.ReplPassword, start, strings.Join(sinks, ", "), p.destination))
 	if err := os.WriteFile(p.file, []byte(text), 0o600); err != nil {
 		p.t.Fatal(err)
 	}
@@ -99,6 +106,12 @@ func (p *pipeline) start(start string, sinks ...string) {
 		s := r.Destinations[0].Snapshot
 		return r.Destinations[0].Connected && (start != "snapshot" || s != nil && s.Finished != "" && len(s.Queue) == 0)
 	})
+	p.catchUp(len(sinks))
+}
+
+// catchUp waits until that many sinks have published all there is.
+func (p *pipeline) catchUp(sinks int) {
+	p.t.Helper()
 	// Under constant writes, the sinks may never all be caught up at once.
 	p.writing.Lock()
 	defer p.writing.Unlock()
@@ -111,7 +124,7 @@ func (p *pipeline) start(start string, sinks ...string) {
 				p.t.Fatal(s.Error)
 			}
 		}
-		return len(running) == len(sinks) && !slices.ContainsFunc(running, func(s admin.Sink) bool { return s.Ordinal == 0 })
+		return len(running) == sinks && !slices.ContainsFunc(running, func(s admin.Sink) bool { return s.Ordinal == 0 })
 	})
 	p.child.AwaitAcknowledged(file, offset, patience)
 }
@@ -124,12 +137,23 @@ type outcome struct {
 // run runs the verify command and checks its exit code.
 func (p *pipeline) run(code int, input, flags string) outcome {
 	p.t.Helper()
-	cmd := exec.Command(process.Binary(p.t), append([]string{"verify", "-c", p.file, "--admin", p.child.Admin(), "--wait", "3m"}, strings.Fields(p.expand(flags))...)...)
+	return p.command(code, input, "verify --wait 3m --admin "+p.child.Admin()+" "+flags)
+}
+
+// control runs a command on the running process, and returns its output.
+func (p *pipeline) control(line string) string {
+	p.t.Helper()
+	return p.command(0, "", line+" --admin "+p.child.Admin()).stdout
+}
+
+func (p *pipeline) command(code int, input, line string) outcome {
+	p.t.Helper()
+	cmd := exec.Command(process.Binary(p.t), append(strings.Fields(p.expand(line)), "-c", p.file)...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(input), &stdout, &stderr
 	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0 "+testenv.RaceOptions())
 	if err := cmd.Run(); cmd.ProcessState.ExitCode() != code {
-		p.t.Fatalf("verify %s: %v, want exit code %d\n%s\n%s", flags, err, code, &stdout, &stderr)
+		p.t.Fatalf("%s: %v, want exit code %d\n%s\n%s", line, err, code, &stdout, &stderr)
 	}
 	return outcome{stdout.String(), stderr.String(), cmd.ProcessState}
 }

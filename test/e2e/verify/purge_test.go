@@ -14,14 +14,47 @@ func TestPurgedCursor(t *testing.T) {
 	p := newPipeline(t, testenv.NewMySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
 	p.start("snapshot", p.kafka("out", "sequenced", ""))
 	p.child.Stop()
-	p.exec("INSERT INTO t VALUES (2)", "FLUSH BINARY LOGS")
+	p.exec("INSERT INTO t VALUES (2)")
+	p.purge()
+	p.says(1, "", "", "SOURCE_BINLOG_PURGED", "binlogmq recover -c", "--sink out")
+}
+
+// TestRepairsAGap expects the rows that were deleted in a purged binlog to leave the topic.
+func TestRepairsAGap(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.NewMySQL(t, "mysql"), shop...)
+	lose := func(id string) {
+		p.child.Stop()
+		p.exec("DELETE FROM payment WHERE id="+id, "UPDATE payment SET v=v+1")
+		p.purge()
+	}
+	sink := p.kafka("k", "sequenced", mirror+"auto_repair: {delay: 100ms}")
+	p.destination = "on_lost_position: snapshot"
+	p.start("snapshot", sink)
+	lose("1")
+	p.start("snapshot", sink)
+	p.awaitCopies("k")
+
+	// The choice also works for a sink without auto_repair.
+	lose("2")
+	p.destination, sink = "", p.kafka("k", "sequenced", mirror)
+	p.configure("snapshot", sink)
+	p.command(0, "", "recover --choice snapshot --yes")
+	p.start("snapshot", sink)
+	p.awaitDrift("k")
+	p.awaitCopies("k")
+}
+
+// purge removes all binlog files that hold changes.
+func (p *pipeline) purge() {
+	p.t.Helper()
+	p.exec("FLUSH BINARY LOGS")
 	file, _ := p.mysql.LogEnd()
 	// The source keeps a file until it notices that its reader has left.
 	for deadline := time.Now().Add(time.Minute); p.mysql.Query("SHOW BINARY LOGS")[0][0] != file; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatal("the source does not purge its binlog")
+			p.t.Fatal("the source does not purge its binlog")
 		}
 		p.exec("PURGE BINARY LOGS TO '" + file + "'")
 	}
-	p.says(1, "", "", "SOURCE_BINLOG_PURGED", "binlogmq recover -c", "--sink out")
 }

@@ -104,7 +104,7 @@ func TestNoFalseAlarmUnderLoad(t *testing.T) {
 				p.kafka("update", "sequenced", "codec: maxwell, key_change: update, maxwell: {kafka_key_format: array}"), p.pulsar("pulsar", "", "codec: flat"))
 			p.expect(0, "--strict --rate 60", nil)
 			p.unlogged("UPDATE items SET qty=0 WHERE id=25", "DELETE FROM items WHERE id=26")
-			p.expect(1, "", findings{"items": "values=1 no_row=1"})
+			p.expect(1, "", findings{"items": "values=1 no_row=1", "split/items": "values=1 no_row=1 other_partition=1"})
 			p.expect(0, "--strict "+repairAll, nil)
 		})
 	}
@@ -112,12 +112,13 @@ func TestNoFalseAlarmUnderLoad(t *testing.T) {
 
 func TestTablesThatShareATopic(t *testing.T) {
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), items...)
-	p.exec("CREATE TABLE copy LIKE items", "INSERT INTO copy SELECT id, -qty, note FROM items")
+	p.exec("CREATE TABLE copy LIKE items", "INSERT INTO copy SELECT id + 100, -qty, note FROM items")
 	p.start("snapshot", p.kafka("unique", "sequenced", `codec: flat, routes: [{table: "$DB.*", topic: $DB.unique}]`),
 		p.kafka("named", "sequenced", `codec: debezium, debezium: {schemas.enable: false}, routes: [{table: "$DB.*", topic: $DB.named, unique_keys: false}]`))
-	p.exec("DELETE FROM copy WHERE id=1")
-	p.unlogged("DELETE FROM copy WHERE id=2", "UPDATE copy SET qty=3 WHERE id=3")
-	p.expect(0, "--tables $DB.items", findings{"items": ""})
+	p.exec("DELETE FROM copy WHERE id=101")
+	p.unlogged("DELETE FROM copy WHERE id=102", "UPDATE copy SET qty=3 WHERE id=103")
+	p.expect(0, "--sink unique --tables $DB.items", findings{"items": ""})
+	p.expect(1, "--sink named --tables $DB.items", findings{"items": "", "copy": "values=1 no_row=1"}) // they can have the same keys
 	p.expect(1, "", findings{"copy": "values=1 no_row=1"})
 	p.expect(0, repairAll, nil)
 }

@@ -1,0 +1,44 @@
+package admin
+
+import (
+	"errors"
+
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/metric"
+)
+
+// repairMeters are the metrics of drift and repairs, which have a series per table.
+type repairMeters struct {
+	drift, waiting, equal, repaired metric.Int64Observable
+}
+
+func newRepairMeters(meter metric.Meter) (m repairMeters, _ error) {
+	var errs [4]error
+	m.drift, errs[0] = meter.Int64ObservableGauge("binlogmq_sink_drift", metric.WithDescription("1 while a topic may not match its table, by table and cause."))
+	m.waiting, errs[1] = meter.Int64ObservableGauge("binlogmq_sink_deletes_waiting", metric.WithDescription("Deletes of a repair that need approval."))
+	m.equal, errs[2] = meter.Int64ObservableGauge("binlogmq_sink_table_equal_timestamp_seconds", metric.WithDescription("When a table was last proven equal to its topic."))
+	m.repaired, errs[3] = meter.Int64ObservableCounter("binlogmq_sink_repaired_keys", metric.WithDescription("Keys that automatic repairs have published, by table and operation."))
+	return m, errors.Join(errs[:]...)
+}
+
+func (m *repairMeters) observe(o metric.Observer, d *Destination, s *Sink) {
+	labels := func(table string, more ...attribute.KeyValue) metric.ObserveOption {
+		return metric.WithAttributes(append(append(sinkLabels(d, s), attribute.String("table", table)), more...)...)
+	}
+	notes := s.Notes()
+	for _, drift := range notes.Drift {
+		o.ObserveInt64(m.drift, 1, labels(drift.Table, attribute.String("cause", drift.Cause)))
+		if drift.DeletesWaiting > 0 && notes.AutoRepair {
+			o.ObserveInt64(m.waiting, drift.DeletesWaiting, labels(drift.Table))
+		}
+	}
+	for _, t := range notes.Checked {
+		if !t.Equal.IsZero() {
+			o.ObserveInt64(m.equal, t.Equal.Unix(), labels(t.Table))
+		}
+		if t.Rows+t.Deletes > 0 {
+			o.ObserveInt64(m.repaired, t.Rows, labels(t.Table, attribute.String("op", "snapshot")))
+			o.ObserveInt64(m.repaired, t.Deletes, labels(t.Table, attribute.String("op", "delete")))
+		}
+	}
+}

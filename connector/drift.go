@@ -1,0 +1,81 @@
+package connector
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/cascade"
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/syntax/toolcopy"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
+)
+
+func (c *Connector) recordDrift(d event.Drift) {
+	if c.opt.Drift != nil {
+		c.opt.Drift.Record(d)
+	}
+}
+
+// cascades returns binlog.Options.Cascades, which may be nil.
+func (c *Connector) cascades(look *schemaSource) func(schema, table string) (*binlog.Cascades, error) {
+	if c.opt.Drift == nil || catalog.LogsCascades(look.sv) {
+		return nil
+	}
+	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: c.tables(look.sv).Match}
+	return func(schema, table string) (*binlog.Cascades, error) {
+		return c.foreignKeys.Of(src, ddl.Name{Schema: schema, Table: table})
+	}
+}
+
+// observeStatement records the drift that a DDL statement causes.
+func (c *Connector) observeStatement(s *event.Statement) {
+	if c.opt.Drift == nil {
+		return
+	}
+	tables := c.opt.Tables.For(s.Caseless)
+	c.foreignKeys.Changed(s, tables.MatchSchema)
+	for _, d := range statementDrift(s, tables) {
+		c.opt.Drift.Record(d)
+	}
+}
+
+func statementDrift(s *event.Statement, captured *tablefilter.Filter) (all []event.Drift) {
+	add := func(schema, table string, cause event.DriftCause, detail string) {
+		if table == "" && captured.MatchSchema(schema) || table != "" && captured.Match(schema, table) && toolcopy.Originals(table) == nil {
+			all = append(all, event.Drift{Schema: schema, Table: table, Caseless: s.Caseless, Cause: cause, Detail: detail})
+		}
+	}
+	for _, c := range s.Changes {
+		switch {
+		case c.Object == event.ObjectDatabase && c.Action == event.ActionDrop:
+			add(c.Schema, "", event.DriftDrop, "DROP DATABASE")
+		case c.Object != event.ObjectTable:
+		case c.Action == event.ActionTruncate:
+			add(c.Schema, c.Name, event.DriftTruncate, "TRUNCATE TABLE")
+		case c.Action == event.ActionDrop:
+			add(c.Schema, c.Name, event.DriftDrop, "DROP TABLE")
+		case c.Action == event.ActionRename && slices.Contains(toolcopy.Originals(c.Old.Name), c.Name):
+			add(c.Schema, c.Name, event.DriftAlter, "an online schema change")
+		case c.Action == event.ActionRename && c.Old != event.Name{Schema: c.Schema, Name: c.Name}:
+			add(c.Schema, c.Name, event.DriftRename, "renamed from "+c.Old.Schema+"."+c.Old.Name)
+			replaced := slices.ContainsFunc(s.Changes, func(other event.Change) bool {
+				return other.Action == event.ActionRename && other.Schema == c.Old.Schema && other.Name == c.Old.Name
+			})
+			if !replaced && !slices.Contains(toolcopy.Originals(c.Name), c.Old.Name) {
+				add(c.Old.Schema, c.Old.Name, event.DriftDrop, "renamed to "+c.Schema+"."+c.Name)
+			}
+		case c.Purged:
+			add(c.Schema, c.Name, event.DriftPartitionDrop, "a partition was dropped or truncated")
+		case c.Moved:
+			add(c.Schema, c.Name, event.DriftExchange, "a partition or tablespace was moved")
+		case c.Action == event.ActionAlter:
+			if before, after := s.Definition(c.Schema, c.Name); before == nil || after == nil || !reflect.DeepEqual(before.Columns, after.Columns) {
+				add(c.Schema, c.Name, event.DriftAlter, "ALTER TABLE")
+			}
+		}
+	}
+	return all
+}

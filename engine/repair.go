@@ -1,0 +1,83 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/engine/internal/repair"
+	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/state"
+)
+
+const (
+	maxRepairLag   = 10 * time.Second // a sink that is further behind catches up first
+	repairPatience = 10 * time.Minute // for one request
+)
+
+// driftRecorder returns the recorder for one sink, or for "" all.
+func (p *pipeline) driftRecorder(sink string) *state.DriftRecorder {
+	return &state.DriftRecorder{Log: p.Drifts, Logger: p.Log, Path: p.engine.cfg.Path(), Only: sink,
+		Settings: func() *config.Destination { return p.settings.Load().Destination }}
+}
+
+func (p *pipeline) runRepairs() {
+	if p.engine.drivers == nil { // a simulated source has no tables to compare
+		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Log: p.Log}
+		r.Run(p.soft)
+	}
+}
+
+// repairHost implements repair.Host.
+type repairHost struct{ *pipeline }
+
+func (h repairHost) Settings() (*config.Config, *config.Destination) {
+	s := h.settings.Load()
+	return s.global, s.Destination
+}
+
+func (h repairHost) Ready(sink string) bool {
+	d := h.status(h.ring())
+	return d.Connected && d.Error == "" && len(d.Snapshot.Queue) == 0 && slices.ContainsFunc(d.Sinks, func(s admin.Sink) bool {
+		return s.Name == sink && s.State == bridge.Running.String() && s.Error == "" && !s.Replaying && s.LagSeconds < maxRepairLag.Seconds()
+	})
+}
+
+// Publish withdraws a request that cannot finish, because its evidence would be old by then.
+func (h repairHost) Publish(ctx context.Context, o admin.SnapshotOrder) error {
+	request, err := state.NewSnapshotRequest(h.settings.Load().Destination, &o)
+	if err == nil {
+		err = h.Snapshots.Order(ctx, request)
+	}
+	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 50*time.Millisecond) {
+		status := h.Snapshots.Status()
+		i := slices.IndexFunc(status.Ended, func(e snapshot.Ended) bool { return e.Request.ID == request.ID })
+		switch {
+		case i >= 0 && status.Ended[i].Cancelled:
+			return errors.New("the repair was canceled, by an operator or because the table was altered")
+		case i >= 0 && !slices.Contains(status.Unacknowledged, request.ID):
+			return nil
+		case h.source.Status().Stalled != nil || time.Since(began) > repairPatience:
+			return errors.Join(errors.New("the repair was not published; the source is stalled, or the sink is not running"), h.Snapshots.Cancel(ctx, request.ID))
+		}
+	}
+	return err
+}
+
+// notes returns the warnings, the drift and the automatic comparisons of a sink.
+func (r *sinkRunner) notes(warnings []string) *admin.SinkNotes {
+	out := &admin.SinkNotes{Warnings: warnings, AutoRepair: r.cfg.AutoRepair != nil && r.cfg.File == nil}
+	p := r.pipeline
+	for _, d := range p.Drifts.Records(r.cfg.Name) {
+		out.Drift = append(out.Drift, d.Describe(p.engine.cfg.Path(), p.settings.Load().Destination))
+	}
+	for _, t := range p.Drifts.Checked(r.cfg.Name) {
+		out.Checked = append(out.Checked, admin.CheckedTable{Table: t.Name(), Equal: t.Equal, Rows: t.Rows, Deletes: t.Deletes, Problem: t.Problem, Uncovered: t.Uncovered})
+	}
+	return out
+}

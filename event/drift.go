@@ -1,0 +1,41 @@
+package event
+
+import "context"
+
+// Drift is an event that can change the rows of a table, or its messages, without
+// row events.
+type Drift struct {
+	Schema   string // "" means all tables
+	Table    string // "" means all tables of Schema
+	Caseless bool   // as in Table
+	Cause    DriftCause
+	Detail   string
+}
+
+// DriftCause classifies a [Drift]. Its values are stored, and shown to users.
+type DriftCause string
+
+// The causes of drift.
+const (
+	DriftCascade        DriftCause = "cascade"         // a foreign key action
+	DriftTruncate       DriftCause = "truncate"        // TRUNCATE TABLE
+	DriftPartitionDrop  DriftCause = "partition_drop"  // DROP or TRUNCATE PARTITION
+	DriftExchange       DriftCause = "exchange"        // a partition or tablespace was exchanged, converted or imported
+	DriftDrop           DriftCause = "drop"            // the table was dropped or renamed away
+	DriftRename         DriftCause = "rename"          // another table took the name
+	DriftAlter          DriftCause = "alter"           // a change of columns, which may rewrite values
+	DriftKeyChange      DriftCause = "key_change"      // messages with the earlier keys are never replaced or deleted
+	DriftSkipped        DriftCause = "skipped"         // a transaction, a statement or unreadable rows
+	DriftLostPosition   DriftCause = "lost_position"   // the cursor was moved
+	DriftUnlogged       DriftCause = "unlogged"        // the source has transactions that it did not log
+	DriftTopicRecreated DriftCause = "topic_recreated" // the broker lost messages
+	DriftAudit          DriftCause = "audit"           // a comparison found differences
+)
+
+// DriftRecorder receives drift. It is safe for concurrent use.
+type DriftRecorder interface {
+	// Record notes an event in memory. It is called often, and does not block.
+	Record(Drift)
+	// Save makes the noted events durable. It must succeed before a cursor passes them.
+	Save(context.Context) error
+}

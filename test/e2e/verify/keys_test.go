@@ -1,0 +1,55 @@
+//go:build integration
+
+package verify
+
+import (
+	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
+)
+
+func TestKeepsALiveRowOfAnotherTable(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE open ("+shopColumns+")", "CREATE TABLE paid LIKE open")
+	p.start("snapshot", p.kafka("k", "sequenced", `codec: debezium, debezium: {schemas.enable: false}, routes: [{table: "$DB.*", topic: $DB.k.all, unique_keys: false}]`))
+	p.exec("INSERT INTO open (id) VALUES (31), (32)", "TRUNCATE open", "INSERT INTO open (id) VALUES (1)", "INSERT INTO paid (id) VALUES (31), (33)")
+	p.says(0, "", "--tables $DB.open "+repairAll, "keys to delete: 1")
+	p.expect(0, "--strict", nil)
+
+	// A tombstone of one table also removes the other table's row from a consumer.
+	p.exec("INSERT INTO open (id) VALUES (33)", "DELETE FROM open WHERE id=33")
+	p.expect(1, "", findings{"paid": "deleted=1"})
+	p.expect(0, repairAll, nil)
+}
+
+func TestFindsAnEmptiedTopic(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), items...)
+	p.start("latest", p.kafka("k", "sequenced", "codec: maxwell"))
+	p.child.Stop()
+	p.start("latest", p.kafka("k", "sequenced", mirror)) // a new epoch
+	p.control("snapshot start --wait")
+	p.catchUp(1)
+	p.expect(0, "--strict", findings{"items": ""})
+	k, topic := testenv.Kafka(t), p.db+".k.items"
+	if _, err := k.Admin().DeleteTopic(t.Context(), topic); err != nil {
+		t.Fatal(err)
+	}
+	k.CreateTopic(topic, 2)
+	p.expect(1, "", findings{"items": "no_message=30"})
+}
+
+func TestRemovesOutdatedKeys(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+")", "INSERT INTO t (id) SELECT n FROM "+numbers(10))
+	p.start("snapshot", p.kafka("k", "sequenced", mirror), p.pulsar("p", "", mirror))
+	p.awaitCopy("k", "t")
+	p.awaitCopy("p", "t")
+	p.exec("ALTER TABLE t DROP PRIMARY KEY, ADD PRIMARY KEY (id, v)", "UPDATE t SET other=1", "DELETE FROM t WHERE id <= 4")
+	p.expect(1, "", findings{"t": "other_key_fields=10"})
+	p.expect(0, repairAll, nil)
+	for _, sink := range []string{"k", "p"} {
+		p.awaitCopy(sink, "t")
+		p.awaitDrift(sink)
+	}
+}
