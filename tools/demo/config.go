@@ -28,11 +28,13 @@ destinations:
         kafka: { brokers: ["{{.Kafka}}"], topics: { partitions: 3 } }
         codec: canal-json
         topic: "{schema}.{table}"
+        auto_repair: { delay: 1s }
         key: primary_key
       - name: audit
         pulsar: { url: "{{.PulsarURL}}", admin_url: "{{.PulsarAdmin}}", topics: { partitions: 2 } }
         codec: maxwell
         topic: "persistent://public/default/{schema}.{table}"
+        auto_repair: { delay: 1s }
 meta: { file: { directory: "{{.Dir}}" } }
 admin: { listen: "{{.Admin}}" }
 `))

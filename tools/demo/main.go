@@ -88,9 +88,11 @@ func run(ctx context.Context, addresses, dir, binary string, oneshot bool) error
 		return err
 	}
 	fmt.Printf("demo: the dashboard is at http://%s/\n", s.Admin)
-	fmt.Println("demo: binlogmq is ready; starting the workload. Press Ctrl-C to stop.")
-
 	committed := newHistory()
+	if err := showCascade(clerk0, committed, program, kafka, pulsar); err != nil {
+		return err
+	}
+	fmt.Println("demo: binlogmq is ready; starting the workload. Press Ctrl-C to stop.")
 	if err := trade(ctx, s, committed, oneshot, program, kafka, pulsar); err != nil {
 		return err
 	}

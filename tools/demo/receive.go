@@ -47,7 +47,7 @@ func (b *inbox) take(topic string, partition int32, key, value []byte, headers m
 	defer b.mu.Unlock()
 	var change *workload.Change
 	var err error
-	if headers["snapshot"] == "" { // rows requested on the dashboard are not changes
+	if headers["snapshot"] == "" || headers["repair"] != "" { // rows requested on the dashboard are not changes
 		if change, err = workload.Parse(b.codec, value); err == nil {
 			err = b.note(change, headers)
 		}
@@ -76,7 +76,7 @@ func (b *inbox) take(topic string, partition int32, key, value []byte, headers m
 
 func show(headers map[string]string) string {
 	var parts []string
-	for _, name := range []string{"seq", "sub", "gtid", "snapshot", "row"} {
+	for _, name := range []string{"seq", "sub", "gtid", "snapshot", "repair", "row"} {
 		if v, ok := headers[name]; ok {
 			parts = append(parts, name+"="+v)
 		}

@@ -19,12 +19,13 @@ var schema = []string{
 	"CREATE TABLE shop.customers (id INT PRIMARY KEY, name VARCHAR(80) NOT NULL, email VARCHAR(120) NOT NULL, tier ENUM('basic','silver','gold') NOT NULL DEFAULT 'basic', version INT NOT NULL)",
 	"CREATE TABLE shop.orders (id INT PRIMARY KEY, customer_id INT NOT NULL, status VARCHAR(12) NOT NULL, total DECIMAL(10,2) NOT NULL, placed_at DATETIME(3) NOT NULL, note TEXT, version INT NOT NULL)",
 	"CREATE TABLE shop.order_items (order_id INT, line INT, product VARCHAR(40) NOT NULL, quantity INT NOT NULL, price DECIMAL(8,2) NOT NULL, version INT NOT NULL, PRIMARY KEY (order_id, line))",
+	"CREATE TABLE shop.addresses (id INT PRIMARY KEY, customer_id INT NOT NULL, city VARCHAR(40) NOT NULL, version INT NOT NULL, FOREIGN KEY (customer_id) REFERENCES customers (id) ON DELETE CASCADE)",
 }
 
-var tables = []string{"customers", "orders", "order_items"}
+var tables = []string{"customers", "orders", "order_items", "addresses"}
 
 // keyColumns names the primary key of each table.
-var keyColumns = map[string][]string{"customers": {"id"}, "orders": {"id"}, "order_items": {"order_id", "line"}}
+var keyColumns = map[string][]string{"customers": {"id"}, "orders": {"id"}, "order_items": {"order_id", "line"}, "addresses": {"id"}}
 
 // rowID is a row's table and primary key.
 type rowID struct{ table, key string }
