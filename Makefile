@@ -33,6 +33,7 @@ SCHEDULES ?= 10000
 #   KILLS     number of SIGKILLs
 #   SINKS     Kafka: sequenced, compacted, transactional, at_least_once; Pulsar: wire, batched, client
 #   PAUSES    number of processes to freeze for two minutes
+#   STEPS     events of the convergence test, which make chaos-repair runs alone
 #   SEED      repeats a fault schedule (default: random)
 #   DURATION  time limit, such as 30m
 #   META      file (default), mysql or zookeeper
@@ -40,6 +41,7 @@ SCHEDULES ?= 10000
 #   NAMES     1 logs column names (binlog_row_metadata=FULL)
 #   RACE      1 enables the race detector
 KILLS ?= 300
+STEPS ?= 66
 SINKS ?= sequenced,compacted,transactional,at_least_once,wire,batched,client
 PAUSES ?= 0
 # Number of packages tested concurrently in each of two groups: TEST_BLACK_BOX and the rest.
@@ -58,7 +60,7 @@ STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ARCH_LINT := github.com/fe3dback/go-arch-lint@v1.15.0
 
-.PHONY: build dist test test-full test-unit lint bench bench-peers chaos simulate soak mutants fuzz demo prepare servers servers-down clean
+.PHONY: build dist test test-full test-unit lint bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
 
 build:
 	CGO_ENABLED=0 go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/binlogmq ./cmd/binlogmq
@@ -111,13 +113,20 @@ GO_BENCH = go test -tags bench -count=1 -v -timeout $(TEST_TIMEOUT)
 bench: prepare build
 	$(STOP_SERVERS); \
 	$(GO_BENCH) $(if $(SCENARIOS),-run 'TestScenarios/($(SCENARIOS))') ./test/bench
+	$(STOP_SERVERS); \
+	$(GO_BENCH) -run 'TestRepairCost/($(SCENARIOS))' ./test/e2e/verify
 	$(if $(SCENARIOS),,go test -run '^$$' -bench . -benchmem ./...)
 
 bench-peers: prepare build
 	$(STOP_SERVERS); \
 	(cd test/bench/peers && $(GO_BENCH) -run '/($(SCENARIOS))')
 
-chaos: prepare
+chaos-repair: prepare
+	$(STOP_SERVERS); \
+	BINLOGMQ_TEST_FULL=1 BINLOGMQ_CHAOS_SEED=$(SEED) BINLOGMQ_CHAOS_STEPS=$(STEPS) \
+	go test -tags integration -count=1 -v -timeout 24h -run '^TestConvergence$$' ./test/e2e/verify
+
+chaos: prepare chaos-repair
 	$(STOP_SERVERS); \
 	BINLOGMQ_CHAOS_SEED=$(SEED) BINLOGMQ_CHAOS_KILLS=$(KILLS) BINLOGMQ_CHAOS_SINKS=$(SINKS) BINLOGMQ_CHAOS_PAUSES=$(PAUSES) \
 	BINLOGMQ_CHAOS_DURATION=$(DURATION) BINLOGMQ_CHAOS_META=$(META) \

@@ -22,12 +22,7 @@ func TestMemory(t *testing.T) {
 		t.Fatal("BINLOGMQ_VERIFY_ROWS must be a number of at least 1000")
 	}
 	p := newPipeline(t, testenv.NewMySQL(t, "mysql84"), "CREATE TABLE items (id INT PRIMARY KEY, qty INT)")
-	p.unlogged("INSERT INTO items VALUES (1, 1)")
-	for have := 1; have < rows; {
-		n := min(have, rows-have, 1<<16)
-		p.unlogged(fmt.Sprintf("INSERT INTO items SELECT id+%d, qty FROM items WHERE id <= %d", have, n))
-		have += n
-	}
+	p.fill("items", "qty", rows)
 	p.start("snapshot", p.kafka("k", "sequenced", "codec: flat"))
 	p.unlogged("UPDATE items SET qty=2 WHERE id <= 100", "DELETE FROM items WHERE id BETWEEN 101 AND 110", "INSERT INTO items VALUES (0, 0)")
 
@@ -40,5 +35,15 @@ func TestMemory(t *testing.T) {
 	}
 	if peak >= 256 {
 		t.Errorf("peak RSS is %d MiB, want less than 256", peak)
+	}
+}
+
+// fill inserts rows with the IDs from 1, and the value 1 in one column.
+func (p *pipeline) fill(table, column string, rows int) {
+	p.unlogged(fmt.Sprintf("INSERT INTO %s (id, %s) VALUES (1, 1)", table, column))
+	for have := 1; have < rows; {
+		n := min(have, rows-have, 1<<16)
+		p.unlogged(fmt.Sprintf("INSERT INTO %[1]s (id, %[2]s) SELECT id+%[3]d, 1 FROM %[1]s WHERE id <= %[4]d", table, column, have, n))
+		have += n
 	}
 }

@@ -15,7 +15,7 @@ func TestPurgedCursor(t *testing.T) {
 	p.start("snapshot", p.kafka("out", "sequenced", ""))
 	p.child.Stop()
 	p.exec("INSERT INTO t VALUES (2)")
-	p.purge()
+	purge(t, p.mysql)
 	p.says(1, "", "", "SOURCE_BINLOG_PURGED", "binlogmq recover -c", "--sink out")
 }
 
@@ -26,7 +26,7 @@ func TestRepairsAGap(t *testing.T) {
 	lose := func(id string) {
 		p.child.Stop()
 		p.exec("DELETE FROM payment WHERE id="+id, "UPDATE payment SET v=v+1")
-		p.purge()
+		purge(t, p.mysql)
 	}
 	sink := p.kafka("k", "sequenced", mirror+"auto_repair: {delay: 100ms}")
 	p.destination = "on_lost_position: snapshot"
@@ -46,15 +46,15 @@ func TestRepairsAGap(t *testing.T) {
 }
 
 // purge removes all binlog files that hold changes.
-func (p *pipeline) purge() {
-	p.t.Helper()
-	p.exec("FLUSH BINARY LOGS")
-	file, _ := p.mysql.LogEnd()
+func purge(t *testing.T, server *testenv.Server) {
+	t.Helper()
+	server.Exec("FLUSH BINARY LOGS")
+	file, _ := server.LogEnd()
 	// The source keeps a file until it notices that its reader has left.
-	for deadline := time.Now().Add(time.Minute); p.mysql.Query("SHOW BINARY LOGS")[0][0] != file; time.Sleep(100 * time.Millisecond) {
+	for deadline := time.Now().Add(time.Minute); server.Query("SHOW BINARY LOGS")[0][0] != file; time.Sleep(100 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			p.t.Fatal("the source does not purge its binlog")
+			t.Fatal("the source does not purge its binlog")
 		}
-		p.exec("PURGE BINARY LOGS TO '" + file + "'")
+		server.Exec("PURGE BINARY LOGS TO '" + file + "'")
 	}
 }
