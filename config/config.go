@@ -269,6 +269,7 @@ type PulsarHold struct {
 type PulsarTopics struct {
 	Create     *bool `yaml:"create"`
 	Partitions int32 `yaml:"partitions"`
+	Compact    bool  `yaml:"compact"`
 }
 
 // File writes JSON lines to a file, or to standard output for the path "-".

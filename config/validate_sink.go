@@ -112,6 +112,7 @@ func (r *report) checkPulsar(key string, p *Pulsar) {
 		r.require(h.Bytes >= 1<<10, key+".hold.bytes", "must be at least 1KiB")
 	}
 	r.require(p.MaxProducers > 0, key+".max_producers", "must be positive")
+	r.require(!p.Topics.Compact || p.AdminURL != "", key+".topics.compact", "needs admin_url")
 	r.require(p.Topics.Partitions > 0, key+".topics.partitions", "must be positive")
 	r.checkTLS(key+".tls", p.TLS)
 	r.checkPulsarLogin(key, p)

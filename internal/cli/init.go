@@ -246,6 +246,9 @@ func (o *initOptions) config(path string) (*config.Config, error) {
 		if o.file != "" || o.kafka+o.pulsar == "" {
 			return nil, errcode.CLIUsage.New("--mirror needs --kafka or --pulsar, and no --file")
 		}
+		if o.pulsar != "" && o.pulsarAdmin == "" {
+			return nil, errcode.CLIUsage.New("--mirror with --pulsar needs --pulsar-admin, to enable compaction")
+		}
 		d.Start = config.StartSnapshot
 		for i := range d.Sinks {
 			d.Sinks[i].AutoRepair, d.Sinks[i].Tombstones = new(config.AutoRepair), new(true)

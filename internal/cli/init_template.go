@@ -55,6 +55,9 @@ destinations:
           url: {{quote .URL}}
           {{- if .AdminURL}}
           admin_url: {{quote .AdminURL}}
+          {{- if $mirror}}
+          topics: {compact: true}
+          {{- end}}
           {{- end}}
           {{- if ne .Schema "bytes"}}
           schema: {{.Schema}}  # for typed consumers; others can still read bytes

@@ -126,7 +126,7 @@ func newPulsar(s *config.Sink, env SinkEnv) (Sink, error) {
 		Owner: env.Owner,
 		URL:   p.URL, AdminURL: p.AdminURL, Token: p.Token.Reveal(), TokenFunc: token, TLS: tls, CAFile: p.TLS.CAFile(),
 		Deployment: env.Deployment, Destination: env.Destination, Sink: s.Name,
-		Topics:   pulsar.Topics{Create: *p.Topics.Create, Partitions: p.Topics.Partitions},
+		Topics:   pulsar.Topics{Create: *p.Topics.Create, Partitions: p.Topics.Partitions, Compact: p.Topics.Compact},
 		Producer: p.Producer, Batching: p.Batching,
 		Compression: p.Compression, MaxInFlightBytes: int64(s.Window), WithoutDeduplication: !*p.RequireDeduplication,
 		CheckTopics:     TopicTemplates(s, env.Destination),

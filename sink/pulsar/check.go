@@ -177,7 +177,7 @@ func (c *checker) checkSchemaType(ctx context.Context, name topicName) {
 func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted []string) {
 	for _, topic := range topics {
 		if name, err := parseTopic(topic); err == nil && s.admin != nil {
-			if yes, _ := s.admin.compacts(ctx, name); yes {
+			if yes, _ := s.compacts(ctx, name); yes {
 				compacted = append(compacted, topic)
 			}
 		}
@@ -201,7 +201,7 @@ func compactionFix(topic string) string {
 
 // checkCompaction reports an unreadable policy, and settings under which compaction fails.
 func (c *checker) checkCompaction(ctx context.Context, name topicName) {
-	switch compacts, err := c.admin.compacts(ctx, name); {
+	switch compacts, err := c.sink.compacts(ctx, name); {
 	case err != nil && !c.notAdmin[name.namespace]:
 		c.add(sink.SeverityWarning, name.full, "the compaction policy is not checked: "+errcode.Line(err), "")
 	case compacts && c.opt.Batching && c.opt.Compression != "none":

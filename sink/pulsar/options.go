@@ -132,6 +132,10 @@ type Topics struct {
 	// Partitions is the partition count of new topics. 0 and 1 mean
 	// non-partitioned. Existing topics keep their count.
 	Partitions int32
+
+	// Compact gives each topic a compaction threshold, unless it has its own. It
+	// requires AdminURL.
+	Compact bool
 }
 
 var compressions = map[string]pulsarclient.CompressionType{
@@ -212,6 +216,9 @@ func (o *Options) normalizeProducer(bad reportFunc) {
 	}
 	if o.Topics.Create && o.Topics.Partitions > 1 && o.AdminURL == "" {
 		bad("topics.partitions: topics with %d partitions can only be created through admin_url; set it, or create them yourself and set topics.create to false", o.Topics.Partitions)
+	}
+	if o.Topics.Compact && o.AdminURL == "" {
+		bad("topics.compact: needs admin_url")
 	}
 	if o.Producer == "" {
 		o.Producer = ProducerWire

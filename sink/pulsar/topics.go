@@ -43,6 +43,9 @@ func (s *Sink) resolve(ctx context.Context, back backend, topic string) (*topicI
 		return nil, &setupError{err}
 	}
 	count, err := s.ensureTopic(ctx, back, name)
+	if err == nil {
+		err = s.enableCompaction(ctx, name)
+	}
 	if err != nil {
 		return nil, err
 	}

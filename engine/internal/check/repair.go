@@ -44,6 +44,6 @@ func (c *checker) repairCoverage(ctx context.Context, s *config.Sink, out factor
 	compacted := broker.CompactedTopics(ctx, topics)
 	if topics = slices.DeleteFunc(topics, func(topic string) bool { return slices.Contains(compacted, topic) }); len(topics) > 0 {
 		warn("misses the keys that retention removes from topics that are not known to be compacted: "+listNames(topics),
-			"compact the topics, or keep their messages forever; see docs/repair.md")
+			"compact the topics (pulsar.topics.compact, or cleanup.policy in kafka.topics.configs), or keep their messages forever; see docs/repair.md")
 	}
 }

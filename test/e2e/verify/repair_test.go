@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -162,5 +163,29 @@ func TestAuditsAndTheDeleteLimit(t *testing.T) {
 	p.awaitCopy("k", "t")
 	if c.repairs("truncate") != 300 || c.repairs("audit") != 112 {
 		t.Errorf("%d repairs for the TRUNCATE, %d for audits", c.repairs("truncate"), c.repairs("audit"))
+	}
+}
+
+func TestCheckNamesWhatRepairsMiss(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), shop...)
+	const settings = mirror + "tombstones: true, auto_repair: true"
+	compacted := p.pulsar("p", "topics: {compact: true, partitions: 2}", settings)
+	p.configure("snapshot", compacted)
+	if out := p.command(0, "", "check").stdout; strings.Contains(out, "auto_repair cannot") || strings.Contains(out, "auto_repair misses") {
+		t.Errorf("a warning about a covered sink:\n%s", out)
+	}
+	p.start("snapshot", compacted)
+	p.child.Stop()
+	if threshold := testenv.Pulsar(t).Admin("GET", "persistent/public/default/"+p.db+".p.rental/compactionThreshold", ""); threshold != "67108864" {
+		t.Errorf("the compaction threshold is %q", threshold)
+	}
+	p.exec("CREATE TABLE keyless (n INT)")
+	p.configure("snapshot", p.kafka("k", "sequenced", settings))
+	out := p.command(0, "", "check").stdout
+	for _, want := range []string{"without a unique message key: $DB.keyless", "not known to be compacted"} {
+		if !strings.Contains(out, p.expand(want)) {
+			t.Errorf("want %q in\n%s", want, out)
+		}
 	}
 }
