@@ -229,7 +229,8 @@ func TestEveryMetricMoves(t *testing.T) {
 			name += "_total"
 		}
 		_, exposed := highest[name]
-		if want := name != "binlogmq_source_replica_delay_seconds"; exposed != want { // only a replica has one
+		// These need a replica, and auto_repair.
+		if want := name != "binlogmq_source_replica_delay_seconds" && name != "binlogmq_sink_unrepaired_seconds"; exposed != want {
 			t.Errorf("%s: exposed is %t", name, exposed)
 		}
 		if !exposed {

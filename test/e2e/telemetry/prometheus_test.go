@@ -50,8 +50,11 @@ func TestGrafanaQueriesAreValid(t *testing.T) {
 func TestAlertsAndGrafanaUseServedMetrics(t *testing.T) {
 	p := publish(t)
 	for _, m := range regexp.MustCompile(`((?:binlogmq|process)_\w+)[^\w(]`).FindAllStringSubmatch(read(t, "alerts.yaml")+read(t, "grafana.json"), -1) {
-		if m[1] == "binlogmq_source_replica_delay_seconds" {
+		switch m[1] {
+		case "binlogmq_source_replica_delay_seconds":
 			continue // only a replica has it; see TestStalledReplica
+		case "binlogmq_sink_unrepaired_seconds", "binlogmq_sink_deletes_waiting":
+			continue // they need auto_repair; see TestAuditsAndTheDeleteLimit
 		}
 		p.Await("the metric "+m[1], patience, func(*admin.Report) bool {
 			p.Get("/api/status") // measures the binlog retention now, not after a minute

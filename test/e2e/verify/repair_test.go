@@ -152,6 +152,11 @@ func TestAuditsAndTheDeleteLimit(t *testing.T) {
 	if keys := len(c.sorted()); keys != 221 {
 		t.Errorf("%d keys before the approval", keys)
 	}
+	for _, name := range []string{"unrepaired_seconds", "deletes_waiting", "repaired_keys_total", "table_equal_timestamp_seconds"} {
+		if !strings.Contains(p.child.Get("/metrics"), "\nbinlogmq_sink_"+name+"{") {
+			t.Errorf("no metric %s", name)
+		}
+	}
 	p.control("recover --choice delete --yes")
 	p.awaitCopy("k", "t")
 	p.awaitDrift("k")
