@@ -377,6 +377,7 @@ func (c *Codec) appendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 		} else {
 			dst = append(dst, p.keyName[k]...)
 		}
+		start := len(dst)
 		if skip = 0; c.ExactKeys && p.columns[k].encoding == float && !v.IsNull() {
 			dst, err = jsonvalue.AppendJavaFloat(dst, v)
 		} else {
@@ -384,6 +385,9 @@ func (c *Codec) appendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 		}
 		if err != nil {
 			return nil, wrap(r, err)
+		}
+		if c.ExactKeys && v.Column().Class == event.ClassDecimal {
+			dst = jsontext.AsJavaDecimal(dst, start)
 		}
 		if c.array {
 			dst = append(dst, '}')

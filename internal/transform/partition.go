@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/syntax/units"
 	"github.com/binlogmq/binlogmq/sink"
@@ -73,6 +74,8 @@ type Partitioner struct {
 	ifEmpty  []byte // hashed if all columns are empty
 	seed     int32  // Canal's hash of the database
 	fallback *Partitioner
+
+	javaNumbers bool // see HashExactly
 }
 
 // Partitioner returns nil if no rule matches t. A table without columns stands
@@ -128,6 +131,14 @@ func (r *partitionRule) bind(by string, t *event.Table, key []int) *Partitioner 
 	return p
 }
 
+// HashExactly makes Maxwell's hashes see very small and large numbers in Java's notation.
+// That is not the default, because it would move the keys of existing sinks. p may be nil.
+func (p *Partitioner) HashExactly() {
+	for ; p != nil; p = p.fallback {
+		p.javaNumbers = p.rule.maxwell
+	}
+}
+
 // Columns returns the source columns that the partition depends on, apart from the message key.
 func (p *Partitioner) Columns() []int {
 	if p.fallback != nil {
@@ -178,6 +189,9 @@ func (p *Partitioner) Partition(r *event.Row, values []event.Value, key []byte, 
 		start := len(text)
 		if text, err = rule.appendValue(text, &values[i]); err != nil {
 			return 0, err
+		}
+		if p.javaNumbers && len(text) > start {
+			text = asJavaNumber(text, start, values[i].Column())
 		}
 		if empty = empty && len(text) == start; rule.canal {
 			combined ^= javaHash(text[start:])
@@ -230,6 +244,22 @@ func (r *partitionRule) appendValue(dst []byte, v *event.Value) ([]byte, error) 
 		}
 	}
 	return slices.Delete(dst, start, end), err
+}
+
+// asJavaNumber rewrites the value at text[start:] if it is a number with a fraction.
+func asJavaNumber(text []byte, start int, c *event.Column) []byte {
+	bits := 64
+	switch c.Class {
+	case event.ClassDecimal:
+		return jsontext.AsJavaDecimal(text, start)
+	case event.ClassFloat:
+		bits = 32
+	case event.ClassDouble:
+	default:
+		return text
+	}
+	f, _ := strconv.ParseFloat(string(text[start:]), bits) // a Value's text is valid
+	return jsontext.AppendJavaFloat(text[:start], f, bits)
 }
 
 // canalDecimalLength returns how much of a DECIMAL's text Canal prints. It omits

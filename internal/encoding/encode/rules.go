@@ -104,6 +104,9 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	if pl.partitioner, err = rules.Partitioner(t, pl.key); err != nil || len(t.Columns) == 0 {
 		return ruleError(t, err)
 	}
+	if p.o.Compatible {
+		pl.partitioner.HashExactly()
+	}
 	if pl.identity = pl.key; pl.partitioner != nil && !p.o.WholeUpdates {
 		pl.identity = slices.Concat(pl.key, pl.partitioner.Columns())
 	}

@@ -2,6 +2,7 @@ package jsontext
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -56,6 +57,27 @@ func AppendJavaFloat(dst []byte, f float64, bits int) []byte {
 	}
 	if plain {
 		return dst
+	}
+	return strconv.AppendInt(append(dst, 'E'), int64(power), 10)
+}
+
+// AsJavaDecimal rewrites the decimal number at dst[start:] as Java's BigDecimal.toString
+// does, which uses an exponent below 0.000001.
+func AsJavaDecimal(dst []byte, start int) []byte {
+	if start < len(dst) && dst[start] == '-' {
+		start++
+	}
+	fraction, small := bytes.CutPrefix(dst[start:], []byte("0."))
+	if !small || len(fraction) <= 6 {
+		return dst
+	}
+	digits := cmp.Or(string(bytes.TrimLeft(fraction, "0")), "0")
+	power := len(digits) - 1 - len(fraction)
+	if power >= -6 {
+		return dst
+	}
+	if dst = append(dst[:start], digits[0]); len(digits) > 1 {
+		dst = append(append(dst, '.'), digits[1:]...)
 	}
 	return strconv.AppendInt(append(dst, 'E'), int64(power), 10)
 }

@@ -32,3 +32,14 @@ func TestAppendJavaFloat(t *testing.T) {
 		}
 	}
 }
+
+func TestAsJavaDecimal(t *testing.T) {
+	for plain, want := range map[string]string{
+		"0.0000000000": "0E-10", "0.0000000123": "1.23E-8", "-0.00000010": "-1.0E-7", "0.0000001": "1E-7",
+		"0.0000010": "0.0000010", "0.000000": "0.000000", "10.00000001": "10.00000001", "7": "7",
+	} {
+		if got := string(AsJavaDecimal([]byte("x"+plain), 1)); got != "x"+want {
+			t.Errorf("%s: got %s, want x%s", plain, got, want)
+		}
+	}
+}
