@@ -179,7 +179,7 @@ var (
 	needsGTIDs     = regexp.MustCompile(`"ts_[mun]s":\d+|,pos=\d+`)
 	tableCounts    = regexp.MustCompile(`(\{"data_collection":[^{}]*\},?)+`)
 	ddlText        = regexp.MustCompile(`"ddl":"ALTER[^"]*"`)
-	toolHeader     = regexp.MustCompile(`^(seq|sub|gtid|row|snapshot|tables|__debezium\.context\..*)$`)
+	toolHeader     = regexp.MustCompile(`^(seq|sub|gtid|origin_txn|row|snapshot|tables|__debezium\.context\..*)$`)
 )
 
 // byTopic renders the records without their documented differences.

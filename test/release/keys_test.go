@@ -4,6 +4,7 @@ package release
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -27,8 +28,11 @@ var keyTables = map[string]string{
 // before its table's first row after the upgrade must keep its partition.
 func TestUpgradeKeepsKeys(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
+		keyTables := maps.Clone(keyTables)
 		if r.commit == firstRelease {
 			testenv.FullOnly(t)
+			keyTables["order_line"] = keyTables["order$line"] // it stops at such a name
+			delete(keyTables, "order$line")
 		}
 		db, kafka, pulsar := testenv.NewMySQL(t, "mysql"), testenv.Kafka(t), testenv.Pulsar(t)
 		schema := db.Database()

@@ -61,6 +61,7 @@ func TestHostedProfiles(t *testing.T) {
 			}
 			if quota {
 				p.Await("throttling", patience, func(report *admin.Report) bool {
+					r.write(ws, 1, nil) // the broker allows a burst
 					sinks := report.Destinations[0].Sinks
 					return len(sinks) > 0 && sinks[0].Throttled && report.Healthy()
 				})
