@@ -1,13 +1,12 @@
 package debezium
 
 import (
-	"bytes"
-	"fmt"
 	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
 )
 
 // KeyHeaders implements [codec.KeyLinker].
@@ -90,15 +89,5 @@ func (c *Codec) appendJavaText(dst []byte, v *event.Value, col *column) ([]byte,
 	if err != nil || !c.exactKeys || col.encoding != unscaled {
 		return dst, err
 	}
-	// BigDecimal uses an exponent below one millionth.
-	whole, fraction, _ := bytes.Cut(dst[at:], []byte("."))
-	if len(fraction) <= 6 || !bytes.HasPrefix(fraction, []byte("000000")) || len(bytes.Trim(whole, "-0")) > 0 {
-		return dst, nil
-	}
-	significant := string(bytes.TrimLeft(fraction[:len(fraction)-1], "0")) + string(fraction[len(fraction)-1:])
-	exponent := len(significant) - 1 - len(fraction)
-	if len(significant) > 1 {
-		significant = significant[:1] + "." + significant[1:]
-	}
-	return fmt.Appendf(dst[:at+len(whole)-1], "%sE%d", significant, exponent), nil
+	return jsontext.AsJavaDecimal(dst, at), nil
 }

@@ -248,18 +248,15 @@ func (r *partitionRule) appendValue(dst []byte, v *event.Value) ([]byte, error) 
 
 // asJavaNumber rewrites the value at text[start:] if it is a number with a fraction.
 func asJavaNumber(text []byte, start int, c *event.Column) []byte {
-	bits := 64
-	switch c.Class {
+	switch c.Class { // a Value's text always parses
 	case event.ClassDecimal:
-		return jsontext.AsJavaDecimal(text, start)
+		text = jsontext.AsJavaDecimal(text, start)
 	case event.ClassFloat:
-		bits = 32
+		text, _ = jsontext.AsJavaFloat(text, start, 32)
 	case event.ClassDouble:
-	default:
-		return text
+		text, _ = jsontext.AsJavaFloat(text, start, 64)
 	}
-	f, _ := strconv.ParseFloat(string(text[start:]), bits) // a Value's text is valid
-	return jsontext.AppendJavaFloat(text[:start], f, bits)
+	return text
 }
 
 // canalDecimalLength returns how much of a DECIMAL's text Canal prints. It omits

@@ -2,7 +2,6 @@ package jsonvalue
 
 import (
 	"fmt"
-	"strconv"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
@@ -52,8 +51,7 @@ func AppendJavaFloat(dst []byte, v *event.Value) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	f, err := strconv.ParseFloat(string(dst[at:]), bits)
-	return jsontext.AppendJavaFloat(dst[:at], f, bits), err
+	return jsontext.AsJavaFloat(dst, at, bits)
 }
 
 // AppendBase64 appends the content of a byte string in base64, in quotes.

@@ -61,6 +61,12 @@ func AppendJavaFloat(dst []byte, f float64, bits int) []byte {
 	return strconv.AppendInt(append(dst, 'E'), int64(power), 10)
 }
 
+// AsJavaFloat rewrites the number at dst[start:] as AppendJavaFloat writes it.
+func AsJavaFloat(dst []byte, start, bits int) ([]byte, error) {
+	f, err := strconv.ParseFloat(string(dst[start:]), bits)
+	return AppendJavaFloat(dst[:start], f, bits), err
+}
+
 // AsJavaDecimal rewrites the decimal number at dst[start:] as Java's BigDecimal.toString
 // does, which uses an exponent below 0.000001.
 func AsJavaDecimal(dst []byte, start int) []byte {
