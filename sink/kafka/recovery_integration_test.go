@@ -5,9 +5,7 @@ package kafka
 import (
 	"cmp"
 	"errors"
-	"io"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -25,24 +23,8 @@ const assumptionWarning = "assumes this sink is the only writer"
 type policyBroker struct {
 	brokers []string // without authentication; allows everything
 	admin   *kadm.Client
+	full    Options
 	limited Options // may only WRITE to topics
-}
-
-// untilAnswered repeats a request while the broker closes its connection. A
-// broker also counts a connection as idle while it works on a request, so on a
-// busy machine the short idle timeout can hit any request.
-func untilAnswered(t *testing.T, request func() error) (err error) {
-	t.Helper()
-	eventually(t, "a response", func() bool {
-		err = request()
-		_, duringLogin := errors.AsType[*AuthError](err) // the credentials are valid
-		closed := duringLogin || errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
-		if closed {
-			t.Logf("retrying: %v", err)
-		}
-		return !closed
-	})
-	return err
 }
 
 func (b *policyBroker) topic(t *testing.T, configs map[string]string) string {
@@ -65,10 +47,8 @@ func (b *policyBroker) awaitProducerExpiry(t *testing.T, topic string) {
 func (b *policyBroker) deleteRecords(t *testing.T, topic string) {
 	var all kadm.Offsets
 	all.AddOffset(topic, 0, -1, -1)
-	must(t, untilAnswered(t, func() error {
-		res, err := b.admin.DeleteRecords(t.Context(), all)
-		return cmp.Or(err, res.Error())
-	}))
+	res, err := b.admin.DeleteRecords(t.Context(), all)
+	must(t, cmp.Or(err, res.Error()))
 }
 
 // concurrently runs subtests that mostly wait, without the limit of -parallel.
@@ -82,13 +62,15 @@ func concurrently(t *testing.T, tests map[string]func(*testing.T)) {
 
 func TestBrokerPolicies(t *testing.T) {
 	t.Parallel()
-	k := testenv.NewSecureKafka(t, testenv.KafkaShortTimers(
+	// This broker forgets producers within seconds, far below resendWindow, so it
+	// would store a resent batch twice. Neither side may give up on a slow request.
+	k := testenv.NewSecureKafka(t, testenv.KafkaShortTimers("connections.max.idle.ms=600000",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS", "quota.window.num=3")...)
-	b := &policyBroker{k.Bootstrap, k.Admin(), Options{Brokers: []string{k.SASL}, SASL: &SASL{"plain", k.User, k.Password}}}
-	must(t, untilAnswered(t, func() error {
-		_, err := b.admin.CreateACLs(t.Context(), kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:"+k.User).AllowHosts("*").Operations(kadm.OpWrite))
-		return err
-	}))
+	full := Options{Brokers: k.Bootstrap, RequestTimeout: patience}
+	limited := Options{Brokers: []string{k.SASL}, RequestTimeout: patience, SASL: &SASL{"plain", k.User, k.Password}}
+	b := &policyBroker{k.Bootstrap, k.Admin(), full, limited}
+	_, err := b.admin.CreateACLs(t.Context(), kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:"+k.User).AllowHosts("*").Operations(kadm.OpWrite))
+	must(t, err)
 	concurrently(t, map[string]func(*testing.T){
 		"foreign records": b.testForeignRecords, "shared compacted topic": b.testSharedCompactedTopic,
 		"crash without READ": b.testCrashWithoutRead, "new changes after a crash": b.testNewChangesAfterCrash,
@@ -121,7 +103,7 @@ func (b *policyBroker) testForeignRecords(t *testing.T) {
 			tests[hidden+", "+pause] = func(t *testing.T) {
 				o, first := b.limited, 0
 				if hidden == "deleted" {
-					o, first = Options{Brokers: b.brokers}, 10
+					o, first = b.full, 10
 				}
 				if pause == "killed" {
 					o.idleAfter = 100 * time.Millisecond
@@ -152,7 +134,7 @@ func (b *policyBroker) testForeignRecords(t *testing.T) {
 }
 
 func (b *policyBroker) testSharedCompactedTopic(t *testing.T) {
-	d := newDriver(t, Options{Brokers: b.brokers}, b.topic(t, map[string]string{configCleanup: "compact", "segment.ms": "200", "min.cleanable.dirty.ratio": "0.01"}))
+	d := newDriver(t, b.full, b.topic(t, map[string]string{configCleanup: "compact", "segment.ms": "200", "min.cleanable.dirty.ratio": "0.01"}))
 	d.publish(10)
 	written := 10
 	eventually(t, "compaction", func() bool {
@@ -200,14 +182,14 @@ func (b *policyBroker) testNewChangesAfterCrash(t *testing.T) {
 
 func (b *policyBroker) testReadQuota(t *testing.T) {
 	client := "throttled"
-	must(t, untilAnswered(t, func() error {
-		_, err := b.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
-			Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: &client}},
-			Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1 << 20}},
-		}})
-		return err
-	}))
-	d := newDriver(t, Options{Brokers: b.brokers, ClientID: client}, b.topic(t, nil))
+	_, err := b.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: &client}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 1 << 20}},
+	}})
+	must(t, err)
+	o := b.full
+	o.ClientID = client
+	d := newDriver(t, o, b.topic(t, nil))
 	must(t, d.send(5, 0))
 	d.stop()
 	writeForeign(t, b.brokers, d.topic, 40, 200_000)
@@ -222,46 +204,31 @@ func (b *policyBroker) testMarkers(t *testing.T) {
 		o.Delivery, o.Deployment, o.Destination, o.Sink = delivery, "test", "shop", delivery
 		return newSink(t, o)
 	}
-	// The marker methods make one attempt and leave retries to their caller.
-	write := func(s *Sink, value string) error {
-		return untilAnswered(t, func() error { return s.WriteMarker(ctx, value) })
-	}
-	read := func(s *Sink) (value string, err error) {
-		err = untilAnswered(t, func() (err error) {
-			value, err = s.ReadMarker(ctx)
-			return err
-		})
-		return value, err
-	}
 	expect := func(s *Sink, want string) {
 		t.Helper()
-		if got, err := read(s); got != want || err != nil {
+		if got, err := s.ReadMarker(ctx); got != want || err != nil {
 			t.Fatalf("marker %q, %v; want %q", got, err, want)
 		}
 	}
 	limited := open(b.limited, Sequenced)
-	if err := write(limited, "x"); !errors.Is(err, sink.ErrMarkerUnavailable) {
+	if err := limited.WriteMarker(ctx, "x"); !errors.Is(err, sink.ErrMarkerUnavailable) {
 		t.Errorf("without CREATE: %v", err)
 	}
 	for _, delivery := range []string{AtLeastOnce, Sequenced, Transactional} {
-		first, second := open(Options{Brokers: b.brokers}, delivery), open(Options{Brokers: b.brokers}, delivery)
+		first, second := open(b.full, delivery), open(b.full, delivery)
 		expect(first, "")
-		must(t, write(first, "one"))
+		must(t, first.WriteMarker(ctx, "one"))
 		expect(second, "one")
-		must(t, write(second, "two"))
+		must(t, second.WriteMarker(ctx, "two"))
 		expect(first, "two")
 		first.marker.conn.Close()
 		expect(first, "two")
-		var configs map[string]string
-		err := untilAnswered(t, func() (err error) {
-			configs, err = first.topicAdmin.describe(ctx, markerTopic)
-			return err
-		})
+		configs, err := first.topicAdmin.describe(ctx, markerTopic)
 		if configs[configCleanup] != "compact" {
 			t.Errorf("marker topic: %v, %v", configs, err)
 		}
 	}
-	if _, err := read(limited); !errors.Is(err, sink.ErrMarkerUnavailable) {
+	if _, err := limited.ReadMarker(ctx); !errors.Is(err, sink.ErrMarkerUnavailable) {
 		t.Errorf("without READ: %v", err)
 	}
 }

@@ -53,8 +53,8 @@ func newClient(s *Sink) (backend, error) {
 	log := newClientLog(o.Logger)
 	co := pulsarclient.ClientOptions{
 		URL:                o.URL,
-		ConnectionTimeout:  operationTimeout,
-		OperationTimeout:   operationTimeout,
+		ConnectionTimeout:  o.timeout(),
+		OperationTimeout:   o.timeout(),
 		KeepAliveInterval:  keepAliveInterval,
 		MemoryLimitBytes:   -1, // the gate limits memory
 		Logger:             log,
@@ -230,7 +230,7 @@ func (c *client) deduplicates(ctx context.Context, topic string) (bool, error) {
 			return false, err
 		}
 		defer p.Close()
-		ctx, cancel := context.WithTimeout(ctx, operationTimeout)
+		ctx, cancel := context.WithTimeout(ctx, c.opt.timeout())
 		defer cancel()
 		id := time.Now().UnixMilli() // rises over restarts; if not, both are duplicates
 		var second pulsarclient.MessageID

@@ -49,7 +49,8 @@ func each(t *testing.T, f func(t *testing.T, k kind)) {
 
 func options(b *testenv.PulsarBroker, k kind, name string) Options {
 	return Options{URL: b.URL, AdminURL: b.AdminURL, Deployment: "test", Destination: "shop", Sink: name, Topics: Topics{Create: true},
-		Producer: k.producer, Batching: k.batching}
+		Producer: k.producer, Batching: k.batching,
+		requestTimeout: time.Minute} // many tests make single attempts, on a broker that shares two cores
 }
 
 // shows waits until the status holds all of these; on a busy machine something else may be wrong before.

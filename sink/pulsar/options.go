@@ -121,6 +121,8 @@ type Options struct {
 	Schema *sink.SchemaType
 
 	Logger *slog.Logger // slog.Default()
+
+	requestTimeout time.Duration // operationTimeout; only tests set it
 }
 
 // Topics configures the creation of missing topics.
@@ -282,3 +284,6 @@ func (o *Options) normalizeLimits(bad reportFunc) {
 func (o *Options) producerName() string {
 	return o.Deployment + "/" + o.Destination + "/" + o.Sink
 }
+
+// timeout limits one request to a broker.
+func (o *Options) timeout() time.Duration { return cmp.Or(o.requestTimeout, operationTimeout) }

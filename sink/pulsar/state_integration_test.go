@@ -263,7 +263,7 @@ func topicTrimmed(t *testing.T, b *testenv.PulsarBroker, k kind) {
 	topic := "persistent://" + ns + "/t"
 	name, _ := parseTopic(topic)
 	c := testClient(t, b)
-	reader, err := (&Options{URL: b.URL, Logger: discard}).wireClient()
+	reader, err := (&Options{URL: b.URL, Logger: discard, requestTimeout: time.Minute}).wireClient()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -33,7 +33,7 @@ func newWireBackend(s *Sink) (backend, error) {
 
 func (o *Options) wireClient() (*wire.Client, error) {
 	c, err := wire.New(wire.Options{URL: o.URL, Tokens: o.tokens(), TLS: o.TLS, CAFile: o.CAFile,
-		ConnectTimeout: operationTimeout, OperationTimeout: operationTimeout, Logger: o.Logger})
+		ConnectTimeout: o.timeout(), OperationTimeout: o.timeout(), Logger: o.Logger})
 	if err != nil {
 		return nil, errcode.PulsarOptions.Errorf("pulsar: %w", err)
 	}
@@ -102,7 +102,7 @@ func (p *wireProducer) close() { p.p.Close() }
 
 // deduplicates implements backend: the broker must remember an id for the name.
 func (b *wireBackend) deduplicates(ctx context.Context, topic string) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, operationTimeout)
+	ctx, cancel := context.WithTimeout(ctx, b.s.opt.timeout())
 	defer cancel()
 	o := wire.ProducerOptions{Topic: topic, Name: b.s.opt.producerName(), Access: wire.Shared} // other sinks test here too
 	receipt := make(receiptChan, 1)

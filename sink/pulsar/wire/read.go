@@ -68,6 +68,17 @@ func (f *From) skips(ledger, entry int64) bool {
 // all reports that the scan certainly covered the whole topic. The operation
 // timeout applies to each entry.
 func (c *Client) Scan(ctx context.Context, topic string, from From, visit func(*Stored) error) (all bool, err error) {
+	all, err = c.scanOnce(ctx, topic, from, visit)
+	if errors.Is(err, errNoEntries) {
+		// Retention may have removed the entries after the scan located them.
+		return c.scanOnce(ctx, topic, from, visit)
+	}
+	return all, err
+}
+
+var errNoEntries = errors.New("no entry has arrived")
+
+func (c *Client) scanOnce(ctx context.Context, topic string, from From, visit func(*Stored) error) (all bool, err error) {
 	r, err := c.newScanner(ctx, topic)
 	if err != nil {
 		return false, err
@@ -197,7 +208,7 @@ func (r *scanner) scan(from From, visit func(*Stored) error) (all bool, err erro
 	if err != nil {
 		return false, err
 	}
-	for room := 0; ; {
+	for room, first := 0, true; ; first = false {
 		if room <= permits/2 {
 			if err := r.send(cmdFlow, appendNum(appendNum(nil, 1, reader), 2, uint64(permits-room))); err != nil {
 				return false, err
@@ -205,13 +216,15 @@ func (r *scanner) scan(from From, visit func(*Stored) error) (all bool, err erro
 			room = permits
 		}
 		rest, err := r.await(cmdMessage, 1, reader)
-		if trimmed && errors.Is(err, errTimeout) {
-			return all, nil // there is no compacted view either
+		if first && errors.Is(err, errTimeout) {
+			if trimmed {
+				return all, nil // there is no compacted view either
+			}
+			return false, fmt.Errorf("%w: %w", err, errNoEntries)
 		}
 		if err != nil {
 			return false, err
 		}
-		trimmed = false
 		if err := r.id.parse(r.f.bytes(2)); err != nil {
 			return false, err
 		}
