@@ -23,6 +23,9 @@ func TestScenarios(t *testing.T) {
 	s := scenarios{rig.NewKafka(t), rig.Load(t, rig.WithGTIDs, rig.Mixed, rig.Rows)}
 	t.Run("features", s.features)
 	t.Run("production", s.production)
+	t.Run("distance", s.distance)
+	t.Run("compression", s.compression)
+	t.Run("destinations", s.destinations)
 	t.Run("pulsar", s.pulsar)
 	t.Run("growth", s.growth)
 	t.Run("profile", s.profile)
@@ -83,31 +86,68 @@ func (s scenarios) production(t *testing.T) {
 		Broker: s.kafka.TLS, Kafka: fmt.Sprintf("tls: {ca: %q}", s.kafka.CA),
 	}).Drain)
 
-	distant := s.mixed
-	distant.Addr = rig.Delay(t, distant.Addr)
-	c.Add("rtt_10ms", s.job(distant, rig.Binlogmq{Broker: s.kafka.Distant}).Drain)
-
 	partitioned := s.job(s.mixed, defaults)
 	partitioned.Partitions = 128
 	c.Add("partitions_128", partitioned.Drain)
 	c.Add("columns_200", s.job(rig.Load(t, rig.WithGTIDs, rig.Wide, rig.Rows/10), defaults).Drain)
-
-	many := s.job(rig.Load(t, rig.WithGTIDs, rig.Mixed, rig.Rows/100), defaults)
-	many.Copies, many.Partitions = 100, 1
-	c.Add("destinations_100", many.Drain)
 	c.Compare(t)
+}
+
+// distance adds 10 ms to each round trip, to the source and to the broker.
+func (s scenarios) distance(t *testing.T) {
+	distant := s.mixed
+	distant.Addr = rig.Delay(t, distant.Addr)
+	var c rig.Scenario
+	for _, v := range versions(t) {
+		c.Add(v.prefix+"local", s.job(s.mixed, rig.Binlogmq{Binary: v.binary}).Drain)
+		c.Add(v.prefix+"rtt_10ms", s.job(distant, rig.Binlogmq{Binary: v.binary, Broker: s.kafka.Distant}).Drain)
+	}
+	results := c.Compare(t)
+	results.Ratio(t, rig.Rate, "rtt_10ms", "local")
+	results.Ratio(t, rig.Rate, "release_rtt_10ms", "release_local")
+}
+
+// compression sends the default codec to a distant broker, to choose what init writes.
+func (s scenarios) compression(t *testing.T) {
+	var c rig.Scenario
+	for _, name := range []string{"none", "snappy", "lz4", "zstd"} {
+		c.Add(name, s.job(s.mixed, rig.Binlogmq{Codec: "canal-json", Broker: s.kafka.Distant, Kafka: "compression: " + name}).Drain)
+	}
+	c.Compare(t)
+}
+
+// destinations gives 100 destinations a backlog each.
+func (s scenarios) destinations(t *testing.T) {
+	source := rig.Load(t, rig.WithGTIDs, rig.Mixed, rig.Rows/100)
+	var c rig.Scenario
+	for _, v := range versions(t) {
+		job := s.job(source, rig.Binlogmq{Binary: v.binary})
+		job.Copies, job.Partitions = 100, 1
+		c.Add(v.prefix+"100", job.Drain)
+	}
+	c.Compare(t).Ratio(t, rig.Rate, "100", "release_100")
+}
+
+// version is a binary to measure, and the prefix of its modes.
+type version struct{ prefix, binary string }
+
+func versions(t *testing.T) []version {
+	return []version{{}, {"release_", rig.ReleasedBinary(t)}}
 }
 
 func (s scenarios) pulsar(t *testing.T) {
 	broker := testenv.NewPulsar(t)
-	job := func(batching bool) rig.Job {
-		output := fmt.Sprintf(`topic: "persistent://public/default/$TOPIC", pulsar: {url: %q, batching: %t}`, broker.URL, batching)
-		return rig.Job{Program: rig.Binlogmq{Output: output}.Command, Source: s.mixed, Limit: s.mixed.Changes / 4}
+	job := func(binary, keys string, rows int) rig.Job {
+		output := fmt.Sprintf(`topic: "persistent://public/default/$TOPIC", pulsar: {url: %q, %s}`, broker.URL, keys)
+		return rig.Job{Program: rig.Binlogmq{Binary: binary, Output: output}.Command, Source: s.mixed, Limit: rows}
 	}
+	rows := s.mixed.Changes / 2
+	unbatched, asInit := job("", "", rows), job("", "batching: true, hold: {time: 24h, bytes: 1GiB}", rows)
 	var c rig.Scenario
-	c.Add("unbatched", job(false).Drain)
-	c.Add("batched", job(true).Drain)
-	c.Compare(t)
+	c.Add("unbatched", unbatched.Drain)
+	c.Add("init", asInit.Drain)
+	c.Add("release", job(rig.ReleasedBinary(t), "", rows).Drain)
+	c.Compare(t).Ratio(t, rig.Rate, "init", "release")
 }
 
 // growth shows whether the cost per row and the memory depend on the backlog's size.

@@ -61,6 +61,7 @@ func (s scenarios) snapshot(t *testing.T) {
 	}
 	var c rig.Scenario
 	c.Add("binlogmq", gtids.Drain)
+	c.Add("release", s.copy(rig.Released, s.mixed).Drain)
 	c.Add("select", func(t *testing.T) rig.Result { return selectAll(t, s.mixed) })
 	c.Add("no_gtids", noGTIDs.Drain)
 	c.Add("streaming", s.stream(binlogmq, s.mixed).Drain)
@@ -73,11 +74,9 @@ func (s scenarios) snapshot(t *testing.T) {
 
 func (s scenarios) tables(t *testing.T) {
 	source := rig.Load(t, rig.Defaults, rig.SmallTables, max(rig.Rows/1000, 10)*rig.SmallTableRows)
-	release := s.copy(rig.Released, source)
-	release.Limit = 10 * rig.SmallTableRows // it needs a second per table
 	var c rig.Scenario
 	c.Add("binlogmq", s.copy(binlogmq, source).Drain)
-	c.Add("release", release.Drain)
+	c.Add("release", s.copy(rig.Released, source).Drain)
 	c.Compare(t)
 }
 

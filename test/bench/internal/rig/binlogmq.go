@@ -85,16 +85,21 @@ func (j *Job) confirmed(t *testing.T) (n int) {
 }
 
 // Release is the commit that the benchmarks compare with.
-const Release = "899e6c0"
+const Release = "fc42e70"
 
 // ReleaseVersion is the name of Release in reports.
-const ReleaseVersion = "0.1"
+const ReleaseVersion = "0.2"
 
-// Released is a [Program] that runs Release. It builds it on first use.
+// Released is a [Program] that runs Release.
 func Released(t *testing.T, j *Job) []string {
+	return Binlogmq{Binary: ReleasedBinary(t)}.Command(t, j)
+}
+
+// ReleasedBinary returns the path of Release, which it builds on first use.
+func ReleasedBinary(t *testing.T) string {
 	path := filepath.Join(Root(), "bin", "binlogmq-"+Release)
 	if _, err := os.Stat(path); err != nil {
 		Output(t, "bash", "-ec", `git archive "$0" | tar -xC "$1"; CGO_ENABLED=0 go build -C "$1" -ldflags '-s -w' -o "$2" ./cmd/binlogmq`, Release, t.TempDir(), path)
 	}
-	return Binlogmq{Binary: path}.Command(t, j)
+	return path
 }

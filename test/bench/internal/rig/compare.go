@@ -73,13 +73,15 @@ func (s *Scenario) Add(name string, run func(*testing.T) Result) {
 }
 
 // Compare runs the modes in turn, Rounds times, so that a slow spell of the
-// machine affects them all. It prints the medians and saves every run in Out,
-// under the name of the subtest.
-func (s *Scenario) Compare(t *testing.T) {
+// machine affects them all. An unmeasured run comes first, for the broker's JIT
+// compiler. Compare prints the medians and saves every run in Out, under the
+// name of the subtest.
+func (s *Scenario) Compare(t *testing.T) Results {
 	if len(s.names) == 0 {
-		return
+		return nil
 	}
 	scenario, results := path.Base(t.Name()), Results{}
+	t.Run("warm_up", func(t *testing.T) { s.runs[0](t) })
 	for range Rounds {
 		for i, name := range s.names {
 			t.Run(name, func(t *testing.T) { results[name] = append(results[name], s.runs[i](t)) })
@@ -99,6 +101,14 @@ func (s *Scenario) Compare(t *testing.T) {
 	text, err := json.MarshalIndent(results, "", "  ")
 	Check(t, err)
 	Check(t, Save(scenario+".json", text))
+	return results
+}
+
+// Ratio prints the quotient of two modes' medians, if both have run.
+func (r Results) Ratio(t *testing.T, m Metric, mode, over string) {
+	if a, b := r.Median(mode, m), r.Median(over, m); a > 0 && b > 0 {
+		Figure(fmt.Sprintf("%s_%s_%s_over_%s", path.Base(t.Name()), mode, m, over), a/b, "times")
+	}
 }
 
 // Save writes a file to Out.

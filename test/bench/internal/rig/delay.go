@@ -4,7 +4,7 @@ package rig
 
 import (
 	"net"
-	"slices"
+	"sync"
 	"testing"
 	"time"
 )
@@ -12,7 +12,7 @@ import (
 const roundTrip = 10 * time.Millisecond
 
 // Delay starts a proxy to target that adds 10 ms to each round trip, and returns
-// its address. Up to 4 MiB are in flight per direction, as in a TCP window.
+// its address. Up to 64 reads are in flight per direction, much as in a TCP window.
 func Delay(t *testing.T, target string) string {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	Check(t, err)
@@ -35,28 +35,36 @@ func Delay(t *testing.T, target string) string {
 	return l.Addr().String()
 }
 
+// packet is the result of one read.
+type packet struct {
+	buf  [256 << 10]byte
+	size int
+	due  time.Time
+}
+
+// The proxy shares the cores with what is measured, so it must be cheap.
+var packets = sync.Pool{New: func() any { return new(packet) }}
+
 func forward(from, to net.Conn) {
-	type packet struct {
-		data []byte
-		due  time.Time
-	}
-	queue := make(chan packet, 64)
+	queue := make(chan *packet, 64)
 	defer close(queue)
 	go func() {
 		defer to.Close()
 		for p := range queue {
 			time.Sleep(time.Until(p.due))
-			if _, err := to.Write(p.data); err != nil {
+			if _, err := to.Write(p.buf[:p.size]); err != nil {
 				from.Close()
 			}
+			packets.Put(p)
 		}
 	}()
-	buf := make([]byte, 64<<10)
 	for {
-		n, err := from.Read(buf)
+		p := packets.Get().(*packet)
+		n, err := from.Read(p.buf[:])
 		if err != nil {
 			return
 		}
-		queue <- packet{slices.Clone(buf[:n]), time.Now().Add(roundTrip / 2)}
+		p.size, p.due = n, time.Now().Add(roundTrip/2)
+		queue <- p
 	}
 }
