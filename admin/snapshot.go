@@ -65,6 +65,7 @@ type SnapshotRepair struct {
 	Deletes [][]byte `json:"deletes,omitempty"`
 	Reason  string   `json:"reason,omitempty"`
 
+	Former     string      `json:"former,omitempty"`     // the definition of a dropped table
 	Tombstones []StoredKey `json:"tombstones,omitempty"` // instead of Keys and Deletes, for one sink
 }
 

@@ -14,7 +14,7 @@ import (
 // Limits of one call to put.
 const (
 	maxBatchEvents = 256
-	maxBatchBytes  = 512 << 10
+	maxBatchBytes  = 128 << 10
 )
 
 // historySaveInterval is how often the schema history's position is saved. It
@@ -27,7 +27,7 @@ func (r *reader) emit(ctx context.Context, e *event.Event) error {
 		return err
 	}
 	if e.Kind == event.DDL && e.Stmt != nil {
-		if r.c.observeStatement(e.Stmt); r.c.opt.OnStatement != nil {
+		if r.c.observeStatement(e.Stmt, r.history); r.c.opt.OnStatement != nil {
 			r.c.opt.OnStatement(e.Stmt)
 		}
 	}

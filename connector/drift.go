@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"encoding/json"
 	"reflect"
 	"slices"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/syntax/toolcopy"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
@@ -31,13 +33,19 @@ func (c *Connector) cascades(look *schemaSource) func(schema, table string) (*bi
 }
 
 // observeStatement records the drift that a DDL statement causes.
-func (c *Connector) observeStatement(s *event.Statement) {
+func (c *Connector) observeStatement(s *event.Statement, history *schema.History) {
 	if c.opt.Drift == nil {
 		return
 	}
 	tables := c.opt.Tables.For(s.Caseless)
 	c.foreignKeys.Changed(s, tables.MatchSchema)
 	for _, d := range statementDrift(s, tables) {
+		if d.Cause == event.DriftDrop && d.Table != "" {
+			if former := history.Former(ddl.Name{Schema: d.Schema, Table: d.Table}); former != nil {
+				text, _ := json.Marshal(former) // plain data
+				d.Definition = string(text)
+			}
+		}
 		c.opt.Drift.Record(d)
 	}
 }

@@ -30,10 +30,28 @@ const (
 //
 // Rows come as snapshot inserts, which the caller may keep. Their File and Next
 // are the binlog end after the read. No query or lock is open during a callback.
-type TableReader struct{ r *tableread.Reader }
+type TableReader struct {
+	r       *tableread.Reader
+	dropped *droppedTables // a pointer, so that the type stays comparable
+}
+
+// droppedTables holds the arguments of AssumeEmpty.
+type droppedTables map[ddl.Name]string
 
 // NewTableReader returns a TableReader that connects on first use.
-func (c *Connector) NewTableReader() *TableReader { return &TableReader{c.tableReader()} }
+func (c *Connector) NewTableReader() *TableReader {
+	return &TableReader{c.tableReader(), &droppedTables{}}
+}
+
+// AssumeEmpty makes a table read as empty for as long as it does not exist.
+// definition is an [event.Drift.Definition].
+func (t *TableReader) AssumeEmpty(name TableName, definition string) {
+	(*t.dropped)[name.ddl()] = definition
+}
+
+func (t *TableReader) query(name TableName) tableread.Query {
+	return tableread.Query{Table: name.ddl(), Former: (*t.dropped)[name.ddl()]}
+}
 
 // Close disconnects from the source.
 func (t *TableReader) Close() { t.r.Close() }
@@ -64,7 +82,8 @@ func (t *TableReader) Scan(ctx context.Context, name TableName, where string, ma
 	if maxRows <= 0 || maxRows > tableread.DefaultChunkRows {
 		maxRows = tableread.DefaultChunkRows
 	}
-	q, sizer := tableread.Query{Table: name.ddl(), Where: where}, tableread.NewSizer(tableread.DefaultChunkBytes, maxRows)
+	q, sizer := t.query(name), tableread.NewSizer(tableread.DefaultChunkBytes, maxRows)
+	q.Where = where
 	var table *event.Table
 	for {
 		chunk, err := readChunk(ctx, q, &sizer, t.r.Read)
@@ -90,7 +109,7 @@ func (t *TableReader) Scan(ctx context.Context, name TableName, where string, ma
 func (t *TableReader) Lookup(ctx context.Context, name TableName, table *event.Table, images [][]byte, visit func(*event.Event) error) error {
 	layout, sizer := snapshot.Layout(table), tableread.NewSizer(tableread.DefaultChunkBytes, tableread.DefaultChunkRows)
 	for len(images) > 0 {
-		chunk, err := readChunk(ctx, tableread.Query{Table: name.ddl()}, &sizer, func(ctx context.Context, q tableread.Query) (*tableread.Chunk, error) {
+		chunk, err := readChunk(ctx, t.query(name), &sizer, func(ctx context.Context, q tableread.Query) (*tableread.Chunk, error) {
 			return t.r.Lookup(ctx, q, layout, images, false)
 		})
 		if err == nil {
@@ -134,7 +153,9 @@ func visitChunk(chunk *tableread.Chunk, table *event.Table, visit func(*event.Ev
 }
 
 func (t *TableReader) sample(ctx context.Context, name TableName, limit int) (*event.Event, error) {
-	chunk, err := t.r.Sample(ctx, tableread.Query{Table: name.ddl(), Rows: limit, Bytes: sampleBytes, Timeout: sampleTimeout})
+	q := t.query(name)
+	q.Rows, q.Bytes, q.Timeout = limit, sampleBytes, sampleTimeout
+	chunk, err := t.r.Sample(ctx, q)
 	switch {
 	case err != nil:
 		return nil, err

@@ -111,7 +111,7 @@ func (t *tableSession) MissingGrants(ctx context.Context, wanted *tablefilter.Fi
 	return privileges.MissingGrants(t.c.tables(t.sv), wanted.For(t.sv.Caseless()), t.c.diag.accountName()), nil
 }
 
-func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snapshot.Reader, complete bool, err error) {
+func (t *tableSession) Define(ctx context.Context, name ddl.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error) {
 	c, sv := t.c, t.sv
 	if err := c.opt.History.Load(ctx); err != nil { // column rules need its lineage
 		return nil, false, c.diag.stopOf(err)
@@ -123,16 +123,19 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name) (columns *snap
 		}
 	}
 	cat, folded := c.openCatalog(ctx, t.s.Address, sv), sv.Dialect().Fold(name)
-	all, err := cat.Read(t.s, func(string) bool { return true }, &folded)
-	def := all[folded]
-	if source.Refused(err) || err == nil && def == nil {
-		return nil, false, nil
+	def := former
+	if def == nil {
+		var all map[ddl.Name]*ddl.Table
+		all, err = cat.Read(t.s, func(string) bool { return true }, &folded)
+		if def = all[folded]; source.Refused(err) || err == nil && def == nil {
+			return nil, false, nil
+		}
 	}
 	if err == nil {
 		def, err = c.capturedColumns(sv, name, def)
 	}
 	logged := schema.Logged{Metadata: sv.Vars["binlog_row_metadata"]}
-	if err == nil && !slices.ContainsFunc(def.Columns, func(c ddl.Column) bool { return c.Key > 0 }) {
+	if err == nil && former == nil && !slices.ContainsFunc(def.Columns, func(c ddl.Column) bool { return c.Key > 0 }) {
 		logged.Unique, err = cat.UniqueKey(t.s, name)
 	}
 	if err != nil {

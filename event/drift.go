@@ -10,6 +10,11 @@ type Drift struct {
 	Caseless bool   // as in Table
 	Cause    DriftCause
 	Detail   string
+	Topic    string // with DriftTopicRecreated, if it is known
+
+	// Definition is the last definition of a dropped table, if it is known. It is
+	// opaque, and lets a repair delete the table's keys.
+	Definition string
 }
 
 // DriftCause classifies a [Drift]. Its values are stored, and shown to users.

@@ -82,3 +82,23 @@ func definition(t *ddl.Table) *event.Definition {
 	}
 	return d
 }
+
+// Former returns what a table was before the latest statement that removed it, or
+// nil if that is not known.
+func (h *History) Former(n ddl.Name) *ddl.Table {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	list := h.lists[n]
+	for i, x := range slices.Backward(list) {
+		switch {
+		case x.State != ddl.Absent || x.Looked:
+		case i == 0:
+			return h.baseDefinition(n)
+		case list[i-1].State == ddl.Known:
+			return list[i-1].Def
+		case list[i-1].State != ddl.Absent: // otherwise, DROP TABLE IF EXISTS was repeated
+			return nil
+		}
+	}
+	return nil
+}

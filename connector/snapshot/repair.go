@@ -26,6 +26,10 @@ type Repair struct {
 	Deletes [][]byte `json:"deletes,omitempty"` // published as deletes if no row has a byte-identical key
 	Reason  string   `json:"reason,omitempty"`  // for the header of its messages
 
+	// Former is the [event.Drift.Definition] of a dropped table. With it, the deletes
+	// are published although the table does not exist.
+	Former string `json:"former,omitempty"`
+
 	// Tombstones replaces Keys and Deletes. It has keys of a form that the table no longer has.
 	Tombstones []event.StoredKey `json:"tombstones,omitempty"`
 }
@@ -36,9 +40,10 @@ func (r *Repair) Len() int { return len(r.Keys) + len(r.Deletes) + len(r.Tombsto
 // TombstoneOverhead is what a key adds to [Repair.Size] besides its bytes.
 const TombstoneOverhead = 32
 
-// Size returns the bytes of the images, plus four for each. r may be nil.
+// Size returns the bytes of Former and of the images, plus four for each. r may be nil.
 func (r *Repair) Size() (n int) {
 	if r != nil {
+		n = len(r.Former)
 		for _, image := range slices.Concat(r.Keys, r.Deletes) {
 			n += len(image) + 4
 		}

@@ -24,9 +24,12 @@ const driftVersion = 1
 
 // Limits that keep the document within a znode (I9).
 const (
-	maxDriftRecords  = 1000 // further tables share a record for all tables
-	maxCheckedTables = 1500
-	maxDetailBytes   = 200
+	maxDriftRecords     = 1000 // further tables share a record for all tables
+	maxCheckedTables    = 1500
+	maxTopicsBytes      = 16 << 10
+	maxDetailBytes      = 200
+	maxDefinitionBytes  = 64 << 10 // half of a repair request
+	maxDefinitionsBytes = 192 << 10
 )
 
 // SinkTable names a table of a sink. An empty Table stands for all of Schema, and an
@@ -52,6 +55,9 @@ type DriftRecord struct {
 	// Last is when the latest event was read. It is not saved, so that only the first
 	// event costs a write. A loaded record may stand for events up to the load.
 	Last time.Time `json:"-"`
+
+	Definition string `json:"definition,omitempty"` // see event.Drift
+	Topics     string `json:"topics,omitempty"`     // those that were recreated, separated by spaces
 
 	Requested bool  `json:"requested,omitempty"` // an operator asked for a repair, so it needs no auto_repair
 	Waiting   int64 `json:"waiting,omitempty"`   // deletes that need approval
@@ -131,7 +137,7 @@ func (l *DriftLog) Save(ctx context.Context) (err error) {
 }
 
 // Record notes an event, and returns the record if it is new. Of r, it uses the
-// table, Cause, Detail and Requested.
+// table, Cause, Detail, Definition, Topics and Requested.
 func (l *DriftLog) Record(r DriftRecord) (added *DriftRecord) {
 	r.Detail = shorten(r.Detail)
 	l.update(func(s *driftState) bool {
@@ -143,17 +149,32 @@ func (l *DriftLog) Record(r DriftRecord) (added *DriftRecord) {
 			r.Schema, r.Table = "", ""
 			i = find()
 		}
+		if r.Definition != "" && (r.Table == "" || !s.hasRoomFor(r.Definition)) {
+			r.Definition = ""
+		}
 		if i < 0 {
-			added = &DriftRecord{SinkTable: r.SinkTable, Cause: r.Cause, Detail: r.Detail, Since: now.UTC(), Last: now, Requested: r.Requested}
+			added = &DriftRecord{SinkTable: r.SinkTable, Cause: r.Cause, Detail: r.Detail, Definition: r.Definition, Topics: r.Topics, Since: now.UTC(), Last: now, Requested: r.Requested}
 			s.Records = append(s.Records, *added)
 			return true
 		}
 		old := &s.Records[i]
-		requested := r.Requested && !old.Requested
+		changed := r.Requested && !old.Requested || r.Definition != "" && r.Definition != old.Definition
+		if r.Topics != "" && !slices.Contains(strings.Fields(old.Topics), r.Topics) && len(old.Topics) < maxTopicsBytes {
+			old.Topics, changed = strings.TrimSpace(old.Topics+" "+r.Topics), true
+		}
+		old.Definition = cmp.Or(r.Definition, old.Definition)
 		old.Detail, old.Last, old.Requested = r.Detail, now, old.Requested || r.Requested
-		return requested
+		return changed
 	})
 	return added
+}
+
+func (s *driftState) hasRoomFor(definition string) bool {
+	total := len(definition)
+	for i := range s.Records {
+		total += len(s.Records[i].Definition)
+	}
+	return len(definition) <= maxDefinitionBytes && total <= maxDefinitionsBytes
 }
 
 func shorten(text string) string {

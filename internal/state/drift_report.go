@@ -62,7 +62,11 @@ func (r *DriftRecorder) Record(e event.Drift) {
 		case e.Cause == event.DriftAlter && (s.AutoRepair == nil || !s.AutoRepair.AfterAlter):
 		case e.Table != "" && !r.takes[i](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
 		default:
-			r.Log.Report(r.Logger, r.Path, r.settings, DriftRecord{SinkTable: SinkTable{s.Name, e.Schema, e.Table}, Cause: e.Cause, Detail: e.Detail})
+			record := DriftRecord{SinkTable: SinkTable{s.Name, e.Schema, e.Table}, Cause: e.Cause, Detail: e.Detail}
+			if s.AutoRepair != nil {
+				record.Definition, record.Topics = e.Definition, e.Topic
+			}
+			r.Log.Report(r.Logger, r.Path, r.settings, record)
 		}
 	}
 }

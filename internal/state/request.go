@@ -118,7 +118,7 @@ var repairReason = regexp.MustCompile(`^[a-z_]{0,32}$`)
 func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair, error) {
 	wanted := o.Repair
 	repair := &snapshot.Repair{Table: snapshot.Table{Schema: wanted.Schema, Name: wanted.Table}, Layout: wanted.Layout, Keys: wanted.Keys, Deletes: wanted.Deletes,
-		Reason: wanted.Reason}
+		Reason: wanted.Reason, Former: wanted.Former}
 	for _, stored := range wanted.Tombstones {
 		if stored.Partition < 0 || len(stored.Key) == 0 || len(o.Sinks) != 1 || len(wanted.Keys)+len(wanted.Deletes) > 0 {
 			return nil, errors.New("tombstones need a key, a partition and exactly one sink, and cannot be combined with keys or deletes")
@@ -132,7 +132,7 @@ func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair,
 		return nil, err
 	case len(o.Tables) > 0 || len(o.Where) > 0:
 		return nil, errors.New("repair cannot be combined with tables or where")
-	case wanted.Schema == "" || wanted.Table == "" || wanted.Layout == "" || repair.Size() == 0 || len(wanted.Schema+wanted.Table+wanted.Layout) > maxNames:
+	case wanted.Schema == "" || wanted.Table == "" || wanted.Layout == "" || repair.Len() == 0 || len(wanted.Schema+wanted.Table+wanted.Layout) > maxNames:
 		return nil, errors.New("repair needs a valid schema, table and layout, and keys or deletes")
 	case !repairReason.MatchString(wanted.Reason):
 		return nil, errors.New("the reason of a repair may have only 32 lowercase letters and underscores")

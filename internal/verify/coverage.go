@@ -72,7 +72,7 @@ func (c *comparison) explainAbsence(t *table, in int32, firstRow uint64) verdict
 		if !readsAll(&s, t) || !c.readFor(&s, t) {
 			continue
 		}
-		retained := len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool {
+		retained := slices.Contains(c.opts.Recreated, c.topic.name) || len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool {
 			return !p.Untrimmed && (p.oldest.IsZero() || !p.oldest.Before(s.Request.At))
 		})
 		// A snapshot starts with the lowest keys, so retention removes those first.

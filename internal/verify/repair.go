@@ -135,7 +135,7 @@ func (v *Verifier) sendRepairs(send func(admin.SnapshotOrder) error) error {
 			if err := v.sendBatch(&batch, send); err != nil {
 				return err
 			}
-			batch = repairBatch{table: t}
+			batch = repairBatch{SnapshotRepair: admin.SnapshotRepair{Former: t.former}, table: t, bytes: len(t.former)}
 		}
 		switch batch.bytes += len(data) + overhead; header.Step {
 		case stepTombstone:

@@ -20,6 +20,7 @@ type table struct {
 	id         int32 // index in Verifier.tables
 	name       connector.TableName
 	definition *event.Table
+	former     string // see Options.Dropped
 	layout     encode.Layout
 	imager     *message.Imager // nil unless extra keys are to be deleted, and can be
 	revealed   []string        // the fields that are not masked or hashed
@@ -46,6 +47,15 @@ func (v *Verifier) findTables(ctx context.Context) error {
 	names, err := v.source.Tables(ctx, math.MaxInt)
 	if err != nil {
 		return err
+	}
+	for name, definition := range v.opts.Dropped {
+		if len(names) > 0 {
+			name.Caseless = names[0].Caseless
+		}
+		if !slices.Contains(names, name) && matches(v.destination.Tables, name) {
+			names = append(names, name)
+			v.reader.AssumeEmpty(name, definition)
+		}
 	}
 	var topics []string
 	routed := map[string][]connector.TableName{}
@@ -91,6 +101,7 @@ func (v *Verifier) addTopic(ctx context.Context, name string, routed []connector
 				continue
 			}
 			t := &table{name: n, result: Result{name: n, Destination: v.destination.Name, Sink: v.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
+			t.former = v.opts.Dropped[connector.TableName{Schema: n.Schema, Table: n.Table}]
 			t.result.Err = v.describe(ctx, t)
 			if tables = append(tables, t); len(t.layout.Key) > 0 {
 				topic.anonymous = topic.anonymous || flat && origins[t.layout.KeyValue]

@@ -63,7 +63,7 @@ func (c *comparison) count(h *history, v verdict) error {
 	}
 	subject := cmp.Or(h.row, h.latest())
 	b := t.addKey(id, subject)
-	if len(b.examples) < c.opts.Examples {
+	if len(b.examples) < c.opts.Examples && !subject.is(flagProtected) {
 		example := Example{Key: printable(string(subject.label))}
 		c.judge(h, h.latest(), &example.Columns)
 		b.examples = append(b.examples, example)

@@ -50,6 +50,14 @@ type Options struct {
 
 	Skip func(connector.TableName) bool // narrows Tables; may be nil
 
+	// Recreated lists topics that are known to have lost their messages, so that
+	// retention is no excuse for a row without one.
+	Recreated []string
+
+	// Dropped maps tables to their event.Drift.Definition. Those that do not exist
+	// are compared as empty tables.
+	Dropped map[connector.TableName]string
+
 	Progress func(Progress) // called often; required
 }
 

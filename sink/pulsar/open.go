@@ -92,6 +92,9 @@ func (l *lane) tryOpen() error {
 	}
 	killpoint.Hit("pulsar.opened")
 	r, err := s.recoverPartition(n.ctx, n.backend, where, prod, last)
+	if r.emptied && s.opt.OnRecreated != nil && !s.opt.Transient {
+		s.opt.OnRecreated(l.topic)
+	}
 	if err == nil {
 		err = s.holder.prepare(n.ctx, where)
 	}

@@ -60,8 +60,8 @@ type Options struct {
 	Producer string
 
 	// Batching packs waiting messages into one entry, which greatly reduces broker
-	// load. It needs ProducerWire. Key_Shared subscriptions dispatch whole entries,
-	// so their consumers lose the order per key.
+	// load. It needs ProducerWire. Key_Shared subscriptions keep the order per key,
+	// but give each partition to one consumer at a time.
 	Batching bool
 
 	// Owner returns nil while this process holds the lease (see meta.Lease.Err). It
@@ -113,6 +113,10 @@ type Options struct {
 	// Hold keeps messages for later subscribers. If it is nil, the sink deletes the
 	// subscriptions of earlier runs, and warns unless it finds a retention policy.
 	Hold *Hold
+
+	// OnRecreated, if set, is called when a partition has lost all that the broker
+	// knew about this sink, as after the deletion of its topic.
+	OnRecreated func(topic string)
 
 	// Transient means that messages matter only to current subscribers.
 	Transient bool

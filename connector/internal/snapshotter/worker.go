@@ -208,6 +208,7 @@ func (t *task) fetch(ctx context.Context, reader Reader, caseless bool) (*tabler
 	if repair == nil {
 		return reader.Read(ctx, t.query)
 	}
+	t.query.Former = repair.Former
 	images := slices.Concat(repair.Deletes, repair.Keys)
 	if t.deleting() {
 		images = repair.Deletes

@@ -19,6 +19,7 @@ type Query struct {
 	Definition *Definition // of an earlier chunk, if no DDL has changed it since; else nil
 	After      Watermark   // changes that the rows must include
 	Where      string      // SQL condition, or ""
+	Former     string      // if the table does not exist, it reads as empty with this ddl.Table, in JSON
 
 	Key            []string // the Definition.Key that Range refers to; nil for the first chunk
 	snapshot.Range          // the keys to read
@@ -122,8 +123,11 @@ func (l *link) prepare(ctx context.Context, q *Query) (s *selection, err error) 
 	if s.chunk.Assumed, err = l.waitVisible(ctx, q.After); err != nil {
 		return nil, err
 	}
-	if s.def == nil {
-		if s.def, err = l.define(ctx, q.Table); err != nil {
+	if s.def == nil || s.def.dropped {
+		if s.def, err = l.define(ctx, q.Table); err == nil && s.def == nil && q.Former != "" {
+			s.def, err = l.defineDropped(ctx, q.Table, q.Former)
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -25,6 +25,7 @@ type Definition struct {
 	Key []string
 
 	columns *snapshot.Reader
+	dropped bool // see Query.Former
 }
 
 // Literal returns text as an SQL literal that is independent of sql_mode.
@@ -61,7 +62,7 @@ func (l *link) define(ctx context.Context, name ddl.Name) (*Definition, error) {
 	if err := l.forMetadata(ctx); err != nil {
 		return nil, err
 	}
-	columns, complete, err := l.Define(ctx, name)
+	columns, complete, err := l.Define(ctx, name, nil)
 	if err == nil && denied != nil && (complete || columns == nil) {
 		err = l.unreadable(name, denied)
 	}

@@ -40,8 +40,9 @@ type Session interface {
 	// BinlogEnd returns the file and offset at which the binlog ends.
 	BinlogEnd(ctx context.Context) (event.Position, error)
 	// Define returns the captured columns of a table, or nil if there is no such
-	// table. complete means that no column is excluded on purpose.
-	Define(ctx context.Context, name ddl.Name) (columns *snapshot.Reader, complete bool, err error)
+	// table. complete means that no column is excluded on purpose. former, if set,
+	// replaces the server's definition.
+	Define(ctx context.Context, name ddl.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error)
 	// MissingGrants returns the statements that make all wanted tables readable.
 	MissingGrants(ctx context.Context, wanted *tablefilter.Filter) ([]string, error)
 }

@@ -63,6 +63,9 @@ func (s *selection) selectList(list []string) string {
 // run executes a SELECT within the query's timeout. Its errors omit the SQL,
 // which contains row keys.
 func (s *selection) run(ctx context.Context, sql string, visit func([]mysql.FieldValue) error) error {
+	if s.def.dropped {
+		return nil
+	}
 	timeout := s.q.Timeout
 	err := s.applySettings(ctx)
 	if err != nil {

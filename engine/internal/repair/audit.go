@@ -84,6 +84,9 @@ func (j *job) compareRemaining(ctx context.Context, done map[state.SinkTable]boo
 	}
 	err = v.Compare(ctx, func(r *verify.Result) {
 		finding.SinkTable, finding.Detail = j.tableOf(r), problem(r)
+		if finding.Topics = ""; slices.Contains(j.recreatedTopics(), r.Topic) {
+			finding.Topics = r.Topic // the record for all tables ends with the audit
+		}
 		done[finding.SinkTable] = true
 		if j.record(r); !r.Settled() && !r.Refused() {
 			j.Drifts.Report(j.Log, j.cfg.Path(), j.destination, finding)

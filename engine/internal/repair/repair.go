@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
@@ -143,7 +144,15 @@ func (j *job) postpone(key state.SinkTable, failed, waiting bool) {
 
 func (j *job) newVerifier(ctx context.Context, o verify.Options) (*verify.Verifier, error) {
 	o.Wait, o.TempBytes, o.Unattended, o.Progress = sinkWait, int64(j.policy.TempBytes), true, j.Pacer.pace(ctx, j.policy.LoadShare())
+	o.Recreated = j.recreatedTopics()
 	return verify.New(j.cfg, j.destination, j.sink, j.Store, o, slog.New(slog.DiscardHandler))
+}
+
+func (j *job) recreatedTopics() (topics []string) {
+	for _, r := range j.Drifts.Records(j.sink.Name) {
+		topics = append(topics, strings.Fields(r.Topics)...)
+	}
+	return topics
 }
 
 func (j *job) tableOf(r *verify.Result) state.SinkTable {

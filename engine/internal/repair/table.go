@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/state"
@@ -52,7 +53,13 @@ func (j *job) repairTable(ctx context.Context, table state.SinkTable) (settled, 
 	if len(records) == 0 {
 		return true, false, nil // they were acknowledged
 	}
-	v, err := j.newVerifier(ctx, verify.Options{Tables: []string{table.Pattern()}, Repair: true, DeleteExtra: true,
+	dropped := map[connector.TableName]string{}
+	for _, r := range records {
+		if r.Definition != "" {
+			dropped[connector.TableName{Schema: r.Schema, Table: r.Table}] = r.Definition
+		}
+	}
+	v, err := j.newVerifier(ctx, verify.Options{Tables: []string{table.Pattern()}, Repair: true, DeleteExtra: true, Dropped: dropped,
 		OlderColumns: hasCause(records, event.DriftAlter), Reason: string(records[0].Cause)})
 	if err != nil {
 		return false, false, err

@@ -134,13 +134,18 @@ func (m *machine) failOverOrRestore() {
 	m.setMark()
 }
 
-func newMachine(t *testing.T, seed uint64) *machine {
+func newReplicatedPair(t *testing.T) (primary, replica *testenv.Server) {
 	options := []string{"--gtid-mode=ON", "--enforce-gtid-consistency=ON", "--replica-exec-mode=IDEMPOTENT"}
-	primary, replica := testenv.NewMySQL(t, "mysql", options...), testenv.NewMySQL(t, "mysql", options...)
+	primary, replica = testenv.NewMySQL(t, "mysql", options...), testenv.NewMySQL(t, "mysql", options...)
 	host, port, _ := net.SplitHostPort(primary.Addr)
 	replica.Exec("SET GLOBAL read_only=ON")
 	replica.Exec("CHANGE REPLICATION SOURCE TO SOURCE_HOST='" + host + "', SOURCE_PORT=" + port + ", SOURCE_USER='repl', SOURCE_PASSWORD='repl', SOURCE_AUTO_POSITION=1, GET_SOURCE_PUBLIC_KEY=1")
 	replica.Exec("START REPLICA")
+	return primary, replica
+}
+
+func newMachine(t *testing.T, seed uint64) *machine {
+	primary, replica := newReplicatedPair(t)
 	m := &machine{pipeline: newPipeline(t, primary, shop...), random: rand.New(rand.NewPCG(seed, 0)), replica: replica}
 	m.addresses = fmt.Sprintf("%q, %q", primary.Addr, replica.Addr)
 	m.destination = "on_lost_position: snapshot\n    snapshot: {workers: " + m.pick("1", "3") + "}"

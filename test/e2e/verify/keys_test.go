@@ -3,6 +3,7 @@
 package verify
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
@@ -51,5 +52,20 @@ func TestRemovesOutdatedKeys(t *testing.T) {
 	for _, sink := range []string{"k", "p"} {
 		p.awaitCopy(sink, "t")
 		p.awaitDrift(sink)
+	}
+}
+
+func TestKeepsProtectedKeysToItself(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t SELECT n, n FROM "+numbers(5))
+	p.start("snapshot", p.pulsar("p", "", mirror))
+	p.exec("ALTER TABLE t MODIFY id VARCHAR(12)", "UPDATE t SET v=0")
+	p.expect(1, "", findings{"t": "outdated_key=5"})
+
+	p.child.Stop()
+	p.start("snapshot", p.pulsar("p", "", mirror+"columns: [{table: $DB.t, hash: [id], hash_secret: pepper}]"))
+	p.expect(1, repairAll, findings{"t": "not_deletable=5 protected_key=5 retention=5"})
+	if out := p.run(1, "", "").stdout; strings.Contains(out, `{"id":"1"}`) {
+		t.Errorf("the report shows a key that is hashed now:\n%s", out)
 	}
 }
