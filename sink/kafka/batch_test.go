@@ -23,7 +23,6 @@ func mustCompressor(t testing.TB, name string, level int) *wire.Compressor {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.Close)
 	return c
 }
 

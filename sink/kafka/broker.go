@@ -48,8 +48,8 @@ type pipe struct {
 	// Guarded by the session's mu.
 	sent    []*request
 	free    []*request
-	buffers [][]byte // of answered requests
-	err     error    // why the connection is of no more use
+	holding bool  // a request could be pipelined, but too little is queued
+	err     error // why the connection is of no more use
 
 	mutedUntil time.Time // by a quota
 }
@@ -58,7 +58,7 @@ type pipe struct {
 type request struct {
 	batches []*batch
 	acked   []*batch // of batches, when the answer is taken in
-	buf     []byte
+	size    int
 	corr    int32
 	at      time.Time
 }
@@ -96,13 +96,7 @@ func (b *broker) drop() {
 
 func (b *broker) run() {
 	defer b.ses.wg.Done()
-	comp, err := wire.NewCompressor(b.ses.s.o.Compression, b.ses.s.o.CompressionLevel)
-	if err != nil {
-		b.ses.fail(err)
-		return
-	}
-	defer comp.Close()
-	enc := &encoder{ses: b.ses, comp: comp}
+	enc := &encoder{ses: b.ses}
 	var tries attempts
 	for b.waitReady() {
 		b.ses.mu.Lock()
@@ -224,7 +218,7 @@ func (p *pipe) sendNext(enc *encoder) bool {
 				ses.mu.Unlock()
 				return false
 			}
-		} else if len(p.sent) < ses.s.o.RequestsInFlight && p.b.hasReady() {
+		} else if p.maySend() {
 			break
 		}
 		ses.mu.Unlock()
@@ -236,18 +230,18 @@ func (p *pipe) sendNext(enc *encoder) bool {
 	r := p.take()
 	ses.mu.Unlock()
 
-	err := enc.encode(r, p)
+	buf, err := enc.encode(r, p)
 
 	ses.mu.Lock()
 	// From here on giveBack owns the batches, whatever happens.
 	p.sent = append(p.sent, r)
 	r.at = time.Now()
-	buf := r.buf
 	if err != nil {
 		ses.mu.Unlock()
 		ses.fail(err)
 		return false
 	}
+	defer requestBuffers.put(buf)
 	if ses.err != nil || p.err != nil {
 		ses.mu.Unlock()
 		return false
@@ -263,13 +257,45 @@ func (p *pipe) sendNext(enc *encoder) bool {
 		return false
 	}
 	killpoint.Hit("kafka.send")
-	if _, err := p.conn.Write(buf); err != nil {
+	if _, err := p.conn.Write(*buf); err != nil {
 		ses.mu.Lock()
 		p.fail(err)
 		ses.mu.Unlock()
 		return false
 	}
 	return true
+}
+
+// maySend reports whether a request should leave now. While one is in flight,
+// the next waits for a backlog: small requests would fill the pipeline without
+// filling the network. Caller holds mu.
+func (p *pipe) maySend() bool {
+	ready := len(p.sent) < p.b.ses.s.o.RequestsInFlight && p.b.hasReady()
+	p.holding = ready && len(p.sent) > 0 && !p.b.hasBacklog()
+	return ready && !p.holding
+}
+
+// hasBacklog reports whether enough is queued for a pipelined request. Caller holds mu.
+func (b *broker) hasBacklog() bool {
+	need := b.ses.s.o.pipelineBytes
+	for _, l := range b.ready {
+		if need -= l.queue.bytes; need <= 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// wakeForBacklog wakes the senders that were waiting for more messages. Caller holds mu.
+func (ses *session) wakeForBacklog() {
+	if ses.bytes.Load() < ses.s.o.pipelineBytes {
+		return
+	}
+	for _, b := range ses.brokers {
+		if b.pipe != nil && b.pipe.holding && b.hasBacklog() {
+			b.signal()
+		}
+	}
 }
 
 // batchOverhead is what a request needs for each batch, apart from the topic's name.
@@ -284,10 +310,6 @@ func (p *pipe) take() *request {
 	} else {
 		r = &request{}
 	}
-	if n := len(p.buffers); n > 0 {
-		r.buf = p.buffers[n-1]
-		p.buffers = slices.Delete(p.buffers, n-1, n)
-	}
 	b := p.b
 	size := 0
 	for size < b.ses.s.o.RequestBytes && b.hasReady() {
@@ -301,6 +323,9 @@ func (p *pipe) take() *request {
 		bt.answered = false
 		r.batches = append(r.batches, bt)
 		size += bt.size()
+	}
+	for _, bt := range r.batches {
+		bt.l.poke() // the rest of its queue can follow in the next request
 	}
 	slices.SortFunc(r.batches, func(x, y *batch) int {
 		if x.l.t != y.l.t {
@@ -383,7 +408,7 @@ func (p *pipe) handle(frame []byte) error {
 	p.sent = slices.Delete(p.sent, 0, 1)
 	p.throttle(wire.ProduceThrottle(frame))
 	p.setDeadlines()
-	if len(r.buf) > ses.s.o.BatchBytes {
+	if r.size > ses.s.o.BatchBytes {
 		p.b.cuts = 0
 	}
 	p.b.setErr(nil)
@@ -402,11 +427,6 @@ func (p *pipe) handle(frame []byte) error {
 		}
 		return nil
 	})
-	// Release the buffer now, or the next request would need a second one.
-	if fatal == nil && cap(r.buf) <= 2*ses.s.o.RequestBytes {
-		p.buffers = append(p.buffers, r.buf)
-	}
-	r.buf = nil
 	if len(p.b.ready) > 0 || !p.conn.Expires.IsZero() { // otherwise the sender has nothing to do
 		p.b.signal()
 	}
@@ -520,15 +540,12 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 	return ses.s.topicAdmin.explainPartitionError(bt.l.t.name, err)
 }
 
-// putBack puts a batch that was not acknowledged back to its lane. Its bytes
-// leave the request's buffer: they must not change (I7). After the session's end the
-// batch is done instead, by the caller of fail or giveBack. Caller holds mu.
+// putBack returns an unacknowledged batch to its lane. After the session's end,
+// the caller of fail or giveBack fails it instead. Caller holds mu.
 func (ses *session) putBack(bt *batch, err error) {
 	l := bt.l
 	if l.seq != nil {
-		bt.raw, bt.own = nil, false // keep the stored part; rebatch and restamp the rest
-	} else if bt.raw != nil && !bt.own {
-		bt.raw, bt.own = slices.Clone(bt.raw), true
+		bt.time = 0 // keep the stored part; rebatch and restamp the rest
 	}
 	ses.retries.Add(1)
 	l.answered(true)
@@ -540,11 +557,10 @@ func (ses *session) putBack(bt *batch, err error) {
 // not counted its sequences, so the halves take them. Caller holds mu.
 func (ses *session) tooLarge(bt *batch) error {
 	l := bt.l
-	size := len(bt.raw)
+	size := bt.encoded
 	l.answered(true)
 	if n := len(bt.entries); n > 1 {
 		// Start later batches smaller, so that they do not fail the same way.
-		bt.raw, bt.own = nil, false
 		l.t.batchBytes = max(min(l.t.batchBytes, bt.size()/2), 1024)
 		half := ses.newBatch(l)
 		half.first = bt.first + int64(n/2)

@@ -84,26 +84,22 @@ type lane struct {
 	stored mark
 }
 
-// batch is a run of messages with consecutive numbers, and once encoded the bytes
-// that are sent for it, which never change.
+// batch is a run of messages with consecutive numbers. It keeps its messages and
+// its time, so that a retry sends the same bytes.
 type batch struct {
 	l       *lane
 	first   int64 // number of the first message
 	entries []wire.Entry
-	raw     []byte // encoded; nil: not yet
-	own     bool   // raw is the batch's own memory, not the request's
-	at, end int    // where the batch is in the buffer of the request being built
+	time    int64 // of its records, in Unix milliseconds; 0 until it is sent
+	encoded int   // bytes, as last sent
 
 	base     int64 // the message with sequence 0
 	repeated bool  // an earlier attempt may have stored some of the messages
 	answered bool  // the answer to its request names it
 }
 
-// size is the number of bytes the batch takes, or at most takes.
+// size returns the most bytes that the batch can take.
 func (b *batch) size() int {
-	if b.raw != nil {
-		return len(b.raw)
-	}
 	n := wire.BatchHeaderLen
 	for i := range b.entries {
 		n += b.entries[i].MaxLen()
@@ -118,8 +114,9 @@ func (b *batch) sequence() int32 { return int32((b.first - b.base) & maxSequence
 
 // entryQueue is a first-in first-out queue in one slice.
 type entryQueue struct {
-	buf  []wire.Entry
-	head int
+	buf   []wire.Entry
+	head  int
+	bytes int64 // payload
 }
 
 func (q *entryQueue) len() int { return len(q.buf) - q.head }
@@ -131,12 +128,16 @@ func (q *entryQueue) push(e wire.Entry) {
 		q.buf, q.head = q.buf[:n], 0
 	}
 	q.buf = append(q.buf, e)
+	q.bytes += int64(e.Payload)
 }
 
 // take appends the first n entries to dst and removes them.
 func (q *entryQueue) take(dst []wire.Entry, n int) []wire.Entry {
 	part := q.buf[q.head : q.head+n]
 	dst = append(dst, part...)
+	for i := range part {
+		q.bytes -= int64(part[i].Payload)
+	}
 	clear(part)
 	q.head += n
 	if q.head == len(q.buf) {

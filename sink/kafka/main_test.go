@@ -87,6 +87,9 @@ func newSink(t testing.TB, o Options) *Sink {
 	if o.Logger == nil {
 		o.Logger = quiet()
 	}
+	if o.RequestsInFlight > 1 { // such tests pipeline even single messages
+		setDefault(&o.pipelineBytes, 1)
+	}
 	s, err := New(o)
 	if err != nil {
 		t.Fatal(err)

@@ -74,14 +74,14 @@ type Options struct {
 	TransactionTimeout  time.Duration // until the brokers abort; DefaultTransactionTimeout
 
 	// Publish blocks while either limit is reached. A message larger than
-	// MaxInFlightBytes is accepted when nothing else is in flight. Encoded batches
-	// take up to (RequestBytes + BatchBytes) x RequestsInFlight more per leader.
+	// MaxInFlightBytes is accepted when nothing else is in flight. A request that
+	// is being written takes up to RequestBytes + BatchBytes more per leader.
 	MaxInFlightBytes    int64
 	MaxInFlightMessages int64
 
 	BatchBytes       int           // uncompressed batch size limit; capped by the topic's max.message.bytes
 	RequestBytes     int           // size at which a Produce request is full; 4 x BatchBytes
-	RequestsInFlight int           // per leader, 1 (default) to MaxRequestsInFlight
+	RequestsInFlight int           // per leader, 1 to MaxRequestsInFlight (default); more than one only with a backlog
 	RequestTimeout   time.Duration // for in-sync replicas to acknowledge; the client waits 50% longer
 
 	// MetadataInterval is how often partition counts are refreshed (default 5
@@ -97,6 +97,7 @@ type Options struct {
 
 	// Only tests set the remaining fields.
 	without       guard         // disables a safeguard
+	pipelineBytes int64         // queued for a leader before a request is pipelined
 	slowAfter     time.Duration // until an unanswered request triggers a leader lookup
 	disagreeAfter time.Duration // until a sequence disagreement stops the sink
 	watchEvery    time.Duration // between checks for hanging transactions
@@ -163,7 +164,8 @@ func (o *Options) setDefaults() {
 	setDefault(&o.MaxInFlightMessages, DefaultMaxInFlightMessages)
 	setDefault(&o.BatchBytes, DefaultBatchBytes)
 	setDefault(&o.RequestBytes, 4*o.BatchBytes)
-	setDefault(&o.RequestsInFlight, 1)
+	setDefault(&o.RequestsInFlight, MaxRequestsInFlight)
+	setDefault(&o.pipelineBytes, max(1, min(int64(o.BatchBytes), o.MaxInFlightBytes/16)))
 	setDefault(&o.RequestTimeout, DefaultRequestTimeout)
 	setDefault(&o.MetadataInterval, 5*time.Minute)
 	setDefault(&o.CommitInterval, DefaultCommitInterval)

@@ -63,7 +63,7 @@ func FuzzHandle(f *testing.F) {
 			l.lead(br)
 		}
 		r := p.take()
-		if err := (&encoder{ses: ses, comp: mustCompressor(t, "none", 0)}).encode(r, p); err != nil {
+		if _, err := (&encoder{ses: ses}).encode(r, p); err != nil {
 			t.Fatal(err)
 		}
 		r.corr = 1

@@ -65,12 +65,12 @@ const cutsUntilSmaller = 2
 // Caller holds mu.
 func (b *broker) noteCut(oldest *request) {
 	o := &b.ses.s.o
-	if len(oldest.buf) <= o.BatchBytes || len(oldest.batches) == 1 {
+	if oldest.size <= o.BatchBytes || len(oldest.batches) == 1 {
 		return
 	}
 	if b.cuts++; b.cuts == cutsUntilSmaller {
 		b.requestLimit = o.BatchBytes
-		o.Logger.Warn("kafka: large requests end the connection; sending smaller ones", "broker", b.id, "size", len(oldest.buf), "limit", b.requestLimit,
+		o.Logger.Warn("kafka: large requests end the connection; sending smaller ones", "broker", b.id, "size", oldest.size, "limit", b.requestLimit,
 			"hint", "if the connection still breaks, lower kafka.batch_bytes below the service's request size limit")
 	}
 }

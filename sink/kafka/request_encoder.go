@@ -2,46 +2,75 @@ package kafka
 
 import (
 	"encoding/binary"
+	"errors"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/cores"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
-// encoder builds Produce requests. It belongs to one broker's goroutine.
-type encoder struct {
-	ses     *session
-	comp    *wire.Compressor
-	scratch []byte
-	corr    int32
+// All sinks of a process share these buffers, so that memory follows the
+// requests that are being written and not the number of sinks.
+var requestBuffers, batchBuffers bufferPool
+
+type bufferPool struct{ pool sync.Pool }
+
+// maxPooled keeps the buffer of a huge row out of a pool.
+const maxPooled = 8 << 20
+
+// get returns an empty buffer with room for size bytes.
+func (p *bufferPool) get(size int) *[]byte {
+	buf, _ := p.pool.Get().(*[]byte)
+	if buf == nil || size > cap(*buf) {
+		return new(make([]byte, 0, size+min(size, 1<<20))) // requests grow gradually under load
+	}
+	*buf = (*buf)[:0]
+	return buf
 }
 
-// encode writes the request. Batches that are already encoded keep their bytes.
-func (e *encoder) encode(r *request, p *pipe) error {
-	be := binary.BigEndian
-	ses := e.ses
+func (p *bufferPool) put(buf *[]byte) {
+	if cap(*buf) <= maxPooled {
+		p.pool.Put(buf)
+	}
+}
+
+// encoder builds Produce requests. It belongs to one broker's goroutine.
+type encoder struct {
+	ses  *session
+	corr int32
+}
+
+// parallelBytes is the size from which the batches of a request are compressed
+// on several cores.
+const parallelBytes = 256 << 10
+
+// encode returns the bytes of a request. The caller puts them back into requestBuffers.
+func (e *encoder) encode(r *request, p *pipe) (*[]byte, error) {
+	be, o := binary.BigEndian, &e.ses.s.o
 	e.corr++
 	r.corr = e.corr
-	params := wire.BatchParams{
-		ProducerID: ses.producerID, // does not change once the session has started
-		Epoch:      ses.epoch,
-		Time:       time.Now().UnixMilli(),
-
-		Transactional: ses.txn != nil,
-	}
-	size := 512
+	now, size := time.Now().UnixMilli(), 512
 	for _, bt := range r.batches {
 		size += len(bt.l.t.name) + batchOverhead + bt.size()
+		if bt.time == 0 {
+			bt.time = now
+		}
 	}
-	buf := r.buf[:0]
-	if size > cap(buf) {
-		// Leave room, because requests grow gradually under load.
-		buf = make([]byte, 0, size+min(size, ses.s.o.BatchBytes))
+	var compressed []*[]byte
+	if workers := min(len(r.batches), cores.InUse()); o.Compression != "none" && size >= parallelBytes && workers > 1 {
+		var err error
+		if compressed, err = e.compress(r.batches, workers); err != nil {
+			return nil, err
+		}
 	}
-	buf = wire.AppendProduceHeader(buf, p.version, r.corr, ses.s.o.ClientID, ses.s.o.transactionalID(), int32(ses.s.o.RequestTimeout.Milliseconds()))
+	out := requestBuffers.get(size)
+	buf := wire.AppendProduceHeader(*out, p.version, r.corr, o.ClientID, o.transactionalID(), int32(o.RequestTimeout.Milliseconds()))
 	topicsAt := len(buf) - 4
 	topics, partsAt, parts := 0, 0, 0
 	var last *topic
-	for _, bt := range r.batches {
+	for i, bt := range r.batches {
 		if bt.l.t != last {
 			last = bt.l.t
 			topics++
@@ -54,33 +83,52 @@ func (e *encoder) encode(r *request, p *pipe) error {
 		be.PutUint32(buf[partsAt:], uint32(parts))
 		buf = be.AppendUint32(buf, uint32(bt.l.partition))
 		buf = append(buf, 0, 0, 0, 0)
-		bt.at = len(buf)
-		if bt.raw != nil {
-			buf = append(buf, bt.raw...)
+		at := len(buf)
+		if compressed != nil {
+			buf = append(buf, *compressed[i]...)
+			batchBuffers.put(compressed[i])
 		} else {
-			params.Sequence = bt.sequence()
 			var err error
-			if buf, e.scratch, err = wire.AppendBatch(buf, params, bt.entries, e.comp, e.scratch); err != nil {
-				return err
-			}
-			if cap(e.scratch) > 4<<20 {
-				e.scratch = nil
+			if buf, err = e.appendBatch(buf, bt); err != nil {
+				return nil, err
 			}
 		}
-		bt.end = len(buf)
-		if bt.end-bt.at > maxBatchBytes {
-			r.buf = buf
-			return ses.recordTooLarge(bt, bt.end-bt.at)
+		if bt.encoded = len(buf) - at; bt.encoded > maxBatchBytes {
+			return nil, e.ses.recordTooLarge(bt, bt.encoded)
 		}
-		be.PutUint32(buf[bt.at-4:], uint32(bt.end-bt.at))
+		be.PutUint32(buf[at-4:], uint32(bt.encoded))
 	}
 	be.PutUint32(buf[topicsAt:], uint32(topics))
 	be.PutUint32(buf, uint32(len(buf)-4))
-	r.buf = buf
-	for _, bt := range r.batches {
-		if bt.raw == nil {
-			bt.raw = buf[bt.at:bt.end:bt.end]
+	*out, r.size = buf, len(buf)
+	return out, nil
+}
+
+// compress encodes each batch into a buffer of its own.
+func (e *encoder) compress(batches []*batch, workers int) ([]*[]byte, error) {
+	out, errs := make([]*[]byte, len(batches)), make([]error, len(batches))
+	var next atomic.Int64
+	work := func() {
+		for i := int(next.Add(1)) - 1; i < len(batches); i = int(next.Add(1)) - 1 {
+			out[i] = batchBuffers.get(0)
+			*out[i], errs[i] = e.appendBatch(*out[i], batches[i])
 		}
 	}
-	return nil
+	var wg sync.WaitGroup
+	for range workers - 1 {
+		wg.Go(work)
+	}
+	work()
+	wg.Wait()
+	return out, errors.Join(errs...)
+}
+
+// appendBatch is safe for concurrent use with different batches.
+func (e *encoder) appendBatch(dst []byte, bt *batch) ([]byte, error) {
+	ses := e.ses
+	params := wire.BatchParams{
+		ProducerID: ses.producerID, // does not change once the session has started
+		Epoch:      ses.epoch, Sequence: bt.sequence(), Time: bt.time, Transactional: ses.txn != nil,
+	}
+	return ses.s.compressors.AppendBatch(dst, params, bt.entries)
 }

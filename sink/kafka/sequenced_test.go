@@ -597,7 +597,6 @@ func TestLastMark(t *testing.T) {
 				}
 			}
 		}
-		c.Close()
 	}
 	msgs[0].Headers = nil
 	raw, _, err := wire.AppendBatch(nil, wire.BatchParams{}, entriesOf(msgs[:1]), mustCompressor(t, "none", 0), nil)

@@ -19,13 +19,14 @@ type Sink struct {
 	dial  *wire.Dialer
 	admin *wire.Client // for requests outside a session
 
-	commands   commands
-	retrier    *retrier
-	logs       *logAccess
-	topicAdmin *topicAdmin
-	topics     *topicCache
-	marker     *markerClient
-	cursors    *cursorLog // used by transactional delivery only
+	compressors *wire.Compressors
+	commands    commands
+	retrier     *retrier
+	logs        *logAccess
+	topicAdmin  *topicAdmin
+	topics      *topicCache
+	marker      *markerClient
+	cursors     *cursorLog // used by transactional delivery only
 
 	restored bool // owned by the goroutine that calls Restore
 
@@ -61,7 +62,7 @@ func New(o Options) (*Sink, error) {
 
 // assemble returns a sink without a session. o must be normalized.
 func assemble(options Options, mech sasl.Mechanism) *Sink {
-	s := &Sink{o: options}
+	s := &Sink{o: options, compressors: wire.SharedCompressors(options.Compression, options.CompressionLevel)}
 	o := &s.o
 	switch o.Delivery {
 	case Sequenced:
@@ -130,6 +131,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 			if ses.txn != nil {
 				ses.txn.press()
 			}
+			ses.wakeForBacklog()
 			ses.mu.Unlock()
 			select {
 			case <-ses.space:
@@ -192,6 +194,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 			l.poke()
 		}
 	}
+	ses.wakeForBacklog()
 	ses.mu.Unlock()
 	return len(msgs), nil
 }

@@ -35,7 +35,6 @@ func mustCompressor(t testing.TB, name string, level int) *Compressor {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(c.Close)
 	return c
 }
 

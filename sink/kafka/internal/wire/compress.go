@@ -124,10 +124,3 @@ func (c *Compressor) append(dst, src []byte) ([]byte, error) {
 	}
 	return dst, nil
 }
-
-// Close releases the encoder.
-func (c *Compressor) Close() {
-	if c.zs != nil {
-		c.zs.Close() //nolint:errcheck // there is no writer below that could fail
-	}
-}
