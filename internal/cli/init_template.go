@@ -46,6 +46,7 @@ destinations:
         {{- with .Kafka}}
         kafka:
           brokers: {{list .Brokers}}
+          compression: snappy  # a sixth of the traffic and storage, for little CPU
           {{- if $mirror}}
           topics: {configs: {cleanup.policy: compact}}
           {{- end}}
@@ -62,6 +63,7 @@ destinations:
           {{- if ne .Schema "bytes"}}
           schema: {{.Schema}}  # for typed consumers; others can still read bytes
           {{- end}}
+          batching: true  # much faster, but Key_Shared subscriptions get one active consumer per partition
           hold: {time: 24h, bytes: 1GiB}  # per partition, for consumers that subscribe later
         {{- end}}
         {{- with .File}}

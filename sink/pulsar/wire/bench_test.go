@@ -16,7 +16,7 @@ func BenchmarkEntries(b *testing.B) {
 	var e Encoder
 	var w composer
 	var onWay fifo[Message]
-	p := &Producer{nameField: appendText(nil, 1, "default/bench/out")}
+	p := &Producer{fixedFields: appendText(nil, 1, "default/bench/out")}
 	cpu := cpuTime()
 	n := 0
 	b.ReportAllocs()

@@ -133,6 +133,17 @@ func appendKey(b []byte, n, flag protowire.Number, key []byte) []byte {
 	return appendNum(b, flag, 1)
 }
 
+// fixedFields encodes the metadata that all entries of a producer share.
+func fixedFields(o *ProducerOptions) []byte {
+	b := appendText(nil, 1, o.Name)
+	if o.Batching {
+		// A Key_Shared subscription routes a whole entry by its ordering key, or else
+		// by its first key. A constant keeps every key's messages in order (I4).
+		b = appendText(b, 18, o.Topic)
+	}
+	return b
+}
+
 // composer writes entries into a connection's buffer. One goroutine at a time.
 type composer struct {
 	buf  []byte // what goes to the broker next
@@ -186,7 +197,7 @@ func (w *composer) entry(p *Producer, pid uint64, msgs []Message, publishTime in
 	b = append(b, 0x0e, 0x01, 0, 0, 0, 0)
 	checked := len(b)
 	b = append(b, 0, 0, 0, 0)
-	b = append(b, p.nameField...)
+	b = append(b, p.fixedFields...)
 	b = appendNum(b, 2, uint64(first.ID))
 	b = appendNum(b, 3, uint64(publishTime))
 	if !p.o.Batching {

@@ -89,7 +89,7 @@ type Producer struct {
 	c           *Client
 	o           ProducerOptions
 	r           Receiver
-	nameField   []byte // encoded, of MessageMetadata
+	fixedFields []byte // of MessageMetadata, the same in every entry
 	compression int
 	ctx         context.Context // of opening it again
 	cancel      context.CancelFunc
@@ -135,7 +135,7 @@ func (c *Client) Open(ctx context.Context, o ProducerOptions, r Receiver) (*Prod
 	if err != nil {
 		return nil, err
 	}
-	p := &Producer{c: c, o: o, r: r, nameField: appendText(nil, 1, o.Name), compression: typ, last: -1, probe: -1, confirmed: -1, refused: -1, batchCap: batchBytes}
+	p := &Producer{c: c, o: o, r: r, fixedFields: fixedFields(&o), compression: typ, last: -1, probe: -1, confirmed: -1, refused: -1, batchCap: batchBytes}
 	p.probeWait = retry.Backoff{Min: firstProbeWait, Max: maxProbeWait}
 	p.ctx, p.cancel = context.WithCancel(c.ctx)
 	if err := p.attach(ctx); err != nil {
@@ -385,7 +385,7 @@ func (p *Producer) batch() (n, size int) {
 		p.alone = true
 		return 1, p.queue.slot(p.sent).Size()
 	}
-	limit := min(p.batchCap, max(firstBatch, 2*p.largest), p.conn.maxMessage-len(p.nameField)-int(p.queue.slot(p.sent).key)-64)
+	limit := min(p.batchCap, max(firstBatch, 2*p.largest), p.conn.maxMessage-len(p.fixedFields)-int(p.queue.slot(p.sent).key)-64)
 	full, version := false, p.queue.slot(p.sent).SchemaVersion
 	for n < waiting && n < batchMessages {
 		m := p.queue.slot(p.sent + n)

@@ -43,7 +43,7 @@ func golden(t *testing.T, name string, got []byte) {
 
 func testProducer(batching bool, codec string) *Producer {
 	typ, _ := compression(codec)
-	return &Producer{o: ProducerOptions{Topic: topic, Name: "prod/shop/orders", Batching: batching}, nameField: appendText(nil, 1, "prod/shop/orders"), compression: typ}
+	return &Producer{o: ProducerOptions{Topic: topic, Name: "prod/shop/orders", Batching: batching}, fixedFields: appendText(nil, 1, "prod/shop/orders"), compression: typ}
 }
 
 func samples(e *Encoder) []Message {
