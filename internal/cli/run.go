@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine"
 	"github.com/binlogmq/binlogmq/internal/cli/otlp"
+	"github.com/binlogmq/binlogmq/internal/cores"
 	"github.com/binlogmq/binlogmq/internal/factory"
 )
 
@@ -60,6 +61,9 @@ func (a *app) run(ctx context.Context, cfg *config.Config, reload func() (*confi
 	level := new(slog.LevelVar)
 	log := factory.NewAdjustableLogger(cfg.Log, level, a.errs)
 	log.Info("binlogmq starting", "version", version(), "config", cfg.Path(), "destinations", len(cfg.Destinations))
+	adapting, stopAdapting := context.WithCancel(ctx)
+	defer stopAdapting()
+	go cores.Adapt(adapting)
 	telemetry := otlp.New(version(), cfg.Deployment, log)
 	e, err := engine.New(cfg, engine.Options{
 		Logger: log, LogLevel: level, LoadConfig: reload, Version: version(), LimitMemory: true, OnlySinks: true, TracerProvider: telemetry.StartTraces(ctx),
