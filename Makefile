@@ -1,8 +1,8 @@
 # make build         build the static binary bin/binlogmq
 # make dist          build archives for Linux and macOS, and deb and rpm packages, in dist/
 # make demo          stream a sample workload from MySQL to Kafka and Pulsar; ONESHOT=1 verifies and exits
-# make test          test every feature on real servers, with the race detector
-# make test-full     also test all supported server versions and run the long loops
+# make test          test every feature on real servers; packages run with the race detector
+# make test-full     also test all supported server versions, run the long loops, and check the binary for races
 # make test-unit     run only the tests that need no server
 # make lint          check formatting, vet, staticcheck, import rules and shell scripts
 # make bench         run the benchmarks; prints "figure NAME VALUE UNIT" lines
@@ -48,10 +48,12 @@ PAUSES ?= 0
 # Tests often wait, so the total can exceed the number of cores.
 TEST_PARALLEL ?= 2
 # Start the slowest packages first, so that none runs alone at the end.
-TEST_FIRST := ./connector ./sink/pulsar ./test/compat ./sink/kafka ./engine
-# These suites test the binary from outside, so only the binary needs the race detector.
-# Instrumenting their own checks of large outputs would multiply their run time.
-TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/chaos ./test/release ./test/e2e/... ./tools/demo
+TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./engine
+# These suites test the binary from outside, and the race detector multiplies their run time.
+# make test leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
+TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/compat ./test/chaos ./test/release ./test/e2e/... ./tools/demo
+test: BINARY_RACE := 0
+test-full: BINARY_RACE := 1
 GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)
 
 # Stops the test servers when a recipe exits, also on Ctrl-C.
@@ -86,9 +88,10 @@ test test-full:
 	testenv/prepare.sh $@
 	testenv/servers.sh fetch
 	$(STOP_SERVERS); \
-	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF "$$(go list $(TEST_BLACK_BOX))"); \
+	black_box=$$(go list -tags integration $(TEST_BLACK_BOX) | grep -v /lifecycle$$); \
+	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF "$$black_box"); \
 	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) $$others >&3 3>&- | \
-	  BINLOGMQ_TEST_RACE=$(or $(RACE),1) $(GO_TEST) $(TEST_BLACK_BOX) 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
+	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$black_box 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
 
 test-unit:
 	go test -vet=off -ldflags=-w -p 4 -timeout 5m ./...
