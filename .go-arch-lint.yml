@@ -60,7 +60,7 @@ deps:
   sqlvalue: { mayDependOn: [event] }
   keyform: { mayDependOn: [event, sqlvalue] }
   encode: { mayDependOn: [event, sink, codec, transform, keyform, sqlvalue] }
-  bridge: { mayDependOn: [event, server, sink, codec, transform, encode, keyform] }
+  bridge: { mayDependOn: [event, store, server, sink, codec, transform, encode, keyform] }
   schemaregistry: { mayDependOn: [codec, sink] }
   client: { mayDependOn: [event, server] }
   connector: { mayDependOn: [event, connector, sqlvalue] }
@@ -72,12 +72,12 @@ deps:
   memlimit: { mayDependOn: [config] }
   configdiff: { mayDependOn: [config] }
   configdoc: { mayDependOn: [config] }
-  factory: { mayDependOn: [schemaregistry, transform, awsiam, config, event, connector, server, bridge, encode, codec, codec-kinds, sink, sink-kinds, meta, meta-kinds] }
+  factory: { mayDependOn: [schemaregistry, transform, awsiam, config, event, connector, store, server, bridge, encode, codec, codec-kinds, sink, sink-kinds, meta, meta-kinds] }
   state: { mayDependOn: [factory, config, event, connector, server, bridge, meta, admin] }
   recovery: { mayDependOn: [recovery, state, factory, config, event, connector, bridge, meta, admin] }
   verify: { mayDependOn: [verify, state, factory, config, event, connector, bridge, encode, sink, meta, admin] }
   operator: { mayDependOn: [recovery, verify, state, factory, config, event, connector, bridge, encode, sink, sink-kinds, meta, meta-kinds, admin] }
-  engine: { mayDependOn: [recovery, verify, engine, telemetry, state, factory, configdiff, memlimit, config, event, connector, server, bridge, encode, sink, meta, admin] }
+  engine: { mayDependOn: [recovery, verify, engine, telemetry, state, factory, configdiff, memlimit, config, event, connector, store, server, bridge, encode, sink, meta, admin] }
   cli: { mayDependOn: [recovery, verify, migrate, engine, telemetry, operator, state, factory, config, event, connector, meta, admin] }
   examples: { mayDependOn: [engine, config, event, server] }
   cmd: { mayDependOn: [cli] }

@@ -112,6 +112,7 @@ func (s *session) acknowledge(ctx context.Context) error {
 		killpoint.Hit("bridge.acknowledged")
 		s.mu.Lock()
 		err = s.ledger.acked(batch)
+		s.charge()
 		s.mu.Unlock()
 		if err != nil {
 			bug(s.b.o.Logger, err)

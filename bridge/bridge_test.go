@@ -99,14 +99,14 @@ func (w *watch) setGets(f func() error) {
 	w.mu.Unlock()
 }
 
-// store is one life's access to a meta store: when it is killed it saves nothing any more.
-type store struct {
+// killableStore saves nothing more once it is killed.
+type killableStore struct {
 	*meta.Memory
 	mu   sync.Mutex
 	dead bool
 }
 
-func (s *store) Save(ctx context.Context, id meta.Identity, r *meta.Record) error {
+func (s *killableStore) Save(ctx context.Context, id meta.Identity, r *meta.Record) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.dead {
@@ -115,7 +115,7 @@ func (s *store) Save(ctx context.Context, id meta.Identity, r *meta.Record) erro
 	return s.Memory.Save(ctx, id, r)
 }
 
-func (s *store) kill() {
+func (s *killableStore) kill() {
 	s.mu.Lock()
 	s.dead = true
 	s.mu.Unlock()
@@ -204,7 +204,7 @@ func (r *rig) stop() error {
 }
 
 // kill ends the life at once: nothing is drained, acknowledged or saved any more.
-func (r *rig) kill(m *store) {
+func (r *rig) kill(m *killableStore) {
 	m.kill()
 	r.bridge.cutNow()
 	r.cancel()
@@ -323,7 +323,7 @@ func TestKillsI7(t *testing.T) {
 		s := newFaultSink(seed, 300)
 		kills := 0
 		for {
-			m := &store{Memory: disk}
+			m := &killableStore{Memory: disk}
 			r := start(t, h, m, s, save, nil)
 			if kills == 12 {
 				r.wait(h.ord)
@@ -742,7 +742,7 @@ func TestEpochSavedBeforeUseI5(t *testing.T) {
 		func(o *Options) { o.CodecID = "third" },
 		func(o *Options) { o.CodecID = "fourth" },
 	} {
-		m := &store{Memory: disk}
+		m := &killableStore{Memory: disk}
 		s.set(func() { s.limit = 30 })
 		from := s.now()
 		r := start(t, h, m, s, time.Hour, change)

@@ -44,8 +44,8 @@ func TestReconcileTruncateI7(t *testing.T) {
 	for life := range 4 {
 		c := event.Cursor{Position: event.Position{File: "log.1", Offset: 4, ServerUUID: "u"}}
 		c.Position.GTIDs.Add(event.GTID{SID: [16]byte{9}, Seq: 1})
-		k := &store{Memory: new(meta.Memory)} // the cursors are gone
-		if life > 1 {                         // or the comparison is asked for
+		k := &killableStore{Memory: new(meta.Memory)} // the cursors are gone
+		if life > 1 {                                 // or the comparison is asked for
 			st := NewState(time.Now())
 			st.Reconcile(time.UnixMilli(1))
 			var err error

@@ -35,7 +35,7 @@ func TestReconcileLeavesTheNewestValueLast(t *testing.T) {
 			first.Position.GTIDs.Add(event.GTID{SID: [16]byte{9}, Seq: 1})
 			must(t, mem.Save(t.Context(), testID, &meta.Record{Cursor: first}))
 			for ; ; kills-- {
-				k := &store{Memory: mem}
+				k := &killableStore{Memory: mem}
 				r := startRig(t, h, k, func(o *Options) {
 					o.Sink, o.BatchEvents, o.Exact, o.Born = broker, 1+rng.IntN(6), true, time.Now()
 					o.SourceEnd = func(context.Context) (event.Position, error) { return end, nil }

@@ -14,13 +14,13 @@ import (
 // returns when intake ends or after queuing an error chunk.
 func (s *session) pull(intake, ctx context.Context) {
 	b := s.b
-	size := server.Size{Events: b.o.BatchEvents, Bytes: b.o.BatchBytes}
 	backoff, failing := b.backoff(), false
 	for {
 		if !s.awaitRoom(intake) {
 			return
 		}
 		requested := time.Now()
+		size := server.Size{Events: b.o.BatchEvents, Bytes: s.batchBytes()}
 		batch, err := b.o.Client.GetWithoutAck(intake, size, server.WaitAny)
 		if intake.Err() != nil {
 			return // a batch delivered this late is rolled back
@@ -66,7 +66,11 @@ func (s *session) pull(intake, ctx context.Context) {
 // end the intake.
 func (s *session) take(intake, ctx context.Context, batch *server.Batch, requested time.Time) bool {
 	var weight, last, rows int64
-	for _, e := range batch.Events {
+	s.unfinished++
+	for i, e := range batch.Events {
+		if e.Kind == event.End {
+			s.unfinished = min(len(batch.Events)-1-i, 1)
+		}
 		weight += int64(e.Size)
 		switch e.Kind {
 		case event.Rows:

@@ -4,14 +4,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"runtime"
 	"time"
 
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/cores"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/store"
 )
 
 // Options configures a [Bridge]. Destination, Name, Client, Sink, Codec and
@@ -128,6 +129,7 @@ type Options struct {
 
 	Workers       int           // encoding goroutines in addition to the publisher; 0 = cores-1, at most 3; negative = none
 	WindowBytes   int64         // limit on in-flight events and messages; 0 = 16 MiB; may be exceeded by one batch, plus the slabs that workers have encoded ahead
+	Budget        *store.Budget // shared with other windows and rings, and can lower WindowBytes; may be nil
 	WindowBatches int           // maximum unacknowledged batches; 0 = 256
 	BatchEvents   int           // maximum events per batch; 0 = 2048, small relative to the ring, which is freed by batch
 	BatchBytes    int64         // maximum bytes per batch; 0 = 512 KiB, at most a quarter of WindowBytes
@@ -166,7 +168,7 @@ func (o *Options) check() error {
 
 func (o *Options) setDefaults() {
 	if o.Workers == 0 {
-		o.Workers = min(runtime.GOMAXPROCS(0)-1, 3)
+		o.Workers = min(cores.Available()-1, 3)
 	}
 	o.Workers = max(o.Workers, 0)
 	defaults(&o.WindowBytes, 16<<20)

@@ -137,7 +137,7 @@ func TestLimitIsKeptI5(t *testing.T) {
 			change := func(o *Options) { oversize(how, 0)(o); o.Sink = s }
 			var last State
 			for life := 0; ; life++ {
-				st := &store{Memory: mem}
+				st := &killableStore{Memory: mem}
 				r := start(t, h, st, fs, 0, func(o *Options) { change(o); o.KeyChange = SplitKeyChange })
 				if life == 12 {
 					r.wait(h.ord)

@@ -170,7 +170,7 @@ func TestReconcileI7(t *testing.T) {
 		first := event.Cursor{Position: event.Position{File: "log.1", Offset: 4, ServerUUID: "u"}}
 		first.Position.GTIDs.Add(event.GTID{SID: [16]byte{9}, Seq: 1}) // GTIDs are on
 		var mem *meta.Memory
-		run := func(k *store) *rig {
+		run := func(k *killableStore) *rig {
 			return startRig(t, h, k, func(o *Options) {
 				o.Sink, o.BatchEvents, o.WindowBatches, o.Exact, o.Born = broker, 1+rng.IntN(6), 8, true, time.Now()
 				o.SourceEnd = func(context.Context) (event.Position, error) { return end, nil }
@@ -185,7 +185,7 @@ func TestReconcileI7(t *testing.T) {
 				t.Fatal(err)
 			}
 			for kill := range 3 {
-				k := &store{Memory: mem}
+				k := &killableStore{Memory: mem}
 				r := run(k)
 				if lost == 2 && kill == 2 {
 					r.wait(last)

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/killpoint"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/store"
 )
 
 // session spans the time between two sink resets. Its state is then discarded,
@@ -42,6 +43,9 @@ type session struct {
 	idle        chan struct{} // signalled when outstanding falls to 0
 	room        chan struct{} // signalled when the window may have room
 	acks        chan struct{} // signalled when the ledger may have a ready batch
+
+	account    *store.Account // of the window; set by run
+	unfinished int            // how many of the latest batches hold the open transaction; of the goroutine that pulls
 
 	mu       sync.Mutex // guards the fields below
 	ledger   ledger
@@ -138,6 +142,9 @@ func (s *session) run(soft, hard context.Context) error {
 	intake, stopIntake := context.WithCancel(ctx)
 	defer stopIntake()
 	defer context.AfterFunc(soft, stopIntake)()
+
+	s.account = s.b.o.Budget.Open()
+	defer s.closeAccount()
 
 	var wg sync.WaitGroup
 	wg.Go(func() { // a failure anywhere ends all

@@ -88,7 +88,7 @@ func (s *countSink) AppendState(dst []byte) []byte {
 
 // judge is a store that holds each record saved against the history: I2.
 type judge struct {
-	store
+	killableStore
 	t     testing.TB
 	h     *history
 	saves int
@@ -111,7 +111,7 @@ func (j *judge) Save(ctx context.Context, id meta.Identity, r *meta.Record) erro
 		}
 		j.saves++
 	}
-	return j.store.Save(ctx, id, r)
+	return j.killableStore.Save(ctx, id, r)
 }
 
 // TestSinkStateI2: whatever fails, and whenever the process is killed, the sink's state is saved with the cursor that it belongs to.
@@ -122,13 +122,13 @@ func TestSinkStateI2(t *testing.T) {
 		mem := new(meta.Memory)
 		broker := newFaultSink(seed, 40)
 		for life := 0; ; life++ {
-			j := &judge{store: store{Memory: mem}, t: t, h: h}
+			j := &judge{killableStore: killableStore{Memory: mem}, t: t, h: h}
 			s := &countSink{faultSink: broker}
 			save := []time.Duration{0, time.Millisecond, time.Hour}[rng.IntN(3)]
 			r := startStateful(t, h, j, s, save)
 			if life < 6 {
 				time.Sleep(time.Duration(rng.IntN(6000)) * time.Microsecond)
-				r.kill(&j.store)
+				r.kill(&j.killableStore)
 				if err := broker.Reset(context.Background()); err != nil {
 					t.Fatal(err)
 				}

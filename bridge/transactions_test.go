@@ -68,7 +68,7 @@ func TestTransactionCountsSurviveRestarts(t *testing.T) {
 		format.stops[ordinal] = true
 	}
 	for acked := int64(0); acked < h.ord; {
-		m := &store{Memory: saved}
+		m := &killableStore{Memory: saved}
 		r := start(t, h, m, broker, 0, func(o *Options) { o.Codec, o.DDLTopic, o.Transactions = format, "", &Transactions{Topic: "txn"} })
 		goal := min(acked+70, h.ord)
 		until(t, func() bool {

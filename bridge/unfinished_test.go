@@ -31,10 +31,10 @@ func TestUnfinishedChangeIsRefusedI5(t *testing.T) {
 	exact := func(o *Options) { o.Exact = true; h.sourceEnd(o) }
 	changed := func(o *Options) { exact(o); o.KeyChange = UpdateKeyChange }
 	from := 0
-	run := func() (*rig, *store) {
+	run := func() (*rig, *killableStore) {
 		from = s.now()
 		s.set(func() { s.limit, s.halt = 50, from+30 }) // or a slow test would find that everything is sent
-		m := &store{Memory: disk}
+		m := &killableStore{Memory: disk}
 		return start(t, h, m, s, 0, exact), m
 	}
 	refused := func(after string) {

@@ -30,11 +30,12 @@ func (s *session) awaitAcknowledged(ctx context.Context) bool {
 func (s *session) awaitRoom(ctx context.Context) bool {
 	for {
 		batches, bytes := s.held()
-		if batches < s.b.o.WindowBatches && bytes+s.encoded.Load() < s.b.o.WindowBytes {
+		fits := batches < s.b.o.WindowBatches && bytes+s.encoded.Load() < s.b.o.WindowBytes
+		if fits && s.withinBudget() {
 			return ctx.Err() == nil
 		}
 		var later <-chan time.Time
-		if t := s.b.transactional; t != nil {
+		if t := s.b.transactional; t != nil && !fits {
 			if s.unpublished.Load() == 0 && !s.acknowledging() {
 				t.Yield() // or the sink would wait for the rest of a transaction that cannot fit
 			}
@@ -47,6 +48,45 @@ func (s *session) awaitRoom(ctx context.Context) bool {
 			return false
 		}
 	}
+}
+
+// expansion estimates how much memory an event and its messages take, per byte
+// of the event. The budget must count messages before they are encoded.
+const expansion = 4
+
+// charge reports the window's size to the budget and returns it. Caller holds mu.
+func (s *session) charge() int64 {
+	raw := s.ledger.bytes
+	size := min(max(raw+s.encoded.Load(), expansion*raw), s.b.o.WindowBytes)
+	s.account.Set(size)
+	return size
+}
+
+func (s *session) closeAccount() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.account.Close()
+	s.account = nil
+}
+
+// withinBudget reports whether the shared budget allows one more batch.
+func (s *session) withinBudget() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	size, limit := s.charge(), s.account.Limit(s.b.o.WindowBytes)
+	if s.b.transactional != nil && s.ledger.pending() <= s.unfinished {
+		return true // nothing is committed before the rest of the transaction arrives
+	}
+	return size < limit || limit == s.b.o.WindowBytes || s.ledger.pending() == 0
+}
+
+// batchBytes returns the size of the next batch. Even a window that the budget
+// has shrunk holds two, so that sending and encoding overlap.
+func (s *session) batchBytes() int64 {
+	if limit := s.account.Limit(s.b.o.WindowBytes); limit < s.b.o.WindowBytes {
+		return min(s.b.o.BatchBytes, limit/(2*expansion))
+	}
+	return s.b.o.BatchBytes
 }
 
 // yieldPeriod is the interval between checks for a full window or ring while

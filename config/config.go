@@ -11,6 +11,7 @@ type Config struct {
 	Log          Log           `yaml:"log"`
 	StopTimeout  Duration      `yaml:"stop_timeout"`
 	Memory       Bytes         `yaml:"memory"`
+	Buffers      Bytes         `yaml:"buffers"`
 	OnFailure    string        `yaml:"on_failure" enum:"exit,wait"`
 
 	origin origin
@@ -201,14 +202,15 @@ type KeyColumns struct {
 
 // Kafka is the cluster of a Kafka sink.
 type Kafka struct {
-	Brokers        Strings     `yaml:"brokers"`
-	Delivery       string      `yaml:"delivery" enum:"sequenced,transactional,at_least_once"`
-	Compression    string      `yaml:"compression" enum:"none,gzip,snappy,lz4,zstd"`
-	TLS            *TLS        `yaml:"tls"`
-	SASL           *SASL       `yaml:"sasl"`
-	Topics         KafkaTopics `yaml:"topics"`
-	BatchBytes     Bytes       `yaml:"batch_bytes"`
-	RequestTimeout Duration    `yaml:"request_timeout"`
+	Brokers          Strings     `yaml:"brokers"`
+	Delivery         string      `yaml:"delivery" enum:"sequenced,transactional,at_least_once"`
+	Compression      string      `yaml:"compression" enum:"none,gzip,snappy,lz4,zstd"`
+	TLS              *TLS        `yaml:"tls"`
+	SASL             *SASL       `yaml:"sasl"`
+	Topics           KafkaTopics `yaml:"topics"`
+	BatchBytes       Bytes       `yaml:"batch_bytes"`
+	RequestsInFlight int         `yaml:"requests_in_flight"`
+	RequestTimeout   Duration    `yaml:"request_timeout"`
 
 	// For delivery: transactional only.
 	CommitInterval      Duration `yaml:"commit_interval"`

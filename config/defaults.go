@@ -138,6 +138,7 @@ func (s *Sink) setDefaults() {
 		def(&k.Compression, "none")
 		def(&k.Topics.Create, new(true))
 		def(&k.BatchBytes, 1<<20)
+		def(&k.RequestsInFlight, 5)
 		def(&k.RequestTimeout, Duration(30*time.Second))
 		if k.Delivery == "transactional" {
 			def(&k.CommitInterval, Duration(20*time.Millisecond))

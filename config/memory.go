@@ -88,3 +88,23 @@ func (c *Config) setMaxEvents() {
 		def(&c.Destinations[i].Source.MaxEvent, Bytes(most))
 	}
 }
+
+const defaultBuffers = 64 << 20
+
+// BufferBudget returns the bytes that all rings and windows share. By default,
+// that suffices for the ring and windows of any one destination.
+func (c *Config) BufferBudget() int64 {
+	if c.Buffers > 0 {
+		return int64(c.Buffers)
+	}
+	budget := int64(defaultBuffers)
+	for i := range c.Destinations {
+		d := &c.Destinations[i]
+		need := int64(d.Ring.Bytes)
+		for j := range d.Sinks {
+			need += int64(d.Sinks[j].Window)
+		}
+		budget = max(budget, need)
+	}
+	return budget
+}

@@ -55,6 +55,7 @@ func (r *report) check(c *Config) {
 	}
 	r.checkServerIDs(c.Destinations)
 	bound := c.MemoryBound()
+	r.require(c.Buffers == 0 || c.Buffers >= 1<<20, "buffers", "must be at least 1MiB")
 	r.require(c.Memory <= 0 || bound.Total() <= int64(c.Memory), "memory",
 		"%d MiB is not enough for the other settings, which need %s; fix: raise it, or lower ring.bytes, window or source.max_event", c.Memory>>20, bound)
 }

@@ -75,6 +75,7 @@ func (r *report) checkOversize(key string, s *Sink) {
 func (r *report) checkKafka(key string, k *Kafka) {
 	r.checkAddresses(key+".brokers", k.Brokers, false)
 	r.require(k.RequestTimeout > 0, key+".request_timeout", "must be positive")
+	r.require(k.RequestsInFlight >= 1 && k.RequestsInFlight <= 5, key+".requests_in_flight", "must be between 1 and 5")
 	r.checkTLS(key+".tls", k.TLS)
 	if k.SASL != nil {
 		r.checkSASL(key+".sasl", k.SASL, k.TLS)

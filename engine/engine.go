@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
+	"github.com/binlogmq/binlogmq/store"
 )
 
 // saveTimeout limits the final save of cursors, which even an aborted shutdown
@@ -81,6 +82,7 @@ type Engine struct {
 	store   meta.Backend
 	server  *server.Server
 	limiter *memlimit.Limiter
+	budget  *store.Budget
 	pacer   *repair.Pacer
 
 	reloading      lock // held to replace the next two fields
@@ -122,6 +124,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		e.node = directory.Node()
 	}
 	e.current.Store(cfg)
+	e.budget = store.NewBudget(cfg.BufferBudget())
 	if opts.LimitMemory {
 		e.limiter = memlimit.Start(cfg)
 	}

@@ -102,6 +102,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 		p.sinkList.Store(new(append(p.sinks(), r)))
 	}
 	o := factory.ServerOptions(p.Config)
+	o.Budget = e.budget
 	o.Failed = p.readerFailed
 	o.Admit = p.admit
 	o.Prepare = func(context.Context) error { return nil } // makes readers report a server change
@@ -129,7 +130,7 @@ func (p *pipeline) replayer(cfg *settings) *replay.Replayer {
 
 func (p *pipeline) sinkEnv() factory.SinkEnv {
 	e := p.engine
-	return factory.SinkEnv{Deployment: e.cfg.Deployment, Destination: p.Config.Name, Owner: p.Lease.Err, Stdout: e.opts.Stdout, Logger: e.log, Drivers: e.drivers}
+	return factory.SinkEnv{Deployment: e.cfg.Deployment, Destination: p.Config.Name, Owner: p.Lease.Err, Stdout: e.opts.Stdout, Logger: e.log, Drivers: e.drivers, Budget: e.budget}
 }
 
 func (p *pipeline) sink(name string) *sinkRunner {

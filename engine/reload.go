@@ -81,6 +81,7 @@ func (e *Engine) applyReload(plan *reloadPlan) {
 	}
 	e.current.Store(plan.cfg)
 	e.limiter.Resize(plan.cfg)
+	e.budget.Resize(plan.cfg.BufferBudget())
 	if level := e.opts.LogLevel; level != nil {
 		_ = level.UnmarshalText([]byte(plan.cfg.Log.Level)) // validated
 	}

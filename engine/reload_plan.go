@@ -16,7 +16,7 @@ import (
 
 // reloadableKeys are the keys outside destinations that need no restart.
 var reloadableKeys = []string{
-	"log.level", "on_failure", "memory", "stop_timeout",
+	"log.level", "on_failure", "memory", "buffers", "stop_timeout",
 	"admin.token", "admin.token_file", "admin.read_only", "admin.pprof", "admin.allow_sql_conditions",
 }
 

@@ -168,6 +168,7 @@ func (d *destination) moved(s *sub, freed bool) {
 	s.changed = false
 	if freed {
 		f.freed()
+		d.charge()
 	}
 	d.helped(f) // s may have nothing left to do
 }

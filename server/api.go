@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/store"
 )
 
 // Identity names one subscription: a destination and a client on it.
@@ -97,6 +98,10 @@ type DestinationOptions struct {
 	// while that keeps taking events. A backlog then needs little memory. The ring
 	// still fills if subscriptions stall or drift apart. 0 means RingBytes.
 	ReadAhead int64
+
+	// Budget, if set, is shared with other buffers. While it is used up, the reader
+	// reads only what a subscription is waiting for.
+	Budget *store.Budget
 
 	// DetachAfter is how long a slow subscription may keep the ring full while
 	// another is idle before it is detached. A negative value disables detaching.

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/binlogmq/binlogmq/store"
 )
 
 // destination drives a core, adding locking, waiting, reading and time. mu
@@ -27,6 +29,7 @@ type destination struct {
 
 	mu sync.Mutex
 	*core
+	account  *store.Account // of the main ring
 	started  bool
 	gone     bool    // stopped or removed: no reader starts, no get waits
 	fatal    error   // another process owns the destination; stops delivery and saves
@@ -43,7 +46,7 @@ type feedRun struct {
 	leave     error         // non-nil requests a graceful stop of the reader
 	room      chan struct{} // wakes a put that waits for room
 	blocked   bool          // a put waits for room
-	paced     bool          // a put waits for the subscriptions to take events
+	paced     int64         // a put waits until the lead is below half of this; 0: none waits
 	filling   bool          // they took too long, so puts do not wait until the next get
 	fullSince time.Time     // when the ring filled; cleared once it is half empty
 	idleSince time.Time     // since when some subscription has repeatedly been idle while the ring is full
@@ -259,6 +262,8 @@ func (d *destination) start() error {
 // for d.wg.
 func (d *destination) halt() {
 	d.gone = true
+	d.account.Close()
+	d.account = nil
 	d.endReaders()
 }
 

@@ -25,25 +25,50 @@ func (f *feed) lead() int64 {
 	return f.ring.BytesFrom(taken)
 }
 
-// pace waits while the reader is more than ReadAhead bytes ahead. It releases
-// mu while waiting.
+// charge reports the main ring's size to the budget.
+func (d *destination) charge() {
+	if d.main != nil {
+		d.account.Set(d.main.ring.Bytes())
+	}
+}
+
+// maxLead returns how far the feed's reader may be ahead; 0 means as far as the
+// ring allows. The budget never withholds events that a subscription waits for,
+// so it cannot make one sink wait for another.
+func (d *destination) maxLead(f *feed) (bytes int64, overBudget bool) {
+	if limit := d.account.Limit(d.maxBytes); f == d.main && limit < d.maxBytes && f.ring.Bytes() >= limit {
+		return limit / 4, true
+	}
+	if f.run.filling {
+		return 0, false
+	}
+	return d.opts.ReadAhead, false
+}
+
+// pace waits while the reader is too far ahead. It releases mu while waiting.
 func (d *destination) pace(ctx context.Context, f *feed) {
-	if d.opts.ReadAhead <= 0 || f.run.filling || f.run.leave != nil || f.lead() <= d.opts.ReadAhead {
-		return
+	for f.run.leave == nil && ctx.Err() == nil {
+		most, overBudget := d.maxLead(f)
+		if most <= 0 || f.lead() <= most {
+			return
+		}
+		t := d.s.clock.NewTimer(paceTimeout)
+		f.run.paced = most
+		d.mu.Unlock()
+		expired := false
+		select {
+		case <-f.run.room:
+		case <-t.C():
+			expired = true
+		case <-ctx.Done():
+		}
+		t.Stop()
+		d.mu.Lock()
+		f.run.paced, f.run.filling = 0, expired
+		if !overBudget && !expired {
+			return
+		}
 	}
-	t := d.s.clock.NewTimer(paceTimeout)
-	defer t.Stop()
-	f.run.paced = true
-	d.mu.Unlock()
-	expired := false
-	select {
-	case <-f.run.room:
-	case <-t.C():
-		expired = true
-	case <-ctx.Done():
-	}
-	d.mu.Lock()
-	f.run.paced, f.run.filling = false, expired
 }
 
 // demand resumes a paced reader if a subscription is running out of events.
@@ -52,8 +77,8 @@ func (d *destination) demand(f *feed) {
 		return
 	}
 	f.run.filling = false
-	if f.run.paced && f.lead() <= d.opts.ReadAhead/2 {
-		f.run.paced = false
+	if f.run.paced > 0 && f.lead() <= f.run.paced/2 {
+		f.run.paced = 0
 		f.signal()
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/store"
 )
 
 func TestReadAhead(t *testing.T) {
@@ -36,6 +38,32 @@ func TestReadAhead(t *testing.T) {
 		synctest.Wait()
 		if n := r.status().RingEvents; n != left {
 			t.Errorf("the ring has %d of %d events after the subscriber stalled", n, left)
+		}
+	})
+}
+
+func TestBudgetLimitsOnlyReadingAhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const transactions, total = 5000, 256 << 10
+		budget := store.NewBudget(total)
+		r := newRig(t, Options{DestinationOptions: DestinationOptions{Budget: budget}})
+		fast, slow := r.subscribe("fast", ""), r.subscribe("slow", "")
+		r.start()
+		r.oneRow(transactions)
+		time.Sleep(10 * paceTimeout)
+		if held := r.status().RingBytes; held < total || held > 2*total || budget.Used() != held {
+			t.Fatalf("with stalled subscribers, the ring has %d bytes and the budget %d", held, budget.Used())
+		}
+		begin := time.Now()
+		for _, c := range []*Client{fast, slow} {
+			b := r.get(c, Size{Events: 3 * transactions}, WaitFull)
+			if len(b.Events) != 3*transactions || time.Since(begin) > 0 {
+				t.Fatalf("%d events after %v", len(b.Events), time.Since(begin))
+			}
+			r.must(c.Ack(ctx, b.ID, nil))
+		}
+		if budget.Used() != 0 {
+			t.Errorf("an empty ring uses %d bytes of the budget", budget.Used())
 		}
 	})
 }

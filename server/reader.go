@@ -118,6 +118,7 @@ func (d *destination) put(ctx context.Context, f *feed, events []*event.Event) e
 			f.wake()
 			if f == d.main {
 				d.meet()
+				d.charge()
 			}
 		}
 		if err != nil {

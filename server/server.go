@@ -58,6 +58,7 @@ func (s *Server) AddDestination(name string, src Source, opts DestinationOptions
 	opts.RingEvents = cmp.Or(opts.RingEvents, def.RingEvents, DefaultRingEvents)
 	opts.RingBytes = cmp.Or(opts.RingBytes, def.RingBytes, DefaultRingBytes)
 	opts.ReadAhead = cmp.Or(opts.ReadAhead, def.ReadAhead)
+	opts.Budget = cmp.Or(opts.Budget, def.Budget)
 	opts.DetachAfter = cmp.Or(opts.DetachAfter, def.DetachAfter, DefaultDetachAfter)
 	opts.CatchUpReaders = cmp.Or(opts.CatchUpReaders, def.CatchUpReaders, DefaultCatchUpReaders)
 	if opts.RingEvents < 0 || opts.RingBytes < 0 {
@@ -71,7 +72,7 @@ func (s *Server) AddDestination(name string, src Source, opts DestinationOptions
 	if s.destinations[name] != nil {
 		return fmt.Errorf("destination %s exists already", name)
 	}
-	d := &destination{s: s, name: name, src: src, opts: opts, ctl: make(chan struct{}, 1), core: newCore(name, opts.RingEvents, opts.RingBytes)}
+	d := &destination{s: s, name: name, src: src, opts: opts, account: opts.Budget.Open(), ctl: make(chan struct{}, 1), core: newCore(name, opts.RingEvents, opts.RingBytes)}
 	d.ctx, d.cancel = context.WithCancel(s.ctx)
 	d.ctl <- struct{}{}
 	s.destinations[name] = d

@@ -27,7 +27,7 @@ func NewPublisher(cfg *config.Config, d *config.Destination, s *config.Sink, cli
 		return nil, errors.Join(err, out.Close(context.Background()))
 	}
 	o.Owner, o.SourceEnd, o.StopWithSource = env.Owner, source.End, true
-	o.Tracer, o.Confirmed, o.Drift = env.Tracer, env.Confirmed, env.Drift
+	o.Tracer, o.Confirmed, o.Drift, o.Budget = env.Tracer, env.Confirmed, env.Drift, env.Budget
 	o.Rules.Line = SinkLines(cfg, d, s)
 	o.Heartbeat = Heartbeat(s, source, env)
 	o.Identity = identityOptions(d, client, source)

@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/store"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
@@ -35,7 +36,8 @@ type SinkEnv struct {
 	Stdout      io.Writer    // output of a file sink with the path "-"; nil means os.Stdout
 	Logger      *slog.Logger
 	Drivers     *Drivers
-	Transient   bool // messages matter only to current subscribers
+	Budget      *store.Budget // of the window; may be nil
+	Transient   bool          // messages matter only to current subscribers
 
 	Tracer    trace.Tracer         // optional; see bridge.Options
 	Confirmed func([]*event.Event) // likewise
@@ -47,7 +49,7 @@ func (env SinkEnv) topicRecreated(topic string) {
 	if env.Drift == nil {
 		return
 	}
-	env.Drift.Record(event.Drift{Cause: event.DriftTopicRecreated, Detail: "topic " + topic})
+	env.Drift.Record(event.Drift{Cause: event.DriftTopicRecreated, Detail: "topic " + topic, Topic: topic})
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	_ = env.Drift.Save(ctx) // the reader retries, and reports the error
@@ -88,7 +90,7 @@ func newKafka(s *config.Sink, env SinkEnv, log *slog.Logger) (Sink, error) {
 			Create: *k.Topics.Create, Partitions: k.Topics.Partitions, ReplicationFactor: k.Topics.ReplicationFactor, Configs: k.Topics.Configs,
 			Recreate: k.Topics.Recreate, OnRecreated: env.topicRecreated,
 		},
-		MaxInFlightBytes: int64(s.Window), BatchBytes: int(k.BatchBytes), RequestTimeout: k.RequestTimeout.Value(), Logger: log,
+		MaxInFlightBytes: int64(s.Window), BatchBytes: int(k.BatchBytes), RequestsInFlight: k.RequestsInFlight, RequestTimeout: k.RequestTimeout.Value(), Logger: log,
 		CommitInterval: k.CommitInterval.Value(), MaxTransactionBytes: int64(k.MaxTransactionBytes), TransactionTimeout: k.TransactionTimeout.Value(),
 	}
 	if a := k.SASL; a != nil {
@@ -132,7 +134,7 @@ func newPulsar(s *config.Sink, env SinkEnv) (Sink, error) {
 		CheckTopics:     TopicTemplates(s, env.Destination),
 		WatchdogTimeout: p.Watchdog.Value(), MaxMessageBytes: int(p.MaxMessageBytes), Logger: env.Logger,
 		DeduplicationWindow: p.DeduplicationWindow.Value(), IdleTimeout: p.IdleTimeout.Value(), MaxProducers: p.MaxProducers,
-		MarkerNamespace: p.MarkerNamespace, Hold: hold, Transient: env.Transient, Schema: schema,
+		MarkerNamespace: p.MarkerNamespace, Hold: hold, Transient: env.Transient, Schema: schema, OnRecreated: env.topicRecreated,
 	})
 }
 

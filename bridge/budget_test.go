@@ -1,0 +1,89 @@
+package bridge
+
+import (
+	"context"
+	"math/rand/v2"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/server"
+	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/store"
+)
+
+// runWithBudget publishes a history to out, until the bridge has nothing to do.
+func runWithBudget(t *testing.T, h *history, out sink.Sink, budget *store.Budget) (st Status) {
+	ctx, cancel := context.WithCancel(t.Context())
+	s := server.New(server.Options{Meta: new(meta.Memory), SaveInterval: time.Hour})
+	for _, err := range []error{s.AddDestination("d", h, server.DestinationOptions{}), s.Subscribe(ctx, testID, ""), s.Start(ctx, "d")} {
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	b := testBridge(t, func(o *Options) { o.Client, o.Sink, o.Budget = s.Client(testID), out, budget })
+	ended := make(chan error)
+	go func() { ended <- b.Run(ctx) }()
+	time.Sleep(time.Second)
+	st = b.Status()
+	cancel()
+	<-ended // a stalled sink cannot drain
+	if err := s.Stop(t.Context()); err != nil {
+		t.Error(err)
+	}
+	if budget.Used() != 0 {
+		t.Errorf("%d bytes of the budget remain in use", budget.Used())
+	}
+	return st
+}
+
+// stalledSink confirms nothing.
+type stalledSink struct {
+	nullSink
+	held []*sink.Message
+	most int
+}
+
+func (s *stalledSink) Publish(_ context.Context, msgs []sink.Message) (int, error) {
+	for i := range msgs {
+		s.held = append(s.held, &msgs[i])
+	}
+	s.most = max(s.most, len(s.held))
+	return len(msgs), nil
+}
+
+func (s *stalledSink) Reset(context.Context) error {
+	for _, m := range s.held {
+		m.Done(sink.ErrReset)
+	}
+	s.held = nil
+	return nil
+}
+
+func TestBudgetShrinksTheWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := randomHistory(t, rand.New(rand.NewPCG(1, 2)), 2000)
+		ample, scarce := &stalledSink{nullSink: nullSink{3}}, &stalledSink{nullSink: nullSink{3}}
+		runWithBudget(t, h, ample, store.NewBudget(64<<20))
+		runWithBudget(t, h, scarce, store.NewBudget(1))
+		if scarce.most == 0 || scarce.most > ample.most/4 {
+			t.Errorf("%d messages were in flight with a small budget, and %d with a large one", scarce.most, ample.most)
+		}
+	})
+}
+
+func TestBudgetSplitsNoTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := randomHistory(t, rand.New(rand.NewPCG(3, 4)), 300)
+		for _, e := range h.events {
+			e.Size = 20 << 10 // two events fill the smallest share
+		}
+		out := &groupSink{nullSink: nullSink{3}, yielded: map[int64]bool{}}
+		h.events, h.ends = h.events[:h.ends[40]], h.ends[:41] // within the ring and the window
+		st := runWithBudget(t, h, out, store.NewBudget(1))
+		if last := h.events[len(h.events)-1].Ordinal; st.Acked != last || len(out.yielded) > 0 {
+			t.Errorf("acknowledged %d of %d changes, with %d in split transactions", st.Acked, last, len(out.yielded))
+		}
+	})
+}
