@@ -19,7 +19,7 @@ var stages = []struct{ name, focus, ignore string }{
 	{"serial_publisher", `bridge\.\(\*session\)\.send$`, ""},
 	{"serial_sender", `kafka\.\(\*pipe\)\.sendNext`, ""},
 	{"serial_receipts", `kafka\.\(\*pipe\)\.read`, ""},
-	{"encoding", `bridge\.\(\*encoder\)\.encode`, `bridge\.\(\*session\)\.send$`},
+	{"encoding", `bridge\.\(\*chunkEncoder\)\.encode`, `bridge\.\(\*session\)\.send$`},
 	{"collector", `runtime\.gcBgMarkWorker`, ""},
 }
 
