@@ -514,7 +514,7 @@ func TestSnapshotDefinitionsOpenTheTable(t *testing.T) {
 			}
 			defer session.Close()
 			do("LOCK TABLES t WRITE")
-			if _, _, err := session.Define(t.Context(), x.query("t").Table); source.ErrorCode(err) != mysql.ER_LOCK_WAIT_TIMEOUT {
+			if _, _, err := session.Define(t.Context(), x.query("t").Table, nil); source.ErrorCode(err) != mysql.ER_LOCK_WAIT_TIMEOUT {
 				t.Errorf("while the table is locked: %v", err)
 			}
 			do("UNLOCK TABLES")
