@@ -551,6 +551,7 @@ components:
         keys: {type: array, items: {type: string, format: byte}}
         deletes: {type: array, items: {type: string, format: byte}}
         reason: {type: string, description: "for the header repair"}
+        former: {type: string, description: "the definition of a dropped table"}
         tombstones: {type: array, items: {$ref: "#/components/schemas/StoredKey"}, description: "instead of keys and deletes, for one sink"}
     SnapshotRequest:
       type: object
