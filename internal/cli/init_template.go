@@ -86,7 +86,7 @@ destinations:
         topic: {{quote .Topic}}
         {{- if $mirror}}
         tombstones: true
-        auto_repair: true  # after cascades, TRUNCATE and unlogged writes; see docs/repair.md
+        auto_repair: true  # after cascades and TRUNCATE, and a daily audit; see docs/repair.md
         {{- end}}
       {{- end}}
 {{- end}}

@@ -26,7 +26,7 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 	}
 	out.Remaining, out.Drift = out.Stops, slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool {
 		schema, table, _ := strings.Cut(d.Table, ".")
-		return len(tables) > 0 && !filter.Match(schema, table) && !filter.MayTakeNamed(d.Table) || r.choice == state.ApproveDelete && d.DeletesWaiting == 0
+		return len(tables) > 0 && !filter.Match(schema, table) && !filter.MayTakeNamed(d.Table) || r.choice == state.ApproveDelete && !state.NeedsApproval(d.Drift)
 	})
 	switch {
 	case r.json:

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -26,6 +27,12 @@ const (
 
 // IsDriftChoice reports whether a recovery choice applies to drift instead of a stop.
 func IsDriftChoice(choice string) bool { return choice == Acknowledge || choice == ApproveDelete }
+
+// NeedsApproval reports whether ApproveDelete applies to a described record. That
+// includes a dropped table whose keys have not been counted yet.
+func NeedsApproval(d admin.Drift) bool {
+	return d.DeletesWaiting > 0 || strings.HasSuffix(d.Fix, "--choice "+ApproveDelete)
+}
 
 // DriftRecorder implements event.DriftRecorder. It gives each sink that publishes a
 // table its own record, and logs the new ones.
@@ -104,7 +111,7 @@ func (r *DriftRecord) Describe(path string, d *config.Destination) admin.Drift {
 	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, Last: r.Last, DeletesWaiting: r.Waiting}
 	i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == r.Sink })
 	switch {
-	case r.Waiting > 0 && !r.Approved:
+	case r.Waiting > 0 && !r.Approved, r.Definition != "":
 		out.Fix = command("recover", "--choice "+ApproveDelete)
 	case i < 0 || d.Sinks[i].File != nil || r.Cause == event.DriftDrop:
 		out.Fix = command("recover", "--choice "+Acknowledge)
@@ -125,7 +132,7 @@ func (l *DriftLog) ApplyChoice(ctx context.Context, path string, d *config.Desti
 	}
 	selected := func(r *DriftRecord) bool {
 		named := len(request.Tables) == 0 || slices.Contains(request.Tables, r.Pattern()) || r.Table != "" && !request.Exact && filter.Match(r.Schema, r.Table)
-		return named && (request.Sink == "" || r.Sink == request.Sink) && (request.Choice != ApproveDelete || r.Waiting > 0)
+		return named && (request.Sink == "" || r.Sink == request.Sink) && (request.Choice != ApproveDelete || r.Waiting > 0 || r.Definition != "")
 	}
 	for _, r := range l.Records(request.Sink) {
 		if selected(&r) {

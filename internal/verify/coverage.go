@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
@@ -67,6 +68,9 @@ func (c *comparison) loadSnapshots(ctx context.Context) error {
 // missing only if a snapshot published the whole table, and retention has removed
 // nothing since. firstRow is their lowest index.
 func (c *comparison) explainAbsence(t *table, in int32, firstRow uint64) verdict {
+	if slices.Contains(c.opts.Renamed, connector.TableName{Schema: t.name.Schema, Table: t.name.Table}) {
+		return noMessage
+	}
 	result := neverSnapshotted
 	for i, s := range c.snapshots {
 		if !readsAll(&s, t) || !c.readFor(&s, t) {

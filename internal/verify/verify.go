@@ -50,6 +50,10 @@ type Options struct {
 
 	Skip func(connector.TableName) bool // narrows Tables; may be nil
 
+	// Renamed lists tables that got their rows by a rename, so that no row can be
+	// excused for having no message. Their Caseless is false.
+	Renamed []connector.TableName
+
 	// Recreated lists topics that are known to have lost their messages, so that
 	// retention is no excuse for a row without one.
 	Recreated []string

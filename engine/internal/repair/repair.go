@@ -15,6 +15,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
@@ -145,6 +146,11 @@ func (j *job) postpone(key state.SinkTable, failed, waiting bool) {
 func (j *job) newVerifier(ctx context.Context, o verify.Options) (*verify.Verifier, error) {
 	o.Wait, o.TempBytes, o.Unattended, o.Progress = sinkWait, int64(j.policy.TempBytes), true, j.Pacer.pace(ctx, j.policy.LoadShare())
 	o.Recreated = j.recreatedTopics()
+	for _, r := range j.Drifts.Records(j.sink.Name) {
+		if r.Cause == event.DriftRename {
+			o.Renamed = append(o.Renamed, connector.TableName{Schema: r.Schema, Table: r.Table})
+		}
+	}
 	return verify.New(j.cfg, j.destination, j.sink, j.Store, o, slog.New(slog.DiscardHandler))
 }
 

@@ -53,6 +53,8 @@ func (j *job) repairTable(ctx context.Context, table state.SinkTable) (settled, 
 	if len(records) == 0 {
 		return true, false, nil // they were acknowledged
 	}
+	// The table's own records name the cause, not an old one of its database.
+	slices.SortStableFunc(records, func(a, b state.DriftRecord) int { return len(b.Table) - len(a.Table) })
 	dropped := map[connector.TableName]string{}
 	for _, r := range records {
 		if r.Definition != "" {

@@ -113,3 +113,18 @@ func TestRepairsNothingFromAStalledReplica(t *testing.T) {
 	replica.Exec("START REPLICA")
 	p.awaitCopy("k", "t")
 }
+
+func TestMovesTheRowsOfARenamedTable(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE old ("+shopColumns+")", "INSERT INTO old (id) VALUES (1), (2)")
+	p.start("snapshot", p.kafka("k", "sequenced", mirror+"auto_repair: {delay: 1h, every: 0}"))
+	p.awaitCopy("k", "old")
+	p.exec("RENAME TABLE old TO new")
+	p.catchUp(1)
+	p.awaitDrift("k", "old drop", "new rename")
+	p.control("recover --choice delete --yes") // before any comparison
+	p.child.Stop()
+	p.start("snapshot", p.kafka("k", "sequenced", mirror+promptly))
+	p.awaitNotes("the repairs", func(n admin.SinkNotes) bool { return len(n.Drift) == 0 && len(p.copyOf("k", "old").sorted()) == 0 })
+	p.awaitCopy("k", "new")
+}
