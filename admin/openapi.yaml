@@ -403,7 +403,9 @@ components:
         since: {type: string, format: date-time}
         last: {type: string, format: date-time, description: "no event was read after it"}
         fix: {type: string, description: "a command"}
-        deletes_waiting: {type: integer, format: int64, description: "for the recovery choice delete"}
+        automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
+        needs_approval: {type: boolean, description: "the recovery choice delete applies"}
+        deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}
     SinkDrift:
       type: object
       properties:
@@ -415,7 +417,9 @@ components:
         since: {type: string, format: date-time}
         last: {type: string, format: date-time, description: "no event was read after it"}
         fix: {type: string, description: "a command"}
-        deletes_waiting: {type: integer, format: int64, description: "for the recovery choice delete"}
+        automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
+        needs_approval: {type: boolean, description: "the recovery choice delete applies"}
+        deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}
     CheckedTable:
       type: object
       properties:

@@ -159,7 +159,9 @@ type Drift struct {
 	Last   time.Time `json:"last,omitzero"` // no event was read after it
 	Fix    string    `json:"fix,omitempty"` // a command
 
-	DeletesWaiting int64 `json:"deletes_waiting,omitempty"` // for the recovery choice delete
+	Automatic      bool  `json:"automatic,omitempty"`       // a repair is queued, so Fix is optional
+	NeedsApproval  bool  `json:"needs_approval,omitempty"`  // the recovery choice delete applies
+	DeletesWaiting int64 `json:"deletes_waiting,omitempty"` // for that choice, once they are counted
 }
 
 // CheckedTable is the outcome of the automatic comparisons of one table.

@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"regexp"
 	"strings"
@@ -48,7 +49,7 @@ func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, key string) {
 		*target, err = parseBool(plain.Value)
 	default:
 		if plain.ShortTag() != "!!int" || plain.Decode(target) != nil {
-			err = fmt.Errorf("expected an integer that fits in %s", v.Kind())
+			err = integerError(v.Type())
 		} else if octalNumber.MatchString(plain.Value) {
 			d.warn(key, "number with a leading zero is octal", fmt.Sprintf("it is read as %v; remove the zero", v))
 		}
@@ -56,6 +57,14 @@ func (d *decoder) decodeScalar(n *yaml.Node, v reflect.Value, key string) {
 	if err != nil {
 		d.unreadable(key, err.Error())
 	}
+}
+
+// integerError says what an integer of type t accepts.
+func integerError(t reflect.Type) error {
+	if reflect.Zero(t).CanUint() {
+		return fmt.Errorf("expected an integer from 0 to %d", uint64(math.MaxUint64)>>(64-t.Bits()))
+	}
+	return fmt.Errorf("expected an integer of at most %d", int64(math.MaxInt64)>>(64-t.Bits()))
 }
 
 // scalarText handles an unquoted leading "!", which YAML reads as a tag.

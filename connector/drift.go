@@ -40,14 +40,40 @@ func (c *Connector) observeStatement(s *event.Statement, history *schema.History
 	tables := c.opt.Tables.For(s.Caseless)
 	c.foreignKeys.Changed(s, tables.MatchSchema)
 	for _, d := range statementDrift(s, tables) {
-		if d.Cause == event.DriftDrop && d.Table != "" {
-			if former := history.Former(ddl.Name{Schema: d.Schema, Table: d.Table}); former != nil {
-				text, _ := json.Marshal(former) // plain data
-				d.Definition = string(text)
-			}
+		switch {
+		case d.Cause != event.DriftDrop:
+		case d.Table != "":
+			d.Definition = formerDefinition(history, ddl.Name{Schema: d.Schema, Table: d.Table})
+		default:
+			d.Tables = tableDrops(history, d, tables)
 		}
 		c.opt.Drift.Record(d)
 	}
+}
+
+// formerDefinition returns event.Drift.Definition for a dropped table.
+func formerDefinition(history *schema.History, name ddl.Name) string {
+	former := history.Former(name)
+	if former == nil {
+		return ""
+	}
+	text, _ := json.Marshal(former) // plain data
+	return string(text)
+}
+
+// tableDrops returns event.Drift.Tables for a dropped database.
+func tableDrops(history *schema.History, database event.Drift, captured *tablefilter.Filter) (all []event.Drift) {
+	for _, name := range history.FormerTables(database.Schema) {
+		if !captured.Match(name.Schema, name.Table) || toolcopy.Originals(name.Table) != nil {
+			continue
+		}
+		table := database
+		if table.Table, table.Definition = name.Table, formerDefinition(history, name); table.Definition == "" {
+			return nil
+		}
+		all = append(all, table)
+	}
+	return all
 }
 
 func statementDrift(s *event.Statement, captured *tablefilter.Filter) (all []event.Drift) {

@@ -15,6 +15,10 @@ type Drift struct {
 	// Definition is the last definition of a dropped table, if it is known. It is
 	// opaque, and lets a repair delete the table's keys.
 	Definition string
+
+	// Tables has an event for each table of a dropped database, if all their
+	// definitions are known.
+	Tables []Drift
 }
 
 // DriftCause classifies a [Drift]. Its values are stored, and shown to users.

@@ -40,15 +40,16 @@ function reported(report, subject, { error, last_error: last }, stopped) {
   return !stopped && age < 3600 && problem("neutral", `${subject}, last error ${duration(age)} ago`, last.error.split(/; (?:fix|or run): /)[0]);
 }
 
-function driftView(report, sink, { table, cause, detail, since, fix, deletes_waiting: waiting }) {
-  const text = `${cause} ${ago(report, since)}${detail ? `: ${detail}` : ""}${waiting ? `; ${waiting} deletes wait for approval` : ""}`;
+function driftView(report, sink, { table, cause, detail, since, fix, automatic, deletes_waiting: waiting }) {
+  const text = [`${cause} ${ago(report, since)}${detail ? `: ${detail}` : ""}`,
+    waiting && `deletes waiting for approval: ${waiting}`, automatic && "an automatic repair is queued"].filter(Boolean).join("; ");
   return problem(waiting ? "warn" : "neutral", `Sink ${sink.name} may differ from ${table}`, text, fix && h("code.command", fix));
 }
 
 function checkedView(report, sink) {
   const lines = sink.checked.slice(-shownChecked).reverse().map((t) => [
     `${t.table}: ${t.equal ? `equal ${ago(report, t.equal)}` : "never proven equal"}`,
-    t.repaired_rows + t.deleted_keys > 0 && `${t.repaired_rows} rows republished, ${t.deleted_keys} keys deleted`, t.problem,
+    t.repaired_rows + t.deleted_keys > 0 && `rows republished: ${t.repaired_rows}, keys deleted: ${t.deleted_keys}`, t.problem,
   ].filter(Boolean).join("; "));
   return problem("neutral", `Sink ${sink.name}, latest comparisons`, lines.join("\n"));
 }

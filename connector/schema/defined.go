@@ -102,3 +102,26 @@ func (h *History) Former(n ddl.Name) *ddl.Table {
 	}
 	return nil
 }
+
+// FormerTables lists the tables that the latest DROP DATABASE of a schema removed. It
+// returns nil if they are not known.
+func (h *History) FormerTables(schema string) (names []ddl.Name) {
+	database := ddl.Name{Schema: schema}
+	if h.Former(database) == nil { // only a known database has a complete list of tables
+		return nil
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, drop := range slices.Backward(h.lists[database]) {
+		if drop.State != ddl.Absent || drop.Looked {
+			continue
+		}
+		for _, x := range h.places[drop.place()] {
+			if x.Table != "" {
+				names = append(names, x.name())
+			}
+		}
+		break
+	}
+	return names
+}

@@ -219,7 +219,11 @@ func (r *recoverRun) apply(ctx context.Context, destinations []*config.Destinati
 
 func (r *recoverRun) printStops(ctx context.Context, stops []admin.Stop) {
 	if len(stops) == 0 {
-		r.printf("nothing to recover (%s)", targetText(r.output.Target))
+		if slices.ContainsFunc(r.output.Drift, func(d admin.SinkDrift) bool { return d.NeedsApproval }) {
+			r.printf("nothing has stopped, but deletes wait for approval (%s)", targetText(r.output.Target))
+		} else {
+			r.printf("nothing to recover (%s)", targetText(r.output.Target))
+		}
 		if r.output.Running {
 			if report, err := r.operator.Status(ctx); err == nil && !report.Healthy() {
 				r.printf("The process is unhealthy: it is retrying, or something that you did not select has stopped; see: binlogmq status")

@@ -26,7 +26,7 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 	}
 	out.Remaining, out.Drift = out.Stops, slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool {
 		schema, table, _ := strings.Cut(d.Table, ".")
-		return len(tables) > 0 && !filter.Match(schema, table) && !filter.MayTakeNamed(d.Table) || r.choice == state.ApproveDelete && !state.NeedsApproval(d.Drift)
+		return len(tables) > 0 && !filter.Match(schema, table) && !filter.MayTakeNamed(d.Table) || r.choice == state.ApproveDelete && !d.NeedsApproval
 	})
 	switch {
 	case r.json:
@@ -67,7 +67,10 @@ func (r *recoverRun) printDrift(all []admin.SinkDrift) {
 func driftText(sink string, d admin.Drift, now time.Time) string {
 	text := fmt.Sprintf("sink %s: table %s: %s %s ago: %s", sink, d.Table, d.Cause, secondsText(now.Sub(d.Since).Seconds()), d.Detail)
 	if d.DeletesWaiting > 0 {
-		text += fmt.Sprintf("; %d deletes wait for approval", d.DeletesWaiting)
+		text += fmt.Sprintf("; deletes waiting for approval: %d", d.DeletesWaiting)
+	}
+	if d.Automatic {
+		text += "; an automatic repair is queued"
 	}
 	return withoutControls(text)
 }
@@ -79,14 +82,18 @@ const maxShownTables = 10
 func (a *app) printRepairs(sink string, s admin.SinkNotes, now time.Time) {
 	for _, d := range s.Drift[:min(len(s.Drift), maxShownTables)] {
 		a.field("drift", driftText(sink, d, now))
-		a.field("  fix", withoutControls(d.Fix))
+		if d.Automatic {
+			a.field("  or run", withoutControls(d.Fix))
+		} else {
+			a.field("  fix", withoutControls(d.Fix))
+		}
 	}
 	for _, t := range s.Checked[max(0, len(s.Checked)-maxShownTables):] {
 		text := "never proven equal"
 		if !t.Equal.IsZero() {
 			text = "equal " + secondsText(now.Sub(t.Equal).Seconds()) + " ago"
 		}
-		if text += fmt.Sprintf(", %d rows republished, %d keys deleted", t.Rows, t.Deletes); t.Problem != "" {
+		if text += fmt.Sprintf(", rows republished: %d, keys deleted: %d", t.Rows, t.Deletes); t.Problem != "" {
 			text += "; " + t.Problem
 		}
 		a.field("checked", withoutControls("sink "+sink+": table "+t.Table+": "+text))

@@ -64,6 +64,11 @@ type DriftRecord struct {
 	Approved  bool  `json:"approved,omitempty"`  // they have it
 }
 
+// TopicRecreated reports whether one of the records says that a topic lost its messages.
+func TopicRecreated(records []DriftRecord, topic string) bool {
+	return slices.ContainsFunc(records, func(r DriftRecord) bool { return slices.Contains(strings.Fields(r.Topics), topic) })
+}
+
 type driftState struct {
 	Version int              `json:"version"`
 	Records []DriftRecord    `json:"records,omitempty"`

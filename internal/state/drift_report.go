@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -28,10 +27,10 @@ const (
 // IsDriftChoice reports whether a recovery choice applies to drift instead of a stop.
 func IsDriftChoice(choice string) bool { return choice == Acknowledge || choice == ApproveDelete }
 
-// NeedsApproval reports whether ApproveDelete applies to a described record. That
-// includes a dropped table whose keys have not been counted yet.
-func NeedsApproval(d admin.Drift) bool {
-	return d.DeletesWaiting > 0 || strings.HasSuffix(d.Fix, "--choice "+ApproveDelete)
+// needsApproval reports whether ApproveDelete applies. That includes a dropped table
+// whose keys have not been counted yet.
+func (r *DriftRecord) needsApproval() bool {
+	return !r.Approved && (r.Waiting > 0 || r.Definition != "")
 }
 
 // DriftRecorder implements event.DriftRecorder. It gives each sink that publishes a
@@ -63,18 +62,26 @@ func (r *DriftRecorder) Record(e event.Drift) {
 		}
 	}
 	for i := range r.settings.Sinks {
-		s := &r.settings.Sinks[i]
-		switch {
-		case r.Only != "" && s.Name != r.Only:
-		case e.Cause == event.DriftAlter && (s.AutoRepair == nil || !s.AutoRepair.AfterAlter):
-		case e.Table != "" && !r.takes[i](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
-		default:
-			record := DriftRecord{SinkTable: SinkTable{s.Name, e.Schema, e.Table}, Cause: e.Cause, Detail: e.Detail}
-			if s.AutoRepair != nil {
-				record.Definition, record.Topics = e.Definition, e.Topic
-			}
-			r.Log.Report(r.Logger, r.Path, r.settings, record)
+		r.recordFor(i, e)
+	}
+}
+
+func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
+	s := &r.settings.Sinks[sink]
+	switch {
+	case r.Only != "" && s.Name != r.Only:
+	case e.Cause == event.DriftAlter && (s.AutoRepair == nil || !s.AutoRepair.AfterAlter):
+	case e.Table != "" && !r.takes[sink](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
+	case s.AutoRepair != nil && len(e.Tables) > 0 && len(e.Tables) <= maxDriftRecords/2: // repairs work on tables
+		for _, table := range e.Tables {
+			r.recordFor(sink, table)
 		}
+	default:
+		record := DriftRecord{SinkTable: SinkTable{s.Name, e.Schema, e.Table}, Cause: e.Cause, Detail: e.Detail}
+		if s.AutoRepair != nil {
+			record.Definition, record.Topics = e.Definition, e.Topic
+		}
+		r.Log.Report(r.Logger, r.Path, r.settings, record)
 	}
 }
 
@@ -108,18 +115,23 @@ func (r *DriftRecord) Describe(path string, d *config.Destination) admin.Drift {
 		}
 		return fmt.Sprintf("binlogmq %s --destination %s --sink %s --tables %s %s", name, d.Name, r.Sink, errcode.ShellWord(r.Pattern()), flags)
 	}
-	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, Last: r.Last, DeletesWaiting: r.Waiting}
+	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, Last: r.Last, NeedsApproval: r.needsApproval()}
 	i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == r.Sink })
 	switch {
-	case r.Waiting > 0 && !r.Approved, r.Definition != "":
-		out.Fix = command("recover", "--choice "+ApproveDelete)
-	case i < 0 || d.Sinks[i].File != nil || r.Cause == event.DriftDrop:
+	case out.NeedsApproval:
+		out.Fix, out.DeletesWaiting = command("recover", "--choice "+ApproveDelete), r.Waiting
+		return out
+	case i < 0 || d.Sinks[i].File != nil || r.Cause == event.DriftDrop && !r.Approved:
+		out.Fix = command("recover", "--choice "+Acknowledge)
+		return out
+	case r.Cause == event.DriftDrop: // verify cannot compare the table
 		out.Fix = command("recover", "--choice "+Acknowledge)
 	case r.Cause == event.DriftTopicRecreated:
 		out.Fix = command("verify", "--repair --strict")
 	default:
 		out.Fix = command("verify", "--repair --delete-extra")
 	}
+	out.Automatic = d.Sinks[i].AutoRepair != nil || r.Requested
 	return out
 }
 
@@ -132,7 +144,7 @@ func (l *DriftLog) ApplyChoice(ctx context.Context, path string, d *config.Desti
 	}
 	selected := func(r *DriftRecord) bool {
 		named := len(request.Tables) == 0 || slices.Contains(request.Tables, r.Pattern()) || r.Table != "" && !request.Exact && filter.Match(r.Schema, r.Table)
-		return named && (request.Sink == "" || r.Sink == request.Sink) && (request.Choice != ApproveDelete || r.Waiting > 0 || r.Definition != "")
+		return named && (request.Sink == "" || r.Sink == request.Sink) && (request.Choice != ApproveDelete || r.needsApproval())
 	}
 	for _, r := range l.Records(request.Sink) {
 		if selected(&r) {

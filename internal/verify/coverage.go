@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
 )
@@ -68,7 +68,7 @@ func (c *comparison) loadSnapshots(ctx context.Context) error {
 // missing only if a snapshot published the whole table, and retention has removed
 // nothing since. firstRow is their lowest index.
 func (c *comparison) explainAbsence(t *table, in int32, firstRow uint64) verdict {
-	if slices.Contains(c.opts.Renamed, connector.TableName{Schema: t.name.Schema, Table: t.name.Table}) {
+	if c.opts.record(t.name, event.DriftRename) != nil {
 		return noMessage
 	}
 	result := neverSnapshotted
@@ -76,7 +76,7 @@ func (c *comparison) explainAbsence(t *table, in int32, firstRow uint64) verdict
 		if !readsAll(&s, t) || !c.readFor(&s, t) {
 			continue
 		}
-		retained := slices.Contains(c.opts.Recreated, c.topic.name) || len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool {
+		retained := state.TopicRecreated(c.opts.Drift, c.topic.name) || len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool {
 			return !p.Untrimmed && (p.oldest.IsZero() || !p.oldest.Before(s.Request.At))
 		})
 		// A snapshot starts with the lowest keys, so retention removes those first.

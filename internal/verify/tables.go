@@ -20,7 +20,7 @@ type table struct {
 	id         int32 // index in Verifier.tables
 	name       connector.TableName
 	definition *event.Table
-	former     string // see Options.Dropped
+	former     string // the definition under which it was dropped, if any
 	layout     encode.Layout
 	imager     *message.Imager // nil unless extra keys are to be deleted, and can be
 	revealed   []string        // the fields that are not masked or hashed
@@ -48,13 +48,11 @@ func (v *Verifier) findTables(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for name, definition := range v.opts.Dropped {
-		if len(names) > 0 {
-			name.Caseless = names[0].Caseless
-		}
-		if !slices.Contains(names, name) && matches(v.destination.Tables, name) {
+	for _, r := range v.opts.Drift {
+		name := connector.TableName{Schema: r.Schema, Table: r.Table, Caseless: len(names) > 0 && names[0].Caseless}
+		if r.Definition != "" && v.opts.Repair && v.selected(name) && !slices.Contains(names, name) && matches(v.destination.Tables, name) {
 			names = append(names, name)
-			v.reader.AssumeEmpty(name, definition)
+			v.reader.AssumeEmpty(name, r.Definition)
 		}
 	}
 	var topics []string
@@ -101,7 +99,9 @@ func (v *Verifier) addTopic(ctx context.Context, name string, routed []connector
 				continue
 			}
 			t := &table{name: n, result: Result{name: n, Destination: v.destination.Name, Sink: v.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
-			t.former = v.opts.Dropped[connector.TableName{Schema: n.Schema, Table: n.Table}]
+			if r := v.opts.record(n, event.DriftDrop); r != nil && selected {
+				t.former = r.Definition
+			}
 			t.result.Err = v.describe(ctx, t)
 			if tables = append(tables, t); len(t.layout.Key) > 0 {
 				topic.anonymous = topic.anonymous || flat && origins[t.layout.KeyValue]

@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
@@ -50,17 +51,9 @@ type Options struct {
 
 	Skip func(connector.TableName) bool // narrows Tables; may be nil
 
-	// Renamed lists tables that got their rows by a rename, so that no row can be
-	// excused for having no message. Their Caseless is false.
-	Renamed []connector.TableName
-
-	// Recreated lists topics that are known to have lost their messages, so that
-	// retention is no excuse for a row without one.
-	Recreated []string
-
-	// Dropped maps tables to their event.Drift.Definition. Those that do not exist
-	// are compared as empty tables.
-	Dropped map[connector.TableName]string
+	// Drift holds the sink's records. They rule out excuses for a row without a message,
+	// and let a repair compare a dropped table as an empty one.
+	Drift []state.DriftRecord
 
 	Progress func(Progress) // called often; required
 }
@@ -68,6 +61,16 @@ type Options struct {
 // repairsUnknown reports whether a repair republishes rows with an inconclusive verdict.
 func (o *Options) repairsUnknown(v verdict) bool {
 	return o.Strict && v != oversized || o.OlderColumns && v == olderColumns
+}
+
+// record returns a table's drift record with a cause, or nil.
+func (o *Options) record(table connector.TableName, cause event.DriftCause) *state.DriftRecord {
+	for i := range o.Drift {
+		if r := &o.Drift[i]; r.Schema == table.Schema && r.Table == table.Table && r.Cause == cause {
+			return r
+		}
+	}
+	return nil
 }
 
 // Verifier verifies one sink. It starts no goroutines and is not safe for

@@ -246,7 +246,7 @@ func (c *checker) replicate(res *metadata.Response, t *metadata.ResponseTopic) s
 		plan.Partitions = append(plan.Partitions, replicas{t.Name, p.PartitionIndex, on})
 	}
 	if len(brokers) < safeReplicas {
-		return fmt.Sprintf("the cluster has %d of the %d brokers required: add the others, then run check again for the command", len(brokers), safeReplicas)
+		return fmt.Sprintf("the cluster has %d of the %d brokers required: add the others; binlogmq check then shows how to add replicas. Afterwards, run:", len(brokers), safeReplicas)
 	}
 	text, _ := json.Marshal(plan) // of these types it cannot fail
 	return "echo '" + string(text) + "' > replicas.json\n" + c.s.commands.line("kafka-reassign-partitions.sh", "--execute --reassignment-json-file replicas.json")

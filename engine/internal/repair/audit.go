@@ -77,14 +77,15 @@ func (j *job) compareRemaining(ctx context.Context, done map[state.SinkTable]boo
 	}
 	defer v.Close()
 	finding := state.DriftRecord{Cause: event.DriftAudit}
-	for _, r := range j.Drifts.Records(j.sink.Name) {
+	records := j.Drifts.Records(j.sink.Name)
+	for _, r := range records {
 		if r.Schema == "" && !finding.Requested {
 			finding.Cause, finding.Requested = r.Cause, r.Requested
 		}
 	}
 	err = v.Compare(ctx, func(r *verify.Result) {
 		finding.SinkTable, finding.Detail = j.tableOf(r), problem(r)
-		if finding.Topics = ""; slices.Contains(j.recreatedTopics(), r.Topic) {
+		if finding.Topics = ""; state.TopicRecreated(records, r.Topic) {
 			finding.Topics = r.Topic // the record for all tables ends with the audit
 		}
 		done[finding.SinkTable] = true

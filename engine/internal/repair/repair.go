@@ -10,12 +10,10 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
@@ -55,7 +53,7 @@ type Repairer struct {
 type attempt struct {
 	notBefore time.Time
 	failures  int
-	waiting   bool // for the approval of deletes
+	approved  bool // its deletes were; a new approval ends the delay
 }
 
 // job is one comparison for one sink.
@@ -119,7 +117,7 @@ func (j *job) step(ctx context.Context) {
 func (j *job) due(r *state.DriftRecord, key state.SinkTable) bool {
 	last := j.attempts[key]
 	return (j.sink.AutoRepair != nil || r.Requested) && time.Since(r.Since) >= j.policy.Delay.Value() &&
-		(time.Now().After(last.notBefore) || r.Approved && last.waiting)
+		(time.Now().After(last.notBefore) || r.Approved && !last.approved)
 }
 
 // dueTable returns the table that has waited longest.
@@ -133,8 +131,8 @@ func (j *job) dueTable() (table state.SinkTable, due bool) {
 }
 
 // postpone sets the time of the next attempt. It grows while attempts fail.
-func (j *job) postpone(key state.SinkTable, failed, waiting bool) {
-	a, delay := attempt{waiting: waiting}, j.policy.Delay.Value()
+func (j *job) postpone(key state.SinkTable, failed, approved bool) {
+	a, delay := attempt{approved: approved}, j.policy.Delay.Value()
 	if failed {
 		a.failures = j.attempts[key].failures + 1
 		delay = max(delay, min(max(delay, time.Second)<<min(a.failures, 12), maxBackoff))
@@ -145,20 +143,8 @@ func (j *job) postpone(key state.SinkTable, failed, waiting bool) {
 
 func (j *job) newVerifier(ctx context.Context, o verify.Options) (*verify.Verifier, error) {
 	o.Wait, o.TempBytes, o.Unattended, o.Progress = sinkWait, int64(j.policy.TempBytes), true, j.Pacer.pace(ctx, j.policy.LoadShare())
-	o.Recreated = j.recreatedTopics()
-	for _, r := range j.Drifts.Records(j.sink.Name) {
-		if r.Cause == event.DriftRename {
-			o.Renamed = append(o.Renamed, connector.TableName{Schema: r.Schema, Table: r.Table})
-		}
-	}
+	o.Drift = j.Drifts.Records(j.sink.Name)
 	return verify.New(j.cfg, j.destination, j.sink, j.Store, o, slog.New(slog.DiscardHandler))
-}
-
-func (j *job) recreatedTopics() (topics []string) {
-	for _, r := range j.Drifts.Records(j.sink.Name) {
-		topics = append(topics, strings.Fields(r.Topics)...)
-	}
-	return topics
 }
 
 func (j *job) tableOf(r *verify.Result) state.SinkTable {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/state"
@@ -18,7 +17,7 @@ var errGone = errors.New("the table does not exist or is not published, so its k
 
 // repair compares one table and publishes what differs.
 func (j *job) repair(ctx context.Context, table state.SinkTable) {
-	began := time.Now()
+	began, approved := time.Now(), isApproved(j.recordsOf(table))
 	settled, waiting, err := j.repairTable(ctx, table)
 	if ctx.Err() != nil {
 		return
@@ -38,7 +37,7 @@ func (j *job) repair(ctx context.Context, table state.SinkTable) {
 	}
 	// Differences that newer events explain are no failure.
 	newer := slices.ContainsFunc(remaining, func(r state.DriftRecord) bool { return r.Last.After(began) })
-	j.postpone(table, err != nil || waiting || !settled && !newer, waiting)
+	j.postpone(table, err != nil || waiting || !settled && !newer, approved)
 }
 
 // recordsOf returns the records that apply to a table, including those of its database.
@@ -55,13 +54,7 @@ func (j *job) repairTable(ctx context.Context, table state.SinkTable) (settled, 
 	}
 	// The table's own records name the cause, not an old one of its database.
 	slices.SortStableFunc(records, func(a, b state.DriftRecord) int { return len(b.Table) - len(a.Table) })
-	dropped := map[connector.TableName]string{}
-	for _, r := range records {
-		if r.Definition != "" {
-			dropped[connector.TableName{Schema: r.Schema, Table: r.Table}] = r.Definition
-		}
-	}
-	v, err := j.newVerifier(ctx, verify.Options{Tables: []string{table.Pattern()}, Repair: true, DeleteExtra: true, Dropped: dropped,
+	v, err := j.newVerifier(ctx, verify.Options{Tables: []string{table.Pattern()}, Repair: true, DeleteExtra: true,
 		OlderColumns: hasCause(records, event.DriftAlter), Reason: string(records[0].Cause)})
 	if err != nil {
 		return false, false, err
@@ -111,7 +104,7 @@ func (j *job) mayDelete(r *verify.Result) (allowed, exempt bool) {
 	case r.Plan.Deletes == 0:
 		j.Drifts.Edit(func(d *state.DriftRecord) bool { return d.SinkTable == table }, func(d *state.DriftRecord) { d.Waiting, d.Approved = 0, false })
 		return true, true
-	case slices.ContainsFunc(records, func(d state.DriftRecord) bool { return d.Approved }):
+	case isApproved(records):
 		return true, true
 	case hasCause(records, event.DriftDrop):
 		return false, false
@@ -121,6 +114,10 @@ func (j *job) mayDelete(r *verify.Result) (allowed, exempt bool) {
 	checked := j.Drifts.Check(table, func(*state.CheckedTable) {})
 	recent := checked.RecentDeletes()
 	return recent+r.Plan.Deletes <= j.policy.AllowedDeletes(r.Rows+r.Extra+recent), false
+}
+
+func isApproved(records []state.DriftRecord) bool {
+	return slices.ContainsFunc(records, func(r state.DriftRecord) bool { return r.Approved })
 }
 
 // withhold leaves the deletes of a plan to an operator. It notes them in the table's first record.

@@ -50,6 +50,7 @@ func TestDashboardWithAFakeEngine(t *testing.T) {
 		"no retry":                 refuseRetry,
 		"badge":                    showBadge,
 		"snapshots":                showSnapshots,
+		"drift":                    showDrift,
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, b)
@@ -212,4 +213,27 @@ func showSnapshots(t *testing.T, b *browser) {
 	b.see(".snapshot-tables .name", longTable)
 	b.await("[...document.querySelectorAll('.table-row .name')].every(e => e.scrollWidth <= e.clientWidth && e.clientWidth > 300)")
 	b.screenshot("snapshots-phone")
+}
+
+func showDrift(t *testing.T, b *browser) {
+	e, hourAgo := newFakeEngine(), time.Now().Add(-time.Hour)
+	e.destination.Sinks[0].SinkNotes = &admin.SinkNotes{
+		Drift: []admin.Drift{
+			{Table: longTable, Cause: "cascade", Detail: markup, Since: hourAgo, Automatic: true, Fix: "binlogmq verify --repair"},
+			{Table: "shop.old", Cause: "drop", Since: hourAgo, NeedsApproval: true, DeletesWaiting: 120, Fix: "binlogmq recover --choice delete"},
+		},
+		Checked: []admin.CheckedTable{{Table: "shop.orders", Equal: hourAgo, Rows: 3, Deletes: 1}, {Table: "shop.log", Problem: "the table has no key"}},
+	}
+	e.show(t, b, admin.Access{})
+	b.see(badge, "Streaming")
+	for _, text := range []string{
+		"may differ from " + longTable, markup + "; an automatic repair is queued", "deletes waiting for approval: 120", "recover --choice delete",
+		"shop.orders: equal 1", "rows republished: 3, keys deleted: 1", "shop.log: never proven equal; the table has no key",
+	} {
+		b.see(".destination", text)
+	}
+	b.emulate(390, "dark")
+	defer b.emulate(1280, "light")
+	b.await("innerWidth === 390 && " + fitsTheView)
+	b.screenshot("drift-phone")
 }

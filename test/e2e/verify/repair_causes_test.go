@@ -128,3 +128,20 @@ func TestMovesTheRowsOfARenamedTable(t *testing.T) {
 	p.awaitNotes("the repairs", func(n admin.SinkNotes) bool { return len(n.Drift) == 0 && len(p.copyOf("k", "old").sorted()) == 0 })
 	p.awaitCopy("k", "new")
 }
+
+func TestRepairsTheTablesOfARestoredDatabase(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE kept ("+shopColumns+")", "CREATE TABLE gone ("+shopColumns+")",
+		"INSERT INTO kept (id) VALUES (1), (2), (3)", "INSERT INTO gone (id) VALUES (1), (2), (3)")
+	p.start("snapshot", p.kafka("k", "sequenced", mirror+promptly))
+	p.awaitCopy("k", "gone")
+	p.exec("DROP DATABASE "+p.db, "CREATE DATABASE "+p.db)
+	p.exec("CREATE TABLE kept ("+shopColumns+")", "INSERT INTO kept (id) VALUES (3), (4)")
+	p.catchUp(1)
+	p.awaitNotes("withheld deletes", func(n admin.SinkNotes) bool {
+		return len(n.Drift) == 2 && n.Drift[0].DeletesWaiting > 0 && n.Drift[1].DeletesWaiting > 0
+	})
+	p.control("recover --choice delete --yes")
+	p.awaitNotes("the deletes", func(n admin.SinkNotes) bool { return len(n.Drift) == 0 && len(p.copyOf("k", "gone").sorted()) == 0 })
+	p.awaitCopy("k", "kept")
+}
