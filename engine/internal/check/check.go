@@ -246,6 +246,9 @@ func (c *checker) memory(root string) {
 	c.section = "memory"
 	bound := c.cfg.MemoryBound()
 	c.infof("bounded at %s", bound)
+	if len(c.cfg.Destinations) > 1 || c.cfg.Buffers > 0 {
+		c.infof("rings and windows share %d MiB (buffers)", c.cfg.BufferBudget()>>20)
+	}
 	for i := range c.cfg.Destinations {
 		d := &c.cfg.Destinations[i]
 		c.infof("destination %s accepts binlog events of up to %d MiB and reserves %d times as much", d.Name, d.Source.MaxEvent>>20, d.RowFactor())

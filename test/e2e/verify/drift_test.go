@@ -5,11 +5,26 @@ package verify
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
+
+// logsCascades is the server that writes row events for foreign key actions.
+const logsCascades = "mysql97"
+
+func TestLoggedCascadesNeedNoRepair(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, logsCascades), shop...)
+	p.start("snapshot", p.kafka("k", "sequenced", mirror))
+	p.exec("DELETE FROM customer WHERE id=1", "UPDATE customer SET id=100 WHERE id=2", "DELETE FROM staff WHERE id=1")
+	p.catchUp(1)
+	p.awaitCopies("k")
+	p.awaitDrift("k")
+}
 
 func TestRecordsDrift(t *testing.T) {
 	for _, kind := range testenv.InTier(testenv.Kinds...) {
@@ -44,6 +59,9 @@ func TestRecordsDrift(t *testing.T) {
 				p.exec(strings.Split(c.statements, "; ")...)
 				p.catchUp(1)
 				want := strings.FieldsFunc(c.want, func(r rune) bool { return r == ',' })
+				if kind == logsCascades {
+					want = slices.DeleteFunc(want, func(record string) bool { return strings.HasSuffix(record, " cascade") })
+				}
 				if p.awaitDrift("f", want...); len(want) == 3 { // the cursor has passed the event
 					p.child.Kill()
 					p.start("latest", sink)
