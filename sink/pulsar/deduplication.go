@@ -22,13 +22,13 @@ func (s *Sink) testDeduplication(ctx context.Context, back backend, namespace st
 }
 
 // retryDeduplicationTest retries while another connection holds the producer name,
-// such as that of `check` or of the sink's heartbeats.
+// such as that of `check` or of the sink's heartbeats, and while the topic is unavailable.
 func retryDeduplicationTest(ctx context.Context, back backend, topic string) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
 	for wait := newBackoff(); ; {
 		on, err := back.deduplicates(ctx, topic)
-		if err == nil || !isFenced(err.Error()) || wait.Wait(ctx) != nil {
+		if err == nil || !isFenced(err.Error()) && !isNotReady(err) || wait.Wait(ctx) != nil {
 			return on, err
 		}
 	}

@@ -157,6 +157,9 @@ func isFenced(text string) bool {
 	return strings.Contains(text, "ProducerFenced") || strings.Contains(text, "ProducerBusy") || strings.Contains(text, "producer fenced")
 }
 
+// isNotReady reports a topic that the broker is moving, or deleting as inactive.
+func isNotReady(err error) bool { return strings.Contains(err.Error(), "ServiceNotReady") }
+
 func isQuotaFull(text string) bool { return strings.Contains(text, "QuotaExceeded") }
 
 // isFinalRejection reports a send error after which pulsar-client-go never
