@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -71,6 +72,7 @@ type run struct {
 
 	h         *history
 	writing   sync.RWMutex // writers share it; an idle period locks them out
+	stepBegan atomic.Int64 // Unix nanoseconds
 	quietRows int64
 	removed   map[string][]workload.Message // by sink: read before the broker removed them
 	did       map[string]int                // number of faults by name
@@ -133,6 +135,7 @@ func logDirectory(t *testing.T) string {
 // execute runs the schedule while the writers work, and returns the last process.
 func (r *run) execute(steps []step) *process.Child {
 	begin := time.Now()
+	r.stepBegan.Store(begin.UnixNano())
 	p := r.start(step{})
 	stopWriters := r.startWriters()
 	defer stopWriters()
@@ -156,6 +159,7 @@ func (r *run) execute(steps []step) *process.Child {
 			p = r.idle(r.replace(p, step{}), (r.seed+uint64(idled))%2 == 0)
 			p = r.replace(p, s)
 		}
+		r.stepBegan.Store(time.Now().UnixNano())
 		next := step{}
 		if i+1 < len(steps) {
 			next = steps[i+1]
@@ -172,6 +176,13 @@ func (r *run) execute(steps []step) *process.Child {
 	return r.replace(p, step{}) // a zombie may have fenced it
 }
 
+// writerPause grows while a step lasts. Otherwise a slow machine gets more rows for
+// the same steps, and a backlog that it never clears.
+func (r *run) writerPause() time.Duration {
+	grown := r.pace * (1 + time.Since(time.Unix(0, r.stepBegan.Load()))/(2*time.Second))
+	return max(r.pace, min(grown, 400*time.Millisecond)) // kill points need traffic
+}
+
 func (r *run) startWriters() (stop func()) {
 	connect := func() (*client.Conn, error) { return client.Connect(r.db.Addr, r.db.User, r.db.Password, "") }
 	ctx, cancel := context.WithCancel(context.Background())
@@ -180,7 +191,7 @@ func (r *run) startWriters() (stop func()) {
 		w := newWriter(kind, i, connect, r.schema, r.seed, 3000, r.h)
 		wg.Go(func() {
 			defer w.close()
-			if err := w.run(ctx, r.pace, r.writing.RLocker()); err != nil {
+			if err := w.run(ctx, r.writerPause, r.writing.RLocker()); err != nil {
 				r.t.Error(err)
 			}
 			r.t.Logf("%s writer: %d transactions, %d rollbacks, %d savepoints, %d DDL statements, %d unanswered commits",

@@ -148,7 +148,7 @@ func (r *run) sink(kind string) string {
 		configs += `, cleanup.policy: compact, segment.ms: "5000", min.cleanable.dirty.ratio: "0.1"`
 	}
 	if testenv.Full() {
-		compression += ", batch_bytes: 4KiB" // so that even a small backlog is pipelined
+		compression += ", batch_bytes: 16KiB" // so that even a small backlog is pipelined
 	}
 	return fmt.Sprintf(`kafka: { delivery: %s, compression: %s, brokers: ["%s"], topics: { partitions: %d, replication_factor: %d, configs: { %s } } }`,
 		kind, compression, strings.Join(r.kafkaAt, `","`), kafkaPartitions, r.brokers, configs)

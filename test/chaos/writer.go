@@ -127,7 +127,7 @@ const reconnectAttempts = 3000
 var errRollback = errors.New("rolled back on purpose")
 
 // run writes until ctx ends, and holds gate during each transaction.
-func (w *writer) run(ctx context.Context, pause time.Duration, gate sync.Locker) error {
+func (w *writer) run(ctx context.Context, pause func() time.Duration, gate sync.Locker) error {
 	failures := 0
 	for ctx.Err() == nil {
 		gate.Lock()
@@ -135,7 +135,7 @@ func (w *writer) run(ctx context.Context, pause time.Duration, gate sync.Locker)
 		gate.Unlock()
 		if err == nil {
 			failures = 0
-			time.Sleep(time.Duration(w.rng.Int64N(int64(2*pause) + 1)))
+			time.Sleep(time.Duration(w.rng.Int64N(int64(2*pause()) + 1)))
 			continue
 		}
 		// The server is or was unreachable. A persistent error is a bug in this
