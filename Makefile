@@ -27,6 +27,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 # Package managers need increasing versions, so untagged commits use their time.
 DIST_VERSION ?= $(shell git describe --tags 2>/dev/null || git log -1 --format=0.0.0+%ct.g%h)
 TEST_TIMEOUT ?= 60m
+test-full bench bench-peers: TEST_TIMEOUT = 3h
 FUZZTIME ?= 10s
 SCHEDULES ?= 10000
 # Variables of make chaos:

@@ -253,17 +253,19 @@ func TestSchemaBeforeLaterModify(t *testing.T) {
 				CREATE TABLE loaded (s VARCHAR(20), e ENUM('é','ж')) CHARSET utf8mb4
 				SET NAMES utf8mb4
 				INSERT INTO loaded VALUES ('ж', 2)
-				> i loaded: s=ж e=ж
-				SET sql_mode=ANSI
-				CREATE TABLE selected CHARSET utf8mb4 AS SELECT s, e FROM loaded
-				> i selected: s=ж e=ж
-				CREATE TABLE narrow CHARSET cp1251 AS SELECT s, 'é' COLLATE utf8mb4_bin w FROM copied
-				> i narrow: s=ж w=é
-				SET sql_mode=''
-				ALTER TABLE copied MODIFY s VARCHAR(200), MODIFY e ENUM('b','a')
-				ALTER TABLE loaded MODIFY e ENUM('ж','é')
-				ALTER TABLE selected MODIFY s VARCHAR(200)
-				ALTER TABLE narrow MODIFY s VARCHAR(200) CHARSET utf8mb4, MODIFY w TEXT`)
+				> i loaded: s=ж e=ж`)
+			if kind != "mysql56" { // with GTIDs, it refuses CREATE TABLE ... SELECT
+				want = append(want, f.run(`SET sql_mode=ANSI
+					CREATE TABLE selected CHARSET utf8mb4 AS SELECT s, e FROM loaded
+					> i selected: s=ж e=ж
+					CREATE TABLE narrow CHARSET cp1251 AS SELECT s, 'é' COLLATE utf8mb4_bin w FROM copied
+					> i narrow: s=ж w=é
+					SET sql_mode=''
+					ALTER TABLE selected MODIFY s VARCHAR(200)
+					ALTER TABLE narrow MODIFY s VARCHAR(200) CHARSET utf8mb4, MODIFY w TEXT`)...)
+			}
+			f.run(`ALTER TABLE copied MODIFY s VARCHAR(200), MODIFY e ENUM('b','a')
+				ALTER TABLE loaded MODIFY e ENUM('ж','é')`)
 			if f.s.MariaDB() && kind != "mariadb102" {
 				want = append(want, f.run(`CREATE TABLE links (id INT PRIMARY KEY, url VARCHAR(2048) UNIQUE) CHARSET utf8mb4
 					INSERT INTO links VALUES (1, 'ж')

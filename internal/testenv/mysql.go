@@ -188,7 +188,8 @@ func (s *Server) Query(statement string, args ...any) [][]string {
 	return rows
 }
 
-// LogEnd returns where the server's binlog ends.
+// LogEnd returns where the server's binlog ends, without the checkpoint events that
+// MariaDB may append to a transaction some time after a rotation. No cursor reaches those.
 func (s *Server) LogEnd() (file string, offset int64) {
 	s.t.Helper()
 	show := "SHOW MASTER STATUS"
@@ -199,6 +200,18 @@ func (s *Server) LogEnd() (file string, offset int64) {
 	offset, err := strconv.ParseInt(row[1], 10, 64)
 	if err != nil {
 		s.t.Fatal(err)
+	}
+	if !s.MariaDB() || offset > 64<<10 {
+		return row[0], offset
+	}
+	const typeColumn, endColumn = 2, 4
+	for _, e := range slices.Backward(s.Query("SHOW BINLOG EVENTS IN '" + row[0] + "'")) {
+		end, _ := strconv.ParseInt(e[endColumn], 10, 64)
+		if end <= offset && (e[typeColumn] == "Xid" || e[typeColumn] == "Query") {
+			return row[0], end
+		} else if end <= offset && e[typeColumn] != "Binlog_checkpoint" {
+			break
+		}
 	}
 	return row[0], offset
 }

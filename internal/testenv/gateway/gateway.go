@@ -23,12 +23,14 @@ type Gateway struct {
 	Connections atomic.Int64 // attempts, including refused ones
 	Enforced    atomic.Int64 // how often a rule applied
 
-	rules  Rules
-	broker string
-	port   int32
-	done   chan struct{}
-	reads  atomic.Int64
-	opened []time.Time // within the last second; owned by the accept loop
+	rules   Rules
+	broker  string
+	port    int32
+	done    chan struct{}
+	reads   atomic.Int64
+	opened  []time.Time // within the last second; owned by the accept loop
+	crowded atomic.Bool
+	held    sync.RWMutex // locked while requests must wait
 
 	mu    sync.Mutex
 	conns map[net.Conn]bool
@@ -77,6 +79,20 @@ func (g *Gateway) Disconnect() {
 	}
 }
 
+// Crowd lets other clients use up the connection rate just before the next connection.
+func (g *Gateway) Crowd() { g.crowded.Store(true) }
+
+// Hold delays all requests until release is called, so that a client builds a queue.
+func (g *Gateway) Hold() (release func()) {
+	g.held.Lock()
+	return sync.OnceFunc(g.held.Unlock)
+}
+
+func (g *Gateway) awaitRelease() {
+	g.held.RLock()
+	defer g.held.RUnlock()
+}
+
 func (g *Gateway) track(c net.Conn) (release func()) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -110,7 +126,7 @@ func (g *Gateway) exchange(client, broker net.Conn) error {
 	if err != nil {
 		return err
 	}
-	if g.tooLarge(len(frame)) {
+	if g.awaitRelease(); g.tooLarge(len(frame)) {
 		return errors.New("the request is too large")
 	}
 	req, err := parseRequest(frame)

@@ -29,6 +29,9 @@ func (g *Gateway) enforce(applies bool) bool {
 
 func (g *Gateway) admit(now time.Time) bool {
 	g.opened = slices.DeleteFunc(g.opened, func(at time.Time) bool { return now.Sub(at) >= time.Second })
+	if g.crowded.Swap(false) {
+		g.opened = slices.Repeat([]time.Time{now}, g.rules.ConnectionsPerSecond)
+	}
 	if g.enforce(g.rules.ConnectionsPerSecond > 0 && len(g.opened) >= g.rules.ConnectionsPerSecond) {
 		return false
 	}

@@ -298,20 +298,11 @@ func positionGone(t *testing.T, db *testenv.Server) {
 			db.Exec("FLUSH BINARY LOGS")
 		}
 		db.Exec("ALTER TABLE " + elsewhere + ".t ADD w INT")
-		var file string
-		for {
-			var offset int
-			file, offset = end(t, db)
-			p.AwaitAcknowledged(file, int64(offset), patience)
-			p.Await("a saved cursor", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].CursorAge == 0 })
-			r := command(t, patience, "", "cursor", "show", "-c", s.file(t))
-			if strings.Contains(r.out, file+":"+strconv.Itoa(offset)) {
-				break
-			}
-			// MariaDB logs the checkpoint that follows a new file when it has the time for it.
-			if f, o := end(t, db); f == file && o == offset {
-				t.Fatalf("the cursor is not at %s:%d:\n%s", file, offset, r.out)
-			}
+		file, offset := end(t, db)
+		p.AwaitAcknowledged(file, int64(offset), patience)
+		p.Await("a saved cursor", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].CursorAge == 0 })
+		if r := command(t, patience, "", "cursor", "show", "-c", s.file(t)); !strings.Contains(r.out, file+":"+strconv.Itoa(offset)) {
+			t.Fatalf("the cursor is not at %s:%d:\n%s", file, offset, r.out)
 		}
 		p.Kill()
 		db.Exec("FLUSH BINARY LOGS")

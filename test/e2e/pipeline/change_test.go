@@ -169,10 +169,18 @@ func TestChangedAfterKill(t *testing.T) {
 			ws := r.writers(500)
 			p := process.Start(t, r.config)
 			p.AwaitReady()
-			stop := r.writeOn(ws, testenv.ByTier(100*time.Millisecond, 2*time.Millisecond))
+			stop := r.writeOn(ws, testenv.ByTier(100*time.Millisecond, 20*time.Millisecond))
 			finished := 0
 			change := func(what string, f func()) {
-				p.Await("progress", patience, func(rep *admin.Report) bool { return rep.Destinations[0].Sinks[0].Rows > 0 })
+				// An epoch that has published nothing has no partition counts that could change.
+				before := int64(-1)
+				p.Await("rows in the current epoch", patience, func(rep *admin.Report) bool {
+					s := rep.Destinations[0].Sinks[0]
+					if before < 0 && !s.Replaying {
+						before = s.Rows
+					}
+					return before >= 0 && s.Rows > before
+				})
 				time.Sleep(time.Duration(rng.IntN(700)) * time.Millisecond)
 				p.Kill()
 				f()

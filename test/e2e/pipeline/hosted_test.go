@@ -57,7 +57,18 @@ func TestHostedProfiles(t *testing.T) {
 				r.write(ws, 10, nil)
 				p.Kill()
 				r.write(ws, 10, nil)
+				g.Crowd()
 				p = process.Start(t, r.config)
+			}
+			if profile.rules.MaxRequestBytes > 0 {
+				r.settle(p)
+				release := g.Hold()
+				defer release()
+				p.Await("a queue that outlasts the requests in flight", patience, func(report *admin.Report) bool {
+					r.write(ws, 10, nil)
+					return report.Destinations[0].Sinks[0].FlightBytes > 5<<20
+				})
+				release()
 			}
 			if quota {
 				p.Await("throttling", patience, func(report *admin.Report) bool {
