@@ -64,7 +64,7 @@ func formerDefinition(history *schema.History, name ddl.Name) string {
 // tableDrops returns event.Drift.Tables for a dropped database.
 func tableDrops(history *schema.History, database event.Drift, captured *tablefilter.Filter) (all []event.Drift) {
 	for _, name := range history.FormerTables(database.Schema) {
-		if !captured.Match(name.Schema, name.Table) || toolcopy.Originals(name.Table) != nil {
+		if !canDrift(captured, name.Schema, name.Table) {
 			continue
 		}
 		table := database
@@ -76,9 +76,18 @@ func tableDrops(history *schema.History, database event.Drift, captured *tablefi
 	return all
 }
 
+// canDrift reports whether a table, or for "" a database, is captured and is not the
+// working copy of an online schema change.
+func canDrift(captured *tablefilter.Filter, schema, table string) bool {
+	if table == "" {
+		return captured.MatchSchema(schema)
+	}
+	return captured.Match(schema, table) && toolcopy.Originals(table) == nil
+}
+
 func statementDrift(s *event.Statement, captured *tablefilter.Filter) (all []event.Drift) {
 	add := func(schema, table string, cause event.DriftCause, detail string) {
-		if table == "" && captured.MatchSchema(schema) || table != "" && captured.Match(schema, table) && toolcopy.Originals(table) == nil {
+		if canDrift(captured, schema, table) {
 			all = append(all, event.Drift{Schema: schema, Table: table, Caseless: s.Caseless, Cause: cause, Detail: detail})
 		}
 	}

@@ -74,7 +74,7 @@ func (r *sinkRunner) notes(warnings []string) *admin.SinkNotes {
 	out := &admin.SinkNotes{Warnings: warnings, AutoRepair: r.cfg.AutoRepair != nil && r.cfg.File == nil}
 	p := r.pipeline
 	for _, d := range p.Drifts.Records(r.cfg.Name) {
-		out.Drift = append(out.Drift, d.Describe(p.engine.cfg.Path(), p.settings.Load().Destination))
+		out.Drift = append(out.Drift, p.Drifts.Describe(&d, p.engine.cfg.Path(), p.settings.Load().Destination))
 	}
 	for _, t := range p.Drifts.Checked(r.cfg.Name) {
 		out.Checked = append(out.Checked, admin.CheckedTable{Table: t.Name(), Equal: t.Equal, Rows: t.Rows, Deletes: t.Deletes, Problem: t.Problem, Uncovered: t.Uncovered})

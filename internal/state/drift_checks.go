@@ -62,6 +62,15 @@ func (l *DriftLog) Checked(sink string) []CheckedTable {
 	return slices.DeleteFunc(slices.Clone(l.state.Tables), func(t CheckedTable) bool { return t.Sink != sink })
 }
 
+// uncovered reports whether the attempt to repair a record found that its table cannot be compared.
+func (l *DriftLog) uncovered(r *DriftRecord) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.state.Tables, func(t CheckedTable) bool {
+		return t.SinkTable == r.SinkTable && t.Uncovered && !t.Checked.Before(r.Since)
+	})
+}
+
 // Check changes the entry of a table, which it adds if necessary, and returns it.
 func (l *DriftLog) Check(name SinkTable, edit func(*CheckedTable)) CheckedTable {
 	t := CheckedTable{SinkTable: name}

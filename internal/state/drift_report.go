@@ -92,7 +92,7 @@ func (r *DriftRecorder) Save(ctx context.Context) error { return r.Log.Save(ctx)
 func (l *DriftLog) Report(log *slog.Logger, path string, d *config.Destination, r DriftRecord) {
 	if added := l.Record(r); added != nil {
 		log.Info("topic may no longer match its table", "destination", d.Name, "sink", added.Sink, "table", added.Name(), "cause", added.Cause,
-			"detail", added.Detail, "hint", added.Describe(path, d).Fix)
+			"detail", added.Detail, "hint", l.Describe(added, path, d).Fix)
 	}
 }
 
@@ -108,7 +108,7 @@ func (t SinkTable) Pattern() string {
 }
 
 // Describe converts a record for display. path is the configuration file, or "".
-func (r *DriftRecord) Describe(path string, d *config.Destination) admin.Drift {
+func (l *DriftLog) Describe(r *DriftRecord, path string, d *config.Destination) admin.Drift {
 	command := func(name, flags string) string {
 		if abs, err := filepath.Abs(path); err == nil && path != "" {
 			name += " -c " + errcode.ShellWord(abs)
@@ -117,21 +117,19 @@ func (r *DriftRecord) Describe(path string, d *config.Destination) admin.Drift {
 	}
 	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, Last: r.Last, NeedsApproval: r.needsApproval()}
 	i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == r.Sink })
+	dropped := r.Cause == event.DriftDrop
+	repairable := i >= 0 && d.Sinks[i].File == nil && (!dropped || r.Approved) && !l.uncovered(r)
 	switch {
 	case out.NeedsApproval:
 		out.Fix, out.DeletesWaiting = command("recover", "--choice "+ApproveDelete), r.Waiting
-		return out
-	case i < 0 || d.Sinks[i].File != nil || r.Cause == event.DriftDrop && !r.Approved:
-		out.Fix = command("recover", "--choice "+Acknowledge)
-		return out
-	case r.Cause == event.DriftDrop: // verify cannot compare the table
+	case !repairable || dropped: // verify cannot compare the table
 		out.Fix = command("recover", "--choice "+Acknowledge)
 	case r.Cause == event.DriftTopicRecreated:
 		out.Fix = command("verify", "--repair --strict")
 	default:
 		out.Fix = command("verify", "--repair --delete-extra")
 	}
-	out.Automatic = d.Sinks[i].AutoRepair != nil || r.Requested
+	out.Automatic = repairable && !out.NeedsApproval && (d.Sinks[i].AutoRepair != nil || r.Requested)
 	return out
 }
 
@@ -148,7 +146,7 @@ func (l *DriftLog) ApplyChoice(ctx context.Context, path string, d *config.Desti
 	}
 	for _, r := range l.Records(request.Sink) {
 		if selected(&r) {
-			listed = append(listed, admin.SinkDrift{Destination: d.Name, Sink: r.Sink, Drift: r.Describe(path, d)})
+			listed = append(listed, admin.SinkDrift{Destination: d.Name, Sink: r.Sink, Drift: l.Describe(&r, path, d)})
 		}
 	}
 	switch request.Choice {

@@ -2,9 +2,11 @@ package state
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -40,5 +42,21 @@ func TestDeletesCountForADay(t *testing.T) {
 	c.Charge(1)
 	if c.Charge(2); c.RecentDeletes() != 10 {
 		t.Errorf("%d recent deletes in %v", c.RecentDeletes(), c.Charged)
+	}
+}
+
+func TestNoRepairIsPromisedForUncoveredTable(t *testing.T) {
+	var l DriftLog
+	d := &config.Destination{Name: "d", Sinks: []config.Sink{{Name: "k", AutoRepair: config.DefaultAutoRepair()}}}
+	r := l.Record(DriftRecord{SinkTable: SinkTable{"k", "db", "keyless"}, Cause: event.DriftTruncate})
+
+	// The table may have got a key since an earlier comparison.
+	l.Check(r.SinkTable, func(c *CheckedTable) { c.Checked, c.Uncovered = r.Since.Add(-time.Hour), true })
+	if got := l.Describe(r, "", d); !got.Automatic || !strings.HasPrefix(got.Fix, "binlogmq verify") {
+		t.Errorf("before the attempt: %+v", got)
+	}
+	l.Check(r.SinkTable, func(c *CheckedTable) { c.Checked = r.Since.Add(time.Second) })
+	if got := l.Describe(r, "", d); got.Automatic || !strings.HasSuffix(got.Fix, "--choice acknowledge") {
+		t.Errorf("after the attempt: %+v", got)
 	}
 }

@@ -127,14 +127,16 @@ func (j *job) withhold(v *verify.Verifier, r *verify.Result) {
 	if !slices.ContainsFunc(j.recordsOf(table), func(d state.DriftRecord) bool { return d.Table != "" }) {
 		j.Drifts.Record(state.DriftRecord{SinkTable: table, Cause: event.DriftAudit, Detail: problem(r)})
 	}
-	first := true
-	j.Drifts.Edit(func(d *state.DriftRecord) bool { return d.SinkTable == table && first }, func(d *state.DriftRecord) {
-		known := d.Waiting > 0
-		if d.Waiting, first = deletes, false; !known {
-			j.log.Warn("a repair's deletes wait for approval", "table", table.Name(), "keys", deletes, "hint",
-				"the table was dropped, or they exceed max_deletes; if the source is right, run: "+d.Describe(j.cfg.Path(), j.destination).Fix)
-		}
+	var noted state.DriftRecord
+	isNew := false
+	j.Drifts.Edit(func(d *state.DriftRecord) bool { return d.SinkTable == table && noted.Waiting == 0 }, func(d *state.DriftRecord) {
+		isNew, d.Waiting = d.Waiting == 0, deletes
+		noted = *d
 	})
+	if isNew {
+		j.log.Warn("a repair's deletes wait for approval", "table", table.Name(), "keys", deletes, "hint",
+			"the table was dropped, or they exceed max_deletes; if the source is right, run: "+j.Drifts.Describe(&noted, j.cfg.Path(), j.destination).Fix)
+	}
 }
 
 // publish counts a request before it is queued, so that a crash cannot lift the limit.
