@@ -74,6 +74,9 @@ func (h *history) settle(rs []record, committed bool) {
 	}
 }
 
+// minEpochJump is less than sequences rise with a new epoch, and more than a run has changes.
+const minEpochJump = 1 << 31
+
 // audit compares the messages of one sink with the history. Add the messages of each partition in order, then call Finish.
 type audit struct {
 	h         *history
@@ -89,14 +92,17 @@ type audit struct {
 	Wrong       int64 // changes with other contents than the writer gave
 	Falling     int64 // sequences that did not increase within a partition
 
-	seen  map[change]bool
+	// Renumbered reports that the last message repeated a change of an earlier epoch.
+	Renumbered bool
+
+	seen  map[change]int64 // its first sequence
 	last  map[string]int64 // topic and key: tag
 	lanes map[string][]byte
 	first []string // what was found wrong, the first few
 }
 
 func newAudit(h *history, codec string, repeats bool) *audit {
-	return &audit{h: h, codec: codec, repeats: repeats, seen: map[change]bool{}, last: map[string]int64{}, lanes: map[string][]byte{}}
+	return &audit{h: h, codec: codec, repeats: repeats, seen: map[change]int64{}, last: map[string]int64{}, lanes: map[string][]byte{}}
 }
 
 func (a *audit) wrong(n *int64, m *workload.Message, format string, args ...any) {
@@ -124,10 +130,16 @@ func (a *audit) Add(m workload.Message) error {
 	if _, err := fmt.Sscan(r["tag"], &id.tag); err != nil {
 		return fmt.Errorf("%s/%d: tag: %w in %s", m.Topic, m.Partition, err, m.Value)
 	}
-	again := a.seen[id]
-	a.seen[id] = true
-	if err := a.number(&m, again); err != nil {
+	original, again := a.seen[id]
+	seq, err := a.number(&m, again)
+	if err != nil {
 		return err
+	}
+	if !again {
+		a.seen[id] = seq
+	}
+	if a.Renumbered = again && seq != original; a.Renumbered && seq-original < minEpochJump {
+		a.wrong(&a.Wrong, &m, "it had sequence %d in the same epoch", original)
 	}
 	a.h.mu.Lock()
 	want, committed := a.h.committed[id]
@@ -157,15 +169,15 @@ func (a *audit) Add(m workload.Message) error {
 	return nil
 }
 
-// number holds the message's sequence against the one before (I5).
-func (a *audit) number(m *workload.Message, again bool) error {
+// number returns the message's sequence, and compares it with the one before (I5).
+func (a *audit) number(m *workload.Message, again bool) (int64, error) {
 	var seq, sub int64
 	if _, err := fmt.Sscan(m.Headers["seq"], &seq); err != nil {
-		return fmt.Errorf("%s/%d: header seq: %w", m.Topic, m.Partition, err)
+		return 0, fmt.Errorf("%s/%d: header seq: %w", m.Topic, m.Partition, err)
 	}
 	if s, ok := m.Headers["sub"]; ok {
 		if _, err := fmt.Sscan(s, &sub); err != nil {
-			return fmt.Errorf("%s/%d: header sub: %w", m.Topic, m.Partition, err)
+			return 0, fmt.Errorf("%s/%d: header sub: %w", m.Topic, m.Partition, err)
 		}
 	}
 	now := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(seq)), uint64(sub))
@@ -174,10 +186,10 @@ func (a *audit) number(m *workload.Message, again bool) error {
 		if !again {
 			a.wrong(&a.Falling, m, "its number is not above the one before")
 		}
-		return nil
+		return seq, nil
 	}
 	a.lanes[lane] = now
-	return nil
+	return seq, nil
 }
 
 // Finish counts what is missing.
@@ -189,7 +201,7 @@ func (a *audit) Finish() {
 		required = maps.Values(a.h.latest)
 	}
 	for id := range required {
-		if !a.seen[id] {
+		if _, seen := a.seen[id]; !seen {
 			a.Lost++
 			if a.Lost <= 5 {
 				a.first = append(a.first, fmt.Sprintf("lost: %c of tag %d", id.op, id.tag))

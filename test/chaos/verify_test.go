@@ -43,7 +43,6 @@ func (r *run) verify() {
 		r.compare("Kafka", kafka, func(topics []string) consume.Lanes { return consume.KafkaByJava(r.t, r.kafka.Bootstrap, topics) })
 		r.compare("Pulsar", pulsar, func(topics []string) consume.Lanes { return consume.PulsarByJava(r.t, r.pulsar.URL, topics) })
 	}
-
 }
 
 // verifySink compares a sink's messages with the history and with the source tables.
@@ -59,7 +58,7 @@ func (r *run) verifySink(sink, codec string) consume.Lanes {
 		if err := a.Add(m); err != nil {
 			r.t.Fatal(err)
 		}
-		if rebuild && mismatch == nil {
+		if rebuild && !a.Renumbered && mismatch == nil {
 			mismatch = check.Add(m)
 		}
 	}
