@@ -34,12 +34,7 @@ func (x *chunkEncoder) encode(c *chunk) error {
 // Next implements encode.Output.
 func (x *chunkEncoder) Next() *encode.Slab {
 	x.started = x.chunk.trace.now()
-	pool, small := &largeSlabs, x.chunk.raw <= smallRaw
-	if small {
-		pool = &smallSlabs
-	}
-	x.slab = pool.Get().(*slab)
-	x.slab.small = small
+	x.slab = takeSlab(x.chunk.raw <= smallRaw)
 	return &x.slab.Slab
 }
 

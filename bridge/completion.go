@@ -63,8 +63,19 @@ func (s *slab) drop(n int64) {
 	}
 }
 
-func (s *slab) recycle() {
+// takeSlab returns an empty slab from a pool.
+func takeSlab(small bool) *slab {
+	pool := &largeSlabs
+	if small {
+		pool = &smallSlabs
+	}
+	s := pool.Get().(*slab)
+	s.small = small
 	s.Reset()
+	return s
+}
+
+func (s *slab) recycle() {
 	s.chunk, s.size = nil, 0
 	s.failed.Store(false)
 	switch m := s.Memory(); {

@@ -131,7 +131,7 @@ func TestRandomCompletionsI1(t *testing.T) {
 				for range rng.IntN(3) {
 					c := s.chunk(ticket)
 					for range 1 + rng.IntN(3) {
-						sl := smallSlabs.Get().(*slab)
+						sl := takeSlab(true)
 						k := 1 + rng.IntN(4)
 						for i := range k {
 							sl.Messages = append(sl.Messages, sink.Message{Sequence: int64(i), Owner: sl})

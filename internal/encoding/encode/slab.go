@@ -34,8 +34,11 @@ func (s *Slab) Memory() int64 {
 	return int64(cap(s.buf)) + int64(cap(s.Messages))*int64(unsafe.Sizeof(sink.Message{})) + int64(cap(s.hdrs))*int64(unsafe.Sizeof(sink.Header{}))
 }
 
-// Reset empties the slab. It keeps the owner and the memory.
+// Reset empties the slab. It keeps the owner and the memory. Call it right before
+// writing: clearing moves the memory into this core's cache faster than the writer's
+// small stores would.
 func (s *Slab) Reset() {
+	clear(s.buf)
 	clear(s.Messages)
 	clear(s.hdrs)
 	s.Messages, s.hdrs, s.buf = s.Messages[:0], s.hdrs[:0], s.buf[:0]

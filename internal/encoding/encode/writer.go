@@ -113,6 +113,7 @@ func (x *Writer) part(p *Part) (failed int64, err error) {
 
 func (x *Writer) rows(part *Part) (next int64, err error) {
 	e, p := part.Event, part.plan
+	prefetch(e.Raw)
 	x.sc.Reset(e)
 	x.counter = x.session.counter.forRows(e, p)
 	next = e.Ordinal + int64(e.Skip)
@@ -147,6 +148,18 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 		return next, stopAt(errcode.SinkEncodeFailed, e, err, "the row image cannot be read with the table's definition; report it with the binlog event")
 	}
 	return next, nil
+}
+
+// prefetch loads the beginning of raw into the CPU cache. The scanner would wait for
+// one cache miss after the other, because each length says where the next one is.
+// The result only keeps the compiler from removing the loads.
+//
+//go:noinline
+func prefetch(raw []byte) (sum byte) {
+	for at := 0; at < min(len(raw), 16<<10); at += 64 {
+		sum += raw[at]
+	}
+	return sum
 }
 
 // end marks the end of a source transaction.
