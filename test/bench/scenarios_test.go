@@ -21,6 +21,7 @@ type scenarios struct {
 
 func TestScenarios(t *testing.T) {
 	s := scenarios{rig.NewKafka(t), rig.Load(t, rig.WithGTIDs, rig.Mixed, rig.Rows)}
+	t.Run("regression", s.regression)
 	t.Run("features", s.features)
 	t.Run("production", s.production)
 	t.Run("distance", s.distance)
@@ -33,6 +34,19 @@ func TestScenarios(t *testing.T) {
 
 func (s scenarios) job(source rig.Source, b rig.Binlogmq) rig.Job {
 	return rig.Job{Program: b.Command, Source: source, Kafka: s.kafka}
+}
+
+// regression compares the CPU time with that of the last release.
+func (s scenarios) regression(t *testing.T) {
+	release := rig.Binlogmq{Binary: rig.ReleasedBinary(t)}
+	compare := func(t *testing.T, source rig.Source, snapshot bool) {
+		current, released := s.job(source, rig.Binlogmq{}), s.job(source, release)
+		current.Snapshot, released.Snapshot = snapshot, snapshot
+		rig.SideBySide(t, current.Drain, released.Drain)
+	}
+	t.Run("backlog", func(t *testing.T) { compare(t, s.mixed, false) })
+	t.Run("single", func(t *testing.T) { compare(t, rig.Load(t, rig.WithGTIDs, rig.Single, rig.Rows/2), false) })
+	t.Run("snapshot", func(t *testing.T) { compare(t, s.mixed, true) })
 }
 
 // features measures the cost of each option. Every row passes the filters.

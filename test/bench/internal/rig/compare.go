@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"sync"
 	"testing"
 )
 
@@ -127,4 +128,25 @@ func Saved(t *testing.T, scenario string) (results Results) {
 		Check(t, json.Unmarshal(text, &results))
 	}
 	return results
+}
+
+// SideBySide runs two modes at the same time, and prints the median ratio of their CPU
+// time. That is far steadier than [Scenario.Compare] on a shared machine, whose speed
+// changes from run to run. It says nothing about rates.
+func SideBySide(t *testing.T, run, reference func(*testing.T) Result) {
+	var ratios []float64
+	for range 2*Rounds + 1 {
+		var a, b Result
+		var wg sync.WaitGroup
+		wg.Go(func() { t.Run("current", func(t *testing.T) { a = run(t) }) })
+		wg.Go(func() { t.Run("reference", func(t *testing.T) { b = reference(t) }) })
+		if wg.Wait(); t.Failed() {
+			return
+		}
+		ratios = append(ratios, a[CPU]/b[CPU])
+	}
+	name := "side_by_side_" + path.Base(t.Name()) + "_cpu_ratio"
+	Figure(name, Median(ratios), "times")
+	Figure(name+"_min", slices.Min(ratios), "times")
+	Figure(name+"_max", slices.Max(ratios), "times")
 }
