@@ -16,10 +16,10 @@ import (
 // stage has one goroutine, so the largest one limits what more cores can gain.
 var stages = []struct{ name, focus, ignore string }{
 	{"serial_reader", `connector\.\(\*reader\)\.follow`, ""},
-	{"serial_publisher", `bridge\.\(\*session\)\.send$`, `bridge\.\(\*chunkEncoder\)\.encode`},
+	{"serial_publisher", `bridge\.\(\*session\)\.send$`, ""},
 	{"serial_sender", `kafka\.\(\*pipe\)\.sendNext`, ""},
 	{"serial_receipts", `kafka\.\(\*pipe\)\.read`, ""},
-	{"encoding", `bridge\.\(\*chunkEncoder\)\.encode`, ""},
+	{"encoding", `bridge\.\(\*chunkEncoder\)\.encode`, `bridge\.\(\*session\)\.send$`},
 	{"collector", `runtime\.gcBgMarkWorker`, ""},
 }
 

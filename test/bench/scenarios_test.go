@@ -49,27 +49,35 @@ func (s scenarios) regression(t *testing.T) {
 	t.Run("snapshot", func(t *testing.T) { compare(t, s.mixed, true) })
 }
 
+// vary compares a job's CPU time with that of the plain backlog.
+func (s scenarios) vary(t *testing.T, name string, job func(*testing.T) rig.Job) {
+	if rig.Modes.MatchString(name) {
+		t.Run(name, func(t *testing.T) { rig.SideBySide(t, job(t).Drain, s.job(s.mixed, rig.Binlogmq{}).Drain) })
+	}
+}
+
 // features measures the cost of each option. Every row passes the filters.
 func (s scenarios) features(t *testing.T) {
-	var c rig.Scenario
-	add := func(name string, b rig.Binlogmq) { c.Add(name, s.job(s.mixed, b).Drain) }
-	add("plain", rig.Binlogmq{})
+	add := func(name string, b rig.Binlogmq) {
+		s.vary(t, name, func(*testing.T) rig.Job { return s.job(s.mixed, b) })
+	}
+	add("plain", rig.Binlogmq{}) // shows the noise
 	add("columns", rig.Binlogmq{Sink: "columns: [{table: bench.orders, exclude: [city], mask: [sku], truncate: {note: 60}}]"})
 	add("hash", rig.Binlogmq{Sink: "columns: [{table: bench.orders, hash: [customer], hash_secret: a-secret-for-the-benchmark}]"})
 	add("route", rig.Binlogmq{Sink: `routes: [{regex: 'bench\..*', topic: $TOPIC, unique_keys: true}]`})
 	add("filter_text", rig.Binlogmq{Sink: `filters: [{table: bench.orders, where: "city != 'Atlantis'"}]`})
 	add("filter_decimal", rig.Binlogmq{Sink: `filters: [{table: bench.orders, where: "price >= 0.0"}]`})
-	add("plain_again", rig.Binlogmq{}) // shows the noise
 	add("canal_json", rig.Binlogmq{Codec: "canal-json"})
 	add("flat", rig.Binlogmq{Codec: "flat"})
-	c.Add("avro", func(t *testing.T) rig.Result {
+	s.vary(t, "avro", func(t *testing.T) rig.Job {
 		keys := fmt.Sprintf("tombstones: false, avro: {registry: {url: %q}}", testenv.SchemaRegistry(t).URL)
-		return s.job(s.mixed, rig.Binlogmq{Codec: "avro", Sink: keys}).Drain(t)
+		return s.job(s.mixed, rig.Binlogmq{Codec: "avro", Sink: keys})
 	})
-	watched := s.job(s.mixed, rig.Binlogmq{})
-	watched.Alongside = watchDashboard
-	c.Add("dashboard", watched.Drain)
-	c.Compare(t)
+	s.vary(t, "dashboard", func(*testing.T) rig.Job {
+		watched := s.job(s.mixed, rig.Binlogmq{})
+		watched.Alongside = watchDashboard
+		return watched
+	})
 }
 
 // watchDashboard makes the requests of an open dashboard and of Prometheus,
@@ -91,20 +99,20 @@ func watchDashboard(ctx context.Context, j *rig.Job) error {
 
 // production varies what differs between a benchmark and a real deployment.
 func (s scenarios) production(t *testing.T) {
-	var c rig.Scenario
 	var defaults rig.Binlogmq
-	c.Add("plain", s.job(s.mixed, defaults).Drain)
-	c.Add("mysql80", s.job(rig.Load(t, rig.Defaults, rig.Mixed, rig.Rows), defaults).Drain)
-	c.Add("tls", s.job(s.mixed, rig.Binlogmq{
-		Source: fmt.Sprintf("tls: {ca: %q, verify: ca}", filepath.Join(s.mixed.Dir, "data", "ca.pem")),
-		Broker: s.kafka.TLS, Kafka: fmt.Sprintf("tls: {ca: %q}", s.kafka.CA),
-	}).Drain)
-
-	partitioned := s.job(s.mixed, defaults)
-	partitioned.Partitions = 128
-	c.Add("partitions_128", partitioned.Drain)
-	c.Add("columns_200", s.job(rig.Load(t, rig.WithGTIDs, rig.Wide, rig.Rows/10), defaults).Drain)
-	c.Compare(t)
+	s.vary(t, "mysql80", func(t *testing.T) rig.Job { return s.job(rig.Load(t, rig.Defaults, rig.Mixed, rig.Rows), defaults) })
+	s.vary(t, "tls", func(*testing.T) rig.Job {
+		return s.job(s.mixed, rig.Binlogmq{
+			Source: fmt.Sprintf("tls: {ca: %q, verify: ca}", filepath.Join(s.mixed.Dir, "data", "ca.pem")),
+			Broker: s.kafka.TLS, Kafka: fmt.Sprintf("tls: {ca: %q}", s.kafka.CA),
+		})
+	})
+	s.vary(t, "partitions_128", func(*testing.T) rig.Job {
+		partitioned := s.job(s.mixed, defaults)
+		partitioned.Partitions = 128
+		return partitioned
+	})
+	s.vary(t, "columns_200", func(t *testing.T) rig.Job { return s.job(rig.Load(t, rig.WithGTIDs, rig.Wide, rig.Rows/10), defaults) })
 }
 
 // distance adds 10 ms to each round trip, to the source and to the broker.

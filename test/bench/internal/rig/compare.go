@@ -135,7 +135,7 @@ func Saved(t *testing.T, scenario string) (results Results) {
 // changes from run to run. It says nothing about rates.
 func SideBySide(t *testing.T, run, reference func(*testing.T) Result) {
 	var ratios []float64
-	for range 2*Rounds + 1 {
+	for range Rounds + 2 {
 		var a, b Result
 		var wg sync.WaitGroup
 		wg.Go(func() { t.Run("current", func(t *testing.T) { a = run(t) }) })
