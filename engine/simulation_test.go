@@ -136,7 +136,11 @@ func TestSimulation(t *testing.T) {
 		}
 		return
 	}
-	first, count := envNumber(t, "BINLOGMQ_SIM_SEED", 1), envNumber(t, "BINLOGMQ_SIM_SCHEDULES", testenv.ByTier[uint64](150, 2000))
+	count := testenv.ByTier[uint64](150, 2000)
+	if testenv.RaceFlags() != nil {
+		count /= 4 // the race detector makes a schedule ten times as slow
+	}
+	first, count := envNumber(t, "BINLOGMQ_SIM_SEED", 1), envNumber(t, "BINLOGMQ_SIM_SCHEDULES", count)
 	var next, failures atomic.Uint64
 	for range runtime.GOMAXPROCS(0) {
 		t.Run("worker", func(t *testing.T) {

@@ -64,7 +64,7 @@ func readSettings(t *testing.T) settings {
 		leases:  variable("META") == "zookeeper" || variable("META") == "mysql",
 		server:  cmp.Or(variable("SERVER"), "mysql"),
 		names:   variable("NAMES") == "1",
-		brokers: 3,
+		brokers: testenv.ByTier(1, 3),
 	}
 	if variable("KILLS") != "" {
 		// Write faster, but keep the topics of a long run small enough to audit in minutes.
