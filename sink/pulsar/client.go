@@ -3,6 +3,7 @@ package pulsar
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -210,6 +211,9 @@ func (c *client) open(ctx context.Context, topic string, r receiver) (producer, 
 			cp.confirmed.Store(*pm.SequenceID)
 		} else {
 			cp.connects(false) // it has closed itself
+			if cause := cp.refusal.Load(); cause != nil && errors.Is(err, pulsarclient.ErrProducerClosed) {
+				err = fmt.Errorf("%w, after %s", err, *cause)
+			}
 		}
 		r.receipt(*pm.SequenceID, err == nil && isDuplicate(id), err)
 	}
@@ -258,9 +262,10 @@ type clientProducer struct {
 	r         receiver
 	callback  func(pulsarclient.MessageID, *pulsarclient.ProducerMessage, error)
 	confirmed atomic.Int64
-	pending   atomic.Int64  // messages that are not done
-	gone      chan struct{} // closed first
-	closed    chan struct{} // closed when the client's producer is
+	pending   atomic.Int64           // messages that are not done
+	refusal   atomic.Pointer[string] // why the client closes itself; it tells only the messages that are pending then
+	gone      chan struct{}          // closed first
+	closed    chan struct{}          // closed when the client's producer is
 
 	// The client checks for a closed producer only before it reconnects. Closing
 	// during a reconnect would hold the topic forever, so closing waits for the
@@ -330,7 +335,11 @@ func (p *clientProducer) awaitRecovery() {
 		err := p.verify(ctx)
 		code := wire.Code(err)
 		switch {
-		case err == nil, code == wire.CodeTopicNotFound, code == wire.CodeTopicTerminated: // the client knows what that means
+		case err == nil:
+			p.refusal.Store(nil)
+			return
+		case code == wire.CodeTopicNotFound, code == wire.CodeTopicTerminated: // the client knows what that means
+			p.refusal.Store(new(err.Error()))
 			return
 		case wire.Forgotten(err), isFenced(err.Error()) && time.Since(begun) > staleConnectionTimeout:
 			p.r.receipt(-1, false, err)

@@ -235,6 +235,12 @@ func topicTerminated(t *testing.T, k kind) {
 	s := open(t, o)
 	send(t, s, topic, 1, 100)
 	rest(t, b, http.MethodPost, name.path()+"/terminate", "")
+	if k.producer == ProducerClient { // it closes itself, and then fails messages without saying why
+		eventually(t, "the client to notice", func() bool {
+			current, err := s.session()
+			return err == nil && strings.Contains(current.backend.lastError(), "TopicTerminated")
+		})
+	}
 	for _, producerOpen := range []bool{true, false} {
 		r := sinktest.NewRecorder(nil)
 		_, _ = s.Publish(within(t), sinktest.Messages(r, topic, 0, 101, 10))
