@@ -62,6 +62,9 @@ innodb_flush_log_at_trx_commit = 2
 sync_binlog = 0
 max_allowed_packet = 256M
 innodb_buffer_pool_size = 128M
+# Spinning wastes the few cores that all servers share.
+innodb_sync_spin_loops = 0
+loose_innodb_log_writer_threads = OFF
 END
   case $1 in
     mysql | mysql84 | mysql97) printf '%s\n' 'loose_mysqlx = OFF' 'innodb_redo_log_capacity = 64M' ;;
