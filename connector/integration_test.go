@@ -723,7 +723,7 @@ func TestLogins(t *testing.T) {
 
 // TestReadersLeaveNothing: however often reading begins and ends, no connection stays at the source, and nothing of ours runs on.
 func TestReadersLeaveNothing(t *testing.T) {
-	for _, kind := range kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()
@@ -929,7 +929,7 @@ func TestAddresses(t *testing.T) {
 
 // TestPatternsThatMeetNothing: patterns that are about no table are told by check, and by a reader where they leave nothing to read. Not where the account sees none.
 func TestPatternsThatMeetNothing(t *testing.T) {
-	for _, kind := range testenv.Kinds {
+	for _, kind := range testenv.ByTier([]string{"mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()

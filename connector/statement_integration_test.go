@@ -14,7 +14,7 @@ import (
 // the stream, on each server kind; where they reach captured tables they do.
 func TestStatementFormat(t *testing.T) {
 	t.Parallel()
-	for _, kind := range kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind, "--local-infile=1")
 			for _, q := range []string{

@@ -73,7 +73,7 @@ func retained(t testing.TB) (b *testenv.PulsarBroker, namespace string) {
 
 // I5, I7: a process that starts again with an older cursor stores nothing twice
 // and loses nothing, whenever it was cut off.
-func TestReplayAfterRestart(t *testing.T) { each(t, replayAfterRestart) }
+func TestReplayAfterRestart(t *testing.T) { eachOf(t, kinds, replayAfterRestart) }
 
 func replayAfterRestart(t *testing.T, k kind) {
 	b, ns := retained(t)
@@ -125,7 +125,7 @@ func replayAfterRestart(t *testing.T, k kind) {
 }
 
 // I8: another producer on the topic is waited for, and what it is is said.
-func TestFenced(t *testing.T) { each(t, fenced) }
+func TestFenced(t *testing.T) { eachOf(t, kinds, fenced) }
 
 func fenced(t *testing.T, k kind) {
 	b, ns := retained(t)
@@ -323,7 +323,7 @@ func topicLimitUnseen(t *testing.T, k kind) {
 // I3: a message that a lowered limit refuses although larger ones have passed may be overtaken by what follows. When the limit is
 // raised again, a restart sends it, or says that it cannot: it is never taken for stored.
 func rejections(t *testing.T, b *testenv.PulsarBroker) {
-	for _, k := range testenv.ByTier(kinds[1:2], kinds) { // the broker stands still at times, so they take turns
+	for _, k := range tierKinds { // the broker stands still at times, so they take turns
 		t.Run(k.name, func(t *testing.T) {
 			untilOvertaken(t, k, func(i int) bool { return refusedAndRestarted(t, b, k, i) })
 		})

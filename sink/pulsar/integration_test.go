@@ -36,10 +36,15 @@ type kind struct {
 
 var kinds = []kind{{"client", ProducerClient, false}, {"wire", ProducerWire, false}, {"batched", ProducerWire, true}}
 
-// each runs f with each kind of producer, two at a time. The quick tier leaves out batching.
-func each(t *testing.T, f func(t *testing.T, k kind)) {
+// tierKinds has only the default producer in the quick tier.
+var tierKinds = testenv.ByTier(kinds[1:2], kinds)
+
+// each runs f with the tier's kinds of producer.
+func each(t *testing.T, f func(t *testing.T, k kind)) { eachOf(t, tierKinds, f) }
+
+func eachOf(t *testing.T, kinds []kind, f func(t *testing.T, k kind)) {
 	t.Parallel()
-	for _, k := range testenv.ByTier(kinds[:2], kinds) {
+	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			f(t, k)
@@ -186,7 +191,7 @@ func read(t testing.TB, c pulsarclient.Client, topic string) []sinktest.Stored {
 func conformance(t *testing.T, own *testenv.PulsarBroker) {
 	c := testClient(t, own)
 	read(t, c, own.Topic()) // its connection is not the sink's
-	for _, k := range testenv.ByTier(kinds[1:2], kinds) {
+	for _, k := range tierKinds {
 		t.Run(k.name, func(t *testing.T) {
 			partitioned := map[string]bool{}
 			topics := 0

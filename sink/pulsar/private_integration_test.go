@@ -24,7 +24,7 @@ func TestPrivateBroker(t *testing.T) {
 		for name, test := range map[string]func(*testing.T, *testenv.PulsarBroker, kind){
 			"shipped": shippedPolicies, "quota": backlogQuota, "trimmed": topicTrimmed,
 		} {
-			for _, k := range kinds {
+			for _, k := range tierKinds {
 				wg.Go(func() { t.Run(name+"-"+k.name, func(t *testing.T) { test(t, b, k) }) })
 			}
 		}

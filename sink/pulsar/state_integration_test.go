@@ -224,7 +224,7 @@ func topicDeleted(t *testing.T, k kind) {
 }
 
 // A topic that takes no more messages is loud.
-func TestTopicTerminated(t *testing.T) { each(t, topicTerminated) }
+func TestTopicTerminated(t *testing.T) { eachOf(t, kinds, topicTerminated) }
 
 func topicTerminated(t *testing.T, k kind) {
 	b, ns := retained(t)
