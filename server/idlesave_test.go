@@ -19,6 +19,7 @@ func TestIdleMovesAreSavedLate(t *testing.T) {
 					change()
 					r.h.end()
 				})
+				synctest.Wait() // so that the batch has the whole transaction
 				r.must(c.Ack(ctx, r.get(c, Size{Events: 10}, WaitAny).ID, nil))
 				time.Sleep(wait)
 				if saved := r.sub("a").Saved == r.h.total(); saved != wantSaved {
