@@ -323,7 +323,7 @@ func topicLimitUnseen(t *testing.T, k kind) {
 // I3: a message that a lowered limit refuses although larger ones have passed may be overtaken by what follows. When the limit is
 // raised again, a restart sends it, or says that it cannot: it is never taken for stored.
 func rejections(t *testing.T, b *testenv.PulsarBroker) {
-	for _, k := range tierKinds { // the broker stands still at times, so they take turns
+	for _, k := range tierKinds { // not in parallel, because each one freezes the broker
 		t.Run(k.name, func(t *testing.T) {
 			untilOvertaken(t, k, func(i int) bool { return refusedAndRestarted(t, b, k, i) })
 		})

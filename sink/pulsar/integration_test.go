@@ -187,7 +187,7 @@ func read(t testing.TB, c pulsarclient.Client, topic string) []sinktest.Stored {
 	}
 }
 
-// The broker stands still at times, so the kinds take turns.
+// The kinds do not run in parallel, because each one freezes the broker.
 func conformance(t *testing.T, own *testenv.PulsarBroker) {
 	c := testClient(t, own)
 	read(t, c, own.Topic()) // its connection is not the sink's
