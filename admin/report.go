@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"slices"
 	"time"
 )
 
@@ -177,7 +176,7 @@ type CheckedTable struct {
 // unrepairedFor returns the age of the oldest drift that auto_repair should have resolved.
 func (s SinkNotes) unrepairedFor() (age time.Duration) {
 	for _, d := range s.Drift {
-		if !slices.ContainsFunc(s.Checked, func(t CheckedTable) bool { return t.Table == d.Table && t.Uncovered }) {
+		if d.Automatic || d.NeedsApproval {
 			age = max(age, time.Since(d.Since))
 		}
 	}

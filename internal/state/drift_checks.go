@@ -66,9 +66,12 @@ func (l *DriftLog) Checked(sink string) []CheckedTable {
 func (l *DriftLog) uncovered(r *DriftRecord) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.ContainsFunc(l.state.Tables, func(t CheckedTable) bool {
-		return t.SinkTable == r.SinkTable && t.Uncovered && !t.Checked.Before(r.Since)
-	})
+	for i := range l.state.Tables { // runs for each record of a status report, so it copies nothing
+		if t := &l.state.Tables[i]; t.Uncovered && t.SinkTable == r.SinkTable {
+			return !t.Checked.Before(r.Since)
+		}
+	}
+	return false
 }
 
 // Check changes the entry of a table, which it adds if necessary, and returns it.

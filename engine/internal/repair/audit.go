@@ -55,7 +55,9 @@ func (j *job) audit(ctx context.Context) {
 		j.postpone(all, true, false)
 		return
 	case err != nil:
-		j.Drifts.Check(all, func(t *state.CheckedTable) { t.Problem, t.Uncovered = errcode.Text(err), true })
+		j.Drifts.Check(all, func(t *state.CheckedTable) {
+			t.Checked, t.Problem, t.Uncovered = time.Now().UTC(), errcode.Text(err), true
+		})
 		j.postpone(all, true, false)
 	default:
 		j.Drifts.Resolve(func(r *state.DriftRecord) bool { return r.SinkTable == all }, started)
