@@ -82,6 +82,7 @@ type audit struct {
 	h         *history
 	codec     string
 	repeats   bool // a message may come again (at_least_once)
+	reloaded  bool // the run began new epochs, so a duplicate may have a higher sequence
 	compacted bool // only the last change of each row must survive
 
 	Messages    int64
@@ -138,7 +139,7 @@ func (a *audit) Add(m workload.Message) error {
 	if !again {
 		a.seen[id] = seq
 	}
-	if a.Renumbered = again && seq != original; a.Renumbered && seq-original < minEpochJump {
+	if a.Renumbered = again && seq != original; a.Renumbered && (!a.reloaded || seq-original < minEpochJump) {
 		a.wrong(&a.Wrong, &m, "it had sequence %d in the same epoch", original)
 	}
 	a.h.mu.Lock()

@@ -39,8 +39,9 @@ func TestAuditIsNotBlind(t *testing.T) {
 		{"other values", false, append(right[:3:3], other), "1 wrong"},
 		{"numbers fall", false, []workload.Message{right[0], right[1], right[2], msg(1, "insert", 2, 30)}, "1 falling"},
 		{"a replay where it is allowed", true, append(right[:4:4], right...), "4 doubled"},
-		{"a replay in a new epoch", true, append(right[:4:4], msg(5+1<<32, "insert", 2, 30)), "1 doubled"},
-		{"a replay with another sequence", true, append(right[:4:4], msg(6, "insert", 2, 30)), "1 doubled 1 wrong"},
+		{"a replay in a new epoch without a reload", true, append(right[:4:4], msg(5+1<<32, "insert", 2, 30)), "1 doubled 1 wrong"},
+		{"a replay in a new epoch after a reload", true, append(right[:4:4], msg(5+1<<32, "insert", 2, 30)), "1 doubled"},
+		{"a replay with another sequence after a reload", true, append(right[:4:4], msg(6, "insert", 2, 30)), "1 doubled 1 wrong"},
 	}
 	for removed, wantLost := range []int64{0, 0, 0, 1} { // only the third message is the last of its row
 		a := newAudit(h, "maxwell", false)
@@ -56,6 +57,7 @@ func TestAuditIsNotBlind(t *testing.T) {
 	}
 	for _, tt := range tests {
 		a := newAudit(h, "maxwell", tt.repeats)
+		a.reloaded = strings.HasSuffix(tt.name, "after a reload")
 		for _, m := range tt.msgs {
 			if err := a.Add(m); err != nil {
 				t.Fatal(err)

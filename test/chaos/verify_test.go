@@ -48,7 +48,7 @@ func (r *run) verify() {
 // verifySink compares a sink's messages with the history and with the source tables.
 func (r *run) verifySink(sink, codec string) consume.Lanes {
 	a := newAudit(r.h, codec, sink == "at_least_once")
-	a.compacted = isCompacted(sink)
+	a.compacted, a.reloaded = isCompacted(sink), r.did["reload sink"]+r.did["reload tables"] > 0
 	check := &workload.Checker{Codec: codec, Schema: r.schema, Tables: tables, Replays: a.repeats}
 	var mismatch error
 	add := func(m workload.Message, rebuild bool) {
