@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/admin"
@@ -95,7 +96,10 @@ func TestRecoverPurgedSink(t *testing.T) {
 				return strings.Contains(out, "UNHEALTHY") && strings.Contains(out, "SOURCE_BINLOG_PURGED")
 			})
 			control(t, p, "resume", "--sink", "second")
-			p.Stop()
+			p.Await("the sink to stop", patience, func(*admin.Report) bool { return strings.Contains(p.Log(), "stopped until an operator acts") })
+			if p.Signal(syscall.SIGTERM); p.Wait(patience) != 1 {
+				t.Fatal("the exit code hides the unresolved failure")
+			}
 
 			db.Exec("INSERT INTO " + table + " (id) VALUES (4)")
 			p = process.Start(t, s.text())
