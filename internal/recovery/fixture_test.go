@@ -19,6 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
+	"github.com/binlogmq/binlogmq/internal/testenv/lockedbuf"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -46,6 +47,7 @@ func at(t *testing.T, server, set string) event.Position {
 
 // fixture is a destination with the sinks a and b, on a source whose binlog is idle.
 type fixture struct {
+	log lockedbuf.Buffer
 	factory.Source
 	t          *testing.T
 	cfg        *config.Config
@@ -106,7 +108,7 @@ func (f *fixture) save(client string, c event.Cursor) {
 // executor is that of a new process.
 func (f *fixture) executor() *executor.Executor {
 	drivers := &factory.Drivers{Source: func(*config.Destination, factory.SourceState, int) factory.Source { return f }}
-	x, err := executor.Offline(f.t.Context(), f.cfg, &f.cfg.Destinations[0], &f.store, meta.NewSole(), drivers, slog.New(slog.DiscardHandler))
+	x, err := executor.Offline(f.t.Context(), f.cfg, &f.cfg.Destinations[0], &f.store, meta.NewSole(), drivers, slog.New(slog.NewTextHandler(&f.log, nil)))
 	must(f.t, err)
 	return x
 }

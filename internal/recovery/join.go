@@ -54,11 +54,8 @@ func (p *planner) join(s *subscription) Step {
 			return step
 		}
 	}
-	if p.needsTranslation(s) {
-		return Write{Message: "source server changed; continuing by commit time", Server: p.facts.End.ServerUUID, Cursors: []Change{{s.ID, p.portable(s)}}}
-	}
 	if p.onOtherServer(s) || s.Record.Numbering.Unrepeatable {
-		return Write{Cursors: []Change{{s.ID, p.portable(s)}}}
+		return p.savePortable(s)
 	}
 	anchors := p.anchors()
 	if len(anchors) == 0 {

@@ -14,6 +14,9 @@ import (
 // be up to this many changes earlier.
 const NumberingGap = 1 << 32
 
+// FailoverMessage is logged when cursors with GTIDs move to another server.
+const FailoverMessage = "source server changed; realigning cursors"
+
 func byFile(s *subscription) bool { return s.Record.Cursor.Position.GTIDs.IsEmpty() }
 
 // onOtherServer reports whether the cursor was saved on another than the current server.
@@ -202,6 +205,18 @@ func (p *planner) portable(s *subscription) *meta.Record {
 		return p.withoutReplay(s)
 	}
 	return p.detached(s)
+}
+
+// savePortable saves the portable record of s, and logs a change of server.
+func (p *planner) savePortable(s *subscription) Write {
+	w := Write{Cursors: []Change{{s.ID, p.portable(s)}}}
+	switch {
+	case p.needsTranslation(s):
+		w.Message, w.Server = "source server changed; continuing by commit time", p.facts.End.ServerUUID
+	case p.onOtherServer(s):
+		w.Message = FailoverMessage
+	}
+	return w
 }
 
 // enter moves the record of s to a numbering of the configured tables. Progress

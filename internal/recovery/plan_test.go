@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/recovery"
+	"github.com/binlogmq/binlogmq/internal/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -125,6 +127,22 @@ func TestSinkThatCannotFollowAFailover(t *testing.T) {
 		}
 		if step, err := f.next("sink-b"); step != nil || err != nil || f.cursor("sink-b").Position.ServerUUID != "B" {
 			t.Errorf("%s: the other sink: %v, %v", want, step, err)
+		}
+	}
+}
+
+// After a crash, a transactional sink asks its broker first, and so follows a failover by other steps.
+func TestFailoverIsLoggedOnce(t *testing.T) {
+	for _, clean := range []bool{true, false} {
+		f := newFixture(t, "")
+		f.cfg.Destinations[0].Sinks = f.cfg.Destinations[0].Sinks[:1]
+		f.cfg.Destinations[0].Sinks[0].Kafka.Delivery = "transactional"
+		f.save("sink-a", event.Cursor{Position: at(t, "A", sidA+":1-5"), Ordinal: 7, State: sinkState(t, clean, "shop.*")})
+		must(t, f.start(recovery.Facts{}))
+		_, err := f.executor().Run(t.Context(), &executor.Task{Client: "sink-a"})
+		must(t, err)
+		if log := f.log.String(); strings.Count(log, `level=WARN msg="source server changed`) != 1 || f.cursor("sink-a").Position.ServerUUID != "B" {
+			t.Errorf("clean %v: the cursor is at %v, and the log is:\n%s", clean, f.cursor("sink-a").Position, log)
 		}
 	}
 }

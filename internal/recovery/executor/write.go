@@ -89,7 +89,7 @@ func (x *Executor) renumber(ctx context.Context, step recovery.Renumber) error {
 	}
 	level, message := slog.LevelInfo, "starting a new numbering"
 	if step.Failover {
-		level, message = slog.LevelWarn, "source server changed; realigning cursors"
+		level, message = slog.LevelWarn, recovery.FailoverMessage
 	}
 	at := step.Members[0].Record.Cursor.Position
 	x.Log.Log(ctx, level, message, "destination", x.Config.Name, "server_uuid", at.ServerUUID, "position", state.PositionText(at), "subscriptions", clientsOf(step.Members))
