@@ -103,7 +103,7 @@ func (r *run) noise() (stop func()) {
 				r.t.Error(err)
 				return
 			}
-			time.Sleep(testenv.ByTier(50*time.Millisecond, 5*time.Millisecond))
+			time.Sleep(50 * time.Millisecond)
 		}
 	}()
 	stop = func() { cancel(); <-done }
@@ -169,9 +169,10 @@ func TestChangedAfterKill(t *testing.T) {
 			ws := r.writers(500)
 			p := process.Start(t, r.config)
 			p.AwaitReady()
-			stop := r.writeOn(ws, testenv.ByTier(100*time.Millisecond, 20*time.Millisecond))
 			finished := 0
 			change := func(what string, f func()) {
+				// Writers that outpace the sink would make each replay longer than the last, so they stop soon after the restart.
+				stop := r.writeOn(ws, testenv.ByTier(100*time.Millisecond, 20*time.Millisecond))
 				// An epoch that has published nothing has no partition counts that could change.
 				before := int64(-1)
 				p.Await("rows in the current epoch", patience, func(rep *admin.Report) bool {
@@ -185,7 +186,9 @@ func TestChangedAfterKill(t *testing.T) {
 				p.Kill()
 				f()
 				p = process.Start(t, r.config)
+				defer time.AfterFunc(3*time.Second, stop).Stop()
 				p.Await(what+": a new epoch", patience, func(*admin.Report) bool { return strings.Contains(p.Log(), "starting a new epoch") })
+				stop()
 				if strings.Contains(p.Log(), "replay with previous settings complete") {
 					finished++
 				}
@@ -210,7 +213,7 @@ func TestChangedAfterKill(t *testing.T) {
 				replace(fmt.Sprintf("tables: [\"%s.*\", \"!%s.noise\"]", r.schema, r.schema), tables)()
 				replace("ddl_topic: ddl."+r.schema+"\n", fmt.Sprintf("tables: [\"!%s.noise\"]\n", r.schema))()
 			})
-			stop()
+			r.write(ws, 20, nil)
 			quiet()
 			r.settle(p)
 			p.Stop()
