@@ -69,8 +69,11 @@ func run(only string, list bool) error {
 	fmt.Println("| invariant | guard taken out | tests that go red |\n|---|---|---|")
 	for _, m := range todo {
 		if !green[m.tests] {
-			if out, ok := test(dir, m.tests); !ok {
+			switch out, ok := test(dir, m.tests); {
+			case !ok:
 				return fmt.Errorf("%s fails with every guard in place:\n%s", m.tests, last(out))
+			case bytes.Contains(out, []byte("[no tests to run]")):
+				return fmt.Errorf("%s selects no test; check the name and the build tags", m.tests)
 			}
 			green[m.tests] = true
 		}

@@ -49,7 +49,7 @@ var mutants = []mutant{
 	{"I4", "Kafka: what is sent again goes to its place among the rest", "sink/kafka/lane.go",
 		"for i > 0 && l.retry[i-1].first > b.first {", "for false {", "./sink/kafka"},
 	{"I4", "Pulsar: the batches of a partition share an ordering key", "sink/pulsar/wire/message.go",
-		"		b = appendText(b, 18, o.Topic)\n", "", "-run TestBatchesKeepKeySharedOrder ./sink/pulsar"},
+		"		b = appendText(b, 18, o.Topic)\n", "", "-tags integration -run TestBatchesKeepKeySharedOrder ./sink/pulsar"},
 	{"I4", "Kafka: nothing new while earlier batches wait for their answers", "sink/kafka/lane.go",
 		"	if failed {\n		l.draining = true\n", "	if failed {\n", "./sink/kafka"},
 	{"I4", "Kafka: one batch alone until the broker has acknowledged one", "sink/kafka/lane.go",
