@@ -13,8 +13,17 @@ import (
 	"github.com/binlogmq/binlogmq/store"
 )
 
-// runWithBudget publishes a history to out, until the bridge has nothing to do.
-func runWithBudget(t *testing.T, h *history, out sink.Sink, budget *store.Budget) (st Status) {
+// runWithBudget publishes a history to out, and checks that the budget is released.
+func runWithBudget(t *testing.T, h *history, out sink.Sink, budget *store.Budget) Status {
+	st := runUntilIdle(t, h, func(o *Options) { o.Sink, o.Budget = out, budget })
+	if budget.Used() != 0 {
+		t.Errorf("%d bytes of the budget remain in use", budget.Used())
+	}
+	return st
+}
+
+// runUntilIdle publishes a history until the bridge has nothing to do. It needs a synctest bubble.
+func runUntilIdle(t *testing.T, h *history, change func(*Options)) (st Status) {
 	ctx, cancel := context.WithCancel(t.Context())
 	s := server.New(server.Options{Meta: new(meta.Memory), SaveInterval: time.Hour})
 	for _, err := range []error{s.AddDestination("d", h, server.DestinationOptions{}), s.Subscribe(ctx, testID, ""), s.Start(ctx, "d")} {
@@ -22,7 +31,7 @@ func runWithBudget(t *testing.T, h *history, out sink.Sink, budget *store.Budget
 			t.Fatal(err)
 		}
 	}
-	b := testBridge(t, func(o *Options) { o.Client, o.Sink, o.Budget = s.Client(testID), out, budget })
+	b := testBridge(t, func(o *Options) { o.Client = s.Client(testID); change(o) })
 	ended := make(chan error)
 	go func() { ended <- b.Run(ctx) }()
 	time.Sleep(time.Second)
@@ -31,9 +40,6 @@ func runWithBudget(t *testing.T, h *history, out sink.Sink, budget *store.Budget
 	<-ended // a stalled sink cannot drain
 	if err := s.Stop(t.Context()); err != nil {
 		t.Error(err)
-	}
-	if budget.Used() != 0 {
-		t.Errorf("%d bytes of the budget remain in use", budget.Used())
 	}
 	return st
 }
@@ -67,7 +73,8 @@ func TestBudgetShrinksTheWindow(t *testing.T) {
 		ample, scarce := &stalledSink{nullSink: nullSink{3}}, &stalledSink{nullSink: nullSink{3}}
 		runWithBudget(t, h, ample, store.NewBudget(64<<20))
 		runWithBudget(t, h, scarce, store.NewBudget(1))
-		if scarce.most == 0 || scarce.most > ample.most/4 {
+		// The smallest share is 1/128 of a window. Smaller batches alone would leave about a fifth in flight.
+		if scarce.most == 0 || scarce.most > ample.most/50 {
 			t.Errorf("%d messages were in flight with a small budget, and %d with a large one", scarce.most, ample.most)
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
@@ -88,4 +89,35 @@ func TestOwnerI8(t *testing.T) {
 			}
 		})
 	}
+}
+
+// leaseLosingSink confirms nothing, and the lease expires during its first Publish.
+type leaseLosingSink struct {
+	stalledSink
+	calls atomic.Int64
+}
+
+func (s *leaseLosingSink) Publish(ctx context.Context, msgs []sink.Message) (int, error) {
+	s.calls.Add(1)
+	return s.stalledSink.Publish(ctx, msgs)
+}
+
+// With a stalled broker there is no acknowledgement, so only the check before
+// each send can notice that the lease has expired.
+func TestNothingIsSentAfterTheLeaseExpires(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		out := &leaseLosingSink{stalledSink: stalledSink{nullSink: nullSink{3}}}
+		runUntilIdle(t, randomHistory(t, rand.New(rand.NewPCG(1, 2)), 200), func(o *Options) {
+			o.Sink, o.BatchBytes = out, 4<<10
+			o.Owner = func() error {
+				if out.calls.Load() > 0 {
+					return meta.ErrFenced
+				}
+				return nil
+			}
+		})
+		if n := out.calls.Load(); n != 1 {
+			t.Errorf("Publish was called %d times, want only the call during which the lease expired", n)
+		}
+	})
 }
