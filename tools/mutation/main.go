@@ -187,11 +187,13 @@ func failures(out []byte) string {
 	return "they end: " + strings.TrimSpace(last(out))
 }
 
-var testFunc = regexp.MustCompile(`\.(Test\w+)\(`)
+// testName matches a test in the list that a timeout prints, or in a stack trace.
+var testName = regexp.MustCompile(`running tests:\s+(Test\w+)|\.(Test\w+)\(`)
 
+// running names the test that hung or panicked.
 func running(out []byte) string {
-	if m := testFunc.FindSubmatch(out); m != nil {
-		return string(m[1])
+	if m := testName.FindSubmatch(out); m != nil {
+		return string(m[1]) + string(m[2])
 	}
 	return "the package"
 }
