@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 )
 
@@ -45,16 +46,21 @@ func TestCheckFindsEveryCorruptStateFile(t *testing.T) {
 	t.Parallel()
 	s, out := newShop(t), fileSink(t, "out")
 	s.exec("INSERT INTO $.items VALUES (1)")
-	d := s.destination(out)
-	d.Start = config.StartSnapshot
-	cfg := newConfig(t, d)
+	cfg := newConfig(t, s.destination(out))
 	e := launch(t, cfg, Options{})
+	e.await("a connection", connected)
+	p, err := e.pipeline(s.name)
+	must(t, err)
+	// A shutdown can leave the files of an acknowledged chunk, which nothing reads. Keep the chunk pending.
+	defer p.Snapshots.Retain()()
+	_, err = e.StartSnapshot(t.Context(), s.name, admin.SnapshotOrder{})
+	must(t, err)
 	awaitLines(t, 1, out)
 	expectFindings(t, cfg, 0, "open in a running binlogmq")
 	must(t, e.stop())
 	files, _ := filepath.Glob(filepath.Join(cfg.Meta.File.Directory, "*.json"))
-	if len(files) < 3 {
-		t.Fatalf("want a cursor, a schema history and a snapshot log: %q", files)
+	if len(files) < 5 {
+		t.Fatalf("want a cursor, a schema history, a snapshot log, and a chunk's header and rows: %q", files)
 	}
 	for _, path := range files {
 		data, err := os.ReadFile(path)
