@@ -121,47 +121,92 @@ func (s *killableStore) kill() {
 	s.mu.Unlock()
 }
 
-// rig is one life of the process: a server, one subscription, one bridge.
+// rig is one run of the process: a server, a subscription and a bridge.
 type rig struct {
-	t      testing.TB
-	server *server.Server
-	client *watch
-	bridge *Bridge
-	result chan error
-	cancel context.CancelFunc
+	t        testing.TB
+	server   *server.Server
+	client   *watch // only set by start
+	bridge   *Bridge
+	cancel   context.CancelFunc
+	done     chan struct{} // closed when Run has returned
+	err      error         // what Run returned
+	reported bool          // exit has returned err
 }
 
 var testID = server.Identity{Destination: "d", Client: "sink-s"}
 
-func start(t testing.TB, h *history, m meta.Store, s *faultSink, save time.Duration, change func(*Options)) *rig {
+// newRig starts a server that reads h, with the subscription testID.
+func newRig(t testing.TB, h *history, m meta.Store, save time.Duration, ringEvents int) *rig {
 	t.Helper()
 	ctx := context.Background()
-	r := &rig{t: t, result: make(chan error, 1)}
-	r.server = server.New(server.Options{Meta: m, SaveInterval: save, DestinationOptions: server.DestinationOptions{RingEvents: 64}})
-	if err := r.server.AddDestination("d", h, server.DestinationOptions{}); err != nil {
-		t.Fatal(err)
+	s := server.New(server.Options{Meta: m, SaveInterval: save})
+	for _, err := range []error{
+		s.AddDestination("d", h, server.DestinationOptions{RingEvents: ringEvents}), s.Subscribe(ctx, testID, ""), s.Start(ctx, "d"),
+	} {
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
-	if err := r.server.Subscribe(ctx, testID, ""); err != nil {
-		t.Fatal(err)
+	return &rig{t: t, server: s, done: make(chan struct{})}
+}
+
+// run starts a bridge on the rig's subscription.
+func (r *rig) run(change func(*Options)) *rig {
+	r.t.Helper()
+	r.bridge = testBridge(r.t, func(o *Options) {
+		o.Client, o.DrainTimeout = r.server.Client(testID), patience
+		change(o)
+	})
+	if r.client != nil {
+		// With other settings, a sub-index also counts parts.
+		r.client.subs = r.bridge.o.KeyChange == SplitKeyChange && r.bridge.o.Oversize == StopOversize
 	}
-	if err := r.server.Start(ctx, "d"); err != nil {
-		t.Fatal(err)
-	}
+	ctx, cancel := context.WithCancel(context.Background())
+	r.cancel = cancel
+	go func() {
+		defer close(r.done)
+		r.err = r.bridge.Run(ctx)
+	}()
+	return r
+}
+
+// start runs a bridge with a small window, and checks each of its acknowledgments against s.
+func start(t testing.TB, h *history, m meta.Store, s *faultSink, save time.Duration, change func(*Options)) *rig {
+	t.Helper()
+	r := newRig(t, h, m, save, 64)
 	r.client = &watch{Client: r.server.Client(testID), t: t, h: h, sink: s, last: map[int64]int64{}}
-	r.bridge = testBridge(t, func(o *Options) {
+	return r.run(func(o *Options) {
 		o.Client, o.Sink = r.client, s
-		o.BatchEvents = 7
-		o.WindowBatches = 8
-		o.DrainTimeout = patience
+		o.BatchEvents, o.WindowBatches = 7, 8
 		if change != nil {
 			change(o)
 		}
 	})
-	r.client.subs = r.bridge.o.KeyChange == SplitKeyChange && r.bridge.o.Oversize == StopOversize // else a sub-index counts parts too
-	run, cancel := context.WithCancel(ctx)
-	r.cancel = cancel
-	go func() { r.result <- r.bridge.Run(run) }()
-	return r
+}
+
+// exited reports whether Run has returned.
+func (r *rig) exited() bool {
+	select {
+	case <-r.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// exit waits for Run to return. Only the first call gets its error.
+func (r *rig) exit() error {
+	r.t.Helper()
+	select {
+	case <-r.done:
+	case <-time.After(patience):
+		r.t.Fatalf("the bridge still runs: %+v", r.bridge.Status())
+	}
+	if r.reported {
+		return nil
+	}
+	r.reported = true
+	return r.err
 }
 
 // wait waits until the ordinal is acknowledged.
@@ -194,7 +239,7 @@ func (r *rig) stopAfter(s *faultSink, from, n int) error {
 func (r *rig) stop() error {
 	r.t.Helper()
 	r.cancel()
-	err := <-r.result
+	err := r.exit()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	if serr := r.server.Stop(ctx); serr != nil {
@@ -208,7 +253,7 @@ func (r *rig) kill(m *killableStore) {
 	m.kill()
 	r.bridge.cutNow()
 	r.cancel()
-	<-r.result
+	_ = r.exit()
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = r.server.Stop(ctx)
@@ -378,7 +423,7 @@ func TestStopI3(t *testing.T) {
 			return nil
 		}}
 	})
-	err := <-r.result
+	err := r.exit()
 	var stop *StopError
 	if !errors.As(err, &stop) {
 		t.Fatalf("Run returned %v", err)
@@ -405,7 +450,6 @@ func TestStopI3(t *testing.T) {
 	if lerr != nil || len(subs) != 1 || subs[0].Connected {
 		t.Errorf("subscriptions after the stop: %+v, %v", subs, lerr)
 	}
-	r.result <- nil
 	if err := r.stop(); err != nil {
 		t.Error(err)
 	}
@@ -441,7 +485,7 @@ func TestStopSendsWhatComesBeforeI3(t *testing.T) {
 		}}
 	})
 	var stop *StopError
-	if err := <-r.result; !errors.As(err, &stop) {
+	if err := r.exit(); !errors.As(err, &stop) {
 		t.Fatalf("Run returned %v", err)
 	}
 	s.mu.Lock()
@@ -452,7 +496,6 @@ func TestStopSendsWhatComesBeforeI3(t *testing.T) {
 		}
 	}
 	s.mu.Unlock()
-	r.result <- nil
 	if err := r.stop(); err != nil {
 		t.Error(err)
 	}

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/meta"
-	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/store"
 )
@@ -23,24 +22,11 @@ func runWithBudget(t *testing.T, h *history, out sink.Sink, budget *store.Budget
 }
 
 // runUntilIdle publishes a history until the bridge has nothing to do. It needs a synctest bubble.
-func runUntilIdle(t *testing.T, h *history, change func(*Options)) (st Status) {
-	ctx, cancel := context.WithCancel(t.Context())
-	s := server.New(server.Options{Meta: new(meta.Memory), SaveInterval: time.Hour})
-	for _, err := range []error{s.AddDestination("d", h, server.DestinationOptions{}), s.Subscribe(ctx, testID, ""), s.Start(ctx, "d")} {
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	b := testBridge(t, func(o *Options) { o.Client = s.Client(testID); change(o) })
-	ended := make(chan error)
-	go func() { ended <- b.Run(ctx) }()
+func runUntilIdle(t *testing.T, h *history, change func(*Options)) Status {
+	r := newRig(t, h, new(meta.Memory), time.Hour, 0).run(func(o *Options) { o.DrainTimeout = time.Second; change(o) })
 	time.Sleep(time.Second)
-	st = b.Status()
-	cancel()
-	<-ended // a stalled sink cannot drain
-	if err := s.Stop(t.Context()); err != nil {
-		t.Error(err)
-	}
+	st := r.bridge.Status()
+	_ = r.stop() // a stalled sink cannot drain
 	return st
 }
 

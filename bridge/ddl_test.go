@@ -56,7 +56,7 @@ func TestReconcileTruncateI7(t *testing.T) {
 		if err := k.Save(context.Background(), testID, &meta.Record{Cursor: c}); err != nil {
 			t.Fatal(err)
 		}
-		r := startRig(t, h, k, func(o *Options) {
+		r := newRig(t, h, k, 0, 64).run(func(o *Options) {
 			o.Sink, o.Codec, o.Exact, o.Born = broker, new(truncating), true, time.Now()
 			switch life {
 			case 1, 2:

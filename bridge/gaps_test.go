@@ -36,7 +36,7 @@ func TestReconcileLeavesTheNewestValueLast(t *testing.T) {
 			must(t, mem.Save(t.Context(), testID, &meta.Record{Cursor: first}))
 			for ; ; kills-- {
 				k := &killableStore{Memory: mem}
-				r := startRig(t, h, k, func(o *Options) {
+				r := newRig(t, h, k, 0, 64).run(func(o *Options) {
 					o.Sink, o.BatchEvents, o.Exact, o.Born = broker, 1+rng.IntN(6), true, time.Now()
 					o.SourceEnd = func(context.Context) (event.Position, error) { return end, nil }
 				})

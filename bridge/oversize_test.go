@@ -245,7 +245,7 @@ func TestBrokerRefusesI3(t *testing.T) {
 		m := &meta.Memory{}
 		r := start(t, h, m, fs, 0, func(o *Options) { oversize(how, 0)(o); o.Sink = s })
 		var stop *StopError
-		err := <-r.result
+		err := r.exit()
 		var large *sink.TooLargeError
 		if !errors.As(err, &stop) || !errors.As(err, &large) || stop.Table != "shop.a" || !strings.Contains(stop.Position, "log.1:") || !strings.Contains(err.Error(), "the broker takes 390 bytes") {
 			t.Fatalf("Run returned %v", err)
@@ -260,7 +260,6 @@ func TestBrokerRefusesI3(t *testing.T) {
 			}
 		}
 		fs.mu.Unlock()
-		r.result <- nil
 		if err := r.stop(); err != nil {
 			t.Error(err)
 		}
@@ -329,7 +328,7 @@ func TestRefusedCountsNothingI2(t *testing.T) {
 		fs := newFaultSink(1, 0)
 		s := &lateSink{&countSink{faultSink: fs}, 390}
 		r := start(t, h, &meta.Memory{}, fs, 0, func(o *Options) { o.Sink, o.BatchEvents = s, batch })
-		err := <-r.result
+		err := r.exit()
 		var large *sink.TooLargeError
 		if !errors.As(err, &large) {
 			t.Fatalf("Run returned %v", err)
@@ -339,7 +338,6 @@ func TestRefusedCountsNothingI2(t *testing.T) {
 			t.Errorf("batches of %d: %d messages count as acknowledged, 12 are stored", batch, s.acked)
 		}
 		s.countSink.mu.Unlock()
-		r.result <- nil
 		if err := r.stop(); err != nil {
 			t.Error(err)
 		}

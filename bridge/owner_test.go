@@ -73,10 +73,9 @@ func TestOwnerI8(t *testing.T) {
 				}
 			})
 			var stop *StopError
-			if err := <-r.result; !errors.As(err, &stop) || !errors.Is(err, server.ErrFenced) {
+			if err := r.exit(); !errors.As(err, &stop) || !errors.Is(err, server.ErrFenced) {
 				t.Fatalf("Run: %v", err)
 			}
-			r.result <- nil
 			_ = r.stop() // the lost one's own end
 			r = start(t, h, m, s, 0, nil)
 			r.wait(h.ord)

@@ -64,8 +64,7 @@ func failingAt(ordinal int64, before func()) *textCodec {
 // awaitStop waits for the bridge to stop by itself, and stops the server.
 func (r *rig) awaitStop() *StopError {
 	r.t.Helper()
-	err := <-r.result
-	r.result <- nil
+	err := r.exit()
 	_ = r.stop()
 	stop, ok := errors.AsType[*StopError](err)
 	if !ok {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/meta"
-	"github.com/binlogmq/binlogmq/server"
 )
 
 // TestRecipeI5: a recipe says all that makes the fingerprint, so that options made of it send the same messages again.
@@ -164,13 +163,12 @@ func TestStopRightBeforeTheChangeI1(t *testing.T) {
 		start := func() *rig {
 			if stateful {
 				s = &countSink{faultSink: broker}
-				return startRig(t, h, mem, func(o *Options) { o.Codec, o.Sink, o.BatchEvents = codec, s, 1+rng.IntN(40) })
+				return newRig(t, h, mem, 0, 64).run(func(o *Options) { o.Codec, o.Sink, o.BatchEvents = codec, s, 1+rng.IntN(40) })
 			}
-			return startRig(t, h, mem, func(o *Options) { o.Codec, o.Sink, o.BatchEvents = codec, broker, 1+rng.IntN(40) })
+			return newRig(t, h, mem, 0, 64).run(func(o *Options) { o.Codec, o.Sink, o.BatchEvents = codec, broker, 1+rng.IntN(40) })
 		}
 		r := start()
-		err := <-r.result
-		r.result <- nil
+		err := r.exit()
 		var stop *StopError
 		isDDL := false
 		for _, w := range h.want {
@@ -218,31 +216,6 @@ func TestStopRightBeforeTheChangeI1(t *testing.T) {
 	}
 }
 
-// startRig is startStateful with other options.
-func startRig(t testing.TB, h *history, m meta.Store, change func(*Options)) *rig {
-	t.Helper()
-	ctx := context.Background()
-	r := &rig{t: t, result: make(chan error, 1)}
-	r.server = server.New(server.Options{Meta: m, DestinationOptions: server.DestinationOptions{RingEvents: 64}})
-	if err := r.server.AddDestination("d", h, server.DestinationOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.server.Subscribe(ctx, testID, ""); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.server.Start(ctx, "d"); err != nil {
-		t.Fatal(err)
-	}
-	r.bridge = testBridge(t, func(o *Options) {
-		o.Client, o.DrainTimeout = r.server.Client(testID), patience
-		change(o)
-	})
-	run, cancel := context.WithCancel(ctx)
-	r.cancel = cancel
-	go func() { r.result <- r.bridge.Run(run) }()
-	return r
-}
-
 // TestUpgradeAfterKillI5: numbers of a version that counts otherwise are not used again: after a kill the sink says what to run, after a stop in order it
 // begins a new epoch.
 func TestUpgradeAfterKillI5(t *testing.T) {
@@ -264,15 +237,16 @@ func TestUpgradeAfterKillI5(t *testing.T) {
 		if err := disk.Save(context.Background(), testID, &meta.Record{Cursor: event.Cursor{Position: event.Position{File: "log.1", Offset: 4, ServerUUID: "u"}, State: text}}); err != nil {
 			t.Fatal(err)
 		}
-		r := startRig(t, h, disk, upgraded)
+		r := newRig(t, h, disk, 0, 64).run(upgraded)
 		if clean {
 			r.wait(h.want[len(h.want)-1].ordinal)
 			if now := r.bridge.Status(); now.Epoch != 2 {
 				t.Errorf("epoch %d, want 2", now.Epoch)
 			}
 		} else {
-			err := <-r.result
-			r.result <- nil
+			until(t, func() bool { return r.exited() || r.bridge.Status().Acked > 0 }, func() string { return "a refusal" })
+			r.cancel()
+			err := r.exit()
 			var stop *StopError
 			if !errors.As(err, &stop) || !errors.Is(err, ErrUnfinished) || !errors.Is(err, ErrRule) || !strings.Contains(err.Error(), "SINK_REPLAY_REQUIRED") {
 				t.Errorf("after a kill: %v", err)

@@ -171,7 +171,7 @@ func TestReconcileI7(t *testing.T) {
 		first.Position.GTIDs.Add(event.GTID{SID: [16]byte{9}, Seq: 1}) // GTIDs are on
 		var mem *meta.Memory
 		run := func(k *killableStore) *rig {
-			return startRig(t, h, k, func(o *Options) {
+			return newRig(t, h, k, 0, 64).run(func(o *Options) {
 				o.Sink, o.BatchEvents, o.WindowBatches, o.Exact, o.Born = broker, 1+rng.IntN(6), 8, true, time.Now()
 				o.SourceEnd = func(context.Context) (event.Position, error) { return end, nil }
 			})
@@ -305,17 +305,16 @@ func TestReconcileRefusedI3(t *testing.T) {
 		if err := mem.Save(context.Background(), testID, &meta.Record{Cursor: cur}); err != nil {
 			t.Fatal(err)
 		}
-		r := startRig(t, h, mem, func(o *Options) {
+		r := newRig(t, h, mem, 0, 64).run(func(o *Options) {
 			o.Sink, o.Exact = broker, true
 			o.SourceEnd = func(context.Context) (event.Position, error) {
 				return event.Position{File: "log.2", ServerUUID: "u"}, nil
 			}
 		})
 		var stop *StopError
-		if err := <-r.result; !errors.As(err, &stop) || c.want != nil && !errors.Is(err, c.want) {
+		if err := r.exit(); !errors.As(err, &stop) || c.want != nil && !errors.Is(err, c.want) {
 			t.Errorf("%s: %v", name, err)
 		}
-		r.result <- nil
 		if err := r.stop(); err != nil {
 			t.Error(err)
 		}

@@ -18,7 +18,7 @@ func TestStopDuringStartupIsClean(t *testing.T) {
 		must(t, disk.Save(t.Context(), testID, &meta.Record{Cursor: event.Cursor{Position: event.Position{File: "log.1", Offset: 4, ServerUUID: "u"}}}))
 		var calls atomic.Int64
 		reached, stopped := make(chan struct{}), make(chan struct{})
-		r := startRig(t, h, disk, func(o *Options) {
+		r := newRig(t, h, disk, 0, 64).run(func(o *Options) {
 			o.Sink, o.Exact = broker, true
 			o.Owner = func() error {
 				if calls.Add(1) != step+1 {

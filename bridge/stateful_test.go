@@ -13,7 +13,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/meta"
-	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -149,26 +148,7 @@ func TestSinkStateI2(t *testing.T) {
 
 func startStateful(t testing.TB, h *history, m meta.Store, s *countSink, save time.Duration) *rig {
 	t.Helper()
-	ctx := context.Background()
-	r := &rig{t: t, result: make(chan error, 1)}
-	r.server = server.New(server.Options{Meta: m, SaveInterval: save, DestinationOptions: server.DestinationOptions{RingEvents: 64}})
-	if err := r.server.AddDestination("d", h, server.DestinationOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.server.Subscribe(ctx, testID, ""); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.server.Start(ctx, "d"); err != nil {
-		t.Fatal(err)
-	}
-	r.bridge = testBridge(t, func(o *Options) {
-		o.Client, o.Sink = r.server.Client(testID), s
-		o.BatchEvents, o.WindowBatches, o.DrainTimeout = 7, 8, patience
-	})
-	run, cancel := context.WithCancel(ctx)
-	r.cancel = cancel
-	go func() { r.result <- r.bridge.Run(run) }()
-	return r
+	return newRig(t, h, m, save, 64).run(func(o *Options) { o.Sink, o.BatchEvents, o.WindowBatches = s, 7, 8 })
 }
 
 type finalFault struct{ error }
@@ -206,10 +186,9 @@ func TestRestoreTellsWhatFollows(t *testing.T) {
 		r := startStateful(t, h, mem, s, 0)
 		if c.refuse != nil {
 			var stop *StopError
-			if err := <-r.result; !errors.As(err, &stop) || !errors.Is(err, c.refuse) {
+			if err := r.exit(); !errors.As(err, &stop) || !errors.Is(err, c.refuse) {
 				t.Errorf("refused: %v", err)
 			}
-			r.result <- nil
 		} else {
 			r.wait(h.want[len(h.want)-1].ordinal)
 		}
@@ -274,7 +253,7 @@ func TestNotesI3(t *testing.T) {
 	fs.set(func() { fs.stalled = true })
 	s := &notingSink{countSink: &countSink{faultSink: fs}}
 	m := &meta.Memory{}
-	r := startRig(t, h, m, func(o *Options) { o.Sink = s; o.BackoffMin, o.BackoffMax = time.Millisecond, time.Millisecond })
+	r := newRig(t, h, m, 0, 64).run(func(o *Options) { o.Sink = s; o.BackoffMin, o.BackoffMax = time.Millisecond, time.Millisecond })
 	var st *State
 	until(t, func() bool {
 		if s.refused.Load() < 5 {
@@ -283,9 +262,7 @@ func TestNotesI3(t *testing.T) {
 		st, _ = cursorState(t, m)
 		return len(st.Sink) == 8 && binary.BigEndian.Uint64(st.Sink) >= 4
 	}, func() string { return fmt.Sprintf("saved: %v", st.Sink) })
-	r.cancel()
-	r.result <- <-r.result // nil where no session ran just then
-	_ = r.stop()
+	_ = r.stop() // nil if no session was running
 	if st, _ = cursorState(t, m); st.Clean {
 		t.Error("a clean stop though what was sent was refused")
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/meta"
-	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -95,26 +94,9 @@ func TestSourceTransactionsAreToldApart(t *testing.T) {
 			events[i], begin = end-begin, end
 		}
 		s := &groupSink{nullSink: nullSink{3}, yielded: map[int64]bool{}}
-		ctx := context.Background()
-		r := &rig{t: t, result: make(chan error, 1)}
-		r.server = server.New(server.Options{Meta: new(meta.Memory), SaveInterval: time.Hour})
-		// The ring stalls some, the window others.
-		if err := r.server.AddDestination("d", h, server.DestinationOptions{RingEvents: 40 + 30*int(seed%2)}); err != nil {
-			t.Fatal(err)
-		}
-		if err := r.server.Subscribe(ctx, testID, ""); err != nil {
-			t.Fatal(err)
-		}
-		if err := r.server.Start(ctx, "d"); err != nil {
-			t.Fatal(err)
-		}
-		r.bridge = testBridge(t, func(o *Options) {
-			o.Client, o.Sink = r.server.Client(testID), s
-			o.BatchEvents, o.WindowBatches, o.DrainTimeout = 7, 8, patience
-		})
-		run, cancel := context.WithCancel(ctx)
-		r.cancel = cancel
-		go func() { r.result <- r.bridge.Run(run) }()
+		// The ring stalls some runs, the window others.
+		r := newRig(t, h, new(meta.Memory), time.Hour, 40+30*int(seed%2))
+		r.run(func(o *Options) { o.Sink, o.BatchEvents, o.WindowBatches = s, 7, 8 })
 		r.wait(h.want[len(h.want)-1].ordinal)
 		if err := r.stop(); err != nil {
 			t.Fatal(err)

@@ -40,8 +40,7 @@ func TestUnfinishedChangeIsRefusedI5(t *testing.T) {
 	refused := func(after string) {
 		t.Helper()
 		r := start(t, h, disk, s, 0, changed)
-		err := <-r.result
-		r.result <- err
+		err := r.exit()
 		_ = r.stop()
 		if !errors.Is(err, ErrUnfinished) {
 			t.Fatalf("after %s: error %v, want %v", after, err, ErrUnfinished)
@@ -121,8 +120,7 @@ func TestRefusedLateI5(t *testing.T) {
 		})
 	}
 	ends := func(r *rig) error {
-		err := <-r.result
-		r.result <- nil
+		err := r.exit()
 		if serr := r.stop(); serr != nil {
 			t.Error(serr)
 		}

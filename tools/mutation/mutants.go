@@ -64,7 +64,7 @@ var mutants = []mutant{
 	{"I5", "another fingerprint begins a new epoch, or is refused", "bridge/restore.go",
 		"case st.Fingerprint != b.fingerprint:", "case false:", "./bridge"},
 	{"I5", "a change under other numbers is refused where it may be stored already", "bridge/restore.go",
-		"if !st.Clean && !b.drains", "if false && !b.drains", "-timeout 30s -run TestUpgradeAfterKillI5 ./bridge"},
+		"if !st.Clean && !b.drains", "if false && !b.drains", "-run TestUpgradeAfterKillI5 ./bridge"},
 	{"I5", "a reader that passes a saved cursor arrives at its number", "server/feed.go",
 		"			if why != \"\" {\n				if err == nil {\n					err = misplaced", "			if why == \"never\" {\n				if err == nil {\n					err = misplaced", "./server"},
 	{"I5", "what is found out of a table later is not told of the statement", "connector/schema/defined.go",
