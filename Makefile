@@ -11,7 +11,7 @@
 # make simulate      run SCHEDULES random fault schedules against the engine, without servers; SEED repeats a run
 # make soak          check that memory, goroutines and descriptors stay flat; DURATION defaults to 30m
 # make mutants       remove safety checks one at a time and expect tests to fail; MUTANTS=regexp selects some
-# make fuzz          run each fuzz target for FUZZTIME
+# make fuzz          run each fuzz target for FUZZTIME: a count, such as 100000x, or a duration
 # make servers       start the shared test servers and leave them running
 # make servers-down  stop all test servers and delete their data
 # make clean         stop the test servers and delete the binaries
@@ -28,7 +28,8 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unkn
 DIST_VERSION ?= $(shell git describe --tags 2>/dev/null || git log -1 --format=0.0.0+%ct.g%h)
 TEST_TIMEOUT ?= 60m
 test-full bench bench-peers: TEST_TIMEOUT = 3h
-FUZZTIME ?= 10s
+# With a duration, Go before 1.27 sometimes fails with "context deadline exceeded" (go.dev/issue/75804).
+FUZZTIME ?= 100000x
 SCHEDULES ?= 10000
 # Variables of make chaos:
 #   KILLS     number of SIGKILLs
@@ -150,12 +151,15 @@ mutants:
 	$(STOP_SERVERS); \
 	go run ./tools/mutation -run '$(MUTANTS)'
 
-# go test can fuzz only one target per run.
+# go test can fuzz only one target per run. Without a bound, minimizing new inputs takes most of a run.
 fuzz:
-	go list -f '{{.Dir}}' ./... | while read -r dir; do \
+	failed=; \
+	for dir in $$(go list ./... | sed "s|^$$(go list -m)|.|"); do \
 	  for target in $$(cat "$$dir"/*_test.go 2>/dev/null | sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p'); do \
-	    echo "$${dir#$$PWD/} $$target"; go test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) "$$dir" </dev/null; \
-	  done; done
+	    echo "$$dir $$target"; \
+	    go test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$dir" || failed+=" $$dir:$$target"; \
+	  done; done; \
+	[ -z "$$failed" ] || { echo "failed:$$failed"; exit 1; }
 
 demo:
 	testenv/prepare.sh demo
