@@ -106,6 +106,7 @@ fetch_proxy() {
 # message is retried for ever and wedges its topic.
 # journalWriteBufferSizeKB: a full buffer is flushed in mid-record. A SIGKILL then leaves a
 # torn entry, and with one replica its ledger cannot be recovered.
+# diskUsageThreshold: by default a bookie refuses writes at 95%, which on a large disk leaves gigabytes.
 write_config() { # PORT HTTP_PORT [KEY=VALUE...]
   {
     cat <<END
@@ -124,6 +125,8 @@ managedLedgerCacheSizeMB=64
 journalSyncData=false
 journalWriteBufferSizeKB=8192
 nettyMaxFrameSizeBytes=5253120
+diskUsageThreshold=0.999
+diskUsageWarnThreshold=0.998
 numIOThreads=2
 loadBalancerOverrideBrokerNicSpeedGbps=1
 brokerDeduplicationEnabled=true

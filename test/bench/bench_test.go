@@ -246,7 +246,7 @@ destinations:
 type mode struct {
 	name   string
 	keys   func(b *brokers, topic string) string // of the sink
-	create func(b *brokers, topic string)
+	create func(t *testing.T, b *brokers, topic string) (remove func())
 	topic  string // prefix
 	start  string // none: where the rows begin in the log
 }
@@ -263,7 +263,15 @@ func kafkaMode(name, codec, delivery string, partitions int) mode {
 		keys: func(b *brokers, topic string) string {
 			return fmt.Sprintf("codec: %s\n        kafka: { brokers: [%q], delivery: %s }\n        topic: %q", codec, b.kafka.Bootstrap[0], delivery, topic)
 		},
-		create: func(b *brokers, topic string) { b.kafka.CreateTopic(topic, partitions) },
+		create: func(t *testing.T, b *brokers, topic string) func() {
+			b.kafka.CreateTopic(topic, partitions)
+			return func() {
+				admin := b.kafka.Admin()
+				defer admin.Close()
+				_, err := admin.DeleteTopic(t.Context(), topic)
+				rig.Check(t, err)
+			}
+		},
 	}
 }
 
@@ -274,7 +282,7 @@ func pulsarMode(name, producer string, batching bool) mode {
 		keys: func(b *brokers, topic string) string {
 			return fmt.Sprintf("codec: canal-json\n        pulsar: { url: %q, producer: %s, batching: %t }\n        topic: %q", b.pulsar.URL, producer, batching, topic)
 		},
-		create: func(*brokers, string) {},
+		create: func(*testing.T, *brokers, string) func() { return func() {} },
 	}
 }
 
@@ -306,7 +314,7 @@ func programFigures(t *testing.T, db *testenv.Server, schemaName, file string, f
 				continue
 			}
 			topic := fmt.Sprintf("%s%s_%d", m.topic, m.name, round)
-			m.create(b, topic)
+			remove := m.create(t, b, topic)
 			begin := time.Now()
 			start := m.start
 			if start == "" {
@@ -334,6 +342,7 @@ func programFigures(t *testing.T, db *testenv.Server, schemaName, file string, f
 			_, peak := p.Memory()
 			r, _ := p.Report()
 			p.Stop()
+			remove() // each run writes about a gigabyte
 			used[m.name] = append(used[m.name], c.Seconds()*1e6/float64(rows))
 			rate[m.name] = append(rate[m.name], float64(int64(rows)-firstRows)/end.Sub(first).Seconds())
 			if round == rig.Rounds-1 {
@@ -418,7 +427,7 @@ func latency(t *testing.T, db *testenv.Server, b *brokers, m mode) {
 	schemaName := db.Database()
 	db.Exec("CREATE TABLE `" + schemaName + "`.orders (id BIGINT PRIMARY KEY, sent BIGINT NOT NULL, pad VARCHAR(200) NOT NULL)")
 	topic := m.topic + m.name
-	m.create(b, topic)
+	m.create(t, b, topic)
 	p := process.Start(t, config(t, db, schemaName, "latest", m.keys(b, topic)+"\n        headers: [seq, commit_time]"))
 	p.AwaitReady()
 
