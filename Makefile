@@ -153,8 +153,8 @@ mutants:
 
 # go test can fuzz only one target per run. Without a bound, minimizing new inputs takes most of a run.
 fuzz:
-	failed=; \
-	for dir in $$(go list ./... | sed "s|^$$(go list -m)|.|"); do \
+	dirs=$$(go list ./... | sed "s|^$$(go list -m)|.|"); failed=; \
+	for dir in $$dirs; do \
 	  for target in $$(cat "$$dir"/*_test.go 2>/dev/null | sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p'); do \
 	    echo "$$dir $$target"; \
 	    go test -run '^$$' -fuzz "^$$target$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 100x "$$dir" || failed+=" $$dir:$$target"; \
