@@ -219,10 +219,17 @@ func (c *Child) Report() (r admin.Report, ok bool) {
 	return r, json.NewDecoder(resp.Body).Decode(&r) == nil
 }
 
+// raceSlowdown stretches deadlines, which only detect hangs. The race detector makes
+// CPU-bound work, such as checking hash secrets at startup, many times slower.
+const raceSlowdown = 4
+
 // Await polls the report until f returns true. It fails the test if the program
-// exits first or atMost elapses.
+// exits first or atMost elapses. With the race detector, it waits longer.
 func (c *Child) Await(what string, atMost time.Duration, f func(*admin.Report) bool) {
 	c.t.Helper()
+	if len(testenv.RaceFlags()) > 0 {
+		atMost *= raceSlowdown
+	}
 	deadline := time.Now().Add(atMost)
 	for pause := 20 * time.Millisecond; ; pause = min(pause+pause/4, 200*time.Millisecond) {
 		r, ok := c.Report()
