@@ -145,8 +145,6 @@ soak: prepare
 	$(STOP_SERVERS); \
 	BINLOGMQ_SOAK_DURATION=$(DURATION) go test -tags integration,bench -count=1 -v -timeout 0 -run TestSoak ./test/e2e/lifecycle
 
-# Mutants run in a temporary copy of the tree. Their servers must be where STOP_SERVERS looks.
-mutants: export BINLOGMQ_TESTENV_DIR := $(or $(BINLOGMQ_TESTENV_DIR),$(CURDIR)/.testenv)
 mutants:
 	testenv/prepare.sh test-full
 	testenv/servers.sh fetch

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -56,6 +57,9 @@ func run(only string, list bool) error {
 		}
 		return nil
 	}
+	if err := keepServersInCheckout(); err != nil {
+		return err
+	}
 	dir, err := os.MkdirTemp("", "binlogmq-mutants-")
 	if err != nil {
 		return err
@@ -91,6 +95,17 @@ func run(only string, list bool) error {
 		return fmt.Errorf("%d of %d mutants survive", survivors, len(todo))
 	}
 	return nil
+}
+
+// keepServersInCheckout lets "testenv/servers.sh down" find the servers that tests
+// start. By default, their directories would be deleted with the copy of the tree.
+func keepServersInCheckout() error {
+	const variable = "BINLOGMQ_TESTENV_DIR"
+	dir, err := filepath.Abs(cmp.Or(os.Getenv(variable), ".testenv"))
+	if err != nil {
+		return err
+	}
+	return os.Setenv(variable, dir)
 }
 
 // copyTree copies what git tracks, as it is in the working tree.
