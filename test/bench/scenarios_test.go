@@ -29,6 +29,7 @@ func TestScenarios(t *testing.T) {
 	t.Run("destinations", s.destinations)
 	t.Run("pulsar", s.pulsar)
 	t.Run("growth", s.growth)
+	t.Run("state", s.state)
 	t.Run("profile", s.profile)
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -48,11 +49,22 @@ func start(t *testing.T, argv []string) *child {
 	return c
 }
 
-// cpu returns the user and system seconds used so far. It reads Linux's clock
-// for the process, because /proc counts only in steps of 10 ms.
-func (c *child) cpu() float64 {
+func (c *child) cpu() float64 { return processCPU(c.t, c.pid) }
+
+// ServerCPU returns the CPU seconds used so far by the test server in dir.
+func ServerCPU(t *testing.T, dir string) float64 {
+	text, err := os.ReadFile(filepath.Join(dir, "server.pid"))
+	Check(t, err)
+	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	Check(t, err)
+	return processCPU(t, pid)
+}
+
+// processCPU returns the user and system seconds used so far. It reads Linux's
+// clock for the process, because /proc counts only in steps of 10 ms.
+func processCPU(t *testing.T, pid int) float64 {
 	var ts unix.Timespec
-	Check(c.t, unix.ClockGettime(int32(^c.pid<<3|2), &ts))
+	Check(t, unix.ClockGettime(int32(^pid<<3|2), &ts))
 	return float64(ts.Nano()) / 1e9
 }
 
