@@ -266,9 +266,7 @@ func kafkaMode(name, codec, delivery string, partitions int) mode {
 		create: func(t *testing.T, b *brokers, topic string) func() {
 			b.kafka.CreateTopic(topic, partitions)
 			return func() {
-				admin := b.kafka.Admin()
-				defer admin.Close()
-				_, err := admin.DeleteTopic(t.Context(), topic)
+				_, err := b.kafka.Admin().DeleteTopic(t.Context(), topic)
 				rig.Check(t, err)
 			}
 		},
