@@ -67,18 +67,14 @@ destinations:
   - { name: shop, source: "mysql://root@%s/shop", start: snapshot, sinks: [{ name: out, file: { path: %q, sync: false } }] }
 `, meta, source.Addr, filepath.Join(t.TempDir(), "out")))
 	defer p.Stop()
-	await := func(what string, done func() bool) {
-		for begin := time.Now(); !done(); time.Sleep(100 * time.Millisecond) { // frequent requests would add CPU time
-			if time.Since(begin) > timeout {
-				t.Fatalf("timed out waiting for %s", what)
-			}
-		}
-	}
 	p.Await("the stream", timeout, func(r *admin.Report) bool { return r.Destinations[0].Connected })
 	begin := time.Now()
-	await("all rows", func() bool { return p.Metrics()["binlogmq_sink_rows_total"] >= stateRows })
+	p.Await("all rows", timeout, func(r *admin.Report) bool {
+		sinks := r.Destinations[0].Sinks
+		return len(sinks) > 0 && sinks[0].Rows >= stateRows
+	})
 	rate := stateRows / time.Since(begin).Seconds()
-	await("the deletion of all chunks", func() bool {
+	p.Await("the deletion of all chunks", timeout, func(*admin.Report) bool {
 		pending, reported := p.Metrics()["binlogmq_snapshot_pending_chunks"]
 		return reported && pending == 0
 	})
