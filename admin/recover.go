@@ -22,16 +22,20 @@ type RecoverRequest struct {
 	// those are changed, and the request fails with [ErrConflict] if one is gone.
 	Stops []string `json:"stops,omitempty"`
 
-	// These select drift records, for the choices acknowledge and delete.
+	// These select drift records, for the choices acknowledge, delete and adopt.
 	Tables []string  `json:"tables,omitempty"` // patterns; none means all
 	Exact  bool      `json:"exact,omitempty"`  // a pattern selects only the record that is written like it
-	UpTo   time.Time `json:"up_to,omitzero"`   // acknowledge only the events up to this Drift.Last
+	UpTo   time.Time `json:"up_to,omitzero"`   // acknowledge only the events up to this Drift.Last; adopt only the keys of this TableState.Counted
+	Equal  bool      `json:"equal,omitempty"`  // with acknowledge: a comparison has found the tables equal
 }
 
 // RecoverResult lists the selected stops, as they were before the choice.
 type RecoverResult struct {
 	Stops []Stop      `json:"stops"`
 	Drift []SinkDrift `json:"drift,omitempty"`
+
+	// Tables has the selected tables that are neither equal nor unchecked, or have other producers' keys.
+	Tables []SinkTableState `json:"table_states,omitempty"`
 }
 
 // SinkDrift is a drift record with its sink.

@@ -138,7 +138,8 @@ type SinkNotes struct {
 	Warnings   []string       `json:"warnings,omitempty"`
 	Drift      []Drift        `json:"drift,omitempty"`
 	AutoRepair bool           `json:"auto_repair,omitempty"`
-	Checked    []CheckedTable `json:"checked,omitempty"` // by automatic comparisons
+	Checked    []CheckedTable `json:"checked,omitempty"`      // by automatic comparisons
+	Tables     []TableState   `json:"table_states,omitempty"` // with auto_repair: each table, by name
 }
 
 // Notes returns the notes of a sink, which are empty if it has none.

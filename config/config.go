@@ -171,6 +171,7 @@ type Sink struct {
 	Outbox       []Outbox        `yaml:"outbox"`
 
 	AutoRepair   *AutoRepair   `yaml:"auto_repair"`
+	Mirror       bool          `yaml:"mirror"`
 	Heartbeat    *Heartbeat    `yaml:"heartbeat"`
 	Transactions *Transactions `yaml:"transactions"`
 }

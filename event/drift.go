@@ -10,7 +10,10 @@ type Drift struct {
 	Caseless bool   // as in Table
 	Cause    DriftCause
 	Detail   string
-	Topic    string // with DriftTopicRecreated, if it is known
+	Topic    string // limits an event for all tables to those of one topic
+
+	From    Name     // with DriftRename: the table's previous name
+	Columns []string // with DriftCascade: those that ON UPDATE CASCADE gives new values
 
 	// Definition is the last definition of a dropped table, if it is known. It is
 	// opaque, and lets a repair delete the table's keys.
@@ -26,19 +29,23 @@ type DriftCause string
 
 // The causes of drift.
 const (
-	DriftCascade        DriftCause = "cascade"         // a foreign key action
-	DriftTruncate       DriftCause = "truncate"        // TRUNCATE TABLE
-	DriftPartitionDrop  DriftCause = "partition_drop"  // DROP or TRUNCATE PARTITION
-	DriftExchange       DriftCause = "exchange"        // a partition or tablespace was exchanged, converted or imported
-	DriftDrop           DriftCause = "drop"            // the table was dropped or renamed away
-	DriftRename         DriftCause = "rename"          // another table took the name
-	DriftAlter          DriftCause = "alter"           // a change of columns, which may rewrite values
-	DriftKeyChange      DriftCause = "key_change"      // messages with the earlier keys are never replaced or deleted
-	DriftSkipped        DriftCause = "skipped"         // a transaction, a statement or unreadable rows
-	DriftLostPosition   DriftCause = "lost_position"   // the cursor was moved
-	DriftUnlogged       DriftCause = "unlogged"        // the source has transactions that it did not log
-	DriftTopicRecreated DriftCause = "topic_recreated" // the broker lost messages
-	DriftAudit          DriftCause = "audit"           // a comparison found differences
+	DriftCascade        DriftCause = "cascade"          // a foreign key action
+	DriftTruncate       DriftCause = "truncate"         // TRUNCATE TABLE
+	DriftPartitionDrop  DriftCause = "partition_drop"   // DROP or TRUNCATE PARTITION
+	DriftExchange       DriftCause = "exchange"         // a partition or tablespace was exchanged, converted or imported
+	DriftDrop           DriftCause = "drop"             // the table was dropped or renamed away
+	DriftRename         DriftCause = "rename"           // another table took the name
+	DriftAlter          DriftCause = "alter"            // a change of columns, which may rewrite values
+	DriftKeyChange      DriftCause = "key_change"       // messages with the earlier keys are never replaced or deleted
+	DriftSkipped        DriftCause = "skipped"          // a transaction, a statement or unreadable rows
+	DriftLostPosition   DriftCause = "lost_position"    // the cursor was moved
+	DriftUnlogged       DriftCause = "unlogged"         // the source has transactions that it did not log
+	DriftTopicRecreated DriftCause = "topic_recreated"  // the broker lost messages
+	DriftAudit          DriftCause = "audit"            // a comparison found differences
+	DriftPartitions     DriftCause = "partitions_added" // keys moved to other partitions
+	DriftCluster        DriftCause = "cluster_changed"  // the sink now publishes to another cluster
+	DriftOversized      DriftCause = "oversized"        // a repair or a fill left out a row that does not fit its topic
+	DriftFill           DriftCause = "fill"             // a mirror lacks rows that are older than its settings
 )
 
 // DriftRecorder receives drift. It is safe for concurrent use.

@@ -32,5 +32,10 @@ type Record struct {
 	Headers       []Header
 	Time          int64  // of publication, in Unix milliseconds
 	SchemaVersion []byte // if the broker stores schemas
-	Own           bool   // the broker attributes the message to this sink's producer
+	Own           bool   // the broker attributes the message to one of this sink's producers, current or earlier
+
+	Producer string // the broker's name or ID for the producer; "" if it has none
+	Peer     bool   // the producer is another sink that is still in use
+
+	Segment, Offset int64 // a ScanCursor that has passed the message is greater
 }

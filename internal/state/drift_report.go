@@ -22,10 +22,13 @@ import (
 const (
 	Acknowledge   = "acknowledge"
 	ApproveDelete = "delete"
+	Adopt         = "adopt"
 )
 
 // IsDriftChoice reports whether a recovery choice applies to drift instead of a stop.
-func IsDriftChoice(choice string) bool { return choice == Acknowledge || choice == ApproveDelete }
+func IsDriftChoice(choice string) bool {
+	return choice == Acknowledge || choice == ApproveDelete || choice == Adopt
+}
 
 // needsApproval reports whether ApproveDelete applies. That includes a dropped table
 // whose keys have not been counted yet.

@@ -1,0 +1,37 @@
+package admin
+
+import "time"
+
+// The values of TableState.State.
+const (
+	TableUnchecked      = "unchecked"       // not compared yet, and no drift is known
+	TableEqual          = "equal"           // a comparison found nothing to do, and later drift was repaired
+	TableRepairing      = "repairing"       // binlogmq will make it equal without help
+	TableNeedsApproval  = "needs_approval"  // the command in Fix makes it equal
+	TableCannotConverge = "cannot_converge" // Fix names the change that it needs
+)
+
+// TableState says whether a table equals its topic, or why not.
+type TableState struct {
+	Table  string    `json:"table"` // schema.table
+	Topic  string    `json:"topic,omitempty"`
+	State  string    `json:"state"`
+	Since  time.Time `json:"since,omitzero"` // of the oldest unresolved drift, or of the proof of equality
+	Reason string    `json:"reason,omitempty"`
+	Fix    string    `json:"fix,omitempty"`
+	Choice string    `json:"choice,omitempty"` // the recovery choice in Fix, if any: delete or adopt
+
+	DeletesWaiting int64 `json:"deletes_waiting,omitempty"`
+	AbsentRows     int64 `json:"absent_rows,omitempty"` // have no message and need none, such as rows older than the sink
+
+	OtherKeys     int64     `json:"other_producer_keys,omitempty"` // have no row, and another producer wrote them
+	AdoptableKeys int64     `json:"adoptable_keys,omitempty"`      // those that the choice adopt would delete
+	Counted       time.Time `json:"counted,omitzero"`              // when that number last changed
+}
+
+// SinkTableState is the state of a table with its sink.
+type SinkTableState struct {
+	Destination string `json:"destination"`
+	Sink        string `json:"sink"`
+	TableState
+}
