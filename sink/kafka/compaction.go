@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 func compacts(configs map[string]string) bool {
@@ -60,6 +61,26 @@ func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted 
 		}
 	}
 	return compacted
+}
+
+// CompactCommand returns the command after which a topic keeps the last message of
+// each key. It is "" if the topic does so already or does not exist, or if the broker
+// withholds its settings. It makes one attempt and creates nothing.
+func (s *Sink) CompactCommand(ctx context.Context, topic string) (command string, err error) {
+	configs, err := s.topicAdmin.describe(ctx, topic, configCleanup, "retention.ms", "retention.bytes")
+	if code, answered := errors.AsType[*Error](err); answered && (code.Code == wire.CodeUnknownTopic || !wire.Retriable(code.Code)) {
+		return "", nil
+	}
+	if err != nil || !expires(configs) {
+		return "", err
+	}
+	return s.commands.alter(topic, configCleanup+"=compact"), nil
+}
+
+// expires reports whether retention is known to remove messages.
+func expires(configs map[string]string) bool {
+	limited := func(name string) bool { return configs[name] != "" && !strings.HasPrefix(configs[name], "-") }
+	return strings.Contains(configs[configCleanup], "delete") && (limited("retention.ms") || limited("retention.bytes"))
 }
 
 // internalTopicConfigs returns the settings to try for the cursor and marker topics.

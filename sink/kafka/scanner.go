@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
@@ -22,6 +23,7 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 		if err != nil {
 			return err
 		}
+		c.Overtaken = c.Overtaken || end < c.Offset // the topic was recreated
 		l.Isolation = wire.ReadCommitted
 		aborting := map[int64]bool{}
 		var m sink.Record
@@ -32,27 +34,34 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 			c.Overtaken = c.Overtaken || c.Offset > 0 && l.LogStart > c.Offset
 			if l.Committed(b, aborting) {
 				m.Own, m.Time = known && b.ProducerID == own, b.MaxTimestamp()
-				if err := visitRecords(b, l.LogStart, &m, visit); err != nil {
+				if m.Producer = ""; b.ProducerID >= 0 {
+					m.Producer = strconv.FormatInt(b.ProducerID, 10)
+				}
+				if err := visitRecords(b, max(l.LogStart, c.Offset), &m, visit); err != nil {
 					return fmt.Errorf("batch at offset %d: %w", b.Base, err)
 				}
 			}
 			c.Offset = b.Last() + 1
 		}
 		start, err := l.Start()
-		c.Untrimmed = err == nil && start == 0
+		if err != nil {
+			return err
+		}
+		c.Untrimmed = start == 0
 		c.Overtaken = c.Overtaken || c.Offset > 0 && start > c.Offset
-		return err
+		c.Offset = max(c.Offset, end) // compaction may have removed the last batches
+		return nil
 	})
 }
 
-// visitRecords skips the records before start, which were deleted although
+// visitRecords skips the records before start, which were read or deleted although
 // their batch remains.
 func visitRecords(b *wire.BatchHeader, start int64, m *sink.Record, visit func(*sink.Record) error) error {
 	return wire.EachRecord(b.Raw, func(r wire.Record) (err error) {
 		if m.Headers, err = r.AppendHeaders(m.Headers[:0]); err != nil || b.Base+r.OffsetDelta < start {
 			return err
 		}
-		m.Key, m.Value = r.Key, r.Value
+		m.Key, m.Value, m.Offset = r.Key, r.Value, b.Base+r.OffsetDelta
 		return visit(m)
 	})
 }

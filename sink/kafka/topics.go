@@ -77,6 +77,12 @@ func (tc *topicCache) names() []string {
 	return slices.Collect(maps.Keys(tc.known))
 }
 
+func (tc *topicCache) has(name string) bool {
+	tc.mu.Lock()
+	defer tc.mu.Unlock()
+	return tc.known[name] != nil
+}
+
 // forget drops all topics but the cursor topic, so that they are looked up again.
 func (tc *topicCache) forget() {
 	tc.mu.Lock()

@@ -2,7 +2,9 @@ package pulsar
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
@@ -44,4 +46,39 @@ func (s *Sink) enableCompaction(ctx context.Context, n topicName) error {
 		return nil
 	}
 	return err
+}
+
+// CompactCommand returns the command after which a topic keeps the last message of
+// each key. It is "" if the topic does so already or does not exist, or if its policies
+// cannot be read, as without AdminURL. It makes one attempt and creates nothing.
+func (s *Sink) CompactCommand(ctx context.Context, topic string) (command string, err error) {
+	name, err := parseTopic(topic)
+	if err != nil || s.admin == nil {
+		return "", err
+	}
+	command, err = s.admin.compactCommand(ctx, name)
+	if isDenied(err) || isStatus(err, http.StatusNotFound) {
+		return "", nil
+	}
+	return command, err
+}
+
+func (a *admin) compactCommand(ctx context.Context, n topicName) (string, error) {
+	if exists, _, err := a.lookup(ctx, n); !exists {
+		return "", err
+	}
+	if compacts, err := a.compacts(ctx, n); compacts || err != nil {
+		return "", err
+	}
+	group, target := "topicPolicies", n.full
+	r, err := a.retention(ctx, n)
+	if isStatus(err, http.StatusMethodNotAllowed) { // topic policies are disabled
+		group, target = "namespaces", n.namespace
+		err = a.do(ctx, http.MethodGet, "namespaces/"+n.namespace+"/retention", nil, &r)
+	}
+	if err != nil || r.Minutes < 0 && r.MB < 0 {
+		return "", err
+	}
+	quoted := "'" + strings.ReplaceAll(target, "'", `'\''`) + "'"
+	return fmt.Sprintf("pulsar-admin %s set-compaction-threshold --threshold %dM %s", group, compactionThreshold>>20, quoted), nil
 }

@@ -29,17 +29,21 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 		topic = name.partition(c.Partition)
 	}
 	var decoder wire.Decoder
+	var writer string
 	producer := s.opt.producerName()
 	// Start at the last entry that was read. If it remains, so do all later ones.
-	from, connected := wire.From{Ledger: c.Segment, Entry: max(c.Offset-1, 0), Compacted: true}, c.Offset == 0
+	from, connected := wire.From{Ledger: c.Segment, Entry: max(c.Offset-1, 0), Compacted: true, Resumed: c.Offset > 0}, c.Offset == 0
 	err = n.backend.scan(ctx, topic, from, func(e *wire.Stored) error {
 		if e.Ledger == c.Segment && e.Entry == c.Offset-1 {
 			connected = true
 			return nil
 		}
 		c.Overtaken = c.Overtaken || !connected
+		if writer != string(e.Producer) {
+			writer = string(e.Producer)
+		}
 		err := decoder.Decode(e, func(m *sink.Record) error {
-			m.Own = string(e.Producer) == producer
+			m.Own, m.Producer, m.Segment, m.Offset = writer == producer, writer, e.Ledger, e.Entry
 			return visit(m)
 		})
 		if err == nil {

@@ -48,6 +48,8 @@ type Client struct {
 	closed bool
 	pool   map[address]*slot
 
+	scanners idleScanners
+
 	lastError struct { // see Complaint
 		sync.Mutex
 		text string

@@ -58,6 +58,11 @@ type From struct {
 
 	Ledger, Entry int64 // skip the entries before this position
 	Compacted     bool  // read the compacted view, which outlives retention
+
+	// Resumed marks a scan that follows a topic, and has read the entry at Ledger and
+	// Entry before. If that is still the last one, it is visited without its content.
+	// Such scans reuse their connection.
+	Resumed bool
 }
 
 func (f *From) skips(ledger, entry int64) bool {
@@ -79,6 +84,9 @@ func (c *Client) Scan(ctx context.Context, topic string, from From, visit func(*
 var errNoEntries = errors.New("no entry has arrived")
 
 func (c *Client) scanOnce(ctx context.Context, topic string, from From, visit func(*Stored) error) (all bool, err error) {
+	if from.Resumed {
+		return false, c.follow(ctx, topic, from, visit)
+	}
 	r, err := c.newScanner(ctx, topic)
 	if err != nil {
 		return false, err
@@ -100,7 +108,11 @@ func (c *Client) newScanner(ctx context.Context, topic string) (*scanner, error)
 	if err != nil {
 		return nil, err
 	}
-	n, br, err := c.connect(ctx, n.addr)
+	return c.dialScanner(ctx, n.addr, topic)
+}
+
+func (c *Client) dialScanner(ctx context.Context, addr address, topic string) (*scanner, error) {
+	n, br, err := c.connect(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
@@ -162,12 +174,14 @@ type scanner struct {
 	buf   bytes.Buffer // the frame
 	f, id fields
 
+	consumer  uint64 // the latest one of a scan
 	compacted bool
 	seeking   bool // a seek closes the consumer before it responds
 }
 
 func (r *scanner) scan(from From, visit func(*Stored) error) (all bool, err error) {
-	const locator, reader = 1, 2 // consumers
+	r.consumer++
+	locator := r.consumer
 	r.compacted = from.Compacted
 	if err := r.subscribe(locator, -1, -1, 0); err != nil {
 		return false, err
@@ -178,6 +192,9 @@ func (r *scanner) scan(from From, visit func(*Stored) error) (all bool, err erro
 	}
 	if ledger < 0 || entry < 0 || from.skips(ledger, entry) {
 		return true, nil
+	}
+	if from.Resumed && ledger == from.Ledger && entry == from.Entry {
+		return false, visit(&Stored{Ledger: ledger, Entry: entry})
 	}
 	trimmed := false
 	if behind := r.f.bytes(3); behind != nil {
@@ -194,6 +211,8 @@ func (r *scanner) scan(from From, visit func(*Stored) error) (all bool, err erro
 	if err := r.closeConsumer(locator); err != nil {
 		return false, err
 	}
+	r.consumer++
+	reader := r.consumer
 	switch {
 	case from.Back > 0:
 		err = r.subscribe(reader, -1, -1, from.Back)
