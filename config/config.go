@@ -1,5 +1,7 @@
 package config
 
+import "slices"
+
 // Config is the whole configuration. A field's yaml tag is its key, and its enum
 // tag lists the valid values. A zero field selects the default.
 type Config struct {
@@ -86,7 +88,8 @@ const (
 
 // Snapshots reports whether the destination requests snapshots automatically.
 func (d *Destination) Snapshots() bool {
-	return d.Start == StartSnapshot || d.OnLostPosition == LostSnapshot || d.Snapshot.AddedTables
+	return d.Start == StartSnapshot || d.OnLostPosition == LostSnapshot || d.Snapshot.AddedTables ||
+		slices.ContainsFunc(d.Sinks, func(s Sink) bool { return s.Mirror })
 }
 
 // Snapshot configures the scope and speed of snapshots.
@@ -174,6 +177,8 @@ type Sink struct {
 	Mirror       bool          `yaml:"mirror"`
 	Heartbeat    *Heartbeat    `yaml:"heartbeat"`
 	Transactions *Transactions `yaml:"transactions"`
+
+	mirror mirrorState
 }
 
 // HeaderNames are the valid entries of Sink.Headers.

@@ -58,6 +58,7 @@ func (d *decoder) decode(n *yaml.Node, v reflect.Value, key string) {
 	}
 	switch kind := v.Kind(); {
 	case isNull(n):
+		d.blank[key] = true
 		if kind == reflect.Pointer && v.Type().Elem().Kind() == reflect.Struct {
 			v.Set(reflect.New(v.Type().Elem())) // a bare "tls:" is a section with its defaults
 		} else if v.Type() == secretType {

@@ -64,19 +64,28 @@ func (s *Sink) setFormatDefaults() {
 	def(&d.KeyConverter, "json")
 	def(&d.SchemaNames, "none")
 	def(&d.FieldNames, "none")
-	tombstones := s.followsDebezium()
 	if u := d.Unwrap; u != nil {
 		def(&u.Deletes, "tombstone")
 		def(&u.FieldPrefix, new("__"))
 		def(&u.HeaderPrefix, new("__"))
-		tombstones = tombstones && u.Deletes == "rewrite-with-tombstone"
 	}
-	def(&s.Tombstones, new(tombstones || s.Codec == "flat" && s.Flat.Deletes == "tombstone"))
+	def(&s.Tombstones, new(s.needsTombstones()))
 	if r := s.Avro.Registry; r != nil {
 		def(&r.AutoRegister, new(true))
 		def(&r.SubjectStrategy, "topic")
 		r.normalizeURLs()
 	}
+}
+
+// needsTombstones returns the default of Tombstones.
+func (s *Sink) needsTombstones() bool {
+	switch {
+	case s.Codec == "flat":
+		return s.Flat.Deletes == "tombstone" || s.Mirror && s.Flat.Deletes == "flag"
+	case s.followsDebezium():
+		return s.Debezium.Unwrap == nil || s.Debezium.Unwrap.Deletes == "rewrite-with-tombstone"
+	}
+	return s.Mirror
 }
 
 func (s *Sink) setAvroDefaults() {

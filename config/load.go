@@ -73,7 +73,7 @@ func parse(data []byte, d *decoder) (*Config, error) {
 	if err := userfile.CheckValues(cmp.Or(d.path, "the configuration"), text); err != nil {
 		return nil, err
 	}
-	d.lines = map[string]int{}
+	d.lines, d.blank = map[string]int{}, map[string]bool{}
 	d.budget = min(aliasBudget+len(data), maxBudget)
 	root := d.readDocument(data, text)
 	if root == nil {

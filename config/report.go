@@ -28,6 +28,7 @@ type problem struct {
 type report struct {
 	origin
 	problems []problem
+	blank    map[string]bool // keys without a value
 
 	optionalSecrets bool // see LoadWithoutSecrets
 }
@@ -60,6 +61,9 @@ func (r *report) unreadable(key, text string) {
 func (r *report) warn(key, message, hint string) {
 	r.warnings = append(r.warnings, Warning{Line: r.line(key), Key: key, Message: message, Hint: hint})
 }
+
+// given reports whether the file has a value for key.
+func (r *report) given(key string) bool { return r.lines[key] != 0 && !r.blank[key] }
 
 // line returns the line of key, or of its nearest parent that is in the file.
 func (r *report) line(key string) int {

@@ -24,6 +24,7 @@ func (c *Config) newReport() *report {
 // that the user sees them all at once.
 func (c *Config) finish(r *report) (*Config, error) {
 	r.normalize(c)
+	r.applyMirrors(c)
 	c.setDefaults()
 	r.check(c)
 	if err := r.err(); err != nil {

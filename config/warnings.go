@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
 // Warning describes a setting that is valid but probably not what was meant.
@@ -63,8 +65,11 @@ func (r *report) warnTables(key string, patterns []string, effectIfEmpty string)
 }
 
 func (r *report) warnSink(key string, s *Sink) {
-	r.warnTables(key+".tables", s.Tables, "the sink publishes all captured tables")
+	r.warnTables(key+".tables", tablefilter.AsWritten(s.Tables), "the sink publishes all captured tables")
 	r.warnRules(key, s)
+	if s.Mirror {
+		r.warnMirror(key, s)
+	}
 	unused := func(name, requirement string) {
 		if r.lines[childKey(key, name)] != 0 {
 			r.warn(childKey(key, name), "setting is ignored", "it requires "+requirement+"; set that or remove the key")

@@ -42,8 +42,9 @@ func (u *update) restartsWhole() bool {
 	before, after := *u.old.Destination, *u.next.Destination
 	before.Sinks, after.Sinks = nil, nil
 	// A new sink's snapshot request and first cursor need a stopped reader.
-	needsSnapshot := after.Start == config.StartSnapshot &&
-		slices.ContainsFunc(u.next.Sinks, func(s config.Sink) bool { return findSink(u.old.Destination, s.Name) == nil })
+	needsSnapshot := slices.ContainsFunc(u.next.Sinks, func(s config.Sink) bool {
+		return after.StartsWithSnapshot(&s) && findSink(u.old.Destination, s.Name) == nil
+	})
 	needsDefaults := factory.NeedsDefaults(u.next.Destination) && !factory.NeedsDefaults(u.old.Destination) // a setting of the reader
 	return needsSnapshot || needsDefaults || len(configdiff.Compare(before, after)) > 0
 }

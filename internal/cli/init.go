@@ -63,7 +63,7 @@ port. Their token is in a private file next to it. An existing token is kept.`,
 	f.StringVar(&o.name, "name", "", "destination `name` (default: the database)")
 	f.StringVar(&o.stateDir, "state-dir", "", "state `directory` (default: data, next to the file)")
 	f.StringVar(&o.admin, "admin", "", "dashboard and live control `address`, or off (default: a free port)")
-	f.BoolVar(&o.mirror, "mirror", false, "keep the topics equal to the tables: a snapshot, compaction, tombstones and auto_repair")
+	f.BoolVar(&o.mirror, "mirror", false, "keep the topics equal to the tables: write mirror: true, for existing rows, compaction, tombstones and auto_repair")
 	f.BoolVar(&o.force, "force", false, "overwrite an existing file")
 	f.BoolVar(&o.noCheck, "no-check", false, "do not check the result")
 	return cmd
@@ -93,6 +93,9 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 	}
 	if err := a.writeInitFiles(cfg); err != nil {
 		return err
+	}
+	if o.mirror {
+		a.printf("One change that is too large for its topic stops the sink. To publish it without its largest values instead, set oversize: stub.")
 	}
 	a.printInitWarnings(cfg, !o.noCheck)
 	if !o.noCheck {
@@ -251,7 +254,7 @@ func (o *initOptions) config(path string) (*config.Config, error) {
 		}
 		d.Start = config.StartSnapshot
 		for i := range d.Sinks {
-			d.Sinks[i].AutoRepair, d.Sinks[i].Tombstones = new(config.AutoRepair), new(true)
+			d.Sinks[i].Mirror = true
 		}
 	}
 	for i := range d.Sinks {

@@ -41,24 +41,17 @@ destinations:
     system_versioned: current  # MariaDB: omit the history rows of such tables
     sinks:
       {{- range .Sinks}}
-      {{- $mirror := .AutoRepair}}
       - name: {{.Name}}
         {{- with .Kafka}}
         kafka:
           brokers: {{list .Brokers}}
           compression: snappy  # a sixth of the traffic and storage, for little CPU
-          {{- if $mirror}}
-          topics: {configs: {cleanup.policy: compact}}
-          {{- end}}
         {{- end}}
         {{- with .Pulsar}}
         pulsar:
           url: {{quote .URL}}
           {{- if .AdminURL}}
           admin_url: {{quote .AdminURL}}
-          {{- if $mirror}}
-          topics: {compact: true}
-          {{- end}}
           {{- end}}
           {{- if ne .Schema "bytes"}}
           schema: {{.Schema}}  # for typed consumers; others can still read bytes
@@ -84,9 +77,10 @@ destinations:
           {{- end}}
         {{- end}}
         topic: {{quote .Topic}}
-        {{- if $mirror}}
-        tombstones: true
-        auto_repair: true  # after cascades and TRUNCATE, and a daily audit; see docs/repair.md
+        {{- if .Mirror}}
+        mirror: true  # compacted topics that are filled and repaired automatically; see docs/mirror.md
+        # One change that is too large for its topic stops this sink. To continue instead:
+        # oversize: stub  # replaces the largest values with their length and SHA-256
         {{- end}}
       {{- end}}
 {{- end}}

@@ -56,8 +56,11 @@ func runInit(t *testing.T, path string, flags ...string) (cfg *config.Config, ou
 func TestInitMirror(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for broker, flags := range map[string]string{"kafka": "--kafka localhost", "pulsar": "--pulsar localhost --pulsar-admin localhost:8080"} {
-		cfg, _ := runInit(t, broker+".yaml", strings.Fields("--mirror "+flags)...)
+		cfg, out := runInit(t, broker+".yaml", strings.Fields("--mirror "+flags)...)
 		d := cfg.Destinations[0]
+		if s := d.Sinks[0]; !s.Mirror || s.Oversize != "stop" || !strings.Contains(out, "oversize: stub") {
+			t.Errorf("%s: mirror %t, oversize %s, output:\n%s", broker, s.Mirror, s.Oversize, out)
+		}
 		if s := d.Sinks[0]; fmt.Sprint(d.Start) != "snapshot" || !*s.Tombstones || s.AutoRepair == nil || s.Kafka != nil && s.Kafka.Topics.Configs["cleanup.policy"] != "compact" || s.Pulsar != nil && !s.Pulsar.Topics.Compact {
 			t.Errorf("%s: start %v, sink %+v", broker, d.Start, s)
 		}

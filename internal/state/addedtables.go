@@ -41,9 +41,10 @@ func (d *Destination) RequestAddedTables(ctx context.Context, tables, clients []
 
 // AddedTables returns a pattern for each existing table that was added to a sink
 // since its last run. It looks only if the user wants existing rows: start:
-// snapshot covers just a sink's first start.
+// snapshot covers just a sink's first start. A mirror fills added tables by itself.
 func (d *Destination) AddedTables(ctx context.Context, s *config.Sink, source factory.Source) ([]string, error) {
-	if d.Config.Start != config.StartSnapshot && !d.Config.Snapshot.AddedTables {
+	fills := s.Mirror && s.AutoRepair != nil
+	if !d.Config.Snapshot.AddedTables && (fills || !d.Config.StartsWithSnapshot(s)) {
 		return nil, nil
 	}
 	previous, err := d.savedRecipe(ctx, s)

@@ -11,11 +11,12 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 )
 
-// RequestInitialSnapshot implements start: snapshot for subscriptions without
-// a cursor. Call it before their first cursor is saved, so that a crash cannot
-// lose the request.
+// RequestInitialSnapshot implements start: snapshot, and the first start of a mirror,
+// for subscriptions without a cursor. Call it before their first cursor is saved, so
+// that a crash cannot lose the request.
 func (d *Destination) RequestInitialSnapshot(ctx context.Context) error {
-	if d.Config.Start != config.StartSnapshot {
+	everyone := d.Config.Start == config.StartSnapshot
+	if !everyone && !slices.ContainsFunc(d.Config.Sinks, func(s config.Sink) bool { return d.Config.StartsWithSnapshot(&s) }) {
 		return nil
 	}
 	cursors, err := ListCursors(ctx, d.Store, d.Config.Name)
@@ -23,12 +24,15 @@ func (d *Destination) RequestInitialSnapshot(ctx context.Context) error {
 		return err
 	}
 	var clients []string
-	if len(cursors) > 0 {
+	if len(cursors) > 0 || !everyone {
 		if err := d.Snapshots.Load(ctx); err != nil {
 			return err
 		}
 		for i := range d.Config.Sinks {
 			s := &d.Config.Sinks[i]
+			if !d.Config.StartsWithSnapshot(s) {
+				continue
+			}
 			id := SinkID(d.Config.Name, s.Name)
 			if c := cursors.Find(id); c == nil || c.Forgotten() || d.outgrewInitialSnapshot(ctx, s) {
 				clients = append(clients, id.Client)

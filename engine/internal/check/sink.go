@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
 	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/tablefilter"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -105,10 +106,11 @@ func (c *checker) sinkTables(ctx context.Context, d *state.Destination, s *confi
 	if added, _ := d.AddedTables(ctx, s, source); len(added) > 0 && !d.Config.Snapshot.AddedTables {
 		c.add(Finding{Severity: SeverityWarning, Message: state.AddedTablesWarning, Fix: state.SnapshotCommand(d.Config.Name, s.Name, added)})
 	}
-	if len(s.Tables)+len(s.KeyColumns) == 0 {
+	written := tablefilter.AsWritten(s.Tables)
+	if len(written)+len(s.KeyColumns) == 0 {
 		return
 	}
-	lists := [][]string{s.Tables}
+	lists := [][]string{written}
 	for _, k := range s.KeyColumns {
 		lists = append(lists, []string{k.Table})
 	}

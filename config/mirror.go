@@ -1,0 +1,75 @@
+package config
+
+import "github.com/binlogmq/binlogmq/internal/tablefilter"
+
+// mirrorState records what resolving did for Sink.Mirror. Afterwards, defaults look
+// like explicit values, so a second Resolve could not derive it.
+type mirrorState struct {
+	applied  bool
+	snapshot bool // the destination had no explicit start
+}
+
+// StartsWithSnapshot reports whether a sink gets a snapshot when it has no cursor.
+func (d *Destination) StartsWithSnapshot(s *Sink) bool {
+	return d.Start == StartSnapshot || s.Mirror && s.mirror.snapshot && d.Start == "latest"
+}
+
+// applyMirrors sets the defaults of mirror: true. It runs before the general defaults.
+func (r *report) applyMirrors(c *Config) {
+	for i := range c.Destinations {
+		d := &c.Destinations[i]
+		for j := range d.Sinks {
+			if s := &d.Sinks[j]; s.Mirror && !s.mirror.applied {
+				r.applyMirror(indexKey(indexKey("destinations", i)+".sinks", j), d, s)
+			}
+		}
+	}
+}
+
+func (r *report) applyMirror(key string, d *Destination, s *Sink) {
+	// A bool field cannot show whether the file says false.
+	unset := func(name string) bool { return !r.given(childKey(key, name)) }
+
+	s.mirror = mirrorState{applied: true, snapshot: d.Start == ""}
+	s.Tables = tablefilter.ExcludeCopies(s.Tables, d.Tables)
+	if unset("auto_repair") {
+		def(&s.AutoRepair, new(AutoRepair))
+	}
+	if s.AutoRepair != nil && unset("auto_repair.after_alter") {
+		s.AutoRepair.AfterAlter = true
+	}
+	if k := s.Kafka; k != nil && (k.Topics.Create == nil || *k.Topics.Create) {
+		k.Topics.Recreate = k.Topics.Recreate || unset("kafka.topics.recreate")
+		if k.Topics.Configs == nil {
+			k.Topics.Configs = map[string]string{}
+		}
+		if k.Topics.Configs["cleanup.policy"] == "" {
+			k.Topics.Configs["cleanup.policy"] = "compact"
+		}
+	}
+	if p := s.Pulsar; p != nil && !p.Topics.Compact && unset("pulsar.topics.compact") {
+		p.Topics.Compact = p.AdminURL != ""
+		r.require(p.Topics.Compact, key+".mirror", "needs pulsar.admin_url to enable compaction; "+
+			"fix: set it, or set pulsar.topics.compact: false if the namespace compacts its topics")
+	}
+	r.require(s.File == nil, key+".mirror", "needs kafka or pulsar, because a file cannot be compared with its tables; "+
+		"fix: remove the key, and use start: snapshot for the existing rows")
+}
+
+// warnMirror reports explicit keys that defeat the purpose of a mirror.
+func (r *report) warnMirror(key string, s *Sink) {
+	const message = "setting keeps a mirror from converging"
+	if s.AutoRepair == nil {
+		r.warn(key+".auto_repair", message, "nothing fills or repairs the topics; remove the key")
+	}
+	if s.Key != "primary_key" {
+		r.warn(key+".key", message, "messages do not identify their rows; remove the key")
+	}
+	const dropsDeletes = "deleted rows stay in the topics; remove the key"
+	if s.Codec == "flat" && s.Flat.Deletes == "drop" {
+		r.warn(key+".flat.deletes", message, dropsDeletes)
+	}
+	if u := s.Debezium.Unwrap; u != nil && s.followsDebezium() && u.Deletes == "drop" {
+		r.warn(key+".debezium.unwrap.delete.tombstone.handling.mode", message, dropsDeletes)
+	}
+}

@@ -1,0 +1,47 @@
+package tablefilter
+
+import (
+	"slices"
+	"strings"
+)
+
+// copyExclusions match the working tables of pt-online-schema-change and gh-ost. They
+// become part of saved output settings, so a change here starts a new epoch.
+var copyExclusions = []string{
+	"!(?-i)*._?*_new", "!(?-i)*._?*_old", "!(?-i)*._?*_gho", "!(?-i)*._?*_ghc", "!(?-i)*._?*_ghk", "!(?-i)*._?*_del",
+}
+
+// ExcludeCopies extends a sink's patterns so that they leave out the working tables of
+// migration tools. A table stays if the sink or its destination names it without wildcards.
+func ExcludeCopies(sink, destination []string) []string {
+	written, err := New(sink)
+	if err != nil {
+		return sink // validation reports it
+	}
+	extended := slices.Concat(sink, copyExclusions)
+	withoutCopies, _ := New(copyExclusions)
+	for _, pattern := range slices.Concat(destination, sink) {
+		r, err := parse(pattern, false)
+		// A subscription's filter separates its patterns with commas.
+		if err != nil || r.exclude || !r.explicit || strings.Contains(pattern, ",") {
+			continue
+		}
+		schema, table := r.tables().Names()
+		keep := table != "" && written.Match(schema, table) && !withoutCopies.Match(schema, table)
+		if IsSystem(schema) {
+			keep = len(sink) == 0 // such a sink gets all captured tables, but a list must name these
+		}
+		if keep {
+			extended = append(extended, pattern)
+		}
+	}
+	return extended
+}
+
+// AsWritten returns a sink's patterns without those that [ExcludeCopies] added.
+func AsWritten(patterns []string) []string {
+	if i := slices.Index(patterns, copyExclusions[0]); i >= 0 {
+		return append([]string(nil), patterns[:i]...) // nil if there were none
+	}
+	return patterns
+}
