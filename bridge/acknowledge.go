@@ -139,6 +139,7 @@ func (b *Bridge) acked(ordinal int64) {
 	b.stats.acks.Add(1)
 	if ordinal > 0 {
 		b.stats.acked.Store(ordinal)
+		b.omissions.acknowledged(ordinal)
 	}
 	if b.health.failing() {
 		b.health.recovered()

@@ -29,6 +29,7 @@ type Bridge struct {
 
 	saved      savedState
 	topics     *topics
+	omissions  omissions
 	identity   *identity
 	reconciler reconciler
 	replay     replayBounds
@@ -37,7 +38,7 @@ type Bridge struct {
 	warnings   warnings
 
 	session        atomic.Pointer[session]
-	rejected       atomic.Pointer[encode.Rejection] // the change whose message is too large for the broker; nil: none
+	rejected       []*encode.Rejection // messages that were too large for the broker; owned by Run
 	checkpointOnce sync.Once
 	sourceErr      error // set by the last session under Options.StopWithSource
 
@@ -77,6 +78,7 @@ func New(o Options) (*Bridge, error) {
 	b.cut, b.cutNow = context.WithCancel(context.Background())
 	b.health.log = o.Logger
 	b.saved = savedState{o: &b.o, stateful: b.stateful, cut: b.cut}
+	b.omissions.saved, b.omissions.drift = &b.saved, o.Drift
 	b.reconciler = reconciler{o: &b.o, saved: &b.saved, ddlTopic: encoder.DDLTopic()}
 	b.topics = &topics{schemaCache: &schemaCache{o: &b.o, health: &b.health, warnings: &b.warnings},
 		o: &b.o, saved: &b.saved, replay: &b.replay, reconciler: &b.reconciler, stats: &b.stats}
@@ -177,6 +179,9 @@ func (b *Bridge) run(soft, hard context.Context) error {
 				backoff, failures = b.backoff(), 0
 			}
 			b.stats.failures.Add(1)
+			if b.learnRejection() && b.o.final(err) == nil && soft.Err() == nil {
+				continue // the next session omits the message, or stops before it
+			}
 		}
 		if final := b.o.final(err); final != nil {
 			return final

@@ -94,6 +94,7 @@ type chunk struct {
 	trace   *batchTrace
 	parts   []encode.Part
 	raw     int64
+	mayOmit bool  // see encode.Part.MayOmit
 	err     error // why encoding ended; set before the nil in out
 	ended   bool  // like Slab.Ended, but after the last slab; set before the nil in out
 

@@ -117,6 +117,7 @@ func (s *session) take(intake, ctx context.Context, batch *server.Batch, request
 			c.trace = trace
 		}
 		c.parts = append(c.parts, next)
+		c.mayOmit = c.mayOmit || next.MayOmit()
 		c.raw += int64(len(e.Raw))
 		if c.raw >= chunkBytes && !push(e) {
 			return false
@@ -150,7 +151,7 @@ func (s *session) stuck(intake, ctx context.Context, c *chunk, e *event.Event, e
 // chunk returns an empty chunk that is entered in the ledger.
 func (s *session) chunk(ticket int64) *chunk {
 	c := s.chunks.Get().(*chunk)
-	c.ticket, c.raw = ticket, 0
+	c.ticket, c.raw, c.mayOmit = ticket, 0, false
 	c.left.Store(1)
 	s.mu.Lock()
 	err := s.ledger.add(ticket)

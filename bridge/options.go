@@ -71,6 +71,10 @@ type Options struct {
 	MaxMessageBytes int    // limit on sink.Message.Framed; 0 = the topic's limit at its first use in the epoch
 	DeadLetterTopic string // template like Topic; receives oversized messages under DeadLetterOversize
 
+	// Mirror treats all snapshot rows like those of a repair: one that does not fit its
+	// topic is left out and reported to Drift, instead of stopping the sink.
+	Mirror bool
+
 	// Exact means that the broker deduplicates by sequence and consumers rely on
 	// it. The sink then stops instead of starting a new epoch while the broker
 	// may hold messages after the cursor.
@@ -115,7 +119,7 @@ type Options struct {
 	// disables the check.
 	Owner func() error
 
-	// Drift, if set, is told when the key of a table changes form.
+	// Drift, if set, receives changes of a table's key, and rows that were left out.
 	Drift event.DriftRecorder
 
 	// Tracer records a trace for each sampled batch. Nil disables tracing.

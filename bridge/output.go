@@ -110,7 +110,7 @@ func (o *Options) encoding() encode.Options {
 		Tables: o.Tables, Filter: o.Filter, Topic: o.Topic, Names: encode.Names(o.Names), DDLTopic: o.DDLTopic, AllDDL: o.DDL == AllDDL,
 		Key: encode.Key(o.Key), WholeUpdates: o.KeyChange == UpdateKeyChange, Tombstones: o.Tombstones, Headers: o.headers(),
 		Rules: o.Rules, OutboxEncoder: o.OutboxEncoder, Compatible: o.Compatibility != "",
-		Oversize: encode.Oversize(o.Oversize), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic,
+		Oversize: encode.Oversize(o.Oversize), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic, Mirror: o.Mirror,
 	}
 	for _, k := range o.KeyColumns {
 		e.KeyColumns = append(e.KeyColumns, encode.KeyColumns(k))

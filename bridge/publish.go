@@ -94,6 +94,9 @@ func (s *session) publish(ctx context.Context) error {
 				}
 			}
 		}
+		if failure == nil && c.mayOmit {
+			failure = s.saveOmissions(ctx) // those after the last message
+		}
 		if failure != nil {
 			return failure
 		}
@@ -108,6 +111,14 @@ func (s *session) publish(ctx context.Context) error {
 		c.drop()
 		s.unpublished.Add(-1)
 	}
+}
+
+// saveOmissions must succeed before omitted rows are acknowledged or later ones are sent.
+func (s *session) saveOmissions(ctx context.Context) error {
+	if err := s.b.omissions.saveReports(ctx); err != nil {
+		return err
+	}
+	return s.saveChanges(ctx)
 }
 
 // mark records the sink's mark and the transaction counts for a batch, before
@@ -138,7 +149,7 @@ func (s *session) send(ctx context.Context, c *chunk, sl *slab) error {
 	c.left.Add(1)
 	s.outstanding.Add(1)
 	accepted, err := 0, s.b.o.Owner() // I8
-	if err == nil && s.encodingChangesState() {
+	if err == nil && (c.mayOmit || s.encodingChangesState()) {
 		err = s.saveChanges(ctx)
 	}
 	if err == nil {

@@ -64,8 +64,9 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 	}
 	st.Origins = st.Origins || clean && cursor.Position.GTIDs.IsEmpty()
 	if clean {
-		st.EarlierBefore = 0
+		st.EarlierBefore, st.Omitted = 0, nil
 	}
+	st.SizeRule = b.o.sizeRule(st.SizeRule, clean)
 	if st.Settings != b.fingerprint {
 		st.Settings, st.SettingsSince = b.fingerprint, time.Now().UTC()
 	}

@@ -2,7 +2,6 @@ package bridge
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -33,6 +32,8 @@ type session struct {
 	failed chan struct{} // closed with the first failure
 	once   sync.Once
 	cause  error // set before failed is closed
+
+	rejected atomic.Pointer[encode.Rejection] // see noteRejection
 
 	sent        atomic.Bool   // something was published
 	lost        atomic.Bool   // a message may be stored without being confirmed
@@ -71,11 +72,12 @@ func newSession(b *Bridge) *session {
 // startEncoding lets the session continue from the current state.
 func (s *session) startEncoding(ctx context.Context) (err error) {
 	b := s.b
-	start := encode.Start{Rejected: b.rejected.Load()}
+	start := encode.Start{Rejected: b.rejected, Omissions: &b.omissions}
 	b.saved.read(func(st *State) {
 		start.Epoch, start.Offset, start.Transaction = st.Epoch, st.Offset, st.Transaction.restore()
 		start.UniqueKeys, start.Origins = b.o.KeyRule.For(st) == UniqueKeys, st.Origins
-		start.EarlierBefore = st.EarlierBefore
+		start.EarlierBefore, start.OmitAbove = st.EarlierBefore, st.SizeRule.Limit
+		b.omissions.any.Store(len(st.Omitted) > 0)
 		for _, w := range st.withheldAfter(b.stats.acked.Load()) {
 			start.Withheld = append(start.Withheld, w.restore())
 		}
@@ -119,19 +121,6 @@ func (s *session) messageFailed(m *sink.Message, err error) {
 	default:
 	}
 	s.fail(fmt.Errorf("message %d.%d to topic %s, partition %d: %w", m.Sequence, m.SubIndex, m.Topic, m.Partition, err))
-}
-
-// noteRejection records err if it is a permanent rejection of a message. The
-// next session stops at the earliest rejected change.
-func (s *session) noteRejection(err error) {
-	large, ok := errors.AsType[*sink.TooLargeError](err)
-	if !ok {
-		return
-	}
-	r := &encode.Rejection{Ordinal: large.Sequence - s.offset, Err: err}
-	if was := s.b.rejected.Load(); was == nil || r.Ordinal < was.Ordinal {
-		s.b.rejected.Store(r)
-	}
 }
 
 // run publishes until soft ends (then it drains and returns nil), hard ends, or something fails.

@@ -18,7 +18,8 @@ const (
 	// stateVersion is the format version of State. Version 2 added the output
 	// settings and the clean shutdown flag. Version 3 added the ID, key rule and
 	// gaps. Version 4 added Origins, and version 5 KeyForms, EarlierBefore and Settings.
-	stateVersion = 5
+	// Version 6 added Omitted, SizeRule and the current key forms.
+	stateVersion = 6
 
 	// countingRule versions the rules that turn rows into numbered messages.
 	// Changing it changes the fingerprint. Rule 1 published statements with
@@ -73,6 +74,11 @@ type State struct {
 	// which it has. Unlike Fingerprint, they outlast a reset.
 	Settings      string    `json:"settings,omitempty"`
 	SettingsSince time.Time `json:"settings_since,omitzero"`
+
+	// Omitted has the unacknowledged messages of repairs and fills that were left out, and
+	// SizeRule the limit that such messages after the cursor were held to.
+	Omitted  []omittedRange `json:"omitted,omitempty"`
+	SizeRule sizeRule       `json:"size_rule,omitzero"`
 
 	OutboxTopics map[string][]string `json:"outbox_topics,omitempty"` // by the table pattern of their rule; pinned like Partitions
 	Transaction  *TransactionCounts  `json:"transaction,omitempty"`   // if the cursor is inside a counted transaction; immutable
@@ -228,6 +234,7 @@ func (s *State) clone() *State {
 	}
 	c.OutboxTopics = maps.Clone(s.OutboxTopics)
 	c.KeySchemas, c.KeyForms = maps.Clone(s.KeySchemas), s.KeyForms.Clone()
+	c.Omitted = slices.Clone(s.Omitted)
 	c.Limits = maps.Clone(s.Limits)
 	if c.Limits == nil {
 		c.Limits = map[string]int{}
@@ -249,7 +256,7 @@ func (s *State) withheldAfter(ordinal int64) []Withheld {
 
 // next starts a new epoch, so that no sequence already sent is reused (I5).
 func (s *State) next(r *Recipe) {
-	s.Withheld = nil
+	s.Withheld, s.Omitted = nil, nil
 	s.Epoch++
 	s.Offset += epochStride
 	s.follow(r)

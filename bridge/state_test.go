@@ -9,9 +9,9 @@ import (
 
 func TestStateRoundTrip(t *testing.T) {
 	for _, s := range []*State{
-		{Version: 5, Epoch: 1, Fingerprint: "ab"},
-		{Version: 5, Epoch: 7, Offset: 3 << 32, Fingerprint: "ab", Partitions: map[string]int32{"a": 3, "b": 0}, Sink: []byte("\x01lanes\xff")},
-		{Version: 5, Epoch: 7, Fingerprint: "ab", Recipe: []byte(`{"v":1}`), Clean: true},
+		{Version: stateVersion, Epoch: 1, Fingerprint: "ab"},
+		{Version: stateVersion, Epoch: 7, Offset: 3 << 32, Fingerprint: "ab", Partitions: map[string]int32{"a": 3, "b": 0}, Sink: []byte("\x01lanes\xff")},
+		{Version: stateVersion, Epoch: 7, Fingerprint: "ab", Recipe: []byte(`{"v":1}`), Clean: true},
 	} {
 		b, err := s.Encode()
 		if err != nil {
@@ -47,7 +47,7 @@ func TestStateRoundTrip(t *testing.T) {
 func TestStateRefusedI3(t *testing.T) {
 	for text, want := range map[string]string{
 		"x":                      "cannot be read",
-		`{"v":6,"later":"form"}`: "version 6",
+		`{"v":7,"later":"form"}`: "version 7",
 		`{}`:                     "version 0",
 		`{"v":1}`:                "corrupt",
 		`{"v":1,"epoch":1,"offset":-1,"fingerprint":"a"}`:      "corrupt",

@@ -30,7 +30,19 @@ func (m *Message) Framed() int { return m.Size() + frameBytes + len(m.Headers)*f
 type TooLargeError struct {
 	Sequence int64 // of the message
 	SubIndex uint16
-	Err      error // names topic, key, size, limit and remedy
+	Err      error   // names topic, key, size, limit and remedy
+	Excess   *Excess // may be nil
+}
+
+// Excess describes the size of a rejected message, as its broker counts it.
+type Excess struct {
+	Size  int
+	Limit int // 0 if unknown
+
+	// Rejects reports whether a later message is too large as well, and returns its size.
+	// It must return false if leaving the message out could upset the broker's
+	// deduplication. It is safe for concurrent use.
+	Rejects func(*Message) (size int, rejected bool)
 }
 
 // TooLarge makes a TooLargeError for m.

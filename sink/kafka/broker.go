@@ -14,7 +14,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/killpoint"
 	"github.com/binlogmq/binlogmq/internal/retry"
-	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
@@ -574,24 +573,10 @@ func (ses *session) tooLarge(bt *batch) error {
 		return nil
 	}
 	l.putBack(bt)
-	return ses.recordTooLarge(bt, size)
-}
-
-func (ses *session) recordTooLarge(bt *batch, size int) error {
-	l, m := bt.l, bt.entries[0].Message
-	limit := "max.message.bytes is unknown without the DescribeConfigs permission"
-	remedy := "run `" + ses.s.commands.alter(l.t.name, fmt.Sprintf("%s=%d", configMaxMessage, roundUp(size))) + "` and raise the consumers' fetch limits, or enable compression"
-	switch was := l.t.limit; {
-	case size > maxBatchBytes:
-		limit = fmt.Sprintf("a request is limited to %d", maxBatchBytes)
-		remedy = "enable compression, or set oversize with a lower max_message_bytes"
-	case was >= size:
-		limit = fmt.Sprintf("max.message.bytes has been lowered from %d", was)
-	case was > 0:
-		limit = fmt.Sprintf("max.message.bytes is %d", was)
+	if l.inflight > 0 {
+		return nil // it is sent again alone; see lane.oversized
 	}
-	return sink.TooLarge(m, errcode.KafkaMessageTooLarge.Errorf("kafka: %w (%d bytes; %s), topic %s partition %d, sequence %d; fix: %s",
-		ErrRecordTooLarge, size, limit, l.t.name, l.partition, m.Sequence, remedy))
+	return ses.recordTooLarge(bt, size)
 }
 
 // roundUp returns a power of two with room for n and some growth.

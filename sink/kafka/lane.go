@@ -65,6 +65,10 @@ type lane struct {
 	proven   bool
 	draining bool
 
+	// oversized: the broker may reject the latest batch for its size. If its message is then
+	// left out, a later batch that is still in flight would have the wrong sequences.
+	oversized bool
+
 	broker   *broker // of the leader; nil while unknown
 	listed   bool    // is in broker.ready
 	waiting  *time.Timer
@@ -164,7 +168,7 @@ func (l *lane) sendable() bool {
 	if l.seq != nil && !l.synchronized() || l.ses.txn != nil && !l.added {
 		return false
 	}
-	return l.inflight == 0 || l.proven && l.inflight < l.ses.s.o.RequestsInFlight
+	return l.inflight == 0 || l.proven && !l.oversized && l.inflight < l.ses.s.o.RequestsInFlight
 }
 
 // poke lists the lane at its broker if it has something to send.
@@ -198,6 +202,7 @@ func (l *lane) next() *batch {
 	l.sentAt = now
 	l.inflight++
 	b := l.takeBatch()
+	l.oversized = len(b.entries) == 1 && b.size() > max(l.t.limit, l.t.batchBytes)
 	if l.seq != nil {
 		l.withState(func(p *partitionState) {
 			b.base, b.repeated = p.base, p.send(b.first, b.first+int64(len(b.entries)), now)

@@ -3,8 +3,10 @@ package kafka
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -48,5 +50,43 @@ func (s *Sink) mayPublish() bool {
 		return true
 	default:
 		return s.ready == nil
+	}
+}
+
+// recordTooLarge returns the error for a batch of one message that has size bytes as sent.
+func (ses *session) recordTooLarge(bt *batch, size int) error {
+	l, m := bt.l, bt.entries[0].Message
+	excess := &sink.Excess{Size: size, Rejects: ses.s.atLeastAsLarge(l.id(), size)}
+	limit := "max.message.bytes is unknown without the DescribeConfigs permission"
+	remedy := "run `" + ses.s.commands.alter(l.t.name, fmt.Sprintf("%s=%d", configMaxMessage, roundUp(size))) + "` and raise the consumers' fetch limits"
+	switch was := l.t.limit; {
+	case size > maxBatchBytes:
+		limit, excess.Limit = fmt.Sprintf("a request is limited to %d", maxBatchBytes), maxBatchBytes
+		remedy = "set oversize with a lower max_message_bytes"
+	case was >= size:
+		limit = fmt.Sprintf("max.message.bytes has been lowered from %d", was)
+	case was > 0:
+		limit, excess.Limit = fmt.Sprintf("max.message.bytes is %d", was), was
+	}
+	if ses.s.o.Compression == "none" {
+		remedy += ", or enable compression"
+	}
+	err := errcode.KafkaMessageTooLarge.Errorf("kafka: %w (%d bytes; %s), topic %s partition %d, sequence %d; fix: %s",
+		ErrRecordTooLarge, size, limit, l.t.name, l.partition, m.Sequence, remedy)
+	return &sink.TooLargeError{Sequence: m.Sequence, SubIndex: m.SubIndex, Err: err, Excess: excess}
+}
+
+// atLeastAsLarge returns sink.Excess.Rejects. It covers only the rejected message's
+// partition, because others may have stored later messages under an earlier limit.
+func (s *Sink) atLeastAsLarge(id wire.PartitionID, rejected int) func(*sink.Message) (int, bool) {
+	return func(m *sink.Message) (int, bool) {
+		if m.Partition != id.Partition || m.Topic != id.Topic || m.Framed() < rejected {
+			return 0, false
+		}
+		if m.Size() > wire.MaxPayload {
+			return m.Size(), true
+		}
+		encoded, err := s.compressors.AppendBatch(nil, wire.BatchParams{}, []wire.Entry{wire.NewEntry(m, m.Size())})
+		return len(encoded), err == nil && len(encoded) >= rejected
 	}
 }

@@ -133,9 +133,9 @@ func (l *lane) run() {
 			}
 		} else {
 			e = l.queue.at(l.sent)
-			if l.policy > 0 && e.wire+metadataRoom+len(l.s.sink.opt.producerName()) > l.policy {
+			if l.policy > 0 && l.s.sink.entrySize(e.wire) > l.policy {
 				// Accepted before the policy was known.
-				err := exceedsTopicLimit(l.topic, e.id, e.size, l.policy)
+				err := l.s.sink.exceedsTopicLimit(e.m, e.id, l.policy)
 				l.mu.Unlock()
 				l.abandon(l.s.refuse(err))
 				return

@@ -48,13 +48,58 @@ func (s *Sink) MessageLimit(ctx context.Context, topic string) (int, error) {
 	return limit, nil
 }
 
-func tooLarge(id int64, detail, fix string) error {
+func tooLarge(id int64, detail, fix string) *sink.TooLargeError {
 	return &sink.TooLargeError{Sequence: id >> subIndexBits, SubIndex: uint16(id & maxSubIndex),
 		Err: errcode.PulsarTooLarge.Errorf("%w: %s; fix: %s", ErrTooLarge, detail, fix)}
 }
 
-func exceedsTopicLimit(topic string, id, size int64, limit int) error {
-	return tooLarge(id, fmt.Sprintf("%d bytes, the topic's maxMessageSize is %d including metadata, topic %s, sequence %d", size, limit, topic, id>>subIndexBits), topicSizeFix)
+// exceedsSinkLimit returns the error for a message above Options.MaxMessageBytes.
+func (s *Sink) exceedsSinkLimit(m *sink.Message, id int64) error {
+	limit := s.opt.MaxMessageBytes
+	err := tooLarge(id, fmt.Sprintf("%d bytes, the limit is %d, topic %s, sequence %d", m.Size(), limit, m.Topic, m.Sequence),
+		"raise the broker's maxMessageSize and the sink's max_message_bytes, or exclude the table")
+	err.Excess = &sink.Excess{Size: m.Size(), Limit: limit, Rejects: func(later *sink.Message) (int, bool) {
+		return later.Size(), later.Size() > limit
+	}}
+	return err
+}
+
+// entrySize returns what counts toward a topic's limit, for a result of wireSize.
+func (s *Sink) entrySize(wire int) int { return wire + metadataRoom + len(s.opt.producerName()) }
+
+// exceedsTopicLimit returns the error for a message above its topic's maxMessageSize.
+func (s *Sink) exceedsTopicLimit(m *sink.Message, id int64, limit int) error {
+	topic := m.Topic
+	err := tooLarge(id, fmt.Sprintf("%d bytes, the topic's maxMessageSize is %d including metadata, topic %s, sequence %d", m.Size(), limit, topic, m.Sequence), topicSizeFix)
+	err.Excess = &sink.Excess{Size: s.entrySize(wireSize(m, id)), Limit: limit, Rejects: func(later *sink.Message) (int, bool) {
+		size := s.entrySize(wireSize(later, id))
+		return size, size > limit && later.Topic == topic
+	}}
+	return err
+}
+
+// limitFor returns the topic's limit, or 0. It reads the limit again before it would
+// reject a message, because an operator may have raised it.
+func (l *lane) limitFor(wire int) int {
+	l.mu.Lock()
+	policy := l.policy
+	l.mu.Unlock()
+	s := l.s.sink
+	if policy == 0 || s.entrySize(wire) <= policy {
+		return policy
+	}
+	name, err := parseTopic(l.topic)
+	if err != nil {
+		return policy
+	}
+	current, err := s.admin.maxMessageSize(l.s.ctx, name)
+	if err != nil {
+		return policy
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.policy = current
+	return current
 }
 
 // topicLimit returns the topic's own limit on the size of an entry, 0 if there is

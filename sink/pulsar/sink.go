@@ -163,17 +163,13 @@ func (l *lane) check(m *sink.Message, id int64, wire int) error {
 	bad := func(fix, format string, args ...any) error {
 		return errcode.PulsarInvalidMessage.Errorf("%s, topic %s, sequence %d; fix: %s", fmt.Sprintf(format, args...), m.Topic, m.Sequence, fix)
 	}
-	l.mu.Lock()
-	policy := l.policy
-	l.mu.Unlock()
-	opt := &l.s.sink.opt
-	size := m.Size()
+	s := l.s.sink
+	policy := l.limitFor(wire)
 	switch {
-	case size > opt.MaxMessageBytes:
-		return tooLarge(id, fmt.Sprintf("%d bytes, the limit is %d, topic %s, sequence %d", size, opt.MaxMessageBytes, m.Topic, m.Sequence),
-			"raise the broker's maxMessageSize and the sink's max_message_bytes, or exclude the table")
-	case policy > 0 && wire+metadataRoom+len(opt.producerName()) > policy:
-		return exceedsTopicLimit(m.Topic, id, int64(size), policy)
+	case m.Size() > s.opt.MaxMessageBytes:
+		return s.exceedsSinkLimit(m, id)
+	case policy > 0 && s.entrySize(wire) > policy:
+		return s.exceedsTopicLimit(m, id, policy)
 	case m.Sequence < 0 || m.Sequence > maxSequence:
 		return bad("use sequences in that range", "the sequence is not between 0 and %d", int64(maxSequence))
 	case m.SubIndex > maxSubIndex:

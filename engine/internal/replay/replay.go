@@ -87,6 +87,7 @@ func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) 
 		return err
 	}
 	o.Owner, o.SourceEnd, o.Successor = w.Env.Owner, w.gate.End, successor
+	o.Drift, o.Mirror = w.Env.Drift, current.Mirror
 	if err := recipe.Follow(&o); err != nil {
 		return err
 	}

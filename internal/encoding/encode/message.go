@@ -100,9 +100,11 @@ func (x *Writer) take() {
 	s.Messages = s.Messages[:len(s.Messages)-1]
 }
 
-// keep removes the last message again if the topic holds it, or a replay withholds it.
+// keep removes the last message again if it is omitted, the topic holds it, or a replay withholds it.
 func (x *Writer) keep(o *outgoing, to *target) {
-	if to.published != nil && to.published.Skip(x.last(), o.e.Txn, o.rowNumber()) {
+	if x.snapshot != nil && o.r != nil && x.omits(o, x.last()) {
+		x.take()
+	} else if to.published != nil && to.published.Skip(x.last(), o.e.Txn, o.rowNumber()) {
 		x.take()
 	} else if w := x.session.withholding; w != nil && w.withholds(x.last(), o.rejectedBy) {
 		x.take()

@@ -49,6 +49,7 @@ type Options struct {
 	Oversize        Oversize
 	MaxMessageBytes int
 	DeadLetterTopic string
+	Mirror          bool
 }
 
 // Key chooses the message key.

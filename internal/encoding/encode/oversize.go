@@ -57,6 +57,15 @@ const raiseLimitRemedy = "raise the topic's limit, " + ResetRemedy
 
 var errOversize = errors.New("the message is larger than the limit")
 
+// sizeError is errOversize with its numbers.
+type sizeError struct{ size, limit int }
+
+func (e *sizeError) Error() string {
+	return fmt.Sprintf("%v: %d bytes, the limit is %d", errOversize, e.size, e.limit)
+}
+
+func (e *sizeError) Unwrap() error { return errOversize }
+
 // compileOversize checks the options that are about large messages.
 func (o *Options) compileOversize(c *compiled, fault func(string, ...any)) {
 	if o.Oversize > DeadLetterOversize {
@@ -127,7 +136,7 @@ func (x *Writer) send(o *outgoing) (next uint16, err error) {
 	}
 	m := x.put(o, o.to, value, o.sub, sink.Header{})
 	m.JSON = o.json
-	if o.to.limit <= 0 || m.Framed() <= o.to.limit {
+	if o.to.limit <= 0 || !x.exceedsLimit(m, o.to) {
 		x.keep(o, o.to)
 		return o.sub + 1, nil
 	}
@@ -155,6 +164,9 @@ func (x *Writer) send(o *outgoing) (next uint16, err error) {
 		return next, nil // DDL needs no dead letter: the stub omits only its text
 	}
 	x.counters.deadLetters.Add(1)
+	if x.optional() {
+		x.session.omissions.Report(driftOf(o.p.table, event.DriftOversized, describeSize(size, o.to.limit)+", and became a dead letter"))
+	}
 	return x.split(o, o.p.dead, next)
 }
 
@@ -228,22 +240,5 @@ func (x *Writer) stub(o *outgoing, size int, sum []byte) error {
 
 // tooLarge returns the error that stops the sink instead of dropping data (I3).
 func (x *Writer) tooLarge(o *outgoing, size int, more, remedy string) error {
-	return stopAt(errcode.SinkMessageTooLarge, o.e, fmt.Errorf("topic %s: %w: %d bytes, the limit is %d%s", o.to.topic, errOversize, size, o.to.limit, more), remedy)
-}
-
-// Rejection is a change whose message the broker found too large. The next session
-// publishes everything before it and stops, so it is never skipped (I3).
-type Rejection struct {
-	Ordinal int64
-	Err     error
-}
-
-// barred returns the error to stop with before the change with this ordinal, or nil.
-func (x *Writer) barred(e *event.Event, ordinal int64) error {
-	r := x.session.rejected
-	if r == nil || r.Ordinal != ordinal {
-		return nil
-	}
-	return stopAt(errcode.SinkMessageTooLarge, e, r.Err, "set oversize: stub (and max_message_bytes if the limit was lowered), or exclude the table, then run `binlogmq reload`; "+
-		"to switch to or from split or dead_letter, also "+ResetRemedy)
+	return stopAt(errcode.SinkMessageTooLarge, o.e, fmt.Errorf("topic %s: %w%s", o.to.topic, &sizeError{size, o.to.limit}, more), remedy)
 }

@@ -197,8 +197,8 @@ func (x *Writer) tombstone(r *event.Row, p *plan, key []byte, sub uint16, link s
 		return 0, x.tooLarge(&o, len(key), fmt.Sprintf(": a change has at most %d messages", MaxSubIndex+1), "exclude the table")
 	}
 	m := x.put(&o, o.to, nil, sub, sink.Header{})
-	if size := m.Framed(); o.to.limit > 0 && size > o.to.limit {
-		return 0, x.tooLarge(&o, size, ": the key alone is too large", "exclude the table")
+	if x.exceedsLimit(m, o.to) {
+		return 0, x.tooLarge(&o, m.Framed(), ": the key alone is too large", "exclude the table")
 	}
 	x.keep(&o, o.to)
 	return sub + 1, nil

@@ -65,7 +65,9 @@ type Start struct {
 	Origins     bool               // see OriginHeader
 	Transaction *TransactionCounts // if the cursor is inside a counted transaction
 	Withheld    []Selection        // those that reach past the cursor
-	Rejected    *Rejection         // nil if the broker has rejected no change
+	Rejected    []*Rejection       // oldest first
+	Omissions   Omissions          // nil if no row is optional
+	OmitAbove   int                // replaces Options.MaxMessageBytes for optional rows under StopOversize
 
 	// EarlierBefore is the ordinal below which an earlier release may have sent
 	// messages. Those are repeated in its format, and without saved key forms.
@@ -75,14 +77,18 @@ type Start struct {
 // Session encodes consecutive events, starting at a cursor. The properties of a
 // topic stay fixed once it has looked them up.
 type Session struct {
-	encoder  *Encoder
-	planner  *planner
-	offset   int64
-	origins  bool
-	earlier  int64 // see Start.EarlierBefore
-	epoch    []byte
-	rejected *Rejection
-	ddlTo    atomic.Pointer[target] // where DDL statements go
+	encoder *Encoder
+	planner *planner
+	offset  int64
+	origins bool
+	earlier int64 // see Start.EarlierBefore
+	epoch   []byte
+	ddlTo   atomic.Pointer[target] // where DDL statements go
+
+	rejected     []*Rejection
+	lastRejected int64 // their highest ordinal
+	omissions    Omissions
+	omitAbove    int
 
 	withholding *withholding        // nil unless a replay leaves out rows
 	counter     *transactionCounter // nil without transaction metadata
@@ -101,6 +107,10 @@ func (e *Encoder) NewSession(ctx context.Context, topics Topics, start Start) (_
 func (e *Encoder) newSession(topics Topics, start Start) *Session {
 	s := &Session{encoder: e, offset: start.Offset, epoch: strconv.AppendInt(nil, start.Epoch, 10), rejected: start.Rejected}
 	s.origins, s.earlier = start.Origins, start.EarlierBefore
+	s.omissions, s.omitAbove = start.Omissions, start.OmitAbove
+	for _, r := range s.rejected {
+		s.lastRejected = max(s.lastRejected, r.Ordinal)
+	}
 	s.planner = &planner{o: &e.o, c: &e.c, topics: topics, uniqueKeys: start.UniqueKeys,
 		pins: map[string]target{}, resolving: new(sync.Mutex)}
 	s.planner.useFormat(false)
@@ -131,8 +141,9 @@ type Part struct {
 	Event   *event.Event
 	Dropped uint32 // rows without a message; set by [Writer.Write]
 
-	plan *plan // of rows, of a truncate for the table's topic, or of transaction metadata; else nil
-	ddl  bool  // the statement is published
+	plan     *plan         // of rows, of a truncate for the table's topic, or of transaction metadata; else nil
+	ddl      bool          // the statement is published
+	snapshot *snapshotRows // nil unless rows can be omitted
 }
 
 // Plan prepares an event and reports whether a writer needs it. last is the
@@ -145,6 +156,7 @@ func (s *Session) Plan(ctx context.Context, e *event.Event, last int64) (part Pa
 	}
 	switch {
 	case e.Kind == event.Rows && e.Skip < e.Rows:
+		part.snapshot = s.planOmissions(e)
 		if part.plan, err = p.of(ctx, e.Table); err == nil && part.plan.replay != nil && len(part.plan.replay.checks) > 0 {
 			s.withholding.extend(p.topics, last)
 		}

@@ -40,6 +40,10 @@ type Writer struct {
 	out Output
 	s   *Slab
 
+	// Of the current event.
+	snapshot       *snapshotRows // nil unless rows can be omitted
+	loggedOmission bool
+
 	old, new event.Row     // halves of a split update
 	merged   []event.Value // after image completed from the before image
 
@@ -99,6 +103,7 @@ func (x *Writer) Write(parts []Part, out Output) (r Result, err error) {
 // part writes the messages of one event. On an error it returns the ordinal of
 // the failing change.
 func (x *Writer) part(p *Part) (failed int64, err error) {
+	x.snapshot, x.loggedOmission = p.snapshot, false
 	switch e := p.Event; e.Kind {
 	case event.DDL:
 		return e.Ordinal, x.statement(p)
@@ -125,7 +130,12 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 		n, payload := len(x.s.Messages), x.s.Payload
 		row := x.sc.Row()
 		row.Table = p.keyed
-		if err := x.change(row, p); err != nil {
+		if x.snapshot == nil {
+			err = x.change(row, p)
+		} else {
+			err = x.snapshotChange(row, p)
+		}
+		if err != nil {
 			x.s.Messages, x.s.Payload = x.s.Messages[:n], payload // never send part of a change
 			if p.replay.mayFail() {
 				err = replayConflict(err)
