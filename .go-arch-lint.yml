@@ -40,6 +40,7 @@ components:
   factory: { in: internal/factory }
   state: { in: internal/state }
   recovery: { in: internal/recovery/** }
+  policy: { in: internal/verify/policy }
   verify: { in: internal/verify/** }
   operator: { in: internal/operator }
   engine: { in: engine/** }
@@ -48,7 +49,7 @@ components:
   cmd: { in: cmd/** }
   helpers: { in: internal/** }
 
-commonComponents: [helpers]
+commonComponents: [helpers, policy]
 
 deps:
   store: { mayDependOn: [event] }

@@ -49,6 +49,9 @@ func formerDefinition(history *schema.History, name ddl.Name) string {
 
 // tableDrops returns event.Drift.Tables for a dropped database.
 func tableDrops(history *schema.History, database event.Drift, captured *tablefilter.Filter) (all []event.Drift) {
+	if history.Former(ddl.Name{Schema: database.Schema}) != nil {
+		all = []event.Drift{} // the list is complete, even if it is empty
+	}
 	for _, name := range history.FormerTables(database.Schema) {
 		if !canDrift(captured, name.Schema, name.Table) {
 			continue
@@ -89,7 +92,9 @@ func statementDrift(s *event.Statement, captured *tablefilter.Filter) (all []eve
 		case c.Action == event.ActionRename && slices.Contains(toolcopy.Originals(c.Old.Name), c.Name):
 			add(c.Schema, c.Name, event.DriftAlter, "an online schema change")
 		case c.Action == event.ActionRename && c.Old != event.Name{Schema: c.Schema, Name: c.Name}:
-			add(c.Schema, c.Name, event.DriftRename, "renamed from "+c.Old.Schema+"."+c.Old.Name)
+			if add(c.Schema, c.Name, event.DriftRename, "renamed from "+c.Old.Schema+"."+c.Old.Name); canDrift(captured, c.Schema, c.Name) {
+				all[len(all)-1].From = c.Old
+			}
 			replaced := slices.ContainsFunc(s.Changes, func(other event.Change) bool {
 				return other.Action == event.ActionRename && other.Schema == c.Old.Schema && other.Name == c.Old.Name
 			})

@@ -19,6 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/engine/internal/repair"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/verify/scratch"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/store"
@@ -84,6 +85,7 @@ type Engine struct {
 	limiter *memlimit.Limiter
 	budget  *store.Budget
 	pacer   *repair.Pacer
+	space   *scratch.Space
 
 	reloading      lock // held to replace the next two fields
 	current        atomic.Pointer[config.Config]
@@ -109,7 +111,8 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		opts.LogLevel = new(slog.LevelVar)
 		opts.Logger = factory.NewAdjustableLogger(cfg.Log, opts.LogLevel, os.Stderr)
 	}
-	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), log: opts.Logger, started: time.Now(), store: opts.State, reloading: newLock(), done: make(chan struct{})}
+	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), space: scratch.New(),
+		log: opts.Logger, started: time.Now(), store: opts.State, reloading: newLock(), done: make(chan struct{})}
 	for _, w := range cfg.Warnings() {
 		e.log.Warn(w.Message, "key", w.Key, "line", w.Line, "hint", w.Hint)
 	}

@@ -84,7 +84,12 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	p.letterCase = factory.NewCaseWatch(cfg.global, cfg.Destination, p.warnAboutCase)
 	p.exposures = newExposureWatch(cfg)
 	watched := p.SourceState
-	watched.OnTable, watched.OnStatement, watched.Drift = p.letterCase.Table, p.exposures.statement, p.driftRecorder("")
+	drift := p.driftRecorder("")
+	watched.OnTable, watched.Drift = p.letterCase.Table, drift
+	watched.OnStatement = func(s *event.Statement) {
+		p.exposures.statement(s)
+		drift.Statement(s)
+	}
 	if p.source, err = e.drivers.NewReader(p.Config, watched, e.log, 0); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (e *Engine) Recover(ctx context.Context, destination string, request admin.
 	if state.IsDriftChoice(request.Choice) {
 		p, err := e.pipeline(destination)
 		if err == nil {
-			result.Drift, err = p.Drifts.ApplyChoice(ctx, e.cfg.Path(), p.settings.Load().Destination, request)
+			err = p.Drifts.ApplyChoice(ctx, e.cfg.Path(), p.settings.Load().Destination, request, &result)
 		}
 		return result, err
 	}
@@ -47,7 +47,7 @@ func (e *Engine) Recover(ctx context.Context, destination string, request admin.
 		return result, err
 	}
 	if request.Choice == "" {
-		result.Drift, err = x.Drifts.ApplyChoice(ctx, e.cfg.Path(), s.settings.Load().Destination, request)
+		err = x.Drifts.ApplyChoice(ctx, e.cfg.Path(), s.settings.Load().Destination, request, &result)
 		return result, err
 	}
 	selected, err := executor.Select(stops, request)

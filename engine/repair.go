@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/engine/internal/repair"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
 )
@@ -28,7 +29,7 @@ func (p *pipeline) driftRecorder(sink string) *state.DriftRecorder {
 
 func (p *pipeline) runRepairs() {
 	if p.engine.drivers == nil { // a simulated source has no tables to compare
-		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Log: p.Log}
+		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Space: p.engine.space, Log: p.Log}
 		r.Run(p.soft)
 	}
 }
@@ -43,16 +44,34 @@ func (h repairHost) Settings() (*config.Config, *config.Destination) {
 
 func (h repairHost) Ready(sink string) bool {
 	d := h.status(h.ring())
-	return d.Connected && d.Error == "" && len(d.Snapshot.Queue) == 0 && slices.ContainsFunc(d.Sinks, func(s admin.Sink) bool {
+	snapshotting := slices.ContainsFunc(d.Snapshot.Queue, func(o admin.SnapshotOrder) bool { return o.Reason != snapshot.ReasonRepair })
+	return d.Connected && d.Error == "" && !snapshotting && slices.ContainsFunc(d.Sinks, func(s admin.Sink) bool {
 		return s.Name == sink && s.State == bridge.Running.String() && s.Error == "" && !s.Replaying && s.LagSeconds < maxRepairLag.Seconds()
 	})
+}
+
+func (h repairHost) AwaitRead(ctx context.Context, end event.Position) (err error) {
+	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 10*time.Millisecond) {
+		s := h.source.Status()
+		at := event.Position{File: s.File, Offset: s.Offset, ServerUUID: s.ServerUUID}
+		switch {
+		case at.Reached(&end), s.LagKnown && !s.Behind && s.SourceAsked.After(began):
+			return nil
+		case !s.Connected || time.Since(began) > repairPatience:
+			return errors.New("the stream has not reached the end of the binlog")
+		}
+	}
+	return err
 }
 
 // Publish withdraws a request that cannot finish, because its evidence would be old by then.
 func (h repairHost) Publish(ctx context.Context, o admin.SnapshotOrder) error {
 	request, err := state.NewSnapshotRequest(h.settings.Load().Destination, &o)
-	if err == nil {
-		err = h.Snapshots.Order(ctx, request)
+	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 50*time.Millisecond) {
+		// The repairs of other sinks and of cascades share the queue.
+		if err = h.Snapshots.Order(ctx, request); !errors.Is(err, snapshot.ErrQueueFull) || time.Since(began) > repairPatience {
+			break
+		}
 	}
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 50*time.Millisecond) {
 		status := h.Snapshots.Status()
@@ -78,6 +97,11 @@ func (r *sinkRunner) notes(warnings []string) *admin.SinkNotes {
 	}
 	for _, t := range p.Drifts.Checked(r.cfg.Name) {
 		out.Checked = append(out.Checked, admin.CheckedTable{Table: t.Name(), Equal: t.Equal, Rows: t.Rows, Deletes: t.Deletes, Problem: t.Problem, Uncovered: t.Uncovered})
+	}
+	if out.AutoRepair {
+		for _, t := range p.Drifts.Tables(r.cfg.Name) {
+			out.Tables = append(out.Tables, t.Describe(p.engine.cfg.Path(), p.settings.Load().Destination))
+		}
 	}
 	return out
 }

@@ -20,7 +20,7 @@ type Drift struct {
 	Definition string
 
 	// Tables has an event for each table of a dropped database, if all their
-	// definitions are known.
+	// definitions are known. Otherwise it is nil.
 	Tables []Drift
 }
 

@@ -45,7 +45,7 @@ func (o *Operator) recoverStopped(ctx context.Context, d *config.Destination, st
 		return result, err
 	}
 	if state.IsDriftChoice(request.Choice) {
-		result.Drift, err = x.Drifts.ApplyChoice(ctx, o.Config.Path(), d, request)
+		err = x.Drifts.ApplyChoice(ctx, o.Config.Path(), d, request, &result)
 		return result, err
 	}
 	known, err := state.LoadFailures(ctx, store, d.Name)
@@ -63,7 +63,7 @@ func (o *Operator) recoverStopped(ctx context.Context, d *config.Destination, st
 		return result, err
 	}
 	if request.Choice == "" {
-		result.Drift, err = x.Drifts.ApplyChoice(ctx, o.Config.Path(), d, request)
+		err = x.Drifts.ApplyChoice(ctx, o.Config.Path(), d, request, &result)
 		return result, err
 	}
 	selected, err := executor.Select(stops, request)

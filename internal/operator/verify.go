@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/verify"
+	"github.com/binlogmq/binlogmq/meta"
 )
 
 // Verify compares a sink's topics with their tables, and repairs them if opts
@@ -18,9 +19,11 @@ import (
 // error, it returns the results that it has.
 func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.Sink, opts verify.Options, show func(*verify.Result)) (results []*verify.Result, failed error) {
 	drift := o.liveDrift(ctx, d, s)
-	opts.Reason = "verify"
 	// The verifier limits each access to the store, not the whole run.
-	_, err := o.inspect(ctx, func(_ context.Context, store state.Store) error {
+	_, err := o.inspect(ctx, func(bounded context.Context, store state.Store) (err error) {
+		if opts.Drift, err = state.LoadDrift(bounded, store, d.Name); err != nil && !errors.Is(err, meta.ErrDamaged) {
+			return err
+		}
 		var v *verify.Verifier
 		if v, failed = verify.New(o.Config, d, s, store, opts, o.Log); failed != nil {
 			return nil
@@ -34,7 +37,10 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 			return nil
 		}
 		if failed = o.Confirm(); failed == nil {
-			failed = v.Repair(ctx, func(order admin.SnapshotOrder) error { return o.repair(ctx, d, order, opts.Wait) }, show)
+			failed = v.Repair(ctx, func(order admin.SnapshotOrder, _ int64) error { return o.repair(ctx, d, order, opts.Wait) })
+		}
+		if failed == nil {
+			failed = v.Confirm(ctx, show)
 		}
 		return nil
 	})
@@ -66,14 +72,15 @@ func (o *Operator) liveDrift(ctx context.Context, d *config.Destination, s *conf
 func (o *Operator) clearDrift(ctx context.Context, d *config.Destination, s *config.Sink, drift []admin.Drift, results []*verify.Result, all bool) {
 	settled := map[string]state.SinkTable{}
 	for _, r := range results {
-		if all = all && (r.Settled() || r.Refused()); r.Settled() {
+		clean := r.Converged() || s.AutoRepair == nil && r.Settled()
+		if all = all && (clean || r.Refused()); clean {
 			settled[r.Table] = state.SinkTable{Schema: r.Name().Schema, Table: r.Name().Table}
 		}
 	}
 	if all && len(settled) > 0 {
 		settled[state.SinkTable{}.Name()] = state.SinkTable{}
 	}
-	request := admin.RecoverRequest{Sink: s.Name, Choice: state.Acknowledge, Exact: true}
+	request := admin.RecoverRequest{Sink: s.Name, Choice: state.Acknowledge, Exact: true, Equal: s.AutoRepair != nil}
 	for _, record := range drift {
 		if table, ok := settled[record.Table]; ok {
 			if request.Tables = append(request.Tables, table.Pattern()); record.Last.After(request.UpTo) {
@@ -118,6 +125,8 @@ func (o *Operator) describeRepairs(s *config.Sink, results []*verify.Result) (pl
 func (o *Operator) repair(ctx context.Context, d *config.Destination, order admin.SnapshotOrder, wait time.Duration) error {
 	if order.Repair == nil {
 		wait = math.MaxInt64 // a whole table
+	} else {
+		order.Repair.Reason = "verify"
 	}
 	id, target, err := o.StartSnapshot(ctx, d, order)
 	if err != nil {

@@ -50,12 +50,10 @@ func TestNoRepairIsPromisedForUncoveredTable(t *testing.T) {
 	d := &config.Destination{Name: "d", Sinks: []config.Sink{{Name: "k", AutoRepair: config.DefaultAutoRepair()}}}
 	r := l.Record(DriftRecord{SinkTable: SinkTable{"k", "db", "keyless"}, Cause: event.DriftTruncate})
 
-	// The table may have got a key since an earlier comparison.
-	l.Check(r.SinkTable, func(c *CheckedTable) { c.Checked, c.Uncovered = r.Since.Add(-time.Hour), true })
 	if got := l.Describe(r, "", d); !got.Automatic || !strings.HasPrefix(got.Fix, "binlogmq verify") {
 		t.Errorf("before the attempt: %+v", got)
 	}
-	l.Check(r.SinkTable, func(c *CheckedTable) { c.Checked = r.Since.Add(time.Second) })
+	l.Check(r.SinkTable, func(c *CheckedTable) { c.Obstacle = NotComparable })
 	if got := l.Describe(r, "", d); got.Automatic || !strings.HasSuffix(got.Fix, "--choice acknowledge") {
 		t.Errorf("after the attempt: %+v", got)
 	}

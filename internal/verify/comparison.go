@@ -3,12 +3,13 @@ package verify
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
+	"errors"
 	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/verify/extsort"
 )
 
@@ -22,11 +23,19 @@ type comparison struct {
 	snapshotsEnd int64            // the ordinal of their last chunk
 	partitions   []*partition
 
+	producers   producers
+	ownsNothing bool
+
+	// Each pass compares the keys whose digests leave that remainder.
+	pass, passes  uint64
 	entries       *extsort.Sorter
-	added, judged uint64    // counts of entries
-	bytes         int64     // of the added entries
-	scanned       time.Time // before the first scan
-	rechecking    bool      // only keys with flagRecheck are judged
+	added, judged uint64 // counts of entries
+	scannedRows   uint64 // of the current table, in all passes alike
+	rechecking    bool   // only keys with flagRecheck are judged
+
+	scanned time.Time  // before the first scan
+	ends    [][2]int64 // the segment and offset of each partition when the first keys were judged
+	written *slotSet   // see keysWrittenSince
 
 	record  []byte // scratch space
 	columns digests
@@ -34,40 +43,86 @@ type comparison struct {
 
 var fractionalClasses = []event.Class{event.ClassDecimal, event.ClassFloat, event.ClassDouble, event.ClassTime, event.ClassDatetime, event.ClassTimestamp}
 
-func newComparison(v *Verifier, topic *topic) *comparison {
-	c := &comparison{Verifier: v, topic: topic, index: newTableIndex(topic.tables), digester: newDigester(), entries: extsort.New(sortMemory)}
+// maxPasses ends the attempts to fit a comparison on the disk. No number helps if one key has too many messages.
+const maxPasses = 1 << 12
+
+func newComparison(v *Verifier, topic *topic, passes uint64) *comparison {
+	if topic.digester == nil {
+		topic.digester = newDigester()
+	}
+	started, _ := v.saved.Origin()
+	c := &comparison{Verifier: v, topic: topic, index: newTableIndex(topic.tables), digester: topic.digester, ownsNothing: v.atLeastOnce(),
+		producers: producers{started: started.UnixMilli(), numbers: map[string]int32{}}, passes: passes, entries: v.opts.newSorter(sortMemory)}
 	for _, t := range topic.tables {
-		t.tally = newTally()
+		t.tally, t.comparison, t.keyColumns = newTally(), c, nil
+		t.others = v.opts.Drift.Of(v.sinkTable(t.name), topic.name).Others
 		for _, col := range t.layout.Value.Columns {
 			c.digester.declare(column{v.fieldName(col.Name), slices.Contains(fractionalClasses, col.Class)})
+		}
+		for _, i := range t.layout.Key {
+			t.keyColumns = append(t.keyColumns, c.digester.id([]byte(v.fieldName(t.definition.Columns[i].Name))))
 		}
 	}
 	return c
 }
 
-// run sets the results of the topic's tables.
+// compareTopic sets the results of a topic's tables, in as many passes as the disk requires.
+func (v *Verifier) compareTopic(ctx context.Context, topic *topic) error {
+	for topic.passes = max(topic.passes, 1); ; topic.passes *= 2 {
+		err := newComparison(v, topic, topic.passes).run(ctx)
+		if !errors.Is(err, extsort.ErrFull) || topic.passes >= maxPasses {
+			return err
+		}
+		v.plan.clear()
+	}
+}
+
 func (c *comparison) run(ctx context.Context) error {
 	defer func() { c.entries.Clear() }()
-	if err := c.loadSnapshots(ctx); err != nil {
-		return err
+	if c.nominees == nil {
+		if err := c.loadSnapshots(ctx); err != nil {
+			return err
+		}
 	}
-	if err := c.awaitSink(ctx); err != nil {
+	for ; c.pass < c.passes; c.pass++ {
+		if err := c.runPass(ctx); err != nil {
+			return err
+		}
+	}
+	for _, t := range c.topic.tables {
+		if err := c.decide(ctx, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *comparison) runPass(ctx context.Context) error {
+	c.partitions, c.rechecking = nil, false
+	for _, t := range c.topic.tables {
+		t.unsettled = false
+	}
+	begin := c.awaitSink
+	if c.nominees != nil {
+		begin = c.addNominated
+	}
+	if err := begin(ctx); err != nil {
 		return err
 	}
 	if err := c.readTopic(ctx, phaseEarlier); err != nil {
 		return err
 	}
-	c.scanned = time.Now()
+	if c.pass == 0 {
+		c.scanned = time.Now()
+	}
 	if err := c.scanAndJudge(ctx); err != nil {
 		return err
 	}
-	if c.rechecking = slices.ContainsFunc(c.topic.tables, func(t *table) bool { return t.unsettled }); c.rechecking {
-		if err := c.scanAndJudge(ctx); err != nil {
-			return err
-		}
+	for i := 0; c.pass == 0 && i < len(c.partitions); i++ {
+		c.ends = append(c.ends, [2]int64{c.partitions[i].Segment, c.partitions[i].Offset})
 	}
-	for _, t := range c.topic.tables {
-		c.summarize(t)
+	if c.rechecking = slices.ContainsFunc(c.topic.tables, func(t *table) bool { return t.unsettled }); c.rechecking {
+		return c.scanAndJudge(ctx)
 	}
 	return nil
 }
@@ -78,12 +133,19 @@ func (c *comparison) scanAndJudge(ctx context.Context) error {
 	if err := c.reader.WaitVisible(ctx); err != nil {
 		return err
 	}
+	scan := c.scanTable
+	if c.nominees != nil {
+		scan = c.lookUpNominated
+	}
 	for _, t := range c.topic.tables {
 		if !c.rechecking || t.unsettled || c.topic.anonymous {
-			if err := c.scanTable(ctx, t); err != nil {
+			if err := scan(ctx, t); err != nil {
 				return err
 			}
 		}
+	}
+	if err := c.afterScan(ctx); err != nil {
+		return err
 	}
 	if err := c.awaitSink(ctx); err != nil {
 		return err
@@ -94,13 +156,33 @@ func (c *comparison) scanAndJudge(ctx context.Context) error {
 	return c.judgeAll(ctx)
 }
 
-func (c *comparison) add(e *entry) error {
-	c.added++
-	e.index = c.added
-	c.record = e.append(c.record[:0])
-	if c.bytes += int64(len(c.record)); c.opts.TempBytes > 0 && c.bytes > c.opts.TempBytes {
-		return errcode.VerifyTempFile.Errorf("the comparison needs more than %d bytes of temporary disk space; fix: raise auto_repair.temp_bytes", c.opts.TempBytes)
+func (c *comparison) afterScan(ctx context.Context) error {
+	if c.opts.AfterScan == nil || c.nominees != nil {
+		return nil
 	}
+	c.opts.Progress(Progress{Step: "waiting for the stream"})
+	end, err := c.binlogEnd(ctx)
+	if err != nil {
+		return err
+	}
+	return c.opts.AfterScan(ctx, end)
+}
+
+// includes reports whether the current pass compares a key.
+func (c *comparison) includes(e *entry) bool {
+	return (c.nominees == nil || c.nominees.admits(e)) && binary.BigEndian.Uint64(e.key[8:])%c.passes == c.pass
+}
+
+func (c *comparison) add(e *entry) error {
+	if e.index = c.added; e.phase == phaseRow {
+		c.scannedRows++
+		e.index = c.scannedRows
+	}
+	if !c.includes(e) {
+		return nil
+	}
+	c.added++
+	c.record = e.append(c.record[:0])
 	return tempFileError(c.entries.Add(c.record))
 }
 
@@ -109,7 +191,7 @@ func (c *comparison) add(e *entry) error {
 func (c *comparison) judgeAll(ctx context.Context) error {
 	sorted := c.entries
 	defer sorted.Clear()
-	c.entries = extsort.New(sortMemory)
+	c.entries = c.opts.newSorter(sortMemory)
 	progress := c.startStep(Progress{Step: "comparing " + c.topic.name, Unit: "rows and messages", Total: int64(c.added - c.judged)}, 0)
 	c.judged = c.added
 	var g keyGroup

@@ -64,29 +64,53 @@ func (c *comparison) loadSnapshots(ctx context.Context) error {
 	return nil
 }
 
-// explainAbsence judges the rows of one partition that have no message. They are
-// missing only if a snapshot published the whole table, and retention has removed
-// nothing since. firstRow is their lowest index.
-func (c *comparison) explainAbsence(t *table, in int32, firstRow uint64) verdict {
-	if c.opts.record(t.name, event.DriftRename) != nil {
-		return noMessage
+// explainAbsence returns the evidence about the rows of one partition that have no message:
+// whether the whole table was published, and whether retention may have removed messages
+// since. firstRow is their lowest index.
+func (c *comparison) explainAbsence(t *table, known *state.TableDrift, in int32, firstRow uint64) (covered, mayHaveExpired bool) {
+	if known.HasPending(event.DriftRename) || known.WasExcluded {
+		return true, false
 	}
-	result := neverSnapshotted
+	retainedSince := func(at time.Time) bool {
+		return known.HasPending(event.DriftTopicRecreated, event.DriftCluster) || len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool {
+			return !p.Untrimmed && (p.oldest.IsZero() || !p.oldest.Before(at))
+		})
+	}
+	if covered = known.Covered.After(known.Audit.Selection.Since); covered && retainedSince(known.Covered) {
+		return true, false
+	}
+	mayHaveExpired = covered
 	for i, s := range c.snapshots {
 		if !readsAll(&s, t) || !c.readFor(&s, t) {
 			continue
 		}
-		retained := state.TopicRecreated(c.opts.Drift, c.topic.name) || len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool {
-			return !p.Untrimmed && (p.oldest.IsZero() || !p.oldest.Before(s.Request.At))
-		})
+		reached := known.Audit.Selection.UnchangedSince(s.Request.At) || c.reachedTopic(i+1, t)
 		// A snapshot starts with the lowest keys, so retention removes those first.
-		if first, ok := t.firstRow[snapshotPartition{i + 1, in}]; !retained && (!ok || first > firstRow) {
-			result = expired
-		} else if c.reachedTopic(i+1, t) {
-			return noMessage
+		if first, ok := t.firstRow[snapshotPartition{i + 1, in}]; !retainedSince(s.Request.At) && (!ok || first > firstRow) {
+			covered, mayHaveExpired = covered || reached, true
+		} else if reached {
+			return true, false
 		}
 	}
-	return result
+	return covered, mayHaveExpired
+}
+
+// fillScope is the part of a table that the snapshot settings select.
+type fillScope struct {
+	table bool
+	where string
+}
+
+func (s fillScope) everyRow() bool { return s.table && s.where == "" }
+
+func (v *Verifier) fillScopeOf(t *table) fillScope {
+	s := fillScope{table: matches(v.destination.Snapshot.Tables, t.name)}
+	for name, condition := range v.destination.Snapshot.Where {
+		if name == t.result.Table || s.where == "" && strings.EqualFold(name, t.result.Table) {
+			s.where = condition
+		}
+	}
+	return s
 }
 
 // readsAll reports whether a snapshot asked for every row of a table.

@@ -36,13 +36,17 @@ func (v *Verifier) loadCursor(ctx context.Context) (*event.Cursor, error) {
 	return &r.Cursor, err
 }
 
+func (v *Verifier) binlogEnd(ctx context.Context) (event.Position, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(v.opts.Wait, state.Timeout))
+	defer cancel()
+	return v.source.End(ctx)
+}
+
 // awaitSink returns once the broker has the finished snapshots, and all changes
 // of the tables that were logged before the call. The saved cursor proves that
 // on any node.
 func (c *comparison) awaitSink(ctx context.Context) error {
-	bounded, cancel := context.WithTimeout(ctx, max(c.opts.Wait, state.Timeout))
-	defer cancel()
-	end, err := c.source.End(bounded)
+	end, err := c.binlogEnd(ctx)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package verify
 import (
 	"encoding/binary"
 	"hash/maphash"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/internal/verify/message"
 )
@@ -13,11 +14,15 @@ const (
 	nullDigest        = 0
 	maxLabelBytes     = 300
 
+	// longValue is the bit of a value's digest which says that it can be, or become, a stub.
+	longValue    = 1
+	minStubBytes = 100
+
 	// maxColumnNames bounds the memory that other producers' field names can take.
 	maxColumnNames = 1 << 16
 )
 
-// keyDigest identifies a message key, whatever schema it was written with.
+// keyDigest identifies the values of a message key, whatever schema and names it was written with.
 type keyDigest [keyDigestBytes]byte
 
 // digests is a list of column IDs, each with the digest of a value.
@@ -38,6 +43,16 @@ func (d digests) find(column uint32, hint int) (value uint64, found bool) {
 		}
 	}
 	return nullDigest, false
+}
+
+// sumWithout combines the digests of all columns but the given ones, in any order.
+func (d digests) sumWithout(omitted []uint32) (sum uint64) {
+	for i := range d.len() {
+		if column, value := d.at(i); !slices.Contains(omitted, column) {
+			sum += value * uint64(2*column+1)
+		}
+	}
+	return sum
 }
 
 // digester reduces keys and values to digests that are comparable within a topic.
@@ -80,7 +95,7 @@ func (d *digester) setKey(e *entry, key *message.Key) {
 		id := d.id(f.Name)
 		e.keyNames = e.keyNames*1_000_003 + id
 		value := f.Canonical(d.columns[id].fractional)
-		d.text = append(binary.AppendUvarint(binary.AppendUvarint(d.text, uint64(id)), uint64(len(value))), value...)
+		d.text = append(binary.AppendUvarint(d.text, uint64(len(value))), value...)
 	}
 	for i, seed := range d.seeds {
 		binary.BigEndian.PutUint64(e.key[8*i:], maphash.Bytes(seed, d.text))
@@ -97,7 +112,10 @@ func (d *digester) appendColumns(dst digests, fields []message.Field) digests {
 		}
 		id, value := d.id(f.Name), uint64(nullDigest)
 		if !f.IsNull() {
-			value = maphash.Bytes(d.seeds[0], f.Canonical(d.columns[id].fractional))
+			value = maphash.Bytes(d.seeds[0], f.Canonical(d.columns[id].fractional)) &^ longValue
+		}
+		if len(f.Value) >= minStubBytes {
+			value |= longValue
 		}
 		dst = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(dst, id), value)
 	}

@@ -21,6 +21,10 @@ const (
 	flagTombstone  // it has no value, so only its key's bytes say what it deletes
 	flagSuperseded // a later update changed its key
 	flagProtected  // its key may show a value that column rules hide by now
+	flagAdopted    // an operator has made it this sink's
+	flagNominated
+	flagFiltered // it only says that the row exists, whether or not it passes the sink's filter
+	flagSelected // it only says that snapshot.where selects the row
 )
 
 // entry is the digest of a row or a message.
@@ -31,7 +35,8 @@ type entry struct {
 
 	table     int32
 	partition int32 // -1 for a row whose partition is unknown
-	flags     uint8
+	producer  int32
+	flags     uint16
 	keyBytes  uint64 // digest of the key as the broker sees it; 0 stands for all forms of the key
 	keyNames  uint32 // digest of the key's field names
 	snapshot  int    // 1-based index in comparison.snapshots, or 0
@@ -50,13 +55,13 @@ func (e *entry) sharesSlot(other *entry) bool {
 	return e.keyBytes == other.keyBytes && (e.partition == other.partition || e.partition < 0 || other.partition < 0)
 }
 
-func (e *entry) is(flag uint8) bool { return e.flags&flag != 0 }
+func (e *entry) is(flag uint16) bool { return e.flags&flag != 0 }
 
 // append encodes e, so that entries sort by key, phase and index.
 func (e *entry) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(append(append(dst, e.key[:]...), byte(e.phase)), e.index)
 	dst = binary.BigEndian.AppendUint64(dst, e.keyBytes)
-	for _, n := range [...]int64{int64(e.table), int64(e.partition), int64(e.flags), int64(e.keyNames), int64(e.snapshot), e.sequence, e.time} {
+	for _, n := range [...]int64{int64(e.table), int64(e.partition), int64(e.producer), int64(e.flags), int64(e.keyNames), int64(e.snapshot), e.sequence, e.time} {
 		dst = binary.AppendVarint(dst, n)
 	}
 	for _, b := range [...][]byte{e.columns, e.unmasked, e.label, e.image, e.stored} {
@@ -77,7 +82,7 @@ func decodeEntry(b []byte) *entry {
 		return n
 	}
 	return &entry{key: keyDigest(take(keyDigestBytes)), phase: phase(take(1)[0]), index: binary.BigEndian.Uint64(take(8)), keyBytes: binary.BigEndian.Uint64(take(8)),
-		table: int32(number()), partition: int32(number()), flags: uint8(number()), keyNames: uint32(number()),
+		table: int32(number()), partition: int32(number()), producer: int32(number()), flags: uint16(number()), keyNames: uint32(number()),
 		snapshot: int(number()), sequence: number(), time: number(),
 		columns: take(number()), unmasked: take(number()), label: take(number()), image: take(number()), stored: take(number())}
 }

@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"context"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge"
@@ -22,7 +23,17 @@ type format struct {
 
 	shaped     *encode.Previewer
 	unmasked   *encode.Previewer // without masks, hashes and truncation
+	unfiltered *encode.Previewer
 	partitions map[string]int32
+}
+
+// loadFormat brings the format up to date with the sink's saved state.
+func (v *Verifier) loadFormat(ctx context.Context) (err error) {
+	if _, err := v.loadCursor(ctx); err != nil {
+		return err
+	}
+	v.format, err = v.newFormat()
+	return err
 }
 
 func (v *Verifier) newFormat() (f *format, err error) {
@@ -50,7 +61,11 @@ func (v *Verifier) newFormat() (f *format, err error) {
 	if f.shaped, err = previewer(); err != nil {
 		return nil, err
 	}
-	s.Columns = slices.Clone(s.Columns)
+	s.Filters = nil
+	if f.unfiltered, err = previewer(); err != nil {
+		return nil, err
+	}
+	s.Filters, s.Columns = v.sink.Filters, slices.Clone(s.Columns)
 	for i := range s.Columns {
 		s.Columns[i].Mask, s.Columns[i].Hash, s.Columns[i].Truncate = nil, nil, nil
 	}

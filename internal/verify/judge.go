@@ -3,6 +3,8 @@ package verify
 import (
 	"context"
 	"slices"
+
+	"github.com/binlogmq/binlogmq/internal/verify/policy"
 )
 
 // keyGroup collects the entries of one message key. Tables that share a topic
@@ -10,22 +12,23 @@ import (
 type keyGroup struct {
 	key       keyDigest
 	histories []*history
-	slots     []slot
+	slots     []*entry // the last message for each key as the broker sees it: some bytes in one partition
 }
 
 // history is what is known about one key of one table. Its size does not depend
 // on the number of messages.
 type history struct {
-	table   *table
-	row     *entry   // nil if the scan found none
-	last    []*entry // the last message in each slot
-	shared  bool     // the messages may belong to several rows
-	foreign bool     // some message is not provably this sink's
-	recheck bool
-	resent  bool // a repair republishes the row
+	table    *table
+	row      *entry   // nil if the scan found none
+	last     []*entry // the last message in each slot
+	shared   bool     // the messages may belong to several rows
+	filtered bool     // the row exists outside the sink's filter
+	selected bool     // snapshot.where selects it
+	recheck  bool
+	resent   bool // a repair republishes the row
 
-	touched bool    // messages arrived during the scan
-	best    verdict // if touched, of all states that the scan can have seen
+	touched bool           // messages arrived during the scan
+	best    policy.Message // if touched, of all states that the scan can have seen
 }
 
 func (g *keyGroup) of(t *table) *history {
@@ -47,25 +50,43 @@ func (c *comparison) extend(g *keyGroup, e *entry) {
 	case e.table == otherTable || e.is(flagTombstone):
 		return
 	case e.table == anyTable:
-		if len(g.histories) == 0 {
-			if i := slices.IndexFunc(c.topic.tables, func(t *table) bool { return t.hasKeyLike(e) }); i >= 0 {
-				g.of(c.topic.tables[i])
-			}
-		}
-		for _, h := range g.histories {
-			h.shared = h.shared || c.topic.anonymous && len(g.histories) > 1
-			c.apply(h, e)
-		}
+		c.applyToAny(g, e)
 		return
 	}
 	switch t := c.tables[e.table]; {
 	case !t.hasKeyLike(e):
 		t.rekeyed = t.rekeyed || e.is(flagOwn) || e.sequence > 0
+	case e.is(flagFiltered):
+		g.of(t).filtered = true
+	case e.is(flagSelected):
+		g.of(t).selected = true
 	case e.phase == phaseRow:
 		h := g.of(t)
-		h.row, h.shared = e, h.row != nil && !t.keyIsUnique()
+		twice := c.nominees != nil && h.row != nil && slices.Equal(h.row.image, e.image) // by its key and by its parent
+		h.row, h.shared = e, h.row != nil && !twice && !t.keyIsUnique()
 	default:
 		c.apply(g.of(t), e)
+	}
+}
+
+// applyToAny gives a message that does not name its table to those with a row of that key,
+// or else to one table that could have it.
+func (c *comparison) applyToAny(g *keyGroup, m *entry) {
+	rows := 0
+	for _, h := range g.histories {
+		if h.row != nil && h.table.hasKeyLike(m) {
+			rows++
+			h.shared = h.shared || c.topic.anonymous && rows > 1
+			c.apply(h, m)
+		}
+	}
+	if rows > 0 {
+		return
+	}
+	if i := slices.IndexFunc(g.histories, func(h *history) bool { return h.table.hasKeyLike(m) }); i >= 0 {
+		c.apply(g.histories[i], m)
+	} else if t := c.tableOf(m); t.hasKeyLike(m) {
+		c.apply(g.of(t), m)
 	}
 }
 
@@ -79,7 +100,7 @@ func (c *comparison) apply(h *history, m *entry) {
 		}
 		h.best = min(h.best, c.judge(h, m, nil))
 	}
-	h.recheck, h.foreign = h.recheck || m.is(flagRecheck), h.foreign || !m.is(flagOwn)
+	h.recheck = h.recheck || m.is(flagRecheck)
 	if i := slices.IndexFunc(h.last, m.sharesSlot); i >= 0 {
 		h.last[i] = m
 	} else {
@@ -115,72 +136,79 @@ func (e *entry) follows(other *entry) bool {
 
 // judge compares the key's row with a message. Both may be absent. differing, if
 // not nil, receives the names of the columns that are not equal.
-func (c *comparison) judge(h *history, m *entry, differing *[]string) verdict {
+func (c *comparison) judge(h *history, m *entry, differing *[]string) policy.Message {
 	gone := m == nil || m.is(flagDeleted) || h.table.truncations[phaseEarlier].follows(m)
 	switch {
 	case h.row == nil && (gone || h.table.truncations[phaseLater].follows(m)):
-		return equal
+		return policy.Equal
 	case h.row == nil:
-		return noRow
+		return policy.Orphan
 	case m == nil:
-		return noMessage
+		return policy.Absent
 	case gone:
-		return deletedInTopic
-	case m.is(flagOversized):
-		return oversized
+		return policy.Deleted
+	case m.is(flagOversized) && m.columns.len() == 0:
+		return policy.Stub
 	case m.is(flagUnreadable):
-		return unreadable
+		return policy.Undecodable
 	}
 	return c.judgeColumns(h, m, differing)
 }
 
-func (c *comparison) judgeColumns(h *history, m *entry, differing *[]string) verdict {
-	result, common := equal, 0
+func (c *comparison) judgeColumns(h *history, m *entry, differing *[]string) policy.Message {
+	result, common := policy.Equal, 0
+	if m.is(flagOversized) {
+		result = policy.Stub
+	}
 	for i := range h.row.columns.len() {
 		column, want := h.row.columns.at(i)
 		got, found := m.columns.find(column, i)
 		if found {
 			common++
 		}
-		if got == want {
+		if got == want || m.is(flagOversized) && want&longValue != 0 && (got == nullDigest || got&longValue != 0) {
 			continue
 		}
 		// Where NULLs are omitted, an absent column is NULL if it existed at the time.
 		since := h.table.columnSince[column]
 		added := !found && (since == 0 || m.sequence < since)
 		if unmasked, ok := h.row.unmasked.find(column, i); added || ok && got == unmasked {
-			result = max(result, olderColumns)
+			result = max(result, policy.OlderColumns)
 			continue
 		}
-		if result = valuesDiffer; differing != nil {
+		if result = policy.OtherValues; differing != nil {
 			*differing = append(*differing, c.digester.columns[column].name)
 		}
 	}
 	switch {
 	case common == 0:
-		return unreadable
+		return policy.Undecodable
 	case common < m.columns.len():
-		return max(result, olderColumns)
+		return max(result, policy.OlderColumns)
 	}
 	return result
 }
 
-// settle records the verdicts of a complete group.
-func (c *comparison) settle(ctx context.Context, g *keyGroup) error {
+// differs reports whether a message is provably not the row's current one.
+func differs(m policy.Message) bool { return m >= policy.Absent }
+
+// settle records the differences of a complete group.
+func (c *comparison) settle(ctx context.Context, g *keyGroup) (err error) {
 	for _, h := range g.histories {
 		if c.rechecking && !h.recheck {
 			continue
 		}
-		if !h.touched {
+		if h.filtered = h.filtered && h.row == nil; !h.touched {
 			h.best = c.judge(h, h.latest(), nil)
 			h.table.sharesKeys = h.table.sharesKeys || h.shared
 		}
-		g.judgeSharedSlots(h)
-		var err error
-		if h.touched && h.best.differs() && !c.rechecking {
+		switch g.judgeSharedSlots(h); {
+		case h.touched && differs(h.best) && !c.rechecking:
 			err = c.postpone(h)
-		} else {
-			err = c.count(h, c.qualify(ctx, g, h))
+		case h.row != nil:
+			err = c.countRow(h)
+		case h.best != policy.Equal:
+			err = c.countOrphan(ctx, h)
 		}
 		if err != nil {
 			return err
@@ -198,32 +226,10 @@ func (c *comparison) postpone(h *history) error {
 	h.table.unsettled = true
 	for _, last := range h.last {
 		m := *last
-		if m.phase, m.flags = phaseEarlier, m.flags|flagRecheck; h.foreign {
-			m.flags &^= flagOwn
-		}
+		m.phase, m.flags = phaseEarlier, m.flags|flagRecheck
 		if err := c.add(&m); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// qualify turns a difference into unknown if the evidence is incomplete, and
-// decides whether an extra key may be deleted.
-func (c *comparison) qualify(ctx context.Context, g *keyGroup, h *history) verdict {
-	switch {
-	case !h.best.differs():
-		return h.best
-	case h.touched:
-		return changing
-	case slices.ContainsFunc(c.partitions, func(p *partition) bool { return p.Overtaken }):
-		return expired
-	case h.best != noRow:
-		return h.best
-	case h.foreign || g.slotOf(h.latest()).foreign:
-		return foreignKey
-	case c.opts.DeleteExtra:
-		return c.rehearseDelete(ctx, h)
-	}
-	return noRow
 }

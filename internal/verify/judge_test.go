@@ -4,9 +4,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/verify/message"
 )
 
@@ -32,8 +34,9 @@ func TestInterleavings(t *testing.T) {
 		"r1 l2 l3 | r4 l4 l5": "",
 	} {
 		items := &table{layout: encode.Layout{Value: new(event.Table)}}
-		v := &Verifier{opts: Options{Progress: func(Progress) {}}, sink: new(config.Sink), tables: []*table{items}}
-		c := newComparison(v, &topic{tables: v.tables})
+		v := &Verifier{opts: Options{Progress: func(Progress) {}, Drift: new(state.DriftLog)}, saved: new(bridge.State), format: new(format),
+			sink: &config.Sink{Pulsar: new(config.Pulsar), Tombstones: new(true)}, tables: []*table{items}}
+		c := newComparison(v, &topic{tables: v.tables}, 1)
 		for scan := range strings.SplitSeq(steps, "|") {
 			c.rechecking = items.unsettled
 			for step := range strings.FieldsSeq(scan) {
@@ -50,7 +53,9 @@ func TestInterleavings(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		c.summarize(items)
+		if err := c.decide(t.Context(), items); err != nil {
+			t.Fatal(err)
+		}
 		got := ""
 		for _, f := range items.result.Findings {
 			got += f.Reason

@@ -2,10 +2,12 @@ package verify
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/verify/message"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -17,11 +19,30 @@ func (c *comparison) scanTable(ctx context.Context, t *table) error {
 		return err
 	}
 	progress := c.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Total: estimate}, c.opts.RowRate)
-	return c.reader.Scan(ctx, t.name, "", progress.batch(), func(e *event.Event) error {
-		if err := c.addRows(ctx, t, *e); err != nil {
-			return err
-		}
-		return progress.add(ctx, int(e.Rows))
+	scan := func(where string, add func(event.Event) error) error {
+		return c.reader.Scan(ctx, t.name, where, progress.batch(), func(e *event.Event) error {
+			if err := add(*e); err != nil {
+				return err
+			}
+			return progress.add(ctx, int(e.Rows))
+		})
+	}
+	c.scannedRows = 0
+	err = scan("", func(rows event.Event) error { return c.addRows(ctx, t, rows) })
+	if err != nil || !c.sink.Mirror || !t.fill.table || t.fill.where == "" {
+		return err
+	}
+	return scan(t.fill.where, func(rows event.Event) error { return c.markRows(ctx, t, c.format.shaped, rows, flagSelected) })
+}
+
+// markRows adds entries that only attach a flag to the keys of rows.
+func (c *comparison) markRows(ctx context.Context, t *table, previewer *encode.Previewer, rows event.Event, flag uint16) error {
+	rows.Txn = new(event.Txn)
+	return c.format.preview(ctx, previewer, &rows, func(_ *sink.Message, key *message.Key, _ *message.Value) error {
+		e := entry{phase: phaseRow, table: t.id, flags: flag}
+		c.digester.setKey(&e, key)
+		e.label = nil
+		return c.add(&e)
 	})
 }
 
@@ -36,6 +57,13 @@ func (c *comparison) addRows(ctx context.Context, t *table, rows event.Event) er
 			return nil
 		})
 		if err != nil {
+			return err
+		}
+	}
+	if t.layout.Filtered && c.opts.DeleteExtra {
+		// A row that the filter drops need not be encodable. It then counts as gone, but the stream refuses its delete.
+		err := c.markRows(ctx, t, c.format.unfiltered, rows, flagFiltered)
+		if _, unencodable := errors.AsType[*encode.StopError](err); err != nil && !unencodable {
 			return err
 		}
 	}

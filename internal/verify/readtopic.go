@@ -33,17 +33,9 @@ type partition struct {
 // readTopic adds entries for the messages that it has not read yet.
 func (c *comparison) readTopic(ctx context.Context, when phase) error {
 	progress := c.startStep(Progress{Step: "reading topic " + c.topic.name, Unit: "messages"}, c.opts.MessageRate)
-	bounded, cancel := context.WithTimeout(ctx, max(c.opts.Wait, minBrokerWait))
-	defer cancel()
-	counts, err := c.broker.Recount(bounded, []string{c.topic.name})
-	if err != nil {
-		return topicError(ctx, err)
+	if err := c.findPartitions(ctx); err != nil {
+		return err
 	}
-	for i := int32(len(c.partitions)); i < counts[c.topic.name]; i++ {
-		c.partitions = append(c.partitions, &partition{ScanCursor: sink.ScanCursor{Topic: c.topic.name, Partition: i, State: c.saved.Sink}})
-	}
-	// The sink uses added partitions only from its next epoch.
-	c.format.partitions[c.topic.name] = cmp.Or(c.saved.Partitions[c.topic.name], counts[c.topic.name])
 	for _, p := range c.partitions {
 		err := c.readPartition(ctx, p, func(r *sink.Record) error {
 			return cmp.Or(c.addMessage(ctx, p, when, r), progress.add(ctx, 1))
@@ -53,6 +45,32 @@ func (c *comparison) readTopic(ctx context.Context, when phase) error {
 		}
 	}
 	return nil
+}
+
+func (c *comparison) findPartitions(ctx context.Context) error {
+	counts, err := c.Partitions(ctx, c.topic.name)
+	for i := int32(len(c.partitions)); i < counts[c.topic.name]; i++ {
+		c.partitions = append(c.partitions, &partition{ScanCursor: sink.ScanCursor{Topic: c.topic.name, Partition: i, State: c.saved.Sink}})
+	}
+	// The sink uses added partitions only from its next epoch.
+	c.format.partitions[c.topic.name] = cmp.Or(c.saved.Partitions[c.topic.name], counts[c.topic.name])
+	return err
+}
+
+// keysWrittenSince returns the keys that have got a message since the comparison judged any.
+func (c *comparison) keysWrittenSince(ctx context.Context) (*slotSet, error) {
+	if c.written == nil {
+		c.written = new(slotSet)
+		for i, p := range c.partitions {
+			if p.Segment, p.Offset = 0, 0; i < len(c.ends) {
+				p.Segment, p.Offset = c.ends[i][0], c.ends[i][1]
+			}
+		}
+	}
+	if err := c.awaitSink(ctx); err != nil {
+		return c.written, err
+	}
+	return c.written, c.readTopic(ctx, phaseLater)
 }
 
 // readPartition retries broker errors until they have lasted for Options.Wait.
@@ -71,7 +89,7 @@ func (c *comparison) readPartition(ctx context.Context, p *partition, visit func
 		if p.Offset != before {
 			moved = time.Now()
 		}
-		if time.Since(moved) > max(c.opts.Wait, minBrokerWait) || backoff.Wait(ctx) != nil {
+		if time.Since(moved) > c.brokerWait() || backoff.Wait(ctx) != nil {
 			return topicError(ctx, fmt.Errorf("partition %d: %w", p.Partition, err))
 		}
 		c.log.Warn("cannot read a topic; retrying", "topic", p.Topic, "partition", p.Partition, "error", err)
@@ -90,6 +108,7 @@ func (c *comparison) addMessage(ctx context.Context, p *partition, when phase, r
 	if pending := c.applyHeaders(&e, p, r); pending {
 		return nil
 	}
+	e.producer = c.producers.observe(r, &e)
 	key, value, err := c.format.decode(ctx, p.Topic, r)
 	switch {
 	case err != nil:
@@ -104,7 +123,12 @@ func (c *comparison) addMessage(ctx context.Context, p *partition, when phase, r
 	if len(r.Key) == 0 || value.Kind == message.Statement {
 		return nil
 	}
-	c.digester.setKey(&e, key)
+	if c.digester.setKey(&e, key); c.written != nil {
+		if value.Kind == message.Upsert {
+			c.written.add(e.keyBytes, e.partition)
+		}
+		return nil
+	}
 	// A tombstone does not name its table, but the delete before it does.
 	if len(r.Value) == 0 && e.keyBytes == p.lastDelete {
 		return nil
@@ -122,6 +146,9 @@ func (c *comparison) addMessage(ctx context.Context, p *partition, when phase, r
 		e.label = nil
 		return c.add(&e)
 	}
+	if !e.is(flagOwn) && c.tableOf(&e).others.IsAdopted(p.Partition, r.Segment, r.Offset) {
+		e.flags |= flagAdopted
+	}
 	if value.Kind == message.Upsert {
 		c.setRow(&e, key, value.Row)
 		c.keepKey(&e, key, r.Key)
@@ -136,12 +163,15 @@ func (c *comparison) addMessage(ctx context.Context, p *partition, when phase, r
 }
 
 func (c *comparison) setRow(e *entry, key *message.Key, row []message.Field) {
+	if c.nominees != nil && c.nominees.admits(e) {
+		c.nominees.noteRow(c.topic.tables, e, key, row)
+	}
 	c.columns = c.digester.appendColumns(c.columns[:0], row)
 	if e.columns = c.columns; e.table == anyTable {
 		return
 	}
 	t := c.tables[e.table]
-	if t.imager != nil && e.is(flagOwn) {
+	if c.opts.DeleteExtra && e.is(flagOwn|flagAdopted) && c.includes(e) {
 		e.image = t.imager.Image(key, row, maxImageBytes)
 	}
 	for i := 0; c.format.omitsNulls && e.sequence > 0 && i < e.columns.len(); i++ {
@@ -153,7 +183,7 @@ func (c *comparison) setRow(e *entry, key *message.Key, row []message.Field) {
 // applyHeaders copies a message's metadata to e. It joins split values in r, and
 // reports whether more parts follow.
 func (c *comparison) applyHeaders(e *entry, p *partition, r *sink.Record) (pending bool) {
-	if r.Own {
+	if r.Own && !c.ownsNothing {
 		e.flags |= flagOwn
 	}
 	for _, h := range r.Headers {

@@ -3,15 +3,14 @@ package verify
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"slices"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
-	"github.com/binlogmq/binlogmq/internal/verify/message"
-	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/internal/verify/policy"
 )
 
 const (
@@ -19,134 +18,61 @@ const (
 	maxImageBytes = snapshot.MaxRepairBytes - imageOverhead
 )
 
-// rehearseDelete returns how an extra key can be deleted. The usual delete must encode,
-// or it would stop the sink, and it must have exactly that key.
-func (c *comparison) rehearseDelete(ctx context.Context, h *history) verdict {
-	m, t := h.latest(), h.table.definition
-	if len(m.image) == 0 {
-		return irreversibleKey
-	}
-	rows := &event.Event{Kind: event.Rows, Op: event.Delete, Rows: 1, Table: t, Images: event.Images{Before: t.AllColumns()}, Raw: m.image,
-		Txn: &event.Txn{Snapshot: &event.Snapshot{ID: "repair", Chunk: 1}}}
-	var got entry
-	err := c.format.preview(ctx, c.format.shaped, rows, func(sent *sink.Message, key *message.Key, value *message.Value) error {
-		if value.Kind == message.Delete {
-			c.digester.setKey(&got, key)
-			got.partition = sent.Partition
-		}
-		return nil
-	})
-	switch {
-	case err != nil || got.key != m.key:
-		return irreversibleKey
-	case got.sharesSlot(m):
-		return noRow
-	case got.keyBytes == m.keyBytes:
-		return movedKey
-	}
-	return outdatedKey
-}
+// Send returns once the sink has published a request. charged is the number of its
+// deletes that count against max_deletes.
+type Send func(request admin.SnapshotOrder, charged int64) error
 
-// step orders the parts of a table's repair. Rows come last, because a consumer may
-// equate a deleted key with a republished one.
-type step uint8
-
-const (
-	stepTombstone step = iota
-	stepDelete
-	stepRow
-)
-
-// repairHeader precedes the image or key in a record of Verifier.repairs. Its order
-// sorts rows by table, step and key.
-type repairHeader struct {
-	Table     int32
-	Step      step
-	Index     uint64
-	Verdict   verdict
-	Bucket    int32 // its partition
-	Partition int32 // of the message
-}
-
-// proposeRepair keeps a row image or a key until its bucket is known to be planned.
-func (c *comparison) proposeRepair(t *table, id bucketID, s step, e *entry, data []byte) error {
-	header, err := binary.Append(c.record[:0], binary.BigEndian, repairHeader{t.id, s, e.index, id.verdict, id.partition, e.partition})
-	if err != nil {
-		return err
-	}
-	return tempFileError(c.repairs.Add(append(header, data...)))
-}
-
-// WithholdDeletes removes the deletes from the plan of a result.
-func (v *Verifier) WithholdDeletes(r *Result) {
-	t := v.tables[slices.IndexFunc(v.tables, func(t *table) bool { return &t.result == r })]
-	for _, b := range t.buckets {
-		if b.planned && b.repairs.Deletes > 0 {
-			b.planned, r.Plan.Rows = false, r.Plan.Rows-b.repairs.Rows
-		}
-	}
-	r.Plan.Deletes, r.Risky, r.Snapshot = 0, 0, false
-}
-
-// Repair carries out the plans in the results of Compare, then compares the
-// affected topics again. send must return once the sink has published a request.
-func (v *Verifier) Repair(ctx context.Context, send func(admin.SnapshotOrder) error, report func(*Result)) error {
+// Repair carries out the plans of the last comparison.
+//
+// Rows follow removals, because a consumer may equate a removed key with a live one.
+// If keys may have moved, the rows also go first, so that a failure loses none.
+func (v *Verifier) Repair(ctx context.Context, send Send) error {
 	if err := v.checkUnchanged(ctx); err != nil {
 		return err
 	}
-	if err := v.sendRepairs(send); err != nil {
+	v.attempts.startRound()
+	began, moving := time.Now(), map[*table]bool{}
+	for _, t := range v.tables {
+		moving[t] = t.countKeys(func(b *bucket) bool { return b.applied() && b.movesRows() && b.repairs.Deletes > 0 }) > 0
+	}
+	batch := repairBatch{Verifier: v, send: send}
+	err := batch.sendAll(ctx, func(t *table, _ *bucket, s step) bool { return moving[t] && s == stepRow })
+	if err != nil {
 		return err
 	}
+	held, again := map[*table]bool{}, map[*table]bool{}
 	for _, t := range v.tables {
-		if t.result.Snapshot {
-			v.opts.Progress(Progress{Step: "republishing " + t.result.Table})
-			if err := send(admin.SnapshotOrder{Sinks: []string{v.sink.Name}, Tables: []string{tablefilter.Literal(t.name.Schema, t.name.Table)}}); err != nil {
-				return err
-			}
+		held[t] = moving[t] && !v.publishedAll(t, began)
+		again[t] = moving[t] && !held[t] && !t.result.Snapshot && t.mayEquateKeys()
+	}
+	batch.repeating = moving
+	err = batch.sendAll(ctx, func(t *table, b *bucket, s step) bool {
+		if s == stepRow {
+			return !moving[t] || again[t]
+		}
+		return !held[t] || !b.movesRows()
+	})
+	for _, t := range v.tables {
+		if err == nil && t.result.Snapshot && !held[t] {
+			err = batch.republish(ctx, t)
 		}
 	}
-	v.repairs.Clear()
-	v.opts.Repair = false
-	repaired := slices.DeleteFunc(slices.Clone(v.topics), func(topic *topic) bool {
-		return !slices.ContainsFunc(topic.tables, func(t *table) bool { return t.result.Repaired != Repairs{} })
-	})
-	return v.compareTopics(ctx, repaired, report)
+	return err
 }
 
-func (v *Verifier) sendRepairs(send func(admin.SnapshotOrder) error) error {
-	var batch repairBatch
-	for record, err := range v.repairs.All() {
-		var header repairHeader
-		var size int
-		if err == nil {
-			size, err = binary.Decode(record, binary.BigEndian, &header)
-		}
-		if err != nil {
-			return tempFileError(err)
-		}
-		t, data, overhead := v.tables[header.Table], bytes.Clone(record[size:]), imageOverhead
-		if !t.buckets[bucketID{header.Verdict, header.Bucket}].planned {
-			continue
-		}
-		if header.Step == stepTombstone {
-			overhead = snapshot.TombstoneOverhead
-		}
-		if t != batch.table || batch.bytes+len(data)+overhead > snapshot.MaxRepairBytes || len(batch.Tombstones) > 0 && header.Step != stepTombstone {
-			if err := v.sendBatch(&batch, send); err != nil {
-				return err
-			}
-			batch = repairBatch{SnapshotRepair: admin.SnapshotRepair{Former: t.former}, table: t, bytes: len(t.former)}
-		}
-		switch batch.bytes += len(data) + overhead; header.Step {
-		case stepTombstone:
-			batch.Tombstones = append(batch.Tombstones, admin.StoredKey{Partition: header.Partition, Key: data})
-		case stepDelete:
-			batch.Deletes = append(batch.Deletes, data)
-		default:
-			batch.Keys = append(batch.Keys, data)
-		}
-	}
-	return v.sendBatch(&batch, send)
+func (b *bucket) applied() bool   { return b.decision.Action == policy.Apply }
+func (b *bucket) movesRows() bool { return b.MayHaveMoved || b.Replaced }
+
+// publishedAll reports whether every row of a table's plan has reached the topic.
+func (v *Verifier) publishedAll(t *table, since time.Time) bool {
+	omitted := t.countKeys(func(b *bucket) bool { return b.applied() && !b.Remove && b.repairs.Rows < b.keys })
+	return omitted == 0 && !v.opts.Drift.Of(v.sinkTable(t.name), t.result.Topic).HasSince(event.DriftOversized, since)
+}
+
+// mayEquateKeys reports whether a database could map a removed key to a live row.
+func (t *table) mayEquateKeys() bool {
+	return t.countKeys(func(b *bucket) bool { return b.NeedsTombstone }) > 0 ||
+		slices.ContainsFunc(t.layout.Key, func(i int) bool { return t.definition.Columns[i].Charset != "" })
 }
 
 // checkUnchanged detects a reload between the plan and its confirmation.
@@ -157,25 +83,114 @@ func (v *Verifier) checkUnchanged(ctx context.Context) error {
 	return v.checkSettings()
 }
 
-// repairBatch is the content of one request.
+// repairBatch collects the content of one request after another.
 type repairBatch struct {
-	admin.SnapshotRepair
+	*Verifier
+	send      Send
+	repeating map[*table]bool // their rows have been counted
+
 	table *table
+	items []repairItem
 	bytes int
 }
 
-func (v *Verifier) sendBatch(b *repairBatch, send func(admin.SnapshotOrder) error) error {
-	t := b.table
-	if t == nil {
-		return nil
+type repairItem struct {
+	planHeader
+	data []byte
+}
+
+// sendAll publishes the selected records of the differences that the policy allows.
+func (r *repairBatch) sendAll(ctx context.Context, selected func(*table, *bucket, step) bool) error {
+	err := r.plan.each(func(h *planHeader, data []byte) error {
+		t := r.tables[h.Table]
+		b := t.buckets[h.Bucket]
+		wanted := b.applied() && selected(t, b, h.Step)
+		if r.attempts.note(h, wanted); !wanted {
+			return nil
+		}
+		return r.add(ctx, t, repairItem{*h, bytes.Clone(data)})
+	})
+	if err != nil {
+		return err
 	}
-	done, plan, request := &t.result.Repaired, t.result.Plan, b.SnapshotRepair
-	v.opts.Progress(Progress{Step: "repairing " + t.result.Table, Unit: "keys", Done: done.Rows + done.Deletes, Total: plan.Rows + plan.Deletes})
-	request.Schema, request.Table, request.Layout, request.Reason = t.name.Schema, t.name.Table, snapshot.Layout(t.definition), v.opts.Reason
-	err := send(admin.SnapshotOrder{Sinks: []string{v.sink.Name}, Repair: &request})
-	if err == nil {
-		done.Rows += int64(len(b.Keys))
-		done.Deletes += int64(len(b.Deletes) + len(b.Tombstones))
+	return r.flush(ctx)
+}
+
+// republish sends all rows of a table, after the removal of keys whose rows are unknown.
+func (r *repairBatch) republish(ctx context.Context, t *table) error {
+	r.opts.Progress(Progress{Step: "republishing " + t.result.Table})
+	if r.opts.Automatic == nil {
+		return r.send(admin.SnapshotOrder{Sinks: []string{r.sink.Name}, Tables: []string{tablefilter.Literal(t.name.Schema, t.name.Table)}}, 0)
 	}
-	return err
+	// Unlike a snapshot, repair requests obey load, and leave out a row that does not fit.
+	err := r.reader.Scan(ctx, t.name, t.fill.where, 0, func(e *event.Event) error {
+		var scanner event.Scanner
+		for scanner.Reset(e); scanner.Next(); {
+			if err := r.add(ctx, t, repairItem{planHeader{Step: stepRow}, snapshot.KeyImage(e.Table, scanner.Row().After)}); err != nil {
+				return err
+			}
+		}
+		return scanner.Err()
+	})
+	if err != nil {
+		return err
+	}
+	return r.flush(ctx)
+}
+
+func (r *repairBatch) add(ctx context.Context, t *table, item repairItem) error {
+	size := len(item.data) + imageOverhead
+	if item.Step == stepTombstone {
+		size = len(item.data) + snapshot.TombstoneOverhead
+	}
+	afterTombstones := len(r.items) > 0 && r.items[0].Step == stepTombstone && item.Step != stepTombstone
+	if t != r.table || afterTombstones || len(t.former)+r.bytes+size > snapshot.MaxRepairBytes {
+		if err := r.flush(ctx); err != nil {
+			return err
+		}
+	}
+	r.table, r.items, r.bytes = t, append(r.items, item), r.bytes+size
+	return nil
+}
+
+func (r *repairBatch) flush(ctx context.Context) error {
+	t := r.table
+	items, err := r.withoutRewrittenKeys(ctx)
+	if r.items, r.bytes = nil, 0; err != nil || len(items) == 0 {
+		return err
+	}
+	request := admin.SnapshotRepair{Schema: t.name.Schema, Table: t.name.Table, Layout: snapshot.Layout(t.definition), Former: t.former}
+	var charged int64
+	for _, item := range items {
+		switch item.Step {
+		case stepTombstone:
+			request.Tombstones = append(request.Tombstones, admin.StoredKey{Partition: item.Partition, Key: item.data})
+		case stepDelete:
+			request.Deletes = append(request.Deletes, item.data)
+		default:
+			request.Keys = append(request.Keys, item.data)
+		}
+		if item.Step != stepRow && t.buckets[item.Bucket].decision.Charged {
+			charged++
+		}
+	}
+	done, plan := &t.result.Repaired, t.result.Plan
+	r.opts.Progress(Progress{Step: "repairing " + t.result.Table, Unit: "keys", Done: done.Rows + done.Deletes, Total: plan.Rows + plan.Deletes})
+	if err := r.send(admin.SnapshotOrder{Sinks: []string{r.sink.Name}, Repair: &request}, charged); err != nil {
+		return err
+	}
+	if done.Deletes += int64(len(request.Deletes) + len(request.Tombstones)); !r.repeating[t] {
+		done.Rows += int64(len(request.Keys))
+	}
+	return nil
+}
+
+// withoutRewrittenKeys returns the items, less the tombstones of keys that have got a
+// message since the comparison. The stream checks the other items against the table.
+func (r *repairBatch) withoutRewrittenKeys(ctx context.Context) ([]repairItem, error) {
+	if len(r.items) == 0 || r.items[0].Step != stepTombstone {
+		return r.items, nil
+	}
+	rewritten, err := r.table.comparison.keysWrittenSince(ctx)
+	return slices.DeleteFunc(r.items, func(item repairItem) bool { return rewritten.has(item.KeyBytes, item.Partition) }), err
 }

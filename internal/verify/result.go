@@ -1,11 +1,12 @@
 package verify
 
 import (
-	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/verify/policy"
 )
 
 // Result is the outcome for one table. The counts from Equal to Unknown are keys.
@@ -27,10 +28,30 @@ type Result struct {
 	Findings []Finding `json:"findings,omitempty"`
 
 	Scanned  time.Time `json:"-"` // the comparison covers all that was committed before it
+	Dropped  bool      `json:"-"` // the table does not exist, and is compared as an empty one
+	Outcome  Outcome   `json:"-"`
 	Plan     Repairs   `json:"-"`
 	Risky    int64     `json:"-"`                 // planned deletes that a consumer may apply after the row's newer message
-	Snapshot bool      `json:"-"`                 // the plan ends with a snapshot of the table
+	Snapshot bool      `json:"-"`                 // the plan ends with all rows of the table
 	Repaired Repairs   `json:"repaired,omitzero"` // the counts above then come from a second comparison
+}
+
+// Outcome sums up the policy's decisions about a table. Its numbers are keys.
+type Outcome struct {
+	Action   policy.Action // the one that is furthest from equal
+	Obstacle policy.Obstacle
+	Keys     int64 // with that action and obstacle
+
+	Applicable     int64 // Result.Plan may have room for only some
+	Unproven       int64
+	OwnDifferences int64
+	DeletesWaiting int64
+	AbsentRows     int64 // that need no message
+
+	Others          state.OtherKeys
+	ActiveProducers []string
+	NoTopic         bool
+	CompactCommand  string // if the topic expires messages
 }
 
 // Repairs counts the keys in repair requests.
@@ -45,12 +66,13 @@ func (r *Result) Differences() int64 { return r.Missing + r.Stale + r.Extra }
 // Name returns the table's name.
 func (r *Result) Name() connector.TableName { return r.name }
 
-// Settled reports whether the comparison found no difference in the keys of this sink,
+// Converged reports whether the comparison found nothing to do.
+func (r *Result) Converged() bool { return r.Err == nil && r.Outcome.Action == policy.Ignore }
+
+// Settled reports whether the comparison proved no difference in the keys of this sink,
 // and was not disturbed by changes.
 func (r *Result) Settled() bool {
-	return r.Err == nil && !slices.ContainsFunc(r.Findings, func(f Finding) bool {
-		return f.Status != Unknown && f.Reason != descriptions[foreignKey].reason || f.Reason == descriptions[changing].reason
-	})
+	return r.Err == nil && r.Outcome.OwnDifferences+r.Outcome.Unproven == 0
 }
 
 // MostlyUnknown reports whether most rows could not be judged.
@@ -72,60 +94,6 @@ type Finding struct {
 type Example struct {
 	Key     string   `json:"key"`
 	Columns []string `json:"columns,omitempty"`
-}
-
-// verdict is the outcome for one key. Lower values are closer to equal.
-type verdict uint8
-
-const (
-	equal verdict = iota
-	olderColumns
-	oversized
-	neverSnapshotted
-	expired
-	changing
-
-	noMessage // the first difference; coverage may still turn it into one of the above
-	deletedInTopic
-	valuesDiffer
-	unreadable
-	noRow
-	foreignKey
-	irreversibleKey
-	outdatedKey
-	movedKey
-	otherKeyFields
-	protectedKey
-	verdicts
-)
-
-func (v verdict) differs() bool { return v >= noMessage }
-
-// Values of Finding.Status.
-const (
-	Missing = "missing"
-	Stale   = "stale"
-	Extra   = "extra"
-	Unknown = "unknown"
-)
-
-var descriptions = [verdicts]struct{ status, reason, text string }{
-	olderColumns:     {Unknown, "older_columns", "the last message predates a change of columns or column rules; the other columns are equal"},
-	oversized:        {Unknown, "oversized", "the last message is a stub, or lacks some of its parts"},
-	neverSnapshotted: {Unknown, "not_snapshotted", "no message, and no finished snapshot is known to cover the row"},
-	expired:          {Unknown, "retention", "retention may have removed the last message"},
-	changing:         {Unknown, "changing", "the key changed during both scans, and matched none of its messages"},
-	noMessage:        {Missing, "no_message", "the row has no message"},
-	deletedInTopic:   {Missing, "deleted", "the row exists, but its last message is a delete"},
-	valuesDiffer:     {Stale, "values", "the last message differs from the row"},
-	unreadable:       {Stale, "format", "the last message is not in the sink's format"},
-	noRow:            {Extra, "no_row", "the key has no row"},
-	foreignKey:       {Extra, "other_producer", "the key has no row, and nothing proves that this sink wrote it, so it is never deleted"},
-	irreversibleKey:  {Extra, "not_deletable", "the key has no row, but the sink's key, filters or column rules allow no safe delete"},
-	outdatedKey:      {Extra, "outdated_key", "the key has an earlier form, so no change of the row replaces it"},
-	movedKey:         {Extra, "other_partition", "the key remains in a partition that its row has left"},
-	otherKeyFields:   {Extra, "other_key_fields", "the key has other fields than the table's key has now"},
-	protectedKey:     {Extra, "protected_key", "the key is outdated, but is not sent again, because column rules may hide its value"},
 }
 
 // count returns the counter of a status.

@@ -2,36 +2,21 @@ package verify
 
 import (
 	"slices"
-	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/verify/message"
+	"github.com/binlogmq/binlogmq/internal/verify/policy"
 )
-
-// slot is one key as the broker sees it: some bytes in one partition. A keyGroup has
-// several after a migration, and tables that share a topic can share one.
-type slot struct {
-	last    *entry
-	foreign bool // some message is not provably this sink's
-}
-
-func (g *keyGroup) slotOf(m *entry) *slot {
-	i := slices.IndexFunc(g.slots, func(s slot) bool { return s.last.sharesSlot(m) })
-	if i < 0 {
-		i, g.slots = len(g.slots), append(g.slots, slot{last: m})
-	}
-	return &g.slots[i]
-}
 
 // fillSlot puts a message in its slot. For the tables that it does not belong to, a
 // delete removes their message, and an upsert replaces one that has no row.
 func (c *comparison) fillSlot(g *keyGroup, m *entry) {
 	for i := 0; m.keyBytes == 0 && i < len(g.slots); i++ {
-		g.slots[i].last.flags |= flagSuperseded
+		g.slots[i].flags |= flagSuperseded
 	}
-	s := g.slotOf(m)
-	s.last, s.foreign = m, s.foreign || !m.is(flagOwn)
+	if i := slices.IndexFunc(g.slots, m.sharesSlot); i >= 0 {
+		g.slots[i] = m
+	} else {
+		g.slots = append(g.slots, m)
+	}
 	for _, h := range g.histories {
 		belongs := !m.is(flagTombstone) && (m.table == anyTable || m.table == h.table.id)
 		uses := slices.ContainsFunc(h.last, m.sharesSlot) || h.row != nil && h.row.sharesSlot(m)
@@ -43,7 +28,7 @@ func (c *comparison) fillSlot(g *keyGroup, m *entry) {
 	}
 }
 
-// judgeSharedSlots corrects the verdict if a gone row's message hides another table's
+// judgeSharedSlots corrects the result if a gone row's message hides another table's
 // row. Deleting that key would delete the live row, so the row is republished instead.
 func (g *keyGroup) judgeSharedSlots(h *history) {
 	hides := func(gone, live *history) bool {
@@ -52,42 +37,45 @@ func (g *keyGroup) judgeSharedSlots(h *history) {
 	}
 	for _, other := range g.histories {
 		if hides(h, other) {
-			h.best = equal
+			h.best = policy.Equal
 		} else if hides(other, h) && !h.touched && other.latest().table != anyTable {
-			h.best = valuesDiffer
+			h.best = policy.OtherValues
 		}
 	}
 }
 
-// settleSlots counts the live messages of this sink that no change of a row will ever
+// settleSlots counts the live messages that no change of a row will ever
 // replace. The histories have judged all others.
 func (c *comparison) settleSlots(g *keyGroup) error {
-	for _, s := range g.slots {
-		m := s.last
-		if s.foreign || m.is(flagDeleted|flagSuperseded) || m.table == otherTable || m.phase == phaseLater ||
+	for _, m := range g.slots {
+		if m.is(flagDeleted|flagSuperseded) || m.table == otherTable || m.phase == phaseLater ||
 			slices.ContainsFunc(g.histories, func(h *history) bool { return h.row != nil && h.row.sharesSlot(m) || h.row == nil && h.latest() == m }) {
 			continue
 		}
 		t := c.tableOf(m)
-		if t.truncations[phaseEarlier].follows(m) || t.truncations[phaseLater].follows(m) || m.is(flagUnreadable) && c.topic.partial {
+		if t.truncations[phaseEarlier].follows(m) || t.truncations[phaseLater].follows(m) || m.is(flagUnreadable) && (c.topic.partial || !m.is(flagOwn)) {
 			continue
 		}
 		h := &history{table: t}
 		if i := slices.IndexFunc(g.histories, func(h *history) bool { return h.table == t }); i >= 0 {
 			h = g.histories[i]
 		}
-		v := outdatedKey
-		switch moved := h.row != nil && h.row.partition >= 0 && h.row.partition != m.partition; {
+		d := difference{mismatch: otherBytes, rowKnown: true}
+		d.RowElsewhere = h.row != nil && h.row.partition >= 0 && h.row.partition != m.partition
+		switch {
 		case !t.hasKeyLike(m):
-			v = otherKeyFields
+			d.mismatch, d.rowKnown = otherFields, t.keyForms[m.keyNames] != otherColumns
+			if !d.rowKnown {
+				h = &history{table: t} // a row with the same values is a coincidence
+			}
 		case h.touched && (h.row == nil || h.row.keyBytes == m.keyBytes):
 			continue // the row may be moving
-		case moved && h.row.keyBytes == m.keyBytes && c.sink.KeyChange == "update":
+		case d.RowElsewhere && h.row.keyBytes == m.keyBytes && c.sink.KeyChange == "update":
 			continue // that setting leaves it
-		case moved:
-			v = movedKey
+		case d.RowElsewhere, slices.ContainsFunc(g.slots, func(other *entry) bool { return other != m && other.keyBytes == m.keyBytes }):
+			d.mismatch = otherPartition
 		}
-		if err := c.countStored(h, m, v); err != nil {
+		if err := c.countRemoval(h, m, d); err != nil {
 			return err
 		}
 	}
@@ -99,35 +87,4 @@ func (c *comparison) tableOf(m *entry) *table {
 		return c.tables[m.table]
 	}
 	return c.topic.tables[max(0, slices.IndexFunc(c.topic.tables, func(t *table) bool { return t.hasKeyLike(m) }))]
-}
-
-// keepKey adds what a tombstone for a message needs.
-func (c *comparison) keepKey(m *entry, key *message.Key, stored []byte) {
-	if !m.is(flagOwn) {
-		return
-	}
-	if c.tableOf(m).mayProtect(key) {
-		m.flags |= flagProtected
-	} else if c.opts.DeleteExtra && len(stored)+snapshot.TombstoneOverhead <= snapshot.MaxRepairBytes {
-		m.stored = stored
-	}
-}
-
-// mayProtect reports whether column rules may hide a part of a key.
-func (t *table) mayProtect(key *message.Key) bool {
-	if !t.hides {
-		return false
-	}
-	named := false
-	for _, f := range key.Fields {
-		name := string(f.Name)
-		if name == "" || name == t.layout.KeyField {
-			continue
-		}
-		truncated := slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.TruncatedTo > 0 && strings.EqualFold(c.Name, name) })
-		if named = true; truncated || !slices.ContainsFunc(t.revealed, func(field string) bool { return strings.EqualFold(field, name) }) {
-			return true
-		}
-	}
-	return !named
 }

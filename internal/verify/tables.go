@@ -2,7 +2,6 @@ package verify
 
 import (
 	"context"
-	"math"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/verify/message"
 )
@@ -22,10 +22,14 @@ type table struct {
 	definition *event.Table
 	former     string // the definition under which it was dropped, if any
 	layout     encode.Layout
-	imager     *message.Imager // nil unless extra keys are to be deleted, and can be
-	revealed   []string        // the fields that are not masked or hashed
-	hides      bool            // column rules may apply to it
+	fill       fillScope
+	imager     *message.Imager
+	revealed   []string // the field of each column, or "" if it is removed, masked or hashed
+	hides      bool     // column rules may apply to it
 
+	comparison *comparison // the last one, which sets the fields below
+	keyColumns []uint32    // their IDs in digests
+	others     state.OtherKeys
 	tally
 	result Result
 }
@@ -40,43 +44,60 @@ type topic struct {
 	anonymous bool
 
 	partial bool // the sink also publishes tables to it that are not compared
+
+	// Repeated comparisons share these.
+	digester *digester
+	passes   uint64
 }
 
-// findTables groups the selected tables by topic.
-func (v *Verifier) findTables(ctx context.Context) error {
-	names, err := v.source.Tables(ctx, math.MaxInt)
+// prepare describes the selected tables, and groups them by topic.
+func (v *Verifier) prepare(ctx context.Context, selected func(connector.TableName) bool) (err error) {
+	if v.listing == nil || v.listing.version != v.opts.Drift.TablesVersion() {
+		_, err = v.List(ctx)
+	} else {
+		err = v.loadFormat(ctx)
+	}
 	if err != nil {
 		return err
 	}
-	for _, r := range v.opts.Drift {
-		name := connector.TableName{Schema: r.Schema, Table: r.Table, Caseless: len(names) > 0 && names[0].Caseless}
-		if r.Definition != "" && v.opts.Repair && v.selected(name) && !slices.Contains(names, name) && matches(v.destination.Tables, name) {
-			names = append(names, name)
-			v.reader.AssumeEmpty(name, r.Definition)
-		}
-	}
+	v.selected, v.tables, v.topics, v.nominees, v.attempts = selected, nil, nil, nil, attempts{}
+	tables := slices.Concat(v.listing.tables, v.findDropped(ctx))
 	var topics []string
 	routed := map[string][]connector.TableName{}
-	for _, name := range names {
-		if !matches(v.sink.Tables, name) {
-			continue
+	for _, t := range tables {
+		if routed[t.Topic] == nil && selected(t.TableName()) {
+			topics, routed[t.Topic] = append(topics, t.Topic), []connector.TableName{}
 		}
-		// A routing error comes up again in describe.
-		to, _ := v.format.shaped.Preview(ctx, &event.Event{Table: &event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless}}, nil)
-		if routed[to.Topic] = append(routed[to.Topic], name); len(routed[to.Topic]) == 1 {
-			topics = append(topics, to.Topic)
+	}
+	for _, t := range tables {
+		if routed[t.Topic] != nil {
+			routed[t.Topic] = append(routed[t.Topic], t.TableName())
 		}
 	}
 	for _, name := range topics {
-		if slices.ContainsFunc(routed[name], v.selected) {
-			v.addTopic(ctx, name, routed[name])
-		}
+		v.addTopic(ctx, name, routed[name])
 	}
 	return context.Cause(ctx)
 }
 
-func (v *Verifier) selected(name connector.TableName) bool {
-	return matches(v.opts.Tables, name) && (v.opts.Skip == nil || !v.opts.Skip(name))
+// findDropped returns the tables that automatic repairs compare as empty ones.
+func (v *Verifier) findDropped(ctx context.Context) (tables []state.ListedTable) {
+	for name := range v.dropped {
+		v.reader.AssumeEmpty(name, "")
+	}
+	v.dropped = map[connector.TableName]string{}
+	for _, r := range v.opts.Drift.Records(v.sink.Name) {
+		if r.Definition == "" || v.opts.Automatic == nil || slices.ContainsFunc(v.listing.tables, func(t state.ListedTable) bool { return t.SinkTable == r.SinkTable }) {
+			continue
+		}
+		t := state.ListedTable{SinkTable: r.SinkTable, Caseless: v.listing.caseless}
+		if name := t.TableName(); matches(v.destination.Tables, name) && matches(v.sink.Tables, name) {
+			t.Topic, v.dropped[name] = v.topicOf(ctx, name), r.Definition
+			v.reader.AssumeEmpty(name, r.Definition)
+			tables = append(tables, t)
+		}
+	}
+	return tables
 }
 
 // matches applies validated patterns.
@@ -99,9 +120,7 @@ func (v *Verifier) addTopic(ctx context.Context, name string, routed []connector
 				continue
 			}
 			t := &table{name: n, result: Result{name: n, Destination: v.destination.Name, Sink: v.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
-			if r := v.opts.record(n, event.DriftDrop); r != nil && selected {
-				t.former = r.Definition
-			}
+			t.former, t.result.Dropped = v.dropped[n]
 			t.result.Err = v.describe(ctx, t)
 			if tables = append(tables, t); len(t.layout.Key) > 0 {
 				topic.anonymous = topic.anonymous || flat && origins[t.layout.KeyValue]
@@ -158,19 +177,17 @@ func (v *Verifier) describe(ctx context.Context, t *table) (err error) {
 	}
 	switch {
 	case len(t.definition.WithUniqueKey().Key) == 0:
-		return errcode.VerifyNotComparable.New("the table has no key; fix: add a primary key, then take a snapshot")
+		return errcode.VerifyNotComparable.New("the table has no key; fix: add a primary key")
 	case len(t.layout.Key) == 0:
 		return errcode.VerifyNotComparable.New("the message key does not identify a row; fix: set key: primary_key and key_rule: unique, then take a snapshot")
 	case len(t.layout.Skipped) > 0:
 		return errcode.VerifyNotComparable.Errorf("a filter drops the table's %ss; fix: remove them from skip, or leave the table out with --tables", t.layout.Skipped[0])
-	case v.opts.Repair && t.layout.SkipsSnapshots:
+	case (v.opts.Repair || v.opts.Automatic != nil) && t.layout.SkipsSnapshots:
 		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip, or run without --repair")
 	}
-	fields := v.revealedFields(t)
-	if t.revealed = slices.DeleteFunc(slices.Clone(fields), func(f string) bool { return f == "" }); v.opts.DeleteExtra && t.keyIsUnique() {
-		t.imager, err = message.NewImager(&v.format.Format, t.definition, fields)
-	}
-	t.hides = len(t.revealed) < len(fields) || len(v.destination.Columns) > 0 ||
+	t.revealed, t.fill = v.revealedFields(t), v.fillScopeOf(t)
+	t.imager, err = message.NewImager(&v.format.Format, t.definition, t.revealed)
+	t.hides = slices.Contains(t.revealed, "") || len(v.destination.Columns) > 0 ||
 		slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.TruncatedTo > 0 })
 	return err
 }
@@ -179,6 +196,11 @@ func (v *Verifier) describe(ctx context.Context, t *table) (err error) {
 // another row can have, or take over, a row's message key.
 func (t *table) keyIsUnique() bool {
 	return !slices.ContainsFunc(t.definition.WithUniqueKey().Key, func(i int) bool { return !slices.Contains(t.layout.Key, i) })
+}
+
+// hidesPrimaryKey reports whether messages may lack the true value of a primary key column.
+func (t *table) hidesPrimaryKey() bool {
+	return slices.ContainsFunc(t.definition.WithUniqueKey().Key, func(i int) bool { return t.revealed[i] == "" })
 }
 
 // revealedFields returns the message field of each source column, or "".

@@ -1,11 +1,3 @@
-// Package verify compares a sink's topics with their tables while writes
-// continue, and repairs the differences.
-//
-// For each topic, it waits for the sink, reads the topic, scans the tables, waits
-// again and reads the messages that arrived meanwhile. Every state that the scan
-// can have seen is then either a key's last earlier message or one of its later
-// ones. Rows and messages are reduced to digests, which an external sort brings
-// together by key.
 package verify
 
 import (
@@ -13,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/bridge"
@@ -34,7 +27,7 @@ const (
 
 // Options control a verification.
 type Options struct {
-	Tables      []string      // patterns; none means all
+	Tables      []string      // patterns for Compare; none means all
 	RowRate     int           // per second; 0 means unlimited
 	MessageRate int           // per second; 0 means unlimited
 	Wait        time.Duration // how long the sink or the broker may make no progress
@@ -44,33 +37,29 @@ type Options struct {
 	Repair      bool
 	DeleteExtra bool
 
-	OlderColumns bool   // a repair also republishes rows whose last message has older columns
-	Unattended   bool   // a repair leaves out the deletes that need an operator's judgment
-	Reason       string // for the header of repairs
-	TempBytes    int64  // the most temporary disk space for one topic; 0 means unlimited
+	Drift    *state.DriftLog // required; the Verifier only reads it
+	Progress func(Progress)  // called often; required
 
-	Skip func(connector.TableName) bool // narrows Tables; may be nil
-
-	// Drift holds the sink's records. They rule out excuses for a row without a message,
-	// and let a repair compare a dropped table as an empty one.
-	Drift []state.DriftRecord
-
-	Progress func(Progress) // called often; required
+	// Automatic has the limits of repairs that no operator has reviewed. It is nil for the command.
+	Automatic *config.AutoRepair
+	// Space limits temporary files; nil means unlimited. With it, compare one topic at a time.
+	Space extsort.Space
+	// AfterScan, if set, runs between a full table scan and the last read of the topic.
+	AfterScan func(ctx context.Context, binlogEnd event.Position) error
 }
 
-// repairsUnknown reports whether a repair republishes rows with an inconclusive verdict.
-func (o *Options) repairsUnknown(v verdict) bool {
-	return o.Strict && v != oversized || o.OlderColumns && v == olderColumns
+func (o *Options) newSorter(memory int) *extsort.Sorter {
+	s := extsort.New(memory)
+	s.Space = o.Space
+	return s
 }
 
-// record returns a table's drift record with a cause, or nil.
-func (o *Options) record(table connector.TableName, cause event.DriftCause) *state.DriftRecord {
-	for i := range o.Drift {
-		if r := &o.Drift[i]; r.Schema == table.Schema && r.Table == table.Table && r.Cause == cause {
-			return r
-		}
-	}
-	return nil
+// broker is what a comparison needs of a Kafka or Pulsar sink.
+type broker interface {
+	sink.Scanner
+	sink.Limiter
+	CompactedTopics(ctx context.Context, topics []string) []string
+	CompactCommand(ctx context.Context, topic string) (string, error)
 }
 
 // Verifier verifies one sink. It starts no goroutines and is not safe for
@@ -85,14 +74,21 @@ type Verifier struct {
 	store  state.Store
 	source *connector.Connector
 	reader *connector.TableReader
-	broker sink.Scanner
+	broker broker
 	format *format
 
 	settings []byte        // the configured output settings, encoded as in saved
 	saved    *bridge.State // as of the last loadCursor
+	listing  *listing
+
+	// The current selection, from prepare.
+	selected func(connector.TableName) bool
+	dropped  map[connector.TableName]string // their last definitions
 	tables   []*table
 	topics   []*topic
-	repairs  *extsort.Sorter
+	nominees *nominees // nil means all keys
+	plan     *plan
+	attempts attempts
 }
 
 // New returns a Verifier, which the caller closes. It only reads from store.
@@ -110,29 +106,50 @@ func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.
 		return nil, err
 	}
 	return &Verifier{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store,
-		source: source, reader: source.NewTableReader(), broker: out.(sink.Scanner), repairs: extsort.New(repairMemory)}, nil
+		source: source, reader: source.NewTableReader(), broker: out.(broker)}, nil
 }
 
 // Close frees connections and temporary files.
 func (v *Verifier) Close() {
-	v.repairs.Clear()
+	v.plan.clear()
 	v.reader.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = v.broker.Close(ctx) // it has published nothing
 }
 
-// Compare verifies the selected tables, and reports each as soon as it is done.
-func (v *Verifier) Compare(ctx context.Context, report func(*Result)) (err error) {
-	if _, err := v.loadCursor(ctx); err != nil {
+// Compare verifies Options.Tables, and reports each as soon as it is done.
+func (v *Verifier) Compare(ctx context.Context, report func(*Result)) error {
+	if err := v.prepare(ctx, factory.MatchTables(v.opts.Tables)); err != nil {
 		return err
 	}
-	if v.format, err = v.newFormat(); err != nil {
+	return v.comparePrepared(ctx, report)
+}
+
+// CompareTables is like Compare for other tables. Without plan, it needs less time and
+// disk, but shows only whether they have converged.
+func (v *Verifier) CompareTables(ctx context.Context, selected func(connector.TableName) bool, plan bool, report func(*Result)) error {
+	v.opts.Repair, v.opts.DeleteExtra = plan, plan
+	if err := v.prepare(ctx, selected); err != nil {
 		return err
 	}
-	if err := v.findTables(ctx); err != nil {
-		return err
+	return v.comparePrepared(ctx, report)
+}
+
+// Comparable returns the selected tables that exist and can be compared. It reads no rows.
+func (v *Verifier) Comparable(ctx context.Context, selected func(connector.TableName) bool) (names []connector.TableName, err error) {
+	if err := v.prepare(ctx, selected); err != nil {
+		return nil, err
 	}
+	for _, t := range v.tables {
+		if !t.result.Dropped && !t.result.Refused() {
+			names = append(names, t.name)
+		}
+	}
+	return names, nil
+}
+
+func (v *Verifier) comparePrepared(ctx context.Context, report func(*Result)) error {
 	for _, t := range v.tables {
 		if t.result.Err != nil {
 			report(&t.result)
@@ -141,14 +158,23 @@ func (v *Verifier) Compare(ctx context.Context, report func(*Result)) (err error
 	return v.compareTopics(ctx, v.topics, report)
 }
 
+// Confirm compares the topics that had a plan again, and updates their results.
+func (v *Verifier) Confirm(ctx context.Context, report func(*Result)) error {
+	if err := v.loadFormat(ctx); err != nil { // the repair may have been the first use of a key's new form
+		return err
+	}
+	repaired := slices.DeleteFunc(slices.Clone(v.topics), func(topic *topic) bool {
+		return !slices.ContainsFunc(topic.tables, func(t *table) bool { return t.result.Plan != Repairs{} })
+	})
+	return v.compareTopics(ctx, repaired, report)
+}
+
 func (v *Verifier) compareTopics(ctx context.Context, topics []*topic, report func(*Result)) error {
+	v.plan.clear()
+	v.plan = newPlan(&v.opts)
 	for _, topic := range topics {
-		if err := newComparison(v, topic).run(ctx); err != nil {
-			failed := &TopicError{error: fmt.Errorf("topic %s: %w", topic.name, err)}
-			for _, t := range topic.tables {
-				failed.Tables = append(failed.Tables, t.name)
-			}
-			return failed
+		if err := v.compareTopic(ctx, topic); err != nil {
+			return fmt.Errorf("topic %s: %w", topic.name, err)
 		}
 		for _, t := range topic.tables {
 			report(&t.result)
@@ -156,14 +182,6 @@ func (v *Verifier) compareTopics(ctx context.Context, topics []*topic, report fu
 	}
 	return nil
 }
-
-// TopicError is the failure of one topic's comparison.
-type TopicError struct {
-	error
-	Tables []connector.TableName
-}
-
-func (e *TopicError) Unwrap() error { return e.error }
 
 func tempFileError(err error) error {
 	if err == nil {

@@ -1,30 +1,32 @@
-// Package repair implements auto_repair. It compares the topics of tables that have
-// drift records, audits all tables regularly, and repairs the differences (I17).
+// Package repair implements auto_repair. It decides when each table is compared with its
+// topic, has package verify repair it, and records what is left (I17: a topic equals its
+// table, or binlogmq says why not).
 //
-// The drift records are its only queue, so a crash or a takeover loses no work. Repairs
-// are snapshot requests, which the stream publishes exactly once and in order.
+// The drift log is its only queue, so a crash or a takeover loses no work. Tables with drift
+// records take turns with a sweep over all tables. The sweep serves audits, records for
+// several tables, and the fills of a mirror. A table with an obstacle is not compared again
+// until an event, an approval, an audit or a change of settings can make a difference.
 package repair
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/verify"
+	"github.com/binlogmq/binlogmq/internal/verify/scratch"
 )
 
 const (
-	tick       = 250 * time.Millisecond
-	maxBackoff = time.Hour
-	sinkWait   = time.Minute // see verify.Options.Wait
+	tick     = 250 * time.Millisecond
+	sinkWait = time.Minute // see verify.Options.Wait
 )
 
 // Host is the running destination.
@@ -33,6 +35,8 @@ type Host interface {
 	// Ready reports whether a sink is healthy and close to a source that is not stalled,
 	// and no snapshot is queued.
 	Ready(sink string) bool
+	// AwaitRead returns once the stream has recorded the drift up to a position.
+	AwaitRead(context.Context, event.Position) error
 	// Publish returns once the sink has published a request.
 	Publish(context.Context, admin.SnapshotOrder) error
 }
@@ -43,140 +47,96 @@ type Repairer struct {
 	Store  state.Store
 	Drifts *state.DriftLog
 	Pacer  *Pacer
+	Space  *scratch.Space
 	Log    *slog.Logger
 
-	attempts map[state.SinkTable]attempt         // of tables with records; Schema is "" for an audit
-	audited  map[string]map[state.SinkTable]bool // the tables that each sink's current audit has done
+	// FlushCascades, if set, repairs the parent keys that wait for a sink.
+	FlushCascades func(ctx context.Context, sink string) error
 }
 
-// attempt delays the next try for a table.
-type attempt struct {
-	notBefore time.Time
-	failures  int
-	approved  bool // its deletes were; a new approval ends the delay
-}
-
-// job is one comparison for one sink.
+// job is the work for one sink under one configuration. It is immutable.
 type job struct {
 	*Repairer
 	cfg         *config.Config
 	destination *config.Destination
 	sink        *config.Sink
-	policy      *config.AutoRepair
+	limits      *config.AutoRepair
 	log         *slog.Logger
 }
 
 // Run works until ctx ends.
 func (r *Repairer) Run(ctx context.Context) {
-	r.attempts, r.audited = map[state.SinkTable]attempt{}, map[string]map[state.SinkTable]bool{}
-	for retry.Sleep(ctx, tick) == nil {
+	schedules := map[string]*schedule{}
+	defer func() {
+		for _, s := range schedules {
+			s.rest()
+		}
+	}()
+	for pause := tick; retry.Sleep(ctx, pause) == nil && ctx.Err() == nil; {
 		cfg, d := r.Host.Settings()
+		r.Space.SetLimit(largestTempBytes(cfg))
+		maps.DeleteFunc(schedules, func(_ string, s *schedule) bool {
+			outdated := s.destination != d || !r.repairs(s.sink)
+			if outdated {
+				s.rest()
+			}
+			return outdated
+		})
+		pause = tick
 		for i := range d.Sinks {
-			if j := r.newJob(cfg, d, &d.Sinks[i]); j != nil && ctx.Err() == nil {
-				j.step(ctx)
+			sink := &d.Sinks[i]
+			if schedules[sink.Name] == nil && r.repairs(sink) {
+				schedules[sink.Name] = newSchedule(r.newJob(cfg, d, sink))
+			}
+			if s := schedules[sink.Name]; s != nil && s.step(ctx) {
+				pause = 0
+			}
+		}
+		if len(schedules) > 0 {
+			_ = r.Drifts.Flush(ctx) // the reader retries, and reports the error
+		}
+	}
+}
+
+func largestTempBytes(cfg *config.Config) int64 {
+	var largest config.Bytes
+	for i := range cfg.Destinations {
+		for j := range cfg.Destinations[i].Sinks {
+			if limits := cfg.Destinations[i].Sinks[j].AutoRepair; limits != nil {
+				largest = max(largest, limits.TempBytes)
 			}
 		}
 	}
+	if largest == 0 {
+		largest = config.DefaultAutoRepair().TempBytes
+	}
+	return int64(largest)
 }
 
-// newJob returns nil for a sink that repairs nothing.
+// repairs reports whether a sink has auto_repair, or an operator has requested a repair.
+func (r *Repairer) repairs(s *config.Sink) bool {
+	return s.File == nil && (s.AutoRepair != nil || slices.ContainsFunc(r.Drifts.Records(s.Name), func(d state.DriftRecord) bool { return d.Requested }))
+}
+
 func (r *Repairer) newJob(cfg *config.Config, d *config.Destination, s *config.Sink) *job {
-	policy := s.AutoRepair
-	if policy == nil && slices.ContainsFunc(r.Drifts.Records(s.Name), func(d state.DriftRecord) bool { return d.Requested }) {
-		policy = config.DefaultAutoRepair()
-		*policy.Every = 0
+	limits := s.AutoRepair
+	if limits == nil {
+		limits = config.DefaultAutoRepair()
+		*limits.Every = 0
 	}
-	if policy == nil || s.File != nil {
-		return nil
-	}
-	return &job{r, cfg, d, s, policy, r.Log.With("destination", d.Name, "sink", s.Name)}
+	return &job{r, cfg, d, s, limits, r.Log.With("destination", d.Name, "sink", s.Name)}
 }
 
-// step does the sink's most urgent work, if it has any.
-func (j *job) step(ctx context.Context) {
-	table, due := j.dueTable()
-	if !due && !j.auditDue() || !j.Host.Ready(j.sink.Name) {
-		return
-	}
-	release, err := j.Pacer.acquire(ctx)
-	if err != nil {
-		return
-	}
-	defer release()
-	if due {
-		j.repair(ctx, table)
-	} else {
-		j.audit(ctx)
-	}
-	if err := j.Drifts.Save(ctx); err != nil && ctx.Err() == nil {
-		j.log.Warn("cannot save the result of a comparison", "error", err)
-	}
-}
-
-// due reports whether a record should be worked on now.
-func (j *job) due(r *state.DriftRecord, key state.SinkTable) bool {
-	last := j.attempts[key]
-	return (j.sink.AutoRepair != nil || r.Requested) && time.Since(r.Since) >= j.policy.Delay.Value() &&
-		(time.Now().After(last.notBefore) || r.Approved && !last.approved)
-}
-
-// dueTable returns the table that has waited longest.
-func (j *job) dueTable() (table state.SinkTable, due bool) {
-	for _, r := range j.Drifts.Records(j.sink.Name) {
-		if r.Table != "" && j.due(&r, r.SinkTable) && (!due || j.attempts[r.SinkTable].notBefore.Before(j.attempts[table].notBefore)) {
-			table, due = r.SinkTable, true
-		}
-	}
-	return table, due
-}
-
-// postpone sets the time of the next attempt. It grows while attempts fail.
-func (j *job) postpone(key state.SinkTable, failed, approved bool) {
-	a, delay := attempt{approved: approved}, j.policy.Delay.Value()
-	if failed {
-		a.failures = j.attempts[key].failures + 1
-		delay = max(delay, min(max(delay, time.Second)<<min(a.failures, 12), maxBackoff))
-	}
-	a.notBefore = time.Now().Add(delay)
-	j.attempts[key] = a
-}
-
-func (j *job) newVerifier(ctx context.Context, o verify.Options) (*verify.Verifier, error) {
-	o.Wait, o.TempBytes, o.Unattended, o.Progress = sinkWait, int64(j.policy.TempBytes), true, j.Pacer.pace(ctx, j.policy.LoadShare())
-	o.Drift = j.Drifts.Records(j.sink.Name)
+func (j *job) openVerifier(progress func(verify.Progress)) (*verify.Verifier, error) {
+	o := verify.Options{Wait: sinkWait, Drift: j.Drifts, Progress: progress, Automatic: j.limits, Space: j.Space, AfterScan: j.afterScan}
 	return verify.New(j.cfg, j.destination, j.sink, j.Store, o, slog.New(slog.DiscardHandler))
 }
 
-func (j *job) tableOf(r *verify.Result) state.SinkTable {
-	return state.SinkTable{Sink: j.sink.Name, Schema: r.Name().Schema, Table: r.Name().Table}
-}
-
-// record saves the outcome of a comparison, and clears the drift that it rules out.
-func (j *job) record(r *verify.Result) {
-	table := j.tableOf(r)
-	j.Drifts.Check(table, func(t *state.CheckedTable) {
-		t.Checked, t.Problem, t.Uncovered = time.Now().UTC(), problem(r), r.Refused()
-		if t.Problem == "" {
-			t.Equal = r.Scanned.UTC()
-		}
-	})
-	if r.Settled() {
-		j.Drifts.Resolve(func(d *state.DriftRecord) bool { return d.SinkTable == table }, r.Scanned)
+// afterScan lets a comparison know of every event that its scan can have seen. Once the
+// cascades among them are repaired, the remaining differences have other causes.
+func (j *job) afterScan(ctx context.Context, end event.Position) error {
+	if err := j.Host.AwaitRead(ctx, end); err != nil || j.FlushCascades == nil {
+		return err
 	}
-}
-
-// problem says why a result does not prove a table equal, or returns "".
-func problem(r *verify.Result) string {
-	switch {
-	case r.Err != nil:
-		return errcode.Text(r.Err)
-	case len(r.Findings) > 0:
-		f := r.Findings[0]
-		return fmt.Sprintf("%d %s: %s", f.Count, f.Status, f.Description)
-	}
-	return ""
-}
-
-func hasCause(records []state.DriftRecord, causes ...event.DriftCause) bool {
-	return slices.ContainsFunc(records, func(r state.DriftRecord) bool { return slices.Contains(causes, r.Cause) })
+	return j.FlushCascades(ctx, j.sink.Name)
 }

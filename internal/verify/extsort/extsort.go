@@ -21,9 +21,21 @@ const (
 	maxBuffer     = 256 << 10
 )
 
+// ErrFull means that a Sorter with a Space has no room for a record. It keeps the earlier ones.
+var ErrFull = errors.New("no temporary disk space is left")
+
+// Space is a budget of disk space.
+type Space interface {
+	Reserve(bytes int64) bool
+	Release(bytes int64)
+}
+
 // Sorter collects records and returns them in byte order. It is not safe for
 // concurrent use.
 type Sorter struct {
+	Space    Space // nil means unlimited
+	reserved int64
+
 	memory int
 	data   []byte
 	spans  []span
@@ -44,6 +56,9 @@ func New(memory int) *Sorter { return &Sorter{memory: memory} }
 // Add copies a record.
 func (s *Sorter) Add(record []byte) error {
 	if len(s.spans) > 0 && len(s.data)+len(record)+spanBytes*len(s.spans) > s.memory {
+		if !s.reserve() {
+			return ErrFull
+		}
 		if err := s.spill(); err != nil {
 			return err
 		}
@@ -53,6 +68,22 @@ func (s *Sorter) Add(record []byte) error {
 	s.spans = append(s.spans, span{binary.BigEndian.Uint64(prefix[:]), uint32(len(s.data)), uint32(len(s.data) + len(record))})
 	s.data = append(s.data, record...)
 	return nil
+}
+
+// reserve makes room for the buffered records, and at first also for the run that All writes.
+func (s *Sorter) reserve() bool {
+	if s.Space == nil {
+		return true
+	}
+	bytes := int64(len(s.data) + binary.MaxVarintLen16*len(s.spans))
+	if s.reserved == 0 {
+		bytes += int64(s.memory)
+	}
+	ok := s.Space.Reserve(bytes)
+	if ok {
+		s.reserved += bytes
+	}
+	return ok
 }
 
 func (s *Sorter) sort() {
@@ -143,7 +174,10 @@ func (s *Sorter) Clear() {
 	if s.file != nil {
 		_ = s.file.Close() // its contents are no longer needed
 	}
-	*s = Sorter{memory: s.memory}
+	if s.reserved > 0 {
+		s.Space.Release(s.reserved)
+	}
+	*s = Sorter{Space: s.Space, memory: s.memory}
 }
 
 type run struct {

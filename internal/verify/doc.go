@@ -1,0 +1,21 @@
+// Package verify compares a sink's topics with their tables while writes continue, and
+// repairs the differences. The verify command and auto_repair both use it.
+//
+// It answers three questions in turn:
+//
+//  1. What differs? Rows pass through the sink's encoder. They and the topic's messages are
+//     reduced to digests, which an external sort brings together by key. Each difference is a
+//     row to publish or a key to remove, with the facts about it (judge.go, difference.go).
+//  2. May it be done? Package policy decides from those facts (decide.go).
+//  3. What is left? Whatever is not applied becomes the [Outcome], and so the table's state.
+//
+// A comparison waits for the sink, reads the topic, scans the tables, waits again and reads
+// the messages that arrived meanwhile. Every state that the scan can have seen is then
+// either a key's last earlier message or one of its later ones. It can be limited to some
+// keys: a share of all, if the disk is too small, or those that a cascade nominates.
+//
+// Repairs are snapshot requests. The stream reads each row again, and publishes a delete only
+// if the row is absent, so neither overwrites a newer change. A tombstone with a key's original
+// bytes has no such condition. It is dropped if the key has got a message since the comparison,
+// and the comparison that follows each repair restores a row that was written in between.
+package verify

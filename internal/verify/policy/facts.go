@@ -1,0 +1,82 @@
+package policy
+
+// Difference describes keys that need the same step: publish the row, or remove the key.
+type Difference struct {
+	Remove   bool
+	Unproven bool // changes or retention disturbed the comparison of the key
+	Cascaded bool // its message or its row has a parent key of a logged cascade
+	Repeated bool // it remained after it was repaired
+	Last     Message
+
+	// Facts about a row without a message.
+	Covered        bool // a snapshot or the stream has published it
+	MayHaveExpired bool // retention may have removed its message since
+	Selected       bool // the snapshot settings select it
+
+	// Facts about a key to remove.
+	Owner          Owner // of its last message
+	NeedsTombstone bool  // the sink's usual delete would not remove it
+	Protected      bool  // its bytes may show a value that column rules hide
+	RowElsewhere   bool  // its row is, or may be, live in another partition
+	RowFiltered    bool  // its row exists outside the sink's filter
+	PassesFilter   bool  // its last message does, so the row has changed and not the filter
+	MayHaveMoved   bool  // a row without a message may be its new form
+	Replaced       bool  // its row keeps another key, so the topic does not shrink
+	ParentDeleted  bool  // its last message refers to a parent whose delete was read
+	MayBeUnread    bool  // it may belong to a table that was not read
+}
+
+// Message describes the last message of a key. Lower values are closer to equal.
+type Message uint8
+
+// The results of comparing a last message with its row.
+const (
+	Equal        Message = iota
+	Stub                 // it lacks large values; the others are equal
+	OlderColumns         // it predates a change of columns or column rules; the other columns are equal
+	Absent
+	Deleted
+	OtherValues
+	Undecodable
+	Orphan // there is no row
+)
+
+// Owner says who wrote a message.
+type Owner uint8
+
+// The owners.
+const (
+	Own     Owner = iota
+	Adopted       // another producer, whose messages an operator has adopted
+	Silent        // another producer, which has not written since this sink first started
+	Active        // another producer, which has
+	Peer          // another running sink
+)
+
+// Counted is a difference with its number of keys.
+type Counted struct {
+	Difference
+	Keys int64
+}
+
+// Table has the facts that apply to all differences of a table.
+type Table struct {
+	Mirror      bool
+	AfterAlter  bool
+	AtLeastOnce bool
+	Tombstones  bool // the sink sends them, so its consumers expect them
+
+	Approved       bool  // an operator has approved the removals
+	Strict         bool  // an operator has asked for every row that is not proven equal
+	AllowedDeletes int64 // what is left of max_deletes
+
+	Dropped     bool // it does not exist
+	Recreated   bool // it was dropped, and another table has its name
+	Emptied     bool // a logged statement removed rows without row events
+	Cascaded    bool // a cascade into it is recorded
+	WasExcluded bool // it was renamed out of an exclusion
+	Oversized   bool // the sink has left out a row that does not fit
+
+	TopicExpires     bool
+	TopicUnavailable bool // it does not exist, and the sink would not create it
+}

@@ -1,0 +1,188 @@
+// Package policy decides what may be done about the differences between a topic and
+// its table. It is the only place that weighs ownership, coverage and limits, and it
+// does no I/O. The most cautious rule that matches wins.
+package policy
+
+// Action is what to do about a difference. Higher values are further from equal.
+type Action uint8
+
+// The actions.
+const (
+	Ignore Action = iota // the table is equal despite it
+	Apply
+	Retry // compare again
+	Ask
+	Report
+)
+
+// Obstacle says why a difference is not applied. Its values are stored.
+type Obstacle string
+
+// The obstacles that one command overcomes.
+const (
+	DeleteLimit    Obstacle = "delete_limit"
+	DroppedTable   Obstacle = "dropped_table"
+	NoTombstones   Obstacle = "no_tombstones"
+	OtherPartition Obstacle = "other_partition"
+	OtherFormat    Obstacle = "other_format"
+	OutsideFilter  Obstacle = "outside_filter"
+	MovedRows      Obstacle = "moved_rows"
+	Exclusion      Obstacle = "exclusion"
+	SilentProducer Obstacle = "silent_producer"
+)
+
+// The obstacles that need a change of the settings, the topic or the table.
+const (
+	ActiveProducer Obstacle = "active_producer"
+	AtLeastOnce    Obstacle = "at_least_once"
+	ProtectedKey   Obstacle = "protected_key"
+	ColumnsChanged Obstacle = "columns_changed"
+	TopicExpires   Obstacle = "topic_expires"
+	TopicMissing   Obstacle = "topic_missing"
+	Oversized      Obstacle = "oversized"
+	Ineffective    Obstacle = "ineffective"
+)
+
+// Decision is the outcome for one difference.
+type Decision struct {
+	Action   Action
+	Obstacle Obstacle // with Ask and Report
+	Charged  bool     // the keys count against max_deletes
+}
+
+var (
+	ignore = Decision{Action: Ignore}
+	apply  = Decision{Action: Apply}
+	retry  = Decision{Action: Retry}
+)
+
+func ask(o Obstacle) Decision    { return Decision{Action: Ask, Obstacle: o} }
+func report(o Obstacle) Decision { return Decision{Action: Report, Obstacle: o} }
+
+// Decide returns a decision for each difference of a table.
+func Decide(t Table, differences []Counted) []Decision {
+	decisions := make([]Decision, len(differences))
+	for i, d := range differences {
+		if d.Remove {
+			decisions[i] = t.remove(d.Difference)
+		} else {
+			decisions[i] = t.publish(d.Difference, t.needs(d.Difference))
+		}
+	}
+	t.protectMovedRows(differences, decisions)
+	t.limitDeletes(differences, decisions)
+	return decisions
+}
+
+// needs reports whether a row without a message belongs in the topic.
+func (t Table) needs(d Difference) bool {
+	if t.Mirror {
+		return d.Selected || d.Cascaded
+	}
+	return d.Covered || d.Cascaded
+}
+
+func (t Table) publish(d Difference, needed bool) Decision {
+	switch {
+	case d.Last == Stub:
+		return ignore
+	case t.Strict && !t.TopicUnavailable:
+		return apply
+	case d.Last == Absent && !needed && !t.Strict:
+		return ignore
+	case d.Unproven:
+		return retry
+	case t.TopicUnavailable:
+		return report(TopicMissing)
+	case d.Last == Absent && t.TopicExpires && !d.Cascaded && (d.MayHaveExpired || !d.Covered):
+		return report(TopicExpires)
+	case d.Repeated && t.Oversized:
+		return report(Oversized)
+	case d.Repeated:
+		return report(Ineffective)
+	case t.WasExcluded:
+		return ask(Exclusion)
+	case d.Last == OlderColumns && !t.AfterAlter:
+		return report(ColumnsChanged)
+	}
+	return apply
+}
+
+func (t Table) remove(d Difference) Decision {
+	switch {
+	case d.Owner == Peer, d.MayBeUnread && !d.Cascaded:
+		return ignore
+	case d.Unproven:
+		return retry
+	case t.AtLeastOnce:
+		return report(AtLeastOnce)
+	case d.Owner == Active:
+		return report(ActiveProducer)
+	case d.NeedsTombstone && d.Protected:
+		return report(ProtectedKey)
+	case d.Owner == Silent:
+		return ask(SilentProducer)
+	case d.Repeated:
+		return report(Ineffective)
+	case t.Approved:
+		return apply
+	case d.RowElsewhere:
+		return ask(OtherPartition)
+	case d.NeedsTombstone && !t.Tombstones:
+		return ask(NoTombstones)
+	case d.Owner == Adopted:
+		return apply
+	case t.Dropped, t.Recreated && !t.Mirror:
+		return ask(DroppedTable)
+	case d.Last == Undecodable:
+		return ask(OtherFormat)
+	case d.RowFiltered && !(d.PassesFilter && (d.Cascaded || t.Cascaded)):
+		return ask(OutsideFilter)
+	}
+	exempt := t.Emptied || d.Replaced || t.Mirror && d.ParentDeleted
+	return Decision{Action: Apply, Charged: !exempt}
+}
+
+// protectMovedRows keeps a key while a row that may be its new form gets no message.
+// An approval publishes such rows.
+func (t Table) protectMovedRows(differences []Counted, decisions []Decision) {
+	var moved []int
+	for i, d := range differences {
+		if d.Remove && d.MayHaveMoved && decisions[i].Action == Apply {
+			moved = append(moved, i)
+		}
+	}
+	for i, d := range differences {
+		if len(moved) == 0 || d.Remove || d.Last != Absent && d.Last != Deleted {
+			continue
+		}
+		if decisions[i] == ignore {
+			decisions[i] = ask(MovedRows)
+			if t.Approved {
+				d.Covered, d.MayHaveExpired = true, false
+				decisions[i] = t.publish(d.Difference, true)
+			}
+		}
+		for _, removal := range moved {
+			if decisions[i].Action > decisions[removal].Action {
+				decisions[removal] = decisions[i]
+			}
+		}
+	}
+}
+
+// limitDeletes allows all counted removals or none, so that a wrong source does not
+// drain the topic a little every day.
+func (t Table) limitDeletes(differences []Counted, decisions []Decision) {
+	var charged int64
+	for i, d := range differences {
+		if decisions[i].Charged {
+			charged += d.Keys
+		}
+	}
+	for i := range decisions {
+		if decisions[i].Charged && charged > t.AllowedDeletes {
+			decisions[i] = ask(DeleteLimit)
+		}
+	}
+}
