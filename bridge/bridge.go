@@ -31,6 +31,7 @@ type Bridge struct {
 	topics     *topics
 	omissions  omissions
 	identity   *identity
+	claimant   claimant
 	reconciler reconciler
 	replay     replayBounds
 	health     health
@@ -79,6 +80,7 @@ func New(o Options) (*Bridge, error) {
 	b.health.log = o.Logger
 	b.saved = savedState{o: &b.o, stateful: b.stateful, cut: b.cut}
 	b.omissions.saved, b.omissions.drift = &b.saved, o.Drift
+	b.claimant = claimant{o: &b.o, saved: &b.saved}
 	b.reconciler = reconciler{o: &b.o, saved: &b.saved, ddlTopic: encoder.DDLTopic()}
 	b.topics = &topics{schemaCache: &schemaCache{o: &b.o, health: &b.health, warnings: &b.warnings},
 		o: &b.o, saved: &b.saved, replay: &b.replay, reconciler: &b.reconciler, stats: &b.stats}
@@ -226,6 +228,9 @@ func (b *Bridge) runSession(soft, hard context.Context) error {
 	b.session.Store(s)
 	b.replay.whole = false
 	if err := b.o.Owner(); err != nil { // I8
+		return err
+	}
+	if err := b.claimProducer(soft, hard); err != nil {
 		return err
 	}
 	if err := s.startEncoding(soft); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/ownership"
 	"github.com/binlogmq/binlogmq/internal/retry"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -20,6 +21,9 @@ import (
 type IdentityOptions struct {
 	// Source identifies the source server, for example by its address.
 	Source string
+
+	// Tables identifies the tables that are read from it, which distinguishes shards on one server.
+	Tables string
 
 	// ExplicitStart reports whether the user chose the position of a newly
 	// created cursor. Only then may it replace a lost one. Nil means no.
@@ -44,22 +48,36 @@ type marker struct {
 	topics  string // hash of the topic template
 	source  string // hash of the source and the captured tables
 
-	revision int64 // omitted if 0
+	revision int64  // omitted if 0 and last
+	claims   string // see ownership.ParseMarker; omitted if empty
 }
 
 func parseMarker(value string) marker {
+	value, claims, hasClaims := strings.Cut(value, "-[")
+	if hasClaims {
+		claims = "[" + claims
+	}
 	f := strings.Split(value+"----", "-")
 	revision, _ := strconv.ParseUint(f[4], 10, 62) // 0 if absent
-	return marker{f[0], f[1], f[2], f[3], int64(revision)}
+	return marker{f[0], f[1], f[2], f[3], int64(revision), claims}
 }
 
 func (m marker) String() string {
 	fields := []string{m.stateID, m.keyRule, m.topics, m.source}
-	if m.revision > 0 {
+	if m.revision > 0 || m.claims != "" {
 		fields = append(fields, strconv.FormatInt(m.revision, 10))
+	}
+	if m.claims != "" {
+		fields = append(fields, m.claims)
 	}
 	return strings.Join(fields, "-")
 }
+
+func (m marker) pipeline() ownership.Pipeline {
+	return ownership.Pipeline{State: m.stateID, Topics: m.topics, Source: m.source}
+}
+
+func shortHash(text string) string { return fmt.Sprintf("%08x", uint32(hash(text, nil))) }
 
 // CheckIdentity compares the broker's marker with st, the saved state or nil.
 // It changes nothing. A *StopError is the error that Run would stop with; any
@@ -93,8 +111,7 @@ func (id *identity) markerFor(st *State) marker {
 	if st.UniqueKeys {
 		rule = UniqueKeys
 	}
-	short := func(text string) string { return fmt.Sprintf("%08x", uint32(hash(text, nil))) }
-	return marker{st.ID, rule.String(), short(id.o.Topic), short(fmt.Sprint(id.o.Identity.Source, id.o.Tables, id.o.Filter)), st.Revision}
+	return marker{st.ID, rule.String(), shortHash(id.o.Topic), shortHash(fmt.Sprint(id.o.Identity.Source, id.o.Tables, id.o.Filter)), st.Revision, ""}
 }
 
 func (id *identity) readMarker(ctx context.Context, st *State) (marker, error) {
@@ -172,14 +189,15 @@ func (id *identity) assign(st *State, found marker) {
 func (id *identity) refreshMarker(ctx context.Context, found marker) error {
 	st := id.current()
 	own := id.markerFor(st)
+	if err := id.o.Owner(); err != nil {
+		return err
+	}
 	if found.stateID != "" && found.stateID != own.stateID && (found.topics != own.topics || found.source != own.source) {
 		id.warnOnce("another pipeline has used this sink's identity", "hint", "give each pipeline its own deployment name, so that lost state is detected")
 		if st.Marked {
+			id.write(ctx, found, found)
 			return nil
 		}
-	}
-	if err := id.o.Owner(); err != nil {
-		return err
 	}
 	if err := id.advanceRevision(ctx, found); err != nil {
 		if ctx.Err() != nil {
@@ -187,19 +205,35 @@ func (id *identity) refreshMarker(ctx context.Context, found marker) error {
 		}
 		return id.o.final(err)
 	}
-	if own = id.markerFor(id.current()); found != own {
-		ctx, cancel := context.WithTimeout(ctx, markerTimeout)
-		defer cancel()
-		if err := id.broker.WriteMarker(ctx, own.String()); err != nil {
-			id.markerFailed(ctx, err)
-			return nil
-		}
-	}
-	if st.Marked {
+	if !id.write(ctx, found, id.markerFor(id.current())) || st.Marked {
 		return nil
 	}
 	id.saved.update(func(st *State) bool { st.Marked = true; return true })
 	return id.o.final(id.saved.save(ctx))
+}
+
+// write replaces found with next and this state's claim, unless nothing would change. It
+// reports whether it succeeded.
+func (id *identity) write(ctx context.Context, found, next marker) bool {
+	if next.claims = found.claims; id.o.Ownership != nil {
+		listed := ownership.ParseMarker(found.claims)
+		id.saved.update(func(st *State) bool {
+			before := st.Claim
+			st.Claim.Inherit(listed) // the marker may have been unreachable at the start
+			next.claims = listed.With(st.Claim, time.Now()).String()
+			return !before.Equal(&st.Claim)
+		})
+	}
+	if next == found {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
+	defer cancel()
+	err := id.broker.WriteMarker(ctx, next.String())
+	if err != nil {
+		id.markerFailed(ctx, err)
+	}
+	return err == nil
 }
 
 // current returns the fields of the current state that the marker uses.

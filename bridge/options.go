@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/cores"
+	"github.com/binlogmq/binlogmq/internal/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/store"
 )
@@ -92,6 +93,10 @@ type Options struct {
 	// Identity enables the detection of lost state. Nil disables it.
 	Identity *IdentityOptions
 
+	// Ownership is the result of the Kafka or Pulsar sink's method of that name. With it, the
+	// bridge records the sink's producers, and notices another cluster and deleted topics.
+	Ownership ownership.Broker
+
 	Names Names // the broker's topic naming rules
 
 	// Headers lists the message headers to send. Nil means DefaultHeaders, and an
@@ -119,7 +124,7 @@ type Options struct {
 	// disables the check.
 	Owner func() error
 
-	// Drift, if set, receives changes of a table's key, and rows that were left out.
+	// Drift, if set, receives changes of keys, topics and the cluster, and rows that were left out.
 	Drift event.DriftRecorder
 
 	// Tracer records a trace for each sampled batch. Nil disables tracing.

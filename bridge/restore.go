@@ -25,24 +25,27 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 	if err != nil {
 		return err
 	}
+	claim, err := b.followCluster(ctx, st)
+	if err != nil {
+		return err
+	}
 	reason, err := b.epochChange(ctx, st)
 	if err != nil {
 		return err
 	}
 	changed := reason != ""
+	if changed {
+		if err := b.recount(ctx, st); err != nil {
+			return err
+		}
+	}
 	if err := b.reconciler.prepare(ctx, st, &cursor); err != nil {
 		return err
 	}
 	// The sink may refuse changed settings, so nothing is saved before this.
 	fresh, err := b.restore(ctx, st, changed)
 	if err != nil {
-		if st != nil && st.Fingerprint == elsewhereFingerprint {
-			err = fmt.Errorf("the source server changed and may order the transactions after the cursor differently: %w", err)
-		}
-		if changed {
-			err = otherVersion(err, st)
-		}
-		return err
+		return explainRefusal(err, st, changed)
 	}
 	killpoint.Hit("bridge.restored")
 	clean := st == nil || st.Clean || changed || fresh
@@ -71,6 +74,8 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 		st.Settings, st.SettingsSince = b.fingerprint, time.Now().UTC()
 	}
 	b.identity.assign(st, found)
+	st.Claim = claim
+	b.claimant.inherit(st, b.identity, found)
 	st.follow(b.recipe) // clears Clean, which must be saved before anything is sent
 	if err := b.saved.adopt(hard, st); err != nil {
 		return err
@@ -79,6 +84,9 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 	b.stats.acked.Store(cursor.Last())
 	b.o.Logger.Debug("sink state restored", "epoch", st.Epoch, "ordinal", cursor.Last(), "replay", !clean)
 	b.health.recovered()
+	if _, err := b.claimant.addProducer(ctx, hard); err != nil {
+		return err
+	}
 	return b.identity.syncMarker(ctx)
 }
 
@@ -149,6 +157,17 @@ func (b *Bridge) restore(ctx context.Context, st *State, changed bool) (fresh bo
 		return false, fmt.Errorf("restore the sink's state: %w", err)
 	}
 	return fresh, nil
+}
+
+// explainRefusal adds the reason for a new epoch to an error of restore.
+func explainRefusal(err error, st *State, changed bool) error {
+	if st != nil && st.Fingerprint == elsewhereFingerprint {
+		err = fmt.Errorf("the source server changed and may order the transactions after the cursor differently: %w", err)
+	}
+	if changed {
+		err = otherVersion(err, st)
+	}
+	return err
 }
 
 // otherVersion annotates a configuration change error if a different binlogmq

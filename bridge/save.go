@@ -139,7 +139,7 @@ func (s *savedState) saveChanges(ctx context.Context) error {
 		return err
 	}
 	if err := s.o.Client.SaveState(ctx, text); err != nil {
-		return fmt.Errorf("save the number of partitions of new topics: %w", err)
+		return fmt.Errorf("save new topics or producers: %w", err)
 	}
 	s.mu.Lock()
 	s.written, s.durable = max(s.written, version), version

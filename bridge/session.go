@@ -160,6 +160,9 @@ func (s *session) run(soft, hard context.Context) error {
 	if r, ok := s.b.o.Sink.(sink.Recounter); ok {
 		wg.Go(func() { s.b.watchPartitions(intake, r) })
 	}
+	if s.b.o.Ownership != nil {
+		wg.Go(func() { s.b.topics.watchDeletions(intake) })
+	}
 	if ring, ok := s.b.o.Client.(ring); ok && s.b.transactional != nil {
 		wg.Go(func() { s.yieldToRing(ctx, ring) })
 	}

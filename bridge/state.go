@@ -11,6 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/encoding/encode"
 	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
+	"github.com/binlogmq/binlogmq/internal/ownership"
 	"github.com/binlogmq/binlogmq/internal/transform"
 )
 
@@ -18,7 +19,7 @@ const (
 	// stateVersion is the format version of State. Version 2 added the output
 	// settings and the clean shutdown flag. Version 3 added the ID, key rule and
 	// gaps. Version 4 added Origins, and version 5 KeyForms, EarlierBefore and Settings.
-	// Version 6 added Omitted, SizeRule and the current key forms.
+	// Version 6 added Omitted, SizeRule, Claim, EarlierPartitions, EmptyTopics and the current key forms.
 	stateVersion = 6
 
 	// countingRule versions the rules that turn rows into numbered messages.
@@ -30,6 +31,9 @@ const (
 	// epochStride is the offset increase per epoch. Sequences sent with the old
 	// offset are at most one window above the cursor, which is far less.
 	epochStride = 1 << 32
+
+	// maxEarlierTopics bounds the topics that are remembered after a whole epoch without use.
+	maxEarlierTopics = 2000
 )
 
 // MovedFingerprint marks a manually moved cursor. It matches no options, which
@@ -79,6 +83,12 @@ type State struct {
 	// SizeRule the limit that such messages after the cursor were held to.
 	Omitted  []omittedRange `json:"omitted,omitempty"`
 	SizeRule sizeRule       `json:"size_rule,omitzero"`
+
+	// Claim has the sink's cluster and its producers. A new epoch keeps it.
+	Claim ownership.Claim `json:"claim,omitzero"`
+
+	EarlierPartitions map[string]int32 `json:"earlier_partitions,omitempty"` // of the topics that only earlier epochs used
+	EmptyTopics       map[string]bool  `json:"empty_topics,omitempty"`       // were last found empty, so they have nothing to lose
 
 	OutboxTopics map[string][]string `json:"outbox_topics,omitempty"` // by the table pattern of their rule; pinned like Partitions
 	Transaction  *TransactionCounts  `json:"transaction,omitempty"`   // if the cursor is inside a counted transaction; immutable
@@ -232,6 +242,7 @@ func (s *State) clone() *State {
 	if c.Partitions == nil {
 		c.Partitions = map[string]int32{}
 	}
+	c.EarlierPartitions, c.EmptyTopics = maps.Clone(s.EarlierPartitions), maps.Clone(s.EmptyTopics)
 	c.OutboxTopics = maps.Clone(s.OutboxTopics)
 	c.KeySchemas, c.KeyForms = maps.Clone(s.KeySchemas), s.KeyForms.Clone()
 	c.Omitted = slices.Clone(s.Omitted)
@@ -244,6 +255,11 @@ func (s *State) clone() *State {
 
 // forget clears the per-topic state at the start of an epoch.
 func (s *State) forget() {
+	if s.EarlierPartitions == nil || len(s.EarlierPartitions) > maxEarlierTopics {
+		s.EarlierPartitions = map[string]int32{}
+	}
+	maps.Copy(s.EarlierPartitions, s.Partitions)
+	maps.DeleteFunc(s.EmptyTopics, func(topic string, _ bool) bool { return s.EarlierPartitions[topic] == 0 })
 	clear(s.Partitions)
 	clear(s.Limits)
 	clear(s.OutboxTopics)

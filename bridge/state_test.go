@@ -25,7 +25,7 @@ func TestStateRoundTrip(t *testing.T) {
 			t.Errorf("got %+v, want %+v", got, s)
 		}
 	}
-	with := &State{Version: 5, Epoch: 7, Fingerprint: "ab", Partitions: map[string]int32{"a": 3}}
+	with := &State{Version: stateVersion, Epoch: 7, Fingerprint: "ab", Partitions: map[string]int32{"a": 3}}
 	text, err := with.Encode()
 	if err != nil {
 		t.Fatal(err)

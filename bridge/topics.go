@@ -27,12 +27,10 @@ type topics struct {
 // keeps the saved count even if the topic has grown. At other times, a change is
 // a *repartitionError.
 func (t *topics) Partitions(ctx context.Context, topic string) (int32, error) {
-	n, err := t.o.Sink.Partitions(ctx, topic)
+	was, n, err := t.pinPartitions(ctx, topic)
 	if err != nil {
 		return 0, err
 	}
-	var was int32
-	t.saved.update(func(st *State) (added bool) { was, added = pin(&st.Partitions, topic, n); return added })
 	switch {
 	case n == was:
 		return n, nil
@@ -44,6 +42,37 @@ func (t *topics) Partitions(ctx context.Context, topic string) (int32, error) {
 	}
 	t.o.Logger.Warn("new partitions are unused until the next graceful restart", "topic", topic, "partitions", n, "used", was)
 	return was, nil
+}
+
+// pinPartitions returns a topic's saved partition count and the sink's. It first
+// records what has happened to the topic since its last use.
+func (t *topics) pinPartitions(ctx context.Context, topic string) (pinned, now int32, err error) {
+	var earlier int32
+	t.saved.read(func(st *State) { pinned, earlier = st.Partitions[topic], st.EarlierPartitions[topic] })
+	isEmpty := false
+	if t.o.Ownership != nil && pinned+earlier > 0 {
+		empty, err := t.reportEmptied(ctx, []string{topic})
+		if err != nil {
+			return 0, 0, err
+		}
+		isEmpty = len(empty) > 0
+	}
+	if now, err = t.o.Sink.Partitions(ctx, topic); err == nil && !isEmpty {
+		err = t.reportResized(ctx, topic, earlier, now)
+	}
+	if err != nil {
+		return 0, 0, err
+	}
+	t.saved.update(func(st *State) (added bool) {
+		if isEmpty { // no stored message depends on the saved count
+			delete(st.Partitions, topic)
+			delete(st.EmptyTopics, topic)
+		}
+		delete(st.EarlierPartitions, topic)
+		pinned, added = pin(&st.Partitions, topic, now)
+		return added
+	})
+	return pinned, now, nil
 }
 
 // Limit returns the size limit that a topic had at its first use.

@@ -23,6 +23,6 @@ type Marker interface {
 	ReadMarker(ctx context.Context) (value string, err error)
 
 	// WriteMarker durably replaces the marker. The value has 1 to 64 characters
-	// from [0-9a-z-].
+	// from [0-9a-z-]. The Kafka and Pulsar sinks accept any text.
 	WriteMarker(ctx context.Context, value string) error
 }

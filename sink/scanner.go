@@ -1,6 +1,10 @@
 package sink
 
-import "context"
+import (
+	"context"
+
+	"github.com/binlogmq/binlogmq/internal/ownership"
+)
 
 // Scanner is a sink that can read its topics as a consumer sees them.
 type Scanner interface {
@@ -18,6 +22,9 @@ type ScanCursor struct {
 	Topic     string
 	Partition int32
 	State     []byte // a Stateful sink's saved state, which identifies its messages
+
+	// Claim is the field of that name in the bridge's state. It adds the sink's earlier producers.
+	Claim ownership.Claim
 
 	// Scan sets the remaining fields.
 	Segment, Offset int64 // the next message's position; zero is the start

@@ -8,13 +8,16 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/ownership"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
+	"github.com/binlogmq/binlogmq/sink/kafka"
+	"github.com/binlogmq/binlogmq/sink/pulsar"
 )
 
 // identityOptions enable the detection of lost state.
 func identityOptions(d *config.Destination, client bridge.Client, source Source) *bridge.IdentityOptions {
-	o := &bridge.IdentityOptions{Source: strings.Join(d.Source.Address, ",")}
+	o := &bridge.IdentityOptions{Source: strings.Join(d.Source.Address, ","), Tables: strings.Join(d.Tables, ",")}
 	if startsAtEnd(d.Start) {
 		return o
 	}
@@ -36,4 +39,15 @@ func identityOptions(d *config.Destination, client bridge.Client, source Source)
 func startsAtEnd(start string) bool {
 	at, err := time.Parse(time.RFC3339Nano, start)
 	return start == "latest" || start == config.StartSnapshot || err == nil && at.After(time.Now())
+}
+
+// Ownership returns the value of bridge.Options.Ownership.
+func Ownership(out Sink) ownership.Broker {
+	switch s := out.(type) {
+	case *kafka.Sink:
+		return s.Ownership()
+	case *pulsar.Sink:
+		return s.Ownership()
+	}
+	return nil
 }

@@ -30,6 +30,7 @@ func NewPublisher(cfg *config.Config, d *config.Destination, s *config.Sink, cli
 	o.Tracer, o.Confirmed, o.Drift, o.Budget = env.Tracer, env.Confirmed, env.Drift, env.Budget
 	o.Rules.Line = SinkLines(cfg, d, s)
 	o.Heartbeat = Heartbeat(s, source, env)
+	o.Ownership = Ownership(out)
 	o.Identity = identityOptions(d, client, source)
 	o.Identity.DetectRollback = cfg.Meta.MySQL != nil
 	b, err := bridge.New(o)

@@ -88,7 +88,7 @@ func newKafka(s *config.Sink, env SinkEnv, log *slog.Logger) (Sink, error) {
 		Deployment: env.Deployment, Destination: env.Destination, Sink: s.Name, Owner: env.Owner,
 		Topics: kafka.Topics{
 			Create: *k.Topics.Create, Partitions: k.Topics.Partitions, ReplicationFactor: k.Topics.ReplicationFactor, Configs: k.Topics.Configs,
-			Recreate: k.Topics.Recreate, OnRecreated: env.topicRecreated,
+			Recreate: k.Topics.Recreate, Mirror: s.Mirror, OnRecreated: env.topicRecreated,
 		},
 		MaxInFlightBytes: int64(s.Window), BatchBytes: int(k.BatchBytes), RequestsInFlight: k.RequestsInFlight, RequestTimeout: k.RequestTimeout.Value(), Logger: log,
 		CommitInterval: k.CommitInterval.Value(), MaxTransactionBytes: int64(k.MaxTransactionBytes), TransactionTimeout: k.TransactionTimeout.Value(),
@@ -128,7 +128,7 @@ func newPulsar(s *config.Sink, env SinkEnv) (Sink, error) {
 		Owner: env.Owner,
 		URL:   p.URL, AdminURL: p.AdminURL, Token: p.Token.Reveal(), TokenFunc: token, TLS: tls, CAFile: p.TLS.CAFile(),
 		Deployment: env.Deployment, Destination: env.Destination, Sink: s.Name,
-		Topics:   pulsar.Topics{Create: *p.Topics.Create, Partitions: p.Topics.Partitions, Compact: p.Topics.Compact},
+		Topics:   pulsar.Topics{Create: *p.Topics.Create, Partitions: p.Topics.Partitions, Compact: p.Topics.Compact, Mirror: s.Mirror},
 		Producer: p.Producer, Batching: p.Batching,
 		Compression: p.Compression, MaxInFlightBytes: int64(s.Window), WithoutDeduplication: !*p.RequireDeduplication,
 		CheckTopics:     TopicTemplates(s, env.Destination),

@@ -486,6 +486,7 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 	switch {
 	case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate:
 		l.answered(false)
+		l.noteStored(a.Offset)
 		if l.first < 0 {
 			l.first = a.Offset
 		}
@@ -529,7 +530,10 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 		err = errcode.KafkaReplicasUnavailable.Errorf("%w: fewer in-sync replicas than min.insync.replicas; fix: start the missing brokers", err)
 	case wire.CodeInvalidRecord, wire.CodeCorruptMessage:
 		if slices.ContainsFunc(bt.entries, func(e wire.Entry) bool { return e.Message.Key == nil }) {
-			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key; fix: %s", err, ses.s.commands.alter(bt.l.t.name, configCleanup+"=delete"))
+			if a.Code == wire.CodeInvalidRecord {
+				bt.l.t.compacted.Store(true) // the policy has changed, or cannot be read
+			}
+			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key; fix: %s", err, ses.s.topicAdmin.compactionRemedy(bt.l.t.name))
 		}
 	case wire.CodeOutOfOrder, wire.CodeUnknownProducer:
 		if bt.l.seq != nil && !bt.l.draining {

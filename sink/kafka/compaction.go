@@ -21,7 +21,17 @@ func compacts(configs map[string]string) bool {
 // with cleanup.policy=delete, and warns if it exists and is compacted. Call it
 // before Partitions, from any goroutine.
 func (s *Sink) KeepAllMessages(topic string) {
-	s.topics.keepAllMessages(topic)
+	if s.topicAdmin.keepAllMessages(topic) {
+		s.topicAdmin.warnIfCompacted(s.topics.cached(topic))
+	}
+}
+
+// SetKeyless declares whether a table of a topic currently lacks a key. While one does,
+// the sink creates the topic without compaction. Call it like KeepAllMessages.
+func (s *Sink) SetKeyless(topic, table string, keyless bool) {
+	if s.topicAdmin.setKeyless(topic, table, keyless) {
+		s.topicAdmin.warnIfCompacted(s.topics.cached(topic))
+	}
 }
 
 // CheckCompaction reports conflicts between compaction and topics that must

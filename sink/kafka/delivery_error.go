@@ -57,7 +57,7 @@ const (
 	reconcileRemedy = "stop binlogmq, run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates) and start it again"
 	duplicateRemedy = "stop one of the two processes, or give each its own deployment name"
 	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true, reload, and refill it with `binlogmq snapshot start`; otherwise " + resetRemedy
-	recreatedHint   = "earlier messages were deleted with the topic; run `binlogmq snapshot start` to publish the rows again"
+	recreatedHint   = "earlier messages were deleted with the topic; without auto_repair, run `binlogmq snapshot start` to publish the rows again"
 )
 
 func stopError(code errcode.Code, id wire.PartitionID, cause error, remedy string) error {

@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/binlogmq/binlogmq/sink"
@@ -16,8 +17,9 @@ type topic struct {
 	limit      int         // max.message.bytes: of a whole batch, compressed; 0: not known
 	batchBytes int         // how large batches of several messages are made, before compression
 	state      *topicState // sequenced delivery: its counters
-	compacted  bool
-	confirmed  []mark // at_least_once, by partition: the last message that a broker has acknowledged
+	compacted  atomic.Bool
+	written    atomic.Bool // with Topics.Recreate: a message was confirmed since the topic was last found empty
+	confirmed  []mark      // at_least_once, by partition: the last message that a broker has acknowledged
 }
 
 // mark is the number of a message; the zero value comes before all.
@@ -86,6 +88,8 @@ type lane struct {
 	// stored: up to there the messages were acknowledged in sessions before this one, of which this one gets what follows the
 	// bridge's acknowledgement once more. One message that cannot be sent would else have all around it stored again and again.
 	stored mark
+
+	written bool // see noteStored
 }
 
 // batch is a run of messages with consecutive numbers. It keeps its messages and

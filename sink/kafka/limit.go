@@ -16,7 +16,7 @@ var _ sink.Limiter = (*Sink)(nil)
 // MessageLimit implements sink.Limiter. It returns the topic's max.message.bytes: as
 // of its first use if the sink publishes to it, and otherwise the current value.
 func (s *Sink) MessageLimit(ctx context.Context, name string) (int, error) {
-	if !s.topics.has(name) && checkTopicName(name) == nil {
+	if s.topics.cached(name) == nil && checkTopicName(name) == nil {
 		limit, exists, err := s.currentLimit(ctx, name)
 		if err != nil || exists || !s.mayPublish() {
 			return min(limit, maxBatchBytes), err

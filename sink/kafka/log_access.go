@@ -96,7 +96,7 @@ func (la *logAccess) withLog(ctx context.Context, id wire.PartitionID, read func
 		return err
 	}
 	if len(missing) > 0 {
-		return topicError(id.Topic, errors.New("it does not exist"))
+		return topicError(id.Topic, ErrNoTopic)
 	}
 	for addr, ids := range byLeader {
 		if slices.Contains(ids, id) {

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"sync/atomic"
 
+	"github.com/binlogmq/binlogmq/internal/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -30,11 +32,15 @@ type markerClient struct {
 	logs       *logAccess
 	topicAdmin *topicAdmin
 
+	denied atomic.Bool // allClaims was refused; repeating it would flood the audit log
+
 	busy chan struct{} // a cancelable lock for the fields below
 
 	conn  *wire.Conn // to the leader, or nil
 	next  int64      // first unread offset
 	value string     // this sink's last value before next
+
+	all map[string]string // the values of all sinks, by key; nil until allClaims is called
 }
 
 // ReadMarker implements sink.Marker. It needs READ on the topic _binlogmq_markers.
@@ -61,6 +67,32 @@ func (m *markerClient) get(ctx context.Context) (value string, err error) {
 		return "", m.explain(err)
 	}
 	return value, nil
+}
+
+// allClaims returns the claims of all sinks, or none if the markers cannot be read.
+func (m *markerClient) allClaims(ctx context.Context) (claims ownership.Claims, err error) {
+	if m.denied.Load() {
+		return nil, nil
+	}
+	err = m.explain(m.withLeader(ctx, func(ctx context.Context) error {
+		if m.all == nil {
+			m.all, m.next = map[string]string{}, 0
+		}
+		if err := m.read(ctx); err != nil {
+			return err
+		}
+		for _, value := range m.all {
+			claims = append(claims, ownership.ParseMarker(value)...)
+		}
+		return nil
+	}))
+	if errors.Is(err, sink.ErrMarkerUnavailable) {
+		m.denied.Store(true)
+	}
+	if m.denied.Load() || errors.Is(err, ErrNoTopic) {
+		return nil, nil
+	}
+	return claims, err
 }
 
 func (m *markerClient) set(ctx context.Context, value string) error {
@@ -153,6 +185,7 @@ func (m *markerClient) disconnect() {
 		m.conn.Close()
 	}
 	m.conn, m.next, m.value = nil, 0, ""
+	clear(m.all)
 }
 
 // close waits for the current call, which closing the admin client has canceled.
@@ -183,6 +216,9 @@ func (m *markerClient) read(ctx context.Context) error {
 			return err
 		}
 		if err := wire.EachRecord(b.Raw, func(r wire.Record) error {
+			if m.all != nil {
+				m.all[string(r.Key)] = string(r.Value)
+			}
 			if bytes.Equal(r.Key, key) {
 				m.value = string(r.Value)
 			}

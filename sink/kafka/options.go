@@ -133,6 +133,10 @@ type Topics struct {
 	// deleted. The topic's earlier messages are not sent again. It requires Create.
 	Recreate bool
 
+	// Mirror gives the topic of a table without a key unlimited retention, unless Configs
+	// limits it. The topic can then equal its table once that has a key.
+	Mirror bool
+
 	// OnRecreated, if set, is called when the sink continues in such a topic.
 	OnRecreated func(topic string)
 }

@@ -25,6 +25,8 @@ type session struct {
 	retries *atomic.Int64
 	txn     *transactor // transactional delivery; nil with other kinds
 
+	identified chan struct{} // closed once started is set
+
 	mu          sync.Mutex
 	err         error // why it ended; nil while active
 	started     bool  // producerID and epoch are valid
@@ -56,6 +58,8 @@ func newSession(s *Sink) *session {
 		topics:  map[string]*topicLanes{},
 		brokers: map[int32]*broker{},
 		refresh: map[string]struct{}{},
+
+		identified: make(chan struct{}),
 	}
 	ses.ctx, ses.cancel = context.WithCancelCause(context.Background())
 	if s.commits != nil {

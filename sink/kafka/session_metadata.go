@@ -27,6 +27,7 @@ func (ses *session) manage() {
 	if !ses.start() {
 		return
 	}
+	close(ses.identified)
 	slow := time.NewTicker(ses.s.o.slowAfter / 2)
 	defer slow.Stop()
 	all := time.NewTicker(ses.s.o.MetadataInterval)

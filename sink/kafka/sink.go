@@ -78,7 +78,7 @@ func assemble(options Options, mech sasl.Mechanism) *Sink {
 	s.commands = commands{broker: o.Brokers[0], iam: o.AWSIAM}
 	s.retrier = &retrier{log: o.Logger, waits: map[*attempts]error{}}
 	s.logs = &logAccess{log: o.Logger, conns: wire.NewPool(s.dial), admin: s.admin}
-	s.topicAdmin = &topicAdmin{o: o, conns: s.logs.conns, admin: s.admin, commands: s.commands, keepAll: map[string]bool{}}
+	s.topicAdmin = &topicAdmin{o: o, conns: s.logs.conns, admin: s.admin, commands: s.commands, keepAll: map[string]bool{}, keyless: map[string][]string{}}
 	s.topics = &topicCache{
 		o: o, admin: s.admin, commands: s.commands, retrier: s.retrier, logs: s.logs, topicAdmin: s.topicAdmin,
 		sequences: s.sequences, ready: s.ready, known: map[string]*topic{},
@@ -155,6 +155,9 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 				ses.mu.Lock()
 				t = ses.addTopic(known)
 			}
+		}
+		if m.Key == nil && t.t.compacted.Load() && s.topicAdmin.allowsEmptyKeys(m.Topic) {
+			m.Key = []byte{}
 		}
 		l, err := ses.lane(t, m.Partition)
 		taken := false

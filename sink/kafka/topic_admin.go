@@ -29,37 +29,8 @@ type topicAdmin struct {
 	commands commands
 
 	mu      sync.Mutex
-	keepAll map[string]bool // see Sink.KeepAllMessages
-}
-
-// keepAllMessages rules out compaction for a topic. It reports whether that is new.
-func (ta *topicAdmin) keepAllMessages(name string) bool {
-	ta.mu.Lock()
-	defer ta.mu.Unlock()
-	known := ta.keepAll[name]
-	ta.keepAll[name] = true
-	return !known
-}
-
-func (ta *topicAdmin) warnIfCompacted(t *topic) {
-	ta.mu.Lock()
-	defer ta.mu.Unlock()
-	if t.compacted && ta.keepAll[t.name] {
-		ta.o.Logger.Warn("kafka: compacted topic receives messages without a unique key", "topic", t.name, "code", errcode.KafkaCompactedTopic,
-			"hint", "Kafka will reject or discard some of them; run "+ta.commands.alter(t.name, configCleanup+"=delete"))
-	}
-}
-
-// configs returns the settings to create a topic with.
-func (ta *topicAdmin) configs(name string) map[string]string {
-	configs := map[string]string{}
-	maps.Copy(configs, ta.o.Topics.Configs)
-	ta.mu.Lock()
-	defer ta.mu.Unlock()
-	if ta.keepAll[name] {
-		configs[configCleanup] = "delete" // also overrides the broker's default
-	}
-	return configs
+	keepAll map[string]bool     // see Sink.KeepAllMessages
+	keyless map[string][]string // tables, by topic; see Sink.SetKeyless
 }
 
 // codeError explains a topic's error code in a metadata response.

@@ -77,10 +77,11 @@ func (tc *topicCache) names() []string {
 	return slices.Collect(maps.Keys(tc.known))
 }
 
-func (tc *topicCache) has(name string) bool {
+// cached returns a topic in use, or nil.
+func (tc *topicCache) cached(name string) *topic {
 	tc.mu.Lock()
 	defer tc.mu.Unlock()
-	return tc.known[name] != nil
+	return tc.known[name]
 }
 
 // forget drops all topics but the cursor topic, so that they are looked up again.
@@ -94,14 +95,6 @@ func (tc *topicCache) close() {
 	tc.mu.Lock()
 	defer tc.mu.Unlock()
 	tc.closed = true
-}
-
-func (tc *topicCache) keepAllMessages(name string) {
-	tc.mu.Lock()
-	defer tc.mu.Unlock()
-	if t := tc.known[name]; tc.topicAdmin.keepAllMessages(name) && t != nil {
-		tc.topicAdmin.warnIfCompacted(t)
-	}
 }
 
 // get returns a topic's metadata, fetching it if necessary.
@@ -198,7 +191,7 @@ func (tc *topicCache) learn(ctx context.Context, name string, created *bool) (*t
 		if err != nil && !errors.As(err, &code) {
 			return nil, temporary(err)
 		}
-		t.compacted = compacts(conf)
+		t.compacted.Store(compacts(conf))
 		// Without permission to read the limit, rely on the broker to reject
 		// oversized messages.
 		if n, err := strconv.Atoi(conf[configMaxMessage]); err == nil && n > 0 {

@@ -22,22 +22,32 @@ func (a *admin) ownThreshold(ctx context.Context, n topicName) (threshold *int64
 
 // compacts reports whether a topic is compacted automatically, or will be once the sink uses it.
 func (s *Sink) compacts(ctx context.Context, n topicName) (bool, error) {
-	if s.opt.Topics.Compact {
-		if own, err := s.admin.ownThreshold(ctx, n); err == nil && own == nil {
-			return true, nil
-		}
+	if needed, err := s.needsThreshold(ctx, n); err == nil && needed {
+		return true, nil
 	}
 	return s.admin.compacts(ctx, n)
 }
 
-// enableCompaction implements Topics.Compact. It also runs for existing topics, because
-// a crash may have followed their creation.
-func (s *Sink) enableCompaction(ctx context.Context, n topicName) error {
+// needsThreshold reports whether Topics.Compact applies to a topic. That includes existing
+// topics, because a crash may have followed their creation.
+func (s *Sink) needsThreshold(ctx context.Context, n topicName) (bool, error) {
 	if !s.opt.Topics.Compact {
-		return nil
+		return false, nil
 	}
-	own, err := s.admin.ownThreshold(ctx, n)
-	if err == nil && own == nil {
+	if own, err := s.admin.ownThreshold(ctx, n); err != nil || own != nil {
+		return false, err
+	}
+	if !s.opt.Topics.Mirror {
+		return true, nil
+	}
+	_, filled, err := s.content(ctx, n)
+	return !filled, err
+}
+
+// enableCompaction implements Topics.Compact.
+func (s *Sink) enableCompaction(ctx context.Context, n topicName) error {
+	needed, err := s.needsThreshold(ctx, n)
+	if err == nil && needed {
 		err = s.admin.do(ctx, http.MethodPost, n.path()+"/compactionThreshold", compactionThreshold, nil)
 	}
 	if isDenied(err) || isStatus(err, http.StatusMethodNotAllowed) {
@@ -55,6 +65,9 @@ func (s *Sink) CompactCommand(ctx context.Context, topic string) (command string
 	name, err := parseTopic(topic)
 	if err != nil || s.admin == nil {
 		return "", err
+	}
+	if needed, err := s.needsThreshold(ctx, name); err == nil && needed && s.opt.Topics.Mirror {
+		return "", nil // it is empty, and its first message enables compaction
 	}
 	command, err = s.admin.compactCommand(ctx, name)
 	if isDenied(err) || isStatus(err, http.StatusNotFound) {

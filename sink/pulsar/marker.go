@@ -12,10 +12,12 @@ import (
 
 var _ sink.Marker = (*Sink)(nil)
 
-// markerTopic returns the topic that holds this sink's identity marker. The
+func (o *Options) markerTopic() topicName { return o.markerTopicOf(o.producerName()) }
+
+// markerTopicOf returns the topic that holds a sink's identity marker. The
 // name is a hash because the identity may contain any character.
-func (o *Options) markerTopic() topicName {
-	sum := sha256.Sum256([]byte(o.producerName()))
+func (o *Options) markerTopicOf(producer string) topicName {
+	sum := sha256.Sum256([]byte(producer))
 	return newTopicName(o.MarkerNamespace, fmt.Sprintf("binlogmq-marker-%x", sum[:8]))
 }
 
@@ -45,7 +47,10 @@ func (m *markerClient) reset() {
 // ReadMarker implements sink.Marker. While the marker is unchanged, a call costs
 // one request on an open connection.
 func (s *Sink) ReadMarker(ctx context.Context) (string, error) {
-	m, name := &s.marker, s.opt.markerTopic()
+	return s.marker.read(ctx, s.opt.markerTopic())
+}
+
+func (m *markerClient) read(ctx context.Context, name topicName) (string, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.register != nil {

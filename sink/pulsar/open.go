@@ -78,6 +78,9 @@ func (l *lane) tryOpen() error {
 	if err := s.requireDeduplication(n.ctx, n.backend, info.name.namespace); err != nil {
 		return err
 	}
+	if err := s.restoreMirror(n.ctx, info, where); err != nil {
+		return err
+	}
 	policy := s.topicLimit(n.ctx, info.name)
 	killpoint.Hit("pulsar.open")
 	prod, last, err := n.backend.open(n.ctx, where, l)
@@ -94,6 +97,9 @@ func (l *lane) tryOpen() error {
 	r, err := s.recoverPartition(n.ctx, n.backend, where, prod, last)
 	if r.emptied && s.opt.OnRecreated != nil && !s.opt.Transient {
 		s.opt.OnRecreated(l.topic)
+	}
+	if err == nil && r.emptied {
+		err = s.enableCompaction(n.ctx, info.name) // its policies were deleted too
 	}
 	if err == nil {
 		err = s.holder.prepare(n.ctx, where)

@@ -142,6 +142,10 @@ type Topics struct {
 	// Compact gives each topic a compaction threshold, unless it has its own. It
 	// requires AdminURL.
 	Compact bool
+
+	// Mirror limits Compact to topics without messages. It also lets the sink continue in
+	// a deleted topic after a crash, which may repeat messages that consumers have read.
+	Mirror bool
 }
 
 var compressions = map[string]pulsarclient.CompressionType{

@@ -3,6 +3,7 @@ package pulsar
 import (
 	"context"
 
+	"github.com/binlogmq/binlogmq/internal/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
@@ -30,7 +31,8 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 	}
 	var decoder wire.Decoder
 	var writer string
-	producer := s.opt.producerName()
+	own := c.Claim
+	own.Add(ownership.Producer{ID: s.opt.producerName()}, ownership.PerName) // in case there is no claim
 	// Start at the last entry that was read. If it remains, so do all later ones.
 	from, connected := wire.From{Ledger: c.Segment, Entry: max(c.Offset-1, 0), Compacted: true, Resumed: c.Offset > 0}, c.Offset == 0
 	err = n.backend.scan(ctx, topic, from, func(e *wire.Stored) error {
@@ -43,7 +45,10 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 			writer = string(e.Producer)
 		}
 		err := decoder.Decode(e, func(m *sink.Record) error {
-			m.Own, m.Producer, m.Segment, m.Offset = writer == producer, writer, e.Ledger, e.Entry
+			m.Producer, m.Segment, m.Offset = writer, e.Ledger, e.Entry
+			if err := s.attribute(ctx, &own, m); err != nil {
+				return err
+			}
 			return visit(m)
 		})
 		if err == nil {

@@ -28,6 +28,7 @@ type Sink struct {
 	gate    gate
 	tracker *tracker
 	marker  markerClient
+	claims  claimCache
 	holder  holder
 
 	retries    atomic.Int64

@@ -25,6 +25,18 @@ func newTopicName(namespace, local string) topicName {
 // partition returns the full name of one partition.
 func (n topicName) partition(i int32) string { return fmt.Sprintf("%s-partition-%d", n.full, i) }
 
+// partitions returns the full names of a topic's partitions. count is 0 for a
+// non-partitioned topic.
+func (n topicName) partitions(count int32) (names []string) {
+	if count == 0 {
+		return []string{n.full}
+	}
+	for i := range count {
+		names = append(names, n.partition(i))
+	}
+	return names
+}
+
 // parseTopic accepts persistent://tenant/namespace/topic, tenant/namespace/topic
 // and topic (in public/default), as every Pulsar client does.
 func parseTopic(s string) (topicName, error) {

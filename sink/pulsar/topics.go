@@ -127,6 +127,18 @@ func (s *Sink) recreate(ctx context.Context, info *topicInfo) bool {
 	return err == nil
 }
 
+// restoreMirror recreates a mirror's deleted topic before a producer can auto-create
+// it with the broker's defaults. where is the partition to open.
+func (s *Sink) restoreMirror(ctx context.Context, info *topicInfo, where string) error {
+	if !s.opt.Topics.Mirror || s.admin == nil || s.tracker.partition(where).confirmed.Load() < 0 {
+		return nil
+	}
+	if exists, _, err := s.admin.lookup(ctx, info.name); err == nil && !exists {
+		s.recreate(ctx, info)
+	}
+	return s.enableCompaction(ctx, info.name)
+}
+
 // internalTopic creates one of the sink's own topics if necessary and returns
 // the name to produce to. That is partition 0 if the topic is partitioned.
 func (s *Sink) internalTopic(ctx context.Context, partitions partitionsFunc, name topicName) (string, error) {

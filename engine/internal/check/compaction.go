@@ -26,6 +26,7 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 	}
 	var keyed []string
 	contents := map[string]string{}
+	keyless := map[string]bool{} // the locations of topics whose table only lacks a key
 	keep := func(template string, t *TableRoute, what string) {
 		if template == "" || len(contents) >= maxCheckedTopics {
 			return
@@ -49,6 +50,7 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 		keep(s.DeadLetter, t, "dead letters")
 		if len(t.Key) == 0 {
 			keep(t.Topic, t, "rows of table "+t.Schema+"."+t.Name+", which have no unique message key")
+			keyless["topic "+t.Topic] = s.Key == "primary_key" && s.Oversize != "split"
 		} else if s.Oversize == "split" {
 			keep(t.Topic, t, "parts of large messages (oversize: split)")
 		} else if len(keyed) < maxCheckedTopics && !slices.Contains(keyed, t.Topic) {
@@ -62,8 +64,22 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 		}
 	}
 	for _, f := range broker.CheckCompaction(ctx, contents) {
+		if keyless[f.Where] && s.Kafka != nil {
+			f = adviseKey(f, s.Mirror)
+		}
 		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy})
 	}
+}
+
+// adviseKey adapts a finding to a table without a key, which may be in the middle of a migration.
+func adviseKey(f sink.Finding, mirror bool) sink.Finding {
+	const addKey = "give the table a primary key"
+	if mirror {
+		f.Severity, f.Remedy = sink.SeverityWarning, addKey
+	} else {
+		f.Remedy = addKey + "; or, if it stays without one: " + f.Remedy
+	}
+	return f
 }
 
 // listNames lists the first few names.

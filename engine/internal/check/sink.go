@@ -74,6 +74,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
 	withTimeout(ctx, func(ctx context.Context) {
 		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error
+		c.otherCluster(ctx, saved, p)
 		c.unusedPartitions(ctx, saved, p.Sink)
 		c.movedKeys(ctx, d, s, saved, p, source, tables)
 	})

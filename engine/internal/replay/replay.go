@@ -88,6 +88,7 @@ func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) 
 	}
 	o.Owner, o.SourceEnd, o.Successor = w.Env.Owner, w.gate.End, successor
 	o.Drift, o.Mirror = w.Env.Drift, current.Mirror
+	o.Ownership = factory.Ownership(w.sink)
 	if err := recipe.Follow(&o); err != nil {
 		return err
 	}

@@ -161,10 +161,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 	}
 	p.logLineage(t)
 	topic := pl.routing.Topic
-	// The plan of a TRUNCATE has no columns and says nothing about the key.
-	if len(t.Columns) > 0 && len(pl.key) == 0 || p.o.Oversize == SplitOversize {
-		p.keepAll(topic)
-	}
+	p.declareKeys(pl)
 	if pl.to, err = p.resolve(ctx, topic, p.o.MaxMessageBytes); err != nil {
 		return nil, err
 	}
@@ -183,6 +180,23 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 		}
 	}
 	return pl, nil
+}
+
+// declareKeys lets the sink know whether compaction suits the messages of a plan.
+func (p *planner) declareKeys(pl *plan) {
+	topic, keyless := pl.routing.Topic, len(pl.key) == 0
+	s, followsTables := p.o.Sink.(interface {
+		SetKeyless(topic, table string, keyless bool)
+	})
+	switch {
+	case p.o.Oversize == SplitOversize:
+		p.keepAll(topic)
+	case len(pl.table.Columns) == 0: // the plan of a TRUNCATE says nothing about the key
+	case pl.rule == PrimaryKey && followsTables:
+		s.SetKeyless(topic, string(pl.name), keyless)
+	case keyless:
+		p.keepAll(topic)
+	}
 }
 
 // keepAll asks the sink not to create topic as compacted, because its messages

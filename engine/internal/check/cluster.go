@@ -1,0 +1,25 @@
+package check
+
+import (
+	"context"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/internal/factory"
+)
+
+// otherCluster warns that the saved state belongs to another cluster than the sink's.
+func (c *checker) otherCluster(ctx context.Context, saved *bridge.State, p *factory.Publisher) {
+	if saved == nil || c.sectionFailed() {
+		return
+	}
+	move, _ := p.Bridge.CheckCluster(ctx, saved) // the broker check reports an error
+	if move == "" {
+		return
+	}
+	fill := "run `binlogmq snapshot start` afterwards"
+	if p.Config.AutoRepair != nil {
+		fill = "auto_repair publishes the rows again"
+	}
+	c.add(Finding{Severity: SeverityWarning, Message: "the sink moves " + move + ", whose topics lack its earlier messages",
+		Fix: "check the broker addresses; if the move is intended, " + fill})
+}

@@ -1,0 +1,38 @@
+package ownership
+
+import "context"
+
+// Broker says where a sink's messages go, under which producer, and whether they are
+// still there. Its sink accepts markers of any length.
+type Broker interface {
+	// Cluster retries until ctx ends.
+	Cluster(ctx context.Context) (Cluster, error)
+
+	// SavedProducer returns what a sink's state, of any delivery mode, reveals of its
+	// producer. Unknown fields are empty. It retries until ctx ends.
+	SavedProducer(ctx context.Context, state []byte) (Producer, error)
+
+	// Producer waits until the restored sink has the producer of its next message. The
+	// result is empty if the sink's session or ctx ends first.
+	Producer(ctx context.Context) (Producer, Scope)
+
+	// EmptyTopics returns those of the topics that are missing or never had a message.
+	// It returns none unless the sink replaces deleted topics. It makes one attempt.
+	EmptyTopics(ctx context.Context, topics []string) (map[string]Emptiness, error)
+}
+
+// Cluster identifies a cluster of brokers.
+type Cluster struct {
+	ID        string
+	IsAddress bool // the cluster has no ID, and may have other addresses too
+}
+
+// Emptiness is what a running sink knows about an empty topic.
+type Emptiness uint8
+
+// The kinds of empty topics.
+const (
+	Unexplained Emptiness = iota
+	Unwritten             // the sink has opened it, and awaits its first confirmation
+	Emptied               // it has had messages since it was last found empty
+)
