@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -114,6 +115,12 @@ func (c recordedRecoverer) Recover(ctx context.Context, destination string, requ
 			if stop := &result.Stops[i]; stop.Applied != "" {
 				events = append(events, choiceEvent(destination, stop))
 			}
+		}
+		if deletes := request.Choice == "delete" || request.Choice == "adopt"; deletes && err == nil && len(result.Drift)+len(result.Tables) > 0 {
+			events = append(events, event{
+				Kind: "choice_applied", Level: levelWarning, Destination: destination, Sink: request.Sink,
+				Message: fmt.Sprintf("Applied choice %q to %.256s", request.Choice, cmp.Or(strings.Join(request.Tables, ", "), "all waiting tables")),
+			})
 		}
 		if err != nil && !errors.Is(err, ErrUnknown) {
 			events = append(events, event{

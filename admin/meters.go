@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.opentelemetry.io/otel/attribute"
@@ -33,7 +34,8 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 	info, infoErr := meter.Int64ObservableGauge("binlogmq_build_info", metric.WithDescription("Always 1; the label holds the version."))
 	tables, tablesErr := meter.Int64ObservableCounter("binlogmq_sink_table_rows", metric.WithDescription("Confirmed row changes by table and operation."))
 	repairs, repairsErr := newRepairMeters(meter)
-	if err := errors.Join(infoErr, tablesErr, repairsErr); err != nil {
+	states, statesErr := newStateMeters(meter)
+	if err := errors.Join(infoErr, tablesErr, repairsErr, statesErr); err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}
 	all := make(instruments, len(Metrics))
@@ -51,13 +53,14 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 			for _, s := range d.Sinks {
 				all.observe(o, nil, &s, sinkLabels(&d, &s)...)
 				repairs.observe(o, &d, &s)
+				states.observe(o, &d, &s)
 				if s.Traffic != nil {
 					observeTables(o, tables, &d, &s)
 				}
 			}
 		}
 		return nil
-	}, append(instruments{info, tables, repairs.drift, repairs.waiting, repairs.equal, repairs.repaired}, all...)...)
+	}, slices.Concat(instruments{info, tables, repairs.drift, repairs.waiting, repairs.equal, repairs.repaired}, states.instruments(), all)...)
 	if err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}

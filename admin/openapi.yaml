@@ -363,6 +363,7 @@ components:
           items: {$ref: "#/components/schemas/Drift"}
         auto_repair: {type: boolean}
         checked: {type: array, items: {$ref: "#/components/schemas/CheckedTable"}}
+        table_states: {type: array, items: {$ref: "#/components/schemas/TableState"}, description: "with auto_repair: each table, by name"}
         rollbacks: {type: integer, format: int64, description: "replays from the last acknowledgement"}
         stubs: {type: integer, format: int64, description: "oversized messages replaced by a stub"}
         splits: {type: integer, format: int64, description: "messages above the limit that were split"}
@@ -420,6 +421,38 @@ components:
         automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
         needs_approval: {type: boolean, description: "the recovery choice delete applies"}
         deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}
+    TableState:
+      type: object
+      properties:
+        table: {type: string, description: "schema.table"}
+        topic: {type: string}
+        state: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge]}
+        since: {type: string, format: date-time, description: "of the oldest unresolved drift, or of the proof of equality"}
+        reason: {type: string}
+        fix: {type: string, description: "the command or change that makes the table equal"}
+        choice: {type: string, enum: [delete, adopt], description: "the recovery choice in fix, if any"}
+        deletes_waiting: {type: integer, format: int64}
+        absent_rows: {type: integer, format: int64, description: "have no message and need none"}
+        other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
+        adoptable_keys: {type: integer, format: int64, description: "those that the choice adopt would delete"}
+        counted: {type: string, format: date-time, description: "when that number last changed; send it as up_to"}
+    SinkTableState:
+      type: object
+      properties:
+        destination: {type: string}
+        sink: {type: string}
+        table: {type: string, description: "schema.table"}
+        topic: {type: string}
+        state: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge]}
+        since: {type: string, format: date-time, description: "of the oldest unresolved drift, or of the proof of equality"}
+        reason: {type: string}
+        fix: {type: string, description: "the command or change that makes the table equal"}
+        choice: {type: string, enum: [delete, adopt], description: "the recovery choice in fix, if any"}
+        deletes_waiting: {type: integer, format: int64}
+        absent_rows: {type: integer, format: int64, description: "have no message and need none"}
+        other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
+        adoptable_keys: {type: integer, format: int64, description: "those that the choice adopt would delete"}
+        counted: {type: string, format: date-time, description: "when that number last changed; send it as up_to"}
     CheckedTable:
       type: object
       properties:
@@ -440,14 +473,19 @@ components:
         sink: {type: string, description: "only the stops that affect this sink"}
         choice: {type: string, description: "the name of a listed choice; none changes nothing"}
         stops: {type: array, items: {type: string}, description: "IDs of the reviewed stops; only those are changed, and the answer is 409 if one is gone"}
-        tables: {type: array, items: {type: string}, description: "patterns of the drift records for the choices acknowledge and delete; none means all"}
+        tables: {type: array, items: {type: string}, description: "table patterns for the choices acknowledge and delete, where none means all; required for adopt"}
         exact: {type: boolean, description: "a pattern selects only the record that is written like it"}
-        up_to: {type: string, format: date-time, description: "acknowledge only the events up to this time"}
+        up_to: {type: string, format: date-time, description: "acknowledge only the events up to this time; adopt only the keys that were counted by then"}
+        equal: {type: boolean, description: "with acknowledge: a comparison has found the tables equal"}
     RecoverResult:
       type: object
       properties:
         stops: {type: array, items: {$ref: "#/components/schemas/Stop"}}
         drift: {type: array, items: {$ref: "#/components/schemas/SinkDrift"}}
+        table_states:
+          type: array
+          description: The selected tables that are neither equal nor unchecked, or have other producers' keys.
+          items: {$ref: "#/components/schemas/SinkTableState"}
     Stop:
       type: object
       properties:

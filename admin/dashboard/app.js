@@ -4,8 +4,9 @@ import { get, pathOf, post, tokenKey } from "./api.js";
 import { historySpan } from "./chart.js";
 import { h, patch } from "./dom.js";
 import { confirmationView } from "./problems.js";
-import { controllableSinks, destinationFailed, isPaused, seriesKey, sinkFailed, sinksOf } from "./report.js";
+import { controllableSinks, destinationFailed, isPaused, seriesKey, sinkFailed, sinksOf, tablesOf } from "./report.js";
 import { listStops, StopCache } from "./stops.js";
+import { approvalView, patternOf } from "./tables.js";
 import { pageView, processView } from "./views.js";
 import { problem } from "./widgets.js";
 
@@ -101,17 +102,30 @@ async function applyChoice({ destination, sink }, stops, choice) {
   }
 }
 
-/** Asks the operator, and returns whether the choice was applied. */
-async function confirmChoice(destination, stop, choice) {
+/** Shows a question, and returns whether the operator accepts the choice. */
+async function ask(question, choice) {
   const dialog = byId("confirm");
   if (dialog.open) return false; // never replace a question that is being read
-  patch(byId("confirm-body"), confirmationView(destination, stop, choice));
+  patch(byId("confirm-body"), question);
   byId("confirm-apply").textContent = `Apply ${choice.name}`;
   byId("confirm-apply").classList.toggle("danger", !choice.safe);
   dialog.returnValue = "";
   dialog.showModal();
   await new Promise((resolve) => dialog.addEventListener("close", resolve, { once: true }));
-  if (dialog.returnValue !== "apply") return false;
+  return dialog.returnValue === "apply";
+}
+
+/** Confirms and applies a table's choice. up_to limits adopt to the keys that were shown. */
+async function approve(target) {
+  const { destination, sink, choice } = target;
+  const table = tablesOf(sinksOf(findDestination(target)).find((s) => s.name === sink)).find((t) => t.table === target.table);
+  if (!await ask(approvalView(target, table), { name: choice, safe: false })) return;
+  await post(pathOf({ destination }, "recover"), { sink, choice, tables: [patternOf(table.table)], up_to: choice === "adopt" ? table.counted : undefined });
+}
+
+/** Asks the operator, and returns whether the choice was applied. */
+async function confirmChoice(destination, stop, choice) {
+  if (!await ask(confirmationView(destination, stop, choice), choice)) return false;
   await applyChoice({ destination, sink: stop.sink }, [stop], choice.name);
   return true;
 }
@@ -147,6 +161,7 @@ const actions = {
   pause: (target) => change(target, "pause"),
   resume: (target) => whileBusy(target, () => resume(target)),
   retry: (target) => whileBusy(target, () => retry(target)),
+  approve: (target) => whileBusy(target, () => approve(target)),
   choose(target) {
     const stop = model.stops.of(target.destination).stops.find((s) => s.id === target.stop);
     return stop && whileBusy(target, () => confirmChoice(target.destination, stop, stop.choices.find((c) => c.name === target.choice)));

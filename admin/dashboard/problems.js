@@ -2,7 +2,7 @@
 
 import { h } from "./dom.js";
 import { duration, secondsBetween } from "./format.js";
-import { destinationFailed, parseError, sinkFailed, sinksOf } from "./report.js";
+import { destinationFailed, differs, parseError, sinkFailed, sinksOf, tablesOf } from "./report.js";
 import { button, pill, problem } from "./widgets.js";
 
 const shownDrift = 5;
@@ -25,9 +25,8 @@ export function problemsView(model, d) {
       unlessStopped(subjectOf(s.name), s, stopsOf(s.name)),
       s.holds_snapshot && problem("warn", subjectOf(s.name), `A snapshot cannot finish while this sink is ${s.state}.`),
       (s.warnings ?? []).map((text) => problem("warn", subjectOf(s.name), text)),
-      (s.drift ?? []).slice(0, shownDrift).map((drift) => driftView(model.report, s, drift)),
-      s.drift?.length > shownDrift && problem("neutral", subjectOf(s.name), `${s.drift.length - shownDrift} more drift records; binlogmq recover lists all.`),
-      s.checked?.length > 0 && checkedView(model.report, s),
+      driftList(model.report, s),
+      s.checked?.length > 0 && !tablesOf(s).length && checkedView(model.report, s),
     ]),
     error && problem("warn", "Cannot list the recovery choices", error),
     loading && !expires && (destinationFailed(d) || sinksOf(d).some(sinkFailed)) && h("p.muted", "Looking for recovery choices…"));
@@ -38,6 +37,16 @@ function reported(report, subject, { error, last_error: last }, stopped) {
   if (error) return problem("bad", subject, error);
   const age = last && secondsBetween(last.time, report.time);
   return !stopped && age < 3600 && problem("neutral", `${subject}, last error ${duration(age)} ago`, last.error.split(/; (?:fix|or run): /)[0]);
+}
+
+/** Shows the drift records that no table state summarizes. */
+function driftList(report, sink) {
+  const summarized = new Set(tablesOf(sink).filter(differs).map((t) => t.table));
+  const records = (sink.drift ?? []).filter((drift) => !summarized.has(drift.table));
+  return [
+    records.slice(0, shownDrift).map((drift) => driftView(report, sink, drift)),
+    records.length > shownDrift && problem("neutral", subjectOf(sink.name), `${records.length - shownDrift} more drift records; binlogmq recover lists all.`),
+  ];
 }
 
 function driftView(report, sink, { table, cause, detail, since, fix, automatic, deletes_waiting: waiting }) {

@@ -5,7 +5,8 @@ import { h } from "./dom.js";
 import { eventsView } from "./events.js";
 import { bytes, count, duration, secondsBetween } from "./format.js";
 import { problemsView } from "./problems.js";
-import { controllableSinks, destinationFailed, hasProblem, isPaused, seriesKey, sinkFailed, sinksOf } from "./report.js";
+import { controllableSinks, destinationFailed, hasProblem, isPaused, needsOperator, seriesKey, sinkFailed, sinksOf, tablesOf } from "./report.js";
+import { tablesView } from "./tables.js";
 import { button, pill } from "./widgets.js";
 
 const kinds = { kafka: "Kafka", pulsar: "Pulsar", file: "File", canal: "Canal client", embedded: "Embedded client" };
@@ -18,8 +19,10 @@ const fact = (label, value) => h("div.fact", h("span.muted", label), h("strong",
 const bar = (label, value, max) => h("progress", { value, max: Math.max(max, value) || 1, "aria-label": label });
 
 export function processView({ report }) {
+  const waiting = report.destinations.flatMap(sinksOf).flatMap(tablesOf).filter(needsOperator).length;
   return [
     report.destinations.some(hasProblem) ? pill("bad", "Needs attention") : pill("good", "Healthy"),
+    waiting > 0 && pill("warn", waiting === 1 ? "1 table needs attention" : `${count(waiting)} tables need attention`),
     report.read_only && pill("neutral", "Read-only"),
     h("span.muted", [report.deployment, report.version, `up ${duration(secondsBetween(report.started, report.time))}`].filter(Boolean).join(" · ")),
   ];
@@ -73,7 +76,7 @@ function destination(model, d) {
     problemsView(model, d),
     d.state === "standby"
       ? h("p.panel.muted", `This node is standing by for ${d.source}. The owner's dashboard shows the pipeline.`)
-      : [flow(model, d), trends(model, d), snapshot(model, d)]);
+      : [flow(model, d), sinksOf(d).map((s) => tablesView(model, d, s)), trends(model, d), snapshot(model, d)]);
 }
 
 function destinationPill(d) {

@@ -121,3 +121,20 @@ groups:
         annotations:
           summary: Deletes for {{ $labels.table }} in {{ $labels.destination }}/{{ $labels.sink }} wait for approval
           description: If the source is right, run binlogmq recover --choice delete.
+
+      # BinlogmqDeletesWaiting already reports the tables with counted deletes.
+      - alert: BinlogmqTableNeedsApproval
+        expr: count without (table) (binlogmq_sink_table_state{state="needs_approval"} unless ignoring (state) binlogmq_sink_deletes_waiting > 0)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: A table of {{ $labels.destination }}/{{ $labels.sink }} needs approval
+          description: Run binlogmq recover for the reason and the command.
+
+      - alert: BinlogmqTableCannotConverge
+        expr: binlogmq_sink_tables{state="cannot_converge"} > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A table of {{ $labels.destination }}/{{ $labels.sink }} cannot converge
+          description: Run binlogmq recover for the reason and the fix.

@@ -113,3 +113,25 @@ tests:
         exp_samples:
           - { labels: '{alertname="BinlogmqRepairOverdue"}', value: 1 }
           - { labels: '{alertname="BinlogmqDeletesWaiting"}', value: 1 }
+
+  - name: each table that needs an operator causes one alert
+    interval: 1m
+    input_series:
+      - { series: 'up{job="binlogmq",instance="a"}', values: 1x30 }
+      - { series: 'binlogmq_sink_tables{job="binlogmq",instance="a",destination="shop",sink="fine",state="equal"}', values: 9x30 }
+      - { series: 'binlogmq_sink_tables{job="binlogmq",instance="a",destination="shop",sink="fine",state="cannot_converge"}', values: 0x30 }
+      - { series: 'binlogmq_sink_table_state{job="binlogmq",instance="a",destination="shop",sink="fine",table="shop.t",state="repairing"}', values: 1x30 }
+      - { series: 'binlogmq_sink_tables{job="binlogmq",instance="a",destination="shop",sink="expiring",state="cannot_converge"}', values: 2x20 0x10 }
+      - { series: 'binlogmq_sink_table_state{job="binlogmq",instance="a",destination="shop",sink="renamed",table="shop.t",state="needs_approval"}', values: 1x20 stale }
+      - { series: 'binlogmq_sink_table_state{job="binlogmq",instance="a",destination="shop",sink="emptied",table="shop.t",state="needs_approval"}', values: 1x20 stale }
+      - { series: 'binlogmq_sink_deletes_waiting{job="binlogmq",instance="a",destination="shop",sink="emptied",table="shop.t"}', values: 500x20 stale }
+    promql_expr_test:
+      - expr: count by (alertname, sink) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - { labels: '{alertname="BinlogmqTableCannotConverge",sink="expiring"}', value: 1 }
+          - { labels: '{alertname="BinlogmqTableNeedsApproval",sink="renamed"}', value: 1 }
+          - { labels: '{alertname="BinlogmqDeletesWaiting",sink="emptied"}', value: 1 }
+      - expr: count by (alertname, sink) (ALERTS{alertstate="firing"})
+        eval_time: 25m
+        exp_samples: []

@@ -37,6 +37,8 @@ type app struct {
 	answers   *bufio.Reader // buffers stdin across prompts
 	out, errs io.Writer
 
+	outIsTerminal bool // otherwise a script may read the output, and expect all lines of earlier releases
+
 	configPath  string
 	destination string
 	adminURL    string
@@ -49,6 +51,7 @@ type app struct {
 // a graceful shutdown, and the end of abort cuts it short.
 func Run(stop, abort context.Context, args []string, in io.Reader, out, errs io.Writer) int {
 	a := &app{abort: abort, stdin: in, answers: bufio.NewReader(io.LimitReader(in, maxAnswerBytes)), out: out, errs: errs}
+	_, a.outIsTerminal = terminalOf(out)
 	root := a.rootCommand()
 	root.SetArgs(normalizeArgs(root, args))
 	cmd, err := root.ExecuteContextC(stop)

@@ -31,7 +31,7 @@ func (a *app) ask(ctx context.Context, question, fallback string) (string, error
 	}
 	fmt.Fprintf(a.out, "%s: ", question)
 	line, err := interruptible(ctx, func() ([]byte, error) { return a.answers.ReadBytes('\n') })
-	if _, echoed := a.terminal(); err != nil || !echoed {
+	if _, echoed := terminalOf(a.stdin); err != nil || !echoed {
 		fmt.Fprintln(a.out)
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -42,7 +42,7 @@ func (a *app) ask(ctx context.Context, question, fallback string) (string, error
 
 // askPassword reads a line without echo. Without a terminal it returns "".
 func (a *app) askPassword(ctx context.Context) (string, error) {
-	fd, ok := a.terminal()
+	fd, ok := terminalOf(a.stdin)
 	if !ok {
 		return "", nil
 	}
@@ -56,8 +56,8 @@ func (a *app) askPassword(ctx context.Context) (string, error) {
 	return interruptible(ctx, func() ([]byte, error) { return term.ReadPassword(fd) })
 }
 
-func (a *app) terminal() (fd int, ok bool) {
-	f, ok := a.stdin.(*os.File)
+func terminalOf(stream any) (fd int, ok bool) {
+	f, ok := stream.(*os.File)
 	if !ok {
 		return 0, false
 	}

@@ -32,8 +32,10 @@ func (a *app) recoverCommand() *cobra.Command {
 --choice applies one to the stops that offer it, and changes nothing else. --yes
 alone only retries, and not after a conflict with another process.
 
-The choices acknowledge and delete apply to drift: the first clears its records, and
-the second approves the deletes that a repair has withheld.
+It also lists the tables that differ from their topics. Three choices apply to them:
+  delete       approves what a repair has withheld
+  acknowledge  clears drift records without a repair
+  adopt        deletes another producer's keys that have no row; needs --tables
 
 The command works on the running process, or on the saved state if none runs.
 The exit code is 1 if a stop remains.`,
@@ -45,7 +47,7 @@ The exit code is 1 if a stop remains.`,
 	cmd.Flags().StringVar(&r.sink, "sink", "", "only the sink or client with this `name`")
 	cmd.Flags().StringVar(&r.choice, "choice", "", "apply the choice with this `name`")
 	cmd.Flags().StringVar(&r.at, "at", "", "apply the choice only to a stop at this `transaction`, as in the printed command")
-	cmd.Flags().StringVar(&r.tables, "tables", "", "with acknowledge or delete, only these tables, as comma-separated `patterns`")
+	cmd.Flags().StringVar(&r.tables, "tables", "", "with acknowledge, delete or adopt, only these tables, as comma-separated `patterns`")
 	a.completeSinks(cmd, "sink")
 	completeValues(cmd, "choice", recovery.Names...)
 	a.yesFlag(cmd)
@@ -66,7 +68,8 @@ type recoverRun struct {
 		Stops     []admin.Stop `json:"stops"`     // before any choice
 		Remaining []admin.Stop `json:"remaining"` // afterwards
 
-		Drift []admin.SinkDrift `json:"drift,omitempty"` // before any choice
+		Drift  []admin.SinkDrift      `json:"drift,omitempty"`        // before any choice
+		Tables []admin.SinkTableState `json:"table_states,omitempty"` // likewise
 	}
 }
 
@@ -79,15 +82,21 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	if r.json && r.choice != "" && !r.yes {
 		return errcode.CLIUsage.New("--json with --choice needs --yes")
 	}
+	if r.choice == state.Adopt && len(splitList(r.tables)) == 0 {
+		return errcode.CLIUsage.New("--choice adopt needs --tables, because it deletes keys that another producer wrote")
+	}
 	r.operator = o
 	destinations, err := r.destinations(ctx)
 	if err != nil {
 		return err
 	}
-	if state.IsDriftChoice(r.choice) {
+	switch {
+	case r.choice == state.Adopt:
+		return r.adopt(ctx, destinations)
+	case state.IsDriftChoice(r.choice):
 		return r.applyToDrift(ctx, destinations)
-	} else if r.tables != "" {
-		return errcode.CLIUsage.New("--tables needs --choice acknowledge or --choice delete")
+	case r.tables != "":
+		return errcode.CLIUsage.New("--tables needs --choice acknowledge, delete or adopt")
 	}
 	out := &r.output
 	if out.Stops, err = r.list(ctx, destinations); err != nil {
@@ -96,7 +105,7 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	out.Remaining = out.Stops
 	if !r.json {
 		r.printStops(ctx, out.Stops)
-		r.printDrift(out.Drift)
+		r.printTables()
 	}
 	applied, err := r.apply(ctx, destinations)
 	if err != nil {
@@ -155,7 +164,7 @@ func (r *recoverRun) destinations(ctx context.Context) (selected []*config.Desti
 func (r *recoverRun) list(ctx context.Context, destinations []*config.Destination) ([]admin.Stop, error) {
 	stops := []admin.Stop{}
 	var elsewhere []error
-	r.output.Drift = nil
+	r.output.Drift, r.output.Tables = nil, nil
 	for _, d := range destinations {
 		result, target, err := r.operator.Recover(ctx, d, admin.RecoverRequest{Sink: r.sink})
 		if err != nil && strings.Contains(err.Error(), admin.ErrElsewhere.Error()) {
@@ -165,6 +174,7 @@ func (r *recoverRun) list(ctx context.Context, destinations []*config.Destinatio
 		}
 		stops, r.output.Target = append(stops, result.Stops...), target
 		r.output.Drift = append(r.output.Drift, result.Drift...)
+		r.output.Tables = append(r.output.Tables, result.Tables...)
 	}
 	if len(elsewhere) == len(destinations) {
 		return nil, errors.Join(elsewhere...)
@@ -219,16 +229,7 @@ func (r *recoverRun) apply(ctx context.Context, destinations []*config.Destinati
 
 func (r *recoverRun) printStops(ctx context.Context, stops []admin.Stop) {
 	if len(stops) == 0 {
-		if slices.ContainsFunc(r.output.Drift, func(d admin.SinkDrift) bool { return d.NeedsApproval }) {
-			r.printf("nothing has stopped, but deletes wait for approval (%s)", targetText(r.output.Target))
-		} else {
-			r.printf("nothing to recover (%s)", targetText(r.output.Target))
-		}
-		if r.output.Running {
-			if report, err := r.operator.Status(ctx); err == nil && !report.Healthy() {
-				r.printf("The process is unhealthy: it is retrying, or something that you did not select has stopped; see: binlogmq status")
-			}
-		}
+		r.printNoStops(ctx)
 	}
 	for i, s := range stops {
 		subject := "destination " + s.Destination

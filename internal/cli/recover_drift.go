@@ -14,8 +14,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-// applyToDrift shows the selected drift records, and applies the choice to them.
-func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.Destination) (err error) {
+// listSelected lists the stops, and the drift records and table states that --tables selects.
+func (r *recoverRun) listSelected(ctx context.Context, destinations []*config.Destination) error {
 	tables, out := splitList(r.tables), &r.output
 	filter, err := tablefilter.New(tables)
 	if err != nil {
@@ -24,16 +24,32 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 	if out.Stops, err = r.list(ctx, destinations); err != nil {
 		return err
 	}
-	out.Remaining, out.Drift = out.Stops, slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool {
-		schema, table, _ := strings.Cut(d.Table, ".")
-		return len(tables) > 0 && !filter.Match(schema, table) && !filter.MayTakeNamed(d.Table) || r.choice == state.ApproveDelete && !d.NeedsApproval
-	})
+	selected := func(name string) bool {
+		schema, table, _ := strings.Cut(name, ".")
+		return len(tables) == 0 || filter.Match(schema, table) || filter.MayTakeNamed(name)
+	}
+	out.Remaining = out.Stops
+	out.Drift = slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool { return !selected(d.Table) })
+	out.Tables = slices.DeleteFunc(out.Tables, func(t admin.SinkTableState) bool { return !selected(t.Table) })
+	return nil
+}
+
+// applyToDrift shows the selected drift records, and applies the choice to them.
+func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.Destination) (err error) {
+	if err := r.listSelected(ctx, destinations); err != nil {
+		return err
+	}
+	tables, out := splitList(r.tables), &r.output
+	if r.choice == state.ApproveDelete {
+		out.Drift = slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool { return !d.NeedsApproval })
+		out.Tables = slices.DeleteFunc(out.Tables, func(t admin.SinkTableState) bool { return t.Choice != state.ApproveDelete })
+	}
 	switch {
 	case r.json:
 	case len(out.Drift) == 0:
 		r.printf("nothing to %s (%s)", r.choice, targetText(out.Target))
 	default:
-		r.printDrift(out.Drift)
+		r.printTables()
 		r.printf("\nApplying: %s", r.choice)
 	}
 	if len(out.Drift) > 0 {
@@ -75,7 +91,7 @@ func driftText(sink string, d admin.Drift, now time.Time) string {
 	return withoutControls(text)
 }
 
-// maxShownTables limits the drift records and checked tables that status lists for a sink.
+// maxShownTables limits the table states, drift records and checked tables that status lists for a sink.
 const maxShownTables = 10
 
 // printRepairs prints the drift and the automatic comparisons of a sink.

@@ -130,7 +130,12 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		for _, text := range s.Notes().Warnings {
 			a.field("warning", "sink "+s.Name+": "+withoutControls(text))
 		}
-		a.printRepairs(s.Name, s.Notes(), now)
+		notes := s.Notes()
+		if a.outIsTerminal {
+			notes = withoutRepeats(notes)
+		}
+		a.printRepairs(s.Name, notes, now)
+		a.printTableStates(s.Name, notes.Tables, now)
 		a.printProblem("sink "+s.Name+": ", s.Error, s.LastError, now)
 	}
 }

@@ -24,7 +24,7 @@ import (
 const (
 	probeTimeout   = 5 * time.Second
 	requestTimeout = 30 * time.Second
-	maxResponse    = 16 << 20
+	maxResponse    = 128 << 20 // the status has an entry for each table of a sink with auto_repair
 )
 
 // adminURL returns the base URL of the running process, or "" if it is unknown.

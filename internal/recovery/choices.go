@@ -30,7 +30,7 @@ const (
 )
 
 // Names lists all choices.
-var Names = []string{Retry, Reconciled, ReloadSchema, Reset, Skip, Snapshot, FromEarliest, FromLatest, CancelRewind, Discard, Forget, state.Acknowledge, state.ApproveDelete}
+var Names = []string{Retry, Reconciled, ReloadSchema, Reset, Skip, Snapshot, FromEarliest, FromLatest, CancelRewind, Discard, Forget, state.Acknowledge, state.ApproveDelete, state.Adopt}
 
 // Choice is one way to end a failure.
 type Choice struct {

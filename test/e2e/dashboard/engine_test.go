@@ -110,6 +110,10 @@ func (e *fakeEngine) Recover(_ context.Context, _ string, request admin.RecoverR
 	if request.Choice == "" {
 		return result, e.listErr
 	}
+	if len(request.Tables) > 0 {
+		e.changes = append(e.changes, fmt.Sprint(request.Choice, " ", request.Tables, " ", request.UpTo.UTC().Format("15:04:05.999999999")))
+		return result, nil
+	}
 	if len(result.Stops) < len(request.Stops) {
 		return admin.RecoverResult{}, fmt.Errorf("%w: the stop has changed", admin.ErrConflict)
 	}

@@ -51,6 +51,7 @@ func TestDashboardWithAFakeEngine(t *testing.T) {
 		"badge":                    showBadge,
 		"snapshots":                showSnapshots,
 		"drift":                    showDrift,
+		"table states":             showTableStates,
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, b)

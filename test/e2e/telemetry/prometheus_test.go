@@ -55,6 +55,8 @@ func TestAlertsAndGrafanaUseServedMetrics(t *testing.T) {
 			continue // only a replica has it; see TestStalledReplica
 		case "binlogmq_sink_unrepaired_seconds", "binlogmq_sink_deletes_waiting":
 			continue // they need auto_repair; see TestAuditsAndTheDeleteLimit
+		case "binlogmq_sink_tables", "binlogmq_sink_table_state", "binlogmq_sink_absent_rows", "binlogmq_sink_other_producer_keys":
+			continue // likewise; see TestTableStateMetrics
 		}
 		p.Await("the metric "+m[1], patience, func(*admin.Report) bool {
 			p.Get("/api/status") // measures the binlog retention now, not after a minute

@@ -1,0 +1,53 @@
+//go:build integration
+
+package dashboard
+
+import (
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+)
+
+func showTableStates(t *testing.T, b *browser) {
+	const command = "binlogmq recover -c /etc/binlogmq.yaml --destination shop --sink search --tables "
+	e, hourAgo := newFakeEngine(), time.Now().Add(-time.Hour)
+	e.destination.Sinks[0].SinkNotes = &admin.SinkNotes{
+		Drift:   []admin.Drift{{Table: longTable, Cause: "cascade", Since: hourAgo}},
+		Checked: []admin.CheckedTable{{Table: "shop.orders", Equal: hourAgo}},
+		Tables: []admin.TableState{
+			{Table: "shop.orders", State: admin.TableEqual, Since: hourAgo},
+			{Table: "shop.prices", State: admin.TableEqual, AbsentRows: 1700},
+			{Table: "shop.new", State: admin.TableUnchecked},
+			{Table: longTable, State: admin.TableRepairing, Since: hourAgo, Reason: markup},
+			{Table: "shop.log", Topic: "shop.log", State: admin.TableCannotConverge, Reason: "the table has no key", Fix: "add a primary key"},
+			{Table: "shop.old?", State: admin.TableNeedsApproval, Reason: "the table was dropped", DeletesWaiting: 120,
+				Choice: "delete", Fix: command + `'shop.old\?' --choice delete`},
+			{Table: "shop.users", State: admin.TableNeedsApproval, OtherKeys: 9, AdoptableKeys: 7, Counted: time.Unix(5, 1),
+				Choice: "adopt", Fix: command + "shop.users --choice adopt"},
+		},
+	}
+	e.show(t, b, admin.Access{})
+	b.see("#process", "3 tables need attention")
+	for _, text := range []string{"2 equal", "1 unchecked", "1 repairing", "1 cannot converge", "2 needs approval", markup, "add a primary key", "1,700"} {
+		b.see(".table-states", text)
+	}
+	b.await("!document.querySelector('.problem')")
+	b.screenshot("tables")
+
+	b.click("[data-choice=adopt]")
+	b.see("#confirm", "Deletes 7 of 9 keys")
+	decline(b)
+	e.expect(t)
+	for choice, want := range map[string]string{"adopt": "adopt [shop.users] 00:00:05.000000001", "delete": `delete [shop.old\?] 00:00:00`} {
+		b.click("[data-choice=" + choice + "]")
+		b.click("#confirm-apply")
+		b.await("!document.querySelector('dialog[open], [aria-busy]')")
+		e.expect(t, want)
+	}
+
+	b.emulate(390, "dark")
+	defer b.emulate(1280, "light")
+	b.await("innerWidth === 390 && " + fitsTheView)
+	b.screenshot("tables-phone")
+}
