@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/errcode"
@@ -127,7 +126,7 @@ func (k *checker) selectPrivileges(ctx context.Context, captured []ddl.Name) err
 		_, err := k.s.Query(ctx, k.c.readProbe(k.sv, name))
 		if source.Denied(err) {
 			partial = append(partial, name.String())
-			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.diag.accountName())
+			grants = append(grants, k.c.grantOn(name))
 		} else if err != nil && source.ErrorCode(err) == 0 {
 			return err
 		}
@@ -151,30 +150,4 @@ func (k *checker) selectPrivileges(ctx context.Context, captured []ddl.Name) err
 
 func firstGrants(grants []string) string {
 	return strings.Join(grants[:min(len(grants), mostNamed)], "; ")
-}
-
-// cascades warns about foreign-key actions, which InnoDB applies without
-// logging the changed rows.
-func (k *checker) cascades(ctx context.Context) error {
-	if catalog.LogsCascades(k.sv) || k.c.opt.RepairsCascades {
-		return nil
-	}
-	cat := k.c.openCatalog(ctx, k.addr, k.sv)
-	defer cat.Close()
-	children, err := cat.Children(k.s)
-	slices.SortFunc(children, func(a, b ddl.Name) int { return strings.Compare(a.String(), b.String()) })
-	var affected []string
-	for i := 0; err == nil && i < len(children) && len(affected) <= mostNamed; i++ {
-		if n := children[i]; k.c.tables(k.sv).Match(n.Schema, n.Table) {
-			var keys []catalog.ForeignKey
-			if keys, err = cat.ForeignKeys(k.s, n); len(keys) > 0 {
-				affected = append(affected, n.String())
-			}
-		}
-	}
-	if len(affected) > 0 {
-		k.add(Warning, "set auto_repair: true on the sinks, or change the child rows with explicit statements",
-			"rows changed by foreign key cascades (CASCADE, SET NULL) are not in the binlog and are not published: %s", named(affected))
-	}
-	return err
 }

@@ -64,6 +64,9 @@ type Options struct {
 	// Readers save them before they deliver later events.
 	Drift event.DriftRecorder
 
+	// WantsParents, if set, reports whether Drift needs [event.Drift.Parents]. It must not block.
+	WantsParents func() bool
+
 	// RepairsCascades silences the warning of Check about foreign key actions.
 	RepairsCascades bool
 

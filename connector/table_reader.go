@@ -66,6 +66,16 @@ func (t *TableReader) EstimateRows(ctx context.Context, name TableName) (int64, 
 	return t.r.Estimate(ctx, "", []ddl.Name{name.ddl()})[name.ddl()], ctx.Err()
 }
 
+// Collations returns the collations of a table's columns, by lowercase name.
+func (t *TableReader) Collations(ctx context.Context, name TableName) (map[string]string, error) {
+	return t.r.Collations(ctx, name.ddl())
+}
+
+// SortKeys returns a key for each UTF-8 text. Keys are equal if the collation equates their texts.
+func (t *TableReader) SortKeys(ctx context.Context, collation string, texts []string) ([]string, error) {
+	return t.r.SortKeys(ctx, collation, texts)
+}
+
 // Table returns the current definition of a table.
 func (t *TableReader) Table(ctx context.Context, name TableName) (*event.Table, error) {
 	e, err := t.sample(ctx, name, 0)
@@ -79,11 +89,23 @@ func (t *TableReader) Table(ctx context.Context, name TableName) (*event.Table, 
 // at most maxRows. where is a trusted SQL condition, or "". Events share their
 // Table until it is altered. Scan fails if the key changes.
 func (t *TableReader) Scan(ctx context.Context, name TableName, where string, maxRows int, visit func(*event.Event) error) error {
+	q := t.query(name)
+	q.Where = where
+	return t.scan(ctx, q, maxRows, visit)
+}
+
+// Select is like Scan for a condition that an index serves. It does not walk the primary key.
+func (t *TableReader) Select(ctx context.Context, name TableName, where string, visit func(*event.Event) error) error {
+	q := t.query(name)
+	q.Where, q.Indexed = where, true
+	return t.scan(ctx, q, 0, visit)
+}
+
+func (t *TableReader) scan(ctx context.Context, q tableread.Query, maxRows int, visit func(*event.Event) error) error {
 	if maxRows <= 0 || maxRows > tableread.DefaultChunkRows {
 		maxRows = tableread.DefaultChunkRows
 	}
-	q, sizer := t.query(name), tableread.NewSizer(tableread.DefaultChunkBytes, maxRows)
-	q.Where = where
+	sizer := tableread.NewSizer(tableread.DefaultChunkBytes, maxRows)
 	var table *event.Table
 	for {
 		chunk, err := readChunk(ctx, q, &sizer, t.r.Read)

@@ -1,6 +1,10 @@
 package event
 
-import "context"
+import (
+	"context"
+
+	"github.com/binlogmq/binlogmq/internal/foreignkey"
+)
 
 // Drift is an event that can change the rows of a table, or its messages, without
 // row events.
@@ -14,6 +18,10 @@ type Drift struct {
 
 	From    Name     // with DriftRename: the table's previous name
 	Columns []string // with DriftCascade: those that ON UPDATE CASCADE gives new values
+
+	// Parents has the keys that triggered a cascade, if they are wanted and known. It is
+	// opaque. The events for the tables of one cascade share it.
+	Parents *foreignkey.Trigger
 
 	// Definition is the last definition of a dropped table, if it is known. It is
 	// opaque, and lets a repair delete the table's keys.

@@ -1,11 +1,11 @@
 package binlog
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/foreignkey"
 )
 
 // Cascades lists the captured tables that foreign keys change without row events
@@ -13,6 +13,9 @@ import (
 type Cascades struct {
 	OnDelete []event.Drift
 	OnUpdate []KeyCascade
+
+	// Parents, if set, returns [event.Drift.Parents] for a rows event of the table.
+	Parents func(*event.Event) *foreignkey.Trigger
 }
 
 // KeyCascade is the effect of updating one referenced column.
@@ -22,56 +25,114 @@ type KeyCascade struct {
 	Drift    []event.Drift
 }
 
-func (m *Machine) findCascades(d *definition, t *TableMap) (err error) {
-	if m.opt.Cascades == nil {
+// findCascades asks for a table's foreign keys when they first matter.
+func (m *Machine) findCascades(d *definition) (err error) {
+	if d.tableMap == nil {
 		return nil
 	}
-	if d.cascades, err = m.opt.Cascades(d.schema, d.name); d.cascades != nil && len(d.cascades.OnUpdate) > 0 && d.table == nil {
-		d.bare = countable(t)
+	if d.cascades, err = m.opt.Cascades(d.schema, d.name); err != nil {
+		return err
 	}
-	return err
+	if d.parent = d.table; d.cascades != nil && d.table == nil {
+		d.parent = countable(d.tableMap)
+	}
+	d.tableMap = nil
+	return nil
 }
 
-// reportCascades handles a parent's update or delete.
-func (m *Machine) reportCascades(r *Raw, h *RowsHead, d *definition) {
-	report := func(all []event.Drift) {
-		for _, drift := range all {
+// reportCascades handles an update or delete whose cascades are not in the binlog.
+func (m *Machine) reportCascades(r *Raw, h *RowsHead, d *definition) error {
+	if err := m.findCascades(d); err != nil || d.cascades == nil {
+		return err
+	}
+	var rows *event.Event
+	drifts := d.cascades.OnDelete
+	if h.Op == event.Update {
+		if drifts = nil; len(d.cascades.OnUpdate) > 0 {
+			rows = m.parentRows(r, h, d.parent)
+		}
+		for _, key := range d.cascades.OnUpdate {
+			if rows == nil || m.mayUpdate(rows, &key) {
+				drifts = append(drifts, key.Drift...)
+			}
+		}
+	}
+	var parents *foreignkey.Trigger
+	if len(drifts) > 0 && d.cascades.Parents != nil && m.opt.WantsParents != nil && m.opt.WantsParents() {
+		if h.Op == event.Delete {
+			rows = m.parentRows(r, h, d.parent)
+		}
+		if rows != nil {
+			parents = d.cascades.Parents(rows)
+		}
+	}
+	for _, drift := range drifts {
+		if drift.Parents = parents; m.xa.open {
+			m.xa.cascades.add(drift, maxHeldCascades-m.xa.keptCascades)
+		} else {
 			m.opt.Drift(drift)
 		}
 	}
-	if h.Op == event.Delete {
-		report(d.cascades.OnDelete)
-		return
-	}
-	for _, key := range d.cascades.OnUpdate {
-		if m.mayUpdate(r, h, cmp.Or(d.table, d.bare), &key) {
-			report(key.Drift)
-		}
-	}
+	return nil
 }
 
-// mayUpdate reports whether an update changes a column, or cannot be read. table may be nil.
-func (m *Machine) mayUpdate(r *Raw, h *RowsHead, table *event.Table, key *KeyCascade) bool {
+// parentRows returns nil if the rows cannot be read. table may be nil.
+func (m *Machine) parentRows(r *Raw, h *RowsHead, table *event.Table) *event.Event {
 	columns, images, raw, err := h.Images(m.limit(r.Type))
 	if err != nil || table == nil || columns != len(table.Columns) {
-		return true
+		return nil
 	}
-	i := slices.IndexFunc(table.Columns, func(c event.Column) bool { return strings.EqualFold(c.Name, key.Column) })
-	if i < 0 {
-		i = key.Position
-	}
-	rows, err := event.CountRows(table, event.Update, images, raw)
+	rows, err := event.CountRows(table, h.Op, images, raw)
 	if h.Partial {
 		rows, err = event.CountPartialRows(table, images, raw)
 	}
-	if err != nil || i < 0 || i >= columns {
+	if err != nil {
+		return nil
+	}
+	m.parent = event.Event{Kind: event.Rows, Op: h.Op, Partial: h.Partial, Table: table, Rows: uint32(rows), Images: images, Raw: raw, Txn: m.txn}
+	return &m.parent
+}
+
+// mayUpdate reports whether an update changes a column, or cannot be read.
+func (m *Machine) mayUpdate(e *event.Event, key *KeyCascade) bool {
+	i := slices.IndexFunc(e.Table.Columns, func(c event.Column) bool { return strings.EqualFold(c.Name, key.Column) })
+	if i < 0 {
+		i = key.Position
+	}
+	if i < 0 || i >= len(e.Table.Columns) {
 		return true
 	}
-	e := event.Event{Kind: event.Rows, Op: event.Update, Partial: h.Partial, Table: table, Rows: uint32(rows), Images: images, Raw: raw, Txn: m.txn}
-	for m.scanner.Reset(&e); m.scanner.Next(); {
+	for m.scanner.Reset(e); m.scanner.Next(); {
 		if row := m.scanner.Row(); !row.After[i].IsAbsent() && (row.Before[i].IsAbsent() || !row.After[i].Equal(row.Before[i])) {
 			return true
 		}
 	}
 	return m.scanner.Err() != nil
+}
+
+// maxHeldCascades bounds the bytes of parent keys in all uncommitted XA transactions.
+const maxHeldCascades = 8 << 20
+
+// heldCascades is the drift of an XA transaction. A repair before its commit would find nothing.
+type heldCascades struct {
+	keyed, keyless []event.Drift
+	size           int // of keyed
+}
+
+func (h *heldCascades) add(d event.Drift, limit int) {
+	const driftSize = 256
+	if size := h.size + driftSize + d.Parents.Size(); d.Parents != nil && size <= limit {
+		h.keyed, h.size = append(h.keyed, d), size
+		return
+	}
+	d.Parents = nil
+	if !slices.ContainsFunc(h.keyless, func(o event.Drift) bool { return o.Schema == d.Schema && o.Table == d.Table && o.Detail == d.Detail }) {
+		h.keyless = append(h.keyless, d)
+	}
+}
+
+func (h *heldCascades) report(to func(event.Drift)) {
+	for _, d := range slices.Concat(h.keyed, h.keyless) {
+		to(d)
+	}
 }

@@ -31,6 +31,7 @@ type Machine struct {
 	objects  objectTracker
 	indirect map[event.Name]bool // cached results of Options.WritesIndirectly
 	scanner  event.Scanner       // of a parent's updates
+	parent   event.Event         // what scanner reads
 
 	file    string // current binlog file
 	pos     uint64 // offset after the last event

@@ -102,6 +102,9 @@ type Options struct {
 	Cascades func(schema, table string) (*Cascades, error)
 	Drift    func(event.Drift)
 
+	// WantsParents reports whether to set [event.Drift.Parents].
+	WantsParents func() bool
+
 	// WritesIndirectly reports whether a write to a table can change other
 	// tables, because it is a view, has triggers or is a foreign key's parent.
 	WritesIndirectly func(schema, table string) (bool, error)

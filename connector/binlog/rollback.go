@@ -173,6 +173,7 @@ func (m *Machine) scanForRollbacks() error {
 	s.scanned = true
 	opt := m.opt
 	opt.Emit, opt.Reread = func(*event.Event) error { return nil }, nil
+	opt.Cascades = nil
 	if opt.Unread != nil {
 		opt.Unread = &UnreadOptions{Decided: opt.Unread.Decided, Decide: opt.Unread.Decide, Tell: func(*Unread) {}}
 	}

@@ -23,8 +23,10 @@ func (m *Machine) rowsEvent(r *Raw, start, next uint64) error {
 		}
 		return malformed("rows event of table id %d, which no table map names", h.TableID)
 	}
-	if ref.def.cascades != nil && h.Op != event.Insert && !h.NoForeignKeyChecks {
-		m.reportCascades(r, &h, ref.def)
+	if h.Op != event.Insert && !h.NoForeignKeyChecks && (!h.logsCascades || m.opt.Server.MariaDB) {
+		if err := m.reportCascades(r, &h, ref.def); err != nil {
+			return err
+		}
 	}
 	if ref.table == nil {
 		return nil // not captured: skipped unread

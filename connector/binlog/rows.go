@@ -11,8 +11,9 @@ type RowsHead struct {
 
 	NoForeignKeyChecks bool // the session had foreign_key_checks=0, so nothing cascaded
 
-	compressed bool
-	body       []byte // from the column count on
+	logsCascades bool // USE_SQL_FOREIGN_KEY_F of MySQL 9.6: cascaded changes have their own events
+	compressed   bool
+	body         []byte // from the column count on
 }
 
 // noTable is the table id of rows events that only end a statement.
@@ -30,6 +31,7 @@ func ParseRowsHead(t EventType, body []byte) (RowsHead, error) {
 	r := RowsHead{TableID: c.u48()}
 	flags := c.u16()
 	r.EndStmt, r.NoForeignKeyChecks = flags&1 != 0, flags&2 != 0
+	r.logsCascades = flags&16 != 0
 	v2 := false
 	switch t {
 	case TypeWriteRowsV1, TypeWriteRows, TypeWriteRowsCompressedV1, TypeWriteRowsCompressed:

@@ -1,6 +1,7 @@
 package binlog
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 
@@ -21,7 +22,8 @@ type definition struct {
 	table        *event.Table // nil: not captured
 	unread       *StopError   // why its rows are skipped; if set, table can only count rows
 	cascades     *Cascades    // nil if its changes affect no captured table
-	bare         *event.Table // without names, to compare the keys of an uncaptured parent; may be nil
+	parent       *event.Table // to read the referenced keys; without names if not captured; may be nil
+	tableMap     *TableMap    // only its columns; kept until cascades is known
 }
 
 // maxDefinitions bounds the bytes of cached table definitions.
@@ -87,10 +89,11 @@ func (m *Machine) define(t *TableMap, start uint64) (*definition, error) {
 		}
 		d.table, d.unread = table, unread
 	}
-	if err := m.findCascades(d, t); err != nil {
-		return nil, err
-	}
 	size := len(t.Definition) + len(d.schema) + len(d.name) + 256
+	if m.opt.Cascades != nil {
+		d.tableMap = &TableMap{rest: bytes.Clone(t.rest)}
+		size += len(t.rest)
+	}
 	if d.table != nil {
 		size += d.table.Memory()
 	}

@@ -38,6 +38,9 @@ type xaState struct {
 	size    int            // bytes of held
 	spilled bool           // held is not all
 
+	cascades     heldCascades // of the open one
+	keptCascades int          // bytes of those of prepared
+
 	rereading bool // events come from Options.Reread
 	done      bool // the reread has reached the end of the transaction
 
@@ -53,10 +56,15 @@ type prepared struct {
 	undone []rowRange     // rows undone by ROLLBACK TO
 	events []*event.Event // its row changes; nil when they must be read again
 	size   int
+
+	cascades heldCascades
 }
 
 // close forgets the open transaction.
-func (x *xaState) close() { x.open, x.id, x.held, x.size, x.spilled = false, "", nil, 0, false }
+func (x *xaState) close() {
+	x.open, x.id, x.held, x.size, x.spilled = false, "", nil, 0, false
+	x.cascades = heldCascades{}
+}
 
 // hold keeps an event of the open XA transaction.
 func (m *Machine) hold(e *event.Event) {
@@ -89,6 +97,7 @@ func (m *Machine) onePhase(r *Raw, start, next uint64) error {
 		m.undo()
 		return m.reread(p, r, start, next)
 	}
+	m.xa.cascades.report(m.opt.Drift)
 	held := m.xa.held
 	m.rollback.total = m.rows
 	m.xa.close()
@@ -146,7 +155,7 @@ func (m *Machine) prepare(r *Raw, xid string, start, next uint64) error {
 	if err := m.release(true); err != nil {
 		return err
 	}
-	p := &prepared{file: m.txn.File, start: m.txn.Start, rows: m.rows, undone: m.rollback.undone}
+	p := &prepared{file: m.txn.File, start: m.txn.Start, rows: m.rows, undone: m.rollback.undone, cascades: m.xa.cascades}
 	if !m.xa.spilled {
 		for _, e := range m.xa.held {
 			if e.Kind == event.Rows {
@@ -165,6 +174,7 @@ func (m *Machine) prepare(r *Raw, xid string, start, next uint64) error {
 	}
 	m.xa.prepared[xid] = p
 	m.xa.kept += p.size
+	m.xa.keptCascades += p.cascades.size
 	m.undo()
 	return m.end(r, 0, start, next)
 }
@@ -174,6 +184,7 @@ func (m *Machine) forgetPrepared(xid string) *prepared {
 	if p != nil {
 		delete(m.xa.prepared, xid)
 		m.xa.kept -= p.size
+		m.xa.keptCascades -= p.cascades.size
 	}
 	return p
 }
@@ -210,6 +221,9 @@ func (m *Machine) xaEnd(r *Raw, q *Query, s statement, start, next uint64) error
 		return m.end(r, 0, start, next)
 	}
 	p := m.forgetPrepared(xid)
+	if p != nil {
+		p.cascades.report(m.opt.Drift)
+	}
 	switch {
 	case p == nil: // prepared before this reader's start position
 		if err := m.reread(&Prepared{XID: xid, BeforeFile: m.file, Before: m.txn.Start}, r, start, next); err != nil {

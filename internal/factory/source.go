@@ -30,6 +30,8 @@ type SourceState struct {
 	OnTable     func(schema, table string) // see tablefilter.Observe; may be nil
 	OnStatement func(*event.Statement)     // see connector.Options; may be nil
 	Drift       event.DriftRecorder        // likewise
+
+	WantsParents func() bool // likewise
 }
 
 // NewSource returns the main connector of a destination.
@@ -100,7 +102,8 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		},
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
 		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
-		Drift: k.Drift, RepairsCascades: len(d.Sinks) > 0 && !slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.AutoRepair == nil }),
+		WantsParents: k.WantsParents,
+		Drift:        k.Drift, RepairsCascades: len(d.Sinks) > 0 && !slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.AutoRepair == nil }),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)

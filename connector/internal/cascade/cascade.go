@@ -7,6 +7,7 @@ package cascade
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/foreignkey"
 )
 
 const (
@@ -25,12 +27,12 @@ const (
 // Graph caches the foreign keys of the captured databases and of their ancestors. It
 // is safe for concurrent use. The zero value is ready.
 type Graph struct {
-	mu       sync.Mutex
-	server   string                            // the UUID of the one that was read; "" if none was
-	byChild  map[ddl.Name][]catalog.ForeignKey // tables without any may be absent
-	byParent map[ddl.Name][]catalog.ForeignKey
-	stale    map[ddl.Name]bool
-	retryAt  time.Time
+	mu      sync.Mutex
+	server  string                        // the UUID of the one that was read; "" if none was
+	byChild map[ddl.Name][]foreignkey.Key // tables without any may be absent
+	keys    *foreignkey.Graph             // those of byChild
+	stale   map[ddl.Name]bool
+	retryAt time.Time
 }
 
 // Changed makes the graph read the tables of a DDL statement again. inScope reports
@@ -46,11 +48,11 @@ func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) {
 			continue
 		}
 		for _, n := range []ddl.Name{{Schema: c.Schema, Table: c.Name}, {Schema: c.Old.Schema, Table: c.Old.Name}} {
-			if n.Table != "" && (inScope(n.Schema) || len(g.byParent[n]) > 0) {
+			if n.Table != "" && (inScope(n.Schema) || len(g.referring(n)) > 0) {
 				g.stale[n] = true
 			}
-			for _, key := range g.byParent[n] { // they follow a renamed parent or column
-				g.stale[key.Child] = true
+			for _, key := range g.referring(n) { // they follow a renamed parent or column
+				g.stale[ddl.Name(key.Child)] = true
 			}
 		}
 	}
@@ -61,6 +63,14 @@ type Source struct {
 	Server   *source.Server
 	Catalog  *catalog.Catalog
 	Captured func(schema, table string) bool
+	Denied   func(s *source.Session, parent ddl.Name) // receives the ancestors that the account cannot read
+}
+
+// Read returns the foreign keys of the captured databases and of their ancestors.
+func Read(src Source, s *source.Session) (*foreignkey.Graph, error) {
+	var g Graph
+	err := g.refresh(src, s)
+	return g.keys, err
 }
 
 // Of returns the effects of changing the rows of a table, or nil if there are none.
@@ -75,16 +85,19 @@ func (g *Graph) Of(src Source, parent ddl.Name) (all *binlog.Cascades, err error
 		}
 	}
 	parent = src.Server.Dialect().Fold(parent)
-	if err != nil || len(g.byParent[parent]) == 0 {
+	if err != nil || len(g.referring(parent)) == 0 {
 		return nil, err
 	}
-	if all = g.effects(src, parent); len(all.OnUpdate) == 0 {
+	reader := &parentReader{graph: g.keys, table: foreignkey.Table(parent)}
+	all = g.effects(src, parent)
+	all.Parents = reader.read
+	if len(all.OnUpdate) == 0 && src.Captured(parent.Schema, parent.Table) {
 		return all, nil
 	}
-	err = src.Catalog.WithSession(func(s *source.Session) error {
-		positions, err := src.Catalog.ColumnPositions(s, parent)
+	err = src.Catalog.WithSession(func(s *source.Session) (err error) {
+		reader.positions, err = src.Catalog.ColumnPositions(s, parent)
 		for i := range all.OnUpdate {
-			all.OnUpdate[i].Position = positions[all.OnUpdate[i].Column] - 1
+			all.OnUpdate[i].Position = reader.positions[all.OnUpdate[i].Column] - 1
 		}
 		return err
 	})
@@ -100,25 +113,32 @@ func (g *Graph) refresh(src Source, s *source.Session) error {
 		if err != nil {
 			return err
 		}
-		g.server, g.byChild, g.stale = src.Server.UUID, map[ddl.Name][]catalog.ForeignKey{}, map[ddl.Name]bool{}
+		g.server, g.byChild, g.stale = src.Server.UUID, map[ddl.Name][]foreignkey.Key{}, map[ddl.Name]bool{}
 		for _, n := range children {
 			g.stale[n] = true
 		}
 	}
-	defer g.index()
+	var unreadable []ddl.Name
+	defer func() {
+		g.index()
+		g.reportDenied(src, s, unreadable)
+	}()
 	for read := map[ddl.Name]bool{}; len(g.stale) > 0; {
 		for n := range g.stale {
-			keys, err := src.Catalog.ForeignKeys(s, n)
+			keys, denied, err := src.Catalog.ForeignKeys(s, n)
 			if err != nil {
 				return err
+			}
+			if denied {
+				unreadable = append(unreadable, n)
 			}
 			delete(g.stale, n)
 			if g.byChild[n], read[n] = keys, true; len(keys) == 0 {
 				delete(g.byChild, n)
 			}
-			for _, key := range keys { // an ancestor may be in another database
-				if !src.Captured(key.Parent.Schema, key.Parent.Table) && !read[key.Parent] && g.byChild[key.Parent] == nil {
-					g.stale[key.Parent] = true
+			for _, key := range keys { // an ancestor may be in another database, or hidden from the account
+				if parent := ddl.Name(key.Parent); !read[parent] && g.byChild[parent] == nil {
+					g.stale[parent] = true
 				}
 			}
 		}
@@ -127,78 +147,55 @@ func (g *Graph) refresh(src Source, s *source.Session) error {
 }
 
 func (g *Graph) index() {
-	g.byParent = map[ddl.Name][]catalog.ForeignKey{}
+	var all []*foreignkey.Key
 	for _, keys := range g.byChild {
-		for _, key := range keys {
-			g.byParent[key.Parent] = append(g.byParent[key.Parent], key)
+		for i := range keys {
+			all = append(all, &keys[i])
+		}
+	}
+	g.keys = foreignkey.NewGraph(all)
+}
+
+// referring returns the foreign keys that refer to a table.
+func (g *Graph) referring(parent ddl.Name) []*foreignkey.Key {
+	if g.keys == nil {
+		return nil
+	}
+	return g.keys.ByParent[foreignkey.Table(parent)]
+}
+
+// reportDenied names the unreadable tables that have captured descendants.
+func (g *Graph) reportDenied(src Source, s *source.Session, tables []ddl.Name) {
+	slices.SortFunc(tables, func(a, b ddl.Name) int { return strings.Compare(a.String(), b.String()) })
+	for _, n := range tables {
+		descendants := g.keys.Subtree(foreignkey.Table(n))[1:]
+		if slices.ContainsFunc(descendants, func(t foreignkey.Table) bool { return src.Captured(t.Schema, t.Table) }) {
+			src.Denied(s, n)
 		}
 	}
 }
 
-// change is a delete from a table, or with a column an update of it.
-type change struct {
-	table  ddl.Name
-	column string
-}
-
 func (g *Graph) effects(src Source, parent ddl.Name) *binlog.Cascades {
-	drift := func(first change, detail string) (all []event.Drift) {
-		for _, n := range g.reach(first) {
-			if src.Captured(n.Schema, n.Table) {
-				all = append(all, event.Drift{Schema: n.Schema, Table: n.Table, Caseless: src.Server.Caseless(), Cause: event.DriftCascade, Detail: detail})
+	drift := func(column, detail string) (all []event.Drift) {
+		for _, effect := range g.keys.Effects(foreignkey.Table(parent), column) {
+			if n := effect.Table; src.Captured(n.Schema, n.Table) {
+				all = append(all, event.Drift{Schema: n.Schema, Table: n.Table, Caseless: src.Server.Caseless(),
+					Cause: event.DriftCascade, Detail: detail, Columns: effect.Columns})
 			}
 		}
 		return all
 	}
-	all := &binlog.Cascades{OnDelete: drift(change{table: parent}, "a delete from "+parent.String())}
+	all := &binlog.Cascades{OnDelete: drift("", "a delete from "+parent.String())}
 	referenced := map[string]bool{}
-	for _, key := range g.byParent[parent] {
+	for _, key := range g.referring(parent) {
 		for _, column := range key.ParentColumns {
 			referenced[column] = true
 		}
 	}
 	for _, column := range slices.Sorted(maps.Keys(referenced)) {
-		if list := drift(change{parent, column}, "an update of "+parent.String()+"."+column); len(list) > 0 {
+		if list := drift(column, "an update of "+parent.String()+"."+column); len(list) > 0 {
 			all.OnUpdate = append(all.OnUpdate, binlog.KeyCascade{Column: column, Position: -1, Drift: list})
 		}
-	}
-	return all
-}
-
-// reach returns the tables that a change affects, through any number of levels.
-func (g *Graph) reach(first change) (tables []ddl.Name) {
-	seen, listed := map[change]bool{first: true}, map[ddl.Name]bool{}
-	for todo := []change{first}; len(todo) > 0; todo = todo[1:] {
-		for _, key := range g.byParent[todo[0].table] {
-			for _, next := range consequences(&key, todo[0].column) {
-				if !listed[next.table] {
-					listed[next.table], tables = true, append(tables, next.table)
-				}
-				if !seen[next] {
-					seen[next], todo = true, append(todo, next)
-				}
-			}
-		}
-	}
-	return tables
-}
-
-// consequences returns the changes of a child after a delete or an update of its parent.
-func consequences(key *catalog.ForeignKey, column string) (all []change) {
-	action, i := key.OnDelete, slices.Index(key.ParentColumns, column)
-	if column != "" {
-		action = key.OnUpdate
-	}
-	switch {
-	case action == "" || column != "" && i < 0:
-	case action == catalog.SetNull:
-		for _, c := range key.Columns {
-			all = append(all, change{key.Child, c})
-		}
-	case column == "":
-		all = []change{{table: key.Child}}
-	default:
-		all = []change{{key.Child, key.Columns[i]}}
 	}
 	return all
 }

@@ -6,25 +6,14 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/internal/foreignkey"
 )
 
-// ForeignKey is a foreign key with an action that changes its table.
-type ForeignKey struct {
-	Child, Parent          ddl.Name
-	Columns, ParentColumns []string
-	OnDelete, OnUpdate     string // Cascade, SetNull or ""
-}
-
-// The actions of a ForeignKey.
-const (
-	Cascade = "CASCADE"
-	SetNull = "SET NULL"
-)
-
-// LogsCascades reports whether the SQL layer applies foreign key actions, and logs their rows.
+// LogsCascades reports whether the SQL layer applies the foreign key actions of the server's own
+// clients, and logs their rows.
 func LogsCascades(sv *source.Server) bool { return sv.Vars["innodb_native_foreign_keys"] == "OFF" }
 
-// Children lists the tables of the captured databases that may have a ForeignKey.
+// Children lists the tables of the captured databases that may have a foreign key with an action.
 func (k *Catalog) Children(s *source.Session) (names []ddl.Name, err error) {
 	// Older servers and MariaDB hide REFERENTIAL_CONSTRAINTS from accounts that only have SELECT.
 	query := "SELECT DISTINCT TABLE_NAME FROM information_schema.KEY_COLUMN_USAGE WHERE REFERENCED_TABLE_NAME IS NOT NULL AND TABLE_SCHEMA="
@@ -44,10 +33,15 @@ func (k *Catalog) Children(s *source.Session) (names []ddl.Name, err error) {
 	return names, err
 }
 
-// ForeignKeys returns those of one table. It waits for a running DDL statement on it.
-func (k *Catalog) ForeignKeys(s *source.Session, child ddl.Name) ([]ForeignKey, error) {
+// ForeignKeys returns those of one table, or that the account may not read it. It waits for
+// a running DDL statement on the table.
+func (k *Catalog) ForeignKeys(s *source.Session, child ddl.Name) (keys []foreignkey.Key, denied bool, err error) {
 	statement, err := k.showCreate(s, child)
-	return parseForeignKeys(child, statement, k.sv.Dialect()), err
+	if statement == "" && err == nil {
+		_, refusal := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+source.QuoteTable(child))
+		denied = source.Denied(refusal)
+	}
+	return parseForeignKeys(child, statement, k.sv.Dialect()), denied, err
 }
 
 // ColumnPositions returns the positions, from 1, of the visible columns by lowercase name.
@@ -69,7 +63,7 @@ var (
 )
 
 // parseForeignKeys reads the output of SHOW CREATE TABLE.
-func parseForeignKeys(child ddl.Name, statement string, srv ddl.Server) (keys []ForeignKey) {
+func parseForeignKeys(child ddl.Name, statement string, srv ddl.Server) (keys []foreignkey.Key) {
 	names := func(list string) []string {
 		all := namePattern.FindAllString(list, -1)
 		for i, name := range all {
@@ -79,7 +73,7 @@ func parseForeignKeys(child ddl.Name, statement string, srv ddl.Server) (keys []
 	}
 	for _, m := range foreignKeyPattern.FindAllStringSubmatch(statement, -1) {
 		action := func(event string) string {
-			for _, action := range []string{Cascade, SetNull} {
+			for _, action := range []string{foreignkey.Cascade, foreignkey.SetNull} {
 				if strings.Contains(m[4], " ON "+event+" "+action) {
 					return action
 				}
@@ -87,7 +81,7 @@ func parseForeignKeys(child ddl.Name, statement string, srv ddl.Server) (keys []
 			return ""
 		}
 		parent := append([]string{child.Schema}, names(m[2])...)
-		key := ForeignKey{Child: child, Parent: srv.Fold(ddl.Name{Schema: parent[len(parent)-2], Table: parent[len(parent)-1]}),
+		key := foreignkey.Key{Child: foreignkey.Table(child), Parent: foreignkey.Table(srv.Fold(ddl.Name{Schema: parent[len(parent)-2], Table: parent[len(parent)-1]})),
 			Columns: names(strings.ToLower(m[1])), ParentColumns: names(strings.ToLower(m[3])), OnDelete: action("DELETE"), OnUpdate: action("UPDATE")}
 		if key.OnDelete+key.OnUpdate != "" && len(key.Columns) == len(key.ParentColumns) {
 			keys = append(keys, key)

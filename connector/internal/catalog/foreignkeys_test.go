@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/foreignkey"
 )
 
 var withForeignKeys = strings.ReplaceAll(`CREATE TABLE ~c~ (
@@ -16,12 +17,13 @@ var withForeignKeys = strings.ReplaceAll(`CREATE TABLE ~c~ (
 )`, "~", "`")
 
 func TestParseForeignKeys(t *testing.T) {
-	child := ddl.Name{Schema: "db", Table: "c"}
-	want := []ForeignKey{
-		{child, ddl.Name{Schema: "o.db", Table: "p"}, []string{"a", "b`)"}, []string{"x", "y"}, SetNull, Cascade},
-		{child, child, []string{"a"}, []string{"id"}, Cascade, ""},
+	child := foreignkey.Table{Schema: "db", Table: "c"}
+	want := []foreignkey.Key{
+		{Child: child, Parent: foreignkey.Table{Schema: "o.db", Table: "p"}, Columns: []string{"a", "b`)"}, ParentColumns: []string{"x", "y"},
+			OnDelete: foreignkey.SetNull, OnUpdate: foreignkey.Cascade},
+		{Child: child, Parent: child, Columns: []string{"a"}, ParentColumns: []string{"id"}, OnDelete: foreignkey.Cascade},
 	}
-	if got := parseForeignKeys(child, withForeignKeys, ddl.Server{}); !reflect.DeepEqual(got, want) {
+	if got := parseForeignKeys(ddl.Name(child), withForeignKeys, ddl.Server{}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v", got)
 	}
 }

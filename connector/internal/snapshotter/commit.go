@@ -109,7 +109,7 @@ func (t *task) commit(s *Stream, rows *tableread.Chunk, read int, next tableStat
 	table.chunks++
 	t.advanced = true
 	if len(next.spans) == 0 {
-		t.log.Info("snapshot table finished", "table", table.name.String(), "rows", table.rows, "superseded_rows", table.superseded, "took", table.speed.elapsed())
+		t.logStep("snapshot table finished", "table", table.name.String(), "rows", table.rows, "superseded_rows", table.superseded, "took", table.speed.elapsed())
 		t.deactivate(true)
 		t.reportDone(table)
 		delete(t.vanished, table.name)

@@ -53,6 +53,15 @@ type job struct {
 	keylessScans int  // in progress
 }
 
+// logStep logs routine progress. Cascades can cause small repairs without end.
+func (j *job) logStep(message string, args ...any) {
+	if r := j.request.Repair; r != nil && r.Reason == string(event.DriftCascade) {
+		j.log.Debug(message, args...)
+		return
+	}
+	j.log.Info(message, args...)
+}
+
 func newJob(r *Runner, request snapshot.Request, saved snapshot.Progress, stop context.CancelFunc) *job {
 	j := &job{
 		Runner: r, request: request, log: r.Logger.With("snapshot", request.ID), stop: stop,
@@ -63,7 +72,7 @@ func newJob(r *Runner, request snapshot.Request, saved snapshot.Progress, stop c
 	if saved.Begun() {
 		message = "snapshot resumed"
 	}
-	j.log.Info(message, "reason", request.Reason, "tables", request.Tables, "where", request.Where, "clients", request.Clients, "workers", r.Workers)
+	j.logStep(message, "reason", request.Reason, "tables", request.Tables, "where", request.Where, "clients", request.Clients, "workers", r.Workers)
 	j.restore(saved)
 	j.inheritFailures()
 	return j
@@ -214,7 +223,7 @@ func (j *job) finish(ctx context.Context) error {
 	if len(j.grants) > 0 {
 		j.log.Warn("snapshot omitted tables without SELECT privilege", "tables", j.progress.Done, "hint", strings.Join(j.grants, "; "))
 	}
-	j.log.Info("snapshot finished", "tables", j.progress.Done, "rows", j.progress.Rows, "took", j.speed.elapsed())
+	j.logStep("snapshot finished", "tables", j.progress.Done, "rows", j.progress.Rows, "took", j.speed.elapsed())
 	j.ended = true
 	j.publishStatus()
 	j.stop()

@@ -19,6 +19,7 @@ type Query struct {
 	Definition *Definition // of an earlier chunk, if no DDL has changed it since; else nil
 	After      Watermark   // changes that the rows must include
 	Where      string      // SQL condition, or ""
+	Indexed    bool        // an index serves Where
 	Former     string      // if the table does not exist, it reads as empty with this ddl.Table, in JSON
 
 	Key            []string // the Definition.Key that Range refers to; nil for the first chunk

@@ -71,7 +71,7 @@ func (s *selection) readRange(ctx context.Context) (err error) {
 	}
 	var bound []string
 	scan := q.Range
-	if q.Where != "" {
+	if q.Where != "" && !q.Indexed {
 		// Few rows may match the condition, so also limit the rows scanned.
 		if bound, err = s.findKey(ctx, s.selectRows(), q.Range, false, q.Rows-1); err != nil {
 			return err

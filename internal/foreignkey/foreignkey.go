@@ -1,0 +1,78 @@
+// Package foreignkey describes foreign keys whose actions change rows, and the changes of
+// parent rows that trigger them.
+package foreignkey
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Table is a table's name, in lowercase if the server ignores case.
+type Table struct{ Schema, Table string }
+
+func (t Table) String() string { return t.Schema + "." + t.Table }
+
+// The actions of a Key.
+const (
+	Cascade = "CASCADE"
+	SetNull = "SET NULL"
+)
+
+// Key is a foreign key with an action that changes its table.
+type Key struct {
+	Child, Parent          Table
+	Columns, ParentColumns []string // in lowercase
+	OnDelete, OnUpdate     string   // Cascade, SetNull or ""
+}
+
+func (k *Key) String() string { return fmt.Sprintf("%s (%s)", k.Child, strings.Join(k.Columns, ", ")) }
+
+// Equal reports whether two keys have the same definition.
+func (k *Key) Equal(o *Key) bool {
+	return k.Child == o.Child && k.Parent == o.Parent && k.OnDelete == o.OnDelete && k.OnUpdate == o.OnUpdate &&
+		slices.Equal(k.Columns, o.Columns) && slices.Equal(k.ParentColumns, o.ParentColumns)
+}
+
+// Follows reports whether k acts when the columns of a foreign key of its parent change.
+func (k *Key) Follows(above *Key) bool {
+	return k.OnUpdate != "" && slices.ContainsFunc(k.ParentColumns, func(c string) bool { return slices.Contains(above.Columns, c) })
+}
+
+// Trigger has the parent keys that one rows event deleted or updated.
+type Trigger struct {
+	Graph   *Graph
+	Changes []Change
+}
+
+// Change has the values of a Trigger for one foreign key. Values are as in the binlog. Each
+// row adds one for each column, unless one of them is NULL.
+type Change struct {
+	Key      *Key
+	Types    []Type // of Key.ParentColumns
+	Deleted  bool
+	Old, New []string
+}
+
+// Type is the binlog type of a column.
+type Type struct {
+	Code byte
+	Meta uint16
+}
+
+// Size estimates the memory of t. t may be nil.
+func (t *Trigger) Size() (bytes int) {
+	if t == nil {
+		return 0
+	}
+	const changeOverhead, valueOverhead = 160, 32
+	for _, c := range t.Changes {
+		bytes += changeOverhead
+		for _, values := range [][]string{c.Old, c.New} {
+			for _, value := range values {
+				bytes += valueOverhead + len(value)
+			}
+		}
+	}
+	return bytes
+}

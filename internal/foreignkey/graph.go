@@ -1,0 +1,94 @@
+package foreignkey
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Graph is a set of foreign keys. It is immutable.
+type Graph struct {
+	All               []*Key // by child
+	ByChild, ByParent map[Table][]*Key
+}
+
+// NewGraph takes over keys.
+func NewGraph(keys []*Key) *Graph {
+	slices.SortStableFunc(keys, func(a, b *Key) int {
+		return cmp.Or(cmp.Compare(a.Child.Schema, b.Child.Schema), cmp.Compare(a.Child.Table, b.Child.Table))
+	})
+	g := &Graph{All: keys, ByChild: map[Table][]*Key{}, ByParent: map[Table][]*Key{}}
+	for _, k := range keys {
+		g.ByChild[k.Child] = append(g.ByChild[k.Child], k)
+		g.ByParent[k.Parent] = append(g.ByParent[k.Parent], k)
+	}
+	return g
+}
+
+// Subtree returns a table and all tables that refer to it, through any number of levels.
+func (g *Graph) Subtree(root Table) []Table {
+	tables, seen := []Table{root}, map[Table]bool{root: true}
+	for i := 0; i < len(tables); i++ {
+		for _, k := range g.ByParent[tables[i]] {
+			if !seen[k.Child] {
+				seen[k.Child], tables = true, append(tables, k.Child)
+			}
+		}
+	}
+	return tables
+}
+
+// Effect is what foreign keys may do to one table.
+type Effect struct {
+	Table   Table
+	Columns []string // those that ON UPDATE CASCADE gives new values
+}
+
+// edit is a delete from a table, or with a column an update of it.
+type edit struct {
+	table  Table
+	column string
+}
+
+// Effects returns what an update of a column affects, or for "" a delete, through any number of levels.
+func (g *Graph) Effects(parent Table, column string) (all []Effect) {
+	first := edit{parent, column}
+	seen, positions := map[edit]bool{first: true}, map[Table]int{}
+	for todo := []edit{first}; len(todo) > 0; todo = todo[1:] {
+		for _, key := range g.ByParent[todo[0].table] {
+			for _, next := range key.consequences(todo[0].column) {
+				if _, listed := positions[next.table]; !listed {
+					positions[next.table] = len(all)
+					all = append(all, Effect{Table: next.table})
+				}
+				effect := &all[positions[next.table]]
+				if column != "" && key.OnUpdate == Cascade && !slices.Contains(effect.Columns, next.column) {
+					effect.Columns = append(effect.Columns, next.column)
+				}
+				if !seen[next] {
+					seen[next], todo = true, append(todo, next)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// consequences returns the edits of a child after a delete or an update of its parent.
+func (k *Key) consequences(column string) (all []edit) {
+	action, i := k.OnDelete, slices.Index(k.ParentColumns, column)
+	if column != "" {
+		action = k.OnUpdate
+	}
+	switch {
+	case action == "" || column != "" && i < 0:
+	case action == SetNull:
+		for _, c := range k.Columns {
+			all = append(all, edit{k.Child, c})
+		}
+	case column == "":
+		all = []edit{{table: k.Child}}
+	default:
+		all = []edit{{k.Child, k.Columns[i]}}
+	}
+	return all
+}
