@@ -22,6 +22,7 @@ func fileHandlers(r *router) {
 		{"/assets/problems.js", "dashboard/problems.js", "text/javascript"},
 		{"/assets/report.js", "dashboard/report.js", "text/javascript"},
 		{"/assets/stops.js", "dashboard/stops.js", "text/javascript"},
+		{"/assets/tables.js", "dashboard/tables.js", "text/javascript"},
 		{"/assets/views.js", "dashboard/views.js", "text/javascript"},
 		{"/assets/widgets.js", "dashboard/widgets.js", "text/javascript"},
 		{"/assets/style.css", "dashboard/style.css", "text/css"},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/state"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
@@ -41,7 +42,10 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 	}
 	tables, out := splitList(r.tables), &r.output
 	if r.choice == state.ApproveDelete {
-		out.Drift = slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool { return !d.NeedsApproval })
+		out.Drift = slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool {
+			uncounted := d.Cause == string(event.DriftDrop) && d.Automatic // a script may approve right after its DROP
+			return !d.NeedsApproval && !uncounted
+		})
 		out.Tables = slices.DeleteFunc(out.Tables, func(t admin.SinkTableState) bool { return t.Choice != state.ApproveDelete })
 	}
 	switch {
