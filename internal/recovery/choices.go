@@ -184,7 +184,7 @@ func (c *chooser) reset() {
 	var refill, lost string
 	var drift Drift
 	if c.failure.Code == errcode.KafkaMessagesLost {
-		refill, lost = "; then `binlogmq snapshot start` restores the rows that the broker lost", "the messages that the broker lost"
+		refill, lost = c.afterMessageLoss(subs), "the messages that the broker lost"
 		drift = driftOf(subs, event.DriftTopicRecreated, "the broker lost messages")
 	}
 	impossible := c.failure.Code == errcode.SinkReconcileImpossible || c.failure.Code == errcode.SinkReconcileLimit
@@ -209,7 +209,6 @@ func (c *chooser) skip() {
 	if t.Chunk != "" {
 		summary = "skips the rest of " + t.String()
 	}
-	summary += "; then `binlogmq verify --repair --delete-extra --strict` repairs the missed rows"
 	subs := c.subs
 	if c.failure.Reading {
 		subs = c.Before(t)
@@ -223,7 +222,7 @@ func (c *chooser) skip() {
 		}
 		choice.Effects = append(choice.Effects, effect)
 	}
-	choice.Name, choice.Summary = Skip, summary
+	choice.Name, choice.Summary = Skip, summary+c.afterGap(subs)
 	c.choices = append(c.choices, choice)
 }
 
@@ -260,8 +259,7 @@ func (c *chooser) move(name string) {
 	switch name {
 	case Snapshot:
 		choice.Write.Snapshot, choice.Write.Recipients = snapshot.ReasonLost, p.recipients(c.subs)
-		c.add(choice, name, "resume at the end of the binlog"+at+" and publish all current rows; "+
-			"Kafka and Pulsar sinks then remove the rows that were deleted meanwhile",
+		c.add(choice, name, "resume at the end of the binlog"+at+" and publish all current rows"+c.afterSnapshot(c.subs),
 			admin.Effect{Skips: "all unpublished changes, including deletes", Repeats: "every current row, which duplicates the rows of tables without a key"})
 	case FromLatest:
 		c.add(choice, name, "resume at the end of the binlog"+at, admin.Effect{Skips: "all unpublished changes"})
@@ -286,7 +284,7 @@ func (c *chooser) move(name string) {
 				}
 			}
 		}
-		c.add(choice, name, "resume at the start of the binlog"+at+"; then `binlogmq verify --repair --delete-extra --strict` repairs the missed rows", effect)
+		c.add(choice, name, "resume at the start of the binlog"+at+c.afterGap(c.subs), effect)
 	}
 	if d := p.settings; len(d.Columns) > 0 || slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return len(s.Columns) > 0 }) {
 		c.choices[len(c.choices)-1].Summary += "; column rules cannot follow renames in skipped binlog, so first run `binlogmq check`"

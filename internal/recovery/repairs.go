@@ -1,0 +1,78 @@
+package recovery
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/config"
+)
+
+// repairAbility says what a comparison with the tables can do for a subscription.
+type repairAbility struct {
+	rows      bool // it can publish missing and stale rows
+	deletes   bool // it can also remove the keys of deleted rows
+	automatic bool
+}
+
+func (c *chooser) ability(s *subscription) repairAbility {
+	sinks := c.p.settings.Sinks
+	i := slices.IndexFunc(sinks, func(sink config.Sink) bool { return sink.Name == s.Name() })
+	if i < 0 || sinks[i].File != nil {
+		return repairAbility{}
+	}
+	sink := &sinks[i]
+	if (sink.Key == "table" || sink.Key == "none") && len(sink.KeyColumns) == 0 {
+		return repairAbility{}
+	}
+	return repairAbility{rows: true, deletes: sink.Pulsar != nil || c.p.output(s).Exact, automatic: sink.AutoRepair != nil}
+}
+
+// names lists the subscriptions with an ability.
+func (c *chooser) names(subs []*subscription, has func(repairAbility) bool) string {
+	var names []string
+	for _, s := range subs {
+		if has(c.ability(s)) {
+			names = append(names, s.Name())
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// afterGap says what repairs the changes that a choice skips, to append to its summary.
+func (c *chooser) afterGap(subs []*subscription) (text string) {
+	if names := c.names(subs, func(a repairAbility) bool { return a.automatic }); names != "" {
+		text += "; auto_repair then repairs the missed rows for " + names + ", or reports why it cannot"
+	}
+	if names := c.names(subs, func(a repairAbility) bool { return a.rows && !a.automatic }); names != "" {
+		text += "; then `binlogmq verify --repair --delete-extra --strict` repairs the missed rows for " + names
+	}
+	return text + c.keptDeletes(subs)
+}
+
+// afterSnapshot says what becomes of deleted rows, which a snapshot does not show.
+func (c *chooser) afterSnapshot(subs []*subscription) (text string) {
+	if names := c.names(subs, func(a repairAbility) bool { return a.deletes }); names != "" {
+		text = "; for " + names + ", a comparison then removes the rows that were deleted meanwhile, or reports why it cannot"
+	}
+	return text + c.keptDeletes(subs)
+}
+
+func (c *chooser) keptDeletes(subs []*subscription) string {
+	if names := c.names(subs, func(a repairAbility) bool { return !a.deletes }); names != "" {
+		return "; missed deletes never reach " + names
+	}
+	return ""
+}
+
+// afterMessageLoss says what restores the rows whose messages a broker has lost.
+func (c *chooser) afterMessageLoss(subs []*subscription) string {
+	isMirror := func(s *subscription) bool {
+		return slices.ContainsFunc(c.p.settings.Sinks, func(sink config.Sink) bool {
+			return sink.Name == s.Name() && sink.Mirror && sink.AutoRepair != nil
+		})
+	}
+	if slices.ContainsFunc(subs, func(s *subscription) bool { return !isMirror(s) }) {
+		return "; then `binlogmq snapshot start` restores the rows that the broker lost"
+	}
+	return "; the mirror then restores the rows that the broker lost"
+}
