@@ -61,7 +61,9 @@ func (x *Exposures) Add(t *event.Table, inputs map[string][]string, published bo
 	for i := range t.Columns {
 		column := t.Columns[i].Name
 		if how := treatmentOf(column, selectors); how.action != included {
-			x.protect(column, how)
+			if !tookOverName(t, column, selectors) {
+				x.protect(column, how)
+			}
 			continue
 		}
 		if !published || released || treatmentOf(column, removed).action != included {
@@ -82,6 +84,18 @@ func (x *Exposures) Add(t *event.Table, inputs map[string][]string, published bo
 			x.published[name] = list
 		}
 	}
+}
+
+// tookOverName reports whether a column is protected only by its lineage, under a name that
+// another column of its table had. In other tables, that name suggests the other data.
+func tookOverName(t *event.Table, column string, selectors []selector) bool {
+	own := slices.DeleteFunc(slices.Clone(selectors), func(s selector) bool { return s.via != nil })
+	if treatmentOf(column, own).action != included {
+		return false
+	}
+	return slices.ContainsFunc(t.Columns, func(other event.Column) bool {
+		return other.Name != column && slices.ContainsFunc(t.Aliases(other.Name), func(a event.Alias) bool { return strings.EqualFold(a.Column, column) })
+	})
 }
 
 // Findings describes the tables that were added since the last call. The protected

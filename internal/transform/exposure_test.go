@@ -53,3 +53,20 @@ func TestExposuresOfManyTablesAreCounted(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestExposuresOfInheritedNames(t *testing.T) {
+	for _, c := range []struct {
+		script, users string
+		want          int
+	}{
+		{"ALTER TABLE users CHANGE pw name TEXT", "users id name", 1},
+		{"ALTER TABLE users CHANGE pw name TEXT, CHANGE name pw TEXT", "users id name pw", 0},
+	} {
+		x := compile(t, Rules{Columns: []ColumnRule{{Table: "shop.users", Exclude: list("pw")}}}).Exposures()
+		x.Add(tableAfter(t, c.script, c.users), nil, true)
+		x.Add(tableAfter(t, c.script, "other id name"), nil, true)
+		if got := x.Findings(); len(got) != c.want {
+			t.Errorf("%s: %q", c.script, got)
+		}
+	}
+}
