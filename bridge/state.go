@@ -19,7 +19,7 @@ const (
 	// stateVersion is the format version of State. Version 2 added the output
 	// settings and the clean shutdown flag. Version 3 added the ID, key rule and
 	// gaps. Version 4 added Origins, and version 5 KeyForms, EarlierBefore and Settings.
-	// Version 6 added Omitted, SizeRule, Claim, EarlierPartitions, EmptyTopics and the current key forms.
+	// Version 6 added Omitted, SizeRule, LastRecipe, Claim, EarlierPartitions, EmptyTopics and the current key forms.
 	stateVersion = 6
 
 	// countingRule versions the rules that turn rows into numbered messages.
@@ -89,6 +89,9 @@ type State struct {
 
 	EarlierPartitions map[string]int32 `json:"earlier_partitions,omitempty"` // of the topics that only earlier epochs used
 	EmptyTopics       map[string]bool  `json:"empty_topics,omitempty"`       // were last found empty, so they have nothing to lose
+
+	// LastRecipe is the Recipe from before a reset, until the sink runs again.
+	LastRecipe json.RawMessage `json:"last_recipe,omitempty"`
 
 	OutboxTopics map[string][]string `json:"outbox_topics,omitempty"` // by the table pattern of their rule; pinned like Partitions
 	Transaction  *TransactionCounts  `json:"transaction,omitempty"`   // if the cursor is inside a counted transaction; immutable
@@ -281,6 +284,7 @@ func (s *State) next(r *Recipe) {
 // follow records the output settings.
 func (s *State) follow(r *Recipe) {
 	s.Fingerprint, s.Recipe, s.Clean = r.fingerprint(), r.encode(), false
+	s.LastRecipe = nil
 	if r.Transactions == nil {
 		s.Transaction = nil
 	}
@@ -292,6 +296,9 @@ func (s *State) follow(r *Recipe) {
 // Moved records that the cursor was moved manually. The next run starts a new
 // epoch.
 func (s *State) Moved() {
+	if len(s.Recipe) > 0 {
+		s.LastRecipe = s.Recipe
+	}
 	s.Fingerprint, s.Recipe, s.Clean, s.Reconciling = MovedFingerprint, nil, false, nil
 	s.Marked = false // a reset takes over the identity
 }

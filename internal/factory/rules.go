@@ -77,7 +77,7 @@ func NewPreviewer(cfg *config.Config, d *config.Destination, s *config.Sink, rul
 // the configured ones. Both have the saved partition counts, and no partitions in
 // a topic that the sink has not used.
 func ComparablePreviewers(cfg *config.Config, d *config.Destination, s *config.Sink, saved *bridge.State, recipe *bridge.Recipe) (before, after *encode.Previewer, err error) {
-	counts := func(topic string) int32 { return saved.Partitions[topic] }
+	counts := func(topic string) int32 { return max(saved.Partitions[topic], saved.EarlierPartitions[topic]) }
 	previous, err := PreviousSink(s, recipe)
 	if err != nil {
 		return nil, nil, err

@@ -35,9 +35,13 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 	if saved == nil || s.File != nil || saved.Fingerprint == p.Bridge.Fingerprint() {
 		return
 	}
-	recipe, err := bridge.ParseRecipe(saved.Recipe)
+	settings := saved.Recipe
+	if len(settings) == 0 {
+		settings = saved.LastRecipe
+	}
+	recipe, err := bridge.ParseRecipe(settings)
 	if err != nil {
-		return // none are saved after a reset
+		return // the sink has not run yet
 	}
 	before, after, err := factory.ComparablePreviewers(c.cfg, d.Config, s, saved, recipe)
 	if err != nil {
@@ -57,7 +61,11 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 	})
 	for _, what := range []string{movesTopic, movesKeys, movesPartitions} {
 		if names := moved[what]; len(names) > 0 {
-			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf(what, listNames(names)), Fix: movedKeysFix[what]})
+			fix := movedKeysFix[what]
+			if what == movesTopic && s.Mirror && s.AutoRepair != nil {
+				fix = "move the consumers once the mirror has filled the new topics"
+			}
+			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf(what, listNames(names)), Fix: fix})
 		}
 	}
 	if len(moved) == 0 && recipe.Compatibility != p.Bridge.Recipe().Compatibility {

@@ -152,6 +152,21 @@ func TestWarningsAboutMovingKeys(t *testing.T) {
 		}
 	}
 
+	// After a rewind, the state lists no topics.
+	edit("")
+	file, offset := db.LogEnd()
+	db.Exec("UPDATE " + table + " SET id = 3")
+	settle(p, db)
+	t.Log(run(fmt.Sprintf("sink rewind --yes --sink out --at %s:%d", file, offset)))
+	p.Await("the rewind", patience, func(r *admin.Report) bool {
+		return r.Destinations[0].Sinks[0].State == "running" && strings.Contains(p.Log(), "starting a new epoch")
+	})
+	settle(p, db)
+	edit("\n        codec: maxwell")
+	holds(t, "reload after a rewind", run("reload --dry-run"), "change the message keys")
+	db.Exec("INSERT INTO " + table + " VALUES (2, 'two')")
+	settle(p, db)
+
 	if _, err := k.Admin().UpdatePartitions(t.Context(), 6, topic); err != nil {
 		t.Fatal(err)
 	}
