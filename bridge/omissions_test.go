@@ -83,7 +83,9 @@ func TestOptionalRowsDoNotStopTheSink(t *testing.T) {
 				if err := r.exit(); !errors.As(err, new(*StopError)) || s.storedKeys() != "a/1" {
 					t.Errorf("stored %s, then: %v", s.storedKeys(), err)
 				}
-				_ = r.stop() // returns the same error
+				if err := r.stop(); err != nil {
+					t.Error(err)
+				}
 				return
 			}
 			r.wait(h.ord)

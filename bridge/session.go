@@ -189,7 +189,7 @@ func (s *session) saveChanges(ctx context.Context) error {
 	if s.b.saved.isDurable() {
 		return nil
 	}
-	if drift := s.b.o.Drift; drift != nil { // first, because a saved key form is not reported again
+	if drift := s.b.o.Drift; drift != nil { // first, because a saved change may not be reported again
 		if err := drift.Save(ctx); err != nil {
 			return err
 		}

@@ -109,10 +109,18 @@ func (t *topics) KeyForms(use func(*keyform.Set) bool) {
 }
 
 // KeyChanged implements encode.Topics.
-func (t *topics) KeyChanged(table *event.Table, detail string) {
-	if t.o.Drift != nil {
-		t.o.Drift.Record(event.Drift{Schema: table.Schema, Table: table.Name, Caseless: table.Caseless, Cause: event.DriftKeyChange, Detail: detail})
+func (t *topics) KeyChanged(ctx context.Context, d event.Drift) error {
+	if t.o.Drift == nil {
+		return nil
 	}
+	t.o.Drift.Record(d)
+	return t.o.Drift.Save(ctx)
+}
+
+// Used implements encode.Topics.
+func (t *topics) Used(topic string) (used bool) {
+	t.saved.read(func(st *State) { _, used = st.Partitions[topic] })
+	return used
 }
 
 // pin adds a value to a map unless the name has one, and returns the one in effect.

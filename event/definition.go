@@ -7,6 +7,10 @@ import "strings"
 type Definition struct {
 	Charset string // default character set; "" when not known
 	Columns []DefinedColumn
+
+	// Without a primary key: the columns of the first unique key that is NOT NULL.
+	UniqueKey        []string
+	UniqueKeyUnknown bool
 }
 
 // DefinedColumn is a column of a [Definition], as information_schema shows it.

@@ -80,6 +80,17 @@ func definition(t *ddl.Table) *event.Definition {
 		}
 		d.Columns = append(d.Columns, out)
 	}
+	if len(d.PrimaryKey()) == 0 {
+		key, known := t.PromotedKey()
+		for _, i := range key {
+			if i < 0 || t.Columns[i].Hidden != "" || t.Columns[i].Unreadable() {
+				d.UniqueKey, known = nil, false
+				break
+			}
+			d.UniqueKey = append(d.UniqueKey, t.Columns[i].Name)
+		}
+		d.UniqueKeyUnknown = !known
+	}
 	return d
 }
 

@@ -1,8 +1,8 @@
 package encode
 
 import (
-	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/codec"
@@ -65,39 +65,36 @@ func (p *planner) currentForms(pl *plan) (key, columns keyform.Form) {
 }
 
 // bindForms completes a plan that has its format, and saves its forms if they are new.
-func (p *planner) bindForms(pl *plan) {
+func (p *planner) bindForms(ctx context.Context, pl *plan) error {
 	if p.earlier || len(pl.table.Columns) == 0 {
-		return
+		return nil
 	}
 	keyName, columnsName := p.formNames(pl)
 	key, columns := p.currentForms(pl)
-	if earlier, isNew := p.formsBefore(keyName, key); len(earlier) > 0 {
+	if earlier := p.formsBefore(keyName, key); len(earlier) > 0 {
 		t, _ := pl.hashedTable()
 		for _, c := range keyform.Converters(earlier, key, t) {
 			pl.earlierKeys = append(pl.earlierKeys, p.earlierKey(pl, c))
 		}
-		if isNew && p.keyBytesChange(pl, earlier[len(earlier)-1], key) {
-			p.topics.KeyChanged(pl.table, describeForm(earlier[len(earlier)-1], key, t))
-		}
 	}
-	if earlier, _ := p.formsBefore(columnsName, columns); len(earlier) > 0 {
+	if earlier := p.formsBefore(columnsName, columns); len(earlier) > 0 {
 		pl.earlierColumns = keyform.Converters(earlier, columns, pl.keyed)
 	}
-	p.saveForms(keyName, key)
 	p.saveForms(columnsName, columns)
 	pl.shaped = pl.shaped || len(pl.earlierKeys) > 0
+	return p.trackKey(ctx, pl, keyName, key)
 }
 
-// formsBefore returns the saved forms that precede f, and whether f is not saved.
-func (p *planner) formsBefore(name string, f keyform.Form) (earlier []keyform.Form, isNew bool) {
+// formsBefore returns the saved forms that precede f.
+func (p *planner) formsBefore(name string, f keyform.Form) (earlier []keyform.Form) {
 	if len(f.Columns) == 0 {
-		return nil, false
+		return nil
 	}
 	p.topics.KeyForms(func(s *keyform.Set) bool { earlier = s.Get(name); return false })
 	if i := keyform.Index(earlier, f); i >= 0 {
-		return earlier[:i], false
+		return earlier[:i]
 	}
-	return earlier, true
+	return earlier
 }
 
 func (p *planner) saveForms(name string, forms ...keyform.Form) {
@@ -144,50 +141,6 @@ func (k *earlierKey) appendKey(dst []byte, c codec.Codec, e *event.Event, values
 	b.formRow = event.Row{Event: e, Table: k.Table, Op: event.Insert, After: values}
 	out, err := c.AppendKey(append(dst, k.prefix...), &b.formRow, k.Table.Key)
 	return out, err == nil
-}
-
-// keyBytesChange reports whether a key of the previous form has other bytes now.
-func (p *planner) keyBytesChange(pl *plan, previous, current keyform.Form) bool {
-	t, key := pl.hashedTable()
-	converters := keyform.Converters([]keyform.Form{previous}, current, t)
-	if len(converters) == 0 {
-		return true
-	}
-	old := p.earlierKey(pl, converters[0])
-	if old.prefix != nil {
-		schemas, _ := p.rows.codec.(codec.Describer).Describe(old.Table, old.Table, old.Table.Key)
-		if old.prefix = nil; schemas.Key != pl.to.schemas.Key {
-			return true // its ID differs
-		}
-	}
-	for n := range sqlvalue.Samples {
-		row := sampleRow(t, n)
-		for i := range old.Table.Columns {
-			at := key[old.Source(i)]
-			var ok bool
-			if row.After[at], ok = sqlvalue.Parse(sqlvalue.Plain(&t.Columns[at]), sqlvalue.Sample(&old.Table.Columns[i], n)); !ok {
-				return true
-			}
-		}
-		if pl.routing.KeyField != "" {
-			last := &row.After[len(key)-1]
-			*last = event.NewValue(last.Column(), []byte(pl.routing.KeyValue()))
-		}
-		now, _ := p.rows.codec.AppendKey(nil, row, key)
-		if then, _ := old.appendKey(nil, p.rows.codec, row.Event, pick(nil, row, key), new(ruleBuffers)); !bytes.Equal(now, then) {
-			return true
-		}
-	}
-	return false
-}
-
-// describeForm describes the change of a key for its user.
-func describeForm(previous, current keyform.Form, like *event.Table) string {
-	text := fmt.Sprintf("key (%s) became (%s)", previous.Describe(like), current.Describe(like))
-	if previous.Table != "" {
-		text += ", renamed from " + previous.Schema + "." + previous.Table
-	}
-	return text
 }
 
 // sampleRow returns the n-th of some inserts with arbitrary values.
@@ -310,6 +263,17 @@ func (p *planner) inheritForms(from, to *plan) {
 // definedPlan applies the rules to a statement's definition, without resolving a
 // topic. It returns nil if the sink could publish no such rows.
 func (p *planner) definedPlan(schema, name string, caseless bool, d *event.Definition) *plan {
+	// I5: Saved forms decide partitions, and a replay may know more about unique keys.
+	t := p.definedTable(schema, name, caseless, &event.Definition{Columns: d.Columns})
+	if t == nil {
+		return nil
+	}
+	pl, _ := p.shapePlan(t) // the table's first row reports an error
+	return pl
+}
+
+// definedTable returns nil unless the sink publishes the table's rows as changes.
+func (p *planner) definedTable(schema, name string, caseless bool, d *event.Definition) *event.Table {
 	if !p.c.takes(schema, name, caseless) {
 		return nil
 	}
@@ -317,6 +281,5 @@ func (p *planner) definedPlan(schema, name string, caseless bool, d *event.Defin
 	if err != nil || p.c.rules.IsOutbox(t) {
 		return nil
 	}
-	pl, _ := p.shapePlan(t) // the table's first row reports an error
-	return pl
+	return t
 }

@@ -100,6 +100,17 @@ func (p *planner) of(ctx context.Context, t *event.Table) (*plan, error) {
 	return pl, nil
 }
 
+// forgetPlans drops the cached plans of a table.
+func (p *planner) forgetPlans(schema, name string) {
+	for t, pl := range p.plans {
+		if t.Name == name && t.Schema == schema {
+			delete(p.plans, t)
+			p.size -= pl.memory()
+			p.last = nil
+		}
+	}
+}
+
 // useFormat selects the format of later plans.
 func (p *planner) useFormat(earlier bool) {
 	if p.rows.codec != nil && earlier == p.earlier {
@@ -115,6 +126,18 @@ func (p *planner) useFormat(earlier bool) {
 
 // shapePlan returns a plan with the table's routing, key and rules, but no target.
 func (p *planner) shapePlan(t *event.Table) (*plan, error) {
+	pl, err := p.keyPlan(t)
+	if err != nil {
+		return nil, err
+	}
+	if err := p.bindRules(pl); err != nil {
+		return nil, err
+	}
+	return pl, nil
+}
+
+// keyPlan is like shapePlan, without the rules.
+func (p *planner) keyPlan(t *event.Table) (*plan, error) {
 	name := t.Schema + "." + t.Name
 	routing, err := p.route(t)
 	if err != nil {
@@ -148,9 +171,6 @@ func (p *planner) shapePlan(t *event.Table) (*plan, error) {
 		}
 		break
 	}
-	if err := p.bindRules(pl); err != nil {
-		return nil, err
-	}
 	return pl, nil
 }
 
@@ -173,7 +193,9 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 	if err := p.bindFormat(ctx, pl); err != nil {
 		return nil, err
 	}
-	p.bindForms(pl)
+	if err := p.bindForms(ctx, pl); err != nil {
+		return nil, err
+	}
 	if p.c.dead != nil {
 		if pl.dead, err = p.deadLetters(ctx, pl); err != nil {
 			return nil, err

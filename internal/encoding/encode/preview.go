@@ -174,5 +174,6 @@ func (*previewTopics) Published(context.Context, string, int32) (Published, erro
 func (*previewTopics) SchemaID(context.Context, string, codec.Schema) (int32, error) { return 0, nil }
 func (*previewTopics) PinKeySchema(_ string, id int32) int32                         { return id }
 func (*previewTopics) RegisterText(context.Context, string, *sink.Schema) error      { return nil }
-func (*previewTopics) KeyChanged(*event.Table, string)                               {}
+func (*previewTopics) KeyChanged(context.Context, event.Drift) error                 { return nil }
+func (*previewTopics) Used(string) bool                                              { return false }
 func (*previewTopics) Withhold(Selection, bool)                                      {}

@@ -34,8 +34,10 @@ type Topics interface {
 	PinKeySchema(name string, id int32) int32
 	// KeyForms passes the saved forms to a function that reports whether it changed them.
 	KeyForms(use func(*keyform.Set) (changed bool))
-	// KeyChanged reports that the keys of a table's rows have other bytes from now on.
-	KeyChanged(t *event.Table, detail string)
+	// KeyChanged durably records that the keys of a table's rows have other bytes from now on.
+	KeyChanged(ctx context.Context, d event.Drift) error
+	// Used reports whether the sink has published to a topic in this epoch.
+	Used(topic string) bool
 	// AddOutboxTopic adds a new topic to those of an outbox rule, unless check,
 	// which gets the earlier ones, returns an error.
 	AddOutboxTopic(rule, topic string, check func(used []string) error) error
@@ -162,6 +164,9 @@ func (s *Session) Plan(ctx context.Context, e *event.Event, last int64) (part Pa
 		}
 	case e.Kind == event.DDL:
 		p.followForms(e.Stmt)
+		if err = p.followKeys(ctx, e.Stmt); err != nil {
+			break
+		}
 		if part.ddl, err = s.planStatement(ctx, e); err == nil {
 			part.plan, err = p.emptied(ctx, e)
 		}

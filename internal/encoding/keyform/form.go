@@ -9,8 +9,6 @@ package keyform
 
 import (
 	"encoding/json"
-	"fmt"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/encoding/sqlvalue"
@@ -57,28 +55,6 @@ func Of(t *event.Table, columns []int, withDefaults bool) (f Form) {
 		f.Columns = append(f.Columns, saved)
 	}
 	return f
-}
-
-// Describe lists the columns with their types. like is the current table.
-func (f Form) Describe(like *event.Table) string {
-	t, err := f.table(like)
-	if err != nil {
-		return "unknown"
-	}
-	var list []string
-	for i := range t.Columns {
-		c := &t.Columns[i]
-		sqlType := c.SQLType
-		switch c.Class {
-		case event.ClassChar, event.ClassVarbinary: // the length is not saved
-			sqlType, _, _ = strings.Cut(sqlType, "(")
-		case event.ClassEnum, event.ClassSet:
-			sqlType, _, _ = strings.Cut(sqlType, "(")
-			sqlType = fmt.Sprintf("%s of %d values", sqlType, len(c.Members))
-		}
-		list = append(list, c.Name+" "+sqlType)
-	}
-	return strings.Join(list, ", ")
 }
 
 func (f Form) encode() []byte {

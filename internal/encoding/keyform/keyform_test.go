@@ -74,3 +74,22 @@ func TestSetIsStoredAndBounded(t *testing.T) {
 		t.Error("the clone changed")
 	}
 }
+
+func TestCurrentForm(t *testing.T) {
+	var s Set
+	if _, known := s.CurrentForm("t"); known || s.Has("t") {
+		t.Error("an empty set knows a form")
+	}
+	first, second := Form{Columns: []column{{Name: "id"}}}, Form{Columns: []column{{Name: "nr"}}}
+	s.Add("t", first)
+	s.Add("t", second)
+	for _, f := range []Form{first, {}, second} {
+		changed := s.SetCurrent("t", f)
+		if got, known := s.CurrentForm("t"); !changed || !known || Index([]Form{f}, got) != 0 {
+			t.Errorf("set %v (%t), got %v (%t)", f, changed, got, known)
+		}
+	}
+	if len(s.Current) > 0 {
+		t.Errorf("the newest form takes space: %v", s.Current)
+	}
+}

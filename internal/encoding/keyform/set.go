@@ -13,6 +13,7 @@ import (
 const (
 	MaxNames     = 20_000
 	MaxPerName   = 16
+	maxCurrent   = 10_000
 	maxFormBytes = 256 << 10 // of all forms
 )
 
@@ -21,6 +22,9 @@ const (
 type Set struct {
 	Forms  []json.RawMessage `json:"forms,omitempty"`
 	ByName map[string][]int  `json:"by_name,omitempty"` // indexes into Forms
+
+	// Current has the position in ByName of the form in use, unless that is the last.
+	Current map[string]int `json:"current,omitempty"`
 
 	// Unrecorded has the topics that held messages before forms were saved.
 	Unrecorded []string `json:"unrecorded,omitempty"`
@@ -85,6 +89,6 @@ func (s *Set) Add(name string, f Form) bool {
 
 // Clone returns a set that can be changed independently.
 func (s Set) Clone() Set {
-	s.ByName = maps.Clone(s.ByName)
+	s.ByName, s.Current = maps.Clone(s.ByName), maps.Clone(s.Current)
 	return s
 }

@@ -15,9 +15,13 @@ func Table(schema, name string, caseless bool, d *event.Definition) (*event.Tabl
 	for i := range d.Columns {
 		t.Columns = append(t.Columns, defined(&d.Columns[i]))
 	}
-	for _, key := range d.PrimaryKey() {
-		t.Key = append(t.Key, slices.IndexFunc(t.Columns, func(c event.Column) bool { return c.Name == key }))
+	indexes := func(names []string) (all []int) {
+		for _, name := range names {
+			all = append(all, slices.IndexFunc(t.Columns, func(c event.Column) bool { return c.Name == name }))
+		}
+		return all
 	}
+	t.Key, t.UniqueKey = indexes(d.PrimaryKey()), indexes(d.UniqueKey)
 	return t, t.Compile()
 }
 
