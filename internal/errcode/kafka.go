@@ -34,7 +34,7 @@ var (
 		"Adjust the partitions, replication factor or configs in `kafka.topics`, or create the topic yourself.")
 	KafkaCompactedTopic = define("KAFKA_COMPACTED_TOPIC",
 		"A compacted topic receives DDL statements, dead letters, split messages or rows of a table without a key. Kafka rejects messages without a key (error 87) and keeps only the last one of each key.",
-		"Set `cleanup.policy=delete` on the topic, use another topic, or give the table a primary key.")
+		"If a table lacks its key only during a migration, keep compaction on and repair the topic afterwards. Otherwise give the table a primary key, use another topic, or set `cleanup.policy=delete` on the topic.")
 	KafkaMessageTooLarge = define("KAFKA_MESSAGE_TOO_LARGE",
 		"A message exceeds the topic's `max.message.bytes`.",
 		"Raise the limit and the consumers' fetch limits, enable `kafka.compression`, or set the sink's `oversize` policy.")

@@ -1,0 +1,65 @@
+//go:build integration
+
+package kafka
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/sink"
+)
+
+func TestReaderGetsCurrentAnswers(t *testing.T) {
+	k, ctx := testenv.Kafka(t), ctxFor(t, patience)
+	d := newDriver(t, Options{Brokers: k.Bootstrap}, k.Topic(1, "max.message.bytes=5000", "retention.ms=3600000"))
+	d.publish(5)
+	reader, err := New(Options{Brokers: k.Bootstrap, Delivery: Sequenced, Deployment: "d", Destination: "d", Sink: "s", Topics: Topics{Create: true}})
+	must(t, err)
+	defer reader.Close(ctx)
+	expect := func(limit int, expires bool) {
+		t.Helper()
+		command, err := reader.CompactCommand(ctx, d.topic)
+		must(t, err)
+		if got, err := reader.MessageLimit(ctx, d.topic); got != limit || err != nil || strings.HasSuffix(command, "cleanup.policy=compact") != expires {
+			t.Errorf("limit %d, want %d; command %q; %v", got, limit, command, err)
+		}
+	}
+	expect(5000, true)
+	c := sink.ScanCursor{Topic: d.topic, Offset: 3, State: d.s.AppendState(nil)}
+	var offsets []int64
+	visit := func(r *sink.Record) error {
+		if r.Own && r.Producer != "" {
+			offsets = append(offsets, r.Offset)
+		}
+		return nil
+	}
+	if must(t, reader.Scan(ctx, &c, visit)); !slices.Equal(offsets, []int64{3, 4}) || c.Overtaken {
+		t.Errorf("offsets %v, cursor %+v", offsets, c)
+	}
+	deleteTopic(t, k.Admin(), reader, d.topic)
+	expect(0, false)
+	k.CreateTopic(d.topic, 1, "max.message.bytes=7000", "retention.ms=-1")
+	k.Topic(1) // the broker applies changes in order, so the new log is ready now
+	expect(7000, false)
+	if must(t, reader.Scan(ctx, &c, visit)); !c.Overtaken {
+		t.Error("the cursor does not notice the new topic")
+	}
+}
+
+// States of release 0.3 have no claim, and the delivery mode may change with the upgrade.
+func TestSavedProducerIsFoundInAnyDeliveryMode(t *testing.T) {
+	k, ctx := testenv.Kafka(t), ctxFor(t, patience)
+	for _, delivery := range []string{Sequenced, Transactional} {
+		d := newDriver(t, Options{Brokers: k.Bootstrap, Delivery: delivery, Topics: Topics{Create: true}}, k.Topic(1))
+		d.publish(1)
+		want, _ := d.s.Ownership().Producer(ctx)
+		next, err := New(Options{Brokers: k.Bootstrap, Deployment: d.s.o.Deployment, Destination: d.s.o.Destination, Sink: d.s.o.Sink})
+		must(t, err)
+		if got, err := next.Ownership().SavedProducer(ctx, d.s.AppendState(nil)); got != want || got.ID == "" || err != nil {
+			t.Errorf("%s: got %+v, %v; want %+v", delivery, got, err, want)
+		}
+		must(t, next.Close(ctx))
+	}
+}
