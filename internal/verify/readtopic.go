@@ -50,7 +50,7 @@ func (c *comparison) readTopic(ctx context.Context, when phase) error {
 func (c *comparison) findPartitions(ctx context.Context) error {
 	counts, err := c.Partitions(ctx, c.topic.name)
 	for i := int32(len(c.partitions)); i < counts[c.topic.name]; i++ {
-		c.partitions = append(c.partitions, &partition{ScanCursor: sink.ScanCursor{Topic: c.topic.name, Partition: i, State: c.saved.Sink}})
+		c.partitions = append(c.partitions, &partition{ScanCursor: sink.ScanCursor{Topic: c.topic.name, Partition: i, State: c.saved.Sink, Claim: c.saved.Claim}})
 	}
 	// The sink uses added partitions only from its next epoch.
 	c.format.partitions[c.topic.name] = cmp.Or(c.saved.Partitions[c.topic.name], counts[c.topic.name])
