@@ -47,6 +47,7 @@ type Child struct {
 	err   error
 
 	configFile, adminKeys string
+	tempDir               string // removed when the program ends; may be empty
 }
 
 // Options change how a program is started.
@@ -67,15 +68,29 @@ func Start(t testing.TB, config string) *Child {
 // StartWith is Start with options.
 func StartWith(t testing.TB, config string, o Options) *Child {
 	t.Helper()
+	dir := t.TempDir()
+	addr := testenv.AddressesFor(t, dir, 1)[0]
+	c := &Child{t: t, admin: addr, configFile: filepath.Join(dir, "config.yaml"), adminKeys: o.Admin, tempDir: dir}
+	c.WriteConfig(config)
+	return c.start(o)
+}
+
+// StartFile runs the program with an existing configuration file, such as one from
+// init. The file's admin listener must be at adminAddress.
+func StartFile(t testing.TB, path, adminAddress string, o Options) *Child {
+	t.Helper()
+	c := &Child{t: t, admin: adminAddress, configFile: path}
+	return c.start(o)
+}
+
+func (c *Child) start(o Options) *Child {
+	t := c.t
+	t.Helper()
 	bin := o.Binary
 	if bin == "" {
 		bin = Binary(t)
 	}
-	dir := t.TempDir()
-	addr := testenv.AddressesFor(t, dir, 1)[0]
-	c := &Child{t: t, admin: addr, log: &lockedbuf.Buffer{}, done: make(chan struct{})}
-	c.configFile, c.adminKeys = filepath.Join(dir, "config.yaml"), o.Admin
-	c.WriteConfig(config)
+	c.log, c.done = &lockedbuf.Buffer{}, make(chan struct{})
 	c.cmd = exec.Command(bin, "run", "-c", c.configFile)
 	c.cmd.Stdout, c.cmd.Stderr = c.log, c.log
 	if o.LogFile != "" {
@@ -93,7 +108,7 @@ func StartWith(t testing.TB, config string, o Options) *Child {
 	}
 	go func() {
 		c.err = c.cmd.Wait()
-		_ = os.RemoveAll(dir) // with which the address is given back: a long run starts thousands
+		_ = os.RemoveAll(c.tempDir) // with which the address is given back: a long run starts thousands
 		close(c.done)
 	}()
 	t.Cleanup(func() {

@@ -7,25 +7,49 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
 const repository = "../.."
+
+// The commits of releases.txt.
+const (
+	release01 = "899e6c0" // has no live control, and no state in MySQL
+	release02 = "fc42e70"
+	release03 = "d17cdc88"
+)
 
 // release is a checkout of a released commit.
 type release struct{ commit, dir, binary string }
 
 // forEachRelease runs f as a subtest for every released commit.
 func forEachRelease(t *testing.T, f func(*testing.T, release)) {
-	for _, commit := range readLines(t, "releases.txt") {
+	forReleasesSince(t, release01, f)
+}
+
+// forReleasesSince runs f as a subtest for a release and each later one.
+func forReleasesSince(t *testing.T, first string, f func(*testing.T, release)) {
+	for _, commit := range releasesSince(t, first) {
 		t.Run(commit, func(t *testing.T) { f(t, checkout(t, commit)) })
 	}
 }
 
+func releasesSince(t *testing.T, first string) []string {
+	all := readLines(t, "releases.txt")
+	return all[slices.Index(all, first):]
+}
+
+// building keeps parallel tests from extracting the same commit.
+var building sync.Mutex
+
 // checkout extracts and builds a commit once, in the user's cache directory.
 func checkout(t *testing.T, commit string) release {
 	t.Helper()
+	building.Lock()
+	defer building.Unlock()
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		t.Fatal(err)

@@ -103,7 +103,7 @@ func TestCommandsAndFlags(t *testing.T) {
 		want := map[string]int{"": 2, "rnu": 2, "cursor": 2, "run --no-such-flag -h": 2, "run -c no-such-file": 2}
 		for _, line := range readLines(t, filepath.Join("testdata", r.commit, "commands.txt")) {
 			want[line+" -h"] = 0
-			if r.commit == firstRelease { // it documented long flags with one dash
+			if r.commit == release01 { // it documented long flags with one dash
 				want[strings.ReplaceAll(line, "--", "-")+" -h"] = 0
 			}
 		}

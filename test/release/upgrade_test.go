@@ -19,9 +19,6 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// firstRelease has no live control, and no state in MySQL.
-const firstRelease = "899e6c0"
-
 const patience = 3 * time.Minute
 
 // sinks has one sink for each delivery mode.
@@ -56,10 +53,11 @@ func TestUpgrade(t *testing.T) {
 	}
 	forEachRelease(t, func(t *testing.T, r release) {
 		selected := testenv.ByTier(scenarios[1:2], scenarios)
-		if r.commit != firstRelease {
+		if r.commit != release01 {
 			controlled := []scenario{{server: "mysql", controlled: true, killed: true}, {server: "mysql84", controlled: true, snapshot: true}}
 			selected = testenv.ByTier(controlled[:1], slices.Concat(scenarios, controlled))
 		}
+		t.Parallel()
 		for _, s := range selected {
 			t.Run(fmt.Sprintf("%+v", s), func(t *testing.T) {
 				t.Parallel()
@@ -67,6 +65,17 @@ func TestUpgrade(t *testing.T) {
 			})
 		}
 	})
+}
+
+// TestUpgradeFromInterimFormats resumes the formats that a later commit replaced
+// before the release, so that no released binary writes them by default.
+func TestUpgradeFromInterimFormats(t *testing.T) {
+	testenv.FullOnly(t)
+	for format, commit := range map[string]string{"cursor record 2": "aab46da0", "bridge state 4": "7a9dc106"} {
+		t.Run(format, func(t *testing.T) {
+			scenario{server: "mysql", killed: true, snapshot: true}.run(t, checkout(t, commit))
+		})
+	}
 }
 
 func (s scenario) run(t *testing.T, r release) {

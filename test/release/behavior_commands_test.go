@@ -1,0 +1,165 @@
+//go:build integration
+
+package release
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/binlogmq/binlogmq/admin"
+)
+
+// commandLines run in order, at each stage of a pipeline's life.
+var commandLines = map[string][]struct{ since, line string }{
+	"new": {
+		{release01, "check"},
+		{release01, "check -c invalid.yaml"},
+		{release01, "run -c invalid.yaml"},
+		{release01, "cursor show"},
+		{release01, "snapshot status"},
+		{release02, "check --json"},
+		{release02, "check --json -c invalid.yaml"},
+		{release02, "preview --json --sink kafka"},
+		{release02, "cursor forget --of lines --yes"},
+	},
+	"running": {
+		{release01, "snapshot status"},
+		{release01, "snapshot cancel --id unknown"},
+		{release01, "cursor set --destination $DB --at latest --yes"},
+		{release02, "status --json"},
+		{release02, "snapshot status --json"},
+		{release02, "verify --json --sink kafka"},
+		{release02, "verify --json --sink lines"},
+		{release02, "reload --dry-run --json"},
+		{release02, "pause --sink unknown"},
+		{release03, "recover --json"},
+		{release03, "recover --choice delete --yes --json"},
+		{release03, "recover --choice unknown --yes"},
+	},
+	"truncated": {
+		{release02, "status --json"},
+		{release03, "recover --json"},
+		{release03, "recover --choice acknowledge --yes --json"},
+		{release02, "pause --sink lines"},
+		{release02, "resume"},
+	},
+	"stopped": {
+		{release01, "cursor export"},
+		{release01, "cursor show --destination unknown"},
+		{release01, "cursor set --destination $DB --at nonsense --yes"},
+		{release01, "cursor set --destination $DB --at latest"},
+		{release01, "cursor forget --destination $DB --of unknown --yes"},
+		{release02, "status"},
+		{release02, "cursor show --json"},
+		{release02, "schema show --json"},
+		{release02, "cursor set --sink lines --at latest --yes"},
+		{release01, "cursor forget --destination $DB --of lines --yes"},
+	},
+}
+
+func observeCommands(tr *trial) {
+	runStage := func(stage string) {
+		for _, c := range commandLines[stage] {
+			if tr.since(c.since) {
+				tr.observeCommand(stage, c.line)
+			}
+		}
+	}
+	tr.sql("CREATE TABLE t (id INT PRIMARY KEY, v TEXT)", "INSERT INTO t VALUES (1, 'a')")
+	tr.write("invalid.yaml", "destinations: [{ nmae: shop }]")
+	tr.configure(`
+    tables: [$DB.*]
+    start: snapshot
+    sinks:
+      - { name: kafka, kafka: { brokers: ["$KAFKA"], topics: { partitions: 1 } } }
+      - { name: lines, file: { path: $DIR/lines } }`)
+	runStage("new")
+
+	p := tr.start(tr.binary)
+	tr.awaitSnapshot(p)
+	tr.sql("INSERT INTO t VALUES (2, 'b')")
+	tr.catchUp(p)
+	p.Await("a known lag", patience, func(r *admin.Report) bool { return r.Destinations[0].LagKnown })
+	runStage("running")
+
+	tr.sql("TRUNCATE t")
+	tr.catchUp(p)
+	runStage("truncated")
+
+	p.Signal(syscall.SIGTERM)
+	tr.observe("exit code after SIGTERM", p.Wait(patience))
+	tr.sql("INSERT INTO t VALUES (3, 'c')")
+	runStage("stopped")
+}
+
+// observeCommand records the exit code of a command line, and its output if that is JSON.
+func (tr *trial) observeCommand(stage, line string) {
+	arguments := line
+	if !tr.since(release02) && !strings.Contains(line, " -c ") {
+		arguments += " -c config.yaml" // 0.1 has no default
+	}
+	out, code := tr.run(tr.binary, arguments)
+	tr.observe(stage+": "+line+": exit code", code)
+	if document := decodeJSON(tr.generalize(out)); document != nil {
+		tr.record(stage+": "+line+": output", observation{value: stableJSON("", document), extensible: true})
+	}
+}
+
+// decodeJSON returns nil if text does not start with JSON.
+func decodeJSON(text string) (document any) {
+	decoder := json.NewDecoder(strings.NewReader(text))
+	decoder.UseNumber()
+	if decoder.Decode(&document) != nil {
+		return nil
+	}
+	return document
+}
+
+var (
+	// proseField matches text for people. Only its error code must stay the same.
+	proseField = regexp.MustCompile(`\.(message|description|detail|fix|error|location|producer)$`)
+
+	// varyingField matches times, positions and IDs. Only their type must stay the same.
+	varyingField = regexp.MustCompile(`\.(` + strings.Join([]string{
+		`started|time|since|last|at|saved_at|\w*seconds\w*|value\.(es|ts)`,
+		`position|from|to|\w*offset|ordinal|behind|\w*bytes|\w*events|batch_floor|sink\.epoch`,
+		`version|\w*node|checksum|finished|ended\.id`,
+		`cursor\.(state|fingerprint)|numbering|documents\.data`, // stored state in an export
+	}, "|") + `)$`)
+
+	// transientField matches measurements that are present only at times.
+	transientField = regexp.MustCompile(`\.(rows_per_second|busiest_tables|retention)$`)
+)
+
+// stableJSON removes what differs between two runs of one binary.
+func stableJSON(path string, value any) any {
+	if varyingField.MatchString(path) {
+		return fmt.Sprintf("(%T)", value)
+	}
+	switch value := value.(type) {
+	case map[string]any:
+		for name, field := range value {
+			if transientField.MatchString(path + "." + name) {
+				delete(value, name)
+			} else {
+				value[name] = stableJSON(path+"."+name, field)
+			}
+		}
+	case []any:
+		for i, item := range value {
+			value[i] = stableJSON(path, item)
+		}
+		if strings.HasSuffix(path, ".examples") { // their order is random
+			slices.SortFunc(value, func(a, b any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
+		}
+	case string:
+		if proseField.MatchString(path) {
+			return "(text)" + errorCode.FindString(value)
+		}
+	}
+	return value
+}
