@@ -153,6 +153,9 @@ func stableJSON(path string, value any) any {
 		for i, item := range value {
 			value[i] = stableJSON(path, item)
 		}
+		if path == ".tables" {
+			return byTable(value)
+		}
 		if strings.HasSuffix(path, ".examples") { // their order is random
 			slices.SortFunc(value, func(a, b any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 		}
@@ -162,4 +165,13 @@ func stableJSON(path string, value any) any {
 		}
 	}
 	return value
+}
+
+// byTable indexes the results of verify by name, so that a new case moves no listed difference.
+func byTable(results []any) map[string]any {
+	indexed := map[string]any{"count": len(results)}
+	for _, result := range results {
+		indexed[fmt.Sprint(members(result)["table"])] = result
+	}
+	return indexed
 }

@@ -27,6 +27,7 @@ var driftCases = []struct {
 	{table: "changed", rows: 3, unlogged: "UPDATE changed SET v = 1 WHERE id = 2"},
 	{table: "moved", rows: 3, unlogged: "UPDATE moved SET id = 9 WHERE id = 2"},
 	{table: "filtered", rows: 3, unlogged: "UPDATE filtered SET v = -1 WHERE id = 2"},
+	{table: "narrowed", rows: 3}, // a reload changes its filter to exclude key 2
 	{table: "shared", rows: 3, otherProducer: true},
 	{table: "emptied", rows: 120, unlogged: "DELETE FROM emptied"},
 	{table: "truncated", rows: 120, logged: "TRUNCATE truncated"},
@@ -52,10 +53,12 @@ func (tr *trial) startDrifting(sinkKeys string) *process.Child {
       - name: kafka
         kafka: { brokers: ["$KAFKA"], topics: { partitions: 1, configs: { cleanup.policy: compact } } }
         tombstones: true
-        filters: [{ table: $DB.filtered, where: "v >= 0" }]
+        filters: [{ table: $DB.filtered, where: "v >= 0" }, { table: $DB.narrowed, where: "id != 0" }]
         ` + sinkKeys)
 	p := tr.start(tr.binary)
 	tr.awaitSnapshot(p)
+	tr.write("config.yaml", strings.Replace(tr.read("config.yaml"), "id != 0", "id != 2", 1))
+	tr.mustRun(tr.binary, "reload")
 	for _, c := range driftCases {
 		if c.unlogged != "" {
 			tr.sql("SET sql_log_bin = 0", c.unlogged, "SET sql_log_bin = 1")

@@ -71,7 +71,20 @@ resumed-filters:
     now: "true"
     broken: Every sink with rules starts a new epoch. One whose rules select the same rows should keep its epoch.
 
+auto-repair:
+  - from: [d17cdc88]
+    at: ['*: filtered.{"id":"2"}']
+    now: "*tombstone*"
+    accepted: The row has changed and left the filter, as after SET NULL. 0.3 kept its stale message for good.
+
 repair:
+  - from: [fc42e70, d17cdc88]
+    at:
+      - 'with --delete-extra: filtered.{"id":"2"}'
+      - 'with --delete-extra: narrowed.{"id":"2"}'
+      - "drifted: verify --repair --delete-extra --yes --json: output.tables.$DB.filtered.*"
+      - "drifted: verify --repair --delete-extra --yes --json: output.tables.$DB.narrowed.*"
+    accepted: Earlier releases reported a key outside the filter as extra, but --delete-extra left it and failed.
   - from: [fc42e70]
     at: ["*.header repair"]
     now: verify
