@@ -33,6 +33,8 @@ func (k *checker) tables(ctx context.Context) error {
 		switch {
 		case isExclusion(pattern):
 			k.add(Warning, patternHint, "tables: exclusion %s matches no table", pattern)
+		case k.s.OnlyEmptyDatabases(ctx, k.sv, pattern):
+			k.add(OK, "", "the database of %s has no tables yet", pattern)
 		case seesTables: // otherwise the cause is a missing grant, reported below
 			k.add(Warning, patternHint, "tables: %s matches no table", pattern)
 		}

@@ -78,16 +78,15 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 	if len(grants) > 0 {
 		k.problem(Error, errcode.SourcePrivilegeMissing, strings.Join(grants[:min(len(grants), mostNamed)], "\n"), "user %s may not read %d of the tables selected for snapshots", k.c.opt.User, len(grants))
 	}
-	// What the user may not see at all is not listed.
-	for _, name := range k.c.opt.Tables.Schemas() {
-		if !seen[strings.ToLower(name)] && wanted.MatchSchema(name) {
-			k.add(Warning, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+k.c.diag.accountName()+";", "no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", name, k.c.opt.User)
-		}
-	}
 	may, err := k.s.Privileges(ctx, k.sv)
 	if err != nil {
 		k.failed(err)
 		return
+	}
+	for _, name := range k.c.opt.Tables.Schemas() {
+		if !seen[strings.ToLower(name)] && wanted.MatchSchema(name) {
+			k.nothingToSnapshot(ctx, name, may)
+		}
 	}
 	if unseen := may.MissingGrants(captured, wanted, k.c.diag.accountName()); len(unseen) > 0 {
 		sev := Warning
@@ -107,6 +106,20 @@ func (k *checker) snapshots(ctx context.Context, tables *tablefilter.Filter) {
 	}
 	if n > 0 && len(grants) == 0 {
 		k.add(OK, "", "%d %s can be read for snapshots", n, map[bool]string{true: "table", false: "tables"}[n == 1])
+	}
+}
+
+// nothingToSnapshot explains why no table of a database was listed, unless it has none.
+func (k *checker) nothingToSnapshot(ctx context.Context, database string, may *source.Privileges) {
+	switch empty, err := k.s.EmptyDatabase(ctx, k.sv, database); {
+	case err != nil:
+		k.failed(err)
+	case empty:
+	case may.CanReadDatabase(k.sv.Folded(database)):
+		k.add(Warning, "check tables and snapshot.tables", "no table of database %s is selected for snapshots: none matches, or the database does not exist", database)
+	default:
+		k.add(Warning, "GRANT SELECT ON "+snapshot.Quote(database)+".* TO "+k.c.diag.accountName()+";",
+			"no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", database, k.c.opt.User)
 	}
 }
 

@@ -82,7 +82,7 @@ func (w *tableWarner) missingSelect(ctx context.Context) error {
 func (w *tableWarner) nothingCaptured(ctx context.Context) error {
 	tables := w.c.tables(w.sv)
 	captures, sees, err := w.captures(ctx, tables)
-	if err == nil && !captures && sees {
+	if err == nil && !captures && sees && !w.s.OnlyEmptyDatabases(ctx, w.sv, tables.Patterns()...) {
 		w.c.log.Warn("no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", w.c.opt.User,
 			"hint", "run binlogmq check to see which patterns match nothing")
 	}

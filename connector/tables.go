@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
@@ -28,6 +29,27 @@ func (c *Connector) Tables(ctx context.Context, most int) ([]TableName, error) {
 		out = append(out, TableName{schema, table, sv.Caseless()})
 	}
 	return out, nil
+}
+
+// EstimateRows returns the source's estimates of the rows of tables, which are grouped
+// by database. It omits those that it cannot get quickly.
+func (c *Connector) EstimateRows(ctx context.Context, tables []TableName) map[TableName]int64 {
+	if len(tables) == 0 {
+		return nil
+	}
+	names := make([]ddl.Name, len(tables))
+	for i, t := range tables {
+		names[i] = t.ddl()
+	}
+	reader := c.tableReader()
+	defer reader.Close()
+	found, estimates := reader.Estimate(ctx, "", names), map[TableName]int64{}
+	for _, t := range tables {
+		if rows, known := found[t.ddl()]; known {
+			estimates[t] = rows
+		}
+	}
+	return estimates
 }
 
 // Unmet returns the patterns in lists that match no visible captured table. It

@@ -100,7 +100,7 @@ var (
 		"The destination already has 16 queued snapshots.",
 		"Wait for them to finish, or run `binlogmq snapshot cancel`.")
 	SnapshotNoTables = define("SNAPSHOT_NO_TABLES",
-		"An automatic snapshot matches no visible table. It is retried every minute.",
+		"An automatic snapshot matches no visible table. It is retried every minute. A first start on an empty database is no error.",
 		"Correct `tables` and `snapshot.tables`, or run the `GRANT` in the message. If there is nothing to read, run `binlogmq snapshot cancel`.")
 	SnapshotStalled = define("SNAPSHOT_STALLED",
 		"`snapshot.max_pending` is reached and a subscription has acknowledged no chunk for a minute.",

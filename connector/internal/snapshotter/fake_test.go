@@ -149,6 +149,11 @@ func (f *fakeSource) List(_ context.Context, _ string, wanted *tablefilter.Filte
 	return names, f.grants, nil
 }
 
+func (f *fakeSource) Empty(ctx context.Context, uuid string, _ *tablefilter.Filter) (bool, error) {
+	names, _, err := f.List(ctx, uuid, nil)
+	return len(names) == 0, err
+}
+
 func (f *fakeSource) Estimate(_ context.Context, _ string, names []ddl.Name) map[ddl.Name]int64 {
 	estimates := map[ddl.Name]int64{}
 	for _, name := range names { // no hook has run yet

@@ -20,6 +20,7 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 	j.mu.Unlock()
 	var names, visible []ddl.Name // visible includes those that no recipient publishes
 	var grants []string
+	var empty bool // the application has not created its tables yet
 	var estimates map[ddl.Name]int64
 	if repair := j.request.Repair; repair != nil {
 		names = []ddl.Name{nameOf(repair.Table)}
@@ -29,6 +30,12 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 		scope, err := newScope(&j.request)
 		if err != nil {
 			return false, j.fatal(errcode.SnapshotRequestRejected, "snapshot "+j.request.ID+": "+err.Error(), "cancel it with: "+tableread.CancelCommand+", and start it again")
+		}
+		// Asking first means that a table which appears meanwhile cannot make the patterns look wrong.
+		if first && j.request.Reason == snapshot.ReasonStart {
+			if empty, err = reader.Empty(ctx, source.End.ServerUUID, scope.wanted); err != nil {
+				return false, err
+			}
 		}
 		if visible, grants, err = reader.List(ctx, source.End.ServerUUID, scope.wanted); err != nil {
 			return false, err
@@ -45,7 +52,7 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 	defer j.mu.Unlock()
 	j.caseless, j.grants = source.Caseless, grants
 	if first {
-		if err := j.checkCoverage(visible); err != nil {
+		if err := j.checkCoverage(visible, empty); err != nil {
 			return false, err
 		}
 		if len(names) == 0 && len(visible) > 0 {
@@ -83,8 +90,12 @@ func (j *job) queue(names []ddl.Name) {
 }
 
 // checkCoverage reports what the request would otherwise omit silently.
-func (j *job) checkCoverage(names []ddl.Name) error {
+func (j *job) checkCoverage(names []ddl.Name, empty bool) error {
 	grants := strings.Join(j.grants, "; ")
+	if empty && len(names) == 0 && grants == "" {
+		j.log.Info("source has no tables to snapshot yet", "hint", "the rows of new tables arrive through the binlog")
+		return nil
+	}
 	if len(names) == 0 && j.request.Reason != snapshot.ReasonOrdered && !j.progress.Begun() {
 		// No operator checks the result of an automatic request, so it must not end.
 		what, remedy := "the snapshot matches no table", "check tables and snapshot.tables"

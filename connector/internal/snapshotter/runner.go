@@ -35,6 +35,7 @@ const (
 // concurrent use.
 type Reader interface {
 	List(ctx context.Context, uuid string, wanted *tablefilter.Filter) (names []ddl.Name, grants []string, err error)
+	Empty(ctx context.Context, uuid string, wanted *tablefilter.Filter) (bool, error)
 	Estimate(ctx context.Context, uuid string, names []ddl.Name) map[ddl.Name]int64
 	BinlogEnd(ctx context.Context, uuid string) (event.Position, error)
 	Read(ctx context.Context, q tableread.Query) (*tableread.Chunk, error)

@@ -245,3 +245,15 @@ func TestSnapshotOfInvisibleTables(t *testing.T) {
 		}
 	}
 }
+
+func TestAutomaticSnapshotWithoutTables(t *testing.T) {
+	t.Parallel()
+	empty := newFakeSource(t, map[string][]int{}, snapshot.Request{ID: "1", Reason: snapshot.ReasonStart})
+	empty.runUntil(Options{}, empty.finished)
+
+	mistyped := newFakeSource(t, map[string][]int{"a": upTo(5)}, snapshot.Request{ID: "1", Reason: snapshot.ReasonStart, Tables: []string{"shop.b"}})
+	emptied := newFakeSource(t, map[string][]int{}, snapshot.Request{ID: "1", Reason: snapshot.ReasonLost})
+	for _, f := range []*fakeSource{mistyped, emptied} {
+		f.runUntil(Options{}, func(s Status) bool { return s.Err != nil && strings.Contains(s.Err.Error(), "matches no table") })
+	}
+}

@@ -132,3 +132,9 @@ func (s *Session) Privileges(ctx context.Context, sv *Server) (*Privileges, erro
 	}
 	return out, nil
 }
+
+// CanReadDatabase reports whether the account can read every table of a database.
+func (s *Privileges) CanReadDatabase(name string) bool {
+	all, err := tablefilter.New([]string{tablefilter.Literal(name, "") + "*"})
+	return err == nil && slices.ContainsFunc(all.Ranges(), s.CanRead)
+}

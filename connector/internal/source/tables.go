@@ -64,3 +64,28 @@ func (s *Session) CapturedDatabases(ctx context.Context, sv *Server, tables *tab
 	slices.Sort(names)
 	return slices.Compact(names), err
 }
+
+// EmptyDatabase reports whether a database exists and has no tables. It is false if the
+// account's grants could hide some.
+func (s *Session) EmptyDatabase(ctx context.Context, sv *Server, name string) (bool, error) {
+	r, err := s.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME="+Literal(name)+" AND NOT EXISTS "+
+		"(SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+Literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED'))")
+	if err != nil || r.Rows() == 0 || sv.Folded(r.Text(0, 0)) != sv.Folded(name) {
+		return false, err
+	}
+	privileges, err := s.Privileges(ctx, sv)
+	return err == nil && privileges.CanReadDatabase(sv.Folded(name)), err
+}
+
+// OnlyEmptyDatabases reports whether patterns spell out their databases, and all are empty.
+// It is false if a query fails.
+func (s *Session) OnlyEmptyDatabases(ctx context.Context, sv *Server, patterns ...string) bool {
+	filter, _ := tablefilter.New(patterns) // a nil filter spells out none
+	names := filter.Schemas()
+	for _, name := range names {
+		if empty, _ := s.EmptyDatabase(ctx, sv, name); !empty {
+			return false
+		}
+	}
+	return len(names) > 0
+}

@@ -55,6 +55,42 @@ func (l *link) list(ctx context.Context, captured, wanted *tablefilter.Filter) (
 	return slices.Compact(names), nil
 }
 
+// Empty reports whether the databases in which wanted can match have no visible table at
+// all. If there is no such database but there are others, a pattern is probably mistyped,
+// and the result is false.
+func (r *Reader) Empty(ctx context.Context, uuid string, wanted *tablefilter.Filter) (empty bool, err error) {
+	err = r.use(ctx, uuid, func(l *link) (err error) {
+		empty, err = l.empty(ctx, r.Captured.For(l.server.Caseless), wanted.For(l.server.Caseless))
+		return err
+	})
+	return empty, err
+}
+
+func (l *link) empty(ctx context.Context, captured, wanted *tablefilter.Filter) (bool, error) {
+	if err := l.forMetadata(ctx); err != nil {
+		return false, err
+	}
+	schemas, err := l.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
+	if err != nil {
+		return false, err
+	}
+	var matched, others bool
+	for _, row := range schemas {
+		switch schema := row[0]; {
+		case tablefilter.IsSystem(schema):
+		case !captured.MatchSchema(schema) || !wanted.MatchSchema(schema):
+			others = true
+		default:
+			matched = true
+			tables, err := l.Query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+Literal(schema)+" AND TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED') LIMIT 1")
+			if err != nil || len(tables) > 0 {
+				return false, err
+			}
+		}
+	}
+	return matched || !others, nil
+}
+
 // Estimate returns the server's row count estimates for tables, which are grouped
 // by schema. It omits those that it cannot get within MinTimeout.
 func (r *Reader) Estimate(ctx context.Context, uuid string, names []ddl.Name) map[ddl.Name]int64 {
