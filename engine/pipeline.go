@@ -88,6 +88,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	watched.OnTable, watched.Drift = p.letterCase.Table, drift
 	watched.OnStatement = func(s *event.Statement) {
 		p.exposures.statement(s)
+		p.warnAboutNewCopies(s)
 		drift.Statement(s)
 	}
 	if p.source, err = e.drivers.NewReader(p.Config, watched, e.log, 0); err != nil {
@@ -169,6 +170,7 @@ func (p *pipeline) start() error {
 	}
 	p.tasks.Go(func() { p.exposures.run(p.soft, p.source, p.engine.log.With("destination", p.Config.Name)) })
 	p.tasks.Go(p.runRepairs)
+	p.tasks.Go(p.warnAboutExistingCopies)
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.launched = true

@@ -25,7 +25,7 @@ export function tablesView(model, d, sink) {
   const groups = byUrgency.map((state) => tables.filter((t) => t.state === state)).filter((group) => group.length);
   const notable = groups.flat().filter((t) => differs(t) || t.absent_rows || t.other_producer_keys);
   return h("section.panel.table-states",
-    h("header", h("h3", `Tables of ${sink.name}`),
+    h("header", h("h3", `Tables of sink ${sink.name}`),
       [...groups].reverse().map((group) => pill(tones[group[0].state], `${exact(group.length)} ${stateName(group[0].state)}`))),
     notable.slice(0, shownTables).map((t) => tableView(model, d, sink, t)),
     notable.length > shownTables && h("p.muted", `And ${exact(notable.length - shownTables)} more; see binlogmq recover, or binlogmq status --json.`));

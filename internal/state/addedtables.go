@@ -43,8 +43,7 @@ func (d *Destination) RequestAddedTables(ctx context.Context, tables, clients []
 // since its last run. It looks only if the user wants existing rows: start:
 // snapshot covers just a sink's first start. A mirror fills added tables by itself.
 func (d *Destination) AddedTables(ctx context.Context, s *config.Sink, source factory.Source) ([]string, error) {
-	fills := s.Mirror && s.AutoRepair != nil
-	if !d.Config.Snapshot.AddedTables && (fills || !d.Config.StartsWithSnapshot(s)) {
+	if !d.Config.Snapshot.AddedTables && (factory.Fills(s) || !d.Config.StartsWithSnapshot(s)) {
 		return nil, nil
 	}
 	previous, err := d.savedRecipe(ctx, s)

@@ -8,13 +8,13 @@ import (
 )
 
 // otherCluster warns that the saved state belongs to another cluster than the sink's.
-func (c *checker) otherCluster(ctx context.Context, saved *bridge.State, p *factory.Publisher) {
+func (c *checker) otherCluster(ctx context.Context, saved *bridge.State, p *factory.Publisher) (moves bool) {
 	if saved == nil || c.sectionFailed() {
-		return
+		return false
 	}
 	move, _ := p.Bridge.CheckCluster(ctx, saved) // the broker check reports an error
 	if move == "" {
-		return
+		return false
 	}
 	fill := "run `binlogmq snapshot start` afterwards"
 	if p.Config.AutoRepair != nil {
@@ -22,4 +22,5 @@ func (c *checker) otherCluster(ctx context.Context, saved *bridge.State, p *fact
 	}
 	c.add(Finding{Severity: SeverityWarning, Message: "the sink moves " + move + ", whose topics lack its earlier messages",
 		Fix: "check the broker addresses; if the move is intended, " + fill})
+	return true
 }

@@ -15,6 +15,7 @@ import (
 type compactionChecker interface {
 	CheckCompaction(ctx context.Context, contents map[string]string) []sink.Finding
 	CompactedTopics(ctx context.Context, topics []string) []string
+	CompactCommand(ctx context.Context, topic string) (string, error)
 }
 
 // compaction reports topics where compaction would reject or discard messages.

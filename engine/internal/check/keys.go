@@ -30,23 +30,19 @@ func (c *checker) unusedPartitions(ctx context.Context, saved *bridge.State, out
 }
 
 // movedKeys warns if the settings give rows other topics, keys or partitions than the
-// saved ones, under which the sink has published.
-func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config.Sink, saved *bridge.State, p *factory.Publisher, source *connector.Connector, tables []connector.CapturedTable) {
+// saved ones, under which the sink has published. It returns the tables concerned.
+func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config.Sink, saved *bridge.State, p *factory.Publisher, source *connector.Connector, tables []connector.CapturedTable) (all []string) {
 	if saved == nil || s.File != nil || saved.Fingerprint == p.Bridge.Fingerprint() {
-		return
+		return nil
 	}
-	settings := saved.Recipe
-	if len(settings) == 0 {
-		settings = saved.LastRecipe
-	}
-	recipe, err := bridge.ParseRecipe(settings)
-	if err != nil {
-		return // the sink has not run yet
+	recipe := lastRecipe(saved)
+	if recipe == nil {
+		return nil // the sink has not run yet
 	}
 	before, after, err := factory.ComparablePreviewers(c.cfg, d.Config, s, saved, recipe)
 	if err != nil {
 		c.add(Finding{Severity: SeverityWarning, Message: "cannot tell whether the changed settings move keys: " + errcode.Line(err)})
-		return
+		return nil
 	}
 	published, moved := factory.MatchTables(recipe.Tables), map[string][]string{}
 	filter := factory.MatchTables(strings.FieldsFunc(recipe.Filter, func(r rune) bool { return r == ',' }))
@@ -62,9 +58,10 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 	for _, what := range []string{movesTopic, movesKeys, movesPartitions} {
 		if names := moved[what]; len(names) > 0 {
 			fix := movedKeysFix[what]
-			if what == movesTopic && s.Mirror && s.AutoRepair != nil {
-				fix = "move the consumers once the mirror has filled the new topics"
+			if factory.Fills(s) {
+				fix = movedMirrorFix[what]
 			}
+			all = append(all, names...)
 			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf(what, listNames(names)), Fix: fix})
 		}
 	}
@@ -72,6 +69,20 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 		c.add(Finding{Severity: SeverityWarning, Fix: movedKeysFix[movesKeys],
 			Message: "changing compatibility changes the bytes and partitions of keys with emoji, control characters or empty strings"})
 	}
+	return all
+}
+
+// lastRecipe returns the output settings under which a sink last published, or nil.
+func lastRecipe(saved *bridge.State) *bridge.Recipe {
+	if saved == nil {
+		return nil
+	}
+	settings := saved.Recipe
+	if len(settings) == 0 {
+		settings = saved.LastRecipe
+	}
+	recipe, _ := bridge.ParseRecipe(settings)
+	return recipe
 }
 
 // The ways in which settings can move a table's rows.
@@ -85,6 +96,13 @@ var movedKeysFix = map[string]string{
 	movesTopic:      "take a snapshot after the change",
 	movesKeys:       "publish to a new topic and take a snapshot",
 	movesPartitions: "let consumers catch up first; for a compacted topic, publish to a new one and take a snapshot",
+}
+
+// movedMirrorFix replaces movedKeysFix for a sink that needs no snapshot.
+var movedMirrorFix = map[string]string{
+	movesTopic:      "move the consumers once the mirror has filled the new topics",
+	movesKeys:       "publish to a new topic, which the mirror fills",
+	movesPartitions: "publish to a new topic, which the mirror fills",
 }
 
 // keyChange returns how a table's rows move, or "" if they stay or have no messages.

@@ -3,47 +3,79 @@ package check
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/factory"
 )
 
-// repairCoverage names what auto_repair cannot cover. It uses the tables that routes has
-// listed in the current section.
-func (c *checker) repairCoverage(ctx context.Context, s *config.Sink, out factory.Sink) {
+// repairCoverage names what auto_repair cannot cover, and returns the topics that
+// expire messages.
+func (c *checker) repairCoverage(ctx context.Context, s *config.Sink, out factory.Sink) (expiring []string) {
 	if s.AutoRepair == nil {
-		return
-	}
-	warn := func(what, fix string) {
-		c.add(Finding{Severity: SeverityWarning, Message: "auto_repair " + what, Fix: fix})
+		return nil
 	}
 	broker, hasTopics := out.(compactionChecker)
 	if flat := factory.FlatLayout(s); !hasTopics || flat != nil && flat.DropsDeletes {
-		warn("does nothing for a file sink, or a sink that drops deletes", "remove the key")
-		return
+		c.warnRepair("does nothing for a file sink, or a sink that drops deletes", "remove the key")
+		return nil
 	}
 	if s.Kafka != nil && !factory.ExactlyOnce(s) {
-		warn("deletes nothing, because at_least_once cannot prove which keys the sink wrote", "use delivery: sequenced")
+		c.warnRepair("deletes nothing, because at_least_once cannot prove which keys the sink wrote", "use delivery: sequenced")
 	}
 	if slices.ContainsFunc(s.Filters, func(f config.FilterRule) bool { return len(f.Skip) > 0 }) {
-		warn("cannot cover tables whose filters skip operations", "remove skip from the filters")
+		c.warnRepair("cannot cover tables whose filters skip operations", "remove skip from the filters")
 	}
-	var keyless, topics []string
-	for _, f := range c.findings {
-		switch t := f.Table; {
-		case t == nil || f.Section != c.section:
-		case len(t.Key) == 0:
+	hashes := slices.ContainsFunc(s.Columns, func(r config.ColumnRule) bool { return len(r.Hash) > 0 })
+	if !factory.DeletesKeys(s) && (hashes || len(s.KeyColumns) > 0) {
+		c.warnRepair("needs an approval to remove a hashed or custom key, because only a tombstone can do that", "set tombstones: true")
+	}
+	var keyless []string
+	var keyed []TableRoute
+	for _, t := range c.listedRoutes() {
+		if len(t.Key) == 0 {
 			keyless = append(keyless, t.Schema+"."+t.Name)
-		case len(topics) < maxCheckedTopics && !slices.Contains(topics, t.Topic):
-			topics = append(topics, t.Topic)
+		} else {
+			keyed = append(keyed, t)
 		}
 	}
 	if len(keyless) > 0 {
-		warn("cannot cover tables without a unique message key: "+listNames(keyless), "add a primary key")
+		c.warnRepair("cannot cover tables without a unique message key: "+listNames(keyless),
+			"their changes are still published; add a primary key if the schema is yours, or move them to a sink without auto_repair")
 	}
+	return c.retention(ctx, s, broker, firstTopics(keyed))
+}
+
+func (c *checker) warnRepair(what, fix string) {
+	c.add(Finding{Severity: SeverityWarning, Message: "auto_repair " + what, Fix: fix})
+}
+
+// retention warns about topics that may lose a key's last message, and returns those
+// that are known to.
+func (c *checker) retention(ctx context.Context, s *config.Sink, broker compactionChecker, topics []string) (expiring []string) {
 	compacted := broker.CompactedTopics(ctx, topics)
-	if topics = slices.DeleteFunc(topics, func(topic string) bool { return slices.Contains(compacted, topic) }); len(topics) > 0 {
-		warn("misses the keys that retention removes from topics that are not known to be compacted: "+listNames(topics),
-			"compact the topics (pulsar.topics.compact, or cleanup.policy in kafka.topics.configs), or keep their messages forever; see docs/repair.md")
+	var commands, unknown []string
+	for _, topic := range topics {
+		command, err := broker.CompactCommand(ctx, topic)
+		if err != nil {
+			break // the broker check reports it
+		}
+		if command != "" {
+			expiring, commands = append(expiring, topic), append(commands, command)
+		} else if !slices.Contains(compacted, topic) {
+			unknown = append(unknown, topic)
+		}
 	}
+	if len(expiring) > 0 {
+		c.warnRepair("does not refill topics that expire messages, so they cannot converge: "+listNames(expiring), strings.Join(commands, "\n"))
+	}
+	if len(unknown) > 0 {
+		setting := "cleanup.policy: compact in kafka.topics.configs"
+		if s.Pulsar != nil {
+			setting = "pulsar.topics.compact: true"
+		}
+		c.warnRepair("misses the keys that retention removes from topics that are not known to be compacted: "+listNames(unknown),
+			"compact the topics (for new ones, set "+setting+"), or keep their messages forever; see docs/repair.md")
+	}
+	return expiring
 }

@@ -88,6 +88,26 @@ func (c *checker) addTable(t TableRoute, origin string) {
 	c.add(Finding{Message: text, Table: &t})
 }
 
+// listedRoutes returns the tables that routes has listed in the current section.
+func (c *checker) listedRoutes() (routes []TableRoute) {
+	for _, f := range c.findings {
+		if f.Table != nil && f.Section == c.section {
+			routes = append(routes, *f.Table)
+		}
+	}
+	return routes
+}
+
+// firstTopics returns up to maxCheckedTopics distinct topics.
+func firstTopics(routes []TableRoute) (topics []string) {
+	for _, r := range routes {
+		if len(topics) < maxCheckedTopics && !slices.Contains(topics, r.Topic) {
+			topics = append(topics, r.Topic)
+		}
+	}
+	return topics
+}
+
 const primaryKey = "primary key"
 
 // keyRule reports and returns the key rule that the sink's next run applies.

@@ -55,6 +55,8 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	if len(tables) > 0 {
 		withTimeout(ctx, func(ctx context.Context) { c.sinkTables(ctx, d, s, source) })
 	}
+	c.omittedCopies(s, tables)
+	c.suggestMirror(d.Config, s)
 	defer factory.OutputCleanup(s)()
 	env := factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: name, Logger: c.log}
 	p, err := factory.NewPublisher(c.cfg, d.Config, s, c.server.Client(state.SinkID(name, s.Name)), source, env)
@@ -70,14 +72,16 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		withTimeout(ctx, func(ctx context.Context) { counts = partitionCounts(ctx, p.Sink, topics) })
 	}
 	withTimeout(ctx, func(ctx context.Context) { c.compaction(ctx, name, s, p.Sink) })
-	withTimeout(ctx, func(ctx context.Context) { c.repairCoverage(ctx, s, p.Sink) })
+	fill := fillInputs{tables: tables}
+	withTimeout(ctx, func(ctx context.Context) { fill.expiring = c.repairCoverage(ctx, s, p.Sink) })
 	withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
 	withTimeout(ctx, func(ctx context.Context) {
 		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error
-		c.otherCluster(ctx, saved, p)
+		fill.saved, fill.otherCluster = saved, c.otherCluster(ctx, saved, p)
 		c.unusedPartitions(ctx, saved, p.Sink)
-		c.movedKeys(ctx, d, s, saved, p, source, tables)
+		fill.moved = c.movedKeys(ctx, d, s, saved, p, source, tables)
 	})
+	withTimeout(ctx, func(ctx context.Context) { c.estimateFill(ctx, d.Config, s, source, p.Sink, fill) })
 	withTimeout(ctx, func(ctx context.Context) {
 		if err := p.Sink.Close(ctx); err != nil {
 			c.add(Finding{Severity: SeverityWarning, Message: errcode.Text(err)})

@@ -1,0 +1,54 @@
+package engine
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/retry"
+)
+
+// warnAboutCopies logs those of the tables that a mirror leaves out because of their
+// names. An ordinary table can have such a name, and nothing is dropped silently (I3).
+func (p *pipeline) warnAboutCopies(tables ...connector.TableName) {
+	d := p.settings.Load().Destination
+	for i := range d.Sinks {
+		s := &d.Sinks[i]
+		if !s.Mirror {
+			continue
+		}
+		captured, omits := factory.MatchTables(d.Tables), factory.OmittedCopies(s)
+		for _, t := range tables {
+			if omits(t) && captured(t) {
+				p.engine.log.Warn(factory.OmittedCopyWarning, "destination", d.Name, "sink", s.Name, "table", t.Schema+"."+t.Table, "hint", factory.OmittedCopyFix(t))
+			}
+		}
+	}
+}
+
+// warnAboutNewCopies is called by readers.
+func (p *pipeline) warnAboutNewCopies(s *event.Statement) {
+	for _, c := range s.Changes {
+		if c.Object == event.ObjectTable && (c.Action == event.ActionCreate || c.Action == event.ActionRename) {
+			p.warnAboutCopies(connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless})
+		}
+	}
+}
+
+// warnAboutExistingCopies runs at a start. A reload reports them in its check.
+func (p *pipeline) warnAboutExistingCopies() {
+	if !slices.ContainsFunc(p.settings.Load().Sinks, func(s config.Sink) bool { return s.Mirror }) {
+		return
+	}
+	for {
+		tables, err := p.source.Tables(p.soft, math.MaxInt32) // the reader reports an outage
+		p.warnAboutCopies(tables...)
+		if err == nil || retry.Sleep(p.soft, time.Minute) != nil {
+			return
+		}
+	}
+}
