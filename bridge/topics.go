@@ -119,7 +119,10 @@ func (t *topics) KeyChanged(ctx context.Context, d event.Drift) error {
 
 // Used implements encode.Topics.
 func (t *topics) Used(topic string) (used bool) {
-	t.saved.read(func(st *State) { _, used = st.Partitions[topic] })
+	t.saved.read(func(st *State) {
+		_, used = st.Partitions[topic]
+		used = used || st.EarlierPartitions[topic] > 0
+	})
 	return used
 }
 

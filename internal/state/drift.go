@@ -107,6 +107,7 @@ type DriftLog struct {
 	unsaved     atomic.Bool // cleared only after a successful write
 
 	tablesVersion atomic.Int64
+	statements    atomic.Int64
 
 	mu      sync.Mutex
 	state   driftState

@@ -48,6 +48,7 @@ func (r *DriftRecorder) Statement(s *event.Statement) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.loadSettings()
+	r.Log.statements.Add(1)
 	for _, c := range s.Changes {
 		if c.Action == event.ActionCreate || c.Action == event.ActionRename || c.Action == event.ActionDrop {
 			r.Log.tablesVersion.Add(1)

@@ -24,6 +24,9 @@ func (t ListedTable) TableName() connector.TableName {
 // TablesVersion changes whenever the stream creates, renames or drops a table.
 func (l *DriftLog) TablesVersion() int64 { return l.tablesVersion.Load() }
 
+// Statements counts the DDL statements that the stream has read.
+func (l *DriftLog) Statements() int64 { return l.statements.Load() }
+
 // SetTables notes the tables that a sink publishes, and drops the drift of those that its
 // patterns no longer select. The log keeps the slice.
 func (l *DriftLog) SetTables(sink string, tables []ListedTable, selected func(SinkTable) bool) {

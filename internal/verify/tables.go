@@ -50,8 +50,8 @@ type topic struct {
 	passes   uint64
 }
 
-// prepare describes the selected tables, and groups them by topic.
-func (v *Verifier) prepare(ctx context.Context, selected func(connector.TableName) bool) (err error) {
+// describeTables is prepare with the lineage that is known so far.
+func (v *Verifier) describeTables(ctx context.Context, selected func(connector.TableName) bool) (err error) {
 	if v.listing == nil || v.listing.version != v.opts.Drift.TablesVersion() {
 		_, err = v.List(ctx)
 	} else {

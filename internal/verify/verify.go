@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -81,6 +80,8 @@ type Verifier struct {
 	saved    *bridge.State // as of the last loadCursor
 	listing  *listing
 
+	statements int64 // state.DriftLog.Statements when source was opened
+
 	// The current selection, from prepare.
 	selected func(connector.TableName) bool
 	dropped  map[connector.TableName]string // their last definitions
@@ -96,17 +97,16 @@ func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.
 	if s.Kafka == nil && s.Pulsar == nil {
 		return nil, errcode.VerifyNotComparable.New("the sink has no topics to read; fix: choose a Kafka or Pulsar sink with --sink, or publish all rows again with `binlogmq snapshot start`")
 	}
-	// Concurrent runs must not share a replica identity, or the source evicts one.
-	source, err := factory.NewReader(d, factory.SourceState{Selector: state.NewSelector(store, d.Name), History: state.NewHistory(store, d.Name)}, log, 1<<20+rand.IntN(1<<30))
-	if err != nil {
+	v := &Verifier{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store}
+	if err := v.openSource(); err != nil {
 		return nil, err
 	}
 	out, err := factory.NewSink(s, factory.SinkEnv{Deployment: cfg.Deployment, Destination: d.Name, Logger: log})
 	if err != nil {
 		return nil, err
 	}
-	return &Verifier{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store,
-		source: source, reader: source.NewTableReader(), broker: out.(broker)}, nil
+	v.broker = out.(broker)
+	return v, nil
 }
 
 // Close frees connections and temporary files.

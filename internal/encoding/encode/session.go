@@ -36,7 +36,7 @@ type Topics interface {
 	KeyForms(use func(*keyform.Set) (changed bool))
 	// KeyChanged durably records that the keys of a table's rows have other bytes from now on.
 	KeyChanged(ctx context.Context, d event.Drift) error
-	// Used reports whether the sink has published to a topic in this epoch.
+	// Used reports whether the sink has published to a topic.
 	Used(topic string) bool
 	// AddOutboxTopic adds a new topic to those of an outbox rule, unless check,
 	// which gets the earlier ones, returns an error.
