@@ -134,7 +134,8 @@ type Topics struct {
 	Recreate bool
 
 	// Mirror gives the topic of a table without a key unlimited retention, unless Configs
-	// limits it. The topic can then equal its table once that has a key.
+	// limits it. The topic can then equal its table once that has a key. It also
+	// makes every delivery mode continue when partitions are added, without using them.
 	Mirror bool
 
 	// OnRecreated, if set, is called when the sink continues in such a topic.

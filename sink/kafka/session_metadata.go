@@ -179,10 +179,11 @@ func (ses *session) assign(res *metadata.Response) (deleted []*topic, unresolved
 }
 
 // checkPartitionCount keeps keys from moving to other partitions (I5).
-// Sequenced delivery ignores added partitions.
+// Sequenced delivery and mirrors ignore added partitions.
 func (ses *session) checkPartitionCount(t *topic, n int) error {
 	switch {
 	case n == 0 || n == int(t.partitions):
+	case n > int(t.partitions) && ses.s.o.Topics.Mirror:
 	case ses.s.sequences == nil:
 		return errcode.KafkaPartitionsChanged.Errorf("kafka: %w from %d to %d, topic %s; fix: let consumers catch up, because keys will move, then restart binlogmq", ErrPartitionsChanged, t.partitions, n, t.name)
 	case n < int(t.partitions):

@@ -92,6 +92,7 @@ func (a *admin) compactCommand(ctx context.Context, n topicName) (string, error)
 	if err != nil || r.Minutes < 0 && r.MB < 0 {
 		return "", err
 	}
-	quoted := "'" + strings.ReplaceAll(target, "'", `'\''`) + "'"
-	return fmt.Sprintf("pulsar-admin %s set-compaction-threshold --threshold %dM %s", group, compactionThreshold>>20, quoted), nil
+	return fmt.Sprintf("pulsar-admin %s set-compaction-threshold --threshold %dM %s", group, compactionThreshold>>20, shellQuote(target)), nil
 }
+
+func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

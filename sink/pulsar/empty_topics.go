@@ -2,7 +2,10 @@ package pulsar
 
 import (
 	"context"
+	"fmt"
+	"net/http"
 
+	"github.com/binlogmq/binlogmq/internal/errcode"
 	"github.com/binlogmq/binlogmq/internal/ownership"
 )
 
@@ -74,4 +77,56 @@ func (s *Sink) content(ctx context.Context, name topicName) (exists, filled bool
 		return true, true, nil
 	}
 	return true, filled, err
+}
+
+// restoreMirror recreates a mirror's deleted topic before a producer can auto-create
+// it with the broker's defaults.
+func (s *Sink) restoreMirror(ctx context.Context, info *topicInfo) error {
+	if !s.opt.Topics.Mirror || !s.opt.Topics.Create || s.admin == nil {
+		return nil
+	}
+	if _, err := s.marker.client.ExistingPartitions(ctx, info.name.full); !isMissing(err) {
+		return err
+	}
+	s.restoring.Lock()
+	defer s.restoring.Unlock()
+	if exists, _, err := s.admin.lookup(ctx, info.name); exists || err != nil && !isDenied(err) {
+		return err
+	}
+	err := s.removeOrphans(ctx, info.name, info.partitions)
+	if err == nil {
+		err = s.admin.restore(ctx, info.name, info.partitions)
+	}
+	if err != nil && !isDenied(err) {
+		return err
+	}
+	return s.enableCompaction(ctx, info.name)
+}
+
+// removeOrphans deletes the empty partitions of a mirror's deleted topic. Reconnecting
+// clients auto-create those, and the broker then refuses to create the topic.
+func (s *Sink) removeOrphans(ctx context.Context, name topicName, partitions int32) error {
+	if !s.opt.Topics.Mirror {
+		return nil
+	}
+	for i := range partitions {
+		filled, err := s.marker.client.HasEntries(ctx, name.partition(i))
+		if isMissing(err) || isReadDenied(err) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if exists, _, err := s.admin.lookup(ctx, name); err != nil || exists { // created meanwhile
+			return err
+		}
+		if filled {
+			return errcode.PulsarTopicMissing.Errorf("topic %s was deleted, but its partition %d still has messages; fix: run pulsar-admin topics delete --force %s", name.full, i, shellQuote(name.partition(i)))
+		}
+		err = s.admin.do(ctx, http.MethodDelete, fmt.Sprintf("%s-partition-%d?force=true", name.path(), i), nil, nil)
+		if err != nil && !isStatus(err, http.StatusNotFound) {
+			return err
+		}
+	}
+	return nil
 }

@@ -224,9 +224,17 @@ func (l *lane) receipt(id int64, duplicate bool, err error) {
 			l.s.sink.tracker.markSuspect(state, id)
 		}
 		problem := fmt.Sprintf("cannot send %s to topic %s", describe(e, id), l.where)
-		if isTooLarge(err) {
+		switch {
+		case isTooLarge(err):
 			l.s.fail(tooLarge(id, problem+": "+err.Error(), topicSizeFix))
-		} else {
+		case wire.Forgotten(err) || isMissing(err):
+			// Only a message resets a failed session, so an idle sink would stay unhealthy.
+			l.s.begin(func() {
+				if !l.sleep() {
+					l.s.fail(explain(problem, err, ""))
+				}
+			})
+		default:
 			l.s.fail(explain(problem, err, ""))
 		}
 		return

@@ -78,7 +78,7 @@ func (l *lane) tryOpen() error {
 	if err := s.requireDeduplication(n.ctx, n.backend, info.name.namespace); err != nil {
 		return err
 	}
-	if err := s.restoreMirror(n.ctx, info, where); err != nil {
+	if err := s.restoreMirror(n.ctx, info); err != nil {
 		return err
 	}
 	policy := s.topicLimit(n.ctx, info.name)

@@ -48,8 +48,9 @@ type Sink struct {
 	saving       chan struct{} // held during a save
 	savedVersion atomic.Int64  // highest tracker version that is saved
 
-	checking sync.Mutex // serializes deduplication tests
-	opened   sync.Map   // partitions on which this sink has opened a producer
+	checking  sync.Mutex // serializes deduplication tests
+	restoring sync.Mutex // keeps a lane from taking a partition of a restored topic for an orphan
+	opened    sync.Map   // partitions on which this sink has opened a producer
 
 	warnUnreadable, warnLimitDenied, warnOtherSchema sync.Once
 

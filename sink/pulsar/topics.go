@@ -87,6 +87,9 @@ func (s *Sink) ensureTopic(ctx context.Context, back backend, name topicName) (i
 	case !s.opt.Topics.Create:
 		return 0, missingTopic(name, "topics.create is false", createCommand(name, want)+", or set topics.create to true")
 	}
+	if err := s.removeOrphans(ctx, name, want); err != nil {
+		return 0, err
+	}
 	switch err := s.admin.create(ctx, name, want); {
 	case isDenied(err) && want <= 1:
 		return autoCreate(ctx, back.partitions, name, want)
@@ -125,18 +128,6 @@ func (s *Sink) recreate(ctx context.Context, info *topicInfo) bool {
 	err := s.admin.restore(ctx, info.name, info.partitions)
 	s.opt.Logger.Debug("pulsar: recreating a deleted topic", "topic", info.name.full, "error", err)
 	return err == nil
-}
-
-// restoreMirror recreates a mirror's deleted topic before a producer can auto-create
-// it with the broker's defaults. where is the partition to open.
-func (s *Sink) restoreMirror(ctx context.Context, info *topicInfo, where string) error {
-	if !s.opt.Topics.Mirror || s.admin == nil || s.tracker.partition(where).confirmed.Load() < 0 {
-		return nil
-	}
-	if exists, _, err := s.admin.lookup(ctx, info.name); err == nil && !exists {
-		s.recreate(ctx, info)
-	}
-	return s.enableCompaction(ctx, info.name)
 }
 
 // internalTopic creates one of the sink's own topics if necessary and returns

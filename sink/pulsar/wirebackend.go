@@ -71,8 +71,12 @@ func (b *wireBackend) open(ctx context.Context, topic string, r receiver) (produ
 
 // exclusive are the options of the one producer of a topic.
 func (s *Sink) exclusive(topic string) wire.ProducerOptions {
+	var requires string
+	if s.opt.Topics.Mirror {
+		requires = topicOf(topic).full
+	}
 	return wire.ProducerOptions{
-		Topic: topic, Name: s.opt.producerName(), Access: wire.Exclusive,
+		Topic: topic, Name: s.opt.producerName(), Access: wire.Exclusive, Requires: requires,
 		Owner: s.opt.Owner,
 		// I8: At startup this process is the owner. Later, a producer with the same
 		// name may be its successor.

@@ -41,6 +41,10 @@ type ProducerOptions struct {
 
 	Access Access
 
+	// Requires, if set, is a topic that must exist for the producer to reconnect. Otherwise
+	// it fails, because reconnecting would auto-create a deleted topic or a lone partition.
+	Requires string
+
 	// The schema to open with. The zero values mean none.
 	Schema     string
 	SchemaType sink.SchemaType
@@ -596,6 +600,12 @@ func (p *Producer) leave(n *conn, id uint64, why error, before func()) {
 // reopen ends when the producer is open again, has failed or is closed.
 func (p *Producer) reopen() {
 	for wait := newBackoff(); ; {
+		if p.o.Requires != "" {
+			if _, err := p.c.ExistingPartitions(p.ctx, p.o.Requires); Code(err) == CodeTopicNotFound {
+				p.fail(-1, err)
+				return
+			}
+		}
 		err := p.attach(p.ctx)
 		if err == nil || p.ctx.Err() != nil {
 			return

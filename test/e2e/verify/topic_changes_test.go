@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -69,8 +70,33 @@ func TestAddedPartitionsAreDrift(t *testing.T) {
 	}
 }
 
+func TestMirrorConvergesOnAddedPartitions(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), eightRows[0], "INSERT INTO t (id) VALUES (1)")
+	sinks := p.everyDelivery(eagerMirror)
+	p.start("snapshot", sinks...)
+	p.growTopics(5)
+	p.exec("INSERT INTO t (id) SELECT n+1 FROM " + numbers(20)) // the first use of a partition fetches the count
+	p.catchUp(len(sinks))
+	p.child.Stop()
+	p.exec("DELETE FROM t WHERE id > 10", "UPDATE t SET v=1 WHERE id < 5")
+	p.start("snapshot", sinks...)
+	for _, name := range []string{"s", "x", "p"} {
+		p.child.Await("the request for approval", patience, func(r *admin.Report) bool {
+			return slices.ContainsFunc(r.Destinations[0].Sinks, func(s admin.Sink) bool {
+				tables := s.Notes().Tables
+				return s.Name == name && len(tables) == 1 && tables[0].State == admin.TableNeedsApproval
+			})
+		})
+		p.control("recover --choice delete --yes --tables $DB.t --sink " + name)
+		p.awaitDrift(name)
+		p.expect(0, "--strict --sink "+name, nil)
+	}
+}
+
 func TestMirrorRefillsDeletedTopics(t *testing.T) {
-	for _, when := range []string{"stopped", "killed", "idle", "written", "written after a restart"} {
+	for _, when := range []string{"stopped", "killed", "idle", "consumed", "written", "written after a restart"} {
 		t.Run(when, func(t *testing.T) {
 			if when != "stopped" {
 				testenv.FullOnly(t)
@@ -83,6 +109,8 @@ func TestMirrorRefillsDeletedTopics(t *testing.T) {
 			switch when {
 			case "stopped":
 				p.child.Stop()
+			case "consumed": // the consumer reconnects, which auto-creates partitions
+				p.awaitCopy("p", "t")
 			case "killed":
 				p.child.Kill()
 			case "written after a restart":
@@ -90,7 +118,7 @@ func TestMirrorRefillsDeletedTopics(t *testing.T) {
 				p.start("snapshot", sinks...)
 			}
 			p.deleteTopicsOfT()
-			if when != "stopped" && when != "idle" {
+			if when == "killed" || strings.HasPrefix(when, "written") {
 				p.exec("UPDATE t SET v=1 WHERE id=1")
 			}
 			if when == "stopped" || when == "killed" {
