@@ -164,6 +164,11 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		e.log.Info("shutting down", "reason", context.Cause(ctx))
 		e.scope.stop(ErrClosed)
 	})()
+	if e.drivers == nil { // a simulation uses no disk
+		if err := scratch.RemoveAbandoned(); err != nil {
+			e.log.Warn("cannot remove abandoned temporary files", "error", err)
+		}
+	}
 	if e.cfg.Admin.Listen != "" {
 		api, listenErr := e.serveAdmin()
 		if listenErr != nil {

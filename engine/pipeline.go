@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/engine/internal/repair"
 	"github.com/binlogmq/binlogmq/engine/internal/replay"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/factory"
@@ -35,6 +36,7 @@ type pipeline struct {
 	failures     *failures
 	lags         *lags
 	letterCase   *factory.CaseWatch
+	cascades     *repair.Cascades
 	exposures    *exposureWatch
 	startup      startup
 	replays      sync.Map // the cursors of running replays, by client ID
@@ -83,7 +85,9 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	}()
 	p.letterCase = factory.NewCaseWatch(cfg.global, cfg.Destination, p.warnAboutCase)
 	p.exposures = newExposureWatch(cfg)
+	p.cascades = repair.NewCascades()
 	watched := p.SourceState
+	watched.WantsParents = p.repairsCascades
 	drift := p.driftRecorder("")
 	watched.OnTable, watched.Drift = p.letterCase.Table, drift
 	watched.OnStatement = func(s *event.Statement) {

@@ -23,13 +23,26 @@ const (
 
 // driftRecorder returns the recorder for one sink, or for "" all.
 func (p *pipeline) driftRecorder(sink string) *state.DriftRecorder {
-	return &state.DriftRecorder{Log: p.Drifts, Logger: p.Log, Path: p.engine.cfg.Path(), Only: sink,
+	return &state.DriftRecorder{Log: p.Drifts, Logger: p.Log, Path: p.engine.cfg.Path(), Only: sink, Keep: p.cascades.Keep,
 		Settings: func() *config.Destination { return p.settings.Load().Destination }}
+}
+
+// repairsCascades reports whether any sink needs the parent keys of cascades.
+func (p *pipeline) repairsCascades() bool {
+	sinks := p.settings.Load().Sinks
+	for i := range sinks {
+		if sinks[i].AutoRepair != nil {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *pipeline) runRepairs() {
 	if p.engine.drivers == nil { // a simulated source has no tables to compare
-		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Space: p.engine.space, Log: p.Log}
+		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Space: p.engine.space, Log: p.Log,
+			FlushCascades: p.cascades.Flush}
+		p.tasks.Go(func() { p.cascades.Run(p.soft, r) })
 		r.Run(p.soft)
 	}
 }

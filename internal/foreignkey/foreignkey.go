@@ -11,6 +11,14 @@ import (
 // Table is a table's name, in lowercase if the server ignores case.
 type Table struct{ Schema, Table string }
 
+// NewTable returns the name of a table. caseless says that the server ignores case.
+func NewTable(schema, table string, caseless bool) Table {
+	if caseless {
+		return Table{strings.ToLower(schema), strings.ToLower(table)}
+	}
+	return Table{schema, table}
+}
+
 func (t Table) String() string { return t.Schema + "." + t.Table }
 
 // The actions of a Key.
@@ -65,7 +73,8 @@ func (t *Trigger) Size() (bytes int) {
 	if t == nil {
 		return 0
 	}
-	const changeOverhead, valueOverhead = 160, 32
+	const triggerOverhead, changeOverhead, valueOverhead = 48, 112, 32
+	bytes = triggerOverhead
 	for _, c := range t.Changes {
 		bytes += changeOverhead
 		for _, values := range [][]string{c.Old, c.New} {

@@ -90,7 +90,7 @@ func (c *comparison) countOrphan(ctx context.Context, h *history) error {
 	}
 	d.rowKnown = d.mismatch != irreversible
 	if c.nominees != nil && !h.filtered {
-		c.nominees.reportGone(h.table, m)
+		c.nominees.reportGone(m)
 	}
 	return c.countRemoval(h, m, d)
 }

@@ -20,9 +20,8 @@ type Nomination struct {
 	Deleted  bool              // each message refers to a parent whose delete was read
 	Keys     int64             // about how many the table has in the topic
 
-	// Gone, if set, receives the last image of each key whose row no longer exists.
-	// The image is nil if it cannot be rebuilt.
-	Gone func(table *event.Table, image []byte)
+	// Gone, if set, receives the index of each message whose row no longer exists.
+	Gone func(message int)
 }
 
 // StoredMessage is a message with its partition.
@@ -36,9 +35,10 @@ type nominees struct {
 	*Nomination
 	keys      map[keyDigest]bool
 	images    map[*table]map[keyDigest][]byte // for looking up their rows
-	gone      map[keyDigest]bool
-	needsScan bool // a message does not reveal its primary key
-	growing   bool // the entries that are being added are nominated
+	messages  map[keyDigest]int               // their indexes in Messages
+	adding    int                             // the index of the one that is being added
+	needsScan bool                            // a message does not reveal its primary key
+	growing   bool                            // the entries that are being added are nominated
 }
 
 // CompareKeys is like [Verifier.Compare], but reads only the nominated keys and the end of the topic.
@@ -49,7 +49,7 @@ func (v *Verifier) CompareKeys(ctx context.Context, n *Nomination, report func(*
 	}); err != nil {
 		return err
 	}
-	v.nominees = &nominees{Nomination: n, keys: map[keyDigest]bool{}, images: map[*table]map[keyDigest][]byte{}, gone: map[keyDigest]bool{}}
+	v.nominees = &nominees{Nomination: n, keys: map[keyDigest]bool{}, images: map[*table]map[keyDigest][]byte{}, messages: map[keyDigest]int{}}
 	return v.comparePrepared(ctx, report)
 }
 
@@ -63,6 +63,9 @@ func (n *nominees) admits(e *entry) bool {
 
 // noteRow keeps what is needed to look up a message's key in each table that can have it.
 func (n *nominees) noteRow(tables []*table, e *entry, key *message.Key, row []message.Field) {
+	if n.growing {
+		n.messages[e.key] = n.adding
+	}
 	for _, t := range tables {
 		image := t.imager.Image(key, row, maxImageBytes)
 		if image == nil || t.hidesPrimaryKey() {
@@ -76,10 +79,9 @@ func (n *nominees) noteRow(tables []*table, e *entry, key *message.Key, row []me
 	}
 }
 
-func (n *nominees) reportGone(t *table, m *entry) {
-	if n.Gone != nil && !n.gone[m.key] {
-		n.gone[m.key] = true
-		n.Gone(t.definition, n.images[t][m.key])
+func (n *nominees) reportGone(m *entry) {
+	if i, nominated := n.messages[m.key]; nominated && n.Gone != nil {
+		n.Gone(i)
 	}
 }
 
@@ -91,7 +93,8 @@ func (c *comparison) addNominated(ctx context.Context) error {
 	}
 	n.growing = true
 	defer func() { n.growing = false }()
-	for _, m := range n.Messages {
+	for i, m := range n.Messages {
+		n.adding = i
 		if int(m.Partition) >= len(c.partitions) {
 			continue // the topic was deleted
 		}
@@ -123,7 +126,7 @@ func (c *comparison) lookUpNominated(ctx context.Context, t *table) (err error) 
 		err = c.reader.Lookup(ctx, t.name, t.definition, slices.Collect(maps.Values(n.images[t])), visit)
 	}
 	if err == nil && n.Where != "" && t == c.topic.tables[0] {
-		err = c.reader.Scan(ctx, t.name, n.Where, 0, visit)
+		err = c.reader.Select(ctx, t.name, n.Where, visit)
 	}
 	return err
 }

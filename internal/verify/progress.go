@@ -13,6 +13,7 @@ type Progress struct {
 	Unit  string // what Done counts; empty while waiting
 	Done  int64
 	Total int64 // an estimate; 0 if unknown
+	Whole bool  // the step scans a table, or builds an index
 }
 
 // maxBatch is the most items between two progress reports or pauses.

@@ -18,7 +18,7 @@ func (c *comparison) scanTable(ctx context.Context, t *table) error {
 	if err != nil {
 		return err
 	}
-	progress := c.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Total: estimate}, c.opts.RowRate)
+	progress := c.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Total: estimate, Whole: true}, c.opts.RowRate)
 	scan := func(where string, add func(event.Event) error) error {
 		return c.reader.Scan(ctx, t.name, where, progress.batch(), func(e *event.Event) error {
 			if err := add(*e); err != nil {

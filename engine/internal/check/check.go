@@ -110,6 +110,8 @@ type checker struct {
 	section    string
 	findings   []Finding
 	topicUsers map[topicUse]string
+
+	indexBytes int64 // estimated for the sinks so far
 }
 
 func withTimeout(ctx context.Context, step func(context.Context)) {

@@ -74,6 +74,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	withTimeout(ctx, func(ctx context.Context) { c.compaction(ctx, name, s, p.Sink) })
 	fill := fillInputs{tables: tables}
 	withTimeout(ctx, func(ctx context.Context) { fill.expiring = c.repairCoverage(ctx, s, p.Sink) })
+	withTimeout(ctx, func(ctx context.Context) { c.cascades(ctx, s, previewer, source, tables) })
 	withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
 	withTimeout(ctx, func(ctx context.Context) {
 		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error

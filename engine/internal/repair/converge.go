@@ -19,6 +19,8 @@ import (
 // maxIdleRounds is how many repairs may leave no fewer differences than an earlier one did.
 const maxIdleRounds = 3
 
+var errNotReady = errors.New("the sink or the source is no longer ready")
+
 // convergence compares some tables of one topic, and repairs them until nothing more applies.
 type convergence struct {
 	*job
@@ -169,7 +171,7 @@ func (c *convergence) recordDifferences() (found bool) {
 // publish counts a request before it is queued, so that a crash cannot lift the limit.
 func (c *convergence) publish(ctx context.Context, o admin.SnapshotOrder, charged int64) error {
 	if _, d := c.Host.Settings(); d != c.destination || !c.Host.Ready(c.sink.Name) {
-		return errors.New("the sink or the source is no longer ready")
+		return errNotReady
 	}
 	r := o.Repair
 	table := state.SinkTable{Sink: c.sink.Name, Schema: r.Schema, Table: r.Table}

@@ -6,6 +6,9 @@
 // records take turns with a sweep over all tables. The sweep serves audits, records for
 // several tables, and the fills of a mirror. A table with an obstacle is not compared again
 // until an event, an approval, an audit or a change of settings can make a difference.
+//
+// A cascade whose parent keys are kept needs no full comparison. [Cascades] looks the keys up
+// in an index of the topic, and compares only the rows that it finds.
 package repair
 
 import (
@@ -74,7 +77,7 @@ func (r *Repairer) Run(ctx context.Context) {
 	}()
 	for pause := tick; retry.Sleep(ctx, pause) == nil && ctx.Err() == nil; {
 		cfg, d := r.Host.Settings()
-		r.Space.SetLimit(largestTempBytes(cfg))
+		r.Space.SetLimit(LargestTempBytes(cfg))
 		maps.DeleteFunc(schedules, func(_ string, s *schedule) bool {
 			outdated := s.destination != d || !r.repairs(s.sink)
 			if outdated {
@@ -98,7 +101,8 @@ func (r *Repairer) Run(ctx context.Context) {
 	}
 }
 
-func largestTempBytes(cfg *config.Config) int64 {
+// LargestTempBytes returns the temporary disk space that all sinks of a process share.
+func LargestTempBytes(cfg *config.Config) int64 {
 	var largest config.Bytes
 	for i := range cfg.Destinations {
 		for j := range cfg.Destinations[i].Sinks {

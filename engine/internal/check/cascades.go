@@ -1,0 +1,160 @@
+package check
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+
+	"github.com/klauspost/compress/s2"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/engine/internal/repair"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/verify"
+	"github.com/binlogmq/binlogmq/internal/verify/scratch"
+	"github.com/binlogmq/binlogmq/sink"
+)
+
+const (
+	indexSampleRows = 50
+	indexRowBytes   = 24 // besides the compressed message
+	indexLinkBytes  = 24 // for each foreign key of a row
+)
+
+// cascadePlan predicts how a sink repairs cascades.
+type cascadePlan struct {
+	sink    *config.Sink
+	graph   *foreignkey.Graph
+	layouts map[foreignkey.Table]*encode.Layout // of the children that can be compared
+	bytes   int64                               // of their indexes
+}
+
+// cascades estimates the disk of a sink's indexes, and names the foreign keys that they cannot serve.
+func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) {
+	if s.AutoRepair == nil || s.File != nil || len(tables) == 0 {
+		return
+	}
+	p := &cascadePlan{sink: s, layouts: map[foreignkey.Table]*encode.Layout{}}
+	if err := p.load(ctx, previewer, source, tables); err != nil {
+		c.add(Finding{Severity: SeverityWarning, Message: "cannot estimate the cost of repairing cascades: " + errcode.Line(err)})
+		return
+	}
+	if len(p.layouts) == 0 {
+		return
+	}
+	space := scratch.New()
+	space.SetLimit(repair.LargestTempBytes(c.cfg))
+	available := max(0, space.DirCapacity()-c.indexBytes)
+	c.indexBytes += p.bytes
+	disk := Finding{Message: fmt.Sprintf("cascade indexes need about %d MiB in %s, where they may use %d MiB", p.bytes>>20+1, os.TempDir(), available>>20)}
+	if p.bytes > available {
+		disk.Severity = SeverityWarning
+		disk.Fix = "raise auto_repair.temp_bytes, or set TMPDIR to a writable directory with more space; without an index, each cascade reads the whole topic"
+	}
+	c.add(disk)
+	unserved := p.unserved()
+	for _, reason := range slices.Sorted(maps.Keys(unserved)) {
+		c.add(Finding{Severity: SeverityWarning,
+			Message: fmt.Sprintf("cascades need full comparisons, because %s: foreign keys %s", reason, listNames(unserved[reason])),
+			Fix:     "publish these columns and the tables in between unchanged, or allow for the cascades in auto_repair.max_deletes; see docs/repair.md"})
+	}
+}
+
+func (p *cascadePlan) load(ctx context.Context, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) (err error) {
+	if p.graph, err = source.UnloggedCascades(ctx); err != nil {
+		return err
+	}
+	var children []connector.TableName
+	published := factory.MatchTables(p.sink.Tables)
+	for _, t := range tables {
+		if published(t.TableName) && len(p.graph.ByChild[foreignkey.NewTable(t.Schema, t.Table, t.Caseless)]) > 0 {
+			children = append(children, t.TableName)
+		}
+	}
+	rowBytes := map[connector.TableName]int{}
+	err = source.Sample(ctx, children, indexSampleRows, func(t connector.TableName, rows *event.Event, err error) error {
+		if err != nil {
+			return nil // other checks report unreadable tables and invalid rules
+		}
+		if layout, err := previewer.Layout(ctx, rows.Table); err == nil && len(layout.Key) > 0 && len(layout.Skipped) == 0 {
+			name := foreignkey.NewTable(t.Schema, t.Table, t.Caseless)
+			p.layouts[name] = &layout
+			rowBytes[t] = compressedRowBytes(ctx, previewer, rows) + indexRowBytes + indexLinkBytes*len(p.graph.ByChild[name])
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	reader := source.NewTableReader()
+	defer reader.Close()
+	for t, size := range rowBytes {
+		rows, err := reader.EstimateRows(ctx, t)
+		if err != nil {
+			return err
+		}
+		p.bytes += rows * int64(size)
+	}
+	return nil
+}
+
+func compressedRowBytes(ctx context.Context, previewer *encode.Previewer, rows *event.Event) int {
+	var all bytes.Buffer
+	_, _ = previewer.Preview(ctx, rows, func(m *sink.Message) { // an estimate can do without rows that fail
+		all.Write(m.Key)
+		all.Write(m.Value)
+	})
+	return len(s2.EncodeSnappy(nil, all.Bytes())) / max(int(rows.Rows), 1)
+}
+
+// unserved lists the foreign keys of published tables that need full comparisons, by reason.
+func (p *cascadePlan) unserved() map[string][]string {
+	reasons := map[*foreignkey.Key]error{}
+	for changed := true; changed; {
+		changed = false
+		for _, key := range p.graph.All {
+			if reasons[key] == nil {
+				reasons[key] = p.obstacle(key, reasons)
+				changed = changed || reasons[key] != nil
+			}
+		}
+	}
+	byReason := map[string][]string{}
+	for _, key := range p.graph.All {
+		if reason := reasons[key]; reason != nil && p.layouts[key.Child] != nil {
+			byReason[reason.Error()] = append(byReason[reason.Error()], key.String())
+		}
+	}
+	return byReason
+}
+
+// obstacle returns why an index cannot serve a key, given the known obstacles of other keys.
+func (p *cascadePlan) obstacle(key *foreignkey.Key, known map[*foreignkey.Key]error) error {
+	child, parent := p.layouts[key.Child], p.layouts[key.Parent]
+	if child == nil {
+		return verify.NotIndexed("the sink has no comparable topic for " + key.Child.String())
+	}
+	err := verify.CheckIndexable(p.sink, child, key.Columns)
+	for _, above := range p.graph.ByChild[key.Parent] {
+		if reaches := above.OnDelete == foreignkey.Cascade && key.OnDelete != "" || key.Follows(above); !reaches {
+			continue
+		}
+		if err = cmp.Or(err, known[above]); err != nil || parent == nil {
+			continue
+		}
+		if parent.Filtered {
+			return verify.NotIndexed("a filter leaves out rows of " + key.Parent.String())
+		}
+		err = verify.CheckIndexable(p.sink, parent, key.ParentColumns)
+	}
+	return err
+}
