@@ -48,7 +48,7 @@ var remedies = map[policy.Obstacle]remedy{
 	policy.ColumnsChanged: {reason: "%d messages predate a change of columns or column rules", change: "set auto_repair.after_alter: true, and reload"},
 	policy.TopicExpires:   {reason: "%d rows have no message, and the topic expires messages", change: "compact the topic"},
 	policy.TopicMissing:   {reason: "the topic for %d rows does not exist", change: "set kafka.topics.create: true and kafka.topics.recreate: true, and reload"},
-	policy.Oversized:      {reason: "rows do not fit the topic (%d keys differ)", change: "set oversize: stub and reload, or raise the topic's size limit"},
+	policy.Oversized:      {reason: "rows do not fit the topic (%d keys differ)", change: "set oversize: stub and reload, or raise the topic's size limit (and max_message_bytes, if it is set)"},
 	policy.Ineffective:    {reason: "%d keys still differ after two repairs", change: "stop the unlogged writes to them; binlogmq verify lists the keys"},
 }
 

@@ -120,7 +120,7 @@ func newRepair(d *config.Destination, o *admin.SnapshotOrder) (*snapshot.Repair,
 	repair := &snapshot.Repair{Table: snapshot.Table{Schema: wanted.Schema, Name: wanted.Table}, Layout: wanted.Layout, Keys: wanted.Keys, Deletes: wanted.Deletes,
 		Reason: wanted.Reason, Former: wanted.Former}
 	for _, stored := range wanted.Tombstones {
-		if stored.Partition < 0 || len(stored.Key) == 0 || len(o.Sinks) != 1 || len(wanted.Keys)+len(wanted.Deletes) > 0 {
+		if stored.Partition < 0 || stored.Key == nil || len(o.Sinks) != 1 || len(wanted.Keys)+len(wanted.Deletes) > 0 {
 			return nil, errors.New("tombstones need a key, a partition and exactly one sink, and cannot be combined with keys or deletes")
 		}
 		repair.Tombstones = append(repair.Tombstones, event.StoredKey(stored))

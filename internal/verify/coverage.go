@@ -68,6 +68,9 @@ func (c *comparison) loadSnapshots(ctx context.Context) error {
 // whether the whole table was published, and whether retention may have removed messages
 // since. firstRow is their lowest index.
 func (c *comparison) explainAbsence(t *table, known *state.TableDrift, in int32, firstRow uint64) (covered, mayHaveExpired bool) {
+	if c.opts.Automatic == nil && c.sink.AutoRepair == nil {
+		known = new(state.TableDrift) // such a sink promises nothing about rows that it never sent, or that expired
+	}
 	if known.HasPending(event.DriftRename) || known.WasExcluded {
 		return true, false
 	}

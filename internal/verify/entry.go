@@ -23,6 +23,7 @@ const (
 	flagProtected  // its key may show a value that column rules hide by now
 	flagAdopted    // an operator has made it this sink's
 	flagNominated
+	flagStored   // entry.stored is set, possibly to an empty key
 	flagFiltered // it only says that the row exists, whether or not it passes the sink's filter
 	flagSelected // it only says that snapshot.where selects the row
 )

@@ -66,7 +66,7 @@ func (p *plan) add(t *table, b *bucket, row, removed *entry) (err error) {
 		if data = removed.image; b.NeedsTombstone {
 			removal, data = stepTombstone, removed.stored
 		}
-		if len(data) == 0 {
+		if len(data) == 0 && !(b.NeedsTombstone && removed.is(flagStored)) {
 			return nil
 		}
 	}

@@ -120,7 +120,9 @@ func (c *comparison) addMessage(ctx context.Context, p *partition, when phase, r
 			t.truncations[when] = &entry{sequence: e.sequence, time: e.time}
 		}
 	}
-	if len(r.Key) == 0 || value.Kind == message.Statement {
+	// On a compacted Kafka topic, the rows of a table without a key have an empty one.
+	emptyKey := r.Key != nil && e.is(flagOwn) && c.sink.Kafka != nil && value.Kind != message.Truncate
+	if len(r.Key) == 0 && !emptyKey || value.Kind == message.Statement {
 		return nil
 	}
 	if c.digester.setKey(&e, key); c.written != nil {

@@ -66,7 +66,8 @@ func (b *bucket) movesRows() bool { return b.MayHaveMoved || b.Replaced }
 // publishedAll reports whether every row of a table's plan has reached the topic.
 func (v *Verifier) publishedAll(t *table, since time.Time) bool {
 	omitted := t.countKeys(func(b *bucket) bool { return b.applied() && !b.Remove && b.repairs.Rows < b.keys })
-	return omitted == 0 && !v.opts.Drift.Of(v.sinkTable(t.name), t.result.Topic).HasSince(event.DriftOversized, since)
+	oversized := v.opts.Drift.Of(v.sinkTable(t.name), t.result.Topic).HasSince(event.DriftOversized, since)
+	return omitted == 0 && (!oversized || v.sink.Oversize == "dead_letter") // that policy has sent a stub
 }
 
 // mayEquateKeys reports whether a database could map a removed key to a live row.

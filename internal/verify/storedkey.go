@@ -36,7 +36,7 @@ func (c *comparison) keepKey(m *entry, key *message.Key, stored []byte) {
 	case c.mayProtect(t, m, key):
 		m.flags |= flagProtected
 	case c.opts.DeleteExtra && m.is(flagOwn|flagAdopted) && len(stored)+snapshot.TombstoneOverhead <= snapshot.MaxRepairBytes:
-		m.stored = stored
+		m.stored, m.flags = stored, m.flags|flagStored
 	}
 }
 
@@ -85,7 +85,7 @@ func (c *comparison) mayProtect(t *table, m *entry, key *message.Key) bool {
 			return true
 		}
 	}
-	return len(fields) == 0 && string(key.Text) != t.result.Table
+	return len(fields) == 0 && len(key.Text) > 0 && string(key.Text) != t.result.Table
 }
 
 // rulesHide reports whether any column rule hides a column of that name.

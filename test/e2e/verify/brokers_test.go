@@ -39,7 +39,7 @@ func TestDeletesOnlyItsOwnKeys(t *testing.T) {
 		kgo.KeyStringRecord("unrelated", "message"), kgo.StringRecord("no key"))
 	p.unlogged("DELETE FROM items WHERE id=1")
 	p.expect(1, "--sink k", findings{"items": "format=1 no_row=1 other_producer=1"})
-	p.expect(1, repairAll, findings{"items": "other_producer=1", "hashed/items": "not_deletable=1"})
+	p.expect(1, repairAll, findings{"items": "other_producer=1", "hashed/items": ""})
 }
 
 func TestRetentionIsNotLoss(t *testing.T) {
