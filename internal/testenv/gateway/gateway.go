@@ -23,6 +23,8 @@ type Gateway struct {
 	Connections atomic.Int64 // attempts, including refused ones
 	Enforced    atomic.Int64 // how often a rule applied
 
+	ResponseBytes atomic.Int64 // from the broker
+
 	rules   Rules
 	broker  string
 	port    int32
@@ -147,6 +149,7 @@ func (g *Gateway) exchange(client, broker net.Conn) error {
 		if frame, err = readFrame(broker); err != nil {
 			return err
 		}
+		g.ResponseBytes.Add(int64(len(frame)))
 		if req.Key() == kmsg.ApiVersions.Int16() { // its version may differ from the request's
 			_, err = client.Write(frame)
 			return err

@@ -122,7 +122,7 @@ func TestCascadesFindStubsAndXATransactions(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t, testenv.NewMySQL(t, "mysql"), shop...)
 	p.exec("ALTER TABLE rental ADD note MEDIUMTEXT")
-	p.startMirrors(t.TempDir(), p.kafka("k", "sequenced", "codec: debezium, max_message: 16KiB, oversize: stub, "+quickMirror))
+	p.startMirrors(t.TempDir(), p.kafka("k", "sequenced", "codec: debezium, max_message_bytes: 16KiB, oversize: stub, "+quickMirror))
 	p.exec("BEGIN", "UPDATE rental SET note=REPEAT('x', 100000) WHERE parent=1", "DELETE FROM customer WHERE id=1", "COMMIT")
 	p.cascadeByKey("XA START 'x'", "DELETE FROM customer WHERE id=2", "XA END 'x'", "XA PREPARE 'x'")
 	p.cascadeByKey("XA COMMIT 'x'", "XA START 'y'", "DELETE FROM customer WHERE id=3", "XA END 'y'", "XA COMMIT 'y' ONE PHASE")

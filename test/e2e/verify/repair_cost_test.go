@@ -14,6 +14,7 @@ import (
 
 func TestRepairCost(t *testing.T) {
 	t.Run("cascade", benchCascade)
+	t.Run("turnover", benchTurnover)
 	t.Run("audit", benchAudit)
 }
 

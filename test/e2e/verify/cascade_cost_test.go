@@ -1,0 +1,136 @@
+//go:build bench
+
+package verify
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/gateway"
+	"github.com/binlogmq/binlogmq/test/process"
+)
+
+const (
+	childrenPerParent = 10
+	deletesPerSecond  = 10
+)
+
+func benchSetting(t *testing.T, name string, standard int) int {
+	n, err := strconv.Atoi(cmp.Or(os.Getenv(name), strconv.Itoa(standard)))
+	if err != nil || n <= 0 {
+		t.Fatalf("%s must be a positive number", name)
+	}
+	return n
+}
+
+// benchTurnover measures steady cascades into a large table.
+func benchTurnover(t *testing.T) {
+	const delay = 5 * time.Second
+	rows, deletes := 5*benchSetting(t, "BINLOGMQ_BENCH_ROWS", 1_000_000), deletesPerSecond*benchSetting(t, "BINLOGMQ_BENCH_SECONDS", 300)
+	parents := rows / childrenPerParent
+	deletes = min(deletes, parents/2)
+	p, temp := newScatteredFamily(t, parents), t.TempDir()
+	direct := testenv.Kafka(t).Bootstrap[0]
+	broker := gateway.Start(t, direct, gateway.Rules{})
+	config := p.configure("snapshot", p.kafka("k", "sequenced", fmt.Sprintf("%smirror: true, auto_repair: {delay: %v, load: 100%%}", mirror, delay)))
+	config = strings.NewReplacer(direct, broker.Addr, "save_interval: 20ms, ", "").Replace(config)
+	p.child = process.StartWith(t, config, process.Options{Env: []string{"TMPDIR=" + temp}})
+	p.child.AwaitReady()
+	p.awaitProofs()
+
+	figure := func(name string, value float64, unit string) {
+		fmt.Printf("figure turnover.%s %.4g %s\n", name, value, unit)
+	}
+	p.cascadeByKey(fmt.Sprintf("DELETE FROM parent WHERE id=%d", parents))
+	built := regexp.MustCompile(`cascade index built.*took\W+([\w.]+)`).FindStringSubmatch(p.child.Log())
+	if built == nil {
+		t.Fatal("no index was built")
+	}
+	took, err := time.ParseDuration(built[1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	figure("index_build", took.Seconds(), "s")
+
+	rowsBefore, bytesBefore := p.rowsRead(), broker.ResponseBytes.Load()
+	latencies := p.deleteParents(parents, deletes)
+	p.awaitProofs()
+	keys, slowest := float64(len(latencies)), slices.Max(latencies)-delay
+	rowsPerKey := float64(p.rowsRead()-rowsBefore) / keys
+	var disk int64
+	for _, size := range filesIn(temp) {
+		disk += size
+	}
+	_, peak := p.child.Memory()
+	figure("index_disk", float64(disk)/float64(rows), "bytes/row")
+	figure("slowest_after_delay", slowest.Seconds(), "s")
+	figure("source_reads", rowsPerKey, "rows/key")
+	figure("broker_reads", float64(broker.ResponseBytes.Load()-bytesBefore)/keys, "bytes/key")
+	figure("peak_rss", float64(peak>>20), "MiB")
+	if slowest > 5*time.Second || rowsPerKey > 10 || peak >= 300<<20 {
+		t.Error("the targets are 5 s, 10 rows per key and 300 MiB")
+	}
+	p.expect(0, "--strict --tables $DB.child", nil)
+}
+
+// newScatteredFamily spreads the children of each parent over the whole table.
+func newScatteredFamily(t *testing.T, parents int) *pipeline {
+	p := newPipeline(t, testenv.NewMySQL(t, "mysql84"), "CREATE TABLE parent (id INT PRIMARY KEY, v INT)", "CREATE TABLE child ("+shopColumns+")")
+	p.fill("parent", "v", parents)
+	for i := range childrenPerParent {
+		p.unlogged(fmt.Sprintf("INSERT INTO child SELECT id+%d, id, RAND()*1e9, 0 FROM parent", i*parents))
+	}
+	p.exec("SET foreign_key_checks=0", "ALTER TABLE child ADD FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE")
+	return p
+}
+
+// deleteParents returns how long the delete of each child took to reach a consumer.
+func (p *pipeline) deleteParents(parents, deletes int) (latencies []time.Duration) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(testenv.Kafka(p.t).Bootstrap...), kgo.ConsumeTopics(p.db+".k.child"),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(p.t.Context(), time.Duration(deletes)*time.Second/deletesPerSecond+patience)
+	defer cancel()
+	arrived := map[int]time.Time{}
+	var consumer sync.WaitGroup
+	consumer.Go(func() {
+		for len(arrived) < deletes*childrenPerParent && ctx.Err() == nil {
+			client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+				var key struct{ ID int }
+				if json.Unmarshal(r.Key, &key) == nil && len(r.Value) == 0 {
+					arrived[key.ID] = time.Now()
+				}
+			})
+		}
+	})
+	sent, ticks := map[int]time.Time{}, time.Tick(time.Second/deletesPerSecond)
+	for i := range deletes {
+		<-ticks
+		id := 1 + i*(parents/deletes)
+		sent[id] = time.Now()
+		p.mysql.Exec(fmt.Sprintf("DELETE FROM %s.parent WHERE id=%d", p.db, id))
+	}
+	if consumer.Wait(); ctx.Err() != nil {
+		p.t.Fatalf("%d of %d deletes arrived", len(arrived), deletes*childrenPerParent)
+	}
+	for id, at := range arrived {
+		latencies = append(latencies, at.Sub(sent[id%parents]))
+	}
+	return latencies
+}
