@@ -24,7 +24,9 @@ func (c *Connector) observeStatement(s *event.Statement, history *schema.History
 		return
 	}
 	tables := c.opt.Tables.For(s.Caseless)
-	c.foreignKeys.Changed(s, tables.MatchSchema)
+	for _, d := range c.foreignKeys.Changed(s, tables.MatchSchema) {
+		c.opt.Drift.Record(d)
+	}
 	for _, d := range statementDrift(s, tables) {
 		switch {
 		case d.Cause != event.DriftDrop:

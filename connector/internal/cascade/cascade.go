@@ -33,17 +33,26 @@ type Graph struct {
 	keys    *foreignkey.Graph             // those of byChild
 	stale   map[ddl.Name]bool
 	retryAt time.Time
+
+	// assumed has the drift of the parents whose keys were read by their current column positions.
+	assumed map[ddl.Name][]event.Drift
 }
 
 // Changed makes the graph read the tables of a DDL statement again. inScope reports
-// whether a database may have captured tables.
-func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) {
+// whether a database may have captured tables. It returns the earlier cascades whose parent
+// keys are now in doubt, because the statement may have moved their columns.
+func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) (doubtful []event.Drift) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !s.Whole || len(g.stale) > maxStale {
 		g.server = ""
 	}
 	for _, c := range s.Changes {
+		for _, n := range []event.Name{{Schema: c.Schema, Name: c.Name}, c.Old} {
+			name := ddl.Name(foreignkey.NewTable(n.Schema, n.Name, s.Caseless))
+			doubtful = append(doubtful, g.assumed[name]...)
+			delete(g.assumed, name)
+		}
 		if g.server == "" || c.Object != event.ObjectTable || c.Action == event.ActionTruncate {
 			continue
 		}
@@ -56,6 +65,20 @@ func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) {
 			}
 		}
 	}
+	return doubtful
+}
+
+func (g *Graph) assume(parent ddl.Name, all *binlog.Cascades) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.assumed == nil {
+		g.assumed = map[ddl.Name][]event.Drift{}
+	}
+	drift := slices.Clone(all.OnDelete)
+	for _, key := range all.OnUpdate {
+		drift = append(drift, key.Drift...)
+	}
+	g.assumed[parent] = drift
 }
 
 // Source is the server that a reader is connected to.
@@ -91,6 +114,7 @@ func (g *Graph) Of(src Source, parent ddl.Name) (all *binlog.Cascades, err error
 	reader := &parentReader{graph: g.keys, table: foreignkey.Table(parent)}
 	all = g.effects(src, parent)
 	all.Parents = reader.read
+	reader.onAssume = sync.OnceFunc(func() { g.assume(parent, all) })
 	if len(all.OnUpdate) == 0 && src.Captured(parent.Schema, parent.Table) {
 		return all, nil
 	}

@@ -13,6 +13,7 @@ type parentReader struct {
 	graph     *foreignkey.Graph
 	table     foreignkey.Table
 	positions map[string]int // see catalog.Catalog.ColumnPositions
+	onAssume  func()         // called when it relies on positions
 	scanner   event.Scanner
 }
 
@@ -73,6 +74,7 @@ func (p *parentReader) readKey(e *event.Event, key *foreignkey.Key) (c foreignke
 func (p *parentReader) find(t *event.Table, name string) int {
 	if len(t.Columns) == len(p.positions) && !slices.ContainsFunc(t.Columns, func(c event.Column) bool { return c.Name != "" }) {
 		if i := p.positions[name] - 1; i < len(t.Columns) {
+			p.onAssume()
 			return i
 		}
 	}

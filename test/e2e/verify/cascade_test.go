@@ -117,6 +117,21 @@ func TestCascadesThroughRowsWithoutMessages(t *testing.T) {
 	}
 }
 
+func TestCascadeOfAnUncapturedParentThatWasAlteredSince(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	server := testenv.MySQL(t, "mysql")
+	parent := server.Database() + ".parent"
+	p := newPipeline(t, server, "CREATE TABLE "+parent+" (id INT PRIMARY KEY, v INT)", "INSERT INTO "+parent+" VALUES (1, 7), (2, 8)",
+		"CREATE TABLE child ("+shopColumns+", FOREIGN KEY (parent) REFERENCES "+parent+" (id) ON DELETE CASCADE)", "INSERT INTO child (id, parent) VALUES (1, 1), (2, 2)")
+	sink := p.kafka("k", "sequenced", mirror+quickMirror)
+	p.startMirrors(t.TempDir(), sink)
+	p.child.Stop()
+	p.exec("DELETE FROM "+parent+" WHERE id=1", "ALTER TABLE "+parent+" MODIFY v INT FIRST")
+	p.startMirrors(t.TempDir(), sink)
+	p.expect(0, "--strict", nil)
+}
+
 func TestCascadesFindStubsAndXATransactions(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
