@@ -51,10 +51,11 @@ func formerDefinition(history *schema.History, name ddl.Name) string {
 
 // tableDrops returns event.Drift.Tables for a dropped database.
 func tableDrops(history *schema.History, database event.Drift, captured *tablefilter.Filter) (all []event.Drift) {
-	if history.Former(ddl.Name{Schema: database.Schema}) != nil {
+	names := history.FormerTables(database.Schema)
+	if names != nil {
 		all = []event.Drift{} // the list is complete, even if it is empty
 	}
-	for _, name := range history.FormerTables(database.Schema) {
+	for _, name := range names {
 		if !canDrift(captured, name.Schema, name.Table) {
 			continue
 		}

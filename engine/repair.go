@@ -101,20 +101,25 @@ func (h repairHost) Publish(ctx context.Context, o admin.SnapshotOrder) error {
 	return err
 }
 
-// notes returns the warnings, the drift and the automatic comparisons of a sink.
-func (r *sinkRunner) notes(warnings []string) *admin.SinkNotes {
-	out := &admin.SinkNotes{Warnings: warnings, AutoRepair: r.cfg.AutoRepair != nil && r.cfg.File == nil}
-	p := r.pipeline
-	for _, d := range p.Drifts.Records(r.cfg.Name) {
-		out.Drift = append(out.Drift, p.Drifts.Describe(&d, p.engine.cfg.Path(), p.settings.Load().Destination))
-	}
-	for _, t := range p.Drifts.Checked(r.cfg.Name) {
-		out.Checked = append(out.Checked, admin.CheckedTable{Table: t.Name(), Equal: t.Equal, Rows: t.Rows, Deletes: t.Deletes, Problem: t.Problem, Uncovered: t.Uncovered})
-	}
-	if out.AutoRepair {
-		for _, t := range p.Drifts.Tables(r.cfg.Name) {
-			out.Tables = append(out.Tables, t.Describe(p.engine.cfg.Path(), p.settings.Load().Destination))
+// addDrift adds the drift records and table states to the status of sinks. Its cost grows
+// with the tables, so the checks of Ready do without it.
+func (p *pipeline) addDrift(sinks []admin.Sink) {
+	path, settings := p.engine.cfg.Path(), p.settings.Load().Destination
+	for i := range sinks {
+		name, out := sinks[i].Name, sinks[i].SinkNotes
+		if out == nil { // a client
+			continue
+		}
+		for _, d := range p.Drifts.Records(name) {
+			out.Drift = append(out.Drift, p.Drifts.Describe(&d, path, settings))
+		}
+		for _, t := range p.Drifts.Checked(name) {
+			out.Checked = append(out.Checked, admin.CheckedTable{Table: t.Name(), Equal: t.Equal, Rows: t.Rows, Deletes: t.Deletes, Problem: t.Problem, Uncovered: t.Uncovered})
+		}
+		if out.AutoRepair {
+			for _, t := range p.Drifts.Tables(name) {
+				out.Tables = append(out.Tables, t.Describe(path, settings))
+			}
 		}
 	}
-	return out
 }

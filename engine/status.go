@@ -38,6 +38,7 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 	out := admin.Destination{Name: s.name, State: server.Idle.String()}
 	if now.pipeline != nil {
 		out = now.pipeline.status(ring)
+		now.pipeline.addDrift(out.Sinks)
 	}
 	var storeErr error
 	if remote, ok := s.engine.store.(meta.Remote); ok {
@@ -137,7 +138,7 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 		Rollbacks: b.Failures, Stubs: b.Stubs, Splits: b.Splits, DeadLetters: b.DeadLetters, InternalErrors: b.Bugs,
 		OutboxBadRows: b.OutboxBadRows, OutboxUpdates: b.OutboxUpdates, HeartbeatFailures: b.HeartbeatFailures,
 	}
-	out.SinkNotes = r.notes(active.Warnings())
+	out.SinkNotes = &admin.SinkNotes{Warnings: active.Warnings(), AutoRepair: r.cfg.AutoRepair != nil && r.cfg.File == nil}
 	addSubscription(&out, &sub)
 	if sub.Identity != id && r.haltedAt.Load() >= 0 { // halted, and not subscribed again yet
 		out.Ordinal = r.haltedAt.Load()

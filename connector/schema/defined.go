@@ -118,11 +118,14 @@ func (h *History) Former(n ddl.Name) *ddl.Table {
 // returns nil if they are not known.
 func (h *History) FormerTables(schema string) (names []ddl.Name) {
 	database := ddl.Name{Schema: schema}
-	if h.Former(database) == nil { // only a known database has a complete list of tables
-		return nil
-	}
+	known := h.Former(database) != nil // only a known database has a complete list of tables
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	wasAbsent := h.keeper != nil && len(h.lists[database]) == 0 // DROP DATABASE IF EXISTS then leaves no version
+	if !known && !wasAbsent {
+		return nil
+	}
+	names = []ddl.Name{}
 	for _, drop := range slices.Backward(h.lists[database]) {
 		if drop.State != ddl.Absent || drop.Looked {
 			continue

@@ -157,7 +157,7 @@ func (l *DriftLog) Tables(sink string) (all []*TableDrift) {
 
 // inheritObstacle applies an obstacle of the whole sink to one of its tables.
 func (l *DriftLog) inheritObstacle(t *TableDrift) {
-	if whole := l.tables[SinkTable{Sink: t.Sink}]; whole != nil && whole.Obstacle != "" {
+	if whole := l.tables[SinkTable{Sink: t.Sink}]; whole != nil && (whole.Uncovered || whole.Obstacle == Failing) {
 		t.Obstacle, t.Problem, t.Fix = whole.Obstacle, whole.Problem, whole.Fix
 	}
 }

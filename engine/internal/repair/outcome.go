@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
@@ -94,11 +95,15 @@ func (c *convergence) concludeKeys(r *verify.Result) {
 	}
 	known, o := c.known(r), &r.Outcome
 	c.keepRecords(known, event.DriftCascade, problem(r), time.Now())
-	if r.Err != nil || o.Applicable+o.Unproven > 0 || o.Obstacle != known.Obstacle || o.Obstacle == policy.SilentProducer {
-		c.Drifts.RequireScan(known.SinkTable) // the state has the numbers of the whole table
+	waiting := slices.ContainsFunc(known.Records, func(d state.DriftRecord) bool { return d.Waiting > 0 })
+	reported := known.Obstacle != "" && (o.DeletesWaiting == 0 || waiting)
+	if r.Err != nil || o.Applicable+o.Unproven > 0 || !reported {
+		c.Drifts.RequireScan(known.SinkTable) // a state has the numbers of the whole table
 		return
 	}
-	c.Drifts.Note(known.SinkTable, func(t *state.CheckedTable) { t.Blocked += o.Keys })
+	if o.Obstacle == known.Obstacle && o.Obstacle != policy.SilentProducer { // only a full comparison counts keys to adopt
+		c.Drifts.Note(known.SinkTable, func(t *state.CheckedTable) { t.Blocked += o.Keys })
+	}
 	c.Drifts.Edit(func(d *state.DriftRecord) bool { return d.SinkTable == known.SinkTable && d.Waiting > 0 }, func(d *state.DriftRecord) { d.Waiting += o.DeletesWaiting })
 }
 
@@ -132,8 +137,9 @@ func (j *job) block(table state.SinkTable, upTo time.Time, waiting int64, edit f
 		edit(t)
 	})
 	j.Drifts.Edit(func(r *state.DriftRecord) bool { return r.SinkTable == table }, func(r *state.DriftRecord) {
+		r.Approved = r.Approved && waiting > 0 && r.Scan.After(upTo) // it came too late for this comparison
 		if r.Waiting, waiting = waiting, 0; !r.Scan.After(upTo) {
-			r.Scan, r.Compared, r.Approved = time.Time{}, !r.Last.After(upTo), false
+			r.Scan, r.Compared = time.Time{}, !r.Last.After(upTo)
 		}
 	})
 	known := j.Drifts.Of(table, "")

@@ -248,3 +248,16 @@ func TestComparesInSeveralPasses(t *testing.T) {
 	p.awaitCopy("k", "t")
 	p.awaitDrift("k")
 }
+
+func TestDroppingAnEmptyDatabaseIsNoDrift(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"))
+	p.mysql.Exec("DROP DATABASE " + p.db)
+	p.start("latest", p.flatSink("k", "", promptly))
+	for range 2 {
+		p.mysql.Exec("DROP DATABASE IF EXISTS " + p.db)
+		p.mysql.Exec("CREATE DATABASE " + p.db)
+	}
+	p.catchUp(1)
+	p.awaitDrift("k")
+}
