@@ -115,16 +115,13 @@ func (h *History) Former(n ddl.Name) *ddl.Table {
 }
 
 // FormerTables lists the tables that the latest DROP DATABASE of a schema removed. It
-// returns nil if they are not known.
+// returns nil if they are not known, and an empty list if a saved history has never seen any,
+// as after DROP DATABASE IF EXISTS.
 func (h *History) FormerTables(schema string) (names []ddl.Name) {
 	database := ddl.Name{Schema: schema}
 	known := h.Former(database) != nil // only a known database has a complete list of tables
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	wasAbsent := h.keeper != nil && len(h.lists[database]) == 0 // DROP DATABASE IF EXISTS then leaves no version
-	if !known && !wasAbsent {
-		return nil
-	}
 	names = []ddl.Name{}
 	for _, drop := range slices.Backward(h.lists[database]) {
 		if drop.State != ddl.Absent || drop.Looked {
@@ -136,6 +133,9 @@ func (h *History) FormerTables(schema string) (names []ddl.Name) {
 			}
 		}
 		break
+	}
+	if !known && (h.keeper == nil || len(names) > 0) {
+		return nil
 	}
 	return names
 }

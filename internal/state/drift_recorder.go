@@ -96,6 +96,13 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 		for _, table := range e.Tables {
 			r.recordFor(sink, table)
 		}
+		if len(e.Tables) == 0 { // the schema history may lack tables that only a snapshot has read
+			for _, t := range r.Log.Tables(s.Name) {
+				if t.Schema == e.Schema && t.Table != "" {
+					r.recordFor(sink, event.Drift{Schema: t.Schema, Table: t.Table, Caseless: e.Caseless, Cause: e.Cause, Detail: e.Detail})
+				}
+			}
+		}
 	default:
 		record := DriftRecord{SinkTable: SinkTable{s.Name, e.Schema, e.Table}, Cause: e.Cause, Detail: e.Detail, Topics: e.Topic, Columns: e.Columns}
 		if s.AutoRepair != nil {
