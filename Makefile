@@ -3,6 +3,7 @@
 # make demo          stream a sample workload from MySQL to Kafka and Pulsar; ONESHOT=1 verifies and exits
 # make test          test every feature on real servers; packages run with the race detector
 # make test-full     also test all supported server versions, run the long loops, and check the binary for races
+# make test-apps     mirror real applications, as test-full does too; APPS=wordpress,wagtail,zabbix,percona selects some
 # make test-unit     run only the tests that need no server
 # make lint          check formatting, vet, staticcheck, import rules and shell scripts
 # make bench         run the benchmarks; prints "figure NAME VALUE UNIT" lines
@@ -53,7 +54,7 @@ TEST_PARALLEL ?= 2
 TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/factory ./meta/zookeeper ./meta/mysql
 # These suites test the binary from outside, and the race detector multiplies their run time.
 # make test leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
-TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/compat ./test/chaos ./test/release ./test/e2e/... ./tools/demo
+TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/compat ./test/chaos ./test/release ./test/apps ./test/e2e/... ./tools/demo
 test: BINARY_RACE := 0
 test-full: BINARY_RACE := 1
 GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)
@@ -64,7 +65,7 @@ STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ARCH_LINT := github.com/fe3dback/go-arch-lint@v1.15.0
 
-.PHONY: build dist test test-full test-unit lint bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
+.PHONY: build dist test test-full test-apps test-unit lint bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
 
 build:
 	CGO_ENABLED=0 go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/binlogmq ./cmd/binlogmq
@@ -94,6 +95,12 @@ test test-full:
 	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF "$$black_box"); \
 	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) $$others >&3 3>&- | \
 	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$black_box 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
+
+# The mirrors mostly wait for their repairs' delay and load, so all applications run concurrently.
+test-apps:
+	testenv/prepare.sh $@
+	$(STOP_SERVERS); \
+	BINLOGMQ_TEST_FULL=1 BINLOGMQ_TEST_APPS='$(APPS)' go test -tags integration -count=1 -v -parallel 4 -timeout $(TEST_TIMEOUT) ./test/apps
 
 test-unit:
 	go test -vet=off -ldflags=-w -p 4 -timeout 5m ./...

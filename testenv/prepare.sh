@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs missing tools with apt-get. Without root, prints the command to run instead.
 #
-#   prepare.sh [demo|test|test-full]     the make target to prepare for (default: test)
+#   prepare.sh [demo|test|test-apps|test-full]     the make target to prepare for (default: test)
 #
 # If Go is missing or older than go.mod requires, it is downloaded from conda-forge into the cache
 # directory. The Makefile adds it to PATH.
@@ -11,7 +11,7 @@ here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 . "$here/lib.sh"
 
 want=${1:-test}
-case $want in demo | test | test-full) ;; *) usage ;; esac
+case $want in demo | test | test-apps | test-full) ;; *) usage ;; esac
 GO_DIR=$CACHE/binlogmq-go
 PATH=$GO_DIR/bin:$PATH
 
@@ -63,10 +63,16 @@ if [ "$want" = test-full ]; then
   need npm npm
   need systemd-analyze systemd
 fi
+if [ "$want" = test-apps ] || [ "$want" = test-full ]; then
+  php --ri mysqli >/dev/null 2>&1 || missing+=(php-cli php-mysql)
+  need sysbench sysbench
+fi
 if [ "$want" != demo ]; then
   need zstd zstd
-  need "${BINLOGMQ_TEST_CHROMIUM:-chromium}" chromium
   need pt-table-checksum percona-toolkit
+fi
+if [ "$want" = test ] || [ "$want" = test-full ]; then
+  need "${BINLOGMQ_TEST_CHROMIUM:-chromium}" chromium
   need gcc gcc libc6-dev # the race detector
   need shellcheck shellcheck
 fi

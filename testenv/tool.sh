@@ -3,6 +3,7 @@
 #
 #   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd   from conda-forge
 #   tool.sh haproxy|galera                                from Debian bookworm; galera is a library
+#   tool.sh wordpress|zabbix                              from Debian bookworm; directories of PHP and SQL files
 NAME=tool
 here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 # shellcheck source=testenv/lib.sh
@@ -17,6 +18,8 @@ case ${1:-} in
   etcd) package=etcd=3.4.16 ;;
   haproxy) package=haproxy debian=1 ;;
   galera) package=galera-4 debian=1 path=usr/lib/galera/libgalera_smm.so ;;
+  wordpress) package=wordpress debian=1 path=usr/share/wordpress ;;
+  zabbix) package=zabbix-server-mysql debian=1 path=usr/share/zabbix-server-mysql ;;
   *) usage ;;
 esac
 dir=$CACHE/binlogmq-tools/${package/=/-}
@@ -27,7 +30,7 @@ if [ ! -f "$dir/installed" ]; then
     "$here/conda.sh" "$dir" "$package"
   else
     unpack_debian bookworm "$dir" "$package"
-    [ "$1" = galera ] || wrap_debian "$dir" "$dir/usr/sbin/$1"
+    [ "$1" != haproxy ] || wrap_debian "$dir" "$dir/usr/sbin/$1"
   fi
   touch "$dir/installed"
 fi
