@@ -121,7 +121,7 @@ func decodeJSON(text string) (document any) {
 
 var (
 	// proseField matches text for people. Only its error code must stay the same.
-	proseField = regexp.MustCompile(`\.(message|description|detail|fix|error|location|producer)$`)
+	proseField = regexp.MustCompile(`\.(message|summary|description|detail|fix|error|location|producer)$`)
 
 	// varyingField matches times, positions and IDs. Only their type must stay the same.
 	varyingField = regexp.MustCompile(`\.(` + strings.Join([]string{

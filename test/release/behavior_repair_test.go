@@ -45,6 +45,9 @@ func (tr *trial) startDrifting(sinkKeys string) *process.Child {
 	for _, c := range driftCases {
 		tr.sql("CREATE TABLE "+c.table+" (id INT PRIMARY KEY, p INT, v INT, FOREIGN KEY (p) REFERENCES parent (id) ON DELETE CASCADE)",
 			"INSERT INTO "+c.table+" SELECT n, n, 0 FROM "+numbers(c.rows))
+		if c.logged != "" { // with two causes, either repair could delete the key first
+			tr.sql("UPDATE " + c.table + " SET p = NULL WHERE id = 1")
+		}
 	}
 	tr.configure(`
     tables: [$DB.*]

@@ -76,6 +76,10 @@ auto-repair:
     at: ['*: filtered.{"id":"2"}']
     now: "*tombstone*"
     accepted: The row has changed and left the filter, as after SET NULL. 0.3 kept its stale message for good.
+  - from: [d17cdc88]
+    at: ['unattended: emptied.{"id":"1"}']
+    was: (absent)
+    accepted: A cascade now has its own repair, so the child of a deleted parent does not wait for the approval of other keys.
 
 repair:
   - from: [fc42e70, d17cdc88]
