@@ -227,8 +227,8 @@ func (l *lane) receipt(id int64, duplicate bool, err error) {
 		switch {
 		case isTooLarge(err):
 			l.s.fail(tooLarge(id, problem+": "+err.Error(), topicSizeFix))
-		case wire.Forgotten(err) || isMissing(err):
-			// Only a message resets a failed session, so an idle sink would stay unhealthy.
+		case l.s.sink.opt.Topics.Mirror && (wire.Forgotten(err) || isMissing(err)):
+			// Only a message resets a failed session, and the refill waits for a healthy sink.
 			l.s.begin(func() {
 				if !l.sleep() {
 					l.s.fail(explain(problem, err, ""))
