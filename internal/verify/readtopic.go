@@ -89,11 +89,19 @@ func (c *comparison) readPartition(ctx context.Context, p *partition, visit func
 		if p.Offset != before {
 			moved = time.Now()
 		}
-		if time.Since(moved) > c.brokerWait() || backoff.Wait(ctx) != nil {
+		if time.Since(moved) > c.brokerWait() || backoff.Wait(ctx) != nil || c.isDeleted(ctx, p) {
 			return topicError(ctx, fmt.Errorf("partition %d: %w", p.Partition, err))
 		}
 		c.log.Warn("cannot read a topic; retrying", "topic", p.Topic, "partition", p.Partition, "error", err)
 	}
+}
+
+// isDeleted reports that a partition is gone, so that waiting for it would only delay its refill.
+func (c *comparison) isDeleted(ctx context.Context, p *partition) bool {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	counts, err := c.broker.Recount(ctx, []string{p.Topic})
+	return err == nil && counts[p.Topic] <= p.Partition
 }
 
 func topicError(ctx context.Context, err error) error {
