@@ -127,11 +127,7 @@ func (s *session) acknowledge(ctx context.Context) error {
 // acknowledgeUpTo acknowledges delivered events up to an ordinal, which may be
 // inside a batch. The session must have ended.
 func (s *session) acknowledgeUpTo(ctx context.Context, ordinal int64) error {
-	var mark int64
-	if s.b.stateful != nil && s.sent.Load() { // else the mark is that of an older session, which may have published more than was confirmed
-		mark = s.b.stateful.Mark()
-	}
-	return s.b.saved.acknowledgeUpTo(ctx, ordinal, mark, s.encoding.OpenTransaction())
+	return s.b.saved.acknowledgeUpTo(ctx, ordinal, s.sinkMark(), s.encoding.OpenTransaction())
 }
 
 // acked counts an acknowledgement, which also ends a failure.

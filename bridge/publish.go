@@ -121,16 +121,22 @@ func (s *session) saveOmissions(ctx context.Context) error {
 	return s.saveChanges(ctx)
 }
 
+// sinkMark returns the sink's mark, or 0 until the session publishes. Before that, the mark
+// is an earlier session's, and may cover messages that the broker never stored.
+func (s *session) sinkMark() int64 {
+	if s.b.stateful == nil || !s.sent.Load() {
+		return 0
+	}
+	return s.b.stateful.Mark()
+}
+
 // mark records the sink's mark and the transaction counts for a batch, before
 // its last chunk can complete.
 func (s *session) mark(ticket int64) {
 	if s.b.stateful == nil && s.b.o.Transactions == nil {
 		return
 	}
-	var m int64
-	if s.b.stateful != nil {
-		m = s.b.stateful.Mark()
-	}
+	m := s.sinkMark()
 	s.mu.Lock()
 	err := cmp.Or(s.ledger.mark(ticket, m), s.ledger.count(ticket, s.encoding.OpenTransaction()))
 	s.mu.Unlock()
@@ -156,8 +162,8 @@ func (s *session) send(ctx context.Context, c *chunk, sl *slab) error {
 		if sl.Ended {
 			s.b.transactional.EndTransaction()
 		}
-		s.sent.Store(true)
 		if n > 0 {
+			s.sent.Store(true)
 			s.b.replay.farthest = max(s.b.replay.farthest, sl.Messages[n-1].Sequence-s.offset)
 		}
 		started := c.trace.now()

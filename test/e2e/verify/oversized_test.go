@@ -70,3 +70,22 @@ func TestRepairLeavesOutRowsThatDoNotFit(t *testing.T) {
 		})
 	}
 }
+
+// The session that leaves the row out publishes nothing, and must not acknowledge the rejected message.
+func TestRestartsAfterLeavingOutARow(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+", body LONGTEXT)", "INSERT INTO t (id, body) VALUES (1, ''), (2, REPEAT('a', 2000000))")
+	sinks := func(settings string) []string {
+		settings += mirror + "mirror: true, " + promptly
+		return []string{p.kafka("k", "sequenced", settings), p.kafka("x", "transactional", settings)}
+	}
+	p.start("snapshot", sinks("")...)
+	for _, sink := range []string{"k", "x"} {
+		p.reach(sink, "t", admin.TableCannotConverge, "do not fit")
+	}
+	p.restartWith(sinks("oversize: stub, ")...)
+	for _, sink := range []string{"k", "x"} {
+		p.reach(sink, "t", admin.TableEqual, "")
+		p.awaitCopy(sink, "t")
+	}
+}
