@@ -27,7 +27,7 @@ func (r *reader) emit(ctx context.Context, e *event.Event) error {
 		return err
 	}
 	if e.Kind == event.DDL && e.Stmt != nil {
-		if r.c.observeStatement(e.Stmt, r.history); r.c.opt.OnStatement != nil {
+		if r.c.observeStatement(e, r.history); r.c.opt.OnStatement != nil {
 			r.c.opt.OnStatement(e.Stmt)
 		}
 	}

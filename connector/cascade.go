@@ -3,6 +3,7 @@ package connector
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -66,7 +67,7 @@ func (k *checker) cascades(ctx context.Context) error {
 		return err
 	}
 	if len(parents) > 0 {
-		k.add(Warning, firstGrants(grants), "cascades through parent tables that the account cannot read go unnoticed: %s", named(parents))
+		k.add(Warning, strings.TrimSuffix(firstGrants(grants), ";")+"; then restart binlogmq", "cascades through parent tables that the account cannot read go unnoticed: %s", named(parents))
 	}
 	for _, key := range graph.All {
 		if k.c.tables(k.sv).Match(key.Child.Schema, key.Child.Table) {

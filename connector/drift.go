@@ -19,11 +19,17 @@ func (c *Connector) recordDrift(d event.Drift) {
 }
 
 // observeStatement records the drift that a DDL statement causes.
-func (c *Connector) observeStatement(s *event.Statement, history *schema.History) {
+func (c *Connector) observeStatement(e *event.Event, history *schema.History) {
 	if c.opt.Drift == nil {
 		return
 	}
+	s := e.Stmt
 	tables := c.opt.Tables.For(s.Caseless)
+	for _, t := range c.foreignKeys.Obscured(s, e.Raw) {
+		if canDrift(tables, t.Schema, t.Table) {
+			c.opt.Drift.Record(event.Drift{Schema: t.Schema, Table: t.Table, Caseless: s.Caseless, Cause: event.DriftAlter, Detail: "a change of foreign keys"})
+		}
+	}
 	for _, d := range c.foreignKeys.Changed(s, tables.MatchSchema) {
 		c.opt.Drift.Record(d)
 	}

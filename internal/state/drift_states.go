@@ -170,7 +170,7 @@ func (l *DriftLog) Describe(r *DriftRecord, path string, d *config.Destination) 
 	l.mu.Unlock()
 	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, Last: r.Last, NeedsApproval: r.needsApproval()}
 	i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == r.Sink })
-	repairable := i >= 0 && d.Sinks[i].File == nil && t.Obstacle == ""
+	repairable := i >= 0 && d.Sinks[i].File == nil && t.Obstacle != NotComparable
 	switch table := t.Describe(path, d); {
 	case out.NeedsApproval:
 		out.Fix, out.DeletesWaiting = r.command(path, d, "recover --choice "+ApproveDelete), r.Waiting
@@ -183,6 +183,6 @@ func (l *DriftLog) Describe(r *DriftRecord, path string, d *config.Destination) 
 	default:
 		out.Fix = r.command(path, d, "verify --repair --delete-extra")
 	}
-	out.Automatic = repairable && !out.NeedsApproval && (d.Sinks[i].AutoRepair != nil || r.Requested)
+	out.Automatic = repairable && t.Obstacle == "" && !out.NeedsApproval && (d.Sinks[i].AutoRepair != nil || r.Requested)
 	return out
 }

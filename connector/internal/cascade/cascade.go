@@ -6,6 +6,7 @@ package cascade
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -66,6 +67,26 @@ func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) (d
 		}
 	}
 	return doubtful
+}
+
+// dropsConstraint may also match a comment or a CHECK constraint, which only costs a comparison.
+var dropsConstraint = regexp.MustCompile(`(?i)\bDROP\s+(FOREIGN\s+KEY|CONSTRAINT)\b`)
+
+// Obscured returns the tables whose cascades before a statement may have gone unnoticed. During
+// a backlog, the graph already lacks a key that the statement drops, or has a parent's new name.
+func (g *Graph) Obscured(s *event.Statement, sql []byte) (tables []foreignkey.Table) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, c := range s.Changes {
+		switch table := foreignkey.NewTable(c.Schema, c.Name, s.Caseless); {
+		case g.keys == nil || c.Object != event.ObjectTable: // without keys, no row has been read
+		case dropsConstraint.Match(sql):
+			tables = append(tables, g.keys.Subtree(table)...)
+		case c.Action == event.ActionRename:
+			tables = append(tables, g.keys.Subtree(table)[1:]...)
+		}
+	}
+	return tables
 }
 
 func (g *Graph) assume(parent ddl.Name, all *binlog.Cascades) {

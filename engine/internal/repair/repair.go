@@ -75,7 +75,7 @@ func (r *Repairer) Run(ctx context.Context) {
 			s.rest()
 		}
 	}()
-	for pause := tick; retry.Sleep(ctx, pause) == nil && ctx.Err() == nil; {
+	for pause := time.Duration(0); retry.Sleep(ctx, pause) == nil && ctx.Err() == nil; {
 		cfg, d := r.Host.Settings()
 		r.Space.SetLimit(LargestTempBytes(cfg))
 		maps.DeleteFunc(schedules, func(_ string, s *schedule) bool {
@@ -88,6 +88,9 @@ func (r *Repairer) Run(ctx context.Context) {
 		pause = tick
 		for i := range d.Sinks {
 			sink := &d.Sinks[i]
+			if sink.AutoRepair == nil {
+				r.suspendTracking(sink.Name)
+			}
 			if schedules[sink.Name] == nil && r.repairs(sink) {
 				schedules[sink.Name] = newSchedule(r.newJob(cfg, d, sink))
 			}

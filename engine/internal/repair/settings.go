@@ -66,3 +66,12 @@ func (j *job) trackSettings(firstEpoch bool) {
 		})
 	}
 }
+
+// suspendTracking voids the comparisons of a sink that no longer has auto_repair, because
+// it records less drift.
+func (r *Repairer) suspendTracking(sink string) {
+	const suspended = "-"
+	if hash := r.Drifts.Audit(sink).Output.Hash; hash != "" && hash != suspended {
+		r.Drifts.EditAudit(sink, func(a *state.Audit) { a.Output.Hash = suspended })
+	}
+}

@@ -261,3 +261,28 @@ func TestDroppingAnEmptyDatabaseIsNoDrift(t *testing.T) {
 	p.catchUp(1)
 	p.awaitDrift("k")
 }
+
+func TestMirrorCatchesUpOnWhatItCouldNotSee(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("a", "b", "of_a", "of_b")...)
+	p.exec("ALTER TABLE of_a ADD FOREIGN KEY (v) REFERENCES a (id) ON DELETE CASCADE", "ALTER TABLE of_b ADD CONSTRAINT f FOREIGN KEY (v) REFERENCES b (id) ON DELETE CASCADE")
+	sink := p.flatSink("k", "", "mirror: true, "+promptly)
+	p.start("snapshot", sink)
+	for _, table := range []string{"b", "of_a", "of_b"} {
+		p.reach("k", table, admin.TableEqual, "")
+	}
+	p.child.Stop()
+	p.exec("DELETE FROM a WHERE id=1", "RENAME TABLE a TO c", "DELETE FROM b WHERE id=1", "ALTER TABLE of_b DROP FOREIGN KEY f")
+	p.start("snapshot", sink)
+	p.endsEqual("k", "of_a", "2 3")
+	p.endsEqual("k", "of_b", "2 3")
+
+	p.restartWith(p.flatSink("k", "", ""))
+	p.exec("ALTER TABLE b ADD n INT DEFAULT 7")
+	p.catchUp(1)
+	p.restartWith(sink)
+	p.reach("k", "b", admin.TableEqual, "")
+	if got := p.liveValues("k.b", "n"); got != "7 7" {
+		t.Errorf("the added column has the values %s", got)
+	}
+}
