@@ -201,14 +201,14 @@ func register(s *source.Session, id identity) error {
 
 // stream returns the event stream of a session on which dump has been called.
 func (c *Connector) stream(ctx context.Context, s *source.Session, n *counter) *binlog.Stream {
-	return c.framed(c.guard(ctx, s, n))
+	return c.packetStream(c.guard(ctx, s, n))
 }
 
 func (c *Connector) guard(ctx context.Context, s *source.Session, n *counter) *readGuard {
 	return &readGuard{nc: s.NetConn(), timeout: c.opt.ReadTimeout, ctx: ctx, n: n}
 }
 
-func (c *Connector) framed(g *readGuard) *binlog.Stream {
+func (c *Connector) packetStream(g *readGuard) *binlog.Stream {
 	st := binlog.NewStream(g)
 	st.Limit(c.opt.MaxEvent)
 	st.OnLarge(c.onLarge)

@@ -44,7 +44,7 @@ type reader struct {
 	historySaved time.Time
 	full         bool // binlog_row_metadata=FULL
 
-	passing     unreadRows // reports skipped rows
+	skipLog     unreadRows // reports skipped rows
 	narrower    narrower
 	chunkTables chunkTables
 
@@ -97,8 +97,8 @@ func (c *Connector) read(ctx context.Context, from event.Cursor, put func(contex
 		last: from.Position, patience: patience{stay: !main},
 	}
 	r.last.GTIDs = from.Position.GTIDs.Clone()
-	r.passing = unreadRows{log: c.log, told: map[string]*toldOf{}}
-	defer r.passing.rest()
+	r.skipLog = unreadRows{log: c.log, tables: map[string]*tableSkips{}}
+	defer r.skipLog.flush()
 	if r.history = c.opt.History; c.opt.SchemaFrom == schema.FromLog {
 		r.history = schema.NewHistory(nil)
 	}

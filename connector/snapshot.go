@@ -59,9 +59,9 @@ type chunkInserter struct {
 	numbering string
 }
 
-// attachSnapshots prepares a connection for chunks. end is the binlog end at
+// connectSnapshots prepares a connection for chunks. end is the binlog end at
 // connection time.
-func (r *reader) attachSnapshots(ctx context.Context, sv *source.Server, m *binlog.Machine, guard *readGuard, end event.Position) (detach func()) {
+func (r *reader) connectSnapshots(ctx context.Context, sv *source.Server, m *binlog.Machine, guard *readGuard, end event.Position) (disconnect func()) {
 	r.chunks = chunkInserter{log: r.chunks.log, machine: m, numbering: r.c.numbering()}
 	if !r.main || r.c.snapshots == nil {
 		return func() {}

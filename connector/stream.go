@@ -129,7 +129,7 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.S
 	killpoint.Hit("connector.dump")
 	defer s.InterruptOn(ctx)()
 	guard := c.guard(ctx, s, &c.state.bytes)
-	stream := c.framed(guard)
+	stream := c.packetStream(guard)
 	if from.Offset != r.last.Offset {
 		if err := c.skipTo(stream, from.File, r.last.Offset); err != nil {
 			return err
@@ -151,7 +151,7 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.S
 	c.log.Info("reading the source", "address", s.Address, "version", sv.Version, "server_uuid", sv.UUID, "gtids", r.last.GTIDs.String(),
 		"file", r.last.File, "offset", r.last.Offset, "ordinal", r.ordinal, "server_id", r.id.serverID)
 	if c.opt.Snapshots != nil {
-		defer r.attachSnapshots(ctx, sv, m, guard, end)()
+		defer r.connectSnapshots(ctx, sv, m, guard, end)()
 		err = r.insertChunks(ctx) // a saved chunk may follow the start position directly
 	}
 	if err == nil {
@@ -188,7 +188,7 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 			if r.main {
 				r.reportPosition(m)
 			}
-			r.passing.due()
+			r.skipLog.due()
 			if doubt := &r.c.state.doubted; r.main && doubt.Load() {
 				doubt.Store(false)
 				if err := r.restores.recheck(ctx); err != nil {

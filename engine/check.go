@@ -42,7 +42,7 @@ type TableRoute struct {
 // [New], but takes no lock and saves nothing, so it can run alongside an engine.
 func Check(ctx context.Context, cfg *config.Config, opts Options) []Finding {
 	var findings []Finding
-	for _, f := range check.All(ctx, cfg, check.Options{Logger: opts.Logger, State: opts.State, AdminFiles: checkAdminFiles, Revision: newRevision}) {
+	for _, f := range check.All(ctx, cfg, check.Options{Logger: opts.Logger, State: opts.State, AdminFiles: checkAdminFiles, Revision: newStamp}) {
 		findings = append(findings, Finding{f.Section, Severity(f.Severity), f.Code, f.Message, f.Location, f.Fix, (*TableRoute)(f.Table)})
 	}
 	return findings
@@ -53,6 +53,6 @@ func checkAdminFiles(ctx context.Context, a *config.Admin) error {
 	return err
 }
 
-func newRevision(cfg *config.Config, d *config.Destination) state.Revision {
-	return newSettings(cfg, d).revision
+func newStamp(cfg *config.Config, d *config.Destination) state.Revision {
+	return newSettings(cfg, d).stamp
 }

@@ -20,10 +20,10 @@ func (p *pipeline) claimGeneration(s *settings) (newer state.Revision, err error
 	for attempt := 0; ; attempt++ {
 		g, err := state.LoadGeneration(p.soft, p.Store, s.Name)
 		if err == nil {
-			if err := g.Admit(s.Name, s.revision); err != nil {
+			if err := g.Admit(s.Name, s.stamp); err != nil {
 				return g.Revision, err
 			}
-			err = g.Advance(p.soft, p.Store, s.Name, s.revision)
+			err = g.Advance(p.soft, p.Store, s.Name, s.stamp)
 		}
 		if err == nil || errors.Is(err, meta.ErrDamaged) || errors.Is(err, meta.ErrFenced) || backoff.Wait(p.soft) != nil {
 			return newer, err
@@ -46,7 +46,7 @@ func (s *supervisor) followFile(outdated *settings, newer state.Revision) {
 		return
 	}
 	if d := findDestination(cfg, s.name); d != nil {
-		if next := newSettings(cfg, d); next.revision.Same(newer) && s.settings.CompareAndSwap(outdated, next) {
+		if next := newSettings(cfg, d); next.stamp.Same(newer) && s.settings.CompareAndSwap(outdated, next) {
 			s.log.Info("destination reloaded to match its previous owner")
 		}
 	}

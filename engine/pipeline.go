@@ -283,7 +283,7 @@ func (p *pipeline) sinkErrors() (all bool, joined error) {
 	all = true
 	for _, r := range p.sinks() {
 		err := r.failure()
-		all = all && err != nil && !r.detached() // stay up, so that a rewind can be canceled
+		all = all && err != nil && !r.suspended() // stay up, so that a rewind can be canceled
 		if err != nil && !slices.ContainsFunc(errs, func(e error) bool { return e.Error() == err.Error() }) {
 			errs = append(errs, err)
 		}

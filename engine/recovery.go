@@ -45,7 +45,7 @@ func (p *pipeline) newExecutor(relocated func()) *executor.Executor {
 				publishers = append(publishers, r.publisher.Load())
 			}
 			cfg := p.settings.Load()
-			return executor.NewSettings(cfg.global, cfg.Destination, publishers).Shared(p.Store, cfg.revision)
+			return executor.NewSettings(cfg.global, cfg.Destination, publishers).Shared(p.Store, cfg.stamp)
 		},
 		Observe: func(ctx context.Context, facts *recovery.Facts) {
 			ring := p.ring()

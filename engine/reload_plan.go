@@ -95,11 +95,11 @@ func (e *Engine) planReload(cfg *config.Config, force bool) (*reloadPlan, error)
 	}
 	for i := range cfg.Destinations {
 		u := &update{next: newSettings(cfg, &cfg.Destinations[i])}
-		u.next.revision.Reloaded = true
+		u.next.stamp.Reloaded = true
 		if u.supervisor, _ = e.supervisor(u.next.Name); u.supervisor != nil {
 			u.old = u.supervisor.settings.Load()
-			if u.old.revision.Same(u.next.revision) && !force {
-				u.next.revision = u.old.revision // rereading an outdated file does not renew it
+			if u.old.stamp.Same(u.next.stamp) && !force {
+				u.next.stamp = u.old.stamp // rereading an outdated file does not renew it
 			}
 		}
 		actions := u.actions()

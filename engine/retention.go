@@ -46,7 +46,7 @@ func (e *Engine) RefreshRetention(ctx context.Context) {
 // this reveals that its binlog is purged.
 func (p *pipeline) watchRetention() {
 	for tick := 1; retry.Sleep(p.soft, retentionMaxAge) == nil; tick++ {
-		if tick%int(retentionInterval/retentionMaxAge) == 0 || slices.ContainsFunc(p.sinks(), (*sinkRunner).detached) {
+		if tick%int(retentionInterval/retentionMaxAge) == 0 || slices.ContainsFunc(p.sinks(), (*sinkRunner).suspended) {
 			ctx, cancel := context.WithTimeout(p.soft, state.Timeout)
 			p.refreshRetention(ctx)
 			cancel()

@@ -16,15 +16,15 @@ import (
 // settings is the configuration of one destination. A reload replaces it whole.
 type settings struct {
 	*config.Destination
-	global   *config.Config // contains the destination
-	revision state.Revision
+	global *config.Config // contains the destination
+	stamp  state.Revision
 }
 
 func newSettings(cfg *config.Config, d *config.Destination) *settings {
 	now := time.Now()
 	s := &settings{d, cfg, state.Revision{Digest: outputDigest(cfg, d), Secrets: factory.SecretChecks(d), Loaded: now, Modified: now}}
 	if info, err := os.Stat(cfg.Path()); err == nil {
-		s.revision.Modified = info.ModTime()
+		s.stamp.Modified = info.ModTime()
 	}
 	return s
 }

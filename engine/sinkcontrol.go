@@ -63,7 +63,7 @@ func (r *sinkRunner) prepare(ctx context.Context) (subscribed bool, err error) {
 	rewinding, _ := r.rewind().Active(ctx)
 	r.rewinding.Store(rewinding)
 	r.noteHalt()
-	if step != nil || r.detached() {
+	if step != nil || r.suspended() {
 		return false, nil
 	}
 	return true, r.subscribe(ctx)
@@ -80,8 +80,8 @@ func (r *sinkRunner) noteHalt() {
 
 func (r *sinkRunner) paused() bool { return !r.pipeline.Pauses.Since(r.cfg.Name).IsZero() }
 
-// detached reports whether the operator has taken the sink off the stream.
-func (r *sinkRunner) detached() bool { return r.paused() || r.rewinding.Load() }
+// suspended reports whether the operator has taken the sink off the stream.
+func (r *sinkRunner) suspended() bool { return r.paused() || r.rewinding.Load() }
 
 // launch starts the sink's goroutine, unless it runs or the sink is paused. The
 // caller holds pipeline.changing.

@@ -98,7 +98,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 	}
 	for _, r := range p.sinks() {
 		sink := r.status(ring)
-		sink.HoldsSnapshot = r.detached() && slices.ContainsFunc(out.Snapshot.Queue, func(q admin.SnapshotOrder) bool {
+		sink.HoldsSnapshot = r.suspended() && slices.ContainsFunc(out.Snapshot.Queue, func(q admin.SnapshotOrder) bool {
 			return len(p.sinks()) == 1 || slices.Equal(q.Sinks, []string{sink.Name})
 		})
 		out.Sinks = append(out.Sinks, sink)

@@ -24,7 +24,8 @@ type Lease interface {
 	// release. It is nil if the store never requests one.
 	Asked() <-chan struct{}
 
-	// Epoch increases with each owner. It is 0 for single-process stores.
+	// Epoch returns the lease's term, which increases with each owner. It is 0 for
+	// single-process stores.
 	Epoch() int64
 
 	// Release lets another process acquire the destination immediately. All
@@ -45,7 +46,7 @@ type Owners interface {
 type OwnedError struct {
 	Destination string
 	Owner       string    // how the owner names itself
-	Epoch       int64     // of its lease
+	Epoch       int64     // the term of its lease
 	Since       time.Time // when it took the lease; zero when not known
 }
 

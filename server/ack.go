@@ -170,7 +170,7 @@ func (d *destination) moved(s *sub, freed bool) {
 		f.freed()
 		d.charge()
 	}
-	d.helped(f) // s may have nothing left to do
+	d.wakeForLaggards(f) // s may have nothing left to do
 }
 
 var errBackward = errors.New("the cursor would move backward; fix: report this as a bug")

@@ -20,7 +20,7 @@ type Identity = meta.Identity
 type Source interface {
 	// Start returns the initial cursor for a destination with no saved cursor. It
 	// must be a transaction end with no progress beyond it, and its Ordinal must
-	// not have been used by an earlier generation of the destination.
+	// not have been used by an earlier instance of the destination.
 	Start(ctx context.Context) (event.Cursor, error)
 
 	// Read emits every event after the transaction end from.Position, with
@@ -104,7 +104,7 @@ type DestinationOptions struct {
 	Budget *store.Budget
 
 	// DetachAfter is how long a slow subscription may keep the ring full while
-	// another is idle before it is detached. A negative value disables detaching.
+	// another is idle before it leaves the ring. If negative, it never leaves.
 	DetachAfter time.Duration
 
 	// CatchUpReaders is how many catch-up readers may run at once; negative: none.
@@ -370,7 +370,7 @@ type SubscriptionStatus struct {
 	SavedAt       time.Time // when it was written
 	SaveErr       error     // why the cursor cannot be saved now; it is retried
 	Rows          int64     // row changes acknowledged since it connected, filtered-out ones included
-	Detached      int64     // times it was detached from the main ring since it connected
+	Detached      int64     // times it left the main ring since it connected
 }
 
 // Feed identifies where a connected subscription gets its events.
@@ -380,7 +380,7 @@ type Feed uint8
 const (
 	FeedRing    Feed = iota // the main ring
 	FeedAhead               // the main ring, which has not reached the cursor yet
-	FeedOwn                 // a private ring with the events pending at detachment; no reader runs
+	FeedOwn                 // a private ring with the events pending when it left the main ring; no reader runs
 	FeedCatchUp             // a private ring filled by a catch-up reader
 	FeedQueued              // a private ring waiting for a free catch-up reader
 )

@@ -9,9 +9,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
-// detach moves a subscription and its unacknowledged events to a private ring,
+// leaveRing moves a subscription and its unacknowledged events to a private ring,
 // so that it no longer blocks the main ring.
-func (c *core) detach(s *sub) {
+func (c *core) leaveRing(s *sub) {
 	m := c.main
 	f := &feed{owner: s, placed: c.placed, subs: []*sub{s}, start: transactionEnd(m.start), tail: transactionEnd(m.tail), open: m.open}
 	ring, rd := m.ring.Fork(s.rd)
@@ -20,7 +20,7 @@ func (c *core) detach(s *sub) {
 	f.ring = ring
 	s.feed, s.rd = f, rd
 	s.gen++
-	s.detached++
+	s.ringExits++
 }
 
 // join moves a subscription from its own ring to the main ring if the two meet

@@ -53,8 +53,8 @@ type sub struct {
 	lastTaken bool
 	taken     map[*event.Table]bool
 
-	rows     int64 // acknowledged, for metrics
-	detached int64
+	rows      int64 // acknowledged, for metrics
+	ringExits int64
 
 	run subRun
 }

@@ -255,7 +255,7 @@ func play(script string) string {
 			}
 			say("%s", strings.Join(names, " "))
 		case "detach":
-			p.c.detach(s)
+			p.c.leaveRing(s)
 			say("own ring [%d, %d), main ring [%d, %d)", s.feed.ring.Low(), s.feed.ring.Next(), p.c.main.ring.Low(), p.c.main.ring.Next())
 		case "filter":
 			m, _ := parseFilter(f[2])
@@ -270,7 +270,7 @@ func play(script string) string {
 // I2, I7: random operations on the state machine; every subscription sees every visible
 // item of the history once and in order, whatever ring it is on.
 func TestRandomCore(t *testing.T) {
-	var joins, detached, reconnects, restarts, own int
+	var joins, ringExits, reconnects, restarts, own int
 	for seed := range uint64(16) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		h := newHistory(seed%2 == 0)
@@ -367,8 +367,8 @@ func TestRandomCore(t *testing.T) {
 				}
 			case k < 19:
 				if !s.ahead && s.feed == p.c.main && rng.IntN(4) == 0 {
-					p.c.detach(s)
-					detached++
+					p.c.leaveRing(s)
+					ringExits++
 				} else if rng.IntN(20) == 0 { // the main reader fails and begins anew
 					delete(p.next, p.c.main)
 					restarts++
@@ -401,8 +401,8 @@ func TestRandomCore(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d joins, %d detached, %d reconnects, %d restarts, %d own reads", joins, detached, reconnects, restarts, own)
-	if joins < 40 || detached < 40 || reconnects < 40 || restarts < 40 {
+	t.Logf("%d joins, %d detached, %d reconnects, %d restarts, %d own reads", joins, ringExits, reconnects, restarts, own)
+	if joins < 40 || ringExits < 40 || reconnects < 40 || restarts < 40 {
 		t.Error("too few of them to prove anything")
 	}
 }

@@ -140,21 +140,21 @@ func (f *feed) freed() {
 	if used <= 0.5 {
 		f.run.fullSince, f.run.idleSince, f.run.idleUntil = time.Time{}, time.Time{}, time.Time{}
 	}
-	if f.run.blocked && f.roomy() {
+	if f.run.blocked && f.hasRoom() {
 		f.signal()
 	}
 }
 
-// helped wakes a blocked put that has not yet noticed that slow subscriptions
+// wakeForLaggards wakes a blocked put that has not yet noticed that slow subscriptions
 // are blocking an idle one.
-func (d *destination) helped(f *feed) {
+func (d *destination) wakeForLaggards(f *feed) {
 	if f.run.blocked && d.opts.DetachAfter >= 0 && !d.s.clock.Now().Before(f.run.deadline) && len(f.laggards()) > 0 {
 		f.signal()
 	}
 }
 
-// roomy reports whether there is enough room to wake a put.
-func (f *feed) roomy() bool { return f.ring.Used() <= 0.875 || f.ring.Len() == 0 }
+// hasRoom reports whether there is enough room to wake a put.
+func (f *feed) hasRoom() bool { return f.ring.Used() <= 0.875 || f.ring.Len() == 0 }
 
 func (f *feed) signal() {
 	if f.run.room == nil {
@@ -199,7 +199,7 @@ func (d *destination) connect(s *sub) error {
 			d.main.trim()
 		}
 		d.main.freed()
-		d.helped(d.main)
+		d.wakeForLaggards(d.main)
 	}
 	if old != nil && old != d.main {
 		d.leave(old, errLeft)

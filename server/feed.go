@@ -42,7 +42,7 @@ func (c *core) newFeed(owner *sub, from event.Cursor) *feed {
 // accept puts events into the feed as far as there is room and returns how
 // many are dealt with. An error stops the feed's reader.
 func (f *feed) accept(events []*event.Event) (int, error) {
-	if err := f.elsewhere(events); err != nil {
+	if err := f.checkSameServer(events); err != nil {
 		return 0, err
 	}
 	skipped := 0
@@ -62,12 +62,12 @@ func (f *feed) accept(events []*event.Event) (int, error) {
 		events = events[1:]
 		skipped++
 	}
-	if err := f.framed(events); err != nil {
+	if err := f.checkFraming(events); err != nil {
 		return skipped, err
 	}
 	from := f.ring.Next()
 	n, err := f.ring.Put(events)
-	if perr := f.passed(from); perr != nil {
+	if perr := f.advanceTail(from); perr != nil {
 		return skipped + n, perr
 	}
 	if err != nil {
@@ -76,7 +76,7 @@ func (f *feed) accept(events []*event.Event) (int, error) {
 	return skipped + n, err
 }
 
-// elsewhere returns an error if the source server changed. The new server's
+// checkSameServer returns an error if the source server changed. The new server's
 // binlog may have other transactions or another order, so the cursors' ordinals
 // do not apply to it.
 //
@@ -86,7 +86,7 @@ func (f *feed) accept(events []*event.Event) (int, error) {
 //
 // Without GTIDs, cursors cannot be aligned with another server, so the main
 // reader continues after its first transaction.
-func (f *feed) elsewhere(events []*event.Event) error {
+func (f *feed) checkSameServer(events []*event.Event) error {
 	if !f.placed {
 		return nil
 	}
@@ -138,8 +138,8 @@ func (f *feed) skip(e *event.Event) (done bool, rest *event.Event, err error) {
 	return false, nil, nil
 }
 
-// framed checks that every transaction from tail onward has a Begin and an End.
-func (f *feed) framed(events []*event.Event) error {
+// checkFraming checks that every transaction from tail onward has a Begin and an End.
+func (f *feed) checkFraming(events []*event.Event) error {
 	open := f.open != nil
 	for _, e := range events {
 		if e.Txn == nil {
@@ -153,9 +153,9 @@ func (f *feed) framed(events []*event.Event) error {
 	return nil
 }
 
-// passed advances tail from index i to the end of the ring, and attaches
+// advanceTail advances tail from index i to the end of the ring, and attaches
 // subscriptions whose cursors it reaches.
-func (f *feed) passed(i int64) (err error) {
+func (f *feed) advanceTail(i int64) (err error) {
 	ahead := 0
 	for _, s := range f.subs {
 		if s.ahead {

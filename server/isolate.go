@@ -19,7 +19,7 @@ func (d *destination) isolate() bool {
 	}
 	for _, s := range slices.Clone(old.subs) {
 		if !s.ahead {
-			d.detach(s)
+			d.leaveRing(s)
 			d.fail(s.feed, cause)
 			d.s.log.Error("reading stopped", "destination", d.name, "client", s.id.Client, "error", cause)
 		}

@@ -188,7 +188,7 @@ func (d *destination) makeRoom(f *feed) bool {
 		for _, s := range behind {
 			d.s.log.Warn("lagging subscription detached from the ring buffer",
 				"destination", d.name, "client", s.id.Client, "ordinal", s.cursor.Last(), "behind", f.ring.Last()-s.cursor.Last())
-			d.detach(s)
+			d.leaveRing(s)
 			s.wake()
 		}
 		f.relieve() // all that are left may be ahead

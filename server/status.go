@@ -56,7 +56,7 @@ func (s *sub) status(put int64) SubscriptionStatus {
 	r := meta.Record{Cursor: s.cursor}
 	ss := SubscriptionStatus{
 		Identity: s.id, Filter: s.filter, Cursor: r.Clone().Cursor, Batches: len(s.batches),
-		Saved: s.run.savedLast, SavedAt: s.run.savedAt, SaveErr: s.run.saveErr, Rows: s.rows, Detached: s.detached,
+		Saved: s.run.savedLast, SavedAt: s.run.savedAt, SaveErr: s.run.saveErr, Rows: s.rows, Detached: s.ringExits,
 	}
 	if len(s.batches) > 0 {
 		ss.OldestUnacked = s.batches[0].at
@@ -98,5 +98,5 @@ func (s *Server) Stalled(id Identity) (handed int, stalled bool) {
 	if err != nil || x.feed == nil || x.rd == nil {
 		return 0, false
 	}
-	return len(x.batches), x.feed.run.blocked && !x.feed.roomy() && x.rd.Taken() == x.feed.ring.Next()
+	return len(x.batches), x.feed.run.blocked && !x.feed.hasRoom() && x.rd.Taken() == x.feed.ring.Next()
 }

@@ -87,7 +87,7 @@ func (e *editor) convertDefault() string {
 
 // convert changes the character set of all character columns.
 func (e *editor) convert(set string) bool {
-	e.detachHidden()
+	e.setAsideHidden()
 	for i := range e.table.Columns {
 		c := &e.table.Columns[i]
 		if c.Charset == "" || c.Charset == set {

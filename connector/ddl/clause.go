@@ -57,7 +57,7 @@ var options = []string{"DEFAULT", "CHARACTER", "CHARSET", "CHAR", "COLLATE", "CO
 
 // clause applies one clause.
 func (e *editor) clause(c []token) bool {
-	e.detachHidden()
+	e.setAsideHidden()
 	p := parser{t: c}
 	switch {
 	case p.word("ADD"):

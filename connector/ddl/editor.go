@@ -34,8 +34,8 @@ func (e *editor) reader(t []token) *reader {
 	return &reader{p: parser{t: t}, srv: e.a.srv, mode: e.a.st.SQLMode, charset: e.table.Charset, connection: e.a.st.Connection}
 }
 
-// detachHidden sets the hidden columns aside, because they always come last.
-func (e *editor) detachHidden() {
+// setAsideHidden removes the hidden columns during an edit, because they always come last.
+func (e *editor) setAsideHidden() {
 	if e.open {
 		return
 	}
@@ -72,7 +72,7 @@ func (e *editor) addKeys(d *definition) {
 }
 
 func (e *editor) add(d definition, old string) {
-	e.detachHidden()
+	e.setAsideHidden()
 	e.addKeys(&d)
 	if d.rowStart {
 		e.rowTimes, e.table.RowTimes = true, false
@@ -91,7 +91,7 @@ func (e *editor) exists(column string) bool {
 
 // versioning adds the columns of MariaDB's system versioning.
 func (e *editor) versioning() {
-	e.detachHidden()
+	e.setAsideHidden()
 	e.table.Versioned, e.table.RowTimes = true, !e.rowTimes
 }
 
@@ -105,7 +105,7 @@ func (t *Table) AddRowTimes() {
 
 // finish applies the collected clauses. It returns false if the result is uncertain.
 func (e *editor) finish() bool {
-	e.detachHidden()
+	e.setAsideHidden()
 	key, ok := e.newPrimaryKey()
 	if !ok {
 		return false

@@ -96,7 +96,7 @@ func (e *editor) secondaryIndex(p *parser, name string, unique bool) bool {
 
 // index records an index, and a hidden column for each expression in it.
 func (e *editor) index(name string, parts []token, unique bool) bool {
-	e.detachHidden()
+	e.setAsideHidden()
 	for i, part := range clauses(parts) {
 		if len(part) == 0 {
 			return false
@@ -139,7 +139,7 @@ func dropIndexClause(name string) []token {
 }
 
 func (e *editor) dropIndex(name string) bool {
-	e.detachHidden()
+	e.setAsideHidden()
 	if strings.EqualFold(name, "PRIMARY") {
 		e.dropPK = true
 	}

@@ -45,9 +45,12 @@ func (t token) damaged() bool {
 // maxTokens bounds the memory that a statement takes; beyond it nothing is understood.
 const maxTokens = 1 << 19
 
-// lexer splits a statement into tokens, without comments, as the very server does that has run it, and gives up where that is not certain (I6). Package
-// binlog's lexer looks for what any server may take for a statement or a secret: there comments with text to be executed always are, whatever their
-// version, nothing is an error, and nothing is unescaped. So they are two.
+// lexer splits a statement into tokens exactly as the server that ran it did, and
+// drops comments. It fails rather than guess (I6).
+//
+// Package binlog has its own lexer, which finds whatever any server might treat as
+// a statement or a secret. That one reads executable comments of every version,
+// never fails, and does not unescape.
 type lexer struct {
 	s    string
 	i    int

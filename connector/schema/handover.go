@@ -222,7 +222,7 @@ func (x *handover) newVersions(v *View, differing map[ddl.Name]bool) (versions [
 		}
 		t := x.definition(path.name)
 		if t != nil {
-			t = path.rewind(t, namesake(ours))
+			t = path.undoAll(t, namesake(ours))
 		}
 		if made(n, &v.start, t); t != nil || len(path.undo) == 0 {
 			delete(remaining, path.name)

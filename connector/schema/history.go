@@ -262,7 +262,7 @@ func (h *History) Detach() {
 }
 
 // Passed drops obsolete versions once many have accumulated. It applies to a
-// history without a Keeper whose only reader never rewinds before pos.
+// history without a Keeper whose only reader never restarts before pos.
 func (h *History) Passed(pos event.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

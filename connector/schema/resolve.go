@@ -71,7 +71,7 @@ func (v *View) fromBase(n ddl.Name, here event.Position, restorers []restorer) (
 	if outdated || t == nil || t.CharsetAssumed {
 		return nil, nil
 	}
-	return path.rewind(t, restorers...), nil
+	return path.undoAll(t, restorers...), nil
 }
 
 // maxRenames bounds the lookups for a table that keeps being renamed.
@@ -101,7 +101,7 @@ func (v *View) fromSource(n ddl.Name, here event.Position, advice string, restor
 			return nil, stop(errcode.SchemaTableNotFound, "cannot look up the table's column names",
 				"grant SELECT on the table; if it was dropped, "+advice, missing)
 		}
-		if t = path.rewind(t, restorers...); t == nil {
+		if t = path.undoAll(t, restorers...); t == nil {
 			return nil, stop(errcode.SchemaAlteredLater,
 				"the table's definition for these rows is not in the schema history, and the later statement at "+path.last+" cannot be undone",
 				advice+"; to skip all changes up to that statement, "+remedy.Move(path.last), nil)
@@ -154,8 +154,8 @@ func (p *tablePath) follow(u *upcoming, srv ddl.Server) {
 	p.irreversible = undo == nil || len(p.undo) > maxUndo
 }
 
-// rewind turns the definition at the end of the path into that at its start, or nil.
-func (p *tablePath) rewind(t *ddl.Table, restorers ...restorer) *ddl.Table {
+// undoAll turns the definition at the end of the path into that at its start, or nil.
+func (p *tablePath) undoAll(t *ddl.Table, restorers ...restorer) *ddl.Table {
 	if p.irreversible {
 		return nil
 	}

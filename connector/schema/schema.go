@@ -47,11 +47,11 @@ type Options struct {
 // binlog.Tables and is not safe for concurrent use.
 type Builder struct {
 	opt    Options
-	known  map[string]*entry // by definition; those used since the last generation began
-	before map[string]*entry // the generation before
+	known  map[string]*entry // by definition; the newer half of the cache
+	before map[string]*entry // the older half
 	wrote  int               // version of the server that wrote the TABLE_MAP at hand, as in ddl.Server
 	weight int               // of known
-	limit  int               // of a generation
+	limit  int               // of each half
 }
 
 type entry struct {
@@ -70,12 +70,12 @@ type origin struct {
 	lineage event.Lineage
 }
 
-// generation bounds the bytes of the tables that are remembered of one generation, of which there are two (I9).
-const generation = 64 << 20
+// halfLimit bounds the bytes in each half of the table cache (I9).
+const halfLimit = 64 << 20
 
 // New returns a Builder.
 func New(opt Options) *Builder {
-	return &Builder{opt: opt, known: map[string]*entry{}, limit: generation}
+	return &Builder{opt: opt, known: map[string]*entry{}, limit: halfLimit}
 }
 
 // FullMetadata returns the statement that enables complete TABLE_MAP metadata,

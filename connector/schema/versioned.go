@@ -11,8 +11,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/errcode"
 )
 
-// live has the events of a table WITH SYSTEM VERSIONING show its present rows. That it is one says the history; where that does not know
-// the table, nothing is guessed of one that looks like it, since messages and their numbers depend on it (I5, I6).
+// live limits the events of a system-versioned table to its current rows. Only the
+// history can show that a table is versioned. live never guesses from the columns,
+// because messages and their ordinals depend on the answer (I5, I6).
 func (b *Builder) live(t *event.Table, n ddl.Name, joined bool) error {
 	end := endColumn(t, joined)
 	if end < 0 {

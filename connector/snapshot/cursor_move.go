@@ -91,9 +91,9 @@ func (l *Log) Rewound(ctx context.Context) error {
 	return err
 }
 
-// rewound drops all chunks. Their rows are read again for attached cursors, and
+// completeMove drops all chunks. Their rows are read again for attached cursors, and
 // owed to detached ones. l.mu is held.
-func (l *Log) rewound(ctx context.Context, v *view) (*view, error) {
+func (l *Log) completeMove(ctx context.Context, v *view) (*view, error) {
 	attached, detached, err := l.allCursors(ctx)
 	if err != nil {
 		return nil, err
@@ -145,7 +145,7 @@ func (l *Log) Recount(ctx context.Context, counts string) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	v, err := l.settle(ctx)
-	if err != nil || !v.otherwise(counts) {
+	if err != nil || !v.hasOtherNumbering(counts) {
 		return err
 	}
 	u := *v
@@ -153,15 +153,15 @@ func (l *Log) Recount(ctx context.Context, counts string) error {
 		return err
 	}
 	u.Moving.Above = v.Base
-	if _, err = l.rewound(ctx, &u); err != nil {
+	if _, err = l.completeMove(ctx, &u); err != nil {
 		return err
 	}
 	l.held.Store(false)
 	return nil
 }
 
-// otherwise reports whether a chunk's position belongs to another numbering.
-func (v *view) otherwise(counts string) bool {
+// hasOtherNumbering reports whether a chunk's position belongs to another numbering.
+func (v *view) hasOtherNumbering(counts string) bool {
 	return len(v.chunks) > 0 && v.chunks[len(v.chunks)-1].counts != counts // as all before it
 }
 
@@ -204,7 +204,7 @@ func (l *Log) Reset(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for n := from; ; n++ { // other generations are ignored, but a corrupt document's generation is unknown
+	for n := from; ; n++ { // other log IDs are ignored, but a corrupt document's log ID is unknown
 		data, err := l.keeper.Load(ctx, headName(n))
 		if err != nil && !errors.Is(err, ErrDamaged) {
 			return fmt.Errorf("snapshots: %w", err)

@@ -41,7 +41,7 @@ var errValue = errors.New("the server returned a value that is invalid for the c
 
 // append appends a value.
 func (c *column) append(dst []byte, f *mysql.FieldValue) ([]byte, error) {
-	if c.selectsEpoch() {
+	if c.selectsUnixTime() {
 		f = new(c.inUTC(f))
 	}
 	b := f.AsString()

@@ -46,7 +46,7 @@ func (r *Reader) Literals(fields []mysql.FieldValue) ([]string, error) {
 	out := make([]string, len(r.key))
 	for i, k := range r.key {
 		f, ok := fields[k], false
-		if r.columns[k].selectsEpoch() {
+		if r.columns[k].selectsUnixTime() {
 			f = r.columns[k].inUTC(&f)
 		}
 		if out[i], ok = r.columns[k].literal(&f); !ok {

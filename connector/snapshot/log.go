@@ -264,7 +264,7 @@ func (l *Log) settle(ctx context.Context) (*view, error) {
 			return nil, err
 		}
 		if highest(attached) >= v.Moving.Above && !l.undo {
-			v, err = l.rewound(ctx, v)
+			v, err = l.completeMove(ctx, v)
 		} else { // no cursor was moved
 			s := v.state
 			s.Moving = nil
@@ -400,7 +400,7 @@ func (l *Log) Append(ctx context.Context, c *Chunk) error {
 	if !v.current(&c.After) {
 		return ErrEnded
 	}
-	if v.otherwise(c.Counts) { // some cursors are brought on in the numbering of before still
+	if v.hasOtherNumbering(c.Counts) { // some cursors still replay in the previous numbering
 		l.held.Store(true)
 		return ErrEnded
 	}
@@ -452,9 +452,9 @@ func (l *Log) Status() Status {
 	return s
 }
 
-// newLife returns a generation ID that distinguishes documents from those saved
+// newLogID returns an ID that distinguishes documents from those saved
 // before a Reset.
-func newLife() string { return rand.Text() }
+func newLogID() string { return rand.Text() }
 
 // memory is a non-persistent Keeper without cursors.
 type memory struct {

@@ -336,8 +336,8 @@ func TestSweep(t *testing.T) {
 	}
 }
 
-// TestRewind: where cursors move nothing stays of the place of before, and what was not passed by all is read again.
-func TestRewind(t *testing.T) {
+// TestCursorMove: where cursors move nothing stays of the place of before, and what was not passed by all is read again.
+func TestCursorMove(t *testing.T) {
 	ctx := context.Background()
 	table := items(t)
 	begin := func(t *testing.T) (*box, *Log) {

@@ -54,7 +54,7 @@ func pieceName(n int64, i int) string { return fmt.Sprintf("%s-%d-%d", logDocume
 // state is what the document "snapshot" holds.
 type state struct {
 	Format   int       `json:"format"`
-	Life     string    `json:"life"`              // generation; chunk heads of other generations are ignored
+	Life     string    `json:"life"`              // the log ID; chunk heads with another are ignored
 	From     int64     `json:"from"`              // number of the first chunk of which documents may be left
 	First    int64     `json:"first"`             // number of the first live chunk
 	Base     int64     `json:"base,omitempty"`    // ordinals below it are of an earlier numbering
@@ -80,7 +80,7 @@ type moving struct {
 	Cursors map[string]int64 `json:"cursors,omitempty"` // all ordinals before the move; format 3
 }
 
-func newState() state { return state{Format: logFormat, Life: newLife(), From: 1, First: 1} }
+func newState() state { return state{Format: logFormat, Life: newLogID(), From: 1, First: 1} }
 
 func encodeState(s *state) ([]byte, error) {
 	if s.Format = logFormat; s.extended() {

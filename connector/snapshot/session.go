@@ -57,8 +57,8 @@ func (r *Reader) WithMode(sqlMode string) *Reader {
 
 const zeroTimestamp = "0000-00-00 00:00:00"
 
-// selectsEpoch reports whether the column is selected as seconds since 1970.
-func (c *column) selectsEpoch() bool { return c.neutral != "" && c.Type == event.TypeTimestamp2 }
+// selectsUnixTime reports whether the column is selected as seconds since 1970.
+func (c *column) selectsUnixTime() bool { return c.neutral != "" && c.Type == event.TypeTimestamp2 }
 
 // inUTC converts selected seconds to the text that a UTC session shows. It returns
 // NULL if they are invalid.
@@ -121,7 +121,7 @@ const clockChange = 12 * 60 * 60
 
 // timestampBounds converts a literal in UTC to seconds since 1970, and to comparisons
 // with local times. Those are wider only near a moment at which clocks go back.
-func timestampBounds(op, literal string) (epoch, above, below string) {
+func timestampBounds(op, literal string) (unixTime, above, below string) {
 	whole, fraction, _ := strings.Cut(strings.Trim(literal, "'"), ".")
 	if fraction != "" {
 		fraction = "." + fraction

@@ -131,16 +131,16 @@ func Versioned(r *bridge.Recipe) string {
 
 // ServerOptions returns the ring settings of a destination.
 func ServerOptions(d *config.Destination) server.DestinationOptions {
-	detach := d.DetachAfter.Value()
-	if detach == 0 {
-		detach = -1
+	leaveAfter := d.DetachAfter.Value()
+	if leaveAfter == 0 {
+		leaveAfter = -1
 	}
 	// Canal clients take large batches without waiting, so they need a full ring.
 	readAhead := int64(0)
 	if len(d.Sinks) > 0 {
 		readAhead = 1 << 20
 	}
-	return server.DestinationOptions{ReadAhead: readAhead, RingEvents: d.Ring.Events, RingBytes: int64(d.Ring.Bytes), DetachAfter: detach}
+	return server.DestinationOptions{ReadAhead: readAhead, RingEvents: d.Ring.Events, RingBytes: int64(d.Ring.Bytes), DetachAfter: leaveAfter}
 }
 
 // MatchTables returns a test for the tables that every list of validated patterns

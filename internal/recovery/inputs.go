@@ -114,9 +114,9 @@ const MaxSteps = 1000
 var ErrEndless = errcode.EngineFailed.New("recovery does not end; fix: report this as a bug")
 
 // Shared sets Revision if other nodes share the store, and returns s.
-func (s *Settings) Shared(store meta.Backend, revision state.Revision) *Settings {
+func (s *Settings) Shared(store meta.Backend, stamp state.Revision) *Settings {
 	if _, shared := store.(meta.Remote); shared {
-		s.Revision = &revision
+		s.Revision = &stamp
 	}
 	return s
 }

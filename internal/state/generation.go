@@ -11,7 +11,7 @@ import (
 
 const generationDocument = "generation"
 
-// Revision identifies the output settings that one node has for a destination.
+// Revision is the stamp of the output settings that one node has for a destination.
 type Revision struct {
 	Digest   string    `json:"digest"`
 	Secrets  string    `json:"secrets,omitempty"` // check value of the hash secrets; absent before 0.3
@@ -20,12 +20,12 @@ type Revision struct {
 	Modified time.Time `json:"modified,omitzero"`  // of the configuration file
 }
 
-// Same reports whether both revisions publish the same messages.
+// Same reports whether the settings of both stamps publish the same messages.
 func (r Revision) Same(other Revision) bool {
 	return r.Digest == other.Digest && (r.Secrets == other.Secrets || r.Secrets == "" || other.Secrets == "")
 }
 
-// Generation is the revision that a destination last ran with. It keeps a node
+// Generation is the stamp that a destination last ran with. It keeps a node
 // with an older file from undoing a change when it takes over.
 type Generation struct{ Revision }
 

@@ -16,16 +16,16 @@ func (s *Store) Acquire(ctx context.Context, destination string) (meta.Lease, er
 		return nil, err
 	}
 	s.Show(destination)
-	var loggedEpoch int64
+	var loggedTerm int64
 	for {
 		v := s.currentView()
 		if v.err != nil && !temporary(v.err) {
 			return nil, v.err
 		}
 		if row := v.leases[destination]; row.owned && row.session != s.session {
-			if row.epoch != loggedEpoch {
-				s.log.Info("standing by; another process owns the destination", "destination", destination, "owner", row.node, "epoch", row.epoch)
-				loggedEpoch = row.epoch
+			if row.term != loggedTerm {
+				s.log.Info("standing by; another process owns the destination", "destination", destination, "owner", row.node, "epoch", row.term)
+				loggedTerm = row.term
 			}
 		} else if v.assigned[destination] || !s.member() {
 			l, err := s.TryAcquire(ctx, destination)
@@ -65,7 +65,7 @@ func (s *Store) TryAcquire(ctx context.Context, destination string) (meta.Lease,
 	s.leases[destination] = l
 	s.wg.Go(l.watch)
 	s.pollNow()
-	s.log.Info("lease acquired", "destination", destination, "epoch", l.epoch)
+	s.log.Info("lease acquired", "destination", destination, "epoch", l.term)
 	return l, nil
 }
 
@@ -98,7 +98,7 @@ func (s *Store) take(c *conn, destination string) (*lease, error) {
 	if err != nil {
 		return nil, err
 	}
-	var epoch int64
+	var term int64
 	err = s.updateLease(c, destination, func(row *leaseRow, seen int64) error {
 		if row.revision < seen {
 			return errors.New("the state went back in time") // retried until the monitor has recorded it
@@ -109,7 +109,7 @@ func (s *Store) take(c *conn, destination string) (*lease, error) {
 				return err
 			}
 			if alive {
-				return &meta.OwnedError{Destination: destination, Owner: owner, Epoch: row.epoch, Since: time.Unix(row.acquiredAt, 0)}
+				return &meta.OwnedError{Destination: destination, Owner: owner, Epoch: row.term, Since: time.Unix(row.acquiredAt, 0)}
 			}
 		}
 		if s.member() {
@@ -118,15 +118,15 @@ func (s *Store) take(c *conn, destination string) (*lease, error) {
 			}
 			row.rollbackRevision = 0
 		}
-		row.epoch++
+		row.term++
 		row.revision++
-		row.session, row.acquiredAt, epoch = s.session, time.Now().Unix(), row.epoch
+		row.session, row.acquiredAt, term = s.session, time.Now().Unix(), row.term
 		return nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	return newLease(s, destination, epoch, sent), nil
+	return newLease(s, destination, term, sent), nil
 }
 
 func validDestination(name string) error {

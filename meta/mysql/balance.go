@@ -98,8 +98,8 @@ func (b *balancer) handOver(s *Store, targets map[string]int64, leases map[strin
 		return
 	}
 	for _, l := range held {
-		if target := targets[l.destination]; target != 0 && target != s.session && leases[l.destination].epoch == l.epoch {
-			s.log.Info("handing over destination", "destination", l.destination, "epoch", l.epoch, "reason", "rebalancing")
+		if target := targets[l.destination]; target != 0 && target != s.session && leases[l.destination].term == l.term {
+			s.log.Info("handing over destination", "destination", l.destination, "epoch", l.term, "reason", "rebalancing")
 			b.moving = l
 			l.Ask()
 			return

@@ -2,7 +2,7 @@
 // MySQL or MariaDB database that deployments can share:
 //
 //	_binlogmq_nodes   one row per process, which expires unless it is renewed
-//	_binlogmq_leases  one row per destination: its owner, epoch and revision
+//	_binlogmq_leases  one row per destination: its owner, term (column epoch) and revision
 //	_binlogmq_state   cursors and documents, split into parts
 //
 // # Leases
@@ -10,7 +10,7 @@
 // A destination is owned while its lease names a node that has not expired. With
 // the timeout T, a process renews its node every T/6, for T by the database's
 // clock. It trusts its leases for only 2T/3 after it sent the renewal, by its own
-// clock. Every write locks the lease and compares the epoch, so the database
+// clock. Every write locks the lease and compares the term, so the database
 // rejects a former owner whatever the clocks say.
 //
 // # Lost writes

@@ -136,7 +136,7 @@ func TestDatabaseFencesFormerOwner(t *testing.T) {
 	first := acquire(t, s, "shop").(*lease)
 	must(t, first.Release(limited(t)))
 	acquire(t, s, "shop")
-	stale := newLease(s, "shop", first.epoch, bootclock.Now())
+	stale := newLease(s, "shop", first.term, bootclock.Now())
 	must(t, stale.Err())
 	expectCode(t, stale.write(limited(t), func(*conn, int64) error { return nil }), errcode.StateLeaseLost)
 }

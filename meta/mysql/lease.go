@@ -22,21 +22,21 @@ type lease struct {
 	*leasestate.State
 	s           *Store
 	destination string
-	epoch       int64
+	term        int64
 	writing     *semaphore.Weighted // writes wait here instead of at the row lock
 }
 
-func newLease(s *Store, destination string, epoch int64, sent time.Duration) *lease {
+func newLease(s *Store, destination string, term int64, sent time.Duration) *lease {
 	state := leasestate.New(sent, leasestate.Options{
 		TTL: func() time.Duration { return s.opt.LeaseTimeout * 2 / 3 },
 		Expired: func(_, _ time.Duration) error {
-			return fmt.Errorf("%w: the lease (epoch %d) could not be renewed in time", meta.ErrFenced, epoch)
+			return fmt.Errorf("%w: the lease (epoch %d) could not be renewed in time", meta.ErrFenced, term)
 		},
 	})
-	return &lease{State: state, s: s, destination: destination, epoch: epoch, writing: semaphore.NewWeighted(1)}
+	return &lease{State: state, s: s, destination: destination, term: term, writing: semaphore.NewWeighted(1)}
 }
 
-func (l *lease) Epoch() int64 { return l.epoch }
+func (l *lease) Epoch() int64 { return l.term }
 
 // extend never revives an expired lease, which may have another owner by now.
 func (l *lease) extend(sent time.Duration) {
@@ -49,7 +49,7 @@ func (l *lease) extend(sent time.Duration) {
 func (l *lease) watch() {
 	l.Watch()
 	if err := l.Err(); !errors.Is(err, leasestate.ErrReleased) {
-		l.s.log.Error("lease lost; stopping destination", "destination", l.destination, "epoch", l.epoch, "error", err)
+		l.s.log.Error("lease lost; stopping destination", "destination", l.destination, "epoch", l.term, "error", err)
 	}
 }
 
@@ -59,8 +59,8 @@ func (l *lease) contradiction(row leaseRow, seen int64) error {
 	switch {
 	case row.revision < seen:
 		return fmt.Errorf("%w: the state went back from revision %d to %d", meta.ErrFenced, seen, row.revision)
-	case row.epoch != l.epoch || row.session != l.s.session:
-		return fmt.Errorf("%w: the state database no longer shows the lease of epoch %d", meta.ErrFenced, l.epoch)
+	case row.term != l.term || row.session != l.s.session:
+		return fmt.Errorf("%w: the state database no longer shows the lease of epoch %d", meta.ErrFenced, l.term)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (l *lease) write(ctx context.Context, change func(c *conn, revision int64) 
 func (l *lease) Release(ctx context.Context) error {
 	s := l.s
 	l.End(leasestate.ErrReleased)
-	err := s.attempt(ctx, s.renewTimeout(), func(c *conn) error { return s.free(c, l.destination, l.epoch) })
+	err := s.attempt(ctx, s.renewTimeout(), func(c *conn) error { return s.free(c, l.destination, l.term) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.leases[l.destination] == l {
@@ -111,8 +111,8 @@ func (l *lease) Release(ctx context.Context) error {
 	return err
 }
 
-func (s *Store) free(c *conn, destination string, epoch int64) error {
-	return c.exec("UPDATE {leases} SET session = 0 WHERE {ours} AND destination = %s AND session = %s AND epoch = %s", destination, s.session, epoch)
+func (s *Store) free(c *conn, destination string, term int64) error {
+	return c.exec("UPDATE {leases} SET session = 0 WHERE {ours} AND destination = %s AND session = %s AND epoch = %s", destination, s.session, term)
 }
 
 func (s *Store) heldLeases() (held []*lease) {

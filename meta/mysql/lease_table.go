@@ -2,7 +2,7 @@ package mysql
 
 // leaseRow is a row of the lease table. A missing row is the zero value.
 type leaseRow struct {
-	session, epoch, acquiredAt, revision, rollbackRevision int64
+	session, term, acquiredAt, revision, rollbackRevision int64
 
 	owned bool   // the session has not expired; only readLeases sets this and node
 	node  string // the owner's name
@@ -11,7 +11,7 @@ type leaseRow struct {
 const leaseColumns = "session, epoch, acquired_at, revision, rollback_revision"
 
 func scanLease(r row) leaseRow {
-	return leaseRow{session: r.number(0), epoch: r.number(1), acquiredAt: r.number(2), revision: r.number(3), rollbackRevision: r.number(4)}
+	return leaseRow{session: r.number(0), term: r.number(1), acquiredAt: r.number(2), revision: r.number(3), rollbackRevision: r.number(4)}
 }
 
 // readLeases returns the deployment's leases by destination.
@@ -56,7 +56,7 @@ func (s *Store) updateLease(c *conn, destination string, change func(row *leaseR
 			return err
 		}
 		return c.exec("UPDATE {leases} SET session = %s, epoch = %s, acquired_at = %s, revision = %s, rollback_revision = %s WHERE {ours} AND destination = %s",
-			l.session, l.epoch, l.acquiredAt, l.revision, l.rollbackRevision, destination)
+			l.session, l.term, l.acquiredAt, l.revision, l.rollbackRevision, destination)
 	})
 	if err == nil {
 		s.noteRevision(destination, l.revision)

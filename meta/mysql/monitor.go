@@ -166,7 +166,7 @@ func (s *Store) freeAbandoned(c *conn, rows map[string]leaseRow) error {
 		_, held := s.leases[name]
 		s.mu.Unlock()
 		if row.session == s.session && !held {
-			if err := s.free(c, name, row.epoch); err != nil {
+			if err := s.free(c, name, row.term); err != nil {
 				return err
 			}
 		}

@@ -6,7 +6,7 @@
 // Under the root, with names escaped by meta.Escape:
 //
 //	destinations/D/owner            ephemeral: the current owner
-//	destinations/D/epoch            the number of owners so far
+//	destinations/D/epoch            the term: the number of owners so far
 //	destinations/D/subscriptions/C  the cursor of client C, compressed if large
 //	destinations/D/canal/C          Canal's last cursor of C, before binlogmq replaced it
 //	nodes/SESSION                   ephemeral: a process, its weight and its destinations
@@ -21,7 +21,7 @@
 //
 // # Leases
 //
-// A process acquires a destination by creating owner and incrementing epoch in
+// A process acquires a destination by creating owner and incrementing the term in
 // one transaction. Every write is conditional on both, so ZooKeeper rejects the
 // writes of a former owner.
 //

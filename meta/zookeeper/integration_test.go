@@ -236,7 +236,7 @@ func TestBelievingOwnerIsFenced(t *testing.T) {
 		t.Fatal(err)
 	}
 	lb := acquire(t, b)
-	stale := newLease(a, la.destination, la.epoch, la.version, bootclock.Now())
+	stale := newLease(a, la.destination, la.term, la.version, bootclock.Now())
 	op := []any{&zk.SetDataRequest{Path: must(a.record(shop)), Data: []byte("x"), Version: -1}}
 	if err := stale.do(ctx, op); !errors.Is(err, meta.ErrFenced) {
 		t.Fatalf("an earlier epoch wrote: %v", err)
@@ -412,7 +412,7 @@ func TestDamaged(t *testing.T) {
 	if err := l.Release(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := s.conn.Set(s.epoch(shop.Destination), []byte("many"), -1); err != nil {
+	if _, err := s.conn.Set(s.termPath(shop.Destination), []byte("many"), -1); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := s.Acquire(ctx, shop.Destination); err == nil || !strings.Contains(err.Error(), "epoch") {

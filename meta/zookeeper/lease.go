@@ -29,29 +29,29 @@ type lease struct {
 	*leasestate.State
 	s           *Store
 	destination string
-	epoch       int64
-	version     int32 // of the epoch node; the owner node has version 0
+	term        int64
+	version     int32 // of the term's node; the owner node has version 0
 	wg          sync.WaitGroup
 }
 
-func newLease(s *Store, destination string, epoch int64, version int32, sent time.Duration) *lease {
+func newLease(s *Store, destination string, term int64, version int32, sent time.Duration) *lease {
 	state := leasestate.New(sent, leasestate.Options{
 		TTL: s.hold,
 		Expired: func(age, ttl time.Duration) error {
 			return fmt.Errorf("%w: the lease (epoch %d) was last renewed %v ago and expired after %v",
-				meta.ErrFenced, epoch, age.Round(time.Millisecond), ttl)
+				meta.ErrFenced, term, age.Round(time.Millisecond), ttl)
 		},
 		OnLoss: func(err error) {
-			s.log.Error("lease lost; stopping destination", "destination", destination, "epoch", epoch, "error", err)
+			s.log.Error("lease lost; stopping destination", "destination", destination, "epoch", term, "error", err)
 		},
 	})
-	return &lease{State: state, s: s, destination: destination, epoch: epoch, version: version}
+	return &lease{State: state, s: s, destination: destination, term: term, version: version}
 }
 
 // ask requests that the holder release the lease gracefully.
 func (l *lease) ask(why string) {
 	if l.Ask() {
-		l.s.log.Info("handing over destination", "destination", l.destination, "epoch", l.epoch, "reason", why)
+		l.s.log.Info("handing over destination", "destination", l.destination, "epoch", l.term, "reason", why)
 	}
 }
 
@@ -65,7 +65,7 @@ func (l *lease) isAsked() bool {
 }
 
 // Epoch implements meta.Lease.
-func (l *lease) Epoch() int64 { return l.epoch }
+func (l *lease) Epoch() int64 { return l.term }
 
 // do executes ops only if the lease is still held, which also confirms the
 // lease. Errors from ops are returned unchanged.
@@ -76,14 +76,14 @@ func (l *lease) do(ctx context.Context, ops []any) error {
 	sent := bootclock.Now()
 	failed, err := l.s.multi(ctx, append([]any{
 		&zk.CheckVersionRequest{Path: l.s.owner(l.destination), Version: 0},
-		&zk.CheckVersionRequest{Path: l.s.epoch(l.destination), Version: l.version},
+		&zk.CheckVersionRequest{Path: l.s.termPath(l.destination), Version: l.version},
 	}, ops...)...)
 	switch {
 	case err == nil, failed >= 2:
 		l.Renew(sent)
 		return err
 	case failed >= 0: // I8
-		l.End(fmt.Errorf("%w: ZooKeeper refused the lease of epoch %d: %w", meta.ErrFenced, l.epoch, err))
+		l.End(fmt.Errorf("%w: ZooKeeper refused the lease of epoch %d: %w", meta.ErrFenced, l.term, err))
 		return l.Err()
 	}
 	return err
@@ -122,9 +122,9 @@ func (l *lease) Release(ctx context.Context) error {
 		v.hide(ctx, l)
 	}
 	at := l.s.owner(l.destination)
-	// The epoch keeps this from touching a later owner.
+	// The term keeps this from touching a later owner.
 	_, err := l.s.multi(ctx,
-		&zk.CheckVersionRequest{Path: l.s.epoch(l.destination), Version: l.version},
+		&zk.CheckVersionRequest{Path: l.s.termPath(l.destination), Version: l.version},
 		&zk.DeleteRequest{Path: at, Version: 0})
 	if err == nil || errors.Is(err, zk.ErrNoNode) || errors.Is(err, zk.ErrBadVersion) {
 		return nil
@@ -139,9 +139,9 @@ func (s *Store) Acquire(ctx context.Context, destination string) (meta.Lease, er
 		s.balance.offer(destination)
 	}
 	told := ""
-	waiting := func(by string, epoch int64) {
+	waiting := func(by string, term int64) {
 		if told != by {
-			s.log.Info("standing by; another process owns the destination", "destination", destination, "owner", by, "epoch", epoch)
+			s.log.Info("standing by; another process owns the destination", "destination", destination, "owner", by, "epoch", term)
 			told = by
 		}
 	}
@@ -247,30 +247,30 @@ func (s *Store) try(ctx context.Context, destination string) (_ *lease, changed 
 	if err := s.ensure(ctx, s.subscriptions(destination), s.acl); err != nil {
 		return nil, nil, err
 	}
-	ownerAt, epochAt := s.owner(destination), s.epoch(destination)
-	last, err := s.get(ctx, epochAt)
+	ownerAt, termAt := s.owner(destination), s.termPath(destination)
+	last, err := s.get(ctx, termAt)
 	if errors.Is(err, zk.ErrNoNode) {
-		_, err = call(ctx, s, func() (string, error) { return s.conn.Create(epochAt, []byte("0"), 0, s.acl) })
+		_, err = call(ctx, s, func() (string, error) { return s.conn.Create(termAt, []byte("0"), 0, s.acl) })
 		if err == nil || errors.Is(err, zk.ErrNodeExists) {
-			last, err = s.get(ctx, epochAt)
+			last, err = s.get(ctx, termAt)
 		}
 	}
 	if err != nil {
-		return nil, nil, s.explain(err, epochAt)
+		return nil, nil, s.explain(err, termAt)
 	}
 	n, err := strconv.ParseInt(string(last.data), 10, 64)
 	if err != nil || n < 0 {
-		return nil, nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s holds %.40q, not a lease epoch; fix: set it to the highest epoch in the logs", epochAt, last.data)
+		return nil, nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s holds %.40q, not a lease epoch; fix: set it to the highest epoch in the logs", termAt, last.data)
 	}
-	epoch := n + 1
-	text, err := json.Marshal(owner{Node: s.opt.Node, Epoch: epoch, Since: time.Now().UTC()})
+	term := n + 1
+	text, err := json.Marshal(owner{Node: s.opt.Node, Epoch: term, Since: time.Now().UTC()})
 	if err != nil {
 		return nil, nil, err
 	}
 	sent := bootclock.Now()
 	failed, err := s.multi(ctx,
 		&zk.CreateRequest{Path: ownerAt, Data: text, Acl: s.acl, Flags: zk.FlagEphemeral},
-		&zk.SetDataRequest{Path: epochAt, Data: strconv.AppendInt(nil, epoch, 10), Version: last.stat.Version})
+		&zk.SetDataRequest{Path: termAt, Data: strconv.AppendInt(nil, term, 10), Version: last.stat.Version})
 	switch {
 	case err == nil:
 		s.mu.Lock()
@@ -278,12 +278,12 @@ func (s *Store) try(ctx context.Context, destination string) (_ *lease, changed 
 		if s.closed {
 			return nil, nil, errClosed
 		}
-		l := newLease(s, destination, epoch, last.stat.Version+1, sent)
+		l := newLease(s, destination, term, last.stat.Version+1, sent)
 		s.leases[destination] = l
 		l.wg.Go(l.heartbeat)
 		l.wg.Go(l.Watch)
 		s.hub.pokeAll()
-		s.log.Info("lease acquired", "destination", destination, "epoch", l.epoch)
+		s.log.Info("lease acquired", "destination", destination, "epoch", l.term)
 		return l, nil, nil
 	case failed == 1 && errors.Is(err, zk.ErrBadVersion):
 		return nil, nil, errLater
@@ -297,9 +297,9 @@ func (s *Store) try(ctx context.Context, destination string) (_ *lease, changed 
 // other processes until the session ends.
 func (s *Store) clean(ctx context.Context, destination string) error {
 	// Read this first, so that a lease acquired concurrently makes look fail.
-	last, err := s.get(ctx, s.epoch(destination))
+	last, err := s.get(ctx, s.termPath(destination))
 	if err != nil {
-		return s.explain(err, s.epoch(destination))
+		return s.explain(err, s.termPath(destination))
 	}
 	s.mu.Lock()
 	used := s.leases[destination] != nil || s.taking[destination]
@@ -326,7 +326,7 @@ func (s *Store) look(ctx context.Context, destination string, version int32) (*l
 		return nil, nil, s.explain(err, at)
 	case n.stat.EphemeralOwner == s.conn.SessionID():
 		// An answer was lost, or a lease that could not be proven; nothing of ours writes on its strength.
-		_, err := s.multi(ctx, &zk.CheckVersionRequest{Path: s.epoch(destination), Version: version}, &zk.DeleteRequest{Path: at, Version: 0})
+		_, err := s.multi(ctx, &zk.CheckVersionRequest{Path: s.termPath(destination), Version: version}, &zk.DeleteRequest{Path: at, Version: 0})
 		if err != nil && !errors.Is(err, zk.ErrNoNode) && !errors.Is(err, zk.ErrBadVersion) {
 			return nil, nil, s.explain(err, at)
 		}

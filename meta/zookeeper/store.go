@@ -261,7 +261,7 @@ func (s *Store) dir(destination string) string {
 
 func (s *Store) owner(destination string) string { return s.dir(destination) + "/owner" }
 
-func (s *Store) epoch(destination string) string { return s.dir(destination) + "/epoch" }
+func (s *Store) termPath(destination string) string { return s.dir(destination) + "/epoch" }
 
 func (s *Store) subscriptions(destination string) string {
 	return s.dir(destination) + "/subscriptions"

@@ -37,7 +37,7 @@ type conn struct {
 	s    *Server
 	n    net.Conn
 	log  *slog.Logger
-	used map[server.Identity]bool // attached
+	used map[server.Identity]bool // see Server.addUser
 	idle time.Duration
 	out  []byte              // for short answers
 	room *semaphore.Weighted // for the bodies of requests that wait
@@ -286,9 +286,9 @@ func (c *conn) subscribe(ctx context.Context, id server.Identity, filter string)
 func (c *conn) use(ctx context.Context, id server.Identity, filter string, m server.Matcher) error {
 	first := !c.used[id]
 	if first {
-		// Attach before Subscribe, so that another connection closing concurrently
+		// Register before Subscribe, so that another connection closing concurrently
 		// does not disconnect the subscription.
-		c.s.attach(id)
+		c.s.addUser(id)
 		c.used[id] = true
 	}
 	err := c.s.o.Upstream.Subscribe(ctx, id, filter, server.WithMatcher(m), server.WithoutRepeatedBegin())
@@ -301,7 +301,7 @@ func (c *conn) use(ctx context.Context, id server.Identity, filter string, m ser
 // letGo ends the connection's use of a subscription.
 func (c *conn) letGo(id server.Identity) {
 	delete(c.used, id)
-	if err := c.s.detach(id); err != nil {
+	if err := c.s.removeUser(id); err != nil {
 		c.log.Warn("canal: subscription left", "destination", id.Destination, "client", id.Client, "error", err)
 	}
 }

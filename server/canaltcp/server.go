@@ -253,8 +253,8 @@ type use struct {
 	gate        sync.Mutex // held while the subscription is being disconnected
 }
 
-// attach notes that the connection uses the subscription. It waits while that is being disconnected.
-func (s *Server) attach(id server.Identity) {
+// addUser notes that the connection uses the subscription. It waits while that is being disconnected.
+func (s *Server) addUser(id server.Identity) {
 	s.mu.Lock()
 	u := s.uses[id]
 	if u == nil {
@@ -272,9 +272,9 @@ func (u *use) settle() {
 	defer u.gate.Unlock()
 }
 
-// detach undoes attach. The last connection to detach disconnects the
+// removeUser undoes addUser. The last connection to leave disconnects the
 // subscription so that it does not block the ring.
-func (s *Server) detach(id server.Identity) error {
+func (s *Server) removeUser(id server.Identity) error {
 	s.mu.Lock()
 	u := s.uses[id]
 	u.connections--

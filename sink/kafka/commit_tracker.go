@@ -18,7 +18,7 @@ type commitTracker struct {
 	mu      sync.Mutex
 	state   producerState
 	acked   mark // by the owner
-	highest mark // last message known to be committed in this generation
+	highest mark // last message known to be committed in this series
 	claimed bool // this process has committed a cursor record
 	taken   *takeover
 

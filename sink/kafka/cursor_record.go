@@ -17,8 +17,8 @@ var cursorKey = []byte("cursor")
 // has committed. It is authoritative; producerState may be older.
 type cursorRecord struct {
 	Version    int    `json:"v"`
-	Generation int64  `json:"generation"`         // increases whenever a replay may differ
-	Sequence   *int64 `json:"sequence,omitempty"` // of the last message committed; absent: none in this generation
+	Generation int64  `json:"generation"`         // numbers the series of records; increases whenever a replay may differ
+	Sequence   *int64 `json:"sequence,omitempty"` // of the last message committed; absent: none in this series
 	Sub        uint16 `json:"sub,omitempty"`
 	Owner      string `json:"owner"` // the process that wrote it
 	Time       int64  `json:"time"`  // Unix milliseconds; informational
@@ -50,7 +50,7 @@ type producerState struct {
 	Destination string `json:"destination"`
 	Sink        string `json:"sink"`
 	Generation  int64  `json:"generation"`
-	Sequence    *int64 `json:"sequence,omitempty"` // of the last message acknowledged in this generation
+	Sequence    *int64 `json:"sequence,omitempty"` // of the last message acknowledged in this series
 	Sub         uint16 `json:"sub,omitempty"`
 }
 

@@ -35,7 +35,7 @@ type outcome uint8
 const (
 	found      outcome = iota
 	truncated          // confirmed messages are missing, or a new leader is catching up
-	superseded         // a newer epoch of this producer has written
+	superseded         // a newer producer epoch has written
 	unknowable         // the evidence is gone
 )
 

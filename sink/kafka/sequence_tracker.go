@@ -7,7 +7,7 @@ import (
 )
 
 // producerIdentity identifies a sequenced sink to a cluster. It is saved before
-// its first use, and every restart reuses it with the same epoch. Two processes
+// its first use, and every restart reuses its producer epoch. Two processes
 // with one identity cannot write duplicates, because a message always has the
 // same sequence.
 type producerIdentity struct {

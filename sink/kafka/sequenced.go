@@ -59,7 +59,7 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 		return false, err
 	}
 	if id := &next.id; reason != "" {
-		// The same producer ID with a higher epoch fences the previous identity.
+		// The same ID with a higher producer epoch fences the previous identity.
 		if id.epoch < math.MaxInt16 {
 			id.epoch++
 		} else if id.producerID, id.epoch, err = s.newProducerID(ctx, s.admin); err != nil {

@@ -129,7 +129,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 		}
 		for ses.err == nil && !ses.fits(size) {
 			if ses.txn != nil {
-				ses.txn.press()
+				ses.txn.requestRoom()
 			}
 			ses.wakeForBacklog()
 			ses.mu.Unlock()

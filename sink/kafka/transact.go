@@ -50,7 +50,7 @@ type transactor struct {
 
 	next       time.Time // no commit before, unless something presses
 	armed      time.Time // when the goroutine looks by itself; zero: never
-	pressed    bool      // the owner waits for room
+	needsRoom  bool      // the owner waits for room
 	completing bool      // committed messages are being completed, which frees room
 	flushing   bool      // a flush is waiting
 	finishing  bool      // the owner stops
@@ -178,7 +178,7 @@ func (t *transactor) settle() {
 	}
 	if !t.open {
 		if len(t.waiting) == 0 {
-			t.pressed, t.flushing = false, false
+			t.needsRoom, t.flushing = false, false
 			return
 		}
 		n := t.bound
@@ -191,7 +191,7 @@ func (t *transactor) settle() {
 		t.admit(n)
 	}
 	now := time.Now()
-	full := t.bytes >= t.ses.s.o.MaxTransactionBytes || t.pressed || t.flushing
+	full := t.bytes >= t.ses.s.o.MaxTransactionBytes || t.needsRoom || t.flushing
 	if t.whole && (full || t.finishing || !now.Before(t.next)) || !t.whole && (full || now.Sub(t.started) >= t.ses.s.o.TransactionTimeout/2) {
 		t.close()
 		return
@@ -221,7 +221,7 @@ func (t *transactor) due() time.Time {
 // close seals the open transaction and sends its cursor record last. The caller
 // holds mu.
 func (t *transactor) close() {
-	t.closing, t.pressed = true, false
+	t.closing, t.needsRoom = true, false
 	t.next = time.Now().Add(t.ses.s.o.CommitInterval)
 	if !t.whole && !t.spreading {
 		t.spreading = true
@@ -388,7 +388,7 @@ func (t *transactor) commit() error {
 	}
 	t.members = t.members[:0]
 	t.open, t.closing, t.bytes = false, false, 0
-	t.pressed = false
+	t.needsRoom = false
 	t.completing = true
 	t.settle()
 	ses.mu.Unlock()
@@ -485,14 +485,14 @@ func (s *Sink) Yield() {
 	if t := s.transactor(); t != nil {
 		t.ses.mu.Lock()
 		defer t.ses.mu.Unlock()
-		t.press()
+		t.requestRoom()
 	}
 }
 
-// press asks for room. Caller holds mu.
-func (t *transactor) press() {
+// requestRoom asks for room. Caller holds mu.
+func (t *transactor) requestRoom() {
 	if !t.closing && !t.completing {
-		t.pressed = true
+		t.needsRoom = true
 		t.settle()
 	}
 }

@@ -32,7 +32,7 @@ func (s *Sink) Settled(ctx context.Context, state []byte) error {
 	acked, committed := was.mark(), taken.cursor.mark()
 	switch {
 	case taken.cursor.Generation > was.Generation:
-		return newerGeneration(taken.cursor.Generation, was.Generation)
+		return newerSeries(taken.cursor.Generation, was.Generation)
 	case committed.less(acked):
 		return s.cursorBehind(committed, acked)
 	case committed != acked:
@@ -77,7 +77,7 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	case how == sink.Moved:
 		why = "cursor moved"
 	case taken.found && taken.cursor.Generation > was.Generation:
-		return false, newerGeneration(taken.cursor.Generation, was.Generation)
+		return false, newerSeries(taken.cursor.Generation, was.Generation)
 	case committed.less(acked):
 		return false, s.cursorBehind(committed, acked)
 	case how == sink.Changed && committed != acked:
@@ -94,7 +94,7 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	return fresh, s.install(ctx, func() { s.commits.begin(t, acked, committed, taken) })
 }
 
-func newerGeneration(there, saved int64) error {
+func newerSeries(there, saved int64) error {
 	return stopError(errcode.KafkaFenced, wire.PartitionID{}, fmt.Errorf("%w: the cursor in Kafka has generation %d, and the saved cursor has %d", ErrSuperseded, there, saved),
 		"stop the other process if there is one; then restore the newer cursor, or "+resetRemedy)
 }

@@ -47,13 +47,13 @@ func (ses *session) takeOver() bool {
 		}
 	}
 	ct.mu.Lock()
-	generation, highest := ct.state.Generation, ct.highest
+	series, highest := ct.state.Generation, ct.highest
 	ct.mu.Unlock()
 	var resume mark
 	switch {
-	case taken.found && taken.cursor.Generation > generation:
-		return fail(newerGeneration(taken.cursor.Generation, generation))
-	case taken.found && taken.cursor.Generation == generation:
+	case taken.found && taken.cursor.Generation > series:
+		return fail(newerSeries(taken.cursor.Generation, series))
+	case taken.found && taken.cursor.Generation == series:
 		resume = taken.cursor.mark()
 	}
 	if resume.less(highest) {

@@ -59,8 +59,8 @@ func (s *Sink) ReadBack(ctx context.Context, topic string, partition int32, from
 	return cmp.Or(visitErr, err)
 }
 
-// rewindSteps are tried in order to find an entry before the wanted ones.
-var rewindSteps = []time.Duration{2 * time.Minute, time.Hour, 24 * time.Hour}
+// lookbackSteps are tried in order to find an entry before the wanted ones.
+var lookbackSteps = []time.Duration{2 * time.Minute, time.Hour, 24 * time.Hour}
 
 const recentEntries = 100
 
@@ -86,11 +86,11 @@ func findStart(ctx context.Context, back backend, topic string, from sink.From) 
 				return errProbed
 			})
 		})
-		if found != (wire.From{}) || !errors.Is(err, errProbed) || step == len(rewindSteps) {
+		if found != (wire.From{}) || !errors.Is(err, errProbed) || step == len(lookbackSteps) {
 			return found
 		}
 		// Count back from a stored message. A scan that starts after the last one would wait.
-		candidate = wire.From{Back: max(0, time.Since(cmp.Or(from.Since, published))) + rewindSteps[step]}
+		candidate = wire.From{Back: max(0, time.Since(cmp.Or(from.Since, published))) + lookbackSteps[step]}
 	}
 }
 

@@ -21,8 +21,8 @@ const (
 	// before the last saved receipt.
 	shortScanEntries = 1000
 	longScanEntries  = 64_000
-	shortRewind      = time.Minute
-	longRewind       = time.Hour
+	shortLookback    = time.Minute
+	longLookback     = time.Hour
 
 	// maxReplayDistance bounds how far the broker's last ID can plausibly be ahead
 	// of a replayed message: 16 million changes. Sequences from another epoch or
@@ -43,7 +43,7 @@ func (s *Sink) scanTail(ctx context.Context, back backend, where string, id int6
 	best := &proof{}
 	var failed error
 	ago := max(time.Since(s.tracker.lastReceiptTime()), 0) // the clock may have been set back
-	for _, from := range []wire.From{{Entries: shortScanEntries}, {Entries: longScanEntries}, {Back: ago + shortRewind}, {Back: ago + longRewind}, {}} {
+	for _, from := range []wire.From{{Entries: shortScanEntries}, {Entries: longScanEntries}, {Back: ago + shortLookback}, {Back: ago + longLookback}, {}} {
 		p := &proof{}
 		err := back.scan(ctx, where, from, func(e *wire.Stored) error {
 			if string(e.Producer) != name {

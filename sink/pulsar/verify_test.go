@@ -225,7 +225,7 @@ func TestTailScanWidens(t *testing.T) {
 			switch {
 			case from.Entries > 0:
 				return emits(50, 100), nil
-			case from.Back > 0 && from.Back < longRewind:
+			case from.Back > 0 && from.Back < longLookback:
 				return nil, silent
 			}
 			return emits(1, 100), nil

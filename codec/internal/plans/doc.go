@@ -3,6 +3,6 @@
 //
 // The key is the table pointer, because tables are immutable and a new
 // definition creates a new table. To stay bounded under repeated schema
-// changes, the cache keeps two generations and drops the older when the newer
+// changes, the cache has two halves and drops the older when the newer
 // is full.
 package plans

@@ -7,8 +7,8 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// generation is how much weight one generation may hold. Two of them are kept at most.
-const generation = 8 << 20
+// halfLimit is the weight that each half of the cache may hold.
+const halfLimit = 8 << 20
 
 // Cache maps tables to plans of type P. It is safe for concurrent use; build
 // may run more than once for a table, and one of the results is kept.
@@ -33,7 +33,7 @@ type entry[P any] struct {
 // New returns an empty cache. build makes the plan of a table and estimates
 // the bytes that it occupies.
 func New[P any](build func(*event.Table) (*P, int)) *Cache[P] {
-	return &Cache[P]{build: build, limit: generation, young: map[*event.Table]*entry[P]{}}
+	return &Cache[P]{build: build, limit: halfLimit, young: map[*event.Table]*entry[P]{}}
 }
 
 // Get returns the plan of t.

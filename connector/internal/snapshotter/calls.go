@@ -17,7 +17,7 @@ type call struct {
 	done chan error
 }
 
-// callQueue passes calls to the attached Stream.
+// callQueue passes calls to the current Stream.
 type callQueue struct {
 	nonempty atomic.Bool
 

@@ -19,7 +19,7 @@ var errInvalidated = errors.New("the chunk must be read again")
 
 func invalidated(reason string) error { return fmt.Errorf("%w: %s", errInvalidated, reason) }
 
-var errDetached = invalidated("the source connection was lost")
+var errDisconnected = invalidated("the source connection was lost")
 
 // quietAttempts is how often an expected failure recurs before it is reported.
 const quietAttempts = 5

@@ -23,7 +23,7 @@ func (t *task) scanWith(ctx context.Context, source *tableread.Scan) error {
 	// The scan cannot outlive its stream, and the next stream may need its connections.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(t.stream.attached, func() { cancel(errDetached) })()
+	defer context.AfterFunc(t.stream.connected, func() { cancel(errDisconnected) })()
 	for begin := time.Now(); ; {
 		scan := &keylessScan{task: t}
 		w, err := t.openWindow(ctx, func(s *Stream, w *window) {

@@ -47,8 +47,8 @@ type Stream struct {
 	runner *Runner
 	ctx    context.Context // the reader's; canceling a job must not interrupt a save
 
-	attached context.Context // ends with Detach; workers may use it
-	detach   context.CancelFunc
+	connected  context.Context // ends with Detach; workers may use it
+	disconnect context.CancelFunc
 
 	waiting  []call
 	saved    *snapshot.Chunk // set by a call: the chunk to insert next
@@ -65,7 +65,7 @@ type Stream struct {
 // Attach connects the binlog reader. The snapshot log must be loaded.
 func (r *Runner) Attach(ctx context.Context, source Source) *Stream {
 	s := &Stream{Source: source, runner: r, ctx: ctx}
-	s.attached, s.detach = context.WithCancel(ctx)
+	s.connected, s.disconnect = context.WithCancel(ctx)
 	s.reset()
 	// All subscriptions receive the changes that precede the destination's first
 	// snapshot, so that snapshot can omit those rows.
@@ -78,7 +78,7 @@ func (r *Runner) Attach(ctx context.Context, source Source) *Stream {
 
 // Detach ends the Stream. Chunks in progress are read again.
 func (s *Stream) Detach() {
-	s.detach()
+	s.disconnect()
 	s.runner.calls.handOver(nil, s.waiting)
 }
 
@@ -187,7 +187,7 @@ func (s *Stream) openWindow(name ddl.Name) *window {
 func (s *Stream) await(w *window, high event.Position) error {
 	switch {
 	case w.stream != s:
-		return errDetached
+		return errDisconnected
 	case high.ServerUUID != s.End.ServerUUID:
 		return invalidated("the source server changed")
 	case w.invalid != "":

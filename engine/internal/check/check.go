@@ -68,7 +68,7 @@ type Options struct {
 
 // All checks a whole configuration.
 func All(ctx context.Context, cfg *config.Config, opts Options) []Finding {
-	c := &checker{section: "configuration", revision: opts.Revision}
+	c := &checker{section: "configuration", stamp: opts.Revision}
 	cfg, err := cfg.Resolve()
 	if c.failed(err) {
 		return c.findings
@@ -105,7 +105,7 @@ type checker struct {
 	server  *server.Server // never started; bridges need a client
 	update  *Update        // set while a reload is checked
 
-	revision func(*config.Config, *config.Destination) state.Revision // nil in a reload, which chooses one now
+	stamp func(*config.Config, *config.Destination) state.Revision // nil in a reload, which chooses one now
 
 	section    string
 	findings   []Finding

@@ -68,8 +68,8 @@ func (c *checker) start(ctx context.Context, d *config.Destination, source *conn
 // savedState rehearses a start with the planner that a run uses.
 func (c *checker) savedState(ctx context.Context, d *state.Destination, source factory.Source, publishers []*factory.Publisher) (empty bool) {
 	settings := executor.NewSettings(c.cfg, d.Config, publishers)
-	if c.revision != nil {
-		settings.Shared(d.Store, c.revision(c.cfg, d.Config))
+	if c.stamp != nil {
+		settings.Shared(d.Store, c.stamp(c.cfg, d.Config))
 	}
 	x := &executor.Executor{Destination: d, Source: source, Settings: func() *recovery.Settings { return settings }}
 	survey, err := x.Survey(ctx)

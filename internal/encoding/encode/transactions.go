@@ -69,7 +69,7 @@ func (c *transactionCounter) enter(e *event.Event) {
 		return
 	}
 	c.txn, c.id = e.Txn, e.Txn.AppendID(c.id[:0])
-	if rewound := e.Index+int64(e.Skip) < c.NextRow; rewound || string(c.id) != c.ID {
+	if redelivered := e.Index+int64(e.Skip) < c.NextRow; redelivered || string(c.id) != c.ID {
 		c.TransactionCounts = TransactionCounts{ID: string(c.id), Tables: c.Tables[:0]}
 	}
 }

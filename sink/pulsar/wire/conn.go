@@ -48,12 +48,12 @@ type conn struct {
 
 // answer is the response to a request. Its strings and numbers are copies.
 type answer struct {
-	typ                   int
-	err                   error
-	partitions            int64
-	lookup                lookupAnswer
-	lastSequenceID, epoch int64
-	hasEpoch, ready       bool
+	typ                        int
+	err                        error
+	partitions                 int64
+	lookup                     lookupAnswer
+	lastSequenceID, topicEpoch int64
+	hasTopicEpoch, ready       bool
 }
 
 type lookupAnswer struct {
@@ -404,7 +404,7 @@ func (r *reader) handle(n *conn, cmd []byte) error {
 		}
 		n.answered(f.uint(1), answer{err: e})
 	case cmdProducerSuccess:
-		n.answered(f.uint(1), answer{typ: typ, lastSequenceID: f.int(3, -1), epoch: f.int(5, 0), hasEpoch: f.nums&(1<<5) != 0, ready: f.int(6, 1) != 0})
+		n.answered(f.uint(1), answer{typ: typ, lastSequenceID: f.int(3, -1), topicEpoch: f.int(5, 0), hasTopicEpoch: f.nums&(1<<5) != 0, ready: f.int(6, 1) != 0})
 	case cmdPartitionedAnswer:
 		a := answer{typ: typ, partitions: f.int(1, 0)}
 		if f.uint(3) != 0 || f.nums&(1<<4) != 0 {

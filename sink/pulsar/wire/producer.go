@@ -99,21 +99,21 @@ type Producer struct {
 	cancel      context.CancelFunc
 	wg          sync.WaitGroup
 
-	mu      sync.Mutex
-	state   state
-	conn    *conn // nil unless open
-	id      uint64
-	epoch   uint64
-	known   bool  // epoch is
-	last    int64 // last_sequence_id at the last opening
-	queue   fifo[Message]
-	entries fifo[entry] // on the wire
-	skipped int         // at the head of queue
-	sent    int         // skipped and on the wire
-	probe   int64       // id of the message sent once more to learn whether it is persisted; -1: none
-	border  bool        // batching: no receipt yet since the last opening
-	alone   bool        // the entry on the wire is larger than any before, or the border's
-	ready   bool        // in the connection's list
+	mu         sync.Mutex
+	state      state
+	conn       *conn // nil unless open
+	id         uint64
+	topicEpoch uint64
+	known      bool  // topicEpoch is set
+	last       int64 // last_sequence_id at the last opening
+	queue      fifo[Message]
+	entries    fifo[entry] // on the wire
+	skipped    int         // at the head of queue
+	sent       int         // skipped and on the wire
+	probe      int64       // id of the message sent once more to learn whether it is persisted; -1: none
+	border     bool        // batching: no receipt yet since the last opening
+	alone      bool        // the entry on the wire is larger than any before, or the border's
+	ready      bool        // in the connection's list
 
 	confirmed int64 // highest id with a receipt; -1
 	largest   int   // entry that a receipt has shown to pass, uncompressed bytes
@@ -142,7 +142,7 @@ func (c *Client) Open(ctx context.Context, o ProducerOptions, r Receiver) (*Prod
 	p := &Producer{c: c, o: o, r: r, fixedFields: fixedFields(&o), compression: typ, last: -1, probe: -1, confirmed: -1, refused: -1, batchCap: batchBytes}
 	p.probeWait = retry.Backoff{Min: firstProbeWait, Max: maxProbeWait}
 	p.ctx, p.cancel = context.WithCancel(c.ctx)
-	if err := p.attach(ctx); err != nil {
+	if err := p.openAtBroker(ctx); err != nil {
 		p.cancel()
 		return nil, err
 	}
@@ -165,8 +165,8 @@ func (p *Producer) Expect(id int64) {
 	p.confirmed = max(p.confirmed, id)
 }
 
-// attach opens the producer at the broker that serves the topic.
-func (p *Producer) attach(ctx context.Context) error {
+// openAtBroker opens the producer at the broker that serves the topic.
+func (p *Producer) openAtBroker(ctx context.Context) error {
 	if err := p.owner(); err != nil {
 		return err
 	}
@@ -225,8 +225,8 @@ func (p *Producer) attach(ctx context.Context) error {
 		return &Error{Code: codeLocal, Op: "opening a producer on", Topic: p.o.Topic, Broker: n.addr.broker, Message: "the broker closed the producer immediately"}
 	}
 	p.state, p.conn, p.id, p.last = open, n, id, a.lastSequenceID
-	if a.hasEpoch {
-		p.epoch, p.known = uint64(a.epoch), true
+	if a.hasTopicEpoch {
+		p.topicEpoch, p.known = uint64(a.topicEpoch), true
 	}
 	p.border = p.o.Batching
 	p.wakeWriter()
@@ -257,10 +257,10 @@ func (p *Producer) create(ctx context.Context, n *conn, id uint64, access Access
 	}
 	b = appendNum(b, 9, 1) // the name is ours, not one that the broker gave
 	b = appendNum(b, 10, uint64(access))
-	// I8: by our epoch the broker knows that another producer was there since, and refuses. Not when fencing:
+	// I8: by our topic epoch the broker knows that another producer was there since, and refuses. Not when fencing:
 	// there it would refuse too, but close the other one's producer first.
 	if p.known && access == Exclusive {
-		b = appendNum(b, 11, p.epoch)
+		b = appendNum(b, 11, p.topicEpoch)
 	}
 	a, err := n.request(ctx, "opening a producer on", p.o.Topic, cmdProducer, request, b)
 	if err == nil && a.typ != cmdProducerSuccess {
@@ -524,8 +524,8 @@ func (p *Producer) probeAgain() {
 	p.wakeWriter()
 }
 
-// detach forgets the connection; all that is not confirmed waits again. p.mu is held.
-func (p *Producer) detach() {
+// dropConnection forgets the connection; unconfirmed messages are queued again. p.mu is held.
+func (p *Producer) dropConnection() {
 	p.conn, p.ready = nil, false
 	p.sent, p.skipped, p.probe, p.alone = 0, 0, -1, false
 	p.entries.clear()
@@ -575,7 +575,7 @@ func (p *Producer) leave(n *conn, id uint64, why error, before func()) {
 	if p.conn != n || p.id != id {
 		return
 	}
-	p.detach()
+	p.dropConnection()
 	if p.state != open {
 		return
 	}
@@ -606,7 +606,7 @@ func (p *Producer) reopen() {
 				return
 			}
 		}
-		err := p.attach(p.ctx)
+		err := p.openAtBroker(p.ctx)
 		if err == nil || p.ctx.Err() != nil {
 			return
 		}
@@ -639,7 +639,7 @@ func (p *Producer) fail(id int64, err error) {
 	}
 	n, pid := p.conn, p.id
 	p.state = failed
-	p.detach()
+	p.dropConnection()
 	p.queue.clear()
 	p.cancel()
 	p.mu.Unlock()
@@ -677,7 +677,7 @@ func (p *Producer) Close() {
 	p.cancel()
 	p.mu.Lock()
 	p.state = closed
-	p.detach()
+	p.dropConnection()
 	p.queue.clear()
 	p.mu.Unlock()
 	p.wg.Wait()
