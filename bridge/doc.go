@@ -23,4 +23,44 @@
 //   - I4: Messages in a lane (one partition's send queue) stay in order.
 //   - I5: A message's content, routing and sequence never depend on a clock,
 //     randomness or the number of workers.
+//
+// # Epochs
+//
+// Brokers drop a message whose sequence they have seen. Reusing a sequence for another
+// message therefore loses data, and resending a message under a new one duplicates it.
+// Within an epoch, the offset and routing are fixed, so a replay does neither. A new
+// epoch raises the offset by 2^32, above every sequence that can be in flight.
+//
+// At startup, the saved [State] decides. Clean means that nothing was sent after the
+// cursor. Two fingerprints match no settings: "moved" marks a reset or a moved cursor,
+// and "another server" a failover of an exactly-once sink that cannot reconcile.
+//
+//	Fingerprint  Clean  Action
+//	no state            start above earlier sequences, by the clock; see NewState
+//	same         yes    continue; start a new epoch if topics gained partitions
+//	same         no     replay in the same epoch
+//	"moved"             start a new epoch; reconcile if State.Reconciling is set
+//	any other    yes    start a new epoch
+//	any other    no     start a new epoch, unless an exactly-once sink would duplicate
+//
+// In the last case, the bridge or the sink refuses with an error. The engine avoids
+// that by first replaying with the saved settings until the state is clean.
+//
+// Reconciliation replaces a replay that cannot be exact. It reads the topics, and skips
+// the changes that their headers identify. It ends at the binlog end recorded at its
+// start, because no earlier run can have published a later change. An exactly-once sink
+// without state also reconciles if it can, because its cursor may have been lost.
+//
+// # Why it is correct
+//
+// The epoch is saved, and Clean is cleared, before anything is sent. Clean is set only
+// at shutdown, outside a reconciliation, if the cursor is past everything that this run
+// and earlier runs may have sent. replayBounds tracks both limits.
+//
+// Whatever else shapes a message is saved before use, and stays fixed during a replay:
+//
+//   - Partitions and Limits: each topic's partition count and size limit.
+//   - Withheld: the rows that a replay left out because newer settings exclude them.
+//   - EarlierBefore: the ordinal below which an earlier release's format applies.
+//   - Origins: whether messages identify transactions that have no GTID.
 package bridge

@@ -5,4 +5,52 @@
 // [Source]. It never guesses column names (I6). A TABLE_MAP without names gets
 // them only from a definition that provably applies at its position and matches
 // every column. Otherwise it is rejected.
+//
+// # The history
+//
+// information_schema shows only the present, but readers are at different positions
+// in the past, and a replay must decode rows as the first read did. A History has:
+//
+//   - The base: the definitions at one position, called at.
+//   - Versions: the result of each statement or lookup for one table. They are
+//     complete up to a second position, called read.
+//   - Lineage: the renames and copies that column rules follow.
+//   - Decisions: the ranges in which a table's undecodable rows are skipped.
+//
+// A [View] is the history at one reader's position. There, a table is known, absent
+// or unknown. A statement that cannot be interpreted makes it unknown. It becomes
+// known again if its current definition can be traced back to the reader, by undoing
+// the statements in between. Compaction folds versions into the base once every
+// cursor has passed them.
+//
+// # Opening
+//
+// [History.Open] compares a reader's start with the history:
+//
+//	Finding                                      Action
+//	the start is at or before read               use the history as it is
+//	the start is after read                      apply the statements in between
+//	those are purged, or the binlog was reset    rebuild from information_schema
+//	the source server changed                    hand over, or else rebuild
+//
+// A handover has three steps:
+//
+//  1. Continue the history on the new server. With GTIDs, drop the versions that it
+//     never received. Without them, rebase: recognize statements by text and time,
+//     and make the definitions at the start the new base.
+//  2. Apply its remaining statements to a copy of the history, and compare the result
+//     with its information_schema.
+//  3. Add a version for each table that differs. It applies from the first unread row
+//     that the former server did not write.
+//
+// Replacing versions outdates all open views, so their readers must open it again.
+//
+// # Why it is correct
+//
+// Versions are indexed by their statement. The first reader records the result and
+// later readers reuse it, so all decode alike (I5). The caller saves the history
+// before it emits rows that depend on it, so this also holds after a crash. A reader
+// before at uses the base only for tables that no statement in between touches. Open
+// trusts at and read only if the server's binlog still has them. Decisions and lineage
+// survive a rebuild, so a replay skips the same rows and protects the same columns.
 package schema

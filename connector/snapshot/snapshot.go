@@ -1,14 +1,3 @@
-// Package snapshot encodes existing table rows and stores snapshot progress.
-// Package connector runs the queries.
-//
-// A chunk is a key range read by one SELECT. While it is read, the primary
-// reader tracks the keys that change. Once the stream reaches the position at
-// which the SELECT ended, rows with those keys are dropped, because the stream
-// has delivered them. The rest become inserts of a synthetic transaction.
-// Snapshots take no row locks and write nothing to the source.
-//
-// A chunk is saved with its ordinal before delivery and kept until every cursor
-// has passed it. A replay therefore yields the same rows with the same ordinals.
 package snapshot
 
 import (

@@ -13,4 +13,59 @@
 // position, and hold nobody up (I14). When one returns, it first finishes what it
 // had begun in its old numbering. It then joins the current one by counting the
 // changes between its position and an attached cursor.
+//
+// # States of a cursor
+//
+// A broker recognizes a repeated message only by its sequence, which derives from
+// its ordinal. So a sink cannot simply take new ordinals while the broker may hold
+// messages after its cursor. The planner uses these terms:
+//
+//   - current: attached, with the configured tables, on the current server.
+//   - anchor: current, and not purged. Other cursors count from it.
+//   - outdated: not yet marked as detached, but no longer current.
+//   - unclean: the broker may hold messages after the cursor.
+//   - unfinished: unclean, and the sink delivered exactly once.
+//   - repeatable: the old ordinals can be reproduced, because the server is the
+//     same and no snapshot chunks were pending when the unclean cursor was detached.
+//
+// The main transitions are:
+//
+//	From      When                                 Step         To
+//	new       always                               Write        a copy of the oldest cursor
+//	current   unfinished, and its output changed   Replay       current, clean
+//	current   not running, and blocks a snapshot   Write        detached
+//	outdated  it begins the next numbering         Renumber     current
+//	outdated  otherwise                            Write        detached
+//	detached  unfinished and repeatable            Replay       detached, clean
+//	detached  not repeatable                       Write        detached, needs no replay
+//	detached  an anchor exists                     Count, Join  current
+//	detached  no anchor exists                     Renumber     current
+//
+// If the destination is already reading, a [Restart] precedes a [Renumber]. A sink
+// whose position is before the start of the numbering joins at an anchor, and a
+// rewind publishes the changes in between.
+//
+// # Leaving a numbering
+//
+// finishOldNumbering applies the first rule that matches:
+//
+//  1. A client, or a sink that never ran or was reset, has nothing to finish.
+//     However, the tables must not change before a pending automatic reconciliation.
+//  2. A sink stops inside a transaction that this version may count differently.
+//  3. A repeatable sink replays with its saved settings if it is unfinished, or if
+//     the tables changed while it was inside a transaction.
+//  4. Any other sink inside a transaction stops if its progress cannot be carried
+//     over to the new tables or server.
+//  5. An unfinished sink stops if its published messages cannot be recognized.
+//  6. An unclean transactional sink that is not repeatable continues only if Kafka
+//     has committed nothing after its cursor.
+//
+// # Why it is correct
+//
+// The other cursors are saved as detached before a numbering begins, so no crash
+// leaves an old ordinal that looks current. A joining cursor gets its ordinal from
+// an anchor and the binlog between them, so all attached cursors agree. Its offset
+// is raised as needed, so that its sequences never fall. Before that, an unfinished
+// sink has replayed or is set to reconcile; otherwise it stops. A position is used
+// on another server only once that server is shown to share its history (I15).
 package recovery

@@ -24,4 +24,53 @@
 //
 // A lane is never reordered, and a message succeeds only after all in-sync
 // replicas have it.
+//
+// # Sequenced delivery
+//
+// After a crash, the bridge replays every message after the saved cursor. A broker
+// remembers only a producer's last five batches, and a replay may batch differently.
+// So each lane must find out how many of its messages the partition already holds.
+//
+// A partitionState numbers the messages of a producer identity from 0. Those below
+// acked are covered by the cursor, and those below stored are in the partition. This
+// run has sent none from sent on. The other terms are:
+//
+//   - lag: a lower bound of a message's offset minus its number. It grows when other
+//     producers write, and shows where a search can start. It is not consumer lag.
+//   - span: an increase of lag that is saved once acked reaches its first message.
+//   - idle: a saved promise that nothing from acked on was sent. It is withdrawn in
+//     the saved state before the next send.
+//   - recovering: a crashed run may have stored any number of messages.
+//
+// A lane cycles through these states:
+//
+//	State         Meaning                          Ends
+//	unknown       it may not send                  when it has messages, none in flight
+//	running       a search reads the partition     with a verdict
+//	synchronized  it sends from message stored on  on an error, a reconnect or idleness
+//
+// A search stops the sink if confirmed messages stay missing (truncated), a newer
+// producer epoch has written (superseded), or the evidence is gone (unknowable).
+// Otherwise it yields a count, and the basis of that count:
+//
+//	basisRead     the sequence of this producer's last batch proves it
+//	basisNotSent  nothing more was sent, so unread records are another producer's
+//	basisResend   the batches in doubt are recent, so the broker deduplicates them
+//	basisAssumed  unreadable records count as ours, as no other producer is known
+//
+// # Why it is correct
+//
+// A replay gives a partition the same messages in the same order (I5), so a message
+// always has the same Kafka sequence. The broker accepts only consecutive sequences.
+// The partition therefore holds a prefix of the messages, and one count describes it.
+// A search reads only below the high watermark, so it counts only replicated batches.
+// If the count is too low, the broker rejects or deduplicates the next batch. The seq
+// and sub headers of the last message found, if it has them, must match its replay.
+//
+// Only basisAssumed can count too many, which is why it logs a warning. If that count
+// covers a message committed after the crash, the lane retracts it: it lowers stored
+// to that message, and synchronizes again.
+//
+// The session's mutex guards lanes. The tracker's guards partition states, which
+// outlive sessions, and is locked second. A search holds neither while it reads.
 package kafka
