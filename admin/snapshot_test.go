@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// clerk writes down what is ordered.
+// clerk records the requests.
 type clerk struct {
 	orders []string
 	err    error
@@ -137,11 +137,11 @@ func TestSnapshots(t *testing.T) {
 		t.Error("snapshots of another process are shown")
 	}
 	if code, _ := ask("GET", "/healthz", ""); code != 503 {
-		t.Errorf("a snapshot that cannot go on: healthz %d", code)
+		t.Errorf("a snapshot that cannot continue: healthz %d", code)
 	}
 	report.Destinations = report.Destinations[1:2]
 	if code, _ := ask("GET", "/readyz", ""); code != 200 {
-		t.Errorf("a snapshot that cannot go on: readyz %d", code)
+		t.Errorf("a snapshot that cannot continue: readyz %d", code)
 	}
 }
 

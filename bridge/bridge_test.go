@@ -224,8 +224,8 @@ func until(t testing.TB, ok func() bool, what func() string) {
 	}
 }
 
-// stopAfter ends the life in order when n messages more than from are stored, however late the test comes to see it. What is on its way
-// then is stored too.
+// stopAfter shuts the run down gracefully once from+n messages are stored, however late the test
+// notices. Messages in flight are stored too.
 func (r *rig) stopAfter(s *faultSink, from, n int) error {
 	r.t.Helper()
 	until(r.t, func() bool { return s.now() >= from+n }, func() string { return "progress" })
@@ -235,7 +235,7 @@ func (r *rig) stopAfter(s *faultSink, from, n int) error {
 	return r.stop()
 }
 
-// stop ends the life in order.
+// stop shuts the run down gracefully.
 func (r *rig) stop() error {
 	r.t.Helper()
 	r.cancel()
@@ -248,7 +248,7 @@ func (r *rig) stop() error {
 	return err
 }
 
-// kill ends the life at once: nothing is drained, acknowledged or saved any more.
+// kill ends the run at once: nothing is drained, acknowledged or saved any more.
 func (r *rig) kill(m *killableStore) {
 	m.kill()
 	r.bridge.cutNow()
@@ -259,7 +259,7 @@ func (r *rig) kill(m *killableStore) {
 	_ = r.server.Stop(ctx)
 }
 
-// checkLog holds what the broker has against what it should have, modulo replays.
+// checkLog compares the stored messages with the expected ones, ignoring replays.
 func checkLog(t *testing.T, h *history, s *faultSink, parts int32) {
 	t.Helper()
 	s.mu.Lock()
@@ -314,8 +314,9 @@ func checkLog(t *testing.T, h *history, s *faultSink, parts int32) {
 	}
 }
 
-// TestFaultsI1I2I4I5 runs random histories into a broker that fails in every allowed way: every row arrives once in the
-// order of its lane modulo replays, replays bear the same numbers, and nothing is acknowledged that is not confirmed.
+// TestFaultsI1I2I4I5 runs random histories into a broker that fails in every allowed way: every row
+// arrives once in the order of its lane apart from replays, replays have the same sequences, and
+// nothing is acknowledged that is not confirmed.
 func TestFaultsI1I2I4I5(t *testing.T) {
 	seeds := uint64(12)
 	if testing.Short() {
@@ -357,8 +358,8 @@ func TestFaultsI1I2I4I5(t *testing.T) {
 	}
 }
 
-// TestKillsI7 kills the process again and again at random moments: the next life begins at the saved cursor, loses
-// nothing and gives every message its old number.
+// TestKillsI7 kills the process repeatedly at random moments. Each run resumes at the saved cursor,
+// loses nothing and gives every message the same sequence.
 func TestKillsI7(t *testing.T) {
 	for seed := range testenv.ByTier[uint64](3, 8) {
 		rng := rand.New(rand.NewPCG(seed, 4))
@@ -379,7 +380,7 @@ func TestKillsI7(t *testing.T) {
 			}
 			stop := s.now() + rng.IntN(60)
 			until(t, func() bool { return s.now() >= stop || r.bridge.Status().Acked >= h.ord }, func() string { return "progress" })
-			if save == time.Hour && rng.IntN(2) == 0 { // a stop in order, for without any save nothing would ever advance
+			if save == time.Hour && rng.IntN(2) == 0 { // shut down gracefully, or the cursor would never be saved
 				if err := r.stop(); err != nil && !errors.Is(err, ErrDrain) {
 					t.Error(err)
 				}
@@ -387,7 +388,7 @@ func TestKillsI7(t *testing.T) {
 				r.kill(m)
 			}
 			kills++
-			// What the dead process had on its way is stored or not; nobody listens.
+			// The killed process's in-flight messages may or may not be stored.
 			if err := s.Reset(context.Background()); err != nil {
 				t.Fatal(err)
 			}
@@ -406,8 +407,8 @@ func (s *faultSink) now() int {
 	return len(s.log)
 }
 
-// TestStopI3: a row that cannot be encoded stops this sink before it, with everything earlier sent and acknowledged, an error
-// that says what and where, and the cursor kept; when the cause is gone the sink goes on there.
+// TestStopI3: a row that cannot be encoded stops the sink with an error that names the problem and
+// location. Everything earlier is acknowledged. Once the cause is fixed, the sink resumes at that row.
 func TestStopI3(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 5))
 	h := randomHistory(t, rng, 60)
@@ -464,8 +465,8 @@ func TestStopI3(t *testing.T) {
 	}
 }
 
-// TestStopSendsWhatComesBeforeI3: of the batch and the event that hold a row that cannot be encoded, everything before
-// that row is sent, and nothing of the row: else it would be lost to whoever moves the cursor behind the row.
+// TestStopSendsWhatComesBeforeI3: all rows before one that cannot be encoded are sent, even from the
+// same batch or event. Otherwise, moving the cursor past that row would lose them.
 func TestStopSendsWhatComesBeforeI3(t *testing.T) {
 	h := randomHistory(t, rand.New(rand.NewPCG(7, 7)), 200)
 	split := 0
@@ -504,7 +505,8 @@ func TestStopSendsWhatComesBeforeI3(t *testing.T) {
 	}
 }
 
-// TestOutageI9: while the broker is away nothing is lost, the window stays in its bounds, and it goes on by itself.
+// TestOutageI9: while the broker is unreachable, nothing is lost and the window stays bounded. The
+// sink resumes automatically.
 func TestOutageI9(t *testing.T) {
 	for name, bound := range map[string]struct{ batches, bytes, most int }{"batches": {4, 1 << 30, 4}, "bytes": {1 << 20, 1, 1}} {
 		t.Run(name, func(t *testing.T) {
@@ -589,7 +591,8 @@ type refusal struct{}
 func (refusal) Error() string   { return "larger than the broker takes" }
 func (refusal) Permanent() bool { return true }
 
-// TestPermanentSinkErrorI3: an error that the sink marks as one that no retry mends stops the subscription; any other is retried.
+// TestPermanentSinkErrorI3: an error that the sink marks as permanent stops the subscription; any
+// other is retried.
 func TestPermanentSinkErrorI3(t *testing.T) {
 	b := testBridge(t, nil)
 	var stop *StopError
@@ -639,7 +642,7 @@ func TestDrain(t *testing.T) {
 		t.Errorf("status after Drain: %+v", st)
 	}
 	if s.Status().InFlight != 0 {
-		t.Error("messages on their way after Drain")
+		t.Error("messages in flight after Drain")
 	}
 	if err := r.stop(); err != nil {
 		t.Error(err)
@@ -655,16 +658,16 @@ func TestDrain(t *testing.T) {
 	}
 }
 
-// TestGetErrors: a server that gives nothing turns the bridge red and disturbs no message on its way.
+// TestGetErrors: a failing Get makes the bridge unhealthy, but does not affect messages in flight.
 func TestGetErrors(t *testing.T) {
 	rng := rand.New(rand.NewPCG(8, 8))
 	h := randomHistory(t, rng, 40)
 	s := newFaultSink(1, 0)
 	r := start(t, h, &meta.Memory{}, s, 0, nil)
-	red := make(chan struct{})
+	unhealthy := make(chan struct{})
 	r.client.setGets(func() error {
 		select {
-		case <-red:
+		case <-unhealthy:
 			return nil
 		default:
 			return errors.New("no binlog")
@@ -675,7 +678,7 @@ func TestGetErrors(t *testing.T) {
 		return r.client.acked() == h.ord || err != nil && strings.Contains(err.Error(), "no binlog")
 	},
 		func() string { return "red" })
-	close(red)
+	close(unhealthy)
 	r.wait(h.ord)
 	until(t, func() bool { return r.bridge.Status().Err == nil }, func() string { return "healthy" })
 	if st := r.bridge.Status(); st.Failures != 0 {
@@ -690,7 +693,7 @@ func TestGetErrors(t *testing.T) {
 	}
 }
 
-// offsets returns the offsets that the stored messages bear, in the order of their first use.
+// offsets returns the offsets of the stored messages, in the order of their first use.
 func offsets(h *history, s *faultSink) []int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -704,8 +707,8 @@ func offsets(h *history, s *faultSink) []int64 {
 	return out
 }
 
-// TestNewEpochI5: with another configuration, or another number of partitions, no number is used
-// again; with the same the numbers go on.
+// TestNewEpochI5: changed settings or partition counts never reuse a sequence. Without a change, the
+// sequences continue.
 func TestNewEpochI5(t *testing.T) {
 	rng := rand.New(rand.NewPCG(9, 9))
 	h := randomHistory(t, rng, 800)
@@ -772,8 +775,8 @@ func TestNewEpochI5(t *testing.T) {
 	}
 }
 
-// TestEpochSavedBeforeUseI5: a process that is killed after it sent messages of a new epoch and before it acknowledged any leaves the
-// epoch and the numbers of partitions behind; the next one, configured differently again, uses none of its numbers.
+// TestEpochSavedBeforeUseI5: the epoch and partition counts survive a kill before the epoch's first
+// acknowledgment. The next run, with other settings again, reuses none of its sequences.
 func TestEpochSavedBeforeUseI5(t *testing.T) {
 	h := randomHistory(t, rand.New(rand.NewPCG(10, 10)), 60)
 	disk := &meta.Memory{}
@@ -820,8 +823,8 @@ func TestEpochSavedBeforeUseI5(t *testing.T) {
 	}
 }
 
-// TestDamagedStateI3: a state that cannot be read stops the sink instead of starting its numbers anew.
-func TestDamagedStateI3(t *testing.T) {
+// TestCorruptStateI3: a state that cannot be read stops the sink instead of resetting its sequences.
+func TestCorruptStateI3(t *testing.T) {
 	b := testBridge(t, func(o *Options) { o.Client = stateClient{state: []byte(`{"v":99}`)} })
 	var stop *StopError
 	if err := b.Run(context.Background()); !errors.As(err, &stop) || !strings.Contains(err.Error(), "version 99") {

@@ -41,11 +41,11 @@ func TestReconcileTruncateI7(t *testing.T) {
 	for _, e := range h.events {
 		end.GTIDs.Add(e.Txn.GTID)
 	}
-	for life := range 4 {
+	for round := range 4 {
 		c := event.Cursor{Position: event.Position{File: "log.1", Offset: 4, ServerUUID: "u"}}
 		c.Position.GTIDs.Add(event.GTID{SID: [16]byte{9}, Seq: 1})
 		k := &killableStore{Memory: new(meta.Memory)} // the cursors are gone
-		if life > 1 {                                 // or the comparison is asked for
+		if round > 1 {                                // or the comparison is asked for
 			st := NewState(time.Now())
 			st.Reconcile(time.UnixMilli(1))
 			var err error
@@ -58,9 +58,9 @@ func TestReconcileTruncateI7(t *testing.T) {
 		}
 		r := newRig(t, h, k, 0, 64).run(func(o *Options) {
 			o.Sink, o.Codec, o.Exact, o.Born = broker, new(truncating), true, time.Now()
-			switch life {
+			switch round {
 			case 1, 2:
-				o.DDLTopic = "" // which numbers the message otherwise
+				o.DDLTopic = "" // which gives the message another sequence
 			case 3:
 				o.Codec = new(textCodec) // which writes none
 			}

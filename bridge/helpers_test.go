@@ -138,16 +138,15 @@ func (c *textCodec) AppendDDL(dst []byte, e *event.Event) ([]byte, error) {
 	return append(append(dst, "ddl "...), e.Raw...), nil
 }
 
-// history builds the events of a stream and, beside it and without the code
-// under test, the messages that must come of it.
+// history builds a stream's events and, independently of the code under test, the expected messages.
 type history struct {
 	events []*event.Event
-	ends   []int // index in events behind each transaction
+	ends   []int // index in events after each transaction
 	want   []want
 	ord    int64
 	offset uint64
 	txn    *event.Txn
-	txns   uint64 // of the log
+	txns   uint64 // in the binlog
 	chunks int64
 	index  int64
 }
@@ -484,7 +483,7 @@ func (s *faultSink) confirm(i int) {
 	s.done(st.m, nil)
 }
 
-// done tells the owner, without the lock.
+// done notifies the owner, without the lock.
 func (s *faultSink) done(m *sink.Message, err error) {
 	s.busy++
 	s.mu.Unlock()
@@ -504,7 +503,7 @@ func (s *faultSink) first() int {
 	return i
 }
 
-// abort ends the session: any part of what is on its way may still be stored.
+// abort ends the session: any message in flight may still be stored.
 func (s *faultSink) abort(err error) {
 	s.failed = err
 	for len(s.queue) > 0 && s.rng.IntN(4) > 0 {

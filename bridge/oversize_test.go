@@ -32,7 +32,7 @@ func (c *stubCodec) AppendDDLStub(dst []byte, e *event.Event, room int) ([]byte,
 // limitSink is a faultSink whose topics have a limit, and whose broker may have another.
 type limitSink struct {
 	*faultSink
-	limit   atomic.Int64 // that it tells
+	limit   atomic.Int64 // the limit that it reports
 	large   atomic.Int64 // that it holds messages to; 0: none
 	refused atomic.Int64
 	publish atomic.Int64
@@ -136,10 +136,10 @@ func TestLimitIsKeptI5(t *testing.T) {
 			s.limit.Store(limit)
 			change := func(o *Options) { oversize(how, 0)(o); o.Sink = s }
 			var last State
-			for life := 0; ; life++ {
+			for round := 0; ; round++ {
 				st := &killableStore{Memory: mem}
 				r := start(t, h, st, fs, 0, func(o *Options) { change(o); o.KeyChange = SplitKeyChange })
-				if life == 12 {
+				if round == 12 {
 					r.wait(h.ord)
 					if err := r.stop(); err != nil {
 						t.Fatal(err)
@@ -228,8 +228,8 @@ func wideHistory(t testing.TB, rng *rand.Rand, n int) *history {
 	return h
 }
 
-// TestBrokerRefusesI3: a message that the broker turns out not to take stops the sink before it, whatever was chosen, once everything
-// before it is stored; it is not offered again and again. When the broker takes it, the sink goes on there.
+// TestBrokerRefusesI3: under any policy, a message that the broker rejects stops the sink once all
+// earlier ones are stored, without endless retries. The sink resumes there when the broker accepts it.
 func TestBrokerRefusesI3(t *testing.T) {
 	for _, how := range []Oversize{StopOversize, SplitOversize} {
 		h := randomHistory(t, rand.New(rand.NewPCG(9, 9)), 150)
@@ -310,8 +310,8 @@ func (s *lateSink) Publish(ctx context.Context, msgs []sink.Message) (int, error
 	return s.countSink.Publish(ctx, msgs)
 }
 
-// TestRefusedCountsNothingI2: the state that is saved when a refused message has stopped a sink counts what the broker has, and not what
-// was on its way behind that.
+// TestRefusedCountsNothingI2: after a rejected message, the saved state counts only stored messages,
+// not later ones that were in flight.
 func TestRefusedCountsNothingI2(t *testing.T) {
 	h := &history{offset: 4}
 	keyed := testTable(t, "a", true)

@@ -31,7 +31,7 @@ func (s ownedSink) Publish(ctx context.Context, msgs []sink.Message) (int, error
 
 func (s ownedSink) Flush(ctx context.Context) error {
 	if s.lost.Load() {
-		s.t.Error("what is on its way is waited for after the lease was lost")
+		s.t.Error("waited for messages in flight after the lease was lost")
 	}
 	return s.faultSink.Flush(ctx)
 }
@@ -50,8 +50,8 @@ func (c ownedClient) Ack(ctx context.Context, id int64, state []byte) error {
 	return c.Client.Ack(ctx, id, state)
 }
 
-// TestOwnerI8: once the owner's hook has said that the lease is lost nothing is sent and nothing acknowledged,
-// wherever that happens, and Run ends; the next owner goes on and nothing is missing.
+// TestOwnerI8: whenever the lease is lost, nothing more is sent or acknowledged, and Run ends. The
+// next owner resumes without a gap.
 func TestOwnerI8(t *testing.T) {
 	for _, at := range []int64{1, 2, 3, 5, 8, 13, 30} {
 		t.Run(fmt.Sprint(at), func(t *testing.T) {

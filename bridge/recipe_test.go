@@ -12,7 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// TestRecipeI5: a recipe says all that makes the fingerprint, so that options made of it send the same messages again.
+// TestRecipeI5: the saved output settings cover the whole fingerprint, so options restored from them
+// send the same messages.
 func TestRecipeI5(t *testing.T) {
 	for _, o := range []Options{
 		testOptions(nil),
@@ -47,7 +48,7 @@ func TestRecipeI5(t *testing.T) {
 	// The text is kept in cursors: it must not change by accident.
 	const want = `{"v":1,"rule":"2","delivery":"kafka sequenced","codec":"c","destination":"d","tables":["shop.*"],"topic":"t","key":"primary_key","key_change":"split"}`
 	if got := string((&Options{Destination: "d", Delivery: "kafka sequenced", CodecID: "c", Tables: []string{"shop.*"}, Topic: "t"}).recipe().encode()); got != want {
-		t.Errorf("recipe\n%s, want\n%s", got, want)
+		t.Errorf("output settings\n%s, want\n%s", got, want)
 	}
 	// The header tables, which came later, says nothing where no statement is published.
 	for topic, same := range map[string]bool{"": true, "ddl": false} {
@@ -62,7 +63,8 @@ func TestRecipeI5(t *testing.T) {
 	}
 }
 
-// TestRecipeOfRefusedPatternsI5: a recipe with patterns that no configuration may have any more is followed, and its bridge takes the tables that it took.
+// TestRecipeOfRefusedPatternsI5: saved settings with patterns that are no longer valid still select
+// the same tables.
 func TestRecipeOfRefusedPatternsI5(t *testing.T) {
 	was := testOptions(func(o *Options) {
 		o.Tables, o.Filter = []string{"*.*", `!shop\..*`, `!shop.order_\d`}, `shop.*,!sh\op.tmp`
@@ -92,7 +94,7 @@ func TestRecipeOfRefusedPatternsI5(t *testing.T) {
 	}
 }
 
-// TestRecipeRefusedI5: a recipe that is not understood whole is not followed.
+// TestRecipeRefusedI5: saved settings are rejected unless they are fully understood.
 func TestRecipeRefusedI5(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                              "older version",
@@ -143,8 +145,8 @@ func cursorState(t *testing.T, m meta.Store) (*State, event.Cursor) {
 	return st, r.Cursor
 }
 
-// TestStopRightBeforeTheChangeI1: a change that cannot be passed leaves the cursor right before it, wherever in a batch or an event that
-// is, and the state says that nothing is stored behind. A later start sends nothing twice.
+// TestStopRightBeforeTheChangeI1: an unpublishable change leaves the cursor directly before it, even
+// inside a batch or event, and the state is clean. A later start sends no duplicates.
 func TestStopRightBeforeTheChangeI1(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 5))
@@ -204,7 +206,7 @@ func TestStopRightBeforeTheChangeI1(t *testing.T) {
 			t.Fatal(err)
 		}
 		if st, _ := cursorState(t, mem); !st.Clean || st.Epoch != 1 && !stateful {
-			t.Errorf("seed %d: after a stop in order: %+v", seed, st)
+			t.Errorf("seed %d: after a graceful shutdown: %+v", seed, st)
 		}
 		checkLog(t, h, broker, 3)
 		if len(broker.log) != len(h.want) {
@@ -216,8 +218,8 @@ func TestStopRightBeforeTheChangeI1(t *testing.T) {
 	}
 }
 
-// TestUpgradeAfterKillI5: numbers of a version that counts otherwise are not used again: after a kill the sink says what to run, after a stop in order it
-// begins a new epoch.
+// TestUpgradeAfterKillI5: sequences from a version that counts differently are not reused. After a
+// kill, the error names the fix. After a graceful shutdown, a new epoch starts.
 func TestUpgradeAfterKillI5(t *testing.T) {
 	h := randomHistory(t, rand.New(rand.NewPCG(3, 3)), 20)
 	for _, clean := range []bool{false, true} {

@@ -16,7 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// TestPresentIsExactI7 holds the spans against a plain set.
+// TestPresentIsExactI7 compares the spans with a plain set.
 func TestPresentIsExactI7(t *testing.T) {
 	for seed := range uint64(50) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -242,8 +242,8 @@ func (s chunkReader) ReadBack(_ context.Context, _ string, _ int32, _ sink.From,
 	return nil
 }
 
-// TestManyChunksI9: rows of snapshots never stop a comparison; of more than may be kept those that were stored first are forgotten, and what is
-// known of the log's is whole.
+// TestManyChunksI9: snapshot rows never stop a reconciliation. Above the limit, the oldest are
+// forgotten, but all binlog changes stay tracked.
 func TestManyChunksI9(t *testing.T) {
 	const size = txnBytes + subBytes + spanBytes + 1 // of a chunk of snapshot s with one row
 	chunks := maxSnapshots/size + 1000
@@ -327,7 +327,7 @@ func TestReconcileRefusedI3(t *testing.T) {
 	}
 }
 
-// TestElsewhereI5: what a sink does on another server follows from what may be stored beyond its cursor.
+// TestElsewhereI5: a sink's state after a failover depends on whether messages may be stored after its cursor.
 func TestElsewhereI5(t *testing.T) {
 	end := &End{ServerUUID: "a"}
 	for name, c := range map[string]struct {

@@ -61,27 +61,27 @@ func TestReplayWithNewColumnRules(t *testing.T) {
 				o.Rules, o.Tombstones, o.Oversize, o.MaxMessageBytes = rules, true, SplitOversize, 3000
 			})
 		}
-		output := func(b *Bridge) (places, content string, err error) {
+		output := func(b *Bridge) (routing, content string, err error) {
 			_, err = b.Preview(t.Context(), userUpdate(t, "private", c.bioBytes, "private@b"), func(m *sink.Message) {
-				places += fmt.Sprintln(m.Topic, m.Partition, m.Sequence, m.SubIndex)
+				routing += fmt.Sprintln(m.Topic, m.Partition, m.Sequence, m.SubIndex)
 				content += fmt.Sprintf("%s %s %s\n", m.Key, m.Value, m.Headers)
 			})
-			return places, content, err
+			return routing, content, err
 		}
 		saved, current, o := built(New(options(c.saved))), built(New(options(c.current))), options(c.current)
 		if err := built(ParseRecipe(saved.Recipe().encode())).Follow(&o); err != nil {
 			t.Fatal(err)
 		}
 		o.Successor = current.Recipe()
-		wantPlaces, _, _ := output(saved)
+		wantRouting, _, _ := output(saved)
 		_, wantContent, _ := output(current)
-		switch places, content, err := output(built(New(o))); {
+		switch routing, content, err := output(built(New(o))); {
 		case c.conflict:
 			if errcode.Of(err) != errcode.SinkReplayConflict || content != "" || !(&heldError{error: err}).late() {
 				t.Errorf("%s: %v after %s", name, err, content)
 			}
-		case err != nil || places != wantPlaces || content != wantContent:
-			t.Errorf("%s: %v\n%s%s", name, err, places, content)
+		case err != nil || routing != wantRouting || content != wantContent:
+			t.Errorf("%s: %v\n%s%s", name, err, routing, content)
 		}
 	}
 }

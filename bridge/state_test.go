@@ -77,8 +77,8 @@ func FuzzParseState(f *testing.F) {
 	})
 }
 
-// TestFingerprintI5: whatever decides which messages a row yields, their numbers and
-// their places changes the fingerprint, and nothing else does.
+// TestFingerprintI5: the fingerprint changes with exactly those options that affect a row's messages,
+// sequences or routing.
 func TestFingerprintI5(t *testing.T) {
 	base := func() Options {
 		return Options{Destination: "d", Name: "s", Topic: "{schema}.{table}", CodecID: "canal-json", Tables: []string{"shop.*"}}
@@ -135,9 +135,9 @@ func TestParseNames(t *testing.T) {
 	}
 }
 
-// TestNumbersOfANewLife proves I5 for a subscription whose cursor was lost: later lives begin above what
-// earlier ones can have used.
-func TestNumbersOfANewLife(t *testing.T) {
+// TestSequencesOfNewState proves I5 for a subscription whose cursor was lost: new state starts above all
+// earlier sequences.
+func TestSequencesOfNewState(t *testing.T) {
 	if s := NewState(time.Time{}); s.Epoch != 1 || s.Offset != 0 {
 		t.Errorf("zero time: %+v", s)
 	}

@@ -85,7 +85,7 @@ func (s *countSink) AppendState(dst []byte) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(s.acked))
 }
 
-// judge is a store that holds each record saved against the history: I2.
+// judge is a store that checks each saved record against the history: I2.
 type judge struct {
 	killableStore
 	t     testing.TB
@@ -120,12 +120,12 @@ func TestSinkStateI2(t *testing.T) {
 		h := randomHistory(t, rng, 150)
 		mem := new(meta.Memory)
 		broker := newFaultSink(seed, 40)
-		for life := 0; ; life++ {
+		for round := 0; ; round++ {
 			j := &judge{killableStore: killableStore{Memory: mem}, t: t, h: h}
 			s := &countSink{faultSink: broker}
 			save := []time.Duration{0, time.Millisecond, time.Hour}[rng.IntN(3)]
 			r := startStateful(t, h, j, s, save)
-			if life < 6 {
+			if round < 6 {
 				time.Sleep(time.Duration(rng.IntN(6000)) * time.Microsecond)
 				r.kill(&j.killableStore)
 				if err := broker.Reset(context.Background()); err != nil {
@@ -155,8 +155,9 @@ type finalFault struct{ error }
 
 func (finalFault) Permanent() bool { return true }
 
-// TestRestoreTellsWhatFollows: the sink learns whether what follows its state is what followed before, and may refuse it.
-func TestRestoreTellsWhatFollows(t *testing.T) {
+// TestRestoreReportsContinuation: the sink learns whether the replay will match the original messages,
+// and may refuse.
+func TestRestoreReportsContinuation(t *testing.T) {
 	for _, c := range []struct {
 		fingerprint string
 		want        sink.Continuation
@@ -241,8 +242,8 @@ func (s *notingSink) AppendState(dst []byte) []byte {
 	return binary.BigEndian.AppendUint64(dst, uint64(s.refused.Load()))
 }
 
-// TestNotesI3: what a sink must remember of a failed session is saved before it tries again, though nothing is acknowledged: after a
-// kill it would take the broker's word for what it has refused.
+// TestNotesI3: a failed session's sink state is saved before the retry, even without an
+// acknowledgment. Otherwise a rejected message would count as stored after a kill.
 func TestNotesI3(t *testing.T) {
 	h := &history{offset: 4}
 	a := testTable(t, "a", true)

@@ -38,7 +38,7 @@ func (s *groupSink) Publish(_ context.Context, msgs []sink.Message) (int, error)
 	defer s.mu.Unlock()
 	n := len(msgs)
 	for i := range n {
-		more := msgs[i].More // behind the last one the slab may be used again
+		more := msgs[i].More // the slab may be reused after the last one
 		if s.held = append(s.held, &msgs[i]); !more {
 			s.groups = append(s.groups, s.release(nil))
 		}
@@ -80,7 +80,7 @@ func (s *groupSink) Reset(context.Context) error {
 }
 
 // A sink that keeps source transactions learns where each ends; only one that does not fit into ring or window is cut.
-func TestSourceTransactionsAreToldApart(t *testing.T) {
+func TestSourceTransactionsAreDistinguished(t *testing.T) {
 	for seed := range uint64(10) {
 		h := randomHistory(t, rand.New(rand.NewPCG(seed, 11)), 120)
 		transaction, events := map[int64]int{}, map[int]int{} // of an ordinal; of a transaction

@@ -21,9 +21,9 @@ func (h *history) sourceEnd(o *Options) {
 	o.SourceEnd = func(context.Context) (event.Position, error) { return end, nil }
 }
 
-// TestUnfinishedChangeIsRefusedI5: where whoever reads relies on the numbers, a changed configuration after a kill is refused, for what is
-// stored would be stored again under new numbers, also after a later run that has stopped in order before it came to the end of
-// what the killed one may have sent; after a stop in order behind that it begins a new epoch.
+// TestUnfinishedChangeIsRefusedI5: an exactly-once sink rejects changed settings after a kill, because
+// new sequences would duplicate stored messages. Only a graceful shutdown past everything that the
+// killed run may have sent allows a new epoch.
 func TestUnfinishedChangeIsRefusedI5(t *testing.T) {
 	h := randomHistory(t, rand.New(rand.NewPCG(3, 3)), 400)
 	disk := &meta.Memory{}
@@ -57,14 +57,14 @@ func TestUnfinishedChangeIsRefusedI5(t *testing.T) {
 	if err := r.stopAfter(s, from, 30); err != nil {
 		t.Fatal(err)
 	}
-	refused("a stop that is not behind all that may be stored")
+	refused("a stop that is before possibly stored messages")
 	r = start(t, h, disk, s, 0, exact)
 	r.wait(h.want[len(h.want)-1].ordinal)
 	if err := r.stop(); err != nil {
 		t.Fatal(err)
 	}
 	r = start(t, h, disk, s, 0, changed)
-	until(t, func() bool { return r.bridge.Status().Epoch == 2 }, func() string { return "epoch 2 after a stop in order" })
+	until(t, func() bool { return r.bridge.Status().Epoch == 2 }, func() string { return "epoch 2 after a graceful shutdown" })
 	if err := r.stop(); err != nil {
 		t.Error(err)
 	}
@@ -73,7 +73,7 @@ func TestUnfinishedChangeIsRefusedI5(t *testing.T) {
 	}
 }
 
-// lateLimit is a broker that refuses a large message when what came behind it to other topics is stored already.
+// lateLimit is a broker that rejects a large message after it has stored later ones in other topics.
 type lateLimit struct {
 	*faultSink
 	large int // bytes; 0: it refuses none
@@ -99,8 +99,8 @@ func (s *lateLimit) Publish(ctx context.Context, msgs []sink.Message) (int, erro
 	return s.faultSink.Publish(ctx, msgs)
 }
 
-// TestRefusedLateI5: a change that is refused when later ones are stored ends the sink before it, but that is no stop behind all that is
-// stored: another configuration would send the later ones again under new numbers.
+// TestRefusedLateI5: a change that is rejected after later ones were stored stops the sink, but the
+// state is not clean. Changed settings would duplicate the later messages.
 func TestRefusedLateI5(t *testing.T) {
 	h := &history{offset: 4}
 	a, b := testTable(t, "a", true), testTable(t, "b", true)

@@ -9,8 +9,8 @@ import (
 	"github.com/binlogmq/binlogmq/client"
 )
 
-// Follows a destination from node to node, for ever. What a lost connection leaves unacknowledged comes again, so the
-// program's own work must bear a repetition.
+// Follows a destination from node to node. Unacknowledged changes are redelivered after a lost
+// connection, so the program must tolerate duplicates.
 func ExampleCluster() {
 	ctx := context.Background()
 	c, err := client.NewCluster(client.ClusterOptions{

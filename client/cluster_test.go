@@ -115,8 +115,9 @@ func ids(t *testing.T, m *Message) (out []string) {
 	return out
 }
 
-// TestClusterFollowsItsDestination: a client goes on wherever its destination goes, with its filter and without a gap; what it
-// had not acknowledged comes again, and an acknowledgement of a lost connection's batch is none (I1, I2).
+// TestClusterFollowsItsDestination: a client follows its destination with its filter and without a
+// gap. Unacknowledged changes are redelivered, and acknowledging a lost connection's batch has no
+// effect (I1, I2).
 func TestClusterFollowsItsDestination(t *testing.T) {
 	m, src := &meta.Memory{}, &source{table: codectest.Shop(t), n: 300}
 	a, b := newNode(t, m, src), newNode(t, m, src)

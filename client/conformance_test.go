@@ -100,7 +100,7 @@ func (s *suite) connect(filter string) {
 	s.must(s.c.Subscribe(s.ctx, filter))
 }
 
-// read waits until the server has read the whole log. Until then a batch may end where the reading stands, and hold no row.
+// read waits until the server has read the whole binlog. Until then, a batch may end early and have no row.
 func (s *suite) read() {
 	s.t.Helper()
 	for ; ; time.Sleep(time.Millisecond) {
@@ -213,9 +213,9 @@ func (s *suite) batches() {
 	}
 	s.same("acknowledged at once", append(ones, got...), allRows)
 	if m, err := s.c.Get(s.ctx, 1000, NoWait); err != nil || m.ID != NoBatch || len(m.Entries) != 0 {
-		s.t.Errorf("behind the end: %+v, %v", m, err)
+		s.t.Errorf("after the end: %+v, %v", m, err)
 	}
-	s.must(s.c.Ack(s.ctx, NoBatch)) // as who acknowledges whatever came
+	s.must(s.c.Ack(s.ctx, NoBatch)) // like a client that acknowledges every response
 }
 
 // shortly is a wait that ends.
@@ -295,7 +295,7 @@ func (s *suite) wrongIDs() {
 	wrong := func(what string, call func() error) {
 		s.t.Helper()
 		err := call()
-		if err == nil && s.k.over { // told by the end of the connection
+		if err == nil && s.k.over { // reported by closing the connection
 			if _, err = s.c.List(s.ctx); err == nil {
 				_, err = s.c.GetWithoutAck(s.ctx, 1, NoWait)
 			}

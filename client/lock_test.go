@@ -58,8 +58,8 @@ func TestContractByZooKeeper(t *testing.T) {
 	}, true})
 }
 
-// TestOneProcessHoldsTheClientID: of the processes with one client id one works, found by Canal's nodes; another takes its place 5 s after it
-// has gone, or at an operator's order.
+// TestOneProcessHoldsTheClientID: Canal's znodes elect one active process per client ID. Another takes
+// over 5 s after it has gone, or at an operator's request.
 func TestOneProcessHoldsTheClientID(t *testing.T) {
 	t.Parallel()
 	n := newNode(t, &meta.Memory{}, &source{table: codectest.Shop(t), n: 3})
@@ -151,7 +151,7 @@ func TestOneProcessHoldsTheClientID(t *testing.T) {
 		}
 	}
 	read(b)
-	// A node that somebody deletes is made anew at once.
+	// A deleted node is recreated at once.
 	if err := conn.Delete(running, -1); err != nil {
 		t.Fatal(err)
 	}
@@ -167,8 +167,8 @@ func TestOneProcessHoldsTheClientID(t *testing.T) {
 	}
 }
 
-// TestMissedWatch: a watch that ZooKeeper's client has set too late after a reconnect, so that it never tells, neither keeps a client
-// waiting for ever nor lets it work beside another.
+// TestMissedWatch: a watch that was set too late after a reconnect never fires. That neither blocks a
+// client forever nor lets two run concurrently.
 func TestMissedWatch(t *testing.T) {
 	t.Parallel()
 	servers := testenv.ZooKeeper(t).Servers

@@ -6,13 +6,13 @@ import (
 	"testing"
 )
 
-// TestCanalsNodes: what Canal's cluster clients are told is an address that they can use, and there is none without ZooKeeper.
+// TestCanalsNodes: Canal's cluster clients get a usable address. None is advertised without ZooKeeper.
 func TestCanalsNodes(t *testing.T) {
 	const zoo = `meta: { zookeeper: { servers: ["z:2181"] } }`
 	for name, c := range map[string]struct{ text, advertise, root, fault string }{
 		"an address":       {zoo + "\ncanal: { listen: '10.0.0.1:11111' }", "10.0.0.1:11111", "/otter/canal", ""},
 		"a name":           {zoo + "\ncanal: { listen: 'canal-1:11111' }", "canal-1:11111", "/otter/canal", ""},
-		"one that is told": {zoo + "\ncanal: { listen: '[::]:11111', advertise: 'canal-1:7', zookeeper_root: /x/canal }", "canal-1:7", "/x/canal", ""},
+		"explicit address": {zoo + "\ncanal: { listen: '[::]:11111', advertise: 'canal-1:7', zookeeper_root: /x/canal }", "canal-1:7", "/x/canal", ""},
 		"switched off":     {zoo + "\ncanal: { listen: '[::1]:11111', zookeeper_root: off }", "[::1]:11111", "off", ""},
 		"IPv6":             {zoo + "\ncanal: { listen: '[::1]:11111' }", "", "", "canal.advertise: "},
 		"any port":         {zoo + "\ncanal: { listen: '10.0.0.1:0' }", "", "", "canal.advertise: "},
@@ -32,7 +32,7 @@ func TestCanalsNodes(t *testing.T) {
 			t.Errorf("%s: %+v, %v", name, got, err)
 		}
 	}
-	// Listening everywhere is no address: one of this machine is told.
+	// A wildcard listener advertises one of this machine's addresses.
 	got, err := Parse([]byte(minimal+zoo+"\ncanal: { listen: ':11111' }"), env(nil))
 	if err != nil {
 		t.Fatal(err)

@@ -152,8 +152,9 @@ canal: {listen: "11111", user: canal, tls: {cert: c}, batch: rows, filter: widen
 	}
 }
 
-// TestDebeziumDefaults: what Debezium does by itself is what the codec does by itself, and nothing of it touches other codecs.
-// What was valid once is so still; what never was is told with the choices, of which one is to leave the key out.
+// TestDebeziumDefaults: the codec's defaults match Debezium's and do not affect other codecs.
+// Previously valid values stay valid. The error for an invalid one lists the choices, including
+// omitting the key.
 func TestSchemaChoices(t *testing.T) {
 	for value, want := range map[string]string{"log": "", SchemaFormer: "", `""`: "", "guess": `destinations[0].schema: "guess" is not valid`} {
 		_, err := Parse([]byte("destinations: [{name: shop, source: {address: 'h:1', user: u, password: p}, tables: ['shop.*'], schema: "+value+", sinks: [{name: s, kafka: {brokers: ['k:1']}}]}]\nmeta: {file: {directory: d}}"), env(nil))
@@ -189,7 +190,7 @@ func TestSnapshotsWithinTables(t *testing.T) {
 	_, err := Parse([]byte(in), env(nil))
 	for _, want := range []string{"snapshot.tables: other.* is not in the destination's tables", "snapshot.where: other.c is not in the destination's tables"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q is not told: %v", want, err)
+			t.Errorf("%q is not reported: %v", want, err)
 		}
 	}
 	if err != nil && (strings.Contains(err.Error(), "*.a") || strings.Contains(err.Error(), "shop.b")) {
@@ -197,7 +198,7 @@ func TestSnapshotsWithinTables(t *testing.T) {
 	}
 }
 
-// TestSnapshots: what orders snapshots, and what they read by default.
+// TestSnapshots: the settings that request snapshots, and their defaults.
 func TestSnapshots(t *testing.T) {
 	for more, want := range map[string]string{
 		"":                           "false 1048576 268435456 0",
@@ -279,7 +280,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// Who writes credentials into an address, as other programs take them, is told where they belong, and they are shown nowhere.
+// For credentials inside an address, the error says where they belong and does not show them.
 func TestNoCredentialsInAddresses(t *testing.T) {
 	const in = `
 destinations:

@@ -14,7 +14,7 @@ import (
 // documented is a row of a table of keys whose second column begins with a value.
 var documented = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| `([^`]+)`")
 
-// TestDocumentedDefaults proves that who writes a key with the default that docs/configuration.md names changes nothing.
+// TestDocumentedDefaults proves that setting a key to its default from docs/configuration.md changes nothing.
 func TestDocumentedDefaults(t *testing.T) {
 	doc, err := os.ReadFile("../docs/configuration.md")
 	if err != nil {
@@ -30,7 +30,7 @@ func TestDocumentedDefaults(t *testing.T) {
 	n := 0
 	for _, section := range []struct {
 		text string
-		path []string // from the top to where its keys stand; "0" is the first of a list
+		path []string // from the root to its keys; "0" is a list's first element
 	}{{top, nil}, {destination, []string{"destinations", "0"}}, {sink, []string{"destinations", "0", "sinks", "0"}}} {
 		for _, row := range documented.FindAllStringSubmatch(section.text, -1) {
 			key, text := row[1], row[2]
@@ -52,7 +52,7 @@ func TestDocumentedDefaults(t *testing.T) {
 	}
 }
 
-// example is a configuration with little more than is required, in which the key may stand.
+// example is a minimal configuration that allows the key.
 func example(key string) map[string]any {
 	out := map[string]any{"name": "out"}
 	switch kind, _, _ := strings.Cut(key, "."); {

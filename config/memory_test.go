@@ -14,7 +14,7 @@ destinations:
     sinks: [{ name: s, file: { path: x } }%s]
 `
 
-// I9: what `memory` says bounds what the other settings make.
+// I9: `memory` bounds the sizes that derive from other settings.
 func TestMemoryIsDividedUp(t *testing.T) {
 	for _, c := range []struct {
 		memory, event, sinks string

@@ -11,7 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/tablefilter"
 )
 
-// I9: check tells of rows that clients can write and the destination does not accept.
+// I9: check warns of rows that clients can write and the destination does not accept.
 func TestCheckComparesSizes(t *testing.T) {
 	for _, c := range []struct {
 		packet string

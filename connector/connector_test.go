@@ -96,8 +96,8 @@ func TestIdentity(t *testing.T) {
 	}
 }
 
-// TestAwayRemedies: what is retried for ever says what to do, and where TLS fails that the network is not to blame.
-func TestAwayRemedies(t *testing.T) {
+// TestUnreachableRemedies: errors that are retried forever name a fix, and TLS errors do not blame the network.
+func TestUnreachableRemedies(t *testing.T) {
 	c := newUnit(t)
 	for _, x := range []struct {
 		err  error
@@ -116,7 +116,7 @@ func TestAwayRemedies(t *testing.T) {
 	}
 }
 
-// TestInsideAnEvent: what the source says of an offset that somebody has mistaken is no matter of packets alone.
+// TestInsideAnEvent: the source's error for a wrong offset is not explained by packet sizes alone.
 func TestInsideAnEvent(t *testing.T) {
 	err := newUnit(t).diag.classify(&binlog.ServerError{Code: 1236, Message: "log event entry exceeded max_allowed_packet; Increase max_allowed_packet on source; the first event 'binlog.000001' at 5"})
 	var stop *StopError
@@ -186,7 +186,7 @@ func TestEvictions(t *testing.T) {
 	}
 	for i := range 3 {
 		if got := r.classify(binlog.ErrChecksum); errors.As(got, &stop) != (i == 2) {
-			t.Errorf("damage %d: %v", i, got)
+			t.Errorf("corruption %d: %v", i, got)
 		}
 	}
 }
@@ -302,7 +302,7 @@ func TestSourceDown(t *testing.T) {
 	}
 }
 
-// A server that accepts and says nothing does not hold us for ever.
+// A server that accepts the connection and stays silent causes a timeout.
 func TestSilentServer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -328,14 +328,14 @@ func (k *small) Save(context.Context, []byte) error {
 
 func (*small) Cursors(context.Context) ([]event.Position, error) { return nil, nil }
 
-// I6, I9: a history that cannot be saved stops a source whose rows have no names; one whose log has them goes on without.
+// I6, I9: a history that cannot be saved stops the source only if the binlog lacks column names.
 func TestHistoryTooLarge(t *testing.T) {
 	for _, full := range []bool{false, true} {
 		k := &small{}
 		r := &reader{c: newUnit(t), history: schema.NewHistory(k), full: full, put: func(context.Context, []*event.Event) error { return nil }}
-		place := event.Position{File: "binlog.000001", Offset: 4, ServerUUID: "s"}
-		none := schema.Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, place, nil }}
-		if _, err := r.history.Open(place, schema.ViewOptions{}, none); err != nil {
+		position := event.Position{File: "binlog.000001", Offset: 4, ServerUUID: "s"}
+		none := schema.Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, position, nil }}
+		if _, err := r.history.Open(position, schema.ViewOptions{}, none); err != nil {
 			t.Fatal(err)
 		}
 		for range 2 {
@@ -353,10 +353,10 @@ func TestHistoryTooLarge(t *testing.T) {
 	}
 }
 
-// I5: one that tells which rows are passed over is needed in any case.
+// I5: a history that records skipped rows is always required.
 func TestHistoryTooLargeWithPassedRows(t *testing.T) {
 	r := &reader{c: newUnit(t), history: schema.NewHistory(&small{}), full: true, put: func(context.Context, []*event.Event) error {
-		t.Error("rows are handed on")
+		t.Error("rows are emitted")
 		return nil
 	}}
 	if _, err := r.history.Adopt([]byte(`{"format":1,"tables":[],"passed_over":[{"schema":"shop","table":"t","definition":"d","from":{"file":"binlog.000001","offset":4,"gtids":"","server_uuid":"s"}}]}`)); err != nil {
@@ -369,20 +369,20 @@ func TestHistoryTooLargeWithPassedRows(t *testing.T) {
 	}
 }
 
-// noRoom is a schema.Keeper that cannot save for want of room.
+// noRoom is a schema.Keeper that is out of space.
 type noRoom struct{ small }
 
 func (*noRoom) Save(context.Context, []byte) error { return errors.New("no space left on device") }
 
-// A history that cannot be saved is told once, and not as a fault of the source; one of the source beside it is told, too.
+// A failed history save is logged once, and not as a source error. A concurrent source error is logged too.
 func TestHistoryNotSaved(t *testing.T) {
 	r := &reader{c: newUnit(t), history: schema.NewHistory(&noRoom{}), put: func(context.Context, []*event.Event) error {
-		t.Error("rows are handed on before what they were decoded with is saved") // I6
+		t.Error("rows are emitted before their definition is saved") // I6
 		return nil
 	}}
-	place := event.Position{File: "binlog.000001", Offset: 4, ServerUUID: "s"}
-	none := schema.Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, place, nil }}
-	if _, err := r.history.Open(place, schema.ViewOptions{}, none); err != nil {
+	position := event.Position{File: "binlog.000001", Offset: 4, ServerUUID: "s"}
+	none := schema.Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, position, nil }}
+	if _, err := r.history.Open(position, schema.ViewOptions{}, none); err != nil {
 		t.Fatal(err)
 	}
 	r.batch = []*event.Event{{Kind: event.End, Txn: &event.Txn{}}}

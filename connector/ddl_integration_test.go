@@ -15,8 +15,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// statementsOfDDL are run one after the other, as far as the server takes them: what they make of the tables is what that server says. $ stands
-// for the database. Behind "?" stand those that need not be followed.
+// statementsOfDDL run in order, if the server accepts them. The derived definitions must match the
+// server's. $ stands for the database. Statements that start with "?" may leave the definition
+// unknown.
 const statementsOfDDL = "CREATE TABLE a (id INT PRIMARY KEY)\n" + `
 CREATE TABLE types (i1 TINYINT, i2 TINYINT UNSIGNED, i3 TINYINT(1), i4 BOOL, i5 SMALLINT, i6 MEDIUMINT UNSIGNED, i7 INT(5), i8 INTEGER UNSIGNED ZEROFILL, i9 BIGINT(7) UNSIGNED, j1 INT1, j2 INT2, j3 INT3, j4 INT4, j8 INT8, jm MIDDLEINT, z INT(3) ZEROFILL, tu TINYINT(1) UNSIGNED, ts INT SIGNED)
 CREATE TABLE reals (a FLOAT, b FLOAT(7,3), c FLOAT(20), d FLOAT(30), e DOUBLE, f DOUBLE PRECISION, g REAL, h DOUBLE(10,2) UNSIGNED, k DECIMAL, l DEC(5), m NUMERIC(9,4) UNSIGNED, n FIXED(6,2), o FLOAT4, p FLOAT8, q DECIMAL(8,2) ZEROFILL)
@@ -278,7 +279,7 @@ ALTER TABLE oldtimes RENAME COLUMN b TO bb
 ALTER TABLE oldtimes DROP COLUMN c2
 `
 
-// What is made of each statement as logged is what the server itself shows after it.
+// After each logged statement, the derived definitions match the server's.
 func TestStatementsFollowed(t *testing.T) {
 	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {

@@ -130,7 +130,7 @@ func readError(t *testing.T, c *Connector, from event.Cursor) error {
 	return err
 }
 
-// marker returns a predicate that finds the End behind a CREATE TABLE of that name.
+// marker returns a predicate that finds the End after a CREATE TABLE of that name.
 func marker(name string) func(*event.Event) bool {
 	seen := false
 	return func(e *event.Event) bool {
@@ -276,7 +276,7 @@ func TestReplay(t *testing.T) {
 						t.Fatalf("from %s:%d, event %d:\n got %s\nwant %s", e.File, e.Next, j, got[j], want[i+1+j])
 					}
 				}
-				// The same place by name. An offset tells less than a set, but the stream is the same.
+				// The same position by file name. An offset has less information than a GTID set, but the stream is the same.
 				if ends%8 == 0 {
 					byName := start(t, newConnector(t, s, fmt.Sprintf("%s:%d", e.File, e.Next), "shop.*"))
 					if !byName.Position.GTIDs.Equal(pos.Position.GTIDs) {
@@ -489,7 +489,7 @@ func TestBackPressure(t *testing.T) {
 	}
 }
 
-// TestServerRestart: the source dies and comes back; reading goes on, and Status says what is.
+// TestServerRestart: reading resumes after the source restarts, and Status reports each state.
 func TestServerRestart(t *testing.T) {
 	for _, kind := range testenv.ByTier([]string{"mariadb"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
@@ -565,7 +565,7 @@ func TestStops(t *testing.T) {
 			strict := func(o *Options) { o.SchemaFrom = schema.FromLog }
 			stops("binlog_row_metadata=FULL", strict, "SET GLOBAL binlog_row_metadata=MINIMAL", "INSERT INTO shop.t VALUES (3,1)")
 			s.Exec("SET GLOBAL binlog_row_metadata=FULL")
-			// The log moves on and is purged.
+			// The binlog rotates and is purged.
 			con := newConnector(t, s, "latest", "shop.*")
 			from := start(t, con)
 			s.Exec("INSERT INTO shop.t VALUES (4,1)")
@@ -585,7 +585,7 @@ func TestStops(t *testing.T) {
 			if !strings.Contains(gone.Error(), "purged") {
 				t.Error(gone)
 			}
-			// A look at the position alone says the same, and nothing of one that is there.
+			// Checking only the position gives the same error, and none for an available position.
 			if known, err := con.CheckPosition(t.Context(), from.Position); !known || err == nil || err.Error() != gone.Error() {
 				t.Errorf("%t, %v\nwant %v", known, err, gone)
 			}
@@ -659,8 +659,8 @@ func TestIdentityClash(t *testing.T) {
 	}
 }
 
-// TestLogins: with each way to log in and to be sure of the server, also while the server has not the password at hand and asks for the whole
-// of it: the first login behind FLUSH PRIVILEGES, and those that follow.
+// TestLogins: covers each way to authenticate and to verify the server. The first login after FLUSH
+// PRIVILEGES needs full authentication, and later ones use the server's cache.
 func TestLogins(t *testing.T) {
 	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql")
@@ -747,9 +747,9 @@ func TestReadersLeaveNothing(t *testing.T) {
 	}
 }
 
-// TestFirstStartBehindPurged: a first start, without a position, on a server that has executed transactions which its log does not hold, as one
+// TestFirstStartAfterPurge: a first start, without a position, on a server that has executed transactions which its log does not hold, as one
 // that was restored from a dump; the set has gaps.
-func TestFirstStartBehindPurged(t *testing.T) {
+func TestFirstStartAfterPurge(t *testing.T) {
 	t.Parallel()
 	t.Run("mysql84", func(t *testing.T) {
 		const purged = "11111111-1111-4111-8111-111111111111:1-5:8-10:15,22222222-2222-4222-8222-222222222222:1-3:tag:2-4:6"
@@ -760,10 +760,10 @@ func TestFirstStartBehindPurged(t *testing.T) {
 		s.Exec("CREATE TABLE shop.t (id INT PRIMARY KEY)")
 		s.Exec("INSERT INTO shop.t VALUES (1)")
 		s.Exec("FLUSH BINARY LOGS")
-		behindPurged(t, s, purged, "i1 i2 i3")
+		readAfterPurge(t, s, purged, "i1 i2 i3")
 		// Files are purged, too.
 		s.Exec("PURGE BINARY LOGS TO '" + s.Query("SHOW BINARY LOG STATUS")[0][0] + "'")
-		behindPurged(t, s, purged, "i2 i3")
+		readAfterPurge(t, s, purged, "i2 i3")
 	})
 	for _, kind := range testenv.InTier("mariadb", "mariadb11") {
 		t.Run(kind, func(t *testing.T) {
@@ -774,7 +774,7 @@ func TestFirstStartBehindPurged(t *testing.T) {
 			s.Exec("CREATE TABLE shop.t (id INT PRIMARY KEY)")
 			s.Exec("INSERT INTO shop.t VALUES (1)")
 			s.Exec("FLUSH BINARY LOGS")
-			behindPurged(t, s, "", "i1 i2 i3")
+			readAfterPurge(t, s, "", "i1 i2 i3")
 			if kind == "mariadb11" {
 				s.Exec("SET GLOBAL slave_connections_needed_for_purge=0")
 			}
@@ -783,13 +783,13 @@ func TestFirstStartBehindPurged(t *testing.T) {
 				s.Exec("PURGE BINARY LOGS TO '" + file + "'")
 				return s.Query("SHOW BINARY LOGS")[0][0] == file
 			})
-			behindPurged(t, s, "", "i2 i3")
+			readAfterPurge(t, s, "", "i2 i3")
 		})
 	}
 }
 
-// behindPurged reads the rows of shop.t from each documented place to begin, and once more from where that stands.
-func behindPurged(t *testing.T, s *testenv.Server, purged, earliest string) {
+// readAfterPurge reads the rows of shop.t from each documented start, and again from the resolved position.
+func readAfterPurge(t *testing.T, s *testenv.Server, purged, earliest string) {
 	t.Helper()
 	late := newConnector(t, s, "latest", "shop.*")
 	latest := start(t, late)
@@ -927,7 +927,8 @@ func TestAddresses(t *testing.T) {
 	}
 }
 
-// TestPatternsThatMeetNothing: patterns that are about no table are told by check, and by a reader where they leave nothing to read. Not where the account sees none.
+// TestPatternsThatMeetNothing: check reports patterns that match no table, and a reader does if
+// nothing is captured. Neither does if the account sees no tables.
 func TestPatternsThatMeetNothing(t *testing.T) {
 	for _, kind := range testenv.ByTier([]string{"mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
@@ -943,8 +944,8 @@ func TestPatternsThatMeetNothing(t *testing.T) {
 			for _, c := range []struct {
 				patterns []string
 				blind    bool
-				unmet    string // told by check
-				nothing  bool   // told by a reader
+				unmet    string // reported by check
+				nothing  bool   // logged by a reader
 			}{
 				{[]string{db + ".*", "!" + db + ".orders_"}, false, "!" + db + ".orders_", false},
 				{[]string{db + ".*", "!(?-i)" + db + ".Orders"}, false, "!(?-i)" + db + ".Orders", false},
@@ -970,7 +971,7 @@ func TestPatternsThatMeetNothing(t *testing.T) {
 					}
 				}
 				if got := strings.Join(unmet, " "); got != c.unmet {
-					t.Errorf("%q: check tells of %q, want %q", c.patterns, got, c.unmet)
+					t.Errorf("%q: check reports %q, want %q", c.patterns, got, c.unmet)
 				}
 				look, sv, err := con.connect(t.Context())
 				if err != nil {
@@ -979,14 +980,14 @@ func TestPatternsThatMeetNothing(t *testing.T) {
 				look.Close()
 				con.warnAboutTables(t.Context(), s.Addr, sv)
 				if got := strings.Contains(log.String(), "no existing table is captured"); got != c.nothing {
-					t.Errorf("%q: the log tells of it: %v\n%s", c.patterns, got, &log)
+					t.Errorf("%q: logged: %v\n%s", c.patterns, got, &log)
 				}
 				if got := strings.Contains(log.String(), "exclusion matches no table"); got != isExclusion(c.unmet) {
 					t.Errorf("%q: exclusion warning: %v\n%s", c.patterns, got, &log)
 				}
-				// Of types that the log does not tell such an account knows nothing.
+				// Such an account cannot look up types that the binlog omits.
 				if got := strings.Contains(log.String(), "GRANT SELECT ON `"+db+"`.* TO '"+blind+"'@'127.0.0.1'"); got != (c.blind && s.MariaDB() && s.RowMetadata()) {
-					t.Errorf("%q: the log tells what is unseen: %v\n%s", c.patterns, got, &log)
+					t.Errorf("%q: missing privileges logged: %v\n%s", c.patterns, got, &log)
 				}
 			}
 		})
@@ -1031,15 +1032,15 @@ func alternating(t *testing.T, servers ...string) (addr string) {
 	return l.Addr().String()
 }
 
-// TestSightBesideStream: what the account sees is looked at beside the stream by a connection that ends with the reader.
-func TestSightBesideStream(t *testing.T) {
+// TestPrivilegesAreCheckedConcurrently: table privileges are checked concurrently, on a connection that closes with the reader.
+func TestPrivilegesAreCheckedConcurrently(t *testing.T) {
 	s := testenv.MySQL(t, "mysql")
 	db := s.Database()
-	told := make(chan string, 1)
+	logged := make(chan string, 1)
 	con := newConnectorWith(t, s, func(o *Options) {
 		o.Logger = slog.New(slog.NewTextHandler(writer(func(line string) {
 			if strings.Contains(line, "no existing table is captured") {
-				told <- line
+				logged <- line
 			}
 		}), nil))
 	}, db+".none", "!"+db+".x")
@@ -1049,12 +1050,12 @@ func TestSightBesideStream(t *testing.T) {
 	ended := make(chan error)
 	go func() { ended <- con.Read(ctx, from, func(context.Context, []*event.Event) error { return nil }) }()
 	select {
-	case line := <-told:
+	case line := <-logged:
 		if !strings.Contains(line, db+".none") {
 			t.Error(line)
 		}
 	case <-ctx.Done():
-		t.Error("nothing is told")
+		t.Error("nothing is reported")
 	}
 	cancel()
 	if err := <-ended; !errors.Is(err, context.Canceled) {
@@ -1079,7 +1080,7 @@ func TestAnotherServer(t *testing.T) {
 	if err := readError(t, newConnector(t, b, "latest"), from); !strings.Contains(err.Error(), "SOURCE_POSITION_LOST") {
 		t.Error(err)
 	}
-	// I1: nor does the log of one tell of that of the other where one address stands for both, as a proxy's does.
+	// I1: nor does one server's binlog prove anything about the other's if they share an address, as with a proxy.
 	for i := 0; ; i++ {
 		if start(t, newConnector(t, b, "latest")).Position.File == from.Position.File {
 			break
@@ -1098,7 +1099,7 @@ func TestAnotherServer(t *testing.T) {
 		s.Exec("FLUSH BINARY LOGS")
 	}
 	a.Exec("CREATE DATABASE s")
-	b.Exec("CREATE DATABASE " + strings.Repeat("s", 60)) // an event that begins at the same place and is longer
+	b.Exec("CREATE DATABASE " + strings.Repeat("s", 60)) // an event that begins at the same offset and is longer
 	from = start(t, newConnector(t, a, "latest"))
 	inside := from.Position
 	inside.ServerUUID = start(t, newConnector(t, b, "latest")).Position.ServerUUID
@@ -1128,10 +1129,10 @@ func TestAnotherServer(t *testing.T) {
 	}
 }
 
-// TestLogBegunAnewWithoutGTIDs proves I3 where positions are file and offset: in a log that was begun anew the place where reading has ended is seldom one
-// where a transaction ends, and may not be there at all. Wherever it lies, inside an event or between those of a transaction, that is found out before
-// anything is read, as a lost position; so are a place behind the end, and files whose numbers have begun anew.
-func TestLogBegunAnewWithoutGTIDs(t *testing.T) {
+// TestResetBinlogWithoutGTIDs proves I3 for file positions. After a binlog reset, the saved offset
+// may be inside an event, inside a transaction or past the end, or the file numbers may have
+// restarted. Each case is reported as a lost position before anything is read.
+func TestResetBinlogWithoutGTIDs(t *testing.T) {
 	for _, kind := range testenv.InTier("mysql", "mysql97", "mysql56") {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind, "--gtid-mode=OFF", "--enforce-gtid-consistency=OFF")
@@ -1151,7 +1152,7 @@ func TestLogBegunAnewWithoutGTIDs(t *testing.T) {
 			}
 			end := start(t, con).Position
 			if end.File == far.File {
-				t.Fatalf("the log goes on in %s", far.File)
+				t.Fatalf("the binlog continues in %s", far.File)
 			}
 			gone := func(what string, pos event.Position) {
 				t.Helper()
@@ -1164,9 +1165,9 @@ func TestLogBegunAnewWithoutGTIDs(t *testing.T) {
 			at := func(offset uint64) event.Position {
 				return event.Position{File: end.File, Offset: offset, ServerUUID: end.ServerUUID}
 			}
-			gone("behind the end", at(end.Offset+1))
+			gone("after the end", at(end.Offset+1))
 			ends := map[string]int{}
-			for _, e := range s.Query("SHOW BINLOG EVENTS IN '" + end.File + "'") { // file, place, type, server, end, text
+			for _, e := range s.Query("SHOW BINLOG EVENTS IN '" + end.File + "'") { // file, offset, type, server, end, text
 				var offset uint64
 				_, _ = fmt.Sscan(e[1], &offset)
 				gone("inside "+e[2], at(offset+1))
@@ -1176,14 +1177,14 @@ func TestLogBegunAnewWithoutGTIDs(t *testing.T) {
 					if known, err := con.CheckPosition(t.Context(), at(offset)); !known || err != nil {
 						t.Errorf("before %s %s at %d: %v", kind, e[5], offset, err)
 					}
-				case kind == "Query" && e[5] != "COMMIT": // behind the event that begins the transaction, as a statement is in a file without it
+				case kind == "Query" && e[5] != "COMMIT": // after the transaction's first event, where it looks like a standalone statement
 				default:
 					ends["middle"]++
 					gone("before "+kind+" "+e[5], at(offset))
 				}
 			}
 			if len(ends) < 3 || ends["middle"] < 10 {
-				t.Errorf("places that were tried: %v", ends)
+				t.Errorf("offsets that were tried: %v", ends)
 			}
 			if err := readError(t, con, event.Cursor{Position: at(end.Offset - 1)}); !errors.Is(err, event.ErrNoPosition) {
 				t.Error(err)

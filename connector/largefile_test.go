@@ -15,9 +15,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// TestFileOver4GiB: without GTIDs the dump command has 32 bits for an offset; behind them the file is read from its start and
-// passed over by our own count. With BINLOGMQ_LARGE_FILES=1 the file is that large, which takes minutes and 9 GiB on disk; without, the
-// same is done at an offset that the command could name.
+// TestFileOver4GiB: without GTIDs, the dump command has a 32-bit offset. For larger offsets, the
+// reader starts at the beginning of the file and skips ahead. BINLOGMQ_LARGE_FILES=1 uses such a file,
+// which takes minutes and 9 GiB of disk. Otherwise the test skips to a smaller offset.
 func TestFileOver4GiB(t *testing.T) {
 	s := testenv.NewMySQL(t, "mysql", "--gtid-mode=OFF", "--enforce-gtid-consistency=OFF", "--max-binlog-size=1073741824")
 	rows, large := 3, os.Getenv("BINLOGMQ_LARGE_FILES") != ""
@@ -43,12 +43,12 @@ func TestFileOver4GiB(t *testing.T) {
 		seen = seen || e.Kind == event.Rows
 		return seen && e.Kind == event.End
 	})
-	t.Logf("read on behind %d bytes after %v", last.Next, time.Since(began).Round(time.Millisecond))
+	t.Logf("resumed at offset %d after %v", last.Next, time.Since(began).Round(time.Millisecond))
 	if got := strings.Join(rowsOf(events, "t"), " "); got != "i1" || !large && events[0].Start != last.Next {
 		t.Errorf("rows %q, from offset %d, want i1 from %d", got, events[0].Start, last.Next)
 	}
 
-	// The passing over by itself, wherever the place lies; and a place where no transaction ends.
+	// Skip to various offsets, including one that is not a transaction end.
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	for _, off := range []uint64{0, 1} {

@@ -13,13 +13,14 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// TestLocate: who has dealt with all before an event goes on behind its transaction if that is a commit, at its transaction's start else; and what is
-// not the very event is an error. Its set of GTIDs is the one of a start at that place.
+// TestLocate: a mark resumes after its transaction if the event is a commit, and otherwise at the
+// transaction's start. A mark that does not match its event is an error. The GTID set equals that of a
+// start at the same position.
 func TestLocate(t *testing.T) {
 	t.Parallel()
 	for _, kind := range gtidKinds {
 		t.Run(kind, func(t *testing.T) {
-			s := testenv.NewMySQL(t, kind) // whose log is short, and goes on to no other file
+			s := testenv.NewMySQL(t, kind) // its binlog is short and does not rotate
 			db := s.Database()
 			c := newConnector(t, s, "latest", db+".*")
 			from, err := c.End(t.Context())
@@ -87,7 +88,7 @@ func TestLocate(t *testing.T) {
 			if commits < 3 {
 				t.Errorf("%d commits", commits)
 			}
-			for what, m := range map[string]Mark{"another file": {"nothing.000001", 4, 1, 1}, "behind the end": {end.File, end.Offset + 1<<32, 1, 1}, "before the beginning": {end.File, 0, 1, 1}} {
+			for what, m := range map[string]Mark{"another file": {"nothing.000001", 4, 1, 1}, "after the end": {end.File, end.Offset + 1<<32, 1, 1}, "before the beginning": {end.File, 0, 1, 1}} {
 				var stop *StopError
 				if got, err := c.Locate(t.Context(), m); !errors.As(err, &stop) {
 					t.Errorf("%s: %+v, %v", what, got, err)
@@ -97,13 +98,13 @@ func TestLocate(t *testing.T) {
 	}
 }
 
-// resolved resolves a start at a place.
+// resolved resolves a start at a position.
 func resolved(t *testing.T, s *testenv.Server, db, at string) event.Position {
 	t.Helper()
 	return start(t, newConnector(t, s, at, db+".*")).Position
 }
 
-// marksOf reads the events between two places of one file.
+// marksOf reads the events between two offsets in one file.
 func marksOf(t *testing.T, c *Connector, from, to event.Position) map[uint64]Mark {
 	t.Helper()
 	s, sv, err := c.connect(t.Context())

@@ -110,9 +110,9 @@ func rowLines(t *testing.T, es []*event.Event) (lines []string) {
 	return lines
 }
 
-// awayStatements happen while nobody reads; before each group of rows stands what changed. Rows are inserted by $ and a list of values, and a line
-// that begins with > says how the row before must read.
-const awayStatements = `
+// backlogStatements run while no reader does. Each group of rows follows a schema change. $ with a list
+// of values inserts a row, and a line that starts with > has its expected decoding.
+const backlogStatements = `
 INSERT INTO t VALUES (1, 'a', 10)
 > i t: id=1 name=a n=10
 ALTER TABLE t ADD COLUMN extra VARCHAR(10) CHARACTER SET latin1 DEFAULT 'é' AFTER id
@@ -197,8 +197,9 @@ INSERT INTO wide VALUES (4, 4, 'b', 'c', 'a', 5, 'd')
 DROP TABLE wide
 `
 
-// I6, I5, I7: a backlog with many definitions of tables, of which none is left as it was, reads with the names of each place; and the same to the byte when
-// the reader is stopped anywhere and goes on from its last transaction end with what it has saved.
+// I6, I5, I7: a backlog in which every table has changed is decoded with the column names valid at
+// each position. The result is identical if the reader stops anywhere and resumes from its saved
+// state.
 func TestNamelessBacklog(t *testing.T) {
 	for _, k := range testenv.ByTier(namelessKinds[:1], namelessKinds) {
 		t.Run(k.name, func(t *testing.T) {
@@ -219,9 +220,9 @@ func TestNamelessBacklog(t *testing.T) {
 			all := readUntil(t, con, from, markerIn(db, "begun"))
 			at := from
 			at.Position.GTIDs = from.Position.GTIDs.Clone()
-			stand(&at, all)
+			advanceCursor(&at, all)
 			var want []string
-			lines := strings.Split(awayStatements, "\n")
+			lines := strings.Split(backlogStatements, "\n")
 			for i, line := range lines {
 				if row, ok := strings.CutPrefix(line, "> "); ok {
 					want = append(want, row)
@@ -238,7 +239,7 @@ func TestNamelessBacklog(t *testing.T) {
 				t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
 			reference := strings.Join(transcript(t, whole), "\n")
-			// Again from the same place, with everything known.
+			// Again from the same position, with everything known.
 			if again := strings.Join(transcript(t, readUntil(t, open(), at, markerIn(db, "ended"))), "\n"); again != reference {
 				t.Error("a replay differs")
 			}
@@ -249,7 +250,7 @@ func TestNamelessBacklog(t *testing.T) {
 			var pieces []*event.Event
 			for n := 1; ; n++ {
 				part, done := readSome(t, open(), cur, n%7+1, markerIn(db, "ended"))
-				stand(&cur, part)
+				advanceCursor(&cur, part)
 				pieces = append(pieces, complete(part)...)
 				if done {
 					break
@@ -265,8 +266,8 @@ func TestNamelessBacklog(t *testing.T) {
 	}
 }
 
-// I6: what a first start in the past reads of tables that were made, altered and dropped since has the names of each place: nothing but the character set
-// of their database is not in the log.
+// I6: a first start in the past gets the right column names for tables that were since created,
+// altered and dropped. The binlog lacks only their database's character set.
 func TestNamelessPast(t *testing.T) {
 	for _, kind := range testenv.InTier("mysql", "mysql57", "mysql56", "mariadb102") {
 		t.Run(kind, func(t *testing.T) {
@@ -292,8 +293,8 @@ func TestNamelessPast(t *testing.T) {
 	}
 }
 
-// stand moves a cursor to the last transaction end.
-func stand(c *event.Cursor, es []*event.Event) {
+// advanceCursor moves a cursor to the last transaction end.
+func advanceCursor(c *event.Cursor, es []*event.Event) {
 	for _, e := range es {
 		if e.Kind == event.End {
 			c.Ordinal = e.Ordinal
@@ -377,7 +378,7 @@ func TestNamelessStops(t *testing.T) {
 				t.Errorf("a copy of a temporary table: %v", got)
 			}
 			exec("DROP TABLE copied")
-			// What the log does not show.
+			// What the binlog does not show.
 			from = start(t, with(h, db+".*"))
 			exec("CREATE TABLE m2 (x INT)")
 			readUntil(t, with(h, db+".*"), from, markerIn(db, "m2"))
@@ -407,7 +408,7 @@ func TestNamelessStops(t *testing.T) {
 	}
 }
 
-// Every type is named, signed and labelled by what is known where the log does not tell.
+// The history supplies the names, signedness and ENUM or SET values that the binlog lacks.
 func TestNamelessTypes(t *testing.T) {
 	for _, kind := range testenv.InTier("mysql", "mysql57", "mysql8020", "mysql56", "mariadb102") {
 		t.Run(kind, func(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// behind is the cursor of who stands at the last transaction end of some events.
-func behind(from event.Cursor, all []*event.Event) event.Cursor {
+// cursorAfter returns the cursor at the last transaction end among the events.
+func cursorAfter(from event.Cursor, all []*event.Event) event.Cursor {
 	from.Position.GTIDs = from.Position.GTIDs.Clone()
 	for _, e := range all {
 		if e.Kind == event.End {
@@ -35,7 +35,7 @@ func replayed(t *testing.T, s *testenv.Server, from event.Cursor, all []*event.E
 		if all[i].Kind != event.End {
 			continue
 		}
-		cur := behind(from, all[:i+1])
+		cur := cursorAfter(from, all[:i+1])
 		got := transcript(t, readUntil(t, newConnector(t, s, "latest", "shop.*"), cur, marker(done)))
 		if !slices.Equal(got, want[i+1:]) {
 			t.Fatalf("from %s:%d, %s:\n got %s\nwant %s", cur.Position.File, cur.Position.Offset, cur.Position.GTIDs, strings.Join(got, "\n     "), strings.Join(want[i+1:], "\n     "))
@@ -43,8 +43,8 @@ func replayed(t *testing.T, s *testenv.Server, from event.Cursor, all []*event.E
 	}
 }
 
-// TestDisorderOfMariaDB proves I3 and I5 where MariaDB's numbers do not rise, and where its log holds what has none: an incident that
-// was passed, and a log begun anew with files of higher numbers.
+// TestDisorderOfMariaDB proves I3 and I5 when MariaDB's GTID sequence numbers do not increase, after a
+// skipped incident, which has no GTID, and after a binlog reset with higher file numbers.
 func TestDisorderOfMariaDB(t *testing.T) {
 	s := testenv.NewMySQL(t, testenv.ByTier("mariadb", "mariadb11"), "--gtid-strict-mode=OFF", "--max-binlog-stmt-cache-size=4096", "--binlog-stmt-cache-size=4096", "--loose-slave-connections-needed-for-purge=0")
 	for _, q := range []string{"CREATE DATABASE shop", "CREATE TABLE shop.a (id INT PRIMARY KEY)", "CREATE TABLE shop.m (id INT PRIMARY KEY, b LONGTEXT) ENGINE=MyISAM"} {
@@ -57,7 +57,7 @@ func TestDisorderOfMariaDB(t *testing.T) {
 	if err := readError(t, newConnector(t, s, "latest", "shop.*"), before); !strings.Contains(err.Error(), "the source reports an incident") {
 		t.Error(err)
 	}
-	// Behind it nothing has a number yet.
+	// Nothing after it has a GTID yet.
 	from := start(t, newConnector(t, s, "latest"))
 	for _, q := range []string{
 		"INSERT INTO shop.a VALUES (1)", "FLUSH BINARY LOGS", "SET SESSION gtid_seq_no=1000", "INSERT INTO shop.a VALUES (2)", "SET SESSION gtid_seq_no=500", "INSERT INTO shop.a VALUES (3)",
@@ -71,15 +71,15 @@ func TestDisorderOfMariaDB(t *testing.T) {
 		t.Fatalf("rows %s", ids)
 	}
 	replayed(t, s, from, all, 0, "shop.done")
-	// Where the place is not known, as on another server, they are not read twice.
-	cur := behind(from, all[:slices.IndexFunc(all, func(e *event.Event) bool { return e.Kind == event.End && e.Txn.GTID.Seq == 500 })+1])
+	// Where the file position is not known, as on another server, they are not read twice.
+	cur := cursorAfter(from, all[:slices.IndexFunc(all, func(e *event.Event) bool { return e.Kind == event.End && e.Txn.GTID.Seq == 500 })+1])
 	cur.Position.File, cur.Position.Offset = "", 0
 	if err := readError(t, newConnector(t, s, "latest", "shop.*"), cur); !strings.Contains(err.Error(), "SOURCE_GTID_OUT_OF_ORDER") {
 		t.Error(err)
 	}
 
-	// A log that was begun anew is no purged one, whatever it has grown to.
-	cur = behind(from, all)
+	// A reset binlog is not mistaken for a purged one, however much it has grown.
+	cur = cursorAfter(from, all)
 	s.Exec("RESET MASTER TO 1000000")
 	for i := range 3 {
 		if err := readError(t, newConnector(t, s, "latest", "shop.*"), cur); !strings.Contains(err.Error(), "SOURCE_POSITION_LOST") || !errors.Is(err, event.ErrNoPosition) {
@@ -90,8 +90,9 @@ func TestDisorderOfMariaDB(t *testing.T) {
 	}
 }
 
-// TestGTIDsSwitchedOn proves I5: numbers that were given while GTIDs were off stay what they are when they are switched on, and no file's start
-// is taken for that of a log without GTIDs. What the source does not send in a mode is told with what to do.
+// TestGTIDsSwitchedOn proves I5: enabling GTIDs does not change earlier ordinals, and no file's start
+// is mistaken for that of a binlog without GTIDs. If the source refuses to send events in some mode,
+// the error names the fix.
 func TestGTIDsSwitchedOn(t *testing.T) {
 	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql84", "--gtid-mode=OFF")

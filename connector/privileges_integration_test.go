@@ -9,7 +9,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// TestSnapshotBeforeGrantsI3: what start: snapshot orders waits for the account to be granted what it is for, however it is granted.
+// TestSnapshotBeforeGrantsI3: the initial snapshot waits until the account has the privileges, however
+// they are granted.
 func TestSnapshotBeforeGrantsI3(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 )
 
 // TestRecord writes the packets that each server sends for the statements of
-// binlog/testdata/record/KIND.sql to KIND.stream beside it, which the unit tests of
-// binlog and schema read. It runs with the build tags integration and record, in the full tier.
+// binlog/testdata/record/KIND.sql to KIND.stream in the same directory, which the unit tests of binlog
+// and schema read. It runs with the build tags integration and record, in the full tier.
 func TestRecord(t *testing.T) {
 	for _, kind := range []string{"mysql", "mariadb", "mariadb11"} {
 		t.Run(kind, func(t *testing.T) {

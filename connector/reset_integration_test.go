@@ -11,8 +11,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// I6: what was learned of a log does not answer for the one that the server has begun anew, where other statements lie at the same places.
-func TestNamelessLogBegunAnew(t *testing.T) {
+// I6: the history does not apply after a binlog reset, which puts other statements at the same positions.
+func TestNamelessBinlogReset(t *testing.T) {
 	for _, k := range namelessKinds {
 		if k.name != "mysql" && k.name != "mysql84" && k.name != "mariadb" {
 			continue
@@ -39,7 +39,7 @@ func TestNamelessLogBegunAnew(t *testing.T) {
 			exec(reset)
 			after := start(t, open())
 			if after.Position.File != before.Position.File || after.Position.Offset != before.Position.Offset {
-				t.Fatalf("the log begins at another place: %v, %v", before.Position, after.Position)
+				t.Fatalf("the binlog starts at another position: %v, %v", before.Position, after.Position)
 			}
 			exec("ALTER TABLE t CHANGE p r INT, CHANGE q s INT", "INSERT INTO t VALUES (3, 4)", "CREATE TABLE m2 (x INT)")
 			if got := strings.Join(rowLines(t, readUntil(t, open(), after, marker("m2"))), "; "); got != "i t: r=3 s=4" {
@@ -54,7 +54,7 @@ func TestNamelessLogBegunAnew(t *testing.T) {
 	}
 }
 
-// With names from the log only no history is kept; what the log does not tell is looked up.
+// With names from the binlog only, no history is kept. Missing details are looked up.
 func TestSchemaLogKeepsNoHistory(t *testing.T) {
 	for _, kind := range gtidKinds {
 		t.Run(kind, func(t *testing.T) {

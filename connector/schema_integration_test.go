@@ -352,14 +352,14 @@ func TestSchemaMismatchNamesItsCause(t *testing.T) {
 	}
 }
 
-// racingKeeper runs a function after Start has taken its position and before it
+// racingStore runs a function after Start has taken its position and before it
 // reads the definitions.
-type racingKeeper struct {
+type racingStore struct {
 	drawer
 	race func()
 }
 
-func (k *racingKeeper) Cursors(context.Context) ([]event.Position, error) {
+func (k *racingStore) Cursors(context.Context) ([]event.Position, error) {
 	k.race()
 	return nil, nil
 }
@@ -371,8 +371,8 @@ func TestSchemaFirstStartDuringDDL(t *testing.T) {
 		"ADD c INT":          {"i t: a=1 b=2", "i t: a=3 b=4 c=NULL"},
 	} {
 		f.run("CREATE TABLE t (a INT, b INT)")
-		keeper := &racingKeeper{race: sync.OnceFunc(func() { f.run("INSERT INTO t VALUES (1, 2)\nALTER TABLE t " + alter) })}
-		c := newConnectorWith(t, f.s, func(o *Options) { o.History = schema.NewHistory(keeper) }, f.db+".*")
+		store := &racingStore{race: sync.OnceFunc(func() { f.run("INSERT INTO t VALUES (1, 2)\nALTER TABLE t " + alter) })}
+		c := newConnectorWith(t, f.s, func(o *Options) { o.History = schema.NewHistory(store) }, f.db+".*")
 		from := start(t, c)
 		f.run("INSERT INTO t (a, b) VALUES (3, 4)\nDROP TABLE t")
 		if got := f.read(c, from); !slices.Equal(got, want) {
@@ -496,7 +496,7 @@ func TestInterruptedFirstStartReturnsNoCursor(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c := newConnectorWith(t, s, func(o *Options) {
-		o.Start, o.History = "latest", schema.NewHistory(&racingKeeper{race: cancel})
+		o.Start, o.History = "latest", schema.NewHistory(&racingStore{race: cancel})
 	}, s.Database()+".*")
 	if cursor, err := c.Start(ctx); !errors.Is(err, context.Canceled) {
 		t.Errorf("got cursor %v and error %v", cursor, err)

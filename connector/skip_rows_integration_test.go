@@ -15,7 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// numbersOf writes the rows events with their numbers, and their names where they show.
+// numbersOf writes the rows events with their ordinals, and their column names if decoded.
 func numbersOf(es []*event.Event) string {
 	var lines []string
 	for _, e := range es {
@@ -30,8 +30,8 @@ func numbersOf(es []*event.Event) string {
 	return strings.Join(lines, "; ")
 }
 
-// I3, I5, I6: rows of a table that nobody can read take their numbers and show nothing, in every replay, also when it could be read
-// by then; those of other tables, and what comes behind the next statement about it, are read.
+// I3, I5, I6: undecodable rows take ordinals but are skipped in every replay, even once they are
+// decodable. Other tables, and rows after the table's next statement, are read.
 func TestUnreadTables(t *testing.T) {
 	for _, kind := range testenv.InTier("mysql", "mariadb102", "mysql56") {
 		t.Run(kind, func(t *testing.T) {
@@ -54,7 +54,8 @@ func TestUnreadTables(t *testing.T) {
 			if err := readError(t, connect(false), from); !strings.Contains(err.Error(), "on_table_error") {
 				t.Error(err)
 			}
-			// First drifts by its known definition. The numbers follow each other, among them those of what others write to the shared server.
+			// First drifts by its known definition. The ordinals are consecutive, but include other tests' writes
+			// to the shared server.
 			c := connect(true)
 			first := readUntil(t, c, from, markerIn(db, "m2"))
 			want := numbersOf(first)
@@ -78,14 +79,14 @@ func TestUnreadTables(t *testing.T) {
 			if got := numbersOf(readUntil(t, connect(false), from, markerIn(db, "m2"))); got != want {
 				t.Errorf("without the option: got %s\nwant %s", got, want)
 			}
-			// Forgotten after a stop in order, it is what comes from there on that is read.
+			// Forgetting the table after a graceful shutdown makes its later rows readable.
 			second := from
 			second.Position.GTIDs = from.Position.GTIDs.Clone()
 			row := slices.IndexFunc(first, func(e *event.Event) bool { return e.Kind == event.Rows })
-			stand(&second, first[:row+slices.IndexFunc(first[row:], func(e *event.Event) bool { return e.Kind == event.End })+1])
+			advanceCursor(&second, first[:row+slices.IndexFunc(first[row:], func(e *event.Event) bool { return e.Kind == event.End })+1])
 			end := second
 			end.Position.GTIDs = second.Position.GTIDs.Clone()
-			stand(&end, first)
+			advanceCursor(&end, first)
 			h.Advance(end.Position)
 			if !h.Forget(ddl.Name{Schema: db, Table: "drifts"}) {
 				t.Error("the table is not known")
@@ -103,8 +104,8 @@ func TestUnreadTables(t *testing.T) {
 	}
 }
 
-// I5, I7: rows of a table that could not be read are passed over in each replay, also when the user may read the table by then and nothing is
-// to be passed over any more. Behind the next statement about it they are read.
+// I5, I7: skipped rows stay skipped in every replay, even after access is granted and skipping is
+// disabled. Rows after the table's next statement are read.
 func TestUnreadTableBecomesReadable(t *testing.T) {
 	s, db := nameless(t, "mysql", nil)
 	sql := s.Connect(db)
@@ -132,14 +133,14 @@ func TestUnreadTableBecomesReadable(t *testing.T) {
 		}
 		return got
 	}
-	want := read("not readable", true) // others write to the server, too: what they do takes numbers
+	want := read("not readable", true) // other tests' writes to the server also take ordinals
 	if got := tablesOf(want); got != "good - good -" {
 		t.Errorf("got %s", want)
 	}
 	exec("GRANT SELECT ON " + db + ".* TO " + user + "@'%'")
 	for _, pass := range []bool{true, false, true} {
 		if got := read("readable", pass); got != want {
-			t.Errorf("readable, passing over %v: got %s\nwant %s", pass, got, want)
+			t.Errorf("readable, skipping %v: got %s\nwant %s", pass, got, want)
 		}
 	}
 	exec("ALTER TABLE hidden ADD b INT", "INSERT INTO hidden VALUES (2, 2)", "CREATE TABLE m2 (x INT)")

@@ -12,8 +12,9 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 )
 
-// I3: however many rows are passed over at once, and of how many tables, the log tells each of them once; of one table not more often than every second.
-func TestUnreadRowsAreTold(t *testing.T) {
+// I3: the log counts each skipped row once, however many rows and tables there are, in at most one
+// line per table and second.
+func TestUnreadRowsAreLogged(t *testing.T) {
 	var out bytes.Buffer
 	w := unreadRows{log: slog.New(slog.NewTextHandler(&out, nil)), tables: map[string]*tableSkips{}}
 	why := &binlog.StopError{What: "gone"}
@@ -34,7 +35,7 @@ func TestUnreadRowsAreTold(t *testing.T) {
 		return rows
 	}
 	if sum() != 60 {
-		t.Errorf("%d rows of 60 are told once it is idle:\n%s", sum(), out.Bytes())
+		t.Errorf("%d rows of 60 are logged once it is idle:\n%s", sum(), out.Bytes())
 	}
 	for range 2 {
 		for i := range maxSkipTables + 1 {
@@ -44,6 +45,6 @@ func TestUnreadRowsAreTold(t *testing.T) {
 	w.take(&binlog.Unread{Schema: "shop", Table: "0", Rows: 1, Why: why})
 	w.flush()
 	if want := 60 + 2*(maxSkipTables+1) + 1; sum() != want || len(w.tables) > maxSkipTables {
-		t.Errorf("%d rows of %d are told in the end", sum(), want)
+		t.Errorf("%d rows of %d are logged in the end", sum(), want)
 	}
 }

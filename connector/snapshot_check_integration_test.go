@@ -12,7 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// TestCheckSnapshots: what may not be read is told with the grant that lets us, and what cannot be read well with what mends it.
+// TestCheckSnapshots: check reports missing privileges with their GRANT, and tables that are hard to
+// read with a fix.
 func TestCheckSnapshots(t *testing.T) {
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {

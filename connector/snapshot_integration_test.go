@@ -185,7 +185,8 @@ func (m *snapshotModel) row(values []event.Value) (id int, text string) {
 	return id, strings.Join(all, "|")
 }
 
-// apply applies an event. I4: what a chunk has of a row is what the stream has shown of it last, and what it shows next goes on from there.
+// apply applies an event. I4: a chunk's row equals the last streamed version, and the next change
+// continues from it.
 func (m *snapshotModel) apply(e *event.Event) {
 	if e.Kind != event.Rows || e.Table.Name != "t" {
 		return
@@ -232,8 +233,8 @@ func (m *snapshotModel) apply(e *event.Event) {
 	}
 }
 
-// snapshotLife is how many rows the tables have that are read while they change, per server. BINLOGMQ_SNAPSHOT_ROWS makes it more.
-func snapshotLife(t *testing.T) int {
+// changingTableRows is how many rows the tables have that are read while they change, per server. BINLOGMQ_SNAPSHOT_ROWS makes it more.
+func changingTableRows(t *testing.T) int {
 	if text := os.Getenv("BINLOGMQ_SNAPSHOT_ROWS"); text != "" {
 		n, err := strconv.Atoi(text)
 		if err != nil {
@@ -250,7 +251,7 @@ func TestSnapshotOfALivingTable(t *testing.T) {
 	for _, kind := range testenv.ByTier([]string{"mysql", "mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
-			total := snapshotLife(t)
+			total := changingTableRows(t)
 			readLivingTable(t, s, livingTable{total: total}, func(db string) {
 				s.Exec("ALTER TABLE " + db + ".t ADD x INT DEFAULT 7")
 			})
@@ -265,7 +266,7 @@ func TestSnapshotOutlivesTheServer(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.NewMySQL(t, kind)
-			readLivingTable(t, s, livingTable{total: 3 * snapshotLife(t), dies: true}, func(string) {
+			readLivingTable(t, s, livingTable{total: 3 * changingTableRows(t), dies: true}, func(string) {
 				s.Kill()
 				s.Restart()
 			})
@@ -280,23 +281,23 @@ func TestSnapshotWithoutGTIDs(t *testing.T) {
 	readLivingTable(t, s, livingTable{total: 150}, func(string) {})
 }
 
-// I5: readers that catch up while the main one is slow, and come to the place of a chunk before it does, give the same numbers as it.
-func TestSnapshotBesideOtherReaders(t *testing.T) {
+// I5: catch-up readers that reach a chunk's position before the main reader assign the same ordinals.
+func TestSnapshotWithConcurrentReaders(t *testing.T) {
 	testenv.FullOnly(t) // a longer variant of TestSnapshotOfALivingTable
-	readLivingTable(t, testenv.MySQL(t, "mysql"), livingTable{total: 3 * snapshotLife(t), beside: true}, func(string) {})
+	readLivingTable(t, testenv.MySQL(t, "mysql"), livingTable{total: 3 * changingTableRows(t), catchUp: true}, func(string) {})
 }
 
 // livingTable is a table that changes while it is read.
 type livingTable struct {
-	total  int  // rows at the beginning
-	dies   bool // the server does
-	unique bool // the key is a unique key rather than the primary key
-	beside bool // others read the stream as well, and the main reader is slow
+	total   int  // rows at the beginning
+	dies    bool // the server does
+	unique  bool // the key is a unique key rather than the primary key
+	catchUp bool // others read the stream as well, and the main reader is slow
 }
 
-// readBeside has readers begin again and again until stop is closed, each for some transactions, and returns what each has read. It sends
+// readConcurrently has readers begin again and again until stop is closed, each for some transactions, and returns what each has read. It sends
 // into begun for each that has read something.
-func readBeside(t *testing.T, c *Connector, from event.Cursor, rnd *rand.Rand, stop <-chan struct{}, begun chan<- struct{}) (all [][]*event.Event) {
+func readConcurrently(t *testing.T, c *Connector, from event.Cursor, rnd *rand.Rand, stop <-chan struct{}, begun chan<- struct{}) (all [][]*event.Event) {
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		<-stop
@@ -382,25 +383,25 @@ func readLivingTable(t *testing.T, s *testenv.Server, l livingTable, during func
 		t.Fatal(err)
 	}
 	stop := make(chan struct{})
-	begun := make(chan struct{}, 3) // full when as many readers beside the main one have read something
+	begun := make(chan struct{}, 3) // full when as many catch-up readers have read something
 	var wg sync.WaitGroup
 	for _, w := range writers {
 		wg.Go(func() { w.run(stop) })
 	}
 	wg.Go(func() {
 		over := func() bool {
-			return t.Failed() || len(log.Status().Ended) > 0 && (!l.beside || len(begun) == cap(begun))
+			return t.Failed() || len(log.Status().Ended) > 0 && (!l.catchUp || len(begun) == cap(begun))
 		}
 		for until := time.Now().Add(4 * time.Minute); time.Now().Before(until) && !over(); time.Sleep(10 * time.Millisecond) {
 		}
 		close(stop)
 	})
-	var beside [][]*event.Event
+	var catchUp [][]*event.Event
 	done := marker(db + ".done_")
 	slow := done
-	if l.beside {
+	if l.catchUp {
 		rnd := rand.New(rand.NewPCG(7, 7))
-		wg.Go(func() { beside = readBeside(t, c, from, rand.New(rand.NewPCG(8, 8)), stop, begun) })
+		wg.Go(func() { catchUp = readConcurrently(t, c, from, rand.New(rand.NewPCG(8, 8)), stop, begun) })
 		slow = func(e *event.Event) bool {
 			if e.Kind == event.End && rnd.IntN(60) == 0 {
 				time.Sleep(time.Duration(rnd.IntN(60)) * time.Millisecond)
@@ -408,7 +409,7 @@ func readLivingTable(t *testing.T, s *testenv.Server, l livingTable, during func
 			return done(e)
 		}
 	}
-	// What happens in the middle, and what is done at the end, uses the test's server, which belongs to this goroutine.
+	// The steps in the middle and at the end use the test's server, which this goroutine owns.
 	over := make(chan []*event.Event, 1)
 	go func() {
 		defer close(over)
@@ -477,25 +478,25 @@ func readLivingTable(t *testing.T, s *testenv.Server, l livingTable, during func
 	t.Logf("%d changes of rows while %d chunks of %d rows were read", changes, len(m.number), others["t"])
 
 	ahead := 0
-	for i, read := range beside {
+	for i, read := range catchUp {
 		a, b := transcript(t, all), transcript(t, read)
 		for k := range b {
 			if len(a) == 0 {
 				t.Fatal("the main reader has read nothing")
 			}
 			if k >= len(a) || a[k] != b[k] {
-				t.Fatalf("reader %d beside the main one, event %d is\n%s\nwant\n%s", i, k, b[k], a[min(k, len(a)-1)])
+				t.Fatalf("catch-up reader %d, event %d is\n%s\nwant\n%s", i, k, b[k], a[min(k, len(a)-1)])
 			}
 		}
 		if len(b) > 0 {
 			ahead++
 		}
 	}
-	if l.beside {
+	if l.catchUp {
 		if ahead < cap(begun) {
-			t.Errorf("%d of %d readers beside the main one have read anything", ahead, len(beside))
+			t.Errorf("%d of %d catch-up readers have read anything", ahead, len(catchUp))
 		}
-		t.Logf("%d of %d readers beside the main one have read something", ahead, len(beside))
+		t.Logf("%d of %d catch-up readers have read something", ahead, len(catchUp))
 	}
 
 	// I5: the same again, chunks included.

@@ -14,7 +14,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// I3: a row that gets a key of where all is read already, while the log tells no more of it than that, is shown as a whole all the same.
+// I3: a row whose key moves into the range already read is still delivered in full, even if the binlog
+// has only its key.
 func TestSnapshotOfRowsThatMove(t *testing.T) {
 	for kind, image := range map[string]string{"mysql": "MINIMAL", "mariadb": "NOBLOB"} {
 		t.Run(kind+" "+image, func(t *testing.T) {
@@ -64,7 +65,7 @@ func TestSnapshotOfRowsThatMove(t *testing.T) {
 			}
 			s.Exec("CREATE TABLE " + db + ".done_ (id INT)")
 
-			// What consumers have that write over what they know.
+			// The rows of a consumer that merges each change into its copy.
 			have := map[int][3]string{}
 			for _, e := range <-over {
 				var scan event.Scanner

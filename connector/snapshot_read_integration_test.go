@@ -48,19 +48,19 @@ func (x *excerpts) query(table string) tableread.Query {
 	}
 }
 
-// read reads a chunk behind the end of the log.
+// read reads a chunk at the end of the binlog.
 func (x *excerpts) read(q tableread.Query) (*tableread.Chunk, error) {
 	x.t.Helper()
 	ctx, cancel := context.WithTimeout(x.t.Context(), 5*time.Minute)
 	defer cancel()
-	place, err := x.c.End(ctx)
+	binlogEnd, err := x.c.End(ctx)
 	if err != nil {
 		x.t.Fatal(err)
 	}
-	got, err := x.readAfter(ctx, place, q)
+	got, err := x.readAfter(ctx, binlogEnd, q)
 	if err == nil && got.Definition != nil {
-		if !got.High.Reached(&event.Position{File: place.File, Offset: place.Offset, ServerUUID: place.ServerUUID}) {
-			x.t.Errorf("the log ended at %v, and at %v when the rows had been read", place, got.High)
+		if !got.High.Reached(&event.Position{File: binlogEnd.File, Offset: binlogEnd.Offset, ServerUUID: binlogEnd.ServerUUID}) {
+			x.t.Errorf("the binlog ended at %v, and at %v when the rows had been read", binlogEnd, got.High)
 		}
 		if age := time.Since(time.UnixMicro(got.Time)); age > time.Hour || age < -time.Hour {
 			x.t.Errorf("read at %v", time.UnixMicro(got.Time))
@@ -343,7 +343,7 @@ func TestSnapshotChunks(t *testing.T) {
 			}
 			s.Exec("CREATE VIEW several AS SELECT 1 AS a")
 			if next, err := x.read(q); err != nil || next.Definition != nil {
-				t.Errorf("after a view took its place: %+v, %v", next, err)
+				t.Errorf("after a view replaced it: %+v, %v", next, err)
 			}
 		})
 	}
@@ -374,7 +374,7 @@ func TestSnapshotStatementsAreDisturbed(t *testing.T) {
 				}
 			}
 
-			// Somebody holds the table: the SELECT does not wait for long, as all would wait behind it.
+			// The table is locked. The SELECT must give up soon, because it would block other sessions.
 			do(other, "LOCK TABLES a WRITE")
 			begin := time.Now()
 			if _, err := x.read(x.query("a")); err == nil || !tableread.Transient(err) {
@@ -439,7 +439,7 @@ func TestSnapshotStatementsAreDisturbed(t *testing.T) {
 				whole()
 			}
 
-			// A row that is larger than the log may have them.
+			// A row above the size limit for binlog rows.
 			s.Exec("INSERT INTO a VALUES (4, REPEAT('q', 1100000))")
 			var stop *StopError
 			if _, err := x.read(x.query("a")); !errors.As(err, &stop) || !strings.Contains(err.Error(), "max_event") || !strings.Contains(err.Error(), "SNAPSHOT_ROW_TOO_LARGE") {
@@ -472,7 +472,7 @@ func TestSnapshotStatementsAreDisturbed(t *testing.T) {
 }
 
 // I4: SELECTs wait until they show what the stream has shown, which it does before the tables do.
-func TestSnapshotWaitsForWhatTheLogShows(t *testing.T) {
+func TestSnapshotWaitsForLoggedCommits(t *testing.T) {
 	t.Parallel()
 	for _, kind := range testenv.InTier("mysql84", "mariadb", "mysql97", "mysql56", "mariadb11", "mariadb114", "mariadb102") {
 		t.Run(kind, func(t *testing.T) {
@@ -486,25 +486,26 @@ func TestSnapshotWaitsForWhatTheLogShows(t *testing.T) {
 				if time.Now().After(end) {
 					t.Fatal("it never waited")
 				}
-				s.Exec("TRUNCATE TABLE a") // somebody else has written to the log of the shared server meanwhile
+				s.Exec("TRUNCATE TABLE a") // somebody else has written to the binlog of the shared server meanwhile
 			}
 		})
 	}
 }
 
-// waits tells whether a chunk was waited for until the log came to a place that lay before it, which is checked. On MariaDB others may bring it there, too.
+// waits reports whether a chunk waited for the binlog to reach a position, and checks that position.
+// On MariaDB, other writers may advance it too.
 func (x *excerpts) waits(other *client.Conn) bool {
 	x.t.Helper()
-	place, err := x.c.End(x.t.Context())
+	binlogEnd, err := x.c.End(x.t.Context())
 	if err != nil {
 		x.t.Fatal(err)
 	}
 	commit := []string{"INSERT INTO a VALUES (1)"}
 	if x.s.MariaDB() {
-		place.Offset++ // inside of what comes next
+		binlogEnd.Offset++ // inside of what comes next
 	} else {
 		g := event.GTID{SID: [16]byte(append([]byte(x.db), make([]byte, 16)...)[len(x.db)-8:]), Seq: 1}
-		place.GTIDs.Add(g)
+		binlogEnd.GTIDs.Add(g)
 		commit = []string{"SET gtid_next='" + g.String() + "'", commit[0], "SET gtid_next='AUTOMATIC'"}
 	}
 	type answer struct {
@@ -513,12 +514,12 @@ func (x *excerpts) waits(other *client.Conn) bool {
 	}
 	answers := make(chan answer, 1)
 	go func() {
-		got, err := x.readAfter(x.t.Context(), place, x.query("a"))
+		got, err := x.readAfter(x.t.Context(), binlogEnd, x.query("a"))
 		answers <- answer{got, err}
 	}()
 	select {
 	case a := <-answers:
-		if end, err := x.c.End(x.t.Context()); err == nil && x.s.MariaDB() && (end.File != place.File || end.Offset > place.Offset) {
+		if end, err := x.c.End(x.t.Context()); err == nil && x.s.MariaDB() && (end.File != binlogEnd.File || end.Offset > binlogEnd.Offset) {
 			return false
 		}
 		x.t.Fatalf("it did not wait: %+v, %v", a.got, a.err)
@@ -531,7 +532,7 @@ func (x *excerpts) waits(other *client.Conn) bool {
 	}
 	a := <-answers
 	if a.err != nil || len(a.got.Ends) != 1 {
-		if x.s.MariaDB() && a.err == nil && (a.got.High.File != place.File || a.got.High.Offset > place.Offset) {
+		if x.s.MariaDB() && a.err == nil && (a.got.High.File != binlogEnd.File || a.got.High.Offset > binlogEnd.Offset) {
 			return false
 		}
 		x.t.Errorf("%+v, %v", a.got, a.err)
@@ -539,7 +540,7 @@ func (x *excerpts) waits(other *client.Conn) bool {
 	return true
 }
 
-// writing is a connection that tells what is written to it before it is.
+// writing is a connection that reports each write before performing it.
 type writing struct {
 	net.Conn
 	before func([]byte)
@@ -571,7 +572,7 @@ func TestSnapshotWithConditionWhileRowsCome(t *testing.T) {
 			if _, err := x.read(x.query("a")); err != nil { // the link is there
 				t.Fatal(err)
 			}
-			for _, most := range []int{4, 20} { // the end of the table is in sight, or not
+			for _, most := range []int{4, 20} { // with and without reaching the end of the table
 				q := x.query("a")
 				q.Rows = most
 				var all []string
@@ -623,21 +624,21 @@ func TestSnapshotIsReadFromTheServerOfTheStream(t *testing.T) {
 	x := newExcerpts(t, s, func(*Options) {})
 	s.Exec("CREATE TABLE " + x.db + ".a (id INT PRIMARY KEY)")
 	s.Exec("INSERT INTO " + x.db + ".a VALUES (1)")
-	place, err := x.c.End(t.Context())
+	binlogEnd, err := x.c.End(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	c := newConnectorWith(t, s, func(o *Options) { o.Addresses = []string{other.Addr, s.Addr} }, x.db+".*")
 	x.k = c.tableReader()
 	defer x.k.Close()
-	got, err := x.readAfter(t.Context(), place, x.query("a"))
+	got, err := x.readAfter(t.Context(), binlogEnd, x.query("a"))
 	if err != nil || len(got.Ends) != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
 
-// I4: a chunk stands behind all that was committed when its rows were read.
-func TestSnapshotChunkStandsBehindWhatItShows(t *testing.T) {
+// I4: a chunk follows everything that was committed when its rows were read.
+func TestSnapshotChunkFollowsVisibleCommits(t *testing.T) {
 	t.Parallel()
 	for _, kind := range testenv.Kinds {
 		t.Run(kind, func(t *testing.T) {
@@ -656,7 +657,7 @@ func TestSnapshotChunkStandsBehindWhatItShows(t *testing.T) {
 				if sleep > 30 {
 					t.Fatal("the server is too slow")
 				}
-				place, err := x.c.End(t.Context())
+				binlogEnd, err := x.c.End(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -664,7 +665,7 @@ func TestSnapshotChunkStandsBehindWhatItShows(t *testing.T) {
 				q.Where = fmt.Sprintf("id > 1 OR SLEEP(%d) = 0", sleep)
 				answers := make(chan answer, 1)
 				go func() {
-					got, err := x.readAfter(t.Context(), place, q)
+					got, err := x.readAfter(t.Context(), binlogEnd, q)
 					answers <- answer{got, err}
 				}()
 				for until := time.Now().Add(time.Minute); time.Now().Before(until); time.Sleep(10 * time.Millisecond) {
@@ -681,8 +682,8 @@ func TestSnapshotChunkStandsBehindWhatItShows(t *testing.T) {
 				default:
 					a = <-answers
 				}
-				if a.err != nil || len(a.got.Ends) != 3 || !a.got.High.Reached(&event.Position{File: file, Offset: uint64(offset), ServerUUID: place.ServerUUID}) {
-					t.Errorf("%+v, %v; want a place not before %s:%d", a.got, a.err, file, offset)
+				if a.err != nil || len(a.got.Ends) != 3 || !a.got.High.Reached(&event.Position{File: file, Offset: uint64(offset), ServerUUID: binlogEnd.ServerUUID}) {
+					t.Errorf("%+v, %v; want a position not before %s:%d", a.got, a.err, file, offset)
 				}
 				return
 			}

@@ -35,7 +35,7 @@ type loggedRow struct {
 	values []event.Value
 }
 
-// rowSuite holds what is read from tables against what the log has of them, on one server.
+// rowSuite compares snapshot rows with binlog rows on one server.
 type rowSuite struct {
 	t      *testing.T
 	db     string
@@ -163,7 +163,7 @@ func (u *rowSuite) each(r *snapshot.Reader, more string, f func([]mysql.FieldVal
 	return n
 }
 
-// same holds a definition against the table of the stream.
+// same compares a definition with the table of the stream.
 func (u *rowSuite) same(got, want *event.Table) {
 	u.t.Helper()
 	if got.Schema != want.Schema || got.Name != want.Name || got.Caseless != want.Caseless || got.RowEnd != want.RowEnd || !slices.Equal(got.Key, want.Key) || !slices.Equal(got.UniqueKey, want.UniqueKey) ||
@@ -183,7 +183,8 @@ func (u *rowSuite) same(got, want *event.Table) {
 	}
 }
 
-// inNewFormat returns the column as it would be if its table were made anew: nothing tells of an old format but the log.
+// inNewFormat returns the column as it would be if its table were recreated. Only the binlog reveals
+// an old format.
 func inNewFormat(c *event.Column) *event.Column {
 	now := *c
 	switch c.Type {
@@ -239,13 +240,13 @@ func (u *rowSuite) compare(r *snapshot.Reader, order string, want []loggedRow) {
 			a, b := &got.After[j], &logged.values[j]
 			inForm := c.Class == event.ClassJSON || c.Type != b.Column().Type || c.Type == event.TypeVarcharCompressed || c.Type == event.TypeBlobCompressed
 			if a.IsNull() != b.IsNull() || a.IsAbsent() != b.IsAbsent() || !inForm && !bytes.Equal(a.Raw(), b.Raw()) {
-				u.errorf("table %s, row %d: %s (%s) is %t %.80x, the log has %t %.80x", t.Name, i, c.Name, c.SQLType, a.IsNull(), a.Raw(), b.IsNull(), b.Raw())
+				u.errorf("table %s, row %d: %s (%s) is %t %.80x, the binlog has %t %.80x", t.Name, i, c.Name, c.SQLType, a.IsNull(), a.Raw(), b.IsNull(), b.Raw())
 			}
 		}
 		x, ok1 := snapshot.AppendIdentity(nil, t, got.After)
 		y, ok2 := snapshot.AppendIdentity(nil, wanted.Table, logged.values)
 		if !bytes.Equal(x, y) || ok1 != ok2 || !ok1 && len(t.Key) > 0 {
-			u.errorf("table %s, row %d: identity %x %t, of the log %x %t", t.Name, i, x, ok1, y, ok2)
+			u.errorf("table %s, row %d: identity %x %t, in the binlog %x %t", t.Name, i, x, ok1, y, ok2)
 		}
 		for name, c := range u.codecs {
 			a, err1 := c.AppendRow(nil, got)
@@ -275,7 +276,7 @@ func (u *rowSuite) compare(r *snapshot.Reader, order string, want []loggedRow) {
 		}
 	})
 	if n != len(want) {
-		u.errorf("table %s shows %d rows, the log has %d", t.Name, n, len(want))
+		u.errorf("table %s shows %d rows, the binlog has %d", t.Name, n, len(want))
 	}
 }
 
@@ -340,13 +341,13 @@ func keyed(t *testing.T, r *snapshot.Reader, def func(*event.Table) (*snapshot.R
 	return out
 }
 
-// I3, I4: rows that are read from tables are those that the log has of them, byte for byte, for every type's edge values and in every format, and
-// tables are described as the stream describes them; and whatever type a key has, chunks are together the whole table.
+// I3, I4: snapshot rows and table definitions equal those from the binlog, byte for byte, for every
+// type's edge values and in every format. For every key type, the chunks cover the whole table.
 func TestRowsAsLogged(t *testing.T) {
 	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) { rowsAsLogged(t, testenv.MySQL(t, kind), func(*Options) {}) })
 	}
-	t.Run("names from the log", func(t *testing.T) {
+	t.Run("names from the binlog", func(t *testing.T) {
 		testenv.FullOnly(t)
 		rowsAsLogged(t, testenv.MySQL(t, "mysql84"), func(o *Options) { o.SchemaFrom = schema.FromLog })
 	})
@@ -356,7 +357,7 @@ func TestRowsAsLogged(t *testing.T) {
 	})
 	// Whatever servers have for sessions of others; a COMMIT would end those of MariaDB.
 	const own = "--init-connect=SET SESSION sql_select_limit=1, autocommit=0, sql_big_selects=0, max_join_size=1, completion_type=2, time_zone='+05:00', sql_mode='ANSI_QUOTES,NO_BACKSLASH_ESCAPES,PAD_CHAR_TO_FULL_LENGTH'"
-	// Without names in the log, other things of tables are known.
+	// Without names in the binlog, different table details are known.
 	t.Run("mysql MINIMAL", func(t *testing.T) {
 		testenv.FullOnly(t)
 		rowsAsLogged(t, testenv.NewMySQL(t, "mysql", "--binlog-row-metadata=MINIMAL", "--show-gipk-in-create-table-and-information-schema=OFF", own), func(*Options) {})
@@ -387,7 +388,7 @@ func rowsAsLogged(t *testing.T, s *testenv.Server, change func(*Options)) {
 	for _, tab := range tables {
 		r := u.reader(ddl.Name{Schema: u.db, Table: tab.Name})
 		if streamed[tab.Name] == nil || len(rows[tab.Name]) != tab.Rows {
-			t.Fatalf("%d rows of %s in the log", len(rows[tab.Name]), tab.Name)
+			t.Fatalf("%d rows of %s in the binlog", len(rows[tab.Name]), tab.Name)
 		}
 		u.same(r.Table(), streamed[tab.Name])
 		u.compare(r, "id", rows[tab.Name])
@@ -419,7 +420,7 @@ func rowsAsLogged(t *testing.T, s *testenv.Server, change func(*Options)) {
 	for _, name := range extra {
 		r := u.reader(ddl.Name{Schema: u.db, Table: name})
 		if streamed[name] == nil {
-			t.Fatalf("no rows of %s in the log", name)
+			t.Fatalf("no rows of %s in the binlog", name)
 		}
 		u.same(r.Table(), streamed[name])
 		u.compare(r, "1", rows[name])
@@ -490,7 +491,7 @@ func TestSnapshotDefinitionsOpenTheTable(t *testing.T) {
 			do("SET NAMES utf8mb4")
 			do("CREATE TABLE t (id INT PRIMARY KEY, e ENUM('?','😀') CHARACTER SET utf8mb4, j JSON)")
 			do("INSERT INTO t (id, e) VALUES (1, 2)")
-			do("ALTER TABLE t RENAME COLUMN j TO k") // its check keeps the name, so that MariaDB's information_schema does not tell that it is JSON
+			do("ALTER TABLE t RENAME COLUMN j TO k") // its check keeps the name, so that MariaDB's information_schema does not show that it is JSON
 			wantValues := func(want string) {
 				t.Helper()
 				got, err := x.read(x.query("t"))
@@ -591,9 +592,9 @@ const tenRows = "SELECT 0 d UNION ALL SELECT 1 UNION ALL SELECT 2 UNION ALL SELE
 
 // moreTables makes those of the tables that the server takes, each with a few rows, the first column in rising order, and returns their names.
 func moreTables(t *testing.T, source *client.Conn, db string) (names []string) {
-	manyLabels := ""
+	manyValues := ""
 	for i := range 61 {
-		manyLabels += fmt.Sprintf(",'%d'", i)
+		manyValues += fmt.Sprintf(",'%d'", i)
 	}
 	for i, def := range []string{
 		"(a INT NOT NULL, b INT, UNIQUE (b), UNIQUE u (a))",
@@ -613,7 +614,7 @@ func moreTables(t *testing.T, source *client.Conn, db string) (names []string) {
 		"(a INT PRIMARY KEY, e ENUM('x','y','z','u','v','w','p','q') CHARACTER SET binary, s SET('x','y','z','u') CHARACTER SET binary)",
 		"(a INT PRIMARY KEY, e ENUM('x','?','é?','u','😀','w','a😀?','q'), s SET('x','😀','?','u') CHARACTER SET utf16, f ENUM('x','?','z','u','v','w','p','q') CHARACTER SET binary)",
 		"(a INT PRIMARY KEY, e ENUM('x','?',x'3fff','u','v','w','p','q') CHARACTER SET binary)",
-		"(a INT PRIMARY KEY, s SET('?a','b?'" + manyLabels + ",'😀') /* 64 */)",
+		"(a INT PRIMARY KEY, s SET('?a','b?'" + manyValues + ",'😀') /* 64 */)",
 		"(a INT NOT NULL, b INT NOT NULL, c INT, UNIQUE z (b), UNIQUE y (a), UNIQUE x (c))",
 		"(a INT NOT NULL, b INT NOT NULL, UNIQUE f ((a + 1)), UNIQUE y (b))",
 		"(a INT NOT NULL, b LONGTEXT NOT NULL, c INT NOT NULL, UNIQUE (b), UNIQUE (c))",

@@ -42,7 +42,7 @@ func TestStatementFormat(t *testing.T) {
 			}
 			for _, e := range all {
 				if e.Kind == event.DDL && strings.Contains(string(e.Raw), "INTO") {
-					t.Errorf("a statement of a table that is not captured is handed on: %s", e.Raw)
+					t.Errorf("a statement of a table that is not captured is emitted: %s", e.Raw)
 				}
 			}
 			for _, q := range []string{"INSERT INTO t VALUES (2,2)", "UPDATE other.t o, t SET t.v=o.v"} {
@@ -74,7 +74,7 @@ func TestStatementFormat(t *testing.T) {
 			if got := strings.Join(about, ", "); got != strings.Repeat("truncate done, truncate t, ", 3)+"create hidden" {
 				t.Errorf("statements about tables: %s", got)
 			}
-			// Who chooses so has them counted, and what follows.
+			// With skipping enabled, they are counted and the stream continues.
 			s.Exec("CREATE TABLE copied (a INT NOT NULL, b INT NOT NULL)")
 			s.Exec("SET GLOBAL binlog_row_metadata=" + map[bool]string{true: "NO_LOG", false: "MINIMAL"}[s.MariaDB()])
 			passing := newConnectorWith(t, s, func(o *Options) { o.Start, o.PassDML = "latest", true }, "shop.*", "!shop.tmp*")
@@ -92,7 +92,7 @@ func TestStatementFormat(t *testing.T) {
 				}
 				s.Exec(q)
 			}
-			for range 2 { // the numbers are the same again
+			for range 2 { // the ordinals are the same again
 				all = readUntil(t, passing, from, marker("TABLE passed"))
 				numbered(t, all, from.Ordinal+1)
 				if ids := strings.Join(rowsOf(all, "t"), " "); ids != "i6" {
@@ -105,7 +105,7 @@ func TestStatementFormat(t *testing.T) {
 					}
 				}
 				if columns != "ba" { // I6: not those of the table that it was before
-					t.Errorf("the columns of a table made by a statement that was passed over: %q", columns)
+					t.Errorf("the columns of a table made by a statement that was skipped: %q", columns)
 				}
 			}
 			s.Exec("SET GLOBAL binlog_row_metadata=FULL")

@@ -106,7 +106,7 @@ func TestPreparedXA(t *testing.T) {
 				}
 			}
 
-			// What the log does not hold any more is not passed over.
+			// A transaction that the binlog no longer has is not silently skipped.
 			prepareXA(t, s, "'purged'", "INSERT INTO shop.a VALUES (20,'lost')")
 			con = newConnector(t, s, "latest", "shop.*")
 			from = start(t, con)

@@ -28,8 +28,8 @@ var (
 	multiByteNames = strings.Fields("big5 cp932 euckr gb18030 gb2312 gbk sjis eucjpms ujis")
 )
 
-// serverRunes asks the server what the codes from..to, of size bytes behind
-// prefix, mean. It leaves out what the server calls no character.
+// serverRunes asks the server what the codes from..to, of size bytes after prefix, mean. It leaves out
+// what the server calls no character.
 func serverRunes(t *testing.T, c *client.Conn, charset, prefix string, size, from, to int) map[string]rune {
 	t.Helper()
 	code := fmt.Sprintf("UNHEX(CONCAT('%s',LPAD(HEX(n),%d,'0')))", prefix, 2*size)

@@ -133,7 +133,7 @@ func FuzzDecimal(f *testing.F) {
 			t.Errorf("% x: %s is no number", raw, text)
 		}
 		if dot := bytes.IndexByte(text, '.'); dot < 0 && scale > 0 || dot >= 0 && len(text)-dot-1 != scale {
-			t.Errorf("% x: %s has not %d digits behind the point", raw, text, scale)
+			t.Errorf("% x: %s does not have %d digits after the point", raw, text, scale)
 		}
 	})
 }

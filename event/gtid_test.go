@@ -226,13 +226,13 @@ func mariaLog(r *rand.Rand) (log []GTID) {
 	return log
 }
 
-// TestGTIDSetMariaDBAlgebra holds MariaDB's sets against a model that keeps each transaction by itself: sets of places in one log,
-// where each domain may stand elsewhere.
+// TestGTIDSetMariaDBAlgebra compares MariaDB's sets with a model that tracks each transaction of one
+// binlog, with a separate position per domain.
 func TestGTIDSetMariaDBAlgebra(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 1000 {
 		log := mariaLog(r)
-		place := func() (s GTIDSet, in map[GTID]bool) {
+		randomPosition := func() (s GTIDSet, in map[GTID]bool) {
 			in = map[GTID]bool{}
 			var end [3]int
 			for d := range end {
@@ -246,8 +246,8 @@ func TestGTIDSetMariaDBAlgebra(t *testing.T) {
 			}
 			return s, in
 		}
-		a, ma := place()
-		b, mb := place()
+		a, ma := randomPosition()
+		b, mb := randomPosition()
 		all := true
 		for name, c := range map[string]struct {
 			set  GTIDSet
@@ -288,7 +288,7 @@ func TestGTIDSetMariaDBAlgebra(t *testing.T) {
 			t.Errorf("%s behind %s: %t", c.s, c.o, got)
 		}
 	}
-	// Places of two histories: what follows the lower number is read again.
+	// Positions from two histories: what follows the lower number is read again.
 	a, b := mustSet(t, "0-1-10,0-2-12,1-1-5"), mustSet(t, "0-2-11,0-1-15,2-1-1")
 	if both := a.Intersect(b); both.String() != "0-2-11,0-1-10" || both.ConnectState() != "0-1-10" || !b.Intersect(a).Equal(both) {
 		t.Errorf("%v", both)

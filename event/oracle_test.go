@@ -181,8 +181,8 @@ func everyType(t *testing.T, s *testenv.Server, db string, columns []sqlvalues.C
 	}
 }
 
-// TestImagesAsServer proves for images that leave columns out that what is
-// there is right and what is not there is absent, never NULL.
+// TestImagesAsServer proves that partial images have the right values, and that omitted columns are
+// absent, never NULL.
 func TestImagesAsServer(t *testing.T) {
 	minimal := `insert > 1|a|-|-
 insert > 2|-|-|-

@@ -93,7 +93,7 @@ func TestPackTemporal(t *testing.T) {
 	}
 }
 
-// FuzzPack: what is packed reads back as what it was made of, and packs again to the same bytes; nothing panics.
+// FuzzPack: what is packed reads back unchanged, and packs again to the same bytes; nothing panics.
 func FuzzPack(f *testing.F) {
 	for _, s := range []string{"-00:00:00.000001", "2024-02-31 23:59:59.5", "0000-00-00", "-0.10", "123456789012345678.123456789"} {
 		f.Add([]byte(s), byte(20), byte(6))

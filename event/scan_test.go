@@ -127,7 +127,7 @@ func TestScannerWalksRows(t *testing.T) {
 			if got := rowText(t, r.After); got != want {
 				t.Errorf("skip %d:\n got %s\nwant %s", skip, got, want)
 			}
-			// I5: the numbers do not depend on where reading starts.
+			// I5: the ordinals do not depend on where reading starts.
 			if r.Before != nil || r.Op != Insert || r.Table != e.Table || r.Event != e || r.Ordinal != 100+int64(i) || r.Index != 7+int64(i) || r.Last != (i == 2) {
 				t.Errorf("skip %d: row %d: %+v", skip, i, r)
 			}
@@ -138,7 +138,7 @@ func TestScannerWalksRows(t *testing.T) {
 	}
 }
 
-func TestScannerTellsAbsentFromNull(t *testing.T) {
+func TestScannerDistinguishesAbsentFromNull(t *testing.T) {
 	table := compiled(t, Column{Type: TypeTiny}, Column{Type: TypeTiny}, Column{Type: TypeVarchar, Meta: 10, Charset: "latin1"})
 	e := &Event{Kind: Rows, Op: Update, Table: table, Rows: 2,
 		// MINIMAL images; the bits beyond the columns mean nothing.
@@ -172,7 +172,8 @@ func TestScannerTellsAbsentFromNull(t *testing.T) {
 	}
 }
 
-// TestI3VirtualColumns proves that what MariaDB does not say of a VIRTUAL column is absent, not what it was before, and not NULL.
+// TestI3VirtualColumns proves that a VIRTUAL column that MariaDB omits is absent, rather than NULL or
+// its previous value.
 func TestI3VirtualColumns(t *testing.T) {
 	for _, c := range []struct {
 		virtual Virtual
@@ -247,7 +248,7 @@ func TestI3ScannerRefusesWhatItCannotRead(t *testing.T) {
 				t.Errorf("got %v, want %q", s.Err(), c.want)
 			}
 			if s.Next() {
-				t.Error("Next goes on after an error")
+				t.Error("Next continues after an error")
 			}
 		})
 	}

@@ -155,7 +155,7 @@ func describe(t testing.TB, s *testenv.Server, table *Table) {
 	rows := s.Query(fmt.Sprintf(`SELECT COLUMN_NAME, COLUMN_TYPE, CHARACTER_SET_NAME, DATA_TYPE FROM information_schema.COLUMNS
 		WHERE TABLE_SCHEMA='%s' AND TABLE_NAME='%s' ORDER BY ORDINAL_POSITION`, table.Schema, table.Name))
 	if len(rows) != len(table.Columns) {
-		t.Fatalf("%s.%s: %d columns in the log, %d in information_schema", table.Schema, table.Name, len(table.Columns), len(rows))
+		t.Fatalf("%s.%s: %d columns in the binlog, %d in information_schema", table.Schema, table.Name, len(table.Columns), len(rows))
 	}
 	for i, r := range rows {
 		c := &table.Columns[i]

@@ -37,7 +37,7 @@ func TestSnapshotFor(t *testing.T) {
 		t.Error("an event without transaction is of a snapshot")
 	}
 	if e.Txn = new(Txn); e.Snapshot() != nil {
-		t.Error("an event of the log is of a snapshot")
+		t.Error("a binlog event counts as a snapshot event")
 	}
 	if e.Txn.Snapshot = all; e.Snapshot() != all {
 		t.Error("an event of a snapshot is not")

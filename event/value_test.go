@@ -378,8 +378,7 @@ func TestNormalizeType(t *testing.T) {
 	}
 }
 
-// TestI6CompileRefusesToGuess proves that what the log does not tell is an
-// error which names table, column and type.
+// TestI6CompileRefusesToGuess proves that missing binlog metadata is an error that names table, column and type.
 func TestI6CompileRefusesToGuess(t *testing.T) {
 	for _, c := range []struct {
 		column Column

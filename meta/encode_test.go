@@ -47,7 +47,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// The same behind a checksum that is always right, which random bytes never pass.
+// The same with a valid checksum, which random bytes never have.
 func FuzzRecord(f *testing.F) {
 	f.Add([]byte(`{"destination":"shop","client":"1","filter":"","batch_floor":1,"saved_at":"2026-01-02T03:04:05Z","cursor":{"file":"b","offset":1,"gtids":"0-1-2","server_uuid":"","ordinal":1,"progress":0,"state":"AAE="}}`))
 	f.Fuzz(func(t *testing.T, rec []byte) {

@@ -191,7 +191,7 @@ func play(script string) string {
 			if err != nil {
 				say("error: %v", err)
 			}
-		case "reread": // the main reader begins anew at the last transaction end
+		case "reread": // the main reader restarts at the last transaction end
 			delete(p.next, p.c.main)
 		case "get": // get NAME [events=N] [rows=N] [bytes=N]
 			var size Size
@@ -369,7 +369,7 @@ func TestRandomCore(t *testing.T) {
 				if !s.ahead && s.feed == p.c.main && rng.IntN(4) == 0 {
 					p.c.leaveRing(s)
 					ringExits++
-				} else if rng.IntN(20) == 0 { // the main reader fails and begins anew
+				} else if rng.IntN(20) == 0 { // the main reader fails and restarts
 					delete(p.next, p.c.main)
 					restarts++
 				}

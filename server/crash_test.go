@@ -13,10 +13,9 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// TestCrashes runs the whole server, again and again, with subscribers that get,
-// acknowledge, roll back, stand still, leave and come back, beside a database that writes and readers that fail.
-// Each run ends with a stop or a crash, after which the next finds what was saved. I1, I2, I7:
-// nothing is lost, nothing is out of order, nothing that was saved comes again.
+// TestCrashes runs the server repeatedly, with concurrent writes, failing readers, and subscribers
+// that get, acknowledge, roll back, stall, leave and return. Each run ends in a shutdown or a crash.
+// I1, I2, I7: nothing is lost or reordered, and nothing before a saved cursor is redelivered.
 func TestCrashes(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
@@ -103,7 +102,7 @@ func crashes(t *testing.T, seed uint64) {
 		writer.Wait()
 		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond)
 		crash := round%2 == 0 && round < 4
-		if round == 5 { // the last one goes on to the end
+		if round == 5 { // the last one continues to the end
 			deadline := time.Now().Add(5 * time.Minute)
 			for done := false; !done && time.Now().Before(deadline); time.Sleep(time.Millisecond) {
 				_ = s.Restart(ctx, "shop")
@@ -226,7 +225,7 @@ func subscriber(c *Client, w *follower, filter string, rng *rand.Rand, stop <-ch
 		p, ok := w.h.ends[cur.Ordinal]
 		w.h.mu.Unlock()
 		if !ok || !samePosition(&p, &cur.Position) {
-			return fmt.Errorf("cursor %d lies at %s:%d", cur.Ordinal, cur.Position.File, cur.Position.Offset)
+			return fmt.Errorf("cursor %d is at %s:%d", cur.Ordinal, cur.Position.File, cur.Position.Offset)
 		}
 	}
 }

@@ -169,7 +169,7 @@ func (f *feed) signal() {
 // fail stops a subscription's private ring.
 func (d *destination) fail(f *feed, err error) {
 	f.err = &DestinationError{Destination: d.name, Client: f.owner.id.Client, Err: err}
-	d.tell(f.err)
+	d.reportFailure(f.err)
 	d.leave(f, errLeft)
 	f.wake()
 }
@@ -190,7 +190,7 @@ func (d *destination) connect(s *sub) error {
 		d.isolate()
 	}
 	if err != nil {
-		d.tell(err)
+		d.reportFailure(err)
 		d.drop(s)
 		delete(d.subs, s.id.Client)
 	} else if s.feed == d.main {
@@ -251,7 +251,7 @@ func (d *destination) start() error {
 		if d.main.err == nil {
 			d.main.err = &DestinationError{Destination: d.name, Err: err}
 		}
-		d.tell(err)
+		d.reportFailure(err)
 		return err
 	}
 	d.read(d.main)

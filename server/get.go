@@ -69,7 +69,7 @@ func (d *destination) get(ctx context.Context, id Identity, size Size, wait Wait
 		s.look(&sc, size)
 		if sc.err != nil && len(sc.events) == 0 {
 			err := &DestinationError{Destination: d.name, Client: s.id.Client, Err: sc.err}
-			d.tell(err)
+			d.reportFailure(err)
 			return nil, err
 		}
 		if err := d.swallow(s, &sc); err != nil {

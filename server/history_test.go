@@ -20,16 +20,15 @@ func TestMain(m *testing.M) { leak.Main(m) }
 
 const uuid1 = "3e11fa47-71ca-11e1-9e33-c80aa9429562"
 
-// history is what a database has written: a Source that hands out the same events, made
-// anew, to each reader.
+// history is a Source that gives each reader fresh copies of the same events.
 type history struct {
 	gtid   bool
 	server string
 
 	mu      sync.Mutex
 	events  []*event.Event
-	after   map[int64]int            // index of the event behind a transaction end
-	ends    map[int64]event.Position // where transaction ends lie
+	after   map[int64]int            // index of the event after a transaction end
+	ends    map[int64]event.Position // positions of the transaction ends
 	last    int64
 	offset  uint64
 	txns    int
@@ -93,7 +92,7 @@ func (h *history) end() {
 	h.ends[h.last] = p
 }
 
-// chunk puts rows of a snapshot behind the last transaction end.
+// chunk puts rows of a snapshot after the last transaction end.
 func (h *history) chunk(table, n, size int, clients ...string) {
 	at := h.offset
 	t := &event.Txn{File: "binlog.000001", Start: at, ServerUUID: h.server, Snapshot: &event.Snapshot{ID: "first", Chunk: 1, Clients: clients}}
@@ -403,7 +402,7 @@ func (w *follower) agrees(c event.Cursor) error {
 	p, ok := w.h.ends[c.Ordinal]
 	w.h.mu.Unlock()
 	if !ok || !samePosition(&p, &c.Position) {
-		return fmt.Errorf("cursor %d lies at %s:%d %s, not at %+v", c.Ordinal, c.Position.File, c.Position.Offset, c.Position.GTIDs, p)
+		return fmt.Errorf("cursor %d is at %s:%d %s, not at %+v", c.Ordinal, c.Position.File, c.Position.Offset, c.Position.GTIDs, p)
 	}
 	// What is acknowledged is done, and nothing that is not is.
 	if w.done.ordinal > c.Last() {

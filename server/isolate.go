@@ -39,7 +39,7 @@ func (d *destination) restartAt(subs []*sub) {
 	d.main = d.newFeed(nil, slices.MinFunc(subs, func(a, b *sub) int { return cmp.Compare(a.cursor.Ordinal, b.cursor.Ordinal) }).cursor)
 	if err := d.attachAll(); err != nil {
 		d.main.err = &DestinationError{Destination: d.name, Err: err}
-		d.tell(d.main.err)
+		d.reportFailure(d.main.err)
 	}
 	d.read(d.main)
 }

@@ -77,7 +77,7 @@ func (d *destination) readEnded(f *feed, err error) {
 		if f == d.main && d.isolate() {
 			break
 		}
-		d.tell(f.err)
+		d.reportFailure(f.err)
 		at := []any{"destination", d.name, "error", err, "file", f.tail.Position.File, "offset", f.tail.Position.Offset, "ordinal", f.ring.Last()}
 		if client != "" {
 			at = append(at, "client", client)

@@ -169,8 +169,8 @@ func (d *destination) prepare(ctx context.Context) error {
 	return nil
 }
 
-// tell calls DestinationOptions.Failed.
-func (d *destination) tell(err error) {
+// reportFailure calls DestinationOptions.Failed.
+func (d *destination) reportFailure(err error) {
 	if err != nil && d.opts.Failed != nil {
 		d.opts.Failed(err)
 	}

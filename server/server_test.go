@@ -21,7 +21,7 @@ var ctx = context.Background()
 
 func id(client string) Identity { return Identity{Destination: "shop", Client: client} }
 
-// faulty is a store that can be told to refuse, to wait, and to remember.
+// faulty is a store that can reject, delay and record calls.
 type faulty struct {
 	meta.Memory
 	mu    sync.Mutex
@@ -183,7 +183,7 @@ func TestWaits(t *testing.T) {
 		if len(x.Events) != 3 || time.Since(begun) != time.Minute {
 			t.Fatalf("%d events after %s", len(x.Events), time.Since(begun))
 		}
-		// WaitFull: as many as asked for. Meanwhile other calls go on.
+		// WaitFull: as many as asked for. Meanwhile other calls continue.
 		full := make(chan *Batch)
 		go func() { full <- r.get(a, Size{Events: 5}, WaitFull) }()
 		synctest.Wait()
@@ -266,8 +266,8 @@ func TestGetWithAck(t *testing.T) {
 	})
 }
 
-// A dead subscription does not stop the other; memory stays bounded; when it lives again it
-// catches up on its own and comes back to the ring.
+// A stalled subscription does not block the other, and memory stays bounded. When it resumes, it
+// catches up with its own reader and rejoins the ring.
 func TestLaggard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 50, DetachAfter: 3 * time.Second}})
@@ -295,7 +295,7 @@ func TestLaggard(t *testing.T) {
 		r.must(slow.Ack(ctx, held.ID, []byte("state")))
 		sw.ack()
 		done := make(chan struct{})
-		go func() { // meanwhile the other goes on
+		go func() { // meanwhile the other continues
 			defer close(done)
 			for range 20 {
 				r.h.write(rng, 3)
@@ -324,7 +324,7 @@ func TestLaggard(t *testing.T) {
 	})
 }
 
-// When nobody moves, nothing is detached: everything waits, and goes on.
+// If all subscriptions stall, none leaves the ring. They resume later.
 func TestAllStuck(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 50}})
@@ -351,7 +351,7 @@ func TestAllStuck(t *testing.T) {
 	})
 }
 
-// However long everybody has stood still: the one who moves first is not held up by the others.
+// However long all have stalled, the others do not block the first to resume.
 func TestFirstToMove(t *testing.T) {
 	for name, late := range map[string]bool{"connected": false, "comes": true} {
 		t.Run(name, func(t *testing.T) {
@@ -366,7 +366,7 @@ func TestFirstToMove(t *testing.T) {
 				r.h.write(rand.New(rand.NewPCG(1, 1)), 200)
 				time.Sleep(time.Hour)
 				at := int64(0)
-				if late { // behind all that the ring holds
+				if late { // after everything in the ring
 					at = r.h.total()
 					r.must(r.m.Memory.Save(ctx, id("moves"), &meta.Record{Cursor: r.h.cursor(at)}))
 					moves = r.subscribe("moves", "")
@@ -388,7 +388,7 @@ func TestFirstToMove(t *testing.T) {
 	}
 }
 
-// One that held another up, and let it go on in time, has all the time again when it does so later.
+// A subscription that unblocked another in time gets the full timeout again.
 func TestHeldUpAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 50, DetachAfter: time.Second}})
@@ -429,7 +429,7 @@ func TestHeldUpAgain(t *testing.T) {
 	})
 }
 
-// The number of catch-up readers is limited; one whose subscription stands still gives its place back.
+// Catch-up readers are limited. A stalled subscription gives up its slot.
 func TestCatchUpLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 40, CatchUpReaders: 1, DetachAfter: time.Second}})
@@ -471,7 +471,7 @@ func TestCatchUpLimit(t *testing.T) {
 	})
 }
 
-// A reader that stops with an error: what was read is handed out, then the error; Restart goes on.
+// After a reader fails, its events are delivered before the error. Restart resumes.
 func TestSourceFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
@@ -599,7 +599,7 @@ func TestSaveBeforeAck(t *testing.T) {
 	})
 }
 
-// A disk that is full for a while: subscribers go on, nothing is lost.
+// A disk that is full for a while: subscribers continue, nothing is lost.
 func TestDiskFull(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
@@ -664,7 +664,7 @@ func TestFenced(t *testing.T) {
 		if st := r.status(); st.State != Failed || r.h.count(&r.h.live) != 0 || r.m.count() != n {
 			t.Errorf("%+v, %d readers, %d saves", st, r.h.count(&r.h.live), r.m.count()-n)
 		}
-		// Nor by who leaves.
+		// Nor by a client that leaves.
 		if err := a.Disconnect(ctx); !errors.Is(err, meta.ErrFenced) {
 			t.Error(err)
 		}
@@ -678,7 +678,7 @@ func TestFenced(t *testing.T) {
 	})
 }
 
-// Batch ids rise and are never used twice, whether the server stops in order or not.
+// Batch ids rise and are never used twice, whether the server shuts down gracefully or not.
 func TestBatchIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, h := &faulty{}, newHistory(true)
@@ -711,7 +711,7 @@ func TestBatchIDs(t *testing.T) {
 			t.Errorf("id %d after %d batches", last, len(seen))
 		}
 
-		// Ids that are used up are reserved anew, or the get says why not.
+		// When the IDs run out, more are reserved, or the get returns the error.
 		s := New(Options{Meta: m, SaveInterval: time.Second})
 		defer s.Stop(ctx)
 		r := &rig{t: t, h: h, m: m, s: s}
@@ -803,7 +803,7 @@ func TestResubscribe(t *testing.T) {
 		got := make(chan *Batch)
 		go func() { got <- r.get(a, Size{Rows: 2}, WaitFull) }()
 		synctest.Wait()
-		r.must(a.Subscribe(ctx, "shop.*")) // the wait goes on with the new filter
+		r.must(a.Subscribe(ctx, "shop.*")) // the wait continues with the new filter
 		if b := <-got; describeBatch(b) != "begin, a 1-1, end 2, begin, a 3-3" {
 			t.Errorf("got %s", describeBatch(b))
 		}

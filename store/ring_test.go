@@ -220,11 +220,11 @@ func TestOrdinals(t *testing.T) {
 type naive struct {
 	events  []*event.Event
 	lasts   []int64
-	readers map[*Reader]*place
+	readers map[*Reader]*readerPosition
 	low     int64
 }
 
-type place struct{ ack, get int64 }
+type readerPosition struct{ ack, get int64 }
 
 func (n *naive) bytes() (b int64) {
 	for _, e := range n.events[n.low:] {
@@ -251,7 +251,7 @@ func TestRandom(t *testing.T) {
 		maxEvents, maxBytes := 1+rng.IntN(60), int64(1+rng.IntN(3000))
 		r := New(maxEvents, maxBytes, start(0))
 		m := &maker{}
-		n := &naive{readers: map[*Reader]*place{}}
+		n := &naive{readers: map[*Reader]*readerPosition{}}
 		var pending []*event.Event
 		open := false
 		pick := func() *Reader {
@@ -301,7 +301,7 @@ func TestRandom(t *testing.T) {
 			case 3:
 				if len(n.readers) < 4 {
 					i := r.Low() + rng.Int64N(r.Next()-r.Low()+1)
-					n.readers[r.Attach(i)] = &place{i, i}
+					n.readers[r.Attach(i)] = &readerPosition{i, i}
 				}
 			case 4:
 				if rd := pick(); rd != nil && rng.IntN(10) == 0 {
@@ -368,7 +368,7 @@ func TestRandom(t *testing.T) {
 	}
 }
 
-// Two rings over one stream: whoever joins finds every event where it was, once and in order.
+// Two rings over one stream: a joining reader finds every event where it was, once and in order.
 func TestRandomJoin(t *testing.T) {
 	joins := 0
 	for seed := range uint64(3000) {

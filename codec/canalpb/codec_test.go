@@ -62,7 +62,7 @@ func read(value []byte) (codectest.Message, error) {
 	return codectest.ReadCanalProtobuf(value)
 }
 
-// readSnapshot reads a snapshot's row: it has a place in the log and the chunk's name, and no GTID.
+// readSnapshot reads a snapshot's row: it has a binlog position and the chunk's name, and no GTID.
 func readSnapshot(value []byte) (codectest.Message, error) {
 	header, _, err := entry(value, "")
 	if err != nil {
@@ -198,7 +198,7 @@ func TestEntries(t *testing.T) {
 	}
 	e.Raw = e.Raw[:len(e.Raw)-1]
 	if out, err := c.AppendEntry(nil, e); err == nil || out != nil {
-		t.Errorf("I3: a damaged row gave %d bytes, %v", len(out), err)
+		t.Errorf("I3: a corrupt row gave %d bytes, %v", len(out), err)
 	}
 	if out, err := c.AppendEntry(nil, &event.Event{Kind: 99}); err == nil || out != nil {
 		t.Errorf("an unknown kind gave %d bytes, %v", len(out), err)
@@ -320,7 +320,7 @@ func TestEntrySize(t *testing.T) {
 	}
 }
 
-// TestLengths: contents that are longer than their length was thought to need are told right.
+// TestLengths: lengths are encoded correctly even if they need more bytes than were reserved.
 func TestLengths(t *testing.T) {
 	for _, n := range []int{0, 1, 100, 127, 128, 129, 16383, 16384, 16385, 3 << 20} {
 		for size := 1; size <= 5; size++ {
@@ -329,7 +329,7 @@ func TestLengths(t *testing.T) {
 			dst = closeLength(append(dst, body...), from, size)
 			got, m := protowire.ConsumeBytes(dst[3:])
 			if m != len(dst)-3 || !bytes.Equal(got, body) {
-				t.Errorf("%d bytes behind a length of %d: read %d of %d", n, size, len(got), m)
+				t.Errorf("%d bytes after a length of %d: read %d of %d", n, size, len(got), m)
 			}
 		}
 	}

@@ -60,7 +60,7 @@ func strict(text []byte, v any) error {
 	return d.Decode(v)
 }
 
-// payload returns what stands beside the schema, which must describe it.
+// payload returns the payload, which must match its schema.
 func payload(value []byte) ([]byte, error) {
 	var m struct{ Schema, Payload json.RawMessage }
 	if err := strict(value, &m); err != nil {
@@ -147,7 +147,7 @@ func known(o Options, v json.RawMessage) bool {
 	return s == unavailable || err == nil && b == unavailable
 }
 
-// digestOf reports whether v is what a stub has in the place of w.
+// digestOf reports whether v is a stub's replacement for w.
 func digestOf(o Options, v, w json.RawMessage) bool {
 	var s, whole string
 	if json.Unmarshal(v, &s) != nil || json.Unmarshal(w, &whole) != nil {
@@ -209,7 +209,7 @@ func TestOptions(t *testing.T) {
 	}
 }
 
-// column1 returns the JSON of a value in a table of that column alone, beside the key.
+// column1 returns the JSON of a value in a table with only that column and the key.
 func column1(t *testing.T, o Options, col event.Column, raw []byte) (string, error) {
 	t.Helper()
 	o.Name = "peer"
@@ -323,17 +323,17 @@ func TestUnscaled(t *testing.T) {
 	check(new(big.Int).Sub(limit, big.NewInt(1)))
 }
 
-// TestEmptyLabel: the labels of a SET have a comma between them, whichever they are.
-func TestEmptyLabel(t *testing.T) {
-	for labels, texts := range map[string][8]string{
+// TestEmptySetValue: SET values are separated by commas, even empty ones.
+func TestEmptySetValue(t *testing.T) {
+	for setValues, texts := range map[string][8]string{
 		",x,y": {"", "", "x", ",x", "y", ",y", "x,y", ",x,y"},
 		"x,,y": {"", "x", "", "x,", "y", "x,y", ",y", "x,,y"},
 		"x,y,": {"", "x", "y", "x,y", "", "x,", "y,", "x,y,"},
 	} {
-		col := event.Column{Name: "c", Type: codectest.TypeSet, Meta: 1, Members: strings.Split(labels, ",")}
+		col := event.Column{Name: "c", Type: codectest.TypeSet, Meta: 1, Members: strings.Split(setValues, ",")}
 		for mask, want := range texts {
 			if got, err := column1(t, Options{}, col, []byte{byte(mask)}); err != nil || got != `"`+want+`"` {
-				t.Errorf("%q, mask %d: %s, %v; want %q", labels, mask, got, err, want)
+				t.Errorf("%q, mask %d: %s, %v; want %q", setValues, mask, got, err, want)
 			}
 		}
 	}

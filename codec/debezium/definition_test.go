@@ -92,7 +92,7 @@ func alike(t *testing.T, statement, path string, got, want json.RawMessage, unkn
 	}
 }
 
-// TestDefinitions: what is known is told of each table; what is not known, not wanted, or too much, is null.
+// TestDefinitions: each table's definition is published, or null if it is unknown, disabled or too large.
 func TestDefinitions(t *testing.T) {
 	events := codectest.Statements(t, "shop", "CREATE TABLE t (a INT)", "ALTER TABLE t ADD b INT, RENAME u", "CREATE TABLE v LIKE u", "RENAME TABLE u TO w, v TO u", "ALTER TABLE w FROBNICATE", "DROP TABLE u, w")
 	c := newCodec(t, Options{Name: "peer", Definitions: true})
@@ -100,7 +100,7 @@ func TestDefinitions(t *testing.T) {
 		Type, ID string
 		Table    *struct{ Columns []struct{ Name string } }
 	}
-	tell := func(out []byte) string {
+	summarize := func(out []byte) string {
 		var m struct{ TableChanges []change }
 		if err := json.Unmarshal(out, &m); err != nil {
 			t.Fatal(err)
@@ -122,7 +122,7 @@ func TestDefinitions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := tell(out); got != want {
+		if got := summarize(out); got != want {
 			t.Errorf("%s: %s, want %s", events[i].Raw, got, want)
 		}
 		plain, err := newCodec(t, plainOptions).AppendDDL(nil, events[i])

@@ -23,7 +23,7 @@ func TestAgainstDebezium(t *testing.T) {
 		"nums 2 biu": `18446744073709551615`, "nums 3 biu": `9223372036854775808`,
 		// Debezium takes year 0 for 1900, and dates of the first century for ones of this.
 		"times 2 y": `0`, "times 4 dt6": `-62135596799999999`,
-		// Debezium escapes commas in labels as in the list of them.
+		// Debezium escapes commas in ENUM and SET values, as it does in the list of allowed values.
 		"texts 3 e": `"b,c"`,
 	}
 	lines := codectest.PeerLines(t, "testdata/debezium.jsonl")
@@ -103,7 +103,7 @@ func TestAgainstDebezium(t *testing.T) {
 	}
 }
 
-// same compares two JSON values: numbers by what they are, texts by what they say, JSON within texts likewise.
+// same compares two JSON values: numbers, strings and JSON inside strings by value, not by spelling.
 func same(a, b json.RawMessage) bool {
 	decode := func(raw []byte) any {
 		d := json.NewDecoder(bytes.NewReader(raw))

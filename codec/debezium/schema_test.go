@@ -115,9 +115,8 @@ func (s *schema) check(v json.RawMessage, path string) error {
 	return nil
 }
 
-// TestSchemas holds the schemas of keys, values and schema changes, byte for byte, to those that Debezium published
-// for tables declared alike. It knows what the log does not: defaults, and the width of FLOAT(7,3), which it
-// makes a double.
+// TestSchemas compares key, value and schema change schemas byte for byte with Debezium's. Debezium
+// also knows what the binlog lacks: defaults, and the width of FLOAT(7,3), which it maps to a double.
 func TestSchemas(t *testing.T) {
 	tables := map[string]*event.Table{}
 	for _, r := range codectest.PeerRows(t) {

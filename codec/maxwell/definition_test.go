@@ -19,8 +19,9 @@ func withDefinitions(t *testing.T) *Codec {
 	return newCodec(t, o)
 }
 
-// TestDefinitionsAgainstMaxwell compares with what Maxwell 1.22 published for the same statements: the same keys in the same order with the same
-// values, but for a label with a quote, which Maxwell gives as SQL has it.
+// TestDefinitionsAgainstMaxwell compares with what Maxwell 1.22 published for the same statements: the
+// same keys in the same order with the same values, except for an ENUM or SET value with a quote,
+// which Maxwell leaves escaped.
 func TestDefinitionsAgainstMaxwell(t *testing.T) {
 	lines := codectest.PeerLines(t, "testdata/ddl.jsonl")
 	type message struct {
@@ -70,7 +71,8 @@ func TestDefinitionsAgainstMaxwell(t *testing.T) {
 	}
 }
 
-// TestDefinitions: what is known is told, of the table as it was called and as it is called; what is not known, not wanted, or too much, is left out.
+// TestDefinitions: definitions are published under the old and new table names, unless they are
+// unknown, disabled or too large.
 func TestDefinitions(t *testing.T) {
 	def := func(table, columns string) string {
 		return `{"database":"shop","charset":"utf8mb4","table":"` + table + `","columns":[` + columns + `],"primary-key":[]}`

@@ -10,7 +10,7 @@ import (
 
 // builder writes events and packets as a server does.
 type builder struct {
-	pos      uint64 // offset behind the last event
+	pos      uint64 // offset after the last event
 	noLogPos bool   // MariaDB 11.4 inside transactions
 	serverID uint32
 	time     uint32

@@ -168,7 +168,7 @@ func (c *checker) event(t *testing.T, e *event.Event) {
 		t.Errorf("incomplete event: %+v", e)
 	}
 	if e.File == c.file && e.Start < c.pos {
-		t.Errorf("event at %d behind one at %d", e.Start, c.pos)
+		t.Errorf("event at %d after one at %d", e.Start, c.pos)
 	}
 	c.file, c.pos = e.File, e.Start
 	if e.Kind == event.Begin {
@@ -181,7 +181,7 @@ func (c *checker) event(t *testing.T, e *event.Event) {
 	if !c.open {
 		t.Errorf("%s without Begin", e.Kind)
 	}
-	// I5: numbers without a gap.
+	// I5: ordinals have no gaps.
 	if e.Ordinal != c.last+1 || e.Index != c.index {
 		t.Errorf("%s has ordinal %d, index %d; want %d, %d", e.Kind, e.Ordinal, e.Index, c.last+1, c.index)
 	}

@@ -8,11 +8,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// I9: an event that is small in the log and huge unpacked is refused before memory for it is taken.
+// I9: a small compressed event that expands too much is rejected before memory is allocated.
 func TestUnpackedSizeIsLimited(t *testing.T) {
 	const size = 12 << 20
-	told := 0
-	limit := sizeLimit{max: 1 << 20, large: func(int) { told++ }, typ: TypeWriteRows}
+	reports := 0
+	limit := sizeLimit{max: 1 << 20, large: func(int) { reports++ }, typ: TypeWriteRows}
 
 	head := make([]byte, HeaderSize)
 	head[4] = byte(TypeWriteRows)
@@ -38,8 +38,8 @@ func TestUnpackedSizeIsLimited(t *testing.T) {
 	if _, err := inflateWithin(packed, limit); !errors.As(err, &large) || large.Size != size {
 		t.Errorf("a compressed event: %v", err)
 	}
-	if told != 0 {
-		t.Errorf("told %d times of what was refused", told)
+	if reports != 0 {
+		t.Errorf("%d reports of the rejected event", reports)
 	}
 
 	limit.max = size
@@ -52,7 +52,7 @@ func TestUnpackedSizeIsLimited(t *testing.T) {
 	if b, err := inflateWithin(packed, limit); err != nil || len(b) != size {
 		t.Errorf("a compressed event within the limit: %v", err)
 	}
-	if told != 2 {
-		t.Errorf("told %d times of two large events", told)
+	if reports != 2 {
+		t.Errorf("%d reports of two large events", reports)
 	}
 }

@@ -302,7 +302,7 @@ func TestAlloc(t *testing.T) {
 	}
 	for i, b := range all {
 		if len(b) != i*37%(blockShare+100) || bytes.Count(b, []byte{byte(i)}) != len(b) || cap(b) > len(b) && len(b) <= blockShare {
-			t.Fatalf("piece %d is damaged", i)
+			t.Fatalf("piece %d is corrupt", i)
 		}
 	}
 }
@@ -377,7 +377,7 @@ func FuzzMachine(f *testing.F) {
 				return nil
 			}
 			if e.Ordinal != last+1 {
-				t.Fatalf("ordinal %d behind %d", e.Ordinal, last)
+				t.Fatalf("ordinal %d after %d", e.Ordinal, last)
 			}
 			last = e.Ordinal
 			if e.Kind == event.Rows {

@@ -172,7 +172,7 @@ func (s *script) line(line string) {
 			return 0
 		}
 		s.m.opt.Skipped = func(g event.GTID, n int64) { fmt.Fprintf(&s.out, "passed over %s, %d\n", g, n) }
-	case "chunk": // ordinal, rows of each part: stands behind the transaction end with that ordinal
+	case "chunk": // ordinal, rows of each part: follows the transaction end with that ordinal
 		tab := &event.Table{Schema: "shop", Name: "item", Columns: []event.Column{{Name: "id", Type: event.TypeLong}}, Key: []int{0}}
 		if args[1] == "other" {
 			tab.Schema = "other"

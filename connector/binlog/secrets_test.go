@@ -176,7 +176,7 @@ func TestNoSecrets(t *testing.T) {
 	}
 }
 
-// FuzzRedact: a secret behind an option does not show, and what is around the statement's strings stays.
+// FuzzRedact: a secret after an option is hidden, and the text outside strings is kept.
 func FuzzRedact(f *testing.F) {
 	for sql := range secrets {
 		f.Add([]byte(sql), uint64(0))
@@ -219,7 +219,7 @@ func TestWithheldI5(t *testing.T) {
 	}
 }
 
-// TestVersionI5: comments are executed as the server that wrote the log has executed them.
+// TestVersionI5: executable comments follow the version of the server that wrote the binlog.
 func TestVersionI5(t *testing.T) {
 	const sql = "DROP TABLE a /*!80400 , b */"
 	for version, want := range map[string]int{"8.0.36-log": 1, "8.4.0": 2, "9.7.4-2": 2, "": 2, "10.11.6-MariaDB-log": 2} {

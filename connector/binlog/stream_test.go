@@ -44,7 +44,7 @@ func TestStream(t *testing.T) {
 		for i, n := range sizes {
 			e := got[i+2]
 			if e.Type != TypeRowsQuery || len(e.Body()) != n || bytes.Count(e.Body(), []byte{byte(i + 1)}) != n {
-				t.Errorf("%s: event of %d bytes is damaged", name, n)
+				t.Errorf("%s: event of %d bytes is corrupt", name, n)
 			}
 			if e.Owned != (n+HeaderSize+4+1+4 > bufferSize) {
 				t.Errorf("%s: event of %d bytes: owned is %v", name, n, e.Owned)

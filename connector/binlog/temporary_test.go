@@ -7,15 +7,15 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// follower notes the statements that it is told of.
+// follower records the statements that it receives.
 type follower struct {
 	Tables
-	told int
+	reports int
 }
 
-func (f *follower) Changed(*Statement) error { f.told++; return nil }
+func (f *follower) Changed(*Statement) error { f.reports++; return nil }
 
-// TestPassedCreationsI6: whoever follows definitions is told of a table that a statement makes whose rows are passed over.
+// TestPassedCreationsI6: the schema history learns of a created table even if the statement's rows are skipped.
 func TestPassedCreationsI6(t *testing.T) {
 	for sql, want := range map[string]int{
 		"CREATE OR REPLACE TABLE n SELECT b, a FROM m": 1, "CREATE TABLE n (a INT) AS (VALUES (1))": 1, "SET STATEMENT max_statement_time=5 FOR CREATE TABLE n TABLE m": 1,
@@ -40,8 +40,8 @@ func TestPassedCreationsI6(t *testing.T) {
 				if err := step(&Raw{Header: Header{Type: TypeQuery, Flags: FlagThread}, Data: append(make([]byte, 19), body...)}, 4, 5); err != nil {
 					t.Fatal(err)
 				}
-				if f.told != want {
-					t.Errorf("%s, captured %t, skipped %t: told %d times, want %d", sql, captured, skipped, f.told, want)
+				if f.reports != want {
+					t.Errorf("%s, captured %t, skipped %t: reported %d times, want %d", sql, captured, skipped, f.reports, want)
 				}
 			}
 		}
@@ -63,7 +63,7 @@ func TestOnlyTheCreatingSessionSeesATemporaryTable(t *testing.T) {
 			history := new(follower)
 			m := NewMachine(Options{Tables: history, Server: ddl.Server{MariaDB: true}})
 			apply := func(sql string, flags uint16, server, thread uint32) *event.Statement {
-				history.told = 0
+				history.reports = 0
 				about, err := m.applyDDL(&Raw{Header: Header{Flags: flags, ServerID: server}}, &Query{ThreadID: thread, Statement: []byte(sql), Schema: []byte("d")}, 4, 5)
 				if err != nil {
 					t.Fatal(err)
@@ -73,8 +73,8 @@ func TestOnlyTheCreatingSessionSeesATemporaryTable(t *testing.T) {
 			apply("CREATE TEMPORARY TABLE t (a INT)", FlagThread, 1, 1)
 			about := apply(sql, session.flags, session.server, session.thread)
 			want := temporary && session.sees
-			if marked := about.First().Object == event.ObjectTemporary; marked != want || (history.told == 0) != want {
-				t.Errorf("%s, %+v: %+v, %d history updates", sql, session, about, history.told)
+			if marked := about.First().Object == event.ObjectTemporary; marked != want || (history.reports == 0) != want {
+				t.Errorf("%s, %+v: %+v, %d history updates", sql, session, about, history.reports)
 			}
 		}
 	}

@@ -25,7 +25,8 @@ func (u halfRead) Table(t *TableMap) (*event.Table, error) {
 	return u.oneColumn.Table(t)
 }
 
-// I3, I5: rows of a table that cannot be described take the numbers that they have where it can be, where that is chosen and kept; else they stop the stream.
+// I3, I5: if skipping is enabled and saved, undecodable rows take the same ordinals as decoded ones.
+// Otherwise they stop the stream.
 func TestUnreadI5(t *testing.T) {
 	insert := func(b *builder, id uint64, name string, n int) {
 		b.add(TypeTableMap, 0, tableMapBody(id, "shop", name))
@@ -67,21 +68,21 @@ func TestUnreadI5(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var told []Unread
+	var reports []Unread
 	kept := true
 	unread := &UnreadOptions{
 		Decided: func(*TableMap) (*StopError, error) { return nil, nil },
 		Decide:  func(*TableMap, *StopError) (bool, error) { return kept, nil },
-		Tell:    func(u *Unread) { told = append(told, *u) },
+		Tell:    func(u *Unread) { reports = append(reports, *u) },
 	}
 	got, names, err := run(halfRead{name: "lost", ofTable: true}, unread)
 	if err != nil || !slices.Equal(got, want) || !slices.Equal(names, []string{"item", "-", "item", "-"}) {
 		t.Errorf("%v: numbers %v of %v, want %v", err, got, names, want)
 	}
-	if len(told) != 2 || told[0].Rows != 3 || told[1].Rows != 1 || told[0].Table != "lost" || told[0].GTID.Seq != 1 || told[0].Start == 0 {
-		t.Errorf("told %+v", told)
+	if len(reports) != 2 || reports[0].Rows != 3 || reports[1].Rows != 1 || reports[0].Table != "lost" || reports[0].GTID.Seq != 1 || reports[0].Start == 0 {
+		t.Errorf("reported %+v", reports)
 	}
-	// What has been decided holds also where nothing more is to be passed over, and the table could be read.
+	// A skip decision still applies when skipping is disabled and the table is readable.
 	decided := &UnreadOptions{
 		Decided: func(t *TableMap) (*StopError, error) {
 			if string(t.Table) == "lost" {
@@ -109,10 +110,10 @@ func TestUnreadI5(t *testing.T) {
 	} {
 		err := f()
 		if err == nil {
-			t.Errorf("%s: it goes on", name)
+			t.Errorf("%s: did not stop", name)
 		}
-		if told := fmt.Sprint(err); strings.Contains(told, "does not apply") != (name == "not kept") {
-			t.Errorf("%s: it says %s", name, told)
+		if reports := fmt.Sprint(err); strings.Contains(reports, "does not apply") != (name == "not kept") {
+			t.Errorf("%s: it says %s", name, reports)
 		}
 	}
 }

@@ -214,8 +214,8 @@ func TestCharsets(t *testing.T) {
 	}
 }
 
-// What servers themselves make of statements is compared with what is made of them here by the connector's integration tests; these are the cases
-// for which there is no server that shows them.
+// The connector's integration tests compare derived definitions with real servers. These cases cannot
+// be shown on one.
 func TestApply(t *testing.T) {
 	mysql, maria := Server{Version: 80400}, Server{MariaDB: true, Version: 101106}
 	for _, c := range []struct {
@@ -377,8 +377,8 @@ func TestApplyKeys(t *testing.T) {
 	}
 }
 
-// Labels are what the server makes of the text.
-func TestApplyLabels(t *testing.T) {
+// ENUM and SET values are normalized as the server does.
+func TestApplyEnumValues(t *testing.T) {
 	changes := Apply(&Statement{Text: `CREATE TABLE n (e ENUM('100\%','a\_b','it\'s','x\\y','q\z'))`, Schema: "shop"}, Server{Version: 80400}, shop())
 	want := []string{`100\%`, `a\_b`, `it's`, `x\y`, `qz`}
 	if len(changes) != 1 || changes[0].Table == nil || !slices.Equal(changes[0].Table.Columns[0].Members, want) {
@@ -387,7 +387,7 @@ func TestApplyLabels(t *testing.T) {
 }
 
 // I6: a name that could not be read may be any one that is not in ASCII, and nothing is known of what such a statement makes.
-func TestApplyDamaged(t *testing.T) {
+func TestApplyCorrupt(t *testing.T) {
 	w := shop()
 	w[Name{"shop", "é"}] = &Table{Columns: []Column{column("x", 0)}}
 	for sql, want := range map[string]string{
@@ -411,7 +411,8 @@ func TestApplyDamaged(t *testing.T) {
 	}
 }
 
-// I5: comments are executed as the server did that wrote the statement, not as the one does that sends the log now.
+// I5: executable comments follow the version of the server that wrote the statement, not the one that
+// sends the binlog.
 func TestApplyByWriter(t *testing.T) {
 	for version, want := range map[int]string{0: "shop.t (id#1 a b c)", 80036: "shop.t (id#1 a b)", 80400: "shop.t (id#1 a b c)"} {
 		if got := brief(Apply(&Statement{Text: "ALTER TABLE t COMMENT 'x' /*!80400 , ADD c INT */", Schema: "shop", Version: version}, Server{Version: 80400}, shop())); got != want {
@@ -420,7 +421,7 @@ func TestApplyByWriter(t *testing.T) {
 	}
 }
 
-// I6: IF NOT EXISTS tells nothing of a database that may have been there before.
+// I6: IF NOT EXISTS proves nothing about a database that may already exist.
 func TestApplyDatabaseThatMayBeThere(t *testing.T) {
 	w := shop()
 	w[Name{"dark", ""}] = nil

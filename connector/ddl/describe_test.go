@@ -132,7 +132,7 @@ func TestDescribe(t *testing.T) {
 	}
 }
 
-// TestDescribeApplied: what is said to change is what the statement does change.
+// TestDescribeApplied: the described changes match the applied ones.
 func TestDescribeApplied(t *testing.T) {
 	for _, sql := range []string{
 		"CREATE TABLE a (id INT)", "CREATE TABLE a LIKE b", "ALTER TABLE a ADD c INT", "ALTER TABLE a ADD c INT, RENAME TO x.b", "ALTER TABLE a RENAME TO x.b, ADD c INT", "RENAME TABLE a TO t, x.b TO a, t TO x.b",

@@ -12,8 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// told is what a statement tells of tables' definitions: "t: a b -> a b c".
-func told(st *binlog.Statement) string {
+// definitionsOf formats the definitions that a statement carries: "t: a b -> a b c".
+func definitionsOf(st *binlog.Statement) string {
 	columns := func(d *event.Definition) string {
 		if d == nil {
 			return "?"
@@ -32,11 +32,11 @@ func told(st *binlog.Statement) string {
 	return strings.Join(out, "; ")
 }
 
-// read has a reader come to statements from an offset on, and returns what they tell.
+// read applies the statements from an offset on, and returns their definitions.
 func read(t *testing.T, h *History, from uint64, story []*binlog.Statement) (out []string, v *View) {
 	t.Helper()
-	src := &present{at: place(from)}
-	v = h.View(place(from), ViewOptions{Source: src, Server: srv})
+	src := &present{at: positionAt(from)}
+	v = h.View(positionAt(from), ViewOptions{Source: src, Server: srv})
 	for _, st := range story {
 		if st.Next <= from {
 			continue
@@ -45,20 +45,20 @@ func read(t *testing.T, h *History, from uint64, story []*binlog.Statement) (out
 		if err := v.Changed(&c); err != nil {
 			t.Fatal(err)
 		}
-		src.at = place(st.Next)
-		out = append(out, told(&c))
+		src.at = positionAt(st.Next)
+		out = append(out, definitionsOf(&c))
 	}
 	return out, v
 }
 
-// TestDefinedI5: a statement tells the same of the tables that it changes whenever it is read: by whom, from where, after what was unknown has been found
-// out, after the history was saved and loaded, and when versions were dropped.
+// TestDefinedI5: a statement carries the same definitions for every reader and start position, even
+// after lookups, a save and load, or a compaction.
 func TestDefinedI5(t *testing.T) {
 	story := append(slices.Clone(story), said(700, "ALTER TABLE w ADD d INT"), said(800, "CREATE TABLE t2 LIKE t"), said(900, "RENAME TABLE t TO t3, t2 TO t"), said(1000, "ALTER TABLE t ADD e INT, RENAME t4"))
 	want := []string{
 		"t: a b -> a b c", "t: a b c -> ?; w: ? -> a b c", "t: ? -> z", "w: a b c -> ?", "", "w: ? -> ?", "t2: ? -> z", "t2: z -> ?; t3: ? -> z; t: z -> z", "t4: ? -> z e; t: z -> ?",
 	}
-	k := &box{cursors: []event.Position{place(450), place(1100)}}
+	k := &box{cursors: []event.Position{positionAt(450), positionAt(1100)}}
 	h := begun(k, 100, 100)
 	got, v := read(t, h, 100, story)
 	if !slices.Equal(got, want) {
@@ -67,7 +67,7 @@ func TestDefinedI5(t *testing.T) {
 	w := ddl.Name{Schema: "shop", Table: "w"}
 	check := func(what string, h *History) {
 		t.Helper()
-		for from := h.at.Offset; from < 1100; from += 100 { // what lies before may be dropped
+		for from := h.at.Offset; from < 1100; from += 100 { // earlier versions may be dropped
 			got, _ := read(t, h, from, story)
 			if tail := want[len(want)-len(got):]; !slices.Equal(got, tail) {
 				t.Errorf("%s, from %d: %q\nwant %q", what, from, got, tail)
@@ -75,13 +75,13 @@ func TestDefinedI5(t *testing.T) {
 		}
 	}
 	check("read again", h)
-	here := place(1000)
+	here := positionAt(1000)
 	v.remember(w, integer("found", "out"), ddl.Known, &here)
 	if s, _ := v.def(w); s != ddl.Known {
 		t.Fatal("w is not known")
 	}
 	check("found out", h)
-	if err := h.Save(t.Context(), place(1100)); err != nil {
+	if err := h.Save(t.Context(), positionAt(1100)); err != nil {
 		t.Fatal(err)
 	}
 	again := NewHistory(k)
@@ -93,7 +93,7 @@ func TestDefinedI5(t *testing.T) {
 	}
 	check("loaded", again)
 	again.added = compactAfter
-	if err := again.Save(t.Context(), place(1200)); err != nil {
+	if err := again.Save(t.Context(), positionAt(1200)); err != nil {
 		t.Fatal(err)
 	}
 	if again.at.Offset != 450 {
@@ -102,15 +102,15 @@ func TestDefinedI5(t *testing.T) {
 	check("compacted", again)
 }
 
-// TestDefinedBehindI6: what nobody knew when a statement was first read it never tells.
-func TestDefinedBehindI6(t *testing.T) {
+// TestDefinedBeforeBaseI6: a statement never carries a definition that was unknown when it was first read.
+func TestDefinedBeforeBaseI6(t *testing.T) {
 	story := []*binlog.Statement{said(200, "ALTER TABLE t ADD c INT"), said(300, "ALTER TABLE u ADD y INT"), said(1200, "ALTER TABLE t ADD d INT")}
 	h := begun(&box{}, 100, 1000) // what base says holds at 1000
 	h.base[shopT] = integer("a", "b", "c")
 	want := []string{"t: ? -> ?", "u: ? -> ?", "t: ? -> a b c d"}
-	src := &present{at: place(100), now: place(1000), log: story[:2]}
-	v := h.View(place(100), ViewOptions{Source: src, Server: srv})
-	if err := v.lookAhead(place(100)); err != nil {
+	src := &present{at: positionAt(100), now: positionAt(1000), log: story[:2]}
+	v := h.View(positionAt(100), ViewOptions{Source: src, Server: srv})
+	if err := v.lookAhead(positionAt(100)); err != nil {
 		t.Fatal(err)
 	}
 	var got []string
@@ -119,11 +119,11 @@ func TestDefinedBehindI6(t *testing.T) {
 		if err := v.Changed(&c); err != nil {
 			t.Fatal(err)
 		}
-		src.at = place(st.Next)
-		got = append(got, told(&c))
+		src.at = positionAt(st.Next)
+		got = append(got, definitionsOf(&c))
 	}
 	if s, _ := v.def(ddl.Name{Schema: "shop", Table: "u"}); s != ddl.Known {
-		t.Error("u is not known behind its only statement")
+		t.Error("u is not known after its only statement")
 	}
 	if !slices.Equal(got, want) {
 		t.Fatalf("got %q, want %q", got, want)
@@ -132,7 +132,7 @@ func TestDefinedBehindI6(t *testing.T) {
 		t.Errorf("I5: read again %q, want %q", got, want)
 	}
 	if got, _ = read(t, begun(nil, 100, 100), 100, story); strings.Join(got, "") != "" {
-		t.Errorf("I5: a history that is not kept tells %q", got)
+		t.Errorf("I5: an unsaved history reports %q", got)
 	}
 	h.Forget(shopT)
 	if got, _ = read(t, h, 100, story); !slices.Equal(got, []string{"t: ? -> ?", "u: ? -> ?", "t: ? -> ?"}) {
@@ -140,7 +140,8 @@ func TestDefinedBehindI6(t *testing.T) {
 	}
 }
 
-// TestDefinedBoundI9: statements about many tables do not make messages of all their definitions, and one that only drops tells nothing.
+// TestDefinedBoundI9: a statement about many tables does not carry all their definitions, and one that
+// only drops tables carries none.
 func TestDefinedBoundI9(t *testing.T) {
 	h := begun(&box{}, 100, 100)
 	var names []string
@@ -162,7 +163,7 @@ func TestDefinedBoundI9(t *testing.T) {
 	}
 	h.Detach()
 	if loose, _ := read(t, h, 100, []*binlog.Statement{said(200, "RENAME TABLE t0 TO n0, t1 TO n1")}); loose[0] != "" {
-		t.Errorf("I5: a history that is not kept any more tells %q", loose)
+		t.Errorf("I5: a history that is no longer saved reports %q", loose)
 	}
 }
 
@@ -173,7 +174,7 @@ func TestDefinition(t *testing.T) {
 		{Name: "a", DataType: "int", SQLType: "int unsigned", Key: 1},
 		{Name: "j", DataType: "longtext", SQLType: "longtext", Charset: "utf8mb4", JSON: true, Nullable: true},
 		{Name: "e", DataType: "enum", SQLType: "enum('x','it''s')", Charset: "utf8mb4", Members: []string{"x", "it's"}, AsLogged: true},
-		{Name: "u", DataType: "enum", SQLType: "enum('\xff')", Charset: "utf8mb4"}, // labels that cannot be read are not told
+		{Name: "u", DataType: "enum", SQLType: "enum('\xff')", Charset: "utf8mb4"}, // unparsable ENUM values are omitted
 		{Name: "!hidden!i!0!0", Hidden: "i"},
 	}})
 	want := &event.Definition{Charset: "latin1", Columns: []event.DefinedColumn{

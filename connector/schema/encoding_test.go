@@ -34,13 +34,13 @@ func TestLargePlainHistoryMigratesToSharedFormat(t *testing.T) {
 	k := &box{data: fmt.Appendf(nil, `{"format":1,"tables_at":%s,"read":%s,"tables":[%s]}`, at, at, strings.Join(tables, ","))}
 	plain := len(k.data)
 	h := reload(t, k)
-	v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	for i := range uint64(250) {
 		if err := v.Changed(said(200+20*i, fmt.Sprintf("ALTER TABLE t%d ADD z INT", i))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := h.Save(t.Context(), place(9000)); err != nil {
+	if err := h.Save(t.Context(), positionAt(9000)); err != nil {
 		t.Fatal(err)
 	}
 	if !bytes.HasPrefix(k.data, []byte(`{"format":3,`)) || len(k.data) > plain/10 {
@@ -65,16 +65,16 @@ func (b *smallBox) Save(ctx context.Context, data []byte) error {
 }
 
 func TestFullHistoryOmitsUncapturedTables(t *testing.T) {
-	k := &smallBox{box{cursors: []event.Position{place(200)}}}
+	k := &smallBox{box{cursors: []event.Position{positionAt(200)}}}
 	h := begun(k, 100, 100)
 	o := ViewOptions{Source: &present{}, Server: srv, Captured: func(n ddl.Name) bool { return n == shopT }}
-	if err := h.View(place(100), o).Changed(said(200, "CREATE TABLE big (e ENUM('"+strings.Repeat("x", 2000)+"'))")); err != nil {
+	if err := h.View(positionAt(100), o).Changed(said(200, "CREATE TABLE big (e ENUM('"+strings.Repeat("x", 2000)+"'))")); err != nil {
 		t.Fatal(err)
 	}
-	if err := h.Save(t.Context(), place(200)); err != nil {
+	if err := h.Save(t.Context(), positionAt(200)); err != nil {
 		t.Fatal(err)
 	}
-	v := reload(t, k).View(place(200), o)
+	v := reload(t, k).View(positionAt(200), o)
 	if got := columnsOf(v, "t") + "," + columnsOf(v, "big") + "," + columnsOf(v, "never"); got != "a b,?,gone" {
 		t.Errorf("got %s", got)
 	}

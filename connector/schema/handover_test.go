@@ -105,14 +105,14 @@ func (s *node) Describe(n ddl.Name) (*ddl.Table, event.Position, error) {
 	return s.tables[n], s.after(len(s.log)), nil
 }
 
-func (s *node) Scan(from, to event.Position, tell func(*binlog.Statement)) error {
+func (s *node) Scan(from, to event.Position, visit func(*binlog.Statement)) error {
 	here := s.here
-	_, err := s.scan(from, to, func(st *binlog.Statement) error { tell(st); return nil }, nil)
+	_, err := s.scan(from, to, func(st *binlog.Statement) error { visit(st); return nil }, nil)
 	s.here = here
 	return err
 }
 
-func (s *node) scan(from, to event.Position, tell func(*binlog.Statement) error, rows func(uint32, *event.Position)) (event.Position, error) {
+func (s *node) scan(from, to event.Position, visit func(*binlog.Statement) error, rows func(uint32, *event.Position)) (event.Position, error) {
 	s.here = from
 	for i, x := range s.log {
 		end := s.after(i + 1)
@@ -120,7 +120,7 @@ func (s *node) scan(from, to event.Position, tell func(*binlog.Statement) error,
 			continue
 		}
 		if x.sql != "" {
-			if err := tell(s.statement(i)); err != nil {
+			if err := visit(s.statement(i)); err != nil {
 				return s.here, err
 			}
 		} else if rows != nil {
@@ -138,8 +138,8 @@ func (s *node) open(h *History, from int) *Builder {
 		return maps.Clone(s.tables), end, nil
 	}
 	v, err := h.Open(start, ViewOptions{Source: s, Server: srv, Nameless: true, Supplier: Supplier{UUID: end.ServerUUID, Host: "host", ID: s.id}}, Opening{
-		Gap: func(from event.Position, tell func(*binlog.Statement) error) error {
-			_, err := s.scan(from, start, tell, nil)
+		Gap: func(from event.Position, visit func(*binlog.Statement) error) error {
+			_, err := s.scan(from, start, visit, nil)
 			return err
 		},
 		Here:    func() event.Position { return s.here },

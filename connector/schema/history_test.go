@@ -55,10 +55,10 @@ func columnsOf(v *View, table string) string {
 	return strings.Join(out, " ")
 }
 
-// begun returns a history whose definitions were read at an offset, for a reader that stands at another.
+// begun returns a history whose definitions were read at an offset, for a reader at another.
 func begun(k Keeper, pos, at uint64) *History {
 	h := NewHistory(k)
-	h.begin(srv, place(pos), place(at), map[ddl.Name]*ddl.Table{
+	h.begin(srv, positionAt(pos), positionAt(at), map[ddl.Name]*ddl.Table{
 		{Schema: "shop"}: {Charset: "utf8mb4"}, shopT: integer("a", "b"), {Schema: "shop", Table: "u"}: integer("x"),
 	})
 	return h
@@ -68,11 +68,12 @@ var story = []*binlog.Statement{
 	said(200, "ALTER TABLE t ADD c INT"), said(300, "RENAME TABLE t TO w"), said(400, "CREATE TABLE t (z INT)"), said(500, "ALTER TABLE w FROBNICATE"), said(600, "DROP TABLE u"),
 }
 
-// I5, I6: at each place a reader sees what held there, whoever has read on meanwhile, and after everything was saved and loaded.
-func TestHistoryAtEachPlace(t *testing.T) {
+// I5, I6: a reader sees the definitions valid at its position, regardless of other readers, and after
+// a save and load.
+func TestHistoryAtEachPosition(t *testing.T) {
 	k := &box{}
 	h := begun(k, 100, 100)
-	v := h.View(place(100), ViewOptions{Source: &present{at: place(100)}, Server: srv})
+	v := h.View(positionAt(100), ViewOptions{Source: &present{at: positionAt(100)}, Server: srv})
 	want := []string{"a b,gone,x", "a b c,gone,x", "gone,a b c,x", "z,a b c,x", "z,?,x", "z,?,gone"}
 	see := func(v *View) string { return columnsOf(v, "t") + "," + columnsOf(v, "w") + "," + columnsOf(v, "u") }
 	if got := see(v); got != want[0] {
@@ -86,7 +87,7 @@ func TestHistoryAtEachPlace(t *testing.T) {
 			t.Errorf("after %s: %s, want %s", st.Text, got, want[i+1])
 		}
 	}
-	if err := h.Save(t.Context(), place(700)); err != nil {
+	if err := h.Save(t.Context(), positionAt(700)); err != nil {
 		t.Fatal(err)
 	}
 	again := NewHistory(k)
@@ -99,7 +100,7 @@ func TestHistoryAtEachPlace(t *testing.T) {
 	for _, h := range []*History{h, again} {
 		before := len(h.places)
 		for from := range want {
-			v := h.View(place(uint64(from+1)*100), ViewOptions{Source: &present{}, Server: srv})
+			v := h.View(positionAt(uint64(from+1)*100), ViewOptions{Source: &present{}, Server: srv})
 			for i := from; i <= len(story); i++ {
 				if got := see(v); got != want[i] {
 					t.Errorf("from %d, at %d: %s, want %s", from, i, got, want[i])
@@ -122,14 +123,14 @@ func TestHistoryAtEachPlace(t *testing.T) {
 
 // Versions that no cursor needs are dropped; what each cursor sees stays.
 func TestHistoryCompacts(t *testing.T) {
-	k := &box{cursors: []event.Position{place(450), place(900)}}
+	k := &box{cursors: []event.Position{positionAt(450), positionAt(900)}}
 	h := begun(k, 100, 100)
-	v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	for _, st := range story {
 		_ = v.Changed(st)
 	}
 	h.added = compactAfter
-	if err := h.Save(t.Context(), place(900)); err != nil {
+	if err := h.Save(t.Context(), positionAt(900)); err != nil {
 		t.Fatal(err)
 	}
 	n := 0
@@ -140,25 +141,25 @@ func TestHistoryCompacts(t *testing.T) {
 		t.Errorf("%d versions are left of %d statements, definitions of %d", n, len(h.places), h.at.Offset)
 	}
 	for at, want := range map[uint64]string{450: "z,a b c,x", 500: "z,?,x", 900: "z,?,gone"} {
-		v := h.View(place(at), ViewOptions{Source: &present{at: place(at)}, Server: srv})
+		v := h.View(positionAt(at), ViewOptions{Source: &present{at: positionAt(at)}, Server: srv})
 		if got := columnsOf(v, "t") + "," + columnsOf(v, "w") + "," + columnsOf(v, "u"); got != want {
 			t.Errorf("at %d: %s, want %s", at, got, want)
 		}
 	}
-	// A cursor that stands before what the definitions hold for keeps everything.
-	h = begun(&box{cursors: []event.Position{place(50)}}, 50, 100)
-	v = h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+	// A cursor before the base prevents compaction.
+	h = begun(&box{cursors: []event.Position{positionAt(50)}}, 50, 100)
+	v = h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	for _, st := range story {
 		_ = v.Changed(st)
 	}
 	h.added = compactAfter
-	if err := h.Save(t.Context(), place(900)); err != nil || len(h.places) != len(story) {
+	if err := h.Save(t.Context(), positionAt(900)); err != nil || len(h.places) != len(story) {
 		t.Errorf("%d versions left, %v", len(h.places), err)
 	}
 }
 
-// I6: a reader that stands before the place where definitions were read takes those that no statement in between touches.
-func TestHistoryBehind(t *testing.T) {
+// I6: a reader before the base uses the definitions that no statement in between touches.
+func TestHistoryBeforeBase(t *testing.T) {
 	intMap := tableMap(t, "\x03\x03", "", "\x03")
 	for name, c := range map[string]struct {
 		between []*binlog.Statement // what is logged between the reader at 100 and the definitions of 1000
@@ -177,13 +178,13 @@ func TestHistoryBehind(t *testing.T) {
 		"not understood, of other": {[]*binlog.Statement{said(200, "FROBNICATE u")}, 0, "a b"},
 	} {
 		h := begun(nil, 100, 1000)
-		src := &present{at: place(100), now: place(1000), tables: map[ddl.Name]*ddl.Table{shopT: integer("a", "b")}, log: c.between}
-		b := New(Options{Charsets: charsets, View: h.View(place(100), ViewOptions{Source: src, Server: srv}), Version: "8.0.36"})
+		src := &present{at: positionAt(100), now: positionAt(1000), tables: map[ddl.Name]*ddl.Table{shopT: integer("a", "b")}, log: c.between}
+		b := New(Options{Charsets: charsets, View: h.View(positionAt(100), ViewOptions{Source: src, Server: srv}), Version: "8.0.36"})
 		for _, st := range c.between[:c.passed] {
 			if err := b.Changed(st); err != nil {
 				t.Fatal(err)
 			}
-			src.at = place(st.Next)
+			src.at = positionAt(st.Next)
 		}
 		table, err := b.Table(intMap)
 		got := ""
@@ -202,8 +203,9 @@ func TestHistoryBehind(t *testing.T) {
 	}
 }
 
-// I6: a reader of a log without names that stands before the place where definitions were read knows what its statements make of what nothing there has touched:
-// the character set of a database, and tables. One whose log has names does not look ahead for that.
+// I6: without column names in the binlog, a reader before the base looks ahead. It can then derive
+// definitions from unchanged tables and database character sets. With column names, it does not look
+// ahead.
 func TestHistoryAhead(t *testing.T) {
 	log := []*binlog.Statement{
 		said(200, "CREATE TABLE elsewhere.n (a INT)"), said(300, "CREATE TABLE n (a VARCHAR(3), b INT)"), said(400, "ALTER TABLE n ADD c INT FIRST"), said(500, "ALTER TABLE u ADD y INT"),
@@ -215,9 +217,9 @@ func TestHistoryAhead(t *testing.T) {
 	} {
 		h := NewHistory(nil)
 		base := map[ddl.Name]*ddl.Table{{Schema: "shop"}: {Charset: "utf8mb4"}, shopT: integer("a", "b"), {Schema: "shop", Table: "u"}: integer("x", "y")}
-		h.begin(srv, place(100), place(900), base)
-		src := &present{at: place(100), log: log}
-		v := h.View(place(100), ViewOptions{Source: src, Server: srv, Nameless: nameless, Scope: func(s string) bool { return s == "shop" }})
+		h.begin(srv, positionAt(100), positionAt(900), base)
+		src := &present{at: positionAt(100), log: log}
+		v := h.View(positionAt(100), ViewOptions{Source: src, Server: srv, Nameless: nameless, Scope: func(s string) bool { return s == "shop" }})
 		got := ""
 		for i := range len(log) + 1 {
 			got += columnsOf(v, "n") + "," + columnsOf(v, "u") + "," + columnsOf(v, "t") + fmt.Sprintf(",%d ", src.scans)
@@ -227,7 +229,7 @@ func TestHistoryAhead(t *testing.T) {
 			if err := v.Changed(log[i]); err != nil {
 				t.Fatal(err)
 			}
-			src.at = place(log[i].Next)
+			src.at = positionAt(log[i].Next)
 		}
 		if got != want {
 			t.Errorf("nameless %t\n got %s\nwant %s", nameless, got, want)
@@ -235,19 +237,19 @@ func TestHistoryAhead(t *testing.T) {
 	}
 }
 
-// I6: a history goes on where every statement since has been looked at, else it begins anew.
+// I6: a history continues only if it has seen every statement. Otherwise it is rebuilt.
 func TestHistoryOpens(t *testing.T) {
 	var gap []*binlog.Statement
 	var from event.Position
-	anew := 0
+	rebuilds := 0
 	gone := false
 	opening := Opening{
-		Gap: func(at event.Position, tell func(*binlog.Statement) error) error {
+		Gap: func(at event.Position, visit func(*binlog.Statement) error) error {
 			if from = at; gone {
 				return ErrNoGap
 			}
 			for _, st := range gap {
-				if err := tell(st); err != nil {
+				if err := visit(st); err != nil {
 					return err
 				}
 			}
@@ -255,8 +257,8 @@ func TestHistoryOpens(t *testing.T) {
 		},
 		Here: func() event.Position { return from },
 		Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) {
-			anew++
-			return map[ddl.Name]*ddl.Table{shopT: integer(fmt.Sprint("c", anew))}, place(100), nil
+			rebuilds++
+			return map[ddl.Name]*ddl.Table{shopT: integer(fmt.Sprint("c", rebuilds))}, positionAt(100), nil
 		},
 	}
 	h := NewHistory(nil)
@@ -267,50 +269,50 @@ func TestHistoryOpens(t *testing.T) {
 		}
 		return columnsOf(v, "t")
 	}
-	if got := open(place(100), srv); got != "c1" {
+	if got := open(positionAt(100), srv); got != "c1" {
 		t.Error(got)
 	}
-	if got := open(place(100), srv); got != "c1" || anew != 1 {
+	if got := open(positionAt(100), srv); got != "c1" || rebuilds != 1 {
 		t.Error(got)
 	}
 	gap = []*binlog.Statement{said(200, "ALTER TABLE t ADD d INT")}
-	if got := open(place(300), srv); got != "c1 d" || from.Offset != 100 {
+	if got := open(positionAt(300), srv); got != "c1 d" || from.Offset != 100 {
 		t.Errorf("%s, looked from %d", got, from.Offset)
 	}
-	if got := open(place(100), srv); got != "c1" || h.read.Offset != 300 {
+	if got := open(positionAt(100), srv); got != "c1" || h.read.Offset != 300 {
 		t.Errorf("%s, read up to %d", got, h.read.Offset)
 	}
 	gone = true
-	if got := open(place(400), srv); got != "c2" || anew != 2 {
+	if got := open(positionAt(400), srv); got != "c2" || rebuilds != 2 {
 		t.Errorf("after a gap: %s", got)
 	}
-	// A log that was begun anew has other statements at the same places.
+	// A reset binlog has other statements at the same positions.
 	gone = false
 	asked := 0
 	opening.Holds = func(p event.Position) (bool, error) {
 		asked++
 		return p.Offset <= 100, nil
 	}
-	if got := open(place(100), srv); got != "c3" || anew != 3 || asked == 0 {
-		t.Errorf("after the log was begun anew: %s", got)
+	if got := open(positionAt(100), srv); got != "c3" || rebuilds != 3 || asked == 0 {
+		t.Errorf("after a binlog reset: %s", got)
 	}
-	if got := open(place(100), srv); got != "c3" || anew != 3 {
+	if got := open(positionAt(100), srv); got != "c3" || rebuilds != 3 {
 		t.Errorf("in the same log: %s", got)
 	}
-	elsewhere := place(100)
+	elsewhere := positionAt(100)
 	elsewhere.ServerUUID = "another"
-	if got := open(elsewhere, srv); got != "?" || anew != 4 { // which stands before what it has read, or beside it
+	if got := open(elsewhere, srv); got != "?" || rebuilds != 4 { // its position is earlier or not comparable
 		t.Errorf("on another server: %s", got)
 	}
-	if open(elsewhere, ddl.Server{MariaDB: true, Version: 101106}); anew != 5 {
-		t.Error("the history of another kind of server goes on")
+	if open(elsewhere, ddl.Server{MariaDB: true, Version: 101106}); rebuilds != 5 {
+		t.Error("the history of another kind of server was reused")
 	}
 }
 
 // I6: a reader that captures less records what others need, and one that captures more takes nothing that nobody has followed.
 func TestHistoryScopes(t *testing.T) {
 	h := begun(nil, 100, 100)
-	little := h.View(place(100), ViewOptions{Source: &present{}, Server: srv, Scope: func(s string) bool { return s == "small" }})
+	little := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv, Scope: func(s string) bool { return s == "small" }})
 	_ = little.Changed(said(200, "ALTER TABLE t ADD c INT"))
 	_ = little.Changed(said(300, "CREATE TABLE beyond.t (a INT)"))
 	if len(h.places) != 1 {
@@ -319,12 +321,12 @@ func TestHistoryScopes(t *testing.T) {
 	// What is looked up holds from where it was looked up, for names only if that was proven.
 	m := tableMap(t, "\x03\x03", "", "\x03")
 	named := tableMap(t, "\x03\x03", "", "\x03", "\x01", "\x00", "\x04", names("p", "q"))
-	src := &present{at: place(400), now: place(400), tables: map[ddl.Name]*ddl.Table{shopT: integer("p", "q")}}
+	src := &present{at: positionAt(400), now: positionAt(400), tables: map[ddl.Name]*ddl.Table{shopT: integer("p", "q")}}
 	h = NewHistory(nil)
-	h.begin(srv, place(100), place(100), map[ddl.Name]*ddl.Table{})
+	h.begin(srv, positionAt(100), positionAt(100), map[ddl.Name]*ddl.Table{})
 	read := func(at uint64, m *binlog.TableMap) string {
-		src.at = place(at)
-		table, err := New(Options{Charsets: charsets, View: h.View(place(at), ViewOptions{Source: src, Server: srv})}).Table(m)
+		src.at = positionAt(at)
+		table, err := New(Options{Charsets: charsets, View: h.View(positionAt(at), ViewOptions{Source: src, Server: srv})}).Table(m)
 		if err != nil {
 			return "stop"
 		}
@@ -336,7 +338,7 @@ func TestHistoryScopes(t *testing.T) {
 	if got := read(400, named); got != "p" || src.asked["t"] != 1 {
 		t.Errorf("again: %s, asked %d times", got, src.asked["t"])
 	}
-	src.now, src.log = place(500), []*binlog.Statement{said(500, "ALTER TABLE t CHANGE q p INT, CHANGE p q INT")}
+	src.now, src.log = positionAt(500), []*binlog.Statement{said(500, "ALTER TABLE t CHANGE q p INT, CHANGE p q INT")}
 	if got := read(400, m); got != "stop" {
 		t.Errorf("what was not proven has named a column: %s", got)
 	}
@@ -369,7 +371,7 @@ func TestHistoryWidened(t *testing.T) {
 		{[]string{"DROP TABLE other.u", "CREATE TABLE IF NOT EXISTS other.u (a INT)"}, "a"},
 		{[]string{"CREATE TABLE IF NOT EXISTS shop.n (a INT)", "CREATE TABLE other.u LIKE shop.n"}, "a"},
 	} {
-		v := begun(nil, 100, 100).View(place(100), ViewOptions{Source: &present{at: place(100), now: place(900)}, Server: srv})
+		v := begun(nil, 100, 100).View(positionAt(100), ViewOptions{Source: &present{at: positionAt(100), now: positionAt(900)}, Server: srv})
 		for i, text := range c.say {
 			if err := v.Changed(said(uint64(200+100*i), text)); err != nil {
 				t.Fatal(err)
@@ -395,7 +397,7 @@ func TestHistoryWidened(t *testing.T) {
 // I9: a history of one reader, which is saved nowhere, keeps the newest version of each table.
 func TestHistoryPassed(t *testing.T) {
 	h := NewHistory(nil)
-	v, err := h.Open(place(100), ViewOptions{Source: &present{}, Server: srv}, Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, place(100), nil }})
+	v, err := h.Open(positionAt(100), ViewOptions{Source: &present{}, Server: srv}, Opening{Begin: func() (map[ddl.Name]*ddl.Table, event.Position, error) { return nil, positionAt(100), nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -405,7 +407,7 @@ func TestHistoryPassed(t *testing.T) {
 		if err := v.Changed(said(at, fmt.Sprintf("CREATE OR REPLACE TABLE t%d (a INT, c%d INT)", i%3, i))); err != nil {
 			t.Fatal(err)
 		}
-		h.Passed(place(at))
+		h.Passed(positionAt(at))
 		n := 0
 		for _, l := range h.lists {
 			n += len(l)
@@ -422,7 +424,7 @@ func TestHistoryPassed(t *testing.T) {
 
 func TestHistoryForget(t *testing.T) {
 	h := begun(nil, 100, 100)
-	v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	_ = v.Changed(said(200, "ALTER TABLE t ADD c INT"))
 	if h.Forget(ddl.Name{Schema: "shop", Table: "nope"}) || !h.Forget(shopT) {
 		t.Error("forgotten is what was not there, or not what was")
@@ -439,21 +441,21 @@ func TestHistoryForget(t *testing.T) {
 	}
 }
 
-// I5: what has been decided to be passed over is so again in every replay, and not before nor behind the next statement about the table; forgotten, it is what
-// comes behind what has been read that is read again.
-func TestHistoryPassesOver(t *testing.T) {
+// I5: every replay skips the same rows, from the decision to the table's next statement. Forgetting
+// the table ends the skip at the position read so far.
+func TestHistorySkipsRows(t *testing.T) {
 	k := &box{}
 	h := begun(k, 100, 100)
-	src := &present{at: place(150)}
-	v := h.View(place(100), ViewOptions{Source: src, Server: srv})
-	if ok, err := v.passOver(shopT, []byte("map")); err != nil || !ok {
+	src := &present{at: positionAt(150)}
+	v := h.View(positionAt(100), ViewOptions{Source: src, Server: srv})
+	if ok, err := v.skipRows(shopT, []byte("map")); err != nil || !ok {
 		t.Fatal(ok, err)
 	}
 	if got := columnsOf(v, "t"); got != "a b" {
 		t.Errorf("its other rows are read as %s", got)
 	}
 	_ = v.Changed(said(200, "ALTER TABLE t ADD c INT"))
-	if err := h.Save(t.Context(), place(300)); err != nil {
+	if err := h.Save(t.Context(), positionAt(300)); err != nil {
 		t.Fatal(err)
 	}
 	load := func() *History {
@@ -464,8 +466,8 @@ func TestHistoryPassesOver(t *testing.T) {
 		return h
 	}
 	passed := func(h *History, at uint64, definition string) bool {
-		src.at = place(at)
-		ok, err := h.View(place(at), ViewOptions{Source: src, Server: srv}).passed(shopT, []byte(definition))
+		src.at = positionAt(at)
+		ok, err := h.View(positionAt(at), ViewOptions{Source: src, Server: srv}).passed(shopT, []byte(definition))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -473,21 +475,21 @@ func TestHistoryPassesOver(t *testing.T) {
 	}
 	for _, h := range []*History{h, load()} {
 		if passed(h, 120, "map") || !passed(h, 150, "map") || !passed(h, 180, "map") || passed(h, 180, "other map") || passed(h, 200, "map") {
-			t.Error("it is passed over elsewhere than where that was decided")
+			t.Error("the skipped range differs from the decision")
 		}
 	}
-	src.at = place(280)
-	if ok, _ := h.View(place(280), ViewOptions{Source: src, Server: srv}).passOver(shopT, []byte("map")); !ok || !passed(h, 290, "map") {
-		t.Error("behind a statement it is not passed over")
+	src.at = positionAt(280)
+	if ok, _ := h.View(positionAt(280), ViewOptions{Source: src, Server: srv}).skipRows(shopT, []byte("map")); !ok || !passed(h, 290, "map") {
+		t.Error("after a statement it is not skipped")
 	}
 	h.Forget(shopT)
 	if !passed(h, 180, "map") || !passed(h, 290, "map") || passed(h, 310, "map") {
-		t.Error("forgetting changes what has been passed over, or does not end it")
+		t.Error("forgetting changes the skipped rows, or does not end the skip")
 	}
 	for range maxPassed + 1 {
-		src.at = place(400)
-		v := h.View(place(400), ViewOptions{Source: src, Server: srv})
-		if ok, _ := v.passOver(shopT, fmt.Append(nil, k.saves)); !ok {
+		src.at = positionAt(400)
+		v := h.View(positionAt(400), ViewOptions{Source: src, Server: srv})
+		if ok, _ := v.skipRows(shopT, fmt.Append(nil, k.saves)); !ok {
 			return
 		}
 		k.saves++
@@ -496,10 +498,10 @@ func TestHistoryPassesOver(t *testing.T) {
 }
 
 // I3: what cannot be read is no empty history.
-func TestHistoryDamaged(t *testing.T) {
+func TestHistoryCorrupt(t *testing.T) {
 	k := &box{}
 	h := begun(k, 100, 100)
-	_ = h.View(place(100), ViewOptions{Source: &present{}, Server: srv}).Changed(story[0])
+	_ = h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv}).Changed(story[0])
 	if err := h.Save(t.Context(), event.Position{}); err != nil {
 		t.Fatal(err)
 	}
@@ -535,7 +537,7 @@ func TestHistoryWithoutRowEnd(t *testing.T) {
 	if err := h.Load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	if state, _ := v.def(ddl.Name{Schema: "shop", Table: "own"}); state == ddl.Known {
 		t.Error("a table with columns of its own is still known")
 	}
@@ -546,7 +548,7 @@ func TestHistoryWithoutRowEnd(t *testing.T) {
 
 func FuzzHistory(f *testing.F) {
 	h := begun(nil, 100, 100)
-	v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	for _, st := range story {
 		_ = v.Changed(st)
 	}
@@ -557,7 +559,7 @@ func FuzzHistory(f *testing.F) {
 		if h.decode(data) != nil {
 			return
 		}
-		v := h.View(place(100), ViewOptions{Source: &present{at: place(100)}, Server: srv})
+		v := h.View(positionAt(100), ViewOptions{Source: &present{at: positionAt(100)}, Server: srv})
 		_ = v.Changed(said(700, sql))
 		again, err := h.encode()
 		if err != nil {
@@ -569,8 +571,8 @@ func FuzzHistory(f *testing.F) {
 	})
 }
 
-// A migration may alter its copy in a database that is not captured. The source
-// cannot tell the result once the table has been swapped again.
+// A migration may alter its copy in a database that is not captured. The source cannot show the result
+// once the table has been swapped again.
 func TestCopyInAnotherDatabaseStaysKnown(t *testing.T) {
 	script := []string{
 		"CREATE TABLE other.unrelated (z INT) CHARSET utf8mb4", "CREATE TABLE other.new LIKE t", "ALTER TABLE other.new CHANGE a c INT",
@@ -579,7 +581,7 @@ func TestCopyInAnotherDatabaseStaysKnown(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		k := &box{}
 		h, o := begun(k, 100, 100), ViewOptions{Source: &present{}, Server: srv, Scope: func(schema string) bool { return schema == "shop" }}
-		v := h.View(place(100), o)
+		v := h.View(positionAt(100), o)
 		for i, sql := range script {
 			at := uint64(200 + 100*i)
 			if err := v.Changed(said(at, sql)); err != nil {
@@ -589,7 +591,7 @@ func TestCopyInAnotherDatabaseStaysKnown(t *testing.T) {
 				t.Fatal("an unrelated table is followed")
 			}
 			if restart || i == len(script)-1 {
-				k.cursors, h.added = []event.Position{place(at + 50)}, compactAfter
+				k.cursors, h.added = []event.Position{positionAt(at + 50)}, compactAfter
 				if err := h.Save(t.Context(), k.cursors[0]); err != nil {
 					t.Fatal(err)
 				}
@@ -607,9 +609,9 @@ func TestCopyInAnotherDatabaseStaysKnown(t *testing.T) {
 // A reader that opens after the history's read position applies the statements from
 // there. That must not include those that compaction has folded into the base.
 func TestCompactionStopsAtTheReadPosition(t *testing.T) {
-	k, drop := &box{cursors: []event.Position{place(300)}}, said(200, "ALTER TABLE t DROP COLUMN a")
+	k, drop := &box{cursors: []event.Position{positionAt(300)}}, said(200, "ALTER TABLE t DROP COLUMN a")
 	h, o := begun(k, 100, 100), ViewOptions{Source: &present{}, Server: srv}
-	if err := h.View(place(100), o).Changed(drop); err != nil {
+	if err := h.View(positionAt(100), o).Changed(drop); err != nil {
 		t.Fatal(err)
 	}
 	h.added = compactAfter
@@ -617,9 +619,9 @@ func TestCompactionStopsAtTheReadPosition(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, h := range map[string]*History{"catch-up reader": h, "after a crash": reload(t, k)} {
-		v, err := h.Open(place(300), o, Opening{
-			Gap:  func(_ event.Position, tell func(*binlog.Statement) error) error { return tell(drop) },
-			Here: func() event.Position { return place(200) },
+		v, err := h.Open(positionAt(300), o, Opening{
+			Gap:  func(_ event.Position, visit func(*binlog.Statement) error) error { return visit(drop) },
+			Here: func() event.Position { return positionAt(200) },
 		})
 		if err != nil || columnsOf(v, "t") != "b" {
 			t.Errorf("%s: columns %q, %v", name, columnsOf(v, "t"), err)

@@ -19,13 +19,13 @@ func aliasesOf(l event.Lineage, column string) (names string) {
 
 // I16: lineage cannot be looked up again, so nothing that drops definitions may drop it.
 func TestLineageOutlivesDefinitions(t *testing.T) {
-	k := &box{cursors: []event.Position{place(900)}}
+	k := &box{cursors: []event.Position{positionAt(900)}}
 	h := begun(k, 100, 100)
-	v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	_ = v.Changed(said(200, "CREATE TABLE w LIKE t"))
 	_ = v.Changed(said(300, "ALTER TABLE w CHANGE a z INT"))
 	h.added = compactAfter
-	if err := h.Save(t.Context(), place(900)); err != nil {
+	if err := h.Save(t.Context(), positionAt(900)); err != nil {
 		t.Fatal(err)
 	}
 	imported, detached := NewHistory(nil), &box{data: k.data}
@@ -35,7 +35,7 @@ func TestLineageOutlivesDefinitions(t *testing.T) {
 	large := reload(t, detached)
 	large.Detach()
 	large.Forget(shopT)
-	if err := large.Save(t.Context(), place(900)); err != nil {
+	if err := large.Save(t.Context(), positionAt(900)); err != nil {
 		t.Fatal(err)
 	}
 	h.Forget(ddl.Name{})
@@ -52,8 +52,8 @@ func TestLaterNamesInABacklog(t *testing.T) {
 	h := begun(nil, 100, 100)
 	src := &present{log: []*binlog.Statement{said(200, "RENAME TABLE t TO w"), said(300, "CREATE TABLE t (a INT)")}}
 	for range 2 {
-		v := h.View(place(100), ViewOptions{Source: src, Server: srv})
-		if err := v.TraceLaterNames(place(400)); err != nil {
+		v := h.View(positionAt(100), ViewOptions{Source: src, Server: srv})
+		if err := v.TraceLaterNames(positionAt(400)); err != nil {
 			t.Fatal(err)
 		}
 		before := v.Lineage(shopT)
@@ -77,13 +77,13 @@ func TestLineageIsPruned(t *testing.T) {
 		"DROP TABLE IF EXISTS old; RENAME TABLE w TO old; CREATE TABLE w LIKE old",
 	} {
 		h := begun(nil, 100, 100)
-		v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv})
+		v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 		at := uint64(100)
 		run := func(script string) {
 			for sql := range strings.SplitSeq(script, "; ") {
 				at += 20
 				_ = v.Changed(said(at, sql))
-				h.Passed(place(at))
+				h.Passed(positionAt(at))
 			}
 		}
 		run("CREATE TABLE gone LIKE t; ALTER TABLE gone CHANGE a z INT; CREATE TABLE w LIKE gone; DROP TABLE gone")
@@ -99,12 +99,12 @@ func TestLineageIsPruned(t *testing.T) {
 
 func TestFullHistoryDropsUnusedLineage(t *testing.T) {
 	for _, unprotected := range []bool{true, false} {
-		h := begun(&smallBox{box{cursors: []event.Position{place(900)}}}, 100, 100)
-		v := h.View(place(100), ViewOptions{Source: &present{}, Server: srv, Unprotected: unprotected})
+		h := begun(&smallBox{box{cursors: []event.Position{positionAt(900)}}}, 100, 100)
+		v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv, Unprotected: unprotected})
 		for i := range uint64(10) {
 			_ = v.Changed(said(200+20*i, fmt.Sprintf("CREATE TABLE t%d LIKE t", i)))
 		}
-		if err := h.Save(t.Context(), place(900)); (err == nil) != unprotected {
+		if err := h.Save(t.Context(), positionAt(900)); (err == nil) != unprotected {
 			t.Errorf("unprotected %t: %v", unprotected, err)
 		}
 	}

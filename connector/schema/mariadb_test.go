@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// I3: of a VIRTUAL column of MariaDB the log does not tell everything; a VECTOR looks like a VARBINARY.
+// I3: MariaDB's binlog describes a VIRTUAL column incompletely; a VECTOR looks like a VARBINARY.
 func TestColumnsOfMariaDB(t *testing.T) {
 	for _, c := range []struct {
 		statement, version string
@@ -117,7 +117,8 @@ func TestSystemVersioning(t *testing.T) {
 	if table, err := raw.Table(m); err != nil || table.RowEnd != 0 || len(table.Key) != 2 {
 		t.Errorf("all versions: %+v, %v", table, err)
 	}
-	// Without names in the log: every unique key of a table WITH SYSTEM VERSIONING has the row's end, which no statement says.
+	// Without names in the binlog: every unique key of a system-versioned table implicitly includes the
+	// row end column.
 	nameless := tableMap(t, "\x03\x11\x11", "\x06\x06", "\x00")
 	for _, c := range []struct {
 		statement string

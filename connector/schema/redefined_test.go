@@ -34,7 +34,7 @@ func TestDefinitionBeforeModify(t *testing.T) {
 		v.nameless, v.scope = true, func(schema string) bool { return schema == "shop" }
 		create := said(200, c.create)
 		create.SQLMode = c.mode
-		src.now, src.log = place(400), []*binlog.Statement{create, said(400, "ALTER TABLE t CHANGE s text VARCHAR(200) CHARSET utf8mb4")}
+		src.now, src.log = positionAt(400), []*binlog.Statement{create, said(400, "ALTER TABLE t CHANGE s text VARCHAR(200) CHARSET utf8mb4")}
 		src.tables = map[ddl.Name]*ddl.Table{shopT: table("CREATE TABLE t (n INT UNSIGNED, text VARCHAR(200) CHARSET utf8mb4) CHARSET gbk")}
 		if c.template {
 			src.tables[template] = table("CREATE TABLE t (n INT UNSIGNED, s VARCHAR(10)) CHARSET gbk")
@@ -43,7 +43,7 @@ func TestDefinitionBeforeModify(t *testing.T) {
 		if err := b.Changed(create); err != nil {
 			t.Fatal(err)
 		}
-		src.at = place(200)
+		src.at = positionAt(200)
 		got, err := b.Table(c.m)
 		if !c.ok {
 			if errcode.Of(err) != errcode.SchemaAlteredLater {

@@ -167,7 +167,7 @@ func (b *Builder) Decide(t *binlog.TableMap, _ *binlog.StopError) (bool, error) 
 	if b.opt.View == nil {
 		return false, nil
 	}
-	return b.opt.View.passOver(b.tableName(t), t.Definition)
+	return b.opt.View.skipRows(b.tableName(t), t.Definition)
 }
 
 // Table implements binlog.Tables.

@@ -38,10 +38,11 @@ func names(n ...string) string {
 
 var charsets = map[uint32]string{8: "latin1", 28: "gbk", 45: "utf8mb4", 63: "binary"}
 
-// present is a Source that stands at one place; tables shows what information_schema does, and asked counts the questions.
+// present is a Source at a fixed position; tables shows what information_schema does, and asked counts
+// the questions.
 type present struct {
 	at     event.Position
-	now    event.Position // where the log ends
+	now    event.Position // where the binlog ends
 	tables map[ddl.Name]*ddl.Table
 	log    []*binlog.Statement // between at and now
 	err    error
@@ -65,12 +66,12 @@ func (p *present) Describe(n ddl.Name) (*ddl.Table, event.Position, error) {
 	return nil, p.now, ErrNoTable
 }
 
-func (p *present) Scan(from, to event.Position, tell func(*binlog.Statement)) error {
+func (p *present) Scan(from, to event.Position, visit func(*binlog.Statement)) error {
 	p.scans++
 	for _, st := range p.log {
 		end := event.Position{File: st.File, Offset: st.Next, ServerUUID: st.ServerUUID}
 		if !from.Reached(&end) && to.Reached(&end) {
-			tell(st)
+			visit(st)
 		}
 	}
 	return nil
@@ -78,8 +79,8 @@ func (p *present) Scan(from, to event.Position, tell func(*binlog.Statement)) er
 
 var shopT = ddl.Name{Schema: "shop", Table: "t"}
 
-// place is a transaction end.
-func place(offset uint64) event.Position {
+// positionAt is a transaction end.
+func positionAt(offset uint64) event.Position {
 	return event.Position{File: "binlog.000001", Offset: offset, ServerUUID: "s"}
 }
 
@@ -96,9 +97,9 @@ func knowing(p *present, mariaDB bool, cols []ddl.Column) *View {
 		base[shopT] = &ddl.Table{Charset: "utf8mb4", Columns: cols}
 	}
 	srv := ddl.Server{MariaDB: mariaDB, Version: 80036}
-	h.begin(srv, place(100), place(100), base)
-	p.at, p.now = place(100), place(100)
-	return h.View(place(100), ViewOptions{Source: p, Server: srv})
+	h.begin(srv, positionAt(100), positionAt(100), base)
+	p.at, p.now = positionAt(100), positionAt(100)
+	return h.View(positionAt(100), ViewOptions{Source: p, Server: srv})
 }
 
 func describe(t *event.Table) string {
@@ -245,7 +246,7 @@ func TestEnrichment(t *testing.T) {
 			t.Errorf("%v, %v, asked %d times", table, err, src.asked["t"])
 		}
 	}
-	// The table is gone: the log alone describes it. Nobody knows: an error that is no stop.
+	// For a dropped table, the binlog alone describes it. A failed lookup is a retryable error.
 	b = New(Options{MariaDB: true, Charsets: charsets, View: knowing(&present{err: fmt.Errorf("x: %w", ErrNoTable)}, true, nil)})
 	if table, err = b.Table(m); err != nil || table.Columns[0].Logical != 0 || table.Columns[0].SQLType != "tinyint" {
 		t.Errorf("%v, %v", table, err)
@@ -314,14 +315,14 @@ func TestOuterJoins(t *testing.T) {
 }
 
 // I6: what was read later than the rows were written does not say which of their columns are NOT NULL.
-func TestOuterJoinsBehind(t *testing.T) {
+func TestOuterJoinsBeforeBase(t *testing.T) {
 	m := tableMap(t, "\x03\x03", "", "\x03", "\x04", names("id", "n"), "\x08", "\x00")
 	cols := []ddl.Column{{Name: "id", DataType: "int", SQLType: "int", Key: 1}, {Name: "n", DataType: "int", SQLType: "int"}}
 	for at, want := range map[uint64]string{50: "id int not null, n int key [0]", 100: "id int not null, n int not null key [0]"} {
 		h := NewHistory(nil)
 		server := ddl.Server{MariaDB: true, Version: 101106}
-		h.begin(server, place(at), place(100), map[ddl.Name]*ddl.Table{{Schema: "shop"}: {}, shopT: {Columns: cols}})
-		v := h.View(place(at), ViewOptions{Source: &present{at: place(at), now: place(100)}, Server: server})
+		h.begin(server, positionAt(at), positionAt(100), map[ddl.Name]*ddl.Table{{Schema: "shop"}: {}, shopT: {Columns: cols}})
+		v := h.View(positionAt(at), ViewOptions{Source: &present{at: positionAt(at), now: positionAt(100)}, Server: server})
 		table, err := New(Options{MariaDB: true, Version: "10.11.6-MariaDB", Charsets: charsets, View: v}).Table(m)
 		if err != nil || describe(table) != want {
 			t.Errorf("at %d: %v, %v, want %s", at, table, err, want)
@@ -349,12 +350,12 @@ func TestAdopt(t *testing.T) {
 	if got := describe(table); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
-	// Of hidden columns the log has what the version of the server that wrote it has.
+	// The hidden columns in the binlog depend on the version of the server that wrote it.
 	hidden := []ddl.Column{{Name: "!hidden!x!0!0", Hidden: "x", Invisible: true, AsLogged: true}, {Name: "!hidden!y!0!0", Hidden: "y", Invisible: true, AsLogged: true}}
 	for _, c := range []struct {
 		maria   bool
 		version int
-		want    [3]bool // whether the log may have none, one, and both
+		want    [3]bool // whether the binlog may have none, one, and both
 	}{{false, 80020, [3]bool{true, false, false}}, {false, 80013, [3]bool{true, false, true}}, {false, 90704, [3]bool{true, false, false}}, {true, 101106, [3]bool{true, true, true}}} {
 		for n, may := range c.want {
 			m := tableMap(t, "\x03\x03\x03", "", "\x07")
@@ -448,7 +449,7 @@ func FuzzTable(f *testing.F) {
 	})
 }
 
-// I9: however many tables the log names, what is remembered of them is bounded by its size, and tables in use stay.
+// I9: the table cache is bounded by size, however many tables the binlog has, and keeps those in use.
 func TestTablesRememberedI9(t *testing.T) {
 	cat := &present{}
 	b := New(Options{Charsets: charsets, View: knowing(cat, false, nil)})

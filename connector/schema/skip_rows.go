@@ -93,10 +93,10 @@ func (v *View) passed(n ddl.Name, definition []byte) (bool, error) {
 	return false, nil
 }
 
-// passOver skips a definition's rows, in every replay, from here until a
+// skipRows skips a definition's rows, in every replay, from here until a
 // statement changes the table (I5). It returns false if that cannot be
 // recorded.
-func (v *View) passOver(n ddl.Name, definition []byte) (bool, error) {
+func (v *View) skipRows(n ddl.Name, definition []byte) (bool, error) {
 	here, err := v.src.Here()
 	if err != nil {
 		return false, err

@@ -23,27 +23,27 @@ type world struct {
 	death int
 	table *event.Table
 
-	head    int // transactions that the source has
-	places  map[string]place
-	seen    map[int64]string // I5: what each ordinal is, whoever reads it, in whatever life
-	shown   map[int]bool     // rows that the stream has shown, as the driver was told
-	moved   bool
-	begun   bool // a move
-	moving  bool // cursors are to be moved, whatever the process that began it came to
-	former  int  // up to where an earlier process may have read
-	main    place
-	readers map[string]*reading
+	head      int // transactions that the source has
+	positions map[string]readerPosition
+	seen      map[int64]string // I5: each ordinal's content, for every reader and run
+	shown     map[int]bool     // rows that the driver knows the stream has delivered
+	moved     bool
+	begun     bool // a move
+	moving    bool // cursors are to be moved, whatever the process that began it came to
+	former    int  // up to where an earlier process may have read
+	main      readerPosition
+	readers   map[string]*reading
 }
 
-// place is where somebody stands: behind a transaction end.
-type place struct {
+// readerPosition is a reader's position after a transaction end.
+type readerPosition struct {
 	ordinal int64
 	txn     int
 }
 
 // reading is a subscription; got lasts as its cursor does.
 type reading struct {
-	place
+	readerPosition
 	got  []string
 	kept int // of got, with the cursor
 }
@@ -54,7 +54,7 @@ const (
 )
 
 // step reads what comes next; nil: nothing is there yet.
-func (w *world) step(at place) (place, []string, error) {
+func (w *world) step(at readerPosition) (readerPosition, []string, error) {
 	c, err := w.l.At(context.Background(), at.ordinal, "c")
 	if err != nil {
 		return at, nil, err
@@ -71,13 +71,13 @@ func (w *world) step(at place) (place, []string, error) {
 			}
 		}
 		w.note(c.End, "end of rows")
-		return place{c.End, at.txn}, rows, nil
+		return readerPosition{c.End, at.txn}, rows, nil
 	}
 	if at.txn == w.head {
 		return at, nil, nil
 	}
 	w.note(at.ordinal+1, fmt.Sprint("transaction ", at.txn+1))
-	return place{at.ordinal + 1, at.txn + 1}, []string{fmt.Sprint("transaction ", at.txn+1)}, nil
+	return readerPosition{at.ordinal + 1, at.txn + 1}, []string{fmt.Sprint("transaction ", at.txn+1)}, nil
 }
 
 func (w *world) note(o int64, what string) {
@@ -92,12 +92,12 @@ func (w *world) note(o int64, what string) {
 func (w *world) start() {
 	w.l = fresh(w.k)
 	w.former = w.head
-	w.main = place{-1, 0}
+	w.main = readerPosition{-1, 0}
 	for name, r := range w.readers {
-		r.place = w.places[name]
+		r.readerPosition = w.positions[name]
 		r.got = r.got[:r.kept]
 		if w.main.ordinal < 0 || r.ordinal < w.main.ordinal {
-			w.main = r.place
+			w.main = r.readerPosition
 		}
 	}
 }
@@ -107,13 +107,13 @@ func (w *world) save(name string) error {
 	r := w.readers[name]
 	done, err := w.k.put(name, r.ordinal)
 	if done {
-		w.places[name] = r.place
+		w.positions[name] = r.readerPosition
 		r.kept = len(r.got)
 	}
 	return err
 }
 
-// move puts all cursors to one place, as a failover does.
+// move puts all cursors at one position, as a failover does.
 func (w *world) move() error {
 	w.begun = true // nobody reads, nor saves another cursor, before that is settled
 	above, err := w.l.Rewind(context.Background())
@@ -121,12 +121,12 @@ func (w *world) move() error {
 		return err
 	}
 	w.moving, w.moved = true, true
-	to := place{above, w.head}
+	to := readerPosition{above, w.head}
 	for _, r := range w.readers {
 		to.ordinal, to.txn = max(to.ordinal, r.ordinal), min(to.txn, r.txn)
 	}
 	for _, name := range []string{"a", "b"} {
-		w.readers[name].place = to
+		w.readers[name].readerPosition = to
 		if err := w.save(name); err != nil {
 			return err
 		}
@@ -136,12 +136,12 @@ func (w *world) move() error {
 	}
 	w.moving, w.begun = false, false
 	w.main = to
-	clear(w.seen) // of other places
+	clear(w.seen) // they belong to the old positions
 	w.former = w.head
 	return nil
 }
 
-// drive reads the next rows of the table, or ends what is ordered.
+// drive reads the next rows of the table, or ends the request.
 func (w *world) drive() error {
 	ctx := context.Background()
 	r, p, ok := w.l.Current()
@@ -194,7 +194,7 @@ func (w *world) act() (err error) {
 		err = w.drive()
 	case n < 75 && r.ordinal < w.main.ordinal: // nobody is before the main reader
 		var got []string
-		r.place, got, err = w.step(r.place)
+		r.readerPosition, got, err = w.step(r.readerPosition)
 		r.got = append(r.got, got...)
 	case n < 85:
 		err = w.save(name)
@@ -220,7 +220,7 @@ func TestCrashI5I7(t *testing.T) {
 	for seed := range uint64(seeds) {
 		for n := 0; ; n++ {
 			w := &world{t: t, seed: seed, death: n, k: newBox(), rng: rand.New(rand.NewPCG(seed, 0)), table: table, seen: map[int64]string{}, shown: map[int]bool{},
-				places: map[string]place{"a": {}, "b": {}}, readers: map[string]*reading{"a": {}, "b": {}}}
+				positions: map[string]readerPosition{"a": {}, "b": {}}, readers: map[string]*reading{"a": {}, "b": {}}}
 			w.k.cursors["a"], w.k.cursors["b"] = 0, 0
 			w.start()
 			must(t, w.l.Order(ctx, Request{ID: crashRequest}))
@@ -261,9 +261,9 @@ func TestCrashI5I7(t *testing.T) {
 	}
 }
 
-// again is what the next process does about a move that was cut short: all the same if a cursor was moved, or nothing.
+// again recovers from an interrupted move as the next process would: it moves all cursors if any was moved.
 func (w *world) again() error {
-	some := slices.ContainsFunc([]string{"a", "b"}, func(n string) bool { return w.places[n].ordinal >= w.aboveOf() })
+	some := slices.ContainsFunc([]string{"a", "b"}, func(n string) bool { return w.positions[n].ordinal >= w.aboveOf() })
 	if !some && w.rng.IntN(2) == 0 {
 		w.moving, w.begun = false, false
 		_, err := w.l.At(context.Background(), w.main.ordinal, "c")
@@ -298,7 +298,7 @@ func (w *world) finish(seed uint64, n int) {
 		for name, r := range w.readers {
 			for r.ordinal < w.main.ordinal {
 				var got []string
-				r.place, got, err = w.step(r.place)
+				r.readerPosition, got, err = w.step(r.readerPosition)
 				must(t, err)
 				r.got = append(r.got, got...)
 				busy = true

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-// TestExport: cursors that are taken elsewhere, or back, come to the numbers that they had (I5), or are refused.
+// TestExport: exported and imported cursors reproduce their ordinals (I5), or are rejected.
 func TestExport(t *testing.T) {
 	ctx := context.Background()
 	table := items(t)
@@ -100,8 +100,8 @@ func TestExport(t *testing.T) {
 	if err := l.Import(ctx, nil, 5); err == nil {
 		t.Error("older cursors are taken")
 	}
-	must(t, l.Import(ctx, nil, 132)) // behind all
-	// Cursors of before a move.
+	must(t, l.Import(ctx, nil, 132)) // after all chunks
+	// Cursors from before a move.
 	above, err := l.Rewind(ctx)
 	must(t, err)
 	b.cursors["a"] = above
@@ -111,7 +111,7 @@ func TestExport(t *testing.T) {
 	if at, err := l.Floor(ctx); err != nil || at != 0 {
 		t.Error(at, err)
 	}
-	// What is damaged is not taken.
+	// A corrupt export is rejected.
 	for i := range docs {
 		bad := slices.Clone(docs)
 		bad[i].Data = json.RawMessage(`{"format":7}`)

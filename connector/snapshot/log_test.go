@@ -20,13 +20,13 @@ import (
 
 // box is a Keeper in memory that dies: from its nth write on nothing is saved any more, and the nth may be saved all the same.
 type box struct {
-	mu      sync.Mutex
-	docs    map[string][]byte
-	cursors map[string]int64
-	left    int  // writes before it dies; below 0: it lives
-	saved   bool // the write that it dies of is saved
-	writes  int
-	damaged string // a document that the store cannot read
+	mu         sync.Mutex
+	docs       map[string][]byte
+	cursors    map[string]int64
+	left       int  // writes before it dies; below 0: never
+	saved      bool // the write that it dies of is saved
+	writes     int
+	unreadable string // a document that the store cannot read
 }
 
 var errDead = errors.New("the store is dead")
@@ -38,13 +38,13 @@ func (b *box) Destination() string { return "shop" }
 func (b *box) Load(_ context.Context, name string) ([]byte, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if name == b.damaged {
+	if name == b.unreadable {
 		return nil, Damaged("shop", name, errors.New("checksum"))
 	}
 	return b.docs[name], nil
 }
 
-// write tells whether a write is done, and its error.
+// write reports whether a write is done, and its error.
 func (b *box) write() (bool, error) {
 	b.writes++
 	if b.left < 0 {
@@ -133,7 +133,7 @@ func must(t testing.TB, err error) {
 // TestLog: what is saved is there again after a start, byte for byte (I5), until all cursors have passed it.
 func TestLog(t *testing.T) {
 	ctx := context.Background()
-	for name, k := range map[string]Keeper{"a keeper": newBox(), "memory": nil} {
+	for name, k := range map[string]Keeper{"a store": newBox(), "memory": nil} {
 		t.Run(name, func(t *testing.T) {
 			b, _ := k.(*box)
 			l := fresh(k)
@@ -144,7 +144,7 @@ func TestLog(t *testing.T) {
 				}
 			}
 			if _, _, ok := l.Current(); ok || l.Last() != 0 {
-				t.Fatal("something is ordered")
+				t.Fatal("a request is queued")
 			}
 			must(t, l.Order(ctx, Request{ID: "one", Tables: []string{"shop.*"}, Where: map[string]string{"shop.items": "id > 5"}, Reason: ReasonOrdered, At: time.Unix(9, 0).UTC()}))
 			must(t, l.Order(ctx, Request{ID: "two", Clients: []string{"a"}}))
@@ -196,7 +196,7 @@ func TestLog(t *testing.T) {
 						t.Fatal(o, c, err)
 					}
 				}
-				if c, err := l.At(ctx, 10, "d"); c != nil || err != nil { // in another numbering it has no place
+				if c, err := l.At(ctx, 10, "d"); c != nil || err != nil { // in another numbering it has no position
 					t.Fatal(c, err)
 				}
 			}
@@ -244,7 +244,7 @@ func TestLog(t *testing.T) {
 			for range 2 {
 				must(t, l.Release(ctx))
 				if n, _ := l.Pending(); n != 2 {
-					t.Fatal(n) // the other one stands inside
+					t.Fatal(n) // the other cursor is inside the chunk
 				}
 			}
 			b.cursors["a"], b.cursors["b"] = 1<<40, 1<<40
@@ -283,7 +283,8 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// TestGrace: a chunk is kept for a while after all cursors have passed it, as a subscription may just be beginning where they stood.
+// TestGrace: a chunk is kept for a while after all cursors have passed it, because a new subscription
+// may be starting at their old position.
 func TestGrace(t *testing.T) {
 	ctx := context.Background()
 	b := newBox()
@@ -336,7 +337,7 @@ func TestSweep(t *testing.T) {
 	}
 }
 
-// TestCursorMove: where cursors move nothing stays of the place of before, and what was not passed by all is read again.
+// TestCursorMove: a move discards all chunks. Rows that some cursor had not passed are read again.
 func TestCursorMove(t *testing.T) {
 	ctx := context.Background()
 	table := items(t)
@@ -403,14 +404,14 @@ func TestCursorMove(t *testing.T) {
 				was.Step = 0
 			}
 			if l.Lacks(c.a) || l.Lacks(above) {
-				t.Error("a place of before counts")
+				t.Error("a position from before the move still counts")
 			}
 			for ordinal, want := range map[int64]bool{c.a: true, above: false} {
 				if got, err := l.Holds(ctx, ordinal); err != nil || got != want {
 					t.Error(ordinal, got, err)
 				}
 			}
-			// Cursors that were left in the numbering of before hold nothing back.
+			// Cursors in the previous numbering retain no chunks.
 			b.cursors["c"] = 1
 			must(t, l.Append(ctx, chunkAt(table, l.must(t), above+3, "o")))
 			b.cursors["a"], b.cursors["b"] = above+5, above+5
@@ -486,7 +487,7 @@ func TestCursorMove(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, _, ok := l.Current(); ok {
-			t.Fatal("it goes on")
+			t.Fatal("the snapshot continues")
 		}
 		must(t, l.Recount(ctx, "d"))
 		if _, p, ok := l.Current(); !ok || p.Last != nil || l.Last() != 0 {
@@ -510,13 +511,12 @@ func (l *Log) must(t *testing.T) string {
 	}
 	r, _, ok := l.Current()
 	if !ok {
-		t.Fatal("nothing is ordered")
+		t.Fatal("no request is queued")
 	}
 	return r.ID
 }
 
-// TestDamaged: whatever document is damaged, the error says which, of what destination, and what to do (I3); Reset helps.
-// TestAgain: which tables must be read again is not forgotten, and no progress counts that does not know of it (I3).
+// TestAgain: the log remembers which tables must be read again, and ignores progress that predates that (I3).
 func TestAgain(t *testing.T) {
 	ctx := context.Background()
 	b := newBox()
@@ -548,7 +548,7 @@ func TestAgain(t *testing.T) {
 	}
 	look(l)
 	look(fresh(b))
-	// The same where chunks lose their place and are read again.
+	// The same holds when a cursor move discards the chunks.
 	above, err := l.Rewind(ctx)
 	must(t, err)
 	b.cursors["a"] = above
@@ -568,7 +568,8 @@ func TestAgain(t *testing.T) {
 	}
 }
 
-func TestDamaged(t *testing.T) {
+// TestCorrupt: the error for any corrupt document names it, the destination and the fix (I3). Reset recovers.
+func TestCorrupt(t *testing.T) {
 	ctx := context.Background()
 	begin := func() *box {
 		b := newBox()
@@ -581,7 +582,7 @@ func TestDamaged(t *testing.T) {
 	}
 	other := begin()
 	for _, name := range begin().names() {
-		for how, damage := range map[string]func([]byte) []byte{
+		for how, corrupt := range map[string]func([]byte) []byte{
 			"cut":     func(d []byte) []byte { return d[:len(d)/2] },
 			"empty":   func([]byte) []byte { return []byte{} },
 			"no JSON": func([]byte) []byte { return []byte("\x00") },
@@ -603,11 +604,11 @@ func TestDamaged(t *testing.T) {
 			"the store": nil,
 		} {
 			b := begin()
-			if damage == nil {
-				b.damaged = name
+			if corrupt == nil {
+				b.unreadable = name
 			} else {
 				was := b.docs[name]
-				if b.docs[name] = damage(slices.Clone(was)); bytes.Equal(was, b.docs[name]) {
+				if b.docs[name] = corrupt(slices.Clone(was)); bytes.Equal(was, b.docs[name]) {
 					continue
 				}
 			}
@@ -618,7 +619,7 @@ func TestDamaged(t *testing.T) {
 			}
 			var stop *binlog.StopError
 			if err == nil && strings.HasPrefix(name, headName(1)) && how == "of other" {
-				continue // it counts nowhere: another life
+				continue // ignored, because it has another log ID
 			}
 			if !errors.Is(err, ErrDamaged) || !errors.As(err, &stop) {
 				if how == "bit" && err == nil {
@@ -633,7 +634,7 @@ func TestDamaged(t *testing.T) {
 			if name != logDocument && !strings.Contains(err.Error(), `"`+name+`"`) && !strings.Contains(err.Error(), `"snapshot-`) {
 				t.Errorf("%s %s: %v", name, how, err)
 			}
-			b.damaged = ""
+			b.unreadable = ""
 			must(t, l.Reset(ctx))
 			l = fresh(b)
 			must(t, l.Order(ctx, Request{ID: "one"}))
@@ -653,7 +654,7 @@ func TestDamaged(t *testing.T) {
 	}
 }
 
-// FuzzDocuments: damaged documents are errors.
+// FuzzDocuments: corrupt documents are errors.
 func FuzzDocuments(f *testing.F) {
 	ctx := context.Background()
 	b := newBox()
@@ -698,7 +699,7 @@ func FuzzDocuments(f *testing.F) {
 	})
 }
 
-// TestRace: readers, the driver, orders and looks at the same time.
+// TestRace: readers, the driver, requests and status calls run concurrently.
 func TestRace(t *testing.T) {
 	ctx := context.Background()
 	b := newBox()

@@ -28,7 +28,7 @@ func readingLog(t *testing.T) (*Log, func(ordinal int64) *Chunk) {
 	}
 }
 
-// TestReadings: where another reader may have gone on no chunk gets a place, as its numbers are given (I5).
+// TestReadings: no chunk is inserted where another reader may already have assigned the ordinals (I5).
 func TestReadings(t *testing.T) {
 	at := func(t *testing.T, r *Reading, ordinals ...int64) {
 		t.Helper()
@@ -45,21 +45,21 @@ func TestReadings(t *testing.T) {
 	}{
 		{"alone", func(t *testing.T, l *Log, main *Reading) {}, nil},
 		{"behind", func(t *testing.T, l *Log, main *Reading) { at(t, l.Begin(3), 3, 5) }, nil},
-		{"at the place", func(t *testing.T, l *Log, main *Reading) { at(t, l.Begin(3), 3, 10) }, ErrPassed},
+		{"at the position", func(t *testing.T, l *Log, main *Reading) { at(t, l.Begin(3), 3, 10) }, ErrPassed},
 		{"beyond", func(t *testing.T, l *Log, main *Reading) { at(t, l.Begin(3), 3, 10, 12) }, ErrPassed},
 		{"begins beyond", func(t *testing.T, l *Log, main *Reading) { l.Begin(12) }, ErrPassed},
-		{"ended behind, inside a transaction", func(t *testing.T, l *Log, main *Reading) {
+		{"ended after it, inside a transaction", func(t *testing.T, l *Log, main *Reading) {
 			r := l.Begin(3)
 			at(t, r, 3, 5)
 			r.Beyond()
 			r.Close()
 		}, nil},
-		{"ended at the place", func(t *testing.T, l *Log, main *Reading) {
+		{"ended at the position", func(t *testing.T, l *Log, main *Reading) {
 			r := l.Begin(3)
 			at(t, r, 3, 10)
 			r.Close()
 		}, nil},
-		{"ended in the transaction behind it", func(t *testing.T, l *Log, main *Reading) {
+		{"ended in the transaction after it", func(t *testing.T, l *Log, main *Reading) {
 			r := l.Begin(3)
 			at(t, r, 3, 10)
 			r.Beyond()
@@ -90,7 +90,7 @@ func TestReadings(t *testing.T) {
 			if err != nil || (c != nil) != (test.want == nil) {
 				t.Errorf("saved: %v, %v", c, err)
 			}
-			if test.want != nil { // further on there is a place
+			if test.want != nil { // a later position is free
 				at(t, main, 20)
 				if err := main.Append(t.Context(), chunk(20)); err != nil {
 					t.Error(err)
@@ -100,13 +100,13 @@ func TestReadings(t *testing.T) {
 	}
 }
 
-// slowKeeper waits while it saves the head of a chunk.
-type slowKeeper struct {
+// slowStore waits while it saves the head of a chunk.
+type slowStore struct {
 	memory
 	saving, release chan struct{}
 }
 
-func (k *slowKeeper) Save(ctx context.Context, name string, data []byte) error {
+func (k *slowStore) Save(ctx context.Context, name string, data []byte) error {
 	if name == headName(1) && data != nil {
 		k.saving <- struct{}{}
 		<-k.release
@@ -114,10 +114,10 @@ func (k *slowKeeper) Save(ctx context.Context, name string, data []byte) error {
 	return k.memory.Save(ctx, name, data)
 }
 
-// TestReadingWaits: a reader that comes to the place of a chunk that is being saved waits until that is over (I5).
+// TestReadingWaits: a reader at a chunk's position waits until the chunk is saved (I5).
 func TestReadingWaits(t *testing.T) {
 	_, chunk := readingLog(t)
-	k := &slowKeeper{saving: make(chan struct{}), release: make(chan struct{})}
+	k := &slowStore{saving: make(chan struct{}), release: make(chan struct{})}
 	l := NewLog(k)
 	if err := l.Order(t.Context(), Request{ID: "a"}); err != nil {
 		t.Fatal(err)
@@ -126,7 +126,7 @@ func TestReadingWaits(t *testing.T) {
 	appended := make(chan error, 1)
 	go func() { appended <- main.Append(t.Context(), chunk(10)) }()
 	<-k.saving
-	if c, err := other.At(t.Context(), 5, "c"); c != nil || err != nil { // is not held up behind it
+	if c, err := other.At(t.Context(), 5, "c"); c != nil || err != nil { // is not held up after it
 		t.Fatal(c, err)
 	}
 	short, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
@@ -144,7 +144,7 @@ func TestReadingWaits(t *testing.T) {
 	}
 }
 
-// TestMissed: a stream that has no transaction end where a chunk stands is not gone on with (I3, I5).
+// TestMissed: a stream stops if it has no transaction end at a chunk's ordinal (I3, I5).
 func TestMissed(t *testing.T) {
 	l, chunk := readingLog(t)
 	main := l.Begin(10)
@@ -182,8 +182,8 @@ func TestMissed(t *testing.T) {
 	}
 }
 
-// TestReadingGoesOnBehindItsChunks: chunks may follow each other with no transaction in between, as on an idle source; the next transaction misses none of them (I5).
-func TestReadingGoesOnBehindItsChunks(t *testing.T) {
+// TestReadingContinuesAfterItsChunks: chunks may follow each other with no transaction in between, as on an idle source; the next transaction misses none of them (I5).
+func TestReadingContinuesAfterItsChunks(t *testing.T) {
 	l, chunk := readingLog(t)
 	r := l.Begin(10)
 	defer r.Close()

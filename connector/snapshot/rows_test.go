@@ -177,7 +177,7 @@ func TestAppend(t *testing.T) {
 			t.Errorf("%s: %.80q (%v), want %.80q", c.name, got, err, c.want)
 		}
 		if last, err := v[2].Int64(); err != nil || last != 2 {
-			t.Errorf("%s: the column behind it is %d (%v)", c.name, last, err)
+			t.Errorf("%s: the column after it is %d (%v)", c.name, last, err)
 		}
 		row[1] = null
 		if raw, err = r.Append(nil, row); err != nil {
@@ -191,7 +191,7 @@ func TestAppend(t *testing.T) {
 	}
 }
 
-// Columns that MariaDB's log has wrongly are shown as absent, as of rows of the log.
+// Columns that MariaDB logs incorrectly are absent, as in binlog rows.
 func TestVirtual(t *testing.T) {
 	for version, absent := range map[string]bool{"10.2.44-MariaDB": true, "10.5.0-MariaDB": false} {
 		r := rowReader(t, true, version, named("a", typeInt), named("v", typeVirtual))

@@ -78,8 +78,8 @@ shop/sink-out
 	}
 }
 
-// I5: which rows are passed over goes along with the cursors.
-func TestExportPassedOver(t *testing.T) {
+// I5: skip decisions are exported with the cursors.
+func TestExportSkipDecisions(t *testing.T) {
 	config, dir := settings(t)
 	other, there := settings(t)
 	open := func(dir string, f func(*file.Store)) {
@@ -126,7 +126,7 @@ func TestExportPassedOver(t *testing.T) {
 				t.Fatal(err)
 			}
 			if any, _ := h.PassesOver(ddl.Name{Schema: "shop", Table: "t"}); any != (with != "") {
-				t.Error("what is passed over does not go along")
+				t.Error("the skip decisions were not transferred")
 			}
 		})
 	}
@@ -166,8 +166,8 @@ func savedCursors(t *testing.T, more string, sinks ...string) (path string, cfg 
 	return path, cfg
 }
 
-// damage makes a sink's saved cursor unreadable.
-func damage(t *testing.T, cfg *config.Config, name string) {
+// corruptCursor makes a sink's saved cursor unreadable.
+func corruptCursor(t *testing.T, cfg *config.Config, name string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(cfg.Meta.File.Directory, "*sink-"+name+".cursor.json"))
 	if err != nil || len(files) != 1 {
@@ -178,11 +178,11 @@ func damage(t *testing.T, cfg *config.Config, name string) {
 	}
 }
 
-// A damaged cursor does not hide the others.
-func TestCursorShowDamaged(t *testing.T) {
+// A corrupt cursor does not hide the others.
+func TestCursorShowCorrupt(t *testing.T) {
 	path, cfg := savedCursors(t, "", "a", "b", "c")
-	damage(t, cfg, "a")
-	damage(t, cfg, "c")
+	corruptCursor(t, cfg, "a")
+	corruptCursor(t, cfg, "c")
 	code, out, errs := call(t, "", "cursor", "show", "-c", path)
 	if code != 1 || !strings.Contains(errs, "sink-a") || !strings.Contains(errs, "sink-c") || !strings.Contains(out, "shop/sink-b\n") || !strings.Contains(out, "shop/sink-removed\n") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)

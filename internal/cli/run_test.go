@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// TestCannotBegin: what ends the program at the start says what, where and what to do.
+// TestCannotBegin: a startup error names the problem, the location and the fix.
 func TestCannotBegin(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -43,7 +43,7 @@ func TestCannotBegin(t *testing.T) {
 	}
 }
 
-// TestSignalsBeforeAnything: a stop that is asked for at once ends with 0, whatever is away.
+// TestSignalsBeforeAnything: an immediate shutdown exits with 0, even if servers are unreachable.
 func TestSignalsBeforeAnything(t *testing.T) {
 	config, _ := settings(t)
 	ctx, cancel := context.WithCancel(context.Background())

@@ -51,7 +51,7 @@ func TestSchemaCommands(t *testing.T) {
 	if _, out, _ := call(t, "", "schema", "show", "-c", config); strings.Contains(out, "shop.t") || !strings.Contains(out, "shop.u") {
 		t.Errorf("after it was forgotten: %s", out)
 	}
-	// I5: what was passed over stays so, and the operator learns what it means to forget that.
+	// I5: skipped rows stay skipped, and the operator is warned about forgetting that.
 	passed := strings.Replace(history, `"versions":`, `"passed_over":[{"schema":"shop","table":"t","definition":"d","from":{"file":"binlog.000001","offset":50,"gtids":"","server_uuid":"s"}}],"versions":`, 1)
 	save(strings.Replace(passed, `"binlog.000001","offset":50`, `"binlog.000003","offset":50`, 1))
 	expect(1, "CLI_UNCLEAN_SHUTDOWN", "schema", "forget", "--destination", "shop", "--table", "shop.t", "--yes")
@@ -73,7 +73,7 @@ func (narrow) SaveDocument(context.Context, string, string, []byte) error {
 	return fmt.Errorf("it does not fit: %w", meta.ErrTooLarge)
 }
 
-// A history that the store does not take is told with a remedy, and its reader knows what it is.
+// If the store rejects a history, the error has a fix, and the reader can identify it.
 func TestHistoryStoreTooSmall(t *testing.T) {
 	err := (&state.HistoryStore{Store: narrow{}, Name: "shop"}).Save(t.Context(), []byte("{}"))
 	var stop *connector.StopError

@@ -24,7 +24,7 @@ func openFiles(t *testing.T, dir string) *file.Store {
 	return s
 }
 
-// TestSnapshotCommands: an order goes into the store while nobody runs, and to the one who runs else.
+// TestSnapshotCommands: a request goes to the running process, or else into the store.
 func TestSnapshotCommands(t *testing.T) {
 	path, dir := settings(t)
 	expect := func(code int, words string, args ...string) (out string) {
@@ -77,7 +77,7 @@ func TestSnapshotCommands(t *testing.T) {
 	out = expect(0, "running process", "start", "--destination", "shop", "--sinks", "out", "--admin", s.Addr())
 	id = strings.Fields(out)[1]
 	if q := p.Status().Destinations[0].Snapshot.Queue; len(q) != 1 || q[0].ID != id || !slices.Equal(q[0].Sinks, []string{"out"}) || q[0].Reason != snapshot.ReasonOrdered {
-		t.Errorf("ordered: %+v", q)
+		t.Errorf("queued: %+v", q)
 	}
 	out = expect(0, "shop: failing, 0 of 0 tables done, 0 rows", "status", "--destination", "shop", "--admin", "http://"+s.Addr()+"/")
 	if !strings.Contains(out, id) || !strings.Contains(out, "no SELECT") {

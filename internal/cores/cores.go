@@ -34,7 +34,7 @@ func Adapt(ctx context.Context) {
 	defer useAll()
 	tick := time.NewTicker(period)
 	defer tick.Stop()
-	var g governor
+	var g selector
 	for at := time.Now(); ; {
 		select {
 		case <-tick.C:
@@ -68,14 +68,14 @@ const (
 	quietFor  = time.Second
 )
 
-// governor decides between one core and all of them.
-type governor struct {
+// selector decides between one core and all of them.
+type selector struct {
 	single bool
 	quiet  time.Duration // how long the load has been low
 }
 
 // observe takes the CPU time used in an interval, and reports whether one core suffices.
-func (g *governor) observe(used, interval time.Duration) bool {
+func (g *selector) observe(used, interval time.Duration) bool {
 	switch load := float64(used) / float64(interval); {
 	case load > busyLoad:
 		g.single, g.quiet = false, 0

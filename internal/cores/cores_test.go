@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-func TestGovernor(t *testing.T) {
-	var g governor
+func TestSelector(t *testing.T) {
+	var g selector
 	for i, step := range []struct {
 		load    float64
 		periods int

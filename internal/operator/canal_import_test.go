@@ -13,8 +13,9 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// TestNumbersOfPlaces: what is taken over gets the numbers that the destination has there (I5), or none.
-func TestNumbersOfPlaces(t *testing.T) {
+// TestOrdinalsOfImportedPositions: imported cursors get the destination's ordinals at their positions
+// (I5), or are rejected.
+func TestOrdinalsOfImportedPositions(t *testing.T) {
 	for name, c := range map[string]struct {
 		known   map[int]int64 // by index
 		counted []int64
@@ -98,18 +99,18 @@ func TestComparable(t *testing.T) {
 		return &cursorPosition{id: id, at: event.Position{ServerUUID: server}, known: known}
 	}
 	client := func(name string) meta.Identity { return meta.Identity{Destination: "d", Client: name} }
-	var told strings.Builder
+	var output strings.Builder
 	var got []string
 	for _, p := range withoutAbandoned(d, []*cursorPosition{
 		at(state.SinkID("d", "out"), "here", true), at(state.SinkID("d", "far"), "there", true), at(state.SinkID("d", "gone"), "here", true),
 		at(client("1"), "here", true), at(client("2"), "there", true), at(client("3"), "here", false),
-	}, "here", &told) {
+	}, "here", &output) {
 		got = append(got, p.id.Client)
 	}
 	if want := []string{state.SinkID("d", "out").Client, state.SinkID("d", "far").Client, "1", "3"}; !slices.Equal(got, want) {
 		t.Errorf("%v, want %v", got, want)
 	}
-	if n := strings.Count(told.String(), "Ignoring"); n != 2 {
-		t.Errorf("told: %s", told.String())
+	if n := strings.Count(output.String(), "Ignoring"); n != 2 {
+		t.Errorf("output: %s", output.String())
 	}
 }

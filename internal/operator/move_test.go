@@ -13,7 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/meta/file"
 )
 
-// I6: what was known of the tables does not answer for a log that does not have a cursor's place.
+// I6: the history does not apply to a binlog that lacks a cursor's position.
 func TestHistoryOfAnotherLogIsForgotten(t *testing.T) {
 	store, err := file.Open(t.TempDir())
 	if err != nil {
@@ -37,14 +37,14 @@ func TestHistoryOfAnotherLogIsForgotten(t *testing.T) {
 		t.Fatal(err)
 	}
 	saved := []*state.Subscription{{Cursor: cursors[0]}, {Cursor: cursors[1]}}
-	away := errors.New("away")
+	unreachable := errors.New("away")
 	for end, want := range map[uint64]bool{100: true, 200: false} {
 		another, err := anyPositionLost(ctx, saved, func(_ context.Context, p event.Position) (bool, error) { return p.Offset <= end, nil })
 		if err != nil || another != want {
 			t.Errorf("a log of %d bytes: %v, %v", end, another, err)
 		}
 	}
-	if _, err := anyPositionLost(ctx, saved, func(context.Context, event.Position) (bool, error) { return false, away }); !errors.Is(err, away) {
+	if _, err := anyPositionLost(ctx, saved, func(context.Context, event.Position) (bool, error) { return false, unreachable }); !errors.Is(err, unreachable) {
 		t.Error(err)
 	}
 	if err := store.SaveDocument(ctx, "shop", meta.SchemaHistory, []byte(`{"format":99}`)); err != nil {

@@ -200,7 +200,7 @@ func TestOnLostPosition(t *testing.T) {
 	}
 }
 
-// Without GTIDs in common, the position must still name a place in the binlog.
+// Without GTIDs in common, the position must still name an offset in the binlog.
 func TestLostPositionOnAnUnrelatedServer(t *testing.T) {
 	f := newFixture(t, "on_lost_position: earliest,")
 	f.end.GTIDs = gtids(t, sidB+":1-9")

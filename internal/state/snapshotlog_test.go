@@ -137,8 +137,8 @@ func TestSnapshotsInFilesI5I7(t *testing.T) {
 	}
 }
 
-// TestSnapshotsDamaged: a document that the store cannot read stops reading, and the error names document, destination and remedy (I3).
-func TestSnapshotsDamaged(t *testing.T) {
+// TestSnapshotsCorrupt: a document that the store cannot read stops reading, and the error names document, destination and remedy (I3).
+func TestSnapshotsCorrupt(t *testing.T) {
 	ctx := context.Background()
 	dir := t.TempDir()
 	s := opened(t, dir)

@@ -197,7 +197,7 @@ func TestNilFilter(t *testing.T) {
 	}
 }
 
-// FuzzGlob holds the matcher against regexp.
+// FuzzGlob compares the matcher with regexp.
 func FuzzGlob(f *testing.F) {
 	f.Add("a*b?c", "aXXbYc")
 	f.Add("*", "")

@@ -98,7 +98,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-func TestDamaged(t *testing.T) {
+func TestCorrupt(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
 	ctx := context.Background()
@@ -155,7 +155,7 @@ func TestOutOfRange(t *testing.T) {
 	}
 }
 
-// I7: whichever step fails, the old record stays, and what was begun is cleared away.
+// I7: whichever step fails, the old record stays, and partial files are removed.
 func TestSaveFails(t *testing.T) {
 	ctx := context.Background()
 	noRoom := &os.PathError{Op: "write", Path: "x", Err: syscall.ENOSPC}
@@ -189,7 +189,7 @@ func TestSaveFails(t *testing.T) {
 				t.Fatal(err)
 			}
 			if r, err := s.Load(ctx, shop); err != nil || r.Cursor.Ordinal != 42 {
-				t.Errorf("after it was mended: %v, %v", r, err)
+				t.Errorf("after it was fixed: %v, %v", r, err)
 			}
 			entries, _ := os.ReadDir(dir)
 			if len(entries) != 2 { // the lock and the record

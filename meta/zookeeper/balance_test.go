@@ -119,8 +119,8 @@ func TestShared(t *testing.T) {
 	count("the last", map[*process]int{idle: 6})
 }
 
-// TestLeftOver: a lease that was lost and could not be given back, by a process whose session lives on, is nobody's: another
-// process takes the destination if that one should not have it.
+// TestLeftOver: a lost lease that could not be released has no owner, even while its session is alive.
+// Another process takes the destination if the placement says so.
 func TestLeftOver(t *testing.T) {
 	at := root(t)
 	o := Options{Servers: testenv.ZooKeeper(t).Servers, SessionTimeout: longer, Root: at, Node: "a", Destinations: []string{"d1", "d2"}, Weight: 1, RebalanceDelay: time.Hour}
@@ -181,8 +181,8 @@ func content(t *testing.T, c *zk.Conn, at string) string {
 	return string(data)
 }
 
-// TestCanalsNodes: Canal's clients find who serves a destination, an operator releases it by the running node, and what a Canal has
-// left is neither overwritten unseen nor while it runs.
+// TestCanalsNodes: Canal's clients find a destination's server, and an operator releases it through
+// the running node. A Canal's znodes are never overwritten silently or while it runs.
 func TestCanalsNodes(t *testing.T) {
 	at, canal := root(t), root(t)+"-canal"
 	names := []string{"shop"}
@@ -218,7 +218,8 @@ func TestCanalsNodes(t *testing.T) {
 	a := begin(t, o("a", "10.0.0.1:11111"))
 	await(t, "the first owner", func() bool { return len(a.has()) == 1 })
 	client := meta.Identity{Destination: "shop", Client: "1001"}
-	// The client cannot begin anew as if there had been no Canal (I3), where the program serves Canal's clients. Others can.
+	// If Canal's protocol is served, the client cannot start over and ignore its Canal cursor (I3). Other
+	// clients can start.
 	if _, err := a.Load(t.Context(), client); err == nil || errors.Is(err, meta.ErrNotFound) || !strings.Contains(err.Error(), "import-canal") {
 		t.Errorf("a client of which Canal has left a cursor: %v", err)
 	}
@@ -263,7 +264,7 @@ func TestCanalsNodes(t *testing.T) {
 		t.Errorf("what Canal left: %s", got)
 	}
 
-	// The next owner finds its place free. Sinks have no nodes there.
+	// The next owner finds the node free. Sinks have no nodes there.
 	b := begin(t, o("b", "10.0.0.2:11111"))
 	save(shop)
 	set := func(text string) {
@@ -272,11 +273,11 @@ func TestCanalsNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "the second server's place on the list", func() bool {
+	await(t, "the second server's entry in the list", func() bool {
 		there, _, err := c.Exists(canalzk.DestinationCluster(canal, "shop") + "/10.0.0.2:11111")
 		return err == nil && there
 	})
-	set("nonsense") // is passed over
+	set("nonsense") // is skipped
 	r = record(8, 0)
 	r.Cursor.Position.Offset = 4711
 	save(client) // shows, however soon the destination is released

@@ -160,7 +160,7 @@ func TestPartition(t *testing.T) {
 	})
 }
 
-func partition(t *testing.T, cut, mend func(*toxiproxy.Proxy) error) {
+func partition(t *testing.T, cut, restore func(*toxiproxy.Proxy) error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	z := testenv.ZooKeeper(t)
@@ -205,7 +205,7 @@ func partition(t *testing.T, cut, mend func(*toxiproxy.Proxy) error) {
 	if err := b.Save(ctx, shop, record(3, 0)); err != nil {
 		t.Fatal(err)
 	}
-	if err := mend(proxy); err != nil {
+	if err := restore(proxy); err != nil {
 		t.Fatal(err)
 	}
 	if err := a.Save(ctx, shop, record(2, 0)); !errors.Is(err, meta.ErrFenced) {
@@ -231,7 +231,7 @@ func TestBelievingOwnerIsFenced(t *testing.T) {
 	at := root(t)
 	a, b := openFor(t, longer, at, z.Servers...), openFor(t, longer, at, z.Servers...)
 	la := acquireAndSave(t, a, record(1, 0)).(*lease)
-	// Somebody deletes the node by hand: the session lives, and so does the belief until the next proof.
+	// The node is deleted manually. The session survives, so the owner notices only at the next renewal.
 	if err := b.conn.Delete(b.owner(shop.Destination), 0); err != nil {
 		t.Fatal(err)
 	}
@@ -258,8 +258,8 @@ func must[T any](v T, err error) T {
 	return v
 }
 
-// Everything dies with ZooKeeper's server, even for longer than the session: the owner stops, and goes on by itself.
-func TestServerAway(t *testing.T) {
+// ZooKeeper is down for longer than the session timeout. The owner stops, and resumes automatically.
+func TestServerUnreachable(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	z := testenv.NewZooKeeper(t, 1)
@@ -286,8 +286,8 @@ func TestServerAway(t *testing.T) {
 	release(t, acquireAndSave(t, s, record(3, 0)))
 }
 
-// Three servers: the suite, then each server stops in its turn, the leader among them. The lease outlives that or is
-// taken anew; no save is lost, and none is half.
+// Three servers: the suite, then each server stops in its turn, the leader among them. The lease
+// survives or is reacquired; no save is lost or partial.
 func TestEnsemble(t *testing.T) {
 	testenv.FullOnly(t) // starts three servers
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Minute)
@@ -324,8 +324,8 @@ func TestEnsemble(t *testing.T) {
 	release(t, l)
 }
 
-// A znode takes 1 MiB: what a cursor of very many partitions needs fits, and what does not is an error that leaves the
-// record as it was, and the session.
+// A znode holds 1 MiB, enough for a cursor with very many partitions. A larger record is an error that
+// leaves the old one and the session intact.
 func TestSizes(t *testing.T) {
 	ctx := context.Background()
 	z := testenv.ZooKeeper(t)
@@ -390,8 +390,8 @@ func TestAuthentication(t *testing.T) {
 	}
 }
 
-// What cannot be read is damaged, never not there (I3).
-func TestDamaged(t *testing.T) {
+// Unreadable data counts as corrupt, never as missing (I3).
+func TestCorrupt(t *testing.T) {
 	ctx := context.Background()
 	s := openFor(t, longer, root(t), testenv.ZooKeeper(t).Servers...)
 	l := acquire(t, s)
@@ -416,6 +416,6 @@ func TestDamaged(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := s.Acquire(ctx, shop.Destination); err == nil || !strings.Contains(err.Error(), "epoch") {
-		t.Errorf("a damaged epoch: %v", err)
+		t.Errorf("a corrupt term: %v", err)
 	}
 }

@@ -110,7 +110,7 @@ func (c *conn) handle(ctx context.Context, packets <-chan packet) error {
 	if err := c.login(ctx, p, seed); err != nil {
 		return err
 	}
-	c.s.strangers.welcome(c.n)
+	c.s.unauthenticated.welcome(c.n)
 	for {
 		p, err := c.next(ctx, packets, c.idle)
 		if err != nil {

@@ -32,7 +32,7 @@ func FuzzConversation(f *testing.F) {
 	r := newRig(f, Options{})
 	r.h.write(10)
 	f.Fuzz(func(t *testing.T, b []byte) {
-		// A get that waits for ever is right, and of no use here.
+		// A get that waits forever is valid, but of no use here.
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
 		ours, theirs := net.Pipe()

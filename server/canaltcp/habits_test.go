@@ -115,14 +115,14 @@ func framed(typ int, body []byte, before ...field) []byte {
 	return append(binary.BigEndian.AppendUint32(nil, uint32(len(p))), p...)
 }
 
-// habits is how a client of another language talks. All read a packet and drop what may have come behind it.
+// habits describes a client in another language. All of them read one packet and drop any bytes after it.
 type habits struct {
 	name     string
 	user     string
 	password func(seed []byte) []byte
-	login    []field // behind user and password
+	login    []field // after user and password
 	before   []field // of every packet
-	get      []field // behind destination, client id and size
+	get      []field // after destination, client id and size
 	// Whether everything is rolled back before the subscription, and at the end.
 	rollbackFirst, rollbackLast bool
 }
@@ -237,7 +237,7 @@ func TestForeignHabits(t *testing.T) {
 				t.Errorf("%d entries, want 90", total)
 			}
 			if batch, _ := get(n); batch != -1 {
-				t.Errorf("batch %d behind the end", batch)
+				t.Errorf("batch %d after the end", batch)
 			}
 			if h.rollbackLast {
 				send(n, canalwire.ClientRollback, append(id, field{3, 0})...)

@@ -71,7 +71,7 @@ func TestHostile(t *testing.T) {
 	}
 	r.h.write(200)
 	equal(t, "the good one", r.collect(good, 200), sequence(1, 200, 1))
-	// One that comes late finds room, whoever waits there without a word.
+	// Silent connections do not lock out a later client.
 	equal(t, "a late one", r.collect(r.connect(1002, ""), 200), sequence(1, 200, 1))
 	for _, n := range open {
 		_ = n.Close()
@@ -132,7 +132,7 @@ func TestFlood(t *testing.T) {
 	}
 }
 
-// TestSlowReader: a client that does not read its answer is given up, and holds up nobody's memory for ever.
+// TestSlowReader: a client that does not read its response is disconnected, which frees its memory.
 func TestSlowReader(t *testing.T) {
 	r := newRig(t, Options{Memory: 1 << 20, patience: 500 * time.Millisecond})
 	p := r.servePipes()
@@ -150,8 +150,8 @@ func TestSlowReader(t *testing.T) {
 	equal(t, "before and after", append(before, r.collect(good, 1000-len(before))...), sequence(1, 1000, 1))
 }
 
-// hungry logs in and asks for more than it reads. It tells whether it came so far: where the machine holds it up for longer than the
-// server has patience its connection is given up before.
+// hungry logs in and requests more than it reads. It reports whether it got that far, because on a
+// busy machine the server may time it out first.
 func hungry(t *testing.T, p *pipes) bool {
 	t.Helper()
 	n := p.dial(t)
@@ -170,8 +170,8 @@ func hungry(t *testing.T, p *pipes) bool {
 	return err == nil
 }
 
-// TestTimeouts: a connection without a request ends after what its client names in its login, in milliseconds, else after what the server
-// is told; one that waits for an answer does not.
+// TestTimeouts: an idle connection closes after the milliseconds given at login, or else the server's
+// timeout. One that awaits a response stays open.
 func TestTimeouts(t *testing.T) {
 	for name, clients := range map[string]bool{"the server's": false, "the client's": true} {
 		t.Run(name, func(t *testing.T) {
@@ -185,7 +185,7 @@ func TestTimeouts(t *testing.T) {
 	}
 }
 
-// timesOut tells whether the connection outlived what it should. That it ends behind that is certain.
+// timesOut reports whether the connection stayed open long enough. It must close afterwards.
 func timesOut(t *testing.T, clients bool, timeout time.Duration) bool {
 	t.Helper()
 	o, ms := Options{IdleTimeout: timeout}, int(timeout.Milliseconds())

@@ -105,7 +105,7 @@ type Server struct {
 	mu   sync.Mutex
 	uses map[server.Identity]*use
 
-	strangers strangers
+	unauthenticated unauthenticated
 
 	connections, refused, requests, bytes atomic.Int64
 }
@@ -133,7 +133,7 @@ func New(o Options) (*Server, error) {
 	if o.MemoryUnit == 0 {
 		o.MemoryUnit = DefaultMemoryUnit
 	}
-	s := &Server{o: o, strangers: strangers{most: max(1, o.MaxConnections/4)}, most: o.Memory - o.Memory/8, uses: map[server.Identity]*use{}, buffers: buffers{most: int(o.Memory / 8)}}
+	s := &Server{o: o, unauthenticated: unauthenticated{most: max(1, o.MaxConnections/4)}, most: o.Memory - o.Memory/8, uses: map[server.Identity]*use{}, buffers: buffers{most: int(o.Memory / 8)}}
 	s.memory = semaphore.NewWeighted(s.most)
 	switch hasPassword := o.Password != "" || o.PasswordFunc != nil; {
 	case o.User == "" && hasPassword:
@@ -211,12 +211,12 @@ func (s *Server) Serve(ctx context.Context, l net.Listener) error {
 			_ = n.Close()
 			continue
 		}
-		if s.strangers.add(n) {
+		if s.unauthenticated.add(n) {
 			s.refused.Add(1)
 		}
 		wg.Go(func() {
 			defer s.connections.Add(-1)
-			defer s.strangers.welcome(n)
+			defer s.unauthenticated.welcome(n)
 			s.serve(ctx, n)
 		})
 	}

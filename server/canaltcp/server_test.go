@@ -31,7 +31,7 @@ func TestMain(m *testing.M) { leak.Main(m) }
 // history is a source of transactions of one row each, numbered from 1.
 type history struct {
 	table, other *event.Table
-	statements   map[int64]string // by transaction: in the place of its row
+	statements   map[int64]string // by transaction: replaces its row
 
 	mu   sync.Mutex
 	n    int64
@@ -246,7 +246,7 @@ func TestConsume(t *testing.T) {
 			}
 			break
 		}
-		equal(t, "behind the last row", r.ids(m), nil) // ends of transactions
+		equal(t, "after the last row", r.ids(m), nil) // ends of transactions
 	}
 }
 
@@ -255,8 +255,8 @@ type named string
 
 func (n named) Match(_, table string) bool { return table == string(n) }
 
-// TestFilters: a client sees the statements about its tables; one without a filter sees what the server says; of what
-// it does not see nothing is left but a last empty transaction.
+// TestFilters: a client sees the statements about its tables, by default under the server's filter.
+// Only a final empty transaction remains of filtered changes.
 func TestFilters(t *testing.T) {
 	r := newRig(t, Options{Unfiltered: func(destination string) canalview.Tables {
 		if destination != "shop" {
@@ -406,8 +406,8 @@ func (b *broken) AppendEntry(dst []byte, e *event.Event) ([]byte, error) {
 	return b.Encoder.AppendEntry(dst, e)
 }
 
-// TestBatchSize: what a batch's size counts is what the client gets, however small its rows are in the log; only the last entry may pass
-// the limit.
+// TestBatchSize: the batch size counts encoded bytes, however small the rows are in the binlog. Only
+// the last entry may exceed the limit.
 func TestBatchSize(t *testing.T) {
 	r := newRig(t, Options{})
 	r.h.write(2000)
@@ -428,7 +428,8 @@ func TestBatchSize(t *testing.T) {
 	}
 }
 
-// TestAutoAck: a get that acknowledges what it hands out does not do so with what cannot be written (I3), nor past what is not acknowledged.
+// TestAutoAck: an auto-acknowledging get never acknowledges a batch that cannot be written (I3), or
+// past an unacknowledged one.
 func TestAutoAck(t *testing.T) {
 	b := &broken{Encoder: newEncoder(t)}
 	r := newRig(t, Options{Encoder: b})
@@ -764,19 +765,20 @@ func (r *rig) ended() {
 	}
 }
 
-// TestGoneBehindItsGet: a client that gives up a get, sends something behind it and leaves is let go at once, too: else one that tries
-// again and again fills the server with connections, whose gets take what the next one should get. What it has acknowledged counts.
-func TestGoneBehindItsGet(t *testing.T) {
+// TestDisconnectAfterGet: a client that abandons a get, sends more and disconnects is released at once,
+// and its acknowledgments count. Otherwise a retrying client would pile up connections whose gets take
+// its batches.
+func TestDisconnectAfterGet(t *testing.T) {
 	r := newRig(t, Options{})
 	r.h.write(20)
-	for _, behind := range []int{canalwire.ClientRollback, canalwire.ClientAck, canalwire.Get, canalwire.Unsubscription} {
+	for _, following := range []int{canalwire.ClientRollback, canalwire.ClientAck, canalwire.Get, canalwire.Unsubscription} {
 		n, id := r.holding()
 		_, err := n.Write(framed(canalwire.Get, message(field{1, "shop"}, field{2, "7"}, field{3, 1 << 20}, field{4, 0}))) // never full
 		r.must(err)
-		r.send(n, behind, 1, "shop", 2, "7", 3, id)
+		r.send(n, following, 1, "shop", 2, "7", 3, id)
 		_ = n.Close()
 		r.ended()
-		if behind == canalwire.ClientAck {
+		if following == canalwire.ClientAck {
 			cursor, err := r.s.Cursor(t.Context(), server.Identity{Destination: "shop", Client: "7"})
 			if err != nil || cursor.Last() == 0 {
 				t.Errorf("what was acknowledged before the end is forgotten: %+v, %v", cursor, err)
@@ -785,9 +787,9 @@ func TestGoneBehindItsGet(t *testing.T) {
 	}
 }
 
-// TestAckBehindAnAnswerThatFails: what a client has acknowledged behind its last get counts, though that finds a batch in the instant in
-// which the client leaves and nobody can have it any more.
-func TestAckBehindAnAnswerThatFails(t *testing.T) {
+// TestAckAfterFailedResponse: an acknowledgment after the last get counts, even if that get finds
+// a batch just as the client disconnects.
+func TestAckAfterFailedResponse(t *testing.T) {
 	r := newRig(t, Options{})
 	r.h.write(20)
 	n, id := r.holding()
@@ -819,8 +821,8 @@ func TestAckBehindAnAnswerThatFails(t *testing.T) {
 	}
 }
 
-// TestAckBehindARefusal: the same, where the answer in between is a refusal.
-func TestAckBehindARefusal(t *testing.T) {
+// TestAckAfterRefusal: the same, where the answer in between is a refusal.
+func TestAckAfterRefusal(t *testing.T) {
 	r := newRig(t, Options{})
 	r.h.write(20)
 	n := r.servePipes().dial(t)
@@ -856,8 +858,8 @@ func TestAckBehindARefusal(t *testing.T) {
 	}
 }
 
-// TestSubscriptionLost: where a client has not ended its subscription itself, a get is not answered by an ack, which some clients do not
-// survive; the connection ends, and with the next one all goes on.
+// TestSubscriptionLost: a get on a lost subscription closes the connection, because an ack in response
+// crashes some clients. The next connection resumes.
 func TestSubscriptionLost(t *testing.T) {
 	r := newRig(t, Options{})
 	r.h.write(4)
@@ -880,7 +882,7 @@ func TestSubscriptionLost(t *testing.T) {
 	c = r.connect(1001, "")
 	r.must(c.Unsubscribe(t.Context()))
 	if _, err := c.GetWithoutAck(t.Context(), 1, client.NoWait); !errors.Is(err, client.ErrRefused) {
-		t.Errorf("a get behind an unsubscription gives %v", err)
+		t.Errorf("a get after an unsubscription gives %v", err)
 	}
 	r.must(c.Subscribe(t.Context(), ""))
 	if _, err := c.GetWithoutAck(t.Context(), 1, client.NoWait); err != nil {
@@ -888,7 +890,7 @@ func TestSubscriptionLost(t *testing.T) {
 	}
 }
 
-// TestSourceFails: when reading has stopped, a client's connection ends; it is not told that there is nothing (I3).
+// TestSourceFails: when reading has stopped, a client's connection ends instead of returning an empty batch (I3).
 func TestSourceFails(t *testing.T) {
 	r := newRig(t, Options{})
 	c := r.connect(1001, "")
@@ -927,7 +929,7 @@ func TestEmbedded(t *testing.T) {
 	r.must(c.Connect(t.Context()))
 	r.must(c.Subscribe(t.Context(), `shop\.item`))
 	r.h.write(10)
-	b.is.Store(true) // I3: what cannot be written is not passed over
+	b.is.Store(true) // I3: what cannot be written is not skipped
 	for range 2 {
 		if m, err := c.Get(t.Context(), 1, client.WaitFull); err == nil {
 			t.Errorf("a batch that cannot be written: %v", m)

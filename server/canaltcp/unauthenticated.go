@@ -6,9 +6,9 @@ import (
 	"sync"
 )
 
-// strangers tracks unauthenticated connections. Their number is capped so that
+// unauthenticated tracks unauthenticated connections. Their number is capped so that
 // connections that never log in cannot lock out other clients.
-type strangers struct {
+type unauthenticated struct {
 	most int
 
 	mu  sync.Mutex
@@ -18,7 +18,7 @@ type strangers struct {
 
 // add registers a connection. If that exceeds the limit, it closes the oldest
 // one and returns true.
-func (s *strangers) add(n net.Conn) bool {
+func (s *unauthenticated) add(n net.Conn) bool {
 	oldest := s.push(n)
 	if oldest == nil {
 		return false
@@ -28,7 +28,7 @@ func (s *strangers) add(n net.Conn) bool {
 }
 
 // push registers a connection and returns the evicted one, if any.
-func (s *strangers) push(n net.Conn) net.Conn {
+func (s *unauthenticated) push(n net.Conn) net.Conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.at == nil {
@@ -44,7 +44,7 @@ func (s *strangers) push(n net.Conn) net.Conn {
 }
 
 // welcome notes that the connection has logged in, or has ended.
-func (s *strangers) welcome(n net.Conn) {
+func (s *unauthenticated) welcome(n net.Conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if e := s.at[n]; e != nil {

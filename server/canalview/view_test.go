@@ -39,7 +39,7 @@ type only string
 func (o only) Match(schema, table string) bool { return string(o) == schema+"."+table }
 
 func TestMatchStatement(t *testing.T) {
-	for sql, want := range map[string]string{ // who sees it of the tables named here; "all": everybody
+	for sql, want := range map[string]string{ // the tables whose subscribers see it, or "all"
 		"CREATE TABLE a (id INT)":        "shop.a",
 		"ALTER TABLE b.a ADD c INT":      "b.a",
 		"TRUNCATE a":                     "shop.a",
@@ -101,7 +101,7 @@ func TestCaseless(t *testing.T) {
 
 func TestMain(m *testing.M) { leak.Main(m) }
 
-// FuzzWithoutEmpty: nothing but pairs of a Begin and the End behind it is left out, and never everything.
+// FuzzWithoutEmpty: only empty Begin and End pairs are omitted, and never the whole batch.
 func FuzzWithoutEmpty(f *testing.F) {
 	f.Add([]byte{0, 3, 0, 1, 3, 0, 3})
 	f.Fuzz(func(t *testing.T, kinds []byte) {

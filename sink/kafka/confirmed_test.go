@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// TestConfirmedMessagesAreNotStoredAgain: a message that cannot be sent ends session after session, each of which gets
-// everything behind the last acknowledgement again. What the broker has confirmed meanwhile is not stored once more by
-// each of them, and all is in order (I4) once the message can be sent.
+// TestConfirmedMessagesAreNotStoredAgain: an unsendable message ends one session after another, and
+// each gets all unacknowledged messages again. Confirmed messages are not duplicated, and the order
+// holds (I4) once the message can be sent.
 func TestConfirmedMessagesAreNotStoredAgain(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "other"))
 	if err := cl.CreateTopic("shop", 2, map[string]string{"max.message.bytes": "5000"}); err != nil {

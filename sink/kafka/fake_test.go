@@ -79,7 +79,7 @@ func verify(t testing.TB, recs []*kgo.Record, n int) {
 			k = k*10 + int(c-'0')
 		}
 		if k >= n || seen[k] {
-			t.Fatalf("record %d: unknown or doubled", k)
+			t.Fatalf("record %d: unknown or duplicated", k)
 		}
 		seen[k] = true
 		if prev, ok := last[r.Partition]; ok && prev >= k {

@@ -68,8 +68,7 @@ func (c *cutConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// I4, I7: whatever goes wrong on the way, within a session each message is stored
-// once, in order, and reported done.
+// I4, I7: despite any fault in transit, within a session each message is stored once, in order, and reported done.
 func TestFaultsLoseNothing(t *testing.T) {
 	produce := []kmsg.Key{kmsg.Produce}
 	for _, c := range []struct {
@@ -196,7 +195,7 @@ func TestFirstBatchAlone(t *testing.T) {
 	verify(t, readAll(t, cl.ListenAddrs(), "shop", 500), 500)
 }
 
-// What cannot be mended by sending again ends the session; Reset begins another.
+// An error that a retry cannot fix ends the session; Reset begins another.
 func TestFatalCodesEndTheSession(t *testing.T) {
 	for _, e := range []*kerr.Error{
 		kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch, kerr.InvalidTxnState, kerr.UnknownProducerID, kerr.ProducerFenced,
@@ -346,7 +345,7 @@ func TestSingleMessageTooLarge(t *testing.T) {
 	}
 	for i := int64(7); i < int64(n); i++ {
 		if f.of[i] == nil {
-			t.Errorf("message %d behind the refused one is done", i)
+			t.Errorf("message %d after the refused one is done", i)
 		}
 	}
 }
@@ -456,8 +455,8 @@ func TestPartitionsChanged(t *testing.T) {
 	}
 }
 
-// I9: with no broker to be reached Publish blocks at the bound, the status tells
-// why, and everything arrives when the broker does.
+// I9: without a reachable broker, Publish blocks at the bound, the status shows why, and everything
+// arrives when the broker returns.
 func TestBrokerComesLate(t *testing.T) {
 	port := freePort(t)
 	addr := fmt.Sprintf("127.0.0.1:%d", port)

@@ -36,7 +36,7 @@ func harness(brokers []string, o Options) sinktest.Harness {
 			o := o
 			o.Logger = quiet()
 			o.MaxInFlightBytes, o.MaxInFlightMessages = b.Bytes, int64(b.Messages)
-			if o.Delivery == Transactional { // each test begins its numbers anew, which one sink never does
+			if o.Delivery == Transactional { // each test restarts its sequences, which a real sink never does
 				o.Sink += fmt.Sprintf("-%x", crc32.ChecksumIEEE([]byte(t.Name())))
 			}
 			s, err := New(o)
@@ -206,7 +206,7 @@ type doorConn struct {
 	d *door
 }
 
-// Close is called when the broker has handed on all that it read.
+// Close is called when the broker has delivered all that it read.
 func (c *doorConn) Close() error {
 	c.d.mu.Lock()
 	defer c.d.mu.Unlock()

@@ -123,7 +123,7 @@ func TestLargeMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// What the error asks for mends it, without a restart.
+	// The suggested fix works without a restart.
 	if err := limit(ctx, k, topic, 2097152, 1_100_000); err != nil {
 		t.Fatal(err)
 	}
@@ -160,8 +160,8 @@ func TestLargeMessages(t *testing.T) {
 	}
 }
 
-// limit sets a topic's largest batch and returns when its broker goes by it, which is a moment after it tells so: when it takes a record of
-// probe bytes in the topic's second partition, or takes it no more.
+// limit sets a topic's batch size limit. The broker reports it before enforcing it, so limit waits
+// until the second partition accepts or rejects a record of probe bytes.
 func limit(ctx context.Context, k *testenv.KafkaCluster, topic string, bytes, probe int) error {
 	value := strconv.Itoa(bytes)
 	r, err := k.Admin().AlterTopicConfigs(ctx, []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "max.message.bytes", Value: &value}}, topic)
@@ -188,7 +188,7 @@ func limit(ctx context.Context, k *testenv.KafkaCluster, topic string, bytes, pr
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	time.Sleep(500 * time.Millisecond) // the other partition is told in the same breath
+	time.Sleep(500 * time.Millisecond) // the other partition is updated at about the same time
 	return nil
 }
 
@@ -242,7 +242,7 @@ func TestThreeBrokers(t *testing.T) {
 					}
 					time.Sleep(time.Millisecond)
 				}
-				t.Logf("%s: went on after %v, %d retries", what, time.Since(start).Round(time.Millisecond), s.Status().Retries)
+				t.Logf("%s: resumed after %v, %d retries", what, time.Since(start).Round(time.Millisecond), s.Status().Retries)
 			}
 			check("start")
 			for p := range int32(6) {
@@ -424,7 +424,7 @@ func TestSecurity(t *testing.T) {
 			addr  string
 			tls   *tls.Config
 			mech  string
-			lasts time.Duration // 13 s is longer than a connection lives without authenticating again
+			lasts time.Duration // 13 s is longer than a connection lasts without reauthentication
 		}{
 			{k.TLS, conf, "", 0}, {k.SASL, nil, "plain", 13 * time.Second}, {k.SASL, nil, "scram-sha-512", 0},
 			{k.SASLTLS, conf, "plain", 0}, {k.SASLTLS, conf, "scram-sha-256", 0}, {k.SASLTLS, conf, "scram-sha-512", testenv.ByTier(0, 13*time.Second)},
@@ -553,14 +553,15 @@ func TestRealCheck(t *testing.T) {
 	}
 }
 
-// TestTopicsThatKafkaTakesForOne: beside shop_x.t there can be no shop.x.t. It is told with what mends it, which is no command that makes the topic by hand.
+// TestTopicsThatKafkaTakesForOne: shop.x.t collides with shop_x.t. The error names a fix, and does not
+// suggest creating the topic manually.
 func TestTopicsThatKafkaTakesForOne(t *testing.T) {
 	k := testenv.Kafka(t)
 	ctx := ctxFor(t, patience)
 	s := newSink(t, Options{Brokers: k.Bootstrap, Topics: Topics{Create: true, ReplicationFactor: 1}})
 	one := testenv.Name(t) + "_x.t"
 	other := strings.ReplaceAll(one, "_", ".")
-	for _, name := range []string{one, strings.ToUpper(one)} { // Kafka tells these apart
+	for _, name := range []string{one, strings.ToUpper(one)} { // Kafka distinguishes these
 		if _, err := s.Partitions(ctx, name); err != nil {
 			t.Fatal(err)
 		}
@@ -568,18 +569,18 @@ func TestTopicsThatKafkaTakesForOne(t *testing.T) {
 	if _, err := s.Partitions(ctx, other); err == nil || !strings.Contains(err.Error(), other) || !strings.Contains(err.Error(), one) || !strings.Contains(err.Error(), "change the sink's topic template") {
 		t.Errorf("error %v", err)
 	}
-	told := false
+	reported := false
 	for _, f := range s.CheckTopics(ctx, other) {
 		if f.Where != "topic "+other {
 			continue
 		}
-		told = true
+		reported = true
 		if f.Severity != sink.SeverityError || !strings.Contains(f.What, one) || !strings.Contains(f.Remedy, "change the sink's topic template") || strings.Contains(f.Remedy, "--create") {
 			t.Errorf("%+v", f)
 		}
 	}
-	if !told {
-		t.Error("a check tells nothing of it")
+	if !reported {
+		t.Error("check does not report it")
 	}
 }
 
@@ -714,9 +715,9 @@ func latency(b *testing.B, s *Sink) {
 // lanesVariable is the number of partitions of BenchmarkManyLanes.
 const lanesVariable = "BINLOGMQ_KAFKA_LANES"
 
-// BenchmarkManyLanes measures a start beside a broker that holds many partitions of ours: one message to each, after each lane
-// was synchronized with the log. That is the first start of the producer identity, which finds nothing; one whose state knows all that is stored; and
-// one after a kill, whose state knows of none of two messages in each partition, which are sent again.
+// BenchmarkManyLanes measures a start with many partitions: each lane synchronizes and sends one
+// message. It covers a new producer identity, an up-to-date state, and a replay of two stored messages
+// per partition after a kill.
 func BenchmarkManyLanes(b *testing.B) {
 	partitions := 2000
 	if n, err := strconv.Atoi(os.Getenv(lanesVariable)); err == nil {

@@ -44,7 +44,7 @@ func TestOneBatchAloneI4(t *testing.T) {
 		l.inflight = 2
 		l.answered(true)
 		if l.sendable() {
-			t.Errorf("sequenced %t: a batch follows while one behind the failed one is in flight", sequenced)
+			t.Errorf("sequenced %t: a batch follows while one after the failed one is in flight", sequenced)
 		}
 		l.answered(false)
 		synchronized()

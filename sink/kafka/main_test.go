@@ -102,7 +102,7 @@ func newSink(t testing.TB, o Options) *Sink {
 	return s
 }
 
-// newSequenced returns a sink with sequenced delivery that goes on with a state.
+// newSequenced returns a sink with sequenced delivery that resumes from a saved state.
 func newSequenced(t testing.TB, o Options, state []byte, how sink.Continuation) *Sink {
 	t.Helper()
 	o.Delivery = Sequenced

@@ -30,7 +30,8 @@ func seqs(t *testing.T, s *Sink, partition int32, from sink.From) (out []string)
 	return out
 }
 
-// TestReadBack: a new producer identity is told what lives before it have stored behind the offsets that the cursor knows, and nothing of its own.
+// TestReadBack: a new producer identity reads what earlier identities stored after the cursor's
+// offsets, but not its own messages.
 func TestReadBack(t *testing.T) {
 	for _, compression := range []string{"none", "zstd"} {
 		cl := fakeCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(2, "shop"))
@@ -41,17 +42,17 @@ func TestReadBack(t *testing.T) {
 		}
 		s.Acknowledge(20)
 		state := s.AppendState(nil)
-		all, behind := 0, 0
+		all, afterCursor := 0, 0
 		again := newSequenced(t, o, state, sink.Moved)
 		for p := range int32(2) {
 			all += len(seqs(t, again, p, sink.From{}))
-			behind += len(seqs(t, again, p, sink.From{State: state}))
+			afterCursor += len(seqs(t, again, p, sink.From{State: state}))
 			if n := len(seqs(t, again, p, sink.From{Since: time.Now().Add(time.Hour)})); n != 0 {
 				t.Errorf("%d messages of the future", n)
 			}
 		}
-		if all != 40 || behind != 20 {
-			t.Errorf("%s: %d messages are there, %d behind the cursor; want 40 and 20", compression, all, behind)
+		if all != 40 || afterCursor != 20 {
+			t.Errorf("%s: %d messages are there, %d after the cursor; want 40 and 20", compression, all, afterCursor)
 		}
 		if err := firstError(t, again, "shop", 2, 100, 10); err != nil {
 			t.Fatal(err)
@@ -61,7 +62,7 @@ func TestReadBack(t *testing.T) {
 			mine += len(seqs(t, again, p, sink.From{}))
 		}
 		if mine != 40 {
-			t.Errorf("%s: with 10 of its own the life is told %d messages, want 40", compression, mine)
+			t.Errorf("%s: with 10 of its own the producer identity reads %d messages, want 40", compression, mine)
 		}
 		no := errors.New("enough")
 		if err := again.ReadBack(ctxFor(t, patience), "shop", 0, sink.From{}, func(*sink.Stored) error { return no }); !errors.Is(err, no) {
@@ -70,7 +71,7 @@ func TestReadBack(t *testing.T) {
 		if err := again.ReadBack(ctxFor(t, patience), "missing", 0, sink.From{}, func(*sink.Stored) error { return no }); err != nil {
 			t.Errorf("a topic that is not there holds something: %v", err)
 		}
-		// A topic made anew is read from its begin, whatever the cursor says.
+		// A recreated topic is read from its start, regardless of the cursor.
 		withAdmin(t, cl.ListenAddrs(), func(ctx context.Context, c *kadm.Client) error {
 			if _, err := c.DeleteTopics(ctx, "shop"); err != nil {
 				return err
@@ -105,7 +106,7 @@ func TestReplayed(t *testing.T) {
 	again := newSequenced(t, o, s.AppendState(nil), sink.Same)
 	passed, err := again.Replayed(ctxFor(t, patience))
 	if err != nil || passed() {
-		t.Fatalf("20 messages are stored behind the cursor: %v", err)
+		t.Fatalf("20 messages are stored after the cursor: %v", err)
 	}
 	if err := firstError(t, again, "shop", 3, 10, 20); err != nil {
 		t.Fatal(err)

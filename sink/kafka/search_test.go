@@ -77,15 +77,15 @@ func TestSearchScripts(t *testing.T) {
 			l.batches, l.end = nil, 135
 			l.append(pid, 2, 95, 20)
 		}, found, 115, false},
-		{"others behind ours", base, func(l *tape) { l.append(pid, 2, 100, 5); l.append(9, 0, 0, 4); l.append(-1, -1, -1, 1) }, found, 105, true},
+		{"others after ours", base, func(l *tape) { l.append(pid, 2, 100, 5); l.append(9, 0, 0, 4); l.append(-1, -1, -1, 1) }, found, 105, true},
 		{"others only", base, func(l *tape) { l.append(9, 0, 0, 4); l.append(-1, -1, -1, 1) }, found, 100, true},
 		{"an older epoch of ours is another's", base, func(l *tape) { l.append(pid, 1, 900, 4) }, found, 100, true},
 		{"others before ours", base, func(l *tape) { l.append(9, 0, 0, 4); l.append(pid, 2, 100, 5) }, found, 105, true},
 		{"a newer epoch", base, func(l *tape) { l.append(pid, 2, 100, 5); l.append(pid, 3, 0, 4) }, superseded, 0, false},
-		{"a newer epoch behind others", base, func(l *tape) { l.append(pid, 3, 0, 4); l.append(9, 0, 0, 4) }, superseded, 0, false},
+		{"a newer producer epoch after others", base, func(l *tape) { l.append(pid, 3, 0, 4); l.append(9, 0, 0, 4) }, superseded, 0, false},
 		{"shorter than acknowledged", base, func(l *tape) { l.end = 139 }, truncated, 0, false},
 		{"another epoch's numbers", base, func(l *tape) { l.append(pid, 2, 50, 5) }, truncated, 0, false},
-		{"a topic created anew", base, func(l *tape) { l.append(pid, 2, 500, 5) }, unknowable, 0, false},
+		{"a recreated topic", base, func(l *tape) { l.append(pid, 2, 500, 5) }, unknowable, 0, false},
 		{"all deleted, alone", base, func(l *tape) { l.append(pid, 2, 100, 5); l.drop(145) }, found, 105, false},
 		{"all deleted, shared", search{producerID: pid, epoch: 2, count: 100, offset: 140, shared: true}, func(l *tape) { l.append(pid, 2, 100, 5); l.drop(145) }, unknowable, 0, false},
 		{"all deleted, nothing new, shared", search{producerID: pid, epoch: 2, count: 100, offset: 140, shared: true}, func(l *tape) { l.drop(140) }, found, 100, true},
@@ -126,7 +126,7 @@ func TestSearchScripts(t *testing.T) {
 	}
 }
 
-// I7: whatever the log went through, a search finds the truth or refuses; it never errs.
+// I7: whatever happened to the partition, a search is either correct or refuses.
 func TestSearchIsNeverWrong(t *testing.T) {
 	refused := 0
 	const rounds = 20000

@@ -59,7 +59,7 @@ func replays(t *testing.T, o Options, topic string, parts int32, total int, seed
 				return err
 			}
 		}
-		for o.without != 0 && next > from.at && ctx.Err() == nil { // what is stored is what goes wrong in the next run
+		for o.without != 0 && next > from.at && ctx.Err() == nil { // stored messages cause the fault in the next run
 			if ok, errs := f.count(); ok > 0 || len(errs) > 0 {
 				break
 			}
@@ -131,7 +131,7 @@ func TestReplaysStoreOnce(t *testing.T) {
 	}
 }
 
-// I7: a replay that comes in pieces, the later ones when its lane knows already what the log has, stores nothing of it again.
+// I7: a replay duplicates nothing, even if parts of it arrive after the lane has synchronized.
 func TestAReplayInPiecesStoresOnce(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
 	ctx := ctxFor(t, patience)
@@ -162,7 +162,7 @@ func TestAReplayInPiecesStoresOnce(t *testing.T) {
 	verify(t, stored(t, cl, "shop", 2), 130)
 }
 
-// Each guard matters: without it messages are doubled or lost, or the sink stops.
+// Each guard matters: without it messages are duplicated or lost, or the sink stops.
 func TestGuardsMatter(t *testing.T) {
 	run := func(t *testing.T, o Options) (wrong bool, err error) {
 		cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
@@ -233,7 +233,7 @@ func TestGuardsMatter(t *testing.T) {
 		_, errs := g.count()
 		n := len(stored(t, cl, "shop", 1))
 		if headers && (len(errs) == 0 || !errors.Is(errs[0], ErrNotReplayed)) {
-			t.Errorf("the header seq tells nothing: %v, %v", err, errs)
+			t.Errorf("the seq header did not reveal the mismatch: %v, %v", err, errs)
 		}
 		if !headers && n == 150 && len(errs) == 0 {
 			t.Error("a state of another cursor does no harm")
@@ -290,9 +290,8 @@ func TestBrokerDisagrees(t *testing.T) {
 	}
 }
 
-// I8: what a newer epoch has written to is not written to by an older one.
-// I4, I7: a predecessor that was frozen and goes on from a copy of the state may come to a topic first. What it sends there is known, whether it is
-// all or not yet, and whoever else writes there; it stores nothing twice.
+// I4, I7: a frozen predecessor that resumes from a copy of the state may reach a topic first. Its
+// messages are not duplicated, even if they are incomplete or other producers write there.
 func TestTopicOfAFrozenPredecessor(t *testing.T) {
 	for name, n := range map[string][2]int{"it has sent the half": {60, 120}, "all": {120, 120}, "a few, in batches that are not ours": {7, 120}} {
 		for _, others := range []bool{false, true} {
@@ -331,6 +330,7 @@ func TestTopicOfAFrozenPredecessor(t *testing.T) {
 	}
 }
 
+// I8: an older producer epoch cannot write after a newer one.
 func TestNewerEpochWins(t *testing.T) {
 	for _, inLog := range []bool{false, true} {
 		cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
@@ -353,7 +353,7 @@ func TestNewerEpochWins(t *testing.T) {
 		}
 		err := firstError(t, old, "shop", 1, 20, 10)
 		if !errors.Is(err, ErrSuperseded) || !permanent(err) {
-			t.Errorf("the old epoch goes on: %v", err)
+			t.Errorf("the old producer epoch continues: %v", err)
 		}
 		verify(t, stored(t, cl, "shop", 1), 20)
 	}
@@ -417,7 +417,7 @@ func TestChangedConfiguration(t *testing.T) {
 	}
 	verify(t, stored(t, cl, "shop", 3), 60)
 
-	// Elsewhere the producer id is somebody else's.
+	// In another cluster, the ID belongs to another producer.
 	other := fakeCluster(t, kfake.NumBrokers(1), kfake.ClusterID("another"), kfake.SeedTopics(3, "shop"))
 	moved := newSequenced(t, Options{Brokers: other.ListenAddrs()}, drained, sink.Same)
 	if id := moved.sequences.identity(); id.cluster != "another" || id.epoch != 0 || moved.sequences.topic("shop") != nil {
@@ -488,7 +488,7 @@ func TestOthersWriteToo(t *testing.T) {
 	verify(t, ours, total)
 }
 
-// A log that was emptied tells by its offsets, unless others wrote there.
+// In an emptied partition the offsets give the count, unless other producers wrote there.
 func TestDeletedRecords(t *testing.T) {
 	for _, others := range []bool{false, true} {
 		cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
@@ -631,7 +631,7 @@ func TestRecreatedTopicIsExplainedFromTheStart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	// await checks every error that the status shows on the way to code.
+	// await checks every error that the status shows before code.
 	await := func(code errcode.Code) {
 		for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
 			err := s.Status().Err

@@ -400,7 +400,7 @@ func (t *transactor) commit() error {
 	return nil
 }
 
-// retryRequest repeats a request while a repetition makes sense.
+// retryRequest repeats a request while a retry can help.
 func (t *transactor) retryRequest(what string, f func() error) error {
 	ses := t.ses
 	troubled := false

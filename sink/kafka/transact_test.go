@@ -43,8 +43,8 @@ func transactions(rnd *rand.Rand, msgs []sink.Message) {
 	}
 }
 
-// I2, I5, I7: sinks that end at any instant, whatever fails on the way, and are followed by another one that replays from an
-// older cursor: who reads committed only finds each message once, in order.
+// I2, I5, I7: sinks end at any moment, under any fault, and their successors replay from an older
+// cursor. A read_committed consumer sees each message once, in order.
 func TestTransactionalReplays(t *testing.T) {
 	keys := func(k ...kmsg.Key) []kmsg.Key { return k }
 	for _, c := range []struct {
@@ -198,7 +198,7 @@ func (r *replayer) session(ctx context.Context, s *Sink, rnd *rand.Rand, all []s
 	return acked, err
 }
 
-// The skipping of what the cursor record covers matters: without it messages are doubled.
+// Without skipping what the cursor record covers, messages are duplicated.
 func TestTransactionalGuardMatters(t *testing.T) {
 	for without, want := range map[guard]int{nothing: 20, skipping: 30} {
 		cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
@@ -344,7 +344,7 @@ func TestSuccessorFences(t *testing.T) {
 	}
 	err := firstError(t, old, "shop", 1, 10, 10)
 	if err == nil || permanent(err) && !errors.Is(err, ErrFencedOut) {
-		t.Fatalf("the old one goes on: %v", err)
+		t.Fatalf("the old one continues: %v", err)
 	}
 	if err := old.Reset(ctx); err != nil {
 		t.Fatal(err)
@@ -367,8 +367,8 @@ func restored(t *testing.T, o Options, state []byte, how sink.Continuation) (*Si
 	return s, fresh, err
 }
 
-// I2: the cursor record is the truth; one that lies behind what was acknowledged, a newer generation and a changed
-// configuration before all is acknowledged stop the sink.
+// I2: the cursor record is authoritative. The sink stops if the record is older than the acknowledged
+// position or from a newer series, or if settings change while messages are unacknowledged.
 func TestTransactionalRestore(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	o := Options{Brokers: cl.ListenAddrs()}
@@ -455,7 +455,7 @@ func TestTransactionalRestore(t *testing.T) {
 			t.Errorf("state %s, moved: %t, %v", bad, fresh, err)
 		}
 	}
-	// Another kind of delivery begins anew, both ways.
+	// Changing the delivery mode resets the state, in both directions.
 	seq := newSequenced(t, o, whole, sink.Same)
 	if _, fresh, err := restored(t, o, seq.AppendState(nil), sink.Same); err != nil || !fresh {
 		t.Errorf("the state of sequenced delivery: %t, %v", fresh, err)
@@ -463,7 +463,7 @@ func TestTransactionalRestore(t *testing.T) {
 	verify(t, committed(t, cl.ListenAddrs(), "shop", 1), 30)
 }
 
-// I7: whatever else lies in a part of the log, the last committed record is found, or it is said that it may lie before.
+// I7: a scan of any offset range finds the last committed record, or reports that it may be earlier.
 func TestCursorScan(t *testing.T) {
 	type step struct {
 		producer int64
@@ -509,7 +509,7 @@ func TestCursorScan(t *testing.T) {
 	}
 }
 
-// The search finds the last committed record wherever it lies, and never an aborted one.
+// The search finds the last committed record wherever it is, and never an aborted one.
 func TestCursorIsFound(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	ctx := ctxFor(t, patience)
@@ -547,7 +547,8 @@ func TestCursorIsFound(t *testing.T) {
 	}
 }
 
-// A transaction that nobody ends shows in the health of whoever writes to the topic, and stops who must read the cursor.
+// A hanging transaction shows in the health of sinks that write to the topic, and stops one that must
+// read the cursor.
 func TestHangingTransaction(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
 	ctx := ctxFor(t, patience)
@@ -592,7 +593,7 @@ func TestHangingTransaction(t *testing.T) {
 	}
 }
 
-// Our own transaction that waits for its end is none that hangs.
+// The sink's own open transaction does not count as hanging.
 func TestOwnTransactionDoesNotHang(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	ctx := ctxFor(t, patience)

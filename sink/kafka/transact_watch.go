@@ -61,7 +61,7 @@ func (t *transactor) watch() {
 	}
 }
 
-// findHanging returns the partitions that have stood still for long.
+// findHanging returns the partitions that have stalled for a long time.
 func (t *transactor) findHanging(stalls map[wire.PartitionID]stall) (hanging []wire.PartitionID, err error) {
 	ses := t.ses
 	by := map[string][]wire.PartitionID{}

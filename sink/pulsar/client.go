@@ -263,7 +263,7 @@ type clientProducer struct {
 	callback  func(pulsarclient.MessageID, *pulsarclient.ProducerMessage, error)
 	confirmed atomic.Int64
 	pending   atomic.Int64           // messages that are not done
-	refusal   atomic.Pointer[string] // why the client closes itself; it tells only the messages that are pending then
+	refusal   atomic.Pointer[string] // why the client closes itself; it reports that only to pending messages
 	gone      chan struct{}          // closed first
 	closed    chan struct{}          // closed when the client's producer is
 

@@ -20,7 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
-// redirects is a log that counts the lookups that the wire producer was told to repeat elsewhere.
+// redirects is a log that counts the lookups of the wire producer that were redirected.
 type redirects struct{ n atomic.Int64 }
 
 func (r *redirects) Write(line []byte) (int, error) {
@@ -102,7 +102,7 @@ func (m mover) holder(t testing.TB, via int, topic string) int {
 	}
 }
 
-// unload lets a topic go: to the broker to, or (-1) to whom the brokers choose.
+// unload moves a topic to the broker to, or for -1 to one that the cluster chooses.
 func (m mover) unload(t testing.TB, topic string, to int) {
 	t.Helper()
 	ns := topic[len("persistent://"):strings.LastIndexByte(topic, '/')]
@@ -114,8 +114,9 @@ func (m mover) unload(t testing.TB, topic string, to int) {
 	ask(t, http.MethodPut, url, "")
 }
 
-// TestMovingTopics proves I1, I4, I5 and I7 on a cluster of two brokers: topics are found through either of them,
-// are moved and unloaded while messages come, and lose their broker, or where it stores, to a SIGKILL; so do those who send. 0 lost, 0 doubled, 0 reordered.
+// TestMovingTopics proves I1, I4, I5 and I7 on two brokers. Topics are looked up through either, and
+// are moved and unloaded under load. Brokers, storage and senders are killed. Nothing is lost,
+// duplicated or reordered.
 func TestMovingTopics(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
@@ -131,7 +132,7 @@ func TestMovingTopics(t *testing.T) {
 	c := testenv.NewPulsarCluster(t, 2)
 	m := mover{c}
 
-	// Of a topic that nobody has, one of the two does not know: it sends who asks to the other.
+	// For an unowned topic, one of the two brokers redirects the lookup to the other.
 	var r redirects
 	for i, b := range c.Brokers {
 		topic := m.topic(t, strconv.Itoa(i))
@@ -153,7 +154,7 @@ func TestMovingTopics(t *testing.T) {
 	type sender struct {
 		kind
 		topic, dir string
-		at         testenv.PulsarBroker // whom it asks first
+		at         testenv.PulsarBroker // the first broker to ask
 		child      *child
 		number     int
 	}
@@ -185,7 +186,7 @@ func TestMovingTopics(t *testing.T) {
 				}
 				if ctx.Err() != nil {
 					text, _ := os.ReadFile(s.child.log)
-					t.Fatalf("%s stands still at %d\n%.3000s", s.name, before, text)
+					t.Fatalf("%s stalls at %d\n%.3000s", s.name, before, text)
 				}
 			}
 		}
@@ -222,7 +223,7 @@ func TestMovingTopics(t *testing.T) {
 				progress()
 			}
 			b.Restart()
-		case 4: // brokers cannot tell what is stored: retries are no duplicates of what has failed
+		case 4: // brokers do not know what is stored; retries of failed messages are not duplicates
 			if bookies++; bookies%2 == 1 {
 				c.Bookie.Kill()
 				time.Sleep(time.Duration(rng.IntN(2000)) * time.Millisecond)
@@ -257,6 +258,6 @@ func TestMovingTopics(t *testing.T) {
 		}
 		sinktest.CheckExact(t, s.name, read(t, testClient(t, c.Brokers[1]), s.topic), sequences(1, int(totals[s])))
 	}
-	t.Logf("%d topics moved, %d unloaded, %d brokers and %d senders killed, %d times without bookie; %d messages: 0 lost, 0 doubled, 0 reordered; %d lookups redirected before",
+	t.Logf("%d topics moved, %d unloaded, %d brokers and %d senders killed, %d times without bookie; %d messages: 0 lost, 0 duplicated, 0 reordered; %d lookups redirected before",
 		moved, unloaded, dead, killed, bookies, messages, r.n.Load())
 }

@@ -13,9 +13,8 @@ import (
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
-// cluster stands in for a broker where faults are to be injected that a real
-// one cannot be made to show at will. It knows deduplication, exclusive
-// producers and receipts in order, and nothing else.
+// cluster is a fake broker for faults that cannot be triggered in a real one. It implements only
+// deduplication, exclusive producers and ordered receipts.
 type cluster struct {
 	mu     sync.Mutex
 	topics map[string]*fakeTopic
@@ -25,12 +24,12 @@ type cluster struct {
 	scans  int    // of ends
 	scan   error  // of every scan
 
-	// sees tells what a scan finds of the ids that the topic holds, and how it ends. scans counts from 1.
+	// sees returns the stored IDs that a scan finds, and how it ends. scans counts from 1.
 	sees func(ctx context.Context, scans int, from wire.From, ids []int64) ([]int64, error)
 
 	partitioned map[string]int
 	dedupOff    bool
-	away        error // of every question
+	unreachable error // of every question
 	openError   error
 	// fate decides what becomes of an entry.
 	fate func(e *entry) fate
@@ -99,7 +98,7 @@ func (b fakeBackend) partitions(ctx context.Context, topic string) (int, error) 
 	if b.c.stop != nil {
 		return 0, errors.New("no answer")
 	}
-	return b.c.partitioned[topic], errors.Join(b.c.away, ctx.Err())
+	return b.c.partitioned[topic], errors.Join(b.c.unreachable, ctx.Err())
 }
 
 func (b fakeBackend) existingPartitions(ctx context.Context, topic string) (int, error) {
@@ -116,7 +115,7 @@ func (b fakeBackend) prepare(e *entry) { (*client)(nil).prepare(e) }
 func (b fakeBackend) open(ctx context.Context, topic string, r receiver) (producer, int64, error) {
 	b.c.mu.Lock()
 	defer b.c.mu.Unlock()
-	if err := errors.Join(b.c.openError, b.c.away, ctx.Err()); err != nil {
+	if err := errors.Join(b.c.openError, b.c.unreachable, ctx.Err()); err != nil {
 		return nil, 0, err
 	}
 	t := b.c.topic(topic)
@@ -134,7 +133,7 @@ func (b fakeBackend) tail(context.Context, string) (int64, error) {
 	b.c.mu.Lock()
 	defer b.c.mu.Unlock()
 	b.c.tails++
-	return b.c.end, errors.Join(b.c.away, b.c.scan)
+	return b.c.end, errors.Join(b.c.unreachable, b.c.scan)
 }
 
 func (b fakeBackend) scan(ctx context.Context, topic string, from wire.From, visit func(*wire.Stored) error) error {
@@ -163,7 +162,7 @@ func (b fakeBackend) scan(ctx context.Context, topic string, from wire.From, vis
 func (b fakeBackend) deduplicates(context.Context, string) (bool, error) {
 	b.c.mu.Lock()
 	defer b.c.mu.Unlock()
-	return !b.c.dedupOff, b.c.away
+	return !b.c.dedupOff, b.c.unreachable
 }
 
 func (b fakeBackend) lastError() string {
@@ -312,7 +311,7 @@ func TestConformanceOnFake(t *testing.T) {
 	})
 }
 
-// alike returns messages of one size, of which none goes alone behind a larger one.
+// alike returns messages of equal size, so that none is sent alone for being larger.
 func alike(r *sinktest.Recorder, first int64, n int, value string) []sink.Message {
 	msgs := sinktest.Messages(r, topic, 0, first, n)
 	for i := range msgs {
@@ -321,7 +320,7 @@ func alike(r *sinktest.Recorder, first int64, n int, value string) []sink.Messag
 	return msgs
 }
 
-// together publishes messages while receipts stand still, which might keep pace, and waits until all are done.
+// together holds back receipts while it publishes, so that all messages are in flight at once, and waits for them.
 func together(t testing.TB, cl *cluster, s *Sink, msgs []sink.Message) {
 	t.Helper()
 	resume := cl.pause()
@@ -332,7 +331,7 @@ func together(t testing.TB, cl *cluster, s *Sink, msgs []sink.Message) {
 	settled(s)
 }
 
-// settled waits until no message is on its way.
+// settled waits until no message is in flight.
 func settled(s *Sink) {
 	for s.Status().InFlight > 0 {
 		time.Sleep(time.Millisecond)

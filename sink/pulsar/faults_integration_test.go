@@ -163,8 +163,8 @@ func TestProxyKilled(t *testing.T) {
 	outages(t, b, b.Proxy())
 }
 
-// outages proves I4 and I7 where a broker, or the proxy before it, is killed and started again under load; then it is away from the
-// start of a sink. All producers at once.
+// outages proves I4 and I7 where a broker, or the proxy in front of it, is killed and started again
+// under load; then it is unreachable when a sink starts. All producers at once.
 func outages(t *testing.T, b, killed *testenv.PulsarBroker) {
 	batch := testenv.ByTier[int64](200, 1000)
 	total := 20 * batch
@@ -207,7 +207,7 @@ func outages(t *testing.T, b, killed *testenv.PulsarBroker) {
 		sinktest.CheckExact(t, k.name, read(t, testClient(t, b), topicOf(k)), sequences(1, int(total)))
 	}
 
-	// With the broker away from the start nothing fails; all is sent when it comes.
+	// A broker that is unreachable at startup fails no message. All are sent when it returns.
 	quiet := resume(t, options(killed, kinds[0], "quiet"), nil)
 	must(t, quiet.WriteMarker(within(t), "before"))
 	wantMarker(t, quiet, "before")
@@ -333,7 +333,7 @@ func rejections(t *testing.T, b *testenv.PulsarBroker) {
 	}
 }
 
-// refusedAndRestarted tells whether the message was overtaken.
+// refusedAndRestarted reports whether the message was overtaken.
 func refusedAndRestarted(t *testing.T, b *testenv.PulsarBroker, k kind, i int) bool {
 	topic := fmt.Sprintf("%s-%s-%d", b.Topic(), k.name, i)
 	name, _ := parseTopic(topic)
@@ -350,7 +350,7 @@ func refusedAndRestarted(t *testing.T, b *testenv.PulsarBroker, k kind, i int) b
 	}
 	limitTo(t, b, name, 20_000)
 	send(t, s, topic, 11, 11) // it is connected again
-	b.Pause()                 // so that all are on their way
+	b.Pause()                 // so that all are in flight
 	r, msgs := refusable(topic, 12, 189)
 	n, err := s.Publish(within(t), msgs)
 	b.Resume()
@@ -465,7 +465,7 @@ func deduplicationOff(t *testing.T, k kind) {
 	if !found {
 		t.Error("Check does not say so")
 	}
-	// It goes on by itself once that is mended.
+	// It resumes automatically once that is fixed.
 	rest(t, b, http.MethodPost, "namespaces/"+ns+"/deduplication", "true")
 	if err := s.Flush(within(t)); err != nil {
 		t.Fatal(err)
@@ -505,7 +505,7 @@ func check(t *testing.T, k kind) {
 	s = open(t, o)
 	got = s.Check(within(t))
 	if len(got) == 0 || got[0].Severity != sink.SeverityError {
-		t.Errorf("a broker that is away: %+v", got)
+		t.Errorf("an unreachable broker: %+v", got)
 	}
 }
 

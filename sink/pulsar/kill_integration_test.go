@@ -23,7 +23,8 @@ import (
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
-// What the parent tells its children: URL, admin URL, topic, producer, batching, folder, last message (0: no end), longest pause in ms.
+// The child's parameters: URL, admin URL, topic, producer, batching, folder, last message (0: no end),
+// longest pause in ms.
 const childVariable = "BINLOGMQ_TEST_PULSAR_CHILD"
 
 // killsVariable sets the number of kills of killLoops for each producer, seedVariable what its choices are made from.
@@ -198,9 +199,9 @@ func (c *child) kill(t *testing.T) {
 	}
 }
 
-// killLoops proves I1, I4, I5 and I7 on a real broker: a process that publishes is killed at any time, with
-// a broker that stands still or dies around it; some are only paused while a successor takes over, and
-// wake up beside it (I8). 0 lost, 0 doubled, 0 reordered.
+// killLoops proves I1, I4, I5 and I7 on a real broker. A publisher is killed at random moments while
+// the broker stalls or dies. Some are only paused, and resume alongside their successor (I8). Nothing
+// is lost, duplicated or reordered.
 func killLoops(t *testing.T, b *testenv.PulsarBroker) {
 	kills, seed := testenv.ByTier(2, 6), uint64(time.Now().UnixNano())
 	if n, err := strconv.Atoi(os.Getenv(killsVariable)); err == nil {
@@ -228,7 +229,7 @@ func killLoop(t *testing.T, b *testenv.PulsarBroker, k kind, kills int, rng *ran
 		c := startChild(t, b, k, topic, dir, i, 0, 8*time.Millisecond)
 		c.live(rng)
 		switch what := rng.IntN(12); {
-		case what < 3: // the broker stands still around the kill
+		case what < 3: // the broker stalls around the kill
 			paused++
 			b.Pause()
 			time.Sleep(time.Duration(rng.IntN(100)) * time.Millisecond)
@@ -278,6 +279,6 @@ func killLoop(t *testing.T, b *testenv.PulsarBroker, k kind, kills int, rng *ran
 		t.Fatalf("the last child: %v\n%.3000s", err, text)
 	}
 	sinktest.CheckExact(t, "killed", read(t, testClient(t, b), topic), sequences(1, int(total)))
-	t.Logf("%d kills, of these %d with the broker standing still, %d with the broker killed; %d woken beside a successor; %d messages: 0 lost, 0 doubled, 0 reordered",
+	t.Logf("%d kills, of these %d with the broker stalled, %d with the broker killed; %d woken alongside a successor; %d messages: 0 lost, 0 duplicated, 0 reordered",
 		kills, paused, dead, zombies, total)
 }

@@ -127,7 +127,7 @@ func TestLargerMessagesGoAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	if worst != 1 {
-		t.Errorf("a large message had %d others beside it", worst-1)
+		t.Errorf("a large message had %d others in flight with it", worst-1)
 	}
 	sinktest.CheckExact(t, "before", cl.read(topic), seqRange(1, 79))
 	cl.set(func() { cl.fate = nil; cl.said = "" })
@@ -161,7 +161,7 @@ func TestALargeMessageIsNotOvertaken(t *testing.T) {
 	cl.set(func() { cl.fate = on(30, refused) })
 	together(t, cl, s, msgs[20:])
 	if s.Status().Err == nil {
-		t.Fatal("the refusal is not told")
+		t.Fatal("the refusal is not reported")
 	}
 	cl.set(func() { cl.fate = nil; cl.said = "" })
 	if err := s.Reset(limit(t)); err != nil {
@@ -189,8 +189,8 @@ func healed(t testing.TB, s *Sink) {
 	}
 }
 
-// I3: a message that was refused while others behind it were stored cannot be
-// sent any more under its id; that is told, and never taken for stored.
+// I3: a rejected message cannot be resent under its ID once later ones are stored. It is reported, and
+// never counted as stored.
 func TestARefusedMessageThatWasOvertaken(t *testing.T) {
 	cl := newCluster()
 	s := opened(t, cl, func(o *Options) { o.WatchdogTimeout = time.Second })
@@ -230,7 +230,7 @@ func TestARefusedMessageThatWasOvertaken(t *testing.T) {
 	if err := s.Status().Err; err == nil || !strings.Contains(err.Error(), errcode.PulsarSequenceGap.Tag()) || !strings.Contains(err.Error(), "sequence 50") {
 		t.Fatal(err)
 	}
-	// Where the numbers are others, it is sent under another.
+	// With new sequences, it is sent under another ID.
 	if _, err := s.Restore(limit(t), s.AppendState(nil), sink.Changed); err != nil {
 		t.Fatal(err)
 	}
@@ -300,7 +300,7 @@ func TestWhatCannotBeSent(t *testing.T) {
 			if name == "too large" != errors.Is(err, ErrTooLarge) {
 				t.Error("ErrTooLarge")
 			}
-			if err := s.Flush(limit(t)); err != nil { // what came before goes on
+			if err := s.Flush(limit(t)); err != nil { // earlier messages still complete
 				t.Fatal(err)
 			}
 			sinktest.CheckExact(t, name, cl.read(topic), seqRange(1, 9))
@@ -342,13 +342,13 @@ func TestSubIndexes(t *testing.T) {
 	}
 }
 
-// Conditions that a person mends are waited for, with the remedy in the status.
+// The sink waits for an operator to fix these conditions, and the status shows how.
 func TestConditions(t *testing.T) {
 	for name, c := range map[string]struct {
 		begin, end func(*cluster)
 		want       string
 	}{
-		"away":      {func(c *cluster) { c.away = errors.New("connection refused") }, func(c *cluster) { c.away = nil }, "connection refused"},
+		"away":      {func(c *cluster) { c.unreachable = errors.New("connection refused") }, func(c *cluster) { c.unreachable = nil }, "connection refused"},
 		"fenced":    {func(c *cluster) { c.topic(topic).held = true }, func(c *cluster) { c.topic(topic).held = false }, errcode.PulsarFenced.Tag()},
 		"no dedup":  {func(c *cluster) { c.dedupOff = true }, func(c *cluster) { c.dedupOff = false }, "pulsar-admin namespaces set-deduplication public/default --enable"},
 		"token":     {func(c *cluster) { c.openError = errors.New("AuthorizationError") }, func(c *cluster) { c.openError = nil }, "check the token"},

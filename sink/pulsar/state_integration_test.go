@@ -102,7 +102,8 @@ func forgottenButStored(t *testing.T, k kind) {
 	sinktest.CheckExact(t, k.name, read(t, testClient(t, b), topic), sequences(1, 200))
 }
 
-// I3, I7: after an outage that is longer than the broker remembers a producer, the topics' ends tell what is stored.
+// I3, I7: after an outage that is longer than the broker remembers a producer, the topics' ends show
+// what is stored.
 func TestInactivityWindow(t *testing.T) {
 	testenv.FullOnly(t) // the broker's shortest timeout is a minute
 	t.Parallel()
@@ -133,7 +134,7 @@ func TestInactivityWindow(t *testing.T) {
 			t.Errorf("%s: %d were known to be stored", k.name, s.Duplicates())
 		}
 	}
-	// All this shows nothing unless the broker has forgotten: who does not look at the topic stores twice.
+	// Prove that the broker has forgotten: a sink that does not read the topic stores duplicates.
 	s := open(t, opt(kinds[1]))
 	send(t, s, topic(kinds[1], "naive"), 41, 150)
 	if n := len(read(t, testClient(t, b), topic(kinds[1], "naive"))); n != 100+110 {
@@ -141,8 +142,8 @@ func TestInactivityWindow(t *testing.T) {
 	}
 }
 
-// I3: a topic that is deleted and made again is loud when anything was on its way or may have been; when nothing was, what comes is
-// sent to the new topic.
+// I3: a recreated topic is an error if any message may have been in flight. Otherwise, publishing
+// continues in the new topic.
 func TestTopicDeleted(t *testing.T) { each(t, topicDeleted) }
 
 func topicDeleted(t *testing.T, k kind) {
@@ -216,7 +217,7 @@ func topicDeleted(t *testing.T, k kind) {
 		_, err = r.Result(&msgs[n-1])
 	}
 	switch {
-	case err == nil: // nothing was on its way at that instant
+	case err == nil: // nothing was in flight at that instant
 		sinktest.CheckExact(t, "in mid-flight", read(t, c, topic), sequences(failed, 100))
 	case !errors.Is(err, ErrLostMessages):
 		t.Errorf("the error is %v", err)

@@ -121,8 +121,8 @@ func publish(t *testing.T, s *Sink, first, last int64) error {
 	return err
 }
 
-// I3, I7: a restarted sink sends nothing that was confirmed, and a broker that remembers less than was confirmed is
-// gone on with only where the topic shows what is stored.
+// I3, I7: a restarted sink resends nothing that was confirmed. If the broker remembers less than that,
+// the sink continues only if the topic shows what is stored.
 func TestForgottenBroker(t *testing.T) {
 	const full = "persistent://public/default/t"
 	id := func(sequence int64) int64 { return sequence << subIndexBits }

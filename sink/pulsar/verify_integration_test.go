@@ -24,15 +24,16 @@ import (
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
-// I3, I7: after a crash the ends of topics tell what is stored of that which has no receipt, through ledgers that were closed, under the
-// messages of others, and for each compression. What was never stored though later messages were is not taken for it.
+// I3, I7: after a crash, each topic's end shows which unconfirmed messages are stored, across closed
+// ledgers, among other producers' messages and for each compression. A missing message does not count
+// as stored because later ones are.
 func TestTailVerification(t *testing.T) { each(t, tailVerification) }
 
 func tailVerification(t *testing.T, k kind) {
 	b, ns := retained(t)
 	c := testClient(t, b)
 	o := options(b, k, "look")
-	beside := func(topic string, n int) { // others send while we are away, in batches
+	sendAsOthers := func(topic string, n int) { // other producers send batches while the sink is down
 		p, err := c.CreateProducer(pulsarclient.ProducerOptions{Topic: topic, CompressionType: pulsarclient.ZSTD, BatchingMaxMessages: 2})
 		if err != nil {
 			t.Fatal(err)
@@ -72,11 +73,11 @@ func tailVerification(t *testing.T, k kind) {
 				t.Fatal(err)
 			}
 			if i == 2 {
-				beside(topic, 300)
+				sendAsOthers(topic, 300)
 			}
 			if i > 2 { // more than is read first, in a ledger of its own
 				unload(t, b, topic)
-				beside(topic, 2*shortScanEntries+500)
+				sendAsOthers(topic, 2*shortScanEntries+500)
 			}
 			s := resume(t, o, state)
 			if !gap {
@@ -116,7 +117,7 @@ func ours(t testing.TB, b *testenv.PulsarBroker, topic string) (out []sinktest.S
 	return out
 }
 
-// refusalVariable tells a child of refusedAndKilled what to do: URL, topic, producer, batching, folder.
+// refusalVariable has the parameters for a child of refusedAndKilled: URL, topic, producer, batching, folder.
 const refusalVariable = "BINLOGMQ_TEST_PULSAR_REFUSAL"
 
 // dies is a log whose process dies when a session fails, before anybody can save anything of that.
@@ -178,7 +179,7 @@ func refusable(topic string, first int64, n int) (*sinktest.Recorder, []sink.Mes
 	return r, msgs
 }
 
-// TestRefusalChild is killed by itself in the instant of a refusal. In a run of its own it does nothing.
+// TestRefusalChild kills itself at the moment of a refusal. In a run of its own it does nothing.
 func TestRefusalChild(t *testing.T) {
 	args := strings.Split(os.Getenv(refusalVariable), " ")
 	if len(args) != 5 {
@@ -210,8 +211,9 @@ func TestRefusalChild(t *testing.T) {
 	<-over
 }
 
-// untilOvertaken repeats a trial until what was refused was overtaken: what follows it is on its way, but goes down with the link if the
-// kernel finds answers in it that nobody has read. A batch that is larger than any before goes alone, so of batches nothing is demanded.
+// untilOvertaken repeats a trial until later messages overtake the rejected one. They are in flight,
+// but are lost if the kernel resets a connection with unread responses. Batching is exempt, because a
+// batch larger than all earlier ones is sent alone.
 func untilOvertaken(t *testing.T, k kind, trial func(i int) bool) {
 	t.Helper()
 	for i := range 20 {
@@ -225,7 +227,8 @@ func untilOvertaken(t *testing.T, k kind, trial func(i int) bool) {
 	t.Fatal("it was never overtaken, so nothing is proven")
 }
 
-// refusedAndKilled is refusedAndRestarted where nothing of the refusal is saved. It tells whether the message was overtaken.
+// refusedAndKilled is refusedAndRestarted where nothing of the refusal is saved. It reports whether
+// the message was overtaken.
 func refusedAndKilled(t *testing.T, b *testenv.PulsarBroker, k kind, i int) bool {
 	topic, dir := fmt.Sprintf("%s-killed-%s-%d", b.Topic(), k.name, i), t.TempDir()
 	name, _ := parseTopic(topic)
@@ -253,14 +256,14 @@ func refusedAndKilled(t *testing.T, b *testenv.PulsarBroker, k kind, i int) bool
 	limitTo(t, b, name, 20_000)
 	touch(t, dir, "lowered", nil)
 	await(t, dir, "state", over)
-	b.Pause() // so that all are on their way
+	b.Pause() // so that all are in flight
 	touch(t, dir, "go", nil)
 	await(t, dir, "sent", over)
 	b.Resume()
 	select {
 	case <-over:
 	case <-within(t).Done():
-		t.Fatal("the child lives")
+		t.Fatal("the child is still running")
 	}
 	if cmd.ProcessState.Exited() {
 		t.Fatal("the child was not killed")

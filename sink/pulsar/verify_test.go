@@ -16,7 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
-// I3, I9: what a look at a topic's end shows is what is there, and of what it left out nothing is claimed to be missing.
+// I3, I9: a scan of a topic's end reports only stored messages, and never reports unread ones as missing.
 func TestProof(t *testing.T) {
 	if (*proof)(nil).shows(0) || (&proof{}).shows(0) {
 		t.Error("nothing was seen, and shows something")
@@ -57,15 +57,16 @@ func TestProof(t *testing.T) {
 			q.dropBefore(id)
 			for later := id; later < next+5; later++ {
 				if q.shows(later) != p.shows(later) {
-					t.Fatalf("behind %d, %d is shown: %v; %+v", id, later, q.shows(later), p)
+					t.Fatalf("after %d, %d is shown: %v; %+v", id, later, q.shows(later), p)
 				}
 			}
 		}
 	}
 }
 
-// I3: a process that is killed in the instant in which a message is refused that later ones have overtaken has saved nothing of it. The
-// topic's end tells its successor, which takes it for lost, and nothing else. A link that is lost then is the same.
+// I3: a process may be killed before it saves that a rejected message was overtaken. Its successor
+// reads the topic's end, and treats exactly that message as lost. The same holds after a lost
+// connection.
 func TestKilledAtARefusal(t *testing.T) {
 	for name, c := range map[string]struct {
 		gone    int   // of the topic's oldest messages
@@ -200,8 +201,8 @@ func emits(first, last int64) (ids []int64) {
 	return ids
 }
 
-// A look goes back step by step until it has seen enough, or all. A step that fails is no reason to stay: a time by the broker's clock
-// may be behind the topic's end.
+// A scan starts further back each time, until it has seen enough or everything. A failed step does not
+// end it, because a time may be after the topic's end by the broker's clock.
 func TestTailScanWidens(t *testing.T) {
 	t.Parallel()
 	silent := errors.New("the broker has gone silent")
@@ -221,7 +222,7 @@ func TestTailScanWidens(t *testing.T) {
 			}
 			return emits(1, 100), nil
 		}, 3, true, nil},
-		"a time behind the end": {40, 0, func(from wire.From) ([]int64, error) {
+		"a time after the end": {40, 0, func(from wire.From) ([]int64, error) {
 			switch {
 			case from.Entries > 0:
 				return emits(50, 100), nil
@@ -230,7 +231,7 @@ func TestTailScanWidens(t *testing.T) {
 			}
 			return emits(1, 100), nil
 		}, 4, true, nil},
-		"times behind the end": {40, 0, func(from wire.From) ([]int64, error) {
+		"times after the end": {40, 0, func(from wire.From) ([]int64, error) {
 			switch {
 			case from.Entries > 0:
 				return emits(50, 100), nil
@@ -239,8 +240,8 @@ func TestTailScanWidens(t *testing.T) {
 			}
 			return emits(1, 100), nil
 		}, 5, true, nil},
-		"silence behind what was looked for": {40, 0, func(wire.From) ([]int64, error) { return emits(1, 60), silent }, 1, true, nil},
-		"always silent":                      {40, 0, func(wire.From) ([]int64, error) { return emits(1, 30), silent }, 5, false, silent},
+		"silence after what was looked for": {40, 0, func(wire.From) ([]int64, error) { return emits(1, 60), silent }, 1, true, nil},
+		"always silent":                     {40, 0, func(wire.From) ([]int64, error) { return emits(1, 30), silent }, 5, false, silent},
 		"silent at last": {40, 0, func(from wire.From) ([]int64, error) {
 			if from == (wire.From{}) {
 				return nil, silent
@@ -318,8 +319,8 @@ func restarted(t *testing.T, cl *cluster, from savedState, last int64) (*Sink, *
 	return s, r
 }
 
-// I3: retention may take a ledger away while it is read, and the reader goes on behind it. That is no gap. One that a second look finds
-// as well is.
+// I3: retention may delete a ledger during a scan, which then continues after it. A gap counts only if
+// a second scan finds it too.
 func TestTrimmedWhileRead(t *testing.T) {
 	t.Parallel()
 	between := func(ids []int64, first, last int64) (seen []int64) {
@@ -365,13 +366,13 @@ func TestSuspectsAreVerified(t *testing.T) {
 		scan            error
 		loud            bool
 	}{
-		"it is stored":               {0, 50, 0, nil, false},
-		"the first one is":           {0, 40, 0, nil, false},
-		"it was refused":             {50, 50, 0, nil, true},
-		"another one was refused":    {60, 50, 0, nil, true},
-		"it was trimmed":             {0, 50, 60, nil, true}, // nobody knows
-		"it cannot be seen":          {0, 50, 0, &wire.Error{Code: wire.CodeAuthorization, Message: "no"}, true},
-		"and comes behind such ones": {0, 99, 0, &wire.Error{Code: wire.CodeNotAllowed, Message: "no"}, true},
+		"it is stored":              {0, 50, 0, nil, false},
+		"the first one is":          {0, 40, 0, nil, false},
+		"it was refused":            {50, 50, 0, nil, true},
+		"another one was refused":   {60, 50, 0, nil, true},
+		"it was trimmed":            {0, 50, 60, nil, true}, // nobody knows
+		"it cannot be seen":         {0, 50, 0, &wire.Error{Code: wire.CodeAuthorization, Message: "no"}, true},
+		"and follows such messages": {0, 99, 0, &wire.Error{Code: wire.CodeNotAllowed, Message: "no"}, true},
 	} {
 		inVirtualTime(t, name, func(t *testing.T) {
 			cl, state := unclean(t, c.refuse)
@@ -397,10 +398,10 @@ func TestSuspectsAreVerified(t *testing.T) {
 	}
 }
 
-// I3: what was refused is noted if something was sent behind it, not if what was sent before waits for a look.
+// I3: a rejected message is recorded if a later one was sent, but not if only earlier ones await a scan.
 func TestOvertaken(t *testing.T) {
 	t.Parallel()
-	for _, behind := range []bool{false, true} {
+	for _, followed := range []bool{false, true} {
 		cl, state := unclean(t, 0)
 		asked := make(chan struct{})
 		var once sync.Once
@@ -421,7 +422,7 @@ func TestOvertaken(t *testing.T) {
 		}
 		<-asked // their receipts wait
 		more := 1
-		if behind {
+		if followed {
 			more = 10
 		}
 		cl.set(func() { cl.fate = on(100, denied) })
@@ -430,8 +431,8 @@ func TestOvertaken(t *testing.T) {
 			t.Fatal("it was not refused")
 		}
 		from, err := parseState(s.AppendState(nil))
-		if id, noted := from.suspects[topic]; err != nil || noted != behind || noted && id>>subIndexBits != 100 {
-			t.Errorf("with something behind it (%v), suspects are %v, %v", behind, from.suspects, err)
+		if id, noted := from.suspects[topic]; err != nil || noted != followed || noted && id>>subIndexBits != 100 {
+			t.Errorf("with something after it (%v), suspects are %v, %v", followed, from.suspects, err)
 		}
 	}
 }
@@ -468,7 +469,7 @@ func TestBusyTopic(t *testing.T) {
 	}
 }
 
-// A look that lasts shows.
+// A slow scan shows in the status.
 func TestSlowScanIsReported(t *testing.T) {
 	t.Parallel()
 	cl, state := unclean(t, 0)

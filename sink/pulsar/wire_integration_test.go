@@ -10,8 +10,8 @@ import (
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
-// I8: a successor takes the topic over at once; who lost it sends nothing, does not take it
-// back, and goes on when the successor has gone.
+// I8: a successor takes the topic over at once; the previous owner sends nothing, does not take it
+// back, and resumes when the successor has gone.
 func TestWireTakeover(t *testing.T) {
 	b, ns := retained(t)
 	topic := "persistent://" + ns + "/t"

@@ -49,8 +49,8 @@ const table = `(id BIGINT UNSIGNED PRIMARY KEY AUTO_INCREMENT, customer INT UNSI
   sku VARCHAR(40) NOT NULL, name VARCHAR(80) NOT NULL, city VARCHAR(40) NOT NULL, price DECIMAL(12,2) NOT NULL, tax DECIMAL(18,6) NOT NULL,
   at DATETIME(3) NOT NULL, changed TIMESTAMP NOT NULL, attrs JSON, note TEXT)`
 
-// record writes rows into a table of its own on a fresh server, whose log holds
-// little else, and returns the log's file and where the rows begin.
+// record writes rows into a table of its own on a fresh server, whose binlog holds little else, and
+// returns the binlog file and where the rows begin.
 func record(t *testing.T) (db *testenv.Server, schemaName, file string, from int64) {
 	t.Helper()
 	db = testenv.NewMySQL(t, "mysql84", "--max-binlog-size=1073741824", "--innodb-flush-log-at-trx-commit=0", "--sync-binlog=0", "--innodb-buffer-pool-size=256M")
@@ -248,7 +248,7 @@ type mode struct {
 	keys   func(b *brokers, topic string) string // of the sink
 	create func(t *testing.T, b *brokers, topic string) (remove func())
 	topic  string // prefix
-	start  string // none: where the rows begin in the log
+	start  string // none: where the rows begin in the binlog
 }
 
 // brokers are what all modes share.

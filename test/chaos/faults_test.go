@@ -133,7 +133,7 @@ func (r *run) deed(p *process.Child, s, next step) *process.Child {
 		time.Sleep(s.wait)
 		r.alive(p)
 		p.Signal(syscall.SIGTERM)
-		select { // with a server away it may not get rid of what it has
+		select { // it may be unable to drain while a server is unreachable
 		case <-p.Ended():
 		case <-time.After(patience):
 			p.Kill()
@@ -164,7 +164,7 @@ func (r *run) alive(p *process.Child) bool {
 	}
 }
 
-// ousted tells, and counts, that a woken zombie has taken over what the program did.
+// ousted reports and counts that a resumed zombie has displaced the program.
 func (r *run) ousted(p *process.Child) bool {
 	if !p.Ousted() {
 		return false
@@ -187,7 +187,7 @@ func ended(p *process.Child) bool {
 	}
 }
 
-// stopped tells whether a process is frozen.
+// stopped reports whether a process is frozen.
 func stopped(pid int) bool {
 	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -225,6 +225,6 @@ func (r *run) moved() {
 			r.t.Fatal(err)
 		}
 	}
-	_ = os.Remove(filepath.Join(to, "lock")) // it tells of the other process
+	_ = os.Remove(filepath.Join(to, "lock")) // it names the other process
 	r.config = strings.Replace(r.config, from, to, 1)
 }

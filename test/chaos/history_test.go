@@ -27,7 +27,7 @@ func TestAuditIsNotBlind(t *testing.T) {
 		name    string
 		repeats bool
 		msgs    []workload.Message
-		want    string // beside the zeros
+		want    string // the nonzero counts
 	}{
 		{"right", false, right, ""},
 		{"lost", false, right[1:], "1 lost"},

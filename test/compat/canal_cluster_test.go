@@ -138,7 +138,7 @@ destinations:
 				t.Fatalf("servers %v (%v)", servers, err)
 			}
 		}
-		for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) { // on a busy machine the node may be away for a moment
+		for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) { // on a busy machine the node may be missing for a moment
 			running, _, err := operator.Get(canalzk.Running(canalzk.Root, name))
 			if err == nil {
 				_, err = operator.Set(canalzk.Running(canalzk.Root, name), bytes.Replace(running, []byte("true"), []byte("false"), 1), -1)

@@ -127,9 +127,10 @@ func canalClient(version string) []string {
 // canalPython is Canal's Python client, with the protobuf that its generated code works with.
 var canalPython = []string{"canal-python==0.4", "protobuf==3.20.3"}
 
-// TestCanalsOwnClients proves that Canal's Java and Python clients, unchanged, get every row change of a random workload once
-// acknowledged, in binlog order, with the values of canal-json: two versions of the Java client and then the Python client, each of which goes
-// on where the one before has left; two of them roll back and reconnect at random, beside a sink on the same destination (I1, I2).
+// TestCanalsOwnClients proves that Canal's Java and Python clients, unchanged, get every row change of
+// a random workload once acknowledged, in binlog order, with the values of canal-json: two versions of
+// the Java client and then the Python client, each of which resumes where the previous one stopped;
+// two of them roll back and reconnect at random, alongside a sink on the same destination (I1, I2).
 func TestCanalsOwnClients(t *testing.T) {
 	db := testenv.MySQL(t, "mysql")
 	schema := db.Database()
@@ -165,7 +166,7 @@ destinations:
 	args := func(phase int, more ...string) []string {
 		return append([]string{host, port, name, "canal", "canal", `.*\..*`, fmt.Sprint("last", phase)}, more...)
 	}
-	// The client id is always the same: each one goes on where the one before has left.
+	// The client id is always the same: each one resumes where the previous one stopped.
 	for phase, run := range []func() [][]byte{
 		func() [][]byte { return java(t, canalClient("1.1.8"), "CanalClient", nil, args(0, "4711")...) },
 		func() [][]byte { return java(t, canalClient("1.1.4"), "CanalClient", nil, args(1)...) },

@@ -37,9 +37,10 @@ func commandOut(t *testing.T, config string, args ...string) (string, error) {
 	return out.String(), err
 }
 
-// TestCanalsCursorsAreTakenOver: the clients of a real Canal go on with this program where that has left them, none of their transactions missing and
-// none again, whether it kept their cursors in ZooKeeper or in a file. What the program cannot prove it refuses, and a client of which a Canal has left a cursor does
-// not begin anew unasked (I2, I3). In the second case the destination has a sink already that has read further.
+// TestCanalsCursorsAreTakenOver: a real Canal's clients resume here without gaps or duplicates,
+// whether their cursors were in ZooKeeper or a file. Unprovable cursors are rejected, and a client
+// with a Canal cursor never silently starts over (I2, I3). In the second case, the destination already
+// has a sink that is further ahead.
 func TestCanalsCursorsAreTakenOver(t *testing.T) {
 	t.Parallel()
 	cases := []struct{ kind, keep string }{{"mysql", "zookeeper"}, {"mariadb", "file"}}
@@ -91,17 +92,17 @@ destinations:
 %s`, meta, address, name, db.Addr, db.ReplUser, db.ReplPassword, schema, status[0], status[1], sinks)
 
 	canalAt, stopCanal := startCanal(t, db, name, status[0], status[1], schema+`\..*`, keep...)
-	// Client 1002 is a Go client that stays behind, 1001 the Java client. In Canal they share the stream.
-	behind := follow(t, canalAt, name, 1002)
-	behind.must(behind.c.Subscribe(t.Context(), schema+`\..*`)) // in Canal a filter is everybody's
+	// Client 1002 is a Go client that lags, 1001 the Java client. In Canal they share the stream.
+	lagging := follow(t, canalAt, name, 1002)
+	lagging.must(lagging.c.Subscribe(t.Context(), schema+`\..*`)) // in Canal a filter is everybody's
 	write(20)
-	for last(behind.ids) < 5*perTransaction {
-		batch, ids := behind.get(1)
-		behind.must(behind.c.Ack(t.Context(), batch))
-		behind.add(ids)
+	for last(lagging.ids) < 5*perTransaction {
+		batch, ids := lagging.get(1)
+		lagging.must(lagging.c.Ack(t.Context(), batch))
+		lagging.add(ids)
 	}
-	behind.settle()
-	behind.must(behind.c.Disconnect(t.Context()))
+	lagging.settle()
+	lagging.must(lagging.c.Disconnect(t.Context()))
 	db.Exec("ALTER TABLE " + schema + ".numbers ADD COLUMN note VARCHAR(10)")
 	if db.RowMetadata() { // otherwise, the rows before a dropped column cannot be decoded
 		db.Exec("ALTER TABLE " + schema + ".numbers DROP COLUMN note")
@@ -132,14 +133,14 @@ destinations:
 	if zookeeper {
 		child.AwaitReady()
 		c, err := client.NewTCP(client.TCPOptions{Address: address, Destination: name, User: "canal", Password: "canal"})
-		behind.must(err)
+		lagging.must(err)
 		for end := time.Now().Add(patience); ; time.Sleep(50 * time.Millisecond) { // until the program owns the destination
 			err = c.Connect(t.Context())
 			if err == nil {
 				err = c.Subscribe(t.Context(), "")
 			}
 			if err == nil {
-				t.Fatal("a client of which Canal has left a cursor begins anew")
+				t.Fatal("a client with a Canal cursor started over")
 			}
 			if strings.Contains(err.Error(), "import-canal") {
 				break
@@ -148,7 +149,7 @@ destinations:
 				t.Fatalf("a client of which Canal has left a cursor: %v", err)
 			}
 		}
-		behind.must(c.Disconnect(t.Context()))
+		lagging.must(c.Disconnect(t.Context()))
 	} else { // the sink reads on
 		child.Await("the sink", patience, func(*admin.Report) bool {
 			text, err := os.ReadFile(out)
@@ -159,18 +160,18 @@ destinations:
 
 	if zookeeper { // as long as a Canal serves the destination its clients move on
 		conn, _, err := zk.Connect(zoo.Servers, 10*time.Second, zk.WithLogInfo(false), zk.WithLogger(quietLog{}))
-		behind.must(err)
+		lagging.must(err)
 		_, err = conn.Create(canalzk.Running(canalzk.Root, name), canalzk.RunningData{Active: true, Address: "canal:11111"}.Encode(), zk.FlagEphemeral, zk.WorldACL(zk.PermAll))
 		if err != nil {
 			t.Error(err)
 		}
 		if text, err := commandOut(t, config, importArgs...); err == nil || !strings.Contains(text, "stop it first") {
-			t.Errorf("imported beside a Canal: %v\n%s", err, text)
+			t.Errorf("imported while Canal runs: %v\n%s", err, text)
 		}
 		conn.Close()
 	}
 
-	// Another log than Canal's is refused: of the same server, at a place that it does not have, or has otherwise.
+	// A cursor from the same server is rejected if the binlog lacks its position or has another event there.
 	text, err := commandOut(t, strings.ReplaceAll(config, db.Addr, testenv.MySQL(t, map[bool]string{true: "mysql", false: "mariadb"}[db.MariaDB()]).Addr), importArgs...)
 	if err == nil {
 		t.Errorf("imported from another server:\n%s", text)
@@ -195,23 +196,23 @@ destinations:
 	ids := javaIDs(address, 1)
 	for i := range ids {
 		if ids[i] != javaDone+1+i {
-			t.Fatalf("the Java client goes on with %v, want %d on", ids[:min(len(ids), 30)], javaDone+1)
+			t.Fatalf("the Java client continues with %v, want %d on", ids[:min(len(ids), 30)], javaDone+1)
 		}
 	}
 	if len(ids) != written-javaDone {
 		t.Errorf("the Java client got %d rows, want %d", len(ids), written-javaDone)
 	}
-	from := last(behind.ids)
+	from := last(lagging.ids)
 	again, err := client.NewTCP(client.TCPOptions{Address: address, Destination: name, ClientID: 1002, User: "canal", Password: "canal"})
-	behind.must(err)
-	behind.c = again
-	behind.connect()
-	behind.must(again.Subscribe(t.Context(), `.*\.numbers`))
-	behind.to(written)
+	lagging.must(err)
+	lagging.c = again
+	lagging.connect()
+	lagging.must(again.Subscribe(t.Context(), `.*\.numbers`))
+	lagging.to(written)
 	// Canal saves only transaction boundaries, so its last transaction may come again.
-	if start := (from - 1) / perTransaction * perTransaction; behind.ids[from] == start+1 {
-		behind.ids = append(behind.ids[:start], behind.ids[from:]...)
+	if start := (from - 1) / perTransaction * perTransaction; lagging.ids[from] == start+1 {
+		lagging.ids = append(lagging.ids[:start], lagging.ids[from:]...)
 	}
-	behind.complete("the client that stayed behind", written)
+	lagging.complete("the client that stayed behind", written)
 	child.Stop()
 }

@@ -64,7 +64,7 @@ func (f *follower) get(size int) (batch int64, ids []int) {
 		f.must(err)
 		if m.ID == client.NoBatch {
 			if time.Now().After(end) {
-				f.t.Fatalf("nothing came behind %v", last(f.ids))
+				f.t.Fatalf("nothing came after %v", last(f.ids))
 			}
 			continue
 		}
@@ -96,7 +96,8 @@ func (f *follower) to(id int) {
 	}
 }
 
-// settle returns when the server has dealt with what was acknowledged, which it does not tell: the next answer does.
+// settle waits until the server has processed the acknowledgments. They have no response, so only the
+// next request shows that.
 func (f *follower) settle() {
 	f.t.Helper()
 	_, err := f.c.GetWithoutAck(f.t.Context(), 1, client.NoWait)
@@ -115,7 +116,7 @@ func (f *follower) complete(who string, n int) {
 	f.t.Helper()
 	for i, id := range f.ids {
 		if id != i+1 {
-			f.t.Fatalf("%s: behind %v comes %d", who, f.ids[max(0, i-3):i], id)
+			f.t.Fatalf("%s: after %v comes %d", who, f.ids[max(0, i-3):i], id)
 		}
 	}
 	if len(f.ids) != n {
@@ -123,9 +124,9 @@ func (f *follower) complete(who string, n int) {
 	}
 }
 
-// TestEachClientItsCursor: clients of one destination whose ring is far too small for what they lag behind do not hold up each other,
-// nor the sink beside them: one that reads on, one that stands still with a batch in hands and goes on when all is written, one that is away
-// meanwhile and while the program is restarted, one that rolls back to batches. Each sees everything in order (I1, I2).
+// TestEachClientItsCursor: clients that lag far beyond the ring block neither each other nor a sink.
+// One keeps reading, one stalls with an open batch, one is disconnected until after a restart, and one
+// rolls back. Each sees everything in order (I1, I2).
 func TestEachClientItsCursor(t *testing.T) {
 	db := testenv.MySQL(t, "mysql")
 	schema := db.Database()
@@ -158,15 +159,15 @@ destinations:
 			db.Exec("INSERT INTO " + schema + ".numbers VALUES " + strings.Join(rows, ","))
 		}
 	}
-	quick, still, away, back := follow(t, address, name, 1), follow(t, address, name, 2), follow(t, address, name, 3), follow(t, address, name, 4)
+	quick, stalled, disconnected, back := follow(t, address, name, 1), follow(t, address, name, 2), follow(t, address, name, 3), follow(t, address, name, 4)
 
 	write(20)
 	quick.to(written)
-	away.to(written)
-	f := away
+	disconnected.to(written)
+	f := disconnected
 	f.must(f.c.Disconnect(t.Context()))
-	held, ids := still.get(1)
-	still.add(ids)
+	held, ids := stalled.get(1)
+	stalled.add(ids)
 
 	// Rolling back to a batch gives it and what follows again, and leaves the one before as it is.
 	one, ones := back.get(1)
@@ -186,26 +187,26 @@ destinations:
 		quick.to(written)
 	}
 	back.to(written)
-	still.must(still.c.Ack(t.Context(), held))
-	still.to(written)
+	stalled.must(stalled.c.Ack(t.Context(), held))
+	stalled.to(written)
 
-	// The program is restarted; then everybody goes on where it was, the one that was away too, while more is written.
-	for _, f := range []*follower{quick, still, back} {
+	// After a restart, all clients resume during further writes, including the disconnected one.
+	for _, f := range []*follower{quick, stalled, back} {
 		f.settle()
 	}
 	child.Stop()
 	child = process.Start(t, config)
 	child.AwaitReady()
-	for _, f := range []*follower{away, quick, still, back} {
+	for _, f := range []*follower{disconnected, quick, stalled, back} {
 		f.connect() // and subscribes again with its filter
 	}
 	write(100)
-	for _, f := range []*follower{quick, away, back, still} {
+	for _, f := range []*follower{quick, disconnected, back, stalled} {
 		f.to(written)
 	}
 	quick.complete("one that reads on", written)
-	still.complete("one that stood still", written)
-	away.complete("one that was away", written)
+	stalled.complete("one that stalled", written)
+	disconnected.complete("one that was disconnected", written)
 	back.complete("one that rolled back", written)
 	rows := 0
 	child.Await("the sink", patience, func(*admin.Report) bool {

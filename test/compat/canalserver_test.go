@@ -27,7 +27,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// canalServer is a whole Canal, as it lies in Maven.
+// canalServer is a real Canal server from Maven.
 var canalServer = []string{"com.alibaba.otter:canal.server:1.1.7", "com.alibaba.otter:canal.instance.manager:1.1.7"}
 
 // startCanal starts a Canal that reads db from the position on and serves the destination; it returns its address and what ends it. keep says
@@ -67,7 +67,7 @@ func startCanal(t *testing.T, db *testenv.Server, destination, file, offset, fil
 	return address, stop
 }
 
-// canalEntries returns what Canal's client is told about each entry, up to a row of the table last.
+// canalEntries returns what Canal's client receives for each entry, up to a row of the table last.
 func canalEntries(t *testing.T, address, destination, filter, last string) (entries []map[string]string) {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(address)
@@ -217,7 +217,7 @@ var canalDifferences = []difference{
 		b, _ := strconv.Atoi(ours)
 		return at == "header.eventLength" && b == 0 || at == "header.logfileOffset" && b < a && a-b < 300
 	}},
-	{"a unique key in the place of the primary key", regexp.MustCompile(`\.isKey$`), func(e pair, _, theirs, ours string) bool {
+	{"a unique key instead of the primary key", regexp.MustCompile(`\.isKey$`), func(e pair, _, theirs, ours string) bool {
 		return e.ours["header.tableName"] == "uniq" && theirs == "false" && ours == "true"
 	}},
 	{"the type of a JSON document that is NULL", regexp.MustCompile(`\.sqlType$`), func(e pair, at, _, _ string) bool { return e.declared(at) == "json" && e.isNull(at) }},
@@ -283,8 +283,9 @@ func comparable(entries []map[string]string, schema string, begins bool) (out []
 	return out
 }
 
-// TestSameEntriesAsCanal holds what Canal's client is told of our server to what it is told of a Canal that reads the same log: of each row change,
-// statement and end of a transaction every attribute, except where docs/migrating.md says why not.
+// TestSameEntriesAsCanal compares what Canal's client receives from our server and from a Canal on the
+// same binlog. Every attribute of each row change, statement and transaction end must match, except as
+// listed in docs/migrating.md.
 func TestSameEntriesAsCanal(t *testing.T) {
 	for _, kind := range testenv.ByTier([]string{"mysql84"}, []string{"mysql84", "mariadb"}) {
 		t.Run(kind, func(t *testing.T) { sameEntries(t, kind) })
@@ -336,7 +337,7 @@ destinations:
 		t.Fatal(err)
 	}
 	db.Exec("INSERT INTO " + schema + ".last VALUES (1)")
-	begins := !db.MariaDB() // whose GTID events stand for them, which Canal does not say
+	begins := !db.MariaDB() // MariaDB has GTID events instead, which Canal does not report as begins
 	want := comparable(canalEntries(t, theirs, name, filter, "last"), schema, begins)
 	got := comparable(canalEntries(t, address, name, filter, "last"), schema, begins)
 	child.Stop()

@@ -32,7 +32,7 @@ var canalStatements = []string{
 	"CREATE PROCEDURE p() SELECT 1", "DROP PROCEDURE p", "CREATE FUNCTION f() RETURNS INT RETURN 1", "ANALYZE TABLE a", "OPTIMIZE TABLE a", "FLUSH TABLES", "what nobody has ever called it",
 }
 
-// canalDrops are those of which Canal's clients hear nothing, or without a type: what we say of them stands here.
+// canalDrops has our expected output for the statements that Canal omits or sends without a type.
 var canalDrops = map[string]string{
 	"ALTER TABLE a ADD CONSTRAINT f FOREIGN KEY (c) REFERENCES b (id)": "ALTER shop a",
 	"ALTER TABLE a ADD FOREIGN KEY (c) REFERENCES b (id)":              "ALTER shop a",

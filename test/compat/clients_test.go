@@ -93,7 +93,7 @@ func encode(b []byte) string { return base64.StdEncoding.EncodeToString(b) }
 type record struct {
 	Topic     string   `json:"topic"`
 	Partition int32    `json:"partition"`
-	Offset    int64    `json:"offset"`    // Kafka; Pulsar: place in what was read of the partition
+	Offset    int64    `json:"offset"`    // Kafka; Pulsar: index among the messages read from the partition
 	Timestamp int64    `json:"timestamp"` // ms, by the producer's clock
 	Key       []byte   `json:"key"`
 	Value     []byte   `json:"value"`
@@ -193,7 +193,7 @@ func kafkaByGo(t testing.TB, k *testenv.KafkaCluster, topics []string) []record 
 	return rs
 }
 
-// pulsarByJava and pulsarByGo read all that topics hold, in order of topic, partition and place.
+// pulsarByJava and pulsarByGo read all that topics hold, in order of topic, partition and offset.
 func pulsarByJava(t testing.TB, p *testenv.PulsarBroker, topics []string) []record {
 	t.Helper()
 	rs := parseRecords(t, java(t, pulsarClient, "PulsarReader", nil, append([]string{p.URL}, topics...)...))
@@ -241,7 +241,7 @@ func pulsarByGo(t testing.TB, p *testenv.PulsarBroker, topics []string) []record
 	return rs
 }
 
-// number gives the messages of each partition, which are in order, their places.
+// number assigns consecutive offsets to each partition's messages.
 func number(rs []record) {
 	type lane struct {
 		topic     string
@@ -264,7 +264,7 @@ func same(t testing.TB, a, b []record, pulsar bool) {
 		equal := x.Topic == y.Topic && x.Partition == y.Partition && x.Offset == y.Offset && x.Timestamp == y.Timestamp &&
 			x.TimestampType == y.TimestampType && bytes.Equal(x.Key, y.Key) && bytes.Equal(x.Value, y.Value) && slices.EqualFunc(x.Headers, y.Headers, sameHeader) &&
 			x.EventTime == y.EventTime && bytes.Equal(x.Producer, y.Producer)
-		// pulsar-client-go tells neither a null value from an empty one nor an absent key.
+		// pulsar-client-go cannot distinguish a null value or an absent key from an empty one.
 		if !pulsar {
 			equal = equal && (x.Key == nil) == (y.Key == nil) && (x.Value == nil) == (y.Value == nil)
 		}

@@ -19,9 +19,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// connectReads lets Kafka Connect's JsonConverter and Debezium's ExtractNewRecordState read the messages of a sink with
-// codec debezium, and holds what they make of them against the source: rows, keys, names of schemas, tombstones, and
-// the keys that the two halves of a change of the key have of each other.
+// connectReads lets Kafka Connect's JsonConverter and Debezium's ExtractNewRecordState read the
+// messages of a sink with codec debezium, and compares their output with the source: rows, keys, names
+// of schemas, tombstones, and the keys that the two halves of a change of the key have of each other.
 func connectReads(t *testing.T, o *output, all []record, conn *client.Conn, prefix, schema string) {
 	var rs []record
 	var input []string
@@ -98,8 +98,9 @@ func connectReads(t *testing.T, o *output, all []record, conn *client.Conn, pref
 	t.Logf("%d messages, %v, %d tombstones, %d changes of the key", len(rs), rows.kinds, tombstones, len(inserted))
 }
 
-// TestConnectReadsEveryValue proves that Kafka Connect's JsonConverter makes the right value of every class of column and
-// each of its edge values, by the schema that the message bears, in every form that the codec can give it.
+// TestConnectReadsEveryValue proves that Kafka Connect's JsonConverter makes the right value of every
+// class of column and each of its edge values, using the message's schema, in every form that the
+// codec can give it.
 func TestConnectReadsEveryValue(t *testing.T) {
 	type message struct {
 		o    debezium.Options

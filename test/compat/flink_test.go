@@ -17,13 +17,13 @@ func TestFlinkConditions(t *testing.T) {
 		want                     string // the kind and the column v of each row, or refused
 	}{
 		// "" is a tombstone.
-		{"a tombstone is passed over", "canal-json", "INT", "", ""},
-		{"a tombstone is passed over", "maxwell", "INT", "", ""},
-		{"a tombstone is passed over", "debezium", "INT", "", ""},
+		{"a tombstone is skipped", "canal-json", "INT", "", ""},
+		{"a tombstone is skipped", "maxwell", "INT", "", ""},
+		{"a tombstone is skipped", "debezium", "INT", "", ""},
 		{"DDL stops the job", "canal-json", "INT", `{"data":null,"database":"s","isDdl":true,"sql":"ALTER TABLE t ADD c INT","table":"t","type":"ALTER"}`, refused},
 		{"DDL stops the job", "maxwell", "INT", `{"type":"table-alter","database":"s","table":"t","ts":1700000000000,"sql":"ALTER TABLE t ADD c INT"}`, refused},
 		{"DDL stops the job", "debezium", "INT", `{"source":{},"ts_ms":1,"databaseName":"s","schemaName":null,"ddl":"ALTER TABLE t ADD c INT","tableChanges":[]}`, refused},
-		{"CREATE is passed over", "canal-json", "INT", `{"data":null,"database":"s","isDdl":true,"sql":"CREATE TABLE t (v INT)","table":"t","type":"CREATE"}`, ""},
+		{"CREATE is skipped", "canal-json", "INT", `{"data":null,"database":"s","isDdl":true,"sql":"CREATE TABLE t (v INT)","table":"t","type":"CREATE"}`, ""},
 		{"TINYINT(1) is a number", "canal-json", "TINYINT", canalInsert(`"1"`), "+I 1"},
 		{"TINYINT(1) as BOOLEAN is always false", "canal-json", "BOOLEAN", canalInsert(`"1"`), "+I false"},
 		{"TINYINT(1) as BOOLEAN is always false", "maxwell", "BOOLEAN", maxwellInsert(`1`), "+I false"},

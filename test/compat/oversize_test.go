@@ -15,9 +15,9 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// TestForeignClientsReadStubs proves that what stands for rows above a topic's limit can be read by Kafka's Java client and taken by
-// Flink's parsers of the JSON formats, as rows of the table's own types: the small columns as they are, and the digest that
-// the source gives in the place of the large ones.
+// TestForeignClientsReadStubs proves that Kafka's Java client and Flink's JSON parsers read the stubs
+// of oversize rows with the table's own types. Small columns are unchanged, and large ones have the
+// digest that the source computes.
 func TestForeignClientsReadStubs(t *testing.T) {
 	testenv.FullOnly(t) // a variant of TestForeignClientsReadTheProgramsMessages
 	db, k := testenv.MySQL(t, "mysql"), testenv.Kafka(t)

@@ -23,7 +23,8 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// edge is a table of the greatest and least values that Flink's types can hold, beside the workload's tables.
+// edge is a table of the greatest and least values that Flink's types can hold, in addition to the
+// workload's tables.
 const edge = "(id INT PRIMARY KEY, u BIGINT UNSIGNED, i BIGINT, n DECIMAL(38,10), d DOUBLE, f FLOAT, dt DATE, t TIME, ts TIMESTAMP(3) NULL, c CHAR(10), b VARBINARY(20), y YEAR, e ENUM('x','y'), ok TINYINT(1))"
 
 var edgeChanges = []string{
@@ -249,7 +250,7 @@ destinations:
 		partitions := map[string]int32{}
 		for i := range byJava {
 			r := &byJava[i]
-			// A row without key goes where its table does; its key in maxwell tells rows apart only, in debezium it has none.
+			// A keyless row is partitioned by table. Its maxwell key only distinguishes rows, and it has no debezium key.
 			if strings.HasSuffix(r.Topic, ".events") && (r.Key == nil || r.Key[len(r.Key)-1] == '}') {
 				continue
 			}
@@ -331,7 +332,7 @@ const edgeRows = 3 + 1 + 1 + 3 + 1
 
 func first(s string, _ bool) string { return s }
 
-// headersSay fails the test unless the headers of a message tell the same as its value.
+// headersSay fails the test unless the headers of a message agree with its value.
 func headersSay(t testing.TB, r *record, c *workload.Change, destination string) {
 	t.Helper()
 	for name, want := range map[string]string{"destination": destination, "schema": c.Schema, "table": c.Table, "epoch": "0"} {
@@ -416,7 +417,7 @@ func (v *view) apply(codec string, r *record, line []byte) {
 		switch row.Kind {
 		case "+I":
 			if live {
-				v.t.Fatalf("inserted while it lives: %s", r.Value)
+				v.t.Fatalf("inserted although it exists: %s", r.Value)
 			}
 		case "+U":
 			if live {
@@ -433,7 +434,7 @@ func (v *view) apply(codec string, r *record, line []byte) {
 	}
 }
 
-// metadata holds a metadata column against the message.
+// metadata compares a metadata column with the message.
 func (v *view) metadata(codec string, c *workload.Change, r *record, name string, value *[]byte) {
 	v.t.Helper()
 	keys := map[string]string{"pairs": "a,b"}
@@ -523,7 +524,7 @@ func query(t testing.TB, conn *client.Conn, statement string) [][]string {
 	return rows
 }
 
-// compare holds a table against the source's.
+// compare checks a table against the source's.
 func (v *view) compare(conn *client.Conn, schema, table, codec string) {
 	v.t.Helper()
 	var names, exprs []string

@@ -8,7 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// Two consumers that have not found the same are told apart.
+// A difference between two consumers is detected.
 func TestLanesDiffer(t *testing.T) {
 	message := func(topic string, partition int32, value string) workload.Message {
 		return workload.Message{Topic: topic, Partition: partition, Key: []byte("k"), Value: []byte(value), Headers: map[string]string{"seq": "1", "row": "2"}}

@@ -32,7 +32,7 @@ func TestParseDebezium(t *testing.T) {
 	}
 }
 
-// TestCheckerIsNotBlind proves that each fault the checker is for turns it red.
+// TestCheckerIsNotBlind proves that the checker detects each fault that it is meant to.
 func TestCheckerIsNotBlind(t *testing.T) {
 	ins, upd2 := moves("insert", 1, 1, ""), moves("update", 1, 2, `,"old":{"ver":1}`)
 	upd3, del3 := moves("update", 1, 3, `,"old":{"ver":2}`), moves("delete", 1, 3, "")

@@ -91,10 +91,10 @@ func TestWindow(t *testing.T) {
 		{name: "database dropped", events: []*event.Event{statement(event.Change{Action: event.ActionDrop, Object: event.ObjectDatabase, Schema: "shop"})}, again: "a statement may have changed the table"},
 		{name: "another one altered", events: []*event.Event{statement(event.Change{Action: event.ActionAlter, Object: event.ObjectTable, Schema: "shop", Name: "other"})}, left: "1 2 3"},
 		{name: "a statement that nobody understands", events: []*event.Event{{Kind: event.DDL, Stmt: &event.Statement{}, Txn: &event.Txn{}}}, again: "a statement may have changed the table"},
-		{name: "a transaction was passed over", events: []*event.Event{{Kind: event.Rows, Txn: &event.Txn{}}}, again: "row changes were skipped"},
+		{name: "a transaction was skipped", events: []*event.Event{{Kind: event.Rows, Txn: &event.Txn{}}}, again: "row changes were skipped"},
 		{name: "rows that cannot be read", events: []*event.Event{unread("stock")}, again: "row changes were skipped"},
 		{name: "rows of another table that cannot be read", events: []*event.Event{unread("other")}, left: "1 2 3"},
-		{name: "the log knows no key", events: []*event.Event{rowEvent(keyless, event.Insert, event.Images{After: all}, image(7, 9))}, again: "the binlog and the table definition have different keys"},
+		{name: "the binlog has no key", events: []*event.Event{rowEvent(keyless, event.Insert, event.Images{After: all}, image(7, 9))}, again: "the binlog and the table definition have different keys"},
 		{name: "damaged", events: []*event.Event{rowEvent(keyed, event.Insert, event.Images{After: all}, []byte{0, 1})}, again: "row changes of the table cannot be read"},
 	}
 	for _, test := range tests {

@@ -28,25 +28,25 @@ func TestCheckPositions(t *testing.T) {
 	for name, c := range map[string]struct {
 		more             string
 		sinks            []string
-		damaged          string
+		corrupt          string
 		known            bool
 		err              error
 		errors, warnings int
 		want             string
 	}{
-		"held":           {"", []string{"a", "b"}, "", true, nil, 0, 0, "shop/sink-b can resume at binlog.000001:1001"},
-		"away":           {"", []string{"a", "b"}, "", false, nil, 0, 0, ""},
-		"purged":         {"", []string{"a", "b"}, "", true, purged, 2, 0, "shop/sink-a: the source has purged it  set a new one"},
-		"by itself":      {"    on_lost_position: latest\n", []string{"a"}, "", true, purged, 0, 1, "apply on_lost_position: latest"},
-		"other stop":     {"    on_lost_position: latest\n", []string{"a"}, "", true, stop, 1, 0, "the source has purged it"},
-		"in Kafka":       {"", []string{"transactional"}, "", true, purged, 0, 1, "the cursor topic"},
-		"not told":       {"", []string{"a"}, "", true, errors.New("timeout"), 0, 1, ":1000: timeout"},
-		"damaged beside": {"", []string{"a", "b"}, "a", true, nil, 1, 0, "shop/sink-b can resume"},
+		"held":               {"", []string{"a", "b"}, "", true, nil, 0, 0, "shop/sink-b can resume at binlog.000001:1001"},
+		"away":               {"", []string{"a", "b"}, "", false, nil, 0, 0, ""},
+		"purged":             {"", []string{"a", "b"}, "", true, purged, 2, 0, "shop/sink-a: the source has purged it  set a new one"},
+		"by itself":          {"    on_lost_position: latest\n", []string{"a"}, "", true, purged, 0, 1, "apply on_lost_position: latest"},
+		"other stop":         {"    on_lost_position: latest\n", []string{"a"}, "", true, stop, 1, 0, "the source has purged it"},
+		"in Kafka":           {"", []string{"transactional"}, "", true, purged, 0, 1, "the cursor topic"},
+		"no answer":          {"", []string{"a"}, "", true, errors.New("timeout"), 0, 1, ":1000: timeout"},
+		"another is corrupt": {"", []string{"a", "b"}, "a", true, nil, 1, 0, "shop/sink-b can resume"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, cfg := savedCursors(t, c.more, c.sinks...)
-			if c.damaged != "" {
-				damage(t, cfg, c.damaged)
+			if c.corrupt != "" {
+				corruptCursor(t, cfg, c.corrupt)
 			}
 			store, err := factory.ReadState(cfg)
 			if err != nil {
@@ -61,7 +61,7 @@ func TestCheckPositions(t *testing.T) {
 				return c.known, c.err
 			}}, nil)
 			if !c.known && asked != 1 {
-				t.Errorf("a source that is away is asked %d times", asked)
+				t.Errorf("an unreachable source is asked %d times", asked)
 			}
 			if count(k.findings, SeverityError) != c.errors || count(k.findings, SeverityWarning) != c.warnings || !strings.Contains(fmt.Sprint(k.findings), c.want) || c.want == "" && len(k.findings) > 0 || strings.Contains(fmt.Sprint(k.findings), "removed") {
 				t.Errorf("%d errors, %d warnings:\n%s", count(k.findings, SeverityError), count(k.findings, SeverityWarning), fmt.Sprint(k.findings))
@@ -118,8 +118,8 @@ func savedCursors(t *testing.T, more string, sinks ...string) (path string, cfg 
 	return path, cfg
 }
 
-// damage makes a sink's saved cursor unreadable.
-func damage(t *testing.T, cfg *config.Config, name string) {
+// corruptCursor makes a sink's saved cursor unreadable.
+func corruptCursor(t *testing.T, cfg *config.Config, name string) {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(cfg.Meta.File.Directory, "*sink-"+name+".cursor.json"))
 	if err != nil || len(files) != 1 {

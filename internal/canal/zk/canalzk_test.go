@@ -117,7 +117,7 @@ func TestCheckAddress(t *testing.T) {
 	}
 }
 
-// FuzzNodes: what anybody writes into Canal's nodes is read or refused, and what was read is written the same again.
+// FuzzNodes: any content of Canal's znodes is either rejected or survives a round trip.
 func FuzzNodes(f *testing.F) {
 	f.Add([]byte(canalCursor))
 	f.Add([]byte(`{"active":true,"address":"10.0.0.1:11111","clientId":1001}`))

@@ -41,7 +41,7 @@ func check(t *testing.T, s []byte) {
 	if got := string(AppendString(nil, s)); got != want {
 		t.Errorf("AppendString(%q) = %s, want %s", s, got, want)
 	}
-	// Close has to give the same, whatever stands before and however tight the slice is.
+	// Close must give the same result for any prefix and slice capacity.
 	d := append([]byte(`{"é":"`), s...)
 	if got := string(Close(d[:len(d):len(d)], len(`{"é":"`))); got != `{"é":`+want {
 		t.Errorf("Close(%q) = %s, want %s", s, got, want)
@@ -74,7 +74,7 @@ func TestAppend(t *testing.T) {
 		check(t, []byte(s))
 	}
 	check(t, []byte("start\""+strings.Repeat("é\xff\t", large)))
-	// Every byte at every place of words and tails.
+	// Every byte at every index in words and tails.
 	for n := 1; n < 20; n++ {
 		for at := range n {
 			for c := range 256 {

@@ -42,7 +42,7 @@ func TestCheckAll(t *testing.T) {
 	}
 	err := CheckAll(map[string]string{"orders": "1", "shop.*": "1", "shop.item": "("})
 	if err == nil || strings.Count(err.Error(), "\n") != 2 {
-		t.Errorf("not every fault is told: %v", err)
+		t.Errorf("not every fault is reported: %v", err)
 	}
 }
 

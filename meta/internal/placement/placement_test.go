@@ -34,8 +34,8 @@ func TestAssign(t *testing.T) {
 	}
 }
 
-// TestAssignSettles: whatever the members and owners are, each destination has one owner that wants it, all that see the same say
-// the same, and who owns what it should owns it on.
+// TestAssignSettles: for any members and owners, each destination gets one owner that wants it.
+// Members with the same view agree, and a correct assignment is stable.
 func TestAssignSettles(t *testing.T) {
 	for seed := range uint64(2000) {
 		rng := rand.New(rand.NewPCG(seed, 1))

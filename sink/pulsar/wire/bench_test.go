@@ -9,7 +9,8 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// BenchmarkEntries encodes messages of canal-json's usual size and composes their entries, with a thousand of them on the way.
+// BenchmarkEntries encodes messages of canal-json's usual size and composes their entries, with a
+// thousand of them in flight.
 func BenchmarkEntries(b *testing.B) {
 	src := &sink.Message{Key: []byte(`{"id":"12345678"}`), Value: bytes.Repeat([]byte("x"), 1075), Time: 1_700_000_000_000,
 		Headers: []sink.Header{{Name: "seq", Value: []byte("123456789012")}, {Name: "gtid", Value: bytes.Repeat([]byte("0"), 40)}, {Name: "row", Value: []byte("4711")}}}

@@ -20,10 +20,9 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// broker stands in for a real one where faults are to be injected that a real
-// one cannot be made to show at will. It knows deduplication (as in
-// MessageDeduplication.isDuplicateNormal), exclusive producers with epochs and
-// fencing, lookup, and receipts in the order of the ledger.
+// broker is a fake for faults that cannot be triggered in a real broker. It implements deduplication
+// (as in MessageDeduplication.isDuplicateNormal), exclusive producers with epochs and fencing, lookup,
+// and receipts in the order of the ledger.
 type broker struct {
 	t    testing.TB
 	ln   net.Listener
@@ -139,7 +138,7 @@ func (b *broker) cut() {
 	}
 }
 
-// release lets persisting go on.
+// release resumes persisting.
 func (b *broker) release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

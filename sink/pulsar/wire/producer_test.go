@@ -165,7 +165,7 @@ func (s *session) send(first, last int64) {
 	}
 }
 
-// sendAtOnce is send, but the messages line up while the producer is away, so that it finds them all when it comes back.
+// sendAtOnce is send, but queues all messages while the producer is disconnected.
 func (s *session) sendAtOnce(b *broker, first, last int64) {
 	b.set(func() {
 		b.producing = func(uint64) *Error { return &Error{Code: CodeProducerBusy, Message: "not now"} }
@@ -255,7 +255,7 @@ func TestContent(t *testing.T) {
 }
 
 // I4, I7: what was cut off is asked for, and sent again from there.
-func TestFaultsAreMended(t *testing.T) {
+func TestRecoversFromFaults(t *testing.T) {
 	for name, what := range map[string]fate{"cut before": cutBefore, "cut after": cutAfter, "ledger fails": fails, "closed": closes, "wrong receipt": swapped} {
 		t.Run(name, func(t *testing.T) {
 			both(t, func(t *testing.T, edit func(*ProducerOptions)) {
@@ -376,10 +376,10 @@ func TestStragglerMovesTheBorder(t *testing.T) {
 		s.p.Send(m)
 	}
 	s.r.wait(t, 500)
-	away, late := true, false
+	unreachable, late := true, false
 	b.set(func() {
 		b.producing = func(uint64) *Error {
-			if away {
+			if unreachable {
 				return &Error{Code: CodeProducerBusy, Message: "not now"}
 			}
 			return nil
@@ -399,7 +399,7 @@ func TestStragglerMovesTheBorder(t *testing.T) {
 	})
 	b.cut()
 	s.send(501, 3500)
-	b.set(func() { away = false })
+	b.set(func() { unreachable = false })
 	s.r.wait(t, 3500)
 	checkIDs(t, b.ids(topic), 1, 3500)
 	if !late {
@@ -450,7 +450,8 @@ func TestRefusedAndOvertaken(t *testing.T) {
 	}
 }
 
-// I7: sessions that die at any time, cut links, lost receipts, and a cursor that lags: 0 lost, 0 doubled, 0 reordered.
+// I7: sessions that die at any time, cut links, lost receipts, and a cursor that lags: 0 lost, 0
+// duplicated, 0 reordered.
 func TestChaos(t *testing.T) {
 	const total = 4000
 	for seed := range uint64(3) {
@@ -556,7 +557,7 @@ func TestTopicLimitLowered(t *testing.T) {
 	})
 }
 
-// I8: who has been taken over from does not take back.
+// I8: a fenced producer does not take the topic back.
 func TestTakeover(t *testing.T) {
 	b := newBroker(t)
 	asked := 0
@@ -589,7 +590,7 @@ func TestTakeover(t *testing.T) {
 	next.close()
 	late := start(t, b, nil)
 	defer late.close()
-	b.set(func() { // its place is free at once, or it might still find a ghost of its own there, which it may take over
+	b.set(func() { // free the name at once, or the producer might take over its own stale connection
 		b.topic(topic).epoch++
 		b.closeProducer(b.topic(topic).holder)
 	})
@@ -599,7 +600,7 @@ func TestTakeover(t *testing.T) {
 	}
 }
 
-// A connection that the broker has not noticed to be dead is our own: its place is taken back.
+// A producer takes over its own dead connection, which the broker has not noticed yet.
 func TestOwnGhost(t *testing.T) {
 	both(t, func(t *testing.T, edit func(*ProducerOptions)) {
 		b := newBroker(t)
@@ -703,10 +704,10 @@ func TestPartitionsAndHosts(t *testing.T) {
 	if n, err := c.Partitions(within(t), "persistent://a/b/c"); n != 0 || err != nil {
 		t.Errorf("%d, %v", n, err)
 	}
-	away := client(t, b, func(o *Options) { o.URL = "pulsar://127.0.0.1:1" })
-	defer away.Close()
-	if _, err := away.Partitions(within(t), topic); err == nil || !strings.Contains(err.Error(), "127.0.0.1:1") {
-		t.Errorf("a broker that is away: %v", err)
+	unreachable := client(t, b, func(o *Options) { o.URL = "pulsar://127.0.0.1:1" })
+	defer unreachable.Close()
+	if _, err := unreachable.Partitions(within(t), topic); err == nil || !strings.Contains(err.Error(), "127.0.0.1:1") {
+		t.Errorf("an unreachable broker: %v", err)
 	}
 }
 
@@ -736,7 +737,8 @@ func TestKeepAlive(t *testing.T) {
 	}
 }
 
-// keepsAlive tells whether a broker was kept that answered; one that answers no more is left in any case.
+// keepsAlive reports whether the connection to a responsive broker stayed open. An unresponsive one
+// must be dropped.
 func keepsAlive(t *testing.T, keepAlive time.Duration) bool {
 	b := newBroker(t)
 	r := newRecorder()
@@ -783,7 +785,7 @@ func keepsAlive(t *testing.T, keepAlive time.Duration) bool {
 		}
 	}
 	if c.Complaint() == "" {
-		t.Error("no trouble is told")
+		t.Error("no error is reported")
 	}
 	b.set(func() { b.mute = false })
 	if !arrives(2) {
@@ -814,7 +816,7 @@ func TestWithoutDeduplication(t *testing.T) {
 	checkIDs(t, slices.Compact(ids), 1, 20)
 }
 
-// Closing lets the name go, waits for what is on its way, and ends while a broker says nothing.
+// Close releases the name, waits for messages in flight, and returns even if the broker is silent.
 func TestClose(t *testing.T) {
 	b := newBroker(t)
 	b.set(func() { b.jitter = true })
@@ -850,7 +852,7 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// displaced tells that another producer has had the topic since we had it: what holds it is no ghost of our own.
+// displaced means that another producer has had the topic since, so its holder is not our own stale connection.
 func displaced(err error) bool {
 	return Code(err) == CodeProducerFenced && strings.Contains(err.Error(), "opic epoch has already moved") // AbstractTopic.incrementTopicEpochIfNeeded
 }

@@ -59,8 +59,8 @@ func source(t *testing.T, kind string, options ...string) *testenv.Server {
 	}, options...)...)
 }
 
-// start runs the program with one destination, of which source and sink are keys with their values. It reads from where
-// the log ends now.
+// start runs the program with one destination, of which source and sink are keys with their values. It
+// reads from where the binlog ends now.
 func start(t *testing.T, db *testenv.Server, schema, source, sink string) *process.Child {
 	t.Helper()
 	c := process.Start(t, fmt.Sprintf(`
@@ -106,7 +106,8 @@ func within(t *testing.T, c *process.Child, what string, limit int64) {
 // The bound with default settings, without the largest row; config.MemoryBound has the same parts.
 const fixed = (96 + 2*16 + 4*8) * mib
 
-// I9: while a broker is down and rows keep coming, memory is flat and the reader stands still; afterwards it catches up by itself.
+// I9: while a broker is down and rows keep coming, memory is flat and the reader stalls; afterwards it
+// catches up by itself.
 func brokerDown(t *testing.T, db *testenv.Server, cluster *testenv.KafkaCluster) {
 	schema := db.Database()
 	db.Exec("CREATE TABLE " + schema + ".r (id INT PRIMARY KEY AUTO_INCREMENT, pad VARCHAR(250))")
@@ -134,7 +135,7 @@ func brokerDown(t *testing.T, db *testenv.Server, cluster *testenv.KafkaCluster)
 				stalled = d.Events
 				t.Logf("the ring is full after %d rows", sent)
 			} else if d.Events > stalled+4096 {
-				t.Errorf("the reader goes on: %d events, %d when the ring was full", d.Events, stalled)
+				t.Errorf("the reader continues: %d events, %d when the ring was full", d.Events, stalled)
 			}
 		}
 	}

@@ -21,7 +21,7 @@ type Case struct {
 	Not        map[string]string   // why a kind of server cannot run it
 	Statements map[string][]string // by kind
 	Want       map[string][]string // by kind
-	Stops      string              // what the error says that stops the destination; empty: it goes on
+	Stops      string              // the expected error text; empty if the destination keeps running
 	DDL        bool                // messages of DDL are compared too
 	Raw        bool                // system_versioned: raw
 	Present    bool                // its tables must be there when it is read
@@ -109,7 +109,7 @@ func parse(text string) ([]*Case, error) {
 	return cases, nil
 }
 
-// runs tells whether the case is for servers of the kind.
+// runs reports whether the case is for servers of the kind.
 func (c *Case) runs(kind string) bool { return c.Not[kind] == "" }
 
 // groups are names for sets of server kinds.
@@ -223,7 +223,7 @@ func (m *message) row(b *strings.Builder, raw json.RawMessage) error {
 	return nil
 }
 
-// long tells length and content of a long value: c*N for one character N times, else a checksum.
+// long returns the length and content of a long value: c*N for one character N times, else a checksum.
 func long(s string) string {
 	if strings.Count(s, s[:1]) == len(s) {
 		return name(s[:1]) + "*" + strconv.Itoa(len(s))
@@ -231,7 +231,7 @@ func long(s string) string {
 	return fmt.Sprintf("[%d bytes, crc %08x]", len(s), crc32.ChecksumIEEE([]byte(s)))
 }
 
-// name quotes what would not be told apart from the text around it.
+// name quotes what could not be distinguished from the text around it.
 func name(s string) string {
 	plain := s != "" && s != "NULL" && s[0] != 'x' && !strings.ContainsAny(s, " =()") && strconv.Quote(s) == `"`+s+`"`
 	if plain {

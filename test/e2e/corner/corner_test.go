@@ -102,7 +102,7 @@ func published(t *testing.T, path string) map[string][]*message {
 		}
 		seq, err := strconv.ParseInt(m.Headers["seq"], 10, 64)
 		if err != nil || seq < last {
-			t.Errorf("sequence %q behind %d", m.Headers["seq"], last)
+			t.Errorf("sequence %q after %d", m.Headers["seq"], last)
 		}
 		last = seq
 		by[m.Value.Database] = append(by[m.Value.Database], m)
@@ -137,7 +137,7 @@ func (c *Case) run(db *testenv.Server) error {
 	return nil
 }
 
-// compare holds the messages against the expectations.
+// compare checks the messages against the expectations.
 func (c *Case) compare(t *testing.T, kind string, msgs []*message) {
 	t.Helper()
 	var got []string
@@ -187,7 +187,7 @@ func TestCases(t *testing.T) {
 				}
 			}
 			settle(t, db, p)
-			p.Await("health, green or for good red", 10*time.Minute, func(r *admin.Report) bool {
+			p.Await("a healthy or permanently failed state", 10*time.Minute, func(r *admin.Report) bool {
 				for i := range r.Destinations {
 					if d := &r.Destinations[i]; d.State == "failed" {
 						t.Errorf("destination %s has failed: %s", d.Name, d.Error)
@@ -232,7 +232,7 @@ func TestCases(t *testing.T) {
 					t.Run(c.Name+" as a backlog", func(t *testing.T) {
 						all := by[c.Raw][c.schema()]
 						if n := len(all); n > 0 && all[n-1].Value.IsDDL && strings.HasPrefix(all[n-1].Value.SQL, "DROP DATABASE") {
-							all = all[:n-1] // ours, behind the case
+							all = all[:n-1] // ours, after the case
 						}
 						c.compare(t, kind, all)
 					})
@@ -242,8 +242,8 @@ func TestCases(t *testing.T) {
 	}
 }
 
-// I3: what cannot be read or sent stops the destination with an error that says so, publishes nothing of it,
-// and ends the program; behind it, it goes on once the cursor is moved.
+// I3: what cannot be read or sent stops the destination with an error that says so, publishes nothing
+// of it, and ends the program. It resumes once the cursor is moved past it.
 func TestStops(t *testing.T) {
 	for _, c := range load(t) {
 		for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {

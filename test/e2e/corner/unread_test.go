@@ -13,7 +13,8 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// I3: with on_table_error: skip the rows of a table whose definition was lost are told and counted, and all others published.
+// I3: with on_table_error: skip the rows of a table whose definition was lost are logged and counted,
+// and all others published.
 func TestUnreadTable(t *testing.T) {
 	db := testenv.MySQL(t, "mysql")
 	c := &Case{Name: "unread"}

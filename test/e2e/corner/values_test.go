@@ -33,7 +33,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv/sqlvalues"
 )
 
-// A valueFormat is a codec with options, as TestValues holds it against servers. A new codec joins with one more of them.
+// A valueFormat is a codec with options, as TestValues checks it against servers. A new codec joins
+// with one more of them.
 type valueFormat struct {
 	name string
 	new  func() (codec.Codec, error)
@@ -48,7 +49,8 @@ type valueFormat struct {
 	// empty: as all others. Nil: never.
 	shown func(kind string, col *event.Column, declared string) string
 
-	// lost tells of what the format has no place for: it becomes null, or zero where the column is NOT NULL. Nil: nothing.
+	// lost matches values that the format cannot represent. They become null, or zero in a NOT NULL
+	// column. It may be nil.
 	lost func(col *event.Column, text string) bool
 
 	// same compares such a column's text, or one whose text is not the server's to the letter; nil: they are equal.
@@ -119,7 +121,7 @@ var valueFormats = []valueFormat{
 			switch {
 			case col.Class == event.ClassGeometry:
 				return wkt(got) == wkt(want)
-			case col.Logical == event.LogicalJSON: // nested: what stands between the values is not kept
+			case col.Logical == event.LogicalJSON: // nested: whitespace is not kept
 				var a, b bytes.Buffer
 				return json.Compact(&a, []byte(got)) == nil && json.Compact(&b, []byte(want)) == nil && a.String() == b.String()
 			}
@@ -281,7 +283,8 @@ func (v *valueSuite) look(t *sqlvalues.Table) view {
 	return out
 }
 
-// do runs a statement on each table that takes part, with a look before and after, and marks in the log where it ends.
+// do runs a statement on each participating table, reads the rows before and after, and marks its end
+// in the binlog.
 func (v *valueSuite) do(image, name string, op event.Op, statement func(*sqlvalues.Table) string) {
 	st := &step{name: name, image: image, op: op, shots: map[string]*shot{}}
 	v.exec("SET SESSION binlog_row_image=" + image)
@@ -382,8 +385,8 @@ func (v *valueSuite) read(c *connector.Connector, from event.Cursor, check func(
 	}
 }
 
-// I3, I4, I5: what every format says of every type's edge values is what each server itself shows, or the format's documented encoding of
-// it, in every image of every operation and in keys; what an image leaves out is left out and never NULL.
+// I3, I4, I5: in every format, image, operation and key, each type's edge values match the server's,
+// or their documented encoding. Omitted columns are absent, never NULL.
 func TestValues(t *testing.T) {
 	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		if only := os.Getenv("BINLOGMQ_TEST_VALUES"); only != "" && only != kind {
@@ -464,7 +467,7 @@ func TestValues(t *testing.T) {
 	}
 }
 
-// A valueCheck holds one format against one server.
+// A valueCheck checks one format against one server.
 type valueCheck struct {
 	*valueFormat
 	t        *testing.T
@@ -569,8 +572,9 @@ func (c *valueCheck) row(st *step, tab *sqlvalues.Table, r *event.Row) {
 	}
 }
 
-// hidden tells whether the server's log does not say what a column that it computes holds: MariaDB 10.2 logs NULL for VIRTUAL ones,
-// 11.8 leaves them all out of updates and deletes, and with FULL_NODUP VIRTUAL ones are missing though they changed.
+// hidden reports whether the binlog lacks a generated column's value: MariaDB 10.2 logs NULL for
+// VIRTUAL ones, 11.8 leaves them all out of updates and deletes, and with FULL_NODUP VIRTUAL ones are
+// missing though they changed.
 func (c *valueCheck) hidden(col *sqlvalues.Column, st *step) bool {
 	if !col.Generated {
 		return false
@@ -614,12 +618,12 @@ func (c *valueCheck) key(where string, tab *sqlvalues.Table, r *event.Row, now v
 	}
 }
 
-// gone tells whether the format has no place for what the server shows.
+// gone reports whether the format cannot represent the server's value.
 func (c *valueCheck) gone(col *event.Column, want string) bool {
 	return c.lost != nil && want != absent && c.lost(col, want[1:])
 }
 
-// compare holds a value of a message against what the server shows.
+// compare checks a value of a message against what the server shows.
 func (c *valueCheck) compare(where string, col *event.Column, declared string, got json.RawMessage, want string) {
 	c.t.Helper()
 	if string(got) == "null" && c.gone(col, want) {

@@ -26,8 +26,9 @@ func statements(out string) (list []string) {
 	return list
 }
 
-// TestCheckMends proves that check lists every fault at once and that the statements it prints, run as they are, mend them all.
-func TestCheckMends(t *testing.T) {
+// TestCheckPrintsWorkingFixes proves that check lists every fault at once and that the statements it prints, run as
+// they are, fix them all.
+func TestCheckPrintsWorkingFixes(t *testing.T) {
 	t.Parallel()
 	for kind, bad := range map[string]struct {
 		options []string
@@ -66,7 +67,7 @@ func TestCheckMends(t *testing.T) {
 			holds(t, "check", r.out, append(bad.wants, "GRANT SELECT ON `"+database+"`.* TO ", "no table of database "+database+" is visible")...)
 			neat(t, r.out+r.errs)
 			t.Logf("%s%s", r.out, r.errs)
-			for range 3 { // some faults show only when others are mended
+			for range 3 { // some faults show only when others are fixed
 				list := statements(r.out)
 				if len(list) == 0 {
 					break
@@ -82,11 +83,11 @@ func TestCheckMends(t *testing.T) {
 			holds(t, "check", r.out, "1 table can be read for snapshots")
 			neat(t, r.out+r.errs)
 
-			// It runs beside the program, which it does not disturb.
+			// It runs alongside the program, which it does not disturb.
 			p := process.Start(t, strings.Replace(s.text(), "password:", "heartbeat: 30s, password:", 1)) // however busy the machine is
 			p.AwaitReady()
 			if r := command(t, patience, "", "check", "-c", file); r.code != 0 {
-				t.Errorf("beside the program: %d\n%s%s", r.code, r.out, r.errs)
+				t.Errorf("alongside the program: %d\n%s%s", r.code, r.out, r.errs)
 			}
 			if kind == "mysql" { // whose list of replicas check may see
 				list := db.Query("SHOW REPLICAS")
@@ -94,7 +95,7 @@ func TestCheckMends(t *testing.T) {
 					time.Sleep(50 * time.Millisecond)
 				}
 				if len(list) != 1 {
-					t.Fatalf("replicas beside the program: %v", list)
+					t.Fatalf("replicas alongside the program: %v", list)
 				}
 				clash := writeFile(t, strings.Replace(s.text(), "password:", "server_id: "+list[0][0]+", password:", 1))
 				for range 2 { // what check does must not hide it from the next one
@@ -113,7 +114,7 @@ func TestCheckMends(t *testing.T) {
 	}
 }
 
-// TestCheckListsEverything: faults of several servers and brokers come in one run, each at its place.
+// TestCheckListsEverything: faults of several servers and brokers come in one run, each with its location.
 func TestCheckListsEverything(t *testing.T) {
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql")
@@ -158,7 +159,7 @@ destinations:
 		"persistent://public/default/no-such-topic", "pulsar-admin topics create persistent://public/default/no-such-topic")
 	for line := range strings.Lines(r.out) {
 		if strings.Contains(line, "ERROR") && strings.Contains(line, "level=") {
-			t.Errorf("the log stands in the output: %s", line)
+			t.Errorf("a log line is in the output: %s", line)
 		}
 	}
 }

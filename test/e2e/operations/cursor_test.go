@@ -27,8 +27,8 @@ func epoch(t *testing.T, show string) int64 {
 	return n
 }
 
-// TestCursorCommands proves that a cursor can be looked at and moved, and that after each move the program goes on there
-// with a new epoch and numbers never used (I5).
+// TestCursorCommands proves that a cursor can be shown and moved. After each move, the program resumes
+// there in a new epoch, with unused sequences (I5).
 func TestCursorCommands(t *testing.T) {
 	t.Parallel()
 	db := testenv.NewMySQL(t, "mysql84") // of whose log the test reads everything
@@ -43,7 +43,7 @@ func TestCursorCommands(t *testing.T) {
 		p.Await(fmt.Sprint(n, " rows"), patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].Messages == int64(n) })
 		// Reading takes no lock.
 		if r := command(t, patience, "", "cursor", "show", "-c", s.file(t)); r.code != 0 {
-			t.Errorf("cursor show beside the running program: %d %s", r.code, r.errs)
+			t.Errorf("cursor show alongside the running program: %d %s", r.code, r.errs)
 		}
 		p.Stop()
 		if got := len(s.rows(t, "t")) - before; got != n {

@@ -19,7 +19,7 @@ import (
 // asks is the client of the admin address.
 var asks = &http.Client{Timeout: patience, Transport: &http.Transport{DisableKeepAlives: true}}
 
-// scrape returns the values of binlogmq's metrics; where sinks bear one, the highest.
+// scrape returns the values of binlogmq's metrics; for per-sink metrics, the highest.
 func scrape(t *testing.T, url string) map[string]float64 {
 	t.Helper()
 	r, err := asks.Get(url)
@@ -79,7 +79,7 @@ func TestEveryMetricMoves(t *testing.T) {
 	topic := k.Topic(1)
 	s.sink = kafkaSink(k, topic, "create: false")
 	s.more = "ring: { bytes: 1MiB }\n    detach_after: 1s\n    snapshot: { workers: 1, rows_per_second: 100, chunk_bytes: 64KiB }"
-	// A second sink, which goes on when the first cannot.
+	// A second sink, which continues when the first cannot.
 	text := s.text() + fmt.Sprintf("      - name: lines\n        file: { path: %q, sync: false }\n", s.lines)
 	p := process.Start(t, text)
 	base := "http://" + p.Admin()
@@ -131,7 +131,7 @@ func TestEveryMetricMoves(t *testing.T) {
 	k.Restart(1)
 	until("rest after the outage", func(m map[string]float64) bool { return idle(m) && m["binlogmq_sink_messages_total"] >= 41 })
 
-	// The source goes away.
+	// The source becomes unreachable.
 	db.Stop()
 	until("a lost source", func(m map[string]float64) bool { return m["binlogmq_source_connected"] == 0 })
 	answers(t, base, 503, 503)
@@ -168,13 +168,13 @@ func TestEveryMetricMoves(t *testing.T) {
 		}
 	}
 	lock("LOCK TABLES " + table + "_too WRITE")
-	ordered, err := asks.Post(base+"/api/destinations/"+s.name+"/snapshot", "application/json", strings.NewReader("{}"))
+	requested, err := asks.Post(base+"/api/destinations/"+s.name+"/snapshot", "application/json", strings.NewReader("{}"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	ordered.Body.Close()
-	if ordered.StatusCode != http.StatusAccepted {
-		t.Fatalf("a snapshot is answered %s", ordered.Status)
+	requested.Body.Close()
+	if requested.StatusCode != http.StatusAccepted {
+		t.Fatalf("a snapshot is answered %s", requested.Status)
 	}
 	until("a snapshot that begins", func(m map[string]float64) bool { return m["binlogmq_snapshot_rows"] > 0 })
 	until("its second table", func(m map[string]float64) bool { return m["binlogmq_snapshot_tables_done"] == 1 })

@@ -117,10 +117,10 @@ func command(t *testing.T, atMost time.Duration, stdin string, args ...string) r
 }
 
 var (
-	doubledText = regexp.MustCompile(`destination (\S+?)[:,] .*destination (\S+?)[:,] `)
+	duplicateText = regexp.MustCompile(`destination (\S+?)[:,] .*destination (\S+?)[:,] `)
 )
 
-// neat holds a log against what every message must be.
+// neat checks that every log message follows the conventions.
 func neat(t *testing.T, log string) {
 	t.Helper()
 	for _, bad := range []string{secret, "goroutine ", "panic", "%!", "<nil>"} {
@@ -129,7 +129,7 @@ func neat(t *testing.T, log string) {
 		}
 	}
 	for line := range strings.Lines(log) {
-		if doubledText.MatchString(line) || strings.Count(line, " destination=") > 1 || strings.Count(line, "pulsar: ") > 2 || strings.Count(line, "kafka: ") > 2 {
+		if duplicateText.MatchString(line) || strings.Count(line, " destination=") > 1 || strings.Count(line, "pulsar: ") > 2 || strings.Count(line, "kafka: ") > 2 {
 			t.Errorf("says a thing twice: %s", line)
 		}
 		if len(line) > 1500 {
@@ -183,11 +183,11 @@ func (s *setup) refusal(t *testing.T, code int, log string, wants ...string) {
 	t.Log(last)
 }
 
-// red waits until health is red with a text that holds all wants, for the destination or one of its sinks.
-func red(t *testing.T, p *process.Child, atMost time.Duration, wants ...string) string {
+// awaitUnhealthy waits until the destination or one of its sinks is unhealthy, with an error that contains all wants.
+func awaitUnhealthy(t *testing.T, p *process.Child, atMost time.Duration, wants ...string) string {
 	t.Helper()
 	var text string
-	p.Await("red health with "+strings.Join(wants, ", "), atMost, func(r *admin.Report) bool {
+	p.Await("an unhealthy state with "+strings.Join(wants, ", "), atMost, func(r *admin.Report) bool {
 		text = faultsOf(r)
 		for _, w := range wants {
 			if !strings.Contains(text, w) {

@@ -12,8 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// TestNamesInAnyCase: where the source does not tell upper from lower case in names, neither do the patterns of the configuration, whichever
-// case they, the tables and the statements are written in; what is published has the names that the source shows.
+// TestNamesInAnyCase: on a case-insensitive source, patterns match regardless of the case of patterns,
+// tables and statements. Messages use the names that the source shows.
 func TestNamesInAnyCase(t *testing.T) {
 	t.Parallel()
 	db := testenv.NewMySQL(t, "mariadb", "--lower-case-table-names=1") // a data directory of MySQL's is made for one choice

@@ -106,7 +106,7 @@ func TestSecretsStayHidden(t *testing.T) {
 		t.Errorf("exit code %d", r.code)
 	}
 	hides(t, "the refusal", r.out+r.errs)
-	// And where the configuration is none.
+	// The same with an invalid configuration.
 	for _, change := range [][2]string{{"password: ", "passwort: "}, {"stop_timeout: 5s", "stop_timeout: [5"}, {"save_interval: 100ms", "save_interval: never"}} {
 		r := command(t, patience, "", "check", "-c", writeFile(t, strings.Replace(config, change[0], change[1], 1)))
 		if r.code != 2 {

@@ -51,7 +51,7 @@ func TestKafkaFaults(t *testing.T) {
 		p := process.Start(t, s.text())
 		p.AwaitReady()
 		db.Exec("INSERT INTO " + table + " VALUES (1, 'a')")
-		red(t, p, patience, topic, "does not exist", "kafka-topics.sh", "--create")
+		awaitUnhealthy(t, p, patience, topic, "does not exist", "kafka-topics.sh", "--create")
 		quiet(t, p, 3*time.Second, 6)
 		k.CreateTopic(topic, 1)
 		green(t, p)
@@ -104,22 +104,22 @@ func TestKafkaFaults(t *testing.T) {
 		before := kafkaRows(t, k, topic)
 		want := frozenBroker(t, db, s, table, "("+k.Bootstrap[0]+") has not responded", func() { k.Pause(1) }, func() { k.Resume(1) })
 		if n := kafkaRows(t, k, topic) - before; n != int64(want) {
-			t.Errorf("%d records of %d around a broker that stood still", n, want)
+			t.Errorf("%d records of %d around a stalled broker", n, want)
 		}
 	})
 }
 
 func ref(s string) *string { return &s }
 
-// deadBroker runs the program while its broker is dead at the start, dies in the middle, and is dead when the
-// program is told to stop.
+// deadBroker runs the program while its broker is dead at the start, dies in the middle, and is dead
+// when the program shuts down.
 func deadBroker(t *testing.T, db *testenv.Server, s *setup, table, address string, kill, restart func()) {
 	t.Helper()
 	kill()
 	p := process.Start(t, strings.Replace(s.text(), "stop_timeout: 5s", "stop_timeout: 100s", 1))
 	p.AwaitReady()
 	db.Exec("INSERT INTO " + table + " VALUES (1, 'a')")
-	red(t, p, patience, address, "check")
+	awaitUnhealthy(t, p, patience, address, "check")
 	quiet(t, p, 3*time.Second, 8)
 	// Lag is true: it grows while nothing is confirmed.
 	before := -1.0
@@ -133,7 +133,7 @@ func deadBroker(t *testing.T, db *testenv.Server, s *setup, table, address strin
 	green(t, p)
 	kill()
 	db.Exec("INSERT INTO " + table + " VALUES (2, 'b')")
-	red(t, p, patience, address, "check")
+	awaitUnhealthy(t, p, patience, address, "check")
 
 	// The first signal waits for stop_timeout at most, the second ends it at once.
 	begun := time.Now()
@@ -150,9 +150,9 @@ func deadBroker(t *testing.T, db *testenv.Server, s *setup, table, address strin
 	holds(t, "the log", p.Log(), "resent at the next start")
 	neat(t, p.Log())
 
-	// It did not stop in order: it asks the broker how things stand before it reads.
+	// After an unclean shutdown, it queries the broker before it reads.
 	p = process.Start(t, s.text())
-	red(t, p, patience, address, "check")
+	awaitUnhealthy(t, p, patience, address, "check")
 	p.Signal(terminate)
 	if code := p.Wait(patience); code != 0 { // stop_timeout is 5 s
 		t.Errorf("exit code %d", code)
@@ -203,7 +203,7 @@ func TestPulsarFaults(t *testing.T) {
 		p := process.Start(t, s.text())
 		p.AwaitReady()
 		db.Exec("INSERT INTO " + table + " VALUES (1, 'a')")
-		red(t, p, patience, topic, "does not exist", "pulsar-admin topics create")
+		awaitUnhealthy(t, p, patience, topic, "does not exist", "pulsar-admin topics create")
 		quiet(t, p, 3*time.Second, 6)
 		p.Stop()
 		neat(t, p.Log())
@@ -246,13 +246,13 @@ func TestPulsarFaults(t *testing.T) {
 		}
 		want := 2 + frozenBroker(t, db, s, table, "no receipt for", b.Pause, b.Resume)
 		if n := pulsarRows(t, b, topic); n != want {
-			t.Errorf("%d messages of %d around a broker that stood still", n, want)
+			t.Errorf("%d messages of %d around a stalled broker", n, want)
 		}
 	})
 }
 
-// frozenBroker runs the program while its broker takes requests and answers none: health says so, and all goes on by itself. It returns how many rows
-// were inserted.
+// frozenBroker runs the program while its broker takes requests and answers none: health says so, and
+// the sink resumes automatically. It returns how many rows were inserted.
 func frozenBroker(t *testing.T, db *testenv.Server, s *setup, table, text string, pause, resume func()) (rows int) {
 	t.Helper()
 	p := process.Start(t, s.text())
@@ -265,9 +265,9 @@ func frozenBroker(t *testing.T, db *testenv.Server, s *setup, table, text string
 	p.Await("the row before", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].Messages > 0 })
 	pause()
 	insert()
-	p.Await("red health", patience, func(r *admin.Report) bool {
+	p.Await("an unhealthy state", patience, func(r *admin.Report) bool {
 		if k := &r.Destinations[0].Sinks[0]; k.Messages == int64(rows) {
-			insert() // it took a moment to stand still
+			insert() // the freeze took a moment
 		}
 		return !r.Healthy() && strings.Contains(faultsOf(r), text)
 	})
@@ -279,8 +279,8 @@ func frozenBroker(t *testing.T, db *testenv.Server, s *setup, table, text string
 	return rows
 }
 
-// TestLostCursors proves that a program whose cursors are lost begins with numbers that the broker has not seen:
-// Pulsar would drop all others in silence.
+// TestLostCursors proves that a program whose cursors are lost begins with sequences that the broker
+// has not seen: Pulsar would silently drop all others.
 func TestLostCursors(t *testing.T) {
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql")
@@ -290,13 +290,13 @@ func TestLostCursors(t *testing.T) {
 	table := s.table(t, db)
 	topic := b.Topic()
 	s.sink = pulsarSink(b, topic, "create: true")
-	for life := range 3 {
+	for round := range 3 {
 		p := process.Start(t, s.text())
 		p.AwaitReady()
-		for i := range 5 - life {
-			db.Exec(fmt.Sprintf("INSERT INTO %s VALUES (%d, 'x')", table, 10*life+i))
+		for i := range 5 - round {
+			db.Exec(fmt.Sprintf("INSERT INTO %s VALUES (%d, 'x')", table, 10*round+i))
 		}
-		p.Await("the rows", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].Messages == int64(5-life) })
+		p.Await("the rows", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].Messages == int64(5-round) })
 		p.Stop()
 		if err := os.RemoveAll(s.meta); err != nil {
 			t.Fatal(err)

@@ -40,8 +40,8 @@ func settled(t *testing.T, db *testenv.Server, p *process.Child) {
 	green(t, p)
 }
 
-// TestSourceRefused proves that a source that cannot be read ends the program
-// with one message that says how to mend it.
+// TestSourceRefused proves that a source that cannot be read ends the program with one message that
+// says how to fix it.
 func TestSourceRefused(t *testing.T) {
 	t.Parallel()
 	db := testenv.NewMySQL(t, "mysql84")
@@ -97,9 +97,9 @@ func TestNoBinlog(t *testing.T) {
 	newSetup(t, db).refused(t, "binary log is off", "set log_bin")
 }
 
-// stopsAt runs the program over statements after which it cannot go on. What lies before them is
-// published, the cursor stays before the fault, and mend lets the next start go on.
-func stopsAt(t *testing.T, db *testenv.Server, change func(s *setup), statements func(table string) []string, wants []string, mend func(s *setup, table string)) {
+// stopsAt runs the program over statements that stop it. Earlier changes are published, the cursor
+// stays before the fault, and fix lets the next start continue.
+func stopsAt(t *testing.T, db *testenv.Server, change func(s *setup), statements func(table string) []string, wants []string, fix func(s *setup, table string)) {
 	s := newSetup(t, db)
 	table := s.table(t, db)
 	if change != nil {
@@ -124,7 +124,7 @@ func stopsAt(t *testing.T, db *testenv.Server, change func(s *setup), statements
 	if r := s.refused(t, wants...); r.code != 1 {
 		t.Errorf("exit code %d", r.code)
 	}
-	mend(s, table)
+	fix(s, table)
 	p = process.Start(t, s.text())
 	p.AwaitReady()
 	db.Exec("INSERT INTO " + table + " VALUES (100, 'after')")
@@ -182,7 +182,7 @@ func TestLogThatCannotBeRead(t *testing.T) {
 	})
 }
 
-// TestPositionGone proves that a position that the source no longer has, or never had, is not passed over.
+// TestPositionGone proves that a position that the source no longer has, or never had, is not skipped.
 func TestPositionGone(t *testing.T) {
 	t.Parallel() // waits most of the time
 	for _, kind := range testenv.ByTier([]string{"mysql84"}, []string{"mysql84", "mariadb"}) {
@@ -204,7 +204,7 @@ func positionGone(t *testing.T, db *testenv.Server) {
 		p.Stop()
 		return s, table
 	}
-	goesOn := func(t *testing.T, s *setup, table string) {
+	resumes := func(t *testing.T, s *setup, table string) {
 		moveTo(t, s, "latest")
 		p := process.Start(t, s.text())
 		p.AwaitReady()
@@ -228,13 +228,13 @@ func positionGone(t *testing.T, db *testenv.Server) {
 		}
 		holds(t, "check", r.out, "ERROR", "purged", "binlog_expire_logs_seconds", "binlogmq cursor set")
 		s.refused(t, "purged", "binlog_expire_logs_seconds", "binlogmq cursor set")
-		goesOn(t, s, table)
+		resumes(t, s, table)
 	})
-	// What on_lost_position says is done: what the source still has is published once, or nothing but what is new.
+	// on_lost_position applies: either the remaining binlog is published once, or only new changes are.
 	policy := func(t *testing.T, s *setup, table string, want ...string) {
 		t.Helper()
 		p := process.Start(t, s.text())
-		p.Await("going on", patience, func(r *admin.Report) bool {
+		p.Await("reading to resume", patience, func(r *admin.Report) bool {
 			return strings.Contains(p.Log(), "position lost; applying") && r.Destinations[0].Connected
 		})
 		db.Exec("INSERT INTO " + table + " VALUES (100, 'after')")
@@ -286,7 +286,7 @@ func positionGone(t *testing.T, db *testenv.Server) {
 			t.Errorf("%d rows", n)
 		}
 	})
-	// Only tables are written to that are not captured: cursors follow the log all the same, and what is purged behind them is not missed.
+	// Only uncaptured tables change. The cursors still advance, so purging the earlier binlog is harmless.
 	t.Run("traffic elsewhere", func(t *testing.T) {
 		s, table := saved(t)
 		elsewhere := db.Database()
@@ -317,8 +317,8 @@ func positionGone(t *testing.T, db *testenv.Server) {
 			t.Errorf("%d rows", n)
 		}
 	})
-	// Numbers and file names are there again, and belong to other transactions.
-	anew := func(t *testing.T) (*setup, string) {
+	// GTIDs and file names are reused for other transactions.
+	resetBinlog := func(t *testing.T) (*setup, string) {
 		begin := "RESET BINARY LOGS AND GTIDS"
 		if db.MariaDB() {
 			begin = "RESET MASTER"
@@ -332,12 +332,12 @@ func positionGone(t *testing.T, db *testenv.Server) {
 		return s, table
 	}
 	t.Run("reset, same numbers", func(t *testing.T) {
-		s, table := anew(t)
+		s, table := resetBinlog(t)
 		s.refused(t, "SOURCE_POSITION_LOST", "binlogmq cursor set")
-		goesOn(t, s, table)
+		resumes(t, s, table)
 	})
 	t.Run("reset, earliest", func(t *testing.T) {
-		s, table := anew(t)
+		s, table := resetBinlog(t)
 		s.more = "on_lost_position: earliest"
 		want := []string{"before"}
 		for range 30 {
@@ -360,7 +360,7 @@ func positionGone(t *testing.T, db *testenv.Server) {
 			neat(t, r.errs)
 			holds(t, "the log", r.errs, "the binlog differs from the one that was read", "binlogmq cursor set")
 		}
-		goesOn(t, s, table)
+		resumes(t, s, table)
 	})
 }
 
@@ -387,15 +387,15 @@ func moveTo(t *testing.T, s *setup, at string) {
 	}
 }
 
-// TestSourceAway proves that a source that does not answer is retried, that health shows it, and that the log stays
+// TestSourceUnreachable proves that a source that does not answer is retried, that health shows it, and that the log stays
 // short meanwhile.
-func TestSourceAway(t *testing.T) {
+func TestSourceUnreachable(t *testing.T) {
 	t.Parallel()
 	t.Run("unknown host", func(t *testing.T) {
 		s := newSetup(t, nil)
 		s.address, s.user, s.password = "no-such-host.invalid:3306", "repl", secret
 		p := process.Start(t, s.text())
-		red(t, p, patience, "no-such-host.invalid", "check address, port")
+		awaitUnhealthy(t, p, patience, "no-such-host.invalid", "check address, port")
 		p.Stop()
 		neat(t, p.Log())
 	})
@@ -405,7 +405,7 @@ func TestSourceAway(t *testing.T) {
 		table := s.table(t, db)
 		db.Stop()
 		p := process.Start(t, s.text())
-		red(t, p, patience, db.Addr, "connection refused", "SOURCE_UNREACHABLE")
+		awaitUnhealthy(t, p, patience, db.Addr, "connection refused", "SOURCE_UNREACHABLE")
 		quiet(t, p, 3*time.Second, 8)
 		db.Restart()
 		p.AwaitReady()
@@ -413,16 +413,16 @@ func TestSourceAway(t *testing.T) {
 		green(t, p)
 		// Once more in the middle.
 		db.Stop()
-		red(t, p, patience, db.Addr)
-		away := since(t, p, false)
+		awaitUnhealthy(t, p, patience, db.Addr)
+		unreachable := since(t, p, false)
 		quiet(t, p, 3*time.Second, 8)
-		if again := since(t, p, false); !again.Equal(away) {
-			t.Errorf("away since %v, then since %v", away, again)
+		if again := since(t, p, false); !again.Equal(unreachable) {
+			t.Errorf("unreachable since %v, then since %v", unreachable, again)
 		}
 		db.Restart()
 		p.AwaitReady()
-		if back := since(t, p, true); back.Before(away) {
-			t.Errorf("away since %v, back since %v", away, back)
+		if back := since(t, p, true); back.Before(unreachable) {
+			t.Errorf("unreachable since %v, back since %v", unreachable, back)
 		}
 		db.Exec("INSERT INTO " + table + " VALUES (2, 'b')")
 		p.Await("the rows", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].Messages == 2 })
@@ -432,12 +432,12 @@ func TestSourceAway(t *testing.T) {
 		if n := len(s.rows(t, "t")); n != 2 {
 			t.Errorf("%d rows", n)
 		}
-		// It stands still, and closes nothing: noticed in the clear and encrypted. Before, there was nothing to read for a while.
+		// After an idle period, the source stalls without closing the connection. That is detected with and without TLS.
 		for i, config := range []string{s.text(), strings.Replace(s.text(), "password:", "tls: { insecure_skip_verify: true }, password:", 1)} {
 			p := process.Start(t, config)
 			green(t, p)
 			db.Pause()
-			red(t, p, patience, db.Addr)
+			awaitUnhealthy(t, p, patience, db.Addr)
 			since(t, p, false)
 			p.Await("the log to say so", patience, func(*admin.Report) bool {
 				return strings.Contains(p.Log(), "no event or heartbeat from "+db.Addr+" for 3s")

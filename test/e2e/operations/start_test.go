@@ -18,8 +18,8 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// TestConfigurationRefused proves that a faulty configuration ends every command with code 2 and one message that
-// names each fault with its place.
+// TestConfigurationRefused proves that a faulty configuration ends every command with code 2 and one
+// message that names each fault with its location.
 func TestConfigurationRefused(t *testing.T) {
 	good := newSetup(t, nil)
 	good.address, good.user, good.password = "127.0.0.1:1", "repl", secret
@@ -109,7 +109,7 @@ func TestCannotBegin(t *testing.T) {
 		s.refused(t, s.meta, fmt.Sprintf("in use by process %d", p.PID()), "meta.file.directory")
 		r := command(t, patience, "yes\n", "cursor", "set", "-c", s.file(t), "--at", "latest")
 		if r.code != 1 {
-			t.Errorf("cursor set beside the running program: exit code %d", r.code)
+			t.Errorf("cursor set alongside the running program: exit code %d", r.code)
 		}
 		holds(t, "cursor set", r.errs, fmt.Sprintf("in use by process %d", p.PID()))
 		neat(t, r.errs)
@@ -132,8 +132,8 @@ func tmpfs(t *testing.T, options string) string {
 	return dir
 }
 
-// TestFullDisk proves I2 while cursors cannot be saved: health is red, what was published is repeated at the worst,
-// and all mends itself once there is room.
+// TestFullDisk proves I2 while cursors cannot be saved: the program is unhealthy, at worst publishes
+// duplicates, and recovers once there is space.
 func TestFullDisk(t *testing.T) {
 	db := testenv.MySQL(t, "mysql")
 	s := newSetup(t, db)
@@ -146,7 +146,7 @@ func TestFullDisk(t *testing.T) {
 	filler := filepath.Join(s.meta, "filler")
 	fill(t, filler)
 	db.Exec("INSERT INTO " + table + " VALUES (2, 'b')")
-	red(t, p, patience, s.meta, "no space left", "free disk space in")
+	awaitUnhealthy(t, p, patience, s.meta, "no space left", "free disk space in")
 	p.Await("an ageing cursor", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].CursorAge > 1 })
 	quiet(t, p, 2*time.Second, 3)
 	p.Kill()
@@ -173,7 +173,7 @@ func TestFullDisk(t *testing.T) {
 	p.AwaitReady()
 	fill(t, filler)
 	db.Exec("INSERT INTO " + table + " VALUES (3, 'c')")
-	red(t, p, patience, "no space left")
+	awaitUnhealthy(t, p, patience, "no space left")
 	p.Signal(terminate)
 	// Saving is retried until stop_timeout, so the number of warnings varies.
 	code := p.Wait(patience)
@@ -200,8 +200,8 @@ func fill(t *testing.T, path string) {
 	}
 }
 
-// TestDamagedCursor: a file that somebody edited is refused, and cursor set replaces it.
-func TestDamagedCursor(t *testing.T) {
+// TestCorruptCursor: a file that somebody edited is refused, and cursor set replaces it.
+func TestCorruptCursor(t *testing.T) {
 	db := testenv.MySQL(t, "mysql")
 	s := newSetup(t, db)
 	table := s.table(t, db)

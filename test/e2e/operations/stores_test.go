@@ -17,9 +17,9 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// TestSkipAndMoveI5: a destination passes over one transaction that it cannot publish, and over nothing else; numbers go
-// on as they would have, in each start; and cursors move from one store to another with all that. The same commands work on both stores and refuse while
-// somebody owns the destination.
+// TestSkipAndMoveI5: a destination skips exactly one unpublishable transaction, and later sequences
+// are the same at every start. All of that survives moving the cursors to another store. The commands
+// work on both stores, and refuse while the destination has an owner.
 func TestSkipAndMoveI5(t *testing.T) {
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql84")
@@ -77,7 +77,7 @@ func TestSkipAndMoveI5(t *testing.T) {
 			return len(d.Sinks) == 1 && d.Sinks[0].Messages == rows && d.Skipped == skipped
 		})
 		if r := run(config, 1, "skip", "--gtid", gtid, "--yes"); !strings.Contains(r.errs, "STATE_IN_USE") {
-			t.Errorf("skip beside the running program: %s", r.errs)
+			t.Errorf("skip alongside the running program: %s", r.errs)
 		}
 		p.Stop()
 		got := s.rows(t, "t")
@@ -117,14 +117,14 @@ func TestSkipAndMoveI5(t *testing.T) {
 		holds(t, "a GTID that is not there", run(config, 1, "skip", "--gtid", far, "--yes").errs, "stops reading before transaction")
 		run(config, 0, "skip", "--gtid", gtid, "--yes")
 		holds(t, "cursor show", run(config, 0, "show").out, gtid)
-		total(config, 2, 1) // the row behind it, and a new one
+		total(config, 2, 1) // the row after it, and a new one
 		if got := s.rows(t, "t")[before:]; len(got) != 2 {
-			t.Errorf("%d rows behind the skipped transaction", len(got))
+			t.Errorf("%d rows after the skipped transaction", len(got))
 		}
 		total(config, 1, 0) // started again: all as usual
 		holds(t, "skip of what is passed", run(config, 1, "skip", "--gtid", gtid, "--yes").errs, "nothing to skip")
 	}
-	// The numbers have no gap but the skipped transactions' own, and no new epoch began.
+	// The sequences have no gap but the skipped transactions' own, and no new epoch began.
 	rows := s.rows(t, "t")
 	first, last := rows[0].Headers["seq"], rows[len(rows)-1].Headers["seq"]
 	a, err1 := strconv.ParseInt(first, 10, 64)

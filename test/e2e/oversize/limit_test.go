@@ -139,7 +139,7 @@ func TestLimitLowered(t *testing.T) {
 			t.Errorf("%s: %d messages, %d and %d of %d rows", o.name, len(msgs), rows[2], rows[3], len(s.rows[2]))
 		}
 	}
-	// What a loop would say, it would say again and again; the backoff says a thing at its 1st, 2nd, 4th ... repetition.
+	// A retry loop would log repeatedly, at its 1st, 2nd, 4th ... attempt.
 	if n := strings.Count(log, "\n"); n > 150 {
 		t.Errorf("%d lines of log", n)
 	}

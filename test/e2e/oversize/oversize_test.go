@@ -103,8 +103,8 @@ func (o *outlet) read(t testing.TB, topic string) (msgs []workload.Message) {
 	return msgs
 }
 
-// join puts parts together as docs/formats.md tells consumers to. Where messages may be repeated, a
-// part that is held already is left out.
+// join reassembles parts as docs/formats.md describes. Where messages may be repeated, a part that is
+// held already is left out.
 func join(t testing.TB, msgs []workload.Message, repeats bool) (out []workload.Message, parts int) {
 	t.Helper()
 	type pending struct {
@@ -361,8 +361,9 @@ func kills() int {
 	return testenv.ByTier(2, 3)
 }
 
-// TestLargeRowsKilled proves I4, I5 and I7 for messages above the limit: rows of 0.5 to 20 MB, with the program killed while
-// their parts are on their way, arrive once and in order in every kind of sink, and what the parts make is what the source has.
+// TestLargeRowsKilled proves I4, I5 and I7 for messages above the limit: rows of 0.5 to 20 MB, with
+// the program killed while their parts are in flight, arrive once and in order in every kind of sink,
+// and the reassembled rows match the source.
 func TestLargeRowsKilled(t *testing.T) {
 	db, k, b := testenv.MySQL(t, "mysql84"), testenv.Kafka(t), testenv.Pulsar(t)
 	s := newSource(t, db)
@@ -417,7 +418,7 @@ func TestLargeRowsKilled(t *testing.T) {
 		s.put(1, s.rng.IntN(1_500_000), s.rng.IntN(1_000_000))
 	}
 	if inMidst == 0 {
-		t.Error("no kill came while a row's parts were on their way")
+		t.Error("no kill came while a row's parts were in flight")
 	}
 	s.put(3, 1_000_000, 500_000) // an update holds what was before, too
 	s.remove(3)

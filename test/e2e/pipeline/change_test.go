@@ -20,25 +20,26 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// told is a message with the codec that wrote it.
-type told struct {
+// codecMessage is a message with the codec that wrote it.
+type codecMessage struct {
 	workload.Message
 	codec    string
 	seq, sub int64
 }
 
-// history reads everything that targets hold and checks that each change is there once, with numbers that
-// rise along each partition; it rebuilds the tables in the order of the numbers, over all topics and partitions.
+// history reads everything that targets hold and checks that each change is there once, with sequences
+// that rise along each partition; it rebuilds the tables in the order of the sequences, over all
+// topics and partitions.
 func (r *run) history(ws []*workload.Writer, targets ...target) {
 	r.t.Helper()
-	var all []told
+	var all []codecMessage
 	at := map[string]string{} // gtid, row, sub -> where
 	rows := map[string]bool{}
 	for _, to := range targets {
 		for _, table := range workload.Tables {
-			last := map[int32]told{}
+			last := map[int32]codecMessage{}
 			for _, m := range to.read(r.t, table.Name) {
-				x := told{Message: m, codec: to.codec()}
+				x := codecMessage{Message: m, codec: to.codec()}
 				var err error
 				if x.seq, err = strconv.ParseInt(m.Headers["seq"], 10, 64); err != nil {
 					r.t.Fatal(err)
@@ -64,7 +65,7 @@ func (r *run) history(ws []*workload.Writer, targets ...target) {
 			}
 		}
 	}
-	slices.SortFunc(all, func(a, b told) int {
+	slices.SortFunc(all, func(a, b codecMessage) int {
 		if a.seq != b.seq {
 			return int(min(max(a.seq-b.seq, -1), 1))
 		}
@@ -90,7 +91,8 @@ func (r *run) history(ws []*workload.Writer, targets ...target) {
 	r.t.Logf("%d row changes committed, %d messages", committed, len(all))
 }
 
-// noise changes rows of a table that nobody checks, until stop is called: what is captured or not changes all numbers.
+// noise changes rows of a table that nobody checks, until stop is called: whether it is captured
+// changes all ordinals.
 func (r *run) noise() (stop func()) {
 	r.db.Exec("CREATE TABLE `" + r.schema + "`.noise (id INT PRIMARY KEY AUTO_INCREMENT, v INT)")
 	c := r.db.Connect(r.schema)

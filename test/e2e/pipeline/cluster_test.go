@@ -35,7 +35,7 @@ type member struct {
 	store, kafka *toxiproxy.Proxy
 }
 
-// clusterNodes is how many processes there are, when none is away.
+// clusterNodes is how many processes there are, when none is down.
 const clusterNodes = 3
 
 // clusterRun is a cluster that publishes the same tables twice, as two destinations.
@@ -57,10 +57,10 @@ func newClusterRun(t *testing.T, store string) *clusterRun {
 	c := &clusterRun{rng: rand.New(rand.NewPCG(*seed, 77)), tookOver: map[string][]time.Duration{}}
 	// A listener for each process, so that each can be cut off alone.
 	listeners, advertised, protocols := "listeners=CLIENT://127.0.0.1:@PORT@,CONTROLLER://127.0.0.1:@CONTROLLER@", "advertised.listeners=CLIENT://127.0.0.1:@PORT@", "listener.security.protocol.map=CLIENT:PLAINTEXT,CONTROLLER:PLAINTEXT"
-	var front, behind [clusterNodes]string
+	var front, backend [clusterNodes]string
 	for i := range clusterNodes {
-		front[i], behind[i] = process.FreeAddress(t), process.FreeAddress(t)
-		listeners += fmt.Sprintf(",LINK%d://%s", i, behind[i])
+		front[i], backend[i] = process.FreeAddress(t), process.FreeAddress(t)
+		listeners += fmt.Sprintf(",LINK%d://%s", i, backend[i])
 		advertised += fmt.Sprintf(",LINK%d://%s", i, front[i])
 		protocols += fmt.Sprintf(",LINK%d:PLAINTEXT", i)
 	}
@@ -77,7 +77,7 @@ func newClusterRun(t *testing.T, store string) *clusterRun {
 		m := &member{name: string(rune('a' + i))}
 		m.store = startLink(t, "state of "+m.name, "127.0.0.1:0", server)
 		c.canal = append(c.canal, process.FreeAddress(t))
-		m.kafka = startLink(t, "kafka of "+m.name, front[i], behind[i])
+		m.kafka = startLink(t, "kafka of "+m.name, front[i], backend[i])
 		m.config = fmt.Sprintf(`
 deployment: test
 meta: { %s: %q, node: %s, rebalance_delay: 1s }, save_interval: 200ms }
@@ -206,10 +206,10 @@ func (c *clusterRun) round(fault, name string) {
 	case cutStore:
 		after = deaf(c.t, old.store)
 	case cutBroker:
-		mend := deaf(c.t, old.kafka)
+		heal := deaf(c.t, old.kafka)
 		time.Sleep(time.Second + time.Duration(c.rng.IntN(2000))*time.Millisecond)
 		old, moves = c.await(name, nil), false
-		mend()
+		heal()
 	case restartStore:
 		moves = false
 		stop, start := func() { c.zoo.Kill(1) }, func() { c.zoo.Start() }
@@ -229,7 +229,7 @@ func (c *clusterRun) round(fault, name string) {
 			if err == nil {
 				break
 			}
-			if time.Now().After(end) { // after the round before, ZooKeeper or the node may be away for a moment
+			if time.Now().After(end) { // after the round before, ZooKeeper or the node may be unreachable for a moment
 				c.t.Fatalf("seed %d: %s: %v", *seed, at, err)
 			}
 		}
@@ -244,7 +244,7 @@ func (c *clusterRun) round(fault, name string) {
 	c.tookOver[fault] = append(c.tookOver[fault], took)
 	after()
 	if fault != leave {
-		for _, m := range c.members { // whoever was away comes back
+		for _, m := range c.members { // restart the stopped nodes
 			if m.Child == nil {
 				m.Child = process.Start(c.t, m.config)
 			}
@@ -261,21 +261,21 @@ type consumer struct {
 	ended  sync.WaitGroup
 
 	mu       sync.Mutex
-	seen     map[place]bool // row changes that have come
-	last     place
+	seen     map[rowPosition]bool // row changes that have come
+	last     rowPosition
 	repeated int64
 	batches  int64 // rolled back with their connection
 	err      error
 }
 
-// place is where a row change stands in the log: that of its event, and the row's index in it.
-type place struct {
+// rowPosition is a row change's binlog position: that of its event, and the row's index in it.
+type rowPosition struct {
 	file   string
 	offset int64
 	row    int
 }
 
-func (p place) compare(q place) int {
+func (p rowPosition) compare(q rowPosition) int {
 	return cmp.Or(strings.Compare(p.file, q.file), cmp.Compare(p.offset, q.offset), cmp.Compare(p.row, q.row))
 }
 
@@ -294,7 +294,7 @@ func (c *clusterRun) consume(name string) *consumer {
 		c.t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &consumer{t: c.t, c: cl, cancel: cancel, seen: map[place]bool{}}
+	s := &consumer{t: c.t, c: cl, cancel: cancel, seen: map[rowPosition]bool{}}
 	if err := errors.Join(cl.Connect(ctx), cl.Subscribe(ctx, c.schema+`\..*`)); err != nil {
 		c.t.Fatal(err)
 	}
@@ -349,12 +349,12 @@ func (s *consumer) follow(ctx context.Context) error {
 	}
 }
 
-// add notes rows: what comes for the first time is behind all that has come.
+// add records rows. Each new row must follow all earlier ones.
 func (s *consumer) add(e *client.Entry, rows int) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range rows {
-		p := place{e.Header.File, e.Header.Offset, i}
+		p := rowPosition{e.Header.File, e.Header.Offset, i}
 		if s.seen[p] {
 			s.repeated++
 			continue
@@ -367,7 +367,7 @@ func (s *consumer) add(e *client.Entry, rows int) error {
 	return nil
 }
 
-// settled says whether everything up to the log's end is acknowledged, by the sink and by the client.
+// settled says whether everything up to the binlog's end is acknowledged, by the sink and by the client.
 func (c *clusterRun) settled(name, file string, offset int64) bool {
 	for _, m := range c.members {
 		if m.Child == nil {

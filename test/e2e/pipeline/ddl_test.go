@@ -19,8 +19,9 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// A step is a statement with what is to be published of it; rows of the next generation follow it. $ stands for the captured
-// database, % for one that is not captured, and what is in a list is in the header tables, with the actions and kinds of codec.AppendTables.
+// A step is a statement with what is to be published of it; rows of the next round follow it. $ stands
+// for the captured database, % for one that is not captured, and what is in a list is in the header
+// tables, with the actions and kinds of codec.AppendTables.
 type step struct {
 	sql     string
 	maria   string // on MariaDB, if not the same
@@ -93,8 +94,10 @@ func listed(t *testing.T, header string) string {
 	return strings.Join(out, "; ")
 }
 
-// TestStatementsInOrder proves I3 and I4 of statements: each is published once, with all that it is about, between the rows before and behind it, whatever topics and
-// partitions they lie in: by the numbers over all topics, by the lines of a file, and TRUNCATE within its partition. No secret is published, logged or kept.
+// TestStatementsInOrder proves I3 and I4 of statements: each is published once, with all that it is
+// about, between the rows before and after it, in any topic or partition: by sequence across all
+// topics, by the lines of a file, and TRUNCATE within its partition. No secret is published, logged or
+// kept.
 func TestStatementsInOrder(t *testing.T) {
 	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mariadb", "mysql97", "mariadb11"}) {
@@ -159,10 +162,10 @@ destinations:
 				return all
 			}
 			for _, sink := range []string{"", ".dbz"} {
-				check.ordered(read(sink+".item"), read(sink+".ddl"), false)
+				check.inOrder(read(sink+".item"), read(sink+".ddl"), false)
 			}
 			lines := &fileTarget{file, "maxwell"}
-			check.ordered(lines.lines(t, func(topic string) bool { return topic == "item" }), lines.lines(t, func(topic string) bool { return topic == "ddl" }), true)
+			check.inOrder(lines.lines(t, func(topic string) bool { return topic == "item" }), lines.lines(t, func(topic string) bool { return topic == "ddl" }), true)
 			all := lines.lines(t, func(topic string) bool { return topic == "item" || topic == "ddl" })
 			if !slices.IsSortedFunc(all, func(a, b workload.Message) int { return number(t, a) - number(t, b) }) {
 				t.Error("I4: the lines of one file are not in order")
@@ -186,14 +189,14 @@ func number(t *testing.T, m workload.Message) int {
 	return n
 }
 
-// ordered checks the messages of a sink: rows of generations in order, and between them the statements.
-func (s *statements) ordered(rows, ddl []workload.Message, all bool) {
+// inOrder checks the messages of a sink: the rounds of rows in order, and between them the statements.
+func (s *statements) inOrder(rows, ddl []workload.Message, all bool) {
 	s.t.Helper()
-	type told struct {
+	type published struct {
 		seq, sub int
 		what     string
 	}
-	var got []told
+	var got []published
 	last := map[int32]int{}
 	for _, m := range rows {
 		var v struct {
@@ -211,23 +214,23 @@ func (s *statements) ordered(rows, ddl []workload.Message, all bool) {
 		last[m.Partition] = seq
 		switch d := v.Data.(type) {
 		case []any: // canal-json
-			got = append(got, told{seq, 0, "rows " + d[0].(map[string]any)["gen"].(string)})
+			got = append(got, published{seq, 0, "rows " + d[0].(map[string]any)["gen"].(string)})
 		case map[string]any: // maxwell
-			got = append(got, told{seq, 0, fmt.Sprint("rows ", d["gen"])})
+			got = append(got, published{seq, 0, fmt.Sprint("rows ", d["gen"])})
 		default:
 			if v.Op == "t" {
 				if m.Key != nil || m.Headers["sub"] != "1" || m.Headers["row"] != "" {
 					s.t.Errorf("TRUNCATE with key %q, headers %v", m.Key, m.Headers)
 				}
-				got = append(got, told{seq, 1, "emptied"})
+				got = append(got, published{seq, 1, "emptied"})
 				continue
 			}
-			got = append(got, told{seq, 0, fmt.Sprint("rows ", v.After.Gen)})
+			got = append(got, published{seq, 0, fmt.Sprint("rows ", v.After.Gen)})
 		}
 	}
 	partitions := len(last)
 	if !all && partitions < 2 {
-		s.t.Errorf("rows lie in %d partitions: that proves little", partitions)
+		s.t.Errorf("rows are in %d partitions: that proves little", partitions)
 	}
 	for _, m := range ddl {
 		about := listed(s.t, m.Headers["tables"])
@@ -237,9 +240,9 @@ func (s *statements) ordered(rows, ddl []workload.Message, all bool) {
 		if m.Partition > 0 {
 			s.t.Errorf("a statement in partition %d", m.Partition)
 		}
-		got = append(got, told{number(s.t, m), 0, s.statement(m) + " | " + about})
+		got = append(got, published{number(s.t, m), 0, s.statement(m) + " | " + about})
 	}
-	slices.SortStableFunc(got, func(a, b told) int { return cmp.Or(a.seq-b.seq, a.sub-b.sub) })
+	slices.SortStableFunc(got, func(a, b published) int { return cmp.Or(a.seq-b.seq, a.sub-b.sub) })
 	var want []string
 	want = append(want, slices.Repeat([]string{"rows 0"}, 7)...)
 	for i, st := range steps {

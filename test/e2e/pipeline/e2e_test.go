@@ -30,7 +30,7 @@ func TestMain(m *testing.M) {
 		*seed = uint64(time.Now().UnixNano())
 	}
 	fmt.Printf("workload seed %d\n", *seed)
-	// A link of Toxiproxy's may stay behind where a fault has ended it in the middle of a chunk.
+	// Toxiproxy may leak a link that a fault ended in the middle of a chunk.
 	const proxy = "github.com/Shopify/toxiproxy/v2"
 	leak.Main(m, goleak.IgnoreAnyFunction(proxy+".(*ToxicLink).read"), goleak.IgnoreAnyFunction(proxy+".(*ToxicLink).write"),
 		goleak.IgnoreAnyFunction(proxy+"/toxics.(*ToxicStub).Run"))
@@ -169,7 +169,7 @@ func targets(t *testing.T, name string) target {
 	return &fileTarget{filepath.Join(t.TempDir(), "out.jsonl"), "canal-json"}
 }
 
-// perDatabase runs f for each database beside the others: much of it is waiting.
+// perDatabase runs f for all databases concurrently, because it mostly waits.
 func perDatabase(t *testing.T, databases []string, f func(t *testing.T, db string)) {
 	t.Parallel()
 	for _, db := range databases {
@@ -201,8 +201,8 @@ func TestEveryChangeOnceInOrder(t *testing.T) {
 	})
 }
 
-// TestStopAndRestart proves I2, I5 and I7: stopped in order or killed in the middle of the work, over and over,
-// the program loses nothing, and what it repeats has the numbers it had.
+// TestStopAndRestart proves I2, I5 and I7: repeated graceful shutdowns and kills under load lose
+// nothing, and duplicates keep their sequences.
 func TestStopAndRestart(t *testing.T) {
 	perDatabase(t, databases, func(t *testing.T, db string) {
 		for _, to := range testenv.ByTier([]string{"kafka", "pulsar-wire", "file"}, kinds(db)) {
@@ -240,8 +240,8 @@ func TestStopAndRestart(t *testing.T) {
 	})
 }
 
-// TestOneDeadSinkDoesNotStopTheOther proves that sinks are independent, and that
-// the one that was away catches up (I3).
+// TestOneDeadSinkDoesNotStopTheOther proves that sinks are independent, and that the one that was
+// unreachable catches up (I3).
 func TestOneDeadSinkDoesNotStopTheOther(t *testing.T) {
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql")

@@ -118,7 +118,7 @@ func (p *pair) makeOrigin(rng *rand.Rand, n int) (all []*txn) {
 	return all
 }
 
-// server is who wrote it first: on MariaDB two take turns in each domain.
+// server is the server that wrote it first: on MariaDB two take turns in each domain.
 func (x *txn) server() int { return 77 + x.seq/5%2 }
 
 func (x *txn) gtid(mariaDB bool) string {
@@ -138,7 +138,7 @@ func (p *pair) commit(db *testenv.Server, all ...*txn) {
 	for _, x := range all {
 		if db.MariaDB() {
 			p.exec(c, fmt.Sprintf("SET gtid_domain_id=%d, server_id=%d", x.stream+1, x.server()))
-			p.exec(c, fmt.Sprintf("SET gtid_seq_no=%d", x.seq)) // is looked at with the domain of before
+			p.exec(c, fmt.Sprintf("SET gtid_seq_no=%d", x.seq)) // validated against the previous domain
 		} else {
 			p.exec(c, "SET GTID_NEXT='"+x.gtid(false)+"'")
 			last = "SET GTID_NEXT=AUTOMATIC"
@@ -233,7 +233,7 @@ func sent(c *process.Child, rows int64) {
 	})
 }
 
-// saved waits until the cursors tell of all that is acknowledged.
+// saved waits until the cursors cover all that is acknowledged.
 func saved(c *process.Child) {
 	c.Await("cursors that are saved", patience, func(r *admin.Report) bool {
 		return !slices.ContainsFunc(r.Destinations[0].Sinks, func(s admin.Sink) bool { return s.CursorAge != 0 })
@@ -261,9 +261,9 @@ const movedText = "source server changed; realigning cursors"
 // gtidKinds has a server of each GTID flavor.
 var gtidKinds = []string{"mysql84", "mariadb"}
 
-// TestFailoverAndBack proves I5 and I7: from one server to another, which holds the same transactions in another order, and some of its own
-// between them, and back, with the sinks' cursors at different places, one of them inside a transaction, and under kills: each
-// change is there once. A server that lacks what is published is refused.
+// TestFailoverAndBack proves I5 and I7 for a failover and back, with kills. The second server orders
+// the transactions differently and adds its own. The cursors are at different positions, one inside a
+// transaction. Each change is published once. A server that lacks published changes is rejected.
 func TestFailoverAndBack(t *testing.T) {
 	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mariadb"}, gtidKinds) {
@@ -284,7 +284,7 @@ func TestFailoverAndBack(t *testing.T) {
 			p.commit(one, first...)
 			p.r.settle(c)
 			c.Stop()
-			// The second sink stays behind; the first one stops inside a transaction, at a row too large for it.
+			// The second sink lags; the first one stops inside a transaction, at a row too large for it.
 			more := p.makeOrigin(rng, 20)
 			inside := p.make(0, 1)[0]
 			inside.rows, inside.large = 8, 4
@@ -295,7 +295,7 @@ func TestFailoverAndBack(t *testing.T) {
 			c = process.Start(t, p.alone())
 			<-c.Ended()
 			if out := p.r.binlogmq("cursor", "show"); !strings.Contains(out, "progress    4 in the next transaction") || !strings.Contains(out, inside.gtid(maria)) {
-				t.Fatalf("the sink does not stand inside the transaction:\n%s", out)
+				t.Fatalf("the sink is not inside the transaction:\n%s", out)
 			}
 			p.r.config = strings.Replace(strings.Replace(p.r.config, "16KiB", "64KiB", 1), "save_interval: 1h", "save_interval: 50ms", 1)
 
@@ -311,7 +311,7 @@ func TestFailoverAndBack(t *testing.T) {
 				c = process.Start(t, p.r.config)
 			}
 			late := p.makeOrigin(rng, 1)
-			p.commit(two, late...) // or the log may end with what is done already, which the server does not send
+			p.commit(two, late...) // or the binlog may end with what is done already, which the server does not send
 			p.r.settle(c)
 			saved(c)
 			later := append(p.makeOrigin(rng, 30), p.make(2, 10)...)
@@ -324,7 +324,7 @@ func TestFailoverAndBack(t *testing.T) {
 			c = process.Start(t, p.r.config)
 			<-c.Ended()
 			if !strings.Contains(c.Log(), "lacks transactions that have been published") {
-				t.Errorf("gone on without what is published:\n%s", c.Log())
+				t.Errorf("continued on a server that lacks published changes:\n%s", c.Log())
 			}
 			p.commit(one, mixed(rng, maria, locals, late, later)...)
 			c = process.Start(t, p.r.config)
@@ -342,9 +342,10 @@ func TestFailoverAndBack(t *testing.T) {
 	}
 }
 
-// TestFailoverForthAndBack proves I5 and I7: the server dies in the middle of a large transaction that is being read, and the next address of the
-// group has other transactions before that one. The running program goes on there by itself; it is killed, and finds the first server again, which has
-// everything by then, in an order of its own; that one dies once more, and the program is killed while it changes over. Each change is there once.
+// TestFailoverForthAndBack proves I5 and I7. The server dies while a large transaction is read, and
+// the program fails over to one that has other transactions first. After a kill it returns to the
+// first server, which by then has everything in its own order. That one dies again, and the program is
+// killed during the failover. Each change is published once.
 func TestFailoverForthAndBack(t *testing.T) {
 	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql84"}, gtidKinds) {
@@ -375,7 +376,7 @@ func TestFailoverForthAndBack(t *testing.T) {
 			later := p.makeOrigin(rng, 5)
 			p.commit(two, later...)
 			p.r.settle(c)
-			begunAnew := strings.Contains(c.Log(), "restarting destination")
+			restarted := strings.Contains(c.Log(), "restarting destination")
 			more := append(p.makeOrigin(rng, 30), p.make(2, 5)...)
 			p.commit(two, more...)
 			time.Sleep(time.Duration(rng.IntN(100)) * time.Millisecond)
@@ -398,16 +399,16 @@ func TestFailoverForthAndBack(t *testing.T) {
 			c = process.Start(t, p.r.config)
 			p.commit(two, p.makeOrigin(rng, 5)...)
 			p.r.settle(c)
-			t.Logf("seed %d; begun anew by itself: %t", *seed, begunAnew)
+			t.Logf("seed %d; restarted automatically: %t", *seed, restarted)
 			c.Stop()
 			p.once()
 		})
 	}
 }
 
-// TestFailoverTransactional proves I5 and I7 for transactions of Kafka's: where the cursors say all that is committed, a server that dies and a
-// program that is killed while it changes over lose and double nothing. Where they do not, the program refuses to go on with another server, and
-// does so once it has finished with the former one.
+// TestFailoverTransactional proves I5 and I7 for Kafka transactions. If the cursors cover all
+// committed messages, a kill during a failover loses and duplicates nothing. Otherwise, the program
+// refuses the new server until it has finished on the former one.
 func TestFailoverTransactional(t *testing.T) {
 	testenv.FullOnly(t) // the quick tier fails over with sequenced delivery
 	t.Parallel()
@@ -451,7 +452,7 @@ func TestFailoverTransactional(t *testing.T) {
 	c = process.Start(t, onlyOne)
 	<-c.Ended()
 	if !strings.Contains(c.Log(), "which may order transactions differently") {
-		t.Errorf("gone on with another server:\n%s", c.Log())
+		t.Errorf("continued on another server:\n%s", c.Log())
 	}
 	one.Kill()
 	c = process.Start(t, p.r.config)

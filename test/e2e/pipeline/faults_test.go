@@ -21,16 +21,16 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// flakyLink forwards connections to an address and cuts each one after a random number of bytes from there,
-// also in the middle of a packet, until it is mended. It returns where it listens.
-func flakyLink(t *testing.T, to string) (addr string, cuts *atomic.Int64, mend func()) {
+// flakyLink forwards connections to an address and cuts each one after a random number of bytes from
+// there, also in the middle of a packet, until it is fixed. It returns where it listens.
+func flakyLink(t *testing.T, to string) (addr string, cuts *atomic.Int64, heal func()) {
 	t.Helper()
 	rng := rand.New(rand.NewPCG(*seed, 3))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var mended atomic.Bool
+	var healed atomic.Bool
 	var wg sync.WaitGroup
 	cuts = &atomic.Int64{}
 	ctx, cancel := context.WithCancel(context.Background())
@@ -57,7 +57,7 @@ func flakyLink(t *testing.T, to string) (addr string, cuts *atomic.Int64, mend f
 				return
 			}
 			most := 50_000 + rng.Int64N(1<<20)
-			if mended.Load() {
+			if healed.Load() {
 				most = math.MaxInt64
 			}
 			wg.Go(func() { forward(in, most) })
@@ -68,7 +68,7 @@ func flakyLink(t *testing.T, to string) (addr string, cuts *atomic.Int64, mend f
 		cancel()
 		wg.Wait()
 	})
-	return l.Addr().String(), cuts, func() { mended.Store(true) }
+	return l.Addr().String(), cuts, func() { healed.Store(true) }
 }
 
 // TestLinkCutI4I7: the dump threads are killed over and over, in transactions far larger than the ring, the
@@ -92,7 +92,7 @@ func TestLinkCutI4I7(t *testing.T) {
 			r.config = strings.Replace(r.config, "ring: { bytes: 1MiB, events: 24 }", "ring: { bytes: 1MiB, events: 16 }\n    detach_after: 200ms", 1)
 			r.config = strings.Replace(r.config, "save_interval: 200ms", "save_interval: 0s", 1)
 			r.config += fmt.Sprintf("      - name: second\n        codec: maxwell\n        window: 1MiB\n        %s\n", second.sink())
-			link, broken, mend := flakyLink(t, db.Addr)
+			link, broken, heal := flakyLink(t, db.Addr)
 			r.config = strings.Replace(r.config, db.Addr, link, 1)
 			p := process.Start(t, r.config)
 			p.AwaitReady()
@@ -109,7 +109,7 @@ func TestLinkCutI4I7(t *testing.T) {
 					}
 				}
 			})
-			mend()
+			heal()
 			r.settle(p)
 			p.Stop()
 			t.Logf("%d connections cut, %d dump threads and %d programs killed", broken.Load(), cuts, kills)
@@ -122,7 +122,7 @@ func TestLinkCutI4I7(t *testing.T) {
 	}
 }
 
-// TestDatabaseCrash: the source is killed while rows of it are on their way, and comes back.
+// TestDatabaseCrash: the source is killed while its rows are in flight, and comes back.
 func TestDatabaseCrash(t *testing.T) {
 	testenv.FullOnly(t) // the connector's TestServerRestart kills a source in the quick tier
 	perDatabase(t, databases, func(t *testing.T, kind string) {

@@ -37,7 +37,7 @@ func (r *run) nodes(store string, names ...string) []*node {
 		server = testenv.ZooKeeper(r.t).Servers[0]
 		section = "zookeeper: { root: /binlogmq-test/" + testenv.Name(r.t) + ", session_timeout: 4s, servers"
 	}
-	// Replicas of one source, of this test and of others beside it: each has an id of its own.
+	// Every replica of the source, in this test and concurrent ones, needs its own ID.
 	first := 1_000_000_000 + rand.Int64N(1_000_000_000)
 	var all []*node
 	for i, name := range names {
@@ -66,8 +66,8 @@ func startLink(t *testing.T, name, from, to string) *toxiproxy.Proxy {
 	return p
 }
 
-// deaf lets requests on a link vanish, and nobody is told.
-func deaf(t *testing.T, link *toxiproxy.Proxy) (mend func()) {
+// deaf silently drops the requests on a link.
+func deaf(t *testing.T, link *toxiproxy.Proxy) (heal func()) {
 	t.Helper()
 	if _, err := link.Toxics.AddToxicJson(strings.NewReader(`{"name":"hole","type":"timeout","stream":"upstream","attributes":{"timeout":0}}`)); err != nil {
 		t.Fatal(err)
@@ -98,19 +98,19 @@ func owner(t *testing.T, all []*node) (*node, []*node) {
 	}
 }
 
-// ownerAndStandby waits until one of two nodes owns the destination, in an epoch behind the given one, and the other stands by. A busy machine may
-// cost an owner its session at any time.
-func ownerAndStandby(t *testing.T, all []*node, behind int64) (own, other *node, epoch int64) {
+// ownerAndStandby waits until one of two nodes owns the destination, in a lease term after the given
+// one, and the other stands by. A busy machine may cost an owner its session at any time.
+func ownerAndStandby(t *testing.T, all []*node, afterTerm int64) (own, other *node, term int64) {
 	t.Helper()
 	for end := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
 		own, others := owner(t, all)
 		o, ok := own.Report()
 		s, also := others[0].Report()
-		if ok && also && owns(&o) && o.Destinations[0].Epoch > behind && s.Destinations[0].State == admin.Standby {
+		if ok && also && owns(&o) && o.Destinations[0].Epoch > afterTerm && s.Destinations[0].State == admin.Standby {
 			return own, others[0], o.Destinations[0].Epoch
 		}
 		if time.Now().After(end) {
-			t.Fatalf("no owner in an epoch behind %d beside one that stands by: %+v and %+v", behind, o.Destinations, s.Destinations)
+			t.Fatalf("no owner in a term after %d with a standby: %+v and %+v", afterTerm, o.Destinations, s.Destinations)
 		}
 	}
 }
@@ -127,8 +127,9 @@ func setting[T any](t *testing.T, name string, otherwise T, parse func(string) (
 	return v
 }
 
-// TestTwoNodesI8 proves I8 with the whole program, twice: the owner is frozen past its lease, or cut off from the state store alone, the other
-// node takes over, and the old owner comes back beside it while rows are written. An ordinary consumer finds every change once, in order.
+// TestTwoNodesI8 proves I8 with the whole program, twice: the owner is frozen past its lease, or cut
+// off from the state store alone, the other node takes over, and the old owner comes back alongside it
+// while rows are written. An ordinary consumer finds every change once, in order.
 //
 // BINLOGMQ_LEASE_ROUNDS and BINLOGMQ_LEASE_PAUSE make it longer.
 func TestTwoNodesI8(t *testing.T) {
@@ -143,21 +144,21 @@ func TestTwoNodesI8(t *testing.T) {
 			r := newRun(t, testenv.MySQL(t, "mysql"), targets(t, kind))
 			ws := r.writers(500)
 			all := r.nodes(store, "a", "b")
-			// A destination begins at the log's end, which its first owner must have seen before anything is written.
+			// A destination begins at the binlog's end, which its first owner must have seen before anything is written.
 			first, _ := owner(t, all)
 			first.Await("the source", patience, func(rep *admin.Report) bool { return rep.Destinations[0].Connected })
 			stop := r.writeOn(ws, pause/testenv.ByTier[time.Duration](40, 150)) // a long form writes no more than a short one can read back
-			epoch := int64(0)
+			term := int64(0)
 			for round := range rounds {
-				old, next, now := ownerAndStandby(t, all, epoch)
-				epoch = now
+				old, next, now := ownerAndStandby(t, all, term)
+				term = now
 				came := time.Now().Add(pause)
 				frozen := round%2 == 0
-				mend := func() { old.Signal(syscall.SIGCONT) }
+				heal := func() { old.Signal(syscall.SIGCONT) }
 				if frozen {
 					old.Signal(syscall.SIGSTOP)
 				} else {
-					mend = deaf(t, old.link)
+					heal = deaf(t, old.link)
 				}
 				next.Await("the next owner", patience, owns)
 				if !frozen {
@@ -168,7 +169,7 @@ func TestTwoNodesI8(t *testing.T) {
 					})
 				}
 				time.Sleep(time.Until(came))
-				mend()
+				heal()
 				old.Await("the old owner to stand by", patience, func(rep *admin.Report) bool {
 					d := rep.Destinations[0]
 					return (d.State == admin.Standby || d.Owner) && d.Meta && rep.Ready() && rep.Healthy()

@@ -88,8 +88,8 @@ func TestLostCursor(t *testing.T) {
 	r.history(ws, pulsar)
 }
 
-// TestCursorMovedBack proves I7: moved to an earlier place with --reconcile, the program sends nothing twice. A topic that
-// was deleted and created anew goes on at the cursor.
+// TestCursorMovedBack proves I7: a cursor moved back with --reconcile causes no duplicates. A
+// recreated topic continues at the cursor.
 func TestCursorMovedBack(t *testing.T) {
 	t.Parallel()
 	r, kafka, pulsar := both(t, testenv.MySQL(t, "mysql84"))
@@ -110,7 +110,7 @@ func TestCursorMovedBack(t *testing.T) {
 	r.history(ws, kafka)
 	r.history(ws, pulsar)
 
-	// Created anew, Kafka's topics hold less than was acknowledged.
+	// The recreated Kafka topics hold less than was acknowledged.
 	before := int64(0)
 	for _, w := range ws {
 		before += w.Changes
@@ -154,9 +154,9 @@ func TestCursorMovedBack(t *testing.T) {
 	r.history(ws, pulsar)
 }
 
-// TestAnotherOrder proves I5 and I7: killed with its cursors where they were at the start, each sink's at another place, the program goes
-// on from a server that committed the same transactions in another order, and some of its own between them: what the topics hold is found and not
-// sent again, also when it is killed while it compares. Each change is there once.
+// TestAnotherOrder proves I5 and I7. The program is killed before it saves its cursors, which are at
+// different positions. It resumes on a server that orders the transactions differently and adds its
+// own. Reconciliation publishes each change once, even if it is killed too.
 func TestAnotherOrder(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
@@ -178,7 +178,7 @@ func TestAnotherOrder(t *testing.T) {
 	p.commit(one, more...)
 	p.r.settle(c)
 	c.Stop()
-	// From here on no cursor is saved: all that is sent lies behind them.
+	// From here on no cursor is saved, so all messages are after the saved positions.
 	c = process.Start(t, p.r.config)
 	c.AwaitReady()
 	last := p.makeOrigin(rng, 100)

@@ -99,8 +99,9 @@ func (r *run) writeOn(ws []*workload.Writer, pause time.Duration) (stop func()) 
 	return stop
 }
 
-// TestSequencedKillLoop proves I4, I5, I7 and I8 with the whole program on three brokers: killed at any instant, frozen and woken
-// beside a live successor, with brokers killed, restarted, frozen and leaders moved, an ordinary consumer finds every change once, in order.
+// TestSequencedKillLoop proves I4, I5, I7 and I8 with the whole program on three brokers: killed at
+// any instant, frozen and woken alongside a live successor, with brokers killed, restarted, frozen and
+// leaders moved, an ordinary consumer finds every change once, in order.
 //
 // BINLOGMQ_CHAOS_KILLS sets the number of SIGKILLs; BINLOGMQ_TEST_BINARY a program without race detector, which a long run wants.
 func TestSequencedKillLoop(t *testing.T) {
@@ -129,27 +130,27 @@ func killLoop(t *testing.T, cluster *testenv.KafkaCluster, to target, prefix str
 	stop := r.writeOn(ws, 40*time.Millisecond)
 	var killed, zombies, fenced, ousted, stops, brokerKills, restarts, pauses, moves int
 	upset := 0 // broker that is down or frozen; 0: none
-	mend := func() {}
+	heal := func() {}
 	sleep := func(most int) { time.Sleep(time.Duration(rng.IntN(most)) * time.Millisecond) }
 	for killed < n && !t.Failed() {
-		// Something happens to a broker now and then; the next round mends it.
+		// Something happens to a broker now and then; the next round restores it.
 		if upset != 0 {
-			mend()
+			heal()
 			upset = 0
 		} else {
 			b := 1 + rng.IntN(3)
 			switch rng.IntN(14) {
 			case 0:
 				cluster.Kill(b)
-				upset, mend = b, func() { cluster.Restart(b) }
+				upset, heal = b, func() { cluster.Restart(b) }
 				brokerKills++
 			case 1:
 				cluster.Stop(b)
-				upset, mend = b, func() { cluster.Restart(b) }
+				upset, heal = b, func() { cluster.Restart(b) }
 				restarts++
 			case 2, 3:
 				cluster.Pause(b)
-				upset, mend = b, func() { cluster.Resume(b) }
+				upset, heal = b, func() { cluster.Resume(b) }
 				pauses++
 			case 4, 5, 6:
 				table := workload.Tables[rng.IntN(len(workload.Tables))].Name
@@ -183,7 +184,7 @@ func killLoop(t *testing.T, cluster *testenv.KafkaCluster, to target, prefix str
 				t.Error("the zombie found the directory locked")
 			}
 			select {
-			case <-zombie.Ended(): // a broker has told it that it has a successor
+			case <-zombie.Ended(): // a broker has fenced it
 				fenced++
 			default:
 				zombie.Kill()
@@ -196,7 +197,7 @@ func killLoop(t *testing.T, cluster *testenv.KafkaCluster, to target, prefix str
 		}
 	}
 	if upset != 0 {
-		mend()
+		heal()
 	}
 	stop()
 	p.Kill() // it may have been ousted
@@ -204,6 +205,6 @@ func killLoop(t *testing.T, cluster *testenv.KafkaCluster, to target, prefix str
 	r.settle(p)
 	p.Stop()
 	r.verify(to, ws, false)
-	t.Logf("seed %d: %d SIGKILLs, %d zombies woken beside a successor (%d ended by themselves, %d ousted it), %d stops; brokers: %d killed, %d restarted, %d frozen, %d leader moves",
+	t.Logf("seed %d: %d SIGKILLs, %d zombies woken alongside a successor (%d ended by themselves, %d ousted it), %d stops; brokers: %d killed, %d restarted, %d frozen, %d leader moves",
 		*seed, killed+1, zombies, fenced, ousted, stops, brokerKills, restarts, pauses, moves)
 }

@@ -17,8 +17,9 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// TestSnapshotFailover proves I3, I4 and I5: the source dies while a chunk of a table is read, and the snapshot goes on with the next address of the group, which has the
-// transactions in another order. Consumers have the table in the end, and each change once.
+// TestSnapshotFailover proves I3, I4 and I5: the source dies while a chunk of a table is read, and the
+// snapshot continues with the next address of the group, which has the transactions in another order.
+// Consumers have the table in the end, and each change once.
 func TestSnapshotFailover(t *testing.T) {
 	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mariadb"}, gtidKinds) {

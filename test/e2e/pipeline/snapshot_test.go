@@ -19,8 +19,9 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-// TestSnapshots proves I1, I2, I4, I5 and I7 of rows that were there before anything was read, wherever the program is killed: each comes once, at a
-// place of the stream where it is right, in the first sinks, in one that is added, when somebody asks and after a lost position.
+// TestSnapshots proves I1, I2, I4, I5 and I7 for existing rows, whenever the program is killed. Each
+// arrives once, at a correct position in the stream: for the first sinks, for an added sink, on
+// request and after a lost position.
 func TestSnapshots(t *testing.T) {
 	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mysql84", "mariadb11"}) {
@@ -29,7 +30,7 @@ func TestSnapshots(t *testing.T) {
 			s := &snapshots{rng: rand.New(rand.NewPCG(*seed, 2))}
 			s.kafka = &kafkaTarget{testenv.Kafka(t), testenv.Name(t), "canal-json"}
 			s.lines = &fileTarget{filepath.Join(t.TempDir(), "lines.jsonl"), "maxwell"}
-			s.run = newRun(t, testenv.NewMySQL(t, kind), s.kafka) // others need the log that is purged here
+			s.run = newRun(t, testenv.NewMySQL(t, kind), s.kafka) // others need the binlog that is purged here
 			s.config += fmt.Sprintf("      - name: lines\n        codec: %s\n        %s\n", s.lines.codec(), s.lines.sink())
 			s.config = strings.Replace(s.config, "    ring:", "    start: snapshot\n    on_lost_position: snapshot\n    snapshot: { chunk_bytes: 16KiB }\n    ring:", 1)
 			s.ws = s.writers(300)
@@ -39,7 +40,7 @@ func TestSnapshots(t *testing.T) {
 
 			s.first(had)
 			s.added()
-			s.ordered()
+			s.requested()
 			s.lost()
 		})
 	}
@@ -74,7 +75,7 @@ func (s *snapshots) rows() (n int64) {
 	return n
 }
 
-// finished waits until nothing is ordered, and everything is acknowledged.
+// finished waits until no request is queued, and everything is acknowledged.
 func (s *snapshots) finished(p *process.Child) {
 	s.t.Helper()
 	p.Await("the end of the snapshot", 10*time.Minute, func(r *admin.Report) bool {
@@ -84,18 +85,18 @@ func (s *snapshots) finished(p *process.Child) {
 	s.settle(p)
 }
 
-// read adds what a target holds behind a number to a checker of its own, and returns the highest number.
-func (s *snapshots) read(from target, behind int64, replays bool) (check *workload.Checker, last int64) {
+// read adds a target's messages after a sequence to a checker of its own, and returns the highest sequence.
+func (s *snapshots) read(from target, afterSequence int64, replays bool) (check *workload.Checker, last int64) {
 	s.t.Helper()
 	check = &workload.Checker{Codec: from.codec(), Schema: s.schema, Replays: replays, Before: true}
-	last = behind
+	last = afterSequence
 	for _, table := range workload.Tables {
 		for _, m := range from.read(s.t, table.Name) {
 			seq, err := strconv.ParseInt(m.Headers["seq"], 10, 64)
 			if err != nil {
 				s.t.Fatalf("%v: %v", m.Headers, err)
 			}
-			if seq <= behind {
+			if seq <= afterSequence {
 				continue
 			}
 			last = max(last, seq)
@@ -107,10 +108,10 @@ func (s *snapshots) read(from target, behind int64, replays bool) (check *worklo
 	return check, last
 }
 
-// whole wants the present tables from what a target holds behind a number.
-func (s *snapshots) whole(what string, from target, behind, changes int64, replays bool) (last int64) {
+// whole checks that a target's messages after a sequence reproduce the current tables.
+func (s *snapshots) whole(what string, from target, afterSequence, changes int64, replays bool) (last int64) {
 	s.t.Helper()
-	check, last := s.read(from, behind, replays)
+	check, last := s.read(from, afterSequence, replays)
 	if err := check.Compare(s.db.Connect("")); err != nil {
 		s.t.Errorf("%s: %v", what, err)
 	}
@@ -178,8 +179,8 @@ func (s *snapshots) added() {
 	}
 }
 
-// ordered asks the running program for the rows of one table that meet a condition.
-func (s *snapshots) ordered() {
+// requested asks the running program for the rows of one table that meet a condition.
+func (s *snapshots) requested() {
 	s.t.Helper()
 	had, _ := s.read(s.kafka, 0, false)
 	p := process.Start(s.t, s.config)
@@ -194,16 +195,16 @@ func (s *snapshots) ordered() {
 		s.t.Fatalf("%v: %s", err, out)
 	}
 	id := strings.Fields(string(out))[1]
-	p.Await("the end of the ordered snapshot", patience, func(r *admin.Report) bool { return r.Destinations[0].Snapshot.Finished == id })
+	p.Await("the end of the requested snapshot", patience, func(r *admin.Report) bool { return r.Destinations[0].Snapshot.Finished == id })
 	s.finished(p)
 	p.Stop()
 	want := s.db.Query("SELECT COUNT(*) FROM " + table + " WHERE id % 2 = 0 OR note = ')'")[0][0]
 	if now, _ := s.read(s.kafka, 0, false); fmt.Sprint(now.Snapshots-had.Snapshots) != want {
-		s.t.Errorf("ordered are %s rows, %d have come", want, now.Snapshots-had.Snapshots)
+		s.t.Errorf("requested %s rows, got %d", want, now.Snapshots-had.Snapshots)
 	}
 }
 
-// lost takes away what comes next.
+// lost purges the unread binlog.
 func (s *snapshots) lost() {
 	s.t.Helper()
 	_, kafka := s.read(s.kafka, 0, false)

@@ -147,7 +147,7 @@ func fence(t *testing.T, cluster *testenv.KafkaCluster, id string) {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	// The markers of a commit may still be on their way.
+	// The markers of a commit may still be in flight.
 	admin := kadm.NewClient(c)
 	for ctx.Err() == nil {
 		ends, err := admin.ListEndOffsets(ctx)

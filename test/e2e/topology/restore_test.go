@@ -76,7 +76,7 @@ func TestRestoreFromDisk(t *testing.T) {
 		db.Stop()
 		replaceDirectory(t, data, backup)
 		db.Restart()
-		d.insert(db, 4) // the first three take the place of the lost ones
+		d.insert(db, 4) // the first three replace the lost ones
 		d.start()
 		d.awaitError("SOURCE_POSITION_LOST", "restored from a backup")
 		d.recover(db)

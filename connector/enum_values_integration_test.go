@@ -13,10 +13,11 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
-// TestDoubtfulLabels: a question mark in a label is taken as one where the server does not tell (I6: which is said once), and asked about where it tells.
-func TestDoubtfulLabels(t *testing.T) {
+// TestAmbiguousEnumValues: a question mark in an ENUM or SET value is checked with the server where
+// possible. Otherwise it is taken literally, which is logged once (I6).
+func TestAmbiguousEnumValues(t *testing.T) {
 	enum, set := []string{"x", "?", "a?"}, []string{"?1", "2", "3", "4", "5", "6", "7", "8", "?9"}
-	for kind, told := range map[string]string{"mysql56": "e s", "mysql57": "e s", "mysql": "e s", "mysql97": "", "mariadb": "s"} {
+	for kind, logged := range map[string]string{"mysql56": "e s", "mysql57": "e s", "mysql": "e s", "mysql97": "", "mariadb": "s"} {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()
@@ -43,11 +44,11 @@ func TestDoubtfulLabels(t *testing.T) {
 			}
 			for _, column := range []string{"e", "s"} {
 				want := 0
-				if slices.Contains(strings.Fields(told), column) {
+				if slices.Contains(strings.Fields(logged), column) {
 					want = 1
 				}
 				if n := strings.Count(log.String(), name.String()+"."+column+" "); n != want {
-					t.Errorf("%s is told %d times, not %d\n%s", column, n, want, &log)
+					t.Errorf("%s is logged %d times, not %d\n%s", column, n, want, &log)
 				}
 			}
 		})

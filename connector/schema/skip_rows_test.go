@@ -7,14 +7,14 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// I5: whatever is found out, dropped, forgotten, or made anew later, the same rows are passed over.
-func TestPassedOverStays(t *testing.T) {
+// I5: the same rows are skipped after any lookup, compaction, Forget or rebuild.
+func TestSkippedRowsStaySkipped(t *testing.T) {
 	k := &box{}
 	h := begun(k, 100, 100)
 	src := &present{}
 	look := func(h *History, at uint64) *View {
-		src.at = place(at)
-		return h.View(place(at), ViewOptions{Source: src, Server: srv})
+		src.at = positionAt(at)
+		return h.View(positionAt(at), ViewOptions{Source: src, Server: srv})
 	}
 	passed := func(at uint64) bool {
 		t.Helper()
@@ -33,12 +33,12 @@ func TestPassedOverStays(t *testing.T) {
 			}
 		}
 		if len(got) != len(want) || len(got) > 0 && (got[0] != want[0] || got[len(got)-1] != want[len(want)-1]) {
-			t.Errorf("%s: passed over at %d, not %d", what, got, want)
+			t.Errorf("%s: skipped at %d, not %d", what, got, want)
 		}
 	}
 	save := func(read uint64) {
 		t.Helper()
-		if err := h.Save(t.Context(), place(read)); err != nil {
+		if err := h.Save(t.Context(), positionAt(read)); err != nil {
 			t.Fatal(err)
 		}
 		h = NewHistory(k)
@@ -51,14 +51,14 @@ func TestPassedOverStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.Forget(shopT)
-	if ok, err := look(h, 400).passOver(shopT, []byte("map")); !ok || err != nil {
+	if ok, err := look(h, 400).skipRows(shopT, []byte("map")); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	save(400)
 	check("decided", 400, 500, 600, 700, 800, 900)
-	// Another definition is found at the same place, and one behind it.
+	// Another definition is found at the same position, and one after it.
 	for _, at := range []uint64{400, 500} {
-		here := place(at)
+		here := positionAt(at)
 		look(h, at).remember(shopT, integer("a"), ddl.Known, &here)
 	}
 	check("readable", 400, 500, 600, 700, 800, 900)
@@ -66,7 +66,7 @@ func TestPassedOverStays(t *testing.T) {
 		t.Error("other rows are not read by it")
 	}
 	// Compaction.
-	k.cursors = []event.Position{place(500)}
+	k.cursors = []event.Position{positionAt(500)}
 	h.added = compactAfter
 	save(500)
 	check("compacted", 400, 500, 600, 700, 800, 900)
@@ -76,17 +76,17 @@ func TestPassedOverStays(t *testing.T) {
 		t.Fatal(err)
 	}
 	if ok, _ := v.passed(shopT, []byte("map")); ok {
-		t.Error("rows in the transaction of the statement are passed over")
+		t.Error("rows in the transaction of the statement are skipped")
 	}
 	check("ended", 400, 500, 600)
 	save(700)
-	// Made anew, as the statements are gone, or forgotten.
-	h.begin(srv, place(300), place(900), map[ddl.Name]*ddl.Table{{Schema: "shop"}: {}, shopT: integer("a", "b")})
+	// The history is rebuilt, because its statements were purged or it was forgotten.
+	h.begin(srv, positionAt(300), positionAt(900), map[ddl.Name]*ddl.Table{{Schema: "shop"}: {}, shopT: integer("a", "b")})
 	check("anew", 400, 500, 600)
 	if err := look(h, 300).Changed(said(350, "ALTER TABLE t ADD e INT")); err != nil {
 		t.Fatal(err)
 	}
-	check("anew and read", 400, 500, 600)
+	check("rebuilt and read", 400, 500, 600)
 	h.Forget(shopT)
 	check("forgotten", 400, 500, 600)
 	save(700)
@@ -106,14 +106,14 @@ func TestPassedOverStays(t *testing.T) {
 	if len(h.decisions[shopT]) != 1 {
 		t.Error("it is taken over twice")
 	}
-	// Without GTIDs nobody can tell on another server.
-	src.at = place(500)
+	// Without GTIDs, the positions cannot be compared on another server.
+	src.at = positionAt(500)
 	src.at.ServerUUID = "another"
 	if _, err := h.View(src.at, ViewOptions{Source: src, Server: srv}).passed(shopT, []byte("map")); err == nil {
-		t.Error("the places of two servers are compared")
+		t.Error("the positions of two servers are compared")
 	}
 	// Once no cursor needs it, it is dropped.
-	k.cursors = []event.Position{place(650)}
+	k.cursors = []event.Position{positionAt(650)}
 	h.added = compactAfter
 	save(700)
 	if any, _ := h.PassesOver(shopT); any {
@@ -121,30 +121,30 @@ func TestPassedOverStays(t *testing.T) {
 	}
 }
 
-// I5: who comes later to rows that lie before those that another reader could read does not decide for these.
-func TestPassedOverBehind(t *testing.T) {
+// I5: a slower reader's decision does not cover later rows that another reader has decoded.
+func TestSkipBySlowerReader(t *testing.T) {
 	h := begun(&box{}, 100, 100)
-	src := &present{at: place(500)}
+	src := &present{at: positionAt(500)}
 	view := func() *View { return h.View(src.at, ViewOptions{Source: src, Server: srv}) }
 	h.Forget(shopT)
 	v := view()
-	here := place(500)
+	here := positionAt(500)
 	v.remember(shopT, integer("a"), ddl.Known, &here)
-	src.at = place(200)
-	if ok, err := view().passOver(shopT, []byte("map")); ok || err != nil {
+	src.at = positionAt(200)
+	if ok, err := view().skipRows(shopT, []byte("map")); ok || err != nil {
 		t.Error(ok, err)
 	}
 	u := ddl.Name{Schema: "shop", Table: "u"}
-	src.at = place(300)
+	src.at = positionAt(300)
 	if err := view().Changed(said(400, "CREATE TABLE u (a INT)")); err != nil {
 		t.Fatal(err)
 	}
-	src.at = place(200)
-	if ok, err := view().passOver(u, []byte("map")); !ok || err != nil {
+	src.at = positionAt(200)
+	if ok, err := view().skipRows(u, []byte("map")); !ok || err != nil {
 		t.Fatal(ok, err)
 	}
 	for at, want := range map[uint64]bool{150: false, 200: true, 300: true, 400: false} {
-		src.at = place(at)
+		src.at = positionAt(at)
 		if ok, err := view().passed(u, []byte("map")); ok != want || err != nil {
 			t.Errorf("at %d: %v, %v", at, ok, err)
 		}

@@ -24,7 +24,7 @@ func gtids(t *testing.T, s string) event.GTIDSet {
 	return g
 }
 
-// Whether two places are provably the same, on one server and across a failover.
+// Whether two positions are provably the same, on one server and across a failover.
 func TestSamePosition(t *testing.T) {
 	const other = "4e11fa47-71ca-11e1-9e33-c80aa9429562"
 	pos := func(file string, offset uint64, server, set string) event.Position {
@@ -38,7 +38,7 @@ func TestSamePosition(t *testing.T) {
 		{"same", pos("b.1", 9, uuid1, ""), pos("b.1", 9, uuid1, ""), true},
 		{"offset", pos("b.1", 9, uuid1, ""), pos("b.1", 8, uuid1, ""), false},
 		{"file", pos("b.1", 9, uuid1, ""), pos("b.2", 9, uuid1, ""), false},
-		{"same place, other history", pos("b.1", 9, uuid1, uuid1+":1-3"), pos("b.1", 9, uuid1, uuid1+":1-4"), false},
+		{"same offset, other history", pos("b.1", 9, uuid1, uuid1+":1-3"), pos("b.1", 9, uuid1, uuid1+":1-4"), false},
 		{"failover, same transactions", pos("b.1", 9, uuid1, uuid1+":1-3"), pos("b.7", 1, other, uuid1+":1-3"), true},
 		{"failover, others", pos("b.1", 9, uuid1, uuid1+":1-3"), pos("b.1", 9, other, uuid1+":1-2"), false},
 		{"failover without GTIDs", pos("b.1", 9, uuid1, ""), pos("b.1", 9, other, ""), false},
@@ -92,7 +92,7 @@ func TestCursorElsewhere(t *testing.T) {
 			p.c.release(p.subs["b"])
 			delete(p.c.subs, "b")
 		}
-		// After a failover only GTIDs can tell.
+		// After a failover only GTIDs are comparable.
 		err := p.connect("b", elsewhere(4, func(p *event.Position) { p.ServerUUID = other }), false, "")
 		if (err == nil) != gtid {
 			t.Errorf("GTIDs %t, after a failover: %v", gtid, err)
@@ -121,7 +121,7 @@ func TestBadStreams(t *testing.T) {
 		}
 	}
 
-	// A reader that begins anew must find the transaction that is half put, as it was.
+	// A restarted reader must find the partly buffered transaction unchanged.
 	first := build(func(h *history) { h.begin(); h.rows(0, 3, 10); h.rows(0, 3, 10); h.end() })
 	for name, c := range map[string]struct {
 		again []*event.Event
@@ -129,7 +129,7 @@ func TestBadStreams(t *testing.T) {
 	}{
 		"same":          {fresh(first), true},
 		"other GTID":    {build(func(h *history) { h.txns = 7; h.begin(); h.rows(0, 6, 10); h.end() }), false},
-		"other place":   {build(func(h *history) { h.offset++; h.begin(); h.rows(0, 6, 10); h.end() }), false},
+		"other offset":  {build(func(h *history) { h.offset++; h.begin(); h.rows(0, 6, 10); h.end() }), false},
 		"shorter":       {build(func(h *history) { h.begin(); h.rows(0, 1, 10); h.end() }), false},
 		"cut otherwise": {build(func(h *history) { h.begin(); h.rows(0, 5, 10); h.rows(0, 1, 10); h.end() }), true},
 	} {
@@ -222,7 +222,7 @@ func (s *held) Read(ctx context.Context, from event.Cursor, put func(context.Con
 	})
 }
 
-// ReadBeside puts all that there is at once, so that no part of it ends where the main reader stands.
+// ReadBeside puts all events at once, so that no batch ends at the main reader's position.
 func (s *held) ReadBeside(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error) error {
 	var all []*event.Event
 	return s.history.Read(ctx, from, func(ctx context.Context, events []*event.Event) error {
@@ -235,8 +235,8 @@ func (s *held) ReadBeside(ctx context.Context, from event.Cursor, put func(conte
 	})
 }
 
-// TestMainReaderMeets: a catch-up reader that was ahead of the main one for a moment is met when that one has come so far, though nothing is written any
-// more; else it would read on for ever, and no chunk of a snapshot would find a place.
+// TestMainReaderMeets: a catch-up reader that got ahead rejoins when the main reader reaches it, even
+// on an idle source. Otherwise it would run forever, and no snapshot chunk could be inserted.
 func TestMainReaderMeets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &rig{t: t, h: newHistory(true), m: &faulty{}}

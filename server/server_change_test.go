@@ -16,18 +16,18 @@ import (
 
 const uuid2 = "4e11fa47-71ca-11e1-9e33-c80aa9429562"
 
-// TestDoneI7: what a cursor says is done of transactions behind its position is not handed out, everything else is once, however
-// often it is rolled back, and whatever of it was saved when the process was killed. It is forgotten when it is passed.
+// TestDoneI7: changes that a cursor marks as done after its position are not delivered. All others are
+// delivered once, despite rollbacks and kills. The marks are dropped once passed.
 func TestDoneI7(t *testing.T) {
 	for seed := range uint64(40) {
-		synctest.Test(t, func(t *testing.T) { doneIsPassedOver(t, seed) })
+		synctest.Test(t, func(t *testing.T) { doneIsSkipped(t, seed) })
 	}
 }
 
-func doneIsPassedOver(t *testing.T, seed uint64) {
+func doneIsSkipped(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 9))
 	h := newHistory(true)
-	h.logOnly = true // a chunk has no place in the numbers of another server
+	h.logOnly = true // a chunk has no position in the numbering of another server
 	h.write(rng, 30)
 	start := h.cursor(0)
 	start.Done = &event.Done{}
@@ -146,14 +146,14 @@ func (k *killable) Save(ctx context.Context, id Identity, r *meta.Record) error 
 	return k.Memory.Save(ctx, id, r)
 }
 
-// TestInsideAnotherTransactionI3: progress in one transaction is not taken off another one that stands in its place.
+// TestInsideAnotherTransactionI3: progress in one transaction is not applied to another at the same position.
 func TestInsideAnotherTransactionI3(t *testing.T) {
 	for _, server := range []string{uuid1, uuid2} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRig(t, Options{})
-			var told []error
+			var reported []error
 			r.must(r.s.RemoveDestination(ctx, "shop"))
-			r.must(r.s.AddDestination("shop", r.h, DestinationOptions{Failed: func(err error) { told = append(told, err) }}))
+			r.must(r.s.AddDestination("shop", r.h, DestinationOptions{Failed: func(err error) { reported = append(reported, err) }}))
 			at := r.h.ends[0]
 			at.ServerUUID = server
 			r.h.ends[0] = at
@@ -165,8 +165,8 @@ func TestInsideAnotherTransactionI3(t *testing.T) {
 			r.h.do(func() { r.h.begin(); r.h.rows(0, 3, 10); r.h.end() })
 			_, err := a.GetWithoutAck(ctx, Size{}, WaitAny)
 			var stopped *DestinationError
-			if !errors.As(err, &stopped) || stopped.Client != "a" || !strings.Contains(err.Error(), "07000000-0000-0000-0000-000000000000:3") || len(told) != 1 {
-				t.Errorf("%v, told %v", err, told)
+			if !errors.As(err, &stopped) || stopped.Client != "a" || !strings.Contains(err.Error(), "07000000-0000-0000-0000-000000000000:3") || len(reported) != 1 {
+				t.Errorf("%v, reported %v", err, reported)
 			}
 			if other := server != uuid1; errors.Is(err, event.ErrAnotherServer) != other {
 				t.Errorf("another server %t: %v", other, err)
@@ -175,13 +175,13 @@ func TestInsideAnotherTransactionI3(t *testing.T) {
 	}
 }
 
-// TestAnotherServerI5: every reader ends where another server answers than the one whose numbers it has, and hands nothing of it on.
+// TestAnotherServerI5: every reader stops when the source server changes, and delivers nothing from the new one.
 func TestAnotherServerI5(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		r.must(r.s.RemoveDestination(ctx, "shop"))
 		prepared, fails := 0, true
-		var told []error
+		var reported []error
 		r.must(r.s.AddDestination("shop", r.h, DestinationOptions{
 			Prepare: func(context.Context) error {
 				if fails {
@@ -190,7 +190,7 @@ func TestAnotherServerI5(t *testing.T) {
 				prepared++
 				return nil
 			},
-			Failed: func(err error) { told = append(told, err) },
+			Failed: func(err error) { reported = append(reported, err) },
 		}))
 		a := r.s.Client(id("a"))
 		if err := a.Subscribe(ctx, ""); err == nil || err.Error() != "not yet" {
@@ -213,17 +213,17 @@ func TestAnotherServerI5(t *testing.T) {
 		})
 		b := r.subscribe("b", "")
 		_, err := b.GetWithoutAck(ctx, Size{}, WaitAny)
-		if !errors.Is(err, event.ErrAnotherServer) || len(told) != 1 || !errors.Is(told[0], event.ErrAnotherServer) {
-			t.Errorf("%v, told %v", err, told)
+		if !errors.Is(err, event.ErrAnotherServer) || len(reported) != 1 || !errors.Is(reported[0], event.ErrAnotherServer) {
+			t.Errorf("%v, reported %v", err, reported)
 		}
 		r.must(b.Disconnect(ctx))
-		// The link is cut, and another server answers behind the next transaction. Whatever of it were sent, a process that is killed before
-		// it saves a cursor could begin again with the first server and give its numbers to other transactions.
+		// The link is cut, and the server changes after the next transaction. If anything from it were sent, a
+		// process killed before saving a cursor could return to the first server and reuse those ordinals.
 		r.h.do(func() { r.h.server = uuid2 })
 		r.oneRow(2)
 		_, err = a.GetWithoutAck(ctx, Size{}, WaitAny)
-		if !errors.Is(err, event.ErrAnotherServer) || len(told) != 2 || !errors.Is(told[1], event.ErrAnotherServer) || prepared != 1 {
-			t.Errorf("%v, told %v, prepared %d times", err, told, prepared)
+		if !errors.Is(err, event.ErrAnotherServer) || len(reported) != 2 || !errors.Is(reported[1], event.ErrAnotherServer) || prepared != 1 {
+			t.Errorf("%v, reported %v, prepared %d times", err, reported, prepared)
 		}
 		// A ring that begins does likewise.
 		c := newCore("shop", 10, 1<<20)
@@ -255,7 +255,7 @@ func TestAnotherServerI5(t *testing.T) {
 		if n, err := f.accept(fresh(h.events)); !errors.Is(err, event.ErrAnotherServer) || n != 0 {
 			t.Error(n, err)
 		}
-		// Without GTIDs there is no place to put cursors to.
+		// Without GTIDs, there is no position to move the cursors to.
 		h = newHistory(false)
 		h.begin()
 		h.end()
@@ -269,7 +269,7 @@ func TestAnotherServerI5(t *testing.T) {
 		if _, err := f.accept(fresh(h.events[2:])); err != nil {
 			t.Error(err)
 		}
-		c.placed = false // nobody has put the cursors to a place of this server
+		c.placed = false // the cursors were not moved to this server
 		f = c.newFeed(nil, r.h.cursor(0))
 		if n, err := f.accept(fresh(r.h.events)); err != nil || n == 0 {
 			t.Error(n, err)
@@ -280,32 +280,33 @@ func TestAnotherServerI5(t *testing.T) {
 	})
 }
 
-// TestRemovedWhilePreparing: a destination whose clients wait for a source that is away can be removed, and added again; who waited is told.
+// TestRemovedWhilePreparing: a destination can be removed and added again while clients wait for its
+// unreachable source. They get an error.
 func TestRemovedWhilePreparing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		r.must(r.s.RemoveDestination(ctx, "shop"))
-		away := DestinationOptions{Prepare: func(ctx context.Context) error {
+		unreachable := DestinationOptions{Prepare: func(ctx context.Context) error {
 			<-ctx.Done()
 			return ctx.Err()
 		}}
-		r.must(r.s.AddDestination("shop", r.h, away))
-		told := make(chan error, 2)
-		for _, client := range []string{"a", "b"} { // one in Prepare, the other one behind it
-			go func() { told <- r.s.Client(id(client)).Subscribe(ctx, "") }()
+		r.must(r.s.AddDestination("shop", r.h, unreachable))
+		reported := make(chan error, 2)
+		for _, client := range []string{"a", "b"} { // one in Prepare, the other waiting for it
+			go func() { reported <- r.s.Client(id(client)).Subscribe(ctx, "") }()
 		}
 		synctest.Wait()
 		r.must(r.s.RemoveDestination(ctx, "shop"))
 		for range 2 {
-			if err := <-told; !errors.Is(err, ErrStopped) {
+			if err := <-reported; !errors.Is(err, ErrStopped) {
 				t.Error(err)
 			}
 		}
-		r.must(r.s.AddDestination("shop", r.h, away))
-		go func() { told <- r.s.Start(ctx, "shop") }()
+		r.must(r.s.AddDestination("shop", r.h, unreachable))
+		go func() { reported <- r.s.Start(ctx, "shop") }()
 		synctest.Wait()
 		r.must(r.s.Stop(ctx))
-		if err := <-told; !errors.Is(err, ErrStopped) {
+		if err := <-reported; !errors.Is(err, ErrStopped) {
 			t.Error(err)
 		}
 	})
@@ -333,8 +334,8 @@ func TestFirstOfThisServer(t *testing.T) {
 	}
 }
 
-// TestSubscribeUntilSaved: a store that is away for a while when a subscription begins costs it nothing but time, if it says so; one that another
-// process owns is not waited for (I8).
+// TestSubscribeUntilSaved: Subscribe waits out a temporary store failure, but not a store that another
+// process owns (I8).
 func TestSubscribeUntilSaved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
@@ -348,11 +349,11 @@ func TestSubscribeUntilSaved(t *testing.T) {
 		if err := a.Subscribe(short, "", UntilSaved()); err == nil || short.Err() == nil {
 			t.Error(err)
 		}
-		told := make(chan error)
-		go func() { told <- a.Subscribe(ctx, "", UntilSaved()) }()
+		reported := make(chan error)
+		go func() { reported <- a.Subscribe(ctx, "", UntilSaved()) }()
 		time.Sleep(time.Minute)
 		r.m.refuse(nil)
-		r.must(<-told)
+		r.must(<-reported)
 		r.start()
 		r.oneRow(2)
 		r.follow(a, r.follower(0))

@@ -29,10 +29,10 @@ var debeziumEngine = []string{"io.debezium:debezium-embedded:3.6.1.Final", "io.d
 // published is a message of a topic, as far as it has to be the same from both.
 type published struct{ key, value, headers any }
 
-// TestBesideDebezium lets Debezium and the program read one server, and holds their messages against each other: the same ones
-// in each topic, in the same order, with the same keys, headers, schemas, rows and places in the log. What
-// differs is their own time and version, and the empty message that Debezium sends behind a delete without key.
-func TestBesideDebezium(t *testing.T) {
+// TestSameMessagesAsDebezium runs Debezium and the program on one server, and compares each topic's messages:
+// order, keys, headers, schemas, rows and binlog positions. Only processing times and versions may
+// differ, and the empty message that Debezium sends after a keyless delete.
+func TestSameMessagesAsDebezium(t *testing.T) {
 	db := testenv.NewMySQL(t, "mysql84")
 	schema := db.Database()
 	conn := db.Connect("")
@@ -201,7 +201,7 @@ func topics(t *testing.T, lines [][]byte, ours bool) map[string][]published {
 	return all
 }
 
-// alike compares JSON values, numbers by what they are: FLOAT has two shortest forms in Java and here.
+// alike compares JSON values, numbers by value: FLOAT has two shortest forms in Java and here.
 func alike(a, b any) bool {
 	switch a := a.(type) {
 	case json.Number:
