@@ -53,7 +53,7 @@ var mutants = []mutant{
 	{"I4", "Kafka: nothing new while earlier batches wait for their answers", "sink/kafka/lane.go",
 		"	if failed {\n		l.draining = true\n", "	if failed {\n", "./sink/kafka"},
 	{"I4", "Kafka: one batch alone until the broker has acknowledged one", "sink/kafka/lane.go",
-		"l.inflight == 0 || l.proven && l.inflight", "l.inflight == 0 || l.inflight", "./sink/kafka"},
+		"l.inflight == 0 || l.proven && !l.oversized", "l.inflight == 0 || !l.oversized", "./sink/kafka"},
 	{"I4", "Kafka sequenced: one batch alone after a lane is synchronised", "sink/kafka/lane_sync.go",
 		"s.on, l.proven = p, false", "s.on, l.proven = p, true", "./sink/kafka"},
 
