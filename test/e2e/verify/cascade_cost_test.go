@@ -54,6 +54,7 @@ func benchTurnover(t *testing.T) {
 	figure := func(name string, value float64, unit string) {
 		fmt.Printf("figure turnover.%s %.4g %s\n", name, value, unit)
 	}
+	cpu := p.child.CPU()
 	p.cascadeByKey(fmt.Sprintf("DELETE FROM parent WHERE id=%d", parents))
 	built := regexp.MustCompile(`cascade index built.*took\W+([\w.]+)`).FindStringSubmatch(p.child.Log())
 	if built == nil {
@@ -64,6 +65,7 @@ func benchTurnover(t *testing.T) {
 		t.Fatal(err)
 	}
 	figure("index_build", took.Seconds(), "s")
+	figure("index_build_cpu", (p.child.CPU() - cpu).Seconds(), "s")
 
 	rowsBefore, bytesBefore := p.rowsRead(), broker.ResponseBytes.Load()
 	latencies := p.deleteParents(parents, deletes)
