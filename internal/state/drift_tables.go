@@ -143,3 +143,11 @@ func (t *TableDrift) HasSince(cause event.DriftCause, since time.Time) bool {
 func (t *TableDrift) Approved() bool {
 	return slices.ContainsFunc(t.Records, func(r DriftRecord) bool { return r.Approved })
 }
+
+// Waiting returns the number of deletes that were withheld for approval.
+func (t *TableDrift) Waiting() (keys int64) {
+	for _, r := range t.Records {
+		keys += r.Waiting
+	}
+	return keys
+}

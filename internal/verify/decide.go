@@ -117,13 +117,18 @@ func (c *comparison) keysMayHaveMoved(t *table, known *state.TableDrift) (bool, 
 func (c *comparison) tableFacts(t *table, known *state.TableDrift) policy.Table {
 	auto := c.opts.Automatic
 	dropped := t.result.Dropped || c.topic.anonymous && slices.ContainsFunc(c.topic.tables, func(t *table) bool { return t.result.Dropped })
+	approved, shown := c.opts.DeleteExtra, int64(0) // the command shows its own plan
+	if auto != nil {
+		approved, shown = known.Approved(), known.Waiting()
+	}
 	return policy.Table{
 		Mirror:      c.sink.Mirror,
 		AfterAlter:  auto != nil && auto.AfterAlter,
 		AtLeastOnce: c.atLeastOnce(),
 		Tombstones:  factory.DeletesKeys(c.sink),
 
-		Approved:       auto == nil && c.opts.DeleteExtra || auto != nil && known.Approved(),
+		Approved:       approved,
+		ShownDeletes:   shown,
 		Strict:         c.opts.Strict,
 		AllowedDeletes: c.allowedDeletes(t, known),
 

@@ -183,7 +183,7 @@ func (v *Verifier) describe(ctx context.Context, t *table) (err error) {
 	case len(t.layout.Skipped) > 0:
 		return errcode.VerifyNotComparable.Errorf("a filter drops the table's %ss; fix: remove them from skip, or leave the table out with --tables", t.layout.Skipped[0])
 	case (v.opts.Repair || v.opts.Automatic != nil) && t.layout.SkipsSnapshots:
-		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip, or run without --repair")
+		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip")
 	}
 	t.revealed, t.fill = v.revealedFields(t), v.fillScopeOf(t)
 	t.imager, err = message.NewImager(&v.format.Format, t.definition, t.revealed)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
@@ -95,8 +94,7 @@ func (c *convergence) concludeKeys(r *verify.Result) {
 	}
 	known, o := c.known(r), &r.Outcome
 	c.keepRecords(known, event.DriftCascade, problem(r), time.Now())
-	waiting := slices.ContainsFunc(known.Records, func(d state.DriftRecord) bool { return d.Waiting > 0 })
-	reported := known.Obstacle != "" && (o.DeletesWaiting == 0 || waiting)
+	reported := known.Obstacle != "" && (o.DeletesWaiting == 0 || known.Waiting() > 0)
 	if r.Err != nil || o.Applicable+o.Unproven > 0 || !reported {
 		c.Drifts.RequireScan(known.SinkTable) // a state has the numbers of the whole table
 		return
@@ -104,7 +102,7 @@ func (c *convergence) concludeKeys(r *verify.Result) {
 	if o.Obstacle == known.Obstacle && o.Obstacle != policy.SilentProducer { // only a full comparison counts keys to adopt
 		c.Drifts.Note(known.SinkTable, func(t *state.CheckedTable) { t.Blocked += o.Keys })
 	}
-	c.Drifts.Edit(func(d *state.DriftRecord) bool { return d.SinkTable == known.SinkTable && d.Waiting > 0 }, func(d *state.DriftRecord) { d.Waiting += o.DeletesWaiting })
+	c.Drifts.Edit(func(d *state.DriftRecord) bool { return d.SinkTable == known.SinkTable && d.Waiting > 0 && !d.Approved }, func(d *state.DriftRecord) { d.Waiting += o.DeletesWaiting })
 }
 
 // concludeGone handles a table that does not exist, and cannot be compared as an empty one.
@@ -137,7 +135,8 @@ func (j *job) block(table state.SinkTable, upTo time.Time, waiting int64, edit f
 		edit(t)
 	})
 	j.Drifts.Edit(func(r *state.DriftRecord) bool { return r.SinkTable == table }, func(r *state.DriftRecord) {
-		r.Approved = r.Approved && waiting > 0 && r.Scan.After(upTo) // it came too late for this comparison
+		// An approval may have come too late for this comparison. It must not grow to cover more keys.
+		r.Approved = r.Approved && r.Scan.After(upTo) && waiting > 0 && (waiting <= r.Waiting || r.Waiting == 0)
 		if r.Waiting, waiting = waiting, 0; !r.Scan.After(upTo) {
 			r.Scan, r.Compared = time.Time{}, !r.Last.After(upTo)
 		}

@@ -61,6 +61,7 @@ func report(o Obstacle) Decision { return Decision{Action: Report, Obstacle: o} 
 
 // Decide returns a decision for each difference of a table.
 func Decide(t Table, differences []Counted) []Decision {
+	t.Approved = t.Approved && !t.exceedsApproval(differences)
 	decisions := make([]Decision, len(differences))
 	for i, d := range differences {
 		if d.Remove {
@@ -72,6 +73,18 @@ func Decide(t Table, differences []Counted) []Decision {
 	t.protectMovedRows(differences, decisions)
 	t.limitDeletes(differences, decisions)
 	return decisions
+}
+
+// exceedsApproval reports whether far more keys would be removed than the operator was shown.
+func (t Table) exceedsApproval(differences []Counted) bool {
+	t.Approved = false
+	var waiting int64
+	for i, decision := range Decide(t, differences) {
+		if d := differences[i]; d.Remove && decision.Action == Ask && d.Owner != Silent {
+			waiting += d.Keys
+		}
+	}
+	return t.ShownDeletes > 0 && waiting > t.ShownDeletes+t.AllowedDeletes
 }
 
 // needs reports whether a row without a message belongs in the topic.

@@ -93,6 +93,8 @@ func TestDifferencesThatDependOnEachOther(t *testing.T) {
 		"an older row may be the new form":  {Table{}, []Counted{moved, older}, []Decision{ask(MovedRows), ask(MovedRows)}},
 		"the approval publishes it":         {Table{Approved: true, TopicExpires: true}, []Counted{moved, older}, []Decision{apply, apply}},
 		"the new form does not fit":         {Table{Approved: true, Oversized: true}, []Counted{moved, tooLarge}, []Decision{report(Oversized), report(Oversized)}},
+		"an approval covers a few more":     {Table{Approved: true, ShownDeletes: 4900}, []Counted{cascaded}, []Decision{apply}},
+		"but not many more":                 {Table{Approved: true, ShownDeletes: 150}, []Counted{cascaded}, []Decision{ask(DeleteLimit)}},
 		"the limit applies to the sum":      {Table{Mirror: true}, []Counted{gone, moved, cascaded}, []Decision{ask(DeleteLimit), ask(DeleteLimit), apply}},
 	} {
 		c.table.AllowedDeletes = 100
