@@ -180,6 +180,9 @@ func (id *identity) assign(st *State, found marker) {
 	st.ID = strings.ToLower(rand.Text()[:16])
 	if found.topics == id.markerFor(st).topics {
 		st.UniqueKeys = found.keyRule == UniqueKeys.String()
+		if lost := ownership.ParseMarker(found.claims).Of(found.stateID); lost != nil {
+			st.overtake(lost.Offset)
+		}
 		id.o.Logger.Warn("replacing the sink's lost state", "hint", "unpublished changes before the chosen position are skipped; later ones may be duplicated")
 	}
 }
@@ -219,6 +222,7 @@ func (id *identity) write(ctx context.Context, found, next marker) bool {
 		listed := ownership.ParseMarker(found.claims)
 		id.saved.update(func(st *State) bool {
 			before := st.Claim
+			st.Claim.Offset = st.Offset
 			st.Claim.Inherit(listed) // the marker may have been unreachable at the start
 			next.claims = listed.With(st.Claim, time.Now()).String()
 			return !before.Equal(&st.Claim)

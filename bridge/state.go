@@ -281,6 +281,16 @@ func (s *State) next(r *Recipe) {
 	s.follow(r)
 }
 
+// overtake skips epochs until the sequences exceed those of a lost state. Each of its epochs
+// has put it over an hour ahead of the clock that NewState relies on.
+func (s *State) overtake(lostOffset int64) {
+	const maxEpochs = 1 << 16 // a marker that is further ahead is corrupt
+	if epochs := (lostOffset-s.Offset)/epochStride + 1; lostOffset >= s.Offset && epochs <= maxEpochs {
+		s.Epoch += epochs
+		s.Offset += epochs * epochStride
+	}
+}
+
 // follow records the output settings.
 func (s *State) follow(r *Recipe) {
 	s.Fingerprint, s.Recipe, s.Clean = r.fingerprint(), r.encode(), false

@@ -14,8 +14,9 @@ type Claim struct {
 	Pipeline
 	Cluster   string     `json:"cluster,omitempty"` // that the sink publishes to
 	Producers []Producer `json:"producers,omitempty"`
-	Runs      []string   `json:"runs,omitempty"` // the PerRun producers in Cluster
-	Seen      int64      `json:"seen,omitempty"` // in a marker: when the sink last renewed it, in Unix seconds
+	Runs      []string   `json:"runs,omitempty"`   // the PerRun producers in Cluster
+	Offset    int64      `json:"offset,omitempty"` // of the state's sequences
+	Seen      int64      `json:"seen,omitempty"`   // in a marker: when the sink last renewed it, in Unix seconds
 }
 
 // Pipeline identifies a saved state, and has hashes of its settings.
@@ -116,6 +117,6 @@ func (c *Claim) Inherit(marker Claims) {
 
 // Equal compares all fields but Seen.
 func (c *Claim) Equal(other *Claim) bool {
-	return c.Pipeline == other.Pipeline && c.Cluster == other.Cluster &&
+	return c.Pipeline == other.Pipeline && c.Cluster == other.Cluster && c.Offset == other.Offset &&
 		slices.Equal(c.Producers, other.Producers) && slices.Equal(c.Runs, other.Runs)
 }
