@@ -50,6 +50,13 @@ var mutants = []mutant{
 		"for i > 0 && l.retry[i-1].first > b.first {", "for false {", "./sink/kafka"},
 	{"I4", "Pulsar: the batches of a partition share an ordering key", "sink/pulsar/wire/message.go",
 		"		b = appendText(b, 18, o.Topic)\n", "", "-tags integration -run TestBatchesKeepKeySharedOrder ./sink/pulsar"},
+	{"I1", "a session acknowledges only what it has published", "bridge/publish.go",
+		" || !s.sent.Load() {", " {", "-tags integration -run TestRestartsAfterLeavingOutARow ./test/e2e/verify"},
+	{"I17", "a key stays while its row may have no other message", "internal/verify/policy/policy.go",
+		"\tt.protectMovedRows(differences, decisions)\n", "", "./internal/verify/policy"},
+	{"I17", "an approval covers only what it showed", "internal/verify/policy/policy.go",
+		" && !t.exceedsApproval(differences)", " && true", "./internal/verify/policy"},
+
 	{"I4", "Kafka: nothing new while earlier batches wait for their answers", "sink/kafka/lane.go",
 		"	if failed {\n		l.draining = true\n", "	if failed {\n", "./sink/kafka"},
 	{"I4", "Kafka: one batch alone until the broker has acknowledged one", "sink/kafka/lane.go",
