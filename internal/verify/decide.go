@@ -128,6 +128,7 @@ func (c *comparison) tableFacts(t *table, known *state.TableDrift) policy.Table 
 		Tombstones:  factory.DeletesKeys(c.sink),
 
 		Approved:       approved,
+		Command:        auto == nil,
 		ShownDeletes:   shown,
 		Strict:         c.opts.Strict,
 		AllowedDeletes: c.allowedDeletes(t, known),

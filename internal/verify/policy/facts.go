@@ -67,6 +67,7 @@ type Table struct {
 	Tombstones  bool // the sink sends them, so its consumers expect them
 
 	Approved       bool  // an operator has approved the removals
+	Command        bool  // with verify --delete-extra, which does not remove rows that exist
 	ShownDeletes   int64 // their number at that time; 0 if they were not counted
 	Strict         bool  // an operator has asked for every row that is not proven equal
 	AllowedDeletes int64 // what is left of max_deletes

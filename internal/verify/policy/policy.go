@@ -122,6 +122,7 @@ func (t Table) publish(d Difference, needed bool) Decision {
 }
 
 func (t Table) remove(d Difference) Decision {
+	filteredOut := d.RowFiltered && !(d.PassesFilter && (d.Cascaded || t.Cascaded))
 	switch {
 	case d.Owner == Peer, d.MayBeUnread && !d.Cascaded:
 		return ignore
@@ -137,6 +138,8 @@ func (t Table) remove(d Difference) Decision {
 		return ask(SilentProducer)
 	case d.Repeated:
 		return report(Ineffective)
+	case filteredOut && (!t.Approved || t.Command):
+		return ask(OutsideFilter)
 	case t.Approved:
 		return apply
 	case d.RowElsewhere:
@@ -149,8 +152,6 @@ func (t Table) remove(d Difference) Decision {
 		return ask(DroppedTable)
 	case d.Last == Undecodable:
 		return ask(OtherFormat)
-	case d.RowFiltered && !(d.PassesFilter && (d.Cascaded || t.Cascaded)):
-		return ask(OutsideFilter)
 	}
 	exempt := t.Emptied || d.Replaced || t.Mirror && d.ParentDeleted
 	return Decision{Action: Apply, Charged: !exempt}

@@ -21,6 +21,7 @@ func TestRemovals(t *testing.T) {
 		"cascade out of the filter":   {Table{Cascaded: true}, Difference{RowFiltered: true, PassesFilter: true}, charged},
 		"unlogged move out of it":     {Table{}, Difference{RowFiltered: true, PassesFilter: true}, ask(OutsideFilter)},
 		"narrower filter":             {Table{Cascaded: true}, Difference{RowFiltered: true}, ask(OutsideFilter)},
+		"and verify --delete-extra":   {Table{Approved: true, Command: true}, Difference{RowFiltered: true}, ask(OutsideFilter)},
 		"table that was not read":     {Table{Approved: true}, Difference{MayBeUnread: true}, ignore},
 		"another format":              {Table{}, Difference{Last: Undecodable}, ask(OtherFormat)},
 		"protected key":               {Table{Approved: true}, Difference{NeedsTombstone: true, Protected: true}, report(ProtectedKey)},

@@ -85,10 +85,8 @@ repair:
   - from: [fc42e70, d17cdc88]
     at:
       - 'with --delete-extra: filtered.{"id":"2"}'
-      - 'with --delete-extra: narrowed.{"id":"2"}'
       - "drifted: verify --repair --delete-extra --yes --json: output.tables.$DB.filtered.*"
-      - "drifted: verify --repair --delete-extra --yes --json: output.tables.$DB.narrowed.*"
-    accepted: Earlier releases reported a key outside the filter as extra, but --delete-extra left it and failed.
+    accepted: A cascade may have moved the row out of the filter. Earlier releases reported its key as extra, but --delete-extra left it and failed.
   - from: [fc42e70]
     at: ["*.header repair"]
     now: verify
