@@ -63,6 +63,15 @@ func (h repairHost) Ready(sink string) bool {
 	})
 }
 
+func (h repairHost) Acknowledged(sink string) event.Cursor {
+	for _, sub := range h.ring().Subscriptions {
+		if sub.Identity == state.SinkID(h.Config.Name, sink) {
+			return sub.Cursor
+		}
+	}
+	return event.Cursor{}
+}
+
 func (h repairHost) AwaitRead(ctx context.Context, end event.Position) (err error) {
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 10*time.Millisecond) {
 		s := h.source.Status()

@@ -165,7 +165,7 @@ func (c *comparison) afterScan(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.opts.AfterScan(ctx, end)
+	return c.opts.AfterScan(ctx, end, c.index.has)
 }
 
 // includes reports whether the current pass compares a key.

@@ -36,6 +36,22 @@ func (v *Verifier) loadCursor(ctx context.Context) (*event.Cursor, error) {
 	return &r.Cursor, err
 }
 
+// currentCursor is like loadCursor, but prefers the running sink's cursor. It gives that a
+// moment to reach end, which is cheaper than searching the binlog.
+func (v *Verifier) currentCursor(ctx context.Context, end event.Position) (*event.Cursor, error) {
+	const polls, interval = 10, 5 * time.Millisecond
+	for i := 0; v.opts.Acknowledged != nil && i < polls; i++ {
+		if cursor := v.opts.Acknowledged(); cursor.Position.Reached(&end) {
+			_, err := v.loadCursor(ctx)
+			return &cursor, err
+		}
+		if err := retry.Sleep(ctx, interval); err != nil {
+			return nil, err
+		}
+	}
+	return v.loadCursor(ctx)
+}
+
 func (v *Verifier) binlogEnd(ctx context.Context) (event.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(v.opts.Wait, state.Timeout))
 	defer cancel()
@@ -53,7 +69,7 @@ func (c *comparison) awaitSink(ctx context.Context) error {
 	last, moved := int64(-1), time.Now()
 	for backoff := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
 		c.opts.Progress(Progress{Step: "waiting for sink " + c.sink.Name})
-		cursor, err := c.loadCursor(ctx)
+		cursor, err := c.currentCursor(ctx, end)
 		if err != nil {
 			return err
 		}

@@ -44,7 +44,9 @@ type Options struct {
 	// Space limits temporary files; nil means unlimited. With it, compare one topic at a time.
 	Space extsort.Space
 	// AfterScan, if set, runs between a full table scan and the last read of the topic.
-	AfterScan func(ctx context.Context, binlogEnd event.Position) error
+	AfterScan func(ctx context.Context, binlogEnd event.Position, compared func(schema, table string) bool) error
+	// Acknowledged, if set, returns the sink's current cursor, which is saved only now and then.
+	Acknowledged func() event.Cursor
 }
 
 func (o *Options) newSorter(memory int) *extsort.Sorter {

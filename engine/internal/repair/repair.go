@@ -38,6 +38,8 @@ type Host interface {
 	// Ready reports whether a sink is healthy and close to a source that is not stalled,
 	// and no snapshot is queued.
 	Ready(sink string) bool
+	// Acknowledged returns the cursor of a sink, or the zero value if it is not subscribed.
+	Acknowledged(sink string) event.Cursor
 	// AwaitRead returns once the stream has recorded the drift up to a position.
 	AwaitRead(context.Context, event.Position) error
 	// Publish returns once the sink has published a request.
@@ -136,14 +138,20 @@ func (r *Repairer) newJob(cfg *config.Config, d *config.Destination, s *config.S
 
 func (j *job) openVerifier(progress func(verify.Progress)) (*verify.Verifier, error) {
 	o := verify.Options{Wait: sinkWait, Drift: j.Drifts, Progress: progress, Automatic: j.limits, Space: j.Space, AfterScan: j.afterScan}
+	o.Acknowledged = func() event.Cursor { return j.Host.Acknowledged(j.sink.Name) }
 	return verify.New(j.cfg, j.destination, j.sink, j.Store, o, slog.New(slog.DiscardHandler))
 }
 
 // afterScan lets a comparison know of every event that its scan can have seen. Once the
 // cascades among them are repaired, the remaining differences have other causes.
-func (j *job) afterScan(ctx context.Context, end event.Position) error {
+func (j *job) afterScan(ctx context.Context, end event.Position, compared func(schema, table string) bool) error {
 	if err := j.Host.AwaitRead(ctx, end); err != nil || j.FlushCascades == nil {
 		return err
 	}
-	return j.FlushCascades(ctx, j.sink.Name)
+	for _, r := range j.Drifts.Records(j.sink.Name) {
+		if r.Cause == event.DriftCascade && (r.Table == "" || compared(r.Schema, r.Table)) {
+			return j.FlushCascades(ctx, j.sink.Name)
+		}
+	}
+	return nil
 }
