@@ -222,7 +222,8 @@ func (id *identity) write(ctx context.Context, found, next marker) bool {
 		listed := ownership.ParseMarker(found.claims)
 		id.saved.update(func(st *State) bool {
 			before := st.Claim
-			st.Claim.Offset = st.Offset
+			// A moved cursor can raise ordinals by a stride. Rounding avoids a write for each change.
+			st.Claim.Offset = st.Offset + id.stats.acked.Load()/epochStride*epochStride
 			st.Claim.Inherit(listed) // the marker may have been unreachable at the start
 			next.claims = listed.With(st.Claim, time.Now()).String()
 			return !before.Equal(&st.Claim)

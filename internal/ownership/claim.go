@@ -102,7 +102,7 @@ func (c *Claim) Inherit(marker Claims) {
 		if !earlier.Matches(c.Pipeline) || !marker.replaces(c, &earlier) {
 			continue
 		}
-		merged := Claim{Pipeline: c.Pipeline, Cluster: c.Cluster}
+		merged := Claim{Pipeline: c.Pipeline, Cluster: c.Cluster, Offset: c.Offset}
 		for _, from := range []*Claim{&earlier, c} { // oldest first
 			for _, p := range from.Producers {
 				merged.Add(p, PerState)
