@@ -12,126 +12,102 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/admin"
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// machine applies random events to a pipeline with a Kafka and a Pulsar sink.
+// Each of the ruleTables is a child of customer and staff, with the feature that its name says.
+var (
+	ruleTables    = []string{"filtered", "coded", "hashed", "document", "migrated", "inherited"}
+	leafTables    = append([]string{"payment"}, ruleTables...)
+	machineTables = append([]string{"staff", "customer", "rental"}, leafTables...)
+)
+
+const machineRules = `filters: [{table: $DB.filtered, where: "other != null"}], key_columns: [{table: $DB.coded, columns: [code]}], ` +
+	`columns: [{table: $DB.hashed, hash: [id], hash_secret: pepper}], `
+
+func machineSchema() []string {
+	const code = ", code INT AS (id + 1000) STORED NOT NULL UNIQUE"
+	more := map[string]string{"coded": code, "hashed": code, "document": ", body TEXT",
+		// This keeps the IDs unique under every key, and cannot become the key itself.
+		"migrated": ", one INT DEFAULT 1, UNIQUE (id, one)"}
+	statements := append(slices.Clone(shop), "INSERT IGNORE INTO staff (id) SELECT n FROM "+numbers(20))
+	for _, table := range ruleTables {
+		statements = append(statements, "CREATE TABLE "+table+" ("+shopColumns+more[table]+
+			", FOREIGN KEY (parent) REFERENCES customer (id) ON DELETE CASCADE ON UPDATE CASCADE, FOREIGN KEY (other) REFERENCES staff (id) ON DELETE SET NULL)",
+			"INSERT INTO "+table+" (id, parent, other) SELECT n, 1 + n % 20, 1 + n % 19 FROM "+numbers(60))
+	}
+	return statements
+}
+
+// machine applies random events to a pipeline with the mirrors k, on Kafka, and p, on Pulsar.
 type machine struct {
 	*pipeline
 	random  *rand.Rand
-	sinks   []string
 	replica *testenv.Server // nil after the failover
 	mark    string          // the GTID set of a position that a rewind can reach
-	columns int             // added so far
+	temp    string          // the process's TMPDIR
+
+	// The settings.
+	delivery, batching, delay string
+	oversize                  map[string]string // by sink
+	audits                    bool
+
+	migrations   int
+	migratedID   string // the ID column of the table migrated
+	keyless      bool   // that table has no key
+	needsAudit   bool   // no drift record can cover some change
+	lostBinlog   bool   // cascades may have gone unrecorded
+	raisesLimits bool   // the operator prefers that to stubs
 }
 
-// event is a step of a machine. It drifts if it changes rows without row events, or loses some.
-type event struct {
-	name   string
-	drifts bool
-	apply  func(*machine)
-}
-
-var events = []event{
-	{"snapshot", false, func(m *machine) { m.control("snapshot start") }},
-	{"rewind", false, (*machine).rewind},
-	{"kill", false, func(m *machine) { m.child.Kill(); m.write(); m.restart() }},
-	{"restart", false, func(m *machine) { m.child.Stop(); m.write(); m.restart() }},
-	{"pause", false, func(m *machine) { m.control("pause --sink " + m.anySink()); m.write(); m.control("resume") }},
-	{"migration", false, (*machine).migrate},
-	{"cascade", true, func(m *machine) {
-		m.exec(m.anyID("DELETE FROM customer WHERE id=%d"), m.anyID("UPDATE IGNORE customer SET id=id+1 WHERE id=%d"), m.anyID("DELETE FROM staff WHERE id=%d"))
-	}},
-	{"truncate", true, func(m *machine) { m.exec("TRUNCATE payment") }},
-	{"unlogged", true, func(m *machine) {
-		m.unlogged(m.anyID("DELETE FROM payment WHERE id=%d"), m.anyID("UPDATE rental SET v=v+1, other=NULL WHERE parent=%d"), m.anyID("INSERT IGNORE INTO payment (id) VALUES (%d)"))
-	}},
-	{"purge", true, func(m *machine) { m.loseBinlog(m.purge) }},
-	{"failover or restore", true, (*machine).failOverOrRestore},
-}
-
-func (m *machine) anyID(format string) string { return fmt.Sprintf(format, 1+m.random.IntN(20)) }
-func (m *machine) anySink() string            { return m.pick("k", "p") }
-func (m *machine) pick(all ...string) string  { return all[m.random.IntN(len(all))] }
-
-// write makes logged changes that cause no cascade.
-func (m *machine) write() {
-	statements := []string{"BEGIN"}
-	for range 1 + m.random.IntN(12) {
-		table, id, parent := m.pick("staff", "customer", "rental", "payment"), m.anyID("%d"), m.pick("NULL", m.anyID("%d"))
-		statements = append(statements, m.pick(
-			"INSERT IGNORE INTO "+table+" (id, parent) VALUES ("+id+", "+parent+")",
-			"UPDATE IGNORE "+table+" SET v=v+1, other="+parent+" WHERE id="+id,
-			"UPDATE IGNORE payment SET id="+m.anyID("%d")+" WHERE id="+id,
-			"DELETE FROM payment WHERE id="+id))
+func (m *machine) configuration() string {
+	every := "0s"
+	if m.audits {
+		every = "2s"
 	}
-	m.exec(append(statements, m.pick("COMMIT", "COMMIT", "COMMIT", "ROLLBACK"))...)
+	common := mirror + machineRules + "mirror: true, auto_repair: {delay: " + m.delay + ", every: " + every + ", max_deletes: 100000, load: 100%}, oversize: "
+	return "on_failure: wait\n" + m.configure("snapshot", m.kafka("k", m.delivery, common+m.oversize["k"]),
+		m.pulsar("p", m.batching, common+m.oversize["p"]+", max_message_bytes: "+smallTopic))
+}
+
+func (m *machine) launch() {
+	m.child = process.StartWith(m.t, m.configuration(), process.Options{Env: []string{"TMPDIR=" + m.temp}})
 }
 
 func (m *machine) restart() {
-	m.child = process.Start(m.t, m.configure("snapshot", m.sinks...))
+	m.launch()
 	m.child.AwaitReady()
 }
 
-func (m *machine) setMark() {
-	m.mark = m.mysql.Query("SELECT REPLACE(@@gtid_executed, '\\n', '')")[0][0]
-}
-
-func (m *machine) rewind() {
-	m.catchUp(2)
-	m.control("sink rewind --yes --sink " + m.anySink() + " --at gtid:" + m.mark)
-	m.write()
-	m.setMark()
-	m.child.Await("the rewind", patience, func(r *admin.Report) bool {
-		return !slices.ContainsFunc(r.Destinations[0].Sinks, func(s admin.Sink) bool { return s.State != "running" })
-	})
-}
-
-func (m *machine) migrate() {
-	m.columns++
-	m.exec(m.pick(fmt.Sprintf("ALTER TABLE rental ADD c%d INT AFTER id", m.columns), "ALTER TABLE payment MODIFY v BIGINT NOT NULL DEFAULT 0", "ALTER TABLE payment MODIFY id BIGINT"))
-}
-
-// loseBinlog removes changes from the binlog before binlogmq has read them.
-func (m *machine) loseBinlog(lose func()) {
-	m.child.Stop()
-	m.write()
-	m.exec(m.anyID("DELETE FROM customer WHERE id=%d"))
-	m.awaitReplica()
-	lose()
-	m.setMark()
-	m.restart()
-	m.catchUp(2)
-	m.setMark()
-}
-
-func (m *machine) purge() {
-	if purge(m.t, m.mysql); m.replica != nil { // or binlogmq would continue there
-		purge(m.t, m.replica)
+func (m *machine) reload() {
+	m.child.WriteConfig(m.configuration())
+	line := "reload"
+	if m.keyless { // the check rejects its compacted Pulsar topic
+		line += " --force"
 	}
+	m.control(line)
 }
 
-func (m *machine) awaitReplica() {
-	if m.setMark(); m.replica != nil && m.replica.Query("SELECT WAIT_FOR_EXECUTED_GTID_SET('" + m.mark + "', 120)")[0][0] != "0" {
-		m.t.Fatalf("the replica is behind: %v", m.replica.Query("SHOW REPLICA STATUS"))
+// createTopics makes a small topic, and one with the messages of a replaced tool.
+func (m *machine) createTopics() {
+	kafka := testenv.Kafka(m.t)
+	kafka.CreateTopic(m.topic("k", "document"), 2, "cleanup.policy=compact", "max.message.bytes="+smallTopic)
+	kafka.CreateTopic(m.topic("k", "inherited"), 2, "cleanup.policy=compact")
+	tool, err := kgo.NewClient(kgo.SeedBrokers(kafka.Bootstrap...), kgo.DefaultProduceTopic(m.topic("k", "inherited")))
+	if err != nil {
+		m.t.Fatal(err)
 	}
-}
-
-// failOverOrRestore promotes the replica, which lacks all unlogged writes. Without one,
-// it turns the rows and the binlog back, as a restore does.
-func (m *machine) failOverOrRestore() {
-	if m.replica == nil {
-		m.loseBinlog(func() { m.exec("UPDATE payment SET v=0", "DELETE FROM rental WHERE id % 7 = 0", "RESET MASTER") })
-		return
+	defer tool.Close()
+	var records []*kgo.Record
+	for id := range 70 {
+		records = append(records, kgo.KeyStringRecord(fmt.Sprintf(`{"id":%d}`, id), fmt.Sprintf(`{"id":%d,"parent":null,"other":null,"v":9}`, id)))
 	}
-	m.awaitReplica()
-	m.mysql.Kill()
-	m.mysql, m.replica = m.replica, nil
-	m.exec("STOP REPLICA", "SET GLOBAL read_only=OFF")
-	m.catchUp(2)
-	m.setMark()
+	if err := tool.ProduceSync(m.t.Context(), records...).FirstErr(); err != nil {
+		m.t.Fatal(err)
+	}
 }
 
 func newReplicatedPair(t *testing.T) (primary, replica *testenv.Server) {
@@ -146,17 +122,17 @@ func newReplicatedPair(t *testing.T) (primary, replica *testenv.Server) {
 
 func newMachine(t *testing.T, seed uint64) *machine {
 	primary, replica := newReplicatedPair(t)
-	m := &machine{pipeline: newPipeline(t, primary, shop...), random: rand.New(rand.NewPCG(seed, 0)), replica: replica}
+	m := &machine{pipeline: newPipeline(t, primary, machineSchema()...), random: rand.New(rand.NewPCG(seed, 0)), replica: replica}
 	m.addresses = fmt.Sprintf("%q, %q", primary.Addr, replica.Addr)
 	m.destination = "on_lost_position: snapshot\n    snapshot: {workers: " + m.pick("1", "3") + "}"
-	settings := func() string {
-		return mirror + "auto_repair: {delay: " + m.pick("0s", "300ms") + ", every: 2s, max_deletes: 100000, load: 100%}"
-	}
-	m.sinks = []string{m.kafka("k", m.pick("sequenced", "transactional"), settings()), m.pulsar("p", m.pick("", "batching: true"), settings())}
-	t.Log(m.destination, m.sinks)
+	m.temp, m.migratedID, m.oversize = t.TempDir(), "id", map[string]string{"k": "stop", "p": "stop"}
+	m.delivery, m.batching, m.delay = m.pick("sequenced", "transactional"), m.pick("", "batching: true"), m.pick("0s", "300ms")
+	m.raisesLimits = m.random.IntN(2) == 0
+	t.Log(m.configuration())
+	m.createTopics()
 	m.awaitReplica()
-	m.start("snapshot", m.sinks...)
-	m.awaitCopies("k", "p")
+	m.restart()
+	m.settle()
 	return m
 }
 
@@ -171,18 +147,26 @@ func (m *machine) run(steps int, drift bool) {
 		m.t.Logf("step %d: %s", step, e.name)
 		m.write()
 		e.apply(m)
+		if drift && m.random.IntN(2) == 0 {
+			m.cascade()
+		}
 		time.Sleep(time.Duration(m.random.IntN(1000)) * time.Millisecond) // lets comparisons overlap the next step
+		if drift && m.random.IntN(4) == 0 {
+			m.settle()
+		}
 	}
-	m.catchUp(2)
-	m.awaitCopies("k", "p")
-	quiet := time.Now()
-	m.child.Await("an audit of all tables", patience, func(r *admin.Report) bool {
-		return r.Healthy() && !slices.ContainsFunc(r.Destinations[0].Sinks, func(s admin.Sink) bool {
-			n := s.Notes()
-			return len(n.Drift) > 0 || len(n.Checked) != 4 || slices.ContainsFunc(n.Checked, func(t admin.CheckedTable) bool { return t.Equal.Before(quiet) })
-		})
-	})
-	m.awaitCopies("k", "p")
+	m.settle()
+}
+
+// repaired returns the number of rows and keys that repairs have published, by sink and table.
+func (m *machine) repaired() map[string]int64 {
+	counts := map[string]int64{}
+	for _, sink := range []string{"k", "p"} {
+		for _, table := range m.awaitDrift(sink).Checked {
+			counts[sink+" "+table.Table] = table.Rows + table.Deletes
+		}
+	}
+	return counts
 }
 
 // TestConvergence checks I17. make chaos runs it with a random seed and more steps.
@@ -197,12 +181,13 @@ func TestConvergence(t *testing.T) {
 	}
 	t.Logf("to repeat: make chaos-repair SEED=%d STEPS=%d", seed, steps)
 	m := newMachine(t, seed)
-	m.run(steps/2, false)
-	for _, s := range []string{"k", "p"} {
-		for _, table := range m.awaitDrift(s).Checked {
-			if table.Rows+table.Deletes > 0 {
-				t.Fatalf("sink %s was repaired without drift: %+v", s, table)
-			}
+	before := m.repaired()
+	m.audits, m.needsAudit = true, true
+	m.reload()
+	m.run(steps/3, false)
+	for table, count := range m.repaired() {
+		if count > before[table] {
+			t.Fatalf("%s had %d repairs without drift", table, count-before[table])
 		}
 	}
 	m.run(steps, true)
