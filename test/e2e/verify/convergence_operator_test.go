@@ -108,7 +108,9 @@ func (m *machine) fix(t admin.SinkTableState) {
 		m.oversize[t.Sink] = "stub"
 		m.reload()
 	case strings.Contains(t.Fix, "add a primary key"):
-		m.toggleKey()
+		if m.keyless { // otherwise it was added for the other sink
+			m.toggleKey()
+		}
 	default:
 		m.t.Fatalf("a mirror must converge without this: %+v", t)
 	}
