@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -27,7 +28,7 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 	}
 	var keyed []string
 	contents := map[string]string{}
-	keyless := map[string]bool{} // the locations of topics whose table only lacks a key
+	keyless := map[string]bool{} // the short names of topics whose table only lacks a key
 	keep := func(template string, t *TableRoute, what string) {
 		if template == "" || len(contents) >= maxCheckedTopics {
 			return
@@ -51,7 +52,7 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 		keep(s.DeadLetter, t, "dead letters")
 		if len(t.Key) == 0 {
 			keep(t.Topic, t, "rows of table "+t.Schema+"."+t.Name+", which have no unique message key")
-			keyless["topic "+t.Topic] = s.Key == "primary_key" && s.Oversize != "split"
+			keyless[path.Base(t.Topic)] = s.Key == "primary_key" && s.Oversize != "split"
 		} else if s.Oversize == "split" {
 			keep(t.Topic, t, "parts of large messages (oversize: split)")
 		} else if len(keyed) < maxCheckedTopics && !slices.Contains(keyed, t.Topic) {
@@ -65,7 +66,7 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 		}
 	}
 	for _, f := range broker.CheckCompaction(ctx, contents) {
-		if keyless[f.Where] && s.Kafka != nil {
+		if keyless[path.Base(strings.TrimPrefix(f.Where, "topic "))] {
 			f = adviseKey(f, s.Mirror)
 		}
 		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy})
