@@ -139,6 +139,9 @@ func (c *comparison) addMessage(ctx context.Context, p *partition, when phase, r
 		}
 		return nil
 	}
+	if value.Kind == message.Delete && len(r.Value) > 0 && e.is(flagOwn) && c.outlastsCompaction(key, value) {
+		value.Kind, value.Row = message.Upsert, nil
+	}
 	// A tombstone does not name its table, but the delete before it does.
 	if len(r.Value) == 0 && e.keyBytes == p.lastDelete {
 		return nil

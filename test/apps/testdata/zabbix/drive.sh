@@ -11,6 +11,8 @@ zcat "$scripts/schema.sql.gz" "$scripts/images.sql.gz" | sql
 zcat "$scripts/data.sql.gz" | awk '$3 != "`hosts`" || ++hosts <= 40' | sed 's/^INSERT/INSERT IGNORE/' | sql
 
 sql <<'SQL'
+-- Installations from before 6.0 have no key here.
+ALTER TABLE history DROP PRIMARY KEY;
 INSERT INTO history SELECT itemid, 1700000000 + itemid, itemid / 7, 0 FROM items ORDER BY itemid LIMIT 500;
 INSERT INTO history_uint SELECT itemid, 1700000000, 18446744073709551615 - itemid, 0 FROM items ORDER BY itemid LIMIT 500;
 DELETE FROM history WHERE clock % 10 = 0;
