@@ -55,7 +55,11 @@ func newComparison(v *Verifier, topic *topic, passes uint64) *comparison {
 		producers: producers{started: started.UnixMilli(), numbers: map[string]int32{}}, passes: passes, entries: v.opts.newSorter(sortMemory)}
 	for _, t := range topic.tables {
 		t.tally, t.comparison, t.keyColumns = newTally(), c, nil
-		t.others = v.opts.Drift.Of(v.sinkTable(t.name), topic.name).Others
+		known := v.opts.Drift.Of(v.sinkTable(t.name), topic.name)
+		t.others = known.Others
+		if auto := v.opts.Automatic; auto != nil && auto.AfterAlter && v.sink.Mirror && known.Has(event.DriftAlter) {
+			c.digester.exact = true
+		}
 		for _, col := range t.layout.Value.Columns {
 			c.digester.declare(column{v.fieldName(col.Name), slices.Contains(fractionalClasses, col.Class)})
 		}

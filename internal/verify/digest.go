@@ -61,6 +61,7 @@ type digester struct {
 	ids     map[string]uint32
 	columns []column // by ID; the first stands for all beyond the limit
 	text    []byte
+	exact   bool // a value differs from its form in a widened or converted column
 }
 
 type column struct {
@@ -112,7 +113,11 @@ func (d *digester) appendColumns(dst digests, fields []message.Field) digests {
 		}
 		id, value := d.id(f.Name), uint64(nullDigest)
 		if !f.IsNull() {
-			value = maphash.Bytes(d.seeds[0], f.Canonical(d.columns[id].fractional)) &^ longValue
+			text := f.Value
+			if !d.exact {
+				text = f.Canonical(d.columns[id].fractional)
+			}
+			value = maphash.Bytes(d.seeds[0], text) &^ longValue
 		}
 		if len(f.Value) >= minStubBytes {
 			value |= longValue

@@ -84,11 +84,7 @@ func (m *machine) restart() {
 
 func (m *machine) reload() {
 	m.child.WriteConfig(m.configuration())
-	line := "reload"
-	if m.keyless { // the check rejects its compacted Pulsar topic
-		line += " --force"
-	}
-	m.control(line)
+	m.control("reload")
 }
 
 // createTopics makes a small topic, and one with the messages of a replaced tool.

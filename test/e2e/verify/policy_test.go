@@ -62,6 +62,7 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 		"CREATE TABLE gained (id INT NOT NULL, v INT)", "INSERT INTO gained VALUES (1,1), (2,2), (3,3)", "ALTER TABLE gained ADD PRIMARY KEY (id)",
 		"DROP TABLE rebuilt", "CREATE TABLE rebuilt LIKE columns_", "INSERT INTO rebuilt VALUES (2,2), (4,3)",
 		"ALTER TABLE columns_ ADD n INT NOT NULL DEFAULT 7",
+		"CREATE TABLE scaled (id INT PRIMARY KEY, v DECIMAL(4,1))", "INSERT INTO scaled VALUES (1,1)", "ALTER TABLE scaled MODIFY v DECIMAL(5,2)",
 		"CREATE TABLE unused LIKE columns_", "DROP TABLE unused", "DROP TABLE IF EXISTS never")
 	tables := []string{"renamed", "widened", "replaced", "regained", "gained", "rebuilt", "columns_"}
 	for _, table := range tables {
@@ -73,6 +74,7 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 	for _, table := range tables {
 		p.endsEqual("one", table, "3 8")
 	}
+	p.endsEqual("one", "scaled", "1.00")
 	p.awaitDrift("one")
 	if got := p.liveValues("one.columns_", "n"); got != "7 7" {
 		t.Errorf("the added column has the values %s", got)
@@ -106,7 +108,7 @@ func TestCascadesConvergeUnderRules(t *testing.T) {
 	p.start("snapshot", sink("q != null"))
 	p.exec("DELETE FROM parent WHERE id=1")
 	expect("2 3 4", "3 4", "2 2 3 3 4 4")
-	if got := p.liveValues("k.stubbed", "q"); got != "3 3 <nil>" {
+	if got := p.liveValues("k.stubbed", "q"); got != "3 3 null" {
 		t.Errorf("the stubs have the parents %s", got)
 	}
 

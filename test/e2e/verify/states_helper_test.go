@@ -69,9 +69,9 @@ func (p *pipeline) liveValues(topic, field string) string {
 	for left > 0 && ctx.Err() == nil {
 		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
 			left--
-			key, row := fmt.Sprint(r.Partition, r.Key), map[string]any{}
+			key, row := fmt.Sprint(r.Partition, r.Key), map[string]json.RawMessage{}
 			if delete(live, key); r.Key != nil && json.Unmarshal(r.Value, &row) == nil {
-				live[key] = fmt.Sprint(row[field])
+				live[key] = strings.Trim(string(row[field]), `"`)
 			}
 		})
 	}
