@@ -24,8 +24,13 @@ func (p *planner) detached(s *subscription) *meta.Record {
 	r.Numbering.Capture, r.Numbering.Detached = cmp.Or(s.Capture, p.settings.Capture), true
 	r.Numbering.Unrepeatable = unclean(s) && (!s.Attached || s.Ordinal() < p.LastChunk)
 	if s.InChunk {
+		r.Cursor.State = editState(r.Cursor.State, func(st *bridge.State) {
+			st.Transaction = nil
+			if st.Clean { // otherwise a new epoch raises the sequences
+				st.Offset += r.Cursor.Progress // the acknowledged rows have used theirs
+			}
+		})
 		r.Cursor.Progress = 0
-		r.Cursor.State = editState(r.Cursor.State, func(st *bridge.State) { st.Transaction = nil })
 	}
 	return r
 }
