@@ -68,6 +68,12 @@ func (w *rewind) align(ctx context.Context) error {
 	}
 	c := &record.Cursor
 	w.aligned = now.ServerUUID
+	if w.end.ServerUUID == now.ServerUUID {
+		// After a reset of the binlog, the rewind would wait for an end that no longer exists.
+		if _, err := w.gate.CheckPosition(ctx, w.end); errors.Is(err, event.ErrNoPosition) {
+			return err
+		}
+	}
 	if w.end.GTIDs.IsEmpty() && w.end.ServerUUID != now.ServerUUID {
 		if w.end, err = w.gate.Translate(ctx, event.Cursor{Position: w.end}); err != nil {
 			return err
