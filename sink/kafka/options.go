@@ -48,6 +48,9 @@ type Options struct {
 	TLS      *tls.Config
 	SASL     *SASL
 
+	// Dial, if set, opens the connections to brokers. TLS and SASL run on top of them.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
 

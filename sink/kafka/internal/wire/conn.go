@@ -37,6 +37,8 @@ type Dialer struct {
 	RequestTimeout time.Duration // for each later request; 0: none
 
 	Errors Errors // required
+
+	Connect func(ctx context.Context, network, address string) (net.Conn, error) // nil: a net.Dialer
 }
 
 // Conn is a connection to one broker after its handshakes. The goroutine that
@@ -70,7 +72,11 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	raw, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+	connect := d.Connect
+	if connect == nil {
+		connect = new(net.Dialer).DialContext
+	}
+	raw, err := connect(ctx, "tcp", addr)
 	if err != nil {
 		return nil, errcode.KafkaUnreachable.Errorf("kafka: connecting to broker %s: %w; fix: check that the broker is running and reachable at this address", addr, err)
 	}
