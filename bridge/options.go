@@ -85,6 +85,10 @@ type Options struct {
 	// is unreachable. If it is nil, topics cannot be reconciled with the binlog.
 	SourceEnd func(ctx context.Context) (event.Position, error)
 
+	// SnapshotEnd, if set, returns the last ordinal of the saved snapshot chunks. They
+	// take no room in the binlog, so earlier runs may have sent them after its end.
+	SnapshotEnd func() int64
+
 	// StopWithSource makes Run return the *server.DestinationError of a stopped
 	// reader once everything before it is acknowledged. Otherwise Run waits for
 	// the reader to restart.

@@ -17,6 +17,7 @@ type replayBounds struct {
 	mu     sync.Mutex
 	dirty  bool            // the broker may hold messages after the loaded cursor, numbered and partitioned per the saved state
 	end    *event.Position // binlog end at startup, which bounds what earlier runs sent; nil if unknown
+	chunks int64           // likewise the last ordinal of the snapshot chunks
 	passed bool            // the cursor is past everything earlier runs sent
 }
 
@@ -45,11 +46,15 @@ func (r *replayBounds) fetchEnd(ctx context.Context, o *Options) {
 	if !r.isDirty() {
 		return
 	}
+	var chunks int64
+	if o.SnapshotEnd != nil {
+		chunks = o.SnapshotEnd()
+	}
 	end, err := o.SourceEnd(ctx)
 	switch {
 	case err == nil:
 		r.mu.Lock()
-		r.end = &end
+		r.end, r.chunks = &end, chunks
 		r.mu.Unlock()
 	case ctx.Err() == nil:
 		o.Logger.Warn("cannot read the end of the binlog; the next start will replay", "error", err)
@@ -65,7 +70,7 @@ func (r *replayBounds) endedAt(cursor *event.Cursor) bool {
 func (r *replayBounds) pastEarlierRuns(cursor *event.Cursor) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return !r.dirty || r.passed || r.end != nil && cursor.Position.Reached(r.end)
+	return !r.dirty || r.passed || r.end != nil && cursor.Position.Reached(r.end) && cursor.Last() >= r.chunks
 }
 
 // unbounded is State.EarlierBefore until the replay after an upgrade has ended.

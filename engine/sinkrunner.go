@@ -67,7 +67,9 @@ func (r *sinkRunner) env() factory.SinkEnv {
 }
 
 func (r *sinkRunner) build() error {
-	publisher, err := factory.NewPublisher(r.replayer.Global, r.replayer.Config, r.cfg, r.client, r.pipeline.source, r.env())
+	env := r.env()
+	env.SnapshotEnd = r.pipeline.Snapshots.Last
+	publisher, err := factory.NewPublisher(r.replayer.Global, r.replayer.Config, r.cfg, r.client, r.pipeline.source, env)
 	if err != nil {
 		return err
 	}

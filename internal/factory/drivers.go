@@ -3,6 +3,7 @@ package factory
 import (
 	"context"
 	"log/slog"
+	"net"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
@@ -39,7 +40,8 @@ type Source interface {
 // and commands. A nil *Drivers connects to the configured servers.
 type Drivers struct {
 	Source func(d *config.Destination, k SourceState, number int) Source
-	Sink   func(s *config.Sink, env SinkEnv) Sink
+	Sink   func(s *config.Sink, env SinkEnv) Sink // for all kinds but Kafka
+	Kafka  func(s *config.Sink) (net.Conn, error) // connects the real Kafka sink
 	State  func() meta.Backend
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"strings"
 	"time"
 
@@ -42,6 +43,8 @@ type SinkEnv struct {
 	Tracer    trace.Tracer         // optional; see bridge.Options
 	Confirmed func([]*event.Event) // likewise
 	Drift     event.DriftRecorder  // likewise
+
+	SnapshotEnd func() int64 // likewise
 }
 
 // topicRecreated saves at once, because nothing replays the discovery.
@@ -59,10 +62,10 @@ func (env SinkEnv) topicRecreated(topic string) {
 func NewSink(s *config.Sink, env SinkEnv) (out Sink, err error) {
 	log := env.Logger.With("destination", env.Destination, "sink", s.Name)
 	switch {
-	case env.Drivers != nil:
-		out = env.Drivers.Sink(s, env)
 	case s.Kafka != nil:
 		out, err = newKafka(s, env, log)
+	case env.Drivers != nil:
+		out = env.Drivers.Sink(s, env)
 	case s.Pulsar != nil:
 		out, err = newPulsar(s, env)
 	default:
@@ -92,6 +95,9 @@ func newKafka(s *config.Sink, env SinkEnv, log *slog.Logger) (Sink, error) {
 		},
 		MaxInFlightBytes: int64(s.Window), BatchBytes: int(k.BatchBytes), RequestsInFlight: k.RequestsInFlight, RequestTimeout: k.RequestTimeout.Value(), Logger: log,
 		CommitInterval: k.CommitInterval.Value(), MaxTransactionBytes: int64(k.MaxTransactionBytes), TransactionTimeout: k.TransactionTimeout.Value(),
+	}
+	if env.Drivers != nil {
+		o.Dial = func(context.Context, string, string) (net.Conn, error) { return env.Drivers.Kafka(s) }
 	}
 	if a := k.SASL; a != nil {
 		o.SASL = &kafka.SASL{Mechanism: a.Mechanism, User: a.User, Password: a.Password.Reveal()}

@@ -35,6 +35,10 @@ func (r *Replayer) Replay(job Job, step recovery.Replay, successor *bridge.Recip
 	log := r.Log.With("destination", r.Config.Name, "sink", job.Config.Name)
 	log.Info("replaying with previous settings", "hint", "the configuration or a partition count changed since the last run")
 	w := &replay{pipeline: p, unfinished: step.Unfinished, limit: -1, patience: patience, advanced: time.Now()}
+	w.begun = begunAt(&step.Saved.Record.Cursor)
+	if k.Snapshots != nil {
+		w.chunks = k.Snapshots.Last()
+	}
 	var stopped error
 	if err = w.build(&previous, recipe, successor); err == nil {
 		w.end, err = p.gate.End(job.Soft)
@@ -62,7 +66,9 @@ func (r *Replayer) Replay(job Job, step recovery.Replay, successor *bridge.Recip
 type replay struct {
 	*pipeline
 	unfinished bool
+	begun      begun                       // guarded by the gate
 	end        event.Position              // of the binlog, which bounds what earlier runs have sent
+	chunks     int64                       // likewise the last ordinal of the snapshot chunks
 	passed     atomic.Pointer[func() bool] // reports that all stored messages are acknowledged
 	arrived    atomic.Bool                 // the gate has stopped the reader at end
 	limit      int64                       // the ordinal at which the gate has closed, or -1
@@ -87,6 +93,7 @@ func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) 
 		return err
 	}
 	o.Owner, o.SourceEnd, o.Successor = w.Env.Owner, w.gate.End, successor
+	o.SnapshotEnd = func() int64 { return w.chunks }
 	o.Drift, o.Mirror = w.Env.Drift, current.Mirror
 	o.Ownership = factory.Ownership(w.sink)
 	if err := recipe.Follow(&o); err != nil {
@@ -106,7 +113,10 @@ func (w *replay) build(d *config.Destination, recipe, successor *bridge.Recipe) 
 // isAfterEnd leaves the changes that no earlier run has seen to the new settings.
 func (w *replay) isAfterEnd(e *event.Event) bool {
 	start := event.Position{File: e.Txn.File, Offset: e.Txn.Start, ServerUUID: e.Txn.ServerUUID}
-	if e.Kind == event.Begin && e.Txn.Snapshot == nil && start.Reached(&w.end) && !w.bridge.Status().Reconciling {
+	w.begun.note(e)
+	// A sink that only finishes a transaction would miss the rows of added tables in any later one.
+	done := start.Reached(&w.end) || !w.unfinished && w.begun.ended()
+	if e.Kind == event.Begin && e.Txn.Snapshot == nil && done && !w.bridge.Status().Reconciling {
 		w.arrived.Store(true)
 	}
 	return w.arrived.Load()
@@ -136,7 +146,10 @@ func (w *replay) complete(now progress) (bool, error) {
 	}
 	partial := c.Done != nil && len(c.Done.Parts) > 0
 	early := !partial && (!w.unfinished || passed != nil && (*passed)())
-	if w.limit < 0 && (early || w.arrived.Load() || now.reached(&w.end)) && !w.bridge.Status().Reconciling {
+	readAll := now.reached(&w.end) && max(now.ring.Put, c.Last()) >= w.chunks
+	status := w.bridge.Status()
+	restored := status.Epoch > 0 // until then, the bridge cannot record the end of the replay
+	if w.limit < 0 && (early || w.arrived.Load() || readAll) && restored && !status.Reconciling {
 		w.limit = w.gate.close(c.Last())
 	}
 	switch err := cmp.Or(now.ring.Err, now.ring.Subscriptions[0].Err); {
@@ -161,7 +174,8 @@ func (w *replay) judge(stopped error) error {
 	if err != nil {
 		return err
 	}
-	if saved, _ := bridge.ParseState(record.Cursor.State); w.unfinished && saved != nil && !saved.Clean {
+	exact := w.unfinished || factory.ExactlyOnce(w.Job.Config) // this replay may have left messages too
+	if saved, _ := bridge.ParseState(record.Cursor.State); exact && saved != nil && !saved.Clean {
 		return errcode.EngineReplayImpossible.Errorf("the previous settings of %s stop at a change, and later changes may already be published (%w); "+
 			"fix: stop binlogmq, then run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates)", w.id, stopped)
 	}
