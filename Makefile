@@ -146,7 +146,7 @@ chaos: prepare chaos-repair
 	go test $(if $(filter 1,$(RACE)),-race) -tags integration -count=1 -v -timeout 24h -run '^TestChaos$$' ./test/chaos
 
 simulate:
-	BINLOGMQ_SIM_SCHEDULES=$(SCHEDULES) BINLOGMQ_SIM_SEED=$(SEED) go test -count=1 -timeout 2h -run '^TestSimulation$$' ./engine
+	BINLOGMQ_SIM_SCHEDULES=$(SCHEDULES) BINLOGMQ_SIM_SEED=$(SEED) go test -count=1 -v -timeout 2h -run '^TestSimulation$$' ./engine
 
 soak: prepare
 	$(STOP_SERVERS); \

@@ -12,7 +12,6 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine"
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/operator"
 	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
 	"github.com/binlogmq/binlogmq/server"
@@ -26,20 +25,26 @@ type action struct {
 }
 
 var actions = map[string]action{
-	"write":      {8, func(w *world, arg int) { w.write(arg, false, false) }},
-	"large":      {1, func(w *world, arg int) { w.write(arg, true, false) }},
-	"unreadable": {1, func(w *world, arg int) { w.write(arg, false, true) }},
-	"purge":      {1, (*world).purge},
-	"restore":    {1, (*world).restore},
-	"failover":   {2, (*world).failover},
-	"broker":     {2, (*world).changeBroker},
+	"write":      {8, func(w *world, arg int) { w.commit(false, statements(simulated.Upsert, arg)...) }},
+	"delete":     {2, func(w *world, arg int) { w.commit(false, statements(simulated.Delete, arg)...) }},
+	"rekey":      {2, func(w *world, arg int) { w.commit(false, statements(simulated.Rekey, arg)...) }},
+	"unreadable": {1, func(w *world, arg int) { w.commit(true, statements(simulated.Upsert, arg)...) }},
+	"large":      {1, (*world).writeLarge},
+	"alter":      {2, (*world).alter},
+
+	"purge":    {1, (*world).purge},
+	"restore":  {1, (*world).restore},
+	"failover": {2, (*world).failover},
+	"broker":   {2, (*world).changeBroker},
+	"grow":     {1, (*world).grow},
 
 	"wait":     {2, func(_ *world, arg int) { time.Sleep(time.Duration(arg*arg) * 15 * time.Millisecond) }},
 	"check":    {2, func(w *world, _ int) { w.check() }},
 	"crash":    {4, func(w *world, arg int) { w.store.CrashAfter(1 + arg) }},
-	"kill":     {1, func(w *world, _ int) { w.owner().kill() }},
-	"takeover": {2, func(w *world, _ int) { w.owner().stop(); w.boot() }},
+	"kill":     {1, func(w *world, _ int) { w.kill(w.owner()) }},
+	"takeover": {2, (*world).takeover},
 	"corrupt":  {1, (*world).corrupt},
+	"wipe":     {1, (*world).wipe},
 
 	"tables":  {3, (*world).changeTables},
 	"mask":    {2, (*world).toggleMask},
@@ -56,26 +61,44 @@ var actions = map[string]action{
 
 func actionNames() []string { return slices.Sorted(maps.Keys(actions)) }
 
-func (w *world) write(arg int, large, unreadable bool) {
-	w.boot()
-	t := simulated.Transaction{Unreadable: unreadable}
+// statements returns a transaction of up to four rows. Key 0 stays, so that no table becomes empty.
+func statements(op simulated.Op, arg int) (list []simulated.Statement) {
 	for i := range 1 + arg%4 {
-		t.Rows = append(t.Rows, simulated.Row{Table: allTables[(arg+i*i)%3], Key: int64(arg+i) % 3, Large: large && i == arg%4/2})
+		id := simulated.RowID{Table: allTables[(arg+i*i)%3], Key: int64(arg+i) % 3}
+		if op != simulated.Upsert {
+			id.Key = max(id.Key, 1)
+			if i == 0 { // at least one row exists
+				list = append(list, simulated.Statement{RowID: id})
+			}
+		}
+		list = append(list, simulated.Statement{Op: op, RowID: id})
 	}
+	return list
+}
+
+func (w *world) writeLarge(arg int) {
+	list := statements(simulated.Upsert, arg)
+	list[arg%4/2].Large = true
+	w.commit(false, list...)
+}
+
+func (w *world) alter(arg int) {
+	w.commit(false, simulated.Statement{Op: simulated.Alter, RowID: simulated.RowID{Table: allTables[arg%3]}})
+}
+
+func (w *world) commit(unreadable bool, list ...simulated.Statement) {
+	w.boot()
 	var subscribed []*consumer
 	for _, c := range w.consumers {
-		if w.hasCursor(c) {
+		skipsToEnd := c.has(purged|restored) && w.onLost == "snapshot"
+		if (w.hasCursor(c) || c.has(wiped)) && !skipsToEnd {
 			subscribed = append(subscribed, c)
 		}
 	}
-	rows := w.db.Commit(t)
-	for _, c := range w.consumers {
-		c.newest, c.poisoned = rows[len(rows)-1].Version, c.poisoned || large || unreadable
-	}
-	for _, c := range subscribed {
-		for _, row := range rows {
-			if !unreadable && slices.Contains(w.tables, row.Table) && slices.Contains(c.captured, row.Table) && !(c.lost && w.onLost == "snapshot") {
-				c.missing[row.Version] = change{row, large, rows[0].Version}
+	for _, change := range w.db.Commit(unreadable, list...) {
+		for _, c := range subscribed {
+			if !unreadable && slices.Contains(w.tables, change.Table) {
+				c.missing[change.Version] = change
 			}
 		}
 	}
@@ -86,64 +109,101 @@ func (w *world) purge(int) {
 	w.db.Rotate()
 	w.check()
 	w.db.Purge()
-	for _, c := range w.consumers {
-		if !c.current {
-			c.lost, c.relocated = true, true
-			clear(c.missing)
-		}
-	}
-}
-
-func (w *world) failover(arg int) {
-	// Without GTIDs, a cursor at the start of the binlog cannot be found on another server.
-	if w.gtids || !w.has("purge", "corrupt", "rewind", "restore") {
-		w.db.Failover(arg%2 == 0)
-	}
+	w.losePositions(purged)
 }
 
 // restore takes every position away. Each subscription must stop, or apply on_lost_position.
 func (w *world) restore(int) {
 	w.check()
 	w.db.Restore()
-	for _, c := range w.consumers {
-		c.lost, c.relocated = true, true
-		clear(c.missing)
+	w.losePositions(restored)
+}
+
+func (w *world) failover(arg int) {
+	// Without GTIDs, a cursor at the start of the binlog cannot be found on another server.
+	if w.gtids || !w.has("purge", "corrupt", "wipe", "rewind", "restore") {
+		w.db.Failover(arg%2 == 0)
+		for _, c := range w.consumers {
+			w.changeServer(c)
+		}
 	}
+}
+
+func (w *world) takeover(int) {
+	w.stop(w.owner())
+	w.boot()
 }
 
 func (w *world) changeBroker(arg int) {
 	c, condition := w.sink(arg), simulated.Up
 	if c.broker.Condition() == simulated.Up {
-		c.interrupted, condition = true, []simulated.Condition{simulated.Silent, simulated.Down}[arg/6]
+		condition = []simulated.Condition{simulated.Silent, simulated.Down}[arg/6]
+		c.incidents |= interrupted
 	}
 	c.broker.Set(condition)
 }
+
+func (w *world) grow(arg int) {
+	c := w.sink(arg)
+	w.must(c.broker.Grow(c.name))
+	c.grown = true
+}
+
+// sequenceLead is how long a lost state's sequences can be ahead of the clock, from which
+// a new state takes its own.
+const sequenceLead = 30 * 24 * time.Hour
 
 func (w *world) corrupt(arg int) {
 	w.boot()
 	w.stopAll()
 	if c := w.consumers[arg%len(w.consumers)]; w.store.Corrupt(c.id) {
-		c.corrupt, c.snapshots = true, nil
-		time.Sleep(30 * 24 * time.Hour) // a new state takes its sequences from the clock
+		c.incidents |= corrupted
+		clear(c.snapshots)
+		time.Sleep(sequenceLead)
 	}
 }
 
-func (w *world) changeTables(arg int) {
-	w.tables = tableSets[arg%len(tableSets)]
-	for _, c := range w.consumers {
-		// A sink that must first replay switches to added tables later.
-		c.captured = slices.DeleteFunc(slices.Clone(w.tables), func(table string) bool {
-			return !slices.Contains(c.captured, table) && w.has("crash", "kill", "broker", "pause", "sink", "takeover", "corrupt", "export", "failover", "rewind")
-		})
-		maps.DeleteFunc(c.missing, func(_ int64, m change) bool { return !slices.Contains(w.tables, m.Table) })
-		maps.DeleteFunc(c.snapshots, func(table string, _ int) bool { return !slices.Contains(w.tables, table) })
+// wipe deletes the whole state, provided that the brokers' markers can reveal that.
+func (w *world) wipe(int) {
+	w.settle()
+	w.stopAll()
+	if slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return (c.configured || w.hasCursor(c)) && !c.broker.Marked() }) {
+		return
 	}
+	w.store = simulated.NewStore()
+	for _, c := range w.sinks() {
+		c.paused = false
+		clear(c.snapshots)
+	}
+	clear(w.client().missing)
+	for _, c := range w.consumers {
+		c.moveBack()
+		if c.broker != nil && c.broker.Marked() {
+			c.incidents |= wiped
+		}
+	}
+	time.Sleep(sequenceLead)
+}
+
+func (w *world) changeTables(arg int) {
+	tables := tableSets[arg%len(tableSets)]
+	if !slices.Equal(tables, w.tables) {
+		w.expose(tablesChanged)
+		w.tablesSince = w.newest()
+	}
+	w.tables = tables
 	w.reload()
+	for _, c := range w.consumers {
+		c.captured = slices.DeleteFunc(slices.Clone(c.captured), func(table string) bool { return !slices.Contains(tables, table) })
+		maps.DeleteFunc(c.missing, func(_ int64, m simulated.Change) bool { return !slices.Contains(tables, m.Table) })
+		maps.DeleteFunc(c.snapshots, func(table string, _ int) bool { return !slices.Contains(tables, table) })
+	}
 }
 
 func (w *world) toggleMask(arg int) {
 	c := w.sink(arg)
 	c.masked, c.protected = !c.masked, false
+	c.incidents |= outputChanged
 	w.reload()
 	w.observe()
 	// A destination that has failed saves no settings for its next owner.
@@ -155,6 +215,7 @@ func (w *world) addOrRemoveSink(arg int) {
 	if c.configured = !c.configured; !slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return c.configured }) {
 		c.configured = true
 	}
+	c.incidents |= absent
 	w.reload()
 }
 
@@ -163,6 +224,8 @@ func (w *world) reloadStandby(int) {
 	w.boot()
 	if n := w.standby(); n != nil {
 		w.tombstones = !w.tombstones
+		w.standbyEdited, w.tombstonesVary = true, true
+		w.expose(outputChanged)
 		w.writeConfig()
 		_, _ = n.engine.Reload(w.t.Context(), admin.ReloadRequest{Force: true})
 	}
@@ -174,6 +237,7 @@ func (w *world) togglePause(arg int) {
 		return
 	}
 	c.paused = !c.paused
+	c.incidents |= absent
 	if arg < 9 && w.control(func(e *engine.Engine) error {
 		if c.paused {
 			return e.Pause(w.t.Context(), destination, c.name)
@@ -191,11 +255,16 @@ func (w *world) togglePause(arg int) {
 
 func (w *world) rewind(arg int) {
 	c := w.sink(arg)
-	c.mayRepeat = c.newest
-	_ = w.control(func(e *engine.Engine) error { // it is refused if there is nothing to repeat
+	w.boot()
+	crashes := w.crashes
+	err := w.control(func(e *engine.Engine) error { // it is refused if there is nothing to repeat
 		_, err := e.Rewind(w.t.Context(), destination, c.name, admin.RewindRequest{At: "earliest"})
 		return err
 	})
+	if err == nil || w.crashes > crashes {
+		c.mayRepeat = w.newest()
+		c.moveBack()
+	}
 }
 
 func (w *world) snapshot(arg int) {
@@ -206,7 +275,7 @@ func (w *world) snapshot(arg int) {
 	}
 	w.boot()
 	w.observe()
-	recipients = slices.DeleteFunc(slices.Clone(recipients), func(c *consumer) bool { return !w.hasCursor(c) || c.corrupt })
+	recipients = slices.DeleteFunc(slices.Clone(recipients), func(c *consumer) bool { return !w.hasCursor(c) || c.has(corrupted) })
 	seen := map[*consumer]int{}
 	for _, c := range recipients {
 		seen[c] = c.seen
@@ -246,7 +315,9 @@ func (w *world) recover(arg int) {
 	call := func(request admin.RecoverRequest) (result admin.RecoverResult, err error) {
 		if arg%2 == 0 {
 			n := w.owner()
-			return n.engine.Recover(w.t.Context(), destination, request)
+			result, err = n.engine.Recover(w.t.Context(), destination, request)
+			w.boot() // notices a crash
+			return result, err
 		}
 		w.stopAll()
 		err = w.command(func(o *operator.Operator, d *config.Destination) (err error) {
@@ -262,16 +333,19 @@ func (w *world) recover(arg int) {
 		choice := stop.Choices[min(1+arg/4, len(stop.Choices)-1)]
 		w.log.Info("CHOICE", "sink", stop.Sink, "code", stop.Code, "choice", choice.Name, "effects", choice.Effects)
 		w.observe()
-		for _, effect := range choice.Effects {
-			w.consumers[slices.IndexFunc(w.consumers, func(c *consumer) bool { return c.name == effect.Sink })].accept(choice.Name, effect, w.has("tables"))
+		crashes, done := w.crashes, func() {}
+		if movesBack(choice) {
+			done = w.db.MoveBack()
 		}
-		if _, err := call(admin.RecoverRequest{Choice: choice.Name, Stops: []string{stop.ID}}); err != nil {
-			w.log.Info("REFUSED", "error", err)
-		} else if choice.Name == "snapshot" {
-			for _, effect := range choice.Effects {
-				if c := w.consumers[slices.IndexFunc(w.consumers, func(c *consumer) bool { return c.name == effect.Sink })]; c != w.client() {
-					c.expectSnapshot(w.tables, c.seen)
-				}
+		_, err := call(admin.RecoverRequest{Choice: choice.Name, Stops: []string{stop.ID}})
+		done()
+		w.log.Info("APPLIED", "error", err)
+		for _, effect := range choice.Effects {
+			if err == nil || w.crashes > crashes { // a crash may leave it partly applied
+				w.accept(stop, choice, effect)
+			}
+			if err == nil {
+				w.recovered(w.named(effect.Sink), stop, choice)
 			}
 		}
 	}
@@ -292,8 +366,10 @@ func (w *world) runClient(int) {
 			break
 		}
 		for _, e := range batch.Events {
-			if e.Kind == event.Rows && e.Txn.Snapshot == nil {
-				delete(c.missing, simulated.Version(e))
+			if e.Txn.Snapshot == nil {
+				for _, version := range w.db.Versions(e) {
+					c.receive(version)
+				}
 			}
 		}
 		c.failure = client.Ack(ctx, batch.ID, nil)

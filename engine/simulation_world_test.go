@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -44,7 +46,14 @@ type world struct {
 	tables     []string
 	tombstones bool
 
-	consumers []*consumer // the sinks, then a client
+	consumers      []*consumer // the sinks, then a client
+	crashes        int
+	tombstonesVary bool  // the topics have messages with and without them
+	tablesSince    int64 // the newest version when the tables last changed
+	gone           int64 // the binlog may lack the versions up to this one
+	standbyEdited  bool  // the owner may not have loaded the file's settings
+
+	counts    *coverage
 	violation string
 }
 
@@ -55,10 +64,10 @@ type node struct {
 	exited  chan struct{}
 }
 
-func newWorld(t *testing.T, s schedule) *world {
+func newWorld(t *testing.T, s schedule, counts *coverage) *world {
 	time.Sleep(time.Until(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)))
 	w := &world{
-		schedule: s, t: t, dir: t.TempDir(), log: slog.New(slog.DiscardHandler), tables: tableSets[0],
+		schedule: s, t: t, counts: counts, dir: t.TempDir(), log: slog.New(slog.DiscardHandler), tables: tableSets[0], tombstones: true,
 		db: simulated.NewDatabase(s.gtids, allTables...), store: simulated.NewStore(), nodes: []*node{{}},
 	}
 	if os.Getenv("BINLOGMQ_SIM_SCHEDULE") != "" {
@@ -68,11 +77,26 @@ func newWorld(t *testing.T, s schedule) *world {
 		w.nodes = append(w.nodes, &node{})
 	}
 	for i, name := range sinkNames {
-		w.consumers = append(w.consumers, newConsumer(name, state.SinkID(destination, name), i < 2))
+		c := newConsumer(name, state.SinkID(destination, name))
+		c.configured, c.broker = i < 2, w.newBroker(name)
+		w.consumers = append(w.consumers, c)
 	}
-	w.consumers = append(w.consumers, newConsumer("1001", meta.Identity{Destination: destination, Client: "1001"}, false))
+	w.consumers = append(w.consumers, newConsumer("1001", meta.Identity{Destination: destination, Client: "1001"}))
 	w.writeConfig()
 	return w
+}
+
+func (w *world) newBroker(sink string) simulated.Broker {
+	if !strings.Contains(w.kafka, sink) {
+		return simulated.NewPulsar()
+	}
+	broker, err := simulated.NewKafka(sink)
+	w.must(err)
+	return broker
+}
+
+func (w *world) named(name string) *consumer {
+	return w.consumers[slices.IndexFunc(w.consumers, func(c *consumer) bool { return c.name == name })]
 }
 
 func (w *world) sinks() []*consumer { return w.consumers[:len(sinkNames)] }
@@ -80,6 +104,9 @@ func (w *world) client() *consumer  { return w.consumers[len(sinkNames)] }
 func (w *world) sink(arg int) *consumer {
 	return w.consumers[arg%len(sinkNames)]
 }
+
+// newest returns the version of the last change.
+func (w *world) newest() int64 { return int64(len(w.db.Changes())) }
 
 func (w *world) configPath() string { return filepath.Join(w.dir, "config.yaml") }
 
@@ -102,9 +129,13 @@ destinations:
 		if c.masked {
 			columns = `columns: [{ table: "shop.*", exclude: [secret, padding] }],`
 		}
+		broker := fmt.Sprintf(`pulsar: { url: "pulsar://%s:6650" }`, c.name)
+		if strings.Contains(w.kafka, c.name) {
+			broker = fmt.Sprintf(`kafka: { brokers: ["%s:9092"], compression: none }`, c.name)
+		}
 		if c.configured {
-			text += fmt.Sprintf("      - { name: %[1]s, topic: %[1]s, codec: maxwell, workers: 1, tombstones: %[2]t, %[3]s pulsar: { url: \"pulsar://%[1]s:6650\" } }\n",
-				c.name, w.tombstones, columns)
+			text += fmt.Sprintf("      - { name: %[1]s, topic: %[1]s, ddl_topic: %[1]s-ddl, ddl_definitions: false, codec: maxwell, workers: 1, tombstones: %t, %s %s }\n",
+				c.name, w.tombstones, columns, broker)
 		}
 	}
 	time.Sleep(time.Millisecond) // so that edits and loads have an order
@@ -132,10 +163,16 @@ func (w *world) drivers(p *simulated.Process) *factory.Drivers {
 	return &factory.Drivers{
 		State: func() meta.Backend { return store },
 		Source: func(d *config.Destination, k factory.SourceState, number int) factory.Source {
+			if k.Snapshots == nil && k.Replay == nil && slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return c.rewinds(store) }) {
+				return w.db.Connect(p, d, k, number, nil)
+			}
 			return w.db.Connect(p, d, k, number, history.Cursors)
 		},
 		Sink: func(s *config.Sink, _ factory.SinkEnv) factory.Sink {
-			return w.consumers[s.Name[0]-'a'].broker.Connect(p)
+			return w.named(s.Name).broker.(*simulated.Pulsar).Connect(p)
+		},
+		Kafka: func(s *config.Sink) (net.Conn, error) {
+			return w.named(s.Name).broker.(*simulated.Kafka).Dial(p)
 		},
 	}
 }
@@ -151,6 +188,7 @@ func (w *world) command(run func(*operator.Operator, *config.Destination) error)
 		if p.Kill(); !crashed {
 			return err
 		}
+		w.crashes++
 	}
 }
 
@@ -158,7 +196,7 @@ func (w *world) command(run func(*operator.Operator, *config.Destination) error)
 func (w *world) boot() (started bool) {
 	for i, n := range w.nodes {
 		if n.engine != nil && (n.process.Dead() || n.hasExited()) {
-			n.kill()
+			w.kill(n)
 		}
 		if n.engine != nil {
 			continue
@@ -186,18 +224,22 @@ func (n *node) hasExited() bool {
 	}
 }
 
-func (n *node) kill() {
+func (w *world) kill(n *node) {
 	if n.engine != nil {
 		n.process.Kill()
-		n.stop()
+		w.stop(n)
 	}
 }
 
 // stop shuts the process down, gracefully unless it dies.
-func (n *node) stop() {
+func (w *world) stop(n *node) {
 	if n.engine != nil {
 		_ = n.engine.Shutdown(n.process.Context)
 		<-n.exited
+		if n.process.Dead() {
+			w.crashes++
+			w.expose(interrupted)
+		}
 		n.process.Kill()
 		n.engine = nil
 	}
@@ -206,22 +248,27 @@ func (n *node) stop() {
 // stopAll stops the standby first, so that it does not take over.
 func (w *world) stopAll() {
 	if n := w.standby(); n != nil {
-		n.stop()
+		w.stop(n)
 	}
 	for _, n := range w.nodes {
-		n.stop()
+		w.stop(n)
 	}
 }
 
 func (w *world) close() {
 	for _, n := range w.nodes {
-		n.kill()
+		w.kill(n)
 	}
+	synctest.Wait()
+	for _, c := range w.sinks() {
+		c.broker.Close()
+	}
+	w.counts.add(string(historyCovers), w.db.Audit().Decoded)
 }
 
 func (n *node) status() admin.Destination { return n.engine.Status().Destinations[0] }
 
-// owner returns the node that runs the destination, or else one where it has failed.
+// owner returns the node that runs the destination, or else the one where it has failed last.
 func (w *world) owner() *node {
 	w.boot()
 	found := w.nodes[0]
@@ -230,6 +277,9 @@ func (w *world) owner() *node {
 			return n
 		} else if status.Phase == "failed" && !strings.Contains(status.Error, "CONTROL_CONFIG_OUTDATED") {
 			found = n
+			if w.store.LastOwner() == n.process {
+				break
+			}
 		}
 	}
 	return found
@@ -268,6 +318,7 @@ func (w *world) settle() {
 // reload applies the edited file on the owner, as an operator would.
 func (w *world) reload() {
 	w.writeConfig()
+	w.standbyEdited = false
 	w.must(w.control(func(e *engine.Engine) error {
 		_, err := e.Reload(w.t.Context(), admin.ReloadRequest{Force: true})
 		if err != nil { // a refused change needs a restart

@@ -14,13 +14,16 @@ type Audit struct {
 	// Unknown describes the first read of a transaction whose definitions the schema
 	// history had been allowed to discard.
 	Unknown string
+	// Decoded counts the reads that were checked for that.
+	Decoded int
 	// Evicted describes the first reader that took the replica identity of another.
 	Evicted string
 	// Peak is the largest number of streams that were open at once.
 	Peak int
 
 	streams []stream
-	pruned  map[int64]bool // by the version of a transaction's first row
+	pruned  map[int64]bool // by transaction
+	moving  bool           // see MoveBack
 }
 
 // stream is open until its context ends or its process dies.
@@ -50,16 +53,33 @@ func (db *Database) connect(ctx context.Context, s *Source) {
 
 // decode notes that t is read, and that the history may now discard the definitions
 // of all transactions that every cursor has passed.
-func (db *Database) decode(t Transaction, cursors []event.Position) {
+func (db *Database) decode(t transaction, cursors []event.Position) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	a := &db.audit
-	if len(t.Rows) > 0 && a.pruned[t.Rows[0].Version] {
-		a.Unknown = cmp.Or(a.Unknown, fmt.Sprintf("version %d is read after its definitions were discarded", t.Rows[0].Version))
+	if t.id == 0 || a.moving {
+		return
+	}
+	a.Decoded++
+	if a.pruned[t.id] {
+		a.Unknown = cmp.Or(a.Unknown, fmt.Sprintf("version %d is read after its definitions were discarded", t.id))
 	}
 	for _, old := range db.binlog {
-		if len(old.Rows) > 0 && len(cursors) > 0 && !slices.ContainsFunc(cursors, func(at event.Position) bool { return db.isAfter(old, at) }) {
-			a.pruned[old.Rows[0].Version] = true
+		if len(cursors) > 0 && !slices.ContainsFunc(cursors, func(at event.Position) bool { return !db.passed(at, old) }) {
+			a.pruned[old.id] = true
 		}
 	}
+}
+
+// MoveBack announces that an operator moves a cursor to the start of the binlog, for which
+// the source supplies the definitions again. Call done when the cursor is saved.
+func (db *Database) MoveBack() (done func()) {
+	set := func(moving bool) {
+		db.mu.Lock()
+		defer db.mu.Unlock()
+		db.audit.moving = moving
+		clear(db.audit.pruned)
+	}
+	set(true)
+	return func() { set(false) }
 }

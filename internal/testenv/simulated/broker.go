@@ -1,15 +1,20 @@
 package simulated
 
-import (
-	"bytes"
-	"cmp"
-	"context"
-	"slices"
-	"sync"
+import "github.com/binlogmq/binlogmq/sink"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/sink"
-)
+// Broker is the broker of one sink: a [Kafka] or a [Pulsar].
+type Broker interface {
+	// Set changes the condition, and lets waiting producers continue.
+	Set(Condition)
+	Condition() Condition
+	// Messages returns all messages in the order in which they were stored.
+	Messages() []Message
+	// Grow adds a partition to a topic.
+	Grow(topic string) error
+	// Marked reports whether the sink has left an identity marker.
+	Marked() bool
+	Close()
+}
 
 // Condition is how a broker treats new messages.
 type Condition int
@@ -22,194 +27,26 @@ const (
 )
 
 const (
-	partitions   = 2
+	partitions   = 2 // of a new topic
 	messageLimit = 1500
 )
 
 // Message is a stored message.
 type Message struct {
-	Topic     string
-	Partition int32
-	Sequence  int64
-	SubIndex  uint16
-	Value     []byte
-	Headers   []sink.Header
+	Topic      string
+	Partition  int32
+	Sequence   int64
+	SubIndex   uint16
+	Key, Value []byte
+	Headers    []sink.Header
 }
 
-// Broker is the broker of one sink. Like Pulsar, it drops a message whose sequence
-// is not above the last one of its partition.
-type Broker struct {
-	mu        sync.Mutex
-	condition Condition
-	messages  []Message
-	producers []*Producer
-}
-
-// Set changes the condition, and lets waiting producers continue.
-func (b *Broker) Set(c Condition) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.condition = c
-	for _, p := range b.producers {
-		p.send()
-	}
-}
-
-// Condition returns the current condition.
-func (b *Broker) Condition() Condition {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.condition
-}
-
-// Messages returns all messages in the order in which they were stored.
-func (b *Broker) Messages() []Message {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.Clone(b.messages)
-}
-
-func (b *Broker) store(m *sink.Message) {
-	for _, last := range slices.Backward(b.messages) {
-		if last.Topic == m.Topic && last.Partition == m.Partition {
-			if cmp.Or(cmp.Compare(m.Sequence, last.Sequence), cmp.Compare(m.SubIndex, last.SubIndex)) <= 0 {
-				return
-			}
-			break
-		}
-	}
-	stored := Message{Topic: m.Topic, Partition: m.Partition, Sequence: m.Sequence, SubIndex: m.SubIndex, Value: bytes.Clone(m.Value)}
+// Header returns the value of a header, or "".
+func (m Message) Header(name string) string {
 	for _, h := range m.Headers {
-		stored.Headers = append(stored.Headers, sink.Header{Name: h.Name, Value: bytes.Clone(h.Value)})
-	}
-	b.messages = append(b.messages, stored)
-}
-
-// Producer is a sink on a [Broker], whose lock guards it.
-type Producer struct {
-	broker  *Broker
-	process *Process
-	pending []*sink.Message
-	stored  int // of pending
-	failure error
-	drained chan struct{} // closed when pending becomes empty
-}
-
-// Connect returns a sink of process p.
-func (b *Broker) Connect(p *Process) *Producer {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	producer := &Producer{broker: b, process: p}
-	b.producers = append(b.producers, producer)
-	return producer
-}
-
-func (p *Producer) send() {
-	if p.process.Dead() || p.broker.condition == Down {
-		return
-	}
-	for ; p.stored < len(p.pending); p.stored++ {
-		p.broker.store(p.pending[p.stored])
-	}
-	if p.broker.condition == Up {
-		p.complete(nil)
-	}
-}
-
-func (p *Producer) complete(err error) {
-	for _, m := range p.pending {
-		m.Done(err)
-	}
-	if p.pending, p.stored = nil, 0; p.drained != nil {
-		close(p.drained)
-		p.drained = nil
-	}
-}
-
-// Partitions implements sink.Sink.
-func (p *Producer) Partitions(context.Context, string) (int32, error) { return partitions, nil }
-
-// MessageLimit implements sink.Limiter.
-func (p *Producer) MessageLimit(context.Context, string) (int, error) { return messageLimit, nil }
-
-// Publish implements sink.Sink.
-func (p *Producer) Publish(_ context.Context, messages []sink.Message) (accepted int, err error) {
-	p.broker.mu.Lock()
-	defer p.broker.mu.Unlock()
-	for ; accepted < len(messages) && p.failure == nil; accepted++ {
-		m := &messages[accepted]
-		if m.Framed() > messageLimit {
-			p.failure = sink.TooLarge(m, errcode.SinkMessageTooLarge.New("the message is too large"))
-			break
-		}
-		p.pending = append(p.pending, m)
-	}
-	p.send()
-	return accepted, p.failure
-}
-
-// Flush implements sink.Sink.
-func (p *Producer) Flush(ctx context.Context) error {
-	p.broker.mu.Lock()
-	if len(p.pending) == 0 {
-		p.broker.mu.Unlock()
-		return nil
-	}
-	if p.drained == nil {
-		p.drained = make(chan struct{})
-	}
-	drained := p.drained
-	p.broker.mu.Unlock()
-	select {
-	case <-drained:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// Reset implements sink.Sink.
-func (p *Producer) Reset(context.Context) error {
-	p.broker.mu.Lock()
-	defer p.broker.mu.Unlock()
-	p.failure = nil
-	p.complete(sink.ErrReset)
-	return nil
-}
-
-// Close implements sink.Sink.
-func (p *Producer) Close(ctx context.Context) error {
-	err := p.Reset(ctx)
-	p.broker.mu.Lock()
-	defer p.broker.mu.Unlock()
-	p.broker.producers = slices.DeleteFunc(p.broker.producers, func(other *Producer) bool { return other == p })
-	return err
-}
-
-// Status implements sink.Sink.
-func (p *Producer) Status() (s sink.Status) {
-	p.broker.mu.Lock()
-	defer p.broker.mu.Unlock()
-	if s.InFlight = int64(len(p.pending)); s.InFlight > 0 {
-		s.Err = errcode.PulsarUnreachable.New("the broker does not answer")
-	}
-	return s
-}
-
-// Check implements factory.Sink.
-func (p *Producer) Check(context.Context) []sink.Finding { return nil }
-
-// KeepsReadable implements sink.Reader.
-func (p *Producer) KeepsReadable() bool { return true }
-
-// ReadBack implements sink.Reader.
-func (p *Producer) ReadBack(_ context.Context, topic string, partition int32, from sink.From, visit func(*sink.Stored) error) error {
-	for _, m := range p.broker.Messages() {
-		if m.Topic == topic && m.Partition == partition && m.Sequence > from.After {
-			if err := visit(&sink.Stored{Headers: m.Headers}); err != nil {
-				return err
-			}
+		if h.Name == name {
+			return string(h.Value)
 		}
 	}
-	return nil
+	return ""
 }

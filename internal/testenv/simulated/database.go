@@ -1,35 +1,21 @@
 package simulated
 
 import (
-	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// Schema is the database of all tables.
-const Schema = "shop"
-
-// Secret is the value of every row's column "secret".
-const Secret = "s3cret"
-
-// Row is one version of a row.
-type Row struct {
-	Table   string
-	Key     int64
-	Version int64 // unique, and rising
-	Large   bool  // its message exceeds the brokers' limit
-}
-
-// Transaction is a committed transaction.
-type Transaction struct {
-	Rows       []Row
-	Unreadable bool // stops a reader, like statement-format DML
+// transaction is a committed transaction.
+type transaction struct {
+	id         int64 // its first version; 0 if it is empty
+	changes    []Change
+	events     []event.Event // without ordinals and positions
+	unreadable bool
 
 	gtid       event.GTID
 	origin     event.Origin
@@ -48,24 +34,28 @@ type Database struct {
 	resets      uint32
 	committed   int64 // the last commit time
 	unlogged    event.GTIDSet
-	binlog      []Transaction
+	binlog      []transaction
 	purged      event.GTIDSet
 	executed    event.GTIDSet
 	first, last int    // file numbers
 	size        uint64 // of the last file
-	versions    int64
-	rows        map[Row]Row   // by table and key
-	changed     chan struct{} // closed at each change
+	changes     []Change
+	rows        map[RowID]row
+	definitions map[string]*event.Table
+	contents    map[string][]Change // see Contents
+	changed     chan struct{}       // closed at each change
 	audit       Audit
 }
 
 // NewDatabase returns a database with one row in each table.
 func NewDatabase(gtids bool, tables ...string) *Database {
-	db := &Database{Tables: tables, gtids: gtids, server: 1, first: 1, rows: map[Row]Row{}, changed: make(chan struct{})}
+	db := &Database{Tables: tables, gtids: gtids, server: 1, first: 1, rows: map[RowID]row{}, changed: make(chan struct{})}
+	db.definitions, db.contents = map[string]*event.Table{}, map[string][]Change{}
 	db.audit.pruned = map[int64]bool{}
 	db.Rotate()
 	for _, table := range tables {
-		db.Commit(Transaction{Rows: []Row{{Table: table}}})
+		db.definitions[table] = definition(table, firstColumns)
+		db.Commit(false, Statement{RowID: RowID{Table: table}})
 	}
 	return db
 }
@@ -79,35 +69,60 @@ func (db *Database) change() func() {
 	}
 }
 
-// Commit applies a transaction, and returns its rows with their versions.
-func (db *Database) Commit(t Transaction) []Row {
+// Commit applies a transaction. An unreadable one stops a reader, like statement-format DML.
+func (db *Database) Commit(unreadable bool, statements ...Statement) []Change {
 	defer db.change()()
-	for i := range t.Rows {
-		db.versions++
-		row := &t.Rows[i]
-		row.Version = db.versions
-		db.rows[Row{Table: row.Table, Key: row.Key}] = *row
+	t := transaction{id: int64(len(db.changes)) + 1, unreadable: unreadable}
+	for _, s := range statements {
+		db.apply(&t, s)
 	}
 	if db.gtids {
-		t.gtid = event.GTID{SID: [16]byte{db.server}, Seq: uint64(db.versions)}
+		t.gtid = event.GTID{SID: [16]byte{db.server}, Seq: uint64(t.id)}
 		db.executed.Add(t.gtid)
 	}
 	db.committed = max(db.committed+1, time.Now().UnixMicro())
 	t.origin = event.Origin{ServerID: uint32(db.server), Commit: db.committed}
 	db.log(t)
-	return t.Rows
+	return t.changes
 }
 
-func (db *Database) log(t Transaction) {
+func (db *Database) log(t transaction) {
 	t.file, t.start, t.end = db.last, db.size, db.size+100
 	db.size, db.binlog = t.end, append(db.binlog, t)
+	db.contents[db.begin(t).ID().String()] = t.changes
+}
+
+// Contents returns the changes in a transaction or snapshot chunk, given the text of its
+// [event.TxnID]. Those of a chunk have no Transaction.
+func (db *Database) Contents(id string) []Change {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	return db.contents[id]
+}
+
+// Before returns the changes that the binlog has before a position.
+func (db *Database) Before(at event.Position) (changes []Change) {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	for _, t := range db.binlog {
+		if db.passed(at, t) {
+			changes = append(changes, t.changes...)
+		}
+	}
+	return changes
+}
+
+// passed reports whether a position is after t. An offset in another binlog is not.
+func (db *Database) passed(at event.Position, t transaction) bool {
+	valid := db.gtids || at.ServerUUID == db.uuid() && at.Fingerprint.Created == db.created()
+	return valid && !db.isAfter(t, at)
 }
 
 // Rotate begins a new binlog file.
 func (db *Database) Rotate() {
 	defer db.change()()
 	if db.last, db.size = db.last+1, 4; !db.gtids {
-		db.log(Transaction{})
+		db.log(transaction{})
 	}
 }
 
@@ -125,13 +140,13 @@ func (db *Database) Purge() {
 func (db *Database) Failover(reorder bool) {
 	defer db.change()()
 	old := slices.Clone(db.binlog)
-	if n := len(old); reorder && db.gtids && n > 1 && !conflict(old[n-2].Rows, old[n-1].Rows) {
+	if n := len(old); reorder && db.gtids && n > 1 && !conflict(old[n-2].changes, old[n-1].changes) {
 		old[n-2], old[n-1] = old[n-1], old[n-2]
 	}
 	db.server++
 	db.binlog, db.first, db.last, db.size = nil, 1, 1, 4
 	for i, t := range old {
-		if i == 0 || len(t.Rows) > 0 { // it has one file
+		if i == 0 || t.id != 0 { // it has one file
 			db.log(t)
 		}
 	}
@@ -148,7 +163,7 @@ func (db *Database) Restore() {
 		return
 	}
 	db.binlog, db.first, db.last, db.size = nil, 1, 1, 4
-	db.log(Transaction{})
+	db.log(transaction{})
 }
 
 // created returns the creation time of the binlog's files.
@@ -160,21 +175,21 @@ func (db *Database) created() uint32 {
 }
 
 // begin returns a logged transaction as a reader sees it.
-func (db *Database) begin(t Transaction) *event.Txn {
+func (db *Database) begin(t transaction) *event.Txn {
 	txn := &event.Txn{GTID: t.gtid, File: fileName(t.file), Start: t.start, ServerUUID: db.uuid(), ServerID: t.origin.ServerID, Time: time.Now().UnixMicro(), ByFile: !db.gtids}
-	if txn.Evidence.Created = db.created(); len(t.Rows) > 0 {
+	if txn.Evidence.Created = db.created(); t.id != 0 {
 		txn.Time, txn.Evidence.Began, txn.Evidence.OriginalTime = t.origin.Commit, 1, true
 	}
 	return txn
 }
 
-func (db *Database) advance(at *event.Position, t Transaction) {
+func (db *Database) advance(at *event.Position, t transaction) {
 	at.Advance(&event.Event{File: fileName(t.file), Next: t.end, Txn: db.begin(t)})
 }
 
-func conflict(a, b []Row) bool {
-	return slices.ContainsFunc(a, func(x Row) bool {
-		return slices.ContainsFunc(b, func(y Row) bool { return x.Table == y.Table && x.Key == y.Key })
+func conflict(a, b []Change) bool {
+	return slices.ContainsFunc(a, func(x Change) bool {
+		return slices.ContainsFunc(b, func(y Change) bool { return x.Table == y.Table && (x.Key == y.Key || x.Op == Alter || y.Op == Alter) })
 	})
 }
 
@@ -196,16 +211,16 @@ func (db *Database) has(at event.Position) bool {
 }
 
 // after returns the first transaction after a position.
-func (db *Database) after(at event.Position) (Transaction, bool) {
+func (db *Database) after(at event.Position) (transaction, bool) {
 	for _, t := range db.binlog {
 		if db.isAfter(t, at) {
 			return t, true
 		}
 	}
-	return Transaction{}, false
+	return transaction{}, false
 }
 
-func (db *Database) isAfter(t Transaction, at event.Position) bool {
+func (db *Database) isAfter(t transaction, at event.Position) bool {
 	if db.gtids {
 		return !at.GTIDs.Contains(t.gtid)
 	}
@@ -213,34 +228,8 @@ func (db *Database) isAfter(t Transaction, at event.Position) bool {
 	return t.file > file || t.file == file && t.start >= at.Offset
 }
 
-func (db *Database) selectAll(table string) []Row {
-	rows := slices.DeleteFunc(slices.Collect(maps.Values(db.rows)), func(r Row) bool { return r.Table != table })
-	slices.SortFunc(rows, func(a, b Row) int { return int(a.Key - b.Key) })
+func (db *Database) selectAll(table string) []row {
+	rows := slices.DeleteFunc(slices.Collect(maps.Values(db.rows)), func(r row) bool { return r.Table != table })
+	slices.SortFunc(rows, func(a, b row) int { return int(a.Key - b.Key) })
 	return rows
 }
-
-// definition returns the columns that every table has.
-func definition(name string) *event.Table {
-	t := &event.Table{Schema: Schema, Name: name, Key: []int{0}, Columns: []event.Column{
-		{Name: "id", Type: 8}, {Name: "version", Type: 8},
-		{Name: "secret", Type: 15, Meta: 200, Charset: "utf8mb4"}, {Name: "padding", Type: 15, Meta: 4000, Charset: "utf8mb4"},
-	}}
-	if err := t.Compile(); err != nil {
-		panic(err)
-	}
-	return t
-}
-
-func (r Row) appendImage(dst []byte) []byte {
-	dst = binary.LittleEndian.AppendUint64(append(dst, 0), uint64(r.Key))
-	dst = binary.LittleEndian.AppendUint64(dst, uint64(r.Version))
-	dst = append(append(dst, byte(len(Secret))), Secret...)
-	padding := ""
-	if r.Large {
-		padding = strings.Repeat("x", messageLimit)
-	}
-	return append(binary.LittleEndian.AppendUint16(dst, uint16(len(padding))), padding...)
-}
-
-// Version returns the version of the row in a rows event.
-func Version(e *event.Event) int64 { return int64(binary.LittleEndian.Uint64(e.Raw[9:])) }

@@ -55,13 +55,15 @@ func (r *reader) step(ctx context.Context) error {
 			return r.emitChunk(ctx, chunk)
 		}
 	}
-	if found {
+	if found && r.cursors != nil {
 		cursors, err := r.cursors(ctx)
 		if err != nil {
 			sleep(ctx, nil)
 			return nil
 		}
 		db.decode(next, cursors)
+	}
+	if found {
 		return r.emitTransaction(ctx, next, txn, after)
 	}
 	r.report(func(s *connector.Status) { s.File, s.Offset, s.ServerUUID = end.File, end.Offset, end.ServerUUID })
@@ -74,7 +76,7 @@ func (r *reader) step(ctx context.Context) error {
 	return nil
 }
 
-func (r *reader) emitTransaction(ctx context.Context, t Transaction, txn *event.Txn, after event.Position) error {
+func (r *reader) emitTransaction(ctx context.Context, t transaction, txn *event.Txn, after event.Position) error {
 	var events []*event.Event
 	skipped := int64(0)
 	for _, skip := range r.saved.Skips {
@@ -86,12 +88,10 @@ func (r *reader) emitTransaction(ctx context.Context, t Transaction, txn *event.
 	case skipped > 1:
 		events = append(events, &event.Event{Kind: event.Rows, Rows: uint32(skipped - 1)})
 	case skipped == 1:
-	case t.Unreadable:
+	case t.unreadable:
 		return &unreadable{connector.StopError{Destination: r.config.Name, Code: string(errcode.BinlogStatementFormat), What: "a statement changed rows"}, txn.ID()}
 	default:
-		for _, row := range r.captured(t.Rows) {
-			events = append(events, &event.Event{Kind: event.Rows, Table: definition(row.Table), Rows: 1, Raw: row.appendImage(nil)})
-		}
+		events = r.captured(t)
 	}
 	if r.chunks != nil {
 		r.chunks.Beyond()
@@ -112,9 +112,17 @@ func (e *unreadable) Unwrap() error                    { return &e.StopError }
 func (r *reader) emitChunk(ctx context.Context, c *snapshot.Chunk) error {
 	txn := &event.Txn{File: r.at.File, Start: r.at.Offset, ServerUUID: r.at.ServerUUID, Time: c.Time, Snapshot: c.Snapshot}
 	var events []*event.Event
+	var contents []Change
 	for _, part := range c.Parts {
-		events = append(events, &event.Event{Kind: event.Rows, Table: c.Table, Rows: uint32(part.Rows), Raw: part.Raw})
+		e := &event.Event{Kind: event.Rows, Op: event.Insert, Table: c.Table, Rows: uint32(part.Rows), Raw: part.Raw}
+		e.Images.After = c.Table.AllColumns()
+		events = append(events, e)
+		contents = append(contents, Change{RowID: RowID{Table: c.Table.Name}, Large: len(part.Raw) > messageLimit})
 	}
+	id := txn.ID().String()
+	r.db.mu.Lock()
+	r.db.contents[id] = append(r.db.contents[id], contents...) // a chunk that is read again keeps its name
+	r.db.mu.Unlock()
 	return r.emit(ctx, txn, events)
 }
 
@@ -123,12 +131,11 @@ func (r *reader) emitChunk(ctx context.Context, c *snapshot.Chunk) error {
 func (r *reader) emit(ctx context.Context, txn *event.Txn, rows []*event.Event) error {
 	index := int64(0)
 	for i, e := range rows {
-		e.Op, e.Ordinal, e.Index, e.Last = event.Insert, r.ordinal+index+1, index, i == len(rows)-1
-		if index += int64(e.Rows); e.Table != nil {
-			e.Images.After = e.Table.AllColumns()
-		}
+		e.Ordinal, e.Index, e.Last = r.ordinal+1, index, e.Kind == event.Rows && i == len(rows)-1
+		index += int64(e.Rows)
+		r.ordinal += max(1, int64(e.Rows)) // DDL takes one
 	}
-	r.ordinal += index + 1
+	r.ordinal++
 	events := slices.Concat([]*event.Event{{Kind: event.Begin}}, rows, []*event.Event{{Kind: event.End, Ordinal: r.ordinal, Index: index}})
 	for _, e := range events {
 		e.Txn, e.File, e.Start, e.Next, e.Time, e.Size = txn, txn.File, txn.Start, r.at.Offset, txn.Time, 100+len(e.Raw)
@@ -167,17 +174,18 @@ func (r *reader) takeSnapshot(ctx context.Context, changed <-chan struct{}) (pro
 		return true, log.Finish(ctx, request.ID)
 	}
 	chunk := &snapshot.Chunk{
-		Ordinal: r.ordinal, End: r.ordinal + 1, Counts: r.capture(), Table: definition(table), Time: time.Now().UnixMicro(),
+		Ordinal: r.ordinal, End: r.ordinal + 1, Counts: r.capture(), Time: time.Now().UnixMicro(),
 		Snapshot: &event.Snapshot{ID: request.ID, Clients: request.Clients}, Before: before,
 	}
 	r.db.mu.Lock()
+	chunk.Table = r.db.definitions[table]
 	rows, current := r.db.selectAll(table), r.db.changed == changed
 	r.db.mu.Unlock()
 	if !current {
 		return true, nil
 	}
 	for _, row := range rows {
-		chunk.Parts = append(chunk.Parts, snapshot.Part{Rows: 1, Raw: row.appendImage(nil)})
+		chunk.Parts = append(chunk.Parts, snapshot.Part{Rows: 1, Raw: row.appendImage(nil, chunk.Table)})
 	}
 	after.Upto, after.Rows = &snapshot.Table{Schema: Schema, Name: table}, after.Rows+int64(len(rows))
 	chunk.After, chunk.End = after, chunk.End+int64(len(rows))
@@ -206,10 +214,10 @@ func (r *reader) nextTable(request snapshot.Request, done *snapshot.Table) strin
 // Prepare must be called once outside synctest. The compressor of snapshot chunks is
 // global, and would otherwise belong to the first bubble that uses it.
 func Prepare(ctx context.Context) error {
-	log := snapshot.NewLog(nil)
+	log, table := snapshot.NewLog(nil), definition("t", firstColumns)
 	chunk := &snapshot.Chunk{
-		End: 2, Table: definition("t"), Snapshot: &event.Snapshot{ID: "r"}, After: snapshot.Progress{Request: "r"},
-		Parts: []snapshot.Part{{Rows: 1, Raw: Row{}.appendImage(nil)}},
+		End: 2, Table: table, Snapshot: &event.Snapshot{ID: "r"}, After: snapshot.Progress{Request: "r"},
+		Parts: []snapshot.Part{{Rows: 1, Raw: row{}.appendImage(nil, table)}},
 	}
 	if err := errors.Join(log.Order(ctx, snapshot.Request{ID: "r"}), log.Append(ctx, chunk)); err != nil {
 		return err

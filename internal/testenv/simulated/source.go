@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 	"time"
 
@@ -32,7 +31,8 @@ type Source struct {
 }
 
 // Connect returns a connector of process p. cursors returns the positions that the schema history
-// must cover. A reader does not continue without them.
+// must cover. A reader does not continue without them. It is nil for the readers of a rewind,
+// which get their definitions from the source again.
 func (db *Database) Connect(p *Process, d *config.Destination, k factory.SourceState, number int, cursors func(context.Context) ([]event.Position, error)) *Source {
 	tables, err := tablefilter.New(d.Tables)
 	if err != nil {
@@ -120,7 +120,7 @@ func (s *Source) Translate(_ context.Context, c event.Cursor) (event.Position, e
 
 func (s *Source) translate(at event.Position) (event.Position, error) {
 	for _, t := range s.db.binlog {
-		if len(t.Rows) > 0 && t.origin == at.Fingerprint.Last.Origin {
+		if t.id != 0 && t.origin == at.Fingerprint.Last.Origin {
 			s.db.advance(&at, t)
 			return at, nil
 		}
@@ -238,6 +238,12 @@ func sleep(ctx context.Context, changed <-chan struct{}) {
 	}
 }
 
-func (s *Source) captured(rows []Row) []Row {
-	return slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return !s.tables.Match(Schema, r.Table) })
+// captured returns copies of the events that this source reads.
+func (s *Source) captured(t transaction) (events []*event.Event) {
+	for _, e := range t.events {
+		if e.Kind == event.DDL || s.tables.Match(Schema, e.Table.Name) {
+			events = append(events, &e)
+		}
+	}
+	return events
 }

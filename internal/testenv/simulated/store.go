@@ -46,6 +46,13 @@ func (s *Store) Corrupt(id meta.Identity) bool {
 	return ok
 }
 
+// LastOwner returns the process that has acquired the lease last, or nil.
+func (s *Store) LastOwner() *Process {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.owner
+}
+
 // Process is the life of one process. Once it is dead, it changes nothing more.
 type Process struct {
 	Context context.Context // ends at its death

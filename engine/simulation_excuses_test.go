@@ -1,0 +1,236 @@
+package engine_test
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
+)
+
+// excuses says why one subscription may stop or repeat changes. Nothing else may make it (I12, I14).
+// An excuse ends when an operator has recovered from its cause, or the subscription has caught up.
+type excuses struct {
+	incidents incident
+	passed    int64   // transactions up to this version cannot stop it
+	skipped   []int64 // nor can these
+	mayRepeat int64   // versions up to this one, after a rewind or reset
+
+	// A reconciliation up to this version repeats only the keys for which it has filled a gap.
+	reconciles int64
+	refilled   []simulated.RowID
+}
+
+// incident is a set of things that have happened to a subscription.
+type incident uint
+
+const (
+	purged        incident = 1 << iota // the source may have deleted its position
+	restored                           // the source has another history
+	corrupted                          // its cursor is corrupt
+	wiped                              // its cursor is gone, but its broker has its marker
+	interrupted                        // its broker may hold unacknowledged messages
+	stopped                            // a check has found it stopped
+	absent                             // it was paused, added or removed
+	failedOver                         // the source server has changed
+	tablesChanged                      // so have the captured tables
+	outputChanged                      // so have its output settings
+	skippedChunk                       // snapshots wait for it while it is stopped
+)
+
+// has reports whether any of the incidents has happened.
+func (e *excuses) has(incidents incident) bool { return e.incidents&incidents != 0 }
+
+// moveBack notes that the subscription may meet old transactions again.
+func (e *excuses) moveBack() { e.passed, e.skipped = 0, nil }
+
+// excusesRepeat reports whether a change that has just arrived may be a duplicate or out of order.
+func (c *consumer) excusesRepeat(m simulated.Change) bool {
+	if m.Version <= c.reconciles && (!c.published[m.Version] || m.Version <= c.mayRepeat) {
+		c.refilled = append(c.refilled, m.RowID)
+	}
+	return m.Version <= c.mayRepeat || m.Version <= c.reconciles && slices.Contains(c.refilled, m.RowID)
+}
+
+// expose notes an incident that concerns all subscriptions.
+func (w *world) expose(what incident) {
+	for _, c := range w.consumers {
+		c.incidents |= what
+	}
+}
+
+// caughtUp ends the excuses of a sink that has every change.
+func (w *world) caughtUp(c *consumer) {
+	c.current, c.captured = true, w.tables
+	c.excuses = excuses{passed: w.newest()}
+	if w.standbyEdited {
+		c.incidents = outputChanged
+	}
+}
+
+// mayStop reports whether c may stop with that code, at that transaction or snapshot chunk.
+func (w *world) mayStop(c *consumer, code errcode.Code, at string) (excused bool) {
+	pending := slices.DeleteFunc(slices.Clone(w.db.Contents(at)), func(m simulated.Change) bool {
+		return m.Transaction != 0 && (m.Version <= c.passed || slices.Contains(c.skipped, m.Transaction))
+	})
+	// on_lost_position applies to a stopped sink only when it is tried again, and never to a rewind.
+	keepsPosition := w.onLost == "stop" || c.has(stopped) || c.rewinds(w.store.Open(nil, false))
+	unconfirmed := w.unconfirmed(c)
+	switch code {
+	case errcode.BinlogStatementFormat:
+		excused = slices.ContainsFunc(pending, func(m simulated.Change) bool { return m.Unreadable })
+	case errcode.SinkMessageTooLarge, errcode.KafkaMessageTooLarge:
+		excused = c != w.client() && slices.ContainsFunc(pending, func(m simulated.Change) bool {
+			visible := !c.masked || c.has(outputChanged)
+			captured := slices.Contains(w.tables, m.Table) || c.has(tablesChanged)
+			return m.Large && visible && captured
+		})
+	case errcode.SinkReplayConflict:
+		excused = c.has(outputChanged) && slices.ContainsFunc(pending, func(m simulated.Change) bool { return m.Large })
+	case errcode.SourceBinlogPurged:
+		excused = keepsPosition && (c.has(purged) || c.has(restored) && w.gtids) // a dump counts as purged
+	case errcode.SourcePositionLost, errcode.SourceUnloggedTransactions:
+		excused = keepsPosition && c.has(restored)
+	case errcode.StateCorrupt:
+		excused = c.has(corrupted)
+	case errcode.SinkStateLost:
+		// No cursor is created while the whole state is missing.
+		excused = c.has(wiped) || !slices.ContainsFunc(w.consumers, w.hasCursor) && slices.ContainsFunc(w.sinks(), func(o *consumer) bool { return o.has(wiped) })
+	case errcode.EngineReplayImpossible:
+		excused = unconfirmed && (c.has(outputChanged|tablesChanged) || !w.gtids) || c.grown && w.meetsLargeRow(c)
+	case errcode.EngineCaptureChanged:
+		excused = c.has(tablesChanged) && (unconfirmed || c.has(failedOver))
+	}
+	if excused {
+		w.counts.add(string(code), 1)
+	}
+	return excused
+}
+
+// excuseAddedTables lets a sink that must first replay switch to added tables later.
+func (w *world) excuseAddedTables(c *consumer) {
+	if w.unconfirmed(c) {
+		maps.DeleteFunc(c.missing, func(_ int64, m simulated.Change) bool { return !slices.Contains(c.captured, m.Table) })
+	}
+}
+
+// unconfirmed reports whether c may have stopped with unacknowledged messages.
+func (w *world) unconfirmed(c *consumer) bool {
+	died := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.engine != nil && n.process.Dead() })
+	reconciling := w.gtids && (c.reconciles > 0 || c.passed == 0 && c.has(absent)) // so is a sink that starts late
+	return died || reconciling || c.has(interrupted) || w.meetsLargeRow(c)
+}
+
+// meetsLargeRow reports whether c has yet to pass a large row, in the binlog or in a snapshot.
+func (w *world) meetsLargeRow(c *consumer) bool {
+	return slices.ContainsFunc(w.db.Changes(), func(m simulated.Change) bool {
+		return m.Large && (m.Version > c.passed || len(c.snapshots) > 0)
+	})
+}
+
+// transactionOf names the transaction of a stop with its GTID, because servers reuse offsets.
+func transactionOf(stop admin.Stop) string {
+	for _, choice := range stop.Choices {
+		if choice.Name == "skip" && len(choice.Effects) > 0 {
+			return strings.TrimPrefix(choice.Effects[0].Skips, "the unpublished changes of ")
+		}
+	}
+	return stop.Transaction
+}
+
+// losePositions notes a purge or restore. Only on_lost_position may skip the lost changes unasked.
+func (w *world) losePositions(cause incident) {
+	w.gone = w.newest()
+	for _, c := range w.consumers {
+		if c.current && cause == purged {
+			continue
+		}
+		c.incidents |= cause
+		if w.onLost != "stop" {
+			clear(c.missing)
+		}
+	}
+}
+
+// changeServer notes a failover. What only an offset names is not found on the new server.
+func (w *world) changeServer(c *consumer) {
+	c.incidents |= failedOver
+	if !w.gtids {
+		c.skipped = nil
+		return
+	}
+	record, err := w.store.Open(nil, false).Load(w.t.Context(), c.id)
+	if err == nil && record.Cursor.Position.GTIDs.IsEmpty() { // it is before the very first transaction
+		c.incidents |= restored | stopped
+		if w.onLost != "stop" {
+			clear(c.missing)
+		}
+	}
+}
+
+// movesBack reports whether a choice resumes at the start of the binlog.
+func movesBack(choice admin.Choice) bool {
+	return strings.HasPrefix(choice.Summary, "resume at the start of the binlog")
+}
+
+// accept allows what a choice has announced, and nothing else.
+func (w *world) accept(stop admin.Stop, choice admin.Choice, effect admin.Effect) {
+	c := w.named(effect.Sink)
+	switch {
+	case choice.Name == "snapshot", choice.Name == "latest", choice.Name == "forget":
+		clear(c.missing)
+		return
+	case choice.Name == "skip":
+		for _, m := range w.db.Contents(transactionOf(stop)) {
+			delete(c.missing, m.Version)
+			if m.Transaction == 0 {
+				delete(c.snapshots, m.Table)
+				c.incidents |= skippedChunk
+			}
+		}
+	case movesBack(choice):
+		c.moveBack()
+		maps.DeleteFunc(c.missing, func(version int64, m simulated.Change) bool {
+			otherTables := version <= w.tablesSince && strings.Contains(effect.Skips, "partly published")
+			return version <= w.gone || otherTables && w.partlyPublished(c, m.Transaction)
+		})
+	}
+	if choice.Name == "reconcile" {
+		c.reconciles = w.newest()
+		if strings.Contains(effect.Repeats, "other tables") {
+			c.mayRepeat = max(c.mayRepeat, w.tablesSince)
+		}
+		if w.tombstonesVary { // they shift the sub-indexes of a key change
+			c.mayRepeat = w.newest()
+		}
+	} else if effect.Repeats != "" {
+		c.mayRepeat = w.newest()
+	}
+}
+
+func (w *world) partlyPublished(c *consumer, transaction int64) bool {
+	return slices.ContainsFunc(w.db.Changes(), func(m simulated.Change) bool { return m.Transaction == transaction && c.published[m.Version] })
+}
+
+// recovered ends the excuses that an applied choice has dealt with.
+func (w *world) recovered(c *consumer, stop admin.Stop, choice admin.Choice) {
+	const positionLost = purged | restored | corrupted | wiped
+	switch {
+	case choice.Name == "skip":
+		for _, m := range w.db.Contents(transactionOf(stop)) {
+			c.skipped = append(c.skipped, m.Transaction)
+		}
+	case choice.Name == "snapshot", choice.Name == "latest":
+		c.incidents &^= positionLost
+		c.passed = w.newest()
+	case movesBack(choice):
+		c.incidents &^= positionLost
+	case choice.Name == "forget":
+		c.moveBack()
+	}
+	if choice.Name == "snapshot" && c != w.client() {
+		c.expectSnapshot(w.tables, c.seen)
+	}
+}

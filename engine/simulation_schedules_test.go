@@ -1,0 +1,93 @@
+package engine_test
+
+import (
+	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
+)
+
+// TestKnownSchedules repeats minimal schedules that have failed.
+func TestKnownSchedules(t *testing.T) {
+	runSchedules(t, map[string]string{
+		"returning sink after a table change":              "write:1 sink:1 write:1 write:4 check tables:1 sink:1 write:3 takeover write:6 write:3",
+		"absent client after a table change":               "client write:1 write:4 check tables:1 write:3 check client write:3",
+		"sink paused before its first run":                 "sink:2 pause:11 write:1 write:4 check tables:1 write:3 pause:2 write:3",
+		"standby with settings that never ran":             "cluster=true write standby mask takeover write",
+		"corrupt cursor of a removed sink":                 "write sink:1 corrupt:1 write",
+		"purged binlog of a paused sink":                   "write pause:1 write:1 purge pause:1 write:2 takeover write:3",
+		"the same with on_lost_position":                   "on_lost_position=snapshot write pause:1 write:1 purge write:1 pause:1 write:2 takeover write:3",
+		"paused sink during a long snapshot":               "tables:2 pause:1 snapshot:6 check write",
+		"added table right after a reload":                 "write:5 tables:5 write:7",
+		"failover while switching tables":                  "gtids=true write:2 tables:7 failover:3",
+		"failover at the start of a rewind":                "gtids=true sink:2 rewind:8 write:11 failover:11",
+		"start of the binlog after a failover":             "gtids=true corrupt:0 failover:2 recover:6 write:9",
+		"purge while a transaction is unreadable":          "unreadable:7 purge:2",
+		"corrupt cursor of a rewinding sink":               "start=snapshot rewind:6 corrupt:8",
+		"unreadable transaction and a paused sink":         "write pause:1 write:1 unreadable write:2 recover write:3",
+		"rewind on a server with another order":            "gtids=true rewind:0 write:2 failover:4",
+		"failover while reconciling after a skip":          "gtids=true cluster=true broker:1 large:3 write:11 recover:1 recover:11 failover:11",
+		"unreadable transactions in another order":         "gtids=true unreadable:4 unreadable:0 check failover:2",
+		"sink returns right after a snapshot chunk":        "gtids=true write:7 broker:10 write:6 snapshot:7 sink:10 write:3 broker:3 sink:7 sink:3",
+		"catch-up reader passes the ring of a failed sink": "gtids=true cluster=true start=snapshot pause:1 client:6 snapshot:9 pause:0 large:11 write:4 write:7 write:3 client:11 mask:1",
+		"failover while a new sink reconciles":             "gtids=true start=snapshot sink:3 write:7 sink:2 sink:6 kill:10 failover:7",
+		"reconcile after a change of tables":               "gtids=true cluster=true tables:2 large:11 tables:7",
+		"kill and failover without GTIDs":                  "write check write:1 broker:1 write:2 kill failover write:3",
+		"three sinks fail on one snapshot":                 "gtids=true start=snapshot large:9 sink:8 large:4",
+		"failover without GTIDs after a stop":              "unreadable:6 wait:11 failover:9",
+		"absent client after a restore":                    "start=snapshot pause:1 pause:6 write:1 client:7 restore:1",
+		"rewinding sink after a restore":                   "write:11 broker:1 tables:10 restore:8 crash:10 rewind:6 snapshot:1 write:3",
+		"three sinks fail on their own snapshots":          "gtids=true on_lost_position=snapshot sink:5 large:6 sink:11 sink:3 sink:8 sink:9 restore:0",
+		"table change after a failover without GTIDs":      "write:1 takeover:8 write:2 broker:7 wait:6 failover:1 takeover:1 tables:11",
+		"lost position after a table change":               "gtids=true start=snapshot on_lost_position=earliest broker:5 large:3 sink:2 tables:1 restore:10",
+		"corrupt cursor and a loaded dump":                 "gtids=true cluster=true write:9 corrupt:8 client:6 tables:10 sink:10 restore:4 recover:6",
+		"added table and a takeover inside a transaction":  "cluster=true write:10 tables:2 write:5 takeover:7",
+		"added table and a failover inside a transaction":  "gtids=true write:4 tables:11 failover:11 write:2",
+		"large row after a transaction with other tables":  "delete:6 large:0 tables:2",
+		"large row in a transaction with other tables":     "large:4 recover check delete:6 tables:2",
+		"new settings after a crash during a snapshot":     "start=snapshot standby wait:2 kill standby mask",
+		"rewind to a cursor of a former binlog":            "write check pause pause:1 restore write rewind pause",
+		"catch-up reader on a server with another order":   "gtids=true purge:4 delete:0 check:3 write:1 corrupt:5 failover:8",
+		"sink detached inside a snapshot chunk":            "start=snapshot pause:6 broker:10",
+		"broker outage at the start of a replay":           "write check kill broker:6 mask check",
+		"binlog reset":                                     "write restore write:1 recover write:2",
+		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
+	})
+}
+
+// TestExcuseLimits has schedules in which an excuse nearly applies. They kill the mutants
+// that a wider excuse would hide.
+func TestExcuseLimits(t *testing.T) {
+	runSchedules(t, map[string]string{
+		"large row that one sink excludes":       "mask:1 check large check write",
+		"sink after an unreadable transaction":   "write check pause:1 unreadable write recover:8 check pause:1 check takeover write",
+		"two skips during a pause":               "write check pause:1 unreadable recover unreadable recover write pause:1",
+		"skip of one of two large rows":          "check large large:4 recover",
+		"purge of a detached sink with a policy": "on_lost_position=earliest write check pause:1 write tables:1 purge pause:1",
+		"purge of a detached sink":               "write check pause:1 write tables:1 purge pause:1",
+		"corrupt cursor":                         "write check corrupt:1",
+		"crash and failover":                     "gtids=true write check kill failover:1 write",
+		"table change long after a crash":        "write kill check tables:1 write",
+		"detached sink after a purge":            "write purge pause:1 tables:1 write alter check write check pause:1",
+		"reconcile after a rewind":               "gtids=true write purge write:4 check rewind:1 check corrupt:1 recover",
+		"lost state":                             "write check pause write wipe",
+		"crash before the receipts":              "write check broker rekey:3 alter wait:5 kill broker",
+		"added partition during a crash":         "write check broker write:3 rekey:7 delete:2 wait:5 grow kill broker",
+	})
+}
+
+// runSchedules runs each schedule on both kinds of broker.
+func runSchedules(t *testing.T, schedules map[string]string) {
+	if err := simulated.Prepare(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range schedules {
+		t.Run(name, func(t *testing.T) {
+			s := parseSchedule(t, text)
+			for _, s.kafka = range []string{"", "abc"} {
+				if violation := s.run(t, new(coverage)); violation != "" {
+					t.Fatalf("%s\nBINLOGMQ_SIM_SCHEDULE='%s'", violation, s)
+				}
+			}
+		})
+	}
+}
