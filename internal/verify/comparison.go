@@ -49,17 +49,14 @@ const maxPasses = 1 << 12
 func newComparison(v *Verifier, topic *topic, passes uint64) *comparison {
 	if topic.digester == nil {
 		topic.digester = newDigester()
+		topic.digester.exact = v.sink.Mirror && v.opts.Automatic != nil && v.opts.Automatic.AfterAlter
 	}
 	started, _ := v.saved.Origin()
 	c := &comparison{Verifier: v, topic: topic, index: newTableIndex(topic.tables), digester: topic.digester, ownsNothing: v.atLeastOnce(),
 		producers: producers{started: started.UnixMilli(), numbers: map[string]int32{}}, passes: passes, entries: v.opts.newSorter(sortMemory)}
 	for _, t := range topic.tables {
 		t.tally, t.comparison, t.keyColumns = newTally(), c, nil
-		known := v.opts.Drift.Of(v.sinkTable(t.name), topic.name)
-		t.others = known.Others
-		if auto := v.opts.Automatic; auto != nil && auto.AfterAlter && v.sink.Mirror && known.Has(event.DriftAlter) {
-			c.digester.exact = true
-		}
+		t.others = v.opts.Drift.Of(v.sinkTable(t.name), topic.name).Others
 		for _, col := range t.layout.Value.Columns {
 			c.digester.declare(column{v.fieldName(col.Name), slices.Contains(fractionalClasses, col.Class)})
 		}

@@ -83,12 +83,6 @@ func canonical(table, text string) string {
 	if table == "hashed" {
 		fields["id"] = "hidden"
 	}
-	for name, value := range fields {
-		// A repair does not republish a number whose column has become text.
-		if number, ok := value.(float64); ok && name != "id" && name != "nr" {
-			fields[name] = fmt.Sprint(number)
-		}
-	}
 	maps.DeleteFunc(fields, func(name string, _ any) bool { return name == "body" || strings.Contains(name, "stub") })
 	sorted, _ := json.Marshal(fields) // it was just decoded
 	return string(sorted)
