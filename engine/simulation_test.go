@@ -175,4 +175,3 @@ func envNumber(t *testing.T, name string, fallback uint64) uint64 {
 	}
 	return n
 }
-
