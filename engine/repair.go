@@ -96,13 +96,15 @@ func (h repairHost) Publish(ctx context.Context, o admin.SnapshotOrder) error {
 		}
 	}
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 50*time.Millisecond) {
-		status := h.Snapshots.Status()
+		status, acknowledged := h.Snapshots.Status(), h.Acknowledged(o.Sinks[0])
 		i := slices.IndexFunc(status.Ended, func(e snapshot.Ended) bool { return e.Request.ID == request.ID })
 		switch {
 		case i >= 0 && status.Ended[i].Cancelled:
 			return errors.New("the repair was canceled, by an operator or because the table was altered")
 		case i >= 0 && !slices.Contains(status.Unacknowledged, request.ID):
 			return nil
+		case i >= 0 && status.Ended[i].End > 0 && acknowledged.Last() >= status.Ended[i].End:
+			return nil // the snapshot log learns of that only at the cursor's next save
 		case h.source.Status().Stalled != nil || time.Since(began) > repairPatience:
 			return errors.Join(errors.New("the repair was not published; the source is stalled, or the sink is not running"), h.Snapshots.Cancel(ctx, request.ID))
 		}
