@@ -108,7 +108,11 @@ func observeAutoRepair(tr *trial) {
 	for _, c := range driftCases {
 		tr.awaitComparison(p, c.table)
 	}
+	// Release 0.3 shows a table's problem before it repairs it, but works on one table at a time.
+	tr.sql("CREATE TABLE barrier (id INT PRIMARY KEY)")
+	tr.sql("TRUNCATE barrier")
 	tr.catchUp(p)
+	tr.awaitRepaired(p, "barrier")
 	tr.observeRepairs("unattended")
 	tr.mustRun(tr.binary, "recover --choice delete --tables $DB.emptied,$DB.dropped --yes")
 	tr.awaitRepaired(p, "emptied", "dropped")
