@@ -51,7 +51,7 @@ PAUSES ?= 0
 # Tests often wait, so the total can exceed the number of cores.
 TEST_PARALLEL ?= 2
 # Start the slowest packages first, so that none runs alone at the end.
-TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/factory ./meta/zookeeper ./meta/mysql
+TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/control/factory ./meta/zookeeper ./meta/mysql
 # These suites test the binary from outside, and the race detector multiplies their run time.
 # make test leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
 TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/compat ./test/chaos ./test/release ./test/apps ./test/e2e/... ./tools/demo

@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Access says what clients may do.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 const (

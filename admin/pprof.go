@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 	"github.com/binlogmq/binlogmq/server"
 )
 

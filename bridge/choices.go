@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 )
 
 // DDL chooses the statements that are published.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/binlogmq/binlogmq/internal/bugs"
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/lib/bugs"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

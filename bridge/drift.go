@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/ownership"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // saveDrift makes events durable. I17: Call it before changing the state that reveals them.

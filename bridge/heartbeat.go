@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/cores"
-	"github.com/binlogmq/binlogmq/internal/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/cores"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/store"
 )

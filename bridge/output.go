@@ -4,8 +4,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/transform"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
 )
 
 type (

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

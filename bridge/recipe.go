@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/transform"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
 )
 
 // recipeVersion is the version of the layout of Recipe.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 )
 
 // rolledBack reports whether the marker proves that st lacks a completed save.

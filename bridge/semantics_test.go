@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/transform"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

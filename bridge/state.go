@@ -9,10 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
-	"github.com/binlogmq/binlogmq/internal/ownership"
-	"github.com/binlogmq/binlogmq/internal/transform"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
+	"github.com/binlogmq/binlogmq/internal/value/keyform"
 )
 
 const (

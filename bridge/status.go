@@ -3,7 +3,7 @@ package bridge
 import (
 	"sync/atomic"
 
-	"github.com/binlogmq/binlogmq/internal/bugs"
+	"github.com/binlogmq/binlogmq/internal/lib/bugs"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -12,8 +12,8 @@ import (
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/server"
 )
 

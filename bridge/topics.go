@@ -6,9 +6,9 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/encoding/keyform"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/value/keyform"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

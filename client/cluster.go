@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	canalfilter "github.com/binlogmq/binlogmq/internal/canal/filter"
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	canalfilter "github.com/binlogmq/binlogmq/internal/lib/canal/filter"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // Defaults for ClusterOptions. They match Canal's cluster client, except for

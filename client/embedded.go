@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
-	canalfilter "github.com/binlogmq/binlogmq/internal/canal/filter"
+	canalfilter "github.com/binlogmq/binlogmq/internal/lib/canal/filter"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/server/canalview"
 )

@@ -3,7 +3,7 @@ package client
 import (
 	"fmt"
 
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 )
 
 // EntryType is the kind of an [Entry] (EntryProtocol.proto, EntryType).

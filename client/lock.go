@@ -12,9 +12,9 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
-	zkdial "github.com/binlogmq/binlogmq/internal/dial/zk"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
+	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // takeoverDelay is how long a client waits after another process with its ID

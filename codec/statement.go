@@ -2,7 +2,7 @@ package codec
 
 import (
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // maxTables bounds the list of what a statement is about, which travels in a header (I9).

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/syntax/sourceurl"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/sourceurl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 var hostName = regexp.MustCompile(`^[\w.-]*[A-Za-z][\w.-]*$`)

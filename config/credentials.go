@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/auth/credential"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // OAuth obtains tokens with the OAuth 2.0 client credentials grant.

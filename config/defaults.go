@@ -4,7 +4,7 @@ import (
 	"net"
 	"time"
 
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
 )
 
 // DefaultHeaders is the default of Sink.Headers.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/envelope"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/envelope"
 )
 
 // Flat holds the options of the flat codec.

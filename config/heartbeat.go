@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 )
 
 // Heartbeat makes a sink publish its progress at regular intervals.

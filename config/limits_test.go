@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 func TestDenseFilesAreRefused(t *testing.T) {

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"reflect"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/syntax/userfile"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/userfile"
 )
 
 // maxFileBytes leaves room for several thousand destinations.

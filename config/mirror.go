@@ -1,6 +1,6 @@
 package config
 
-import "github.com/binlogmq/binlogmq/internal/tablefilter"
+import "github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 
 // mirrorState records what resolving did for Sink.Mirror. Afterwards, defaults look
 // like explicit values, so a second Resolve could not derive it.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/syntax/units"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
 )
 
 // normalize rewrites alternative spellings to their canonical form. Saved

@@ -3,7 +3,7 @@ package config
 import (
 	"slices"
 
-	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 )
 
 // Outbox publishes the inserted rows of a table as application events.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const maxProblems = 100

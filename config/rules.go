@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // ColumnRule removes or obscures columns in a sink's messages.

@@ -3,7 +3,7 @@ package config
 import (
 	"crypto/tls"
 
-	"github.com/binlogmq/binlogmq/internal/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 )
 
 // Client builds the client side of the section, which rereads the client

@@ -8,7 +8,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/binlogmq/binlogmq/internal/syntax/units"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
 )
 
 // Duration is a length of time such as 500ms, 1h30m or 7d. The zero value

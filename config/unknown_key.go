@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 var keyForm = regexp.MustCompile(`^[A-Za-z][\w.-]{0,63}$`)

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
-	"github.com/binlogmq/binlogmq/internal/syntax/condition"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/condition"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 var (

@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/syntax/topicname"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 )
 
 // debeziumPrefix matches prefixes that are valid for Debezium and in topic names.

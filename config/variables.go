@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const maxVariableDepth = 16

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // Warning describes a setting that is valid but probably not what was meant.

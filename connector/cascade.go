@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 // cascades returns binlog.Options.Cascades, which may be nil.

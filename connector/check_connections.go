@@ -7,7 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // connectionsWanted is how many connections let the stream and every snapshot worker

@@ -11,7 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
 	"github.com/binlogmq/binlogmq/connector/schema"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Connector reads one source. It is safe for concurrent use.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // rejectDuplicateGTID fails on a transaction whose GTID counts as delivered.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
 
 // dial connects to addr and logs in. If the server has no room for the connection,

@@ -8,8 +8,8 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/syntax/toolcopy"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 func (c *Connector) recordDrift(d event.Drift) {

@@ -23,7 +23,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 

@@ -5,7 +5,7 @@ package connector
 import (
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 

@@ -8,7 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // checkUnlogged fails if the server has transactions that are neither in read nor were

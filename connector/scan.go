@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // scan walks the transaction boundaries of a binlog without decoding rows.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // tableWarner compares the table patterns and grants with one server's tables.

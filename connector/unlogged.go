@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // reportUnlogged updates Status.Unlogged and logs when it changes. The stream

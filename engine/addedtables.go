@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/internal/retry"
-	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // handleAddedTables requests a snapshot of the tables added to the sinks, or logs

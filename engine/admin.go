@@ -7,7 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 )
 
 func (e *Engine) serveAdmin() (*admin.Server, error) {

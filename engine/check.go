@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine/internal/check"
-	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/control/state"
 )
 
 // Severity says how a [Finding] affects a run.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/server"
 )

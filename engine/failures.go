@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/recovery"
-	"github.com/binlogmq/binlogmq/internal/recovery/executor"
-	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 

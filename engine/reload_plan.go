@@ -10,8 +10,8 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine/internal/check"
 	"github.com/binlogmq/binlogmq/engine/internal/configdiff"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // reloadableKeys are the keys outside destinations that need no restart.

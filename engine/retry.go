@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/recovery"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // retrier schedules the next attempt of a failed destination or sink.

@@ -12,8 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine"
-	"github.com/binlogmq/binlogmq/internal/operator"
-	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
+	"github.com/binlogmq/binlogmq/engine/internal/simulated"
+	"github.com/binlogmq/binlogmq/internal/app/operator"
 	"github.com/binlogmq/binlogmq/server"
 )
 

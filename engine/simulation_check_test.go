@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/engine/internal/simulated"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
+	"github.com/binlogmq/binlogmq/engine/internal/simulated"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // excuses says why one subscription may stop or repeat changes. Nothing else may make it (I12, I14).

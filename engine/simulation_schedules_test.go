@@ -3,7 +3,7 @@ package engine_test
 import (
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
+	"github.com/binlogmq/binlogmq/engine/internal/simulated"
 )
 
 // TestKnownSchedules repeats minimal schedules that have failed.

@@ -13,8 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/binlogmq/binlogmq/engine/internal/simulated"
 	"github.com/binlogmq/binlogmq/internal/testenv"
-	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
 )
 
 // schedule is a deployment and what happens to it.

@@ -17,10 +17,10 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine"
-	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/operator"
-	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/internal/testenv/simulated"
+	"github.com/binlogmq/binlogmq/engine/internal/simulated"
+	"github.com/binlogmq/binlogmq/internal/app/operator"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/meta"
 )
 

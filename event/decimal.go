@@ -5,7 +5,7 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 )
 
 // decimalBytes is the size of a group of 0..9 decimal digits.

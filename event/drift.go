@@ -3,7 +3,7 @@ package event
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 // Drift is an event that can change the rows of a table, or its messages, without

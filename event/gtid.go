@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 )
 
 // GTID names one transaction. The same type serves both flavors: MySQL's

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 )
 
 // Sizes of MariaDB's temporal types from before mysql56_temporal_format, by

@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 )
 
 // Value is one column of a row image: the logged bytes and their column. It can

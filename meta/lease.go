@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Lease is this process's ownership of one destination (I8). It is safe for concurrent use.

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Identity names one subscription.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // caseful matches by what a table is, not by its name, and says that every event weighs a hundred.

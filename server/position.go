@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // transactionEnd returns a copy of the cursor without progress and state.

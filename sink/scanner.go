@@ -3,7 +3,7 @@ package sink
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/internal/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 )
 
 // Scanner is a sink that can read its topics as a consumer sees them.

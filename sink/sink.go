@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/bugs"
+	"github.com/binlogmq/binlogmq/internal/lib/bugs"
 )
 
 // Header is a Kafka record header or a Pulsar property. Value is UTF-8 text.

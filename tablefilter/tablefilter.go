@@ -2,7 +2,7 @@
 // tables key of the configuration does. Use it for connector.Options.Tables.
 package tablefilter
 
-import "github.com/binlogmq/binlogmq/internal/tablefilter"
+import "github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 
 // Filter is a compiled pattern list. Its method Match(schema, table) reports
 // whether a table is selected. A nil *Filter selects every table outside the

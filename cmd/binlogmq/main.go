@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/cli"
+	"github.com/binlogmq/binlogmq/internal/app/cli"
 )
 
 // version is set by the linker.

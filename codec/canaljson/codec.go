@@ -8,8 +8,8 @@ import (
 	"github.com/binlogmq/binlogmq/codec/internal/canaltype"
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // Options selects value encodings. The zero value matches Canal.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec/internal/canaltype"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 type column struct {

@@ -14,7 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 )
 
 var everyField = strings.Fields("op version connector name snapshot db sequence table gtid file query id ts_ms source.ts_us ts_ns server_id pos row thread total_order data_collection_order")

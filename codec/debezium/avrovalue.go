@@ -9,7 +9,7 @@ import (
 	unicode "unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 )
 
 // appendAvroValue appends a non-NULL value. For a nullable column, dst ends with

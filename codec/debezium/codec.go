@@ -12,8 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/avro"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // Version is the value of source.version: the Debezium release that the format

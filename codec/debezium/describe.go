@@ -8,7 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 )
 
 // Describe implements [codec.Describer].

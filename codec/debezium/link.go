@@ -6,7 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // KeyHeaders implements [codec.KeyLinker].

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/envelope"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/envelope"
 )
 
 // opOf returns the envelope's op.

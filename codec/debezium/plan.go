@@ -10,8 +10,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/avro"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // How a value becomes JSON.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/envelope"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/envelope"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // Unwrap holds the settings of Debezium's ExtractNewRecordState transform,

@@ -13,7 +13,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 func (c *Codec) appendValue(dst []byte, v *event.Value, col *column) ([]byte, error) {

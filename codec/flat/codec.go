@@ -12,7 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // Values of Options.Deletes.

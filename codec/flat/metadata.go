@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // metadataWriter appends the JSON value of a metadata field.

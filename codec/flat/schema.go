@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 )
 
 var _ codec.JSONDescriber = (*Codec)(nil)

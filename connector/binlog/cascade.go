@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 // Cascades lists the captured tables that foreign keys change without row events

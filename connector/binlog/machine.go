@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // state is the Machine's position relative to a transaction.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // A server logs rolled-back rows, followed by ROLLBACK or ROLLBACK TO, when the

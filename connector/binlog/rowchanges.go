@@ -2,7 +2,7 @@ package binlog
 
 import (
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 func (m *Machine) rowsEvent(r *Raw, start, next uint64) error {

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // A transaction that the operator asked to skip is emitted as a Begin,

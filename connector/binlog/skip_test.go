@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const skipTestLimit = 300 << 10

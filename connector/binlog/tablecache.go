@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // tableRef binds a table ID to a table until the transaction ends.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Prepared locates a transaction to reread. Usually that is an XA transaction,

@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/sqlvalue"
+	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
 // defaults gives a compiled table the defaults of its definition, which may be

@@ -5,7 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/syntax/toolcopy"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 )
 
 var ifNotExists = regexp.MustCompile(`(?i)\bIF\s+NOT\s+EXISTS\b`)

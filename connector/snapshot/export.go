@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Document is a saved document of a Log.

@@ -5,8 +5,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // AnyClient is the key of Request.Published for all clients that it does not list.

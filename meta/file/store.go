@@ -11,8 +11,8 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 	"github.com/binlogmq/binlogmq/meta"
 )
 

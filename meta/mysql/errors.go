@@ -9,9 +9,9 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // Server errors that the mysql package lacks.

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/meta"

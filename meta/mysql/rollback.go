@@ -3,7 +3,7 @@ package mysql
 import (
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // sinkPrefix marks the cursors of sinks; see meta.Identity. Other subscribers

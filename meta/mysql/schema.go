@@ -8,8 +8,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // tables is a stored format. Names are binary, so they compare exactly.

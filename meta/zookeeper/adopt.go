@@ -8,8 +8,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 

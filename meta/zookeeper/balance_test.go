@@ -13,7 +13,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/meta"
 )

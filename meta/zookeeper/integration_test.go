@@ -19,7 +19,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/internal/bootclock"

@@ -17,8 +17,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	zkdial "github.com/binlogmq/binlogmq/internal/dial/zk"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )

@@ -17,8 +17,8 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/binlogmq/binlogmq/event"
-	canalfilter "github.com/binlogmq/binlogmq/internal/canal/filter"
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalfilter "github.com/binlogmq/binlogmq/internal/lib/canal/filter"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/server/canalview"
 )

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 )
 
 // FuzzConversation sends a server whatever bytes: all that it answers is packets, and it lets go of everything when its client has gone.

@@ -14,7 +14,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 )
 
 // pipes is a listener whose connections keep writes apart: one read gives what one write has sent.

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/client"
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 )
 
 // TestHostile: whatever some clients send, or do not, another one is served (I9).

@@ -8,7 +8,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 )
 
 // Error codes of an ack packet.

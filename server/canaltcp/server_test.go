@@ -20,7 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/canalpb"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/event"
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/server/canalview"

@@ -5,8 +5,8 @@ import (
 	"encoding/json"
 	"unicode/utf8"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/inttext"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

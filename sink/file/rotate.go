@@ -4,7 +4,7 @@ import (
 	"os"
 	"syscall"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // isLinked reports a regular file that has at least one name.

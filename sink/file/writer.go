@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // write is the writer goroutine. It writes waiting lines in groups, with one

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
-	"github.com/binlogmq/binlogmq/internal/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"github.com/segmentio/kafka-go/sasl"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 

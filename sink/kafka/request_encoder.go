@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/cores"
+	"github.com/binlogmq/binlogmq/internal/lib/cores"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // quickAttempts is how often a normally brief condition is retried without backoff.

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // keepAllMessages rules out compaction for a topic. It reports whether that is new.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/segmentio/kafka-go/protocol/findcoordinator"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/auth/credential"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/apache/pulsar-client-go/pulsar/auth"
 
-	"github.com/binlogmq/binlogmq/internal/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 

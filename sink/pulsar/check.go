@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/internal/findings"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"

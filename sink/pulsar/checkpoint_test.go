@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 	"github.com/binlogmq/binlogmq/sink/sinktest"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // compactionThreshold is the bytes of new messages after which Topics.Compact compacts a partition.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // dedupTestTopic is the topic, one per namespace, that receives test messages.

@@ -8,7 +8,7 @@ import (
 
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 )
 
 // open creates the lane's producer. It retries until it succeeds or the session

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // recovery is what the broker reveals about a partition when it is opened.

@@ -3,7 +3,7 @@ package pulsar
 import (
 	"context"
 
-	"github.com/binlogmq/binlogmq/internal/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )

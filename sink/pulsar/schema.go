@@ -9,8 +9,8 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/encoding/avro"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const (

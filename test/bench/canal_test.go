@@ -11,7 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/client"
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/bench/internal/rig"
 	"github.com/binlogmq/binlogmq/test/process"

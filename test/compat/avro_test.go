@@ -23,7 +23,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )

@@ -16,7 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"github.com/binlogmq/binlogmq/admin"
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )

@@ -18,7 +18,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/client"
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )

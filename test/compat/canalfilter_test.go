@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	canalfilter "github.com/binlogmq/binlogmq/internal/canal/filter"
+	canalfilter "github.com/binlogmq/binlogmq/internal/lib/canal/filter"
 )
 
 // TestFiltersAsCanal holds the verdicts of our filters to those of Canal's own class.

@@ -16,7 +16,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"github.com/binlogmq/binlogmq/internal/migrate"
+	"github.com/binlogmq/binlogmq/internal/app/migrate"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )

@@ -2,7 +2,7 @@ package canaltype
 
 import (
 	"github.com/binlogmq/binlogmq/event"
-	canalwire "github.com/binlogmq/binlogmq/internal/canal/wire"
+	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 )
 
 // StatementType is the event type of a statement: that of the first table that it names.

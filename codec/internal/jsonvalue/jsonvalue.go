@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
 // packed reports whether values of the column are stored packed (MariaDB's COMPRESSED), so that

@@ -15,8 +15,8 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // Stream is how many connections to one server a stream needs: for the binlog, the

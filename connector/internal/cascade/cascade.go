@@ -17,7 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 const (

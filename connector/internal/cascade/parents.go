@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 // parentReader extracts the referenced values from the rows events of one table.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 var withForeignKeys = strings.ReplaceAll(`CREATE TABLE ~c~ (

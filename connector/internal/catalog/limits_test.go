@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 func TestOnlyCapturedTablesExhaustTheDefinitionLimit(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // errInvalidated means that the stream cannot identify a chunk's stale rows.

@@ -17,8 +17,8 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/retry"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // DefaultWorkers is the default of Limits.Workers.

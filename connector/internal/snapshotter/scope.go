@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // scope selects the captured tables that a request reads.

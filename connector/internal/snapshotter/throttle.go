@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // throttle holds reads back for the rate limit and for slow subscriptions.

@@ -3,7 +3,7 @@ package source
 import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
 
 // ErrorCode returns the server's error number, or 0 if err is not from the server.

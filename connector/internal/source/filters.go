@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // DatabaseFilter is a pair of do-db and ignore-db options. The server consults

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // Privileges holds the SELECT grants of an account. information_schema

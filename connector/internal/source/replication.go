@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // Channel is one stream through which the source itself replicates.

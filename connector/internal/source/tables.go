@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // TableNames lists all tables that the user may see, by schema and name.

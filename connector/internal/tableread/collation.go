@@ -8,7 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
 
 // Limits of one query for sort keys.

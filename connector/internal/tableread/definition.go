@@ -12,7 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
 
 // Definition describes how to read a table. It is immutable.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // List returns the visible captured tables that match wanted, in name order, and

@@ -13,7 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/event"
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
 
 // View is a consistent read view of one table.

@@ -12,9 +12,9 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/event"
-	mysqldial "github.com/binlogmq/binlogmq/internal/dial/mysql"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // A server sends a transaction to replicas before it commits it in the storage

@@ -15,12 +15,12 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/engine/internal/repair"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
-	"github.com/binlogmq/binlogmq/internal/verify"
-	"github.com/binlogmq/binlogmq/internal/verify/scratch"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify/scratch"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

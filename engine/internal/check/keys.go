@@ -10,10 +10,10 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/encoding/encode"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 )
 
 // repairCoverage names what auto_repair cannot cover, and returns the topics that

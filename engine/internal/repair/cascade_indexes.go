@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
-	"github.com/binlogmq/binlogmq/internal/verify"
-	"github.com/binlogmq/binlogmq/internal/verify/index"
-	"github.com/binlogmq/binlogmq/internal/verify/scratch"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify/index"
+	"github.com/binlogmq/binlogmq/internal/control/verify/scratch"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 const (

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
-	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/internal/verify"
-	"github.com/binlogmq/binlogmq/internal/verify/index"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify/index"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 // lookup is a task in progress.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
-	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 // maxWaitingBytes bounds the parent keys that wait for one sink (I9).

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
-	"github.com/binlogmq/binlogmq/internal/verify"
-	"github.com/binlogmq/binlogmq/internal/verify/index"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify/index"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 // cascadeRound follows a batch of parent keys through all levels of children. Wherever an index

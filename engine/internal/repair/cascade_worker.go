@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // maxRoundFailures is how often a round is tried. Full comparisons then take over, and

@@ -3,9 +3,9 @@ package repair
 import (
 	"slices"
 
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
-	"github.com/binlogmq/binlogmq/internal/verify"
-	"github.com/binlogmq/binlogmq/internal/verify/index"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify/index"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 const (

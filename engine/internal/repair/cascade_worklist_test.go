@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 func TestOnlyProvenDeletesPassDownAsDeletes(t *testing.T) {

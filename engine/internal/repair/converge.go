@@ -11,9 +11,9 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/internal/verify"
-	"github.com/binlogmq/binlogmq/internal/verify/policy"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify/policy"
 )
 
 // maxIdleRounds is how many repairs may leave no fewer differences than an earlier one did.

@@ -8,10 +8,10 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/internal/verify"
-	"github.com/binlogmq/binlogmq/internal/verify/policy"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify/policy"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 var errGone = errors.New("the table does not exist, and its keys cannot be deleted without a definition that has a key")

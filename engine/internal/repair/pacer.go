@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
-	"github.com/binlogmq/binlogmq/internal/verify"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // burst is how long comparisons may work without a pause after a quiet period. It lets

@@ -7,9 +7,9 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/errcode"
-	"github.com/binlogmq/binlogmq/internal/state"
-	"github.com/binlogmq/binlogmq/internal/verify"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const (

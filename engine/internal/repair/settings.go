@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/control/state"
 )
 
 func hashOf(parts ...any) string {

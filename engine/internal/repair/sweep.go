@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/control/state"
 )
 
 // sweep is the progress of going through all tables.

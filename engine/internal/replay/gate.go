@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 )
 
 // gate is a source whose readers can all be stopped at the same transaction

@@ -18,9 +18,9 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine/internal/memlimit"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/factory"
-	"github.com/binlogmq/binlogmq/internal/retry"
-	"github.com/binlogmq/binlogmq/internal/state"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )

@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/auth/credential"
-	"github.com/binlogmq/binlogmq/internal/dial/rawsock"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/dial/rawsock"
 )
 
 const writeBytes = 64 << 10 // a write begins at the latest when so much is gathered

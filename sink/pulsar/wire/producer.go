@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/killpoint"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink"
 )
 

@@ -15,10 +15,10 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/sqlvalues"
-	"github.com/binlogmq/binlogmq/internal/transform"
 )
 
 var (

@@ -28,7 +28,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/sqlvalues"
 )

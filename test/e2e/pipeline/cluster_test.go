@@ -21,8 +21,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/client"
-	canalzk "github.com/binlogmq/binlogmq/internal/canal/zk"
-	zkdial "github.com/binlogmq/binlogmq/internal/dial/zk"
+	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
+	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )

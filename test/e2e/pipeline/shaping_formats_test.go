@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/internal/factory"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/workload"
 )

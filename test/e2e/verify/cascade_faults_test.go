@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
 	"github.com/binlogmq/binlogmq/internal/testenv"
-	"github.com/binlogmq/binlogmq/internal/verify"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )

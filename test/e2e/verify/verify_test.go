@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // abortedTransaction is an entry of a read_committed Fetch response.

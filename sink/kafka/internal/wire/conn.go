@@ -16,9 +16,9 @@ import (
 	"github.com/segmentio/kafka-go/protocol/apiversions"
 	"github.com/segmentio/kafka-go/sasl"
 
-	"github.com/binlogmq/binlogmq/internal/auth/credential"
-	"github.com/binlogmq/binlogmq/internal/dial/rawsock"
-	"github.com/binlogmq/binlogmq/internal/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/dial/rawsock"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 
 	"github.com/segmentio/kafka-go/protocol/describeconfigs"
 
-	"github.com/binlogmq/binlogmq/internal/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // Fetch version 11 is the last one without the "flexible" encoding.

@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binlogmq/binlogmq/engine"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// maxListedTables limits the tables that the text output lists per sink.
+const maxListedTables = 50
+
+// checkReport is the result of check, and its JSON output.
+type checkReport struct {
+	OK       bool             `json:"ok"`
+	Errors   int              `json:"errors"`
+	Warnings int              `json:"warnings"`
+	Findings []engine.Finding `json:"findings"`
+}
+
+func (a *app) checkCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:        "check",
+		SuggestFor: []string{"validate", "doctor", "test"},
+		Short:      "Test the configuration, sources, brokers and saved state",
+		Long: `Connect to every source and broker, read the saved state, and list each problem
+with its fix. Also list the captured tables with their keys and topics.
+
+You can run check while binlogmq is running. It exits with 1 if it finds an
+error, and with 0 if it finds only warnings.`,
+		Example: `  binlogmq check --config config.yaml
+  binlogmq check --json | jq '.findings[] | select(.severity != "info")'`,
+		RunE: func(cmd *cobra.Command, _ []string) error { return a.check(cmd.Context()) },
+	}
+	a.jsonFlag(cmd)
+	return cmd
+}
+
+func (a *app) check(ctx context.Context) error {
+	cfg, err := a.loadConfig()
+	if err != nil {
+		if a.json {
+			finding := engine.Finding{Section: "configuration", Severity: engine.SeverityError, Code: string(errcode.Of(err)), Message: err.Error()}
+			err = errors.Join(err, a.printJSON(checkReport{Errors: 1, Findings: []engine.Finding{finding}}))
+		}
+		return err
+	}
+	if !a.json {
+		a.printf("configuration %s is valid", cfg.Path())
+	}
+	var options engine.Options
+	if cfg.Log.Level == "debug" {
+		options.Logger = factory.NewLogger(cfg.Log, a.errs)
+	}
+	report := checkReport{Findings: engine.Check(ctx, cfg, options)}
+	sortWarnings(report.Findings)
+	for _, f := range report.Findings {
+		switch f.Severity {
+		case engine.SeverityError:
+			report.Errors++
+		case engine.SeverityWarning:
+			report.Warnings++
+		}
+	}
+	report.OK = report.Errors == 0
+	if !a.json {
+		a.printCheck(report)
+	} else if err := a.printJSON(report); err != nil {
+		return err
+	}
+	if !report.OK {
+		return errReported
+	}
+	return nil
+}
+
+// sortWarnings orders adjacent warnings about a destination, because brokers
+// list topics in no particular order. Those about tables or the file are in order.
+func sortWarnings(findings []engine.Finding) {
+	sortable := func(f engine.Finding) bool {
+		return f.Severity == engine.SeverityWarning && f.Table == nil && f.Section != "configuration"
+	}
+	for len(findings) > 0 {
+		n := 0
+		for n < len(findings) && sortable(findings[n]) && findings[n].Section == findings[0].Section {
+			n++
+		}
+		slices.SortStableFunc(findings[:n], func(a, b engine.Finding) int { return strings.Compare(a.Message, b.Message) })
+		findings = findings[max(n, 1):]
+	}
+}
+
+func (a *app) printCheck(report checkReport) {
+	section, tables := "", 0
+	for _, f := range report.Findings {
+		if f.Section != section {
+			section, tables = f.Section, 0
+			a.printf("\n%s", section)
+		}
+		if f.Table != nil && f.Severity == engine.SeverityInfo {
+			if tables++; tables == maxListedTables+1 {
+				a.printf("        ... more tables; --json lists them all")
+			}
+			if tables > maxListedTables {
+				continue
+			}
+		}
+		printFinding(a.out, f)
+	}
+	a.printf("\n%s, %s", counted(report.Errors, "error"), counted(report.Warnings, "warning"))
+}
+
+// counted formats a number with a regular noun: "1 error", "2 errors".
+func counted(n int, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}
+
+var severityLabels = map[engine.Severity]string{engine.SeverityInfo: "ok", engine.SeverityWarning: "warn", engine.SeverityError: "ERROR"}
+
+func printFinding(w io.Writer, f engine.Finding) {
+	text := errcode.Code(f.Code).Prefix(f.Message)
+	if f.Location != "" {
+		text += " [" + f.Location + "]"
+	}
+	fmt.Fprintf(w, "  %-5s %s\n", severityLabels[f.Severity], text)
+	for line := range strings.Lines(f.Fix) {
+		fmt.Fprintf(w, "        -> %s\n", strings.TrimRight(line, "\n"))
+	}
+}

@@ -1,0 +1,220 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/app/operator"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+const processHelp = `The command contacts admin.listen, or the --admin address, which needs no
+configuration file. BINLOGMQ_ADMIN_TOKEN overrides the configured token.`
+
+// onProcess makes cmd call run with access to the running process.
+func (a *app) onProcess(cmd *cobra.Command, run func(context.Context, *operator.Operator) error) {
+	a.adminFlags(cmd)
+	cmd.Long += "\n\n" + processHelp
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		cfg, err := config.LoadWithoutSecrets(a.configPath)
+		if err != nil && (a.adminURL == "" || cmd.Flag("config").Changed) {
+			return configError{err}
+		}
+		o := a.newOperator(cmd.Context(), cmp.Or(cfg, new(config.Config)))
+		o.AnyProcess = a.adminURL != "" && !cmd.Flag("config").Changed
+		return run(cmd.Context(), o)
+	}
+}
+
+// onRunningDestination is onProcess for a command that works on one destination.
+func (a *app) onRunningDestination(cmd *cobra.Command, run destinationFunc) {
+	a.destinationFlag(cmd, "destination `name` (required if there are several)")
+	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
+		if err := learnDestinations(ctx, o); err != nil {
+			return err
+		}
+		i, err := choose("destination", a.destination, destinationNames(o.Config))
+		if err != nil {
+			return err
+		}
+		return run(ctx, o, &o.Config.Destinations[i])
+	})
+}
+
+// learnDestinations asks the process for the names, if there is no file.
+func learnDestinations(ctx context.Context, o *operator.Operator) error {
+	if o.Config.Path() != "" {
+		return nil
+	}
+	report, err := o.Status(ctx)
+	for _, d := range report.Destinations {
+		named := config.Destination{Name: d.Name}
+		for _, s := range d.Sinks {
+			named.Sinks = append(named.Sinks, config.Sink{Name: s.Name})
+		}
+		o.Config.Destinations = append(o.Config.Destinations, named)
+	}
+	return err
+}
+
+// chooseSink resolves --sink. A standby lists no sinks, so its answer decides.
+func chooseSink(o *operator.Operator, d *config.Destination, name string) (string, error) {
+	if o.Config.Path() == "" && len(d.Sinks) == 0 && name != "" {
+		return name, nil
+	}
+	i, err := choose("sink", name, sinkNames(d))
+	if err != nil {
+		return "", err
+	}
+	return d.Sinks[i].Name, nil
+}
+
+func (a *app) pauseCommand() *cobra.Command {
+	return a.pauseOrResume(true, "paused", &cobra.Command{
+		Use:   "pause",
+		Short: "Stop publishing to a sink until it is resumed",
+		Long: `Pause one sink, or all sinks of a destination, once the messages in flight are
+confirmed. The pause survives restarts and takeovers, and can also be set while
+binlogmq is stopped. Resume before the source purges the binlog; see "status".`,
+		Example: "  binlogmq pause --sink orders\n  binlogmq pause --destination shop",
+	})
+}
+
+func (a *app) resumeCommand() *cobra.Command {
+	return a.pauseOrResume(false, "resumed", &cobra.Command{
+		Use:        "resume",
+		SuggestFor: []string{"unpause"},
+		Short:      "Resume a paused sink, or retry a failed one",
+		Long:       "Continue at the cursor. This also retries a failed sink or destination.",
+		Example:    "  binlogmq resume --sink orders\n  binlogmq resume --destination shop",
+	})
+}
+
+func (a *app) pauseOrResume(paused bool, done string, cmd *cobra.Command) *cobra.Command {
+	sink := cmd.Flags().String("sink", "", "sink `name` (default: all)")
+	a.completeSinks(cmd, "sink")
+	a.onRunningDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
+		subject := "all sinks of " + d.Name
+		if *sink != "" {
+			if _, err := chooseSink(o, d, *sink); err != nil {
+				return err
+			}
+			subject = d.Name + "/" + *sink
+		}
+		target, err := o.SetPaused(ctx, d, *sink, paused)
+		if err == nil {
+			a.printf("%s %s (%s)", done, subject, targetText(target))
+		}
+		return err
+	})
+	return cmd
+}
+
+func (a *app) sinkRewindCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "rewind --at POSITION",
+		Short: "Publish earlier changes to one sink again",
+		Long: `Make one sink repeat the changes since a position, then continue. Other sinks
+keep running. If binlogmq is stopped, the rewind runs at the next start.
+
+` + positionHelp,
+		Example: "  binlogmq sink rewind --sink orders --at -1h\n  binlogmq sink rewind --sink orders --cancel",
+	}
+	var request admin.RewindRequest
+	name := cmd.Flags().String("sink", "", "sink `name` (required if there are several)")
+	cmd.Flags().StringVar(&request.At, "at", "", "the earlier `position`")
+	cmd.Flags().BoolVar(&request.Cancel, "cancel", false, "end a rewind early")
+	a.completeSinks(cmd, "sink")
+	completeValues(cmd, "at", "earliest")
+	a.yesFlag(cmd)
+	a.onRunningDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
+		return a.rewind(ctx, o, d, *name, request)
+	})
+	return cmd
+}
+
+func (a *app) rewind(ctx context.Context, o *operator.Operator, d *config.Destination, name string, request admin.RewindRequest) error {
+	if request.Cancel == (request.At != "") {
+		return errcode.CLIUsage.New("exactly one of --at and --cancel is required")
+	}
+	sink, err := chooseSink(o, d, name)
+	outcome := "canceled"
+	if err == nil && !request.Cancel {
+		outcome = "requested; binlogmq status shows its lag"
+		request.At, err = parsePosition("--at", request.At, time.Now())
+	}
+	if err != nil {
+		return err
+	}
+	result, target, err := o.Rewind(ctx, d, sink, request, func() error { return requireSource(o.Config, d) })
+	if err == nil && result.Moved != "" {
+		a.printf("cursor moved (%s)", targetText(target))
+	} else if err == nil {
+		a.printf("rewind %s (%s)", outcome, targetText(target))
+	}
+	return err
+}
+
+func (a *app) reloadCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "reload",
+		Short: "Apply the edited configuration file without a restart",
+		Long: `Make the running process reread the file that it was started with. It checks the
+new settings against the sources and brokers, then restarts only the sinks and
+destinations that changed. A bad file changes nothing. Reload each cluster node.`,
+		Example: "  binlogmq reload --dry-run\n  binlogmq reload",
+	}
+	var request admin.ReloadRequest
+	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "only validate and show the difference")
+	cmd.Flags().BoolVar(&request.Force, "force", false, "do not check sources and brokers, and accept\nsettings that another node has replaced")
+	cmd.Flags().BoolVar(&request.Prune, "prune", false, "delete the cursors of removed sinks")
+	a.jsonFlag(cmd)
+	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
+		result, err := o.Reload(ctx, request)
+		switch {
+		case err != nil:
+		case a.json:
+			err = a.printJSON(result)
+		default:
+			a.printReload(result)
+		}
+		if err == nil && len(result.Errors) > 0 {
+			return errReported
+		}
+		return err
+	})
+	return cmd
+}
+
+func (a *app) printReload(r admin.ReloadResult) {
+	a.printf("%s: %s", r.Config, counted(len(r.Changes), "change"))
+	for _, c := range r.Changes {
+		switch {
+		case c.Old == "":
+			a.printf("  + %s: %s", c.Key, c.New)
+		case c.New == "":
+			a.printf("  - %s: %s", c.Key, c.Old)
+		default:
+			a.printf("  ~ %s: %s -> %s", c.Key, c.Old, c.New)
+		}
+	}
+	label, outcome := "would", "dry run; nothing was changed"
+	if r.Applied {
+		label, outcome = "applied:", "configuration reloaded"
+	}
+	for _, action := range r.Actions {
+		a.printf("%s %s", label, action)
+	}
+	for _, warning := range r.Warnings {
+		a.printf("warning: %s", withoutControls(warning))
+	}
+	a.printf("%s", outcome)
+	for _, problem := range r.Errors {
+		a.printf("ERROR: %s", withoutControls(problem))
+	}
+}

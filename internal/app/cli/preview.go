@@ -1,0 +1,166 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/app/operator"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+const maxPreviewRows = 1000
+
+func (a *app) previewCommand() *cobra.Command {
+	var opts operator.PreviewOptions
+	var sink, tables string
+	var schemas bool
+	cmd := &cobra.Command{
+		Use:        "preview",
+		SuggestFor: []string{"dry-run", "sample"},
+		Short:      "Show the messages that a few existing rows would produce",
+		Long: `Read a few rows of each table and print their topics, keys and values, as a
+snapshot would publish them under the sinks' formats and rules. Avro is shown
+as JSON.
+
+preview publishes and saves nothing, and needs no broker. You can run it while
+binlogmq is running.`,
+		Example: `  binlogmq preview --tables shop.users
+  binlogmq preview --sink kafka --limit 1 --json | jq .value`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			opts.Tables = splitList(tables)
+			if err := tablefilter.Check(opts.Tables); err != nil {
+				return errcode.CLIUsage.Errorf("--tables: %w", err)
+			}
+			if opts.Limit < 1 || opts.Limit > maxPreviewRows {
+				return errcode.CLIUsage.Errorf("--limit must be between 1 and %d", maxPreviewRows)
+			}
+			if opts.Partitions < 0 {
+				return errcode.CLIUsage.New("--partitions must be positive")
+			}
+			return a.preview(cmd.Context(), sink, schemas, opts)
+		},
+	}
+	a.destinationFlag(cmd, "only the destination with this `name`")
+	flags := cmd.Flags()
+	flags.StringVar(&sink, "sink", "", "only the sink with this `name`")
+	flags.StringVar(&tables, "tables", "", "only these tables, as comma-separated `patterns`")
+	flags.IntVar(&opts.Limit, "limit", 3, "`rows` per table")
+	flags.Int32Var(&opts.Partitions, "partitions", 0, "show each message's partition, assuming this `count`")
+	flags.BoolVar(&schemas, "schemas", false, "print the Avro schemas of key and value instead of rows")
+	flags.BoolVar(&a.json, "json", false, "print one JSON object per message")
+	a.completeSinks(cmd, "sink")
+	return cmd
+}
+
+func (a *app) preview(ctx context.Context, sink string, schemas bool, opts operator.PreviewOptions) error {
+	cfg, err := config.LoadWithoutSecrets(a.configPath)
+	if err != nil {
+		return configError{err}
+	}
+	if err := a.checkDestinationFilter(cfg); err != nil {
+		return err
+	}
+	o := &operator.Operator{Config: cfg, Log: factory.NewLogger(config.Log{Level: commandLogLevel(cfg), Format: cfg.Log.Format}, a.errs)}
+	var results []error
+	var otherSinks []string
+	shown := false
+	for i := range cfg.Destinations {
+		d, key := &cfg.Destinations[i], fmt.Sprintf("destinations[%d]", i)
+		if a.destination != "" && a.destination != d.Name {
+			continue
+		}
+		for j := range d.Sinks {
+			s := &d.Sinks[j]
+			if sink != "" && sink != s.Name {
+				otherSinks = append(otherSinks, s.Name)
+				continue
+			}
+			if err := errors.Join(cfg.RequireSecrets(key+".source"), cfg.RequireSecrets(fmt.Sprintf("%s.sinks[%d].columns", key, j))); err != nil {
+				return configError{err}
+			}
+			results = append(results, o.Preview(ctx, d, s, opts, func(t operator.TablePreview) error {
+				shown = true
+				if schemas {
+					t.Messages = []operator.PreviewMessage{{Topic: t.Topic, Partition: -1, Key: []byte(cmp.Or(t.KeySchema, "null")), Value: []byte(cmp.Or(t.ValueSchema, "null"))}}
+				}
+				return a.printPreview(d.Name, s.Name, t)
+			}))
+		}
+	}
+	if len(results) == 0 {
+		_, err = choose("sink", sink, otherSinks)
+	} else if err = errors.Join(results...); err == nil && !shown {
+		err = errors.New("no published table matches; fix: correct --tables, or list the tables with: binlogmq check")
+	}
+	return err
+}
+
+// previewLine is the JSON output for one message.
+type previewLine struct {
+	Destination string `json:"destination"`
+	Sink        string `json:"sink"`
+	Table       string `json:"table"`
+	Topic       string `json:"topic"`
+	Partition   *int32 `json:"partition,omitempty"`
+	Key         any    `json:"key"`
+	Value       any    `json:"value"`
+}
+
+func (a *app) printPreview(destination, sink string, t operator.TablePreview) (err error) {
+	encoder := json.NewEncoder(a.out)
+	encoder.SetEscapeHTML(false)
+	if !a.json {
+		a.printf("destination %s, sink %s, table %s", destination, sink, t.Table)
+		if len(t.Messages) == 0 {
+			a.printf("  topic: %s\n  no messages from %d rows\n", t.Topic, t.RowsRead)
+		}
+	}
+	for _, m := range t.Messages {
+		line := previewLine{destination, sink, t.Table, m.Topic, nil, printable(m.Key), printable(m.Value)}
+		if m.Partition >= 0 {
+			line.Partition, m.Topic = &m.Partition, fmt.Sprintf("%s, partition %d", m.Topic, m.Partition)
+		}
+		if a.json {
+			err = encoder.Encode(line)
+		} else {
+			_, err = fmt.Fprintf(a.out, "  topic: %s\n  key:   %s\n  value: %s\n\n", m.Topic, line.Key, line.Value)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// binaryData is a key or value that is not text.
+type binaryData struct {
+	Bytes []byte `json:"base64"`
+}
+
+// String escapes the bytes, which leaves embedded text readable.
+func (b binaryData) String() string { return fmt.Sprintf("%q", b.Bytes) }
+
+// printable returns a form of data that suits both %s and JSON encoding.
+func printable(data []byte) any {
+	switch {
+	case data == nil:
+		return json.RawMessage("null")
+	case !utf8.Valid(data):
+	case json.Valid(data):
+		return json.RawMessage(data)
+	case !bytes.ContainsFunc(data, unicode.IsControl):
+		return string(data)
+	}
+	return binaryData{data}
+}

@@ -1,0 +1,109 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+)
+
+// printNoStops says what needs the operator although nothing has stopped.
+func (r *recoverRun) printNoStops(ctx context.Context) {
+	out := &r.output
+	blocked, healthy := r.blockedSinks(ctx)
+	anyTable := func(state string) bool {
+		return slices.ContainsFunc(out.Tables, func(t admin.SinkTableState) bool { return t.State == state })
+	}
+	summary := "nothing to recover"
+	switch {
+	case len(blocked) > 0:
+		summary = "nothing has stopped, but a sink cannot publish"
+	case slices.ContainsFunc(out.Drift, func(d admin.SinkDrift) bool { return d.NeedsApproval }):
+		summary = "nothing has stopped, but deletes wait for approval"
+	case anyTable(admin.TableNeedsApproval):
+		summary = "nothing has stopped, but a table needs approval"
+	case anyTable(admin.TableCannotConverge):
+		summary = "nothing has stopped, but a table cannot converge"
+	}
+	r.printf("%s (%s)", summary, targetText(out.Target))
+	for _, problem := range blocked {
+		r.printProblem("", problem, admin.PastError{}, time.Time{})
+	}
+	if !healthy {
+		r.printf("The process is unhealthy: it is retrying, or something that you did not select has stopped; see: binlogmq status")
+	}
+}
+
+// blockedSinks returns the errors that selected sinks are retrying, such as that of a
+// deleted topic, and the health of the whole process.
+func (r *recoverRun) blockedSinks(ctx context.Context) (problems []string, healthy bool) {
+	if !r.output.Running {
+		return nil, true
+	}
+	report, err := r.operator.Status(ctx)
+	if err != nil {
+		return nil, true // the process has ended since it listed its stops
+	}
+	for _, d := range report.Destinations {
+		for _, s := range d.Sinks {
+			selected := (r.destination == "" || r.destination == d.Name) && (r.sink == "" || r.sink == s.Name)
+			if selected && !s.Healthy() {
+				problems = append(problems, "sink "+d.Name+"/"+s.Name+": "+s.Error)
+			}
+		}
+	}
+	return problems, report.Healthy()
+}
+
+type sinkKey struct{ destination, sink string }
+
+// printTables lists the drift records and the table states.
+func (r *recoverRun) printTables() {
+	drift, tables := slices.Clone(r.output.Drift), slices.Clone(r.output.Tables)
+	if r.outIsTerminal {
+		shown := map[[3]string]bool{}
+		for _, t := range tables {
+			shown[[3]string{t.Destination, t.Sink, t.Table}] = differs(t.TableState)
+		}
+		drift = slices.DeleteFunc(drift, func(d admin.SinkDrift) bool { return shown[[3]string{d.Destination, d.Sink, d.Table}] })
+	}
+	r.printDrift(drift)
+
+	if len(tables) > 0 {
+		r.printf("\nTable states:")
+	}
+	together := sinksWithManyApprovals(r.output.Drift)
+	slices.SortStableFunc(tables, func(a, b admin.SinkTableState) int { return compareUrgency(a.TableState, b.TableState) })
+	for _, t := range tables {
+		r.printf("  %s", tableStateText(t.Destination+"/"+t.Sink, t.TableState, time.Now()))
+		if t.Choice != state.ApproveDelete || !slices.Contains(together, sinkKey{t.Destination, t.Sink}) {
+			r.printTableFix(t.TableState)
+		}
+	}
+	if r.choice != "" {
+		return
+	}
+	for _, s := range together {
+		command := executor.Command(r.operator.Config.Path(), s.destination, s.sink, "")
+		r.printf("\nIf the source is right, approve all waiting tables of %s/%s at once, or select some with --tables:", s.destination, s.sink)
+		r.printf("    $ %s --choice %s", withoutControls(command), state.ApproveDelete)
+	}
+}
+
+// sinksWithManyApprovals returns the sinks for which the choice delete covers several tables.
+func sinksWithManyApprovals(drift []admin.SinkDrift) (sinks []sinkKey) {
+	firstTable := map[sinkKey]string{}
+	for _, d := range drift {
+		switch key := (sinkKey{d.Destination, d.Sink}); {
+		case !d.NeedsApproval:
+		case firstTable[key] == "":
+			firstTable[key] = d.Table
+		case firstTable[key] != d.Table && !slices.Contains(sinks, key):
+			sinks = append(sinks, key)
+		}
+	}
+	return sinks
+}

@@ -1,0 +1,50 @@
+package cli
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/meta/file"
+)
+
+func TestStatusJSONWhileStopped(t *testing.T) {
+	path, dir := settings(t)
+	store, err := file.Open(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	if err := state.SaveFailures(t.Context(), store, "shop", []state.Failure{{Client: "sink-out", Code: errcode.SourceBinlogPurged, Error: "purged"}}); err != nil {
+		t.Fatal(err)
+	}
+	code, out, errs := call(t, "", "status", "-c", path, "--json")
+	var report unreachableReport
+	if err := json.Unmarshal([]byte(out), &report); err != nil || code != 1 || report.Code != errcode.CLIAdminUnreachable || len(report.Failures) != 1 {
+		t.Fatalf("exit code %d, %v\n%s%s", code, err, out, errs)
+	}
+	if f := report.Failures[0]; f.Destination != "shop" || f.Sink != "out" || f.Code != errcode.SourceBinlogPurged || !strings.Contains(errs, f.Command) {
+		t.Errorf("%+v\n%s", f, errs)
+	}
+}
+
+func TestStatusPrintsEachErrorOnce(t *testing.T) {
+	const failure = "the row is too large; fix: raise the limit"
+	for own, want := range map[string]int{
+		"[SINK_MESSAGE_TOO_LARGE] " + failure:                        1,
+		"[SINK_MESSAGE_TOO_LARGE] sink out: " + failure:              1,
+		"[SINK_MESSAGE_TOO_LARGE] " + failure + "; the disk is full": 2,
+		"[STATE_ACCESS] the disk is full":                            2,
+	} {
+		var out strings.Builder
+		d := &admin.Destination{Name: "shop", Error: own, Sinks: []admin.Sink{{Name: "out", Error: "[SINK_MESSAGE_TOO_LARGE] " + failure}}}
+		(&app{out: &out}).printDestination(d, time.Now())
+		if got := strings.Count(out.String(), "ERROR"); got != want || !strings.Contains(out.String(), "sink out: [SINK_MESSAGE_TOO_LARGE]") {
+			t.Errorf("%d errors, want %d:\n%s", got, want, &out)
+		}
+	}
+}

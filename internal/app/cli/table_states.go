@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+)
+
+// statesByUrgency is the order in which tables are listed.
+var statesByUrgency = []string{admin.TableNeedsApproval, admin.TableCannotConverge, admin.TableRepairing, admin.TableUnchecked, admin.TableEqual}
+
+const adoptWarning = "adopt deletes keys that another producer wrote; use it only if that producer is gone for good"
+
+func compareUrgency(a, b admin.TableState) int {
+	return cmp.Compare(slices.Index(statesByUrgency, a.State), slices.Index(statesByUrgency, b.State))
+}
+
+func stateName(state string) string { return strings.ReplaceAll(state, "_", " ") }
+
+// differs reports whether a table is known or suspected to differ from its topic.
+func differs(t admin.TableState) bool {
+	return t.State != admin.TableEqual && t.State != admin.TableUnchecked
+}
+
+// stateCounts returns a text such as "40 equal, 1 repairing".
+func stateCounts(tables []admin.TableState) string {
+	counts := map[string]int{}
+	for _, t := range tables {
+		counts[t.State]++
+	}
+	var parts []string
+	for _, state := range slices.Backward(statesByUrgency) {
+		if counts[state] > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", counts[state], stateName(state)))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+func tableStateText(sink string, t admin.TableState, now time.Time) string {
+	text := fmt.Sprintf("sink %s: table %s: %s", sink, t.Table, stateName(t.State))
+	if differs(t) && !t.Since.IsZero() {
+		text += " (" + secondsText(now.Sub(t.Since).Seconds()) + ")"
+	}
+	if t.Reason != "" {
+		text += ": " + t.Reason
+	}
+	if t.DeletesWaiting > 0 {
+		text += fmt.Sprintf("; deletes waiting for approval: %d", t.DeletesWaiting)
+	}
+	if t.AbsentRows > 0 {
+		text += fmt.Sprintf("; rows without a message: %d", t.AbsentRows)
+	}
+	if t.OtherKeys > 0 {
+		text += fmt.Sprintf("; other producers' keys: %d", t.OtherKeys)
+	}
+	return withoutControls(text)
+}
+
+// printTableFix never calls adopt a fix, because only the operator knows whose keys it deletes.
+func (a *app) printTableFix(t admin.TableState) {
+	if t.Choice == state.Adopt {
+		a.field("  caution", adoptWarning)
+		a.field("  to adopt", withoutControls(t.Fix))
+	} else {
+		a.field("  fix", withoutControls(t.Fix))
+	}
+}
+
+// printTableStates prints a count per state, and the tables that need attention.
+func (a *app) printTableStates(sink string, tables []admin.TableState, now time.Time) {
+	if len(tables) == 0 {
+		return
+	}
+	a.field("tables", "sink "+sink+": "+stateCounts(tables))
+	notable := slices.DeleteFunc(slices.Clone(tables), func(t admin.TableState) bool { return !differs(t) && t.AbsentRows+t.OtherKeys == 0 })
+	slices.SortStableFunc(notable, compareUrgency)
+	for _, t := range notable[:min(len(notable), maxShownTables)] {
+		a.field("state", tableStateText(sink, t, now))
+		a.printTableFix(t)
+	}
+	if hidden := len(notable) - maxShownTables; hidden > 0 {
+		a.field("state", fmt.Sprintf("sink %s: and %d more; see binlogmq recover, or --json", sink, hidden))
+	}
+}
+
+// withoutRepeats removes the drift records and comparisons that table states summarize.
+func withoutRepeats(notes admin.SinkNotes) admin.SinkNotes {
+	if len(notes.Tables) == 0 {
+		return notes
+	}
+	shown := map[string]bool{}
+	for _, t := range notes.Tables {
+		shown[t.Table] = differs(t)
+	}
+	notes.Checked = nil
+	notes.Drift = slices.DeleteFunc(slices.Clone(notes.Drift), func(d admin.Drift) bool { return shown[d.Table] })
+	return notes
+}

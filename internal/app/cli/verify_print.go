@@ -1,0 +1,180 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"golang.org/x/term"
+
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// verifyPrinter writes results to standard output and progress to standard error.
+type verifyPrinter struct {
+	a       *app
+	heading string
+
+	width    int // of the terminal, where progress overwrites one line; otherwise 0
+	interval time.Duration
+	printed  time.Time
+	step     string
+	started  time.Time // of the step
+}
+
+func newVerifyPrinter(a *app) *verifyPrinter {
+	p := &verifyPrinter{a: a, interval: 5 * time.Second, printed: time.Now()}
+	if f, ok := a.errs.(*os.File); ok {
+		if width, _, err := term.GetSize(int(f.Fd())); err == nil && width > 0 {
+			p.width, p.interval = width, 200*time.Millisecond
+		}
+	}
+	return p
+}
+
+func (p *verifyPrinter) progress(at verify.Progress) {
+	now := time.Now()
+	if at.Step != p.step {
+		p.step, p.started = at.Step, now
+	}
+	if now.Sub(p.printed) < p.interval {
+		return
+	}
+	p.printed = now
+	line := progressText(at, now.Sub(p.started))
+	if p.width > 0 {
+		fmt.Fprintf(p.a.errs, "\r\x1b[K%.*s", p.width-1, line)
+	} else {
+		fmt.Fprintln(p.a.errs, line)
+	}
+}
+
+func progressText(at verify.Progress, elapsed time.Duration) string {
+	switch {
+	case at.Done == 0:
+		return at.Step
+	case at.Total <= at.Done:
+		return fmt.Sprintf("%s: %d %s", at.Step, at.Done, at.Unit)
+	}
+	left := time.Duration(float64(elapsed) * float64(at.Total-at.Done) / float64(at.Done))
+	return fmt.Sprintf("%s: %d %s, %d%%, about %v left", at.Step, at.Done, at.Unit, 100*at.Done/at.Total, left.Round(time.Second))
+}
+
+func (p *verifyPrinter) clear() {
+	if p.width > 0 {
+		fmt.Fprint(p.a.errs, "\r\x1b[K")
+	}
+}
+
+func (p *verifyPrinter) result(r *verify.Result) {
+	a := p.a
+	if p.clear(); a.json {
+		return
+	}
+	if heading := fmt.Sprintf("destination %s, sink %s", r.Destination, r.Sink); heading != p.heading {
+		p.heading = heading
+		a.printf("%s", heading)
+	}
+	if r.Err != nil {
+		a.printf("  %s: %v", cmp.Or(r.Table, "not verified"), errcode.CLIFailed.Wrap(r.Err))
+		return
+	}
+	when := ""
+	if r.Repaired != (verify.Repairs{}) {
+		when = ", after the repair"
+	}
+	a.printf("  %s -> %s%s: %s", r.Table, r.Topic, when, countsText(r))
+	for _, f := range r.Findings {
+		a.printf("    %d %s: %s", f.Count, f.Status, f.Description)
+		for _, e := range f.Examples {
+			if len(e.Columns) > 0 {
+				e.Key += " differs in " + strings.Join(e.Columns, ", ")
+			}
+			a.printf("      %s", e.Key)
+		}
+		if more := f.Count - int64(len(f.Examples)); more > 0 && more < f.Count {
+			a.printf("      and %d more", more)
+		}
+	}
+}
+
+func countsText(r *verify.Result) string {
+	return fmt.Sprintf("%d equal, %d missing, %d stale, %d extra, %d unknown", r.Equal, r.Missing, r.Stale, r.Extra, r.Unknown)
+}
+
+// verifyTotals sums the results of a run.
+type verifyTotals struct {
+	verify.Result
+	compared, failed, refusedTables int
+	mostlyUnknown                   []string // tables
+}
+
+func sumResults(results []*verify.Result) *verifyTotals {
+	t := new(verifyTotals)
+	for _, r := range results {
+		switch {
+		case r.Err == nil:
+			t.compared++
+		case !r.Refused():
+			t.failed++
+		case r.Table != "":
+			t.refusedTables++
+		}
+		if r.MostlyUnknown() {
+			t.mostlyUnknown = append(t.mostlyUnknown, r.Table)
+		}
+		t.Equal += r.Equal
+		t.Missing += r.Missing
+		t.Stale += r.Stale
+		t.Extra += r.Extra
+		t.Unknown += r.Unknown
+	}
+	return t
+}
+
+func (p *verifyPrinter) summary(t *verifyTotals, opts *verify.Options) {
+	a, outcome := p.a, "No differences"
+	switch {
+	case t.compared == 0:
+		return
+	case t.Differences() > 0:
+		outcome = "Differences found"
+	case t.failed > 0:
+		outcome = "Incomplete"
+	case t.Unknown > 0:
+		outcome = "No proven differences"
+	}
+	a.printf("\n%s: %s.", outcome, countsText(&t.Result))
+	if n := len(t.mostlyUnknown); n > 0 {
+		a.printf("Most rows could not be judged in %d of %d tables, such as %s.", n, t.compared, t.mostlyUnknown[0])
+	}
+	if t.refusedTables > 0 {
+		a.printf("Tables that cannot be compared: %d.", t.refusedTables)
+	}
+	if t.Missing+t.Stale > 0 && !opts.Repair {
+		a.printf("To republish missing and stale rows, use --repair.")
+	}
+	if t.Extra > 0 && !opts.DeleteExtra {
+		a.printf("To delete the extra keys that binlogmq wrote, use --repair --delete-extra.")
+	}
+	if t.Unknown > 0 && !(opts.Repair && opts.Strict) {
+		a.printf("To republish the rows of unknown keys, use --repair --strict, or take a snapshot.")
+	}
+}
+
+func (p *verifyPrinter) json(results []*verify.Result, ok bool) error {
+	type table struct {
+		*verify.Result
+		Error string `json:"error,omitempty"`
+	}
+	tables := make([]table, len(results))
+	for i, r := range results {
+		if tables[i].Result = r; r.Err != nil {
+			tables[i].Error = errcode.CLIFailed.Wrap(r.Err).Error()
+		}
+	}
+	return p.a.printJSON(map[string]any{"ok": ok, "tables": tables})
+}

@@ -1,0 +1,259 @@
+package migrate
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/magiconair/properties"
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/charmap"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+	"gopkg.in/yaml.v3"
+
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/userfile"
+)
+
+var plainSpacing = strings.NewReplacer("\r\r\n", "\n", "\r\n", "\n", "\r", "\n", "\u00a0", " ", "\ufeff", "", "\u200b", "", "\x1a", "")
+
+// decodeText reads UTF-8, UTF-16 or, like Java's properties, Latin-1.
+func decodeText(data []byte) string {
+	fallback := encoding.Nop
+	if len(data) > 1 && data[1] == 0 {
+		fallback = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	} else if !utf8.Valid(data) {
+		fallback = charmap.ISO8859_1
+	}
+	decoded, _, _ := transform.Bytes(unicode.BOMOverride(fallback.NewDecoder()), data) // invalid input is replaced
+	return plainSpacing.Replace(string(decoded))
+}
+
+var (
+	jsonConnector = regexp.MustCompile(`(?m)^[^#\n]*["'“](connector\.class|database\.hostname)\\?["'”]\s*:|\A\s*\{`)
+	yamlFileName  = regexp.MustCompile(`(?i)\.ya?ml$`)
+	yamlResource  = regexp.MustCompile(`(?m)^kind:`)
+)
+
+func parseFile(f File, connectorName string) ([]*option, error) {
+	text := decodeText(f.Data)
+	if err := userfile.CheckValues("the file", text); err != nil {
+		return nil, err
+	}
+	isJSON := jsonConnector.MatchString(text)
+	if yamlFileName.MatchString(f.Name) || yamlResource.MatchString(text) {
+		documents, err := parseYAML(text)
+		if found := findConnectors(documents, ""); len(found) > 0 || err == nil && !isJSON {
+			return chooseConnector(found, connectorName)
+		} else if !isJSON {
+			return nil, err
+		}
+	}
+	if !isJSON {
+		return parseProperties(text)
+	}
+	objects, err := extractJSON(text)
+	if err != nil {
+		return nil, err
+	}
+	return chooseConnector(findConnectors(objects, ""), connectorName)
+}
+
+// quotedValue matches a value that was copied from a command line or an environment file.
+var quotedValue = regexp.MustCompile(`^(?:"([^"]*)"|'([^']*)')\s*$`)
+
+func parseProperties(text string) (options []*option, err error) {
+	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
+	p, err := loader.LoadBytes([]byte(text + "\n"))
+	if err != nil {
+		return nil, err
+	}
+	if p.Len() > maxOptions {
+		return nil, errTooComplex
+	}
+	for _, key := range p.Keys() {
+		options = append(options, newOption(key, quotedValue.ReplaceAllString(p.GetString(key, ""), "$1$2")))
+	}
+	return options, nil
+}
+
+func parseYAML(text string) (documents []any, err error) {
+	cost := 0
+	for decoder := yaml.NewDecoder(strings.NewReader(text)); ; {
+		var root yaml.Node
+		if err := decoder.Decode(&root); errors.Is(err, io.EOF) {
+			return documents, nil
+		} else if err != nil {
+			return nil, err
+		}
+		if err := checkYAML(&root, 0, &cost); err != nil {
+			return nil, err
+		}
+		var document any
+		if err := root.Decode(&document); err != nil {
+			return nil, err
+		}
+		documents = append(documents, document)
+	}
+}
+
+var (
+	objectStart  = regexp.MustCompile(`\{\s*(?:(?:(?://|#).*\n|/\*[\s\S]*?\*/)\s*)*["'“]`)
+	commentStart = regexp.MustCompile(`\{\s*[/#]`)
+	jsonToken    = regexp.MustCompile(`^(?:"(?:[^"\\]|\\[\s\S])*"|(?://|#).*|/\*[\s\S]*?\*/|\$\{[^{}"]*\}|[\s\S])`)
+	shellSplice  = regexp.MustCompile(`'"?\$\{?(\w+)\}?"?'`)
+	// Here-documents escape $, and curl -d removes the line breaks of a file.
+	looseString = strings.NewReplacer(`\\`, `\\`, `\$`, `$`, "\\\n", "", "\n", "", "\t", " ")
+)
+
+// extractJSON returns the connector objects in text, which may also be a script or a manual.
+func extractJSON(text string) (objects []any, err error) {
+	if !strings.Contains(text, `"connector.class"`) && strings.Contains(text, `\"connector.class\"`) {
+		text = strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(text) // inside a shell's double quotes
+	}
+	text = shellSplice.ReplaceAllString(text, "$${$1}")
+	// Each object that opens with a comment can make the search read to the end.
+	if len(commentStart.FindAllStringIndex(text, -1))*len(text) > maxRescanBytes {
+		return nil, errTooComplex
+	}
+	for at := 0; ; {
+		found := objectStart.FindStringIndex(text[at:])
+		if found == nil {
+			return objects, nil
+		}
+		start := at + found[0]
+		strict, length := standardizeObject(text[start:])
+		at = start + length
+		var object any
+		decoder := json.NewDecoder(bytes.NewReader(strict))
+		decoder.UseNumber()
+		if err := decoder.Decode(&object); err == nil {
+			objects = append(objects, object)
+		} else if jsonConnector.Match(strict[1:]) {
+			if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
+				strict = strict[:syntax.Offset]
+			}
+			line := 1 + strings.Count(text[:start], "\n") + bytes.Count(strict, []byte("\n"))
+			return nil, fmt.Errorf("line %d: invalid JSON: %w; fix: check the commas, double quotes and backslashes", line, err)
+		}
+	}
+}
+
+// standardizeObject copies the object at the start of text without comments and
+// trailing commas. It keeps the line numbers and returns the length consumed.
+func standardizeObject(text string) (strict []byte, length int) {
+	for depth := 0; length == 0 || depth > 0 && length < len(text); {
+		token := nextToken(text[length:])
+		length += len(token)
+		lineBreaks := strings.Repeat("\n", strings.Count(token, "\n"))
+		switch {
+		case token == "{" || token == "[":
+			depth++
+		case token == "}" || token == "]":
+			depth--
+			if last := len(bytes.TrimSpace(strict)) - 1; strict[last] == ',' {
+				strict[last] = ' '
+			}
+		case token[0] == '"':
+			token = looseString.Replace(token) + lineBreaks
+		case token[0] == '#' || token[0] == '/' && len(token) > 1:
+			token = lineBreaks
+		case strings.HasPrefix(token, "${"):
+			token = `"` + token + `"`
+		}
+		strict = append(strict, token...)
+	}
+	return strict, length
+}
+
+// nextToken returns the string, comment, placeholder or byte at the start of text.
+func nextToken(text string) string {
+	switch {
+	case !strings.Contains(`"/#$`, text[:1]):
+		return text[:1]
+	case strings.HasPrefix(text, "/*") && !strings.Contains(text[2:], "*/"):
+		return text // an unclosed comment
+	}
+	return jsonToken.FindString(text)
+}
+
+// findConnectors returns the connector configurations anywhere in a decoded
+// document, so that requests, REST responses and Strimzi resources all work.
+func findConnectors(value any, name string) (found []map[string]any) {
+	switch value := value.(type) {
+	case []any:
+		for _, item := range value {
+			found = append(found, findConnectors(item, name)...)
+		}
+	case map[string]any:
+		metadata, _ := value["metadata"].(map[string]any)
+		name = cmp.Or(scalarText(value["name"]), scalarText(metadata["name"]), name)
+		if inner, ok := value["config"].(map[string]any); ok && value["class"] != nil {
+			inner["connector.class"] = value["class"]
+		}
+		if value["connector.class"] != nil || value["database.hostname"] != nil {
+			if name != "" {
+				value["name"] = name
+			}
+			return []map[string]any{value}
+		}
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			found = append(found, findConnectors(value[key], name)...)
+		}
+	}
+	return found
+}
+
+func chooseConnector(found []map[string]any, name string) (options []*option, err error) {
+	if len(found) > 1 {
+		found = slices.DeleteFunc(found, func(c map[string]any) bool { return !mysqlConnector.MatchString(optionText(c["connector.class"])) })
+	}
+	if len(found) == 0 {
+		return nil, errors.New("no MySQL connector found; fix: pass a file with connector.class, or a properties file of Maxwell or Canal")
+	}
+	var names []string
+	for _, c := range found {
+		names = append(names, optionText(c["name"]))
+	}
+	i := 0
+	if name != "" || len(found) > 1 {
+		if i = slices.Index(names, name); i < 0 || name == "" {
+			return nil, fmt.Errorf("the file has the connectors %q; fix: choose one with --connector", names)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(found[i])) {
+		options = append(options, newOption(key, optionText(found[i][key])))
+	}
+	return options, nil
+}
+
+// scalarText is like optionText, but returns "" for an object or a list.
+func scalarText(value any) string {
+	switch value.(type) {
+	case map[string]any, []any:
+		return ""
+	}
+	return optionText(value)
+}
+
+func optionText(value any) string {
+	switch value := value.(type) {
+	case nil:
+		return ""
+	case []any:
+		items := make([]string, len(value))
+		for i := range value {
+			items[i] = optionText(value[i])
+		}
+		return strings.Join(items, ",")
+	}
+	return fmt.Sprint(value)
+}

@@ -1,0 +1,187 @@
+// Package migrate translates the configuration of Debezium, Maxwell or Canal
+// into binlogmq's. It accounts for every option, and returns no configuration
+// if an option that changes messages has no equivalent.
+package migrate
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// File is the content of an input file.
+type File struct {
+	Name string
+	Data []byte
+}
+
+// Input describes the deployment to migrate.
+type Input struct {
+	Files           []File
+	Offsets         *File    // Debezium's offsets or Maxwell's position table
+	Set             []string // KEY=VALUE overrides
+	Ignore          []string // names of options to leave out; * is a wildcard
+	Connector       string   // selects one of several connectors in a file
+	Brokers         string   // overrides the Kafka brokers
+	DebeziumVersion string   // MAJOR.MINOR; inferred if empty
+	Widen           bool     // approximate regular expressions with wider wildcards
+}
+
+// Status is the outcome for one option.
+type Status string
+
+// The outcomes.
+const (
+	Mapped      Status = "mapped"
+	Unnecessary Status = "unnecessary"
+	Unsupported Status = "unsupported"
+	Ignored     Status = "ignored"
+)
+
+// Finding reports one option. It never contains a secret.
+type Finding struct {
+	Option string
+	Status Status
+	Detail string
+	Fatal  bool // unsupported, and messages would change
+}
+
+// Variable is an environment variable that the configuration needs.
+type Variable struct {
+	Name    string
+	Purpose string
+
+	example string // a valid value, for validating the configuration
+}
+
+// Result is a configuration and the report about it.
+type Result struct {
+	Config    []byte
+	Findings  []Finding
+	Warnings  []string
+	Variables []Variable
+}
+
+// translator holds the state of one translation.
+type translator struct {
+	in     Input
+	result Result
+	steps  int // see spend
+
+	all     []*option          // in report order
+	options map[string]*option // those in effect for the current destination
+	active  []*option          // the same, in report order
+
+	root, destination, sink *section
+	variablePrefix          string // separates the secrets of several sources
+}
+
+// Translate converts the input. After an error, the result may still have a report.
+func Translate(in Input) (Result, error) {
+	t := &translator{in: in, root: &section{}}
+	tool, err := t.translate()
+	if !t.spend(0) {
+		return Result{}, errTooComplex
+	}
+	if err != nil {
+		return Result{}, errcode.MigrateUnreadable.Wrap(err)
+	}
+	var fatal []string
+	for _, o := range t.all {
+		t.result.Findings = append(t.result.Findings, o.Finding)
+		if o.Fatal {
+			fatal = append(fatal, o.Option)
+		}
+	}
+	if len(fatal) > 0 {
+		return t.result, errcode.MigrateUnsupported.Errorf("cannot migrate %s; fix: replace each with --set OPTION=VALUE, "+
+			"or accept different messages with: --ignore %s", strings.Join(fatal, ", "), errcode.ShellWord(strings.Join(slices.Concat(in.Ignore, fatal), ",")))
+	}
+	t.addAdmin()
+	text, err := t.render(tool)
+	if err == nil {
+		_, err = config.Parse(text, t.exampleValue)
+	}
+	if err != nil {
+		return t.result, errcode.MigrateUnsupported.Errorf("the translated configuration is invalid: %v; fix: correct the original option with --set", err)
+	}
+	t.result.Config = text
+	return t.result, nil
+}
+
+// translate detects the original tool, fills t.root and returns the tool's name.
+func (t *translator) translate() (string, error) {
+	var files []optionFile
+	for _, f := range t.in.Files {
+		options, err := parseFile(f, t.in.Connector)
+		if err != nil {
+			return "", fmt.Errorf("%s: %w", f.Name, err)
+		}
+		files = append(files, optionFile{f.Name, options})
+		if t.all = append(t.all, options...); len(t.all) > maxOptions {
+			return "", errTooComplex
+		}
+	}
+	var overrides optionFile
+	for _, assignment := range t.in.Set {
+		key, value, ok := strings.Cut(assignment, "=")
+		if !ok {
+			return "", errcode.CLIUsage.New("--set expects OPTION=VALUE")
+		}
+		overrides.options = append(overrides.options, newOption(key, value))
+	}
+	t.all = append(t.all, overrides.options...)
+	ignored := keyPatterns(strings.Join(t.in.Ignore, " "))
+	for i, o := range t.all {
+		o.index = i
+		if ignored.MatchString(o.Option) {
+			o.resolve(Ignored, "left out by --ignore")
+		}
+	}
+	switch all := (optionFile{options: t.all}); {
+	case all.has(debeziumKeys):
+		return "Debezium", t.translateDebezium(files, overrides)
+	case all.has("canal.*"):
+		return "Canal", t.translateCanal(files, overrides)
+	case all.has("producer host replication_host kafka_topic schema_database"):
+		t.use(append(files, overrides)...)
+		return "Maxwell", t.translateMaxwell()
+	}
+	return "", errcode.MigrateUnreadable.New("the input has no options of Debezium, Maxwell or Canal; " +
+		"fix: pass a connector's JSON, YAML or properties file, Maxwell's config.properties, or canal.properties")
+}
+
+// AdminListen is the address of the admin listener in every translated configuration.
+const AdminListen = "127.0.0.1:8088"
+
+// addAdmin makes the process operable: it gets a dashboard and live control,
+// and stays up after a failure.
+func (t *translator) addAdmin() {
+	token := t.variable("BINLOGMQ_ADMIN_TOKEN", "a new secret for the dashboard and live control; generate it with: openssl rand -hex 32", "secret")
+	t.root.set("on_failure", config.FailureWait).child("admin").set("listen", AdminListen).set("token", token)
+}
+
+var illegalInName = regexp.MustCompile(`[^\w-]+`)
+
+// addDestination starts a destination. Its sink is attached by addSink.
+func (t *translator) addDestination(name string) {
+	name = cmp.Or(strings.TrimLeft(illegalInName.ReplaceAllString(name, "-"), "-_"), "mysql")
+	t.destination = t.root.add("destinations").set("name", name[:min(len(name), 64)])
+}
+
+// addSink starts the destination's sink and returns its broker section.
+func (t *translator) addSink(kind string) *section {
+	t.sink = t.destination.add("sinks").set("name", kind)
+	return t.sink.child(kind)
+}
+
+func (t *translator) warn(format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); t.spend(len(t.result.Warnings)) && !slices.Contains(t.result.Warnings, text) {
+		t.result.Warnings = append(t.result.Warnings, text)
+	}
+}

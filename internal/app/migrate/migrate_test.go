@@ -1,0 +1,203 @@
+package migrate
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+var update = flag.Bool("update", false, "rewrite the golden files")
+
+var samples = []string{"testdata/connector.json", "testdata/maxwell.properties", "testdata/canal/canal.properties"}
+
+// The smallest valid files.
+const (
+	connectorBase = "connector.class=MySqlConnector\ndatabase.hostname=db\ndatabase.user=u\ntopic.prefix=app\n"
+	maxwellBase   = "host=db\nuser=u\nproducer=kafka\n"
+	canalBase     = "canal.instance.master.address=db\ncanal.instance.dbUsername=u\n"
+)
+
+func load(t testing.TB, path string) File {
+	t.Helper()
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return File{path, data}
+}
+
+// describe returns everything that a user would see.
+func describe(t *testing.T, in Input, texts ...string) string {
+	t.Helper()
+	for _, text := range texts {
+		in.Files = append(in.Files, File{"input", []byte(text)})
+	}
+	result, err := Translate(in)
+	text := string(result.Config) + "\n"
+	for _, f := range result.Findings {
+		text += fmt.Sprintf("%s %s: %s\n", f.Status, f.Option, f.Detail)
+	}
+	for _, v := range result.Variables {
+		text += v.Name + ": " + v.Purpose + "\n"
+	}
+	text += strings.Join(append(result.Warnings, fmt.Sprintln("error:", err)), "\n")
+	if strings.Contains(text, "s3cr3t") {
+		t.Errorf("a secret is shown:\n%s", text)
+	}
+	return text
+}
+
+// expect looks for the parts of want, ignoring the layout. Only a part in brackets allows an error.
+func expect(t *testing.T, got, want string) {
+	t.Helper()
+	if !strings.HasPrefix(want, "[") {
+		want += " ... error: <nil>"
+	}
+	for part := range strings.SplitSeq(want, " ... ") {
+		if !strings.Contains(strings.Join(strings.Fields(got), " "), part) {
+			t.Errorf("missing %q in:\n%s", part, got)
+			return
+		}
+	}
+}
+
+func TestSamples(t *testing.T) {
+	for _, path := range samples {
+		in := Input{Files: []File{load(t, path)}}
+		for _, related := range RelatedFiles(in.Files[0]) {
+			in.Files = append(in.Files, load(t, related))
+		}
+		got := describe(t, in)
+		if *update {
+			if err := os.WriteFile(path+".golden", []byte(got), 0o644); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got != string(load(t, path+".golden").Data) {
+			t.Errorf("%s differs from its golden file:\n%s", path, got)
+		}
+	}
+}
+
+const (
+	unwrapBase = connectorBase + "transforms=t\ntransforms.t.type=io.debezium.transforms.ExtractNewRecordState\n"
+	outboxBase = connectorBase + "transforms=t\ntransforms.t.type=io.debezium.transforms.outbox.EventRouter\n"
+	routerBase = connectorBase + "transforms=a,b\ntransforms.a.type=org.apache.kafka.connect.transforms.RegexRouter\n" +
+		"transforms.b.type=org.apache.kafka.connect.transforms.RegexRouter\ntransforms.a.regex=app.shop.(.*)\ntransforms.a.replacement=s.$1\ntransforms.b.replacement=b.$1\n"
+	avroOption = "value.converter=io.confluent.connect.avro.AvroConverter\n"
+	saslBase   = connectorBase + "security.protocol=SASL_SSL\n"
+)
+
+func TestMappedOptions(t *testing.T) {
+	for _, c := range [][2]string{
+		{connectorBase, "start: snapshot ... brokers: ${KAFKA_BROKERS} ... ddl_topic: app tombstones: true"},
+		{connectorBase + "database.whitelist=a,b\ntable.whitelist=.*.t,c.u", "tables: ['(?i)a.t', '(?i)b.t']"},
+		{connectorBase + "database.blacklist=a\ntable.blacklist=b.t", "['*.*', '!(?i)a.*', '!(?i)b.t']"},
+		{connectorBase + "database.password=${env:DB_PASS:s3cr3t}\ndatabase.hostname=${file:/f:host}", "${MYSQL_HOST}:3306 ... password: ${DB_PASS}"},
+		{connectorBase + "database.hostname=::1\ndatabase.user=a$$b", "[::1]:3306 ... user: a$$$$b"},
+		{connectorBase + "column.exclude.list=.*.password", "exclude: [password, '*password']"},
+		{connectorBase + "column.mask.with.3.chars=shop.t_.*.pin", "table: (?i)shop.t_* mask: [pin, '*pin']"},
+		{connectorBase + "snapshot.mode=when_needed", "on_lost_position: snapshot"},
+		{connectorBase + "skipped.operations=u", "skip: [update] ... skipped.operations: none"},
+		{connectorBase + "comment_time.precision.mode=x\ninclude.delete=true\ninclude.schema.comments=true", "compatibility: debezium ... unnecessary comment_time"},
+		{unwrapBase + "snapshot.mode=no_data\ntransforms.t.type=io.debezium.connector.mysql.transforms.ReadToInsertEvent", "start: latest ... have op r, not c"},
+		{connectorBase + "retention.ms=1\ninclude.query=FALSE", "unsupported retention.ms ... unnecessary include.query"},
+		{connectorBase + avroOption + "value.converter.schema.registry.url=http://u:s3cr3t@r:8081", "codec: avro ... url: http://r:8081 user: ${REGISTRY_USER}"},
+		{connectorBase + "debezium.sink.type=pulsar\ndebezium.format.schemas.enable=false", "persistent://public/default/app.{schema} ... schemas.enable: false"},
+		{saslBase + "sasl.mechanism=AWS_MSK_IAM", "oauthbearer aws_iam: {}"},
+		{saslBase + "sasl.mechanism=OAUTHBEARER\nsasl.jaas.config=M required clientId='c' clientSecret='s3cr3t' extension_pool='p';", "client_id: c ... pool: p"},
+		{unwrapBase, "mode: tombstone ... tombstones: false ... assuming Debezium 3.2"},
+		{unwrapBase + "topic.prefix=\ndatabase.server.name=old", "schema.name.adjustment.mode: avro ... mode: drop ... tombstones: false"},
+		{unwrapBase + "transforms.t.drop.tombstones=false\ntransforms.t.add.fields.prefix=", `mode: drop add.fields.prefix: "" ... tombstones: true`},
+		{outboxBase + "transforms.t.route.topic.replacement=$${routedByValue}.events", "topic: $1.events key_format: json_schema"},
+		{routerBase + "transforms.b.regex=app.crm.(.*)", "topic_regex: app.shop.(.*) ... topic_regex: app.crm.(.*)"},
+		{routerBase + "transforms.b.regex=(.*)\ntable.include.list=shop.t", "table: shop.t topic: b.s.t ... ddl_topic: b.app"},
+		{maxwellBase, "['*.*', '!maxwell.*'] ... topic: maxwell ... by: database hash: maxwell"},
+		{maxwellBase + "producer=\ninit_position=bin.000002:120:0", "start: bin.000002:120 ... values_only: true"},
+		{maxwellBase + "filter=\"exclude:*.*, exclude:a.b, include:/sh/.t\"", "tables: ['*sh*.t']"},
+		{maxwellBase + "filter=exclude:*.*, include:/(?i)^shop$/.*, include:a./(?i)^t$/, exclude:a./(?i)^u$/", "['(?i)shop.*', a.t, '!(?i)a.u'] ... only one name of a.t"},
+		{connectorBase + "message.key.columns=a.t:id\nsnapshot.include.collection.list=a.t", "tables: ['(?i)a.t'] ... table: (?i)a.t columns: [id]"},
+		{outboxBase + "table.include.list=a.outbox", "outbox: - table: (?i)a.outbox"},
+		{maxwellBase + "include_dbs=a\nexclude_tables=t\nreplication_host=replica", "replica:3306 ... [a.*, '!*.t']"},
+		{canalBase + "canal.user=c\ncanal.passwd=s3cr3t\ncanal.zkServers=zk:2181", ":11111 ... password: ${CANAL_PASSWORD} ... servers: zk:2181"},
+		{canalBase + "canal.serverMode=pulsarMQ\ncanal.mq.topic=t\ncanal.mq.flatMessage=false", "canal-protobuf ... persistent://public/default/t ... partition: 0"},
+	} {
+		expect(t, describe(t, Input{}, c[0]), c[1])
+	}
+}
+
+// The last option of each file would change messages.
+func TestUnsupportedOptions(t *testing.T) {
+	for _, text := range []string{
+		connectorBase + "include.query=true",
+		connectorBase + "time.precision.mode=isostring",
+		connectorBase + "column.future.option=1",
+		connectorBase + "converters=boolean",
+		connectorBase + "producer.override.partitioner.class=Custom",
+		connectorBase + "table.include.list=users",
+		connectorBase + "table.include.list=${TABLES}",
+		connectorBase + "table.include.list=shop.t[0-9]+",
+		connectorBase + "column.exclude.list=shop.t.(?!id).*",
+		connectorBase + "column.include.list=shop.t.id",
+		connectorBase + "database.include.list=a\ntable.include.list=b.t",
+		connectorBase + "value.converter=org.apache.kafka.connect.storage.StringConverter",
+		unwrapBase + "transforms.t.type=com.example.ExtractNewRecordState",
+		unwrapBase + "transforms.t.route.by.field=kind",
+		outboxBase + avroOption,
+		routerBase + "transforms.b.regex=(.*)\ntransforms.b.type=org.apache.kafka.connect.transforms.RegexRouter",
+		maxwellBase + "producer_partition_by=random",
+		maxwellBase + "kafka_topic=%{type}",
+		maxwellBase + "filter=exclude: *.*",
+		maxwellBase + "filter=exclude: a.b.c = 1",
+		maxwellBase + "port=3306.0",
+		maxwellBase + "encrypt=data",
+		canalBase + "canal.serverMode=rocketMQ",
+	} {
+		lines := splitAny(text, "\n")
+		key, _, _ := strings.Cut(lines[len(lines)-1], "=")
+		expect(t, describe(t, Input{}, text), "[MIGRATE_UNSUPPORTED] cannot migrate "+key+";")
+		expect(t, describe(t, Input{Ignore: []string{key}}, text), "ignored "+key)
+	}
+}
+
+func TestFlags(t *testing.T) {
+	expect(t, describe(t, Input{Widen: true}, connectorBase+"table.include.list=shop.t[0-9]+"), "shop.t?* ... match more names")
+	expect(t, describe(t, Input{Set: []string{"topic.prefix=new"}, Brokers: "k:1"}, connectorBase), "brokers: k:1 topic: new.")
+	expect(t, describe(t, Input{DebeziumVersion: "2.7.4.Final"}, unwrapBase), "mode: drop")
+	expect(t, describe(t, Input{DebeziumVersion: "3.6"}, unwrapBase+"transforms.t.delete.handling.mode=rewrite"), "mode: tombstone")
+}
+
+func TestWorkerConverters(t *testing.T) {
+	const class = ".converter=org.apache.kafka.connect.json.JsonConverter\n"
+	worker := "bootstrap.servers=k:1\nkey" + class + "value" + class + "key.converter.schemas.enable=false\nvalue.converter.schemas.enable=false"
+	connector := connectorBase + "value" + class + "key.converter.schemas.enable=true"
+	expect(t, describe(t, Input{}, connector, worker), "brokers: k:1 ... schemas.enable: true key.schemas.enable: false")
+}
+
+func FuzzTranslate(f *testing.F) {
+	for _, path := range append(samples, "testdata/canal/shop/instance.properties") {
+		f.Add(load(f, path).Data, "")
+	}
+	f.Add([]byte(outboxBase), `{"file":"bin.000001","pos":4}`)
+	f.Add([]byte(routerBase), "")
+	f.Add([]byte(maxwellBase), "binlog_file,binlog_position\nbin.000001,4")
+	f.Fuzz(func(t *testing.T, data []byte, offsets string) {
+		in := Input{Files: []File{{"input", data}}}
+		if offsets != "" {
+			in.Offsets = &File{"offsets", []byte(offsets)}
+		}
+		result, err := Translate(in)
+		if (errcode.Of(err) == "") != (result.Config != nil) {
+			t.Errorf("configuration %q with the error %v", result.Config, err)
+		}
+		for _, finding := range result.Findings {
+			if finding.Status == "" {
+				t.Errorf("%q is not reported", finding.Option)
+			}
+		}
+	})
+}

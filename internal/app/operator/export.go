@@ -1,0 +1,197 @@
+package operator
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"reflect"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/meta"
+)
+
+// exportVersion is the version of the export format. Version 2 added the generations.
+const exportVersion = 2
+
+// exported is the export format. Records keep their stored form and checksum.
+type exported struct {
+	Version   int                 `json:"binlogmq_cursors"`
+	Records   []json.RawMessage   `json:"records"`
+	Snapshots []exportedLog       `json:"snapshots,omitempty"`
+	Paused    map[string][]string `json:"paused,omitempty"` // sinks by destination
+
+	Drift map[string]json.RawMessage `json:"drift,omitempty"` // documents by destination
+
+	Generations map[string]state.Generation `json:"generations,omitempty"` // by destination
+	// Only histories that record skipped rows are exported, because a replay must
+	// skip the same rows (I5). The others are rebuilt after the import.
+	Histories []exportedHistory `json:"schema_histories,omitempty"`
+}
+
+type exportedHistory struct {
+	Destination string          `json:"destination"`
+	History     json.RawMessage `json:"history"`
+}
+
+// exportedLog holds a destination's snapshot state, including pending chunks.
+type exportedLog struct {
+	Destination string              `json:"destination"`
+	Documents   []snapshot.Document `json:"documents"`
+}
+
+// maxExportAttempts limits retries while a running process changes the state.
+const maxExportAttempts = 10
+
+// ExportCursors writes the state of a destination, or of all for "", as JSON. It
+// writes nothing if any part is unreadable.
+func (o *Operator) ExportCursors(ctx context.Context, destination string, w io.Writer) error {
+	var all *exported
+	location, err := o.inspect(ctx, func(ctx context.Context, store state.Store) (err error) {
+		for range maxExportAttempts {
+			all, err = exportOnce(ctx, store, destination)
+			// A chunk that was just deleted looks like corruption.
+			if errcode.Of(err) != errcode.CLISnapshotActive && !errors.Is(err, snapshot.ErrDamaged) {
+				break
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if len(all.Records) == 0 {
+		return errcode.CLINotFound.Errorf("no cursors to export in %s", location)
+	}
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	return encoder.Encode(all)
+}
+
+func exportOnce(ctx context.Context, store state.Store, destination string) (*exported, error) {
+	cursors, err := state.ListCursors(ctx, store, destination)
+	if err != nil {
+		return nil, err
+	}
+	before, err := exportSnapshots(ctx, store, cursors.Destinations())
+	if err != nil {
+		return nil, err
+	}
+	if cursors, err = state.ListCursors(ctx, store, destination); err != nil || cursors.Err() != nil {
+		return nil, errors.Join(err, cursors.Err())
+	}
+	all, names := &exported{Version: exportVersion}, cursors.Destinations()
+	if all.Generations, err = exportGenerations(ctx, store, names); err != nil {
+		return nil, err
+	}
+	if all.Paused, err = exportPauses(ctx, store, names); err != nil {
+		return nil, err
+	}
+	for _, c := range cursors {
+		if err := refuseRewinding(ctx, store, c.ID); err != nil {
+			return nil, err
+		}
+		record, err := meta.EncodeRecord(c.ID, c.Record)
+		if err != nil {
+			return nil, err
+		}
+		all.Records = append(all.Records, record)
+	}
+	if all.Snapshots, err = exportSnapshots(ctx, store, names); err != nil {
+		return nil, err
+	}
+	if !reflect.DeepEqual(before, all.Snapshots) {
+		return nil, errcode.CLISnapshotActive.New("the snapshot state kept changing during the export; fix: retry, or stop binlogmq first")
+	}
+	// A history is saved before cursors advance, so read it after them.
+	if all.Histories, err = exportHistories(ctx, store, names); err != nil {
+		return nil, err
+	}
+	all.Drift, err = exportDrift(ctx, store, names) // likewise
+	return all, err
+}
+
+func exportDrift(ctx context.Context, store state.Store, names []string) (map[string]json.RawMessage, error) {
+	all := map[string]json.RawMessage{}
+	for _, name := range names {
+		if data, err := store.LoadDocument(ctx, name, state.DriftDocument); err == nil {
+			all[name] = data
+		} else if !errors.Is(err, meta.ErrNotFound) {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+func exportGenerations(ctx context.Context, store state.Store, names []string) (map[string]state.Generation, error) {
+	all := map[string]state.Generation{}
+	for _, name := range names {
+		g, err := state.LoadGeneration(ctx, store, name)
+		if err != nil {
+			return nil, err
+		}
+		if g.Digest != "" {
+			all[name] = g
+		}
+	}
+	return all, nil
+}
+
+func exportPauses(ctx context.Context, store state.Store, names []string) (map[string][]string, error) {
+	all := map[string][]string{}
+	for _, name := range names {
+		pauses, err := state.LoadPauses(ctx, store, name)
+		if err != nil {
+			return nil, err
+		}
+		if sinks := pauses.Sinks(); len(sinks) > 0 {
+			all[name] = sinks
+		}
+	}
+	return all, nil
+}
+
+func exportSnapshots(ctx context.Context, store state.Store, names []string) (all []exportedLog, err error) {
+	for _, name := range names {
+		documents, err := snapshot.Export(ctx, &state.SnapshotStore{Store: store, Name: name})
+		if err != nil {
+			return nil, err
+		}
+		if len(documents) > 0 {
+			all = append(all, exportedLog{name, documents})
+		}
+	}
+	return all, nil
+}
+
+func exportHistories(ctx context.Context, store state.Store, names []string) (all []exportedHistory, err error) {
+	for _, name := range names {
+		data, err := (&state.HistoryStore{Store: store, Name: name}).Load(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if data == nil {
+			continue
+		}
+		irreplaceable, err := schema.NewHistory(nil).Adopt(data)
+		if err != nil {
+			return nil, errcode.StateCorrupt.Errorf("cannot read the schema history of destination %s: %w", name, err)
+		}
+		if irreplaceable { // it has skipped rows or lineage
+			all = append(all, exportedHistory{name, data})
+		}
+	}
+	return all, nil
+}
+
+// destinationsOf returns the distinct destinations of sorted identities.
+func destinationsOf(ids []meta.Identity) (names []string) {
+	for _, id := range ids {
+		names = append(names, id.Destination)
+	}
+	return slices.Compact(names)
+}

@@ -1,0 +1,121 @@
+// Package operator implements the maintenance operations on saved state:
+// cursors, sink resets, schema history and snapshot requests.
+//
+// An operation that can skip or repeat data takes the destination's lease,
+// describes the effect, and writes only after confirmation.
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/meta"
+)
+
+// Operator works on the state of one configuration.
+type Operator struct {
+	Config     *config.Config
+	AdminURL   string // of the running process; "" derives it from admin.listen
+	AnyProcess bool   // AdminURL need not belong to Config, which the user has not named
+	AdminCA    string // file with the authorities of its certificate
+	Log        *slog.Logger
+	Drivers    *factory.Drivers
+
+	verified bool // the running process is known to use the configured state
+
+	Out     io.Writer    // receives the description and result of a change
+	Confirm func() error // returns nil to apply the described change
+}
+
+func (o *Operator) printf(format string, args ...any) { fmt.Fprintf(o.Out, format+"\n", args...) }
+
+// edit describes the state's location and calls change while holding the lease
+// of a stopped destination.
+func (o *Operator) edit(ctx context.Context, destination string, change func(meta.Backend, meta.Lease) error) error {
+	if process := o.findProcess(ctx, destination); process != nil {
+		return errcode.StateInUse.Errorf("destination %s is in use by the process at %s, with state in %q; fix: stop it, then rerun the command from its working directory",
+			destination, o.adminURL(), process.StateLocation)
+	}
+	return o.withLease(ctx, destination, func(store meta.Backend, lease meta.Lease) error {
+		o.printf("State: %s", factory.StateLocation(o.Config))
+		if err := change(store, lease); err != nil {
+			return err
+		}
+		return state.SaveFailures(ctx, store, destination, nil) // the next run finds those that remain
+	})
+}
+
+// editCursors is edit for a change that the planner works out.
+func (o *Operator) editCursors(ctx context.Context, d *config.Destination, change func(*executor.Executor, recovery.Editor, *state.Saved) error) error {
+	return o.edit(ctx, d.Name, func(store meta.Backend, lease meta.Lease) error {
+		x, err := executor.Offline(ctx, o.Config, d, store, lease, o.Drivers, o.Log)
+		if err != nil {
+			return err
+		}
+		editor, saved, err := x.Edit(ctx)
+		if err != nil {
+			return err
+		}
+		return change(x, editor, saved)
+	})
+}
+
+// confirmAndApply writes a change that has been described.
+func (o *Operator) confirmAndApply(ctx context.Context, x *executor.Executor, w recovery.Write, done string) error {
+	if err := o.Confirm(); err != nil {
+		return err
+	}
+	if err := x.Apply(ctx, w); err != nil {
+		return err
+	}
+	o.printf("%s", done)
+	return nil
+}
+
+func (o *Operator) withLease(ctx context.Context, destination string, change func(meta.Backend, meta.Lease) error) error {
+	store, lease, release, err := state.Take(ctx, o.Config, o.Drivers, destination)
+	if err != nil {
+		return errcode.StateAccess.Wrap(err)
+	}
+	return errors.Join(change(store, lease), release())
+}
+
+// inspect calls read without taking a lock, and returns the state's location. It
+// prefers the directory that the running process uses. Missing state is empty.
+func (o *Operator) inspect(ctx context.Context, read func(context.Context, state.Store) error) (location string, err error) {
+	cfg := *o.Config
+	if process := o.findProcess(ctx, ""); process != nil && filepath.IsAbs(process.StateLocation) && factory.HasState(&cfg, process.StateLocation) {
+		cfg.Meta.File.Directory = process.StateLocation
+	}
+	store, release, err := state.Inspect(&cfg, o.Drivers)
+	if err != nil {
+		return "", errcode.StateAccess.Wrap(err)
+	}
+	if store == nil {
+		store = new(meta.Memory)
+	}
+	ctx, cancel := context.WithTimeout(ctx, state.Timeout)
+	defer cancel()
+	err = factory.ExplainStateTimeout(&cfg, read(ctx, store))
+	return factory.StateLocation(&cfg), errors.Join(err, release())
+}
+
+// destinations returns the given name, or all configured names for "".
+func (o *Operator) destinations(name string) (names []string) {
+	for i := range o.Config.Destinations {
+		if d := &o.Config.Destinations[i]; name == "" || d.Name == name {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,84 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/meta"
+)
+
+// Recover lists the stops of a destination, and applies request.Choice unless that
+// is empty. It asks the running process, or else works on the saved state.
+func (o *Operator) Recover(ctx context.Context, d *config.Destination, request admin.RecoverRequest) (result admin.RecoverResult, _ Target, err error) {
+	if path := sinkPath(d, "") + "/recover"; request.Choice == "" {
+		err = o.callAPI(ctx, path+"?sink="+url.QueryEscape(request.Sink), nil, &result)
+	} else {
+		err = o.callAPI(ctx, path, request, &result)
+	}
+	if !o.isStopped(err) {
+		return result, Target{Running: true, Location: o.adminURL()}, err
+	}
+	if err := o.Config.RequireSecrets(fmt.Sprintf("destinations[%d].source", slices.Index(o.destinations(""), d.Name))); err != nil {
+		return result, Target{}, err
+	}
+	// The lease proves that no process runs, even for a listing.
+	err = o.editStopped(ctx, d, err, func(store meta.Backend, lease meta.Lease) (err error) {
+		result, err = o.recoverStopped(ctx, d, store, lease, request)
+		return err
+	})
+	return result, Target{Location: factory.StateLocation(o.Config)}, err
+}
+
+func (o *Operator) recoverStopped(ctx context.Context, d *config.Destination, store meta.Backend, lease meta.Lease, request admin.RecoverRequest) (result admin.RecoverResult, err error) {
+	x, err := executor.Offline(ctx, o.Config, d, store, lease, o.Drivers, o.Log)
+	if err != nil {
+		return result, err
+	}
+	if state.IsDriftChoice(request.Choice) {
+		err = x.Drifts.ApplyChoice(ctx, o.Config.Path(), d, request, &result)
+		return result, err
+	}
+	known, err := state.LoadFailures(ctx, store, d.Name)
+	if err != nil {
+		return result, err
+	}
+	// A store that has lost writes lets no process save that failure.
+	only := *o.Config
+	only.Destinations = []config.Destination{*d}
+	if _, err := factory.CheckStateDatabase(ctx, &only, store); errcode.Of(err) == errcode.StateRolledBack {
+		known = []state.Failure{recovery.NewFailure("", err, time.Time{})}
+	}
+	stops, err := x.Stops(ctx, known, request.Sink)
+	if result = executor.Report(d.Name, o.Config.Path(), request.Sink, stops); err != nil {
+		return result, err
+	}
+	if request.Choice == "" {
+		err = x.Drifts.ApplyChoice(ctx, o.Config.Path(), d, request, &result)
+		return result, err
+	}
+	selected, err := executor.Select(stops, request)
+	if err != nil {
+		return result, err
+	}
+	for _, stop := range selected {
+		if err := x.Resolve(ctx, stop.Failure, request); err != nil {
+			return result, err
+		}
+		known = slices.DeleteFunc(known, func(f state.Failure) bool { return f.Client == stop.Client })
+		if err := state.SaveFailures(ctx, store, d.Name, known); err != nil {
+			return result, err
+		}
+	}
+	executor.MarkApplied(&result, selected, request.Choice)
+	return result, nil
+}

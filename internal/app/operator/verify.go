@@ -1,0 +1,156 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/control/verify"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/meta"
+)
+
+// Verify compares a sink's topics with their tables, and repairs them if opts
+// ask for it. It calls show with each result, and again after a repair. With an
+// error, it returns the results that it has.
+func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.Sink, opts verify.Options, show func(*verify.Result)) (results []*verify.Result, failed error) {
+	drift := o.liveDrift(ctx, d, s)
+	// The verifier limits each access to the store, not the whole run.
+	_, err := o.inspect(ctx, func(bounded context.Context, store state.Store) (err error) {
+		if opts.Drift, err = state.LoadDrift(bounded, store, d.Name); err != nil && !errors.Is(err, meta.ErrDamaged) {
+			return err
+		}
+		var v *verify.Verifier
+		if v, failed = verify.New(o.Config, d, s, store, opts, o.Log); failed != nil {
+			return nil
+		}
+		defer v.Close()
+		failed = v.Compare(ctx, func(r *verify.Result) {
+			results = append(results, r)
+			show(r)
+		})
+		if failed != nil || !o.describeRepairs(s, results) {
+			return nil
+		}
+		if failed = o.Confirm(); failed == nil {
+			failed = v.Repair(ctx, func(order admin.SnapshotOrder, _ int64) error { return o.repair(ctx, d, order, opts.Wait) })
+		}
+		if failed == nil {
+			failed = v.Confirm(ctx, show)
+		}
+		return nil
+	})
+	if err = errors.Join(failed, err); err == nil {
+		o.clearDrift(ctx, d, s, drift, results, len(opts.Tables) == 0)
+	}
+	return results, err
+}
+
+// liveDrift returns the drift that the running process reports for a sink, if it answers.
+func (o *Operator) liveDrift(ctx context.Context, d *config.Destination, s *config.Sink) []admin.Drift {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var report admin.Report
+	if o.adminURL() == "" || o.callAPI(ctx, "/api/status", nil, &report) != nil {
+		return nil
+	}
+	for _, destination := range report.Destinations {
+		for _, sink := range destination.Sinks {
+			if destination.Name == d.Name && sink.Name == s.Name {
+				return sink.Notes().Drift
+			}
+		}
+	}
+	return nil
+}
+
+// clearDrift clears the events from before the comparison, for the tables that it settled.
+func (o *Operator) clearDrift(ctx context.Context, d *config.Destination, s *config.Sink, drift []admin.Drift, results []*verify.Result, all bool) {
+	settled := map[string]state.SinkTable{}
+	for _, r := range results {
+		clean := r.Converged() || s.AutoRepair == nil && r.Settled()
+		if all = all && (clean || r.Refused()); clean {
+			settled[r.Table] = state.SinkTable{Schema: r.Name().Schema, Table: r.Name().Table}
+		}
+	}
+	if all && len(settled) > 0 {
+		settled[state.SinkTable{}.Name()] = state.SinkTable{}
+	}
+	request := admin.RecoverRequest{Sink: s.Name, Choice: state.Acknowledge, Exact: true, Equal: s.AutoRepair != nil}
+	for _, record := range drift {
+		if table, ok := settled[record.Table]; ok {
+			if request.Tables = append(request.Tables, table.Pattern()); record.Last.After(request.UpTo) {
+				request.UpTo = record.Last
+			}
+		}
+	}
+	if len(request.Tables) == 0 {
+		return
+	}
+	if err := o.callAPI(ctx, sinkPath(d, "")+"/recover", request, new(admin.RecoverResult)); err != nil {
+		o.Log.Warn("cannot clear the drift records of the compared tables", "error", err)
+	}
+}
+
+// describeRepairs prints the plan, and reports whether there is one.
+func (o *Operator) describeRepairs(s *config.Sink, results []*verify.Result) (planned bool) {
+	for _, r := range results {
+		if r.Plan == (verify.Repairs{}) {
+			continue
+		}
+		if !planned {
+			o.printf("\nRepair plan for sink %s:", s.Name)
+		}
+		planned = true
+		o.printf("  %s -> %s: rows to republish: %d, keys to delete: %d", r.Table, r.Topic, r.Plan.Rows, r.Plan.Deletes)
+		if r.Snapshot {
+			o.printf("    Then all its rows are republished, because a database may map a deleted key to a live row.")
+		}
+		if r.Risky > 0 {
+			o.printf("    WARNING: %d deleted keys may be in another partition than their rows. A consumer that reads the tombstone last loses the row.", r.Risky)
+		}
+	}
+	if planned {
+		o.printf("Rows are reread and published in stream order. A key is deleted only if its row does not exist then.")
+	}
+	return planned
+}
+
+// repair has the running process publish one request. It withdraws a request
+// that does not finish, so that no repair happens unattended.
+func (o *Operator) repair(ctx context.Context, d *config.Destination, order admin.SnapshotOrder, wait time.Duration) error {
+	if order.Repair == nil {
+		wait = math.MaxInt64 // a whole table
+	} else {
+		order.Repair.Reason = "verify"
+	}
+	id, target, err := o.StartSnapshot(ctx, d, order)
+	if err != nil {
+		return err
+	}
+	err = errcode.VerifySinkBehind.New("a repair needs a running process; fix: start binlogmq, then rerun the command")
+	if target.Running {
+		err = o.awaitRepair(ctx, d, id, wait)
+	}
+	if err != nil {
+		_, _ = o.CancelSnapshot(context.WithoutCancel(ctx), d, id) // it may have ended
+	}
+	return err
+}
+
+func (o *Operator) awaitRepair(ctx context.Context, d *config.Destination, id string, wait time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	result, err := o.WaitSnapshot(ctx, d, id, nil)
+	if result.Canceled {
+		return errcode.VerifySinkBehind.Errorf("repair %s was canceled, by an operator or because the table was altered; fix: rerun the command", id)
+	}
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return errcode.VerifySinkBehind.Errorf("repair %s was not published within %v; fix: resume paused sinks and let earlier snapshots finish (see binlogmq status), or raise --wait", id, wait)
+	}
+	return err
+}

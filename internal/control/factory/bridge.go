@@ -1,0 +1,88 @@
+package factory
+
+import (
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/sink"
+)
+
+// Filter returns the subscription filter of a sink.
+func Filter(s *config.Sink) string { return strings.Join(s.Tables, ",") }
+
+// profiles has the current version of each value of config.Sink.Compatibility.
+var profiles = map[string]string{config.CompatibleDebezium: bridge.DebeziumProfile, config.CompatibleMaxwell: bridge.MaxwellProfile}
+
+// TopicNames is like bridge.Topics, with the naming rules of a sink.
+func TopicNames(s *config.Sink, template, destination string) (topic func(schema, table string) (string, error), err error) {
+	_, names := Kind(s)
+	return encode.TopicNames(template, destination, encode.Names(names), profiles[s.Compatibility] != "")
+}
+
+// BridgeOptions returns the options that connect a subscription, a codec and a
+// sink.
+func BridgeOptions(d *config.Destination, s *config.Sink, c bridge.Client, out sink.Sink, drain time.Duration, log *slog.Logger) (bridge.Options, error) {
+	fail := func(err error) (bridge.Options, error) {
+		return bridge.Options{}, fmt.Errorf("destination %s, sink %s: %w", d.Name, s.Name, err)
+	}
+	cd, err := newCodec(s)
+	if err != nil {
+		return fail(err)
+	}
+	values, err := outboxEncoder(cd)
+	if err != nil {
+		return fail(err)
+	}
+	var registry bridge.Registry
+	if client, err := NewRegistry(s); err != nil {
+		return fail(err)
+	} else if client != nil {
+		registry = client
+	}
+	id, err := identify(s)
+	if err != nil {
+		return fail(err)
+	}
+	key, err := bridge.ParseKey(s.Key)
+	if err != nil {
+		return fail(err)
+	}
+	keyRule, err := bridge.ParseKeyRule(s.KeyRule)
+	if err != nil {
+		return fail(err)
+	}
+	change, err := bridge.ParseKeyChange(s.KeyChange)
+	if err != nil {
+		return fail(err)
+	}
+	statements, err := bridge.ParseDDL(s.DDL)
+	if err != nil {
+		return fail(err)
+	}
+	oversize, err := bridge.ParseOversize(s.Oversize)
+	if err != nil {
+		return fail(err)
+	}
+	var columns []bridge.KeyColumns
+	for _, k := range s.KeyColumns {
+		columns = append(columns, bridge.KeyColumns{Tables: []string{k.Table}, Columns: k.Columns})
+	}
+	_, names := Kind(s)
+	return bridge.Options{
+		Destination: d.Name, Name: s.Name, Client: c, Sink: out, Codec: cd, Registry: registry, TextSchema: textSchema(s),
+		Delivery: delivery(s), Exact: ExactlyOnce(s),
+		CodecID: id, Tables: d.Tables, AllVersions: d.Versioned == config.VersionedRaw, Filter: Filter(s),
+		DeclaredPeriods: d.Versioned == config.VersionedCurrent,
+		Topic:           s.Topic, DDLTopic: s.DDLTopic, DDL: statements,
+		Key: key, KeyRule: keyRule, KeyColumns: columns, KeyChange: change, Rules: rules(d, s),
+		OutboxEncoder: values, Transactions: transactions(s), Compatibility: profiles[s.Compatibility],
+		Oversize: oversize, MaxMessageBytes: int(s.MaxMessage), DeadLetterTopic: s.DeadLetter, Mirror: s.Mirror,
+		Tombstones: *s.Tombstones, Names: names, Headers: *s.Headers,
+		Workers: s.Workers, WindowBytes: int64(s.Window), Born: time.Now(), DrainTimeout: drain, Logger: log,
+	}, nil
+}

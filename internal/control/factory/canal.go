@@ -1,0 +1,54 @@
+package factory
+
+import (
+	"fmt"
+	"log/slog"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/server"
+	"github.com/binlogmq/binlogmq/server/canaltcp"
+	"github.com/binlogmq/binlogmq/server/canalview"
+)
+
+// NewCanalServer returns the server for Canal's TCP protocol. cfg.Canal must be set.
+func NewCanalServer(cfg *config.Config, upstream *server.Server, log *slog.Logger) (*canaltcp.Server, error) {
+	k := cfg.Canal
+	fail := func(err error) (*canaltcp.Server, error) { return nil, fmt.Errorf("canal: %w", err) }
+	zone, err := units.ParseZone(k.TimeZone)
+	if err != nil {
+		return fail(err)
+	}
+	encoder, err := newCanalEncoder(k.Enum, zone)
+	if err != nil {
+		return fail(err)
+	}
+	tls, err := k.TLS.Server()
+	if err != nil {
+		return fail(err)
+	}
+	password, err := secretFile("password_file", k.PasswordFile)
+	if err != nil {
+		return fail(err)
+	}
+	unfiltered := map[string]canalview.Tables{}
+	for i := range cfg.Destinations {
+		d := &cfg.Destinations[i]
+		if list := cfg.ClientTables(d); list != nil {
+			if unfiltered[d.Name], err = tablefilter.New(list); err != nil {
+				return fail(err)
+			}
+		}
+	}
+	unit := int64(canaltcp.DefaultMemoryUnit)
+	if k.Batch == "events" {
+		unit = -1
+	}
+	return canaltcp.New(canaltcp.Options{
+		Upstream: upstream, Encoder: encoder, Logger: log, TLS: tls,
+		User: k.User, Password: k.Password.Reveal(), PasswordFunc: password, AllowClearText: k.AllowClearText,
+		MaxConnections: k.MaxConnections, Memory: int64(k.Memory), IdleTimeout: k.IdleTimeout.Value(), MemoryUnit: unit,
+		Unfiltered: func(destination string) canalview.Tables { return unfiltered[destination] },
+	})
+}

@@ -1,0 +1,58 @@
+package factory
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
+)
+
+// capturedColumns converts a destination's column rules to their stored form.
+func capturedColumns(d *config.Destination) (rules []bridge.ColumnRule) {
+	for _, c := range d.Columns {
+		rules = append(rules, bridge.ColumnRule{Table: c.Table, Include: c.Include, Exclude: c.Exclude, IfExists: c.IfExists, NoInherit: isFalse(c.Inherit)})
+	}
+	return rules
+}
+
+func isFalse(b *bool) bool { return b != nil && !*b }
+
+// hasColumnRules reports whether a destination or one of its sinks protects columns.
+func hasColumnRules(d *config.Destination) bool {
+	return len(d.Columns) > 0 || slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return len(s.Columns) > 0 })
+}
+
+// Inheritance describes the column rules that a table inherits, and the filters
+// that it does not.
+func Inheritance(cfg *config.Config, d *config.Destination, s *config.Sink, t *event.Table) (inherited, unfiltered []string, err error) {
+	r := rules(d, s)
+	r.Line = SinkLines(cfg, d, s)
+	p, err := transform.Compile(r)
+	if err != nil {
+		return nil, nil, err
+	}
+	return p.Inherited(t), p.Unfiltered(t), nil
+}
+
+// columnSelector returns nil if the reader removes no columns.
+func columnSelector(d *config.Destination, k SourceState) (connector.ColumnSelector, error) {
+	if len(d.Columns) == 0 && (k.Replay == nil || len(k.Replay.Rules.Captured) == 0) {
+		return nil, nil
+	}
+	current, err := transform.NewCapture(capturedColumns(d), k.Line)
+	if err != nil || k.Replay == nil {
+		return current, err
+	}
+	previous, err := transform.NewCapture(k.Replay.Rules.Captured, nil)
+	return current.Replaying(previous), err
+}
+
+// DestinationLines returns a function that finds the line of a key within a destination.
+func DestinationLines(cfg *config.Config, d *config.Destination) func(key string) int {
+	i := slices.IndexFunc(cfg.Destinations, func(other config.Destination) bool { return other.Name == d.Name })
+	return func(key string) int { return cfg.Line(fmt.Sprintf("destinations[%d].%s", i, key)) }
+}

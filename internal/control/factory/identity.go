@@ -1,0 +1,53 @@
+package factory
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/server"
+	"github.com/binlogmq/binlogmq/sink/kafka"
+	"github.com/binlogmq/binlogmq/sink/pulsar"
+)
+
+// identityOptions enable the detection of lost state.
+func identityOptions(d *config.Destination, client bridge.Client, source Source) *bridge.IdentityOptions {
+	o := &bridge.IdentityOptions{Source: strings.Join(d.Source.Address, ","), Tables: strings.Join(d.Tables, ",")}
+	if startsAtEnd(d.Start) {
+		return o
+	}
+	o.ExplicitStart = func(ctx context.Context) (bool, error) {
+		cursor, err := client.Cursor(ctx)
+		if errors.Is(err, meta.ErrNotFound) || errors.Is(err, server.ErrUnknownDestination) {
+			return true, nil // the cursor is not created yet
+		}
+		if err != nil {
+			return false, err
+		}
+		// The cursor may come from another sink, or from a run with another start.
+		start, err := source.Start(ctx)
+		return start.Position.Reached(&cursor.Position), err
+	}
+	return o
+}
+
+func startsAtEnd(start string) bool {
+	at, err := time.Parse(time.RFC3339Nano, start)
+	return start == "latest" || start == config.StartSnapshot || err == nil && at.After(time.Now())
+}
+
+// Ownership returns the value of bridge.Options.Ownership.
+func Ownership(out Sink) ownership.Broker {
+	switch s := out.(type) {
+	case *kafka.Sink:
+		return s.Ownership()
+	case *pulsar.Sink:
+		return s.Ownership()
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+package factory
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// CaseMiss is a protective pattern that applies to a table although their letter
+// case differs.
+type CaseMiss struct {
+	Key     string // within the destination
+	Line    int    // 0 if unknown
+	Pattern string
+	Table   string
+}
+
+// CaseMissHint goes with a [CaseMiss].
+const CaseMissHint = "spell the name as the server does; or write (?i) before the schema to confirm the match, or (?-i) if the pattern means another table"
+
+// maxWatchedTables bounds the names that a CaseWatch keeps for later settings (I9).
+const maxWatchedTables = 1 << 16
+
+// CaseWatch compares a destination's protective patterns with the tables that its
+// reader meets, and reports each pattern's first miss. It is safe for concurrent use.
+type CaseWatch struct {
+	report func(CaseMiss)
+
+	mu       sync.Mutex
+	line     func(key string) int
+	watched  []watchedPatterns
+	tables   map[[2]string]bool
+	reported map[[2]string]bool // by key and pattern
+}
+
+// watchedPatterns are the patterns of one configuration key.
+type watchedPatterns struct {
+	key    string
+	filter *tablefilter.Filter
+	within []*tablefilter.Filter // they matter only for the tables that all of these take
+}
+
+// NewCaseWatch returns a watch whose Table method suits [SourceState.OnTable].
+func NewCaseWatch(cfg *config.Config, d *config.Destination, report func(CaseMiss)) *CaseWatch {
+	w := &CaseWatch{report: report, tables: map[[2]string]bool{}, reported: map[[2]string]bool{}}
+	w.Follow(cfg, d)
+	return w
+}
+
+// Follow switches to new settings, and compares them with the tables met so far.
+func (w *CaseWatch) Follow(cfg *config.Config, d *config.Destination) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.line, w.watched = DestinationLines(cfg, d), protectivePatterns(d)
+	for name := range w.tables {
+		w.compare(name[0], name[1])
+	}
+}
+
+// Table compares the patterns with a table of a case-sensitive source.
+func (w *CaseWatch) Table(schema, table string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	name := [2]string{schema, table}
+	if w.tables[name] {
+		return
+	}
+	if len(w.tables) < maxWatchedTables {
+		w.tables[name] = true
+	}
+	w.compare(schema, table)
+}
+
+func (w *CaseWatch) compare(schema, table string) {
+	for _, p := range w.watched {
+		pattern := tablefilter.CaseMiss(p.filter, schema, table)
+		id := [2]string{p.key, pattern}
+		if pattern == "" || w.reported[id] || slices.ContainsFunc(p.within, func(f *tablefilter.Filter) bool { return !f.Match(schema, table) }) {
+			continue
+		}
+		w.reported[id] = true
+		w.report(CaseMiss{Key: p.key, Line: w.line(p.key), Pattern: pattern, Table: schema + "." + table})
+	}
+}
+
+// UnusedRules returns those table patterns of column rules that match no captured
+// table, in any letter case that they protect.
+func UnusedRules(ctx context.Context, source Source, patterns []string) ([]string, error) {
+	effective := make([]string, len(patterns))
+	for i, p := range patterns {
+		effective[i] = tablefilter.IgnoreCase(p)
+	}
+	unused, err := source.Unmet(ctx, effective)
+	for i, p := range unused {
+		unused[i] = patterns[slices.Index(effective, p)]
+	}
+	return unused, err
+}
+
+// protectivePatterns ignores errors, because the configuration is validated.
+func protectivePatterns(d *config.Destination) (all []watchedPatterns) {
+	list := func(key string, patterns []string, within ...*tablefilter.Filter) *tablefilter.Filter {
+		f, err := tablefilter.New(patterns)
+		if err == nil && !slices.Equal(patterns, tablefilter.MapExclusions(patterns, tablefilter.Pin)) {
+			all = append(all, watchedPatterns{key, f, within})
+		}
+		return f
+	}
+	rule := func(key string, i int, pattern string, within ...*tablefilter.Filter) {
+		if f, err := tablefilter.NewProtective(pattern); err == nil {
+			all = append(all, watchedPatterns{fmt.Sprintf("%s[%d].table", key, i), f, within})
+		}
+	}
+	captured := list("tables", d.Tables)
+	list("snapshot.tables", d.Snapshot.Tables, captured)
+	for i, r := range d.Columns {
+		rule("columns", i, r.Table, captured)
+	}
+	for j := range d.Sinks {
+		s, key := &d.Sinks[j], fmt.Sprintf("sinks[%d].", j)
+		published := list(key+"tables", s.Tables, captured)
+		for i, r := range s.Columns {
+			rule(key+"columns", i, r.Table, captured, published)
+		}
+		for i, r := range s.Filters {
+			rule(key+"filters", i, r.Table, captured, published)
+		}
+	}
+	return all
+}

@@ -1,0 +1,158 @@
+package factory
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/server"
+)
+
+// SourceState is the saved state that every reader of a destination must share
+// to assign the same ordinals. The zero value suffices for queries.
+type SourceState struct {
+	History   *schema.History
+	Snapshots *snapshot.Log
+	Skips     []meta.Skip
+	Selector  *connector.Selector
+
+	Replay *bridge.Recipe       // the saved output settings, for the reader of a replay
+	Line   func(key string) int // see DestinationLines; may be nil
+
+	OnTable     func(schema, table string) // see tablefilter.Observe; may be nil
+	OnStatement func(*event.Statement)     // see connector.Options; may be nil
+	Drift       event.DriftRecorder        // likewise
+
+	WantsParents func() bool // likewise
+}
+
+// NewSource returns the main connector of a destination.
+func NewSource(d *config.Destination, k SourceState, log *slog.Logger) (*connector.Connector, error) {
+	return NewReader(d, k, log, 0)
+}
+
+// NewReader returns a connector whose replica identity is derived from number.
+// Concurrent connectors need different numbers; 0 is the main one.
+func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number int) (*connector.Connector, error) {
+	tables, err := tablefilter.New(d.Tables)
+	if err != nil {
+		return nil, err
+	}
+	tablefilter.Observe(tables, k.OnTable)
+	tls, err := d.Source.TLS.Client()
+	if err != nil {
+		return nil, fmt.Errorf("destination %s: source.%w", d.Name, err)
+	}
+	password, err := mysqlPassword("source", d.Source.User, d.Source.PasswordFile, d.Source.AWSIAM)
+	if err != nil {
+		return nil, fmt.Errorf("destination %s: %w", d.Name, err)
+	}
+	columns, err := columnSelector(d, k)
+	if err != nil {
+		return nil, err
+	}
+	from := d.Schema
+	if from == config.SchemaFormer {
+		from = schema.FromHistory
+	}
+	start := d.Start
+	if start == config.StartSnapshot {
+		start = "latest" // the snapshot covers the existing rows
+	}
+	byGTID, byPosition := map[event.GTID]int64{}, map[event.TxnID]int64{}
+	for _, skip := range k.Skips {
+		if t := skip.Transaction(); t.GTID.IsZero() {
+			byPosition[t] = skip.Ordinals
+		} else {
+			byGTID[t.GTID] = skip.Ordinals
+		}
+	}
+	c, err := connector.New(connector.Options{
+		Destination: d.Name,
+		Addresses:   d.Source.Address,
+		User:        d.Source.User,
+		Password:    d.Source.Password.Reveal(),
+		TLS:         tls,
+		Tables:      tables,
+		Columns:     columns,
+		Snapshots:   k.Snapshots,
+		Skips:       byGTID,
+		SkipsAt:     byPosition,
+		Start:       start,
+		Reader:      number,
+		ServerID:    d.Source.ServerID,
+		SchemaFrom:  from,
+		AllVersions: d.Versioned == config.VersionedRaw,
+		PassDML:     d.StatementFormat == config.StatementSkip,
+		PassTables:  d.OnTableError == config.TableSkip,
+		History:     k.History,
+		Heartbeat:   d.Source.Heartbeat.Value(),
+		DialTimeout: d.Source.DialTimeout.Value(),
+		MaxEvent:    int(d.Source.MaxEvent),
+		Snapshot: connector.SnapshotOptions{
+			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
+		},
+		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
+		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
+		WantsParents: k.WantsParents,
+		Drift:        k.Drift, RepairsCascades: len(d.Sinks) > 0 && !slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.AutoRepair == nil }),
+	})
+	if err != nil {
+		return nil, fmt.Errorf("destination %s: %w", d.Name, err)
+	}
+	return c, nil
+}
+
+// NeedsDefaults reports whether messages of a destination show column defaults.
+func NeedsDefaults(d *config.Destination) bool {
+	return slices.ContainsFunc(d.Sinks, func(s config.Sink) bool {
+		return s.Compatibility == config.CompatibleDebezium || s.Codec == "debezium" && *s.Debezium.Schemas
+	})
+}
+
+// Versioned returns the value of system_versioned in saved output settings.
+func Versioned(r *bridge.Recipe) string {
+	switch {
+	case r.AllVersions:
+		return config.VersionedRaw
+	case r.DeclaredPeriods:
+		return config.VersionedCurrent
+	}
+	return config.VersionedLive
+}
+
+// ServerOptions returns the ring settings of a destination.
+func ServerOptions(d *config.Destination) server.DestinationOptions {
+	leaveAfter := d.DetachAfter.Value()
+	if leaveAfter == 0 {
+		leaveAfter = -1
+	}
+	// Canal clients take large batches without waiting, so they need a full ring.
+	readAhead := int64(0)
+	if len(d.Sinks) > 0 {
+		readAhead = 1 << 20
+	}
+	return server.DestinationOptions{ReadAhead: readAhead, RingEvents: d.Ring.Events, RingBytes: int64(d.Ring.Bytes), DetachAfter: leaveAfter}
+}
+
+// MatchTables returns a test for the tables that every list of validated patterns
+// includes.
+func MatchTables(lists ...[]string) func(connector.TableName) bool {
+	var filters []*tablefilter.Filter
+	for _, patterns := range lists {
+		if f, err := tablefilter.New(patterns); err == nil {
+			filters = append(filters, f)
+		}
+	}
+	return func(t connector.TableName) bool {
+		return !slices.ContainsFunc(filters, func(f *tablefilter.Filter) bool { return !f.For(t.Caseless).Match(t.Schema, t.Table) })
+	}
+}

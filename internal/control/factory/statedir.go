@@ -1,0 +1,45 @@
+package factory
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/meta"
+)
+
+// HasState reports whether dir holds saved state of a destination in cfg.
+func HasState(cfg *config.Config, dir string) bool {
+	entries, _ := os.ReadDir(dir) // opening the store reports any error
+	for i := range cfg.Destinations {
+		prefix := meta.Escape(cfg.Destinations[i].Name) + "@"
+		if slices.ContainsFunc(entries, func(e os.DirEntry) bool { return strings.HasPrefix(e.Name(), prefix) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// checkWorkingDirectory catches a relative state path that is resolved from the
+// wrong directory. Starting with empty state would silently skip changes.
+func checkWorkingDirectory(cfg *config.Config) error {
+	dir := cfg.Meta.File.Directory
+	if filepath.IsAbs(dir) || cfg.Path() == "" || HasState(cfg, dir) {
+		return nil
+	}
+	paths := []string{cfg.Path()}
+	if target, err := filepath.EvalSymlinks(cfg.Path()); err == nil {
+		paths = append(paths, target)
+	}
+	for _, path := range paths {
+		home := filepath.Dir(path)
+		if existing := filepath.Join(home, dir); HasState(cfg, existing) {
+			return errcode.StateWrongDirectory.Errorf("there is no state in %s, but there is in %s, next to the configuration file; "+
+				"fix: run the command from %s, or set meta.file.directory to an absolute path", stateDirectory(cfg), existing, home)
+		}
+	}
+	return nil
+}

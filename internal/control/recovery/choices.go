@@ -1,0 +1,322 @@
+package recovery
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// The names of the choices, in the order in which they are offered.
+const (
+	Retry        = "retry"
+	Reconciled   = "reconcile"
+	ReloadSchema = "reload-schema"
+	Reset        = "reset"
+	Skip         = "skip"
+	Snapshot     = "snapshot"
+	FromEarliest = "earliest"
+	FromLatest   = "latest"
+	CancelRewind = "cancel-rewind"
+	Discard      = "discard"
+	Forget       = "forget"
+)
+
+// Names lists all choices.
+var Names = []string{Retry, Reconciled, ReloadSchema, Reset, Skip, Snapshot, FromEarliest, FromLatest, CancelRewind, Discard, Forget, state.Acknowledge, state.ApproveDelete, state.Adopt}
+
+// Choice is one way to end a failure.
+type Choice struct {
+	admin.Choice
+	Write     Write
+	Skips     bool // Write depends on the extent of the failing transaction; see Editor.Skip
+	Moves     bool // Write is valid only if the facts have both ends of the binlog
+	Exclusive bool // no reader of the destination may run
+}
+
+// FailureID identifies a failure by its subject, cause and position.
+func FailureID(f state.Failure) string {
+	return fmt.Sprintf("%.6x", sha256.Sum256(fmt.Appendf(nil, "%s %s %s", f.Client, f.Code, f.Transaction)))
+}
+
+// Affected returns the subscriptions that a failure has stopped.
+func (e Editor) Affected(f state.Failure) []*subscription {
+	p := e.p
+	if f.Client != "" {
+		return []*subscription{p.Find(f.Client)}
+	}
+	running := func(s *subscription) bool { return s.Role == state.Active || s.Role == state.Client && s.Attached }
+	switch kind := kindOf(f.Code); {
+	case kind == purge:
+		if lost := p.all(func(s *subscription) bool { return running(s) && s.HasPosition() && p.loss(s) != nil }); len(lost) > 0 {
+			return lost
+		}
+	case kind == otherBinlog, kind == noCursor, kind == snapshotState, f.Code == errcode.StateRolledBack:
+		return p.Subscriptions
+	}
+	return p.all(running)
+}
+
+// Update returns the failure that takes the place of f, if everything that f has
+// stopped has lost its position since.
+func (e Editor) Update(f state.Failure) state.Failure {
+	var lost error
+	for _, s := range e.Affected(f) {
+		if !s.HasPosition() || s.Rewind != nil {
+			continue
+		}
+		if lost = e.p.facts.Positions[s.ID.Client]; !PositionLost(lost) {
+			return f
+		}
+	}
+	if lost == nil || errcode.Of(lost) == f.Code || kindOf(f.Code) == conflict {
+		return f
+	}
+	return NewFailure(f.Client, lost, f.Since)
+}
+
+// Choices returns the ways to end a failure, safest first. If sink is not "", they
+// change only that sink, as far as possible.
+func (e Editor) Choices(f state.Failure, sink string) []Choice {
+	c := &chooser{Editor: e, failure: f, subs: e.Affected(f)}
+	if sink != "" {
+		c.subs = slices.DeleteFunc(slices.Clone(c.subs), func(s *subscription) bool { return s.Name() != sink })
+	}
+	kind := kindOf(f.Code)
+	if len(c.subs) == 1 && f.Client != "" && c.subs[0].Record == nil {
+		kind = noCursor
+	}
+	if c.retry(kind); c.failedElsewhere() {
+		return c.choices
+	}
+	if f.Code == errcode.SchemaMismatch || kind == schemaHistory || kind == otherState && f.Client == "" && e.p.Err == nil {
+		c.reloadSchema()
+	}
+	switch kind {
+	case epoch, conflict:
+		c.reset()
+	case noCursor:
+		c.move(Reconciled)
+	case snapshotState:
+		c.discardSnapshots()
+	case otherState:
+		c.discard()
+	}
+	c.skip()
+	if c.rewinding() {
+		c.cancelRewind()
+	} else if kind != external && kind != conflict && kind != snapshotState && kind != schemaHistory && (kind != otherState || f.Client != "") {
+		c.move(Snapshot)
+		if kind == purge || kind == otherBinlog && f.Code != errcode.SourceDiverged || kind == noCursor {
+			c.move(FromEarliest)
+		}
+		c.move(FromLatest)
+	}
+	if f.Client != "" && c.subs[0].Role == state.Client {
+		c.add(Choice{Write: e.Forget(c.subs[0])}, Forget, "delete the client's cursor", admin.Effect{Deletes: "its position"})
+	}
+	return c.choices
+}
+
+type chooser struct {
+	Editor
+	failure state.Failure
+	subs    []*subscription
+	choices []Choice
+}
+
+// add offers a choice that has the same effect on each affected subscription.
+func (c *chooser) add(choice Choice, name, summary string, effect admin.Effect) {
+	choice.Name, choice.Summary = name, summary
+	for _, s := range c.subs {
+		if effect.Sink = s.Name(); effect != (admin.Effect{Sink: s.Name()}) {
+			choice.Effects = append(choice.Effects, effect)
+		}
+	}
+	c.choices = append(c.choices, choice)
+}
+
+func (c *chooser) rewinding() bool {
+	return c.failure.Client != "" && c.subs[0].Rewind != nil && c.subs[0].Err == nil
+}
+
+// failedElsewhere reports whether the failure names its transaction by an offset on a
+// former server. Only another attempt finds it on the current one.
+func (c *chooser) failedElsewhere() bool {
+	t, end := c.failure.Transaction, c.p.facts.End
+	return c.failure.Reading && t.GTID.IsZero() && t.ServerUUID != "" && end != nil && end.ServerUUID != "" && end.ServerUUID != t.ServerUUID
+}
+
+func (c *chooser) retry(kind kind) {
+	choice, summary := Choice{}, "try again, once the cause is fixed"
+	if c.failedElsewhere() {
+		summary = "the source server has changed; try again there, to get the other choices"
+	}
+	switch kind {
+	case conflict:
+		summary = "try again; this fences or duplicates the other process, unless you have stopped it"
+	case otherBinlog:
+		summary = "try again; only if the source is again the server and binlog that was read before"
+	default:
+		choice.Safe = true
+	}
+	c.add(choice, Retry, summary, admin.Effect{})
+}
+
+func (c *chooser) reloadSchema() {
+	c.add(Choice{Write: Write{ForgetHistory: true}, Exclusive: true}, ReloadSchema,
+		"read the table definitions from the source again; they must match the rows that are not yet published",
+		admin.Effect{Deletes: "the saved table definitions"})
+}
+
+func (c *chooser) reset() {
+	subs := slices.DeleteFunc(slices.Clone(c.subs), func(s *subscription) bool { return !s.HasPosition() })
+	if len(subs) == 0 {
+		return
+	}
+	var refill, lost string
+	var drift Drift
+	if c.failure.Code == errcode.KafkaMessagesLost {
+		refill, lost = c.afterMessageLoss(subs), "the messages that the broker lost"
+		drift = driftOf(subs, event.DriftTopicRecreated, "the broker lost messages")
+	}
+	impossible := c.failure.Code == errcode.SinkReconcileImpossible || c.failure.Code == errcode.SinkReconcileLimit
+	if !impossible && !slices.ContainsFunc(subs, func(s *subscription) bool { return s.Role <= state.Rewinding && !c.p.canReconcile(s) }) {
+		if w, err := c.Reset(subs, Reconcile{Enabled: true}); err == nil {
+			w.Drift = drift
+			c.add(Choice{Write: w}, Reconciled, "continue at the cursor in a new epoch, and omit the changes that the topics already hold"+refill,
+				admin.Effect{Skips: lost, Repeats: "only changes that follow a missing one"})
+		}
+	}
+	w, _ := c.Reset(subs, Reconcile{})
+	w.Drift = drift
+	c.add(Choice{Write: w}, Reset, "continue at the cursor in a new epoch"+refill, admin.Effect{Skips: lost, Repeats: "any messages that were published after its cursor"})
+}
+
+func (c *chooser) skip() {
+	t := c.failure.Transaction
+	if t == (event.TxnID{}) {
+		return
+	}
+	choice, summary := Choice{Skips: c.failure.Reading, Exclusive: c.failure.Reading}, "skips one transaction, at "+t.String()
+	if t.Chunk != "" {
+		summary = "skips the rest of " + t.String()
+	}
+	subs := c.subs
+	if c.failure.Reading {
+		subs = c.Before(t)
+	} else {
+		choice.Write = c.p.omit(subs[0], t)
+	}
+	for _, s := range subs {
+		effect := admin.Effect{Sink: s.Name(), Skips: "the unpublished changes of " + t.String()}
+		if unclean(s) && !c.p.canReconcile(s) || s.Rewind != nil && !c.failure.Reading {
+			effect.Repeats = "any messages that were published after its cursor"
+		}
+		choice.Effects = append(choice.Effects, effect)
+	}
+	choice.Name, choice.Summary = Skip, summary+c.afterGap(subs)
+	c.choices = append(c.choices, choice)
+}
+
+// move offers the start or the end of the binlog.
+func (c *chooser) move(name string) {
+	p, purged := c.p, kindOf(c.failure.Code) == purge
+	var to event.Position
+	if latest := name == Snapshot || name == FromLatest; latest && p.facts.End != nil {
+		to = *p.facts.End
+	} else if !latest && p.facts.Earliest != nil {
+		to = *p.facts.Earliest
+	}
+	if c.failure.Code == errcode.SourceDiverged {
+		if p.facts.Rival == nil {
+			return
+		}
+		to = *p.facts.Rival
+	}
+	if name == Reconciled && slices.ContainsFunc(c.subs, func(s *subscription) bool { return !p.output(s).Exact || !p.output(s).Readable }) {
+		return
+	}
+	w, err := c.Move(c.subs, to, Reconcile{Enabled: name == Reconciled})
+	if err != nil || len(c.subs) == 0 {
+		return
+	}
+	// Other subscriptions that are reading need the definitions, and keep them current.
+	outdated := name == Snapshot || c.failure.Code == errcode.SourceUnloggedTransactions
+	w.ForgetHistory = kindOf(c.failure.Code) == otherBinlog && p.everyone(c.subs) || outdated && (c.failure.Client == "" || p.everyone(c.subs))
+	w.Server, w.Drift.Cause, w.Drift.Repair = to.ServerUUID, lostCause(c.failure.Code), name == Snapshot
+	choice, at := Choice{Write: w, Moves: true, Exclusive: w.ForgetHistory}, state.PositionText(to)
+	if at != "" {
+		at = " (" + at + ")"
+	}
+	switch name {
+	case Snapshot:
+		choice.Write.Snapshot, choice.Write.Recipients = snapshot.ReasonLost, p.recipients(c.subs)
+		c.add(choice, name, "resume at the end of the binlog"+at+" and publish all current rows"+c.afterSnapshot(c.subs),
+			admin.Effect{Skips: "all unpublished changes, including deletes", Repeats: "every current row, which duplicates the rows of tables without a key"})
+	case FromLatest:
+		c.add(choice, name, "resume at the end of the binlog"+at, admin.Effect{Skips: "all unpublished changes"})
+	case Reconciled:
+		c.add(choice, name, "resume at the start of the binlog"+at+", and omit the changes that the topics already hold",
+			admin.Effect{
+				Skips:   "unpublished changes that the source has purged; if tables has changed, maybe the rest of a partly published transaction",
+				Repeats: "changes that the topics no longer hold, or that were published with other tables or output settings",
+			})
+	case FromEarliest:
+		effect := admin.Effect{Skips: "unpublished changes that the source no longer has", Repeats: "all published changes that it still has"}
+		if purged {
+			effect.Repeats = ""
+			for i, s := range c.subs {
+				if !s.HasPosition() {
+					effect.Repeats = "all published changes that the source still has, for a sink without a cursor"
+				} else if effect.Repeats == "" && unclean(s) && (!p.canReconcile(s) || byFile(s)) {
+					effect.Repeats = "any messages that were published after its cursor"
+				}
+				if s.HasPosition() && !state.IsEmpty(to) && p.facts.End != nil {
+					w.Cursors[i].Record = p.relocated(s, false, event.ErrPurged)
+				}
+			}
+		}
+		c.add(choice, name, "resume at the start of the binlog"+at+c.afterGap(c.subs), effect)
+	}
+	if d := p.settings; len(d.Columns) > 0 || slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return len(s.Columns) > 0 }) {
+		c.choices[len(c.choices)-1].Summary += "; column rules cannot follow renames in skipped binlog, so first run `binlogmq check`"
+	}
+}
+
+func (c *chooser) cancelRewind() {
+	c.add(Choice{Write: Write{EndRewind: &c.subs[0].ID}}, CancelRewind, "end the rewind, and continue at the sink's own cursor",
+		admin.Effect{Skips: "the rest of the rewind, so consumers may keep old values"})
+}
+
+// discardSnapshots detaches all cursors, whose ordinals count the lost chunks.
+func (c *chooser) discardSnapshots() {
+	var w Write
+	for _, s := range c.p.all(func(s *subscription) bool { return s.HasPosition() }) {
+		r := c.p.detached(s)
+		if r.Cursor.Open.IsZero() {
+			r.Cursor.Progress = 0
+		}
+		if unclean(s) {
+			r.Cursor.State = newEpoch(r.Cursor.State, c.p.facts.Now, Reconcile{Enabled: c.p.canReconcile(s)})
+		}
+		w.Cursors = append(w.Cursors, Change{s.ID, r})
+	}
+	w.ResetSnapshots = true
+	c.add(Choice{Write: w, Exclusive: true}, Discard, "discard the snapshot state; request unfinished snapshots again afterwards",
+		admin.Effect{Deletes: "queued and unfinished snapshots", Repeats: "any messages that were published after its cursor"})
+}
+
+func (c *chooser) discard() {
+	if err := c.p.Err; err != nil && !errors.Is(err, snapshot.ErrDamaged) {
+		c.add(Choice{Write: Write{DiscardCorrupt: true}, Exclusive: true}, Discard, "delete the corrupt document",
+			admin.Effect{Deletes: "its pause, or the record of the newest settings"})
+	}
+}

@@ -1,0 +1,134 @@
+package executor
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+)
+
+// optionalTimeout limits a question whose answer recovery can do without.
+const optionalTimeout = 10 * time.Second
+
+func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Facts) error {
+	var answer error
+	switch ask.Kind {
+	case recovery.End:
+		end, err := x.Source.End(ctx)
+		if err == nil && facts.Lost != nil { // cursors may move there
+			end = x.Source.Fingerprint(ctx, end)
+		}
+		facts.End = &end
+		return err
+	case recovery.Earliest:
+		limited, cancel := context.WithTimeout(ctx, optionalTimeout)
+		defer cancel()
+		first, _ := x.Source.Earliest(limited) // the reader reports a source that does not answer
+		facts.Earliest = &first
+		return ctx.Err()
+	case recovery.Start:
+		start, err := x.Source.Start(ctx)
+		facts.Start = &start
+		return err
+	case recovery.Positions:
+		saved, err := x.Load(ctx)
+		if err == nil {
+			x.probe(ctx, saved, facts)
+		}
+		return errors.Join(err, ctx.Err())
+	case recovery.Holds:
+		if answer = x.holds(ctx, ask, facts); answer != nil {
+			facts.End, facts.Earliest = nil, nil // it has waited for the missing transactions
+		}
+	default:
+		if x.AskBroker != nil {
+			answer = x.AskBroker(ctx, ask)
+		}
+	}
+	facts.Answers[ask.Question] = answer
+	return ctx.Err()
+}
+
+// holds asks whether the source continues the history of cursors from another server.
+func (x *Executor) holds(ctx context.Context, ask recovery.Ask, facts *recovery.Facts) error {
+	if !ask.GTIDs.IsEmpty() {
+		if err := x.Source.Holds(ctx, ask.GTIDs); err != nil {
+			return err
+		}
+	}
+	for _, cursor := range ask.Cursors {
+		at, err := x.Source.Translate(ctx, cursor)
+		if err != nil {
+			return err
+		}
+		if !cursor.Position.GTIDs.IsEmpty() {
+			continue
+		}
+		if facts.Translated == nil {
+			facts.Translated = map[string]event.Position{}
+		}
+		if facts.Translated[ask.Client] = at; at.ServerUUID != facts.End.ServerUUID {
+			facts.End, facts.Earliest = nil, nil
+		}
+	}
+	return nil
+}
+
+// probe asks once whether each cursor can resume. It reports false if the source does
+// not answer, and returns the checks that failed for another reason.
+func (x *Executor) probe(ctx context.Context, saved *state.Saved, facts *recovery.Facts) (reachable bool, unsure map[string]error) {
+	facts.Positions, unsure = map[string]error{}, map[string]error{}
+	for _, s := range saved.Subscriptions {
+		if _, running := facts.InUse[s.ID.Client]; running || s.Role == state.Removed || !s.HasPosition() {
+			continue
+		}
+		reachable, err := x.Source.CheckPosition(ctx, s.Record.Cursor.Position)
+		switch _, permanent := errors.AsType[*connector.StopError](err); {
+		case !reachable:
+			return false, unsure
+		case permanent:
+			facts.Positions[s.ID.Client] = err
+		case err != nil:
+			unsure[s.ID.Client] = err
+		}
+	}
+	return true, unsure
+}
+
+// Survey is the saved state with the facts that a rehearsal needs.
+type Survey struct {
+	Saved     *state.Saved
+	Facts     *recovery.Facts
+	Reachable bool             // the source answered
+	Unsure    map[string]error // positions that could not be checked, by client ID
+	Diverged  error            // the stream runs, but misses the transactions of another server
+}
+
+// Survey reads the state and asks the source, without waiting for one that is down.
+func (x *Executor) Survey(ctx context.Context) (s Survey, err error) {
+	s.Facts = &recovery.Facts{End: new(event.Position), Earliest: new(event.Position)}
+	if s.Saved, err = x.load(ctx, s.Facts); err != nil {
+		return s, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*optionalTimeout)
+	defer cancel()
+	if s.Reachable, _ = x.Source.CheckPosition(ctx, event.Position{}); s.Reachable {
+		*s.Facts.End, _ = x.Source.End(ctx) // they stay empty after an error
+		*s.Facts.Earliest, _ = x.Source.Earliest(ctx)
+		s.Reachable, s.Unsure = x.probe(ctx, s.Saved, s.Facts)
+	}
+	if d := x.Selector.Divergence(); d != nil {
+		s.Facts.Rival, s.Diverged = &d.End, d.Err
+	}
+	s.Facts.Start = &event.Cursor{Position: event.Position{File: "start"}}
+	return s, nil
+}
+
+// Rehearse returns how a start would end. It changes nothing but s.
+func (x *Executor) Rehearse(s Survey) []recovery.Outcome {
+	return recovery.Rehearse(s.Saved, x.Settings(), s.Facts)
+}

@@ -1,0 +1,153 @@
+package executor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/meta"
+)
+
+// Locate resolves a position, written as for the start key.
+func (x *Executor) Locate(ctx context.Context, at string) (position event.Position, err error) {
+	target := *x.Config
+	if target.Start, err = config.ParseStart(at); err != nil {
+		return position, fmt.Errorf("%w: %w", admin.ErrOrder, err)
+	}
+	source, err := x.Drivers.NewReader(&target, factory.SourceState{Selector: x.Selector}, x.Log, x.nextReader())
+	if err != nil {
+		return position, err
+	}
+	position, reachable, err := source.CheckStart(ctx)
+	switch {
+	case !reachable:
+		return position, fmt.Errorf("cannot connect to the source of destination %s; fix: run binlogmq check", x.Config.Name)
+	case err != nil:
+		return position, fmt.Errorf("%w: %w", admin.ErrOrder, err)
+	}
+	return source.Fingerprint(ctx, position), nil
+}
+
+// PlanRewind validates a request for one sink, and changes nothing. The caller stops
+// the sink before it calls apply.
+func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.RewindRequest) (result admin.RewindResult, apply func(context.Context) error, err error) {
+	id := state.SinkID(x.Config.Name, sink)
+	invalid := func(err error) (admin.RewindResult, func(context.Context) error, error) {
+		if !errors.Is(err, admin.ErrOrder) {
+			err = fmt.Errorf("%w: %w", admin.ErrOrder, err)
+		}
+		return result, nil, errcode.ControlRewindInvalid.Errorf("%s: %w", id, err)
+	}
+	facts := new(recovery.Facts)
+	saved, err := x.load(ctx, facts)
+	if err != nil {
+		return result, nil, err
+	}
+	s, rewind := saved.Find(id.Client), state.NewRewind(x.Store, id)
+	var cursor event.Position
+	if running, ok := facts.InUse[id.Client]; ok {
+		cursor = running.Position
+	} else if s.HasPosition() {
+		cursor = s.Record.Cursor.Position
+	}
+	result.Until = state.PositionText(cursor)
+	switch {
+	case request.Cancel == (request.At != ""):
+		return invalid(errors.New("give either a position or cancel"))
+	case request.Cancel && s.Rewind == nil:
+		return invalid(errors.New("no rewind is active"))
+	case request.Cancel:
+		result.From = state.PositionText(s.Rewind.Cursor.Position)
+		return result, x.locked(rewind.End), nil
+	case s.Rewind != nil:
+		return result, nil, rewind.RequireInactive(ctx)
+	case s.Err != nil && !request.Move:
+		return result, nil, s.Err
+	case !s.HasPosition() && !request.Move:
+		return result, nil, errcode.CLINotFound.Errorf("%w: %s has no cursor; fix: run the sink once", admin.ErrConflict, id)
+	}
+	start, err := x.Locate(ctx, request.At)
+	if errors.Is(err, admin.ErrOrder) {
+		return invalid(err)
+	} else if err != nil {
+		return result, nil, err
+	}
+	result.From = state.PositionText(start)
+	switch backward := s.Err == nil && !start.Reached(&cursor) && cursor.Reached(&start); {
+	case backward:
+		return result, x.locked(func(ctx context.Context) error { return rewind.Begin(ctx, start) }), nil
+	case !request.Move:
+		return invalid(fmt.Errorf("%s is not before the cursor, %s; fix: choose an earlier position, or move forward with: binlogmq cursor set --sink %s", result.From, result.Until, sink))
+	}
+	result.Moved = MoveEffect(cursor, start)
+	return result, x.locked(func(ctx context.Context) error { return x.moveOne(ctx, id, start) }), nil
+}
+
+func (x *Executor) locked(write func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		unlock, err := x.Lock(ctx)
+		if err != nil {
+			return err
+		}
+		defer unlock()
+		return write(ctx)
+	}
+}
+
+func (x *Executor) moveOne(ctx context.Context, id meta.Identity, to event.Position) error {
+	editor, saved, err := x.Edit(ctx)
+	if err != nil {
+		return err
+	}
+	w, err := editor.Move([]*state.Subscription{saved.Find(id.Client)}, to, recovery.Reconcile{})
+	if err != nil {
+		return err
+	}
+	return x.Apply(ctx, w)
+}
+
+// Edit loads the state for an operator's change.
+func (x *Executor) Edit(ctx context.Context) (recovery.Editor, *state.Saved, error) {
+	facts := new(recovery.Facts)
+	saved, err := x.load(ctx, facts)
+	return recovery.Edit(saved, x.Settings(), facts), saved, err
+}
+
+// MoveEffect says what moving a cursor skips or repeats.
+func MoveEffect(from, to event.Position) string {
+	const unchanged = "the position does not change"
+	if !from.GTIDs.IsEmpty() && !to.GTIDs.IsEmpty() {
+		switch skipped, repeated := to.GTIDs.Subtract(from.GTIDs), from.GTIDs.Subtract(to.GTIDs); {
+		case !skipped.IsEmpty() && !repeated.IsEmpty():
+			return fmt.Sprintf("SKIPS %s and REPEATS %s, if the source has them", transactions(skipped), transactions(repeated))
+		case !skipped.IsEmpty():
+			return "moves forward and SKIPS " + transactions(skipped) + "; they will never be published"
+		case !repeated.IsEmpty():
+			return "moves back and REPEATS " + transactions(repeated)
+		}
+		return unchanged
+	}
+	switch forward, back := to.Reached(&from), from.Reached(&to); {
+	case forward && back:
+		return unchanged
+	case forward:
+		return "moves forward and SKIPS the changes in between; they will never be published"
+	case back:
+		return "moves back and REPEATS the changes in between"
+	}
+	return "SKIPS any unpublished changes before the new position and REPEATS any published changes after it"
+}
+
+func transactions(set event.GTIDSet) string {
+	if set.IsMariaDB() { // such a set names only the last transaction of a range
+		return "the transactions up to " + set.String()
+	}
+	return "the transactions " + set.String()
+}

@@ -1,0 +1,229 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// Stop is a failure with its choices.
+type Stop struct {
+	state.Failure
+	Affected []string // client IDs
+	Choices  []recovery.Choice
+}
+
+// Choice returns the choice with that name, or nil.
+func (s *Stop) Choice(name string) *recovery.Choice {
+	if i := slices.IndexFunc(s.Choices, func(c recovery.Choice) bool { return c.Name == name }); i >= 0 {
+		return &s.Choices[i]
+	}
+	return nil
+}
+
+// Stops returns the known failures, and those that a start would meet. If sink is
+// not "", it returns only those that affect it.
+func (x *Executor) Stops(ctx context.Context, known []state.Failure, sink string) ([]Stop, error) {
+	survey, err := x.Survey(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rehearsal := survey
+	rehearsal.Facts = new(*survey.Facts)
+	rehearsal.Facts.Positions = maps.Clone(survey.Facts.Positions)
+	if rehearsal.Saved, err = x.Load(ctx); err != nil {
+		return nil, err
+	}
+	failures := slices.Clone(known)
+	for _, outcome := range x.Rehearse(rehearsal) {
+		if stop, ok := outcome.Step.(recovery.Stop); ok {
+			failures = append(failures, recovery.NewFailure(outcome.Client, stop.Err, time.Time{}))
+		}
+	}
+	if survey.Diverged != nil {
+		failures = append(failures, recovery.NewFailure("", survey.Diverged, time.Time{}))
+	}
+	editor := recovery.Edit(survey.Saved, x.Settings(), survey.Facts)
+	var stops []Stop
+	for _, f := range failures {
+		f = editor.Update(f)
+		stop := Stop{Failure: f}
+		for _, s := range editor.Affected(f) {
+			if s.Role != state.Removed || f.Client == "" {
+				stop.Affected = append(stop.Affected, s.ID.Client)
+			}
+		}
+		explained := slices.ContainsFunc(stops, func(s Stop) bool {
+			return s.Client == f.Client || s.Code == f.Code && slices.Contains(s.Affected, f.Client)
+		})
+		selected := sink == "" || slices.ContainsFunc(stop.Affected, func(client string) bool { return strings.TrimPrefix(client, state.SinkPrefix) == sink })
+		if !explained && selected && (f.Client == "" || len(stop.Affected) > 0) {
+			stop.Choices = editor.Choices(f, sink)
+			stops = append(stops, stop)
+		}
+	}
+	return stops, nil
+}
+
+// Select returns the stops that a request applies its choice to.
+func Select(stops []Stop, request admin.RecoverRequest) ([]Stop, error) {
+	var selected []Stop
+	var offered []string
+	for _, s := range stops {
+		if len(request.Stops) > 0 && !slices.Contains(request.Stops, recovery.FailureID(s.Failure)) {
+			continue
+		}
+		if s.Choice(request.Choice) != nil {
+			selected = append(selected, s)
+		}
+		for _, c := range s.Choices {
+			if !slices.Contains(offered, c.Name) {
+				offered = append(offered, c.Name)
+			}
+		}
+	}
+	switch {
+	case len(selected) == 0 && len(offered) > 0:
+		return nil, errcode.ControlChoiceInvalid.Errorf("%w: %q does not apply here; fix: choose one of: %s", admin.ErrOrder, request.Choice, strings.Join(offered, ", "))
+	case len(selected) < len(request.Stops):
+		return nil, errcode.ControlChoiceInvalid.Errorf("%w: the failures have changed; fix: review them again with: binlogmq recover", admin.ErrConflict)
+	}
+	return selected, nil
+}
+
+// Resolve applies a choice to a failure. The subscriptions that it changes must not
+// run, nor any other if the choice is exclusive.
+func (x *Executor) Resolve(ctx context.Context, f state.Failure, request admin.RecoverRequest) error {
+	if request.Choice == recovery.Retry {
+		return nil
+	}
+	survey, err := x.Survey(ctx)
+	if err != nil {
+		return err
+	}
+	if survey.Reachable {
+		*survey.Facts.End = x.Source.Fingerprint(ctx, *survey.Facts.End)
+	}
+	unlock, err := x.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	saved, err := x.load(ctx, survey.Facts)
+	if err != nil {
+		return err
+	}
+	editor := recovery.Edit(saved, x.Settings(), survey.Facts)
+	choice := (&Stop{Choices: editor.Choices(f, request.Sink)}).Choice(request.Choice)
+	switch {
+	case choice == nil:
+		return errcode.ControlChoiceInvalid.Errorf("%w: %q no longer applies; fix: review the choices again with: binlogmq recover", admin.ErrConflict, request.Choice)
+	case (choice.Moves || choice.Skips) && (state.IsEmpty(*survey.Facts.End) || state.IsEmpty(*survey.Facts.Earliest)):
+		return errcode.SourceUnreachable.Errorf("%q needs the source of destination %s, which does not answer; fix: run binlogmq check", request.Choice, x.Config.Name)
+	case choice.Skips:
+		before := editor.Before(f.Transaction)
+		if len(before) == 0 {
+			return nil // all have passed it
+		}
+		extent, err := x.measureFailed(ctx, before, &f.Transaction)
+		if err != nil {
+			return err
+		}
+		choice.Write = editor.Skip(f.Transaction, extent)
+	}
+	x.Log.Warn("applying a recovery choice", "destination", x.Config.Name, "client", f.Client, "code", f.Code, "choice", choice.Name)
+	return x.Apply(ctx, choice.Write)
+}
+
+// Report converts stops for display. config is the path that commands must pass, or "".
+func Report(destination, config, sink string, stops []Stop) admin.RecoverResult {
+	result := admin.RecoverResult{Stops: []admin.Stop{}}
+	for _, s := range stops {
+		out := admin.Stop{
+			ID: recovery.FailureID(s.Failure), Destination: destination, Sink: strings.TrimPrefix(s.Client, state.SinkPrefix),
+			Code: string(s.Code), Error: s.Error, Since: s.Since, Transaction: transactionName(s.Transaction),
+		}
+		for _, c := range s.Choices {
+			c.Command = commandAt(config, destination, cmp.Or(out.Sink, sink), c.Name, s.Transaction)
+			out.Choices = append(out.Choices, c.Choice)
+		}
+		result.Stops = append(result.Stops, out)
+	}
+	return result
+}
+
+// MarkApplied notes a choice in the report of the stops that it was applied to.
+func MarkApplied(result *admin.RecoverResult, selected []Stop, choice string) {
+	for i := range result.Stops {
+		if out := &result.Stops[i]; slices.ContainsFunc(selected, func(s Stop) bool { return recovery.FailureID(s.Failure) == out.ID }) {
+			out.Applied = choice
+		}
+	}
+}
+
+// Command returns the command that applies a choice, or for "" lists them.
+func Command(config, destination, sink, choice string) string {
+	return commandAt(config, destination, sink, choice, event.TxnID{})
+}
+
+// transactionName returns the value of --at for t, or "" if t is zero.
+func transactionName(t event.TxnID) string {
+	switch {
+	case t == event.TxnID{}:
+		return ""
+	case t.Chunk != "":
+		return t.Chunk
+	case t.File != "":
+		return fmt.Sprintf("%s:%d", t.File, t.Start)
+	}
+	return t.GTID.String()
+}
+
+// commandAt ties a skip to t, so that running the command twice skips nothing else.
+func commandAt(config, destination, sink, choice string, t event.TxnID) string {
+	var at string
+	if choice == recovery.Skip {
+		at = transactionName(t)
+	}
+	if abs, err := filepath.Abs(config); err == nil && config != "" {
+		config = abs
+	}
+	text := "binlogmq recover"
+	for _, flag := range [][2]string{{"-c", config}, {"--destination", destination}, {"--sink", sink}, {"--at", at}, {"--choice", choice}} {
+		if flag[1] != "" {
+			text += " " + flag[0] + " " + errcode.ShellWord(flag[1])
+		}
+	}
+	if choice != "" {
+		text += " --yes"
+	}
+	return text
+}
+
+// Advice returns the commands that end a failure, to follow its error. It does not
+// contact the source.
+func (x *Executor) Advice(ctx context.Context, config string, f state.Failure) string {
+	sink := strings.TrimPrefix(f.Client, state.SinkPrefix)
+	command := func(choice string) string { return commandAt(config, x.Config.Name, sink, choice, f.Transaction) }
+	saved, err := x.Load(ctx)
+	if err != nil {
+		return "to see the choices, run: " + command("")
+	}
+	choices := recovery.Edit(saved, x.Settings(), &recovery.Facts{Now: time.Now()}).Choices(f, "")
+	advice := "once the cause is fixed, run: " + command(recovery.Retry)
+	if len(choices) > 1 {
+		advice = fmt.Sprintf("or run: %s (%s); all choices: %s", command(choices[1].Name), choices[1].Summary, command(""))
+	}
+	return advice
+}

@@ -1,0 +1,130 @@
+package state
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/server"
+)
+
+// Destination is the state of one destination whose lease this process holds.
+type Destination struct {
+	factory.SourceState
+
+	Config *config.Destination
+	Store  meta.Backend
+	Lease  meta.Lease
+	Pauses *Pauses
+	Drifts *DriftLog
+	Log    *slog.Logger
+
+	// SinksOnly means that no Canal client or embedding program can subscribe, so
+	// automatic snapshots may skip the tables that no sink publishes.
+	SinksOnly bool
+}
+
+// Open returns the state of a destination. The schema history and the snapshot log
+// are read on first use. lease may be nil if nothing is written.
+func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, lease meta.Lease, log *slog.Logger) (*Destination, error) {
+	pauses, err := LoadPauses(ctx, store, cfg.Name)
+	if err != nil && !errors.Is(err, meta.ErrDamaged) { // Load reports that
+		return nil, err
+	}
+	drifts, err := LoadDrift(ctx, store, cfg.Name)
+	if errors.Is(err, meta.ErrDamaged) {
+		for _, s := range cfg.Sinks {
+			drifts.Record(DriftRecord{SinkTable: SinkTable{Sink: s.Name}, Cause: event.DriftAudit, Detail: "the saved drift records were corrupt"})
+		}
+	} else if err != nil {
+		return nil, err
+	}
+	cursors, err := ListCursors(ctx, store, cfg.Name)
+	if err != nil {
+		return nil, err
+	}
+	return &Destination{
+		SourceState: factory.SourceState{
+			History: NewHistory(store, cfg.Name), Snapshots: NewSnapshotLog(store, cfg.Name), Skips: cursors.Skips(),
+			Selector: NewSelector(store, cfg.Name),
+		},
+		Config: cfg, Store: store, Lease: lease, Pauses: pauses, Drifts: drifts, Log: log,
+	}, nil
+}
+
+// NewSelector returns a selector that prefers the server of a destination's cursors.
+func NewSelector(store Store, destination string) *connector.Selector {
+	return connector.NewSelector(func(ctx context.Context) (event.Position, error) { return CurrentPosition(ctx, store, destination) })
+}
+
+// CurrentPosition returns the position of the cursor that was last in use.
+func CurrentPosition(ctx context.Context, store Store, destination string) (event.Position, error) {
+	cursors, err := ListCursors(ctx, store, destination)
+	var newest *meta.Record
+	for _, c := range cursors {
+		if r := c.Record; c.HasPosition() && (newest == nil || usedAfter(r, newest)) {
+			newest = r
+		}
+	}
+	if newest == nil {
+		return event.Position{}, err
+	}
+	return newest.Cursor.Position, err
+}
+
+func usedAfter(a, b *meta.Record) bool {
+	switch {
+	case a.Numbering.ID != b.Numbering.ID:
+		return a.Numbering.ID > b.Numbering.ID
+	case a.Numbering.Detached != b.Numbering.Detached:
+		return b.Numbering.Detached
+	}
+	return a.SavedAt.After(b.SavedAt)
+}
+
+// SaveCursor saves a record. It retries a remote store for as long as the lease
+// lasts.
+func (d *Destination) SaveCursor(ctx context.Context, id meta.Identity, r *meta.Record) error {
+	_, remote := d.Store.(meta.Remote)
+	backoff := retry.Backoff{Min: 100 * time.Millisecond, Max: 15 * time.Second}
+	for attempt := 0; ; attempt++ {
+		r.SavedAt = time.Now()
+		err := d.Store.Save(ctx, id, r)
+		if err == nil || !remote || errors.Is(err, meta.ErrFenced) || ctx.Err() != nil {
+			return err
+		}
+		if attempt == 0 {
+			d.Log.Error("cannot save the cursor; retrying", "destination", id.Destination, "client", id.Client, "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-d.Lease.Lost():
+			return errors.Join(d.Lease.Err(), err)
+		case <-time.After(backoff.Next()):
+		}
+	}
+}
+
+// With returns a view of the same state under another configuration.
+func (d *Destination) With(cfg *config.Destination) *Destination {
+	view := *d
+	view.Config = cfg
+	return &view
+}
+
+// SubscribeOptions makes Subscribe retry writes to a remote store, whose outages
+// are usually temporary. Local errors need an operator, so they fail immediately.
+func (d *Destination) SubscribeOptions() []server.SubscribeOption {
+	if _, remote := d.Store.(meta.Remote); remote {
+		return []server.SubscribeOption{server.UntilSaved()}
+	}
+	return nil
+}

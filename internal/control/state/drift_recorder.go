@@ -1,0 +1,161 @@
+package state
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// DriftRecorder implements event.DriftRecorder. It gives each sink that publishes a
+// table its own record, and logs the new ones.
+type DriftRecorder struct {
+	Log      *DriftLog
+	Logger   *slog.Logger
+	Path     string                     // of the configuration, for commands; may be ""
+	Settings func() *config.Destination // the current ones
+	Only     string                     // a sink; "" means all
+
+	// Keep, if set, reports whether a sink's cascade will be repaired by its parent keys.
+	Keep func(sink string, e event.Drift) bool
+
+	mu       sync.Mutex
+	settings *config.Destination
+	captured func(connector.TableName) bool
+	takes    []func(connector.TableName) bool // for each sink of settings
+}
+
+// Record implements event.DriftRecorder.
+func (r *DriftRecorder) Record(e event.Drift) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.loadSettings()
+	for i := range r.settings.Sinks {
+		r.recordFor(i, e)
+	}
+}
+
+// Statement notes the tables that a DDL statement creates, renames or drops. The stream
+// publishes every row of a table whose creation it has read.
+func (r *DriftRecorder) Statement(s *event.Statement) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.loadSettings()
+	r.Log.statements.Add(1)
+	for _, c := range s.Changes {
+		if c.Action == event.ActionCreate || c.Action == event.ActionRename || c.Action == event.ActionDrop {
+			r.Log.tablesVersion.Add(1)
+		}
+		name := connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless}
+		if c.Action != event.ActionCreate || c.Object != event.ObjectTable || !r.captured(name) {
+			continue
+		}
+		before, after := s.Definition(c.Schema, c.Name) // IF NOT EXISTS is logged although it does nothing
+		for i, sink := range r.settings.Sinks {
+			if sink.AutoRepair != nil && r.takes[i](name) && before == nil {
+				r.Log.noteCreated(SinkTable{sink.Name, c.Schema, c.Name}, after != nil)
+			}
+		}
+	}
+}
+
+// noteCreated makes a table's earlier state obsolete. isNew is false if it may have existed.
+func (l *DriftLog) noteCreated(table SinkTable, isNew bool) {
+	l.Note(table, func(t *CheckedTable) {
+		if t.Unblock(); isNew {
+			t.Covered, t.WasExcluded = time.Now().UTC(), false
+		}
+		t.Checked, t.Equal = time.Time{}, time.Time{}
+	})
+	l.RequireScan(table)
+}
+
+func (r *DriftRecorder) loadSettings() {
+	if d := r.Settings(); d != r.settings {
+		r.settings, r.captured, r.takes = d, factory.MatchTables(d.Tables), nil
+		for _, s := range d.Sinks {
+			r.takes = append(r.takes, factory.MatchTables(s.Tables, WithoutOutboxes(&s)))
+		}
+	}
+}
+
+func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
+	s := &r.settings.Sinks[sink]
+	switch {
+	case r.Only != "" && s.Name != r.Only:
+	case e.Cause == event.DriftAlter && (s.AutoRepair == nil || s.File != nil && !s.AutoRepair.AfterAlter):
+	case e.Table != "" && !r.takes[sink](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
+	case s.AutoRepair != nil && e.Tables != nil && len(e.Tables) <= maxDriftRecords/2: // repairs work on tables
+		for _, table := range e.Tables {
+			r.recordFor(sink, table)
+		}
+		if len(e.Tables) == 0 { // the schema history may lack tables that only a snapshot has read
+			for _, t := range r.Log.Tables(s.Name) {
+				if t.Schema == e.Schema && t.Table != "" {
+					r.recordFor(sink, event.Drift{Schema: t.Schema, Table: t.Table, Caseless: e.Caseless, Cause: e.Cause, Detail: e.Detail})
+				}
+			}
+		}
+	default:
+		record := DriftRecord{SinkTable: SinkTable{s.Name, e.Schema, e.Table}, Cause: e.Cause, Detail: e.Detail, Topics: e.Topic, Columns: e.Columns}
+		if s.AutoRepair != nil {
+			record.Definition = e.Definition
+			record.keyed = e.Cause == event.DriftCascade && r.Keep != nil && r.Keep(s.Name, e)
+			r.noteEffects(s, record.SinkTable, e)
+		}
+		r.Log.Report(r.Logger, r.Path, r.settings, record)
+	}
+}
+
+// noteEffects keeps what an event says about a table beyond the life of its record.
+func (r *DriftRecorder) noteEffects(s *config.Sink, table SinkTable, e event.Drift) {
+	switch e.Cause {
+	case event.DriftRename:
+		excluded := r.Log.Of(SinkTable{s.Name, e.From.Schema, e.From.Name}, "").WasExcluded ||
+			slices.ContainsFunc([][]string{r.settings.Tables, s.Tables}, func(patterns []string) bool {
+				f, err := tablefilter.New(patterns)
+				return err == nil && tablefilter.Excludes(f.For(e.Caseless), e.From.Schema, e.From.Name)
+			})
+		r.Log.Check(table, func(t *CheckedTable) {
+			t.Unblock()
+			t.Covered, t.WasExcluded = time.Now().UTC(), excluded
+		})
+	case event.DriftTruncate:
+		r.Log.Note(table, func(t *CheckedTable) { t.Covered = time.Now().UTC() })
+	case event.DriftKeyChange:
+		r.Log.Note(table, (*CheckedTable).Unblock)
+	}
+}
+
+// Save implements event.DriftRecorder.
+func (r *DriftRecorder) Save(ctx context.Context) error { return r.Log.Save(ctx) }
+
+// Report is like Record, and logs a new record.
+func (l *DriftLog) Report(log *slog.Logger, path string, d *config.Destination, r DriftRecord) {
+	added := l.Record(r)
+	if added == nil {
+		return
+	}
+	described, level := l.Describe(added, path, d), slog.LevelInfo
+	if described.Automatic && added.Cause == event.DriftCascade { // routine, and often without any effect
+		level = slog.LevelDebug
+	}
+	log.Log(context.Background(), level, "topic may no longer match its table", "destination", d.Name, "sink", added.Sink, "table", added.Name(),
+		"cause", added.Cause, "detail", added.Detail, "hint", described.Fix)
+}
+
+// WithoutOutboxes returns patterns for all tables but a sink's outboxes, which have no state to compare.
+func WithoutOutboxes(s *config.Sink) []string {
+	patterns := []string{"*.*"}
+	for _, o := range s.Outbox {
+		patterns = append(patterns, "!"+o.Table)
+	}
+	return patterns
+}

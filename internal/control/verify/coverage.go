@@ -1,0 +1,149 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+)
+
+// startupTime bounds how long after the first snapshot request its sinks start.
+const startupTime = time.Minute
+
+// coverage is the evidence that every row of a table should have a message.
+// Snapshots are numbered as in entry.snapshot.
+type coverage struct {
+	published     bool                         // the topic has messages of the table
+	rekeyed       bool                         // some have a key with other fields
+	firstSequence int64                        // of a message for a current row, or 0
+	lastSequence  map[int]int64                // of each snapshot with a message for a current row
+	firstRow      map[snapshotPartition]uint64 // the lowest index of those rows
+}
+
+type snapshotPartition struct {
+	snapshot  int
+	partition int32
+}
+
+// observe records a message and the row of its key, which may be nil.
+func (c *coverage) observe(row, m *entry) {
+	if row != nil && m.sequence > 0 {
+		c.firstSequence = min(cmp.Or(c.firstSequence, m.sequence), m.sequence)
+	}
+	if c.published = true; row != nil && m.snapshot > 0 {
+		at := snapshotPartition{m.snapshot, m.partition}
+		c.firstRow[at] = min(cmp.Or(c.firstRow[at], row.index), row.index)
+		c.lastSequence[m.snapshot] = max(c.lastSequence[m.snapshot], m.sequence)
+	}
+}
+
+// loadSnapshots finds the snapshots that have been read for this sink.
+func (c *comparison) loadSnapshots(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, state.Timeout)
+	defer cancel()
+	log := state.NewSnapshotLog(c.store, c.destination.Name)
+	if err := log.Load(ctx); err != nil {
+		return factory.ExplainStateTimeout(c.cfg, err)
+	}
+	born, _ := c.saved.Origin()
+	client := state.SinkID(c.destination.Name, c.sink.Name).Client
+	for _, e := range log.Status().Ended {
+		r := e.Request
+		// A request for all sinks does not cover one that was added later.
+		forAll := len(r.Clients) == 0 && e.At.After(born) && (r.At.After(born) || r.Reason == snapshot.ReasonStart && born.Sub(r.At) < startupTime)
+		if !e.Cancelled && r.Reason != snapshot.ReasonRepair && (forAll || slices.Contains(r.Clients, client)) {
+			c.snapshots, c.snapshotsEnd = append(c.snapshots, e), max(c.snapshotsEnd, e.End)
+		}
+	}
+	return nil
+}
+
+// explainAbsence returns the evidence about the rows of one partition that have no message:
+// whether the whole table was published, and whether retention may have removed messages
+// since. firstRow is their lowest index.
+func (c *comparison) explainAbsence(t *table, known *state.TableDrift, in int32, firstRow uint64) (covered, mayHaveExpired bool) {
+	if c.opts.Automatic == nil && c.sink.AutoRepair == nil {
+		known = new(state.TableDrift) // such a sink promises nothing about rows that it never sent, or that expired
+	}
+	if known.HasPending(event.DriftRename) || known.WasExcluded {
+		return true, false
+	}
+	retainedSince := func(at time.Time) bool {
+		return known.HasPending(event.DriftTopicRecreated, event.DriftCluster) || len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool {
+			return !p.Untrimmed && (p.oldest.IsZero() || !p.oldest.Before(at))
+		})
+	}
+	if covered = known.Covered.After(known.Audit.Selection.Since); covered && retainedSince(known.Covered) {
+		return true, false
+	}
+	mayHaveExpired = covered
+	for i, s := range c.snapshots {
+		if !readsAll(&s, t) || !c.readFor(&s, t) {
+			continue
+		}
+		reached := known.Audit.Selection.UnchangedSince(s.Request.At) || c.reachedTopic(i+1, t)
+		// A snapshot starts with the lowest keys, so retention removes those first.
+		if first, ok := t.firstRow[snapshotPartition{i + 1, in}]; !retainedSince(s.Request.At) && (!ok || first > firstRow) {
+			covered, mayHaveExpired = covered || reached, true
+		} else if reached {
+			return true, false
+		}
+	}
+	return covered, mayHaveExpired
+}
+
+// fillScope is the part of a table that the snapshot settings select.
+type fillScope struct {
+	table bool
+	where string
+}
+
+func (s fillScope) everyRow() bool { return s.table && s.where == "" }
+
+func (v *Verifier) fillScopeOf(t *table) fillScope {
+	s := fillScope{table: matches(v.destination.Snapshot.Tables, t.name)}
+	for name, condition := range v.destination.Snapshot.Where {
+		if name == t.result.Table || s.where == "" && strings.EqualFold(name, t.result.Table) {
+			s.where = condition
+		}
+	}
+	return s
+}
+
+// readsAll reports whether a snapshot asked for every row of a table.
+func readsAll(s *snapshot.Ended, t *table) bool {
+	for name := range s.Request.Where {
+		if strings.EqualFold(name, t.result.Table) {
+			return false
+		}
+	}
+	return matches(s.Captured, t.name) && matches(s.Request.Tables, t.name) && !t.layout.SkipsSnapshots
+}
+
+// readFor reports whether the sink published a table when a snapshot was requested.
+// The snapshot may have skipped it otherwise.
+func (c *comparison) readFor(s *snapshot.Ended, t *table) bool {
+	patterns, ok := s.Request.TablesFor(state.SinkID(c.destination.Name, c.sink.Name).Client)
+	return ok && matches(patterns, t.name)
+}
+
+// reachedTopic reports whether a snapshot ran with the table's current topic,
+// key and filter.
+func (c *comparison) reachedTopic(number int, t *table) bool {
+	if c.saved.Settings != "" && c.snapshots[number-1].Request.At.After(c.saved.SettingsSince) && !t.rekeyed {
+		return true
+	}
+	if last, seen := t.lastSequence[number]; seen && (!t.layout.Filtered || last >= c.saved.Offset) {
+		return true
+	}
+	// The table was empty or did not exist yet, unless the settings have changed.
+	_, secondEpoch := c.saved.Origin()
+	sameSettings := c.saved.Offset < secondEpoch || !t.layout.Filtered && t.firstSequence > 0 && t.firstSequence < secondEpoch
+	return sameSettings && t.published && !t.rekeyed
+}

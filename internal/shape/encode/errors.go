@@ -1,0 +1,102 @@
+package encode
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// StopError is an error that no retry can fix. The bridge converts it to its own
+// type of the same name.
+type StopError struct {
+	Destination string // set by the caller, like Sink
+	Sink        string
+	Table       string // "schema.table", or "" if not applicable
+	Position    string // FILE:OFFSET and GTID of the event, or "" if not applicable
+	Key         string // of the failing row, or "" if not applicable
+	Err         error
+	Remedy      string
+	Code        errcode.Code // used unless Err has its own
+
+	Txn     event.TxnID // of the change that is the cause; zero if none is
+	General bool        // the cause is a topic or the setup, so any change would fail
+}
+
+// Error returns the problem, its location and the fix.
+func (e *StopError) Error() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "destination %s, sink %s: stopped", e.Destination, e.Sink)
+	if e.Table != "" {
+		fmt.Fprintf(&b, " at table %s", e.Table)
+	}
+	if e.Position != "" {
+		fmt.Fprintf(&b, ", position %s", e.Position)
+	}
+	if e.Key != "" {
+		// Unauthenticated health probes get the text only up to these words.
+		fmt.Fprintf(&b, ", key %s", e.Key)
+	}
+	fmt.Fprintf(&b, ": %v", e.Err)
+	if e.Remedy != "" {
+		separator := "; fix: "
+		if strings.Contains(b.String(), separator) {
+			separator = "; or " // the cause has its own advice
+		}
+		b.WriteString(separator + e.Remedy)
+	}
+	return errcode.Code(e.ErrorCode()).Prefix(b.String())
+}
+
+// ErrorCode returns the stable code that docs/errors.md lists.
+func (e *StopError) ErrorCode() string {
+	return string(cmp.Or(errcode.Of(e.Err), e.Code, errcode.SinkFailed))
+}
+
+// Unwrap returns the cause.
+func (e *StopError) Unwrap() error { return e.Err }
+
+// locate records the event at which the sink stops.
+func (e *StopError) locate(at *event.Event) {
+	e.Position = Position(at)
+	if at.Txn != nil && !e.General {
+		e.Txn = at.Txn.ID()
+	}
+}
+
+// stopAt returns the StopError for a change in an event.
+func stopAt(code errcode.Code, e *event.Event, err error, remedy string) *StopError {
+	s := &StopError{Code: code, Err: err, Remedy: remedy}
+	s.locate(e)
+	if e.Table != nil {
+		s.Table = e.Table.Schema + "." + e.Table.Name
+	}
+	return s
+}
+
+// Position formats an event's position for display.
+func Position(e *event.Event) string {
+	s := fmt.Sprintf("%s:%d", e.File, e.Start)
+	switch snapshot := e.Snapshot(); {
+	case snapshot != nil:
+		s += " (snapshot " + snapshot.String() + ")"
+	case e.Txn != nil && !e.Txn.GTID.IsZero():
+		s += " (" + e.Txn.GTID.String() + ")"
+	}
+	return s
+}
+
+// ResetRemedy is the advice for starting a new epoch at the cursor. The commands
+// that change saved state refuse to run alongside the process.
+const ResetRemedy = "stop binlogmq, run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates), then start binlogmq"
+
+// orSkip returns the alternative of skipping an event's transaction, to append
+// to a remedy. The command needs a GTID.
+func orSkip(e *event.Event) string {
+	if e.Txn == nil || e.Txn.GTID.IsZero() {
+		return ""
+	}
+	return "; or, to skip its transaction on all sinks, stop binlogmq, run `binlogmq cursor skip --gtid " + e.Txn.GTID.String() + "`, then start binlogmq"
+}
