@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,29 +48,37 @@ func random(t testing.TB) string {
 	return hex.EncodeToString(raw[:])
 }
 
-// root is the repository directory, which contains go.mod.
+// root is the repository directory. Some tests are modules of their own, so go.mod does not identify it.
 var root = sync.OnceValues(func() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
 	for {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+		if _, err := os.Stat(filepath.Join(dir, "testenv", "servers.sh")); err == nil {
 			return dir, nil
 		}
 		up := filepath.Dir(dir)
 		if up == dir {
-			return "", errors.New("no go.mod above the working directory: cannot find the folder testenv")
+			return "", errors.New("cannot find testenv/servers.sh above the working directory")
 		}
 		dir = up
 	}
 })
 
+// Root returns the repository's directory. It panics outside the repository.
+func Root() string {
+	dir, err := root()
+	if err != nil {
+		panic(err)
+	}
+	return dir
+}
+
 // RaceOptions are the race detector's options, GORACE: those of the environment, with races of client libraries suppressed
 // that are known to do no harm.
 func RaceOptions() string {
-	_, here, _, _ := runtime.Caller(0)
-	return strings.TrimSpace(os.Getenv("GORACE") + " suppressions=" + filepath.Join(filepath.Dir(here), "race.suppressions"))
+	return strings.TrimSpace(os.Getenv("GORACE") + " suppressions=" + filepath.Join(Root(), "internal/testenv/race.suppressions"))
 }
 
 // FreeAddresses returns unused loopback addresses and reserves them until t

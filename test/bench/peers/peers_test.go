@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/bench/internal/rig"
 )
 
@@ -16,7 +17,7 @@ type scenarios struct {
 }
 
 func TestPeers(t *testing.T) {
-	t.Chdir(rig.Root()) // testenv looks for its scripts next to go.mod
+	t.Chdir(testenv.Root())
 	s := scenarios{rig.NewKafka(t), rig.Load(t, rig.WithGTIDs, rig.Mixed, rig.Rows)}
 	t.Run("backlog", s.backlog)
 	t.Run("single", s.single)

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
@@ -97,7 +98,7 @@ func Released(t *testing.T, j *Job) []string {
 
 // ReleasedBinary returns the path of Release, which it builds on first use.
 func ReleasedBinary(t *testing.T) string {
-	path := filepath.Join(Root(), "bin", "binlogmq-"+Release)
+	path := filepath.Join(testenv.Root(), "bin", "binlogmq-"+Release)
 	if _, err := os.Stat(path); err != nil {
 		Output(t, "bash", "-ec", `git archive "$0" | tar -xC "$1"; CGO_ENABLED=0 go build -C "$1" -ldflags '-s -w' -o "$2" ./cmd/binlogmq`, Release, t.TempDir(), path)
 	}

@@ -8,10 +8,11 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
 // Settings from the environment.
@@ -20,7 +21,7 @@ var (
 	Rounds  = envInt("BINLOGMQ_BENCH_ROUNDS", 3)
 	Seconds = envInt("BINLOGMQ_BENCH_SECONDS", 30)
 	Modes   = regexp.MustCompile(os.Getenv("BINLOGMQ_BENCH_MODES"))
-	Out     = cmp.Or(os.Getenv("BINLOGMQ_BENCH_OUT"), filepath.Join(Root(), "bin", "bench"))
+	Out     = cmp.Or(os.Getenv("BINLOGMQ_BENCH_OUT"), filepath.Join(testenv.Root(), "bin", "bench"))
 )
 
 func envInt(name string, fallback int) int {
@@ -28,12 +29,6 @@ func envInt(name string, fallback int) int {
 		return n
 	}
 	return fallback
-}
-
-// Root returns the repository's directory.
-func Root() string {
-	_, file, _, _ := runtime.Caller(0)
-	return filepath.Join(filepath.Dir(file), "../../../..")
 }
 
 // Check ends the test if err is not nil.
@@ -49,7 +44,7 @@ func Output(t testing.TB, name string, args ...string) string {
 	t.Helper()
 	var stderr strings.Builder
 	cmd := exec.Command(name, args...)
-	cmd.Dir, cmd.Stderr = Root(), &stderr
+	cmd.Dir, cmd.Stderr = testenv.Root(), &stderr
 	out, err := cmd.Output()
 	if err != nil {
 		t.Fatalf("%s: %v\n%s", name, err, &stderr)

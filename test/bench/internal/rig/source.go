@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/go-mysql-org/go-mysql/client"
 )
 
@@ -39,7 +40,7 @@ type Position struct{ File, Offset, GTIDs string }
 func Load(t *testing.T, kind string, w Workload, rows int) Source {
 	base, end := os.Getenv("BINLOGMQ_BENCH_DATA"), "stop"
 	if base == "" {
-		base, end = filepath.Join(cmp.Or(os.Getenv("BINLOGMQ_TESTENV_DIR"), filepath.Join(Root(), ".testenv")), "private"), "wipe"
+		base, end = filepath.Join(cmp.Or(os.Getenv("BINLOGMQ_TESTENV_DIR"), filepath.Join(testenv.Root(), ".testenv")), "private"), "wipe"
 	}
 	s := Source{Dir: filepath.Join(base, fmt.Sprintf("%s-%s-%d", kind, w.name, rows))}
 	dsn := Output(t, "testenv/mysql.sh", "start", kind, "0", s.Dir, "--innodb-flush-log-at-trx-commit=0",
