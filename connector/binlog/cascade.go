@@ -26,11 +26,11 @@ type KeyCascade struct {
 }
 
 // findCascades asks for a table's foreign keys when they first matter.
-func (m *Machine) findCascades(d *definition) (err error) {
+func (rr *rowsReader) findCascades(d *definition) (err error) {
 	if d.tableMap == nil {
 		return nil
 	}
-	if d.cascades, err = m.opt.Cascades(d.schema, d.name); err != nil {
+	if d.cascades, err = rr.opt.Cascades(d.schema, d.name); err != nil {
 		return err
 	}
 	if d.parent = d.table; d.cascades != nil && d.table == nil {
@@ -41,44 +41,44 @@ func (m *Machine) findCascades(d *definition) (err error) {
 }
 
 // reportCascades handles an update or delete whose cascades are not in the binlog.
-func (m *Machine) reportCascades(r *Raw, h *RowsHead, d *definition) error {
-	if err := m.findCascades(d); err != nil || d.cascades == nil {
+func (rr *rowsReader) reportCascades(r *Raw, h *RowsHead, d *definition) error {
+	if err := rr.findCascades(d); err != nil || d.cascades == nil {
 		return err
 	}
 	var rows *event.Event
 	drifts := d.cascades.OnDelete
 	if h.Op == event.Update {
 		if drifts = nil; len(d.cascades.OnUpdate) > 0 {
-			rows = m.parentRows(r, h, d.parent)
+			rows = rr.parentRows(r, h, d.parent)
 		}
 		for _, key := range d.cascades.OnUpdate {
-			if rows == nil || m.mayUpdate(rows, &key) {
+			if rows == nil || rr.mayUpdate(rows, &key) {
 				drifts = append(drifts, key.Drift...)
 			}
 		}
 	}
 	var parents *foreignkey.Trigger
-	if len(drifts) > 0 && d.cascades.Parents != nil && m.opt.WantsParents != nil && m.opt.WantsParents() {
+	if len(drifts) > 0 && d.cascades.Parents != nil && rr.opt.WantsParents != nil && rr.opt.WantsParents() {
 		if h.Op == event.Delete {
-			rows = m.parentRows(r, h, d.parent)
+			rows = rr.parentRows(r, h, d.parent)
 		}
 		if rows != nil {
 			parents = d.cascades.Parents(rows)
 		}
 	}
 	for _, drift := range drifts {
-		if drift.Parents = parents; m.xa.open {
-			m.xa.cascades.add(drift, maxHeldCascades-m.xa.keptCascades)
+		if drift.Parents = parents; rr.out.xa.open {
+			rr.out.xa.cascades.add(drift, maxHeldCascades-rr.out.xa.keptCascades)
 		} else {
-			m.opt.Drift(drift)
+			rr.opt.Drift(drift)
 		}
 	}
 	return nil
 }
 
 // parentRows returns nil if the rows cannot be read. table may be nil.
-func (m *Machine) parentRows(r *Raw, h *RowsHead, table *event.Table) *event.Event {
-	columns, images, raw, err := h.Images(m.limit(r.Type))
+func (rr *rowsReader) parentRows(r *Raw, h *RowsHead, table *event.Table) *event.Event {
+	columns, images, raw, err := h.Images(rr.opt.limit(r.Type))
 	if err != nil || table == nil || columns != len(table.Columns) {
 		return nil
 	}
@@ -89,12 +89,12 @@ func (m *Machine) parentRows(r *Raw, h *RowsHead, table *event.Table) *event.Eve
 	if err != nil {
 		return nil
 	}
-	m.parent = event.Event{Kind: event.Rows, Op: h.Op, Partial: h.Partial, Table: table, Rows: uint32(rows), Images: images, Raw: raw, Txn: m.txn}
-	return &m.parent
+	rr.parent = event.Event{Kind: event.Rows, Op: h.Op, Partial: h.Partial, Table: table, Rows: uint32(rows), Images: images, Raw: raw, Txn: rr.at.txn}
+	return &rr.parent
 }
 
 // mayUpdate reports whether an update changes a column, or cannot be read.
-func (m *Machine) mayUpdate(e *event.Event, key *KeyCascade) bool {
+func (rr *rowsReader) mayUpdate(e *event.Event, key *KeyCascade) bool {
 	i := slices.IndexFunc(e.Table.Columns, func(c event.Column) bool { return strings.EqualFold(c.Name, key.Column) })
 	if i < 0 {
 		i = key.Position
@@ -102,12 +102,12 @@ func (m *Machine) mayUpdate(e *event.Event, key *KeyCascade) bool {
 	if i < 0 || i >= len(e.Table.Columns) {
 		return true
 	}
-	for m.scanner.Reset(e); m.scanner.Next(); {
-		if row := m.scanner.Row(); !row.After[i].IsAbsent() && (row.Before[i].IsAbsent() || !row.After[i].Equal(row.Before[i])) {
+	for rr.scanner.Reset(e); rr.scanner.Next(); {
+		if row := rr.scanner.Row(); !row.After[i].IsAbsent() && (row.Before[i].IsAbsent() || !row.After[i].Equal(row.Before[i])) {
 			return true
 		}
 	}
-	return m.scanner.Err() != nil
+	return rr.scanner.Err() != nil
 }
 
 // maxHeldCascades bounds the bytes of parent keys in all uncommitted XA transactions.

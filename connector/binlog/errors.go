@@ -92,12 +92,12 @@ func (e *StopError) message(location string) string {
 func (e *StopError) Unwrap() error { return e.Err }
 
 // addPosition adds the position to errors about malformed data.
-func (m *Machine) addPosition(err error, start uint64) error {
+func (l *location) addPosition(err error, start uint64) error {
 	var stop *StopError
 	if !errors.Is(err, ErrMalformed) || errors.As(err, &stop) {
 		return err
 	}
-	return fmt.Errorf("destination %s: %s:%d: %w", m.opt.Destination, m.file, start, err)
+	return fmt.Errorf("destination %s: %s:%d: %w", l.opt.Destination, l.file, start, err)
 }
 
 // blameTransaction names the open transaction in an error that its contents
@@ -112,12 +112,12 @@ func (m *Machine) blameTransaction(err error, t EventType) error {
 		}
 		return err
 	}
-	if m.txn == nil || m.opt.Scan || !stop.causedByContents() {
+	if m.at.txn == nil || m.opt.Scan || !stop.causedByContents() {
 		return err
 	}
-	advice := remedy.MovePast(m.txn.File, m.txn.Start)
+	advice := remedy.MovePast(m.at.txn.File, m.at.txn.Start)
 	if m.skippable() {
-		stop.txn = m.txn.ID()
+		stop.txn = m.at.txn.ID()
 		advice = remedy.Skip(stop.txn)
 	}
 	if stop.Remedy != "" {
@@ -142,20 +142,20 @@ func (m *Machine) inTransaction(err error) error {
 	if !m.skippable() {
 		return err
 	}
-	return &transactionError{err, m.txn.ID()}
+	return &transactionError{err, m.at.txn.ID()}
 }
 
 // stop returns an error about the event at start. Feed adds how to skip it.
-func (m *Machine) stop(code errcode.Code, start uint64, problem, fix string) *StopError {
-	e := &StopError{Code: string(code), Destination: m.opt.Destination, File: m.file, Offset: start, What: problem, Remedy: fix}
-	if m.txn != nil {
-		e.GTID = m.txn.GTID
+func (l *location) stop(code errcode.Code, start uint64, problem, fix string) *StopError {
+	e := &StopError{Code: string(code), Destination: l.opt.Destination, File: l.file, Offset: start, What: problem, Remedy: fix}
+	if l.txn != nil {
+		e.GTID = l.txn.GTID
 	}
 	return e
 }
 
-func (m *Machine) stopTable(code errcode.Code, start uint64, d *definition, problem, fix string, cause error) *StopError {
-	e := m.stop(code, start, problem, fix)
+func (l *location) stopTable(code errcode.Code, start uint64, d *definition, problem, fix string, cause error) *StopError {
+	e := l.stop(code, start, problem, fix)
 	e.Schema, e.Table, e.Err = d.schema, d.name, cause
 	return e
 }

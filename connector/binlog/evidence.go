@@ -11,7 +11,7 @@ const summed = 128
 
 // noteChange records the evidence of the open transaction, if r changes data. It
 // does not depend on which tables are captured.
-func (m *Machine) noteChange(r *Raw) {
+func (l *location) noteChange(r *Raw) {
 	content := r.Body()
 	switch {
 	case isRows(r.Type):
@@ -25,14 +25,14 @@ func (m *Machine) noteChange(r *Raw) {
 	default:
 		return
 	}
-	e := &m.txn.Evidence
+	e := &l.txn.Evidence
 	e.Began, e.Sum = max(r.Time, 1), eventChecksum(content[:min(len(content), summed)])
 }
 
 // Stamp describes the open transaction. It is zero before its first change.
 func (m *Machine) Stamp() event.Stamp {
-	if m.txn == nil {
+	if m.at.txn == nil {
 		return event.Stamp{}
 	}
-	return m.txn.Stamp()
+	return m.at.txn.Stamp()
 }

@@ -30,29 +30,33 @@ type place struct {
 }
 
 // Ordinal returns the last assigned ordinal.
-func (m *Machine) Ordinal() int64 { return m.ordinal }
+func (m *Machine) Ordinal() int64 { return m.out.ordinal }
 
 // Insert emits a synthetic transaction between two binlog transactions. It
 // takes ordinals but does not move the position. Rows of a table that is not
 // captured are omitted and take no ordinals.
 func (m *Machine) Insert(i *Insertion) error {
-	if m.state != between {
+	if m.at.state != between {
 		return errors.New("cannot insert snapshot rows inside a transaction")
 	}
-	at := &m.last
-	t := m.alloc.txn()
+	return m.out.insert(i)
+}
+
+func (a *assembler) insert(i *Insertion) error {
+	at := &a.last
+	t := a.alloc.txn()
 	*t = event.Txn{
 		File: at.file, Start: at.offset, ServerUUID: at.server, ServerID: i.ServerID, Time: i.Time, Snapshot: i.Snapshot,
 	}
-	e := m.alloc.event(0)
+	e := a.alloc.event(0)
 	*e = event.Event{
 		Kind: event.Begin, ServerID: i.ServerID, Time: i.Time, File: at.file, Start: at.offset, Next: at.offset, Txn: t, Size: sizeofEvent + sizeofTxn,
 	}
-	if err := m.opt.Emit(e); err != nil {
+	if err := a.opt.Emit(e); err != nil {
 		return err
 	}
 	rows := int64(0)
-	if m.opt.Match(i.Table.Schema, i.Table.Name) {
+	if a.opt.Match(i.Table.Schema, i.Table.Name) {
 		table := i.Table.Shown()
 		all := table.AllColumns()
 		op, images := event.Insert, event.Images{After: all}
@@ -61,23 +65,23 @@ func (m *Machine) Insert(i *Insertion) error {
 		}
 		for k := range i.Parts {
 			p := &i.Parts[k]
-			e := m.alloc.event(len(p.Raw))
+			e := a.alloc.event(len(p.Raw))
 			*e = event.Event{
-				Kind: event.Rows, Op: op, Last: k == len(i.Parts)-1, ServerID: i.ServerID, Rows: uint32(p.Rows), Ordinal: m.ordinal + 1, Index: rows,
+				Kind: event.Rows, Op: op, Last: k == len(i.Parts)-1, ServerID: i.ServerID, Rows: uint32(p.Rows), Ordinal: a.ordinal + 1, Index: rows,
 				Time: i.Time, File: at.file, Start: at.offset, Next: at.offset, Txn: t, Table: table, Images: images, Raw: p.Raw,
 				Size: sizeofEvent + len(p.Raw) + len(all),
 			}
-			m.ordinal += int64(p.Rows)
+			a.ordinal += int64(p.Rows)
 			rows += int64(p.Rows)
-			if err := m.opt.Emit(e); err != nil {
+			if err := a.opt.Emit(e); err != nil {
 				return err
 			}
 		}
 	}
-	m.ordinal++
-	e = m.alloc.event(0)
+	a.ordinal++
+	e = a.alloc.event(0)
 	*e = event.Event{
-		Kind: event.End, ServerID: i.ServerID, Ordinal: m.ordinal, Index: rows, Time: i.Time, File: at.file, Start: at.offset, Next: at.offset, Txn: t, Size: sizeofEvent,
+		Kind: event.End, ServerID: i.ServerID, Ordinal: a.ordinal, Index: rows, Time: i.Time, File: at.file, Start: at.offset, Next: at.offset, Txn: t, Size: sizeofEvent,
 	}
-	return m.opt.Emit(e)
+	return a.opt.Emit(e)
 }

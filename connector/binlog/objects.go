@@ -34,28 +34,28 @@ func putBounded[K comparable, V any](m *map[K]V, key K, value V) {
 
 // recoverObjects adds the objects that were created before the Machine started,
 // so that a restart does not change the meaning of a statement.
-func (m *Machine) recoverObjects() error {
-	o := &m.objects
-	if o.recovered || m.opt.Lookback == nil {
+func (sr *statementReader) recoverObjects() error {
+	o := &sr.objects
+	if o.recovered || sr.opt.Lookback == nil {
 		return nil
 	}
 	scanner := NewMachine(Options{
-		Destination: m.opt.Destination, Server: m.opt.Server, Charsets: m.opt.Charsets, Scan: true, OnLarge: m.opt.OnLarge,
+		Destination: sr.opt.Destination, Server: sr.opt.Server, Charsets: sr.opt.Charsets, Scan: true, OnLarge: sr.opt.OnLarge,
 		Match: func(string, string) bool { return false }, Emit: func(*event.Event) error { return nil },
 	})
 	defer scanner.Close()
-	until := event.Position{File: m.file, Offset: m.pos}
-	err := m.opt.Lookback(event.Position{File: o.since.file, Offset: o.since.offset}, until, func(r *Raw) (bool, error) {
-		start, err := scanner.advance(r)
+	until := event.Position{File: sr.at.file, Offset: sr.at.pos}
+	err := sr.opt.Lookback(event.Position{File: o.since.file, Offset: o.since.offset}, until, func(r *Raw) (bool, error) {
+		start, err := scanner.at.advance(r)
 		if err != nil {
 			return false, err
 		}
 		// The event that ends at until is the current statement. Leave it out.
-		if at := (event.Position{File: scanner.file, Offset: scanner.pos}); at.Reached(&until) {
-			o.temporary, o.triggers = scanner.objects.temporary, scanner.objects.triggers
+		if at := (event.Position{File: scanner.at.file, Offset: scanner.at.pos}); at.Reached(&until) {
+			o.temporary, o.triggers = scanner.statements.objects.temporary, scanner.statements.objects.triggers
 			return true, nil
 		}
-		return false, scanner.step(r, start, scanner.pos)
+		return false, scanner.step(r, start, scanner.at.pos)
 	})
 	o.recovered = err == nil
 	return err

@@ -119,3 +119,21 @@ type Passed struct {
 	Start  uint64 // offset of the event
 	GTID   event.GTID
 }
+
+// limit returns the size limit for decompressing an event.
+func (o *Options) limit(t EventType) sizeLimit { return sizeLimit{o.MaxEvent, o.OnLarge, t} }
+
+func (o *Options) matchSchema(schema string) bool {
+	return o.MatchSchema == nil || o.MatchSchema(schema)
+}
+
+// transactional reports whether a table is known to use a transactional engine.
+func (o *Options) transactional(schema, table string) (bool, error) {
+	engines, ok := o.Tables.(interface {
+		Transactional(schema, table string) (bool, error)
+	})
+	if !ok {
+		return false, nil
+	}
+	return engines.Transactional(schema, table)
+}

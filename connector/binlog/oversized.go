@@ -54,8 +54,8 @@ func (m *Machine) holdsOnlyRows(r *Raw) bool {
 		if err != nil {
 			return false
 		}
-		s, _ := classify(m.utf8(&q, q.Statement), q.SQLMode)
-		return s == stmtDML && !m.creates(&q)
+		s, _ := classify(m.statements.utf8(&q, q.Statement), q.SQLMode)
+		return s == stmtDML && !m.statements.creates(&q)
 	}
 	return isRows(r.Type)
 }

@@ -7,34 +7,48 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
+// location is where a Machine is in the binlog. All its parts read it.
+type location struct {
+	opt *Options
+
+	file    string // current binlog file
+	pos     uint64 // offset after the last event
+	created uint32 // Unix time at which the file was created
+	state   state
+	txn     *event.Txn // nil between transactions
+
+	source    event.Position // file and offset of the last heartbeat
+	pastStart bool           // the stream has passed Options.Position
+}
+
 // advance updates the position and returns the start of the event. An event
 // header holds only the low 32 bits of its end offset, or 0.
-func (m *Machine) advance(r *Raw) (start uint64, err error) {
+func (l *location) advance(r *Raw) (start uint64, err error) {
 	h := &r.Header
 	switch h.Type {
 	case TypeRotate:
-		return m.pos, nil // sets the position itself
+		return l.pos, nil // sets the position itself
 	case TypeHeartbeat, TypeHeartbeatV2:
-		return m.pos, nil
+		return l.pos, nil
 	case TypeFormatDescription:
 		if h.LogPos == 0 {
-			return m.pos, nil // resent because the dump starts later in the file
+			return l.pos, nil // resent because the dump starts later in the file
 		}
 	}
 	if h.Flags&FlagArtificial != 0 {
-		return m.pos, nil
+		return l.pos, nil
 	}
 	size := uint64(h.Size)
-	end := m.pos + size
+	end := l.pos + size
 	if h.LogPos != 0 {
 		// The server may skip events, but never goes backward.
 		at := nearest(h.LogPos, end)
 		if at < end {
-			return m.pos, malformed("%v event of %d bytes ends at offset %d, but the event before it at %d", h.Type, size, at, m.pos)
+			return l.pos, malformed("%v event of %d bytes ends at offset %d, but the event before it at %d", h.Type, size, at, l.pos)
 		}
 		end = at
 	}
-	m.pos = end
+	l.pos = end
 	return end - size, nil
 }
 
@@ -53,14 +67,14 @@ func nearest(low uint32, want uint64) uint64 {
 // beforeStart reports whether an event precedes the start position. MariaDB seeks by
 // GTID sequence number, so it can resend earlier events that have no GTID or an
 // out-of-order one.
-func (m *Machine) beforeStart(t EventType, next uint64) bool {
+func (l *location) beforeStart(t EventType, next uint64) bool {
 	switch t {
 	case TypeRotate, TypeFormatDescription, TypeHeartbeat, TypeHeartbeatV2:
 		return false
 	}
-	at, begin := event.FileNumber(m.file), event.FileNumber(m.opt.Position.File)
-	m.pastStart = at > begin || at == begin && next > m.opt.Position.Offset
-	return !m.pastStart
+	at, begin := event.FileNumber(l.file), event.FileNumber(l.opt.Position.File)
+	l.pastStart = at > begin || at == begin && next > l.opt.Position.Offset
+	return !l.pastStart
 }
 
 func (m *Machine) rotate(r *Raw, start uint64) error {
@@ -71,7 +85,7 @@ func (m *Machine) rotate(r *Raw, start uint64) error {
 	if err := m.discardIncomplete(start); err != nil {
 		return err
 	}
-	m.file, m.pos = file, offset
+	m.at.file, m.at.pos = file, offset
 	return nil
 }
 
@@ -97,11 +111,11 @@ func (m *Machine) setServerVersion(formatDescription []byte) {
 	}
 	if v := ddl.ParseVersion(string(bytes.TrimRight(formatDescription[2:52], "\x00"))); v > 0 && v != m.opt.Server.Version {
 		m.opt.Server.Version = v
-		m.clearTableCache() // row layouts depend on the version
+		m.tables.clear() // row layouts depend on the version
 	}
 }
 
-func (m *Machine) heartbeat(r *Raw) (err error) {
+func (l *location) heartbeat(r *Raw) (err error) {
 	var file string
 	var offset uint64
 	wide := true
@@ -113,18 +127,20 @@ func (m *Machine) heartbeat(r *Raw) (err error) {
 	if err != nil {
 		return err
 	}
-	if !wide && file == m.file {
-		offset = nearest(uint32(offset), m.pos)
+	if !wide && file == l.file {
+		offset = nearest(uint32(offset), l.pos)
 	}
-	m.source.File, m.source.Offset = file, offset
-	if file == m.file && m.state == between && offset > m.pos {
-		m.pos = offset // the server skipped transactions that were already read
+	l.source.File, l.source.Offset = file, offset
+	if file == l.file && l.state == between && offset > l.pos {
+		l.pos = offset // the server skipped transactions that were already read
 	}
 	return nil
 }
 
 // Heartbeat returns file and offset of the last heartbeat; an empty file before the first.
-func (m *Machine) Heartbeat() (file string, offset uint64) { return m.source.File, m.source.Offset }
+func (m *Machine) Heartbeat() (file string, offset uint64) {
+	return m.at.source.File, m.at.source.Offset
+}
 
 // serverRestarted reports whether a FORMAT_DESCRIPTION body starts the first
 // file after a server start. Only that one has a creation time.

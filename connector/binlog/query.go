@@ -1,12 +1,9 @@
 package binlog
 
 import (
-	"errors"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // isBegin recognizes the most common query event without parsing its variables.
@@ -21,70 +18,70 @@ func isBegin(r *Raw) bool {
 }
 
 func (m *Machine) query(r *Raw, start, next uint64) error {
-	if m.state == announced && !m.begun && m.txn.ThreadID == 0 && isBegin(r) {
-		m.state, m.txn.ThreadID = inside, le32(r.Body())
+	if m.at.state == announced && !m.out.begun && m.at.txn.ThreadID == 0 && isBegin(r) {
+		m.at.state, m.at.txn.ThreadID = inside, le32(r.Body())
 		return nil
 	}
 	q, err := ParseQuery(r.Type, r.Body())
 	if err != nil {
 		return err
 	}
-	s, name := classify(m.utf8(&q, q.Statement), q.SQLMode) // multibyte characters may contain ASCII bytes
-	if m.state == between && s != stmtEmpty {
+	s, name := classify(m.statements.utf8(&q, q.Statement), q.SQLMode) // multibyte characters may contain ASCII bytes
+	if m.at.state == between && s != stmtEmpty {
 		m.open(r, announced, start) // MySQL 5.6 and older without GTIDs
 		if m.findSkip(event.GTID{}); m.skip > 0 {
 			return m.querySkipped(r, start, next)
 		}
 	}
-	if m.txn != nil && !m.begun && m.txn.ThreadID == 0 {
-		m.txn.ThreadID = q.ThreadID
+	if m.at.txn != nil && !m.out.begun && m.at.txn.ThreadID == 0 {
+		m.at.txn.ThreadID = q.ThreadID
 	}
-	if m.state == standalone && s != stmtEmpty {
+	if m.at.state == standalone && s != stmtEmpty {
 		return m.standaloneQuery(r, &q, s, start, next)
 	}
 	switch s {
 	case stmtEmpty:
 		return nil
 	case stmtBegin:
-		if m.state != announced {
+		if m.at.state != announced {
 			return malformed("BEGIN inside a transaction")
 		}
-		m.state = inside
+		m.at.state = inside
 		return nil
 	case stmtXAStart:
-		m.state, m.xa.open, m.noSkip = inside, true, true
-		m.xa.id, _ = xaID(q.Statement)
+		m.at.state, m.out.xa.open, m.noSkip = inside, true, true
+		m.out.xa.id, _ = xaID(q.Statement)
 		return nil
 	case stmtXAEnd:
 		return nil
 	case stmtXAPrepare, stmtXACommit, stmtXARollback:
 		return m.xaEnd(r, &q, s, start, next)
 	case stmtCommit:
-		if m.state != inside && m.state != announced {
+		if m.at.state != inside && m.at.state != announced {
 			return malformed("COMMIT outside a transaction")
 		}
 		return m.end(r, 0, start, next)
 	case stmtRollback:
-		if err := m.rollBack(0, start); err != nil {
+		if err := m.out.rollBack(0, start); err != nil {
 			return err
 		}
 		return m.end(r, 0, start, next)
 	case stmtSavepoint, stmtRelease, stmtRollbackTo:
-		return m.savepoint(s, name, start)
+		return m.out.savepoint(s, name, start)
 	case stmtDML:
-		if s, err = m.dml(r, &q, start); err != nil {
+		if s, err = m.statements.dml(r, &q, start, m.out.xa.active()); err != nil {
 			return err
 		}
-		if s == stmtSpared && m.xa.open {
+		if s == stmtSpared && m.out.xa.open {
 			return nil // a reread would not give it an ordinal
 		}
 	case stmtCreateStart:
-		if m.state == announced {
-			m.state = inside
+		if m.at.state == announced {
+			m.at.state = inside
 		}
 		return m.ddl(r, &q, s, start, next)
 	}
-	alone := m.state == announced
+	alone := m.at.state == announced
 	if err := m.ddl(r, &q, s, start, next); err != nil || !alone {
 		return err
 	}
@@ -95,7 +92,7 @@ func (m *Machine) query(r *Raw, start, next uint64) error {
 func (m *Machine) standaloneQuery(r *Raw, q *Query, s statement, start, next uint64) error {
 	if s == stmtDML && !m.opt.Scan {
 		var err error
-		if s, err = m.dml(r, q, start); err != nil {
+		if s, err = m.statements.dml(r, q, start, m.out.xa.active()); err != nil {
 			return err
 		}
 	}
@@ -121,75 +118,37 @@ func verb(text []byte) string {
 	return strings.ToValidUTF8(w[:min(len(w), 32)], "?")
 }
 
-// describe parses the objects that a statement changes.
-func (m *Machine) describe(q *Query, text []byte) *event.Statement {
-	return ddl.Describe(&ddl.Statement{Text: strings.ToValidUTF8(string(text), "\uFFFD"), Schema: string(q.Schema), SQLMode: q.SQLMode}, m.opt.Server)
-}
-
 // ddl emits a statement. Account statements and skipped DML take an ordinal,
 // but their text is withheld.
 func (m *Machine) ddl(r *Raw, q *Query, s statement, start, next uint64) error {
-	if err := m.begin(r); err != nil {
+	if err := m.out.begin(r); err != nil {
 		return err
 	}
-	if err := m.release(false); err != nil {
+	if err := m.out.release(false); err != nil {
 		return err
 	}
-	m.ordinal++
+	m.out.ordinal++
 	var text []byte
 	var about *event.Statement
-	if s != stmtAccount && (s != stmtSpared || m.creates(q)) {
-		applied, err := m.applyDDL(r, q, start, next)
+	if s != stmtAccount && (s != stmtSpared || m.statements.creates(q)) {
+		applied, err := m.statements.applyDDL(r, q, start, next)
 		if err != nil {
 			return err
 		}
 		if s != stmtSpared && !m.opt.Scan {
-			if text = redact(m.utf8(q, q.Statement), q.SQLMode, applied); text != nil {
+			if text = redact(m.statements.utf8(q, q.Statement), q.SQLMode, applied); text != nil {
 				about = applied
 			}
 		}
 	}
-	e := m.alloc.event(len(text))
+	e := m.out.alloc.event(len(text))
 	*e = event.Event{
-		Kind: event.DDL, ServerID: r.ServerID, Ordinal: m.ordinal, Index: m.rows, Time: int64(r.Time)*1e6 + int64(q.Micros),
-		File: m.file, Start: start, Next: next, Txn: m.txn, Stmt: about, Schema: string(q.Schema),
+		Kind: event.DDL, ServerID: r.ServerID, Ordinal: m.out.ordinal, Index: m.out.rows, Time: int64(r.Time)*1e6 + int64(q.Micros),
+		File: m.at.file, Start: start, Next: next, Txn: m.at.txn, Stmt: about, Schema: string(q.Schema),
 	}
 	if text != nil {
-		e.Raw = m.alloc.copy(text)
+		e.Raw = m.out.alloc.copy(text)
 	}
 	e.Size = sizeofEvent + len(e.Raw) + len(e.Schema) + about.Memory()
-	return m.emit(e)
-}
-
-// applyDDL updates the tracked objects and the schema history, and returns
-// what the statement changed.
-func (m *Machine) applyDDL(r *Raw, q *Query, start, next uint64) (*event.Statement, error) {
-	text := m.utf8(q, q.Statement)
-	about := m.describe(q, text)
-	use, err := m.trackTemporary(r, q, about)
-	if err != nil || use == onlyTemporary {
-		return about, err
-	}
-	m.objects.trackTriggers(about)
-	if m.opt.Tables == nil {
-		return about, nil
-	}
-	m.clearTableCache()
-	st := Statement{
-		Text: text, Schema: q.Schema, SQLMode: q.SQLMode, Collation: q.ServerCollation, Connection: q.Connection, Version: m.opt.Server.Version,
-		ServerUUID: m.opt.ServerUUID, File: m.file, Start: start, Next: next, Temporary: use == someTemporary, Error: q.ErrorCode,
-		UsedTemporary: r.Flags&FlagThread != 0 && m.state != inside, Time: r.Time,
-	}
-	if m.txn != nil {
-		st.GTID = m.txn.GTID
-	}
-	err = m.opt.Tables.Changed(&st)
-	var stop *StopError
-	if errors.As(err, &stop) {
-		e := m.stop(errcode.Code(stop.Code), start, stop.What, stop.Remedy)
-		e.Err = stop.Err
-		return nil, e
-	}
-	about.Defined = st.Defined
-	return about, err
+	return m.out.emit(e)
 }

@@ -28,7 +28,7 @@ type rollbackState struct {
 	total      int64                 // row count of the transaction; 0 until it is known
 	possible   bool                  // the transaction has savepoints or statements
 	scanned    bool                  // scanForRollbacks has run
-	recordOnly bool                  // this Machine is the scanner of scanForRollbacks
+	recordOnly bool                  // this is the scanner of scanForRollbacks
 	checked    map[*event.Table]bool // tables known to be transactional
 }
 
@@ -53,8 +53,8 @@ func (s *rollbackState) add(r rowRange) {
 }
 
 // savepoint handles SAVEPOINT and ROLLBACK TO.
-func (m *Machine) savepoint(kind statement, name string, start uint64) error {
-	s := &m.rollback
+func (a *assembler) savepoint(kind statement, name string, start uint64) error {
+	s := &a.rollback
 	at, known := s.savepoints[name]
 	switch {
 	case kind == stmtSavepoint:
@@ -63,36 +63,36 @@ func (m *Machine) savepoint(kind statement, name string, start uint64) error {
 			s.savepoints = map[string]int64{}
 		}
 		if known || len(s.savepoints) < maxSavepoints {
-			s.savepoints[name] = m.rows
+			s.savepoints[name] = a.rows
 		}
 	case kind != stmtRollbackTo:
 	case known:
-		return m.rollBack(at, start)
-	case m.rows > 0:
-		return m.stop(errcode.BinlogRollbackAmbiguous, start, "ROLLBACK TO names an unknown savepoint; "+m.publishedText(), "")
+		return a.rollBack(at, start)
+	case a.rows > 0:
+		return a.at.stop(errcode.BinlogRollbackAmbiguous, start, "ROLLBACK TO names an unknown savepoint; "+a.publishedText(), "")
 	}
 	return nil
 }
 
 // rollBack undoes the open transaction's rows from the given index on.
-func (m *Machine) rollBack(from int64, start uint64) error {
-	s := &m.rollback
-	if r, ok := s.rangeAt(from); from == m.rows || ok && r.to >= m.rows {
+func (a *assembler) rollBack(from int64, start uint64) error {
+	s := &a.rollback
+	if r, ok := s.rangeAt(from); from == a.rows || ok && r.to >= a.rows {
 		return nil
 	}
-	if s.delivered > from && !s.recordOnly || m.xa.spilled || len(s.undone) >= maxSavepoints {
-		return m.stop(errcode.BinlogRollbackTooLarge, start, "ROLLBACK undoes more rows than are buffered; "+m.publishedText(), "")
+	if s.delivered > from && !s.recordOnly || a.xa.spilled || len(s.undone) >= maxSavepoints {
+		return a.at.stop(errcode.BinlogRollbackTooLarge, start, "ROLLBACK undoes more rows than are buffered; "+a.publishedText(), "")
 	}
-	s.add(rowRange{from, m.rows})
+	s.add(rowRange{from, a.rows})
 	if s.recordOnly {
 		return nil
 	}
-	for _, events := range [][]*event.Event{m.buffered, m.xa.held, {m.held}} {
+	for _, events := range [][]*event.Event{a.buffered, a.xa.held, {a.held}} {
 		for _, e := range slices.Backward(events) {
 			if e == nil || e.Index < from {
 				break
 			}
-			if err := m.discardRows(e); err != nil {
+			if err := a.discardRows(e); err != nil {
 				return err
 			}
 		}
@@ -101,21 +101,21 @@ func (m *Machine) rollBack(from int64, start uint64) error {
 }
 
 // discardRows removes the content of a rolled-back rows event.
-func (m *Machine) discardRows(e *event.Event) error {
+func (a *assembler) discardRows(e *event.Event) error {
 	t := e.Table
 	if t == nil {
 		return nil
 	}
-	if !m.rollback.checked[t] {
-		ok, err := m.transactional(t.Schema, t.Name)
+	if !a.rollback.checked[t] {
+		ok, err := a.opt.transactional(t.Schema, t.Name)
 		if err != nil {
 			return err
 		}
 		if !ok {
-			return m.stopTable(errcode.BinlogRollbackAmbiguous, e.Start, &definition{schema: t.Schema, name: t.Name},
-				"ROLLBACK covers rows of a table that is not known to be transactional; "+m.publishedText(), "", nil)
+			return a.at.stopTable(errcode.BinlogRollbackAmbiguous, e.Start, &definition{schema: t.Schema, name: t.Name},
+				"ROLLBACK covers rows of a table that is not known to be transactional; "+a.publishedText(), "", nil)
 		}
-		putBounded(&m.rollback.checked, t, true)
+		putBounded(&a.rollback.checked, t, true)
 	}
 	e.Table, e.Raw, e.Images, e.Partial, e.Stmt = nil, nil, event.Images{}, false, changesNothing
 	return nil
@@ -125,31 +125,20 @@ func (m *Machine) discardRows(e *event.Event) error {
 // snapshot reread its chunk.
 var changesNothing = &event.Statement{Whole: true, Changes: []event.Change{{Action: event.ActionAlter, Object: event.ObjectTemporary}}}
 
-// transactional reports whether a table is known to use a transactional engine.
-func (m *Machine) transactional(schema, table string) (bool, error) {
-	engines, ok := m.opt.Tables.(interface {
-		Transactional(schema, table string) (bool, error)
-	})
-	if !ok {
-		return false, nil
-	}
-	return engines.Transactional(schema, table)
-}
-
-func (m *Machine) publishedText() string {
-	if m.streaming {
+func (a *assembler) publishedText() string {
+	if a.streaming {
 		return "the transaction is partly published"
 	}
 	return "none of the transaction is published"
 }
 
 // deliver passes an event to Options.Emit, without its rows if they are undone.
-func (m *Machine) deliver(e *event.Event) error {
-	s := &m.rollback
+func (a *assembler) deliver(e *event.Event) error {
+	s := &a.rollback
 	end := e.Index + int64(e.Rows)
 	if len(s.undone) > 0 && e.Table != nil {
 		if _, undone := s.rangeAt(e.Index); undone {
-			if err := m.discardRows(e); err != nil {
+			if err := a.discardRows(e); err != nil {
 				return err
 			}
 		} else if s.undone[len(s.undone)-1] == (rowRange{end, s.total}) {
@@ -159,19 +148,19 @@ func (m *Machine) deliver(e *event.Event) error {
 	if e.Table != nil {
 		s.delivered = end
 	}
-	return m.opt.Emit(e)
+	return a.opt.Emit(e)
 }
 
 // scanForRollbacks reads the open transaction to its end through Options.Reread,
 // to find the undone rows before they are streamed. It runs only for a
 // transaction that exceeds the buffer and shows that it may contain a rollback.
-func (m *Machine) scanForRollbacks() error {
-	s := &m.rollback
-	if !s.possible || s.scanned || s.total > 0 || m.rows == 0 || m.xa.rereading || m.opt.Reread == nil {
+func (a *assembler) scanForRollbacks() error {
+	s := &a.rollback
+	if !s.possible || s.scanned || s.total > 0 || a.rows == 0 || a.xa.rereading || a.opt.Reread == nil {
 		return nil
 	}
 	s.scanned = true
-	opt := m.opt
+	opt := *a.opt
 	opt.Emit, opt.Reread = func(*event.Event) error { return nil }, nil
 	opt.Cascades = nil
 	if opt.Unread != nil {
@@ -179,24 +168,24 @@ func (m *Machine) scanForRollbacks() error {
 	}
 	scanner := NewMachine(opt)
 	defer scanner.Close()
-	scanner.file, scanner.txn, scanner.state, scanner.streaming = m.file, m.txn, inside, true
-	scanner.xa.rereading, scanner.rollback.recordOnly = true, true
-	_, err := m.opt.Reread(&Prepared{File: m.txn.File, Start: m.txn.Start}, func(r *Raw) (bool, error) {
+	scanner.at.file, scanner.at.txn, scanner.at.state, scanner.out.streaming = a.at.file, a.at.txn, inside, true
+	scanner.out.xa.rereading, scanner.out.rollback.recordOnly = true, true
+	_, err := a.opt.Reread(&Prepared{File: a.at.txn.File, Start: a.at.txn.Start}, func(r *Raw) (bool, error) {
 		switch r.Type {
 		case TypeRotate, TypeFormatDescription, TypeGTID, TypeAnonymousGTID, TypeGTIDTagged, TypeMariaGTID:
-			return scanner.rows > 0, nil // after rows, these mean that the transaction has no end
+			return scanner.out.rows > 0, nil // after rows, these mean that the transaction has no end
 		}
-		err := scanner.step(r, m.txn.Start, m.txn.Start)
-		return scanner.xa.done, err
+		err := scanner.step(r, a.at.txn.Start, a.at.txn.Start)
+		return scanner.out.xa.done, err
 	})
-	if err != nil || !scanner.xa.done {
+	if err != nil || !scanner.out.xa.done {
 		return err
 	}
-	if undone := scanner.rollback.undone; len(undone) > 0 {
+	if undone := scanner.out.rollback.undone; len(undone) > 0 {
 		if undone[0].from < s.delivered {
-			return m.stop(errcode.BinlogRollbackTooLarge, m.txn.Start, "ROLLBACK undoes more rows than are buffered; "+m.publishedText(), "")
+			return a.at.stop(errcode.BinlogRollbackTooLarge, a.at.txn.Start, "ROLLBACK undoes more rows than are buffered; "+a.publishedText(), "")
 		}
-		s.undone, s.total = undone, scanner.rows
+		s.undone, s.total = undone, scanner.out.rows
 	}
 	return nil
 }

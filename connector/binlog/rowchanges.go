@@ -5,39 +5,44 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-func (m *Machine) rowsEvent(r *Raw, start, next uint64) error {
+// rowsReader checks and copies rows events, and reports the cascades that they cause.
+type rowsReader struct {
+	opt    *Options
+	at     *location
+	tables *tableCache
+	out    *assembler
+
+	scanner event.Scanner // of a parent's updates
+	parent  event.Event   // what scanner reads
+}
+
+func (rr *rowsReader) read(r *Raw, start, next uint64) error {
 	h, err := ParseRowsHead(r.Type, r.Body())
 	if err != nil {
 		return err
 	}
-	var ref *tableRef
-	for i := range m.tables {
-		if m.tables[i].id == h.TableID {
-			ref = &m.tables[i]
-			break
-		}
-	}
+	ref := rr.tables.find(h.TableID)
 	if ref == nil {
 		if h.TableID == noTable {
 			return nil
 		}
 		return malformed("rows event of table id %d, which no table map names", h.TableID)
 	}
-	if h.Op != event.Insert && !h.NoForeignKeyChecks && (!h.logsCascades || m.opt.Server.MariaDB) {
-		if err := m.reportCascades(r, &h, ref.def); err != nil {
+	if h.Op != event.Insert && !h.NoForeignKeyChecks && (!h.logsCascades || rr.opt.Server.MariaDB) {
+		if err := rr.reportCascades(r, &h, ref.def); err != nil {
 			return err
 		}
 	}
 	if ref.table == nil {
 		return nil // not captured: skipped unread
 	}
-	if m.state != inside {
-		if m.state == between {
+	if rr.at.state != inside {
+		if rr.at.state == between {
 			return malformed("rows event outside a transaction")
 		}
-		m.state = inside
+		rr.at.state = inside
 	}
-	columns, im, raw, err := h.Images(m.limit(r.Type))
+	columns, im, raw, err := h.Images(rr.opt.limit(r.Type))
 	if err != nil {
 		return err
 	}
@@ -57,12 +62,12 @@ func (m *Machine) rowsEvent(r *Raw, start, next uint64) error {
 		return nil
 	}
 	if ref.def.unread != nil {
-		return m.passRows(r, &h, ref.def, n, start, next)
+		return rr.passRows(r, &h, ref.def, n, start, next)
 	}
 	table := ref.table.Shown()
 	if table != ref.table {
 		if h.Partial {
-			return m.stopTable(errcode.BinlogPartialJSON, start, ref.def, "cannot decode a partial JSON update in a table with hidden columns",
+			return rr.at.stopTable(errcode.BinlogPartialJSON, start, ref.def, "cannot decode a partial JSON update in a table with hidden columns",
 				"SET GLOBAL binlog_row_value_options='' on the source", nil)
 		}
 		if im, raw, err = ref.table.Strip(h.Op, im, raw); err != nil {
@@ -71,71 +76,50 @@ func (m *Machine) rowsEvent(r *Raw, start, next uint64) error {
 		h.compressed = true // already copied
 	}
 	e := event.Event{
-		Kind: event.Rows, Partial: h.Partial, ServerID: r.ServerID, Time: int64(r.Time) * 1e6, File: m.file, Start: start, Next: next, Table: table,
+		Kind: event.Rows, Partial: h.Partial, ServerID: r.ServerID, Time: int64(r.Time) * 1e6, File: rr.at.file, Start: start, Next: next, Table: table,
 	}
 	if table.RowEnd == 0 {
 		e.Op, e.Rows = h.Op, uint32(n)
-		e.Raw, e.Images = m.copyImages(r, h.compressed, im, raw)
-		return m.addRows(r, &e)
+		e.Raw, e.Images = rr.copyImages(r, h.compressed, im, raw)
+		return rr.out.addRows(r, &e)
 	}
 	e.Op, e.Rows, e.Raw, e.Images = h.Op, uint32(n), raw, im
-	return m.versionedRows(r, ref.def, e)
+	return rr.versionedRows(r, ref.def, e)
 }
 
 // versionedRows emits the changes to the current rows of a system-versioned table.
-func (m *Machine) versionedRows(r *Raw, d *definition, e event.Event) error {
+func (rr *rowsReader) versionedRows(r *Raw, d *definition, e event.Event) error {
 	n := int(e.Rows)
 	runs, err := event.Live(e.Table, e.Op, e.Images, n, e.Raw)
 	if err != nil {
-		return m.stopTable(errcode.BinlogRowImage, e.Start, d, "cannot identify the current rows of a table WITH SYSTEM VERSIONING",
+		return rr.at.stopTable(errcode.BinlogRowImage, e.Start, d, "cannot identify the current rows of a table WITH SYSTEM VERSIONING",
 			"SET GLOBAL binlog_row_image = FULL on the source", err)
 	}
 	for i := range runs {
 		e.Op, e.Rows, e.Raw = runs[i].Op, uint32(runs[i].Rows), runs[i].Raw
-		e.Images = event.Images{Before: m.copyBytes(runs[i].Images.Before), After: m.copyBytes(runs[i].Images.After)}
+		e.Images = event.Images{Before: rr.copyBytes(runs[i].Images.Before), After: rr.copyBytes(runs[i].Images.After)}
 		if len(runs) == 1 && runs[i].Rows == n {
-			e.Raw = m.copyBytes(e.Raw) // it may be the event's own memory
+			e.Raw = rr.copyBytes(e.Raw) // it may be the event's own memory
 		}
-		if err := m.addRows(r, &e); err != nil {
+		if err := rr.out.addRows(r, &e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// addRows assigns ordinals to a rows event and holds it until the next event.
-func (m *Machine) addRows(r *Raw, rows *event.Event) error {
-	if err := m.begin(r); err != nil {
-		return err
-	}
-	if err := m.release(false); err != nil {
-		return err
-	}
-	e := m.alloc.event(len(rows.Raw))
-	*e = *rows
-	e.Ordinal, e.Index, e.Txn = m.ordinal+1, m.rows, m.txn
-	e.Size = sizeofEvent + len(e.Raw) + len(e.Images.Before) + len(e.Images.After)
-	m.ordinal += int64(e.Rows)
-	m.rows += int64(e.Rows)
-	m.held = e
-	return nil
-}
-
-// limit returns the size limit for decompressing an event.
-func (m *Machine) limit(t EventType) sizeLimit { return sizeLimit{m.opt.MaxEvent, m.opt.OnLarge, t} }
-
 // copyImages returns the row images and bitmaps in memory that is never reused.
-func (m *Machine) copyImages(r *Raw, inflated bool, im event.Images, raw []byte) ([]byte, event.Images) {
+func (rr *rowsReader) copyImages(r *Raw, inflated bool, im event.Images, raw []byte) ([]byte, event.Images) {
 	if r.Owned && !inflated {
 		return raw, im
 	}
 	if inflated {
-		return raw, event.Images{Before: m.copyBytes(im.Before), After: m.copyBytes(im.After)}
+		return raw, event.Images{Before: rr.copyBytes(im.Before), After: rr.copyBytes(im.After)}
 	}
 	// Bitmaps and images are adjacent, so one copy covers both.
 	b, a := len(im.Before), len(im.After)
 	from := len(r.Data) - len(raw) - b - a
-	c := m.alloc.copy(r.Data[from:])
+	c := rr.out.alloc.copy(r.Data[from:])
 	var own event.Images
 	if b > 0 {
 		own.Before = c[:b:b]
@@ -146,9 +130,9 @@ func (m *Machine) copyImages(r *Raw, inflated bool, im event.Images, raw []byte)
 	return c[b+a:], own
 }
 
-func (m *Machine) copyBytes(b []byte) []byte {
+func (rr *rowsReader) copyBytes(b []byte) []byte {
 	if b == nil {
 		return nil
 	}
-	return m.alloc.copy(b)
+	return rr.out.alloc.copy(b)
 }

@@ -147,20 +147,20 @@ func (s *script) line(line string) {
 		at := s.b.pos
 		s.feed(TypeHeartbeat, 0, []byte(args[0]))
 		s.b.pos = at
-		fmt.Fprintf(&s.out, "position %s:%d\n", s.m.file, s.m.pos)
+		fmt.Fprintf(&s.out, "position %s:%d\n", s.m.at.file, s.m.at.pos)
 	case "heartbeat2":
 		at := s.b.pos
 		p := append([]byte{1, byte(len(args[0]))}, args[0]...)
 		p = append(p, 2, 9, 0xfe)
 		s.feed(TypeHeartbeatV2, 0, append(binary.LittleEndian.AppendUint64(p, num(1)), 0))
 		s.b.pos = at
-		fmt.Fprintf(&s.out, "position %s:%d\n", s.m.file, s.m.pos)
+		fmt.Fprintf(&s.out, "position %s:%d\n", s.m.at.file, s.m.at.pos)
 	case "position":
-		fmt.Fprintf(&s.out, "position %s:%d open=%v\n", s.m.file, s.m.pos, s.m.Open())
+		fmt.Fprintf(&s.out, "position %s:%d open=%v\n", s.m.at.file, s.m.at.pos, s.m.Open())
 	case "skip":
 		s.b.pos += num(0)
 	case "behind": // file, offset
-		s.m.opt.Position.File, s.m.opt.Position.Offset, s.m.pastStart = args[0], num(1), false
+		s.m.opt.Position.File, s.m.opt.Position.Offset, s.m.at.pastStart = args[0], num(1), false
 	case "nologpos":
 		s.b.noLogPos = args[0] == "on"
 	case "passover": // GTID number, ordinals

@@ -209,7 +209,7 @@ func TestWithheldI5(t *testing.T) {
 		m.opt.Emit = func(x *event.Event) error { e = x; return nil }
 		q := &Query{Statement: []byte(sql), Schema: []byte("d")}
 		s, _ := classify(q.Statement, 0)
-		m.txn, m.begun, m.streaming = &event.Txn{}, true, true
+		m.at.txn, m.out.begun, m.out.streaming = &event.Txn{}, true, true
 		if err := m.ddl(&Raw{}, q, s, 4, 5); err != nil {
 			t.Fatal(err)
 		}
@@ -234,8 +234,8 @@ func TestVersionI5(t *testing.T) {
 
 // redacted returns the text and description with which a statement is published.
 func redacted(m *Machine, q *Query) ([]byte, *event.Statement) {
-	text := m.utf8(q, q.Statement)
-	about := m.describe(q, text)
+	text := m.statements.utf8(q, q.Statement)
+	about := m.statements.describe(q, text)
 	if text = redact(text, q.SQLMode, about); text == nil {
 		return nil, nil
 	}

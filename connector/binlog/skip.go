@@ -20,21 +20,21 @@ func (m *Machine) findSkip(g event.GTID) {
 		m.skip = m.opt.Skip(g)
 	}
 	if m.opt.SkipAt != nil && m.skip == 0 {
-		m.skip = m.opt.SkipAt(event.TxnID{ServerUUID: m.txn.ServerUUID, File: m.txn.File, Start: m.txn.Start})
+		m.skip = m.opt.SkipAt(event.TxnID{ServerUUID: m.at.txn.ServerUUID, File: m.at.txn.File, Start: m.at.txn.Start})
 	}
 }
 
 // skippable reports whether a skip would get past the open transaction.
-func (m *Machine) skippable() bool { return m.txn != nil && m.skip == 0 && !m.noSkip && !m.opt.Scan }
+func (m *Machine) skippable() bool { return m.at.txn != nil && m.skip == 0 && !m.noSkip && !m.opt.Scan }
 
 // skipLoneEvent treats an unreadable event outside a transaction, such as an
 // incident on MariaDB, as a transaction of its own, so that it can be skipped.
 func (m *Machine) skipLoneEvent(r *Raw, start, next uint64) (skipped bool, err error) {
-	if m.state != between {
+	if m.at.state != between {
 		return false, nil
 	}
 	// It has no GTID, so a stream that starts right after it by GTID repeats it.
-	if from := &m.opt.Position; from.ServerUUID == m.opt.ServerUUID && from.File == m.file && next <= from.Offset {
+	if from := &m.opt.Position; from.ServerUUID == m.opt.ServerUUID && from.File == m.at.file && next <= from.Offset {
 		return true, nil
 	}
 	m.open(r, announced, start)
@@ -65,12 +65,12 @@ func (m *Machine) querySkipped(r *Raw, start, next uint64) error {
 	if err != nil {
 		return err
 	}
-	s, _ := classify(m.utf8(&q, q.Statement), q.SQLMode)
+	s, _ := classify(m.statements.utf8(&q, q.Statement), q.SQLMode)
 	switch s {
 	case stmtEmpty, stmtSavepoint, stmtRelease, stmtRollbackTo:
 		return nil
 	case stmtBegin, stmtCreateStart:
-		m.state = inside
+		m.at.state = inside
 		if s == stmtBegin {
 			return nil
 		}
@@ -81,19 +81,19 @@ func (m *Machine) querySkipped(r *Raw, start, next uint64) error {
 	}
 	// A two-phase ALTER takes effect where its commit logs the statement again.
 	pending := m.alter&(mariaExtraStartAlter|mariaExtraRollbackAlter) != 0
-	if !pending && !s.control() && s != stmtAccount && (s != stmtDML || m.creates(&q)) {
-		if _, err := m.applyDDL(r, &q, start, next); err != nil { // the schema history needs it even if it is not published
+	if !pending && !s.control() && s != stmtAccount && (s != stmtDML || m.statements.creates(&q)) {
+		if _, err := m.statements.applyDDL(r, &q, start, next); err != nil { // the schema history needs it even if it is not published
 			return err
 		}
 	}
-	if m.state == inside {
+	if m.at.state == inside {
 		return nil
 	}
 	return m.endSkipped(r, start, next)
 }
 
 func (m *Machine) unskippable(start uint64) error {
-	return m.stop(errcode.BinlogXASkip, start, "cannot skip a part of an XA transaction: its rows and its commit are logged separately", "")
+	return m.at.stop(errcode.BinlogXASkip, start, "cannot skip a part of an XA transaction: its rows and its commit are logged separately", "")
 }
 
 // endSkipped emits the transaction.
@@ -103,23 +103,23 @@ func (m *Machine) endSkipped(r *Raw, start, next uint64) error {
 	if m.opt.Skipped != nil {
 		m.opt.Skipped(m.skipped, n)
 	}
-	if err := m.begin(r); err != nil {
+	if err := m.out.begin(r); err != nil {
 		return err
 	}
 	for left := n - 1; left > 0; {
 		rows := min(left, math.MaxInt32)
-		e := m.alloc.event(0)
+		e := m.out.alloc.event(0)
 		*e = event.Event{
-			Kind: event.Rows, Op: event.Insert, ServerID: r.ServerID, Rows: uint32(rows), Ordinal: m.ordinal + 1, Index: m.rows, Time: int64(r.Time) * 1e6,
-			File: m.file, Start: start, Next: next, Txn: m.txn, Size: sizeofEvent,
+			Kind: event.Rows, Op: event.Insert, ServerID: r.ServerID, Rows: uint32(rows), Ordinal: m.out.ordinal + 1, Index: m.out.rows, Time: int64(r.Time) * 1e6,
+			File: m.at.file, Start: start, Next: next, Txn: m.at.txn, Size: sizeofEvent,
 		}
-		m.ordinal += rows
-		m.rows += rows
+		m.out.ordinal += rows
+		m.out.rows += rows
 		left -= rows
-		if err := m.release(false); err != nil {
+		if err := m.out.release(false); err != nil {
 			return err
 		}
-		m.held = e
+		m.out.held = e
 	}
 	return m.end(r, 0, start, next)
 }

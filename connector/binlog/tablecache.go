@@ -9,6 +9,18 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
+// tableCache resolves TABLE_MAP events, and keeps what is known about tables until
+// the next DDL statement.
+type tableCache struct {
+	opt *Options
+	at  *location
+
+	defs     map[string]*definition
+	defSize  int                 // bytes of defs
+	indirect map[event.Name]bool // cached results of Options.WritesIndirectly
+	refs     []tableRef          // of the open transaction
+}
+
 // tableRef binds a table ID to a table until the transaction ends.
 type tableRef struct {
 	id    uint64
@@ -29,57 +41,57 @@ type definition struct {
 // maxDefinitions bounds the bytes of cached table definitions.
 const maxDefinitions = 32 << 20
 
-func (m *Machine) tableMap(r *Raw, start uint64) error {
+func (c *tableCache) tableMap(r *Raw, start uint64) error {
 	t, err := ParseTableMap(r.Body())
 	if err != nil {
 		return err
 	}
-	if tables, ok := m.opt.Tables.(interface{ Outdated() (bool, error) }); ok {
+	if tables, ok := c.opt.Tables.(interface{ Outdated() (bool, error) }); ok {
 		outdated, err := tables.Outdated()
 		if err != nil {
 			return err
 		}
 		if outdated {
-			m.clearTableCache()
+			c.clear()
 		}
 	}
-	d, ok := m.defs[string(t.Definition)]
-	if (!ok || d.id != t.ID) && m.opt.Reopened != nil && m.opt.Match(string(t.Schema), string(t.Table)) {
-		if err := m.opt.Reopened(); err != nil {
+	d, ok := c.defs[string(t.Definition)]
+	if (!ok || d.id != t.ID) && c.opt.Reopened != nil && c.opt.Match(string(t.Schema), string(t.Table)) {
+		if err := c.opt.Reopened(); err != nil {
 			return err
 		}
 	}
 	if !ok {
 		first := t // escapes, unlike t
-		if d, err = m.define(&first, start); err != nil {
+		if d, err = c.define(&first, start); err != nil {
 			return err
 		}
 	}
 	d.id = t.ID
-	for i := range m.tables {
-		if m.tables[i].id == t.ID {
-			m.tables[i] = tableRef{t.ID, d.table, d}
+	for i := range c.refs {
+		if c.refs[i].id == t.ID {
+			c.refs[i] = tableRef{t.ID, d.table, d}
 			return nil
 		}
 	}
-	m.tables = append(m.tables, tableRef{t.ID, d.table, d})
+	c.refs = append(c.refs, tableRef{t.ID, d.table, d})
 	return nil
 }
 
-func (m *Machine) define(t *TableMap, start uint64) (*definition, error) {
+func (c *tableCache) define(t *TableMap, start uint64) (*definition, error) {
 	d := &definition{schema: string(t.Schema), name: string(t.Table)}
-	if m.opt.Match(d.schema, d.name) {
-		t.Version = m.opt.Server.Version
-		table, unread, err := m.table(t)
+	if c.opt.Match(d.schema, d.name) {
+		t.Version = c.opt.Server.Version
+		table, unread, err := c.table(t)
 		if err != nil {
 			var stop *StopError
 			switch {
 			case errors.As(err, &stop):
 				remedy := stop.Remedy
-				if stop.OfTable && (m.opt.Unread == nil || m.opt.Unread.Decide == nil) && countable(t) != nil {
+				if stop.OfTable && (c.opt.Unread == nil || c.opt.Unread.Decide == nil) && countable(t) != nil {
 					remedy += "; to skip and count such rows, set on_table_error: skip"
 				}
-				located := m.stopTable(errcode.Code(stop.Code), start, d, stop.What, remedy, stop.Err)
+				located := c.at.stopTable(errcode.Code(stop.Code), start, d, stop.What, remedy, stop.Err)
 				located.OfTable = stop.OfTable
 				return nil, located
 			case errors.Is(err, ErrMalformed):
@@ -90,24 +102,53 @@ func (m *Machine) define(t *TableMap, start uint64) (*definition, error) {
 		d.table, d.unread = table, unread
 	}
 	size := len(t.Definition) + len(d.schema) + len(d.name) + 256
-	if m.opt.Cascades != nil {
+	if c.opt.Cascades != nil {
 		d.tableMap = &TableMap{rest: bytes.Clone(t.rest)}
 		size += len(t.rest)
 	}
 	if d.table != nil {
 		size += d.table.Memory()
 	}
-	if m.defSize+size > maxDefinitions {
-		m.clearTableCache()
+	if c.defSize+size > maxDefinitions {
+		c.clear()
 	}
-	m.defs[string(t.Definition)] = d
-	m.defSize += size
+	c.defs[string(t.Definition)] = d
+	c.defSize += size
 	return d, nil
 }
 
-// clearTableCache clears everything cached about tables.
-func (m *Machine) clearTableCache() {
-	clear(m.defs)
-	clear(m.indirect)
-	m.defSize = 0
+// clear forgets everything cached about tables.
+func (c *tableCache) clear() {
+	clear(c.defs)
+	clear(c.indirect)
+	c.defSize = 0
+}
+
+// find returns nil if the open transaction has not mapped the ID.
+func (c *tableCache) find(id uint64) *tableRef {
+	for i := range c.refs {
+		if c.refs[i].id == id {
+			return &c.refs[i]
+		}
+	}
+	return nil
+}
+
+// endTransaction forgets the table IDs.
+func (c *tableCache) endTransaction() {
+	clear(c.refs)
+	c.refs = c.refs[:0]
+}
+
+// writesIndirectly caches Options.WritesIndirectly.
+func (c *tableCache) writesIndirectly(table event.Name) (bool, error) {
+	indirect, cached := c.indirect[table]
+	if cached || c.opt.WritesIndirectly == nil {
+		return indirect, nil
+	}
+	indirect, err := c.opt.WritesIndirectly(table.Schema, table.Name)
+	if err == nil {
+		putBounded(&c.indirect, table, indirect)
+	}
+	return indirect, err
 }

@@ -29,23 +29,23 @@ const (
 )
 
 // isTemporary reports whether name means a temporary table in statement q.
-func (m *Machine) isTemporary(r *Raw, q *Query, name event.Name) (bool, error) {
+func (sr *statementReader) isTemporary(r *Raw, q *Query, name event.Name) (bool, error) {
 	if r.Flags&FlagThread == 0 {
 		return false, nil
 	}
 	key := temporaryTable{r.ServerID, q.ThreadID, name}
-	if !m.objects.temporary[key] && m.matchSchema(name.Schema) {
-		if err := m.recoverObjects(); err != nil {
+	if !sr.objects.temporary[key] && sr.opt.matchSchema(name.Schema) {
+		if err := sr.recoverObjects(); err != nil {
 			return false, err
 		}
 	}
-	return m.objects.temporary[key], nil
+	return sr.objects.temporary[key], nil
 }
 
 // trackTemporary records the temporary tables that a statement creates, renames
 // or drops, and marks its changes to them as event.ObjectTemporary.
-func (m *Machine) trackTemporary(r *Raw, q *Query, about *event.Statement) (temporaryUse, error) {
-	if !m.opt.Server.MariaDB && verb(q.Statement) == "RENAME" {
+func (sr *statementReader) trackTemporary(r *Raw, q *Query, about *event.Statement) (temporaryUse, error) {
+	if !sr.opt.Server.MariaDB && verb(q.Statement) == "RENAME" {
 		return noTemporary, nil // MySQL's RENAME TABLE ignores temporary tables
 	}
 	key := func(name event.Name) temporaryTable { return temporaryTable{r.ServerID, q.ThreadID, name} }
@@ -56,24 +56,24 @@ func (m *Machine) trackTemporary(r *Raw, q *Query, about *event.Statement) (temp
 		subject := cmp.Or(c.Old, c.Like, name)
 		switch {
 		case c.Object == event.ObjectTemporary && c.Action == event.ActionCreate:
-			putBounded(&m.objects.temporary, key(name), true)
+			putBounded(&sr.objects.temporary, key(name), true)
 			continue
 		case c.Object == event.ObjectTemporary:
-			delete(m.objects.temporary, key(name))
+			delete(sr.objects.temporary, key(name))
 			continue
 		case c.Object != event.ObjectTable,
 			c.Action == event.ActionDrop, // the server adds TEMPORARY where it applies
 			c.Action == event.ActionCreate && c.Like == event.Name{}:
 			continue
 		}
-		temporary, err := m.isTemporary(r, q, subject)
+		temporary, err := sr.isTemporary(r, q, subject)
 		if err != nil {
 			return use, err
 		}
 		// MariaDB renames temporary tables without setting FlagThread.
-		if c.Action == event.ActionRename && m.objects.temporary[key(subject)] {
-			delete(m.objects.temporary, key(subject))
-			putBounded(&m.objects.temporary, key(name), true)
+		if c.Action == event.ActionRename && sr.objects.temporary[key(subject)] {
+			delete(sr.objects.temporary, key(subject))
+			putBounded(&sr.objects.temporary, key(name), true)
 			use = someTemporary
 		}
 		if temporary {

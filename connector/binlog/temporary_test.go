@@ -28,7 +28,7 @@ func TestPassedCreationsI6(t *testing.T) {
 					Tables: f, Server: ddl.Server{MariaDB: true, Version: 110800}, Match: func(string, string) bool { return captured }, Passed: func(*Passed) {},
 					Emit: func(*event.Event) error { return nil },
 				})
-				m.txn, m.begun, m.state = &event.Txn{}, true, inside
+				m.at.txn, m.out.begun, m.at.state = &event.Txn{}, true, inside
 				if skipped {
 					m.skip = 1
 				}
@@ -64,7 +64,7 @@ func TestOnlyTheCreatingSessionSeesATemporaryTable(t *testing.T) {
 			m := NewMachine(Options{Tables: history, Server: ddl.Server{MariaDB: true}})
 			apply := func(sql string, flags uint16, server, thread uint32) *event.Statement {
 				history.reports = 0
-				about, err := m.applyDDL(&Raw{Header: Header{Flags: flags, ServerID: server}}, &Query{ThreadID: thread, Statement: []byte(sql), Schema: []byte("d")}, 4, 5)
+				about, err := m.statements.applyDDL(&Raw{Header: Header{Flags: flags, ServerID: server}}, &Query{ThreadID: thread, Statement: []byte(sql), Schema: []byte("d")}, 4, 5)
 				if err != nil {
 					t.Fatal(err)
 				}

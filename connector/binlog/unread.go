@@ -32,10 +32,10 @@ type Unread struct {
 }
 
 // table asks Options.Tables for a table. One whose rows are skipped comes with the reason.
-func (m *Machine) table(t *TableMap) (*event.Table, *StopError, error) {
-	o := m.opt.Unread
+func (c *tableCache) table(t *TableMap) (*event.Table, *StopError, error) {
+	o := c.opt.Unread
 	if o == nil {
-		table, err := m.opt.Tables.Table(t)
+		table, err := c.opt.Tables.Table(t)
 		return table, nil, err
 	}
 	why, err := o.Decided(t)
@@ -48,7 +48,7 @@ func (m *Machine) table(t *TableMap) (*event.Table, *StopError, error) {
 		}
 		return nil, nil, why
 	}
-	table, err := m.opt.Tables.Table(t)
+	table, err := c.opt.Tables.Table(t)
 	if err == nil || o.Decide == nil || !errors.As(err, &why) || !why.OfTable {
 		return table, nil, err
 	}
@@ -92,14 +92,14 @@ func countable(t *TableMap) *event.Table {
 }
 
 // passRows emits a rows event that only counts.
-func (m *Machine) passRows(r *Raw, h *RowsHead, d *definition, n int, start, next uint64) error {
-	u := Unread{Schema: d.schema, Table: d.name, Rows: n, File: m.file, Start: start, Why: d.unread}
-	if m.txn != nil {
-		u.GTID = m.txn.GTID
+func (rr *rowsReader) passRows(r *Raw, h *RowsHead, d *definition, n int, start, next uint64) error {
+	u := Unread{Schema: d.schema, Table: d.name, Rows: n, File: rr.at.file, Start: start, Why: d.unread}
+	if rr.at.txn != nil {
+		u.GTID = rr.at.txn.GTID
 	}
-	m.opt.Unread.Tell(&u)
+	rr.opt.Unread.Tell(&u)
 	about := &event.Statement{Whole: true, Changes: []event.Change{{Action: event.ActionAlter, Object: event.ObjectTable, Schema: d.schema, Name: d.name}}}
-	return m.addRows(r, &event.Event{
-		Kind: event.Rows, Op: h.Op, Rows: uint32(n), ServerID: r.ServerID, Time: int64(r.Time) * 1e6, File: m.file, Start: start, Next: next, Stmt: about,
+	return rr.out.addRows(r, &event.Event{
+		Kind: event.Rows, Op: h.Op, Rows: uint32(n), ServerID: r.ServerID, Time: int64(r.Time) * 1e6, File: rr.at.file, Start: start, Next: next, Stmt: about,
 	})
 }

@@ -60,6 +60,9 @@ type prepared struct {
 	cascades heldCascades
 }
 
+// active reports whether the events belong to an XA transaction or are being reread.
+func (x *xaState) active() bool { return x.open || x.rereading }
+
 // close forgets the open transaction.
 func (x *xaState) close() {
 	x.open, x.id, x.held, x.size, x.spilled = false, "", nil, 0, false
@@ -67,12 +70,12 @@ func (x *xaState) close() {
 }
 
 // hold keeps an event of the open XA transaction.
-func (m *Machine) hold(e *event.Event) {
-	x := &m.xa
+func (a *assembler) hold(e *event.Event) {
+	x := &a.xa
 	if x.spilled {
 		return
 	}
-	if x.kept+x.size+e.Size > cmp.Or(m.opt.HeldXA, defaultHeldXA) {
+	if x.kept+x.size+e.Size > cmp.Or(a.opt.HeldXA, defaultHeldXA) {
 		x.spilled, x.held, x.size = true, nil, 0
 		return
 	}
@@ -81,28 +84,28 @@ func (m *Machine) hold(e *event.Event) {
 }
 
 // undo takes back what the open transaction has counted.
-func (m *Machine) undo() {
-	m.ordinal, m.rows, m.begun, m.held = m.base, 0, false, nil
-	m.rollback.reset()
-	m.xa.close()
+func (a *assembler) undo() {
+	a.ordinal, a.rows, a.begun, a.held = a.base, 0, false, nil
+	a.rollback.reset()
+	a.xa.close()
 }
 
 // onePhase emits what was held of an XA transaction that has committed in one phase.
 func (m *Machine) onePhase(r *Raw, start, next uint64) error {
-	if err := m.release(true); err != nil {
+	if err := m.out.release(true); err != nil {
 		return err
 	}
-	if m.xa.spilled {
-		p := &Prepared{File: m.txn.File, Start: m.txn.Start, BeforeFile: m.file, Before: next}
-		m.undo()
+	if m.out.xa.spilled {
+		p := &Prepared{File: m.at.txn.File, Start: m.at.txn.Start, BeforeFile: m.at.file, Before: next}
+		m.out.undo()
 		return m.reread(p, r, start, next)
 	}
-	m.xa.cascades.report(m.opt.Drift)
-	held := m.xa.held
-	m.rollback.total = m.rows
-	m.xa.close()
+	m.out.xa.cascades.report(m.opt.Drift)
+	held := m.out.xa.held
+	m.out.rollback.total = m.out.rows
+	m.out.xa.close()
 	for _, e := range held {
-		if err := m.deliver(e); err != nil {
+		if err := m.out.deliver(e); err != nil {
 			return err
 		}
 	}
@@ -115,14 +118,14 @@ func (m *Machine) xaPrepare(r *Raw, start, next uint64) error {
 	if err != nil {
 		return err
 	}
-	if m.state != inside {
+	if m.at.state != inside {
 		return malformed("XA prepare event outside a transaction")
 	}
 	if x.OnePhase {
 		return m.end(r, 0, start, next)
 	}
-	if sameXID(m.xa.id, x.XID) {
-		x.XID = m.xa.id
+	if sameXID(m.out.xa.id, x.XID) {
+		x.XID = m.out.xa.id
 	}
 	return m.prepare(r, x.XID, start, next)
 }
@@ -142,49 +145,49 @@ func sameXID(a, b string) bool {
 // prepare keeps the row changes of the open transaction until the binlog says what becomes of them. They take their
 // numbers then: to the stream this group is a transaction without content.
 func (m *Machine) prepare(r *Raw, xid string, start, next uint64) error {
-	if !m.xa.open { // the binlog shows no XA START
-		if m.streaming {
-			return m.stop(errcode.BinlogTransactionIncomplete, start, "XA transaction "+xid+" is prepared without XA START and is already partly published", "")
+	if !m.out.xa.open { // the binlog shows no XA START
+		if m.out.streaming {
+			return m.at.stop(errcode.BinlogTransactionIncomplete, start, "XA transaction "+xid+" is prepared without XA START and is already partly published", "")
 		}
-		m.xa.open = true
-		for _, e := range m.buffered {
-			m.hold(e)
+		m.out.xa.open = true
+		for _, e := range m.out.buffered {
+			m.out.hold(e)
 		}
-		m.clearBuffer()
+		m.out.clearBuffer()
 	}
-	if err := m.release(true); err != nil {
+	if err := m.out.release(true); err != nil {
 		return err
 	}
-	p := &prepared{file: m.txn.File, start: m.txn.Start, rows: m.rows, undone: m.rollback.undone, cascades: m.xa.cascades}
-	if !m.xa.spilled {
-		for _, e := range m.xa.held {
+	p := &prepared{file: m.at.txn.File, start: m.at.txn.Start, rows: m.out.rows, undone: m.out.rollback.undone, cascades: m.out.xa.cascades}
+	if !m.out.xa.spilled {
+		for _, e := range m.out.xa.held {
 			if e.Kind == event.Rows {
 				p.events = append(p.events, e)
 				p.size += e.Size
 			}
 		}
 	}
-	if m.xa.prepared == nil {
-		m.xa.prepared = map[string]*prepared{}
+	if m.out.xa.prepared == nil {
+		m.out.xa.prepared = map[string]*prepared{}
 	}
-	m.forgetPrepared(xid)
-	if len(m.xa.prepared) >= maxPrepared && !m.opt.Scan {
-		return m.stop(errcode.BinlogXALimit, start, strconv.Itoa(maxPrepared)+" XA transactions are prepared and neither committed nor rolled back",
+	m.out.xa.forgetPrepared(xid)
+	if len(m.out.xa.prepared) >= maxPrepared && !m.opt.Scan {
+		return m.at.stop(errcode.BinlogXALimit, start, strconv.Itoa(maxPrepared)+" XA transactions are prepared and neither committed nor rolled back",
 			"run XA RECOVER on the source, and commit or roll back the abandoned transactions")
 	}
-	m.xa.prepared[xid] = p
-	m.xa.kept += p.size
-	m.xa.keptCascades += p.cascades.size
-	m.undo()
+	m.out.xa.prepared[xid] = p
+	m.out.xa.kept += p.size
+	m.out.xa.keptCascades += p.cascades.size
+	m.out.undo()
 	return m.end(r, 0, start, next)
 }
 
-func (m *Machine) forgetPrepared(xid string) *prepared {
-	p := m.xa.prepared[xid]
+func (x *xaState) forgetPrepared(xid string) *prepared {
+	p := x.prepared[xid]
 	if p != nil {
-		delete(m.xa.prepared, xid)
-		m.xa.kept -= p.size
-		m.xa.keptCascades -= p.cascades.size
+		delete(x.prepared, xid)
+		x.kept -= p.size
+		x.keptCascades -= p.cascades.size
 	}
 	return p
 }
@@ -192,8 +195,8 @@ func (m *Machine) forgetPrepared(xid string) *prepared {
 // Prepared lists the XA transactions that are prepared but neither committed
 // nor rolled back, with their start positions.
 func (m *Machine) Prepared() []Prepared {
-	list := make([]Prepared, 0, len(m.xa.prepared))
-	for xid, p := range m.xa.prepared {
+	list := make([]Prepared, 0, len(m.out.xa.prepared))
+	for xid, p := range m.out.xa.prepared {
 		list = append(list, Prepared{XID: xid, File: p.file, Start: p.start})
 	}
 	return list
@@ -202,11 +205,11 @@ func (m *Machine) Prepared() []Prepared {
 // xaEnd handles the statements XA PREPARE, COMMIT and ROLLBACK.
 func (m *Machine) xaEnd(r *Raw, q *Query, s statement, start, next uint64) error {
 	m.noSkip = true
-	if m.xa.open && s == stmtXACommit {
+	if m.out.xa.open && s == stmtXACommit {
 		return m.end(r, 0, start, next) // in one phase
 	}
-	if m.xa.open && s == stmtXARollback {
-		m.undo()
+	if m.out.xa.open && s == stmtXARollback {
+		m.out.undo()
 		return m.end(r, 0, start, next)
 	}
 	xid, ok := xaID(q.Statement)
@@ -217,37 +220,37 @@ func (m *Machine) xaEnd(r *Raw, q *Query, s statement, start, next uint64) error
 	case s == stmtXAPrepare:
 		return m.prepare(r, xid, start, next)
 	case s == stmtXARollback, m.opt.Scan:
-		m.forgetPrepared(xid)
+		m.out.xa.forgetPrepared(xid)
 		return m.end(r, 0, start, next)
 	}
-	p := m.forgetPrepared(xid)
+	p := m.out.xa.forgetPrepared(xid)
 	if p != nil {
 		p.cascades.report(m.opt.Drift)
 	}
 	switch {
 	case p == nil: // prepared before this reader's start position
-		if err := m.reread(&Prepared{XID: xid, BeforeFile: m.file, Before: m.txn.Start}, r, start, next); err != nil {
+		if err := m.reread(&Prepared{XID: xid, BeforeFile: m.at.file, Before: m.at.txn.Start}, r, start, next); err != nil {
 			return err
 		}
 	case p.rows == 0:
 	case p.events == nil:
-		if err := m.reread(&Prepared{XID: xid, File: p.file, Start: p.start, BeforeFile: m.file, Before: m.txn.Start}, r, start, next); err != nil {
+		if err := m.reread(&Prepared{XID: xid, File: p.file, Start: p.start, BeforeFile: m.at.file, Before: m.at.txn.Start}, r, start, next); err != nil {
 			return err
 		}
 	default:
-		if err := m.begin(r); err != nil {
+		if err := m.out.begin(r); err != nil {
 			return err
 		}
-		m.rollback.undone, m.rollback.total = p.undone, p.rows
+		m.out.rollback.undone, m.out.rollback.total = p.undone, p.rows
 		for _, e := range p.events {
-			if err := m.release(false); err != nil {
+			if err := m.out.release(false); err != nil {
 				return err
 			}
-			e.Last, e.Txn, e.File, e.Start, e.Next = false, m.txn, m.file, start, next
-			e.Ordinal, e.Index = m.ordinal+1, m.rows
-			m.ordinal += int64(e.Rows)
-			m.rows += int64(e.Rows)
-			m.held = e
+			e.Last, e.Txn, e.File, e.Start, e.Next = false, m.at.txn, m.at.file, start, next
+			e.Ordinal, e.Index = m.out.ordinal+1, m.out.rows
+			m.out.ordinal += int64(e.Rows)
+			m.out.rows += int64(e.Rows)
+			m.out.held = e
 		}
 	}
 	return m.end(r, 0, start, next)
@@ -255,18 +258,18 @@ func (m *Machine) xaEnd(r *Raw, q *Query, s statement, start, next uint64) error
 
 // reread emits the row changes of an XA transaction that are not at hand, as part of the open one.
 func (m *Machine) reread(p *Prepared, r *Raw, start, next uint64) error {
-	if err := m.begin(r); err != nil {
+	if err := m.out.begin(r); err != nil {
 		return err
 	}
-	m.state = inside
+	m.at.state = inside
 	outer := m.payload
 	m.payload = payloadReader{}
 	defer func() {
 		m.payload.close()
 		m.payload = outer
-		m.xa.rereading, m.xa.done = false, false
+		m.out.xa.rereading, m.out.xa.done = false, false
 	}()
-	m.xa.rereading, m.xa.done = true, false
+	m.out.xa.rereading, m.out.xa.done = true, false
 	groups := 0
 	found, err := false, error(nil)
 	if m.opt.Reread != nil {
@@ -284,11 +287,11 @@ func (m *Machine) reread(p *Prepared, r *Raw, start, next uint64) error {
 				return true, err
 			}
 			err := m.step(r, start, next)
-			return m.xa.done, err
+			return m.out.xa.done, err
 		})
 	}
 	if err == nil && !found {
-		return m.stop(errcode.BinlogXAPurged, start, "XA transaction "+p.XID+" committed, but the binlog file with its rows is purged",
+		return m.at.stop(errcode.BinlogXAPurged, start, "XA transaction "+p.XID+" committed, but the binlog file with its rows is purged",
 			"keep binlogs for longer than transactions stay prepared")
 	}
 	return err
@@ -298,35 +301,35 @@ func (m *Machine) reread(p *Prepared, r *Raw, start, next uint64) error {
 func (m *Machine) stepReread(r *Raw, start, next uint64) error {
 	switch t := r.Type; t {
 	case TypeTableMap:
-		return m.tableMap(r, start)
+		return m.tables.tableMap(r, start)
 	case TypePayload:
 		return m.payloadEvent(r, start, next)
 	case TypeXAPrepare, TypeXID:
-		m.xa.done = true
+		m.out.xa.done = true
 		return nil
 	case TypeQuery, TypeQueryCompressed, TypeExecuteLoadQuery:
 		q, err := ParseQuery(t, r.Body())
 		if err != nil {
 			return err
 		}
-		switch s, name := classify(m.utf8(&q, q.Statement), q.SQLMode); s {
+		switch s, name := classify(m.statements.utf8(&q, q.Statement), q.SQLMode); s {
 		case stmtDML:
-			if !m.rollback.recordOnly {
-				_, err = m.dml(r, &q, start)
+			if !m.out.rollback.recordOnly {
+				_, err = m.statements.dml(r, &q, start, m.out.xa.active())
 			}
 			return err
 		case stmtRollback:
-			m.xa.done = true
-			return m.rollBack(0, start)
+			m.out.xa.done = true
+			return m.out.rollBack(0, start)
 		case stmtXAPrepare, stmtXACommit, stmtCommit:
-			m.xa.done = true
+			m.out.xa.done = true
 		default:
-			return m.savepoint(s, name, start)
+			return m.out.savepoint(s, name, start)
 		}
 		return nil
 	default:
 		if isRows(t) {
-			return m.rowsEvent(r, start, next)
+			return m.rows.read(r, start, next)
 		}
 		return nil
 	}

@@ -89,7 +89,7 @@ var mutants = []mutant{
 	{"I5", "what was passed over once is passed over again", "connector/schema/skip_rows.go",
 		"			return true, nil\n		}\n	}\n	return false, nil\n", "			return false, nil\n		}\n	}\n	return false, nil\n", "./connector/schema"},
 	{"I5", "rows that cannot be read take their numbers", "connector/binlog/unread.go",
-		"	m.opt.Unread.Tell(&u)\n", "	if m.opt.Unread.Tell(&u); true {\n		return nil\n	}\n", "./connector/binlog"},
+		"	rr.opt.Unread.Tell(&u)\n", "	if rr.opt.Unread.Tell(&u); true {\n		return nil\n	}\n", "./connector/binlog"},
 	{"I5", "Kafka: the sequence is the message's number", "sink/kafka/lane_sync.go",
 		"	if m.Sequence == c.seq && m.SubIndex == c.sub {\n		return nil\n	}\n", "	if true {\n		return nil\n	}\n", "./sink/kafka"},
 

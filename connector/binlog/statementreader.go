@@ -1,0 +1,57 @@
+package binlog
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// statementReader works out what a logged SQL statement changes. It emits nothing.
+type statementReader struct {
+	opt    *Options
+	at     *location
+	tables *tableCache
+
+	objects objectTracker
+}
+
+// describe parses the objects that a statement changes.
+func (sr *statementReader) describe(q *Query, text []byte) *event.Statement {
+	return ddl.Describe(&ddl.Statement{Text: strings.ToValidUTF8(string(text), "\uFFFD"), Schema: string(q.Schema), SQLMode: q.SQLMode}, sr.opt.Server)
+}
+
+// applyDDL updates the tracked objects and the schema history, and returns
+// what the statement changed.
+func (sr *statementReader) applyDDL(r *Raw, q *Query, start, next uint64) (*event.Statement, error) {
+	text := sr.utf8(q, q.Statement)
+	about := sr.describe(q, text)
+	use, err := sr.trackTemporary(r, q, about)
+	if err != nil || use == onlyTemporary {
+		return about, err
+	}
+	sr.objects.trackTriggers(about)
+	if sr.opt.Tables == nil {
+		return about, nil
+	}
+	sr.tables.clear()
+	st := Statement{
+		Text: text, Schema: q.Schema, SQLMode: q.SQLMode, Collation: q.ServerCollation, Connection: q.Connection, Version: sr.opt.Server.Version,
+		ServerUUID: sr.opt.ServerUUID, File: sr.at.file, Start: start, Next: next, Temporary: use == someTemporary, Error: q.ErrorCode,
+		UsedTemporary: r.Flags&FlagThread != 0 && sr.at.state != inside, Time: r.Time,
+	}
+	if sr.at.txn != nil {
+		st.GTID = sr.at.txn.GTID
+	}
+	err = sr.opt.Tables.Changed(&st)
+	var stop *StopError
+	if errors.As(err, &stop) {
+		e := sr.at.stop(errcode.Code(stop.Code), start, stop.What, stop.Remedy)
+		e.Err = stop.Err
+		return nil, e
+	}
+	about.Defined = st.Defined
+	return about, err
+}
