@@ -4,6 +4,7 @@
 #   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd   from conda-forge
 #   tool.sh haproxy|galera                                from Debian bookworm; galera is a library
 #   tool.sh wordpress|zabbix                              from Debian bookworm; directories of PHP and SQL files
+#   tool.sh mysqlrouter                                   from Debian sid
 NAME=tool
 here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 # shellcheck source=testenv/lib.sh
@@ -16,10 +17,11 @@ case ${1:-} in
   kubectl) package=kubernetes-client=1.34.3 ;;
   kube-apiserver) package=kubernetes-server=1.34.3 ;;
   etcd) package=etcd=3.4.16 ;;
-  haproxy) package=haproxy debian=1 ;;
-  galera) package=galera-4 debian=1 path=usr/lib/galera/libgalera_smm.so ;;
-  wordpress) package=wordpress debian=1 path=usr/share/wordpress ;;
-  zabbix) package=zabbix-server-mysql debian=1 path=usr/share/zabbix-server-mysql ;;
+  haproxy) package=haproxy debian=bookworm ;;
+  mysqlrouter) package=mysql-router debian=sid ;;
+  galera) package=galera-4 debian=bookworm path=usr/lib/galera/libgalera_smm.so ;;
+  wordpress) package=wordpress debian=bookworm path=usr/share/wordpress ;;
+  zabbix) package=zabbix-server-mysql debian=bookworm path=usr/share/zabbix-server-mysql ;;
   *) usage ;;
 esac
 dir=$CACHE/binlogmq-tools/${package/=/-}
@@ -29,8 +31,9 @@ if [ ! -f "$dir/installed" ]; then
   if [ -z "${debian:-}" ]; then
     "$here/conda.sh" "$dir" "$package"
   else
-    unpack_debian bookworm "$dir" "$package"
+    unpack_debian "$debian" "$dir" "$package"
     [ "$1" != haproxy ] || wrap_debian "$dir" "$dir/usr/sbin/$1"
+    [ "$1" != mysqlrouter ] || wrap_debian "$dir" "$dir/usr/bin/$1"
   fi
   touch "$dir/installed"
 fi
