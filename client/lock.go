@@ -12,6 +12,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/binlogmq/binlogmq/internal/lib/await"
 	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
 	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
@@ -66,22 +67,11 @@ func (s *clientLock) close() { s.conn.Close() }
 
 // request wraps a ZooKeeper call, because that client has no context support.
 func request[T any](ctx context.Context, s *clientLock, f func() (T, error)) (T, error) {
-	type result struct {
-		v   T
-		err error
+	v, err := await.Call(ctx, f, nil)
+	if err != nil && errors.Is(err, ctx.Err()) {
+		err = s.wrapError(context.Cause(ctx))
 	}
-	done := make(chan result, 1)
-	go func() {
-		v, err := f()
-		done <- result{v, err}
-	}()
-	select {
-	case r := <-done:
-		return r.v, r.err
-	case <-ctx.Done():
-		var zero T
-		return zero, fmt.Errorf("%w: ZooKeeper at %s: %w", ErrNotConnected, strings.Join(s.o.ZooKeeper, ","), context.Cause(ctx))
-	}
+	return v, err
 }
 
 func (s *clientLock) wrapError(err error) error {

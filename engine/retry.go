@@ -8,19 +8,19 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-// retrier schedules the next attempt of a failed destination or sink.
-type retrier struct {
+// restartTimer schedules the next attempt of a failed destination or sink.
+type restartTimer struct {
 	backoff retry.Backoff
 	manual  chan struct{}
 }
 
-func newRetrier() *retrier {
-	return &retrier{retry.Backoff{Min: 2 * time.Second, Max: 30 * time.Second}, make(chan struct{}, 1)}
+func newRestartTimer() *restartTimer {
+	return &restartTimer{retry.Backoff{Min: 2 * time.Second, Max: 30 * time.Second}, make(chan struct{}, 1)}
 }
 
 // wait blocks until the next attempt after err is due. It returns false if ctx
 // ends first.
-func (r *retrier) wait(ctx context.Context, err error) bool {
+func (r *restartTimer) wait(ctx context.Context, err error) bool {
 	var due <-chan time.Time
 	if recovery.Temporary(err) {
 		due = time.After(r.backoff.Next())
@@ -34,7 +34,7 @@ func (r *retrier) wait(ctx context.Context, err error) bool {
 }
 
 // trigger makes the next attempt due now. Any goroutine may call it.
-func (r *retrier) trigger() {
+func (r *restartTimer) trigger() {
 	select {
 	case r.manual <- struct{}{}:
 	default:
@@ -43,7 +43,7 @@ func (r *retrier) trigger() {
 
 // discardTrigger drops a trigger that came too late for the last failure, so that
 // it does not retry the next one.
-func (r *retrier) discardTrigger() {
+func (r *restartTimer) discardTrigger() {
 	select {
 	case <-r.manual:
 	default:

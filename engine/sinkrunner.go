@@ -25,7 +25,7 @@ type sinkRunner struct {
 	cfg      *config.Sink
 	log      *slog.Logger
 	client   *server.Client
-	retry    *retrier
+	retry    *restartTimer
 	traffic  *traffic.Counter
 	replayer *replay.Replayer // has the configuration that cfg belongs to
 	open     atomic.Bool      // the current publisher is not closed
@@ -47,7 +47,7 @@ type sinkRunner struct {
 
 func newSinkRunner(p *pipeline, destination *settings, cfg *config.Sink) (*sinkRunner, error) {
 	r := &sinkRunner{
-		pipeline: p, index: p.built, replayer: p.replayer(destination), cfg: cfg, retry: newRetrier(), traffic: traffic.New(),
+		pipeline: p, index: p.built, replayer: p.replayer(destination), cfg: cfg, retry: newRestartTimer(), traffic: traffic.New(),
 		log:    p.Log.With("destination", p.Config.Name, "sink", cfg.Name),
 		client: p.engine.server.Client(state.SinkID(p.Config.Name, cfg.Name)),
 	}

@@ -48,7 +48,7 @@ type supervisor struct {
 	scope        scope                    // ends when the engine stops or a reload removes the destination
 	done         chan struct{}            // closed when run returns
 	log          *slog.Logger
-	retry        *retrier
+	retry        *restartTimer
 	restartDelay retry.Backoff
 	onLargeEvent func(size int) // takes the memory that the event needs
 	failures     *failures
@@ -76,7 +76,7 @@ type observation struct {
 func newSupervisor(e *Engine, cfg *settings) *supervisor {
 	s := &supervisor{
 		engine: e, name: cfg.Name, scope: e.scope.child(), done: make(chan struct{}),
-		log: e.log.With("destination", cfg.Name), retry: newRetrier(),
+		log: e.log.With("destination", cfg.Name), retry: newRestartTimer(),
 		restartDelay: retry.Backoff{Min: 100 * time.Millisecond, Max: 15 * time.Second},
 		observation:  observation{phase: standby, changed: make(chan struct{})},
 		onLargeEvent: e.limiter.Track(1), failures: newFailures(), edits: make(chan *edit, 1),

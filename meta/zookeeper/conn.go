@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/go-zookeeper/zk"
+
+	"github.com/binlogmq/binlogmq/internal/lib/await"
 )
 
 // hosts gives the client its servers by name, so that names are looked up at each dial. It implements zk.HostProvider.
@@ -52,15 +54,10 @@ func (l clientLog) Printf(format string, args ...any) {
 
 // call runs a request of the client, which knows no context. When ctx ends first the request may still be carried out.
 func call[T any](ctx context.Context, s *Store, f func() (T, error)) (T, error) {
-	type result struct {
-		v   T
-		err error
-	}
 	var zero T
 	if err := ctx.Err(); err != nil {
 		return zero, err
 	}
-	done := make(chan result, 1)
 	s.mu.Lock()
 	if s.closed {
 		s.mu.Unlock()
@@ -68,17 +65,7 @@ func call[T any](ctx context.Context, s *Store, f func() (T, error)) (T, error) 
 	}
 	s.calls.Add(1)
 	s.mu.Unlock()
-	go func() {
-		defer s.calls.Done()
-		v, err := f()
-		done <- result{v, err}
-	}()
-	select {
-	case r := <-done:
-		return r.v, r.err
-	case <-ctx.Done():
-		return zero, ctx.Err()
-	}
+	return await.Call(ctx, f, func(T, bool) { s.calls.Done() })
 }
 
 // multi carries out all operations or none. failed is the index of the operation that was refused, -1 when none was.

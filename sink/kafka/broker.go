@@ -278,7 +278,7 @@ func (p *pipe) maySend() bool {
 func (b *broker) hasBacklog() bool {
 	need := b.ses.s.o.pipelineBytes
 	for _, l := range b.ready {
-		if need -= l.queue.bytes; need <= 0 {
+		if need -= l.queuedBytes; need <= 0 {
 			return true
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/internal/queue"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
@@ -56,10 +57,11 @@ type lane struct {
 	t         *topic
 	partition int32
 
-	queue    entryQueue
-	retry    []*batch // by number
-	inflight int      // batches in flight
-	number   int64    // of the next message in this lane and session, from 0
+	queue       queue.Queue[wire.Entry]
+	queuedBytes int64    // payload
+	retry       []*batch // by number
+	inflight    int      // batches in flight
+	number      int64    // of the next message in this lane and session, from 0
 
 	// proven: the broker has acknowledged a batch since the session began or the last
 	// error. Before that, one batch alone: a broker without state for a producer
@@ -120,39 +122,17 @@ const maxSequence = 1<<31 - 1
 // sequence is the base sequence: message numbers modulo 2^31.
 func (b *batch) sequence() int32 { return int32((b.first - b.base) & maxSequence) }
 
-// entryQueue is a first-in first-out queue in one slice.
-type entryQueue struct {
-	buf   []wire.Entry
-	head  int
-	bytes int64 // payload
+// enqueue appends a message to the queue.
+func (l *lane) enqueue(e wire.Entry) {
+	l.queue.Push(e)
+	l.queuedBytes += int64(e.Payload)
 }
 
-func (q *entryQueue) len() int { return len(q.buf) - q.head }
-
-func (q *entryQueue) push(e wire.Entry) {
-	if q.head > 1024 && q.head > len(q.buf)/2 {
-		n := copy(q.buf, q.buf[q.head:])
-		clear(q.buf[n:])
-		q.buf, q.head = q.buf[:n], 0
-	}
-	q.buf = append(q.buf, e)
-	q.bytes += int64(e.Payload)
-}
-
-// take appends the first n entries to dst and removes them.
-func (q *entryQueue) take(dst []wire.Entry, n int) []wire.Entry {
-	part := q.buf[q.head : q.head+n]
-	dst = append(dst, part...)
-	for i := range part {
-		q.bytes -= int64(part[i].Payload)
-	}
-	clear(part)
-	q.head += n
-	if q.head == len(q.buf) {
-		q.buf, q.head = q.buf[:0], 0
-		if cap(q.buf) > 1<<16 {
-			q.buf = nil
-		}
+// dequeue removes the first n messages from the queue and appends them to dst.
+func (l *lane) dequeue(dst []wire.Entry, n int) []wire.Entry {
+	dst = l.queue.Take(dst, n)
+	for _, e := range dst[len(dst)-n:] {
+		l.queuedBytes -= int64(e.Payload)
 	}
 	return dst
 }
@@ -162,11 +142,11 @@ func (l *lane) id() wire.PartitionID {
 }
 
 // pending reports whether the lane has unconfirmed messages.
-func (l *lane) pending() bool { return l.inflight > 0 || len(l.retry) > 0 || l.queue.len() > 0 }
+func (l *lane) pending() bool { return l.inflight > 0 || len(l.retry) > 0 || l.queue.Len() > 0 }
 
 // sendable says whether a batch may leave now.
 func (l *lane) sendable() bool {
-	if l.broker == nil || l.waiting != nil || l.draining || len(l.retry) == 0 && l.queue.len() == 0 {
+	if l.broker == nil || l.waiting != nil || l.draining || len(l.retry) == 0 && l.queue.Len() == 0 {
 		return false
 	}
 	if l.seq != nil && !l.synchronized() || l.ses.txn != nil && !l.added {
@@ -224,7 +204,7 @@ func (l *lane) takeBatch() *batch {
 	n, _ := l.measure()
 	b := l.ses.newBatch(l)
 	b.first = l.number
-	b.entries = l.queue.take(b.entries, n)
+	b.entries = l.dequeue(b.entries, n)
 	l.number += int64(n)
 	return b
 }
@@ -236,13 +216,15 @@ func (l *lane) measure() (n, size int) {
 	if l.seq != nil {
 		first -= l.seq.base
 	}
-	queued := l.queue.buf[l.queue.head:]
+	most := int(min(int64(l.queue.Len()), maxSequence+1-first&maxSequence))
 	size = wire.BatchHeaderLen
-	for _, e := range queued[:min(int64(len(queued)), maxSequence+1-first&maxSequence)] {
-		if n > 0 && size+e.MaxLen() > l.t.batchBytes {
-			break
+	for _, part := range l.queue.Front(most) {
+		for _, e := range part {
+			if n > 0 && size+e.MaxLen() > l.t.batchBytes {
+				return n, size
+			}
+			n, size = n+1, size+e.MaxLen()
 		}
-		n, size = n+1, size+e.MaxLen()
 	}
 	return n, size
 }
@@ -252,7 +234,7 @@ func (l *lane) nextFits(room int) bool {
 	if len(l.retry) > 0 {
 		return l.retry[0].size() <= room
 	}
-	if max(l.t.batchBytes, wire.BatchHeaderLen+l.queue.buf[l.queue.head].MaxLen()) <= room {
+	if max(l.t.batchBytes, wire.BatchHeaderLen+l.queue.Slot(0).MaxLen()) <= room {
 		return true // no need to measure the queue
 	}
 	_, size := l.measure()
@@ -265,7 +247,7 @@ func (l *lane) drain(dst []wire.Entry) []wire.Entry {
 		dst = append(dst, b.entries...)
 	}
 	l.retry = nil
-	return l.queue.take(dst, l.queue.len())
+	return l.dequeue(dst, l.queue.Len())
 }
 
 // putBack inserts an in-flight batch into retry by number, so that retries

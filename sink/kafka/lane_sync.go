@@ -49,7 +49,7 @@ func (l *lane) synchronized() bool {
 
 // unknown reports whether the lane is only waiting to be synchronized.
 func (l *lane) unknown() bool {
-	return l.broker != nil && l.waiting == nil && l.inflight == 0 && !l.seq.running && !l.synchronized() && (len(l.retry) > 0 || l.queue.len() > 0)
+	return l.broker != nil && l.waiting == nil && l.inflight == 0 && !l.seq.running && !l.synchronized() && (len(l.retry) > 0 || l.queue.Len() > 0)
 }
 
 // hasUnknown drops stale entries and says whether a lane is to be synchronized. Caller holds mu.
@@ -321,8 +321,8 @@ func (ses *session) isNew(m *sink.Message) bool {
 // firstNew returns the number of the first queued message that no crashed run
 // can have sent, or noLimit. Caller holds mu.
 func (l *lane) firstNew() int64 {
-	for i, e := range l.queue.buf[l.queue.head:] {
-		if l.ses.isNew(e.Message) {
+	for i := range l.queue.Len() {
+		if l.ses.isNew(l.queue.At(i).Message) {
 			return l.number + int64(i)
 		}
 	}
@@ -402,8 +402,8 @@ func (l *lane) skip() (skipped []wire.Entry) {
 	}
 	clear(l.retry[len(kept):])
 	l.retry = kept
-	if k := int(min(max(to-l.number, 0), int64(l.queue.len()))); k > 0 {
-		skipped = l.queue.take(skipped, k)
+	if k := int(min(max(to-l.number, 0), int64(l.queue.Len()))); k > 0 {
+		skipped = l.dequeue(skipped, k)
 		l.number += int64(k)
 	}
 	return skipped
@@ -420,8 +420,8 @@ func (l *lane) verify() error {
 			return l.verifyOne(b.entries[i].Message)
 		}
 	}
-	if i := c.number - l.number; i >= 0 && i < int64(l.queue.len()) {
-		return l.verifyOne(l.queue.buf[l.queue.head+int(i)].Message)
+	if i := c.number - l.number; i >= 0 && i < int64(l.queue.Len()) {
+		return l.verifyOne(l.queue.At(int(i)).Message)
 	}
 	return nil
 }
@@ -446,7 +446,7 @@ func (s *Sink) publishSequenced(ctx context.Context, ses *session, msgs []sink.M
 	var skipped []*sink.Message
 	n, err := s.publish(ctx, ses, msgs, func(l *lane, m *sink.Message) (bool, error) {
 		q := l.seq
-		number := l.number + int64(l.queue.len())
+		number := l.number + int64(l.queue.Len())
 		if q.assumed && number < q.stored && ses.isNew(m) {
 			l.retract(number)
 		}

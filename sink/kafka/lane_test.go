@@ -23,7 +23,7 @@ func TestOneBatchAloneI4(t *testing.T) {
 		}
 		synchronized()
 		for range 8 {
-			l.queue.push(wire.Entry{})
+			l.enqueue(wire.Entry{})
 		}
 		alone := func(when string) {
 			t.Helper()

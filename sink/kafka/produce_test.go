@@ -59,7 +59,7 @@ func FuzzHandle(f *testing.F) {
 			}
 			ses.msgs.Add(1)
 			ses.bytes.Add(int64(msgs[i].Size()))
-			l.queue.push(wire.NewEntry(&msgs[i], msgs[i].Size()))
+			l.enqueue(wire.NewEntry(&msgs[i], msgs[i].Size()))
 			l.lead(br)
 		}
 		r := p.take()

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"time"
+
+	"github.com/binlogmq/binlogmq/sink/internal/statecodec"
 )
 
 // stateVersion is the format version of an encoded sequencedState. Version 1
@@ -56,14 +58,14 @@ func (s *sequencedState) resume(drained, canSave bool, now time.Time) {
 func (s *sequencedState) encode(dst []byte) []byte {
 	dst = append(dst, stateVersion)
 	for _, text := range []string{s.id.cluster, s.id.deployment, s.id.destination, s.id.sink} {
-		dst = appendText(dst, text)
+		dst = statecodec.AppendText(dst, text)
 	}
 	dst = binary.AppendUvarint(dst, uint64(s.id.producerID))
 	dst = binary.AppendUvarint(dst, uint64(s.id.epoch))
 	dst = binary.AppendUvarint(dst, uint64(s.recoveredAt))
 	dst = binary.AppendUvarint(dst, uint64(len(s.topics)))
 	for _, t := range s.topics {
-		dst = appendText(dst, t.topic)
+		dst = statecodec.AppendText(dst, t.topic)
 		dst = binary.AppendUvarint(dst, uint64(len(t.partitions)))
 		for i := range t.partitions {
 			dst = t.partitions[i].encode(dst)
@@ -103,27 +105,27 @@ func parseState(b []byte) (s sequencedState, err error) {
 	if version < 1 || version > stateVersion {
 		return s, unsupportedState(int(version), stateVersion)
 	}
-	r := stateReader{b: b[1:]}
-	s.id = producerIdentity{cluster: r.text(), deployment: r.text(), destination: r.text(), sink: r.text()}
-	s.id.producerID, s.id.epoch = int64(r.number(math.MaxInt64)), int16(r.number(math.MaxInt16))
+	r := statecodec.NewReader(b[1:])
+	s.id = producerIdentity{cluster: r.Text(), deployment: r.Text(), destination: r.Text(), sink: r.Text()}
+	s.id.producerID, s.id.epoch = int64(r.Number(math.MaxInt64)), int16(r.Number(math.MaxInt16))
 	if version > 1 {
-		s.recoveredAt = int64(r.number(math.MaxInt64))
+		s.recoveredAt = int64(r.Number(math.MaxInt64))
 	}
 	last := ""
-	for range r.number(uint64(len(r.b))) {
-		t := &topicState{topic: r.text()}
-		n := r.number(uint64(len(r.b) / 2))
-		if r.bad || t.topic <= last || n == 0 {
+	for range r.Number(r.Len()) {
+		t := &topicState{topic: r.Text()}
+		n := r.Number(r.Len() / 2)
+		if r.Failed() || t.topic <= last || n == 0 {
 			return sequencedState{}, fmt.Errorf("%w: topic %q with %d partitions", errState, t.topic, n)
 		}
 		last = t.topic
 		t.partitions = make([]partitionState, n)
 		for i := range t.partitions {
-			t.partitions[i] = r.partition(version)
+			t.partitions[i] = parsePartition(r, version)
 		}
 		s.topics = append(s.topics, t)
 	}
-	if r.bad || len(r.b) > 0 {
+	if !r.Done() {
 		return sequencedState{}, fmt.Errorf("%w: invalid length or value", errState)
 	}
 	return s, nil
@@ -133,50 +135,19 @@ func unsupportedState(version, supported int) error {
 	return fmt.Errorf("the sink state in the cursor has version %d, but this binlogmq supports up to version %d", version, supported)
 }
 
-// stateReader decodes the fields of a state. After an error, all fields are zero.
-type stateReader struct {
-	b   []byte
-	bad bool
-}
-
-func (r *stateReader) number(most uint64) uint64 {
-	v, n := binary.Uvarint(r.b)
-	if n <= 0 || v > most || r.bad {
-		r.bad, r.b = true, nil
-		return 0
-	}
-	r.b = r.b[n:]
-	return v
-}
-
-func (r *stateReader) text() string {
-	n := r.number(uint64(len(r.b)))
-	if r.bad || n > uint64(len(r.b)) {
-		r.bad, r.b = true, nil
-		return ""
-	}
-	s := string(r.b[:n])
-	r.b = r.b[n:]
-	return s
-}
-
-func appendText(dst []byte, s string) []byte {
-	return append(binary.AppendUvarint(dst, uint64(len(s))), s...)
-}
-
-func (r *stateReader) partition(version byte) partitionState {
+func parsePartition(r *statecodec.Reader, version byte) partitionState {
 	const limit = math.MaxInt64 / 2 // sums of two values must not overflow
-	p := partitionState{acked: int64(r.number(limit))}
-	v := int64(r.number(limit))
+	p := partitionState{acked: int64(r.Number(limit))}
+	v := int64(r.Number(limit))
 	if version == 1 {
 		p.lag, p.shared = v>>1, v&1 != 0
 	} else {
 		p.lag = v>>1 ^ -(v & 1) // zigzag
-		flags := r.number(flagsEnd - 1)
+		flags := r.Number(flagsEnd - 1)
 		p.shared, p.recovering = flags&flagShared != 0, flags&flagRecovering != 0
 		p.idle = flags&flagIdle != 0 && !p.recovering
 		if flags&flagRebased != 0 {
-			p.base = int64(r.number(limit))
+			p.base = int64(r.Number(limit))
 		}
 	}
 	p.stored, p.storedLag = max(p.acked, p.base), p.lag

@@ -192,7 +192,7 @@ func (s *Sink) publish(ctx context.Context, ses *session, msgs []sink.Message, n
 			ses.txn.accept(l, wire.NewEntry(m, size), m.More)
 			continue
 		}
-		l.queue.push(wire.NewEntry(m, size))
+		l.enqueue(wire.NewEntry(m, size))
 		if !l.listed {
 			l.poke()
 		}

@@ -124,7 +124,7 @@ func (t *transactor) enter(l *lane, e wire.Entry) {
 	t.left++
 	t.bytes += int64(e.Payload)
 	t.entered = mark{e.Message.Sequence, e.Message.SubIndex, true}
-	l.queue.push(e)
+	l.enqueue(e)
 	if !l.listed {
 		l.poke()
 	}
@@ -243,7 +243,7 @@ func (t *transactor) claim() {
 // caller holds mu.
 func (t *transactor) record(m mark) {
 	t.left++
-	t.cursor.queue.push(wire.NewEntry(t.ses.s.commits.record(t.ses.s.o.cursorTopic(), m), 0))
+	t.cursor.enqueue(wire.NewEntry(t.ses.s.commits.record(t.ses.s.o.cursorTopic(), m), 0))
 	if !t.cursor.listed {
 		t.cursor.poke()
 	}

@@ -15,6 +15,7 @@ import (
 	clientbackoff "github.com/apache/pulsar-client-go/pulsar/backoff"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/binlogmq/binlogmq/internal/lib/await"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
@@ -88,31 +89,17 @@ func newClient(s *Sink) (backend, error) {
 // call runs f and returns its result, or ctx's error when that ends first; then
 // what f returns later goes to drop.
 func call[T any](ctx context.Context, wg *sync.WaitGroup, f func() (T, error), drop func(T)) (T, error) {
-	type result struct {
-		v   T
-		err error
-	}
-	done := make(chan result)
-	wg.Go(func() {
-		v, err := f()
-		select {
-		case done <- result{v, err}:
-		case <-ctx.Done():
-			if err == nil && drop != nil {
-				drop(v)
-			}
+	wg.Add(1)
+	v, err := await.Call(ctx, f, func(v T, unclaimed bool) {
+		defer wg.Done()
+		if unclaimed && drop != nil {
+			drop(v)
 		}
 	})
-	select {
-	case r := <-done:
-		if r.err != nil {
-			r.err = flat{r.err}
-		}
-		return r.v, r.err
-	case <-ctx.Done():
-		var zero T
-		return zero, ctx.Err()
+	if err != nil && err != ctx.Err() {
+		err = flat{err}
 	}
+	return v, err
 }
 
 func (c *client) partitions(ctx context.Context, topic string) (int, error) {

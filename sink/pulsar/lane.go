@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/sink/internal/queue"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
 
@@ -33,7 +34,7 @@ type lane struct {
 
 	mu sync.Mutex
 	recovery
-	queue    ring
+	queue    queue.Queue[*entry]
 	schemas  schemaVersions
 	sent     int  // in-flight entries at the head of queue
 	direct   bool // the publishing goroutine sends
@@ -70,7 +71,7 @@ func (l *lane) push(e *entry) error {
 		return err
 	}
 	l.lastID = e.id
-	l.queue.push(e)
+	l.queue.Push(e)
 	if l.asleep {
 		l.asleep = false
 		l.s.goLane(l)
@@ -110,12 +111,12 @@ func (l *lane) run() {
 		case l.over != nil:
 			l.mu.Unlock()
 			return
-		case l.queue.len() == l.sent && !l.alone:
+		case l.queue.Len() == l.sent && !l.alone:
 			l.direct = true
 			l.mu.Unlock()
 			return
 		}
-		if l.sent == 0 && (!l.active || l.queue.at(0).id <= l.stored) {
+		if l.sent == 0 && (!l.active || l.queue.At(0).id <= l.stored) {
 			if err := l.recoverHead(); err != nil {
 				if l.s.ctx.Err() == nil {
 					l.s.fail(err)
@@ -132,7 +133,7 @@ func (l *lane) run() {
 				l.wakeAt = l.s.window / 2
 			}
 		} else {
-			e = l.queue.at(l.sent)
+			e = l.queue.At(l.sent)
 			if l.policy > 0 && l.s.sink.entrySize(e.wire) > l.policy {
 				// Accepted before the policy was known.
 				err := l.s.sink.exceedsTopicLimit(e.m, e.id, l.policy)
@@ -169,7 +170,7 @@ func (l *lane) run() {
 // recoverHead performs the next step for a first entry that cannot be sent yet,
 // or need not be. It releases l.mu, which the caller holds.
 func (l *lane) recoverHead() error {
-	s, e := l.s.sink, l.queue.at(0)
+	s, e := l.s.sink, l.queue.At(0)
 	unconfirmed := e.id > l.known
 	switch {
 	case unconfirmed && !l.active:
@@ -182,7 +183,7 @@ func (l *lane) recoverHead() error {
 	case unconfirmed:
 		l.confirm(e.id)
 	}
-	l.queue.pop()
+	l.queue.Pop()
 	l.mu.Unlock()
 	s.duplicates.Add(1)
 	s.done(e, nil)
@@ -208,7 +209,7 @@ func (l *lane) receipt(id int64, duplicate bool, err error) {
 	}
 	if err != nil {
 		e := l.find(id)
-		overtaken, state := wire.Refused(err) && l.sent > 0 && l.queue.at(l.sent-1).id > id || wire.Spent(err), l.state
+		overtaken, state := wire.Refused(err) && l.sent > 0 && l.queue.At(l.sent-1).id > id || wire.Spent(err), l.state
 		l.mu.Unlock()
 		if l.s.closing.Load() {
 			return // Reset reports it
@@ -255,16 +256,16 @@ func (l *lane) receipt(id int64, duplicate bool, err error) {
 
 // take completes the first entry. It releases l.mu, which the caller holds.
 func (l *lane) take(id int64, duplicate bool) {
-	if l.sent == 0 || l.queue.at(0).id != id {
+	if l.sent == 0 || l.queue.At(0).id != id {
 		l.mu.Unlock()
 		l.s.fail(errcode.PulsarRequestFailed.Errorf("receipt for ID %d is out of order, topic %s; fix: check the broker's log if this repeats", id, l.where))
 		return
 	}
-	e := l.queue.at(0)
+	e := l.queue.At(0)
 	if !duplicate {
 		l.proof = nil
 	}
-	l.queue.pop()
+	l.queue.Pop()
 	l.sent--
 	l.receipts++
 	l.confirm(id)
@@ -290,7 +291,7 @@ func (l *lane) take(id int64, duplicate bool) {
 }
 
 // isUnused reports an open lane with an empty queue. l.mu is held.
-func (l *lane) isUnused() bool { return l.direct && l.queue.len() == 0 && l.over == nil }
+func (l *lane) isUnused() bool { return l.direct && l.queue.Len() == 0 && l.over == nil }
 
 // sleep closes the producer if the lane is unused, and reports whether it did.
 func (l *lane) sleep() bool {
@@ -315,8 +316,8 @@ func (l *lane) sleep() bool {
 }
 
 func (l *lane) find(id int64) *entry {
-	for i := range l.queue.len() {
-		if e := l.queue.at(i); e.id == id {
+	for i := range l.queue.Len() {
+		if e := l.queue.At(i); e.id == id {
 			return e
 		}
 	}
@@ -333,11 +334,12 @@ func (l *lane) abandon(err error) {
 	l.over = err
 	l.pending = nil
 	if l.sent > 0 {
-		l.s.sink.tracker.setHighest(l.state, max(l.highest, l.queue.at(l.sent-1).id))
+		l.s.sink.tracker.setHighest(l.state, max(l.highest, l.queue.At(l.sent-1).id))
 	} else if l.state != nil {
 		l.markIdle()
 	}
-	held := l.queue.drain()
+	held := l.queue.Take(nil, l.queue.Len())
+	l.queue.Clear()
 	l.sent = 0
 	l.mu.Unlock()
 	for _, e := range held {
@@ -350,7 +352,7 @@ func (l *lane) oldest() (e *entry, sent int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.sent > 0 && !l.verifying { // else the first may have its receipt
-		e = l.queue.at(0)
+		e = l.queue.At(0)
 	}
 	return e, l.sent
 }

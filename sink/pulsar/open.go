@@ -125,7 +125,7 @@ func (l *lane) attach(prod producer, where string, policy int, r recovery) error
 		return l.over
 	}
 	confirmed := state.confirmed.Load()
-	if id := l.queue.at(0).id; id <= r.highest && t.neverUsed(state) {
+	if id := l.queue.At(0).id; id <= r.highest && t.neverUsed(state) {
 		t.markSuspect(state, id) // so that a restart does not take it for a replay
 		return sequenceConflict(where, id, r.highest)
 	}

@@ -212,8 +212,8 @@ func (l *lane) fetchVersion(schema *sink.Schema) bool {
 func (l *lane) firstSchema() sink.Schema {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.queue.len() == 0 || l.queue.at(0).m.Schema == nil {
+	if l.queue.Len() == 0 || l.queue.At(0).m.Schema == nil {
 		return sink.Schema{}
 	}
-	return *l.queue.at(0).m.Schema
+	return *l.queue.At(0).m.Schema
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/internal/statecodec"
 )
 
 // The saved state is a version byte, the time of the last receipt, and as many
@@ -112,8 +113,7 @@ func (t *tracker) appendList(dst []byte, value func(*partitionState) int64) ([]b
 			shared++
 		}
 		dst = binary.AppendUvarint(dst, uint64(shared))
-		dst = binary.AppendUvarint(dst, uint64(len(name)-shared))
-		dst = append(dst, name[shared:]...)
+		dst = statecodec.AppendText(dst, name[shared:])
 		dst = binary.AppendUvarint(dst, uint64(values[i]+1))
 		previous = name
 	}
@@ -124,51 +124,36 @@ func parseState(b []byte) (savedState, error) {
 	if len(b) == 0 {
 		return savedState{}, ErrBadState
 	}
-	version, r := b[0], stateReader{rest: b[1:]}
-	s := savedState{lastReceipt: int64(r.number(math.MaxInt64)), held: version == holdVersion}
-	s.confirmed = r.list()
+	version, r := b[0], statecodec.NewReader(b[1:])
+	s := savedState{lastReceipt: int64(r.Number(math.MaxInt64)), held: version == holdVersion}
+	s.confirmed = readList(r)
 	if version >= suspectsVersion {
-		s.suspects = r.list()
+		s.suspects = readList(r)
 	}
 	if version >= phasesVersion {
-		s.phases = r.list()
+		s.phases = readList(r)
 	}
-	if version < stateVersion || version > holdVersion || r.failed || len(r.rest) > 0 {
+	if version < stateVersion || version > holdVersion || !r.Done() {
 		return savedState{}, fmt.Errorf("%w (version %d, %d bytes)", ErrBadState, version, len(b))
 	}
 	return s, nil
 }
 
-type stateReader struct {
-	rest   []byte
-	failed bool
-}
-
-func (r *stateReader) number(limit uint64) uint64 {
-	v, n := binary.Uvarint(r.rest)
-	if n <= 0 || v > limit {
-		r.failed = true
-		return 0
-	}
-	r.rest = r.rest[n:]
-	return v
-}
-
-func (r *stateReader) list() map[string]int64 {
-	n := r.number(maxSavedPartitions)
+func readList(r *statecodec.Reader) map[string]int64 {
+	n := r.Number(maxSavedPartitions)
 	values := map[string]int64{}
 	name := ""
 	for range n {
-		shared := r.number(uint64(len(name)))
-		size := r.number(uint64(len(r.rest)))
-		if r.failed || size > uint64(len(r.rest)) {
+		shared := r.Number(uint64(len(name)))
+		name = name[:shared] + r.Text()
+		if r.Failed() {
 			break
 		}
-		name = name[:shared] + string(r.rest[:size])
-		r.rest = r.rest[size:]
-		values[name] = int64(r.number(math.MaxInt64)) - 1
+		values[name] = int64(r.Number(math.MaxInt64)) - 1
 	}
-	r.failed = r.failed || len(values) != int(n)
+	if len(values) != int(n) {
+		r.Fail()
+	}
 	return values
 }
 

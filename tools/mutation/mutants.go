@@ -123,7 +123,7 @@ var mutants = []mutant{
 	{"I7", "Kafka sequenced: a sequence that is refused (45) is looked into, not repeated", "sink/kafka/lane_sync.go",
 		"	case disagrees(a.Code) && !l.draining:\n", "	case false:\n", "./sink/kafka"},
 	{"I7", "Pulsar: sending begins behind the broker's last sequence id", "sink/pulsar/wire/producer.go",
-		"p.queue.slot(p.sent).ID <= p.last {", "p.queue.slot(p.sent).ID < p.last {", "./sink/pulsar/wire"},
+		"p.queue.Slot(p.sent).ID <= p.last {", "p.queue.Slot(p.sent).ID < p.last {", "./sink/pulsar/wire"},
 	{"I7", "Pulsar: one message alone at the border of what is stored", "sink/pulsar/wire/producer.go",
 		"	p.border = p.o.Batching\n", "	p.border = false\n", "./sink/pulsar/wire"},
 	{"I7", "Pulsar: what was skipped is done after a receipt of the new session", "sink/pulsar/wire/producer.go",

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/internal/queue"
 )
 
 // BenchmarkEntries encodes messages of canal-json's usual size and composes their entries, with a
@@ -16,7 +17,7 @@ func BenchmarkEntries(b *testing.B) {
 		Headers: []sink.Header{{Name: "seq", Value: []byte("123456789012")}, {Name: "gtid", Value: bytes.Repeat([]byte("0"), 40)}, {Name: "row", Value: []byte("4711")}}}
 	var e Encoder
 	var w composer
-	var onWay fifo[Message]
+	var onWay queue.Queue[Message]
 	p := &Producer{fixedFields: appendText(nil, 1, "default/bench/out")}
 	cpu := cpuTime()
 	n := 0
@@ -25,11 +26,11 @@ func BenchmarkEntries(b *testing.B) {
 		n++
 		var m Message
 		e.Encode(&m, int64(n)<<10, src)
-		onWay.push(m)
-		if onWay.len() < 1000 {
+		onWay.Push(m)
+		if onWay.Len() < 1000 {
 			continue
 		}
-		one := []Message{onWay.pop()}
+		one := []Message{onWay.Pop()}
 		if len(w.buf) >= writeBytes {
 			w.buf = w.buf[:0]
 		}

@@ -3,10 +3,9 @@ package wire
 import (
 	"fmt"
 
-	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zlib"
-	"github.com/klauspost/compress/zstd"
-	"github.com/pierrec/lz4/v4"
+
+	"github.com/binlogmq/binlogmq/sink/internal/compress"
 )
 
 // Numbers of CompressionType.
@@ -34,20 +33,22 @@ func compression(name string) (int, error) {
 	return 0, fmt.Errorf("unknown compression %q; use none, lz4, zlib, zstd or snappy", name)
 }
 
-// compressor compresses payloads. One goroutine at a time; parts come into
-// being when first used.
-type compressor struct {
-	lz  lz4.Compressor
-	zs  *zstd.Encoder
-	zl  *zlib.Writer
-	out buffer
+func newEncoder(typ int) (compress.Encoder, error) {
+	switch typ {
+	case compressLZ4:
+		return compress.LZ4Block(), nil
+	case compressZLib:
+		return compress.Stream(zlib.NewWriter(nil)), nil
+	case compressZstd:
+		return compress.Zstd(0)
+	}
+	return compress.SnappyBlock, nil
 }
 
-type buffer struct{ b []byte }
-
-func (w *buffer) Write(p []byte) (int, error) {
-	w.b = append(w.b, p...)
-	return len(p), nil
+// compressor compresses payloads. It is not safe for concurrent use.
+type compressor struct {
+	encoders [compressSnappy + 1]compress.Encoder // by type; created on first use
+	out      []byte
 }
 
 // compress returns the payload to send and its type: payload itself where that
@@ -56,48 +57,20 @@ func (c *compressor) compress(typ int, payload []byte) ([]byte, int, error) {
 	if typ == compressNone || len(payload) == 0 {
 		return payload, compressNone, nil
 	}
-	if cap(c.out.b) > keepBuffer {
-		c.out.b = nil
+	if cap(c.out) > keepBuffer {
+		c.out = nil
 	}
 	var err error
-	switch typ {
-	case compressLZ4: // one block without frame
-		if bound := lz4.CompressBlockBound(len(payload)); cap(c.out.b) < bound {
-			c.out.b = make([]byte, bound)
+	if c.encoders[typ] == nil {
+		if c.encoders[typ], err = newEncoder(typ); err != nil {
+			return nil, 0, err
 		}
-		c.out.b = c.out.b[:cap(c.out.b)]
-		var n int
-		n, err = c.lz.CompressBlock(payload, c.out.b)
-		c.out.b = c.out.b[:n]
-	case compressZLib:
-		c.out.b = c.out.b[:0]
-		if c.zl == nil {
-			c.zl = zlib.NewWriter(&c.out)
-		} else {
-			c.zl.Reset(&c.out)
-		}
-		if _, err = c.zl.Write(payload); err == nil {
-			err = c.zl.Close()
-		}
-	case compressZstd:
-		if c.zs == nil {
-			// The fastest level: on rows it has the ratio of the default at 2/5 of the CPU.
-			if c.zs, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1)); err != nil {
-				return nil, 0, err
-			}
-		}
-		c.out.b = c.zs.EncodeAll(payload, c.out.b[:0])
-	case compressSnappy: // one block without frame
-		if bound := s2.MaxEncodedLen(len(payload)); cap(c.out.b) < bound {
-			c.out.b = make([]byte, bound)
-		}
-		c.out.b = s2.EncodeSnappy(c.out.b[:cap(c.out.b)], payload)
 	}
-	if err != nil {
+	if c.out, err = c.encoders[typ](c.out[:0], payload); err != nil {
 		return nil, 0, fmt.Errorf("compressing: %w", err)
 	}
-	if len(c.out.b) == 0 || len(c.out.b) >= len(payload) {
+	if len(c.out) == 0 || len(c.out) >= len(payload) {
 		return payload, compressNone, nil
 	}
-	return c.out.b, typ, nil
+	return c.out, typ, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/internal/queue"
 )
 
 // Access is the access mode of a producer (ProducerAccessMode).
@@ -106,14 +107,14 @@ type Producer struct {
 	topicEpoch uint64
 	known      bool  // topicEpoch is set
 	last       int64 // last_sequence_id at the last opening
-	queue      fifo[Message]
-	entries    fifo[entry] // on the wire
-	skipped    int         // at the head of queue
-	sent       int         // skipped and on the wire
-	probe      int64       // id of the message sent once more to learn whether it is persisted; -1: none
-	border     bool        // batching: no receipt yet since the last opening
-	alone      bool        // the entry on the wire is larger than any before, or the border's
-	ready      bool        // in the connection's list
+	queue      queue.Queue[Message]
+	entries    queue.Queue[entry] // on the wire
+	skipped    int                // at the head of queue
+	sent       int                // skipped and on the wire
+	probe      int64              // id of the message sent once more to learn whether it is persisted; -1: none
+	border     bool               // batching: no receipt yet since the last opening
+	alone      bool               // the entry on the wire is larger than any before, or the border's
+	ready      bool               // in the connection's list
 
 	confirmed int64 // highest id with a receipt; -1
 	largest   int   // entry that a receipt has shown to pass, uncompressed bytes
@@ -279,13 +280,13 @@ func (p *Producer) Send(m Message) {
 	if p.state == failed || p.state == closed {
 		return
 	}
-	p.queue.push(m)
+	p.queue.Push(m)
 	p.wakeWriter()
 }
 
 // wakeWriter puts p into its connection's list unless it is there. p.mu is held.
 func (p *Producer) wakeWriter() {
-	if p.conn != nil && !p.ready && p.queue.len() > 0 {
+	if p.conn != nil && !p.ready && p.queue.Len() > 0 {
 		p.ready = true
 		p.conn.enqueue(p)
 	}
@@ -338,13 +339,13 @@ func (p *Producer) fill(n *conn, w *composer, l *plan) {
 
 // plan chooses the entries of a turn and counts them as sent. p.mu is held.
 func (p *Producer) plan(l *plan) {
-	for p.sent == p.skipped && p.sent < p.queue.len() && p.queue.slot(p.sent).ID <= p.last {
+	for p.sent == p.skipped && p.sent < p.queue.Len() && p.queue.Slot(p.sent).ID <= p.last {
 		p.skipped++
 		p.sent++
 	}
 	bytes := 0
-	for p.sent < p.queue.len() {
-		if p.alone && p.entries.len() > 0 {
+	for p.sent < p.queue.Len() {
+		if p.alone && p.entries.Len() > 0 {
 			break
 		}
 		p.alone = false
@@ -353,23 +354,23 @@ func (p *Producer) plan(l *plan) {
 			p.conn.enqueue(p) // others first
 			return
 		}
-		n, size := 1, p.queue.slot(p.sent).Size()
+		n, size := 1, p.queue.Slot(p.sent).Size()
 		if p.o.Batching {
 			if n, size = p.batch(); n == 0 {
 				break
 			}
 		}
-		first := p.queue.slot(p.sent).ID
+		first := p.queue.Slot(p.sent).ID
 		for i := range n {
-			l.msgs = append(l.msgs, p.queue.at(p.sent+i))
+			l.msgs = append(l.msgs, p.queue.At(p.sent+i))
 		}
 		l.entries = append(l.entries, planned{n})
-		p.entries.push(entry{first, p.queue.slot(p.sent + n - 1).ID, n, size})
+		p.entries.Push(entry{first, p.queue.Slot(p.sent + n - 1).ID, n, size})
 		p.sent += n
 		bytes += size
 	}
-	if p.skipped > 0 && p.entries.len() == 0 && p.probe < 0 && p.probeTimer == nil {
-		m := p.queue.at(p.skipped - 1)
+	if p.skipped > 0 && p.entries.Len() == 0 && p.probe < 0 && p.probeTimer == nil {
+		m := p.queue.At(p.skipped - 1)
 		p.probe = m.ID
 		l.msgs = append(l.msgs, m)
 		l.entries = append(l.entries, planned{1})
@@ -379,20 +380,20 @@ func (p *Producer) plan(l *plan) {
 // batch returns how many messages the next entry takes, and their size; 0 if it has to
 // wait. p.mu is held.
 func (p *Producer) batch() (n, size int) {
-	waiting := p.queue.len() - p.sent
+	waiting := p.queue.Len() - p.sent
 	if p.border {
 		// I7: nothing but one message alone proves that no entry of an older
 		// connection comes after it.
-		if p.entries.len() > 0 {
+		if p.entries.Len() > 0 {
 			return 0, 0
 		}
 		p.alone = true
-		return 1, p.queue.slot(p.sent).Size()
+		return 1, p.queue.Slot(p.sent).Size()
 	}
-	limit := min(p.batchCap, max(firstBatch, 2*p.largest), p.conn.maxMessage-len(p.fixedFields)-int(p.queue.slot(p.sent).key)-64)
-	full, version := false, p.queue.slot(p.sent).SchemaVersion
+	limit := min(p.batchCap, max(firstBatch, 2*p.largest), p.conn.maxMessage-len(p.fixedFields)-int(p.queue.Slot(p.sent).key)-64)
+	full, version := false, p.queue.Slot(p.sent).SchemaVersion
 	for n < waiting && n < batchMessages {
-		m := p.queue.slot(p.sent + n)
+		m := p.queue.Slot(p.sent + n)
 		s := m.Size()
 		if n > 0 && (size+s > limit || m.SchemaVersion != version) {
 			full = true
@@ -401,12 +402,12 @@ func (p *Producer) batch() (n, size int) {
 		size += s
 		n++
 	}
-	if p.entries.len() >= smallInFlight && n < batchMessages && !full {
+	if p.entries.Len() >= smallInFlight && n < batchMessages && !full {
 		return 0, 0 // it grows until a receipt comes
 	}
 	if size > p.largest {
 		// I3: a topic's own limit shows only when it refuses; nothing may follow then.
-		if p.entries.len() > 0 {
+		if p.entries.Len() > 0 {
 			return 0, 0
 		}
 		p.alone = true
@@ -427,17 +428,17 @@ func (p *Producer) receipt(n *conn, r *reader, id uint64, seq int64, duplicate b
 	case p.probe >= 0 && seq == p.probe:
 		p.probe = -1
 		p.probeWait.Reset()
-		if !duplicate && p.queue.slot(0).ID != seq {
+		if !duplicate && p.queue.Slot(0).ID != seq {
 			p.mu.Unlock()
 			p.fail(seq, &Error{Code: codeLocal, Op: "sending to", Topic: p.o.Topic, Broker: n.addr.broker,
 				Message: fmt.Sprintf("the broker lost messages up to ID %d that it had accepted; %s", seq, stateLostSuffix)})
 			return
 		}
-		for count < p.skipped && p.queue.slot(count).ID <= seq {
+		for count < p.skipped && p.queue.Slot(count).ID <= seq {
 			count++
 		}
 		p.skipped -= count
-	case p.entries.len() == 0 || p.entries.at(0).first != seq:
+	case p.entries.Len() == 0 || p.entries.At(0).first != seq:
 		p.mu.Unlock()
 		p.restart(n, fmt.Errorf("receipt for ID %d is out of order", seq))
 		return
@@ -447,13 +448,13 @@ func (p *Producer) receipt(n *conn, r *reader, id uint64, seq int64, duplicate b
 		p.restart(n, fmt.Errorf("ID %d is in flight on an earlier connection", seq))
 		return
 	default:
-		e := p.entries.pop()
+		e := p.entries.Pop()
 		count = p.skipped + e.n
 		p.largest = max(p.largest, e.size)
 		p.skipped, p.border, p.alone, p.checksums = 0, false, false, 0
 	}
 	for range count {
-		r.done = append(r.done, p.queue.pop().ID)
+		r.done = append(r.done, p.queue.Pop().ID)
 	}
 	p.sent -= count
 	if count > 0 {
@@ -461,7 +462,7 @@ func (p *Producer) receipt(n *conn, r *reader, id uint64, seq int64, duplicate b
 		p.reopens = 0
 	}
 	last := p.last
-	if p.sent < p.queue.len() || p.skipped > 0 && p.entries.len() == 0 {
+	if p.sent < p.queue.Len() || p.skipped > 0 && p.entries.Len() == 0 {
 		p.wakeWriter()
 	}
 	p.mu.Unlock()
@@ -485,17 +486,17 @@ func (p *Producer) sendError(n *conn, id uint64, seq int64, e *Error) {
 		p.mu.Unlock()
 		return
 	}
-	if p.entries.len() == 0 || p.entries.at(0).first != seq && p.entries.at(0).last != seq {
+	if p.entries.Len() == 0 || p.entries.At(0).first != seq && p.entries.At(0).last != seq {
 		// A batch is refused under its lowest or its highest id (MessagePublishContext.completed).
 		p.mu.Unlock()
 		p.restart(n, fmt.Errorf("error for ID %d is out of order: %w", seq, e))
 		return
 	}
-	head := p.entries.at(0)
+	head := p.entries.At(0)
 	switch {
-	case e.Code == CodeNotAllowed && head.n > 1 && p.entries.len() == 1:
+	case e.Code == CodeNotAllowed && head.n > 1 && p.entries.Len() == 1:
 		// Nothing of it is stored and nothing followed: cut it smaller.
-		p.entries.pop()
+		p.entries.Pop()
 		p.sent -= head.n
 		p.alone = false
 		p.batchCap = max(head.size/2, 1)
@@ -528,7 +529,7 @@ func (p *Producer) probeAgain() {
 func (p *Producer) dropConnection() {
 	p.conn, p.ready = nil, false
 	p.sent, p.skipped, p.probe, p.alone = 0, 0, -1, false
-	p.entries.clear()
+	p.entries.Clear()
 	if p.probeTimer != nil {
 		p.probeTimer.Stop()
 		p.probeTimer = nil
@@ -617,8 +618,8 @@ func (p *Producer) reopen() {
 			switch {
 			case Spent(err):
 				id = p.refused
-			case p.queue.len() > 0:
-				id = p.queue.slot(0).ID
+			case p.queue.Len() > 0:
+				id = p.queue.Slot(0).ID
 			}
 			p.mu.Unlock()
 			p.fail(id, err)
@@ -640,7 +641,7 @@ func (p *Producer) fail(id int64, err error) {
 	n, pid := p.conn, p.id
 	p.state = failed
 	p.dropConnection()
-	p.queue.clear()
+	p.queue.Clear()
 	p.cancel()
 	p.mu.Unlock()
 	if n != nil {
@@ -657,8 +658,8 @@ func (p *Producer) Close() {
 	n, id, was := p.conn, p.id, p.state
 	if was == open {
 		// Stop sending, but keep processing receipts.
-		for p.queue.len() > p.sent {
-			p.queue.popBack()
+		for p.queue.Len() > p.sent {
+			p.queue.PopBack()
 		}
 	} else {
 		p.state = closed
@@ -678,50 +679,7 @@ func (p *Producer) Close() {
 	p.mu.Lock()
 	p.state = closed
 	p.dropConnection()
-	p.queue.clear()
+	p.queue.Clear()
 	p.mu.Unlock()
 	p.wg.Wait()
 }
-
-// fifo is a queue that grows as needed.
-type fifo[T any] struct {
-	items []T // its length is 0 or a power of two
-	head  int
-	n     int
-}
-
-func (q *fifo[T]) len() int { return q.n }
-
-func (q *fifo[T]) slot(i int) *T { return &q.items[(q.head+i)&(len(q.items)-1)] }
-
-func (q *fifo[T]) at(i int) T { return *q.slot(i) }
-
-func (q *fifo[T]) push(v T) {
-	if q.n == len(q.items) {
-		grown := make([]T, max(16, 2*len(q.items)))
-		for i := range q.n {
-			grown[i] = q.at(i)
-		}
-		q.items, q.head = grown, 0
-	}
-	*q.slot(q.n) = v
-	q.n++
-}
-
-func (q *fifo[T]) pop() T {
-	var zero T
-	at := q.slot(0)
-	v := *at
-	*at = zero
-	q.head = (q.head + 1) & (len(q.items) - 1)
-	q.n--
-	return v
-}
-
-func (q *fifo[T]) popBack() {
-	var zero T
-	*q.slot(q.n - 1) = zero
-	q.n--
-}
-
-func (q *fifo[T]) clear() { *q = fifo[T]{} }

@@ -120,7 +120,7 @@ func AppendBatch(dst []byte, p BatchParams, entries []Entry, c *Compressor, scra
 	} else {
 		scratch = appendRecords(scratch[:0], entries)
 		body := len(dst)
-		if dst, err = c.append(dst, scratch); err != nil {
+		if dst, err = c.encode(dst, scratch); err != nil {
 			return nil, scratch, err
 		}
 		if len(dst)-body >= len(scratch) {

@@ -2,12 +2,12 @@ package wire
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/klauspost/compress/gzip"
-	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
+
+	"github.com/binlogmq/binlogmq/sink/internal/compress"
 )
 
 // Codec numbers in the attributes of a record batch (KIP-98, KIP-110).
@@ -21,19 +21,8 @@ const (
 
 // Compressor compresses the records of batches. One goroutine at a time.
 type Compressor struct {
-	codec int16
-	gz    *gzip.Writer
-	lz    *lz4.Writer
-	zs    *zstd.Encoder
-	out   sliceWriter
-}
-
-// sliceWriter appends what is written to b.
-type sliceWriter struct{ b []byte }
-
-func (w *sliceWriter) Write(p []byte) (int, error) {
-	w.b = append(w.b, p...)
-	return len(p), nil
+	codec  int16
+	encode compress.Encoder // nil for codecNone
 }
 
 // NewCompressor returns a compressor for a codec's name. Level 0 is its default.
@@ -53,10 +42,11 @@ func NewCompressor(name string, level int) (*Compressor, error) {
 		if level == 0 {
 			level = gzip.DefaultCompression
 		}
-		c.codec = codecGzip
-		c.gz, err = gzip.NewWriterLevel(&c.out, level)
+		var w *gzip.Writer
+		w, err = gzip.NewWriterLevel(nil, level)
+		c.codec, c.encode = codecGzip, compress.Stream(w)
 	case "snappy":
-		c.codec = codecSnappy
+		c.codec, c.encode = codecSnappy, compress.SnappyBlock // readers do not need the xerial framing
 	case "lz4":
 		if level < 0 || level > 9 {
 			return nil, bad(9)
@@ -65,62 +55,19 @@ func NewCompressor(name string, level int) (*Compressor, error) {
 		if level > 0 {
 			l = lz4.CompressionLevel(1 << (8 + level))
 		}
-		c.codec = codecLZ4
-		c.lz = lz4.NewWriter(&c.out)
+		w := lz4.NewWriter(nil)
+		c.codec, c.encode = codecLZ4, compress.Stream(w)
 		// Independent blocks without checksums of their own: what the Java client
 		// reads; the batch has a CRC.
-		err = c.lz.Apply(lz4.CompressionLevelOption(l), lz4.BlockSizeOption(lz4.Block256Kb), lz4.ChecksumOption(false), lz4.ConcurrencyOption(1))
+		err = w.Apply(lz4.CompressionLevelOption(l), lz4.BlockSizeOption(lz4.Block256Kb), lz4.ChecksumOption(false), lz4.ConcurrencyOption(1))
 	case "zstd":
 		if level < 0 || level > 22 {
 			return nil, bad(22)
 		}
-		l := zstd.SpeedFastest // same ratio as the default on rows, at 2/5 of the CPU
-		if level > 0 {
-			l = zstd.EncoderLevelFromZstd(level)
-		}
 		c.codec = codecZstd
-		c.zs, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(l), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true))
+		c.encode, err = compress.Zstd(level, zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true))
 	default:
 		return nil, fmt.Errorf("kafka: unknown compression %q; use none, gzip, snappy, lz4 or zstd", name)
 	}
 	return c, err
-}
-
-// append appends the compressed src to dst.
-func (c *Compressor) append(dst, src []byte) ([]byte, error) {
-	switch c.codec {
-	case codecGzip:
-		c.out.b = dst
-		c.gz.Reset(&c.out)
-		if _, err := c.gz.Write(src); err != nil {
-			return nil, err
-		}
-		if err := c.gz.Close(); err != nil {
-			return nil, err
-		}
-		dst, c.out.b = c.out.b, nil
-	case codecSnappy:
-		n := s2.MaxEncodedLen(len(src))
-		if n < 0 {
-			return nil, fmt.Errorf("kafka: %d bytes exceed snappy's size limit", len(src))
-		}
-		dst = slices.Grow(dst, n)
-		// A raw block, without the xerial framing, which readers need not know.
-		dst = dst[:len(dst)+len(s2.EncodeSnappy(dst[len(dst):len(dst)+n], src))]
-	case codecLZ4:
-		c.out.b = dst
-		c.lz.Reset(&c.out)
-		if _, err := c.lz.Write(src); err != nil {
-			return nil, err
-		}
-		if err := c.lz.Close(); err != nil {
-			return nil, err
-		}
-		dst, c.out.b = c.out.b, nil
-	case codecZstd:
-		dst = c.zs.EncodeAll(src, dst)
-	default:
-		dst = append(dst, src...)
-	}
-	return dst, nil
 }
