@@ -47,46 +47,30 @@ func (o *Options) headers() []string {
 	return o.Headers
 }
 
-// Transactions configures transaction metadata: a BEGIN and an END message for
-// each source transaction. Its JSON is part of the saved output settings.
-type Transactions struct {
-	Topic   string  `json:"topic"`           // template with {destination}
-	Empty   bool    `json:"empty,omitempty"` // include transactions without published rows
-	Schemas Schemas `json:"schemas,omitzero"`
-}
-
-// Schemas says which parts of heartbeats and transaction metadata include their
-// Kafka Connect schema.
-type Schemas struct {
-	Key   bool `json:"key,omitempty"`
-	Value bool `json:"value,omitempty"`
-
-	// Alternatives to JSON.
-	AvroKey   bool `json:"avro_key,omitempty"`
-	AvroValue bool `json:"avro_value,omitempty"`
-	StringKey bool `json:"string_key,omitempty"` // as StringConverter writes it
-}
+type (
+	// Transactions configures transaction metadata: a BEGIN and an END message for each
+	// source transaction. Topic is a template with {destination}, Empty includes
+	// transactions without published rows, and Schemas selects their format.
+	Transactions = encode.Transactions
+	// Schemas says whether the Key and Value of heartbeats and transaction metadata include
+	// their Kafka Connect schema. AvroKey, AvroValue and StringKey are alternatives to JSON.
+	Schemas = encode.Schemas
+)
 
 // Topics returns a function that maps tables to topics using an [Options.Topic]
 // template, for callers that inspect topics before a bridge runs. The function
 // is safe for concurrent use. It fails if a name violates the broker's rules or
 // collides with that of a previously resolved table.
 func Topics(template, destination string, names Names) (topic func(schema, table string) (string, error), err error) {
-	return encode.TopicNames(template, destination, encode.Names(names), false)
+	return encode.TopicNames(template, destination, names, false)
 }
 
 // newEncoder compiles the output settings, and completes o.Rules with the check
 // values of their secrets. The options must have their defaults.
 func (o *Options) newEncoder() (*encode.Encoder, error) {
 	var faults []error
-	if o.DDL > AllDDL {
-		faults = append(faults, fmt.Errorf("ddl: unknown choice %d", o.DDL))
-	}
 	if o.KeyRule > LegacyKeys {
 		faults = append(faults, fmt.Errorf("key_rule: unknown choice %d", o.KeyRule))
-	}
-	if o.KeyChange > UpdateKeyChange {
-		faults = append(faults, fmt.Errorf("key_change: unknown choice %d", o.KeyChange))
 	}
 	if o.Compatibility != "" && o.Compatibility != DebeziumProfile && o.Compatibility != MaxwellProfile {
 		faults = append(faults, fmt.Errorf("compatibility: unknown profile %q", o.Compatibility))
@@ -105,25 +89,12 @@ func (o *Options) newEncoder() (*encode.Encoder, error) {
 // encoding returns the options of the encoder.
 func (o *Options) encoding() encode.Options {
 	e := encode.Options{
-		Destination: o.Destination, Sink: o.Sink, Codec: o.Codec, Logger: o.Logger,
+		Settings: o.settings(), Successor: (*encode.Settings)(o.Successor), Sink: o.Sink, Codec: o.Codec, Logger: o.Logger,
 		Registry: o.Registry != nil, TextSchema: o.TextSchema, Transactional: o.transactionalSink() != nil,
-		Tables: o.Tables, Filter: o.Filter, Topic: o.Topic, Names: encode.Names(o.Names), DDLTopic: o.DDLTopic, AllDDL: o.DDL == AllDDL,
-		Key: encode.Key(o.Key), WholeUpdates: o.KeyChange == UpdateKeyChange, Tombstones: o.Tombstones, Headers: o.headers(),
-		Rules: o.Rules, OutboxEncoder: o.OutboxEncoder, Compatible: o.Compatibility != "",
-		Oversize: encode.Oversize(o.Oversize), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic, Mirror: o.Mirror,
-	}
-	for _, k := range o.KeyColumns {
-		e.KeyColumns = append(e.KeyColumns, encode.KeyColumns(k))
-	}
-	if t := o.Transactions; t != nil {
-		e.Transactions = &encode.Transactions{Topic: t.Topic, Empty: t.Empty, Schemas: encode.Schemas(t.Schemas)}
+		Names: o.Names, OutboxEncoder: o.OutboxEncoder, Mirror: o.Mirror,
 	}
 	if h := o.Heartbeat; h != nil {
-		e.Heartbeat = &encode.Heartbeat{Topic: h.Topic, Name: h.Name, Schemas: encode.Schemas(h.Schemas)}
-	}
-	if s := o.Successor; s != nil {
-		e.Successor = &encode.Successor{Tables: s.Tables, Filter: s.Filter, Rules: s.Rules,
-			Stubs: s.Oversize == StubOversize.String(), MaxMessageBytes: s.MaxMessageBytes}
+		e.Heartbeat = &encode.Heartbeat{Topic: h.Topic, Name: h.Name, Schemas: h.Schemas}
 	}
 	return e
 }

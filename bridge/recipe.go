@@ -20,68 +20,43 @@ const recipeVersion = 1
 //
 // The cursor's state stores the settings used for messages after the cursor.
 // After a crash, those messages are replayed with the stored settings even if
-// the configuration has changed (I5). A Recipe contains no secrets. To keep
-// fingerprints stable, a new field must be omitted when its value matches the
-// earlier behavior.
-type Recipe struct {
-	Version     int          `json:"v"`
-	Rule        string       `json:"rule"`               // countingRule
-	Delivery    string       `json:"delivery,omitempty"` // sink type and delivery mode; see Options.Delivery
-	Codec       string       `json:"codec"`
-	Destination string       `json:"destination"`
-	Tables      []string     `json:"tables,omitempty"`
-	AllVersions bool         `json:"all_versions,omitempty"`
-	Filter      string       `json:"filter,omitempty"`
-	Topic       string       `json:"topic"`
-	DDLTopic    string       `json:"ddl_topic,omitempty"`
-	DDL         string       `json:"ddl,omitempty"` // "" means all (the original behavior) or no DDL topic
-	Key         string       `json:"key"`
-	KeyColumns  []KeyColumns `json:"key_columns,omitempty"`
-	KeyRule     string       `json:"key_rule,omitempty"` // empty for AutoKeys, where State.UniqueKeys decides
-	KeyChange   string       `json:"key_change"`
-	Tombstones  bool         `json:"tombstones,omitempty"`
+// the configuration has changed (I5). A Recipe contains no secrets. Its fields
+// follow those of Options, with each choice as it is written in a configuration.
+type Recipe encode.Settings
 
-	// Size-related settings, omitted if size does not affect the output.
-	Oversize        string   `json:"oversize,omitempty"`
-	MaxMessageBytes int      `json:"max_message_bytes,omitempty"`
-	DeadLetterTopic string   `json:"dead_letter_topic,omitempty"`
-	Headers         []string `json:"headers,omitempty"`
-
-	Rules     Rules `json:"rules,omitzero"`      // hash secrets are never encoded
-	Semantics int   `json:"semantics,omitempty"` // version of the meaning of Tables, Filter and Rules
-
-	Transactions *Transactions `json:"transactions,omitempty"`
-
-	DeclaredPeriods bool `json:"declared_periods,omitempty"`
-
-	Compatibility string `json:"compatibility,omitempty"`
+// settings returns all output settings of the options.
+func (o *Options) settings() encode.Settings {
+	return encode.Settings{
+		Version: recipeVersion, Rule: countingRule, Delivery: o.Delivery, Codec: o.CodecID, Destination: o.Destination,
+		Tables: o.Tables, AllVersions: o.AllVersions, DeclaredPeriods: o.DeclaredPeriods, Filter: o.Filter,
+		Topic: o.Topic, DDLTopic: o.DDLTopic, DDL: o.DDL.String(), Headers: slices.Clone(o.headers()),
+		Key: o.Key.String(), KeyColumns: o.KeyColumns, KeyRule: o.KeyRule.String(), KeyChange: o.KeyChange.String(),
+		Oversize: o.Oversize.String(), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic,
+		Tombstones: o.Tombstones, Rules: o.Rules, Transactions: o.Transactions, Compatibility: o.Compatibility,
+	}
 }
 
-// recipe returns the output settings of the options.
+// recipe returns the settings to save. It omits those that a replay does not
+// depend on, and the values that earlier releases implied.
 func (o *Options) recipe() *Recipe {
-	r := &Recipe{
-		Version: recipeVersion, Rule: countingRule, Delivery: o.Delivery, Codec: o.CodecID, Destination: o.Destination, Tables: o.Tables, AllVersions: o.AllVersions, Filter: o.Filter,
-		Topic: o.Topic, DDLTopic: o.DDLTopic, Key: o.Key.String(), KeyColumns: o.KeyColumns, KeyChange: o.KeyChange.String(), Tombstones: o.Tombstones,
-		Transactions: o.Transactions, DeclaredPeriods: o.DeclaredPeriods, Compatibility: o.Compatibility,
+	r := Recipe(o.settings())
+	if o.DDLTopic == "" || o.DDL == AllDDL {
+		r.DDL = ""
 	}
-	if o.DDLTopic != "" && o.DDL != AllDDL {
-		r.DDL = o.DDL.String()
+	if o.DDLTopic == "" {
+		r.Headers = slices.DeleteFunc(r.Headers, func(h string) bool { return h == encode.TablesHeader })
 	}
-	if !o.Rules.IsZero() {
-		r.Rules = o.Rules
+	if o.Rules.IsZero() {
+		r.Rules = Rules{}
+	}
+	if o.KeyRule == AutoKeys {
+		r.KeyRule = ""
+	}
+	if o.Oversize == StopOversize {
+		r.Oversize, r.MaxMessageBytes, r.DeadLetterTopic, r.Headers = "", 0, "", nil
 	}
 	r.Semantics = r.versioned().Semantics()
-	if o.KeyRule != AutoKeys {
-		r.KeyRule = o.KeyRule.String()
-	}
-	if o.Oversize != StopOversize {
-		r.Oversize, r.MaxMessageBytes, r.DeadLetterTopic, r.Headers = o.Oversize.String(), o.MaxMessageBytes, o.DeadLetterTopic, slices.Clone(o.headers())
-		if o.DDLTopic == "" {
-			// This header appears only on DDL messages.
-			r.Headers = slices.DeleteFunc(r.Headers, func(h string) bool { return h == encode.TablesHeader })
-		}
-	}
-	return r
+	return &r
 }
 
 func (r *Recipe) versioned() transform.Versioned {
@@ -165,29 +140,18 @@ func ParseRecipe(b []byte) (*Recipe, error) {
 
 // Follow applies the settings to options, whose codec must match r.Codec.
 func (r *Recipe) Follow(o *Options) error {
-	key, err := ParseKey(r.Key)
+	c, err := (*encode.Settings)(r).Choices()
+	if err == nil {
+		o.KeyRule, err = ParseKeyRule(r.KeyRule)
+	}
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrRecipe, err)
 	}
-	change, err := ParseKeyChange(r.KeyChange)
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrRecipe, err)
-	}
-	if o.KeyRule, err = ParseKeyRule(r.KeyRule); err != nil {
-		return fmt.Errorf("%w: %w", ErrRecipe, err)
-	}
-	o.DDL, o.Rules, o.Transactions = AllDDL, r.Rules, r.Transactions
-	if r.DDL != "" {
-		if o.DDL, err = ParseDDL(r.DDL); err != nil {
-			return fmt.Errorf("%w: %w", ErrRecipe, err)
-		}
-	}
-	o.Delivery, o.CodecID, o.Destination, o.Tables, o.Filter, o.Topic, o.DDLTopic = r.Delivery, r.Codec, r.Destination, r.Tables, r.Filter, r.Topic, r.DDLTopic
-	o.DeclaredPeriods, o.Compatibility = r.DeclaredPeriods, r.Compatibility
-	o.AllVersions, o.Key, o.KeyColumns, o.KeyChange, o.Tombstones = r.AllVersions, key, r.KeyColumns, change, r.Tombstones
-	if o.Oversize, err = ParseOversize(r.Oversize); err != nil {
-		return fmt.Errorf("%w: %w", ErrRecipe, err)
-	}
+	o.DDL, o.Key, o.KeyChange, o.Oversize = c.DDL, c.Key, c.KeyChange, c.Oversize
+	o.Delivery, o.CodecID, o.Destination, o.Compatibility = r.Delivery, r.Codec, r.Destination, r.Compatibility
+	o.Tables, o.AllVersions, o.DeclaredPeriods, o.Filter = r.Tables, r.AllVersions, r.DeclaredPeriods, r.Filter
+	o.Topic, o.DDLTopic, o.KeyColumns, o.Tombstones = r.Topic, r.DDLTopic, r.KeyColumns, r.Tombstones
+	o.Rules, o.Transactions = r.Rules, r.Transactions
 	o.MaxMessageBytes, o.DeadLetterTopic = r.MaxMessageBytes, r.DeadLetterTopic
 	if r.Oversize != "" {
 		o.Headers = r.Headers

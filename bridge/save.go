@@ -236,7 +236,7 @@ func (s *savedState) Acknowledged(int64) {
 	}
 	if s.o.Transactions != nil {
 		s.mu.Lock()
-		s.state.Transaction, s.text = savedCounts(s.counts), nil
+		s.state.Transaction, s.text = s.counts, nil
 		s.mu.Unlock()
 	}
 }

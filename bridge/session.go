@@ -74,7 +74,7 @@ func (s *session) startEncoding(ctx context.Context) (err error) {
 	b := s.b
 	start := encode.Start{Rejected: b.rejected, Omissions: &b.omissions}
 	b.saved.read(func(st *State) {
-		start.Epoch, start.Offset, start.Transaction = st.Epoch, st.Offset, st.Transaction.restore()
+		start.Epoch, start.Offset, start.Transaction = st.Epoch, st.Offset, st.Transaction
 		start.UniqueKeys, start.Origins = b.o.KeyRule.For(st) == UniqueKeys, st.Origins
 		start.EarlierBefore, start.OmitAbove = st.EarlierBefore, st.SizeRule.Limit
 		b.omissions.any.Store(len(st.Omitted) > 0)

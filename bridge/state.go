@@ -128,45 +128,13 @@ func (w Withheld) restore() encode.Selection {
 	return encode.Selection{Tables: v.Tables, Filter: v.Filter, Filters: v.Rules.Filters, Until: w.Until, Stored: w.Stored}
 }
 
-// TransactionCounts counts the row messages of an unfinished transaction. It is
-// saved with the cursor, because acknowledged rows are not delivered again.
-type TransactionCounts struct {
-	ID      string       `json:"id"`
-	NextRow int64        `json:"next_row"` // index after the last counted row
-	Total   int64        `json:"total"`
-	Tables  []TableCount `json:"tables"`
-}
-
-// TableCount counts one table's messages in a transaction.
-type TableCount struct {
-	Name     string `json:"name"`
-	Messages int64  `json:"messages"`
-	Withheld int64  `json:"withheld,omitempty"` // those that a replay left out
-}
-
-// savedCounts converts an encoder's counts to their stored form. c may be nil.
-func savedCounts(c *encode.TransactionCounts) *TransactionCounts {
-	if c == nil {
-		return nil
-	}
-	saved := &TransactionCounts{ID: c.ID, NextRow: c.NextRow, Total: c.Total}
-	for _, t := range c.Tables {
-		saved.Tables = append(saved.Tables, TableCount(t))
-	}
-	return saved
-}
-
-// restore is the inverse of savedCounts.
-func (c *TransactionCounts) restore() *encode.TransactionCounts {
-	if c == nil {
-		return nil
-	}
-	counts := &encode.TransactionCounts{ID: c.ID, NextRow: c.NextRow, Total: c.Total}
-	for _, t := range c.Tables {
-		counts.Tables = append(counts.Tables, encode.TableCount(t))
-	}
-	return counts
-}
+type (
+	// TransactionCounts counts the row messages of an unfinished transaction. It is
+	// saved with the cursor, because acknowledged rows are not delivered again.
+	TransactionCounts = encode.TransactionCounts
+	// TableCount counts one table's messages in a transaction.
+	TableCount = encode.TableCount
+)
 
 // sequenceOrigin is the second from which NewState counts: the start of 2020.
 const sequenceOrigin = 1577836800

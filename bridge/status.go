@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/internal/lib/bugs"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -21,7 +22,7 @@ const (
 
 // String returns the state's name in lower case.
 func (s RunState) String() string {
-	return name([]string{"idle", "running", "retrying", "draining", "stopped"}, int(s))
+	return encode.Enum[RunState]{"idle", "running", "retrying", "draining", "stopped"}.Name(s)
 }
 
 // Status describes a bridge for health checks and metrics.

@@ -21,7 +21,7 @@ var profiles = map[string]string{config.CompatibleDebezium: bridge.DebeziumProfi
 // TopicNames is like bridge.Topics, with the naming rules of a sink.
 func TopicNames(s *config.Sink, template, destination string) (topic func(schema, table string) (string, error), err error) {
 	_, names := Kind(s)
-	return encode.TopicNames(template, destination, encode.Names(names), profiles[s.Compatibility] != "")
+	return encode.TopicNames(template, destination, names, profiles[s.Compatibility] != "")
 }
 
 // BridgeOptions returns the options that connect a subscription, a codec and a

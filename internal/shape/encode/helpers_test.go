@@ -294,8 +294,8 @@ type limitedSink struct {
 func (s limitedSink) MessageLimit(context.Context, string) (int, error) { return s.limit, nil }
 
 func testOptions(change func(*Options)) Options {
-	o := Options{Destination: "d", Sink: fixedSink{partitions: 3}, Codec: &textCodec{}, Topic: "{schema}.{table}", DDLTopic: "ddl", Names: KafkaNames,
-		Headers: []string{"seq", "gtid", "row", "tables"}, Logger: slog.New(slog.DiscardHandler)}
+	o := Options{Sink: fixedSink{partitions: 3}, Codec: &textCodec{}, Names: KafkaNames, Logger: slog.New(slog.DiscardHandler)}
+	o.Settings = Settings{Destination: "d", Topic: "{schema}.{table}", DDLTopic: "ddl", DDL: "captured", Headers: []string{"seq", "gtid", "row", "tables"}}
 	if change != nil {
 		change(&o)
 	}

@@ -27,18 +27,6 @@ const (
 		timeField + structName + "TransactionMetadataValue" + structEnd
 )
 
-// Schemas says which parts of heartbeats and transaction metadata include their
-// Kafka Connect schema.
-type Schemas struct {
-	Key   bool
-	Value bool
-
-	// Alternatives to JSON.
-	AvroKey   bool
-	AvroValue bool
-	StringKey bool // as StringConverter writes it
-}
-
 // appendConnect appends a JSON payload, wrapped with its schema if withSchema is set.
 func appendConnect(dst, payload []byte, schema string, withSchema bool) []byte {
 	if !withSchema {

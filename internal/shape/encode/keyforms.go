@@ -47,7 +47,7 @@ func (pl *plan) hashedTable() (*event.Table, []int) {
 // formNames returns the names under which a table's forms are saved. They include
 // the settings that choose the columns, since changing those is meant to move rows.
 func (p *planner) formNames(pl *plan) (key, columns string) {
-	table := fmt.Sprintf("%q %q %q %t", pl.routing.Topic, pl.table.Schema, pl.table.Name, p.o.Compatible)
+	table := fmt.Sprintf("%q %q %q %t", pl.routing.Topic, pl.table.Schema, pl.table.Name, p.o.compatible())
 	key = fmt.Sprintf("%s key %q %q", table, pl.keyColumns, pl.routing.KeyField)
 	if pl.partitioner != nil {
 		columns = key + " " + pl.partitioner.Identity()
@@ -61,7 +61,7 @@ func (p *planner) currentForms(pl *plan) (key, columns keyform.Form) {
 	if pl.partitioner != nil {
 		columns = keyform.Of(pl.keyed, pl.partitioner.OwnColumns(), false)
 	}
-	return keyform.Of(t, indexes, p.o.Compatible), columns
+	return keyform.Of(t, indexes, p.o.compatible()), columns
 }
 
 // bindForms completes a plan that has its format, and saves its forms if they are new.

@@ -18,58 +18,27 @@ import (
 // Options are a sink's output settings and what they are applied with. Fields
 // without a comment have the meaning of those in bridge.Options.
 type Options struct {
-	Destination string
-	Sink        sink.Sink // is asked about topics and features; receives no messages
-	Codec       codec.Codec
-	Logger      *slog.Logger
+	Settings
+
+	Sink   sink.Sink // is asked about topics and features; receives no messages
+	Codec  codec.Codec
+	Logger *slog.Logger
 
 	Registry      bool            // Avro messages start with a schema ID; otherwise the broker stores the schemas
 	TextSchema    sink.SchemaType // sink.AvroSchema means none
 	Transactional bool            // the sink keeps transactions whole, so their ends are marked
 
-	Tables       []string
-	Filter       string
-	Topic        string
-	Names        Names
-	DDLTopic     string
-	AllDDL       bool // also publish statements about other tables
-	Key          Key
-	KeyColumns   []KeyColumns
-	WholeUpdates bool // do not split an update of the key into a delete and an insert
-	Tombstones   bool
-	Headers      []string // nil means none
-	Compatible   bool     // topics and keys are exactly those of the tool that the codec follows
-
-	Rules         transform.Rules
+	Names         Names
 	OutboxEncoder codec.ColumnEncoder
-	Transactions  *Transactions
 	Heartbeat     *Heartbeat
-	Successor     *Successor
-
-	Oversize        Oversize
-	MaxMessageBytes int
-	DeadLetterTopic string
-	Mirror          bool
-}
-
-// Key chooses the message key.
-type Key uint8
-
-// Message key modes.
-const (
-	PrimaryKey Key = iota // the table's key, in the codec's form
-	TableKey              // "schema.table"
-	NoKey
-)
-
-// KeyColumns names the key columns of some tables, in key order.
-type KeyColumns struct {
-	Tables  []string
-	Columns []string
+	Successor     *Settings // the current settings, in a replay under saved ones
+	Mirror        bool
 }
 
 // compiled holds the values derived from Options.
 type compiled struct {
+	Choices
+
 	destination []byte
 	topics      *router
 	dead        *router // DeadLetterOversize; else nil
@@ -105,6 +74,9 @@ type keyOverride struct {
 func (o *Options) compile(c *compiled) (err error) {
 	var faults []error
 	fault := func(format string, args ...any) { faults = append(faults, fmt.Errorf(format, args...)) }
+	if c.Choices, err = o.Choices(); err != nil {
+		faults = append(faults, err)
+	}
 	c.destination = []byte(o.Destination)
 	if c.topics, err = newRouter(o.Topic, o.Destination, o.naming(), topicname.OfTable); err != nil {
 		fault("topic: %w", err)
@@ -146,9 +118,6 @@ func (o *Options) compileFixedTopics(c *compiled, fault func(string, ...any)) {
 }
 
 func (o *Options) compileKeys(c *compiled, fault func(string, ...any)) {
-	if o.Key > NoKey {
-		fault("key: unknown choice %d", o.Key)
-	}
 	for i, k := range o.KeyColumns {
 		f, err := tablefilter.New(k.Tables)
 		switch {

@@ -14,30 +14,6 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// Oversize selects how to handle a message that exceeds its topic's limit.
-type Oversize uint8
-
-// Oversize policies. The last three use Options.MaxMessageBytes if set, or else
-// the topic's limit at its first use in the epoch. A replay therefore makes the
-// same decisions even if the broker's limit has changed (I5).
-const (
-	StopOversize       Oversize = iota // stop before the message; without MaxMessageBytes the broker decides, so compression may make it fit
-	StubOversize                       // the largest columns are replaced by their lengths and digests
-	SplitOversize                      // the value is split across several messages
-	DeadLetterOversize                 // send a stub, and the full message to DeadLetterTopic, split if necessary
-)
-
-// OversizeNames has the name of each policy in a configuration.
-var OversizeNames = []string{"stop", "stub", "split", "dead_letter"}
-
-// String returns the choice as it is written in a configuration.
-func (o Oversize) String() string {
-	if int(o) < len(OversizeNames) {
-		return OversizeNames[o]
-	}
-	return "unknown"
-}
-
 // Headers of oversized messages. They are sent regardless of Options.Headers.
 const (
 	partHeader = "part" // "i/n", from 1: the value is the i-th of n pieces
@@ -68,24 +44,21 @@ func (e *sizeError) Unwrap() error { return errOversize }
 
 // compileOversize checks the options that are about large messages.
 func (o *Options) compileOversize(c *compiled, fault func(string, ...any)) {
-	if o.Oversize > DeadLetterOversize {
-		fault("oversize: unknown choice %d", o.Oversize)
-	}
 	if o.MaxMessageBytes < 0 {
 		fault("max message bytes: must not be negative")
 	}
-	if _, ok := o.Sink.(sink.Limiter); !ok && o.Sink != nil && o.Oversize != StopOversize && o.MaxMessageBytes == 0 {
-		fault("oversize: %s needs max message bytes: the sink has no limit of its own", o.Oversize)
+	if _, ok := o.Sink.(sink.Limiter); !ok && o.Sink != nil && c.Oversize != StopOversize && o.MaxMessageBytes == 0 {
+		fault("oversize: %s needs max message bytes: the sink has no limit of its own", c.Oversize)
 	}
-	if _, ok := o.Codec.(codec.Stubber); !ok && o.Codec != nil && (o.Oversize == StubOversize || o.Oversize == DeadLetterOversize) {
+	if _, ok := o.Codec.(codec.Stubber); !ok && o.Codec != nil && (c.Oversize == StubOversize || c.Oversize == DeadLetterOversize) {
 		fault("oversize: the codec writes no stubs; use stop or split")
 	}
 	switch {
-	case o.Oversize != DeadLetterOversize && o.DeadLetterTopic != "":
+	case c.Oversize != DeadLetterOversize && o.DeadLetterTopic != "":
 		fault("dead letter topic: requires oversize: %s", DeadLetterOversize)
-	case o.Oversize == DeadLetterOversize && (o.DeadLetterTopic == o.Topic || o.DeadLetterTopic == o.DDLTopic):
+	case c.Oversize == DeadLetterOversize && (o.DeadLetterTopic == o.Topic || o.DeadLetterTopic == o.DDLTopic):
 		fault("dead letter topic: must differ from topic and ddl_topic")
-	case o.Oversize == DeadLetterOversize:
+	case c.Oversize == DeadLetterOversize:
 		r, err := newRouter(o.DeadLetterTopic, o.Destination, o.naming(), topicname.OfTable)
 		if err != nil {
 			fault("dead letter topic: %w", err)
@@ -96,13 +69,13 @@ func (o *Options) compileOversize(c *compiled, fault func(string, ...any)) {
 
 // limitOf returns a topic's own size limit, or 0 if the policy needs none.
 func (p *planner) limitOf(ctx context.Context, topic string) (int, error) {
-	if _, ok := p.o.Sink.(sink.Limiter); !ok || p.o.Oversize == StopOversize {
+	if _, ok := p.o.Sink.(sink.Limiter); !ok || p.c.Oversize == StopOversize {
 		return 0, nil
 	}
 	limit, err := p.topics.Limit(ctx, topic)
 	if err == nil && limit <= 0 {
 		return 0, &StopError{Code: errcode.SinkLimitUnknown, General: true,
-			Err:    fmt.Errorf("cannot read the message size limit of topic %s, which oversize: %s needs", topic, p.o.Oversize),
+			Err:    fmt.Errorf("cannot read the message size limit of topic %s, which oversize: %s needs", topic, p.c.Oversize),
 			Remedy: "allow the sink to describe the topic (Kafka: DESCRIBE_CONFIGS on it), or set max_message_bytes"}
 	}
 	return limit, err
@@ -145,12 +118,12 @@ func (x *Writer) send(o *outgoing) (next uint16, err error) {
 	if o.mustFit {
 		return 0, stopAt(errcode.SinkMessageTooLarge, o.e, errSizeDecides, "")
 	}
-	if x.o.Oversize == StopOversize || o.p != nil && o.r == nil { // a truncate message cannot shrink
+	if x.c.Oversize == StopOversize || o.p != nil && o.r == nil { // a truncate message cannot shrink
 		return 0, x.tooLarge(o, size, "", "raise max_message_bytes if the topic allows it, or set oversize: stub, split or dead_letter, or exclude the table")
 	}
-	x.o.Logger.Warn("a message is larger than its topic's limit", "oversize", x.o.Oversize.String(), "table", o.table(),
+	x.o.Logger.Warn("a message is larger than its topic's limit", "oversize", x.c.Oversize.String(), "table", o.table(),
 		"size", size, "limit", o.to.limit, "topic", o.to.topic, "position", Position(o.e))
-	if x.o.Oversize == SplitOversize {
+	if x.c.Oversize == SplitOversize {
 		x.counters.splits.Add(1)
 		return x.split(o, o.to, o.sub)
 	}

@@ -30,7 +30,7 @@ func (c *stubCodec) AppendDDLStub(dst []byte, e *event.Event, room int) ([]byte,
 // oversize sets a policy and a limit.
 func oversize(how Oversize, limit int) func(*Options) {
 	return func(o *Options) {
-		o.Codec, o.Oversize, o.MaxMessageBytes = &stubCodec{}, how, limit
+		o.Codec, o.Oversize, o.MaxMessageBytes = &stubCodec{}, how.String(), limit
 		if how == DeadLetterOversize {
 			o.DeadLetterTopic = "{schema}.{table}.large"
 		}

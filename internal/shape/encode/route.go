@@ -93,10 +93,10 @@ func kafkaRune(r rune) bool { return r != '=' && r != ':' && namespaceRune(r) }
 // naming decides how schema and table names appear in topics.
 type naming struct {
 	Names
-	compatible bool // see Options.Compatible
+	compatible bool // see Settings.compatible
 }
 
-func (o *Options) naming() naming { return naming{o.Names, o.Compatible} }
+func (o *Options) naming() naming { return naming{o.Names, o.compatible()} }
 
 // Escape makes a schema or table name legal on every broker. It replaces each
 // illegal character with "_". Unlike Debezium and Maxwell, it then appends the

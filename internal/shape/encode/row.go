@@ -39,7 +39,7 @@ func (x *Writer) change(r *event.Row, p *plan) error {
 	if err != nil {
 		return err
 	}
-	if !changed || x.o.WholeUpdates {
+	if !changed || x.c.KeyChange == UpdateKeyChange {
 		return x.messages(r, p)
 	}
 	return x.splitUpdate(r, p)
@@ -155,7 +155,7 @@ func (x *Writer) key(r *event.Row, p *plan) ([]byte, error) {
 	switch {
 	case len(buf) > start:
 		return buf[start:len(buf):len(buf)], nil
-	case x.o.Compatible && len(p.key) > 0 && !slices.ContainsFunc(p.key, func(i int) bool { return newestValue(r, i).IsNull() }):
+	case x.o.compatible() && len(p.key) > 0 && !slices.ContainsFunc(p.key, func(i int) bool { return newestValue(r, i).IsNull() }):
 		return []byte{}, nil // an empty string
 	}
 	return nil, nil

@@ -104,10 +104,10 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	if pl.partitioner, err = rules.Partitioner(t, pl.key); err != nil || len(t.Columns) == 0 {
 		return ruleError(t, err)
 	}
-	if p.o.Compatible {
+	if p.o.compatible() {
 		pl.partitioner.HashExactly()
 	}
-	if pl.identity = pl.key; pl.partitioner != nil && !p.o.WholeUpdates {
+	if pl.identity = pl.key; pl.partitioner != nil && p.c.KeyChange == SplitKeyChange {
 		pl.identity = slices.Concat(pl.key, pl.partitioner.Columns())
 	}
 	if pl.filter, err = rules.Filter(t); err != nil {

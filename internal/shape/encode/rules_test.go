@@ -98,7 +98,7 @@ func TestColumnRulesCoverEveryMessagePart(t *testing.T) {
 		built(maxwell.New(maxwell.Options{PrimaryKeys: true})), built(debezium.New(debezium.Options{Name: "p"}))} {
 		for _, policy := range []Oversize{StubOversize, SplitOversize, DeadLetterOversize} {
 			enc := testEncoder(t, func(o *Options) {
-				o.Codec, o.Rules, o.Tombstones, o.Oversize, o.MaxMessageBytes = format, userRules(""), true, policy, 3000
+				o.Codec, o.Rules, o.Tombstones, o.Oversize, o.MaxMessageBytes = format, userRules(""), true, policy.String(), 3000
 				if policy == DeadLetterOversize {
 					o.DeadLetterTopic = "dead"
 				}

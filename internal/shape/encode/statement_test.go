@@ -40,19 +40,19 @@ func TestStatementsOfCapturedTables(t *testing.T) {
 		"what nobody has ever called it":                        "captured",
 		"":                                                      "", // withheld
 	} {
-		for _, all := range []bool{false, true} {
+		for _, choice := range DDLNames {
 			h := &history{offset: 4}
 			h.begin()
 			h.ddl(sql)
 			h.end()
 			got, err := encodeAll(t, testEncoder(t, func(o *Options) {
-				o.AllDDL, o.Tables, o.Filter = all, []string{"shop.*", "!shop.secret", "third.*"}, "shop.*, !shop.tmp"
+				o.DDL, o.Tables, o.Filter = choice, []string{"shop.*", "!shop.secret", "third.*"}, "shop.*, !shop.tmp"
 			}), h.events)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if published := want == "captured" || want == "all" && all; (len(got) == 1) != published {
-				t.Errorf("%s: %d messages with AllDDL %t, want it with %q", sql, len(got), all, want)
+			if published := want == "captured" || want == choice; (len(got) == 1) != published {
+				t.Errorf("%s: %d messages with ddl: %s, want it with %q", sql, len(got), choice, want)
 			}
 		}
 	}
@@ -138,7 +138,7 @@ func TestTruncateTooLargeI3(t *testing.T) {
 	h.end()
 	for _, oversize := range []Oversize{StopOversize, SplitOversize} {
 		got, err := encodeAll(t, testEncoder(t, func(o *Options) {
-			o.Codec, o.MaxMessageBytes, o.Oversize, o.Headers = &truncating{padding: 100}, 150, oversize, []string{}
+			o.Codec, o.MaxMessageBytes, o.Oversize, o.Headers = &truncating{padding: 100}, 150, oversize.String(), []string{}
 		}), h.events)
 		var stop *StopError
 		if !errors.As(err, &stop) || len(got) != 0 {

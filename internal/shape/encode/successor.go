@@ -21,24 +21,15 @@ var (
 	errSizeDecides   = errors.New("they change an oversized message, and so the number of its parts")
 )
 
-// Successor holds the current settings, in a replay under saved ones.
-type Successor struct {
-	Tables          []string
-	Filter          string
-	Rules           transform.Rules
-	Stubs           bool // the policy is StubOversize
-	MaxMessageBytes int
-}
-
 // adoptStubs lets a replay pass a message that the broker rejected for its size,
 // if the user has since chosen stubs. A stub takes the place of exactly one
 // message, so sequences and partitions stay as they were (I5).
 func (e *Encoder) adoptStubs() {
-	o, next := &e.o, e.o.Successor
+	o, c, next := &e.o, &e.c, e.o.Successor
 	_, able := o.Codec.(codec.Stubber)
-	if able && next != nil && next.Stubs && o.Oversize <= StubOversize {
-		e.newStubs = o.Oversize != StubOversize || o.MaxMessageBytes != next.MaxMessageBytes
-		o.Oversize, o.MaxMessageBytes = StubOversize, next.MaxMessageBytes
+	if able && next != nil && next.Oversize == StubOversize.String() && c.Oversize <= StubOversize {
+		e.newStubs = c.Oversize != StubOversize || o.MaxMessageBytes != next.MaxMessageBytes
+		c.Oversize, o.MaxMessageBytes = StubOversize, next.MaxMessageBytes
 	}
 }
 
@@ -97,7 +88,7 @@ func (x *Writer) shapeReplay(o *outgoing, previousKey []byte) error {
 	if err := x.applySelections(o); err != nil {
 		return err
 	}
-	if policy := x.o.Oversize; policy != SplitOversize && policy != DeadLetterOversize || !replay.reshaped && o.r == source {
+	if policy := x.c.Oversize; policy != SplitOversize && policy != DeadLetterOversize || !replay.reshaped && o.r == source {
 		return nil
 	}
 	// The message must fit under both settings, or its number of parts could differ.

@@ -10,28 +10,20 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// Transactions configures transaction metadata: a BEGIN and an END message for
-// each source transaction.
-type Transactions struct {
-	Topic   string // template with {destination}
-	Empty   bool   // include transactions without published rows
-	Schemas Schemas
-}
-
 // TransactionCounts counts the row messages of an unfinished transaction. It is
 // saved with the cursor, because acknowledged rows are not delivered again.
 type TransactionCounts struct {
-	ID      string
-	NextRow int64 // index after the last counted row
-	Total   int64
-	Tables  []TableCount
+	ID      string       `json:"id"`
+	NextRow int64        `json:"next_row"` // index after the last counted row
+	Total   int64        `json:"total"`
+	Tables  []TableCount `json:"tables"`
 }
 
 // TableCount counts one table's messages in a transaction.
 type TableCount struct {
-	Name     string
-	Messages int64
-	Withheld int64 // those that a replay left out
+	Name     string `json:"name"`
+	Messages int64  `json:"messages"`
+	Withheld int64  `json:"withheld,omitempty"` // those that a replay left out
 }
 
 // transactionCounter belongs to a session's only writer.

@@ -44,7 +44,7 @@ func TestMessagesI4I5(t *testing.T) {
 			a("1003.1", "a/2", "insert a ->2,y,0"),
 			a("1004.0", "a/2", "delete a 2,y,0>-"),
 			b1, b2, ddl}},
-		{"update", func(o *Options) { o.WholeUpdates = true }, []string{
+		{"update", func(o *Options) { o.KeyChange = "update" }, []string{
 			a("1001.0", "a/1", "insert a ->1,x,0"),
 			a("1002.0", "a/1", "update a 1,x,0>1,y,0"),
 			a("1003.0", "a/2", "update a 1,y,0>2,y,0"),
@@ -59,7 +59,7 @@ func TestMessagesI4I5(t *testing.T) {
 			a("1004.0", "a/2", "delete a 2,y,0>-"),
 			a("1004.1", "a/2", "nil"),
 			b1, b2, ddl}},
-		{"table key", func(o *Options) { o.Key = TableKey; o.Tombstones = true }, []string{
+		{"table key", func(o *Options) { o.Key = TableKey.String(); o.Tombstones = true }, []string{
 			row("shop.a", homeA, "1001.0", "shop.a", "insert a ->1,x,0"),
 			row("shop.a", homeA, "1002.0", "shop.a", "update a 1,x,0>1,y,0"),
 			row("shop.a", homeA, "1003.0", "shop.a", "update a 1,y,0>2,y,0"),
@@ -67,7 +67,7 @@ func TestMessagesI4I5(t *testing.T) {
 			row("shop.b", homeB, "1005.0", "shop.b", "insert b ->1,x,0"),
 			row("shop.b", homeB, "1006.0", "shop.b", "insert b ->2,x,0"),
 			ddl}},
-		{"no key", func(o *Options) { o.Key = NoKey }, []string{
+		{"no key", func(o *Options) { o.Key = NoKey.String() }, []string{
 			row("shop.a", homeA, "1001.0", "nil", "insert a ->1,x,0"),
 			row("shop.a", homeA, "1002.0", "nil", "update a 1,x,0>1,y,0"),
 			row("shop.a", homeA, "1003.0", "nil", "update a 1,y,0>2,y,0"),
@@ -76,7 +76,7 @@ func TestMessagesI4I5(t *testing.T) {
 			row("shop.b", homeB, "1006.0", "nil", "insert b ->2,x,0"),
 			ddl}},
 		{"key columns", func(o *Options) {
-			o.Key = NoKey
+			o.Key = NoKey.String()
 			o.KeyColumns = []KeyColumns{{[]string{"shop.a"}, []string{"v", "n"}}, {[]string{"shop.*"}, []string{"id"}}}
 		}, []string{
 			a("1001.0", "a/x/0", "insert a ->1,x,0"),
@@ -87,7 +87,7 @@ func TestMessagesI4I5(t *testing.T) {
 			row("shop.b", at("b/1"), "1005.0", "b/1", "insert b ->1,x,0"),
 			row("shop.b", at("b/2"), "1006.0", "b/2", "insert b ->2,x,0"),
 			ddl}},
-		{"no partitions", func(o *Options) { o.Sink = fixedSink{partitions: 0}; o.Topic = "all"; o.WholeUpdates = true }, []string{
+		{"no partitions", func(o *Options) { o.Sink = fixedSink{partitions: 0}; o.Topic = "all"; o.KeyChange = "update" }, []string{
 			"all/-1 1001.0 [a/1] insert a ->1,x,0",
 			"all/-1 1002.0 [a/1] update a 1,x,0>1,y,0",
 			"all/-1 1003.0 [a/2] update a 1,y,0>2,y,0",
@@ -198,7 +198,7 @@ func TestKeyLinksI4(t *testing.T) {
 		want   []string
 	}{
 		{func(*Options) {}, []string{"a/1 map[]", "a/1 map[new:a/2]", "a/1 map[new:a/2]", "a/2 map[old:a/1]", "key of shop map[]"}},
-		{func(o *Options) { o.Oversize, o.MaxMessageBytes = SplitOversize, 330 }, []string{
+		{func(o *Options) { o.Oversize, o.MaxMessageBytes = SplitOversize.String(), 330 }, []string{
 			"a/1 map[part:1/2]", "a/1 map[part:2/2]",
 			"a/1 map[new:a/2 part:1/2]", "a/1 map[new:a/2 part:2/2]", "a/1 map[new:a/2]", "a/2 map[old:a/1]", "key of shop map[]"}},
 	} {
@@ -258,7 +258,7 @@ func TestPartialImagesI3(t *testing.T) {
 		{"minimal", 1, 2, same, nil, []string{"[a/1] update a 1,?,?>?,y,?"}, ""},
 		{"noblob moved", 7, 5, moved, nil, []string{"[a/1] delete a 1,x,5>-", "[a/2] insert a ->2,x,5"}, ""},
 		{"minimal moved", 1, 1, moved, nil, nil, `lacks column "v"`},
-		{"minimal moved, update", 1, 1, moved, func(o *Options) { o.WholeUpdates = true }, []string{"[a/2] update a 1,?,?>2,?,?"}, ""},
+		{"minimal moved, update", 1, 1, moved, func(o *Options) { o.KeyChange = "update" }, []string{"[a/2] update a 1,?,?>2,?,?"}, ""},
 		{"other key", 1, 2, same, func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{"shop.a"}, []string{"v"}}} }, nil, `lacks key column "v"`},
 		{"key in no image", 1, 2, same, func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{"shop.a"}, []string{"n"}}} }, nil, "message key"},
 	} {

@@ -1,0 +1,98 @@
+package encode
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// DDL chooses the statements that are published. Package bridge exports and
+// describes the values of this type and the following ones.
+type DDL uint8
+
+// DDL selection modes.
+const (
+	CapturedDDL DDL = iota
+	AllDDL
+)
+
+// Key chooses the message key.
+type Key uint8
+
+// Message key modes.
+const (
+	PrimaryKey Key = iota
+	TableKey
+	NoKey
+)
+
+// KeyChange selects how to publish an update that changes the message key.
+type KeyChange uint8
+
+// Key change modes.
+const (
+	SplitKeyChange KeyChange = iota
+	UpdateKeyChange
+)
+
+// Oversize selects how to handle a message that exceeds its topic's limit.
+type Oversize uint8
+
+// Oversize policies.
+const (
+	StopOversize Oversize = iota
+	StubOversize
+	SplitOversize
+	DeadLetterOversize
+)
+
+// The names of the choices, in a configuration and in Settings.
+var (
+	DDLNames       = Enum[DDL]{"captured", "all"}
+	KeyNames       = Enum[Key]{"primary_key", "table", "none"}
+	KeyChangeNames = Enum[KeyChange]{"split", "update"}
+	OversizeNames  = Enum[Oversize]{"stop", "stub", "split", "dead_letter"}
+)
+
+func (d DDL) String() string       { return DDLNames.Name(d) }
+func (k Key) String() string       { return KeyNames.Name(k) }
+func (k KeyChange) String() string { return KeyChangeNames.Name(k) }
+func (o Oversize) String() string  { return OversizeNames.Name(o) }
+
+// Enum has the name of each value of T.
+type Enum[T ~uint8] []string
+
+// Name returns the name of v, or "unknown".
+func (e Enum[T]) Name(v T) string {
+	if int(v) < len(e) {
+		return e[v]
+	}
+	return "unknown"
+}
+
+// Parse is the inverse of Name; "" is the zero value. The error names the setting.
+func (e Enum[T]) Parse(setting, name string) (T, error) {
+	if i := slices.Index(e, cmp.Or(name, e[0])); i >= 0 {
+		return T(i), nil
+	}
+	return 0, fmt.Errorf("%s: unknown value %q, expected one of %s", setting, name, strings.Join(e, ", "))
+}
+
+// Choices are the values that Settings holds by name.
+type Choices struct {
+	DDL       DDL
+	Key       Key
+	KeyChange KeyChange
+	Oversize  Oversize
+}
+
+// Choices parses the names. The error lists every invalid one.
+func (s *Settings) Choices() (Choices, error) {
+	ddl, ddlErr := DDLNames.Parse("ddl", cmp.Or(s.DDL, AllDDL.String()))
+	key, keyErr := KeyNames.Parse("key", s.Key)
+	change, changeErr := KeyChangeNames.Parse("key_change", s.KeyChange)
+	oversize, oversizeErr := OversizeNames.Parse("oversize", s.Oversize)
+	return Choices{ddl, key, change, oversize}, errors.Join(ddlErr, keyErr, changeErr, oversizeErr)
+}
