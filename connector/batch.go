@@ -27,7 +27,7 @@ func (r *reader) emit(ctx context.Context, e *event.Event) error {
 		return err
 	}
 	if e.Kind == event.DDL && e.Stmt != nil {
-		if r.c.observeStatement(e, r.history); r.c.opt.OnStatement != nil {
+		if r.c.defs.observeStatement(e, r.history); r.c.opt.OnStatement != nil {
 			r.c.opt.OnStatement(e.Stmt)
 		}
 	}
@@ -70,13 +70,13 @@ func (r *reader) flush(ctx context.Context) error {
 	if r.history.Unsaved() {
 		// Save definitions first, so that a replay decodes these rows the same way.
 		if err := r.saveHistory(ctx); err != nil {
-			return &stateError{r.c.diag.stopOf(err)}
+			return &stateError{r.c.diag.StopOf(err)}
 		}
 		r.historySaved = time.Now()
 	}
 	if drift := r.c.opt.Drift; drift != nil {
 		if err := drift.Save(ctx); err != nil {
-			return &stateError{r.c.diag.stopOf(err)}
+			return &stateError{r.c.diag.StopOf(err)}
 		}
 	}
 	begin := time.Now()
@@ -104,10 +104,8 @@ func (r *reader) flush(ctx context.Context) error {
 		}
 	}
 	if end != nil && r.main {
-		r.c.state.update(func(s *Status) {
-			s.LastCommit = time.UnixMicro(end.Txn.Time)
-			r.sharePosition()
-		})
+		r.c.state.update(func(s *Status) { s.LastCommit = time.UnixMicro(end.Txn.Time) })
+		r.c.watcher.Delivered(&r.last, r.hideGTIDs)
 	}
 	if end != nil && begin.Sub(r.historySaved) > historySaveInterval {
 		r.history.Advance(r.last) // saved with the next batch
@@ -119,12 +117,6 @@ func (r *reader) flush(ctx context.Context) error {
 	clear(r.batch)
 	r.batch, r.size = r.batch[:0], 0
 	return nil
-}
-
-// sharePosition lets the watchers see r.last. The caller holds the status lock.
-func (r *reader) sharePosition() {
-	st := &r.c.state
-	st.byGTID, st.fingerprint, st.endFile, st.endOffset = !r.hideGTIDs, r.last.Fingerprint, r.last.File, r.last.Offset
 }
 
 // saveHistory saves the schema history. An oversized history is dropped if a

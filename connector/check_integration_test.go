@@ -13,6 +13,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -89,11 +90,11 @@ func TestOldServersNeverSeeTheReplicaListUsed(t *testing.T) {
 			stop()
 
 			// Leave the stale entry that an earlier release's check left.
-			old, err := c.dial(t.Context(), s.Addr)
+			old, err := c.dialer.Dial(t.Context(), s.Addr)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if err := register(old, c.identity(checkSlot)); err != nil {
+			if err := dump.Register(old, c.dumps.Identity(dump.CheckSlot)); err != nil {
 				t.Fatal(err)
 			}
 			old.Close()
@@ -113,11 +114,11 @@ func TestNewServersDropAnOrphanedRegistration(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			c := newConnector(t, s, "latest")
-			session, sv, err := c.connect(t.Context())
+			session, sv, err := c.servers.Connect(t.Context())
 			if err != nil || !sv.HasSafeReplicaList() {
 				t.Fatal(sv, err)
 			}
-			if err := register(session, c.identity(0)); err != nil {
+			if err := dump.Register(session, c.dumps.Identity(0)); err != nil {
 				t.Fatal(err)
 			}
 			session.Close()

@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/position"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -13,33 +14,12 @@ import (
 // check itself failed. known is false if no source is usable; [Connector.Check]
 // reports why. CheckPosition does not retry and does not disturb a reader.
 func (c *Connector) CheckPosition(ctx context.Context, pos event.Position) (known bool, err error) {
-	s, sv, err := c.connectFor(ctx, pos)
+	s, sv, err := c.servers.ConnectFor(ctx, pos)
 	if err != nil {
 		return false, nil
 	}
 	defer s.Close()
-	err = c.checkPositionAt(ctx, s, sv, pos)
-	if isLost(err) && c.findServerWith(ctx, pos, s) != (choice{}) {
-		return true, nil
-	}
-	return true, err
-}
-
-// checkPositionAt checks a position on one server.
-func (c *Connector) checkPositionAt(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position) error {
-	r := &reader{c: c, last: pos, decided: true}
-	r.last.GTIDs = pos.GTIDs.Clone()
-	err := r.checkServer(ctx, s, sv)
-	if _, translatable := errors.AsType[*movedError](err); translatable {
-		return nil
-	}
-	if err != nil || !sv.MariaDB || pos.GTIDs.IsEmpty() {
-		return c.diag.classify(err)
-	}
-	// MariaDB validates a GTID position only when a dump starts.
-	slot := c.slots.take()
-	defer c.slots.release(slot)
-	return c.diag.classify(c.probeDump(ctx, s.Address, sv, c.identity(checkSlot+slot), pos))
+	return true, c.servers.CanResume(ctx, s, sv, pos)
 }
 
 // CheckCursor is [Connector.CheckPosition] for a saved cursor. It also verifies
@@ -55,19 +35,19 @@ func (c *Connector) CheckCursor(ctx context.Context, cursor event.Cursor) (known
 // CheckStart resolves Options.Start once and checks the resulting position like
 // [Connector.CheckPosition].
 func (c *Connector) CheckStart(ctx context.Context) (pos event.Position, known bool, err error) {
-	at, err := parseStart(c.opt.Start)
+	at, err := position.ParseStart(c.opt.Start)
 	if err != nil {
 		return pos, true, err
 	}
-	s, _, err := c.connect(ctx)
+	s, _, err := c.servers.Connect(ctx)
 	if err != nil {
 		return pos, false, nil
 	}
 	s.Close()
-	slot := c.slots.take()
-	defer c.slots.release(slot)
-	if pos, err = c.resolve(ctx, at, c.identity(checkSlot+slot)); err != nil {
-		return pos, true, c.diag.classify(err)
+	slot := c.dumps.Slots.Take()
+	defer c.dumps.Slots.Release(slot)
+	if pos, err = c.resolve(ctx, at, c.dumps.Identity(dump.CheckSlot+slot)); err != nil {
+		return pos, true, c.diag.Classify(err)
 	}
 	known, err = c.CheckPosition(ctx, pos)
 	return pos, known, err
@@ -76,9 +56,9 @@ func (c *Connector) CheckStart(ctx context.Context) (pos event.Position, known b
 // CheckState verifies that Options.History and Options.Snapshots, including all
 // pending chunks, are readable. It saves nothing and does not connect.
 func (c *Connector) CheckState(ctx context.Context) error {
-	err := c.diag.stopOf(c.opt.History.Load(ctx))
+	err := c.diag.StopOf(c.opt.History.Load(ctx))
 	if c.opt.Snapshots != nil {
-		err = errors.Join(err, c.diag.stopOf(c.opt.Snapshots.Verify(ctx)))
+		err = errors.Join(err, c.diag.StopOf(c.opt.Snapshots.Verify(ctx)))
 	}
 	return err
 }

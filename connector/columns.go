@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -25,14 +26,14 @@ type ColumnSelector interface {
 }
 
 // narrows reports whether the destination may remove columns of a table.
-func (c *Connector) narrows(t *event.Table) bool {
-	return c.opt.Columns != nil && c.opt.Columns.Covers(t)
+func (defs *definitions) narrows(t *event.Table) bool {
+	return defs.opt.Columns != nil && defs.opt.Columns.Covers(t)
 }
 
 // columnRuleStop makes an error of the ColumnSelector permanent.
-func (d *diagnoser) columnRuleStop(t *event.Table, err error) *StopError {
+func columnRuleStop(d *diagnose.Diagnoser, t *event.Table, err error) *StopError {
 	problem, fix := errcode.Split(err.Error())
-	stop := d.fatal(errcode.SourceColumnRule, problem, fix, nil)
+	stop := d.Fatal(errcode.SourceColumnRule, problem, fix, nil)
 	if t != nil {
 		stop.Schema, stop.Table = t.Schema, t.Name
 	}
@@ -69,7 +70,7 @@ func (r *reader) narrow(e *event.Event) (err error) {
 	if err == nil {
 		return nil
 	}
-	stop := r.c.diag.columnRuleStop(e.Table, err)
+	stop := columnRuleStop(r.c.diag, e.Table, err)
 	stop.File, stop.Offset, stop.GTID = e.File, e.Start, e.Txn.GTID
 	// Rows can be skipped. Skipping a rename would publish the column that it exposes.
 	stop.OfTable = e.Kind == event.Rows
@@ -119,7 +120,7 @@ func (n *narrower) keep(bitmap []byte) []byte {
 // mark returns the entry of narrower.tables for the table of e.
 func (n *narrower) mark(c *Connector, e *event.Event) (*event.Table, error) {
 	t, unreadable := e.Table, 0
-	if !c.narrows(t) {
+	if !c.defs.narrows(t) {
 		return nil, nil
 	}
 	for i := range t.Columns {
@@ -163,13 +164,13 @@ func (n *narrower) logInherited(c *Connector, t *event.Table) {
 }
 
 // capturedColumns returns the definition of the columns that a query may select.
-func (c *Connector) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
-	t := c.tableNamed(sv, n)
-	if !c.narrows(t) {
+func (defs *definitions) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
+	t := defs.tableNamed(sv, n)
+	if !defs.narrows(t) {
 		return def, nil
 	}
 	if def.KeyUnreadable() {
-		return nil, c.diag.fatal(errcode.SourceColumnRule, "user "+c.opt.User+" lacks SELECT on a primary key column of table "+n.String(), "grant it", nil)
+		return nil, defs.diag.Fatal(errcode.SourceColumnRule, "user "+defs.opt.User+" lacks SELECT on a primary key column of table "+n.String(), "grant it", nil)
 	}
 	for i, k := range def.Columns {
 		if k.Unreadable() || k.Hidden != "" {
@@ -186,26 +187,26 @@ func (c *Connector) capturedColumns(sv *source.Server, n ddl.Name, def *ddl.Tabl
 	if def.Incomplete() {
 		unreadable = math.MaxInt
 	}
-	removed, err := c.opt.Columns.Removed(t, unreadable)
+	removed, err := defs.opt.Columns.Removed(t, unreadable)
 	if err != nil {
-		return nil, c.diag.columnRuleStop(t, err)
+		return nil, columnRuleStop(defs.diag, t, err)
 	}
 	captured := *def
 	captured.Columns = nil
 	for i, k := range def.Columns {
 		if !removed[i] {
 			captured.Columns = append(captured.Columns, k)
-		} else if k.RowEnd && !c.opt.AllVersions {
+		} else if k.RowEnd && !defs.opt.AllVersions {
 			captured.Versioned = false // or the query would select history rows
 		}
 	}
 	return &captured, nil
 }
 
-// readProbe returns a query that is denied if the account lacks SELECT on a
+// ReadProbe returns a query that is denied if the account lacks SELECT on a
 // table. Column-level grants suffice for a table with column rules.
-func (c *Connector) readProbe(sv *source.Server, n ddl.Name) string {
-	if c.narrows(sv.Table(n)) {
+func (defs *definitions) ReadProbe(sv *source.Server, n ddl.Name) string {
+	if defs.narrows(sv.Table(n)) {
 		return "SELECT 1 FROM " + source.QuoteTable(n) + " LIMIT 0"
 	}
 	return "SELECT * FROM " + source.QuoteTable(n) + " LIMIT 0"

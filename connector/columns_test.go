@@ -24,7 +24,8 @@ func (w withoutColumn) Removed(t *event.Table, _ int) ([]bool, error) {
 
 // narrowing returns a function that removes a column from a copy of source.
 func narrowing(t testing.TB, source *event.Event, index int) func() *event.Event {
-	r, e := &reader{c: &Connector{opt: Options{Columns: withoutColumn{index: index}}}}, new(event.Event)
+	opt := Options{Columns: withoutColumn{index: index}}
+	r, e := &reader{c: &Connector{opt: opt, defs: &definitions{opt: &opt}}}, new(event.Event)
 	var raw []byte
 	return func() *event.Event {
 		raw = append(raw[:0], source.Raw...)

@@ -7,29 +7,38 @@ import (
 	"sync"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/internal/cascade"
-	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/check"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dial"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/position"
+	"github.com/binlogmq/binlogmq/connector/internal/servers"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
 	"github.com/binlogmq/binlogmq/connector/schema"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Connector reads one source. It is safe for concurrent use.
 type Connector struct {
-	opt  Options
-	log  *slog.Logger
-	host string // this machine's name, part of the replica identity
+	opt Options
+	log *slog.Logger
 
-	selector      *Selector
-	onLarge       func(size int)
-	slots         slots
+	// Each part uses only those above it.
+	diag      *diagnose.Diagnoser
+	dialer    *dial.Dialer
+	dumps     *dump.Client
+	positions *position.Inspector
+	servers   *servers.List
+	watcher   *servers.Watcher
+	defs      *definitions
+	checker   *check.Checker
+	snapshots *snapshotter.Runner // nil if this Connector takes no snapshots
+
 	primary       primaryRole
 	state         status
-	diag          diagnoser
-	tableWarnings sync.Once        // warnings about table patterns and privileges
-	enumWarnings  catalog.Warnings // warnings about ambiguous ENUM or SET values
-	foreignKeys   cascade.Graph
-	snapshots     *snapshotter.Runner // nil if this Connector takes no snapshots
+	tableWarnings sync.Once // warnings about table patterns and privileges
 }
 
 // New validates the options and returns a Connector. It does not connect.
@@ -47,7 +56,7 @@ func New(opt Options) (*Connector, error) {
 	if opt.Start == "" {
 		opt.Start = "latest"
 	}
-	if _, err := parseStart(opt.Start); err != nil {
+	if _, err := position.ParseStart(opt.Start); err != nil {
 		errs = append(errs, err)
 	}
 	if len(errs) > 0 {
@@ -63,19 +72,56 @@ func New(opt Options) (*Connector, error) {
 	if opt.Logger == nil {
 		opt.Logger = slog.Default()
 	}
-	host, err := os.Hostname()
-	if err != nil || host == "" {
-		host = "unknown"
+	if opt.Selector == nil {
+		opt.Selector = NewSelector(nil)
 	}
-	c := &Connector{opt: opt, log: opt.Logger.With("destination", opt.Destination), host: host}
-	c.diag.opt = &c.opt
-	if c.selector = opt.Selector; c.selector == nil {
-		c.selector = NewSelector(nil)
+	return assemble(opt), nil
+}
+
+// assemble builds the parts of a Connector from complete options.
+func assemble(opt Options) *Connector {
+	c := &Connector{opt: opt, log: opt.Logger.With("destination", opt.Destination)}
+	c.diag = &diagnose.Diagnoser{
+		Destination: opt.Destination, User: opt.User, Tables: opt.Tables,
+		TLS: opt.TLS != nil, Rotates: opt.PasswordFunc != nil,
 	}
-	if opt.Snapshots != nil && opt.Reader == 0 {
+	c.dialer = &dial.Dialer{
+		Login:   mysqldial.Dialer{User: opt.User, Password: opt.Password, PasswordFunc: opt.PasswordFunc, TLS: opt.TLS, CAFile: opt.CAFile},
+		Timeout: opt.DialTimeout, Budget: &opt.Selector.budget, Diag: c.diag, Log: c.log,
+	}
+	c.dumps = &dump.Client{
+		Destination: opt.Destination, Host: hostName(), Reader: opt.Reader, ServerID: opt.ServerID,
+		Heartbeat: opt.Heartbeat, ReadTimeout: opt.ReadTimeout, MaxEvent: opt.MaxEvent,
+		Dialer: c.dialer, Diag: c.diag, Log: c.log,
+	}
+	c.positions = &position.Inspector{
+		Tables: opt.Tables, Failover: len(opt.Addresses) > 1,
+		Dialer: c.dialer, Dumps: c.dumps, Diag: c.diag, Log: c.log,
+	}
+	c.servers = &servers.List{
+		Addresses: opt.Addresses, Tables: opt.Tables, Selector: &opt.Selector.choice,
+		Dialer: c.dialer, Positions: c.positions, Diag: c.diag, Log: c.log,
+	}
+	c.watcher = servers.NewWatcher(c.servers, opt.PollPeriod, c.state.rows.Load)
+	c.defs = &definitions{opt: &c.opt, dialer: c.dialer, positions: c.positions, diag: c.diag, log: c.log}
+	c.checker = &check.Checker{
+		User: opt.User, Tables: opt.Tables, SchemaFrom: opt.SchemaFrom,
+		MaxEvent: opt.MaxEvent, SnapshotWorkers: opt.Snapshot.Workers,
+		AllVersions: opt.AllVersions, DeclaredPeriods: opt.DeclaredPeriods, RepairsCascades: opt.RepairsCascades,
+		Definitions: c.defs, Servers: c.servers, Positions: c.positions,
+		Dumps: c.dumps, Dialer: c.dialer, Diag: c.diag, Log: c.log,
+	}
+	if opt.takesSnapshots() {
 		c.snapshots = c.newSnapshotRunner()
 	}
-	return c, nil
+	return c
+}
+
+func hostName() string {
+	if host, err := os.Hostname(); err == nil && host != "" {
+		return host
+	}
+	return "unknown"
 }
 
 func orDefault(d *time.Duration, def time.Duration) {
@@ -87,4 +133,7 @@ func orDefault(d *time.Duration, def time.Duration) {
 // OnLarge registers f, which is called before memory is allocated for an event
 // of at least binlog.LargeEvent bytes. Call it before any Read. f may be nil
 // and must be safe for concurrent use.
-func (c *Connector) OnLarge(f func(size int)) { c.onLarge = f }
+func (c *Connector) OnLarge(f func(size int)) { c.dumps.OnLarge = f }
+
+// StopError is an error that needs the operator: reading again would not help.
+type StopError = binlog.StopError

@@ -2,8 +2,6 @@ package connector
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -12,14 +10,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 func newUnit(t *testing.T) *Connector {
@@ -44,136 +39,10 @@ func TestNew(t *testing.T) {
 	}
 }
 
-func TestParseStart(t *testing.T) {
-	for text, want := range map[string]startKind{
-		"latest": startLatest, "earliest": startEarliest, "gtid:0-1-2": startGTIDs, "gtid:3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5:blue:1": startGTIDs,
-		"binlog.000001:4": startFile, "mysql-bin.000123:99999999999": startFile, "2026-01-31T12:00:00Z": startTime, "2026-01-31T12:00:00.5+02:00": startTime,
-	} {
-		if at, err := parseStart(text); err != nil || at.kind != want {
-			t.Errorf("%q: %+v, %v", text, at, err)
-		}
-	}
-	for _, text := range []string{"", "now", "gtid:", "gtid:x", "gtid:0-1-2,3e11fa47-71ca-11e1-9e33-c80aa9429562:1", "binlog.000001", "binlog.000001:3", "binlog:4", ".:4", "binlog.x1:4", "2026-01-31", "binlog.000001:-4"} {
-		if at, err := parseStart(text); err == nil {
-			t.Errorf("%q: %+v", text, at)
-		}
-	}
-}
-
-func FuzzParseStart(f *testing.F) {
-	f.Add("binlog.000001:4")
-	f.Fuzz(func(t *testing.T, s string) { _, _ = parseStart(s) })
-}
-
-// Restarts keep the identity; readers, destinations and hosts differ.
-func TestIdentity(t *testing.T) {
-	a, b := newUnit(t), newUnit(t)
-	if a.identity(0) != b.identity(0) {
-		t.Error("another identity after a restart")
-	}
-	seen := map[uint32]string{}
-	uuids := map[string]bool{}
-	for _, dest := range []string{"shop", "shop2"} {
-		for _, host := range []string{"h1", "h2"} {
-			c := newUnit(t)
-			c.opt.Destination, c.host = dest, host
-			for slot := range 10 {
-				id := c.identity(slot)
-				name := fmt.Sprint(dest, host, slot)
-				if seen[id.serverID] != "" || uuids[id.uuid] {
-					t.Errorf("%s has the identity of %s", name, seen[id.serverID])
-				}
-				seen[id.serverID], uuids[id.uuid] = name, true
-				if u, err := event.ParseUUID(id.uuid); err != nil || u[6]>>4 != 5 || id.serverID < 1<<31 || len(id.host) > 60 {
-					t.Errorf("%+v, %v", id, err)
-				}
-			}
-		}
-	}
-	a.opt.ServerID = 77
-	if a.identity(0).serverID != 77 || a.identity(1).serverID == 77 {
-		t.Error("a configured server id belongs to the first reader")
-	}
-}
-
-// TestUnreachableRemedies: errors that are retried forever name a fix, and TLS errors do not blame the network.
-func TestUnreachableRemedies(t *testing.T) {
-	c := newUnit(t)
-	for _, x := range []struct {
-		err  error
-		want string
-	}{
-		{&net.OpError{Op: "dial", Err: errors.New("connection refused")}, "check address, port"},
-		{&net.DNSError{Err: "no such host"}, "check address, port"},
-		{fmt.Errorf("writeAuthHandshake: %w", &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}}), "check source.tls (ca, server_name"},
-		{&net.OpError{Op: "remote error", Err: tls.AlertError(116)}, "check source.tls (ca, server_name"},
-		{errors.New("the MySQL Server does not support TLS required by the client"), "check source.tls (ca, server_name"},
-	} {
-		var stop *StopError
-		if err := c.diag.classify(x.err); errors.As(err, &stop) || errcode.Of(err) == "" || !strings.Contains(err.Error(), "fix: "+x.want) || !errors.Is(err, x.err) {
-			t.Errorf("%v: %v, want %q", x.err, err, x.want)
-		}
-	}
-}
-
-// TestInsideAnEvent: the source's error for a wrong offset is not explained by packet sizes alone.
-func TestInsideAnEvent(t *testing.T) {
-	err := newUnit(t).diag.classify(&binlog.ServerError{Code: 1236, Message: "log event entry exceeded max_allowed_packet; Increase max_allowed_packet on source; the first event 'binlog.000001' at 5"})
-	var stop *StopError
-	if !errors.As(err, &stop) || !strings.Contains(stop.Remedy, "offset where a transaction ends") {
-		t.Error(err)
-	}
-}
-
-func TestJudge(t *testing.T) {
-	c := newUnit(t)
-	stops := func(err error) string {
-		var stop *StopError
-		if errors.As(c.diag.classify(err), &stop) {
-			if stop.Remedy == "" {
-				t.Errorf("no remedy: %v", stop)
-			}
-			return stop.Code
-		}
-		return ""
-	}
-	dump := func(code uint16, text string) error {
-		return fmt.Errorf("x: %w", &binlog.ServerError{Code: code, Message: text})
-	}
-	for _, x := range []struct {
-		err  error
-		want string // "": retried
-	}{
-		{&net.OpError{Op: "dial", Err: errors.New("connection refused")}, ""},
-		{context.DeadlineExceeded, ""},
-		{binlog.ErrStreamEnd, ""},
-		{mysql.NewDefaultError(mysql.ER_CON_COUNT_ERROR), ""},
-		{mysql.NewDefaultError(mysql.ER_SERVER_SHUTDOWN), ""},
-		{fmt.Errorf("connecting: %w", mysql.NewError(mysql.ER_ACCESS_DENIED_ERROR, "Access denied")), "SOURCE_LOGIN_FAILED"},
-		{mysql.NewError(mysql.ER_HOST_NOT_PRIVILEGED, "Host"), "SOURCE_LOGIN_FAILED"},
-		{mysql.NewError(mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR, "you need REPLICATION SLAVE"), "SOURCE_PRIVILEGE_MISSING"},
-		{dump(1236, "Could not find first log file name in binary log index file"), "SOURCE_BINLOG_PURGED"},
-		{dump(1236, "Cannot replicate because the source purged required binary logs."), "SOURCE_BINLOG_PURGED"},
-		{dump(1236, "Error: connecting slave requested to start from GTID 0-1-9, which is not in the master's binlog"), "SOURCE_POSITION_LOST"},
-		{dump(1236, "Client requested source to start replication from position > file size"), "SOURCE_DUMP_FAILED"},
-		{dump(1236, "Binary log is not open"), "SOURCE_BINLOG_DISABLED"},
-		{dump(1236, "A replica with the same server_uuid/server_id as this replica has connected to the source"), ""},
-		{dump(4052, "A slave with the same server_id is already connected"), ""},
-		{c.diag.fatal("X", "x", "y", nil), "X"},
-	} {
-		if got := stops(x.err); (got == "") != (x.want == "") || !strings.Contains(got, x.want) {
-			t.Errorf("%v: %q, want %q", x.err, got, x.want)
-		}
-	}
-	if c.diag.classify(nil) != nil {
-		t.Error("nil is judged an error")
-	}
-}
-
 // Three evictions in ten minutes are another process, one is a restart of ours.
 func TestEvictions(t *testing.T) {
-	r := &reader{c: newUnit(t), id: newUnit(t).identity(0)}
-	err := &binlog.ServerError{Code: errSameID, Message: "same id"}
+	r := &reader{c: newUnit(t), id: newUnit(t).dumps.Identity(0)}
+	err := &binlog.ServerError{Code: diagnose.SameID, Message: "same id"}
 	var stop *StopError
 	for i := range 3 {
 		if got := r.classify(err); errors.As(got, &stop) != (i == 2) {
@@ -246,31 +115,10 @@ func TestReplayOfOpenTransaction(t *testing.T) {
 	}
 }
 
-func TestDistance(t *testing.T) {
-	st := &status{files: []source.BinlogFile{{Name: "b.000001", Size: 100}, {Name: "b.000002", Size: 200}, {Name: "b.000003", Size: 300}}}
-	for _, c := range []struct {
-		file   string
-		at     uint64
-		source string
-		end    uint64
-		bytes  uint64
-		behind bool
-	}{
-		{"", 0, "", 0, 0, false}, {"b.000003", 50, "b.000003", 60, 10, true}, {"b.000003", 60, "b.000003", 60, 0, false}, {"b.000003", 70, "b.000003", 60, 0, false},
-		{"b.000001", 40, "b.000003", 60, 60 + 200 + 60, true}, {"b.000002", 200, "b.000003", 60, 60, true}, {"b.000004", 4, "b.000003", 60, 0, false},
-	} {
-		st.s.File, st.s.Offset, st.s.SourceFile, st.s.SourceAt = c.file, c.at, c.source, c.end
-		if n, behind := st.distance(); n != c.bytes || behind != c.behind {
-			t.Errorf("%+v: %d, %v", c, n, behind)
-		}
-	}
-}
-
 // A source that is down is asked again, by no more goroutines than the first time; the context ends it; no secret is in the error.
 func TestSourceDown(t *testing.T) {
 	const addr = "127.0.0.1:1"
 	c := newUnit(t)
-	c.opt.Addresses = []string{addr}
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
 	go func() {
@@ -310,8 +158,8 @@ func TestSilentServer(t *testing.T) {
 	}
 	defer l.Close()
 	c := newUnit(t)
-	c.opt.Addresses, c.opt.DialTimeout = []string{l.Addr().String()}, 50*time.Millisecond
-	if _, _, err := c.connect(t.Context()); err == nil {
+	c.servers.Addresses, c.dialer.Timeout = []string{l.Addr().String()}, 50*time.Millisecond
+	if _, _, err := c.servers.Connect(t.Context()); err == nil {
 		t.Error("connected")
 	}
 }

@@ -287,7 +287,7 @@ func TestStatementsFollowed(t *testing.T) {
 			db := s.Database()
 			c := newConnector(t, s, "latest", db+".*")
 			ctx := t.Context()
-			ses, sv, err := c.connect(ctx)
+			ses, sv, err := c.servers.Connect(ctx)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -296,7 +296,7 @@ func TestStatementsFollowed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cat := c.openCatalog(ctx, s.Addr, sv)
+			cat := c.defs.Catalog(ctx, s.Addr, sv)
 			defer cat.Close()
 			sql := s.Connect(db)
 			defer func() { _ = sql.Close() }()
@@ -348,7 +348,7 @@ func TestStatementsFollowed(t *testing.T) {
 			}
 			known := followed{db: db, m: base}
 			n, loose := 0, map[ddl.Name]bool{}
-			look := &schemaSource{ctx: ctx, r: &reader{c: c, id: c.identity(7)}, cat: cat, sv: sv, addr: s.Addr, charsets: charsets}
+			look := &schemaSource{ctx: ctx, r: &reader{c: c, id: c.dumps.Identity(7)}, cat: cat, sv: sv, addr: s.Addr, charsets: charsets}
 			srv := sv.Dialect()
 			err = look.Scan(from.Position, end, func(logged *binlog.Statement) {
 				st := schema.StatementOf(logged, charsets)

@@ -3,6 +3,7 @@ package connector
 import (
 	"fmt"
 
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -15,7 +16,7 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 	if r.delivered.IsEmpty() || t.GTID.IsZero() || !r.delivered.Contains(t.GTID) {
 		return nil
 	}
-	s := r.c.diag.fatal(errcode.SourceGTIDOutOfOrder, "GTID "+t.GTID.String()+" is out of order: it follows "+r.last.GTIDs.ConnectState(),
+	s := r.c.diag.Fatal(errcode.SourceGTIDOutOfOrder, "GTID "+t.GTID.String()+" is out of order: it follows "+r.last.GTIDs.ConnectState(),
 		fmt.Sprintf("enable gtid_strict_mode to prevent this; to resume, find the end of a transaction with a higher GTID with SHOW BINLOG EVENTS IN '%s' FROM %d, %s",
 			t.File, t.Start, remedy.Move("FILE:OFFSET")), nil)
 	s.File, s.Offset, s.GTID = t.File, t.Start, t.GTID
@@ -27,14 +28,14 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 // published rows cannot be recalled.
 func (r *reader) skipReplayed(e *event.Event) (skip bool, err error) {
 	lost := func(what string) *StopError {
-		s := r.c.diag.fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what, "part of the transaction is already published; "+remedy.Move("latest"), nil)
+		s := r.c.diag.Fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what, "part of the transaction is already published; "+remedy.Move("latest"), nil)
 		s.File, s.Offset, s.GTID = e.File, e.Start, e.Txn.GTID
 		return s
 	}
 	if e.Kind == event.Begin {
 		o, t := r.open, e.Txn
 		if t.ServerUUID != o.ServerUUID {
-			return false, &classified{lost("the source server changed in the middle of transaction " + txnName(o)), event.ErrAnotherServer}
+			return false, diagnose.WithClass(lost("the source server changed in the middle of transaction "+txnName(o)), event.ErrAnotherServer)
 		}
 		if t.GTID != o.GTID || t.GTID.IsZero() && (t.File != o.File || t.Start != o.Start) {
 			return false, lost("transaction " + txnName(o) + " is gone; the source sent " + txnName(t) + " instead")

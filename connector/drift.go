@@ -19,19 +19,19 @@ func (c *Connector) recordDrift(d event.Drift) {
 }
 
 // observeStatement records the drift that a DDL statement causes.
-func (c *Connector) observeStatement(e *event.Event, history *schema.History) {
-	if c.opt.Drift == nil {
+func (defs *definitions) observeStatement(e *event.Event, history *schema.History) {
+	if defs.opt.Drift == nil {
 		return
 	}
 	s := e.Stmt
-	tables := c.opt.Tables.For(s.Caseless)
-	for _, t := range c.foreignKeys.Obscured(s, e.Raw) {
+	tables := defs.opt.Tables.For(s.Caseless)
+	for _, t := range defs.foreignKeys.Obscured(s, e.Raw) {
 		if canDrift(tables, t.Schema, t.Table) {
-			c.opt.Drift.Record(event.Drift{Schema: t.Schema, Table: t.Table, Caseless: s.Caseless, Cause: event.DriftAlter, Detail: "a change of foreign keys"})
+			defs.opt.Drift.Record(event.Drift{Schema: t.Schema, Table: t.Table, Caseless: s.Caseless, Cause: event.DriftAlter, Detail: "a change of foreign keys"})
 		}
 	}
-	for _, d := range c.foreignKeys.Changed(s, tables.MatchSchema) {
-		c.opt.Drift.Record(d)
+	for _, d := range defs.foreignKeys.Changed(s, tables.MatchSchema) {
+		defs.opt.Drift.Record(d)
 	}
 	for _, d := range statementDrift(s, tables) {
 		switch {
@@ -41,7 +41,7 @@ func (c *Connector) observeStatement(e *event.Event, history *schema.History) {
 		default:
 			d.Tables = tableDrops(history, d, tables)
 		}
-		c.opt.Drift.Record(d)
+		defs.opt.Drift.Record(d)
 	}
 }
 

@@ -24,13 +24,13 @@ func TestAmbiguousEnumValues(t *testing.T) {
 			s.Exec("CREATE TABLE `" + db + "`.t (id INT PRIMARY KEY, e ENUM('" + strings.Join(enum, "','") + "'), s SET('" + strings.Join(set, "','") + "')) CHARACTER SET utf8mb4")
 			var log bytes.Buffer
 			c := newConnectorWith(t, s, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) }, db+".*")
-			session, sv, err := c.connect(t.Context())
+			session, sv, err := c.servers.Connect(t.Context())
 			if err != nil {
 				t.Fatal(err)
 			}
 			defer session.Close()
 			sv.Vars["binlog_row_metadata"] = "MINIMAL"
-			k := c.openCatalog(t.Context(), s.Addr, sv)
+			k := c.defs.Catalog(t.Context(), s.Addr, sv)
 			name := sv.Dialect().Fold(ddl.Name{Schema: db, Table: "t"})
 			for range 2 {
 				all, err := k.Read(session, func(schema string) bool { return schema == db }, nil)

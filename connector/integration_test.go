@@ -973,16 +973,16 @@ func TestPatternsThatMeetNothing(t *testing.T) {
 				if got := strings.Join(unmet, " "); got != c.unmet {
 					t.Errorf("%q: check reports %q, want %q", c.patterns, got, c.unmet)
 				}
-				look, sv, err := con.connect(t.Context())
+				look, sv, err := con.servers.Connect(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
 				look.Close()
-				con.warnAboutTables(t.Context(), s.Addr, sv)
+				con.checker.WarnAboutTables(t.Context(), s.Addr, sv)
 				if got := strings.Contains(log.String(), "no existing table is captured"); got != c.nothing {
 					t.Errorf("%q: logged: %v\n%s", c.patterns, got, &log)
 				}
-				if got := strings.Contains(log.String(), "exclusion matches no table"); got != isExclusion(c.unmet) {
+				if got := strings.Contains(log.String(), "exclusion matches no table"); got != strings.HasPrefix(c.unmet, "!") {
 					t.Errorf("%q: exclusion warning: %v\n%s", c.patterns, got, &log)
 				}
 				// Such an account cannot look up types that the binlog omits.

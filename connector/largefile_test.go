@@ -52,15 +52,15 @@ func TestFileOver4GiB(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 	for _, off := range []uint64{0, 1} {
-		conn, sv, err := c.connect(ctx)
+		conn, sv, err := c.servers.Connect(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.dump(ctx, conn, sv, c.identity(0), event.Position{File: last.File, Offset: 4}); err != nil {
+		if err := c.dumps.Request(ctx, conn, sv, c.dumps.Identity(0), event.Position{File: last.File, Offset: 4}); err != nil {
 			t.Fatal(err)
 		}
-		stream := c.stream(ctx, conn, nil)
-		err = c.skipTo(stream, last.File, last.Next-off)
+		stream := c.dumps.Stream(ctx, conn, nil)
+		err = c.dumps.SkipTo(stream, last.File, last.Next-off)
 		if (err == nil) != (off == 0) || err != nil && !strings.Contains(err.Error(), "no transaction ends at") {
 			t.Errorf("to %d: %v", last.Next-off, err)
 		}

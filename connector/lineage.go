@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
@@ -13,9 +14,9 @@ import (
 
 // tableNamed returns a current table that has only its name and lineage. The
 // history must be loaded.
-func (c *Connector) tableNamed(sv *source.Server, n ddl.Name) *event.Table {
+func (defs *definitions) tableNamed(sv *source.Server, n ddl.Name) *event.Table {
 	t := sv.Table(n)
-	t.Lineage = c.opt.History.Lineage(sv.Dialect().Fold(n))
+	t.Lineage = defs.opt.History.Lineage(sv.Dialect().Fold(n))
 	return t
 }
 
@@ -23,7 +24,7 @@ func (c *Connector) tableNamed(sv *source.Server, n ddl.Name) *event.Table {
 func (n *schemaSource) traceLaterNames(v *schema.View) error {
 	var end event.Position
 	err := n.cat.WithSession(func(s *source.Session) (err error) {
-		end, err = n.r.c.latest(n.ctx, s, n.sv)
+		end, err = n.r.c.positions.On(s, n.sv).End(n.ctx)
 		return err
 	})
 	if err != nil {
@@ -45,7 +46,7 @@ func (c *Connector) TraceLineage(ctx context.Context, from event.Position) error
 	if err := c.opt.History.Load(ctx); err != nil {
 		return err
 	}
-	s, sv, err := c.connectFor(ctx, from)
+	s, sv, err := c.servers.ConnectFor(ctx, from)
 	if err != nil {
 		return err
 	}
@@ -57,9 +58,9 @@ func (c *Connector) TraceLineage(ctx context.Context, from event.Position) error
 	if err != nil {
 		return err
 	}
-	cat := c.openCatalog(ctx, s.Address, sv)
+	cat := c.defs.Catalog(ctx, s.Address, sv)
 	defer cat.Close()
-	r := &reader{c: c, id: c.identity(checkSlot), history: c.opt.History, last: from, hideGTIDs: from.GTIDs.IsEmpty()}
+	r := &reader{c: c, id: c.dumps.Identity(dump.CheckSlot), history: c.opt.History, last: from, hideGTIDs: from.GTIDs.IsEmpty()}
 	n := &schemaSource{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.Address, charsets: charsets}
 	return n.traceLaterNames(r.history.View(from, schema.ViewOptions{Source: n, Server: sv.Dialect(), Scope: n.scope, Charsets: charsets, Logger: c.log}))
 }
@@ -95,7 +96,7 @@ func (r *reader) trackLineage(ctx context.Context, e *event.Event) (err error) {
 		e.Table, err = r.chunkTables.withLineage(e.Table)
 	case e.Kind == event.DDL && kept != r.history && kept.Unsaved(): // schema: log saves nothing else
 		if err = kept.Save(ctx, event.Position{}); err != nil {
-			err = &stateError{r.c.diag.stopOf(err)}
+			err = &stateError{r.c.diag.StopOf(err)}
 		}
 	}
 	return err

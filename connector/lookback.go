@@ -7,6 +7,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -31,8 +32,8 @@ func (n *schemaSource) lookback(seen, until event.Position, feed func(*binlog.Ra
 		return nil
 	}
 	c.log.Info("scanning earlier binlog for temporary tables and triggers", "from_file", first, "file", until.File, "offset", until.Offset)
-	dump := &prepared{ctx: n.ctx, c: c, addr: n.addr, sv: n.sv, id: c.identity(lookbackSlot + n.r.id.slot)}
-	_, err = dump.read(&binlog.Prepared{File: first, Start: 4}, feed)
+	earlier := &prepared{ctx: n.ctx, c: c, addr: n.addr, sv: n.sv, id: c.dumps.Identity(dump.LookbackSlot + n.r.id.Slot)}
+	_, err = earlier.read(&binlog.Prepared{File: first, Start: 4}, feed)
 	// The cursor may have been moved past an unreadable event, or the file was
 	// purged a moment ago. Neither must stop the stream.
 	var tooLarge *binlog.TooLargeError

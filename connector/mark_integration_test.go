@@ -107,25 +107,25 @@ func resolved(t *testing.T, s *testenv.Server, db, at string) event.Position {
 // marksOf reads the events between two offsets in one file.
 func marksOf(t *testing.T, c *Connector, from, to event.Position) map[uint64]Mark {
 	t.Helper()
-	s, sv, err := c.connect(t.Context())
+	s, sv, err := c.servers.Connect(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	slot := c.slots.take()
-	defer c.slots.release(slot)
-	k, err := c.scan(t.Context(), s.Address, sv, c.identity(slot), from.File)
+	slot := c.dumps.Slots.Take()
+	defer c.dumps.Slots.Release(slot)
+	k, err := c.dumps.Scan(t.Context(), s.Address, sv, c.dumps.Identity(slot), from.File)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer k.close()
+	defer k.Close()
 	marks := map[uint64]Mark{}
 	for {
-		_, at := k.m.Position()
+		_, at := k.Machine.Position()
 		if at >= to.Offset {
 			return marks
 		}
-		raw, err := k.feed()
+		raw, err := k.Feed()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
@@ -90,3 +91,8 @@ type SnapshotOptions struct {
 	MaxPending    int64 // unacknowledged chunk bytes at which reading pauses; default 256 MiB
 	Workers       int   // concurrent queries; default 2
 }
+
+// tables is the filter of captured tables, which compares names as the server does.
+func (o *Options) tables(sv *source.Server) *tablefilter.Filter { return o.Tables.For(sv.Caseless()) }
+
+func (o *Options) takesSnapshots() bool { return o.Snapshots != nil && o.Reader == 0 }

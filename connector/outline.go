@@ -18,7 +18,7 @@ type Outline struct {
 // Outlines calls visit for the given tables, or without any for all tables. It
 // skips those that are not captured or do not exist.
 func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func(Outline)) error {
-	s, sv, err := c.connect(ctx)
+	s, sv, err := c.servers.Connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func
 		return err
 	}
 	if len(tables) == 0 {
-		databases, err := s.CapturedDatabases(ctx, sv, c.tables(sv))
+		databases, err := s.CapturedDatabases(ctx, sv, c.opt.tables(sv))
 		if err != nil {
 			return err
 		}
@@ -37,7 +37,7 @@ func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func
 		}
 	}
 	for _, t := range tables {
-		if err := c.readOutlines(ctx, s, sv, ddl.Name{Schema: t.Schema, Table: t.Table}, visit); err != nil {
+		if err := c.defs.readOutlines(ctx, s, sv, ddl.Name{Schema: t.Schema, Table: t.Table}, visit); err != nil {
 			return err
 		}
 	}
@@ -45,14 +45,14 @@ func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func
 }
 
 // readOutlines reads one table, or a database if the name has no table.
-func (c *Connector) readOutlines(ctx context.Context, s *source.Session, sv *source.Server, n ddl.Name, visit func(Outline)) error {
+func (defs *definitions) readOutlines(ctx context.Context, s *source.Session, sv *source.Server, n ddl.Name, visit func(Outline)) error {
 	where := " WHERE TABLE_SCHEMA=" + source.Literal(n.Schema)
 	if n.Table != "" {
 		where += " AND TABLE_NAME=" + source.Literal(n.Table)
 	}
 	wanted := map[string]bool{}
 	err := s.Each(ctx, "SELECT TABLE_NAME FROM information_schema.TABLES"+where+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')", func(table string) bool {
-		wanted[strings.Clone(table)] = c.tables(sv).Match(n.Schema, table)
+		wanted[strings.Clone(table)] = defs.opt.tables(sv).Match(n.Schema, table)
 		return true
 	})
 	if err != nil {
@@ -77,7 +77,7 @@ func (c *Connector) readOutlines(ctx context.Context, s *source.Session, sv *sou
 			}
 		}
 		if wanted[table] {
-			t := c.tableNamed(sv, ddl.Name{Schema: n.Schema, Table: table})
+			t := defs.tableNamed(sv, ddl.Name{Schema: n.Schema, Table: table})
 			t.Columns = columns
 			visit(Outline{t, inputsOf(expressions, columns)})
 		}

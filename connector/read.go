@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/servers"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -11,7 +13,7 @@ import (
 // reader is the state of one Read.
 type reader struct {
 	c    *Connector
-	id   identity
+	id   dump.Identity
 	main bool // updates Status and runs snapshots
 	put  func(context.Context, []*event.Event) error
 
@@ -37,7 +39,7 @@ type reader struct {
 	evictions   []time.Time
 	streamEnded bool // the source ended the last stream without an error
 	corrupt     int  // consecutive attempts that read a corrupt event
-	patience    patience
+	patience    *servers.Patience
 	restores    *restoreWatch // of the current stream
 
 	history      *schema.History // the destination's; a private one with schema.FromLog
@@ -90,11 +92,11 @@ func (c *Connector) ReadBeside(ctx context.Context, from event.Cursor, put func(
 }
 
 func (c *Connector) read(ctx context.Context, from event.Cursor, put func(context.Context, []*event.Event) error, main bool) error {
-	slot := c.slots.take()
-	defer c.slots.release(slot)
+	slot := c.dumps.Slots.Take()
+	defer c.dumps.Slots.Release(slot)
 	r := &reader{
-		c: c, id: c.identity(slot), main: main, put: put, ordinal: from.Ordinal, done: from.Ordinal,
-		last: from.Position, patience: patience{stay: !main},
+		c: c, id: c.dumps.Identity(slot), main: main, put: put, ordinal: from.Ordinal, done: from.Ordinal,
+		last: from.Position, patience: c.servers.Patience(!main),
 	}
 	r.last.GTIDs = from.Position.GTIDs.Clone()
 	r.skipLog = unreadRows{log: c.log, tables: map[string]*tableSkips{}}
@@ -107,7 +109,7 @@ func (c *Connector) read(ctx context.Context, from event.Cursor, put func(contex
 		r.chunks.log = log.Begin(from.Ordinal)
 		defer r.chunks.log.Close()
 	}
-	err := c.diag.adaptRemedy(r.run(ctx))
+	err := c.diag.AdaptRemedy(r.run(ctx))
 	r.saveHistoryOnExit(ctx)
 	if r.main {
 		c.state.update(func(s *Status) {

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
-	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
@@ -21,23 +21,12 @@ const (
 
 func newBackoff() retry.Backoff { return retry.Backoff{Min: minBackOff, Max: maxBackOff} }
 
-// checkLogging rejects a server that does not log row changes.
-func (d *diagnoser) checkLogging(sv *source.Server) error {
-	if sv.Vars["log_bin"] == "OFF" {
-		return d.binlogDisabled(nil)
-	}
-	if f := sv.Vars["binlog_format"]; f != "" && f != "ROW" {
-		return d.fatal(errcode.SourceBinlogFormat, "binlog_format is "+f+", so the binlog lacks row changes", sv.SetVariable("binlog_format", "ROW")+"; then reconnect the source's clients", nil)
-	}
-	return nil
-}
-
 // withRetries calls f until it succeeds, fails permanently or ctx ends. Status
 // reports the latest error.
 func (c *Connector) withRetries(ctx context.Context, f func() error) error {
 	backoff := newBackoff()
 	for {
-		err := c.diag.classify(f())
+		err := c.diag.Classify(f())
 		if err != nil && ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -60,8 +49,7 @@ func (r *reader) run(ctx context.Context) error {
 	if r.main {
 		pctx, cancel := context.WithCancel(ctx)
 		var wg sync.WaitGroup
-		wg.Go(func() { r.c.poll(pctx) })
-		wg.Go(func() { r.c.compareServers(pctx) })
+		wg.Go(func() { r.c.watcher.Run(pctx) })
 		if r.c.snapshots != nil {
 			wg.Go(func() { r.c.snapshots.Run(pctx) })
 		}
@@ -117,20 +105,20 @@ func interruption(err error) string {
 	return "source connection lost; reconnecting"
 }
 
-// classify extends [diagnoser.classify] with errors that are permanent only if they
+// classify extends [diagnose.Diagnoser.Classify] with errors that are permanent only if they
 // recur.
 func (r *reader) classify(err error) error {
 	r.streamEnded = errors.Is(err, binlog.ErrStreamEnd)
 	switch {
-	case evicted(err):
+	case diagnose.Evicted(err):
 		if stop := r.countEviction(err); stop != nil {
 			return stop
 		}
 	case errors.Is(err, binlog.ErrMalformed):
 		// A retry fixes corruption in transit, but not in the file.
 		if r.corrupt++; r.corrupt >= 3 {
-			stop := r.c.diag.fatal(errcode.SourceBinlogCorrupt, "the binlog is corrupt", "read from another replica", err)
-			if !offerSkip(stop) {
+			stop := r.c.diag.Fatal(errcode.SourceBinlogCorrupt, "the binlog is corrupt", "read from another replica", err)
+			if !diagnose.OfferSkip(stop) {
 				stop.Remedy += "; to skip the rest of the file, find the next one with SHOW BINARY LOGS, " + remedy.Move("FILE:4")
 			}
 			return stop
@@ -139,5 +127,5 @@ func (r *reader) classify(err error) error {
 	case r.progress:
 		r.corrupt = 0
 	}
-	return r.c.outageIfBinlogOff(r.c.diag.classify(err))
+	return r.c.servers.OutageIfBinlogOff(r.c.diag.Classify(err))
 }

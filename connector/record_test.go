@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
@@ -39,7 +40,7 @@ func TestRecord(t *testing.T) {
 					server.Exec(q)
 				}
 			}
-			s, sv, err := c.connect(ctx)
+			s, sv, err := c.servers.Connect(ctx)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -50,10 +51,10 @@ func TestRecord(t *testing.T) {
 			}
 			pos := cur.Position
 			pos.GTIDs = event.GTIDSet{} // by file and offset: the transactions and nothing before them
-			if err := c.dump(ctx, s, sv, c.identity(0), pos); err != nil {
+			if err := c.dumps.Request(ctx, s, sv, c.dumps.Identity(0), pos); err != nil {
 				t.Fatal(err)
 			}
-			tee := &teeReader{r: &readGuard{nc: s.conn.Conn.Conn, timeout: 10 * time.Second, ctx: ctx}}
+			tee := &teeReader{r: &dump.Guard{nc: s.conn.Conn.Conn, timeout: 10 * time.Second, ctx: ctx}}
 			stream := binlog.NewStream(tee)
 			m := c.scanner(pos, func(*event.Event) error { return nil })
 			for {
@@ -76,7 +77,7 @@ func TestRecord(t *testing.T) {
 }
 
 type teeReader struct {
-	r *readGuard
+	r *dump.Guard
 	b []byte
 }
 

@@ -6,45 +6,11 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/position"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
-
-// checkUnlogged fails if the server has transactions that are neither in read nor were
-// ever in its binlog. A loaded dump adds such transactions to gtid_purged. lost also
-// has the unread transactions of purged files.
-func (p *positionChecker) checkUnlogged(ctx context.Context, read event.GTIDSet) (lost event.GTIDSet, err error) {
-	if p.sv.MariaDB {
-		return lost, nil
-	}
-	purged, err := p.s.GTIDVariable(ctx, "gtid_purged")
-	if lost = purged.Subtract(read); err != nil || lost.IsEmpty() {
-		return lost, err
-	}
-	if !p.sv.LogsReplicaUpdates() { // such a replica reports all that it applies as purged
-		if replica, err := p.s.Replication(ctx, p.sv); err != nil || len(replica.For(p.c.tables(p.sv)).Channels) > 0 {
-			return lost, err
-		}
-	}
-	files, err := p.s.Binlogs(ctx)
-	if len(files) == 0 {
-		if source.Denied(err) {
-			err = nil
-		}
-		return lost, err
-	}
-	first, err := p.c.readHeader(ctx, p.s.Address, p.sv, files[0].Name)
-	if err != nil {
-		return lost, withoutServerError(err)
-	}
-	if unlogged := lost.Subtract(first.before); !unlogged.IsEmpty() {
-		return lost, &classified{p.c.diag.fatal(errcode.SourceUnloggedTransactions,
-			"the source has transactions that were never in its binlog, probably from a restored dump or a clone: "+unlogged.String(),
-			"its rows and table definitions may have changed; run `binlogmq recover --choice snapshot`, which reads both again", nil), event.ErrUnlogged}
-	}
-	return lost, nil
-}
 
 // restoreWatch repeats the checks of a connect while a stream is read. A loaded dump
 // leaves no trace in the binlog, but a table that it replaces gets a new table ID.
@@ -80,7 +46,7 @@ func (w *restoreWatch) check(ctx context.Context) error {
 		if err != nil && !source.Denied(err) {
 			return err
 		}
-		if _, err = (&positionChecker{w.r.c, s, w.sv}).checkUnlogged(ctx, w.r.last.GTIDs); err == nil {
+		if _, err = w.r.c.positions.On(s, w.sv).CheckUnlogged(ctx, w.r.last.GTIDs); err == nil {
 			w.checked = event.Position{File: file, Offset: offset, ServerUUID: w.sv.UUID}
 		}
 		return err
@@ -113,10 +79,10 @@ var errBinlogReplaced = errors.New("the binlog has been replaced")
 
 func (w *restoreWatch) checkReset(ctx context.Context) error {
 	pos := w.r.last
-	dropStaleFingerprint(&pos)
+	position.DropStaleFingerprint(&pos)
 	var differs bool
 	err := w.catalog.WithSession(func(s *source.Session) error {
-		_, err := (&positionChecker{w.r.c, s, w.sv}).checkReset(ctx, &pos)
+		_, err := w.r.c.positions.On(s, w.sv).CheckReset(ctx, &pos)
 		if differs = errors.Is(err, event.ErrNoPosition); differs {
 			return nil
 		}
@@ -130,7 +96,7 @@ func (w *restoreWatch) checkReset(ctx context.Context) error {
 
 // explain replaces the error of a failed dump if a reset has caused it.
 func (w *restoreWatch) explain(ctx context.Context, err error) error {
-	if refusal, ok := errors.AsType[*binlog.ServerError](err); ok && refusal.Code == errMasterFatal && !evicted(err) && errors.Is(w.checkReset(ctx), errBinlogReplaced) {
+	if refusal, ok := errors.AsType[*binlog.ServerError](err); ok && refusal.Code == diagnose.DumpFailed && !diagnose.Evicted(err) && errors.Is(w.checkReset(ctx), errBinlogReplaced) {
 		return errBinlogReplaced
 	}
 	return err

@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
@@ -17,11 +18,11 @@ import (
 func (n *schemaSource) view() (*schema.View, error) {
 	r := n.r
 	if err := r.history.Load(n.ctx); err != nil {
-		return nil, r.c.diag.stopOf(err)
+		return nil, r.c.diag.StopOf(err)
 	}
 	if kept := r.c.opt.History; kept != nil && kept != r.history {
 		if err := kept.Load(n.ctx); err != nil {
-			return nil, r.c.diag.stopOf(err)
+			return nil, r.c.diag.StopOf(err)
 		}
 		if skipped, _ := kept.PassesOver(ddl.Name{}); skipped {
 			return nil, &StopError{
@@ -36,12 +37,12 @@ func (n *schemaSource) view() (*schema.View, error) {
 		err = n.traceLaterNames(v)
 	}
 	if err != nil {
-		return nil, r.c.diag.stopOf(err)
+		return nil, r.c.diag.StopOf(err)
 	}
 	r.chunkTables = chunkTables{view: v}
 	// Save now: on an idle source, a crash would otherwise lose the definitions.
 	if err := r.saveHistory(n.ctx); err != nil {
-		return nil, &stateError{r.c.diag.stopOf(err)}
+		return nil, &stateError{r.c.diag.StopOf(err)}
 	}
 	return v, nil
 }
@@ -49,7 +50,7 @@ func (n *schemaSource) view() (*schema.View, error) {
 // openHistory brings the history up to the reader's position. It calls begin if
 // the history must be built from scratch.
 func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.Position, error)) (*schema.View, error) {
-	r, tables := n.r, n.r.c.tables(n.sv)
+	r, tables := n.r, n.r.c.opt.tables(n.sv)
 	o := schema.ViewOptions{
 		Source: n, Server: n.sv.Dialect(), Scope: n.scope, Charsets: n.charsets, Logger: r.c.log, Nameless: !r.full,
 		Lineage: r.c.opt.History, Unprotected: !r.c.opt.LaterNames && r.c.opt.Columns == nil,
@@ -65,7 +66,7 @@ func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.
 func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement) error) error {
 	_, err := n.scan(from, n.r.last, visit, nil)
 	var stop *StopError
-	if errors.As(n.r.c.diag.classify(err), &stop) {
+	if errors.As(n.r.c.diag.Classify(err), &stop) {
 		n.r.c.log.Warn("cannot update the schema history; rebuilding it", "error", err)
 		return schema.ErrNoGap
 	}
@@ -103,7 +104,7 @@ func (n *schemaSource) listDatabases() (databases, visible []string, at event.Po
 // holds reports whether the source's binlog still contains a position of the history.
 func (n *schemaSource) holds(p event.Position) (held bool, err error) {
 	err = n.cat.WithSession(func(s *source.Session) (err error) {
-		held, err = (&positionChecker{n.r.c, s, n.sv}).holds(n.ctx, &p)
+		held, err = n.r.c.positions.On(s, n.sv).Holds(n.ctx, &p)
 		return err
 	})
 	if err == nil && !held {
@@ -118,7 +119,7 @@ func (n *schemaSource) holds(p event.Position) (held bool, err error) {
 // the definitions are read, earlier rows could not be decoded, so the start moves
 // to the position of the definitions. Failures are left to Read, which repeats
 // the work with retries.
-func (c *Connector) initHistory(ctx context.Context, id identity, start event.Position) event.Position {
+func (c *Connector) initHistory(ctx context.Context, id dump.Identity, start event.Position) event.Position {
 	if unused, _ := c.opt.History.Unused(ctx); !unused || c.opt.SchemaFrom == schema.FromLog {
 		return start
 	}
@@ -130,7 +131,7 @@ func (c *Connector) initHistory(ctx context.Context, id identity, start event.Po
 }
 
 func (r *reader) alignWithDefinitions(ctx context.Context) error {
-	s, sv, err := r.c.connect(ctx)
+	s, sv, err := r.c.servers.Connect(ctx)
 	if err != nil {
 		return err
 	}
@@ -142,7 +143,7 @@ func (r *reader) alignWithDefinitions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cat := r.c.openCatalog(ctx, s.Address, sv)
+	cat := r.c.defs.Catalog(ctx, s.Address, sv)
 	defer cat.Close()
 	n := &schemaSource{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.Address, charsets: charsets}
 	all, at, err := n.readDefinitions()

@@ -182,6 +182,7 @@ func TestSchemaOfExistingDatabaseIsNotAssumed(t *testing.T) {
 				f.run("GRANT SELECT ON $.* TO " + user + "@'127.0.0.1'")
 				first, from = f.connector(), f.now()
 				first.opt.User, first.opt.Password = user, "x"
+				first = assemble(first.opt)
 			}
 			f.read(first, from)
 			from = f.now()
@@ -348,6 +349,7 @@ func TestSchemaMismatchNamesItsCause(t *testing.T) {
 	for table, code := range map[string]errcode.Code{"t": errcode.SchemaMismatch, "keyless": errcode.SchemaHiddenPrimaryKey} {
 		c := f.connector(table)
 		c.opt.User, c.opt.Password = user, "x"
+		c = assemble(c.opt)
 		f.expectStop(c, from, code, "column-level grants")
 	}
 }
@@ -385,15 +387,15 @@ func TestSchemaRereadsTablesAlteredDuringTheRead(t *testing.T) {
 	f := newSchemaFixture(t, "mysql")
 	f.run("CREATE TABLE busy (a INT)\nCREATE TABLE quiet (a INT)")
 	c := f.connector()
-	s, sv, err := c.connect(t.Context())
+	s, sv, err := c.servers.Connect(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	k := c.openCatalog(t.Context(), s.Address, sv)
+	k := c.defs.Catalog(t.Context(), s.Address, sv)
 	defer k.Close()
 	busy, columns := ddl.Name{Schema: f.db, Table: "busy"}, 1
-	all, _, err := k.Tables(true, c.tables(sv).MatchSchema, nil, func(_, _ event.Position, _ map[ddl.Name]*ddl.Table) (map[ddl.Name]bool, error) {
+	all, _, err := k.Tables(true, c.opt.tables(sv).MatchSchema, nil, func(_, _ event.Position, _ map[ddl.Name]*ddl.Table) (map[ddl.Name]bool, error) {
 		if columns == 8 {
 			return nil, nil
 		}

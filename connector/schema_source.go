@@ -8,30 +8,11 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
-
-// tables is the filter of captured tables, which compares names as the server does.
-func (c *Connector) tables(sv *source.Server) *tablefilter.Filter {
-	return c.opt.Tables.For(sv.Caseless())
-}
-
-// openCatalog returns the catalog of the server at addr. It connects on demand.
-func (c *Connector) openCatalog(ctx context.Context, addr string, sv *source.Server) *catalog.Catalog {
-	o := catalog.Options{
-		Server: sv, Address: addr, Captured: c.tables(sv), Logger: c.log,
-		Dial:     func(ctx context.Context) (*source.Session, error) { return c.dialSame(ctx, addr, sv) },
-		End:      func(ctx context.Context, s *source.Session) (event.Position, error) { return c.latest(ctx, s, sv) },
-		Narrowed: func(n ddl.Name) bool { return c.narrows(sv.Table(n)) },
-	}
-	if sv.Vars["binlog_row_metadata"] != "FULL" || c.snapshots != nil { // otherwise the binlog has the values
-		o.Warned = &c.enumWarnings
-	}
-	return catalog.New(ctx, o)
-}
 
 // schemaSource connects a reader's schema history to the catalog and to binlog scans.
 // It implements schema.Source.
@@ -77,7 +58,7 @@ func (n *schemaSource) Describe(t ddl.Name) (*ddl.Table, event.Position, error) 
 	return nil, upto, schema.ErrNoTable
 }
 
-func (n *schemaSource) scope(name string) bool { return n.r.c.tables(n.sv).MatchSchema(name) }
+func (n *schemaSource) scope(name string) bool { return n.r.c.opt.tables(n.sv).MatchSchema(name) }
 
 // touched returns the tables and databases that statements between two
 // positions may have changed. all lists the candidates for a statement that
@@ -103,7 +84,7 @@ func (n *schemaSource) Scan(from, to event.Position, tell func(*binlog.Statement
 
 // checkReaches fails if a scan would wait for a position that the binlog does not have.
 func (n *schemaSource) checkReaches(s *source.Session, to event.Position) error {
-	end, err := n.r.c.latest(n.ctx, s, n.sv)
+	end, err := n.r.c.positions.On(s, n.sv).End(n.ctx)
 	if err != nil {
 		return err
 	}
@@ -128,7 +109,7 @@ func (n *schemaSource) changesCaptured(raw *binlog.Raw) bool {
 		return raw.Type == binlog.TypePayload
 	}
 	t, err := binlog.ParseTableMap(raw.Body())
-	return err == nil && n.r.c.tables(n.sv).Match(string(t.Schema), string(t.Table))
+	return err == nil && n.r.c.opt.tables(n.sv).Match(string(t.Schema), string(t.Table))
 }
 
 // scan implements schema.Opening.Scan.
@@ -137,7 +118,7 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 		return from, nil
 	}
 	c, ctx := n.r.c, n.ctx
-	s, err := c.dialSame(ctx, n.addr, n.sv)
+	s, err := c.dialer.Same(ctx, n.addr, n.sv)
 	if err != nil {
 		return last, err
 	}
@@ -152,19 +133,19 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 	if begin.GTIDs.IsEmpty() && begin.Offset > math.MaxUint32 {
 		begin.Offset = 4 // the dump command has 32 bits
 	}
-	if err := c.dump(ctx, s, n.sv, c.identity(scanSlot+n.r.id.slot), begin); err != nil {
+	if err := c.dumps.Request(ctx, s, n.sv, c.dumps.Identity(dump.ScanSlot+n.r.id.Slot), begin); err != nil {
 		return last, err
 	}
 	defer s.InterruptOn(ctx)()
-	stream := c.stream(ctx, s, &c.state.bytes)
+	stream := c.dumps.Stream(ctx, s, &c.state.bytes)
 	if begin.Offset != at.Offset {
-		if err := c.skipTo(stream, at.File, at.Offset); err != nil {
+		if err := c.dumps.SkipTo(stream, at.File, at.Offset); err != nil {
 			return last, err
 		}
 	}
 	m := binlog.NewMachine(binlog.Options{
 		Destination: c.opt.Destination, ServerUUID: n.sv.UUID, Server: n.sv.Dialect(), Charsets: n.charsets, Match: func(string, string) bool { return false }, Scan: true,
-		Tables: ddlListener{tell}, HideGTIDs: n.r.hideGTIDs, Position: n.at, MaxEvent: c.opt.MaxEvent, OnLarge: c.onLarge,
+		Tables: ddlListener{tell}, HideGTIDs: n.r.hideGTIDs, Position: n.at, MaxEvent: c.opt.MaxEvent, OnLarge: c.dumps.OnLarge,
 		MatchSchema: n.scope, Lookback: n.lookback,
 		Emit: func(e *event.Event) error {
 			if e.Kind == event.End {
@@ -179,7 +160,7 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 	for {
 		var raw binlog.Raw
 		if err := m.Next(stream, &raw); err != nil {
-			return last, explainEOF(err)
+			return last, dump.ExplainEOF(err)
 		}
 		if rows != nil && n.changesCaptured(&raw) {
 			rows(raw.ServerID, &last)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
@@ -17,14 +18,14 @@ import (
 
 func (c *Connector) newSnapshotRunner() *snapshotter.Runner {
 	tables := c.tableReader()
-	tables.Budget = &c.selector.budget
+	tables.Budget = c.dialer.Budget
 	return snapshotter.New(snapshotter.Options{
 		Limits: snapshotter.Limits(c.opt.Snapshot), Destination: c.opt.Destination, User: c.opt.User,
 		Captured: c.opt.Tables, Numbering: c.numbering(), Store: c.opt.Snapshots, Logger: c.log,
-		Reader: tables, Classify: c.diag.classify,
+		Reader: tables, Classify: c.diag.Classify,
 		OnLarge: func(size int) {
-			if c.onLarge != nil {
-				c.onLarge(size)
+			if c.dumps.OnLarge != nil {
+				c.dumps.OnLarge(size)
 			}
 		},
 	})
@@ -61,16 +62,16 @@ type chunkInserter struct {
 
 // connectSnapshots prepares a connection for chunks. end is the binlog end at
 // connection time.
-func (r *reader) connectSnapshots(ctx context.Context, sv *source.Server, m *binlog.Machine, guard *readGuard, end event.Position) (disconnect func()) {
+func (r *reader) connectSnapshots(ctx context.Context, sv *source.Server, m *binlog.Machine, guard *dump.Guard, end event.Position) (disconnect func()) {
 	r.chunks = chunkInserter{log: r.chunks.log, machine: m, numbering: r.c.numbering()}
 	if !r.main || r.c.snapshots == nil {
 		return func() {}
 	}
 	r.chunks.live = r.c.snapshots.Attach(ctx, snapshotter.Source{
-		Machine: m, Reading: r.chunks.log, Caseless: sv.Caseless(), End: end, GTIDs: r.emittedGTIDs, Wake: guard.wake,
-		StoreError: func(err error) error { return &stateError{r.c.diag.stopOf(err)} },
+		Machine: m, Reading: r.chunks.log, Caseless: sv.Caseless(), End: end, GTIDs: r.emittedGTIDs, Wake: guard.Wake,
+		StoreError: func(err error) error { return &stateError{r.c.diag.StopOf(err)} },
 	})
-	guard.idle = func() (bool, error) {
+	guard.Idle = func() (bool, error) {
 		if !r.canServeSnapshots() {
 			return false, nil
 		}
@@ -106,7 +107,7 @@ func (r *reader) insertChunks(ctx context.Context) error {
 		case errors.Is(err, snapshot.ErrMissed):
 			return r.chunksMisplaced(err)
 		case err != nil:
-			return &stateError{r.c.diag.stopOf(err)}
+			return &stateError{r.c.diag.StopOf(err)}
 		case chunk == nil && r.canServeSnapshots():
 			return r.chunks.live.Serve()
 		case chunk == nil:
@@ -121,7 +122,7 @@ func (r *reader) insertChunks(ctx context.Context) error {
 // chunksMisplaced returns the stop error for a stream whose ordinals changed after
 // a chunk was inserted (I5: a replay gives the same sequences).
 func (r *reader) chunksMisplaced(err error) error {
-	stop := r.c.diag.fatal(errcode.SnapshotPositionLost, "saved snapshot chunks do not fit the stream",
+	stop := r.c.diag.Fatal(errcode.SnapshotPositionLost, "saved snapshot chunks do not fit the stream",
 		"the source lost transactions, or only part of the state was restored; "+remedy.Move("latest"), err)
 	stop.File, stop.Offset = r.last.File, r.last.Offset
 	if m := r.chunks.machine; m != nil {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
@@ -58,6 +57,8 @@ func TestCheckSnapshots(t *testing.T) {
 			want(found("nowhere.*"), "!"+db)
 			s.Exec("GRANT SELECT ON `" + db + "`.* TO " + user + "@'127.0.0.1'")
 			want(found(), "ok 4 tables can be read", "!may not read all", "warning 1 tables are not transactional", db+".plain", "!error", "tables without a key")
+			want(found(db+".a*"), "ok 1 table can be read", "!tables without a key")
+			want(found(db+".nullable"), "tables without a key")
 
 			// What the account may by a role, it may.
 			s.Exec("REVOKE SELECT ON `" + db + "`.* FROM " + user + "@'127.0.0.1'")
@@ -73,18 +74,6 @@ func TestCheckSnapshots(t *testing.T) {
 				s.Exec("SET DEFAULT ROLE " + role + " TO " + user + "@'127.0.0.1'")
 			}
 			want(found(), "ok 4 tables can be read", "!may not read all", "!error")
-
-			k := &checker{c: con, addr: s.Addr}
-			var err error
-			if k.s, err = con.dial(t.Context(), s.Addr); err != nil {
-				t.Fatal(err)
-			}
-			defer k.s.Close()
-			for table, want := range map[string]bool{"a`b": true, "nullable": false} {
-				if got, err := k.keyed(t.Context(), ddl.Name{Schema: db, Table: table}); got != want || err != nil {
-					t.Errorf("%s has a key: %t, %v", table, got, err)
-				}
-			}
 		})
 	}
 }

@@ -17,7 +17,7 @@ import (
 func (c *Connector) SQLMode(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, tableread.MinTimeout)
 	defer cancel()
-	s, _, err := c.connect(ctx)
+	s, _, err := c.servers.Connect(ctx)
 	if err != nil {
 		return ""
 	}
@@ -32,7 +32,7 @@ func (c *Connector) SQLMode(ctx context.Context) string {
 func (c *Connector) CheckCondition(ctx context.Context, table, condition string) error {
 	ctx, cancel := context.WithTimeout(ctx, tableread.MinTimeout)
 	defer cancel()
-	s, _, err := c.connect(ctx)
+	s, _, err := c.servers.Connect(ctx)
 	if err != nil {
 		return nil
 	}

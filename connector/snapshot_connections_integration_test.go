@@ -75,7 +75,7 @@ func TestSnapshotUnderConnectionLimit(t *testing.T) {
 			db, tables := s.Database(), []string{"a", "keyless1", "keyless2", "z"}
 			c := requestTables(t, s, db, limitedAccount(t, s, db, budget.Stream+budget.Scan), tables...)
 			wantEachRowOnce(t, snapshotEvents(t, s, db, c, start(t, c), func() {
-				session, err := c.dial(t.Context(), s.Addr) // as for a schema lookup
+				session, err := c.dialer.Dial(t.Context(), s.Addr) // as for a schema lookup
 				if session.Close(); err != nil {
 					t.Errorf("the stream gets no connection: %v", err)
 				}
@@ -130,7 +130,7 @@ func TestStreamTakesConnectionsFromSnapshot(t *testing.T) {
 			other := newConnectorWith(t, s, func(*Options) {}, db+".*")
 			wantEachRowOnce(t, snapshotEvents(t, s, db, c, start(t, c), func() {
 				for {
-					session, err := other.dial(t.Context(), s.Addr)
+					session, err := other.dialer.Dial(t.Context(), s.Addr)
 					if err != nil {
 						if errcode.Of(err) != errcode.SourceConnectionLimit {
 							t.Error(err)
@@ -139,7 +139,7 @@ func TestStreamTakesConnectionsFromSnapshot(t *testing.T) {
 					}
 					defer session.Close()
 				}
-				session, err := c.dial(t.Context(), s.Addr)
+				session, err := c.dialer.Dial(t.Context(), s.Addr)
 				if session.Close(); err != nil {
 					t.Errorf("the stream gets no connection: %v", err)
 				}

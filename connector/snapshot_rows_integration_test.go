@@ -52,7 +52,7 @@ func newRowSuite(t *testing.T, s *testenv.Server, change func(*Options)) *rowSui
 	db := s.Database()
 	u := &rowSuite{t: t, db: db, c: newConnectorWith(t, s, change, db+".*")}
 	var err error
-	if u.s, err = u.c.dial(t.Context(), s.Addr); err != nil {
+	if u.s, err = u.c.dialer.Dial(t.Context(), s.Addr); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(u.s.Close)
@@ -63,7 +63,7 @@ func newRowSuite(t *testing.T, s *testenv.Server, change func(*Options)) *rowSui
 	if err != nil {
 		t.Fatal(err)
 	}
-	u.cat = u.c.openCatalog(t.Context(), s.Addr, u.sv)
+	u.cat = u.c.defs.Catalog(t.Context(), s.Addr, u.sv)
 	t.Cleanup(u.cat.Close)
 	u.opt = schema.Options{MariaDB: u.sv.MariaDB, Version: u.sv.Version, Caseless: u.sv.Caseless(), AllVersions: u.c.opt.AllVersions, Charsets: charsets}
 	u.query(snapshot.Session)

@@ -3,6 +3,8 @@ package connector
 import (
 	"context"
 
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/position"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -10,18 +12,18 @@ import (
 // those of earlier snapshots. Start retries while the source is unreachable and
 // reports that in Status. It returns a *[StopError] or the error of ctx.
 func (c *Connector) Start(ctx context.Context) (event.Cursor, error) {
-	at, err := parseStart(c.opt.Start)
+	at, err := position.ParseStart(c.opt.Start)
 	if err != nil {
 		return event.Cursor{}, err
 	}
-	slot := c.slots.take()
-	defer c.slots.release(slot)
-	pos, err := c.resolveWithRetries(ctx, at, c.identity(slot))
+	slot := c.dumps.Slots.Take()
+	defer c.dumps.Slots.Release(slot)
+	pos, err := c.resolveWithRetries(ctx, at, c.dumps.Identity(slot))
 	if err != nil {
 		return event.Cursor{}, err
 	}
-	if at.kind == startLatest {
-		pos = c.initHistory(ctx, c.identity(slot), pos)
+	if at.IsLatest() {
+		pos = c.initHistory(ctx, c.dumps.Identity(slot), pos)
 		if err := ctx.Err(); err != nil {
 			return event.Cursor{}, err // a cursor must not be saved without its definitions
 		}
@@ -31,7 +33,7 @@ func (c *Connector) Start(ctx context.Context) (event.Cursor, error) {
 	start := event.Cursor{Position: pos}
 	if c.opt.Snapshots != nil { // start above the ordinals of leftover chunks
 		if start.Ordinal, err = c.opt.Snapshots.Floor(ctx); err != nil {
-			return event.Cursor{}, c.diag.stopOf(err)
+			return event.Cursor{}, c.diag.StopOf(err)
 		}
 	}
 	return start, nil
@@ -44,20 +46,20 @@ func (c *Connector) Recount(ctx context.Context) error {
 	if c.opt.Snapshots == nil {
 		return nil
 	}
-	return c.diag.stopOf(c.opt.Snapshots.Recount(ctx, c.numbering()))
+	return c.diag.StopOf(c.opt.Snapshots.Recount(ctx, c.numbering()))
 }
 
 // Earliest returns the oldest position in the binlog. It retries like Start.
 func (c *Connector) Earliest(ctx context.Context) (event.Position, error) {
-	return c.resolveWithRetries(ctx, startAt{kind: startEarliest}, identity{}) // needs no dump connection
+	return c.resolveWithRetries(ctx, position.Earliest(), dump.Identity{}) // needs no dump connection
 }
 
 // End returns the current end of the binlog. It retries like Start.
 func (c *Connector) End(ctx context.Context) (event.Position, error) {
-	return c.resolveWithRetries(ctx, startAt{kind: startLatest}, identity{}) // needs no dump connection
+	return c.resolveWithRetries(ctx, position.Latest(), dump.Identity{}) // needs no dump connection
 }
 
-func (c *Connector) resolveWithRetries(ctx context.Context, at startAt, id identity) (pos event.Position, err error) {
+func (c *Connector) resolveWithRetries(ctx context.Context, at position.Start, id dump.Identity) (pos event.Position, err error) {
 	err = c.withRetries(ctx, func() error {
 		pos, err = c.resolve(ctx, at, id)
 		return err
@@ -66,4 +68,14 @@ func (c *Connector) resolveWithRetries(ctx context.Context, at startAt, id ident
 		return event.Position{}, err
 	}
 	return pos, nil
+}
+
+// resolve makes one attempt to find the binlog position for at.
+func (c *Connector) resolve(ctx context.Context, at position.Start, id dump.Identity) (event.Position, error) {
+	s, sv, err := c.servers.Connect(ctx)
+	if err != nil {
+		return event.Position{}, err
+	}
+	defer s.Close()
+	return c.positions.On(s, sv).Resolver(id).Resolve(ctx, at)
 }

@@ -1,25 +1,12 @@
 package connector
 
 import (
-	"errors"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/event"
 )
-
-// counter counts bytes of one or more connections.
-type counter struct{ n atomic.Int64 }
-
-func (c *counter) add(n int) {
-	if c != nil {
-		c.n.Add(int64(n))
-	}
-}
 
 // Status describes a Connector's connection and progress.
 type Status struct {
@@ -99,59 +86,15 @@ func (s SnapshotState) String() string {
 	return [...]string{"none", "reading", "waiting", "failing"}[s]
 }
 
-// status is what the main reader and its poller write.
+// status is the part of Status that readers write. The watcher has the rest.
 type status struct {
-	bytes  counter
+	bytes  atomic.Int64
 	events atomic.Int64
 	rows   atomic.Int64
-
-	doubted atomic.Bool // the poller has seen a sign of a restore or a reset
 
 	mu          sync.Mutex
 	s           Status
 	behindSince time.Time
-	files       []source.BinlogFile
-	observed    observation // the latest of the poller
-
-	// Of the primary reader's stream.
-	sv          *source.Server
-	stream      net.Conn
-	byGTID      bool
-	fingerprint event.Fingerprint
-	endFile     string // with endOffset, its last transaction end
-	endOffset   uint64
-}
-
-func (st *status) server() *source.Server {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.sv
-}
-
-// observation returns the latest one of the server that is streaming, if any.
-func (st *status) observation() (observation, bool) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.observed, st.s.Connected && st.observed.server != nil && st.observed.server.Is(st.sv)
-}
-
-// readPosition returns the position of the primary reader. It is complete only if
-// caughtUp, because the reader then has the server's GTIDs.
-func (st *status) readPosition() (pos event.Position, caughtUp bool) {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	pos = event.Position{File: st.endFile, Offset: st.endOffset, ServerUUID: st.s.ServerUUID, ByFile: !st.byGTID, Fingerprint: st.fingerprint}
-	if st.byGTID {
-		pos.GTIDs = st.observed.executed
-	}
-	_, behind := st.distance()
-	return pos, !behind
-}
-
-func (st *status) closeStream() {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	_ = st.stream.Close()
 }
 
 // Status returns the current status. Lag and position refer to the primary
@@ -161,13 +104,14 @@ func (c *Connector) Status() Status {
 	defer c.state.mu.Unlock()
 	s := c.state.s
 	s.Snapshot = c.snapshotStatus()
-	s.Bytes, s.Events, s.Rows = c.state.bytes.n.Load(), c.state.events.Load(), c.state.rows.Load()
-	s.LagKnown = s.LagKnown && s.Connected && time.Since(s.SourceAsked) < c.opt.PollPeriod+c.opt.ReadTimeout
-	s.ReplicaDelayKnown = s.ReplicaDelayKnown && s.LagKnown
-	if d := c.selector.Divergence(); d != nil {
-		s.Stalled = errors.Join(d.Err, s.Stalled)
-	}
-	s.LagBytes, s.Behind = c.state.distance()
+	s.Bytes, s.Events, s.Rows = c.state.bytes.Load(), c.state.events.Load(), c.state.rows.Load()
+	w := c.watcher.Report()
+	s.File, s.Offset = w.File, w.Offset
+	s.SourceFile, s.SourceAt, s.SourceAsked = w.SourceFile, w.SourceAt, w.SourceAsked
+	s.LagBytes, s.Behind = w.LagBytes, w.Behind
+	s.LagKnown = w.LagKnown && s.Connected && time.Since(w.SourceAsked) < c.opt.PollPeriod+c.opt.ReadTimeout
+	s.ReplicaDelay, s.ReplicaDelayKnown = w.ReplicaDelay, w.ReplicaDelayKnown && s.LagKnown
+	s.Unlogged, s.Stalled = w.Unlogged, w.Stalled
 	switch {
 	case !s.Behind:
 		c.state.behindSince = time.Time{}
@@ -182,43 +126,12 @@ func (c *Connector) Status() Status {
 	return s
 }
 
-// distance returns the bytes between the reader and the source's end.
-func (st *status) distance() (uint64, bool) {
-	s := &st.s
-	if s.SourceFile == "" || s.File == "" {
-		return 0, false
-	}
-	if s.File == s.SourceFile {
-		if s.Offset >= s.SourceAt {
-			return 0, false
-		}
-		return s.SourceAt - s.Offset, true
-	}
-	if event.FileNumber(s.File) > event.FileNumber(s.SourceFile) {
-		return 0, false
-	}
-	var n uint64
-	between := false
-	for _, f := range st.files {
-		switch {
-		case f.Name == s.File:
-			between = true
-			n += f.Size - min(f.Size, s.Offset)
-		case f.Name == s.SourceFile:
-			return n + s.SourceAt, true
-		case between:
-			n += f.Size
-		}
-	}
-	return n + s.SourceAt, true
-}
-
 func (st *status) update(f func(*Status)) {
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	was := st.s.Connected
 	f(&st.s)
 	if st.s.Connected != was || st.s.Since.IsZero() {
-		st.s.Since, st.s.LagKnown = time.Now(), false
+		st.s.Since = time.Now()
 	}
 }

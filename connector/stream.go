@@ -7,6 +7,8 @@ import (
 	"math"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -21,7 +23,7 @@ func (r *reader) attempt(ctx context.Context) error {
 	if err := r.loadSnapshots(ctx); err != nil {
 		return err
 	}
-	s, sv, err := c.connectFor(ctx, r.last)
+	s, sv, err := c.servers.ConnectFor(ctx, r.last)
 	if err != nil {
 		return err
 	}
@@ -33,7 +35,7 @@ func (r *reader) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cat := c.openCatalog(ctx, s.Address, sv)
+	cat := c.defs.Catalog(ctx, s.Address, sv)
 	defer cat.Close()
 	r.full = sv.Vars["binlog_row_metadata"] == "FULL"
 	look := &schemaSource{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.Address, charsets: charsets}
@@ -55,7 +57,7 @@ func (r *reader) loadSnapshots(ctx context.Context) error {
 		return nil
 	}
 	if err := log.Load(ctx); err != nil {
-		return &stateError{r.c.diag.stopOf(err)}
+		return &stateError{r.c.diag.StopOf(err)}
 	}
 	if log.Lacks(r.ordinal) {
 		return r.chunksMisplaced(fmt.Errorf("%w: chunks after ordinal %d were already deleted", snapshot.ErrMissed, r.ordinal))
@@ -67,17 +69,17 @@ func (r *reader) loadSnapshots(ctx context.Context) error {
 // reader, that the source logs the captured tables.
 func (r *reader) verifySource(ctx context.Context, s *source.Session, sv *source.Server) error {
 	c := r.c
-	if err := r.patience.judge(ctx, &positionChecker{c, s, sv}, &r.last, r.checkServer(ctx, s, sv)); err != nil {
+	if err := r.patience.Judge(ctx, s, sv, &r.last, r.checkServer(ctx, s, sv)); err != nil {
 		return err
 	}
-	if err := c.checkIdentity(ctx, s, sv, r.id); err != nil {
+	if err := c.dumps.CheckIdentity(ctx, s, sv, r.id); err != nil {
 		return err
 	}
 	if err := r.detectSilentEviction(ctx, s, sv); err != nil || !r.main {
 		return err
 	}
-	c.tableWarnings.Do(func() { r.background(func(ctx context.Context) { c.warnAboutTables(ctx, s.Address, sv) }) })
-	return c.reportUnlogged(ctx, s, sv)
+	c.tableWarnings.Do(func() { r.background(func(ctx context.Context) { c.checker.WarnAboutTables(ctx, s.Address, sv) }) })
+	return c.watcher.ReportUnlogged(ctx, s, sv)
 }
 
 // newMachine returns the decoder for a stream that starts at r.last.
@@ -85,15 +87,15 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 	c, sv, charsets := r.c, look.sv, look.charsets
 	from := r.last
 	from.GTIDs = r.last.GTIDs.Clone()
-	xa := &prepared{ctx: ctx, c: c, addr: look.addr, sv: sv, id: c.identity(rereadSlot + r.id.slot)}
-	tables := c.tables(sv)
+	xa := &prepared{ctx: ctx, c: c, addr: look.addr, sv: sv, id: c.dumps.Identity(dump.RereadSlot + r.id.Slot)}
+	tables := c.opt.tables(sv)
 	var ended func() error
 	if c.opt.Snapshots != nil {
 		ended = func() error { return r.insertChunks(ctx) }
 	}
 	build := schema.New(schema.Options{
 		MariaDB: sv.MariaDB, Version: sv.Version, Caseless: sv.Caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: charsets, View: view,
-		Narrowed: c.narrows, DeclaredPeriods: c.opt.DeclaredPeriods, Defaults: c.opt.Defaults,
+		Narrowed: c.defs.narrows, DeclaredPeriods: c.opt.DeclaredPeriods, Defaults: c.opt.Defaults,
 	})
 	var reorders func(uint32) bool
 	if !sv.KeepsCommitOrder() {
@@ -105,8 +107,8 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 		Emit: func(e *event.Event) error { return r.emit(ctx, e) }, Ended: ended, HideGTIDs: r.hideGTIDs, Position: from, Behind: r.passed, Ordinal: r.ordinal,
 		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },
 		MatchSchema: tables.MatchSchema, Spared: r.uncapturedDML(),
-		Passed: r.passedDML(), Reread: xa.read, MaxEvent: c.opt.MaxEvent, OnLarge: c.onLarge, HeldXA: c.opt.HeldXA,
-		Lookback: look.lookback, WritesIndirectly: look.cat.WritesIndirectly, Cascades: c.cascades(ctx, look), Drift: c.recordDrift, WantsParents: c.opt.WantsParents,
+		Passed: r.passedDML(), Reread: xa.read, MaxEvent: c.opt.MaxEvent, OnLarge: c.dumps.OnLarge, HeldXA: c.opt.HeldXA,
+		Lookback: look.lookback, WritesIndirectly: look.cat.WritesIndirectly, Cascades: c.defs.cascades(ctx, look), Drift: c.recordDrift, WantsParents: c.opt.WantsParents,
 	})
 }
 
@@ -123,15 +125,15 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.S
 	if from.GTIDs.IsEmpty() && from.Offset > math.MaxUint32 {
 		from.Offset = 4 // the dump command takes a 32-bit offset
 	}
-	if err := c.dump(ctx, s, sv, r.id, from); err != nil {
+	if err := c.dumps.Request(ctx, s, sv, r.id, from); err != nil {
 		return err
 	}
 	killpoint.Hit("connector.dump")
 	defer s.InterruptOn(ctx)()
-	guard := c.guard(ctx, s, &c.state.bytes)
-	stream := c.packetStream(guard)
+	guard := c.dumps.Guard(ctx, s, &c.state.bytes)
+	stream := c.dumps.PacketStream(guard)
 	if from.Offset != r.last.Offset {
-		if err := c.skipTo(stream, from.File, r.last.Offset); err != nil {
+		if err := c.dumps.SkipTo(stream, from.File, r.last.Offset); err != nil {
 			return err
 		}
 	}
@@ -141,15 +143,15 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.S
 	}
 	r.replay = r.open != nil
 	if r.main {
+		c.watcher.Delivered(&r.last, r.hideGTIDs)
+		c.watcher.Connected(s, sv)
+		defer c.watcher.Disconnected()
 		c.state.update(func(st *Status) {
 			st.Connected, st.Err, st.Address, st.Version, st.ServerUUID = true, nil, s.Address, sv.Version, sv.UUID
-			c.state.sv, c.state.stream = sv, s.NetConn()
-			r.sharePosition()
 		})
-		c.selector.reading(s.Address, sv.UUID)
 	}
 	c.log.Info("reading the source", "address", s.Address, "version", sv.Version, "server_uuid", sv.UUID, "gtids", r.last.GTIDs.String(),
-		"file", r.last.File, "offset", r.last.Offset, "ordinal", r.ordinal, "server_id", r.id.serverID)
+		"file", r.last.File, "offset", r.last.Offset, "ordinal", r.ordinal, "server_id", r.id.ServerID)
 	if c.opt.Snapshots != nil {
 		defer r.connectSnapshots(ctx, sv, m, guard, end)()
 		err = r.insertChunks(ctx) // a saved chunk may follow the start position directly
@@ -189,15 +191,14 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 				r.reportPosition(m)
 			}
 			r.skipLog.due()
-			if doubt := &r.c.state.doubted; r.main && doubt.Load() {
-				doubt.Store(false)
+			if r.main && r.c.watcher.TakeDoubt() {
 				if err := r.restores.recheck(ctx); err != nil {
 					return err
 				}
 			}
 		}
 		if err := m.Next(stream, &raw); err != nil {
-			return r.withPosition(m, r.restores.explain(ctx, explainEOF(err)))
+			return r.withPosition(m, r.restores.explain(ctx, dump.ExplainEOF(err)))
 		}
 		r.stalled = false
 		if raw.Type == binlog.TypeRotate {
@@ -220,9 +221,9 @@ func (r *reader) withPosition(m *binlog.Machine, err error) error {
 	if !errors.As(err, &large) {
 		return err
 	}
-	stop := r.c.diag.eventTooLarge(err)
+	stop := r.c.diag.EventTooLarge(err)
 	stop.File, stop.Offset = m.Position()
-	offerSkip(stop)
+	diagnose.OfferSkip(stop)
 	return stop
 }
 
@@ -231,6 +232,5 @@ func (r *reader) reportPosition(m *binlog.Machine) {
 	if m.Open() {
 		return
 	}
-	file, offset := m.Position()
-	r.c.state.update(func(s *Status) { s.File, s.Offset = file, offset })
+	r.c.watcher.Reached(m.Position())
 }

@@ -18,7 +18,7 @@ type CapturedTable struct {
 
 // CapturedTables lists the captured tables that the account can see, by name.
 func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error) {
-	s, sv, err := c.connect(ctx)
+	s, sv, err := c.servers.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 		return nil, err
 	}
 	_ = c.opt.History.Load(ctx) // Check reports a corrupt history
-	filter, cat := c.tables(sv), c.openCatalog(ctx, s.Address, sv)
+	filter, cat := c.opt.tables(sv), c.defs.Catalog(ctx, s.Address, sv)
 	var out []CapturedTable
 	var keys map[ddl.Name][]string
 	for database, table := range all {
@@ -44,7 +44,7 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 		name := ddl.Name{Schema: database, Table: table}
 		primary, hasUniqueIndex := keys[name]
 		t := CapturedTable{TableName: TableName{database, table, sv.Caseless()}, PrimaryKey: primary, FullMetadata: sv.Vars["binlog_row_metadata"] == "FULL"}
-		for _, a := range c.tableNamed(sv, name).Aliases("") {
+		for _, a := range c.defs.tableNamed(sv, name).Aliases("") {
 			t.Aliases = append(t.Aliases, TableName{a.Schema, a.Table, sv.Caseless()})
 		}
 		if hasUniqueIndex && len(primary) == 0 {

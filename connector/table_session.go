@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
@@ -37,7 +38,7 @@ func (c *Connector) tableReader() *tableread.Reader {
 // connectTo finds the server with the given UUID, or the source for "".
 func (c *Connector) connectTo(ctx context.Context, uuid string) (tableread.Session, error) {
 	if uuid == "" {
-		s, sv, err := c.connect(ctx)
+		s, sv, err := c.servers.Connect(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -55,11 +56,11 @@ func (c *Connector) connectTo(ctx context.Context, uuid string) (tableread.Sessi
 		}
 		errs = append(errs, err)
 	}
-	return nil, errors.New(joined(errs))
+	return nil, errors.New(diagnose.Joined(errs))
 }
 
 func (c *Connector) dialServer(ctx context.Context, addr, uuid string) (tableread.Session, error) {
-	s, sv, err := c.dialUntil(ctx, addr, func(sv *source.Server) bool { return sv.UUID == uuid })
+	s, sv, err := c.dialer.Until(ctx, addr, func(sv *source.Server) bool { return sv.UUID == uuid })
 	if err != nil {
 		return nil, err
 	}
@@ -97,32 +98,32 @@ func (t *tableSession) Query(ctx context.Context, sql string) ([][]string, error
 func (t *tableSession) BinlogEnd(ctx context.Context) (end event.Position, err error) {
 	end.ServerUUID = t.sv.UUID
 	if end.File, end.Offset, _, err = t.s.BinlogStatus(ctx, t.sv); err == nil && end.File == "" {
-		err = t.c.diag.binlogDisabled(nil)
+		err = t.c.diag.BinlogDisabled(nil)
 	}
 	return end, err
 }
 
 func (t *tableSession) MissingGrants(ctx context.Context, wanted *tablefilter.Filter) ([]string, error) {
-	t.c.diag.learnAccount(ctx, t.s)
+	t.c.diag.LearnAccount(ctx, t.s)
 	privileges, err := t.s.Privileges(ctx, t.sv)
 	if err != nil {
 		return nil, err
 	}
-	return privileges.MissingGrants(t.c.tables(t.sv), wanted.For(t.sv.Caseless()), t.c.diag.accountName()), nil
+	return privileges.MissingGrants(t.c.opt.tables(t.sv), wanted.For(t.sv.Caseless()), t.c.diag.AccountName()), nil
 }
 
 func (t *tableSession) Define(ctx context.Context, name ddl.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error) {
 	c, sv := t.c, t.sv
 	if err := c.opt.History.Load(ctx); err != nil { // column rules need its lineage
-		return nil, false, c.diag.stopOf(err)
+		return nil, false, c.diag.StopOf(err)
 	}
-	named := c.tableNamed(sv, name)
+	named := c.defs.tableNamed(sv, name)
 	if t.charsets == nil {
 		if t.charsets, err = t.s.Charsets(ctx, sv); err != nil {
 			return nil, false, err
 		}
 	}
-	cat, folded := c.openCatalog(ctx, t.s.Address, sv), sv.Dialect().Fold(name)
+	cat, folded := c.defs.Catalog(ctx, t.s.Address, sv), sv.Dialect().Fold(name)
 	def := former
 	if def == nil {
 		var all map[ddl.Name]*ddl.Table
@@ -132,7 +133,7 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name, former *ddl.Ta
 		}
 	}
 	if err == nil {
-		def, err = c.capturedColumns(sv, name, def)
+		def, err = c.defs.capturedColumns(sv, name, def)
 	}
 	logged := schema.Logged{Metadata: sv.Vars["binlog_row_metadata"]}
 	if err == nil && former == nil && !slices.ContainsFunc(def.Columns, func(c ddl.Column) bool { return c.Key > 0 }) {
@@ -155,5 +156,5 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name, former *ddl.Ta
 	if err != nil {
 		return nil, false, tableread.Unreadable(c.opt.Destination, name, err)
 	}
-	return columns, !c.narrows(named), nil
+	return columns, !c.defs.narrows(named), nil
 }

@@ -74,7 +74,7 @@ func (c *Connector) Unmet(ctx context.Context, lists ...[]string) (patterns []st
 
 // captured lists the captured tables that exist now and that the user may see.
 func (c *Connector) captured(ctx context.Context) (iter.Seq2[string, string], *source.Server, error) {
-	s, sv, err := c.connect(ctx)
+	s, sv, err := c.servers.Connect(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -84,7 +84,7 @@ func (c *Connector) captured(ctx context.Context) (iter.Seq2[string, string], *s
 	if err != nil {
 		return nil, nil, err
 	}
-	tables := c.tables(sv)
+	tables := c.opt.tables(sv)
 	return func(yield func(string, string) bool) {
 		for schema, table := range all {
 			if tables.Match(schema, table) && !yield(schema, table) {

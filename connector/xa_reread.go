@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -19,7 +20,7 @@ type prepared struct {
 	c    *Connector
 	addr string
 	sv   *source.Server
-	id   identity
+	id   dump.Identity
 
 	scanned string                     // oldest file that has been looked through
 	places  map[string]binlog.Prepared // what was found there, by id
@@ -33,7 +34,7 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 			return false, err
 		}
 	}
-	s, err := p.c.dialSame(p.ctx, p.addr, p.sv)
+	s, err := p.c.dialer.Same(p.ctx, p.addr, p.sv)
 	if err != nil {
 		return false, err
 	}
@@ -42,13 +43,13 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 	if x.Start > math.MaxUint32 {
 		from.Offset = 4 // the dump command has 32 bits
 	}
-	if err := p.c.dump(p.ctx, s, p.sv, p.id, from); err != nil {
+	if err := p.c.dumps.Request(p.ctx, s, p.sv, p.id, from); err != nil {
 		return false, err
 	}
 	defer s.InterruptOn(p.ctx)()
-	stream := p.c.stream(p.ctx, s, &p.c.state.bytes)
+	stream := p.c.dumps.Stream(p.ctx, s, &p.c.state.bytes)
 	if from.Offset != x.Start {
-		if err := p.c.skipTo(stream, x.File, x.Start); err != nil {
+		if err := p.c.dumps.SkipTo(stream, x.File, x.Start); err != nil {
 			return false, err
 		}
 	}
@@ -69,7 +70,7 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 // find fills in the position of x. It scans each relevant file once, newest
 // first.
 func (p *prepared) find(x *binlog.Prepared) (bool, error) {
-	s, err := p.c.dialSame(p.ctx, p.addr, p.sv)
+	s, err := p.c.dialer.Same(p.ctx, p.addr, p.sv)
 	if err != nil {
 		return false, err
 	}
@@ -102,23 +103,23 @@ func (p *prepared) find(x *binlog.Prepared) (bool, error) {
 
 // look records the transactions in a file that are still prepared at an offset.
 func (p *prepared) look(file string, before uint64) error {
-	k, err := p.c.scan(p.ctx, p.addr, p.sv, p.id, file)
+	k, err := p.c.dumps.Scan(p.ctx, p.addr, p.sv, p.id, file)
 	if err != nil {
 		return err
 	}
-	defer k.close()
+	defer k.Close()
 	for {
-		if at, offset := k.m.Position(); at != file || offset >= before {
+		if at, offset := k.Machine.Position(); at != file || offset >= before {
 			break
 		}
-		if _, err := k.next(file, before); err != nil {
+		if _, err := k.Next(file, before); err != nil {
 			return err
 		}
 	}
 	if p.places == nil {
 		p.places = map[string]binlog.Prepared{}
 	}
-	for _, x := range k.m.Prepared() {
+	for _, x := range k.Machine.Prepared() {
 		if _, newer := p.places[x.XID]; !newer {
 			p.places[x.XID] = x
 		}

@@ -34,3 +34,11 @@ func Move(at string) string {
 func MovePast(file string, offset uint64) string {
 	return fmt.Sprintf("to resume after the transaction, find the next one with SHOW BINLOG EVENTS IN '%s' FROM %d, %s", file, offset, Move("FILE:OFFSET"))
 }
+
+// Remedies for positions that cannot be used.
+const (
+	// ResumeByFile loses nothing, so it needs no repair.
+	ResumeByFile  = "stop binlogmq and run `binlogmq cursor set --at FILE:OFFSET` with the file and offset that `binlogmq cursor show` prints"
+	VerifyAndMove = "stop binlogmq, run `binlogmq cursor set --at latest`, then " + Repair + " (on_lost_position can automate this)"
+	Reset         = "the binlog was reset, restored from a backup, lost its end, or belongs to another server; correct source.address, or " + VerifyAndMove
+)

@@ -1,0 +1,190 @@
+// Package check inspects the settings, privileges and tables of a source, and says what
+// would keep capture, snapshots or a failover from working. It changes nothing there.
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dial"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/position"
+	"github.com/binlogmq/binlogmq/connector/internal/servers"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// Checker checks the source of one destination. It is safe for concurrent use.
+type Checker struct {
+	// The destination's settings, as in connector.Options.
+	User            string
+	Tables          *tablefilter.Filter
+	SchemaFrom      string
+	MaxEvent        int
+	SnapshotWorkers int
+	AllVersions     bool
+	DeclaredPeriods bool
+	RepairsCascades bool
+
+	Definitions Definitions
+	Servers     *servers.List
+	Positions   *position.Inspector
+	Dumps       *dump.Client
+	Dialer      *dial.Dialer
+	Diag        *diagnose.Diagnoser
+	Log         *slog.Logger
+}
+
+// Definitions reads table definitions as the stream does.
+type Definitions interface {
+	// Catalog returns the catalog of the server at addr.
+	Catalog(ctx context.Context, addr string, sv *source.Server) *catalog.Catalog
+
+	// ReadProbe returns a query that is denied if the account cannot capture a table.
+	ReadProbe(sv *source.Server, table ddl.Name) string
+
+	// UnloggedCascades returns the foreign keys whose actions may be missing from the binlog.
+	// It calls denied for each parent table that the account cannot read.
+	UnloggedCascades(ctx context.Context, s *source.Session, sv *source.Server, denied func(*source.Session, ddl.Name)) (*foreignkey.Graph, error)
+}
+
+func (c *Checker) tables(sv *source.Server) *tablefilter.Filter { return c.Tables.For(sv.Caseless()) }
+
+// Check inspects the settings, privileges and captured tables at every address
+// and returns all findings. It changes nothing on the source.
+func (c *Checker) Check(ctx context.Context) []Finding {
+	slot := c.Dumps.Slots.Take()
+	defer c.Dumps.Slots.Release(slot)
+	var out []Finding
+	for _, addr := range c.Servers.Addresses {
+		k := &inspection{c: c, addr: addr, id: c.Dumps.Identity(slot)}
+		k.run(ctx)
+		out = append(out, k.found...)
+	}
+	if len(c.Servers.Addresses) > 1 {
+		out = append(out, c.failovers(ctx)...)
+	}
+	return out
+}
+
+// inspection collects the findings for one address.
+type inspection struct {
+	c     *Checker
+	addr  string
+	id    dump.Identity
+	s     *source.Session
+	sv    *source.Server
+	found []Finding
+}
+
+func (k *inspection) add(s Severity, remedy, what string, args ...any) {
+	k.found = append(k.found, Finding{s, k.addr, fmt.Sprintf(what, args...), asLines(remedy)})
+}
+
+// problem adds a finding that carries code if it is an Error.
+func (k *inspection) problem(s Severity, code errcode.Code, remedy, what string, args ...any) {
+	if what = fmt.Sprintf(what, args...); s == Error {
+		what = code.Prefix(what)
+	}
+	k.add(s, remedy, "%s", what)
+}
+
+// failed adds err as an Error, with the code and remedy that Read would report.
+func (k *inspection) failed(err error) {
+	var stop *binlog.StopError
+	if !errors.As(k.c.Diag.AdaptRemedy(k.c.Diag.Classify(err)), &stop) {
+		code, remedy := diagnose.ConnectionRemedy(err)
+		k.problem(Error, code, remedy, "%v", err)
+		return
+	}
+	what := stop.What
+	if stop.Err != nil {
+		what += ": " + stop.Err.Error()
+	}
+	k.problem(Error, errcode.Of(stop), stop.Remedy, "%s", what)
+}
+
+// connect opens k.s, which the caller closes even after an error.
+func (k *inspection) connect(ctx context.Context) (err error) {
+	if k.s, err = k.c.Dialer.Dial(ctx, k.addr); err != nil {
+		return err
+	}
+	if k.sv, err = k.s.Server(ctx); err != nil {
+		return err
+	}
+	k.s.DetectRDS(ctx, k.sv)
+	k.c.Diag.LearnAccount(ctx, k.s)
+	k.c.Diag.LearnServer(k.sv)
+	return nil
+}
+
+func (k *inspection) run(ctx context.Context) {
+	err := k.connect(ctx)
+	defer k.s.Close()
+	if err != nil {
+		k.failed(err)
+		return
+	}
+	k.add(OK, "", "connected to version %s as %s", k.sv.Version, k.c.User)
+	if k.sv.Provider != nil {
+		k.add(OK, "", "the source runs on %s", k.sv.Provider.Name)
+	}
+	k.logging()
+	k.oneServer(ctx)
+	k.coverage(ctx)
+	k.replication(ctx)
+	k.metadata()
+	k.sizes()
+	k.connections(ctx)
+	k.retention(ctx)
+	k.durability()
+	k.gtids()
+	k.replicationPrivileges(ctx)
+	if err := k.c.Dumps.CheckIdentity(ctx, k.s, k.sv, k.id); err != nil && source.ErrorCode(err) == 0 {
+		k.failed(err)
+	}
+	// Tables come last, because listing them can time out and break the session.
+	if err := k.tables(ctx); err != nil {
+		k.add(Warning, "run check again when the source is less busy", "could not finish checking the captured tables: %v", err)
+	}
+}
+
+func (k *inspection) replicationPrivileges(ctx context.Context) {
+	missing := func(privilege, action string) {
+		k.problem(Error, errcode.SourcePrivilegeMissing, "GRANT "+privilege+" ON *.* TO "+k.c.Diag.AccountName(), "user %s may not %s", k.c.User, action)
+	}
+	client := "REPLICATION CLIENT"
+	if k.sv.MariaDB && k.sv.Dialect().Version >= 100502 {
+		client = "BINLOG MONITOR"
+	}
+	file, _, _, err := k.s.BinlogStatus(ctx, k.sv)
+	if err == nil {
+		_, err = k.s.Binlogs(ctx)
+	}
+	switch {
+	case source.Denied(err):
+		missing(client, "query the binlog position")
+	case err != nil && source.ErrorCode(err) != diagnose.BinlogOff:
+		k.failed(err)
+	}
+	// The server checks the privilege first, so any other dump error proves it too.
+	err = k.c.Dumps.Probe(ctx, k.addr, k.sv, k.c.Dumps.Identity(dump.CheckSlot+k.id.Slot), event.Position{File: file, Offset: 4})
+	var rejected *binlog.ServerError
+	switch {
+	case err == nil, errors.As(err, &rejected) && rejected.Code == diagnose.DumpFailed:
+		k.add(OK, "", "user %s may read the binlog", k.c.User)
+	case errcode.Of(k.c.Diag.Classify(err)) == errcode.SourcePrivilegeMissing:
+		missing("REPLICATION SLAVE", "read the binlog")
+	default:
+		k.failed(err)
+	}
+}

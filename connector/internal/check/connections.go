@@ -1,0 +1,66 @@
+package check
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/binlogmq/binlogmq/connector/internal/budget"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// connectionsWanted is how many connections let the stream and every snapshot worker
+// run at the same time.
+func (k *inspection) connectionsWanted() int {
+	return budget.Stream + max(cmp.Or(k.c.SnapshotWorkers, snapshotter.DefaultWorkers), budget.Scan)
+}
+
+// connections compares the connections that a destination needs with the limits of
+// the account and the server.
+func (k *inspection) connections(ctx context.Context) {
+	limit, wanted := k.s.ConnectionLimit, k.connectionsWanted()
+	switch {
+	case limit == 0:
+	case limit < budget.Stream:
+		severity := Warning // searches in the binlog are rare
+		if limit < budget.Stream-1 {
+			severity = Error
+		}
+		k.problem(severity, errcode.SourceConnectionLimit, k.raiseConnectionLimit(), "user %s may open %d connections, but the stream needs up to %d", k.c.User, limit, budget.Stream)
+	case limit < wanted:
+		k.add(Warning, k.raiseConnectionLimit(), "user %s may open %d connections, but the stream and a snapshot use up to %d; snapshots run with fewer workers, and tables without a key need %d",
+			k.c.User, limit, wanted, budget.Stream+budget.Scan)
+	default:
+		k.add(OK, "", "user %s may open %d connections; this destination needs %d", k.c.User, limit, wanted)
+	}
+	most, err := k.s.Query(ctx, "SELECT @@GLOBAL.max_connections")
+	if err != nil {
+		return // the next check reports a lost connection
+	}
+	open, _ := k.s.Query(ctx, "SHOW GLOBAL STATUS LIKE 'Threads_connected'")
+	if open.Rows() == 0 {
+		return
+	}
+	size, others := int(most.Number(0, 0)), int(open.Number(0, 1))-1
+	if size-others < wanted {
+		k.add(Warning, k.sv.SetVariable("max_connections", fmt.Sprint(size+wanted)), "%d of the server's %d connections are in use, and this destination needs up to %d", others, size, wanted)
+	}
+}
+
+// keylessConnections reports tables that the account's limit keeps from being read.
+func (k *inspection) keylessConnections(keyless []string) {
+	if limit, needed := k.s.ConnectionLimit, budget.Stream+budget.Scan; limit > 0 && limit < needed {
+		k.problem(Error, errcode.SourceConnectionLimit, k.raiseConnectionLimit(), "user %s may open %d connections, but a snapshot of tables without a key needs %d: %s",
+			k.c.User, limit, needed, diagnose.Names(keyless))
+	}
+}
+
+func (k *inspection) raiseConnectionLimit() string {
+	verb := "ALTER USER "
+	if k.sv.Dialect().Version < 50706 {
+		verb = "GRANT USAGE ON *.* TO "
+	}
+	return fmt.Sprintf("%s%s WITH MAX_USER_CONNECTIONS %d;", verb, k.c.Diag.AccountName(), k.connectionsWanted())
+}

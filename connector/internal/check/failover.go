@@ -1,0 +1,122 @@
+package check
+
+import (
+	"context"
+	"errors"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/dial"
+	"github.com/binlogmq/binlogmq/connector/internal/position"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// proxyProbes is how many more connections show whether an address leads to one server.
+const proxyProbes = 3
+
+// oneServer checks that the address does not spread connections over several servers.
+func (k *inspection) oneServer(ctx context.Context) {
+	for range proxyProbes {
+		s, sv, err := k.c.Dialer.Until(ctx, k.addr, dial.AnyServer)
+		if err != nil {
+			return // the first connection works, and the limits have their own check
+		}
+		if s.Close(); !sv.Is(k.sv) {
+			k.add(Warning, "make the proxy prefer one server (in HAProxy, mark the others as backup), or list the servers in source.address",
+				"the address leads to several servers (%s and %s): binlogmq must redial until it reaches the one that it reads, and cannot compare them", k.sv.UUID, sv.UUID)
+			return
+		}
+	}
+}
+
+// replication checks that the server gets the changes of its own source.
+func (k *inspection) replication(ctx context.Context) {
+	o, err := k.c.Servers.Observe(ctx, k.s, k.sv)
+	if err != nil {
+		return // the other checks report the cause
+	}
+	const promoted = "; if it was promoted, remove its replication settings"
+	switch stopped := o.Replica.Stopped(); {
+	case o.Replica.Isolated != "":
+		k.problem(Error, errcode.SourceReplicationStopped, "let the node rejoin its cluster", "the Galera node is not part of a working cluster: %s", o.Replica.Isolated)
+	case stopped != nil && !o.Replica.Applying() && !k.sv.LogsReplicaUpdates():
+		k.add(Warning, k.sv.ReplicaUpdatesRemedy()+promoted, "the source is a stopped replica with %s=OFF: replicated changes will not be in its binlog", k.sv.ReplicaUpdatesVariable())
+	case stopped != nil:
+		k.add(Warning, "restart replication, or read from the primary"+promoted, "the source is a replica that is not replicating: changes on its primary do not arrive")
+	}
+	if o.Replica.Hidden && (len(o.Replica.Channels) > 0 || k.sv.ReadOnly() || len(k.c.Servers.Addresses) > 1) {
+		k.add(Warning, "GRANT SLAVE MONITOR ON *.* TO "+k.c.Diag.AccountName(),
+			"user %s may not see the server's replication: its delay is unknown, and a stopped or filtered channel can go unnoticed", k.c.User)
+	}
+	if k.sv.NumbersLocally() {
+		k.add(Warning, "set wsrep_gtid_mode=ON and one wsrep_gtid_domain_id on all nodes, and give each node its own gtid_domain_id",
+			"wsrep_gtid_mode is OFF: each Galera node numbers transactions itself, so the stream stops if another node answers")
+	}
+}
+
+// failovers rehearses a failover from the server that would be read to each of the others.
+func (c *Checker) failovers(ctx context.Context) (found []Finding) {
+	s, sv, err := c.Servers.Connect(ctx)
+	if err != nil {
+		return nil // each address has reported its error
+	}
+	defer s.Close()
+	end, err := c.Positions.On(s, sv).End(ctx)
+	if err == nil {
+		end.Fingerprint, err = c.Positions.On(s, sv).Fingerprint(ctx, &end)
+	}
+	if saved := c.Servers.Selector.OrSaved(ctx, event.Position{}).Fingerprint; saved.Since != 0 { // what the stream has not read
+		end.Fingerprint.Since, end.Fingerprint.Others = saved.Since, saved.Others
+	}
+	for _, addr := range c.Servers.Addresses {
+		k := &inspection{c: c, addr: addr}
+		if err == nil && addr != s.Address && k.connect(ctx) == nil && !k.sv.Is(sv) {
+			k.failover(ctx, s, sv, end)
+		}
+		k.s.Close()
+		found = append(found, k.found...)
+	}
+	return found
+}
+
+func (k *inspection) failover(ctx context.Context, from *source.Session, current *source.Server, end event.Position) {
+	if k.sv.UUID == current.UUID {
+		setting := "server_uuid (delete auto.cnf and restart it)"
+		if k.sv.MariaDB {
+			setting = "server_id"
+		}
+		k.problem(Error, errcode.SourceServerIDConflict, "give this server its own "+setting, "this server and %s are both named %s, so a failover would lose the position", from.Address, k.sv.UUID)
+		return
+	}
+	err := k.c.Positions.On(k.s, k.sv).CanResume(ctx, end)
+	if position.IsBehind(err) {
+		// A working replica is always a little behind.
+		if o, _ := k.c.Servers.Observe(ctx, k.s, k.sv); o.Server != nil && o.Replicating() {
+			err = nil
+		}
+	}
+	if err == nil && k.sv.GTIDs && current.GTIDs && !k.sv.MariaDB {
+		k.localTransactions(ctx, from, current)
+	}
+	switch stop, permanent := errors.AsType[*binlog.StopError](err); {
+	case err == nil:
+		k.add(OK, "", "a failover from %s to this server would work", from.Address)
+	case end.ByFile && end.Fingerprint.Last.IsZero():
+		k.add(Warning, "run check again after a write", "cannot rehearse a failover from %s: the recent binlog has no transaction", from.Address)
+	case permanent:
+		k.add(Warning, "fix that, or remove the server from source.address", "a failover from %s to this server would stop: %s", from.Address, stop.What)
+	default:
+		k.add(Warning, "run check again", "cannot rehearse a failover from %s: %v", from.Address, err)
+	}
+}
+
+// localTransactions warns about errant transactions, which a failover would publish.
+func (k *inspection) localTransactions(ctx context.Context, from *source.Session, current *source.Server) {
+	here, err := k.c.Servers.Observe(ctx, k.s, k.sv)
+	there, otherErr := k.c.Servers.Observe(ctx, from, current)
+	if extra := here.Executed.Subtract(there.Executed); err == nil && otherErr == nil && here.Follows(&there) && !extra.IsEmpty() {
+		k.add(Warning, "make the replica read-only, and compare its tables with its primary's",
+			"this replica has transactions that %s lacks, and a failover would publish them: %s", from.Address, extra.String())
+	}
+}

@@ -1,0 +1,139 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// mostChecked limits the tables that are checked for read access.
+const mostChecked = 1000
+
+// CheckSnapshots checks at every address that the captured tables matching
+// tables can be read for a snapshot. It changes nothing on the source.
+func (c *Checker) CheckSnapshots(ctx context.Context, tables *tablefilter.Filter) []Finding {
+	var out []Finding
+	for _, addr := range c.Servers.Addresses {
+		k := &inspection{c: c, addr: addr}
+		k.snapshots(ctx, tables)
+		k.s.Close()
+		out = append(out, k.found...)
+	}
+	return out
+}
+
+func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) {
+	if err := k.connect(ctx); err != nil {
+		k.failed(err)
+		return
+	}
+	k.commitVisibility()
+	r, err := k.s.Query(ctx, "SELECT t.TABLE_SCHEMA, t.TABLE_NAME, e.TRANSACTIONS FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e ON e.ENGINE=t.ENGINE "+
+		"WHERE t.TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED') ORDER BY 1, 2")
+	if err != nil {
+		k.failed(err)
+		return
+	}
+	captured, wanted := k.c.tables(k.sv), tables.For(k.sv.Caseless())
+	seen := map[string]bool{}
+	var grants, keyless, plain []string
+	n := 0
+	for i := range r.Rows() {
+		name := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
+		if !captured.Match(name.Schema, name.Table) || !wanted.Match(name.Schema, name.Table) {
+			continue
+		}
+		seen[strings.ToLower(name.Schema)] = true
+		if n++; n > mostChecked {
+			continue
+		}
+		if _, err := k.s.Query(ctx, k.c.Definitions.ReadProbe(k.sv, name)); source.Denied(err) {
+			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.Diag.AccountName()+";")
+		} else if err != nil {
+			k.problem(Error, errcode.SnapshotTableUnreadable, "repair the table, or exclude it in snapshot.tables", "table %s cannot be read: %v", name, err)
+			if source.ErrorCode(err) == 0 {
+				return // the connection is gone
+			}
+		}
+		if r.Text(i, 2) == "NO" {
+			plain = append(plain, name.String())
+		}
+		if keyed, err := k.keyed(ctx, name); err != nil {
+			k.failed(err)
+			return
+		} else if !keyed {
+			keyless = append(keyless, name.String())
+		}
+	}
+	if len(grants) > 0 {
+		k.problem(Error, errcode.SourcePrivilegeMissing, strings.Join(grants[:min(len(grants), diagnose.MostNamed)], "\n"), "user %s may not read %d of the tables selected for snapshots", k.c.User, len(grants))
+	}
+	may, err := k.s.Privileges(ctx, k.sv)
+	if err != nil {
+		k.failed(err)
+		return
+	}
+	for _, name := range k.c.Tables.Schemas() {
+		if !seen[strings.ToLower(name)] && wanted.MatchSchema(name) {
+			k.nothingToSnapshot(ctx, name, may)
+		}
+	}
+	if unseen := may.MissingGrants(captured, wanted, k.c.Diag.AccountName()); len(unseen) > 0 {
+		sev := Warning
+		if n == 0 {
+			sev = Error
+		}
+		k.problem(sev, errcode.SourcePrivilegeMissing, firstGrants(unseen), "user %s may not read all tables that the snapshot patterns can match; snapshots omit them", k.c.User)
+	}
+	if len(keyless) > 0 {
+		k.keylessConnections(keyless)
+		k.add(Warning, "add a primary key or a unique NOT NULL key, or exclude them in snapshot.tables",
+			"tables without a key repeat their rows if a snapshot is interrupted: %s", diagnose.Names(keyless))
+	}
+	if len(plain) > 0 {
+		k.add(Warning, "convert them (ALTER TABLE ... ENGINE=InnoDB), or pause writes during the snapshot",
+			"%d tables are not transactional; rows written during a snapshot may be duplicated: %s", len(plain), diagnose.Names(plain))
+	}
+	if n > 0 && len(grants) == 0 {
+		k.add(OK, "", "%d %s can be read for snapshots", n, map[bool]string{true: "table", false: "tables"}[n == 1])
+	}
+}
+
+// nothingToSnapshot explains why no table of a database was listed, unless it has none.
+func (k *inspection) nothingToSnapshot(ctx context.Context, database string, may *source.Privileges) {
+	switch empty, err := k.s.EmptyDatabase(ctx, k.sv, database); {
+	case err != nil:
+		k.failed(err)
+	case empty:
+	case may.CanReadDatabase(k.sv.Folded(database)):
+		k.add(Warning, "check tables and snapshot.tables", "no table of database %s is selected for snapshots: none matches, or the database does not exist", database)
+	default:
+		k.add(Warning, "GRANT SELECT ON "+snapshot.Quote(database)+".* TO "+k.c.Diag.AccountName()+";",
+			"no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", database, k.c.User)
+	}
+}
+
+// commitVisibility warns where snapshots have weak evidence that commits are visible.
+func (k *inspection) commitVisibility() {
+	switch {
+	case k.sv.GTIDs:
+	case k.sv.Dialect().Version < 50706:
+		k.add(Warning, "enable GTIDs, or upgrade to MySQL 5.7 or later", "MySQL %s without GTIDs does not report pending commits: a commit that takes over a second can make a snapshot publish an outdated row", k.sv.Version)
+	case k.sv.Vars["binlog_order_commits"] == "OFF":
+		k.add(Warning, k.sv.SetVariable("binlog_order_commits", "ON"), "binlog_order_commits and GTIDs are off: each snapshot chunk waits for a moment without commits")
+	}
+}
+
+// keyed reports whether a table has a key that allows reading in chunks.
+func (k *inspection) keyed(ctx context.Context, n ddl.Name) (bool, error) {
+	r, err := k.s.Query(ctx, fmt.Sprintf("SELECT INDEX_NAME FROM information_schema.STATISTICS WHERE TABLE_SCHEMA=%s AND TABLE_NAME=%s AND NON_UNIQUE=0 GROUP BY INDEX_NAME HAVING SUM(NULLABLE='YES')=0 AND (INDEX_NAME='PRIMARY' OR SUM(SUB_PART IS NOT NULL)=0)",
+		source.Literal(n.Schema), source.Literal(n.Table)))
+	return err == nil && r.Rows() > 0, err
+}

@@ -1,0 +1,187 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// tables checks the table patterns and the tables that they capture.
+func (k *inspection) tables(ctx context.Context) error {
+	k.s.Timeout = source.CatalogTimeout
+	all, err := k.s.TableNames(ctx)
+	if err != nil {
+		return err
+	}
+	filter := k.c.tables(k.sv)
+	var captured []ddl.Name
+	seesTables := false
+	for database, table := range all {
+		seesTables = seesTables || !tablefilter.IsSystem(database)
+		if filter.Match(database, table) {
+			captured = append(captured, ddl.Name{Schema: database, Table: table})
+		}
+	}
+	for _, pattern := range filter.Unmet(all) {
+		switch {
+		case isExclusion(pattern):
+			k.add(Warning, patternHint, "tables: exclusion %s matches no table", pattern)
+		case k.s.OnlyEmptyDatabases(ctx, k.sv, pattern):
+			k.add(OK, "", "the database of %s has no tables yet", pattern)
+		case seesTables: // otherwise the cause is a missing grant, reported below
+			k.add(Warning, patternHint, "tables: %s matches no table", pattern)
+		}
+	}
+	if err := k.selectPrivileges(ctx, captured); err != nil {
+		return err
+	}
+	if err := k.historySize(ctx); err != nil {
+		return err
+	}
+	if err := k.periods(ctx, captured); err != nil {
+		return err
+	}
+	return k.cascades(ctx)
+}
+
+// periods warns about system-versioned tables whose history rows are published
+// under system_versioned: live.
+func (k *inspection) periods(ctx context.Context, captured []ddl.Name) error {
+	if !k.sv.MariaDB || k.sv.Dialect().Version < 100300 || k.c.AllVersions || k.c.DeclaredPeriods {
+		return nil
+	}
+	var affected []string
+	for i, name := range captured {
+		if i > 0 && name.Schema == captured[i-1].Schema {
+			continue
+		}
+		err := k.s.Each(ctx, "SELECT DISTINCT TABLE_NAME FROM information_schema.COLUMNS WHERE TABLE_SCHEMA="+source.Literal(name.Schema)+
+			" AND DATA_TYPE='timestamp' AND (GENERATION_EXPRESSION='ROW START' AND BINARY COLUMN_NAME<>'row_start' OR GENERATION_EXPRESSION='ROW END' AND BINARY COLUMN_NAME<>'row_end')",
+			func(table string) bool {
+				if k.c.tables(k.sv).Match(name.Schema, table) {
+					affected = append(affected, name.Schema+"."+table)
+				}
+				return len(affected) <= diagnose.MostNamed
+			})
+		if err != nil {
+			return err
+		}
+	}
+	if len(affected) > 0 {
+		k.add(Warning, "set system_versioned: current, which changes the keys of these tables",
+			"history rows of system-versioned tables with other period columns are published as if they were current, with the period's end in the key: %s", diagnose.Names(affected))
+	}
+	return nil
+}
+
+// historySize checks that the table definitions fit into the schema history.
+func (k *inspection) historySize(ctx context.Context) error {
+	if k.c.SchemaFrom == schema.FromLog {
+		return nil
+	}
+	cat := k.c.Definitions.Catalog(ctx, k.addr, k.sv)
+	defer cat.Close()
+	err := cat.CheckSize()
+	if !errors.Is(err, schema.ErrTooLarge) {
+		return err
+	}
+	if k.sv.Vars["binlog_row_metadata"] == "FULL" {
+		k.add(Warning, "narrow tables to keep the history", "the schema history is too large to save: definitions are looked up again after each restart")
+	} else {
+		k.failed(err)
+	}
+	return nil
+}
+
+const patternHint = "check spelling, letter case, spaces and quotes (the only wildcards are * and ?), unless the table does not exist yet or the account cannot see it"
+
+func isExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpace(pattern), "!") }
+
+// selectPrivileges checks that the account can see complete definitions. The
+// server silently omits other tables and columns from information_schema.
+func (k *inspection) selectPrivileges(ctx context.Context, captured []ddl.Name) error {
+	privileges, err := k.s.Privileges(ctx, k.sv)
+	if err != nil {
+		return err
+	}
+	severity, effect := Warning, "types that the binlog does not record (tinyint(1); on MariaDB UUID, INET and JSON) are published as their storage types"
+	if k.c.SchemaFrom == schema.FromHistory && k.sv.Vars["binlog_row_metadata"] != "FULL" {
+		severity, effect = Error, "column names cannot be read, so a change to such a table stops the destination"
+	}
+	var visible []tablefilter.Range
+	var partial, grants []string
+	probes := 0
+	for _, name := range captured {
+		table := tablefilter.One(k.sv.Folded(name.Schema), k.sv.Folded(name.Table))
+		visible = append(visible, table)
+		if probes == mostChecked || privileges.CanRead(table) {
+			continue
+		}
+		probes++
+		_, err := k.s.Query(ctx, k.c.Definitions.ReadProbe(k.sv, name))
+		if source.Denied(err) {
+			partial = append(partial, name.String())
+			grants = append(grants, k.c.Diag.GrantOn(name))
+		} else if err != nil && source.ErrorCode(err) == 0 {
+			return err
+		}
+	}
+	if len(partial) > 0 {
+		k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on some or all columns of %s: %s", k.c.User, diagnose.Names(partial), effect)
+	}
+	filter := k.c.tables(k.sv)
+	if grants = privileges.MissingGrants(filter, filter, k.c.Diag.AccountName()); len(grants) == 0 {
+		return nil
+	}
+	// If each pattern has a visible table, narrower grants may cover all that exist.
+	if !slices.ContainsFunc(filter.Ranges(), func(r tablefilter.Range) bool {
+		return !privileges.CanRead(r) && !slices.ContainsFunc(visible, r.Meets)
+	}) {
+		severity = Warning
+	}
+	k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on tables that the patterns can match: %s", k.c.User, effect)
+	return nil
+}
+
+func firstGrants(grants []string) string {
+	return strings.Join(grants[:min(len(grants), diagnose.MostNamed)], "; ")
+}
+
+// cascades warns about foreign key actions, which InnoDB applies without
+// logging the changed rows.
+func (k *inspection) cascades(ctx context.Context) error {
+	var parents, grants, affected []string
+	graph, err := k.c.Definitions.UnloggedCascades(ctx, k.s, k.sv, func(_ *source.Session, parent ddl.Name) {
+		parents, grants = append(parents, parent.String()), append(grants, k.c.Diag.GrantOn(parent))
+	})
+	if err != nil {
+		return err
+	}
+	if len(parents) > 0 {
+		k.add(Warning, strings.TrimSuffix(firstGrants(grants), ";")+"; then restart binlogmq", "cascades through parent tables that the account cannot read go unnoticed: %s", diagnose.Names(parents))
+	}
+	for _, key := range graph.All {
+		if k.c.tables(k.sv).Match(key.Child.Schema, key.Child.Table) {
+			affected = append(affected, key.Child.String())
+		}
+	}
+	if len(affected) == 0 || k.c.RepairsCascades {
+		return nil
+	}
+	condition := ""
+	if catalog.LogsCascades(k.sv) {
+		condition = "unless this replica's primary logs them, "
+	}
+	k.add(Warning, "set auto_repair: true on the sinks, or change the child rows with explicit statements",
+		"%srows changed by foreign key cascades (CASCADE, SET NULL) are not in the binlog and are not published: %s", condition, diagnose.Names(slices.Compact(affected)))
+	return nil
+}

@@ -1,0 +1,140 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// tableWarner compares the table patterns and grants with one server's tables.
+type tableWarner struct {
+	c  *Checker
+	s  *source.Session
+	sv *source.Server
+}
+
+// WarnAboutTables logs likely mistakes in table patterns and grants. It uses
+// its own session, because old servers list tables slowly.
+func (c *Checker) WarnAboutTables(ctx context.Context, addr string, sv *source.Server) {
+	s, err := c.Dialer.Same(ctx, addr, sv)
+	if err == nil {
+		defer s.Close()
+		s.Timeout = source.CatalogTimeout
+		w := &tableWarner{c, s, sv}
+		err = errors.Join(w.unmatchedExclusions(ctx), w.missingSelect(ctx), w.nothingCaptured(ctx))
+	}
+	if err != nil {
+		c.Log.Debug("could not check table patterns", "error", err)
+	}
+}
+
+// unmatchedExclusions catches mistyped exclusions, which would publish the
+// table that they were meant to hide.
+func (w *tableWarner) unmatchedExclusions(ctx context.Context) error {
+	filter := w.c.tables(w.sv)
+	if !slices.ContainsFunc(filter.Patterns(), isExclusion) {
+		return nil
+	}
+	databases, err := w.s.Query(ctx, "SHOW DATABASES")
+	unmatched := filter.Unmet(func(yield func(string, string) bool) {
+		for i, more := 0, true; i < databases.Rows() && more && err == nil; i++ {
+			database := databases.Text(i, 0)
+			err = w.s.Each(ctx, "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(database), func(table string) bool {
+				more = yield(database, table)
+				return more
+			})
+		}
+	})
+	if err != nil {
+		return err
+	}
+	for _, pattern := range unmatched {
+		if isExclusion(pattern) {
+			w.c.Log.Warn("table exclusion matches no table", "pattern", pattern, "hint", patternHint)
+		}
+	}
+	return nil
+}
+
+// missingSelect covers the one case in which a missing grant changes values
+// without stopping the reader: MariaDB logs UUID and INET columns as binary.
+func (w *tableWarner) missingSelect(ctx context.Context) error {
+	if !w.sv.MariaDB || w.sv.Vars["binlog_row_metadata"] != "FULL" {
+		return nil
+	}
+	privileges, err := w.s.Privileges(ctx, w.sv)
+	if err != nil {
+		return err
+	}
+	tables := w.c.tables(w.sv)
+	if grants := privileges.MissingGrants(tables, tables, w.c.Diag.AccountName()); len(grants) > 0 {
+		w.c.Log.Warn("account lacks SELECT on captured tables", "user", w.c.User,
+			"hint", "their UUID, INET4 and INET6 columns are published as raw bytes; run on the source: "+firstGrants(grants))
+	}
+	return nil
+}
+
+// nothingCaptured distinguishes wrong patterns from an idle source.
+func (w *tableWarner) nothingCaptured(ctx context.Context) error {
+	tables := w.c.tables(w.sv)
+	captures, sees, err := w.captures(ctx, tables)
+	if err == nil && !captures && sees && !w.s.OnlyEmptyDatabases(ctx, w.sv, tables.Patterns()...) {
+		w.c.Log.Warn("no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", w.c.User,
+			"hint", "run binlogmq check to see which patterns match nothing")
+	}
+	return err
+}
+
+// mostViews bounds the queries that distinguish tables from views. With this
+// many matching names in a database, one is assumed to be a table.
+const mostViews = 100
+
+// captures reports whether an existing table is captured and whether the
+// account sees any user table. It lists only names, one database at a time, so
+// that old servers need not open every table.
+func (w *tableWarner) captures(ctx context.Context, tables *tablefilter.Filter) (captures, sees bool, err error) {
+	r, err := w.s.Query(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA")
+	if err != nil {
+		return false, false, err
+	}
+	const list = "SELECT TABLE_NAME FROM information_schema.TABLES WHERE TABLE_SCHEMA="
+	for i := range r.Rows() {
+		schema := r.Text(i, 0)
+		if !tables.MatchSchema(schema) {
+			continue
+		}
+		var names []string
+		if err := w.s.Each(ctx, list+source.Literal(schema), func(name string) bool {
+			sees = sees || !tablefilter.IsSystem(schema)
+			if tables.Match(schema, name) {
+				names = append(names, name)
+			}
+			return len(names) < mostViews
+		}); err != nil {
+			return false, sees, err
+		}
+		if len(names) == mostViews {
+			return true, sees, nil
+		}
+		for _, name := range names {
+			r, err := w.s.Query(ctx, "SELECT 1 FROM information_schema.TABLES WHERE TABLE_SCHEMA="+source.Literal(schema)+" AND TABLE_NAME="+source.Literal(name)+" AND TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED')")
+			if err != nil || r.Rows() > 0 {
+				return err == nil, sees, err
+			}
+		}
+	}
+	for i := 0; i < r.Rows() && !sees; i++ {
+		if schema := r.Text(i, 0); !tables.MatchSchema(schema) && !tablefilter.IsSystem(schema) {
+			found, err := w.s.Query(ctx, list+source.Literal(schema)+" LIMIT 1")
+			if err != nil {
+				return false, false, err
+			}
+			sees = found.Rows() > 0
+		}
+	}
+	return false, sees, nil
+}

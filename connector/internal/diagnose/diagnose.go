@@ -1,0 +1,287 @@
+// Package diagnose turns failures of the source into errors with a code and a remedy,
+// and decides which of them are permanent.
+package diagnose
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"net"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/budget"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// classified attaches one of package event's errors to a stop, so that callers
+// can match it, without repeating its text.
+type classified struct {
+	*binlog.StopError
+	class error
+}
+
+// WithClass returns a stop that also matches class.
+func WithClass(stop *binlog.StopError, class error) error { return &classified{stop, class} }
+
+func (e *classified) Unwrap() []error { return []error{e.StopError, e.class} }
+
+// Diagnoser turns failures into errors with a code and a remedy that fits the
+// account and the server. It is safe for concurrent use.
+type Diagnoser struct {
+	Destination string
+	User        string
+	Tables      *tablefilter.Filter // the captured tables
+	TLS         bool
+	Rotates     bool // the password can change while the process runs
+
+	account    atomic.Pointer[string]        // in GRANT syntax; nil before the first login
+	lastServer atomic.Pointer[source.Server] // nil before the first login
+	loggedIn   atomic.Bool                   // a login has succeeded
+}
+
+// Fatal returns an error that ends Read.
+func (d *Diagnoser) Fatal(code errcode.Code, what, remedy string, err error) *binlog.StopError {
+	return &binlog.StopError{Code: string(code), Destination: d.Destination, What: what, Remedy: remedy, Err: err}
+}
+
+// Gone reports a lost position. class is event.ErrPurged or event.ErrNoPosition.
+func (d *Diagnoser) Gone(class error, what, remedy string, err error) error {
+	code := errcode.SourcePositionLost
+	if errors.Is(class, event.ErrPurged) {
+		code = errcode.SourceBinlogPurged
+	}
+	return &classified{d.Fatal(code, what, remedy, err), class}
+}
+
+// Purged reports unread changes that the source no longer has.
+func (d *Diagnoser) Purged(what string, err error) error {
+	return d.Gone(event.ErrPurged, what, "the purged changes are lost; stop binlogmq, run `binlogmq cursor set "+errcode.SinkFlag+" --at earliest` for each sink that needs them "+
+		"(without --sink, all sinks move), then "+remedy.Repair+"; unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables; "+
+		"to automate this, set on_lost_position; to keep binlogs longer: "+d.KnownServer().PurgeRemedy(), err)
+}
+
+// BinlogDisabled reports a source without a binlog.
+func (d *Diagnoser) BinlogDisabled(err error) error {
+	return d.Fatal(errcode.SourceBinlogDisabled, "the source's binary log is off", d.KnownServer().EnableBinlog(), err)
+}
+
+// EventTooLarge reports an event above the configured limit.
+func (d *Diagnoser) EventTooLarge(err error) *binlog.StopError {
+	return d.Fatal(errcode.SourceEventTooLarge, "binlog event exceeds the size limit", "raise source.max_event (allow eight times that much memory)", err)
+}
+
+// OfferSkip adds the command that skips the transaction of a stop, if there is one.
+func OfferSkip(stop *binlog.StopError) bool {
+	id, ok := stop.Transaction()
+	if ok {
+		stop.Remedy += "; " + remedy.Skip(id)
+	}
+	return ok
+}
+
+// ErrRegister is in the chain of an error of registering as a replica.
+var ErrRegister = errors.New("registering as a replica")
+
+// AccountName returns our account in GRANT syntax, as the server reported it or
+// else with a placeholder host.
+func (d *Diagnoser) AccountName() string {
+	if a := d.account.Load(); a != nil {
+		return *a
+	}
+	return "'" + d.User + "'@'HOST'"
+}
+
+// selectGrants returns the statements that grant access to the captured tables,
+// limited to their databases if the patterns name them.
+func (d *Diagnoser) selectGrants() (all []string) {
+	for _, name := range d.Tables.Schemas() {
+		all = append(all, "GRANT SELECT ON "+snapshot.Quote(name)+".* TO "+d.AccountName())
+	}
+	if len(all) == 0 {
+		return []string{"GRANT SELECT ON *.* TO " + d.AccountName()}
+	}
+	return all
+}
+
+// LearnAccount asks the server which of its accounts we are.
+func (d *Diagnoser) LearnAccount(ctx context.Context, s *source.Session) {
+	r, err := s.Query(ctx, "SELECT CURRENT_USER()")
+	if err != nil || r.Rows() == 0 {
+		return // it is for messages only
+	}
+	name := r.Text(0, 0)
+	if i := strings.LastIndexByte(name, '@'); i >= 0 {
+		name = "'" + name[:i] + "'@'" + name[i+1:] + "'"
+		d.account.Store(&name)
+	}
+}
+
+// Server error numbers that the mysql package lacks or that need special
+// handling.
+const (
+	DumpFailed = 1236 // of the dump thread: its text says what
+	SameID     = 4052 // MariaDB: another replica of our server id has come
+	BinlogOff  = 1381
+	insecure   = 3159 // require_secure_transport is on
+)
+
+// Classify turns a permanent source error into a *binlog.StopError. Callers retry all
+// other errors.
+func (d *Diagnoser) Classify(err error) error {
+	var stop *binlog.StopError
+	if err == nil || errors.As(err, &stop) {
+		return err
+	}
+	var large *binlog.TooLargeError
+	if errors.As(err, &large) {
+		return d.EventTooLarge(err)
+	}
+	code, message := source.ErrorCode(err), err.Error()
+	var se *binlog.ServerError
+	if errors.As(err, &se) {
+		code, message = se.Code, se.Message
+	}
+	grants := "run on the source: GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO " + d.AccountName() + "; " + strings.Join(d.selectGrants(), "; ")
+	// Registration reports a missing privilege as a failed login.
+	if errors.Is(err, ErrRegister) && code == mysql.ER_ACCESS_DENIED_ERROR || se != nil && code == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR {
+		return d.Fatal(errcode.SourcePrivilegeMissing, "user "+d.User+" may not read the binlog", grants, err)
+	}
+	switch code {
+	case mysql.ER_ACCESS_DENIED_ERROR, 1698, 1862, 3118: // wrong, missing or expired password; locked account
+		if d.Rotates && d.loggedIn.Load() {
+			// During a rotation, the account and the file cannot change at the same moment.
+			return errcode.SourceLoginFailed.Errorf("login failed for user %s: %w; fix: update source.password_file or the IAM policy; no restart is needed", d.User, err)
+		}
+		remedy := "check the account's user name, password and host"
+		if !d.TLS {
+			remedy += "; if it has REQUIRE SSL, set source.tls"
+		}
+		return d.Fatal(errcode.SourceLoginFailed, "login failed for user "+d.User, remedy, err)
+	case insecure:
+		return d.Fatal(errcode.SourceTLS, "the source requires TLS", "set source.tls, with ca if a private CA signed the server certificate", err)
+	case mysql.ER_HOST_NOT_PRIVILEGED:
+		return d.Fatal(errcode.SourceLoginFailed, "the source has no account for user "+d.User+" from this host", "create one, or correct its host part", err)
+	case mysql.ER_HOST_IS_BLOCKED:
+		return d.Fatal(errcode.SourceHostBlocked, "the source has blocked this host after too many failed connections", "run on the source: TRUNCATE TABLE performance_schema.host_cache (older servers: FLUSH HOSTS)", err)
+	case mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR:
+		return d.Fatal(errcode.SourcePrivilegeMissing, "user "+d.User+" lacks a privilege on the source", grants, err)
+	case BinlogOff:
+		return d.BinlogDisabled(err)
+	case DumpFailed:
+		return d.classifyDumpError(err, message)
+	}
+	var dial *net.OpError
+	var lookup *net.DNSError
+	if budget.Refused(err) || errors.Is(err, budget.ErrLimit) {
+		return errcode.SourceConnectionLimit.Errorf("%w; fix: %s", err, limitRemedy)
+	}
+	if errors.As(err, &lookup) || errors.As(err, &dial) && dial.Op == "dial" || isTLSError(err) {
+		code, remedy := ConnectionRemedy(err)
+		return code.Errorf("the source cannot be reached: %w; fix: %s", err, remedy)
+	}
+	return err
+}
+
+// DialFailed gives a failed login its code, also for callers that do not classify errors.
+func (d *Diagnoser) DialFailed(err error) error {
+	classified := d.Classify(err)
+	if _, permanent := errors.AsType[*binlog.StopError](classified); permanent {
+		return classified
+	}
+	return errcode.Of(classified).Wrap(err)
+}
+
+const limitRemedy = "raise the limit that the error names (MAX_USER_CONNECTIONS of the account, or max_user_connections or max_connections of the server); " +
+	"binlogmq check shows how many connections are needed"
+
+// classifyDumpError handles error 1236, whose causes differ only in the message.
+func (d *Diagnoser) classifyDumpError(err error, message string) error {
+	has := func(parts ...string) bool {
+		return slices.ContainsFunc(parts, func(p string) bool { return strings.Contains(message, p) })
+	}
+	switch {
+	case Evicted(err):
+		return err
+	case has("purged", "Could not find first log file", "could not find"):
+		return d.Purged("the source has purged binlogs that have not been read yet", err)
+	case has("not in the master's binlog", "impossible position", "exceeds"):
+		return d.Gone(event.ErrNoPosition, "the source does not have the position to resume from", remedy.Reset, err)
+	case has("AUTO_POSITION = 1"):
+		return d.Fatal(errcode.SourceGTIDModeChanged, "gtid_mode was switched off and the next transactions have no GTIDs",
+			remedy.ResumeByFile, err)
+	case has("Cannot replicate anonymous transaction"):
+		return d.Fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions without GTIDs while gtid_mode is ON",
+			"SET GLOBAL gtid_mode=ON_PERMISSIVE until they are read; to skip them and all later changes, "+remedy.Move("latest"), err)
+	case has("Cannot replicate GTID-transaction"):
+		return d.Fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions with GTIDs while gtid_mode is OFF",
+			"SET GLOBAL gtid_mode=OFF_PERMISSIVE until they are read; to skip them and all later changes, "+remedy.Move("latest"), err)
+	case has("Binary log is not open"):
+		return d.BinlogDisabled(err)
+	case has("max_allowed_packet"): // also the symptom of an offset inside an event
+		return d.Fatal(errcode.SourceDumpFailed, "the source cannot send its binlog", "use an offset where a transaction ends (SHOW BINLOG EVENTS), or raise max_allowed_packet on the source", err)
+	}
+	return d.Fatal(errcode.SourceDumpFailed, "the source cannot send its binlog", "see the source's error log", err)
+}
+
+// ConnectionRemedy returns the code and advice for a failed connection.
+func ConnectionRemedy(err error) (errcode.Code, string) {
+	if code := errcode.Of(err); code == errcode.ConfigAWSCredentials || code == errcode.ConfigSecretFile {
+		return code, "check source.aws_iam or source.password_file"
+	}
+	if budget.Refused(err) {
+		return errcode.SourceConnectionLimit, limitRemedy
+	}
+	if _, ok := errors.AsType[x509.HostnameError](err); ok {
+		return errcode.SourceTLS, "check source.tls: set server_name, or verify: ca for a certificate without host names, such as the one that MySQL generates"
+	}
+	if isTLSError(err) {
+		return errcode.SourceTLS, "check source.tls (ca, server_name, cert and key) and the server's certificate"
+	}
+	return errcode.SourceUnreachable, "check address, port and firewall, and that the server is running"
+}
+
+// isTLSError reports whether TLS has failed, by the words of Go's package and of go-mysql.
+func isTLSError(err error) bool {
+	text := err.Error()
+	return strings.Contains(text, "tls: ") || strings.Contains(text, "does not support TLS")
+}
+
+// Evicted reports whether the source cut the stream because another replica
+// with our server id or UUID has connected.
+func Evicted(err error) bool {
+	var se *binlog.ServerError
+	if !errors.As(err, &se) {
+		return false
+	}
+	return se.Code == SameID || se.Code == DumpFailed && strings.Contains(se.Message, "same server_uuid/server_id")
+}
+
+// StopOf adds the destination's name to a stop.
+func (d *Diagnoser) StopOf(err error) error {
+	var stop *binlog.StopError
+	if errors.As(err, &stop) && stop.Destination == "" {
+		return &binlog.StopError{Destination: d.Destination, Code: stop.Code, What: stop.What, Remedy: stop.Remedy, Err: stop.Err}
+	}
+	return err
+}
+
+// CheckLogging rejects a server that does not log row changes.
+func (d *Diagnoser) CheckLogging(sv *source.Server) error {
+	if sv.Vars["log_bin"] == "OFF" {
+		return d.BinlogDisabled(nil)
+	}
+	if f := sv.Vars["binlog_format"]; f != "" && f != "ROW" {
+		return d.Fatal(errcode.SourceBinlogFormat, "binlog_format is "+f+", so the binlog lacks row changes", sv.SetVariable("binlog_format", "ROW")+"; then reconnect the source's clients", nil)
+	}
+	return nil
+}

@@ -1,0 +1,62 @@
+package diagnose
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+)
+
+// KnownServer returns the server of the last login, for choosing a remedy.
+func (d *Diagnoser) KnownServer() *source.Server {
+	return cmp.Or(d.lastServer.Load(), &source.Server{})
+}
+
+// setStatement matches advice to change a variable on a self-managed server.
+var setStatement = regexp.MustCompile(`(?:run on the source: |run )?SET (?:GLOBAL|PERSIST) (\w+) ?= ?(\w+)(?:; and put \S+ under \S+ in its option file)?`)
+
+// AdaptRemedy rewrites the advice in err for a managed service. The decoder and
+// the schema history create their errors without knowing where the source runs.
+func (d *Diagnoser) AdaptRemedy(err error) error {
+	var stop *binlog.StopError
+	if sv := d.KnownServer(); sv.Provider != nil && errors.As(err, &stop) {
+		stop.Remedy = setStatement.ReplaceAllString(stop.Remedy, sv.SetVariable("${1}", "${2}"))
+	}
+	return err
+}
+
+// MostNamed limits the names and statements that one message lists.
+const MostNamed = 10
+
+// Names lists the first names for a message.
+func Names(names []string) string {
+	text := strings.Join(names[:min(len(names), MostNamed)], ", ")
+	if len(names) > MostNamed {
+		text += ", ..."
+	}
+	return text
+}
+
+// Joined returns the texts of errors on one line.
+func Joined(errs []error) string {
+	var s []string
+	for _, e := range errs {
+		s = append(s, e.Error())
+	}
+	return strings.Join(s, "; ")
+}
+
+// GrantOn returns the statement that lets our account read a table.
+func (d *Diagnoser) GrantOn(table ddl.Name) string {
+	return "GRANT SELECT ON " + source.QuoteTable(table) + " TO " + d.AccountName()
+}
+
+// LearnServer records the server of a login, whose kind selects the remedies.
+func (d *Diagnoser) LearnServer(sv *source.Server) { d.lastServer.Store(sv) }
+
+// LoggedIn records that the password has worked.
+func (d *Diagnoser) LoggedIn() { d.loggedIn.Store(true) }

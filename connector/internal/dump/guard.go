@@ -1,0 +1,65 @@
+package dump
+
+import (
+	"context"
+	"errors"
+	"net"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// Guard is the reading side of a dump connection. The deadline runs while we
+// wait for bytes and at no other time: back-pressure must not look like a lost link.
+type Guard struct {
+	nc      net.Conn
+	timeout time.Duration
+	ctx     context.Context
+	bytes   *atomic.Int64 // may be nil
+
+	// Idle, if set, runs before each wait and after each wake. It reports whether it
+	// did any work, which does not count toward the timeout.
+	Idle  func() (bool, error)
+	woken atomic.Bool
+}
+
+func (g *Guard) Read(p []byte) (int, error) {
+	now := time.Now()
+	for until := now.Add(g.timeout); ; now = time.Now() {
+		if g.Idle != nil {
+			g.woken.Store(false)
+			if worked, err := g.Idle(); err != nil {
+				return 0, err
+			} else if worked {
+				until = until.Add(time.Since(now))
+			}
+		}
+		// This overwrites the deadline of an earlier cancellation or wake, so check both.
+		_ = g.nc.SetReadDeadline(until)
+		if err := g.ctx.Err(); err != nil {
+			return 0, err
+		}
+		if g.woken.Load() {
+			continue
+		}
+		n, err := g.nc.Read(p)
+		if g.bytes != nil {
+			g.bytes.Add(int64(n))
+		}
+		if !errors.Is(err, os.ErrDeadlineExceeded) || g.ctx.Err() != nil {
+			return n, err
+		}
+		if n == 0 && g.Idle != nil && time.Now().Before(until) {
+			continue // woken
+		}
+		return n, errcode.SourceUnreachable.Errorf("no event or heartbeat from %s for %v: %w; fix: check the network and the server", g.nc.RemoteAddr(), g.timeout, err)
+	}
+}
+
+// Wake ends the wait for bytes, without any harm. It may be called from any goroutine.
+func (g *Guard) Wake() {
+	g.woken.Store(true)
+	_ = g.nc.SetReadDeadline(time.Unix(1, 0))
+}

@@ -1,0 +1,78 @@
+package dump
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// Identity is the replica identity of one dump connection.
+type Identity struct {
+	Slot     int
+	ServerID uint32
+	UUID     string
+	host     string // shown by SHOW REPLICAS
+}
+
+// Identity derives a replica identity that differs between hosts, destinations
+// and concurrent readers. It is stable across restarts, so the source drops an
+// orphaned connection when its successor arrives.
+func (c *Client) Identity(slot int) Identity {
+	name := fmt.Appendf(nil, "binlogmq\x00%s\x00%s\x00%d", c.Host, c.Destination, slot)
+	if c.Reader != 0 {
+		name = fmt.Appendf(name, "\x00reader %d", c.Reader)
+	}
+	if c.ServerID != 0 {
+		// The source also evicts replicas by UUID, so that must differ too.
+		name = fmt.Appendf(name, "\x00%d", c.ServerID)
+	}
+	sum := sha256.Sum256(name)
+	id := [16]byte(sum[:])
+	n := uint32(id[0])<<24 | uint32(id[1])<<16 | uint32(id[2])<<8 | uint32(id[3])
+	// Chosen IDs are small or derived from addresses; use a rarely used range.
+	n = 1<<31 | n>>2
+	if c.ServerID != 0 && slot == 0 && c.Reader == 0 {
+		n = c.ServerID
+	}
+	id[6] = id[6]&0x0f | 0x50 // name-based UUID
+	id[8] = id[8]&0x3f | 0x80
+	host := "binlogmq-" + c.Destination + "@" + c.Host
+	return Identity{Slot: slot, ServerID: n, UUID: event.FormatUUID(id), host: host[:min(len(host), 60)]}
+}
+
+// ServerIDRemedy is the fix for a conflict of replica identities.
+const ServerIDRemedy = "set source.server_id to a value that no other server or replica uses"
+
+// CheckIdentity fails if the source or a listed replica has our server ID.
+func (c *Client) CheckIdentity(ctx context.Context, s *source.Session, sv *source.Server, id Identity) error {
+	if id.ServerID == sv.ID {
+		return c.Diag.Fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is the source's own", id.ServerID), ServerIDRemedy, nil)
+	}
+	if !sv.HasSafeReplicaList() {
+		return nil
+	}
+	r, err := s.QuerySupported(ctx, "SHOW REPLICAS", "SHOW SLAVE HOSTS")
+	if source.Denied(err) {
+		return nil // MariaDB requires an admin privilege; evictions reveal a conflict there
+	}
+	if err != nil {
+		return err
+	}
+	for i := range r.Rows() {
+		if n, _ := strconv.ParseUint(r.Named(i, "Server_Id"), 10, 32); uint32(n) != id.ServerID {
+			continue
+		}
+		// An entry with our identity is an orphaned connection, not a conflict.
+		uuid, host := r.Named(i, "Replica_UUID", "Slave_UUID"), r.Named(i, "Host")
+		if uuid != "" && !strings.EqualFold(uuid, id.UUID) || uuid == "" && host != id.host {
+			return c.Diag.Fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is in use by another replica (host %q, UUID %q)", id.ServerID, host, uuid), ServerIDRemedy, nil)
+		}
+	}
+	return nil
+}

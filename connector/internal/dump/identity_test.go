@@ -1,0 +1,55 @@
+package dump
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+func TestReadersAndSlotsHaveDistinctIdentities(t *testing.T) {
+	c := &Client{}
+	c.Host, c.ServerID = "host", 77
+	serverIDs, uuids := map[uint32]bool{}, map[string]bool{}
+	for reader := range 1001 {
+		c.Reader = reader
+		for _, slot := range []int{0, 1, RereadSlot, ScanSlot, CheckSlot, LookbackSlot} {
+			id := c.Identity(slot)
+			if serverIDs[id.ServerID] || uuids[id.UUID] {
+				t.Fatalf("reader %d, slot %d repeats an identity: %+v", reader, slot, id)
+			}
+			serverIDs[id.ServerID], uuids[id.UUID] = true, true
+		}
+	}
+}
+
+// Restarts keep the identity; readers, destinations and hosts differ.
+func TestIdentity(t *testing.T) {
+	a, b := &Client{}, &Client{}
+	if a.Identity(0) != b.Identity(0) {
+		t.Error("another identity after a restart")
+	}
+	seen := map[uint32]string{}
+	uuids := map[string]bool{}
+	for _, dest := range []string{"shop", "shop2"} {
+		for _, host := range []string{"h1", "h2"} {
+			c := &Client{}
+			c.Destination, c.Host = dest, host
+			for slot := range 10 {
+				id := c.Identity(slot)
+				name := fmt.Sprint(dest, host, slot)
+				if seen[id.ServerID] != "" || uuids[id.UUID] {
+					t.Errorf("%s has the identity of %s", name, seen[id.ServerID])
+				}
+				seen[id.ServerID], uuids[id.UUID] = name, true
+				if u, err := event.ParseUUID(id.UUID); err != nil || u[6]>>4 != 5 || id.ServerID < 1<<31 || len(id.host) > 60 {
+					t.Errorf("%+v, %v", id, err)
+				}
+			}
+		}
+	}
+	a.ServerID = 77
+	if a.Identity(0).ServerID != 77 || a.Identity(1).ServerID == 77 {
+		t.Error("a configured server id belongs to the first reader")
+	}
+}

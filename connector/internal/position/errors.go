@@ -1,0 +1,40 @@
+package position
+
+import (
+	"errors"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// behindError is a lost position that the server may still receive by replication.
+type behindError struct{ error }
+
+func (e *behindError) Unwrap() error { return e.error }
+
+// IsLost reports whether a server lacks a position that another one may have. Moving to
+// another one would only hide unlogged transactions.
+func IsLost(err error) bool {
+	lacks := errors.Is(err, event.ErrNoPosition) || errors.Is(err, event.ErrPurged)
+	return lacks && !errors.Is(err, event.ErrUnlogged) && !errors.Is(err, event.ErrAnotherServer)
+}
+
+// withoutServerError ignores a refused dump, whose cause the stream reports if it matters.
+func withoutServerError(err error) error {
+	if _, refused := errors.AsType[*binlog.ServerError](err); refused {
+		return nil
+	}
+	return err
+}
+
+// movedError means that a position without GTIDs continues on the new server, at the
+// result of [Binlog.Translate]. It matches event.ErrAnotherServer.
+type movedError struct{ error }
+
+func (e *movedError) Unwrap() []error { return []error{e.error, event.ErrAnotherServer} }
+
+// IsBehind reports whether the server may still receive the position by replication.
+func IsBehind(err error) bool {
+	_, behind := errors.AsType[*behindError](err)
+	return behind
+}

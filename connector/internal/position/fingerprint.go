@@ -1,0 +1,201 @@
+package position
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// How much binlog is searched for the last transaction before a new position. Until
+// the next one is read, only a failover without GTIDs depends on it.
+const (
+	searchForStamp         = 4 << 20
+	searchForFailoverStamp = 256 << 20
+)
+
+// Fingerprint returns the fingerprint of a position of this server.
+func (b *Binlog) Fingerprint(ctx context.Context, pos *event.Position) (f event.Fingerprint, err error) {
+	files, err := b.s.Binlogs(ctx)
+	i := slices.IndexFunc(files, func(f source.BinlogFile) bool { return f.Name == pos.File })
+	if i < 0 || pos.ServerUUID != b.sv.UUID {
+		return f, err
+	}
+	header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, pos.File)
+	budget := uint64(searchForStamp)
+	if pos.ByFile && b.Failover {
+		budget = searchForFailoverStamp
+	}
+	for files[i].Size = pos.Offset; err == nil && f.Last.IsZero() && i >= 0 && files[i].Size <= budget; i-- {
+		budget -= min(budget, max(files[i].Size, searchForStamp/4)) // each file also costs a connection
+		at := event.Position{File: files[i].Name, Offset: 4, ByFile: pos.ByFile}
+		err = b.Dumps.Walk(ctx, b.s.Address, b.sv, at, func(s *dump.Step) bool {
+			file, offset := s.Machine.Position()
+			inside := file == files[i].Name && offset <= files[i].Size
+			if end := s.End(); end != nil && inside {
+				at.Advance(end)
+			}
+			return inside && offset < files[i].Size
+		})
+		if err == nil {
+			f.Last = at.Fingerprint.Last
+		}
+	}
+	if f.File, f.Offset, f.Created = pos.File, pos.Offset, header.Created; pos.ByFile {
+		f.Since, f.Last.Reordered = f.Last.Commit, f.Last.ServerID != b.sv.ID && !f.Last.IsZero() && !b.sv.KeepsCommitOrder()
+	}
+	return f, err
+}
+
+// DropStaleFingerprint serves programs that move a position without [event.Position.Advance].
+func DropStaleFingerprint(pos *event.Position) {
+	if f := &pos.Fingerprint; f.File != pos.File || f.Offset != pos.Offset {
+		*f = event.Fingerprint{}
+	}
+}
+
+// compareFiles compares the fingerprint with the files that it names. difference is
+// "" if they agree or are purged. proven means that the last transaction is there.
+func (b *Binlog) compareFiles(ctx context.Context, pos *event.Position, files []source.BinlogFile) (proven bool, difference string, err error) {
+	want := pos.Fingerprint.Last
+	size := source.SizeOf(files, want.File)
+	if size > 0 && want.Start >= size {
+		return false, fmt.Sprintf("%s has %d bytes", want.File, size), nil
+	}
+	if was := pos.Fingerprint.Created; was != 0 && source.SizeOf(files, pos.File) > 0 {
+		header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, pos.File)
+		if err != nil {
+			return false, "", withoutServerError(err)
+		}
+		if header.Created != was {
+			return false, fmt.Sprintf("the file was created at %s, not at %s", unixTime(header.Created), unixTime(was)), nil
+		}
+	}
+	if size == 0 || want.Start > math.MaxUint32 { // the limit of the dump command
+		return false, "", nil
+	}
+	found, err := b.stampAt(ctx, want.File, want.Start)
+	if errors.Is(err, binlog.ErrMalformed) { // it may have been corrupted in transit
+		found, err = b.stampAt(ctx, want.File, want.Start)
+	}
+	if noEventThere(err) || !found.IsZero() && (found.File != want.File || found.Start != want.Start || found.Sum != want.Sum || found.Began != want.Began || found.Origin != want.Origin) {
+		return false, fmt.Sprintf("it has another transaction at %s:%d", want.File, want.Start), nil
+	}
+	return !found.IsZero(), "", withoutServerError(err)
+}
+
+// stampAt returns the stamp of the first transaction from an offset on.
+func (b *Binlog) stampAt(ctx context.Context, file string, offset uint64) (found event.Stamp, err error) {
+	err = b.Dumps.Walk(ctx, b.s.Address, b.sv, event.Position{File: file, Offset: offset}, func(s *dump.Step) bool {
+		if found = s.Machine.Stamp(); s.End() != nil {
+			found = s.End().Txn.Stamp()
+		}
+		return found.IsZero() && s.End() == nil
+	})
+	return found, err
+}
+
+// noEventThere reports whether a dump has failed because it began inside an event. The
+// server notices that only if the bytes there are no plausible header.
+func noEventThere(err error) bool {
+	if refusal, ok := errors.AsType[*binlog.ServerError](err); ok {
+		return refusal.Code == diagnose.DumpFailed && slices.ContainsFunc([]string{"bogus data", "max_allowed_packet", "truncated in the middle", "failed crc"},
+			func(text string) bool { return strings.Contains(refusal.Message, text) })
+	}
+	_, tooLarge := errors.AsType[*binlog.TooLargeError](err)
+	return tooLarge || errors.Is(err, binlog.ErrMalformed)
+}
+
+func unixTime(seconds uint32) string { return time.Unix(int64(seconds), 0).UTC().Format(time.RFC3339) }
+
+// CheckGTID verifies that the last GTID of a position from another server names the
+// same transaction here. One that cannot be read proves nothing.
+func (b *Binlog) CheckGTID(ctx context.Context, pos *event.Position) error {
+	if pos.ServerUUID == b.sv.UUID && pos.Fingerprint.Last.File != "" || pos.GTIDs.IsEmpty() {
+		return nil
+	}
+	if b.sv.NumbersLocally() && pos.ServerUUID != "" && !b.sv.WasNamed(pos.ServerUUID) {
+		if same, err := b.hasSameFiles(ctx, pos); same || err != nil {
+			return err
+		}
+		return b.Diag.Gone(event.ErrNoPosition, "the position is from Galera node "+pos.ServerUUID+", and with wsrep_gtid_mode=OFF its GTIDs name other transactions on node "+b.sv.UUID,
+			"bring the first node back; to allow failovers, set wsrep_gtid_mode=ON on all nodes; to continue on this node, "+remedy.VerifyAndMove, nil)
+	}
+	want := pos.Fingerprint.Last
+	if want.GTID.IsZero() || want.GTID.IsMariaDB() != b.sv.MariaDB {
+		return nil
+	}
+	found, err := b.findGTID(ctx, want.GTID)
+	if err != nil || found.IsZero() || found.Same(want) {
+		return withoutServerError(err)
+	}
+	return b.Diag.Gone(event.ErrNoPosition, fmt.Sprintf("GTID %s names a transaction of %s on server %s, but the one that was read is of %s",
+		want.GTID, unixTime(found.Began), b.sv.UUID, unixTime(want.Began)), remedy.Reset, nil)
+}
+
+// hasSameFiles reports whether the server has the very binlog that was read, as a
+// renamed server or a copy of its disk does.
+func (b *Binlog) hasSameFiles(ctx context.Context, pos *event.Position) (bool, error) {
+	files, err := b.s.Binlogs(ctx)
+	if err != nil || pos.Fingerprint.Created == 0 || source.SizeOf(files, pos.File) < max(pos.Offset, 1) {
+		return false, err
+	}
+	proven, _, err := b.compareFiles(ctx, pos, files)
+	return proven, err
+}
+
+// findGTID returns the stamp of a transaction, or zero if the binlog lacks it.
+func (b *Binlog) findGTID(ctx context.Context, g event.GTID) (found event.Stamp, err error) {
+	var from event.Position
+	if !b.sv.MariaDB { // the server can search by itself
+		var only event.GTIDSet
+		only.Add(g)
+		executed, err := b.s.GTIDVariable(ctx, "gtid_executed")
+		if err != nil || !executed.Contains(g) {
+			return found, err
+		}
+		from.GTIDs = executed.Subtract(only)
+	}
+	if from.GTIDs.IsEmpty() {
+		if from.File, err = b.fileOf(ctx, g); from.File == "" {
+			return found, err
+		}
+		from.Offset = 4
+	}
+	err = b.Dumps.Walk(ctx, b.s.Address, b.sv, from, func(s *dump.Step) bool {
+		stamp, end := s.Machine.Stamp(), s.End()
+		if end != nil {
+			stamp = end.Txn.Stamp()
+		}
+		if stamp.GTID == g {
+			found = stamp
+		}
+		return found.IsZero() && (end == nil || end.Txn.GTID != g)
+	})
+	return found, err
+}
+
+// fileOf returns the newest file that does not begin after a transaction, or "".
+func (b *Binlog) fileOf(ctx context.Context, g event.GTID) (string, error) {
+	files, err := b.s.Binlogs(ctx)
+	for _, file := range slices.Backward(files) {
+		header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, file.Name)
+		if err != nil {
+			return "", err
+		}
+		if !header.Before.Contains(g) {
+			return file.Name, nil
+		}
+	}
+	return "", err
+}

@@ -1,0 +1,40 @@
+// Package position finds and verifies positions in the binlog of one server.
+//
+// It resolves where to start, and proves that a saved position still means what it meant
+// when it was read: by its GTIDs, and by its fingerprint, because a server reuses GTIDs and
+// file names after a reset. Without GTIDs, it translates a position from another server
+// by commit time. That one server lacks a position does not mean that it is lost; package
+// servers decides that.
+package position
+
+import (
+	"log/slog"
+
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dial"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// Inspector holds what all inspections of a destination need. It is safe for concurrent use.
+type Inspector struct {
+	Tables   *tablefilter.Filter // the captured tables
+	Failover bool                // other servers are listed
+	Dialer   *dial.Dialer
+	Dumps    *dump.Client
+	Diag     *diagnose.Diagnoser
+	Log      *slog.Logger
+}
+
+// Binlog is the binlog of one server. It is not safe for concurrent use.
+type Binlog struct {
+	*Inspector
+	s  *source.Session
+	sv *source.Server
+}
+
+// On returns the binlog of the server sv, to which s is connected.
+func (i *Inspector) On(s *source.Session, sv *source.Server) *Binlog { return &Binlog{i, s, sv} }
+
+func (b *Binlog) captured() *tablefilter.Filter { return b.Tables.For(b.sv.Caseless()) }

@@ -1,0 +1,208 @@
+package position
+
+import (
+	"context"
+	"fmt"
+	"sort"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// Resolver finds transaction ends in the binlog of one server.
+type Resolver struct {
+	*Binlog
+	id dump.Identity // for the connections that scan the binlog
+}
+
+// Resolver returns a Resolver that scans the binlog as id.
+func (b *Binlog) Resolver(id dump.Identity) *Resolver { return &Resolver{b, id} }
+
+// Resolve returns the position for at.
+func (r *Resolver) Resolve(ctx context.Context, at Start) (event.Position, error) {
+	switch at.kind {
+	case startGTIDs:
+		return r.resolveGTIDs(ctx, at.gtids)
+	case startEarliest:
+		return r.earliest(ctx)
+	case startFile:
+		return r.resolveOffset(ctx, at.file, at.offset)
+	case startTime:
+		return r.resolveTime(ctx, at.time)
+	}
+	return r.End(ctx)
+}
+
+// End returns the current end of the binlog.
+func (b *Binlog) End(ctx context.Context) (event.Position, error) {
+	s, sv := b.s, b.sv
+	pos := event.Position{ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
+	file, offset, executed, err := s.BinlogStatus(ctx, sv)
+	if err != nil {
+		return pos, err
+	}
+	if file == "" {
+		return pos, b.Diag.BinlogDisabled(nil)
+	}
+	pos.File, pos.Offset = file, offset
+	switch {
+	case sv.MariaDB:
+		pos.GTIDs, err = s.MariaGTIDs(ctx, file, offset)
+	case sv.GTIDs:
+		pos.GTIDs, err = event.ParseGTIDSet(executed)
+	}
+	return pos, err
+}
+
+func (r *Resolver) earliest(ctx context.Context) (event.Position, error) {
+	pos := event.Position{ServerUUID: r.sv.UUID, Offset: 4, ByFile: !r.sv.GTIDs}
+	files, err := r.s.Binlogs(ctx)
+	if err != nil {
+		return pos, err
+	}
+	if len(files) == 0 {
+		return pos, r.Diag.BinlogDisabled(nil)
+	}
+	pos.File = files[0].Name
+	switch {
+	case r.sv.MariaDB:
+		pos.GTIDs, err = r.s.MariaGTIDs(ctx, pos.File, pos.Offset)
+	case r.sv.GTIDs:
+		pos.GTIDs, err = r.s.GTIDVariable(ctx, "gtid_purged")
+	}
+	return pos, err
+}
+
+func (r *Resolver) resolveGTIDs(ctx context.Context, set event.GTIDSet) (event.Position, error) {
+	pos := event.Position{GTIDs: set, ServerUUID: r.sv.UUID}
+	if set.IsMariaDB() != r.sv.MariaDB {
+		return pos, r.Diag.Fatal(errcode.SourceInvalidPosition, "start: GTID set "+set.String()+" is for a different server flavor", "use @@gtid_executed on MySQL and @@gtid_binlog_pos on MariaDB", nil)
+	}
+	if r.sv.MariaDB {
+		return pos, nil
+	}
+	if !r.sv.GTIDs {
+		return pos, r.Diag.Fatal(errcode.SourceInvalidPosition, "start is a GTID set, but gtid_mode is "+r.sv.Vars["gtid_mode"]+" on the source", "use FILE:OFFSET, or enable GTIDs", nil)
+	}
+	executed, err := r.s.GTIDVariable(ctx, "gtid_executed")
+	if err != nil {
+		return pos, err
+	}
+	if more := set.Subtract(executed); !more.IsEmpty() {
+		return pos, r.Diag.Fatal(errcode.SourceInvalidPosition, "start: the source has not executed transactions "+more.String()+" of the GTID set", "use a subset of its @@gtid_executed", nil)
+	}
+	purged, err := r.s.GTIDVariable(ctx, "gtid_purged")
+	if err != nil {
+		return pos, err
+	}
+	if lost := purged.Subtract(set); !lost.IsEmpty() {
+		return pos, r.Diag.Fatal(errcode.SourceInvalidPosition, "start: the source has purged transactions that the GTID set does not contain: "+lost.String(), "use a set that contains its @@gtid_purged", nil)
+	}
+	return pos, nil
+}
+
+// ResolveFile returns the position, with GTIDs, of the transaction end at an offset.
+func (r *Resolver) ResolveFile(ctx context.Context, file string, offset uint64) (event.Position, error) {
+	pos := event.Position{File: file, Offset: offset, ServerUUID: r.sv.UUID, ByFile: !r.sv.GTIDs}
+	files, err := r.s.Binlogs(ctx)
+	if err != nil {
+		return pos, err
+	}
+	i := sort.Search(len(files), func(i int) bool { return event.FileNumber(files[i].Name) >= event.FileNumber(file) })
+	if i == len(files) || files[i].Name != file || offset > files[i].Size {
+		return pos, r.positionNotFound(files, file, offset)
+	}
+	k, err := r.Dumps.Scan(ctx, r.s.Address, r.sv, r.id, file)
+	if err != nil {
+		return pos, err
+	}
+	defer k.Close()
+	for {
+		if _, err := k.Next(file, offset); err != nil {
+			return pos, err
+		}
+		at, o := k.Machine.Position()
+		switch {
+		case at == file && o < offset:
+			continue
+		case at == file && o > offset && k.End != nil:
+			return pos, diagnose.WithClass(r.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("%s:%d is inside a transaction that ends at %d", file, offset, o),
+				"use a position where a transaction ends", nil), errInsideTransaction)
+		}
+		break
+	}
+	if r.sv.GTIDs {
+		pos.GTIDs = k.GTIDs.Clone()
+	}
+	return pos, nil
+}
+
+func (r *Resolver) positionNotFound(files []source.BinlogFile, file string, offset uint64) error {
+	names := "none"
+	if len(files) > 0 {
+		names = files[0].Name + " to " + files[len(files)-1].Name
+	}
+	return r.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("position %s:%d is not in the binlog (available files: %s)", file, offset, names), "use a position from SHOW BINARY LOGS and SHOW BINLOG EVENTS", nil)
+}
+
+// resolveTime finds the last transaction end before the first commit at or after t.
+func (r *Resolver) resolveTime(ctx context.Context, t time.Time) (event.Position, error) {
+	last, err := r.End(ctx)
+	if err != nil {
+		return last, err
+	}
+	files, err := r.s.Binlogs(ctx)
+	if err != nil {
+		return last, err
+	}
+	var failed error
+	// Find the first file created at or after t; the position is in its predecessor.
+	i := sort.Search(len(files), func(i int) bool {
+		if failed != nil {
+			return true
+		}
+		k, err := r.Dumps.Scan(ctx, r.s.Address, r.sv, r.id, files[i].Name)
+		if err != nil {
+			failed = err
+			return true
+		}
+		defer k.Close()
+		if _, err := k.Next("", 0); err != nil {
+			failed = err
+		}
+		return int64(k.Began) >= t.Unix()
+	})
+	if failed != nil {
+		return last, failed
+	}
+	if i == 0 {
+		r.Log.Warn("start time precedes the binlog; starting at its beginning", "start", t)
+		return r.earliest(ctx)
+	}
+	k, err := r.Dumps.Scan(ctx, r.s.Address, r.sv, r.id, files[i-1].Name)
+	if err != nil {
+		return last, err
+	}
+	defer k.Close()
+	pos := event.Position{File: files[i-1].Name, Offset: 4, ServerUUID: r.sv.UUID, ByFile: !r.sv.GTIDs}
+	for {
+		if file, o := k.Machine.Position(); file == last.File && o >= last.Offset || event.FileNumber(file) > event.FileNumber(last.File) {
+			return last, nil
+		}
+		e, err := k.Next(last.File, last.Offset)
+		if err != nil {
+			return pos, err
+		}
+		if e != nil && e.Txn.Time >= t.UnixMicro() {
+			return pos, nil
+		}
+		pos.File, pos.Offset = k.Machine.Position()
+		if r.sv.GTIDs {
+			pos.GTIDs = k.GTIDs.Clone()
+		}
+	}
+}

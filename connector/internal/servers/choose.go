@@ -1,0 +1,169 @@
+package servers
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dial"
+	"github.com/binlogmq/binlogmq/connector/internal/position"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// List is the listed servers of one destination. It is safe for concurrent use.
+type List struct {
+	Addresses []string
+	Tables    *tablefilter.Filter // the captured tables
+	Selector  *Selector
+	Dialer    *dial.Dialer
+	Positions *position.Inspector
+	Diag      *diagnose.Diagnoser
+	Log       *slog.Logger
+}
+
+func (l *List) tables(sv *source.Server) *tablefilter.Filter { return l.Tables.For(sv.Caseless()) }
+
+// Connect opens a session on the server that the destination reads, or should.
+func (l *List) Connect(ctx context.Context) (*source.Session, *source.Server, error) {
+	return l.ConnectFor(ctx, event.Position{})
+}
+
+// ConnectFor prefers the current server, or at first the one of pos or of the saved
+// cursors. If that does not answer, it takes the best of the others.
+func (l *List) ConnectFor(ctx context.Context, pos event.Position) (*source.Session, *source.Server, error) {
+	wanted := l.Selector.chosen()
+	if wanted.uuid == "" {
+		pos = l.Selector.OrSaved(ctx, pos)
+		wanted.uuid = pos.ServerUUID
+	}
+	addresses := l.Addresses
+	if i := slices.Index(addresses, wanted.address); i > 0 {
+		addresses = slices.Concat(addresses[i:i+1], addresses[:i], addresses[i+1:])
+	}
+	isWanted := func(sv *source.Server) bool { return wanted.uuid == "" || sv.WasNamed(wanted.uuid) }
+	var others []candidate
+	var errs []error
+	defer func() {
+		for _, other := range others {
+			other.s.Close()
+		}
+	}()
+	for _, addr := range addresses {
+		s, sv, err := l.connectAt(ctx, addr, isWanted)
+		switch {
+		case ctx.Err() != nil:
+			s.Close()
+			return nil, nil, ctx.Err()
+		case err != nil:
+			errs = append(errs, err)
+		case isWanted(sv):
+			l.Selector.choose(addr, sv.UUID)
+			return s, sv, nil
+		default:
+			others = append(others, candidate{s: s, sv: sv})
+		}
+	}
+	l.Selector.noteUnreachable(len(errs) > 0)
+	if len(others) == 0 {
+		return nil, nil, l.unreachable(errs)
+	}
+	i := l.best(ctx, others, l.Selector.OrSaved(ctx, pos))
+	best := others[i]
+	others = slices.Delete(others, i, i+1)
+	l.Diag.LearnServer(best.sv)
+	if best.holds {
+		l.Selector.choose(best.s.Address, best.sv.UUID)
+	}
+	return best.s, best.sv, nil
+}
+
+// connectAt opens a session on a server that logs row changes.
+func (l *List) connectAt(ctx context.Context, addr string, wanted func(*source.Server) bool) (*source.Session, *source.Server, error) {
+	s, sv, err := l.Dialer.Until(ctx, addr, wanted)
+	if err != nil {
+		return nil, nil, err
+	}
+	l.Diag.LearnAccount(ctx, s)
+	l.Diag.LearnServer(sv)
+	if err := l.Diag.CheckLogging(sv); err != nil {
+		s.Close()
+		return nil, nil, l.OutageIfBinlogOff(err)
+	}
+	return s, sv, nil
+}
+
+// candidate is a server that could take the place of the one that was read.
+type candidate struct {
+	s     *source.Session
+	sv    *source.Server
+	holds bool // its GTIDs include the position
+}
+
+// best returns the index of the first candidate that has the position and gets new
+// transactions, or else of the one that comes closest.
+func (l *List) best(ctx context.Context, candidates []candidate, pos event.Position) (best int) {
+	top := -1
+	for i := range candidates {
+		o, err := l.Observe(ctx, candidates[i].s, candidates[i].sv)
+		if err != nil {
+			continue
+		}
+		rank := 0
+		if candidates[i].holds = !pos.GTIDs.IsEmpty() && !o.Server.NumbersLocally() && o.has(pos.GTIDs); candidates[i].holds {
+			rank += 2
+		}
+		if o.live() {
+			rank++
+		}
+		if rank > top {
+			best, top = i, rank
+		}
+	}
+	return best
+}
+
+// unreachable returns the error for a source without a usable address. It is permanent
+// only if each error is.
+func (l *List) unreachable(errs []error) error {
+	if len(errs) == 1 {
+		return errs[0]
+	}
+	for _, err := range errs {
+		if _, permanent := errors.AsType[*binlog.StopError](l.Diag.Classify(err)); !permanent {
+			return errors.New(diagnose.Joined(errs))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// CanResume returns why pos can be read neither from the server of s nor from another one.
+func (l *List) CanResume(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position) error {
+	err := l.Positions.On(s, sv).CanResume(ctx, pos)
+	if position.IsLost(err) && l.findServerWith(ctx, pos, s) != (choice{}) {
+		return nil
+	}
+	return err
+}
+
+// findServerWith returns another listed server from which pos can be read, if any.
+func (l *List) findServerWith(ctx context.Context, pos event.Position, not *source.Session) choice {
+	for _, addr := range l.Addresses {
+		if addr == not.Address {
+			continue
+		}
+		s, sv, err := l.Dialer.Until(ctx, addr, dial.AnyServer)
+		if err != nil {
+			continue
+		}
+		usable := l.Diag.CheckLogging(sv) == nil && l.Positions.On(s, sv).CanResume(ctx, pos) == nil
+		if s.Close(); usable {
+			return choice{addr, sv.UUID}
+		}
+	}
+	return choice{}
+}

@@ -1,0 +1,148 @@
+package servers
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
+)
+
+// The checks for unlogged and filtered tables repeat, because a running server can
+// become a replica or gain a table.
+const (
+	pollsPerSettingsCheck = 5
+	filterCheckInterval   = time.Minute
+)
+
+// poller watches the server that is read on its own connection, so that lag stays
+// current while the reader is blocked.
+type poller struct {
+	w     *Watcher
+	s     *source.Session
+	sv    *source.Server
+	polls int
+
+	purged    event.GTIDSet
+	stalls    stallWatch
+	filtered  error
+	filters   string // that filtered was found with
+	filtersAt time.Time
+}
+
+// poll updates Report until ctx ends. The reader reports connection errors.
+func (w *Watcher) poll(ctx context.Context) {
+	p := &poller{w: w}
+	defer p.disconnect()
+	for retry.Sleep(ctx, w.period) == nil {
+		if err := p.update(ctx); err != nil {
+			w.list.Log.Debug("source position poll failed", "error", err)
+			w.update(func(s *Report) { s.LagKnown, s.ReplicaDelayKnown = false, false })
+			p.disconnect()
+		}
+	}
+}
+
+func (p *poller) disconnect() {
+	p.s.Close()
+	p.s = nil
+}
+
+func (p *poller) update(ctx context.Context) (err error) {
+	w, status := p.w, p.w.Report()
+	address, read := w.streamServer()
+	if read == nil {
+		return nil
+	}
+	if p.s == nil || p.s.Address != address || !p.sv.Is(read) {
+		p.disconnect()
+		if p.s, err = w.list.Dialer.Same(ctx, address, read); err != nil {
+			return err
+		}
+		p.sv, p.polls, p.filtersAt = read, 0, time.Time{}
+	}
+	o, err := w.list.Observe(ctx, p.s, p.sv)
+	if err != nil {
+		return err
+	}
+	// The status is older than the observation, so only a reset puts it after the end.
+	if read, end := event.FileNumber(status.File), event.FileNumber(o.file); o.file != "" && (end < read || end == read && o.offset < status.Offset) {
+		w.doubted.Store(true)
+	}
+	if err := errors.Join(p.reportLag(ctx, &status, &o), p.noticePurge(ctx)); err != nil {
+		return err
+	}
+	if p.polls++; p.polls%pollsPerSettingsCheck == 1 {
+		w.list.Log.Debug("source progress", "file", status.File, "offset", status.Offset, "source_file", o.file, "source_offset", o.offset, "rows", w.rows())
+		err = w.ReportUnlogged(ctx, p.s, o.Server)
+	}
+	// Listing the tables is costly, so new tables may take a while to count.
+	if filters := o.Replica.Filters(); err == nil && (filters != p.filters || time.Since(p.filtersAt) > filterCheckInterval) {
+		p.filters, p.filtersAt = filters, time.Now()
+		p.filtered, err = w.list.FindFiltered(ctx, p.s, o.Server, o.Replica)
+	}
+	delivered, _ := w.readPosition()
+	w.setStalled(errors.Join(p.stalls.update(&o, delivered.Fingerprint.Last, time.Now()), p.filtered))
+	return err
+}
+
+func (p *poller) reportLag(ctx context.Context, status *Report, o *Observation) (err error) {
+	var files []source.BinlogFile
+	if o.file != "" && status.File != o.file {
+		if files, err = p.s.Binlogs(ctx); err != nil {
+			return err
+		}
+	}
+	p.w.update(func(s *Report) {
+		p.w.files, p.w.observed = files, *o
+		s.SourceFile, s.SourceAt, s.SourceAsked, s.LagKnown = o.file, o.offset, time.Now(), o.file != ""
+		s.ReplicaDelay, s.ReplicaDelayKnown = o.Replica.Delay()
+	})
+	return nil
+}
+
+// noticePurge lets the reader, which knows what it has read, look at a new gtid_purged.
+func (p *poller) noticePurge(ctx context.Context) error {
+	if p.sv.MariaDB || !p.sv.GTIDs {
+		return nil
+	}
+	purged, err := p.s.GTIDVariable(ctx, "gtid_purged")
+	if err == nil && !purged.Equal(p.purged) {
+		p.purged = purged
+		p.w.doubted.Store(true)
+	}
+	return err
+}
+
+// setStalled updates Report.Stalled, and logs when it changes.
+func (w *Watcher) setStalled(stall error) {
+	var previous error
+	w.update(func(s *Report) { previous, s.Stalled = s.Stalled, stall })
+	switch {
+	case stall != nil && (previous == nil || previous.Error() != stall.Error()):
+		w.list.Log.Warn("changes do not reach the source", "error", stall)
+	case stall == nil && previous != nil:
+		w.list.Log.Info("changes reach the source again")
+	}
+}
+
+// ReportUnlogged updates Report.Unlogged and logs when it changes. The stream
+// keeps running, because other captured tables may be unaffected.
+func (w *Watcher) ReportUnlogged(ctx context.Context, s *source.Session, sv *source.Server) error {
+	problems, err := w.list.FindUnlogged(ctx, s, sv)
+	if err != nil {
+		return err
+	}
+	var previous error
+	current := errors.Join(problems...)
+	w.update(func(st *Report) { previous, st.Unlogged = st.Unlogged, current })
+	switch {
+	case current != nil && (previous == nil || previous.Error() != current.Error()):
+		w.list.Log.Error("source does not log changes of captured tables", "address", s.Address, "error", current)
+	case current == nil && previous != nil:
+		w.list.Log.Info("source now logs all captured tables", "address", s.Address, "hint", "publish the missed rows with: binlogmq snapshot start")
+	}
+	return nil
+}

@@ -1,0 +1,118 @@
+package servers
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// Selector remembers the server that a destination reads. All Connectors of a
+// destination share one, so that they agree. It is safe for concurrent use.
+type Selector struct {
+	Cursor func(context.Context) (event.Position, error) // of the saved cursors; may be nil
+
+	mu          sync.Mutex
+	current     choice
+	read        bool                   // a stream has run
+	unreachable bool                   // an address did not answer when the current server was last missed
+	diverged    map[string]*Divergence // by address
+}
+
+// choice names a server. Its address is "" if unknown.
+type choice struct{ address, uuid string }
+
+// Divergence describes a listed server that gets transactions which the stream misses.
+type Divergence struct {
+	Err error
+	End event.Position // of that server's binlog
+}
+
+// Prefer makes the server with that UUID the current one, because the cursors have
+// been moved there.
+func (s *Selector) Prefer(uuid string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.current.uuid != uuid {
+		s.current = choice{uuid: uuid}
+		clear(s.diverged)
+	}
+}
+
+// Divergence returns one of the servers that have diverged, or nil.
+func (s *Selector) Divergence() *Divergence {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.diverged) == 0 {
+		return nil
+	}
+	return s.diverged[slices.Min(slices.Collect(maps.Keys(s.diverged)))]
+}
+
+func (s *Selector) setDivergence(address string, d *Divergence) (was bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.diverged == nil {
+		s.diverged = map[string]*Divergence{}
+	}
+	was = s.diverged[address] != nil
+	if delete(s.diverged, address); d != nil {
+		s.diverged[address] = d
+	}
+	return was
+}
+
+// forgetUnlisted ends the divergence of servers that a reload has removed.
+func (s *Selector) forgetUnlisted(addresses []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.diverged, func(address string, _ *Divergence) bool { return !slices.Contains(addresses, address) })
+}
+
+func (s *Selector) chosen() choice {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.current
+}
+
+func (s *Selector) choose(address, uuid string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.current = choice{address, uuid}
+}
+
+// reading records that the primary reader streams from a server.
+func (s *Selector) reading(address, uuid string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.current, s.read = choice{address, uuid}, true
+	delete(s.diverged, address)
+}
+
+func (s *Selector) hasRead() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.read
+}
+
+func (s *Selector) noteUnreachable(some bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.unreachable = some
+}
+
+func (s *Selector) missesAddress() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.unreachable
+}
+
+// OrSaved returns pos, or if that is empty the position of the saved cursors.
+func (s *Selector) OrSaved(ctx context.Context, pos event.Position) event.Position {
+	if pos.ServerUUID == "" && pos.GTIDs.IsEmpty() && s.Cursor != nil {
+		pos, _ = s.Cursor(ctx) // recovery reports a store that fails
+	}
+	return pos
+}
