@@ -1,18 +1,15 @@
 package snapshot
 
 import (
-	"bytes"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"math"
-	"net/netip"
-	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
 // Append appends a full insert row image from the fields that the server
@@ -44,10 +41,15 @@ func (c *column) append(dst []byte, f *mysql.FieldValue) ([]byte, error) {
 	if c.selectsUnixTime() {
 		f = new(c.inUTC(f))
 	}
-	b := f.AsString()
+	b, ok := f.AsString(), true
 	switch c.form {
 	case formInteger:
-		return c.integer(dst, f)
+		signed := f.Type == mysql.FieldValueTypeSigned
+		dst, ok = sqlvalue.AppendInteger(dst, c.Column, f.AsUint64(), signed && f.AsInt64() < 0)
+		if !ok || !signed && f.Type != mysql.FieldValueTypeUnsigned {
+			return dst, errValue
+		}
+		return dst, nil
 	case formFloat:
 		if f.Type != mysql.FieldValueTypeFloat {
 			return dst, errValue
@@ -65,87 +67,18 @@ func (c *column) append(dst []byte, f *mysql.FieldValue) ([]byte, error) {
 		return event.PackDecimal(dst, b, int(c.Meta>>8), int(c.Meta&0xff))
 	case formTemporal:
 		return event.PackTemporal(dst, c.Column, b)
-	case formJSON:
-		return c.value(dst, []byte{event.JSONAsText}, b)
-	case formCompressed:
-		if len(b) == 0 {
-			return c.value(dst, nil, nil)
-		}
-		return c.value(dst, []byte{0}, b) // as it is
-	case formTrimmed:
-		b = bytes.TrimRight(b, "\x00")
 	case formUUID:
-		raw, err := hex.DecodeString(strings.ReplaceAll(string(b), "-", ""))
-		if err != nil || len(raw) != 16 {
-			return dst, errValue
-		}
-		b = bytes.TrimRight(raw, "\x00")
+		b, ok = sqlvalue.AppendUUID(nil, b)
 	case formINET:
-		a, err := netip.ParseAddr(string(b))
-		if err != nil || a.BitLen() != 8*int(c.Meta) || a.Zone() != "" {
-			return dst, errValue
-		}
-		b = bytes.TrimRight(a.AsSlice(), "\x00")
+		b, ok = sqlvalue.AppendINET(nil, c.Column, b)
+	default:
+		ok = sqlvalue.LengthPrefix(c.Column) > 0 || c.Type == event.TypeBit && len(b) == int(c.Meta+7)/8
 	}
-	if c.Type == event.TypeBit {
-		if len(b) != int(c.Meta+7)/8 {
-			return dst, errValue
-		}
-		return append(dst, b...), nil
-	}
-	return c.value(dst, nil, b)
-}
-
-// value appends the length of a value and the value, which begins with head.
-func (c *column) value(dst, head, b []byte) ([]byte, error) {
-	n := uint64(len(head) + len(b))
-	if c.prefix == 0 || n>>(8*c.prefix) != 0 {
-		return dst, fmt.Errorf("%w: %d bytes", errValue, n)
-	}
-	for i := range c.prefix {
-		dst = append(dst, byte(n>>(8*i)))
-	}
-	return append(append(dst, head...), b...), nil
-}
-
-// integer appends a number of a fixed size, least significant byte first.
-func (c *column) integer(dst []byte, f *mysql.FieldValue) ([]byte, error) {
-	n := f.AsUint64()
-	negative := f.Type == mysql.FieldValueTypeSigned && f.AsInt64() < 0
-	if f.Type != mysql.FieldValueTypeSigned && f.Type != mysql.FieldValueTypeUnsigned {
+	if !ok {
 		return dst, errValue
 	}
-	size := 0
-	switch c.Type {
-	case event.TypeTiny:
-		size = 1
-	case event.TypeShort:
-		size = 2
-	case event.TypeInt24:
-		size = 3
-	case event.TypeLong:
-		size = 4
-	case event.TypeLongLong:
-		size = 8
-	case event.TypeEnum, event.TypeSet:
-		size = int(c.Meta)
-	case event.TypeYear:
-		if negative || n != 0 && (n < 1900 || n > 2155) {
-			return dst, errValue
-		}
-		if n != 0 {
-			n -= 1900
-		}
-		return append(dst, byte(n)), nil
-	}
-	bits := 8 * size
-	signed := !c.Unsigned && c.Type != event.TypeEnum && c.Type != event.TypeSet
-	switch {
-	case signed && (negative && int64(n) < -1<<(bits-1) || !negative && n > 1<<(bits-1)-1), !signed && (negative || bits < 64 && n>>bits != 0):
-		return dst, errValue
-	}
-	for i := range size {
-		dst = append(dst, byte(n>>(8*i)))
+	if dst, ok = sqlvalue.AppendToImage(dst, c.Column, b); !ok {
+		return dst, fmt.Errorf("%w: %d bytes", errValue, len(b))
 	}
 	return dst, nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
 // MaxRepairBytes bounds [Repair.Size].
@@ -71,7 +72,7 @@ func KeyImage(t *event.Table, row []event.Value) []byte {
 	for _, k := range slices.Sorted(slices.Values(t.WithUniqueKey().Key)) {
 		image[k>>3] &^= 1 << (k & 7)
 		raw := row[k].Raw()
-		for i := range lengthPrefix(&t.Columns[k]) {
+		for i := range sqlvalue.LengthPrefix(&t.Columns[k]) {
 			image = append(image, byte(len(raw)>>(8*i)))
 		}
 		image = append(image, raw...)

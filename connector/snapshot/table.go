@@ -44,9 +44,8 @@ type Reader struct {
 // column is how one column is read.
 type column struct {
 	*event.Column
-	form   form
-	sql    string // the SELECT expression
-	prefix int    // bytes of a length in front of a value; 0: none
+	form form
+	sql  string // the SELECT expression
 
 	unordered bool // the server does not compare values in the order in which it sorts them
 	bytes     bool // text is compared and sorted by its bytes
@@ -125,26 +124,11 @@ func (c *column) plan(k *ddl.Column) error {
 			c.form = formTrimmed
 		}
 	}
-	c.prefix = lengthPrefix(c.Column)
 	if c.Virtual == event.VirtualNull {
 		c.form, c.sql = formNull, "NULL"
 	}
 	c.virtual = k.Virtual && c.form != formNull
 	return nil
-}
-
-// lengthPrefix returns the size of the length that precedes a value, or 0.
-func lengthPrefix(c *event.Column) int {
-	switch c.Type {
-	case event.TypeString, event.TypeVarchar, event.TypeVarcharCompressed:
-		if c.Meta > 255 {
-			return 2
-		}
-		return 1
-	case event.TypeBlob, event.TypeBlobCompressed, event.TypeGeometry, event.TypeJSON, event.TypeVector:
-		return int(c.Meta)
-	}
-	return 0
 }
 
 // Table returns the table of the row images.

@@ -70,9 +70,7 @@ func (v *Verifier) describeColumns(ctx context.Context, t *table, names []string
 	for _, name := range names {
 		i := findColumn(t.definition, name)
 		c := keyColumn{Column: &t.definition.Columns[i], inKey: slices.Contains(t.layout.Key, i)}
-		if c.reader, err = message.NewColumnReader(&v.format.Format, *c.Column, t.revealed[i]); err != nil {
-			return k, err
-		}
+		c.reader = message.NewColumnReader(&v.format.Format, c.Column, t.revealed[i])
 		if c.Class == event.ClassChar {
 			collations, err := v.reader.Collations(ctx, t.name)
 			if err != nil {

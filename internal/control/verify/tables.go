@@ -186,10 +186,10 @@ func (v *Verifier) describe(ctx context.Context, t *table) (err error) {
 		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip")
 	}
 	t.revealed, t.fill = v.revealedFields(t), v.fillScopeOf(t)
-	t.imager, err = message.NewImager(&v.format.Format, t.definition, t.revealed)
+	t.imager = message.NewImager(&v.format.Format, t.definition, t.revealed)
 	t.hides = slices.Contains(t.revealed, "") || len(v.destination.Columns) > 0 ||
 		slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.TruncatedTo > 0 })
-	return err
+	return nil
 }
 
 // keyIsUnique reports whether the message key includes the primary key. If not,

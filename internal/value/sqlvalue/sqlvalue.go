@@ -1,13 +1,12 @@
-// Package sqlvalue builds column values from their text. It serves values that
-// no row image holds: defaults, samples, and keys converted to an earlier type.
+// Package sqlvalue builds column values from their text. It serves values that the
+// binlog does not hold: snapshot rows, rows rebuilt from messages, defaults, samples,
+// and keys converted to an earlier type.
 package sqlvalue
 
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/hex"
 	"math"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,8 +66,14 @@ func Parse(c *event.Column, text []byte) (v event.Value, ok bool) {
 func AppendRaw(dst []byte, c *event.Column, text []byte) (_ []byte, ok bool) {
 	var err error
 	switch c.Class {
-	case event.ClassInt, event.ClassUint:
-		return appendInteger(dst, c, trimFraction(text))
+	case event.ClassInt:
+		n, err := strconv.ParseInt(string(trimFraction(text)), 10, 64)
+		dst, ok = AppendInteger(dst, c, uint64(n), n < 0)
+		return dst, ok && err == nil
+	case event.ClassUint:
+		n, err := strconv.ParseUint(string(trimFraction(text)), 10, 64)
+		dst, ok = AppendInteger(dst, c, n, false)
+		return dst, ok && err == nil
 	case event.ClassFloat:
 		f, err := strconv.ParseFloat(string(text), 32)
 		return binary.LittleEndian.AppendUint32(dst, math.Float32bits(float32(f))), err == nil && f-f == 0
@@ -79,7 +84,7 @@ func AppendRaw(dst []byte, c *event.Column, text []byte) (_ []byte, ok bool) {
 		dst, err = event.PackDecimal(dst, trimFraction(text), int(c.Meta>>8), int(c.Meta&0xff))
 	case event.ClassBit:
 		n, err := strconv.ParseUint(string(text), 10, int(c.Meta))
-		return append(dst, binary.BigEndian.AppendUint64(nil, n)[8-(c.Meta+7)/8:]...), err == nil
+		return AppendBit(dst, c, n), err == nil
 	case event.ClassYear:
 		n, err := strconv.Atoi(string(text))
 		return append(dst, byte(max(n-1900, 0))), err == nil && len(text) == 4 && (n == 0 || n > 1900 && n <= 2155)
@@ -96,12 +101,9 @@ func AppendRaw(dst []byte, c *event.Column, text []byte) (_ []byte, ok bool) {
 		n, ok := memberNumber(c, string(text))
 		return appendLittleEndian(dst, n, int(c.Meta)), ok
 	case event.ClassUUID:
-		start := len(dst)
-		dst, err = hex.AppendDecode(dst, bytes.ReplaceAll(text, []byte("-"), nil))
-		return dst, err == nil && len(dst)-start == 16
+		return AppendUUID(dst, text)
 	case event.ClassINET4, event.ClassINET6:
-		address, err := netip.ParseAddr(string(text))
-		return append(dst, address.AsSlice()...), err == nil && address.BitLen() == 8*int(c.Meta)
+		return AppendINET(dst, c, text)
 	default:
 		return dst, false
 	}
@@ -109,22 +111,6 @@ func AppendRaw(dst []byte, c *event.Column, text []byte) (_ []byte, ok bool) {
 }
 
 const midnight = " 00:00:00"
-
-var integerBytes = map[byte]int{event.TypeTiny: 1, event.TypeShort: 2, event.TypeInt24: 3, event.TypeLong: 4, event.TypeLongLong: 8}
-
-func appendInteger(dst []byte, c *event.Column, text []byte) ([]byte, bool) {
-	size := integerBytes[c.Type]
-	if c.Class == event.ClassUint {
-		n, err := strconv.ParseUint(string(text), 10, 8*size)
-		return appendLittleEndian(dst, n, size), err == nil
-	}
-	n, err := strconv.ParseInt(string(text), 10, 8*size)
-	return appendLittleEndian(dst, uint64(n), size), err == nil
-}
-
-func appendLittleEndian(dst []byte, n uint64, size int) []byte {
-	return binary.LittleEndian.AppendUint64(dst, n)[:len(dst)+size]
-}
 
 // trimFraction removes the trailing zeros of a fraction, and then a final point.
 func trimFraction(text []byte) []byte {

@@ -49,7 +49,7 @@ func imagerFor(f *Format, table *event.Table) *Imager {
 	for _, c := range table.Columns {
 		names = append(names, c.Name)
 	}
-	return must(NewImager(f, table, names))
+	return NewImager(f, table, names)
 }
 
 func TestRebuiltRowsEncodeToTheSameMessage(t *testing.T) {

@@ -1,12 +1,13 @@
 package message
 
 import (
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,14 +15,15 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 )
 
-// sourceValue converts a field that is not NULL to what a snapshot's SELECT
-// returns for it.
-func (f *Format) sourceValue(c *event.Column, field *Field) (_ mysql.FieldValue, err error) {
+// errUnfit means that a field is in the sink's format, but its column cannot hold it.
+var errUnfit = errors.New("the value does not fit its column")
+
+// appendValue appends a field that is not NULL to a row image.
+func (f *Format) appendValue(dst []byte, c *event.Column, field *Field) (_ []byte, err error) {
 	text := unquote(field.Value)
 	nestsJSON := !f.Connect && (f.Envelope == Maxwell || f.Envelope == Flat)
 	if nestsJSON && (c.Class == event.ClassJSON || c.Logical == event.LogicalJSON) {
@@ -29,16 +31,21 @@ func (f *Format) sourceValue(c *event.Column, field *Field) (_ mysql.FieldValue,
 	}
 	switch c.Class {
 	case event.ClassInt, event.ClassUint, event.ClassYear:
-		return f.integer(c, text)
+		n, negative, err := f.integer(c, text)
+		dst, fits := sqlvalue.AppendInteger(dst, c, n, negative)
+		return dst, cmp.Or(err, fitError(fits))
 	case event.ClassFloat, event.ClassDouble:
-		x, err := strconv.ParseFloat(string(text), 64)
-		return mysql.NewFieldValue(mysql.FieldValueTypeFloat, math.Float64bits(x), nil), err
+		if dst, ok := sqlvalue.AppendRaw(dst, c, text); ok {
+			return dst, nil
+		}
+		err = ErrFormat
 	case event.ClassBit:
 		n, err := f.bits(text)
-		return bitValue(c, n), err
+		return sqlvalue.AppendBit(dst, c, n), err
 	case event.ClassEnum, event.ClassSet:
 		n, err := f.ordinal(c, field.Value)
-		return unsignedValue(n), err
+		dst, fits := sqlvalue.AppendInteger(dst, c, n, false)
+		return dst, cmp.Or(err, fitError(fits))
 	case event.ClassDecimal:
 		if f.UnscaledDecimals && !field.unit.unscaled {
 			text, err = unscale(text, int(c.Meta&0xff))
@@ -58,23 +65,46 @@ func (f *Format) sourceValue(c *event.Column, field *Field) (_ mysql.FieldValue,
 	case event.ClassGeometry, event.ClassVector:
 		err = ErrFormat
 	}
-	return textValue(text), err
+	if err != nil {
+		return dst, err
+	}
+	return appendText(dst, c, text)
 }
 
-func (f *Format) integer(c *event.Column, text []byte) (_ mysql.FieldValue, err error) {
+// appendText appends a value to a row image. Strings are in the column's character set.
+func appendText(dst []byte, c *event.Column, text []byte) (_ []byte, err error) {
+	fits := true
+	switch {
+	case sqlvalue.LengthPrefix(c) == 0:
+		dst, fits = sqlvalue.AppendRaw(dst, c, text)
+		return dst, fitError(fits)
+	case c.Class == event.ClassUUID, c.Class == event.ClassINET4, c.Class == event.ClassINET6:
+		text, fits = sqlvalue.AppendRaw(nil, c, text)
+	}
+	if fits {
+		dst, fits = sqlvalue.AppendToImage(dst, c, text)
+	}
+	return dst, fitError(fits)
+}
+
+func fitError(fits bool) error {
+	if fits {
+		return nil
+	}
+	return errUnfit
+}
+
+func (f *Format) integer(c *event.Column, text []byte) (_ uint64, negative bool, err error) {
 	if f.UnscaledUnsigned && c.Unsigned && c.Type == event.TypeLongLong {
 		if text, err = unscale(text, 0); err != nil {
-			return mysql.FieldValue{}, err
+			return 0, false, err
 		}
 	}
 	if n, err := strconv.ParseUint(string(text), 10, 64); err == nil {
-		return unsignedValue(n), nil
+		return n, false, nil
 	}
 	n, err := strconv.ParseInt(string(text), 10, 64)
-	if c.Unsigned { // it wrapped around in an int64 field
-		return unsignedValue(uint64(n)), err
-	}
-	return mysql.NewFieldValue(mysql.FieldValueTypeSigned, uint64(n), nil), err
+	return uint64(n), n < 0 && !c.Unsigned, err // an unsigned value wraps around in an int64 field
 }
 
 func (f *Format) bits(text []byte) (uint64, error) {
