@@ -123,6 +123,7 @@ GO_BENCH = go test -tags bench -count=1 -v -timeout $(TEST_TIMEOUT)
 
 # SCENARIOS=regexp selects scenarios. docs/benchmarks.md lists them and the other settings.
 bench: prepare build
+	testenv/prepare.sh bench
 	$(STOP_SERVERS); \
 	$(GO_BENCH) $(if $(SCENARIOS),-run 'TestScenarios/($(SCENARIOS))') ./test/bench
 	$(STOP_SERVERS); \

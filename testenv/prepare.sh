@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs missing tools with apt-get. Without root, prints the command to run instead.
 #
-#   prepare.sh [demo|test|test-apps|test-full]     the make target to prepare for (default: test)
+#   prepare.sh [bench|demo|test|test-apps|test-full]     the make target to prepare for (default: test)
 #
 # If Go is missing or older than go.mod requires, it is downloaded from conda-forge into the cache
 # directory. The Makefile adds it to PATH.
@@ -11,7 +11,7 @@ here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 . "$here/lib.sh"
 
 want=${1:-test}
-case $want in demo | test | test-apps | test-full) ;; *) usage ;; esac
+case $want in bench | demo | test | test-apps | test-full) ;; *) usage ;; esac
 GO_DIR=$CACHE/binlogmq-go
 PATH=$GO_DIR/bin:$PATH
 
@@ -58,6 +58,9 @@ java_is_new || missing+=(default-jdk-headless)
 if [ "$want" != demo ] || ! command -v micromamba >/dev/null; then
   need python3 python3
   python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
+fi
+if [ "$want" = bench ]; then
+  need valgrind valgrind
 fi
 if [ "$want" = test-full ]; then
   need npm npm

@@ -29,8 +29,8 @@ var profileShare = regexp.MustCompile(`accounting for \S+, ([0-9.]+)% of`)
 func (s scenarios) profile(t *testing.T) {
 	const pprof = "pprof: true"
 	for name, job := range map[string]rig.Job{
-		"backlog": s.job(s.mixed, rig.Binlogmq{Admin: pprof}),
-		"zstd":    s.job(s.mixed, rig.Binlogmq{Admin: pprof, Kafka: "compression: zstd"}),
+		"backlog": s.job(s.mixed(), rig.Binlogmq{Admin: pprof}),
+		"zstd":    s.job(s.mixed(), rig.Binlogmq{Admin: pprof, Kafka: "compression: zstd"}),
 		"single":  s.job(rig.Load(t, rig.WithGTIDs, rig.Single, rig.Rows/2), rig.Binlogmq{Admin: pprof}),
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -16,12 +16,14 @@ import (
 // scenarios holds what all comparisons share.
 type scenarios struct {
 	kafka *rig.Kafka
-	mixed rig.Source
+	mixed func() rig.Source
 }
 
 func TestScenarios(t *testing.T) {
-	s := scenarios{rig.NewKafka(t), rig.Load(t, rig.WithGTIDs, rig.Mixed, rig.Rows)}
+	s := scenarios{rig.NewKafka(t), lazySource(t, rig.WithGTIDs, rig.Mixed, rig.Rows)}
+	t.Run("instructions", s.instructions)
 	t.Run("regression", s.regression)
+	t.Run("memory", s.memory)
 	t.Run("features", s.features)
 	t.Run("production", s.production)
 	t.Run("distance", s.distance)
@@ -31,6 +33,17 @@ func TestScenarios(t *testing.T) {
 	t.Run("growth", s.growth)
 	t.Run("state", s.state)
 	t.Run("profile", s.profile)
+}
+
+// lazySource loads a data set when it is first needed, and keeps it until t ends.
+func lazySource(t *testing.T, kind string, w rig.Workload, rows int) func() rig.Source {
+	var source rig.Source
+	return func() rig.Source {
+		if source.Addr == "" {
+			source = rig.Load(t, kind, w, rows)
+		}
+		return source
+	}
 }
 
 func (s scenarios) job(source rig.Source, b rig.Binlogmq) rig.Job {
@@ -45,22 +58,31 @@ func (s scenarios) regression(t *testing.T) {
 		current.Snapshot, released.Snapshot = snapshot, snapshot
 		rig.SideBySide(t, current.Drain, released.Drain)
 	}
-	t.Run("backlog", func(t *testing.T) { compare(t, s.mixed, false) })
+	t.Run("backlog", func(t *testing.T) { compare(t, s.mixed(), false) })
 	t.Run("single", func(t *testing.T) { compare(t, rig.Load(t, rig.WithGTIDs, rig.Single, rig.Rows/2), false) })
-	t.Run("snapshot", func(t *testing.T) { compare(t, s.mixed, true) })
+	t.Run("snapshot", func(t *testing.T) { compare(t, s.mixed(), true) })
+}
+
+// memory compares the peak RSS and the rate with those of the last release.
+func (s scenarios) memory(t *testing.T) {
+	var c rig.Scenario
+	for _, v := range versions(t) {
+		c.Add(v.prefix+"backlog", s.job(s.mixed(), rig.Binlogmq{Binary: v.binary}).Drain)
+	}
+	c.Compare(t).Ratio(t, rig.Rate, "backlog", "release_backlog")
 }
 
 // vary compares a job's CPU time with that of the plain backlog.
 func (s scenarios) vary(t *testing.T, name string, job func(*testing.T) rig.Job) {
 	if rig.Modes.MatchString(name) {
-		t.Run(name, func(t *testing.T) { rig.SideBySide(t, job(t).Drain, s.job(s.mixed, rig.Binlogmq{}).Drain) })
+		t.Run(name, func(t *testing.T) { rig.SideBySide(t, job(t).Drain, s.job(s.mixed(), rig.Binlogmq{}).Drain) })
 	}
 }
 
 // features measures the cost of each option. Every row passes the filters.
 func (s scenarios) features(t *testing.T) {
 	add := func(name string, b rig.Binlogmq) {
-		s.vary(t, name, func(*testing.T) rig.Job { return s.job(s.mixed, b) })
+		s.vary(t, name, func(*testing.T) rig.Job { return s.job(s.mixed(), b) })
 	}
 	add("plain", rig.Binlogmq{}) // shows the noise
 	add("columns", rig.Binlogmq{Sink: "columns: [{table: bench.orders, exclude: [city], mask: [sku], truncate: {note: 60}}]"})
@@ -72,10 +94,10 @@ func (s scenarios) features(t *testing.T) {
 	add("flat", rig.Binlogmq{Codec: "flat"})
 	s.vary(t, "avro", func(t *testing.T) rig.Job {
 		keys := fmt.Sprintf("tombstones: false, avro: {registry: {url: %q}}", testenv.SchemaRegistry(t).URL)
-		return s.job(s.mixed, rig.Binlogmq{Codec: "avro", Sink: keys})
+		return s.job(s.mixed(), rig.Binlogmq{Codec: "avro", Sink: keys})
 	})
 	s.vary(t, "dashboard", func(*testing.T) rig.Job {
-		watched := s.job(s.mixed, rig.Binlogmq{})
+		watched := s.job(s.mixed(), rig.Binlogmq{})
 		watched.Alongside = watchDashboard
 		return watched
 	})
@@ -103,13 +125,13 @@ func (s scenarios) production(t *testing.T) {
 	var defaults rig.Binlogmq
 	s.vary(t, "mysql80", func(t *testing.T) rig.Job { return s.job(rig.Load(t, rig.Defaults, rig.Mixed, rig.Rows), defaults) })
 	s.vary(t, "tls", func(*testing.T) rig.Job {
-		return s.job(s.mixed, rig.Binlogmq{
-			Source: fmt.Sprintf("tls: {ca: %q, verify: ca}", filepath.Join(s.mixed.Dir, "data", "ca.pem")),
+		return s.job(s.mixed(), rig.Binlogmq{
+			Source: fmt.Sprintf("tls: {ca: %q, verify: ca}", filepath.Join(s.mixed().Dir, "data", "ca.pem")),
 			Broker: s.kafka.TLS, Kafka: fmt.Sprintf("tls: {ca: %q}", s.kafka.CA),
 		})
 	})
 	s.vary(t, "partitions_128", func(*testing.T) rig.Job {
-		partitioned := s.job(s.mixed, defaults)
+		partitioned := s.job(s.mixed(), defaults)
 		partitioned.Partitions = 128
 		return partitioned
 	})
@@ -118,11 +140,11 @@ func (s scenarios) production(t *testing.T) {
 
 // distance adds 10 ms to each round trip, to the source and to the broker.
 func (s scenarios) distance(t *testing.T) {
-	distant := s.mixed
+	distant := s.mixed()
 	distant.Addr = rig.Delay(t, distant.Addr)
 	var c rig.Scenario
 	for _, v := range versions(t) {
-		c.Add(v.prefix+"local", s.job(s.mixed, rig.Binlogmq{Binary: v.binary}).Drain)
+		c.Add(v.prefix+"local", s.job(s.mixed(), rig.Binlogmq{Binary: v.binary}).Drain)
 		c.Add(v.prefix+"rtt_10ms", s.job(distant, rig.Binlogmq{Binary: v.binary, Broker: s.kafka.Distant}).Drain)
 	}
 	results := c.Compare(t)
@@ -134,7 +156,7 @@ func (s scenarios) distance(t *testing.T) {
 func (s scenarios) compression(t *testing.T) {
 	var c rig.Scenario
 	for _, name := range []string{"none", "snappy", "lz4", "zstd"} {
-		c.Add(name, s.job(s.mixed, rig.Binlogmq{Codec: "canal-json", Broker: s.kafka.Distant, Kafka: "compression: " + name}).Drain)
+		c.Add(name, s.job(s.mixed(), rig.Binlogmq{Codec: "canal-json", Broker: s.kafka.Distant, Kafka: "compression: " + name}).Drain)
 	}
 	c.Compare(t)
 }
@@ -162,9 +184,9 @@ func (s scenarios) pulsar(t *testing.T) {
 	broker := testenv.NewPulsar(t)
 	job := func(binary, keys string, rows int) rig.Job {
 		output := fmt.Sprintf(`topic: "persistent://public/default/$TOPIC", pulsar: {url: %q, %s}`, broker.URL, keys)
-		return rig.Job{Program: rig.Binlogmq{Binary: binary, Output: output}.Command, Source: s.mixed, Limit: rows}
+		return rig.Job{Program: rig.Binlogmq{Binary: binary, Output: output}.Command, Source: s.mixed(), Limit: rows}
 	}
-	rows := s.mixed.Changes / 2
+	rows := s.mixed().Changes / 2
 	unbatched, asInit := job("", "", rows), job("", "batching: true, hold: {time: 24h, bytes: 1GiB}", rows)
 	var c rig.Scenario
 	c.Add("unbatched", unbatched.Drain)

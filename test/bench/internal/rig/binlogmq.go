@@ -86,10 +86,10 @@ func (j *Job) confirmed(t *testing.T) (n int) {
 }
 
 // Release is the commit that the benchmarks compare with.
-const Release = "fc42e70"
+const Release = "d17cdc88"
 
 // ReleaseVersion is the name of Release in reports.
-const ReleaseVersion = "0.2"
+const ReleaseVersion = "0.3"
 
 // Released is a [Program] that runs Release.
 func Released(t *testing.T, j *Job) []string {

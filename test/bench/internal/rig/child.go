@@ -49,6 +49,16 @@ func start(t *testing.T, argv []string) *child {
 	return c
 }
 
+// stop shuts the program down gracefully.
+func (c *child) stop() {
+	Check(c.t, unix.Kill(c.pid, unix.SIGTERM))
+	select {
+	case <-c.ended:
+	case <-time.After(stallTimeout):
+		c.t.Fatal("the program did not end after SIGTERM")
+	}
+}
+
 func (c *child) cpu() float64 { return processCPU(c.t, c.pid) }
 
 // ServerCPU returns the CPU seconds used so far by the test server in dir.

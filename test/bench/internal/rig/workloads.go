@@ -173,3 +173,20 @@ func writeSmallTables(db DB, rows int) (changes, remaining int) {
 	}
 	return changes, changes
 }
+
+// Inserts writes rows of nine scalar columns, in transactions of the given size.
+func Inserts(perTransaction int) Workload {
+	const columns = "id MOD 1000, created, DATE(created), price, weight, status, MD5(id), RPAD(note, 128, '.')"
+	create := func(db DB, _ int) {
+		db.Exec(`CREATE TABLE bench.orders (id BIGINT PRIMARY KEY, quantity INT, created DATETIME(3), due DATE, price DECIMAL(12,2),
+			weight DOUBLE, status ENUM('new','paid','packed','shipped','returned'), token VARCHAR(32), note VARCHAR(128))`)
+	}
+	write := func(db DB, rows int) (changes, remaining int) {
+		for changes < rows {
+			from, n := changes%seedRows, min(perTransaction, rows-changes)
+			changes += db.Exec("INSERT INTO bench.orders SELECT id + %d, %s FROM seed.orders WHERE id > %d AND id <= %d", changes-from, columns, from, from+n)
+		}
+		return changes, changes
+	}
+	return Workload{fmt.Sprint("inserts", perTransaction), create, write}
+}
