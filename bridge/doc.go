@@ -31,8 +31,8 @@
 // Within an epoch, the offset and routing are fixed, so a replay does neither. A new
 // epoch raises the offset by 2^32, above every sequence that can be in flight.
 //
-// At startup, the saved [State] decides. Clean means that nothing was sent after the
-// cursor. Two fingerprints match no settings: "moved" marks a reset or a moved cursor,
+// At startup, [PlanEpoch] decides from the saved [State]. Clean means that nothing was sent
+// after the cursor. Two fingerprints match no settings: "moved" marks a reset or a moved cursor,
 // and "another server" a failover of an exactly-once sink that cannot reconcile.
 //
 //	Fingerprint  Clean  Action

@@ -107,7 +107,7 @@ var (
 
 const noReconcileRemedy = "stop binlogmq, run `binlogmq sink reset` without --reconcile, which may publish duplicates, then start binlogmq"
 
-// reconciler decides whether the bridge reconciles, and reads the topics if it does.
+// reconciler reads the topics during a reconciliation.
 type reconciler struct {
 	o        *Options
 	saved    *savedState
@@ -195,7 +195,7 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 	if r == nil || known != nil {
 		return known, nil
 	}
-	reader := rc.o.Sink.(sink.Reader) // checked by prepare
+	reader := rc.o.Sink.(sink.Reader) // checked by PlanEpoch
 	from := sink.From{State: r.State, After: r.After}
 	if r.Since > 0 {
 		from.Since = time.UnixMilli(r.Since)
@@ -264,28 +264,15 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 	return p, nil
 }
 
-// prepare starts a reconciliation if the state requests or needs one. It
-// modifies st.Reconciling, which the caller must save.
-func (rc *reconciler) prepare(ctx context.Context, st *State, cursor *event.Cursor) error {
+// prepare starts a reconciliation if one is planned. It modifies
+// st.Reconciling, which the caller must save.
+func (rc *reconciler) prepare(ctx context.Context, st *State, cursor *event.Cursor, planned bool) error {
 	rc.set(nil)
 	rc.lost = nil
-	reader, able := rc.o.Sink.(sink.Reader)
-	able = able && reader.KeepsReadable() && rc.o.SourceEnd != nil
-	asked := st != nil && st.Reconciling != nil
-	byOrigin := asked && st.Origins && cursor.Position.Fingerprint.Last.Commit != 0
-	if !able || cursor.Position.GTIDs.IsEmpty() && !byOrigin {
-		if asked {
-			why := "the source has no GTIDs at the cursor"
-			if !able {
-				why = "the sink cannot read its topics"
-			}
-			return &StopError{Code: string(errcode.SinkReconcileImpossible), Err: fmt.Errorf("cannot reconcile: %s", why), Remedy: noReconcileRemedy}
-		}
+	if !planned {
 		return nil
 	}
-	if !asked && (!rc.o.Exact || st != nil) {
-		return nil
-	}
+	asked := st != nil
 	if !asked || st.Reconciling.End == nil {
 		end, err := rc.o.SourceEnd(ctx)
 		switch {
@@ -296,7 +283,6 @@ func (rc *reconciler) prepare(ctx context.Context, st *State, cursor *event.Curs
 			// A failover leaves no gaps, but reorders unrelated transactions.
 			st.Reconciling.KeepOrder = st.Reconciling.KeepOrder || !st.Reconciling.Auto
 		default:
-			// Either the cursor was lost or the sink is new. The topics show which.
 			rc.lost = &Reconcile{End: endOf(end), Auto: true, KeepOrder: true}
 		}
 	}

@@ -2,7 +2,6 @@ package bridge
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -29,21 +28,21 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 	if err != nil {
 		return err
 	}
-	reason, err := b.epochChange(ctx, st)
+	plan, err := b.planEpoch(ctx, st, cursor.Position)
 	if err != nil {
 		return err
 	}
-	changed := reason != ""
+	changed := plan.Reason != ""
 	if changed {
 		if err := b.recount(ctx, st); err != nil {
 			return err
 		}
 	}
-	if err := b.reconciler.prepare(ctx, st, &cursor); err != nil {
+	if err := b.reconciler.prepare(ctx, st, &cursor, plan.Reconcile); err != nil {
 		return err
 	}
 	// The sink may refuse changed settings, so nothing is saved before this.
-	fresh, err := b.restore(ctx, st, changed)
+	fresh, err := b.restore(ctx, st, plan.Continuation)
 	if err != nil {
 		return explainRefusal(err, st, changed)
 	}
@@ -56,11 +55,10 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 		st = NewState(b.o.Born)
 		st.Reconciling, st.Settings = b.reconciler.lost, b.fingerprint
 	case changed:
-		drained := st.Clean || b.drains && st.Sink != nil && st.Fingerprint != MovedFingerprint
 		st.next(b.recipe)
 		st.forget()
 		b.stats.epochs.Add(1)
-		b.o.Logger.Warn("starting a new epoch", "reason", reason, "duplicates_possible", !drained && st.Reconciling == nil,
+		b.o.Logger.Warn("starting a new epoch", "reason", plan.Reason, "duplicates_possible", !plan.Drained && st.Reconciling == nil,
 			"reconcile", st.Reconciling != nil, "epoch", st.Epoch, "offset", st.Offset, "ordinal", cursor.Last())
 	case fresh:
 		st.forget() // the sink looks up its topics again
@@ -107,31 +105,27 @@ func (b *Bridge) readCursor(ctx context.Context) (cursor event.Cursor, st *State
 	return cursor, st, nil
 }
 
-// epochChange returns the reason for a new epoch, or "" if none is needed.
-func (b *Bridge) epochChange(ctx context.Context, st *State) (reason string, err error) {
-	switch {
-	case st == nil:
-	case st.Fingerprint == MovedFingerprint:
-		return "the sink was reset or its cursor was moved", nil
-	case st.Fingerprint != b.fingerprint:
-		if !st.Clean && !b.drains && b.o.Exact {
-			// The broker would not recognize stored messages under new sequences.
-			return "", stop(errcode.SinkReplayRequired, otherVersion(ErrUnfinished, st), unfinishedRemedy)
-		}
-		return "the output settings or the source server changed", nil
-	case st.Clean:
-		grown, err := b.grown(ctx, st)
-		if grown == nil {
-			return "", err
-		}
-		return grown.Error(), nil
+// planEpoch gathers the facts for PlanEpoch. It asks the broker only if that can change the plan.
+func (b *Bridge) planEpoch(ctx context.Context, st *State, at event.Position) (EpochPlan, error) {
+	reader, reads := b.o.Sink.(sink.Reader)
+	facts := EpochFacts{
+		Fingerprint: b.fingerprint, Exact: b.o.Exact, Drains: b.drains, Transactional: b.transactional != nil,
+		Readable: reads && reader.KeepsReadable() && b.o.SourceEnd != nil,
 	}
-	return "", nil
+	if st != nil && st.Clean && st.Fingerprint == b.fingerprint {
+		grown, err := b.grown(ctx, st)
+		if grown != nil {
+			facts.Grown = grown.Error()
+		} else if err != nil {
+			return EpochPlan{}, err
+		}
+	}
+	return PlanEpoch(st, at, facts)
 }
 
 // restore passes the saved state to the sink. st is nil if the cursor has none.
 // If fresh is true, the state must be saved before publishing.
-func (b *Bridge) restore(ctx context.Context, st *State, changed bool) (fresh bool, err error) {
+func (b *Bridge) restore(ctx context.Context, st *State, how sink.Continuation) (fresh bool, err error) {
 	if b.stateful == nil {
 		// Another delivery mode's counters would not include this mode's messages.
 		return st != nil && len(st.Sink) > 0, nil
@@ -140,18 +134,8 @@ func (b *Bridge) restore(ctx context.Context, st *State, changed bool) (fresh bo
 		b.checkpointOnce.Do(func() { s.SetCheckpoint(b.saved.checkpoint, st != nil && st.Clean) })
 	}
 	var state []byte
-	how := sink.Same
 	if st != nil {
 		state = st.Sink
-		switch {
-		case st.Fingerprint == MovedFingerprint:
-			how = sink.Moved
-		case changed && st.Clean && len(st.Withheld) > 0 && b.transactional != nil:
-			// The replay is complete, but may have withheld the last committed message.
-			how = sink.Moved
-		case changed:
-			how = sink.Changed
-		}
 	}
 	if fresh, err = b.stateful.Restore(ctx, state, how); err != nil {
 		return false, fmt.Errorf("restore the sink's state: %w", err)
@@ -169,15 +153,3 @@ func explainRefusal(err error, st *State, changed bool) error {
 	}
 	return err
 }
-
-// otherVersion annotates a configuration change error if a different binlogmq
-// version caused it.
-func otherVersion(err error, st *State) error {
-	if _, why := ParseRecipe(st.Recipe); errors.Is(why, ErrRule) {
-		return fmt.Errorf("%w: %w", err, why)
-	}
-	return err
-}
-
-const unfinishedRemedy = "run the previous configuration and version until the sink shuts down gracefully (SIGTERM), then apply the change; " +
-	"otherwise stop binlogmq, run `binlogmq sink reset --reconcile`, which skips published messages, or `binlogmq sink reset`, which may publish duplicates, then start binlogmq"

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/state"
@@ -21,12 +22,7 @@ type Settings struct {
 }
 
 // SinkSettings describes what a configured sink publishes and can do.
-type SinkSettings struct {
-	Fingerprint   string // "" if unknown, which matches any
-	Exact         bool   // its broker deduplicates
-	Readable      bool   // it can read its topics, to reconcile
-	Transactional bool   // its broker records what it has committed
-}
+type SinkSettings = bridge.EpochFacts
 
 // Facts is what is known besides the saved state. The caller sets the first group.
 // Plan asks for the rest when it needs them.

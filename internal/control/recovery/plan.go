@@ -205,7 +205,10 @@ func (p *planner) subscription(s *subscription) Step {
 		r.Cursor.Omit = slices.DeleteFunc(slices.Clone(r.Cursor.Omit), isChunk)
 		return Write{Cursors: []Change{{s.ID, r}}}
 	}
-	return p.replayIfChanged(s)
+	if step := p.replayIfChanged(s); step != nil {
+		return step
+	}
+	return p.checkEpoch(s)
 }
 
 func isChunk(t event.TxnID) bool { return t.Chunk != "" }

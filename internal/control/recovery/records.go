@@ -164,12 +164,7 @@ func (p *planner) translated(s *subscription) *meta.Record {
 	return r
 }
 
-// identifiable reports whether the messages after the cursor of s name their changes
-// in a way that holds on any server.
-func identifiable(s *subscription) bool {
-	at := &s.Record.Cursor.Position
-	return !at.GTIDs.IsEmpty() || at.Fingerprint.Last.Commit != 0 && s.State != nil && s.State.Origins
-}
+func identifiable(s *subscription) bool { return s.State.Identifiable(s.Record.Cursor.Position) }
 
 // withoutReplay returns the detached record of a subscription that cannot repeat
 // its unacknowledged messages exactly. A sink looks them up in its topics instead.
