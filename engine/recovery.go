@@ -157,6 +157,22 @@ func (p *pipeline) interrupt(client string, step recovery.Step) error {
 
 // recover performs the steps that the sink needs, and subscribes.
 func (r *sinkRunner) recover(ctx context.Context) error {
+	for {
+		err := r.recoverOnOneServer(ctx)
+		if err == nil {
+			return nil
+		}
+		// A rewind has its own reader, so it follows a failover without a restart.
+		if r.noteRewind(ctx); !r.rewinding.Load() || !errors.Is(err, event.ErrAnotherServer) {
+			return err
+		}
+		if err := retry.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
+}
+
+func (r *sinkRunner) recoverOnOneServer(ctx context.Context) error {
 	p, client := r.pipeline, r.client.Identity().Client
 	task := &executor.Task{Client: client, Facts: recovery.Facts{Partitions: true}, Then: func(step recovery.Step) error {
 		if replay, ok := step.(recovery.Replay); ok {
@@ -178,7 +194,8 @@ func (r *sinkRunner) recover(ctx context.Context) error {
 		case recovery.Replay:
 			err = r.replay(ctx, task, step, 0)
 		case recovery.Rewind:
-			err = r.finishRewind(ctx)
+			err = r.finishRewind(ctx, step)
+			task.Facts = recovery.Facts{Partitions: true} // a rewind can take hours
 		case recovery.Restart:
 			err = p.interrupt(client, step)
 		default:

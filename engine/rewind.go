@@ -2,15 +2,12 @@ package engine
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
-	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 // Rewind makes one sink publish the changes since an earlier position again,
@@ -75,8 +72,15 @@ func (r *sinkRunner) rewind() *state.Rewind {
 	return state.NewRewind(r.pipeline.Store, r.client.Identity())
 }
 
+// noteRewind updates the status from the saved state. The sink reports a store that fails.
+func (r *sinkRunner) noteRewind(ctx context.Context) {
+	if active, err := r.rewind().Active(ctx); err == nil {
+		r.rewinding.Store(active)
+	}
+}
+
 // finishRewind runs the sink's rewind to its end.
-func (r *sinkRunner) finishRewind(ctx context.Context) error {
+func (r *sinkRunner) finishRewind(ctx context.Context, step recovery.Rewind) error {
 	r.rewinding.Store(true)
 	// The end of the rewind erases the settings that reveal added tables.
 	if err := r.awaitAddedTables(ctx); err != nil {
@@ -84,9 +88,7 @@ func (r *sinkRunner) finishRewind(ctx context.Context) error {
 	}
 	r.close()
 	r.log.Info("sink rewinding")
-	if err := r.replayer.Rewind(r.job(ctx)); errors.Is(err, event.ErrAnotherServer) {
-		return retry.Sleep(ctx, time.Second) // the next attempt continues on the new server
-	} else if err != nil {
+	if err := r.replayer.Rewind(r.job(ctx), step); err != nil {
 		return err
 	}
 	unlock, err := r.pipeline.executor.Lock(ctx)

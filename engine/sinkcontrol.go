@@ -60,8 +60,7 @@ func (r *sinkRunner) prepare(ctx context.Context) (subscribed bool, err error) {
 	if _, own := step.(recovery.Stop); err != nil && !own {
 		return false, err
 	}
-	rewinding, _ := r.rewind().Active(ctx)
-	r.rewinding.Store(rewinding)
+	r.noteRewind(ctx)
 	r.noteHalt()
 	if step != nil || r.suspended() {
 		return false, nil

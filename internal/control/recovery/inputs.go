@@ -41,8 +41,8 @@ type Facts struct {
 	Positions     map[string]error   // why reading cannot resume, by client ID
 	Answers       map[Question]error // nil for "all is well"
 	Counted       *Counted
-	Translated    map[string]event.Position // on the current server, of cursors without GTIDs; see Holds
-	Rival         *event.Position           // the end of the binlog of a server that has diverged
+	Translated    map[Question]event.Position // on the current server, of cursors without GTIDs
+	Rival         *event.Position             // the end of the binlog of a server that has diverged
 }
 
 // Question is something to find out. Client is "" for the destination.
@@ -60,11 +60,13 @@ const (
 	Earliest
 	Start
 	Positions
-	LostState // has a sink run before, according to its broker?
-	Holds     // does the source have the history that was published?
-	Settled   // has a transactional sink committed nothing after its cursor?
-	Grown     // have the sink's topics as many partitions as before? See ErrGrown
-	Replayed  // set by the caller after a [Replay]
+	LostState   // has a sink run before, according to its broker?
+	Holds       // does the source have the history that was published?
+	Settled     // has a transactional sink committed nothing after its cursor?
+	Grown       // have the sink's topics as many partitions as before? See ErrGrown
+	RewindStart // where on the current server is a rewind's cursor?
+	RewindEnd   // and where the sink's own?
+	Replayed    // set by the caller after a [Replay]
 )
 
 // Answers that Plan acts on.

@@ -195,7 +195,7 @@ func (p *planner) subscription(s *subscription) Step {
 	case s.IsNew():
 		return p.create([]*subscription{s})
 	case s.Rewind != nil:
-		return Rewind{s.ID.Client}
+		return p.rewind(s)
 	case p.facts.Positions[s.ID.Client] != nil:
 		return p.handleLoss(s, p.facts.Positions[s.ID.Client])
 	case !s.Attached || p.captureChanged(s):

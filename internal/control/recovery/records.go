@@ -156,12 +156,16 @@ func (p *planner) rebased(s *subscription, at event.GTIDSet, done progress) *met
 // the current server. The same transaction follows there, so its progress holds.
 func (p *planner) translated(s *subscription) *meta.Record {
 	r := p.withoutReplay(s)
-	at, known := p.facts.Translated[s.ID.Client]
-	if !known { // a rehearsal
-		at = *p.facts.End
-	}
-	r.Cursor.Position = at
+	r.Cursor.Position = p.translation(Question{Holds, s.ID.Client})
 	return r
+}
+
+// translation returns the position that a question has found.
+func (p *planner) translation(q Question) event.Position {
+	if at, known := p.facts.Translated[q]; known {
+		return at
+	}
+	return *p.facts.End // a rehearsal
 }
 
 func identifiable(s *subscription) bool { return s.State.Identifiable(s.Record.Cursor.Position) }

@@ -44,6 +44,9 @@ func rehearse(saved *state.Saved, settings *Settings, facts *Facts, client strin
 		case Ask:
 			facts.Answers[step.Question] = nil
 		case Write:
+			for _, c := range step.Rewinds {
+				saved.Find(c.ID.Client).Rewind = c.Record
+			}
 			if assume(step.Cursors...); step.Cause != nil {
 				outcome.Lost = step.Cause
 			}

@@ -16,9 +16,10 @@ type Stop struct{ Err error }
 // Ask gathers a fact.
 type Ask struct {
 	Question
-	GTIDs   event.GTIDSet  // for Holds
-	Cursors []event.Cursor // likewise; they were saved on another server
-	State   []byte         // the bridge's, for Settled and Grown
+	GTIDs    event.GTIDSet  // for Holds
+	Cursors  []event.Cursor // likewise; they were saved on another server
+	Position event.Position // for RewindStart and RewindEnd; empty means the start of the binlog
+	State    []byte         // the bridge's, for Settled and Grown
 }
 
 // Change replaces a cursor, or deletes it if Record is nil.
@@ -110,7 +111,11 @@ type Replay struct {
 }
 
 // Rewind continues a sink's rewind.
-type Rewind struct{ Client string }
+type Rewind struct {
+	Client      string
+	From, Until event.Position // of its second cursor, and of its own
+	Server      string         // on which both hold
+}
 
 // Restart stops the destination's reader so that Client can return. Pass it to the
 // next run as [Facts.Returning].

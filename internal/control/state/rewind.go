@@ -59,7 +59,7 @@ func (r *Rewind) Begin(ctx context.Context, start event.Position) error {
 		return err
 	}
 	second := &meta.Record{Cursor: event.Cursor{Position: start, Ordinal: own.Cursor.Last(), State: own.Cursor.State}, SavedAt: time.Now()}
-	if err := RestartCursor(&second.Cursor, 0); err != nil {
+	if err := RestartCursor(&second.Cursor, 0, time.Now()); err != nil {
 		return err
 	}
 	history, err := (&HistoryStore{Store: r.store, Name: r.id.Destination}).Load(ctx)
@@ -91,7 +91,7 @@ func (r *Rewind) End(ctx context.Context) error {
 	lead := max(0, second.Cursor.Last()-record.Cursor.Ordinal)
 	record.Cursor.State = second.Cursor.State
 	// I4: Changes acknowledged after the position must follow the repeated ones.
-	if err := RestartCursor(&record.Cursor, lead); err != nil {
+	if err := RestartCursor(&record.Cursor, lead, time.Now()); err != nil {
 		return err
 	}
 	if err := r.store.Save(ctx, r.id, record); err != nil {
@@ -102,13 +102,13 @@ func (r *Rewind) End(ctx context.Context) error {
 
 // RestartCursor makes a sink start a new epoch at the last transaction end of c,
 // with sequences raised by lead.
-func RestartCursor(c *event.Cursor, lead int64) error {
+func RestartCursor(c *event.Cursor, lead int64, now time.Time) error {
 	saved, err := bridge.ParseState(c.State)
 	if err != nil {
 		return errcode.SinkStateUnreadable.Wrap(err)
 	}
 	if saved == nil {
-		saved = bridge.NewState(time.Now())
+		saved = bridge.NewState(now)
 	}
 	saved.Moved()
 	saved.Offset += lead

@@ -37,13 +37,15 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 	case recovery.Positions:
 		saved, err := x.Load(ctx)
 		if err == nil {
-			x.probe(ctx, saved, facts)
+			x.probe(ctx, saved, facts, ask.Client)
 		}
 		return errors.Join(err, ctx.Err())
 	case recovery.Holds:
 		if answer = x.holds(ctx, ask, facts); answer != nil {
 			facts.End, facts.Earliest = nil, nil // it has waited for the missing transactions
 		}
+	case recovery.RewindStart, recovery.RewindEnd:
+		facts.Translated[ask.Question], answer = x.translate(ctx, ask.Position, facts.End.ServerUUID)
 	default:
 		if x.AskBroker != nil {
 			answer = x.AskBroker(ctx, ask)
@@ -68,22 +70,32 @@ func (x *Executor) holds(ctx context.Context, ask recovery.Ask, facts *recovery.
 		if !cursor.Position.GTIDs.IsEmpty() {
 			continue
 		}
-		if facts.Translated == nil {
-			facts.Translated = map[string]event.Position{}
-		}
-		if facts.Translated[ask.Client] = at; at.ServerUUID != facts.End.ServerUUID {
+		if facts.Translated[ask.Question] = at; at.ServerUUID != facts.End.ServerUUID {
 			facts.End, facts.Earliest = nil, nil
 		}
 	}
 	return nil
 }
 
-// probe asks once whether each cursor can resume. It reports false if the source does
-// not answer, and returns the checks that failed for another reason.
-func (x *Executor) probe(ctx context.Context, saved *state.Saved, facts *recovery.Facts) (reachable bool, unsure map[string]error) {
+// translate finds a position without GTIDs on a server, or for an empty one the start of its binlog.
+func (x *Executor) translate(ctx context.Context, from event.Position, server string) (at event.Position, err error) {
+	if state.IsEmpty(from) {
+		at, err = x.Source.Earliest(ctx)
+	} else {
+		at, err = x.Source.Translate(ctx, event.Cursor{Position: from})
+	}
+	if err == nil && at.ServerUUID != server {
+		err = event.ErrAnotherServer
+	}
+	return at, err
+}
+
+// probe asks once whether each cursor can resume, or only that of one client. It reports
+// false if the source does not answer, and returns the checks that failed for another reason.
+func (x *Executor) probe(ctx context.Context, saved *state.Saved, facts *recovery.Facts, only string) (reachable bool, unsure map[string]error) {
 	facts.Positions, unsure = map[string]error{}, map[string]error{}
 	for _, s := range saved.Subscriptions {
-		if _, running := facts.InUse[s.ID.Client]; running || s.Role == state.Removed || !s.HasPosition() {
+		if _, running := facts.InUse[s.ID.Client]; running || s.Role == state.Removed || !s.HasPosition() || only != "" && s.ID.Client != only {
 			continue
 		}
 		reachable, err := x.Source.CheckPosition(ctx, s.Record.Cursor.Position)
@@ -110,7 +122,7 @@ type Survey struct {
 
 // Survey reads the state and asks the source, without waiting for one that is down.
 func (x *Executor) Survey(ctx context.Context) (s Survey, err error) {
-	s.Facts = &recovery.Facts{End: new(event.Position), Earliest: new(event.Position)}
+	s.Facts = &recovery.Facts{End: new(event.Position), Earliest: new(event.Position), Positions: map[string]error{}}
 	if s.Saved, err = x.load(ctx, s.Facts); err != nil {
 		return s, err
 	}
@@ -119,7 +131,7 @@ func (x *Executor) Survey(ctx context.Context) (s Survey, err error) {
 	if s.Reachable, _ = x.Source.CheckPosition(ctx, event.Position{}); s.Reachable {
 		*s.Facts.End, _ = x.Source.End(ctx) // they stay empty after an error
 		*s.Facts.Earliest, _ = x.Source.Earliest(ctx)
-		s.Reachable, s.Unsure = x.probe(ctx, s.Saved, s.Facts)
+		s.Reachable, s.Unsure = x.probe(ctx, s.Saved, s.Facts, "")
 	}
 	if d := x.Selector.Divergence(); d != nil {
 		s.Facts.Rival, s.Diverged = &d.End, d.Err

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
@@ -58,7 +59,7 @@ func (x *Executor) Lock(ctx context.Context) (unlock func(), err error) {
 // load returns the saved state, and refreshes the facts that the caller knows.
 func (x *Executor) load(ctx context.Context, facts *recovery.Facts) (*state.Saved, error) {
 	if facts.Now = time.Now(); facts.Answers == nil {
-		facts.Answers = map[recovery.Question]error{}
+		facts.Answers, facts.Translated = map[recovery.Question]error{}, map[recovery.Question]event.Position{}
 	}
 	if x.Observe != nil {
 		x.Observe(ctx, facts)
