@@ -11,39 +11,29 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-// handleAddedTables requests a snapshot of the tables added to the sinks, or logs
-// how to. It must run after any replay with the old tables, which would skip the
-// rows, and before the sinks save their new settings, which hides the addition.
-func handleAddedTables(ctx context.Context, runners []*sinkRunner) error {
-	groups := map[string][]*sinkRunner{} // sinks with the same additions share a snapshot
+// handleAddedTables requests a snapshot of the tables added to the sinks, or logs how to.
+func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner) error {
+	var names []string
 	for _, r := range runners {
-		d := r.replayer.Destination
-		added, err := d.AddedTables(ctx, r.cfg, r.pipeline.source)
-		switch automatic := d.Config.Snapshot.AddedTables; {
-		case err != nil && automatic:
-			return err
-		case err != nil:
-			r.log.Warn("failed to list added tables", "error", err, "hint", "publish their existing rows with: binlogmq snapshot start --tables")
-		case len(added) > 0 && automatic:
-			key := strings.Join(added, "\x00")
-			groups[key] = append(groups[key], r)
-			continue
-		case len(added) > 0:
-			r.log.Warn(state.AddedTablesWarning, "hint", state.SnapshotCommand(d.Config.Name, r.cfg.Name, added))
-		}
-		r.tablesHandled = true
+		names = append(names, r.cfg.Name)
 	}
-	for key, group := range groups {
-		var clients []string
-		for _, r := range group {
-			clients = append(clients, r.client.Identity().Client)
-		}
-		if err := group[0].replayer.RequestAddedTables(ctx, strings.Split(key, "\x00"), clients); err != nil {
+	d := p.With(p.settings.Load().Destination)
+	log := p.Log.With("destination", d.Config.Name)
+	additions, err := p.executor.AddedTables(ctx, names...)
+	if err != nil && (d.Config.Snapshot.AddedTables || ctx.Err() != nil) {
+		return err
+	} else if err != nil {
+		log.Warn("failed to list added tables", "error", err, "hint", "publish their existing rows with: binlogmq snapshot start --tables")
+	}
+	for _, a := range additions {
+		if sinks := strings.Join(a.Sinks, ","); !a.Snapshot {
+			log.Warn(state.AddedTablesWarning, "sink", sinks, "hint", state.SnapshotCommand(d.Config.Name, sinks, a.Tables))
+		} else if err := d.RequestAddedTables(ctx, a.Tables, a.Sinks); err != nil {
 			return err
 		}
-		for _, r := range group {
-			r.tablesHandled = true
-		}
+	}
+	for _, r := range runners {
+		r.tablesHandled = true
 	}
 	return nil
 }
@@ -52,8 +42,8 @@ func handleAddedTables(ctx context.Context, runners []*sinkRunner) error {
 func (r *sinkRunner) awaitAddedTables(ctx context.Context) error {
 	backoff := retry.Backoff{Min: time.Second, Max: 15 * time.Second}
 	for !r.tablesHandled {
-		err := handleAddedTables(ctx, []*sinkRunner{r})
-		if _, permanent := errors.AsType[*connector.StopError](err); err == nil || permanent {
+		err := r.pipeline.handleAddedTables(ctx, r)
+		if _, permanent := errors.AsType[*connector.StopError](err); err == nil || permanent || ctx.Err() != nil {
 			return err
 		}
 		r.log.Warn("cannot snapshot added tables; retrying", "error", err)

@@ -48,7 +48,7 @@ func (p *pipeline) prepareSinks(runners []*sinkRunner) error {
 		}
 	}
 	p.warnAboutUnusedRules(runners)
-	_ = handleAddedTables(p.soft, subscribed) // each sink retries on its own
+	_ = p.handleAddedTables(p.soft, subscribed...) // each sink retries on its own
 	return nil
 }
 

@@ -109,8 +109,8 @@ func (c *checker) broker(ctx context.Context, out factory.Sink, topics []string)
 // sinkTables warns about patterns that match nothing, and about added tables.
 // The source check reports query errors.
 func (c *checker) sinkTables(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector) {
-	if added, _ := d.AddedTables(ctx, s, source); len(added) > 0 && !d.Config.Snapshot.AddedTables {
-		c.add(Finding{Severity: SeverityWarning, Message: state.AddedTablesWarning, Fix: state.SnapshotCommand(d.Config.Name, s.Name, added)})
+	if added, _ := c.executor(d, source, nil).AddedTables(ctx, s.Name); len(added) > 0 && !added[0].Snapshot {
+		c.add(Finding{Severity: SeverityWarning, Message: state.AddedTablesWarning, Fix: state.SnapshotCommand(d.Config.Name, s.Name, added[0].Tables)})
 	}
 	written := tablefilter.AsWritten(s.Tables)
 	if len(written)+len(s.KeyColumns) == 0 {

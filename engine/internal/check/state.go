@@ -65,13 +65,18 @@ func (c *checker) start(ctx context.Context, d *config.Destination, source *conn
 	}
 }
 
-// savedState rehearses a start with the planner that a run uses.
-func (c *checker) savedState(ctx context.Context, d *state.Destination, source factory.Source, publishers []*factory.Publisher) (empty bool) {
+// executor gives access to the planner that a run uses.
+func (c *checker) executor(d *state.Destination, source factory.Source, publishers []*factory.Publisher) *executor.Executor {
 	settings := executor.NewSettings(c.cfg, d.Config, publishers)
 	if c.stamp != nil {
 		settings.Shared(d.Store, c.stamp(c.cfg, d.Config))
 	}
-	x := &executor.Executor{Destination: d, Source: source, Settings: func() *recovery.Settings { return settings }}
+	return &executor.Executor{Destination: d, Source: source, Settings: func() *recovery.Settings { return settings }}
+}
+
+// savedState rehearses a start.
+func (c *checker) savedState(ctx context.Context, d *state.Destination, source factory.Source, publishers []*factory.Publisher) (empty bool) {
+	x := c.executor(d, source, publishers)
 	survey, err := x.Survey(ctx)
 	if c.failed(err) {
 		return false
@@ -80,7 +85,7 @@ func (c *checker) savedState(ctx context.Context, d *state.Destination, source f
 	lost := maps.Clone(survey.Facts.Positions)
 	for _, s := range survey.Saved.Subscriptions {
 		empty = empty && s.IsNew()
-		c.subscription(d, s, survey, settings)
+		c.subscription(d, s, survey, x.Settings())
 	}
 	for _, outcome := range x.Rehearse(survey) {
 		stop, stops := outcome.Step.(recovery.Stop)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -38,8 +39,9 @@ type Facts struct {
 
 	End, Earliest *event.Position // empty if the source could not be asked
 	Start         *event.Cursor
-	Positions     map[string]error   // why reading cannot resume, by client ID
-	Answers       map[Question]error // nil for "all is well"
+	Tables        *[]connector.TableName // that are captured
+	Positions     map[string]error       // why reading cannot resume, by client ID
+	Answers       map[Question]error     // nil for "all is well"
 	Counted       *Counted
 	Translated    map[Question]event.Position // on the current server, of cursors without GTIDs
 	Rival         *event.Position             // the end of the binlog of a server that has diverged
@@ -54,11 +56,12 @@ type Question struct {
 // Kind is the subject of a [Question].
 type Kind int
 
-// The kinds. The first four fill fields of [Facts], and the others Answers.
+// The kinds. The first five fill fields of [Facts], and the others Answers.
 const (
 	End Kind = iota
 	Earliest
 	Start
+	Tables
 	Positions
 	LostState   // has a sink run before, according to its broker?
 	Holds       // does the source have the history that was published?

@@ -3,6 +3,7 @@ package executor
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
@@ -33,6 +34,10 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 	case recovery.Start:
 		start, err := x.Source.Start(ctx)
 		facts.Start = &start
+		return err
+	case recovery.Tables:
+		tables, err := x.Source.Tables(ctx, math.MaxInt32)
+		facts.Tables = &tables
 		return err
 	case recovery.Positions:
 		saved, err := x.Load(ctx)
@@ -143,4 +148,17 @@ func (x *Executor) Survey(ctx context.Context) (s Survey, err error) {
 // Rehearse returns how a start would end. It changes nothing but s.
 func (x *Executor) Rehearse(s Survey) []recovery.Outcome {
 	return recovery.Rehearse(s.Saved, x.Settings(), s.Facts)
+}
+
+// AddedTables returns the tables that were added to these sinks. It changes nothing.
+func (x *Executor) AddedTables(ctx context.Context, sinks ...string) ([]recovery.Addition, error) {
+	saved, err := x.Load(ctx)
+	for facts := new(recovery.Facts); err == nil; {
+		additions, ask := recovery.AddedTables(saved, x.Settings(), facts, sinks)
+		if ask == nil {
+			return additions, nil
+		}
+		err = x.ask(ctx, *ask, facts)
+	}
+	return nil, err
 }
