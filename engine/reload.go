@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
@@ -237,14 +238,9 @@ func (e *Engine) pruneCursors(ctx context.Context, d *config.Destination, reques
 }
 
 func (p *pipeline) forgetSink(ctx context.Context, sub *state.Subscription) error {
-	unlock, err := p.executor.Lock(ctx)
+	err := p.executor.Edit(ctx, func(editor recovery.Editor, _ *state.Saved) (recovery.Write, error) { return editor.Forget(sub), nil })
 	if err != nil {
 		return err
 	}
-	defer unlock()
-	p.Drifts.Forget(sub.Name())
-	if err := errors.Join(p.Drifts.Save(ctx), state.ForgetSink(ctx, p.Store, p.Pauses, sub.Name())); err != nil {
-		return err
-	}
-	return p.engine.server.Unsubscribe(ctx, sub.ID)
+	return p.engine.server.Unsubscribe(ctx, sub.ID) // it may still retry a save
 }

@@ -20,52 +20,32 @@ func (e *Engine) Rewind(ctx context.Context, destination, sink string, request a
 	if findSink(s.settings.Load().Destination, sink) == nil {
 		return result, fmt.Errorf("destination %s, sink %q: %w", destination, sink, admin.ErrUnknown)
 	}
-	plan := func(ctx context.Context, x *executor.Executor) (apply func(context.Context) error, err error) {
-		result, apply, err = x.PlanRewind(ctx, sink, request)
-		return apply, err
+	stops := state.SinkID(destination, sink).Client
+	if now := s.observe(); request.Move && (now.phase == failed || now.phase == running && !now.reading()) {
+		stops = "" // the move may be what the reader needs
+	} else {
+		p, err := e.pipeline(destination)
+		if err != nil {
+			return result, err
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(p.soft, cancel)()
+		if err := p.changeSinks(func() error { return nil }); err != nil { // waits for a reload, and refuses during a start
+			return result, err
+		}
 	}
-	if now := s.observe(); request.Move && (now.phase == failed || now.phase == running && now.pipeline.sourceError() != nil) {
-		err = s.rewindStopped(ctx, request, plan)
-		return result, err
-	}
-	p, err := e.pipeline(destination)
+	x, err := s.inspector(ctx)
 	if err != nil {
 		return result, err
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(p.soft, cancel)()
-	err = p.changeSinks(func() error {
-		r := p.sink(sink)
-		if r == nil {
-			return fmt.Errorf("destination %s, sink %q: %w", destination, sink, admin.ErrUnknown)
-		}
-		apply, err := plan(ctx, p.executor)
-		if err != nil || request.DryRun {
-			return err
-		}
-		r.log.Warn("sink rewind requested", "from", result.From, "until", result.Until, "cancel", request.Cancel, "moved", result.Moved != "")
-		return p.editCursor(ctx, r.client.Identity(), apply)
-	})
-	return result, err
-}
-
-// rewindStopped moves a sink of a destination whose reader has failed.
-func (s *supervisor) rewindStopped(ctx context.Context, request admin.RewindRequest, plan func(context.Context, *executor.Executor) (func(context.Context) error, error)) error {
-	x, err := s.inspector(ctx)
-	if err == nil {
-		_, err = plan(ctx, x)
-	}
+	result, change, err := x.PlanRewind(ctx, sink, request)
 	if err != nil || request.DryRun {
-		return err
+		return result, err
 	}
-	return s.editStopped(ctx, func(x *executor.Executor) error {
-		apply, err := plan(ctx, x)
-		if err != nil {
-			return err
-		}
-		return apply(ctx)
-	})
+	s.log.Warn("sink rewind requested", "sink", sink, "from", result.From, "until", result.Until, "cancel", request.Cancel, "moved", result.Moved != "")
+	return result, s.whileStopped(ctx, stops, func(x *executor.Executor) error { return x.Edit(ctx, change) })
 }
 
 func (r *sinkRunner) rewind() *state.Rewind {
@@ -91,12 +71,7 @@ func (r *sinkRunner) finishRewind(ctx context.Context, step recovery.Rewind) err
 	if err := r.replayer.Rewind(r.job(ctx), step); err != nil {
 		return err
 	}
-	unlock, err := r.pipeline.executor.Lock(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	if err := r.rewind().End(ctx); err != nil {
+	if err := r.pipeline.executor.Edit(ctx, executor.Always(recovery.Write{EndRewind: new(r.client.Identity())})); err != nil {
 		return err
 	}
 	r.rewinding.Store(false)

@@ -165,7 +165,7 @@ var mutants = []mutant{
 		"return p.wanted(s) && PositionLost(p.loss(s))", "return p.wanted(s)", "./internal/control/recovery"},
 	{"I14", "readers continue after the failure of an earlier cursor", "server/isolate.go",
 		"|| !concernsOnePosition(cause) {", "|| cause != nil {", "-run Simulation|KnownSchedules ./engine"},
-	{"I14", "a paused sink does not stall a snapshot", "internal/control/recovery/plan.go",
+	{"I14", "a paused sink does not stall a snapshot", "internal/control/recovery/edits.go",
 		"if !slices.ContainsFunc(p.Snapshots, waits) {", "if true || !slices.ContainsFunc(p.Snapshots, waits) {", "-run Simulation|KnownSchedules ./engine"},
 	{"I7", "a sink replays before its ordinals change", "internal/control/recovery/replay.go",
 		"s.Recipe != nil && (unfinished || splits):", "s.Recipe != nil && splits:", "-run Simulation|KnownSchedules ./engine"},

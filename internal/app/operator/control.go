@@ -130,12 +130,12 @@ func (o *Operator) Rewind(ctx context.Context, d *config.Destination, sink strin
 		if err != nil {
 			return err
 		}
-		var apply func(context.Context) error
-		if plan, apply, err = x.PlanRewind(ctx, sink, request); err == nil {
+		var change executor.Change
+		if plan, change, err = x.PlanRewind(ctx, sink, request); err == nil {
 			err = o.confirmRewind(id, request, plan)
 		}
 		if err == nil {
-			err = apply(ctx)
+			err = x.Edit(ctx, change)
 		}
 		if err == nil {
 			err = state.SaveFailures(ctx, store, d.Name, nil)

@@ -17,7 +17,7 @@ func (o *Operator) ForgetCursor(ctx context.Context, d *config.Destination, name
 	if (meta.Identity{Destination: d.Name, Client: name}).Validate() != nil {
 		return errcode.CLIUsage.New("--of must name a sink or a client ID")
 	}
-	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, saved *state.Saved) error {
+	return o.editCursors(ctx, d, func(_ *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
 		s := saved.Find(state.SinkPrefix + name)
 		if s.Record == nil && s.Err == nil {
 			s = saved.Find(name)
@@ -25,9 +25,9 @@ func (o *Operator) ForgetCursor(ctx context.Context, d *config.Destination, name
 		if s.Record == nil && s.Err == nil {
 			if state.IsConfiguredSink(o.Config, state.SinkID(d.Name, name)) || state.IsConfiguredSink(o.Config, meta.Identity{Destination: d.Name, Client: name}) {
 				// Scripts for release 0.2 expect exit code 2 when a configured sink is refused.
-				return errcode.CLIUsage.Errorf("--of: sink %q has no cursor yet; fix: list the cursors with: binlogmq cursor show", name)
+				return nil, errcode.CLIUsage.Errorf("--of: sink %q has no cursor yet; fix: list the cursors with: binlogmq cursor show", name)
 			}
-			return errcode.CLINotFound.Errorf("destination %s has no cursor for %q; fix: list the cursors with: binlogmq cursor show", d.Name, name)
+			return nil, errcode.CLINotFound.Errorf("destination %s has no cursor for %q; fix: list the cursors with: binlogmq cursor show", d.Name, name)
 		}
 		position, effect := "unreadable", "deletes the cursor; this sink or client can no longer resume from it"
 		if s.Record != nil {
@@ -37,6 +37,6 @@ func (o *Operator) ForgetCursor(ctx context.Context, d *config.Destination, name
 			effect = "deletes the cursor; the sink starts like a new one, which may SKIP or REPEAT changes; other sinks are not affected"
 		}
 		o.printf("%s\n  old position  %s\n  effect        %s", s.ID, position, effect)
-		return o.confirmAndApply(ctx, x, editor.Forget(s), "Cursor deleted.")
+		return &proposal{editor.Forget(s), "Cursor deleted."}, nil
 	})
 }

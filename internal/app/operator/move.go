@@ -19,29 +19,29 @@ import (
 // SetCursors moves all cursors of a destination to a position, written as for the
 // start key.
 func (o *Operator) SetCursors(ctx context.Context, d *config.Destination, position string, reconcile Reconcile) error {
-	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, saved *state.Saved) error {
+	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
 		target := *d
 		target.Start = position
 		source, err := o.Drivers.NewReader(&target, factory.SourceState{Selector: x.Selector}, o.Log, 0)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		start, err := source.Start(ctx)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		w, err := editor.Move(saved.Subscriptions, start.Position, reconcile)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for _, s := range saved.Subscriptions {
 			if s.Rewind != nil {
-				return refuseRewinding(ctx, x.Store, s.ID)
+				return nil, state.RewindingError(s.ID)
 			}
 			o.describeMove(s.ID, &s.Cursor, start.Position)
 		}
 		if w.ForgetHistory, err = anyPositionLost(ctx, saved.Subscriptions, source.Keeps); err != nil {
-			return err
+			return nil, err
 		} else if w.ForgetHistory {
 			o.printf("An old position is no longer in the binlog, so the schema history will be rebuilt.")
 		}
@@ -49,7 +49,7 @@ func (o *Operator) SetCursors(ctx context.Context, d *config.Destination, positi
 			o.printf("Discarding the corrupt snapshot state. Request unfinished snapshots again.")
 		}
 		o.describeNewEpoch(reconcile)
-		return o.confirmAndApply(ctx, x, w, fmt.Sprintf("Cursors moved: %d. Start binlogmq to resume.", len(w.Cursors)))
+		return &proposal{w, fmt.Sprintf("Cursors moved: %d. Start binlogmq to resume.", len(w.Cursors))}, nil
 	})
 }
 

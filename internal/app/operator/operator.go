@@ -55,31 +55,31 @@ func (o *Operator) edit(ctx context.Context, destination string, change func(met
 	})
 }
 
-// editCursors is edit for a change that the planner works out.
-func (o *Operator) editCursors(ctx context.Context, d *config.Destination, change func(*executor.Executor, recovery.Editor, *state.Saved) error) error {
+// proposal is a change that has been described to the user.
+type proposal struct {
+	write recovery.Write
+	done  string // printed once it is saved
+}
+
+// editCursors is edit for a change that the planner works out. It asks for confirmation.
+func (o *Operator) editCursors(ctx context.Context, d *config.Destination, propose func(*executor.Executor, recovery.Editor, *state.Saved) (*proposal, error)) error {
 	return o.edit(ctx, d.Name, func(store meta.Backend, lease meta.Lease) error {
 		x, err := executor.Offline(ctx, o.Config, d, store, lease, o.Drivers, o.Log)
 		if err != nil {
 			return err
 		}
-		editor, saved, err := x.Edit(ctx)
-		if err != nil {
-			return err
+		var p *proposal
+		err = x.Edit(ctx, func(editor recovery.Editor, saved *state.Saved) (_ recovery.Write, err error) {
+			if p, err = propose(x, editor, saved); err != nil {
+				return recovery.Write{}, err
+			}
+			return p.write, o.Confirm()
+		})
+		if err == nil {
+			o.printf("%s", p.done)
 		}
-		return change(x, editor, saved)
+		return err
 	})
-}
-
-// confirmAndApply writes a change that has been described.
-func (o *Operator) confirmAndApply(ctx context.Context, x *executor.Executor, w recovery.Write, done string) error {
-	if err := o.Confirm(); err != nil {
-		return err
-	}
-	if err := x.Apply(ctx, w); err != nil {
-		return err
-	}
-	o.printf("%s", done)
-	return nil
 }
 
 func (o *Operator) withLease(ctx context.Context, destination string, change func(meta.Backend, meta.Lease) error) error {

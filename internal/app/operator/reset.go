@@ -17,19 +17,19 @@ type Reconcile = recovery.Reconcile
 
 // ResetSink makes a sink start a new epoch at its cursor.
 func (o *Operator) ResetSink(ctx context.Context, d *config.Destination, sink string, reconcile Reconcile) error {
-	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, saved *state.Saved) error {
+	return o.editCursors(ctx, d, func(_ *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
 		s := saved.Find(state.SinkID(d.Name, sink).Client)
 		switch {
 		case s.IsNew():
-			return errcode.CLINotFound.Errorf("%s has no cursor in %s; fix: create one with: binlogmq cursor set", s.ID, factory.StateLocation(o.Config))
+			return nil, errcode.CLINotFound.Errorf("%s has no cursor in %s; fix: create one with: binlogmq cursor set", s.ID, factory.StateLocation(o.Config))
 		case s.Record == nil, errcode.Of(s.Err) == errcode.SinkStateUnreadable:
-			return s.Err
+			return nil, s.Err
 		case s.Rewind != nil:
-			return refuseRewinding(ctx, x.Store, s.ID)
+			return nil, state.RewindingError(s.ID)
 		}
 		w, err := editor.Reset([]*state.Subscription{s}, reconcile)
 		if err != nil {
-			return fmt.Errorf("%s: %w", s.ID, err)
+			return nil, fmt.Errorf("%s: %w", s.ID, err)
 		}
 		effect := "nothing is skipped; REPEATS any messages published after this position"
 		if s.State != nil && s.State.Clean {
@@ -37,7 +37,7 @@ func (o *Operator) ResetSink(ctx context.Context, d *config.Destination, sink st
 		}
 		o.printf("%s\n  position  %s (unchanged)\n  effect    %s", s.ID, state.PositionText(s.Record.Cursor.Position), effect)
 		o.describeNewEpoch(reconcile)
-		return o.confirmAndApply(ctx, x, w, "Sink reset. Start binlogmq to resume.")
+		return &proposal{w, "Sink reset. Start binlogmq to resume."}, nil
 	})
 }
 

@@ -14,24 +14,24 @@ import (
 
 // SkipTransaction makes a destination skip a transaction that it cannot publish.
 func (o *Operator) SkipTransaction(ctx context.Context, d *config.Destination, t event.TxnID) error {
-	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, _ *state.Saved) error {
+	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, _ *state.Saved) (*proposal, error) {
 		before := editor.Before(t)
 		if len(before) == 0 {
-			return errcode.CLINotFound.Errorf("no cursor of destination %s is before transaction %s, so there is nothing to skip", d.Name, t)
+			return nil, errcode.CLINotFound.Errorf("no cursor of destination %s is before transaction %s, so there is nothing to skip", d.Name, t)
 		}
 		for _, s := range before {
 			// A replay without the transaction would not match messages after the cursor.
 			if s.Role != state.Removed && s.State != nil && !s.State.Clean && s.State.Fingerprint != bridge.MovedFingerprint {
-				return errcode.CLIUncleanShutdown.Errorf("%s did not shut down gracefully, so messages after its cursor may be published; "+
+				return nil, errcode.CLIUncleanShutdown.Errorf("%s did not shut down gracefully, so messages after its cursor may be published; "+
 					"fix: run binlogmq with the same configuration until it reports the error, then run: %s", s.ID, executor.Command(o.Config.Path(), d.Name, "", recovery.Skip))
 			}
 		}
 		extent, err := x.Measure(ctx, before, &t)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		o.printf("%s\n  position  %s (unchanged)\n  effect    SKIPS transaction %s (%d ordinals)", d.Name, state.PositionText(before[0].Record.Cursor.Position), t, extent.Ordinals)
 		o.printf("Its unpublished changes will never be published. Nothing is repeated.\nRepair the affected rows afterwards with: binlogmq verify --repair --delete-extra --strict")
-		return o.confirmAndApply(ctx, x, editor.Skip(t, extent), "Skip saved. Start binlogmq to resume.")
+		return &proposal{editor.Skip(t, extent), "Skip saved. Start binlogmq to resume."}, nil
 	})
 }

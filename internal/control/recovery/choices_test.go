@@ -104,11 +104,10 @@ func TestStopsAreFoundWithoutARun(t *testing.T) {
 func TestMoveKeepsSequencesRising(t *testing.T) {
 	f := newFixture(t, "")
 	f.save("sink-a", event.Cursor{Position: at(t, "B", ""), Ordinal: 10, Progress: 7, State: sinkState(t, false, "shop.*")})
-	x := f.executor()
-	editor, saved, err := x.Edit(t.Context())
-	must(t, err)
-	w, err := editor.Move(saved.Subscriptions, f.end, recovery.Reconcile{})
-	must(t, errors.Join(err, x.Apply(t.Context(), w), f.start(recovery.Facts{})))
+	must(t, f.executor().Edit(t.Context(), func(editor recovery.Editor, saved *state.Saved) (recovery.Write, error) {
+		return editor.Move(saved.Subscriptions, f.end, recovery.Reconcile{})
+	}))
+	must(t, f.start(recovery.Facts{}))
 	for _, s := range f.load().Subscriptions {
 		if c := s.Record.Cursor; !s.Attached || c.Ordinal < 17 || c.Progress != 0 || s.State.Fingerprint != bridge.MovedFingerprint || s.State.Offset < 1<<40 {
 			t.Errorf("%s: %+v, %+v", s.ID, c, s.State)
@@ -121,9 +120,9 @@ func TestSkipsAreKeptUntilAllHavePassed(t *testing.T) {
 	skip := func(sequence string) []meta.Skip {
 		gtid, err := event.ParseGTID(sidA + ":" + sequence)
 		must(t, err)
-		x := f.executor()
-		editor, _, err := x.Edit(t.Context())
-		must(t, errors.Join(err, x.Apply(t.Context(), editor.Skip(event.TxnID{GTID: gtid}, recovery.Extent{Ordinals: 2}))))
+		must(t, f.executor().Edit(t.Context(), func(editor recovery.Editor, _ *state.Saved) (recovery.Write, error) {
+			return editor.Skip(event.TxnID{GTID: gtid}, recovery.Extent{Ordinals: 2}), nil
+		}))
 		return f.load().Skips
 	}
 	skip("4")

@@ -3,6 +3,8 @@ package recovery
 import (
 	"slices"
 
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -184,4 +186,27 @@ func NewSkip(t event.TxnID, ordinals int64) meta.Skip {
 		return meta.Skip{At: t, Ordinals: ordinals}
 	}
 	return meta.Skip{GTID: t.GTID.String(), Ordinals: ordinals}
+}
+
+// Evict detaches the subscriptions that keep a snapshot from its other recipients.
+// Call it when the pending chunks are at their limit.
+// A subscription gets a snapshot of its own when it returns.
+func (e Editor) Evict() Write {
+	p := e.p
+	waits := func(r snapshot.Request) bool {
+		return slices.ContainsFunc(p.Subscriptions, func(s *subscription) bool {
+			return p.inUse(s) && (len(r.Clients) == 0 || slices.Contains(r.Clients, s.ID.Client))
+		})
+	}
+	if !slices.ContainsFunc(p.Snapshots, waits) {
+		return Write{}
+	}
+	w := p.detach(p.all(func(s *subscription) bool {
+		// Detached again, a sink would return to the row that it is meant to skip.
+		return s.Attached && !p.inUse(s) && s.Ordinal() < p.LastChunk && !(s.Role == state.Active && omitsChunk(s))
+	}))
+	if len(w.Cursors) > 0 {
+		w.Message = "snapshot continues without subscriptions that are not running"
+	}
+	return w
 }

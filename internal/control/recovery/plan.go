@@ -3,7 +3,6 @@ package recovery
 import (
 	"slices"
 
-	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/meta"
@@ -216,25 +215,4 @@ func isChunk(t event.TxnID) bool { return t.Chunk != "" }
 // omitsChunk reports whether an operator has chosen to skip a snapshot chunk that s has not passed.
 func omitsChunk(s *subscription) bool {
 	return s.Record != nil && slices.ContainsFunc(s.Record.Cursor.Omit, isChunk)
-}
-
-// Evict returns the step that detaches the subscriptions which keep a snapshot from
-// its other recipients, or nil. Call it when the pending chunks are at their limit.
-// A subscription gets a snapshot of its own when it returns.
-func Evict(saved *state.Saved, settings *Settings, facts *Facts) Step {
-	p := &planner{saved, settings, facts}
-	waits := func(r snapshot.Request) bool {
-		return slices.ContainsFunc(p.Subscriptions, func(s *subscription) bool {
-			return p.inUse(s) && (len(r.Clients) == 0 || slices.Contains(r.Clients, s.ID.Client))
-		})
-	}
-	if !slices.ContainsFunc(p.Snapshots, waits) {
-		return nil
-	}
-	w := p.detach(p.all(func(s *subscription) bool {
-		// Detached again, a sink would return to the row that it is meant to skip.
-		return s.Attached && !p.inUse(s) && s.Ordinal() < p.LastChunk && !(s.Role == state.Active && omitsChunk(s))
-	}))
-	w.Message = "snapshot continues without subscriptions that are not running"
-	return w.orNil()
 }

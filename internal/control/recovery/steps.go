@@ -28,6 +28,12 @@ type Change struct {
 	Record *meta.Record
 }
 
+// Located is a position for a subscription.
+type Located struct {
+	ID meta.Identity
+	At event.Position
+}
+
 // Write changes the saved state, in the order of its fields.
 type Write struct {
 	Message string // for the log; "" for routine work
@@ -42,6 +48,7 @@ type Write struct {
 	Snapshot        string   // the reason for a snapshot request, or ""
 	Recipients      []string // of that snapshot; none means all
 	Rewinds         []Change // second cursors
+	BeginRewind     *Located
 	EndRewind       *meta.Identity
 	Cursors         []Change
 	DropRewinds     []meta.Identity

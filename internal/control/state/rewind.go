@@ -46,7 +46,12 @@ func (r *Rewind) RequireInactive(ctx context.Context) error {
 	if active, err := r.Active(ctx); !active {
 		return err
 	}
-	return errcode.ControlRewindActive.Errorf("%w: %s is rewinding; fix: let it finish, or run: binlogmq sink rewind --cancel", admin.ErrConflict, r.id)
+	return RewindingError(r.id)
+}
+
+// RewindingError refuses to change a rewinding sink, whose state is with the rewind.
+func RewindingError(id meta.Identity) error {
+	return errcode.ControlRewindActive.Errorf("%w: %s is rewinding; fix: let it finish, or run: binlogmq sink rewind --cancel", admin.ErrConflict, id)
 }
 
 // Begin saves the second cursor, in a new epoch. The sink must be disconnected.

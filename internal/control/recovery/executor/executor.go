@@ -40,9 +40,9 @@ type Executor struct {
 	readers atomic.Int64
 }
 
-// Lock excludes all other writers of cursors that are not in use, and keeps the
+// lock excludes all other writers of cursors that are not in use, and keeps the
 // snapshot chunks until unlock is called.
-func (x *Executor) Lock(ctx context.Context) (unlock func(), err error) {
+func (x *Executor) lock(ctx context.Context) (unlock func(), err error) {
 	x.once.Do(func() { x.token = make(chan struct{}, 1) })
 	select {
 	case x.token <- struct{}{}:
@@ -121,7 +121,7 @@ func (t *Task) dropCount() {
 
 // next plans one step, and performs it if it is a write.
 func (x *Executor) next(ctx context.Context, t *Task) (step recovery.Step, done bool, err error) {
-	unlock, err := x.Lock(ctx)
+	unlock, err := x.lock(ctx)
 	if err != nil {
 		return nil, true, err
 	}
@@ -145,7 +145,7 @@ func (x *Executor) next(ctx context.Context, t *Task) (step recovery.Step, done 
 	case recovery.Stop:
 		return step, true, step.Err
 	case recovery.Write:
-		if err = x.Apply(ctx, step); err == nil && (step.Cause != nil || step.Server != "") {
+		if err = x.apply(ctx, step); err == nil && (step.Cause != nil || step.Server != "") {
 			t.dropCount()
 			if t.Facts.Relocated(step); step.Cause != nil && x.Relocated != nil {
 				x.Relocated()
@@ -172,22 +172,4 @@ func (x *Executor) next(ctx context.Context, t *Task) (step recovery.Step, done 
 		err = t.Then(step)
 	}
 	return step, true, err
-}
-
-// Evict detaches the subscriptions that keep a snapshot from its other recipients.
-func (x *Executor) Evict(ctx context.Context) error {
-	unlock, err := x.Lock(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	var facts recovery.Facts
-	saved, err := x.load(ctx, &facts)
-	if err != nil {
-		return err
-	}
-	if w, ok := recovery.Evict(saved, x.Settings(), &facts).(recovery.Write); ok {
-		return x.Apply(ctx, w)
-	}
-	return nil
 }

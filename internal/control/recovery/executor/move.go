@@ -12,7 +12,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/meta"
 )
 
 // Locate resolves a position, written as for the start key.
@@ -36,10 +35,10 @@ func (x *Executor) Locate(ctx context.Context, at string) (position event.Positi
 }
 
 // PlanRewind validates a request for one sink, and changes nothing. The caller stops
-// the sink before it calls apply.
-func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.RewindRequest) (result admin.RewindResult, apply func(context.Context) error, err error) {
+// the sink before it passes the change to [Executor.Edit].
+func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.RewindRequest) (result admin.RewindResult, _ Change, err error) {
 	id := state.SinkID(x.Config.Name, sink)
-	invalid := func(err error) (admin.RewindResult, func(context.Context) error, error) {
+	invalid := func(err error) (admin.RewindResult, Change, error) {
 		if !errors.Is(err, admin.ErrOrder) {
 			err = fmt.Errorf("%w: %w", admin.ErrOrder, err)
 		}
@@ -50,7 +49,7 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 	if err != nil {
 		return result, nil, err
 	}
-	s, rewind := saved.Find(id.Client), state.NewRewind(x.Store, id)
+	s := saved.Find(id.Client)
 	var cursor event.Position
 	if running, ok := facts.InUse[id.Client]; ok {
 		cursor = running.Position
@@ -65,9 +64,9 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 		return invalid(errors.New("no rewind is active"))
 	case request.Cancel:
 		result.From = state.PositionText(s.Rewind.Cursor.Position)
-		return result, x.locked(rewind.End), nil
+		return result, Always(recovery.Write{EndRewind: &id}), nil
 	case s.Rewind != nil:
-		return result, nil, rewind.RequireInactive(ctx)
+		return result, nil, state.RewindingError(id)
 	case s.Err != nil && !request.Move:
 		return result, nil, s.Err
 	case !s.HasPosition() && !request.Move:
@@ -82,42 +81,14 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 	result.From = state.PositionText(start)
 	switch backward := s.Err == nil && !start.Reached(&cursor) && cursor.Reached(&start); {
 	case backward:
-		return result, x.locked(func(ctx context.Context) error { return rewind.Begin(ctx, start) }), nil
+		return result, Always(recovery.Write{BeginRewind: &recovery.Located{ID: id, At: start}}), nil
 	case !request.Move:
 		return invalid(fmt.Errorf("%s is not before the cursor, %s; fix: choose an earlier position, or move forward with: binlogmq cursor set --sink %s", result.From, result.Until, sink))
 	}
 	result.Moved = MoveEffect(cursor, start)
-	return result, x.locked(func(ctx context.Context) error { return x.moveOne(ctx, id, start) }), nil
-}
-
-func (x *Executor) locked(write func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		unlock, err := x.Lock(ctx)
-		if err != nil {
-			return err
-		}
-		defer unlock()
-		return write(ctx)
-	}
-}
-
-func (x *Executor) moveOne(ctx context.Context, id meta.Identity, to event.Position) error {
-	editor, saved, err := x.Edit(ctx)
-	if err != nil {
-		return err
-	}
-	w, err := editor.Move([]*state.Subscription{saved.Find(id.Client)}, to, recovery.Reconcile{})
-	if err != nil {
-		return err
-	}
-	return x.Apply(ctx, w)
-}
-
-// Edit loads the state for an operator's change.
-func (x *Executor) Edit(ctx context.Context) (recovery.Editor, *state.Saved, error) {
-	facts := new(recovery.Facts)
-	saved, err := x.load(ctx, facts)
-	return recovery.Edit(saved, x.Settings(), facts), saved, err
+	return result, func(editor recovery.Editor, saved *state.Saved) (recovery.Write, error) {
+		return editor.Move([]*state.Subscription{saved.Find(id.Client)}, start, recovery.Reconcile{})
+	}, nil
 }
 
 // MoveEffect says what moving a cursor skips or repeats.

@@ -115,35 +115,31 @@ func (x *Executor) Resolve(ctx context.Context, f state.Failure, request admin.R
 	if survey.Reachable {
 		*survey.Facts.End = x.Source.Fingerprint(ctx, *survey.Facts.End)
 	}
-	unlock, err := x.Lock(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	saved, err := x.load(ctx, survey.Facts)
-	if err != nil {
-		return err
-	}
-	editor := recovery.Edit(saved, x.Settings(), survey.Facts)
+	return x.edit(ctx, survey.Facts, func(editor recovery.Editor, _ *state.Saved) (recovery.Write, error) {
+		return x.planChoice(ctx, editor, survey, f, request)
+	})
+}
+
+func (x *Executor) planChoice(ctx context.Context, editor recovery.Editor, survey Survey, f state.Failure, request admin.RecoverRequest) (none recovery.Write, _ error) {
 	choice := (&Stop{Choices: editor.Choices(f, request.Sink)}).Choice(request.Choice)
 	switch {
 	case choice == nil:
-		return errcode.ControlChoiceInvalid.Errorf("%w: %q no longer applies; fix: review the choices again with: binlogmq recover", admin.ErrConflict, request.Choice)
+		return none, errcode.ControlChoiceInvalid.Errorf("%w: %q no longer applies; fix: review the choices again with: binlogmq recover", admin.ErrConflict, request.Choice)
 	case (choice.Moves || choice.Skips) && (state.IsEmpty(*survey.Facts.End) || state.IsEmpty(*survey.Facts.Earliest)):
-		return errcode.SourceUnreachable.Errorf("%q needs the source of destination %s, which does not answer; fix: run binlogmq check", request.Choice, x.Config.Name)
+		return none, errcode.SourceUnreachable.Errorf("%q needs the source of destination %s, which does not answer; fix: run binlogmq check", request.Choice, x.Config.Name)
 	case choice.Skips:
 		before := editor.Before(f.Transaction)
 		if len(before) == 0 {
-			return nil // all have passed it
+			return none, nil // all have passed it
 		}
 		extent, err := x.measureFailed(ctx, before, &f.Transaction)
 		if err != nil {
-			return err
+			return none, err
 		}
 		choice.Write = editor.Skip(f.Transaction, extent)
 	}
 	x.Log.Warn("applying a recovery choice", "destination", x.Config.Name, "client", f.Client, "code", f.Code, "choice", choice.Name)
-	return x.Apply(ctx, choice.Write)
+	return choice.Write, nil
 }
 
 // Report converts stops for display. config is the path that commands must pass, or "".

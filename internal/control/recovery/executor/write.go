@@ -10,8 +10,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 )
 
-// Apply performs a write. The caller holds the lock, or is alone.
-func (x *Executor) Apply(ctx context.Context, w recovery.Write) error {
+// apply performs a write. The caller holds the lock.
+func (x *Executor) apply(ctx context.Context, w recovery.Write) error {
 	if w.Message != "" {
 		args := []any{"destination", x.Config.Name, "subscriptions", clientsOf(w.Cursors)}
 		if w.Cause != nil {
@@ -34,6 +34,7 @@ func (x *Executor) Apply(ctx context.Context, w recovery.Write) error {
 	for _, c := range w.Rewinds {
 		do(true, func() error { return state.NewRewind(x.Store, c.ID).Save(ctx, c.ID, c.Record) })
 	}
+	do(w.BeginRewind != nil, func() error { return state.NewRewind(x.Store, w.BeginRewind.ID).Begin(ctx, w.BeginRewind.At) })
 	do(w.EndRewind != nil, func() error { return state.NewRewind(x.Store, *w.EndRewind).End(ctx) })
 	for _, c := range w.Cursors {
 		name, isSink := strings.CutPrefix(c.ID.Client, state.SinkPrefix)
