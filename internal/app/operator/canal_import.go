@@ -9,12 +9,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	canalfilter "github.com/binlogmq/binlogmq/internal/lib/canal/filter"
 	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
@@ -53,80 +54,69 @@ func (o *Operator) ImportCanal(ctx context.Context, d *config.Destination, from 
 	if err != nil {
 		return errcode.CLIImportInvalid.Wrap(err)
 	}
-	return o.edit(ctx, d.Name, func(store meta.Backend, _ meta.Lease) error {
-		return o.importClients(ctx, store, d, clients, from.Sink)
+	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
+		if err := requireSettled(ctx, x, saved); err != nil {
+			return nil, err
+		}
+		source, err := factory.NewReader(d, factory.SourceState{History: x.History, Skips: saved.Skips}, o.Log, commandReader)
+		if err != nil {
+			return nil, err
+		}
+		added, err := o.locateClients(ctx, source, saved, clients, from.Sink)
+		if err != nil {
+			return nil, err
+		}
+		plan, err := editor.ImportPositions(added)
+		if err != nil {
+			return nil, errcode.CLIImportConflict.Wrap(err)
+		}
+		for _, ignored := range plan.Ignored {
+			o.printf("Ignoring the cursor of %s.", ignored)
+		}
+		w, err := x.CountImport(ctx, source, plan)
+		if err != nil {
+			return nil, errcode.CLIImportConflict.Wrap(err)
+		}
+		o.printf("Canal must no longer serve these clients.")
+		return &proposal{w, fmt.Sprintf("Cursors imported: %d.", len(added))}, nil
 	})
 }
 
-func (o *Operator) importClients(ctx context.Context, store state.Store, d *config.Destination, clients []canalzk.ClientData, sink string) error {
-	saved, err := state.ListCursors(ctx, store, d.Name)
-	if err = errors.Join(err, saved.Err()); err != nil {
-		return err
-	}
-	skips := saved.Skips()
-	source, err := factory.NewReader(d, factory.SourceState{History: state.NewHistory(store, d.Name), Skips: skips}, o.Log, commandReader)
-	if err != nil {
-		return err
-	}
-	snapshots := state.NewSnapshotLog(store, d.Name)
-	if _, err := snapshots.Floor(ctx); err != nil {
-		return err
-	}
-	if n, _ := snapshots.Pending(); n > 0 {
-		return errcode.CLISnapshotActive.Errorf("destination %s has %d pending snapshot chunks; fix: run binlogmq until snapshot status shows none, stop it, and rerun the command", d.Name, n)
-	}
-	added, err := o.locateClients(ctx, source, d, saved, clients, sink)
-	if err != nil {
-		return err
-	}
-	all := slices.Clone(added)
-	numbering := meta.Numbering{ID: saved.Numbering(), Capture: state.Capture(d.Tables, d.Versioned), Detached: len(saved) > 0}
-	for _, c := range saved {
-		if c.Attached {
-			all = append(all, &cursorPosition{id: c.ID, at: c.Record.Cursor.Position, known: true, ordinal: c.Ordinal()})
-			numbering = c.Record.Numbering
+// requireSettled fails unless the binlog alone gives the ordinals between the saved cursors.
+func requireSettled(ctx context.Context, x *executor.Executor, saved *state.Saved) error {
+	for _, s := range saved.Subscriptions {
+		if s.Record == nil && s.Err != nil {
+			return s.Err
 		}
 	}
-	if err := numberPositions(ctx, source, withoutAbandoned(d, all, added[0].at.ServerUUID, o.Out)); err != nil {
-		return errcode.CLIImportConflict.Wrap(err)
-	}
-	for _, p := range added {
-		if snapshots.Lacks(p.ordinal) {
-			return errcode.CLIImportConflict.Errorf("%s would resume before snapshot rows that are no longer saved; fix: first move all cursors there: binlogmq cursor set --at %s:%d", p.id, p.at.File, p.at.Offset)
-		}
-	}
-	o.printf("Canal must no longer serve these clients.")
-	if err := o.Confirm(); err != nil {
+	if _, err := x.Snapshots.Floor(ctx); err != nil {
 		return err
 	}
-	for _, p := range added {
-		r := &meta.Record{Cursor: event.Cursor{Position: p.at, Ordinal: p.ordinal}, Filter: p.filter, SavedAt: time.Now(), Skips: skips, Numbering: numbering}
-		if err := store.Save(ctx, p.id, r); err != nil {
-			return err
-		}
+	if n, _ := x.Snapshots.Pending(); n > 0 {
+		return errcode.CLISnapshotActive.Errorf("destination %s has %d pending snapshot chunks; fix: run binlogmq until snapshot status shows none, stop it, and rerun the command", saved.Name, n)
 	}
-	o.printf("Cursors imported: %d.", len(added))
 	return nil
 }
 
 // locateClients finds the binlog position of each client that has no cursor yet.
-func (o *Operator) locateClients(ctx context.Context, source *connector.Connector, d *config.Destination, saved state.Cursors, clients []canalzk.ClientData, sink string) (added []*cursorPosition, err error) {
+func (o *Operator) locateClients(ctx context.Context, source *connector.Connector, saved *state.Saved, clients []canalzk.ClientData, sink string) (added []recovery.ImportedPosition, err error) {
 	for _, c := range clients {
-		p := &cursorPosition{id: meta.Identity{Destination: d.Name, Client: strconv.Itoa(int(c.ID))}, filter: c.Filter}
+		p := recovery.ImportedPosition{Filter: c.Filter}
+		p.ID = meta.Identity{Destination: saved.Name, Client: strconv.Itoa(int(c.ID))}
 		if sink != "" {
-			p.id, p.filter = state.SinkID(d.Name, sink), ""
+			p.ID, p.Filter = state.SinkID(saved.Name, sink), ""
 		}
-		if c := saved.Find(p.id); c != nil && !c.Forgotten() {
-			o.printf("%s already has a cursor, which is kept.", p.id)
+		if s := saved.Find(p.ID.Client); s.Record != nil && !s.Forgotten() {
+			o.printf("%s already has a cursor, which is kept.", p.ID)
 			continue
 		}
-		if p.at, err = locate(ctx, source, &c.Cursor); err != nil {
+		if p.At, err = locate(ctx, source, &c.Cursor); err != nil {
 			return nil, errcode.CLIImportInvalid.Wrap(fmt.Errorf("client %d: %w; to omit this client, list the others with --clients", c.ID, err))
 		}
-		o.printf("%s\n  Canal position  %s:%d\n  new position    %s", p.id, c.Cursor.File, c.Cursor.Offset, state.PositionText(p.at))
-		if _, err := canalfilter.New(p.filter); err != nil {
+		o.printf("%s\n  Canal position  %s:%d\n  new position    %s", p.ID, c.Cursor.File, c.Cursor.Offset, state.PositionText(p.At))
+		if _, err := canalfilter.New(p.Filter); err != nil {
 			o.printf("  The client must subscribe with another filter: %v", err)
-			p.filter = ""
+			p.Filter = ""
 		}
 		added = append(added, p)
 	}

@@ -7,14 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/userfile"
@@ -42,97 +43,35 @@ func (o *Operator) ImportCursors(ctx context.Context, destination, path string) 
 		return errcode.CLINotFound.Errorf("%s has no cursor of destination %q", path, destination)
 	}
 	for _, name := range names {
-		if err := o.edit(ctx, name, func(store meta.Backend, _ meta.Lease) error { return o.importDestination(ctx, store, name, all) }); err != nil {
+		if err := o.importDestination(ctx, name, all); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (o *Operator) importDestination(ctx context.Context, store state.Store, name string, all *imported) error {
-	old, err := state.ListCursors(ctx, store, name)
-	if err != nil {
-		return err
+// importDestination does not require that the destination is configured.
+func (o *Operator) importDestination(ctx context.Context, name string, all *imported) error {
+	export := all.of(name)
+	var done string
+	if len(export.Paused) > 0 {
+		done += "Still paused: " + strings.Join(export.Paused, ", ") + ".\n"
 	}
-	ids := slices.DeleteFunc(slices.Clone(all.ids), func(id meta.Identity) bool { return id.Destination != name })
-	if err := refuseRewinding(ctx, store, ids...); err != nil {
-		return err
+	if all.skipsRows[name] {
+		done += "Rows skipped by on_table_error stay skipped; binlogmq schema show lists the tables.\n"
 	}
-	oldest := int64(math.MaxInt64)
-	for _, id := range ids {
-		r := all.records[id]
-		if o.describeMove(id, old.Find(id), r.Cursor.Position); !r.Numbering.Detached {
-			oldest = min(oldest, r.Cursor.Ordinal)
-		}
-	}
-	o.printf("Only exactly-once sinks can deduplicate repeated changes.\nThe process that used these cursors must stay stopped.")
-	if err := o.Confirm(); err != nil {
-		return err
-	}
-	// First, so that no node runs the imported cursors with settings that they have left behind.
-	if g, ok := all.generations[name]; ok {
-		if err := g.Save(ctx, store, name); err != nil {
-			return err
-		}
-	}
-	if err := detachOthers(ctx, store, old, all); err != nil {
-		return err
-	}
-	if err := state.NewSnapshotLog(store, name).Import(ctx, all.snapshots[name], oldest); err != nil {
-		return err
-	}
-	if sinks := all.paused[name]; len(sinks) > 0 {
-		pauses, err := state.LoadPauses(ctx, store, name)
-		if err == nil {
-			err = pauses.Set(ctx, true, sinks...)
-		}
+	done += fmt.Sprintf("Cursors imported: %d.", len(export.Cursors))
+	return o.editCursors(ctx, &config.Destination{Name: name}, func(_ *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
+		w, err := editor.Import(export)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		o.printf("Still paused: %s.", strings.Join(sinks, ", "))
-	}
-	if data := all.histories[name]; data != nil {
-		history := state.NewHistory(store, name)
-		if err := history.Load(ctx); err != nil {
-			return err
+		for _, c := range export.Cursors {
+			o.describeMove(c.ID, &saved.Find(c.ID.Client).Cursor, c.Record.Cursor.Position)
 		}
-		if _, err := history.Adopt(data); err != nil {
-			return fmt.Errorf("schema history of destination %s: %w", name, err)
-		}
-		if err := history.Save(ctx, event.Position{}); err != nil {
-			return err
-		}
-		if skipped, _ := history.PassesOver(ddl.Name{}); skipped {
-			o.printf("Rows skipped by on_table_error stay skipped; binlogmq schema show lists the tables.")
-		}
-	}
-	if data := all.drift[name]; data != nil {
-		if err := store.SaveDocument(ctx, name, state.DriftDocument, data); err != nil {
-			return err
-		}
-	}
-	for _, id := range ids {
-		if err := store.Save(ctx, id, all.records[id]); err != nil {
-			return err
-		}
-	}
-	o.printf("Cursors imported: %d.", len(ids))
-	return nil
-}
-
-// detachOthers takes the cursors that an import does not replace out of their
-// numbering, which the imported ones need not share.
-func detachOthers(ctx context.Context, store state.Store, old state.Cursors, all *imported) error {
-	for _, c := range old {
-		if c.Record == nil || all.records[c.ID] != nil {
-			continue
-		}
-		c.Record.Numbering.ID, c.Record.Numbering.Detached = 0, true
-		if err := store.Save(ctx, c.ID, c.Record); err != nil {
-			return err
-		}
-	}
-	return nil
+		o.printf("Only exactly-once sinks can deduplicate repeated changes.\nThe process that used these cursors must stay stopped.")
+		return &proposal{w, done}, nil
+	})
 }
 
 // imported is a validated export.
@@ -143,7 +82,22 @@ type imported struct {
 	paused      map[string][]string            // by destination
 	generations map[string]state.Generation    // by destination
 	histories   map[string][]byte              // by destination
+	skipsRows   map[string]bool                // by destination: on_table_error has skipped rows
 	drift       map[string]json.RawMessage     // by destination
+}
+
+// of returns the part that belongs to one destination.
+func (m *imported) of(name string) recovery.Export {
+	export := recovery.Export{Snapshots: m.snapshots[name], Paused: m.paused[name], History: m.histories[name], Drift: m.drift[name]}
+	if g, ok := m.generations[name]; ok {
+		export.Generation = &g
+	}
+	for _, id := range m.ids {
+		if id.Destination == name {
+			export.Cursors = append(export.Cursors, recovery.Change{ID: id, Record: m.records[id]})
+		}
+	}
+	return export
 }
 
 func readExport(data []byte) (*imported, error) {
@@ -159,7 +113,7 @@ func readExport(data []byte) (*imported, error) {
 	if all.Version < 1 || all.Version > exportVersion {
 		return nil, fmt.Errorf("format version %d is not supported, expected up to %d", all.Version, exportVersion)
 	}
-	m := &imported{generations: all.Generations, paused: all.Paused, drift: all.Drift, records: map[meta.Identity]*meta.Record{}, snapshots: map[string][]snapshot.Document{}, histories: map[string][]byte{}}
+	m := &imported{generations: all.Generations, paused: all.Paused, drift: all.Drift, records: map[meta.Identity]*meta.Record{}, snapshots: map[string][]snapshot.Document{}, histories: map[string][]byte{}, skipsRows: map[string]bool{}}
 	for i, raw := range all.Records {
 		id, r, err := meta.DecodeRecord(raw)
 		if err != nil {
@@ -182,10 +136,12 @@ func readExport(data []byte) (*imported, error) {
 		if m.histories[h.Destination] != nil {
 			return nil, fmt.Errorf("the schema history of destination %s appears twice", h.Destination)
 		}
-		if _, err := schema.NewHistory(nil).Adopt(h.History); err != nil {
+		history := schema.NewHistory(nil)
+		if _, err := history.Adopt(h.History); err != nil {
 			return nil, fmt.Errorf("the schema history of destination %s: %w", h.Destination, err)
 		}
 		m.histories[h.Destination] = h.History
+		m.skipsRows[h.Destination], _ = history.PassesOver(ddl.Name{})
 	}
 	return m, nil
 }

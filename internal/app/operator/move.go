@@ -65,10 +65,10 @@ func anyPositionLost(ctx context.Context, subs []*state.Subscription, inBinlog f
 	return false, nil
 }
 
-// describeMove prints both positions and the effect. old may be nil.
+// describeMove prints both positions and the effect.
 func (o *Operator) describeMove(id meta.Identity, old *state.Cursor, to event.Position) {
 	var from event.Position
-	if old != nil && old.HasPosition() {
+	if old.HasPosition() {
 		from = old.Record.Cursor.Position
 	}
 	o.printf("%s\n  old position  %s\n  new position  %s\n  effect        %s",

@@ -42,6 +42,7 @@ type Write struct {
 
 	Drift Drift
 
+	Import          *Import
 	DiscardCorrupt  bool // the pauses and the generation
 	ForgetHistory   bool
 	InitialSnapshot bool     // for the sinks that have no position yet, with start: snapshot

@@ -28,13 +28,13 @@ const (
 
 // Reasons to end a scan.
 var (
-	ErrFound      = errors.New("found")
-	ErrEndReached = errors.New("end of the binlog range reached")
+	errFound      = errors.New("found")
+	errEndReached = errors.New("end of the binlog range reached")
 )
 
-// ReadUpTo passes events to put until put or reading fails. It returns
-// ErrEndReached once all events before end are delivered.
-func ReadUpTo(ctx context.Context, src factory.Source, from event.Cursor, end event.Position, put func([]*event.Event) error) error {
+// readUpTo passes events to put until put or reading fails. It returns
+// errEndReached once all events before end are delivered.
+func readUpTo(ctx context.Context, src factory.Source, from event.Cursor, end event.Position, put func([]*event.Event) error) error {
 	read, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var watch sync.WaitGroup
@@ -48,21 +48,21 @@ func ReadUpTo(ctx context.Context, src factory.Source, from event.Cursor, end ev
 				ended++
 			}
 		}
-		stop(ErrEndReached)
+		stop(errEndReached)
 	})
 	var putErr error
 	err := src.Read(read, from, func(_ context.Context, events []*event.Event) error {
 		putErr = put(events)
 		return putErr
 	})
-	ended := errors.Is(context.Cause(read), ErrEndReached)
+	ended := errors.Is(context.Cause(read), errEndReached)
 	stop(nil)
 	watch.Wait()
 	switch {
 	case putErr != nil:
 		return putErr
 	case ended:
-		return ErrEndReached
+		return errEndReached
 	}
 	return err
 }
@@ -115,19 +115,19 @@ func (x *Executor) count(ctx context.Context, step recovery.Count) *recovery.Cou
 	if !to.GTIDs.IsEmpty() && !at.Position.GTIDs.IsEmpty() {
 		end = event.Position{} // the transactions themselves show the end
 	}
-	err = ReadUpTo(ctx, source, step.From, end, func(events []*event.Event) error {
+	err = readUpTo(ctx, source, step.From, end, func(events []*event.Event) error {
 		for _, e := range events {
 			switch {
 			case e.Kind == event.Begin && at.Position.ServerUUID != "" && e.Txn.ServerUUID != at.Position.ServerUUID:
 				return event.ErrAnotherServer
 			case e.Kind == event.Begin && e.Txn.Snapshot == nil:
 				if start := (event.Position{File: e.Txn.File, Offset: e.Txn.Start, ServerUUID: e.Txn.ServerUUID}); start.Reached(&end) {
-					return ErrEndReached // it is in a file header
+					return errEndReached // it is in a file header
 				}
 			case e.Kind == event.End:
 				advance(&at, e)
 				if reached, exactly := recovery.Reached(at.Position, to); exactly {
-					return ErrFound
+					return errFound
 				} else if reached {
 					return fmt.Errorf("%w: no transaction ends at %s", recovery.ErrNoMeeting, state.PositionText(to))
 				}
@@ -135,7 +135,7 @@ func (x *Executor) count(ctx context.Context, step recovery.Count) *recovery.Cou
 		}
 		return nil
 	})
-	if errors.Is(err, ErrFound) || errors.Is(err, ErrEndReached) {
+	if errors.Is(err, errFound) || errors.Is(err, errEndReached) {
 		err = nil
 	}
 	return &recovery.Counted{Count: step, Changes: at.Ordinal - step.From.Ordinal, Reached: at.Position, Err: err}
@@ -217,7 +217,7 @@ func (x *Executor) find(ctx context.Context, k factory.SourceState, from event.P
 	}
 	at := event.Cursor{Position: from}
 	at.Position.GTIDs = from.GTIDs.Clone()
-	s.err = ReadUpTo(ctx, source, event.Cursor{Position: from}, end, func(events []*event.Event) error {
+	s.err = readUpTo(ctx, source, event.Cursor{Position: from}, end, func(events []*event.Event) error {
 		for _, e := range events {
 			switch {
 			case e.Kind == event.Rows:
@@ -226,17 +226,17 @@ func (x *Executor) find(ctx context.Context, k factory.SourceState, from event.P
 				s.read = e.Ordinal - at.Ordinal
 			case e.Kind == event.End && e.Txn.ID().Same(*t):
 				s.Ordinals = e.Ordinal - at.Ordinal
-				return ErrFound
+				return errFound
 			case e.Kind == event.End:
 				if advance(&at, e); recovery.Passed(at.Position, *t) {
-					return ErrEndReached
+					return errEndReached
 				}
 				s.read = 0
 			}
 		}
 		return nil
 	})
-	if s.Start = at.Position; errors.Is(s.err, ErrEndReached) {
+	if s.Start = at.Position; errors.Is(s.err, errEndReached) {
 		return s, errcode.CLINotFound.Errorf("transaction %s is not in the binlog after the oldest cursor of destination %s; fix: check the GTID or position", t, x.Config.Name)
 	}
 	return s, ctx.Err() // a read error is expected: it is the reason for the skip

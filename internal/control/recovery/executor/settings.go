@@ -47,6 +47,9 @@ func Offline(ctx context.Context, cfg *config.Config, d *config.Destination, sto
 func For(cfg *config.Config, saved *state.Destination, drivers *factory.Drivers) (*Executor, error) {
 	x, settings := &Executor{Destination: saved, Drivers: drivers}, NewSettings(cfg, saved.Config, nil)
 	x.Settings = func() *recovery.Settings { return settings }
+	if len(saved.Config.Source.Address) == 0 { // an import needs no source
+		return x, nil
+	}
 	var err error
 	x.Source, err = x.newScanner(factory.SourceState{Selector: saved.Selector})
 	return x, err

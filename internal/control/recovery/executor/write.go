@@ -27,6 +27,7 @@ func (x *Executor) apply(ctx context.Context, w recovery.Write) error {
 		}
 	}
 	do(len(w.Drift.Clients) > 0, func() error { return x.recordDrift(ctx, w.Drift) })
+	do(w.Import != nil, func() error { return x.importState(ctx, w.Import) })
 	do(w.DiscardCorrupt, func() error { return x.DiscardCorrupt(ctx) })
 	do(w.ForgetHistory, func() error { return state.ForgetHistory(ctx, x.Store, x.Config.Name, x.History) })
 	do(w.InitialSnapshot, func() error { return x.current().RequestInitialSnapshot(ctx) })
