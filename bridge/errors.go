@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/server"
@@ -13,57 +12,12 @@ import (
 
 // StopError is a permanent error. The subscription stops before the change that
 // cannot be sent and keeps its cursor there, so nothing is skipped (I3).
-type StopError struct {
-	Destination string
-	Sink        string
-	Table       string // "schema.table", or "" if not applicable
-	Position    string // FILE:OFFSET and GTID of the event, or "" if not applicable
-	Err         error
-	Remedy      string // how to fix it
-	Code        string // stable code, used unless Err has its own
+type StopError = encode.StopError
 
-	txn event.TxnID // of the change that caused the stop; zero if none did
-	key string      // of that change's row, as Error shows it
-}
-
-// Transaction returns the transaction or snapshot chunk whose row or statement
-// caused the stop. It returns false if the cause is not a particular change.
-func (e *StopError) Transaction() (event.TxnID, bool) { return e.txn, e.txn != event.TxnID{} }
-
-// Error returns the problem, its location and the fix. The location of a row
-// includes its key, without the values that column rules protect.
-func (e *StopError) Error() string { return e.internal().Error() }
-
-// ErrorCode returns the stable code that docs/errors.md lists.
-func (e *StopError) ErrorCode() string { return e.internal().ErrorCode() }
-
-func (e *StopError) internal() *encode.StopError {
-	return &encode.StopError{Destination: e.Destination, Sink: e.Sink, Table: e.Table, Position: e.Position,
-		Err: e.Err, Remedy: e.Remedy, Code: errcode.Code(e.Code), Txn: e.txn, Key: e.key}
-}
-
-// exportError replaces the encoder's StopError with this package's. It returns
-// other errors unchanged.
-func exportError(err error) error {
-	e, ok := errors.AsType[*encode.StopError](err)
-	if _, exported := errors.AsType[*StopError](err); exported || !ok {
-		return err
-	}
-	return &StopError{Table: e.Table, Position: e.Position, Err: e.Err, Remedy: e.Remedy, Code: string(e.Code), txn: e.Txn, key: e.Key}
-}
-
+// stop returns a stop whose cause is not the change that meets it.
 func stop(code errcode.Code, err error, remedy string) *StopError {
-	return &StopError{Code: string(code), Err: err, Remedy: remedy}
+	return encode.GeneralStop(code, err, remedy)
 }
-
-// generalStop returns a stop for the encoder to locate, whose cause is not the
-// change that meets it.
-func generalStop(code errcode.Code, err error, remedy string) error {
-	return &encode.StopError{Code: code, Err: err, Remedy: remedy, General: true}
-}
-
-// Unwrap returns the cause.
-func (e *StopError) Unwrap() error { return e.Err }
 
 // ErrDrain is returned by Run and Drain if draining times out before the sink
 // confirms all messages. No data is lost: unconfirmed messages are resent at
@@ -100,7 +54,7 @@ func (e *heldError) Unwrap() error { return e.error }
 
 // held attributes an error to the change with the given ordinal.
 func held(err error, ordinal int64) error {
-	var stop *encode.StopError
+	var stop *StopError
 	var re *repartitionError
 	if errors.As(err, &stop) || errors.As(err, &re) {
 		return &heldError{err, ordinal}
@@ -120,7 +74,7 @@ type permanent interface{ Permanent() bool }
 // the one place where the bridge decides that.
 func (o *Options) final(err error) error {
 	var stop *StopError
-	if errors.As(exportError(err), &stop) {
+	if errors.As(err, &stop) {
 		if stop.Destination == "" {
 			c := *stop
 			c.Destination, c.Sink = o.Destination, o.Name

@@ -55,13 +55,13 @@ func NewPreviewer(o Options) (*encode.Previewer, error) {
 // not be called concurrently, or on a bridge that runs.
 func (b *Bridge) Preview(ctx context.Context, e *event.Event, visit func(*sink.Message)) (Placement, error) {
 	placement, err := b.previewer().Preview(ctx, e, visit)
-	return Placement(placement), exportError(err)
+	return Placement(placement), err
 }
 
 // Layout applies the rules to a table. It has the restrictions of Preview.
 func (b *Bridge) Layout(ctx context.Context, t *event.Table) (Layout, error) {
 	layout, err := b.previewer().Layout(ctx, t)
-	return Layout(layout), exportError(err)
+	return Layout(layout), err
 }
 
 func (b *Bridge) previewer() *encode.Previewer {

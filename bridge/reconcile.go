@@ -216,7 +216,7 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 				if !r.asked {
 					return nil // presumably from another producer
 				}
-				return generalStop(errcode.SinkReconcileImpossible, fmt.Errorf("topic %s, partition %d, %s: %w", topic, part, s.Place, ErrNoHeaders), noReconcileRemedy)
+				return stop(errcode.SinkReconcileImpossible, fmt.Errorf("topic %s, partition %d, %s: %w", topic, part, s.Place, ErrNoHeaders), noReconcileRemedy)
 			}
 			all, size := txns, &bytes
 			if m.id.chunk > 0 {
@@ -236,7 +236,7 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 				chunks, chunkBytes, forgotten = map[txnID]*txnRows{}, 0, true
 			}
 			if before+bytes > maxPresent {
-				return generalStop(errcode.SinkReconcileLimit, fmt.Errorf("topic %s: %w: %d MiB", topic, ErrTooMuch, maxPresent>>20),
+				return stop(errcode.SinkReconcileLimit, fmt.Errorf("topic %s: %w: %d MiB", topic, ErrTooMuch, maxPresent>>20),
 					"to read fewer messages, stop binlogmq, run `binlogmq sink reset --reconcile --since TIME`, then start binlogmq; or "+noReconcileRemedy)
 			}
 			return nil

@@ -12,7 +12,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
-	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -59,7 +58,7 @@ func (c *schemaCache) store(ctx context.Context, topic string, s *sink.Schema) e
 }
 
 func errNoSchemaStore() error {
-	return generalStop(errcode.SinkEncodeFailed, errors.New("the sink cannot store the codec's schemas"), "configure a schema registry")
+	return stop(errcode.SinkEncodeFailed, errors.New("the sink cannot store the codec's schemas"), "configure a schema registry")
 }
 
 func (c *schemaCache) cached(topic, definition string, register func() (int32, error)) (int32, error) {
@@ -72,7 +71,7 @@ func (c *schemaCache) cached(topic, definition string, register func() (int32, e
 	}
 	id, err := register()
 	if errors.Is(err, sink.ErrSchemaRejected) {
-		err = &encode.StopError{Code: errcode.SinkSchemaRejected, Err: err}
+		err = &StopError{Code: string(errcode.SinkSchemaRejected), Err: err}
 	}
 	if err != nil {
 		return 0, err

@@ -25,35 +25,6 @@ import (
 	"github.com/binlogmq/binlogmq/server"
 )
 
-// Severity says how a [Finding] affects a run.
-type Severity string
-
-// The severities.
-const (
-	SeverityInfo    Severity = "info"
-	SeverityWarning Severity = "warning"
-	SeverityError   Severity = "error" // a run would fail or miss changes
-)
-
-// Finding is one result of [All].
-type Finding struct {
-	Section  string // the component that was checked
-	Severity Severity
-	Code     string // see docs/errors.md
-	Message  string
-	Location string      // a server, topic or configuration key
-	Fix      string      // may span several lines
-	Table    *TableRoute // set if the finding lists a captured table
-}
-
-// TableRoute says how a sink publishes a table.
-type TableRoute struct {
-	Schema string
-	Name   string
-	Key    []string // columns of the message key
-	Topic  string
-}
-
 // checkTimeout limits each step of a check.
 const checkTimeout = 30 * time.Second
 

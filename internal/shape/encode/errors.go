@@ -9,21 +9,29 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// StopError is an error that no retry can fix. The bridge converts it to its own
-// type of the same name.
+// StopError is an error that no retry can fix. It is public as bridge.StopError.
 type StopError struct {
 	Destination string // set by the caller, like Sink
 	Sink        string
 	Table       string // "schema.table", or "" if not applicable
 	Position    string // FILE:OFFSET and GTID of the event, or "" if not applicable
-	Key         string // of the failing row, or "" if not applicable
+	Key         string // of the failing row, without protected values, or "" if not applicable
 	Err         error
 	Remedy      string
-	Code        errcode.Code // used unless Err has its own
+	Code        string // used unless Err has its own
 
-	Txn     event.TxnID // of the change that is the cause; zero if none is
-	General bool        // the cause is a topic or the setup, so any change would fail
+	txn     event.TxnID // of the change that is the cause; zero if none is
+	general bool        // the cause is a topic or the setup, so any change would fail
 }
+
+// GeneralStop returns a stop that any change would meet, so skipping one cannot help.
+func GeneralStop(code errcode.Code, err error, remedy string) *StopError {
+	return &StopError{Code: string(code), Err: err, Remedy: remedy, general: true}
+}
+
+// Transaction returns the transaction or snapshot chunk whose row or statement
+// caused the stop. It returns false if the cause is not a particular change.
+func (e *StopError) Transaction() (event.TxnID, bool) { return e.txn, e.txn != event.TxnID{} }
 
 // Error returns the problem, its location and the fix.
 func (e *StopError) Error() string {
@@ -52,7 +60,7 @@ func (e *StopError) Error() string {
 
 // ErrorCode returns the stable code that docs/errors.md lists.
 func (e *StopError) ErrorCode() string {
-	return string(cmp.Or(errcode.Of(e.Err), e.Code, errcode.SinkFailed))
+	return string(cmp.Or(errcode.Of(e.Err), errcode.Code(e.Code), errcode.SinkFailed))
 }
 
 // Unwrap returns the cause.
@@ -61,14 +69,14 @@ func (e *StopError) Unwrap() error { return e.Err }
 // locate records the event at which the sink stops.
 func (e *StopError) locate(at *event.Event) {
 	e.Position = Position(at)
-	if at.Txn != nil && !e.General {
-		e.Txn = at.Txn.ID()
+	if at.Txn != nil && !e.general {
+		e.txn = at.Txn.ID()
 	}
 }
 
 // stopAt returns the StopError for a change in an event.
 func stopAt(code errcode.Code, e *event.Event, err error, remedy string) *StopError {
-	s := &StopError{Code: code, Err: err, Remedy: remedy}
+	s := &StopError{Code: string(code), Err: err, Remedy: remedy}
 	s.locate(e)
 	if e.Table != nil {
 		s.Table = e.Table.Schema + "." + e.Table.Name

@@ -82,7 +82,7 @@ func (x *Writer) snapshotChange(r *event.Row, p *plan) error {
 // The detail has no text from the error, which may quote a value.
 func (x *Writer) driftFor(err error, r *event.Row, p *plan) (cause event.DriftCause, detail string) {
 	stop, ok := errors.AsType[*StopError](err)
-	if !ok || stop.General || !x.optional() {
+	if !ok || stop.general || !x.optional() {
 		return "", ""
 	}
 	if p.replay.mayFail() || x.session.encoder.StopsForNewStubs(err) {

@@ -74,7 +74,7 @@ func (p *planner) limitOf(ctx context.Context, topic string) (int, error) {
 	}
 	limit, err := p.topics.Limit(ctx, topic)
 	if err == nil && limit <= 0 {
-		return 0, &StopError{Code: errcode.SinkLimitUnknown, General: true,
+		return 0, &StopError{Code: string(errcode.SinkLimitUnknown), general: true,
 			Err:    fmt.Errorf("cannot read the message size limit of topic %s, which oversize: %s needs", topic, p.c.Oversize),
 			Remedy: "allow the sink to describe the topic (Kafka: DESCRIBE_CONFIGS on it), or set max_message_bytes"}
 	}
@@ -89,7 +89,7 @@ func (p *planner) deadLetters(ctx context.Context, pl *plan) (*target, error) {
 		err = fmt.Errorf("topic %s would hold the table's messages and its dead letters", topic)
 	}
 	if err != nil {
-		return nil, &StopError{Code: errcode.SinkTopicInvalid, Table: string(pl.name), Err: fmt.Errorf("dead letters: %w", err), Remedy: "change the sink's dead_letter_topic, or exclude the table from the sink"}
+		return nil, &StopError{Code: string(errcode.SinkTopicInvalid), Table: string(pl.name), Err: fmt.Errorf("dead letters: %w", err), Remedy: "change the sink's dead_letter_topic, or exclude the table from the sink"}
 	}
 	p.keepAll(topic)
 	// Use the topic's own limit instead of Options.MaxMessageBytes, because a

@@ -145,7 +145,7 @@ func (p *planner) keyPlan(t *event.Table) (*plan, error) {
 	}
 	topic := routing.Topic
 	if topic == p.c.transactionTopic {
-		return nil, &StopError{Code: errcode.SinkTopicInvalid, Table: name, Err: fmt.Errorf("topic %s would hold rows and transaction metadata", topic),
+		return nil, &StopError{Code: string(errcode.SinkTopicInvalid), Table: name, Err: fmt.Errorf("topic %s would hold rows and transaction metadata", topic),
 			Remedy: "change transactions.topic"}
 	}
 	pl := &plan{table: t, rule: p.c.Key, name: []byte(name), schema: []byte(t.Schema), tableName: []byte(t.Name), rowCodecs: p.rows}
@@ -164,7 +164,7 @@ func (p *planner) keyPlan(t *event.Table) (*plan, error) {
 		for _, column := range k.columns {
 			i := columnIndex(t, column)
 			if i < 0 {
-				return nil, &StopError{Code: errcode.SinkKeyColumnMissing, Table: name, Err: fmt.Errorf("key column %q is not in the table", column),
+				return nil, &StopError{Code: string(errcode.SinkKeyColumnMissing), Table: name, Err: fmt.Errorf("key column %q is not in the table", column),
 					Remedy: "correct the sink's key columns for this table"}
 			}
 			pl.key = append(pl.key, i)

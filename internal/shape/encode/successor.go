@@ -132,6 +132,6 @@ func replayConflict(err error) error {
 	if cause.Remedy != "" {
 		fix = "; fix: " + cause.Remedy
 	}
-	return &StopError{Table: cause.Table, Position: cause.Position, Txn: cause.Txn,
+	return &StopError{Table: cause.Table, Position: cause.Position, txn: cause.txn,
 		Err: errcode.SinkReplayConflict.Errorf("the replay after a crash cannot apply the new rules: %v%s; to give up the replay, %s", cause.Err, fix, ResetRemedy)}
 }

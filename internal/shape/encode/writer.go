@@ -140,7 +140,7 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 			if p.replay.mayFail() {
 				err = replayConflict(err)
 			}
-			if stop, ok := errors.AsType[*StopError](err); ok && !stop.General {
+			if stop, ok := errors.AsType[*StopError](err); ok && !stop.general {
 				stop.Key = x.c.describeKey(row, p)
 			}
 			return next, err
