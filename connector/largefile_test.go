@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
@@ -56,11 +58,8 @@ func TestFileOver4GiB(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.dumps.Request(ctx, conn, sv, c.dumps.Identity(0), event.Position{File: last.File, Offset: 4}); err != nil {
-			t.Fatal(err)
-		}
-		stream := c.dumps.Stream(ctx, conn, nil)
-		err = c.dumps.SkipTo(stream, last.File, last.Next-off)
+		scan := dump.Scan{Address: conn.Address, Server: sv, From: event.Position{File: last.File, Offset: 4}}
+		err = c.dumps.WithStream(ctx, scan, func(stream *binlog.Stream) error { return c.dumps.SkipTo(stream, sv, last.File, last.Next-off) })
 		if (err == nil) != (off == 0) || err != nil && !strings.Contains(err.Error(), "no transaction ends at") {
 			t.Errorf("to %d: %v", last.Next-off, err)
 		}

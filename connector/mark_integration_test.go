@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
@@ -112,25 +113,17 @@ func marksOf(t *testing.T, c *Connector, from, to event.Position) map[uint64]Mar
 		t.Fatal(err)
 	}
 	defer s.Close()
-	slot := c.dumps.Slots.Take()
-	defer c.dumps.Slots.Release(slot)
-	k, err := c.dumps.Scan(t.Context(), s.Address, sv, c.dumps.Identity(slot), from.File)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer k.Close()
 	marks := map[uint64]Mark{}
-	for {
-		_, at := k.Machine.Position()
-		if at >= to.Offset {
-			return marks
-		}
-		raw, err := k.Feed()
+	for step, err := range c.dumps.Events(t.Context(), dump.Scan{Address: s.Address, Server: sv, From: event.Position{File: from.File, Offset: 4}}) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if at >= from.Offset {
-			marks[at] = Mark{from.File, at, raw.Time, raw.ServerID}
+		if step.Start >= to.Offset {
+			break
+		}
+		if step.Start >= from.Offset {
+			marks[step.Start] = Mark{from.File, step.Start, step.Raw.Time, step.Raw.ServerID}
 		}
 	}
+	return marks
 }

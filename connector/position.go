@@ -91,8 +91,8 @@ func (c *Connector) Unchanged(ctx context.Context, from, to event.Position, matc
 	if err != nil {
 		return false, err
 	}
-	defer s.Close()
-	return c.dumps.Unchanged(ctx, s, sv, from, to, match)
+	s.Close()
+	return c.positions.On(s, sv).Unchanged(ctx, from, to, match)
 }
 
 // Mark identifies a binlog event that another program, such as Canal, recorded

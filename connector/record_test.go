@@ -44,19 +44,21 @@ func TestRecord(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			defer s.close()
-			_, end, _, err := s.binlogStatus(ctx, sv)
+			defer s.Close()
+			_, end, _, err := s.BinlogStatus(ctx, sv)
 			if err != nil {
 				t.Fatal(err)
 			}
 			pos := cur.Position
 			pos.GTIDs = event.GTIDSet{} // by file and offset: the transactions and nothing before them
-			if err := c.dumps.Request(ctx, s, sv, c.dumps.Identity(0), pos); err != nil {
+			tee := &teeReader{r: c.dumps.Guard(ctx, s, nil)}
+			if _, err := c.dumps.Open(ctx, s, sv, c.dumps.Identity(0), pos, tee.r); err != nil {
 				t.Fatal(err)
 			}
-			tee := &teeReader{r: &dump.Guard{nc: s.conn.Conn.Conn, timeout: 10 * time.Second, ctx: ctx}}
 			stream := binlog.NewStream(tee)
-			m := c.scanner(pos, func(*event.Event) error { return nil })
+			m := binlog.NewMachine(binlog.Options{
+				Scan: true, Position: pos, Match: func(string, string) bool { return false }, Emit: func(*event.Event) error { return nil },
+			})
 			for {
 				raw, err := stream.Next()
 				if err != nil {

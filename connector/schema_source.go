@@ -3,7 +3,6 @@ package connector
 import (
 	"context"
 	"fmt"
-	"math"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -83,7 +82,12 @@ func (n *schemaSource) Scan(from, to event.Position, tell func(*binlog.Statement
 }
 
 // checkReaches fails if a scan would wait for a position that the binlog does not have.
-func (n *schemaSource) checkReaches(s *source.Session, to event.Position) error {
+func (n *schemaSource) checkReaches(to event.Position) error {
+	s, err := n.r.c.dialer.Same(n.ctx, n.addr, n.sv)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
 	end, err := n.r.c.positions.On(s, n.sv).End(n.ctx)
 	if err != nil {
 		return err
@@ -117,64 +121,39 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 	if from.Reached(&to) {
 		return from, nil
 	}
-	c, ctx := n.r.c, n.ctx
-	s, err := c.dialer.Same(ctx, n.addr, n.sv)
-	if err != nil {
-		return last, err
-	}
-	defer s.Close()
-	if err := n.checkReaches(s, to); err != nil {
+	if err := n.checkReaches(to); err != nil {
 		return last, err
 	}
 	n.at, last = from, from
-	at := &n.at
-	at.GTIDs, last.GTIDs = from.GTIDs.Clone(), from.GTIDs.Clone()
-	begin := n.at
-	if begin.GTIDs.IsEmpty() && begin.Offset > math.MaxUint32 {
-		begin.Offset = 4 // the dump command has 32 bits
+	n.at.GTIDs, last.GTIDs = from.GTIDs.Clone(), from.GTIDs.Clone()
+	scan := n.scanAs(dump.ScanSlot)
+	scan.From = from
+	scan.Configure = func(o *binlog.Options) {
+		o.Charsets, o.HideGTIDs = n.charsets, n.r.hideGTIDs
+		o.Tables, o.MatchSchema, o.Lookback = ddlListener{tell}, n.scope, n.lookback
 	}
-	if err := c.dumps.Request(ctx, s, n.sv, c.dumps.Identity(dump.ScanSlot+n.r.id.Slot), begin); err != nil {
-		return last, err
-	}
-	defer s.InterruptOn(ctx)()
-	stream := c.dumps.Stream(ctx, s, &c.state.bytes)
-	if begin.Offset != at.Offset {
-		if err := c.dumps.SkipTo(stream, at.File, at.Offset); err != nil {
+	for step, err := range n.r.c.dumps.Events(n.ctx, scan) {
+		if err != nil {
 			return last, err
 		}
-	}
-	m := binlog.NewMachine(binlog.Options{
-		Destination: c.opt.Destination, ServerUUID: n.sv.UUID, Server: n.sv.Dialect(), Charsets: n.charsets, Match: func(string, string) bool { return false }, Scan: true,
-		Tables: ddlListener{tell}, HideGTIDs: n.r.hideGTIDs, Position: n.at, MaxEvent: c.opt.MaxEvent, OnLarge: c.dumps.OnLarge,
-		MatchSchema: n.scope, Lookback: n.lookback,
-		Emit: func(e *event.Event) error {
-			if e.Kind == event.End {
-				at.GTIDs.Add(e.Txn.GTID)
-				last.GTIDs.Add(e.Txn.GTID)
-				last.File, last.Offset, last.ServerUUID = e.File, e.Next, n.sv.UUID
-			}
-			return nil
-		},
-	})
-	defer m.Close()
-	for {
-		var raw binlog.Raw
-		if err := m.Next(stream, &raw); err != nil {
-			return last, dump.ExplainEOF(err)
+		if rows != nil && n.changesCaptured(&step.Raw) {
+			rows(step.Raw.ServerID, &last)
 		}
-		if rows != nil && n.changesCaptured(&raw) {
-			rows(raw.ServerID, &last)
+		if end := step.End(); end != nil {
+			n.at.GTIDs.Add(end.Txn.GTID)
+			last.GTIDs.Add(end.Txn.GTID)
+			last.File, last.Offset, last.ServerUUID = end.File, end.Next, n.sv.UUID
 		}
-		if err := m.Feed(&raw); err != nil {
-			return last, err
-		}
-		if m.Open() {
-			continue
-		}
-		at.ServerUUID = n.sv.UUID
-		at.File, at.Offset = m.Position()
-		if at.Reached(&to) {
-			return last, nil
+		n.at.File, n.at.Offset, n.at.ServerUUID = step.After.File, step.After.Offset, n.sv.UUID
+		if n.at.Reached(&to) {
+			break
 		}
 	}
+	return last, nil
+}
+
+// scanAs describes a scan under one of the reader's extra replica identities.
+func (n *schemaSource) scanAs(slot int) dump.Scan {
+	c := n.r.c
+	return dump.Scan{Address: n.addr, Server: n.sv, Identity: c.dumps.Identity(slot + n.r.id.Slot), Bytes: &c.state.bytes}
 }

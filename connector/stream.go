@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
@@ -87,7 +86,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 	c, sv, charsets := r.c, look.sv, look.charsets
 	from := r.last
 	from.GTIDs = r.last.GTIDs.Clone()
-	xa := &prepared{ctx: ctx, c: c, addr: look.addr, sv: sv, id: c.dumps.Identity(dump.RereadSlot + r.id.Slot)}
+	xa := &prepared{ctx: ctx, c: c, scan: look.scanAs(dump.RereadSlot)}
 	tables := c.opt.tables(sv)
 	var ended func() error
 	if c.opt.Snapshots != nil {
@@ -121,22 +120,13 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.S
 			return err
 		}
 	}
-	from := r.last
-	if from.GTIDs.IsEmpty() && from.Offset > math.MaxUint32 {
-		from.Offset = 4 // the dump command takes a 32-bit offset
-	}
-	if err := c.dumps.Request(ctx, s, sv, r.id, from); err != nil {
+	defer s.InterruptOn(ctx)()
+	guard := c.dumps.Guard(ctx, s, &c.state.bytes)
+	stream, err := c.dumps.Open(ctx, s, sv, r.id, r.last, guard)
+	if err != nil {
 		return err
 	}
 	killpoint.Hit("connector.dump")
-	defer s.InterruptOn(ctx)()
-	guard := c.dumps.Guard(ctx, s, &c.state.bytes)
-	stream := c.dumps.PacketStream(guard)
-	if from.Offset != r.last.Offset {
-		if err := c.dumps.SkipTo(stream, from.File, r.last.Offset); err != nil {
-			return err
-		}
-	}
 	r.delivered = event.GTIDSet{}
 	if sv.MariaDB && !r.passed {
 		r.delivered = r.last.GTIDs.Clone()

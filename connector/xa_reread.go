@@ -2,7 +2,6 @@ package connector
 
 import (
 	"context"
-	"io"
 	"math"
 	"slices"
 
@@ -18,9 +17,7 @@ import (
 type prepared struct {
 	ctx  context.Context
 	c    *Connector
-	addr string
-	sv   *source.Server
-	id   dump.Identity
+	scan dump.Scan // without a position
 
 	scanned string                     // oldest file that has been looked through
 	places  map[string]binlog.Prepared // what was found there, by id
@@ -34,43 +31,26 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 			return false, err
 		}
 	}
-	s, err := p.c.dialer.Same(p.ctx, p.addr, p.sv)
-	if err != nil {
-		return false, err
-	}
-	defer s.Close()
-	from := event.Position{File: x.File, Offset: x.Start}
-	if x.Start > math.MaxUint32 {
-		from.Offset = 4 // the dump command has 32 bits
-	}
-	if err := p.c.dumps.Request(p.ctx, s, p.sv, p.id, from); err != nil {
-		return false, err
-	}
-	defer s.InterruptOn(p.ctx)()
-	stream := p.c.dumps.Stream(p.ctx, s, &p.c.state.bytes)
-	if from.Offset != x.Start {
-		if err := p.c.dumps.SkipTo(stream, x.File, x.Start); err != nil {
-			return false, err
+	scan := p.scan
+	scan.From = event.Position{File: x.File, Offset: x.Start}
+	err := p.c.dumps.WithStream(p.ctx, scan, func(stream *binlog.Stream) error {
+		for {
+			raw, err := stream.Next()
+			if err != nil {
+				return dump.ExplainEOF(err)
+			}
+			if done, err := feed(&raw); err != nil || done {
+				return err
+			}
 		}
-	}
-	for {
-		raw, err := stream.Next()
-		if err == io.EOF {
-			err = io.ErrUnexpectedEOF
-		}
-		if err != nil {
-			return false, err
-		}
-		if done, err := feed(&raw); err != nil || done {
-			return err == nil, err
-		}
-	}
+	})
+	return err == nil, err
 }
 
 // find fills in the position of x. It scans each relevant file once, newest
 // first.
 func (p *prepared) find(x *binlog.Prepared) (bool, error) {
-	s, err := p.c.dialer.Same(p.ctx, p.addr, p.sv)
+	s, err := p.c.dialer.Same(p.ctx, p.scan.Address, p.scan.Server)
 	if err != nil {
 		return false, err
 	}
@@ -103,23 +83,22 @@ func (p *prepared) find(x *binlog.Prepared) (bool, error) {
 
 // look records the transactions in a file that are still prepared at an offset.
 func (p *prepared) look(file string, before uint64) error {
-	k, err := p.c.dumps.Scan(p.ctx, p.addr, p.sv, p.id, file)
-	if err != nil {
-		return err
-	}
-	defer k.Close()
-	for {
-		if at, offset := k.Machine.Position(); at != file || offset >= before {
-			break
-		}
-		if _, err := k.Next(file, before); err != nil {
+	scan := p.scan
+	scan.From = event.Position{File: file, Offset: 4}
+	var found []binlog.Prepared
+	for step, err := range p.c.dumps.Events(p.ctx, scan) {
+		if err != nil {
 			return err
+		}
+		if step.After.File != file || step.After.Offset >= before {
+			found = step.Machine.Prepared()
+			break
 		}
 	}
 	if p.places == nil {
 		p.places = map[string]binlog.Prepared{}
 	}
-	for _, x := range k.Machine.Prepared() {
+	for _, x := range found {
 		if _, newer := p.places[x.XID]; !newer {
 			p.places[x.XID] = x
 		}

@@ -3,7 +3,9 @@ package dump
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math"
 	"sync/atomic"
@@ -65,15 +67,35 @@ func (c *Client) prepareDump(ctx context.Context, s *source.Session, sv *source.
 	return nil
 }
 
-// Request turns the session into a dump connection that starts after pos. Without
+// Open turns the session into a dump connection, and returns its events after pos.
+// id is as in [Scan].
+func (c *Client) Open(ctx context.Context, s *source.Session, sv *source.Server, id Identity, pos event.Position, g *Guard) (*binlog.Stream, error) {
+	from := pos
+	if pos.GTIDs.IsEmpty() && pos.Offset > math.MaxUint32 {
+		from.Offset = 4 // the dump command takes a 32-bit offset
+	}
+	if err := c.request(ctx, s, sv, id, from); err != nil {
+		return nil, err
+	}
+	stream := c.packetStream(g)
+	if from.Offset != pos.Offset {
+		return stream, c.SkipTo(stream, sv, pos.File, pos.Offset)
+	}
+	return stream, nil
+}
+
+// request turns the session into a dump connection that starts after pos. Without
 // GTIDs, the offset must be below 4 GiB.
-func (c *Client) Request(ctx context.Context, s *source.Session, sv *source.Server, id Identity, pos event.Position) error {
+func (c *Client) request(ctx context.Context, s *source.Session, sv *source.Server, id Identity, pos event.Position) error {
 	if err := c.prepareDump(ctx, s, sv, id, pos); err != nil {
 		return err
 	}
 	nc := s.NetConn()
 	_ = nc.SetDeadline(time.Now().Add(c.Dialer.Timeout))
 	defer func() { _ = nc.SetWriteDeadline(time.Time{}) }()
+	if id == (Identity{}) {
+		return requestBinlog(s, sv, id, pos, flagNonBlocking|flagAnnotateOrHeartbeatV2)
+	}
 	if sv.HasSafeReplicaList() {
 		if err := Register(s, id); err != nil {
 			return fmt.Errorf("%s: %w: %w", s.Address, diagnose.ErrRegister, err)
@@ -100,9 +122,9 @@ func (c *Client) Probe(ctx context.Context, addr string, sv *source.Server, id I
 	if err := requestBinlog(s, sv, id, pos, flagNonBlocking); err != nil {
 		return err
 	}
-	for stream := c.Stream(ctx, s, nil); ; {
-		if raw, err := next(stream); err != nil || raw.Type == binlog.TypeFormatDescription {
-			return err
+	for stream := c.packetStream(c.Guard(ctx, s, nil)); ; {
+		if raw, err := stream.Next(); err != nil || raw.Type == binlog.TypeFormatDescription {
+			return ExplainEOF(err)
 		}
 	}
 }
@@ -167,20 +189,23 @@ func Register(s *source.Session, id Identity) error {
 	return err
 }
 
-// Stream returns the event stream of a session on which dump has been called.
-func (c *Client) Stream(ctx context.Context, s *source.Session, bytes *atomic.Int64) *binlog.Stream {
-	return c.PacketStream(c.Guard(ctx, s, bytes))
-}
-
 // Guard returns the reading side of a dump. It adds what it reads to bytes, which may be nil.
 func (c *Client) Guard(ctx context.Context, s *source.Session, bytes *atomic.Int64) *Guard {
 	return &Guard{nc: s.NetConn(), timeout: c.ReadTimeout, ctx: ctx, bytes: bytes}
 }
 
-// PacketStream splits the bytes of a dump into events.
-func (c *Client) PacketStream(g *Guard) *binlog.Stream {
+// packetStream splits the bytes of a dump into events.
+func (c *Client) packetStream(g *Guard) *binlog.Stream {
 	st := binlog.NewStream(g)
 	st.Limit(c.MaxEvent)
 	st.OnLarge(c.OnLarge)
 	return st
+}
+
+// ExplainEOF describes the unexpected end of a dump connection.
+func ExplainEOF(err error) error {
+	if err == io.EOF {
+		return errors.New("the source closed the connection")
+	}
+	return err
 }

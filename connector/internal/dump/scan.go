@@ -4,7 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"iter"
+	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
@@ -13,144 +14,156 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// Scan walks the transaction boundaries of a binlog without decoding rows.
+// Scan describes a read of the binlog on a connection of its own.
 type Scan struct {
-	c       *Client
+	Address string
+	Server  *source.Server
+	From    event.Position // a transaction boundary; ByFile hides GTIDs
+
+	// Identity makes the scan a replica, which waits at the end of the binlog. Without
+	// one, the scan ends there and, like mysqlbinlog, can evict no other reader.
+	Identity Identity
+
+	Bytes     *atomic.Int64         // counts what is read; may be nil
+	Configure func(*binlog.Options) // adds callbacks other than Emit; may be nil
+}
+
+// Step is the state of a scan after one event. It is valid until the next step.
+type Step struct {
+	Raw     binlog.Raw
+	Start   uint64 // the offset of Raw
 	Machine *binlog.Machine
-	stream  *binlog.Stream
-	session *source.Session
-	stop    func() bool
+	Emitted []*event.Event // by Raw
 
-	GTIDs event.GTIDSet // at the last transaction end
-	head  bool          // gtids are known
-	End   *event.Event  // last transaction end; nil before the first
-	Began uint32        // creation time of the current file
+	// Before and After are the last transaction boundaries before and after Raw was read.
+	// Their GTIDs are complete once the scan has passed the GTID header of a file.
+	Before, After event.Position
 }
 
-func (c *Client) Scan(ctx context.Context, addr string, sv *source.Server, id Identity, file string) (*Scan, error) {
-	s, err := c.Dialer.Same(ctx, addr, sv)
-	if err != nil {
-		return nil, err
+// End returns the End event if this step completes a transaction, and otherwise nil.
+func (s *Step) End() *event.Event {
+	if n := len(s.Emitted); n > 0 && s.Emitted[n-1].Kind == event.End {
+		return s.Emitted[n-1]
 	}
-	pos := event.Position{File: file, Offset: 4}
-	if err := c.Request(ctx, s, sv, id, pos); err != nil {
-		s.Close()
-		return nil, err
+	return nil
+}
+
+// Stamp describes the transaction of this step. It is zero before its first change.
+func (s *Step) Stamp() event.Stamp {
+	if end := s.End(); end != nil {
+		return end.Txn.Stamp()
 	}
-	k := &Scan{c: c, session: s, stream: c.Stream(ctx, s, nil)}
-	k.stop = s.InterruptOn(ctx)
-	k.Machine = c.scanner(pos, func(e *event.Event) error {
-		if e.Kind == event.End {
-			k.End = e
+	return s.Machine.Stamp()
+}
+
+// IsGTIDHeader reports whether the event lists the GTIDs of earlier files.
+func (s *Step) IsGTIDHeader() bool {
+	return s.Raw.Type == binlog.TypePreviousGTIDs || s.Raw.Type == binlog.TypeMariaGTIDList && s.Raw.Flags&binlog.FlagArtificial == 0
+}
+
+// Truncated reports whether Raw is only the head of an event above the size limit.
+func (s *Step) Truncated() bool {
+	const checksumSize = 4
+	return len(s.Raw.Data)+checksumSize < int(s.Raw.Size)
+}
+
+// Events yields each event of a scan, without decoding rows. An error comes last, and has no step.
+func (c *Client) Events(ctx context.Context, scan Scan) iter.Seq2[*Step, error] {
+	return func(yield func(*Step, error) bool) {
+		err := c.WithStream(ctx, scan, func(stream *binlog.Stream) error {
+			step := c.newStep(scan)
+			defer step.Machine.Close()
+			for {
+				if err := step.next(stream); err != nil || !yield(step, nil) {
+					return err
+				}
+			}
+		})
+		if err != nil && !(scan.Identity == Identity{} && errors.Is(err, binlog.ErrStreamEnd)) {
+			yield(nil, err)
 		}
+	}
+}
+
+// WithStream calls read with the unprocessed events of a scan, and then closes its connection.
+func (c *Client) WithStream(ctx context.Context, scan Scan, read func(*binlog.Stream) error) error {
+	s, err := c.Dialer.Same(ctx, scan.Address, scan.Server)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	defer s.InterruptOn(ctx)()
+	stream, err := c.Open(ctx, s, scan.Server, scan.Identity, scan.From, c.Guard(ctx, s, scan.Bytes))
+	if err != nil {
+		return err
+	}
+	return read(stream)
+}
+
+func (c *Client) newStep(scan Scan) *Step {
+	from, sv := scan.From, scan.Server
+	from.ServerUUID = sv.UUID
+	step := &Step{Before: from, After: from}
+	step.Before.GTIDs, step.After.GTIDs = from.GTIDs.Clone(), from.GTIDs.Clone()
+	opt := binlog.Options{
+		Destination: c.Destination, ServerUUID: sv.UUID, Server: sv.Dialect(), Position: scan.From,
+		Scan: true, HideGTIDs: from.ByFile, MaxEvent: c.MaxEvent, OnLarge: c.OnLarge,
+		Match: func(string, string) bool { return false },
+		Emit: func(e *event.Event) error {
+			step.Emitted = append(step.Emitted, e)
+			return nil
+		},
+	}
+	if scan.Configure != nil {
+		scan.Configure(&opt)
+	}
+	step.Machine = binlog.NewMachine(opt)
+	return step
+}
+
+// next reads and processes one event.
+func (s *Step) next(stream *binlog.Stream) error {
+	s.advance(&s.Before)
+	s.Emitted = s.Emitted[:0]
+	_, s.Start = s.Machine.Position()
+	if err := s.Machine.Next(stream, &s.Raw); err != nil {
+		return ExplainEOF(err)
+	}
+	if err := s.Machine.Feed(&s.Raw); err != nil {
+		return err
+	}
+	s.advance(&s.After)
+	if !s.IsGTIDHeader() || s.After.ByFile {
 		return nil
-	})
-	return k, nil
-}
-
-// scanner returns a machine that captures nothing.
-func (c *Client) scanner(pos event.Position, emit func(*event.Event) error) *binlog.Machine {
-	return binlog.NewMachine(binlog.Options{
-		Destination: c.Destination, Match: func(string, string) bool { return false }, Emit: emit, Scan: true, Position: pos,
-	})
-}
-
-func (k *Scan) Close() {
-	k.stop()
-	k.Machine.Close()
-	k.session.Close()
-}
-
-// Feed reads one event, valid until the next call. It sets k.End at a
-// transaction end and k.GTIDs at a file header.
-func (k *Scan) Feed() (*binlog.Raw, error) {
-	k.End = nil
-	raw, err := feedNext(k.Machine, k.stream)
-	if err != nil {
-		return nil, err
 	}
-	if raw.Type == binlog.TypeFormatDescription {
-		k.Began = raw.Time
-	}
-	if !isGTIDHeader(&raw) {
-		return &raw, nil
-	}
-	k.head = true
-	k.GTIDs, err = parseGTIDHeader(&raw)
-	return &raw, err
+	earlier, err := parseGTIDHeader(&s.Raw)
+	s.Before.GTIDs, s.After.GTIDs = earlier, earlier.Clone()
+	return err
 }
 
-func parseGTIDHeader(raw *binlog.Raw) (event.GTIDSet, error) {
-	if raw.Type == binlog.TypePreviousGTIDs {
-		return event.DecodeGTIDSet(raw.Body())
+func (s *Step) advance(boundary *event.Position) {
+	if end := s.End(); end != nil {
+		boundary.GTIDs.Add(end.Txn.GTID)
 	}
-	return binlog.ParseMariaGTIDList(raw.Body())
+	if !s.Machine.Open() {
+		boundary.File, boundary.Offset = s.Machine.Position()
+	}
 }
 
-// isGTIDHeader reports whether the event lists the GTIDs of earlier files.
-func isGTIDHeader(raw *binlog.Raw) bool {
-	return raw.Type == binlog.TypePreviousGTIDs || raw.Type == binlog.TypeMariaGTIDList && raw.Flags&binlog.FlagArtificial == 0
-}
-
-// Next returns the next transaction end. It returns nil if it first reaches a
-// GTID header, or file:offset between transactions. It never stops before the
-// first header, because the GTID set is unknown until then.
-func (k *Scan) Next(file string, offset uint64) (*event.Event, error) {
+// SkipTo discards the events from the start of a file up to a transaction end.
+func (c *Client) SkipTo(stream *binlog.Stream, sv *source.Server, file string, offset uint64) error {
+	step := c.newStep(Scan{Server: sv, From: event.Position{File: file, Offset: 4, ByFile: true}})
+	defer step.Machine.Close()
 	for {
-		raw, err := k.Feed()
-		if err != nil {
-			return nil, err
-		}
-		if isGTIDHeader(raw) {
-			return nil, nil
-		}
-		if k.End != nil {
-			k.GTIDs.Add(k.End.Txn.GTID)
-			return k.End, nil
-		}
-		if at, o := k.Machine.Position(); k.head && at == file && o == offset && !k.Machine.Open() {
-			return nil, nil
-		}
-	}
-}
-
-// SkipTo discards events up to a transaction end whose offset exceeds the 32
-// bits of the dump command.
-func (c *Client) SkipTo(stream *binlog.Stream, file string, offset uint64) error {
-	m := c.scanner(event.Position{File: file, Offset: 4}, func(*event.Event) error { return nil })
-	defer m.Close()
-	for {
-		if _, err := feedNext(m, stream); err != nil {
+		if err := step.next(stream); err != nil {
 			return err
 		}
-		at, o := m.Position()
-		if at == file && o == offset && !m.Open() {
+		switch at := &step.After; {
+		case at.File != file || at.Offset > offset:
+			return c.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("no transaction ends at %s:%d", file, offset),
+				"choose the start of a transaction in SHOW BINLOG EVENTS, "+remedy.Move("FILE:OFFSET"), nil)
+		case at.Offset == offset:
 			return nil
 		}
-		if at != file || o > offset {
-			return c.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("no transaction ends at %s:%d", file, offset), "choose the start of a transaction in SHOW BINLOG EVENTS, "+remedy.Move("FILE:OFFSET"), nil)
-		}
 	}
-}
-
-// next returns the next event of a dump, which is not expected to end.
-func next(stream *binlog.Stream) (binlog.Raw, error) {
-	raw, err := stream.Next()
-	return raw, ExplainEOF(err)
-}
-
-// feedNext feeds the next event of a dump to m, and returns it.
-func feedNext(m *binlog.Machine, stream *binlog.Stream) (raw binlog.Raw, err error) {
-	if err := m.Next(stream, &raw); err != nil {
-		return raw, ExplainEOF(err)
-	}
-	return raw, m.Feed(&raw)
-}
-
-// ExplainEOF describes the unexpected end of a dump connection.
-func ExplainEOF(err error) error {
-	if err == io.EOF {
-		return errors.New("the source closed the connection")
-	}
-	return err
 }

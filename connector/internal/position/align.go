@@ -28,28 +28,19 @@ var errInsideTransaction = errors.New("position inside a transaction")
 // alignOffset returns the end of the transaction if only its commit follows
 // offset, and otherwise its start. If no event begins at offset, it returns offset.
 func (r *Resolver) alignOffset(ctx context.Context, file string, offset uint64) (uint64, error) {
-	k, err := r.Dumps.Scan(ctx, r.s.Address, r.sv, r.id, file)
-	if err != nil {
-		return 0, err
-	}
-	defer k.Close()
-	for boundary := offset; ; {
-		_, start := k.Machine.Position()
-		if !k.Machine.Open() {
-			boundary = start
-		}
-		raw, err := k.Feed()
+	for step, err := range r.events(ctx, file) {
 		if err != nil {
 			return 0, err
 		}
-		switch _, end := k.Machine.Position(); {
+		switch _, end := step.Machine.Position(); {
 		case end <= offset:
-		case start != offset:
+		case step.Start != offset:
 			return offset, nil
-		case raw.Type == binlog.TypeXID:
+		case step.Raw.Type == binlog.TypeXID:
 			return end, nil
 		default:
-			return boundary, nil
+			return step.Before.Offset, nil
 		}
 	}
+	return offset, nil
 }

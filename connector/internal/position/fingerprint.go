@@ -11,7 +11,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
-	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
@@ -38,23 +37,32 @@ func (b *Binlog) Fingerprint(ctx context.Context, pos *event.Position) (f event.
 	}
 	for files[i].Size = pos.Offset; err == nil && f.Last.IsZero() && i >= 0 && files[i].Size <= budget; i-- {
 		budget -= min(budget, max(files[i].Size, searchForStamp/4)) // each file also costs a connection
-		at := event.Position{File: files[i].Name, Offset: 4, ByFile: pos.ByFile}
-		err = b.Dumps.Walk(ctx, b.s.Address, b.sv, at, func(s *dump.Step) bool {
-			file, offset := s.Machine.Position()
-			inside := file == files[i].Name && offset <= files[i].Size
-			if end := s.End(); end != nil && inside {
-				at.Advance(end)
-			}
-			return inside && offset < files[i].Size
-		})
-		if err == nil {
-			f.Last = at.Fingerprint.Last
-		}
+		f.Last, err = b.lastStamp(ctx, files[i], pos.ByFile)
 	}
 	if f.File, f.Offset, f.Created = pos.File, pos.Offset, header.Created; pos.ByFile {
 		f.Since, f.Last.Reordered = f.Last.Commit, f.Last.ServerID != b.sv.ID && !f.Last.IsZero() && !b.sv.KeepsCommitOrder()
 	}
 	return f, err
+}
+
+// lastStamp returns the stamp of the last transaction within the given size of a file.
+func (b *Binlog) lastStamp(ctx context.Context, file source.BinlogFile, byFile bool) (last event.Stamp, err error) {
+	for step, err := range b.Dumps.Events(ctx, b.scan(event.Position{File: file.Name, Offset: 4, ByFile: byFile})) {
+		if err != nil {
+			return event.Stamp{}, err
+		}
+		name, offset := step.Machine.Position()
+		if name != file.Name || offset > file.Size {
+			break
+		}
+		if step.End() != nil && !step.Stamp().IsZero() {
+			last = step.Stamp()
+		}
+		if offset == file.Size {
+			break
+		}
+	}
+	return last, nil
 }
 
 // DropStaleFingerprint serves programs that move a position without [event.Position.Advance].
@@ -96,13 +104,15 @@ func (b *Binlog) compareFiles(ctx context.Context, pos *event.Position, files []
 
 // stampAt returns the stamp of the first transaction from an offset on.
 func (b *Binlog) stampAt(ctx context.Context, file string, offset uint64) (found event.Stamp, err error) {
-	err = b.Dumps.Walk(ctx, b.s.Address, b.sv, event.Position{File: file, Offset: offset}, func(s *dump.Step) bool {
-		if found = s.Machine.Stamp(); s.End() != nil {
-			found = s.End().Txn.Stamp()
+	for step, err := range b.Dumps.Events(ctx, b.scan(event.Position{File: file, Offset: offset})) {
+		if err != nil {
+			return found, err
 		}
-		return found.IsZero() && s.End() == nil
-	})
-	return found, err
+		if found = step.Stamp(); !found.IsZero() || step.End() != nil {
+			break
+		}
+	}
+	return found, nil
 }
 
 // noEventThere reports whether a dump has failed because it began inside an event. The
@@ -172,17 +182,15 @@ func (b *Binlog) findGTID(ctx context.Context, g event.GTID) (found event.Stamp,
 		}
 		from.Offset = 4
 	}
-	err = b.Dumps.Walk(ctx, b.s.Address, b.sv, from, func(s *dump.Step) bool {
-		stamp, end := s.Machine.Stamp(), s.End()
-		if end != nil {
-			stamp = end.Txn.Stamp()
+	for step, err := range b.Dumps.Events(ctx, b.scan(from)) {
+		if err != nil {
+			return found, err
 		}
-		if stamp.GTID == g {
-			found = stamp
+		if end := step.End(); step.Stamp().GTID == g || end != nil && end.Txn.GTID == g {
+			return step.Stamp(), nil
 		}
-		return found.IsZero() && (end == nil || end.Txn.GTID != g)
-	})
-	return found, err
+	}
+	return found, nil
 }
 
 // fileOf returns the newest file that does not begin after a transaction, or "".

@@ -29,43 +29,27 @@ func (r *Resolver) Locate(ctx context.Context, m Mark) (pos event.Position, err 
 	if size := source.SizeOf(files, m.File); m.Offset < 4 || m.Offset >= size {
 		return pos, r.positionNotFound(files, m.File, m.Offset)
 	}
-	k, err := r.Dumps.Scan(ctx, r.s.Address, r.sv, r.id, m.File)
-	if err != nil {
-		return pos, err
-	}
-	defer k.Close()
 	another := func(what string) error {
 		return r.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("the binlog has a different event at %s:%d: %s", m.File, m.Offset, what), "point source.address to the server that was read", nil)
 	}
-	pos = event.Position{File: m.File, Offset: 4, ServerUUID: r.sv.UUID, ByFile: !r.sv.GTIDs}
-	for {
-		_, start := k.Machine.Position()
-		raw, err := k.Feed()
+	for step, err := range r.events(ctx, m.File) {
 		if err != nil {
 			return pos, err
 		}
-		file, next := k.Machine.Position()
-		met := file == m.File && start == m.Offset && next > start
-		switch {
-		case file != m.File || !met && next > m.Offset:
+		file, next := step.Machine.Position()
+		switch raw := &step.Raw; {
+		case file == m.File && next <= m.Offset:
+		case file != m.File || step.Start != m.Offset:
 			return pos, another("no event starts there")
-		case met && (raw.Time != m.Time || raw.ServerID != m.ServerID):
+		case raw.Time != m.Time || raw.ServerID != m.ServerID:
 			return pos, another(fmt.Sprintf("server ID %d and timestamp %d, expected %d and %d", raw.ServerID, raw.Time, m.ServerID, m.Time))
-		case !met || commits(raw):
-			if !k.Machine.Open() {
-				pos.Offset = next
-			}
-			if k.End != nil {
-				k.GTIDs.Add(k.End.Txn.GTID)
-			}
-		}
-		if met {
-			if r.sv.GTIDs {
-				pos.GTIDs = k.GTIDs.Clone()
-			}
-			return pos, nil
+		case commits(raw):
+			return step.After, nil
+		default:
+			return step.Before, nil
 		}
 	}
+	return pos, binlog.ErrStreamEnd
 }
 
 // commits reports whether an event is a commit, which changes no data itself.

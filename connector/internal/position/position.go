@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/dial"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -38,3 +39,8 @@ type Binlog struct {
 func (i *Inspector) On(s *source.Session, sv *source.Server) *Binlog { return &Binlog{i, s, sv} }
 
 func (b *Binlog) captured() *tablefilter.Filter { return b.Tables.For(b.sv.Caseless()) }
+
+// scan describes a read from a position to the current end of the binlog.
+func (b *Binlog) scan(from event.Position) dump.Scan {
+	return dump.Scan{Address: b.s.Address, Server: b.sv, From: from}
+}

@@ -3,9 +3,11 @@ package position
 import (
 	"context"
 	"fmt"
+	"iter"
 	"sort"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
@@ -21,6 +23,13 @@ type Resolver struct {
 
 // Resolver returns a Resolver that scans the binlog as id.
 func (b *Binlog) Resolver(id dump.Identity) *Resolver { return &Resolver{b, id} }
+
+// events reads the binlog from the start of a file.
+func (r *Resolver) events(ctx context.Context, file string) iter.Seq2[*dump.Step, error] {
+	scan := r.scan(event.Position{File: file, Offset: 4, ByFile: !r.sv.GTIDs})
+	scan.Identity = r.id
+	return r.Dumps.Events(ctx, scan)
+}
 
 // Resolve returns the position for at.
 func (r *Resolver) Resolve(ctx context.Context, at Start) (event.Position, error) {
@@ -116,29 +125,23 @@ func (r *Resolver) ResolveFile(ctx context.Context, file string, offset uint64) 
 	if i == len(files) || files[i].Name != file || offset > files[i].Size {
 		return pos, r.positionNotFound(files, file, offset)
 	}
-	k, err := r.Dumps.Scan(ctx, r.s.Address, r.sv, r.id, file)
-	if err != nil {
-		return pos, err
-	}
-	defer k.Close()
-	for {
-		if _, err := k.Next(file, offset); err != nil {
+	known := false // the GTIDs before the file
+	for step, err := range r.events(ctx, file) {
+		if err != nil {
 			return pos, err
 		}
-		at, o := k.Machine.Position()
-		switch {
-		case at == file && o < offset:
-			continue
-		case at == file && o > offset && k.End != nil:
-			return pos, diagnose.WithClass(r.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("%s:%d is inside a transaction that ends at %d", file, offset, o),
+		known = known || step.IsGTIDHeader() || step.End() != nil
+		switch at := &step.After; {
+		case !known, at.File == file && at.Offset < offset:
+		case at.File == file && at.Offset > offset && !step.IsGTIDHeader():
+			return pos, diagnose.WithClass(r.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("%s:%d is inside a transaction that ends at %d", file, offset, at.Offset),
 				"use a position where a transaction ends", nil), errInsideTransaction)
+		default:
+			pos.GTIDs = at.GTIDs
+			return pos, nil
 		}
-		break
 	}
-	if r.sv.GTIDs {
-		pos.GTIDs = k.GTIDs.Clone()
-	}
-	return pos, nil
+	return pos, binlog.ErrStreamEnd
 }
 
 func (r *Resolver) positionNotFound(files []source.BinlogFile, file string, offset uint64) error {
@@ -165,16 +168,9 @@ func (r *Resolver) resolveTime(ctx context.Context, t time.Time) (event.Position
 		if failed != nil {
 			return true
 		}
-		k, err := r.Dumps.Scan(ctx, r.s.Address, r.sv, r.id, files[i].Name)
-		if err != nil {
-			failed = err
-			return true
-		}
-		defer k.Close()
-		if _, err := k.Next("", 0); err != nil {
-			failed = err
-		}
-		return int64(k.Began) >= t.Unix()
+		var header dump.FileHeader
+		header, failed = r.Dumps.ReadHeader(ctx, r.s.Address, r.sv, files[i].Name)
+		return int64(header.Created) >= t.Unix()
 	})
 	if failed != nil {
 		return last, failed
@@ -183,26 +179,16 @@ func (r *Resolver) resolveTime(ctx context.Context, t time.Time) (event.Position
 		r.Log.Warn("start time precedes the binlog; starting at its beginning", "start", t)
 		return r.earliest(ctx)
 	}
-	k, err := r.Dumps.Scan(ctx, r.s.Address, r.sv, r.id, files[i-1].Name)
-	if err != nil {
-		return last, err
-	}
-	defer k.Close()
-	pos := event.Position{File: files[i-1].Name, Offset: 4, ServerUUID: r.sv.UUID, ByFile: !r.sv.GTIDs}
-	for {
-		if file, o := k.Machine.Position(); file == last.File && o >= last.Offset || event.FileNumber(file) > event.FileNumber(last.File) {
-			return last, nil
-		}
-		e, err := k.Next(last.File, last.Offset)
+	for step, err := range r.events(ctx, files[i-1].Name) {
 		if err != nil {
-			return pos, err
+			return last, err
 		}
-		if e != nil && e.Txn.Time >= t.UnixMicro() {
-			return pos, nil
+		if end := step.End(); end != nil && end.Txn.Time >= t.UnixMicro() {
+			return step.Before, nil
 		}
-		pos.File, pos.Offset = k.Machine.Position()
-		if r.sv.GTIDs {
-			pos.GTIDs = k.GTIDs.Clone()
+		if at := &step.After; at.File == last.File && at.Offset >= last.Offset || event.FileNumber(at.File) > event.FileNumber(last.File) {
+			break
 		}
 	}
+	return last, nil
 }

@@ -128,7 +128,7 @@ func (o *originSearch) run(ctx context.Context) error {
 		if o.matches > 0 {
 			searched += file.Size
 		}
-		created, err := o.scan(ctx, file.Name)
+		created, err := o.searchFile(ctx, file.Name)
 		if err != nil {
 			return err
 		}
@@ -145,23 +145,27 @@ func (o *originSearch) run(ctx context.Context) error {
 	return nil
 }
 
-// scan reads one file. After the match, it reads on until the match is unique.
-func (o *originSearch) scan(ctx context.Context, file string) (created uint32, err error) {
+// searchFile reads one file. After the match, it reads on until the match is unique.
+func (o *originSearch) searchFile(ctx context.Context, file string) (created uint32, err error) {
 	last, earlierFile := o.read.Last, o.matches > 0
 	var unread event.Stamp
 	touches := false // the open transaction may change a captured table
-	err = o.Dumps.Walk(ctx, o.s.Address, o.sv, event.Position{File: file, Offset: 4, ByFile: true}, func(s *dump.Step) bool {
+events:
+	for s, err := range o.Dumps.Events(ctx, o.scan(event.Position{File: file, Offset: 4, ByFile: true})) {
+		if err != nil {
+			return created, err
+		}
 		if created == 0 && s.Raw.Type == binlog.TypeFormatDescription {
 			created = s.Raw.Time
 		}
 		afterMatch := o.matches > 0 && !earlierFile
 		if current, _ := s.Machine.Position(); current != file && !afterMatch {
-			return false
+			break events
 		}
 		touches = touches || o.touchesCaptured(s)
 		end := s.End()
 		if end == nil {
-			return true
+			continue
 		}
 		t, touched := end.Txn.Stamp(), touches
 		switch touches = false; {
@@ -172,18 +176,20 @@ func (o *originSearch) scan(ctx context.Context, file string) (created uint32, e
 			o.at.Advance(end)
 		case afterMatch:
 			o.next = t
-			return false
+			break events
 		case touched && !o.read.Covers(t.Origin):
 			unread = t
 		}
 		// A match after such a transaction would be out of order, or would be refused.
 		past := t.Commit > last.Commit && (t.ServerID == last.ServerID || touched) || t.Commit > last.Commit+clockSkew.Microseconds()
-		return o.matches > 0 || !past
-	})
+		if o.matches == 0 && past {
+			break
+		}
+	}
 	if o.matches > 0 && o.unread.IsZero() {
 		o.unread = unread
 	}
-	return created, err
+	return created, nil
 }
 
 func (o *originSearch) touchesCaptured(s *dump.Step) bool {

@@ -1,0 +1,56 @@
+package position
+
+import (
+	"bytes"
+	"context"
+	"math"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// Unchanged reports whether the binlog between two positions provably changes no rows of
+// the matching tables. It does not use the session.
+func (b *Binlog) Unchanged(ctx context.Context, from, to event.Position, match func(schema, table string) bool) (bool, error) {
+	if from.File == "" || from.Offset > math.MaxUint32 || from.ServerUUID != b.sv.UUID || to.ServerUUID != b.sv.UUID {
+		return false, nil
+	}
+	changed := false
+	scan := b.scan(event.Position{File: from.File, Offset: from.Offset, ByFile: true})
+	scan.Configure = func(o *binlog.Options) {
+		o.MaxEvent = 0 // a limit would hide the rest of a compressed transaction
+		o.Match = func(schema, table string) bool {
+			changed = changed || match(schema, table)
+			return false // the rows are not needed
+		}
+	}
+	truncates := func(e *event.Event) bool {
+		if e.Kind != event.DDL {
+			return false
+		}
+		first := e.Stmt.First()
+		return first.Action == event.ActionTruncate && match(first.Schema, first.Name)
+	}
+	if at := (event.Position{File: from.File, Offset: from.Offset, ServerUUID: b.sv.UUID}); at.Reached(&to) {
+		return true, nil
+	}
+	for step, err := range b.Dumps.Events(ctx, scan) {
+		if err != nil || changed || step.Truncated() || commitsXA(&step.Raw) || slices.ContainsFunc(step.Emitted, truncates) {
+			return false, err
+		}
+		if step.After.Reached(&to) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// commitsXA reports whether an event publishes rows that were logged earlier.
+func commitsXA(raw *binlog.Raw) bool {
+	if raw.Type != binlog.TypeQuery {
+		return false
+	}
+	q, err := binlog.ParseQuery(raw.Type, raw.Body())
+	return err == nil && bytes.HasPrefix(q.Statement, []byte("XA COMMIT"))
+}
