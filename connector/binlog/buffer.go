@@ -22,6 +22,9 @@ func le16(b []byte) uint16 { return binary.LittleEndian.Uint16(b) }
 func le32(b []byte) uint32 { return binary.LittleEndian.Uint32(b) }
 func le64(b []byte) uint64 { return binary.LittleEndian.Uint64(b) }
 
+func le48(b []byte) uint64 { return uint64(le32(b)) | uint64(le16(b[4:]))<<32 }
+func le56(b []byte) uint64 { return le48(b) | uint64(b[6])<<48 }
+
 // leN reads an integer of len(b) bytes, at most 8.
 func leN(b []byte) uint64 {
 	var v uint64
@@ -69,8 +72,6 @@ func (c *cursor) u32() uint32 {
 	}
 	return 0
 }
-
-func (c *cursor) u48() uint64 { return leN(c.take(6)) }
 
 func (c *cursor) u64() uint64 {
 	if p := c.take(8); p != nil {

@@ -2,6 +2,7 @@ package binlog
 
 import (
 	"bytes"
+	"hash/crc32"
 
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -26,7 +27,7 @@ func (l *location) noteChange(r *Raw) {
 		return
 	}
 	e := &l.txn.Evidence
-	e.Began, e.Sum = max(r.Time, 1), eventChecksum(content[:min(len(content), summed)])
+	e.Began, e.Sum = max(r.Time, 1), crc32.ChecksumIEEE(content[:min(len(content), summed)])
 }
 
 // Stamp describes the open transaction. It is zero before its first change.

@@ -103,8 +103,8 @@ func (m *Machine) step(r *Raw, start, next uint64) error {
 	case TypeQuery, TypeQueryCompressed, TypeExecuteLoadQuery:
 		return m.query(r, start, next)
 	case TypeGTID, TypeAnonymousGTID:
-		e, err := ParseGTID(t, r.Body())
-		if err != nil {
+		var e GTIDEvent
+		if err := e.parse(t, r.Body()); err != nil {
 			return err
 		}
 		return m.mysqlGTID(r, &e, start)

@@ -112,37 +112,37 @@ type GTIDEvent struct {
 }
 
 // ParseGTID parses the body of a GTID or ANONYMOUS_GTID event (types 33, 34).
-func ParseGTID(t EventType, body []byte) (GTIDEvent, error) {
-	c := cursor{b: body}
-	var e GTIDEvent
-	e.statements = c.u8()&1 != 0
-	sid := c.take(16)
-	gno := c.u64()
-	if c.bad {
-		return e, short("GTID event", len(body))
+func ParseGTID(t EventType, body []byte) (e GTIDEvent, err error) {
+	err = e.parse(t, body)
+	return e, err
+}
+
+func (e *GTIDEvent) parse(t EventType, body []byte) error {
+	// Offsets of the fields. MySQL 5.7 adds the logical clock, and 8.0 the commit times.
+	const sid, gno, clock, commit, original, end = 1, 17, 25, 42, 49, 56
+	if len(body) < clock {
+		return short("GTID event", len(body))
 	}
-	if t == TypeGTID {
-		e.GTID = event.GTID{SID: [16]byte(sid), Seq: gno}
-		if e.GTID.SID == [16]byte{} || gno == 0 || gno > 1<<63-2 {
-			return e, malformed("GTID event: transaction %d of server %x", gno, sid)
+	e.statements = body[0]&1 != 0
+	if g := &e.GTID; t == TypeGTID {
+		g.SID, g.Seq = [16]byte(body[sid:]), le64(body[gno:])
+		if g.SID == [16]byte{} || g.Seq == 0 || g.Seq > 1<<63-2 {
+			return malformed("GTID event: transaction %d of server %x", g.Seq, g.SID)
 		}
 	}
-	// MySQL 5.7 adds the logical clock, 8.0 commit times and more.
-	if c.u8() == 2 {
-		c.take(16)
-		if len(c.b) >= 7 {
-			e.Commit = int64(leN(c.take(7)))
-			e.Original = e.Commit
-			if e.Commit&(1<<55) != 0 {
-				e.Commit &^= 1 << 55
-				e.Original = int64(leN(c.take(7)))
-				if c.bad {
-					return e, short("GTID event", len(body))
-				}
-			}
-		}
+	if len(body) < original || body[clock] != 2 {
+		return nil
 	}
-	return e, nil
+	const hasOriginal = 1 << 55
+	logged := int64(le56(body[commit:]))
+	e.Commit, e.Original = logged&^hasOriginal, logged
+	if logged&hasOriginal != 0 {
+		if len(body) < end {
+			return short("GTID event", len(body))
+		}
+		e.Original = int64(le56(body[original:]))
+	}
+	return nil
 }
 
 // ParseGTIDTagged parses the body of a GTID_TAGGED event (type 42), which MySQL 8.3 and later
@@ -441,12 +441,10 @@ func (q *Query) statusVars(b []byte) {
 
 // ParseXID parses the body of an XID event.
 func ParseXID(body []byte) (uint64, error) {
-	c := cursor{b: body}
-	x := c.u64()
-	if c.bad {
+	if len(body) < 8 {
 		return 0, short("XID event", len(body))
 	}
-	return x, nil
+	return le64(body), nil
 }
 
 // XAPrepare is the body of an XA_PREPARE event (type 38).

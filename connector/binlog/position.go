@@ -40,7 +40,7 @@ func (l *location) advance(r *Raw) (start uint64, err error) {
 	}
 	size := uint64(h.Size)
 	end := l.pos + size
-	if h.LogPos != 0 {
+	if h.LogPos != uint32(end) && h.LogPos != 0 {
 		// The server may skip events, but never goes backward.
 		at := nearest(h.LogPos, end)
 		if at < end {

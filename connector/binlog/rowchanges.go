@@ -17,8 +17,8 @@ type rowsReader struct {
 }
 
 func (rr *rowsReader) read(r *Raw, start, next uint64) error {
-	h, err := ParseRowsHead(r.Type, r.Body())
-	if err != nil {
+	var h RowsHead
+	if err := h.parse(r.Type, r.Body()); err != nil {
 		return err
 	}
 	ref := rr.tables.find(h.TableID)

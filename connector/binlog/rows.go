@@ -19,47 +19,56 @@ type RowsHead struct {
 // noTable is the table id of rows events that only end a statement.
 const noTable = 0xffffff
 
-// isRows reports whether t is a rows event of a version that is read.
-func isRows(t EventType) bool {
-	return t >= TypeWriteRowsV1 && t <= TypeDeleteRowsV1 || t >= TypeWriteRows && t <= TypeDeleteRows ||
-		t == TypePartialUpdateRows || t >= TypeWriteRowsCompressedV1 && t <= TypeDeleteRowsCompressed
+// tableHeader is the size of the table ID and the flags, with which TABLE_MAP and
+// rows events begin.
+const tableHeader = 8
+
+// rowsLayouts describes the types of rows events that are read.
+var rowsLayouts = [256]struct {
+	op                    event.Op
+	extraData, compressed bool
+}{
+	TypeWriteRowsV1:            {op: event.Insert},
+	TypeUpdateRowsV1:           {op: event.Update},
+	TypeDeleteRowsV1:           {op: event.Delete},
+	TypeWriteRows:              {op: event.Insert, extraData: true},
+	TypeUpdateRows:             {op: event.Update, extraData: true},
+	TypeDeleteRows:             {op: event.Delete, extraData: true},
+	TypeWriteRowsCompressedV1:  {op: event.Insert, compressed: true},
+	TypeUpdateRowsCompressedV1: {op: event.Update, compressed: true},
+	TypeDeleteRowsCompressedV1: {op: event.Delete, compressed: true},
+	TypeWriteRowsCompressed:    {op: event.Insert, extraData: true, compressed: true},
+	TypeUpdateRowsCompressed:   {op: event.Update, extraData: true, compressed: true},
+	TypeDeleteRowsCompressed:   {op: event.Delete, extraData: true, compressed: true},
+	TypePartialUpdateRows:      {op: event.Update, extraData: true},
 }
 
+func isRows(t EventType) bool { return rowsLayouts[t].op != 0 }
+
 // ParseRowsHead reads the head of a rows event of type t, and no row image.
-func ParseRowsHead(t EventType, body []byte) (RowsHead, error) {
-	c := cursor{b: body}
-	r := RowsHead{TableID: c.u48()}
-	flags := c.u16()
-	r.EndStmt, r.NoForeignKeyChecks = flags&1 != 0, flags&2 != 0
-	r.logsCascades = flags&16 != 0
-	v2 := false
-	switch t {
-	case TypeWriteRowsV1, TypeWriteRows, TypeWriteRowsCompressedV1, TypeWriteRowsCompressed:
-		r.Op = event.Insert
-	case TypeUpdateRowsV1, TypeUpdateRows, TypeUpdateRowsCompressedV1, TypeUpdateRowsCompressed:
-		r.Op = event.Update
-	case TypePartialUpdateRows:
-		r.Op, r.Partial = event.Update, true
-	case TypeDeleteRowsV1, TypeDeleteRows, TypeDeleteRowsCompressedV1, TypeDeleteRowsCompressed:
-		r.Op = event.Delete
-	default:
-		return r, malformed("%v event is not a rows event", t)
+func ParseRowsHead(t EventType, body []byte) (r RowsHead, err error) {
+	err = r.parse(t, body)
+	return r, err
+}
+
+func (r *RowsHead) parse(t EventType, body []byte) error {
+	if !isRows(t) {
+		return malformed("%v event is not a rows event", t)
 	}
-	switch {
-	case t >= TypeWriteRows && t <= TypeDeleteRows, t == TypePartialUpdateRows, t >= TypeWriteRowsCompressed && t <= TypeDeleteRowsCompressed:
-		v2 = true
+	if len(body) < tableHeader {
+		return short("rows event", len(body))
 	}
-	r.compressed = t >= TypeWriteRowsCompressedV1 && t <= TypeDeleteRowsCompressed
-	if v2 {
-		n := int(c.u16()) // extra data, with its length
-		c.bad = c.bad || n < 2
-		c.take(n - 2)
+	layout, flags, rest := &rowsLayouts[t], le16(body[6:]), body[tableHeader:]
+	r.TableID, r.Op, r.Partial, r.compressed = le48(body), layout.op, t == TypePartialUpdateRows, layout.compressed
+	r.EndStmt, r.NoForeignKeyChecks, r.logsCascades = flags&1 != 0, flags&2 != 0, flags&16 != 0
+	if layout.extraData { // its length counts itself
+		if len(rest) < 2 || le16(rest) < 2 || int(le16(rest)) > len(rest) {
+			return short("rows event", len(body))
+		}
+		rest = rest[le16(rest):]
 	}
-	if c.bad {
-		return r, short("rows event", len(body))
-	}
-	r.body = c.b
-	return r, nil
+	r.body = rest
+	return nil
 }
 
 // Images returns the column count, the column bitmaps and the row images. They

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 )
 
@@ -55,6 +56,7 @@ const (
 // span several. A Stream is not safe for concurrent use.
 type Stream struct {
 	br       *bufio.Reader
+	run      run // precedes what br has buffered
 	seq      byte
 	started  bool
 	checksum byte
@@ -95,7 +97,9 @@ func (e *TooLargeError) Error() string {
 
 // Ready reports whether the next event is fully buffered, so that Next will not
 // block.
-func (s *Stream) Ready() bool {
+func (s *Stream) Ready() bool { return len(s.run.packets) > 0 || s.packetBuffered() }
+
+func (s *Stream) packetBuffered() bool {
 	n := s.br.Buffered()
 	if n < 4 {
 		return false
@@ -130,6 +134,21 @@ func (s *Stream) Next() (Raw, error) {
 // NextInto is [Stream.Next] without the copy of the result, which matters for
 // small events. After an error, r is undefined.
 func (s *Stream) NextInto(r *Raw) error {
+	if len(s.run.packets) == 0 {
+		return s.read(r)
+	}
+	data := s.run.packets[packetPrefix:]
+	r.decode((*[HeaderSize]byte)(data))
+	s.run.packets = data[r.Size:]
+	if !s.run.intact {
+		return s.event(r, data[:r.Size], false)
+	}
+	r.Data, r.Owned = data[:r.Size-4], false
+	return nil
+}
+
+// read returns the event after the current run.
+func (s *Stream) read(r *Raw) error {
 	r.Data = nil // do not keep a large event alive while waiting
 	h, err := s.br.Peek(4)
 	if err != nil {
@@ -137,6 +156,11 @@ func (s *Stream) NextInto(r *Raw) error {
 			err = io.ErrUnexpectedEOF
 		}
 		return err
+	}
+	if s.started {
+		if s.frameRun(); len(s.run.packets) > 0 {
+			return s.NextInto(r)
+		}
 	}
 	n, err := s.header(h)
 	if err != nil {
@@ -269,10 +293,9 @@ func (s *Stream) event(r *Raw, data []byte, owned bool) error {
 			return nil
 		}
 	}
-	good := len(data) >= HeaderSize+4 && eventChecksum(data[:len(data)-4]) == le32(data[len(data)-4:])
 	switch {
 	case sum == checksumNone:
-	case good:
+	case len(data) >= HeaderSize+4 && crc32.ChecksumIEEE(data) == crcResidue:
 		r.Data = data[:len(data)-4]
 	case h.Type == TypeRotate && h.Flags&FlagArtificial != 0:
 		// Made by the sender, in the old file's or in the new one's manner; the parser checks the name.

@@ -176,9 +176,5 @@ func FuzzStream(f *testing.F) {
 	b.format("binlog.000001")
 	b.add(TypeXID, 0, xidBody(1))
 	f.Add(b.out)
-	f.Fuzz(func(t *testing.T, in []byte) {
-		if _, err := readAll(bytes.NewReader(in)); err == nil {
-			t.Fatal("no error at the end")
-		}
-	})
+	f.Fuzz(compareFraming)
 }

@@ -16,10 +16,13 @@ type tableCache struct {
 	at  *location
 
 	defs     map[string]*definition
-	defSize  int                 // bytes of defs
-	indirect map[event.Name]bool // cached results of Options.WritesIndirectly
-	refs     []tableRef          // of the open transaction
+	recent   [recentTables]*definition // some of defs, by table ID
+	defSize  int                       // bytes of defs
+	indirect map[event.Name]bool       // cached results of Options.WritesIndirectly
+	refs     []tableRef                // of the open transaction
 }
+
+const recentTables = 64
 
 // tableRef binds a table ID to a table until the transaction ends.
 type tableRef struct {
@@ -30,6 +33,7 @@ type tableRef struct {
 
 type definition struct {
 	schema, name string
+	logged       string       // TableMap.Definition
 	id           uint64       // the table ID that it had last
 	table        *event.Table // nil: not captured
 	unread       *StopError   // why its rows are skipped; if set, table can only count rows
@@ -42,10 +46,6 @@ type definition struct {
 const maxDefinitions = 32 << 20
 
 func (c *tableCache) tableMap(r *Raw, start uint64) error {
-	t, err := ParseTableMap(r.Body())
-	if err != nil {
-		return err
-	}
 	if tables, ok := c.opt.Tables.(interface{ Outdated() (bool, error) }); ok {
 		outdated, err := tables.Outdated()
 		if err != nil {
@@ -55,31 +55,58 @@ func (c *tableCache) tableMap(r *Raw, start uint64) error {
 			c.clear()
 		}
 	}
+	d := c.repeated(r.Body())
+	if d == nil {
+		var err error
+		if d, err = c.resolve(r.Body(), start); err != nil {
+			return err
+		}
+	}
+	if ref := c.find(d.id); ref != nil {
+		ref.table, ref.def = d.table, d
+	} else {
+		c.refs = append(c.refs, tableRef{d.id, d.table, d})
+	}
+	return nil
+}
+
+// repeated returns the definition of a TABLE_MAP whose ID and bytes were seen
+// recently, or nil. The source repeats them for every statement.
+func (c *tableCache) repeated(body []byte) *definition {
+	if len(body) < tableHeader {
+		return nil
+	}
+	id := le48(body)
+	if d := c.recent[id%recentTables]; d != nil && d.id == id && d.logged == string(body[tableHeader:]) {
+		return d
+	}
+	return nil
+}
+
+// resolve parses a TABLE_MAP, and finds or builds its definition.
+func (c *tableCache) resolve(body []byte, start uint64) (*definition, error) {
+	t, err := ParseTableMap(body)
+	if err != nil {
+		return nil, err
+	}
 	d, ok := c.defs[string(t.Definition)]
 	if (!ok || d.id != t.ID) && c.opt.Reopened != nil && c.opt.Match(string(t.Schema), string(t.Table)) {
 		if err := c.opt.Reopened(); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if !ok {
 		first := t // escapes, unlike t
 		if d, err = c.define(&first, start); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	d.id = t.ID
-	for i := range c.refs {
-		if c.refs[i].id == t.ID {
-			c.refs[i] = tableRef{t.ID, d.table, d}
-			return nil
-		}
-	}
-	c.refs = append(c.refs, tableRef{t.ID, d.table, d})
-	return nil
+	d.id, c.recent[t.ID%recentTables] = t.ID, d
+	return d, nil
 }
 
 func (c *tableCache) define(t *TableMap, start uint64) (*definition, error) {
-	d := &definition{schema: string(t.Schema), name: string(t.Table)}
+	d := &definition{schema: string(t.Schema), name: string(t.Table), logged: string(t.Definition)}
 	if c.opt.Match(d.schema, d.name) {
 		t.Version = c.opt.Server.Version
 		table, unread, err := c.table(t)
@@ -112,7 +139,7 @@ func (c *tableCache) define(t *TableMap, start uint64) (*definition, error) {
 	if c.defSize+size > maxDefinitions {
 		c.clear()
 	}
-	c.defs[string(t.Definition)] = d
+	c.defs[d.logged] = d
 	c.defSize += size
 	return d, nil
 }
@@ -120,6 +147,7 @@ func (c *tableCache) define(t *TableMap, start uint64) (*definition, error) {
 // clear forgets everything cached about tables.
 func (c *tableCache) clear() {
 	clear(c.defs)
+	clear(c.recent[:])
 	clear(c.indirect)
 	c.defSize = 0
 }

@@ -16,10 +16,11 @@ type TableMap struct {
 
 // ParseTableMap reads id and names. [TableMap.Columns] reads the rest.
 func ParseTableMap(body []byte) (TableMap, error) {
-	c := cursor{b: body}
-	t := TableMap{ID: c.u48()}
-	c.u16()
-	t.Definition = c.b
+	if len(body) < tableHeader {
+		return TableMap{}, short("table map", len(body))
+	}
+	t := TableMap{ID: le48(body), Definition: body[tableHeader:]}
+	c := cursor{b: t.Definition}
 	t.Schema = c.take(int(c.u8()))
 	c.u8()
 	t.Table = c.take(int(c.u8()))

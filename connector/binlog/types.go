@@ -114,10 +114,14 @@ func (h *Header) parse(b []byte) error {
 	if len(b) < HeaderSize {
 		return short("event header", len(b))
 	}
-	h.Time, h.Type, h.ServerID = le32(b), EventType(b[4]), le32(b[5:])
-	h.Size, h.LogPos, h.Flags = le32(b[9:]), le32(b[13:]), le16(b[17:])
+	h.decode((*[HeaderSize]byte)(b))
 	if h.Size < HeaderSize {
 		return malformed("event header: size %d", h.Size)
 	}
 	return nil
+}
+
+func (h *Header) decode(b *[HeaderSize]byte) {
+	h.Time, h.Type, h.ServerID = le32(b[:]), EventType(b[4]), le32(b[5:])
+	h.Size, h.LogPos, h.Flags = le32(b[9:]), le32(b[13:]), le16(b[17:])
 }

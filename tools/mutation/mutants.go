@@ -35,7 +35,9 @@ var mutants = []mutant{
 	{"I3", "rows events hold the rows that were counted, and nothing more", "event/scan.go",
 		"		if s.off != len(e.Raw) {\n", "		if false {\n", "./event"},
 	{"I3", "the checksum of an event is verified", "connector/binlog/stream.go",
-		"eventChecksum(data[:len(data)-4]) == le32(data[len(data)-4:])", "eventChecksum(nil) == 0", "./connector/binlog"},
+		"crc32.ChecksumIEEE(data) == crcResidue", "crc32.ChecksumIEEE(nil) == 0", "./connector/binlog"},
+	{"I3", "the checksum of a run of events is verified", "connector/binlog/run.go",
+		"crc32.ChecksumIEEE(buffered[packetPrefix:n]) == crcResidue", "crc32.ChecksumIEEE(nil) == 0", "./connector/binlog"},
 
 	{"I3", "Pulsar: what the broker calls a duplicate is looked for in the topic", "sink/pulsar/lane.go",
 		"	if l.verifying || l.needsProof(id, duplicate) {\n", "	if false {\n", "-run TestKilledAtARefusal ./sink/pulsar"},
