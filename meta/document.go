@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"github.com/binlogmq/binlogmq/meta/internal/manifest"
 )
 
 // SchemaHistory is the name of the document with a destination's table
@@ -29,8 +31,11 @@ type Documents interface {
 // version is intact.
 var ErrTooLarge = errors.New("too large")
 
-// documentVersion is the number of the envelope's format.
-const documentVersion = 1
+// Formats of the envelope. See also binaryVersion.
+const (
+	documentVersion = 1
+	manifestVersion = 3 // the document lists the parts of its content
+)
 
 type documentEnvelope struct {
 	Version     int             `json:"binlogmq_document"`
@@ -49,7 +54,11 @@ func EncodeDocument(destination, name string, data []byte) ([]byte, error) {
 	if err := json.Compact(&compact, data); err != nil {
 		return nil, fmt.Errorf("document %s: %w", name, err)
 	}
-	out, err := json.Marshal(documentEnvelope{documentVersion, destination, name, checksum(compact.Bytes()), compact.Bytes()})
+	version := documentVersion
+	if manifest.Is(data) {
+		version = manifestVersion
+	}
+	out, err := json.Marshal(documentEnvelope{version, destination, name, checksum(compact.Bytes()), compact.Bytes()})
 	if err == nil && len(out) >= MaxRecord {
 		err = fmt.Errorf("document %s takes %d bytes, %d are allowed: %w", name, len(out), MaxRecord, ErrTooLarge)
 	}
@@ -67,8 +76,8 @@ func DecodeDocument(destination, name string, data []byte) ([]byte, error) {
 		return nil, err
 	}
 	switch {
-	case env.Version != documentVersion:
-		return nil, fmt.Errorf("format version %d is not supported, expected %d", env.Version, documentVersion)
+	case env.Version != documentVersion && env.Version != manifestVersion:
+		return nil, fmt.Errorf("format version %d is not supported, expected %d or %d", env.Version, documentVersion, manifestVersion)
 	case env.Destination != destination || env.Name != name:
 		return nil, fmt.Errorf("the contents belong to document %q of destination %q", env.Name, env.Destination)
 	case env.Document == nil:

@@ -12,12 +12,14 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/meta/internal/manifest"
 )
 
 const (
 	// recordVersion is the newest format. Version 2 added the numbering, omitted
 	// transactions and skips without a GTID. Version 3 added the fingerprint.
-	recordVersion = 3
+	// Version 4 keeps a large state in parts.
+	recordVersion = 4
 
 	// MaxRecord bounds an encoded record, in bytes. A record with the state of some
 	// thousand partitions takes less than a hundredth of it.
@@ -44,8 +46,11 @@ type savedRecord struct {
 
 // version returns the oldest format that holds the record.
 func (r *savedRecord) version() int {
-	if r.Cursor.Fingerprint != (event.Fingerprint{}) {
+	if r.Cursor.Parts != nil {
 		return recordVersion
+	}
+	if r.Cursor.Fingerprint != (event.Fingerprint{}) {
+		return 3
 	}
 	if r.Numbering == (Numbering{}) && len(r.Cursor.Omit) == 0 && !slices.ContainsFunc(r.Skips, func(s Skip) bool { return s.GTID == "" }) {
 		return 1
@@ -67,6 +72,7 @@ type savedCursor struct {
 	State      []byte        `json:"state,omitempty"`
 
 	Fingerprint event.Fingerprint `json:"fingerprint,omitzero"`
+	Parts       json.RawMessage   `json:"state_parts,omitempty"` // a manifest, in place of State
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -87,6 +93,9 @@ func EncodeRecord(id Identity, r *Record) ([]byte, error) {
 		},
 		Skips: r.Skips, Numbering: r.Numbering,
 	}
+	if c := &rec.Cursor; manifest.Is(c.State) {
+		c.State, c.Parts = nil, c.State
+	}
 	if err := rec.check(); err != nil {
 		return nil, err
 	}
@@ -102,7 +111,8 @@ func EncodeRecord(id Identity, r *Record) ([]byte, error) {
 }
 
 // DecodeRecord reverses EncodeRecord and verifies the version and the
-// checksum.
+// checksum. The built-in stores keep a large state in separate parts. The state of
+// such a record only lists them, and Store.Load returns it whole.
 func DecodeRecord(data []byte) (Identity, *Record, error) {
 	fail := func(err error) (Identity, *Record, error) { return Identity{}, nil, err }
 	var env envelope
@@ -120,13 +130,16 @@ func DecodeRecord(data []byte) (Identity, *Record, error) {
 		return fail(fmt.Errorf("checksum %.32q, computed %s", env.Checksum, sum))
 	}
 	var rec savedRecord
-	if err := unmarshal(env.Record, &rec); err != nil {
+	if err := unmarshal(compact.Bytes(), &rec); err != nil {
 		return fail(err)
 	}
 	if err := rec.check(); err != nil {
 		return fail(err)
 	}
 	c := &rec.Cursor
+	if c.Parts != nil {
+		c.State = c.Parts
+	}
 	return Identity{Destination: rec.Destination, Client: rec.Client}, &Record{
 		Cursor: event.Cursor{
 			Position: event.Position{File: c.File, Offset: c.Offset, GTIDs: c.GTIDs, ServerUUID: c.ServerUUID, ByFile: c.ByFile, Fingerprint: c.Fingerprint},

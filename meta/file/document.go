@@ -26,8 +26,7 @@ func documentName(destination, name string) (string, error) {
 	return file, nil
 }
 
-// LoadDocument implements meta.Documents.
-func (s *Store) LoadDocument(_ context.Context, destination, name string) ([]byte, error) {
+func (s records) LoadDocument(_ context.Context, destination, name string) ([]byte, error) {
 	base, err := documentName(destination, name)
 	if err != nil {
 		return nil, err
@@ -47,8 +46,7 @@ func (s *Store) LoadDocument(_ context.Context, destination, name string) ([]byt
 	return doc, nil
 }
 
-// SaveDocument implements meta.Documents.
-func (s *Store) SaveDocument(_ context.Context, destination, name string, data []byte) error {
+func (s records) SaveDocument(_ context.Context, destination, name string, data []byte) error {
 	if s.readOnly {
 		return errReadOnly
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/meta/internal/layered"
 )
 
 const (
@@ -32,6 +33,7 @@ type Store struct {
 	dir      string
 	lock     *os.File
 	readOnly bool
+	values   *layered.Store
 	chown    func(path string) // see keepOwner; nil if readOnly
 
 	// Steps of Save that tests make fail.
@@ -46,7 +48,9 @@ var (
 )
 
 func newStore(dir string) *Store {
-	return &Store{dir: dir, write: (*os.File).Write, sync: (*os.File).Sync, rename: os.Rename}
+	s := &Store{dir: dir, write: (*os.File).Write, sync: (*os.File).Sync, rename: os.Rename}
+	s.values = newValues(s)
+	return s
 }
 
 // Open locks the directory, which it creates if it is not there. While another process
@@ -141,8 +145,7 @@ func identityOf(name string) (meta.Identity, bool) {
 	return id, id.Validate() == nil
 }
 
-// Load implements meta.Store.
-func (s *Store) Load(_ context.Context, id meta.Identity) (*meta.Record, error) {
+func (s records) Load(_ context.Context, id meta.Identity) (*meta.Record, error) {
 	name, err := fileName(id)
 	if err != nil {
 		return nil, err
@@ -181,8 +184,7 @@ func readFile(path string) ([]byte, error) {
 
 var errReadOnly = errors.New("the state directory is open read-only")
 
-// Save implements meta.Store.
-func (s *Store) Save(_ context.Context, id meta.Identity, r *meta.Record) error {
+func (s records) Save(_ context.Context, id meta.Identity, r *meta.Record) error {
 	if s.readOnly {
 		return errReadOnly
 	}
@@ -247,8 +249,7 @@ func (s *Store) syncDir() error {
 	return errors.Join(err, d.Close())
 }
 
-// Delete implements meta.Store.
-func (s *Store) Delete(_ context.Context, id meta.Identity) error {
+func (s records) Delete(_ context.Context, id meta.Identity) error {
 	if s.readOnly {
 		return errReadOnly
 	}

@@ -109,11 +109,14 @@ func Run(t *testing.T, keeps bool, open func(t *testing.T) (s meta.Store, closeI
 	t.Run("large state", func(t *testing.T) {
 		r := randomRecord(rng)
 		r.Cursor.State = bytes.Repeat([]byte{0, 1, 0xfe, '"'}, 1<<18)
-		if err := s.Save(ctx, ids[0], r); err != nil {
-			t.Fatal(err)
-		}
 		want[ids[0]] = r
-		check(t, s, want)
+		for _, added := range []int{0, 1, 300, 300} { // a store may save only the changes
+			r.Cursor.State = slices.Insert(r.Cursor.State, rng.IntN(1<<20), make([]byte, added)...)
+			if err := s.Save(ctx, ids[0], r); err != nil {
+				t.Fatal(err)
+			}
+			check(t, s, want)
+		}
 	})
 
 	t.Run("different subscriptions at once", func(t *testing.T) {

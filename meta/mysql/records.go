@@ -40,9 +40,7 @@ func (k key) corrupt(cause error) error {
 	return errcode.StateCorrupt.Errorf("%s %s/%s in the state database is %w: %v; fix: %s, then start binlogmq again", k.kind, k.destination, k.name, meta.ErrDamaged, cause, fix)
 }
 
-// Load implements meta.Store. Like all reads, it waits for an unavailable
-// database until ctx ends.
-func (s *Store) Load(ctx context.Context, id meta.Identity) (*meta.Record, error) {
+func (s *records) Load(ctx context.Context, id meta.Identity) (*meta.Record, error) {
 	if err := id.Validate(); err != nil {
 		return nil, err
 	}
@@ -60,8 +58,7 @@ func (s *Store) Load(ctx context.Context, id meta.Identity) (*meta.Record, error
 	return r, nil
 }
 
-// Save implements meta.Store.
-func (s *Store) Save(ctx context.Context, id meta.Identity, r *meta.Record) error {
+func (s *records) Save(ctx context.Context, id meta.Identity, r *meta.Record) error {
 	data, err := meta.EncodeRecord(id, r)
 	if err != nil {
 		return err
@@ -69,8 +66,7 @@ func (s *Store) Save(ctx context.Context, id meta.Identity, r *meta.Record) erro
 	return s.put(ctx, cursorKey(id), compress(data))
 }
 
-// Delete implements meta.Store.
-func (s *Store) Delete(ctx context.Context, id meta.Identity) error {
+func (s *records) Delete(ctx context.Context, id meta.Identity) error {
 	if err := id.Validate(); err != nil {
 		return err
 	}
@@ -81,16 +77,16 @@ func (s *Store) Delete(ctx context.Context, id meta.Identity) error {
 func (s *Store) List(ctx context.Context, destination string) (ids []meta.Identity, err error) {
 	err = s.read(ctx, func(c *conn) error {
 		ids = nil
-		return queryState(c, destination, s.seenRevision(destination),
+		_, err := queryState(c, destination, s.seenRevision(destination),
 			func(r row) { ids = append(ids, meta.Identity{Destination: r.text(0), Client: r.text(1)}) },
 			"destination, name", "kind = %s AND (destination = %s OR LENGTH(%s) = 0)", cursorKind, destination, destination)
+		return err
 	})
 	meta.SortIdentities(ids)
 	return slices.Compact(ids), err
 }
 
-// LoadDocument implements meta.Documents.
-func (s *Store) LoadDocument(ctx context.Context, destination, name string) ([]byte, error) {
+func (s *records) LoadDocument(ctx context.Context, destination, name string) ([]byte, error) {
 	k := key{documentKind, destination, name}
 	data, err := s.get(ctx, k)
 	if err != nil {
@@ -102,8 +98,7 @@ func (s *Store) LoadDocument(ctx context.Context, destination, name string) ([]b
 	return data, nil
 }
 
-// SaveDocument implements meta.Documents.
-func (s *Store) SaveDocument(ctx context.Context, destination, name string, data []byte) (err error) {
+func (s *records) SaveDocument(ctx context.Context, destination, name string, data []byte) (err error) {
 	if data != nil {
 		if data, err = meta.EncodeDocument(destination, name, data); err != nil {
 			return err
@@ -134,9 +129,8 @@ func (s *Store) read(ctx context.Context, f func(*conn) error) error {
 // order of their parts. The same statement reads the destination's revision, so
 // a stale answer, one from before minRevision, is an error that callers retry.
 // After a real rollback, the monitor raises the revision again.
-func queryState(c *conn, destination string, minRevision int64, visit func(row), columns, condition string, args ...any) error {
-	var revision int64
-	err := c.query(func(r row) {
+func queryState(c *conn, destination string, minRevision int64, visit func(row), columns, condition string, args ...any) (revision int64, err error) {
+	err = c.query(func(r row) {
 		n := len(r) - 2
 		if revision = r.number(n + 1); r.number(n) == 1 {
 			visit(r[:n])
@@ -144,20 +138,22 @@ func queryState(c *conn, destination string, minRevision int64, visit func(row),
 	}, "SELECT "+columns+", part IS NOT NULL, IFNULL((SELECT l.revision FROM {leases} l WHERE l.{ours} AND l.destination = %s), 0) "+
 		"FROM (SELECT 1) at_least_one_row LEFT JOIN {state} ON {ours} AND "+condition+" ORDER BY part", append([]any{destination}, args...)...)
 	if err == nil && revision < minRevision {
-		return fmt.Errorf("stale read of destination %s: revision %d instead of %d", destination, revision, minRevision)
+		return 0, fmt.Errorf("stale read of destination %s: revision %d instead of %d", destination, revision, minRevision)
 	}
-	return err
+	return revision, err
 }
 
 // get uses one statement, which sees all parts of the same version.
-func (s *Store) get(ctx context.Context, k key) ([]byte, error) {
+func (s *records) get(ctx context.Context, k key) ([]byte, error) {
 	var data []byte
 	var found bool
 	err := s.read(ctx, func(c *conn) error {
 		data, found = nil, false
-		return queryState(c, k.destination, s.seenRevision(k.destination),
+		revision, err := queryState(c, k.destination, max(s.revision, s.seenRevision(k.destination)),
 			func(r row) { data, found = append(data, r[0].AsString()...), true },
 			"data", matchKey, k.kind, k.destination, k.name)
+		s.revision = max(s.revision, revision)
+		return err
 	})
 	if err != nil {
 		return nil, err

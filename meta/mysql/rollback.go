@@ -43,7 +43,7 @@ func requireRecovered(c *conn, destination string, l leaseRow) error {
 	}
 	var outdated []string
 	saved := false
-	err := queryState(c, destination, l.revision, func(r row) {
+	_, err := queryState(c, destination, l.revision, func(r row) {
 		if r.number(1) > l.rollbackRevision {
 			saved = true
 		} else if sink, ok := strings.CutPrefix(r.text(0), sinkPrefix); ok {

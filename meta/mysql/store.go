@@ -18,6 +18,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/meta/internal/layered"
 	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )
 
@@ -58,6 +59,7 @@ type Store struct {
 	log     *slog.Logger
 	session int64 // identifies this process; never 0
 	pool    pool
+	values  *layered.Store
 	calls   *semaphore.Weighted
 	created atomic.Bool // the tables have existed
 
@@ -102,6 +104,7 @@ func Open(o Options) (*Store, error) {
 		leases: map[string]*lease{}, revisions: map[string]int64{}, wanted: map[string]bool{},
 		view: view{outdated: make(chan struct{})},
 	}
+	s.values = newValues(s)
 	s.pool.opt = &s.opt
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	for _, name := range o.Destinations {

@@ -18,8 +18,7 @@ func (s *Store) document(destination, name string) (meta.Identity, string, error
 	return id, s.dir(destination) + "/document-" + meta.Escape(name), id.Validate()
 }
 
-// LoadDocument implements meta.Documents. It waits while ZooKeeper is unreachable.
-func (s *Store) LoadDocument(ctx context.Context, destination, name string) ([]byte, error) {
+func (s records) LoadDocument(ctx context.Context, destination, name string) ([]byte, error) {
 	_, at, err := s.document(destination, name)
 	if err != nil {
 		return nil, err
@@ -45,8 +44,7 @@ func (s *Store) LoadDocument(ctx context.Context, destination, name string) ([]b
 	return data, nil
 }
 
-// SaveDocument implements meta.Documents. It is refused with meta.ErrFenced unless this process holds the destination's lease.
-func (s *Store) SaveDocument(ctx context.Context, destination, name string, data []byte) error {
+func (s records) SaveDocument(ctx context.Context, destination, name string, data []byte) error {
 	id, at, err := s.document(destination, name)
 	if err != nil {
 		return err

@@ -20,6 +20,7 @@ import (
 	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/meta/internal/layered"
 	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )
 
@@ -73,6 +74,7 @@ type Store struct {
 	quit    chan struct{} // closed by Close
 	calls   sync.WaitGroup
 	hub     *hub
+	values  *layered.Store
 	balance *balance // nil unless destinations are shared
 	canal   *canalView
 	end     context.CancelFunc // of the goroutines of both
@@ -118,6 +120,7 @@ func Open(o Options) (*Store, error) {
 		o.Node = fmt.Sprintf("%s, process %d", host, os.Getpid())
 	}
 	s := &Store{opt: o, log: o.Logger, quit: make(chan struct{}), leases: map[string]*lease{}, taking: map[string]bool{}, made: map[string]bool{}, since: time.Now()}
+	s.values = newValues(s)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -397,11 +400,7 @@ func (s *Store) get(ctx context.Context, at string) (node, error) {
 	})
 }
 
-// Load implements meta.Store. It waits while ZooKeeper is unreachable.
-// Processes other than the owner may see a slightly stale record. With
-// Options.Canal, a client whose only cursor was left by Canal gets an error
-// instead of ErrNotFound.
-func (s *Store) Load(ctx context.Context, id meta.Identity) (*meta.Record, error) {
+func (s records) Load(ctx context.Context, id meta.Identity) (*meta.Record, error) {
 	at, err := s.record(id)
 	if err != nil {
 		return nil, err
@@ -438,8 +437,7 @@ func (s *Store) Load(ctx context.Context, id meta.Identity) (*meta.Record, error
 	return r, nil
 }
 
-// Save implements meta.Store. It is refused with meta.ErrFenced unless this process holds the destination's lease.
-func (s *Store) Save(ctx context.Context, id meta.Identity, r *meta.Record) error {
+func (s records) Save(ctx context.Context, id meta.Identity, r *meta.Record) error {
 	at, err := s.record(id)
 	if err != nil {
 		return err
@@ -480,8 +478,7 @@ func (s *Store) conditional(ctx context.Context, id meta.Identity, ops []any) er
 	return l.do(ctx, ops)
 }
 
-// Delete implements meta.Store, on the conditions of Save.
-func (s *Store) Delete(ctx context.Context, id meta.Identity) error {
+func (s records) Delete(ctx context.Context, id meta.Identity) error {
 	at, err := s.record(id)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/meta/metatest"
 )
 
 // Store keeps what survives encoding, and grants one lease at a time.
@@ -68,12 +69,16 @@ func NewProcess() *Process {
 // Dead reports whether the process was killed.
 func (p *Process) Dead() bool { return p.Context.Err() != nil }
 
+// layerAbove is so low that the state of a sink that has run is saved in parts.
+const layerAbove = 200
+
 // Open returns the store as p sees it. A shared one implements [meta.Remote].
 func (s *Store) Open(p *Process, shared bool) meta.Backend {
+	backend := metatest.Layered(&connection{s, p}, layerAbove)
 	if shared {
-		return remote{&connection{s, p}}
+		return remote{backend}
 	}
-	return &connection{s, p}
+	return backend
 }
 
 type connection struct {
@@ -81,7 +86,7 @@ type connection struct {
 	process *Process
 }
 
-type remote struct{ *connection }
+type remote struct{ meta.Backend }
 
 func (remote) Health() error { return nil }
 
