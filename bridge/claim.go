@@ -113,7 +113,7 @@ func (c *claimant) addProducer(soft, hard context.Context) (added bool, err erro
 	if scope == ownership.PerName && c.sharedNames {
 		p.Since = time.Now().UnixMilli()
 	}
-	c.saved.update(func(st *State) bool {
+	c.saved.updateFields(func(st *State) bool {
 		added = st.Claim.Add(p, scope)
 		return added
 	})

@@ -51,7 +51,13 @@ func (t *topics) reportEmptied(ctx context.Context, used []string) (map[string]o
 		return nil, fmt.Errorf("look for deleted topics: %w", err)
 	}
 	var events []event.Drift
+	var changed []string
 	t.saved.read(func(st *State) {
+		for _, topic := range used {
+			if _, isEmpty := empty[topic]; isEmpty != st.EmptyTopics[topic] {
+				changed = append(changed, topic)
+			}
+		}
 		for topic, emptiness := range empty {
 			if (emptiness == ownership.Emptied || emptiness == ownership.Unexplained && !st.EmptyTopics[topic]) && t.holdsRows(topic) {
 				events = append(events, event.Drift{Cause: event.DriftTopicRecreated, Topic: topic, Detail: "topic " + topic})
@@ -61,18 +67,16 @@ func (t *topics) reportEmptied(ctx context.Context, used []string) (map[string]o
 	if err := t.o.saveDrift(ctx, events...); err != nil {
 		return nil, err
 	}
-	t.saved.update(func(st *State) (changed bool) {
-		for _, topic := range used {
-			_, isEmpty := empty[topic]
-			changed = changed || isEmpty != st.EmptyTopics[topic]
-			if isEmpty {
+	for _, topic := range changed {
+		t.saved.updateEntries(topic, func(st *State) bool {
+			if _, isEmpty := empty[topic]; isEmpty {
 				pin(&st.EmptyTopics, topic, true)
 			} else {
 				delete(st.EmptyTopics, topic)
 			}
-		}
-		return changed
-	})
+			return true
+		})
+	}
 	return empty, nil
 }
 

@@ -31,7 +31,7 @@ const maxKeyGaps = 2048
 // mustSend reports whether reconciliation sends m, which the topic may already
 // hold. Messages must be passed in binlog order.
 func (rc *reconciler) mustSend(m *sink.Message, published, truncate bool) (send bool) {
-	rc.saved.update(func(st *State) (changed bool) {
+	rc.saved.updateFields(func(st *State) (changed bool) {
 		send, changed = st.Reconciling.mustSend(m, published, truncate)
 		return changed
 	})

@@ -211,7 +211,7 @@ func (id *identity) refreshMarker(ctx context.Context, found marker) error {
 	if !id.write(ctx, found, id.markerFor(id.current())) || st.Marked {
 		return nil
 	}
-	id.saved.update(func(st *State) bool { st.Marked = true; return true })
+	id.saved.updateFields(func(st *State) bool { st.Marked = true; return true })
 	return id.o.final(id.saved.save(ctx))
 }
 
@@ -220,7 +220,7 @@ func (id *identity) refreshMarker(ctx context.Context, found marker) error {
 func (id *identity) write(ctx context.Context, found, next marker) bool {
 	if next.claims = found.claims; id.o.Ownership != nil {
 		listed := ownership.ParseMarker(found.claims)
-		id.saved.update(func(st *State) bool {
+		id.saved.updateFields(func(st *State) bool {
 			before := st.Claim
 			// A moved cursor can raise ordinals by a stride. Rounding avoids a write for each change.
 			st.Claim.Offset = st.Offset + id.stats.acked.Load()/epochStride*epochStride

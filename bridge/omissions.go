@@ -68,7 +68,7 @@ func (o *omissions) Has(sequence int64, sub int) (found bool) {
 
 // Add implements encode.Omissions.
 func (o *omissions) Add(sequence int64, sub int) {
-	o.saved.update(func(st *State) bool {
+	o.saved.updateFields(func(st *State) bool {
 		at, found := findOmitted(st.Omitted, sequence, sub)
 		switch {
 		case found:
@@ -103,7 +103,7 @@ func (o *omissions) acknowledged(ordinal int64) {
 	if !o.any.Load() {
 		return
 	}
-	o.saved.update(func(st *State) bool {
+	o.saved.updateFields(func(st *State) bool {
 		before := len(st.Omitted)
 		st.Omitted = slices.DeleteFunc(st.Omitted, func(r omittedRange) bool { return r.last() <= ordinal+st.Offset })
 		o.any.Store(len(st.Omitted) > 0)

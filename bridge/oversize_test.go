@@ -354,7 +354,7 @@ func TestOversizeOptions(t *testing.T) {
 		"writes no stubs":         func(o *Options) { oversize(StubOversize, 1000)(o); o.Codec = &textCodec{} },
 		"requires oversize":       func(o *Options) { o.DeadLetterTopic = "x" },
 		"must differ from topic":  func(o *Options) { oversize(DeadLetterOversize, 1000)(o); o.DeadLetterTopic = o.Topic },
-		"oversize: unknown":          func(o *Options) { oversize(9, 1000)(o) },
+		"oversize: unknown":       func(o *Options) { oversize(9, 1000)(o) },
 		"not be negative":         func(o *Options) { o.MaxMessageBytes = -1 },
 		"unknown field":           func(o *Options) { oversize(DeadLetterOversize, 1000)(o); o.DeadLetterTopic = "{x}" },
 	} {

@@ -31,7 +31,7 @@ func (id *identity) advanceRevision(ctx context.Context, found marker) error {
 	}
 	if progress := 1 + id.stats.messages.Load(); progress != id.revisedAt {
 		id.revisedAt = progress
-		id.saved.update(func(st *State) bool { st.Revision = max(st.Revision, found.revision) + 1; return true })
+		id.saved.updateFields(func(st *State) bool { st.Revision = max(st.Revision, found.revision) + 1; return true })
 	}
 	return id.saved.save(ctx)
 }

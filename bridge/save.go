@@ -7,6 +7,8 @@ import (
 	"sync"
 
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/value/keyform"
+	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -24,14 +26,15 @@ type savedState struct {
 	checkpoints bool                      // see allowCheckpoints
 	mark        int64                     // of the batch being acknowledged
 	counts      *encode.TransactionCounts // likewise
+	sent        []byte                    // buffer of the states that are passed to the client
 
 	mu      sync.Mutex
-	state   State  // without the sink's state; Partitions only grows
-	version int64  // counts the changes of state
-	written int64  // version that is in the cursor
-	durable int64  // version that is known to be saved
-	text    []byte // state, encoded at version textOf
-	textOf  int64
+	state   State // without the sink's state; Partitions only grows
+	version int64 // counts the changes of state
+	written int64 // version that is in the cursor
+	durable int64 // version that is known to be saved
+	encoder stateEncoder
+	fetched []byte // buffer of State, whose result the server copies under its lock
 }
 
 // read passes the state to a function that neither changes nor keeps it.
@@ -42,8 +45,34 @@ func (s *savedState) read(view func(*State)) {
 }
 
 // update passes the state to a function that reports whether it changed it. The
-// next save or acknowledgement includes the change.
+// next save or acknowledgement includes the change, and encodes the whole state.
 func (s *savedState) update(change func(*State) bool) {
+	s.updateFields(func(st *State) bool {
+		changed := change(st)
+		if changed {
+			s.encoder = stateEncoder{}
+		}
+		return changed
+	})
+}
+
+// updateEntries is a cheaper update that changes the maps only under one key.
+func (s *savedState) updateEntries(key string, change func(*State) bool) {
+	s.updateFields(func(st *State) bool {
+		defer s.encoder.changed(st, key)
+		return change(st)
+	})
+}
+
+// updateKeyForms is a cheaper update of the key forms.
+func (s *savedState) updateKeyForms(change func(*keyform.Set) bool) {
+	s.updateFields(func(st *State) bool {
+		return st.KeyForms.Watch(change, func(key string) { s.encoder.changed(st, key) })
+	})
+}
+
+// updateFields is a cheaper update of the fields that stateEncoder does not cache.
+func (s *savedState) updateFields(change func(*State) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if change(&s.state) {
@@ -58,19 +87,17 @@ func (s *savedState) adopt(ctx context.Context, st *State) error {
 	defer s.ackMu.Unlock()
 	st = st.clone()
 	st.Sink = nil // the sink has it
-	text, err := st.Encode()
+	var encoder stateEncoder
+	text, err := s.appendState(nil, &encoder, st)
 	if err != nil {
 		return err
-	}
-	if s.stateful != nil {
-		text = appendState(nil, text, s.stateful.AppendState(nil))
 	}
 	if err := s.o.Client.SaveState(ctx, text); err != nil {
 		return fmt.Errorf("save epoch %d: %w", st.Epoch, err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.state, s.checkpoints = *st, true
+	s.state, s.encoder, s.checkpoints = *st, encoder, true
 	s.version++
 	s.written, s.durable = s.version, s.version
 	return nil
@@ -133,7 +160,7 @@ func (s *savedState) saveChanges(ctx context.Context) error {
 		s.mu.Unlock()
 		return nil
 	}
-	text, err := s.encode()
+	text, err := s.encode(&s.sent)
 	s.mu.Unlock()
 	if err != nil {
 		return err
@@ -165,20 +192,22 @@ func (s *savedState) saveNotes(ctx context.Context) {
 	s.notes = n
 }
 
-// encode returns the state to save with the acknowledged position. The caller
-// holds mu.
-func (s *savedState) encode() ([]byte, error) {
-	if s.stateful == nil {
-		return s.state.Encode()
+// encode returns the state to save with the acknowledged position. The result is
+// valid until the buffer is used again. The caller holds mu.
+func (s *savedState) encode(buffer *[]byte) ([]byte, error) {
+	text, err := s.appendState((*buffer)[:0], &s.encoder, &s.state)
+	if _, copies := s.o.Client.(*server.Client); copies { // another client may keep the text
+		*buffer = text
 	}
-	if s.text == nil || s.textOf != s.version {
-		text, err := s.state.Encode()
-		if err != nil {
-			return nil, err
-		}
-		s.text, s.textOf = text, s.version
+	return text, err
+}
+
+func (s *savedState) appendState(dst []byte, e *stateEncoder, st *State) ([]byte, error) {
+	text, err := e.append(dst, st)
+	if err != nil || s.stateful == nil {
+		return text, err
 	}
-	return appendState(nil, s.text, s.stateful.AppendState(nil)), nil
+	return appendSinkState(text, s.stateful.AppendState), nil
 }
 
 // acknowledge acknowledges a batch together with the resulting state, and
@@ -218,7 +247,7 @@ func (s *savedState) stateBytes() ([]byte, int64, error) {
 	if s.written == s.version {
 		return nil, s.version, nil
 	}
-	text, err := s.state.Encode()
+	text, err := s.encode(&s.sent)
 	return text, s.version, err
 }
 
@@ -236,7 +265,7 @@ func (s *savedState) Acknowledged(int64) {
 	}
 	if s.o.Transactions != nil {
 		s.mu.Lock()
-		s.state.Transaction, s.text = s.counts, nil
+		s.state.Transaction = s.counts
 		s.mu.Unlock()
 	}
 }
@@ -245,5 +274,5 @@ func (s *savedState) Acknowledged(int64) {
 func (s *savedState) State() ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.encode()
+	return s.encode(&s.fetched)
 }

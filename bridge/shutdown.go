@@ -32,7 +32,7 @@ func (b *Bridge) recordCleanShutdown(ctx context.Context) {
 	if err != nil || !b.replay.endedAt(&cursor) || b.reconciler.active() {
 		return
 	}
-	b.saved.update(func(st *State) bool { st.Clean = true; return true })
+	b.saved.updateFields(func(st *State) bool { st.Clean = true; return true })
 	if err := b.saved.checkpoint(ctx); err != nil {
 		b.o.Logger.Warn("cannot record the graceful shutdown", "error", err)
 	}

@@ -2,7 +2,6 @@ package bridge
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -20,7 +19,8 @@ const (
 	// settings and the clean shutdown flag. Version 3 added the ID, key rule and
 	// gaps. Version 4 added Origins, and version 5 KeyForms, EarlierBefore and Settings.
 	// Version 6 added Omitted, SizeRule, LastRecipe, Claim, EarlierPartitions, EmptyTopics and the current key forms.
-	stateVersion = 6
+	// Version 7 keeps a large sink state after the JSON; see maxInlineSink.
+	stateVersion = 7
 
 	// countingRule versions the rules that turn rows into numbered messages.
 	// Changing it changes the fingerprint. Rule 1 published statements with
@@ -163,6 +163,7 @@ func ParseState(b []byte) (*State, error) {
 	if len(b) == 0 {
 		return nil, nil
 	}
+	b, sinkState, separate := bytes.Cut(b, []byte{sinkSeparator})
 	var v struct {
 		Version int `json:"v"`
 	}
@@ -181,6 +182,9 @@ func ParseState(b []byte) (*State, error) {
 	if s.Epoch < 1 || s.Offset < 0 || s.Fingerprint == "" {
 		return nil, fmt.Errorf("bridge: state in the cursor is corrupt: epoch %d, offset %d, fingerprint %q", s.Epoch, s.Offset, s.Fingerprint)
 	}
+	if separate {
+		s.Sink = bytes.Clone(sinkState)
+	}
 	if s.Version < 3 {
 		// The remainder is fixed when a state is created, so every backup of an
 		// older state gets the same ID.
@@ -195,15 +199,6 @@ func ParseState(b []byte) (*State, error) {
 
 // Encode writes the state as it is kept in the cursor.
 func (s *State) Encode() ([]byte, error) { return json.Marshal(s) }
-
-// appendState appends the full state to dst, given its encoding without the
-// sink's state.
-func appendState(dst, text, sink []byte) []byte {
-	dst = append(dst, text[:len(text)-1]...)
-	dst = append(dst, `,"sink":"`...)
-	dst = base64.StdEncoding.AppendEncode(dst, sink)
-	return append(dst, `"}`...)
-}
 
 // clone returns a copy that shares no map.
 func (s *State) clone() *State {

@@ -35,7 +35,7 @@ func TestStateRoundTrip(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := appendState(nil, text, with.Sink); string(got) != string(want) {
+	if got := appendSinkState(text, func(dst []byte) []byte { return append(dst, with.Sink...) }); string(got) != string(want) {
 		t.Errorf("with the sink's state %s, want %s", got, want)
 	}
 	if s, err := ParseState(nil); s != nil || err != nil {
@@ -47,7 +47,7 @@ func TestStateRoundTrip(t *testing.T) {
 func TestStateRefusedI3(t *testing.T) {
 	for text, want := range map[string]string{
 		"x":                      "cannot be read",
-		`{"v":7,"later":"form"}`: "version 7",
+		`{"v":8,"later":"form"}`: "version 8",
 		`{}`:                     "version 0",
 		`{"v":1}`:                "corrupt",
 		`{"v":1,"epoch":1,"offset":-1,"fingerprint":"a"}`:      "corrupt",

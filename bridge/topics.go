@@ -63,7 +63,7 @@ func (t *topics) pinPartitions(ctx context.Context, topic string) (pinned, now i
 	if err != nil {
 		return 0, 0, err
 	}
-	t.saved.update(func(st *State) (added bool) {
+	t.saved.updateEntries(topic, func(st *State) (added bool) {
 		if isEmpty { // no stored message depends on the saved count
 			delete(st.Partitions, topic)
 			delete(st.EmptyTopics, topic)
@@ -85,7 +85,7 @@ func (t *topics) Limit(ctx context.Context, topic string) (limit int, err error)
 		t.saved.read(func(st *State) { limit = st.Limits[topic] })
 		return limit, nil
 	}
-	t.saved.update(func(st *State) (added bool) { limit, added = pin(&st.Limits, topic, now); return added })
+	t.saved.updateEntries(topic, func(st *State) (added bool) { limit, added = pin(&st.Limits, topic, now); return added })
 	if now != limit {
 		t.o.Logger.Warn("topic size limit changed; oversize still uses the saved limit", "topic", topic, "limit", limit, "limit_now", now)
 	}
@@ -99,13 +99,13 @@ func (t *topics) PinKeySchema(name string, id int32) (first int32) {
 		t.saved.read(func(st *State) { first = st.KeySchemas[name] })
 		return first
 	}
-	t.saved.update(func(st *State) (added bool) { first, added = pin(&st.KeySchemas, name, id); return added })
+	t.saved.updateEntries(name, func(st *State) (added bool) { first, added = pin(&st.KeySchemas, name, id); return added })
 	return first
 }
 
 // KeyForms implements encode.Topics.
 func (t *topics) KeyForms(use func(*keyform.Set) bool) {
-	t.saved.update(func(st *State) bool { return use(&st.KeyForms) })
+	t.saved.updateKeyForms(use)
 }
 
 // KeyChanged implements encode.Topics.
@@ -140,7 +140,7 @@ func pin[V any](m *map[string]V, name string, value V) (pinned V, added bool) {
 
 // AddOutboxTopic implements encode.Topics.
 func (t *topics) AddOutboxTopic(rule, topic string, check func(used []string) error) (err error) {
-	t.saved.update(func(st *State) bool {
+	t.saved.updateFields(func(st *State) bool {
 		used := st.OutboxTopics[rule]
 		if slices.Contains(used, topic) {
 			return false
@@ -159,7 +159,7 @@ func (t *topics) AddOutboxTopic(rule, topic string, check func(used []string) er
 
 // Withhold implements encode.Topics.
 func (t *topics) Withhold(s encode.Selection, first bool) {
-	t.saved.update(func(st *State) bool {
+	t.saved.updateFields(func(st *State) bool {
 		if first {
 			st.Withheld = append(st.withheldAfter(t.stats.acked.Load()), savedSelection(s))
 		}

@@ -124,7 +124,7 @@ type LazyState interface {
 	// Acknowledged is called when the cursor moves past the batch. From then on,
 	// State must return the state that matches this cursor (I2).
 	Acknowledged(batchID int64)
-	// State returns the bytes; the server does not change them. An error keeps the cursor from being saved.
+	// State returns the bytes; the server copies them before the next call. An error keeps the cursor from being saved.
 	State() ([]byte, error)
 }
 

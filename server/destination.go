@@ -62,6 +62,7 @@ type subRun struct {
 
 	// Saving, see save.go.
 	saving    chan struct{} // holds one token; taken to write or delete the record, before destination.mu
+	buffer    []byte        // for the state that is being saved; guarded by saving
 	forgotten bool          // the record is deleted: never write it again
 	moves     int64         // counts changes that must be saved
 	urgent    int64         // moves after this one are idle; see Options.IdleSaveInterval

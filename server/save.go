@@ -73,7 +73,8 @@ func (d *destination) save(ctx context.Context, s *sub, need int64, last bool) e
 	moves := s.run.moves
 	var err error
 	// I2: Capture position and state atomically.
-	r.Cursor, err = s.whole()
+	r.Cursor, err = s.whole(s.run.buffer)
+	s.run.buffer = r.Cursor.State
 	d.mu.Unlock()
 	if err == nil {
 		killpoint.Hit("server.save")
@@ -302,18 +303,18 @@ func (d *destination) setState(id Identity, state []byte) (*sub, int64, error) {
 	return x, x.run.moves, nil
 }
 
-// whole returns a copy of the cursor with its state. The destination's mu is held.
-func (s *sub) whole() (event.Cursor, error) {
-	r := meta.Record{Cursor: s.cursor}
-	if s.lazy == nil {
-		return r.Clone().Cursor, nil
+// whole returns a copy of the cursor with its state, for which it uses the memory of
+// buffer. The destination's mu is held.
+func (s *sub) whole(buffer []byte) (c event.Cursor, err error) {
+	c = s.cursor
+	c.Position.GTIDs = c.Position.GTIDs.Clone()
+	if s.lazy != nil {
+		if c.State, err = s.lazy.State(); err != nil {
+			return event.Cursor{}, fmt.Errorf("%s: state of the cursor: %w", s.id, err)
+		}
 	}
-	r.Cursor.State = nil
-	c := r.Clone().Cursor
-	state, err := s.lazy.State()
-	if err != nil {
-		return event.Cursor{}, fmt.Errorf("%s: state of the cursor: %w", s.id, err)
+	if c.State != nil {
+		c.State = append(buffer[:0], c.State...)
 	}
-	c.State = state
 	return c, nil
 }

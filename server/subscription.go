@@ -225,7 +225,7 @@ func (s *Server) Cursor(ctx context.Context, id Identity) (event.Cursor, error) 
 	d.mu.Lock()
 	if x := d.subs[id.Client]; x != nil {
 		defer d.mu.Unlock()
-		return x.whole()
+		return x.whole(nil)
 	}
 	d.mu.Unlock()
 	r, err := s.store.Load(ctx, id)
@@ -286,7 +286,7 @@ func (d *destination) subscription(ctx context.Context, id Identity, filter stri
 		old.run.forgotten = true
 		old.unlockSave()
 		d.mu.Lock()
-		x.cursor, err = old.whole()
+		x.cursor, err = old.whole(nil)
 		d.mu.Unlock()
 		if err != nil {
 			return nil, false, err

@@ -78,6 +78,7 @@ func (ses *session) markIdle() (changed bool) {
 				continue
 			}
 			changed = true
+			tracker.touch(&t.partitions[i])
 			if l != nil {
 				l.seq.on = nil // synchronizing clears the flag before the next send
 			}

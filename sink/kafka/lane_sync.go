@@ -39,6 +39,7 @@ func (l *lane) withState(f func(*partitionState)) {
 	tracker.mu.Lock()
 	defer tracker.mu.Unlock()
 	f(q.c)
+	tracker.touch(q.c)
 	q.base, q.stored, q.assumed, q.check = q.c.base, q.c.stored, q.c.assumed, q.c.check
 }
 

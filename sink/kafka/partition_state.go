@@ -34,6 +34,9 @@ type partitionState struct {
 	refused   bool // the broker rejected a sequence since the last progress
 	contested bool // and only another process with this identity explains that
 	unread    *unreadRange
+
+	topic   string // set by the tracker
+	encoded bool   // the tracker has cached the saved fields; see sequenceTracker.touch
 }
 
 // span says that messages from first on are at offset n+lag or later.

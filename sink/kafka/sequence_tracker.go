@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/paged"
 )
 
 // producerIdentity identifies a sequenced sink to a cluster. It is saved before
@@ -36,7 +38,8 @@ type run struct {
 type sequenceTracker struct {
 	mu sync.Mutex
 	sequencedState
-	byTopic map[string]*topicState
+	byTopic  map[string]*topicState
+	encoding paged.Map[*topicState]
 
 	runs   []run // runs[head:] are published and unacknowledged
 	head   int
@@ -50,10 +53,31 @@ func (b *sequenceTracker) begin(state sequencedState) {
 	defer b.mu.Unlock()
 	b.sequencedState = state
 	b.byTopic = make(map[string]*topicState, len(state.topics))
+	b.encoding = paged.Map[*topicState]{}
 	for _, t := range state.topics {
-		b.byTopic[t.topic] = t
+		b.track(t)
 	}
 	b.dropRuns()
+}
+
+// track indexes a topic. mu is held.
+func (b *sequenceTracker) track(t *topicState) {
+	b.byTopic[t.topic] = t
+	b.encoding.Set(t.topic, t)
+	for i := range t.partitions {
+		t.partitions[i].topic = t.topic
+	}
+}
+
+// touch must accompany each change of a partition, so that the next save has it. mu is held.
+func (b *sequenceTracker) touch(p *partitionState) {
+	if !p.encoded {
+		return
+	}
+	p.encoded = false
+	if t := b.byTopic[p.topic]; t != nil { // otherwise p is from before begin
+		b.encoding.Set(t.topic, t)
+	}
 }
 
 func (b *sequenceTracker) identity() producerIdentity {
@@ -79,7 +103,7 @@ func (b *sequenceTracker) open(name string, partitions []partitionState) *topicS
 	t := &topicState{topic: name, partitions: partitions}
 	i, _ := slices.BinarySearchFunc(b.topics, name, func(t *topicState, name string) int { return cmp.Compare(t.topic, name) })
 	b.topics = slices.Insert(b.topics, i, t)
-	b.byTopic[name] = t
+	b.track(t)
 	return t
 }
 
@@ -130,6 +154,7 @@ func (b *sequenceTracker) acknowledge(mark int64) {
 		n := min(r.n, mark-b.marked)
 		b.marked += n
 		r.c.acknowledge(n)
+		b.touch(r.c)
 		if r.n -= n; r.n > 0 {
 			continue
 		}
@@ -145,5 +170,10 @@ func (b *sequenceTracker) acknowledge(mark int64) {
 func (b *sequenceTracker) append(dst []byte) []byte {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.encode(dst)
+	return b.encoding.Append(b.encodeHeader(dst), func(dst []byte, _, _ string, t *topicState) []byte {
+		for i := range t.partitions {
+			t.partitions[i].encoded = true
+		}
+		return t.encode(dst)
+	})
 }

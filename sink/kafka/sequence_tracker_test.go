@@ -133,7 +133,19 @@ func TestTrackerCountsTheAcknowledgedPrefix(t *testing.T) {
 				t.Fatalf("lane %d has %d, want %d", l, a.partitions[l].acked, want[l])
 			}
 		}
+		if got, want := b.append(nil), b.encode(nil); string(got) != string(want) {
+			t.Fatalf("the saved state is %x, want %x", got, want)
+		}
 	}
+}
+
+// encode is sequenceTracker.append without its cache.
+func (s *sequencedState) encode(dst []byte) []byte {
+	dst = s.encodeHeader(dst)
+	for _, t := range s.topics {
+		dst = t.encode(dst)
+	}
+	return dst
 }
 
 func BenchmarkState(b *testing.B) {

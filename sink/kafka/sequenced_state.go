@@ -55,7 +55,8 @@ func (s *sequencedState) resume(drained, canSave bool, now time.Time) {
 	}
 }
 
-func (s *sequencedState) encode(dst []byte) []byte {
+// encodeHeader appends what precedes the topics.
+func (s *sequencedState) encodeHeader(dst []byte) []byte {
 	dst = append(dst, stateVersion)
 	for _, text := range []string{s.id.cluster, s.id.deployment, s.id.destination, s.id.sink} {
 		dst = statecodec.AppendText(dst, text)
@@ -63,13 +64,14 @@ func (s *sequencedState) encode(dst []byte) []byte {
 	dst = binary.AppendUvarint(dst, uint64(s.id.producerID))
 	dst = binary.AppendUvarint(dst, uint64(s.id.epoch))
 	dst = binary.AppendUvarint(dst, uint64(s.recoveredAt))
-	dst = binary.AppendUvarint(dst, uint64(len(s.topics)))
-	for _, t := range s.topics {
-		dst = statecodec.AppendText(dst, t.topic)
-		dst = binary.AppendUvarint(dst, uint64(len(t.partitions)))
-		for i := range t.partitions {
-			dst = t.partitions[i].encode(dst)
-		}
+	return binary.AppendUvarint(dst, uint64(len(s.topics)))
+}
+
+func (t *topicState) encode(dst []byte) []byte {
+	dst = statecodec.AppendText(dst, t.topic)
+	dst = binary.AppendUvarint(dst, uint64(len(t.partitions)))
+	for i := range t.partitions {
+		dst = t.partitions[i].encode(dst)
 	}
 	return dst
 }

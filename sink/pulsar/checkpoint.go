@@ -17,6 +17,9 @@ func (s *Sink) SetCheckpoint(save func(context.Context) error, drained bool) {
 	s.tracker.mu.Lock()
 	defer s.tracker.mu.Unlock()
 	s.tracker.savePhases = save != nil
+	for _, p := range s.tracker.partitions {
+		s.tracker.touchLocked(p)
+	}
 }
 
 // idleDelay returns how long a lane must be unused before it is marked idle.

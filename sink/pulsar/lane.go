@@ -195,7 +195,7 @@ func (l *lane) confirm(id int64) {
 	l.s.sink.tracker.confirm(l.state, id)
 	if l.suspect >= 0 && id >= l.suspect {
 		l.suspect = -1
-		l.state.suspect.Store(-1)
+		l.s.sink.tracker.clearSuspect(l.state)
 	}
 }
 

@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/paged"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/internal/statecodec"
@@ -54,25 +54,40 @@ func (t *tracker) append(dst []byte, held bool) []byte {
 	if t.receiptSeen.Swap(false) {
 		t.lastReceipt = time.Now().UnixMilli()
 	}
-	if t.unsorted {
-		slices.Sort(t.names)
-		t.unsorted = false
+	t.updateLists()
+	version := byte(stateVersion)
+	switch {
+	case held:
+		version = holdVersion
+	case t.lists.phases.Len() > 0:
+		version = phasesVersion
+	case t.lists.suspects.Len() > 0:
+		version = suspectsVersion
 	}
-	start := len(dst)
-	dst = binary.AppendUvarint(append(dst, stateVersion), uint64(t.lastReceipt))
-	dst, _ = t.appendList(dst, func(p *partitionState) int64 { return p.confirmed.Load() })
-	end := len(dst)
-	dst, n := t.appendList(dst, func(p *partitionState) int64 { return p.suspect.Load() })
-	if n > 0 {
-		dst[start], end = suspectsVersion, len(dst)
+	dst = binary.AppendUvarint(append(dst, version), uint64(t.lastReceipt))
+	lists := []*paged.Map[int64]{&t.lists.confirmed, &t.lists.suspects, &t.lists.phases}
+	for _, list := range lists[:min(version, phasesVersion)] {
+		dst = list.Append(binary.AppendUvarint(dst, uint64(list.Len())), appendEntry)
 	}
-	if dst, n = t.appendList(dst, t.savedPhase); n > 0 {
-		dst[start], end = phasesVersion, len(dst)
+	return dst
+}
+
+// updateLists copies the changed partitions into the lists. t.mu is held.
+func (t *tracker) updateLists() {
+	set := func(list *paged.Map[int64], name string, value int64) {
+		if value >= 0 {
+			list.Set(name, value)
+		} else {
+			list.Delete(name)
+		}
 	}
-	if held {
-		dst[start], end = holdVersion, len(dst)
+	for _, p := range t.changed {
+		p.listed.Store(false) // first, so that a concurrent receipt lists it again
+		set(&t.lists.confirmed, p.name, p.confirmed.Load())
+		set(&t.lists.suspects, p.name, p.suspect.Load())
+		set(&t.lists.phases, p.name, t.savedPhase(p))
 	}
-	return dst[:end]
+	t.changed = t.changed[:0]
 }
 
 // savedPhase returns p's value in the list of phases, or -1. t.mu is held.
@@ -92,32 +107,15 @@ func (t *tracker) savedPhase(p *partitionState) int64 {
 	return -1
 }
 
-// appendList appends the partitions whose value is not negative and returns
-// their count. t.mu is held.
-func (t *tracker) appendList(dst []byte, value func(*partitionState) int64) ([]byte, int) {
-	values := make([]int64, len(t.names))
-	n := 0
-	for i, name := range t.names {
-		if values[i] = value(t.partitions[name]); values[i] >= 0 {
-			n++
-		}
+func appendEntry(dst []byte, previous, name string, value int64) []byte {
+	shared := 0
+	for shared < min(len(previous), len(name)) && previous[shared] == name[shared] {
+		shared++
 	}
-	dst = binary.AppendUvarint(dst, uint64(n))
-	previous := ""
-	for i, name := range t.names {
-		if values[i] < 0 {
-			continue
-		}
-		shared := 0
-		for shared < min(len(previous), len(name)) && previous[shared] == name[shared] {
-			shared++
-		}
-		dst = binary.AppendUvarint(dst, uint64(shared))
-		dst = statecodec.AppendText(dst, name[shared:])
-		dst = binary.AppendUvarint(dst, uint64(values[i]+1))
-		previous = name
-	}
-	return dst, n
+	dst = binary.AppendUvarint(dst, uint64(shared))
+	dst = binary.AppendUvarint(dst, uint64(len(name)-shared))
+	dst = append(dst, name[shared:]...)
+	return binary.AppendUvarint(dst, uint64(value+1))
 }
 
 func parseState(b []byte) (savedState, error) {
@@ -161,7 +159,7 @@ func readList(r *statecodec.Reader) map[string]int64 {
 func (t *tracker) restore(from savedState, o origin) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.partitions, t.names = map[string]*partitionState{}, nil
+	t.partitions, t.changed, t.lists = map[string]*partitionState{}, nil, savedLists{}
 	t.lastReceipt, t.restoredAt, t.origin = from.lastReceipt, time.Now().UnixMilli(), o
 	for name, id := range from.confirmed {
 		t.partitionLocked(name).confirmed.Store(id)

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/paged"
 )
 
 // phase describes which unconfirmed messages a partition may hold.
@@ -23,6 +25,8 @@ const (
 type partitionState struct {
 	confirmed atomic.Int64 // every message up to this ID is stored
 	suspect   atomic.Int64 // a rejected message that later ones may have overtaken
+	listed    atomic.Bool  // in tracker.changed
+	name      string
 
 	// The tracker's mutex guards the remaining fields.
 	phase       phase
@@ -47,6 +51,9 @@ type origin struct {
 	drained bool // the previous run shut down gracefully
 }
 
+// savedLists are the lists of the saved state, by partition name.
+type savedLists struct{ confirmed, suspects, phases paged.Map[int64] }
+
 // tracker holds the state of all partitions, which is saved with the cursor.
 // It is safe for concurrent use. Callers may hold a lane's mutex.
 type tracker struct {
@@ -55,10 +62,10 @@ type tracker struct {
 
 	mu          sync.Mutex
 	partitions  map[string]*partitionState // by full name
-	names       []string                   // keys of partitions
-	unsorted    bool                       // names needs sorting
-	lastReceipt int64                      // Unix milliseconds
-	restoredAt  int64                      // Unix milliseconds
+	changed     []*partitionState          // since lists was updated
+	lists       savedLists
+	lastReceipt int64 // Unix milliseconds
+	restoredAt  int64 // Unix milliseconds
 	origin      origin
 	savePhases  bool  // checkpoints are available, so a saved phase can be withdrawn
 	version     int64 // counts phase changes
@@ -79,20 +86,37 @@ func (t *tracker) partitionLocked(name string) *partitionState {
 	if p := t.partitions[name]; p != nil {
 		return p
 	}
-	p := &partitionState{phase: unresolved, sentBefore: t.restoredAt, highest: -1, emptyAt: -1}
+	p := &partitionState{name: name, phase: unresolved, sentBefore: t.restoredAt, highest: -1, emptyAt: -1}
 	if t.origin.drained {
 		p.phase = idle
 	}
 	p.confirmed.Store(-1)
 	p.suspect.Store(-1)
 	t.partitions[name] = p
-	t.names = append(t.names, name)
-	t.unsorted = true
+	t.touchLocked(p)
 	return p
+}
+
+// touch must follow each change of a partition, so that the next save has it. It takes
+// the mutex only for the first change since a save.
+func (t *tracker) touch(p *partitionState) {
+	if !p.listed.Load() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.touchLocked(p)
+	}
+}
+
+func (t *tracker) touchLocked(p *partitionState) {
+	// A lane may still refer to a partition from before restore.
+	if !p.listed.Swap(true) && t.partitions[p.name] == p {
+		t.changed = append(t.changed, p)
+	}
 }
 
 func (t *tracker) confirm(p *partitionState, id int64) {
 	p.confirmed.Store(id)
+	t.touch(p)
 	if !t.receiptSeen.Load() {
 		t.receiptSeen.Store(true)
 	}
@@ -101,7 +125,13 @@ func (t *tracker) confirm(p *partitionState, id int64) {
 // markSuspect records that id counts as stored only if the topic contains it.
 func (t *tracker) markSuspect(p *partitionState, id int64) {
 	p.suspect.Store(id)
+	t.touch(p)
 	t.suspects.Add(1)
+}
+
+func (t *tracker) clearSuspect(p *partitionState) {
+	p.suspect.Store(-1)
+	t.touch(p)
 }
 
 func (t *tracker) restoredFrom() origin {
@@ -135,6 +165,7 @@ func (t *tracker) setHighest(p *partitionState, id int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p.highest = id
+	t.touchLocked(p)
 }
 
 // markIdle marks a partition whose lane has nothing in flight. It refuses while
@@ -147,6 +178,7 @@ func (t *tracker) markIdle(p *partitionState) bool {
 	}
 	if p.phase != idle {
 		p.phase = idle
+		t.touchLocked(p)
 		t.version++
 	}
 	return true
@@ -169,6 +201,7 @@ func (t *tracker) markActive(p *partitionState, brokerEmpty bool) int64 {
 		p.activatedAt = t.version
 	}
 	p.phase = active
+	t.touchLocked(p)
 	return p.activatedAt
 }
 

@@ -50,8 +50,8 @@ func TestState(t *testing.T) {
 	}
 
 	// I3: what may have been refused is saved too, also of a topic of which nothing is confirmed.
-	b.partition("unused").suspect.Store(7)
-	b.partition("persistent://public/default/shop.table0-partition-0").suspect.Store(1 << 40)
+	b.markSuspect(b.partition("unused"), 7)
+	b.markSuspect(b.partition("persistent://public/default/shop.table0-partition-0"), 1<<40)
 	state = b.append([]byte("before"), false)[len("before"):]
 	if from, err = parseState(state); err != nil || len(from.confirmed) != len(want) || len(from.suspects) != 2 {
 		t.Fatal(len(from.confirmed), from.suspects, err)
@@ -77,9 +77,10 @@ func FuzzParseState(f *testing.F) {
 	b.confirm(b.partition("persistent://a/b/d"), 0)
 	f.Add(b.append(nil, false))
 	f.Add([]byte{stateVersion, 0, 0})
-	b.partition("persistent://a/b/d").suspect.Store(1)
+	b.markSuspect(b.partition("persistent://a/b/d"), 1)
 	f.Add(b.append(nil, false))
 	b.savePhases = true
+	b.markIdle(b.partition("persistent://a/b/c"))
 	f.Add(b.append(nil, false))
 	f.Fuzz(func(t *testing.T, state []byte) {
 		from, err := parseState(state)

@@ -62,5 +62,6 @@ func (s *Set) setCurrent(hash string, at int) bool {
 	default:
 		s.Current[hash] = at
 	}
+	s.report(hash)
 	return true
 }

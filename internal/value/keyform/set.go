@@ -28,6 +28,21 @@ type Set struct {
 
 	// Unrecorded has the topics that held messages before forms were saved.
 	Unrecorded []string `json:"unrecorded,omitempty"`
+
+	changed func(key string) // set during Watch
+}
+
+// Watch returns use(s), and reports each key of ByName or Current that it changes.
+func (s *Set) Watch(use func(*Set) bool, changed func(key string)) bool {
+	s.changed = changed
+	defer func() { s.changed = nil }()
+	return use(s)
+}
+
+func (s *Set) report(key string) {
+	if s.changed != nil {
+		s.changed(key)
+	}
 }
 
 func short(name string) string {
@@ -84,11 +99,13 @@ func (s *Set) Add(name string, f Form) bool {
 		s.ByName = map[string][]int{}
 	}
 	s.ByName[name] = append(slices.Clip(list), i)
+	s.report(name)
 	return true
 }
 
 // Clone returns a set that can be changed independently.
 func (s Set) Clone() Set {
 	s.ByName, s.Current = maps.Clone(s.ByName), maps.Clone(s.Current)
+	s.changed = nil
 	return s
 }
