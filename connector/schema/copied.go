@@ -49,7 +49,7 @@ func (v *View) copiesUnknown(st *binlog.Statement) (from, to ddl.Name, ok bool) 
 	from, to = ddl.Name{Schema: c.Like.Schema, Table: c.Like.Name}, ddl.Name{Schema: c.Schema, Table: c.Name}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
-	if !v.h.known || !v.follows(to.Schema) || len(v.h.places[v.said]) > 0 {
+	if !v.h.defs.known || !v.follows(to.Schema) || len(v.h.defs.places[v.said]) > 0 {
 		return from, to, false
 	}
 	known := func(o original) bool {
@@ -66,16 +66,16 @@ func (v *View) followsTable(n ddl.Name) bool {
 	switch {
 	case v.follows(n.Schema):
 		return true
-	case len(v.h.lists[n]) > 0 && v.at(n) != nil:
+	case len(v.h.defs.lists[n]) > 0 && v.at(n) != nil:
 		return v.at(n).State != ddl.Absent
 	}
-	return v.h.base[n] != nil
+	return v.h.defs.base[n] != nil
 }
 
 // exportedBy returns the tables that a statement makes from followed ones. It returns
 // none in a replay, because the statements after it were skipped. h.mu is held.
 func (v *View) exportedBy(st *binlog.Statement) (names []ddl.Name) {
-	if at := (version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, End: st.Next}); at.within(&v.h.read) {
+	if at := (version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, End: st.Next}); at.within(&v.h.defs.read) {
 		return nil
 	}
 	for _, s := range stepsOf(v.statement(st), v.srv) {

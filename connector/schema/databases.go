@@ -59,7 +59,7 @@ func (l *databaseList) excludes(name string, st *binlog.Statement) bool {
 // listDatabases adds the database list to a history that has none. h.opening is held.
 func (h *History) listDatabases(op Opening) error {
 	h.mu.Lock()
-	listed := h.databases != nil
+	listed := h.defs.databases != nil
 	h.mu.Unlock()
 	if listed || op.Databases == nil {
 		return nil
@@ -70,13 +70,13 @@ func (h *History) listDatabases(op Opening) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.databases = &databaseList{At: saved(&at), Visible: visible}
+	h.defs.databases = &databaseList{At: saved(&at), Visible: visible}
 	for _, name := range names {
-		if n := h.srv.Fold(ddl.Name{Schema: name}); h.base[n] == nil {
-			h.databases.add(n.Schema)
+		if n := h.defs.srv.Fold(ddl.Name{Schema: name}); h.defs.base[n] == nil {
+			h.defs.databases.add(n.Schema)
 		}
 	}
-	h.changes++
+	h.saver.changed()
 	return nil
 }
 
@@ -98,7 +98,7 @@ func (b beforeStatement) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
 		return state, t
 	}
 	// Known tables reveal a database that was created with sql_log_bin=0.
-	if b.h.databases.excludes(n.Schema, b.st) && len(b.Names(n.Schema)) == 0 {
+	if b.h.defs.databases.excludes(n.Schema, b.st) && len(b.Names(n.Schema)) == 0 {
 		return ddl.Absent, nil
 	}
 	return state, t

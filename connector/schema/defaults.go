@@ -65,7 +65,7 @@ func (v *View) resolveDefaults(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
 	}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
-	current := v.h.baseDefinition(n)
+	current := v.h.defs.baseDefinition(n)
 	if x := v.at(n); x != nil {
 		current = x.Def
 	}

@@ -14,7 +14,7 @@ const maxDefined = 1 << 14
 // defined returns the definitions to attach to the statement that created these
 // versions. Tables that are only dropped need none. h.mu is held.
 func (v *View) defined(made []*version) (all []event.Defined) {
-	if v.h.keeper == nil || v.h.loose || !slices.ContainsFunc(made, func(x *version) bool { return x.Table != "" && x.State != ddl.Absent }) {
+	if !v.h.saver.durable() || !slices.ContainsFunc(made, func(x *version) bool { return x.Table != "" && x.State != ddl.Absent }) {
 		return nil // I5: a history that is not kept knows another time what it does not know now
 	}
 	columns := 0
@@ -22,7 +22,7 @@ func (v *View) defined(made []*version) (all []event.Defined) {
 		if x.Table == "" {
 			continue
 		}
-		d := event.Defined{Schema: x.Schema, Name: x.Table, Before: v.h.before(x), After: x.after()}
+		d := event.Defined{Schema: x.Schema, Name: x.Table, Before: v.h.defs.before(x), After: x.after()}
 		for _, t := range []*event.Definition{d.Before, d.After} {
 			if t != nil {
 				columns += len(t.Columns)
@@ -37,19 +37,19 @@ func (v *View) defined(made []*version) (all []event.Defined) {
 }
 
 // before returns what a table was before the statement of a version; nil: there was none, or it was not known when the statement was
-// first read. h.mu is held.
-func (h *History) before(x *version) *event.Definition {
+// first read.
+func (d *definitions) before(x *version) *event.Definition {
 	if !x.Before {
 		return nil
 	}
 	n := x.name()
-	list := h.lists[n]
+	list := d.lists[n]
 	for i := slices.Index(list, x) - 1; i >= 0; i-- {
 		if !list[i].Looked { // what was looked up between is no newer
 			return definition(list[i].Def)
 		}
 	}
-	return definition(h.baseDefinition(n))
+	return definition(d.baseDefinition(n))
 }
 
 // after returns what the statement made of the table; nil: there is none any more, or it was not known when the statement was first read.
@@ -99,12 +99,12 @@ func definition(t *ddl.Table) *event.Definition {
 func (h *History) Former(n ddl.Name) *ddl.Table {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	list := h.lists[n]
+	list := h.defs.lists[n]
 	for i, x := range slices.Backward(list) {
 		switch {
 		case x.State != ddl.Absent || x.Looked:
 		case i == 0:
-			return h.baseDefinition(n)
+			return h.defs.baseDefinition(n)
 		case list[i-1].State == ddl.Known:
 			return list[i-1].Def
 		case list[i-1].State != ddl.Absent: // otherwise, DROP TABLE IF EXISTS was repeated
@@ -123,18 +123,18 @@ func (h *History) FormerTables(schema string) (names []ddl.Name) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	names = []ddl.Name{}
-	for _, drop := range slices.Backward(h.lists[database]) {
+	for _, drop := range slices.Backward(h.defs.lists[database]) {
 		if drop.State != ddl.Absent || drop.Looked {
 			continue
 		}
-		for _, x := range h.places[drop.place()] {
+		for _, x := range h.defs.places[drop.place()] {
 			if x.Table != "" {
 				names = append(names, x.name())
 			}
 		}
 		break
 	}
-	if !known && (h.keeper == nil || len(names) > 0) {
+	if !known && (h.saver.keeper == nil || len(names) > 0) {
 		return nil
 	}
 	return names

@@ -67,7 +67,7 @@ func TestDefinedI5(t *testing.T) {
 	w := ddl.Name{Schema: "shop", Table: "w"}
 	check := func(what string, h *History) {
 		t.Helper()
-		for from := h.at.Offset; from < 1100; from += 100 { // earlier versions may be dropped
+		for from := h.defs.at.Offset; from < 1100; from += 100 { // earlier versions may be dropped
 			got, _ := read(t, h, from, story)
 			if tail := want[len(want)-len(got):]; !slices.Equal(got, tail) {
 				t.Errorf("%s, from %d: %q\nwant %q", what, from, got, tail)
@@ -88,16 +88,16 @@ func TestDefinedI5(t *testing.T) {
 	if err := again.Load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if !reflect.DeepEqual(again.lists, h.lists) {
+	if !reflect.DeepEqual(again.defs.lists, h.defs.lists) {
 		t.Error("what is loaded is not what was saved")
 	}
 	check("loaded", again)
-	again.added = compactAfter
+	again.saver.added = compactAfter
 	if err := again.Save(t.Context(), positionAt(1200)); err != nil {
 		t.Fatal(err)
 	}
-	if again.at.Offset != 450 {
-		t.Fatalf("versions up to %d are dropped", again.at.Offset)
+	if again.defs.at.Offset != 450 {
+		t.Fatalf("versions up to %d are dropped", again.defs.at.Offset)
 	}
 	check("compacted", again)
 }
@@ -106,7 +106,7 @@ func TestDefinedI5(t *testing.T) {
 func TestDefinedBeforeBaseI6(t *testing.T) {
 	story := []*binlog.Statement{said(200, "ALTER TABLE t ADD c INT"), said(300, "ALTER TABLE u ADD y INT"), said(1200, "ALTER TABLE t ADD d INT")}
 	h := begun(&box{}, 100, 1000) // what base says holds at 1000
-	h.base[shopT] = integer("a", "b", "c")
+	h.defs.base[shopT] = integer("a", "b", "c")
 	want := []string{"t: ? -> ?", "u: ? -> ?", "t: ? -> a b c d"}
 	src := &present{at: positionAt(100), now: positionAt(1000), log: story[:2]}
 	v := h.View(positionAt(100), ViewOptions{Source: src, Server: srv})
@@ -147,7 +147,7 @@ func TestDefinedBoundI9(t *testing.T) {
 	var names []string
 	for i := range 2 * maxDefined / 200 {
 		n := ddl.Name{Schema: "shop", Table: fmt.Sprintf("t%d", i)}
-		h.base[n] = integer(make([]string, 200)...)
+		h.defs.base[n] = integer(make([]string, 200)...)
 		names = append(names, n.Table)
 	}
 	few, _ := read(t, h, 100, []*binlog.Statement{said(200, "RENAME TABLE t0 TO n0, t1 TO n1")})

@@ -67,12 +67,12 @@ func (p *savedPlace) position() event.Position {
 
 // encode returns the history as JSON. h.mu is held.
 func (h *History) encode() ([]byte, error) {
-	if !h.known || h.loose {
+	if !h.defs.known || h.saver.inMemory {
 		return json.Marshal(&savedHistory{Format: format, Lineage: h.lineage.saved(), Blank: true})
 	}
 	s := savedHistory{
-		Format: format, MariaDB: h.srv.MariaDB, Caseless: h.srv.Caseless, Supplier: h.supplier,
-		At: saved(&h.at), Read: saved(&h.read), Tables: []savedTable{}, Databases: h.databases, Lineage: h.lineage.saved(),
+		Format: format, MariaDB: h.defs.srv.MariaDB, Caseless: h.defs.srv.Caseless, Supplier: h.servers.supplier,
+		At: saved(&h.defs.at), Read: saved(&h.defs.read), Tables: []savedTable{}, Databases: h.defs.databases, Lineage: h.lineage.saved(),
 	}
 	refs := map[*ddl.Table]int{}
 	store := func(t *ddl.Table) int {
@@ -82,23 +82,23 @@ func (h *History) encode() ([]byte, error) {
 		}
 		return refs[t]
 	}
-	for _, n := range slices.SortedFunc(maps.Keys(h.base), compareNames) {
-		s.Tables = append(s.Tables, savedTable{Schema: n.Schema, Table: n.Table, Ref: store(h.baseDefinition(n)), Omitted: h.base[n] == tablepool.Omitted})
+	for _, n := range slices.SortedFunc(maps.Keys(h.defs.base), compareNames) {
+		s.Tables = append(s.Tables, savedTable{Schema: n.Schema, Table: n.Table, Ref: store(h.defs.baseDefinition(n)), Omitted: h.defs.base[n] == tablepool.Omitted})
 	}
-	for _, n := range slices.SortedFunc(maps.Keys(h.lists), compareNames) {
-		for _, v := range h.lists[n] {
+	for _, n := range slices.SortedFunc(maps.Keys(h.defs.lists), compareNames) {
+		for _, v := range h.defs.lists[n] {
 			x := savedVersion{version: *v}
 			x.Def, x.Ref = nil, store(v.Def)
 			s.Versions = append(s.Versions, x)
 		}
 	}
-	for _, n := range slices.SortedFunc(maps.Keys(h.earlier), compareNames) {
-		for _, x := range h.earlier[n] {
+	for _, n := range slices.SortedFunc(maps.Keys(h.defs.earlier), compareNames) {
+		for _, x := range h.defs.earlier[n] {
 			s.Earlier = append(s.Earlier, savedEarlier{savedTable{Schema: n.Schema, Table: n.Table, Ref: store(x.Def)}, x.Digest})
 		}
 	}
-	for _, n := range slices.SortedFunc(maps.Keys(h.decisions), compareNames) {
-		s.Passed = append(s.Passed, h.decisions[n]...)
+	for _, n := range slices.SortedFunc(maps.Keys(h.skips), compareNames) {
+		s.Passed = append(s.Passed, h.skips[n]...)
 	}
 	data, err := json.Marshal(&s)
 	if err == nil && len(data) > tablepool.MaxBytes {
@@ -124,7 +124,7 @@ func (h *History) decode(data []byte) error {
 	if _, err := h.lineage.adopt(s.Lineage); err != nil || s.Blank {
 		return err
 	}
-	if err := h.decodeDefinitions(&s); err != nil {
+	if err := h.defs.decode(&s); err != nil {
 		return err
 	}
 	decisions := map[ddl.Name][]*decision{}
@@ -134,18 +134,18 @@ func (h *History) decode(data []byte) error {
 		}
 		decisions[d.name()] = append(decisions[d.name()], d)
 	}
-	h.decisions, h.databases = decisions, s.Databases
-	h.srv.MariaDB, h.srv.Caseless = s.MariaDB, s.Caseless
-	h.at, h.read = s.At.position(), s.Read.position()
-	if h.supplier = s.Supplier; s.Format < 3 {
-		h.supplier = Supplier{UUID: s.At.ServerUUID}
+	h.skips, h.defs.databases = decisions, s.Databases
+	h.defs.srv.MariaDB, h.defs.srv.Caseless = s.MariaDB, s.Caseless
+	h.defs.at, h.defs.read = s.At.position(), s.Read.position()
+	if h.servers.supplier = s.Supplier; s.Format < 3 {
+		h.servers.supplier = Supplier{UUID: s.At.ServerUUID}
 	}
-	h.known = true
-	h.added = len(s.Versions) + len(s.Passed)
+	h.defs.known = true
+	h.saver.added = len(s.Versions) + len(s.Passed)
 	return nil
 }
 
-func (h *History) decodeDefinitions(s *savedHistory) (err error) {
+func (d *definitions) decode(s *savedHistory) (err error) {
 	var stale []ddl.Name
 	interned := map[*ddl.Table]*ddl.Table{}
 	load := func(n ddl.Name, state ddl.State, t *ddl.Table, ref int) (*ddl.Table, error) {
@@ -160,7 +160,7 @@ func (h *History) decodeDefinitions(s *savedHistory) (err error) {
 			stale = append(stale, n)
 		}
 		if interned[t] == nil {
-			interned[t] = h.pool.Intern(t)
+			interned[t] = d.pool.Intern(t)
 		}
 		return interned[t], nil
 	}
@@ -169,7 +169,7 @@ func (h *History) decodeDefinitions(s *savedHistory) (err error) {
 			t.Def = tablepool.Omitted
 		}
 		n := ddl.Name{Schema: t.Schema, Table: t.Table}
-		if h.base[n], err = load(n, ddl.Known, t.Def, t.Ref); err != nil {
+		if d.base[n], err = load(n, ddl.Known, t.Def, t.Ref); err != nil {
 			return err
 		}
 	}
@@ -178,7 +178,7 @@ func (h *History) decodeDefinitions(s *savedHistory) (err error) {
 		if v.Def, err = load(v.name(), v.State, v.Def, x.Ref); err != nil {
 			return err
 		}
-		h.append(v)
+		d.append(v)
 	}
 	for _, x := range s.Earlier {
 		n := ddl.Name{Schema: x.Schema, Table: x.Table}
@@ -186,20 +186,12 @@ func (h *History) decodeDefinitions(s *savedHistory) (err error) {
 		if err != nil {
 			return err
 		}
-		h.inherit(n, &inherited{Digest: x.Digest, Def: def})
+		d.inherit(n, &inherited{Digest: x.Digest, Def: def})
 	}
 	for _, n := range stale {
-		h.forget(n)
+		d.forget(n)
 	}
 	return nil
-}
-
-// append adds a table's newest version. h.mu is held.
-func (h *History) append(v *version) {
-	h.lists[v.name()] = append(h.lists[v.name()], v)
-	if !v.Looked {
-		h.places[v.place()] = append(h.places[v.place()], v)
-	}
 }
 
 // rowEnd marks the ROW END column of a system-versioned table, which early

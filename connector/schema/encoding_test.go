@@ -46,7 +46,7 @@ func TestLargePlainHistoryMigratesToSharedFormat(t *testing.T) {
 	if !bytes.HasPrefix(k.data, []byte(`{"format":3,`)) || len(k.data) > plain/10 {
 		t.Errorf("%d bytes became %d: %.20s", plain, len(k.data), k.data)
 	}
-	if again := reload(t, k); !reflect.DeepEqual(again.base, h.base) || !reflect.DeepEqual(again.lists, h.lists) {
+	if again := reload(t, k); !reflect.DeepEqual(again.defs.base, h.defs.base) || !reflect.DeepEqual(again.defs.lists, h.defs.lists) {
 		t.Error("the loaded history differs from the saved one")
 	}
 	if NewHistory(nil).decode(bytes.Replace(k.data, []byte(`"ref":1`), []byte(`"ref":3`), 1)) == nil {

@@ -44,7 +44,7 @@ func (x *handover) run(cover coverage) (continued bool, err error) {
 func (x *handover) follows(schema string) bool {
 	x.h.mu.Lock()
 	defer x.h.mu.Unlock()
-	return x.o.Scope == nil || x.o.Scope(schema) || x.h.tracks(schema)
+	return x.o.Scope == nil || x.o.Scope(schema) || x.h.defs.tracks(schema)
 }
 
 // carryOver keeps the definitions at start when the new server does not have
@@ -63,33 +63,19 @@ func (x *handover) carryOver() (bool, error) {
 	}
 	x.h.mu.Lock()
 	defer x.h.mu.Unlock()
-	x.h.read = x.start
-	x.h.read.GTIDs = x.start.GTIDs.Clone()
-	x.h.changes++
-	x.h.truncate(&x.start)
+	x.h.defs.read = x.start
+	x.h.defs.read.GTIDs = x.start.GTIDs.Clone()
+	x.h.saver.changed()
+	x.truncate(&x.start)
 	return true, nil
-}
-
-// truncate drops the versions after both pos and h.read. h.mu is held.
-func (h *History) truncate(pos *event.Position) {
-	for n, list := range h.lists {
-		// Lookups in formats 1 and 2 have no GTIDs, so other servers cannot place them.
-		last := len(list) - 1
-		for last >= 0 && !list[last].within(pos) && !list[last].within(&h.read) {
-			last--
-		}
-		if h.dropVersions(n, func(i int, _ *version) bool { return i > last }) {
-			h.rewrites.Add(1)
-			h.changes++
-		}
-	}
 }
 
 // compare records how the new server's definitions differ.
 func (x *handover) compare() error {
 	x.h.mu.Lock()
-	x.h.truncate(&x.end)
-	trial := x.h.clone()
+	x.truncate(&x.end)
+	trial := NewHistory(nil)
+	trial.defs = x.h.defs.clone()
 	x.h.mu.Unlock()
 	from, err := x.followToEnd(trial)
 	if err != nil {
@@ -105,34 +91,14 @@ func (x *handover) compare() error {
 	}
 	x.h.mu.Lock()
 	defer x.h.mu.Unlock()
-	x.h.truncate(&from) // later statements must be applied to the new definitions
+	x.truncate(&from) // later statements must be applied to the new definitions
 	for _, v := range versions {
-		v.Supplier, v.Def = x.o.Supplier, x.h.pool.Intern(v.Def)
-		x.h.append(v)
+		v.Supplier, v.Def = x.o.Supplier, x.h.defs.pool.Intern(v.Def)
+		x.h.defs.append(v)
 	}
-	x.h.added += len(versions)
-	x.h.changes++
-	x.h.rewrites.Add(1)
+	x.h.saver.grew(len(versions))
+	x.h.servers.rewrites.Add(1)
 	return nil
-}
-
-// clone returns a history that is not saved and shares only definitions with h.
-// h.mu is held.
-func (h *History) clone() *History {
-	c := NewHistory(nil)
-	c.known, c.loaded, c.srv, c.at, c.read, c.base = true, true, h.srv, h.at, h.read, maps.Clone(h.base)
-	for _, list := range h.lists {
-		for _, v := range list {
-			copied := *v
-			c.append(&copied)
-		}
-	}
-	if h.databases != nil {
-		list := *h.databases
-		list.Untracked = slices.Clone(list.Untracked)
-		c.databases = &list
-	}
-	return c
 }
 
 // followToEnd applies the new server's unread statements to trial. It returns
@@ -240,4 +206,12 @@ func (x *handover) definition(n ddl.Name) *ddl.Table {
 		return t
 	}
 	return nil
+}
+
+// truncate drops the versions after both pos and the position read. h.mu is held.
+func (x *handover) truncate(pos *event.Position) {
+	if x.h.defs.truncate(pos) {
+		x.h.servers.rewrites.Add(1)
+		x.h.saver.changed()
+	}
 }

@@ -216,8 +216,8 @@ func TestEqualDefinitionsAddNothing(t *testing.T) {
 	eachPair(t, func(t *testing.T, a, b *node, k *box) {
 		b.write(nil, row)
 		b.expect(k, 2, "idle/n")
-		if h := reload(t, k); len(h.lists) > 0 || h.supplier.ID != b.id {
-			t.Errorf("versions %v from %v", h.lists, h.supplier)
+		if h := reload(t, k); len(h.defs.lists) > 0 || h.servers.supplier.ID != b.id {
+			t.Errorf("versions %v from %v", h.defs.lists, h.servers.supplier)
 		}
 	})
 }
@@ -342,7 +342,7 @@ func TestEarlierFormatsOpenWhole(t *testing.T) {
 		a := &node{t: t, id: 1, tables: catalog{}}
 		a.write(nil, row, row, row, "ALTER TABLE t FROBNICATE", row)
 		a.expect(k, 2, "old/n new/n")
-		if h := reload(t, k); h.supplier.ID != a.id || !strings.HasPrefix(string(k.data), `{"format":3,`) {
+		if h := reload(t, k); h.servers.supplier.ID != a.id || !strings.HasPrefix(string(k.data), `{"format":3,`) {
 			t.Errorf("saved as %s", k.data)
 		}
 	}

@@ -94,11 +94,11 @@ func TestHistoryAtEachPosition(t *testing.T) {
 	if err := again.Load(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	if !reflect.DeepEqual(again.base, h.base) || !reflect.DeepEqual(again.lists, h.lists) || again.read.Offset != 700 || again.at.Offset != 100 {
+	if !reflect.DeepEqual(again.defs.base, h.defs.base) || !reflect.DeepEqual(again.defs.lists, h.defs.lists) || again.defs.read.Offset != 700 || again.defs.at.Offset != 100 {
 		t.Error("what is loaded is not what was saved")
 	}
 	for _, h := range []*History{h, again} {
-		before := len(h.places)
+		before := len(h.defs.places)
 		for from := range want {
 			v := h.View(positionAt(uint64(from+1)*100), ViewOptions{Source: &present{}, Server: srv})
 			for i := from; i <= len(story); i++ {
@@ -110,7 +110,7 @@ func TestHistoryAtEachPosition(t *testing.T) {
 				}
 			}
 		}
-		if len(h.places) != before {
+		if len(h.defs.places) != before {
 			t.Error("reading again has added versions")
 		}
 	}
@@ -129,16 +129,16 @@ func TestHistoryCompacts(t *testing.T) {
 	for _, st := range story {
 		_ = v.Changed(st)
 	}
-	h.added = compactAfter
+	h.saver.added = compactAfter
 	if err := h.Save(t.Context(), positionAt(900)); err != nil {
 		t.Fatal(err)
 	}
 	n := 0
-	for _, l := range h.lists {
+	for _, l := range h.defs.lists {
 		n += len(l)
 	}
-	if n != 2 || len(h.places) != 2 || h.at.Offset != 450 { // w is unknown, u is gone
-		t.Errorf("%d versions are left of %d statements, definitions of %d", n, len(h.places), h.at.Offset)
+	if n != 2 || len(h.defs.places) != 2 || h.defs.at.Offset != 450 { // w is unknown, u is gone
+		t.Errorf("%d versions are left of %d statements, definitions of %d", n, len(h.defs.places), h.defs.at.Offset)
 	}
 	for at, want := range map[uint64]string{450: "z,a b c,x", 500: "z,?,x", 900: "z,?,gone"} {
 		v := h.View(positionAt(at), ViewOptions{Source: &present{at: positionAt(at)}, Server: srv})
@@ -152,9 +152,9 @@ func TestHistoryCompacts(t *testing.T) {
 	for _, st := range story {
 		_ = v.Changed(st)
 	}
-	h.added = compactAfter
-	if err := h.Save(t.Context(), positionAt(900)); err != nil || len(h.places) != len(story) {
-		t.Errorf("%d versions left, %v", len(h.places), err)
+	h.saver.added = compactAfter
+	if err := h.Save(t.Context(), positionAt(900)); err != nil || len(h.defs.places) != len(story) {
+		t.Errorf("%d versions left, %v", len(h.defs.places), err)
 	}
 }
 
@@ -279,8 +279,8 @@ func TestHistoryOpens(t *testing.T) {
 	if got := open(positionAt(300), srv); got != "c1 d" || from.Offset != 100 {
 		t.Errorf("%s, looked from %d", got, from.Offset)
 	}
-	if got := open(positionAt(100), srv); got != "c1" || h.read.Offset != 300 {
-		t.Errorf("%s, read up to %d", got, h.read.Offset)
+	if got := open(positionAt(100), srv); got != "c1" || h.defs.read.Offset != 300 {
+		t.Errorf("%s, read up to %d", got, h.defs.read.Offset)
 	}
 	gone = true
 	if got := open(positionAt(400), srv); got != "c2" || rebuilds != 2 {
@@ -315,8 +315,8 @@ func TestHistoryScopes(t *testing.T) {
 	little := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv, Scope: func(s string) bool { return s == "small" }})
 	_ = little.Changed(said(200, "ALTER TABLE t ADD c INT"))
 	_ = little.Changed(said(300, "CREATE TABLE beyond.t (a INT)"))
-	if len(h.places) != 1 {
-		t.Errorf("%d statements are kept", len(h.places))
+	if len(h.defs.places) != 1 {
+		t.Errorf("%d statements are kept", len(h.defs.places))
 	}
 	// What is looked up holds from where it was looked up, for names only if that was proven.
 	m := tableMap(t, "\x03\x03", "", "\x03")
@@ -409,10 +409,10 @@ func TestHistoryPassed(t *testing.T) {
 		}
 		h.Passed(positionAt(at))
 		n := 0
-		for _, l := range h.lists {
+		for _, l := range h.defs.lists {
 			n += len(l)
 		}
-		most = max(most, n, len(h.places))
+		most = max(most, n, len(h.defs.places))
 	}
 	if most > compactAfter+3 {
 		t.Errorf("%d versions are kept", most)
@@ -527,9 +527,9 @@ func TestHistoryWithoutRowEnd(t *testing.T) {
 	}
 	k := &box{}
 	h := begun(k, 100, 100)
-	h.base[ddl.Name{Schema: "shop", Table: "own"}] = versioned(false, "id", "s", "e")
-	h.base[ddl.Name{Schema: "shop", Table: "times"}] = versioned(true, "id", "row_start", "row_end")
-	h.changes++
+	h.defs.base[ddl.Name{Schema: "shop", Table: "own"}] = versioned(false, "id", "s", "e")
+	h.defs.base[ddl.Name{Schema: "shop", Table: "times"}] = versioned(true, "id", "row_start", "row_end")
+	h.saver.changed()
 	if err := h.Save(t.Context(), event.Position{}); err != nil {
 		t.Fatal(err)
 	}
@@ -591,7 +591,7 @@ func TestCopyInAnotherDatabaseStaysKnown(t *testing.T) {
 				t.Fatal("an unrelated table is followed")
 			}
 			if restart || i == len(script)-1 {
-				k.cursors, h.added = []event.Position{positionAt(at + 50)}, compactAfter
+				k.cursors, h.saver.added = []event.Position{positionAt(at + 50)}, compactAfter
 				if err := h.Save(t.Context(), k.cursors[0]); err != nil {
 					t.Fatal(err)
 				}
@@ -614,7 +614,7 @@ func TestCompactionStopsAtTheReadPosition(t *testing.T) {
 	if err := h.View(positionAt(100), o).Changed(drop); err != nil {
 		t.Fatal(err)
 	}
-	h.added = compactAfter
+	h.saver.added = compactAfter
 	if err := h.Save(t.Context(), event.Position{}); err != nil {
 		t.Fatal(err)
 	}

@@ -24,7 +24,7 @@ func TestLineageOutlivesDefinitions(t *testing.T) {
 	v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
 	_ = v.Changed(said(200, "CREATE TABLE w LIKE t"))
 	_ = v.Changed(said(300, "ALTER TABLE w CHANGE a z INT"))
-	h.added = compactAfter
+	h.saver.added = compactAfter
 	if err := h.Save(t.Context(), positionAt(900)); err != nil {
 		t.Fatal(err)
 	}

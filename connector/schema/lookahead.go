@@ -74,7 +74,7 @@ func (v *View) scanAhead(here, to event.Position, visit func(*upcoming)) error {
 // position at which the base definitions were read.
 func (v *View) lookAhead(here event.Position) error {
 	v.h.mu.Lock()
-	to := v.h.at
+	to := v.h.defs.at
 	v.h.mu.Unlock()
 	v.log.Info("scanning the binlog ahead for DDL", "from_file", here.File, "from", here.Offset, "file", to.File, "offset", to.Offset)
 	ahead := map[ddl.Name]int{}

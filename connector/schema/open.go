@@ -146,3 +146,37 @@ func (x *opener) rebuild() error {
 	x.h.begin(x.o.Server, x.start, at, base)
 	return nil
 }
+
+type coverage uint8
+
+const (
+	coverNothing coverage = iota // the history must be rebuilt
+	coverGap                     // the statements between its end and the reader must be looked at
+	coverAll
+)
+
+// covers returns how a reader that starts at pos can use the history.
+func (h *History) covers(pos *event.Position, srv ddl.Server) coverage {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.defs.describes(srv) {
+		return coverNothing
+	}
+	h.defs.srv = srv
+	switch {
+	case h.defs.read.Reached(pos):
+		return coverAll
+	case pos.Reached(&h.defs.read), comparable(pos, &h.defs.read):
+		return coverGap
+	}
+	return coverNothing
+}
+
+// reach returns the positions that identify the history's binlog.
+func (h *History) reach() []event.Position {
+	at, read := h.span()
+	if at.File == read.File && at.Offset == read.Offset && at.ServerUUID == read.ServerUUID && at.GTIDs.Equal(read.GTIDs) {
+		return []event.Position{read}
+	}
+	return []event.Position{at, read}
+}

@@ -24,18 +24,18 @@ type inherited struct {
 	Def    *ddl.Table // nil: not known
 }
 
-// inherit adds the newest inherited definition of a table. h.mu is held.
-func (h *History) inherit(n ddl.Name, x *inherited) {
-	if h.earlier == nil {
-		h.earlier = map[ddl.Name][]*inherited{}
+// inherit adds the newest inherited definition of a table.
+func (d *definitions) inherit(n ddl.Name, x *inherited) {
+	if d.earlier == nil {
+		d.earlier = map[ddl.Name][]*inherited{}
 	}
-	h.earlier[n] = append(h.earlier[n], x)
+	d.earlier[n] = append(d.earlier[n], x)
 }
 
 // inheritedBefore returns a table's definition before a statement, or nil if it
-// is not known or the same statement ran on different definitions. h.mu is held.
-func (h *History) inheritedBefore(n ddl.Name, digest string) (t *ddl.Table) {
-	for _, x := range h.earlier[n] {
+// is not known or the same statement ran on different definitions.
+func (d *definitions) inheritedBefore(n ddl.Name, digest string) (t *ddl.Table) {
+	for _, x := range d.earlier[n] {
 		if x.Digest != digest {
 			continue
 		}
@@ -67,24 +67,24 @@ func (x *handover) rebase() error {
 	h := x.h
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for n, list := range h.lists {
-		h.fold(n, list, upcoming[n])
+	for n, list := range h.defs.lists {
+		h.defs.fold(n, list, upcoming[n])
 	}
-	h.lists, h.places, h.databases = map[ddl.Name][]*version{}, map[string][]*version{}, nil
-	h.at, h.read = x.start, x.start
-	h.at.GTIDs, h.read.GTIDs = x.start.GTIDs.Clone(), x.start.GTIDs.Clone()
-	h.pool.Retain(h.definitions)
-	h.changes++
-	h.rewrites.Add(1)
+	h.defs.lists, h.defs.places, h.defs.databases = map[ddl.Name][]*version{}, map[string][]*version{}, nil
+	h.defs.at, h.defs.read = x.start, x.start
+	h.defs.at.GTIDs, h.defs.read.GTIDs = x.start.GTIDs.Clone(), x.start.GTIDs.Clone()
+	h.defs.retain()
+	h.saver.changed()
+	h.servers.rewrites.Add(1)
 	return nil
 }
 
 // fold moves a table's versions into base, up to those that the upcoming
-// statements will make again. h.mu is held.
-func (h *History) fold(n ddl.Name, list []*version, upcoming []string) {
+// statements will make again.
+func (d *definitions) fold(n ddl.Name, list []*version, upcoming []string) {
 	repeated, sure := firstRepeated(list, upcoming)
-	t := h.base[n] // nil: absent
-	if list[0].within(&h.at) {
+	t := d.base[n] // nil: absent
+	if list[0].within(&d.at) {
 		t = tablepool.Omitted // base was read after it
 	}
 	for _, v := range list[:repeated] {
@@ -93,7 +93,7 @@ func (h *History) fold(n ddl.Name, list []*version, upcoming []string) {
 			if t != nil && t != tablepool.Omitted && !t.CharsetAssumed {
 				before.Def = t
 			}
-			h.inherit(n, before)
+			d.inherit(n, before)
 		}
 		if t = v.Def; v.State == ddl.Unknown {
 			t = tablepool.Omitted
@@ -102,8 +102,8 @@ func (h *History) fold(n ddl.Name, list []*version, upcoming []string) {
 	if !sure {
 		t = tablepool.Omitted
 	}
-	if h.base[n] = t; t == nil {
-		delete(h.base, n)
+	if d.base[n] = t; t == nil {
+		delete(d.base, n)
 	}
 }
 

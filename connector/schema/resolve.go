@@ -54,7 +54,7 @@ func (v *View) fromBase(n ddl.Name, here event.Position, restorers []restorer) (
 		return nil, nil
 	}
 	v.h.mu.Lock()
-	at := v.h.at
+	at := v.h.defs.at
 	v.h.mu.Unlock()
 	path, err := v.trace(n, here, at)
 	if err != nil {
@@ -62,12 +62,12 @@ func (v *View) fromBase(n ddl.Name, here event.Position, restorers []restorer) (
 	}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
-	if t := v.h.inheritedBefore(n, path.first); t != nil {
+	if t := v.h.defs.inheritedBefore(n, path.first); t != nil {
 		return t, nil
 	}
 	// Compaction can move the base, and leaves an outdated entry for an unknown version.
-	outdated := !at.Reached(&v.h.at) || slices.ContainsFunc(v.h.lists[path.name], func(x *version) bool { return (x.Late || x.Looked) && x.within(&at) })
-	t := v.h.baseDefinition(path.name)
+	outdated := !at.Reached(&v.h.defs.at) || slices.ContainsFunc(v.h.defs.lists[path.name], func(x *version) bool { return (x.Late || x.Looked) && x.within(&at) })
+	t := v.h.defs.baseDefinition(path.name)
 	if outdated || t == nil || t.CharsetAssumed {
 		return nil, nil
 	}

@@ -67,7 +67,7 @@ func TestSkippedRowsStaySkipped(t *testing.T) {
 	}
 	// Compaction.
 	k.cursors = []event.Position{positionAt(500)}
-	h.added = compactAfter
+	h.saver.added = compactAfter
 	save(500)
 	check("compacted", 400, 500, 600, 700, 800, 900)
 	// A statement within whose transaction rows follow ends it there.
@@ -103,7 +103,7 @@ func TestSkippedRowsStaySkipped(t *testing.T) {
 		}
 	}
 	check("where there is a history", 400, 500, 600)
-	if len(h.decisions[shopT]) != 1 {
+	if len(h.skips[shopT]) != 1 {
 		t.Error("it is taken over twice")
 	}
 	// Without GTIDs, the positions cannot be compared on another server.
@@ -114,7 +114,7 @@ func TestSkippedRowsStaySkipped(t *testing.T) {
 	}
 	// Once no cursor needs it, it is dropped.
 	k.cursors = []event.Position{positionAt(650)}
-	h.added = compactAfter
+	h.saver.added = compactAfter
 	save(700)
 	if any, _ := h.PassesOver(shopT); any {
 		t.Error("it is kept for ever")

@@ -67,8 +67,7 @@ func (v *View) recordLineage(after *step, at *version, st *ddl.Statement) *step 
 	if added > 0 {
 		v.lineage.mu.Lock()
 		defer v.lineage.mu.Unlock()
-		v.lineage.changes++
-		v.lineage.added += added
+		v.lineage.saver.grew(added)
 	}
 	return last
 }

@@ -3,6 +3,7 @@ package schema
 import (
 	"errors"
 	"slices"
+	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 )
@@ -16,31 +17,43 @@ type Supplier struct {
 	ID   uint32 `json:"id,omitempty"`   // server_id; 0 if not known
 }
 
+// serverChanges tracks which server a history follows.
+type serverChanges struct {
+	supplier Supplier // the server with which the newest definitions agree; guarded by History.mu
+
+	// rewrites counts the server changes that replaced versions. They outdate all views.
+	rewrites atomic.Int64
+}
+
+// isOther reports whether s is known to be another server than the supplier.
+func (c *serverChanges) isOther(s Supplier) bool {
+	same := c.supplier.UUID == s.UUID && (c.supplier.Host == "" || c.supplier.Host == s.Host)
+	return s != Supplier{} && !same
+}
+
 // leaves returns the history's supplier, and whether a reader is on another
 // server of the same kind.
 func (h *History) leaves(o ViewOptions) (former Supplier, changed bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	former = h.supplier
-	same := former.UUID == o.Supplier.UUID && (former.Host == "" || former.Host == o.Supplier.Host)
-	return former, h.describes(o.Server) && o.Supplier != Supplier{} && !same
+	return h.servers.supplier, h.defs.describes(o.Server) && h.servers.isOther(o.Supplier)
 }
 
 func (h *History) suppliedBy(s Supplier) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s != h.supplier && s != (Supplier{}) {
-		h.supplier = s
-		h.changes++
+	if s != h.servers.supplier && s != (Supplier{}) {
+		h.servers.supplier = s
+		h.saver.changed()
 	}
 }
 
 // supplied reports whether the version records a difference between servers.
 func (v *version) supplied() bool { return v.Supplier != Supplier{} }
 
-// supplied returns all such versions. h.mu is held.
-func (h *History) supplied() (all []*version) {
-	for _, list := range h.lists {
+// supplied returns all such versions.
+func (d *definitions) supplied() (all []*version) {
+	for _, list := range d.lists {
 		for _, v := range list {
 			if v.supplied() {
 				all = append(all, v)
@@ -55,7 +68,7 @@ var errRewritten = errors.New("another reader has moved the schema history to an
 
 // current fails if the view's versions may no longer be part of the history.
 func (v *View) current() error {
-	if v.rewrites != v.h.rewrites.Load() {
+	if v.rewrites != v.h.servers.rewrites.Load() {
 		return errRewritten
 	}
 	return nil
@@ -79,7 +92,7 @@ func (v *View) cross() (bool, error) {
 			return false
 		}
 		// Compaction may have removed both from the list.
-		n, list := x.name(), v.h.lists[x.name()]
+		n, list := x.name(), v.h.defs.lists[x.name()]
 		if slices.Index(list, x) >= slices.Index(list, v.at(n)) {
 			v.cur[n] = x
 		}
@@ -96,7 +109,7 @@ func (v *View) upcomingOwn(n ddl.Name) *ddl.Table {
 	}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
-	list := v.h.lists[n]
+	list := v.h.defs.lists[n]
 	for _, x := range list[slices.Index(list, v.at(n))+1:] {
 		if !x.Looked {
 			break

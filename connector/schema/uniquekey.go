@@ -87,14 +87,14 @@ func (v *View) resolveKeys(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
 // amend replaces the definition at the reader's position with a more complete
 // one, and returns that. h.mu is held.
 func (v *View) amend(n ddl.Name, current, complete *ddl.Table) *ddl.Table {
-	def, x := v.h.pool.Intern(complete), v.at(n)
+	def, x := v.h.defs.pool.Intern(complete), v.at(n)
 	if x != nil {
 		x.Def = def
 	}
 	// Compaction may have folded x into the base.
-	if x == nil || v.h.base[n] == current && !slices.Contains(v.h.lists[n], x) {
-		v.h.base[n] = def
+	if x == nil || v.h.defs.base[n] == current && !slices.Contains(v.h.defs.lists[n], x) {
+		v.h.defs.base[n] = def
 	}
-	v.h.changes++
+	v.h.saver.changed()
 	return def
 }

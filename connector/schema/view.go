@@ -88,13 +88,13 @@ func (h *History) View(start event.Position, o ViewOptions) *View {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	v := &View{h: h, src: o.Source, srv: o.Server, scope: o.Scope, charsets: o.Charsets, log: o.Logger, nameless: o.Nameless, start: start, cur: map[ddl.Name]*version{}}
-	h.captured, h.unprotected = o.Captured, o.Unprotected
+	h.saver.captured, h.saver.unprotected = o.Captured, o.Unprotected
 	v.start.GTIDs = start.GTIDs.Clone()
 	v.lineage = cmp.Or(o.Lineage, h)
 	v.lastStep = v.lineage.lineage.reached(&start)
-	v.supplier, v.rewrites = o.Supplier, h.rewrites.Load()
-	v.pending = slices.DeleteFunc(h.supplied(), func(x *version) bool { return x.within(&start) })
-	v.behind = h.known && !start.Reached(&h.at)
+	v.supplier, v.rewrites = o.Supplier, h.servers.rewrites.Load()
+	v.pending = slices.DeleteFunc(h.defs.supplied(), func(x *version) bool { return x.within(&start) })
+	v.behind = h.defs.known && !start.Reached(&h.defs.at)
 	if v.scope == nil {
 		v.scope = func(string) bool { return true }
 	}
@@ -110,7 +110,7 @@ func (v *View) at(n ddl.Name) *version {
 		return x
 	}
 	var x *version
-	for _, y := range v.h.lists[n] {
+	for _, y := range v.h.defs.lists[n] {
 		if y.within(&v.start) {
 			x = y
 		}
@@ -121,7 +121,7 @@ func (v *View) at(n ddl.Name) *version {
 
 // Lookup implements ddl.Tables. h.mu is held.
 func (v *View) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
-	if !v.h.known || !v.followsTable(n) {
+	if !v.h.defs.known || !v.followsTable(n) {
 		return ddl.Unknown, nil
 	}
 	if x := v.at(n); x != nil {
@@ -130,7 +130,7 @@ func (v *View) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
 	if v.behind && (v.ahead == nil || v.ahead[n] > 0) {
 		return ddl.Unknown, nil
 	}
-	if t, ok := v.h.base[n]; ok {
+	if t, ok := v.h.defs.base[n]; ok {
 		if t == tablepool.Omitted {
 			return ddl.Unknown, nil
 		}
@@ -149,13 +149,7 @@ func (v *View) Lookup(n ddl.Name) (ddl.State, *ddl.Table) {
 
 // follows reports whether statements about a schema are kept: it is captured, or any reader of the destination has followed it. h.mu is held.
 func (v *View) follows(schema string) bool {
-	return v.scope(schema) || v.h.tracks(schema)
-}
-
-// tracks reports whether the history has an entry for a database. h.mu is held.
-func (h *History) tracks(schema string) bool {
-	n := ddl.Name{Schema: schema}
-	return h.base[n] != nil || len(h.lists[n]) > 0
+	return v.scope(schema) || v.h.defs.tracks(schema)
 }
 
 // Names implements ddl.Tables. h.mu is held.
@@ -174,11 +168,11 @@ func (v *View) Names(schema string) []ddl.Name {
 
 // all returns every name of which something is known.
 func (v *View) all() map[ddl.Name]bool {
-	m := make(map[ddl.Name]bool, len(v.h.base)+len(v.h.lists))
-	for n := range v.h.base {
+	m := make(map[ddl.Name]bool, len(v.h.defs.base)+len(v.h.defs.lists))
+	for n := range v.h.defs.base {
 		m[n] = true
 	}
-	for n := range v.h.lists {
+	for n := range v.h.defs.lists {
 		m[n] = true
 	}
 	return m
@@ -227,7 +221,7 @@ func (v *View) pass() error {
 	}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
-	v.behind = !here.Reached(&v.h.at)
+	v.behind = !here.Reached(&v.h.defs.at)
 	return nil
 }
 
@@ -254,26 +248,26 @@ func (v *View) Changed(st *binlog.Statement) error {
 	}
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
-	if err := v.current(); err != nil || !v.h.known {
+	if err := v.current(); err != nil || !v.h.defs.known {
 		return err
 	}
 	place := placeOf(st.GTID, st.ServerUUID, st.File, st.Start)
-	if old := v.h.places[place]; len(old) > 0 {
+	if old := v.h.defs.places[place]; len(old) > 0 {
 		for _, x := range old {
 			v.cur[x.name()] = x
 		}
 	} else {
 		digest, exported := digestOf(st), v.exportedBy(st)
 		for _, c := range ddl.Apply(v.statement(st), v.srv, beforeStatement{v, st, copied}) {
-			if !v.follows(c.Name.Schema) && c.State != ddl.Absent && v.h.databases.add(c.Name.Schema) {
-				v.h.changes++
+			if !v.follows(c.Name.Schema) && c.State != ddl.Absent && v.h.defs.databases.add(c.Name.Schema) {
+				v.h.saver.changed()
 			}
 			if v.followsTable(c.Name) || c.State == ddl.Known && slices.Contains(exported, c.Name) {
 				v.add(st, digest, &c)
 			}
 		}
 	}
-	st.Defined = v.defined(v.h.places[place])
+	st.Defined = v.defined(v.h.defs.places[place])
 	if v.behind && v.ahead != nil {
 		for _, n := range ddl.Touched(v.statement(st), v.srv, nameless{v}) {
 			v.ahead[n] = max(v.ahead[n]-1, 0)
@@ -309,13 +303,13 @@ func (v *View) prepare(st *binlog.Statement) error {
 
 // settle makes what base says of an unknown version. h.mu is held.
 func (v *View) settle(x *version) {
-	list := v.h.lists[x.name()]
+	list := v.h.defs.lists[x.name()]
 	if slices.ContainsFunc(list[:slices.Index(list, x)+1], (*version).supplied) {
 		return // base is another server's
 	}
-	if t := v.h.baseDefinition(x.name()); t != nil {
+	if t := v.h.defs.baseDefinition(x.name()); t != nil {
 		x.State, x.Def = ddl.Known, t
-		v.h.changes++
+		v.h.saver.changed()
 	}
 }
 
@@ -327,7 +321,7 @@ func (v *View) add(st *binlog.Statement, digest string, c *ddl.Change) {
 	}
 	x := &version{
 		Schema: c.Name.Schema, Table: c.Name.Table, GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next,
-		Digest: digest, State: c.State, Def: v.h.pool.Intern(c.Table), Late: c.State == ddl.Unknown,
+		Digest: digest, State: c.State, Def: v.h.defs.pool.Intern(c.Table), Late: c.State == ddl.Unknown,
 	}
 	if s, _ := v.Lookup(c.Name); s == ddl.Known {
 		x.Before = before == nil || !before.Looked && !before.Late
@@ -336,7 +330,7 @@ func (v *View) add(st *binlog.Statement, digest string, c *ddl.Change) {
 		x.Def = nil
 	}
 	v.insert(x, before)
-	v.h.places[x.place()] = append(v.h.places[x.place()], x)
+	v.h.defs.places[x.place()] = append(v.h.defs.places[x.place()], x)
 	if x.State == ddl.Unknown && c.Name.Table != "" {
 		v.log.Debug("table definition unknown after statement", "table", c.Name.String(), "file", st.File, "offset", st.Start)
 	}
@@ -346,22 +340,21 @@ func (v *View) add(st *binlog.Statement, digest string, c *ddl.Change) {
 // h.mu is held.
 func (v *View) insert(x, before *version) {
 	n := x.name()
-	list := v.h.lists[n]
+	list := v.h.defs.lists[n]
 	i := 0
 	if before != nil {
 		i = slices.Index(list, before) + 1
 	}
-	v.h.lists[n] = slices.Insert(list, i, x)
+	v.h.defs.lists[n] = slices.Insert(list, i, x)
 	v.cur[n] = x
-	v.h.added++
-	v.h.changes++
+	v.h.saver.grew(1)
 }
 
 // found reuses a lookup made by a reader at or before this position, after the
 // same statement. h.mu is held.
 func (v *View) found(n ddl.Name, here *event.Position) *version {
 	x := v.at(n)
-	list := v.h.lists[n]
+	list := v.h.defs.lists[n]
 	for i := slices.Index(list, x) + 1; i < len(list) && list[i].Looked && list[i].within(here); i++ {
 		x = list[i]
 		v.cur[n] = x
@@ -383,7 +376,7 @@ func (v *View) def(n ddl.Name) (state ddl.State, t *ddl.Table) {
 func (v *View) enrichment(n ddl.Name) (*ddl.Table, error) {
 	v.h.mu.Lock()
 	x := v.at(n)
-	base := v.h.baseDefinition(n)
+	base := v.h.defs.baseDefinition(n)
 	v.h.mu.Unlock()
 	switch {
 	case x != nil && x.Def != nil:
@@ -416,14 +409,14 @@ func (v *View) enrichment(n ddl.Name) (*ddl.Table, error) {
 func (v *View) remember(n ddl.Name, t *ddl.Table, state ddl.State, here *event.Position) {
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
-	if !v.h.known || !v.follows(n.Schema) {
+	if !v.h.defs.known || !v.follows(n.Schema) {
 		return
 	}
-	t = v.h.pool.Intern(t)
+	t = v.h.defs.pool.Intern(t)
 	x := v.at(n)
 	if x != nil && x.State == ddl.Unknown && (!x.Looked || state == ddl.Unknown) {
 		x.State, x.Def = state, t
-		v.h.changes++
+		v.h.saver.changed()
 		return
 	}
 	// I6: it holds from here on, not where base was read.
