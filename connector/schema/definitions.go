@@ -9,7 +9,8 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// definitions holds what each table was at each position. History.mu guards it.
+// definitions holds what each table was at each position. History.mu guards it. Only its
+// methods change tables and versions, because each change must call touch.
 type definitions struct {
 	known  bool           // at, read and base are set
 	srv    ddl.Server     // Version is that of the current server
@@ -22,15 +23,84 @@ type definitions struct {
 	earlier   map[ddl.Name][]*inherited // for readers before at, from a server with other positions
 	databases *databaseList             // nil: not listed yet
 	pool      tablepool.Pool
+
+	// Built at their first use.
+	encoder  *encoder
+	bySchema map[string]map[string]bool // the keys of base and lists
 }
 
 func newDefinitions() definitions {
 	return definitions{base: map[ddl.Name]*ddl.Table{}, lists: map[ddl.Name][]*version{}, places: map[string][]*version{}}
 }
 
+// touch updates the encoder and the index after a name's entries have changed.
+func (d *definitions) touch(n ddl.Name) {
+	if d.encoder != nil {
+		d.encoder.changed[n] = true
+	}
+	if d.bySchema != nil {
+		d.index(n)
+	}
+}
+
+func (d *definitions) index(n ddl.Name) {
+	switch tables := d.bySchema[n.Schema]; {
+	case d.base[n] == nil && len(d.lists[n]) == 0:
+		if delete(tables, n.Table); len(tables) == 0 {
+			delete(d.bySchema, n.Schema)
+		}
+	case tables == nil:
+		d.bySchema[n.Schema] = map[string]bool{n.Table: true}
+	default:
+		tables[n.Table] = true
+	}
+}
+
+// names returns the names in a database that have an entry, including its own. "" selects all databases.
+func (d *definitions) names(schema string) map[ddl.Name]bool {
+	names := map[ddl.Name]bool{}
+	if schema == "" {
+		for n := range d.base {
+			names[n] = true
+		}
+		for n := range d.lists {
+			names[n] = true
+		}
+		return names
+	}
+	if d.bySchema == nil {
+		d.bySchema = map[string]map[string]bool{}
+		for n := range d.names("") {
+			d.index(n)
+		}
+	}
+	for table := range d.bySchema[schema] {
+		names[ddl.Name{Schema: schema, Table: table}] = true
+	}
+	return names
+}
+
+// setBase sets a table's definition in base. nil removes it.
+func (d *definitions) setBase(n ddl.Name, t *ddl.Table) {
+	if d.base[n] = t; t == nil {
+		delete(d.base, n)
+	}
+	d.touch(n)
+}
+
+// redefine replaces what a version knows.
+func (d *definitions) redefine(v *version, state ddl.State, t *ddl.Table) {
+	v.State, v.Def = state, t
+	d.touch(v.name())
+}
+
 // append adds a table's newest version.
-func (d *definitions) append(v *version) {
-	d.lists[v.name()] = append(d.lists[v.name()], v)
+func (d *definitions) append(v *version) { d.insert(len(d.lists[v.name()]), v) }
+
+// insert adds a version at an index of its table's list.
+func (d *definitions) insert(i int, v *version) {
+	d.lists[v.name()] = slices.Insert(d.lists[v.name()], i, v)
+	d.touch(v.name())
 	if !v.Looked {
 		d.places[v.place()] = append(d.places[v.place()], v)
 	}
@@ -73,6 +143,9 @@ func (d *definitions) dropVersions(n ddl.Name, drop func(i int, v *version) bool
 	if d.lists[n] = kept; len(kept) == 0 {
 		delete(d.lists, n)
 	}
+	if dropped {
+		d.touch(n)
+	}
 	return dropped
 }
 
@@ -85,6 +158,7 @@ func (d *definitions) forget(n ddl.Name) bool {
 	for _, v := range d.lists[n] {
 		v.State, v.Def, v.Late = ddl.Unknown, nil, true
 	}
+	d.touch(n)
 	return there
 }
 
@@ -93,7 +167,7 @@ func (d *definitions) forget(n ddl.Name) bool {
 func (d *definitions) omitUncaptured(captured func(ddl.Name) bool) {
 	for n := range d.base {
 		if n.Table != "" && captured != nil && !captured(n) && len(d.lists[n]) == 0 {
-			d.base[n] = tablepool.Omitted
+			d.setBase(n, tablepool.Omitted)
 		}
 	}
 	d.retain()
@@ -132,6 +206,9 @@ func (d *definitions) gone(n ddl.Name) bool {
 
 // moveBase folds the versions before a position into base.
 func (d *definitions) moveBase(to event.Position) {
+	for n := range d.earlier {
+		d.touch(n)
+	}
 	d.at, d.earlier = to, nil
 	passed := func(v *version) bool { return v.within(&d.at) }
 	for n, list := range d.lists {
@@ -144,10 +221,10 @@ func (d *definitions) moveBase(to event.Position) {
 		if len(list) > 0 && passed(list[keep]) {
 			switch v := list[keep]; v.State {
 			case ddl.Known:
-				d.base[n] = v.Def
+				d.setBase(n, v.Def)
 				keep++
 			case ddl.Absent:
-				delete(d.base, n)
+				d.setBase(n, nil)
 				keep++
 			}
 		}

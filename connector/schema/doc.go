@@ -23,6 +23,9 @@
 // the statements in between. Compaction folds versions into the base once every
 // cursor has passed them.
 //
+// The types definitions, lineage, skips and serverChanges hold this state.
+// saver tracks what is stored, and encoder keeps the stored text of unchanged tables.
+//
 // # Opening
 //
 // [History.Open] compares a reader's start with the history:

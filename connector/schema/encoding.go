@@ -26,7 +26,7 @@ type savedHistory struct {
 	Supplier  Supplier       `json:"supplier,omitzero"`
 	At        savedPlace     `json:"tables_at"`
 	Read      savedPlace     `json:"read"`
-	Tables    []savedTable   `json:"tables"`
+	Tables    []savedTable   `json:"tables,omitempty"`
 	Versions  []savedVersion `json:"versions,omitempty"`
 	Earlier   []savedEarlier `json:"earlier,omitempty"`
 	Shared    []*ddl.Table   `json:"definitions,omitempty"`
@@ -65,43 +65,30 @@ func (p *savedPlace) position() event.Position {
 	return event.Position{File: p.File, Offset: p.Offset, GTIDs: p.GTIDs, ServerUUID: p.ServerUUID}
 }
 
-// encode returns the history as JSON. h.mu is held.
-func (h *History) encode() ([]byte, error) {
-	if !h.defs.known || h.saver.inMemory {
-		return json.Marshal(&savedHistory{Format: format, Lineage: h.lineage.saved(), Blank: true})
-	}
-	s := savedHistory{
-		Format: format, MariaDB: h.defs.srv.MariaDB, Caseless: h.defs.srv.Caseless, Supplier: h.servers.supplier,
-		At: saved(&h.defs.at), Read: saved(&h.defs.read), Tables: []savedTable{}, Databases: h.defs.databases, Lineage: h.lineage.saved(),
-	}
-	refs := map[*ddl.Table]int{}
-	store := func(t *ddl.Table) int {
-		if t != nil && refs[t] == 0 {
-			s.Shared = append(s.Shared, t)
-			refs[t] = len(s.Shared)
-		}
-		return refs[t]
-	}
-	for _, n := range slices.SortedFunc(maps.Keys(h.defs.base), compareNames) {
-		s.Tables = append(s.Tables, savedTable{Schema: n.Schema, Table: n.Table, Ref: store(h.defs.baseDefinition(n)), Omitted: h.defs.base[n] == tablepool.Omitted})
-	}
-	for _, n := range slices.SortedFunc(maps.Keys(h.defs.lists), compareNames) {
-		for _, v := range h.defs.lists[n] {
-			x := savedVersion{version: *v}
-			x.Def, x.Ref = nil, store(v.Def)
-			s.Versions = append(s.Versions, x)
+// encode appends the history as JSON. h.mu is held.
+func (h *History) encode(dst []byte) ([]byte, error) {
+	d := &h.defs
+	s := savedHistory{Format: format, Blank: !d.known || h.saver.inMemory}
+	if !s.Blank {
+		s.MariaDB, s.Caseless, s.Supplier = d.srv.MariaDB, d.srv.Caseless, h.servers.supplier
+		s.At, s.Read, s.Databases = saved(&d.at), saved(&d.read), d.databases
+		for _, n := range slices.SortedFunc(maps.Keys(h.skips), compareNames) {
+			s.Passed = append(s.Passed, h.skips[n]...)
 		}
 	}
-	for _, n := range slices.SortedFunc(maps.Keys(h.defs.earlier), compareNames) {
-		for _, x := range h.defs.earlier[n] {
-			s.Earlier = append(s.Earlier, savedEarlier{savedTable{Schema: n.Schema, Table: n.Table, Ref: store(x.Def)}, x.Digest})
+	text, err := json.Marshal(&s)
+	if err != nil {
+		return nil, err
+	}
+	data := append(dst, text[:len(text)-1]...) // the cached members follow
+	if !s.Blank {
+		if d.encoder == nil {
+			d.encoder = newEncoder(d)
 		}
+		data = d.encoder.append(data, d)
 	}
-	for _, n := range slices.SortedFunc(maps.Keys(h.skips), compareNames) {
-		s.Passed = append(s.Passed, h.skips[n]...)
-	}
-	data, err := json.Marshal(&s)
-	if err == nil && len(data) > tablepool.MaxBytes {
+	data = append(h.lineage.appendSaved(data), '}')
+	if !s.Blank && len(data) > tablepool.MaxBytes {
 		err = &binlog.StopError{
 			Code: string(errcode.SchemaHistoryTooLarge), Err: ErrTooLarge,
 			What:   fmt.Sprintf("cannot save %d bytes of table definitions (limit %d)", len(data), tablepool.MaxBytes),

@@ -129,7 +129,7 @@ func (x *handover) followToEnd(trial *History) (from event.Position, err error) 
 // differing returns the tables and databases that the new server does not confirm.
 func (x *handover) differing(trial *History) map[ddl.Name]bool {
 	v := trial.View(x.last, x.o)
-	names, differing := v.all(), map[ddl.Name]bool{}
+	names, differing := trial.defs.names(""), map[ddl.Name]bool{}
 	for n := range x.theirs {
 		names[n] = true
 	}

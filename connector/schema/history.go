@@ -39,7 +39,7 @@ func NewHistory(k Keeper) *History {
 func (h *History) Passed(pos event.Position) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.saver.keeper == nil && h.saver.added >= compactAfter {
+	if h.saver.keeper == nil && h.compactionDue() {
 		h.advance(&pos)
 		h.compact([]event.Position{pos})
 	}
@@ -59,6 +59,11 @@ func (h *History) advance(read *event.Position) {
 	h.defs.read = *read
 	h.defs.read.GTIDs = read.GTIDs.Clone()
 	h.saver.changed()
+}
+
+// compactionDue waits longer in a large history, because a compaction visits all of it. h.mu is held.
+func (h *History) compactionDue() bool {
+	return h.saver.added >= max(compactAfter, (len(h.defs.base)+len(h.defs.places)+h.lineage.len())/32)
 }
 
 // compact drops versions before the oldest cursor, moving each table's last one

@@ -552,7 +552,7 @@ func FuzzHistory(f *testing.F) {
 	for _, st := range story {
 		_ = v.Changed(st)
 	}
-	good, _ := h.encode()
+	good, _ := h.encode(nil)
 	f.Add(good, "ALTER TABLE t ADD x INT")
 	f.Fuzz(func(t *testing.T, data []byte, sql string) {
 		h := NewHistory(nil)
@@ -561,7 +561,7 @@ func FuzzHistory(f *testing.F) {
 		}
 		v := h.View(positionAt(100), ViewOptions{Source: &present{at: positionAt(100)}, Server: srv})
 		_ = v.Changed(said(700, sql))
-		again, err := h.encode()
+		again, err := h.encode(nil)
 		if err != nil {
 			t.Fatal(err)
 		}

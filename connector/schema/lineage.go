@@ -39,6 +39,9 @@ type lineage struct {
 	byName map[ddl.Name][]*step // those to a name, and the renames from it
 	last   map[string]*step     // of each statement, by placeOf
 
+	text    []byte // the JSON of steps[:encoded]
+	encoded int
+
 	// The binlog between these has been searched for later names.
 	tracedFrom, tracedTo event.Position
 }
@@ -46,6 +49,7 @@ type lineage struct {
 // set replaces all steps. l.mu is held.
 func (l *lineage) set(steps []*step) {
 	l.steps, l.byName, l.last = nil, map[ddl.Name][]*step{}, map[string]*step{}
+	l.text, l.encoded = nil, 0
 	for _, s := range steps {
 		l.append(s)
 	}
@@ -135,6 +139,7 @@ func (l *lineage) unplace() {
 		s.At = nil
 	}
 	clear(l.last)
+	l.text, l.encoded = nil, 0
 	l.tracedFrom, l.tracedTo = event.Position{}, event.Position{}
 }
 
@@ -170,6 +175,9 @@ func (l *lineage) prune(before *event.Position, gone func(ddl.Name) bool) {
 			next[s.To], renewed[s.To] = s, true
 		}
 	}
+	if len(keptAfter) == 0 {
+		return
+	}
 	for s, n := range keptAfter {
 		s.index = len(kept) - n - 1 // a reader may still refer to it
 	}
@@ -197,6 +205,24 @@ func (l *lineage) clear() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.set(nil)
+}
+
+func (l *lineage) len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.steps)
+}
+
+// appendSaved appends a comma and savedHistory.Lineage, unless that is empty.
+func (l *lineage) appendSaved(dst []byte) []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.steps) == 0 {
+		return dst
+	}
+	l.text, l.encoded = appendItems(l.text, l.steps[l.encoded:]), len(l.steps)
+	dst = append(dst, `,"lineage":[`...)
+	return closeArray(append(dst, l.text...))
 }
 
 // saved returns a copy of the steps.
@@ -263,6 +289,6 @@ func WithoutDefinitions(data []byte) []byte {
 		return nil
 	}
 	h.Forget(ddl.Name{})
-	data, _ = h.encode() // it is smaller than the input
+	data, _ = h.encode(nil) // it is smaller than the input
 	return data
 }

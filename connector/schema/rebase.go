@@ -30,6 +30,7 @@ func (d *definitions) inherit(n ddl.Name, x *inherited) {
 		d.earlier = map[ddl.Name][]*inherited{}
 	}
 	d.earlier[n] = append(d.earlier[n], x)
+	d.touch(n)
 }
 
 // inheritedBefore returns a table's definition before a statement, or nil if it
@@ -70,7 +71,7 @@ func (x *handover) rebase() error {
 	for n, list := range h.defs.lists {
 		h.defs.fold(n, list, upcoming[n])
 	}
-	h.defs.lists, h.defs.places, h.defs.databases = map[ddl.Name][]*version{}, map[string][]*version{}, nil
+	h.defs.places, h.defs.databases = map[string][]*version{}, nil
 	h.defs.at, h.defs.read = x.start, x.start
 	h.defs.at.GTIDs, h.defs.read.GTIDs = x.start.GTIDs.Clone(), x.start.GTIDs.Clone()
 	h.defs.retain()
@@ -80,7 +81,7 @@ func (x *handover) rebase() error {
 }
 
 // fold moves a table's versions into base, up to those that the upcoming
-// statements will make again.
+// statements will make again. It drops the others.
 func (d *definitions) fold(n ddl.Name, list []*version, upcoming []string) {
 	repeated, sure := firstRepeated(list, upcoming)
 	t := d.base[n] // nil: absent
@@ -102,9 +103,8 @@ func (d *definitions) fold(n ddl.Name, list []*version, upcoming []string) {
 	if !sure {
 		t = tablepool.Omitted
 	}
-	if d.base[n] = t; t == nil {
-		delete(d.base, n)
-	}
+	delete(d.lists, n)
+	d.setBase(n, t)
 }
 
 // firstRepeated returns the index of the first version whose statement is among

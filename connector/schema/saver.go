@@ -25,7 +25,7 @@ type Keeper interface {
 	Cursors(ctx context.Context) ([]event.Position, error)
 }
 
-// compactAfter is the number of new versions that triggers a compaction.
+// compactAfter is the least number of new versions that triggers a compaction.
 const compactAfter = 256
 
 // ErrTooLarge means that a history exceeds its size limit. A Keeper's errors
@@ -37,6 +37,8 @@ type saver struct {
 	keeper Keeper     // nil: nothing outlives the process
 	busy   sync.Mutex // held during a load or save; taken before History.mu, which guards the rest
 
+	reuse    bool   // see ReuseSavedData
+	buffer   []byte // of the last save
 	loaded   bool
 	inMemory bool // definitions are no longer saved
 	changes  int64
@@ -61,6 +63,14 @@ func (s *saver) pending() bool { return s.changes != s.saved }
 
 // durable reports whether a later process will have the same definitions.
 func (s *saver) durable() bool { return s.keeper != nil && !s.inMemory }
+
+// ReuseSavedData declares that the Keeper does not retain the data that it is given,
+// so that a save need not allocate memory for the whole history.
+func (h *History) ReuseSavedData() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.saver.reuse = true
+}
 
 // Load reads the saved history, once.
 func (h *History) Load(ctx context.Context) error {
@@ -105,7 +115,7 @@ func (h *History) Save(ctx context.Context, read event.Position) error {
 		h.mu.Unlock()
 		return nil
 	}
-	compact := h.saver.added >= compactAfter
+	compact := h.compactionDue()
 	h.mu.Unlock()
 	err := h.write(ctx, compact, false)
 	if errors.Is(err, ErrTooLarge) {
@@ -135,12 +145,15 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 		}
 	}
 	changes := h.saver.changes
-	if (h.saver.inMemory || !h.defs.known) && len(h.lineage.saved()) == 0 {
+	if (h.saver.inMemory || !h.defs.known) && h.lineage.len() == 0 {
 		h.saver.saved = changes
 		h.mu.Unlock()
 		return nil
 	}
-	data, err := h.encode()
+	data, err := h.encode(h.saver.buffer[:0])
+	if h.saver.reuse {
+		h.saver.buffer = data
+	}
 	h.mu.Unlock()
 	if err != nil {
 		return err
@@ -161,7 +174,7 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 func (h *History) Detach() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.saver.inMemory = true
+	h.saver.inMemory, h.saver.buffer, h.defs.encoder = true, nil, nil
 }
 
 // Unsaved reports whether a version has been added since the last Save.

@@ -89,11 +89,11 @@ func (v *View) resolveKeys(n ddl.Name, def *ddl.Table) (*ddl.Table, error) {
 func (v *View) amend(n ddl.Name, current, complete *ddl.Table) *ddl.Table {
 	def, x := v.h.defs.pool.Intern(complete), v.at(n)
 	if x != nil {
-		x.Def = def
+		v.h.defs.redefine(x, x.State, def)
 	}
 	// Compaction may have folded x into the base.
 	if x == nil || v.h.defs.base[n] == current && !slices.Contains(v.h.defs.lists[n], x) {
-		v.h.defs.base[n] = def
+		v.h.defs.setBase(n, def)
 	}
 	v.h.saver.changed()
 	return def

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 
@@ -154,28 +155,10 @@ func (v *View) follows(schema string) bool {
 
 // Names implements ddl.Tables. h.mu is held.
 func (v *View) Names(schema string) []ddl.Name {
-	var out []ddl.Name
-	for n := range v.all() {
-		if (schema == "" || n.Schema == schema) && n.Table != "" {
-			if s, _ := v.Lookup(n); s != ddl.Absent {
-				out = append(out, n)
-			}
-		}
-	}
-	slices.SortFunc(out, compareNames)
-	return out
-}
-
-// all returns every name of which something is known.
-func (v *View) all() map[ddl.Name]bool {
-	m := make(map[ddl.Name]bool, len(v.h.defs.base)+len(v.h.defs.lists))
-	for n := range v.h.defs.base {
-		m[n] = true
-	}
-	for n := range v.h.defs.lists {
-		m[n] = true
-	}
-	return m
+	return slices.DeleteFunc(nameless{v}.Names(schema), func(n ddl.Name) bool {
+		state, _ := v.Lookup(n)
+		return state == ddl.Absent
+	})
 }
 
 // nameless is ddl.Tables for finding out which tables a statement touches, whatever they were.
@@ -184,13 +167,8 @@ type nameless struct{ v *View }
 func (t nameless) Lookup(n ddl.Name) (ddl.State, *ddl.Table) { return ddl.Unknown, nil }
 
 func (t nameless) Names(schema string) []ddl.Name {
-	var out []ddl.Name
-	for n := range t.v.all() {
-		if (schema == "" || n.Schema == schema) && n.Table != "" {
-			out = append(out, n)
-		}
-	}
-	return out
+	names := slices.SortedFunc(maps.Keys(t.v.h.defs.names(schema)), compareNames)
+	return slices.DeleteFunc(names, func(n ddl.Name) bool { return n.Table == "" })
 }
 
 // StatementOf returns a logged statement as package ddl reads it. charsets names the sets of the source's collations.
@@ -308,7 +286,7 @@ func (v *View) settle(x *version) {
 		return // base is another server's
 	}
 	if t := v.h.defs.baseDefinition(x.name()); t != nil {
-		x.State, x.Def = ddl.Known, t
+		v.h.defs.redefine(x, ddl.Known, t)
 		v.h.saver.changed()
 	}
 }
@@ -330,7 +308,6 @@ func (v *View) add(st *binlog.Statement, digest string, c *ddl.Change) {
 		x.Def = nil
 	}
 	v.insert(x, before)
-	v.h.defs.places[x.place()] = append(v.h.defs.places[x.place()], x)
 	if x.State == ddl.Unknown && c.Name.Table != "" {
 		v.log.Debug("table definition unknown after statement", "table", c.Name.String(), "file", st.File, "offset", st.Start)
 	}
@@ -340,12 +317,7 @@ func (v *View) add(st *binlog.Statement, digest string, c *ddl.Change) {
 // h.mu is held.
 func (v *View) insert(x, before *version) {
 	n := x.name()
-	list := v.h.defs.lists[n]
-	i := 0
-	if before != nil {
-		i = slices.Index(list, before) + 1
-	}
-	v.h.defs.lists[n] = slices.Insert(list, i, x)
+	v.h.defs.insert(slices.Index(v.h.defs.lists[n], before)+1, x)
 	v.cur[n] = x
 	v.h.saver.grew(1)
 }
@@ -415,7 +387,7 @@ func (v *View) remember(n ddl.Name, t *ddl.Table, state ddl.State, here *event.P
 	t = v.h.defs.pool.Intern(t)
 	x := v.at(n)
 	if x != nil && x.State == ddl.Unknown && (!x.Looked || state == ddl.Unknown) {
-		x.State, x.Def = state, t
+		v.h.defs.redefine(x, state, t)
 		v.h.saver.changed()
 		return
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/file"
+	"github.com/binlogmq/binlogmq/meta/mysql"
 	"github.com/binlogmq/binlogmq/meta/zookeeper"
 )
 
@@ -119,4 +120,14 @@ func ExplainStateTimeout(cfg *config.Config, err error) error {
 			strings.Join(z.Servers, ", "), err)
 	}
 	return err
+}
+
+// CopiesDocuments reports whether a store is known not to retain the data of a document.
+// An embedding program's own store may.
+func CopiesDocuments(store meta.Documents) bool {
+	switch store.(type) {
+	case *file.Store, *mysql.Store, *zookeeper.Store:
+		return true
+	}
+	return false
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -21,7 +22,11 @@ type HistoryStore struct {
 
 // NewHistory returns the schema history of a destination, not loaded yet.
 func NewHistory(s Store, destination string) *schema.History {
-	return schema.NewHistory(&HistoryStore{Store: s, Name: destination})
+	h := schema.NewHistory(&HistoryStore{Store: s, Name: destination})
+	if factory.CopiesDocuments(s) {
+		h.ReuseSavedData()
+	}
+	return h
 }
 
 // Load implements schema.Keeper.

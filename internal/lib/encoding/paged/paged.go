@@ -39,6 +39,17 @@ func (m *Map[V]) find(key string) (n, i int, found bool) {
 	return n, i, found
 }
 
+// Get returns a key's value, or the zero value.
+func (m *Map[V]) Get(key string) (value V) {
+	if len(m.pages) == 0 {
+		return value
+	}
+	if n, i, found := m.find(key); found {
+		value = m.pages[n].entries[i].value
+	}
+	return value
+}
+
 // Set adds or replaces an entry. Also call it when what a value points to has changed.
 func (m *Map[V]) Set(key string, value V) {
 	if len(m.pages) == 0 {
