@@ -6,6 +6,7 @@ package cascade
 
 import (
 	"maps"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -153,7 +154,8 @@ func (g *Graph) Of(src Source, parent ddl.Name) (all *binlog.Cascades, err error
 }
 
 func (g *Graph) refresh(src Source, s *source.Session) error {
-	if g.server != src.Server.UUID {
+	changed := g.server != src.Server.UUID || g.keys == nil
+	if changed {
 		children, err := src.Catalog.Children(s)
 		if err != nil {
 			return err
@@ -165,7 +167,9 @@ func (g *Graph) refresh(src Source, s *source.Session) error {
 	}
 	var unreadable []ddl.Name
 	defer func() {
-		g.index()
+		if changed { // most statements change no key, and indexing visits all
+			g.index()
+		}
 		g.reportDenied(src, s, unreadable)
 	}()
 	for read := map[ddl.Name]bool{}; len(g.stale) > 0; {
@@ -178,6 +182,7 @@ func (g *Graph) refresh(src Source, s *source.Session) error {
 				unreadable = append(unreadable, n)
 			}
 			delete(g.stale, n)
+			changed = changed || len(keys)+len(g.byChild[n]) > 0 && !reflect.DeepEqual(keys, g.byChild[n])
 			if g.byChild[n], read[n] = keys, true; len(keys) == 0 {
 				delete(g.byChild, n)
 			}

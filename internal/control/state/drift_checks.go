@@ -196,8 +196,15 @@ func (l *DriftLog) tablesToSave() (saved []CheckedTable) {
 		}
 		return 2
 	}
+	// Names break ties, so that the store finds most of the text unchanged.
+	order := func(a, b *CheckedTable) int {
+		if c := cmp.Or(rank(a)-rank(b), b.Checked.Compare(a.Checked)); c != 0 {
+			return c
+		}
+		return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Table, b.Table), cmp.Compare(a.Sink, b.Sink))
+	}
 	bytes := 0
-	for _, t := range slices.SortedFunc(maps.Values(l.tables), func(a, b *CheckedTable) int { return cmp.Or(rank(a)-rank(b), b.Checked.Compare(a.Checked)) }) {
+	for _, t := range slices.SortedFunc(maps.Values(l.tables), order) {
 		text, _ := json.Marshal(t) // plain data
 		if bytes += len(text); !t.guards() && (bytes > maxCheckedBytes || len(saved) >= maxCheckedTables) {
 			break

@@ -65,7 +65,8 @@ type planner struct {
 	rows        rowCodecs
 
 	plans        map[*event.Table]*plan
-	size         int // bytes of plans
+	planned      map[event.Name][]*event.Table // the keys of plans
+	size         int                           // bytes of plans
 	last         *plan
 	transactions *plan // of transaction metadata; nil before its first use
 
@@ -90,10 +91,10 @@ func (p *planner) of(ctx context.Context, t *event.Table) (*plan, error) {
 		}
 		size := pl.memory()
 		if p.size+size > maxPlans {
-			clear(p.plans)
-			p.size = 0
+			p.clearPlans()
 		}
-		p.plans[t] = pl
+		name := event.Name{Schema: t.Schema, Name: t.Name}
+		p.plans[t], p.planned[name] = pl, append(p.planned[name], t)
 		p.size += size
 	}
 	p.last = pl
@@ -102,13 +103,18 @@ func (p *planner) of(ctx context.Context, t *event.Table) (*plan, error) {
 
 // forgetPlans drops the cached plans of a table.
 func (p *planner) forgetPlans(schema, name string) {
-	for t, pl := range p.plans {
-		if t.Name == name && t.Schema == schema {
-			delete(p.plans, t)
-			p.size -= pl.memory()
-			p.last = nil
-		}
+	n := event.Name{Schema: schema, Name: name}
+	for _, t := range p.planned[n] {
+		p.size -= p.plans[t].memory()
+		delete(p.plans, t)
+		p.last = nil
 	}
+	delete(p.planned, n)
+}
+
+func (p *planner) clearPlans() {
+	p.plans, p.planned = map[*event.Table]*plan{}, map[event.Name][]*event.Table{}
+	p.size, p.last = 0, nil
 }
 
 // useFormat selects the format of later plans.
@@ -121,7 +127,7 @@ func (p *planner) useFormat(earlier bool) {
 		c = revised.Earlier()
 	}
 	p.earlier, p.rows = earlier, newRowCodecs(c)
-	p.plans, p.size, p.last = map[*event.Table]*plan{}, 0, nil
+	p.clearPlans()
 }
 
 // shapePlan returns a plan with the table's routing, key and rules, but no target.
