@@ -146,7 +146,6 @@ func (w *world) changeBroker(arg int) {
 func (w *world) grow(arg int) {
 	c := w.sink(arg)
 	w.must(c.broker.Grow(c.name))
-	c.grown = true
 }
 
 // sequenceLead is how long a lost state's sequences can be ahead of the clock, from which

@@ -20,7 +20,6 @@ type consumer struct {
 
 	configured, paused, masked bool
 	protected                  bool // the mask is in force
-	grown                      bool // its topic has gained partitions
 
 	excuses
 

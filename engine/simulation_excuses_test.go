@@ -99,7 +99,7 @@ func (w *world) mayStop(c *consumer, code errcode.Code, at string) (excused bool
 		// No cursor is created while the whole state is missing.
 		excused = c.has(wiped) || !slices.ContainsFunc(w.consumers, w.hasCursor) && slices.ContainsFunc(w.sinks(), func(o *consumer) bool { return o.has(wiped) })
 	case errcode.EngineReplayImpossible:
-		excused = unconfirmed && (c.has(outputChanged|tablesChanged) || !w.gtids) || c.grown && w.meetsLargeRow(c)
+		excused = unconfirmed && (c.has(outputChanged|tablesChanged) || !w.gtids)
 	case errcode.EngineCaptureChanged:
 		excused = c.has(tablesChanged) && (unconfirmed || c.has(failedOver))
 	}

@@ -49,8 +49,10 @@ func TestKnownSchedules(t *testing.T) {
 		"catch-up reader on a server with another order":   "gtids=true purge:4 delete:0 check:3 write:1 corrupt:5 failover:8",
 		"sink detached inside a snapshot chunk":            "start=snapshot pause:6 broker:10",
 		"broker outage at the start of a replay":           "write check kill broker:6 mask check",
-		"binlog reset":                                     "write restore write:1 recover write:2",
-		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
+		"client before the very first GTID":                "gtids=true start=snapshot on_lost_position=earliest wipe:0 recover:5 delete:5 crash:1 client:9 failover:9",
+		"large row in the replay of a detached sink":       "gtids=true cluster=true corrupt:1 large:10 corrupt:8 large:2 write:9 broker:4 unreadable:9 recover:7 recover:9",
+		"binlog reset": "write restore write:1 recover write:2",
+		"loaded dump":  "gtids=true write restore write:1 recover write:2",
 	})
 }
 

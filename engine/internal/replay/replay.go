@@ -54,7 +54,7 @@ func (r *Replayer) Replay(job Job, step recovery.Replay, successor *bridge.Recip
 		return err
 	}
 	if stopped != nil {
-		if err := w.judge(stopped); err != nil {
+		if err := w.judge(stopped, step.Changed); err != nil {
 			return err
 		}
 		log.Warn("previous settings stop at this change; switching", "error", stopped)
@@ -166,7 +166,7 @@ func (w *replay) complete(now progress) (bool, error) {
 
 // judge returns nil if the sink can switch although its previous settings have stopped
 // at a change. The previous process cannot have passed that change either.
-func (w *replay) judge(stopped error) error {
+func (w *replay) judge(stopped error, changed bool) error {
 	if _, permanent := errors.AsType[*bridge.StopError](stopped); !permanent || errcode.Of(stopped) == errcode.SinkReplayConflict {
 		return stopped
 	}
@@ -176,6 +176,9 @@ func (w *replay) judge(stopped error) error {
 	}
 	exact := w.unfinished || factory.ExactlyOnce(w.Job.Config) // this replay may have left messages too
 	if saved, _ := bridge.ParseState(record.Cursor.State); exact && saved != nil && !saved.Clean {
+		if !changed {
+			return stopped // the current settings would stop there too
+		}
 		return errcode.EngineReplayImpossible.Errorf("the previous settings of %s stop at a change, and later changes may already be published (%w); "+
 			"fix: stop binlogmq, then run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates)", w.id, stopped)
 	}

@@ -106,7 +106,8 @@ func (p *planner) count(s *subscription, anchors []*subscription) Step {
 			step.From, step.To, step.Anchor, step.Backward = event.Cursor{Position: c.Position, Ordinal: c.Ordinal}, at, c.Ordinal, false
 		}
 	}
-	if step.Backward && at.GTIDs.IsEmpty() != oldest.Position.GTIDs.IsEmpty() {
+	// A client cannot rewind. Its count shows whether it is just before the very first GTID.
+	if step.Backward && at.GTIDs.IsEmpty() != oldest.Position.GTIDs.IsEmpty() && (s.Role != state.Client || at.ByFile) {
 		return p.rewindFrom(s, oldest)
 	}
 	return step
@@ -136,7 +137,7 @@ func (p *planner) counted(s *subscription, c *Counted, oldest event.Cursor) Step
 		return Restart{Client: s.ID.Client, Along: true}
 	case !c.Backward:
 		return p.attach(s, c.Reached, c.Anchor+c.Changes, min(c.Anchor, oldest.Ordinal))
-	case c.Changes > c.Anchor:
+	case c.Changes > c.Anchor, c.From.Position.GTIDs.IsEmpty() && !c.Reached.GTIDs.ContainsSet(c.To.GTIDs):
 		return p.rewindFrom(s, oldest)
 	}
 	return p.attach(s, c.From.Position, c.Anchor-c.Changes, c.Anchor)

@@ -81,7 +81,7 @@ func (p *planner) countedDifferently(s *subscription) bool {
 func (p *planner) replay(s *subscription) Step {
 	switch err, tried := p.facts.Answers[Question{Replayed, s.ID.Client}]; {
 	case !tried:
-		return Replay{s.ID.Client, s, p.unfinished(s)}
+		return Replay{s.ID.Client, s, p.unfinished(s), p.outputChanged(s)}
 	case err != nil:
 		return Stop{err}
 	case p.unfinished(s):

@@ -116,6 +116,7 @@ type Replay struct {
 	Client     string
 	Saved      *state.Subscription
 	Unfinished bool // the broker may hold messages after the cursor
+	Changed    bool // the output settings differ from the saved ones
 }
 
 // Rewind continues a sink's rewind.
