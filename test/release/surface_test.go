@@ -35,16 +35,16 @@ const (
 var movedSuites = regexp.MustCompile(`(?m)^- package ` + module +
 	`/test/(e2e|operations|corner|bounds|oversize|verify|telemetry|lifecycle|install|dashboard|demo|mutation|report): removed\n`)
 
-// movedTypes matches aliases of types whose internal package moved. apidiff cannot
-// follow them, so TestAliasesOfMovedTypes checks them.
-var movedTypes = regexp.MustCompile(`(?m)^- \./(client\.[\w.]+|meta/zookeeper\.\S*Canal\w+): changed from .*(internal/canal(wire|zk)\.|CanalClient).* to .*\n`)
+// changedTypes matches the changes that TestGoTypes judges. apidiff also reports them for
+// an alias of a type that has only moved.
+var changedTypes = regexp.MustCompile(`(?m)^- \S+: changed from .* to .*\n`)
 
 func TestGoAPI(t *testing.T) {
 	current := filepath.Join(t.TempDir(), "api")
 	output(t, repository, "go", "run", apidiff, "-m", "-w", current, module)
 	forEachRelease(t, func(t *testing.T, r release) {
 		changes := output(t, repository, "go", "run", apidiff, "-m", "-incompatible", releasedAPI(t, r), current)
-		if changes = movedTypes.ReplaceAllString(movedSuites.ReplaceAllString(changes, ""), ""); changes != "" {
+		if changes = changedTypes.ReplaceAllString(movedSuites.ReplaceAllString(changes, ""), ""); changes != "" {
 			t.Errorf("incompatible changes:\n%s", changes)
 		}
 	})
