@@ -98,7 +98,10 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	if p.source, err = e.drivers.NewReader(p.Config, watched, e.log, 0); err != nil {
 		return nil, err
 	}
-	p.executor = p.newExecutor(func() { s.relocations.Add(1) })
+	p.executor = p.newExecutor(func() {
+		s.relocations.Add(1)
+		p.retention.Store(nil) // it describes the lost position
+	})
 	name := p.Config.Name
 	p.Snapshots.WatchSubscriptions(func() bool { return e.server.Subscribing(name) })
 	if s.onLargeEvent != nil {

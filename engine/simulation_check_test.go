@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
@@ -108,6 +109,9 @@ func (w *world) checkStop(c *consumer, problem string) {
 	}
 	w.require(stopsListed, len(listed.Stops) > 0, "sink %s: %s (error: %v)", c.name, problem, err)
 	for _, stop := range listed.Stops {
+		if !strings.Contains(problem, stop.Code) { // it stopped for another reason, which hides this one
+			c.incidents |= stopped
+		}
 		w.require(stopsExcused, w.mayStop(c, errcode.Code(stop.Code), transactionOf(stop)), "sink %s, at %q: %s", c.name, stop.Transaction, stop.Error)
 	}
 }

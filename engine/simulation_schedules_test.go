@@ -51,8 +51,11 @@ func TestKnownSchedules(t *testing.T) {
 		"broker outage at the start of a replay":           "write check kill broker:6 mask check",
 		"client before the very first GTID":                "gtids=true start=snapshot on_lost_position=earliest wipe:0 recover:5 delete:5 crash:1 client:9 failover:9",
 		"large row in the replay of a detached sink":       "gtids=true cluster=true corrupt:1 large:10 corrupt:8 large:2 write:9 broker:4 unreadable:9 recover:7 recover:9",
-		"binlog reset": "write restore write:1 recover write:2",
-		"loaded dump":  "gtids=true write restore write:1 recover write:2",
+		"large row, then a failover without GTIDs":         "large:3 check:3 failover:6",
+		"paused sink that on_lost_position moves":          "gtids=true start=snapshot on_lost_position=snapshot write:7 pause:4 purge:0 check:2",
+		"rehearsal of a failover without GTIDs":            "unreadable:9 crash:0 takeover:3 failover:2",
+		"binlog reset":                                     "write restore write:1 recover write:2",
+		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
 	})
 }
 

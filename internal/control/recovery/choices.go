@@ -151,7 +151,7 @@ func (c *chooser) rewinding() bool {
 // former server. Only another attempt finds it on the current one.
 func (c *chooser) failedElsewhere() bool {
 	t, end := c.failure.Transaction, c.p.facts.End
-	return c.failure.Reading && t.GTID.IsZero() && t.ServerUUID != "" && end != nil && end.ServerUUID != "" && end.ServerUUID != t.ServerUUID
+	return t.Chunk == "" && t.GTID.IsZero() && t.ServerUUID != "" && end != nil && end.ServerUUID != "" && end.ServerUUID != t.ServerUUID
 }
 
 func (c *chooser) retry(kind kind) {

@@ -156,16 +156,18 @@ func (p *planner) rebased(s *subscription, at event.GTIDSet, done progress) *met
 // the current server. The same transaction follows there, so its progress holds.
 func (p *planner) translated(s *subscription) *meta.Record {
 	r := p.withoutReplay(s)
-	r.Cursor.Position = p.translation(Question{Holds, s.ID.Client})
+	r.Cursor.Position = p.translation(Question{Holds, s.ID.Client}, r.Cursor.Position)
 	return r
 }
 
 // translation returns the position that a question has found.
-func (p *planner) translation(q Question) event.Position {
+func (p *planner) translation(q Question, from event.Position) event.Position {
 	if at, known := p.facts.Translated[q]; known {
 		return at
 	}
-	return *p.facts.End // a rehearsal
+	at := *p.facts.End // a rehearsal
+	at.Fingerprint.Last = from.Fingerprint.Last
+	return at
 }
 
 func identifiable(s *subscription) bool { return s.State.Identifiable(s.Record.Cursor.Position) }

@@ -70,7 +70,7 @@ func (p *planner) find(q Question, at event.Position) (event.Position, Step) {
 	if err != nil {
 		step = Stop{err}
 	}
-	return p.translation(q), step
+	return p.translation(q, at), step
 }
 
 // resumable reports whether the second cursor of s needs no further epoch.
