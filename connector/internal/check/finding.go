@@ -12,6 +12,9 @@ const (
 	Error                   // capture fails or misses changes
 )
 
+// String returns "ok", "warning" or "error".
+func (s Severity) String() string { return [...]string{"ok", "warning", "error"}[s] }
+
 // Finding is one result of a check.
 type Finding struct {
 	Severity Severity
