@@ -10,7 +10,7 @@ import (
 
 // DescribeChange says how a table's key has changed. like is the current table.
 func DescribeChange(previous, current Form, like *event.Table) string {
-	before, after := previous.describe(like), current.describe(like)
+	before, after := previous.Describe(like), current.Describe(like)
 	var text string
 	switch {
 	case len(previous.Columns) == 0:
@@ -43,8 +43,8 @@ func hiddenDifference(previous, current Form) string {
 	return "encoding"
 }
 
-// describe lists the columns with their types. like is the current table.
-func (f Form) describe(like *event.Table) string {
+// Describe lists the columns with their types. like is the current table.
+func (f Form) Describe(like *event.Table) string {
 	t, err := f.table(like)
 	if err != nil {
 		return "unknown"
