@@ -27,6 +27,12 @@ func (defs *definitions) cascades(ctx context.Context, look *schemaSource) func(
 	}
 }
 
+// reach returns binlog.Options.Reach.
+func (defs *definitions) reach(look *schemaSource) func(binlog.Write) (binlog.Reach, error) {
+	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: defs.opt.tables(look.sv).Match}
+	return func(w binlog.Write) (binlog.Reach, error) { return cascade.Reach(src, defs.diag.AccountName(), w) }
+}
+
 // UnloggedCascades returns the foreign keys whose actions may be missing from the binlog.
 func (c *Connector) UnloggedCascades(ctx context.Context) (*foreignkey.Graph, error) {
 	s, sv, err := c.servers.Connect(ctx)

@@ -107,7 +107,8 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },
 		MatchSchema: tables.MatchSchema, Spared: r.uncapturedDML(),
 		Passed: r.passedDML(), Reread: xa.read, MaxEvent: c.opt.MaxEvent, OnLarge: c.dumps.OnLarge, HeldXA: c.opt.HeldXA,
-		Lookback: look.lookback, WritesIndirectly: look.cat.WritesIndirectly, Cascades: c.defs.cascades(ctx, look), Drift: c.recordDrift, WantsParents: c.opt.WantsParents,
+		Lookback: look.lookback, WritesIndirectly: look.cat.WritesIndirectly, Reach: c.defs.reach(look),
+		Cascades: c.defs.cascades(ctx, look), Drift: c.recordDrift, WantsParents: c.opt.WantsParents,
 	})
 }
 

@@ -98,6 +98,7 @@ func FuzzDMLTables(f *testing.F) {
 			t.Error("a statement without targets would be skipped")
 		}
 		referenced([]byte(text), 0)
+		changesRows([]byte(text), 0)
 		mayCallStoredFunction([]byte(text), 0)
 	})
 }

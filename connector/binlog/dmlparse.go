@@ -293,6 +293,19 @@ func referenced(text []byte, mode uint64) (tables []tableName) {
 	return tables
 }
 
+// changesRows reports whether a statement can delete and update existing rows, which is
+// when foreign keys act.
+func changesRows(text []byte, mode uint64) (deletes, updates bool) {
+	l := names{lexer: lexer{b: text, mode: mode}}
+	for l.next(); l.tok != nil; {
+		w := l.word()
+		l.next()
+		deletes = deletes || w == "DELETE" || w == "REPLACE" && string(l.tok) != "("
+		updates = updates || w == "UPDATE"
+	}
+	return deletes, updates
+}
+
 // mayCallStoredFunction reports whether a parenthesis follows a name that is
 // not a known keyword or built-in function, nor the target of an INSERT.
 func mayCallStoredFunction(text []byte, mode uint64) bool {

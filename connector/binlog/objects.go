@@ -2,6 +2,7 @@ package binlog
 
 import (
 	"maps"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -15,6 +16,7 @@ const maxTracked = 1 << 16
 type objectTracker struct {
 	temporary map[temporaryTable]bool
 	triggers  map[event.Name]event.Name // the table of each trigger
+	created   map[event.Name]bool       // base tables whose creation was read, so that all their triggers are known
 	since     place                     // start of the first transaction read
 	recovered bool                      // Options.Lookback has run
 }
@@ -52,7 +54,8 @@ func (sr *statementReader) recoverObjects() error {
 		}
 		// The event that ends at until is the current statement. Leave it out.
 		if at := (event.Position{File: scanner.at.file, Offset: scanner.at.pos}); at.Reached(&until) {
-			o.temporary, o.triggers = scanner.statements.objects.temporary, scanner.statements.objects.triggers
+			found := &scanner.statements.objects
+			o.temporary, o.triggers, o.created = found.temporary, found.triggers, found.created
 			return true, nil
 		}
 		return false, scanner.step(r, start, scanner.at.pos)
@@ -83,6 +86,36 @@ func (o *objectTracker) trackTriggers(about *event.Statement) {
 			}
 		}
 	}
+}
+
+// trackCreated follows tables from their creation. The server also logs a CREATE TABLE IF NOT
+// EXISTS that does nothing, so that proves nothing.
+func (o *objectTracker) trackCreated(about *event.Statement, text []byte, mode uint64) {
+	if !about.Whole || len(o.triggers) >= maxTracked { // a trigger may go unnoticed
+		clear(o.created)
+		return
+	}
+	for _, c := range about.Changes {
+		name := event.Name{Schema: strings.Clone(c.Schema), Name: strings.Clone(c.Name)} // without the statement's text
+		switch {
+		case c.Object == event.ObjectDatabase && c.Action == event.ActionDrop:
+			maps.DeleteFunc(o.created, func(table event.Name, _ bool) bool { return table.Schema == c.Schema })
+		case c.Object != event.ObjectTable:
+		case c.Action == event.ActionDrop:
+			delete(o.created, name)
+		case c.Action == event.ActionRename && o.created[c.Old], c.Action == event.ActionCreate && !createsIfAbsent(text, mode):
+			delete(o.created, c.Old)
+			putBounded(&o.created, name, true)
+		}
+	}
+}
+
+func createsIfAbsent(text []byte, mode uint64) bool {
+	l := names{lexer: lexer{b: text, mode: mode}}
+	l.next()
+	l.skipTo("TABLE")
+	l.next()
+	return l.word() == "IF"
 }
 
 func (o *objectTracker) hasTrigger(table event.Name) bool {

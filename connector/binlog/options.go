@@ -108,6 +108,10 @@ type Options struct {
 	// WritesIndirectly reports whether a write to a table can change other
 	// tables, because it is a view, has triggers or is a foreign key's parent.
 	WritesIndirectly func(schema, table string) (bool, error)
+
+	// Reach says whether such a write can change a captured table. The answer is used
+	// until the next DDL statement. If Reach is nil, every such write can.
+	Reach func(Write) (Reach, error)
 }
 
 // Passed describes skipped statement-format DML. The binlog does not contain

@@ -33,6 +33,7 @@ func (sr *statementReader) applyDDL(r *Raw, q *Query, start, next uint64) (*even
 		return about, err
 	}
 	sr.objects.trackTriggers(about)
+	sr.objects.trackCreated(about, text, q.SQLMode)
 	if sr.opt.Tables == nil {
 		return about, nil
 	}

@@ -19,6 +19,7 @@ type tableCache struct {
 	recent   [recentTables]*definition // some of defs, by table ID
 	defSize  int                       // bytes of defs
 	indirect map[event.Name]bool       // cached results of Options.WritesIndirectly
+	reaches  map[Write]Reach           // cached results of Options.Reach
 	refs     []tableRef                // of the open transaction
 }
 
@@ -149,6 +150,7 @@ func (c *tableCache) clear() {
 	clear(c.defs)
 	clear(c.recent[:])
 	clear(c.indirect)
+	clear(c.reaches)
 	c.defSize = 0
 }
 
@@ -179,4 +181,18 @@ func (c *tableCache) writesIndirectly(table event.Name) (bool, error) {
 		putBounded(&c.indirect, table, indirect)
 	}
 	return indirect, err
+}
+
+func (c *tableCache) reach(w Write) (Reach, error) {
+	if c.opt.Reach == nil {
+		return Reach{Reason: "that may change other tables"}, nil
+	}
+	if reach, cached := c.reaches[w]; cached {
+		return reach, nil
+	}
+	reach, err := c.opt.Reach(w)
+	if err == nil {
+		putBounded(&c.reaches, w, reach)
+	}
+	return reach, err
 }

@@ -1,11 +1,13 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
@@ -19,6 +21,7 @@ type Privileges struct {
 	partial          []tablefilter.Range // tables with column-level grants
 	literal          bool                // % and _ in database names are literal
 	caseless         bool
+	privilege        *regexp.Regexp // if set, it replaces SELECT
 }
 
 // grantLine parses a line of SHOW GRANTS that concerns tables.
@@ -27,6 +30,7 @@ var grantLine = regexp.MustCompile("^(GRANT|REVOKE) (.*?) ON (?:TABLE )?(\\*|`(?
 var (
 	grantColumns = regexp.MustCompile(`\([^)]*\)`)
 	grantSelect  = regexp.MustCompile(`(?:^|,) ?(?:SELECT|ALL|ALL PRIVILEGES)(?:,|$)`)
+	grantTrigger = regexp.MustCompile(`(?:^|,) ?(?:TRIGGER|ALL|ALL PRIVILEGES)(?:,|$)`)
 )
 
 // add parses a line of SHOW GRANTS.
@@ -43,7 +47,7 @@ func (s *Privileges) add(line string) {
 		return quoted
 	}
 	switch privileges := grantColumns.ReplaceAllString(m[2], "()"); {
-	case !grantSelect.MatchString(privileges):
+	case !cmp.Or(s.privilege, grantSelect).MatchString(privileges):
 		if strings.Contains(privileges, "SELECT ()") {
 			s.partial = append(s.partial, tablefilter.One(name(m[3]), name(m[4])))
 		}
@@ -109,7 +113,17 @@ func (s *Privileges) MissingGrants(captured, wanted *tablefilter.Filter, account
 
 // Privileges reads the account's grants, including those of active roles.
 func (s *Session) Privileges(ctx context.Context, sv *Server) (*Privileges, error) {
-	out := &Privileges{caseless: sv.Caseless()}
+	return s.grantsOf(ctx, sv, grantSelect)
+}
+
+// SeesTriggers reports whether information_schema shows the account the triggers of a table.
+func (s *Session) SeesTriggers(ctx context.Context, sv *Server, table ddl.Name) (bool, error) {
+	grants, err := s.grantsOf(ctx, sv, grantTrigger)
+	return err == nil && grants.CanRead(tablefilter.One(table.Schema, table.Table)), err
+}
+
+func (s *Session) grantsOf(ctx context.Context, sv *Server, privilege *regexp.Regexp) (*Privileges, error) {
+	out := &Privileges{caseless: sv.Caseless(), privilege: privilege}
 	r, err := s.Query(ctx, "SHOW VARIABLES LIKE 'partial\\_revokes'")
 	if err != nil {
 		return nil, err

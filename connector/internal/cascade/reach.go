@@ -1,0 +1,67 @@
+package cascade
+
+import (
+	"fmt"
+
+	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// Reach implements binlog.Options.Reach. account is the grantee of a missing privilege.
+func Reach(src Source, account string, w binlog.Write) (reach binlog.Reach, err error) {
+	table := ddl.Name{Schema: w.Table.Schema, Table: w.Table.Name}
+	err = src.Catalog.WithSession(func(s *source.Session) (err error) {
+		if w.Deletes || w.Updates {
+			if reach, err = reachOfKeys(src, s, account, table, w); err != nil || reach.Reason != "" {
+				return err
+			}
+		}
+		kind, err := src.Catalog.KindOf(s, table)
+		switch {
+		case kind == catalog.Triggered:
+			reach.Reason = "that table has a trigger"
+		case w.Plain:
+		case kind == catalog.View:
+			reach.Reason = "that is a view"
+		case kind == catalog.Dropped:
+			reach.Reason = "that table no longer exists, so its triggers are unknown"
+		case kind == catalog.Hidden:
+			reach.Reason = "the account needs the TRIGGER privilege to see whether that table has triggers"
+			reach.Grant = grant("TRIGGER", table, account)
+		}
+		return err
+	})
+	return reach, err
+}
+
+func reachOfKeys(src Source, s *source.Session, account string, table ddl.Name, w binlog.Write) (reach binlog.Reach, err error) {
+	src.Denied = func(_ *source.Session, parent ddl.Name) {
+		if parent != table { // the keys of the table itself lead to its parents
+			reach.Reason = fmt.Sprintf("a cascade may pass through %s, which the account cannot read", parent)
+			reach.Grant = grant("SELECT", parent, account)
+		}
+	}
+	var g Graph
+	if err := g.refresh(src, s); err != nil {
+		return reach, err
+	}
+	var children []event.Drift
+	effects := g.effects(src, table)
+	if w.Deletes {
+		children = effects.OnDelete
+	}
+	if w.Updates && len(effects.OnUpdate) > 0 {
+		children = effects.OnUpdate[0].Drift
+	}
+	if len(children) > 0 {
+		reach = binlog.Reach{Reason: "a foreign key cascades from there to " + children[0].Schema + "." + children[0].Table}
+	}
+	return reach, nil
+}
+
+func grant(privilege string, table ddl.Name, account string) string {
+	return "GRANT " + privilege + " ON " + source.QuoteTable(table) + " TO " + account
+}
