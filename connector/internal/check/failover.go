@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/dial"
 	"github.com/binlogmq/binlogmq/connector/internal/position"
+	"github.com/binlogmq/binlogmq/connector/internal/servers"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -36,6 +37,7 @@ func (k *inspection) replication(ctx context.Context) {
 	if err != nil {
 		return // the other checks report the cause
 	}
+	k.group(&o)
 	const promoted = "; if it was promoted, remove its replication settings"
 	switch stopped := o.Replica.Stopped(); {
 	case o.Replica.Isolated != "":
@@ -52,6 +54,26 @@ func (k *inspection) replication(ctx context.Context) {
 	if k.sv.NumbersLocally() {
 		k.add(Warning, "set wsrep_gtid_mode=ON and one wsrep_gtid_domain_id on all nodes, and give each node its own gtid_domain_id",
 			"wsrep_gtid_mode is OFF: each Galera node numbers transactions itself, so the stream stops if another node answers")
+	}
+}
+
+// group reports the state of a member of a replication group.
+func (k *inspection) group(o *servers.Observation) {
+	g := o.Replica.Group
+	switch {
+	case g.Online:
+		k.add(OK, "", "the server is an ONLINE member of a replication group with a quorum")
+	case o.Replica.LeftGroup():
+		severity := Error
+		if o.MayStandAlone() || len(k.c.Servers.Addresses) > 1 {
+			severity = Warning
+		}
+		k.problem(severity, errcode.SourceReplicationStopped, "let it rejoin, or read another member",
+			"the server gets no changes from its replication group: %s", g.Problem)
+	}
+	if g.Hidden {
+		k.add(Warning, "GRANT SELECT ON "+source.GroupMembers+" TO "+k.c.Diag.AccountName(),
+			"user %s may not see the state of the group's members, so an outage of this one can go unexplained or unnoticed", k.c.User)
 	}
 }
 

@@ -29,7 +29,7 @@ type verdict int
 
 const (
 	stay     verdict = iota
-	ahead            // it has all transactions, and more
+	ahead            // it has all transactions, and gets more
 	diverged         // it gets transactions that never arrive, but lacks others
 	unknown          // it may be either; only its binlog can show which
 )
@@ -43,9 +43,10 @@ type contest struct {
 // judge compares two observations, of which current is the later one.
 func (c *contest) judge(current, other *Observation, now time.Time) verdict {
 	byGTID := current.comparable(other)
+	replaces := current.Replica.LeftGroup() && other.Replica.Group.Online // even if the group is idle
 	lead := !other.Server.Is(current.Server) && !current.Replicating() && other.file != "" &&
 		(current.Server.ReadOnly() || !other.Follows(current)) && // writes on a replica are no reason to leave its primary
-		(!byGTID || !current.has(other.Executed))
+		(!byGTID || replaces || !current.has(other.Executed))
 	same := !c.since.IsZero() && current.Server.Is(c.current.Server) && other.Server.Is(c.other.Server)
 	// It may still apply its relay log. Without GTIDs, any write may be the newer one.
 	busy := same && !current.sameEnd(&c.current) && (current.Replica.Applying() || !byGTID)
@@ -63,6 +64,8 @@ func (c *contest) judge(current, other *Observation, now time.Time) verdict {
 		return unknown
 	case other.has(current.Executed):
 		return ahead
+	case other.Replica.Group.Online && other.mayGetFromGroup(current.Executed, current.Server.UUID):
+		return stay
 	}
 	return c.divergedIfLive(current, other)
 }

@@ -53,7 +53,10 @@ func (o *Observation) comparable(other *Observation) bool {
 
 // Replicating reports whether the server keeps up with another one.
 func (o *Observation) Replicating() bool {
-	return o.Server.Galera() && o.Replica.Isolated == "" || slices.ContainsFunc(o.Replica.Channels, source.Channel.Running)
+	if o.Replica.LeftGroup() {
+		return false
+	}
+	return o.Replica.Group.Online || o.Server.Galera() && o.Replica.Isolated == "" || slices.ContainsFunc(o.Replica.Channels, source.Channel.Running)
 }
 
 // Follows reports whether the server replicates from primary, or may.
@@ -65,7 +68,7 @@ func (o *Observation) Follows(primary *Observation) bool {
 
 // live reports whether new transactions can reach the server.
 func (o *Observation) live() bool {
-	return o.Replicating() || !o.Server.ReadOnly() && o.Replica.Isolated == ""
+	return o.Replicating() || !o.Server.ReadOnly() && o.Replica.Isolated == "" && !o.Replica.LeftGroup()
 }
 
 // sameEnd reports whether nothing was logged between two observations.

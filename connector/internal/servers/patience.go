@@ -50,7 +50,7 @@ func (w *Patience) Judge(ctx context.Context, s *source.Session, sv *source.Serv
 	if o, observeErr := w.list.Observe(ctx, s, sv); observeErr == nil {
 		// Without a receiver, the delay is unknown, but the relay log is finite.
 		delay, known := o.Replica.Delay()
-		if o.Replica.Applying() && (delay > 0 || !known && !o.Replicating() && !o.sameEnd(&w.last)) {
+		if o.mayGetFromGroup(pos.GTIDs, pos.ServerUUID) || o.Replica.Applying() && (delay > 0 || !known && !o.Replicating() && !o.sameEnd(&w.last)) {
 			w.attempts = 0
 		}
 		w.last = o

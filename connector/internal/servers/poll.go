@@ -67,6 +67,8 @@ func (p *poller) update(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	delivered, _ := w.readPosition()
+	o.forgetFormerGroup(delivered.Fingerprint.Last)
 	// The status is older than the observation, so only a reset puts it after the end.
 	if read, end := event.FileNumber(status.File), event.FileNumber(o.file); o.file != "" && (end < read || end == read && o.offset < status.Offset) {
 		w.doubted.Store(true)
@@ -83,7 +85,6 @@ func (p *poller) update(ctx context.Context) (err error) {
 		p.filters, p.filtersAt = filters, time.Now()
 		p.filtered, err = w.list.FindFiltered(ctx, p.s, o.Server, o.Replica)
 	}
-	delivered, _ := w.readPosition()
 	w.setStalled(errors.Join(p.stalls.update(&o, delivered.Fingerprint.Last, time.Now()), p.filtered))
 	return err
 }

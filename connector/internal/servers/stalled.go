@@ -48,6 +48,9 @@ func stallOf(o *Observation, promotedIfWritable bool) error {
 	switch c := o.Replica.Stopped(); {
 	case o.Replica.Isolated != "":
 		return errcode.SourceReplicationStopped.Errorf("the Galera node at %s is not part of a working cluster: %s; fix: let it rejoin, or list the other nodes in source.address", o.address, o.Replica.Isolated)
+	case o.Replica.LeftGroup():
+		return errcode.SourceReplicationStopped.Errorf("the member at %s gets no changes from its replication group: %s; "+
+			"fix: let it rejoin, or list the other members in source.address", o.address, o.Replica.Group.Problem)
 	case c == nil:
 		return nil
 	case c.Receiving && c.Errno != "": // the error's text may contain row values

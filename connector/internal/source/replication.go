@@ -28,6 +28,7 @@ type Replication struct {
 	Hidden bool
 	// Isolated describes why a Galera node is not part of a working cluster, or is "".
 	Isolated string
+	Group    Group
 }
 
 // Replication inspects the server's channels.
@@ -59,6 +60,12 @@ func (s *Session) Replication(ctx context.Context, sv *Server) (state Replicatio
 			state.Isolated = "wsrep_ready is " + status["wsrep_ready"] + " and wsrep_cluster_status is " + status["wsrep_cluster_status"]
 		}
 	}
+	if err == nil {
+		state.Group, err = s.group(ctx, sv)
+	}
+	if state.Group.Online { // members keep an idle channel for when they become the primary
+		state.Channels = slices.DeleteFunc(state.Channels, func(c Channel) bool { return !c.Receiving && !c.Applying })
+	}
 	return state, err
 }
 
@@ -88,6 +95,13 @@ func (s *Session) guessReplication(ctx context.Context, sv *Server) (Replication
 func (r Replication) For(tables *tablefilter.Filter) Replication {
 	r.Channels = slices.DeleteFunc(slices.Clone(r.Channels), func(c Channel) bool { return c.Filter.Databases.ExcludesAll(tables) })
 	return r
+}
+
+// LeftGroup reports whether the server gets nothing from its group, and has not become an
+// ordinary replica instead.
+func (r Replication) LeftGroup() bool {
+	replica := r.Group.Stopped && slices.ContainsFunc(r.Channels, Channel.Running)
+	return r.Group.Problem != "" && !replica
 }
 
 // Applying reports whether a channel has a running applier.
