@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"os"
@@ -91,6 +92,7 @@ func assemble(opt Options) *Connector {
 	}
 	c.dumps = &dump.Client{
 		Destination: opt.Destination, Host: hostName(), Reader: opt.Reader, ServerID: opt.ServerID,
+		Seed: opt.ReplicaSeed, Nonce: rand.Text(),
 		Heartbeat: opt.Heartbeat, ReadTimeout: opt.ReadTimeout, MaxEvent: opt.MaxEvent,
 		Dialer: c.dialer, Diag: c.diag, Log: c.log,
 	}

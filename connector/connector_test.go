@@ -12,7 +12,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -39,20 +38,10 @@ func TestNew(t *testing.T) {
 	}
 }
 
-// Three evictions in ten minutes are another process, one is a restart of ours.
-func TestEvictions(t *testing.T) {
-	r := &reader{c: newUnit(t), id: newUnit(t).dumps.Identity(0)}
-	err := &binlog.ServerError{Code: diagnose.SameID, Message: "same id"}
+func TestRepeatedCorruptionStops(t *testing.T) {
+	r := &reader{c: newUnit(t)}
+	r.claim = r.c.dumps.Claim(r.id)
 	var stop *StopError
-	for i := range 3 {
-		if got := r.classify(err); errors.As(got, &stop) != (i == 2) {
-			t.Errorf("eviction %d: %v", i, got)
-		}
-	}
-	r.evictions = []time.Time{time.Now().Add(-time.Hour), time.Now().Add(-time.Hour)}
-	if got := r.classify(err); errors.As(got, &stop) {
-		t.Errorf("old evictions count: %v", got)
-	}
 	for i := range 3 {
 		if got := r.classify(binlog.ErrChecksum); errors.As(got, &stop) != (i == 2) {
 			t.Errorf("corruption %d: %v", i, got)

@@ -642,10 +642,15 @@ func TestIdentityClash(t *testing.T) {
 					errs <- c.Read(ctx, from, func(context.Context, []*event.Event) error { return nil })
 				}()
 			}
-			if err := <-errs; err == nil || !strings.Contains(err.Error(), "SOURCE_SERVER_ID_CONFLICT") {
-				t.Errorf("the first that stops: %v", err)
+			for !strings.Contains(fmt.Sprint(a.Status().Err, b.Status().Err), "SOURCE_SERVER_ID_CONFLICT") {
+				select {
+				case err := <-errs:
+					t.Fatalf("a reader has stopped: %v", err)
+				case <-time.After(20 * time.Millisecond):
+				}
 			}
 			cancel()
+			<-errs
 			<-errs
 			own := newConnectorWith(t, s, func(o *Options) {
 				var n uint32

@@ -24,7 +24,7 @@ type Options struct {
 	Columns     ColumnSelector       // captured columns; nil means all
 	Start       string               // earliest, latest (also ""), gtid:SET, FILE:OFFSET or an RFC 3339 time
 	Reader      int                  // gives concurrent Connectors of a destination distinct replica identities; only 0 reads snapshots
-	ServerID    uint32               // replica id; 0: derived from this host's name and the destination
+	ServerID    uint32               // replica id; 0: derived from this host's name, the destination and ReplicaSeed
 	SchemaFrom  string               // schema.FromHistory or schema.FromLog
 	AllVersions bool                 // also capture history rows of MariaDB's system-versioned tables; affects ordinals
 	PassDML     bool                 // log, count and skip statement-format DML instead of stopping
@@ -81,6 +81,10 @@ type Options struct {
 
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
+
+	// ReplicaSeed distinguishes the replica identities of programs that have the same host
+	// name and Destination. Keep it across restarts. It is ignored if ServerID is set.
+	ReplicaSeed string
 }
 
 // SnapshotOptions limits snapshot reads. The zero value selects the defaults.

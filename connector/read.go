@@ -34,13 +34,12 @@ type reader struct {
 	passed    bool          // everything before last's file and offset is known to be delivered
 	delivered event.GTIDSet // MariaDB: GTIDs that must not appear again
 
-	progress    bool // the current attempt delivered events
-	stalled     bool // put was slow and nothing was read since, which explains a disconnect
-	evictions   []time.Time
-	streamEnded bool // the source ended the last stream without an error
-	corrupt     int  // consecutive attempts that read a corrupt event
-	patience    *servers.Patience
-	restores    *restoreWatch // of the current stream
+	progress bool // the current attempt delivered events
+	stalled  bool // put was slow and nothing was read since, which explains a disconnect
+	claim    *dump.Claim
+	corrupt  int // consecutive attempts that read a corrupt event
+	patience *servers.Patience
+	restores *restoreWatch // of the current stream
 
 	history      *schema.History // the destination's; a private one with schema.FromLog
 	historySaved time.Time
@@ -98,6 +97,7 @@ func (c *Connector) read(ctx context.Context, from event.Cursor, put func(contex
 		c: c, id: c.dumps.Identity(slot), main: main, put: put, ordinal: from.Ordinal, done: from.Ordinal,
 		last: from.Position, patience: c.servers.Patience(!main),
 	}
+	r.claim = c.dumps.Claim(r.id)
 	r.last.GTIDs = from.Position.GTIDs.Clone()
 	r.skipLog = unreadRows{log: c.log, tables: map[string]*tableSkips{}}
 	defer r.skipLog.flush()

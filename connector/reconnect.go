@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
@@ -76,7 +77,10 @@ func (r *reader) run(ctx context.Context) error {
 			backoff.Reset()
 		}
 		pause := backoff.Next()
-		if r.stalled && r.progress {
+		if conflict, ok := errors.AsType[*dump.Conflict](err); ok {
+			pause = conflict.Pause
+			r.c.log.Error("another reader has this replica identity; waiting", "error", err, "retry_in", pause)
+		} else if r.stalled && r.progress {
 			// The server timed out while the ring was full. The link is fine.
 			r.c.log.Info("source disconnected during back-pressure; reconnecting", "error", err)
 			pause = 0
@@ -108,12 +112,10 @@ func interruption(err error) string {
 // classify extends [diagnose.Diagnoser.Classify] with errors that are permanent only if they
 // recur.
 func (r *reader) classify(err error) error {
-	r.streamEnded = errors.Is(err, binlog.ErrStreamEnd)
+	if conflict := r.claim.Ended(err, time.Now()); conflict != nil {
+		return conflict
+	}
 	switch {
-	case diagnose.Evicted(err):
-		if stop := r.countEviction(err); stop != nil {
-			return stop
-		}
 	case errors.Is(err, binlog.ErrMalformed):
 		// A retry fixes corruption in transit, but not in the file.
 		if r.corrupt++; r.corrupt >= 3 {

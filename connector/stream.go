@@ -71,10 +71,7 @@ func (r *reader) verifySource(ctx context.Context, s *source.Session, sv *source
 	if err := r.patience.Judge(ctx, s, sv, &r.last, r.checkServer(ctx, s, sv)); err != nil {
 		return err
 	}
-	if err := c.dumps.CheckIdentity(ctx, s, sv, r.id); err != nil {
-		return err
-	}
-	if err := r.detectSilentEviction(ctx, s, sv); err != nil || !r.main {
+	if err := r.claim.Admit(ctx, s, sv); err != nil || !r.main {
 		return err
 	}
 	c.tableWarnings.Do(func() { r.background(func(ctx context.Context) { c.checker.WarnAboutTables(ctx, s.Address, sv) }) })

@@ -27,6 +27,8 @@ type Client struct {
 	Host        string // this machine's name
 	Reader      int
 	ServerID    uint32 // 0: derived
+	Seed        string // from the saved state; may be empty
+	Nonce       string // unique to this Client
 
 	Heartbeat   time.Duration
 	ReadTimeout time.Duration

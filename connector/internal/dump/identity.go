@@ -20,9 +20,9 @@ type Identity struct {
 	host     string // shown by SHOW REPLICAS
 }
 
-// Identity derives a replica identity that differs between hosts, destinations
+// Identity derives a replica identity that differs between hosts, seeds, destinations
 // and concurrent readers. It is stable across restarts, so the source drops an
-// orphaned connection when its successor arrives.
+// orphaned connection when its successor arrives. That of a check is unique instead.
 func (c *Client) Identity(slot int) Identity {
 	name := fmt.Appendf(nil, "binlogmq\x00%s\x00%s\x00%d", c.Host, c.Destination, slot)
 	if c.Reader != 0 {
@@ -31,6 +31,11 @@ func (c *Client) Identity(slot int) Identity {
 	if c.ServerID != 0 {
 		// The source also evicts replicas by UUID, so that must differ too.
 		name = fmt.Appendf(name, "\x00%d", c.ServerID)
+	} else if c.Seed != "" {
+		name = fmt.Appendf(name, "\x00seed %s", c.Seed)
+	}
+	if slot&CheckSlot != 0 {
+		name = fmt.Appendf(name, "\x00check %s", c.Nonce)
 	}
 	sum := sha256.Sum256(name)
 	id := [16]byte(sum[:])
@@ -46,33 +51,46 @@ func (c *Client) Identity(slot int) Identity {
 	return Identity{Slot: slot, ServerID: n, UUID: event.FormatUUID(id), host: host[:min(len(host), 60)]}
 }
 
-// ServerIDRemedy is the fix for a conflict of replica identities.
-const ServerIDRemedy = "set source.server_id to a value that no other server or replica uses"
+const serverIDRemedy = "set source.server_id to a value that no other server or replica uses"
 
-// CheckIdentity fails if the source or a listed replica has our server ID.
+// CheckIdentity fails if the source or another listed replica has our server ID.
 func (c *Client) CheckIdentity(ctx context.Context, s *source.Session, sv *source.Server, id Identity) error {
+	listed, err := c.findReplica(ctx, s, sv, id)
+	if listed != nil && !listed.is(id) {
+		return c.Diag.Fatal(errcode.SourceServerIDConflict, listed.inUse(), serverIDRemedy, nil)
+	}
+	return err
+}
+
+// listedReplica is a row of SHOW REPLICAS. MariaDB has no UUIDs.
+type listedReplica Identity
+
+// is reports whether the row may be an orphaned connection of id.
+func (r *listedReplica) is(id Identity) bool {
+	return strings.EqualFold(r.UUID, id.UUID) || r.UUID == "" && r.host == id.host
+}
+
+func (r *listedReplica) inUse() string {
+	return fmt.Sprintf("server ID %d is in use by another replica (host %q, UUID %q)", r.ServerID, r.host, r.UUID)
+}
+
+// findReplica returns the listed replica with the server ID of id, or nil. It fails if
+// that ID is the source's own.
+func (c *Client) findReplica(ctx context.Context, s *source.Session, sv *source.Server, id Identity) (*listedReplica, error) {
 	if id.ServerID == sv.ID {
-		return c.Diag.Fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is the source's own", id.ServerID), ServerIDRemedy, nil)
+		return nil, c.Diag.Fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is the source's own", id.ServerID), serverIDRemedy, nil)
 	}
 	if !sv.HasSafeReplicaList() {
-		return nil
+		return nil, nil
 	}
 	r, err := s.QuerySupported(ctx, "SHOW REPLICAS", "SHOW SLAVE HOSTS")
 	if source.Denied(err) {
-		return nil // MariaDB requires an admin privilege; evictions reveal a conflict there
-	}
-	if err != nil {
-		return err
+		return nil, nil // MariaDB requires an admin privilege; evictions reveal a conflict there
 	}
 	for i := range r.Rows() {
-		if n, _ := strconv.ParseUint(r.Named(i, "Server_Id"), 10, 32); uint32(n) != id.ServerID {
-			continue
-		}
-		// An entry with our identity is an orphaned connection, not a conflict.
-		uuid, host := r.Named(i, "Replica_UUID", "Slave_UUID"), r.Named(i, "Host")
-		if uuid != "" && !strings.EqualFold(uuid, id.UUID) || uuid == "" && host != id.host {
-			return c.Diag.Fatal(errcode.SourceServerIDConflict, fmt.Sprintf("server ID %d is in use by another replica (host %q, UUID %q)", id.ServerID, host, uuid), ServerIDRemedy, nil)
+		if n, _ := strconv.ParseUint(r.Named(i, "Server_Id"), 10, 32); uint32(n) == id.ServerID {
+			return &listedReplica{ServerID: id.ServerID, UUID: r.Named(i, "Replica_UUID", "Slave_UUID"), host: r.Named(i, "Host")}, nil
 		}
 	}
-	return nil
+	return nil, err
 }

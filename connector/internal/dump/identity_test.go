@@ -53,3 +53,25 @@ func TestIdentity(t *testing.T) {
 		t.Error("a configured server id belongs to the first reader")
 	}
 }
+
+func TestSeedsAndNonces(t *testing.T) {
+	identity := func(serverID uint32, seed, nonce string, slot int) Identity {
+		return (&Client{Host: "host", Destination: "shop", ServerID: serverID, Seed: seed, Nonce: nonce}).Identity(slot)
+	}
+	// These are the identities of releases without seeds.
+	if id := identity(0, "", "n", 0); id.ServerID != 2358816573 || id.UUID != "3262bcf7-3f6b-5864-950c-26138f055548" {
+		t.Errorf("existing state has another identity: %+v", id)
+	}
+	if id := identity(77, "a", "n", 0); id.ServerID != 77 || id.UUID != "d7fe24b7-7f8f-593b-8b78-e4ae9c2b7102" {
+		t.Errorf("an explicit server ID has another identity: %+v", id)
+	}
+	for name, pair := range map[string][2]Identity{
+		"seeds":           {identity(0, "a", "n", 0), identity(0, "b", "n", 0)},
+		"checks":          {identity(77, "", "m", CheckSlot), identity(77, "", "n", CheckSlot)},
+		"scans of checks": {identity(0, "", "m", ScanSlot+CheckSlot), identity(0, "", "n", ScanSlot+CheckSlot)},
+	} {
+		if pair[0].ServerID == pair[1].ServerID || pair[0].UUID == pair[1].UUID {
+			t.Errorf("two %s share an identity: %+v", name, pair)
+		}
+	}
+}

@@ -13,7 +13,7 @@ import "sync"
 const (
 	RereadSlot   = 1 << 16 // rereads a prepared or large transaction
 	ScanSlot     = 1 << 17 // scans other parts of the binlog for DDL
-	CheckSlot    = 1 << 18 // a check, which must not evict a running process
+	CheckSlot    = 1 << 18 // a check, which must not evict a running process or another check
 	LookbackSlot = 1 << 20 // scans earlier files for temporary tables and triggers
 )
 

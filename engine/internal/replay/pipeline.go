@@ -28,8 +28,6 @@ import (
 const (
 	progressInterval = 50 * time.Millisecond
 	saveTimeout      = 5 * time.Second
-	// maxSinkReaders keeps reader numbers, and so replica identities, below those of scans.
-	maxSinkReaders = 498
 )
 
 // Replayer runs the replays and rewinds of one destination. It is safe for
@@ -74,7 +72,7 @@ type pipeline struct {
 
 // open builds the reader and the ring. The caller adds the sink, and calls close.
 func (r *Replayer) open(job Job, d *config.Destination, k factory.SourceState, cursors meta.Store) (*pipeline, error) {
-	source, err := job.Env.Drivers.NewReader(d, k, r.Log, 2+job.Index%maxSinkReaders)
+	source, err := job.Env.Drivers.NewReader(d, k, r.Log, 2+job.Index)
 	if err != nil {
 		return nil, err
 	}

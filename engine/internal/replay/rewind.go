@@ -20,7 +20,11 @@ func (r *Replayer) Rewind(job Job, step recovery.Rewind) (err error) {
 	store := state.NewRewind(r.Store, id)
 	w := &rewind{end: step.Until, read: step.From, source: step.Server}
 	w.arrived.Store(w.read.Reached(&w.end))
-	if w.pipeline, err = r.open(job, r.Config, factory.SourceState{History: state.NewHistory(store, id.Destination), Skips: r.Skips, Selector: r.Selector, Drift: job.Env.Drift}, store); err != nil {
+	shared := factory.SourceState{
+		History: state.NewHistory(store, id.Destination), Skips: r.Skips, Drift: job.Env.Drift,
+		Selector: r.Selector, ReplicaSeed: r.ReplicaSeed,
+	}
+	if w.pipeline, err = r.open(job, r.Config, shared, store); err != nil {
 		return err
 	}
 	w.gate.closesBefore, w.gate.hides = w.isAfterEnd, w.isUnpublished

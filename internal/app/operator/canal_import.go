@@ -25,10 +25,7 @@ import (
 	"github.com/binlogmq/binlogmq/meta/zookeeper"
 )
 
-const (
-	commandReader     = 1000 // gives the import its own replica identity
-	maxCanalMetaBytes = 1 << 20
-)
+const maxCanalMetaBytes = 1 << 20
 
 // CanalImport selects the cursors to import from Canal.
 type CanalImport struct {
@@ -58,7 +55,7 @@ func (o *Operator) ImportCanal(ctx context.Context, d *config.Destination, from 
 		if err := requireSettled(ctx, x, saved); err != nil {
 			return nil, err
 		}
-		source, err := factory.NewReader(d, factory.SourceState{History: x.History, Skips: saved.Skips}, o.Log, commandReader)
+		source, err := factory.NewReader(d, factory.SourceState{History: x.History, Skips: saved.Skips}, o.Log, factory.SideReader())
 		if err != nil {
 			return nil, err
 		}

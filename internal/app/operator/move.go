@@ -22,7 +22,7 @@ func (o *Operator) SetCursors(ctx context.Context, d *config.Destination, positi
 	return o.editCursors(ctx, d, func(x *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
 		target := *d
 		target.Start = position
-		source, err := o.Drivers.NewReader(&target, factory.SourceState{Selector: x.Selector}, o.Log, 0)
+		source, err := o.Drivers.NewReader(&target, factory.SourceState{Selector: x.Selector}, o.Log, factory.SideReader())
 		if err != nil {
 			return nil, err
 		}

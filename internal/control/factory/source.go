@@ -3,6 +3,7 @@ package factory
 import (
 	"fmt"
 	"log/slog"
+	"math/rand/v2"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge"
@@ -24,6 +25,8 @@ type SourceState struct {
 	Skips     []meta.Skip
 	Selector  *connector.Selector
 
+	ReplicaSeed string // see connector.Options
+
 	Replay *bridge.Recipe       // the saved output settings, for the reader of a replay
 	Line   func(key string) int // see DestinationLines; may be nil
 
@@ -38,6 +41,10 @@ type SourceState struct {
 func NewSource(d *config.Destination, k SourceState, log *slog.Logger) (*connector.Connector, error) {
 	return NewReader(d, k, log, 0)
 }
+
+// SideReader returns a reader number for a command or a scan. It is random, because other
+// processes may read for the same destination, and the source evicts one of two equal readers.
+func SideReader() int { return 1<<20 + rand.IntN(1<<30) }
 
 // NewReader returns a connector whose replica identity is derived from number.
 // Concurrent connectors need different numbers; 0 is the main one.
@@ -89,6 +96,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Start:       start,
 		Reader:      number,
 		ServerID:    d.Source.ServerID,
+		ReplicaSeed: k.ReplicaSeed,
 		SchemaFrom:  from,
 		AllVersions: d.Versioned == config.VersionedRaw,
 		PassDML:     d.StatementFormat == config.StatementSkip,

@@ -50,10 +50,16 @@ func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, leas
 	if err != nil {
 		return nil, err
 	}
+	var seed string
+	if lease != nil { // without one, only checks and scans read the binlog
+		if seed, err = ensureReplicaSeed(ctx, store, cfg.Name, cursors); err != nil {
+			return nil, err
+		}
+	}
 	return &Destination{
 		SourceState: factory.SourceState{
 			History: NewHistory(store, cfg.Name), Snapshots: NewSnapshotLog(store, cfg.Name), Skips: cursors.Skips(),
-			Selector: NewSelector(store, cfg.Name),
+			Selector: NewSelector(store, cfg.Name), ReplicaSeed: seed,
 		},
 		Config: cfg, Store: store, Lease: lease, Pauses: pauses, Drifts: drifts, Log: log,
 	}, nil

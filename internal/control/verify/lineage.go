@@ -2,7 +2,6 @@ package verify
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector"
@@ -15,8 +14,7 @@ import (
 func (v *Verifier) openSource() error {
 	name := v.destination.Name
 	saved := factory.SourceState{Selector: state.NewSelector(v.store, name), History: state.NewHistory(v.store, name)}
-	// Concurrent runs must not share a replica identity, or the source evicts one.
-	source, err := factory.NewReader(v.destination, saved, v.log, 1<<20+rand.IntN(1<<30))
+	source, err := factory.NewReader(v.destination, saved, v.log, factory.SideReader())
 	if err != nil {
 		return err
 	}

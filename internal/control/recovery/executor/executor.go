@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -34,10 +33,9 @@ type Executor struct {
 	// Relocated is called after on_lost_position was applied. It may be nil.
 	Relocated func()
 
-	once    sync.Once
-	token   chan struct{}
-	joins   int // that may have deleted snapshot chunks; guarded by the lock
-	readers atomic.Int64
+	once  sync.Once
+	token chan struct{}
+	joins int // that may have deleted snapshot chunks; guarded by the lock
 }
 
 // lock excludes all other writers of cursors that are not in use, and keeps the

@@ -20,7 +20,7 @@ func (x *Executor) Locate(ctx context.Context, at string) (position event.Positi
 	if target.Start, err = config.ParseStart(at); err != nil {
 		return position, fmt.Errorf("%w: %w", admin.ErrOrder, err)
 	}
-	source, err := x.Drivers.NewReader(&target, factory.SourceState{Selector: x.Selector}, x.Log, x.nextReader())
+	source, err := x.Drivers.NewReader(&target, factory.SourceState{Selector: x.Selector}, x.Log, factory.SideReader())
 	if err != nil {
 		return position, err
 	}

@@ -17,14 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-const (
-	// Scans take turns with these reader numbers, which give them their own replica
-	// identities.
-	firstScanReader = 500
-	scanReaders     = 400
-
-	scanPollInterval = 200 * time.Millisecond
-)
+const scanPollInterval = 200 * time.Millisecond
 
 // Reasons to end a scan.
 var (
@@ -68,10 +61,8 @@ func readUpTo(ctx context.Context, src factory.Source, from event.Cursor, end ev
 }
 
 func (x *Executor) newScanner(k factory.SourceState) (factory.Source, error) {
-	return x.Drivers.NewReader(x.Config, k, x.Log, x.nextReader())
+	return x.Drivers.NewReader(x.Config, k, x.Log, factory.SideReader())
 }
-
-func (x *Executor) nextReader() int { return firstScanReader + int(x.readers.Add(1)%scanReaders) }
 
 // advance moves a cursor to the transaction end e.
 func advance(c *event.Cursor, e *event.Event) {
