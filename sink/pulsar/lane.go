@@ -50,6 +50,8 @@ type lane struct {
 	receipts uint64
 	suspect  int64 // copy of state.suspect
 
+	lastReceipt int64 // its ID
+
 	known     int64            // confirmed ID when the producer was opened
 	proof     *proof           // result of the last tail scan, while it is needed
 	pending   []pendingReceipt // receipts that wait for a tail scan
@@ -59,6 +61,7 @@ type lane struct {
 	seenReceipts uint64
 	seenID       int64
 	waitingSince time.Time // zero while no receipt is due
+	backlogEnd   int64     // the highest ID in any lane when the wait began
 	unusedSince  time.Time
 }
 
@@ -268,6 +271,7 @@ func (l *lane) take(id int64, duplicate bool) {
 	l.queue.Pop()
 	l.sent--
 	l.receipts++
+	l.lastReceipt = id
 	l.confirm(id)
 	l.largest = max(l.largest, e.wire)
 	if l.held != nil {

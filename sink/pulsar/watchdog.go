@@ -2,6 +2,7 @@ package pulsar
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,8 @@ const (
 	unhealthyAfter = 5 * time.Second // without receipts, before Status reports it
 	rejectionGrace = 2 * time.Second // without receipts, after the broker rejected a message
 	surplusIdle    = 2 * time.Second // without messages, before a surplus producer is closed
+
+	slowLink = 64 << 10 // bytes per second at which the transfer of a message is not yet a stall
 )
 
 // watch runs the watchdog, which handles idle and stalled lanes.
@@ -40,6 +43,7 @@ func (n *session) inspectLanes(now time.Time) (slowest *lane, unused []*lane) {
 	lanes := n.all()
 	n.mu.Unlock()
 	delay, quotaFull := idleDelay(int(n.producers.Load())), isQuotaFull(n.backend.lastError())
+	lowestReceipt, highestID := progress(lanes)
 	for _, l := range lanes {
 		l.mu.Lock()
 		progressed := l.receipts != l.seenReceipts
@@ -47,9 +51,13 @@ func (n *session) inspectLanes(now time.Time) (slowest *lane, unused []*lane) {
 			l.seenReceipts = l.receipts
 			n.progressed.Store(true)
 		}
-		if l.sent == 0 || l.verifying {
+		switch {
+		case l.sent == 0 || l.verifying:
 			l.waitingSince = time.Time{}
-		} else if progressed || l.waitingSince.IsZero() {
+		case progressed || l.waitingSince.IsZero():
+			l.waitingSince, l.backlogEnd = now, highestID
+		case lowestReceipt <= l.backlogEnd:
+			// Lanes share a connection, and the broker is still confirming its backlog.
 			l.waitingSince = now
 		}
 		if quotaFull && l.held != nil && !l.waitingSince.IsZero() && now.Sub(l.waitingSince) >= holdTick {
@@ -69,6 +77,21 @@ func (n *session) inspectLanes(now time.Time) (slowest *lane, unused []*lane) {
 		}
 	}
 	return slowest, unused
+}
+
+// progress returns the lowest ID that a lane has reached with receipts since the last
+// inspection, and the highest ID that any has accepted. IDs rise in publishing order.
+func progress(lanes []*lane) (lowestReceipt, highestID int64) {
+	lowestReceipt = math.MaxInt64
+	for _, l := range lanes {
+		l.mu.Lock()
+		if l.receipts != l.seenReceipts {
+			lowestReceipt = min(lowestReceipt, l.lastReceipt)
+		}
+		highestID = max(highestID, l.lastID)
+		l.mu.Unlock()
+	}
+	return lowestReceipt, highestID
 }
 
 // closeUnused closes producers after IdleTimeout, or sooner if too many are open.
@@ -107,7 +130,7 @@ func (n *session) checkStall(now time.Time, l *lane) {
 		code, fix = errcode.PulsarNoReceipt, "check the broker and its bookies"
 	}
 	err := code.Errorf("%s; fix: %s", problem, fix)
-	if stalled >= unhealthyAfter {
+	if transfer := time.Duration(e.size) * time.Second / slowLink; stalled >= unhealthyAfter+min(transfer, timeout/2) {
 		n.sink.setHealth(n, err)
 	}
 	n.probeTopic(l.topic)
