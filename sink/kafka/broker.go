@@ -33,9 +33,8 @@ type broker struct {
 	pipe    *pipe   // nil: not connected
 	err     error   // why it cannot be reached or does not answer
 
-	requestLimit int // no request with several batches is larger
-	cuts         int // large requests in a row that ended the connection
-	throttles    int // periods under a quota
+	limit     requestLimit
+	throttles int // periods under a quota
 }
 
 // pipe is one connection to a broker with the requests in flight, oldest first.
@@ -50,7 +49,9 @@ type pipe struct {
 	holding bool  // a request could be pipelined, but too little is queued
 	err     error // why the connection is of no more use
 
-	mutedUntil time.Time // by a quota
+	mutedUntil  time.Time     // by a quota
+	answeredAt  time.Time     // of the last answer
+	lastSilence time.Duration // before that answer
 }
 
 // request is one Produce request.
@@ -63,11 +64,6 @@ type request struct {
 }
 
 func (b *broker) signal() { notify(b.wake) }
-
-// slow says whether the oldest request has been in flight for long. Caller holds mu.
-func (b *broker) slow() bool {
-	return b.pipe != nil && len(b.pipe.sent) > 0 && time.Since(b.pipe.clockStart(b.pipe.sent[0].at)) >= b.ses.s.o.slowAfter
-}
 
 // hasReady drops stale entries and says whether a lane is left. Caller holds mu.
 func (b *broker) hasReady() bool {
@@ -310,10 +306,10 @@ func (p *pipe) take() *request {
 		r = &request{}
 	}
 	b := p.b
-	size := 0
+	size, limit := 0, b.limit.bytes()
 	for size < b.ses.s.o.RequestBytes && b.hasReady() {
 		l := b.ready[0]
-		if size += len(l.t.name) + batchOverhead; len(r.batches) > 0 && !l.nextFits(b.requestLimit-size) {
+		if size += len(l.t.name) + batchOverhead; len(r.batches) > 0 && !l.nextFits(limit-size) {
 			break
 		}
 		b.drop()
@@ -404,12 +400,12 @@ func (p *pipe) handle(frame []byte) error {
 		ses.mu.Unlock()
 		return err
 	}
+	p.lastSilence = p.silence()
+	p.answeredAt = time.Now()
 	p.sent = slices.Delete(p.sent, 0, 1)
 	p.throttle(wire.ProduceThrottle(frame))
 	p.setDeadlines()
-	if r.size > ses.s.o.BatchBytes {
-		p.b.cuts = 0
-	}
+	p.b.limit.answered(r)
 	p.b.setErr(nil)
 
 	var fatal error
@@ -505,6 +501,12 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 	case a.Code == wire.CodeMessageTooLarge || a.Code == wire.CodeRecordListTooLarge:
 		return false, ses.tooLarge(bt)
 
+	case a.Code == wire.CodeOutOfOrder && !l.draining && len(bt.wholes) > 0:
+		l.rejoin(bt)
+		ses.putBack(bt, l.err)
+		l.poke()
+		return false, nil
+
 	// While an earlier batch awaits a retry, later in-flight batches of the lane
 	// are expected to be out of order.
 	case wire.Retriable(a.Code) || a.Code == wire.CodeOutOfOrder && l.draining || l.seq != nil && disagrees(a.Code):
@@ -562,15 +564,10 @@ func (ses *session) tooLarge(bt *batch) error {
 	l := bt.l
 	size := bt.encoded
 	l.answered(true)
-	if n := len(bt.entries); n > 1 {
+	if len(bt.entries) > 1 {
 		// Start later batches smaller, so that they do not fail the same way.
 		l.t.batchBytes = max(min(l.t.batchBytes, bt.size()/2), 1024)
-		half := ses.newBatch(l)
-		half.first = bt.first + int64(n/2)
-		half.entries = append(half.entries[:0], bt.entries[n/2:]...)
-		clear(bt.entries[n/2:])
-		bt.entries = bt.entries[:n/2]
-		l.putBack(half)
+		l.halve(bt)
 		l.putBack(bt)
 		ses.retries.Add(1)
 		l.poke()
@@ -605,8 +602,7 @@ func (p *pipe) giveBack() {
 		if err == nil || errors.Is(err, io.EOF) {
 			err = errors.New("connection closed")
 		}
-		err = errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s): %w", p.b.id, p.conn.Addr, err)
-		p.b.noteCut(sent[0])
+		err = errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s): %w", p.b.id, p.conn.Addr, p.b.noteCut(sent[0], err))
 		var lanes []*lane
 		for _, r := range sent {
 			for _, bt := range r.batches {

@@ -71,6 +71,7 @@ type lane struct {
 
 	// oversized: the broker may reject the latest batch for its size. If its message is then
 	// left out, a later batch that is still in flight would have the wrong sequences.
+	// It is also set for the first part of a batch that may have to be rejoined.
 	oversized bool
 
 	broker   *broker // of the leader; nil while unknown
@@ -106,6 +107,9 @@ type batch struct {
 	base     int64 // the message with sequence 0
 	repeated bool  // an earlier attempt may have stored some of the messages
 	answered bool  // the answer to its request names it
+
+	wholes  []int // its earlier message counts, with which the broker may have stored it; see fit
+	rejoins int
 }
 
 // size returns the most bytes that the batch can take.
@@ -186,7 +190,7 @@ func (l *lane) next() *batch {
 	l.sentAt = now
 	l.inflight++
 	b := l.takeBatch()
-	l.oversized = len(b.entries) == 1 && b.size() > max(l.t.limit, l.t.batchBytes)
+	l.oversized = len(b.wholes) > 0 || len(b.entries) == 1 && b.size() > max(l.t.limit, l.t.batchBytes)
 	if l.seq != nil {
 		l.withState(func(p *partitionState) {
 			b.base, b.repeated = p.base, p.send(b.first, b.first+int64(len(b.entries)), now)
@@ -199,6 +203,7 @@ func (l *lane) takeBatch() *batch {
 	if len(l.retry) > 0 {
 		b := l.retry[0]
 		l.retry = slices.Delete(l.retry, 0, 1)
+		l.fit(b)
 		return b
 	}
 	n, _ := l.measure()
@@ -217,10 +222,11 @@ func (l *lane) measure() (n, size int) {
 		first -= l.seq.base
 	}
 	most := int(min(int64(l.queue.Len()), maxSequence+1-first&maxSequence))
+	limit := l.batchLimit()
 	size = wire.BatchHeaderLen
 	for _, part := range l.queue.Front(most) {
 		for _, e := range part {
-			if n > 0 && size+e.MaxLen() > l.t.batchBytes {
+			if n > 0 && size+e.MaxLen() > limit {
 				return n, size
 			}
 			n, size = n+1, size+e.MaxLen()

@@ -55,22 +55,3 @@ func (p *pipe) clockStart(t time.Time) time.Time {
 	}
 	return t
 }
-
-// cutsUntilSmaller is how often in a row a large request must end the connection
-// before its size counts as the cause.
-const cutsUntilSmaller = 2
-
-// noteCut shrinks requests to the size of one batch if larger ones keep ending the
-// connection. Services enforce a size limit that way, without an error code.
-// Caller holds mu.
-func (b *broker) noteCut(oldest *request) {
-	o := &b.ses.s.o
-	if oldest.size <= o.BatchBytes || len(oldest.batches) == 1 {
-		return
-	}
-	if b.cuts++; b.cuts == cutsUntilSmaller {
-		b.requestLimit = o.BatchBytes
-		o.Logger.Warn("kafka: large requests end the connection; sending smaller ones", "broker", b.id, "size", oldest.size, "limit", b.requestLimit,
-			"hint", "if the connection still breaks, lower kafka.batch_bytes below the service's request size limit")
-	}
-}

@@ -98,8 +98,10 @@ func (ses *session) lookUpSlow() {
 		if !b.slow() {
 			continue
 		}
-		b.setErr(errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s) has not responded for %v; fix: check the broker's load and the network",
-			b.id, b.addr, time.Since(b.pipe.sent[0].at).Round(time.Second)))
+		if b.unresponsive() {
+			b.setErr(errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s) has not responded for %v; fix: check the broker's load and the network",
+				b.id, b.addr, b.pipe.silence().Round(time.Second)))
+		}
 		for _, r := range b.pipe.sent {
 			for _, bt := range r.batches {
 				ses.refresh[bt.l.t.name] = struct{}{}
@@ -207,7 +209,7 @@ func (ses *session) assignLane(l *lane, leader int32, addr string) error {
 	}
 	b := ses.brokers[leader]
 	if b == nil {
-		b = &broker{ses: ses, id: leader, addr: addr, requestLimit: maxBatchBytes, wake: make(chan struct{}, 1), search: make(chan struct{}, 1)}
+		b = &broker{ses: ses, id: leader, addr: addr, wake: make(chan struct{}, 1), search: make(chan struct{}, 1)}
 		ses.brokers[leader] = b
 		ses.wg.Add(1)
 		go b.run()

@@ -25,6 +25,9 @@ type Gateway struct {
 
 	ResponseBytes atomic.Int64 // from the broker
 
+	// LoseAnswers is how many more Produce requests end the connection after the broker has handled them.
+	LoseAnswers atomic.Int64
+
 	rules   Rules
 	broker  string
 	port    int32
@@ -131,6 +134,9 @@ func (g *Gateway) exchange(client, broker net.Conn) error {
 	if g.awaitRelease(); g.tooLarge(len(frame)) {
 		return errors.New("the request is too large")
 	}
+	if rate := g.rules.BytesPerSecond; rate > 0 {
+		g.sleep(time.Duration(len(frame)) * time.Second / time.Duration(rate))
+	}
 	req, err := parseRequest(frame)
 	if err != nil {
 		return err
@@ -150,6 +156,9 @@ func (g *Gateway) exchange(client, broker net.Conn) error {
 			return err
 		}
 		g.ResponseBytes.Add(int64(len(frame)))
+		if req.Key() == kmsg.Produce.Int16() && g.LoseAnswers.Add(-1) >= 0 {
+			return errors.New("the answer is lost")
+		}
 		if req.Key() == kmsg.ApiVersions.Int16() { // its version may differ from the request's
 			_, err = client.Write(frame)
 			return err
@@ -165,11 +174,15 @@ func (g *Gateway) exchange(client, broker net.Conn) error {
 	if _, err := client.Write(frame); err != nil {
 		return err
 	}
+	g.sleep(muted)
+	return nil
+}
+
+func (g *Gateway) sleep(d time.Duration) {
 	select {
-	case <-time.After(muted):
+	case <-time.After(d):
 	case <-g.done:
 	}
-	return nil
 }
 
 func readFrame(r io.Reader) ([]byte, error) {

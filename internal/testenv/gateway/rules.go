@@ -17,6 +17,7 @@ type Rules struct {
 	MaxRequestBytes      int           // a larger request ends the connection
 	ConnectionsPerSecond int           // further connections are closed
 	Throttle             time.Duration // announced in each Produce response, and then enforced
+	BytesPerSecond       int           // of the requests on each connection
 	NoSequenceWrap       bool          // a batch must not span sequence 2^31-1
 }
 

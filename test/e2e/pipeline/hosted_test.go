@@ -16,36 +16,52 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// hostedTarget publishes with default settings to another address than it reads from.
+// The limit of Azure Event Hubs, and the settings that docs/kafka.md gives for it.
+// The other services need only a login.
+const (
+	eventHubsLimit    = 1_046_528
+	eventHubsSettings = "compression: none, delivery: at_least_once"
+)
+
+// hostedTarget publishes to another address than it reads from.
 type hostedTarget struct {
 	*kafkaTarget
-	address string
+	address    string
+	partitions int
+	settings   string // keys of the kafka section
 }
 
 func (h *hostedTarget) sink() string {
-	return fmt.Sprintf("kafka: { brokers: %q, topics: { partitions: 3 } }\n        topic: \"%s.{table}\"", h.address, h.prefix)
+	return fmt.Sprintf("kafka: { brokers: %q, topics: { partitions: %d }, %s }\n        topic: \"%s.{table}\"", h.address, h.partitions, h.settings, h.prefix)
 }
 
-// Under the rules of each hosted service, a sink publishes exactly once through kills,
+// newHostedRun keeps the default ring, so that a backlog fills requests.
+func newHostedRun(t *testing.T, target *hostedTarget) *run {
+	r := newRun(t, testenv.MySQL(t, "mysql"), target)
+	r.config = strings.Replace(r.config, "    ring: { bytes: 1MiB, events: 24 }\n", "", 1)
+	return r
+}
+
+// Under the rules of each hosted service, a sink keeps its delivery guarantee through kills,
 // verifies, and detects lost state.
 func TestHostedProfiles(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
 	broker := testenv.NewKafka(t, 1)
 	for _, profile := range []struct {
-		name  string
-		rules gateway.Rules
+		name, settings string
+		rules          gateway.Rules
 	}{
-		{"topic policy", gateway.Rules{ForbiddenConfigs: []string{"segment.bytes"}}}, // first, while there is no marker topic
-		{"tiered storage", gateway.Rules{SlowReads: 3}},
-		{"request limit", gateway.Rules{MaxRequestBytes: 1_046_528}},
-		{"connection rate", gateway.Rules{ConnectionsPerSecond: 4}},
-		{"quota", gateway.Rules{}}, // last, because the broker keeps it
+		{"topic policy", "", gateway.Rules{ForbiddenConfigs: []string{"segment.bytes"}}}, // first, while there is no marker topic
+		{"tiered storage", "", gateway.Rules{SlowReads: 3}},
+		{"request limit", "compression: none", gateway.Rules{MaxRequestBytes: eventHubsLimit}},
+		{"request limit, at least once", eventHubsSettings, gateway.Rules{MaxRequestBytes: eventHubsLimit}},
+		{"connection rate", "", gateway.Rules{ConnectionsPerSecond: 4}},
+		{"quota", "", gateway.Rules{}}, // last, because the broker keeps it
 	} {
 		t.Run(profile.name, func(t *testing.T) {
 			g := gateway.Start(t, broker.Bootstrap[0], profile.rules)
-			r := newRun(t, testenv.MySQL(t, "mysql"), &hostedTarget{&kafkaTarget{broker, testenv.Name(t), "canal-json"}, g.Addr})
-			r.config = strings.Replace(r.config, "    ring: { bytes: 1MiB, events: 24 }\n", "", 1) // a backlog fills requests
+			r := newHostedRun(t, &hostedTarget{&kafkaTarget{broker, testenv.Name(t), "canal-json"}, g.Addr, 3, profile.settings})
 			quota := profile.name == "quota"
 			if quota {
 				setQuota(t, broker, 300_000)
@@ -79,7 +95,8 @@ func TestHostedProfiles(t *testing.T) {
 			}
 			r.settle(p)
 			p.Stop()
-			if c := r.verify(r.target, ws, false); c.Repeated != 0 {
+			repeats := strings.Contains(profile.settings, "at_least_once")
+			if c := r.verify(r.target, ws, repeats); c.Repeated != 0 && !repeats {
 				t.Errorf("%d duplicates", c.Repeated)
 			}
 			r.expectCommand(0, "verify")
