@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/cores"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/store"
@@ -184,14 +185,14 @@ func (o *Options) setDefaults() {
 		o.Workers = min(cores.Available()-1, 3)
 	}
 	o.Workers = max(o.Workers, 0)
-	defaults(&o.WindowBytes, 16<<20)
-	defaults(&o.WindowBatches, 256)
-	defaults(&o.BatchEvents, 2048)
-	defaults(&o.BatchBytes, 512<<10)
+	setDefault(&o.WindowBytes, defaults.LibraryWindow)
+	setDefault(&o.WindowBatches, 256)
+	setDefault(&o.BatchEvents, 2048)
+	setDefault(&o.BatchBytes, 512<<10)
 	o.BatchBytes = max(1, min(o.BatchBytes, o.WindowBytes/4))
-	defaults(&o.DrainTimeout, 10*time.Second)
-	defaults(&o.BackoffMin, 100*time.Millisecond)
-	defaults(&o.BackoffMax, 30*time.Second)
+	setDefault(&o.DrainTimeout, defaults.LibraryStopTimeout)
+	setDefault(&o.BackoffMin, 100*time.Millisecond)
+	setDefault(&o.BackoffMax, 30*time.Second)
 	o.BackoffMax = max(o.BackoffMax, o.BackoffMin)
 	if o.Owner == nil {
 		o.Owner = func() error { return nil }
@@ -210,7 +211,7 @@ func (o *Options) transactionalSink() sink.Transactional {
 	return nil
 }
 
-func defaults[T int | int64 | time.Duration](v *T, d T) {
+func setDefault[T int | int64 | time.Duration](v *T, d T) {
 	if *v <= 0 {
 		*v = d
 	}

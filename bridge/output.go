@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/internal/shape/transform"
 )
@@ -37,7 +38,7 @@ const (
 )
 
 // DefaultHeaders are the headers of a message unless others are chosen.
-var DefaultHeaders = []string{"seq", "gtid", "row", "tables"}
+var DefaultHeaders = defaults.Headers()
 
 // headers returns the names of the enabled message headers.
 func (o *Options) headers() []string {

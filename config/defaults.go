@@ -2,24 +2,24 @@ package config
 
 import (
 	"net"
-	"time"
 
 	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 )
 
 // DefaultHeaders is the default of Sink.Headers.
-var DefaultHeaders = []string{"seq", "gtid", "row", "tables"}
+var DefaultHeaders = defaults.Headers()
 
 // setDefaults fills in every zero field that has a default.
 func (c *Config) setDefaults() {
-	def(&c.Deployment, "default")
-	def(&c.StopTimeout, Duration(30*time.Second))
+	def(&c.Deployment, defaults.Deployment)
+	def(&c.StopTimeout, Duration(defaults.StopTimeout))
 	def(&c.OnFailure, FailureExit)
 	if z := c.Meta.ZooKeeper; z != nil {
-		def(&z.SessionTimeout, Duration(10*time.Second))
-		def(&z.Root, "/binlogmq")
-		def(&z.Weight, new(1))
-		def(&z.RebalanceDelay, Duration(10*time.Second))
+		def(&z.SessionTimeout, Duration(defaults.ZooKeeperSessionTimeout))
+		def(&z.Root, defaults.ZooKeeperRoot)
+		def(&z.Weight, new(defaults.NodeWeight))
+		def(&z.RebalanceDelay, Duration(defaults.RebalanceDelay))
 	}
 	if m := c.Meta.MySQL; m != nil {
 		m.setDefaults()
@@ -27,35 +27,35 @@ func (c *Config) setDefaults() {
 	if !c.Meta.Shared() {
 		def(&c.Meta.File.Directory, "./data")
 	}
-	def(&c.Meta.SaveInterval, Duration(time.Second))
+	def(&c.Meta.SaveInterval, Duration(defaults.SaveInterval))
 	if k := c.Canal; k != nil {
 		if c.Meta.ZooKeeper != nil {
 			def(&k.ZooKeeperRoot, canalzk.Root)
 			def(&k.Advertise, advertised(k.Listen))
 		}
-		def(&k.MaxConnections, 1000)
-		def(&k.Memory, 64<<20)
-		def(&k.IdleTimeout, Duration(time.Hour))
+		def(&k.MaxConnections, defaults.CanalMaxConnections)
+		def(&k.Memory, defaults.CanalMemory)
+		def(&k.IdleTimeout, Duration(defaults.CanalIdleTimeout))
 		def(&k.Batch, "memory")
 		def(&k.Filter, "narrow")
 		def(&k.Enum, "ordinal")
-		def(&k.TimeZone, "UTC")
+		def(&k.TimeZone, defaults.TimeZone)
 	}
 	def(&c.Log.Level, "info")
 	def(&c.Log.Format, "text")
 	for i := range c.Destinations {
 		d := &c.Destinations[i]
-		def(&d.Start, "latest")
+		def(&d.Start, defaults.Start)
 		def(&d.Versioned, VersionedLive)
 		def(&d.OnLostPosition, LostStop)
 		def(&d.StatementFormat, StatementStop)
 		def(&d.OnTableError, TableStop)
-		def(&d.Ring.Bytes, 16<<20)
-		def(&d.Ring.Events, 1<<16)
-		def(&d.DetachAfter, Duration(5*time.Second))
+		def(&d.Ring.Bytes, defaults.RingBytes)
+		def(&d.Ring.Events, defaults.RingEvents)
+		def(&d.DetachAfter, Duration(defaults.DetachAfter))
 		d.Snapshot.setDefaults(c.Meta.ZooKeeper == nil && c.Meta.MySQL == nil)
-		def(&d.Source.Heartbeat, Duration(time.Second))
-		def(&d.Source.DialTimeout, Duration(10*time.Second))
+		def(&d.Source.Heartbeat, Duration(defaults.SourceHeartbeat))
+		def(&d.Source.DialTimeout, Duration(defaults.SourceDialTimeout))
 		for j := range d.Sinks {
 			def(&d.Sinks[j].Debezium.Prefix, d.Name)
 			d.Sinks[j].setDefaults()
@@ -102,8 +102,8 @@ func (s *Sink) setDefaults() {
 	def(&s.Oversize, "stop")
 	def(&s.DDL, "captured")
 	def(&s.Definitions, new(s.supportsDefinitions()))
-	def(&s.TimeZone, "UTC")
-	def(&s.Window, 8<<20)
+	def(&s.TimeZone, defaults.TimeZone)
+	def(&s.Window, defaults.Window)
 	if s.Headers == nil {
 		h := append([]string(nil), DefaultHeaders...)
 		s.Headers = &h
@@ -134,34 +134,34 @@ func (s *Sink) setDefaults() {
 		if k.SASL != nil && k.SASL.tokenSources() > 0 {
 			def(&k.SASL.Mechanism, oauthBearer)
 		}
-		def(&k.Delivery, "sequenced")
-		def(&k.Compression, "none")
+		def(&k.Delivery, defaults.KafkaDelivery)
+		def(&k.Compression, defaults.Compression)
 		def(&k.Topics.Create, new(true))
-		def(&k.BatchBytes, 1<<20)
-		def(&k.RequestsInFlight, 5)
-		def(&k.RequestTimeout, Duration(30*time.Second))
+		def(&k.BatchBytes, defaults.KafkaBatchBytes)
+		def(&k.RequestsInFlight, defaults.KafkaRequestsInFlight)
+		def(&k.RequestTimeout, Duration(defaults.KafkaRequestTimeout))
 		if k.Delivery == "transactional" {
-			def(&k.CommitInterval, Duration(20*time.Millisecond))
-			def(&k.TransactionTimeout, Duration(time.Minute))
+			def(&k.CommitInterval, Duration(defaults.KafkaCommitInterval))
+			def(&k.TransactionTimeout, Duration(defaults.KafkaTransactionTimeout))
 		}
 	}
 	if p := s.Pulsar; p != nil {
-		def(&s.Topic, "persistent://public/default/"+topic)
-		def(&p.Producer, "wire")
-		def(&p.Compression, "none")
+		def(&s.Topic, "persistent://"+defaults.PulsarNamespace+"/"+topic)
+		def(&p.Producer, defaults.PulsarProducer)
+		def(&p.Compression, defaults.Compression)
 		def(&p.Topics.Create, new(true))
-		def(&p.Topics.Partitions, 1)
+		def(&p.Topics.Partitions, defaults.PulsarPartitions)
 		def(&p.Schema, "bytes")
 		if h := p.Hold; h != nil {
-			def(&h.Time, Duration(24*time.Hour))
-			def(&h.Bytes, 1<<30)
+			def(&h.Time, Duration(defaults.PulsarHoldTime))
+			def(&h.Bytes, defaults.PulsarHoldBytes)
 		}
 		def(&p.RequireDeduplication, new(true))
-		def(&p.Watchdog, Duration(30*time.Second))
-		def(&p.MaxMessageBytes, 5<<20-10<<10)
-		def(&p.DeduplicationWindow, Duration(5*time.Hour))
-		def(&p.IdleTimeout, min(Duration(time.Hour), p.DeduplicationWindow/2))
-		def(&p.MaxProducers, 5000)
+		def(&p.Watchdog, Duration(defaults.PulsarWatchdog))
+		def(&p.MaxMessageBytes, defaults.PulsarMaxMessageBytes)
+		def(&p.DeduplicationWindow, Duration(defaults.PulsarDeduplicationWindow))
+		def(&p.IdleTimeout, min(Duration(defaults.PulsarIdleTimeout), p.DeduplicationWindow/2))
+		def(&p.MaxProducers, defaults.PulsarMaxProducers)
 	}
 	if f := s.File; f != nil {
 		def(&s.Topic, topic)
@@ -182,13 +182,13 @@ func (s *Sink) supportsDefinitions() bool {
 }
 
 func (s *Snapshot) setDefaults(localState bool) {
-	def(&s.Workers, defaultSnapshotWorkers)
+	def(&s.Workers, defaults.SnapshotWorkers)
 	if localState { // chunks are not compressed there
-		def(&s.MaxPending, 256<<20)
+		def(&s.MaxPending, defaults.SnapshotMaxPending)
 	}
-	def(&s.MaxPending, 64<<20)
-	if s.MaxPending < 4<<20 { // four chunks must fit
-		def(&s.ChunkBytes, 512<<10)
+	def(&s.MaxPending, defaults.SnapshotSharedMaxPending)
+	if s.MaxPending < 4*defaults.SnapshotChunkBytes { // four chunks must fit
+		def(&s.ChunkBytes, defaults.SnapshotChunkBytes/2)
 	}
-	def(&s.ChunkBytes, 1<<20)
+	def(&s.ChunkBytes, defaults.SnapshotChunkBytes)
 }

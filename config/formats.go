@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/envelope"
 )
 
@@ -52,7 +53,7 @@ type Registry struct {
 func (s *Sink) followsDebezium() bool { return s.Codec == "debezium" || s.Codec == "avro" }
 
 func (s *Sink) setFormatDefaults() {
-	def(&s.Flat.Deletes, "tombstone")
+	def(&s.Flat.Deletes, defaults.FlatDeletes)
 	def(&s.Flat.Prefix, new("__"))
 	def(&s.Flat.Decimal, "number")
 	d := &s.Debezium

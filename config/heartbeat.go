@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 )
 
@@ -28,7 +29,7 @@ func (s *Sink) setMetadataDefaults() {
 		}
 	}
 	if h := s.Heartbeat; h != nil {
-		def(&h.Interval, Duration(10*time.Second))
+		def(&h.Interval, Duration(defaults.HeartbeatInterval))
 		complete(&h.Topic, "__debezium-heartbeat."+s.Debezium.Prefix)
 	}
 	if t := s.Transactions; t != nil {

@@ -1,6 +1,10 @@
 package config
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
+)
 
 // Memory is the upper bound on resident memory, in bytes, by component.
 type Memory struct {
@@ -29,11 +33,9 @@ const (
 	rowSinkFactor = 4
 
 	// A snapshot worker has a buffer, waiting chunks and their changed keys.
-	workerFactor           = 8
-	defaultSnapshotWorkers = 2
+	workerFactor = 8
 
-	defaultMaxEvent = 256 << 20
-	leastMaxEvent   = 1 << 20
+	leastMaxEvent = 1 << 20
 )
 
 // RowFactor returns how many copies of the largest row the bound allows for.
@@ -56,7 +58,7 @@ func (c *Config) fixedMemory() Memory {
 	for i := range c.Destinations {
 		d := &c.Destinations[i]
 		// The program's share covers the default number of snapshot workers.
-		m.Program += int64(max(0, d.Snapshot.Workers-defaultSnapshotWorkers)) * workerFactor * int64(d.Snapshot.ChunkBytes)
+		m.Program += int64(max(0, d.Snapshot.Workers-defaults.SnapshotWorkers)) * workerFactor * int64(d.Snapshot.ChunkBytes)
 		rings := int64(1)
 		if n := int64(len(d.Sinks)); n > 1 {
 			rings += n // each may have to catch up with a ring of its own
@@ -70,9 +72,9 @@ func (c *Config) fixedMemory() Memory {
 }
 
 // setMaxEvents defaults source.max_event to the share of memory that the other
-// settings leave, up to defaultMaxEvent. It runs after the other defaults.
+// settings leave, up to defaults.MaxEvent. It runs after the other defaults.
 func (c *Config) setMaxEvents() {
-	most := int64(defaultMaxEvent)
+	most := int64(defaults.MaxEvent)
 	if c.Memory > 0 {
 		m, open := c.MemoryBound(), int64(0)
 		for i := range c.Destinations {
@@ -89,15 +91,13 @@ func (c *Config) setMaxEvents() {
 	}
 }
 
-const defaultBuffers = 64 << 20
-
 // BufferBudget returns the bytes that all rings and windows share. By default,
 // that suffices for the ring and windows of any one destination.
 func (c *Config) BufferBudget() int64 {
 	if c.Buffers > 0 {
 		return int64(c.Buffers)
 	}
-	budget := int64(defaultBuffers)
+	budget := int64(defaults.Buffers)
 	for i := range c.Destinations {
 		d := &c.Destinations[i]
 		need := int64(d.Ring.Bytes)

@@ -6,6 +6,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -43,10 +44,10 @@ func (r *report) normalizeMetaMySQL(key string, m *MetaMySQL) {
 }
 
 func (m *MetaMySQL) setDefaults() {
-	def(&m.Database, "binlogmq")
-	def(&m.LeaseTimeout, Duration(10*time.Second))
-	def(&m.Weight, new(1))
-	def(&m.RebalanceDelay, Duration(10*time.Second))
+	def(&m.Database, defaults.StateDatabase)
+	def(&m.LeaseTimeout, Duration(defaults.LeaseTimeout))
+	def(&m.Weight, new(defaults.NodeWeight))
+	def(&m.RebalanceDelay, Duration(defaults.RebalanceDelay))
 }
 
 func (r *report) checkMetaMySQL(key string, m *MetaMySQL) {

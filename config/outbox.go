@@ -3,6 +3,7 @@ package config
 import (
 	"slices"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 )
 
@@ -39,7 +40,7 @@ func (o *Outbox) setDefaults() {
 	def(&o.Key, "aggregateid")
 	def(&o.Payload, "payload")
 	def(&o.RouteBy, "aggregatetype")
-	def(&o.RouteRegex, "(.*)")
+	def(&o.RouteRegex, defaults.OutboxRouteRegex)
 	def(&o.Topic, "outbox.event.$1")
 	for i := range o.Fields {
 		def(&o.Fields[i].Placement, "header")
@@ -52,7 +53,7 @@ func (o *Outbox) setDefaults() {
 	def(&o.ValueFormat, "raw")
 	def(&o.OnUpdate, "skip")
 	def(&o.OnBadRow, "stop")
-	def(&o.MaxTopics, 100)
+	def(&o.MaxTopics, defaults.OutboxMaxTopics)
 }
 
 func (o *Outbox) needsJSON() bool {

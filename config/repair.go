@@ -4,6 +4,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 )
 
 // AutoRepair makes a sink compare its topics with their tables, and repair them.
@@ -27,11 +29,11 @@ func DefaultAutoRepair() *AutoRepair {
 }
 
 func (a *AutoRepair) setDefaults() {
-	def(&a.Delay, new(Duration(30*time.Second)))
-	def(&a.Every, new(Duration(24*time.Hour)))
+	def(&a.Delay, new(Duration(defaults.RepairDelay)))
+	def(&a.Every, new(Duration(defaults.RepairEvery)))
 	def(&a.MaxDeletes, "10%")
 	def(&a.Load, "10%")
-	def(&a.TempBytes, 8<<30)
+	def(&a.TempBytes, defaults.RepairTempBytes)
 }
 
 // AllowedDeletes returns how many of a table's keys may be deleted in 24 hours.

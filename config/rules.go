@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
@@ -81,9 +82,9 @@ func (s *Sink) setRuleDefaults() {
 	}
 	for i := range s.Columns {
 		c := &s.Columns[i]
-		def(&c.MaskLength, new(8))
-		def(&c.HashFormat, "hmac")
-		def(&c.HashAlgorithm, "sha-256")
+		def(&c.MaskLength, new(defaults.MaskLength))
+		def(&c.HashFormat, defaults.HashFormat)
+		def(&c.HashAlgorithm, defaults.HashAlgorithm)
 	}
 	selections := selectionsByTopic(s.Routes)
 	for i := range s.Routes {

@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/servers"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
 	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -55,7 +56,7 @@ func New(opt Options) (*Connector, error) {
 		errs = append(errs, errors.New(`connector: SchemaFrom must be "" or "log"`))
 	}
 	if opt.Start == "" {
-		opt.Start = "latest"
+		opt.Start = defaults.Start
 	}
 	if _, err := position.ParseStart(opt.Start); err != nil {
 		errs = append(errs, err)
@@ -66,9 +67,9 @@ func New(opt Options) (*Connector, error) {
 	if opt.History == nil {
 		opt.History = schema.NewHistory(nil)
 	}
-	orDefault(&opt.Heartbeat, 5*time.Second)
+	orDefault(&opt.Heartbeat, defaults.LibrarySourceHeartbeat)
 	orDefault(&opt.ReadTimeout, 3*opt.Heartbeat)
-	orDefault(&opt.DialTimeout, 10*time.Second)
+	orDefault(&opt.DialTimeout, defaults.SourceDialTimeout)
 	orDefault(&opt.PollPeriod, 2*time.Second)
 	if opt.Logger == nil {
 		opt.Logger = slog.Default()

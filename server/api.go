@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/store"
 )
@@ -57,10 +58,10 @@ type Timer interface {
 
 // Defaults and limits of Options.
 const (
-	DefaultSaveInterval   = time.Second
-	DefaultRingEvents     = 16384
-	DefaultRingBytes      = 16 << 20
-	DefaultDetachAfter    = 3 * time.Second
+	DefaultSaveInterval   = defaults.SaveInterval
+	DefaultRingEvents     = defaults.LibraryRingEvents
+	DefaultRingBytes      = defaults.RingBytes
+	DefaultDetachAfter    = defaults.LibraryDetachAfter
 	DefaultCatchUpReaders = 4
 	DefaultBatchEvents    = 1024
 )

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
@@ -53,7 +54,7 @@ func New(o Options) (*Codec, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Deletes, o.Metadata = cmp.Or(o.Deletes, Tombstone), slices.Clone(o.Metadata)
+	o.Deletes, o.Metadata = cmp.Or(o.Deletes, defaults.FlatDeletes), slices.Clone(o.Metadata)
 	c := &Codec{o: o, notation: notation, deleted: append(label(o.Prefix+"deleted"), "true"...)}
 	switch o.Deletes {
 	case Flag:

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/internal/layered"
@@ -88,8 +89,8 @@ var (
 func Open(o Options) (*Store, error) {
 	host, _ := os.Hostname()
 	o.Node = cmp.Or(o.Node, fmt.Sprintf("%s, process %d", host, os.Getpid()))
-	o.Database, o.Deployment = cmp.Or(o.Database, "binlogmq"), cmp.Or(o.Deployment, "default")
-	o.LeaseTimeout, o.RebalanceDelay = cmp.Or(o.LeaseTimeout, 10*time.Second), cmp.Or(o.RebalanceDelay, 10*time.Second)
+	o.Database, o.Deployment = cmp.Or(o.Database, defaults.StateDatabase), cmp.Or(o.Deployment, defaults.Deployment)
+	o.LeaseTimeout, o.RebalanceDelay = cmp.Or(o.LeaseTimeout, defaults.LeaseTimeout), cmp.Or(o.RebalanceDelay, defaults.RebalanceDelay)
 	switch {
 	case len(o.Addresses) == 0 || o.User == "":
 		return nil, errors.New("mysql state: an address and a user are required")

@@ -13,12 +13,13 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/meta/internal/placement"
 )
 
 // DefaultRebalanceDelay is how long cluster membership must be stable before a
 // running destination is moved.
-const DefaultRebalanceDelay = 10 * time.Second
+const DefaultRebalanceDelay = defaults.RebalanceDelay
 
 // balance distributes destinations among processes. Each process advertises its
 // destinations in its own node, reads the owners, and computes the same

@@ -17,6 +17,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
@@ -26,9 +27,9 @@ import (
 
 // Defaults and limits.
 const (
-	DefaultSessionTimeout = 10 * time.Second
+	DefaultSessionTimeout = defaults.ZooKeeperSessionTimeout
 	MinSessionTimeout     = 2 * time.Second
-	DefaultRoot           = "/binlogmq/default"
+	DefaultRoot           = defaults.ZooKeeperRoot + "/" + defaults.Deployment
 
 	// plainRecord is up to which size a record is kept as it is, for people to read.
 	plainRecord = 64 << 10

@@ -18,6 +18,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/server/canalview"
 )
@@ -44,10 +45,10 @@ type Encoder interface {
 
 // Defaults and limits of Options.
 const (
-	DefaultMaxConnections = 1000
-	DefaultMemory         = 256 << 20
-	DefaultIdleTimeout    = time.Hour // Canal's
-	DefaultMemoryUnit     = 1024      // Canal's
+	DefaultMaxConnections = defaults.CanalMaxConnections
+	DefaultMemory         = defaults.LibraryCanalMemory
+	DefaultIdleTimeout    = defaults.CanalIdleTimeout // Canal's
+	DefaultMemoryUnit     = 1024                      // Canal's
 
 	// MaxBatchBytes caps the entries returned by one get, regardless of the
 	// request. A single entry may exceed it. Larger batches are slower because

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -18,7 +19,7 @@ import (
 // Defaults and limits of Options. Sizes are bytes.
 const (
 	DefaultMaxInFlightMessages = 10_000
-	DefaultMaxInFlightBytes    = 16 << 20
+	DefaultMaxInFlightBytes    = defaults.LibraryWindow
 
 	groupBytes = 1 << 20 // written with one call, and synced once
 	firstRetry = 100 * time.Millisecond

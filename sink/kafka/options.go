@@ -13,6 +13,7 @@ import (
 
 	"github.com/segmentio/kafka-go/sasl"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -26,13 +27,13 @@ const (
 
 // Limits and defaults of Options. Sizes are bytes.
 const (
-	DefaultMaxInFlightBytes    = 16 << 20
+	DefaultMaxInFlightBytes    = defaults.LibraryWindow
 	DefaultMaxInFlightMessages = 50_000
-	DefaultBatchBytes          = 1_000_000
-	DefaultRequestTimeout      = 10 * time.Second
-	DefaultCommitInterval      = 20 * time.Millisecond
-	DefaultMaxTransactionBytes = 4 << 20
-	DefaultTransactionTimeout  = time.Minute
+	DefaultBatchBytes          = defaults.KafkaBatchBytes
+	DefaultRequestTimeout      = defaults.LibraryKafkaRequestTimeout
+	DefaultCommitInterval      = defaults.KafkaCommitInterval
+	DefaultMaxTransactionBytes = defaults.Window / 2
+	DefaultTransactionTimeout  = defaults.KafkaTransactionTimeout
 	MaxRequestsInFlight        = 5 // the broker remembers the last 5 batches of a producer per partition
 
 	// Brokers cut the connection at socket.request.max.bytes (100 MiB unless
@@ -162,8 +163,8 @@ func (o Options) normalize() (_ Options, mech sasl.Mechanism, err error) {
 }
 
 func (o *Options) setDefaults() {
-	setDefault(&o.Delivery, AtLeastOnce)
-	setDefault(&o.Compression, "none")
+	setDefault(&o.Delivery, defaults.LibraryKafkaDelivery)
+	setDefault(&o.Compression, defaults.Compression)
 	setDefault(&o.ClientID, "binlogmq")
 	setDefault(&o.MaxInFlightBytes, DefaultMaxInFlightBytes)
 	if o.Delivery == Transactional { // a source transaction of many small rows must fit in
@@ -172,7 +173,7 @@ func (o *Options) setDefaults() {
 	setDefault(&o.MaxInFlightMessages, DefaultMaxInFlightMessages)
 	setDefault(&o.BatchBytes, DefaultBatchBytes)
 	setDefault(&o.RequestBytes, 4*o.BatchBytes)
-	setDefault(&o.RequestsInFlight, MaxRequestsInFlight)
+	setDefault(&o.RequestsInFlight, defaults.KafkaRequestsInFlight)
 	setDefault(&o.pipelineBytes, max(1, min(int64(o.BatchBytes), o.MaxInFlightBytes/16)))
 	setDefault(&o.RequestTimeout, DefaultRequestTimeout)
 	setDefault(&o.MetadataInterval, 5*time.Minute)

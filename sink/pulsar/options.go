@@ -12,6 +12,7 @@ import (
 
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -19,15 +20,15 @@ import (
 // Limits and defaults of Options. Sizes are bytes.
 const (
 	DefaultMaxInFlightMessages = 10_000
-	DefaultMaxInFlightBytes    = 64 << 20
-	DefaultWatchdogTimeout     = 30 * time.Second
-	DefaultDeduplicationWindow = 5 * time.Hour
-	DefaultIdleTimeout         = time.Hour
-	DefaultMaxProducers        = 5000
+	DefaultMaxInFlightBytes    = defaults.LibraryPulsarWindow
+	DefaultWatchdogTimeout     = defaults.PulsarWatchdog
+	DefaultDeduplicationWindow = defaults.PulsarDeduplicationWindow
+	DefaultIdleTimeout         = defaults.PulsarIdleTimeout
+	DefaultMaxProducers        = defaults.PulsarMaxProducers
 
 	// DefaultMaxMessageBytes is the broker's default maxMessageSize less room for the
 	// metadata that the client adds. Key, headers and value together count.
-	DefaultMaxMessageBytes = 5<<20 - 10<<10
+	DefaultMaxMessageBytes = defaults.PulsarMaxMessageBytes
 
 	// laneMessages limits a lane's in-flight messages with pulsar-client-go, which
 	// preallocates 24 bytes for each.
@@ -231,7 +232,7 @@ func (o *Options) normalizeProducer(bad reportFunc) {
 		bad("topics.compact: needs admin_url")
 	}
 	if o.Producer == "" {
-		o.Producer = ProducerWire
+		o.Producer = defaults.PulsarProducer
 	}
 	if o.Producer != ProducerClient && o.Producer != ProducerWire {
 		bad("producer: unknown value %q; use client or wire", o.Producer)
@@ -240,7 +241,7 @@ func (o *Options) normalizeProducer(bad reportFunc) {
 		bad("batching: needs producer: wire; the client's batches can lose or duplicate messages after a restart")
 	}
 	if o.Compression == "" {
-		o.Compression = "none"
+		o.Compression = defaults.Compression
 	}
 	if o.Compression == "zlib" {
 		o.Producer = ProducerWire // the client compresses empty tombstones, which Python consumers discard

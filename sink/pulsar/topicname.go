@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-const defaultNamespace = "public/default"
+const defaultNamespace = defaults.PulsarNamespace
 
 func isTemplate(s string) bool { return strings.ContainsAny(s, "{}") }
 

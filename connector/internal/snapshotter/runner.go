@@ -17,15 +17,16 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // DefaultWorkers is the default of Limits.Workers.
-const DefaultWorkers = 2
+const DefaultWorkers = defaults.SnapshotWorkers
 
 const (
-	defaultMaxPending = 256 << 20
+	defaultMaxPending = defaults.SnapshotMaxPending
 
 	// tick is the interval at which requests, cursors and delays are checked.
 	tick = 200 * time.Millisecond

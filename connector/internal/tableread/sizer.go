@@ -1,10 +1,14 @@
 package tableread
 
-import "time"
+import (
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
+)
 
 const (
 	// DefaultChunkBytes and DefaultChunkRows bound a chunk.
-	DefaultChunkBytes = 1 << 20
+	DefaultChunkBytes = defaults.SnapshotChunkBytes
 	DefaultChunkRows  = 16384
 
 	// MinTimeout is short because a SELECT blocks ALTER TABLE, which in turn blocks

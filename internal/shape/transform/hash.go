@@ -17,6 +17,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 )
 
 // MD5 and SHA-1 are here for consumers of existing Debezium topics.
@@ -35,7 +36,7 @@ type hasher struct {
 }
 
 func newHasher(r *columnRule) (*hasher, error) {
-	format, name := cmp.Or(r.HashFormat, "hmac"), cmp.Or(r.HashAlgorithm, "sha-256")
+	format, name := cmp.Or(r.HashFormat, defaults.HashFormat), cmp.Or(r.HashAlgorithm, defaults.HashAlgorithm)
 	algorithm, secret := algorithms[name], []byte(r.HashSecret)
 	if algorithm == nil {
 		return nil, r.errorf("hash_algorithm", "unknown algorithm %q", name)

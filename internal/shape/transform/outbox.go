@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 )
@@ -54,7 +55,7 @@ type outboxRule struct {
 
 func newOutboxRule(spec OutboxRule, e entry) (r *outboxRule, err error) {
 	r = &outboxRule{OutboxRule: spec, entry: e}
-	if r.regex, err = topicname.Regex(cmp.Or(r.RouteRegex, "(.*)")); err != nil {
+	if r.regex, err = topicname.Regex(cmp.Or(r.RouteRegex, defaults.OutboxRouteRegex)); err != nil {
 		return nil, r.errorf("route_regex", "%v", err)
 	}
 	return r, r.selectTables(r.Table)

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
@@ -59,7 +60,7 @@ func newPartitionRule(spec PartitionRule, e entry) (r *partitionRule, err error)
 	if !slices.Contains(choices, r.By) || !slices.Contains(choices[:3], cmp.Or(r.Fallback, "key")) || r.Partition < 0 {
 		return nil, r.errorf("by", "invalid choice, fallback or partition")
 	}
-	if r.zone, err = units.ParseZone(cmp.Or(r.TimeZone, "UTC")); err != nil {
+	if r.zone, err = units.ParseZone(cmp.Or(r.TimeZone, defaults.TimeZone)); err != nil {
 		return nil, r.errorf("time_zone", "%v", err)
 	}
 	return r, r.selectTables(r.Table)
