@@ -99,7 +99,7 @@ func (r *router) authorize(q *http.Request) error {
 	}
 	switch {
 	case isChange(q) && access.ReadOnly:
-		return errcode.AdminReadOnly.Errorf("%w: the admin server is read-only; fix: remove admin.read_only and restart", errForeign)
+		return errcode.AdminReadOnly.Errorf("%w: the admin server is read-only; fix: remove admin.read_only or set the variable of admin.token, and restart", errForeign)
 	case access.Token != nil: // a browser never adds the token by itself
 		return nil
 	case !isChange(q) && !strings.HasPrefix(q.URL.Path, pprofPath):

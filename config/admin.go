@@ -20,6 +20,18 @@ type Admin struct {
 // HasToken reports whether requests are authenticated.
 func (a *Admin) HasToken() bool { return a.Token != "" || a.TokenFile != "" }
 
+// exposed reports whether other hosts can reach the listener.
+func (a *Admin) exposed() bool {
+	host, _, err := net.SplitHostPort(a.Listen)
+	return err == nil && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback()
+}
+
+// lacksOptionalToken reports whether the server must be read-only because its token's
+// variable is unset. An exposed listener needs the token to protect reads too.
+func (r *report) lacksOptionalToken(a *Admin) bool {
+	return r.optionalToken && !a.HasToken() && !a.exposed()
+}
+
 func (r *report) checkAdmin(a *Admin) {
 	if a.Listen != "" {
 		r.checkAddress("admin.listen", a.Listen, true)
@@ -27,15 +39,18 @@ func (r *report) checkAdmin(a *Admin) {
 	r.checkSecret("admin.token", a.Token, a.TokenFile)
 	token := strings.TrimSpace(a.Token.Reveal())
 	// An empty variable must not switch authentication off unnoticed.
-	r.require(token != "" || a.TokenFile != "" || a.Token == "" && r.lines["admin.token"] == 0, "admin.token", "is empty; fix: set a token, or remove the key")
+	omitted := a.Token == "" && r.lines["admin.token"] == 0 || r.lacksOptionalToken(a)
+	r.require(token != "" || a.TokenFile != "" || omitted, "admin.token", "is empty; fix: set a token, or remove the key")
 	r.require(!strings.ContainsFunc(token, func(c rune) bool { return c < ' ' || c > '~' }), "admin.token",
 		"must be printable ASCII; fix: generate one with: openssl rand -hex 32")
 	r.require(a.TLS == nil || a.TLS.Cert != "" && a.TLS.Key != "", "admin.tls", "cert and key are required")
 }
 
 func (r *report) warnAdmin(a *Admin) {
-	host, _, err := net.SplitHostPort(a.Listen)
-	if err == nil && !a.HasToken() && !a.ReadOnly && !strings.EqualFold(host, "localhost") && !net.ParseIP(host).IsLoopback() {
+	if r.lacksOptionalToken(a) {
+		r.warn("admin.token", "admin server is read-only", "the token's environment variable is not set; set it for live control")
+	}
+	if a.exposed() && !a.HasToken() && !a.ReadOnly {
 		r.warn("admin.listen", "admin server has no token", "anyone who reaches it can request snapshots, and live control is refused; set admin.token or admin.read_only")
 	}
 }

@@ -19,6 +19,7 @@ type origin struct {
 	lines          map[string]int // by key path, for each key in the file
 	warnings       []Warning
 	missingSecrets []problem
+	optionalToken  bool // admin.token is written as ${NAME:-}
 }
 
 // Load reads the file, expands ${NAME} from the environment, applies the

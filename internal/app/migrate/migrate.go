@@ -162,7 +162,9 @@ const AdminListen = "127.0.0.1:8088"
 // addAdmin makes the process operable: it gets a dashboard and live control,
 // and stays up after a failure.
 func (t *translator) addAdmin() {
-	token := t.variable("BINLOGMQ_ADMIN_TOKEN", "a new secret for the dashboard and live control; generate it with: openssl rand -hex 32", "secret")
+	const name = "BINLOGMQ_ADMIN_TOKEN"
+	t.variable(name, "a new secret that enables live control (optional); generate it with: openssl rand -hex 32", "secret")
+	token := expression("${" + name + ":-}") // without it, the listener is read-only
 	t.root.set("on_failure", config.FailureWait).child("admin").set("listen", AdminListen).set("token", token)
 }
 

@@ -106,10 +106,14 @@ commands:
     accepted: Since 0.3, one sink can be moved forward. Refusing again would break scripts written for 0.3.
 
 files:
-  - from: [fc42e70]
+  - from: [d17cdc88]
     at: ["after migrate: check: exit code"]
-    now: "2"
-    broken: Since 0.3, the file needs BINLOGMQ_ADMIN_TOKEN. It should run without the variable, and then offer no control.
+    now: "0"
+    accepted: 0.3 broke scripts by requiring BINLOGMQ_ADMIN_TOKEN. Without it, the listener is now read-only.
+  - from: [d17cdc88]
+    at: ["migrate *: file.admin.token"]
+    now: "${BINLOGMQ_ADMIN_TOKEN:-}"
+    accepted: The variable is optional, and works as before if it is set.
   - from: [fc42e70]
     at: ["*: file.admin", "init *: file.admin.token_file", "*: file.on_failure"]
     was: (absent)
