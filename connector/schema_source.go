@@ -129,7 +129,7 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 	scan := n.scanAs(dump.ScanSlot)
 	scan.From = from
 	scan.Configure = func(o *binlog.Options) {
-		o.Charsets, o.HideGTIDs = n.charsets, n.r.hideGTIDs
+		o.Charsets, o.HideGTIDs, o.Skim = n.charsets, n.r.hideGTIDs, true
 		o.Tables, o.MatchSchema, o.Lookback = ddlListener{tell}, n.scope, n.lookback
 	}
 	for step, err := range n.r.c.dumps.Events(n.ctx, scan) {
@@ -138,6 +138,9 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 		}
 		if rows != nil && n.changesCaptured(&step.Raw) {
 			rows(step.Raw.ServerID, &last)
+		}
+		if step.Machine.Open() {
+			continue
 		}
 		if end := step.End(); end != nil {
 			n.at.GTIDs.Add(end.Txn.GTID)

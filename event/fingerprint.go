@@ -57,12 +57,18 @@ func (t *Txn) Origin() Origin {
 }
 
 // Stamp describes t. It is zero if t changes nothing.
-func (t *Txn) Stamp() Stamp {
-	e := &t.Evidence
-	if e.Began == 0 {
-		return Stamp{}
+func (t *Txn) Stamp() (s Stamp) {
+	if t.Evidence.Began != 0 {
+		s.describe(t)
 	}
-	return Stamp{Origin: t.Origin(), GTID: t.GTID, Began: e.Began, Reordered: e.Reordered, File: t.File, Start: t.Start, Sum: e.Sum}
+	return s
+}
+
+// describe sets all fields in place, which saves each transaction several copies.
+func (s *Stamp) describe(t *Txn) {
+	s.GTID = t.GTID
+	s.Origin, s.File, s.Start = t.Origin(), t.File, t.Start
+	s.Began, s.Sum, s.Reordered = t.Evidence.Began, t.Evidence.Sum, t.Evidence.Reordered
 }
 
 // Evidence is what a transaction contributes to a [Fingerprint].
@@ -101,7 +107,10 @@ func (p *Position) Advance(end *Event) {
 		*f = f.Elsewhere()
 	}
 	p.File, p.Offset, p.ServerUUID = end.File, end.Next, t.ServerUUID
-	p.GTIDs.Add(t.GTID)
+	hasGTID := !t.GTID.IsZero()
+	if hasGTID {
+		p.GTIDs.Add(t.GTID)
+	}
 	if t.Snapshot != nil {
 		return
 	}
@@ -111,10 +120,10 @@ func (p *Position) Advance(end *Event) {
 	if t.Evidence.Began == 0 {
 		return
 	}
-	if t.Evidence.OriginalTime && t.GTID.IsZero() {
+	if t.Evidence.OriginalTime && !hasGTID {
 		f.noteOrigin(t.Origin())
 	}
-	f.Last = t.Stamp()
+	f.Last.describe(t)
 }
 
 // noteOrigin keeps the last commit of the origin that next takes over from.

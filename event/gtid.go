@@ -30,7 +30,10 @@ type GTID struct {
 const maxGNO = math.MaxInt64 - 1
 
 // IsZero reports whether g names no transaction.
-func (g GTID) IsZero() bool { return g.Seq == 0 && g == GTID{} }
+func (g GTID) IsZero() bool {
+	// Unlike g == GTID{}, this is inlined.
+	return g.Seq == 0 && g.Domain|g.Server == 0 && g.Tag == "" && g.SID == [16]byte{}
+}
 
 // IsMariaDB reports whether g is of MariaDB's flavor; false for the zero GTID.
 func (g GTID) IsMariaDB() bool { return g.SID == [16]byte{} && !g.IsZero() }
@@ -277,7 +280,19 @@ func (s *GTIDSet) seq(domain, server uint32) uint64 {
 }
 
 // ContainsSet reports whether every transaction of o is in s.
-func (s GTIDSet) ContainsSet(o GTIDSet) bool { return o.Subtract(s).IsEmpty() }
+func (s GTIDSet) ContainsSet(o GTIDSet) bool {
+	// A scan asks after each transaction whether it has reached o, so "no" must be cheap.
+	for i := range o.mysql {
+		m := &o.mysql[i]
+		if j, ok := s.find(m.sid, m.tag); !ok || s.mysql[j].end() < m.end() {
+			return false
+		}
+	}
+	return o.Subtract(s).IsEmpty()
+}
+
+// end returns the number after the highest one.
+func (m *sidSet) end() uint64 { return m.ranges[len(m.ranges)-1].end }
 
 // Union returns a new set with the transactions of both. In a MariaDB domain,
 // the server with the higher sequence number counts as the last writer, because

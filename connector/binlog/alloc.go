@@ -24,6 +24,15 @@ type alloc struct {
 	block  []byte
 	events []event.Event
 	txns   []event.Txn
+
+	usedEvents, usedTxns int
+}
+
+// reuse takes back the events and transactions of the current chunks.
+func (a *alloc) reuse() {
+	clear(a.events[:a.usedEvents])
+	clear(a.txns[:a.usedTxns])
+	a.usedEvents, a.usedTxns = 0, 0
 }
 
 // copy returns a private copy of b.
@@ -46,19 +55,17 @@ func (a *alloc) event(size int) *event.Event {
 	if size > blockShare {
 		return new(event.Event)
 	}
-	if len(a.events) == 0 {
-		a.events = make([]event.Event, eventChunk)
+	if a.usedEvents == len(a.events) {
+		a.events, a.usedEvents = make([]event.Event, eventChunk), 0
 	}
-	e := &a.events[0]
-	a.events = a.events[1:]
-	return e
+	a.usedEvents++
+	return &a.events[a.usedEvents-1]
 }
 
 func (a *alloc) txn() *event.Txn {
-	if len(a.txns) == 0 {
-		a.txns = make([]event.Txn, eventChunk)
+	if a.usedTxns == len(a.txns) {
+		a.txns, a.usedTxns = make([]event.Txn, eventChunk), 0
 	}
-	t := &a.txns[0]
-	a.txns = a.txns[1:]
-	return t
+	a.usedTxns++
+	return &a.txns[a.usedTxns-1]
 }

@@ -32,16 +32,15 @@ func (a *assembler) reset() {
 	a.rollback.reset()
 }
 
-// addRows assigns ordinals to a rows event and holds it until the next event.
-func (a *assembler) addRows(r *Raw, rows *event.Event) error {
+// addRows completes a new rows event, assigns its ordinals and holds it until the next event.
+func (a *assembler) addRows(r *Raw, e *event.Event) error {
 	if err := a.begin(r); err != nil {
 		return err
 	}
 	if err := a.release(false); err != nil {
 		return err
 	}
-	e := a.alloc.event(len(rows.Raw))
-	*e = *rows
+	e.Kind, e.ServerID, e.Time, e.File = event.Rows, r.ServerID, int64(r.Time)*1e6, a.at.file
 	e.Ordinal, e.Index, e.Txn = a.ordinal+1, a.rows, a.at.txn
 	e.Size = sizeofEvent + len(e.Raw) + len(e.Images.Before) + len(e.Images.After)
 	a.ordinal += int64(e.Rows)

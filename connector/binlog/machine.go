@@ -45,6 +45,7 @@ func NewMachine(opt Options) *Machine {
 	if opt.Server.Version == 0 {
 		opt.Server.Version = math.MaxInt
 	}
+	opt.Skim = opt.Skim && opt.Scan
 	m, from := &Machine{opt: opt}, &opt.Position
 	m.at = location{opt: &m.opt, file: from.File, pos: from.Offset, pastStart: !opt.Behind}
 	m.tables = tableCache{opt: &m.opt, at: &m.at, defs: map[string]*definition{}}
@@ -87,7 +88,11 @@ func (m *Machine) step(r *Raw, start, next uint64) error {
 	if !m.at.pastStart && m.at.beforeStart(r.Type, next) {
 		return nil
 	}
-	if m.at.txn != nil && m.at.txn.Evidence.Began == 0 {
+	if m.opt.Skim {
+		if r.Type == TypeTableMap || isRows(r.Type) {
+			return nil
+		}
+	} else if m.at.txn != nil && m.at.txn.Evidence.Began == 0 {
 		m.at.noteChange(r)
 	}
 	if m.skip > 0 {

@@ -42,7 +42,7 @@ func (sr *statementReader) recoverObjects() error {
 		return nil
 	}
 	scanner := NewMachine(Options{
-		Destination: sr.opt.Destination, Server: sr.opt.Server, Charsets: sr.opt.Charsets, Scan: true, OnLarge: sr.opt.OnLarge,
+		Destination: sr.opt.Destination, Server: sr.opt.Server, Charsets: sr.opt.Charsets, Scan: true, Skim: true, OnLarge: sr.opt.OnLarge,
 		Match: func(string, string) bool { return false }, Emit: func(*event.Event) error { return nil },
 	})
 	defer scanner.Close()

@@ -83,6 +83,10 @@ type Options struct {
 	Behind      bool                     // skip events up to the file and offset of Position
 	Ordinal     int64                    // ordinal of the transaction end at Position
 
+	// Skim makes a Scan cheaper. It ignores rows and records no stamps. An event and
+	// its Txn are valid only until the next transaction begins.
+	Skim bool
+
 	// Lookback feeds the recent events that precede until, starting at the
 	// beginning of a file, until feed returns true. It feeds nothing if that
 	// would add no events before seen, where this Machine started. The Machine

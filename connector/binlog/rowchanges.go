@@ -75,16 +75,14 @@ func (rr *rowsReader) read(r *Raw, start, next uint64) error {
 		}
 		h.compressed = true // already copied
 	}
-	e := event.Event{
-		Kind: event.Rows, Partial: h.Partial, ServerID: r.ServerID, Time: int64(r.Time) * 1e6, File: rr.at.file, Start: start, Next: next, Table: table,
+	if table.RowEnd != 0 {
+		e := event.Event{Op: h.Op, Partial: h.Partial, Rows: uint32(n), Table: table, Raw: raw, Images: im, Start: start, Next: next}
+		return rr.versionedRows(r, ref.def, e)
 	}
-	if table.RowEnd == 0 {
-		e.Op, e.Rows = h.Op, uint32(n)
-		e.Raw, e.Images = rr.copyImages(r, h.compressed, im, raw)
-		return rr.out.addRows(r, &e)
-	}
-	e.Op, e.Rows, e.Raw, e.Images = h.Op, uint32(n), raw, im
-	return rr.versionedRows(r, ref.def, e)
+	e := rr.out.alloc.event(len(raw))
+	e.Op, e.Partial, e.Rows, e.Table, e.Start, e.Next = h.Op, h.Partial, uint32(n), table, start, next
+	e.Raw, e.Images = rr.copyImages(r, h.compressed, im, raw)
+	return rr.out.addRows(r, e)
 }
 
 // versionedRows emits the changes to the current rows of a system-versioned table.
@@ -101,7 +99,7 @@ func (rr *rowsReader) versionedRows(r *Raw, d *definition, e event.Event) error 
 		if len(runs) == 1 && runs[i].Rows == n {
 			e.Raw = rr.copyBytes(e.Raw) // it may be the event's own memory
 		}
-		if err := rr.out.addRows(r, &e); err != nil {
+		if err := rr.out.addRows(r, new(e)); err != nil {
 			return err
 		}
 	}

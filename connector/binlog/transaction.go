@@ -11,6 +11,9 @@ func (m *Machine) open(r *Raw, s state, start uint64) *event.Txn {
 	if m.statements.objects.since.file == "" {
 		m.statements.objects.since = place{file: m.at.file, offset: start}
 	}
+	if m.opt.Skim {
+		m.out.alloc.reuse()
+	}
 	t := m.out.alloc.txn()
 	t.File, t.Start, t.ByFile = m.at.file, start, m.opt.HideGTIDs
 	t.ServerUUID, t.ServerID, t.Time = m.opt.ServerUUID, r.ServerID, int64(r.Time)*1e6

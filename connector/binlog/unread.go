@@ -99,7 +99,5 @@ func (rr *rowsReader) passRows(r *Raw, h *RowsHead, d *definition, n int, start,
 	}
 	rr.opt.Unread.Tell(&u)
 	about := &event.Statement{Whole: true, Changes: []event.Change{{Action: event.ActionAlter, Object: event.ObjectTable, Schema: d.schema, Name: d.name}}}
-	return rr.out.addRows(r, &event.Event{
-		Kind: event.Rows, Op: h.Op, Rows: uint32(n), ServerID: r.ServerID, Time: int64(r.Time) * 1e6, File: rr.at.file, Start: start, Next: next, Stmt: about,
-	})
+	return rr.out.addRows(r, &event.Event{Op: h.Op, Rows: uint32(n), Start: start, Next: next, Stmt: about})
 }

@@ -123,7 +123,9 @@ func (c *Client) newStep(scan Scan) *Step {
 
 // next reads and processes one event.
 func (s *Step) next(stream *binlog.Stream) error {
-	s.advance(&s.Before)
+	if !s.Machine.Open() {
+		s.advance(&s.Before)
+	}
 	s.Emitted = s.Emitted[:0]
 	_, s.Start = s.Machine.Position()
 	if err := s.Machine.Next(stream, &s.Raw); err != nil {
@@ -131,6 +133,9 @@ func (s *Step) next(stream *binlog.Stream) error {
 	}
 	if err := s.Machine.Feed(&s.Raw); err != nil {
 		return err
+	}
+	if s.Machine.Open() {
+		return nil
 	}
 	s.advance(&s.After)
 	if !s.IsGTIDHeader() || s.After.ByFile {
@@ -141,13 +146,12 @@ func (s *Step) next(stream *binlog.Stream) error {
 	return err
 }
 
+// advance moves a boundary to the current position, which is between transactions.
 func (s *Step) advance(boundary *event.Position) {
 	if end := s.End(); end != nil {
 		boundary.GTIDs.Add(end.Txn.GTID)
 	}
-	if !s.Machine.Open() {
-		boundary.File, boundary.Offset = s.Machine.Position()
-	}
+	boundary.File, boundary.Offset = s.Machine.Position()
 }
 
 // SkipTo discards the events from the start of a file up to a transaction end.
