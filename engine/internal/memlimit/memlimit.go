@@ -39,6 +39,7 @@ const (
 
 // Start sets the initial limit. It returns nil if GOMEMLIMIT is set.
 func Start(cfg *config.Config) *Limiter {
+	releaseExecutable()
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return nil
 	}

@@ -6,9 +6,8 @@ import (
 	"runtime/debug"
 )
 
-// heapTarget lets one busy pipeline with default settings collect rarely. A 40 MiB
-// heap suffices, but costs 5 to 8% more CPU.
-const heapTarget = 64 << 20
+// heapTarget is about twice the live heap of one busy pipeline with default settings.
+const heapTarget = 44 << 20
 
 // gcPercent returns how much the heap may grow before the next collection. Most
 // of a pipeline's live heap is reused buffers, so Go's default of doubling it

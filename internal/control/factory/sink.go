@@ -93,6 +93,7 @@ func newKafka(s *config.Sink, env SinkEnv, log *slog.Logger) (Sink, error) {
 			Create: *k.Topics.Create, Partitions: k.Topics.Partitions, ReplicationFactor: k.Topics.ReplicationFactor, Configs: k.Topics.Configs,
 			Recreate: k.Topics.Recreate, Mirror: s.Mirror, OnRecreated: env.topicRecreated,
 		},
+		RequestBytes:     kafkaRequestBytes(s),
 		MaxInFlightBytes: int64(s.Window), BatchBytes: int(k.BatchBytes), RequestsInFlight: k.RequestsInFlight, RequestTimeout: k.RequestTimeout.Value(), Logger: log,
 		CommitInterval: k.CommitInterval.Value(), MaxTransactionBytes: int64(k.MaxTransactionBytes), TransactionTimeout: k.TransactionTimeout.Value(),
 	}
@@ -218,4 +219,11 @@ func PreviousSink(s *config.Sink, r *bridge.Recipe) (*config.Sink, error) {
 		return nil, fmt.Errorf("%w: the sink is no longer of the kind %q", bridge.ErrRecipe, r.Delivery)
 	}
 	return &c, nil
+}
+
+// kafkaRequestBytes divides the window among the requests in flight. Larger requests
+// would only need larger buffers, and overlap less.
+func kafkaRequestBytes(s *config.Sink) int {
+	batch := int(s.Kafka.BatchBytes)
+	return min(max(int(s.Window)/max(s.Kafka.RequestsInFlight, 1), batch), 4*batch)
 }

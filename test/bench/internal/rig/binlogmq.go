@@ -53,7 +53,11 @@ func (b Binlogmq) Command(t *testing.T, j *Job) []string {
 	if b.Binary == "" {
 		b.Binary = process.Binary(t)
 	}
-	return []string{b.Binary, "run", "-c", path}
+	// Run a copy, like an installed program. Linux may cache the linker's own output in
+	// 2 MiB pieces, and then counts nearly the whole file as resident.
+	installed := filepath.Join(t.TempDir(), "binlogmq")
+	Output(t, "cp", b.Binary, installed)
+	return []string{installed, "run", "-c", path}
 }
 
 // Get fetches a path from binlogmq's admin server.
