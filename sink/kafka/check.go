@@ -120,7 +120,7 @@ func (c *checker) brokers() (any bool) {
 			if err == nil && c.s.ready != nil {
 				_, err = conn.Version(wire.FetchKey, wire.FetchVersion, wire.FetchVersion)
 			}
-			if err == nil && c.s.commits != nil {
+			if err == nil {
 				ctx, cancel := context.WithTimeout(c.ctx, c.s.o.RequestTimeout)
 				if level, e := conn.MetadataLevel(ctx); e == nil {
 					c.level = max(c.level, level)
@@ -212,10 +212,13 @@ func (c *checker) topic(res *metadata.Response, t *metadata.ResponseTopic) {
 	var more string // replicas that are to be had
 	if replicas == 1 {
 		more = c.replicate(res, t) + "\n"
-		c.add(sink.SeverityWarning, where, "the replication factor is 1: one disk failure loses confirmed messages", more+c.s.commands.alter(t.Name, configMinISR+"=2"))
 	}
 	c.settings(t.Name, replicas, more)
 }
+
+// levelCapsMinISR is the metadata.version of Kafka 3.7. Since then, brokers lower
+// min.insync.replicas to the number of replicas (KAFKA-15583).
+const levelCapsMinISR = 19
 
 // safeReplicas is the replication factor with which one broker may end without loss or a stop.
 const safeReplicas = 3
@@ -336,9 +339,16 @@ func (c *checker) plannedTopic(res *metadata.Response, where string, r *createto
 func (c *checker) settings(name string, replicas int, more string) {
 	where := "topic " + name
 	conf, err := c.s.topicAdmin.describe(c.ctx, name)
+	minISR, _ := strconv.ParseInt(conf[configMinISR], 10, 64) // 0: not known
+	remedy := strings.TrimSpace(more)
+	if minISR < 2 || more == "" {
+		remedy = more + c.s.commands.alter(name, configMinISR+"=2")
+	}
+	if replicas == 1 {
+		c.add(sink.SeverityWarning, where, "the replication factor is 1: one disk failure loses confirmed messages", remedy)
+	}
 	if c.s.commits != nil {
-		n, _ := strconv.ParseInt(conf[configMinISR], 10, 64) // 0: not known
-		c.underReplicated(where, replicas, n, more+c.s.commands.alter(name, configMinISR+"=2"))
+		c.underReplicated(where, replicas, minISR, remedy)
 		c.cursorPolicy(name, conf)
 	}
 	if err != nil {
@@ -353,11 +363,11 @@ func (c *checker) settings(name string, replicas int, more string) {
 	alter := func(setting string) string { return c.s.commands.alter(name, setting) }
 	switch n, ok := number(configMinISR); {
 	case !ok:
-	case int(n) > max(replicas, 1):
-		c.fail(errcode.KafkaReplicasUnavailable, where, fmt.Sprintf("min.insync.replicas is %d, but there are %d replicas: nothing can be written", n, replicas), alter(fmt.Sprintf("%s=%d", configMinISR, max(replicas-1, 1))))
+	case int(n) > max(replicas, 1) && c.level < levelCapsMinISR:
+		c.fail(errcode.KafkaReplicasUnavailable, where, fmt.Sprintf("min.insync.replicas is %d, but there are %d replicas: Kafka before 3.7 rejects every write", n, replicas), alter(fmt.Sprintf("%s=%d", configMinISR, max(replicas-1, 1))))
 	case replicas > 1 && n == 1:
 		c.add(sink.SeverityWarning, where, "min.insync.replicas is 1: a leader failure can lose confirmed messages", alter(configMinISR+"=2"))
-	case replicas > 1 && int(n) == replicas:
+	case replicas > 1 && int(n) >= replicas:
 		c.add(sink.SeverityWarning, where, fmt.Sprintf("min.insync.replicas is %d of %d replicas: one broker down stops the sink", n, replicas), alter(fmt.Sprintf("%s=%d", configMinISR, replicas-1)))
 	}
 	if conf[configUnclean] == "true" {

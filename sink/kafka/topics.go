@@ -136,7 +136,11 @@ func (tc *topicCache) get(ctx context.Context, name string) (*topic, error) {
 		if !errors.As(err, &again) || errors.Is(err, wire.ErrClosed) {
 			return nil, err
 		}
-		if time.Since(start) >= tc.o.slowAfter { // a short wait for a new topic is normal
+		normal := tc.o.slowAfter
+		if errors.Is(err, errTopicPending) {
+			normal = tc.o.RequestTimeout // a busy cluster takes seconds to create a topic
+		}
+		if time.Since(start) >= normal {
 			tc.retrier.reportWait(&tries, err)
 			tc.retrier.warn("open topic "+name, tries.n, err)
 		}
@@ -145,6 +149,8 @@ func (tc *topicCache) get(ctx context.Context, name string) (*topic, error) {
 		}
 	}
 }
+
+var errTopicPending = errors.New("created, but not yet known to all brokers")
 
 func (tc *topicCache) learn(ctx context.Context, name string, created *bool) (*topic, error) {
 	res, err := wire.Ask[*metadata.Response](ctx, tc.admin, &metadata.Request{TopicNames: []string{name}})
@@ -157,7 +163,7 @@ func (tc *topicCache) learn(ctx context.Context, name string, created *bool) (*t
 	}
 	switch m := &res.Topics[i]; {
 	case m.ErrorCode == wire.CodeUnknownTopic && *created:
-		return nil, temporary(topicError(name, errors.New("created, but not yet known to all brokers")))
+		return nil, temporary(topicError(name, errTopicPending))
 	case m.ErrorCode == wire.CodeUnknownTopic:
 		if !tc.o.Topics.Create {
 			return nil, errcode.KafkaTopicMissing.Errorf("kafka: %w: %s; fix: set kafka.topics.create: true, or run %s",
@@ -167,7 +173,7 @@ func (tc *topicCache) learn(ctx context.Context, name string, created *bool) (*t
 			return nil, err
 		}
 		*created = true
-		return nil, temporary(topicError(name, errors.New("was just created")))
+		return tc.learn(ctx, name, created)
 	case m.ErrorCode != wire.CodeNoError && m.ErrorCode != wire.CodeLeaderNotAvailable:
 		err := tc.topicAdmin.codeError(name, m.ErrorCode)
 		if wire.Retriable(m.ErrorCode) {
@@ -175,7 +181,7 @@ func (tc *topicCache) learn(ctx context.Context, name string, created *bool) (*t
 		}
 		return nil, err
 	case len(m.Partitions) == 0:
-		return nil, temporary(topicError(name, errors.New("no partitions yet")))
+		return nil, temporary(topicError(name, errTopicPending))
 	default:
 		t := &topic{name: name, partitions: int32(len(m.Partitions)), batchBytes: tc.o.BatchBytes}
 		if tc.o.Delivery == AtLeastOnce {

@@ -4,13 +4,17 @@ package kafka
 
 import (
 	"cmp"
+	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/lockedbuf"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -116,5 +120,28 @@ func TestCrashAfterWritingToARecreatedTopic(t *testing.T) {
 		d.start(false)
 		d.publish(20)
 		d.expect(k.Bootstrap, 10, 30)
+	}
+}
+
+func TestCheckAcceptsACappedMinISR(t *testing.T) {
+	t.Parallel()
+	k, topic := testenv.Kafka(t), testenv.Name(t)
+	s := newSink(t, Options{Brokers: k.Bootstrap, Topics: Topics{Create: true, ReplicationFactor: 1, Configs: map[string]string{configMinISR: "2"}}})
+	publishAll(t, s, numbered(nil, topic, 1, 0, 1))
+	found := s.CheckTopics(ctxFor(t, patience), topic)
+	if text := fmt.Sprint(found); hasError(found) || strings.Contains(text, configMinISR+"=") {
+		t.Error(text)
+	}
+}
+
+func TestSlowTopicCreationIsNoFailure(t *testing.T) {
+	t.Parallel()
+	var log lockedbuf.Buffer
+	s := newSink(t, Options{
+		Brokers: testenv.Kafka(t).Bootstrap, Topics: Topics{Create: true}, RequestTimeout: patience,
+		Logger: slog.New(slog.NewTextHandler(&log, nil)), slowAfter: time.Millisecond,
+	})
+	if _, err := s.Partitions(ctxFor(t, patience), testenv.Name(t)); err != nil || strings.Contains(log.String(), "open topic") {
+		t.Errorf("%v\n%s", err, log.String())
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"path"
 	"strings"
 	"time"
 
@@ -220,6 +221,29 @@ func (a *admin) compacts(ctx context.Context, n topicName) (bool, error) {
 func (a *admin) subscriptions(ctx context.Context, n topicName) (names []string, err error) {
 	err = a.do(ctx, http.MethodGet, n.path()+"/subscriptions", nil, &names)
 	return names, err
+}
+
+// consumerIsSlowest reports whether a durable subscription keeps at least the messages
+// of a partition that the sink holds. It is false if that is unknown.
+func (a *admin) consumerIsSlowest(ctx context.Context, partition string) bool {
+	var stats struct {
+		Subscriptions map[string]struct {
+			MsgBacklog int64
+			IsDurable  bool
+		}
+	}
+	n := topicOf(partition)
+	n.local = path.Base(partition)
+	if a.do(ctx, http.MethodGet, n.path()+"/stats", nil, &stats) != nil {
+		return false
+	}
+	held := stats.Subscriptions[wire.HoldSubscription].MsgBacklog
+	for name, s := range stats.Subscriptions {
+		if name != wire.HoldSubscription && s.IsDurable && s.MsgBacklog >= held {
+			return true
+		}
+	}
+	return false
 }
 
 func (a *admin) namespace(ctx context.Context, namespace string) error {

@@ -215,7 +215,7 @@ func (c *checker) checkCompaction(ctx context.Context, name topicName) {
 func (c *checker) checkNamespace(ctx context.Context, ns string) bool {
 	switch err := c.admin.namespace(ctx, ns); {
 	case isStatus(err, http.StatusNotFound):
-		c.add(sink.SeverityError, ns, errcode.PulsarTopicMissing.Prefix("the namespace does not exist"), "pulsar-admin namespaces create "+ns)
+		c.add(sink.SeverityError, ns, errcode.PulsarTopicMissing.Prefix("the namespace does not exist"), namespaceFix(ns))
 		return false
 	case isDenied(err):
 		if c.notAdmin[ns] = true; !c.holds[ns] {

@@ -36,6 +36,8 @@ type heldPartition struct {
 	limit    Hold
 	released int64      // the part of published that is no longer held
 	marks    []holdMark // of held messages, oldest first
+
+	consumerSlowAt time.Time // when a consumer last filled the quota
 }
 
 // holdMark says that the first bytes of a partition were published before a time.
@@ -185,7 +187,7 @@ func (h *holder) release(ctx context.Context, name string, p *heldPartition, now
 	if h.opt.Hold == nil {
 		return nil
 	}
-	if p.blocked.Swap(false) {
+	if p.blocked.Swap(false) && h.fillsQuota(ctx, name, p, now) {
 		return h.releaseAll(ctx, name, p, now)
 	}
 	m, due := p.due(now)
@@ -200,6 +202,16 @@ func (h *holder) release(ctx context.Context, name string, p *heldPartition, now
 	return nil
 }
 
+// fillsQuota reports whether releasing messages may free a full quota, which counts
+// only the slowest subscription. The broker's refusal outlasts a consumer's backlog,
+// so that consumer remains the cause for a while.
+func (h *holder) fillsQuota(ctx context.Context, name string, p *heldPartition, now time.Time) bool {
+	if h.admin != nil && h.admin.consumerIsSlowest(ctx, name) {
+		p.consumerSlowAt = now
+	}
+	return now.Sub(p.consumerSlowAt) > holdRetry
+}
+
 // releaseAll frees a full backlog quota. It lowers the limits to half of what was
 // held, so that the quota is not reached again.
 func (h *holder) releaseAll(ctx context.Context, name string, p *heldPartition, now time.Time) error {
@@ -212,7 +224,7 @@ func (h *holder) releaseAll(ctx context.Context, name string, p *heldPartition, 
 	}
 	p.released, p.marks = published, nil
 	h.opt.Logger.Warn("pulsar: released held messages because the backlog quota is full", "topic", name,
-		"hint", "later subscribers miss them; lower pulsar.hold, or set admin_url so that the sink can read the quota")
+		"hint", "later subscribers miss them; if the quota stays full, a consumer must catch up; with admin_url, the sink can read the quota and the backlogs")
 	return nil
 }
 

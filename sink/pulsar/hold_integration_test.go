@@ -119,3 +119,27 @@ func TestCheckFindsCompactionConflicts(t *testing.T) {
 		t.Errorf("with compaction: %s", text)
 	}
 }
+
+func TestHoldOutlastsAConsumersBacklog(t *testing.T) {
+	t.Parallel()
+	b, ns := retained(t)
+	o, topic := options(b, kinds[0], "slow-consumer"), newTopicName(ns, "t")
+	o.Hold = &Hold{Time: time.Hour, Bytes: 1 << 30}
+	rest(t, b, http.MethodPut, topic.path(), "{}")
+	rest(t, b, http.MethodPut, topic.path()+"/subscription/consumer", "")
+	s := open(t, o)
+	send(t, s, topic.full, 1, 10)
+	quotaFull := func(at time.Time) {
+		p := s.holder.partition(topic.full)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.blocked.Store(true)
+		must(t, s.holder.release(within(t), topic.full, p, at))
+	}
+	if quotaFull(time.Now()); heldEntries(t, b, topic) == 0 {
+		t.Fatal("the messages were released, although the consumer keeps them in the backlog")
+	}
+	rest(t, b, http.MethodPost, topic.path()+"/subscription/consumer/skip_all", "")
+	quotaFull(time.Now().Add(2 * holdRetry))
+	eventually(t, "the release", func() bool { return heldEntries(t, b, topic) == 0 })
+}

@@ -250,3 +250,21 @@ func backlogQuota(t *testing.T, b *testenv.PulsarBroker, k kind) {
 	must(t, s.Flush(within(t)))
 	sinktest.CheckExact(t, k.name, read(t, testClient(t, b), topic.full), sequences(1, sent))
 }
+
+func TestMissingNamespaceIsNamed(t *testing.T) {
+	each(t, func(t *testing.T, k kind) {
+		o := options(testenv.Pulsar(t), k, "no-namespace")
+		for _, o.AdminURL = range []string{o.AdminURL, ""} {
+			for _, ns := range []string{"pubilc/default", "public/absent"} {
+				o.CheckTopics = []string{newTopicName(ns, "t").full}
+				s := open(t, o)
+				_, err := s.Partitions(within(t), o.CheckTopics[0])
+				for _, text := range []string{fmt.Sprint(err), fmt.Sprint(s.Check(within(t)))} {
+					if !strings.Contains(text, namespaceFix(ns)) || strings.Contains(text, "allowAutoTopicCreation") {
+						t.Errorf("admin_url %q: %s", o.AdminURL, text)
+					}
+				}
+			}
+		}
+	})
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -96,7 +97,7 @@ func (s *Sink) ensureTopic(ctx context.Context, back backend, name topicName) (i
 	case isDenied(err):
 		return 0, missingTopic(name, "the role is not allowed to create it", createCommand(name, want)+", or use a tenant admin role")
 	case isStatus(err, http.StatusNotFound):
-		return 0, missingTopic(name, "neither does its namespace", "pulsar-admin namespaces create "+name.namespace)
+		return 0, missingNamespace(name.namespace, err)
 	case err != nil:
 		return 0, err
 	}
@@ -113,6 +114,9 @@ type partitionsFunc func(ctx context.Context, topic string) (int, error)
 // autoCreate leaves the creation of a topic to the broker.
 func autoCreate(ctx context.Context, partitions partitionsFunc, name topicName, want int32) (int, error) {
 	count, err := partitions(ctx, name.full)
+	if err != nil && lacksNamespace(err.Error()) {
+		return 0, missingNamespace(name.namespace, err)
+	}
 	if isMissing(err) {
 		return 0, missingTopic(name, fmt.Sprintf("the broker does not auto-create it (%v)", err), createCommand(name, want)+", or set allowAutoTopicCreation=true on the broker")
 	}
@@ -152,6 +156,19 @@ func (s *Sink) internalTopic(ctx context.Context, partitions partitionsFunc, nam
 
 func missingTopic(name topicName, reason, command string) error {
 	return &setupError{errcode.PulsarTopicMissing.Errorf("topic %s does not exist and %s; fix: run %s", name.full, reason, command)}
+}
+
+// lacksNamespace recognizes the broker's reason, because its code is that of a missing topic.
+func lacksNamespace(text string) bool {
+	return strings.Contains(text, "Namespace not found") || strings.Contains(text, "Namespace does not exist")
+}
+
+func missingNamespace(namespace string, cause error) error {
+	return &setupError{errcode.PulsarTopicMissing.Errorf("namespace %s or its tenant does not exist (%w); fix: %s", namespace, cause, namespaceFix(namespace))}
+}
+
+func namespaceFix(namespace string) string {
+	return "correct the sink's topic, or run pulsar-admin namespaces create " + namespace
 }
 
 func createCommand(name topicName, partitions int32) string {

@@ -70,7 +70,8 @@ func TestRequestSizeLimits(t *testing.T) {
 		{"transactional", "delivery: transactional", 300_000, 3, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			b := backlog{gateway.Rules{MaxRequestBytes: c.limit}, c.settings, c.partitions, 3000, "2000 + id * 7919 % 10000"}
+			rules := gateway.Rules{MaxRequestBytes: c.limit, BytesPerSecond: 5_000_000} // a queue fills the batches
+			b := backlog{rules, c.settings, c.partitions, 3000, "2000 + id * 7919 % 10000"}
 			log := b.publish(t, func(admin.Sink) {})
 			if strings.Contains(log, "large requests end the connection") != c.shrinks {
 				t.Errorf("want smaller requests: %t; log:\n%s", c.shrinks, log)
