@@ -43,6 +43,8 @@
 //	any other    yes    start a new epoch
 //	any other    no     start a new epoch, unless an exactly-once sink would duplicate
 //
+// Unedited rules with older semantics count as the same if [State.upgradesTo] allows it.
+//
 // In the last case, the bridge or the sink refuses with an error. The engine avoids
 // that by first replaying with the saved settings until the state is clean.
 //

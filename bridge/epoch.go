@@ -39,7 +39,7 @@ func PlanEpoch(st *State, at event.Position, now EpochFacts) (EpochPlan, error) 
 	switch {
 	case st.Fingerprint == MovedFingerprint:
 		plan.Reason, plan.Continuation = "the sink was reset or its cursor was moved", sink.Moved
-	case st.Fingerprint == elsewhereFingerprint, now.Fingerprint != "" && st.Fingerprint != now.Fingerprint:
+	case st.Fingerprint == elsewhereFingerprint, now.Fingerprint != "" && st.Fingerprint != now.Fingerprint && !st.upgradesTo(now.Fingerprint):
 		if !st.Clean && !now.Drains && now.Exact {
 			// The broker would not recognize stored messages under new sequences.
 			return plan, stop(errcode.SinkReplayRequired, otherVersion(ErrUnfinished, st), unfinishedRemedy)

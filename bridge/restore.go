@@ -112,7 +112,7 @@ func (b *Bridge) planEpoch(ctx context.Context, st *State, at event.Position) (E
 		Fingerprint: b.fingerprint, Exact: b.o.Exact, Drains: b.drains, Transactional: b.transactional != nil,
 		Readable: reads && reader.KeepsReadable() && b.o.SourceEnd != nil,
 	}
-	if st != nil && st.Clean && st.Fingerprint == b.fingerprint {
+	if st != nil && st.Clean && (st.Fingerprint == b.fingerprint || st.upgradesTo(b.fingerprint)) {
 		grown, err := b.grown(ctx, st)
 		if grown != nil {
 			facts.Grown = grown.Error()

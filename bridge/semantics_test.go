@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/sink"
@@ -85,5 +86,60 @@ func TestWithheldRowsKeepTheirSemantics(t *testing.T) {
 	now := savedSelection(encode.Selection{Tables: old.Tables})
 	if now.Semantics != transform.Semantics || now.restore().Tables[0] != "!shop.t" {
 		t.Errorf("saved as %+v", now)
+	}
+}
+
+// stateOfVersion1 returns a state as 0.2 saved it at a graceful shutdown.
+func stateOfVersion1(t *testing.T, change func(*Options)) *State {
+	saved := savedByVersion1(t, change)
+	return built(ParseState(fmt.Appendf(nil, `{"v":3,"epoch":1,"clean":true,"fingerprint":%q,"recipe":%s}`, encode.Fingerprint(saved), saved)))
+}
+
+func withConditions(conditions ...string) func(*Options) {
+	return func(o *Options) {
+		for _, where := range conditions {
+			o.Rules.Filters = append(o.Rules.Filters, FilterRule{Table: "shop.t", Where: where})
+		}
+	}
+}
+
+func TestNewSemanticsKeepTheEpoch(t *testing.T) {
+	filter, exclusion := withConditions("n > 0"), func(o *Options) { o.Tables = []string{"!shop.t"} }
+	columns := func(o *Options) { o.Rules = userRules("") }
+	for name, c := range map[string]struct {
+		before, after func(*Options)
+		clean, keeps  bool
+	}{
+		"filter":                {filter, filter, true, true},
+		"column rule":           {columns, columns, true, true},
+		"after a crash":         {filter, filter, false, false},
+		"edited":                {filter, withConditions("n > 1"), true, false},
+		"destination exclusion": {exclusion, exclusion, true, false},
+	} {
+		st := stateOfVersion1(t, c.before)
+		st.Clean = c.clean
+		plan := built(PlanEpoch(st, event.Position{}, EpochFacts{Fingerprint: testBridge(t, c.after).Fingerprint()}))
+		if (plan.Reason == "") != c.keeps {
+			t.Errorf("%s: %+v", name, plan)
+		}
+	}
+}
+
+func TestEarlierFiltersLastUntilEdited(t *testing.T) {
+	st := stateOfVersion1(t, withConditions("a == 1.1", "b == 1.1"))
+	for i, step := range []struct {
+		settings *Recipe
+		want     int
+	}{
+		{built(ParseRecipe(st.Recipe)), 2}, // a replay
+		{testBridge(t, withConditions("c == 1.1", "b == 1.1", "a == 1.1")).Recipe(), 2},
+		{testBridge(t, withConditions("a == 1.1", "b == 1.2")).Recipe(), 1},
+		{testBridge(t, withConditions("a == 1.1", "b == 1.1")).Recipe(), 1},
+	} {
+		st.Moved()
+		st.next(step.settings)
+		if st = built(ParseState(built(st.Encode()))); len(st.EarlierFilters) != step.want {
+			t.Errorf("step %d: %v", i, st.EarlierFilters)
+		}
 	}
 }

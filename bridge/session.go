@@ -77,6 +77,7 @@ func (s *session) startEncoding(ctx context.Context) (err error) {
 		start.Epoch, start.Offset, start.Transaction = st.Epoch, st.Offset, st.Transaction
 		start.UniqueKeys, start.Origins = b.o.KeyRule.For(st) == UniqueKeys, st.Origins
 		start.EarlierBefore, start.OmitAbove = st.EarlierBefore, st.SizeRule.Limit
+		start.EarlierFilters = st.EarlierFilters
 		b.omissions.any.Store(len(st.Omitted) > 0)
 		for _, w := range st.withheldAfter(b.stats.acked.Load()) {
 			start.Withheld = append(start.Withheld, w.restore())

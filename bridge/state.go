@@ -18,7 +18,7 @@ const (
 	// stateVersion is the format version of State. Version 2 added the output
 	// settings and the clean shutdown flag. Version 3 added the ID, key rule and
 	// gaps. Version 4 added Origins, and version 5 KeyForms, EarlierBefore and Settings.
-	// Version 6 added Omitted, SizeRule, LastRecipe, Claim, EarlierPartitions, EmptyTopics and the current key forms.
+	// Version 6 added Omitted, SizeRule, LastRecipe, Claim, EarlierFilters, EarlierPartitions, EmptyTopics and the current key forms.
 	// Version 7 keeps a large sink state after the JSON; see maxInlineSink.
 	stateVersion = 7
 
@@ -89,6 +89,9 @@ type State struct {
 
 	EarlierPartitions map[string]int32 `json:"earlier_partitions,omitempty"` // of the topics that only earlier epochs used
 	EmptyTopics       map[string]bool  `json:"empty_topics,omitempty"`       // were last found empty, so they have nothing to lose
+
+	// EarlierFilters are the conditions that keep their meaning from 0.2. A new epoch keeps them.
+	EarlierFilters transform.EarlierFilters `json:"earlier_filters,omitempty"`
 
 	// LastRecipe is the Recipe from before a reset, until the sink runs again.
 	LastRecipe json.RawMessage `json:"last_recipe,omitempty"`
@@ -190,6 +193,9 @@ func ParseState(b []byte) (*State, error) {
 		// older state gets the same ID.
 		s.ID = fmt.Sprintf("%x", s.Offset%epochStride)
 	}
+	if s.Version < 6 {
+		s.EarlierFilters = s.earlierFilters()
+	}
 	if s.Version < 5 {
 		s.EarlierBefore, s.KeyForms = unbounded, keyform.Upgraded(slices.Collect(maps.Keys(s.Partitions)))
 	}
@@ -258,6 +264,7 @@ func (s *State) overtake(lostOffset int64) {
 func (s *State) follow(r *Recipe) {
 	s.Fingerprint, s.Recipe, s.Clean = r.fingerprint(), r.encode(), false
 	s.LastRecipe = nil
+	s.EarlierFilters = s.EarlierFilters.Within(r.Rules.Filters)
 	if r.Transactions == nil {
 		s.Transaction = nil
 	}

@@ -3,6 +3,7 @@
 package release
 
 import (
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -52,6 +53,23 @@ func observeFiles(tr *trial) {
 	tr.write("local.properties", strings.Join(properties, "\n"))
 	tr.write("config.yaml", listener.ReplaceAllLiteralString(tr.mustRun(tr.binary, "migrate local.properties"), "listen: $ADMIN"))
 	tr.observeCommand("after migrate", "check")
+	if tr.commit == "" {
+		tr.requireNoControl(tr.binary)
+	}
+}
+
+// requireNoControl runs config.yaml without an admin token.
+func (w *workspace) requireNoControl(binary string) {
+	p := w.start(binary)
+	defer p.Stop()
+	response, err := http.Post("http://"+w.admin+"/api/reload", "application/json", strings.NewReader("{}"))
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusForbidden {
+		w.t.Errorf("a reload without a token: %s", response.Status)
+	}
 }
 
 // observeYAML records the settings of a file, without its comments and layout.

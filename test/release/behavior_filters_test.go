@@ -38,6 +38,7 @@ var filterConditions = []string{
 	"size > 'm' || size == null",
 	"day >= '2026-01-01'",
 	"day >= '2026-01'",
+	"moment <= '2026'",
 	"day.startsWith('2026-01')",
 	"moment == '2026-01-01 00:00:00'",
 	"span > '20:00:00'",
@@ -80,7 +81,7 @@ func observeResumedFilters(tr *trial) {
 	before := tr.runFilters(tr.earlier, len(names))
 	for i, result := range tr.runFilters(tr.binary, len(names)) {
 		tr.observe(names[i], result.String())
-		tr.observe("new epoch with "+names[i], result.stop == "" && result.epoch != before[i].epoch)
+		tr.observe("new epoch with "+names[i], result.stop == "" && before[i].stop == "" && result.epoch != before[i].epoch)
 	}
 }
 

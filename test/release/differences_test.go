@@ -17,9 +17,9 @@ const differencesFile = "testdata/differences.yaml"
 
 // listedDifference is an entry of differencesFile, which describes the fields.
 type listedDifference struct {
-	From, At         []string
-	Was, Now         string
-	Accepted, Broken string
+	From, At []string
+	Was, Now string
+	Accepted string
 }
 
 // loadDifferences returns the entries by part.
@@ -40,8 +40,8 @@ func loadDifferences(t *testing.T, parts []part) (listed map[string][]listedDiff
 			t.Fatalf("%s: the scenario has no part %q", differencesFile, name)
 		}
 		for n, entry := range entries {
-			if len(entry.From) == 0 || len(entry.At) == 0 || (entry.Accepted == "") == (entry.Broken == "") {
-				t.Fatalf("%s: entry %d of %s needs from, at, and either accepted or broken", differencesFile, n+1, name)
+			if len(entry.From) == 0 || len(entry.At) == 0 || entry.Accepted == "" {
+				t.Fatalf("%s: entry %d of %s needs from, at and accepted", differencesFile, n+1, name)
 			}
 			for _, commit := range entry.From {
 				if !slices.Contains(releasesSince(t, parts[i].since), commit) {

@@ -63,6 +63,8 @@ var mutants = []mutant{
 		"	if failed {\n		l.draining = true\n", "	if failed {\n", "./sink/kafka"},
 	{"I4", "Kafka: one batch alone until the broker has acknowledged one", "sink/kafka/lane.go",
 		"l.inflight == 0 || l.proven && !l.oversized", "l.inflight == 0 || !l.oversized", "./sink/kafka"},
+	{"I5", "new rule semantics keep the epoch only after a graceful shutdown", "bridge/semantics.go",
+		"return s.Clean && ", "return ", "-run TestNewSemanticsKeepTheEpoch ./bridge"},
 	{"I10", "a halved batch that the broker has stored whole is rejoined", "sink/kafka/request_limit.go",
 		"l.seq == nil && b.rejoins < maxRejoins", "false", "-run TestHalvedBatchesArriveOnce ./sink/kafka"},
 	{"I4", "Kafka sequenced: one batch alone after a lane is synchronised", "sink/kafka/lane_sync.go",

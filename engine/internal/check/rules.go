@@ -120,6 +120,9 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 			return // capturedColumns has reported it
 		}
 		c.inheritance(d, s, e.Table)
+		for _, w := range previewer.FilterWarnings(e.Table) {
+			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("table %s.%s: %s", t.Schema, t.Table, w.Problem), Fix: w.Fix})
+		}
 		if placement, err := previewer.Preview(ctx, e, nil); err != nil {
 			c.tableFailed(t, err)
 		} else if placement.Schemas.Value.Definition != "" {

@@ -41,6 +41,11 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	if c.failed(err) {
 		return nil
 	}
+	withTimeout(ctx, func(ctx context.Context) {
+		if saved, _ := d.SinkState(ctx, s); saved != nil { // the check of the saved state reports an error
+			previewer.EarlierFilters = saved.EarlierFilters
+		}
+	})
 	// The rules are checked last, with partition counts if the broker provides them.
 	defer func() {
 		var placed []placedTable

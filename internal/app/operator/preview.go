@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -58,6 +59,7 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 	if err != nil {
 		return err
 	}
+	previewer.EarlierFilters = o.earlierFilters(ctx, d, s)
 	history, cursor := o.savedLineage(ctx, d, s)
 	source, err := factory.NewSource(d, factory.SourceState{History: history, Line: factory.DestinationLines(o.Config, d)}, o.Log)
 	if err != nil {
@@ -125,6 +127,24 @@ func (o *Operator) savedLineage(ctx context.Context, d *config.Destination, s *c
 		return nil, event.Position{}
 	}
 	return history, cursor
+}
+
+// earlierFilters returns the conditions whose meaning depends on the sink's saved state.
+func (o *Operator) earlierFilters(ctx context.Context, d *config.Destination, s *config.Sink) (earlier transform.EarlierFilters) {
+	if len(s.Filters) == 0 {
+		return nil
+	}
+	_, err := o.inspect(ctx, func(ctx context.Context, store state.Store) error {
+		saved, err := state.LoadSinkState(ctx, store, state.SinkID(d.Name, s.Name))
+		if saved != nil {
+			earlier = saved.EarlierFilters
+		}
+		return err
+	})
+	if err != nil {
+		o.Log.Warn("cannot read the saved state", "error", err, "hint", "filters are applied as in a new sink")
+	}
+	return earlier
 }
 
 // warnAboutUnusedRules explains a column that a mistyped table pattern leaves exposed.

@@ -105,6 +105,7 @@ func ComparablePreviewers(cfg *config.Config, d *config.Destination, s *config.S
 		return nil, nil, err
 	}
 	before.KeyForms, after.KeyForms = saved.KeyForms, saved.KeyForms
+	before.EarlierFilters, after.EarlierFilters = saved.EarlierFilters, saved.EarlierFilters
 	return before, after, nil
 }
 

@@ -52,7 +52,12 @@ const AddedTablesWarning = "existing rows of added tables are not published"
 // SinkState returns the state of a sink's last run, or nil if it has none that can be
 // read. Recovery reports that.
 func (d *Destination) SinkState(ctx context.Context, s *config.Sink) (*bridge.State, error) {
-	record, err := d.Store.Load(ctx, SinkID(d.Config.Name, s.Name))
+	return LoadSinkState(ctx, d.Store, SinkID(d.Config.Name, s.Name))
+}
+
+// LoadSinkState is [Destination.SinkState] for a store that is only being inspected.
+func LoadSinkState(ctx context.Context, store Store, id meta.Identity) (*bridge.State, error) {
+	record, err := store.Load(ctx, id)
 	if errors.Is(err, meta.ErrNotFound) || errors.Is(err, meta.ErrDamaged) {
 		return nil, nil
 	}

@@ -52,7 +52,7 @@ func (v *Verifier) newFormat() (f *format, err error) {
 	previewer := func() (*encode.Previewer, error) {
 		p, err := factory.NewPreviewer(v.cfg, v.destination, &s, rule.For(v.saved), func(topic string) int32 { return f.partitions[topic] })
 		if err == nil {
-			p.KeyForms = v.saved.KeyForms
+			p.KeyForms, p.EarlierFilters = v.saved.KeyForms, v.saved.EarlierFilters
 		}
 		return p, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -72,6 +73,8 @@ type planner struct {
 
 	resolving *sync.Mutex       // guards pins
 	pins      map[string]target // topics resolved in this session, without home
+
+	earlierFilters transform.EarlierFilters
 }
 
 // of returns the plan of a table. It may wait for the broker, until ctx ends.
@@ -185,7 +188,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.logLineage(t)
+	p.logRules(t, pl.filter)
 	topic := pl.routing.Topic
 	p.declareKeys(pl)
 	if pl.to, err = p.resolve(ctx, topic, p.o.MaxMessageBytes); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
 	"github.com/binlogmq/binlogmq/sink"
@@ -18,7 +19,8 @@ import (
 type Previewer struct {
 	Digest string // hashes the output settings as written, for comparing nodes
 
-	KeyForms keyform.Set // those that the sink has saved; may be empty
+	KeyForms       keyform.Set              // those that the sink has saved; may be empty
+	EarlierFilters transform.EarlierFilters // likewise
 
 	encoder    *Encoder
 	uniqueKeys bool
@@ -81,6 +83,12 @@ func (v *Previewer) Preview(ctx context.Context, e *event.Event, visit func(*sin
 	return placement, err
 }
 
+// FilterWarnings returns the warnings about a table's conditions. Preview reports their errors.
+func (v *Previewer) FilterWarnings(t *event.Table) []transform.Warning {
+	f, _ := v.encoder.c.rules.Filter(t, v.EarlierFilters)
+	return f.Warnings()
+}
+
 // KeySample is where a sink publishes one row.
 type KeySample struct {
 	Topic     string
@@ -118,7 +126,7 @@ func (v *Previewer) SampleKeys(ctx context.Context, t *event.Table) (samples []K
 // session starts afresh, so that each call sees the current partition counts.
 func (v *Previewer) session() *Session {
 	topics := &previewTopics{sink: v.encoder.o.Sink, outbox: map[string][]string{}, forms: &v.KeyForms}
-	s := v.encoder.newSession(topics, Start{Epoch: 1, UniqueKeys: v.uniqueKeys})
+	s := v.encoder.newSession(topics, Start{Epoch: 1, UniqueKeys: v.uniqueKeys, EarlierFilters: v.EarlierFilters})
 	s.planner.previewing = true
 	return s
 }

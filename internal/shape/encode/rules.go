@@ -110,7 +110,7 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	if pl.identity = pl.key; pl.partitioner != nil && p.c.KeyChange == SplitKeyChange {
 		pl.identity = slices.Concat(pl.key, pl.partitioner.Columns())
 	}
-	if pl.filter, err = rules.Filter(t); err != nil {
+	if pl.filter, err = rules.Filter(t, p.earlierFilters); err != nil {
 		return ruleError(t, err)
 	}
 	if pl.columns, err = rules.Columns(t, pl.key, pl.routing); err != nil {
@@ -123,12 +123,12 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	return nil
 }
 
-// maxLineageNotes bounds the memory of logLineage (I9).
-const maxLineageNotes = 10_000
+// maxRuleNotes bounds the memory of logRules (I9).
+const maxRuleNotes = 10_000
 
-// logLineage logs, once each, the rules that a table inherits and the conditions
-// that it does not.
-func (p *planner) logLineage(t *event.Table) {
+// logRules logs, once each, the rules that a table inherits, the conditions
+// that it does not, and the warnings about its filter.
+func (p *planner) logRules(t *event.Table, filter *transform.Filter) {
 	if p.o.Logger == nil {
 		return
 	}
@@ -136,11 +136,16 @@ func (p *planner) logLineage(t *event.Table) {
 	first := func(note string) bool {
 		p.c.notesMu.Lock()
 		defer p.c.notesMu.Unlock()
-		if p.c.notes[table+note] || len(p.c.notes) >= maxLineageNotes {
+		if p.c.notes[table+note] || len(p.c.notes) >= maxRuleNotes {
 			return false
 		}
 		p.c.notes[table+note] = true
 		return true
+	}
+	for _, w := range filter.Warnings() {
+		if first(w.Problem) {
+			p.o.Logger.Warn("filter may select other rows than intended", "table", table, "rule", w.Problem, "hint", w.Fix)
+		}
 	}
 	for _, note := range p.c.rules.Inherited(t) {
 		if first(note) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -74,6 +75,8 @@ type Start struct {
 	// EarlierBefore is the ordinal below which an earlier release may have sent
 	// messages. Those are repeated in its format, and without saved key forms.
 	EarlierBefore int64
+
+	EarlierFilters transform.EarlierFilters
 }
 
 // Session encodes consecutive events, starting at a cursor. The properties of a
@@ -113,7 +116,7 @@ func (e *Encoder) newSession(topics Topics, start Start) *Session {
 	for _, r := range s.rejected {
 		s.lastRejected = max(s.lastRejected, r.Ordinal)
 	}
-	s.planner = &planner{o: &e.o, c: &e.c, topics: topics, uniqueKeys: start.UniqueKeys,
+	s.planner = &planner{o: &e.o, c: &e.c, topics: topics, uniqueKeys: start.UniqueKeys, earlierFilters: start.EarlierFilters,
 		pins: map[string]target{}, resolving: new(sync.Mutex)}
 	s.planner.useFormat(false)
 	if e.o.Transactions != nil {

@@ -59,7 +59,7 @@ func (p *planner) bindReplay(pl *plan) (err error) {
 		return nil
 	}
 	t, r := pl.keyed, replayPlan{previous: pl.columns}
-	if r.checks, err = p.withholding.bind(t); err != nil {
+	if r.checks, err = p.withholding.bind(t, p.earlierFilters); err != nil {
 		return err
 	}
 	switch {

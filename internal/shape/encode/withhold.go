@@ -113,14 +113,14 @@ type selectionCheck struct {
 //
 // Errors of saved selections are ignored, here and for rows: the run that saved
 // one stopped at the error, so it withheld nothing there.
-func (w *withholding) bind(t *event.Table) (checks []selectionCheck, err error) {
+func (w *withholding) bind(t *event.Table, earlier transform.EarlierFilters) (checks []selectionCheck, err error) {
 	if w == nil {
 		return nil, nil
 	}
 	for _, s := range w.selections {
 		check := selectionCheck{selection: s}
 		if takes(s.tables, t.Schema, t.Name, t.Caseless) {
-			if check.filter, err = s.filters.Filter(t); err != nil && s.current {
+			if check.filter, err = s.filters.Filter(t, earlier); err != nil && s.current {
 				return nil, err
 			}
 			if check.filter == nil {

@@ -46,6 +46,7 @@ type condition struct {
 	rule      *filterRule
 	program   cel.Program
 	variables []variable
+	warnings  []Warning
 }
 
 // variable is a column that the expression names, or a decimal constant.
@@ -107,7 +108,7 @@ func (r *filterRule) bind(t *event.Table) (*condition, error) {
 	if err != nil {
 		return nil, r.errorf("where", "%v; fix: correct the expression", err)
 	}
-	return &condition{r, program, b.variables}, nil
+	return &condition{r, program, b.variables, b.warnings}, nil
 }
 
 // safeErrors are the evaluation errors that never quote a value.

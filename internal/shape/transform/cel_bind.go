@@ -37,16 +37,18 @@ var (
 type binder struct {
 	table     *event.Table
 	legacy    bool // semantics 1
+	earlier   bool // see EarlierFilters
 	source    []rune
 	info      *ast.SourceInfo
 	factory   ast.ExprFactory
 	lastID    int64
 	variables []variable
+	warnings  []Warning
 	err       error
 }
 
 func newBinder(t *event.Table, r *filterRule, tree *ast.AST) *binder {
-	return &binder{table: t, legacy: r.legacy, source: []rune(r.Where), info: tree.SourceInfo(), factory: ast.NewExprFactory(), lastID: ast.MaxID(tree)}
+	return &binder{table: t, legacy: r.legacy, earlier: r.earlier, source: []rune(r.Where), info: tree.SourceInfo(), factory: ast.NewExprFactory(), lastID: ast.MaxID(tree)}
 }
 
 func (b *binder) failf(format string, args ...any) {
@@ -103,7 +105,7 @@ func (b *binder) declare(e ast.Expr, v variable) {
 func (b *binder) declareColumn(e ast.Expr, i int) *cel.Type {
 	c := &b.table.Columns[i]
 	v := variable{typ: typeOf(c), column: i}
-	if c.Class == event.ClassFloat && !b.legacy {
+	if c.Class == event.ClassFloat && !b.legacy && !b.earlier {
 		v.float32, v.decimals = true, declaredDecimals(c)
 	}
 	b.declare(e, v)
@@ -138,9 +140,9 @@ func (b *binder) bindCall(call ast.CallExpr) *cel.Type {
 	name, args := call.FunctionName(), call.Args()
 	switch {
 	case name == operators.In && args[1].Kind() == ast.ListKind:
-		b.compare(slices.Concat(args[:1], args[1].AsList().Elements()))
+		b.compare(name, slices.Concat(args[:1], args[1].AsList().Elements()))
 	case slices.Contains(comparisons, name):
-		b.compare(args)
+		b.compare(name, args)
 	case slices.Contains(arithmetic, name):
 		return b.widen(args, b.bindAll(args))
 	case name == operators.Conditional:

@@ -54,12 +54,15 @@ func (d *domain) convert(v ref.Val) ref.Val {
 }
 
 // compare binds the operands of a comparison, and converts them as SQL would.
-func (b *binder) compare(operands []ast.Expr) {
+func (b *binder) compare(operator string, operands []ast.Expr) {
 	found := b.bindAll(operands)
 	if d := b.domainOf(found); d != nil {
 		for i, e := range operands {
 			if slices.Contains(widestFirst, found[i]) && e.Kind() != ast.LiteralKind {
 				b.failf("type mismatch: a %s is compared with a number; fix: compare it with a value such as %s", d.typ.TypeName(), d.example)
+			}
+			if d == datetimeDomain {
+				b.warnAboutPartialDate(operator, e, i == 0)
 			}
 			b.replaceWithKey(e, d)
 		}
@@ -71,6 +74,7 @@ func (b *binder) compare(operands []ast.Expr) {
 		}
 	}
 	b.widen(operands, found)
+	b.warnAboutFloats(operator, operands)
 }
 
 // readYear gives a literal that is compared with a YEAR its century.
@@ -106,10 +110,15 @@ func (b *binder) domainOf(found []*cel.Type) (common *domain) {
 	return common
 }
 
+// partialDate matches the start of a date that has no day.
+var partialDate = regexp.MustCompile(`^\d{4}(-\d?|-\d\d-?)?$`)
+
 // replaceWithKey makes a bound operand yield its key in a domain.
 func (b *binder) replaceWithKey(e ast.Expr, d *domain) {
+	text, _ := e.AsLiteral().(types.String)
 	switch literal := e.AsLiteral(); {
 	case literal == types.NullValue:
+	case d == datetimeDomain && partialDate.MatchString(string(text)): // keys begin like the text
 	case literal != nil:
 		if f, ok := literal.(types.Double); ok {
 			literal = b.digits(e.ID(), float64(f))

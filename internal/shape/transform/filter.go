@@ -23,10 +23,11 @@ var operations = []string{snapshotOp: "snapshot", event.Insert: "insert", event.
 type filterRule struct {
 	FilterRule
 	entry
+	earlier bool // it is one of the EarlierFilters
 }
 
 func newFilterRule(spec FilterRule, e entry) (*filterRule, error) {
-	r := &filterRule{spec, e}
+	r := &filterRule{FilterRule: spec, entry: e}
 	for _, name := range r.Skip {
 		if !slices.Contains(operations, name) {
 			return nil, r.errorf("skip", "unknown operation %q", name)
@@ -47,7 +48,7 @@ type Filter struct {
 }
 
 // Filter returns nil if no rule matches t.
-func (p *Program) Filter(t *event.Table) (f *Filter, err error) {
+func (p *Program) Filter(t *event.Table, earlier EarlierFilters) (f *Filter, err error) {
 	for _, r := range p.filters {
 		if !r.protects(t) {
 			continue
@@ -59,7 +60,7 @@ func (p *Program) Filter(t *event.Table) (f *Filter, err error) {
 			f.skip[slices.Index(operations, name)] = true
 		}
 		if r.Where != "" {
-			c, err := r.bind(t)
+			c, err := earlier.bind(*r, t)
 			if err != nil {
 				return nil, err
 			}

@@ -72,7 +72,7 @@ func evaluate(r *event.Row, where string, semantics int) (result string, err err
 	if err != nil {
 		return "invalid", err
 	}
-	f, err := p.Filter(r.Table)
+	f, err := p.Filter(r.Table, nil)
 	if err != nil {
 		return "invalid", err
 	}
@@ -113,7 +113,7 @@ func TestGoldenConditions(t *testing.T) {
 
 func TestUnreadableLiteralNamesItsLine(t *testing.T) {
 	p := compile(t, Rules{Filters: []FilterRule{{Where: "day > 'yesterday'"}}, Line: func(string) int { return 12 }})
-	if _, err := p.Filter(typedRow(t).Table); err == nil || !strings.Contains(err.Error(), `line 12: filters[0].where: "yesterday" is not a valid date; fix: `) {
+	if _, err := p.Filter(typedRow(t).Table, nil); err == nil || !strings.Contains(err.Error(), `line 12: filters[0].where: "yesterday" is not a valid date; fix: `) {
 		t.Error(err)
 	}
 }
@@ -149,7 +149,7 @@ func FuzzCondition(f *testing.F) {
 
 func TestFilterCompletesPartialAfterImage(t *testing.T) {
 	table := codectest.Shop(t)
-	f, err := compile(t, Rules{Filters: []FilterRule{{Where: "qty > 0 && name == 'pen'"}}}).Filter(table)
+	f, err := compile(t, Rules{Filters: []FilterRule{{Where: "qty > 0 && name == 'pen'"}}}).Filter(table, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -162,5 +162,44 @@ func TestFilterCompletesPartialAfterImage(t *testing.T) {
 	before[3] = absent
 	if _, err := f.Apply(codectest.Row(t, table, before, after), new(Buffer)); err == nil {
 		t.Error("an incomplete row entered the filter")
+	}
+}
+
+func TestEarlierFiltersKeepSelectingRows(t *testing.T) {
+	r := typedRow(t)
+	for _, where := range []string{"ratio == 1.1", "ratio <= 1.1", "ratio in [1.1, 2.0]", "ratio * 2 == 2.2", "day > ''", "ratio == 1.1 && transit > '72:00:00'"} {
+		rules := []FilterRule{{Where: where}}
+		f, err := compile(t, Rules{Filters: rules}).Filter(r.Table, ConditionsOf(rules))
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept, err := f.Apply(r, new(Buffer))
+		if fresh, _ := evaluate(r, where, Semantics); kept == nil || fresh == "true" {
+			t.Errorf("%s: selected %t (%v), and %s in a new sink", where, kept != nil, err, fresh)
+		}
+	}
+}
+
+func TestConditionWarnings(t *testing.T) {
+	r := typedRow(t)
+	for where, want := range map[string]int{
+		"ratio == 1.1 || ratio != 1.2 || ratio <= 1.3 || -1.4 <= ratio":        4,
+		"ratio in [1.1, 1.5, 1e-60] || ratio in [0.5, 16777217]":               3,
+		"ratio == 1.5 || ratio > 1.1 || ratio == null || price == 1.1":         0,
+		"day == '2021-01' || day <= '2022' || day > '2023-01' || '2024' < day": 4,
+		"day != '2026-01' || sent in ['2025'] || day >= '2026-1'":              3,
+		"day >= '2026-01' && day < '2027' && '2026' <= day && name == '2026'":  0,
+	} {
+		f, err := compile(t, Rules{Filters: []FilterRule{{Where: where}}}).Filter(r.Table, nil)
+		if err != nil || len(f.Warnings()) != want {
+			t.Errorf("%s: %v, %v", where, f.Warnings(), err)
+		}
+		for _, w := range f.Warnings() {
+			if _, advice, ok := strings.Cut(w.Fix, "range: "); ok {
+				if got, err := evaluate(r, advice, Semantics); got != fmt.Sprint(strings.Contains(w.Problem, " 1.1 ")) {
+					t.Errorf("%v selects the FLOAT 1.1: %s, %v", w, got, err)
+				}
+			}
+		}
 	}
 }

@@ -10,7 +10,8 @@ import (
 
 // Semantics versions the meaning of rules and table patterns, and is saved with
 // them. Raise it if a golden test of this package has to change, also after a
-// cel-go upgrade, and keep the old meaning for replays (I5).
+// cel-go upgrade, and keep the old meaning for replays (I5). Accepting a condition that
+// was invalid needs no new version.
 //
 // In version 1, protective patterns were case-sensitive. Conditions compared dates
 // and times as text, and some numbers unlike SQL.

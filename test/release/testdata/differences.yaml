@@ -4,7 +4,6 @@
 #   at         where, as the test prints it; each pattern must occur with each release
 #   was, now   the two values; optional
 #   accepted   why the difference stays
-#   broken     instead of accepted: a known break of compatibility, and what should happen
 #
 # In at, was and now, * stands for any text.
 
@@ -44,10 +43,10 @@ filters:
     at: ["where mg == 1.1", "where mg <= 1.1"]
     accepted: Since 0.3, a FLOAT 1.1 is above the literal 1.1, as in SQL. A new sink cannot have the meanings of both releases.
   - &partial-date
-    from: [fc42e70]
-    at: ["where day >= '2026-01'"]
-    now: stops with [SINK_RULE_INVALID]
-    broken: Since 0.3, a partial date stops the sink. It should compare as text again.
+    from: [d17cdc88]
+    at: ["where day >= '2026-01'", "where moment <= '2026'"]
+    was: stops with [SINK_RULE_INVALID]
+    accepted: 0.3 broke partial dates. They compare as text again, as in 0.2.
   - &temporal-values
     from: [fc42e70]
     at: ["where moment == '2026-01-01 00:00:00'", "where span > '20:00:00'"]
@@ -60,16 +59,9 @@ filters:
     accepted: Since 0.3, exclusions ignore case. Restoring the old meaning would publish tables that 0.3 hides.
 
 resumed-filters:
-  - from: [fc42e70]
-    at: ["where mg == 1.1", "where mg <= 1.1"]
-    broken: The upgrade silently drops rows that the sink published before. It should keep its meaning until the filter is edited.
   - *partial-date
   - *temporal-values
   - *caseless-exclusion
-  - from: [fc42e70]
-    at: ["new epoch with where *", "new epoch with filters: *", "new epoch with tables: [$DB.*, '!$DB.DOSE']"]
-    now: "true"
-    broken: Every sink with rules starts a new epoch. One whose rules select the same rows should keep its epoch.
 
 auto-repair:
   - from: [d17cdc88]

@@ -1,0 +1,98 @@
+package transform
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+
+	"cel.dev/cel-go/common/ast"
+	"cel.dev/cel-go/common/operators"
+	"cel.dev/cel-go/common/types"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// Warning describes a valid condition that probably selects other rows than intended.
+type Warning struct{ Problem, Fix string }
+
+// Warnings returns the warnings about the conditions of f, which may be nil.
+func (f *Filter) Warnings() (all []Warning) {
+	if f == nil {
+		return nil
+	}
+	for _, c := range f.conditions {
+		for _, w := range c.warnings {
+			all = append(all, Warning{c.rule.locate("where") + ": " + w.Problem, w.Fix})
+		}
+	}
+	return all
+}
+
+// maxWarnings limits the warnings about one condition, which may have a long list.
+const maxWarnings = 5
+
+func (b *binder) warn(w Warning) {
+	if len(b.warnings) < maxWarnings && !slices.Contains(b.warnings, w) {
+		b.warnings = append(b.warnings, w)
+	}
+}
+
+// warnAboutPartialDate checks an operand of a comparison of dates. A partial date
+// sorts before each date that begins with it, which suits only date >= it and date < it.
+func (b *binder) warnAboutPartialDate(operator string, e ast.Expr, onLeft bool) {
+	text, _ := e.AsLiteral().(types.String)
+	suitable := []string{operators.GreaterEquals, operators.Less}
+	if onLeft {
+		suitable = []string{operators.LessEquals, operators.Greater}
+	}
+	switch {
+	case !partialDate.MatchString(string(text)):
+	case len(text) == len("2026-1"):
+		b.warn(Warning{fmt.Sprintf("'%s' is compared as text, and its month has one digit", text), "write the month with two digits"})
+	case !slices.Contains(suitable, operator):
+		b.warn(Warning{
+			fmt.Sprintf("'%s' is compared as text, so it is less than every date that begins with it", text),
+			fmt.Sprintf("write a whole date, or use startsWith('%s')", text),
+		})
+	}
+}
+
+// warnAboutFloats checks the bound operands of a comparison that tests for equality.
+func (b *binder) warnAboutFloats(operator string, operands []ast.Expr) {
+	i := slices.IndexFunc(operands, func(e ast.Expr) bool {
+		c := b.columnOf(e)
+		return c != nil && c.Class == event.ClassFloat && declaredDecimals(c) < 0
+	})
+	if i < 0 || b.legacy || operator == operators.Less || operator == operators.Greater {
+		return
+	}
+	name := b.columnOf(operands[i]).Name
+	for _, e := range operands {
+		literal, _ := e.AsLiteral().(types.Double)
+		stored := float32(literal)
+		if float64(stored) == float64(literal) || math.Abs(float64(stored)) >= math.MaxFloat32 {
+			continue
+		}
+		effect := "so no row equals it"
+		if b.earlier {
+			effect = "so no row will equal it once this filter from release 0.2 is edited"
+		}
+		b.warn(Warning{
+			fmt.Sprintf("the FLOAT column %s cannot hold %v exactly, %s", name, literal, effect),
+			fmt.Sprintf("use the bounds of this range: %[1]s > %[2]s && %[1]s < %[3]s", name, floatBound(stored, -1), floatBound(stored, 1)),
+		})
+	}
+}
+
+// floatBound returns a short number between v and the next FLOAT in a direction.
+func floatBound(v float32, direction int) string {
+	next := float64(math.Nextafter32(v, float32(math.Inf(direction))))
+	middle, distance := (float64(v)+next)/2, math.Abs(next-float64(v))
+	for digits := 1; ; digits++ {
+		text := strconv.FormatFloat(middle, 'g', digits, 64)
+		if rounded, _ := strconv.ParseFloat(text, 64); math.Abs(rounded-middle) < distance/4 {
+			return text
+		}
+	}
+}
