@@ -12,8 +12,8 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/binlogmq/binlogmq/internal/lib/await"
 	canalzk "github.com/binlogmq/binlogmq/internal/lib/canal/zk"
+	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
@@ -67,7 +67,7 @@ func (s *clientLock) close() { s.conn.Close() }
 
 // request wraps a ZooKeeper call, because that client has no context support.
 func request[T any](ctx context.Context, s *clientLock, f func() (T, error)) (T, error) {
-	v, err := await.Call(ctx, f, nil)
+	v, err := cancelable.Call(ctx, f, nil)
 	if err != nil && errors.Is(err, ctx.Err()) {
 		err = s.wrapError(context.Cause(ctx))
 	}

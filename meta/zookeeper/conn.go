@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
-	"github.com/binlogmq/binlogmq/internal/lib/await"
+	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 )
 
 // hosts gives the client its servers by name, so that names are looked up at each dial. It implements zk.HostProvider.
@@ -65,7 +65,7 @@ func call[T any](ctx context.Context, s *Store, f func() (T, error)) (T, error) 
 	}
 	s.calls.Add(1)
 	s.mu.Unlock()
-	return await.Call(ctx, f, func(T, bool) { s.calls.Done() })
+	return cancelable.Call(ctx, f, func(T, bool) { s.calls.Done() })
 }
 
 // multi carries out all operations or none. failed is the index of the operation that was refused, -1 when none was.

@@ -15,7 +15,7 @@ import (
 	clientbackoff "github.com/apache/pulsar-client-go/pulsar/backoff"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/binlogmq/binlogmq/internal/lib/await"
+	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
@@ -90,7 +90,7 @@ func newClient(s *Sink) (backend, error) {
 // what f returns later goes to drop.
 func call[T any](ctx context.Context, wg *sync.WaitGroup, f func() (T, error), drop func(T)) (T, error) {
 	wg.Add(1)
-	v, err := await.Call(ctx, f, func(v T, unclaimed bool) {
+	v, err := cancelable.Call(ctx, f, func(v T, unclaimed bool) {
 		defer wg.Done()
 		if unclaimed && drop != nil {
 			drop(v)

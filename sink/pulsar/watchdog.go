@@ -43,7 +43,7 @@ func (n *session) inspectLanes(now time.Time) (slowest *lane, unused []*lane) {
 	lanes := n.all()
 	n.mu.Unlock()
 	delay, quotaFull := idleDelay(int(n.producers.Load())), isQuotaFull(n.backend.lastError())
-	lowestReceipt, highestID := progress(lanes)
+	lowestReceipt, highestID := laneProgress(lanes)
 	for _, l := range lanes {
 		l.mu.Lock()
 		progressed := l.receipts != l.seenReceipts
@@ -79,9 +79,9 @@ func (n *session) inspectLanes(now time.Time) (slowest *lane, unused []*lane) {
 	return slowest, unused
 }
 
-// progress returns the lowest ID that a lane has reached with receipts since the last
+// laneProgress returns the lowest ID that a lane has reached with receipts since the last
 // inspection, and the highest ID that any has accepted. IDs rise in publishing order.
-func progress(lanes []*lane) (lowestReceipt, highestID int64) {
+func laneProgress(lanes []*lane) (lowestReceipt, highestID int64) {
 	lowestReceipt = math.MaxInt64
 	for _, l := range lanes {
 		l.mu.Lock()

@@ -1,5 +1,5 @@
-// Package await makes blocking calls cancelable, for libraries that take no context.
-package await
+// Package cancelable stops waiting for calls into libraries that take no context.
+package cancelable
 
 import "context"
 
