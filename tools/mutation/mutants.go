@@ -83,7 +83,7 @@ var mutants = []mutant{
 	{"I5", "a topic's number of partitions is saved before anything is sent there", "bridge/intake.go",
 		"		if err := s.saveChanges(ctx); err != nil {\n			return s.stuck(intake, ctx, nil, e, err)", "		if err := error(nil); err != nil {\n			return s.stuck(intake, ctx, nil, e, err)", "./bridge"},
 	{"I5", "another fingerprint begins a new epoch, or is refused", "bridge/epoch.go",
-		"st.Fingerprint != now.Fingerprint:", "false:", "./bridge"},
+		"st.Fingerprint != now.Fingerprint && !st.upgradesTo(now.Fingerprint):", "false:", "./bridge"},
 	{"I5", "a change under other numbers is refused where it may be stored already", "bridge/epoch.go",
 		"if !st.Clean && !now.Drains", "if false && !now.Drains", "-run TestUpgradeAfterKillI5 ./bridge"},
 	{"I5", "a reader that passes a saved cursor arrives at its number", "server/feed.go",

@@ -29,20 +29,16 @@ func (q *Queue[T]) Front(n int) [2][]T {
 	return [2][]T{q.items[q.head:][:first], q.items[:n-first]}
 }
 
-// Push appends v.
+// Push appends v. It calls no function, so that the compiler inlines it.
 func (q *Queue[T]) Push(v T) {
 	if q.n == len(q.items) {
-		q.grow()
+		grown := make([]T, max(16, 2*q.n))
+		copy(grown, q.items[q.head:])
+		copy(grown[q.n-q.head:], q.items[:q.head])
+		q.items, q.head = grown, 0
 	}
-	*q.Slot(q.n) = v
+	q.items[(q.head+q.n)&(len(q.items)-1)] = v
 	q.n++
-}
-
-func (q *Queue[T]) grow() {
-	grown := make([]T, max(16, 2*len(q.items)))
-	n := copy(grown, q.items[q.head:])
-	copy(grown[n:], q.items[:q.head])
-	q.items, q.head = grown, 0
 }
 
 // Pop removes and returns the oldest item. The queue must not be empty.
