@@ -178,6 +178,9 @@ func (id *identity) assign(st *State, found marker) {
 		return
 	}
 	st.ID = strings.ToLower(rand.Text()[:16])
+	if last, ok := found.retiredSequence(); ok {
+		st.overtake(last)
+	}
 	if found.topics == id.markerFor(st).topics {
 		st.UniqueKeys = found.keyRule == UniqueKeys.String()
 		if lost := ownership.ParseMarker(found.claims).Of(found.stateID); lost != nil {

@@ -27,7 +27,7 @@ func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner
 	}
 	for _, a := range additions {
 		if sinks := strings.Join(a.Sinks, ","); !a.Snapshot {
-			log.Warn(state.AddedTablesWarning, "sink", sinks, "hint", state.SnapshotCommand(d.Config.Name, sinks, a.Tables))
+			log.Warn(state.AddedTablesWarning, "sink", sinks, "hint", state.SnapshotCommand(p.engine.cfg.Path(), d.Config.Name, sinks, a.Tables))
 		} else if err := d.RequestAddedTables(ctx, a.Tables, a.Sinks); err != nil {
 			return err
 		}

@@ -193,25 +193,15 @@ func (l *Log) Lacks(ordinal int64) bool {
 func (l *Log) Reset(ctx context.Context) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	from, first := int64(1), int64(1)
-	if data, err := l.keeper.Load(ctx, logDocument); err == nil && data != nil {
-		var s state
-		if decodeState(data, &s) == nil {
-			from, first = s.From, s.First
-		}
+	from, end, err := l.storedChunks(ctx)
+	if err != nil {
+		return err
 	}
 	v, err := l.save(ctx, &view{}, newState(), nil)
 	if err != nil {
 		return err
 	}
-	for n := from; ; n++ { // other log IDs are ignored, but a corrupt document's log ID is unknown
-		data, err := l.keeper.Load(ctx, headName(n))
-		if err != nil && !errors.Is(err, ErrDamaged) {
-			return fmt.Errorf("snapshots: %w", err)
-		}
-		if data == nil && err == nil && n > first {
-			break
-		}
+	for n := from; n < end; n++ { // other log IDs are ignored, but a corrupt document's log ID is unknown
 		if err := l.discard(ctx, n); err != nil {
 			return err
 		}
@@ -221,4 +211,35 @@ func (l *Log) Reset(ctx context.Context) error {
 	l.clean, l.unsure = true, 0
 	l.view.Store(&fresh)
 	return nil
+}
+
+// Erase deletes all documents of a log that no cursor uses. It begins with the last chunk,
+// so that it finds the rest again after a crash. The log must not be used afterwards.
+func (l *Log) Erase(ctx context.Context) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	from, end, err := l.storedChunks(ctx)
+	for n := end; n >= from && err == nil; n-- { // the chunk at end may have pieces without a head
+		err = l.discard(ctx, n)
+	}
+	if err != nil {
+		return err
+	}
+	return l.remove(ctx, logDocument)
+}
+
+// storedChunks returns the numbers of the chunks that may have a head, even in a corrupt log.
+// end is exclusive. l.mu is held.
+func (l *Log) storedChunks(ctx context.Context) (from, end int64, _ error) {
+	from, first := int64(1), int64(1)
+	data, err := l.keeper.Load(ctx, logDocument)
+	if s := new(state); err == nil && data != nil && decodeState(data, s) == nil {
+		from, first = s.From, s.First
+	}
+	for end = first + 1; err == nil || errors.Is(err, ErrDamaged); end++ {
+		if data, err = l.keeper.Load(ctx, headName(end)); data == nil && err == nil {
+			return from, end, nil
+		}
+	}
+	return 0, 0, fmt.Errorf("snapshots: %w", err)
 }

@@ -51,7 +51,15 @@ func (s *Sink) ReadMarker(ctx context.Context) (value string, err error) {
 // WriteMarker implements sink.Marker. It needs WRITE on the topic
 // _binlogmq_markers, and creates that topic regardless of Topics.Create.
 func (s *Sink) WriteMarker(ctx context.Context, value string) error {
-	return s.marker.set(ctx, value)
+	return s.marker.set(ctx, []byte(value))
+}
+
+// RemoveMarker writes a tombstone for the sink's marker, if it has one.
+func (s *Sink) RemoveMarker(ctx context.Context) error {
+	if value, err := s.marker.get(ctx); err != nil || value == "" {
+		return err
+	}
+	return s.marker.set(ctx, nil)
 }
 
 func (m *markerClient) get(ctx context.Context) (value string, err error) {
@@ -95,7 +103,7 @@ func (m *markerClient) allClaims(ctx context.Context) (claims ownership.Claims, 
 	return claims, err
 }
 
-func (m *markerClient) set(ctx context.Context, value string) error {
+func (m *markerClient) set(ctx context.Context, value []byte) error {
 	write := func(ctx context.Context) error { return m.write(ctx, value) }
 	err := m.withLeader(ctx, write)
 	if !errors.Is(err, ErrNoTopic) {
@@ -231,9 +239,9 @@ func (m *markerClient) read(ctx context.Context) error {
 	return nil
 }
 
-func (m *markerClient) write(ctx context.Context, value string) error {
+func (m *markerClient) write(ctx context.Context, value []byte) error {
 	if err := m.o.Owner(); err != nil {
 		return err
 	}
-	return m.conn.Produce(ctx, wire.PartitionID{Topic: markerTopic, Partition: 0}, &sink.Message{Key: m.key(), Value: []byte(value)}, m.o.RequestTimeout)
+	return m.conn.Produce(ctx, wire.PartitionID{Topic: markerTopic, Partition: 0}, &sink.Message{Key: m.key(), Value: value}, m.o.RequestTimeout)
 }

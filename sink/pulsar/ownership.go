@@ -38,13 +38,15 @@ func (v *clusterView) SavedProducer(_ context.Context, state []byte) (p ownershi
 // attribute sets Own and Peer from a message's Producer and Time.
 func (s *Sink) attribute(ctx context.Context, own *ownership.Claim, m *sink.Record) error {
 	m.Own, m.Peer = own.Wrote("", m.Producer, m.Time), false
-	if m.Own || strings.Count(m.Producer, "/") < 2 { // not the name of a sink
+	if m.Own || !isSinkName(m.Producer) {
 		return nil
 	}
 	claims, err := s.claimsOf(ctx, m.Producer)
 	m.Own, m.Peer = claims.Attribute(own, "", m.Producer, m.Time, time.Now())
 	return err
 }
+
+func isSinkName(producer string) bool { return strings.Count(producer, "/") >= 2 }
 
 const claimCacheTime = time.Minute
 

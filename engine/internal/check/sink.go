@@ -115,7 +115,7 @@ func (c *checker) broker(ctx context.Context, out factory.Sink, topics []string)
 // The source check reports query errors.
 func (c *checker) sinkTables(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector) {
 	if added, _ := c.executor(d, source, nil).AddedTables(ctx, s.Name); len(added) > 0 && !added[0].Snapshot {
-		c.add(Finding{Severity: SeverityWarning, Message: state.AddedTablesWarning, Fix: state.SnapshotCommand(d.Config.Name, s.Name, added[0].Tables)})
+		c.add(Finding{Severity: SeverityWarning, Message: state.AddedTablesWarning, Fix: state.SnapshotCommand(c.cfg.Path(), d.Config.Name, s.Name, added[0].Tables)})
 	}
 	written := tablefilter.AsWritten(s.Tables)
 	if len(written)+len(s.KeyColumns) == 0 {

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -40,10 +42,21 @@ func (d *Destination) RequestAddedTables(ctx context.Context, tables, sinks []st
 	return nil
 }
 
+// Command returns a command line that works from any directory. configPath may be "".
+func Command(name, configPath string) string {
+	if configPath == "" {
+		return "binlogmq " + name
+	}
+	if abs, err := filepath.Abs(configPath); err == nil {
+		configPath = abs
+	}
+	return "binlogmq " + name + " -c " + errcode.ShellWord(configPath)
+}
+
 // SnapshotCommand returns the command that publishes the rows of added tables.
-func SnapshotCommand(destination, sink string, added []string) string {
-	return fmt.Sprintf("binlogmq snapshot start -c FILE --destination %s --sinks %s --tables '%s'",
-		destination, sink, strings.ReplaceAll(strings.Join(added, ","), "'", `'\''`))
+func SnapshotCommand(configPath, destination, sink string, added []string) string {
+	return fmt.Sprintf("%s --destination %s --sinks %s --tables '%s'",
+		Command("snapshot start", configPath), destination, sink, strings.ReplaceAll(strings.Join(added, ","), "'", `'\''`))
 }
 
 // AddedTablesWarning goes with [SnapshotCommand].

@@ -19,8 +19,9 @@ const (
 
 // Backlog describes the messages that HoldSubscription keeps in a partition.
 type Backlog struct {
-	Oldest time.Time // publish time; zero if there are none
-	Bytes  int64     // an estimate
+	Oldest   time.Time // publish time; zero if there are none
+	Bytes    int64     // an estimate
+	Messages int64     // likewise
 }
 
 // Hold makes an existing partition keep all later messages, and returns those that
@@ -64,20 +65,26 @@ func (c *Client) ReleaseAll(ctx context.Context, topic string) error {
 
 // EndHold deletes the subscription.
 func (c *Client) EndHold(ctx context.Context, topic string) error {
-	return c.onHold(ctx, topic, func(r *scanner) error {
-		request := c.ids.Add(1)
-		return r.call(cmdUnsubscribe, request, closeBody(holdConsumer, request))
-	})
+	return c.onHold(ctx, topic, (*scanner).unsubscribe)
+}
+
+func (r *scanner) unsubscribe() error {
+	request := r.c.ids.Add(1)
+	return r.call(cmdUnsubscribe, request, closeBody(holdConsumer, request))
 }
 
 func (c *Client) onHold(ctx context.Context, topic string, use func(*scanner) error) error {
+	return c.onSubscription(ctx, topic, HoldSubscription, use)
+}
+
+func (c *Client) onSubscription(ctx context.Context, topic, name string, use func(*scanner) error) error {
 	r, err := c.newScanner(ctx, topic)
 	if err != nil {
 		return err
 	}
 	defer r.close()
 	return r.do(ctx, func() error {
-		if err := r.subscribeDurably(holdConsumer, HoldSubscription, false); err != nil {
+		if err := r.subscribeDurably(holdConsumer, name, false); err != nil {
 			return err
 		}
 		return use(r)
@@ -112,7 +119,9 @@ func (r *scanner) backlog(sample int64) (b Backlog, err error) {
 			b.Oldest = time.UnixMilli(r.f.int(publishTimeField, 0))
 		}
 		b.Bytes, need = b.Bytes+int64(len(rest)), e.Messages
+		b.Messages += int64(e.Messages)
 	}
+	b.Messages = b.Messages * entries / max(read, 1)
 	b.Bytes = b.Bytes / max(read, 1) * entries
 	return b, nil
 }

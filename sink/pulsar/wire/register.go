@@ -92,6 +92,11 @@ func (g *Register) Write(ctx context.Context, writer, value string) error {
 	})
 }
 
+// Release deletes the subscription that keeps the value and its topic.
+func (g *Register) Release(ctx context.Context) error {
+	return g.client.onSubscription(ctx, g.topic, registerSubscription, (*scanner).unsubscribe)
+}
+
 func (g *Register) produce(ctx context.Context, writer, value string) error {
 	// With a unique name, the broker cannot drop the message as a duplicate.
 	receipt := make(receiptChan, 1)

@@ -1,0 +1,21 @@
+package state
+
+import (
+	"context"
+
+	"github.com/binlogmq/binlogmq/meta"
+)
+
+// Erase deletes the documents of a destination whose cursors are gone. It can be repeated
+// after a crash. d must not be used afterwards.
+func (d *Destination) Erase(ctx context.Context) error {
+	if err := d.Snapshots.Erase(ctx); err != nil {
+		return err
+	}
+	for _, name := range []string{meta.SchemaHistory, DriftDocument, pausesDocument, generationDocument, failuresDocument, replicaDocument} {
+		if err := d.Store.SaveDocument(ctx, d.Config.Name, name, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
