@@ -41,6 +41,8 @@ type RewindResult struct {
 	Until string `json:"until"`
 	// Moved describes the effect if the cursor itself moves, from Until to From.
 	Moved string `json:"moved,omitempty"`
+	// Note gives the time of From, and says if the binlog does not reach back to a requested time.
+	Note string `json:"note,omitempty"`
 }
 
 // ReloadRequest holds the options of a reload.

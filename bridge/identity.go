@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink"
@@ -273,7 +274,7 @@ func (id *identity) markerFailed(ctx context.Context, err error) {
 	case errors.Is(err, sink.ErrMarkerUnavailable):
 		// Repeating a denied request would flood the broker's audit log.
 		id.forbidden = true
-		id.o.Logger.Warn("identity marker unavailable; lost state will go unnoticed", "error", err)
+		logonce.Warn(id.o.Logger, "identity marker unavailable; lost state will go unnoticed", "error", err)
 	case !errors.Is(ctx.Err(), context.Canceled):
 		id.warnOnce("cannot refresh the identity marker; retrying", "error", err)
 	}
@@ -282,7 +283,7 @@ func (id *identity) markerFailed(ctx context.Context, err error) {
 func (id *identity) warnOnce(message string, args ...any) {
 	if !id.warned[message] {
 		id.warned[message] = true
-		id.o.Logger.Warn(message, args...)
+		logonce.Warn(id.o.Logger, message, args...)
 	}
 }
 

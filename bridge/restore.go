@@ -58,8 +58,7 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 		st.next(b.recipe)
 		st.forget()
 		b.stats.epochs.Add(1)
-		b.o.Logger.Warn("starting a new epoch", "reason", plan.Reason, "duplicates_possible", !plan.Drained && st.Reconciling == nil,
-			"reconcile", st.Reconciling != nil, "epoch", st.Epoch, "offset", st.Offset, "ordinal", cursor.Last())
+		b.logEpoch(st, plan.Reason, plan.Drained)
 	case fresh:
 		st.forget() // the sink looks up its topics again
 	}
@@ -152,4 +151,13 @@ func explainRefusal(err error, st *State, changed bool) error {
 		err = otherVersion(err, st)
 	}
 	return err
+}
+
+// logEpoch warns only if consumers can get duplicates.
+func (b *Bridge) logEpoch(st *State, reason string, drained bool) {
+	log, duplicates := b.o.Logger.Info, !drained && st.Reconciling == nil
+	if duplicates {
+		log = b.o.Logger.Warn
+	}
+	log("starting a new epoch", "reason", reason, "duplicates_possible", duplicates, "reconcile", st.Reconciling != nil, "epoch", st.Epoch)
 }

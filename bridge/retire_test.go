@@ -29,7 +29,7 @@ func TestRetire(t *testing.T) {
 		"no state":           {"me-unique-t-s", nil, 0, Retirement{Shared: true, Rest: "me-unique-t-s"}},
 		"another state":      {yours, st, 0, Retirement{Shared: true, Rest: yours}},
 		"taken over":         {"new-unique-t-s", st, 0, Retirement{Shared: true, SameTopics: true, Rest: "new-unique-t-s"}},
-		"shared, theirs":     {"you-unique-u-r-0-[" + theirs + "," + mine + "]", st, 0, Retirement{Own: true, Shared: true, Rest: yours}},
+		"shared, theirs":     {"you-unique-u-r-7-[" + mine + "]", st, 0, Retirement{Own: true, Shared: true, Rest: "you-unique-u-r-7"}},
 		"shared, mine":       {"me-unique-t-s-7-[" + theirs + "," + mine + "]", st, 0, Retirement{Own: true, Shared: true, Rest: yours}},
 	} {
 		got := Retire(c.value, c.state, c.ordinal, now)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 	"github.com/binlogmq/binlogmq/sink"
@@ -87,7 +88,7 @@ func (t *topics) Limit(ctx context.Context, topic string) (limit int, err error)
 	}
 	t.saved.updateEntries(topic, func(st *State) (added bool) { limit, added = pin(&st.Limits, topic, now); return added })
 	if now != limit {
-		t.o.Logger.Warn("topic size limit changed; oversize still uses the saved limit", "topic", topic, "limit", limit, "limit_now", now)
+		logonce.Warn(t.o.Logger, "topic size limit changed; oversize still uses the saved limit", "topic", topic, "limit", limit, "limit_now", now)
 	}
 	return limit, nil
 }

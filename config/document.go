@@ -90,7 +90,7 @@ func syntaxProblem(err error, lines []string) problem {
 	} else {
 		for _, mistake := range pasteMistakes {
 			if i := slices.IndexFunc(lines, mistake.form.MatchString); i >= 0 {
-				line, fix = i+1, mistake.fix
+				line, cause, fix = i+1, mistake.cause, mistake.fix
 				break
 			}
 		}
@@ -100,12 +100,12 @@ func syntaxProblem(err error, lines []string) problem {
 
 // pasteMistakes are causes that the parser reports vaguely or at another line.
 var pasteMistakes = []struct {
-	form *regexp.Regexp
-	fix  string
+	form       *regexp.Regexp
+	cause, fix string
 }{
-	{regexp.MustCompile("^```"), "remove the Markdown code fence"},
-	{regexp.MustCompile(`^ *\t\s*(- |[\w.]+:)`), "indent with spaces, not tabs"},
-	{regexp.MustCompile(`^[ -]*([\w.]+:)?\x{a0}`), "replace the non-breaking space with an ordinary space"},
+	{regexp.MustCompile("^```"), "the line starts with backticks", "remove the Markdown code fence"},
+	{regexp.MustCompile(`^ *\t\s*(- |[\w.]+:)`), "the line is indented with a tab", "indent with spaces, not tabs"},
+	{regexp.MustCompile(`^[ -]*([\w.]+:)?\x{a0}`), "the line has a non-breaking space (U+00A0)", "replace it with an ordinary space"},
 }
 
 func isNull(n *yaml.Node) bool { return n.ShortTag() == "!!null" }

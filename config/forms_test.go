@@ -199,3 +199,10 @@ func TestLoadWithoutSecrets(t *testing.T) {
 		}
 	}
 }
+
+func TestBadNameIsReportedOnce(t *testing.T) {
+	const text = `destinations: [{name: "a b", source: {address: db, user: u}, sinks: [{name: s, codec: debezium, file: {path: "-"}}]}]`
+	if _, err := Parse([]byte(text), testVariables); err == nil || strings.Contains(err.Error(), "\n") {
+		t.Errorf("want one error, got %v", err)
+	}
+}

@@ -164,7 +164,7 @@ func (r *report) checkDestination(key string, d *Destination) {
 	for i := range d.Sinks {
 		sinkKey := indexKey(key+".sinks", i)
 		r.checkName(sinkKey+".name", d.Sinks[i].Name, names)
-		r.checkSink(sinkKey, &d.Sinks[i], d.Ring)
+		r.checkSink(sinkKey, &d.Sinks[i], d)
 		r.checkMetadata(sinkKey, &d.Sinks[i], topics)
 	}
 }

@@ -10,12 +10,12 @@ import (
 // debeziumPrefix matches prefixes that are valid for Debezium and in topic names.
 var debeziumPrefix = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
-func (r *report) checkSink(key string, s *Sink, ring Ring) {
+func (r *report) checkSink(key string, s *Sink, d *Destination) {
 	kinds := 0
 	if s.Kafka != nil {
 		kinds++
 		r.checkKafka(key+".kafka", s.Kafka)
-		r.checkTransactions(key+".kafka", s.Kafka, s.Window, ring)
+		r.checkTransactions(key+".kafka", s.Kafka, s.Window, d.Ring)
 	}
 	if s.AutoRepair != nil {
 		r.checkAutoRepair(key+".auto_repair", s.AutoRepair)
@@ -35,7 +35,8 @@ func (r *report) checkSink(key string, s *Sink, ring Ring) {
 	r.checkTemplate(key+".dead_letter_topic", s.DeadLetter, topicname.OfTable)
 	if s.followsDebezium() {
 		r.require(s.TimeZone == "UTC", key+".time_zone", "must be UTC, because the %s format writes every TIMESTAMP in UTC", s.Codec)
-		r.require(debeziumPrefix.MatchString(s.Debezium.Prefix), key+".debezium.topic.prefix", "may contain only letters, digits, ., - and _")
+		isDefault := s.Debezium.Prefix == d.Name // which has its own check
+		r.require(isDefault || debeziumPrefix.MatchString(s.Debezium.Prefix), key+".debezium.topic.prefix", "may contain only letters, digits, ., - and _")
 	}
 	r.checkFormat(key, s)
 	r.checkOversize(key, s)

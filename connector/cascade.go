@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 // cascades returns binlog.Options.Cascades, which may be nil.
@@ -19,7 +20,7 @@ func (defs *definitions) cascades(ctx context.Context, look *schemaSource) func(
 	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: defs.opt.tables(look.sv).Match}
 	src.Denied = func(s *source.Session, parent ddl.Name) {
 		defs.diag.LearnAccount(ctx, s)
-		defs.log.Warn("cannot read a parent table, so cascades through it go unnoticed", "table", parent.String(),
+		logonce.Warn(defs.log, "cannot read a parent table, so cascades through it go unnoticed", "table", parent.String(),
 			"hint", defs.diag.GrantOn(parent)+"; then restart binlogmq")
 	}
 	return func(schema, table string) (*binlog.Cascades, error) {

@@ -6,6 +6,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 // checkServer verifies that the position is valid on this server.
@@ -42,6 +43,6 @@ func (r *reader) decideOnGTIDs(ctx context.Context, s *source.Session, sv *sourc
 }
 
 func (r *reader) stayByFile(before event.GTIDSet) {
-	r.c.log.Warn("saved position has no GTIDs; using file and offset",
+	logonce.Warn(r.c.log, "saved position has no GTIDs; using file and offset",
 		"hint", "to use GTIDs, "+remedy.ResumeByFile, "gtids", before.String())
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/verify/scratch"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/store"
@@ -90,6 +91,7 @@ type Engine struct {
 	reloading      lock // held to replace the next two fields
 	current        atomic.Pointer[config.Config]
 	supervisorList atomic.Pointer[[]*supervisor]
+	reported       logonce.Set // the lasting warnings that reloads have returned
 
 	scope   scope
 	ran     atomic.Bool
@@ -112,7 +114,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		opts.Logger = factory.NewAdjustableLogger(cfg.Log, opts.LogLevel, os.Stderr)
 	}
 	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), space: scratch.New(),
-		log: opts.Logger, started: time.Now(), store: opts.State, reloading: newLock(), done: make(chan struct{})}
+		log: logonce.Filter(opts.Logger), started: time.Now(), store: opts.State, reloading: newLock(), done: make(chan struct{})}
 	for _, w := range cfg.Warnings() {
 		e.log.Warn(w.Message, "key", w.Key, "line", w.Line, "hint", w.Hint)
 	}
@@ -169,12 +171,14 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 			e.log.Warn("cannot remove abandoned temporary files", "error", err)
 		}
 	}
+	dashboard := "off"
 	if e.cfg.Admin.Listen != "" {
 		api, listenErr := e.serveAdmin()
 		if listenErr != nil {
 			return listenErr
 		}
 		e.log.Info("admin server listening", "address", api.Addr())
+		dashboard = factory.DashboardURL(api.Addr(), e.cfg.Admin.TLS != nil)
 		defer func() { err = errors.Join(err, api.Close(e.scope.hard)) }()
 	}
 	var wg sync.WaitGroup
@@ -190,6 +194,9 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 		}
 		e.log.Info("Canal server listening", "address", listener.Addr().String(), "filter", e.cfg.Canal.Filter)
 		wg.Go(func() { canalErr = canal.Serve(e.scope.soft, listener) })
+	}
+	if e.drivers == nil { // polling would slow a simulation down
+		wg.Go(func() { e.announceReady(dashboard) })
 	}
 	err = e.supervise()
 	wg.Wait()

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -101,7 +102,7 @@ func (w *exposureWatch) run(ctx context.Context, source factory.Source, log *slo
 		for _, x := range found {
 			if !logged[x] && len(logged) < maxLoggedExposures {
 				logged[x] = true
-				log.Warn("column may hold protected values", "sink", x.Sink, "finding", x.Message, "hint", factory.ExposureFix)
+				logonce.Warn(log, "column may hold protected values", "sink", x.Sink, "finding", x.Message, "hint", factory.ExposureFix)
 			}
 		}
 		pause = max(exposurePause, 9*time.Since(began)) // the source comes first

@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -123,7 +124,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 }
 
 func (p *pipeline) warnAboutCase(m factory.CaseMiss) {
-	p.engine.log.Warn("pattern protects a table whose letter case differs", "destination", p.Config.Name,
+	logonce.Warn(p.engine.log, "pattern protects a table whose letter case differs", "destination", p.Config.Name,
 		"key", m.Key, "line", m.Line, "pattern", m.Pattern, "table", m.Table, "hint", factory.CaseMissHint)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/engine/internal/check"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -49,8 +50,9 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 	}
 	plan.Config = cfg.Path()
 	for _, w := range cfg.Warnings() {
-		plan.Warnings = append(plan.Warnings, w.String())
+		plan.found = append(plan.found, check.Warning{Text: w.String(), Condition: w.Key + ": " + w.Message})
 	}
+	plan.Warnings = e.unreported(plan.found, request.DryRun)
 	if !request.DryRun {
 		e.applyReload(plan)
 	}
@@ -60,6 +62,19 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 		}
 	}
 	return plan.ReloadResult, nil
+}
+
+// unreported leaves out the conditions that an earlier reload has warned about.
+func (e *Engine) unreported(warnings []check.Warning, dryRun bool) (texts []string) {
+	for _, w := range warnings {
+		if !e.reported.Has(w.Condition) {
+			texts = append(texts, w.Text)
+		}
+		if w.Condition != "" && !dryRun {
+			e.reported.Add(w.Condition)
+		}
+	}
+	return texts
 }
 
 func (e *Engine) loadConfig() (*config.Config, error) {

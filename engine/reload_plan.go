@@ -25,6 +25,7 @@ type reloadPlan struct {
 	cfg     *config.Config
 	updates []*update
 	removed []*supervisor
+	found   []check.Warning
 	admin.ReloadResult
 }
 
@@ -147,6 +148,6 @@ func (e *Engine) validateReload(ctx context.Context, plan *reloadPlan, force boo
 		updates = append(updates, update)
 	}
 	warnings, err := check.Reload(ctx, plan.cfg, updates, force, check.Options{State: e.store, Drivers: e.drivers})
-	plan.Warnings = append(plan.Warnings, warnings...)
+	plan.found = warnings
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 var errNotRunning = fmt.Errorf("%w: the destination is starting or stopping; fix: see binlogmq status, and retry", admin.ErrConflict)
@@ -128,6 +129,6 @@ func (p *pipeline) warnAboutUnusedRules(runners []*sinkRunner) {
 	}
 	unmatched, _ := factory.UnusedRules(p.soft, p.source, patterns) // the reader reports an unreachable source
 	for _, pattern := range unmatched {
-		p.Log.Warn("column rule matches no captured table", "destination", p.Config.Name, "table", pattern, "hint", "correct the pattern, unless the table will be created later")
+		logonce.Warn(p.Log, "column rule matches no captured table", "destination", p.Config.Name, "table", pattern, "hint", "correct the pattern, unless the table will be created later")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -24,7 +25,7 @@ func (p *pipeline) warnAboutCopies(tables ...connector.TableName) {
 		captured, omits := factory.MatchTables(d.Tables), factory.OmittedCopies(s)
 		for _, t := range tables {
 			if omits(t) && captured(t) {
-				p.engine.log.Warn(factory.OmittedCopyWarning, "destination", d.Name, "sink", s.Name, "table", t.Schema+"."+t.Table, "hint", factory.OmittedCopyFix(t))
+				logonce.Warn(p.engine.log, factory.OmittedCopyWarning, "destination", d.Name, "sink", s.Name, "table", t.Schema+"."+t.Table, "hint", factory.OmittedCopyFix(t))
 			}
 		}
 	}

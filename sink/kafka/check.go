@@ -291,7 +291,7 @@ func (c *checker) markerTopic() {
 
 // create returns the command that makes a topic by hand, as safe as the brokers allow.
 func (c *checker) create(res *metadata.Response, name string) string {
-	args := "--create --topic " + name + " --partitions N"
+	args := "--create --topic " + name + c.s.o.partitionsFlag()
 	if c.s.topicAdmin.isInternal(name) {
 		args = "--create --topic " + name + " --partitions 1 --config " + configCleanup + "=compact"
 	}

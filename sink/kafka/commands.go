@@ -1,11 +1,17 @@
 package kafka
 
-import "strings"
+import (
+	"strconv"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
 
 // commands builds the Kafka command lines that remedies quote.
 type commands struct {
-	broker string
-	iam    bool // Amazon MSK ignores ACLs for IAM roles
+	broker    string
+	principal string // as a shell word
+	iam       bool   // Amazon MSK ignores ACLs for IAM roles
 }
 
 // line returns the command line of a Kafka tool.
@@ -46,9 +52,29 @@ func (c commands) grantProducerID() string {
 }
 
 func (c commands) addACL(resource string, operations ...string) string {
-	return c.line("kafka-acls.sh", "--add --allow-principal User:NAME --operation "+strings.Join(operations, " --operation ")+" "+resource)
+	return c.line("kafka-acls.sh", "--add --allow-principal "+c.principal+" --operation "+strings.Join(operations, " --operation ")+" "+resource)
 }
 
 func allowInIAM(resource string, actions ...string) string {
 	return "in the role's IAM policy, allow kafka-cluster:" + strings.Join(actions, ", kafka-cluster:") + " on " + resource
+}
+
+// partitionsFlag is empty if the broker's default applies.
+func (o *Options) partitionsFlag() string {
+	if o.Topics.Partitions <= 0 {
+		return ""
+	}
+	return " --partitions " + strconv.Itoa(int(o.Topics.Partitions))
+}
+
+// principal returns the sink's name in ACLs. The broker derives that of a token or
+// certificate by its own rules, so the command then asks for a variable.
+func (o *Options) principal() string {
+	switch {
+	case o.SASL != nil && o.SASL.User != "":
+		return errcode.ShellWord("User:" + o.SASL.User)
+	case o.SASL == nil && (o.TLS == nil || len(o.TLS.Certificates) == 0 && o.TLS.GetClientCertificate == nil):
+		return "User:ANONYMOUS"
+	}
+	return `"User:${principal:?set it to the subject of the certificate or token}"`
 }

@@ -282,7 +282,7 @@ func TestCheck(t *testing.T) {
 		}
 		k.s = newSink(t, Options{Brokers: []string{"b:9092"}, Delivery: Transactional, Deployment: "test", Destination: "shop", Sink: "out"})
 		for name, want := range map[string]string{
-			"one":               "--topic one --partitions N --replication-factor 3 --config min.insync.replicas=2",
+			"one":               "--topic one --replication-factor 3 --config min.insync.replicas=2",
 			k.s.o.cursorTopic(): "--partitions 1 --config cleanup.policy=compact --replication-factor 3 --config min.insync.replicas=2",
 		} {
 			if got := k.create(res, name); !strings.Contains(got, want) {

@@ -65,7 +65,7 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 		} else if id.producerID, id.epoch, err = s.newProducerID(ctx, s.admin); err != nil {
 			return false, err
 		}
-		s.o.Logger.Info("kafka: new producer identity", "reason", reason, "producer_id", id.producerID, "epoch", id.epoch, "cluster", cluster)
+		s.o.Logger.Info("kafka: new producer identity", "reason", reason, "producer_id", id.producerID, "producer_epoch", id.epoch, "cluster", cluster)
 	}
 	s.checkpoint.drained = false
 	return reason != "", s.install(ctx, func() { s.sequences.begin(next) })

@@ -75,7 +75,7 @@ func assemble(options Options, mech sasl.Mechanism) *Sink {
 		Timeout: min(o.RequestTimeout, 10*time.Second), RequestTimeout: o.clientTimeout(),
 	}
 	s.admin = wire.NewClient(s.dial, o.Brokers, o.RequestTimeout)
-	s.commands = commands{broker: o.Brokers[0], iam: o.AWSIAM}
+	s.commands = commands{broker: o.Brokers[0], principal: o.principal(), iam: o.AWSIAM}
 	s.retrier = &retrier{log: o.Logger, waits: map[*attempts]error{}}
 	s.logs = &logAccess{log: o.Logger, conns: wire.NewPool(s.dial), admin: s.admin}
 	s.topicAdmin = &topicAdmin{o: o, conns: s.logs.conns, admin: s.admin, commands: s.commands, keepAll: map[string]bool{}, keyless: map[string][]string{}}

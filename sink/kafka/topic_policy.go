@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 // keepAllMessages rules out compaction for a topic. It reports whether that is new.
@@ -54,7 +55,7 @@ func (ta *topicAdmin) warnIfCompacted(t *topic) {
 		return
 	}
 	if keepAll, table := ta.needs(t.name); keepAll || table != "" {
-		ta.o.Logger.Warn("kafka: compacted topic receives messages without a unique key", "topic", t.name, "code", errcode.KafkaCompactedTopic,
+		logonce.Warn(ta.o.Logger, "kafka: compacted topic receives messages without a unique key", "topic", t.name, "code", errcode.KafkaCompactedTopic,
 			"hint", "Kafka does not keep all of them; "+ta.compactionRemedy(t.name))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 // compactionThreshold is the bytes of new messages after which Topics.Compact compacts a partition.
@@ -51,7 +52,7 @@ func (s *Sink) enableCompaction(ctx context.Context, n topicName) error {
 		err = s.admin.do(ctx, http.MethodPost, n.path()+"/compactionThreshold", compactionThreshold, nil)
 	}
 	if isDenied(err) || isStatus(err, http.StatusMethodNotAllowed) {
-		s.opt.Logger.Warn("pulsar: cannot enable compaction", "topic", n.full, "error", errcode.Line(err),
+		logonce.Warn(s.opt.Logger, "pulsar: cannot enable compaction", "topic", n.full, "error", errcode.Line(err),
 			"hint", "it needs topic policies and a tenant admin role; or run pulsar-admin namespaces set-compaction-threshold")
 		return nil
 	}

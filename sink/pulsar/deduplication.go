@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 // dedupTestTopic is the topic, one per namespace, that receives test messages.
@@ -63,9 +64,9 @@ func (s *Sink) warnRetention(ctx context.Context, namespace string) {
 	}
 	switch {
 	case err != nil:
-		s.opt.Logger.Warn("pulsar: retention is unknown; by default, unsubscribed topics lose messages", "namespace", namespace, "reason", errcode.Line(err), "hint", retentionFix(namespace))
+		logonce.Warn(s.opt.Logger, "pulsar: retention is unknown; by default, unsubscribed topics lose messages", "namespace", namespace, "reason", errcode.Line(err), "hint", retentionFix(namespace))
 	case r == (retention{}):
-		s.opt.Logger.Warn("pulsar: retention is 0; unsubscribed topics lose messages", "namespace", namespace, "hint", retentionFix(namespace))
+		logonce.Warn(s.opt.Logger, "pulsar: retention is 0; unsubscribed topics lose messages", "namespace", namespace, "hint", retentionFix(namespace))
 	}
 }
 
@@ -87,7 +88,7 @@ func (s *Sink) updateDeduplication(ctx context.Context, back backend, namespace 
 		err = ctx.Err()
 	case on:
 	case s.opt.WithoutDeduplication:
-		s.opt.Logger.Warn("pulsar: no deduplication; delivering at least once", "namespace", namespace, "error", err, "hint", dedupCommand(namespace))
+		logonce.Warn(s.opt.Logger, "pulsar: no deduplication; delivering at least once", "namespace", namespace, "error", err, "hint", dedupCommand(namespace))
 		err = nil
 	case err != nil:
 		err = explain("cannot test deduplication on topic "+newTopicName(namespace, dedupTestTopic).full, err, back.lastError())

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
@@ -114,7 +115,7 @@ func (h *holder) prepareLocked(ctx context.Context, name string, p *heldPartitio
 	case isMissing(err): // the lane prepares it again when it recreates the topic
 	case wire.Forbidden(err) && h.opt.Hold != nil:
 		h.warnDenied.Do(func() {
-			h.opt.Logger.Warn("pulsar: cannot hold messages; topics without a subscription may lose them", "error", err, "hint", holdFix(err, namespaceOf(name)))
+			logonce.Warn(h.opt.Logger, "pulsar: cannot hold messages; topics without a subscription may lose them", "error", err, "hint", holdFix(err, namespaceOf(name)))
 		})
 	case err != nil && !wire.Forbidden(err):
 		return err

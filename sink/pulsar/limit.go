@@ -9,6 +9,7 @@ import (
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
@@ -32,7 +33,7 @@ func (s *Sink) MessageLimit(ctx context.Context, topic string) (int, error) {
 			limit = min(limit, policy-metadataRoom-len(s.opt.producerName()))
 		case isDenied(err):
 			s.warnLimitDenied.Do(func() {
-				s.opt.Logger.Warn("pulsar: not allowed to read topic size limits", "topic", topic, "error", err,
+				logonce.Warn(s.opt.Logger, "pulsar: not allowed to read topic size limits", "topic", topic, "error", err,
 					"hint", "if a topic has a maxMessageSize policy, set max_message_bytes below it")
 			})
 		case isStatus(err, http.StatusNotFound), isStatus(err, http.StatusMethodNotAllowed):

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
@@ -81,7 +82,7 @@ func (b *wireBackend) withSchema(ctx context.Context, partition string, schema s
 	if schema.Type != sink.AvroSchema && latest.Type != sink.AvroSchema {
 		b.s.warnOtherSchema.Do(func() {
 			reason, _ := avro.Explain(latest.Definition, schema.Definition)
-			b.s.opt.Logger.Warn("pulsar: the topic keeps its own schema; messages are unchanged", "topic", topicOf(partition).full, "difference", reason,
+			logonce.Warn(b.s.opt.Logger, "pulsar: the topic keeps its own schema; messages are unchanged", "topic", topicOf(partition).full, "difference", reason,
 				"hint", "typed consumers may need other field types than that schema shows")
 		})
 		if cause = request(latest); !wire.SchemaRejected(cause) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 type topicInfo struct {
@@ -51,7 +52,7 @@ func (s *Sink) resolve(ctx context.Context, back backend, topic string) (*topicI
 		return nil, err
 	}
 	if want := s.opt.Topics.Partitions; want > 1 && int32(count) != want {
-		s.opt.Logger.Warn("pulsar: using the topic's existing partition count", "topic", topic, "partitions", count, "configured", want)
+		logonce.Warn(s.opt.Logger, "pulsar: using the topic's existing partition count", "topic", topic, "partitions", count, "configured", want)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,6 +19,8 @@ var mutants = []mutant{
 	{"I1", "Kafka: only the codes of success are a confirmation", "sink/kafka/broker.go",
 		"	switch {\n	case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate:\n		l.answered(false)", "	switch {\n	case true:\n		l.answered(false)", "./sink/kafka"},
 
+	{"I2", "retire leaves the marker of another state", "bridge/retire.go",
+		"heads := found.stateID == st.ID", "heads := true", "-run TestRetire ./bridge"},
 	{"I2", "the cursor never moves back", "server/ack.go",
 		"if e.Ordinal <= c.Last() { // I2", "if false && e.Ordinal <= c.Last() {", "./server"},
 	{"I2", "an acknowledgement does not pass what was handed out", "store/ring.go",

@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 // enumValues returns a column's ENUM or SET values in UTF-8, or nil if they cannot
@@ -168,7 +169,7 @@ func (k *Catalog) warnAmbiguous(d *ambiguity, c *ddl.Column) {
 	for _, at := range d.indexes[:min(len(d.indexes), 10)] {
 		list = append(list, c.Members[at])
 	}
-	k.opt.Logger.Warn("ambiguous question mark in ENUM or SET values", "column", column, "values", list,
+	logonce.Warn(k.opt.Logger, "ambiguous question mark in ENUM or SET values", "column", column, "values", list,
 		"hint", "they are published as shown; if ? stands for another character, set binlog_row_metadata=FULL, grant SELECT on the table, or rename the values")
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -54,7 +55,7 @@ func (w *tableWarner) unmatchedExclusions(ctx context.Context) error {
 	}
 	for _, pattern := range unmatched {
 		if isExclusion(pattern) {
-			w.c.Log.Warn("table exclusion matches no table", "pattern", pattern, "hint", patternHint)
+			logonce.Warn(w.c.Log, "table exclusion matches no table", "pattern", pattern, "hint", patternHint)
 		}
 	}
 	return nil
@@ -72,7 +73,7 @@ func (w *tableWarner) missingSelect(ctx context.Context) error {
 	}
 	tables := w.c.tables(w.sv)
 	if grants := privileges.MissingGrants(tables, tables, w.c.Diag.AccountName()); len(grants) > 0 {
-		w.c.Log.Warn("account lacks SELECT on captured tables", "user", w.c.User,
+		logonce.Warn(w.c.Log, "account lacks SELECT on captured tables", "user", w.c.User,
 			"hint", "their UUID, INET4 and INET6 columns are published as raw bytes; run on the source: "+firstGrants(grants))
 	}
 	return nil
@@ -83,7 +84,7 @@ func (w *tableWarner) nothingCaptured(ctx context.Context) error {
 	tables := w.c.tables(w.sv)
 	captures, sees, err := w.captures(ctx, tables)
 	if err == nil && !captures && sees && !w.s.OnlyEmptyDatabases(ctx, w.sv, tables.Patterns()...) {
-		w.c.Log.Warn("no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", w.c.User,
+		logonce.Warn(w.c.Log, "no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", w.c.User,
 			"hint", "run binlogmq check to see which patterns match nothing")
 	}
 	return err

@@ -80,6 +80,7 @@ type checker struct {
 
 	section    string
 	findings   []Finding
+	isLasting  map[int]bool // by index in findings; nil except in a reload
 	topicUsers map[topicUse]string
 
 	indexBytes int64 // estimated for the sinks so far

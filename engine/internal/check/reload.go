@@ -20,11 +20,18 @@ type Update struct {
 	ChangesSink func(name string) bool
 }
 
+// Warning is a finding of a reload that does not prevent it.
+type Warning struct {
+	Text      string
+	Condition string // identifies what lasts from one reload to the next; "" for an effect of this one
+}
+
 // Reload builds everything that the updates restart, and unless force is set also
 // checks it against the sources and brokers.
-func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bool, opts Options) (warnings []string, _ error) {
+func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bool, opts Options) (warnings []Warning, _ error) {
 	c := &checker{cfg: cfg, log: slog.New(slog.DiscardHandler), store: opts.State, drivers: opts.Drivers, server: server.New(server.Options{}), section: "configuration"}
 	defer func() { _ = c.server.Stop(context.WithoutCancel(ctx)) }() // it has no cursors to save
+	c.isLasting = map[int]bool{}
 	c.sharedFiles()
 	if !force && len(updates) > 0 {
 		c.sharedPulsarTopics()
@@ -38,18 +45,40 @@ func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bo
 		}
 	}
 	var problems []string
-	for _, f := range c.findings {
-		text := strings.TrimSuffix(f.Section+": "+errcode.Code(f.Code).Prefix(f.Message)+"; fix: "+f.Fix, "; fix: ")
+	for i, f := range c.findings {
 		if f.Severity == SeverityError {
-			problems = append(problems, text)
+			problems = append(problems, findingText(f))
 		} else if f.Severity == SeverityWarning && !strings.Contains(f.Section, ": source ") { // those concern the server
-			warnings = append(warnings, text)
+			warnings = append(warnings, c.reloadWarning(f, c.isLasting[i]))
 		}
 	}
 	if len(problems) > 0 {
 		return nil, errcode.ControlCheckFailed.Errorf("the new configuration does not work (if a server is only down, use --force):\n%s", strings.Join(problems, "\n"))
 	}
 	return warnings, ctx.Err()
+}
+
+func findingText(f Finding) string {
+	return strings.TrimSuffix(errcode.Code(f.Code).Prefix(f.Section+": "+f.Message)+"; fix: "+f.Fix, "; fix: ")
+}
+
+func (c *checker) reloadWarning(f Finding, lasting bool) Warning {
+	if !lasting {
+		return Warning{Text: findingText(f)}
+	}
+	if strings.Contains(f.Fix, "\n") {
+		f.Fix = "see " + state.Command("check --verbose", c.cfg.Path())
+	}
+	return Warning{Text: findingText(f), Condition: f.Section + ": " + f.Message + ": " + f.Location}
+}
+
+// lasting runs steps whose findings do not depend on what a reload changes.
+func (c *checker) lasting(steps func()) {
+	first := len(c.findings)
+	steps()
+	for i := first; i < len(c.findings) && c.isLasting != nil; i++ {
+		c.isLasting[i] = true
+	}
 }
 
 // build returns the error that building the destination's pipeline would return.

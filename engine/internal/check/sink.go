@@ -52,7 +52,8 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		withTimeout(ctx, func(ctx context.Context) { placed = c.rules(ctx, d.Config, s, previewer, source, tables) })
 		withTimeout(ctx, func(ctx context.Context) { c.schemas(ctx, name, s, placed) })
 	}()
-	topics := c.routes(ctx, name, s, rule, previewer, tables)
+	var topics []string
+	c.lasting(func() { topics = c.routes(ctx, name, s, rule, previewer, tables) })
 	if len(topics) > maxCheckedTopics {
 		c.infof("checking the first %d of %d topics", maxCheckedTopics, len(topics))
 		topics = topics[:maxCheckedTopics]
@@ -60,7 +61,8 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	if len(tables) > 0 {
 		withTimeout(ctx, func(ctx context.Context) { c.sinkTables(ctx, d, s, source) })
 	}
-	c.omittedCopies(s, tables)
+	c.addedProtection(d.Config, s)
+	c.lasting(func() { c.omittedCopies(s, tables) })
 	c.suggestMirror(d.Config, s)
 	defer factory.OutputCleanup(s)()
 	env := factory.SinkEnv{Deployment: c.cfg.Deployment, Destination: name, Logger: c.log}
@@ -72,15 +74,17 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	if c.failed(err) {
 		return nil
 	}
-	withTimeout(ctx, func(ctx context.Context) { c.broker(ctx, p.Sink, topics) })
-	if len(s.Partitioning) > 0 && len(topics) < maxCheckedTopics && !c.sectionFailed() {
-		withTimeout(ctx, func(ctx context.Context) { counts = partitionCounts(ctx, p.Sink, topics) })
-	}
-	withTimeout(ctx, func(ctx context.Context) { c.compaction(ctx, name, s, p.Sink) })
 	fill := fillInputs{tables: tables}
-	withTimeout(ctx, func(ctx context.Context) { fill.expiring = c.repairCoverage(ctx, s, p.Sink) })
-	withTimeout(ctx, func(ctx context.Context) { c.cascades(ctx, s, previewer, source, tables) })
-	withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
+	c.lasting(func() {
+		withTimeout(ctx, func(ctx context.Context) { c.broker(ctx, p.Sink, topics) })
+		if len(s.Partitioning) > 0 && len(topics) < maxCheckedTopics && !c.sectionFailed() {
+			withTimeout(ctx, func(ctx context.Context) { counts = partitionCounts(ctx, p.Sink, topics) })
+		}
+		withTimeout(ctx, func(ctx context.Context) { c.compaction(ctx, name, s, p.Sink) })
+		withTimeout(ctx, func(ctx context.Context) { fill.expiring = c.repairCoverage(ctx, s, p.Sink) })
+		withTimeout(ctx, func(ctx context.Context) { c.cascades(ctx, s, previewer, source, tables) })
+		withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
+	})
 	withTimeout(ctx, func(ctx context.Context) {
 		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error
 		fill.saved, fill.otherCluster = saved, c.otherCluster(ctx, saved, p)

@@ -24,27 +24,38 @@ type checkReport struct {
 	Errors   int              `json:"errors"`
 	Warnings int              `json:"warnings"`
 	Findings []engine.Finding `json:"findings"`
+
+	path string // of the configuration
 }
 
 func (a *app) checkCommand() *cobra.Command {
+	var verbose bool
 	cmd := &cobra.Command{
 		Use:        "check",
 		SuggestFor: []string{"validate", "doctor", "test"},
 		Short:      "Test the configuration, sources, brokers and saved state",
 		Long: `Connect to every source and broker, read the saved state, and list each problem
-with its fix. Also list the captured tables with their keys and topics.
+with its fix. With --verbose, or if the output is not a terminal, also list what
+passed, and the captured tables with their keys and topics.
 
 You can run check while binlogmq is running. It exits with 1 if it finds an
 error, and with 0 if it finds only warnings.`,
 		Example: `  binlogmq check --config config.yaml
   binlogmq check --json | jq '.findings[] | select(.severity != "info")'`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.check(cmd.Context()) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if a.outIsTerminal && !verbose {
+				return a.check(cmd.Context(), a.printBriefCheck)
+			}
+			return a.check(cmd.Context(), a.printCheck)
+		},
 	}
+	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print every check and every fix")
 	a.jsonFlag(cmd)
 	return cmd
 }
 
-func (a *app) check(ctx context.Context) error {
+// check passes its report to printText, unless it prints JSON.
+func (a *app) check(ctx context.Context, printText func(checkReport)) error {
 	cfg, err := a.loadConfig()
 	if err != nil {
 		if a.json {
@@ -53,14 +64,14 @@ func (a *app) check(ctx context.Context) error {
 		}
 		return err
 	}
-	if !a.json {
-		a.printf("configuration %s is valid", cfg.Path())
-	}
 	var options engine.Options
 	if cfg.Log.Level == "debug" {
 		options.Logger = factory.NewLogger(cfg.Log, a.errs)
 	}
-	report := checkReport{Findings: engine.Check(ctx, cfg, options)}
+	report := checkReport{Findings: engine.Check(ctx, cfg, options), path: cfg.Path()}
+	if ctx.Err() != nil && !a.json {
+		return interrupted(ctx)
+	}
 	sortWarnings(report.Findings)
 	for _, f := range report.Findings {
 		switch f.Severity {
@@ -72,7 +83,7 @@ func (a *app) check(ctx context.Context) error {
 	}
 	report.OK = report.Errors == 0
 	if !a.json {
-		a.printCheck(report)
+		printText(report)
 	} else if err := a.printJSON(report); err != nil {
 		return err
 	}
@@ -99,6 +110,7 @@ func sortWarnings(findings []engine.Finding) {
 }
 
 func (a *app) printCheck(report checkReport) {
+	a.printf("configuration %s is valid", report.path)
 	section, tables := "", 0
 	for _, f := range report.Findings {
 		if f.Section != section {

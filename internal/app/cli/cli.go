@@ -30,6 +30,11 @@ func (e configError) Unwrap() error { return e.error }
 // errReported means that the command has already printed its failure.
 var errReported = errors.New("failure already reported")
 
+// interrupted replaces the errors of the requests that a signal has canceled.
+func interrupted(ctx context.Context) error {
+	return fmt.Errorf("interrupted before it finished (%w)", context.Cause(ctx))
+}
+
 // app holds the streams and shared flags of one invocation.
 type app struct {
 	abort     context.Context // ends a graceful shutdown early

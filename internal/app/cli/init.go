@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
@@ -94,23 +95,35 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 	if err := a.writeInitFiles(cfg); err != nil {
 		return err
 	}
-	if o.mirror {
+	if o.mirror && !a.outIsTerminal { // the file says so too
 		a.printf("One change that is too large for its topic stops the sink. To publish it without its largest values instead, set oversize: stub.")
 	}
-	a.printInitWarnings(cfg, !o.noCheck)
-	if !o.noCheck {
-		err = a.check(ctx)
+	if strings.HasPrefix(o.format, "canal-") {
+		fmt.Fprintf(a.errs, "%s publishes ENUM and SET values as numbers. For labels, add\n\"%s: {enum: label}\" to the sink, or use --format maxwell, as tail does.\n",
+			o.format, strings.ReplaceAll(o.format, "-", "_"))
 	}
-	if err != nil {
-		a.printf("\nFix the errors, then run: binlogmq check --config %s", a.configPath)
+	a.printInitWarnings(cfg, !o.noCheck)
+	switch {
+	case o.noCheck:
+	case a.outIsTerminal:
+		err = a.check(ctx, func(r checkReport) { a.printProblems(r.Findings, false) })
+	default:
+		err = a.check(ctx, a.printCheck)
+	}
+	a.printNextSteps(cfg, err == nil)
+	return err
+}
+
+func (a *app) printNextSteps(cfg *config.Config, works bool) {
+	if path := errcode.ShellWord(a.configPath); works {
+		a.printf("\nStart publishing with: binlogmq run --config %s", path)
 	} else {
-		a.printf("\nStart publishing with: binlogmq run --config %s", a.configPath)
+		a.printf("\nFix the errors, then run: binlogmq check --config %s", path)
 	}
 	if cfg.Admin.Listen != "" {
-		a.printf("While it runs, the dashboard is at %s", dashboardURL(cfg.Admin.Listen))
+		a.printf("While it runs, the dashboard is at %s", factory.DashboardURL(cfg.Admin.Listen, false))
 		a.printf("Sign in with the token in %s", cfg.Admin.TokenFile)
 	}
-	return err
 }
 
 // writeInitFiles writes the configuration and its admin token, or neither.
@@ -132,9 +145,11 @@ func (a *app) writeInitFiles(cfg *config.Config) (err error) {
 	} else {
 		a.printf("Wrote %s. It contains the password, so keep it out of version control.", a.configPath)
 	}
-	if newToken {
+	switch {
+	case a.outIsTerminal: // the last line names the token
+	case newToken:
 		a.printf("Wrote the admin token to %s. Keep it out of version control.", token)
-	} else if token != "" {
+	case token != "":
 		a.printf("Kept the admin token in %s.", token)
 	}
 	return nil
@@ -206,6 +221,9 @@ func (a *app) interview(ctx context.Context, o *initOptions) (err error) {
 		ask("Pulsar admin URL (optional)", "", set(&o.pulsarAdmin))
 	case "file":
 		ask("File", "changes.jsonl", set(&o.file))
+	}
+	if err == nil && o.format == "canal-json" {
+		fmt.Fprintln(a.errs, "Suggested format: maxwell, as tail prints it, with typed values and ENUM labels.")
 	}
 	ask("Format: canal-json, canal-protobuf, maxwell, debezium, flat or avro", o.format, func(answer string) error {
 		if o.format = answer; answer == "avro" {

@@ -86,12 +86,3 @@ func checkExistingToken(path string) error {
 	_, err := credential.ReadFile("admin.token_file", path)
 	return err
 }
-
-// dashboardURL returns the address at which a local browser reaches a listener.
-func dashboardURL(listen string) string {
-	host, port, _ := net.SplitHostPort(listen) // the configuration is valid
-	if host == "" || net.ParseIP(host).IsUnspecified() {
-		host = "localhost"
-	}
-	return "http://" + net.JoinHostPort(host, port)
-}

@@ -47,7 +47,7 @@ func (a *app) onState(cmd *cobra.Command, run func(context.Context, *operator.Op
 
 func (a *app) newOperator(ctx context.Context, cfg *config.Config) *operator.Operator {
 	return &operator.Operator{
-		Config: cfg, AdminURL: a.adminURL, AdminCA: a.adminCA, Out: a.out,
+		Config: cfg, AdminURL: a.adminURL, AdminCA: a.adminCA, Out: a.out, Notes: a.errs,
 		Log:     factory.NewLogger(config.Log{Level: commandLogLevel(cfg), Format: cfg.Log.Format}, a.errs),
 		Confirm: func() error { return a.confirm(ctx) },
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binlogmq/binlogmq/internal/app/migrate"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/userfile"
 )
@@ -163,7 +164,7 @@ func printMigrationReport(w io.Writer, result migrate.Result) {
 	for _, warning := range result.Warnings {
 		fmt.Fprintln(table, "warning:", warning)
 	}
-	fmt.Fprintf(table, "\nWhile binlogmq runs, the dashboard is at %s. Give each process its own admin.listen.\n", dashboardURL(migrate.AdminListen))
+	fmt.Fprintf(table, "\nWhile binlogmq runs, the dashboard is at %s. Give each process its own admin.listen.\n", factory.DashboardURL(migrate.AdminListen, false))
 	fmt.Fprintln(table, "\nSet these environment variables:")
 	for _, v := range result.Variables {
 		fmt.Fprintf(table, "  %s\t%s\n", v.Name, v.Purpose)

@@ -91,9 +91,16 @@ func (a *app) verify(ctx context.Context, o *operator.Operator, sink string, opt
 	}
 	var all []*verify.Result
 	for _, t := range targets {
-		results, err := o.Verify(ctx, t.destination, t.sink, opts, printer.result)
+		results, err := o.Verify(ctx, t.destination, t.sink, opts, func(r *verify.Result) {
+			if ctx.Err() == nil { // otherwise its error is only the interrupt
+				printer.result(r)
+			}
+		})
 		printer.clear()
-		if err != nil && (ctx.Err() != nil || errcode.Of(err) == errcode.CLINotConfirmed) {
+		if ctx.Err() != nil {
+			return interrupted(ctx)
+		}
+		if errcode.Of(err) == errcode.CLINotConfirmed {
 			return err
 		}
 		if all = append(all, results...); err != nil { // one sink does not hide the others
@@ -102,14 +109,14 @@ func (a *app) verify(ctx context.Context, o *operator.Operator, sink string, opt
 		}
 	}
 	if len(all) == 0 {
-		return errcode.CLIUsage.New("no published table matches; fix: correct --tables, or list the tables with: binlogmq check")
+		return errcode.CLIUsage.New("no published table matches; fix: correct --tables, or list the tables with: binlogmq check --verbose")
 	}
 	totals := sumResults(all)
 	switch unmatched := unmatchedPatterns(opts.Tables, all); {
 	case totals.failed > 0 || totals.Differences() > 0 || opts.Strict && totals.Unknown > 0:
 		err = errReported
 	case totals.compared > 0 && len(unmatched) > 0:
-		err = errcode.CLIUsage.Errorf("--tables: no published table matches %s; fix: correct it, or list the tables with: binlogmq check", strings.Join(unmatched, ", "))
+		err = errcode.CLIUsage.Errorf("--tables: no published table matches %s; fix: correct it, or list the tables with: binlogmq check --verbose", strings.Join(unmatched, ", "))
 	case totals.compared == 0 || totals.refusedTables > 0 && len(opts.Tables) > 0:
 		err = configError{errcode.VerifyNotComparable.New("a requested table or sink cannot be compared; fix: follow the advice in the report")}
 	}

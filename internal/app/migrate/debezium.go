@@ -153,7 +153,7 @@ func (d *debezium) translateSource() {
 	if mode.value == "" && d.take("source.tls", "database.requireSSL", "database.useSSL").boolean(false) {
 		mode.value = "required"
 	} else if mode.value == "" && !d.before(200) {
-		d.warn("Debezium uses TLS if the source offers it; set source.tls to keep the connection encrypted")
+		d.warn("Debezium uses TLS if the source offers it, but this configuration connects in CLEAR TEXT; to encrypt as Debezium did, add tls: {insecure_skip_verify: true} to source")
 	}
 	d.setSourceTLS(mode, "database.ssl.truststore", "database.ssl.keystore")
 }

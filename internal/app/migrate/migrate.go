@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -172,8 +173,12 @@ var illegalInName = regexp.MustCompile(`[^\w-]+`)
 
 // addDestination starts a destination. Its sink is attached by addSink.
 func (t *translator) addDestination(name string) {
-	name = cmp.Or(strings.TrimLeft(illegalInName.ReplaceAllString(name, "-"), "-_"), "mysql")
-	t.destination = t.root.add("destinations").set("name", name[:min(len(name), 64)])
+	usable := cmp.Or(strings.TrimLeft(illegalInName.ReplaceAllString(name, "-"), "-_"), "mysql")
+	usable = usable[:min(len(usable), 64)]
+	if strings.ContainsFunc(name, func(r rune) bool { return r > unicode.MaxASCII }) {
+		t.warn("the destination is named %s, because a name must be ASCII; if another pipeline has that name, change it before the first run", usable)
+	}
+	t.destination = t.root.add("destinations").set("name", usable)
 }
 
 // addSink starts the destination's sink and returns its broker section.

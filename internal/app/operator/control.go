@@ -155,6 +155,9 @@ func (o *Operator) confirmRewind(id meta.Identity, request admin.RewindRequest, 
 	} else {
 		o.printf("%s\n  from    %s\n  until   %s\n  effect  %s", id, plan.From, plan.Until, effect)
 	}
+	if plan.Note != "" && o.Notes != nil {
+		fmt.Fprintf(o.Notes, "  time    %s\n", plan.Note)
+	}
 	return o.Confirm()
 }
 

@@ -34,6 +34,7 @@ type Operator struct {
 	verified bool // the running process is known to use the configured state
 
 	Out     io.Writer    // receives the description and result of a change
+	Notes   io.Writer    // receives remarks that scripts do not expect in Out; may be nil
 	Confirm func() error // returns nil to apply the described change
 }
 

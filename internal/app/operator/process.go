@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -159,7 +160,18 @@ func (o *Operator) callAPI(ctx context.Context, path string, request, response a
 	if json.Unmarshal(body, &answer) != nil || answer.Error == "" {
 		return errcode.CLIAdminUnreachable.Errorf("%s is not a binlogmq admin server (HTTP %d); fix: check --admin, admin.listen and admin.tls", o.adminURL(), status)
 	}
-	return errcode.CLIAdminRejected.Errorf("%s rejected the request (HTTP %d): %s", o.adminURL(), status, answer.Error)
+	return errcode.CLIAdminRejected.Wrap(&Rejection{o.adminURL(), status, answer.Error})
+}
+
+// Rejection is the running process's answer to a request that it refuses.
+type Rejection struct {
+	URL    string
+	Status int
+	Answer string
+}
+
+func (r *Rejection) Error() string {
+	return fmt.Sprintf("%s rejected the request (HTTP %d): %s", r.URL, r.Status, r.Answer)
 }
 
 // send posts request as JSON, or sends a GET if it is nil.

@@ -70,7 +70,14 @@ func (o *Operator) Retire(ctx context.Context, d *config.Destination, sink strin
 		if err := removeAll(ctx, x, footprints, retiring, whole); err != nil {
 			return fmt.Errorf("retired only in part; run the command again to finish: %w", err)
 		}
-		o.printf("Retired. Remove it from %s, or the next run starts it like a new one.", o.Config.Path())
+		switch {
+		case slices.ContainsFunc(footprints, func(f *footprint) bool { return f.marker.Shared && !f.marker.Own }):
+			o.printf("The saved state is deleted, but another state's marker stays.")
+		case sink != "" && retiring[0].Role == state.Removed:
+			o.printf("Retired.")
+		default:
+			o.printf("Retired. Remove it from %s, or the next run starts it like a new one.", o.Config.Path())
+		}
 		return nil
 	})
 }

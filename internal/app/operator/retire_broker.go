@@ -150,7 +150,7 @@ func (o *Operator) describeFootprint(f *footprint) {
 			partitions = append(partitions, fmt.Sprintf("%s: %d since %s", h.Partition, h.Messages, h.Oldest.UTC().Format(time.RFC3339)))
 		}
 	}
-	if len(f.held) > 0 {
+	if len(partitions) > 0 {
 		o.printField("held", "messages that Pulsar will DELETE, unless a subscription or retention keeps them: about %d", total)
 		o.printList(partitions)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/shape/transform"
 )
 
@@ -102,7 +103,7 @@ func (x *Writer) outboxChange(r *event.Row, p *plan) error {
 		return stopAt(errcode.SinkOutboxRow, r.Event, box.RowError("on_update", "an outbox row was updated"), "set on_update: skip")
 	case r.Op == event.Update:
 		if x.counters.outboxUpdates.Add(1) == 1 {
-			x.o.Logger.Warn("skipping updates of outbox rows", "table", string(p.name), "hint", "only inserts are events")
+			logonce.Warn(x.o.Logger, "skipping updates of outbox rows", "table", string(p.name), "hint", "only inserts are events")
 		}
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
@@ -154,7 +155,7 @@ func (p *planner) logRules(t *event.Table, filter *transform.Filter) {
 	}
 	for _, note := range p.c.rules.Unfiltered(t) {
 		if first(note) {
-			p.o.Logger.Warn("table does not inherit a filter", "table", table, "rule", note, "hint", "add a filter that names it, or exclude it in tables")
+			logonce.Warn(p.o.Logger, "table does not inherit a filter", "table", table, "rule", note, "hint", "add a filter that names it, or exclude it in tables")
 		}
 	}
 }

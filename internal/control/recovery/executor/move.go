@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
@@ -78,7 +79,7 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 	} else if err != nil {
 		return result, nil, err
 	}
-	result.From = state.PositionText(start)
+	result.From, result.Note = state.PositionText(start), timeNote(request.At, start)
 	switch backward := s.Err == nil && !start.Reached(&cursor) && cursor.Reached(&start); {
 	case backward:
 		return result, Always(recovery.Write{BeginRewind: &recovery.Located{ID: id, At: start}}), nil
@@ -89,6 +90,23 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 	return result, func(editor recovery.Editor, saved *state.Saved) (recovery.Write, error) {
 		return editor.Move([]*state.Subscription{saved.Find(id.Client)}, start, recovery.Reconcile{})
 	}, nil
+}
+
+// timeNote says when a position was written, as far as its fingerprint shows.
+func timeNote(requested string, start event.Position) string {
+	text := func(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+	created := time.Unix(int64(start.Fingerprint.Created), 0)
+	switch wanted, err := time.Parse(time.RFC3339Nano, requested); {
+	case err == nil && created.After(wanted):
+		return fmt.Sprintf("the binlog begins at %s, so the time since %s is NOT fully covered", text(created), text(wanted))
+	case err == nil:
+		return "starts with the first change since " + text(wanted)
+	case start.Fingerprint.Last.Began > 0:
+		return "starts after a change of " + text(time.Unix(int64(start.Fingerprint.Last.Began), 0))
+	case start.Fingerprint.Created > 0:
+		return "starts in a binlog file that begins at " + text(created)
+	}
+	return ""
 }
 
 // MoveEffect says what moving a cursor skips or repeats.

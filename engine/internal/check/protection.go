@@ -1,0 +1,58 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+)
+
+// addedProtection warns that the column rules that a reload adds do not reach published messages.
+func (c *checker) addedProtection(d *config.Destination, s *config.Sink) {
+	if c.update == nil || c.update.Old == nil {
+		return
+	}
+	old := c.update.Old
+	i := slices.IndexFunc(old.Sinks, func(o config.Sink) bool { return o.Name == s.Name })
+	if i < 0 {
+		return
+	}
+	before := columnRules(old, &old.Sinks[i])
+	var tables []string
+	for _, rule := range columnRules(d, s) {
+		if !slices.Contains(tables, rule.Table) && !slices.ContainsFunc(before, func(b config.ColumnRule) bool { return hidesAsMuch(&b, &rule) }) {
+			tables = append(tables, rule.Table)
+		}
+	}
+	if len(tables) > 0 {
+		c.add(Finding{Severity: SeverityWarning,
+			Message: fmt.Sprintf("published messages of %s keep the clear values that the new column rules hide, until compaction or retention removes them", listNames(tables)),
+			Fix:     "replace each row's last message with: " + state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, tables)})
+	}
+}
+
+// columnRules returns the rules of a sink and of its destination.
+func columnRules(d *config.Destination, s *config.Sink) []config.ColumnRule {
+	rules := slices.Clone(s.Columns)
+	for _, r := range d.Columns {
+		rules = append(rules, config.ColumnRule{Table: r.Table, Include: r.Include, Exclude: r.Exclude})
+	}
+	return rules
+}
+
+// hidesAsMuch reports whether old hid everything that next hides.
+func hidesAsMuch(old, next *config.ColumnRule) bool {
+	hidden := slices.Concat(old.Exclude, old.Mask, old.Hash)
+	for column, length := range next.Truncate {
+		if was, cut := old.Truncate[column]; (!cut || was > length) && !slices.Contains(hidden, column) {
+			return false
+		}
+	}
+	includesAsMuch := len(next.Include) == 0 || len(old.Include) > 0 && containsAll(next.Include, old.Include)
+	return old.Table == next.Table && includesAsMuch && containsAll(hidden, slices.Concat(next.Exclude, next.Mask, next.Hash))
+}
+
+func containsAll(list, items []string) bool {
+	return !slices.ContainsFunc(items, func(item string) bool { return !slices.Contains(list, item) })
+}

@@ -1,0 +1,132 @@
+//go:build integration
+
+package operations
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/process"
+)
+
+// onTerminal runs a command in a pseudoterminal, types the keys and returns the screen.
+func (s shell) onTerminal(code int, keys string, args ...string) string {
+	t := s.t
+	t.Helper()
+	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
+	succeeds(t, err)
+	defer keyboard.Close()
+	succeeds(t, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
+	number, err := unix.IoctlGetUint32(int(keyboard.Fd()), unix.TIOCGPTN)
+	succeeds(t, err)
+	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	succeeds(t, err)
+
+	cmd := s.command(args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
+	succeeds(t, cmd.Start())
+	succeeds(t, terminal.Close())
+	_, err = keyboard.WriteString(keys)
+	succeeds(t, err)
+	raw, _ := io.ReadAll(keyboard) // ends with EIO
+	screen := strings.ReplaceAll(string(raw), "\r", "")
+	t.Logf("%v\n%s", args, screen)
+	if err := cmd.Wait(); cmd.ProcessState.ExitCode() != code {
+		t.Fatalf("%v; want exit code %d", err, code)
+	}
+	return screen
+}
+
+func TestQuietStart(t *testing.T) {
+	t.Parallel()
+	db, broker := testenv.MySQL(t, "mysql"), testenv.Kafka(t).Bootstrap[0]
+	table := newSetup(t, db).table(t, db)
+	sh := shell{t, t.TempDir(), db.ReplPassword}
+	path, listen := filepath.Join(sh.dir, "config.yaml"), process.FreeAddress(t)
+	edit := func(old, text string) {
+		content, err := os.ReadFile(path)
+		succeeds(t, err)
+		succeeds(t, os.WriteFile(path, []byte(strings.Replace(string(content), old, text, 1)), 0o600))
+	}
+	checkIsShort := func() {
+		screen := sh.onTerminal(0, "", "check")
+		holds(t, "check", screen, "gtid_mode is OFF;", "binlog_row_metadata is MINIMAL;", "one broker,", "topic "+table, "\n0 errors")
+		if n := strings.Count(screen, "\n"); n > 15 {
+			t.Errorf("check printed %d lines", n)
+		}
+	}
+
+	screen := sh.onTerminal(0, sourceURL(db, table)+"\nt,!typo\n\n\n", "init", "--kafka", broker, "--admin", listen)
+	holds(t, "init", screen, "Suggested format: maxwell", "canal_json: {enum: label}", "matches no table", "http://"+listen, "binlogmq run")
+	lacks(t, "init", screen, "  ok  ", "gtid_mode", "replication factor")
+	checkIsShort()
+	holds(t, "check --verbose", sh.onTerminal(0, "", "check", "--verbose"), "bounded at", "gtid_mode=ON;")
+	holds(t, "piped check", sh.expect(0, " warnings\n", "check"), "bounded at", "gtid_mode=ON;")
+
+	p := process.StartFile(t, path, listen, process.Options{Env: []string{"MYSQL_PWD=" + db.ReplPassword}})
+	ready := `msg="binlogmq is ready" dashboard=http://` + listen
+	p.Await("the ready line", patience, func(*admin.Report) bool { return strings.Contains(p.Log(), ready) })
+	publishRow(p, db, table, 1)
+	checkIsShort()
+
+	edit("codec:", "columns: [{table: "+table+", mask: [v]}]\n        codec:")
+	screen = sh.onTerminal(0, "", "reload")
+	holds(t, "reload", screen, "2 changes", "keep the clear values", "replication factor")
+	printed := regexp.MustCompile(`snapshot start .*`).FindString(screen)
+	shell{t: t, dir: t.TempDir()}.expect(0, "running process", strings.Fields(strings.ReplaceAll(printed, "'", ""))...)
+	edit("user:", "heartbeat: 7s\n      user:")
+	lacks(t, "the second reload", sh.onTerminal(0, "", "reload"), "warning")
+	publishRow(p, db, table, 2)
+	holds(t, "rewind", sh.onTerminal(1, "no\n", "sink", "rewind", "--at", "2020-01-01T00:00:00Z"), "NOT fully covered")
+
+	edit("${MYSQL_PWD:-}", "wrong")
+	holds(t, "a refused reload", sh.onTerminal(1, "", "reload"), "binlogmq: [SOURCE_LOGIN_FAILED]", "nothing was changed", "keeps the environment")
+	holds(t, "a failed check", sh.onTerminal(1, "", "check"), "ERROR [SOURCE_LOGIN_FAILED]", "->")
+	p.Stop()
+	for _, once := range []string{ready, "table exclusion matches no table", `INFO msg="starting a new epoch"`} {
+		if n := strings.Count(p.Log(), once); n != 1 {
+			t.Errorf("%s was logged %d times", once, n)
+		}
+	}
+}
+
+func TestInterruptedCommandBlamesNoServer(t *testing.T) {
+	t.Parallel()
+	db := testenv.MySQL(t, "mysql")
+	s := newSetup(t, db)
+	s.table(t, db)
+	s.sink = fmt.Sprintf("kafka: {brokers: %q}", testenv.Kafka(t).Bootstrap[0])
+	p := process.Start(t, s.text()) // verify needs a cursor
+	p.Await("the sink", patience, func(r *admin.Report) bool { return r.Ready() && r.Destinations[0].Sinks[0].State == "running" })
+	p.Stop()
+	for _, name := range []string{"verify", "check"} {
+		silent, err := net.Listen("tcp", "127.0.0.1:0")
+		succeeds(t, err)
+		defer silent.Close()
+		s.address = silent.Addr().String()
+		cmd := shell{t: t, dir: t.TempDir()}.command(name, "-c", s.file(t))
+		var out strings.Builder
+		cmd.Stdout, cmd.Stderr = &out, &out
+		succeeds(t, cmd.Start())
+		go func() {
+			if conn, err := silent.Accept(); err == nil {
+				defer conn.Close()
+				_ = cmd.Process.Signal(terminate)
+				_, _ = io.Copy(io.Discard, conn)
+			}
+		}()
+		if _ = cmd.Wait(); cmd.ProcessState.ExitCode() != 1 || out.String() != "binlogmq: [CLI_FAILED] interrupted before it finished (signal: terminated)\n" {
+			t.Errorf("%s: %v:\n%s", name, cmd.ProcessState, &out)
+		}
+	}
+}
