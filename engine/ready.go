@@ -8,14 +8,19 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-// announceReady logs one line once the readiness probe passes and no destination is still starting.
+// announceReady logs one line once the readiness probe passes and every destination runs on some node.
 func (e *Engine) announceReady(dashboard string) {
 	backoff := retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}
 	for backoff.Wait(e.scope.soft) == nil {
 		report := e.Status()
-		if report.Ready() && !slices.ContainsFunc(report.Destinations, func(d admin.Destination) bool { return d.Phase == string(starting) }) {
+		if report.Ready() && !slices.ContainsFunc(report.Destinations, runsNowhere) {
 			e.log.Info("binlogmq is ready", "dashboard", dashboard)
 			return
 		}
 	}
+}
+
+// runsNowhere is also true before a lease is acquired, when the probe already passes.
+func runsNowhere(d admin.Destination) bool {
+	return d.Phase != string(running) && (d.Owner || d.OwnerNode == "")
 }

@@ -81,7 +81,7 @@ func (h *holder) inspect(ctx context.Context, partition string) (*Held, error) {
 	if last != h.opt.producerName() && isSinkName(last) {
 		return &Held{Partition: partition, Successor: last}, nil
 	}
-	backlog, err := h.client.Hold(ctx, partition)
+	backlog, err := h.client.CountHeld(ctx, partition)
 	switch {
 	case err != nil:
 		return nil, err

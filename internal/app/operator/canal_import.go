@@ -199,7 +199,7 @@ func locate(ctx context.Context, src *connector.Connector, c *canalzk.CursorData
 	seconds := c.Timestamp.Unix()
 	if c.ServerID < 1 || c.ServerID > math.MaxUint32 || seconds < 1 || seconds > math.MaxUint32 || c.File == "" {
 		return event.Position{}, fmt.Errorf("the cursor %s:%d does not identify an event (serverId %d, timestamp %d), so it cannot be verified against the binlog; "+
-			"fix: if you know the position, use: binlogmq cursor set --at FILE:OFFSET", c.File, c.Offset, c.ServerID, c.Timestamp.UnixMilli())
+			"fix: if you know the position, pass its file and offset to the --at flag of binlogmq cursor set", c.File, c.Offset, c.ServerID, c.Timestamp.UnixMilli())
 	}
 	return src.Locate(ctx, connector.Mark{File: c.File, Offset: uint64(c.Offset), Time: uint32(seconds), ServerID: uint32(c.ServerID)})
 }

@@ -122,11 +122,11 @@ func (o *Operator) describeUnpublished(ctx context.Context, x *executor.Executor
 	o.printField("position", "%s", state.PositionText(s.Record.Cursor.Position))
 	o.describeBacklog(ctx, x, s)
 	if s.Rewind != nil {
-		o.printField("", "also the rest of a rewind, from %s", state.PositionText(s.Rewind.Cursor.Position))
+		o.printField("rewind", "its rest, from %s, will NEVER be published", state.PositionText(s.Rewind.Cursor.Position))
 	}
 	receives := func(r snapshot.Request) bool { return len(r.Clients) == 0 || slices.Contains(r.Clients, s.ID.Client) }
 	if slices.ContainsFunc(saved.Snapshots, receives) || s.Ordinal() < saved.LastChunk {
-		o.printField("", "also the rest of an unfinished snapshot")
+		o.printField("snapshot", "its remaining rows will NEVER be published")
 	}
 }
 

@@ -14,6 +14,7 @@ const (
 
 	// Limits of the entries from which Backlog.Bytes is estimated.
 	sampledEntries = 20
+	countedEntries = 200
 	sampledBytes   = 1 << 20
 )
 
@@ -27,8 +28,17 @@ type Backlog struct {
 // Hold makes an existing partition keep all later messages, and returns those that
 // it keeps already.
 func (c *Client) Hold(ctx context.Context, topic string) (b Backlog, err error) {
+	return c.hold(ctx, topic, sampledEntries)
+}
+
+// CountHeld is Hold with a larger sample, which makes the result exact for a small backlog.
+func (c *Client) CountHeld(ctx context.Context, topic string) (Backlog, error) {
+	return c.hold(ctx, topic, countedEntries)
+}
+
+func (c *Client) hold(ctx context.Context, topic string, sample int64) (b Backlog, err error) {
 	err = c.onHold(ctx, topic, func(r *scanner) (err error) {
-		if b, err = r.backlog(sampledEntries); err != nil {
+		if b, err = r.backlog(sample); err != nil {
 			return err
 		}
 		return r.closeConsumer(holdConsumer)
