@@ -62,6 +62,12 @@ type Options struct {
 	// that snapshots need not read tables which no sink publishes.
 	OnlySinks bool
 
+	// Once makes [Engine.Run] return when the sinks have published everything that was
+	// committed before the call, and have finished their snapshots and repairs. It returns
+	// nil only if all of that is confirmed and saved. It waits for no operator, lease or
+	// subscriber, and gives up after five minutes without progress.
+	Once bool
+
 	// LimitMemory lets the engine set the garbage collector's memory limit from
 	// the configured bound, unless GOMEMLIMIT is set. It then also adjusts GOGC,
 	// unless that is set. Both apply to the whole process.
@@ -88,6 +94,8 @@ type Engine struct {
 	pacer   *repair.Pacer
 	space   *scratch.Space
 
+	oncePatience time.Duration
+
 	reloading      lock // held to replace the next two fields
 	current        atomic.Pointer[config.Config]
 	supervisorList atomic.Pointer[[]*supervisor]
@@ -109,11 +117,14 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 	if err != nil {
 		return nil, err
 	}
+	if opts.Once && !slices.ContainsFunc(cfg.Destinations, func(d config.Destination) bool { return len(d.Sinks) > 0 }) {
+		return nil, errcode.EngineIncomplete.New("no destination has a sink to publish to; fix: add a sink, or run without --once")
+	}
 	if opts.Logger == nil {
 		opts.LogLevel = new(slog.LevelVar)
 		opts.Logger = factory.NewAdjustableLogger(cfg.Log, opts.LogLevel, os.Stderr)
 	}
-	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), space: scratch.New(),
+	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), space: scratch.New(), oncePatience: oncePatience,
 		log: logonce.Filter(opts.Logger), started: time.Now(), store: opts.State, reloading: newLock(), done: make(chan struct{})}
 	for _, w := range cfg.Warnings() {
 		e.log.Warn(w.Message, "key", w.Key, "line", w.Line, "hint", w.Hint)
@@ -212,6 +223,10 @@ func (e *Engine) supervise() error {
 	for _, s := range initial {
 		go s.run()
 	}
+	var unfinished error
+	if e.opts.Once {
+		unfinished = e.completeAll(initial)
+	}
 	<-e.scope.soft.Done()
 	e.reloading.Lock() // a reload may still add supervisors
 	defer e.reloading.Unlock()
@@ -220,7 +235,7 @@ func (e *Engine) supervise() error {
 		<-s.done
 		errs = append(errs, s.err)
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, unfinished)...)
 }
 
 // Shutdown stops the engine gracefully and waits for it. If ctx ends first, the
@@ -268,4 +283,6 @@ func (e *Engine) stopIfAllFailed() {
 	}
 }
 
-func (e *Engine) waitsOnFailure() bool { return e.current.Load().OnFailure == config.FailureWait }
+func (e *Engine) waitsOnFailure() bool {
+	return !e.opts.Once && e.current.Load().OnFailure == config.FailureWait
+}

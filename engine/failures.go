@@ -163,7 +163,7 @@ func (p *pipeline) fail(client string, err error) error {
 
 // explain records an error that ends the destination, unless its pipeline has.
 func (s *supervisor) explain(err error) error {
-	if len(s.failures.list()) > 0 || isOutdated(err) {
+	if _, owned := errors.AsType[*meta.OwnedError](err); owned || len(s.failures.list()) > 0 || isOutdated(err) {
 		return err
 	}
 	advice := "to see the choices, run: " + executor.Command(s.engine.cfg.Path(), s.name, "", "") + s.engine.stopFirstAdvice(false)
@@ -174,7 +174,7 @@ func (s *supervisor) explain(err error) error {
 // stopFirstAdvice completes the advice to run recover, if the command cannot reach a
 // process that stays up. others is whether other subscribers keep it up.
 func (e *Engine) stopFirstAdvice(others bool) string {
-	if e.cfg.Admin.Listen != "" || !others && !e.waitsOnFailure() {
+	if e.cfg.Admin.Listen != "" || e.opts.Once || !others && !e.waitsOnFailure() {
 		return ""
 	}
 	return "; admin.listen is not set, so stop binlogmq before you run recover, and start it afterward"

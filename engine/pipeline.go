@@ -38,6 +38,7 @@ type pipeline struct {
 	lags         *lags
 	letterCase   *factory.CaseWatch
 	cascades     *repair.Cascades
+	finish       atomic.Pointer[repair.Finish] // see Options.Once
 	exposures    *exposureWatch
 	startup      startup
 	replays      sync.Map // the cursors of running replays, by client ID

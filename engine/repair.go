@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/engine/internal/repair"
 	"github.com/binlogmq/binlogmq/event"
@@ -41,7 +42,7 @@ func (p *pipeline) repairsCascades() bool {
 func (p *pipeline) runRepairs() {
 	if p.engine.drivers == nil { // a simulated source has no tables to compare
 		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Space: p.engine.space, Log: p.Log,
-			FlushCascades: p.cascades.Flush}
+			NoDelay: p.engine.opts.Once, FlushCascades: p.cascades.Flush}
 		p.tasks.Go(func() { p.cascades.Run(p.soft, r) })
 		r.Run(p.soft)
 	}
@@ -75,9 +76,8 @@ func (h repairHost) Acknowledged(sink string) event.Cursor {
 func (h repairHost) AwaitRead(ctx context.Context, end event.Position) (err error) {
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 10*time.Millisecond) {
 		s := h.source.Status()
-		at := event.Position{File: s.File, Offset: s.Offset, ServerUUID: s.ServerUUID}
 		switch {
-		case at.Reached(&end), s.LagKnown && !s.Behind && s.SourceAsked.After(began):
+		case hasRead(&s, end, began):
 			return nil
 		case !s.Connected || time.Since(began) > repairPatience:
 			return errors.New("the stream has not reached the end of the binlog")
@@ -85,6 +85,15 @@ func (h repairHost) AwaitRead(ctx context.Context, end event.Position) (err erro
 	}
 	return err
 }
+
+// hasRead reports whether the stream has passed end, which was the end of the binlog at a time.
+func hasRead(s *connector.Status, end event.Position, asked time.Time) bool {
+	at := event.Position{File: s.File, Offset: s.Offset, ServerUUID: s.ServerUUID}
+	// Behind is false until the reader first reports a position, which a backlog can delay.
+	return at.Reached(&end) || s.File != "" && s.LagKnown && !s.Behind && s.SourceAsked.After(asked)
+}
+
+func (h repairHost) Finish() *repair.Finish { return h.finish.Load() }
 
 // Publish withdraws a request that cannot finish, because its evidence would be old by then.
 func (h repairHost) Publish(ctx context.Context, o admin.SnapshotOrder) error {

@@ -293,7 +293,11 @@ func (s *supervisor) finish(err error) phase {
 func (s *supervisor) acquire() error {
 	s.attempt(s.settings.Load())
 	s.failures.forget()
-	lease, err := s.engine.store.Acquire(s.scope.soft, s.name)
+	acquire := s.engine.store.Acquire
+	if s.engine.opts.Once {
+		acquire = s.engine.store.TryAcquire
+	}
+	lease, err := acquire(s.scope.soft, s.name)
 	if err != nil {
 		return err
 	}

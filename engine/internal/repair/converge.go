@@ -189,6 +189,7 @@ func (c *convergence) publish(ctx context.Context, o admin.SnapshotOrder, charge
 	if !c.nominated && len(r.Keys) == 0 { // the stream reads rows on the comparison's behalf
 		defer c.Pacer.idle()
 	}
+	c.Pacer.steps.Add(1)
 	return c.Host.Publish(ctx, o)
 }
 

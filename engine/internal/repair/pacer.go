@@ -2,6 +2,7 @@ package repair
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/control/verify"
@@ -14,7 +15,8 @@ const burst = 5 * time.Second
 
 // Pacer lets a process compare one table at a time, for a share of the time.
 type Pacer struct {
-	turn chan struct{} // held during a comparison; it guards the other fields
+	steps atomic.Int64
+	turn  chan struct{} // held during a comparison; it guards the next fields
 
 	spent   time.Duration // work that pauses have not made up for
 	last    time.Time     // when spent was updated
@@ -23,6 +25,9 @@ type Pacer struct {
 
 // NewPacer returns the Pacer of a process.
 func NewPacer() *Pacer { return &Pacer{turn: make(chan struct{}, 1), last: time.Now()} }
+
+// Steps returns a number that grows while any comparison or repair makes progress.
+func (p *Pacer) Steps() int64 { return p.steps.Load() }
 
 func (p *Pacer) acquire(ctx context.Context) (release func(), err error) {
 	select {

@@ -44,6 +44,8 @@ type Host interface {
 	AwaitRead(context.Context, event.Position) error
 	// Publish returns once the sink has published a request.
 	Publish(context.Context, admin.SnapshotOrder) error
+	// Finish returns the request to report the end of the repairs, or nil.
+	Finish() *Finish
 }
 
 // Repairer works on the sinks of one destination, on the goroutine that calls Run.
@@ -54,6 +56,9 @@ type Repairer struct {
 	Pacer  *Pacer
 	Space  *scratch.Space
 	Log    *slog.Logger
+
+	// NoDelay overrides the delay of all sinks.
+	NoDelay bool
 
 	// FlushCascades, if set, repairs the parent keys that wait for a sink.
 	FlushCascades func(ctx context.Context, sink string) error
@@ -99,6 +104,9 @@ func (r *Repairer) Run(ctx context.Context) {
 			if s := schedules[sink.Name]; s != nil && s.step(ctx) {
 				pause = 0
 			}
+			if finish := r.Host.Finish(); finish != nil {
+				finish.review(ctx, sink.Name, schedules[sink.Name])
+			}
 		}
 		if len(schedules) > 0 {
 			_ = r.Drifts.Flush(ctx) // the reader retries, and reports the error
@@ -133,11 +141,21 @@ func (r *Repairer) newJob(cfg *config.Config, d *config.Destination, s *config.S
 		limits = config.DefaultAutoRepair()
 		*limits.Every = 0
 	}
+	if r.NoDelay {
+		limits = new(*limits)
+		limits.Delay = new(config.Duration)
+	}
 	return &job{r, cfg, d, s, limits, r.Log.With("destination", d.Name, "sink", s.Name)}
 }
 
 func (j *job) openVerifier(progress func(verify.Progress)) (*verify.Verifier, error) {
-	o := verify.Options{Wait: sinkWait, Drift: j.Drifts, Progress: progress, Automatic: j.limits, Space: j.Space, AfterScan: j.afterScan}
+	o := verify.Options{Wait: sinkWait, Drift: j.Drifts, Automatic: j.limits, Space: j.Space, AfterScan: j.afterScan}
+	o.Progress = func(p verify.Progress) {
+		if p.Unit != "" {
+			j.Pacer.steps.Add(1)
+		}
+		progress(p)
+	}
 	o.Acknowledged = func() event.Cursor { return j.Host.Acknowledged(j.sink.Name) }
 	return verify.New(j.cfg, j.destination, j.sink, j.Store, o, slog.New(slog.DiscardHandler))
 }

@@ -27,6 +27,8 @@ type schedule struct {
 	sweep  sweep
 	watch  watch
 	swept  bool // the last comparison was the sweep's
+
+	finishing finishing
 }
 
 // attempt delays the next comparison of a table.
@@ -99,7 +101,7 @@ func (s *schedule) next(ctx context.Context) *group {
 
 // waits reports whether a record is for the schedule to work on.
 func (j *job) waits(r *state.DriftRecord) bool {
-	return r.NeedsScan() && (j.sink.AutoRepair != nil || r.Requested)
+	return r.NeedsScan() && j.answersFor(*r)
 }
 
 // due reports whether a table should be compared for a record now.

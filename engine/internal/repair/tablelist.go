@@ -26,6 +26,7 @@ type tableList struct {
 	outdated  bool
 	notBefore time.Time
 	failures  int
+	refused   bool // the sink cannot be compared at all
 }
 
 // updateTables lists the tables if they may have changed, and reports whether they are known.
@@ -35,14 +36,16 @@ func (s *schedule) updateTables(ctx context.Context) bool {
 		return !l.listed.IsZero()
 	}
 	whole := s.Drifts.Of(state.SinkTable{Sink: s.sink.Name}, "")
-	switch err := s.listTables(ctx); {
+	err := s.listTables(ctx)
+	l.refused = errcode.Of(err) == errcode.VerifyNotComparable
+	switch {
 	case err == nil:
 		l.listed, l.version, l.outdated, l.failures = began, version, false, 0
 		l.notBefore = time.Now().Add(max(time.Second, 4*time.Since(began)))
 		if whole.Obstacle != "" && !whole.Has(event.DriftDrop) {
 			s.Drifts.Check(whole.SinkTable, func(t *state.CheckedTable) { *t = state.CheckedTable{SinkTable: t.SinkTable} })
 		}
-	case errcode.Of(err) == errcode.VerifyNotComparable:
+	case l.refused:
 		s.Drifts.Check(whole.SinkTable, func(t *state.CheckedTable) { refuse(t, err) })
 		l.notBefore = began.Add(maxBackoff)
 	case ctx.Err() == nil && errcode.Of(err) != errcode.VerifySinkBehind && s.Host.Ready(s.sink.Name):

@@ -17,6 +17,7 @@ import (
 
 func (a *app) runCommand() *cobra.Command {
 	var logLevel string
+	var once bool
 	cmd := &cobra.Command{
 		Use:        "run",
 		SuggestFor: []string{"start", "serve"},
@@ -25,8 +26,12 @@ func (a *app) runCommand() *cobra.Command {
 
 SIGTERM, SIGINT and SIGHUP start a graceful shutdown, which waits up to
 stop_timeout for messages in flight. A second signal ends the wait.
-To apply an edited file without stopping, use "binlogmq reload".`,
+To apply an edited file without stopping, use "binlogmq reload".
+
+With --once, publish everything that is committed, finish snapshots and repairs,
+and exit. The exit code is 0 only if all of that is confirmed and saved.`,
 		Example: `  binlogmq run --config /etc/binlogmq/config.yaml
+  binlogmq run --once
   binlogmq run --log-level debug`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			load := func() (*config.Config, error) {
@@ -43,9 +48,10 @@ To apply an edited file without stopping, use "binlogmq reload".`,
 			if _, err := choose("log-level", strings.ToLower(cfg.Log.Level), logLevels); err != nil {
 				return err
 			}
-			return a.run(cmd.Context(), cfg, load)
+			return a.run(cmd.Context(), cfg, load, once)
 		},
 	}
+	cmd.Flags().BoolVar(&once, "once", false, "exit when everything committed so far is published")
 	logLevelFlag(cmd, &logLevel, "")
 	return cmd
 }
@@ -57,7 +63,7 @@ func logLevelFlag(cmd *cobra.Command, level *string, fallback string) {
 	completeValues(cmd, "log-level", logLevels...)
 }
 
-func (a *app) run(ctx context.Context, cfg *config.Config, reload func() (*config.Config, error)) error {
+func (a *app) run(ctx context.Context, cfg *config.Config, reload func() (*config.Config, error), once bool) error {
 	level := new(slog.LevelVar)
 	log := factory.NewAdjustableLogger(cfg.Log, level, a.errs)
 	log.Info("binlogmq starting", "version", version(), "config", cfg.Path(), "destinations", len(cfg.Destinations))
@@ -66,7 +72,8 @@ func (a *app) run(ctx context.Context, cfg *config.Config, reload func() (*confi
 	go cores.Adapt(adapting)
 	telemetry := otlp.New(version(), cfg.Deployment, log)
 	e, err := engine.New(cfg, engine.Options{
-		Logger: log, LogLevel: level, LoadConfig: reload, Version: version(), LimitMemory: true, OnlySinks: true, TracerProvider: telemetry.StartTraces(ctx),
+		Logger: log, LogLevel: level, LoadConfig: reload, Version: version(), LimitMemory: true, OnlySinks: true, Once: once,
+		TracerProvider: telemetry.StartTraces(ctx),
 	})
 	if err == nil {
 		telemetry.StartMetrics(ctx, e.Status)

@@ -182,6 +182,12 @@ func (l *DriftLog) Flush(ctx context.Context) error {
 	return l.Save(ctx)
 }
 
+// SaveNotes is like Flush, but no note waits.
+func (l *DriftLog) SaveNotes(ctx context.Context) error {
+	l.update(func(*driftState) bool { return !l.noted.IsZero() })
+	return l.Save(ctx)
+}
+
 // guards reports whether forgetting the entry would allow more than it does.
 func (t *CheckedTable) guards() bool { return t.WasExcluded || t.RecentDeletes() > 0 }
 

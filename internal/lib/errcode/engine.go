@@ -5,6 +5,9 @@ var (
 	EngineFailed = define("ENGINE_FAILED",
 		"A destination could not start or continue, for a reason without a code of its own.",
 		"Fix the cause that the message names, run `binlogmq check`, then `binlogmq recover --choice retry` or restart.")
+	EngineIncomplete = define("ENGINE_INCOMPLETE",
+		"`run --once` did not finish: a sink is paused, a repair needs an operator, nothing progressed for five minutes, or the run was interrupted.",
+		"Fix the cause that the message names. The next run resumes where this one ended.")
 	EngineListen = define("ENGINE_LISTEN",
 		"The address in `admin.listen` or `canal.listen` is in use or does not belong to this host.",
 		"Choose another address, or stop the process that uses it.")
