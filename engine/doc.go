@@ -3,8 +3,8 @@
 // schema history, snapshots, source failover and high availability.
 //
 // Load a configuration with config.Load or build one in code, pass it to [New]
-// and call [Engine.Run]. To consume changes in the program itself, subscribe
-// through [Engine.Server]. The repository's examples directory shows both uses.
+// and call [Engine.Run]. To consume changes in the program itself, pass a
+// function to [Consume]. The repository's examples directory shows both uses.
 //
 // Each destination has a supervisor goroutine, and each sink a runner goroutine
 // under it. The failure or restart of one does not affect its siblings. All

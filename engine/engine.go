@@ -58,7 +58,7 @@ type Options struct {
 	// standard output.
 	Stdout io.Writer
 
-	// OnlySinks declares that the program never subscribes through [Engine.Server], so
+	// OnlySinks declares that the program uses neither [Engine.Consume] nor [Engine.Server], so
 	// that snapshots need not read tables which no sink publishes.
 	OnlySinks bool
 
@@ -94,6 +94,7 @@ type Engine struct {
 	pacer   *repair.Pacer
 	space   *scratch.Space
 
+	consumers    sync.Map // the names of running Consume calls
 	oncePatience time.Duration
 
 	reloading      lock // held to replace the next two fields

@@ -41,6 +41,7 @@ type pipeline struct {
 	finish       atomic.Pointer[repair.Finish] // see Options.Once
 	exposures    *exposureWatch
 	startup      startup
+	joining      lock     // held while a consumer finds out whether it is new, and subscribes
 	replays      sync.Map // the cursors of running replays, by client ID
 
 	// A reload can replace sinks, so Config.Sinks may be out of date.
@@ -77,7 +78,7 @@ type allSinksFailed struct{ error }
 func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known recovery.Facts) (_ *pipeline, err error) {
 	e := s.engine
 	p := &pipeline{Destination: saved, scope: s.leaseScope.child(), engine: e, created: time.Now(), sourceFailed: make(chan error, 1),
-		failures: s.failures, lags: &s.lags, changing: newLock(), startup: startup{known: known, lock: newLock()}}
+		failures: s.failures, lags: &s.lags, changing: newLock(), joining: newLock(), startup: startup{known: known, lock: newLock()}}
 	p.settings.Store(cfg)
 	p.sinkList.Store(new([]*sinkRunner))
 	defer func() {

@@ -1,0 +1,153 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// Consume runs an engine for cfg and calls handle for each row change, as
+// [Engine.Consume] does. It shuts the engine down before it returns.
+func Consume(ctx context.Context, cfg *config.Config, name string, handle func(context.Context, Change) error) (err error) {
+	e, err := New(cfg, Options{})
+	if err != nil {
+		return err
+	}
+	// The engine outlives ctx, so that the last handled changes are acknowledged.
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	result := make(chan error, 1)
+	go func() { result <- e.Run(running) }()
+	defer func() {
+		stop()
+		switch runErr := <-result; {
+		case runErr == nil:
+		case err == nil || errors.Is(err, ErrClosed):
+			err = runErr
+		case errcode.Of(err) != errcode.Of(runErr): // otherwise both report one failure
+			err = errors.Join(err, runErr)
+		}
+	}()
+	return e.Consume(ctx, name, handle)
+}
+
+// Consume calls handle for each row change of all destinations, while [Engine.Run] is
+// active. The calls are made on the caller's goroutine, in each destination's binlog order.
+//
+// name identifies the saved cursor: a later call with that name resumes after the last
+// change for which handle returned nil. With start: snapshot, a new name first receives
+// the existing rows. Consume follows restarts, failovers and changes of the lease.
+// Delivery is at least once: recent changes can repeat after those, and after a crash.
+//
+// If handle returns an error, Consume returns it, and the next call delivers that change
+// again. Consume returns nil when ctx ends, and [ErrClosed] when the engine shuts down.
+// It returns the failure of a destination, unless on_failure is wait.
+func (e *Engine) Consume(ctx context.Context, name string, handle func(context.Context, Change) error) (err error) {
+	if name == "" || strings.HasPrefix(name, state.SinkPrefix) {
+		return fmt.Errorf("consumer name %q is empty or starts with %q; fix: choose another name", name, state.SinkPrefix)
+	}
+	if _, taken := e.consumers.LoadOrStore(name, nil); taken {
+		return fmt.Errorf("consumer %q is already running; fix: give each call its own name", name)
+	}
+	defer e.consumers.Delete(name)
+	c := &consumer{engine: e, name: name, handle: handle, deliveries: make(chan *delivery)}
+	return c.run(ctx)
+}
+
+// consumer is one call of Consume. A feed for each destination fetches and acknowledges
+// batches on a goroutine of its own.
+type consumer struct {
+	engine     *Engine
+	name       string
+	handle     func(context.Context, Change) error
+	deliveries chan *delivery
+}
+
+// delivery is a batch that the consumer owns until it closes done.
+type delivery struct {
+	pipeline *pipeline
+	events   []*event.Event
+	done     chan struct{}
+
+	handled  int64 // the ordinal of the last row that was handled, or 0
+	complete bool
+}
+
+func (c *consumer) run(ctx context.Context) (err error) {
+	feeding, stop := context.WithCancel(ctx)
+	var feeds sync.WaitGroup
+	var first sync.Once
+	var feedErr error
+	defer func() {
+		stop()
+		feeds.Wait()
+		err = cmp.Or(err, feedErr)
+	}()
+	reloads := time.NewTicker(time.Second) // a reload can add destinations
+	defer reloads.Stop()
+	for fed := map[*supervisor]bool{}; err == nil && feeding.Err() == nil; {
+		for _, s := range c.engine.supervisors() {
+			if fed[s] {
+				continue
+			}
+			fed[s] = true
+			feeds.Go(func() {
+				if err := newFeed(c, s).run(feeding); err != nil {
+					first.Do(func() { feedErr = err })
+					stop()
+				}
+			})
+		}
+		select {
+		case d := <-c.deliveries:
+			err = c.deliver(ctx, d)
+		case <-reloads.C:
+		case <-feeding.Done():
+		}
+	}
+	if ctx.Err() != nil && errors.Is(err, ctx.Err()) {
+		return nil
+	}
+	return err
+}
+
+func (c *consumer) deliver(ctx context.Context, d *delivery) error {
+	defer close(d.done)
+	var rows event.Scanner
+	for _, e := range d.events {
+		if e.Kind != event.Rows {
+			continue
+		}
+		for rows.Reset(e); rows.Next(); {
+			if ctx.Err() != nil || d.pipeline.stopping() { // I8: another node may own the destination by now
+				return nil
+			}
+			change, err := newChange(d.pipeline.Config.Name, rows.Row())
+			if err != nil {
+				return c.unreadable(e, err)
+			}
+			if err := c.handle(ctx, change); err != nil {
+				return err
+			}
+			d.handled = rows.Row().Ordinal
+		}
+		if err := rows.Err(); err != nil {
+			return c.unreadable(e, err)
+		}
+	}
+	d.complete = true
+	return nil
+}
+
+func (c *consumer) unreadable(e *event.Event, err error) error {
+	return errcode.SinkEncodeFailed.Errorf("consumer %s: cannot decode a row of %s.%s at %s:%d: %w; fix: exclude the column or the table from the destination",
+		c.name, e.Table.Schema, e.Table.Name, e.File, e.Start, err)
+}

@@ -1,0 +1,85 @@
+package engine_test
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/engine"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+func ExampleConsume() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	cfg := &config.Config{Destinations: []config.Destination{{
+		Name:   "shop",
+		Source: config.Source{Address: []string{"localhost:3306"}, User: "binlogmq", Password: config.Secret(os.Getenv("MYSQL_PWD"))},
+		Tables: []string{"shop.orders"},
+		Start:  config.StartSnapshot,
+	}}}
+	err := engine.Consume(ctx, cfg, "billing", func(ctx context.Context, c engine.Change) error {
+		if c.Op == event.Delete {
+			fmt.Println("deleted", c.Before["id"])
+			return nil
+		}
+		var order struct {
+			ID         int64
+			CustomerID *int64 // customer_id, which may be NULL
+			Amount     string `db:"total"`
+			Note       sql.NullString
+		}
+		if err := c.After.Scan(&order); err != nil {
+			return err
+		}
+		fmt.Println("order", order.ID, order.Amount)
+		return nil
+	})
+	if err != nil {
+		log.Print(err)
+	}
+}
+
+func ExampleEngine_Run() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	cfg, err := config.Load("config.yaml")
+	if err != nil {
+		log.Fatal(err)
+	}
+	e, err := engine.New(cfg, engine.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	if err := e.Run(ctx); err != nil { // cancel ctx to shut down gracefully
+		log.Fatal(err)
+	}
+}
+
+func TestManualShowsCompiledCode(t *testing.T) {
+	read := func(path string) string {
+		data, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Join(strings.Fields(string(data)), " ")
+	}
+	code := read("example_test.go") + read("../examples/callback/main.go")
+	snippets := regexp.MustCompile("```go (.*?) ```").FindAllStringSubmatch(read("../docs/embedding.md"), -1)
+	if len(snippets) == 0 {
+		t.Fatal("the manual has no snippets")
+	}
+	for _, snippet := range snippets {
+		if !strings.Contains(code, snippet[1]) {
+			t.Errorf("no example has this snippet: %s", snippet[1])
+		}
+	}
+}

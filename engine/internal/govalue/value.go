@@ -1,0 +1,80 @@
+// Package govalue converts column values to Go values, and scans those into structs.
+// engine.Row documents the rules.
+package govalue
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// Row converts a row image, which may be nil. It takes the columns that the image omits
+// from fallback, if that has them. The result shares no memory with the images.
+func Row(image, fallback []event.Value) (row map[string]any, err error) {
+	if image == nil {
+		return nil, nil
+	}
+	row = make(map[string]any, len(image))
+	for i := range image {
+		v := &image[i]
+		if v.IsAbsent() && fallback != nil {
+			v = &fallback[i]
+		}
+		if v.IsAbsent() {
+			continue
+		}
+		if row[v.Column().Name], err = convert(v); err != nil {
+			return nil, err
+		}
+	}
+	return row, nil
+}
+
+func convert(v *event.Value) (any, error) {
+	if v.IsNull() {
+		return nil, nil
+	}
+	class, raw := v.Column().Class, v.Raw()
+	switch class {
+	case event.ClassInt, event.ClassYear:
+		return v.Int64()
+	case event.ClassUint, event.ClassBit:
+		return v.Uint64()
+	case event.ClassFloat:
+		return float32At(raw), nil
+	case event.ClassDouble:
+		return math.Float64frombits(binary.LittleEndian.Uint64(raw)), nil
+	case event.ClassVector:
+		vector := make([]float32, len(raw)/4)
+		for i := range vector {
+			vector[i] = float32At(raw[4*i:])
+		}
+		return vector, nil
+	}
+	text, err := v.AppendText(make([]byte, 0, max(len(raw), 32)))
+	switch class {
+	case event.ClassBinary, event.ClassVarbinary, event.ClassBlob, event.ClassGeometry:
+		return text, err
+	case event.ClassJSON:
+		return json.RawMessage(text), err
+	case event.ClassDate:
+		return date(time.DateOnly, string(text)), err
+	case event.ClassDatetime, event.ClassTimestamp:
+		return date(time.DateTime, string(text)), err
+	}
+	return string(text), err
+}
+
+func float32At(b []byte) float32 { return math.Float32frombits(binary.LittleEndian.Uint32(b)) }
+
+// date returns the text of a date that does not exist, which time.Time would change to another.
+func date(layout, text string) any {
+	if t, err := time.Parse(layout, text); err == nil || strings.Trim(text, "0-:. ") == "" {
+		return t
+	}
+	return text
+}
