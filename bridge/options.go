@@ -48,6 +48,7 @@ type Options struct {
 	KeyRule         KeyRule      // for tables without a primary key
 	KeyChange       KeyChange    //
 	Tombstones      bool         // a delete with a key is followed by a message with that key and no value, for compacted topics
+	SkipUnchanged   bool         // omit updates that change no published, key or partition column; see connector.Options.SkipsUpdates
 	Rules           Rules        // column rules, routes, partitioning, filters and outbox tables
 
 	// Compatibility is "" or the profile of the tool whose topic names and key bytes the

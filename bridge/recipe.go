@@ -32,7 +32,7 @@ func (o *Options) settings() encode.Settings {
 		Topic: o.Topic, DDLTopic: o.DDLTopic, DDL: o.DDL.String(), Headers: slices.Clone(o.headers()),
 		Key: o.Key.String(), KeyColumns: o.KeyColumns, KeyRule: o.KeyRule.String(), KeyChange: o.KeyChange.String(),
 		Oversize: o.Oversize.String(), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic,
-		Tombstones: o.Tombstones, Rules: o.Rules, Transactions: o.Transactions, Compatibility: o.Compatibility,
+		Tombstones: o.Tombstones, SkipUnchanged: o.SkipUnchanged, Rules: o.Rules, Transactions: o.Transactions, Compatibility: o.Compatibility,
 	}
 }
 
@@ -151,7 +151,7 @@ func (r *Recipe) Follow(o *Options) error {
 	o.Delivery, o.CodecID, o.Destination, o.Compatibility = r.Delivery, r.Codec, r.Destination, r.Compatibility
 	o.Tables, o.AllVersions, o.DeclaredPeriods, o.Filter = r.Tables, r.AllVersions, r.DeclaredPeriods, r.Filter
 	o.Topic, o.DDLTopic, o.KeyColumns, o.Tombstones = r.Topic, r.DDLTopic, r.KeyColumns, r.Tombstones
-	o.Rules, o.Transactions = r.Rules, r.Transactions
+	o.Rules, o.Transactions, o.SkipUnchanged = r.Rules, r.Transactions, r.SkipUnchanged
 	o.MaxMessageBytes, o.DeadLetterTopic = r.MaxMessageBytes, r.DeadLetterTopic
 	if r.Oversize != "" {
 		o.Headers = r.Headers

@@ -159,6 +159,7 @@ type Sink struct {
 	Compatibility string        `yaml:"compatibility" enum:"none,debezium,maxwell"`
 	KeyChange     string        `yaml:"key_change" enum:"split,update"`
 	Tombstones    *bool         `yaml:"tombstones"`
+	SkipUnchanged bool          `yaml:"skip_unchanged"`
 	Oversize      string        `yaml:"oversize" enum:"stop,stub,split,dead_letter"`
 	MaxMessage    Bytes         `yaml:"max_message_bytes"`
 	DeadLetter    string        `yaml:"dead_letter_topic"`

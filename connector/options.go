@@ -68,6 +68,11 @@ type Options struct {
 	// WantsParents, if set, reports whether Drift needs [event.Drift.Parents]. It must not block.
 	WantsParents func() bool
 
+	// SkipsUpdates, if set, reports whether any of these subscriptions, or without any of all,
+	// may ignore an update that keeps a row's key. Their snapshots then include the rows
+	// that are updated while they are read. It must not block.
+	SkipsUpdates func(clients []string) bool
+
 	// RepairsCascades silences the warning of Check about foreign key actions.
 	RepairsCascades bool
 

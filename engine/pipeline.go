@@ -90,7 +90,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	p.exposures = newExposureWatch(cfg)
 	p.cascades = repair.NewCascades()
 	watched := p.SourceState
-	watched.WantsParents = p.repairsCascades
+	watched.WantsParents, watched.SkipsUpdates = p.repairsCascades, p.skipsUpdates
 	drift := p.driftRecorder("")
 	watched.OnTable, watched.Drift = p.letterCase.Table, drift
 	watched.OnStatement = func(s *event.Statement) {
@@ -128,6 +128,13 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 func (p *pipeline) warnAboutCase(m factory.CaseMiss) {
 	logonce.Warn(p.engine.log, "pattern protects a table whose letter case differs", "destination", p.Config.Name,
 		"key", m.Key, "line", m.Line, "pattern", m.Pattern, "table", m.Table, "hint", factory.CaseMissHint)
+}
+
+// skipsUpdates is connector.Options.SkipsUpdates.
+func (p *pipeline) skipsUpdates(clients []string) bool {
+	return slices.ContainsFunc(p.sinks(), func(r *sinkRunner) bool {
+		return r.cfg.SkipUnchanged && (len(clients) == 0 || slices.Contains(clients, r.client.Identity().Client))
+	})
 }
 
 func (p *pipeline) sinks() []*sinkRunner { return *p.sinkList.Load() }

@@ -68,6 +68,8 @@ type Options struct {
 	Reader   Reader
 	Classify func(error) error // turns permanent source errors into a *binlog.StopError
 	OnLarge  func(size int)    // announces a large row
+
+	SkipsUpdates func(clients []string) bool // see connector.Options; may be nil
 }
 
 // Runner runs the snapshots of one destination.

@@ -22,7 +22,7 @@ const (
 // A snapshot row must match the row's state at the chunk's position (I4: changes
 // of a key arrive in order). Changed rows may be older or newer than that, so they
 // are dropped; the stream has delivered them. All other rows are constant
-// throughout the window.
+// throughout the window. See updates for an exception.
 type window struct {
 	// The worker may use these fields.
 	low        tableread.Watermark
@@ -34,6 +34,7 @@ type window struct {
 	table    ddl.Name
 	changed  map[string]bool // by identity; true if the stream has only part of the row
 	bytes    int
+	updates  updates
 	chunk    *tableread.Chunk // set once it is read
 	relevant map[string]bool  // the chunk's keys, once changed grew too large
 	logged   *event.Table     // of the latest change; nil if there was none
@@ -69,6 +70,9 @@ func (w *window) observeRows(e *event.Event) {
 	}
 	for w.scanner.Reset(e); w.invalid == "" && w.scanner.Next(); {
 		row := w.scanner.Row()
+		if w.updates.rows != nil && updatesInPlace(row) && w.recordUpdate(row) {
+			continue
+		}
 		partial := isPartial(row)
 		if row.Before != nil {
 			w.record(row.Before, partial)
@@ -100,6 +104,24 @@ func (w *window) record(image []event.Value, partial bool) {
 	}
 }
 
+// recordUpdate reports whether it has dealt with an update, which it does unless the row is dropped anyway.
+func (w *window) recordUpdate(row *event.Row) bool {
+	id, ok := w.scanner.identity(w.logged, row.Before)
+	if partial, dropped := w.changed[string(id)]; !ok || dropped {
+		return ok && partial // a skipped update does not complete the row
+	}
+	if w.relevant != nil && !w.relevant[string(id)] {
+		return true
+	}
+	if !w.updates.add(id, row) {
+		w.record(row.Before, true)
+	}
+	if w.updates.bytes > maxUpdateBytes && (w.relevant != nil || !w.narrow()) {
+		w.invalid = "too many rows changed during the read"
+	}
+	return true
+}
+
 // narrow limits tracking to the chunk's own keys, if they are known yet.
 func (w *window) narrow() bool {
 	if w.chunk == nil || w.chunk.Definition == nil {
@@ -107,11 +129,12 @@ func (w *window) narrow() bool {
 	}
 	keys, err := w.chunk.Keys()
 	w.relevant = keys
+	w.updates.keep(keys)
 	maps.DeleteFunc(w.changed, func(id string, _ bool) bool { return !keys[id] })
 	return err == nil
 }
 
-// unchangedRows returns the chunk without the rows that the stream changed.
+// unchangedRows returns the chunk without the rows that the stream has delivered.
 func (w *window) unchangedRows() (*tableread.Chunk, error) {
 	if w.logged == nil || len(w.chunk.Ends) == 0 {
 		return w.chunk, nil
@@ -130,7 +153,10 @@ func (w *window) unchangedRows() (*tableread.Chunk, error) {
 	if incomplete {
 		return nil, invalidated("rows changed during the read and binlog_row_image is not FULL")
 	}
-	return kept, err
+	if err != nil {
+		return nil, err
+	}
+	return w.updates.apply(kept)
 }
 
 // recentEvents holds the changes of the last tableread.DefaultSettle. A window

@@ -172,6 +172,9 @@ func (t *task) read(ctx context.Context) error {
 	var took time.Duration
 	err := t.withReader(ctx, func(reader Reader) (err error) {
 		w, err = t.openWindow(ctx, func(s *Stream, w *window) {
+			if t.SkipsUpdates != nil && !t.deleting() && t.SkipsUpdates(t.request.Recipients()) {
+				w.updates.start()
+			}
 			if t.retry {
 				w.definition = nil
 			} else if s.recent != nil {

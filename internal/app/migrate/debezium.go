@@ -71,6 +71,9 @@ func (t *translator) translateDebezium(files []optionFile, overrides optionFile)
 	d.translateSkippedOperations()
 	d.translateMetadataTopics()
 	t.sink.set("tombstones", d.tombstones)
+	if d.take("skip_unchanged", "skip.messages.without.change").boolean(false) {
+		t.sink.set("skip_unchanged", true)
+	}
 	t.apply(debeziumVerdicts...)
 	t.finish(debeziumMessageKeys)
 	return nil

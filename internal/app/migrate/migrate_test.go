@@ -102,6 +102,7 @@ func TestMappedOptions(t *testing.T) {
 		{connectorBase + "column.exclude.list=.*.password", "exclude: [password, '*password']"},
 		{connectorBase + "column.mask.with.3.chars=shop.t_.*.pin", "table: (?i)shop.t_* mask: [pin, '*pin']"},
 		{connectorBase + "snapshot.mode=when_needed", "on_lost_position: snapshot"},
+		{connectorBase + "skip.messages.without.change=true", "skip_unchanged: true"},
 		{connectorBase + "skipped.operations=u", "skip: [update] ... skipped.operations: none"},
 		{connectorBase + "comment_time.precision.mode=x\ninclude.delete=true\ninclude.schema.comments=true", "compatibility: debezium ... unnecessary comment_time"},
 		{unwrapBase + "snapshot.mode=no_data\ntransforms.t.type=io.debezium.connector.mysql.transforms.ReadToInsertEvent", "start: latest ... have op r, not c"},

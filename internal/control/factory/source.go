@@ -34,7 +34,8 @@ type SourceState struct {
 	OnStatement func(*event.Statement)     // see connector.Options; may be nil
 	Drift       event.DriftRecorder        // likewise
 
-	WantsParents func() bool // likewise
+	WantsParents func() bool                 // likewise
+	SkipsUpdates func(clients []string) bool // likewise
 }
 
 // NewSource returns the main connector of a destination.
@@ -110,8 +111,8 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		},
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
 		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
-		WantsParents: k.WantsParents,
-		Drift:        k.Drift, RepairsCascades: len(d.Sinks) > 0 && !slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.AutoRepair == nil }),
+		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates,
+		Drift: k.Drift, RepairsCascades: len(d.Sinks) > 0 && !slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.AutoRepair == nil }),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)

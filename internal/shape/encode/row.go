@@ -32,6 +32,9 @@ func (x *Writer) change(r *event.Row, p *plan) error {
 	if p.outbox != nil {
 		return x.outboxChange(r, p)
 	}
+	if r.Op == event.Update && p.unchanged != nil && p.unchanged.Matches(r, &x.buffers.projection) {
+		return nil
+	}
 	if r.Op != event.Update || len(p.identity) == 0 {
 		return x.messages(r, p)
 	}

@@ -94,6 +94,7 @@ type shaping struct {
 	routing     transform.Routing
 	filter      *transform.Filter
 	columns     transform.Columns
+	unchanged   *transform.Unchanged // nil unless such updates are skipped
 	partitioner *transform.Partitioner
 	identity    []int       // key and partition columns; an update to one may be split
 	replay      *replayPlan // nil unless newer settings affect the table
@@ -117,11 +118,28 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	if pl.columns, err = rules.Columns(t, pl.key, pl.routing); err != nil {
 		return ruleError(t, err)
 	}
+	if p.o.SkipUnchanged {
+		pl.bindUnchanged() // I5: before a replay replaces the saved column rules
+	}
 	if err := p.bindReplay(pl); err != nil {
 		return replayConflict(ruleError(t, err))
 	}
 	pl.shaped = pl.columns.Value != nil || pl.partitioner != nil || pl.replay != nil
 	return nil
+}
+
+// bindUnchanged selects the updates to skip. A snapshot relies on the stream for a row
+// that moves to another key, and for every changed row of a table without a key.
+func (pl *plan) bindUnchanged() {
+	tableKey := pl.table.WithUniqueKey().Key
+	if len(tableKey) == 0 {
+		return
+	}
+	identity := slices.Concat(tableKey, pl.key)
+	if pl.partitioner != nil {
+		identity = append(identity, pl.partitioner.Columns()...)
+	}
+	pl.unchanged = transform.NewUnchanged(pl.keyed, pl.columns.Value, identity)
 }
 
 // maxRuleNotes bounds the memory of logRules (I9).

@@ -37,6 +37,8 @@ type Settings struct {
 	DeclaredPeriods bool `json:"declared_periods,omitempty"`
 
 	Compatibility string `json:"compatibility,omitempty"`
+
+	SkipUnchanged bool `json:"skip_unchanged,omitempty"`
 }
 
 // compatible reports whether topics and keys are exactly those of the tool that the codec follows.

@@ -22,7 +22,10 @@ func (p *pipeline) repeat(pause time.Duration, statements ...string) (stop func(
 		defer conn.Close()
 		for ; !stopped.Load(); time.Sleep(pause) {
 			for _, s := range statements {
-				if _, err := conn.Execute(s); err != nil {
+				p.writing.Lock()
+				_, err := conn.Execute(s)
+				p.writing.Unlock()
+				if err != nil {
 					p.t.Errorf("%s: %v", s, err)
 					return
 				}
