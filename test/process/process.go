@@ -53,6 +53,7 @@ type Child struct {
 // Options change how a program is started.
 type Options struct {
 	Binary  string   // overrides the executable built by the Binary function
+	Dir     string   // the working directory; the test's by default
 	Env     []string // additional environment variables, as NAME=VALUE
 	LogFile string   // append output to this file instead of printing it when the test fails
 	Admin   string   // more keys of the admin section, in YAML flow style
@@ -92,6 +93,7 @@ func (c *Child) start(o Options) *Child {
 	}
 	c.log, c.done = &lockedbuf.Buffer{}, make(chan struct{})
 	c.cmd = exec.Command(bin, "run", "-c", c.configFile)
+	c.cmd.Dir = o.Dir
 	c.cmd.Stdout, c.cmd.Stderr = c.log, c.log
 	if o.LogFile != "" {
 		f, err := os.OpenFile(o.LogFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)

@@ -144,7 +144,7 @@ func (w *workspace) mustRun(binary, line string) string {
 // start runs config.yaml, and waits until the source is connected.
 func (w *workspace) start(binary string) *process.Child {
 	w.t.Helper()
-	options := process.Options{Binary: binary, Env: []string{"MYSQL_PWD=" + w.password}}
+	options := process.Options{Binary: binary, Dir: w.dir, Env: []string{"MYSQL_PWD=" + w.password}}
 	p := process.StartFile(w.t, filepath.Join(w.dir, "config.yaml"), w.admin, options)
 	p.Await("streaming", patience, func(r *admin.Report) bool { return r.Ready() && r.Destinations[0].Connected })
 	return p
