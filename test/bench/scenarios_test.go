@@ -32,6 +32,7 @@ func TestScenarios(t *testing.T) {
 	t.Run("pulsar", s.pulsar)
 	t.Run("growth", s.growth)
 	t.Run("state", s.state)
+	t.Run("tenants", s.tenants)
 	t.Run("profile", s.profile)
 }
 
