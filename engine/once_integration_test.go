@@ -86,6 +86,21 @@ func TestOnceFailsAfterFinishingTheOtherSinks(t *testing.T) {
 	runOnce(t, cfg, errcode.SourceLoginFailed)
 }
 
+func TestOnceFailsWhenReadingStops(t *testing.T) {
+	t.Parallel()
+	testenv.FullOnly(t)
+	s, out := newShop(t), fileSink(t, "out")
+	cfg := newConfig(t, s.destination(out))
+	cfg.OnFailure = config.FailureWait
+	cfg.Destinations[0].Columns = []config.ColumnSelection{{Table: s.name + ".other", Exclude: []string{"missing"}}}
+	runOnce(t, cfg, "")
+	s.exec("INSERT INTO $.items VALUES (1)")
+	s.exec("CREATE TABLE $.other LIKE $.items")
+	s.exec("INSERT INTO $.other VALUES (1)")
+	runOnce(t, cfg, errcode.SourceColumnRule)
+	hasLines(t, out, 1)
+}
+
 func TestOnceDoesNotWaitForALease(t *testing.T) {
 	t.Parallel()
 	testenv.FullOnly(t)

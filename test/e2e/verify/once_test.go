@@ -82,13 +82,18 @@ func TestRunOnceAfterACrash(t *testing.T) {
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+")", "CREATE TABLE added LIKE t", "INSERT INTO added (id) VALUES (1)")
 	p.destination = "snapshot: {added_tables: true}"
 	sinks := func(settings string) []string {
-		return []string{p.kafka("k", "sequenced", mirror+settings), p.kafka("x", "transactional", mirror+settings)}
+		return []string{p.kafka("k", "sequenced", mirror+settings), p.kafka("x", "transactional", mirror+settings), p.pulsar("p", "", mirror+settings)}
 	}
 	p.start("latest", sinks("tables: [$DB.t]")...)
 	p.exec("INSERT INTO t (id) VALUES (0)")
 	p.child.Kill()
+	file, offset := p.mysql.LogEnd()
 	p.exec("INSERT INTO t (id) SELECT n FROM " + numbers(50))
 	p.configure("latest", sinks("")...) // a replay precedes the new settings and their snapshot
 	p.command(0, "", "run --once")
 	p.expect(0, "--strict", nil)
+
+	p.command(0, "", fmt.Sprintf("sink rewind --sink k --at %s:%d --yes", file, offset))
+	p.command(0, "", "run --once")
+	p.expect(0, "--strict --sink k", nil) // it refuses a sink that is rewinding
 }
