@@ -66,7 +66,7 @@ func PlanEpoch(st *State, at event.Position, now EpochFacts) (EpochPlan, error) 
 // Identifiable reports whether the messages after a cursor at that position name
 // their changes in a way that holds on any server. s may be nil.
 func (s *State) Identifiable(at event.Position) bool {
-	return !at.GTIDs.IsEmpty() || at.Fingerprint.Last.Commit != 0 && s != nil && s.Origins
+	return !at.GTIDs.IsEmpty() || at.BeforeFirstGTID() || at.Fingerprint.Last.Commit != 0 && s != nil && s.Origins
 }
 
 func cannotReconcile(why string) error {

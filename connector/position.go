@@ -60,6 +60,20 @@ func (c *Connector) Holds(ctx context.Context, set event.GTIDSet) error {
 	})
 }
 
+// FindPosition makes a listed server from which pos can be read the current one. It waits
+// while a server may yet provide it, and returns a *[StopError] once it is lost.
+func (c *Connector) FindPosition(ctx context.Context, pos event.Position) error {
+	wait := c.servers.Patience(false)
+	return c.withRetries(ctx, func() error {
+		s, sv, err := c.servers.ConnectFor(ctx, pos)
+		if err != nil {
+			return err
+		}
+		defer s.Close()
+		return wait.Judge(ctx, s, sv, &pos, c.positions.On(s, sv).CanResume(ctx, pos))
+	})
+}
+
 // Translate proves that the source has the history of a cursor that was saved on
 // another server. It returns the position from which the source continues that
 // history. It retries like [Connector.Holds].

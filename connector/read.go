@@ -39,6 +39,7 @@ type reader struct {
 	claim    *dump.Claim
 	corrupt  int // consecutive attempts that read a corrupt event
 	patience *servers.Patience
+	lostAt   lossPoint     // see recheckLoss
 	restores *restoreWatch // of the current stream
 
 	history      *schema.History // the destination's; a private one with schema.FromLog

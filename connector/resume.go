@@ -2,7 +2,10 @@ package connector
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
+	"github.com/binlogmq/binlogmq/connector/internal/position"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
@@ -11,10 +14,38 @@ import (
 
 // checkServer verifies that the position is valid on this server.
 func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.Server) (err error) {
-	if r.passed, err = r.c.positions.On(s, sv).Check(ctx, &r.last); err != nil || !r.last.GTIDs.IsEmpty() {
+	binlog := r.c.positions.On(s, sv)
+	r.passed, err = binlog.Check(ctx, &r.last)
+	switch {
+	case err != nil:
+		return err
+	case r.last.GTIDs.IsEmpty():
+		return r.decideOnGTIDs(ctx, s, sv)
+	case binlog.Failover: // otherwise the stream's own refusal is as good
+		return binlog.CheckDump(ctx, r.last)
+	}
+	return nil
+}
+
+// recheckLoss makes a loss that a running stream has found temporary, so that the next
+// connect asks all listed servers. It is final if that connect finds nothing wrong and the
+// stream fails again at the same position.
+func (r *reader) recheckLoss(err error, sv *source.Server) error {
+	_, ofPut := errors.AsType[*putError](err)
+	at := lossPoint{sv.UUID, r.ordinal}
+	classified := r.c.diag.Classify(err)
+	stop, permanent := errors.AsType[*StopError](classified)
+	if ofPut || !permanent || !position.IsLost(classified) || !r.c.positions.Failover || r.lostAt == at {
 		return err
 	}
-	return r.decideOnGTIDs(ctx, s, sv)
+	r.lostAt = at
+	return fmt.Errorf("%s; asking the other servers", stop.What)
+}
+
+// lossPoint is where a stream has failed.
+type lossPoint struct {
+	server  string
+	ordinal int64
 }
 
 // decideOnGTIDs decides whether GTIDs can be used after a position that has none.

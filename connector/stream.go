@@ -46,7 +46,7 @@ func (r *reader) attempt(ctx context.Context) error {
 	m := r.newMachine(ctx, look, view)
 	r.restores.machine = m
 	defer m.Close()
-	return r.readStream(ctx, s, sv, m)
+	return r.recheckLoss(r.readStream(ctx, s, sv, m), sv)
 }
 
 // loadSnapshots verifies that all snapshot chunks after the cursor still exist.

@@ -16,6 +16,10 @@ type Fingerprint struct {
 	// Since, and what each of the other recent origins committed up to its entry.
 	Since  int64     `json:"since,omitempty"`
 	Others [3]Origin `json:"others,omitzero"`
+
+	// Without GTIDs, no transaction after Captured has changed a captured table. A replica
+	// may have filtered those, and then has no trace of them.
+	Captured Origin `json:"captured,omitzero"`
 }
 
 // Origin names a transaction by where and when it was first committed. Since MySQL
@@ -78,6 +82,7 @@ type Evidence struct {
 	Sum          uint32 // of the beginning of that change
 	OriginalTime bool   // Txn.Time is the commit time at its origin, in microseconds
 	Reordered    bool   // it comes from a replica that may change the commit order
+	CapturedDDL  bool   // without GTIDs: one of its statements concerns a captured table
 }
 
 // Elsewhere returns the part of f that holds on every server.
@@ -98,6 +103,12 @@ func (f *Fingerprint) Covers(t Origin) bool {
 		}
 	}
 	return t.Commit <= f.Since
+}
+
+// BeforeFirstGTID reports whether the server of p had GTIDs enabled, but had not assigned any.
+// Positions without a fingerprint may be too old to have ByFile.
+func (p *Position) BeforeFirstGTID() bool {
+	return p.GTIDs.IsEmpty() && !p.ByFile && p.Fingerprint.Created != 0
 }
 
 // Advance moves p to the End event of the next transaction.
@@ -122,8 +133,18 @@ func (p *Position) Advance(end *Event) {
 	}
 	if t.Evidence.OriginalTime && !hasGTID {
 		f.noteOrigin(t.Origin())
+		if end.Index > 0 || t.Evidence.CapturedDDL || f.Captured == (Origin{}) {
+			f.noteCaptured(t)
+		}
 	}
 	f.Last.describe(t)
+}
+
+func (f *Fingerprint) noteCaptured(t *Txn) {
+	f.Captured = t.Origin()
+	if t.Evidence.Reordered {
+		f.Captured.Commit = 0 // it says nothing about what else has been read
+	}
 }
 
 // noteOrigin keeps the last commit of the origin that next takes over from.

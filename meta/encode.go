@@ -18,7 +18,7 @@ import (
 const (
 	// recordVersion is the newest format. Version 2 added the numbering, omitted
 	// transactions and skips without a GTID. Version 3 added the fingerprint.
-	// Version 4 keeps a large state in parts.
+	// Version 4 keeps a large state in parts, and added the fingerprint's last captured change.
 	recordVersion = 4
 
 	// MaxRecord bounds an encoded record, in bytes. A record with the state of some
@@ -46,7 +46,7 @@ type savedRecord struct {
 
 // version returns the oldest format that holds the record.
 func (r *savedRecord) version() int {
-	if r.Cursor.Parts != nil {
+	if r.Cursor.Parts != nil || r.Cursor.Fingerprint.Captured != (event.Origin{}) {
 		return recordVersion
 	}
 	if r.Cursor.Fingerprint != (event.Fingerprint{}) {

@@ -30,6 +30,17 @@ func (l *location) noteChange(r *Raw) {
 	e.Began, e.Sum = max(r.Time, 1), crc32.ChecksumIEEE(content[:min(len(content), summed)])
 }
 
+// noteStatement records whether a statement concerns a captured table. Only positions
+// without GTIDs need that. A transaction that has been emitted is immutable.
+func (m *Machine) noteStatement(s *event.Statement) {
+	if !m.opt.HideGTIDs || m.out.streaming || s == nil || len(s.Changes) == 0 {
+		return
+	}
+	if m.opt.MatchSchema == nil || s.Concerns(m.opt.Match, m.opt.MatchSchema) {
+		m.at.txn.Evidence.CapturedDDL = true
+	}
+}
+
 // Stamp describes the open transaction. It is zero before its first change.
 func (m *Machine) Stamp() event.Stamp {
 	if m.at.txn == nil {

@@ -135,7 +135,12 @@ func (m *Machine) ddl(r *Raw, q *Query, s statement, start, next uint64) error {
 		if err != nil {
 			return err
 		}
-		if s != stmtSpared && !m.opt.Scan {
+		switch {
+		case s == stmtSpared:
+		case m.opt.Scan:
+			about = applied
+		default:
+			m.noteStatement(applied)
 			if text = redact(m.statements.utf8(q, q.Statement), q.SQLMode, applied); text != nil {
 				about = applied
 			}

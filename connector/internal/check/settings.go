@@ -121,7 +121,7 @@ func (k *inspection) gtids() {
 	mode := k.sv.Vars["gtid_mode"]
 	remedy := source.SwitchGTIDsOn(k.sv.Version, mode)
 	if k.sv.Provider != nil {
-		remedy = k.sv.SetVariable("enforce_gtid_consistency", "ON") + ", then raise gtid_mode one step at a time: OFF_PERMISSIVE, ON_PERMISSIVE, ON"
+		remedy = k.sv.SetVariable("enforce_gtid_consistency", "ON") + ", then raise gtid_mode one step at a time: OFF_PERMISSIVE, ON_PERMISSIVE, and once all sinks have caught up, ON"
 	}
 	failover := "the stream cannot resume after a failover"
 	if k.sv.Dialect().Version >= 80000 {

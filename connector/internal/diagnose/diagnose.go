@@ -221,10 +221,10 @@ func (d *Diagnoser) classifyDumpError(err error, message string) error {
 			remedy.ResumeByFile, err)
 	case has("Cannot replicate anonymous transaction"):
 		return d.Fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions without GTIDs while gtid_mode is ON",
-			"SET GLOBAL gtid_mode=ON_PERMISSIVE until they are read; to skip them and all later changes, "+remedy.Move("latest"), err)
+			"SET GLOBAL gtid_mode=ON_PERMISSIVE until they are read, which loses nothing", err)
 	case has("Cannot replicate GTID-transaction"):
 		return d.Fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions with GTIDs while gtid_mode is OFF",
-			"SET GLOBAL gtid_mode=OFF_PERMISSIVE until they are read; to skip them and all later changes, "+remedy.Move("latest"), err)
+			"SET GLOBAL gtid_mode=OFF_PERMISSIVE until they are read, which loses nothing", err)
 	case has("Binary log is not open"):
 		return d.BinlogDisabled(err)
 	case has("max_allowed_packet"): // also the symptom of an offset inside an event

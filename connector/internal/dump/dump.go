@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"math"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,6 +41,8 @@ type Client struct {
 	Log    *slog.Logger
 
 	Slots Slots
+
+	substitutes sync.Map // from unloggedGTID to the text of a GTID
 }
 
 // prepareDump sets the session variables that the dump thread reads.
@@ -57,7 +60,7 @@ func (c *Client) prepareDump(ctx context.Context, s *source.Session, sv *source.
 		statements = append(statements, "SET @mariadb_slave_capability=4")
 		if !pos.GTIDs.IsEmpty() {
 			statements = append(statements,
-				"SET @slave_connect_state='"+pos.GTIDs.ConnectState()+"'",
+				"SET @slave_connect_state='"+c.connectState(sv, pos.GTIDs)+"'",
 				"SET @slave_gtid_strict_mode=1", "SET @slave_gtid_ignore_duplicates=0")
 		}
 	}

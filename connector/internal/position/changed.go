@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // Unchanged reports whether the binlog between two positions provably changes no rows of
@@ -53,4 +55,32 @@ func commitsXA(raw *binlog.Raw) bool {
 	}
 	q, err := binlog.ParseQuery(raw.Type, raw.Body())
 	return err == nil && bytes.HasPrefix(q.Statement, []byte("XA COMMIT"))
+}
+
+// changeWatch follows which transactions of a scan may change captured tables.
+type changeWatch struct {
+	tables  *tablefilter.Filter
+	touched bool // by the open transaction
+}
+
+// ended must see every step. It returns the transaction that the step completes, if that
+// changes anything.
+func (w *changeWatch) ended(s *dump.Step) (t event.Stamp, captured bool) {
+	w.touched = w.touched || w.touches(s)
+	if s.End() == nil {
+		return t, false
+	}
+	captured, w.touched = w.touched, false
+	return s.Stamp(), captured
+}
+
+func (w *changeWatch) touches(s *dump.Step) bool {
+	if s.Raw.Type == binlog.TypeTableMap {
+		t, err := binlog.ParseTableMap(s.Raw.Body())
+		return err != nil || w.tables.Match(string(t.Schema), string(t.Table))
+	}
+	// A compressed transaction hides its tables. Account statements change none.
+	return s.Raw.Type == binlog.TypePayload || commitsXA(&s.Raw) || slices.ContainsFunc(s.Emitted, func(e *event.Event) bool {
+		return e.Kind == event.DDL && e.Stmt != nil && len(e.Stmt.Changes) > 0 && e.Stmt.Concerns(w.tables.Match, w.tables.MatchSchema)
+	})
 }

@@ -27,14 +27,7 @@ func (b *Binlog) Check(ctx context.Context, pos *event.Position) (passed bool, e
 		return false, b.Diag.Fatal(errcode.SourcePositionLost, "position "+pos.GTIDs.String()+" is for a different server flavor", "correct source.address", nil)
 	}
 	if b.sv.MariaDB {
-		err := b.CheckGTID(ctx, pos)
-		if err == nil && pos.ServerUUID != "" && !b.sv.WasNamed(pos.ServerUUID) {
-			err = b.CheckExecuted(ctx, pos.GTIDs)
-		}
-		if err != nil {
-			return false, err
-		}
-		return b.CheckReset(ctx, pos) // the dump thread looks for each domain's transaction in strict mode
+		return b.checkMariaDB(ctx, pos)
 	}
 	if !b.sv.GTIDs {
 		return false, b.Diag.Fatal(errcode.SourceGTIDModeChanged, "the position is a GTID set, but gtid_mode is "+b.sv.Vars["gtid_mode"]+" on the source",
@@ -49,12 +42,12 @@ func (b *Binlog) Check(ctx context.Context, pos *event.Position) (passed bool, e
 		if replica, err := b.s.Replication(ctx, b.sv); err == nil && len(replica.For(b.captured()).Channels) > 0 && !b.sv.LogsReplicaUpdates() {
 			return false, b.Diag.Gone(event.ErrPurged, "the source is a replica with "+b.sv.ReplicaUpdatesVariable()+"=OFF and its binlog lacks "+lost.String(), b.sv.ReplicaUpdatesRemedy()+"; "+remedy.VerifyAndMove, nil)
 		}
-		return false, b.Diag.Purged("the source has purged transactions that have not been read yet: "+lost.String(), nil)
+		return false, &gapError{b.Diag.Purged("the source has purged transactions that have not been read yet: "+lost.String(), nil), lost}
 	}
 	if _, err := b.CheckReset(ctx, pos); err != nil {
 		return false, err
 	}
-	if err := b.CheckExecuted(ctx, pos.GTIDs); err != nil {
+	if err := b.checkLogged(ctx, pos); err != nil {
 		return false, err
 	}
 	return false, b.CheckGTID(ctx, pos)
@@ -67,22 +60,24 @@ func (b *Binlog) CanResume(ctx context.Context, pos event.Position) error {
 	if _, translatable := errors.AsType[*movedError](err); translatable {
 		return nil
 	}
-	if err != nil || !b.sv.MariaDB || pos.GTIDs.IsEmpty() {
-		return b.Diag.Classify(err)
+	if err == nil {
+		err = b.CheckDump(ctx, pos)
 	}
-	// MariaDB validates a GTID position only when a dump starts.
+	if err == nil {
+		err = b.checkGTIDMode(ctx, pos)
+	}
+	return b.Diag.Classify(err)
+}
+
+// CheckDump completes [Binlog.Check] on MariaDB, which validates a GTID position only when
+// a dump starts.
+func (b *Binlog) CheckDump(ctx context.Context, pos event.Position) error {
+	if !b.sv.MariaDB || pos.GTIDs.IsEmpty() {
+		return nil
+	}
 	slot := b.Dumps.Slots.Take()
 	defer b.Dumps.Slots.Release(slot)
 	return b.Diag.Classify(b.Dumps.Probe(ctx, b.s.Address, b.sv, b.Dumps.Identity(dump.CheckSlot+slot), pos))
-}
-
-// CheckExecuted fails if the server lacks published transactions.
-func (b *Binlog) CheckExecuted(ctx context.Context, set event.GTIDSet) error {
-	has, part, err := b.s.ExecutedGTIDs(ctx, b.sv, set)
-	if missing := part.Subtract(has); err == nil && !missing.IsEmpty() {
-		return &behindError{b.Diag.Gone(event.ErrNoPosition, "the source lacks transactions that have been published: "+missing.String(), remedy.Reset, nil)}
-	}
-	return err
 }
 
 // CheckReset verifies that the server has not reset its binlog. After a reset
@@ -191,8 +186,9 @@ func (b *Binlog) Holds(ctx context.Context, pos *event.Position) (bool, error) {
 		if pos.GTIDs.IsMariaDB() != b.sv.MariaDB {
 			return false, nil
 		}
-		has, set, err := b.s.ExecutedGTIDs(ctx, b.sv, pos.GTIDs)
-		if err != nil || !has.ContainsSet(set) {
+		if err := b.checkLogged(ctx, pos); IsLost(err) {
+			return false, nil
+		} else if err != nil {
 			return false, err
 		}
 	}
@@ -241,9 +237,9 @@ func (b *Binlog) CheckUnlogged(ctx context.Context, read event.GTIDSet) (lost ev
 		return lost, withoutServerError(err)
 	}
 	if unlogged := lost.Subtract(first.Before); !unlogged.IsEmpty() {
-		return lost, diagnose.WithClass(b.Diag.Fatal(errcode.SourceUnloggedTransactions,
+		return lost, &gapError{diagnose.WithClass(b.Diag.Fatal(errcode.SourceUnloggedTransactions,
 			"the source has transactions that were never in its binlog, probably from a restored dump or a clone: "+unlogged.String(),
-			"its rows and table definitions may have changed; run `binlogmq recover --choice snapshot`, which reads both again", nil), event.ErrUnlogged)
+			"its rows and table definitions may have changed; run `binlogmq recover --choice snapshot`, which reads both again", nil), event.ErrUnlogged), unlogged}
 	}
 	return lost, nil
 }

@@ -12,11 +12,27 @@ type behindError struct{ error }
 
 func (e *behindError) Unwrap() error { return e.error }
 
-// IsLost reports whether a server lacks a position that another one may have. Moving to
-// another one would only hide unlogged transactions.
+// gapError is a lost position after which known transactions are not in the binlog.
+type gapError struct {
+	error
+	missing event.GTIDSet
+}
+
+func (e *gapError) Unwrap() error { return e.error }
+
+// Gap returns the unread transactions that the server has executed but cannot send, if they
+// are the cause of err.
+func Gap(err error) event.GTIDSet {
+	if gap, ok := errors.AsType[*gapError](err); ok {
+		return gap.missing
+	}
+	return event.GTIDSet{}
+}
+
+// IsLost reports whether a server lacks a position. Another one may have it.
 func IsLost(err error) bool {
 	lacks := errors.Is(err, event.ErrNoPosition) || errors.Is(err, event.ErrPurged)
-	return lacks && !errors.Is(err, event.ErrUnlogged) && !errors.Is(err, event.ErrAnotherServer)
+	return lacks && !errors.Is(err, event.ErrAnotherServer)
 }
 
 // withoutServerError ignores a refused dump, whose cause the stream reports if it matters.

@@ -1,6 +1,7 @@
 package position
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,9 +36,17 @@ func (b *Binlog) Fingerprint(ctx context.Context, pos *event.Position) (f event.
 	if pos.ByFile && b.Failover {
 		budget = searchForFailoverStamp
 	}
-	for files[i].Size = pos.Offset; err == nil && f.Last.IsZero() && i >= 0 && files[i].Size <= budget; i-- {
+	done := false
+	for files[i].Size = pos.Offset; err == nil && !done && i >= 0 && files[i].Size <= budget; i-- {
 		budget -= min(budget, max(files[i].Size, searchForStamp/4)) // each file also costs a connection
-		f.Last, err = b.lastStamp(ctx, files[i], pos.ByFile)
+		var found fileStamps
+		found, err = b.stampsOf(ctx, files[i], pos.ByFile)
+		f.Last = cmp.Or(f.Last, found.last)
+		done = !f.Last.IsZero()
+		if pos.ByFile && f.Last.Commit != 0 && b.sv.KeepsCommitOrder() {
+			f.Captured = cmp.Or(found.captured.Origin, found.first.Origin, f.Captured)
+			done = !found.captured.IsZero()
+		}
 	}
 	if f.File, f.Offset, f.Created = pos.File, pos.Offset, header.Created; pos.ByFile {
 		f.Since, f.Last.Reordered = f.Last.Commit, f.Last.ServerID != b.sv.ID && !f.Last.IsZero() && !b.sv.KeepsCommitOrder()
@@ -45,24 +54,35 @@ func (b *Binlog) Fingerprint(ctx context.Context, pos *event.Position) (f event.
 	return f, err
 }
 
-// lastStamp returns the stamp of the last transaction within the given size of a file.
-func (b *Binlog) lastStamp(ctx context.Context, file source.BinlogFile, byFile bool) (last event.Stamp, err error) {
-	for step, err := range b.Dumps.Events(ctx, b.scan(event.Position{File: file.Name, Offset: 4, ByFile: byFile})) {
+// fileStamps names transactions of one file.
+type fileStamps struct {
+	first, last event.Stamp
+	captured    event.Stamp // the last that may have changed a captured table
+}
+
+// stampsOf reads a file up to the given size.
+func (b *Binlog) stampsOf(ctx context.Context, file source.BinlogFile, byFile bool) (found fileStamps, err error) {
+	scan := b.scan(event.Position{File: file.Name, Offset: 4, ByFile: byFile})
+	changes := changeWatch{tables: b.captured()}
+	for step, err := range b.Dumps.Events(ctx, scan) {
 		if err != nil {
-			return event.Stamp{}, err
+			return fileStamps{}, err
 		}
 		name, offset := step.Machine.Position()
 		if name != file.Name || offset > file.Size {
 			break
 		}
-		if step.End() != nil && !step.Stamp().IsZero() {
-			last = step.Stamp()
+		if t, captured := changes.ended(step); !t.IsZero() {
+			found.first, found.last = cmp.Or(found.first, t), t
+			if captured {
+				found.captured = t
+			}
 		}
 		if offset == file.Size {
 			break
 		}
 	}
-	return last, nil
+	return found, nil
 }
 
 // DropStaleFingerprint serves programs that move a position without [event.Position.Advance].
@@ -195,13 +215,18 @@ func (b *Binlog) findGTID(ctx context.Context, g event.GTID) (found event.Stamp,
 
 // fileOf returns the newest file that does not begin after a transaction, or "".
 func (b *Binlog) fileOf(ctx context.Context, g event.GTID) (string, error) {
+	return b.newestFile(ctx, func(before event.GTIDSet) bool { return !before.Contains(g) })
+}
+
+// newestFile returns the newest file whose earlier transactions are accepted, or "".
+func (b *Binlog) newestFile(ctx context.Context, accept func(before event.GTIDSet) bool) (string, error) {
 	files, err := b.s.Binlogs(ctx)
 	for _, file := range slices.Backward(files) {
 		header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, file.Name)
 		if err != nil {
 			return "", err
 		}
-		if !header.Before.Contains(g) {
+		if accept(header.Before) {
 			return file.Name, nil
 		}
 	}

@@ -3,25 +3,13 @@ package position
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
-	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
-)
-
-const (
-	// clockSkew is how far the clocks of two servers may differ.
-	clockSkew = time.Hour
-	// searchForLocalWrites is how much binlog before the file with the position is
-	// searched for changes that only the new server has.
-	searchForLocalWrites = 1 << 30
 )
 
 // Translate finds a position without GTIDs on this server. more reports whether
@@ -32,6 +20,9 @@ func (b *Binlog) Translate(ctx context.Context, cursor *event.Cursor) (pos event
 		pos = *old
 		pos.ServerUUID = b.sv.UUID
 		return pos, false, err
+	}
+	if old.BeforeFirstGTID() && b.sv.GTIDs {
+		return b.beforeFirstGTID(ctx, cursor)
 	}
 	refuse := func(class error, why string, args ...any) (event.Position, bool, error) {
 		return event.Position{}, false, b.otherServer(class, old, fmt.Sprintf(why, args...))
@@ -45,29 +36,29 @@ func (b *Binlog) Translate(ctx context.Context, cursor *event.Cursor) (pos event
 	case last.Reordered:
 		return refuse(event.ErrNoPosition, "that server is a replica without replica_preserve_commit_order")
 	}
-	search := &originSearch{Binlog: b, read: old.Fingerprint, tables: b.captured()}
-	if err := search.run(ctx); err != nil {
+	search, err := b.findOrigin(ctx, old.Fingerprint)
+	if err != nil {
 		return pos, false, err
 	}
-	obstacles, err := b.obstacles(ctx, search.matches > 0 && last.ServerID != b.sv.ID)
+	obstacles, err := b.obstacles(ctx, search.matches > 0 && search.wanted().ServerID != b.sv.ID)
 	switch {
 	case err != nil:
 		return pos, false, err
 	case len(obstacles) > 0:
 		return refuse(event.ErrNoPosition, "%s", strings.Join(obstacles, "; "))
 	case search.matches == 0 && search.purged:
-		return refuse(event.ErrPurged, "it has purged the last transaction that was read, %s", describeOrigin(last.Origin))
+		return refuse(event.ErrPurged, "it has purged the last transaction that was read, %s", describeOrigin(search.wanted()))
 	case search.matches == 0:
-		_, _, err := refuse(event.ErrNoPosition, "it lacks the last transaction that was read, %s", describeOrigin(last.Origin))
+		_, _, err := refuse(event.ErrNoPosition, "it lacks the last transaction that was read, %s", describeOrigin(search.wanted()))
 		return pos, false, &behindError{err}
 	case search.matches > 1:
-		return refuse(event.ErrNoPosition, "it has several transactions that were %s", describeOrigin(last.Origin))
+		return refuse(event.ErrNoPosition, "it has several transactions that were %s", describeOrigin(search.wanted()))
 	case !search.unread.IsZero():
 		return refuse(event.ErrNoPosition, "it changed captured tables at %s:%d, before that position, in a transaction that has not been read", search.unread.File, search.unread.Start)
 	case cursor.Progress > 0 && search.next.IsZero():
 		_, _, err := refuse(event.ErrNoPosition, "it lacks a partly published transaction")
 		return pos, false, &behindError{err}
-	case cursor.Progress > 0 && search.next.ServerID != last.ServerID:
+	case cursor.Progress > 0 && (search.next.ServerID != last.ServerID || search.filtered && old.Fingerprint.Covers(search.next.Origin)):
 		return refuse(event.ErrNoPosition, "its next transaction may not be the one that is partly published")
 	}
 	return search.at, !search.next.IsZero(), nil
@@ -103,104 +94,6 @@ func (b *Binlog) obstacles(ctx context.Context, replicated bool) (found []string
 		found = append(found, "its replication filters exclude "+diagnose.Names(filtered))
 	}
 	return found, err
-}
-
-// originSearch looks for the last transaction of a fingerprint, newest file first.
-type originSearch struct {
-	*Binlog
-	read   event.Fingerprint
-	tables *tablefilter.Filter
-
-	matches int
-	at      event.Position // after the match
-	next    event.Stamp    // the first change after the match
-	unread  event.Stamp    // a change before the match that the fingerprint does not cover
-	purged  bool           // the binlog begins after the transaction
-}
-
-func (o *originSearch) run(ctx context.Context) error {
-	files, err := o.s.Binlogs(ctx)
-	if err != nil {
-		return err
-	}
-	var searched uint64
-	for _, file := range slices.Backward(files) {
-		if o.matches > 0 {
-			searched += file.Size
-		}
-		created, err := o.searchFile(ctx, file.Name)
-		if err != nil {
-			return err
-		}
-		begin := time.Unix(int64(created), 0)
-		o.purged = begin.After(time.UnixMicro(o.read.Last.Commit).Add(clockSkew))
-		oldest := o.read.Last.Commit
-		if o.matches > 0 {
-			oldest = min(oldest, o.read.Since)
-		}
-		if searched > searchForLocalWrites || begin.Add(clockSkew).Before(time.UnixMicro(oldest)) {
-			break
-		}
-	}
-	return nil
-}
-
-// searchFile reads one file. After the match, it reads on until the match is unique.
-func (o *originSearch) searchFile(ctx context.Context, file string) (created uint32, err error) {
-	last, earlierFile := o.read.Last, o.matches > 0
-	var unread event.Stamp
-	touches := false // the open transaction may change a captured table
-events:
-	for s, err := range o.Dumps.Events(ctx, o.scan(event.Position{File: file, Offset: 4, ByFile: true})) {
-		if err != nil {
-			return created, err
-		}
-		if created == 0 && s.Raw.Type == binlog.TypeFormatDescription {
-			created = s.Raw.Time
-		}
-		afterMatch := o.matches > 0 && !earlierFile
-		if current, _ := s.Machine.Position(); current != file && !afterMatch {
-			break events
-		}
-		touches = touches || o.touchesCaptured(s)
-		end := s.End()
-		if end == nil {
-			continue
-		}
-		t, touched := end.Txn.Stamp(), touches
-		switch touches = false; {
-		case t.IsZero():
-		case t.Origin == last.Origin:
-			o.matches++
-			o.at = event.Position{ByFile: true, Fingerprint: o.read}
-			o.at.Advance(end)
-		case afterMatch:
-			o.next = t
-			break events
-		case touched && !o.read.Covers(t.Origin):
-			unread = t
-		}
-		// A match after such a transaction would be out of order, or would be refused.
-		past := t.Commit > last.Commit && (t.ServerID == last.ServerID || touched) || t.Commit > last.Commit+clockSkew.Microseconds()
-		if o.matches == 0 && past {
-			break
-		}
-	}
-	if o.matches > 0 && o.unread.IsZero() {
-		o.unread = unread
-	}
-	return created, nil
-}
-
-func (o *originSearch) touchesCaptured(s *dump.Step) bool {
-	if s.Raw.Type == binlog.TypeTableMap {
-		t, err := binlog.ParseTableMap(s.Raw.Body())
-		return err != nil || o.tables.Match(string(t.Schema), string(t.Table))
-	}
-	// A compressed transaction hides its tables. Account statements change none.
-	return s.Raw.Type == binlog.TypePayload || slices.ContainsFunc(s.Emitted, func(e *event.Event) bool {
-		return e.Kind == event.DDL && e.Stmt != nil && len(e.Stmt.Changes) > 0 && e.Stmt.Concerns(o.tables.Match, o.tables.MatchSchema)
-	})
 }
 
 // FilteredTables returns the captured tables that no replication channel applies.

@@ -68,7 +68,6 @@ func (l *List) ConnectFor(ctx context.Context, pos event.Position) (*source.Sess
 			others = append(others, candidate{s: s, sv: sv})
 		}
 	}
-	l.Selector.noteUnreachable(len(errs) > 0)
 	if len(others) == 0 {
 		return nil, nil, l.unreachable(errs)
 	}
@@ -116,6 +115,10 @@ func (l *List) best(ctx context.Context, candidates []candidate, pos event.Posit
 		rank := 0
 		if candidates[i].holds = !pos.GTIDs.IsEmpty() && !o.Server.NumbersLocally() && o.has(pos.GTIDs); candidates[i].holds {
 			rank += 2
+			// A fresh copy has executed the backlog, but cannot send it.
+			if len(candidates) > 1 && l.Positions.On(candidates[i].s, candidates[i].sv).CanResume(ctx, pos) == nil {
+				rank += 2
+			}
 		}
 		if o.live() {
 			rank++
@@ -139,31 +142,4 @@ func (l *List) unreachable(errs []error) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// CanResume returns why pos can be read neither from the server of s nor from another one.
-func (l *List) CanResume(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position) error {
-	err := l.Positions.On(s, sv).CanResume(ctx, pos)
-	if position.IsLost(err) && l.findServerWith(ctx, pos, s) != (choice{}) {
-		return nil
-	}
-	return err
-}
-
-// findServerWith returns another listed server from which pos can be read, if any.
-func (l *List) findServerWith(ctx context.Context, pos event.Position, not *source.Session) choice {
-	for _, addr := range l.Addresses {
-		if addr == not.Address {
-			continue
-		}
-		s, sv, err := l.Dialer.Until(ctx, addr, dial.AnyServer)
-		if err != nil {
-			continue
-		}
-		usable := l.Diag.CheckLogging(sv) == nil && l.Positions.On(s, sv).CanResume(ctx, pos) == nil
-		if s.Close(); usable {
-			return choice{addr, sv.UUID}
-		}
-	}
-	return choice{}
 }

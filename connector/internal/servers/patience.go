@@ -3,60 +3,154 @@ package servers
 import (
 	"context"
 	"errors"
-	"fmt"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/dial"
 	"github.com/binlogmq/binlogmq/connector/internal/position"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// attemptsWhileBehind is how often a server may lack published transactions without
+// attemptsWhileBehind is how often servers may lack published transactions without
 // catching up. A promoted replica may need a moment.
 const attemptsWhileBehind = 6
 
-// Patience decides when a position that one server lacks is lost.
+// Patience asks the listed servers for a position that one of them lacks, until [decide]
+// finds it or shows that it is lost. It is not safe for concurrent use.
 type Patience struct {
-	list     *List
-	stay     bool // do not choose another server
-	attempts int
-	last     Observation
+	list      *List
+	secondary bool
+	attempts  int
+	last      map[string]Observation // by address
 }
 
-// Patience returns a Patience for one reader or lookup. With stay, it chooses no other server.
-func (l *List) Patience(stay bool) *Patience { return &Patience{list: l, stay: stay} }
+// Patience returns a Patience for one reader or lookup. A secondary reader shares the ordinals
+// of the primary one, so it stops with event.ErrAnotherServer instead of moving alone.
+func (l *List) Patience(secondary bool) *Patience {
+	return &Patience{list: l, secondary: secondary, last: map[string]Observation{}}
+}
 
-// Judge returns err, or an error to retry if the position may yet be found.
-func (w *Patience) Judge(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position, err error) error {
-	stop, _ := errors.AsType[*binlog.StopError](err)
+// CanResume is [Patience.Judge] for a check, which asks once and chooses no server.
+func (l *List) CanResume(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position) error {
+	err := l.Positions.On(s, sv).CanResume(ctx, pos)
 	if !position.IsLost(err) {
-		if err == nil {
-			w.attempts = 0
-		}
 		return err
 	}
-	if !w.stay {
-		if other := w.list.findServerWith(ctx, *pos, s); other != (choice{}) {
-			w.list.Selector.choose(other.address, other.uuid)
-			return fmt.Errorf("%s: %s; continuing on %s", s.Address, stop.What, other.address)
-		}
+	switch best := l.Patience(false).ask(ctx, s, sv, pos, err); best.prospect {
+	case has:
+		return nil
+	case lacks, behind:
+		return err
+	default:
+		return best.waiting(problemOf(s, err))
 	}
-	if !sv.WasNamed(pos.ServerUUID) && sv.ReadOnly() && w.list.Selector.missesAddress() {
-		return fmt.Errorf("%s: %s; waiting until another address answers or this server is promoted", s.Address, stop.What)
+}
+
+// Judge takes the result of checking pos on the server of s. It returns err, or an error to
+// retry if the position may yet be found.
+func (p *Patience) Judge(ctx context.Context, s *source.Session, sv *source.Server, pos *event.Position, err error) error {
+	if err == nil {
+		p.attempts = 0
 	}
-	if !position.IsBehind(err) {
+	if !position.IsLost(err) {
 		return err
 	}
-	if o, observeErr := w.list.Observe(ctx, s, sv); observeErr == nil {
-		// Without a receiver, the delay is unknown, but the relay log is finite.
-		delay, known := o.Replica.Delay()
-		if o.mayGetFromGroup(pos.GTIDs, pos.ServerUUID) || o.Replica.Applying() && (delay > 0 || !known && !o.Replicating() && !o.sameEnd(&w.last)) {
-			w.attempts = 0
+	best, problem := p.ask(ctx, s, sv, *pos, err), problemOf(s, err)
+	switch best.prospect {
+	case has:
+		p.list.Selector.choose(best.address, best.uuid)
+		problem += "; continuing on " + best.address
+		if p.secondary {
+			stop := p.list.Diag.Fatal(errcode.Of(err), problem, "none is needed: binlogmq run moves its cursors", nil)
+			return diagnose.WithClass(stop, event.ErrAnotherServer)
 		}
-		w.last = o
-	}
-	if w.attempts++; w.attempts > attemptsWhileBehind {
+		return errors.New(problem)
+	case lacks:
 		return err
+	case behind:
+		if p.attempts++; p.attempts > attemptsWhileBehind {
+			return err
+		}
+	default:
+		p.attempts = 0
 	}
-	return fmt.Errorf("%s: %s; waiting for replication", s.Address, stop.What)
+	return best.waiting(problem)
+}
+
+// problemOf describes a loss without its code and remedy, which do not apply yet.
+func problemOf(s *source.Session, lost error) string {
+	stop, _ := errors.AsType[*binlog.StopError](lost)
+	return s.Address + ": " + stop.What
+}
+
+// ask returns the deciding answer for a position that the server of s lacks.
+func (p *Patience) ask(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position, lost error) answer {
+	current := answer{choice{s.Address, sv.UUID}, lacks}
+	if position.IsBehind(lost) {
+		current.prospect = behind
+		if o, err := p.list.Observe(ctx, s, sv); err == nil {
+			current.prospect = p.progress(&o, pos.GTIDs, pos.ServerUUID)
+		}
+	}
+	var others []answer
+	for _, address := range p.list.Addresses {
+		if address == s.Address {
+			continue
+		}
+		other := answer{choice{address: address}, silent}
+		if session, server, err := p.list.Dialer.Until(ctx, address, dial.AnyServer); err == nil {
+			other.uuid, other.prospect = server.UUID, p.prospectOf(ctx, session, server, pos, lost)
+			session.Close()
+		}
+		if others = append(others, other); other.prospect == has {
+			break
+		}
+	}
+	return decide(current, others, !sv.ReadOnly() && errors.Is(lost, event.ErrNoPosition))
+}
+
+// prospectOf asks another server than the one that has reported the loss.
+func (p *Patience) prospectOf(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position, lost error) prospect {
+	if p.list.Diag.CheckLogging(sv) != nil {
+		return lacks
+	}
+	log := p.list.Positions.On(s, sv)
+	err := log.CanResume(ctx, pos)
+	_, permanent := errors.AsType[*binlog.StopError](err)
+	o, observeErr := p.list.Observe(ctx, s, sv)
+	switch gap := position.Gap(lost); {
+	case permanent && !position.IsBehind(err):
+		return lacks
+	case observeErr != nil, err != nil && !permanent:
+		return silent
+	case errors.Is(lost, event.ErrUnlogged) && !o.has(gap):
+		// A loaded dump never replicates, and moving away would hide it.
+		if origin, _, _ := strings.Cut(gap.Subtract(o.Executed).String(), ":"); !mentions(o.Executed, origin) {
+			return lacks
+		}
+		return p.progress(&o, pos.GTIDs.Union(gap), pos.ServerUUID)
+	case err != nil, !gap.IsEmpty() && gap.Intersect(o.Executed).IsEmpty():
+		return p.progress(&o, pos.GTIDs.Union(gap), pos.ServerUUID)
+	}
+	// All sinks move together, so the server also needs what the others have published.
+	if saved := p.list.Selector.OrSaved(ctx, event.Position{}); saved.ServerUUID != "" && !pos.Reached(&saved) && position.IsBehind(log.CanResume(ctx, saved)) {
+		return outdated
+	}
+	return has
+}
+
+// progress returns the prospect of a server that lacks transactions from the server origin.
+func (p *Patience) progress(o *Observation, needed event.GTIDSet, origin string) prospect {
+	last, seen := p.last[o.address]
+	p.last[o.address] = *o
+	// Without a receiver, the delay is unknown, but the relay log is finite.
+	delay, known := o.Replica.Delay()
+	drains := !known && !o.Replicating() && seen && !o.sameEnd(&last)
+	if o.mayGetFromGroup(needed, origin) || o.Replica.Applying() && (delay > 0 || drains) {
+		return catchingUp
+	}
+	return behind
 }

@@ -14,11 +14,10 @@ import (
 type Selector struct {
 	Cursor func(context.Context) (event.Position, error) // of the saved cursors; may be nil
 
-	mu          sync.Mutex
-	current     choice
-	read        bool                   // a stream has run
-	unreachable bool                   // an address did not answer when the current server was last missed
-	diverged    map[string]*Divergence // by address
+	mu       sync.Mutex
+	current  choice
+	read     bool                   // a stream has run
+	diverged map[string]*Divergence // by address
 }
 
 // choice names a server. Its address is "" if unknown.
@@ -95,18 +94,6 @@ func (s *Selector) hasRead() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.read
-}
-
-func (s *Selector) noteUnreachable(some bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.unreachable = some
-}
-
-func (s *Selector) missesAddress() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.unreachable
 }
 
 // OrSaved returns pos, or if that is empty the position of the saved cursors.

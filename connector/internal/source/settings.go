@@ -81,6 +81,9 @@ func SwitchGTIDsOn(version, mode string) string {
 		if mode == "ON_PERMISSIVE" && m == "OFF_PERMISSIVE" || mode == m {
 			continue
 		}
+		if m == "ON" {
+			steps += "\n-- If binlogmq has run before, let all its sinks catch up now"
+		}
 		steps += "\n" + set + " gtid_mode=" + m + ";"
 	}
 	return steps + keep

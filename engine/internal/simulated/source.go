@@ -247,3 +247,9 @@ func (s *Source) captured(t transaction) (events []*event.Event) {
 	}
 	return events
 }
+
+// FindPosition has only one server to ask.
+func (s *Source) FindPosition(ctx context.Context, at event.Position) error {
+	_, err := s.CheckPosition(ctx, at)
+	return err
+}

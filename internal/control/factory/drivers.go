@@ -20,6 +20,7 @@ type Source interface {
 	Earliest(context.Context) (event.Position, error)
 	End(context.Context) (event.Position, error)
 	Holds(context.Context, event.GTIDSet) error
+	FindPosition(context.Context, event.Position) error
 	Keeps(context.Context, event.Position) (bool, error)
 	Translate(context.Context, event.Cursor) (event.Position, error)
 	Fingerprint(context.Context, event.Position) event.Position

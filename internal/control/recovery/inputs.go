@@ -65,6 +65,7 @@ const (
 	Positions
 	LostState   // has a sink run before, according to its broker?
 	Holds       // does the source have the history that was published?
+	Elsewhere   // does any listed server have a purged position? If so, it becomes the current one
 	Settled     // has a transactional sink committed nothing after its cursor?
 	Grown       // have the sink's topics as many partitions as before? See ErrGrown
 	RewindStart // where on the current server is a rewind's cursor?

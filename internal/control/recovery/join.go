@@ -17,7 +17,7 @@ func (p *planner) joinReady() Step {
 		case Write, Renumber, Join:
 			return step
 		case Ask:
-			if step.Kind == Earliest {
+			if step.Kind == Earliest || step.Kind == Elsewhere && len(p.anchors()) == 0 {
 				return step
 			}
 		}
@@ -33,6 +33,9 @@ func (p *planner) join(s *subscription) Step {
 	if err := p.loss(s); err != nil {
 		if p.missedNothing(s, err) {
 			return Write{Cursors: []Change{{s.ID, p.relocated(s, false, err)}}}
+		}
+		if step := p.askElsewhere(s); step != nil {
+			return step
 		}
 		return p.handleLoss(s, err)
 	}

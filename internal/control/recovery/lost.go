@@ -39,6 +39,24 @@ func (p *planner) loss(s *subscription) error {
 	return nil
 }
 
+// unproven reports whether another listed server may have the position of s. Facts.Positions
+// is about all servers, but Facts.Earliest only about the current one.
+func (p *planner) unproven(s *subscription) bool {
+	return len(p.settings.Source.Address) > 1 && p.facts.Positions[s.ID.Client] == nil
+}
+
+// askElsewhere looks for a purged position on the other listed servers.
+func (p *planner) askElsewhere(s *subscription) Step {
+	if !p.unproven(s) {
+		return nil
+	}
+	step, err := p.answer(Ask{Question: Question{Elsewhere, s.ID.Client}, Position: s.Record.Cursor.Position})
+	if err != nil && !PositionLost(err) {
+		return Stop{err}
+	}
+	return step
+}
+
 // missedNothing reports whether s had acknowledged all that was purged, on the
 // server that it read before.
 func (p *planner) missedNothing(s *subscription, why error) bool {
@@ -76,7 +94,7 @@ func (p *planner) applyLostPosition() Step {
 	case p.facts.Positions == nil:
 		return Ask{Question: Question{Kind: Positions}}
 	}
-	lost := p.all(func(s *subscription) bool { return p.wanted(s) && PositionLost(p.loss(s)) })
+	lost := p.all(func(s *subscription) bool { return p.wanted(s) && PositionLost(p.loss(s)) && !p.unproven(s) })
 	return p.relocate(lost, why)
 }
 

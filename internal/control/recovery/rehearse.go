@@ -42,6 +42,10 @@ func rehearse(saved *state.Saved, settings *Settings, facts *Facts, client strin
 	for range MaxSteps {
 		switch step := Plan(saved, settings, facts, client).(type) {
 		case Ask:
+			if step.Kind == Elsewhere { // Positions shows that it is not lost
+				outcome.Step = step
+				return outcome
+			}
 			facts.Answers[step.Question] = nil
 		case Write:
 			for _, c := range step.Rewinds {

@@ -46,9 +46,12 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 		}
 		return errors.Join(err, ctx.Err())
 	case recovery.Holds:
-		if answer = x.holds(ctx, ask, facts); answer != nil {
-			facts.End, facts.Earliest = nil, nil // it has waited for the missing transactions
+		if answer = x.holds(ctx, ask, facts); answer != nil || len(x.Config.Source.Address) > 1 {
+			facts.End, facts.Earliest = nil, nil // it has waited for the missing transactions, or may have chosen another server
 		}
+	case recovery.Elsewhere:
+		answer = x.Source.FindPosition(ctx, ask.Position)
+		facts.End, facts.Earliest = nil, nil
 	case recovery.RewindStart, recovery.RewindEnd:
 		facts.Translated[ask.Question], answer = x.translate(ctx, ask.Position, facts.End.ServerUUID)
 	default:

@@ -218,6 +218,9 @@ func (x *Executor) Advice(ctx context.Context, config string, f state.Failure) s
 	}
 	choices := recovery.Edit(saved, x.Settings(), &recovery.Facts{Now: time.Now()}).Choices(f, "")
 	advice := "once the cause is fixed, run: " + command(recovery.Retry)
+	if f.Code == errcode.SourceGTIDModeChanged { // its fix loses nothing, and the other choices skip changes
+		return advice + "; all choices: " + command("")
+	}
 	if len(choices) > 1 {
 		advice = fmt.Sprintf("or run: %s (%s); all choices: %s", command(choices[1].Name), choices[1].Summary, command(""))
 	}
