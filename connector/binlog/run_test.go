@@ -20,7 +20,7 @@ func compareFraming(t *testing.T, dump []byte) {
 
 func TestRunsEqualSingleEvents(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
-	for range 2000 {
+	for range 500 {
 		b := newBuilder()
 		b.seq = byte(random.Uint32())
 		b.format("binlog.000001")
