@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
@@ -42,9 +43,6 @@ func (b *Binlog) checkLogged(ctx context.Context, pos *event.Position) error {
 	return err
 }
 
-// ownerSuffix matches the thread ID that follows each number in gtid_owned.
-var ownerSuffix = regexp.MustCompile(`#\d+`)
-
 // ownedGTIDs returns the transactions that are in progress. MariaDB needs no such list,
 // because its GTID state includes all that it has logged.
 func (b *Binlog) ownedGTIDs(ctx context.Context) (event.GTIDSet, error) {
@@ -55,5 +53,17 @@ func (b *Binlog) ownedGTIDs(ctx context.Context) (event.GTIDSet, error) {
 	if err != nil || r.Rows() == 0 {
 		return event.GTIDSet{}, err
 	}
-	return event.ParseGTIDSet(ownerSuffix.ReplaceAllString(r.Text(0, 0), ""))
+	return parseOwned(r.Text(0, 0))
+}
+
+var (
+	ownedSource = regexp.MustCompile(`[,\s]*([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})`)
+	ownedThread = regexp.MustCompile(`#\d+`)
+)
+
+// parseOwned parses gtid_owned. A thread ID follows each number, and the next UUID may
+// follow that without a separator.
+func parseOwned(text string) (event.GTIDSet, error) {
+	text = strings.TrimPrefix(ownedSource.ReplaceAllString(text, ",$1"), ",")
+	return event.ParseGTIDSet(ownedThread.ReplaceAllString(text, ""))
 }

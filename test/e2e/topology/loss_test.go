@@ -108,6 +108,11 @@ func TestCommitThatAwaitsSemiSync(t *testing.T) {
 			got, _ := d.published()
 			return len(got) == 1
 		})
+		if db.GTIDs() && !db.MariaDB() { // a transaction from another server is in progress too
+			if _, err := db.Connect("shop").Execute("SET gtid_next='12345678-aaaa-4aaa-8aaa-aaaaaaaaaaaa:1'"); err != nil {
+				t.Fatal(err)
+			}
+		}
 		db.KillDumps()
 		d.Await("the reconnect", patience, func(*admin.Report) bool { return strings.Count(d.Log(), "reading the source") > 1 })
 		d.rejectLoss()
