@@ -222,7 +222,7 @@ wrap_debian() {
     [ ! -f "$p" ] || { loader=$p && break; }
   done
   [ -n "$loader" ] || die "no dynamic loader among the unpacked packages"
-  for p in "$tree"/{usr/,}lib/*-linux-gnu*; do
+  for p in "$tree"/{usr/,}lib/*-linux-gnu* "$tree"/usr/lib/mysql-router; do
     [ ! -d "$p" ] || libs=$libs${libs:+:}$p
   done
   mkdir -p "$dir"

@@ -35,7 +35,13 @@ listen mysql
 	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.CommandContext(t.Context(), testenv.Tool(t, "haproxy"), "-db", "-f", config)
+	startProxy(t, address, testenv.Tool(t, "haproxy"), "-db", "-f", config)
+	return address
+}
+
+// startProxy runs a program until the test ends, and waits until it listens.
+func startProxy(t *testing.T, address, program string, args ...string) {
+	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Stderr = t.Output()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -44,11 +50,10 @@ listen mysql
 	for deadline := time.Now().Add(patience); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		if conn, err := net.Dial("tcp", address); err == nil {
 			conn.Close()
-			return address
+			return
 		}
 	}
-	t.Fatal("HAProxy does not listen")
-	return ""
+	t.Fatalf("%s does not listen", program)
 }
 
 func TestHAProxy(t *testing.T) {

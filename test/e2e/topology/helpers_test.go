@@ -128,6 +128,21 @@ func deploy(t *testing.T, addresses ...string) *deployment {
 	return d
 }
 
+// createAccount adds the user "limited", which has the grants of the README.
+func createAccount(db *testenv.Server) {
+	db.Exec("CREATE USER limited IDENTIFIED BY 'repl'")
+	db.Exec("GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO limited")
+	db.Exec("GRANT SELECT ON shop.* TO limited")
+}
+
+func deployLimited(t *testing.T, addresses ...string) *deployment {
+	d := newDeployment(t, addresses...)
+	d.config = strings.Replace(d.config, "user: repl", "user: limited", 1)
+	d.start()
+	d.AwaitReady()
+	return d
+}
+
 func (d *deployment) start() { d.Child = process.Start(d.t, d.config) }
 
 func (d *deployment) insert(db *testenv.Server, rows int) {
@@ -218,6 +233,33 @@ func (d *deployment) awaitIncluded(db *testenv.Server) {
 		maps.DeleteFunc(got, func(id, _ string) bool { return want[id] == "" })
 		return r.Healthy() && maps.Equal(got, want)
 	})
+}
+
+// awaitRewound is awaitEqual after a rewind, which repeats rows.
+func (d *deployment) awaitRewound(db *testenv.Server) {
+	d.t.Helper()
+	want := selectAll(db)
+	d.Await("all rows, some of them twice", patience, func(r *admin.Report) bool {
+		got, duplicates := d.published()
+		return r.Healthy() && duplicates > 0 && maps.Equal(got, want)
+	})
+}
+
+func (d *deployment) report() (report admin.Report) {
+	d.t.Helper()
+	d.Await("a report", patience, func(r *admin.Report) bool {
+		report = *r
+		return true
+	})
+	return report
+}
+
+// expectUndisturbed fails unless the deployment is healthy and has never reconnected.
+func (d *deployment) expectUndisturbed() {
+	d.t.Helper()
+	if r := d.report(); !r.Healthy() || strings.Contains(d.Log(), "source connection lost") {
+		d.t.Fatalf("the stream was disturbed: %s", r.Destinations[0].Error)
+	}
 }
 
 func (d *deployment) awaitSource(db *testenv.Server) {
