@@ -40,7 +40,6 @@ func TestNew(t *testing.T) {
 
 func TestRepeatedCorruptionStops(t *testing.T) {
 	r := &reader{c: newUnit(t)}
-	r.claim = r.c.dumps.Claim(r.id)
 	var stop *StopError
 	for i := range 3 {
 		if got := r.classify(binlog.ErrChecksum); errors.As(got, &stop) != (i == 2) {

@@ -36,7 +36,7 @@ type reader struct {
 
 	progress bool // the current attempt delivered events
 	stalled  bool // put was slow and nothing was read since, which explains a disconnect
-	claim    *dump.Claim
+	claim    dump.Claim
 	corrupt  int // consecutive attempts that read a corrupt event
 	patience *servers.Patience
 	lostAt   lossPoint     // see recheckLoss

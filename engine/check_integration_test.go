@@ -59,14 +59,18 @@ func TestCheckFindsEveryCorruptStateFile(t *testing.T) {
 	expectFindings(t, cfg, 0, "open in a running binlogmq")
 	must(t, e.stop())
 	files, _ := filepath.Glob(filepath.Join(cfg.Meta.File.Directory, "*.json"))
-	if len(files) < 5 {
-		t.Fatalf("want a cursor, a schema history, a snapshot log, and a chunk's header and rows: %q", files)
+	if len(files) < 6 {
+		t.Fatalf("want a replica seed, a cursor, a schema history, a snapshot log, and a chunk's header and rows: %q", files)
 	}
 	for _, path := range files {
 		data, err := os.ReadFile(path)
 		must(t, err)
 		must(t, os.WriteFile(path, data[:len(data)/2], 0o600))
-		expectFindings(t, cfg, 1, path)
+		if strings.Contains(filepath.Base(path), "replica") { // a start replaces a corrupt seed
+			expectFindings(t, cfg, 0, "can resume at")
+		} else {
+			expectFindings(t, cfg, 1, path)
+		}
 		must(t, os.WriteFile(path, data, 0o600))
 	}
 	expectFindings(t, cfg, 0, "can resume at")

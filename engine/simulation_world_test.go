@@ -204,6 +204,10 @@ func (w *world) boot() (started bool) {
 		started, n.process, n.exited = true, simulated.NewProcess(), make(chan struct{})
 		drivers := w.drivers(n.process)
 		e, err := engine.NewWithDrivers(w.loadConfig(), engine.Options{Logger: w.log.With("node", i), State: drivers.State()}, drivers)
+		if err != nil && n.process.Dead() { // while it saved the replica seed
+			w.crashes++
+			return w.boot()
+		}
 		w.must(err)
 		n.engine = e
 		go func() {

@@ -56,7 +56,7 @@ func newConflict(problem string, pause time.Duration) error {
 }
 
 // Claim returns the Claim of a new reader.
-func (c *Client) Claim(id Identity) *Claim { return &Claim{client: c, id: id} }
+func (c *Client) Claim(id Identity) Claim { return Claim{client: c, id: id} }
 
 // Admit returns a *Conflict if s must not request the binlog yet.
 func (c *Claim) Admit(ctx context.Context, s *source.Session, sv *source.Server) error {
