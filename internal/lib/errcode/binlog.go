@@ -4,7 +4,7 @@ package errcode
 var (
 	BinlogStatementFormat = define("BINLOG_STATEMENT_FORMAT",
 		"A session logged DML as a statement, and the statement may write a captured table: directly, or through a view, trigger, stored function or foreign key. The binlog does not contain the changed rows.",
-		"Set `binlog_format=ROW` for every session. Run `binlogmq recover --choice skip` (or, with binlogmq stopped, the `binlogmq cursor skip` command in the message), then `binlogmq verify --repair --delete-extra --strict`. To skip, log and count such statements, set `statement_format: skip`.")
+		"If the message asks for a grant, give it and run `binlogmq recover --choice retry`. Otherwise, set `binlog_format=ROW` for every session. Run `binlogmq recover --choice skip` (or, with binlogmq stopped, the `binlogmq cursor skip` command in the message), then `binlogmq verify --repair --delete-extra --strict`. To skip, log and count such statements, set `statement_format: skip`.")
 	BinlogRollbackAmbiguous = define("BINLOG_ROLLBACK_AMBIGUOUS",
 		"The binlog contains rolled-back changes to a table that is not known to be transactional. The changes may have persisted.",
 		"Run `binlogmq recover --choice skip` (or, with binlogmq stopped, the `binlogmq cursor skip` command in the message), then `binlogmq verify --repair --delete-extra --strict`. Use InnoDB for captured tables.")

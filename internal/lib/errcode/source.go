@@ -39,8 +39,8 @@ var (
 		"The source is a replica that does not log replicated changes. The destination runs but is unhealthy.",
 		"Set `log_replica_updates=ON` (older servers and MariaDB: `log_slave_updates`) and restart the server, or read from its primary. Then take a snapshot.")
 	SourceServerIDConflict = define("SOURCE_SERVER_ID_CONFLICT",
-		"The source or another replica uses the same server ID.",
-		"Set a unique `source.server_id`, or stop the other process. Then run `binlogmq recover --choice retry`.")
+		"The source or another replica uses the same server ID. If it is a replica, the destination is unhealthy, and resumes when that replica has gone.",
+		"Set a unique `source.server_id`, or stop the other process.")
 	SourceDumpFailed = define("SOURCE_DUMP_FAILED",
 		"The source cannot send its binlog.",
 		"See the source's error log; its `server_id` must not be 0. A complaint about `max_allowed_packet` usually means that the offset is inside an event.")
@@ -51,8 +51,8 @@ var (
 		"A binlog event exceeds `source.max_event`.",
 		"Raise the limit and allow eight times that much memory, or skip the transaction with `binlogmq recover --choice skip` or the `binlogmq cursor skip` command in the message.")
 	SourceReplicationStopped = define("SOURCE_REPLICATION_STOPPED",
-		"The source is a replica that does not replicate, or a Galera node outside its cluster. The destination runs but is unhealthy, until changes arrive again.",
-		"Restart replication, or list the primary in `source.address`. If the replica was promoted, make it writable and remove its replication settings.")
+		"The source is a replica that does not replicate, a Galera node outside its cluster, or a group member that is not ONLINE with a quorum. The destination runs but is unhealthy, until changes arrive again.",
+		"Restart replication, let the server rejoin, or list the other servers in `source.address`. If the replica was promoted, make it writable and remove its replication settings.")
 	SourceReplicationFiltered = define("SOURCE_REPLICATION_FILTERED",
 		"The source is a replica whose `replicate-*` filters exclude captured tables. The destination runs but is unhealthy.",
 		"Remove the filter, restore the tables on the replica and take a snapshot; or exclude them in `tables`; or read from the primary.")
