@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/canaltype"
+	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
@@ -88,31 +89,10 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 		return nil, fmt.Errorf("canal-json: table %s.%s: row with %d and %d values, table with %d columns",
 			r.Table.Schema, r.Table.Name, len(r.Before), len(r.After), len(p.columns))
 	}
-	var err error
-	dst = append(dst, `{"data":[{`...)
-	skip := 1 // the comma before the first name
-	for i := range values {
-		v := &values[i]
-		if v.IsAbsent() {
-			if len(fallback) == 0 {
-				continue
-			}
-			if v = &fallback[i]; v.IsAbsent() {
-				continue
-			}
-		}
-		col := &p.columns[i]
-		dst = append(dst, col.name[skip:]...)
-		skip = 0
-		at := len(dst)
-		if col.encoding == canaltype.UTF8 && !v.IsNull() {
-			dst = jsontext.AppendString(dst, v.Raw())
-		} else if dst, err = c.appendValue(dst, v, col.encoding); err != nil {
-			return nil, wrap(r, err)
-		}
-		if spans != nil {
-			spans.Add(i, v, at, len(dst))
-		}
+	image := jsonvalue.Image{Values: values, Other: fallback, Spans: spans}
+	dst, err := p.columns.Append(append(dst, `{"data":[`...), &image)
+	if err != nil {
+		return nil, wrap(r, err)
 	}
 	dst = append(dst, p.database...)
 	dst = inttext.AppendInt(dst, e.Time/1000)
@@ -120,25 +100,11 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 	dst = inttext.AppendInt(dst, r.Ordinal)
 	dst = append(dst, p.types...)
 	if r.Op == event.Update {
-		dst = append(dst, `[{`...)
-		skip = 1
-		for i := range values {
-			before := &fallback[i]
-			if before.IsAbsent() || values[i].IsAbsent() || before.Equal(values[i]) {
-				continue
-			}
-			col := &p.columns[i]
-			dst = append(dst, col.name[skip:]...)
-			skip = 0
-			at := len(dst)
-			if dst, err = c.appendValue(dst, before, col.encoding); err != nil {
-				return nil, wrap(r, err)
-			}
-			if spans != nil {
-				spans.Add(i, before, at, len(dst))
-			}
+		image.Values, image.Other, image.Changed = r.Before, r.After, true
+		if dst, err = p.columns.Append(append(dst, '['), &image); err != nil {
+			return nil, wrap(r, err)
 		}
-		dst = append(dst, `}]`...)
+		dst = append(dst, ']')
 	} else {
 		dst = append(dst, "null"...)
 	}
@@ -164,47 +130,25 @@ func commitTime(e *event.Event) int64 {
 	return e.Txn.Time / 1000
 }
 
-func (c *Codec) appendValue(dst []byte, v *event.Value, enc canaltype.Encoding) ([]byte, error) {
-	if v.IsNull() {
-		return append(dst, "null"...), nil
-	}
-	var err error
-	switch enc {
-	case canaltype.UTF8:
-		return jsontext.AppendString(dst, v.Raw()), nil
+func (c *Codec) writer(col *event.Column) jsonvalue.Writer {
+	switch canaltype.EncodingOf(col, c.labels) {
+	case canaltype.UTF8, canaltype.Text:
+		return jsonvalue.String(col)
 	case canaltype.Plain:
-		dst = append(dst, '"')
-		if dst, err = v.AppendTextIn(dst, c.loc); err != nil {
-			return nil, err
-		}
-		return append(dst, '"'), nil
-	case canaltype.Text:
-		dst = append(dst, '"')
-		at := len(dst)
-		if dst, err = v.AppendTextIn(dst, c.loc); err != nil {
-			return nil, err
-		}
-		return jsontext.Close(dst, at), nil
+		return jsonvalue.Quoted(c.loc)
 	case canaltype.Number:
-		n, err := v.Uint64()
-		if err != nil {
-			return nil, err
-		}
-		dst = inttext.AppendUint(append(dst, '"'), n)
-		return append(dst, '"'), nil
+		return appendOrdinal
 	case canaltype.Raw:
-		return c.appendBytes(dst, v.Raw()), nil
+		return func(dst []byte, v *event.Value) ([]byte, error) { return c.appendBytes(dst, v.Raw()), nil }
 	}
-	// Use the end of dst as scratch space: append the content, append its
-	// encoding, then move the encoding down.
-	at := len(dst)
-	if dst, err = v.AppendText(dst); err != nil {
-		return nil, err
+	return func(dst []byte, v *event.Value) ([]byte, error) {
+		return jsonvalue.AppendEncoded(dst, v, c.appendBytes)
 	}
-	end := len(dst)
-	dst = c.appendBytes(dst, dst[at:])
-	n := copy(dst[at:], dst[end:])
-	return dst[:at+n], nil
+}
+
+func appendOrdinal(dst []byte, v *event.Value) ([]byte, error) {
+	n, err := v.Uint64()
+	return append(inttext.AppendUint(append(dst, '"'), n), '"'), err
 }
 
 func (c *Codec) appendBytes(dst, b []byte) []byte {
@@ -223,19 +167,18 @@ func (c *Codec) AppendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 	if len(key) == 0 {
 		return append(dst, p.noKey...), nil
 	}
-	dst = append(dst, '{')
-	skip := 1
+	start := len(dst)
 	for _, k := range key {
 		v, err := codec.KeyValue(r, k)
 		if err != nil {
 			return nil, wrap(r, err)
 		}
-		dst = append(dst, p.columns[k].name[skip:]...)
-		skip = 0
-		if dst, err = c.appendValue(dst, v, p.columns[k].encoding); err != nil {
+		m := &p.columns[k]
+		if dst, err = m.AppendValue(m.AppendName(dst), v); err != nil {
 			return nil, wrap(r, err)
 		}
 	}
+	dst[start] = '{' // replaces the first comma
 	return append(dst, '}'), nil
 }
 

@@ -4,18 +4,14 @@ import (
 	"strconv"
 
 	"github.com/binlogmq/binlogmq/codec/internal/canaltype"
+	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
-type column struct {
-	name     []byte // `,"name":`
-	encoding canaltype.Encoding
-}
-
 // plan holds the data shared by all rows of a table.
 type plan struct {
-	columns  []column
+	columns  jsonvalue.Object
 	database []byte // from the end of data to the value of es
 	types    []byte // from the end of id to the value of old
 	table    []byte // from the end of old to the value of ts
@@ -23,20 +19,20 @@ type plan struct {
 }
 
 func (c *Codec) plan(t *event.Table) (*plan, int) {
-	p := &plan{columns: make([]column, len(t.Columns))}
+	p := &plan{columns: make(jsonvalue.Object, len(t.Columns))}
 	weight := 0
 	str := func(dst []byte, s string) []byte { return jsontext.AppendString(dst, []byte(s)) }
 
-	p.database = append(p.database, `}],"database":`...)
+	p.database = append(p.database, `],"database":`...)
 	p.database = append(str(p.database, t.Schema), `,"es":`...)
 
 	p.types = append(p.types, `,"isDdl":false,"mysqlType":{`...)
 	var sqlTypes []byte
 	for i := range t.Columns {
 		col := &t.Columns[i]
-		name := append(str([]byte{','}, col.Name), ':')
-		p.columns[i] = column{name: name, encoding: canaltype.EncodingOf(col, c.labels)}
-		weight += 40 + len(name)
+		p.columns[i] = jsonvalue.NewMember(col.Name, c.writer(col))
+		name := p.columns[i].AppendName(nil)
+		weight += jsonvalue.MemberBytes + len(name)
 		if i == 0 {
 			name = name[1:]
 		}

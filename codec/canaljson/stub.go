@@ -12,9 +12,8 @@ var _ codec.Stubber = (*Codec)(nil)
 // AppendStub implements [codec.Stubber]. The digest is encoded like the value
 // that it replaces.
 func (c *Codec) AppendStub(dst []byte, r *event.Row, key []int, room int) ([]byte, error) {
-	p := c.plans.Get(r.Table)
 	return codec.AppendCut("canal-json", dst, r, key, room, c.appendRow, func(s *codec.Span) ([]byte, error) {
-		switch p.columns[s.Column].encoding {
+		switch encoding := canaltype.EncodingOf(&r.Table.Columns[s.Column], c.labels); encoding {
 		case canaltype.UTF8:
 			return jsontext.AppendString(nil, codec.Digest(s.Value.Raw())), nil
 		case canaltype.Raw:
@@ -24,7 +23,7 @@ func (c *Codec) AppendStub(dst []byte, r *event.Row, key []int, room int) ([]byt
 			if err != nil {
 				return nil, err
 			}
-			if p.columns[s.Column].encoding == canaltype.Text {
+			if encoding == canaltype.Text {
 				return jsontext.AppendString(nil, codec.Digest(content)), nil
 			}
 			return c.appendBytes(nil, codec.Digest(content)), nil

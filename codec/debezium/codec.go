@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/codec"
+	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
@@ -263,37 +264,7 @@ func (c *Codec) AppendTruncate(dst []byte, e *event.Event, schema, table string)
 
 // appendImage appends the columns of an image, completed from fallback where that is given.
 func (c *Codec) appendImage(dst []byte, p *plan, values, fallback []event.Value, spans *codec.Spans) ([]byte, error) {
-	dst = append(dst, '{')
-	skip := 1 // the comma before the first name
-	for i := range values {
-		v, col := &values[i], &p.columns[i]
-		if v.IsAbsent() && len(fallback) > 0 {
-			v = &fallback[i]
-		}
-		if v.IsAbsent() {
-			if col.absent == nil {
-				if !c.schemas {
-					continue
-				}
-				// I3: with a schema, readers take a missing field for NULL.
-				return nil, fmt.Errorf("column %q is not in the row image: set binlog_row_image=FULL on the server, or schemas.enable: false for this sink", v.Column().Name)
-			}
-			dst = append(append(dst, col.name[skip:]...), col.absent...)
-			skip = 0
-			continue
-		}
-		dst = append(dst, col.name[skip:]...)
-		skip = 0
-		at := len(dst)
-		var err error
-		if dst, err = c.appendValue(dst, v, col); err != nil {
-			return nil, err
-		}
-		if spans != nil {
-			spans.Add(i, v, at, len(dst))
-		}
-	}
-	return append(dst, '}'), nil
+	return p.image.Append(dst, &jsonvalue.Image{Values: values, Other: fallback, Spans: spans})
 }
 
 var mysql, mariadb = []byte("mysql"), []byte("mariadb")

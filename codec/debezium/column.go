@@ -6,7 +6,7 @@ import (
 
 // AppendColumn implements codec.ColumnEncoder.
 func (c *Codec) AppendColumn(dst []byte, r *event.Row, i int) ([]byte, error) {
-	return c.appendValue(dst, &r.After[i], &c.plans.Get(r.Table).columns[i])
+	return c.plans.Get(r.Table).columns[i].appendValue(dst, &r.After[i])
 }
 
 // AppendColumnSchema implements codec.ColumnEncoder.

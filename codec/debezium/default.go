@@ -19,11 +19,12 @@ func (c *Codec) defaults(source *event.Column, col *column) (inValue, inKey stri
 	if d == nil || c.earlier {
 		return "", ""
 	}
-	strict := *c
+	strict, strictColumn := *c, *col
 	strict.fail = true
+	strictColumn.write = strict.writer(source, col)
 	var text []byte
 	if !d.Now {
-		text, _ = strict.appendKeyValue(nil, &d.Value, col) // an invalid date is no default
+		text, _ = c.appendKeyValue(nil, &d.Value, &strictColumn) // an invalid date is no default
 	}
 	const label = `,"default":`
 	if len(text) > 0 && !col.nullable && !c.avro {

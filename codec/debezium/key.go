@@ -110,7 +110,7 @@ func (c *Codec) appendKeyValue(dst []byte, v *event.Value, col *column) ([]byte,
 	if c.exactKeys && col.encoding == float && !v.IsNull() {
 		return jsonvalue.AppendJavaFloat(dst, v)
 	}
-	return c.appendValue(dst, v, col)
+	return col.appendValue(dst, v)
 }
 
 // appendStringKey writes Java's text of the key, as StringConverter does.
@@ -148,7 +148,7 @@ func (c *Codec) appendText(dst []byte, v *event.Value, col *column) ([]byte, err
 		return v.AppendText(col.appendSetComma(dst, v))
 	}
 	at := len(dst)
-	dst, err := c.appendValue(dst, v, col)
+	dst, err := col.appendValue(dst, v)
 	if err == nil && dst[at] == '"' {
 		dst = slices.Delete(dst[:len(dst)-1], at, at+1)
 	}

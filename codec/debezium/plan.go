@@ -45,6 +45,7 @@ type column struct {
 	fieldName string // after field.name.adjustment.mode
 	name      []byte // `,"name":`
 	encoding  encoding
+	write     jsonvalue.Writer
 	nullable  bool
 	schema    []byte // `{"type":…}`
 	field     []byte // schema: `,{"type":…,"field":"name"}`
@@ -57,6 +58,7 @@ type column struct {
 // plan holds the data shared by all rows of a table.
 type plan struct {
 	columns []column
+	image   jsonvalue.Object
 	schema  []byte // value: from the start to the connector's name in its schema, or to an unwrapped row; empty without schemas
 	rest    []byte // value: from there to the value of before
 	db      []byte // from after ts_ms to the value of ts_us
@@ -112,11 +114,12 @@ const (
 func quoted(dst []byte, s string) []byte { return jsontext.AppendString(dst, []byte(s)) }
 
 func (c *Codec) newPlan(t *event.Table) (*plan, int) {
-	p := &plan{columns: make([]column, len(t.Columns)), keyField: -1}
+	p := &plan{columns: make([]column, len(t.Columns)), image: make(jsonvalue.Object, len(t.Columns)), keyField: -1}
 	weight := 200
 	for i := range t.Columns {
 		p.columns[i] = c.newColumn(&t.Columns[i])
-		weight += 250 + 4*len(p.columns[i].field)
+		p.image[i] = c.newMember(&p.columns[i])
+		weight += jsonvalue.MemberBytes + 450 + 4*len(p.columns[i].field)
 		if p.columns[i].fieldName == c.keyField {
 			p.keyField = i
 		}
@@ -153,6 +156,7 @@ func (c *Codec) newColumn(col *event.Column) column {
 	if n := slices.Index(col.Members, ""); col.Class == event.ClassSet && n >= 0 {
 		out.empty = 1 << n
 	}
+	out.write = c.writer(col, &out)
 	open := `{"type":` + schema.typ + `,"optional":` + strconv.FormatBool(col.Nullable) + schema.more + ruleParameters(col)
 	out.name = append(quoted([]byte{','}, out.fieldName), ':')
 	field := func(defaultValue string) []byte {
@@ -164,6 +168,19 @@ func (c *Codec) newColumn(col *event.Column) column {
 		out.keySchema, out.keyField = []byte(open+inKey+"}"), field(inKey)
 	}
 	return out
+}
+
+func (c *Codec) newMember(col *column) jsonvalue.Member {
+	m := jsonvalue.NewMember(col.fieldName, col.write)
+	switch {
+	case col.absent != nil:
+		m.Absent = func(dst []byte, _ *event.Value) ([]byte, error) { return append(dst, col.absent...), nil }
+	case c.schemas: // I3: with a schema, readers take a missing field for NULL
+		m.Absent = func(_ []byte, v *event.Value) ([]byte, error) {
+			return nil, fmt.Errorf("column %q is not in the row image: set binlog_row_image=FULL on the server, or schemas.enable: false for this sink", v.Column().Name)
+		}
+	}
+	return m
 }
 
 // recordName returns the name of a schema. routed, if set, replaces the default topic.

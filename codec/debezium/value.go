@@ -10,83 +10,103 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
-func (c *Codec) appendValue(dst []byte, v *event.Value, col *column) ([]byte, error) {
+func (col *column) appendValue(dst []byte, v *event.Value) ([]byte, error) {
 	if v.IsNull() {
 		return append(dst, "null"...), nil
 	}
-	var err error
+	dst, err := col.write(dst, v)
+	if err != nil {
+		return nil, err
+	}
+	return dst, nil
+}
+
+// writer returns the value of col.write.
+func (c *Codec) writer(source *event.Column, col *column) jsonvalue.Writer {
 	switch col.encoding {
 	case number:
-		return v.AppendText(dst)
-	case utf8:
-		return jsontext.AppendString(dst, v.Raw()), nil
-	case plain:
-		dst = append(dst, '"')
-		if dst, err = v.AppendText(dst); err != nil {
-			return nil, err
+		return jsonvalue.Bare(source)
+	case utf8, text:
+		if col.empty != 0 {
+			return col.appendSet
 		}
-		return append(dst, '"'), nil
-	case text: // see package maxwell's; TestConformance of each holds it to the same texts
-		dst = append(dst, '"')
-		at := len(dst)
-		dst = col.appendSetComma(dst, v)
-		if dst, err = v.AppendText(dst); err != nil {
-			return nil, err
-		}
-		return jsontext.Close(dst, at), nil
+		return jsonvalue.String(source)
 	case float, widened:
-		return jsonvalue.AppendFloat(dst, v)
+		return jsonvalue.AppendFloat
 	case trimmed:
-		at := len(dst)
-		if dst, err = v.AppendText(append(dst, '"')); err != nil {
-			return nil, err
-		}
-		if slices.Contains(dst[at:], '.') {
-			dst = bytes.TrimSuffix(bytes.TrimRight(dst, "0"), []byte("."))
-		}
-		return append(dst, '"'), nil
+		return appendTrimmed
 	case unscaled:
-		return appendUnscaled(dst, v)
+		return appendUnscaled
 	case zoned:
-		at := len(dst)
-		dst, valid, err := appendZoned(append(dst, '"'), v)
-		if err == nil && !valid {
-			return c.invalid(dst[:at], v, col, `"`+zeroTime+`"`)
+		return func(dst []byte, v *event.Value) ([]byte, error) {
+			at := len(dst)
+			dst, valid, err := appendZoned(append(dst, '"'), v)
+			if err == nil && !valid {
+				return c.invalid(dst[:at], v, col, `"`+zeroTime+`"`)
+			}
+			return append(dst, '"'), err
 		}
-		return append(dst, '"'), err
 	case date, moment, momentMillis, clock, clockMillis:
-		dst, n, valid, err := temporal(dst, v, col)
-		if err == nil && !valid {
-			return c.invalid(dst, v, col, "0")
+		return func(dst []byte, v *event.Value) ([]byte, error) {
+			dst, n, valid, err := temporal(dst, v, col)
+			if err == nil && !valid {
+				return c.invalid(dst, v, col, "0")
+			}
+			return strconv.AppendInt(dst, n, 10), err
 		}
-		return strconv.AppendInt(dst, n, 10), err
 	case blob:
-		return jsonvalue.AppendEncoded(dst, v, c.appendBinary)
-	case wrapped, integer, flag:
-		n, err := v.Uint64()
-		switch {
-		case err != nil:
-			return nil, err
-		case col.encoding == flag:
-			return strconv.AppendBool(dst, n != 0), nil
+		return func(dst []byte, v *event.Value) ([]byte, error) {
+			return jsonvalue.AppendEncoded(dst, v, c.appendBinary)
 		}
-		return strconv.AppendInt(dst, int64(n), 10), nil
+	case wrapped, integer:
+		return appendInteger
+	case flag:
+		return appendFlag
 	case bits8:
-		var b [8]byte
-		raw := v.Raw()
-		n := copy(b[:], raw)
-		slices.Reverse(b[:n])
-		return jsontext.AppendBase64(dst, b[:n]), nil
+		return appendBits
 	case geometry, point:
-		return appendGeometry(dst, v, col)
+		return func(dst []byte, v *event.Value) ([]byte, error) { return appendGeometry(dst, v, col) }
 	}
-	return nil, fmt.Errorf("column %q: unknown encoding %d", v.Column().Name, col.encoding)
+	return jsonvalue.Quoted(time.UTC)
+}
+
+func appendTrimmed(dst []byte, v *event.Value) ([]byte, error) {
+	at := len(dst)
+	dst, err := v.AppendText(append(dst, '"'))
+	if slices.Contains(dst[at:], '.') {
+		dst = bytes.TrimSuffix(bytes.TrimRight(dst, "0"), []byte("."))
+	}
+	return append(dst, '"'), err
+}
+
+func appendInteger(dst []byte, v *event.Value) ([]byte, error) {
+	n, err := v.Uint64()
+	return strconv.AppendInt(dst, int64(n), 10), err
+}
+
+func appendFlag(dst []byte, v *event.Value) ([]byte, error) {
+	n, err := v.Uint64()
+	return strconv.AppendBool(dst, n != 0), err
+}
+
+func appendBits(dst []byte, v *event.Value) ([]byte, error) {
+	var b [8]byte
+	n := copy(b[:], v.Raw())
+	slices.Reverse(b[:n])
+	return jsontext.AppendBase64(dst, b[:n]), nil
+}
+
+func (col *column) appendSet(dst []byte, v *event.Value) ([]byte, error) {
+	at := len(dst) + 1
+	dst, err := v.AppendText(col.appendSetComma(append(dst, '"'), v))
+	return jsontext.Close(dst, at), err
 }
 
 // appendSetComma starts a SET. Unlike the server, Debezium writes a comma after

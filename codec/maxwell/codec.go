@@ -53,7 +53,8 @@ var _ codec.Definer = (*Codec)(nil)
 
 // New returns a codec, or an error that names the invalid option.
 func New(o Options) (*Codec, error) {
-	c := &Codec{Options: o, plans: plans.New(newPlan)}
+	c := &Codec{Options: o}
+	c.plans = plans.New(func(t *event.Table) (*plan, int) { return c.newPlan(t, false) })
 	if c.Location == nil {
 		c.Location = time.UTC
 	}
@@ -107,57 +108,15 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 		dst = append(dst, `,"primary_key_columns":`...)
 		dst = append(dst, p.pkNames...)
 	}
-	dst, err = c.appendObject(append(dst, `,"data":`...), p, values, fallback, false, spans)
+	image := jsonvalue.Image{Values: values, Other: fallback, OmitNulls: !c.Nulls, Spans: spans}
+	dst, err = p.columns.Append(append(dst, `,"data":`...), &image)
 	if err == nil && r.Op == event.Update {
-		dst, err = c.appendObject(append(dst, `,"old":`...), p, r.Before, r.After, true, spans)
+		image.Values, image.Other, image.Changed = r.Before, r.After, true
+		dst, err = p.columns.Append(append(dst, `,"old":`...), &image)
 	}
 	if err != nil {
 		return nil, wrap(r, err)
 	}
-	return append(dst, '}'), nil
-}
-
-// appendObject appends values by column name. If changed is set, it writes only
-// those that differ in the other image. Otherwise that image fills the gaps.
-func (c *Codec) appendObject(dst []byte, p *plan, values, other []event.Value, changed bool, spans *codec.Spans) (_ []byte, err error) {
-	start := len(dst)
-	for i := range values {
-		v, col := &values[i], &p.columns[i]
-		if changed {
-			if other[i].IsAbsent() || v.Equal(other[i]) {
-				continue
-			}
-		} else if v.IsAbsent() && len(other) > 0 {
-			v = &other[i]
-		}
-		if v.IsAbsent() || v.IsNull() && !c.Nulls {
-			continue
-		}
-		dst = col.appendName(dst)
-		at, done := len(dst), false
-		// The most common encodings save the call of appendValue.
-		switch {
-		case v.IsNull():
-		case col.encoding == utf8:
-			dst, done = jsontext.AppendPlain(dst, v.Raw())
-		case col.encoding == number:
-			dst, err = v.AppendText(dst)
-			done = true
-		}
-		if !done {
-			dst, err = c.appendValue(dst, v, col)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if spans != nil {
-			spans.Add(i, v, at, len(dst))
-		}
-	}
-	if len(dst) == start {
-		return append(dst, "{}"...), nil
-	}
-	dst[start] = '{' // replaces the comma of the first name
 	return append(dst, '}'), nil
 }
 
@@ -171,7 +130,7 @@ func (c *Codec) appendPrimaryKey(dst []byte, r *event.Row, p *plan) ([]byte, err
 		if err != nil {
 			return nil, err
 		}
-		if dst, err = c.appendValue(dst, v, &p.columns[k]); err != nil {
+		if dst, err = p.columns[k].AppendValue(dst, v); err != nil {
 			return nil, err
 		}
 	}
@@ -221,57 +180,44 @@ func appendGTID(dst []byte, e *event.Event) []byte {
 	return append(dst, '"')
 }
 
-func (c *Codec) appendValue(dst []byte, v *event.Value, col *column) ([]byte, error) {
-	if v.IsNull() {
-		return append(dst, "null"...), nil
-	}
-	var err error
-	switch col.encoding {
+func (c *Codec) writer(col *event.Column, enc encoding) jsonvalue.Writer {
+	switch enc {
 	case number, document:
-		return v.AppendText(dst)
-	case utf8:
-		return jsontext.AppendString(dst, v.Raw()), nil
-	case plain:
-		dst = append(dst, '"')
-		if dst, err = v.AppendText(dst); err != nil {
-			return nil, err
-		}
-		return append(dst, '"'), nil
+		return jsonvalue.Bare(col)
+	case utf8, text:
+		return jsonvalue.String(col)
 	case date:
-		at := len(dst)
-		dst = append(dst, '"')
-		if dst, err = v.AppendTextIn(dst, c.Location); err != nil {
-			return nil, err
-		}
-		if c.NullZeroDates && zeroDate(dst[at+1:]) {
-			return append(dst[:at], "null"...), nil
-		}
-		return append(dst, '"'), nil
-	case text: // as package debezium has it: one function for both costs 8 % of every row here; TestConformance of each holds it to the same texts
-		dst = append(dst, '"')
-		at := len(dst)
-		if dst, err = v.AppendText(dst); err != nil {
-			return nil, err
-		}
-		return jsontext.Close(dst, at), nil
+		return c.dateWriter()
 	case float:
-		return jsonvalue.AppendFloat(dst, v)
+		return jsonvalue.AppendFloat
 	case unsigned:
-		n, err := v.Uint64()
-		if err != nil {
-			return nil, err
-		}
-		return inttext.AppendUint(dst, n), nil
+		return appendUnsigned
 	case blob:
-		return jsonvalue.AppendBase64(dst, v)
+		return jsonvalue.AppendBase64
 	case set:
-		return appendSet(dst, v, col)
+		return setWriter(col)
 	case likely:
-		return appendLikely(dst, v)
+		return appendLikely
 	case geometry:
-		return appendGeometry(dst, v)
+		return appendGeometry
 	}
-	return nil, fmt.Errorf("column %q: unknown encoding %d", v.Column().Name, col.encoding)
+	return jsonvalue.Quoted(time.UTC)
+}
+
+func appendUnsigned(dst []byte, v *event.Value) ([]byte, error) {
+	n, err := v.Uint64()
+	return inttext.AppendUint(dst, n), err
+}
+
+func (c *Codec) dateWriter() jsonvalue.Writer {
+	return func(dst []byte, v *event.Value) ([]byte, error) {
+		at := len(dst)
+		dst, err := v.AppendTextIn(append(dst, '"'), c.Location)
+		if c.NullZeroDates && zeroDate(dst[at+1:]) {
+			return append(dst[:at], "null"...), err
+		}
+		return append(dst, '"'), err
+	}
 }
 
 // zeroDate reports whether the text of a date or time has no digit but 0.
@@ -284,18 +230,26 @@ func zeroDate(s []byte) bool {
 	return true
 }
 
-func appendSet(dst []byte, v *event.Value, col *column) ([]byte, error) {
+func setWriter(col *event.Column) jsonvalue.Writer {
+	var members [][]byte // `,"value"` each
+	for _, m := range col.Members {
+		members = append(members, jsontext.AppendString([]byte{','}, []byte(m)))
+	}
+	return func(dst []byte, v *event.Value) ([]byte, error) { return appendSet(dst, v, members) }
+}
+
+func appendSet(dst []byte, v *event.Value, members [][]byte) ([]byte, error) {
 	mask, err := v.Uint64()
 	if err != nil {
 		return nil, err
 	}
-	if n := bits.Len64(mask); n > len(col.members) {
+	if n := bits.Len64(mask); n > len(members) {
 		return nil, fmt.Errorf("column %q: member %d of a SET with %d known members: set binlog_row_metadata=FULL on the server",
-			v.Column().Name, n, len(col.members))
+			v.Column().Name, n, len(members))
 	}
 	dst = append(dst, '[')
 	for skip := 1; mask != 0; mask &= mask - 1 {
-		dst = append(dst, col.members[bits.TrailingZeros64(mask)][skip:]...)
+		dst = append(dst, members[bits.TrailingZeros64(mask)][skip:]...)
 		skip = 0
 	}
 	return append(dst, ']'), nil
@@ -378,10 +332,10 @@ func (c *Codec) appendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 			dst = append(dst, p.keyName[k]...)
 		}
 		start := len(dst)
-		if skip = 0; c.ExactKeys && p.columns[k].encoding == float && !v.IsNull() {
+		if skip = 0; c.ExactKeys && p.encodings[k] == float && !v.IsNull() {
 			dst, err = jsonvalue.AppendJavaFloat(dst, v)
 		} else {
-			dst, err = c.appendValue(dst, v, &p.columns[k])
+			dst, err = p.columns[k].AppendValue(dst, v)
 		}
 		if err != nil {
 			return nil, wrap(r, err)

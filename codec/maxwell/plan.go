@@ -26,51 +26,36 @@ const (
 	geometry                 // WKT
 )
 
-type column struct {
-	name     []byte   // `,"name":`
-	short    [16]byte // the start of name
-	encoding encoding // of the value
-	members  [][]byte // SET: `,"label"` each
-}
-
-// appendName appends c.name. A copy of constant size needs no call.
-func (c *column) appendName(dst []byte) []byte {
-	at := len(dst)
-	if len(c.name) > len(c.short) || cap(dst)-at < len(c.short) {
-		return append(dst, c.name...)
-	}
-	*(*[16]byte)(dst[at : at+16]) = c.short
-	return dst[:at+len(c.name)]
-}
-
 // plan holds the data shared by all rows of a table.
 type plan struct {
-	columns []column
-	head    [event.Delete + 1][]byte // by Op: from the start to the value of ts
-	read    []byte                   // the same of a snapshot's rows
-	key     []byte                   // hash key: from its start to the end of the table's name
-	array   []byte                   // array key: the same
-	keyName [][]byte                 // by column, hash key: `,"pk.name":`
-	arrName [][]byte                 // by column, array key: `,{"name":`
-	pkNames []byte                   // the value of primary_key_columns
+	columns   jsonvalue.Object
+	encodings []encoding               // by column
+	head      [event.Delete + 1][]byte // by Op: from the start to the value of ts
+	read      []byte                   // the same of a snapshot's rows
+	key       []byte                   // hash key: from its start to the end of the table's name
+	array     []byte                   // array key: the same
+	keyName   [][]byte                 // by column, hash key: `,"pk.name":`
+	arrName   [][]byte                 // by column, array key: `,{"name":`
+	pkNames   []byte                   // the value of primary_key_columns
 }
 
-func newPlan(t *event.Table) (*plan, int) {
+func (c *Codec) newPlan(t *event.Table, decimalStrings bool) (*plan, int) {
 	str := func(dst []byte, s string) []byte { return jsontext.AppendString(dst, []byte(s)) }
 	n := len(t.Columns)
-	p := &plan{columns: make([]column, n), keyName: make([][]byte, n), arrName: make([][]byte, n)}
+	p := &plan{columns: make(jsonvalue.Object, n), encodings: make([]encoding, n), keyName: make([][]byte, n), arrName: make([][]byte, n)}
 	weight := 0
 	for i := range t.Columns {
-		c := &t.Columns[i]
-		p.columns[i] = column{name: append(str([]byte{','}, c.Name), ':'), encoding: encodingOf(c)}
-		copy(p.columns[i].short[:], p.columns[i].name)
-		lower := strings.ToLower(c.Name)
+		col := &t.Columns[i]
+		if p.encodings[i] = encodingOf(col); decimalStrings && col.Class == event.ClassDecimal {
+			p.encodings[i] = plain
+		}
+		p.columns[i] = jsonvalue.NewMember(col.Name, c.writer(col, p.encodings[i]))
+		lower := strings.ToLower(col.Name)
 		p.keyName[i] = append(str([]byte{','}, "pk."+lower), ':')
 		p.arrName[i] = append(str([]byte(",{"), lower), ':')
-		weight += 200 + 4*len(c.Name)
-		if c.Class == event.ClassSet {
-			for _, m := range c.Members {
-				p.columns[i].members = append(p.columns[i].members, str([]byte{','}, m))
+		weight += jsonvalue.MemberBytes + 120 + 4*len(col.Name)
+		if col.Class == event.ClassSet {
+			for _, m := range col.Members {
 				weight += 32 + len(m)
 			}
 		}

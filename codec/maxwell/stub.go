@@ -17,7 +17,7 @@ func (c *Codec) AppendStub(dst []byte, r *event.Row, key []int, room int) ([]byt
 
 // stub returns the replacement of a value, or nil to keep it.
 func (p *plan) stub(s *codec.Span) ([]byte, error) {
-	encoding := p.columns[s.Column].encoding
+	encoding := p.encodings[s.Column]
 	content := s.Value.Raw()
 	switch encoding {
 	case utf8, geometry:

@@ -2,6 +2,7 @@ package maxwell
 
 import (
 	"github.com/binlogmq/binlogmq/codec"
+	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -14,25 +15,20 @@ type Values struct {
 
 // Values returns the writer of a table and an estimate of its size in bytes.
 func (c *Codec) Values(t *event.Table, decimalStrings bool) (*Values, int) {
-	p, size := newPlan(t)
-	for i := range t.Columns {
-		if decimalStrings && t.Columns[i].Class == event.ClassDecimal {
-			p.columns[i].encoding = plain
-		}
-	}
+	p, size := c.newPlan(t, decimalStrings)
 	return &Values{c, p}, size
 }
 
 // AppendObject appends the object "data" of a row, whose images must have a
 // value for each column. spans may be nil.
 func (w *Values) AppendObject(dst []byte, r *event.Row, spans *codec.Spans) ([]byte, error) {
-	return w.codec.appendObject(dst, w.plan, r.Values(), r.Before, false, spans)
+	return w.plan.columns.Append(dst, &jsonvalue.Image{Values: r.Values(), Other: r.Before, OmitNulls: !w.codec.Nulls, Spans: spans})
 }
 
 // AppendField appends a comma, the name of column i and a value.
 func (w *Values) AppendField(dst []byte, i int, v *event.Value) ([]byte, error) {
 	col := &w.plan.columns[i]
-	return w.codec.appendValue(col.appendName(dst), v, col)
+	return col.AppendValue(col.AppendName(dst), v)
 }
 
 // Stub returns the replacement of a value for [codec.AppendCut].

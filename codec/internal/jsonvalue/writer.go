@@ -1,0 +1,75 @@
+package jsonvalue
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+)
+
+// Writer appends the JSON of a value that is neither NULL nor absent.
+type Writer func(dst []byte, v *event.Value) ([]byte, error)
+
+// Bare returns the writer of a column whose text is JSON.
+func Bare(c *event.Column) Writer {
+	switch {
+	case c.Class == event.ClassInt && c.Type == event.TypeLong:
+		return appendInt32
+	case c.Class == event.ClassInt && c.Type == event.TypeLongLong:
+		return appendInt64
+	}
+	return appendBare
+}
+
+func appendBare(dst []byte, v *event.Value) ([]byte, error) { return v.AppendText(dst) }
+
+func appendInt32(dst []byte, v *event.Value) ([]byte, error) {
+	if raw := v.Raw(); len(raw) == 4 {
+		return inttext.AppendInt(dst, int64(int32(binary.LittleEndian.Uint32(raw)))), nil
+	}
+	return v.AppendText(dst)
+}
+
+func appendInt64(dst []byte, v *event.Value) ([]byte, error) {
+	if raw := v.Raw(); len(raw) == 8 {
+		return inttext.AppendInt(dst, int64(binary.LittleEndian.Uint64(raw))), nil
+	}
+	return v.AppendText(dst)
+}
+
+// Quoted returns the writer of a column whose text never needs escaping.
+func Quoted(zone *time.Location) Writer {
+	return func(dst []byte, v *event.Value) ([]byte, error) {
+		dst, err := v.AppendTextIn(append(dst, '"'), zone)
+		return append(dst, '"'), err
+	}
+}
+
+// String returns the writer of a column's text as a JSON string.
+func String(c *event.Column) Writer {
+	switch {
+	case (c.Class == event.ClassChar || c.Class == event.ClassText) && UTF8(c):
+		return appendUTF8
+	case c.Class == event.ClassEnum && !slices.ContainsFunc(c.Members, needsEscaping):
+		return Quoted(time.UTC)
+	}
+	return appendEscaped
+}
+
+func needsEscaping(s string) bool { return string(jsontext.AppendEscaped(nil, []byte(s))) != s }
+
+func appendUTF8(dst []byte, v *event.Value) ([]byte, error) {
+	return jsontext.AppendString(dst, v.Raw()), nil
+}
+
+func appendEscaped(dst []byte, v *event.Value) ([]byte, error) {
+	at := len(dst) + 1
+	dst, err := v.AppendText(append(dst, '"'))
+	if err != nil {
+		return nil, err
+	}
+	return jsontext.Close(dst, at), nil
+}
