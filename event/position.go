@@ -7,6 +7,15 @@ import (
 
 // FileNumber returns the number that a binlog file's name ends with.
 func FileNumber(name string) uint64 {
+	// Codecs call this for each row, and servers write six digits for the first million files.
+	if at := len(name) - 7; at >= 0 && name[at] == '.' {
+		n, digits := uint64(0), name[at+1:]
+		for i := 0; digits[i]-'0' <= 9; i++ {
+			if n = n*10 + uint64(digits[i]-'0'); i == 5 {
+				return n
+			}
+		}
+	}
 	n, _ := strconv.ParseUint(name[strings.LastIndexByte(name, '.')+1:], 10, 64)
 	return n
 }

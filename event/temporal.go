@@ -34,10 +34,14 @@ func appendDay(dst []byte, y, m, d uint) []byte {
 }
 
 // digitPair returns the two characters of n < 100, the first in the low byte.
-func digitPair(n uint) uint64 {
-	tens := n * 103 >> 10
-	return uint64('0'<<8 | '0' | (n-tens*10)<<8 | tens)
-}
+func digitPair(n uint) uint64 { return uint64(digitPairs[uint8(n)]) }
+
+var digitPairs = func() (t [256]uint16) {
+	for n := range uint16(100) {
+		t[n] = '0' + n/10 | ('0'+n%10)<<8
+	}
+	return t
+}()
 
 // appendFraction appends the fraction of the newer temporal types: digits are
 // stored in pairs, so an odd number of them ends with a zero that is not shown.

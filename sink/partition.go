@@ -23,11 +23,15 @@ func murmur2(data []byte) uint32 {
 		r    = 24
 	)
 	h := seed ^ uint32(len(data))
-	for len(data) >= 4 {
-		k := binary.LittleEndian.Uint32(data) * m
-		k = (k ^ k>>r) * m
-		h = h*m ^ k
-		data = data[4:]
+	mix := func(h uint32, word []byte) uint32 {
+		k := binary.LittleEndian.Uint32(word) * m
+		return h*m ^ (k^k>>r)*m
+	}
+	for ; len(data) > 16; data = data[16:] { // keys with a schema are long
+		h = mix(mix(mix(mix(h, data), data[4:]), data[8:]), data[12:])
+	}
+	for ; len(data) >= 4; data = data[4:] {
+		h = mix(h, data)
 	}
 	switch len(data) {
 	case 3:

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/codec"
@@ -14,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
@@ -272,7 +272,9 @@ var mysql, mariadb = []byte("mysql"), []byte("mariadb")
 // connectorOf names the connector of Debezium that reads such a server. Only MySQL's servers have a UUID.
 func connectorOf(e *event.Event) []byte {
 	const uuid = len("3e11fa47-71ca-11e1-9e33-c80aa9429562")
-	if t := e.Txn; t != nil && (t.GTID.IsMariaDB() || t.GTID.IsZero() && t.ServerUUID != "" && (len(t.ServerUUID) != uuid || strings.Contains(t.ServerUUID, "@"))) {
+	switch t := e.Txn; {
+	case t == nil, t.GTID.SID != [16]byte{}:
+	case !t.GTID.IsZero(), t.ServerUUID != "" && (len(t.ServerUUID) != uuid || strings.IndexByte(t.ServerUUID, '@') >= 0):
 		return mariadb
 	}
 	return mysql
@@ -291,11 +293,11 @@ type times struct{ ms, us, ns []byte }
 
 // digitsOfTime writes into buf.
 func digitsOfTime(buf *[72]byte, micros int64) times {
-	us := strconv.AppendInt(buf[:0:24], micros, 10)
+	us := inttext.AppendInt(buf[:0:24], micros)
 	if micros >= 1000 {
 		return times{us[:len(us)-3], us, append(us, "000"...)}
 	}
-	return times{strconv.AppendInt(buf[24:24:48], micros/1000, 10), us, strconv.AppendInt(buf[48:48], micros*1000, 10)}
+	return times{inttext.AppendInt(buf[24:24:48], micros/1000), us, inttext.AppendInt(buf[48:48], micros*1000)}
 }
 
 // appendSource appends the object source. db and table are the fragments before ts_us and server_id.
@@ -306,7 +308,7 @@ func (c *Codec) appendSource(dst []byte, e *event.Event, t times, connector, db,
 	dst = append(append(append(dst, t.ms...), db...), t.us...)
 	dst = append(append(dst, `,"ts_ns":`...), t.ns...)
 	dst = append(dst, table...)
-	dst = strconv.AppendUint(dst, uint64(e.ServerID), 10)
+	dst = inttext.AppendUint(dst, uint64(e.ServerID))
 	if e.Txn == nil || e.Txn.GTID.IsZero() {
 		dst = append(dst, `,"gtid":null,"file":`...)
 	} else {
@@ -317,14 +319,14 @@ func (c *Codec) appendSource(dst []byte, e *event.Event, t times, connector, db,
 	dst = append(dst, '"')
 	dst = jsontext.AppendEscaped(dst, []byte(e.File))
 	dst = append(dst, `","pos":`...)
-	dst = strconv.AppendUint(dst, e.Start, 10)
+	dst = inttext.AppendUint(dst, e.Start)
 	dst = append(dst, `,"row":`...)
-	dst = strconv.AppendInt(dst, row, 10)
+	dst = inttext.AppendInt(dst, row)
 	if e.Txn == nil || e.Txn.ThreadID == 0 {
 		return append(dst, `,"thread":null,"query":null}`...)
 	}
 	dst = append(dst, `,"thread":`...)
-	dst = strconv.AppendUint(dst, uint64(e.Txn.ThreadID), 10)
+	dst = inttext.AppendUint(dst, uint64(e.Txn.ThreadID))
 	return append(dst, `,"query":null}`...)
 }
 

@@ -1,10 +1,9 @@
 package debezium
 
 import (
-	"strconv"
-
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/envelope"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 )
 
 // opOf returns the envelope's op.
@@ -47,7 +46,7 @@ func (c *Codec) appendMetadata(dst []byte, kind envelope.Kind, r *event.Row) (_ 
 		}
 	default:
 		if n, ok := metadataNumber(kind, r); ok {
-			return strconv.AppendInt(dst, n, 10), true
+			return inttext.AppendInt(dst, n), true
 		}
 	}
 	return dst, false
@@ -86,6 +85,6 @@ func (c *Codec) appendTransaction(dst []byte, r *event.Row) []byte {
 		return append(dst, `,"transaction":null`...)
 	}
 	dst = c.appendMetadataJSON(append(dst, `,"transaction":{"id":`...), envelope.TransactionID, r)
-	dst = strconv.AppendInt(append(dst, `,"total_order":`...), r.TotalOrder, 10)
-	return append(strconv.AppendInt(append(dst, `,"data_collection_order":`...), r.TableOrder, 10), '}')
+	dst = inttext.AppendInt(append(dst, `,"total_order":`...), r.TotalOrder)
+	return append(inttext.AppendInt(append(dst, `,"data_collection_order":`...), r.TableOrder), '}')
 }

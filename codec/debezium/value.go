@@ -14,6 +14,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
 )
 
@@ -59,7 +60,7 @@ func (c *Codec) writer(source *event.Column, col *column) jsonvalue.Writer {
 			if err == nil && !valid {
 				return c.invalid(dst, v, col, "0")
 			}
-			return strconv.AppendInt(dst, n, 10), err
+			return inttext.AppendInt(dst, n), err
 		}
 	case blob:
 		return func(dst []byte, v *event.Value) ([]byte, error) {
@@ -88,7 +89,7 @@ func appendTrimmed(dst []byte, v *event.Value) ([]byte, error) {
 
 func appendInteger(dst []byte, v *event.Value) ([]byte, error) {
 	n, err := v.Uint64()
-	return strconv.AppendInt(dst, int64(n), 10), err
+	return inttext.AppendInt(dst, int64(n)), err
 }
 
 func appendFlag(dst []byte, v *event.Value) ([]byte, error) {
@@ -339,7 +340,7 @@ func appendGeometry(dst []byte, v *event.Value, col *column) ([]byte, error) {
 	if srid == 0 {
 		return append(dst, `,"srid":null}`...), nil
 	}
-	dst = strconv.AppendUint(append(dst, `,"srid":`...), uint64(srid), 10)
+	dst = inttext.AppendUint(append(dst, `,"srid":`...), uint64(srid))
 	return append(dst, '}'), nil
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // header identifies an optional message header.
@@ -67,36 +66,24 @@ func parseHeaders(names []string) ([]header, error) {
 	return hs, nil
 }
 
-// headers writes the headers of one message. p is nil for DDL, and row is
-// negative if the message is not a row.
-func (x *Writer) headers(e *event.Event, p *plan, op []byte, seq, row int64, sub uint16) []sink.Header {
-	s := x.s
-	start := len(s.hdrs)
+// headers writes the enabled headers of one message. row is negative if the
+// message is not a row.
+func (x *Writer) headers(o *outgoing, seq, row int64, sub uint16) {
 	for _, h := range x.c.headers {
-		var v []byte
 		switch h {
 		case headerSeq:
 			if x.seq == nil {
 				x.seq = x.number(seq)
 			}
-			v = x.seq
-			if sub > 0 {
-				s.hdrs = append(s.hdrs, sink.Header{Name: headerNames[h], Value: v})
-				s.hdrs = append(s.hdrs, sink.Header{Name: SubHeader, Value: x.number(int64(sub))})
-				continue
+			if x.s.addHeader(SeqHeader, x.seq); sub > 0 {
+				x.s.addHeader(SubHeader, x.number(int64(sub)))
 			}
 		case headerGTID:
-			x.transaction(e.Txn)
-			if v = x.gtid; len(v) == 0 {
-				continue
+			if x.txn != o.e.Txn {
+				x.transaction(o.e.Txn)
 			}
-			if e.Txn.Snapshot != nil {
-				s.hdrs = append(s.hdrs, sink.Header{Name: SnapshotHeader, Value: v})
-				continue
-			}
-			if e.Txn.GTID.IsZero() {
-				s.hdrs = append(s.hdrs, sink.Header{Name: OriginHeader, Value: v})
-				continue
+			if len(x.gtid) > 0 {
+				x.s.addHeader(x.gtidHeader, x.gtid)
 			}
 		case headerRow:
 			if row < 0 {
@@ -105,59 +92,60 @@ func (x *Writer) headers(e *event.Event, p *plan, op []byte, seq, row int64, sub
 			if x.row == nil {
 				x.row = x.number(row)
 			}
-			v = x.row
+			x.s.addHeader(RowHeader, x.row)
 		case headerTables:
-			if p != nil {
-				continue
+			if o.p == nil {
+				x.s.addHeader(TablesHeader, x.statementTables(o.e))
 			}
-			if x.about != e {
-				x.about = e
-				i := len(s.buf)
-				if limit := x.session.ddlTo.Load().limit; limit > 0 {
-					// Every piece of a split message repeats this header.
-					s.buf = codec.AppendTablesWithin(s.buf, e.Stmt, limit/4)
-				} else {
-					s.buf = codec.AppendTables(s.buf, e.Stmt)
-				}
-				x.tables = s.buf[i:len(s.buf):len(s.buf)]
+		default:
+			if h != headerTable || o.p != nil {
+				x.s.addHeader(headerNames[h], x.headerValue(h, o))
 			}
-			v = x.tables
-		case headerDestination:
-			v = x.c.destination
-		case headerSchema:
-			if p == nil {
-				v = []byte(e.Schema)
-			} else {
-				v = p.schema
-			}
-		case headerTable:
-			if p == nil {
-				continue
-			}
-			v = p.tableName
-		case headerOp:
-			v = op
-		case headerPosition:
-			if x.at != e {
-				x.at = e
-				i := len(s.buf)
-				s.buf = append(append(s.buf, e.File...), ':')
-				s.buf = inttext.AppendUint(s.buf, e.Start)
-				x.pos = s.buf[i:len(s.buf):len(s.buf)]
-			}
-			v = x.pos
-		case headerCommitTime:
-			x.transaction(e.Txn)
-			v = x.commit
-		case headerEpoch:
-			v = x.session.epoch
 		}
-		// Fill the header in place; appending a literal would copy it.
-		s.hdrs = append(s.hdrs, sink.Header{})
-		added := &s.hdrs[len(s.hdrs)-1]
-		added.Name, added.Value = headerNames[h], v
 	}
-	return s.hdrs[start:len(s.hdrs):len(s.hdrs)]
+}
+
+// headerValue returns the value of a header that is off by default.
+func (x *Writer) headerValue(h header, o *outgoing) []byte {
+	switch e := o.e; h {
+	case headerDestination:
+		return x.c.destination
+	case headerSchema:
+		if o.p == nil {
+			return []byte(e.Schema)
+		}
+		return o.p.schema
+	case headerTable:
+		return o.p.tableName
+	case headerOp:
+		return o.op
+	case headerPosition:
+		if x.at != e {
+			x.at, x.pos = e, x.adopt(inttext.AppendUint(append(append(x.s.buf, e.File...), ':'), e.Start))
+		}
+		return x.pos
+	case headerCommitTime:
+		if x.txn != e.Txn {
+			x.transaction(e.Txn)
+		}
+		return x.commit
+	}
+	return x.session.epoch
+}
+
+// statementTables returns the value of TablesHeader.
+func (x *Writer) statementTables(e *event.Event) []byte {
+	if x.about == e {
+		return x.tables
+	}
+	x.about = e
+	if limit := x.session.ddlTo.Load().limit; limit > 0 {
+		// Every piece of a split message repeats this header.
+		x.tables = x.adopt(codec.AppendTablesWithin(x.s.buf, e.Stmt, limit/4))
+	} else {
+		x.tables = x.adopt(codec.AppendTables(x.s.buf, e.Stmt))
+	}
+	return x.tables
 }
 
 // number writes n as decimal text.
@@ -167,24 +155,18 @@ func (x *Writer) number(n int64) []byte {
 	return x.s.buf[i:len(x.s.buf):len(x.s.buf)]
 }
 
-// transaction writes the values shared by a transaction's messages, once per
-// slab.
+// transaction writes the values that a transaction's messages share within a slab.
 func (x *Writer) transaction(t *event.Txn) {
-	if x.txn == t {
-		return
-	}
-	x.txn = t
-	s := x.s
-	i := len(s.buf)
+	buf := x.s.buf
 	switch {
 	case t.Snapshot != nil:
-		s.buf = t.Snapshot.Append(s.buf)
-	case t.GTID.IsZero() && t.Evidence.OriginalTime && x.session.origins:
-		s.buf = inttext.AppendInt(append(inttext.AppendUint(s.buf, uint64(t.ServerID)), ':'), t.Time)
-	default:
-		s.buf = t.GTID.Append(s.buf)
+		x.gtidHeader, buf = SnapshotHeader, t.Snapshot.Append(buf)
+	case !t.GTID.IsZero():
+		x.gtidHeader, buf = GTIDHeader, t.GTID.Append(buf)
+	case t.Evidence.OriginalTime && x.session.origins:
+		x.gtidHeader, buf = OriginHeader, inttext.AppendInt(append(inttext.AppendUint(buf, uint64(t.ServerID)), ':'), t.Time)
 	}
-	x.gtid = s.buf[i:len(s.buf):len(s.buf)]
+	x.txn, x.gtid = t, x.adopt(buf)
 	if x.c.commitTime {
 		x.commit = x.number(t.Time)
 	}

@@ -67,8 +67,10 @@ func (x *Writer) put(o *outgoing, to *target, value []byte, sub uint16, extra si
 	seq := ordinal + x.session.offset
 	s := x.s
 	start := len(s.hdrs)
-	x.headers(o.e, o.p, o.op, seq, row, sub)
-	s.hdrs = append(s.hdrs, o.fields...)
+	x.headers(o, seq, row, sub)
+	if len(o.fields) > 0 {
+		s.hdrs = append(s.hdrs, o.fields...)
+	}
 	if o.link.Name != "" {
 		s.hdrs = append(s.hdrs, o.link)
 	}

@@ -170,7 +170,9 @@ func (x *Writer) message(r *event.Row, p *plan, key []byte, sub uint16, link sin
 	if p.omitsDeletes && r.Op == event.Delete {
 		return sub, nil
 	}
-	o := outgoing{e: r.Event, r: r, p: p, to: &p.to, op: operation(r), key: key, link: link, sub: sub, content: rowContent}
+	var o outgoing // a literal would be built elsewhere and copied
+	o.e, o.r, o.p, o.to = r.Event, r, p, &p.to
+	o.op, o.key, o.link, o.sub, o.content = operation(r), key, link, sub, rowContent
 	if p.shaped || x.counter != nil {
 		if err := x.prepare(&o); err != nil {
 			return 0, err

@@ -29,6 +29,17 @@ type Slab struct {
 // would keep each outgrown buffer alive.
 func (s *Slab) Preallocate() { s.buf = make([]byte, 0, slabBytes+slabBytes/8) }
 
+// addHeader fills the header in place; appending a literal would copy it.
+func (s *Slab) addHeader(name string, value []byte) {
+	n := len(s.hdrs)
+	if n == cap(s.hdrs) {
+		s.hdrs = append(s.hdrs, sink.Header{})
+	}
+	s.hdrs = s.hdrs[:n+1]
+	h := &s.hdrs[n]
+	h.Name, h.Value = name, value
+}
+
 // Memory returns the bytes that the slab occupies.
 func (s *Slab) Memory() int64 {
 	return int64(cap(s.buf)) + int64(cap(s.Messages))*int64(unsafe.Sizeof(sink.Message{})) + int64(cap(s.hdrs))*int64(unsafe.Sizeof(sink.Header{}))

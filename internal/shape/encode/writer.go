@@ -48,15 +48,16 @@ type Writer struct {
 	merged   []event.Value // after image completed from the before image
 
 	// Texts that several messages of one slab share.
-	txn    *event.Txn
-	gtid   []byte // or the name of a snapshot chunk
-	commit []byte
-	at     *event.Event
-	pos    []byte
-	seq    []byte
-	row    []byte
-	about  *event.Event
-	tables []byte
+	txn        *event.Txn
+	gtid       []byte // or what replaces it
+	gtidHeader string // its name
+	commit     []byte
+	at         *event.Event
+	pos        []byte
+	seq        []byte
+	row        []byte
+	about      *event.Event
+	tables     []byte
 }
 
 // NewWriter returns a writer for the parts that s plans. Unless the session is

@@ -1,5 +1,5 @@
 // Package inttext formats decimal integers three digits at a time, without
-// strconv's intermediate buffer. Its functions may overwrite up to four bytes
+// strconv's intermediate buffer. Its functions may overwrite up to eight bytes
 // of spare capacity after their result.
 package inttext
 
@@ -13,39 +13,40 @@ var triples = func() (t [1000]uint32) {
 	return t
 }()
 
-// appendLast appends the last n (0 to 3) digits of u < 1000.
-func appendLast(dst []byte, u uint64, n int) []byte {
-	return binary.LittleEndian.AppendUint32(dst, triples[u]>>(8*(3-n)&31))[:len(dst)+n]
+// six returns the six digits of u < 1e6, in the order of triples.
+func six(u uint64) uint64 {
+	high := u * (1<<32/1000 + 1) >> 32 // u / 1000
+	return uint64(triples[high]) | uint64(triples[u-high*1e3])<<24
+}
+
+// appendWord appends the n low bytes of text.
+func appendWord(dst []byte, text uint64, n int) []byte {
+	return binary.LittleEndian.AppendUint64(dst, text)[:len(dst)+n]
 }
 
 // AppendUint appends u. It branches on the length instead of computing it: the
 // processor predicts the length, so later writes need not wait for it.
 func AppendUint(dst []byte, u uint64) []byte {
-	lead := u
-	switch {
-	case u >= 1e9:
-		dst = AppendUint(dst, u/1e9)
-		return appendLast(appendLast(appendLast(dst, u/1e6%1e3, 3), u/1e3%1e3, 3), u%1e3, 3)
-	case u >= 1e6:
-		lead = u / 1e6
-	case u >= 1e3:
-		lead = u / 1e3
-	}
-	switch {
-	case lead >= 100:
-		dst = appendLast(dst, lead, 3)
-	case lead >= 10:
-		dst = appendLast(dst, lead, 2)
-	default:
-		dst = append(dst, '0'+byte(lead))
+	if u < 1e3 {
+		switch text := uint64(triples[u]); {
+		case u >= 100:
+			return appendWord(dst, text, 3)
+		case u >= 10:
+			return appendWord(dst, text>>8, 2)
+		}
+		return append(dst, '0'+byte(u))
 	}
 	if u >= 1e6 {
-		dst = appendLast(dst, u/1e3%1e3, 3)
+		return appendWord(AppendUint(dst, u/1e6), six(u%1e6), 6)
 	}
-	if u >= 1e3 {
-		dst = appendLast(dst, u%1e3, 3)
+	text := six(u)
+	switch {
+	case u >= 1e5:
+		return appendWord(dst, text, 6)
+	case u >= 1e4:
+		return appendWord(dst, text>>8, 5)
 	}
-	return dst
+	return appendWord(dst, text>>16, 4)
 }
 
 // AppendInt appends n, with a sign if it is negative.
@@ -58,8 +59,11 @@ func AppendInt(dst []byte, n int64) []byte {
 
 // AppendFixed appends the last n digits of u, padded with leading zeros.
 func AppendFixed(dst []byte, u uint64, n int) []byte {
-	if n > 3 {
-		return appendLast(AppendFixed(dst, u/1e3, n-3), u%1e3, 3)
+	if n > 6 {
+		dst, n = AppendFixed(dst, u/1e6, n-6), 6
 	}
-	return appendLast(dst, u%1e3, n)
+	if u >= 1e6 {
+		u %= 1e6
+	}
+	return appendWord(dst, six(u)>>(8*(6-n)&63), n)
 }

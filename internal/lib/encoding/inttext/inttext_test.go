@@ -31,3 +31,12 @@ func TestMatchesStrconv(t *testing.T) {
 		}
 	}
 }
+
+func TestEveryGroupOfSixDigits(t *testing.T) {
+	var got, want [16]byte
+	for u := uint64(1e6); u < 2e6; u++ {
+		if text := AppendUint(got[:0], u); string(text) != string(strconv.AppendUint(want[:0], u, 10)) {
+			t.Fatalf("%d becomes %s", u, text)
+		}
+	}
+}

@@ -33,9 +33,9 @@ const hex = "0123456789abcdef"
 // a JSON string as it is, or that begins or continues a multi-byte rune. Only
 // the lowest bit set is exact: borrows can mark bytes above it too.
 func special(w uint64) uint64 {
-	quote := w ^ '"'*lsb
-	back := w ^ '\\'*lsb
-	return (w | (w - 0x20*lsb) | (quote - lsb) | (back - lsb)) & msb
+	// Flipping bit 1 puts the quote right after the control characters. A byte
+	// above 0x7f keeps its highest bit in at least one of the differences.
+	return (((w ^ 2*lsb) - 0x21*lsb) | ((w ^ '\\'*lsb) - lsb)) & msb
 }
 
 // plain returns the number of bytes from i on that need no attention.
@@ -90,17 +90,25 @@ func AppendPlain(dst, s []byte) (_ []byte, ok bool) {
 		}
 		return dst[:at+n+2], true
 	}
-	// Start with the last word, which may overlap the one before it.
-	w := binary.LittleEndian.Uint64(s[n-8:])
-	binary.LittleEndian.PutUint64(out[n-8:], w)
-	for i := 8; special(w) == 0; i += 8 {
-		if i >= n {
-			return dst[:at+n+2], true
+	le, i := binary.LittleEndian, 0
+	for ; i <= n-32; i += 32 {
+		from, to := (*[32]byte)(s[i:i+32:i+32]), (*[32]byte)(out[i:i+32:i+32])
+		if special(le.Uint64(from[:]))|special(le.Uint64(from[8:]))|special(le.Uint64(from[16:]))|special(le.Uint64(from[24:])) != 0 {
+			return dst, false
 		}
-		w = binary.LittleEndian.Uint64(s[i-8 : i : i])
-		binary.LittleEndian.PutUint64(out[i-8:i:i], w)
+		// Copies of up to 16 bytes need no call.
+		*(*[16]byte)(to[:]) = [16]byte(from[:])
+		*(*[16]byte)(to[16:]) = [16]byte(from[16:])
 	}
-	return dst, false
+	for ; i < n; i += 8 {
+		i := min(i, n-8) // the last word may overlap the one before it
+		w := le.Uint64(s[i : i+8 : i+8])
+		if special(w) != 0 {
+			return dst, false
+		}
+		le.PutUint64(out[i:i+8:i+8], w)
+	}
+	return dst[:at+n+2], true
 }
 
 // AppendEscaped is [AppendString] without the quotes.

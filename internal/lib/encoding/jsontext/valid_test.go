@@ -38,7 +38,7 @@ func FuzzValid(f *testing.F) {
 }
 
 func TestAppendPlainSeesEveryByte(t *testing.T) {
-	for n := 1; n < 27; n++ {
+	for n := 1; n < 75; n++ {
 		for at := range n {
 			for c := range 256 {
 				s := bytes.Repeat([]byte{'a'}, n)
