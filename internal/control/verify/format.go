@@ -21,40 +21,58 @@ type format struct {
 	avro       *factory.AvroDecoder  // nil for other codecs
 	avroTypes  map[string]avroSchema // by definition
 
+	// These decide how long the previewers last. They remember which table has which topic.
+	keyRule       bridge.KeyRule
+	tablesVersion int64
+	loads         int
+
 	shaped     *encode.Previewer
 	unmasked   *encode.Previewer // without masks, hashes and truncation
 	unfiltered *encode.Previewer
 	partitions map[string]int32
 }
 
+// maxFormatLoads bounds the table definitions that the previewers' codecs keep in their caches.
+const maxFormatLoads = 100
+
 // loadFormat brings the format up to date with the sink's saved state.
 func (v *Verifier) loadFormat(ctx context.Context) (err error) {
 	if _, err := v.loadCursor(ctx); err != nil {
 		return err
 	}
-	v.format, err = v.newFormat()
-	return err
+	rule, err := bridge.ParseKeyRule(v.sink.KeyRule)
+	if err != nil {
+		return err
+	}
+	f := v.format
+	if rule = rule.For(v.saved); f == nil || f.keyRule != rule || f.tablesVersion != v.opts.Drift.TablesVersion() || f.loads >= maxFormatLoads {
+		if f, err = v.newFormat(rule); err != nil {
+			return err
+		}
+	}
+	// A recreated Pulsar topic reuses schema versions.
+	if f.avro, err = factory.NewAvroDecoder(v.sink, v.broker); err != nil {
+		return err
+	}
+	clear(f.avroTypes)
+	clear(f.partitions)
+	for _, p := range []*encode.Previewer{f.shaped, f.unmasked, f.unfiltered} {
+		p.KeyForms, p.EarlierFilters = v.saved.KeyForms, v.saved.EarlierFilters
+	}
+	f.loads++
+	v.format = f
+	return nil
 }
 
-func (v *Verifier) newFormat() (f *format, err error) {
+func (v *Verifier) newFormat(rule bridge.KeyRule) (f *format, err error) {
 	s := *v.sink
 	f = &format{omitsNulls: s.Codec == "maxwell" && !*s.Maxwell.Nulls, partitions: map[string]int32{}, avroTypes: map[string]avroSchema{}}
 	if f.Format, err = messageFormat(&s); err != nil {
 		return nil, err
 	}
-	if f.avro, err = factory.NewAvroDecoder(&s, v.broker); err != nil {
-		return nil, err
-	}
-	rule, err := bridge.ParseKeyRule(s.KeyRule)
-	if err != nil {
-		return nil, err
-	}
+	f.keyRule, f.tablesVersion = rule, v.opts.Drift.TablesVersion()
 	previewer := func() (*encode.Previewer, error) {
-		p, err := factory.NewPreviewer(v.cfg, v.destination, &s, rule.For(v.saved), func(topic string) int32 { return f.partitions[topic] })
-		if err == nil {
-			p.KeyForms, p.EarlierFilters = v.saved.KeyForms, v.saved.EarlierFilters
-		}
-		return p, err
+		return factory.NewPreviewer(v.cfg, v.destination, &s, rule, func(topic string) int32 { return f.partitions[topic] })
 	}
 	// Each row must yield one message with all its columns.
 	s.MaxMessage, s.Maxwell.Nulls, s.Headers, s.Transactions = 0, new(true), &[]string{}, nil
