@@ -8,6 +8,8 @@ import (
 	"time"
 )
 
+var zeroDigits = [65]byte(bytes.Repeat([]byte("0"), 65))
+
 // PackDecimal appends a DECIMAL(precision, scale) in row image format. The text
 // is SELECT output and may have leading zeros.
 func PackDecimal(dst, text []byte, precision, scale int) ([]byte, error) {
@@ -22,10 +24,7 @@ func PackDecimal(dst, text []byte, precision, scale int) ([]byte, error) {
 	if whole = bytes.TrimLeft(whole, "0"); len(whole) > precision-scale || len(frac) > scale {
 		return dst, errDecimal
 	}
-	var digits [65]byte
-	for i := range digits {
-		digits[i] = '0'
-	}
+	digits := zeroDigits
 	copy(digits[precision-scale-len(whole):], whole)
 	copy(digits[precision-scale:], frac)
 	start, sign := len(dst), byte(0)
@@ -126,33 +125,39 @@ func appendBigEndian(dst []byte, u uint64, n int) []byte {
 	return dst
 }
 
-// temporalText reads a date or time off the front of b.
+// temporalText reads a date or time from b.
 type temporalText struct {
 	b   []byte
+	at  uint
 	bad bool
 }
 
-func (r *temporalText) done() bool { return !r.bad && len(r.b) == 0 }
+func (r *temporalText) done() bool { return !r.bad && r.at == uint(len(r.b)) }
 
 func (r *temporalText) take(x byte) bool {
-	if len(r.b) == 0 || r.b[0] != x {
+	if r.at >= uint(len(r.b)) || r.b[r.at] != x {
 		return false
 	}
-	r.b = r.b[1:]
+	r.at++
 	return true
 }
 
-func (r *temporalText) expect(x byte) { r.bad = !r.take(x) || r.bad }
+func (r *temporalText) expect(x byte) {
+	if !r.take(x) {
+		r.bad = true
+	}
+}
 
 // number reads from least to most digits.
-func (r *temporalText) number(least, most int) (u uint) {
-	n := 0
-	for n < most && n < len(r.b) && r.b[n] >= '0' && r.b[n] <= '9' {
-		u = u*10 + uint(r.b[n]-'0')
-		n++
+func (r *temporalText) number(least, most uint) (u uint) {
+	b, i := r.b, r.at
+	for end := min(i+most, uint(len(b))); i < end && b[i]-'0' <= 9; i++ {
+		u = u*10 + uint(b[i]-'0')
 	}
-	r.b = r.b[n:]
-	r.bad = r.bad || n < least
+	if i-r.at < least {
+		r.bad = true
+	}
+	r.at = i
 	return u
 }
 
@@ -181,7 +186,7 @@ func (r *temporalText) fraction(digits int) uint {
 		return 0
 	}
 	r.expect('.')
-	u := r.number(digits, digits)
+	u := r.number(uint(digits), uint(digits))
 	if digits&1 != 0 {
 		u *= 10
 	}

@@ -22,7 +22,7 @@ func (s *Sink) Scan(ctx context.Context, c *sink.ScanCursor, visit func(*sink.Re
 			return err
 		}
 		c.Overtaken = c.Overtaken || end < c.Offset // the topic was recreated
-		l.Isolation = wire.ReadCommitted
+		l.Isolation, l.Transient = wire.ReadCommitted, true
 		aborting := map[int64]bool{}
 		var m sink.Record
 		for b, err := range wire.ReadBatches(l, c.Offset, end) {

@@ -24,6 +24,7 @@ func TestScenarios(t *testing.T) {
 	t.Run("instructions", s.instructions)
 	t.Run("regression", s.regression)
 	t.Run("memory", s.memory)
+	t.Run("comparison", s.comparison)
 	t.Run("features", s.features)
 	t.Run("production", s.production)
 	t.Run("distance", s.distance)

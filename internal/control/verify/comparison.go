@@ -1,7 +1,6 @@
 package verify
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -39,6 +38,7 @@ type comparison struct {
 
 	record  []byte // scratch space
 	columns digests
+	extras  []rowExtras
 }
 
 var fractionalClasses = []event.Class{event.ClassDecimal, event.ClassFloat, event.ClassDouble, event.ClassTime, event.ClassDatetime, event.ClassTimestamp}
@@ -200,14 +200,13 @@ func (c *comparison) judgeAll(ctx context.Context) error {
 		if err != nil {
 			return tempFileError(err)
 		}
-		e := decodeEntry(bytes.Clone(record))
-		if e.key != g.key {
+		if key := keyDigest(record); key != g.key {
 			if err := c.settle(ctx, &g); err != nil {
 				return err
 			}
-			g = keyGroup{key: e.key, histories: g.histories[:0], slots: g.slots[:0]}
+			g.reset(key)
 		}
-		c.extend(&g, e)
+		c.extend(&g, g.decode(record))
 		if err := progress.add(ctx, 1); err != nil {
 			return err
 		}

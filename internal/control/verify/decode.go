@@ -40,7 +40,7 @@ func (f *format) decode(ctx context.Context, topic string, r *sink.Record) (*mes
 
 // avroSchema has what the conversion from Avro to JSON loses.
 type avroSchema struct {
-	message.Types
+	*message.Types
 	signature string
 }
 
@@ -68,10 +68,14 @@ func (f *format) preview(ctx context.Context, previewer *encode.Previewer, rows 
 		}
 		keyTypes, valueTypes = f.typesOf(to.Schemas.Key.Definition), f.typesOf(to.Schemas.Value.Definition)
 	}
+	decode := f.Value
+	if rows.Op == event.Insert {
+		decode = f.Insert
+	}
 	_, err := previewer.Preview(ctx, rows, func(m *sink.Message) {
 		var value *message.Value
 		if failed == nil {
-			value, failed = f.Value(m.Value)
+			value, failed = decode(m.Value)
 		}
 		if failed == nil {
 			key := f.Key(m.Key)

@@ -62,6 +62,9 @@ type digester struct {
 	columns []column // by ID; the first stands for all beyond the limit
 	text    []byte
 	exact   bool // a value differs from its form in a widened or converted column
+
+	// The IDs in the previous message, which most messages repeat.
+	keyIDs, rowIDs []uint32
 }
 
 type column struct {
@@ -88,14 +91,24 @@ func (d *digester) id(name []byte) uint32 {
 	return d.declare(column{name: string(name)})
 }
 
+// updateIDs makes ids those of fields.
+func (d *digester) updateIDs(ids []uint32, fields []message.Field) []uint32 {
+	ids = slices.Grow(ids[:0], len(fields))[:len(fields)]
+	for i, id := range ids {
+		if name := fields[i].Name; id == 0 || d.columns[id].name != string(name) {
+			ids[i] = d.id(name)
+		}
+	}
+	return ids
+}
+
 // setKey fills in the parts of e that describe its key.
 func (d *digester) setKey(e *entry, key *message.Key) {
 	d.text, e.keyNames = d.text[:0], 1
-	for i := range key.Fields {
-		f := &key.Fields[i]
-		id := d.id(f.Name)
+	d.keyIDs = d.updateIDs(d.keyIDs, key.Fields)
+	for i, id := range d.keyIDs {
 		e.keyNames = e.keyNames*1_000_003 + id
-		value := f.Canonical(d.columns[id].fractional)
+		value := key.Fields[i].Canonical(d.columns[id].fractional)
 		d.text = append(binary.AppendUvarint(d.text, uint64(len(value))), value...)
 	}
 	for i, seed := range d.seeds {
@@ -106,12 +119,13 @@ func (d *digester) setKey(e *entry, key *message.Key) {
 }
 
 func (d *digester) appendColumns(dst digests, fields []message.Field) digests {
-	for i := range fields {
+	d.rowIDs = d.updateIDs(d.rowIDs, fields)
+	for i, id := range d.rowIDs {
 		f := &fields[i]
 		if f.IsPlaceholder() {
 			continue
 		}
-		id, value := d.id(f.Name), uint64(nullDigest)
+		value := uint64(nullDigest)
 		if !f.IsNull() {
 			text := f.Value
 			if !d.exact {

@@ -42,7 +42,7 @@ type entry struct {
 	keyNames  uint32 // digest of the key's field names
 	snapshot  int    // 1-based index in comparison.snapshots, or 0
 	sequence  int64  // 0 without the header
-	time      int64
+	time      int64  // of a message
 
 	columns  digests
 	unmasked digests // of a row: its columns without column rules, if it has any
@@ -58,32 +58,49 @@ func (e *entry) sharesSlot(other *entry) bool {
 
 func (e *entry) is(flag uint16) bool { return e.flags&flag != 0 }
 
+// entryHeadBytes is the size of the fields that have fixed offsets in a record.
+const entryHeadBytes = keyDigestBytes + 23
+
 // append encodes e, so that entries sort by key, phase and index.
 func (e *entry) append(dst []byte) []byte {
-	dst = binary.BigEndian.AppendUint64(append(append(dst, e.key[:]...), byte(e.phase)), e.index)
-	dst = binary.BigEndian.AppendUint64(dst, e.keyBytes)
-	for _, n := range [...]int64{int64(e.table), int64(e.partition), int64(e.producer), int64(e.flags), int64(e.keyNames), int64(e.snapshot), e.sequence, e.time} {
-		dst = binary.AppendVarint(dst, n)
+	be := binary.BigEndian
+	dst = be.AppendUint64(append(append(dst, e.key[:]...), byte(e.phase)), e.index)
+	dst = be.AppendUint16(be.AppendUint32(be.AppendUint64(dst, e.keyBytes), e.keyNames), e.flags)
+	for _, n := range [...]int{
+		int(e.table - otherTable), int(e.partition + 1), int(e.producer), e.snapshot,
+		len(e.columns), len(e.unmasked), len(e.label), len(e.image),
+	} {
+		dst = binary.AppendUvarint(dst, uint64(n))
 	}
-	for _, b := range [...][]byte{e.columns, e.unmasked, e.label, e.image, e.stored} {
-		dst = append(binary.AppendVarint(dst, int64(len(b))), b...)
+	if e.phase != phaseRow {
+		dst = be.AppendUint64(be.AppendUint64(dst, uint64(e.sequence)), uint64(e.time))
 	}
-	return dst
+	dst = append(append(dst, e.columns...), e.unmasked...)
+	return append(append(append(dst, e.label...), e.image...), e.stored...)
 }
 
-// decodeEntry reverses append. The result aliases b.
-func decodeEntry(b []byte) *entry {
-	take := func(n int64) (taken []byte) {
-		taken, b = b[:n], b[n:]
-		return taken
+// decode reverses append. Afterwards, e aliases b.
+func (e *entry) decode(b []byte) {
+	be, head := binary.BigEndian, b[keyDigestBytes:entryHeadBytes]
+	e.key, e.phase, e.index = keyDigest(b), phase(head[0]), be.Uint64(head[1:])
+	e.keyBytes, e.keyNames, e.flags = be.Uint64(head[9:]), be.Uint32(head[17:]), be.Uint16(head[21:])
+	var numbers [8]int
+	at := entryHeadBytes
+	for i := range numbers {
+		n, size := uint64(b[at]), 1
+		if n >= 0x80 {
+			n, size = binary.Uvarint(b[at:])
+		}
+		numbers[i], at = int(n), at+size
 	}
-	number := func() int64 {
-		n, size := binary.Varint(b)
-		b = b[size:]
-		return n
+	take := func(n int) []byte {
+		at += n
+		return b[at-n : at]
 	}
-	return &entry{key: keyDigest(take(keyDigestBytes)), phase: phase(take(1)[0]), index: binary.BigEndian.Uint64(take(8)), keyBytes: binary.BigEndian.Uint64(take(8)),
-		table: int32(number()), partition: int32(number()), producer: int32(number()), flags: uint16(number()), keyNames: uint32(number()),
-		snapshot: int(number()), sequence: number(), time: number(),
-		columns: take(number()), unmasked: take(number()), label: take(number()), image: take(number()), stored: take(number())}
+	e.table, e.partition, e.producer, e.snapshot = int32(numbers[0])+otherTable, int32(numbers[1])-1, int32(numbers[2]), numbers[3]
+	if e.sequence, e.time = 0, 0; e.phase != phaseRow {
+		e.sequence, e.time = int64(be.Uint64(take(8))), int64(be.Uint64(take(8)))
+	}
+	e.columns, e.unmasked, e.label, e.image = take(numbers[4]), take(numbers[5]), take(numbers[6]), take(numbers[7])
+	e.stored = b[at:]
 }

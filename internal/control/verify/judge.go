@@ -1,6 +1,7 @@
 package verify
 
 import (
+	"bytes"
 	"context"
 	"slices"
 
@@ -13,6 +14,34 @@ type keyGroup struct {
 	key       keyDigest
 	histories []*history
 	slots     []*entry // the last message for each key as the broker sees it: some bytes in one partition
+
+	// Most keys have only a few entries, which then need no allocation.
+	reusable [8]decodedEntry
+	used     int
+}
+
+type decodedEntry struct {
+	entry
+	record []byte
+}
+
+// reset starts the next key. It invalidates the entries and histories of the previous one.
+func (g *keyGroup) reset(key keyDigest) {
+	g.key, g.histories, g.slots, g.used = key, g.histories[:0], g.slots[:0], 0
+}
+
+// decode copies an entry out of a sorter's record.
+func (g *keyGroup) decode(record []byte) *entry {
+	var e *decodedEntry
+	if g.used < len(g.reusable) {
+		e = &g.reusable[g.used]
+		g.used++
+	} else {
+		e = new(decodedEntry)
+	}
+	e.record = append(e.record[:0], record...)
+	e.decode(e.record)
+	return &e.entry
 }
 
 // history is what is known about one key of one table. Its size does not depend
@@ -37,8 +66,13 @@ func (g *keyGroup) of(t *table) *history {
 			return h
 		}
 	}
-	g.histories = append(g.histories, &history{table: t})
-	return g.histories[len(g.histories)-1]
+	n := len(g.histories)
+	if g.histories = slices.Grow(g.histories, 1)[:n+1]; g.histories[n] == nil {
+		g.histories[n] = new(history)
+	}
+	h := g.histories[n]
+	*h = history{table: t, last: h.last[:0]}
+	return h
 }
 
 // extend adds a key's next entry: first its rows, then its messages in order.
@@ -159,6 +193,9 @@ func (c *comparison) judgeColumns(h *history, m *entry, differing *[]string) pol
 	result, common := policy.Equal, 0
 	if m.is(flagOversized) {
 		result = policy.Stub
+	}
+	if len(m.columns) > 0 && bytes.Equal(m.columns, h.row.columns) {
+		return result
 	}
 	for i := range h.row.columns.len() {
 		column, want := h.row.columns.at(i)

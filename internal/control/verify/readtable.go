@@ -46,14 +46,20 @@ func (c *comparison) markRows(ctx context.Context, t *table, previewer *encode.P
 	})
 }
 
+// rowExtras has the parts of a row's entry that do not come from its message.
+type rowExtras struct {
+	unmasked digests
+	image    []byte
+}
+
 func (c *comparison) addRows(ctx context.Context, t *table, rows event.Event) error {
 	// A message's sequence is then the index of its row. As ordinary inserts, the
 	// rows also pass a filter that skips snapshots.
 	rows.Ordinal, rows.Txn = 0, new(event.Txn)
-	unmasked, images := make([]digests, rows.Rows), make([][]byte, rows.Rows)
+	c.extras = append(c.extras[:0], make([]rowExtras, rows.Rows)...)
 	if slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.Masked || c.TruncatedTo > 0 }) {
 		err := c.format.preview(ctx, c.format.unmasked, &rows, func(m *sink.Message, _ *message.Key, value *message.Value) error {
-			unmasked[m.Sequence] = c.digester.appendColumns(nil, value.Row)
+			c.extras[m.Sequence].unmasked = c.digester.appendColumns(nil, value.Row)
 			return nil
 		})
 		if err != nil {
@@ -70,12 +76,13 @@ func (c *comparison) addRows(ctx context.Context, t *table, rows event.Event) er
 	if c.opts.Repair {
 		var scanner event.Scanner // preview reports its errors
 		for scanner.Reset(&rows); scanner.Next(); {
-			images[scanner.Row().Ordinal] = snapshot.KeyImage(rows.Table, scanner.Row().After)
+			c.extras[scanner.Row().Ordinal].image = snapshot.KeyImage(rows.Table, scanner.Row().After)
 		}
 	}
 	return c.format.preview(ctx, c.format.shaped, &rows, func(m *sink.Message, key *message.Key, value *message.Value) error {
 		c.columns = c.digester.appendColumns(c.columns[:0], value.Row)
-		e := entry{phase: phaseRow, table: t.id, partition: m.Partition, columns: c.columns, unmasked: unmasked[m.Sequence], image: images[m.Sequence]}
+		e := entry{phase: phaseRow, table: t.id, partition: m.Partition, columns: c.columns}
+		e.unmasked, e.image = c.extras[m.Sequence].unmasked, c.extras[m.Sequence].image
 		c.digester.setKey(&e, key)
 		t.keyNames = e.keyNames
 		return c.add(&e)

@@ -257,7 +257,9 @@ func (x *tableIndex) find(key *message.Key, value *message.Value) int32 {
 	}
 	t := x.byOrigin[string(origin)]
 	if len(value.Table) > 0 {
-		t = x.byName[x.fold(string(value.Schema), string(value.Table))]
+		if t == nil || t.name.Table != string(value.Table) || t.name.Schema != string(value.Schema) {
+			t = x.byName[x.fold(string(value.Schema), string(value.Table))]
+		}
 	} else if t != nil && len(x.byOrigin) < len(x.byName) {
 		return anyTable
 	}

@@ -17,6 +17,7 @@ import (
 
 const (
 	spanBytes     = 16 // the size of a span
+	minRadixSpans = 64
 	minReadBuffer = 4 << 10
 	maxBuffer     = 256 << 10
 )
@@ -63,6 +64,13 @@ func (s *Sorter) Add(record []byte) error {
 			return err
 		}
 	}
+	// append would copy large slices many times.
+	if len(record) > cap(s.data)-len(s.data) {
+		s.data = append(make([]byte, 0, max(min(8*cap(s.data), s.memory), len(s.data)+len(record))), s.data...)
+	}
+	if len(s.spans) == cap(s.spans) {
+		s.spans = slices.Grow(s.spans, len(s.spans))
+	}
 	var prefix [8]byte
 	copy(prefix[:], record)
 	s.spans = append(s.spans, span{binary.BigEndian.Uint64(prefix[:]), uint32(len(s.data)), uint32(len(s.data) + len(record))})
@@ -86,8 +94,38 @@ func (s *Sorter) reserve() bool {
 	return ok
 }
 
-func (s *Sorter) sort() {
-	slices.SortFunc(s.spans, func(a, b span) int {
+func (s *Sorter) sort() { s.radixSort(s.spans, 56) }
+
+// radixSort sorts in place. The prefixes are equal above the byte at bit shift.
+func (s *Sorter) radixSort(spans []span, shift int) {
+	if len(spans) < minRadixSpans || shift < 0 {
+		s.comparisonSort(spans)
+		return
+	}
+	var next, ends [256]int // of each byte's bucket
+	for _, r := range spans {
+		ends[byte(r.prefix>>shift)]++
+	}
+	for b := 1; b < len(ends); b++ {
+		next[b] = ends[b-1]
+		ends[b] += next[b]
+	}
+	start := 0
+	for b, end := range ends {
+		for i := next[b]; i < end; i = next[b] {
+			home := &next[byte(spans[i].prefix>>shift)]
+			spans[i], spans[*home] = spans[*home], spans[i]
+			*home++
+		}
+		if end-start > 1 {
+			s.radixSort(spans[start:end], shift-8)
+		}
+		start = end
+	}
+}
+
+func (s *Sorter) comparisonSort(spans []span) {
+	slices.SortFunc(spans, func(a, b span) int {
 		if a.prefix != b.prefix {
 			return cmp.Compare(a.prefix, b.prefix)
 		}

@@ -16,10 +16,10 @@ func TestSortsAtAnyMemoryLimit(t *testing.T) {
 	for _, memory := range []int{1, 500, 1 << 20} {
 		s := New(memory)
 		var want, got [][]byte
-		for range 300 {
+		for range 3000 {
 			record := make([]byte, random.IntN(14))
 			for i := range record {
-				record[i] = byte(random.IntN(2)) // many equal prefixes
+				record[i] = []byte{0, 0, 0, 0, 1, 255}[random.IntN(6)] // many equal prefixes
 			}
 			want = append(want, record)
 			if err := s.Add(record); err != nil {

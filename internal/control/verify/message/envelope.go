@@ -14,15 +14,27 @@ func appendFields(fields []Field, object []byte) ([]Field, error) {
 	if object[0] != '{' {
 		return fields, ErrFormat
 	}
-	err := members(object, func(name, value []byte) { fields = append(fields, Field{Name: name, Value: value}) })
-	return fields, err
+	return new(objectReader).read(fields, object)
 }
 
-func (v *Value) parseImages(row, before []byte) (err error) {
+// readEnvelope sets d.members. The caller will also need the members of the named ones.
+func (d *Decoder) readEnvelope(data []byte, nested ...string) (err error) {
+	for i := len(d.envelope.nested); i < len(nested); i++ {
+		d.envelope.nested = append(d.envelope.nested, nestedObject{name: nested[i]})
+	}
+	d.members, err = d.envelope.read(d.members[:0], data)
+	return err
+}
+
+func (d *Decoder) parseImages(row, before []byte) (err error) {
+	v := &d.value
 	if v.Kind != Upsert {
 		return nil
 	}
-	if v.Row, err = appendFields(v.Row, row); err == nil {
+	if v.Row = append(v.Row, d.envelope.membersOf(row)...); len(v.Row) == 0 {
+		v.Row, err = appendFields(v.Row, row)
+	}
+	if err == nil {
 		v.Before, err = appendFields(v.Before, before)
 	}
 	return err
@@ -30,63 +42,82 @@ func (v *Value) parseImages(row, before []byte) (err error) {
 
 // parseCanalOrMaxwell reads either format. They share these names, but Canal
 // puts each image in an array.
-func (v *Value) parseCanalOrMaxwell(data []byte) error {
+func (d *Decoder) parseCanalOrMaxwell(data []byte) error {
+	if err := d.readEnvelope(data, "data"); err != nil {
+		return err
+	}
 	var row, before []byte
-	err := members(data, func(name, value []byte) {
-		if enclosed(value, '[', ']') {
-			value = bytes.TrimSpace(value[1 : len(value)-1])
-		}
-		switch string(name) {
+	for i := range d.members {
+		switch v, f := &d.value, &d.members[i]; string(f.Name) {
 		case "database":
-			v.Schema = unquote(value)
+			v.Schema = unquote(withoutArray(f.Value))
 		case "table":
-			v.Table = unquote(value)
+			v.Table = unquote(withoutArray(f.Value))
 		case "data":
-			row = value
+			row = withoutArray(f.Value)
 		case "old":
-			before = value
+			before = withoutArray(f.Value)
 		case "sql":
-			if !isNull(unquote(value)) {
+			if !isNull(unquote(withoutArray(f.Value))) {
 				v.Kind = Statement
 			}
 		case "type":
-			if bytes.EqualFold(value, []byte(`"delete"`)) {
+			if bytes.EqualFold(withoutArray(f.Value), []byte(`"delete"`)) {
 				v.Kind = Delete
 			}
 		}
-	})
-	return cmp.Or(err, v.parseImages(row, before))
+	}
+	return d.parseImages(row, before)
 }
 
-func (v *Value) parseDebezium(data []byte) error {
+func withoutArray(value []byte) []byte {
+	if enclosed(value, '[', ']') {
+		return bytes.TrimSpace(value[1 : len(value)-1])
+	}
+	return value
+}
+
+func (d *Decoder) parseDebezium(data []byte) error {
+	if err := d.readEnvelope(data, "after", "source"); err != nil {
+		return err
+	}
 	var row, before, source []byte
-	err := members(data, func(name, value []byte) {
-		switch string(name) {
+	for i := range d.members {
+		switch v, f := &d.value, &d.members[i]; string(f.Name) {
 		case "after":
-			row = value
+			row = f.Value
 		case "before":
-			before = value
+			before = f.Value
 		case "source":
-			source = value
+			source = f.Value
 		case "ddl":
 			v.Kind = Statement
 		case "op":
-			switch string(value) {
+			switch string(f.Value) {
 			case `"d"`:
 				v.Kind = Delete
 			case `"t"`:
 				v.Kind = Truncate
 			}
 		}
-	})
-	return cmp.Or(err, v.parseImages(row, before), members(source, func(name, value []byte) {
-		switch string(name) {
+	}
+	return cmp.Or(d.parseImages(row, before), d.parseSource(source))
+}
+
+func (d *Decoder) parseSource(source []byte) (err error) {
+	fields := d.envelope.membersOf(source)
+	if fields == nil {
+		fields, err = new(objectReader).read(nil, source)
+	}
+	for i := range fields {
+		switch f := &fields[i]; string(f.Name) {
 		case "db":
-			v.Schema = unquote(value)
+			d.value.Schema = unquote(f.Value)
 		case "table":
-			v.Table = unquote(value)
+			d.value.Table = unquote(f.Value)
 		}
-	}))
+	}
+	return err
 }
 
 func (d *Decoder) parseFlat(data []byte) (err error) {

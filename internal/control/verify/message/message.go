@@ -4,7 +4,6 @@ package message
 
 import (
 	"bytes"
-	"slices"
 	"time"
 )
 
@@ -91,8 +90,10 @@ func (k *Key) Revert(before []Field) (changed bool) {
 
 // find ignores case, because Maxwell's keys have lowercase names.
 func find(fields []Field, name string) *Field {
-	if i := slices.IndexFunc(fields, func(f Field) bool { return bytes.EqualFold(f.Name, []byte(name)) }); i >= 0 {
-		return &fields[i]
+	for i := range fields {
+		if bytes.EqualFold(fields[i].Name, []byte(name)) {
+			return &fields[i]
+		}
 	}
 	return nil
 }
@@ -105,12 +106,14 @@ type Decoder struct {
 	key                    Key
 	value                  Value
 	keySchema, valueSchema connectSchema
-	text                   []byte // protobuf values, converted to JSON
+	envelope               objectReader
+	members                []Field // scratch space
+	text                   []byte  // protobuf values, converted to JSON
 }
 
 // Key decodes a message key.
 func (d *Decoder) Key(data []byte) *Key {
-	var types Types
+	var types *Types
 	k := &d.key
 	if k.Bytes, k.Avro = data, ""; d.Connect {
 		data, types = d.keySchema.strip(data)
@@ -118,7 +121,7 @@ func (d *Decoder) Key(data []byte) *Key {
 	k.Text, k.Fields = data, k.Fields[:0]
 	var err error
 	if d.Envelope == Maxwell {
-		err = k.parseMaxwell(data)
+		err = d.parseMaxwellKey(data)
 	} else {
 		k.Fields, err = appendFields(k.Fields, data)
 	}
@@ -129,24 +132,29 @@ func (d *Decoder) Key(data []byte) *Key {
 	return k
 }
 
-// parseMaxwell reads both key formats. The database and table get no names, so
+// parseMaxwellKey reads both key formats. The database and table get no names, so
 // that they cannot be mistaken for columns.
-func (k *Key) parseMaxwell(data []byte) error {
-	return members(data, func(name, value []byte) {
-		switch column, ok := bytes.CutPrefix(name, []byte("pk.")); {
-		case ok:
-			k.Fields = append(k.Fields, Field{Name: column, Value: value})
-		case value[0] == '[': // a malformed list gives a key that matches no row
-			_ = members(value, func(_, column []byte) { k.Fields, _ = appendFields(k.Fields, column) })
+func (d *Decoder) parseMaxwellKey(data []byte) (err error) {
+	d.members, err = new(objectReader).read(d.members[:0], data)
+	for i := range d.members {
+		k, f := &d.key, &d.members[i]
+		switch {
+		case len(f.Name) >= 3 && string(f.Name[:3]) == "pk.":
+			f.Name = f.Name[3:]
+		case f.Value[0] == '[': // a malformed list gives a key that matches no row
+			_ = members(f.Value, func(_, column []byte) { k.Fields, _ = appendFields(k.Fields, column) })
+			continue
 		default:
-			k.Fields = append(k.Fields, Field{Value: value})
+			f.Name = nil
 		}
-	})
+		k.Fields = append(k.Fields, *f)
+	}
+	return err
 }
 
 // Value decodes a message value.
 func (d *Decoder) Value(data []byte) (v *Value, err error) {
-	var types Types
+	var types *Types
 	if d.Connect {
 		data, types = d.valueSchema.strip(data)
 	}
@@ -158,15 +166,37 @@ func (d *Decoder) Value(data []byte) (v *Value, err error) {
 	case d.Envelope == CanalProtobuf:
 		err = d.parseProtobuf(data)
 	case d.Envelope == Debezium:
-		err = v.parseDebezium(data)
+		err = d.parseDebezium(data)
 	case d.Envelope == Flat:
 		err = d.parseFlat(data)
 	default:
-		err = v.parseCanalOrMaxwell(data)
+		err = d.parseCanalOrMaxwell(data)
 	}
 	if err != nil || v.Kind == Upsert && len(v.Row) == 0 {
 		return nil, ErrFormat
 	}
 	types.Apply(v.Row)
 	return v, nil
+}
+
+// rowOpenings has the text before the row of an insert. No JSON string can contain it.
+var rowOpenings = [Flat + 1][]byte{CanalJSON: []byte(`{"data":[`), Maxwell: []byte(`,"data":`), Debezium: []byte(`{"before":null,"after":`)}
+
+// Insert is like Value for an insert that the sink's codec has just encoded, but
+// may set only Row. It invalidates the last result of Value.
+func (d *Decoder) Insert(data []byte) (*Value, error) {
+	payload, types := data, (*Types)(nil)
+	if d.Connect {
+		payload, types = d.valueSchema.strip(data)
+	}
+	opening := rowOpenings[d.Envelope]
+	// After another brace, the text could belong to a nested value.
+	if i := bytes.Index(payload, opening); opening != nil && (i == 0 || i > 0 && bytes.IndexByte(payload[1:i], '{') < 0) {
+		if row, end := compactObject(d.value.Row[:0], payload, i+len(opening), nil); end != notCompact {
+			types.Apply(row)
+			d.value = Value{Row: row, Before: d.value.Before[:0]}
+			return &d.value, nil
+		}
+	}
+	return d.Value(data)
 }

@@ -2,6 +2,7 @@ package message
 
 import (
 	"bytes"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -68,6 +69,9 @@ func TestRebuiltRowsEncodeToTheSameMessage(t *testing.T) {
 				value, rebuilt := must(d.Value(want)), *row.Event
 				if string(value.Schema) != table.Schema || string(value.Table) != table.Name || len(value.Row) != len(table.Columns) {
 					t.Fatalf("%s: decoded %+v", name, value)
+				}
+				if insert := must((&Decoder{Format: v.Format}).Insert(want)); !reflect.DeepEqual(insert.Row, value.Row) {
+					t.Fatalf("%s: Insert and Value read %.200s differently", name, want)
 				}
 				rebuilt.Raw = imagerFor(&v.Format, table).Image(d.Key(must(v.AppendKey(nil, row, table.Key))), value.Row, 1<<20)
 				if got := must(v.AppendRow(nil, codectest.Scan(t, &rebuilt))); !bytes.Equal(got, want) {

@@ -9,8 +9,17 @@ import (
 // maxScale is the largest scale of a DECIMAL, on MariaDB.
 const maxScale = 38
 
-// Types holds, by field name, what a schema says about the units of values.
-type Types map[string]unit
+// Types holds what a schema says about the units of values. A nil Types says nothing.
+// It is not safe for concurrent use.
+type Types struct {
+	units map[string]unit // by field name
+	last  []namedUnit     // of the previous message's fields, which most messages repeat
+}
+
+type namedUnit struct {
+	name string
+	unit
+}
 
 // unit describes a value whose encoding changes when ALTER TABLE adds digits.
 type unit struct {
@@ -20,26 +29,33 @@ type unit struct {
 }
 
 // Apply attaches the types to fields.
-func (t Types) Apply(fields []Field) {
-	for i := 0; len(t) > 0 && i < len(fields); i++ {
-		fields[i].unit = t[string(fields[i].Name)]
+func (t *Types) Apply(fields []Field) {
+	if t == nil || len(t.units) == 0 {
+		return
+	}
+	for i := range fields {
+		f := &fields[i]
+		if i == len(t.last) || t.last[i].name != string(f.Name) {
+			t.last = append(t.last[:i], namedUnit{string(f.Name), t.units[string(f.Name)]})
+		}
+		f.unit = t.last[i].unit
 	}
 }
 
 // ParseTypes reads a Kafka Connect or Avro schema of a key, a row or an envelope.
-func ParseTypes(schema []byte) Types {
+func ParseTypes(schema []byte) *Types {
 	var root any
 	if json.Unmarshal(schema, &root) != nil {
 		return nil
 	}
-	types := Types{}
+	types := &Types{units: map[string]unit{}}
 	types.collect("", root)
 	return types
 }
 
 // collect walks the schema of a field. An Avro field has a name and a nested
 // type, while a Connect field is its own type.
-func (t Types) collect(field string, schema any) {
+func (t *Types) collect(field string, schema any) {
 	switch node := schema.(type) {
 	case []any:
 		for _, child := range node {
@@ -57,10 +73,10 @@ func (t Types) collect(field string, schema any) {
 			parameters, _ := node["parameters"].(map[string]any) // decoded Avro needs no scale
 			text, _ := parameters["scale"].(string)
 			if scale, err := strconv.Atoi(text); err == nil && scale >= 0 && scale <= maxScale {
-				t[field] = unit{unscaled: true, scale: scale}
+				t.units[field] = unit{unscaled: true, scale: scale}
 			}
 		case "io.debezium.time.Timestamp":
-			t[field] = unit{millis: true}
+			t.units[field] = unit{millis: true}
 		}
 		t.collect(field, node["type"])
 		t.collect(field, node["fields"])
@@ -71,14 +87,14 @@ func (t Types) collect(field string, schema any) {
 // which are most of each message and rarely change.
 type connectSchema struct {
 	prefix []byte // of the last message, up to its payload
-	types  Types
-	parsed map[string]Types
+	types  *Types
+	parsed map[string]*Types
 }
 
 const maxParsedSchemas = 256
 
 // strip returns the payload, or data itself if it has no schema.
-func (s *connectSchema) strip(data []byte) ([]byte, Types) {
+func (s *connectSchema) strip(data []byte) ([]byte, *Types) {
 	if !enclosed(data, '{', '}') {
 		return data, nil
 	}
@@ -95,7 +111,7 @@ func (s *connectSchema) strip(data []byte) ([]byte, Types) {
 		s.prefix = append(s.prefix[:0], data[:len(data)-len(payload)]...)
 		if s.types, ok = s.parsed[string(schema)]; !ok {
 			if s.parsed == nil || len(s.parsed) >= maxParsedSchemas {
-				s.parsed = map[string]Types{}
+				s.parsed = map[string]*Types{}
 			}
 			s.types = ParseTypes(schema)
 			s.parsed[string(schema)] = s.types

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/segmentio/kafka-go/protocol"
@@ -147,7 +148,7 @@ func (c *Conn) RoundTrip(ctx context.Context, msg protocol.Message) (protocol.Me
 }
 
 func (c *Conn) exchange(ctx context.Context, msg protocol.Message, version int16) (protocol.Message, error) {
-	frame, err := c.converse(ctx, func() error {
+	frame, err := c.converse(ctx, nil, func() error {
 		return protocol.WriteRequest(c.Conn, version, c.corr, c.clientID, msg)
 	})
 	if err != nil {
@@ -158,11 +159,11 @@ func (c *Conn) exchange(ctx context.Context, msg protocol.Message, version int16
 
 // rawExchange sends a request whose body is appended by body, and returns the
 // answer's frame. The version must be one that is not "flexible".
-func (c *Conn) rawExchange(ctx context.Context, key protocol.ApiKey, version int16, body func([]byte) []byte) ([]byte, error) {
+func (c *Conn) rawExchange(ctx context.Context, key protocol.ApiKey, version int16, buf []byte, body func([]byte) []byte) ([]byte, error) {
 	if _, err := c.Version(key, version, version); err != nil {
 		return nil, err
 	}
-	frame, err := c.converse(ctx, func() error {
+	frame, err := c.converse(ctx, buf, func() error {
 		be := binary.BigEndian
 		b := be.AppendUint16(make([]byte, 4, 256), uint16(key))
 		b = be.AppendUint16(b, uint16(version))
@@ -183,8 +184,8 @@ func (c *Conn) rawExchange(ctx context.Context, key protocol.ApiKey, version int
 	return frame, nil
 }
 
-// converse writes one request and reads one answer, until ctx ends.
-func (c *Conn) converse(ctx context.Context, write func() error) (_ []byte, err error) {
+// converse writes one request and reads one answer, until ctx ends. It reuses buf, which may be nil.
+func (c *Conn) converse(ctx context.Context, buf []byte, write func() error) (_ []byte, err error) {
 	if c.Renewer != nil && c.Expired() {
 		c.Expires = time.Time{}
 		if err := c.Renewer.authenticate(ctx, c); err != nil {
@@ -210,7 +211,7 @@ func (c *Conn) converse(ctx context.Context, write func() error) (_ []byte, err 
 	if err := write(); err != nil {
 		return nil, err
 	}
-	return c.ReadFrame(nil)
+	return c.ReadFrame(buf)
 }
 
 // ReadFrame reads one response into buf, grown as needed: its size, its
@@ -233,7 +234,7 @@ func (c *Conn) ReadFrame(buf []byte) ([]byte, error) {
 	for len(buf) < size {
 		step := min(size-len(buf), max(len(buf), 16<<10))
 		at := len(buf)
-		buf = append(buf, make([]byte, step)...)
+		buf = slices.Grow(buf, step)[:at+step]
 		if _, err := io.ReadFull(c.br, buf[at:]); err != nil {
 			if err == io.EOF {
 				err = io.ErrUnexpectedEOF

@@ -21,7 +21,7 @@ func (c *Conn) MetadataLevel(ctx context.Context) (int16, error) {
 	if r := c.versions[apiVersionsKey]; !r.ok || r.max < featuresVersion {
 		return 0, nil
 	}
-	frame, err := c.converse(ctx, func() error {
+	frame, err := c.converse(ctx, nil, func() error {
 		be := binary.BigEndian
 		b := be.AppendUint16(make([]byte, 4, 64), apiVersionsKey)
 		b = be.AppendUint16(b, featuresVersion)

@@ -41,8 +41,10 @@ type PartitionLog struct {
 	Topic     string
 	Partition int32
 	Isolation int8
+	Transient bool // batches are valid only until the next Fetch, which reuses their memory
 
 	// From the last Fetch.
+	frame    []byte // if Transient
 	high     int64
 	readable int64 // the high watermark, or with ReadCommitted the last stable offset
 	LogStart int64
@@ -143,11 +145,14 @@ func (l *PartitionLog) fetchWithinQuota(offset int64, maxBytes int32) ([]BatchHe
 }
 
 func (l *PartitionLog) fetchOnce(offset int64, maxBytes int32) ([]BatchHeader, error) {
-	frame, err := l.c.rawExchange(l.ctx, FetchKey, FetchVersion, func(dst []byte) []byte {
+	frame, err := l.c.rawExchange(l.ctx, FetchKey, FetchVersion, l.frame, func(dst []byte) []byte {
 		return appendFetch(dst, l.Topic, l.Partition, l.Isolation, offset, maxBytes, l.c.timeout/2)
 	})
 	if err != nil {
 		return nil, err
+	}
+	if l.Transient {
+		l.frame = frame
 	}
 	batches, high, code, err := l.parseFetch(frame[8:])
 	l.high = high

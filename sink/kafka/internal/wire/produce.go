@@ -52,7 +52,7 @@ func (c *Conn) Produce(ctx context.Context, id PartitionID, m *sink.Message, tim
 	if err != nil {
 		return err
 	}
-	frame, err := c.rawExchange(ctx, ProduceKey, version, func(dst []byte) []byte {
+	frame, err := c.rawExchange(ctx, ProduceKey, version, nil, func(dst []byte) []byte {
 		return appendSingleProduce(dst, id, batch, timeout)
 	})
 	if err != nil {

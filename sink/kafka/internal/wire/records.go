@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/segmentio/kafka-go/compress"
 
@@ -90,7 +91,12 @@ func EachRecord(raw []byte, visit func(Record) error) error {
 func (rec Record) AppendHeaders(dst []sink.Header) ([]sink.Header, error) {
 	r := recordReader{b: rec.headers}
 	for n := r.varint(); n > 0 && !r.bad; n-- {
-		dst = append(dst, sink.Header{Name: string(r.bytes()), Value: r.bytes()})
+		dst = slices.Grow(dst, 1)[:len(dst)+1]
+		h := &dst[len(dst)-1]
+		if name := r.bytes(); h.Name != string(name) { // a reused dst mostly has the name already
+			h.Name = string(name)
+		}
+		h.Value = r.bytes()
 	}
 	if r.bad {
 		return dst, errShortResponse
@@ -157,6 +163,10 @@ func (r *recordReader) varlong() int64 {
 }
 
 func (r *recordReader) varint() int {
+	if b := r.b; len(b) > 1 && b[0]&0x81 == 0 { // 0 to 63
+		r.b = b[1:]
+		return int(b[0] >> 1)
+	}
 	v := r.varlong()
 	if v != int64(int32(v)) {
 		r.bad, r.b = true, nil
