@@ -1,6 +1,7 @@
 package event
 
 import (
+	"encoding/binary"
 	"strconv"
 	"strings"
 )
@@ -8,12 +9,12 @@ import (
 // FileNumber returns the number that a binlog file's name ends with.
 func FileNumber(name string) uint64 {
 	// Codecs call this for each row, and servers write six digits for the first million files.
-	if at := len(name) - 7; at >= 0 && name[at] == '.' {
-		n, digits := uint64(0), name[at+1:]
-		for i := 0; digits[i]-'0' <= 9; i++ {
-			if n = n*10 + uint64(digits[i]-'0'); i == 5 {
-				return n
-			}
+	if len(name) >= 8 && name[len(name)-7] == '.' {
+		const ones = 0x0101010101010000 // in the last six bytes
+		w := binary.LittleEndian.Uint64([]byte(name[len(name)-8:]))&^0xffff ^ '0'*ones
+		if (w|(w+6*ones))&(0xf0*ones) == 0 { // each is 0 to 9
+			pairs := w*10 + w>>8
+			return (pairs>>16&0xff)*1e4 + (pairs>>32&0xff)*100 + pairs>>48&0xff
 		}
 	}
 	n, _ := strconv.ParseUint(name[strings.LastIndexByte(name, '.')+1:], 10, 64)

@@ -1,7 +1,6 @@
 package event
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math/bits"
 )
@@ -260,17 +259,16 @@ func (s *Scanner) image(m *imageScan, values []Value) error {
 
 // denseImage is image for a row that has a value in every column, from pos on.
 func (s *Scanner) denseImage(b []byte, pos int, values []Value) error {
+	b = b[:len(b):len(b)] // the check below then replaces the bounds checks
 	for i, width := range s.table.image.widths[:len(values)] {
 		v, n := &values[i], int(width)
-		if n == -1 && pos < len(b) {
-			n, pos = int(b[pos]), pos+1
-		} else if n < 0 {
+		if n < 0 {
 			var p int
 			n, p = prefixed(b, pos, -n)
 			pos += p
 		}
 		end := pos + n
-		if n < 0 || uint(end) > uint(len(b)) {
+		if uint(end) > uint(cap(b)) || uint(pos) > uint(end) {
 			return columnShort(v.col)
 		}
 		v.raw, v.state = b[pos:end:end], statePresent
@@ -286,20 +284,14 @@ func prefixed(b []byte, pos, size int) (n, prefix int) {
 	if len(b)-pos < size {
 		return -1, 0
 	}
-	switch size {
-	case 1:
-		return int(b[pos]), 1
-	case 2:
-		return int(binary.LittleEndian.Uint16(b[pos:])), 2
-	case 3:
-		return int(b[pos]) | int(b[pos+1])<<8 | int(b[pos+2])<<16, 3
-	default:
-		n := binary.LittleEndian.Uint32(b[pos:])
-		if uint64(n) > uint64(len(b)-pos) {
-			return -1, 0
-		}
-		return int(n), 4
+	length := uint(b[pos+size-1])
+	for i := size - 2; i >= 0; i-- {
+		length = length<<8 | uint(b[pos+i])
 	}
+	if length > uint(len(b)) {
+		return -1, 0
+	}
+	return int(length), size
 }
 
 var errShort = fmt.Errorf("the row image ends early")

@@ -89,7 +89,8 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 		return nil, fmt.Errorf("canal-json: table %s.%s: row with %d and %d values, table with %d columns",
 			r.Table.Schema, r.Table.Name, len(r.Before), len(r.After), len(p.columns))
 	}
-	image := jsonvalue.Image{Values: values, Other: fallback, Spans: spans}
+	var image jsonvalue.Image
+	image.Values, image.Other, image.Spans = values, fallback, spans
 	dst, err := p.columns.Append(append(dst, `{"data":[`...), &image)
 	if err != nil {
 		return nil, wrap(r, err)
@@ -135,6 +136,9 @@ func (c *Codec) writer(col *event.Column) jsonvalue.Writer {
 	case canaltype.UTF8, canaltype.Text:
 		return jsonvalue.String(col)
 	case canaltype.Plain:
+		if col.Class == event.ClassInt {
+			return jsonvalue.AppendQuotedInt
+		}
 		return jsonvalue.Quoted(c.loc)
 	case canaltype.Number:
 		return appendOrdinal

@@ -108,7 +108,8 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 		dst = append(dst, `,"primary_key_columns":`...)
 		dst = append(dst, p.pkNames...)
 	}
-	image := jsonvalue.Image{Values: values, Other: fallback, OmitNulls: !c.Nulls, Spans: spans}
+	var image jsonvalue.Image
+	image.Values, image.Other, image.OmitNulls, image.Spans = values, fallback, !c.Nulls, spans
 	dst, err = p.columns.Append(append(dst, `,"data":`...), &image)
 	if err == nil && r.Op == event.Update {
 		image.Values, image.Other, image.Changed = r.Before, r.After, true

@@ -32,9 +32,10 @@ func AppendFloat(dst []byte, v *event.Value) ([]byte, error) {
 	}
 	for _, b := range dst[at:] {
 		switch {
+		case b-'0' <= 9:
 		case b == '.' || b == 'e' || b == 'E':
 			return dst, nil
-		case b != '-' && (b < '0' || b > '9'):
+		case b != '-':
 			return nil, fmt.Errorf("column %q: %q is not a valid JSON number", v.Column().Name, dst[at:])
 		}
 	}

@@ -14,7 +14,7 @@ type Member struct {
 
 	write Writer
 	name  []byte   // `,"name":`
-	short [32]byte // the start of name
+	short [16]byte // the start of name
 }
 
 // MemberBytes estimates the memory of a Member with its writers, without its name.
@@ -30,13 +30,10 @@ func NewMember(name string, write Writer) Member {
 // AppendName appends a comma, the name and a colon.
 func (m *Member) AppendName(dst []byte) []byte {
 	at := len(dst)
-	if len(m.name) > len(m.short) || cap(dst)-at < len(m.short) {
+	if len(m.name) > len(m.short) || uint(at+16) > uint(cap(dst)) {
 		return append(dst, m.name...)
 	}
-	// Copies of up to 16 bytes need no call.
-	room := (*[32]byte)(dst[at : at+32 : at+32])
-	*(*[16]byte)(room[:]) = [16]byte(m.short[:])
-	*(*[16]byte)(room[16:]) = [16]byte(m.short[16:])
+	*(*[16]byte)(dst[at : at+16 : at+16]) = m.short // a copy of constant size needs no call
 	return dst[:at+len(m.name)]
 }
 
@@ -62,26 +59,40 @@ type Image struct {
 
 // Append appends an image as a JSON object.
 func (o Object) Append(dst []byte, image *Image) (_ []byte, err error) {
-	start, values := len(dst), image.Values[:len(o)]
-	plain := !image.Changed && image.Spans == nil
-	for i := range o {
-		switch m, v := &o[i], &values[i]; {
-		case plain && !v.IsNull() && !v.IsAbsent():
-			dst, err = m.write(m.AppendName(dst), v)
-		case image.Changed && (v.IsAbsent() || image.Other[i].IsAbsent() || v.Equal(image.Other[i])):
-			continue
-		default:
-			dst, err = image.appendMember(dst, m, i)
+	start, plain := len(dst), !image.Changed && image.Spans == nil
+	for i := 0; i < len(o) && err == nil; i++ {
+		if plain {
+			if dst, i, err = o.appendPresent(dst, image.Values, i); i == len(o) || err != nil {
+				break
+			}
 		}
-		if err != nil {
-			return nil, err
+		if v := &image.Values[i]; !image.Changed || !v.IsAbsent() && !image.Other[i].IsAbsent() && !v.Equal(image.Other[i]) {
+			dst, err = image.appendMember(dst, &o[i], i)
 		}
+	}
+	if err != nil {
+		return nil, err
 	}
 	if len(dst) == start {
 		return append(dst, "{}"...), nil
 	}
 	dst[start] = '{' // replaces the comma of the first name
 	return append(dst, '}'), nil
+}
+
+// appendPresent appends the columns from i on, and returns the first that is NULL or absent.
+func (o Object) appendPresent(dst []byte, values []event.Value, i int) (_ []byte, next int, _ error) {
+	for values = values[:len(o)]; uint(i) < uint(len(o)); i++ {
+		m, v := &o[i], &values[i]
+		if v.IsNull() || v.IsAbsent() {
+			break
+		}
+		var err error
+		if dst, err = m.write(m.AppendName(dst), v); err != nil {
+			return nil, 0, err
+		}
+	}
+	return dst, i, nil
 }
 
 // appendMember appends column i in any state, unless it is omitted.

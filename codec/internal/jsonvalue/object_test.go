@@ -30,7 +30,9 @@ func TestShortcutsEqualTheGeneralPath(t *testing.T) {
 		for i := range table.Columns {
 			c, name := &table.Columns[i], strings.Repeat("n", random.IntN(40))
 			chosen, reference := String(c), Writer(appendEscaped)
-			if c.Class == event.ClassInt || c.Class == event.ClassUint {
+			if c.Class == event.ClassInt && random.IntN(2) == 0 {
+				chosen = AppendQuotedInt
+			} else if c.Class == event.ClassInt || c.Class == event.ClassUint {
 				chosen, reference = Bare(c), appendBare
 			}
 			fast, general = append(fast, NewMember(name, chosen)), append(general, NewMember(name, reference))

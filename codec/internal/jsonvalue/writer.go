@@ -48,6 +48,21 @@ func Quoted(zone *time.Location) Writer {
 	}
 }
 
+// AppendQuotedInt is the [Quoted] writer of a signed integer.
+func AppendQuotedInt(dst []byte, v *event.Value) (_ []byte, err error) {
+	var n int64
+	switch raw := v.Raw(); len(raw) {
+	case 4:
+		n = int64(int32(binary.LittleEndian.Uint32(raw)))
+	case 8:
+		n = int64(binary.LittleEndian.Uint64(raw))
+	default:
+		dst, err = v.AppendText(append(dst, '"'))
+		return append(dst, '"'), err
+	}
+	return append(inttext.AppendInt(append(dst, '"'), n), '"'), nil
+}
+
 // String returns the writer of a column's text as a JSON string.
 func String(c *event.Column) Writer {
 	switch {

@@ -76,6 +76,7 @@ func (v *Verifier) newFormat(rule bridge.KeyRule) (f *format, err error) {
 	}
 	// Each row must yield one message with all its columns.
 	s.MaxMessage, s.Maxwell.Nulls, s.Headers, s.Transactions = 0, new(true), &[]string{}, nil
+	s.Maxwell.CommitInfo = new(false) // only costs time
 	if f.shaped, err = previewer(); err != nil {
 		return nil, err
 	}

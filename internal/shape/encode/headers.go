@@ -150,9 +150,10 @@ func (x *Writer) statementTables(e *event.Event) []byte {
 
 // number writes n as decimal text.
 func (x *Writer) number(n int64) []byte {
-	i := len(x.s.buf)
-	x.s.buf = inttext.AppendInt(x.s.buf, n)
-	return x.s.buf[i:len(x.s.buf):len(x.s.buf)]
+	s := x.s
+	i, buf := len(s.buf), inttext.AppendInt(s.buf, n)
+	s.buf = buf
+	return buf[i:len(buf):len(buf)]
 }
 
 // transaction writes the values that a transaction's messages share within a slab.

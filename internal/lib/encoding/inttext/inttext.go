@@ -5,9 +5,10 @@ package inttext
 
 import "encoding/binary"
 
-// triples holds the text of 000 to 999, with the first digit in the low byte.
-var triples = func() (t [1000]uint32) {
-	for i := range uint32(len(t)) {
+// triples holds the text of 000 to 999, with the first digit in the low byte. Its
+// length lets a mask replace the bounds check.
+var triples = func() (t [1024]uint32) {
+	for i := range uint32(1000) {
 		t[i] = ('0' + i/100) | ('0'+i/10%10)<<8 | ('0'+i%10)<<16
 	}
 	return t
@@ -16,7 +17,7 @@ var triples = func() (t [1000]uint32) {
 // six returns the six digits of u < 1e6, in the order of triples.
 func six(u uint64) uint64 {
 	high := u * (1<<32/1000 + 1) >> 32 // u / 1000
-	return uint64(triples[high]) | uint64(triples[u-high*1e3])<<24
+	return uint64(triples[high&1023]) | uint64(triples[(u-high*1e3)&1023])<<24
 }
 
 // appendWord appends the n low bytes of text.
@@ -37,7 +38,13 @@ func AppendUint(dst []byte, u uint64) []byte {
 		return append(dst, '0'+byte(u))
 	}
 	if u >= 1e6 {
-		return appendWord(AppendUint(dst, u/1e6), six(u%1e6), 6)
+		high := u / 1e6
+		if high >= 1e6 && high < 1e7 { // such as a time in milliseconds
+			dst = appendWord(dst, ('0'+high/1e6)|six(high%1e6)<<8, 7)
+		} else {
+			dst = AppendUint(dst, high)
+		}
+		return appendWord(dst, six(u-high*1e6), 6)
 	}
 	text := six(u)
 	switch {

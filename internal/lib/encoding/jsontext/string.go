@@ -32,10 +32,13 @@ const hex = "0123456789abcdef"
 // special has the highest bit set in each byte of w that cannot be copied into
 // a JSON string as it is, or that begins or continues a multi-byte rune. Only
 // the lowest bit set is exact: borrows can mark bytes above it too.
-func special(w uint64) uint64 {
+func special(w uint64) uint64 { return marks(w) & msb }
+
+// marks is special, with arbitrary lower bits in each byte.
+func marks(w uint64) uint64 {
 	// Flipping bit 1 puts the quote right after the control characters. A byte
 	// above 0x7f keeps its highest bit in at least one of the differences.
-	return (((w ^ 2*lsb) - 0x21*lsb) | ((w ^ '\\'*lsb) - lsb)) & msb
+	return ((w ^ 2*lsb) - 0x21*lsb) | ((w ^ '\\'*lsb) - lsb)
 }
 
 // plain returns the number of bytes from i on that need no attention.
@@ -72,7 +75,7 @@ func AppendString(dst, s []byte) []byte {
 }
 
 // AppendPlain appends s in quotes if it is ASCII that needs no escaping and dst
-// has room for it. It copies and checks in one pass.
+// has room for it.
 func AppendPlain(dst, s []byte) (_ []byte, ok bool) {
 	at, n := len(dst), len(s)
 	if n+2 > cap(dst)-at {
@@ -90,25 +93,32 @@ func AppendPlain(dst, s []byte) (_ []byte, ok bool) {
 		}
 		return dst[:at+n+2], true
 	}
-	le, i := binary.LittleEndian, 0
-	for ; i <= n-32; i += 32 {
-		from, to := (*[32]byte)(s[i:i+32:i+32]), (*[32]byte)(out[i:i+32:i+32])
-		if special(le.Uint64(from[:]))|special(le.Uint64(from[8:]))|special(le.Uint64(from[16:]))|special(le.Uint64(from[24:])) != 0 {
-			return dst, false
-		}
-		// Copies of up to 16 bytes need no call.
-		*(*[16]byte)(to[:]) = [16]byte(from[:])
-		*(*[16]byte)(to[16:]) = [16]byte(from[16:])
+	if !allPlain(s) {
+		return dst, false
 	}
-	for ; i < n; i += 8 {
-		i := min(i, n-8) // the last word may overlap the one before it
-		w := le.Uint64(s[i : i+8 : i+8])
-		if special(w) != 0 {
-			return dst, false
-		}
-		le.PutUint64(out[i:i+8:i+8], w)
-	}
+	copy(out, s)
 	return dst[:at+n+2], true
+}
+
+// allPlain reports whether s, which has at least eight bytes, has no special one. Its
+// last read may overlap the one before it.
+func allPlain(s []byte) bool {
+	le := binary.LittleEndian
+	if len(s) < 32 {
+		found := special(le.Uint64(s[len(s)-8:]))
+		for ; len(s) > 8; s = s[8:] {
+			found |= special(le.Uint64(s))
+		}
+		return found == 0
+	}
+	for b := (*[32]byte)(s[len(s)-32:]); ; b, s = (*[32]byte)(s), s[32:] {
+		if (marks(le.Uint64(b[:]))|marks(le.Uint64(b[8:]))|marks(le.Uint64(b[16:]))|marks(le.Uint64(b[24:])))&msb != 0 {
+			return false
+		}
+		if len(s) <= 32 {
+			return true
+		}
+	}
 }
 
 // AppendEscaped is [AppendString] without the quotes.

@@ -45,7 +45,11 @@ func NewEntry(m *sink.Message, payload int) Entry {
 	n := recordFixedLen + bytesLen(m.Key) + bytesLen(m.Value) + varintLen(int64(len(m.Headers)))
 	for i := range m.Headers {
 		h := &m.Headers[i]
-		n += varintLen(int64(len(h.Name))) + len(h.Name) + varintLen(int64(len(h.Value))) + len(h.Value)
+		if n += len(h.Name) + len(h.Value); len(h.Name)|len(h.Value) < 64 {
+			n += 2
+		} else {
+			n += varintLen(int64(len(h.Name))) + varintLen(int64(len(h.Value)))
+		}
 	}
 	return Entry{m, int32(n), int32(payload)}
 }
