@@ -13,7 +13,7 @@ const heapTarget = 44 << 20
 // of a pipeline's live heap is reused buffers, so Go's default of doubling it
 // wastes memory when they are full and collects too often when they are not.
 func gcPercent(live uint64) int {
-	return min(max(int(100*heapTarget/max(live, 1<<20))-100, 50), 300)
+	return min(max(int(100*heapTarget/max(live, 1<<20))-100, 50), 600)
 }
 
 // startPacing applies gcPercent after each collection, unless GOGC is set.

@@ -29,7 +29,7 @@ func TestPacingFollowsTheLiveHeap(t *testing.T) {
 	buffers := make([]byte, heapTarget)
 	await(50)
 	runtime.KeepAlive(buffers)
-	await(300)
+	await(600)
 	l.Stop()
 	await(before)
 
