@@ -127,7 +127,7 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 	n.at, last = from, from
 	n.at.GTIDs, last.GTIDs = from.GTIDs.Clone(), from.GTIDs.Clone()
 	scan := n.scanAs(dump.ScanSlot)
-	scan.From = from
+	scan.From, scan.Brief = from, true
 	scan.Configure = func(o *binlog.Options) {
 		o.Charsets, o.HideGTIDs, o.Skim = n.charsets, n.r.hideGTIDs, true
 		o.Tables, o.MatchSchema, o.Lookback = ddlListener{tell}, n.scope, n.lookback

@@ -22,8 +22,11 @@ const (
 // and sizes.
 type run struct {
 	packets []byte
+	next    int  // offset of the first unread packet
 	intact  bool // all checksums are right; otherwise each event must be checked
 }
+
+func (r *run) done() bool { return r.next == len(r.packets) }
 
 // frameRun takes the buffered events up to the first packet that needs a closer look.
 func (s *Stream) frameRun() {
@@ -46,5 +49,6 @@ func (s *Stream) frameRun() {
 	}
 	_, _ = s.br.Discard(n) // the bytes stay valid until the next read
 	s.seq = seq
-	s.run = run{buffered[:n], s.checksum == checksumCRC32 && crc32.ChecksumIEEE(buffered[packetPrefix:n]) == crcResidue}
+	s.run = run{packets: buffered[:n]}
+	s.run.intact = s.checksum == checksumCRC32 && crc32.ChecksumIEEE(buffered[packetPrefix:n]) == crcResidue
 }

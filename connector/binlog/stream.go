@@ -97,7 +97,7 @@ func (e *TooLargeError) Error() string {
 
 // Ready reports whether the next event is fully buffered, so that Next will not
 // block.
-func (s *Stream) Ready() bool { return len(s.run.packets) > 0 || s.packetBuffered() }
+func (s *Stream) Ready() bool { return !s.run.done() || s.packetBuffered() }
 
 func (s *Stream) packetBuffered() bool {
 	n := s.br.Buffered()
@@ -134,12 +134,12 @@ func (s *Stream) Next() (Raw, error) {
 // NextInto is [Stream.Next] without the copy of the result, which matters for
 // small events. After an error, r is undefined.
 func (s *Stream) NextInto(r *Raw) error {
-	if len(s.run.packets) == 0 {
+	if s.run.done() {
 		return s.read(r)
 	}
-	data := s.run.packets[packetPrefix:]
+	data := s.run.packets[s.run.next+packetPrefix:]
 	r.decode((*[HeaderSize]byte)(data))
-	s.run.packets = data[r.Size:]
+	s.run.next += packetPrefix + int(r.Size)
 	if !s.run.intact {
 		return s.event(r, data[:r.Size], false)
 	}
@@ -158,7 +158,7 @@ func (s *Stream) read(r *Raw) error {
 		return err
 	}
 	if s.started {
-		if s.frameRun(); len(s.run.packets) > 0 {
+		if s.frameRun(); !s.run.done() {
 			return s.NextInto(r)
 		}
 	}

@@ -24,6 +24,7 @@ type Scan struct {
 	// one, the scan ends there and, like mysqlbinlog, can evict no other reader.
 	Identity Identity
 
+	Brief     bool                  // inside a transaction, yield only TABLE_MAP and payload events
 	Bytes     *atomic.Int64         // counts what is read; may be nil
 	Configure func(*binlog.Options) // adds callbacks other than Emit; may be nil
 }
@@ -74,8 +75,14 @@ func (c *Client) Events(ctx context.Context, scan Scan) iter.Seq2[*Step, error] 
 			step := c.newStep(scan)
 			defer step.Machine.Close()
 			for {
-				if err := step.next(stream); err != nil || !yield(step, nil) {
+				if err := step.next(stream); err != nil {
 					return err
+				}
+				if t := step.Raw.Type; scan.Brief && step.Machine.Open() && t != binlog.TypeTableMap && t != binlog.TypePayload {
+					continue
+				}
+				if !yield(step, nil) {
+					return nil
 				}
 			}
 		})
@@ -148,7 +155,7 @@ func (s *Step) next(stream *binlog.Stream) error {
 
 // advance moves a boundary to the current position, which is between transactions.
 func (s *Step) advance(boundary *event.Position) {
-	if end := s.End(); end != nil {
+	if end := s.End(); end != nil && end.Txn.GTID.Seq != 0 {
 		boundary.GTIDs.Add(end.Txn.GTID)
 	}
 	boundary.File, boundary.Offset = s.Machine.Position()
