@@ -498,6 +498,14 @@ components:
         transaction: {type: string, description: "the one that the choice skip would skip"}
         choices: {type: array, items: {$ref: "#/components/schemas/Choice"}, description: "safest first"}
         applied: {type: string, description: "the choice that this request applied"}
+        recommended: {$ref: "#/components/schemas/Action"}
+    Action:
+      type: object
+      description: The recommended way to end a stop. It follows the fix that the error names.
+      properties:
+        summary: {type: string}
+        command: {type: string}
+        choice: {type: string, description: "the name of a choice; absent for an edit of the configuration"}
     Choice:
       type: object
       properties:

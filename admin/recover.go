@@ -56,6 +56,15 @@ type Stop struct {
 	Transaction string    `json:"transaction,omitempty"` // the one that the choice skip would skip
 	Choices     []Choice  `json:"choices"`               // safest first
 	Applied     string    `json:"applied,omitempty"`     // the choice that this request applied
+
+	Recommended Action `json:"recommended,omitzero"` // Error ends with it too
+}
+
+// Action is the recommended way to end a [Stop]. It follows the fix that the error names.
+type Action struct {
+	Summary string `json:"summary"`
+	Command string `json:"command"`
+	Choice  string `json:"choice,omitempty"` // its name; "" for an edit of the configuration
 }
 
 // Choice is one way to end a [Stop].

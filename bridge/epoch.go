@@ -70,7 +70,7 @@ func (s *State) Identifiable(at event.Position) bool {
 }
 
 func cannotReconcile(why string) error {
-	return stop(errcode.SinkReconcileImpossible, errors.New("cannot reconcile: "+why), noReconcileRemedy)
+	return stop(errcode.SinkReconcileImpossible, errors.New("cannot reconcile: "+why), "")
 }
 
 // otherVersion annotates a configuration change error if a different binlogmq
@@ -82,5 +82,4 @@ func otherVersion(err error, st *State) error {
 	return err
 }
 
-const unfinishedRemedy = "run the previous configuration and version until the sink shuts down gracefully (SIGTERM), then apply the change; " +
-	"otherwise stop binlogmq, run `binlogmq sink reset --reconcile`, which skips published messages, or `binlogmq sink reset`, which may publish duplicates, then start binlogmq"
+const unfinishedRemedy = "run the previous configuration and version until the sink shuts down gracefully (SIGTERM), then apply the change"

@@ -132,15 +132,12 @@ func (id *identity) readMarker(ctx context.Context, st *State) (marker, error) {
 			}
 		}
 		err = stop(errcode.SinkStateLost, errors.New("the broker shows that this sink has run before, but its saved state is missing; starting here could skip changes"),
-			"stop binlogmq and restore the state, or resume from before the loss with `binlogmq cursor set --at TIME` (with GTIDs, add --reconcile to avoid duplicates), then start binlogmq; "+
-				"or accept the gap: stop binlogmq, run `binlogmq cursor set --at latest`, start binlogmq, then run `binlogmq verify --repair --delete-extra --strict` "+
-				"(`binlogmq snapshot start` also covers tables without a key, but repeats every row and misses deletes); "+
-				"if another process runs this sink, keep only one; for a separate pipeline, choose another deployment or sink name")
+			"restore the state; a separate pipeline needs its own deployment name")
 	case id.rolledBack(st, found):
 		err = id.rollbackError(st, found)
 	case st != nil && st.Marked && found.stateID != st.ID && found.source == own.source:
 		err = stop(errcode.SinkIdentityConflict, errors.New("another process with separate state publishes under the same deployment, destination and sink name"),
-			"run only one, or share the state in MySQL or ZooKeeper; to keep this one, stop both, run `binlogmq sink reset`, then start this one")
+			"stop the other process")
 	}
 	return found, id.o.final(err)
 }

@@ -105,8 +105,6 @@ var (
 	ErrTooMuch = errors.New("too many published transactions after the cursor to reconcile")
 )
 
-const noReconcileRemedy = "stop binlogmq, run `binlogmq sink reset` without --reconcile, which may publish duplicates, then start binlogmq"
-
 // reconciler reads the topics during a reconciliation.
 type reconciler struct {
 	o        *Options
@@ -216,7 +214,7 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 				if !r.asked {
 					return nil // presumably from another producer
 				}
-				return stop(errcode.SinkReconcileImpossible, fmt.Errorf("topic %s, partition %d, %s: %w", topic, part, s.Place, ErrNoHeaders), noReconcileRemedy)
+				return stop(errcode.SinkReconcileImpossible, fmt.Errorf("topic %s, partition %d, %s: %w", topic, part, s.Place, ErrNoHeaders), "")
 			}
 			all, size := txns, &bytes
 			if m.id.chunk > 0 {
@@ -236,8 +234,7 @@ func (rc *reconciler) find(ctx context.Context, topic string, partitions int32) 
 				chunks, chunkBytes, forgotten = map[txnID]*txnRows{}, 0, true
 			}
 			if before+bytes > maxPresent {
-				return stop(errcode.SinkReconcileLimit, fmt.Errorf("topic %s: %w: %d MiB", topic, ErrTooMuch, maxPresent>>20),
-					"to read fewer messages, stop binlogmq, run `binlogmq sink reset --reconcile --since TIME`, then start binlogmq; or "+noReconcileRemedy)
+				return stop(errcode.SinkReconcileLimit, fmt.Errorf("topic %s: %w: %d MiB", topic, ErrTooMuch, maxPresent>>20), "")
 			}
 			return nil
 		})

@@ -99,7 +99,7 @@ func (b *Bridge) readCursor(ctx context.Context) (cursor event.Cursor, st *State
 		return cursor, nil, fmt.Errorf("read the cursor: %w", err)
 	}
 	if st, err = ParseState(cursor.State); err != nil {
-		return cursor, nil, stop(errcode.SinkStateUnreadable, err, "run the version that wrote it; or stop binlogmq, restore the state from a backup, then start binlogmq")
+		return cursor, nil, stop(errcode.SinkStateUnreadable, err, "run the version that wrote it, or restore the state from a backup")
 	}
 	return cursor, st, nil
 }

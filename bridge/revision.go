@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/internal/shape/encode"
 )
 
 // rolledBack reports whether the marker proves that st lacks a completed save.
@@ -20,7 +19,7 @@ func (id *identity) rollbackError(st *State, found marker) error {
 	}
 	return stop(errcode.StateRolledBack,
 		fmt.Errorf("the state went back in time: the broker has seen revision %d, but revision %d is saved", found.revision, st.Revision),
-		"stop binlogmq, restore the newest state, then start binlogmq; or "+encode.ResetRemedy)
+		"restore the newest state")
 }
 
 // advanceRevision saves a new revision at the start of a run and after messages

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
-	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -17,8 +16,7 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 		return nil
 	}
 	s := r.c.diag.Fatal(errcode.SourceGTIDOutOfOrder, "GTID "+t.GTID.String()+" is out of order: it follows "+r.last.GTIDs.ConnectState(),
-		fmt.Sprintf("enable gtid_strict_mode to prevent this; to resume, find the end of a transaction with a higher GTID with SHOW BINLOG EVENTS IN '%s' FROM %d, %s",
-			t.File, t.Start, remedy.Move("FILE:OFFSET")), nil)
+		"enable gtid_strict_mode to prevent this", nil)
 	s.File, s.Offset, s.GTID = t.File, t.Start, t.GTID
 	return s
 }
@@ -28,7 +26,7 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 // published rows cannot be recalled.
 func (r *reader) skipReplayed(e *event.Event) (skip bool, err error) {
 	lost := func(what string) *StopError {
-		s := r.c.diag.Fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what, "part of the transaction is already published; "+remedy.Move("latest"), nil)
+		s := r.c.diag.Fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what+"; part of the transaction is already published", "", nil)
 		s.File, s.Offset, s.GTID = e.File, e.Start, e.Txn.GTID
 		return s
 	}

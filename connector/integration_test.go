@@ -1162,7 +1162,7 @@ func TestResetBinlogWithoutGTIDs(t *testing.T) {
 			gone := func(what string, pos event.Position) {
 				t.Helper()
 				known, err := con.CheckPosition(t.Context(), pos)
-				if !known || !errors.Is(err, event.ErrNoPosition) || !strings.Contains(err.Error(), "reset") || !strings.Contains(err.Error(), "binlogmq cursor set") {
+				if !known || !errors.Is(err, event.ErrNoPosition) || !strings.Contains(err.Error(), "reset") || !strings.Contains(err.Error(), "correct source.address") {
 					t.Errorf("%s, %s:%d: %v", what, pos.File, pos.Offset, err)
 				}
 			}

@@ -384,7 +384,7 @@ func TestNamelessStops(t *testing.T) {
 			readUntil(t, with(h, db+".*"), from, markerIn(db, "m2"))
 			from = start(t, with(h, db+".*"))
 			exec("SET sql_log_bin=0", "ALTER TABLE kept ADD c INT", "SET sql_log_bin=1", "INSERT INTO kept VALUES (1, 2, 3)", "CREATE TABLE m3 (x INT)")
-			if err := readError(t, with(h, db+".*"), from); errcode.Of(err) != errcode.SchemaMismatch || !strings.Contains(err.Error(), "schema forget") {
+			if err := readError(t, with(h, db+".*"), from); errcode.Of(err) != errcode.SchemaMismatch || !strings.Contains(err.Error(), "current columns match") {
 				t.Error(err)
 			}
 			if !h.Forget(ddl.Name{Schema: db, Table: "kept"}) {

@@ -7,9 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
-	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
@@ -119,11 +117,7 @@ func (r *reader) classify(err error) error {
 	case errors.Is(err, binlog.ErrMalformed):
 		// A retry fixes corruption in transit, but not in the file.
 		if r.corrupt++; r.corrupt >= 3 {
-			stop := r.c.diag.Fatal(errcode.SourceBinlogCorrupt, "the binlog is corrupt", "read from another replica", err)
-			if !diagnose.OfferSkip(stop) {
-				stop.Remedy += "; to skip the rest of the file, find the next one with SHOW BINARY LOGS, " + remedy.Move("FILE:4")
-			}
-			return stop
+			return r.c.diag.Fatal(errcode.SourceBinlogCorrupt, "the binlog is corrupt", "read from another replica", err)
 		}
 		return err
 	case r.progress:

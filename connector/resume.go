@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/internal/position"
-	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
@@ -75,5 +74,5 @@ func (r *reader) decideOnGTIDs(ctx context.Context, s *source.Session, sv *sourc
 
 func (r *reader) stayByFile(before event.GTIDSet) {
 	logonce.Warn(r.c.log, "saved position has no GTIDs; using file and offset",
-		"hint", "to use GTIDs, "+remedy.ResumeByFile, "gtids", before.String())
+		"hint", "to use GTIDs, set the cursor to its own file and offset; see binlogmq cursor set --help", "gtids", before.String())
 }

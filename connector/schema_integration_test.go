@@ -301,7 +301,7 @@ func TestSchemaStopsAtIrreversibleStatements(t *testing.T) {
 		f.run(strings.ReplaceAll("INSERT INTO # VALUES (1, 2, 3)\n"+q, "#", fmt.Sprint("t", i)))
 	}
 	for i := range statements {
-		f.expectStop(f.connector(fmt.Sprint("t", i)), from, errcode.SchemaAlteredLater, "cursor set")
+		f.expectStop(f.connector(fmt.Sprint("t", i)), from, errcode.SchemaAlteredLater, "cannot be undone")
 	}
 }
 

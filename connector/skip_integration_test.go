@@ -4,7 +4,6 @@ package connector
 
 import (
 	"errors"
-	"fmt"
 	"strings"
 	"testing"
 
@@ -34,7 +33,7 @@ func TestSkipWithoutGTIDs(t *testing.T) {
 	for _, code := range []errcode.Code{errcode.BinlogStatementFormat, errcode.SourceEventTooLarge, errcode.SourceEventTooLarge} {
 		stop, _ := errors.AsType[*StopError](readError(t, newReader(), from))
 		id, ok := stop.Transaction()
-		if !ok || errcode.Of(stop) != code || skips[id] > 0 || !strings.Contains(stop.Remedy, fmt.Sprintf("cursor skip --at %s:%d`", id.File, id.Start)) {
+		if !ok || errcode.Of(stop) != code || skips[id] > 0 {
 			t.Fatalf("transaction %v, %t, want a new one with %s: %v", id, ok, code, stop)
 		}
 		skips[id] = 1

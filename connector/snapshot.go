@@ -7,7 +7,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
-	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -123,7 +122,7 @@ func (r *reader) insertChunks(ctx context.Context) error {
 // a chunk was inserted (I5: a replay gives the same sequences).
 func (r *reader) chunksMisplaced(err error) error {
 	stop := r.c.diag.Fatal(errcode.SnapshotPositionLost, "saved snapshot chunks do not fit the stream",
-		"the source lost transactions, or only part of the state was restored; "+remedy.Move("latest"), err)
+		"unless the source lost transactions, restore the whole state from one backup", err)
 	stop.File, stop.Offset = r.last.File, r.last.Offset
 	if m := r.chunks.machine; m != nil {
 		stop.File, stop.Offset = m.Position()

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
-	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
@@ -211,7 +210,6 @@ func (r *reader) withPosition(m *binlog.Machine, err error) error {
 	}
 	stop := r.c.diag.EventTooLarge(err)
 	stop.File, stop.Offset = m.Position()
-	diagnose.OfferSkip(stop)
 	return stop
 }
 

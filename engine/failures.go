@@ -5,10 +5,10 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
@@ -25,18 +25,18 @@ type failures struct {
 	saved  []state.Failure
 
 	mu        sync.Mutex
-	current   map[string]failure // by client ID; "" is the destination
-	conflicts map[string]error   // by sink name; these outlast a restart of the pipeline
+	current   map[string]failure       // by client ID; "" is the destination
+	conflicts map[string]error         // by sink name; these outlast a restart of the pipeline
+	tried     map[string]state.Failure // by client ID, the last failure that got a choice; likewise
 }
 
 type failure struct {
 	state.Failure
-	sink   string // the only sink that has stopped, or ""
-	advice string
+	advice errcode.Advice
 }
 
 func newFailures() *failures {
-	return &failures{saving: newLock(), current: map[string]failure{}, conflicts: map[string]error{}}
+	return &failures{saving: newLock(), current: map[string]failure{}, conflicts: map[string]error{}, tried: map[string]state.Failure{}}
 }
 
 // begin starts the record of a new pipeline.
@@ -117,10 +117,30 @@ func (f *failures) clear(client string) {
 func (f *failures) withAdvice(client string, err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if known := f.current[client]; err != nil && known.advice != "" {
-		return errcode.Advise(err, known.sink, known.advice)
+	if known, ok := f.current[client]; ok && err != nil {
+		return errcode.Advise(err, known.advice)
 	}
 	return err
+}
+
+// noteChoice remembers a choice, so that it is not recommended again if the same transaction fails again.
+func (f *failures) noteChoice(failure state.Failure, choice string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if failure.Tried = choice; choice != recovery.Retry && failure.Transaction != (event.TxnID{}) {
+		f.tried[failure.Client] = failure
+	}
+}
+
+// describe returns the failure for an error that has just occurred.
+func (f *failures) describe(client string, err error) state.Failure {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	now := recovery.NewFailure(client, err, time.Now())
+	if last := f.tried[client]; recovery.FailureID(last) == recovery.FailureID(now) {
+		now.Tried = last.Tried
+	}
+	return now
 }
 
 // held returns the conflict that keeps a sink stopped until an operator releases it.
@@ -146,19 +166,15 @@ func (p *pipeline) fail(client string, err error) error {
 	}
 	ctx, cancel := context.WithTimeout(p.hard, saveTimeout)
 	defer cancel()
-	f := recovery.NewFailure(client, err, time.Now())
-	advice := p.executor.Advice(ctx, p.engine.cfg.Path(), f)
-	sink, sinks := f.Sink(), p.sinks()
-	if client == "" && len(sinks) == 1 {
-		sink = sinks[0].cfg.Name
-	}
 	// A pipeline with one subscriber ends here, and its last message has the advice.
-	others := len(sinks) > 1 || servesClients(p.engine.cfg, p.Config)
-	advice += p.engine.stopFirstAdvice(others)
-	if p.failures.add(failure{f, sink, advice}, err) && others && !recovery.Temporary(err) {
-		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", strings.TrimPrefix(advice, "or "))
+	others := len(p.sinks()) > 1 || servesClients(p.engine.cfg, p.Config)
+	staysUp := client != "" && others || servesClients(p.engine.cfg, p.Config) || len(p.engine.supervisors()) > 1
+	f := p.failures.describe(client, err)
+	advice := p.executor.Advice(ctx, f, p.engine.process(staysUp))
+	if p.failures.add(failure{f, advice}, err) && others && !recovery.Temporary(err) {
+		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", errcode.Parse(advice.Apply(f.Error)).Hint())
 	}
-	return errcode.Advise(err, sink, advice)
+	return errcode.Advise(err, advice)
 }
 
 // explain records an error that ends the destination, unless its pipeline has.
@@ -166,16 +182,19 @@ func (s *supervisor) explain(err error) error {
 	if _, owned := errors.AsType[*meta.OwnedError](err); owned || len(s.failures.list()) > 0 || isOutdated(err) {
 		return err
 	}
-	advice := "to see the choices, run: " + executor.Command(s.engine.cfg.Path(), s.name, "", "") + s.engine.stopFirstAdvice(false)
-	s.failures.add(failure{Failure: recovery.NewFailure("", err, time.Now()), advice: advice}, err)
-	return errcode.Advise(err, "", advice)
+	advice := executor.ListChoices(s.engine.cfg.Path(), s.name, "", s.engine.process(false))
+	s.failures.add(failure{recovery.NewFailure("", err, time.Now()), advice}, err)
+	return errcode.Advise(err, advice)
 }
 
-// stopFirstAdvice completes the advice to run recover, if the command cannot reach a
-// process that stays up. others is whether other subscribers keep it up.
-func (e *Engine) stopFirstAdvice(others bool) string {
-	if e.cfg.Admin.Listen != "" || e.opts.Once || !others && !e.waitsOnFailure() {
-		return ""
+// process says how commands can reach this process after a stop. inUse is whether
+// something else keeps it up.
+func (e *Engine) process(inUse bool) executor.Process {
+	switch {
+	case e.opts.Once, !inUse && !e.waitsOnFailure():
+		return executor.Exited
+	case e.cfg.Admin.Listen == "":
+		return executor.Unreachable
 	}
-	return "; admin.listen is not set, so stop binlogmq before you run recover, and start it afterward"
+	return executor.Reachable
 }

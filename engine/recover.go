@@ -37,7 +37,7 @@ func (e *Engine) Recover(ctx context.Context, destination string, request admin.
 		return result, err
 	}
 	stops, err := x.Stops(ctx, s.knownFailures(), request.Sink)
-	if result = executor.Report(destination, e.cfg.Path(), request.Sink, stops); err != nil {
+	if result = x.Report(stops, request.Sink, e.process(true)); err != nil {
 		return result, err
 	}
 	if request.Choice == "" {
@@ -78,6 +78,7 @@ func (s *supervisor) resolve(ctx context.Context, stops []executor.Stop, request
 				if err := x.Resolve(ctx, stop.Failure, request); err != nil {
 					return err
 				}
+				s.failures.noteChoice(stop.Failure, request.Choice)
 				s.failures.release(strings.TrimPrefix(stop.Client, state.SinkPrefix))
 			}
 			return nil

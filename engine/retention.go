@@ -107,8 +107,8 @@ func (p *pipeline) purgedError(client string) error {
 	if r := p.retention.Load().report(); r == nil || !r.Purged || r.NeededBy != name {
 		return nil
 	}
-	return errcode.SourceBinlogPurged.Errorf("the source has purged changes that %s has not published; fix: %s",
-		name, executor.Command(p.engine.cfg.Path(), p.Config.Name, name, "")+p.engine.stopFirstAdvice(true))
+	return errcode.Advise(errcode.SourceBinlogPurged.Errorf("the source has purged changes that %s has not published", name),
+		executor.ListChoices(p.engine.cfg.Path(), p.Config.Name, name, p.engine.process(true)))
 }
 
 // report returns nil while the retention is unknown. r may be nil.

@@ -328,7 +328,7 @@ func (w *world) recover(arg int) {
 	listed, err := call(admin.RecoverRequest{})
 	w.log.Info("STOPS", "count", len(listed.Stops), "error", err)
 	for _, stop := range listed.Stops {
-		// Prefer the choice after retry, which the error recommends.
+		// A retry cannot end any of these stops.
 		choice := stop.Choices[min(1+arg/4, len(stop.Choices)-1)]
 		w.log.Info("CHOICE", "sink", stop.Sink, "code", stop.Code, "choice", choice.Name, "effects", choice.Effects)
 		w.observe()

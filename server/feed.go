@@ -116,7 +116,7 @@ func (f *feed) skip(e *event.Event) (done bool, rest *event.Event, err error) {
 		o := f.open
 		if e.Txn.GTID != o.GTID || e.Txn.ServerUUID == o.ServerUUID && (e.Txn.File != o.File || e.Txn.Start != o.Start) {
 			err := errcode.StateCursorDiverged.Errorf("the partly delivered transaction after %s:%d changed (%s, was %s); "+
-				"fix: if the source lost transactions, choose a position with binlogmq cursor set", f.tail.Position.File, f.tail.Position.Offset, txnName(e.Txn), txnName(o))
+				"fix: read from the server that has the published transactions", f.tail.Position.File, f.tail.Position.Offset, txnName(e.Txn), txnName(o))
 			if e.Txn.ServerUUID != o.ServerUUID {
 				err = fmt.Errorf("%w: %w", event.ErrAnotherServer, err)
 			}
@@ -132,7 +132,7 @@ func (f *feed) skip(e *event.Event) (done bool, rest *event.Event, err error) {
 		}
 	case event.End:
 		if e.Ordinal <= last {
-			return false, nil, errcode.StateCursorDiverged.Errorf("transaction %s ends after fewer changes than before; fix: if the source lost transactions, choose a position with binlogmq cursor set", txnName(e.Txn))
+			return false, nil, errcode.StateCursorDiverged.Errorf("transaction %s ends after fewer changes than before; fix: read from the server that has the published transactions", txnName(e.Txn))
 		}
 	}
 	return false, nil, nil

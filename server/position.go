@@ -96,7 +96,7 @@ func acrossFiles(a, b string) bool {
 func misplaced(s *sub, f *feed, why string) error {
 	p := &s.cursor.Position
 	err := errcode.StateCursorDiverged.Errorf("cursor of %s says that ordinal %d is the transaction end at %s:%d (GTIDs %q), but %s; "+
-		"the binlog history differs; fix: choose a position with binlogmq cursor set",
+		"the binlog history differs; fix: read from the server that has the published transactions",
 		s.id, s.cursor.Ordinal, p.File, p.Offset, clip(p.GTIDs.String()), why)
 	if at := f.tail.Position.ServerUUID; at != "" && p.ServerUUID != "" && p.ServerUUID != at {
 		err = fmt.Errorf("%w: %w", event.ErrAnotherServer, err)

@@ -86,7 +86,7 @@ func TestCursorElsewhere(t *testing.T) {
 			"other server, no equality": elsewhere(4, func(p *event.Position) { p.ServerUUID, p.GTIDs = other, event.GTIDSet{} }),
 		} {
 			err := p.connect("b", c, false, "")
-			if err == nil || !strings.Contains(err.Error(), "shop/b") || !strings.Contains(err.Error(), "binlogmq cursor set") {
+			if err == nil || !strings.Contains(err.Error(), "shop/b") || !strings.Contains(err.Error(), "fix: read from the server") {
 				t.Errorf("GTIDs %t, %s: %v", gtid, name, err)
 			}
 			p.c.release(p.subs["b"])

@@ -42,9 +42,9 @@ func (sr *statementReader) dml(r *Raw, q *Query, start uint64, inXA bool) (state
 
 func (sr *statementReader) stopAtDML(q *Query, start uint64, reach Reach) error {
 	problem := fmt.Sprintf("statement-format DML (%s) of connection %d may have changed captured rows: %s", verb(q.Statement), q.ThreadID, reach.Reason)
-	fix := "set binlog_format=ROW for every session and tool, or set statement_format: skip to skip and count such statements"
+	fix := "set binlog_format=ROW in that client"
 	if reach.Grant != "" {
-		fix = reach.Grant + "; then retry"
+		fix = reach.Grant
 	}
 	return sr.at.stop(errcode.BinlogStatementFormat, start, problem, fix)
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -63,7 +62,8 @@ func (e *StopError) Error() string {
 		location = append(location, "table "+e.Schema+"."+e.Table)
 	}
 	if e.File != "" {
-		location = append(location, fmt.Sprintf("at %s:%d", e.File, e.Offset))
+		// The start of the transaction, if known, so that it matches the command that skips it.
+		location = append(location, fmt.Sprintf("at %s:%d", cmp.Or(e.txn.File, e.File), cmp.Or(e.txn.Start, e.Offset)))
 		if !e.GTID.IsZero() {
 			location = append(location, "GTID "+e.GTID.String())
 		}
@@ -101,7 +101,7 @@ func (l *location) addPosition(err error, start uint64) error {
 }
 
 // blameTransaction names the open transaction in an error that its contents
-// caused while an event of type t was processed, and adds the way past it.
+// caused while an event of type t was processed.
 func (m *Machine) blameTransaction(err error, t EventType) error {
 	stop, stopped := errors.AsType[*StopError](err)
 	if !stopped {
@@ -115,15 +115,9 @@ func (m *Machine) blameTransaction(err error, t EventType) error {
 	if m.at.txn == nil || m.opt.Scan || !stop.causedByContents() {
 		return err
 	}
-	advice := remedy.MovePast(m.at.txn.File, m.at.txn.Start)
 	if m.skippable() {
 		stop.txn = m.at.txn.ID()
-		advice = remedy.Skip(stop.txn)
 	}
-	if stop.Remedy != "" {
-		advice = stop.Remedy + "; " + advice
-	}
-	stop.Remedy = advice
 	return err
 }
 
@@ -145,7 +139,7 @@ func (m *Machine) inTransaction(err error) error {
 	return &transactionError{err, m.at.txn.ID()}
 }
 
-// stop returns an error about the event at start. Feed adds how to skip it.
+// stop returns an error about the event at start. Feed adds its transaction.
 func (l *location) stop(code errcode.Code, start uint64, problem, fix string) *StopError {
 	e := &StopError{Code: string(code), Destination: l.opt.Destination, File: l.file, Offset: start, What: problem, Remedy: fix}
 	if l.txn != nil {

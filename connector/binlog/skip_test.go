@@ -132,12 +132,8 @@ func TestSkipFailingTransaction(t *testing.T) {
 			if !ok || !id.Same(at) || id.GTID.IsZero() == hasGTID {
 				t.Fatalf("transaction %v, %t, want %v; error: %v", id, ok, at, err)
 			}
-			command := fmt.Sprintf("`binlogmq cursor skip --at binlog.000001:%d`", start)
-			if hasGTID {
-				command = "`binlogmq cursor skip --gtid " + id.GTID.String() + "`"
-			}
-			if stop.What != "" && !strings.Contains(stop.Remedy, command) {
-				t.Errorf("remedy %q lacks %s", stop.Remedy, command)
+			if location := fmt.Sprintf("at binlog.000001:%d", start); stop.What != "" && !strings.Contains(err.Error(), location) {
+				t.Errorf("%q lacks %s", err, location)
 			}
 
 			skips := map[event.TxnID]int64{at: 3}
@@ -181,7 +177,7 @@ func TestStopsThatSkippingCannotCure(t *testing.T) {
 			b.addEvents(c.steps...)
 			_, err := feedStream(b.out, Options{})
 			stop := asStop(err)
-			if _, ok := stop.Transaction(); ok || err == io.EOF || stop.Code != string(c.code) || strings.Contains(stop.Remedy, "cursor skip") {
+			if _, ok := stop.Transaction(); ok || err == io.EOF || stop.Code != string(c.code) {
 				t.Errorf("skippable %t: %v", ok, err)
 			}
 		})

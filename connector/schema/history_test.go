@@ -512,7 +512,7 @@ func TestHistoryCorrupt(t *testing.T) {
 	} {
 		h := NewHistory(&box{data: []byte(data)})
 		var stop *binlog.StopError
-		if err := h.Load(t.Context()); !errors.As(err, &stop) || !strings.Contains(stop.Remedy, "schema forget") {
+		if err := h.Load(t.Context()); !errors.As(err, &stop) || !strings.Contains(stop.Remedy, "from a backup") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -113,7 +113,7 @@ func (b *Builder) adopt(t *event.Table, cols *binlog.Columns, def *ddl.Table, jo
 			if k.Charset != "" && !b.opt.MariaDB && b.wrote < 50700 {
 				what += " (MySQL 5.6 logs a copy of a temporary table without its character set)"
 			}
-			return stop(errcode.SchemaMismatch, what, b.mismatchRemedy(t), nil)
+			return stop(errcode.SchemaMismatch, what, b.mismatchRemedy(), nil)
 		}
 		c.Name = k.Name
 		c.Invisible, c.Hidden = k.Invisible, k.Hidden != ""
@@ -241,12 +241,12 @@ func agreeBinary(c *event.Column, k *ddl.Column, bin string) bool {
 
 // countMismatch explains why a TABLE_MAP and a definition differ in length.
 func (b *Builder) countMismatch(t *event.Table, known []ddl.Column) error {
-	code, remedy := errcode.SchemaMismatch, b.mismatchRemedy(t)
+	code, remedy := errcode.SchemaMismatch, b.mismatchRemedy()
 	what := fmt.Sprintf("the binlog has %d columns, but the known definition has %d", len(t.Columns), len(known))
 	if len(t.Columns) < len(known) {
 		return stop(code, what, remedy, nil)
 	}
-	remedy = "if the account has only column-level grants, grant SELECT on the whole table or exclude the other columns in the destination's columns, and run binlogmq schema forget; " + remedy
+	remedy = "if the account has only column-level grants, grant SELECT on the whole table; " + remedy
 	last := &t.Columns[len(t.Columns)-1]
 	keyless := !slices.ContainsFunc(known, func(k ddl.Column) bool { return k.Key > 0 })
 	if keyless && len(t.Columns) == len(known)+1 && last.Type == event.TypeLongLong && !b.opt.MariaDB {
@@ -257,9 +257,8 @@ func (b *Builder) countMismatch(t *event.Table, known []ddl.Column) error {
 	return stop(code, what, remedy, nil)
 }
 
-func (b *Builder) mismatchRemedy(t *event.Table) string {
-	return "if the table was altered with sql_log_bin=0 or in a skipped transaction and its current columns match these rows, " +
-		"run: binlogmq schema forget --table " + t.Schema + "." + t.Name + b.prevention()
+func (b *Builder) mismatchRemedy() string {
+	return "if the table was altered with sql_log_bin=0 or in a skipped transaction, check that its current columns match these rows" + b.prevention()
 }
 
 // prevention recommends FULL metadata if the server supports it.

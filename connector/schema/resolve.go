@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
-	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -104,7 +103,7 @@ func (v *View) fromSource(n ddl.Name, here event.Position, advice string, restor
 		if t = path.undoAll(t, restorers...); t == nil {
 			return nil, stop(errcode.SchemaAlteredLater,
 				"the table's definition for these rows is not in the schema history, and the later statement at "+path.last+" cannot be undone",
-				advice+"; to skip all changes up to that statement, "+remedy.Move(path.last), nil)
+				advice, nil)
 		}
 		v.log.Debug("table definition looked up", "table", n.String(), "undone_statements", len(path.undo))
 		return t, nil

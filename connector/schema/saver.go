@@ -90,7 +90,7 @@ func (h *History) Load(ctx context.Context) error {
 			h.clear()
 			return &binlog.StopError{
 				Code: string(errcode.SchemaHistoryCorrupt), What: "cannot load the saved schema history", Err: err,
-				Remedy: "restore it from a backup, or rebuild it with: binlogmq schema forget",
+				Remedy: "restore it from a backup",
 			}
 		}
 	}

@@ -17,7 +17,7 @@ func (b *Builder) completed(t *event.Table, def *ddl.Table, hides hiding) (*ddl.
 	switch {
 	case b.opt.Narrowed == nil || !b.opt.Narrowed(t):
 		return nil, stop(errcode.SchemaMismatch, "the table's definition was read with column-level grants, but no column rule of the destination covers it",
-			"restore the rule, or grant SELECT on the whole table"+forget, nil)
+			"restore the rule, or grant SELECT on the whole table", nil)
 	case def.KeyUnreadable():
 		return nil, stop(errcode.SourcePrivilegeMissing, "the account lacks SELECT on a column of the primary key", "grant it"+forget, nil)
 	case full.Incomplete():

@@ -132,7 +132,7 @@ func decode(data []byte, v any) error {
 	return nil
 }
 
-const damagedRemedy = "restore it and the cursors from a backup, or stop binlogmq, discard it with binlogmq cursor set, and request the snapshot again"
+const damagedRemedy = "restore it and the cursors from a backup"
 
 // Damaged returns the error for a corrupt document. It matches ErrDamaged and
 // stops the destination (I3), because ordinals cannot be reproduced without the

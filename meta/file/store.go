@@ -163,8 +163,8 @@ func (s records) Load(_ context.Context, id meta.Identity) (*meta.Record, error)
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("cursor file %s of %s is %w: %w; fix: stop binlogmq, restore the file from a backup or run binlogmq cursor set %s --at TIME, then start binlogmq again",
-			path, id, meta.ErrDamaged, err, errcode.SinkFlag)
+		return nil, errcode.StateCorrupt.Errorf("cursor file %s of %s is %w: %w; fix: restore it from a backup",
+			path, id, meta.ErrDamaged, err)
 	}
 	return r, nil
 }

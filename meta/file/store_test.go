@@ -128,7 +128,7 @@ func TestCorrupt(t *testing.T) {
 			t.Errorf("%s: %v, %v", name, r, err)
 			continue
 		}
-		for _, part := range []string{path, "shop/sink-orders", "binlogmq cursor set"} {
+		for _, part := range []string{path, "shop/sink-orders", "from a backup"} {
 			if !strings.Contains(err.Error(), part) {
 				t.Errorf("%s: %q does not name %q", name, err, part)
 			}

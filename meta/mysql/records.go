@@ -33,11 +33,7 @@ const matchKey = "kind = %s AND destination = %s AND name = %s"
 func cursorKey(id meta.Identity) key { return key{cursorKind, id.Destination, id.Client} }
 
 func (k key) corrupt(cause error) error {
-	fix := "stop binlogmq, restore the state from a backup"
-	if k.kind == cursorKind {
-		fix += " or replace the cursor with binlogmq cursor set " + errcode.SinkFlag + " --at TIME"
-	}
-	return errcode.StateCorrupt.Errorf("%s %s/%s in the state database is %w: %v; fix: %s, then start binlogmq again", k.kind, k.destination, k.name, meta.ErrDamaged, cause, fix)
+	return errcode.StateCorrupt.Errorf("%s %s/%s in the state database is %w: %v; fix: restore the state from a backup", k.kind, k.destination, k.name, meta.ErrDamaged, cause)
 }
 
 func (s *records) Load(ctx context.Context, id meta.Identity) (*meta.Record, error) {

@@ -53,9 +53,8 @@ func requireRecovered(c *conn, destination string, l leaseRow) error {
 	if err != nil || saved && len(outdated) == 0 {
 		return err
 	}
-	fix := "stop all binlogmq nodes, choose a position with `binlogmq cursor set` and start them again"
 	if len(outdated) > 0 {
-		fix = "stop all binlogmq nodes, run `binlogmq sink reset` (with GTIDs, add --reconcile) and start them again, for these sinks: " + strings.Join(outdated, ", ")
+		destination += ", for these sinks: " + strings.Join(outdated, ", ")
 	}
-	return errcode.StateRolledBack.Errorf("the state database has lost writes of destination %s; fix: point meta.mysql at the newest state, or %s", destination, fix)
+	return errcode.StateRolledBack.Errorf("the state database has lost writes of destination %s; fix: point meta.mysql at the newest state", destination)
 }

@@ -402,7 +402,7 @@ func TestCorrupt(t *testing.T) {
 		if _, err := s.conn.Set(must(s.record(shop)), []byte(bad), -1); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.Load(ctx, shop); !errors.Is(err, meta.ErrDamaged) || !strings.Contains(err.Error(), "cursor set") {
+		if _, err := s.Load(ctx, shop); !errors.Is(err, meta.ErrDamaged) || !strings.Contains(err.Error(), "from a backup") {
 			t.Errorf("%q: %v", bad, err)
 		}
 	}

@@ -432,8 +432,8 @@ func (s records) Load(ctx context.Context, id meta.Identity) (*meta.Record, erro
 		err = fmt.Errorf("it belongs to %s", got)
 	}
 	if err != nil {
-		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w; fix: stop binlogmq, run binlogmq cursor import or binlogmq cursor set %s --at TIME, then start binlogmq again",
-			at, id, meta.ErrDamaged, err, errcode.SinkFlag)
+		return nil, errcode.StateCorrupt.Errorf("ZooKeeper node %s, the cursor of %s, is %w: %w; fix: restore it from a backup",
+			at, id, meta.ErrDamaged, err)
 	}
 	return r, nil
 }

@@ -22,7 +22,7 @@ func (e *DeliveryError) Error() string {
 	if e.Topic != "" {
 		where = fmt.Sprintf(", topic %s partition %d", e.Topic, e.Partition)
 	}
-	return errcode.Code(e.Code).Prefix(fmt.Sprintf("kafka: %v%s; fix: %s", e.Err, where, e.Remedy))
+	return errcode.Code(e.Code).Prefix(errcode.Message{Problem: fmt.Sprintf("kafka: %v%s", e.Err, where), Fix: e.Remedy}.String())
 }
 
 // ErrorCode returns the stable code of the error.
@@ -51,12 +51,10 @@ var (
 )
 
 const (
-	resetRemedy     = "stop binlogmq, run `binlogmq sink reset` (may duplicate messages sent after the cursor) and start it again"
-	restoreRemedy   = "use the binlogmq version that wrote the cursor, restore it from a backup, or " + resetRemedy
-	drainRemedy     = "run the previous configuration and version until a graceful shutdown (SIGTERM), then apply the change; or "
-	reconcileRemedy = "stop binlogmq, run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates) and start it again"
+	restoreRemedy   = "use the binlogmq version that wrote the cursor, or restore it from a backup"
+	drainRemedy     = "run the previous configuration and version until a graceful shutdown (SIGTERM), then apply the change"
 	duplicateRemedy = "stop one of the two processes, or give each its own deployment name"
-	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true, reload, and refill it with `binlogmq snapshot start`; otherwise " + resetRemedy
+	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true and reload"
 	recreatedHint   = "earlier messages were deleted with the topic; without auto_repair, run `binlogmq snapshot start` to publish the rows again"
 )
 
@@ -70,7 +68,7 @@ func invalidState(cause error) error {
 
 func fewPartitions(topic string, was int32, now int) error {
 	return stopError(errcode.KafkaPartitionsChanged, wire.PartitionID{Topic: topic, Partition: was - 1}, fmt.Errorf("%w: %d instead of %d", ErrFewPartitions, now, was),
-		"restore the partition count, or "+resetRemedy)
+		"restore the partition count")
 }
 
 // possiblyLost is the error for a partition that ends too early, while it may
@@ -88,5 +86,5 @@ func refusal(id wire.PartitionID, v verdict) error {
 		return stopError(errcode.KafkaFenced, id, fmt.Errorf("%w: %s", ErrSuperseded, v.why), duplicateRemedy)
 	}
 	return stopError(errcode.KafkaRecoveryAmbiguous, id, fmt.Errorf("%w: %s", ErrUnknowable, v.why),
-		"grant READ on the topic if it is missing; otherwise "+resetRemedy)
+		"grant READ on the topic if it is missing")
 }

@@ -101,7 +101,7 @@ func (l *lane) recordResponse(bt *batch, a *wire.ProduceResult) error {
 		return refusal(l.id(), verdict{outcome: superseded, why: (&Error{Code: a.Code}).Error()})
 	case disagrees(a.Code) && !l.draining:
 		if l.stuck() {
-			return stopError(errcode.KafkaSequenceRejected, l.id(), fmt.Errorf("%w: %w", ErrDisagree, &Error{Code: a.Code, Message: string(a.Message)}), resetRemedy)
+			return stopError(errcode.KafkaSequenceRejected, l.id(), fmt.Errorf("%w: %w", ErrDisagree, &Error{Code: a.Code, Message: string(a.Message)}), "")
 		}
 	}
 	return nil
@@ -434,7 +434,7 @@ func (l *lane) verifyOne(m *sink.Message) error {
 	}
 	return stopError(errcode.KafkaReplayMismatch, l.id(),
 		fmt.Errorf("%w: message %d was stored with seq %d.%d and replayed with seq %d.%d", ErrNotReplayed, c.number, c.seq, c.sub, m.Sequence, m.SubIndex),
-		"use the same source server and binlogmq version as before, or "+reconcileRemedy)
+		"use the same source server and binlogmq version as before")
 }
 
 // publishSequenced publishes and counts messages. Those already stored complete at once.

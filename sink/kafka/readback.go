@@ -69,7 +69,7 @@ func readBackStart(l *wire.PartitionLog, from sink.From) (int64, error) {
 	}
 	state, err := parseState(from.State)
 	if err != nil {
-		return 0, stopError(errcode.KafkaStateInvalid, wire.PartitionID{Topic: l.Topic, Partition: l.Partition}, err, "stop binlogmq, run `binlogmq sink reset --reconcile --since begin` (reads the topics from the start) and start it again")
+		return 0, stopError(errcode.KafkaStateInvalid, wire.PartitionID{Topic: l.Topic, Partition: l.Partition}, err, restoreRemedy)
 	}
 	end, err := l.Offset(wire.LatestOffset)
 	if err != nil {

@@ -167,7 +167,7 @@ func (s *Sink) verifyDrained(ctx context.Context, saved *sequencedState) error {
 		for i := range t.partitions {
 			id := wire.PartitionID{Topic: t.topic, Partition: int32(i)}
 			if n := stored[id] - t.partitions[i].stored; n > 0 {
-				return stopError(errcode.KafkaNotDrained, id, fmt.Errorf("%w: %d messages", ErrNotDrained, n), drainRemedy+reconcileRemedy)
+				return stopError(errcode.KafkaNotDrained, id, fmt.Errorf("%w: %d messages", ErrNotDrained, n), drainRemedy)
 			}
 		}
 	}

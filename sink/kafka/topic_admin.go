@@ -49,7 +49,7 @@ func (ta *topicAdmin) deletedError(name string) error {
 func (ta *topicAdmin) deletedRemedy(name string) string {
 	switch {
 	case ta.o.isCursorTopic(name):
-		return "compare the topics with the source, then " + resetRemedy
+		return "restart binlogmq, which then reports whether commits were lost"
 	case ta.o.Topics.Recreate:
 		return "wait for the sink to create it again"
 	}

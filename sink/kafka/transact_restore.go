@@ -37,7 +37,7 @@ func (s *Sink) Settled(ctx context.Context, state []byte) error {
 		return s.cursorBehind(committed, acked)
 	case committed != acked:
 		return stopError(errcode.KafkaNotDrained, wire.PartitionID{}, fmt.Errorf("%w: committed up to sequence %d, acknowledged up to %d", ErrNotAcknowledged, committed.sequence, acked.sequence),
-			"run with only the previous source server until a graceful shutdown (SIGTERM), then switch; or "+resetRemedy)
+			"run with only the previous source server until a graceful shutdown (SIGTERM), then switch")
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	case committed.less(acked):
 		return false, s.cursorBehind(committed, acked)
 	case how == sink.Changed && committed != acked:
-		return false, stopError(errcode.KafkaNotDrained, wire.PartitionID{}, fmt.Errorf("%w: committed up to sequence %d, acknowledged up to %d", ErrNotDrained, committed.sequence, acked.sequence), drainRemedy+resetRemedy)
+		return false, stopError(errcode.KafkaNotDrained, wire.PartitionID{}, fmt.Errorf("%w: committed up to sequence %d, acknowledged up to %d", ErrNotDrained, committed.sequence, acked.sequence), drainRemedy)
 	case how == sink.Changed:
 		why = "configuration changed"
 	}
@@ -96,10 +96,10 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 
 func newerSeries(there, saved int64) error {
 	return stopError(errcode.KafkaFenced, wire.PartitionID{}, fmt.Errorf("%w: the cursor in Kafka has generation %d, and the saved cursor has %d", ErrSuperseded, there, saved),
-		"stop the other process if there is one; then restore the newer cursor, or "+resetRemedy)
+		"stop the other process if there is one; then restore the newer cursor")
 }
 
 func (s *Sink) cursorBehind(committed, acked mark) error {
 	return stopError(errcode.KafkaCommitLost, wire.PartitionID{Topic: s.o.cursorTopic(), Partition: 0}, fmt.Errorf("%w: sequence %d instead of %d", ErrCursorBehind, committed.sequence, acked.sequence),
-		"stop binlogmq, compare the topics with the source, run `binlogmq cursor set` to where they end (or `binlogmq sink reset` to accept the loss) and start it again")
+		"")
 }

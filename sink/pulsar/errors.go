@@ -28,7 +28,7 @@ func (e *DeliveryError) Error() string {
 	if e.Topic != "" {
 		where = ", topic " + e.Topic
 	}
-	return errcode.Code(e.Code).Prefix(fmt.Sprintf("%v%s; fix: %s", e.Err, where, e.Remedy))
+	return errcode.Code(e.Code).Prefix(errcode.Message{Problem: fmt.Sprintf("%v%s", e.Err, where), Fix: e.Remedy}.String())
 }
 
 // ErrorCode returns the stable error code.
@@ -56,7 +56,6 @@ var (
 )
 
 const (
-	resetFix     = "stop binlogmq, run `binlogmq sink reset` (may duplicate messages after the cursor) and start it again"
 	topicSizeFix = "raise the topic's limit (pulsar-admin topicPolicies set-max-message-size) or the broker's maxMessageSize"
 	gapFix       = "raise or remove the topic's maxMessageSize policy, then publish to another topic or under another deployment name"
 	schemaFix    = "set pulsar.schema, or use codec: avro, or run pulsar-admin namespaces set-schema-validation-enforce --disable NAMESPACE, or delete the topic's schema"
@@ -78,7 +77,7 @@ func sequenceConflict(where string, id, highest int64) error {
 // readError is the error for a failed read of a topic.
 func readError(where string, err error) error {
 	fix := cmp.Or(readRemedy(err, namespaceOf(where)),
-		"check the broker's log and its bookies for an unreadable ledger (pulsar-admin topics stats-internal "+where+"); if the data is lost, "+resetFix)
+		"check the broker's log and its bookies for an unreadable ledger (pulsar-admin topics stats-internal "+where+")")
 	return errcode.PulsarReadFailed.Errorf("cannot read topic %s to find stored messages: %w; fix: %s", where, err, fix)
 }
 

@@ -65,9 +65,7 @@ func (d *Diagnoser) Gone(class error, what, remedy string, err error) error {
 
 // Purged reports unread changes that the source no longer has.
 func (d *Diagnoser) Purged(what string, err error) error {
-	return d.Gone(event.ErrPurged, what, "the purged changes are lost; stop binlogmq, run `binlogmq cursor set "+errcode.SinkFlag+" --at earliest` for each sink that needs them "+
-		"(without --sink, all sinks move), then "+remedy.Repair+"; unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables; "+
-		"to automate this, set on_lost_position; to keep binlogs longer: "+d.KnownServer().PurgeRemedy(), err)
+	return d.Gone(event.ErrPurged, what, "keep binlogs longer: "+d.KnownServer().PurgeRemedy(), err)
 }
 
 // BinlogDisabled reports a source without a binlog.
@@ -78,15 +76,6 @@ func (d *Diagnoser) BinlogDisabled(err error) error {
 // EventTooLarge reports an event above the configured limit.
 func (d *Diagnoser) EventTooLarge(err error) *binlog.StopError {
 	return d.Fatal(errcode.SourceEventTooLarge, "binlog event exceeds the size limit", "raise source.max_event (allow eight times that much memory)", err)
-}
-
-// OfferSkip adds the command that skips the transaction of a stop, if there is one.
-func OfferSkip(stop *binlog.StopError) bool {
-	id, ok := stop.Transaction()
-	if ok {
-		stop.Remedy += "; " + remedy.Skip(id)
-	}
-	return ok
 }
 
 // ErrRegister is in the chain of an error of registering as a replica.
@@ -218,7 +207,7 @@ func (d *Diagnoser) classifyDumpError(err error, message string) error {
 		return d.Gone(event.ErrNoPosition, "the source does not have the position to resume from", remedy.Reset, err)
 	case has("AUTO_POSITION = 1"):
 		return d.Fatal(errcode.SourceGTIDModeChanged, "gtid_mode was switched off and the next transactions have no GTIDs",
-			remedy.ResumeByFile, err)
+			"enable GTIDs again (binlogmq check lists the steps)", err)
 	case has("Cannot replicate anonymous transaction"):
 		return d.Fatal(errcode.SourceGTIDModeChanged, "the source cannot send unread transactions without GTIDs while gtid_mode is ON",
 			"SET GLOBAL gtid_mode=ON_PERMISSIVE until they are read, which loses nothing", err)

@@ -31,7 +31,7 @@ func (b *Binlog) Check(ctx context.Context, pos *event.Position) (passed bool, e
 	}
 	if !b.sv.GTIDs {
 		return false, b.Diag.Fatal(errcode.SourceGTIDModeChanged, "the position is a GTID set, but gtid_mode is "+b.sv.Vars["gtid_mode"]+" on the source",
-			"enable GTIDs (binlogmq check lists the steps), or "+remedy.ResumeByFile, nil)
+			"enable GTIDs (binlogmq check lists the steps)", nil)
 	}
 	lost, err := b.CheckUnlogged(ctx, pos.GTIDs)
 	if err != nil {
@@ -40,7 +40,7 @@ func (b *Binlog) Check(ctx context.Context, pos *event.Position) (passed bool, e
 	if !lost.IsEmpty() {
 		// A replica reports transactions that it never logged as purged.
 		if replica, err := b.s.Replication(ctx, b.sv); err == nil && len(replica.For(b.captured()).Channels) > 0 && !b.sv.LogsReplicaUpdates() {
-			return false, b.Diag.Gone(event.ErrPurged, "the source is a replica with "+b.sv.ReplicaUpdatesVariable()+"=OFF and its binlog lacks "+lost.String(), b.sv.ReplicaUpdatesRemedy()+"; "+remedy.VerifyAndMove, nil)
+			return false, b.Diag.Gone(event.ErrPurged, "the source is a replica with "+b.sv.ReplicaUpdatesVariable()+"=OFF and its binlog lacks "+lost.String(), b.sv.ReplicaUpdatesRemedy(), nil)
 		}
 		return false, &gapError{b.Diag.Purged("the source has purged transactions that have not been read yet: "+lost.String(), nil), lost}
 	}
@@ -247,7 +247,7 @@ func (b *Binlog) CheckUnlogged(ctx context.Context, read event.GTIDSet) (lost ev
 // checkFile checks a position by file and offset.
 func (b *Binlog) checkFile(ctx context.Context, pos *event.Position) error {
 	if pos.File == "" {
-		return b.Diag.Fatal(errcode.SourceInvalidPosition, "the position is empty", remedy.Move("latest"), nil)
+		return b.Diag.Fatal(errcode.SourceInvalidPosition, "the position is empty", "", nil)
 	}
 	if pos.ServerUUID != "" && !b.sv.WasNamed(pos.ServerUUID) {
 		if _, _, err := b.Translate(ctx, &event.Cursor{Position: *pos}); err != nil {

@@ -159,7 +159,7 @@ func (b *Binlog) CheckGTID(ctx context.Context, pos *event.Position) error {
 			return err
 		}
 		return b.Diag.Gone(event.ErrNoPosition, "the position is from Galera node "+pos.ServerUUID+", and with wsrep_gtid_mode=OFF its GTIDs name other transactions on node "+b.sv.UUID,
-			"bring the first node back; to allow failovers, set wsrep_gtid_mode=ON on all nodes; to continue on this node, "+remedy.VerifyAndMove, nil)
+			"bring the first node back; to allow failovers, set wsrep_gtid_mode=ON on all nodes", nil)
 	}
 	want := pos.Fingerprint.Last
 	if want.GTID.IsZero() || want.GTID.IsMariaDB() != b.sv.MariaDB {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
-	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -66,7 +65,7 @@ func (b *Binlog) Translate(ctx context.Context, cursor *event.Cursor) (pos event
 
 func (b *Binlog) otherServer(class error, pos *event.Position, why string) error {
 	return b.Diag.Gone(class, fmt.Sprintf("the position %s:%d belongs to server %s, but the source is now %s, and %s", pos.File, pos.Offset, pos.ServerUUID, b.sv.UUID, why),
-		"correct source.address, or "+remedy.VerifyAndMove+"; GTIDs make failovers more reliable", nil)
+		"correct source.address (GTIDs make failovers more reliable)", nil)
 }
 
 func describeOrigin(o event.Origin) string {

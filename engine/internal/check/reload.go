@@ -67,7 +67,7 @@ func (c *checker) reloadWarning(f Finding, lasting bool) Warning {
 		return Warning{Text: findingText(f)}
 	}
 	if strings.Contains(f.Fix, "\n") {
-		f.Fix = "see " + state.Command("check --verbose", c.cfg.Path())
+		f.Fix = "see " + errcode.Command("check --verbose", c.cfg.Path())
 	}
 	return Warning{Text: findingText(f), Condition: f.Section + ": " + f.Message + ": " + f.Location}
 }

@@ -85,20 +85,21 @@ func (c *checker) savedState(ctx context.Context, d *state.Destination, source f
 	lost := maps.Clone(survey.Facts.Positions)
 	for _, s := range survey.Saved.Subscriptions {
 		empty = empty && s.IsNew()
-		c.subscription(d, s, survey, x.Settings())
+		c.subscription(ctx, x, s, survey)
 	}
 	for _, outcome := range x.Rehearse(survey) {
 		stop, stops := outcome.Step.(recovery.Stop)
 		if stops && lost[outcome.Client] == nil && !(outcome.Client == "" && recovery.PositionLost(stop.Err)) {
 			failure := recovery.NewFailure(outcome.Client, stop.Err, time.Time{})
-			c.failed(errcode.Advise(stop.Err, failure.Sink(), x.Advice(ctx, c.cfg.Path(), failure)))
+			c.failed(errcode.Advise(stop.Err, x.Advice(ctx, failure, executor.Reachable)))
 		}
 	}
 	return empty
 }
 
 // subscription reports a pause, and whether the source has the cursor's position.
-func (c *checker) subscription(d *state.Destination, s *state.Subscription, survey executor.Survey, settings *recovery.Settings) {
+func (c *checker) subscription(ctx context.Context, x *executor.Executor, s *state.Subscription, survey executor.Survey) {
+	d, settings := x.Destination, x.Settings()
 	if s.Role == state.Paused {
 		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("sink %s has been paused since %s", s.Name(), d.Pauses.Since(s.Name()).Format(time.RFC3339)),
 			Fix: fmt.Sprintf("binlogmq resume --destination %s --sink %s", d.Config.Name, s.Name())})
@@ -108,11 +109,12 @@ func (c *checker) subscription(d *state.Destination, s *state.Subscription, surv
 			Fix: fmt.Sprintf("binlogmq cursor forget --destination %s --of %s", d.Config.Name, s.Name())})
 	} else if !unused && s.HasPosition() && survey.Reachable {
 		err := cmp.Or(survey.Facts.Positions[s.ID.Client], survey.Unsure[s.ID.Client])
-		c.add(c.positionFinding(d.Config, s, settings.Outputs[s.Name()], err))
+		c.add(positionFinding(ctx, x, s, err))
 	}
 }
 
-func (c *checker) positionFinding(d *config.Destination, s *state.Subscription, output recovery.SinkSettings, err error) Finding {
+func positionFinding(ctx context.Context, x *executor.Executor, s *state.Subscription, err error) Finding {
+	d, output := x.Config, x.Settings().Outputs[s.Name()]
 	at := state.PositionText(s.Record.Cursor.Position)
 	if err == nil {
 		return Finding{Message: fmt.Sprintf("%s can resume at %s", s.ID, at)}
@@ -133,7 +135,8 @@ func (c *checker) positionFinding(d *config.Destination, s *state.Subscription, 
 		f.Severity = SeverityWarning
 		f.Message += " (the cursor topic may hold a later position)"
 	default:
-		f.Fix += "\nor see the choices: " + executor.Command(c.cfg.Path(), d.Name, s.Name(), "")
+		failure := recovery.NewFailure(s.ID.Client, err, time.Time{})
+		f.Fix = errcode.Parse(x.Advice(ctx, failure, executor.Reachable).Apply(failure.Error)).Hint()
 	}
 	return f
 }

@@ -179,8 +179,7 @@ func (w *replay) judge(stopped error, changed bool) error {
 		if !changed {
 			return stopped // the current settings would stop there too
 		}
-		return errcode.EngineReplayImpossible.Errorf("the previous settings of %s stop at a change, and later changes may already be published (%w); "+
-			"fix: stop binlogmq, then run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates)", w.id, stopped)
+		return errcode.EngineReplayImpossible.Errorf("the previous settings of %s stop at a change, and later changes may already be published: %s", w.id, errcode.Parse(errcode.Text(stopped)).Problem)
 	}
 	return nil
 }

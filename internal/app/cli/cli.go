@@ -72,7 +72,7 @@ func Run(stop, abort context.Context, args []string, in io.Reader, out, errs io.
 		fmt.Fprintf(errs, "binlogmq: %v\nRun '%s --help' for usage.\n", err, cmd.CommandPath())
 		return exitUsage
 	}
-	fmt.Fprintf(errs, "binlogmq: %v\n", errcode.CLIFailed.Wrap(err))
+	a.printError(errcode.CLIFailed.Wrap(err))
 	return exitFailed
 }
 

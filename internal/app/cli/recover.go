@@ -28,7 +28,9 @@ func (a *app) recoverCommand() *cobra.Command {
 		Use:        "recover",
 		SuggestFor: []string{"fix", "repair", "retry"},
 		Short:      "Show what has stopped, and get it running again",
-		Long: `List each destination or sink that has stopped, with its choices, safest first.
+		Long: `List each destination or sink that has stopped, with the recommended action and
+the other choices.
+
 --choice applies one to the stops that offer it, and changes nothing else. --yes
 alone only retries, and not after a conflict with another process.
 
@@ -104,8 +106,10 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	}
 	out.Remaining = out.Stops
 	if !r.json {
-		r.printStops(ctx, out.Stops)
-		r.printTables()
+		r.printStops(ctx, out.Stops, r.choice)
+		if r.choice == "" || !r.outIsTerminal {
+			r.printTables()
+		}
 	}
 	applied, err := r.apply(ctx, destinations)
 	if err != nil {
@@ -225,52 +229,4 @@ func (r *recoverRun) apply(ctx context.Context, destinations []*config.Destinati
 		}
 	}
 	return true, nil
-}
-
-func (r *recoverRun) printStops(ctx context.Context, stops []admin.Stop) {
-	if len(stops) == 0 {
-		r.printNoStops(ctx)
-	}
-	for i, s := range stops {
-		subject := "destination " + s.Destination
-		if s.Sink != "" {
-			subject = "sink " + s.Destination + "/" + s.Sink
-		}
-		if i > 0 {
-			r.printf("")
-		}
-		r.printf("%s has stopped (%s)", withoutControls(subject), targetText(r.output.Target))
-		r.printProblem("", s.Error, admin.PastError{}, time.Time{})
-		r.printf("\n  Choices, safest first:")
-		for _, c := range s.Choices {
-			r.printChoice(c)
-		}
-	}
-}
-
-func (r *recoverRun) printChoice(c admin.Choice) {
-	r.printf("\n  %s: %s", c.Name, withoutControls(c.Summary))
-	for _, e := range c.Effects {
-		for _, effect := range [][2]string{{"SKIPS", e.Skips}, {"REPEATS", e.Repeats}, {"DELETES", e.Deletes}} {
-			if effect[1] != "" {
-				r.printf("    %s: %s %s", withoutControls(e.Sink), effect[0], withoutControls(effect[1]))
-			}
-		}
-	}
-	if c.Safe {
-		r.printf("    skips and repeats nothing")
-	}
-	r.printf("    $ %s", withoutControls(c.Command))
-}
-
-func (r *recoverRun) printOutcome(ctx context.Context) {
-	switch {
-	case len(r.output.Remaining) > 0:
-		r.printf("Applied, but this remains:\n")
-		r.printStops(ctx, r.output.Remaining)
-	case r.output.Running:
-		r.printf("Applied. Nothing is stopped now.")
-	default:
-		r.printf("Applied. Start binlogmq to resume.")
-	}
 }

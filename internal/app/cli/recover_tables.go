@@ -30,16 +30,19 @@ func (r *recoverRun) printNoStops(ctx context.Context) {
 	}
 	r.printf("%s (%s)", summary, targetText(out.Target))
 	for _, problem := range blocked {
-		r.printProblem("", problem, admin.PastError{}, time.Time{})
+		r.printProblem(problem.subject, problem.text, admin.PastError{}, time.Time{})
 	}
-	if !healthy {
+	if !healthy && (len(blocked) == 0 || !r.outIsTerminal) {
 		r.printf("The process is unhealthy: it is retrying, or something that you did not select has stopped; see: binlogmq status")
 	}
 }
 
+// blockage is an error that the process keeps retrying.
+type blockage struct{ subject, text string }
+
 // blockedSinks returns the errors that selected sinks are retrying, such as that of a
 // deleted topic, and the health of the whole process.
-func (r *recoverRun) blockedSinks(ctx context.Context) (problems []string, healthy bool) {
+func (r *recoverRun) blockedSinks(ctx context.Context) (problems []blockage, healthy bool) {
 	if !r.output.Running {
 		return nil, true
 	}
@@ -48,10 +51,15 @@ func (r *recoverRun) blockedSinks(ctx context.Context) (problems []string, healt
 		return nil, true // the process has ended since it listed its stops
 	}
 	for _, d := range report.Destinations {
+		if r.destination != "" && r.destination != d.Name {
+			continue
+		}
+		if d.Error != "" && d.State != admin.Standby && !repeatsSinks(&d) { // none of its sinks gets changes
+			problems = append(problems, blockage{"destination " + d.Name + ": ", d.Error})
+		}
 		for _, s := range d.Sinks {
-			selected := (r.destination == "" || r.destination == d.Name) && (r.sink == "" || r.sink == s.Name)
-			if selected && !s.Healthy() {
-				problems = append(problems, "sink "+d.Name+"/"+s.Name+": "+s.Error)
+			if (r.sink == "" || r.sink == s.Name) && !s.Healthy() {
+				problems = append(problems, blockage{"sink " + d.Name + "/" + s.Name + ": ", s.Error})
 			}
 		}
 	}

@@ -45,7 +45,7 @@ func TestRecoverWithoutAdminListener(t *testing.T) {
 		stop()
 		_, _ = io.Copy(io.Discard, logs)
 	}()
-	for lines := bufio.NewScanner(logs); !strings.Contains(lines.Text(), "stop binlogmq before you run recover"); t.Log(lines.Text()) {
+	for lines := bufio.NewScanner(logs); !strings.Contains(lines.Text(), "stop this process, which has no admin.listen"); t.Log(lines.Text()) {
 		if !lines.Scan() {
 			t.Fatal("no error advises to stop the process")
 		}

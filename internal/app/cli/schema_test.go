@@ -60,7 +60,7 @@ func TestSchemaCommands(t *testing.T) {
 	expect(1, "record of rows skipped", "schema", "forget", "--destination", "shop")
 	expect(0, "stay skipped", "schema", "forget", "--destination", "shop", "--table", "shop.t", "--yes")
 	save(`{"format":99}`)
-	expect(1, "schema forget", "schema", "show")
+	expect(1, "from a backup", "schema", "show")
 	expect(0, "Schema history deleted", "schema", "forget", "--destination", "shop", "--yes")
 	expect(0, "shop: no schema history", "schema", "show")
 	expect(2, "CLI_USAGE", "schema")

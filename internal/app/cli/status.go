@@ -179,7 +179,9 @@ func sinkStateText(s *admin.Sink, now time.Time) string {
 
 // printProblem prints the current error, or else the last one.
 func (a *app) printProblem(subject, current string, last admin.PastError, now time.Time) {
-	if problem, fix := errcode.Split(withoutControls(current)); current != "" {
+	if problem, fix := errcode.Split(withoutControls(current)); current != "" && a.outIsTerminal {
+		writeProblem(a.out, "  ", subject+"ERROR", current)
+	} else if current != "" {
 		a.field("ERROR", subject+problem)
 		a.field("  fix", fix)
 	} else if last.Error != "" {

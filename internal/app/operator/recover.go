@@ -59,7 +59,7 @@ func (o *Operator) recoverStopped(ctx context.Context, d *config.Destination, st
 		known = []state.Failure{recovery.NewFailure("", err, time.Time{})}
 	}
 	stops, err := x.Stops(ctx, known, request.Sink)
-	if result = executor.Report(d.Name, o.Config.Path(), request.Sink, stops); err != nil {
+	if result = x.Report(stops, request.Sink, executor.Exited); err != nil {
 		return result, err
 	}
 	if request.Choice == "" {

@@ -42,7 +42,7 @@ func (o *Operator) Retire(ctx context.Context, d *config.Destination, sink strin
 			return sink != "" && s.ID != state.SinkID(d.Name, sink)
 		})
 		if sink != "" && len(retiring) == 0 {
-			return errcode.CLINotFound.Errorf("destination %s has no sink %q; fix: list the cursors with: %s", d.Name, sink, state.Command("cursor show", o.Config.Path()))
+			return errcode.CLINotFound.Errorf("destination %s has no sink %q; fix: list the cursors with: %s", d.Name, sink, errcode.Command("cursor show", o.Config.Path()))
 		}
 		var footprints []*footprint
 		for _, s := range retiring {

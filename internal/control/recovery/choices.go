@@ -155,7 +155,7 @@ func (c *chooser) failedElsewhere() bool {
 }
 
 func (c *chooser) retry(kind kind) {
-	choice, summary := Choice{}, "try again, once the cause is fixed"
+	choice, summary := Choice{}, "try again, once the cause is fixed; an edited file needs a reload instead"
 	if c.failedElsewhere() {
 		summary = "the source server has changed; try again there, to get the other choices"
 	}
@@ -164,6 +164,8 @@ func (c *chooser) retry(kind kind) {
 		summary = "try again; this fences or duplicates the other process, unless you have stopped it"
 	case otherBinlog:
 		summary = "try again; only if the source is again the server and binlog that was read before"
+	case purge:
+		summary, choice.Safe = "try again; only if a server in source.address has the purged binlog", true
 	default:
 		choice.Safe = true
 	}
@@ -208,6 +210,11 @@ func (c *chooser) skip() {
 	choice, summary := Choice{Skips: c.failure.Reading, Exclusive: c.failure.Reading}, "skips one transaction, at "+t.String()
 	if t.Chunk != "" {
 		summary = "skips the rest of " + t.String()
+	}
+	if code := c.failure.Code; code == errcode.KafkaMessageTooLarge || code == errcode.PulsarTooLarge {
+		summary += " (the setting oversize: stub would publish it without its largest values)"
+	} else if code == errcode.BinlogStatementFormat {
+		summary += " (the setting statement_format: skip would skip all such statements)"
 	}
 	subs := c.subs
 	if c.failure.Reading {
@@ -287,7 +294,7 @@ func (c *chooser) move(name string) {
 		c.add(choice, name, "resume at the start of the binlog"+at+c.afterGap(c.subs), effect)
 	}
 	if d := p.settings; len(d.Columns) > 0 || slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return len(s.Columns) > 0 }) {
-		c.choices[len(c.choices)-1].Summary += "; column rules cannot follow renames in skipped binlog, so first run `binlogmq check`"
+		c.choices[len(c.choices)-1].Summary += "; column rules cannot follow renames in skipped binlog, so first run `" + errcode.Command("check", d.Path) + "`"
 	}
 }
 

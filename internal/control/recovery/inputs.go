@@ -16,6 +16,7 @@ import (
 // Settings is the configuration of a destination.
 type Settings struct {
 	*config.Destination
+	Path     string // of the file, for printed commands; "" if there is none
 	Capture  string
 	Revision *state.Revision         // nil where no other node shares the state
 	Outputs  map[string]SinkSettings // by sink name

@@ -33,8 +33,7 @@ func (p *planner) loss(s *subscription) error {
 	case err != nil:
 		return err
 	case p.purged(at):
-		return errcode.SourceBinlogPurged.Errorf("%s is at %s: %w; fix: the purged changes are lost; stop binlogmq, then run: binlogmq cursor set --sink %s --at earliest",
-			s.ID, state.PositionText(at), event.ErrPurged, s.Name())
+		return errcode.SourceBinlogPurged.Errorf("%s is at %s: %w", s.ID, state.PositionText(at), event.ErrPurged)
 	}
 	return nil
 }

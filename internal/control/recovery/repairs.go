@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // repairAbility says what a comparison with the tables can do for a subscription.
@@ -43,8 +44,10 @@ func (c *chooser) afterGap(subs []*subscription) (text string) {
 	if names := c.names(subs, func(a repairAbility) bool { return a.automatic }); names != "" {
 		text += "; auto_repair then repairs the missed rows for " + names + ", or reports why it cannot"
 	}
-	if names := c.names(subs, func(a repairAbility) bool { return a.rows && !a.automatic }); names != "" {
-		text += "; then `binlogmq verify --repair --delete-extra --strict` repairs the missed rows for " + names
+	for _, s := range subs {
+		if a := c.ability(s); a.rows && !a.automatic {
+			text += "; then repair the missed rows with `" + c.command("verify", "--sink", s.Name()) + " --repair --delete-extra --strict`"
+		}
 	}
 	return text + c.keptDeletes(subs)
 }
@@ -72,7 +75,14 @@ func (c *chooser) afterMessageLoss(subs []*subscription) string {
 		})
 	}
 	if slices.ContainsFunc(subs, func(s *subscription) bool { return !isMirror(s) }) {
-		return "; then `binlogmq snapshot start` restores the rows that the broker lost"
+		sinks := strings.ReplaceAll(c.names(subs, func(repairAbility) bool { return true }), " ", "")
+		return "; then restore the rows that the broker lost with `" + c.command("snapshot start", "--sinks", sinks) + "`"
 	}
 	return "; the mirror then restores the rows that the broker lost"
+}
+
+// command returns a command for this destination, limited by one more flag.
+func (c *chooser) command(name, flag, value string) string {
+	d := c.p.settings
+	return errcode.Command(name, d.Path, "--destination", d.Name, flag, value)
 }

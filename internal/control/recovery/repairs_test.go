@@ -25,11 +25,15 @@ func TestChoicesPromiseOnlyPossibleRepairs(t *testing.T) {
 	const kept = "; missed deletes never reach unproven, keyless"
 	for got, want := range map[string]string{
 		c.afterGap(subs[:1]):  "; auto_repair then repairs the missed rows for auto, or reports why it cannot",
-		c.afterGap(subs[1:]):  "; then `binlogmq verify --repair --delete-extra --strict` repairs the missed rows for manual, unproven" + kept,
+		c.afterGap(subs[1:]):  repair("manual") + repair("unproven") + kept,
 		c.afterSnapshot(subs): "; for auto, manual, a comparison then removes the rows that were deleted meanwhile, or reports why it cannot" + kept,
 	} {
 		if got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+}
+
+func repair(sink string) string {
+	return "; then repair the missed rows with `binlogmq verify --sink " + sink + " --repair --delete-extra --strict`"
 }

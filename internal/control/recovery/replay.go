@@ -85,7 +85,7 @@ func (p *planner) replay(s *subscription) Step {
 	case err != nil:
 		return Stop{err}
 	case p.unfinished(s):
-		return Stop{errcode.EngineReplayIncomplete.Errorf("the replay of %s with its previous settings did not finish; fix: try again", s.ID)}
+		return Stop{errcode.EngineReplayIncomplete.Errorf("the replay of %s with its previous settings did not finish; fix: check the broker", s.ID)}
 	}
 	return stopInsideTransaction(s)
 }
@@ -130,8 +130,7 @@ func (p *planner) finishOldNumbering(s *subscription) Step {
 		return Stop{errcode.EngineFailoverAmbiguous.Errorf("%s may have published messages after its cursor that cannot be recognized, and %s; "+
 			"fix: run against the previous server until a graceful shutdown", s.ID, p.serverChange(s))}
 	case unfinished && !repeatable && (p.outputChanged(s) || !moved && !identifiable(s)):
-		return Stop{errcode.EngineReplayImpossible.Errorf("%s may have published messages after its cursor, and the snapshot rows among them are no longer saved; "+
-			"fix: stop binlogmq, then run: binlogmq sink reset --sink %s", s.ID, s.Name())}
+		return Stop{errcode.EngineReplayImpossible.Errorf("%s may have published messages after its cursor, and the snapshot rows among them are no longer saved", s.ID)}
 	case repeatable || !unclean(s) || !p.output(s).Transactional:
 		return nil
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -42,21 +41,10 @@ func (d *Destination) RequestAddedTables(ctx context.Context, tables, sinks []st
 	return nil
 }
 
-// Command returns a command line that works from any directory. configPath may be "".
-func Command(name, configPath string) string {
-	if configPath == "" {
-		return "binlogmq " + name
-	}
-	if abs, err := filepath.Abs(configPath); err == nil {
-		configPath = abs
-	}
-	return "binlogmq " + name + " -c " + errcode.ShellWord(configPath)
-}
-
 // SnapshotCommand returns the command that publishes the rows of added tables.
 func SnapshotCommand(configPath, destination, sink string, added []string) string {
 	return fmt.Sprintf("%s --destination %s --sinks %s --tables '%s'",
-		Command("snapshot start", configPath), destination, sink, strings.ReplaceAll(strings.Join(added, ","), "'", `'\''`))
+		errcode.Command("snapshot start", configPath), destination, sink, strings.ReplaceAll(strings.Join(added, ","), "'", `'\''`))
 }
 
 // AddedTablesWarning goes with [SnapshotCommand].

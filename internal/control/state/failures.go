@@ -25,6 +25,7 @@ type Failure struct {
 	// Transaction is set if skipping it would help.
 	Transaction event.TxnID `json:"transaction,omitzero"`
 	Reading     bool        `json:"reading,omitempty"` // it cannot be read, as opposed to published
+	Tried       string      `json:"tried,omitempty"`   // a choice other than retry after which it has returned
 }
 
 // LoadFailures returns the failures that the last owner saw.

@@ -37,7 +37,7 @@ func (k *HistoryStore) Load(ctx context.Context) ([]byte, error) {
 		return nil, nil
 	case errors.Is(err, meta.ErrDamaged):
 		return nil, &connector.StopError{Destination: k.Name, Code: string(errcode.StateCorrupt), What: "the saved schema history cannot be used",
-			Remedy: "restore it from a backup, or rebuild it with: binlogmq schema forget", Err: err}
+			Remedy: "restore it from a backup", Err: err}
 	}
 	return data, err
 }

@@ -17,7 +17,7 @@ var (
 	ControlRewindActive = define("CONTROL_REWIND_ACTIVE", "The change is not possible while a sink is rewinding.",
 		"Let the rewind finish with the previous settings, or end it with `binlogmq sink rewind --cancel`.")
 	ControlRewindInvalid = define("CONTROL_REWIND_INVALID", "The position of a rewind is not before the sink's cursor, or there is nothing to rewind or cancel.",
-		"Choose a position before the one in `binlogmq cursor show`. `binlogmq cursor set --sink` also moves forward.")
+		"Choose a position before the one in `binlogmq cursor show`.")
 	ControlChoiceInvalid = define("CONTROL_CHOICE_INVALID", "The choice does not apply to what has stopped, or the failure has changed since it was listed.",
 		"List the current choices with `binlogmq recover`.")
 	ControlOtherState = define("CONTROL_OTHER_STATE", "The process at `admin.listen` uses other saved state than the command's configuration names, so it belongs to another deployment.",

@@ -13,13 +13,13 @@ var (
 		"Choose another address, or stop the process that uses it.")
 	EngineCaptureChanged = define("ENGINE_CAPTURE_CHANGED",
 		"`tables`, `system_versioned` or the version changed while a sink was inside a transaction, or sinks last ran with different values. Their ordinals no longer identify the same rows.",
-		"Run the previous settings until a graceful shutdown, then change them. To get past a failing table, exclude it in the sink's own `tables`. Otherwise see the choices of `binlogmq recover`, or use `binlogmq cursor set`.")
+		"Run the previous settings until a graceful shutdown, then change them. To get past a failing table, exclude it in the sink's own `tables`.")
 	EngineFailoverAmbiguous = define("ENGINE_FAILOVER_AMBIGUOUS",
 		"The source server changed, and binlogmq cannot determine which changes after the cursor are already published.",
-		"Run against the previous server until a graceful shutdown. If it is gone, run `binlogmq recover --choice reset`, or stop binlogmq and use `binlogmq sink reset` or `binlogmq cursor set`.")
+		"Run against the previous server until a graceful shutdown. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	EngineReplayImpossible = define("ENGINE_REPLAY_IMPOSSIBLE",
 		"The output settings changed after an unclean shutdown, and the unacknowledged messages cannot be reproduced.",
-		"Run the previous version and configuration until a graceful shutdown, or run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"Run the previous version and configuration until a graceful shutdown. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	EngineReplayIncomplete = define("ENGINE_REPLAY_INCOMPLETE",
 		"The replay with the previous output settings ended before the broker confirmed everything.",
 		"Check the broker, then run `binlogmq recover --choice retry` or restart. The replay resumes.")

@@ -33,13 +33,30 @@ func TestDefinitionsAreCompleteAndUnique(t *testing.T) {
 	}
 }
 
-func TestAdvicePrecedesManualCursorEdits(t *testing.T) {
-	for fix, want := range map[string]string{
-		"raise the limit": "failed; fix: raise the limit; or run: recover",
-		"stop, and run `binlogmq cursor set " + SinkFlag + "`": "failed; fix: run: recover; without recover: stop, and run `binlogmq cursor set --sink a`",
+func TestAdviceCompletesTheFix(t *testing.T) {
+	for _, c := range []struct {
+		text     string
+		fallback bool
+		want     string
+	}{
+		{"failed", false, "resume"},
+		{"failed; fix: raise it", false, "raise it. Then resume"},
+		{"failed; fix: restore it", true, "restore it. Otherwise, resume"},
+		{"failed; fix: key (recommended): binlogmq retire", false, "key (recommended): binlogmq retire. Then resume"},
 	} {
-		if got := Advise(errors.New("failed; fix: "+fix), "a", "or run: recover").Error(); got != want {
-			t.Errorf("got %q, want %q", got, want)
+		advice := Advice{Action: "resume", Command: "binlogmq run", Fallback: c.fallback}
+		got := Parse(Advise(Advise(SinkFailed.New(c.text), advice), advice).Error())
+		if want := (Message{SinkFailed, "failed", c.want, "binlogmq run"}); got != want {
+			t.Errorf("got %#v, want %#v", got, want)
 		}
 	}
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add("[SINK_FAILED] failed; fix: raise it. Then retry (recommended): binlogmq run")
+	f.Fuzz(func(t *testing.T, text string) {
+		if got := Parse(text).String(); got != text && got+fixSeparator != text {
+			t.Errorf("%q became %q", text, got)
+		}
+	})
 }

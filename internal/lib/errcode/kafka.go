@@ -46,38 +46,38 @@ var (
 		"Start the missing brokers.")
 	KafkaPartitionsChanged = define("KAFKA_PARTITIONS_CHANGED",
 		"A topic's partition count changed, which moves keys between partitions.",
-		"If it grew, let consumers catch up and restart binlogmq. If it shrank, restore the count or run `binlogmq recover --choice reset`. With binlogmq stopped, `binlogmq sink reset` does the same.")
+		"If it grew, let consumers catch up and restart binlogmq. If it shrank, restore the count. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	KafkaClusterChanged = define("KAFKA_CLUSTER_CHANGED",
 		"The cluster ID changed while the sink was running.",
 		"Correct `kafka.brokers`. If the move is intended, run `binlogmq recover --choice retry` or restart.")
 	KafkaFenced = define("KAFKA_FENCED",
 		"Another process with the same deployment, destination and sink names has taken over, or the saved cursor is outdated.",
-		"Stop one process, or give each its own `deployment`, then run `binlogmq recover --choice retry`. If there is only one, restore the newer cursor, or run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"Stop one process, or give each its own `deployment`, then run `binlogmq recover --choice retry`. If there is only one, restore the newer cursor, or choose `reconcile` or `reset`.")
 	KafkaSequenceRejected = define("KAFKA_SEQUENCE_REJECTED",
 		"The broker rejects the next producer sequence. The sink stops after a minute.",
-		"Check for an unclean leader election or a restored cursor, and grant READ on the topic. Then run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`. Redpanda needs its producer state fix of August 2024 (24.2 series).")
+		"Check for an unclean leader election or a restored cursor, and grant READ on the topic. `binlogmq recover` continues in a new epoch, without duplicates if it can. Redpanda needs its producer state fix of August 2024 (24.2 series).")
 	KafkaMessagesLost = define("KAFKA_MESSAGES_LOST",
 		"A partition ends before messages that the broker had confirmed. The topic was recreated, or the cluster lost data. The sink stops after a minute, unless a new leader catches up.",
-		"If the topic was deleted on purpose, set `kafka.topics.recreate: true`. Otherwise stop binlogmq and move the cursor before the loss with `binlogmq cursor set --reconcile`, or accept the loss with `binlogmq recover --choice reset`. With binlogmq stopped, `binlogmq sink reset` does the same.")
+		"If the topic was deleted on purpose, set `kafka.topics.recreate: true`. Otherwise continue with `binlogmq recover`. A [rewind](control.md) or a snapshot publishes the lost rows again.")
 	KafkaRecoveryAmbiguous = define("KAFKA_RECOVERY_AMBIGUOUS",
 		"Messages may have been in flight to a shared partition, and the records that would show their fate are deleted, compacted or unreadable.",
-		"If READ on the topic is missing, grant it and run `binlogmq recover --choice retry`. Otherwise run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"If READ on the topic is missing, grant it and retry. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	KafkaReplayMismatch = define("KAFKA_REPLAY_MISMATCH",
 		"A replayed message differs from the one stored under its sequence.",
-		"Use the same source server and binlogmq version as before the crash, or run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"Use the same source server and binlogmq version as before the crash. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	KafkaNotDrained = define("KAFKA_NOT_DRAINED",
 		"The configuration or the source server changed while messages after the cursor were already stored.",
-		"Run the previous setup until a graceful shutdown, then apply the change. Or run `binlogmq recover --choice reconcile` (needs GTIDs and `delivery: sequenced`) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"Run the previous setup until a graceful shutdown, then apply the change. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	KafkaStateInvalid = define("KAFKA_STATE_INVALID",
 		"The sink state in the cursor is corrupt or comes from a newer binlogmq.",
-		"Use the version that wrote it, restore the cursor from a backup, or run `binlogmq recover --choice reset`. With binlogmq stopped, `binlogmq sink reset` does the same.")
+		"Use the version that wrote it, or restore the cursor from a backup. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	KafkaCursorTopicInvalid = define("KAFKA_CURSOR_TOPIC_INVALID",
 		"The cursor topic of `delivery: transactional` has unsuitable settings or an unreadable record.",
 		"It needs one partition, `cleanup.policy=compact` and no other producers. A record from a newer binlogmq needs that version.")
 	KafkaCommitLost = define("KAFKA_COMMIT_LOST",
 		"The cursor in Kafka is older than a confirmed commit. The cursor topic was deleted, or the cluster lost the commit.",
-		"Accept the loss with `binlogmq recover --choice reset`, or stop binlogmq and run `binlogmq sink reset`. Or compare the topics with the source, and move to where they end with `binlogmq cursor set --sink NAME`.")
+		"Run `binlogmq recover --choice reset`. A [rewind](control.md) or a snapshot publishes the lost rows again.")
 	KafkaTransactionHanging = define("KAFKA_TRANSACTION_HANGING",
 		"An open transaction blocks `read_committed` consumers. Kafka 4.3 and 4.4 can lose a commit marker while a partition has no leader.",
-		"Use `kafka-transactions.sh find-hanging`, then `abort`. Aborting drops confirmed rows, so move the cursor before them with `binlogmq cursor set`. Replication factor 3 with `min.insync.replicas=2` prevents this. Stop binlogmq before you change its cursor, and start it afterward.")
+		"Use `kafka-transactions.sh find-hanging`, then `abort`. Aborting drops confirmed rows, so [rewind](control.md) the sink afterwards. Replication factor 3 with `min.insync.replicas=2` prevents this.")
 )

@@ -58,11 +58,10 @@ var (
 		"Use UTF-8 keys and headers, increasing sequences, and at most 1024 messages per row change.")
 	PulsarReadFailed = define("PULSAR_READ_FAILED",
 		"The sink cannot read a topic to find out which messages are stored, or the read is slow. The sink retries.",
-		"Grant the consume permission and allow one more Exclusive subscription. After a timeout, look for an unreadable ledger in the broker's log. "+
-			"Another producer's open transaction also hides the end of a topic. If the data is lost, compare the topic with the source and run `binlogmq sink reset`. Stop binlogmq before you change its cursor, and start it afterward.")
+		"Grant the consume permission and allow one more Exclusive subscription. After a timeout, look for an unreadable ledger or another producer's open transaction. If the data is lost, [reset the sink](commands.md#resetting-a-sink).")
 	PulsarDeliveryUnknown = define("PULSAR_DELIVERY_UNKNOWN",
 		"Messages may have been in flight, and the broker has since dropped both the topic's messages and its deduplication state.",
-		"Run `binlogmq recover --choice reset`, which may duplicate messages after the cursor. With binlogmq stopped, `binlogmq sink reset` does the same. To prevent this, set a retention longer than your longest outage.")
+		"Continue with `binlogmq recover`, which may duplicate messages after the cursor. To prevent this, set a retention longer than your longest outage.")
 	PulsarSequenceConflict = define("PULSAR_SEQUENCE_CONFLICT",
 		"The broker has seen higher sequences under this producer name and would drop new messages. The state is outdated, or two installations share deployment, destination and sink names.",
 		"Restore the most recent state, or choose another `deployment`. Then run `binlogmq recover --choice retry`.")
@@ -71,7 +70,7 @@ var (
 		"Raise the topic's `maxMessageSize`, then publish to another topic or under another `deployment`. Do not lower that limit below 128 KiB while binlogmq runs.")
 	PulsarStateCorrupt = define("PULSAR_STATE_CORRUPT",
 		"The sink state in the cursor is corrupt, or a newer version wrote it.",
-		"Restore the cursor from a backup, or run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"Restore the cursor from a backup. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	PulsarCheckpointFailed = define("PULSAR_CHECKPOINT_FAILED",
 		"The sink cannot save its state, which it must do before it publishes to an idle partition. It retries.",
 		"Check the state store.")

@@ -4,15 +4,14 @@ package errcode
 var (
 	SinkRuleInvalid = define("SINK_RULE_INVALID",
 		"A column rule, route, partitioning rule or filter is invalid, or does not fit a table. The sink stops before the table's next row.",
-		"Correct the rule at the line in the message, verify it with `binlogmq preview`, and restart.")
+		"Correct the rule at the line in the message, and run `binlogmq reload`.")
 	SinkRuleEscaped = define("SINK_RULE_ESCAPED",
 		"A filtered table is renamed, and the new name has neither the same condition nor a filter that names it exactly. The sink stops before the statement.",
-		"Add a filter for the new name and restart.")
+		"Add a filter for the new name, and run `binlogmq reload`.")
 	SinkFilterFailed = define("SINK_FILTER_FAILED",
 		"A filter's `where` fails on a row, for example with a division by zero. The sink stops before the row.",
 		"Guard the operation with `&&` and reload or restart. Or drop the transaction with `binlogmq recover --choice skip`.")
 	SinkReplayConflict = define("SINK_REPLAY_CONFLICT",
 		"The rules changed after a crash, and the replay cannot both obey them and reproduce the earlier messages.",
-		"Correct the cause in the message. Or run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`. "+
-			"Or, if publishing under the old rules is acceptable, run the previous configuration until a graceful shutdown.")
+		"Correct the cause in the message, or run the previous configuration until a graceful shutdown if its rules are acceptable. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 )

@@ -7,27 +7,25 @@ var (
 		"Correct the cause that the message names, then run `binlogmq recover --choice retry` or restart. `binlogmq recover` lists the other choices.")
 	SinkStateLost = define("SINK_STATE_LOST",
 		"The broker has this sink's identity marker, but the state store has no cursor for it. Starting at the end of the binlog would leave a gap.",
-		"Restore the state. Or run `binlogmq recover --choice reconcile` (needs GTIDs), or resume from before the loss with `binlogmq cursor set --sink NAME --at TIME`. Or accept the gap with `--choice snapshot` or `--choice latest`, then run `binlogmq verify --repair --delete-extra --strict`. For a separate pipeline, choose another `deployment` or sink name."+
-			"Or accept the gap with `binlogmq cursor set --at latest`, start binlogmq, then run `binlogmq verify --repair --delete-extra --strict`. `binlogmq snapshot start` also covers tables without a key, but repeats every row and misses deletes. "+
-			"If other sinks still have their cursors, `binlogmq sink reset` accepts the gap for this sink alone. For a separate pipeline, choose another `deployment` or sink name.")
+		"Restore the state. Otherwise run `binlogmq recover --choice snapshot`. A separate pipeline needs another `deployment` or sink name.")
 	SinkIdentityConflict = define("SINK_IDENTITY_CONFLICT",
 		"Another process with separate state uses the same deployment, destination and sink name. Running both would duplicate every message.",
-		"Keep one process, or let both share their state in MySQL or ZooKeeper. To keep this one, stop the other and run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"Stop the other process, or let both share their state in MySQL or ZooKeeper. Then `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	SinkStateUnreadable = define("SINK_STATE_UNREADABLE",
 		"The sink's saved state is corrupt, or a newer version wrote it.",
 		"Run the version that wrote it, or restore the state from a backup.")
 	SinkReplayRequired = define("SINK_REPLAY_REQUIRED",
 		"The output settings or the source server changed while messages after the cursor may already be published, and they cannot be replayed with the previous settings.",
-		"Run the previous configuration and version until the sink shuts down gracefully. Otherwise run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"Run the previous configuration and version until the sink shuts down gracefully. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	SinkPartitionsReduced = define("SINK_PARTITIONS_REDUCED",
 		"A topic has fewer partitions than before, so it was deleted and created again.",
-		"Run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages). With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`. A snapshot refills the topic.")
+		"`binlogmq recover` continues in a new epoch, without duplicates if it can. A snapshot refills the topic.")
 	SinkReconcileImpossible = define("SINK_RECONCILE_IMPOSSIBLE",
-		"Reconciliation needs GTIDs, readable topics, and the headers `gtid` and `row` on every message.",
-		"Run `binlogmq recover --choice reset`, or stop binlogmq and run `binlogmq sink reset` without `--reconcile`. Both may publish duplicates.")
+		"Reconciliation needs GTIDs or the commit times of MySQL 8.0, readable topics, and headers that identify the change of every message.",
+		"Run `binlogmq recover --choice reset`, which may publish duplicates.")
 	SinkReconcileLimit = define("SINK_RECONCILE_LIMIT",
 		"The index of already published transactions exceeds 64 MiB.",
-		"Stop binlogmq and read fewer messages with `binlogmq sink reset --reconcile --since TIME`. Or accept duplicates with `binlogmq recover --choice reset`.")
+		"Run `binlogmq recover --choice reset`, which may publish duplicates. To reconcile with fewer messages instead, [reset the sink](commands.md#resetting-a-sink) with `--since`.")
 	SinkTopicInvalid = define("SINK_TOPIC_INVALID",
 		"A table's topic name is too long, or collides with that of another table or of the dead letters.",
 		"Change `topic` or `dead_letter_topic`, or exclude the table from the sink.")
@@ -36,7 +34,7 @@ var (
 		"Correct `key_columns`.")
 	SinkRowImageIncomplete = define("SINK_ROW_IMAGE_INCOMPLETE",
 		"A row was logged without a column that its message or key needs.",
-		"Set `binlog_row_image=FULL` on the source. For rows already logged, change the sink setting that the message names, or drop the transaction with `binlogmq recover --choice skip` or `binlogmq cursor skip`.")
+		"Set `binlog_row_image=FULL` on the source. For rows already logged, change the sink setting that the message names, and run `binlogmq reload`.")
 	SinkEncodeFailed = define("SINK_ENCODE_FAILED",
 		"A row or statement cannot be decoded, or the codec cannot represent it.",
 		"Choose another codec or exclude the table from the sink. Report a row that cannot be decoded as a bug.")
@@ -52,7 +50,7 @@ var (
 var (
 	StateCursorDiverged = define("STATE_CURSOR_DIVERGED",
 		"A cursor does not match the source's binlog. The source lost transactions, was restored, or is a different server.",
-		"Compare the tables with the topics, then choose a position with `binlogmq cursor set`. Or run `binlogmq recover --choice snapshot`.")
+		"Read from the server that has the published transactions. Otherwise run `binlogmq recover --choice snapshot`.")
 	EngineStreamInvalid = define("ENGINE_STREAM_INVALID",
 		"The change stream violates an internal ordering rule. Nothing after it was published.",
 		"Restart, and report the message as a bug.")

@@ -46,10 +46,10 @@ var (
 		"See the source's error log; its `server_id` must not be 0. A complaint about `max_allowed_packet` usually means that the offset is inside an event.")
 	SourceBinlogCorrupt = define("SOURCE_BINLOG_CORRUPT",
 		"An event was corrupt on three consecutive reads.",
-		"Read from another replica, or follow the steps in the message to skip the transaction or the rest of the file.")
+		"Read from another replica. Otherwise `binlogmq recover` skips the transaction, or resumes with a snapshot. To skip less, [move the cursor](runbook.md#moving-past-a-transaction).")
 	SourceEventTooLarge = define("SOURCE_EVENT_TOO_LARGE",
 		"A binlog event exceeds `source.max_event`.",
-		"Raise the limit and allow eight times that much memory, or skip the transaction with `binlogmq recover --choice skip` or the `binlogmq cursor skip` command in the message.")
+		"Raise the limit, allow eight times that much memory, and run `binlogmq reload`.")
 	SourceReplicationStopped = define("SOURCE_REPLICATION_STOPPED",
 		"The source is a replica that does not replicate, a Galera node outside its cluster, or a group member that is not ONLINE with a quorum. The destination runs but is unhealthy, until changes arrive again.",
 		"Restart replication, let the server rejoin, or list the other servers in `source.address`. If the replica was promoted, make it writable and remove its replication settings.")
@@ -58,28 +58,28 @@ var (
 		"Remove the filter, restore the tables on the replica and take a snapshot; or exclude them in `tables`; or read from the primary.")
 	SourceDiverged = define("SOURCE_DIVERGED",
 		"Another listed server gets transactions that do not reach the one that is read, and lacks some that were published. The destination runs but is unhealthy.",
-		"Repair replication, or remove the wrong server from `source.address`. To continue on the other server, run `binlogmq recover --choice snapshot`, then `binlogmq verify --repair --delete-extra`.")
+		"Repair replication, or remove the wrong server from `source.address`. To continue on the other server, run `binlogmq recover --choice snapshot`.")
 	SourceUnloggedTransactions = define("SOURCE_UNLOGGED_TRANSACTIONS",
 		"`gtid_purged` has gained transactions that were never in the binlog, usually from a loaded dump. Rows and table definitions may have changed.",
-		"Run `binlogmq recover --choice snapshot`, then `binlogmq verify --repair --delete-extra`. If no captured table changed, `--choice earliest` skips nothing else. `on_lost_position` resumes automatically.")
+		"Run `binlogmq recover --choice snapshot`. If no captured table changed, `--choice earliest` skips nothing else. `on_lost_position` resumes automatically.")
 	SourceBinlogPurged = define("SOURCE_BINLOG_PURGED",
 		"The source purged changes before binlogmq read them.",
-		"Run `binlogmq recover --choice earliest` or `--choice snapshot`, or `binlogmq cursor set --sink NAME --at earliest` for each sink that needs the purged changes. Then run `binlogmq verify --repair --delete-extra --strict`. Unlike `binlogmq snapshot start`, that removes deleted rows and does not repeat keyless tables. `on_lost_position` resumes automatically. Increase binlog retention.")
+		"Increase binlog retention. Then run `binlogmq recover --choice snapshot`. `on_lost_position` resumes automatically.")
 	SourcePositionLost = define("SOURCE_POSITION_LOST",
 		"The binlog does not contain the saved position: it was reset or restored from a backup, lost transactions, or belongs to another server.",
-		"Correct `source.address` and run `binlogmq recover --choice retry`. Otherwise use `--choice snapshot` or `--choice latest`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra --strict`. `on_lost_position` resumes automatically.")
+		"Correct `source.address`, and reload. Otherwise run `binlogmq recover --choice snapshot`. `on_lost_position` resumes automatically.")
 	SourceInvalidPosition = define("SOURCE_INVALID_POSITION",
 		"The requested position is not a transaction end in this server's binlog.",
 		"Correct `start` or `--at`. Use an offset from `SHOW BINLOG EVENTS`, or a GTID set between `gtid_purged` and `gtid_executed`.")
 	SourceGTIDModeChanged = define("SOURCE_GTID_MODE_CHANGED",
 		"`gtid_mode` changed while transactions were still unread.",
-		"Use the permissive mode in the message until binlogmq has caught up, or set a `FILE:OFFSET` position with `binlogmq cursor set`.")
+		"Use the mode in the message until binlogmq has caught up. If GTIDs stay off, [move the cursor](commands.md) to its own file and offset.")
 	SourceGTIDOutOfOrder = define("SOURCE_GTID_OUT_OF_ORDER",
 		"MariaDB reused or lowered a GTID sequence number.",
-		"Verify the transaction's tables, then use `binlogmq cursor set` to move to a transaction with a higher number. Enable `gtid_strict_mode`.")
+		"Enable `gtid_strict_mode`. Then run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](runbook.md#moving-past-a-transaction).")
 	SourceTransactionChanged = define("SOURCE_TRANSACTION_CHANGED",
 		"After a reconnect, a partly published transaction is missing or different.",
-		"Run `binlogmq recover --choice latest` or `--choice snapshot`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra --strict`.")
+		"Run `binlogmq recover --choice snapshot`.")
 )
 
 // Errors of snapshots.
@@ -110,8 +110,8 @@ var (
 		"Check for commits that wait for a semi-synchronous replica, and for stalled sinks. A busy source without GTIDs needs `binlog_order_commits=ON`.")
 	SnapshotPositionLost = define("SNAPSHOT_POSITION_LOST",
 		"Saved snapshot chunks no longer fit the stream: the source lost transactions, or only part of the state was restored.",
-		"Run `binlogmq recover --choice latest` or `--choice snapshot`, or stop binlogmq and run `binlogmq cursor set --at latest`. Then run `binlogmq verify --repair --delete-extra --strict`.")
+		"Restore the whole state from one backup. Otherwise run `binlogmq recover --choice snapshot`.")
 	SnapshotStateCorrupt = define("SNAPSHOT_STATE_CORRUPT",
 		"Saved snapshot state cannot be read.",
-		"Restore it from a backup, or discard it with `binlogmq recover --choice discard` or `binlogmq cursor set`, and request the snapshot again.")
+		"Restore it from a backup. Otherwise run `binlogmq recover --choice discard`, and request the snapshot again.")
 )

@@ -7,13 +7,13 @@ var (
 		"Check `meta.zookeeper` (`servers`, `tls`, `auth`) and that a majority of the servers is running, or check `meta.mysql` (`address`, `tls`) and that a listed server is writable.")
 	StateCorrupt = define("STATE_CORRUPT",
 		"A saved cursor or document is truncated, was edited, or was written by a newer version.",
-		"Restore it from a backup or run the newer version. Otherwise `binlogmq recover` offers a new position for a cursor, and `discard` or `reload-schema` for a document. `binlogmq cursor set` and `binlogmq schema forget` also work.")
+		"Restore it from a backup or run the newer version. Otherwise `binlogmq recover` offers a new position for a cursor, and `discard` or `reload-schema` for a document.")
 	StateTooLarge = define("STATE_TOO_LARGE",
 		"A cursor, the schema history or the snapshot state exceeds the limit of the store (about 1 MiB, compressed, in ZooKeeper).",
 		"Split the tables among several sinks or destinations, snapshot fewer tables at a time, or use `meta.file` or `meta.mysql`.")
 	StateAccess = define("STATE_ACCESS",
 		"The state store cannot be opened, read or written: permissions are missing or the disk is full. The last saved cursor stays intact.",
-		"Make `meta.file.directory` writable for the user that runs binlogmq and free disk space. For ZooKeeper, set `meta.zookeeper.auth` to the user that created the nodes. For MySQL, check the login in `meta.mysql` and run the `GRANT` in the message.")
+		"For `meta.file`, make the directory writable and free disk space. For ZooKeeper, set `meta.zookeeper.auth` to the user that created the nodes. For MySQL, check the login in `meta.mysql` and run the `GRANT` in the message.")
 	StateInUse = define("STATE_IN_USE",
 		"Another process has locked the state directory or owns the destination.",
 		"Stop that process before changing cursors. To run several processes for one destination, use `meta.mysql` or `meta.zookeeper`.")
@@ -25,11 +25,11 @@ var (
 		"Run `binlogmq cursor import-canal`, or delete the named node to start as a new client.")
 	StateSkipInterrupted = define("STATE_SKIP_INTERRUPTED",
 		"`cursor skip` was interrupted before it updated every cursor of the destination.",
-		"Run the same `binlogmq cursor skip` command again.")
+		"Upgrade: since 0.3, the next start finishes the skip.")
 	StateRolledBack = define("STATE_ROLLED_BACK",
 		"The state database has lost committed writes, after a lossy failover or a restore. Continuing could lose or duplicate messages.",
-		"Point `meta.mysql` at the server with the newest state. Otherwise run `binlogmq recover --choice reconcile` (needs GTIDs) or `--choice reset` (may duplicate messages), as the [runbook](runbook.md#lost-or-corrupt-state) describes. With binlogmq stopped, `binlogmq sink reset` does the same, with or without `--reconcile`.")
+		"Point `meta.mysql` at the server with the newest state. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	StateInconsistent = define("STATE_INCONSISTENT",
 		"A cursor is older than the snapshot state, usually because it was restored alone.",
-		"Restore the whole state from one backup, or start a new epoch with `binlogmq recover --choice reset` or `binlogmq cursor set`.")
+		"Restore the whole state from one backup. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 )

@@ -1,7 +1,9 @@
 package errcode
 
 import (
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -25,35 +27,6 @@ func Split(message string) (problem, fix string) {
 	return problem, fix
 }
 
-// SinkFlag stands for the sink in a fix, where the error's author does not know it.
-const SinkFlag = "--sink NAME"
-
-// Advise adds advice to an error. Advice that starts with "or " precedes a fix that
-// edits cursors by hand, and follows any other. Unless sink is "", it completes each [SinkFlag].
-func Advise(err error, sink, advice string) error { return &advised{err, sink, advice} }
-
-type advised struct {
-	error
-	sink, advice string
-}
-
-func (e *advised) Unwrap() error { return e.error }
-
-func (e *advised) Error() string {
-	text := e.error.Error()
-	if e.sink != "" {
-		text = strings.ReplaceAll(text, SinkFlag, "--sink "+e.sink)
-	}
-	command, isChoice := strings.CutPrefix(e.advice, "or ")
-	switch problem, fix, found := strings.Cut(text, fixSeparator); {
-	case found && isChoice && strings.Contains(fix, "`binlogmq cursor "): // one command instead of several
-		return problem + fixSeparator + command + "; without recover: " + fix
-	case found:
-		return text + "; " + e.advice
-	}
-	return text + fixSeparator + command
-}
-
 var plainWord = regexp.MustCompile(`^[\w./-][\w./:@,=-]*$`)
 
 // ShellWord quotes a word of a suggested command, unless a shell reads it as it is.
@@ -62,4 +35,19 @@ func ShellWord(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// Command returns a binlogmq command that can be pasted in any directory. config is the path
+// of the configuration. flags has pairs of a name and a value. Empty values are left out.
+func Command(name, config string, flags ...string) string {
+	if abs, err := filepath.Abs(config); err == nil && config != "" {
+		config = abs
+	}
+	text := "binlogmq " + name
+	for flag := range slices.Chunk(append([]string{"-c", config}, flags...), 2) {
+		if flag[1] != "" {
+			text += " " + flag[0] + " " + ShellWord(flag[1])
+		}
+	}
+	return text
 }

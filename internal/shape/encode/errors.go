@@ -48,12 +48,8 @@ func (e *StopError) Error() string {
 		fmt.Fprintf(&b, ", key %s", e.Key)
 	}
 	fmt.Fprintf(&b, ": %v", e.Err)
-	if e.Remedy != "" {
-		separator := "; fix: "
-		if strings.Contains(b.String(), separator) {
-			separator = "; or " // the cause has its own advice
-		}
-		b.WriteString(separator + e.Remedy)
+	if _, own := errcode.Split(errcode.Line(e.Err)); own == "" && e.Remedy != "" { // the cause knows better
+		b.WriteString("; fix: " + e.Remedy)
 	}
 	return errcode.Code(e.ErrorCode()).Prefix(b.String())
 }
@@ -94,17 +90,4 @@ func Position(e *event.Event) string {
 		s += " (" + e.Txn.GTID.String() + ")"
 	}
 	return s
-}
-
-// ResetRemedy is the advice for starting a new epoch at the cursor. The commands
-// that change saved state refuse to run alongside the process.
-const ResetRemedy = "stop binlogmq, run `binlogmq sink reset` (with GTIDs, add --reconcile to avoid duplicates), then start binlogmq"
-
-// orSkip returns the alternative of skipping an event's transaction, to append
-// to a remedy. The command needs a GTID.
-func orSkip(e *event.Event) string {
-	if e.Txn == nil || e.Txn.GTID.IsZero() {
-		return ""
-	}
-	return "; or, to skip its transaction on all sinks, stop binlogmq, run `binlogmq cursor skip --gtid " + e.Txn.GTID.String() + "`, then start binlogmq"
 }

@@ -28,8 +28,8 @@ const (
 	stubRoom = len(stubHeader) + codec.SumLen + 16
 )
 
-// raiseLimitRemedy includes a reset, because an epoch keeps a topic's first limit.
-const raiseLimitRemedy = "raise the topic's limit, " + ResetRemedy
+// raiseLimitRemedy includes a setting, because an epoch keeps a topic's first limit.
+const raiseLimitRemedy = "raise the topic's limit, and set max_message_bytes to it"
 
 var errOversize = errors.New("the message is larger than the limit")
 
@@ -164,7 +164,7 @@ func (x *Writer) split(o *outgoing, to *target, sub uint16) (next uint16, err er
 	}
 	if room <= 0 || int(sub)+n-1 > MaxSubIndex {
 		return 0, x.tooLarge(o, whole, fmt.Sprintf(": key and headers leave %d bytes of a message of topic %s, and a change has at most %d messages", max(room, 0), to.topic, MaxSubIndex+1),
-			"exclude the table; or "+raiseLimitRemedy)
+			raiseLimitRemedy)
 	}
 	// Room for the texts of all headers, so that the value is moved once at most.
 	x.s.buf = slices.Grow(x.s.buf, n*(partRoom+32)+1024)
@@ -203,7 +203,7 @@ func (x *Writer) stub(o *outgoing, size int, sum []byte) error {
 		}
 	}
 	if err != nil {
-		return x.tooLarge(o, size, ", and its stub cannot be made: "+err.Error(), "set max_message_bytes, or exclude the table; or "+raiseLimitRemedy)
+		return x.tooLarge(o, size, ", and its stub cannot be made: "+err.Error(), raiseLimitRemedy)
 	}
 	x.s.buf = buf
 	x.put(o, o.to, buf[start:len(buf):len(buf)], o.sub, sink.Header{Name: stubHeader, Value: sum})

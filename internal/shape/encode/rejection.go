@@ -36,8 +36,7 @@ func (x *Writer) barred(e *event.Event, ordinal int64) error {
 	}
 	for _, r := range x.session.rejected {
 		if r.Ordinal == ordinal {
-			return stopAt(errcode.SinkMessageTooLarge, e, r.Err, "set oversize: stub (and max_message_bytes if the limit was lowered), or exclude the table, then run `binlogmq reload`; "+
-				"to switch to or from split or dead_letter, also "+ResetRemedy)
+			return stopAt(errcode.SinkMessageTooLarge, e, r.Err, "set oversize: stub (and max_message_bytes if the limit was lowered)")
 		}
 	}
 	return nil

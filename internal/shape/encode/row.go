@@ -70,7 +70,7 @@ func (x *Writer) splitUpdate(r *event.Row, p *plan) error {
 	for i := range x.new.After {
 		if x.new.After[i].IsAbsent() {
 			return stopAt(errcode.SinkRowImageIncomplete, r.Event, fmt.Errorf("the update changes the message key, and the row image lacks column %q", r.Table.Columns[i].Name),
-				fullImages+"for this row, set key_change: update on the sink"+orSkip(r.Event))
+				fullImages+"for this row, set key_change: update on the sink")
 		}
 	}
 	// I4: the old key's last message and the new key's first, in this order.
@@ -108,7 +108,7 @@ func (x *Writer) keyChanged(r *event.Row, p *plan) (bool, error) {
 		}
 		if r.Before[i].IsAbsent() {
 			return false, stopAt(errcode.SinkRowImageIncomplete, r.Event, fmt.Errorf("the before image lacks key column %q", r.Table.Columns[i].Name),
-				fullImages+"for this row, use key: primary_key for the table"+orSkip(r.Event))
+				fullImages+"for this row, use key: primary_key for the table")
 		}
 		changed = changed || !r.After[i].Equal(r.Before[i])
 	}

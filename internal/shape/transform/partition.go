@@ -273,6 +273,5 @@ func canalDecimalLength(text []byte) int {
 
 func missingFromImage(e *entry, field string, c *event.Column) error {
 	return errcode.SinkRowImageIncomplete.Errorf("%s: the row image lacks column %q; "+
-		"fix: set binlog_row_image = FULL on the source; for this row, remove the rule; "+
-		"or, to skip its transaction on all sinks, stop binlogmq, run `binlogmq cursor skip --gtid GTID`, then start binlogmq", e.locate(field), c.Name)
+		"fix: set binlog_row_image = FULL on the source; for this row, remove the rule", e.locate(field), c.Name)
 }

@@ -112,8 +112,7 @@ func (s *Store) load(ctx context.Context, at *location) ([]byte, error) {
 	if !at.isCursor {
 		return nil, errcode.StateCorrupt.Errorf("document %s of %s is %w: %v", at.name, at.destination, meta.ErrDamaged, err)
 	}
-	return nil, errcode.StateCorrupt.Errorf("the cursor of %s is %w: %v; fix: stop binlogmq, restore the whole state from a backup "+
-		"or run binlogmq cursor set %s --at TIME, then start binlogmq again", at.identity(), meta.ErrDamaged, err, errcode.SinkFlag)
+	return nil, errcode.StateCorrupt.Errorf("the cursor of %s is %w: %v; fix: restore the whole state from a backup", at.identity(), meta.ErrDamaged, err)
 }
 
 // writer returns a value's writer for the current lease. What an earlier one knows is

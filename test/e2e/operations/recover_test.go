@@ -104,7 +104,7 @@ func TestRecoverPurgedSink(t *testing.T) {
 			db.Exec("INSERT INTO " + table + " (id) VALUES (4)")
 			p = process.Start(t, s.text())
 			s.awaitIDs(t, p, 1, 2, 3, 4)
-			followAdvice(t, awaitUnhealthy(t, p, patience, "SOURCE_BINLOG_PURGED", "--sink second --at earliest", "--sink second --choice"), "snapshot")
+			followAdvice(t, awaitUnhealthy(t, p, patience, "SOURCE_BINLOG_PURGED", "--sink second --choice"), "snapshot")
 			second.awaitIDs(t, p, 1, 1, 2, 3, 4)
 			db.Exec("INSERT INTO " + table + " (id) VALUES (5)")
 			second.awaitIDs(t, p, 1, 1, 2, 3, 4, 5)
@@ -181,7 +181,8 @@ func TestRecoverSkipsForOneSink(t *testing.T) {
 	for id, size := range []int{1, 1900_000, 1} {
 		db.Exec(fmt.Sprintf("INSERT INTO %s VALUES (%d, REPEAT('x', %d))", table, id+1, size))
 	}
-	followAdvice(t, awaitUnhealthy(t, p, patience, "MESSAGE_TOO_LARGE", `key {"id":2}`, "--choice skip"), "skip")
+	awaitUnhealthy(t, p, patience, "MESSAGE_TOO_LARGE", `key {"id":2}`, "max.message.bytes=", "--choice retry")
+	control(t, p, "recover", "--choice", "skip", "--yes")
 	s.awaitIDs(t, p, 1, 2, 3)
 	p.Await("both rows that fit", patience, func(r *admin.Report) bool { return r.Healthy() && r.Destinations[0].Sinks[1].Rows == 2 })
 	p.Stop()

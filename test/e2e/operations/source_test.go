@@ -156,7 +156,7 @@ func TestLogThatCannotBeRead(t *testing.T) {
 	t.Run("statement format", func(t *testing.T) {
 		stopsAt(t, db, nil, func(table string) []string {
 			return []string{"SET SESSION binlog_format=STATEMENT", "INSERT INTO " + table + " VALUES (2, 'statement')"}
-		}, []string{"statement-format DML", "binlogmq cursor skip --gtid"}, func(s *setup, _ string) { moveTo(t, s, "latest") })
+		}, []string{"statement-format DML", "--choice skip"}, func(s *setup, _ string) { moveTo(t, s, "latest") })
 	})
 	t.Run("row metadata", func(t *testing.T) {
 		defer db.Exec("SET GLOBAL binlog_row_metadata=FULL")
@@ -226,8 +226,8 @@ func positionGone(t *testing.T, db *testenv.Server) {
 		if r.code != 1 {
 			t.Errorf("check ends with %d", r.code)
 		}
-		holds(t, "check", r.out, "ERROR", "purged", "binlog_expire_logs_seconds", "binlogmq cursor set")
-		s.refused(t, "purged", "binlog_expire_logs_seconds", "binlogmq cursor set")
+		holds(t, "check", r.out, "ERROR", "purged", "binlog_expire_logs_seconds", "--choice snapshot")
+		s.refused(t, "purged", "binlog_expire_logs_seconds", "--choice snapshot")
 		resumes(t, s, table)
 	})
 	// on_lost_position applies: either the remaining binlog is published once, or only new changes are.
@@ -333,7 +333,7 @@ func positionGone(t *testing.T, db *testenv.Server) {
 	}
 	t.Run("reset, same numbers", func(t *testing.T) {
 		s, table := resetBinlog(t)
-		s.refused(t, "SOURCE_POSITION_LOST", "binlogmq cursor set")
+		s.refused(t, "SOURCE_POSITION_LOST", "--choice snapshot")
 		resumes(t, s, table)
 	})
 	t.Run("reset, earliest", func(t *testing.T) {
@@ -350,7 +350,7 @@ func positionGone(t *testing.T, db *testenv.Server) {
 		if db.MariaDB() {
 			db.Exec("RESET MASTER")
 			db.Exec("INSERT INTO " + table + " VALUES (2, 'another history')")
-			s.refused(t, "binlogmq cursor set")
+			s.refused(t, "--choice snapshot")
 		} else {
 			db.Exec("RESET BINARY LOGS AND GTIDS")
 			r := command(t, patience, "", "run", "-c", s.file(t))
@@ -358,7 +358,7 @@ func positionGone(t *testing.T, db *testenv.Server) {
 				t.Errorf("exit code %d, %d loud lines", r.code, n)
 			}
 			neat(t, r.errs)
-			holds(t, "the log", r.errs, "the binlog differs from the one that was read", "binlogmq cursor set")
+			holds(t, "the log", r.errs, "the binlog differs from the one that was read", "--choice snapshot")
 		}
 		resumes(t, s, table)
 	})

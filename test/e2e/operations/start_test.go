@@ -221,7 +221,7 @@ func TestCorruptCursor(t *testing.T) {
 	if err := os.WriteFile(files[0], []byte(strings.Replace(string(text), `"offset": `, `"offset": 1`, 1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s.refused(t, files[0], "checksum", "binlogmq cursor set")
+	s.refused(t, files[0], "checksum", "--choice snapshot")
 	r := command(t, patience, "", "cursor", "show", "-c", s.file(t))
 	if r.code != 1 {
 		t.Errorf("cursor show: exit code %d", r.code)

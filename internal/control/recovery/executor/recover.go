@@ -1,17 +1,13 @@
 package executor
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -140,89 +136,4 @@ func (x *Executor) planChoice(ctx context.Context, editor recovery.Editor, surve
 	}
 	x.Log.Warn("applying a recovery choice", "destination", x.Config.Name, "client", f.Client, "code", f.Code, "choice", choice.Name)
 	return choice.Write, nil
-}
-
-// Report converts stops for display. config is the path that commands must pass, or "".
-func Report(destination, config, sink string, stops []Stop) admin.RecoverResult {
-	result := admin.RecoverResult{Stops: []admin.Stop{}}
-	for _, s := range stops {
-		out := admin.Stop{
-			ID: recovery.FailureID(s.Failure), Destination: destination, Sink: strings.TrimPrefix(s.Client, state.SinkPrefix),
-			Code: string(s.Code), Error: s.Error, Since: s.Since, Transaction: transactionName(s.Transaction),
-		}
-		for _, c := range s.Choices {
-			c.Command = commandAt(config, destination, cmp.Or(out.Sink, sink), c.Name, s.Transaction)
-			out.Choices = append(out.Choices, c.Choice)
-		}
-		result.Stops = append(result.Stops, out)
-	}
-	return result
-}
-
-// MarkApplied notes a choice in the report of the stops that it was applied to.
-func MarkApplied(result *admin.RecoverResult, selected []Stop, choice string) {
-	for i := range result.Stops {
-		if out := &result.Stops[i]; slices.ContainsFunc(selected, func(s Stop) bool { return recovery.FailureID(s.Failure) == out.ID }) {
-			out.Applied = choice
-		}
-	}
-}
-
-// Command returns the command that applies a choice, or for "" lists them.
-func Command(config, destination, sink, choice string) string {
-	return commandAt(config, destination, sink, choice, event.TxnID{})
-}
-
-// transactionName returns the value of --at for t, or "" if t is zero.
-func transactionName(t event.TxnID) string {
-	switch {
-	case t == event.TxnID{}:
-		return ""
-	case t.Chunk != "":
-		return t.Chunk
-	case t.File != "":
-		return fmt.Sprintf("%s:%d", t.File, t.Start)
-	}
-	return t.GTID.String()
-}
-
-// commandAt ties a skip to t, so that running the command twice skips nothing else.
-func commandAt(config, destination, sink, choice string, t event.TxnID) string {
-	var at string
-	if choice == recovery.Skip {
-		at = transactionName(t)
-	}
-	if abs, err := filepath.Abs(config); err == nil && config != "" {
-		config = abs
-	}
-	text := "binlogmq recover"
-	for _, flag := range [][2]string{{"-c", config}, {"--destination", destination}, {"--sink", sink}, {"--at", at}, {"--choice", choice}} {
-		if flag[1] != "" {
-			text += " " + flag[0] + " " + errcode.ShellWord(flag[1])
-		}
-	}
-	if choice != "" {
-		text += " --yes"
-	}
-	return text
-}
-
-// Advice returns the commands that end a failure, to follow its error. It does not
-// contact the source.
-func (x *Executor) Advice(ctx context.Context, config string, f state.Failure) string {
-	sink := strings.TrimPrefix(f.Client, state.SinkPrefix)
-	command := func(choice string) string { return commandAt(config, x.Config.Name, sink, choice, f.Transaction) }
-	saved, err := x.Load(ctx)
-	if err != nil {
-		return "to see the choices, run: " + command("")
-	}
-	choices := recovery.Edit(saved, x.Settings(), &recovery.Facts{Now: time.Now()}).Choices(f, "")
-	advice := "once the cause is fixed, run: " + command(recovery.Retry)
-	if f.Code == errcode.SourceGTIDModeChanged { // its fix loses nothing, and the other choices skip changes
-		return advice + "; all choices: " + command("")
-	}
-	if len(choices) > 1 {
-		advice = fmt.Sprintf("or run: %s (%s); all choices: %s", command(choices[1].Name), choices[1].Summary, command(""))
-	}
-	return advice
 }

@@ -1,0 +1,99 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// printStops lists stops. chosen is the choice that is about to be applied, or "".
+func (r *recoverRun) printStops(ctx context.Context, stops []admin.Stop, chosen string) {
+	if len(stops) == 0 {
+		r.printNoStops(ctx)
+	}
+	for i, s := range stops {
+		subject := "destination " + s.Destination
+		if s.Sink != "" {
+			subject = "sink " + s.Destination + "/" + s.Sink
+		}
+		if i > 0 {
+			r.printf("")
+		}
+		if r.outIsTerminal {
+			r.showStop(s, chosen)
+			continue
+		}
+		r.printf("%s has stopped (%s)", withoutControls(subject), targetText(r.output.Target))
+		r.printProblem("", s.Error, admin.PastError{}, time.Time{})
+		r.printf("\n  Choices, safest first:")
+		for _, c := range s.Choices {
+			r.printChoice(c)
+		}
+	}
+}
+
+// showStop puts the recommended action first. Once the user has chosen, it shows only that choice.
+func (r *recoverRun) showStop(s admin.Stop, chosen string) {
+	heading := strings.TrimSuffix(s.Destination+"/"+s.Sink, "/") + ": stopped"
+	index := func(name string) int {
+		return slices.IndexFunc(s.Choices, func(c admin.Choice) bool { return c.Name == name })
+	}
+	if i := index(chosen); i >= 0 && (r.at == "" || r.at == s.Transaction) {
+		problem, _ := errcode.Split(s.Error)
+		writeProblem(r.out, "", heading, problem)
+		r.describeChoice(s.Choices[i])
+		return
+	}
+	writeProblem(r.out, "", heading, s.Error)
+	others := slices.Clone(s.Choices)
+	if i := index(s.Recommended.Choice); i >= 0 {
+		r.printEffects(s.Choices[i])
+		others = slices.Delete(others, i, i+1)
+	}
+	if len(others) > 0 {
+		r.printf("\n  Other choices:")
+	}
+	for _, c := range others {
+		r.printChoice(c)
+	}
+}
+
+func (r *recoverRun) printChoice(c admin.Choice) {
+	r.describeChoice(c)
+	r.printf("    $ %s", withoutControls(c.Command))
+}
+
+func (r *recoverRun) describeChoice(c admin.Choice) {
+	r.printf("")
+	r.printProse("  ", c.Name+": "+c.Summary)
+	r.printEffects(c)
+}
+
+func (r *recoverRun) printEffects(c admin.Choice) {
+	for _, e := range c.Effects {
+		for _, effect := range [][2]string{{"SKIPS", e.Skips}, {"REPEATS", e.Repeats}, {"DELETES", e.Deletes}} {
+			if effect[1] != "" {
+				r.printProse("    ", e.Sink+": "+effect[0]+" "+effect[1])
+			}
+		}
+	}
+	if c.Safe {
+		r.printf("    skips and repeats nothing")
+	}
+}
+
+func (r *recoverRun) printOutcome(ctx context.Context) {
+	switch {
+	case len(r.output.Remaining) > 0:
+		r.printf("Applied, but this remains:\n")
+		r.printStops(ctx, r.output.Remaining, "")
+	case r.output.Running:
+		r.printf("Applied. Nothing is stopped now.")
+	default:
+		r.printf("Applied. Start binlogmq to resume.")
+	}
+}

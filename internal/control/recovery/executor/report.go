@@ -1,0 +1,119 @@
+package executor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// Process says which commands can end a stop.
+type Process int
+
+// The states of the process that met the stop.
+const (
+	Reachable   Process = iota // it stays up, and has an admin listener
+	Unreachable                // it stays up without one
+	Exited
+)
+
+// Report converts stops for display. If sink is not "", the commands change only that sink.
+func (x *Executor) Report(stops []Stop, sink string, process Process) admin.RecoverResult {
+	result := admin.RecoverResult{Stops: []admin.Stop{}}
+	for _, s := range stops {
+		own, recommended := strings.TrimPrefix(s.Client, state.SinkPrefix), recovery.Recommend(s.Failure, s.Choices)
+		advice := x.advice(s.Failure, recommended, cmp.Or(own, sink), process)
+		out := admin.Stop{
+			ID: recovery.FailureID(s.Failure), Destination: x.Config.Name, Sink: own,
+			Code: string(s.Code), Error: advice.Apply(s.Error), Since: s.Since, Transaction: transactionName(s.Transaction),
+			Recommended: admin.Action{Summary: advice.Action, Command: advice.Command, Choice: recommended.Choice},
+		}
+		for _, c := range s.Choices {
+			c.Command = commandAt(x.Settings().Path, x.Config.Name, cmp.Or(own, sink), c.Name, s.Transaction)
+			out.Choices = append(out.Choices, c.Choice)
+		}
+		result.Stops = append(result.Stops, out)
+	}
+	return result
+}
+
+// Advice returns the step that Report recommends for a failure. It does not contact the source.
+func (x *Executor) Advice(ctx context.Context, f state.Failure, process Process) errcode.Advice {
+	var choices []recovery.Choice
+	if saved, err := x.Load(ctx); err == nil { // otherwise only a retry is possible
+		choices = recovery.Edit(saved, x.Settings(), &recovery.Facts{Now: time.Now()}).Choices(f, "")
+	}
+	return x.advice(f, recovery.Recommend(f, choices), strings.TrimPrefix(f.Client, state.SinkPrefix), process)
+}
+
+func (x *Executor) advice(f state.Failure, r recovery.Recommendation, sink string, process Process) errcode.Advice {
+	path := x.Settings().Path
+	a := errcode.Advice{Action: r.Action(), Fallback: r.Fallback, Command: commandAt(path, x.Config.Name, sink, r.Choice, f.Transaction)}
+	switch {
+	case process != Reachable && (r.Choice == "" || r.Choice == recovery.Retry):
+		a.Action, a.Command = "start binlogmq again", errcode.Command("run", path)
+	case r.Choice == "":
+		a.Command = errcode.Command("reload", path)
+	}
+	return process.prepare(a)
+}
+
+// ListChoices is the advice for a stop whose choices are not known yet.
+func ListChoices(config, destination, sink string, process Process) errcode.Advice {
+	return process.prepare(errcode.Advice{Action: "list the choices", Command: Command(config, destination, sink, "")})
+}
+
+func (p Process) prepare(a errcode.Advice) errcode.Advice {
+	if p == Unreachable {
+		a.Action = "stop this process, which has no admin.listen, and " + a.Action
+	}
+	return a
+}
+
+// MarkApplied notes a choice in the report of the stops that it was applied to.
+func MarkApplied(result *admin.RecoverResult, selected []Stop, choice string) {
+	for i := range result.Stops {
+		if out := &result.Stops[i]; slices.ContainsFunc(selected, func(s Stop) bool { return recovery.FailureID(s.Failure) == out.ID }) {
+			out.Applied = choice
+		}
+	}
+}
+
+// Command returns the command that applies a choice, or for "" lists them.
+func Command(config, destination, sink, choice string) string {
+	return commandAt(config, destination, sink, choice, event.TxnID{})
+}
+
+// transactionName returns the value of --at for t, or "" if t is zero.
+func transactionName(t event.TxnID) string {
+	switch {
+	case t == event.TxnID{}:
+		return ""
+	case t.Chunk != "":
+		return t.Chunk
+	case t.File != "":
+		return fmt.Sprintf("%s:%d", t.File, t.Start)
+	}
+	return t.GTID.String()
+}
+
+// commandAt ties a skip to t, so that running the command twice skips nothing else.
+func commandAt(config, destination, sink, choice string, t event.TxnID) string {
+	var at string
+	if choice == recovery.Skip {
+		at = transactionName(t)
+	}
+	text := errcode.Command("recover", config, "--destination", destination, "--sink", sink, "--at", at, "--choice", choice)
+	if choice != "" {
+		text += " --yes"
+	}
+	return text
+}

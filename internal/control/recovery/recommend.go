@@ -1,0 +1,83 @@
+package recovery
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// Recommendation is the one action that an error, recover and the dashboard advise.
+type Recommendation struct {
+	Choice   string // "" for an edit of the configuration
+	Fallback bool   // it applies if the error's own fix is impossible, not after that fix
+}
+
+// needsEdit lists the failures that only other settings can end without a loss.
+var needsEdit = []errcode.Code{
+	errcode.SinkRuleInvalid, errcode.SinkRuleEscaped, errcode.SinkFilterFailed, errcode.SinkKeyColumnMissing, errcode.SinkTopicInvalid,
+	errcode.SinkOutboxRow, errcode.SinkEncodeFailed, errcode.SinkMessageTooLarge, errcode.SinkRowImageIncomplete,
+	errcode.SourceColumnRule, errcode.SourceEventTooLarge, errcode.SourceInvalidOptions, errcode.SchemaNoColumnNames,
+	errcode.SchemaUnsupportedColumn, errcode.SchemaHistoryTooLarge, errcode.SchemaSkipConflict, errcode.StateTooLarge,
+	errcode.KafkaOptionsInvalid, errcode.KafkaTopicName, errcode.PulsarOptions, errcode.PulsarSequenceGap, errcode.EngineCaptureChanged,
+}
+
+// neverReadable lists the failures whose rows the binlog lacks. Their fix only prevents the next one.
+var neverReadable = []errcode.Code{
+	errcode.BinlogStatementFormat, errcode.BinlogIncident, errcode.BinlogPartialJSON, errcode.BinlogRowImage,
+	errcode.BinlogRollbackAmbiguous, errcode.BinlogRollbackTooLarge, errcode.BinlogTransactionIncomplete,
+	errcode.BinlogXAPurged, errcode.BinlogXASkip, errcode.SourceGTIDOutOfOrder,
+}
+
+// rarelyReadable lists the failures whose fix is seldom possible, or gives up a whole table.
+var rarelyReadable = []errcode.Code{
+	errcode.SchemaAlteredLater, errcode.SchemaCharsetUnknown, errcode.SchemaHiddenPrimaryKey, errcode.SchemaVersioningUnknown,
+	errcode.SchemaTableNotFound, errcode.SourceBinlogCorrupt, errcode.BinlogUnknownEvent,
+}
+
+// Recommend picks one of a failure's choices, or an edit. It prefers what loses nothing,
+// but never what must fail again. Of the rest, it prefers what makes topics converge.
+func Recommend(f state.Failure, choices []Choice) Recommendation {
+	firstOf := func(fallback bool, names ...string) Recommendation {
+		for _, name := range names {
+			if name != f.Tried && slices.ContainsFunc(choices, func(c Choice) bool { return c.Name == name }) {
+				return Recommendation{name, fallback}
+			}
+		}
+		return Recommendation{Choice: Retry}
+	}
+	_, fix := errcode.Split(f.Error)
+	switch kind := kindOf(f.Code); {
+	case slices.Contains(needsEdit, f.Code), f.Code == errcode.SourceInvalidPosition && fix != "": // of the key start
+		return Recommendation{}
+	case f.Code == errcode.EngineReplayIncomplete, f.Code == errcode.BinlogStatementFormat && strings.HasPrefix(fix, "GRANT "):
+		return Recommendation{Choice: Retry}
+	case f.Code == errcode.SchemaMismatch:
+		return firstOf(false, ReloadSchema, Skip, Snapshot)
+	case slices.Contains(neverReadable, f.Code), kind == purge:
+		return firstOf(false, Skip, Snapshot, CancelRewind)
+	case f.Code == errcode.SinkIdentityConflict: // the marker names the other state until a reset
+		return firstOf(false, Reconciled, Reset)
+	case kind == epoch:
+		return firstOf(true, Reconciled, Reset, Snapshot)
+	case slices.Contains(rarelyReadable, f.Code), kind != content && kind != external && kind != conflict:
+		return firstOf(true, Skip, Discard, ReloadSchema, Snapshot, CancelRewind)
+	}
+	return Recommendation{Choice: Retry}
+}
+
+// Action describes the recommendation, to follow "Then" or "Otherwise".
+func (r Recommendation) Action() string {
+	return map[string]string{
+		"":           "apply the edit",
+		Retry:        "try again",
+		Reconciled:   "continue, and omit the changes that the topics already hold",
+		Reset:        "continue, and accept that some messages may repeat",
+		ReloadSchema: "read the table definitions from the source again",
+		Skip:         "skip the transaction",
+		Snapshot:     "skip to the end of the binlog, and publish all rows again",
+		CancelRewind: "end the rewind",
+		Discard:      "discard the corrupt record",
+	}[r.Choice]
+}
