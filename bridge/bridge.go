@@ -238,7 +238,7 @@ func (b *Bridge) runSession(soft, hard context.Context) error {
 	}
 	err := s.run(soft, hard)
 	if err == nil {
-		if s.whole() {
+		if !s.lost.Load() { // a batch that the stop left unplanned has sent nothing
 			b.recordCleanShutdown(hard)
 			b.identity.markFinalRevision(hard)
 		}

@@ -104,14 +104,6 @@ func signal(c chan struct{}) {
 	}
 }
 
-// whole reports whether every stored message is acknowledged. The session must
-// have ended.
-func (s *session) whole() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.ledger.pending() == 0 && !s.lost.Load()
-}
-
 // messageFailed fails the session, because one failed message fails its batch.
 func (s *session) messageFailed(m *sink.Message, err error) {
 	s.lost.Store(true)

@@ -70,16 +70,27 @@ func (w *world) caughtUp(c *consumer) {
 	}
 }
 
-// mayStop reports whether c may stop with that code, at that transaction or snapshot chunk.
-func (w *world) mayStop(c *consumer, code errcode.Code, at string) (excused bool) {
-	pending := slices.DeleteFunc(slices.Clone(w.db.Contents(at)), func(m simulated.Change) bool {
+// pending returns the changes of a transaction or snapshot chunk that c has neither passed nor skipped.
+func (w *world) pending(c *consumer, at string) []simulated.Change {
+	return slices.DeleteFunc(slices.Clone(w.db.Contents(at)), func(m simulated.Change) bool {
 		return m.Transaction != 0 && (m.Version <= c.passed || slices.Contains(c.skipped, m.Transaction))
 	})
+}
+
+// mayStop reports whether c may stop with that code, at that transaction or snapshot chunk.
+func (w *world) mayStop(c *consumer, code errcode.Code, at string) (excused bool) {
+	pending := w.pending(c, at)
 	// on_lost_position applies to a stopped sink only when it is tried again, and never to a rewind.
 	keepsPosition := w.onLost == "stop" || c.has(stopped) || c.rewinds(w.store.Open(nil, false))
 	unconfirmed := w.unconfirmed(c)
 	switch code {
 	case errcode.BinlogStatementFormat:
+		for _, other := range w.consumers {
+			// A failover with GTIDs returns the reader to the position that all have passed.
+			if w.gtids && other.has(failedOver) && w.hasCursor(other) {
+				pending = append(pending, w.pending(other, at)...)
+			}
+		}
 		excused = slices.ContainsFunc(pending, func(m simulated.Change) bool { return m.Unreadable })
 	case errcode.SinkMessageTooLarge, errcode.KafkaMessageTooLarge:
 		excused = c != w.client() && slices.ContainsFunc(pending, func(m simulated.Change) bool {

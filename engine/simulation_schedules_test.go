@@ -54,8 +54,10 @@ func TestKnownSchedules(t *testing.T) {
 		"large row, then a failover without GTIDs":         "large:3 check:3 failover:6",
 		"paused sink that on_lost_position moves":          "gtids=true start=snapshot on_lost_position=snapshot write:7 pause:4 purge:0 check:2",
 		"rehearsal of a failover without GTIDs":            "unreadable:9 crash:0 takeover:3 failover:2",
-		"binlog reset":                                     "write restore write:1 recover write:2",
-		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
+		"graceful stop during a topic lookup":              "gtids=true cluster=true alter:0 mask:0 failover:11",
+		"detached sink past an unreadable transaction":     "gtids=true cluster=true pause:9 unreadable:11 large:9 recover:7 write:7 tables:11",
+		"binlog reset": "write restore write:1 recover write:2",
+		"loaded dump":  "gtids=true write restore write:1 recover write:2",
 	})
 }
 

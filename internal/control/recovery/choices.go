@@ -60,6 +60,14 @@ func (e Editor) Affected(f state.Failure) []*subscription {
 		}
 	case kind == otherBinlog, kind == noCursor, kind == snapshotState, f.Code == errcode.StateRolledBack:
 		return p.Subscriptions
+	case f.Reading:
+		// A detached sink that is past the transaction does not need this reader.
+		needs := func(s *subscription) bool {
+			return s.Attached || !s.HasPosition() || !Passed(s.Record.Cursor.Position, f.Transaction)
+		}
+		if waiting := p.all(func(s *subscription) bool { return running(s) && needs(s) }); len(waiting) > 0 {
+			return waiting
+		}
 	}
 	return p.all(running)
 }
