@@ -54,14 +54,12 @@ func endOf(p event.Position) *End { return &End{p.File, p.Offset, p.GTIDs, p.Ser
 // Reconcile makes the sink start a new epoch at its cursor and skip changes
 // already in its topics. The search covers messages stored from since onward.
 // If since is zero, it starts after the acknowledged position in the sink's
-// state, or at the beginning if there is no such state.
+// state, or at the beginning if there is no such state. An unfinished
+// reconciliation keeps its start.
 func (s *State) Reconcile(since time.Time) {
 	r := &Reconcile{State: s.Sink}
-	if s.Reconciling != nil && s.Reconciling.Since == 0 {
-		r.State = s.Reconciling.State // the earlier reconciliation may be unfinished
-	}
-	if s.Reconciling != nil {
-		r.Gaps = s.Reconciling.Gaps
+	if earlier := s.Reconciling; earlier != nil { // it is unfinished, so its messages still matter
+		r.State, r.Since, r.Gaps = earlier.State, earlier.Since, earlier.Gaps
 	}
 	if !since.IsZero() {
 		r.State, r.Since = nil, max(1, since.UnixMilli())

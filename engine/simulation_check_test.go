@@ -108,9 +108,9 @@ func (w *world) checkStop(c *consumer, problem string) {
 		return // a destination that has failed saves no settings for its next owner
 	}
 	w.require(stopsListed, len(listed.Stops) > 0, "sink %s: %s (error: %v)", c.name, problem, err)
-	for i, stop := range listed.Stops {
-		if i > 0 || !strings.Contains(problem, stop.Code) { // it stopped for another reason, which hides this one
-			c.incidents |= stopped
+	for _, stop := range listed.Stops {
+		if !strings.Contains(problem, stop.Code) || !strings.Contains(cmp.Or(w.owner().status().Error, problem), stop.Code) {
+			c.incidents |= stopped // for another reason, which kept it from meeting this one
 		}
 		w.require(stopsExcused, w.mayStop(c, errcode.Code(stop.Code), transactionOf(stop)), "sink %s, at %q: %s", c.name, stop.Transaction, stop.Error)
 	}

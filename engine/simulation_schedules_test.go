@@ -56,8 +56,9 @@ func TestKnownSchedules(t *testing.T) {
 		"rehearsal of a failover without GTIDs":            "unreadable:9 crash:0 takeover:3 failover:2",
 		"graceful stop during a topic lookup":              "gtids=true cluster=true alter:0 mask:0 failover:11",
 		"detached sink past an unreadable transaction":     "gtids=true cluster=true pause:9 unreadable:11 large:9 recover:7 write:7 tables:11",
-		"binlog reset": "write restore write:1 recover write:2",
-		"loaded dump":  "gtids=true write restore write:1 recover write:2",
+		"skip while reconciling a lost state":              "gtids=true on_lost_position=snapshot mask:6 mask:3 restore:10 large:4 sink:10 rekey:5 wipe:6",
+		"binlog reset":                                     "write restore write:1 recover write:2",
+		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
 	})
 }
 
