@@ -37,6 +37,10 @@ func (now observation) reading() bool {
 // whileHalted stops one subscription while its cursor changes. The caller holds
 // p.changing.
 func (p *pipeline) whileHalted(ctx context.Context, id meta.Identity, apply editFunc) error {
+	defer p.outliveFailures()()
+	if p.stopping() {
+		return errNotRunning
+	}
 	name, isSink := strings.CutPrefix(id.Client, state.SinkPrefix)
 	if r := p.sink(name); isSink && r != nil {
 		haltSinks([]*sinkRunner{r})
@@ -54,6 +58,20 @@ func (p *pipeline) whileHalted(ctx context.Context, id meta.Identity, apply edit
 	}
 	defer p.retention.Store(nil)
 	return apply(p.executor)
+}
+
+// outliveFailures keeps the pipeline up until release is called, even if its last sink fails.
+func (p *pipeline) outliveFailures() (release func()) {
+	set := func(editing bool) {
+		p.judging.Lock()
+		defer p.judging.Unlock()
+		p.editing = editing
+	}
+	set(true)
+	return func() {
+		set(false)
+		p.stopIfAllSinksFailed()
+	}
 }
 
 // edit is a change of the saved state that needs all readers stopped.

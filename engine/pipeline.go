@@ -51,6 +51,9 @@ type pipeline struct {
 	built    int // sink runners so far
 	launched bool
 
+	judging sync.Mutex // held to decide whether all sinks have failed
+	editing bool       // an operator is changing a cursor, which may end a failure
+
 	measuring sync.Mutex
 	retention atomic.Pointer[retention]
 
@@ -285,7 +288,9 @@ func (p *pipeline) resumeSource() {
 }
 
 func (p *pipeline) stopIfAllSinksFailed() {
-	if all, err := p.sinkErrors(); all && !servesClients(p.engine.cfg, p.Config) {
+	p.judging.Lock()
+	defer p.judging.Unlock()
+	if all, err := p.sinkErrors(); all && !p.editing && !servesClients(p.engine.cfg, p.Config) {
 		p.stop(&allSinksFailed{err})
 	}
 }
