@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -26,7 +27,7 @@ func (r *reader) rejectDuplicateGTID(t *event.Txn) error {
 // published rows cannot be recalled.
 func (r *reader) skipReplayed(e *event.Event) (skip bool, err error) {
 	lost := func(what string) *StopError {
-		s := r.c.diag.Fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what+"; part of the transaction is already published", "", nil)
+		s := r.c.diag.Fatal(errcode.SourceTransactionChanged, "after reconnecting, "+what+"; part of the transaction is already published", remedy.Reset, nil)
 		s.File, s.Offset, s.GTID = e.File, e.Start, e.Txn.GTID
 		return s
 	}

@@ -36,7 +36,7 @@ export function problemsView(model, d) {
 function reported(report, subject, { error, last_error: last }, stopped) {
   if (error) return problem("bad", subject, error);
   const age = last && secondsBetween(last.time, report.time);
-  return !stopped && age < 3600 && problem("neutral", `${subject}, last error ${duration(age)} ago`, last.error.split(/; (?:fix|or run): /)[0]);
+  return !stopped && age < 3600 && problem("neutral", `${subject}, last error ${duration(age)} ago`, last.error.split("; fix: ")[0]);
 }
 
 /** Shows the drift records that no table state summarizes. */
@@ -68,7 +68,7 @@ const ago = (report, time) => `${duration(Math.max(0, Math.floor(secondsBetween(
 function stopView(model, d, stop) {
   const choices = stop.choices ?? [];
   const age = stop.since ? ` ${duration(Math.floor(secondsBetween(stop.since, model.report.time)))} ago` : "";
-  const { code = stop.code, text, fix } = parseError(stop.error); // the choices replace its "or run"
+  const { code = stop.code, text, fix } = parseError(stop.error);
   const apply = (choice) => !model.report.read_only && button(model, "Apply…", "choose", d, stop.sink && { name: stop.sink }, {
     "data-stop": stop.id, "data-choice": choice.name, "aria-label": `Apply ${choice.name}: ${stop.sink ?? d.name}`,
   });

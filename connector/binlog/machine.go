@@ -143,7 +143,7 @@ func (m *Machine) step(r *Raw, start, next uint64) error {
 			return err
 		}
 		_, message := ParseIncident(r.Body())
-		return m.at.stop(errcode.BinlogIncident, start, "the source reports an incident: events are missing from its binlog ("+message+")", "")
+		return m.at.stop(errcode.BinlogIncident, start, "the source reports an incident: events are missing from its binlog ("+message+")", "find the cause in the source's error log")
 	case TypeBeginLoadQuery, TypeAppendBlock, TypeDeleteFile: // the file of a LOAD DATA whose statement follows
 		return nil
 	case TypeStop, TypeIntvar, TypeRand, TypeUserVar, TypeIgnorable, TypeRowsQuery, TypePreviousGTIDs, TypeTransactionContext, TypeViewChange,

@@ -69,7 +69,7 @@ func (a *assembler) savepoint(kind statement, name string, start uint64) error {
 	case known:
 		return a.rollBack(at, start)
 	case a.rows > 0:
-		return a.at.stop(errcode.BinlogRollbackAmbiguous, start, "ROLLBACK TO names an unknown savepoint; "+a.publishedText(), "")
+		return a.at.stop(errcode.BinlogRollbackAmbiguous, start, "ROLLBACK TO names an unknown savepoint; "+a.publishedText(), avoidLoggedRollbacks)
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (a *assembler) rollBack(from int64, start uint64) error {
 		return nil
 	}
 	if s.delivered > from && !s.recordOnly || a.xa.spilled || len(s.undone) >= maxSavepoints {
-		return a.at.stop(errcode.BinlogRollbackTooLarge, start, "ROLLBACK undoes more rows than are buffered; "+a.publishedText(), "")
+		return a.at.stop(errcode.BinlogRollbackTooLarge, start, "ROLLBACK undoes more rows than are buffered; "+a.publishedText(), avoidLoggedRollbacks)
 	}
 	s.add(rowRange{from, a.rows})
 	if s.recordOnly {
@@ -113,7 +113,7 @@ func (a *assembler) discardRows(e *event.Event) error {
 		}
 		if !ok {
 			return a.at.stopTable(errcode.BinlogRollbackAmbiguous, e.Start, &definition{schema: t.Schema, name: t.Name},
-				"ROLLBACK covers rows of a table that is not known to be transactional; "+a.publishedText(), "", nil)
+				"ROLLBACK covers rows of a table that is not known to be transactional; "+a.publishedText(), "use InnoDB for captured tables", nil)
 		}
 		putBounded(&a.rollback.checked, t, true)
 	}
@@ -183,9 +183,12 @@ func (a *assembler) scanForRollbacks() error {
 	}
 	if undone := scanner.out.rollback.undone; len(undone) > 0 {
 		if undone[0].from < s.delivered {
-			return a.at.stop(errcode.BinlogRollbackTooLarge, a.at.txn.Start, "ROLLBACK undoes more rows than are buffered; "+a.publishedText(), "")
+			return a.at.stop(errcode.BinlogRollbackTooLarge, a.at.txn.Start, "ROLLBACK undoes more rows than are buffered; "+a.publishedText(), avoidLoggedRollbacks)
 		}
 		s.undone, s.total = undone, scanner.out.rows
 	}
 	return nil
 }
+
+// avoidLoggedRollbacks names what makes a server log rolled-back rows.
+const avoidLoggedRollbacks = "keep temporary and non-transactional tables out of large transactions"

@@ -37,7 +37,7 @@ func (m *Machine) discardIncomplete(start uint64) error {
 	}
 	if m.out.streaming {
 		m.noSkip = true // a skip needs an end, and the server may reuse the GTID
-		return m.at.stop(errcode.BinlogTransactionIncomplete, start, "the binlog ends inside a partly published transaction, probably after a source crash", "")
+		return m.at.stop(errcode.BinlogTransactionIncomplete, start, "the binlog ends inside a partly published transaction, probably after a source crash", "set sync_binlog=1 to prevent this")
 	}
 	m.out.ordinal = m.out.base
 	m.reset()

@@ -147,7 +147,7 @@ func sameXID(a, b string) bool {
 func (m *Machine) prepare(r *Raw, xid string, start, next uint64) error {
 	if !m.out.xa.open { // the binlog shows no XA START
 		if m.out.streaming {
-			return m.at.stop(errcode.BinlogTransactionIncomplete, start, "XA transaction "+xid+" is prepared without XA START and is already partly published", "")
+			return m.at.stop(errcode.BinlogTransactionIncomplete, start, "XA transaction "+xid+" is prepared without XA START and is already partly published", "find the cause in the source's error log")
 		}
 		m.out.xa.open = true
 		for _, e := range m.out.buffered {

@@ -46,7 +46,7 @@ func (s *Sink) recoverPartition(ctx context.Context, back backend, where string,
 		r.stored, r.highest = tail, tail
 	default:
 		r.emptied = true
-		r.noEvidence = &DeliveryError{Code: string(errcode.PulsarDeliveryUnknown), Topic: where,
+		r.noEvidence = &DeliveryError{Code: string(errcode.PulsarDeliveryUnknown), Topic: where, Remedy: "set a retention longer than your longest outage",
 			Err: fmt.Errorf("cannot determine whether messages after sequence %d were stored: %w", confirmed>>subIndexBits, ErrLostMessages)}
 	}
 	return r, nil

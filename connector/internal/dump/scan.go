@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
+	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -170,7 +171,7 @@ func (c *Client) SkipTo(stream *binlog.Stream, sv *source.Server, file string, o
 		}
 		switch at := &step.After; {
 		case at.File != file || at.Offset > offset:
-			return c.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("no transaction ends at %s:%d", file, offset), "", nil)
+			return c.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("no transaction ends at %s:%d", file, offset), remedy.Reset, nil)
 		case at.Offset == offset:
 			return nil
 		}

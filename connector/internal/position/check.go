@@ -247,7 +247,7 @@ func (b *Binlog) CheckUnlogged(ctx context.Context, read event.GTIDSet) (lost ev
 // checkFile checks a position by file and offset.
 func (b *Binlog) checkFile(ctx context.Context, pos *event.Position) error {
 	if pos.File == "" {
-		return b.Diag.Fatal(errcode.SourceInvalidPosition, "the position is empty", "", nil)
+		return b.Diag.Fatal(errcode.SourceInvalidPosition, "the position is empty", "restore the cursor from a backup", nil)
 	}
 	if pos.ServerUUID != "" && !b.sv.WasNamed(pos.ServerUUID) {
 		if _, _, err := b.Translate(ctx, &event.Cursor{Position: *pos}); err != nil {

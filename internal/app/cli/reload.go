@@ -104,6 +104,9 @@ func (a *app) printRefusal(answer string) {
 		text = causes + "\n" + summary
 	}
 	fmt.Fprintln(a.errs, "binlogmq:", text)
+	if _, isTerminal := terminalOf(a.errs); !isTerminal { // scripts match on this code
+		fmt.Fprintln(a.errs, errcode.CLIAdminRejected.Prefix("the running process rejected the reload"))
+	}
 	fromEnvironment := []errcode.Code{errcode.SourceLoginFailed, errcode.KafkaAuthentication, errcode.ConfigVariableUnset}
 	if slices.ContainsFunc(fromEnvironment, func(c errcode.Code) bool { return strings.Contains(answer, c.Tag()) }) {
 		fmt.Fprintln(a.errs, environmentNote)

@@ -49,7 +49,7 @@ func Recommend(f state.Failure, choices []Choice) Recommendation {
 	}
 	_, fix := errcode.Split(f.Error)
 	switch kind := kindOf(f.Code); {
-	case slices.Contains(needsEdit, f.Code), f.Code == errcode.SourceInvalidPosition && fix != "": // of the key start
+	case slices.Contains(needsEdit, f.Code), f.Code == errcode.SourceInvalidPosition && strings.HasPrefix(fix, "use "): // another value for the key start
 		return Recommendation{}
 	case f.Code == errcode.EngineReplayIncomplete, f.Code == errcode.BinlogStatementFormat && strings.HasPrefix(fix, "GRANT "):
 		return Recommendation{Choice: Retry}
@@ -57,7 +57,7 @@ func Recommend(f state.Failure, choices []Choice) Recommendation {
 		return firstOf(false, ReloadSchema, Skip, Snapshot)
 	case slices.Contains(neverReadable, f.Code), kind == purge:
 		return firstOf(false, Skip, Snapshot, CancelRewind)
-	case f.Code == errcode.SinkIdentityConflict: // the marker names the other state until a reset
+	case f.Code == errcode.SinkIdentityConflict, f.Code == errcode.PulsarDeliveryUnknown: // their fix alone does not end the stop
 		return firstOf(false, Reconciled, Reset)
 	case kind == epoch:
 		return firstOf(true, Reconciled, Reset, Snapshot)

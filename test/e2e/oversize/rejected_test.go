@@ -33,7 +33,7 @@ func TestStubAfterRejection(t *testing.T) {
 	for id, size := range []int{2000, 1_200_000, 2000, 2000, 2000, 2000, 2000} {
 		s.put(id, size, 1000)
 	}
-	if p = process.Start(t, config); p.Wait(patience) != 1 || !strings.Contains(p.Log(), "KAFKA_MESSAGE_TOO_LARGE") || !strings.Contains(p.Log(), "set oversize: stub") {
+	if p = process.Start(t, config); p.Wait(patience) != 1 || !strings.Contains(p.Log(), "KAFKA_MESSAGE_TOO_LARGE") || !strings.Contains(p.Log(), "max.message.bytes=") {
 		t.Fatal("the sinks did not stop with the advice")
 	}
 	p = process.Start(t, strings.ReplaceAll(config, "oversize: stop", "oversize: stub"))
