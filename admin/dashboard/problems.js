@@ -68,11 +68,11 @@ const ago = (report, time) => `${duration(Math.max(0, Math.floor(secondsBetween(
 function stopView(model, d, stop) {
   const choices = stop.choices ?? [];
   const age = stop.since ? ` ${duration(Math.floor(secondsBetween(stop.since, model.report.time)))} ago` : "";
-  const { code = stop.code, text, fix } = parseError(stop.error);
+  const tag = stop.code && !parseError(stop.error).code ? `[${stop.code}] ` : "";
   const apply = (choice) => !model.report.read_only && button(model, "Apply…", "choose", d, stop.sink && { name: stop.sink }, {
     "data-stop": stop.id, "data-choice": choice.name, "aria-label": `Apply ${choice.name}: ${stop.sink ?? d.name}`,
   });
-  return problem("bad.stop", `${subjectOf(stop.sink)} stopped${age}`, (code ? `[${code}] ` : "") + text + (fix ? `; fix: ${fix}` : ""),
+  return problem("bad.stop", `${subjectOf(stop.sink)} stopped${age}`, tag + stop.error,
     choices.length > 0 && [h("h3", "Choices, safest first"), h("ol.choices", choices.map((choice) => h("li", choiceView(choice), apply(choice))))]);
 }
 

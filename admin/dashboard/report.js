@@ -11,9 +11,9 @@ export const tablesOf = (s) => s.table_states ?? [];
 export const differs = (t) => t.state !== "equal" && t.state !== "unchecked";
 export const needsOperator = (t) => t.state === "needs_approval" || t.state === "cannot_converge";
 
-/** Splits an error of the form "[CODE] problem; fix: advice; or run: command". The command may come first. */
+/** Splits an error of the form "[CODE] problem; fix: advice (recommended): command". */
 export function parseError(message = "") {
-  message = message.replace(/; fix: run: (.*?); without recover: (.*)$/s, "; fix: $2; or run: $1");
-  const [, code, text, fix, run] = message.match(/^(?:\[([A-Z0-9_]+)\] )?(.*?)(?:; fix: (.*?))?(?:; or run: (.*))?$/s);
+  const [, code, text, hint] = message.match(/^(?:\[([A-Z0-9_]+)\] )?(.*?)(?:; fix: (.*))?$/s);
+  const [, fix = hint, run] = hint?.match(/^(.*) \(recommended\): (binlogmq .*)$/s) ?? [];
   return { code, text, fix, run };
 }

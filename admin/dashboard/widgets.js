@@ -21,5 +21,5 @@ export function problem(tone, subject, message, ...details) {
   const { code, text, fix, run } = parseError(message);
   return h(`div.problem.${tone}`,
     h("div", h("b", subject), code && h("code", code)), h("p", text),
-    fix && h("p.fix", h("b", "Fix: "), fix), run && h("p.run", h("b", "Or run: "), run), details);
+    fix && h("p.fix", h("b", "Fix: "), fix), run && h("p.run", h("b", "Recommended: "), run), details);
 }

@@ -20,7 +20,7 @@ func oversized(id, position string) admin.Stop {
 	const command = "binlogmq recover --config /etc/binlogmq/binlogmq.yaml --destination shop --sink search --yes --choice "
 	return admin.Stop{
 		ID: id, Destination: "shop", Sink: "search", Code: "SINK_MESSAGE_TOO_LARGE", Since: time.Now(),
-		Error: "[SINK_MESSAGE_TOO_LARGE] a row of " + markup + " at " + position + " is too large; fix: raise the limit; or run: " + command + "skip",
+		Error: "[SINK_MESSAGE_TOO_LARGE] a row of " + markup + " at " + position + " is too large; fix: raise the limit. Then try again (recommended): " + command + "retry",
 		Choices: []admin.Choice{
 			{Name: "retry", Summary: "Start the sink again at its cursor.", Safe: true, Command: command + "retry"},
 			{Name: "skip", Summary: "Skip the failing transaction.", Command: command + "skip",
