@@ -104,6 +104,9 @@ func (w *world) mayStop(c *consumer, code errcode.Code, at string) (excused bool
 		excused = keepsPosition && (c.has(purged) || c.has(restored) && w.gtids) // a dump counts as purged
 	case errcode.SourcePositionLost, errcode.SourceUnloggedTransactions:
 		excused = keepsPosition && c.has(restored)
+		if c.has(corrupted) { // it has no position that could keep the destination running
+			excused = excused || slices.ContainsFunc(w.consumers, func(o *consumer) bool { return o.has(restored) })
+		}
 	case errcode.StateCorrupt:
 		excused = c.has(corrupted)
 	case errcode.SinkStateLost:

@@ -172,7 +172,7 @@ func (m *mutant) try(dir string) (red string, err error) {
 
 // test runs packages' tests, "./server -run X ./bridge" being arguments of go test.
 func test(dir, args string) (out []byte, ok bool) {
-	cmd := exec.Command("go", append([]string{"test", "-count=1", "-failfast", "-vet=off", "-timeout", timeout}, strings.Fields(args)...)...)
+	cmd := exec.Command("go", append([]string{"test", "-count=1", "-failfast", "-vet=off", "-ldflags=-w", "-timeout", timeout}, strings.Fields(args)...)...)
 	cmd.Dir = dir
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
