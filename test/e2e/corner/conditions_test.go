@@ -197,7 +197,7 @@ func selectRows(events []*event.Event, where string) (ids []string, err error) {
 	if err != nil {
 		return nil, err
 	}
-	filter, err := program.Filter(events[0].Table)
+	filter, err := program.Filter(events[0].Table, nil)
 	if err != nil {
 		return nil, err
 	}

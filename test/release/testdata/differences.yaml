@@ -88,6 +88,9 @@ commands:
   - from: [899e6c0, fc42e70]
     at: ["stopped: cursor export: output.binlogmq_cursors", "stopped: cursor export: output.records.*.binlogmq_cursor"]
     accepted: These are the versions of stored formats. Earlier ones are still read.
+  - from: [d17cdc88]
+    at: ["stopped: cursor export: output.records.*.binlogmq_cursor"]
+    accepted: Likewise. Version 4 adds the last captured transaction, for a failover without GTIDs.
   - from: [899e6c0, fc42e70]
     at: ["stopped: cursor forget --destination $DB --of lines --yes: exit code"]
     now: "0"
