@@ -395,6 +395,7 @@ components:
         from: {type: string}
         until: {type: string}
         moved: {type: string, description: "the effect, if the cursor itself moves from until to from"}
+        note: {type: string, description: "what the binlog covers, if the position is a time"}
     Drift:
       type: object
       properties:
