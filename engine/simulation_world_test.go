@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine"
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/app/operator"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/state"
@@ -166,7 +167,13 @@ func (w *world) drivers(p *simulated.Process) *factory.Drivers {
 			if k.Snapshots == nil && k.Replay == nil && slices.ContainsFunc(w.sinks(), func(c *consumer) bool { return c.rewinds(store) }) {
 				return w.db.Connect(p, d, k, number, nil)
 			}
-			return w.db.Connect(p, d, k, number, history.Cursors)
+			return w.db.Connect(p, d, k, number, func(ctx context.Context) ([]event.Position, error) {
+				cursors, err := history.Cursors(ctx)
+				if k.History != nil && k.History.Retained() {
+					return nil, err
+				}
+				return cursors, err
+			})
 		},
 		Sink: func(s *config.Sink, _ factory.SinkEnv) factory.Sink {
 			return w.named(s.Name).broker.(*simulated.Pulsar).Connect(p)

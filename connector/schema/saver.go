@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -48,6 +49,8 @@ type saver struct {
 	// What a history that is too large may omit, according to the latest reader.
 	captured    func(ddl.Name) bool // nil: all tables
 	unprotected bool                // it has no column rules
+
+	retained atomic.Int64 // see History.Retain
 }
 
 // changed notes a change that must be saved.
@@ -135,7 +138,7 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 		}
 	}
 	h.mu.Lock()
-	if compact {
+	if compact && !h.Retained() {
 		h.compact(cursors)
 	}
 	if shrink {
@@ -195,3 +198,13 @@ func (h *History) Unused(ctx context.Context) (bool, error) {
 	defer h.mu.Unlock()
 	return err == nil && len(cursors) == 0 && !h.defs.known, err
 }
+
+// Retain keeps all versions until release is called. It protects a reader that starts
+// at another subscription's cursor, which may advance faster than it does.
+func (h *History) Retain() (release func()) {
+	h.saver.retained.Add(1)
+	return sync.OnceFunc(func() { h.saver.retained.Add(-1) })
+}
+
+// Retained reports whether [History.Retain] is in effect.
+func (h *History) Retained() bool { return h.saver.retained.Load() > 0 }

@@ -38,8 +38,8 @@ type Executor struct {
 	joins int // that may have deleted snapshot chunks; guarded by the lock
 }
 
-// lock excludes all other writers of cursors that are not in use, and keeps the
-// snapshot chunks until unlock is called.
+// lock excludes all other writers of cursors that are not in use, and retains their
+// state until unlock is called.
 func (x *Executor) lock(ctx context.Context) (unlock func(), err error) {
 	x.once.Do(func() { x.token = make(chan struct{}, 1) })
 	select {
@@ -47,11 +47,20 @@ func (x *Executor) lock(ctx context.Context) (unlock func(), err error) {
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	release := x.Snapshots.Retain()
+	release := x.retain()
 	return func() {
 		release()
 		<-x.token
 	}, nil
+}
+
+// retain keeps the snapshot chunks and table definitions that a count from a saved cursor needs.
+func (x *Executor) retain() (release func()) {
+	chunks, definitions := x.Snapshots.Retain(), x.History.Retain()
+	return func() {
+		chunks()
+		definitions()
+	}
 }
 
 // load returns the saved state, and refreshes the facts that the caller knows.
@@ -162,7 +171,7 @@ func (x *Executor) next(ctx context.Context, t *Task) (step recovery.Step, done 
 	case recovery.Count:
 		if !t.Quick {
 			t.dropCount()
-			t.joins, t.release = x.joins, x.Snapshots.Retain()
+			t.joins, t.release = x.joins, x.retain()
 			return step, false, nil
 		}
 	}
