@@ -19,7 +19,7 @@ func TestRecipeI5(t *testing.T) {
 		testOptions(nil),
 		testOptions(func(o *Options) {
 			o.Delivery, o.CodecID, o.Tables, o.Filter, o.Topic, o.DDLTopic = "kafka sequenced", `{"name":"maxwell"}`, []string{"a.*", "!a.b"}, "a.c,a.d", "{table}", "ddl"
-			o.Key, o.KeyColumns, o.KeyChange, o.Tombstones, o.AllVersions = TableKey, []KeyColumns{{[]string{"a.x"}, []string{"k", "l"}}}, UpdateKeyChange, true, true
+			o.Key, o.KeyColumns, o.KeyChange, o.Tombstones, o.AllVersions = TableKey, []KeyColumns{{Tables: []string{"a.x"}, Columns: []string{"k", "l"}}}, UpdateKeyChange, true, true
 		}),
 		testOptions(func(o *Options) {
 			o.Oversize, o.MaxMessageBytes, o.DeadLetterTopic, o.Headers = DeadLetterOversize, 1<<20, "dead", []string{"seq"}
@@ -68,7 +68,7 @@ func TestRecipeI5(t *testing.T) {
 func TestRecipeOfRefusedPatternsI5(t *testing.T) {
 	was := testOptions(func(o *Options) {
 		o.Tables, o.Filter = []string{"*.*", `!shop\..*`, `!shop.order_\d`}, `shop.*,!sh\op.tmp`
-		o.KeyColumns = []KeyColumns{{[]string{`shop\..*`}, []string{"k"}}}
+		o.KeyColumns = []KeyColumns{{Tables: []string{`shop\..*`}, Columns: []string{"k"}}}
 	})
 	r, err := ParseRecipe(was.recipe().encode())
 	if err != nil {

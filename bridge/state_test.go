@@ -99,8 +99,8 @@ func TestFingerprintI5(t *testing.T) {
 		"ddl topic":    func(o *Options) { o.DDLTopic = "ddl" },
 		"key":          func(o *Options) { o.Key = TableKey },
 		"no key":       func(o *Options) { o.Key = NoKey },
-		"key columns":  func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{"a.b"}, []string{"c"}}} },
-		"key columns2": func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{"a.b", "c"}, nil}} },
+		"key columns":  func(o *Options) { o.KeyColumns = []KeyColumns{{Tables: []string{"a.b"}, Columns: []string{"c"}}} },
+		"key columns2": func(o *Options) { o.KeyColumns = []KeyColumns{{Tables: []string{"a.b", "c"}}} },
 		"key change":   func(o *Options) { o.KeyChange = UpdateKeyChange },
 		"tombstones":   func(o *Options) { o.Tombstones = true },
 	} {
