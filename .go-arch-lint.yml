@@ -22,7 +22,7 @@ components:
   connector: { in: connector/** }
   settings: { in: [config/**, admin] }
   kinds: { in: [codec/**, sink/**, meta/**] }
-  contracts: { in: [codec, sink, meta] }
+  contracts: { in: [codec, sink, meta, meta/internal/manifest] }
 
   value: { in: [event, internal/value/**] }
   lib: { in: [internal/lib/**, tablefilter] }
@@ -41,5 +41,5 @@ deps:
   connector: { mayDependOn: [connector, value] }
   settings: { mayDependOn: [settings] }
   kinds: { mayDependOn: [kinds, contracts, value] }
-  contracts: { mayDependOn: [value] }
+  contracts: { mayDependOn: [contracts, value] }
   value: { mayDependOn: [value] }
