@@ -158,6 +158,11 @@ func (w *world) loadConfig() *config.Config {
 	return cfg
 }
 
+func hasAttachedCursor(ctx context.Context, store meta.Backend) bool {
+	cursors, _ := state.ListCursors(ctx, store, destination) // the store of a dead process has none
+	return slices.ContainsFunc(cursors, func(c state.Cursor) bool { return c.Attached })
+}
+
 func (w *world) drivers(p *simulated.Process) *factory.Drivers {
 	store := w.store.Open(p, w.cluster)
 	history := &state.HistoryStore{Store: store, Name: destination}
@@ -169,7 +174,9 @@ func (w *world) drivers(p *simulated.Process) *factory.Drivers {
 			}
 			return w.db.Connect(p, d, k, number, func(ctx context.Context) ([]event.Position, error) {
 				cursors, err := history.Cursors(ctx)
-				if k.History != nil && k.History.Retained() {
+				// Once an operator has moved the last attached cursor, nobody gets what the ring still reads.
+				abandoned := number == 0 && !hasAttachedCursor(ctx, store)
+				if abandoned || k.History != nil && k.History.Retained() {
 					return nil, err
 				}
 				return cursors, err
