@@ -57,6 +57,7 @@ func TestKnownSchedules(t *testing.T) {
 		"graceful stop during a topic lookup":              "gtids=true cluster=true alter:0 mask:0 failover:11",
 		"detached sink past an unreadable transaction":     "gtids=true cluster=true pause:9 unreadable:11 large:9 recover:7 write:7 tables:11",
 		"skip while reconciling a lost state":              "gtids=true on_lost_position=snapshot mask:6 mask:3 restore:10 large:4 sink:10 rekey:5 wipe:6",
+		"reconcile from before the numbering":              "gtids=true on_lost_position=earliest restore:8 write:7 sink:10 wipe:7 sink:8 sink:9 sink:9",
 		"binlog reset":                                     "write restore write:1 recover write:2",
 		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
 	})

@@ -43,7 +43,7 @@
 //
 // If the destination is already reading, a [Restart] precedes a [Renumber]. A sink
 // whose position is before the start of the numbering joins at an anchor, and a
-// rewind publishes the changes in between.
+// rewind publishes the changes in between. If it must reconcile, it begins a numbering instead.
 //
 // # Leaving a numbering
 //

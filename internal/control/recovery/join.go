@@ -140,6 +140,8 @@ func (p *planner) counted(s *subscription, c *Counted, oldest event.Cursor) Step
 		return Restart{Client: s.ID.Client, Along: true}
 	case !c.Backward:
 		return p.attach(s, c.Reached, c.Anchor+c.Changes, min(c.Anchor, oldest.Ordinal))
+	case c.Changes > c.Anchor && s.State != nil && s.State.Reconciling != nil: // a rewind would repeat what the topics hold
+		return p.beginAlone(s)
 	case c.Changes > c.Anchor, c.From.Position.GTIDs.IsEmpty() && !c.Reached.GTIDs.ContainsSet(c.To.GTIDs):
 		return p.rewindFrom(s, oldest)
 	}
