@@ -7,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -92,14 +91,12 @@ func withTimeout(ctx context.Context, step func(context.Context)) {
 	step(ctx)
 }
 
-var codeTag = regexp.MustCompile(`^\[([A-Z][A-Z0-9_]+)\] `)
-
 // add records a finding. It moves a code or a fix from the message to its own
 // field, and drops an error that an earlier step of the section has found.
 func (c *checker) add(f Finding) {
 	f.Section, f.Severity = c.section, cmp.Or(f.Severity, SeverityInfo)
-	if tag := codeTag.FindStringSubmatch(f.Message); tag != nil {
-		f.Code, f.Message = tag[1], f.Message[len(tag[0]):]
+	if code := errcode.Parse(f.Message).Code; code != "" {
+		f.Code, f.Message = string(code), strings.TrimPrefix(f.Message, code.Tag()+" ")
 	}
 	if f.Fix == "" {
 		f.Message, f.Fix = errcode.Split(f.Message)
