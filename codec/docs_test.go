@@ -17,9 +17,9 @@ import (
 
 func TestMain(m *testing.M) { leak.Main(m) }
 
-// TestDocs holds the examples of docs/formats.md to what the codecs write.
+// TestDocs holds the examples of docs/reference/formats.md to what the codecs write.
 func TestDocs(t *testing.T) {
-	doc, err := os.ReadFile("../docs/formats.md")
+	doc, err := os.ReadFile("../docs/reference/formats.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -81,17 +81,17 @@ func TestDocs(t *testing.T) {
 	} {
 		out, err := f()
 		if err != nil || !strings.Contains(string(doc), string(out)) {
-			t.Errorf("%s: docs/formats.md does not show %s (%v)", name, out, err)
+			t.Errorf("%s: docs/reference/formats.md does not show %s (%v)", name, out, err)
 		}
 	}
 	_, section, _ := strings.Cut(string(doc), "\n## DDL\n")
 	rows := regexp.MustCompile("(?m)^\\| `(.+)` \\| `(\\[.*\\])` \\|$").FindAllStringSubmatch(section, -1)
 	if len(rows) < 10 {
-		t.Errorf("docs/formats.md shows the tables of %d statements", len(rows))
+		t.Errorf("docs/reference/formats.md shows the tables of %d statements", len(rows))
 	}
 	for _, row := range rows {
 		if got := string(codec.AppendTables(nil, codectest.DDL("shop", row[1]).Stmt)); got != row[2] {
-			t.Errorf("%s: tables %s, docs/formats.md says %s", row[1], got, row[2])
+			t.Errorf("%s: tables %s, docs/reference/formats.md says %s", row[1], got, row[2])
 		}
 	}
 }

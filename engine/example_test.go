@@ -72,8 +72,8 @@ func TestManualShowsCompiledCode(t *testing.T) {
 		}
 		return strings.Join(strings.Fields(string(data)), " ")
 	}
-	code := read("example_test.go") + read("../examples/callback/main.go")
-	snippets := regexp.MustCompile("```go (.*?) ```").FindAllStringSubmatch(read("../docs/embedding.md"), -1)
+	code := read("example_test.go")
+	snippets := regexp.MustCompile("```go (.*?) ```").FindAllStringSubmatch(read("../docs/reference/library.md"), -1)
 	if len(snippets) == 0 {
 		t.Fatal("the manual has no snippets")
 	}

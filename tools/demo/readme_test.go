@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,7 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-const readmePassword = "readme-secret"
+const readmePassword = "change-me"
 
 // TestReadmeSteps follows the README on servers with default settings: create
 // the user, check, run and consume.
@@ -107,8 +106,7 @@ func readmeGrants(t *testing.T) []string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := strings.ReplaceAll(string(readme), "'...'", "'"+readmePassword+"'")
-	statements := regexp.MustCompile(`(?m)^\s*(CREATE USER|GRANT) [^;]+`).FindAllString(text, -1)
+	statements := regexp.MustCompile(`(?m)^\s*(CREATE USER|GRANT) [^;]+`).FindAllString(string(readme), -1)
 	if len(statements) < 2 {
 		t.Fatalf("the README must create a user and grant privileges; found %q", statements)
 	}

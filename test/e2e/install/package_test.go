@@ -45,15 +45,15 @@ func TestDeb(t *testing.T) {
 	dist, root, j := buildPackages(t), t.TempDir(), newJob(t)
 	run(t, dist, "sha256sum", "--check", "checksums.txt")
 	onlyFile(t, dist+"/*.rpm")
-	run(t, dist, "tar", "-tf", onlyFile(t, dist+"/*.tar.gz"), "binlogmq", "completions/binlogmq.zsh", "docs/installation.md")
+	run(t, dist, "tar", "-tf", onlyFile(t, dist+"/*.tar.gz"), "binlogmq", "completions/binlogmq.zsh", "docs/reference/deployment.md")
 	run(t, dist, "dpkg-deb", "--raw-extract", onlyFile(t, dist+"/*.deb"), root)
 	for path, want := range map[string]string{
 		"DEBIAN/conffiles": "/etc/binlogmq/config.yaml",
 		"DEBIAN/postinst":  "useradd",
-		"usr/share/bash-completion/completions/binlogmq":    "__start_binlogmq",
-		"usr/share/zsh/vendor-completions/_binlogmq":        "#compdef binlogmq",
-		"usr/share/fish/vendor_completions.d/binlogmq.fish": "complete -c binlogmq",
-		"usr/share/doc/binlogmq/docs/installation.md":       "systemctl",
+		"usr/share/bash-completion/completions/binlogmq":      "__start_binlogmq",
+		"usr/share/zsh/vendor-completions/_binlogmq":          "#compdef binlogmq",
+		"usr/share/fish/vendor_completions.d/binlogmq.fish":   "complete -c binlogmq",
+		"usr/share/doc/binlogmq/docs/reference/deployment.md": "systemctl",
 	} {
 		if !strings.Contains(readFile(t, filepath.Join(root, path)), want) {
 			t.Errorf("%s lacks %q", path, want)
