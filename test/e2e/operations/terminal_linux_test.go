@@ -12,10 +12,9 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/terminal"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
@@ -23,20 +22,10 @@ import (
 func (s shell) onTerminal(code int, keys string, args ...string) string {
 	t := s.t
 	t.Helper()
-	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
-	succeeds(t, err)
-	defer keyboard.Close()
-	succeeds(t, unix.IoctlSetPointerInt(int(keyboard.Fd()), unix.TIOCSPTLCK, 0))
-	number, err := unix.IoctlGetUint32(int(keyboard.Fd()), unix.TIOCGPTN)
-	succeeds(t, err)
-	terminal, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
-	succeeds(t, err)
-
 	cmd := s.command(args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = terminal, terminal, terminal
-	succeeds(t, cmd.Start())
-	succeeds(t, terminal.Close())
-	_, err = keyboard.WriteString(keys)
+	keyboard := terminal.Start(t, cmd)
+	defer keyboard.Close()
+	_, err := keyboard.WriteString(keys)
 	succeeds(t, err)
 	raw, _ := io.ReadAll(keyboard) // ends with EIO
 	screen := strings.ReplaceAll(string(raw), "\r", "")

@@ -1,0 +1,22 @@
+// Package manual follows the README and each page of the guide as a reader would,
+// on a terminal and with real servers. The Markdown is the test script:
+//
+//	sh       Each command must succeed.
+//	console  Likewise each command after "$ ". It must print the lines below it;
+//	         numbers and spacing may differ, and "..." stands for any text.
+//	sql      The statements run as the administrator.
+//	yaml     The keys replace those of config.yaml, at the place that the first line
+//	         names. After "# config.yaml", the file must already have them.
+//	json     Each running tail or consumer must print this message.
+//	go       The code must be the example program, which is compiled.
+//	text     A diagram.
+//
+// A comment on the line before a block changes that:
+//
+//	<!-- exits with 1 -->     The commands must fail.
+//	<!-- file: NAME -->       The block is saved as a file.
+//	<!-- not run: REASON -->  YAML is only validated, and commands are only parsed.
+//
+// <!-- test: NAME --> does something that the page describes in prose, such as causing
+// an incident; see actions_test.go. To update a page's output, copy it from go test -v.
+package manual

@@ -1,0 +1,201 @@
+//go:build integration && linux
+
+package manual
+
+import (
+	"crypto/rand"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/process"
+)
+
+// patience only detects hangs.
+const patience = 3 * time.Minute
+
+// The sections of "Getting started" on which other pages build.
+var (
+	database   = []string{"Create a database"}
+	account    = append(slices.Clip(database), "Create a user")
+	configured = append(slices.Clip(account), "Write the configuration")
+	running    = append(slices.Clip(configured), "Run")
+)
+
+var plans = map[string]struct {
+	after   []string
+	recipes bool // each section must end with equal topics, despite concurrent writes
+	equal   bool // the page must end with equal topics
+	quick   bool
+}{
+	"README":          {after: database, equal: true, quick: true},
+	"getting-started": {equal: true, quick: true},
+	"source":          {after: running, equal: true},
+	"brokers":         {after: configured, equal: true},
+	"shaping":         {after: configured, quick: true},
+	"mirrors":         {after: running, equal: true},
+	"consuming":       {after: configured, equal: true},
+	"operating":       {after: running, recipes: true, equal: true, quick: true},
+	"runbook":         {after: running, recipes: true, equal: true},
+	"migrating":       {after: account},
+}
+
+func TestPages(t *testing.T) {
+	for _, path := range pages(t) {
+		name, steps := strings.TrimSuffix(filepath.Base(path), ".md"), parsePage(t, path)
+		if !slices.ContainsFunc(steps, func(s step) bool { return s.kind != "heading" && s.kind != "text" }) {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			plan := plans[name]
+			if !plan.quick {
+				testenv.FullOnly(t)
+			}
+			t.Parallel()
+			r := newReader(t, read(t, path))
+			r.prepare(plan.after)
+			for _, s := range steps {
+				if s.kind == "heading" && plan.recipes {
+					r.write()
+					r.awaitEqual()
+					r.write()
+				}
+				r.follow(path, s)
+			}
+			if plan.equal {
+				r.awaitEqual()
+			}
+		})
+	}
+}
+
+// A reader follows one page, with a MySQL server and a working directory of its own.
+type reader struct {
+	t     *testing.T
+	db    *testenv.Server
+	admin string // replaces the address that init or migrate chooses
+
+	// The page's names and addresses are replaced with the test's, and restored in output.
+	actual, shown *strings.Replacer
+
+	dir      string
+	exports  string // the export commands so far
+	pipeline *job   // binlogmq run
+	watchers []*job // tail and consumers
+	tables   []string
+	writes   int
+}
+
+func newReader(t *testing.T, page string) *reader {
+	base, suffix := t.TempDir(), strings.ToLower(rand.Text()[:6])
+	r := &reader{
+		t:      t,
+		db:     testenv.NewMySQL(t, "mysql", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1"),
+		admin:  process.FreeAddress(t),
+		dir:    base + "/old",
+		tables: []string{"shop.customers", "shop.orders"},
+	}
+	must(t, os.Mkdir(r.dir, 0o700))
+	_, port, _ := strings.Cut(r.db.Addr, ":")
+	pairs := []string{
+		"/srv/cdc", r.dir,
+		"/opt/cdc", base + "/new",
+		"shop", "shop" + suffix, // the brokers are shared
+		"crm", "crm" + suffix,
+		"127.0.0.1:3306", r.db.Addr,
+		`"3306"`, `"` + port + `"`,
+		"127.0.0.1:9092", testenv.Kafka(t).Bootstrap[0],
+		"127.0.0.1:25249", r.admin,
+		"127.0.0.1:11111", process.FreeAddress(t),
+	}
+	if address := "new-kafka.example.com:9092"; strings.Contains(page, address) {
+		pairs = append(pairs, address, testenv.NewKafka(t, 1).Bootstrap[0])
+	}
+	if url := "pulsar://127.0.0.1:6650"; strings.Contains(page, url) {
+		pulsar := testenv.Pulsar(t)
+		pairs = append(pairs, url, pulsar.URL, "http://127.0.0.1:8080", pulsar.AdminURL)
+	}
+	r.actual = strings.NewReplacer(pairs...)
+	slices.Reverse(pairs)
+	r.shown = strings.NewReplacer(pairs...)
+	r.installPrograms()
+	return r
+}
+
+// prepare follows some sections of "Getting started".
+func (r *reader) prepare(sections []string) {
+	const path = root + "/docs/guide/getting-started.md"
+	selected := false
+	for _, s := range parsePage(r.t, path) {
+		if s.kind == "heading" {
+			selected = slices.Contains(sections, s.text)
+		}
+		if !selected {
+			continue
+		}
+		if s.text == "Run" { // by default, each repair would wait for half a minute
+			r.configure("# in the sink\nauto_repair: {delay: 1s, load: 100%}")
+		}
+		r.follow(path, s)
+	}
+}
+
+func (r *reader) follow(path string, s step) {
+	r.t.Logf("%s:%d: %s", filepath.Base(path), s.line, s.kind)
+	switch {
+	case s.file != "":
+		r.save(s.file, r.actual.Replace(s.text))
+	case s.kind == "sh", s.kind == "console":
+		for _, c := range s.commands() {
+			if s.notRun {
+				r.parse(c)
+			} else {
+				r.enter(c, s.exitCode)
+			}
+		}
+	case s.kind == "yaml" && s.notRun:
+		r.edited(s.text)
+	case s.kind == "yaml":
+		r.configure(s.text)
+	case s.kind == "sql":
+		r.sql(s.text)
+	case s.kind == "json":
+		r.awaitMessage(s.text)
+	case s.kind == "action" && actions[s.text] != nil:
+		actions[s.text](r)
+	case s.kind == "heading":
+		r.stopWatchers()
+	case s.kind != "go" && s.kind != "text":
+		r.t.Fatalf("cannot follow %q: %s", s.kind, s.text)
+	}
+}
+
+func (r *reader) sql(statements string) {
+	for statement := range strings.SplitSeq(strings.TrimSuffix(statements, ";"), ";") {
+		r.db.Exec(r.actual.Replace(statement))
+	}
+}
+
+func (r *reader) save(name, content string) {
+	must(r.t, os.WriteFile(filepath.Join(r.dir, name), []byte(content), 0o600))
+}
+
+// eventually repeats try until it succeeds.
+func (r *reader) eventually(try func() error) {
+	r.t.Helper()
+	deadline := time.Now().Add(patience)
+	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		err := try()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			r.t.Fatal(err)
+		}
+		time.Sleep(pause)
+	}
+}
