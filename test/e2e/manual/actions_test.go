@@ -16,7 +16,7 @@ import (
 
 // actions does what the pages describe in prose.
 var actions = map[string]func(*reader){
-	"start":        func(r *reader) { r.enter(command{line: "binlogmq run"}, 0) },
+	"start":        (*reader).run,
 	"start over":   startOver,
 	"stop":         (*reader).stop,
 	"pay an order": payOrder,
@@ -26,17 +26,19 @@ var actions = map[string]func(*reader){
 	"expect a repeated change": func(r *reader) { r.awaitOrders(2, `"old":{"total":19.90}`) },
 	"copy the archive":         copyArchive,
 
-	"purge the binlog":       func(r *reader) { duringOutage(r, purgeBinlog) },
-	"reset the binlog":       resetBinlog,
-	"lose the state":         func(r *reader) { duringOutage(r, deleteState) },
-	"log a statement":        logStatement,
-	"insert a large row":     func(r *reader) { insertLargeRow(r, 2<<20) },
-	"insert a larger row":    func(r *reader) { insertLargeRow(r, 6<<20) },
-	"delete the stubbed row": deleteLargeRows,
-	"fail state writes":      func(r *reader) { limitFileSize(r, 0) },
-	"allow state writes":     func(r *reader) { limitFileSize(r, unix.RLIM_INFINITY) },
-	"delete a topic":         deleteTopic,
-	"skip without a mirror":  skipWithoutMirror,
+	"purge the binlog":          func(r *reader) { duringOutage(r, purgeBinlog) },
+	"reset the binlog":          resetBinlog,
+	"lose the state":            func(r *reader) { duringOutage(r, deleteState) },
+	"log a statement":           logStatement,
+	"insert a large row":        func(r *reader) { insertLargeRow(r, 2<<20) },
+	"insert a larger row":       func(r *reader) { insertLargeRow(r, 6<<20) },
+	"delete the stubbed row":    deleteLargeRows,
+	"fail state writes":         func(r *reader) { limitFileSize(r, 0) },
+	"allow state writes":        func(r *reader) { limitFileSize(r, unix.RLIM_INFINITY) },
+	"restore a backup":          restoreBackup,
+	"expect no repeated change": expectOnePayment,
+	"delete a topic":            deleteTopic,
+	"skip without a mirror":     skipWithoutMirror,
 
 	"save Debezium's position": savePosition,
 	"expect the missed change": func(r *reader) { r.awaitOrders(1, `"op":"u"`) },
@@ -94,6 +96,22 @@ func resetBinlog(r *reader) {
 }
 
 func deleteState(r *reader) { must(r.t, os.RemoveAll(filepath.Join(r.dir, "data"))) }
+
+// restoreBackup returns to a state from before a published change.
+func restoreBackup(r *reader) {
+	r.stop()
+	r.enter(command{line: "cp -a data backup"}, 0)
+	r.run()
+	payOrder(r)
+	r.stop()
+	r.enter(command{line: "rm -r data && mv backup data"}, 0)
+}
+
+func expectOnePayment(r *reader) {
+	r.write() // once this has arrived, so has any duplicate
+	r.awaitEqual()
+	r.awaitOrders(1, `"old":{"status":"new"}`)
+}
 
 func logStatement(r *reader) {
 	r.sql("SET binlog_format = STATEMENT; UPDATE shop.orders SET total = total + 1; SET binlog_format = ROW")

@@ -62,8 +62,7 @@ func (r *reader) enter(c command, exitCode int) {
 	case strings.HasPrefix(c.line, "cd "):
 		r.dir = r.actual.Replace(strings.TrimPrefix(c.line, "cd "))
 	case c.line == "binlogmq run":
-		r.pipeline = r.start("exec " + c.line)
-		r.awaitOutput(r.pipeline, "binlogmq is ready")
+		r.run()
 		r.awaitOutput(r.pipeline, c.output)
 	case strings.HasPrefix(c.line, "binlogmq tail "):
 		r.awaitOutput(r.watch(c), "Waiting for changes")
@@ -119,6 +118,11 @@ func (r *reader) stopWatchers() {
 		j.kill()
 	}
 	r.watchers = nil
+}
+
+func (r *reader) run() {
+	r.pipeline = r.start("exec binlogmq run")
+	r.awaitOutput(r.pipeline, "binlogmq is ready")
 }
 
 // stop shuts the pipeline down gracefully, after it has caught up.
