@@ -24,6 +24,7 @@ var actions = map[string]func(*reader){
 
 	"create crm.leads":         createLeads,
 	"expect a repeated change": func(r *reader) { r.awaitOrders(2, `"old":{"total":19.90}`) },
+	"cascade":                  cascade,
 	"copy the archive":         copyArchive,
 
 	"purge the binlog":          func(r *reader) { duringOutage(r, purgeBinlog) },
@@ -57,6 +58,12 @@ func createLeads(r *reader) {
 		INSERT INTO crm.leads VALUES (1, 'Cleo'), (2, 'Dan');
 		ANALYZE TABLE crm.leads`)
 	r.tables = append(r.tables, "crm.leads")
+}
+
+// cascade leaves an insert in the binlog whose row is gone without an event.
+func cascade(r *reader) {
+	r.sql("INSERT INTO shop.orders VALUES (4, 2, 'new', 1, NULL); DELETE FROM shop.customers WHERE id = 2")
+	r.awaitEqual()
 }
 
 // copyArchive leaves nothing but the archive and the programs, as on another machine.

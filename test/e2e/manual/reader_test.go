@@ -33,7 +33,7 @@ var plans = map[string]struct {
 	quick   bool
 }{
 	"README":          {after: database, equal: true, quick: true},
-	"getting-started": {equal: true, quick: true},
+	"getting-started": {equal: true},
 	"source":          {after: running, equal: true},
 	"brokers":         {after: configured, equal: true},
 	"shaping":         {after: configured, quick: true},
