@@ -6,6 +6,7 @@
 # make test-apps     mirror real applications, as test-full does too; APPS=wordpress,wagtail,zabbix,percona selects some
 # make test-unit     run only the tests that need no server
 # make lint          check formatting, vet, staticcheck, import rules and shell scripts
+# make docs          regenerate the reference pages and config.schema.json
 # make bench         run the benchmarks; prints "figure NAME VALUE UNIT" lines
 # make bench-peers   compare with Maxwell and Debezium; writes a table and a chart to bin/bench
 # make chaos         run the long fault injection test; see the variables below
@@ -65,7 +66,7 @@ STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ARCH_LINT := github.com/fe3dback/go-arch-lint@v1.15.0
 
-.PHONY: build dist test test-full test-apps test-unit lint bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
+.PHONY: build dist test test-full test-apps test-unit lint docs bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
 
 build:
 	CGO_ENABLED=0 go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/binlogmq ./cmd/binlogmq
@@ -116,12 +117,15 @@ lint:
 	for script in .ci/run $$(git ls-files '*.sh'); do bash -n $$script; done
 	if command -v shellcheck >/dev/null; then shellcheck -S warning -x .ci/run $$(git ls-files '*.sh'); fi
 
+docs:
+	go run ./tools/docs
+
 # Brokers need the JVM's optimizing compiler here, which tests turn off.
 bench bench-peers: export BINLOGMQ_JVM_FLAGS := -XX:+UseSerialGC
 bench bench-peers: export BINLOGMQ_TEST_BINARY := $(CURDIR)/bin/binlogmq
 GO_BENCH = go test -tags bench -count=1 -v -timeout $(TEST_TIMEOUT)
 
-# SCENARIOS=regexp selects scenarios. docs/benchmarks.md lists them and the other settings.
+# SCENARIOS=regexp selects scenarios. docs/internals/benchmarks.md lists them and the other settings.
 bench: prepare build
 	testenv/prepare.sh bench
 	$(STOP_SERVERS); \

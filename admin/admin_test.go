@@ -6,7 +6,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -177,21 +176,5 @@ func TestAddressTaken(t *testing.T) {
 	defer s.Close(context.Background())
 	if _, err := Listen(s.Addr(), f, nil, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "admin.listen") {
 		t.Errorf("error %v", err)
-	}
-}
-
-func TestEveryMetricIsDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../docs/metrics.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range Metrics {
-		name := m.Name
-		if m.Counter {
-			name += "_total"
-		}
-		if !strings.Contains(string(doc), "`"+name+"`") {
-			t.Errorf("docs/metrics.md does not describe `%s`", name)
-		}
 	}
 }

@@ -14,10 +14,10 @@ type repairMeters struct {
 
 func newRepairMeters(meter metric.Meter) (m repairMeters, _ error) {
 	var errs [4]error
-	m.drift, errs[0] = meter.Int64ObservableGauge("binlogmq_sink_drift", metric.WithDescription("1 while a topic may not match its table, by table and cause."))
+	m.drift, errs[0] = meter.Int64ObservableGauge("binlogmq_sink_drift", metric.WithDescription("1 while a topic may not match its table."))
 	m.waiting, errs[1] = meter.Int64ObservableGauge("binlogmq_sink_deletes_waiting", metric.WithDescription("Deletes of a repair that need approval."))
 	m.equal, errs[2] = meter.Int64ObservableGauge("binlogmq_sink_table_equal_timestamp_seconds", metric.WithDescription("When a table was last proven equal to its topic."))
-	m.repaired, errs[3] = meter.Int64ObservableCounter("binlogmq_sink_repaired_keys", metric.WithDescription("Keys that automatic repairs have published, by table and operation."))
+	m.repaired, errs[3] = meter.Int64ObservableCounter("binlogmq_sink_repaired_keys", metric.WithDescription("Keys that automatic repairs have published."))
 	return m, errors.Join(errs[:]...)
 }
 

@@ -19,7 +19,7 @@ func newStateMeters(meter metric.Meter) (m stateMeters, _ error) {
 	var errs [4]error
 	m.tables, errs[0] = meter.Int64ObservableGauge("binlogmq_sink_tables", metric.WithDescription("Tables of a sink with auto_repair, by state."))
 	m.state, errs[1] = meter.Int64ObservableGauge("binlogmq_sink_table_state", metric.WithDescription("1 for a table that is neither equal nor unchecked; at most 100 per state."))
-	m.absent, errs[2] = meter.Int64ObservableGauge("binlogmq_sink_absent_rows", metric.WithDescription("Rows that have no message and need none."))
+	m.absent, errs[2] = meter.Int64ObservableGauge("binlogmq_sink_absent_rows", metric.WithDescription("Rows that have no message and need none, such as those older than a sink without mirror."))
 	m.otherKeys, errs[3] = meter.Int64ObservableGauge("binlogmq_sink_other_producer_keys", metric.WithDescription("Keys without a row that another producer wrote."))
 	return m, errors.Join(errs[:]...)
 }

@@ -3,13 +3,68 @@ info:
   title: binlogmq admin API
   version: "1"
   description: |
-    Probes, status and live control of one binlogmq process.
+    `admin.listen` serves the dashboard, probes, metrics, status and live control of one binlogmq process.
+    In a cluster, send a destination's requests to its owner. Send bodies as `application/json`.
 
-    With `admin.token`, routes need the token unless marked otherwise. Without one, reads and
-    snapshot requests are open, and other changes work only on a loopback listener.
-    `admin.read_only` refuses every POST. In a cluster, send a destination's requests to its owner.
+    ```sh
+    curl -H "Authorization: Bearer $TOKEN" https://cdc-1:8088/api/status
+    curl -H "Authorization: Bearer $TOKEN" -X POST https://cdc-1:8088/api/destinations/shop/sinks/orders/pause
+    curl -H "Authorization: Bearer $TOKEN" --json '{"dry_run": true}' https://cdc-1:8088/api/reload
+    ```
 
-    `admin.pprof` adds Go's profiles under `/debug/pprof/`.
+    ## Access
+
+    ```yaml
+    admin:
+      listen: 0.0.0.0:8088
+      token_file: /run/secrets/admin-token   # create one with: openssl rand -hex 32
+      tls: {cert: admin.pem, key: admin.key}
+    ```
+
+    | Request | With a token | No token, loopback listener | No token, other listener |
+    |---|---|---|---|
+    | Probes, metrics, the dashboard's files | open | open | open |
+    | Read `/api/`, including events and recovery choices | token | open | open |
+    | Start or cancel a snapshot | token | open | open |
+    | Pause, resume, reload, rewind, recover, repair, profiles | token | open | refused |
+
+    - `admin.read_only` refuses every change, even with the token.
+    - Without a token, changes are refused if they come from another site's page, or for a host name other than `localhost`
+      or that of `admin.listen`. Every local user, proxy or sidecar can still reach a loopback listener, so set a token there too.
+    - Every change request is logged as `admin change request`, with its path, status and client address, at any `log.level`.
+    - The open probes show names, positions and errors. With a token set, a request without it gets no column values: snapshot
+      conditions are omitted, and so is the row key in an error. Without a token, anyone who reaches the listener can read them.
+    - A replaced token file or certificate takes effect at once. To change an inline token, edit it and run
+      `BINLOGMQ_ADMIN_TOKEN=OLD binlogmq reload`.
+
+    ## Dashboard
+
+    Open `/` in a browser. The page shows each pipeline that the node owns, five minutes of rate and lag, the busiest
+    tables, snapshots, errors with their fixes, each destination's owner, and recent events. It can pause, resume, snapshot
+    and recover. A destination's badge says "Streaming" only while its source, sinks and snapshots all work.
+
+    For each stop, it lists the choices of `binlogmq recover`, with what they skip, repeat or delete.
+
+    - **Apply** asks for confirmation, then applies a choice to that stop only. If the stop's cause or position has changed
+      meanwhile, nothing is applied, and the page lists the new choices.
+    - **Retry** and **Resume** both retry what has failed. They ask first if that is unsafe, for example if it would fence
+      another producer.
+    - A read-only page lists the choices without buttons.
+
+    Set `on_failure: wait`, or the dashboard ends with the process when all destinations have failed.
+
+    The page is part of the binary and loads nothing from other hosts. It shows no row data, except for the key of a row that an
+    error names. It polls every two seconds while visible, and keeps the token until the tab closes. Its URLs are relative,
+    so a proxy can serve it under a path.
+
+    ## Profiles
+
+    Set `admin.pprof: true` and reload. `/debug/pprof/` lists Go's profiles; `profile` (CPU) and `trace` take `seconds`.
+
+    ```sh
+    go tool pprof 'http://127.0.0.1:8088/debug/pprof/profile?seconds=10'
+    curl -H "Authorization: Bearer $TOKEN" -o heap.pprof https://cdc-1:8088/debug/pprof/heap
+    ```
 servers:
   - url: /
 security:
@@ -29,6 +84,7 @@ paths:
     get:
       operationId: getLiveness
       summary: Liveness probe
+      description: Use only this probe to decide on restarts.
       security: []
       responses:
         "200":
@@ -41,7 +97,7 @@ paths:
       security: []
       responses:
         "200":
-          description: Every destination is connected, paused or waiting.
+          description: Every destination is connected, paused, on standby or waiting for its first client.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
         "503":
           description: A destination is not ready.
@@ -50,6 +106,7 @@ paths:
     get:
       operationId: getHealth
       summary: Health probe
+      description: Idle sinks probe their broker every 5 seconds.
       security: []
       responses:
         "200":
@@ -70,7 +127,7 @@ paths:
   /api/openapi.yaml:
     get:
       operationId: getOpenAPI
-      summary: This file
+      summary: This API in OpenAPI format
       security: []
       responses:
         "200":
@@ -98,6 +155,12 @@ paths:
     get:
       operationId: getEvents
       summary: Recent failures, recoveries, requests and snapshots
+      description: |
+        - The list is in memory, and each node has its own. The log is the permanent record.
+        - An event that recurs within 30 minutes is listed once, with a `count`. A full list first drops the oldest events of the
+          noisiest kind and subject, so a flapping sink does not displace the rest.
+        - The status is compared every two seconds and around each request, so a shorter failure can be missed.
+        - Reloads, choices and rewind requests are listed if they came through the admin API, as those of commands do. Dry runs are not.
       responses:
         "200":
           description: At most 200 events since the process started, newest first.
@@ -183,7 +246,14 @@ paths:
     post:
       operationId: recover
       summary: Apply a choice to what has stopped
-      description: A choice can skip, repeat or delete data. List the stops first, and send their IDs in `stops`.
+      description: |
+        A choice can skip, repeat or delete data. List the stops first, and send their IDs in `stops`.
+
+        ```sh
+        curl -H "Authorization: Bearer $TOKEN" 'https://cdc-1:8088/api/destinations/shop/recover?sink=orders'
+        curl -H "Authorization: Bearer $TOKEN" --json '{"sink": "orders", "choice": "skip", "stops": ["ID"]}' \
+          https://cdc-1:8088/api/destinations/shop/recover
+        ```
       parameters: [{$ref: "#/components/parameters/destination"}]
       requestBody:
         required: true
@@ -206,6 +276,12 @@ paths:
     post:
       operationId: startSnapshot
       summary: Request a snapshot
+      description: |
+        All fields are optional.
+
+        ```json
+        {"tables": ["shop.*"], "where": {"shop.orders": "id > 5"}, "sinks": ["kafka"]}
+        ```
       parameters: [{$ref: "#/components/parameters/destination"}]
       requestBody:
         required: true
@@ -244,7 +320,7 @@ components:
         - 404: no such destination, sink or snapshot
         - 409: another node owns the destination, or its state does not allow the change
         - 413: body above 1 MiB
-        - 429: the snapshot queue is full
+        - 429: 16 snapshots are already queued
         - 503: the source or state store is unreachable
       content: {application/json: {schema: {$ref: "#/components/schemas/Answer"}}}
   schemas:
@@ -252,16 +328,21 @@ components:
     Events: {type: array, items: {$ref: "#/components/schemas/Event"}}
     Event:
       type: object
+      description: |
+        Later releases may add kinds.
+
+        | Subject | `kind` |
+        |---|---|
+        | Destination, sink or client | `started`, `added`, `removed`, `paused`, `resumed`, `failing` (still retrying), `failed`, `recovered` |
+        | Recovery | `retried`, `choice_applied` (with what it skipped, repeated or deleted), `choice_refused` |
+        | Rewind | `rewind_requested`, `rewind_canceled`, `rewind_started`, `rewind_ended` |
+        | Reload | `reload_applied` (with the changed keys, but not their values), `reload_refused` |
+        | Source | `source_connected`, `source_disconnected`, `source_changed`, `position_lost`, `binlog_purged` |
+        | Cluster | `owner_changed` |
+        | Snapshot | `snapshot_queued`, `snapshot_finished`, `snapshot_canceled`, `snapshot_failing`, `snapshot_recovered` |
       properties:
         time: {type: string, format: date-time, description: "of the last occurrence"}
-        kind:
-          type: string
-          description: |
-            started, added, removed, failing, failed, recovered, retried, paused, resumed, choice_applied, choice_refused,
-            rewind_requested, rewind_canceled, rewind_started, rewind_ended, reload_applied, reload_refused,
-            source_connected, source_disconnected, source_changed, owner_changed, position_lost, binlog_purged,
-            snapshot_queued, snapshot_finished, snapshot_canceled, snapshot_failing or snapshot_recovered.
-            Later releases may add kinds.
+        kind: {type: string}
         level: {type: string, description: "info, warning or error"}
         destination: {type: string, description: "absent for the whole process"}
         sink: {type: string, description: "a sink or client; absent for the whole destination"}
@@ -595,6 +676,7 @@ components:
         acknowledged: {type: boolean, description: "by all its recipients"}
     SnapshotRepair:
       type: object
+      description: The keys that a repair publishes or deletes, as up to 128 KiB of row images.
       properties:
         schema: {type: string}
         table: {type: string}

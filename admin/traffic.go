@@ -88,7 +88,8 @@ func (report latencyProducer) Produce(context.Context) ([]metricdata.ScopeMetric
 		Scope: instrumentation.Scope{Name: meterName},
 		Metrics: []metricdata.Metrics{{
 			Name: "binlogmq_sink_latency_seconds", Unit: "s", Data: data,
-			Description: "Time from the commit on the source to the broker's receipt, per row change.",
+			Description: "Time from the commit on the source to the broker's receipt, per streamed row. " +
+				"It compares the source's clock with binlogmq's. MySQL 5.7 and MariaDB log whole seconds, which adds up to 1 s.",
 		}},
 	}}, nil
 }

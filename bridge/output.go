@@ -11,7 +11,7 @@ import (
 
 type (
 	// Rules shape a sink's messages. The fields of these types follow the
-	// configuration keys in docs/shaping.md.
+	// configuration keys in docs/reference/rules.md.
 	Rules = transform.Rules
 	// ColumnRule removes, masks, hashes or truncates columns.
 	ColumnRule = transform.ColumnRule
@@ -25,7 +25,7 @@ type (
 
 type (
 	// OutboxRule publishes a table's inserted rows as application events. Its
-	// fields follow the configuration keys in docs/outbox.md.
+	// fields follow the configuration keys in docs/reference/formats.md#outbox.
 	OutboxRule = transform.OutboxRule
 	// OutboxField adds a column to outbox messages.
 	OutboxField = transform.OutboxField

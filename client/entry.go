@@ -77,7 +77,7 @@ type Column struct {
 	Key       bool
 	Updated   bool // in After: it differs from Before
 	Null      bool
-	Value     string // formatted as described in docs/formats.md; "" for NULL
+	Value     string // formatted as described in docs/reference/formats.md; "" for NULL
 	MySQLType string
 }
 

@@ -62,7 +62,7 @@ func keys(t reflect.Type, path string, out *[]string) {
 }
 
 func TestEveryKeyIsDocumentedAndShown(t *testing.T) {
-	doc, err := os.ReadFile("../docs/configuration.md")
+	doc, err := os.ReadFile("../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -74,12 +74,14 @@ func TestEveryKeyIsDocumentedAndShown(t *testing.T) {
 	keys(reflect.TypeFor[Config](), "", &all)
 	for _, k := range all {
 		short := strings.NewReplacer("destinations[].sinks[].", "", "destinations[].", "").Replace(k)
-		// Every TLS section has the same keys, described once.
-		if i := strings.Index(short, "tls."); i > 0 {
-			short = short[i:]
+		// These sections have the same keys everywhere, and are described once.
+		for _, shared := range []string{"tls.", "oauth.", "aws_iam."} {
+			if i := strings.Index(short, shared); i > 0 {
+				short = short[i:]
+			}
 		}
 		if !strings.Contains(string(doc), "`"+short+"`") {
-			t.Errorf("docs/configuration.md does not describe `%s`", short)
+			t.Errorf("docs/reference/configuration.md does not describe `%s`", short)
 		}
 		last := k[strings.LastIndexByte(k, '.')+1:]
 		if last != "insecure_skip_verify" && !strings.Contains(string(example), last+":") {

@@ -15,9 +15,9 @@ import (
 // documented is a row of a table of keys whose second column begins with a value.
 var documented = regexp.MustCompile("(?m)^\\| `([a-z0-9_.]+)` \\| `([^`]+)`")
 
-// TestDocumentedDefaults proves that setting a key to its default from docs/configuration.md changes nothing.
+// TestDocumentedDefaults proves that setting a key to its default from docs/reference/configuration.md changes nothing.
 func TestDocumentedDefaults(t *testing.T) {
-	doc, err := os.ReadFile("../docs/configuration.md")
+	doc, err := os.ReadFile("../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestDocumentedDefaults(t *testing.T) {
 	destination, rest, _ := strings.Cut(rest, "\n## Sinks")
 	sink, _, found := strings.Cut(rest, "\n## TLS")
 	if !found {
-		t.Fatal("docs/configuration.md has lost a section")
+		t.Fatal("docs/reference/configuration.md has lost a section")
 	}
 	n := 0
 	for _, section := range []struct {

@@ -5,7 +5,5 @@
 // [Config.Warnings] lists settings that are valid but probably unintended.
 // Errors and warnings never contain secrets.
 //
-// docs/configuration.md describes every key.
+// docs/reference/configuration.md describes every key.
 package config
-
-//go:generate go run ./internal/configdoc ..

@@ -8,7 +8,7 @@ import (
 	"sync"
 )
 
-// invariant is a rule that the simulation checks. It begins with its number in docs/architecture.md.
+// invariant is a rule that the simulation checks. It begins with its number in docs/internals/architecture.md.
 type invariant string
 
 var invariants []invariant

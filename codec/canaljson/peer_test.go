@@ -22,7 +22,7 @@ type flat struct {
 
 // TestAgainstCanal compares with what Canal 1.1.7 published for the same rows
 // (one row a message there too, after splitting). Each difference is listed,
-// and is one that docs/formats.md explains; anything else fails, and so does a
+// and is one that docs/reference/formats.md explains; anything else fails, and so does a
 // difference that is listed but not there.
 func TestAgainstCanal(t *testing.T) {
 	// What we write where Canal writes something else, by row and column.

@@ -9,7 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// CanalText decodes values in Canal's formats (see docs/formats.md), for
+// CanalText decodes values in Canal's formats (see docs/reference/formats.md), for
 // [Format].Text. Byte strings are base64 or one character per byte. ENUM and
 // SET values are text or numbers.
 func CanalText(inBase64, labels bool) func(col *event.Column, v json.RawMessage) (string, error) {

@@ -37,7 +37,7 @@ func (o DebeziumModes) Bytes(s string) (string, error) {
 	return string(b), err
 }
 
-// Text undoes the encodings that docs/formats.md describes, for [Format].Text.
+// Text undoes the encodings that docs/reference/formats.md describes, for [Format].Text.
 func (o DebeziumModes) Text(col *event.Column, v json.RawMessage) (string, error) {
 	var n int64
 	var s string

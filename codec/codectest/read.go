@@ -129,7 +129,7 @@ func setText(labels []string) string {
 	return text
 }
 
-// MaxwellText decodes maxwell values (see docs/formats.md), for [Format].Text.
+// MaxwellText decodes maxwell values (see docs/reference/formats.md), for [Format].Text.
 // GEOMETRY stays WKT, and a MariaDB JSON document stays nested JSON or a
 // string.
 func MaxwellText(col *event.Column, v json.RawMessage) (string, error) {

@@ -13,7 +13,7 @@ import (
 )
 
 // TestAgainstDebezium compares with what Debezium 3.6.1 published for the same rows. Each difference is listed, and
-// is one that docs/formats.md explains; anything else fails, and so does a difference that is listed but not there.
+// is one that docs/reference/formats.md explains; anything else fails, and so does a difference that is listed but not there.
 func TestAgainstDebezium(t *testing.T) {
 	// What we write where Debezium writes something else, by row and column.
 	values := map[string]string{

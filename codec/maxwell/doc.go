@@ -1,5 +1,5 @@
 // Package maxwell encodes row changes and DDL as Maxwell's JSON, with Maxwell's
-// Kafka keys. docs/formats.md lists the differences from Maxwell.
+// Kafka keys. docs/reference/formats.md lists the differences from Maxwell.
 //
 // A Codec is safe for concurrent use. Its output depends only on the event and
 // the options, so a replay produces the same bytes. For that reason, _uuid and

@@ -10,7 +10,7 @@ import (
 )
 
 // TestAgainstMaxwell compares with what Maxwell 1.22 published for the same
-// rows. Each difference is listed, and is one that docs/formats.md explains;
+// rows. Each difference is listed, and is one that docs/reference/formats.md explains;
 // anything else fails, and so does a difference that is listed but not there.
 func TestAgainstMaxwell(t *testing.T) {
 	// What we write where Maxwell writes something else, by row and column.

@@ -1,5 +1,5 @@
 # Prometheus alert rules. They assume one scrape job per deployment, with "binlogmq" in its name.
-# docs/runbook.md says what to do when a destination or sink has stopped.
+# docs/guide/runbook.md says what to do when a destination or sink has stopped.
 groups:
   - name: binlogmq
     rules:

@@ -14,7 +14,7 @@ type DeliveryError struct {
 	Partition int32
 	Err       error
 	Remedy    string
-	Code      string // see docs/errors.md
+	Code      string // see docs/reference/errors.md
 }
 
 func (e *DeliveryError) Error() string {

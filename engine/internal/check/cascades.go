@@ -65,7 +65,7 @@ func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encod
 	for _, reason := range slices.Sorted(maps.Keys(unserved)) {
 		c.add(Finding{Severity: SeverityWarning,
 			Message: fmt.Sprintf("cascades need full comparisons, because %s: foreign keys %s", reason, listNames(unserved[reason])),
-			Fix:     "publish these columns and the tables in between unchanged, or allow for the cascades in auto_repair.max_deletes; see docs/repair.md"})
+			Fix:     "publish these columns and the tables in between unchanged, or allow for the cascades in auto_repair.max_deletes; see docs/reference/repair.md"})
 	}
 }
 

@@ -14,7 +14,7 @@ const (
 type Finding struct {
 	Section  string      `json:"section"` // the component that was checked
 	Severity Severity    `json:"severity"`
-	Code     string      `json:"code,omitempty"` // see docs/errors.md
+	Code     string      `json:"code,omitempty"` // see docs/reference/errors.md
 	Message  string      `json:"message"`
 	Location string      `json:"location,omitempty"` // a server, topic or configuration key
 	Fix      string      `json:"fix,omitempty"`      // may span several lines

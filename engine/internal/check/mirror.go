@@ -18,7 +18,7 @@ import (
 func (c *checker) suggestMirror(d *config.Destination, s *config.Sink) {
 	if !s.Mirror && d.Start == config.StartSnapshot && s.AutoRepair != nil && factory.DeletesKeys(s) && createsCompacted(s) {
 		c.add(Finding{Message: "the sink is set up like a mirror, but lacks mirror: true",
-			Fix: "add mirror: true, which also fills missing rows, follows column migrations and recreates deleted topics; see docs/mirror.md"})
+			Fix: "add mirror: true, which also fills missing rows, follows column migrations and recreates deleted topics; see docs/guide/mirrors.md"})
 	}
 }
 

@@ -75,7 +75,7 @@ func (c *checker) retention(ctx context.Context, s *config.Sink, broker compacti
 			setting = "pulsar.topics.compact: true"
 		}
 		c.warnRepair("misses the keys that retention removes from topics that are not known to be compacted: "+listNames(unknown),
-			"compact the topics (for new ones, set "+setting+"), or keep their messages forever; see docs/repair.md")
+			"compact the topics (for new ones, set "+setting+"), or keep their messages forever; see docs/reference/repair.md")
 	}
 	return expiring
 }

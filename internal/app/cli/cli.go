@@ -76,6 +76,9 @@ func Run(stop, abort context.Context, args []string, in io.Reader, out, errs io.
 	return exitFailed
 }
 
+// Commands returns the command tree for the generated reference. Use [Run] to execute it.
+func Commands() *cobra.Command { return new(app).rootCommand() }
+
 func (a *app) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use: "binlogmq",

@@ -12,7 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 )
 
-const configTemplate = `# binlogmq configuration. docs/configuration.md describes every key.
+const configTemplate = `# binlogmq configuration. docs/reference/configuration.md describes every key.
 destinations:
 {{- range .Destinations}}
   - name: {{quote .Name}}
@@ -78,7 +78,7 @@ destinations:
         {{- end}}
         topic: {{quote .Topic}}
         {{- if .Mirror}}
-        mirror: true  # compacted topics that are filled and repaired automatically; see docs/mirror.md
+        mirror: true  # compacted topics that are filled and repaired automatically; see docs/guide/mirrors.md
         # One change that is too large for its topic stops this sink. To continue instead:
         # oversize: stub  # replaces the largest values with their length and SHA-256
         {{- end}}

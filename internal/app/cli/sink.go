@@ -23,7 +23,8 @@ func (a *app) sinkResetCommand() *cobra.Command {
 Stop binlogmq first.
 
 No change is skipped. After an unclean shutdown, messages published after the
-cursor are repeated, unless you pass --reconcile, which needs GTIDs.
+cursor are repeated, unless you pass --reconcile, which needs GTIDs, or MySQL
+8.0 or later.
 
 "cursor new-life" is the former name of this command.`,
 		Example: "  binlogmq sink reset\n  binlogmq sink reset --destination shop --sink orders --reconcile",

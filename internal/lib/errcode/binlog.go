@@ -13,7 +13,7 @@ var (
 		"Create and drop temporary tables outside large transactions: they make the server log rolled-back rows. Then run `binlogmq recover --choice skip`.")
 	BinlogTransactionIncomplete = define("BINLOG_TRANSACTION_INCOMPLETE",
 		"A partly published transaction has no commit. The source lost its end in a crash, or logged `XA PREPARE` without `XA START`.",
-		"Run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](runbook.md#moving-past-a-transaction).")
+		"Run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](delivery.md#moving-past-a-transaction).")
 	BinlogIncident = define("BINLOG_INCIDENT",
 		"The source logged an incident: changes are missing from its binlog.",
 		"Run `binlogmq recover --choice skip`.")
@@ -28,11 +28,11 @@ var (
 		"Set `binlog_row_image=FULL` on the source. Then run `binlogmq recover --choice skip`.")
 	BinlogXAPurged = define("BINLOG_XA_PURGED",
 		"An XA transaction committed after the source purged the binlog file that contains its rows.",
-		"Keep binlogs for longer than transactions stay prepared. Then run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](runbook.md#moving-past-a-transaction).")
+		"Keep binlogs for longer than transactions stay prepared. Then run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](delivery.md#moving-past-a-transaction).")
 	BinlogXALimit = define("BINLOG_XA_LIMIT",
 		"Too many XA transactions are prepared but neither committed nor rolled back.",
 		"Run `XA RECOVER` on the source, and commit or roll back the abandoned transactions.")
 	BinlogXASkip = define("BINLOG_XA_SKIP",
 		"`cursor skip` names a part of an XA transaction. Its rows and its commit are logged separately, so it cannot be skipped by GTID.",
-		"Run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](runbook.md#moving-past-a-transaction).")
+		"Run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](delivery.md#moving-past-a-transaction).")
 )

@@ -19,9 +19,9 @@ var (
 	ConfigSecretFile = define("CONFIG_SECRET_FILE", "A password, token or credentials file is unreadable, empty or malformed.",
 		"Write the secret to the file and make it readable for the user that runs binlogmq. A running process reads it again for the next connection.")
 	ConfigOAuth = define("CONFIG_OAUTH_FAILED", "The OAuth server is unreachable or did not issue a token. The sink retries.",
-		"Check the URL, client ID, secret, scopes and audience in the `oauth` section; see [Credentials](credentials.md).")
+		"Check the URL, client ID, secret, scopes and audience in the `oauth` section; see [Credentials](deployment.md#credentials).")
 	ConfigAWSCredentials = define("CONFIG_AWS_CREDENTIALS", "No AWS region or credentials were found to sign an IAM token.",
-		"Set `aws_iam.region`, and provide credentials through the environment, a profile or the workload's role; see [Credentials](credentials.md).")
+		"Set `aws_iam.region`, and provide credentials through the environment, a profile or the workload's role; see [Credentials](deployment.md#credentials).")
 	ConfigTLSFile = define("CONFIG_TLS_FILE", "A certificate or private key cannot be loaded.",
 		"Use readable, unencrypted PEM files. Relative paths start at the working directory.")
 )

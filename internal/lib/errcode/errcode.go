@@ -1,11 +1,9 @@
 // Package errcode defines the stable codes of errors that stop a command, a
-// destination or a sink. The error reference, docs/errors.md, is generated
+// destination or a sink. "make docs" generates docs/reference/errors.md
 // from the definitions. A released code is never renamed or reused.
 //
 // A message reads "[CODE] problem, location; fix: advice".
 package errcode
-
-//go:generate go run ./gen
 
 import (
 	"cmp"
@@ -19,7 +17,8 @@ import (
 // first word names the component.
 type Code string
 
-// Entry describes a code in the error reference. Its texts are Markdown.
+// Entry describes a code in the error reference. Its texts are Markdown,
+// with links relative to docs/reference.
 type Entry struct {
 	Code    Code
 	Problem string

@@ -58,7 +58,7 @@ var (
 		"Check for an unclean leader election or a restored cursor, and grant READ on the topic. `binlogmq recover` continues in a new epoch, without duplicates if it can. Redpanda needs its producer state fix of August 2024 (24.2 series).")
 	KafkaMessagesLost = define("KAFKA_MESSAGES_LOST",
 		"A partition ends before messages that the broker had confirmed. The topic was recreated, or the cluster lost data. The sink stops after a minute, unless a new leader catches up.",
-		"If the topic was deleted on purpose, set `kafka.topics.recreate: true`. Otherwise continue with `binlogmq recover`. A [rewind](control.md) or a snapshot publishes the lost rows again.")
+		"If the topic was deleted on purpose, set `kafka.topics.recreate: true`. Otherwise continue with `binlogmq recover`. A [rewind](delivery.md#rewinds) or a snapshot publishes the lost rows again.")
 	KafkaRecoveryAmbiguous = define("KAFKA_RECOVERY_AMBIGUOUS",
 		"Messages may have been in flight to a shared partition, and the records that would show their fate are deleted, compacted or unreadable.",
 		"If READ on the topic is missing, grant it and retry. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
@@ -76,8 +76,8 @@ var (
 		"It needs one partition, `cleanup.policy=compact` and no other producers. A record from a newer binlogmq needs that version.")
 	KafkaCommitLost = define("KAFKA_COMMIT_LOST",
 		"The cursor in Kafka is older than a confirmed commit. The cursor topic was deleted, or the cluster lost the commit.",
-		"Run `binlogmq recover --choice reset`. A [rewind](control.md) or a snapshot publishes the lost rows again.")
+		"Run `binlogmq recover --choice reset`. A [rewind](delivery.md#rewinds) or a snapshot publishes the lost rows again.")
 	KafkaTransactionHanging = define("KAFKA_TRANSACTION_HANGING",
 		"An open transaction blocks `read_committed` consumers. Kafka 4.3 and 4.4 can lose a commit marker while a partition has no leader.",
-		"Use `kafka-transactions.sh find-hanging`, then `abort`. Aborting drops confirmed rows, so [rewind](control.md) the sink afterwards. Replication factor 3 with `min.insync.replicas=2` prevents this.")
+		"Use `kafka-transactions.sh find-hanging`, then `abort`. Aborting drops confirmed rows, so [rewind](delivery.md#rewinds) the sink afterwards. Replication factor 3 with `min.insync.replicas=2` prevents this.")
 )

@@ -46,7 +46,7 @@ var (
 		"See the source's error log; its `server_id` must not be 0. A complaint about `max_allowed_packet` usually means that the offset is inside an event.")
 	SourceBinlogCorrupt = define("SOURCE_BINLOG_CORRUPT",
 		"An event was corrupt on three consecutive reads.",
-		"Read from another replica. Otherwise `binlogmq recover` skips the transaction, or resumes with a snapshot. To skip less, [move the cursor](runbook.md#moving-past-a-transaction).")
+		"Read from another replica. Otherwise `binlogmq recover` skips the transaction, or resumes with a snapshot. To skip less, [move the cursor](delivery.md#moving-past-a-transaction).")
 	SourceEventTooLarge = define("SOURCE_EVENT_TOO_LARGE",
 		"A binlog event exceeds `source.max_event`.",
 		"Raise the limit, allow eight times that much memory, and run `binlogmq reload`.")
@@ -76,7 +76,7 @@ var (
 		"Use the mode in the message until binlogmq has caught up. If GTIDs stay off, [move the cursor](commands.md) to its own file and offset.")
 	SourceGTIDOutOfOrder = define("SOURCE_GTID_OUT_OF_ORDER",
 		"MariaDB reused or lowered a GTID sequence number.",
-		"Enable `gtid_strict_mode`. Then run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](runbook.md#moving-past-a-transaction).")
+		"Enable `gtid_strict_mode`. Then run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](delivery.md#moving-past-a-transaction).")
 	SourceTransactionChanged = define("SOURCE_TRANSACTION_CHANGED",
 		"After a reconnect, a partly published transaction is missing or different.",
 		"Run `binlogmq recover --choice snapshot`.")

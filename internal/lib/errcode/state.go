@@ -23,9 +23,6 @@ var (
 	StateCanalCursor = define("STATE_CANAL_CURSOR",
 		"Canal left a cursor for this client in ZooKeeper, and binlogmq has none. Starting elsewhere would skip changes.",
 		"Run `binlogmq cursor import-canal`, or delete the named node to start as a new client.")
-	StateSkipInterrupted = define("STATE_SKIP_INTERRUPTED",
-		"`cursor skip` was interrupted before it updated every cursor of the destination.",
-		"Upgrade: since 0.3, the next start finishes the skip.")
 	StateRolledBack = define("STATE_ROLLED_BACK",
 		"The state database has lost committed writes, after a lossy failover or a restore. Continuing could lose or duplicate messages.",
 		"Point `meta.mysql` at the server with the newest state. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")

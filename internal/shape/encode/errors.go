@@ -54,7 +54,7 @@ func (e *StopError) Error() string {
 	return errcode.Code(e.ErrorCode()).Prefix(b.String())
 }
 
-// ErrorCode returns the stable code that docs/errors.md lists.
+// ErrorCode returns the stable code that docs/reference/errors.md lists.
 func (e *StopError) ErrorCode() string {
 	return string(cmp.Or(errcode.Of(e.Err), errcode.Code(e.Code), errcode.SinkFailed))
 }

@@ -103,7 +103,7 @@ func (o *outlet) read(t testing.TB, topic string) (msgs []workload.Message) {
 	return msgs
 }
 
-// join reassembles parts as docs/formats.md describes. Where messages may be repeated, a part that is
+// join reassembles parts as docs/reference/formats.md describes. Where messages may be repeated, a part that is
 // held already is left out.
 func join(t testing.TB, msgs []workload.Message, repeats bool) (out []workload.Message, parts int) {
 	t.Helper()

@@ -16,7 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// The limit of Azure Event Hubs, and the settings that docs/kafka.md gives for it.
+// The limit of Azure Event Hubs, and the settings that docs/reference/brokers.md gives for it.
 // The other services need only a login.
 const (
 	eventHubsLimit    = 1_046_528

@@ -1,12 +1,10 @@
 package main
 
 import (
-	"bytes"
 	_ "embed"
 	"fmt"
 	"reflect"
 	"strings"
-	"text/template"
 
 	"github.com/binlogmq/binlogmq/config"
 )
@@ -14,8 +12,8 @@ import (
 var (
 	//go:embed keys.txt
 	keysText string
-	//go:embed page.md.tmpl
-	pageTemplate string
+	//go:embed pages/configuration.md.tmpl
+	configTemplate string
 )
 
 // key is a configuration key with its documentation.
@@ -27,11 +25,11 @@ type key struct {
 	description string
 }
 
-// reference holds the keys of each config struct, by type name.
-type reference map[string][]key
+// configKeys holds the keys of each config struct, by type name.
+type configKeys map[string][]key
 
-// loadReference fails unless keys.txt describes exactly the keys that exist.
-func loadReference() (reference, error) {
+// loadConfigKeys fails unless keys.txt describes exactly the keys that exist.
+func loadConfigKeys() (configKeys, error) {
 	described := map[string]key{}
 	section := ""
 	for line := range strings.Lines(keysText) {
@@ -47,19 +45,19 @@ func loadReference() (reference, error) {
 			return nil, fmt.Errorf("keys.txt: expected three columns: %s", line)
 		}
 	}
-	ref := reference{}
-	if err := ref.add(reflect.TypeFor[config.Config](), described); err != nil {
+	keys := configKeys{}
+	if err := keys.add(reflect.TypeFor[config.Config](), described); err != nil {
 		return nil, err
 	}
 	for name := range described {
 		return nil, fmt.Errorf("keys.txt describes %s, which does not exist", name)
 	}
-	return ref, nil
+	return keys, nil
 }
 
-// add moves the keys of t and of its nested structs from described to ref.
-func (ref reference) add(t reflect.Type, described map[string]key) error {
-	if t.Kind() != reflect.Struct || ref[t.Name()] != nil {
+// add moves the keys of t and of its nested structs from described to keys.
+func (keys configKeys) add(t reflect.Type, described map[string]key) error {
+	if t.Kind() != reflect.Struct || keys[t.Name()] != nil {
 		return nil
 	}
 	for field := range t.Fields() {
@@ -76,8 +74,8 @@ func (ref reference) add(t reflect.Type, described map[string]key) error {
 		if choices := field.Tag.Get("enum"); choices != "" {
 			k.choices = strings.Split(choices, ",")
 		}
-		ref[t.Name()] = append(ref[t.Name()], k)
-		if err := ref.add(elementType(k.typ), described); err != nil {
+		keys[t.Name()] = append(keys[t.Name()], k)
+		if err := keys.add(elementType(k.typ), described); err != nil {
 			return err
 		}
 	}
@@ -91,35 +89,34 @@ func elementType(t reflect.Type) reflect.Type {
 	return t
 }
 
-func (ref reference) page() ([]byte, error) {
-	t, err := template.New("page").Funcs(template.FuncMap{"table": ref.table}).Parse(pageTemplate)
+func configPage() (string, error) {
+	keys, err := loadConfigKeys()
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	var out bytes.Buffer
-	err = t.Execute(&out, nil)
-	return out.Bytes(), err
+	return renderPage("configuration", keys)
 }
 
-func (ref reference) table(section, prefix string) string {
-	return "| Key | Default | Description |\n|---|---|---|" + ref.rows(section, prefix)
+// Table lists the keys of the config struct that section names.
+func (keys configKeys) Table(section, prefix string) string {
+	return "| Key | Default | Description |\n|---|---|---|" + keys.rows(section, prefix)
 }
 
 // rows includes nested sections, except those with their own table on the page.
-func (ref reference) rows(section, prefix string) string {
+func (keys configKeys) rows(section, prefix string) string {
 	var out strings.Builder
-	for _, k := range ref[section] {
+	for _, k := range keys[section] {
 		text := k.description
 		if len(k.choices) > 0 && !strings.Contains(text, "`"+k.choices[0]+"`") {
-			text += " Values: `" + strings.Join(k.choices, "`, `") + "`."
+			text += " Values: " + codes(k.choices) + "."
 		}
 		fmt.Fprintf(&out, "\n| `%s` | %s | %s |", prefix+k.name, k.fallback, text)
-		if nested := elementType(k.typ).Name(); !strings.Contains(pageTemplate, `table "`+nested+`"`) {
+		if nested := elementType(k.typ).Name(); !strings.Contains(configTemplate, `.Table "`+nested+`"`) {
 			separator := "."
 			if k.typ.Kind() == reflect.Slice {
 				separator = "[]."
 			}
-			out.WriteString(ref.rows(nested, prefix+k.name+separator))
+			out.WriteString(keys.rows(nested, prefix+k.name+separator))
 		}
 	}
 	return out.String()

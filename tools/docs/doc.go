@@ -1,0 +1,16 @@
+// Command docs generates five pages of docs/reference, and config.schema.json.
+// Run it from the repository's root, with "make docs".
+//
+//	Page              Source
+//	configuration.md  the types of package config, described in keys.txt
+//	commands.md       the commands, help and flags of internal/app/cli
+//	errors.md         the definitions in internal/lib/errcode
+//	metrics.md        the instruments that package admin registers
+//	api.md            admin/openapi.yaml
+//
+// The templates in the pages directory hold each page's layout and its longer
+// explanations. Links in all these sources are relative to docs/reference.
+//
+// The tests fail if a generated file is stale, or if any file in the repository
+// refers to a page or heading that does not exist.
+package main

@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	otelprom "go.opentelemetry.io/otel/exporters/prometheus"
+	sdk "go.opentelemetry.io/otel/sdk/metric"
+
+	"github.com/binlogmq/binlogmq/admin"
+)
+
+type metric struct {
+	Name   string
+	Type   string
+	Help   string
+	Labels []string // besides those that its whole section has
+}
+
+func metricsPage() (string, error) {
+	metrics, err := scrape()
+	if err != nil {
+		return "", err
+	}
+	sections := map[string][]metric{}
+	for _, m := range metrics {
+		section := "process"
+		if slices.Contains(m.Labels, "sink") {
+			section = "sink"
+		} else if slices.Contains(m.Labels, "destination") {
+			section = "destination"
+		}
+		m.Labels = slices.DeleteFunc(m.Labels, func(l string) bool { return l == "destination" || l == "sink" || l == "kind" })
+		sections[section] = append(sections[section], m)
+	}
+	return renderPage("metrics", sections)
+}
+
+// scrape returns the metrics as Prometheus sees them, sorted by name.
+func scrape() ([]metric, error) {
+	registry := prometheus.NewRegistry()
+	exporter, err := otelprom.New(otelprom.WithRegisterer(registry), otelprom.WithoutScopeInfo(), otelprom.WithoutTargetInfo(),
+		otelprom.WithProducer(admin.LatencyProducer(sampleReport)))
+	if err != nil {
+		return nil, err
+	}
+	// A scrape omits an instrument that has no value, but a view sees all of them.
+	unseen := map[string]bool{}
+	provider := sdk.NewMeterProvider(sdk.WithReader(exporter), sdk.WithView(func(i sdk.Instrument) (sdk.Stream, bool) {
+		unseen[i.Name] = true
+		return sdk.Stream{}, false
+	}))
+	defer provider.Shutdown(context.Background())
+	if err := admin.RegisterMetrics(provider, sampleReport); err != nil {
+		return nil, err
+	}
+	families, err := registry.Gather()
+	if err != nil {
+		return nil, err
+	}
+	var metrics []metric
+	for _, family := range families {
+		m := metric{Name: family.GetName(), Type: strings.ToLower(family.GetType().String()), Help: family.GetHelp()}
+		for _, label := range family.Metric[0].Label {
+			m.Labels = append(m.Labels, label.GetName())
+		}
+		metrics = append(metrics, m)
+		delete(unseen, strings.TrimSuffix(m.Name, "_total"))
+	}
+	for name := range unseen {
+		return nil, fmt.Errorf("%s has no value; give it one in sampleReport", name)
+	}
+	return metrics, nil
+}
+
+// sampleReport gives every metric a value.
+func sampleReport() admin.Report {
+	notes := &admin.SinkNotes{
+		AutoRepair: true,
+		Drift:      []admin.Drift{{DeletesWaiting: 1}},
+		Checked:    []admin.CheckedTable{{Equal: time.Unix(1, 0), Rows: 1}},
+		Tables:     []admin.TableState{{State: admin.TableRepairing}},
+	}
+	return admin.Report{Destinations: []admin.Destination{{
+		LagKnown:     true,
+		ReplicaDelay: new(float64),
+		Retention:    &admin.Retention{},
+		Snapshot:     &admin.Snapshot{},
+		Sinks:        []admin.Sink{{SinkNotes: notes, Traffic: sampleTraffic{}}},
+	}}}
+}
+
+type sampleTraffic struct{}
+
+func (sampleTraffic) Tables() []admin.TableRows { return []admin.TableRows{{Inserts: 1}} }
+func (sampleTraffic) Latency() admin.Histogram  { return admin.Histogram{Counts: []uint64{1}} }
