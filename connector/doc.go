@@ -43,4 +43,9 @@
 // Reading resumes by GTID if the position has a GTID set, and otherwise by file
 // and 64-bit offset. If a position lacks GTIDs that the server had already
 // executed, Txn.GTID stays zero, because a partial set would be wrong.
+//
+// A loaded dump extends gtid_purged, but leaves nothing in the binlog. The reader
+// compares gtid_purged when polling shows a change, and before the rows of a table with a
+// new table ID, so it decodes no row with a replaced definition. The first file's header
+// distinguishes such transactions from purged ones.
 package connector

@@ -46,7 +46,27 @@
 //  3. Add a version for each table that differs. It applies from the first unread row
 //     that the former server did not write.
 //
+// Before that row, the new definition applies only to a table map that fits it and not
+// the old one.
+//
 // Replacing versions outdates all open views, so their readers must open it again.
+//
+// # Unreadable columns
+//
+// With column-level grants, information_schema omits the other columns but keeps ordinal
+// positions. A definition has a placeholder for each gap, and one for an unknown number
+// of trailing columns. Added columns come after it, so they cannot take the values of an
+// unreadable column. A statement that names an unreadable column forces a lookup.
+//
+// # Extending the stored format
+//
+// A new field needs no new format if its absence means "not known": a release that drops
+// it loses only what can be looked up again. So an absent default or foreign key is
+// looked up, and never taken to mean that there is none.
+//
+// Facts about a table belong in its definition, so that versions, sharing, compaction and
+// handovers cover them. A foreign key names its parent, so renaming a parent makes a
+// version of each child. Lineage is a separate list, because it must outlive definitions.
 //
 // # Why it is correct
 //

@@ -10,6 +10,10 @@
 // A chunk is saved with its ordinal before delivery and kept until every cursor
 // has passed it. A replay therefore yields the same rows with the same ordinals.
 //
+// Every row passes through the store, so chunks are binary documents, without base64 or a
+// second compression. They are deleted as early as possible, because any delay caps the
+// rate at max_pending per delay.
+//
 // # States of a chunk
 //
 // Chunks take ordinals but are not in the binlog, and a second SELECT may return

@@ -13,6 +13,10 @@
 // clock. Every write locks the lease and compares the term, so the database
 // rejects a former owner whatever the clocks say.
 //
+// A short wait_timeout ends the transaction of a frozen process, and so frees that lock.
+// A value is written as rows of 256 KiB in one transaction, so max_allowed_packet does
+// not limit it.
+//
 // # Lost writes
 //
 // Each acquisition and write increments the destination's revision. A process

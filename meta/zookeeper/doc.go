@@ -33,6 +33,14 @@
 // from when the last successful renewal was sent, by a clock that counts
 // suspended time. The remainder is the margin for stopping.
 //
+// A silent server is abandoned after 5S/12, in time to renew through another.
+//
+// # Canal's nodes
+//
+// Our cursors are authoritative. Canal's view of them omits serverId, and its timestamp
+// is the time of the save. As in Canal, "active": false in the running node requests a
+// handover. The nodes of a running Canal are left alone.
+//
 // # Goroutines
 //
 // A Store owns the client's goroutines, two per lease, one for placement and one

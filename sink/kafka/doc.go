@@ -12,6 +12,13 @@
 //
 // [Transactional] commits a cursor record with each Kafka transaction.
 //
+// # Transactional delivery
+//
+// A commit with an unknown outcome is repeated. After an abort, the sink takes a new
+// producer epoch, or a delayed request could enter the next transaction. A fenced sink
+// reads the cursor record, and stops if that names another owner. A shutdown discards a
+// partial source transaction; only an unpublishable row commits the rows before it.
+//
 // # Structure
 //
 // A [Sink] has one session at a time. A session has a lane (a send queue) for

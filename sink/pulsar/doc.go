@@ -13,6 +13,9 @@
 // therefore validates messages first, sends a message alone if it is the largest
 // so far, and verifies reported duplicates by reading the end of the topic.
 //
+// Known rejections are saved, and a duplicate receipt for one always needs that proof. A
+// broker ID that is more than 2^24 ahead stops the sink, even if the topic is unreadable.
+//
 // # Recovery
 //
 // The state saved with the cursor has each partition's highest confirmed ID.

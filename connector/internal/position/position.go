@@ -1,10 +1,3 @@
-// Package position finds and verifies positions in the binlog of one server.
-//
-// It resolves where to start, and proves that a saved position still means what it meant
-// when it was read: by its GTIDs, and by its fingerprint, because a server reuses GTIDs and
-// file names after a reset. Without GTIDs, it translates a position from another server
-// by commit time. That one server lacks a position does not mean that it is lost; package
-// servers decides that.
 package position
 
 import (

@@ -1,9 +1,3 @@
-// Package snapshotter runs the requests of a snapshot log.
-//
-// A [Runner] starts one job per request. The job's workers read chunks in
-// parallel and hand them to the [Stream], which belongs to the goroutine that
-// reads the binlog. That goroutine drops stale rows, saves each chunk and inserts
-// it between two transactions, while the workers read on.
 package snapshotter
 
 import (

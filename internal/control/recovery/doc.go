@@ -60,6 +60,23 @@
 //  6. An unclean transactional sink that is not repeatable continues only if Kafka
 //     has committed nothing after its cursor.
 //
+// # Failover
+//
+// The ready cursors move to the intersection of their GTID sets, or on MariaDB to the
+// earliest position in each domain. Each records what it has acknowledged after that
+// position. Any mix of old and new cursors gives the same result, so a crash in between
+// is safe. Without GTIDs, each cursor is translated on its own. If the new server has no
+// transaction boundary at the GTID set of a returning sink, the destination restarts and
+// aligns its cursors again.
+//
+// A published transaction that reaches the new server only after on_lost_position was
+// applied is published again.
+//
+// # Skips
+//
+// An unreadable transaction takes ordinals for its readable part and its end. If a
+// subscription has already passed it, those before it are detached and join again.
+//
 // # Why it is correct
 //
 // The other cursors are saved as detached before a numbering begins, so no crash

@@ -1,10 +1,3 @@
-// Package transform implements a sink's rules: row filters, routes, column
-// rules, partitioning and outbox tables. It also has a destination's column rules.
-//
-// [Compile] checks the rules once. The resulting [Program] binds them to each
-// version of a table, so that rows need no name lookups. Everything except a
-// [Buffer] is immutable and safe for concurrent use. Results depend only on the
-// rules and the row, because a replay must reproduce them.
 package transform
 
 import (

@@ -25,4 +25,20 @@
 //     again, and reports corruption only if the head still names the same parts.
 //   - All writes are the underlying store's own, so they are fenced (I8). If it refuses
 //     a part, the value is saved whole, under the store's usual limit.
+//
+// The names are fixed because a store cannot list its documents.
+//
+// # Costs
+//
+// Patches are small only if unchanged data keeps its bytes. So encoders cache their text
+// in pages, a shared definition keeps its number, and a large sink state is not put in
+// base64.
+//
+//   - A save still copies and compares the value, and the owner keeps one copy per part.
+//   - The first save after a start encodes everything. So does each save of a rewind's
+//     cursor, the snapshot log and the drift document.
+//   - A load reads the whole value. The check of binlog retention loads all cursors once
+//     a minute.
+//   - A part must fit the store's limit, so ZooKeeper holds about as much as it would
+//     without parts.
 package layered

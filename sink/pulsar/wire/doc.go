@@ -16,6 +16,9 @@
 // With batching, the first entry after the boundary is a single message, in case
 // an entry from the old connection is still in flight.
 //
+// A batch that is larger than any accepted so far is sent alone, and halved if it is
+// rejected. This discovers the topic's size limit.
+//
 // # Goroutines and memory
 //
 // A [Client] has one connection per broker, which all producers share. Each has a

@@ -1,8 +1,3 @@
-// Package index finds the last messages of the rows that refer to a parent key.
-//
-// A [Table] keeps the last message of every key on disk, so that a lookup reads nothing from
-// the broker. A [Filter] serves one lookup from memory, at the price of reading the topic.
-// Both are disposable: after any error, close the [Store] and read the topics again.
 package index
 
 import (

@@ -1,0 +1,24 @@
+// Package position finds and verifies positions in the binlog of one server.
+//
+// It resolves where to start, and proves that a saved position still means what it meant
+// when it was read: by its GTIDs, and by its fingerprint, because a server reuses GTIDs and
+// file names after a reset. Without GTIDs, it translates a position from another server
+// by commit time. That one server lacks a position does not mean that it is lost; package
+// servers decides that.
+//
+// # Fingerprints
+//
+// A position holds its file's creation time, and a stamp of the last transaction that
+// changed anything: its origin, times, GTID and a checksum of its first change. A server
+// start always begins a new file, so the creation time exposes a restore. The stamp
+// covers a reset within the same second. On the same server, each connection rereads that
+// transaction's first events. On another, it finds the transaction by GTID, and requires
+// the same origin and time, or the same content.
+//
+// # Failover without GTIDs
+//
+// The cursor moves to the end of the one transaction that matches its stamp. It also
+// remembers the last commit of up to four origins, which shows whether the new server has
+// earlier changes that were never read. That search assumes that clocks differ by less
+// than an hour.
+package position

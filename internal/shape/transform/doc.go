@@ -1,0 +1,12 @@
+// Package transform implements a sink's rules: row filters, routes, column
+// rules, partitioning and outbox tables. It also has a destination's column rules.
+//
+// [Compile] checks the rules once. The resulting [Program] binds them to each
+// version of a table, so that rows need no name lookups. Everything except a
+// [Buffer] is immutable and safe for concurrent use. Results depend only on the
+// rules and the row, because a replay must reproduce them.
+//
+// Column rules also apply to a table's aliases: its earlier names, its originals, and the
+// later names of both. Aliases are computed when rules are bound, so statements that
+// follow a row in a backlog protect it too.
+package transform
