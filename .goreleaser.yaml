@@ -24,6 +24,13 @@ archives:
       - docs
       - deploy/monitoring
       - { src: bin/completions/*, dst: completions }
+      # The manual links to these.
+      - CONTRIBUTING.md
+      - docker-compose.yml
+      - deploy/helm
+      - engine/example_test.go
+      - examples/pipeline/main.go
+      - examples/subscriber/main.go
 
 nfpms:
   - formats: [deb, rpm]
@@ -51,6 +58,13 @@ nfpms:
       - { src: config.schema.json, dst: /usr/share/doc/binlogmq/config.schema.json }
       - { src: docs, dst: /usr/share/doc/binlogmq/docs }
       - { src: deploy/monitoring, dst: /usr/share/doc/binlogmq/deploy/monitoring }
+      # The manual links to these.
+      - { src: CONTRIBUTING.md, dst: /usr/share/doc/binlogmq/CONTRIBUTING.md }
+      - { src: docker-compose.yml, dst: /usr/share/doc/binlogmq/docker-compose.yml }
+      - { src: deploy/helm, dst: /usr/share/doc/binlogmq/deploy/helm }
+      - { src: engine/example_test.go, dst: /usr/share/doc/binlogmq/engine/example_test.go }
+      - { src: examples/pipeline/main.go, dst: /usr/share/doc/binlogmq/examples/pipeline/main.go }
+      - { src: examples/subscriber/main.go, dst: /usr/share/doc/binlogmq/examples/subscriber/main.go }
 
 dockers:
   - goarch: amd64
