@@ -31,7 +31,7 @@ func meters(reg prometheus.Registerer, report func() Report) (*sdk.MeterProvider
 // collection calls report once. See also [LatencyProducer].
 func RegisterMetrics(provider metric.MeterProvider, report func() Report) error {
 	meter := provider.Meter(meterName)
-	info, infoErr := meter.Int64ObservableGauge("binlogmq_build_info", metric.WithDescription("Always 1; the label holds the version."))
+	info, infoErr := meter.Int64ObservableGauge("binlogmq_build_info", metric.WithDescription("Always 1."))
 	tables, tablesErr := meter.Int64ObservableCounter("binlogmq_sink_table_rows", metric.WithDescription("Confirmed row changes. "+
 		"Beyond 100 tables per sink, the rest count as _other until a table has been idle for 10 minutes."))
 	repairs, repairsErr := newRepairMeters(meter)

@@ -44,7 +44,7 @@ var Metrics = []Metric{
 		dest: always(func(d *Destination) int64 { return d.Epoch })},
 	{Name: "binlogmq_meta_connected", Help: "1 if the state store is reachable.",
 		dest: func(d *Destination) (float64, bool) { return flag(d.Meta), true }},
-	{Name: "binlogmq_source_lost_positions", Help: "Times on_lost_position was applied; changes are missing.", Counter: true,
+	{Name: "binlogmq_source_lost_positions", Help: "Times on_lost_position was applied; changes may be missing.", Counter: true,
 		dest: always(func(d *Destination) int64 { return d.Lost })},
 	{Name: "binlogmq_source_skipped_transactions", Help: "Transactions skipped with cursor skip, or with recover because they were unreadable; changes are missing.", Counter: true,
 		dest: always(func(d *Destination) int64 { return d.Skipped })},

@@ -350,7 +350,7 @@ components:
         code: {type: string, description: "of the error"}
         error: {type: string}
         count: {type: integer, description: "occurrences since first"}
-        first: {type: string, format: date-time}
+        first: {type: string, format: date-time, description: "the first occurrence"}
     Report:
       type: object
       properties:
@@ -373,7 +373,7 @@ components:
         epoch: {type: integer, format: int64, description: "of the current or last lease; 0 without a cluster"}
         meta_connected: {type: boolean, description: "the state store is reachable"}
         error: {type: string, description: "why it is not healthy, with the remedy"}
-        connected: {type: boolean}
+        connected: {type: boolean, description: "the binlog stream is connected"}
         since: {type: string, description: "when connected last changed, RFC 3339 in UTC"}
         position: {type: string, description: "of the reader"}
         lag_known: {type: boolean, description: "false while the source's position is unknown"}
@@ -389,25 +389,25 @@ components:
         passed_statements: {type: integer, format: int64, description: "skipped by statement_format: skip"}
         unread_rows: {type: integer, format: int64, description: "skipped by on_table_error: skip"}
         lost_positions: {type: integer, format: int64, description: "times on_lost_position was applied"}
-        ring_events: {type: integer, format: int64}
-        ring_bytes: {type: integer, format: int64}
-        ring_bytes_limit: {type: integer, format: int64}
+        ring_events: {type: integer, format: int64, description: "events in the ring buffer"}
+        ring_bytes: {type: integer, format: int64, description: "their size"}
+        ring_bytes_limit: {type: integer, format: int64, description: "capacity of the ring buffer"}
         sinks: {type: array, items: {$ref: "#/components/schemas/Sink"}}
         snapshot: {$ref: "#/components/schemas/Snapshot"}
         source: {type: string, description: "the server's address"}
         owner_node: {type: string, description: "the name of the process that has the lease"}
         retention: {$ref: "#/components/schemas/Retention"}
-        rows_per_second: {type: number}
+        rows_per_second: {type: number, description: "only in /api/status"}
         last_error: {$ref: "#/components/schemas/PastError"}
         busiest_tables: {type: array, items: {$ref: "#/components/schemas/TableRate"}}
     Retention:
       type: object
       properties:
-        file: {type: string}
+        file: {type: string, description: "the oldest binlog that is still needed"}
         needed_by: {type: string, description: "a sink or client"}
         seconds_left: {type: number, description: "until the source may purge it, unless forever"}
-        forever: {type: boolean}
-        purged: {type: boolean}
+        forever: {type: boolean, description: "the source does not expire it"}
+        purged: {type: boolean, description: "it is already gone"}
     PastError:
       type: object
       properties:
@@ -429,12 +429,12 @@ components:
         rows: {type: integer, format: int64, description: "row changes published and confirmed; not those that the sink filters out"}
         messages: {type: integer, format: int64, description: "messages confirmed by the broker"}
         bytes: {type: integer, format: int64, description: "their keys, values and headers"}
-        in_flight_messages: {type: integer, format: int64}
-        in_flight_bytes: {type: integer, format: int64}
+        in_flight_messages: {type: integer, format: int64, description: "awaiting confirmation"}
+        in_flight_bytes: {type: integer, format: int64, description: "their size"}
         retries: {type: integer, format: int64, description: "requests repeated"}
         commits: {type: integer, format: int64, description: "Kafka transactions committed"}
-        spread_transactions: {type: integer, format: int64}
-        hanging_partitions: {type: integer, format: int64}
+        spread_transactions: {type: integer, format: int64, description: "source transactions split across Kafka transactions"}
+        hanging_partitions: {type: integer, format: int64, description: "where a hanging transaction blocks consumers"}
         throttled: {type: boolean, description: A broker's quota is delaying messages.}
         throttled_seconds: {type: number}
         warnings: {type: array, items: {type: string}, description: They do not affect health.}
@@ -449,32 +449,32 @@ components:
         stubs: {type: integer, format: int64, description: "oversized messages replaced by a stub"}
         splits: {type: integer, format: int64, description: "messages above the limit that were split"}
         dead_letters: {type: integer, format: int64}
-        outbox_bad_rows: {type: integer, format: int64}
+        outbox_bad_rows: {type: integer, format: int64, description: "skipped or diverted by on_bad_row"}
         outbox_updates: {type: integer, format: int64}
         heartbeat_failures: {type: integer, format: int64}
         ordinal: {type: integer, format: int64, description: "highest acknowledged"}
         behind: {type: integer, format: int64, description: "ordinals read and not acknowledged"}
-        lag_seconds: {type: number}
+        lag_seconds: {type: number, description: "age of the oldest unacknowledged change"}
         cursor_age_seconds: {type: number, description: "time since the last save of a changed cursor; 0 if saved"}
         catching_up: {type: boolean, description: "fed by a catch-up reader"}
         internal_errors: {type: integer, format: int64, description: "accounting errors, which indicate a bug"}
         replaying: {type: boolean, description: "finishing unacknowledged changes with its previous settings"}
         paused_since: {type: string, format: date-time}
         holds_snapshot: {type: boolean, description: "a snapshot cannot finish during its pause or rewind"}
-        rows_per_second: {type: number}
+        rows_per_second: {type: number, description: "only in /api/status"}
         last_error: {$ref: "#/components/schemas/PastError"}
     RewindRequest:
       type: object
       properties:
         at: {type: string, description: "earliest, FILE:OFFSET, gtid:SET or an RFC 3339 time"}
-        cancel: {type: boolean}
+        cancel: {type: boolean, description: "end the rewind, and return to the cursor"}
         move: {type: boolean, description: "also accept a later position, and a sink whose cursor is lost or corrupt"}
-        dry_run: {type: boolean}
+        dry_run: {type: boolean, description: "only report the effect"}
     RewindResult:
       type: object
       properties:
-        from: {type: string}
-        until: {type: string}
+        from: {type: string, description: "the position at which the rewind starts"}
+        until: {type: string, description: "the sink's cursor"}
         moved: {type: string, description: "the effect, if the cursor itself moves from until to from"}
         note: {type: string, description: "what the binlog covers, if the position is a time"}
     Drift:
@@ -482,8 +482,8 @@ components:
       properties:
         table: {type: string, description: "schema.table; * stands for all"}
         cause: {type: string}
-        detail: {type: string}
-        since: {type: string, format: date-time}
+        detail: {type: string, description: "of the latest event"}
+        since: {type: string, format: date-time, description: "the first event"}
         last: {type: string, format: date-time, description: "no event was read after it"}
         fix: {type: string, description: "a command"}
         automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
@@ -496,8 +496,8 @@ components:
         sink: {type: string}
         table: {type: string, description: "schema.table; * stands for all"}
         cause: {type: string}
-        detail: {type: string}
-        since: {type: string, format: date-time}
+        detail: {type: string, description: "of the latest event"}
+        since: {type: string, format: date-time, description: "the first event"}
         last: {type: string, format: date-time, description: "no event was read after it"}
         fix: {type: string, description: "a command"}
         automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
@@ -600,13 +600,13 @@ components:
       type: object
       properties:
         sink: {type: string, description: "a sink or client"}
-        skips: {type: string}
-        repeats: {type: string}
-        deletes: {type: string}
+        skips: {type: string, description: "what the choice leaves unpublished"}
+        repeats: {type: string, description: "what it publishes again"}
+        deletes: {type: string, description: "what it deletes"}
     ReloadRequest:
       type: object
       properties:
-        dry_run: {type: boolean}
+        dry_run: {type: boolean, description: "only report what would change"}
         force: {type: boolean, description: "skip the check of sources and brokers, and accept older settings"}
         prune: {type: boolean, description: "delete the cursors of removed sinks"}
     ReloadResult:
@@ -621,7 +621,7 @@ components:
     Change:
       type: object
       properties:
-        key: {type: string}
+        key: {type: string, description: "the configuration key"}
         old: {type: string}
         new: {type: string}
     Series:

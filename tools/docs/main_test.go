@@ -22,10 +22,11 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 
 func TestProse(t *testing.T) {
 	for text, want := range map[string]string{
-		"Pass --dry-run, or set meta.save_interval.": "Pass `--dry-run`, or set `meta.save_interval`.",
-		"Use mysql://u@h/db. Add ?ssl-mode=REQUIRED": "Use `mysql://u@h/db`. Add `?ssl-mode=REQUIRED`",
-		"Keep `on_failure: wait` as it is":           "Keep `on_failure: wait` as it is",
-		"Choices:\n  adopt  needs --tables":          "Choices:\n\n```text\nadopt  needs --tables\n```",
+		"Pass --dry-run, or set meta.save_interval.":   "Pass `--dry-run`, or set `meta.save_interval`.",
+		"Use mysql://u@h/db. Add ?ssl-mode=REQUIRED":   "Use `mysql://u@h/db`. Add `?ssl-mode=REQUIRED`",
+		"Keep `on_failure: wait` as it is":             "Keep `on_failure: wait` as it is",
+		`Run "sink reset --yes" on 8.0. See log.level`: "Run `sink reset --yes` on 8.0. See `log.level`",
+		"Choices:\n  adopt  needs --tables":            "Choices:\n\n```text\nadopt  needs --tables\n```",
 	} {
 		if got := prose(text); got != want {
 			t.Errorf("got %q, want %q", got, want)

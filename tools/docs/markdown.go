@@ -8,8 +8,8 @@ import (
 var (
 	punctuation = regexp.MustCompile(`[^\pL\pN _-]`)
 	blankLines  = regexp.MustCompile(`\n{3,}`)
-	// literal matches a code span, a flag, or a word that contains _, =, * or ://.
-	literal = regexp.MustCompile("`[^`]+`" + `|\B--[a-z][a-z-]*|[\w.?-]*(_|=|\*|://)[\w.=*/:@-]*[\w*]`)
+	// literal matches a code span, a quotation, a flag, or a word that contains _, =, *, :// or a dot.
+	literal = regexp.MustCompile("`[^`]+`" + `|\B"\b[^"]+"|\B--[a-z][a-z-]*|[\w.?-]*(_|=|\*|://|[a-z]\.)[\w.=*/:@-]*[\w*]`)
 )
 
 // anchor returns the fragment that GitHub gives a heading.
@@ -44,7 +44,7 @@ func prose(text string) string {
 		}
 		inBlock = indented
 		if !inBlock {
-			line = literal.ReplaceAllStringFunc(line, func(word string) string { return "`" + strings.Trim(word, "`") + "`" })
+			line = literal.ReplaceAllStringFunc(line, func(word string) string { return "`" + strings.Trim(word, "`\"") + "`" })
 		}
 		out.WriteString(line + "\n")
 	}

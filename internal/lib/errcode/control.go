@@ -12,8 +12,6 @@ var (
 		"Restart binlogmq, or revert the keys in the message and reload.")
 	ControlCheckFailed = define("CONTROL_CHECK_FAILED", "A source or broker rejected the settings of a reload, or is unreachable. Nothing was changed.",
 		"Fix the listed problems. If they are temporary, use `binlogmq reload --force`.")
-	ControlSinkPaused = define("CONTROL_SINK_PAUSED", "Reported only before 0.3: a destination's captured tables changed while a sink was paused.",
-		"Upgrade, or resume the sink.")
 	ControlRewindActive = define("CONTROL_REWIND_ACTIVE", "The change is not possible while a sink is rewinding.",
 		"Let the rewind finish with the previous settings, or end it with `binlogmq sink rewind --cancel`.")
 	ControlRewindInvalid = define("CONTROL_REWIND_INVALID", "The position of a rewind is not before the sink's cursor, or there is nothing to rewind or cancel.",

@@ -73,7 +73,7 @@ var (
 		"Correct `start` or `--at`. Use an offset from `SHOW BINLOG EVENTS`, or a GTID set between `gtid_purged` and `gtid_executed`.")
 	SourceGTIDModeChanged = define("SOURCE_GTID_MODE_CHANGED",
 		"`gtid_mode` changed while transactions were still unread.",
-		"Use the mode in the message until binlogmq has caught up. If GTIDs stay off, [move the cursor](commands.md) to its own file and offset.")
+		"Use the mode in the message until binlogmq has caught up. If GTIDs stay off, [move the cursor](commands.md#cursor-set) to its own file and offset.")
 	SourceGTIDOutOfOrder = define("SOURCE_GTID_OUT_OF_ORDER",
 		"MariaDB reused or lowered a GTID sequence number.",
 		"Enable `gtid_strict_mode`. Then run `binlogmq recover --choice snapshot`. To skip less, [move the cursor](delivery.md#moving-past-a-transaction).")
