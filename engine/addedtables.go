@@ -12,6 +12,7 @@ import (
 )
 
 // handleAddedTables requests a snapshot of the tables added to the sinks, or logs how to.
+// It also requests the rows that a newly set skip_unchanged would lose.
 func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner) error {
 	var names []string
 	for _, r := range runners {
@@ -23,7 +24,7 @@ func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner
 	if err != nil && (d.Config.Snapshot.AddedTables || ctx.Err() != nil) {
 		return err
 	} else if err != nil {
-		log.Warn("failed to list added tables", "error", err, "hint", "publish their existing rows with: binlogmq snapshot start --tables")
+		log.Warn("failed to list added tables", "error", err, "hint", "request a snapshot of them to publish their existing rows")
 	}
 	for _, a := range additions {
 		if sinks := strings.Join(a.Sinks, ","); !a.Snapshot {
@@ -33,6 +34,11 @@ func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner
 		}
 	}
 	for _, r := range runners {
+		if r.cfg.SkipUnchanged {
+			if err := d.RepeatSuperseded(ctx, r.client.Identity()); err != nil {
+				return err
+			}
+		}
 		r.tablesHandled = true
 	}
 	return nil

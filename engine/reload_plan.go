@@ -47,7 +47,12 @@ func (u *update) restartsWhole() bool {
 		return after.StartsWithSnapshot(&s) && findSink(u.old.Destination, s.Name) == nil
 	})
 	needsDefaults := factory.NeedsDefaults(u.next.Destination) && !factory.NeedsDefaults(u.old.Destination) // a setting of the reader
-	return needsSnapshot || needsDefaults || len(configdiff.Compare(before, after)) > 0
+	// Chunks that are being read count on the sink to publish every update.
+	startsSkipping := slices.ContainsFunc(u.next.Sinks, func(s config.Sink) bool {
+		old := findSink(u.old.Destination, s.Name)
+		return s.SkipUnchanged && old != nil && !old.SkipUnchanged
+	})
+	return needsSnapshot || needsDefaults || startsSkipping || len(configdiff.Compare(before, after)) > 0
 }
 
 // changesSink reports whether the sink is added, removed or edited.

@@ -138,6 +138,9 @@ type Ended struct {
 	// End is the ordinal of its last chunk's end, or 0 if all cursors had passed it.
 	End int64 `json:"end,omitempty"`
 
+	// Superseded is the final [Progress.Superseded].
+	Superseded int64 `json:"superseded,omitempty"`
+
 	// Captured has the destination's table patterns at the time, if known.
 	Captured []string `json:"captured,omitempty"`
 }

@@ -102,7 +102,7 @@ func (l *Log) end(ctx context.Context, v *view, which func(*Request) bool, cance
 		}
 		e := Ended{Request: *r, Cancelled: cancelled, At: time.Now().UTC(), End: v.lastOf(r.ID)}
 		if p, ok := v.progressOf(r.ID); ok {
-			e.Rows, e.Tables, e.Captured = p.Rows, int(p.Done), p.Captured
+			e.Rows, e.Tables, e.Captured, e.Superseded = p.Rows, int(p.Done), p.Captured, p.Superseded
 		}
 		if cancelled {
 			s.Owed = s.Owed.without(func(_ string, debt *Request) bool { return debt.ID == r.ID })

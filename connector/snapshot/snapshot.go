@@ -61,6 +61,10 @@ type Progress struct {
 	Noted   int64   `json:"noted,omitempty"`   // how often Again was added to; set by the Log
 	Rows    int64   `json:"rows,omitempty"`    // rows delivered so far
 
+	// Superseded is the ordinal up to which updates in the stream may stand in for rows
+	// of the snapshot. A recipient that skips such an update lacks the row.
+	Superseded int64 `json:"superseded,omitempty"`
+
 	Active   []TableProgress `json:"active,omitempty"`   // tables that are being read
 	Captured []string        `json:"captured,omitempty"` // set on completion; see Ended
 

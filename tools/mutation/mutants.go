@@ -50,6 +50,8 @@ var mutants = []mutant{
 		"		return !changed\n", "		return true || changed\n", "-run TestWindow ./connector/internal/snapshotter"},
 	{"I4", "a chunk has the newest values of updated rows", "connector/internal/snapshotter/window.go",
 		"	return w.updates.apply(kept)\n", "	return kept, nil\n", "-run TestWindow ./connector/internal/snapshotter"},
+	{"I4", "a sink that starts to skip updates gets the snapshots that relied on them", "internal/control/state/superseded.go",
+		"e.Superseded <= ordinal", "true", "-run TestSuperseded ./internal/control/state"},
 	{"I3", "a keyless scan publishes withheld copies", "connector/internal/snapshotter/rowcounts.go",
 		"		n.withheld++\n", "", "-run TestKeyless ./connector/internal/snapshotter"},
 	{"I4", "Kafka: what is sent again goes to its place among the rest", "sink/kafka/lane.go",

@@ -51,6 +51,9 @@ func (t *task) insert(ctx context.Context, s *Stream, w *window, chunk *tablerea
 		t.table.key, t.table.spans = nil, []*span{t.span}
 		return nil
 	}
+	if len(kept.Ends) < len(chunk.Ends) && w.updates.rows == nil && !t.deleting() {
+		t.progress.Superseded = s.Machine.Ordinal()
+	}
 	return t.commit(s, kept, len(chunk.Ends), t.stateAfter(chunk))
 }
 

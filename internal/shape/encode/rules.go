@@ -146,7 +146,7 @@ func (pl *plan) bindUnchanged() {
 const maxRuleNotes = 10_000
 
 // logRules logs, once each, the rules that a table inherits, the conditions
-// that it does not, and the warnings about its filter.
+// that it does not, and the warnings about its filter and its key.
 func (p *planner) logRules(t *event.Table, filter *transform.Filter) {
 	if p.o.Logger == nil {
 		return
@@ -165,6 +165,9 @@ func (p *planner) logRules(t *event.Table, filter *transform.Filter) {
 		if first(w.Problem) {
 			p.o.Logger.Warn("filter may select other rows than intended", "table", table, "rule", w.Problem, "hint", w.Fix)
 		}
+	}
+	if p.o.SkipUnchanged && len(t.WithUniqueKey().Key) == 0 && first("skip_unchanged") {
+		p.o.Logger.Warn("skip_unchanged does not apply to a table without a key", "table", table, "hint", "add a primary key; without one, snapshots rely on every update")
 	}
 	for _, note := range p.c.rules.Inherited(t) {
 		if first(note) {

@@ -50,3 +50,23 @@ func TestReplayKeepsSkippingUpdates(t *testing.T) {
 		t.Errorf("got %d messages, want 3 before the crash and 2 after it", n)
 	}
 }
+
+// The snapshot leaves updated rows to the stream, which the sink reads only once it skips such updates.
+func TestSkipUnchangedTurnedOnDuringSnapshot(t *testing.T) {
+	t.Parallel()
+	testenv.FullOnly(t)
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+", at DATETIME(6))", "INSERT INTO t (id) SELECT n FROM "+numbers(20))
+	stop := p.repeat(0, "UPDATE t SET at = NOW(6)")
+	before := p.kafka("k", "sequenced", strings.Replace(skipsTouches, "skip_unchanged: true", "skip_unchanged: false", 1))
+	unreachable := strings.Replace(before, testenv.Kafka(t).Bootstrap[0], process.FreeAddress(t), 1)
+	p.child = process.Start(t, p.configure("snapshot", unreachable))
+	p.child.Await("the end of the snapshot", patience, func(r *admin.Report) bool {
+		s := r.Destinations[0].Snapshot
+		return s != nil && s.Finished != ""
+	})
+	stop()
+	p.child.Kill()
+
+	p.start("snapshot", p.kafka("k", "sequenced", skipsTouches))
+	p.awaitCopy("k", "t")
+}
