@@ -48,7 +48,7 @@ func (o *Operator) Retire(ctx context.Context, d *config.Destination, sink strin
 		for _, s := range retiring {
 			o.printf("%s", s.ID)
 			o.describeUnpublished(ctx, x, saved, s)
-			f, err := o.findFootprint(ctx, d, s, lease)
+			f, err := o.findFootprint(ctx, x, s, lease)
 			if err != nil {
 				return fmt.Errorf("nothing was changed, because the broker of %s cannot be inspected: %w", s.ID, err)
 			}
@@ -73,6 +73,7 @@ func (o *Operator) Retire(ctx context.Context, d *config.Destination, sink strin
 		switch {
 		case slices.ContainsFunc(footprints, func(f *footprint) bool { return f.marker.Shared && !f.marker.Own }):
 			o.printf("The saved state is deleted, but another state's marker stays.")
+			o.printTakeover(d, sink)
 		case sink != "" && retiring[0].Role == state.Removed:
 			o.printf("Retired.")
 		default:
@@ -80,6 +81,16 @@ func (o *Operator) Retire(ctx context.Context, d *config.Destination, sink strin
 		}
 		return nil
 	})
+}
+
+// printTakeover explains how to remove the marker of a lost state: a new state must own it first.
+func (o *Operator) printTakeover(d *config.Destination, sink string) {
+	path := o.Config.Path()
+	o.printf("If that state is lost, and no other process uses these names, take the marker over and retire again.")
+	o.printf("The second command publishes new changes, and a mirror's missing rows:")
+	o.printf("  %s", errcode.Command("cursor set", path, "--destination", d.Name, "--sink", sink, "--at", "latest"))
+	o.printf("  %s", errcode.Command("run --once", path))
+	o.printf("  %s", errcode.Command("retire", path, "--destination", d.Name, "--sink", sink))
 }
 
 func removeAll(ctx context.Context, x *executor.Executor, footprints []*footprint, retiring []*state.Subscription, whole bool) error {

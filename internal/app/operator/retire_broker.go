@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
@@ -31,19 +34,20 @@ type footprint struct {
 
 // findFootprint returns nil for a subscription without a known broker. The marker of a sink that
 // is no longer configured is searched at the brokers of the others.
-func (o *Operator) findFootprint(ctx context.Context, d *config.Destination, s *state.Subscription, lease meta.Lease) (*footprint, error) {
+func (o *Operator) findFootprint(ctx context.Context, x *executor.Executor, s *state.Subscription, lease meta.Lease) (*footprint, error) {
 	name, isSink := s.Sink()
 	marked := s.State != nil && s.State.ID != ""
 	if !isSink || s.Role == state.Removed && !marked {
 		return nil, nil
 	}
+	d := x.Config
 	env := factory.SinkEnv{Deployment: o.Config.Deployment, Destination: d.Name, Owner: lease.Err, Logger: o.Log, Drivers: o.Drivers}
 	for _, settings := range d.Sinks {
 		if settings.File != nil || settings.Name != name && s.Role != state.Removed {
 			continue
 		}
 		settings.Name = name
-		f, err := openFootprint(ctx, &settings, env, s)
+		f, err := openFootprint(ctx, &settings, env, s, o.heldTopics(ctx, x, &settings, s))
 		if err != nil || s.Role != state.Removed || f.marker.Own {
 			return f, err
 		}
@@ -55,7 +59,31 @@ func (o *Operator) findFootprint(ctx context.Context, d *config.Destination, s *
 	return nil, nil
 }
 
-func openFootprint(ctx context.Context, settings *config.Sink, env factory.SinkEnv, s *state.Subscription) (*footprint, error) {
+// heldTopics returns the topics of the source's tables, if the sink holds messages. A state
+// that replaced a lost one lacks the idle topics. The source may be gone, so it does not fail.
+func (o *Operator) heldTopics(ctx context.Context, x *executor.Executor, settings *config.Sink, s *state.Subscription) (topics []string) {
+	if settings.Pulsar == nil || settings.Pulsar.Hold == nil || s.Role == state.Removed || s.State == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, backlogTimeout)
+	defer cancel()
+	tables, listErr := x.Source.Tables(ctx, math.MaxInt32)
+	previewer, err := factory.NewPreviewer(o.Config, x.Config, settings, bridge.AutoKeys, func(string) int32 { return 0 })
+	if err != nil || listErr != nil {
+		o.printField("topics", "only those in the saved state, because the source's tables cannot be listed")
+		return nil
+	}
+	published := factory.MatchTables(settings.Tables)
+	for _, t := range tables {
+		to, err := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
+		if err == nil && published(t) && !to.Outbox {
+			topics = append(topics, to.Topic)
+		}
+	}
+	return topics
+}
+
+func openFootprint(ctx context.Context, settings *config.Sink, env factory.SinkEnv, s *state.Subscription, topics []string) (*footprint, error) {
 	out, err := factory.NewSink(settings, env)
 	if err != nil {
 		return nil, err
@@ -67,7 +95,7 @@ func openFootprint(ctx context.Context, settings *config.Sink, env factory.SinkE
 		}
 	}
 	if err = f.readMarker(ctx); err == nil && (f.marker.Own || s.Role != state.Removed) {
-		err = f.listHeld(ctx)
+		err = f.listHeld(ctx, topics)
 	}
 	if err != nil {
 		f.close(ctx)
@@ -89,9 +117,10 @@ func (f *footprint) readMarker(ctx context.Context) error {
 	return err
 }
 
-func (f *footprint) listHeld(ctx context.Context) (err error) {
+func (f *footprint) listHeld(ctx context.Context, topics []string) (err error) {
 	if broker, ok := f.broker.(*pulsar.Sink); ok && f.state != nil && !f.marker.SameTopics {
-		topics := slices.AppendSeq(slices.Collect(maps.Keys(f.state.Partitions)), maps.Keys(f.state.EarlierPartitions))
+		topics = slices.AppendSeq(topics, maps.Keys(f.state.Partitions))
+		topics = slices.AppendSeq(topics, maps.Keys(f.state.EarlierPartitions))
 		f.held, err = broker.ListHeld(ctx, f.state.Sink, topics)
 	}
 	return err
@@ -132,7 +161,6 @@ func (o *Operator) describeFootprint(f *footprint) {
 		o.printField("marker", "stays for another pipeline with the same names; only this sink's entry is removed")
 	case f.marker.Shared:
 		o.printField("marker", "stays, because it belongs to another state")
-		o.printField("", "if that state is lost, recover and run this sink once, then retire it")
 	case f.marker.Own:
 		o.printField("marker", "will be removed")
 	default:

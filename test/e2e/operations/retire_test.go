@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -150,4 +151,40 @@ func TestRetireLeavesWhatOthersUse(t *testing.T) {
 	renamed.publish(4)
 	renamed.expect(0, "Retired", "retire --yes")
 	first.expect(0, "\n0 errors", "check")
+}
+
+func TestRetireAfterLostState(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	r := newRetiree(t, "sequenced")
+	r.publish(1)
+	r = r.withEmptyState()
+	for _, step := range regexp.MustCompile(`(?m)^  binlogmq (.*)`).FindAllStringSubmatch(r.expect(0, "take the marker over", "retire --yes"), -1) {
+		if !strings.HasPrefix(step[1], "run") {
+			step[1] += " --yes"
+		}
+		r.expect(0, "", step[1])
+	}
+	r.expectNoState()
+	r.expect(0, "\n0 errors", "check")
+	lacks(t, "the subscriptions", r.subscriptions(r.topic), "binlogmq-hold")
+}
+
+func TestRetireWithZooKeeper(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	r, sh := newRetiree(t, "sequenced"), shell{t: t}
+	store := fmt.Sprintf("zookeeper: { servers: [%q], root: /binlogmq-test/%s }", testenv.ZooKeeper(t).Servers[0], r.name)
+	text := strings.Replace(r.text(), fmt.Sprintf("file: { directory: %q }", r.meta), store, 1)
+	path := writeFile(t, text)
+	for id := range 2 { // the second run starts like a new pipeline
+		p := process.Start(t, text)
+		green(t, p)
+		publishRow(p, r.db, r.topic, id)
+		sh.expect(1, "STATE_IN_USE", "retire", "--yes", "-c", path)
+		p.Stop()
+		sh.expect(0, "will be removed", "retire", "--yes", "-c", path)
+		lacks(t, "the subscriptions", r.subscriptions(r.topic), "binlogmq-hold")
+		lacks(t, "check", sh.expect(0, "\n0 errors", "check", "-c", path), "can resume")
+	}
 }
