@@ -60,6 +60,9 @@ type ReloadResult struct {
 	Actions  []string `json:"actions,omitempty"` // such as "restart sink shop/orders"
 	Warnings []string `json:"warnings,omitempty"`
 	Errors   []string `json:"errors,omitempty"` // of destinations that did not start afterwards
+
+	// Repeated has those of Warnings that an earlier reload has reported too.
+	Repeated []string `json:"repeated_warnings,omitempty"`
 }
 
 // Change is one changed configuration key. Secrets appear as "***".

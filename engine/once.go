@@ -129,8 +129,8 @@ func (c *completion) checkPipeline() error {
 		err := r.failure()
 		switch {
 		case r.paused():
-			err = errcode.EngineIncomplete.Errorf("destination %[1]s: sink %[2]s is paused; fix: binlogmq resume %[3]s--destination %[1]s --sink %[2]s",
-				p.Config.Name, r.cfg.Name, configFlag(p.engine.cfg.Path()))
+			err = errcode.EngineIncomplete.Errorf("destination %s: sink %s is paused; fix: %s",
+				p.Config.Name, r.cfg.Name, errcode.Command("resume", p.engine.cfg.Path(), "--destination", p.Config.Name, "--sink", r.cfg.Name))
 		case err == nil && ring.Err != nil && r.status(ring).Behind <= 0:
 			err = p.failures.withAdvice("", ring.Err)
 		}
@@ -147,13 +147,6 @@ func (c *completion) checkPipeline() error {
 		return errNoSinks
 	}
 	return nil
-}
-
-func configFlag(path string) string {
-	if path == "" {
-		return ""
-	}
-	return "-c " + errcode.ShellWord(path) + " "
 }
 
 func (c *completion) awaitStart() error {

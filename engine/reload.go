@@ -52,7 +52,7 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 	for _, w := range cfg.Warnings() {
 		plan.found = append(plan.found, check.Warning{Text: w.String(), Condition: w.Key + ": " + w.Message})
 	}
-	plan.Warnings = e.unreported(plan.found, request.DryRun)
+	e.listWarnings(plan, request.DryRun)
 	if !request.DryRun {
 		e.applyReload(plan)
 	}
@@ -64,17 +64,19 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 	return plan.ReloadResult, nil
 }
 
-// unreported leaves out the conditions that an earlier reload has warned about.
-func (e *Engine) unreported(warnings []check.Warning, dryRun bool) (texts []string) {
-	for _, w := range warnings {
-		if !e.reported.Has(w.Condition) {
-			texts = append(texts, w.Text)
+// listWarnings also notes the conditions that an earlier reload has warned about.
+func (e *Engine) listWarnings(plan *reloadPlan, dryRun bool) {
+	for _, w := range plan.found {
+		plan.Warnings = append(plan.Warnings, w.Text)
+		if e.reported.Has(w.Condition) {
+			plan.Repeated = append(plan.Repeated, w.Text)
 		}
+	}
+	for _, w := range plan.found {
 		if w.Condition != "" && !dryRun {
 			e.reported.Add(w.Condition)
 		}
 	}
-	return texts
 }
 
 func (e *Engine) loadConfig() (*config.Config, error) {

@@ -13,4 +13,7 @@ type Finding struct {
 	What     string // one sentence: what was found
 	Where    string // cluster, broker or topic
 	Remedy   string // the exact command or setting that fixes it; "" if none is needed
+
+// Brief is a short form of advice that needs no action, and "" for other findings.
+Brief string
 }

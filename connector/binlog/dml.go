@@ -42,11 +42,10 @@ func (sr *statementReader) dml(r *Raw, q *Query, start uint64, inXA bool) (state
 
 func (sr *statementReader) stopAtDML(q *Query, start uint64, reach Reach) error {
 	problem := fmt.Sprintf("statement-format DML (%s) of connection %d may have changed captured rows: %s", verb(q.Statement), q.ThreadID, reach.Reason)
-	fix := "set binlog_format=ROW in that client"
 	if reach.Grant != "" {
-		fix = reach.Grant
+		return errcode.Grant.Mark(sr.at.stop(errcode.BinlogStatementFormat, start, problem, reach.Grant))
 	}
-	return sr.at.stop(errcode.BinlogStatementFormat, start, problem, fix)
+	return sr.at.stop(errcode.BinlogStatementFormat, start, problem, "set binlog_format=ROW in that client")
 }
 
 // resetsMemoryTable recognizes the DELETE that MySQL 5.7 logs inside whichever

@@ -156,7 +156,7 @@ func (b *Builder) Decided(t *binlog.TableMap) (*binlog.StopError, error) {
 	}
 	return &binlog.StopError{
 		Code: string(errcode.SchemaRowsSkipped), What: "rows with this definition could not be decoded earlier and are still skipped", OfTable: true,
-		Remedy: "to read new rows again, stop binlogmq and run: binlogmq schema forget --table " + n.String(),
+		Remedy: "to read new rows again, stop binlogmq and run: binlogmq schema forget --table " + errcode.ShellWord(n.String()),
 	}, nil
 }
 

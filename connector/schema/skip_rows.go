@@ -42,7 +42,7 @@ func (v *View) passed(n ddl.Name, definition []byte) (bool, error) {
 			return false, &binlog.StopError{
 				Code:   string(errcode.SchemaSkipConflict),
 				What:   fmt.Sprintf("rows with this definition were skipped on another server from %s:%d, and without GTIDs that position cannot be mapped to this server", from.File, from.Offset),
-				Remedy: "read from the previous server until every sink is past those rows, shut down gracefully, and run: binlogmq schema forget --table " + n.String(),
+				Remedy: "read from the previous server until every sink is past those rows, shut down gracefully, and run: binlogmq schema forget --table " + errcode.ShellWord(n.String()),
 			}
 		}
 		if d.begun(&here) && !d.over(&here) && (d.By == nil || d.By.place() != v.said) {

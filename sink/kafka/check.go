@@ -213,7 +213,15 @@ func (c *checker) topic(res *metadata.Response, t *metadata.ResponseTopic) {
 	if replicas == 1 {
 		more = c.replicate(res, t) + "\n"
 	}
-	c.settings(t.Name, replicas, more)
+	c.settings(res, t.Name, replicas, more)
+}
+
+// unreplicated warns of too few replicas. With a single broker, nothing can be done about that.
+func (c *checker) unreplicated(res *metadata.Response, where, what, remedy string) {
+	c.add(sink.SeverityWarning, where, what, remedy)
+	if len(res.Brokers) == 1 {
+		c.found[len(c.found)-1].Brief = "one broker, so replication factor 1: a disk failure loses messages"
+	}
 }
 
 // levelCapsMinISR is the metadata.version of Kafka 3.7. Since then, brokers lower
@@ -325,18 +333,18 @@ func (c *checker) plannedTopic(res *metadata.Response, where string, r *createto
 		c.add(sink.SeverityWarning, where, "the topic will get the brokers' default replication factor, which is not visible without the DescribeConfigs permission",
 			c.s.commands.grant(r.Name, "DescribeConfigs"))
 	case replicas == 1:
-		c.add(sink.SeverityWarning, where, "the topic will be created with replication factor 1, from "+origin+": one disk failure loses confirmed messages", remedy)
+		c.unreplicated(res, where, "the topic will be created with replication factor 1, from "+origin+": one disk failure loses confirmed messages", remedy)
 	case replicas > 1 && minISR == 1:
 		remedy = "set min.insync.replicas: 2 in the sink's kafka.topics.configs"
 		c.add(sink.SeverityWarning, where, "the topic will be created with min.insync.replicas 1: a leader failure can lose confirmed messages", remedy)
 	}
 	if c.s.commits != nil {
-		c.underReplicated(where, replicas, minISR, remedy)
+		c.underReplicated(res, where, replicas, minISR, remedy)
 	}
 }
 
 // settings looks at a topic's settings. more is how to have more replicas, where there is but one.
-func (c *checker) settings(name string, replicas int, more string) {
+func (c *checker) settings(res *metadata.Response, name string, replicas int, more string) {
 	where := "topic " + name
 	conf, err := c.s.topicAdmin.describe(c.ctx, name)
 	minISR, _ := strconv.ParseInt(conf[configMinISR], 10, 64) // 0: not known
@@ -345,10 +353,10 @@ func (c *checker) settings(name string, replicas int, more string) {
 		remedy = more + c.s.commands.alter(name, configMinISR+"=2")
 	}
 	if replicas == 1 {
-		c.add(sink.SeverityWarning, where, "the replication factor is 1: one disk failure loses confirmed messages", remedy)
+		c.unreplicated(res, where, "the replication factor is 1: one disk failure loses confirmed messages", remedy)
 	}
 	if c.s.commits != nil {
-		c.underReplicated(where, replicas, minISR, remedy)
+		c.underReplicated(res, where, replicas, minISR, remedy)
 		c.cursorPolicy(name, conf)
 	}
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
+	"github.com/segmentio/kafka-go/protocol/metadata"
 )
 
 const (
@@ -44,7 +45,7 @@ func (c *checker) affectedVersion() {
 }
 
 // underReplicated warns of a topic whose partitions can be without a leader when one broker ends. A minISR of 0 is not known, nor are 0 replicas.
-func (c *checker) underReplicated(where string, replicas int, minISR int64, remedy string) {
+func (c *checker) underReplicated(res *metadata.Response, where string, replicas int, minISR int64, remedy string) {
 	if replicas < 1 || replicas > 1 && minISR != 1 {
 		return
 	}
@@ -61,7 +62,7 @@ func (c *checker) underReplicated(where string, replicas int, minISR int64, reme
 	default:
 		what += "One disk failure can lose confirmed transactions"
 	}
-	c.add(sink.SeverityWarning, where, what, remedy+"\nor use delivery: sequenced")
+	c.unreplicated(res, where, what, remedy+"\nor use delivery: sequenced")
 }
 
 // cursorPolicy makes sure that the cursor topic keeps the cursor.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/segmentio/kafka-go/protocol/metadata"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -653,14 +654,14 @@ func TestTransactionalCheck(t *testing.T) {
 		}
 		// With room for one broker to end there is nothing to say of a topic, with one replica there is, whatever the release.
 		k.found = nil
-		k.underReplicated("topic shop", 3, 2, "")
-		k.underReplicated("topic shop", 3, 0, "")
-		k.underReplicated("topic shop", 0, 0, "")
+		k.underReplicated(new(metadata.Response), "topic shop", 3, 2, "")
+		k.underReplicated(new(metadata.Response), "topic shop", 3, 0, "")
+		k.underReplicated(new(metadata.Response), "topic shop", 0, 0, "")
 		if len(k.found) > 0 {
 			t.Errorf("level %d: %+v", level, k.found)
 		}
-		k.underReplicated("topic shop", 3, 1, "do this")
-		k.underReplicated("topic shop", 1, 0, "do this")
+		k.underReplicated(new(metadata.Response), "topic shop", 3, 1, "do this")
+		k.underReplicated(new(metadata.Response), "topic shop", 1, 0, "do this")
 		if len(k.found) != 2 || !strings.HasPrefix(k.found[0].Remedy, "do this\n") || strings.Contains(k.found[1].What, "min.insync") {
 			t.Errorf("level %d: %+v", level, k.found)
 		}

@@ -120,6 +120,7 @@ func (t *transactor) findHanging(stalls map[wire.PartitionID]stall) (hanging []w
 
 // hangingError is the error for a partition with a hanging transaction.
 func hangingError(cmd commands, topic string, partition int32, why error) error {
+	find := cmd.line("kafka-transactions.sh", fmt.Sprintf("find-hanging --topic %s --partition %d", topic, partition))
 	return stopError(errcode.KafkaTransactionHanging, wire.PartitionID{Topic: topic, Partition: partition}, fmt.Errorf("%w: %w", ErrHanging, why),
-		"run `"+cmd.line("kafka-transactions.sh", "find-hanging --broker-id N")+"`, then `kafka-transactions.sh abort`; aborting drops confirmed rows, so rewind the sink afterwards")
+		"abort the transaction that `"+find+"` lists; that drops confirmed rows, so rewind the sink afterwards")
 }

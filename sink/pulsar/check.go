@@ -196,7 +196,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 }
 
 func compactionFix(topic string) string {
-	return "create the topic, then run pulsar-admin topicPolicies set-compaction-threshold --threshold 0 " + topic
+	return "create the topic, then run pulsar-admin topicPolicies set-compaction-threshold --threshold 0 " + errcode.ShellWord(topic)
 }
 
 // checkCompaction reports an unreadable policy, and settings under which compaction fails.
@@ -268,7 +268,7 @@ func (c *checker) checkTopicPolicies(ctx context.Context, name topicName, partit
 		}
 	}
 	if size, err := c.admin.maxMessageSize(ctx, name); err == nil && size > 0 && size < c.opt.MaxMessageBytes {
-		c.add(sink.SeverityWarning, name.full, fmt.Sprintf("the topic limits messages to %d bytes", size), "pulsar-admin topicPolicies remove-max-message-size "+name.full)
+		c.add(sink.SeverityWarning, name.full, fmt.Sprintf("the topic limits messages to %d bytes", size), "pulsar-admin topicPolicies remove-max-message-size "+errcode.ShellWord(name.full))
 	}
 	if r, err := c.admin.retention(ctx, name); err != nil || r != (retention{}) || c.holds[name.namespace] {
 		return
@@ -279,6 +279,6 @@ func (c *checker) checkTopicPolicies(ctx context.Context, name topicName, partit
 	}
 	if subs, err := c.admin.subscriptions(ctx, first); err == nil && len(subs) == 0 {
 		c.add(sink.SeverityWarning, name.full, "retention is 0 and the topic has no subscription, so messages can be deleted unread",
-			"run pulsar-admin topics create-subscription -s NAME "+name.full+", or set a retention")
+			"subscribe to the topic first, or set pulsar.hold or a retention")
 	}
 }

@@ -53,7 +53,7 @@ func (s *Sink) enableCompaction(ctx context.Context, n topicName) error {
 	}
 	if isDenied(err) || isStatus(err, http.StatusMethodNotAllowed) {
 		logonce.Warn(s.opt.Logger, "pulsar: cannot enable compaction", "topic", n.full, "error", errcode.Line(err),
-			"hint", "it needs topic policies and a tenant admin role; or run pulsar-admin namespaces set-compaction-threshold")
+			"hint", fmt.Sprintf("it needs topic policies and a tenant admin role; or run pulsar-admin namespaces set-compaction-threshold --threshold %dM %s", compactionThreshold>>20, n.namespace))
 		return nil
 	}
 	return err

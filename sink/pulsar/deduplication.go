@@ -119,7 +119,7 @@ func (s *Sink) reliesOnDeduplication(partition string) bool {
 }
 
 func retentionFix(namespace string) string {
-	return "set pulsar.hold, or run pulsar-admin namespaces set-retention " + namespace + " --time 7d --size -1, or create the topics and then subscribe before the first message"
+	return "set pulsar.hold, or run `pulsar-admin namespaces set-retention " + namespace + " --time 7d --size -1`, or create the topics and then subscribe before the first message"
 }
 
 func dedupCommand(namespace string) string {

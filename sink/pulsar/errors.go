@@ -56,9 +56,9 @@ var (
 )
 
 const (
-	topicSizeFix = "raise the topic's limit (pulsar-admin topicPolicies set-max-message-size) or the broker's maxMessageSize"
+	topicSizeFix = "raise the topic's max-message-size policy or the broker's maxMessageSize"
 	gapFix       = "raise or remove the topic's maxMessageSize policy, then publish to another topic or under another deployment name"
-	schemaFix    = "set pulsar.schema, or use codec: avro, or run pulsar-admin namespaces set-schema-validation-enforce --disable NAMESPACE, or delete the topic's schema"
+	schemaFix    = "set pulsar.schema, or use codec: avro, or disable the namespace's schema-validation-enforce policy, or delete the topic's schema"
 )
 
 // setupError is a problem that an operator must fix. Methods that retry an
@@ -77,7 +77,7 @@ func sequenceConflict(where string, id, highest int64) error {
 // readError is the error for a failed read of a topic.
 func readError(where string, err error) error {
 	fix := cmp.Or(readRemedy(err, namespaceOf(where)),
-		"check the broker's log and its bookies for an unreadable ledger (pulsar-admin topics stats-internal "+where+")")
+		"check the broker's log and its bookies for an unreadable ledger among those of `pulsar-admin topics stats-internal "+errcode.ShellWord(where)+"`")
 	return errcode.PulsarReadFailed.Errorf("cannot read topic %s to find stored messages: %w; fix: %s", where, err, fix)
 }
 
@@ -121,13 +121,13 @@ func diagnose(text string) (errcode.Code, string) {
 	case has("TopicTerminated"):
 		return errcode.PulsarTopicTerminated, "the topic is terminated; publish to another topic, or delete it"
 	case isQuotaFull(text):
-		return errcode.PulsarBacklogQuota, "the backlog quota is full; let consumers catch up, or run pulsar-admin namespaces set-backlog-quota"
+		return errcode.PulsarBacklogQuota, "the backlog quota is full; let consumers catch up, or raise the namespace's backlog-quota policy"
 	case has("IncompatibleSchema"):
 		return errcode.PulsarSchemaEnforced, schemaFix
 	case has("TLS with broker", "tls: "):
 		return errcode.PulsarTLS, "check url, tls and the broker's certificate"
 	case has("uthoriz", "uthentic"):
-		return errcode.PulsarAccessDenied, "check the token and its role (pulsar-admin namespaces grant-permission NAMESPACE --role ROLE --actions produce,consume)"
+		return errcode.PulsarAccessDenied, "check the token, and grant its role the produce and consume permissions on the namespace"
 	case has("connection error", "connecting to broker", "connection to broker", "connection refused", "connection reset", "no such host", "no response from broker", "i/o timeout", "EOF"):
 		return errcode.PulsarUnreachable, "check url, the network and that the broker is running"
 	}
@@ -185,12 +185,11 @@ func isConsumerLimit(err error) bool { return wire.Code(err) == wire.CodeConsume
 func readRemedy(err error, namespace string) string {
 	switch wire.Code(err) {
 	case wire.CodeAuthorization:
-		return "grant the consume permission: pulsar-admin namespaces grant-permission " + namespace + " --role ROLE --actions produce,consume"
+		return "grant the sink's role the produce and consume permissions on namespace " + namespace
 	case wire.CodeNotAllowed:
-		return "allow one more subscription, of type Exclusive: pulsar-admin namespaces set-subscription-types-enabled " + namespace +
-			" and set-max-subscriptions-per-topic (also check topic policies)"
+		return "allow one more subscription, of type Exclusive, in the policies subscription-types-enabled and max-subscriptions-per-topic of the topic or of namespace " + namespace
 	case wire.CodeConsumerBusy:
-		return "allow one more consumer: pulsar-admin namespaces set-max-consumers-per-topic " + namespace + " (also check topic policies)"
+		return "allow one more consumer in the policy max-consumers-per-topic of the topic or of namespace " + namespace
 	}
 	return ""
 }

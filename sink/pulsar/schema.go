@@ -143,14 +143,14 @@ func schemaRejected(topic string, latest, rejected sink.Schema, cause error) err
 	columns, policy := avro.Explain(latest.Definition, rejected.Definition)
 	switch {
 	case strings.Contains(reason, "auto updating is disabled"):
-		return rejection(topic, reason, "upload the schema that `binlogmq preview --schemas` prints, or run pulsar-admin namespaces set-is-allow-auto-update-schema --enable")
+		return rejection(topic, reason, "upload the schema that `binlogmq preview --schemas` prints, or run pulsar-admin namespaces set-is-allow-auto-update-schema --enable "+namespaceOf(topic))
 	case latest != (sink.Schema{}) && latest.Type != rejected.Type:
-		return rejection(topic, "the topic has a schema of another type", "publish to a new topic, or run pulsar-admin schemas delete "+topic)
+		return rejection(topic, "the topic has a schema of another type", "publish to a new topic, or run pulsar-admin schemas delete "+errcode.ShellWord(topic))
 	case columns != "":
 		reason, strategy = columns, cmp.Or(policy, strategy)
 	}
-	return rejection(topic, reason, "if consumers can handle the change, run pulsar-admin topicPolicies set-schema-compatibility-strategy -s "+strategy+" "+topic+
-		"; otherwise route the table to a new topic, or exclude the changed column")
+	return rejection(topic, reason, "if consumers can handle the change, run `pulsar-admin topicPolicies set-schema-compatibility-strategy -s "+strategy+" "+errcode.ShellWord(topic)+
+		"`; otherwise route the table to a new topic, or exclude the changed column")
 }
 
 func rejection(topic, reason, fix string) error {

@@ -354,7 +354,7 @@ func TestConditions(t *testing.T) {
 		"token":     {func(c *cluster) { c.openError = errors.New("AuthorizationError") }, func(c *cluster) { c.openError = nil }, "check the token"},
 		"no topic":  {func(c *cluster) { c.openError = errors.New("TopicNotFound") }, func(c *cluster) { c.openError = nil }, "allowAutoTopicCreation"},
 		"terminate": {func(c *cluster) { c.openError = errors.New("TopicTerminatedError") }, func(c *cluster) { c.openError = nil }, "terminated"},
-		"quota":     {func(c *cluster) { c.openError = errors.New("ProducerBlockedQuotaExceededError") }, func(c *cluster) { c.openError = nil }, "set-backlog-quota"},
+		"quota":     {func(c *cluster) { c.openError = errors.New("ProducerBlockedQuotaExceededError") }, func(c *cluster) { c.openError = nil }, "backlog-quota"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cl := newCluster()

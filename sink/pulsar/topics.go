@@ -174,7 +174,7 @@ func namespaceFix(namespace string) string {
 
 func createCommand(name topicName, partitions int32) string {
 	if partitions > 1 {
-		return fmt.Sprintf("pulsar-admin topics create-partitioned-topic -p %d %s", partitions, name.full)
+		return fmt.Sprintf("pulsar-admin topics create-partitioned-topic -p %d %s", partitions, errcode.ShellWord(name.full))
 	}
-	return "pulsar-admin topics create " + name.full
+	return "pulsar-admin topics create " + errcode.ShellWord(name.full)
 }

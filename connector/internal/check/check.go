@@ -87,7 +87,13 @@ type inspection struct {
 }
 
 func (k *inspection) add(s Severity, remedy, what string, args ...any) {
-	k.found = append(k.found, Finding{s, k.addr, fmt.Sprintf(what, args...), asLines(remedy)})
+	k.found = append(k.found, Finding{Severity: s, Address: k.addr, What: fmt.Sprintf(what, args...), Remedy: asLines(remedy)})
+}
+
+// advise warns about a default setting, which needs no action.
+func (k *inspection) advise(brief, remedy, what string, args ...any) {
+	k.add(Warning, remedy, what, args...)
+	k.found[len(k.found)-1].Brief = brief
 }
 
 // problem adds a finding that carries code if it is an Error.

@@ -25,7 +25,7 @@ func (k *inspection) oneServer(ctx context.Context) {
 		}
 		if s.Close(); !sv.Is(k.sv) {
 			k.add(Warning, "make the proxy prefer one server (in HAProxy, mark the others as backup), or list the servers in source.address",
-				"the address leads to several servers (%s and %s): binlogmq must redial until it reaches the one that it reads, and cannot compare them", k.sv.UUID, sv.UUID)
+				"the address leads to several servers (%s and %s), so binlogmq must redial until it reaches the one that it reads, and cannot compare them", k.sv.UUID, sv.UUID)
 			return
 		}
 	}

@@ -21,6 +21,9 @@ type Finding struct {
 	Address  string // the source address that was checked
 	What     string // the result; for an Error it starts with the error code
 	Remedy   string // the fix, if any; lines that end with ";" are SQL statements
+
+	// Brief is a short form of advice that needs no action, and "" for other findings.
+	Brief string
 }
 
 // asLines puts each SQL statement of a remedy on its own line, ready to paste.

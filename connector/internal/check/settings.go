@@ -64,7 +64,8 @@ func (k *inspection) metadata() {
 	case metadata == "":
 		k.problem(Error, errcode.SourceMetadataRequired, "remove schema: log from the destination, or upgrade the server", "schema: log requires binlog_row_metadata, which this version does not have")
 	case history:
-		k.add(Warning, remedy, "binlog_row_metadata is %q: column names come from the schema history, which cannot follow unlogged DDL", metadata)
+		k.advise("binlog_row_metadata is "+metadata+"; FULL would also follow unlogged DDL", remedy,
+			"binlog_row_metadata is %q: column names come from the schema history, which cannot follow unlogged DDL", metadata)
 	default:
 		k.problem(Error, errcode.SourceMetadataRequired, remedy, "binlog_row_metadata is %q, but schema: log requires FULL", metadata)
 	}
@@ -123,9 +124,9 @@ func (k *inspection) gtids() {
 	if k.sv.Provider != nil {
 		remedy = k.sv.SetVariable("enforce_gtid_consistency", "ON") + ", then raise gtid_mode one step at a time: OFF_PERMISSIVE, ON_PERMISSIVE, and once all sinks have caught up, ON"
 	}
-	failover := "the stream cannot resume after a failover"
+	brief, failover := "a source failover needs ON", "the stream cannot resume after a failover"
 	if k.sv.Dialect().Version >= 80000 {
-		failover = "a failover depends on commit times, and is refused in more cases"
+		brief, failover = "with ON, a source failover works in more cases", "a failover depends on commit times, and is refused in more cases"
 	}
-	k.add(Warning, remedy, "gtid_mode is %s: positions are file and offset, so %s", mode, failover)
+	k.advise("gtid_mode is "+mode+"; "+brief, remedy, "gtid_mode is %s: positions are file and offset, so %s", mode, failover)
 }

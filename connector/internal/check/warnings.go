@@ -85,7 +85,7 @@ func (w *tableWarner) nothingCaptured(ctx context.Context) error {
 	captures, sees, err := w.captures(ctx, tables)
 	if err == nil && !captures && sees && !w.s.OnlyEmptyDatabases(ctx, w.sv, tables.Patterns()...) {
 		logonce.Warn(w.c.Log, "no existing table is captured", "tables", strings.Join(tables.Patterns(), ", "), "user", w.c.User,
-			"hint", "run binlogmq check to see which patterns match nothing")
+			"hint", "run `binlogmq check` to see which patterns match nothing")
 	}
 	return err
 }

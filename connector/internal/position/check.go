@@ -239,7 +239,7 @@ func (b *Binlog) CheckUnlogged(ctx context.Context, read event.GTIDSet) (lost ev
 	if unlogged := lost.Subtract(first.Before); !unlogged.IsEmpty() {
 		return lost, &gapError{diagnose.WithClass(b.Diag.Fatal(errcode.SourceUnloggedTransactions,
 			"the source has transactions that were never in its binlog, probably from a restored dump or a clone: "+unlogged.String(),
-			"its rows and table definitions may have changed; run `binlogmq recover --choice snapshot`, which reads both again", nil), event.ErrUnlogged), unlogged}
+			"plan for a snapshot, because its rows and table definitions may have changed", nil), event.ErrUnlogged), unlogged}
 	}
 	return lost, nil
 }
@@ -255,7 +255,7 @@ func (b *Binlog) checkFile(ctx context.Context, pos *event.Position) error {
 		}
 		// Its ordinals do not hold there, so the cursors must be moved first.
 		return &movedError{b.Diag.Gone(event.ErrNoPosition, fmt.Sprintf("the source is now server %s, which has the position %s:%d at another offset", b.sv.UUID, pos.File, pos.Offset),
-			"none is needed: binlogmq run translates its cursors", nil)}
+			"none is needed: `binlogmq run` translates its cursors", nil)}
 	}
 	files, err := b.s.Binlogs(ctx)
 	if err != nil {

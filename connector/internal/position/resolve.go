@@ -89,27 +89,27 @@ func (r *Resolver) earliest(ctx context.Context) (event.Position, error) {
 func (r *Resolver) resolveGTIDs(ctx context.Context, set event.GTIDSet) (event.Position, error) {
 	pos := event.Position{GTIDs: set, ServerUUID: r.sv.UUID}
 	if set.IsMariaDB() != r.sv.MariaDB {
-		return pos, r.Diag.Fatal(errcode.SourceInvalidPosition, "start: GTID set "+set.String()+" is for a different server flavor", "use @@gtid_executed on MySQL and @@gtid_binlog_pos on MariaDB", nil)
+		return pos, r.invalid("start: GTID set "+set.String()+" is for a different server flavor", "use @@gtid_executed on MySQL and @@gtid_binlog_pos on MariaDB")
 	}
 	if r.sv.MariaDB {
 		return pos, nil
 	}
 	if !r.sv.GTIDs {
-		return pos, r.Diag.Fatal(errcode.SourceInvalidPosition, "start is a GTID set, but gtid_mode is "+r.sv.Vars["gtid_mode"]+" on the source", "use FILE:OFFSET, or enable GTIDs", nil)
+		return pos, r.invalid("start is a GTID set, but gtid_mode is "+r.sv.Vars["gtid_mode"]+" on the source", "use FILE:OFFSET, or enable GTIDs")
 	}
 	executed, err := r.s.GTIDVariable(ctx, "gtid_executed")
 	if err != nil {
 		return pos, err
 	}
 	if more := set.Subtract(executed); !more.IsEmpty() {
-		return pos, r.Diag.Fatal(errcode.SourceInvalidPosition, "start: the source has not executed transactions "+more.String()+" of the GTID set", "use a subset of its @@gtid_executed", nil)
+		return pos, r.invalid("start: the source has not executed transactions "+more.String()+" of the GTID set", "use a subset of its @@gtid_executed")
 	}
 	purged, err := r.s.GTIDVariable(ctx, "gtid_purged")
 	if err != nil {
 		return pos, err
 	}
 	if lost := purged.Subtract(set); !lost.IsEmpty() {
-		return pos, r.Diag.Fatal(errcode.SourceInvalidPosition, "start: the source has purged transactions that the GTID set does not contain: "+lost.String(), "use a set that contains its @@gtid_purged", nil)
+		return pos, r.invalid("start: the source has purged transactions that the GTID set does not contain: "+lost.String(), "use a set that contains its @@gtid_purged")
 	}
 	return pos, nil
 }
@@ -134,8 +134,8 @@ func (r *Resolver) ResolveFile(ctx context.Context, file string, offset uint64) 
 		switch at := &step.After; {
 		case !known, at.File == file && at.Offset < offset:
 		case at.File == file && at.Offset > offset && !step.IsGTIDHeader():
-			return pos, diagnose.WithClass(r.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("%s:%d is inside a transaction that ends at %d", file, offset, at.Offset),
-				"use a position where a transaction ends", nil), errInsideTransaction)
+			return pos, errcode.Edit.Mark(diagnose.WithClass(r.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("%s:%d is inside a transaction that ends at %d", file, offset, at.Offset),
+				"use a position where a transaction ends", nil), errInsideTransaction))
 		default:
 			pos.GTIDs = at.GTIDs
 			return pos, nil
@@ -144,12 +144,17 @@ func (r *Resolver) ResolveFile(ctx context.Context, file string, offset uint64) 
 	return pos, binlog.ErrStreamEnd
 }
 
+// invalid reports a mistake in a position that the user has written.
+func (r *Resolver) invalid(what, remedy string) error {
+	return errcode.Edit.Mark(r.Diag.Fatal(errcode.SourceInvalidPosition, what, remedy, nil))
+}
+
 func (r *Resolver) positionNotFound(files []source.BinlogFile, file string, offset uint64) error {
 	names := "none"
 	if len(files) > 0 {
 		names = files[0].Name + " to " + files[len(files)-1].Name
 	}
-	return r.Diag.Fatal(errcode.SourceInvalidPosition, fmt.Sprintf("position %s:%d is not in the binlog (available files: %s)", file, offset, names), "use a position from SHOW BINARY LOGS and SHOW BINLOG EVENTS", nil)
+	return r.invalid(fmt.Sprintf("position %s:%d is not in the binlog (available files: %s)", file, offset, names), "use a position from SHOW BINARY LOGS and SHOW BINLOG EVENTS")
 }
 
 // resolveTime finds the last transaction end before the first commit at or after t.

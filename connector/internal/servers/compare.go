@@ -256,10 +256,13 @@ func (r *rival) report(ctx context.Context, v verdict, current, other *Observati
 	}
 	end, err := r.w.list.Positions.On(r.s, other.Server).End(ctx)
 	if err == nil {
-		r.w.setDivergence(r.address, &Divergence{End: end, Err: errcode.SourceDiverged.Errorf(
+		diverged := errcode.SourceDiverged.Errorf(
 			"%s has transactions that do not reach %s, and the stream cannot move there without losing its position; this follows a switchover that lost transactions, or writes to both servers; "+
-				"fix: repair replication, or remove the wrong server from source.address; to continue on %[1]s, run: binlogmq recover --choice snapshot",
-			other.address, current.address)})
+				"fix: repair replication, or remove the wrong server from source.address",
+			other.address, current.address)
+		// The stream has not stopped, so nothing else adds this to the status.
+		advice := errcode.Advice{Action: "continue on " + other.address, Command: "binlogmq recover --choice snapshot", Fallback: true}
+		r.w.setDivergence(r.address, &Divergence{End: end, Err: errcode.Advise(diverged, advice)})
 	}
 	return err
 }

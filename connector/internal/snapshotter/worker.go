@@ -47,7 +47,7 @@ func (j *job) work(ctx context.Context) {
 			err = t.read(ctx)
 		}
 		if errors.Is(err, tableread.ErrBadKeys) {
-			j.log.Warn("repair canceled", "table", t.table.name.String(), "error", err, "hint", "run binlogmq verify again")
+			j.log.Warn("repair canceled", "table", t.table.name.String(), "error", err, "hint", "run `binlogmq verify` again")
 			if err = j.Store.Cancel(ctx, j.request.ID); err == nil {
 				j.stop()
 			}

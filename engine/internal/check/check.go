@@ -124,7 +124,7 @@ func (c *checker) sectionFailed() bool {
 
 func (c *checker) addFromSource(found []connector.Finding) {
 	for _, f := range found {
-		c.add(Finding{Severity: severity(f.Severity.String()), Message: f.What, Location: f.Address, Fix: f.Remedy})
+		c.add(Finding{Severity: severity(f.Severity.String()), Message: f.What, Location: f.Address, Fix: f.Remedy, Brief: f.Brief})
 	}
 }
 

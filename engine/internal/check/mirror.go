@@ -17,7 +17,8 @@ import (
 // suggestMirror recognizes the keys that init --mirror wrote in 0.3.
 func (c *checker) suggestMirror(d *config.Destination, s *config.Sink) {
 	if !s.Mirror && d.Start == config.StartSnapshot && s.AutoRepair != nil && factory.DeletesKeys(s) && createsCompacted(s) {
-		c.add(Finding{Message: "the sink is set up like a mirror, but lacks mirror: true",
+		const message = "the sink is set up like a mirror, but lacks mirror: true"
+		c.add(Finding{Message: message, Brief: message,
 			Fix: "add mirror: true, which also fills missing rows, follows column migrations and recreates deleted topics; see docs/guide/mirrors.md"})
 	}
 }
@@ -86,6 +87,7 @@ func (c *checker) reportFill(tables []connector.TableName, estimates map[connect
 		amount = "the source gave no estimate"
 	}
 	f := Finding{Message: fmt.Sprintf("the mirror will publish the missing rows of %s: %s", listNames(names), amount)}
+	f.Brief = f.Message
 	if c.update != nil {
 		f.Severity = SeverityWarning // a reload prints nothing less
 	}

@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"strings"
@@ -47,9 +48,9 @@ func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bo
 	var problems []string
 	for i, f := range c.findings {
 		if f.Severity == SeverityError {
-			problems = append(problems, findingText(f))
+			problems = append(problems, errcode.Code(f.Code).Prefix(findingText(f)))
 		} else if f.Severity == SeverityWarning && !strings.Contains(f.Section, ": source ") { // those concern the server
-			warnings = append(warnings, c.reloadWarning(f, c.isLasting[i]))
+			warnings = append(warnings, reloadWarning(f, c.isLasting[i]))
 		}
 	}
 	if len(problems) > 0 {
@@ -59,17 +60,14 @@ func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bo
 }
 
 func findingText(f Finding) string {
-	return strings.TrimSuffix(errcode.Code(f.Code).Prefix(f.Section+": "+f.Message)+"; fix: "+f.Fix, "; fix: ")
+	return strings.TrimSuffix(f.Section+": "+errcode.Code(f.Code).Prefix(f.Message)+"; fix: "+f.Fix, "; fix: ")
 }
 
-func (c *checker) reloadWarning(f Finding, lasting bool) Warning {
+func reloadWarning(f Finding, lasting bool) Warning {
 	if !lasting {
 		return Warning{Text: findingText(f)}
 	}
-	if strings.Contains(f.Fix, "\n") {
-		f.Fix = "see " + errcode.Command("check --verbose", c.cfg.Path())
-	}
-	return Warning{Text: findingText(f), Condition: f.Section + ": " + f.Message + ": " + f.Location}
+	return Warning{Text: findingText(f), Condition: f.Section + ": " + cmp.Or(f.Brief, f.Message+": "+f.Location)}
 }
 
 // lasting runs steps whose findings do not depend on what a reload changes.

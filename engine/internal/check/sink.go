@@ -111,7 +111,7 @@ func (c *checker) broker(ctx context.Context, out factory.Sink, topics []string)
 		c.infof("reachable, no problems found")
 	}
 	for _, f := range found {
-		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy})
+		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy, Brief: f.Brief})
 	}
 }
 

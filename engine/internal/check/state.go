@@ -102,11 +102,11 @@ func (c *checker) subscription(ctx context.Context, x *executor.Executor, s *sta
 	d, settings := x.Destination, x.Settings()
 	if s.Role == state.Paused {
 		c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("sink %s has been paused since %s", s.Name(), d.Pauses.Since(s.Name()).Format(time.RFC3339)),
-			Fix: fmt.Sprintf("binlogmq resume --destination %s --sink %s", d.Config.Name, s.Name())})
+			Fix: errcode.Command("resume", c.cfg.Path(), "--destination", d.Config.Name, "--sink", s.Name())})
 	}
 	if unused := s.Role == state.Removed || s.Role == state.Client && !settings.Clients; unused && s.Err != nil {
 		c.add(Finding{Severity: SeverityWarning, Message: "an unused cursor cannot be read: " + errcode.Text(s.Err),
-			Fix: fmt.Sprintf("binlogmq cursor forget --destination %s --of %s", d.Config.Name, s.Name())})
+			Fix: errcode.Command("cursor forget", c.cfg.Path(), "--destination", d.Config.Name, "--of", s.Name())})
 	} else if !unused && s.HasPosition() && survey.Reachable {
 		err := cmp.Or(survey.Facts.Positions[s.ID.Client], survey.Unsure[s.ID.Client])
 		c.add(positionFinding(ctx, x, s, err))

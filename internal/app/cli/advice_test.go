@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
@@ -64,7 +65,7 @@ func stopOf(t *testing.T, f state.Failure, process executor.Process) (admin.Stop
 	if err != nil {
 		t.Fatal(err)
 	}
-	choices := recovery.Edit(saved, x.Settings(), new(recovery.Facts)).Choices(f, "")
+	choices := recovery.Edit(saved, x.Settings(), &recovery.Facts{Rival: &event.Position{File: "binlog.000002", Offset: 4}}).Choices(f, "")
 	return x.Report([]executor.Stop{{Failure: f, Choices: choices}}, "", process).Stops[0], x.Advice(ctx, f, process)
 }
 
@@ -78,7 +79,7 @@ func TestEveryCodeHasShortAdvice(t *testing.T) {
 			}
 			texts := e.Problem + e.Fix
 			for _, process := range []executor.Process{executor.Reachable, executor.Unreachable, executor.Exited} {
-				f := state.Failure{Client: "sink-out", Code: e.Code, Error: e.Code.Prefix(e.Problem), Transaction: failedTransaction}
+				f := state.Failure{Client: "sink-out", Code: e.Code, Error: errcode.Message{Code: e.Code, Problem: e.Problem, Fix: "remove the cause"}.String(), Transaction: failedTransaction}
 				stop, advice := stopOf(t, f, process)
 				if logged := advice.Apply(f.Error); logged != stop.Error || stop.Recommended.Summary == "" {
 					t.Errorf("the log has %q, but recover %+v", logged, stop)
@@ -122,7 +123,8 @@ func TestRecommendedAction(t *testing.T) {
 		{state.Failure{Code: errcode.KafkaMessageTooLarge, Transaction: failedTransaction}, "--choice retry"},
 		{state.Failure{Code: errcode.SourceGTIDModeChanged}, "--choice retry"},
 		{state.Failure{Code: errcode.BinlogStatementFormat, Transaction: failedTransaction}, "--at binlog.000001:100 --choice skip"},
-		{state.Failure{Code: errcode.BinlogStatementFormat, Transaction: failedTransaction, Error: "unknown; fix: GRANT TRIGGER"}, "--choice retry"},
+		{state.Failure{Code: errcode.BinlogStatementFormat, Transaction: failedTransaction, Cure: errcode.Grant}, "--choice retry"},
+		{recovery.NewFailure("", errcode.Edit.Mark(errcode.SourceInvalidPosition.New("typo")), time.Time{}), "binlogmq reload"},
 		{state.Failure{Code: errcode.BinlogXAPurged}, "--choice snapshot"},
 		{state.Failure{Code: errcode.SourceBinlogPurged}, "--choice snapshot"},
 		{state.Failure{Code: errcode.SinkStateLost}, "--choice snapshot"},

@@ -140,12 +140,16 @@ func counted(n int, noun string) string {
 
 var severityLabels = map[engine.Severity]string{engine.SeverityInfo: "ok", engine.SeverityWarning: "warn", engine.SeverityError: "ERROR"}
 
-func printFinding(w io.Writer, f engine.Finding) {
+func findingText(f engine.Finding) string {
 	text := errcode.Code(f.Code).Prefix(f.Message)
 	if f.Location != "" {
 		text += " [" + f.Location + "]"
 	}
-	fmt.Fprintf(w, "  %-5s %s\n", severityLabels[f.Severity], text)
+	return text
+}
+
+func printFinding(w io.Writer, f engine.Finding) {
+	fmt.Fprintf(w, "  %-5s %s\n", severityLabels[f.Severity], findingText(f))
 	for line := range strings.Lines(f.Fix) {
 		fmt.Fprintf(w, "        -> %s\n", strings.TrimRight(line, "\n"))
 	}

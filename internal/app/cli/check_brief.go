@@ -2,46 +2,20 @@ package cli
 
 import (
 	"fmt"
-	"regexp"
+	"io"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/engine"
 )
 
-// advice shortens the findings that need no action to one line: a server's default
-// settings, and what the next start will do. Any other warning is printed whole.
-var advice = []struct {
-	finding *regexp.Regexp // of the message, a line break and the fix
-	line    string
-}{
-	{regexp.MustCompile(`^binlog_row_metadata is "(\w+)": column names come`), "binlog_row_metadata is $1; FULL would also follow unlogged DDL"},
-	{regexp.MustCompile(`^gtid_mode is (\w+): .* a failover depends`), "gtid_mode is $1; with ON, a source failover works in more cases"},
-	{regexp.MustCompile(`^gtid_mode is (\w+): .* cannot resume`), "gtid_mode is $1; a source failover needs ON"},
-	{regexp.MustCompile(`replication factor (is )?1\b.*\n.*(\(now 1\)|cluster has 1 of)`), "one broker, so replication factor 1: a disk failure loses messages"},
-	{regexp.MustCompile(`^the mirror will publish .*`), "$0"},
-	{regexp.MustCompile(`^the sink is set up like a mirror.*`), "$0"},
-}
-
-// adviceLine returns the short form of a finding, or "" if it is no advice.
-func adviceLine(f engine.Finding) string {
-	text := f.Message + "\n" + f.Fix
-	for _, a := range advice {
-		if match := a.finding.FindStringSubmatchIndex(text); match != nil && f.Severity != engine.SeverityError {
-			return string(a.finding.ExpandString(nil, a.line, text, match))
-		}
-	}
-	return ""
-}
-
 // printProblems prints the errors and warnings under their sections, each once.
 func (a *app) printProblems(findings []engine.Finding, withAdvice bool) {
 	section, printed := "", map[engine.Finding]bool{}
 	for _, f := range findings {
-		line := adviceLine(f)
 		switch {
-		case line != "" && withAdvice:
-			f = engine.Finding{Section: f.Section, Severity: f.Severity, Message: line}
-		case line != "" || f.Severity == engine.SeverityInfo:
+		case f.Brief != "" && withAdvice:
+			f = engine.Finding{Section: f.Section, Severity: f.Severity, Message: f.Brief}
+		case f.Brief != "" || f.Severity == engine.SeverityInfo:
 			continue
 		case strings.HasSuffix(f.Section, "source "+f.Location):
 			f.Location = ""
@@ -52,8 +26,26 @@ func (a *app) printProblems(findings []engine.Finding, withAdvice bool) {
 		}
 		if !printed[f] {
 			printed[f] = true
-			printFinding(a.out, f)
+			showFinding(a.out, f)
 		}
+	}
+}
+
+// showFinding is printFinding in short lines. The lines of a script stay whole.
+func showFinding(w io.Writer, f engine.Finding) {
+	const indent = "        "
+	var text strings.Builder
+	writeWrapped(&text, indent, withoutControls(findingText(f)))
+	fmt.Fprintf(w, "  %-5s %s", severityLabels[f.Severity], strings.TrimPrefix(text.String(), indent))
+	switch {
+	case strings.Contains(f.Fix, "\n") || strings.HasSuffix(f.Fix, ";"):
+		label := "Fix: "
+		for line := range strings.Lines(f.Fix) {
+			fmt.Fprintln(w, indent+label+withoutControls(line))
+			label = "     "
+		}
+	case f.Fix != "":
+		writeProse(w, indent, "Fix: "+withoutControls(f.Fix))
 	}
 }
 

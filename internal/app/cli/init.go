@@ -96,7 +96,7 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 		return err
 	}
 	if o.mirror && !a.outIsTerminal { // the file says so too
-		a.printf("One change that is too large for its topic stops the sink. To publish it without its largest values instead, set oversize: stub.")
+		fmt.Fprintln(a.errs, "One change that is too large for its topic stops the sink. To publish it without its largest values instead, set oversize: stub.")
 	}
 	if strings.HasPrefix(o.format, "canal-") {
 		fmt.Fprintf(a.errs, "%s publishes ENUM and SET values as numbers. For labels, add\n\"%s: {enum: label}\" to the sink, or use --format maxwell, as tail does.\n",

@@ -38,7 +38,7 @@ binlogmq is running.`,
 		Example: `  binlogmq preview --tables shop.users
   binlogmq preview --sink kafka --limit 1 --json | jq .value`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			opts.Tables = splitList(tables)
+			opts.Tables = tablefilter.SplitList(tables)
 			if err := tablefilter.Check(opts.Tables); err != nil {
 				return errcode.CLIUsage.Errorf("--tables: %w", err)
 			}
@@ -101,7 +101,7 @@ func (a *app) preview(ctx context.Context, sink string, schemas bool, opts opera
 	if len(results) == 0 {
 		_, err = choose("sink", sink, otherSinks)
 	} else if err = errors.Join(results...); err == nil && !shown {
-		err = errors.New("no published table matches; fix: correct --tables, or list the tables with: binlogmq check")
+		err = errors.New("no published table matches; fix: correct --tables, or list the tables with: binlogmq check --verbose")
 	}
 	return err
 }

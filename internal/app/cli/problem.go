@@ -31,15 +31,22 @@ func writeProblem(w io.Writer, indent, heading, text string) {
 	}
 }
 
-// quotedCommand matches a shell command with arguments, but not a quoted SQL identifier.
-var quotedCommand = regexp.MustCompile("`((?:binlogmq|pulsar-admin|kafka-[a-z-]+\\.sh) [^`]{20,})`[.,;]?")
+const tools = `(?:binlogmq|pulsar-admin|kafka-[a-z-]+\.sh)`
 
-// writeProse wraps text, and gives each quoted command its own line, ready to paste.
+// printedCommand matches a shell command with arguments that is quoted, or that ends a text.
+var printedCommand = regexp.MustCompile("`(" + tools + " [^`]{20,})`[.,;]?" +
+	`|(?:^|: |\brun )(` + tools + `(?: (?:[\w./:@=+-]|,\S|'[^']*'|"[^"]*"|\\')+){2,})$`)
+
+// writeProse wraps text, and gives each command its own line, ready to paste.
 func writeProse(w io.Writer, indent, text string) {
 	next := 0
-	for _, at := range quotedCommand.FindAllStringSubmatchIndex(text, -1) {
-		writeWrapped(w, indent, text[next:at[0]])
-		fmt.Fprintln(w, indent+"  "+text[at[2]:at[3]])
+	for _, at := range printedCommand.FindAllStringSubmatchIndex(text, -1) {
+		proseEnd, command := at[0], at[2:4]
+		if quoted := command[0] >= 0; !quoted {
+			proseEnd, command = at[4], at[4:6]
+		}
+		writeWrapped(w, indent, text[next:proseEnd])
+		fmt.Fprintln(w, indent+"  "+text[command[0]:command[1]])
 		next = at[1]
 	}
 	writeWrapped(w, indent, text[next:])
@@ -68,13 +75,18 @@ func (a *app) printError(err error) {
 		fmt.Fprintf(a.errs, "binlogmq: %v\n", err)
 		return
 	}
-	for i, line := range strings.Split(err.Error(), "\n") { // joined errors
+	writeErrors(a.errs, "binlogmq: failed", err.Error())
+}
+
+// writeErrors shows joined errors, which have a line each.
+func writeErrors(w io.Writer, heading, text string) {
+	for i, line := range strings.Split(text, "\n") {
 		if i == 0 || errcode.Parse(line).Code != "" {
-			writeProblem(a.errs, "", "binlogmq: failed", line)
+			writeProblem(w, "", heading, line)
 		} else if m := errcode.Parse(line); m.Fix != "" {
-			writeProblem(a.errs, "", "", line)
+			writeProblem(w, "", "", line)
 		} else {
-			fmt.Fprintln(a.errs, "  "+withoutControls(line))
+			fmt.Fprintln(w, "  "+withoutControls(line))
 		}
 	}
 }
@@ -86,4 +98,18 @@ func (a *app) printProse(indent, text string) {
 	} else {
 		a.printf("%s%s", indent, withoutControls(text))
 	}
+}
+
+// withoutSubject removes from an error the names that its heading shows. sink may be "".
+func withoutSubject(text, destination, sink string) string {
+	m, name := errcode.Parse(text), "destination "+destination
+	prefixes := []string{name + ": ", "sink " + sink + ": ", name + ", sink " + sink + ": ", "reading stopped: ", "stopped: ", "stopped "}
+	for before := ""; before != m.Problem; {
+		before = m.Problem
+		for _, prefix := range prefixes {
+			m.Problem = strings.TrimPrefix(m.Problem, prefix)
+		}
+	}
+	m.Problem = strings.NewReplacer(" ("+name+")", "", "("+name+", ", "(").Replace(m.Problem)
+	return m.String()
 }

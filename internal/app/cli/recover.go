@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // recoverWatch is how long the command waits to see whether a stop returns.
@@ -64,11 +65,13 @@ type recoverRun struct {
 	*app
 	sink, choice, at, tables string
 
-	operator *operator.Operator
-	output   struct {
+	operator  *operator.Operator
+	unhealthy bool // the whole process
+	output    struct {
 		operator.Target
-		Stops     []admin.Stop `json:"stops"`     // before any choice
-		Remaining []admin.Stop `json:"remaining"` // afterwards
+		Stops     []admin.Stop `json:"stops"`             // before any choice
+		Remaining []admin.Stop `json:"remaining"`         // afterwards
+		Blocked   []blockage   `json:"blocked,omitempty"` // likewise
 
 		Drift  []admin.SinkDrift      `json:"drift,omitempty"`        // before any choice
 		Tables []admin.SinkTableState `json:"table_states,omitempty"` // likewise
@@ -84,7 +87,7 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	if r.json && r.choice != "" && !r.yes {
 		return errcode.CLIUsage.New("--json with --choice needs --yes")
 	}
-	if r.choice == state.Adopt && len(splitList(r.tables)) == 0 {
+	if r.choice == state.Adopt && len(tablefilter.SplitList(r.tables)) == 0 {
 		return errcode.CLIUsage.New("--choice adopt needs --tables, because it deletes keys that another producer wrote")
 	}
 	r.operator = o
@@ -106,7 +109,7 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	}
 	out.Remaining = out.Stops
 	if !r.json {
-		r.printStops(ctx, out.Stops, r.choice)
+		r.printStops(out.Stops, r.choice)
 		if r.choice == "" || !r.outIsTerminal {
 			r.printTables()
 		}
@@ -126,7 +129,7 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	if r.json {
 		err = r.printJSON(out)
 	} else if applied {
-		r.printOutcome(ctx)
+		r.printOutcome()
 	}
 	// A choice has done its work even if the next transaction stops the pipeline again.
 	if err == nil && slices.ContainsFunc(out.Remaining, func(now admin.Stop) bool {
@@ -186,6 +189,7 @@ func (r *recoverRun) list(ctx context.Context, destinations []*config.Destinatio
 	for _, err := range elsewhere {
 		fmt.Fprintf(r.errs, "not checked: %v\n", err)
 	}
+	r.findBlocked(ctx, stops)
 	return stops, nil
 }
 

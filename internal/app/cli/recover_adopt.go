@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // adopt shows how many keys of other producers the selected tables have, and asks
@@ -31,7 +32,7 @@ func (r *recoverRun) adopt(ctx context.Context, destinations []*config.Destinati
 	// Without adoptable keys, the answer to the request says why there are none.
 	for _, d := range destinations {
 		if counted, found := lastCounted(out.Tables, d.Name); found {
-			request := admin.RecoverRequest{Sink: r.sink, Choice: state.Adopt, Tables: splitList(r.tables), UpTo: counted}
+			request := admin.RecoverRequest{Sink: r.sink, Choice: state.Adopt, Tables: tablefilter.SplitList(r.tables), UpTo: counted}
 			if _, _, err := r.operator.Recover(ctx, d, request); err != nil {
 				return err
 			}

@@ -17,7 +17,7 @@ import (
 
 // listSelected lists the stops, and the drift records and table states that --tables selects.
 func (r *recoverRun) listSelected(ctx context.Context, destinations []*config.Destination) error {
-	tables, out := splitList(r.tables), &r.output
+	tables, out := tablefilter.SplitList(r.tables), &r.output
 	filter, err := tablefilter.New(tables)
 	if err != nil {
 		return errcode.CLIUsage.Errorf("--tables: %w", err)
@@ -40,7 +40,7 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 	if err := r.listSelected(ctx, destinations); err != nil {
 		return err
 	}
-	tables, out := splitList(r.tables), &r.output
+	tables, out := tablefilter.SplitList(r.tables), &r.output
 	if r.choice == state.ApproveDelete {
 		out.Drift = slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool {
 			uncounted := d.Cause == string(event.DriftDrop) && d.Automatic // a script may approve right after its DROP

@@ -1,25 +1,21 @@
 package cli
 
 import (
-	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // printStops lists stops. chosen is the choice that is about to be applied, or "".
-func (r *recoverRun) printStops(ctx context.Context, stops []admin.Stop, chosen string) {
+func (r *recoverRun) printStops(stops []admin.Stop, chosen string) {
 	if len(stops) == 0 {
-		r.printNoStops(ctx)
+		r.printNoStops()
 	}
 	for i, s := range stops {
-		subject := "destination " + s.Destination
-		if s.Sink != "" {
-			subject = "sink " + s.Destination + "/" + s.Sink
-		}
 		if i > 0 {
 			r.printf("")
 		}
@@ -27,18 +23,31 @@ func (r *recoverRun) printStops(ctx context.Context, stops []admin.Stop, chosen 
 			r.showStop(s, chosen)
 			continue
 		}
-		r.printf("%s has stopped (%s)", withoutControls(subject), targetText(r.output.Target))
+		r.printf("%s has stopped (%s)", withoutControls(subjectText(s.Destination, s.Sink)), targetText(r.output.Target))
 		r.printProblem("", s.Error, admin.PastError{}, time.Time{})
 		r.printf("\n  Choices, safest first:")
 		for _, c := range s.Choices {
 			r.printChoice(c)
 		}
 	}
+	r.printBlocked()
+}
+
+func subjectName(destination, sink string) string {
+	return strings.TrimSuffix(destination+"/"+sink, "/")
+}
+
+func subjectText(destination, sink string) string {
+	if sink == "" {
+		return "destination " + destination
+	}
+	return "sink " + subjectName(destination, sink)
 }
 
 // showStop puts the recommended action first. Once the user has chosen, it shows only that choice.
 func (r *recoverRun) showStop(s admin.Stop, chosen string) {
-	heading := strings.TrimSuffix(s.Destination+"/"+s.Sink, "/") + ": stopped"
+	heading := subjectName(s.Destination, s.Sink) + ": stopped"
+	s.Error = withoutSubject(s.Error, s.Destination, s.Sink)
 	index := func(name string) int {
 		return slices.IndexFunc(s.Choices, func(c admin.Choice) bool { return c.Name == name })
 	}
@@ -51,7 +60,11 @@ func (r *recoverRun) showStop(s admin.Stop, chosen string) {
 	writeProblem(r.out, "", heading, s.Error)
 	others := slices.Clone(s.Choices)
 	if i := index(s.Recommended.Choice); i >= 0 {
-		r.printEffects(s.Choices[i])
+		if c := s.Choices[i]; c.Name == recovery.Snapshot { // its summary says what becomes of the skipped deletes
+			r.describeChoice(c)
+		} else {
+			r.printEffects(c)
+		}
 		others = slices.Delete(others, i, i+1)
 	}
 	if len(others) > 0 {
@@ -86,13 +99,14 @@ func (r *recoverRun) printEffects(c admin.Choice) {
 	}
 }
 
-func (r *recoverRun) printOutcome(ctx context.Context) {
+func (r *recoverRun) printOutcome() {
 	switch {
 	case len(r.output.Remaining) > 0:
 		r.printf("Applied, but this remains:\n")
-		r.printStops(ctx, r.output.Remaining, "")
+		r.printStops(r.output.Remaining, "")
 	case r.output.Running:
 		r.printf("Applied. Nothing is stopped now.")
+		r.printBlocked()
 	default:
 		r.printf("Applied. Start binlogmq to resume.")
 	}

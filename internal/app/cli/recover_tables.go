@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"slices"
 	"time"
 
@@ -11,15 +10,14 @@ import (
 )
 
 // printNoStops says what needs the operator although nothing has stopped.
-func (r *recoverRun) printNoStops(ctx context.Context) {
+func (r *recoverRun) printNoStops() {
 	out := &r.output
-	blocked, healthy := r.blockedSinks(ctx)
 	anyTable := func(state string) bool {
 		return slices.ContainsFunc(out.Tables, func(t admin.SinkTableState) bool { return t.State == state })
 	}
 	summary := "nothing to recover"
 	switch {
-	case len(blocked) > 0:
+	case len(out.Blocked) > 0:
 		summary = "nothing has stopped, but a sink cannot publish"
 	case slices.ContainsFunc(out.Drift, func(d admin.SinkDrift) bool { return d.NeedsApproval }):
 		summary = "nothing has stopped, but deletes wait for approval"
@@ -29,41 +27,9 @@ func (r *recoverRun) printNoStops(ctx context.Context) {
 		summary = "nothing has stopped, but a table cannot converge"
 	}
 	r.printf("%s (%s)", summary, targetText(out.Target))
-	for _, problem := range blocked {
-		r.printProblem(problem.subject, problem.text, admin.PastError{}, time.Time{})
-	}
-	if !healthy && (len(blocked) == 0 || !r.outIsTerminal) {
+	if r.unhealthy && (len(out.Blocked) == 0 || !r.outIsTerminal) {
 		r.printf("The process is unhealthy: it is retrying, or something that you did not select has stopped; see: binlogmq status")
 	}
-}
-
-// blockage is an error that the process keeps retrying.
-type blockage struct{ subject, text string }
-
-// blockedSinks returns the errors that selected sinks are retrying, such as that of a
-// deleted topic, and the health of the whole process.
-func (r *recoverRun) blockedSinks(ctx context.Context) (problems []blockage, healthy bool) {
-	if !r.output.Running {
-		return nil, true
-	}
-	report, err := r.operator.Status(ctx)
-	if err != nil {
-		return nil, true // the process has ended since it listed its stops
-	}
-	for _, d := range report.Destinations {
-		if r.destination != "" && r.destination != d.Name {
-			continue
-		}
-		if d.Error != "" && d.State != admin.Standby && !repeatsSinks(&d) { // none of its sinks gets changes
-			problems = append(problems, blockage{"destination " + d.Name + ": ", d.Error})
-		}
-		for _, s := range d.Sinks {
-			if (r.sink == "" || r.sink == s.Name) && !s.Healthy() {
-				problems = append(problems, blockage{"sink " + d.Name + "/" + s.Name + ": ", s.Error})
-			}
-		}
-	}
-	return problems, report.Healthy()
 }
 
 type sinkKey struct{ destination, sink string }

@@ -75,15 +75,36 @@ func (a *app) printReload(r admin.ReloadResult) {
 	for _, action := range r.Actions {
 		a.printf("%s %s", label, action)
 	}
-	for _, warning := range r.Warnings {
-		a.printf("warning: %s", withoutControls(warning))
+	for i, warning := range r.Warnings {
+		if !a.outIsTerminal {
+			a.printf("warning: %s", withoutControls(warning))
+		} else if !slices.Contains(r.Repeated, warning) && !slices.Contains(r.Warnings[:i], warning) {
+			a.showReloadWarning(warning, r.Config)
+		}
 	}
 	a.printf("%s", outcome)
 	if a.outIsTerminal && len(r.Changes)+len(r.Actions) == 0 {
-		a.printf("%s", environmentNote)
+		writeWrapped(a.out, "", environmentNote)
 	}
 	for _, problem := range r.Errors {
-		a.printf("ERROR: %s", withoutControls(problem))
+		if a.outIsTerminal {
+			writeProblem(a.out, "", "ERROR", problem)
+		} else {
+			a.printf("ERROR: %s", withoutControls(problem))
+		}
+	}
+}
+
+func (a *app) showReloadWarning(text, configPath string) {
+	m := errcode.Parse(text)
+	if strings.Contains(m.Fix, "\n") {
+		m.Fix = "list the steps with: " + errcode.Command("check --verbose", configPath)
+	}
+	var problem strings.Builder
+	writeWrapped(&problem, "  ", "warning: "+withoutControls(m.Code.Prefix(m.Problem)))
+	a.printf("%s", strings.TrimSpace(problem.String()))
+	if m.Fix != "" {
+		writeProse(a.out, "  ", "Fix: "+withoutControls(m.Hint()))
 	}
 }
 
@@ -103,12 +124,15 @@ func (a *app) printRefusal(answer string) {
 	if summary, causes, found := strings.Cut(text, ":\n"); found {
 		text = causes + "\n" + summary
 	}
-	fmt.Fprintln(a.errs, "binlogmq:", text)
-	if _, isTerminal := terminalOf(a.errs); !isTerminal { // scripts match on this code
+	if _, isTerminal := terminalOf(a.errs); isTerminal {
+		writeErrors(a.errs, "reload: refused", strings.Replace(text, "\n"+errcode.ControlCheckFailed.Tag()+" ", "\n", 1))
+	} else {
+		fmt.Fprintln(a.errs, "binlogmq:", text)
+		// Scripts match on this code.
 		fmt.Fprintln(a.errs, errcode.CLIAdminRejected.Prefix("the running process rejected the reload"))
 	}
 	fromEnvironment := []errcode.Code{errcode.SourceLoginFailed, errcode.KafkaAuthentication, errcode.ConfigVariableUnset}
 	if slices.ContainsFunc(fromEnvironment, func(c errcode.Code) bool { return strings.Contains(answer, c.Tag()) }) {
-		fmt.Fprintln(a.errs, environmentNote)
+		writeWrapped(a.errs, "", environmentNote)
 	}
 }

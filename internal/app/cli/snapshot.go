@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/app/operator"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 func (a *app) snapshotCommand() *cobra.Command {
@@ -46,7 +47,7 @@ snapshot runs at the next start.`,
 	a.completeSinks(cmd, "sinks")
 	a.jsonFlag(cmd)
 	a.onDestination(cmd, func(ctx context.Context, o *operator.Operator, d *config.Destination) error {
-		request := admin.SnapshotOrder{Tables: splitList(*tables), Sinks: splitList(*sinks), Where: map[string]string{}}
+		request := admin.SnapshotOrder{Tables: tablefilter.SplitList(*tables), Sinks: tablefilter.SplitList(*sinks), Where: map[string]string{}}
 		for _, text := range *conditions {
 			table, condition, ok := strings.Cut(text, "=")
 			if !ok {

@@ -55,7 +55,7 @@ func (a *app) waitForSnapshot(ctx context.Context, o *operator.Operator, d *conf
 		return errReported
 	}
 	if err == nil && result.Tables == 0 {
-		return errcode.CLIUsage.New("the snapshot matched no table; fix: correct --tables, or list the tables with: binlogmq check")
+		return errcode.CLIUsage.New("the snapshot matched no table; fix: correct --tables, or list the tables with: binlogmq check --verbose")
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/sourceurl"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 const passwordVariable = "MYSQL_PWD"
@@ -46,7 +47,7 @@ func (s *sourceFlags) destination() (config.Destination, error) {
 	if u.User == "" {
 		return config.Destination{}, errcode.CLIUsage.New("the URL has no user; expected mysql://user@host:3306/database")
 	}
-	d := config.Destination{Name: u.Database, Tables: splitList(s.tables),
+	d := config.Destination{Name: u.Database, Tables: tablefilter.SplitList(s.tables),
 		Source: config.Source{URL: config.Secret(text), Password: config.Secret(u.Password)}}
 	for i, pattern := range d.Tables {
 		if u.Database != "" && !strings.Contains(pattern, ".") {

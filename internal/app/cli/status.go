@@ -91,7 +91,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 	}
 	a.printf("\n%s: %s", d.Name, state)
 	a.field("source", d.Source)
-	if !d.Owner {
+	if !d.Owner && (d.OwnerNode != "" || d.State == admin.Standby || !a.outIsTerminal) {
 		a.field("owner", cmp.Or(d.OwnerNode, "none"))
 	}
 	if d.State != admin.Standby {
@@ -112,7 +112,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		a.printProblem("snapshot: ", s.Error, admin.PastError{}, now)
 	}
 	if !repeatsSinks(d) {
-		a.printProblem("", d.Error, d.LastError, now)
+		a.printProblem("", a.errorOf(d.Name, "", d.Error), d.LastError, now)
 	}
 	if len(d.Sinks) == 0 {
 		return
@@ -136,7 +136,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		}
 		a.printRepairs(s.Name, notes, now)
 		a.printTableStates(s.Name, notes.Tables, now)
-		a.printProblem("sink "+s.Name+": ", s.Error, s.LastError, now)
+		a.printProblem("sink "+s.Name+": ", a.errorOf(d.Name, s.Name, s.Error), s.LastError, now)
 	}
 }
 
@@ -177,6 +177,14 @@ func sinkStateText(s *admin.Sink, now time.Time) string {
 	return s.State
 }
 
+// errorOf shortens the error of a destination or sink for a terminal.
+func (a *app) errorOf(destination, sink, text string) string {
+	if a.outIsTerminal {
+		return withoutSubject(text, destination, sink)
+	}
+	return text
+}
+
 // printProblem prints the current error, or else the last one.
 func (a *app) printProblem(subject, current string, last admin.PastError, now time.Time) {
 	if problem, fix := errcode.Split(withoutControls(current)); current != "" && a.outIsTerminal {
@@ -186,6 +194,9 @@ func (a *app) printProblem(subject, current string, last admin.PastError, now ti
 		a.field("  fix", fix)
 	} else if last.Error != "" {
 		problem, _ = errcode.Split(withoutControls(last.Error))
+		if a.outIsTerminal {
+			problem = cmp.Or(string(errcode.Parse(problem).Code), problem) // it is over, and the log has the rest
+		}
 		a.field("last error", fmt.Sprintf("%s ago: %s%s", secondsText(now.Sub(last.Time).Seconds()), subject, problem))
 	}
 }

@@ -42,7 +42,7 @@ a table that cannot be compared.`,
   binlogmq verify --tables shop.orders --rate 20000
   binlogmq verify --repair --delete-extra`,
 		PreRunE: func(*cobra.Command, []string) error {
-			opts.Tables = splitList(tables)
+			opts.Tables = tablefilter.SplitList(tables)
 			return a.checkVerifyFlags(&opts)
 		},
 	}

@@ -76,7 +76,7 @@ func (t *translator) translateCanal(files []optionFile, overrides optionFile) er
 		}
 	}
 	t.warn("Canal writes TIMESTAMP values in its JVM's time zone; set time_zone if that is not UTC")
-	t.warn("run binlogmq cursor import-canal to resume where Canal stopped")
+	t.warn("run `binlogmq cursor import-canal` to resume where Canal stopped")
 	return nil
 }
 

@@ -23,7 +23,7 @@ func (o *Operator) SkipTransaction(ctx context.Context, d *config.Destination, t
 			// A replay without the transaction would not match messages after the cursor.
 			if s.Role != state.Removed && s.State != nil && !s.State.Clean && s.State.Fingerprint != bridge.MovedFingerprint {
 				return nil, errcode.CLIUncleanShutdown.Errorf("%s did not shut down gracefully, so messages after its cursor may be published; "+
-					"fix: run binlogmq with the same configuration until it reports the error, then run: %s", s.ID, executor.Command(o.Config.Path(), d.Name, "", recovery.Skip))
+					"fix: let binlogmq run with the same configuration until it reports the error, then run: %s", s.ID, executor.Command(o.Config.Path(), d.Name, "", recovery.Skip))
 			}
 		}
 		extent, err := x.Measure(ctx, before, &t)

@@ -104,7 +104,7 @@ func codesIn(err error) (codes []errcode.Code) {
 // NewFailure describes the error of a subscription, or for "" of a destination.
 func NewFailure(client string, err error, now time.Time) state.Failure {
 	code := errcode.Of(errcode.EngineFailed.Wrap(err))
-	f := state.Failure{Client: client, Code: code, Error: code.Prefix(errcode.Line(errcode.WithoutAdvice(err))), Since: now.UTC()}
+	f := state.Failure{Client: client, Code: code, Error: code.Prefix(errcode.Line(errcode.WithoutAdvice(err))), Cure: errcode.CureOf(err), Since: now.UTC()}
 	// A replay that must match earlier messages cannot omit any.
 	if t, ok := event.FailedTransaction(err); ok && (kindOf(code) == content || code == errcode.SinkReplayConflict) {
 		_, publishing := errors.AsType[*bridge.StopError](err)

@@ -66,7 +66,7 @@ func (e Editor) ImportPositions(added []ImportedPosition) (*PositionImport, erro
 	first := &plan.positions[0].at
 	for _, c := range plan.positions {
 		if c.at.ServerUUID != first.ServerUUID || c.at.File == "" {
-			return nil, fmt.Errorf("the cursor of %s (%s) has no position in this server's binlog; fix: run binlogmq until the cursor is saved again, then rerun the command", c.id, state.PositionText(c.at))
+			return nil, fmt.Errorf("the cursor of %s (%s) has no position in this server's binlog; fix: let binlogmq run until the cursor is saved again, then rerun the command", c.id, state.PositionText(c.at))
 		}
 		if byFile {
 			c.at.GTIDs = event.GTIDSet{}
@@ -153,7 +153,7 @@ func assignOrdinals(positions []*cursorPosition, counted []int64) error {
 		s := p.ordinal - counted[i]
 		if fixed != nil && s != shift {
 			return fmt.Errorf("the number of changes between the cursors of %s and %s differs, because the configuration changed; "+
-				"fix: run binlogmq until both are saved again, stop it, and rerun the command", fixed.id, p.id)
+				"fix: let binlogmq run until both are saved again, stop it, and rerun the command", fixed.id, p.id)
 		}
 		shift, fixed = s, p
 	}

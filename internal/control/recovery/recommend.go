@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -47,11 +46,10 @@ func Recommend(f state.Failure, choices []Choice) Recommendation {
 		}
 		return Recommendation{Choice: Retry}
 	}
-	_, fix := errcode.Split(f.Error)
 	switch kind := kindOf(f.Code); {
-	case slices.Contains(needsEdit, f.Code), f.Code == errcode.SourceInvalidPosition && strings.HasPrefix(fix, "use "): // another value for the key start
+	case slices.Contains(needsEdit, f.Code), f.Cure == errcode.Edit:
 		return Recommendation{}
-	case f.Code == errcode.EngineReplayIncomplete, f.Code == errcode.BinlogStatementFormat && strings.HasPrefix(fix, "GRANT "):
+	case f.Code == errcode.EngineReplayIncomplete, f.Cure == errcode.Grant:
 		return Recommendation{Choice: Retry}
 	case f.Code == errcode.SchemaMismatch:
 		return firstOf(false, ReloadSchema, Skip, Snapshot)

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -44,7 +45,7 @@ func (d *Destination) RequestAddedTables(ctx context.Context, tables, sinks []st
 // SnapshotCommand returns the command that publishes the rows of added tables.
 func SnapshotCommand(configPath, destination, sink string, added []string) string {
 	return fmt.Sprintf("%s --destination %s --sinks %s --tables '%s'",
-		errcode.Command("snapshot start", configPath), destination, sink, strings.ReplaceAll(strings.Join(added, ","), "'", `'\''`))
+		errcode.Command("snapshot start", configPath), destination, sink, strings.ReplaceAll(tablefilter.JoinList(added...), "'", `'\''`))
 }
 
 // AddedTablesWarning goes with [SnapshotCommand].

@@ -3,7 +3,6 @@ package state
 import (
 	"cmp"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/verify/policy"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // The obstacles that prevent a comparison. CheckedTable.Problem describes them.
@@ -55,10 +55,7 @@ var remedies = map[policy.Obstacle]remedy{
 // command returns a command line for a table. path is the configuration file, or "".
 func (t SinkTable) command(path string, d *config.Destination, line string) string {
 	name, flags, _ := strings.Cut(line, " ")
-	if abs, err := filepath.Abs(path); err == nil && path != "" {
-		name += " -c " + errcode.ShellWord(abs)
-	}
-	return fmt.Sprintf("binlogmq %s --destination %s --sink %s --tables %s %s", name, d.Name, t.Sink, errcode.ShellWord(t.Pattern()), flags)
+	return errcode.Command(name, path, "--destination", d.Name, "--sink", t.Sink, "--tables", tablefilter.JoinList(t.Pattern())) + " " + flags
 }
 
 // Describe returns the state of the table. Every report takes it from here.

@@ -21,6 +21,7 @@ type Failure struct {
 	Client string       `json:"client,omitempty"` // "" for the destination
 	Code   errcode.Code `json:"code"`
 	Error  string       `json:"error"`
+	Cure   errcode.Cure `json:"cure,omitempty"`
 	Since  time.Time    `json:"since"`
 	// Transaction is set if skipping it would help.
 	Transaction event.TxnID `json:"transaction,omitzero"`

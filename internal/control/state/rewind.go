@@ -51,7 +51,8 @@ func (r *Rewind) RequireInactive(ctx context.Context) error {
 
 // RewindingError refuses to change a rewinding sink, whose state is with the rewind.
 func RewindingError(id meta.Identity) error {
-	return errcode.ControlRewindActive.Errorf("%w: %s is rewinding; fix: let it finish, or run: binlogmq sink rewind --cancel", admin.ErrConflict, id)
+	return errcode.ControlRewindActive.Errorf("%w: %s is rewinding; fix: let it finish, or run: binlogmq sink rewind --cancel --destination %s --sink %s",
+		admin.ErrConflict, id, id.Destination, strings.TrimPrefix(id.Client, SinkPrefix))
 }
 
 // Begin saves the second cursor, in a new epoch. The sink must be disconnected.

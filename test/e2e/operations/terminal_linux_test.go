@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 
+	kafkago "github.com/segmentio/kafka-go"
+
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/terminal"
@@ -75,12 +77,15 @@ func TestQuietStart(t *testing.T) {
 	shell{t: t, dir: t.TempDir()}.expect(0, "running process", strings.Fields(strings.ReplaceAll(printed, "'", ""))...)
 	edit("user:", "heartbeat: 7s\n      user:")
 	lacks(t, "the second reload", sh.onTerminal(0, "", "reload"), "warning")
+	edit("heartbeat: 7s", "heartbeat: 8s")
+	sh.expect(0, "replication factor", "reload", "--dry-run")
+	sh.expect(0, "replication factor", "reload", "--dry-run", "--json")
 	publishRow(p, db, table, 2)
 	holds(t, "rewind", sh.onTerminal(1, "no\n", "sink", "rewind", "--at", "2020-01-01T00:00:00Z"), "NOT fully covered")
 
 	edit("${MYSQL_PWD:-}", "wrong")
-	holds(t, "a refused reload", sh.onTerminal(1, "", "reload"), "binlogmq: [SOURCE_LOGIN_FAILED]", "nothing was changed", "keeps the environment")
-	holds(t, "a failed check", sh.onTerminal(1, "", "check"), "ERROR [SOURCE_LOGIN_FAILED]", "->")
+	holds(t, "a refused reload", sh.onTerminal(1, "", "reload"), "reload: refused [SOURCE_LOGIN_FAILED]", "nothing was changed", "keeps the environment")
+	holds(t, "a failed check", sh.onTerminal(1, "", "check"), "ERROR [SOURCE_LOGIN_FAILED]", "Fix: ")
 	p.Stop()
 	for _, once := range []string{ready, "table exclusion matches no table", `INFO msg="starting a new epoch"`} {
 		if n := strings.Count(p.Log(), once); n != 1 {
@@ -118,4 +123,65 @@ func TestInterruptedCommandBlamesNoServer(t *testing.T) {
 			t.Errorf("%s: %v:\n%s", name, cmd.ProcessState, &out)
 		}
 	}
+}
+
+func TestIncidentsOnTerminal(t *testing.T) {
+	t.Parallel()
+	testenv.FullOnly(t)
+	db, kafka := testenv.NewMySQL(t, "mysql"), testenv.Kafka(t)
+	table := newSetup(t, db).table(t, db)
+	sh, listen := shell{t, t.TempDir(), db.ReplPassword}, process.FreeAddress(t)
+	sh.onTerminal(0, "", "init", sourceURL(db, table), "--kafka", kafka.Bootstrap[0], "--admin", listen, "--format", "maxwell")
+	p := process.StartFile(t, filepath.Join(sh.dir, "config.yaml"), listen, process.Options{Env: []string{"MYSQL_PWD=" + db.ReplPassword}})
+	green(t, p)
+	publishRow(p, db, table, 1)
+	holds(t, "status", sh.onTerminal(0, "", "status"), "healthy")
+	holds(t, "recover", sh.onTerminal(0, "", "recover"), "nothing to recover")
+	shownOnce := func(code string, exit int, args ...string) {
+		t.Helper()
+		screen := sh.onTerminal(exit, "", args...)
+		if strings.Count(screen, code) != 1 || strings.Count(screen, "(recommended)") != 1 {
+			t.Errorf("%v: want %s once, with one recommendation", args, code)
+		}
+		lacks(t, args[0], screen, "reading stopped", "stopped at")
+	}
+	await := func(code string) {
+		p.Await(code, patience, func(r *admin.Report) bool {
+			d := r.Destinations[0]
+			return strings.Contains(d.Error+d.Sinks[0].Error, code) && (d.Phase == "failed" || code == "KAFKA_TOPIC_DELETED")
+		})
+	}
+
+	session := db.Connect("")
+	defer session.Close()
+	execute := func(statements ...string) {
+		for _, s := range statements {
+			_, err := session.Execute(s)
+			succeeds(t, err)
+		}
+	}
+	execute("SET SESSION binlog_format = STATEMENT", "UPDATE "+table+" SET v = 'y'", "SET SESSION binlog_format = ROW")
+	await("BINLOG_STATEMENT_FORMAT")
+	shownOnce("BINLOG_STATEMENT_FORMAT", 0, "status")
+	shownOnce("BINLOG_STATEMENT_FORMAT", 1, "recover")
+	lacks(t, "a choice", sh.onTerminal(0, "", "recover", "--choice", "skip", "--yes"), "Other choices")
+
+	execute("ALTER TABLE "+table+" MODIFY v LONGBLOB", "SET SESSION group_concat_max_len = 9999999",
+		"INSERT INTO "+table+" SELECT 2, GROUP_CONCAT(RANDOM_BYTES(1000)) FROM (SELECT 1 FROM information_schema.COLUMNS LIMIT 2000) n")
+	await("KAFKA_MESSAGE_TOO_LARGE")
+	shownOnce("KAFKA_MESSAGE_TOO_LARGE", 0, "status")
+	shownOnce("KAFKA_MESSAGE_TOO_LARGE", 1, "recover")
+	sh.onTerminal(0, "", "recover", "--choice", "skip", "--yes")
+
+	publishRow(p, db, table, 3)
+	transport := new(kafkago.Transport)
+	defer transport.CloseIdleConnections()
+	client := &kafkago.Client{Addr: kafkago.TCP(kafka.Bootstrap...), Transport: transport}
+	_, err := client.DeleteTopics(t.Context(), &kafkago.DeleteTopicsRequest{Topics: []string{table}})
+	succeeds(t, err)
+	db.Exec("INSERT INTO " + table + " VALUES (4, 'x')")
+	await("KAFKA_TOPIC_DELETED")
+	shownOnce("KAFKA_TOPIC_DELETED", 0, "recover")
+	holds(t, "recover --json", sh.expect(0, `"blocked"`, "recover", "--json"), `"code": "KAFKA_TOPIC_DELETED"`, `"command": "binlogmq reload`)
+	p.Kill() // a shutdown would wait for the topic
 }

@@ -29,12 +29,12 @@ const (
 func (x *Executor) Report(stops []Stop, sink string, process Process) admin.RecoverResult {
 	result := admin.RecoverResult{Stops: []admin.Stop{}}
 	for _, s := range stops {
-		own, recommended := strings.TrimPrefix(s.Client, state.SinkPrefix), recovery.Recommend(s.Failure, s.Choices)
-		advice := x.advice(s.Failure, recommended, cmp.Or(own, sink), process)
+		own := strings.TrimPrefix(s.Client, state.SinkPrefix)
+		advice, choice := x.recommend(s, sink, process)
 		out := admin.Stop{
 			ID: recovery.FailureID(s.Failure), Destination: x.Config.Name, Sink: own,
 			Code: string(s.Code), Error: advice.Apply(s.Error), Since: s.Since, Transaction: transactionName(s.Transaction),
-			Recommended: admin.Action{Summary: advice.Action, Command: advice.Command, Choice: recommended.Choice},
+			Recommended: admin.Action{Summary: advice.Action, Command: advice.Command, Choice: choice},
 		}
 		for _, c := range s.Choices {
 			c.Command = commandAt(x.Settings().Path, x.Config.Name, cmp.Or(own, sink), c.Name, s.Transaction)
@@ -47,23 +47,35 @@ func (x *Executor) Report(stops []Stop, sink string, process Process) admin.Reco
 
 // Advice returns the step that Report recommends for a failure. It does not contact the source.
 func (x *Executor) Advice(ctx context.Context, f state.Failure, process Process) errcode.Advice {
-	var choices []recovery.Choice
+	stop := Stop{Failure: f}
 	if saved, err := x.Load(ctx); err == nil { // otherwise only a retry is possible
-		choices = recovery.Edit(saved, x.Settings(), &recovery.Facts{Now: time.Now()}).Choices(f, "")
+		facts := &recovery.Facts{Now: time.Now(), Rival: new(event.Position)} // a command names no position
+		stop.Choices = recovery.Edit(saved, x.Settings(), facts).Choices(f, "")
 	}
-	return x.advice(f, recovery.Recommend(f, choices), strings.TrimPrefix(f.Client, state.SinkPrefix), process)
+	advice, _ := x.recommend(stop, "", process)
+	return advice
 }
 
-func (x *Executor) advice(f state.Failure, r recovery.Recommendation, sink string, process Process) errcode.Advice {
-	path := x.Settings().Path
-	a := errcode.Advice{Action: r.Action(), Fallback: r.Fallback, Command: commandAt(path, x.Config.Name, sink, r.Choice, f.Transaction)}
+// recommend returns the step that ends a stop, and the name of its choice.
+func (x *Executor) recommend(s Stop, sink string, process Process) (_ errcode.Advice, choice string) {
+	r, path := recovery.Recommend(s.Failure, s.Choices), x.Settings().Path
+	sink = cmp.Or(strings.TrimPrefix(s.Client, state.SinkPrefix), sink)
+	a := errcode.Advice{Action: r.Action(), Fallback: r.Fallback, Command: commandAt(path, x.Config.Name, sink, r.Choice, s.Transaction)}
 	switch {
 	case process != Reachable && (r.Choice == "" || r.Choice == recovery.Retry):
 		a.Action, a.Command = "start binlogmq again", errcode.Command("run", path)
 	case r.Choice == "":
 		a.Command = errcode.Command("reload", path)
 	}
-	return process.prepare(a)
+	return process.prepare(a), r.Choice
+}
+
+// WhileRetrying is the advice for an error that the process keeps retrying. It follows the error's fix.
+func WhileRetrying(config string, code errcode.Code) errcode.Advice {
+	if code == errcode.KafkaTopicDeleted {
+		return errcode.Advice{Action: "apply any edit", Command: errcode.Command("reload", config)}
+	}
+	return errcode.Advice{Action: "wait for the next automatic attempt, and check its result", Command: errcode.Command("status", config)}
 }
 
 // ListChoices is the advice for a stop whose choices are not known yet.

@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// blockage is an error that the process keeps retrying, such as that of a deleted topic.
+type blockage struct {
+	Destination string       `json:"destination"`
+	Sink        string       `json:"sink,omitempty"` // "" for the whole destination
+	Code        errcode.Code `json:"code,omitempty"`
+	Error       string       `json:"error"`
+	Recommended admin.Action `json:"recommended"`
+}
+
+// findBlocked asks the process what cannot publish, apart from the stops.
+func (r *recoverRun) findBlocked(ctx context.Context, stops []admin.Stop) {
+	r.output.Blocked, r.unhealthy = nil, false
+	if !r.output.Running {
+		return
+	}
+	if report, err := r.operator.Status(ctx); err == nil { // otherwise it has just ended
+		r.unhealthy = !report.Healthy()
+		r.output.Blocked = r.blockages(report.Destinations, stops, r.operator.Config.Path())
+	}
+}
+
+func (r *recoverRun) blockages(destinations []admin.Destination, stops []admin.Stop, configPath string) (all []blockage) {
+	for _, d := range destinations {
+		hasSink := slices.ContainsFunc(d.Sinks, func(s admin.Sink) bool { return s.Name == r.sink })
+		if r.destination != "" && r.destination != d.Name || r.sink != "" && !hasSink {
+			continue
+		}
+		if d.Error != "" && d.State != admin.Standby && !repeatsSinks(&d) {
+			all = append(all, newBlockage(d.Name, "", d.Error, configPath))
+		}
+		for _, s := range d.Sinks {
+			if (r.sink == "" || r.sink == s.Name) && !s.Healthy() && s.Error != "" {
+				all = append(all, newBlockage(d.Name, s.Name, s.Error, configPath))
+			}
+		}
+	}
+	return slices.DeleteFunc(all, func(b blockage) bool { return slices.ContainsFunc(stops, b.followsFrom) })
+}
+
+func newBlockage(destination, sink, text, configPath string) blockage {
+	m := errcode.Parse(text)
+	if m.Command == "" { // otherwise it has stopped since the stops were listed
+		m = errcode.Parse(executor.WhileRetrying(configPath, m.Code).Apply(text))
+	}
+	return blockage{destination, sink, m.Code, m.String(), admin.Action{Summary: m.Fix, Command: m.Command}}
+}
+
+func (b blockage) followsFrom(s admin.Stop) bool {
+	return s.Destination == b.Destination && (s.Sink == "" || s.Sink == b.Sink || b.Sink == "" && s.Code == string(b.Code))
+}
+
+func (r *recoverRun) printBlocked() {
+	for _, b := range r.output.Blocked {
+		if r.outIsTerminal {
+			r.printf("")
+			writeProblem(r.out, "", subjectName(b.Destination, b.Sink)+": blocked", withoutSubject(b.Error, b.Destination, b.Sink))
+		} else {
+			r.printProblem(subjectText(b.Destination, b.Sink)+": ", b.Error, admin.PastError{}, time.Time{})
+		}
+	}
+}

@@ -1,0 +1,30 @@
+package errcode
+
+import "errors"
+
+// Cure says what ends a failure without a loss, if its code does not. The values are stored.
+type Cure string
+
+// The cures.
+const (
+	Edit  Cure = "edit"  // another value in the configuration
+	Grant Cure = "grant" // a privilege on the source
+)
+
+// Mark returns err with this cure. Its text stays the same.
+func (c Cure) Mark(err error) error { return &curable{err, c} }
+
+// CureOf returns the cure in err's chain, or "".
+func CureOf(err error) Cure {
+	if e, ok := errors.AsType[*curable](err); ok {
+		return e.cure
+	}
+	return ""
+}
+
+type curable struct {
+	error
+	cure Cure
+}
+
+func (e *curable) Unwrap() error { return e.error }

@@ -1,0 +1,30 @@
+package tablefilter
+
+import (
+	"regexp"
+	"strings"
+)
+
+// JoinList returns patterns as the value of a flag. It escapes the commas in them.
+func JoinList(patterns ...string) string {
+	escaped := make([]string, len(patterns))
+	for i, p := range patterns {
+		escaped[i] = commaEscaper.Replace(p)
+	}
+	return strings.Join(escaped, ",")
+}
+
+var (
+	commaEscaper = strings.NewReplacer(`\\`, `\\`, `\,`, `\,`, ",", `\,`)
+	listItem     = regexp.MustCompile(`(?s)(?:\\.|[^,])+`)
+)
+
+// SplitList reverses JoinList. It drops empty items, and the spaces around the others.
+func SplitList(text string) (items []string) {
+	for _, item := range listItem.FindAllString(text, -1) {
+		if item = strings.TrimSpace(item); item != "" {
+			items = append(items, strings.ReplaceAll(item, `\,`, ","))
+		}
+	}
+	return items
+}
