@@ -86,10 +86,17 @@ func statusHandlers(r *router, c Controller, m *monitor, events *watcher) {
 		c.RefreshRetention(ctx)
 		report := m.status()
 		report.ReadOnly = r.access().ReadOnly || r.exposed()
+		if wantsBrief(q) {
+			abridge(&report)
+		}
 		answer(w, http.StatusOK, report)
 	})
 	r.HandleFunc("GET /api/history", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, m.history()) })
-	r.HandleFunc("GET /api/events", func(w http.ResponseWriter, _ *http.Request) {
+	r.HandleFunc("GET /api/events", func(w http.ResponseWriter, q *http.Request) {
+		if wantsBrief(q) {
+			answer(w, http.StatusOK, briefEvents(events.log.list()))
+			return
+		}
 		events.observe()
 		answer(w, http.StatusOK, events.log.list())
 	})

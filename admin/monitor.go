@@ -27,7 +27,7 @@ const (
 type monitor struct {
 	report func() Report
 
-	mu     sync.Mutex
+	mu     sync.Mutex // held while fetching a report, because an older one would look like a restart
 	series map[seriesKey]*series
 }
 
@@ -40,10 +40,13 @@ type series struct {
 	Sink        string   `json:"sink,omitempty"`
 	Samples     []sample `json:"samples"`
 
-	rows      int64
-	sampled   time.Time
-	lastError PastError
-	tables    [2]tableCounts // the older and newer baseline
+	rows        int64
+	earlierRows int64      // before the counter last restarted
+	retention   *Retention // the last known one
+	retentionAt time.Time
+	sampled     time.Time
+	lastError   PastError
+	tables      [2]tableCounts // the older and newer baseline
 }
 
 type sample struct {
@@ -65,9 +68,9 @@ func (m *monitor) run(ctx context.Context) {
 }
 
 func (m *monitor) sample(now time.Time) {
-	report := m.report()
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	report := m.report()
 	next := map[seriesKey]*series{} // without what a reload has removed
 	add := func(key seriesKey, rows int64, lag float64, problem string) {
 		s := m.series[key]
@@ -79,10 +82,14 @@ func (m *monitor) sample(now time.Time) {
 		if problem != "" && m.series != nil { // at startup, nothing is connected yet
 			s.lastError = PastError{problem, now}
 		}
+		s.earlierRows = s.rowsBefore(rows)
 		s.rows, s.sampled, next[key] = rows, now, s
 	}
 	for _, d := range report.Destinations {
 		add(seriesKey{d.Name, ""}, d.Rows, d.LagSeconds, d.Error)
+		if source := next[seriesKey{d.Name, ""}]; d.Retention != nil || d.State == Standby {
+			source.retention, source.retentionAt = d.Retention, now
+		}
 		for _, s := range d.Sinks {
 			add(seriesKey{d.Name, s.Name}, s.Rows, s.LagSeconds, s.Error)
 		}
@@ -100,14 +107,18 @@ func rate(before, after int64, elapsed time.Duration) float64 {
 
 // status returns the current report with the derived fields.
 func (m *monitor) status() Report {
-	report := m.report()
-	report.Time, report.Destinations = time.Now(), slices.Clone(report.Destinations)
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	report := m.report()
+	report.Time, report.Destinations = time.Now(), slices.Clone(report.Destinations)
 	for i := range report.Destinations {
 		d := &report.Destinations[i]
 		source := cmp.Or(m.series[seriesKey{d.Name, ""}], new(series))
 		d.RowsPerSecond, d.LastError, d.Tables = source.rate(), source.lastError, source.busiest(d, report.Time)
+		d.EarlierRows = source.rowsBefore(d.Rows)
+		if d.Retention == nil {
+			d.LastRetention = source.lastRetention(report.Time)
+		}
 		d.Sinks = slices.Clone(d.Sinks)
 		for j := range d.Sinks {
 			s := cmp.Or(m.series[seriesKey{d.Name, d.Sinks[j].Name}], new(series))
@@ -115,6 +126,24 @@ func (m *monitor) status() Report {
 		}
 	}
 	return report
+}
+
+// rowsBefore returns the rows that a counter with this value has lost by restarting.
+func (s *series) rowsBefore(rows int64) int64 {
+	if rows < s.rows {
+		return s.earlierRows + s.rows
+	}
+	return s.earlierRows
+}
+
+// lastRetention counts down from the last measurement, for a source that does not answer.
+func (s *series) lastRetention(now time.Time) *Retention {
+	if s.retention == nil || s.retention.Purged { // a recovery may have moved the cursor since
+		return nil
+	}
+	r := *s.retention
+	r.SecondsLeft = max(0, r.SecondsLeft-now.Sub(s.retentionAt).Round(time.Second).Seconds())
+	return &r
 }
 
 func (s *series) rate() *float64 {

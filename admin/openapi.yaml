@@ -43,8 +43,12 @@ info:
     tables, snapshots, errors with their fixes, each destination's owner, and recent events. It can pause, resume, snapshot
     and recover. A destination's badge says "Streaming" only while its source, sinks and snapshots all work.
 
-    For each stop, it lists the choices of `binlogmq recover`, with what they skip, repeat or delete.
+    **Tables** lists each sink's tables with their topic, rate and mirror state, and can search them.
 
+    Each incident appears once, at the top: a stop, a sink or source that keeps retrying, or tables that need an operator.
+    The recommended fix comes first. **Other choices** has the rest of `binlogmq recover`, with what they skip, repeat or delete.
+
+    - **Reload configuration** shows what you have changed in the file, then applies it.
     - **Apply** asks for confirmation, then applies a choice to that stop only. If the stop's cause or position has changed
       meanwhile, nothing is applied, and the page lists the new choices.
     - **Retry** and **Resume** both retry what has failed. They ask first if that is unsafe, for example if it would fence
@@ -53,8 +57,8 @@ info:
 
     Set `on_failure: wait`, or the dashboard ends with the process when all destinations have failed.
 
-    The page is part of the binary and loads nothing from other hosts. It shows no row data, except for the key of a row that an
-    error names. It polls every two seconds while visible, and keeps the token until the tab closes. Its URLs are relative,
+    The page is part of the binary and loads nothing from other hosts. It shows no row data; `binlogmq status` names the key
+    of a failing row. It polls every two seconds while visible, and keeps the token until the tab closes. Its URLs are relative,
     so a proxy can serve it under a path.
 
     ## Profiles
@@ -136,11 +140,28 @@ paths:
   /api/status:
     get:
       operationId: getStatus
+      parameters: [{$ref: "#/components/parameters/brief"}]
       summary: The health report, with rates, last errors and the busiest tables
       responses:
         "200":
           description: The report, healthy or not.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
+        default: {$ref: "#/components/responses/Error"}
+  /api/tables:
+    get:
+      operationId: getTables
+      summary: The tables of each sink, with topic, rate and mirror state
+      description: It covers this node's destinations. A request asks the source for its tables after DDL, a reload, or five minutes.
+      parameters:
+        - {name: search, in: query, schema: {type: string}, description: "words that must each occur in the table, topic, sink or destination, in any letter case"}
+        - {name: state, in: query, schema: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge]}, description: "only this mirror state"}
+        - {name: sort, in: query, schema: {type: string, enum: [name, rate], default: name}, description: "rate lists the busiest first"}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0}, description: "the matches to skip"}
+        - {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 1000, default: 50}, description: "the size of the page"}
+      responses:
+        "200":
+          description: One page of the matching tables.
+          content: {application/json: {schema: {$ref: "#/components/schemas/TablePage"}}}
         default: {$ref: "#/components/responses/Error"}
   /api/history:
     get:
@@ -154,6 +175,7 @@ paths:
   /api/events:
     get:
       operationId: getEvents
+      parameters: [{$ref: "#/components/parameters/brief"}]
       summary: Recent failures, recoveries, requests and snapshots
       description: |
         - The list is in memory, and each node has its own. The log is the permanent record.
@@ -237,6 +259,7 @@ paths:
       description: This may contact the source, and take several seconds.
       parameters:
         - {$ref: "#/components/parameters/destination"}
+        - {$ref: "#/components/parameters/brief"}
         - {name: sink, in: query, schema: {type: string}, description: "only the stops that affect this sink"}
       responses:
         "200":
@@ -309,6 +332,7 @@ components:
   securitySchemes:
     token: {type: http, scheme: bearer}
   parameters:
+    brief: {name: brief, in: query, schema: {type: boolean}, description: "true omits row keys, and shortens or omits the lists that grow with the tables"}
     destination: {name: destination, in: path, required: true, schema: {type: string}}
     sink: {name: sink, in: path, required: true, schema: {type: string}}
   responses:
@@ -399,6 +423,8 @@ components:
         retention: {$ref: "#/components/schemas/Retention"}
         rows_per_second: {type: number, description: "only in /api/status"}
         last_error: {$ref: "#/components/schemas/PastError"}
+        earlier_rows: {type: integer, format: int64, description: "captured before a restart of the destination reset rows"}
+        last_retention: {$ref: "#/components/schemas/Retention"}
         busiest_tables: {type: array, items: {$ref: "#/components/schemas/TableRate"}}
     Retention:
       type: object
@@ -445,6 +471,8 @@ components:
         auto_repair: {type: boolean}
         checked: {type: array, items: {$ref: "#/components/schemas/CheckedTable"}}
         table_states: {type: array, items: {$ref: "#/components/schemas/TableState"}, description: "with auto_repair: each table, by name"}
+        table_counts: {type: object, additionalProperties: {type: integer}, description: "with brief: the number of tables in each state"}
+        more_drift: {type: integer, description: "with brief: the drift records that did not fit"}
         rollbacks: {type: integer, format: int64, description: "replays from the last acknowledgement"}
         stubs: {type: integer, format: int64, description: "oversized messages replaced by a stub"}
         splits: {type: integer, format: int64, description: "messages above the limit that were split"}
@@ -535,6 +563,33 @@ components:
         other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
         adoptable_keys: {type: integer, format: int64, description: "those that the choice adopt would delete"}
         counted: {type: string, format: date-time, description: "when that number last changed; send it as up_to"}
+    Table:
+      type: object
+      properties:
+        destination: {type: string}
+        sink: {type: string}
+        table: {type: string, description: "schema.table"}
+        topic: {type: string}
+        state: {type: string, description: "as in TableState; empty without auto_repair"}
+        since: {type: string, format: date-time, description: "of the oldest unresolved drift, or of the proof of equality"}
+        reason: {type: string}
+        fix: {type: string, description: "the command or change that makes the table equal"}
+        choice: {type: string, enum: [delete, adopt], description: "the recovery choice in fix, if any"}
+        deletes_waiting: {type: integer, format: int64}
+        absent_rows: {type: integer, format: int64, description: "have no message and need none"}
+        other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
+        adoptable_keys: {type: integer, format: int64, description: "those that the choice adopt would delete"}
+        counted: {type: string, format: date-time, description: "when that number last changed; send it as up_to"}
+        rows: {type: integer, format: int64, description: "confirmed since the sink started"}
+        rows_per_second: {type: number, description: "over the last 10 to 20 seconds"}
+    TablePage:
+      type: object
+      properties:
+        tables: {type: array, items: {$ref: "#/components/schemas/Table"}}
+        offset: {type: integer}
+        matched: {type: integer}
+        total: {type: integer}
+        warning: {type: string, description: "why the list may be incomplete"}
     CheckedTable:
       type: object
       properties:

@@ -93,7 +93,7 @@ func TestOpenAPIMatchesTheTypes(t *testing.T) {
 	for name, value := range map[string]any{
 		"Report": Report{}, "History": []series{}, "Events": []event{}, "Answer": Answer{}, "CancelRequest": CancelOrder{},
 		"ReloadRequest": ReloadRequest{}, "ReloadResult": ReloadResult{}, "RewindRequest": RewindRequest{}, "RewindResult": RewindResult{},
-		"RecoverRequest": RecoverRequest{}, "RecoverResult": RecoverResult{},
+		"RecoverRequest": RecoverRequest{}, "RecoverResult": RecoverResult{}, "TablePage": tablePage{},
 	} {
 		compare(name, api.Components.Schemas[name], reflect.TypeOf(value))
 	}

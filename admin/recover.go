@@ -91,6 +91,9 @@ func recoverHandlers(r *router, c Recoverer) {
 		if result.Stops == nil {
 			result.Stops = []Stop{} // so that JSON clients need no check for null
 		}
+		if wantsBrief(q) {
+			result = result.brief()
+		}
 		return result, err
 	}
 	allowMethods(r, path, methods)

@@ -1,30 +1,33 @@
 package admin
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
 
 // hideValues removes the column values from a report: snapshot conditions, and
 // the row keys in errors. It copies what it changes, because reports can share it.
-func hideValues(r *Report) {
+func hideValues(r *Report, hide func(errorText string) string) {
 	r.Destinations = slices.Clone(r.Destinations)
 	for i := range r.Destinations {
 		d := &r.Destinations[i]
-		d.Error, d.Sinks = hideRowKey(d.Error), slices.Clone(d.Sinks)
+		d.Error, d.Sinks = hide(d.Error), slices.Clone(d.Sinks)
+		d.LastError.Error = hide(d.LastError.Error)
 		for j := range d.Sinks {
-			d.Sinks[j].Error = hideRowKey(d.Sinks[j].Error)
+			d.Sinks[j].LastError.Error = hide(d.Sinks[j].LastError.Error)
+			d.Sinks[j].Error = hide(d.Sinks[j].Error)
 		}
 		if d.Snapshot == nil {
 			continue
 		}
 		s := *d.Snapshot
-		s.Error, s.Queue, s.TableProgress = hideRowKey(s.Error), slices.Clone(s.Queue), slices.Clone(s.TableProgress)
+		s.Error, s.Queue, s.TableProgress = hide(s.Error), slices.Clone(s.Queue), slices.Clone(s.TableProgress)
 		for j := range s.Queue {
 			s.Queue[j].Where = nil
 		}
 		for j := range s.TableProgress {
-			s.TableProgress[j].Error = hideRowKey(s.TableProgress[j].Error)
+			s.TableProgress[j].Error = hide(s.TableProgress[j].Error)
 		}
 		d.Snapshot = &s
 	}
@@ -36,5 +39,20 @@ func hideRowKey(text string) string {
 	if before, _, found := strings.Cut(text, ", key "); found {
 		return before + " (the rest names a row; send the admin token to see it)"
 	}
+	return text
+}
+
+const (
+	quotedText = `"(?:[^"\\]|\\.)*"`
+	keyField   = quotedText + `:(?:` + quotedText + `)?[\w().-]*,?`
+)
+
+// rowKey matches a key as bridge.StopError writes it, such as `, key {"id":7}: `.
+var rowKey = regexp.MustCompile(`, key \{(?:` + keyField + `)+\.*\}: `)
+
+// omitRowKeys removes the keys from an error, and keeps its problem and its fix. It cuts
+// the text at a key whose end it cannot find.
+func omitRowKeys(text string) string {
+	text, _, _ = strings.Cut(rowKey.ReplaceAllLiteralString(text, ": "), ", key {")
 	return text
 }

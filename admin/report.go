@@ -61,6 +61,8 @@ type Destination struct {
 	RowsPerSecond *float64    `json:"rows_per_second,omitempty"`
 	LastError     PastError   `json:"last_error,omitzero"`
 	Tables        []TableRate `json:"busiest_tables,omitempty"`
+	EarlierRows   int64       `json:"earlier_rows,omitempty"`   // captured before a restart of the destination reset Rows
+	LastRetention *Retention  `json:"last_retention,omitempty"` // while Retention is unknown: the last one, less the time since
 }
 
 // Retention says how long the source keeps the oldest binlog that is still needed.
@@ -140,6 +142,10 @@ type SinkNotes struct {
 	AutoRepair bool           `json:"auto_repair,omitempty"`
 	Checked    []CheckedTable `json:"checked,omitempty"`      // by automatic comparisons
 	Tables     []TableState   `json:"table_states,omitempty"` // with auto_repair: each table, by name
+
+	// Only a brief /api/status sets these.
+	TableCounts map[string]int `json:"table_counts,omitempty"` // by state
+	MoreDrift   int            `json:"more_drift,omitempty"`   // records that did not fit
 }
 
 // Notes returns the notes of a sink, which are empty if it has none.

@@ -30,6 +30,10 @@ type Options struct {
 	Snapshots  Snapshots
 	Controller Controller   // nil omits live control and the dashboard
 	Logger     *slog.Logger // nil logs nothing
+
+	// Tables returns a new list of all tables. With an error, it returns those that
+	// it knows. Nil lists none.
+	Tables func(context.Context) ([]Table, error)
 }
 
 // Server is the HTTP server. Its handlers are safe for concurrent use.
@@ -93,6 +97,7 @@ func Serve(o Options) (*Server, error) {
 		if recoverer, ok := o.Controller.(Recoverer); ok {
 			recoverHandlers(r, recordedRecoverer{recoverer, w})
 		}
+		tableHandlers(ctx, r, &tableCache{list: o.Tables})
 		fileHandlers(r)
 		s.tasks.Go(func() { m.run(ctx) })
 	}
@@ -113,7 +118,7 @@ func probeHandlers(r *router, report func() Report) {
 				code = http.StatusServiceUnavailable
 			}
 			if r.authenticate(r.access(), q) != nil {
-				hideValues(&now)
+				hideValues(&now, hideRowKey)
 			}
 			answer(w, code, now)
 		}

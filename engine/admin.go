@@ -16,7 +16,7 @@ func (e *Engine) serveAdmin() (*admin.Server, error) {
 		return nil, err
 	}
 	return admin.Serve(admin.Options{
-		Address: e.cfg.Admin.Listen, TLS: tlsConfig, Report: e.Status, Snapshots: e, Controller: e, Logger: e.log,
+		Address: e.cfg.Admin.Listen, TLS: tlsConfig, Report: e.Status, Tables: e.tables, Snapshots: e, Controller: e, Logger: e.log,
 		Access: func() admin.Access { return adminAccess(&e.current.Load().Admin) },
 	})
 }

@@ -35,8 +35,8 @@ type retention struct {
 func (e *Engine) RefreshRetention(ctx context.Context) {
 	var wg sync.WaitGroup
 	for _, s := range e.supervisors() {
-		if now := s.observe(); now.phase.holdsLease() {
-			wg.Go(func() { now.pipeline.refreshRetention(ctx) })
+		if p := s.localPipeline(); p != nil {
+			wg.Go(func() { p.refreshRetention(ctx) })
 		}
 	}
 	wg.Wait()
@@ -102,9 +102,10 @@ func (p *pipeline) oldestPosition(ctx context.Context) (client string, oldest ev
 }
 
 // purgedError returns an error if a subscription is known to need a purged binlog.
+// A pipeline that has stopped reports only the cause of that.
 func (p *pipeline) purgedError(client string) error {
 	name := strings.TrimPrefix(client, state.SinkPrefix)
-	if r := p.retention.Load().report(); r == nil || !r.Purged || r.NeededBy != name {
+	if r := p.retention.Load().report(); r == nil || !r.Purged || r.NeededBy != name || p.stopping() {
 		return nil
 	}
 	return errcode.Advise(errcode.SourceBinlogPurged.Errorf("the source has purged changes that %s has not published", name),

@@ -56,6 +56,9 @@ func newSinkRunner(p *pipeline, destination *settings, cfg *config.Sink) (*sinkR
 	return r, r.build()
 }
 
+// mirrors reports whether the sink keeps its topics equal to its tables.
+func (r *sinkRunner) mirrors() bool { return r.cfg.AutoRepair != nil && r.cfg.File == nil }
+
 func (r *sinkRunner) env() factory.SinkEnv {
 	p := r.pipeline
 	env := p.sinkEnv()

@@ -53,6 +53,7 @@ type supervisor struct {
 	onLargeEvent func(size int) // takes the memory that the event needs
 	failures     *failures
 	lags         lags
+	catalog      tableCatalog
 	edits        chan *edit   // holds one that waits for the next pipeline
 	relocations  atomic.Int64 // how often on_lost_position was applied
 
@@ -97,6 +98,16 @@ func (s *supervisor) otherOwner() string {
 		return directory.Owner(s.name)
 	}
 	return ""
+}
+
+// localPipeline returns the pipeline that runs on this node, or that failed here and
+// that no other node has replaced. Otherwise it returns nil.
+func (s *supervisor) localPipeline() *pipeline {
+	now := s.observe()
+	if now.phase.holdsLease() || now.phase == failed && s.otherOwner() == "" {
+		return now.pipeline
+	}
+	return nil
 }
 
 func (s *supervisor) observe() observation {

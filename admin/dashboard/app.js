@@ -3,10 +3,13 @@
 import { get, pathOf, post, tokenKey } from "./api.js";
 import { historySpan } from "./chart.js";
 import { h, patch } from "./dom.js";
-import { confirmationView } from "./problems.js";
+import { eventsView } from "./events.js";
+import { incidentsOf } from "./incidents.js";
+import { approvalView, patternOf } from "./mirrors.js";
+import { confirmationView, reloadView } from "./problems.js";
 import { controllableSinks, destinationFailed, isPaused, seriesKey, sinkFailed, sinksOf, tablesOf } from "./report.js";
 import { listStops, StopCache } from "./stops.js";
-import { approvalView, patternOf } from "./tables.js";
+import { TableList } from "./tables.js";
 import { pageView, processView } from "./views.js";
 import { problem } from "./widgets.js";
 
@@ -15,6 +18,7 @@ const pollInterval = 2000;
 const model = { report: null, history: null, events: [], allEvents: false, stops: new StopCache(render), busy: new Set() };
 const byId = (id) => document.getElementById(id);
 const snapshotForm = byId("snapshot").querySelector("form");
+const tableList = new TableList(byId("tables"));
 let timer;
 let polls = 0;
 
@@ -23,10 +27,12 @@ async function poll(refill = !model.history) {
   const current = ++polls;
   try {
     const history = refill ? new Map((await get("history")).map((s) => [seriesKey(s.destination, s.sink), s.samples])) : model.history;
-    const [report, events] = await Promise.all([get("status"), get("events")]);
+    const report = await get("status?brief=true");
+    const events = await get("events?brief=true");
     if (current !== polls) return;
     Object.assign(model, { report, events, history: extend(history, report) });
     model.stops.update(report);
+    tableList.refresh();
     byId("offline").hidden = byId("login").hidden = true;
   } catch (error) {
     if (current !== polls) return;
@@ -55,7 +61,11 @@ function extend(history, report) {
 
 function render() {
   patch(byId("process"), model.report && byId("offline").hidden ? processView(model) : []);
-  patch(byId("content"), model.report ? pageView(model) : []);
+  byId("content").hidden = !model.report;
+  if (!model.report) return;
+  const incidents = incidentsOf(model);
+  patch(byId("overview"), pageView(model, incidents));
+  patch(byId("history"), [eventsView(model, incidents)]);
 }
 
 function askForToken() {
@@ -157,7 +167,18 @@ async function resume(target) {
   if (!failed || await confirmRetries(d.name, await listStops(target))) await post(pathOf(target, "resume"), {});
 }
 
+/** Shows what a reload would change, and applies it. An error that remains stays an incident. */
+async function reload({ destination }) {
+  const plan = await post("reload", { dry_run: true });
+  if (!await ask(reloadView(plan), { name: "configuration", safe: true })) return;
+  await post("reload", {});
+  model.stops.forget(destination);
+}
+
 const actions = {
+  reload: (target) => whileBusy(target, () => reload(target)),
+  turnPage: ({ offset }) => tableList.turnTo(Number(offset)),
+  showState: ({ state }) => tableList.showState(state),
   pause: (target) => change(target, "pause"),
   resume: (target) => whileBusy(target, () => resume(target)),
   retry: (target) => whileBusy(target, () => retry(target)),

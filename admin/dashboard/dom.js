@@ -31,6 +31,7 @@ export function patch(parent, children) {
 
 function update(current, next) {
   for (const name of current.getAttributeNames()) {
+    if (name === "open") continue; // the reader has expanded it
     if (!next.hasAttribute(name)) current.removeAttribute(name);
   }
   for (const { name, value } of next.attributes) current.setAttribute(name, value);

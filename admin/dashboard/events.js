@@ -1,21 +1,23 @@
 // Shows the list of /api/events.
 
 import { h } from "./dom.js";
-import { duration, secondsBetween } from "./format.js";
+import { ago } from "./format.js";
 import { parseError } from "./report.js";
+import { prose } from "./widgets.js";
 
 const shownEvents = 8;
 const tones = { warning: "warn", error: "bad" };
 const clock = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 
-export function eventsView({ events, allEvents, report }) {
-  const ago = (time) => `${duration(Math.floor(secondsBetween(time, report.time)))} ago`;
+/** The events of current incidents omit the error, which is at the top of the page. */
+export function eventsView({ events, allEvents, report }, incidents) {
+  const isCurrent = (e) => incidents.flat().some((f) => f.d.name === e.destination && f.message.code === e.code);
   const row = (e) => h("li",
-    h("time.muted", { datetime: e.time, title: clock.format(Date.parse(e.time)) }, ago(e.time)),
+    h("time.muted", { datetime: e.time, title: clock.format(Date.parse(e.time)) }, ago(report, e.time)),
     h("b", h(`i.swatch.${tones[e.level] ?? "color-source"}`, { role: "img", "aria-label": e.level }), [e.destination, e.sink].filter(Boolean).join("/") || "Process"),
     h("div",
-      h("span", e.message), e.code && h(`code.${tones[e.level] ?? "muted"}`, e.code), e.count > 1 && h("span.chip.neutral", `${e.count} times, first ${ago(e.first)}`),
-      e.error && h("p.muted", { title: e.error }, parseError(e.error).text)));
+      h("span", e.message), e.code && h(`code.${tones[e.level] ?? "muted"}`, e.code), e.count > 1 && h("span.chip.neutral", `${e.count} times, first ${ago(report, e.first)}`),
+      e.error && !isCurrent(e) && h("p.muted", { title: e.error }, prose(parseError(e.error).problem))));
   return h("section.card.panel", { id: "events" },
     h("header", h("h3", "Recent events"),
       events.length > shownEvents && h("div.actions", h("button", { "data-action": "toggleEvents" }, allEvents ? "Show fewer" : `Show all ${events.length}`))),

@@ -4,6 +4,10 @@ const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignif
 
 export const count = (n = 0) => compact.format(n);
 
+export const exact = (n = 0) => n.toLocaleString("en");
+
+export const ago = (report, time) => `${duration(Math.floor(secondsBetween(time, report.time)))} ago`;
+
 export const secondsBetween = (from, to) => Math.max(0, (Date.parse(to) - Date.parse(from)) / 1000);
 
 /** Formats seconds with at most two units. */

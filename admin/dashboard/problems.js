@@ -1,90 +1,85 @@
-// Shows the problems of a destination, and the choices that end its stops.
+// Shows incidents, and the choices that end them.
 
 import { h } from "./dom.js";
-import { duration, secondsBetween } from "./format.js";
-import { destinationFailed, differs, parseError, sinkFailed, sinksOf, tablesOf } from "./report.js";
-import { button, pill, problem } from "./widgets.js";
+import { ago } from "./format.js";
+import { groupBy } from "./incidents.js";
+import { parseError } from "./report.js";
+import { button, pill, problem, prose, sentence } from "./widgets.js";
 
-const shownDrift = 5;
-const shownChecked = 10;
-const subjectOf = (sink) => (sink ? `Sink ${sink}` : "Destination");
+const shownNames = 3;
+const distinct = (values) => [...new Set(values.filter(Boolean))];
+const recommendedChoice = (stop) => stop?.choices?.find((choice) => choice.name === stop.recommended?.choice);
 
-export function problemsView(model, d) {
-  const { stops, error, loading, expires } = model.stops.of(d.name);
-  const stopsOf = (sink) => stops.filter((stop) => (stop.sink ?? "") === sink);
-  // A stop repeats the report's error, and adds the choices.
-  const unlessStopped = (subject, part, own) => !own.some((stop) => stop.code === parseError(part.error).code) && reported(model.report, subject, part, own.length > 0);
-  const purged = d.retention?.purged && !d.error && !stopsOf(d.retention.needed_by).length && !sinksOf(d).some((s) => s.name === d.retention.needed_by && s.error);
-  return h("div.problems",
-    stops.map((stop) => stopView(model, d, stop)),
-    unlessStopped("Destination", d, stopsOf("")),
-    reported(model.report, "Snapshot", d.snapshot ?? {}),
-    d.snapshot?.warning && problem("warn", "Snapshot", d.snapshot.warning),
-    purged && problem("bad", subjectOf(d.retention.needed_by), "The source has purged a binlog that is still needed."),
-    sinksOf(d).map((s) => [
-      unlessStopped(subjectOf(s.name), s, stopsOf(s.name)),
-      s.holds_snapshot && problem("warn", subjectOf(s.name), `A snapshot cannot finish while this sink is ${s.state}.`),
-      (s.warnings ?? []).map((text) => problem("warn", subjectOf(s.name), text)),
-      driftList(model.report, s),
-      s.checked?.length > 0 && !tablesOf(s).length && checkedView(model.report, s),
-    ]),
-    error && problem("warn", "Cannot list the recovery choices", error),
-    loading && !expires && (destinationFailed(d) || sinksOf(d).some(sinkFailed)) && h("p.muted", "Looking for recovery choices…"));
+function nameList(values) {
+  const names = distinct(values);
+  return names.slice(0, shownNames).join(", ") + (names.length > shownNames ? ` and ${names.length - shownNames} more` : "");
 }
 
-/** Shows the current error of a part of the report, or else a recent one. */
-function reported(report, subject, { error, last_error: last }, stopped) {
-  if (error) return problem("bad", subject, error);
-  const age = last && secondsBetween(last.time, report.time);
-  return !stopped && age < 3600 && problem("neutral", `${subject}, last error ${duration(age)} ago`, last.error.split("; fix: ")[0]);
+/** Shows the faults that share one cause: the problem, its location and one fix. */
+export function incidentView(model, faults) {
+  const [{ status, message, stop }] = faults;
+  const variants = faults.filter((f) => f.message.text !== message.text);
+  const location = (label, value) => value && h("span", h("span.muted", `${label} `), h("code", value));
+  const actions = groupBy(faults.filter((f) => f.message.run), (f) => f.message.run);
+  return h("article.card.incident",
+    h("header", pill("bad", status), h("h2", nameList(faults.map((f) => f.subject))),
+      message.code && h("code.bad", message.code), h("span.muted", stop?.since && ago(model.report, stop.since))),
+    h("p.cause", sentence(message.text)),
+    h("p.location", location("Table", message.table), location("Position", message.position),
+      location("Topic", nameList(faults.map((f) => f.message.topic)))),
+    message.fix && h("div.recommended", h("h3", "Recommended fix"), h("p.fix", sentence(message.fix)),
+      actions.map(([fault]) => actionView(model, fault, actions.length > 1))),
+    status === "blocked" && !message.run && h("p.muted", "binlogmq keeps retrying."),
+    otherChoices(model, faults),
+    variants.length > 0 && h("details", h("summary", "What the others report"), variants.map((f) => h("p", h("b", `${f.subject}: `), prose(f.message.text)))),
+    distinct(faults.map((f) => model.stops.of(f.d.name).error)).map((error) => h("p.warn", { title: error }, "Cannot list the recovery choices now.")));
 }
 
-/** Shows the drift records that no table state summarizes. */
-function driftList(report, sink) {
-  const summarized = new Set(tablesOf(sink).filter(differs).map((t) => t.table));
-  const records = (sink.drift ?? []).filter((drift) => !summarized.has(drift.table));
-  return [
-    records.slice(0, shownDrift).map((drift) => driftView(report, sink, drift)),
-    records.length > shownDrift && problem("neutral", subjectOf(sink.name), `${records.length - shownDrift} more drift records; binlogmq recover lists all.`),
-  ];
+function actionView(model, fault, named) {
+  const choice = recommendedChoice(fault.stop);
+  const reloads = fault.message.run.startsWith("binlogmq reload") && !model.report.read_only;
+  // A fallback can lose changes, so it must not outshine the fix that precedes it.
+  const fallback = fault.message.fix.includes(". Otherwise, ");
+  return h(fallback ? "div.action.fallback" : "div.action",
+    choice && choiceButton(model, fault, choice, `${fallback ? "Otherwise, apply" : "Apply"} ${choice.name}${named ? ` to ${fault.subject}` : ""}…`),
+    reloads && button(model, "Reload configuration…", "reload", fault.d),
+    h("code.command", fault.message.run),
+    choice && effectsView(choice));
 }
 
-function driftView(report, sink, { table, cause, detail, since, fix, automatic, deletes_waiting: waiting }) {
-  const text = [`${cause} ${ago(report, since)}${detail ? `: ${detail}` : ""}`,
-    waiting && `deletes waiting for approval: ${waiting}`, automatic && "an automatic repair is queued"].filter(Boolean).join("; ");
-  return problem(waiting ? "warn" : "neutral", `Sink ${sink.name} may differ from ${table}`, text, fix && h("code.command", fix));
+function otherChoices(model, faults) {
+  const others = ({ stop }) => (stop?.choices ?? []).filter((choice) => choice !== recommendedChoice(stop));
+  const offering = faults.filter((f) => others(f).length);
+  return offering.length > 0 && h("details", h("summary", "Other choices"), offering.map((f) => [
+    faults.length > 1 && h("h3", f.subject),
+    h("ol.choices", others(f).map((choice) => h("li", choiceView(choice), choiceButton(model, f, choice, "Apply…")))),
+  ]));
 }
 
-function checkedView(report, sink) {
-  const lines = sink.checked.slice(-shownChecked).reverse().map((t) => [
-    `${t.table}: ${t.equal ? `equal ${ago(report, t.equal)}` : "never proven equal"}`,
-    t.repaired_rows + t.deleted_keys > 0 && `rows republished: ${t.repaired_rows}, keys deleted: ${t.deleted_keys}`, t.problem,
-  ].filter(Boolean).join("; "));
-  return problem("neutral", `Sink ${sink.name}, latest comparisons`, lines.join("\n"));
-}
-
-const ago = (report, time) => `${duration(Math.max(0, Math.floor(secondsBetween(time, report.time))))} ago`;
-
-function stopView(model, d, stop) {
-  const choices = stop.choices ?? [];
-  const age = stop.since ? ` ${duration(Math.floor(secondsBetween(stop.since, model.report.time)))} ago` : "";
-  const tag = stop.code && !parseError(stop.error).code ? `[${stop.code}] ` : "";
-  const apply = (choice) => !model.report.read_only && button(model, "Apply…", "choose", d, stop.sink && { name: stop.sink }, {
-    "data-stop": stop.id, "data-choice": choice.name, "aria-label": `Apply ${choice.name}: ${stop.sink ?? d.name}`,
+function choiceButton(model, { d, sink, stop, subject }, choice, label) {
+  return !model.report.read_only && button(model, label, "choose", d, sink, {
+    "data-stop": stop.id, "data-choice": choice.name, "aria-label": `Apply ${choice.name}: ${subject}`,
   });
-  return problem("bad.stop", `${subjectOf(stop.sink)} stopped${age}`, tag + stop.error,
-    choices.length > 0 && [h("h3", "Choices, safest first"), h("ol.choices", choices.map((choice) => h("li", choiceView(choice), apply(choice))))]);
+}
+
+const tone = (verb) => (verb === "repeats" ? "warn" : "bad");
+
+function costsOf(choice) {
+  return (choice.effects ?? []).flatMap((effect) => ["skips", "repeats", "deletes"].filter((verb) => effect[verb]).map((verb) => ({ ...effect, verb })));
+}
+
+function effectsView(choice) {
+  const costs = costsOf(choice);
+  return costs.length > 0 && h("ul.effects", costs.map((cost) => h("li", h("b", cost.sink), " ", h(`span.${tone(cost.verb)}`, cost.verb), " ", prose(cost[cost.verb]))));
 }
 
 function choiceView(choice) {
-  const costs = (choice.effects ?? []).flatMap((effect) => ["skips", "repeats", "deletes"].filter((verb) => effect[verb]).map((verb) => ({ ...effect, verb })));
-  const verbs = [...new Set(costs.map((cost) => cost.verb))];
-  const tone = (verb) => (verb === "repeats" ? "warn" : "bad");
+  const verbs = distinct(costsOf(choice).map((cost) => cost.verb));
   return h("div.choice",
     h("header", h("b", choice.name),
       choice.safe ? pill("good", "Safe") : verbs.length ? verbs.map((verb) => pill(tone(verb), verb)) : pill("warn", "Use with care")),
-    h("p", choice.summary),
-    costs.length > 0 && h("ul.effects", costs.map((cost) => h("li", h("b", cost.sink), " ", h(`span.${tone(cost.verb)}`, cost.verb), " ", cost[cost.verb]))),
+    h("p", prose(choice.summary)),
+    effectsView(choice),
     h("code.command", choice.command));
 }
 
@@ -92,7 +87,18 @@ function choiceView(choice) {
 export function confirmationView(destination, stop, choice) {
   return [
     h("h2", { id: "confirm-title" }, `Apply ${choice.name} to ${stop.sink ? `${destination}/${stop.sink}` : destination}?`),
-    h("p.muted", stop.code && [h("code", stop.code), " "], parseError(stop.error).text),
+    h("p.muted", stop.code && [h("code", stop.code), " "], prose(parseError(stop.error).problem)),
     choiceView(choice),
+  ];
+}
+
+/** Returns the content of the dialog that confirms a reload, from its dry run. */
+export function reloadView({ config, changes = [], actions = [], warnings = [] }) {
+  return [
+    h("h2", { id: "confirm-title" }, "Reload the configuration?"),
+    h("code.muted", config),
+    !changes.length && h("p", "The file has not changed."),
+    h("ul.effects", changes.map((c) => h("li", h("code", c.key), `: ${c.old ?? "not set"} → ${c.new ?? "not set"}`)), actions.map((text) => h("li", text))),
+    warnings.map((text) => problem("warn", "Warning", text)),
   ];
 }

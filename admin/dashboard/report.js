@@ -7,13 +7,28 @@ export const isPaused = (part) => part.state === "paused";
 export const destinationFailed = (d) => d.phase === "failed" || d.state === "failed";
 export const sinkFailed = (s) => Boolean(s.error) && ["stopped", "idle", "rewinding", "paused"].includes(s.state);
 export const hasProblem = (d) => Boolean(d.error || d.snapshot?.error || d.retention?.purged || sinksOf(d).some((s) => s.error));
-export const tablesOf = (s) => s.table_states ?? [];
-export const differs = (t) => t.state !== "equal" && t.state !== "unchecked";
-export const needsOperator = (t) => t.state === "needs_approval" || t.state === "cannot_converge";
+export const retentionOf = (d) => d.retention ?? d.last_retention;
 
-/** Splits an error of the form "[CODE] problem; fix: advice (recommended): command". */
+/** A destination that has failed gives up its lease, but stays here until another node takes it. */
+export const isLocal = (d) => d.owner || d.state !== "standby" && !d.owner_node;
+
+/** Returns the first tables of a sink that wait for an operator. waitingTables counts all. */
+export const tablesOf = (s) => [...(s.table_states ?? []), ...driftApprovals(s)];
+export const waitingTables = (s) => (s.table_counts?.needs_approval ?? 0) + (s.table_counts?.cannot_converge ?? 0) + driftApprovals(s).length;
+
+// A sink without auto_repair has no table states, but its drift can need approval too.
+function driftApprovals(s) {
+  return (s.drift ?? []).filter((drift) => drift.needs_approval)
+    .map((drift) => ({ ...drift, state: "needs_approval", choice: "delete", reason: drift.detail ?? drift.cause }));
+}
+
+const subject = /^destination [^\s,]+(?:, sink \S+)?: (?:reading stopped: )?/;
+const location = /^(?:stopped(?: at table (.*?))?(?:, position (\S+(?: \(.*?\))?))?: )?(?:topic (\S+): )?(.*)$/s;
+
+/** Splits an error of the form "[CODE] location: problem; fix: advice (recommended): command". */
 export function parseError(message = "") {
-  const [, code, text, hint] = message.match(/^(?:\[([A-Z0-9_]+)\] )?(.*?)(?:; fix: (.*))?$/s);
+  const [, code, problem, hint] = message.match(/^(?:\[([A-Z0-9_]+)\] )?(.*?)(?:; fix: (.*))?$/s);
   const [, fix = hint, run] = hint?.match(/^(.*) \(recommended\): (binlogmq .*)$/s) ?? [];
-  return { code, text, fix, run };
+  const [, table, position, topic, text] = problem.replace(subject, "").match(location);
+  return { code, problem, text, table, position, topic, fix, run };
 }

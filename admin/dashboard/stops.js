@@ -11,7 +11,7 @@ const retryDelay = 10_000;
 /** Lists the stops of a destination, or those that affect one sink. */
 export async function listStops({ destination, sink }) {
   try {
-    const query = sink ? `?${new URLSearchParams({ sink })}` : "";
+    const query = `?${new URLSearchParams({ brief: true, sink: sink ?? "" })}`;
     return (await get(pathOf({ destination }, "recover") + query, listTimeout)).stops;
   } catch (error) {
     if (error.status === 404) return []; // an embedding program need not offer choices

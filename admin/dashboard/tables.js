@@ -1,66 +1,89 @@
-// Shows whether the topics of a sink equal their tables, or why not.
+// The list of tables. The server searches, sorts and pages it.
 
-import { h } from "./dom.js";
-import { duration, secondsBetween } from "./format.js";
-import { differs, tablesOf } from "./report.js";
-import { button, pill } from "./widgets.js";
+import { get } from "./api.js";
+import { h, patch } from "./dom.js";
+import { count, exact } from "./format.js";
+import { details, fixView, statePill } from "./mirrors.js";
+import { parseError } from "./report.js";
+import { prose } from "./widgets.js";
 
-const shownTables = 10;
-const tones = { needs_approval: "warn", cannot_converge: "bad", repairing: "neutral", unchecked: "neutral", equal: "good" };
-const byUrgency = Object.keys(tones);
-const buttonLabels = { delete: "Approve…", adopt: "Adopt…" };
-const adoptWarning = "Adopting deletes keys that another producer wrote. Use it only if that producer is gone for good.";
+const pageSize = matchMedia("(max-width: 640px)").matches ? 10 : 20;
+const maxAge = 4000;
+const listTimeout = 90_000;
 
-const stateName = (state) => state.replaceAll("_", " ");
-const exact = (n = 0) => n.toLocaleString("en");
+export class TableList {
+  #section;
+  #form;
+  #offset = 0;
+  #loading = false;
+  #expires = 0;
 
-/** Returns the pattern that selects only this table, or null if its name is ambiguous. */
-export function patternOf(table) {
-  return /^[^.*]+\.[^.*]+$/.test(table) ? table.replace(/[\\?! ]/g, "\\$&") : null;
+  constructor(section) {
+    this.#section = section;
+    this.#form = section.querySelector("form");
+    this.#form.addEventListener("input", () => this.turnTo(0));
+    this.#form.addEventListener("submit", (event) => event.preventDefault());
+  }
+
+  refresh() {
+    if (Date.now() >= this.#expires) this.#load();
+  }
+
+  turnTo(offset) {
+    this.#offset = offset;
+    this.#load();
+  }
+
+  showState(state) {
+    this.#form.search.value = "";
+    this.#form.state.value = state;
+    this.turnTo(0);
+    this.#section.scrollIntoView();
+  }
+
+  #query() {
+    return new URLSearchParams([...new FormData(this.#form), ["offset", this.#offset], ["limit", pageSize]]).toString();
+  }
+
+  /** Keeps one request in flight, however fast the operator types. */
+  async #load() {
+    if (this.#loading) return;
+    this.#loading = true;
+    const query = this.#query();
+    const page = await get(`tables?${query}`, listTimeout).catch((error) => ({ warning: error.message }));
+    this.#loading = false;
+    this.#expires = Date.now() + maxAge;
+    if (query !== this.#query()) return this.#load();
+    if (page.offset > 0 && !page.tables.length) return this.turnTo(0); // the list has shrunk
+    const warning = page.warning && h("span", { title: parseError(page.warning).text }, "The tables cannot be listed now, so this list may be out of date.");
+    patch(this.#section.querySelector("#tables-warning"), [warning]);
+    if (page.tables) patch(this.#section.querySelector("#tables-page"), pageView(page));
+  }
 }
 
-export function tablesView(model, d, sink) {
-  const tables = tablesOf(sink);
-  if (!tables.length) return null;
-  const groups = byUrgency.map((state) => tables.filter((t) => t.state === state)).filter((group) => group.length);
-  const notable = groups.flat().filter((t) => differs(t) || t.absent_rows || t.other_producer_keys);
-  return h("section.panel.table-states",
-    h("header", h("h3", `Tables of sink ${sink.name}`),
-      [...groups].reverse().map((group) => pill(tones[group[0].state], `${exact(group.length)} ${stateName(group[0].state)}`))),
-    notable.slice(0, shownTables).map((t) => tableView(model, d, sink, t)),
-    notable.length > shownTables && h("p.muted", `And ${exact(notable.length - shownTables)} more; see binlogmq recover, or binlogmq status --json.`));
-}
-
-function tableView(model, d, sink, t) {
-  const age = differs(t) && t.since && duration(Math.floor(secondsBetween(t.since, model.report.time)));
-  const offered = t.choice && patternOf(t.table) && !model.report.read_only;
-  return h("div.table-state",
-    h("div.explanation",
-      h("header", h("b", t.table), pill(tones[t.state], stateName(t.state)), h("span.muted", [age, t.topic && `topic ${t.topic}`].filter(Boolean).join(" · "))),
-      h("p", details(t)),
-      t.choice === "adopt" && h("p.warn", adoptWarning),
-      t.fix && (t.choice ? h("code.command", t.fix) : h("p", h("b", "Fix: "), t.fix))),
-    offered && button(model, buttonLabels[t.choice], "approve", d, sink, {
-      "data-table": t.table, "data-choice": t.choice, "aria-label": `Apply ${t.choice}: ${t.table}`,
-    }));
-}
-
-function details(t) {
+function pageView({ tables, offset, matched, total }) {
+  if (!tables.length) return [h("p.muted", total ? "No table matches." : "This node publishes no tables.")];
+  const end = offset + tables.length;
+  const turn = (label, to, disabled) => h("button", { "data-action": "turnPage", "data-offset": to, disabled }, label);
   return [
-    t.reason,
-    t.deletes_waiting && `deletes waiting for approval: ${exact(t.deletes_waiting)}`,
-    t.absent_rows && `rows without a message: ${exact(t.absent_rows)}`,
-    t.other_producer_keys && `other producers' keys: ${exact(t.other_producer_keys)}`,
-  ].filter(Boolean).join("; ");
-}
-
-/** Returns the content of the dialog that confirms a table's choice. */
-export function approvalView({ destination, sink }, t) {
-  return [
-    h("h2", { id: "confirm-title" }, `Apply ${t.choice} to ${t.table} in ${destination}/${sink}?`),
-    h("p.muted", details(t)),
-    t.choice === "adopt"
-      ? [h("p", h("b", `Deletes ${exact(t.adoptable_keys)} of ${exact(t.other_producer_keys)} keys.`)), h("p.warn", adoptWarning)]
-      : h("p", "The topic will be made equal to the table. Check first that the source is right."),
+    h("table",
+      h("thead", h("tr", h("th", "Table"), h("th", "Sink"), h("th", "Topic"), h("th.number", "Rows/s"), h("th.number", "Rows"), h("th", "Mirror"))),
+      h("tbody", tables.map(rowView))),
+    h("footer", h("span.muted", `${exact(offset + 1)}–${exact(end)} of ${exact(matched)}`),
+      matched > pageSize && h("div.actions", turn("Previous", offset - pageSize, offset === 0), turn("Next", end, end === matched))),
   ];
+}
+
+function rowView(t) {
+  const number = (label, value) => h(value ? "td.number" : "td.number.muted", { "data-label": label }, t.sink ? count(value) : "–");
+  return h("tr", { id: `table-${t.destination}/${t.sink}/${encodeURIComponent(t.table)}` },
+    h("td.name", h("b", t.table)),
+    h("td.wide", { "data-label": "Sink" }, h("span.muted", t.destination), t.sink && [h("span.muted", "/"), t.sink]),
+    h("td.wide", { "data-label": "Topic" }, h("code", t.topic ?? "–")),
+    number("Rows/s", t.rows_per_second), number("Rows", t.rows), h("td.mirror", mirrorView(t)));
+}
+
+function mirrorView(t) {
+  if (!t.state) return h("span.muted", "Not mirrored");
+  return details(t) ? h("details", h("summary", statePill(t.state)), h("p", prose(details(t))), fixView(t)) : statePill(t.state);
 }

@@ -2,11 +2,11 @@
 
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
-import { eventsView } from "./events.js";
 import { bytes, count, duration, secondsBetween } from "./format.js";
-import { problemsView } from "./problems.js";
-import { controllableSinks, destinationFailed, hasProblem, isPaused, needsOperator, seriesKey, sinkFailed, sinksOf, tablesOf } from "./report.js";
-import { tablesView } from "./tables.js";
+import { mirrorView, waitingView } from "./mirrors.js";
+import { notesView } from "./notes.js";
+import { incidentView } from "./problems.js";
+import { controllableSinks, destinationFailed, hasProblem, isLocal, isPaused, retentionOf, seriesKey, sinkFailed, sinksOf, waitingTables } from "./report.js";
 import { button, pill } from "./widgets.js";
 
 const kinds = { kafka: "Kafka", pulsar: "Pulsar", file: "File", canal: "Canal client", embedded: "Embedded client" };
@@ -19,37 +19,51 @@ const fact = (label, value) => h("div.fact", h("span.muted", label), h("strong",
 const bar = (label, value, max) => h("progress", { value, max: Math.max(max, value) || 1, "aria-label": label });
 
 export function processView({ report }) {
-  const waiting = report.destinations.flatMap(sinksOf).flatMap(tablesOf).filter(needsOperator).length;
+  const waiting = report.destinations.flatMap(sinksOf).reduce((sum, s) => sum + waitingTables(s), 0);
   return [
-    report.destinations.some(hasProblem) ? pill("bad", "Needs attention") : pill("good", "Healthy"),
+    report.destinations.some(hasProblem) ? pill("bad", "Needs attention") : !waiting && pill("good", "Healthy"),
     waiting > 0 && pill("warn", waiting === 1 ? "1 table needs attention" : `${count(waiting)} tables need attention`),
     report.read_only && pill("neutral", "Read-only"),
     h("span.muted", [report.deployment, report.version, `up ${duration(secondsBetween(report.started, report.time))}`].filter(Boolean).join(" · ")),
   ];
 }
 
-export function pageView(model) {
-  return [summary(model.report), model.report.destinations.map((d) => destination(model, d)), eventsView(model)];
+export function pageView(model, incidents) {
+  const { destinations } = model.report;
+  return [
+    h("section.stack", { id: "incidents", "aria-label": "Incidents" },
+      incidents.map((faults) => incidentView(model, faults)), destinations.map((d) => sinksOf(d).map((s) => waitingView(model, d, s)))),
+    summary(model.report), destinations.map((d) => destination(model, d)),
+  ];
+}
+
+/** Returns {seconds, note}, or null if the lag is unknown. */
+function lagOf(report, d) {
+  // A source that does not answer may have changes from any time since it last did.
+  const silence = d.error && !d.connected && !destinationFailed(d) && d.since ? Math.floor(secondsBetween(d.since, report.time)) : 0;
+  if (silence > d.lag_seconds) return { seconds: silence, note: `${d.name}, since it disconnected` };
+  return d.lag_known || d.lag_seconds ? { seconds: d.lag_seconds, note: d.name } : null;
 }
 
 function summary(report) {
-  const owned = report.destinations.filter((d) => d.owner);
-  const slowest = owned.filter((d) => d.lag_known || d.lag_seconds).sort((a, b) => b.lag_seconds - a.lag_seconds)[0];
-  const left = (d) => (d.retention.forever ? Number.MAX_VALUE : d.retention.seconds_left);
-  const tightest = owned.filter((d) => d.retention).sort((a, b) => left(a) - left(b))[0];
-  const total = (field) => count(owned.reduce((sum, d) => sum + d[field], 0));
+  const local = report.destinations.filter(isLocal);
+  const [lag] = local.map((d) => lagOf(report, d)).filter(Boolean).sort((a, b) => b.seconds - a.seconds);
+  const left = (d) => (retentionOf(d).forever ? Number.MAX_VALUE : retentionOf(d).seconds_left);
+  const [tightest] = local.filter(retentionOf).sort((a, b) => left(a) - left(b));
+  const total = (field) => local.reduce((sum, d) => sum + (d[field] ?? 0), 0);
   const tile = (label, value, note) => h("div.card.tile", h("h3", label), h("strong", value), h("span.muted", note));
   return h("div.tiles",
-    tile("Rows read per second", total("rows_per_second"), `${total("rows")} in total`),
-    tile("Highest lag", slowest ? duration(slowest.lag_seconds) : "unknown", slowest?.name),
-    tile("Binlog time left", retention(tightest?.retention), tightest && `for ${tightest.name}/${tightest.retention.needed_by}`),
+    tile("Rows read per second", count(total("rows_per_second")), `${count(total("rows") + total("earlier_rows"))} in total`),
+    tile("Highest lag", lag ? duration(lag.seconds) : "unknown", lag?.note),
+    tile("Binlog time left", retention(tightest && retentionOf(tightest)),
+      tightest && `${tightest.retention ? "for" : "estimated for"} ${tightest.name}/${retentionOf(tightest).needed_by}`),
     nodes(report));
 }
 
 function nodes(report) {
   const owned = new Map([[report.node, []]]);
   for (const d of report.destinations) {
-    const node = d.owner_node ?? "No owner";
+    const node = isLocal(d) ? report.node : d.owner_node ?? "No owner";
     owned.set(node, [...(owned.get(node) ?? []), d]);
   }
   return h("div.card.tile.nodes", h("h3", "Owners"), [...owned].map(([node, destinations]) => h("div",
@@ -73,10 +87,10 @@ function destination(model, d) {
         sinks.some(isPaused) && button(model, "Resume all", "resume", d),
         !sinks.every(isPaused) && button(model, "Pause all", "pause", d),
         d.owner && button(model, "Snapshot…", "snapshot", d))),
-    problemsView(model, d),
+    notesView(model, d),
     d.state === "standby"
       ? h("p.panel.muted", `This node is standing by for ${d.source}. The owner's dashboard shows the pipeline.`)
-      : [flow(model, d), sinksOf(d).map((s) => tablesView(model, d, s)), trends(model, d), snapshot(model, d)]);
+      : [flow(model, d), sinksOf(d).map(mirrorView), trends(model, d), snapshot(model, d)]);
 }
 
 function destinationPill(d) {
@@ -98,7 +112,7 @@ function flow(model, d) {
     h("div.stage.source",
       h("h3", "Source"), h("b", d.source), h("code.muted", { title: d.position }, d.position.split(" ")[0]),
       h("div.facts",
-        fact("Rows/s", count(d.rows_per_second)), fact("Unread", d.lag_known ? bytes(d.lag_bytes) : "unknown"), fact("Binlog left", retention(d.retention)))),
+        fact("Rows/s", count(d.rows_per_second)), fact("Unread", d.lag_known ? bytes(d.lag_bytes) : "unknown"), fact("Binlog left", retention(retentionOf(d))))),
     h("div.stage.buffer",
       h("h3", "Buffer"), bar("Buffer use", d.ring_bytes, d.ring_bytes_limit), h("span.muted", `${bytes(d.ring_bytes)} of ${bytes(d.ring_bytes_limit)}`)),
     h("ul.sinks", sinksOf(d).map((s, i) => h("li", sink(model, d, s, i))), !sinksOf(d).length && h("li", h("div.stage.muted", "No subscribers"))));
@@ -146,8 +160,7 @@ function tableRow(name, value, max, text) {
 function snapshot(model, d) {
   const s = d.snapshot;
   if (!s?.queue.length) return null;
-  const order = ["failing", "reading", "pending", "done"];
-  const tables = [...(s.table_progress ?? [])].sort((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+  const tables = s.table_progress ?? [];
   const progress = (p) => count(p.rows) + (p.estimated_rows > p.rows && p.state !== "done" ? ` of about ${count(p.estimated_rows)}` : "") + " rows";
   const notes = [
     `${s.tables_done} of ${s.tables} tables`, progress(s), s.seconds_left && `about ${duration(s.seconds_left)} left`,

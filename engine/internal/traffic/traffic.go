@@ -30,42 +30,47 @@ type tableName struct{ schema, table string }
 type tableCounter struct {
 	admin.TableRows
 	lastUsed time.Time
+	activity *activity // saves a second lookup
 }
 
 // Counter implements [admin.Traffic].
 type Counter struct {
 	since time.Time
 
-	mu        sync.Mutex
-	tables    map[tableName]*tableCounter
-	other     admin.TableRows
-	lastEvict time.Time
-	buckets   [len(latencyBounds) + 1]uint64
-	sum       float64
+	mu         sync.Mutex
+	tables     map[tableName]*tableCounter
+	activities map[tableName]*activity
+	other      admin.TableRows
+	lastEvict  time.Time
+	buckets    [len(latencyBounds) + 1]uint64
+	sum        float64
 }
 
 // New returns a counter at zero.
 func New() *Counter {
-	return &Counter{since: time.Now(), tables: map[tableName]*tableCounter{}, other: admin.TableRows{Table: admin.OtherTables}}
+	return &Counter{since: time.Now(), tables: map[tableName]*tableCounter{}, activities: map[tableName]*activity{}, other: admin.TableRows{Table: admin.OtherTables}}
 }
 
 // Add counts a batch that the broker has just confirmed, as
 // bridge.Options.Confirmed reports it: Skip covers the rows without a message.
 func (c *Counter) Add(events []*event.Event) {
 	now := time.Now()
-	micros := now.UnixMicro()
+	micros, window := now.UnixMicro(), c.windowAt(now)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var table *event.Table
 	var counts *admin.TableRows
+	var recent *activity
 	for _, e := range events {
 		if e.Kind != event.Rows || e.Table == nil || e.Skip >= e.Rows {
 			continue
 		}
 		if e.Table != table {
-			table, counts = e.Table, c.countsOf(e.Table, now)
+			table = e.Table
+			counts, recent = c.countsOf(table, now)
 		}
 		rows := int64(e.Rows - e.Skip)
+		recent.add(rows, window)
 		switch {
 		case e.Snapshot() != nil:
 			counts.Snapshot += rows
@@ -84,22 +89,23 @@ func (c *Counter) Add(events []*event.Event) {
 	}
 }
 
-func (c *Counter) countsOf(t *event.Table, now time.Time) *admin.TableRows {
+func (c *Counter) countsOf(t *event.Table, now time.Time) (*admin.TableRows, *activity) {
 	name := tableName{t.Schema, t.Name}
 	counter := c.tables[name]
 	if counter == nil {
 		if len(c.tables) == maxTables && now.Sub(c.lastEvict) >= evictInterval {
 			c.lastEvict = now
+			c.evictActivities(now)
 			maps.DeleteFunc(c.tables, func(_ tableName, t *tableCounter) bool { return now.Sub(t.lastUsed) >= idleAfter })
 		}
 		if len(c.tables) == maxTables {
-			return &c.other
+			return &c.other, c.activityOf(name)
 		}
-		counter = &tableCounter{TableRows: admin.TableRows{Schema: t.Schema, Table: t.Name}}
+		counter = &tableCounter{TableRows: admin.TableRows{Schema: t.Schema, Table: t.Name}, activity: c.activityOf(name)}
 		c.tables[name] = counter
 	}
 	counter.lastUsed = now
-	return &counter.TableRows
+	return &counter.TableRows, counter.activity
 }
 
 // Tables returns the counts in name order, followed by the overflow if any.

@@ -78,9 +78,9 @@ func signIn(b *browser) {
 func readPage(b *browser) {
 	b.see(".nodes", "this node")
 	b.see(".busiest", markup)
-	b.see(".problem code", "SINK_KEY_COLUMN_MISSING")
-	b.see(".problem", markup)
-	b.see(".problem .fix", "Fix: ")
+	b.see(".incident code", "SINK_KEY_COLUMN_MISSING")
+	b.see(".incident", markup)
+	b.see(".incident .fix", "apply the edit")
 	b.see(".destination > header .pill", "1 sink failed")
 	b.see("#events code", "SINK_KEY_COLUMN_MISSING")
 	b.await("document.querySelectorAll('.chart .line').length >= 6")

@@ -22,6 +22,7 @@ type fakeEngine struct {
 	started     time.Time
 	destination admin.Destination
 	stops       []admin.Stop
+	tables      []admin.Table
 	listErr     error
 	changes     []string // the requests that were carried out
 }
@@ -37,7 +38,8 @@ func newFakeEngine(stops ...admin.Stop) *fakeEngine {
 
 // show serves the engine's dashboard and opens it.
 func (e *fakeEngine) show(t *testing.T, b *browser, access admin.Access) {
-	s, err := admin.Serve(admin.Options{Address: "127.0.0.1:0", Report: e.report, Controller: e, Access: func() admin.Access { return access }})
+	tables := func(context.Context) ([]admin.Table, error) { return slices.Clone(e.tables), nil }
+	s, err := admin.Serve(admin.Options{Address: "127.0.0.1:0", Report: e.report, Tables: tables, Controller: e, Access: func() admin.Access { return access }})
 	must(t, err)
 	t.Cleanup(func() {
 		// Do not wait for the connections that Chromium opens in advance.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const (
@@ -20,7 +21,8 @@ func oversized(id, position string) admin.Stop {
 	const command = "binlogmq recover --config /etc/binlogmq/binlogmq.yaml --destination shop --sink search --yes --choice "
 	return admin.Stop{
 		ID: id, Destination: "shop", Sink: "search", Code: "SINK_MESSAGE_TOO_LARGE", Since: time.Now(),
-		Error: "[SINK_MESSAGE_TOO_LARGE] a row of " + markup + " at " + position + " is too large; fix: raise the limit. Then try again (recommended): " + command + "retry",
+		Error:       "[SINK_MESSAGE_TOO_LARGE] a row of " + markup + " at " + position + " is too large; fix: raise the limit. Then try again (recommended): " + command + "retry",
+		Recommended: admin.Action{Choice: "retry"},
 		Choices: []admin.Choice{
 			{Name: "retry", Summary: "Start the sink again at its cursor.", Safe: true, Command: command + "retry"},
 			{Name: "skip", Summary: "Skip the failing transaction.", Command: command + "skip",
@@ -52,6 +54,9 @@ func TestDashboardWithAFakeEngine(t *testing.T) {
 		"snapshots":                showSnapshots,
 		"drift":                    showDrift,
 		"table states":             showTableStates,
+		"search tables":            searchTables,
+		"fallback":                 showFallback,
+		"blocked sinks":            showBlockedSinks,
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, b)
@@ -74,11 +79,13 @@ func applyChoice(t *testing.T, b *browser) {
 	e := newFakeEngine(oversized("a", "binlog.000007:4120"))
 	e.show(t, b, admin.Access{})
 	b.see(badge, "1 sink failed")
-	b.await("[...document.querySelectorAll('.stop .choice header b')].map(e => e.textContent).join() === 'retry,skip,start-over'")
-	b.see(".stop .effects", "search repeats every row of "+markup)
-	b.see(".stop .effects", "search deletes keys")
-	b.see(".stop .command", "--choice start-over")
-	b.await("document.querySelectorAll('.problem').length === 1")
+	b.click(".incident summary")
+	b.await("[...document.querySelectorAll('.incident .choice header b')].map(e => e.textContent).join() === 'skip,start-over'")
+	b.see(".recommended button", "Apply retry")
+	b.see(".incident .effects", "search repeats every row of "+markup)
+	b.see(".incident .effects", "search deletes keys")
+	b.see(".incident .command", "--choice start-over")
+	b.await(oneIncident)
 	b.screenshot("choices")
 	b.emulate(390, "light")
 	b.await("innerWidth === 390 && " + fitsTheView)
@@ -95,31 +102,44 @@ func applyChoice(t *testing.T, b *browser) {
 	b.click("#confirm-apply")
 	b.see(badge, "Streaming")
 	e.expect(t, "skip [a]")
-	b.await("!document.querySelector('.stop')")
+	b.await("!document.querySelector('.incident')")
 	b.await("/Recovered.*Applied choice \"skip\".*Failed/s.test(document.querySelector('#events').innerText)")
 }
 
 func refuseChangedStop(t *testing.T, b *browser) {
 	e := newFakeEngine(oversized("a", "binlog.000007:4120"))
 	e.show(t, b, admin.Access{})
+	b.click(".incident summary")
 	b.click("[data-choice=skip]")
 	e.update(func() { e.stops[0] = oversized("b", "binlog.000009:77") })
-	b.see(".stop", "binlog.000009:77")
+	b.see(".incident", "binlog.000009:77")
 	b.see("#confirm", "binlog.000007:4120") // the question does not change while it is open
 	b.click("#confirm-apply")
 	b.see("#toast", "review the current choices")
 	e.expect(t)
 
+	b.use(".incident:has([data-stop=b]) details", "e.open = true")
 	b.click("[data-stop=b][data-choice=skip]")
 	b.click("#confirm-apply")
 	b.see(badge, "Streaming")
 	e.expect(t, "skip [b]")
 }
 
+func showFallback(t *testing.T, b *browser) {
+	stop := oversized("a", "binlog.000007:4120")
+	stop.Recommended.Choice = "skip"
+	stop.Error = errcode.Advice{Action: "skip it", Command: stop.Choices[1].Command, Fallback: true}.Apply("unreadable; fix: change the server")
+	newFakeEngine(stop).show(t, b, admin.Access{})
+	b.see(".fix", "Change the server. Otherwise, skip it")
+	b.see(".fallback button", "Otherwise, apply skip")
+	b.see(".fallback .effects", "search skips one transaction")
+}
+
 func showChoicesReadOnly(t *testing.T, b *browser) {
 	newFakeEngine(oversized("a", "binlog.000007:4120")).show(t, b, admin.Access{ReadOnly: true})
-	b.see(".stop .command", "--choice skip")
-	b.await("!document.querySelector('.stop button, .destination button:enabled')")
+	b.click(".incident summary")
+	b.see(".incident .command", "--choice skip")
+	b.await("!document.querySelector('.incident button, .destination button:enabled')")
 }
 
 func retrySafely(t *testing.T, b *browser) {
@@ -172,8 +192,8 @@ func refuseRetry(t *testing.T, b *browser) {
 	e = newFakeEngine(fenced("search"))
 	e.listErr = errors.New("the state store is unreachable")
 	e.show(t, b, admin.Access{})
-	b.see(".problem", "Cannot list the recovery choices")
-	b.see(".problem", "another producer has taken over")
+	b.see(".incident", "Cannot list the recovery choices")
+	b.see(".incident", "Another producer has taken over")
 	b.click("[data-action=retry]")
 	b.see("#toast", "the state store is unreachable")
 	e.expect(t)
@@ -190,7 +210,7 @@ func showBadge(t *testing.T, b *browser) {
 		e.show(t, b, admin.Access{})
 		b.see(badge+".bad", want)
 		b.see("#process", "Needs attention")
-		b.await("!!document.querySelector('.problem.bad')")
+		b.await(oneIncident)
 	}
 }
 
@@ -231,7 +251,7 @@ func showDrift(t *testing.T, b *browser) {
 		"may differ from " + longTable, markup + "; an automatic repair is queued", "deletes waiting for approval: 120", "recover --choice delete",
 		"shop.orders: equal 1", "rows republished: 3, keys deleted: 1", "shop.log: never proven equal; the table has no key",
 	} {
-		b.see(".destination", text)
+		b.see("#overview", text)
 	}
 	b.emulate(390, "dark")
 	defer b.emulate(1280, "light")

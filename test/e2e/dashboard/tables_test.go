@@ -3,6 +3,7 @@
 package dashboard
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -29,10 +30,11 @@ func showTableStates(t *testing.T, b *browser) {
 	}
 	e.show(t, b, admin.Access{})
 	b.see("#process", "3 tables need attention")
-	for _, text := range []string{"2 equal", "1 unchecked", "1 repairing", "1 cannot converge", "2 needs approval", markup, "add a primary key", "1,700"} {
+	for _, text := range []string{"2 equal", "1 unchecked", "1 repairing", "1 cannot converge", "2 needs approval"} {
 		b.see(".table-states", text)
 	}
-	b.await("!document.querySelector('.problem')")
+	b.see(".incident", "add a primary key")
+	b.await(oneIncident + " && !document.querySelector('.problem')")
 	b.screenshot("tables")
 
 	b.click("[data-choice=adopt]")
@@ -50,4 +52,31 @@ func showTableStates(t *testing.T, b *browser) {
 	defer b.emulate(1280, "light")
 	b.await("innerWidth === 390 && " + fitsTheView)
 	b.screenshot("tables-phone")
+}
+
+func searchTables(t *testing.T, b *browser) {
+	e := newFakeEngine()
+	for i := range 50_000 {
+		table := admin.Table{Rows: int64(i)}
+		table.Destination, table.Sink, table.State = "shop", "search", admin.TableEqual
+		table.Table, table.Topic = fmt.Sprintf("tenant_%05d.orders", i), fmt.Sprintf("cdc.tenant_%05d.orders", i)
+		e.tables = append(e.tables, table)
+	}
+	busy := &e.tables[7]
+	busy.Table, busy.Topic, busy.State, busy.Reason, busy.RowsPerSecond = markup, markup, admin.TableRepairing, markup, 1200
+	enter := func(field, value string) {
+		b.use("#tables [name="+field+"]", fmt.Sprintf("e.value = %q, e.dispatchEvent(new Event('input', {bubbles: true}))", value))
+	}
+	e.show(t, b, admin.Access{})
+	b.see("#tables tbody tr:first-child", markup+"1.2K")
+	b.click("#tables [data-offset='20']")
+	b.see("#tables footer", "21–40 of 50,000")
+	enter("search", "TENANT_4999")
+	b.see("#tables footer", "1–10 of 10")
+	enter("state", admin.TableRepairing)
+	b.see("#tables", "No table matches")
+	enter("search", markup)
+	b.click("#tables summary")
+	b.see("#tables details p", markup)
+	b.await("performance.getEntriesByType('resource').every(r => r.decodedBodySize < 32768)")
 }

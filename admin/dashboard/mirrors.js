@@ -1,0 +1,80 @@
+// Shows whether the topics of a sink equal their tables, or why not.
+
+import { h } from "./dom.js";
+import { exact } from "./format.js";
+import { groupBy } from "./incidents.js";
+import { tablesOf, waitingTables } from "./report.js";
+import { button, pill, prose, sentence } from "./widgets.js";
+
+const shownCauses = 3;
+const tones = { needs_approval: "warn", cannot_converge: "bad", repairing: "neutral", unchecked: "neutral", equal: "good" };
+const byUrgency = Object.keys(tones);
+const buttonLabels = { delete: "Approve…", adopt: "Adopt…" };
+const adoptWarning = "Adopting deletes keys that another producer wrote. Use it only if that producer is gone for good.";
+
+const stateName = (state) => state.replaceAll("_", " ");
+export const statePill = (state) => pill(tones[state], stateName(state));
+
+/** Returns the pattern that selects only this table, or null if its name is ambiguous. */
+export function patternOf(table) {
+  return /^[^.*]+\.[^.*]+$/.test(table) ? table.replace(/[\\?! ]/g, "\\$&") : null;
+}
+
+/** Counts the tables of a sink by state. Each count filters the list of tables. */
+export function mirrorView(sink) {
+  return sink.table_counts && h("section.panel.table-states",
+    h("header", h("h3", `Mirror of sink ${sink.name}`), byUrgency.toReversed().map((state) => stateFilter(sink, state))));
+}
+
+function stateFilter({ table_counts: counts }, state) {
+  return counts?.[state] && h(`button.pill.${tones[state]}`, { "data-action": "showState", "data-state": state }, `${exact(counts[state])} ${stateName(state)}`);
+}
+
+/** Shows the tables of a sink that wait for an operator, as one incident. */
+export function waitingView(model, d, sink) {
+  const tables = tablesOf(sink).sort((a, b) => byUrgency.indexOf(a.state) - byUrgency.indexOf(b.state));
+  const causes = groupBy(tables, (t) => JSON.stringify([details(t), t.fix])).slice(0, shownCauses);
+  const more = waitingTables(sink) - causes.flat().length;
+  return causes.length > 0 && h("article.card.incident.waiting",
+    h("header", pill("warn", "Topics differ"), h("h2", `${d.name}/${sink.name}`)),
+    causes.map((group) => causeView(model, d, sink, group)),
+    more > 0 && h("header", h("span.muted", `And ${exact(more)} more.`), stateFilter(sink, "needs_approval"), stateFilter(sink, "cannot_converge")));
+}
+
+function causeView(model, d, sink, tables) {
+  const [t] = tables;
+  const offered = t.choice && patternOf(t.table) && !model.report.read_only;
+  return h("div.recommended",
+    h("header", h("b", tables.map((each) => each.table).join(", ")), statePill(t.state)),
+    h("p", sentence(details(t))),
+    t.choice === "adopt" && h("p.warn", adoptWarning),
+    h("div.action",
+      offered && button(model, buttonLabels[t.choice], "approve", d, sink, {
+        "data-table": t.table, "data-choice": t.choice, "aria-label": `Apply ${t.choice}: ${t.table}`,
+      }),
+      fixView(t)));
+}
+
+export function fixView(t) {
+  return t.fix && (t.state === "needs_approval" ? h("code.command", t.fix) : h("p", h("b", "Fix: "), prose(t.fix)));
+}
+
+export function details(t) {
+  return [
+    t.reason,
+    t.deletes_waiting && `deletes waiting for approval: ${exact(t.deletes_waiting)}`,
+    t.absent_rows && `rows without a message: ${exact(t.absent_rows)}`,
+    t.other_producer_keys && `other producers' keys: ${exact(t.other_producer_keys)}`,
+  ].filter(Boolean).join("; ");
+}
+
+/** Returns the content of the dialog that confirms a table's choice. */
+export function approvalView({ destination, sink }, t) {
+  return [
+    h("h2", { id: "confirm-title" }, `Apply ${t.choice} to ${t.table} in ${destination}/${sink}?`),
+    h("p.muted", details(t)),
+    t.choice === "adopt"
+      ? [h("p", h("b", `Deletes ${exact(t.adoptable_keys)} of ${exact(t.other_producer_keys)} keys.`)), h("p.warn", adoptWarning)]
+      : h("p", "The topic will be made equal to the table. Check first that the source is right."),
+  ];
+}

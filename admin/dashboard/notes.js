@@ -1,0 +1,31 @@
+// Shows what is worth knowing about a destination, but is no incident.
+
+import { h } from "./dom.js";
+import { ago, exact } from "./format.js";
+import { sinksOf } from "./report.js";
+import { problem } from "./widgets.js";
+
+export function notesView({ report }, d) {
+  return h("div.problems",
+    d.snapshot?.warning && problem("warn", "Snapshot", d.snapshot.warning),
+    sinksOf(d).map((s) => [
+      s.holds_snapshot && problem("warn", `Sink ${s.name}`, `A snapshot cannot finish while this sink is ${s.state}.`),
+      (s.warnings ?? []).map((text) => problem("warn", `Sink ${s.name}`, text)),
+      (s.drift ?? []).filter((drift) => !drift.needs_approval).map((drift) => driftView(report, s, drift)),
+      s.more_drift && problem("neutral", `Sink ${s.name}`, `${exact(s.more_drift)} more drift records; binlogmq recover lists all.`),
+      s.checked && checkedView(report, s),
+    ]));
+}
+
+function driftView(report, sink, { table, cause, detail, since, fix, automatic }) {
+  const text = [`${cause} ${ago(report, since)}${detail ? `: ${detail}` : ""}`, automatic && "an automatic repair is queued"].filter(Boolean).join("; ");
+  return problem("neutral", `Sink ${sink.name} may differ from ${table}`, text, fix && h("code.command", fix));
+}
+
+function checkedView(report, sink) {
+  const lines = sink.checked.toReversed().map((t) => [
+    `${t.table}: ${t.equal ? `equal ${ago(report, t.equal)}` : "never proven equal"}`,
+    t.repaired_rows + t.deleted_keys > 0 && `rows republished: ${t.repaired_rows}, keys deleted: ${t.deleted_keys}`, t.problem,
+  ].filter(Boolean).join("; "));
+  return problem("neutral", `Sink ${sink.name}, latest comparisons`, lines.join("\n"));
+}

@@ -1,0 +1,67 @@
+package traffic
+
+import (
+	"maps"
+	"math"
+	"time"
+)
+
+const (
+	// maxActivities bounds the memory for a source that keeps creating tables.
+	maxActivities = 200_000
+	// A rate covers the current window and the one before it.
+	rateWindow = 10 * time.Second
+)
+
+// activity is the traffic of one table. Unlike a metric series, every table has one.
+type activity struct {
+	rows              int64
+	window            int64 // of current, counted from the Counter's start
+	current, previous int64
+}
+
+func (a *activity) add(rows, window int64) {
+	if window > a.window {
+		if window > a.window+1 {
+			a.current = 0
+		}
+		a.window, a.previous, a.current = window, a.current, 0
+	}
+	a.rows += rows
+	a.current += rows
+}
+
+func (c *Counter) windowAt(now time.Time) int64 { return int64(now.Sub(c.since) / rateWindow) }
+
+func (c *Counter) activityOf(name tableName) *activity {
+	a := c.activities[name]
+	if a == nil {
+		a = new(activity)
+		if len(c.activities) < maxActivities {
+			c.activities[name] = a
+		}
+	}
+	return a
+}
+
+// evictActivities drops those of idle tables if there is no room for another.
+func (c *Counter) evictActivities(now time.Time) {
+	if len(c.activities) == maxActivities {
+		idle := c.windowAt(now.Add(-idleAfter))
+		maps.DeleteFunc(c.activities, func(_ tableName, a *activity) bool { return a.window < idle })
+	}
+}
+
+// Activity returns the confirmed rows of a table, and their recent rate.
+func (c *Counter) Activity(schema, table string, now time.Time) (rows int64, perSecond float64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.activities[tableName{schema, table}]
+	if known == nil {
+		return 0, 0
+	}
+	a, age := *known, now.Sub(c.since)
+	a.add(0, c.windowAt(now))
+	span := max(min(age, rateWindow+age%rateWindow), time.Second)
+	return a.rows, math.Round(float64(a.previous+a.current)/span.Seconds()*10) / 10
+}

@@ -1,0 +1,163 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+)
+
+const (
+	// catalogMaxAge bounds how long a table that appears without DDL, as after a GRANT, goes unlisted.
+	catalogMaxAge = 5 * time.Minute
+	// catalogRest is the pause after a listing, as a multiple of its duration. It limits
+	// the load on a source with frequent DDL.
+	catalogRest       = 10
+	catalogRetryDelay = 15 * time.Second
+)
+
+// tables is admin.Options.Tables.
+func (e *Engine) tables(ctx context.Context) ([]admin.Table, error) {
+	supervisors := e.supervisors()
+	lists, errs := make([][]admin.Table, len(supervisors)), make([]error, len(supervisors))
+	var wg sync.WaitGroup
+	for i, s := range supervisors {
+		p := s.localPipeline()
+		if p == nil {
+			continue
+		}
+		wg.Go(func() {
+			routes, err := s.catalog.get(ctx, p)
+			if err != nil {
+				errs[i] = fmt.Errorf("cannot list the tables of destination %s: %w", s.name, err)
+			}
+			lists[i] = p.describeTables(routes)
+		})
+	}
+	wg.Wait()
+	return slices.Concat(lists...), errors.Join(errs...)
+}
+
+// tableRoutes has the topic of each table of each sink.
+type tableRoutes map[state.SinkTable]string
+
+// describeTables adds traffic and mirror states. It includes dropped tables that still have drift.
+func (p *pipeline) describeTables(routes tableRoutes) []admin.Table {
+	states := map[state.SinkTable]*state.TableDrift{}
+	for _, r := range p.sinks() {
+		if r.mirrors() {
+			for _, t := range p.Drifts.Tables(r.cfg.Name) {
+				states[t.SinkTable] = t
+			}
+		}
+	}
+	now, tables := time.Now(), make([]admin.Table, 0, len(routes))
+	add := func(name state.SinkTable, topic string) {
+		var t admin.Table
+		if r := p.sink(name.Sink); r != nil {
+			t.Rows, t.RowsPerSecond = r.traffic.Activity(name.Schema, name.Table, now)
+			if r.mirrors() {
+				t.State = admin.TableUnchecked
+			}
+		}
+		if drift := states[name]; drift != nil {
+			t.TableState = drift.Describe(p.engine.cfg.Path(), p.settings.Load().Destination)
+		}
+		t.Destination, t.Sink, t.Table, t.Topic = p.Config.Name, name.Sink, name.Name(), topic
+		tables = append(tables, t)
+	}
+	for name, topic := range routes {
+		add(name, topic)
+	}
+	for name, drift := range states {
+		if _, listed := routes[name]; !listed {
+			add(name, drift.Topic)
+		}
+	}
+	return tables
+}
+
+// tableCatalog caches the routes of a destination across restarts. It asks the source only
+// on request, and is safe for concurrent use.
+type tableCatalog struct {
+	mu        sync.Mutex
+	routes    tableRoutes // replaced, never changed
+	err       error
+	basis     catalogBasis
+	expires   time.Time
+	notBefore time.Time
+}
+
+// catalogBasis changes whenever the routes may have.
+type catalogBasis struct {
+	settings *settings
+	started  time.Time // of the pipeline
+	version  int64     // see state.DriftLog.TablesVersion
+}
+
+// get returns the last known routes together with an error.
+func (c *tableCatalog) get(ctx context.Context, p *pipeline) (tableRoutes, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	began, basis := time.Now(), catalogBasis{p.settings.Load(), p.created, p.Drifts.TablesVersion()}
+	if began.Before(c.notBefore) || basis == c.basis && began.Before(c.expires) {
+		return c.routes, c.err
+	}
+	routes, err := listRoutes(ctx, p.source, basis.settings)
+	rest := min(catalogRest*time.Since(began), catalogMaxAge)
+	if err == nil {
+		c.routes, c.basis, c.expires = routes, basis, began.Add(catalogMaxAge)
+	} else {
+		rest = max(rest, catalogRetryDelay)
+	}
+	c.err, c.notBefore = err, time.Now().Add(rest)
+	return c.routes, c.err
+}
+
+func listRoutes(ctx context.Context, source factory.Source, cfg *settings) (tableRoutes, error) {
+	names, err := source.Tables(ctx, math.MaxInt)
+	if err != nil {
+		return nil, err
+	}
+	routes := tableRoutes{}
+	if len(cfg.Sinks) == 0 {
+		for _, name := range names {
+			routes[state.SinkTable{Schema: name.Schema, Table: name.Table}] = ""
+		}
+	}
+	for i := range cfg.Sinks {
+		if err := routes.addSink(ctx, cfg, &cfg.Sinks[i], names); err != nil {
+			return nil, err
+		}
+	}
+	return routes, nil
+}
+
+func (routes tableRoutes) addSink(ctx context.Context, cfg *settings, sink *config.Sink, names []connector.TableName) error {
+	// Keys and partitions do not affect topics.
+	previewer, err := factory.NewPreviewer(cfg.global, cfg.Destination, sink, bridge.UniqueKeys, func(string) int32 { return 0 })
+	if err != nil {
+		return err
+	}
+	published := factory.MatchTables(sink.Tables)
+	for _, name := range names {
+		if !published(name) {
+			continue
+		}
+		// A table without a valid topic is listed without one. Its first change reports the error.
+		to, _ := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless}}, nil)
+		routes[state.SinkTable{Sink: sink.Name, Schema: name.Schema, Table: name.Table}] = to.Topic
+	}
+	return nil
+}
