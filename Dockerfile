@@ -1,7 +1,7 @@
 # The image contains only a static binary, CA certificates and time zone data.
 # Every RUN step uses the build platform, so other architectures need no emulation.
 FROM --platform=$BUILDPLATFORM golang:1.26 AS tools
-RUN mkdir -p /out/data
+RUN mkdir -p /out/data /out/compose && ln -s deploy/compose.yaml /out/compose/config.yaml
 
 FROM tools AS build
 WORKDIR /src
@@ -10,7 +10,8 @@ RUN go mod download
 COPY . .
 ARG TARGETARCH
 ARG VERSION=unknown
-RUN CGO_ENABLED=0 GOARCH=${TARGETARCH} go build -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /out/binlogmq ./cmd/binlogmq
+RUN --mount=type=cache,target=/root/.cache/go-build \
+    CGO_ENABLED=0 GOARCH=${TARGETARCH} go build -trimpath -ldflags "-s -w -X main.version=${VERSION}" -o /out/binlogmq ./cmd/binlogmq
 
 FROM scratch AS runtime
 COPY --from=tools /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
@@ -29,6 +30,11 @@ CMD ["run", "-c", "/etc/binlogmq/config.yaml"]
 # goreleaser builds this stage, with the binary of the release archives.
 FROM runtime AS release
 COPY binlogmq /usr/bin/binlogmq
+
+# docker-compose.yml builds this stage, in which config.yaml is a link into a mounted directory.
+FROM runtime AS compose
+COPY --from=tools /out/compose /etc/binlogmq
+COPY --from=build /out/binlogmq /usr/bin/binlogmq
 
 FROM runtime
 COPY --from=build /out/binlogmq /usr/bin/binlogmq

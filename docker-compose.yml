@@ -1,12 +1,19 @@
-# Streams MySQL changes to Kafka and Pulsar. Start it with: docker compose up
+# Streams MySQL changes to Kafka and Pulsar. Start it with:
+#
+#   docker compose up --wait
+#
+# Insert a row, and read it from both brokers. Ctrl-C ends a consumer.
 #
 #   docker compose exec mysql mysql -uroot -proot shop -e "INSERT INTO customers (name) VALUES ('Ada')"
 #   docker compose exec kafka /opt/kafka/bin/kafka-console-consumer.sh --bootstrap-server kafka:9092 --topic shop.customers --from-beginning
 #   docker compose exec pulsar bin/pulsar-client consume -s mine -n 0 -p Earliest persistent://public/default/shop.customers
 #
-# Operate it with:
+# Operate it with these commands. reload applies your edits to deploy/compose.yaml.
 #
-#   docker compose exec binlogmq binlogmq status     # likewise recover, reload and snapshot start
+#   docker compose exec binlogmq binlogmq status
+#   docker compose exec binlogmq binlogmq recover
+#   docker compose exec binlogmq binlogmq reload
+#   docker compose exec binlogmq binlogmq snapshot start --wait
 #
 # For a command that needs the process stopped:
 #
@@ -16,7 +23,11 @@
 #
 # From the host: MySQL 127.0.0.1:3306, Kafka 127.0.0.1:19092, Pulsar pulsar://127.0.0.1:16650,
 # and the dashboard at http://127.0.0.1:8088 with the token local-demo-token.
-# All data survives "docker compose down". Add --volumes to delete it.
+#
+# The services restart with Docker until you remove them. Only --volumes deletes their data.
+#
+#   docker compose down
+#   docker compose down --volumes
 name: binlogmq
 
 services:
@@ -32,9 +43,11 @@ services:
     healthcheck:
       # Check over TCP: the temporary server for init scripts opens no port.
       test: [CMD-SHELL, "mysql -h127.0.0.1 -ubinlogmq -pbinlogmq -e 'SELECT 1 FROM shop.customers LIMIT 1'"]
-      interval: 2s
+      interval: 5s
       timeout: 5s
       retries: 60
+    stop_grace_period: 60s
+    restart: unless-stopped
 
   kafka:
     image: apache/kafka:4.1.0
@@ -54,10 +67,13 @@ services:
     volumes: ["kafka:/var/lib/kafka/data"]
     ports: ["127.0.0.1:19092:19092"]
     healthcheck:
-      test: [CMD-SHELL, "/opt/kafka/bin/kafka-broker-api-versions.sh --bootstrap-server kafka:9092 >/dev/null"]
+      # Kafka's own tools would start a JVM for each check.
+      test: [CMD, bash, -c, ": </dev/tcp/kafka/9092"]
       interval: 5s
-      timeout: 15s
-      retries: 30
+      timeout: 5s
+      retries: 60
+    stop_grace_period: 60s
+    restart: unless-stopped
 
   pulsar:
     image: apachepulsar/pulsar:4.0.8
@@ -81,10 +97,14 @@ services:
       interval: 5s
       timeout: 10s
       retries: 60
+    stop_grace_period: 60s
+    restart: unless-stopped
 
   binlogmq:
-    build: .
+    build: { context: ., target: compose }
     image: binlogmq
+    # Always run this checkout, and never ask a registry for the image.
+    pull_policy: build
     # Commands find config.yaml here.
     working_dir: /etc/binlogmq
     depends_on:
@@ -95,7 +115,9 @@ services:
       MYSQL_PASSWORD: binlogmq
       ADMIN_TOKEN: local-demo-token
     volumes:
-      - ./deploy/compose.yaml:/etc/binlogmq/config.yaml:ro
+      # config.yaml links to deploy/compose.yaml. A mount of that file alone would keep its old
+      # content after an editor or git replaces it.
+      - ./deploy:/etc/binlogmq/deploy:ro
       - cursors:/data
     ports: ["127.0.0.1:8088:8088"]
     healthcheck:

@@ -15,6 +15,9 @@ import (
 
 type service struct {
 	Image       string
+	Build       any
+	PullPolicy  string `yaml:"pull_policy"`
+	Restart     string
 	WorkingDir  string `yaml:"working_dir"`
 	Ports       []string
 	StopGrace   time.Duration `yaml:"stop_grace_period"`
@@ -48,6 +51,12 @@ func TestComposeIsComplete(t *testing.T) {
 		if first, _, found := strings.Cut(s.Image, "/"); found && strings.ContainsAny(first, ".:") {
 			t.Errorf("%s: image %s names a registry", name, s.Image)
 		}
+		if s.Build != nil && s.PullPolicy != "build" {
+			t.Errorf("%s: Compose would pull the image, or keep an outdated one", name)
+		}
+		if s.Restart != compose.Services["binlogmq"].Restart {
+			t.Errorf("%s: restart is %q, so only some services would return after a reboot", name, s.Restart)
+		}
 		if s.Healthcheck == nil {
 			t.Errorf("%s: no healthcheck", name)
 		}
@@ -65,8 +74,10 @@ func TestComposeIsComplete(t *testing.T) {
 		for _, v := range s.Volumes {
 			from, _, _ := strings.Cut(v, ":")
 			if path, local := strings.CutPrefix(from, "./"); local {
-				if _, err := os.Stat("../" + path); err != nil {
+				if info, err := os.Stat("../" + path); err != nil {
 					t.Errorf("%s mounts %v", name, err)
+				} else if !info.IsDir() {
+					t.Errorf("%s mounts the single file %s, so it would miss a replacement", name, path)
 				}
 			} else if _, ok := compose.Volumes[from]; !ok {
 				t.Errorf("%s mounts volume %s, which is not declared", name, from)
@@ -89,7 +100,7 @@ func TestComposeIsComplete(t *testing.T) {
 	if grace := compose.Services["binlogmq"].StopGrace; grace <= cfg.StopTimeout.Value() {
 		t.Errorf("stop_grace_period %v does not cover stop_timeout", grace)
 	}
-	if s := compose.Services["binlogmq"]; !slices.Contains(s.Volumes, "./deploy/compose.yaml:"+s.WorkingDir+"/config.yaml:ro") {
+	if s := compose.Services["binlogmq"]; !slices.Contains(s.Volumes, "./deploy:"+s.WorkingDir+"/deploy:ro") {
 		t.Errorf("commands do not find config.yaml in the working directory %q", s.WorkingDir)
 	}
 }
