@@ -4,6 +4,7 @@
 # make test          test every feature on real servers; packages run with the race detector
 # make test-full     also test all supported server versions, run the long loops, and check the binary for races
 # make test-apps     mirror real applications, as test-full does too; APPS=wordpress,wagtail,zabbix,percona selects some
+# make test-deploy   run the Dockerfile, the Compose file and the systemd unit; needs root; IMAGES=official pulls the images
 # make test-unit     run only the tests that need no server
 # make lint          check formatting, vet, staticcheck, import rules and shell scripts
 # make docs          regenerate the reference pages and config.schema.json
@@ -66,7 +67,7 @@ STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ARCH_LINT := github.com/fe3dback/go-arch-lint@v1.15.0
 
-.PHONY: build dist test test-full test-apps test-unit lint docs bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
+.PHONY: build dist test test-full test-apps test-deploy test-unit lint docs bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
 
 build:
 	CGO_ENABLED=0 go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/binlogmq ./cmd/binlogmq
@@ -103,16 +104,21 @@ test-apps:
 	$(STOP_SERVERS); \
 	BINLOGMQ_TEST_FULL=1 BINLOGMQ_TEST_APPS='$(APPS)' go test -tags integration -count=1 -v -parallel 4 -timeout $(TEST_TIMEOUT) ./test/apps
 
+# This uses a private Docker engine, and none of the shared test servers.
+test-deploy:
+	IMAGES=$(IMAGES) testenv/prepare.sh $@
+	testenv/deploy/run.sh $(or $(IMAGES),stand-in) -test.v -test.timeout $(TEST_TIMEOUT)
+
 test-unit:
 	go test -vet=off -ldflags=-w -p 4 -timeout 5m ./...
 
 lint:
 	unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt -w $$unformatted"; exit 1; }
 	go vet ./...
-	go vet -tags integration,bench ./...
+	go vet -tags integration,bench,deploy ./...
 	go vet -C test/bench/peers -tags bench .
 	go vet -C test/e2e/telemetry/collector .
-	go run $(STATICCHECK) -tags integration,bench ./...
+	go run $(STATICCHECK) -tags integration,bench,deploy ./...
 	go run $(ARCH_LINT) check --project-path . --output-color=false
 	for script in .ci/run $$(git ls-files '*.sh'); do bash -n $$script; done
 	if command -v shellcheck >/dev/null; then shellcheck -S warning -x .ci/run $$(git ls-files '*.sh'); fi

@@ -10,6 +10,7 @@
 #   kafka.sh status DIR             print each broker's ID, pid and resident memory
 #   kafka.sh tool DIR NAME ARG...   run topics, configs, console-consumer, ... (Kafka 4 only)
 #   kafka.sh fetch                  only download the jars
+#   kafka.sh lib                    print the directory of the jars
 #
 # Broker ID (1..N) listens on 127.0.0.1:PORT+ID-1, and as a KRaft controller on PORT+N+ID-1.
 # Kafka 2 needs the setting zookeeper.connect instead. Settings may contain @DIR@, @ID@, @PORT@
@@ -282,6 +283,7 @@ command=${1:-}
 case $command in
   start) [ $# -ge 2 ] || usage; fetch; start "$@"; exit ;;
   fetch) fetch; exit ;;
+  lib) fetch; echo "$HOME_DIR/lib"; exit ;;
   stop | wipe | restart | kill | pause | resume | status | tool) [ $# -ge 1 ] || usage ;;
   *) usage ;;
 esac

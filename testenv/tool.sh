@@ -2,6 +2,7 @@
 # Installs a pinned tool into the cache directory and prints its path.
 #
 #   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd   from conda-forge
+#   tool.sh docker-compose                                from conda-forge
 #   tool.sh haproxy|galera                                from Debian bookworm; galera is a library
 #   tool.sh wordpress|zabbix                              from Debian bookworm; directories of PHP and SQL files
 #   tool.sh mysqlrouter                                   from Debian sid
@@ -14,6 +15,7 @@ path=bin/${1:-}
 case ${1:-} in
   goreleaser) package=goreleaser=2.11.2 ;;
   helm) package=kubernetes-helm=4.2.0 ;;
+  docker-compose) package=docker-compose=2.39.2 ;;
   kubectl) package=kubernetes-client=1.34.3 ;;
   kube-apiserver) package=kubernetes-server=1.34.3 ;;
   etcd) package=etcd=3.4.16 ;;

@@ -6,28 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
-	"gopkg.in/yaml.v3"
-
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/packages"
 )
-
-// buildPackages is make dist for the host only, with flags that reuse the build cache.
-func buildPackages(t *testing.T) (dist string) {
-	var settings map[string]any
-	must(t, yaml.Unmarshal([]byte(readFile(t, checkout+"/.goreleaser.yaml")), &settings))
-	dist = t.TempDir()
-	settings["dist"] = dist
-	delete(settings, "env")
-	settings["builds"].([]any)[0].(map[string]any)["targets"] = []string{"linux_" + runtime.GOARCH}
-	text, err := yaml.Marshal(settings)
-	must(t, err)
-	run(t, checkout, testenv.Tool(t, "goreleaser"), "release", "--snapshot", "--skip=docker", "--config", writeFile(t, t.TempDir()+"/goreleaser.yaml", string(text)))
-	return dist
-}
 
 func onlyFile(t *testing.T, pattern string) string {
 	t.Helper()
@@ -42,7 +26,7 @@ func onlyFile(t *testing.T, pattern string) string {
 // unchanged, and runs the unit's commands with the packaged configuration.
 func TestDeb(t *testing.T) {
 	testenv.FullOnly(t)
-	dist, root, j := buildPackages(t), t.TempDir(), newJob(t)
+	dist, root, j := packages.Build(t), t.TempDir(), newJob(t)
 	run(t, dist, "sha256sum", "--check", "checksums.txt")
 	onlyFile(t, dist+"/*.rpm")
 	run(t, dist, "tar", "-tf", onlyFile(t, dist+"/*.tar.gz"), "binlogmq", "completions/binlogmq.zsh", "docs/reference/deployment.md")
