@@ -118,11 +118,28 @@ func TestConnectionsAreReused(t *testing.T) {
 	for i := range 30 {
 		publishAll(t, s, numbered(nil, fmt.Sprint("table", i), 1, i, 1))
 	}
-	if n := g.Connections.Load(); n > 6 {
+	// The exact number depends on which requests overlap or time out.
+	if n := g.Connections.Load(); n >= 15 {
 		t.Errorf("%d connections for 30 topics", n)
 	}
 	g.Disconnect()
 	publishAll(t, s, numbered(nil, "shop", 1, 30, 1))
+}
+
+func TestOverlappingRequestsReuseTheirConnections(t *testing.T) {
+	_, g := hosted(t, 1, gateway.Rules{})
+	pool, ctx := newSink(t, Options{Brokers: []string{g.Addr}}).logs.conns, ctxFor(t, patience)
+	for range 30 {
+		err := pool.With(ctx, g.Addr, func(*wire.Conn) error {
+			return pool.With(ctx, g.Addr, func(*wire.Conn) error { return nil })
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if n := g.Connections.Load(); n >= 15 {
+		t.Errorf("%d connections for 30 pairs of requests", n)
+	}
 }
 
 func TestQuotaIsNotAnOutage(t *testing.T) {

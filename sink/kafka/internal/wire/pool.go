@@ -11,15 +11,19 @@ import (
 const (
 	probeAfter   = time.Second // of idleness, after which the broker may have closed a connection
 	probeTimeout = 2 * time.Second
+
+	// maxIdle is per broker. Searches, scans and topic creation can overlap, and
+	// each connection that finds no room must be opened again.
+	maxIdle = 4
 )
 
-// Pool keeps one idle connection per broker, because hosted services limit the
+// Pool keeps idle connections to each broker, because hosted services limit the
 // rate of new connections. It is safe for concurrent use.
 type Pool struct {
 	d *Dialer
 
 	mu     sync.Mutex
-	idle   map[string]idleConn // by address
+	idle   map[string][]idleConn // by address, oldest first
 	closed bool
 }
 
@@ -29,7 +33,7 @@ type idleConn struct {
 }
 
 // NewPool returns an empty pool.
-func NewPool(d *Dialer) *Pool { return &Pool{d: d, idle: map[string]idleConn{}} }
+func NewPool(d *Dialer) *Pool { return &Pool{d: d, idle: map[string][]idleConn{}} }
 
 // With lends f a connection to a broker. An error from f closes the connection.
 func (p *Pool) With(ctx context.Context, addr string, f func(*Conn) error) (err error) {
@@ -49,10 +53,7 @@ func (p *Pool) With(ctx context.Context, addr string, f func(*Conn) error) (err 
 
 // take returns a working idle connection, or nil.
 func (p *Pool) take(ctx context.Context, addr string) *Conn {
-	p.mu.Lock()
-	c, found := p.idle[addr]
-	delete(p.idle, addr)
-	p.mu.Unlock()
+	c, found := p.takeNewest(addr)
 	if !found {
 		return nil
 	}
@@ -67,13 +68,24 @@ func (p *Pool) take(ctx context.Context, addr string) *Conn {
 	return c.Conn
 }
 
+func (p *Pool) takeNewest(addr string) (c idleConn, found bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	idle := p.idle[addr]
+	if len(idle) == 0 {
+		return c, false
+	}
+	p.idle[addr] = idle[:len(idle)-1]
+	return idle[len(idle)-1], true
+}
+
 func (p *Pool) keep(c *Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if _, occupied := p.idle[c.Addr]; occupied || p.closed {
+	if len(p.idle[c.Addr]) == maxIdle || p.closed {
 		return false
 	}
-	p.idle[c.Addr] = idleConn{c, time.Now()}
+	p.idle[c.Addr] = append(p.idle[c.Addr], idleConn{c, time.Now()})
 	return true
 }
 
@@ -81,8 +93,10 @@ func (p *Pool) keep(c *Conn) bool {
 func (p *Pool) Disconnect() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, c := range p.idle {
-		c.Close()
+	for _, idle := range p.idle {
+		for _, c := range idle {
+			c.Close()
+		}
 	}
 	clear(p.idle)
 }
