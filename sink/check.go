@@ -14,6 +14,6 @@ type Finding struct {
 	Where    string // cluster, broker or topic
 	Remedy   string // the exact command or setting that fixes it; "" if none is needed
 
-// Brief is a short form of advice that needs no action, and "" for other findings.
-Brief string
+	// Brief is a short form of advice that needs no action, and "" for other findings.
+	Brief string
 }

@@ -20,8 +20,8 @@ type Finding struct {
 	Fix      string      `json:"fix,omitempty"`      // may span several lines
 	Table    *TableRoute `json:"table,omitempty"`    // set if the finding lists a captured table
 
-// Brief is a short form of advice that needs no action, and "" for other findings.
-Brief string `json:"-"`
+	// Brief is a short form of advice that needs no action, and "" for other findings.
+	Brief string `json:"-"`
 }
 
 // TableRoute says how a sink publishes a table.
