@@ -196,7 +196,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 }
 
 func compactionFix(topic string) string {
-	return "create the topic, then run pulsar-admin topicPolicies set-compaction-threshold --threshold 0 " + errcode.ShellWord(topic)
+	return "create the topic, then run " + stopCompactionCommand(topic)
 }
 
 // checkCompaction reports an unreadable policy, and settings under which compaction fails.

@@ -13,6 +13,33 @@ import (
 // compactionThreshold is the bytes of new messages after which Topics.Compact compacts a partition.
 const compactionThreshold = 64 << 20
 
+// KeepAllMessages declares that compaction would discard messages of a topic, because
+// they have no key or share one. Topics.Compact then turns its compaction off, and the
+// sink warns if it is compacted anyway. Call it before Partitions, from any goroutine.
+func (s *Sink) KeepAllMessages(topic string) {
+	if name, err := parseTopic(topic); err == nil { // Partitions reports the error
+		s.keepAll.Store(name.full, true)
+	}
+}
+
+// SetKeyless declares whether a table of a topic currently lacks a key, and warns of that.
+// Topics.Compact still applies, so that the topic can converge once the table has a key.
+func (s *Sink) SetKeyless(topic, table string, keyless bool) {
+	if keyless && s.opt.Topics.Compact {
+		logonce.Warn(s.opt.Logger, "pulsar: compaction discards the rows of a table without a key", "topic", topic, "table", table,
+			"hint", "give the table a primary key, or run "+stopCompactionCommand(topic))
+	}
+}
+
+// threshold returns the policy that Topics.Compact gives a topic. 0 overrides the
+// namespace's policy, and stays in force after a restart.
+func (s *Sink) threshold(n topicName) int {
+	if _, keepAll := s.keepAll.Load(n.full); keepAll {
+		return 0
+	}
+	return compactionThreshold
+}
+
 // ownThreshold returns the topic's own compaction policy, or nil.
 func (a *admin) ownThreshold(ctx context.Context, n topicName) (threshold *int64, err error) {
 	if err = a.do(ctx, http.MethodGet, n.path()+"/compactionThreshold", nil, &threshold); isStatus(err, http.StatusNotFound) {
@@ -24,7 +51,7 @@ func (a *admin) ownThreshold(ctx context.Context, n topicName) (threshold *int64
 // compacts reports whether a topic is compacted automatically, or will be once the sink uses it.
 func (s *Sink) compacts(ctx context.Context, n topicName) (bool, error) {
 	if needed, err := s.needsThreshold(ctx, n); err == nil && needed {
-		return true, nil
+		return s.threshold(n) > 0, nil
 	}
 	return s.admin.compacts(ctx, n)
 }
@@ -47,16 +74,36 @@ func (s *Sink) needsThreshold(ctx context.Context, n topicName) (bool, error) {
 
 // enableCompaction implements Topics.Compact.
 func (s *Sink) enableCompaction(ctx context.Context, n topicName) error {
+	threshold := s.threshold(n)
 	needed, err := s.needsThreshold(ctx, n)
 	if err == nil && needed {
-		err = s.admin.do(ctx, http.MethodPost, n.path()+"/compactionThreshold", compactionThreshold, nil)
+		err = s.admin.do(ctx, http.MethodPost, n.path()+"/compactionThreshold", threshold, nil)
 	}
-	if isDenied(err) || isStatus(err, http.StatusMethodNotAllowed) {
+	switch refused := isDenied(err) || isStatus(err, http.StatusMethodNotAllowed); {
+	case threshold == 0 && (refused || err == nil && !needed):
+		s.warnIfCompacted(ctx, n)
+		return nil
+	case refused:
 		logonce.Warn(s.opt.Logger, "pulsar: cannot enable compaction", "topic", n.full, "error", errcode.Line(err),
 			"hint", fmt.Sprintf("it needs topic policies and a tenant admin role; or run pulsar-admin namespaces set-compaction-threshold --threshold %dM %s", compactionThreshold>>20, n.namespace))
 		return nil
 	}
 	return err
+}
+
+// warnIfCompacted is silent if the policy is unreadable, which Check reports.
+func (s *Sink) warnIfCompacted(ctx context.Context, n topicName) {
+	if s.admin == nil {
+		return
+	}
+	if compacted, _ := s.admin.compacts(ctx, n); compacted {
+		logonce.Warn(s.opt.Logger, "pulsar: compacted topic receives messages without a unique key", "topic", n.full, "code", errcode.PulsarCompactedTopic,
+			"hint", "compacted reads miss some of them; run "+stopCompactionCommand(n.full))
+	}
+}
+
+func stopCompactionCommand(topic string) string {
+	return "pulsar-admin topicPolicies set-compaction-threshold --threshold 0 " + errcode.ShellWord(topic)
 }
 
 // CompactCommand returns the command after which a topic keeps the last message of

@@ -141,7 +141,7 @@ type Topics struct {
 	Partitions int32
 
 	// Compact gives each topic a compaction threshold, unless it has its own. It
-	// requires AdminURL.
+	// requires AdminURL. See Sink.KeepAllMessages for the exceptions.
 	Compact bool
 
 	// Mirror limits Compact to topics without messages. It also lets the sink continue in

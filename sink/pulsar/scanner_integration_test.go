@@ -60,3 +60,21 @@ func TestMirrorCompactsOnlyNewTopics(t *testing.T) {
 		})
 	}
 }
+
+func TestEventTopicsAreNotCompacted(t *testing.T) {
+	t.Parallel()
+	b, ns := retained(t)
+	rest(t, b, http.MethodPut, "namespaces/"+ns+"/compactionThreshold", "1000")
+	o, events := options(b, tierKinds[0], "events"), newTopicName(ns, "events")
+	o.Topics.Compact, o.Topics.Mirror = true, true
+	s := open(t, o)
+	s.KeepAllMessages(events.full)
+	if findings := s.CheckCompaction(within(t), map[string]string{events.full: "events"}); len(findings) > 0 {
+		t.Errorf("before the topic exists: %v", findings)
+	}
+	send(t, s, events.full, 1, 1)
+	eventually(t, "the topic's own policy", func() bool {
+		compacted, err := s.admin.compacts(within(t), events)
+		return err == nil && !compacted
+	})
+}

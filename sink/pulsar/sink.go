@@ -51,6 +51,7 @@ type Sink struct {
 	checking  sync.Mutex // serializes deduplication tests
 	restoring sync.Mutex // keeps a lane from taking a partition of a restored topic for an orphan
 	opened    sync.Map   // partitions on which this sink has opened a producer
+	keepAll   sync.Map   // full topic names; see KeepAllMessages
 
 	warnUnreadable, warnLimitDenied, warnOtherSchema sync.Once
 

@@ -14,6 +14,7 @@ import (
 
 // compactionChecker is a sink whose broker can compact topics.
 type compactionChecker interface {
+	KeepAllMessages(topic string)
 	CheckCompaction(ctx context.Context, contents map[string]string) []sink.Finding
 	CompactedTopics(ctx context.Context, topics []string) []string
 	CompactCommand(ctx context.Context, topic string) (string, error)
@@ -57,6 +58,11 @@ func (c *checker) compaction(ctx context.Context, destination string, s *config.
 			keep(t.Topic, t, "parts of large messages (oversize: split)")
 		} else if len(keyed) < maxCheckedTopics && !slices.Contains(keyed, t.Topic) {
 			keyed = append(keyed, t.Topic)
+		}
+	}
+	for topic := range contents {
+		if !keyless[path.Base(topic)] {
+			broker.KeepAllMessages(topic) // as the running sink does
 		}
 	}
 	if !factory.DeletesKeys(s) {
