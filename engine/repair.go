@@ -137,7 +137,7 @@ func (p *pipeline) addDrift(sinks []admin.Sink) {
 			out.Checked = append(out.Checked, admin.CheckedTable{Table: t.Name(), Equal: t.Equal, Rows: t.Rows, Deletes: t.Deletes, Problem: t.Problem, Uncovered: t.Uncovered})
 		}
 		if out.AutoRepair {
-			for _, t := range p.Drifts.Tables(name) {
+			for _, t := range p.mirroredTables(name) {
 				out.Tables = append(out.Tables, t.Describe(path, settings))
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 )
 
@@ -57,7 +58,7 @@ func (p *pipeline) describeTables(routes tableRoutes) []admin.Table {
 	states := map[state.SinkTable]*state.TableDrift{}
 	for _, r := range p.sinks() {
 		if r.mirrors() {
-			for _, t := range p.Drifts.Tables(r.cfg.Name) {
+			for _, t := range p.mirroredTables(r.cfg.Name) {
 				states[t.SinkTable] = t
 			}
 		}
@@ -83,6 +84,21 @@ func (p *pipeline) describeTables(routes tableRoutes) []admin.Table {
 	for name, drift := range states {
 		if _, listed := routes[name]; !listed {
 			add(name, drift.Topic)
+		}
+	}
+	return tables
+}
+
+// mirroredTables returns a sink's tables for reports. Lost changes void every proof of
+// equality at once, although only the recovery records them as drift.
+func (p *pipeline) mirroredTables(sink string) []*state.TableDrift {
+	tables, client := p.Drifts.Tables(sink), state.SinkPrefix+sink
+	lost := func(f state.Failure) bool {
+		return (f.Client == "" || f.Client == client) && recovery.LostChanges(f.Code)
+	}
+	if slices.ContainsFunc(p.failures.list(), lost) || p.purgedError(client) != nil {
+		for _, t := range tables {
+			t.Equal = time.Time{}
 		}
 	}
 	return tables

@@ -38,11 +38,16 @@ type sinkKey struct{ destination, sink string }
 func (r *recoverRun) printTables() {
 	drift, tables := slices.Clone(r.output.Drift), slices.Clone(r.output.Tables)
 	if r.outIsTerminal {
-		shown := map[[3]string]bool{}
+		shown, repairing := map[[3]string]bool{}, map[sinkKey]bool{}
 		for _, t := range tables {
 			shown[[3]string{t.Destination, t.Sink, t.Table}] = differs(t.TableState)
+			if t.State == admin.TableRepairing {
+				repairing[sinkKey{t.Destination, t.Sink}] = true
+			}
 		}
-		drift = slices.DeleteFunc(drift, func(d admin.SinkDrift) bool { return shown[[3]string{d.Destination, d.Sink, d.Table}] })
+		drift = slices.DeleteFunc(drift, func(d admin.SinkDrift) bool {
+			return shown[[3]string{d.Destination, d.Sink, d.Table}] || repairing[sinkKey{d.Destination, d.Sink}] && inTableStates(d.Drift)
+		})
 	}
 	r.printDrift(drift)
 

@@ -89,6 +89,10 @@ func (a *app) printTableStates(sink string, tables []admin.TableState, now time.
 	}
 }
 
+// inTableStates reports whether a record stands for several tables, such as those of a deleted
+// topic, and needs no command. The states of a mirror's tables show which ones it concerns.
+func inTableStates(d admin.Drift) bool { return d.Automatic && strings.HasSuffix(d.Table, ".*") }
+
 // withoutRepeats removes the drift records and comparisons that table states summarize.
 func withoutRepeats(notes admin.SinkNotes) admin.SinkNotes {
 	if len(notes.Tables) == 0 {
@@ -99,6 +103,6 @@ func withoutRepeats(notes admin.SinkNotes) admin.SinkNotes {
 		shown[t.Table] = differs(t)
 	}
 	notes.Checked = nil
-	notes.Drift = slices.DeleteFunc(slices.Clone(notes.Drift), func(d admin.Drift) bool { return shown[d.Table] })
+	notes.Drift = slices.DeleteFunc(slices.Clone(notes.Drift), func(d admin.Drift) bool { return shown[d.Table] || inTableStates(d) })
 	return notes
 }

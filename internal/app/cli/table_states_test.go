@@ -124,3 +124,20 @@ func TestAdopt(t *testing.T) {
 		}
 	}
 }
+
+func TestDeletedTopicShowsOnlyItsTable(t *testing.T) {
+	table := admin.TableState{Table: "shop.a", State: admin.TableRepairing}
+	for automatic, want := range map[bool]string{true: "!*.*", false: "*.*"} {
+		drift := admin.Drift{Table: "*.*", Automatic: automatic}
+		var out strings.Builder
+		r := &recoverRun{app: &app{out: &out, outIsTerminal: true}}
+		notes := &admin.SinkNotes{Drift: []admin.Drift{drift}, Tables: []admin.TableState{table}}
+		r.printDestination(&admin.Destination{Sinks: []admin.Sink{{SinkNotes: notes}}}, time.Now())
+		expectText(t, out.String(), "shop.a: repairing", want)
+
+		out.Reset()
+		r.output.Drift, r.output.Tables = []admin.SinkDrift{{Drift: drift}}, []admin.SinkTableState{{TableState: table}}
+		r.printTables()
+		expectText(t, out.String(), "shop.a: repairing", want)
+	}
+}

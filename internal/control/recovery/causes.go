@@ -86,6 +86,13 @@ func Temporary(err error) bool {
 // destination restarts.
 func Conflict(err error) bool { return kindOf(errcode.Of(err)) == conflict }
 
+// LostChanges reports whether a failure means that the topics lack changes which the
+// binlog may no longer supply, or hold changes which the source lacks.
+func LostChanges(code errcode.Code) bool {
+	return slices.Contains([]kind{purge, otherBinlog, noCursor}, kindOf(code)) ||
+		slices.Contains([]errcode.Code{errcode.BinlogStatementFormat, errcode.BinlogXAPurged, errcode.KafkaMessagesLost, errcode.KafkaCommitLost, errcode.KafkaClusterChanged}, code)
+}
+
 func codesIn(err error) (codes []errcode.Code) {
 	if code := errcode.Of(err); code != "" {
 		codes = append(codes, code)

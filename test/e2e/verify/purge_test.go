@@ -3,10 +3,13 @@
 package verify
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/process"
 )
 
 func TestPurgedCursor(t *testing.T) {
@@ -17,6 +20,26 @@ func TestPurgedCursor(t *testing.T) {
 	p.exec("INSERT INTO t VALUES (2)")
 	purge(t, p.mysql)
 	p.says(1, "", "", "SOURCE_BINLOG_PURGED", "binlogmq recover -c", "--sink out")
+}
+
+func TestNoTableIsEqualAfterAPurge(t *testing.T) {
+	t.Parallel()
+	testenv.FullOnly(t)
+	p := newPipeline(t, testenv.NewMySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+	sink := p.kafka("k", "sequenced", mirror+"mirror: true, auto_repair: {delay: 100ms}")
+	p.start("snapshot", sink)
+	p.reach("k", "t", admin.TableEqual, "")
+	p.child.Stop()
+	p.exec("INSERT INTO t VALUES (2)")
+	purge(t, p.mysql)
+
+	p.child = process.Start(t, p.configure("snapshot", sink)+"on_failure: wait\n")
+	p.child.Await("the stop", patience, func(r *admin.Report) bool { return r.Destinations[0].Phase == "failed" })
+	if out := p.control("status"); strings.Contains(out, "1 equal") {
+		t.Errorf("status:\n%s", out)
+	}
+	p.control("recover --choice snapshot --yes")
+	p.reach("k", "t", admin.TableEqual, "")
 }
 
 // TestRepairsAGap expects the rows that were deleted in a purged binlog to leave the topic.
