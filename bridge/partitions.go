@@ -101,7 +101,7 @@ func Grown(ctx context.Context, r sink.Recounter, st *State) ([]string, error) {
 
 const (
 	movedKeysEffect = "a compacted topic keeps the old message of a moved key, even after its row is deleted"
-	movedKeysFix    = "set partitioning[].partitions to the old count to keep keys where they are, or remove the old messages with `binlogmq verify --repair --delete-extra`"
+	movedKeysFix    = "set partitioning[].partitions to the old count to keep keys where they are, or remove the old messages with the command that `binlogmq recover` shows"
 )
 
 // UnusedPartitions describes the result of Grown, which must not be empty.

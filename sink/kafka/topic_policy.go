@@ -69,7 +69,7 @@ func (ta *topicAdmin) compactionRemedy(name string) string {
 	case !compacts(ta.o.Topics.Configs):
 		return "if table " + table + " gets its key back, add cleanup.policy: compact to kafka.topics.configs; otherwise run " + ta.commands.alter(name, configCleanup+"=delete")
 	default:
-		return "give table " + table + " a primary key; auto_repair or `binlogmq verify --repair --delete-extra` then corrects the topic"
+		return "give table " + table + " a primary key; auto_repair then corrects the topic; without it, `binlogmq verify` shows what to repair"
 	}
 }
 

@@ -67,7 +67,7 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 	case errors.As(err, &stop):
 		stop = new(*stop)
 		if request != "" { // without an ID, the command cancels the whole queue
-			stop.Remedy = strings.Replace(stop.Remedy, tableread.CancelCommand, tableread.CancelCommand+" --id "+request, 1)
+			stop.Remedy = strings.Replace(stop.Remedy, tableread.CancelCommand, errcode.Command("snapshot cancel", "", "--id", request, "--destination", stop.Destination), 1)
 		}
 		err = stop
 		fallthrough

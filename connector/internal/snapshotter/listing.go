@@ -29,7 +29,7 @@ func (j *job) listTables(ctx context.Context, reader Reader, source *Source) (co
 	} else {
 		scope, err := newScope(&j.request)
 		if err != nil {
-			return false, j.fatal(errcode.SnapshotRequestRejected, "snapshot "+j.request.ID+": "+err.Error(), "cancel it with: "+tableread.CancelCommand+", and start it again")
+			return false, j.fatal(errcode.SnapshotRequestRejected, "snapshot "+j.request.ID+": "+err.Error(), "start it again after running: "+tableread.CancelCommand)
 		}
 		// Asking first means that a table which appears meanwhile cannot make the patterns look wrong.
 		if first && j.request.Reason == snapshot.ReasonStart {

@@ -181,7 +181,7 @@ func TestFailingTableDoesNotBlockOthers(t *testing.T) {
 	}
 	var status Status
 	f.runUntil(chunksOf(10, 1), func(s Status) bool { status = s; return s.State == Failing && s.Done == 1 })
-	if r := status.Report; !strings.Contains(status.Err.Error(), "snapshot cancel --id 1") || status.Tables != 2 || r.EstimatedRows != 50 || r.Left == 0 ||
+	if r := status.Report; !strings.Contains(status.Err.Error(), "snapshot cancel --id 1 --destination d") || status.Tables != 2 || r.EstimatedRows != 50 || r.Left == 0 ||
 		r.Tables[0].State != "failing" || r.Tables[1] != (snapshot.TableReport{Table: "shop.b", State: "done", Rows: 20, EstimatedRows: 20}) {
 		t.Errorf("status %+v, report %+v", status, r)
 	}

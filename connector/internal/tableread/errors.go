@@ -20,7 +20,7 @@ var (
 	ErrBadKeys = errors.New("the given rows do not fit the table")
 )
 
-// CancelCommand appears in remedies. The caller adds the snapshot's ID.
+// CancelCommand appears in remedies. The caller adds the snapshot's ID and destination.
 const CancelCommand = "binlogmq snapshot cancel"
 
 // Server errors that the driver does not name.

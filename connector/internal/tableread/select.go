@@ -159,5 +159,5 @@ func (s *selection) blameCondition(ctx context.Context, err error) error {
 		return err
 	}
 	return s.fatal(errcode.SnapshotRequestRejected, fmt.Sprintf("the source rejected the snapshot condition for table %s: %s", s.q.Table, s.q.Where),
-		"cancel the snapshot with: "+CancelCommand+", correct the condition and start it again", err)
+		"correct the condition and start the snapshot again, after running: "+CancelCommand, err)
 }

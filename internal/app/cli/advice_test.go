@@ -43,6 +43,9 @@ func requireCommand(t *testing.T, command string) {
 	if err != nil || cmd.HasSubCommands() || cmd.Flags().NArg() > 0 || placeholder.MatchString(command) {
 		t.Fatalf("%q cannot be pasted: %v", command, err)
 	}
+	if cmd.Name() == "cancel" && !cmd.Flags().Changed("id") || cmd.Flags().Changed("delete-extra") && !cmd.Flags().Changed("sink") {
+		t.Errorf("%q lacks the flag that limits it", command)
+	}
 	if choice, _ := cmd.Flags().GetString("choice"); choice != "" && !slices.Contains(recovery.Names, choice) {
 		t.Errorf("%q has an unknown choice", command)
 	}

@@ -37,7 +37,8 @@ func (a *app) waitForSnapshot(ctx context.Context, o *operator.Operator, d *conf
 	bar.erase()
 	switch {
 	case ctx.Err() != nil:
-		fmt.Fprintf(a.errs, "snapshot %[1]s continues; to stop it, run: binlogmq snapshot cancel --id %[1]s\n", id)
+		cancel := errcode.Command("snapshot cancel", o.Config.Path(), "--id", id, "--destination", d.Name, "--admin", a.adminURL)
+		fmt.Fprintf(a.errs, "snapshot %s continues; to stop it, run: %s\n", id, cancel)
 		return errReported
 	case err != nil:
 		return err

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
@@ -31,7 +32,13 @@ func (o *Operator) SkipTransaction(ctx context.Context, d *config.Destination, t
 			return nil, err
 		}
 		o.printf("%s\n  position  %s (unchanged)\n  effect    SKIPS transaction %s (%d ordinals)", d.Name, state.PositionText(before[0].Record.Cursor.Position), t, extent.Ordinals)
-		o.printf("Its unpublished changes will never be published. Nothing is repeated.\nRepair the affected rows afterwards with: binlogmq verify --repair --delete-extra --strict")
+		o.printf("Its unpublished changes will never be published. Nothing is repeated.")
+		for _, s := range before {
+			if slices.ContainsFunc(d.Sinks, func(sink config.Sink) bool { return s.ID == state.SinkID(d.Name, sink.Name) && sink.File == nil }) {
+				verify := errcode.Command("verify", o.Config.Path(), "--destination", d.Name, "--sink", s.Name())
+				o.printf("Repair the affected rows afterwards with: %s --repair --delete-extra --strict", verify)
+			}
+		}
 		return &proposal{editor.Skip(t, extent), "Skip saved. Start binlogmq to resume."}, nil
 	})
 }

@@ -86,22 +86,22 @@ var (
 var (
 	SnapshotTableUnreadable = define("SNAPSHOT_TABLE_UNREADABLE",
 		"A snapshot cannot read a table. Streaming continues.",
-		"Fix the cause in the message, or run `binlogmq snapshot cancel` and request a snapshot without that table.")
+		"Fix the cause in the message, or cancel the snapshot with the printed command and request one without that table.")
 	SnapshotRowTooLarge = define("SNAPSHOT_ROW_TOO_LARGE",
 		"A row exceeds `source.max_event`.",
 		"Raise the limit, or exclude the table from the snapshot.")
 	SnapshotRequestRejected = define("SNAPSHOT_REQUEST_REJECTED",
 		"A snapshot request has an invalid table pattern, or the source rejected its condition.",
-		"Correct the request and start it again. If it was queued, run `binlogmq snapshot cancel` first.")
+		"Correct the request and start it again. If it was queued, first cancel it with the printed command.")
 	SnapshotConditionNotAllowed = define("SNAPSHOT_CONDITION_NOT_ALLOWED",
 		"A condition sent to the admin API uses more than the table's own columns, literals, operators and permitted built-in functions.",
 		"Simplify it, or put it in `snapshot.where` in the config file. `admin.allow_sql_conditions: true` lifts the restriction, but lets every client of the admin port read all that the source account can.")
 	SnapshotQueueFull = define("SNAPSHOT_QUEUE_FULL",
 		"The destination already has 16 queued snapshots.",
-		"Wait for them to finish, or run `binlogmq snapshot cancel`.")
+		"Wait for them to finish, or cancel one by the ID that `binlogmq snapshot status` shows.")
 	SnapshotNoTables = define("SNAPSHOT_NO_TABLES",
 		"An automatic snapshot matches no visible table. It is retried every minute. A first start on an empty database is no error.",
-		"Correct `tables` and `snapshot.tables`, or run the `GRANT` in the message. If there is nothing to read, run `binlogmq snapshot cancel`.")
+		"Correct `tables` and `snapshot.tables`, or run the `GRANT` in the message. If there is nothing to read, cancel the snapshot with the printed command.")
 	SnapshotStalled = define("SNAPSHOT_STALLED",
 		"`snapshot.max_pending` is reached and a subscription has acknowledged no chunk for a minute.",
 		"Fix that sink or client, or let the snapshot continue without it: pause the sink, or disconnect the client.")
