@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -37,7 +36,7 @@ destinations that changed. A bad file changes nothing. Reload each cluster node.
 		result, err := o.Reload(ctx, request)
 		switch rejection, rejected := errors.AsType[*operator.Rejection](err); {
 		case rejected && rejection.Status == http.StatusBadRequest:
-			a.printRefusal(rejection.Answer)
+			a.printRefusal(err, rejection.Answer)
 			return errReported
 		case err != nil:
 		case a.json:
@@ -119,17 +118,16 @@ func isRuleDefault(c admin.Change) bool {
 }
 
 // printRefusal puts the causes of a refused reload before the line that sums them up.
-func (a *app) printRefusal(answer string) {
-	text := strings.Replace(answer, admin.ErrOrder.Error()+", so ", "", 1)
-	if summary, causes, found := strings.Cut(text, ":\n"); found {
-		text = causes + "\n" + summary
-	}
+// Scripts get err as it is, because they match on its first code.
+func (a *app) printRefusal(err error, answer string) {
 	if _, isTerminal := terminalOf(a.errs); isTerminal {
+		text := strings.Replace(answer, admin.ErrOrder.Error()+", so ", "", 1)
+		if summary, causes, found := strings.Cut(text, ":\n"); found {
+			text = causes + "\n" + summary
+		}
 		writeErrors(a.errs, "reload: refused", strings.Replace(text, "\n"+errcode.ControlCheckFailed.Tag()+" ", "\n", 1))
 	} else {
-		fmt.Fprintln(a.errs, "binlogmq:", text)
-		// Scripts match on this code.
-		fmt.Fprintln(a.errs, errcode.CLIAdminRejected.Prefix("the running process rejected the reload"))
+		a.printError(err)
 	}
 	fromEnvironment := []errcode.Code{errcode.SourceLoginFailed, errcode.KafkaAuthentication, errcode.ConfigVariableUnset}
 	if slices.ContainsFunc(fromEnvironment, func(c errcode.Code) bool { return strings.Contains(answer, c.Tag()) }) {

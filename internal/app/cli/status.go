@@ -135,8 +135,10 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 			notes = withoutRepeats(notes)
 		}
 		a.printRepairs(s.Name, notes, now)
-		a.printTableStates(s.Name, notes.Tables, now)
 		a.printProblem("sink "+s.Name+": ", a.errorOf(d.Name, s.Name, s.Error), s.LastError, now)
+	}
+	for _, s := range d.Sinks { // last, so that scripts find the other lines in place
+		a.printTableStates(s.Name, s.Notes().Tables, now)
 	}
 }
 
