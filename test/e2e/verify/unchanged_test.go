@@ -70,3 +70,24 @@ func TestSkipUnchangedTurnedOnDuringSnapshot(t *testing.T) {
 	p.start("snapshot", p.kafka("k", "sequenced", skipsTouches))
 	p.awaitCopy("k", "t")
 }
+
+func TestReloadTurnsOnSkipUnchanged(t *testing.T) {
+	t.Parallel()
+	testenv.FullOnly(t)
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+", n INT)")
+	config := p.configure("latest", p.kafka("k", "sequenced", skipsTouches))
+	p.child = process.Start(t, strings.Replace(config, "skip_unchanged: true", "skip_unchanged: false", 1))
+	p.child.AwaitReady()
+	p.exec("INSERT INTO t (id) VALUES (1)")
+	p.catchUp(1)
+	p.exec("UPDATE t SET n = 1", "UPDATE t SET v = 1")
+	p.awaitCopy("k", "t")
+
+	p.child.WriteConfig(config)
+	p.control("reload")
+	p.exec("UPDATE t SET n = 2", "UPDATE t SET v = 2")
+	p.awaitCopy("k", "t")
+	if n := p.copyOf("k", "t").repairs(""); n != 4 {
+		t.Errorf("got %d messages, want 3 before the reload and 1 after it", n)
+	}
+}
