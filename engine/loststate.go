@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -30,5 +31,5 @@ func (p *pipeline) findLostState(ctx context.Context) error {
 			return nil
 		})
 	}
-	return checks.Wait()
+	return factory.ExplainLostState(p.settings.Load().global, checks.Wait())
 }

@@ -31,7 +31,7 @@ func (c *checker) identity(ctx context.Context, d *state.Destination, p *factory
 			c.failed(err)
 		}
 	case code == errcode.SinkStateLost || code == errcode.SinkIdentityConflict:
-		c.failed(err)
+		c.failed(factory.ExplainLostState(c.cfg, err))
 	case errors.Is(err, sink.ErrMarkerUnavailable):
 		c.add(Finding{Severity: SeverityWarning, Message: "lost state will go unnoticed: " + errcode.Text(err)})
 	}

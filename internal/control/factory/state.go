@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
@@ -111,6 +112,22 @@ func StateLocation(cfg *config.Config) string {
 		return fmt.Sprintf("MySQL, %s/%s, deployment %s", strings.Join(m.Address, ","), m.Database, cfg.Deployment)
 	}
 	return stateDirectory(cfg)
+}
+
+// ExplainLostState adds where the state was expected to a SINK_STATE_LOST error. After a
+// move to another machine, it is often only somewhere else.
+func ExplainLostState(cfg *config.Config, err error) error {
+	stop, ok := errors.AsType[*bridge.StopError](err)
+	if !ok || errcode.Of(err) != errcode.SinkStateLost {
+		return err
+	}
+	key := "meta.file.directory"
+	if cfg.Meta.Shared() {
+		key = "meta"
+	}
+	explained := *stop
+	explained.Remedy = fmt.Sprintf("if the state has moved, correct %s (now %s) and restart, or else %s", key, StateLocation(cfg), stop.Remedy)
+	return &explained
 }
 
 // ExplainStateTimeout adds the likely cause to a timeout of the state store.

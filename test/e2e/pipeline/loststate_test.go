@@ -90,8 +90,8 @@ func TestLostStateStopsUntilTheOperatorChooses(t *testing.T) {
 			r.publish("INSERT INTO t VALUES (1, 100)")
 			r.loseState()
 			r.db.Exec("UPDATE t SET balance = 200")
-			if out := r.expectCommand(1, "check"); !strings.Contains(out, string(errcode.SinkStateLost)) {
-				t.Errorf("check does not report the lost state:\n%s", out)
+			if out := r.expectCommand(1, "check"); !strings.Contains(out, string(errcode.SinkStateLost)) || !strings.Contains(out, "meta.file.directory (now /") {
+				t.Errorf("check does not report the lost state and its directory:\n%s", out)
 			}
 			for range 2 { // a restart loop must not get past the stop
 				expectStop(t, process.Start(t, r.config), errcode.SinkStateLost)
