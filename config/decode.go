@@ -114,7 +114,7 @@ func (d *decoder) decodeSection(n *yaml.Node, v reflect.Value, key string) {
 		field, known := fields[e.name]
 		if !known {
 			if !strings.HasPrefix(e.name, "x-") {
-				d.record(unknownKey(key, e, names, afterSecret))
+				d.record(unknownKey(key, v.Type(), e, names, afterSecret))
 			}
 			continue
 		}

@@ -72,6 +72,7 @@ func TestErrorsGiveLineAndCauseButNoSecret(t *testing.T) {
 	const unknown = "[CONFIG_UNKNOWN_KEY] line 4: destinations[0].source: "
 	for in, want := range map[snippet]string{
 		{destination: "start: 2026-01-31 12:00"}:                          "line 6: destinations[0].start: the time has no time zone",
+		{destination: "codec: flat"}:                                      "line 6: destinations[0].codec: unknown key; it belongs under sinks",
 		{destination: "strat: latest"}:                                    "line 6: destinations[0].strat: unknown key; did you mean start?",
 		{destination: "tables: ${EMPTY}"}:                                 "line 6: destinations[0].tables: the value is empty",
 		{destination: "tables:\n  - a.b\n  - c"}:                          "line 8: destinations[0].tables[1]",
