@@ -87,7 +87,6 @@ type bar struct{ mode, label, color string }
 
 var bars = []bar{
 	{"binlogmq", "binlogmq", "#0969da"},
-	{"release", "binlogmq " + rig.ReleaseVersion, "#9cc3f0"},
 	{"maxwell", "Maxwell " + maxwellVersion, "#8c959f"},
 	{"debezium", "Debezium " + debeziumVersion, "#8c959f"},
 	{"debezium_initial", "Debezium " + debeziumVersion, "#8c959f"},
