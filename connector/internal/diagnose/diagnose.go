@@ -152,6 +152,9 @@ func (d *Diagnoser) Classify(err error) error {
 			return errcode.SourceLoginFailed.Errorf("login failed for user %s: %w; fix: update source.password_file or the IAM policy; no restart is needed", d.User, err)
 		}
 		remedy := "check the account's user name, password and host"
+		if d.loggedIn.Load() {
+			remedy += "; a new password needs a reload, or a restart if it is in an environment variable"
+		}
 		if !d.TLS {
 			remedy += "; if it has REQUIRE SSL, set source.tls"
 		}
