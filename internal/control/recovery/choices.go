@@ -275,7 +275,7 @@ func (c *chooser) move(name string) {
 	case Snapshot:
 		choice.Write.Snapshot, choice.Write.Recipients = snapshot.ReasonLost, p.recipients(c.subs)
 		c.add(choice, name, "resume at the end of the binlog"+at+" and publish all current rows"+c.afterSnapshot(c.subs),
-			admin.Effect{Skips: "all unpublished changes", Repeats: "every current row, which duplicates the rows of tables without a key"})
+			admin.Effect{Skips: "all unpublished changes, including deletes", Repeats: "every current row, which duplicates the rows of tables without a key"})
 	case FromLatest:
 		c.add(choice, name, "resume at the end of the binlog"+at, admin.Effect{Skips: "all unpublished changes"})
 	case Reconciled:
