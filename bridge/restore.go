@@ -79,6 +79,7 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 	}
 	b.replay.setDirty(!clean)
 	b.stats.acked.Store(cursor.Last())
+	b.stats.restored.Store(true)
 	b.o.Logger.Debug("sink state restored", "epoch", st.Epoch, "ordinal", cursor.Last(), "replay", !clean)
 	b.health.recovered()
 	if _, err := b.claimant.addProducer(ctx, hard); err != nil {

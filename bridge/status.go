@@ -37,6 +37,7 @@ type Status struct {
 	Epoch   int64
 	Offset  int64 // sequence = ordinal + Offset
 
+	Restored    bool // the saved state has been checked against the broker
 	Reconciling bool // messages are being compared with the topic contents
 
 	// Since New, replays included.
@@ -66,6 +67,8 @@ type Status struct {
 // stats holds the bridge's own counters.
 type stats struct {
 	rows, publishedRows, messages, bytes, acks, failures, epochs, acked, heartbeatFailures atomic.Int64
+
+	restored atomic.Bool
 }
 
 // Status returns a snapshot.
@@ -75,7 +78,7 @@ func (b *Bridge) Status() Status {
 		Sink: b.o.Sink.Status(), Acked: b.stats.acked.Load(), Rows: b.stats.rows.Load(), PublishedRows: b.stats.publishedRows.Load(),
 		Messages: b.stats.messages.Load(), Bytes: b.stats.bytes.Load(), Acks: b.stats.acks.Load(), Failures: b.stats.failures.Load(),
 		Epochs: b.stats.epochs.Load(), HeartbeatFailures: b.stats.heartbeatFailures.Load(), Bugs: bugs.Count(),
-		Reconciling: b.reconciler.active(), Present: b.reconciler.skipped.Load(),
+		Restored: b.stats.restored.Load(), Reconciling: b.reconciler.active(), Present: b.reconciler.skipped.Load(),
 		Hidden: encoded.Hidden, Stubs: encoded.Stubs, Splits: encoded.Splits, DeadLetters: encoded.DeadLetters,
 		OutboxBadRows: encoded.OutboxBadRows, OutboxUpdates: encoded.OutboxUpdates,
 	}

@@ -136,8 +136,8 @@ func (p *pipeline) addDrift(sinks []admin.Sink) {
 		for _, t := range p.Drifts.Checked(name) {
 			out.Checked = append(out.Checked, admin.CheckedTable{Table: t.Name(), Equal: t.Equal, Rows: t.Rows, Deletes: t.Deletes, Problem: t.Problem, Uncovered: t.Uncovered})
 		}
-		if out.AutoRepair {
-			for _, t := range p.mirroredTables(name) {
+		if r := p.sink(name); r != nil && out.AutoRepair {
+			for _, t := range p.mirroredTables(r) {
 				out.Tables = append(out.Tables, t.Describe(path, settings))
 			}
 		}

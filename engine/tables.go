@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/engine/internal/repair"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
@@ -58,7 +60,7 @@ func (p *pipeline) describeTables(routes tableRoutes) []admin.Table {
 	states := map[state.SinkTable]*state.TableDrift{}
 	for _, r := range p.sinks() {
 		if r.mirrors() {
-			for _, t := range p.mirroredTables(r.cfg.Name) {
+			for _, t := range p.mirroredTables(r) {
 				states[t.SinkTable] = t
 			}
 		}
@@ -89,15 +91,20 @@ func (p *pipeline) describeTables(routes tableRoutes) []admin.Table {
 	return tables
 }
 
-// mirroredTables returns a sink's tables for reports. Lost changes void every proof of
-// equality at once, although only the recovery records them as drift.
-func (p *pipeline) mirroredTables(sink string) []*state.TableDrift {
-	tables, client := p.Drifts.Tables(sink), state.SinkPrefix+sink
+// mirroredTables returns a sink's tables for reports. Lost changes, other output settings and
+// another cluster void every proof of equality at once, although they are recorded only later.
+func (p *pipeline) mirroredTables(r *sinkRunner) []*state.TableDrift {
+	client := r.client.Identity().Client
 	lost := func(f state.Failure) bool {
 		return (f.Client == "" || f.Client == client) && recovery.LostChanges(f.Code)
 	}
-	if slices.ContainsFunc(p.failures.list(), lost) || p.purgedError(client) != nil {
-		for _, t := range tables {
+	clusterKnown := r.publisher.Load().Bridge.Status().Restored
+	void := !clusterKnown || slices.ContainsFunc(p.failures.list(), lost) || p.purgedError(client) != nil
+	d := p.settings.Load().Destination
+	output := repair.OutputHash(d, cmp.Or(findSink(d, r.cfg.Name), r.cfg)) // a reload replaces the runners first
+	tables := p.Drifts.Tables(r.cfg.Name)
+	for _, t := range tables {
+		if void || t.Audit.Output.Hash != output {
 			t.Equal = time.Time{}
 		}
 	}

@@ -18,15 +18,13 @@ func hashOf(parts ...any) string {
 }
 
 // selectionHash covers the settings that decide which rows have which keys in which topics.
-func (j *job) selectionHash() string {
-	s := j.sink
+func selectionHash(s *config.Sink) string {
 	return hashOf(s.Topic, s.Routes, s.Filters, s.Codec, s.Key, s.KeyColumns)
 }
 
-// outputHash covers the settings that decide what a table's topic should hold. It omits the
+// OutputHash covers the settings that decide what a table's topic should hold. It omits the
 // table patterns, so that an added table does not void the comparisons of the others.
-func (j *job) outputHash() string {
-	s, d := j.sink, j.destination
+func OutputHash(d *config.Destination, s *config.Sink) string {
 	columns := slices.Clone(s.Columns)
 	for i := range columns {
 		columns[i].HashSecret = "" // the hash is saved
@@ -35,7 +33,7 @@ func (j *job) outputHash() string {
 	if s.Mirror {
 		fill = d.Snapshot
 	}
-	return hashOf(j.selectionHash(), s.CanalJSON, s.CanalProtobuf, s.Maxwell, s.Debezium, s.Flat, s.Avro.Layout, s.Avro.Types, s.TimeZone,
+	return hashOf(selectionHash(s), s.CanalJSON, s.CanalProtobuf, s.Maxwell, s.Debezium, s.Flat, s.Avro.Layout, s.Avro.Types, s.TimeZone,
 		s.KeyRule, s.Partitioning, columns, d.Columns, s.Mirror, fill.Tables, fill.Where)
 }
 
@@ -48,7 +46,7 @@ func (j *job) basisHash(topicSettings string) string {
 	} else {
 		broker = []any{s.Pulsar.AdminURL != "", s.Pulsar.Topics, s.Pulsar.Compression}
 	}
-	return hashOf(j.outputHash(), j.limits.MaxDeletes, j.limits.AfterAlter, s.Tombstones, s.Oversize, s.MaxMessage, broker, topicSettings)
+	return hashOf(OutputHash(j.destination, j.sink), j.limits.MaxDeletes, j.limits.AfterAlter, s.Tombstones, s.Oversize, s.MaxMessage, broker, topicSettings)
 }
 
 // trackSettings records when the settings change. firstEpoch says that they never have.
@@ -59,10 +57,10 @@ func (j *job) trackSettings(firstEpoch bool) {
 		}
 		saved.Hash = hash
 	}
-	if output := j.outputHash(); j.Drifts.Audit(j.sink.Name).Output.Hash != output {
+	if output := OutputHash(j.destination, j.sink); j.Drifts.Audit(j.sink.Name).Output.Hash != output {
 		j.Drifts.EditAudit(j.sink.Name, func(a *state.Audit) {
 			track(&a.Output, output, !j.sink.Mirror)
-			track(&a.Selection, j.selectionHash(), firstEpoch)
+			track(&a.Selection, selectionHash(j.sink), firstEpoch)
 		})
 	}
 }

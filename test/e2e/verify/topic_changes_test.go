@@ -216,3 +216,36 @@ func TestMirrorOutlastsTablesWithoutAKey(t *testing.T) {
 	}
 	p.expect(0, "--strict", nil)
 }
+
+// Operators move their consumers when all tables are equal, so the state must not outlive its topics.
+func TestNoTableIsEqualBeforeItsNewTopicIsFilled(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...)
+	sink := p.flatSink("k", "", "mirror: true, "+promptly)
+	p.start("snapshot", sink)
+	p.endsEqual("k", "t", "1 2 3")
+	for _, prefix := range []string{"second", "third", "fourth"} {
+		p.child.WriteConfig(p.configure("snapshot", strings.Replace(sink, "$DB.k.", "$DB."+prefix+".", 1)))
+		p.control("reload")
+		p.reach("k", "t", admin.TableEqual, "")
+		p.holds(prefix+".t", "1 2 3")
+	}
+}
+
+func TestNoTableIsEqualBeforeItsNewClusterIsReached(t *testing.T) {
+	t.Parallel()
+	testenv.FullOnly(t)
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...)
+	sink := p.flatSink("k", "", "mirror: true, "+promptly)
+	p.start("snapshot", sink)
+	p.reach("k", "t", admin.TableEqual, "")
+	p.control("pause --sink k")
+	p.child.WriteConfig(p.configure("snapshot", strings.Replace(sink, testenv.Kafka(t).Bootstrap[0], testenv.NewKafka(t, 1).Bootstrap[0], 1)))
+	p.control("reload")
+	if out := p.control("status"); !strings.Contains(out, "1 unchecked") {
+		t.Errorf("status:\n%s", out)
+	}
+	p.control("resume --sink k")
+	p.reach("k", "t", admin.TableEqual, "")
+	p.expect(0, "--strict", nil)
+}
