@@ -58,7 +58,7 @@ func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encod
 	disk := Finding{Message: fmt.Sprintf("cascade indexes need about %d MiB in %s, where they may use %d MiB", p.bytes>>20+1, os.TempDir(), available>>20)}
 	if p.bytes > available {
 		disk.Severity = SeverityWarning
-		disk.Fix = "raise auto_repair.temp_bytes, or set TMPDIR to a writable directory with more space; without an index, each cascade reads the whole topic"
+		disk.Fix = space.Fix() + "; without an index, each cascade reads the whole topic"
 	}
 	c.add(disk)
 	unserved := p.unserved()

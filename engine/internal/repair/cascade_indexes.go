@@ -66,8 +66,11 @@ func (s *indexSet) check() {
 
 // discard deletes all indexes. If space ran out, the largest table does without one for a while.
 func (s *indexSet) discard(err error) {
-	s.log.Warn("cascade index discarded; its topics will be read again", "error", err,
-		"hint", "if this repeats, raise auto_repair.temp_bytes, or set TMPDIR to a writable directory with more space")
+	fix := "set TMPDIR to another writable directory"
+	if errors.Is(err, scratch.ErrFull) {
+		fix = s.space.Fix()
+	}
+	s.log.Warn("cascade index discarded; its topics will be read again", "error", err, "hint", "if this repeats, "+fix)
 	var largest *tableIndex
 	for _, x := range s.tables {
 		if largest == nil || x.disk.Written() > largest.disk.Written() {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -59,6 +60,16 @@ func TestOnlyAbandonedDirectoriesAreRemoved(t *testing.T) {
 	for path, want := range map[string]bool{live.Path(): true, link: true, abandoned.Path(): false} {
 		if _, err := os.Stat(path); (err == nil) != want {
 			t.Errorf("%s: exists = %t, want %t", path, err == nil, want)
+		}
+	}
+}
+
+func TestFixNamesWhatLimitsTheSpace(t *testing.T) {
+	for free, want := range map[int64]string{900: "a tenth of the disk", 1200: "a tenth of the disk", 5000: "temp_bytes"} {
+		s := spaceWithFree(free)
+		s.SetLimit(400)
+		if got := s.Fix(); !strings.Contains(got, want) {
+			t.Errorf("with %d bytes free, got %q, want %q", free, got, want)
 		}
 	}
 }

@@ -70,6 +70,16 @@ func (s *Space) DirCapacity() int64 {
 	return dirShare(s.capacity())
 }
 
+// Fix says how to get more space. s must not be nil.
+func (s *Space) Fix() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.limit > 0 && s.capacity() == s.limit {
+		return "raise auto_repair.temp_bytes"
+	}
+	return "free disk space, or set TMPDIR to another writable directory (binlogmq leaves a tenth of the disk free)"
+}
+
 // dirShare leaves a part to comparisons, because directories hold their space for long.
 func dirShare(capacity int64) int64 { return capacity / 4 * 3 }
 
