@@ -85,7 +85,7 @@ func summarize(group []member, noun string) sink.Finding {
 		f.What += fmt.Sprintf(" (%s %s; the others are similar)", noun, first.name)
 	}
 	if slices.ContainsFunc(group, func(m member) bool { return m.Remedy != first.Remedy }) {
-		f.Remedy += fmt.Sprintf("\nthat is for %s; do the same for each %s", first.name, noun)
+		f.Remedy += fmt.Sprintf("\n(that is for %s; do the same for each %s)", first.name, noun)
 	}
 	return f
 }

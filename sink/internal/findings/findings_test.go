@@ -30,7 +30,7 @@ func TestMerge(t *testing.T) {
 	}
 	want := append([]sink.Finding{
 		finding("warning", "5 topics: t1, t2, t3 and 2 more", "one replica", "add brokers"),
-		finding("error", "5 topics: t1, t2, t3, t4, t5", "topic t1 is missing (topic t1; the others are similar)", "create t1\nthat is for t1; do the same for each topic"),
+		finding("error", "5 topics: t1, t2, t3, t4, t5", "topic t1 is missing (topic t1; the others are similar)", "create t1\n(that is for t1; do the same for each topic)"),
 		finding("info", "5 topics: t1, t2, t3 and 2 more", "keeps 1 bytes (topic t1; the others are similar)", ""),
 	}, others...)
 	got := Merge(append(found, others...), "topic", func(where string) (string, bool) { return strings.CutPrefix(where, "topic ") })
