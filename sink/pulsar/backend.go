@@ -51,6 +51,10 @@ type inspector struct {
 	producerName string
 }
 
+func (i inspector) partitions(ctx context.Context, topic string) (int, error) {
+	return i.wire.Partitions(ctx, topic)
+}
+
 func (i inspector) existingPartitions(ctx context.Context, topic string) (int, error) {
 	return i.wire.ExistingPartitions(ctx, topic)
 }

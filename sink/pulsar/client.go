@@ -31,8 +31,8 @@ const (
 
 // client is the pulsar-client-go backend. The library's calls take no context,
 // so each runs in a goroutine that close waits for. The library hides the
-// broker's progress and the topic's current producer, so both are queried over
-// the wire protocol before every connect.
+// broker's progress, the topic's current producer and the reason why a topic is
+// missing, so these are queried over the wire protocol.
 type client struct {
 	inspector
 	s   *Sink
@@ -100,20 +100,6 @@ func call[T any](ctx context.Context, wg *sync.WaitGroup, f func() (T, error), d
 		err = flat{err}
 	}
 	return v, err
-}
-
-func (c *client) partitions(ctx context.Context, topic string) (int, error) {
-	if err := ctx.Err(); err != nil {
-		return 0, err
-	}
-	names, err := call(ctx, &c.wg, func() ([]string, error) { return c.c.TopicPartitions(topic) }, nil)
-	if err != nil {
-		return 0, err
-	}
-	if len(names) == 1 && !strings.HasSuffix(names[0], "-partition-0") {
-		return 0, nil
-	}
-	return len(names), nil
 }
 
 // prepare implements backend. One string holds the key and all header values.

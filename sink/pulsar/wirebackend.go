@@ -40,10 +40,6 @@ func (o *Options) wireClient() (*wire.Client, error) {
 	return c, nil
 }
 
-func (b *wireBackend) partitions(ctx context.Context, topic string) (int, error) {
-	return b.wire.Partitions(ctx, topic)
-}
-
 // prepare implements backend.
 func (b *wireBackend) prepare(e *entry) {
 	b.enc.Encode(&e.encoded, e.id, e.m)
