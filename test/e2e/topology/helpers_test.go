@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -270,17 +271,21 @@ func (d *deployment) awaitSource(db *testenv.Server) {
 // awaitError waits until the destination is unhealthy, with all these texts in its error.
 func (d *deployment) awaitError(texts ...string) {
 	d.t.Helper()
-	var got string
-	d.Await(texts[0], patience, func(r *admin.Report) bool {
-		got = r.Destinations[0].Error
-		return !r.Healthy() && strings.Contains(got, texts[0])
+	// The status shows an error a moment before its recommended command.
+	d.Await(fmt.Sprintf("an error with %q", texts), patience, func(r *admin.Report) bool {
+		missing := func(text string) bool { return !strings.Contains(r.Destinations[0].Error, text) }
+		return !r.Healthy() && !slices.ContainsFunc(texts, missing)
 	})
-	expect(d.t, got, texts...)
 }
 
 // recover resolves a stop with one command, and checks that the stream runs on db again.
 func (d *deployment) recover(db *testenv.Server) {
 	d.t.Helper()
+	// A start shows its error before it fails, and recover refuses if the stops change while it runs.
+	d.Await("the end of the start", patience, func(r *admin.Report) bool {
+		phase := r.Destinations[0].Phase
+		return phase == "running" || phase == "failed"
+	})
 	if out, err := d.command("recover", "--choice", "snapshot", "--yes"); err != nil {
 		d.t.Fatalf("recover: %v\n%s", err, out)
 	}
