@@ -48,13 +48,17 @@ func ParseFormatDescription(body []byte) (*FormatDescription, error) {
 		}
 	}
 	f.postHeader = rest
-	for t, want := range map[EventType]byte{TypeTableMap: 8, TypeWriteRowsV1: 8, TypeUpdateRowsV1: 8, TypeDeleteRowsV1: 8, TypeWriteRows: 10, TypeQuery: 13} {
-		if int(t) <= len(rest) && rest[t-1] != want && rest[t-1] != 0 { // 0: the server does not write it
-			return nil, malformed("format description: %v events have a post-header of %d bytes instead of %d", t, rest[t-1], want)
+	for i, got := range rest[:min(len(rest), len(postHeaderSizes)-1)] {
+		t := EventType(i + 1)
+		if want := postHeaderSizes[t]; want != 0 && got != want && got != 0 { // 0: the server does not write it
+			return nil, malformed("format description: %v events have a post-header of %d bytes instead of %d", t, got, want)
 		}
 	}
 	return f, nil
 }
+
+// postHeaderSizes has the sizes that the parsers assume, by event type.
+var postHeaderSizes = [...]byte{TypeTableMap: 8, TypeWriteRowsV1: 8, TypeUpdateRowsV1: 8, TypeDeleteRowsV1: 8, TypeWriteRows: 10, TypeQuery: 13}
 
 // knowsChecksum reports whether a server of this version writes the checksum
 // algorithm: MySQL from 5.6.1, MariaDB from 5.3.
