@@ -68,7 +68,7 @@ func appendJSON(dst, doc []byte, bareDoubles bool) ([]byte, error) {
 	case len(doc) == 0:
 		return append(dst, "null"...), nil
 	case doc[0] == JSONAsText && jsontext.Valid(doc[1:]):
-		return append(dst, doc[1:]...), nil
+		return appendOneLine(dst, doc[1:]), nil
 	case doc[0] == JSONAsText:
 		// MySQL 5.7 prints invalid JSON: it leaves the line breaks of base64
 		// values and, in early releases, U+001F unescaped.
@@ -76,7 +76,7 @@ func appendJSON(dst, doc []byte, bareDoubles bool) ([]byte, error) {
 		if text = bytes.ReplaceAll(text, []byte("\x1f"), []byte(`\u001f`)); !jsontext.Valid(text) {
 			return dst, errJSON
 		}
-		return append(dst, text...), nil
+		return appendOneLine(dst, text), nil
 	}
 	if n := len(doc) + len(doc)/4; len(doc) > 1<<20 && n > cap(dst)-len(dst) {
 		dst = append(make([]byte, 0, len(dst)+n), dst...) // I9: allocate once; growing would create as much garbage again
@@ -86,6 +86,16 @@ func appendJSON(dst, doc []byte, bareDoubles bool) ([]byte, error) {
 		return dst, err
 	}
 	return w.dst, nil
+}
+
+// appendOneLine appends valid JSON without its line breaks, which can only be white space.
+func appendOneLine(dst, text []byte) []byte {
+	for line := range bytes.SplitSeq(text, []byte("\n")) {
+		for part := range bytes.SplitSeq(line, []byte("\r")) {
+			dst = append(dst, part...)
+		}
+	}
+	return dst
 }
 
 // jsonWriter walks one document. Values follow offsets, so that the bytes which

@@ -109,3 +109,10 @@ func TestJSONTextOfMySQL57IsEscaped(t *testing.T) {
 		t.Errorf("got %q, %v; want %q", got, err, want)
 	}
 }
+
+func TestJSONTextBecomesOneLine(t *testing.T) {
+	got, err := appendJSON(nil, append([]byte{JSONAsText}, "[1,\r\n \"a\\n\"]\n"...), false)
+	if want := `[1, "a\n"]`; err != nil || string(got) != want {
+		t.Errorf("got %q, %v; want %q", got, err, want)
+	}
+}
