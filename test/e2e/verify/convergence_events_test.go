@@ -205,9 +205,13 @@ func (m *machine) loseBinlog(lose func()) {
 	m.setMark()
 }
 
+// purge leaves no listed server that may have the position, or binlogmq would continue there.
 func (m *machine) purge() {
-	if purge(m.t, m.mysql); m.replica != nil { // or binlogmq would continue there
+	purge(m.t, m.mysql)
+	if m.replica != nil {
 		purge(m.t, m.replica)
+	} else {
+		m.addresses = fmt.Sprintf("%q", m.mysql.Addr) // it would wait for the dead primary
 	}
 }
 
