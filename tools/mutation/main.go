@@ -68,6 +68,9 @@ func run(only string, list bool) error {
 	if err := copyTree(dir); err != nil {
 		return err
 	}
+	if err := compileAll(dir, todo); err != nil {
+		return err
+	}
 	survivors := 0
 	green := map[string]bool{}
 	fmt.Println("| invariant | guard taken out | tests that go red |\n|---|---|---|")
@@ -145,29 +148,55 @@ func (m *mutant) apply(text []byte) ([]byte, error) {
 	return bytes.Replace(text, []byte(m.old), []byte(m.text), 1), nil
 }
 
-// try runs the tests without the guard and returns those that failed.
-func (m *mutant) try(dir string) (red string, err error) {
+// during calls f while the guard is taken out of the tree in dir.
+func (m *mutant) during(dir string, f func() error) error {
 	path := filepath.Join(dir, m.file)
 	before, err := os.ReadFile(path)
 	if err != nil {
-		return "", err
+		return err
 	}
 	after, err := m.apply(before)
 	if err != nil {
-		return "", err
+		return err
 	}
 	if err := os.WriteFile(path, after, 0o644); err != nil {
-		return "", err
+		return err
 	}
-	defer func() { err = errors.Join(err, os.WriteFile(path, before, 0o644)) }()
-	out, ok := test(dir, m.tests)
-	if ok {
-		return "", nil
+	return errors.Join(f(), os.WriteFile(path, before, 0o644))
+}
+
+// compileAll reports every outdated mutant at once, before the slow tests begin.
+func compileAll(dir string, all []mutant) error {
+	var errs []error
+	for _, m := range all {
+		errs = append(errs, m.during(dir, func() error {
+			cmd := exec.Command("go", "build", "./"+filepath.Dir(m.file))
+			cmd.Dir = dir
+			if out, err := cmd.CombinedOutput(); err != nil {
+				return m.compileError(out)
+			}
+			return nil
+		}))
 	}
-	if bytes.Contains(out, []byte("[build failed]")) {
-		return "", fmt.Errorf("%s without %q does not compile:\n%s", m.file, m.guard, last(out))
-	}
-	return failures(out), nil
+	return errors.Join(errs...)
+}
+
+func (m *mutant) compileError(out []byte) error {
+	return fmt.Errorf("%s without %q does not compile:\n%s", m.file, m.guard, last(out))
+}
+
+// try runs the tests without the guard and returns those that failed.
+func (m *mutant) try(dir string) (red string, err error) {
+	err = m.during(dir, func() error {
+		switch out, ok := test(dir, m.tests); {
+		case bytes.Contains(out, []byte("[build failed]")):
+			return m.compileError(out)
+		case !ok:
+			red = failures(out)
+		}
+		return nil
+	})
+	return red, err
 }
 
 // test runs packages' tests, "./server -run X ./bridge" being arguments of go test.

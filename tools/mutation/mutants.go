@@ -85,7 +85,7 @@ var mutants = []mutant{
 	{"I8", "a new lease does not rely on the parts of an earlier one", "meta/internal/layered/store.go",
 		"w != nil && w.lease == lease", "w != nil", "./meta/internal/layered"},
 	{"I5", "a replay starts from the state that was saved before the first number was used", "bridge/save.go",
-		"	if err := s.o.Client.SaveState(ctx, text); err != nil {\n		return fmt.Errorf(\"save epoch", "	if err := error(nil); err != nil {\n		return fmt.Errorf(\"save epoch", "-run TestEpochIsAdoptedOnlyOnceSaved ./bridge"},
+		"	if err := s.o.Client.SaveState(ctx, text); err != nil {\n		return fmt.Errorf(\"save epoch", "	if _, err := text, error(nil); err != nil {\n		return fmt.Errorf(\"save epoch", "-run TestEpochIsAdoptedOnlyOnceSaved ./bridge"},
 	{"I5", "a topic's number of partitions is saved before anything is sent there", "bridge/intake.go",
 		"		if err := s.saveChanges(ctx); err != nil {\n			return s.stuck(intake, ctx, nil, e, err)", "		if err := error(nil); err != nil {\n			return s.stuck(intake, ctx, nil, e, err)", "./bridge"},
 	{"I5", "another fingerprint begins a new epoch, or is refused", "bridge/epoch.go",
