@@ -113,6 +113,13 @@ func (f *failures) clear(client string) {
 	}
 }
 
+func (f *failures) has(client string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	_, ok := f.current[client]
+	return ok
+}
+
 // withAdvice adds the advice for a recorded failure to its error, which may be nil.
 func (f *failures) withAdvice(client string, err error) error {
 	f.mu.Lock()
@@ -164,17 +171,35 @@ func (p *pipeline) fail(client string, err error) error {
 	if p.Lease.Err() != nil || isOutdated(err) {
 		return err // it concerns this node only
 	}
+	f := p.assess(client, err)
+	// A pipeline with one subscriber ends here, and its last message has the advice.
+	if p.failures.add(f, err) && p.isShared() && !recovery.Temporary(err) {
+		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", errcode.Parse(f.advice.Apply(f.Error)).Hint())
+	}
+	return errcode.Advise(err, f.advice)
+}
+
+// assess returns the failure for an error, with advice that fits the saved state.
+func (p *pipeline) assess(client string, err error) failure {
 	ctx, cancel := context.WithTimeout(p.hard, saveTimeout)
 	defer cancel()
-	// A pipeline with one subscriber ends here, and its last message has the advice.
-	others := len(p.sinks()) > 1 || servesClients(p.engine.cfg, p.Config)
-	staysUp := client != "" && others || servesClients(p.engine.cfg, p.Config) || len(p.engine.supervisors()) > 1
+	staysUp := client != "" && p.isShared() || servesClients(p.engine.cfg, p.Config) || len(p.engine.supervisors()) > 1
 	f := p.failures.describe(client, err)
-	advice := p.executor.Advice(ctx, f, p.engine.process(staysUp))
-	if p.failures.add(failure{f, advice}, err) && others && !recovery.Temporary(err) {
-		p.Log.Error("stopped until an operator acts", "destination", p.Config.Name, "client", client, "code", f.Code, "hint", errcode.Parse(advice.Apply(f.Error)).Hint())
+	return failure{f, p.executor.Advice(ctx, f, p.engine.process(staysUp))}
+}
+
+// isShared reports whether the pipeline may have more than one subscriber.
+func (p *pipeline) isShared() bool {
+	return len(p.sinks()) > 1 || servesClients(p.engine.cfg, p.Config)
+}
+
+// withSourceAdvice adds advice to an error of the main reader, which the server shows
+// before the supervisor has recorded it.
+func (p *pipeline) withSourceAdvice(err error) error {
+	if isSourceFailure(err) && !p.failures.has("") && !p.stopping() {
+		return errcode.Advise(err, p.assess("", err).advice)
 	}
-	return errcode.Advise(err, advice)
+	return p.failures.withAdvice("", err)
 }
 
 // explain records an error that ends the destination, unless its pipeline has.

@@ -71,7 +71,7 @@ func (f *feed) follow(ctx context.Context, p *pipeline) error {
 	for {
 		batch, err := f.client.GetWithoutAck(ctx, feedBatch, server.WaitAny)
 		if err != nil {
-			return p.failures.withAdvice("", err)
+			return p.withSourceAdvice(err)
 		}
 		d := &delivery{pipeline: p, events: batch.Events, done: make(chan struct{})}
 		select {
