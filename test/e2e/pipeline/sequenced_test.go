@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 	"github.com/binlogmq/binlogmq/test/workload"
@@ -128,6 +129,8 @@ func killLoop(t *testing.T, cluster *testenv.KafkaCluster, to target, prefix str
 	p := process.Start(t, r.config)
 	p.AwaitReady()
 	stop := r.writeOn(ws, 40*time.Millisecond)
+	// A copy of the state from before the sink has an identity would be a separate state, and conflict with the zombie's.
+	p.Await("the first message", patience, func(r *admin.Report) bool { return r.Destinations[0].Sinks[0].Messages > 0 })
 	var killed, zombies, fenced, ousted, stops, brokerKills, restarts, pauses, moves int
 	upset := 0 // broker that is down or frozen; 0: none
 	heal := func() {}
