@@ -136,7 +136,9 @@ func (b *Binlog) stampAt(ctx context.Context, file string, offset uint64) (found
 }
 
 // noEventThere reports whether a dump has failed because it began inside an event. The
-// server notices that only if the bytes there are no plausible header.
+// server notices that only if the bytes there are no plausible header. If they look like a
+// GTID event that gtid_mode forbids, its refusal does not count, because the right binlog
+// gets the same one after a change of gtid_mode.
 func noEventThere(err error) bool {
 	if refusal, ok := errors.AsType[*binlog.ServerError](err); ok {
 		return refusal.Code == diagnose.DumpFailed && slices.ContainsFunc([]string{"bogus data", "max_allowed_packet", "truncated in the middle", "failed crc"},
