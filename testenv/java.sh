@@ -61,6 +61,6 @@ case ${1:-} in
   run) [ $# -ge 3 ] || usage
     path=$(classpath "$2")
     program=$(classes "$path" "$3")
-    exec "$JAVA" "${FLAGS[@]}" -cp "$program:$path" "$(basename "$3" .java)" "${@:4}" ;;
+    exec "$JAVA" "${FLAGS[@]}" "-Djava.io.tmpdir=${TMPDIR:-/tmp}" -cp "$program:$path" "$(basename "$3" .java)" "${@:4}" ;;
   *) usage ;;
 esac

@@ -2,6 +2,7 @@ package testenv
 
 import (
 	"context"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -14,14 +15,14 @@ const (
 	PulsarClient = "org.apache.pulsar:pulsar-client:4.0.8"
 )
 
-// Java prepares the run of a Java program from its source file, with libraries GROUP:ARTIFACT:VERSION from Maven. The
-// caller starts it; ctx's end kills it.
+// Java returns the command that runs a Java source file, with libraries GROUP:ARTIFACT:VERSION from Maven.
+// The caller starts it, and it is killed when ctx ends.
 func Java(t testing.TB, ctx context.Context, libraries []string, file string, args ...string) *exec.Cmd {
 	t.Helper()
 	return script(t, ctx, "java.sh", "classpath", libraries, file, args)
 }
 
-// script prepares the run of a program by one of the scripts for that, which has got the program's libraries then.
+// script downloads a program's libraries with a script in testenv/, and returns the command that runs the program.
 func script(t testing.TB, ctx context.Context, name, get string, libraries []string, file string, args []string) *exec.Cmd {
 	t.Helper()
 	list := strings.Join(libraries, ",")
@@ -32,5 +33,14 @@ func script(t testing.TB, ctx context.Context, name, get string, libraries []str
 	if err != nil {
 		t.Fatal(err)
 	}
-	return exec.CommandContext(ctx, filepath.Join(dir, "testenv", name), append([]string{"run", list, file}, args...)...)
+	// A killed JVM leaves its unpacked native libraries behind. t.TempDir would fail the test
+	// if the program were still writing at cleanup.
+	temp, err := os.MkdirTemp("", "binlogmq-program-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(temp) })
+	cmd := exec.CommandContext(ctx, filepath.Join(dir, "testenv", name), append([]string{"run", list, file}, args...)...)
+	cmd.Env = append(os.Environ(), "TMPDIR="+temp)
+	return cmd
 }

@@ -11,7 +11,6 @@ import (
 	"maps"
 	"math/big"
 	"net"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -39,7 +38,7 @@ func startCanal(t *testing.T, db *testenv.Server, destination, file, offset, fil
 	host, dbPort, _ := net.SplitHostPort(db.Addr)
 	ctx, cancel := context.WithCancel(context.Background())
 	cmd := testenv.Java(t, ctx, canalServer, filepath.Join("java", "CanalServer.java"), append([]string{port, destination, host, dbPort, db.ReplUser, db.ReplPassword, file, offset, filter}, keep...)...)
-	cmd.Env = append(os.Environ(), "TZ=UTC")
+	cmd.Env = append(cmd.Environ(), "TZ=UTC")
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
 	in, err := cmd.StdinPipe()

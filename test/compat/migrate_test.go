@@ -58,7 +58,7 @@ func startJava(ctx context.Context, t *testing.T, libraries []string, program st
 	t.Helper()
 	var errs lockedbuf.Buffer
 	cmd := testenv.Java(t, ctx, libraries, filepath.Join("java", program+".java"), args...)
-	cmd.Stderr, cmd.Env = &errs, append(os.Environ(), "TZ=UTC", "JDK_JAVA_OPTIONS=-Dfile.encoding=UTF-8")
+	cmd.Stderr, cmd.Env = &errs, append(cmd.Environ(), "TZ=UTC", "JDK_JAVA_OPTIONS=-Dfile.encoding=UTF-8")
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		err = cmd.Start()
