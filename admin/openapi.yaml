@@ -101,7 +101,7 @@ paths:
       security: []
       responses:
         "200":
-          description: Every destination is connected, paused, on standby or waiting for its first client.
+          description: Every destination is connected, paused, on standby or waiting for its first client. Brokers do not count.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
         "503":
           description: A destination is not ready.

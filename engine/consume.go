@@ -22,6 +22,7 @@ func Consume(ctx context.Context, cfg *config.Config, name string, handle func(c
 	if err != nil {
 		return err
 	}
+	e.consuming.Add(1) // before Run, which would otherwise report that it is ready
 	// The engine outlives ctx, so that the last handled changes are acknowledged.
 	running, stop := context.WithCancel(context.WithoutCancel(ctx))
 	result := make(chan error, 1)
@@ -44,8 +45,9 @@ func Consume(ctx context.Context, cfg *config.Config, name string, handle func(c
 //
 // name identifies the saved cursor: a later call with that name resumes after the last
 // change for which handle returned nil. With start: snapshot, a new name first receives
-// the existing rows. Consume follows restarts, failovers and changes of the lease.
-// Delivery is at least once: recent changes can repeat after those, and after a crash.
+// the existing rows, as inserts with Snapshot set. Consume follows restarts, failovers and
+// changes of the lease. Delivery is at least once: recent changes can repeat after those,
+// and after a crash.
 //
 // If handle returns an error, Consume returns it, and the next call delivers that change
 // again. Consume returns nil when ctx ends, and [ErrClosed] when the engine shuts down.
@@ -54,6 +56,8 @@ func (e *Engine) Consume(ctx context.Context, name string, handle func(context.C
 	if name == "" || strings.HasPrefix(name, state.SinkPrefix) {
 		return fmt.Errorf("consumer name %q is empty or starts with %q; fix: choose another name", name, state.SinkPrefix)
 	}
+	e.consuming.Add(1)
+	defer e.consuming.Add(-1)
 	if _, taken := e.consumers.LoadOrStore(name, nil); taken {
 		return fmt.Errorf("consumer %q is already running; fix: give each call its own name", name)
 	}

@@ -212,3 +212,30 @@ func TestConsumeConvertsEveryType(t *testing.T) {
 		})
 	}
 }
+
+func TestConsumerIsReadyOnlyOnceItsStartIsFixed(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	cfg := newConfig(t, s.destination())
+	e, err := New(cfg, Options{})
+	must(t, err)
+	consumed, ran := make(chan error, 1), make(chan error, 1)
+	ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer stop()
+	go func() { consumed <- e.Consume(ctx, "app", func(context.Context, Change) error { return errEnough }) }()
+	eventually(t, "the consumer", func() bool { _, running := e.consumers.Load("app"); return running })
+	go func() { ran <- e.Run(ctx) }()
+	for ready := false; !ready && ctx.Err() == nil; { // without a pause, to see the first moment
+		report := e.Status()
+		ready = report.Ready() && !slices.ContainsFunc(report.Destinations, runsNowhere)
+		if d := report.Destinations[0]; ready && !d.Connected {
+			t.Errorf("ready in the state %s, before the source is connected", d.State)
+		}
+	}
+	s.exec("INSERT INTO $.items VALUES (1)")
+	if err := <-consumed; !errors.Is(err, errEnough) {
+		t.Errorf("the change was not delivered: %v", err)
+	}
+	stop()
+	must(t, <-ran)
+}

@@ -96,7 +96,8 @@ type Engine struct {
 	pacer   *repair.Pacer
 	space   *scratch.Space
 
-	consumers    sync.Map // the names of running Consume calls
+	consumers    sync.Map     // the names of running Consume calls
+	consuming    atomic.Int32 // positive while a Consume call runs, or is about to
 	oncePatience time.Duration
 
 	reloading      cancelable.Mutex // held to replace the next two fields

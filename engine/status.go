@@ -98,7 +98,8 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 	if !link.Since.IsZero() {
 		out.Since = link.Since.UTC().Format(time.RFC3339)
 	}
-	if ring.State == server.Idle && len(p.sinks()) == 0 {
+	// Like a sink, a Consume call is not ready until its start position is fixed.
+	if ring.State == server.Idle && len(p.sinks()) == 0 && p.engine.consuming.Load() == 0 {
 		out.State = admin.Waiting
 	}
 	for _, r := range p.sinks() {
