@@ -115,6 +115,7 @@ type verifyTotals struct {
 	compared, failed, refusedTables int
 	mostlyUnknown                   []string // tables
 	othersKeys                      int64    // the part of Extra that the sinks did not provably write
+	adoptableKeys                   int64    // the part of those whose producers have been silent
 }
 
 func sumResults(results []*verify.Result) *verifyTotals {
@@ -137,6 +138,7 @@ func sumResults(results []*verify.Result) *verifyTotals {
 		t.Extra += r.Extra
 		t.Unknown += r.Unknown
 		t.othersKeys += min(r.Outcome.Others.Keys, r.Extra)
+		t.adoptableKeys += min(r.Outcome.Others.Adoptable, r.Extra)
 	}
 	return t
 }
@@ -167,8 +169,13 @@ func (p *verifyPrinter) summary(t *verifyTotals, opts *verify.Options) {
 		a.printf("To delete the extra keys that binlogmq wrote, use --repair --delete-extra.")
 	}
 	if t.othersKeys > 0 {
-		a.printf("Extra keys that another producer may have written, which verify never deletes: %d. A mirror can adopt them; see: %s",
-			t.othersKeys, errcode.Command("recover", a.configPath))
+		a.printf("Extra keys that another producer may have written, which verify never deletes: %d.", t.othersKeys)
+	}
+	if t.adoptableKeys > 0 {
+		a.printf("A mirror can adopt %d of them after its next comparison; see: %s", t.adoptableKeys, errcode.Command("recover", a.configPath))
+	}
+	if t.othersKeys > t.adoptableKeys {
+		a.printf("To remove those that cannot be adopted, have their producer delete them, or publish the table to a new topic.")
 	}
 	if t.Unknown > 0 && !(opts.Repair && opts.Strict) {
 		a.printf("To republish the rows of unknown keys, use --repair --strict, or take a snapshot.")

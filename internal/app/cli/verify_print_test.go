@@ -9,15 +9,17 @@ import (
 
 func TestVerifyAdvisesDeletingOnlyItsOwnKeys(t *testing.T) {
 	for _, c := range []struct {
-		others        int64
-		delete, adopt bool
-	}{{0, true, false}, {2, true, true}, {5, false, true}} {
+		others, adoptable      int64
+		delete, adopt, another bool
+	}{{0, 0, true, false, false}, {2, 2, true, true, false}, {5, 2, false, true, true}, {5, 0, false, false, true}} {
 		var out strings.Builder
 		r := &verify.Result{Extra: 5}
-		r.Outcome.Others.Keys = c.others
+		r.Outcome.Others.Keys, r.Outcome.Others.Adoptable = c.others, c.adoptable
 		newVerifyPrinter(&app{out: &out}).summary(sumResults([]*verify.Result{r}), new(verify.Options))
-		if got := out.String(); strings.Contains(got, "use --repair --delete-extra") != c.delete || strings.Contains(got, "binlogmq recover") != c.adopt {
-			t.Errorf("%d of 5 keys are another producer's:\n%s", c.others, got)
+		for advice, want := range map[string]bool{"use --repair --delete-extra": c.delete, "binlogmq recover": c.adopt, "a new topic": c.another} {
+			if strings.Contains(out.String(), advice) != want {
+				t.Errorf("%+v: advice %q is wrong:\n%s", c, advice, &out)
+			}
 		}
 	}
 }

@@ -179,6 +179,29 @@ func TestAuditFindsADeletedTopic(t *testing.T) {
 	p.endsEqual("k", "t", "1 2 3")
 }
 
+func TestVerifyListsAnotherProducersKeysInAMirror(t *testing.T) {
+	t.Parallel()
+	p, k := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...), testenv.Kafka(t)
+	k.CreateTopic(p.db+".k.t", 1)
+	client, err := kgo.NewClient(kgo.SeedBrokers(k.Bootstrap...), kgo.DefaultProduceTopic(p.db+".k.t"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	for _, key := range []string{`8`, `{"t_id":8}`} { // not the form of the sink's keys
+		r := &kgo.Record{Key: []byte(key), Value: []byte(`{"id":8,"v":8}`), Timestamp: time.Now().Add(-time.Hour)}
+		if err := client.ProduceSync(t.Context(), r).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.start("snapshot", p.flatSink("k", "", "mirror: true, auto_repair: {delay: 100ms}"))
+	s := p.reach("k", "t", admin.TableNeedsApproval, "2 keys")
+	p.expect(1, "", findings{"t": "other_producer=2"})
+	p.runPrinted(s)
+	p.endsEqual("k", "t", "1 2 3")
+	p.expect(0, "", findings{"t": ""})
+}
+
 func TestAdoptsOnlyTheKeysOfAReplacedProducer(t *testing.T) {
 	t.Parallel()
 	p, k := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...), testenv.Kafka(t)

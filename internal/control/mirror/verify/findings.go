@@ -54,8 +54,8 @@ func (d *difference) reason(mirror bool) string {
 		return "changing"
 	case d.Unproven:
 		return "retention"
-	case d.Remove && d.Owner != policy.Own && outdated:
-		return "" // another producer may have its own form of keys
+	case d.Remove && outdated && (d.Owner == policy.Peer || d.Owner != policy.Own && !mirror):
+		return "" // a producer that shares the topic may have its own form of keys
 	case d.Remove && d.Owner != policy.Own:
 		return "other_producer"
 	case d.Remove && d.Protected && outdated:
