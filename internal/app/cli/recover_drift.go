@@ -135,7 +135,8 @@ func (a *app) printRepairs(sink string, s admin.SinkNotes, now time.Time) {
 		text := "never proven equal"
 		if !t.Equal.IsZero() {
 			text = "equal " + secondsText(now.Sub(t.Equal).Seconds()) + " ago"
-			if t.Problem != "" {
+			doubted := func(state admin.TableState) bool { return state.Table == t.Table && state.State != admin.TableEqual }
+			if t.Problem != "" || slices.ContainsFunc(s.Tables, doubted) {
 				text = "last " + text
 			}
 		}

@@ -92,17 +92,19 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	l.inheritObstacle(t)
 	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, Last: r.Last, NeedsApproval: r.needsApproval()}
 	comparable := w.Settings.HasTopics && !t.Incomparable()
+	out.Automatic = comparable && w.Settings.Repairs(r) && t.Obstacle == "" && !t.PreventsWork() && !out.NeedsApproval
 	switch {
 	case out.NeedsApproval:
 		out.Fix, out.DeletesWaiting = w.choice(r.SinkTable, ApproveDelete), r.Waiting
 	case t.PreventsWork() || comparable && t.Obstacle != "": // a repair would meet the same obstacle
 		out.Fix = w.Table(t).Fix
+	case out.Automatic && r.Cause == event.DriftDrop: // acknowledging would cancel the repair, and keep the keys
+		out.Fix = errcode.Command("recover", w.Path)
 	case !comparable || r.Cause == event.DriftDrop:
 		out.Fix = w.choice(r.SinkTable, Acknowledge)
 	default:
 		out.Fix = w.command(r.SinkTable, cmp.Or(commandsByCause[r.Cause], repairCommand))
 	}
-	out.Automatic = comparable && w.Settings.Repairs(r) && t.Obstacle == "" && !t.PreventsWork() && !out.NeedsApproval
 	return out
 }
 

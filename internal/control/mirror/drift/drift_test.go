@@ -364,6 +364,16 @@ func TestRecordHasAFixThatWorks(t *testing.T) {
 	}
 }
 
+func TestQueuedRepairOfADropDoesNotAdviseKeepingTheKeys(t *testing.T) {
+	for want, settings := range map[string]Settings{"binlogmq recover": mirror, "--choice acknowledge": {HasTopics: true}} {
+		f := newFixture(t)
+		f.apply(Event{Table: orders, Cause: event.DriftDrop, AutoRepair: settings.AutoRepair})
+		if got := (Describer{Destination: "d", Settings: settings}).Record(f.Ledger, &f.Records("k")[0]); !strings.HasSuffix(got.Fix, want) {
+			t.Errorf("%+v, want the fix %s", got, want)
+		}
+	}
+}
+
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(document04))
 	f.Fuzz(func(t *testing.T, data []byte) {
