@@ -91,7 +91,8 @@ func (o *tailOptions) config() (*config.Config, error) {
 		Debezium: config.Debezium{Prefix: "binlogmq", Schemas: new(false)},
 	}
 	if strings.EqualFold(o.format, "flat") {
-		sink.Flat.Deletes = "flag" // a tombstone has no value to print
+		// A tombstone has no value to print, and a flat update does not show the old key.
+		sink.Flat.Deletes, sink.KeyChange = "flag", "split"
 	}
 	if o.ddl {
 		sink.DDLTopic = "ddl"

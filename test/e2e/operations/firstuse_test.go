@@ -135,6 +135,10 @@ func TestTail(t *testing.T) {
 			db.Exec("DELETE FROM " + table + " WHERE id = 2")
 			flat := sh.expect(0, `{"id":2,"v":"two"`, "tail", url, "--format", "flat", "--from", fmt.Sprintf("%s:%d", file, offset), "--limit", "1")
 			holds(t, "a flat delete", flat, `"__deleted":true`)
+			file, offset = db.LogEnd()
+			db.Exec("UPDATE " + table + " SET id = 9 WHERE id = 1")
+			flat = sh.expect(0, `{"id":1,"v":"one"`, "tail", url, "--format", "flat", "--from", fmt.Sprintf("%s:%d", file, offset), "--limit", "1")
+			holds(t, "the old key of a flat update", flat, `"__deleted":true`)
 			if files, err := os.ReadDir(sh.dir); err != nil || len(files) > 0 {
 				t.Errorf("tail left files: %v, %v", files, err)
 			}
