@@ -20,7 +20,6 @@ import (
 var (
 	lineBreaks    = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n")
 	syntaxMessage = regexp.MustCompile(`(?s)^(?:yaml: )?(?:line (\d+): )?(.*)$`)
-	misindented   = regexp.MustCompile(`^did not find expected (key|'-' indicator)`)
 	unknownAnchor = regexp.MustCompile(`unknown anchor '(.*)'`)
 )
 
@@ -90,8 +89,10 @@ func syntaxProblem(err error, lines []string) problem {
 	} else if strings.Contains(cause, "UTF-") || strings.Contains(cause, "control characters") {
 		fix = "save the file as UTF-8 text"
 	} else {
-		if misindented.MatchString(cause) {
-			line = firstLineWith(err, lines)
+		line = firstLineWith(err, lines)
+		// A string without its closing quote ends at the next quote, where the parser then fails.
+		if earlier := parseLines(lines[:line-1]); earlier != nil && strings.Contains(earlier.Error(), "unexpected end of stream") {
+			line = firstLineWith(earlier, lines[:line-1])
 		}
 		for _, mistake := range pasteMistakes {
 			if i := slices.IndexFunc(lines, mistake.form.MatchString); i >= 0 {
@@ -104,12 +105,16 @@ func syntaxProblem(err error, lines []string) problem {
 }
 
 // firstLineWith returns the first line after which the parser fails with err. The error
-// itself names the start of the enclosing block.
+// itself often names the start of the enclosing block, or the line before it.
 func firstLineWith(err error, lines []string) int {
 	return 1 + sort.Search(len(lines)-1, func(last int) bool {
-		got := yaml.Unmarshal([]byte(strings.Join(lines[:last+1], "\n")), new(yaml.Node))
+		got := parseLines(lines[:last+1])
 		return got != nil && got.Error() == err.Error()
 	})
+}
+
+func parseLines(lines []string) error {
+	return yaml.Unmarshal([]byte(strings.Join(lines, "\n")+"\n"), new(yaml.Node))
 }
 
 // pasteMistakes are causes that the parser reports vaguely or at another line.

@@ -238,3 +238,25 @@ func TestBadNameIsReportedOnce(t *testing.T) {
 		t.Errorf("want one error, got %v", err)
 	}
 }
+
+func TestUnclosedValueIsReportedAtItsLine(t *testing.T) {
+	const valid = `destinations:
+  - name: shop
+    source:
+      address: "db"
+      user: u
+    tables: ["shop.*"]
+    sinks:
+      - {name: out, codec: 'maxwell', stdout: {}}
+    start: 'latest'
+`
+	for _, c := range []struct {
+		old, new string
+		line     int
+	}{{`"db"`, `"db`, 4}, {`*"]`, `*"`, 6}, {`*"]`, `*]`, 6}, {`{}}`, `{}`, 8}, {`'maxwell'`, `'maxwell`, 8}, {`'latest'`, `'latest`, 9}} {
+		_, err := Parse([]byte(strings.Replace(valid, c.old, c.new, 1)), testVariables)
+		if want := fmt.Sprintf("[CONFIG_SYNTAX] line %d: ", c.line); !strings.HasPrefix(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", c.new, err, want)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"reflect"
 	"regexp"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/userfile"
@@ -40,8 +41,8 @@ func LoadWithoutSecrets(path string) (*Config, error) {
 var adminSection = regexp.MustCompile(`(?m)^admin *:.*(?:\n(?:[ \t#].*)?)*`)
 
 // LoadAdmin reads only the section admin, so that a tool can reach a running process whose file
-// has become invalid. It fails unless the file sets a valid admin.listen, and ignores all other
-// problems. Secrets may be unset, as with [LoadWithoutSecrets].
+// has become invalid. It leaves out what it cannot read: Listen is empty unless the file sets a
+// valid address. Secrets may be unset, as with [LoadWithoutSecrets].
 func LoadAdmin(path string) (*Config, error) {
 	d := &decoder{env: os.LookupEnv, report: report{optionalSecrets: true}}
 	data, err := d.readFile(path)
@@ -50,14 +51,18 @@ func LoadAdmin(path string) (*Config, error) {
 	}
 	c, err := d.decodeFile(data)
 	if errcode.Of(err) == errcode.ConfigSyntax {
-		c, err = d.decodeFile([]byte(adminSection.FindString(lineBreaks.Replace(decodeText(data)))))
+		section := strings.Split(adminSection.FindString(lineBreaks.Replace(decodeText(data))), "\n")
+		if err := parseLines(section); err != nil {
+			section = section[:firstLineWith(err, section)-1]
+		}
+		c, err = d.decodeFile([]byte(strings.Join(section, "\n")))
 	}
 	if err != nil {
 		return nil, err
 	}
 	c.Admin.Listen = withPort(c.Admin.Listen, adminPort)
 	if !d.checkAddress("admin.listen", c.Admin.Listen, true) {
-		return nil, d.err()
+		c.Admin.Listen = ""
 	}
 	return &Config{Admin: c.Admin, origin: d.origin}, nil
 }

@@ -70,7 +70,10 @@ func (o *Operator) Attach(ctx context.Context, path string) bool {
 		return false
 	}
 	o.Config = cfg
-	o.AdminURL = o.adminURL() // with it, no operation falls back to the saved state
+	// With an address, no operation falls back to the saved state.
+	if o.AdminURL = o.adminURL(); o.AdminURL == "" {
+		return false
+	}
 	process := o.probe(ctx)
 	o.verified = o.AnyProcess || process != nil && sameContent(process.Config, path)
 	return o.verified

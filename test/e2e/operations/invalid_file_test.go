@@ -37,6 +37,7 @@ func TestLiveCommandsWhileTheFileIsInvalid(t *testing.T) {
 	for problem, text := range map[string]string{
 		"did you mean start?":     typo,
 		"CONFIG_SYNTAX":           edit("    start:", "   start:"),
+		"not valid YAML":          edit("on_failure:", " on_failure:"),
 		"did you mean read_only?": edit("  token_file:", "  read_onyl: false\n  token_file:"),
 	} {
 		sh.write("config.yaml", text)
@@ -64,6 +65,7 @@ func TestLiveCommandsWhileTheFileIsInvalid(t *testing.T) {
 		sh.write("config.yaml", text)
 		sh.expect(2, "--admin", "pause")
 	}
+	holds(t, "status --admin", sh.expect(0, s.name+": ", "status", "--admin", address), "BINLOGMQ_UNSET") // with the file's token
 	sh.write("config.yaml", s.text())
 	sh.write("other.yaml", typo)
 	sh.expect(2, "did you mean start?", "pause", "-c", "other.yaml")
