@@ -63,6 +63,8 @@ TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engi
 # make test leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
 TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/compat ./test/chaos ./test/release ./test/apps ./test/consumers ./test/e2e/... ./tools/demo
 test: BINARY_RACE := 0
+# The race detector makes these simulations ten times as slow. make test leaves it to the random schedules.
+test: FIXED_SCHEDULES := ^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$$
 test-full: BINARY_RACE := 1
 GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)
 
@@ -100,8 +102,9 @@ test test-full:
 	$(STOP_SERVERS); \
 	black_box=$$(go list -tags integration $(TEST_BLACK_BOX) | grep -v /lifecycle$$); \
 	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF "$$black_box"); \
-	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) $$others >&3 3>&- | \
-	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$black_box 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
+	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) -skip '$(FIXED_SCHEDULES)' $$others >&3 3>&- | \
+	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$black_box 3>&-; \
+	  $(if $(FIXED_SCHEDULES),$(GO_TEST) -run '$(FIXED_SCHEDULES)' ./engine;) } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
 
 # The mirrors mostly wait for their repairs' delay and load, so all applications run concurrently.
 test-apps:
