@@ -14,6 +14,20 @@ import (
 
 // excuses says why one subscription may stop or repeat changes. Nothing else may make it (I12, I14).
 // An excuse ends when an operator has recovered from its cause, or the subscription has caught up.
+//
+//   - A large row or an unreadable transaction excuses a stop at that transaction or snapshot chunk,
+//     for those that have yet to pass it. After a failover with GTIDs, it also excuses the others.
+//   - A purge or restore excuses a stop of those that lost their position. It excuses the gap only
+//     after recover, or with on_lost_position.
+//   - A failover excuses the same, for a cursor whose last transaction the new server cannot find,
+//     and for new subscriptions that copy it.
+//   - A new numbering, or a sink that may be detached, excuses repeated snapshot rows, until the
+//     sink has all its snapshots.
+//   - A corrupt cursor or lost state excuses STATE_CORRUPT or SINK_STATE_LOST.
+//   - Unacknowledged messages excuse a late start of added tables. After a change of settings, or
+//     without GTIDs, they also excuse a stop for an impossible replay.
+//   - A rewind or a choice of recover excuses what it has announced. The choice reconcile repeats
+//     only the keys whose gaps it fills.
 type excuses struct {
 	incidents incident
 	passed    int64   // transactions up to this version cannot stop it
