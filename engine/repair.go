@@ -20,10 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-const (
-	maxRepairLag   = 10 * time.Second // a sink that is further behind catches up first
-	repairPatience = 10 * time.Minute // for one request
-)
+const repairPatience = 10 * time.Minute // for one request
 
 // driftRecorder returns the recorder for one sink, or for "" all.
 func (p *pipeline) driftRecorder(sink string) *state.DriftRecorder {
@@ -94,7 +91,7 @@ func (h repairHost) Ready(sink string) bool {
 	d := h.status(h.ring())
 	snapshotting := slices.ContainsFunc(d.Snapshot.Queue, func(o admin.SnapshotOrder) bool { return o.Reason != snapshot.ReasonRepair })
 	return d.Connected && d.Error == "" && !snapshotting && slices.ContainsFunc(d.Sinks, func(s admin.Sink) bool {
-		return s.Name == sink && s.State == bridge.Running.String() && s.Error == "" && !s.Replaying && s.LagSeconds < maxRepairLag.Seconds()
+		return s.Name == sink && s.State == bridge.Running.String() && s.Error == "" && !s.Replaying && s.LagSeconds < drift.MaxLag.Seconds()
 	})
 }
 

@@ -3,6 +3,7 @@
 package verify
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,6 +67,35 @@ func TestRepairsAGap(t *testing.T) {
 	p.start("snapshot", sink)
 	p.awaitDrift("k")
 	p.awaitCopies("k")
+}
+
+func TestMirrorReportsATableWhoseDropItMissed(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), slices.Concat(threeRows("hidden"), threeRows("logged"), threeRows("kept"))...)
+	sink := p.flatSink("k", "", "mirror: true, auto_repair: {delay: 500ms, load: 100%}")
+	p.start("snapshot", sink)
+	for _, table := range []string{"hidden", "logged", "kept"} {
+		p.endsEqual("k", table, "1 2 3")
+	}
+	p.child.Stop()
+	p.unlogged("DROP TABLE hidden")
+	p.exec("DROP TABLE logged")
+	log := p.command(1, "", "run --once").stderr
+	if _, last, _ := strings.Cut(log, "ENGINE_INCOMPLETE"); !strings.Contains(last, ".hidden is not repaired") {
+		t.Errorf("the error does not name the table:\n%s", log)
+	}
+
+	p.start("snapshot", sink)
+	missed := p.reach("k", "hidden", admin.TableCannotConverge, "does not exist")
+	waiting := p.reach("k", "logged", admin.TableNeedsApproval, "3 of its keys")
+	if log := p.run(0, "", "").stderr; strings.Count(log, "dropped table not verified") != 2 {
+		t.Errorf("verify does not name both tables:\n%s", log)
+	}
+	p.runPrinted(waiting)
+	_, missed.Fix, _ = strings.Cut(missed.Fix, "then run: ")
+	p.runPrinted(missed)
+	p.awaitNotes("only the remaining table", func(n admin.SinkNotes) bool { return len(n.Tables) == 1 && len(n.Drift) == 0 })
+	p.holds("k.logged", "")
 }
 
 // purge removes all binlog files that hold changes.

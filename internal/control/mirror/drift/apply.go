@@ -206,6 +206,13 @@ func (c *change) void(table SinkTable, reason VoidReason, rescan bool) {
 	}
 }
 
+// voidUnlisted notes when the source first failed to list a table.
+func (c *change) voidUnlisted(table SinkTable) {
+	if !c.edit(table, Unchanged).IsUnlisted() {
+		c.void(table, voidUnlisted, true)
+	}
+}
+
 // forgetFill makes sure that a mirror compares a table whose entry does not fit the document.
 func (c *change) forgetFill(sink string) {
 	if s := c.sinks[sink]; s.Filled != "" {

@@ -84,6 +84,8 @@ func (t *Table) voided() Decision {
 		d.Reason, d.Fix.Change = "the topic has lost messages since it was compared", t.CompactCommand
 	case voidAccess:
 		d.Reason = "it was unreadable for a time, and will be compared"
+	case voidUnlisted:
+		d.Reason = "the source no longer lists it"
 	case voidAcknowledged:
 		d.Reason = "its drift was acknowledged"
 	}

@@ -28,7 +28,8 @@
 //	Event            adds or extends a Record                        repairing
 //	Created          voids the proof, lifts the obstacle             unchecked
 //	Configured       other settings void all proofs                  unchecked; a mirror scans
-//	Listed           forgets the tables that are not selected
+//	Listed           forgets the tables that are not selected;
+//	                 voids the proof of a mirror's that are missing  unchecked, and a scan
 //	AccessObserved   sets a denial; its end voids the proof          cannot converge; then a scan
 //	TopicObserved    likewise; a lost message voids the proof        unchecked, and a scan
 //	BasisChanged     asks for a scan despite the obstacle

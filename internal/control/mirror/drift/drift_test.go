@@ -256,6 +256,77 @@ func TestUnreadableTableIsNotGone(t *testing.T) {
 	f.expect(orders, admin.TableRepairing, Scan)
 }
 
+// newUnlistedFixture has a mirror whose equal table has left the source without an event.
+func newUnlistedFixture(t *testing.T) *fixture {
+	f := newFixture(t)
+	f.apply(TopicObserved{Topic: "orders", Tables: []SinkTable{orders}, Settings: mirror, Exists: true})
+	f.prove(orders)
+	f.last = f.last.Add(48 * time.Hour)
+	f.list()
+	f.restart()
+	f.list()
+	if tables := f.Tables("k"); len(tables) != 1 {
+		t.Fatalf("tables: %+v", tables)
+	}
+	f.expect(orders, admin.TableUnchecked, Scan)
+	return f
+}
+
+func (f *fixture) list(tables ...ListedTable) {
+	f.apply(Listed{Sink: "k", Began: f.now(), Tables: tables, Selected: func(SinkTable) bool { return true }, Settings: mirror})
+}
+
+// miss reports a scan that does not find the table, after a pause.
+func (f *fixture) miss(pause time.Duration) {
+	f.last = f.last.Add(pause)
+	f.apply(Gone{Attempt: f.attempt(orders), HasTopic: true})
+}
+
+func TestTableThatDisappearsWithoutADrop(t *testing.T) {
+	drop := Event{Table: orders, Cause: event.DriftDrop, AutoRepair: true, Definition: "CREATE TABLE"}
+	t.Run("is reported until it is acknowledged", func(t *testing.T) {
+		f := newUnlistedFixture(t)
+		f.miss(0)
+		f.expect(orders, admin.TableUnchecked, Scan)
+		f.miss(MaxLag)
+		f.restart()
+		f.list()
+		f.expect(orders, admin.TableCannotConverge, Nothing)
+		if err := f.choose(admin.RecoverRequest{Choice: Acknowledge}); err != nil {
+			t.Fatal(err)
+		}
+		if f.list(); len(f.Tables("k")) > 0 {
+			t.Errorf("it remains: %+v", f.Tables("k")[0])
+		}
+	})
+	t.Run("is an ordinary drop if the stream was only behind", func(t *testing.T) {
+		for _, pause := range []time.Duration{0, MaxLag} {
+			f := newUnlistedFixture(t)
+			f.miss(pause)
+			f.apply(drop)
+			f.expect(orders, admin.TableRepairing, Scan)
+			if records := f.Records("k"); len(records) != 1 || !records[0].approvable() {
+				t.Errorf("records: %+v", records)
+			}
+		}
+	})
+	t.Run("is compared if it returns", func(t *testing.T) {
+		f := newUnlistedFixture(t)
+		f.list(ListedTable{SinkTable: orders, Topic: "orders"})
+		f.expect(orders, admin.TableUnchecked, Scan)
+		f.prove(orders)
+		f.expect(orders, admin.TableEqual, Nothing)
+	})
+	t.Run("needs no record beside that of its database", func(t *testing.T) {
+		f := newUnlistedFixture(t)
+		f.apply(Event{Table: SinkTable{Sink: "k", Schema: "db"}, Cause: event.DriftDrop, AutoRepair: true})
+		f.miss(MaxLag)
+		if records := f.Records("k"); len(records) != 1 || f.Of(orders, "").Obstacle != "" {
+			t.Errorf("records: %+v", records)
+		}
+	})
+}
+
 func TestUnreadableParentEndsEqualButNotRepairs(t *testing.T) {
 	f := newFixture(t)
 	f.prove(orders)

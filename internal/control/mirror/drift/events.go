@@ -50,7 +50,10 @@ func (e Event) noteLastingEffects(c *change) {
 		t.Covered, t.WasExcluded, t.Dropped = c.now, e.FromExcluded, time.Time{}
 	case event.DriftDrop:
 		t := c.edit(e.Table, SaveNow)
-		t.Dropped, t.TableDenied = c.now, Denial{}
+		t.Dropped, t.TableDenied, t.RetryAt = c.now, Denial{}, time.Time{}
+		if t.Obstacle == Missing && e.Definition != "" { // a scan was ahead of the stream
+			t.unblock()
+		}
 	case event.DriftTruncate:
 		c.edit(e.Table, SaveLater).Covered = c.now
 	case event.DriftKeyChange:

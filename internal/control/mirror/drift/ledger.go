@@ -97,7 +97,7 @@ func (l *Ledger) Tables(sink string) (all []*Table) {
 	listed, running := l.listed[sink]
 	for name, e := range l.entries {
 		notable := e.Obstacle != "" || e.Others.Keys > 0 || e.Void.Reason == voidVerify
-		if _, ok := own[name]; !ok && name.Sink == sink && (e.hasDenial() || notable && !running) {
+		if _, ok := own[name]; !ok && name.Sink == sink && (e.hasDenial() || e.IsUnlisted() || notable && !running) {
 			own[name] = nil
 		}
 	}

@@ -73,7 +73,7 @@ func (in Listed) apply(c *change) {
 		c.setSink(in.Sink, s)
 	}
 	in.forgetUnselected(c)
-	in.forgetDropped(c)
+	in.reviewUnlisted(c)
 	if whole := c.entries[SinkTable{Sink: in.Sink}]; whole != nil && whole.Obstacle != Missing {
 		delete(c.entries, whole.SinkTable) // it has the failures of earlier listings
 		for r := range c.own(whole.SinkTable) {
@@ -123,8 +123,9 @@ func (in Listed) forgetUnselected(c *change) {
 	c.deleteRecords(func(r Record) bool { return removed(r.SinkTable) })
 }
 
-// forgetDropped bounds the entries of a source that keeps creating and dropping tables (I9).
-func (in Listed) forgetDropped(c *change) {
+// reviewUnlisted asks for a scan of each table that has left the list without a DROP, which may
+// have been skipped. It forgets the others, because a source may keep creating and dropping tables (I9).
+func (in Listed) reviewUnlisted(c *change) {
 	needed := map[SinkTable]bool{{Sink: in.Sink}: true}
 	for _, t := range in.Tables {
 		needed[t.SinkTable] = true
@@ -134,8 +135,11 @@ func (in Listed) forgetDropped(c *change) {
 	}
 	for name, e := range c.entries {
 		recent := c.now.Sub(later(later(e.Checked, e.Covered), e.Dropped)) < time.Hour
-		matters := needed[name] || recent || e.Unpublished || e.hasDenial() || e.restricts(c.now)
-		if name.Sink == in.Sink && !matters {
+		switch {
+		case name.Sink != in.Sink || needed[name] || e.Unpublished || e.hasDenial():
+		case in.Settings.Mirror && e.expectsTable():
+			c.voidUnlisted(name)
+		case !recent && !e.restricts(c.now):
 			delete(c.entries, name)
 		}
 	}

@@ -115,6 +115,9 @@ type Proof struct {
 	Absent   int64 `json:"absent,omitempty"`    // rows that had no message, and need none
 }
 
+// IsUnlisted reports that the source has stopped listing the table, and no scan has found out why.
+func (p *Proof) IsUnlisted() bool { return p.Void.Reason == voidUnlisted }
+
 // Void is evidence against a proof. Only a comparison that begins later removes it.
 type Void struct {
 	At     time.Time  `json:"at"`
@@ -129,6 +132,7 @@ const (
 	voidVerify       VoidReason = "verify"
 	voidTopicLoss    VoidReason = "topic_loss"
 	voidAccess       VoidReason = "access"
+	voidUnlisted     VoidReason = "unlisted"
 )
 
 // Verdict is what the last attempt to compare a table has left.
@@ -241,6 +245,9 @@ type Denial struct {
 	Fix     string `json:"fix"`
 	Parent  bool   `json:"parent,omitempty"` // it concerns an ancestor; the table itself is readable
 }
+
+// expectsTable reports whether a mirror has seen the table, and knows of nothing that removed it.
+func (o *Observations) expectsTable() bool { return o.Start != nil && o.Dropped.IsZero() }
 
 // PreventsWork reports whether the table or its topic cannot be read.
 func (o *Observations) PreventsWork() bool {

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -13,6 +14,9 @@ const (
 	// The attempts continue.
 	MaxFailures = 3
 	maxBackoff  = time.Hour
+
+	// MaxLag is how far behind a sink may be when a scan begins.
+	MaxLag = 10 * time.Second
 )
 
 // Attempt identifies one scan of a table.
@@ -178,7 +182,13 @@ func (in Gone) apply(c *change) {
 	if in.outdated(c) || t.PreventsWork() {
 		return
 	}
-	if in.HasTopic && len(t.Records) > 0 {
+	if in.HasTopic && in.isUnexplained(c, t) {
+		if c.voidUnlisted(in.Table); in.awaitsDrop(c) {
+			return
+		}
+		c.doubt(Record{SinkTable: in.Table, Cause: event.DriftDrop, Detail: "the statement was skipped, or not logged", Last: in.Began, Needs: Scan})
+	}
+	if in.HasTopic && c.hasRecords(in.Table) {
 		c.block(in.Table, in.Began, Verdict{Obstacle: Missing, Problem: missingProblem, Basis: in.Basis}, 0)
 		c.Relist = true // that lifts the obstacle if the table was hidden only for a moment
 	} else {
@@ -189,6 +199,21 @@ func (in Gone) apply(c *change) {
 		e.Dropped = c.now
 	}
 	in.finish(c)
+}
+
+// isUnexplained reports that no event accounts for the absence of a mirror's table.
+func (in Gone) isUnexplained(c *change, t *Table) bool {
+	dropsIt := func(r Record) bool {
+		return r.IsShared() && r.Cause == event.DriftDrop && r.Includes(in.Table, t.Topic)
+	}
+	return in.Settings.Mirror && t.expectsTable() && !t.Covered.After(in.Began) && !slices.ContainsFunc(c.records, dropsIt)
+}
+
+// awaitsDrop gives the stream time to deliver a DROP that the source has already applied.
+func (in Gone) awaitsDrop(c *change) bool {
+	e := c.entries[in.Table]
+	e.RetryAt = e.Void.At.Add(MaxLag)
+	return in.Began.Before(e.RetryAt)
 }
 
 // Failed says that a scan, or for a shared name the listing, ended with an error.

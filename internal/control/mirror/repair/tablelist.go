@@ -2,6 +2,7 @@ package repair
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
@@ -17,7 +18,7 @@ const listInterval = 5 * time.Minute
 
 // tableList is the tables that a sink publishes.
 type tableList struct {
-	all     []drift.ListedTable
+	all     []drift.ListedTable // ends with those that have disappeared, which have no topic here
 	topics  []string
 	topicOf map[drift.SinkTable]string
 	byTopic map[string][]drift.SinkTable
@@ -79,6 +80,12 @@ func (s *schedule) listTables(ctx context.Context) error {
 		Selected: func(t drift.SinkTable) bool {
 			return selected(connector.TableName{Schema: t.Schema, Table: t.Table, Caseless: caseless})
 		}})
+	l.all = slices.Clip(l.all) // the log keeps it
+	for _, t := range s.Drifts.Tables(s.sink.Name) {
+		if _, listed := l.topicOf[t.SinkTable]; !listed && t.IsUnlisted() {
+			l.all = append(l.all, drift.ListedTable{SinkTable: t.SinkTable})
+		}
+	}
 	s.tables = l
 	return nil
 }
