@@ -15,8 +15,12 @@ import (
 	"time"
 )
 
-// timeout bounds the tests of one mutant: one that hangs is found by that, too.
-const timeout = "240s"
+// A timeout counts as a kill, so a mutant's tests get several times as long as they need without it.
+const (
+	baselineTimeout = 30 * time.Minute
+	minTimeout      = 2 * time.Minute
+	timeoutFactor   = 3
+)
 
 func main() {
 	only := flag.String("run", "", "only mutants whose invariant or guard matches this regular expression")
@@ -72,19 +76,20 @@ func run(only string, list bool) error {
 		return err
 	}
 	survivors := 0
-	green := map[string]bool{}
+	timeouts := map[string]time.Duration{} // by the tests that have passed without a mutant
 	fmt.Println("| invariant | guard taken out | tests that go red |\n|---|---|---|")
 	for _, m := range todo {
-		if !green[m.tests] {
-			switch out, ok := test(dir, m.tests); {
+		if timeouts[m.tests] == 0 {
+			began := time.Now()
+			switch out, ok := test(dir, m.tests, baselineTimeout); {
 			case !ok:
 				return fmt.Errorf("%s fails with every guard in place:\n%s", m.tests, last(out))
 			case bytes.Contains(out, []byte("[no tests to run]")):
 				return fmt.Errorf("%s selects no test; check the name and the build tags", m.tests)
 			}
-			green[m.tests] = true
+			timeouts[m.tests] = max(minTimeout, timeoutFactor*time.Since(began))
 		}
-		red, err := m.try(dir)
+		red, err := m.try(dir, timeouts[m.tests])
 		if err != nil {
 			return err
 		}
@@ -186,9 +191,9 @@ func (m *mutant) compileError(out []byte) error {
 }
 
 // try runs the tests without the guard and returns those that failed.
-func (m *mutant) try(dir string) (red string, err error) {
+func (m *mutant) try(dir string, timeout time.Duration) (red string, err error) {
 	err = m.during(dir, func() error {
-		switch out, ok := test(dir, m.tests); {
+		switch out, ok := test(dir, m.tests, timeout); {
 		case bytes.Contains(out, []byte("[build failed]")):
 			return m.compileError(out)
 		case !ok:
@@ -200,8 +205,8 @@ func (m *mutant) try(dir string) (red string, err error) {
 }
 
 // test runs packages' tests, "./server -run X ./bridge" being arguments of go test.
-func test(dir, args string) (out []byte, ok bool) {
-	cmd := exec.Command("go", append([]string{"test", "-count=1", "-failfast", "-vet=off", "-ldflags=-w", "-timeout", timeout}, strings.Fields(args)...)...)
+func test(dir, args string, timeout time.Duration) (out []byte, ok bool) {
+	cmd := exec.Command("go", append([]string{"test", "-count=1", "-failfast", "-vet=off", "-ldflags=-w", "-timeout", timeout.String()}, strings.Fields(args)...)...)
 	cmd.Dir = dir
 	cmd.WaitDelay = 10 * time.Second
 	out, err := cmd.CombinedOutput()
@@ -227,6 +232,8 @@ func failures(out []byte) string {
 		return "they hang: " + running(out)
 	case bytes.Contains(out, []byte("panic:")):
 		return "panic in " + running(out)
+	case bytes.Contains(out, []byte("fatal error:")):
+		return "crash in " + running(out)
 	}
 	return "they end: " + strings.TrimSpace(last(out))
 }
