@@ -95,9 +95,15 @@ func observeCommands(tr *trial) {
 	tr.catchUp(p)
 	runStage("truncated")
 
+	// A stop that interrupts the start of a resumed sink is not recorded as clean.
+	tr.sql("INSERT INTO t VALUES (3, 'c')")
+	p.Await("running sinks", patience, func(r *admin.Report) bool {
+		return !slices.ContainsFunc(r.Destinations[0].Sinks, func(s admin.Sink) bool { return s.State != "running" })
+	})
+	tr.catchUp(p)
 	p.Signal(syscall.SIGTERM)
 	tr.observe("exit code after SIGTERM", p.Wait(patience))
-	tr.sql("INSERT INTO t VALUES (3, 'c')")
+	tr.sql("INSERT INTO t VALUES (4, 'd')")
 	runStage("stopped")
 }
 
