@@ -18,7 +18,7 @@ import (
 // A timeout counts as a kill, so a mutant's tests get several times as long as they need without it.
 const (
 	baselineTimeout = 30 * time.Minute
-	minTimeout      = 2 * time.Minute
+	minTimeout      = 4 * time.Minute
 	timeoutFactor   = 3
 )
 

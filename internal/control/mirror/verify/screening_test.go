@@ -172,10 +172,10 @@ func TestPassesGrowWithTheTable(t *testing.T) {
 		w.publish(phaseEarlier, w.encoder, nil, r, nil)
 		w.store(r)
 	}
-	for _, parts := range []int{2, 9} {
+	for _, parts := range []int{2, 5, 9} {
 		c := w.newComparison(Options{sortMemory: 1 << 10, Space: tightSpace(int64(rows * bytesPerRow / parts))})
 		// Each pass is at least three quarters full, apart from the last.
-		if _, passes := w.screen(c); passes < 2 || passes > parts*3/2+1 || c.tables[0].equal != rows {
+		if _, passes := w.screen(c); passes < parts || passes > parts*3/2+1 || c.tables[0].equal != rows {
 			t.Errorf("room for one of %d parts: %d passes prove %d rows equal", parts, passes, c.tables[0].equal)
 		}
 	}
