@@ -4,14 +4,10 @@ import (
 	"context"
 	"errors"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/connector"
-	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -38,6 +34,9 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 			show(r)
 		})
 		if failed == nil {
+			for _, table := range v.Dropped() {
+				o.Log.Warn("dropped table not verified; its keys may remain", "sink", s.Name, "table", table, "hint", errcode.Command("recover", o.Config.Path()))
+			}
 			results, failed = o.addUnreadable(ctx, v, s, results, show)
 		}
 		if failed != nil || !o.describeRepairs(s, results) {
@@ -53,7 +52,6 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 	})
 	err = errors.Join(failed, err)
 	if opts.Drift != nil && ctx.Err() == nil {
-		o.warnOfDropped(s, opts, results)
 		o.reportResults(ctx, d, s, live, verdicts(s, results, err == nil, len(opts.Tables) == 0), opts.Drift)
 	}
 	return results, err
@@ -73,17 +71,6 @@ func (o *Operator) addUnreadable(ctx context.Context, v *verify.Verifier, s *con
 		show(r)
 	}
 	return append(results, unreadable...), err
-}
-
-// warnOfDropped names the selected tables that no longer exist, because their topics are not compared.
-func (o *Operator) warnOfDropped(s *config.Sink, opts verify.Options, results []*verify.Result) {
-	selected := factory.MatchTables(opts.Tables)
-	for _, r := range opts.Drift.Records(s.Name) {
-		compared := func(result *verify.Result) bool { return result.Table == r.Name() }
-		if r.Cause == event.DriftDrop && selected(connector.TableName{Schema: r.Schema, Table: r.Table}) && !slices.ContainsFunc(results, compared) {
-			o.Log.Warn("dropped table not verified; its keys may remain", "sink", s.Name, "table", r.Name(), "hint", errcode.Command("recover", o.Config.Path()))
-		}
-	}
 }
 
 // describeRepairs prints the plan, and reports whether there is one.

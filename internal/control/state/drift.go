@@ -168,6 +168,11 @@ func (l *DriftLog) Tables(sink string) []*drift.Table {
 	return read(l, func() []*drift.Table { return l.ledger.Tables(sink) })
 }
 
+// Unlisted is [drift.Ledger.Unlisted].
+func (l *DriftLog) Unlisted(sink string) []drift.SinkTable {
+	return read(l, func() []drift.SinkTable { return l.ledger.Unlisted(sink) })
+}
+
 // Compared is [drift.Ledger.Compared].
 func (l *DriftLog) Compared(sink string) []drift.Entry {
 	return read(l, func() []drift.Entry { return l.ledger.Compared(sink) })

@@ -179,20 +179,26 @@ func TestAuditFindsADeletedTopic(t *testing.T) {
 	p.endsEqual("k", "t", "1 2 3")
 }
 
+// produceAsOther writes a message to a Kafka topic of the pipeline, as another program would.
+func (p *pipeline) produceAsOther(topic, key, value string, at time.Time) {
+	p.t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(testenv.Kafka(p.t).Bootstrap...))
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer client.Close()
+	r := &kgo.Record{Topic: p.db + "." + topic, Key: []byte(key), Value: []byte(value), Timestamp: at}
+	if err := client.ProduceSync(p.t.Context(), r).FirstErr(); err != nil {
+		p.t.Fatal(err)
+	}
+}
+
 func TestVerifyListsAnotherProducersKeysInAMirror(t *testing.T) {
 	t.Parallel()
 	p, k := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...), testenv.Kafka(t)
 	k.CreateTopic(p.db+".k.t", 1)
-	client, err := kgo.NewClient(kgo.SeedBrokers(k.Bootstrap...), kgo.DefaultProduceTopic(p.db+".k.t"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
 	for _, key := range []string{`8`, `{"t_id":8}`} { // not the form of the sink's keys
-		r := &kgo.Record{Key: []byte(key), Value: []byte(`{"id":8,"v":8}`), Timestamp: time.Now().Add(-time.Hour)}
-		if err := client.ProduceSync(t.Context(), r).FirstErr(); err != nil {
-			t.Fatal(err)
-		}
+		p.produceAsOther("k.t", key, `{"id":8,"v":8}`, time.Now().Add(-time.Hour))
 	}
 	p.start("snapshot", p.flatSink("k", "", "mirror: true, auto_repair: {delay: 100ms}"))
 	s := p.reach("k", "t", admin.TableNeedsApproval, "2 keys")
@@ -207,16 +213,8 @@ func TestAdoptsOnlyTheKeysOfAReplacedProducer(t *testing.T) {
 	p, k := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...), testenv.Kafka(t)
 	k.CreateTopic(p.db+".k.t", 1)
 	produce := func(at time.Time, ids ...int) {
-		client, err := kgo.NewClient(kgo.SeedBrokers(k.Bootstrap...), kgo.DefaultProduceTopic(p.db+".k.t"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer client.Close()
 		for _, id := range ids {
-			r := &kgo.Record{Key: fmt.Appendf(nil, `{"id":%d}`, id), Value: fmt.Appendf(nil, `{"id":%d,"v":%[1]d}`, id), Timestamp: at}
-			if err := client.ProduceSync(t.Context(), r).FirstErr(); err != nil {
-				t.Fatal(err)
-			}
+			p.produceAsOther("k.t", fmt.Sprintf(`{"id":%d}`, id), fmt.Sprintf(`{"id":%d,"v":%[1]d}`, id), at)
 		}
 	}
 	produce(time.Now().Add(-time.Hour), 1, 7, 8)

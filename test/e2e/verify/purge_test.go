@@ -98,6 +98,24 @@ func TestMirrorReportsATableWhoseDropItMissed(t *testing.T) {
 	p.holds("k.logged", "")
 }
 
+func TestMirrorReportsATableWhoseDropWasPurged(t *testing.T) {
+	t.Parallel()
+	testenv.FullOnly(t)
+	p := newPipeline(t, testenv.NewMySQL(t, "mysql"), slices.Concat(threeRows("dropped"), threeRows("kept"))...)
+	p.destination = "on_lost_position: snapshot"
+	sink := p.flatSink("k", "", "mirror: true, auto_repair: {delay: 500ms, load: 100%}")
+	p.start("snapshot", sink)
+	p.endsEqual("k", "dropped", "1 2 3")
+	p.endsEqual("k", "kept", "1 2 3")
+	p.child.Stop()
+	p.exec("DROP TABLE dropped", "DELETE FROM kept WHERE id=1")
+	purge(t, p.mysql)
+
+	p.start("snapshot", sink)
+	p.reach("k", "dropped", admin.TableCannotConverge, "does not exist")
+	p.endsEqual("k", "kept", "2 3")
+}
+
 // purge removes all binlog files that hold changes.
 func purge(t *testing.T, server *testenv.Server) {
 	t.Helper()

@@ -208,7 +208,7 @@ func (c *change) void(table SinkTable, reason VoidReason, rescan bool) {
 
 // voidUnlisted notes when the source first failed to list a table.
 func (c *change) voidUnlisted(table SinkTable) {
-	if !c.edit(table, Unchanged).IsUnlisted() {
+	if !c.edit(table, Unchanged).isUnlisted() {
 		c.void(table, voidUnlisted, true)
 	}
 }

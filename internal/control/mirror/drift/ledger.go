@@ -97,7 +97,7 @@ func (l *Ledger) Tables(sink string) (all []*Table) {
 	listed, running := l.listed[sink]
 	for name, e := range l.entries {
 		notable := e.Obstacle != "" || e.Others.Keys > 0 || e.Void.Reason == voidVerify
-		if _, ok := own[name]; !ok && name.Sink == sink && (e.hasDenial() || e.IsUnlisted() || notable && !running) {
+		if _, ok := own[name]; !ok && name.Sink == sink && (e.hasDenial() || e.isUnlisted() || notable && !running) {
 			own[name] = nil
 		}
 	}
@@ -116,6 +116,17 @@ func (l *Ledger) Tables(sink string) (all []*Table) {
 		return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Table, b.Table))
 	})
 	return all
+}
+
+// Unlisted returns the tables that the source has stopped listing, for a reason that no scan has found yet.
+func (l *Ledger) Unlisted(sink string) (tables []SinkTable) {
+	for name, e := range l.entries {
+		if name.Sink == sink && e.isUnlisted() {
+			tables = append(tables, name)
+		}
+	}
+	slices.SortFunc(tables, func(a, b SinkTable) int { return cmp.Compare(a.Name(), b.Name()) })
+	return tables
 }
 
 // inheritObstacle applies an obstacle of the whole sink to one of its tables.

@@ -115,8 +115,7 @@ type Proof struct {
 	Absent   int64 `json:"absent,omitempty"`    // rows that had no message, and need none
 }
 
-// IsUnlisted reports that the source has stopped listing the table, and no scan has found out why.
-func (p *Proof) IsUnlisted() bool { return p.Void.Reason == voidUnlisted }
+func (p *Proof) isUnlisted() bool { return p.Void.Reason == voidUnlisted }
 
 // Void is evidence against a proof. Only a comparison that begins later removes it.
 type Void struct {

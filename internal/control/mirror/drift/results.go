@@ -183,7 +183,10 @@ func (in Gone) apply(c *change) {
 		return
 	}
 	if in.HasTopic && in.isUnexplained(c, t) {
-		if c.voidUnlisted(in.Table); in.awaitsDrop(c) {
+		// The stream gets time to deliver a DROP that the source has already applied.
+		c.voidUnlisted(in.Table)
+		e := c.entries[in.Table]
+		if e.RetryAt = e.Void.At.Add(MaxLag); in.Began.Before(e.RetryAt) {
 			return
 		}
 		c.doubt(Record{SinkTable: in.Table, Cause: event.DriftDrop, Detail: "the statement was skipped, or not logged", Last: in.Began, Needs: Scan})
@@ -207,13 +210,6 @@ func (in Gone) isUnexplained(c *change, t *Table) bool {
 		return r.IsShared() && r.Cause == event.DriftDrop && r.Includes(in.Table, t.Topic)
 	}
 	return in.Settings.Mirror && t.expectsTable() && !t.Covered.After(in.Began) && !slices.ContainsFunc(c.records, dropsIt)
-}
-
-// awaitsDrop gives the stream time to deliver a DROP that the source has already applied.
-func (in Gone) awaitsDrop(c *change) bool {
-	e := c.entries[in.Table]
-	e.RetryAt = e.Void.At.Add(MaxLag)
-	return in.Began.Before(e.RetryAt)
 }
 
 // Failed says that a scan, or for a shared name the listing, ended with an error.

@@ -48,7 +48,7 @@ func TestTruncateIsWeighedOnce(t *testing.T) {
 // A crash must neither restore a refuted proof nor lift the limit of deletes.
 func TestEvidenceAndChargesAreSavedAtOnce(t *testing.T) {
 	f := newFixture(t)
-	f.apply(Listed{Sink: "k", Began: f.now(), Tables: []ListedTable{{SinkTable: orders, Topic: "orders"}}, Selected: func(SinkTable) bool { return true }, Settings: mirror})
+	f.list(ListedTable{SinkTable: orders, Topic: "orders"})
 	f.prove(orders)
 	differ, err := NewChoice(admin.RecoverRequest{Choice: Differ, Exact: true, Tables: []string{orders.Pattern()}}, map[string]Settings{"k": mirror})
 	if err != nil {

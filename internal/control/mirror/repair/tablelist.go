@@ -81,9 +81,9 @@ func (s *schedule) listTables(ctx context.Context) error {
 			return selected(connector.TableName{Schema: t.Schema, Table: t.Table, Caseless: caseless})
 		}})
 	l.all = slices.Clip(l.all) // the log keeps it
-	for _, t := range s.Drifts.Tables(s.sink.Name) {
-		if _, listed := l.topicOf[t.SinkTable]; !listed && t.IsUnlisted() {
-			l.all = append(l.all, drift.ListedTable{SinkTable: t.SinkTable})
+	for _, t := range s.Drifts.Unlisted(s.sink.Name) {
+		if _, listed := l.topicOf[t]; !listed {
+			l.all = append(l.all, drift.ListedTable{SinkTable: t})
 		}
 	}
 	s.tables = l

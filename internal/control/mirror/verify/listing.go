@@ -92,15 +92,29 @@ func (v *Verifier) InspectTopics(ctx context.Context, topics []string) (map[stri
 func (v *Verifier) Unreadable(ctx context.Context) (results []*Result, err error) {
 	denied, err := v.opts.Drift.FindDenied(ctx, v.source, v.destination, v.sink, nil)
 	for hidden, denial := range denied {
-		name := TableName(drift.ListedTable{SinkTable: hidden, Caseless: v.listing.caseless})
-		reported := slices.ContainsFunc(v.tables, func(t *table) bool { return t.name == name })
-		if !denial.Parent && !reported && v.selected(name) && v.opts.Drift.Of(hidden, "").Dropped.IsZero() {
+		if name, omitted := v.omitted(hidden); omitted && !denial.Parent && v.opts.Drift.Of(hidden, "").Dropped.IsZero() {
 			results = append(results, &Result{name: name, Destination: v.destination.Name, Sink: v.sink.Name, Table: hidden.Name(),
 				Err: errcode.SourcePrivilegeMissing.Errorf("%s; fix: %s", denial.Problem, denial.Fix)})
 		}
 	}
 	slices.SortFunc(results, func(a, b *Result) int { return strings.Compare(a.Table, b.Table) })
 	return results, err
+}
+
+// Dropped returns the names of the selected tables that no longer exist, whose topics may still have keys.
+func (v *Verifier) Dropped() (tables []string) {
+	for _, r := range v.opts.Drift.Records(v.sink.Name) {
+		if _, omitted := v.omitted(r.SinkTable); omitted && r.Cause == event.DriftDrop {
+			tables = append(tables, r.Name())
+		}
+	}
+	return tables
+}
+
+// omitted reports whether a table is selected, but was not compared.
+func (v *Verifier) omitted(of drift.SinkTable) (connector.TableName, bool) {
+	name := TableName(drift.ListedTable{SinkTable: of, Caseless: v.listing.caseless})
+	return name, v.selected(name) && !slices.ContainsFunc(v.tables, func(t *table) bool { return t.name == name })
 }
 
 // TopicSettings returns a text that changes with the settings of a table's topic that can
