@@ -1,7 +1,7 @@
 # make build         build the static binary bin/binlogmq
 # make dist          build archives for Linux and macOS, and deb and rpm packages, in dist/
 # make demo          stream a sample workload from MySQL to Kafka and Pulsar; ONESHOT=1 verifies and exits
-# make test          test every feature on real servers; packages run with the race detector
+# make test          test every feature on real servers; most packages run with the race detector
 # make test-full     also test all supported server versions, run the long loops, and check the binary for races
 # make test-apps     mirror real applications, as test-full does too; APPS=wordpress,wagtail,zabbix,percona selects some
 # make test-consumers  run the manual's recipes in real consumers, as test-full does too; CONSUMERS=regexp selects tests
@@ -54,7 +54,7 @@ KILLS ?= 300
 STEPS ?= 66
 SINKS ?= sequenced,compacted,transactional,at_least_once,wire,batched,client
 PAUSES ?= 0
-# Number of packages tested concurrently in each of two groups: TEST_BLACK_BOX and the rest.
+# Number of packages tested concurrently in each of two groups: with the race detector, and without.
 # Tests often wait, so the total can exceed the number of cores.
 TEST_PARALLEL ?= 2
 # Start the slowest packages first, so that none runs alone at the end.
@@ -65,6 +65,11 @@ TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/compat ./test
 test: BINARY_RACE := 0
 # The race detector makes these simulations ten times as slow. make test leaves it to the random schedules.
 test: FIXED_SCHEDULES := ^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$$
+# These packages mostly compute, which the race detector slows most. make test leaves it to the tests of their users.
+test: COMPUTING := ./codec/canaljson ./codec/canalpb ./codec/debezium ./codec/maxwell ./config ./event \
+  ./connector/binlog ./connector/ddl ./connector/schema ./connector/internal/catalog ./meta/internal/layered \
+  ./internal/app/migrate ./internal/control/state ./internal/control/mirror/drift ./internal/control/mirror/verify/... \
+  ./internal/lib/encoding/... ./internal/lib/syntax/... ./internal/shape/transform ./test/grammar ./tools/docs
 test-full: BINARY_RACE := 1
 GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)
 
@@ -100,10 +105,10 @@ test test-full:
 	testenv/prepare.sh $@
 	testenv/servers.sh fetch
 	$(STOP_SERVERS); \
-	black_box=$$(go list -tags integration $(TEST_BLACK_BOX) | grep -v /lifecycle$$); \
-	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF "$$black_box"); \
+	no_race=$$(go list -tags integration $(TEST_BLACK_BOX) $(COMPUTING) | grep -v /lifecycle$$); \
+	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF "$$no_race"); \
 	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) -skip '$(FIXED_SCHEDULES)' $$others >&3 3>&- | \
-	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$black_box 3>&-; \
+	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$no_race 3>&-; \
 	  $(if $(FIXED_SCHEDULES),$(GO_TEST) -run '$(FIXED_SCHEDULES)' ./engine;) } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
 
 # The mirrors mostly wait for their repairs' delay and load, so all applications run concurrently.

@@ -31,7 +31,7 @@ func buildExamples(t *testing.T) string {
 	}
 	for _, args := range [][]string{
 		{"mod", "edit", "-module=example.com/app", "-require=" + module + "@v0.0.0", "-replace=" + module + "=" + root},
-		slices.Concat([]string{"build", "-o", "bin/"}, testenv.RaceFlags(), []string{"./..."}),
+		slices.Concat([]string{"build", "-ldflags=-w", "-o", "bin/"}, testenv.RaceFlags(), []string{"./..."}),
 	} {
 		cmd := exec.Command("go", args...)
 		cmd.Dir = dir

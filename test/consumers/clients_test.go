@@ -29,6 +29,7 @@ func TestKafkaClient(t *testing.T) {
 }
 
 func TestPulsarClients(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	pulsar := newPulsar(t)
 	m := startMirror(t, process.Binary(t), readRecipe(t, guide, "My program, from Pulsar"), pulsar)

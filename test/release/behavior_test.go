@@ -19,6 +19,14 @@ type part struct {
 	resumes bool // it starts with trial.earlier, and resumes that state with trial.binary
 }
 
+// releases returns the commits to compare with. State from each release must resume, in both tiers.
+func (p part) releases(t *testing.T) []string {
+	if p.resumes {
+		return releasesSince(t, p.since)
+	}
+	return comparedSince(t, p.since)
+}
+
 // trial is one run of a part.
 type trial struct {
 	*workspace
@@ -55,7 +63,7 @@ func TestBehavior(t *testing.T) {
 			if t.Failed() {
 				return
 			}
-			for _, commit := range releasesSince(t, p.since) {
+			for _, commit := range p.releases(t) {
 				requireListed(t, commit, compare(released[commit], current[commit]), listed[p.name])
 			}
 		})
@@ -78,7 +86,7 @@ func (p part) observe(t *testing.T, db *testenv.Server) (released, current map[s
 	}
 	released, current = map[string]observations{}, map[string]observations{}
 	var seen observations
-	for _, commit := range releasesSince(t, p.since) {
+	for _, commit := range p.releases(t) {
 		binary := checkout(t, commit).binary
 		if p.resumes {
 			seen = start("current-after-"+commit, trial{binary: process.Binary(t), earlier: binary})

@@ -55,6 +55,13 @@ func releasesSince(t *testing.T, first string) []string {
 	return all[slices.Index(all, first):]
 }
 
+// comparedSince is releasesSince for slow comparisons. The quick tier keeps only the last release,
+// which was itself compared with the earlier ones.
+func comparedSince(t *testing.T, first string) []string {
+	all := releasesSince(t, first)
+	return testenv.ByTier(all[len(all)-1:], all)
+}
+
 func checkout(t *testing.T, commit string) release {
 	t.Helper()
 	dir, binary := testenv.Release(t, commit)

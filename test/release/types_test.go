@@ -20,7 +20,7 @@ import (
 // apidiff, it follows aliases into other packages, so a type may move but not change.
 func TestGoTypes(t *testing.T) {
 	current := publicPackages(t, repository)
-	forEachRelease(t, func(t *testing.T, r release) {
+	forReleasesSince(t, comparedSince(t, release01)[0], func(t *testing.T, r release) {
 		c := &typeComparison{successors: map[*types.TypeName]*types.TypeName{}}
 		for path, released := range publicPackages(t, r.dir) {
 			c.packages(released, current[path])

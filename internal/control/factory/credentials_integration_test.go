@@ -77,6 +77,7 @@ func runLogins(t *testing.T, topic func() string, cases []loginCase) {
 }
 
 func TestKafkaLogins(t *testing.T) {
+	testenv.FullOnly(t) // the sink's own tests log in with fixed credentials
 	t.Parallel()
 	k := testenv.NewSecureKafka(t, "connections.max.reauth.ms=600000", // sessions end with their token
 		"listener.name.sasltls.sasl.enabled.mechanisms=OAUTHBEARER,PLAIN",
@@ -103,6 +104,7 @@ func TestKafkaLogins(t *testing.T) {
 }
 
 func TestPulsarLogins(t *testing.T) {
+	testenv.FullOnly(t) // the sink's own tests log in with fixed credentials
 	t.Parallel()
 	b := testenv.NewSecurePulsar(t, "authenticationRefreshCheckSeconds=1")
 	issuer := testenv.NewTokenServer(t, tokenLifetime, func(r url.Values, expires time.Time) string {

@@ -56,7 +56,10 @@ func TestTransactionalKillLoop(t *testing.T) {
 func TestSourceTransactionsStayWhole(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(*seed, 4))
-	cluster := testenv.NewKafka(t, 1)
+	cluster := testenv.Kafka(t)
+	if testenv.Full() { // its writers would slow the other tests' broker
+		cluster = testenv.NewKafka(t, 1)
+	}
 	to := &transactionalTarget{&kafkaTarget{cluster, testenv.Name(t), "canal-json"}, ", topics: { partitions: 3, replication_factor: 1 }"}
 	r := newRun(t, testenv.MySQL(t, "mysql84"), to)
 	r.config = strings.Replace(r.config, "ring: { bytes: 1MiB, events: 24 }", "ring: { bytes: 16MiB }", 1)
