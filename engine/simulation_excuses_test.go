@@ -22,7 +22,7 @@ import (
 //   - A failover excuses the same, for a cursor whose last transaction the new server cannot find,
 //     and for new subscriptions that copy it.
 //   - A new numbering, or a sink that may be detached, excuses repeated snapshot rows, until the
-//     sink has all its snapshots.
+//     sink has all its snapshots and on_lost_position has no cursor left to move.
 //   - A corrupt cursor or lost state excuses STATE_CORRUPT or SINK_STATE_LOST.
 //   - Unacknowledged messages excuse a late start of added tables. After a change of settings, or
 //     without GTIDs, they also excuse a stop for an impossible replay.

@@ -36,6 +36,7 @@ func TestKnownSchedules(t *testing.T) {
 		"three sinks fail on one snapshot":                 "gtids=true start=snapshot large:9 sink:8 large:4",
 		"failover without GTIDs after a stop":              "unreadable:6 wait:11 failover:9",
 		"absent client after a restore":                    "start=snapshot pause:1 pause:6 write:1 client:7 restore:1",
+		"crash while a removed sink's cursor is moved":     "on_lost_position=snapshot mask:9 delete:4 sink:10 rewind:9 tables:11 restore:1 crash:7",
 		"rewinding sink after a restore":                   "write:11 broker:1 tables:10 restore:8 crash:10 rewind:6 snapshot:1 write:3",
 		"three sinks fail on their own snapshots":          "gtids=true on_lost_position=snapshot sink:5 large:6 sink:11 sink:3 sink:8 sink:9 restore:0",
 		"table change after a failover without GTIDs":      "write:1 takeover:8 write:2 broker:7 wait:6 failover:1 takeover:1 tables:11",

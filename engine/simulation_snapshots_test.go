@@ -81,7 +81,13 @@ func (w *world) checkSnapshots(c *consumer, queued int) {
 	if s := &c.snapshots; s.awaited != nil {
 		w.require(snapshotsArrive, len(s.awaited) == 0, "sink %s lacks %v", c.name, slices.Collect(maps.Keys(s.awaited)))
 	}
-	if c.snapshots.awaited = nil; queued == 0 {
+	if c.snapshots.awaited = nil; queued == 0 && !slices.ContainsFunc(w.consumers, w.bringsSnapshotForAll) {
 		c.snapshots = snapshots{}
 	}
+}
+
+// bringsSnapshotForAll reports whether c is away with a cursor from before a restore, which a crash
+// has kept on_lost_position from moving. On its return, the binlog again looks replaced.
+func (w *world) bringsSnapshotForAll(c *consumer) bool {
+	return w.onLost == "snapshot" && c.has(restored) && w.leftBehind(c)
 }
