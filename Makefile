@@ -61,7 +61,7 @@ TEST_PARALLEL ?= 2
 TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/control/factory ./meta/zookeeper ./meta/mysql
 # These suites test the binary from outside, and the race detector multiplies their run time.
 # make test leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
-TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/compat ./test/chaos ./test/release ./test/apps ./test/consumers ./test/e2e/... ./tools/demo
+TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/e2e/verify ./test/compat ./test/chaos ./test/consumers ./test/release ./test/apps ./test/e2e/... ./tools/demo
 test: BINARY_RACE := 0
 # The race detector makes these simulations ten times as slow. make test leaves it to the random schedules.
 test: FIXED_SCHEDULES := ^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$$
