@@ -55,10 +55,15 @@ func TestOldAdviceFails(t *testing.T) {
 	})
 	t.Run("a late Pulsar consumer lacks rows", func(t *testing.T) {
 		pulsar := newPulsar(t)
-		m := startMirror(t, binary, readRecipe(t, oldAdvice, "Pulsar"), pulsar)
+		m := startMirror(t, binary, readRecipe(t, oldAdvice, "Pulsar"), staysConnected{pulsar})
 		fault{late, func(d difference, _ error) bool { return inQuery("orders", d.missing) }}.expect(m, pulsarInPython(m, pulsar))
 	})
 }
+
+// staysConnected omits the unload, after which 0.4 can take itself to be fenced, and stop its repairs.
+type staysConnected struct{ pulsarBroker }
+
+func (staysConnected) disconnect(*mirror) {}
 
 // expect plays the scenario up to the fault. Until then, the consumer must be right.
 func (f fault) expect(m *mirror, kind func(timing) consumer) {
