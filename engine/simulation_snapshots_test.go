@@ -86,8 +86,8 @@ func (w *world) checkSnapshots(c *consumer, queued int) {
 	}
 }
 
-// bringsSnapshotForAll reports whether c is away with a cursor from before a restore, which a crash
-// has kept on_lost_position from moving. On its return, the binlog again looks replaced.
+// bringsSnapshotForAll reports whether c still has a cursor from before a restore, which a crash
+// has kept on_lost_position from moving. When c resumes, the binlog again looks replaced.
 func (w *world) bringsSnapshotForAll(c *consumer) bool {
 	return w.onLost == "snapshot" && c.has(restored) && w.leftBehind(c)
 }
