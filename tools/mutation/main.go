@@ -77,7 +77,7 @@ func run(only string, list bool) error {
 	}
 	survivors := 0
 	timeouts := map[string]time.Duration{} // by the tests that have passed without a mutant
-	fmt.Println("| invariant | guard taken out | tests that go red |\n|---|---|---|")
+	fmt.Println("| invariant | removed guard | failing tests |\n|---|---|---|")
 	for _, m := range todo {
 		if timeouts[m.tests] == 0 {
 			began := time.Now()
@@ -89,15 +89,15 @@ func run(only string, list bool) error {
 			}
 			timeouts[m.tests] = max(minTimeout, timeoutFactor*time.Since(began))
 		}
-		red, err := m.try(dir, timeouts[m.tests])
+		failing, err := m.try(dir, timeouts[m.tests])
 		if err != nil {
 			return err
 		}
-		if red == "" {
+		if failing == "" {
 			survivors++
-			red = "**none: the mutant survives**"
+			failing = "**none: the mutant survives**"
 		}
-		fmt.Printf("| %s | %s | %s |\n", m.invariant, m.guard, red)
+		fmt.Printf("| %s | %s | %s |\n", m.invariant, m.guard, failing)
 	}
 	if survivors > 0 {
 		return fmt.Errorf("%d of %d mutants survive", survivors, len(todo))
@@ -145,7 +145,7 @@ func copyTree(to string) error {
 	return nil
 }
 
-// apply returns the text with the guard taken out.
+// apply returns the text without the guard.
 func (m *mutant) apply(text []byte) ([]byte, error) {
 	if n := bytes.Count(text, []byte(m.old)); n != 1 {
 		return nil, fmt.Errorf("%s: the guard %q is there %d times, want 1:\n%s", m.file, m.guard, n, m.old)
@@ -153,7 +153,7 @@ func (m *mutant) apply(text []byte) ([]byte, error) {
 	return bytes.Replace(text, []byte(m.old), []byte(m.text), 1), nil
 }
 
-// during calls f while the guard is taken out of the tree in dir.
+// during calls f while the guard is removed from the tree in dir.
 func (m *mutant) during(dir string, f func() error) error {
 	path := filepath.Join(dir, m.file)
 	before, err := os.ReadFile(path)
@@ -191,17 +191,17 @@ func (m *mutant) compileError(out []byte) error {
 }
 
 // try runs the tests without the guard and returns those that failed.
-func (m *mutant) try(dir string, timeout time.Duration) (red string, err error) {
+func (m *mutant) try(dir string, timeout time.Duration) (failing string, err error) {
 	err = m.during(dir, func() error {
 		switch out, ok := test(dir, m.tests, timeout); {
 		case bytes.Contains(out, []byte("[build failed]")):
 			return m.compileError(out)
 		case !ok:
-			red = failures(out)
+			failing = failures(out)
 		}
 		return nil
 	})
-	return red, err
+	return failing, err
 }
 
 // test runs packages' tests, "./server -run X ./bridge" being arguments of go test.
