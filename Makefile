@@ -67,8 +67,8 @@ test: BINARY_RACE := 0
 test: FIXED_SCHEDULES := ^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$$
 # These packages mostly compute, which the race detector slows most. make test leaves it to the tests of their users.
 test: COMPUTING := ./codec/canaljson ./codec/canalpb ./codec/debezium ./codec/maxwell ./config ./event \
-  ./connector/binlog ./connector/ddl ./connector/schema ./connector/internal/catalog ./meta/internal/layered \
-  ./internal/app/migrate ./internal/control/state ./internal/control/mirror/drift ./internal/control/mirror/verify/... \
+  ./connector/binlog ./connector/ddl ./connector/schema ./connector/snapshot ./connector/internal/catalog ./meta/internal/layered \
+  ./internal/app/cli ./internal/app/migrate ./internal/control/state ./internal/control/mirror/drift ./internal/control/mirror/verify/... \
   ./internal/lib/encoding/... ./internal/lib/syntax/... ./internal/shape/transform ./test/grammar ./tools/docs
 test-full: BINARY_RACE := 1
 GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)

@@ -21,6 +21,7 @@ import (
 // reader starts at the beginning of the file and skips ahead. BINLOGMQ_LARGE_FILES=1 uses such a file,
 // which takes minutes and 9 GiB of disk. Otherwise the test skips to a smaller offset.
 func TestFileOver4GiB(t *testing.T) {
+	testenv.FullOnly(t)
 	s := testenv.NewMySQL(t, "mysql", "--gtid-mode=OFF", "--enforce-gtid-consistency=OFF", "--max-binlog-size=1073741824")
 	rows, large := 3, os.Getenv("BINLOGMQ_LARGE_FILES") != ""
 	if large {

@@ -89,5 +89,5 @@ func (w *world) checkSnapshots(c *consumer, queued int) {
 // bringsSnapshotForAll reports whether c still has a cursor from before a restore, which a crash
 // has kept on_lost_position from moving. When c resumes, the binlog again looks replaced.
 func (w *world) bringsSnapshotForAll(c *consumer) bool {
-	return w.onLost == "snapshot" && c.has(restored) && w.leftBehind(c)
+	return w.onLost == "snapshot" && w.crashes > 0 && c.has(restored) && w.leftBehind(c)
 }

@@ -295,7 +295,7 @@ destinations:
 
 	t.Run("Kafka Connect", func(t *testing.T) { connectReads(t, outputs[5], byJava, conn, prefix, schema) })
 
-	for _, o := range []*output{outputs[0], outputs[3], outputs[6]} {
+	for _, o := range []*output{outputs[0], outputs[3], outputs[6]}[:testenv.ByTier(1, 3)] {
 		t.Run("Flink's "+o.codec, func(t *testing.T) {
 			var args, input []string
 			for table, row := range flinkTypes(o.codec) {

@@ -28,10 +28,10 @@ var keyTables = map[string]string{
 // before its table's first row after the upgrade must keep its partition.
 func TestUpgradeKeepsKeys(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
+		r.fullOnlyBefore(t, release04)
 		t.Parallel()
 		keyTables := maps.Clone(keyTables)
 		if r.commit == release01 {
-			testenv.FullOnly(t)
 			keyTables["order_line"] = keyTables["order$line"] // it stops at such a name
 			delete(keyTables, "order$line")
 		}

@@ -43,6 +43,7 @@ func TestGoAPI(t *testing.T) {
 	current := filepath.Join(t.TempDir(), "api")
 	output(t, repository, "go", "run", apidiff, "-m", "-w", current, module)
 	forEachRelease(t, func(t *testing.T, r release) {
+		r.fullOnlyBefore(t, release04)
 		changes := output(t, repository, "go", "run", apidiff, "-m", "-incompatible", releasedAPI(t, r), current)
 		if changes = changedTypes.ReplaceAllString(movedSuites.ReplaceAllString(changes, ""), ""); changes != "" {
 			t.Errorf("incompatible changes:\n%s", changes)
@@ -121,7 +122,10 @@ func TestCommandsAndFlags(t *testing.T) {
 
 func TestRoutesAndMetrics(t *testing.T) {
 	current := httpSurface(t, process.Binary(t))
-	forEachRelease(t, func(t *testing.T, r release) { requireAll(t, httpSurface(t, r.binary), current) })
+	forEachRelease(t, func(t *testing.T, r release) {
+		r.fullOnlyBefore(t, release04)
+		requireAll(t, httpSurface(t, r.binary), current)
+	})
 }
 
 // httpSurface runs a binary and lists the status and JSON fields of each route,

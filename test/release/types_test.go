@@ -20,7 +20,8 @@ import (
 // apidiff, it follows aliases into other packages, so a type may move but not change.
 func TestGoTypes(t *testing.T) {
 	current := publicPackages(t, repository)
-	forReleasesSince(t, comparedSince(t, release01)[0], func(t *testing.T, r release) {
+	forEachRelease(t, func(t *testing.T, r release) {
+		r.fullOnlyBefore(t, release04)
 		c := &typeComparison{successors: map[*types.TypeName]*types.TypeName{}}
 		for path, released := range publicPackages(t, r.dir) {
 			c.packages(released, current[path])

@@ -21,7 +21,7 @@ func TestGuardsAreThere(t *testing.T) {
 		if after, err := m.apply(text); err != nil {
 			t.Error(err)
 		} else if string(after) == string(text) {
-			t.Errorf("%s: %q: nothing is taken out", m.file, m.guard)
+			t.Errorf("%s: %q: nothing is removed", m.file, m.guard)
 		}
 	}
 }

@@ -36,7 +36,6 @@ func TestBounds(t *testing.T) {
 		t.Setenv("BINLOGMQ_TEST_BINARY", testenv.Binary(t)) // the race detector would multiply memory use
 	}
 	db := source(t, "mysql", "--innodb-redo-log-capacity=2147483648", "--innodb-file-per-table=OFF")
-	cluster := testenv.NewKafka(t, 1, "message.max.bytes=100000000")
 	t.Run("large transaction", func(t *testing.T) { largeTransaction(t, db) })
 	t.Run("compressed/mysql", func(t *testing.T) {
 		testenv.FullOnly(t)
@@ -46,9 +45,15 @@ func TestBounds(t *testing.T) {
 		testenv.FullOnly(t)
 		compressed(t, source(t, "mariadb"))
 	})
-	t.Run("large rows", func(t *testing.T) { largeRows(t, db, cluster) })
+	t.Run("large rows", func(t *testing.T) { largeRows(t, db, nowhere, 100, long || testenv.Full()) })
 	t.Run("many tables", func(t *testing.T) { manyTables(t, db) })
-	t.Run("broker down", func(t *testing.T) { brokerDown(t, db, cluster) })
+	t.Run("kafka", func(t *testing.T) {
+		testenv.FullOnly(t)
+		cluster := testenv.NewKafka(t, 1, "message.max.bytes=100000000")
+		// A request to a broker has at most 100 MiB.
+		t.Run("large rows", func(t *testing.T) { largeRows(t, db, kafka(cluster, cluster.Topic(1)), 45, long) })
+		t.Run("broker down", func(t *testing.T) { brokerDown(t, db, cluster) })
+	})
 }
 
 // source is a database server with room for large rows that is loaded quickly.
@@ -193,47 +198,39 @@ func compressed(t *testing.T, db *testenv.Server) {
 }
 
 // I9: a row of any size takes no more than eight times that much, and gives it back.
-func largeRows(t *testing.T, db *testenv.Server, cluster *testenv.KafkaCluster) {
+func largeRows(t *testing.T, db *testenv.Server, sink string, maxMiB int, allTypes bool) {
 	schema := db.Database()
 	db.Exec("CREATE TABLE " + schema + ".big (id INT PRIMARY KEY AUTO_INCREMENT, b LONGBLOB, t LONGTEXT, j JSON)")
-	topic := cluster.Topic(1)
-	for _, sink := range []struct {
-		name, keys string
-		most       int // MiB of the largest row: a request to a Kafka broker has at most 100 MiB
-	}{
-		{"file", nowhere, 100}, {"kafka", kafka(cluster, topic), 45},
+	n := size(32, maxMiB) * mib
+	for _, x := range []struct{ column, value string }{
+		{"t", fmt.Sprintf("REPEAT('abcdefghij klmnop\\n', %d)", n/18)},
+		{"b", fmt.Sprintf("REPEAT(RANDOM_BYTES(1024), %d)", n/1024)},
+		{"j", fmt.Sprintf("CONCAT('[1', REPEAT(',\"abcdefghijklmnop\",12345', %d), ']')", n/24)},
 	} {
-		n := size(min(sink.most, 32), sink.most) * mib
-		for _, x := range []struct{ column, value string }{
-			{"t", fmt.Sprintf("REPEAT('abcdefghij klmnop\\n', %d)", n/18)},
-			{"b", fmt.Sprintf("REPEAT(RANDOM_BYTES(1024), %d)", n/1024)},
-			{"j", fmt.Sprintf("CONCAT('[1', REPEAT(',\"abcdefghijklmnop\",12345', %d), ']')", n/24)},
-		} {
-			if !long && (sink.name == "kafka" || !testenv.Full()) && x.column != "b" {
-				continue // the heaviest one
-			}
-			t.Run(sink.name+"/"+x.column, func(t *testing.T) {
-				c := start(t, db, schema, "max_event: 1GiB", sink.keys)
-				for range 4 {
-					db.Exec(fmt.Sprintf("INSERT INTO %s.big (%s) VALUES (%s)", schema, x.column, x.value))
-				}
-				published(c, 4)
-				within(t, c, fmt.Sprintf("rows of %d MiB", n/mib), fixed+int64(8*n))
-				if !long {
-					c.Kill()
-					return
-				}
-				begin := time.Now()
-				for now, peak := c.Memory(); now > fixed; now, peak = c.Memory() {
-					if time.Since(begin) > 3*time.Minute {
-						t.Fatalf("I9: %d of %d MiB are still held", now/mib, peak/mib)
-					}
-					time.Sleep(time.Second)
-				}
-				t.Logf("given back after %v", time.Since(begin).Round(time.Second))
-				c.Stop()
-			})
+		if !allTypes && x.column != "b" { // a BLOB needs the most memory
+			continue
 		}
+		t.Run(x.column, func(t *testing.T) {
+			c := start(t, db, schema, "max_event: 1GiB", sink)
+			for range 4 {
+				db.Exec(fmt.Sprintf("INSERT INTO %s.big (%s) VALUES (%s)", schema, x.column, x.value))
+			}
+			published(c, 4)
+			within(t, c, fmt.Sprintf("rows of %d MiB", n/mib), fixed+int64(8*n))
+			if !long {
+				c.Kill()
+				return
+			}
+			begin := time.Now()
+			for now, peak := c.Memory(); now > fixed; now, peak = c.Memory() {
+				if time.Since(begin) > 3*time.Minute {
+					t.Fatalf("I9: %d of %d MiB are still held", now/mib, peak/mib)
+				}
+				time.Sleep(time.Second)
+			}
+			t.Logf("memory released after %v", time.Since(begin).Round(time.Second))
+			c.Stop()
+		})
 	}
 }
 

@@ -71,6 +71,7 @@ func answers(t *testing.T, base string, healthz, readyz int) {
 // TestEveryMetricMoves runs the program through work, an outage of the broker and one of the source, and sees
 // each metric take the values that docs/reference/metrics.md promises.
 func TestEveryMetricMoves(t *testing.T) {
+	testenv.FullOnly(t) // starts a broker twice
 	t.Parallel()
 	db := testenv.NewMySQL(t, "mysql")
 	k := testenv.NewKafka(t, 1)

@@ -243,7 +243,7 @@ func TestStopAndRestart(t *testing.T) {
 // TestOneDeadSinkDoesNotStopTheOther proves that sinks are independent, and that the one that was
 // unreachable catches up (I3).
 func TestOneDeadSinkDoesNotStopTheOther(t *testing.T) {
-	testenv.FullOnly(t) // TestEveryMetricMoves has such an outage too
+	testenv.FullOnly(t) // TestChaos has such an outage too
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql")
 	broker := testenv.NewKafka(t, 1)

@@ -27,7 +27,7 @@ func TestLoggedCascadesNeedNoRepair(t *testing.T) {
 }
 
 func TestRecordsDrift(t *testing.T) {
-	for _, kind := range testenv.InTier(testenv.Kinds...) {
+	for _, kind := range testenv.ByTier([]string{"mysql", "mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			server := testenv.MySQL(t, kind)
