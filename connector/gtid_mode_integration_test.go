@@ -83,9 +83,10 @@ func TestTransactionsWithoutGTIDs(t *testing.T) {
 	}
 
 	// A purge leaves no trace of a gap, so the connector must remember its refusal.
+	s.Exec("INSERT INTO shop.a VALUES (6)") // a suspended position would notice the purge by its file
 	idle := start(t, newConnector(t, s, "latest", "shop.*"))
 	s.Exec("SET GLOBAL gtid_mode=ON_PERMISSIVE")
-	executor(t, s.Connect("shop"))("SET gtid_next=ANONYMOUS", "INSERT INTO a VALUES (6)", "SET gtid_next=AUTOMATIC")
+	executor(t, s.Connect("shop"))("SET gtid_next=ANONYMOUS", "INSERT INTO a VALUES (7)", "SET gtid_next=AUTOMATIC")
 	s.Exec("SET GLOBAL gtid_mode=ON")
 	c := newConnector(t, s, "latest", "shop.*")
 	if err := readError(t, c, idle); errcode.Of(err) != errcode.SourceGTIDModeChanged {
