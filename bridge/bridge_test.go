@@ -318,12 +318,8 @@ func checkLog(t *testing.T, h *history, s *faultSink, parts int32) {
 // arrives once in the order of its lane apart from replays, replays have the same sequences, and
 // nothing is acknowledged that is not confirmed.
 func TestFaultsI1I2I4I5(t *testing.T) {
-	seeds := uint64(12)
-	if testing.Short() {
-		seeds = 3
-	}
 	failures := int64(0)
-	for seed := range seeds {
+	for seed := range testenv.ByTier[uint64](6, 12) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		h := randomHistory(t, rng, 100)
 		s := newFaultSink(seed, []int{0, 500, 200, 100}[seed%4])

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -21,7 +22,7 @@ func TestReconcileLeavesTheNewestValueLast(t *testing.T) {
 		}
 		return last
 	}
-	for seed := range uint64(12) {
+	for seed := range testenv.ByTier[uint64](4, 12) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		h := randomHistory(t, rng, 60)
 		broker := &readableSink{faultSink: newFaultSink(seed, 0)}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -148,7 +149,7 @@ func cursorState(t *testing.T, m meta.Store) (*State, event.Cursor) {
 // TestStopRightBeforeTheChangeI1: an unpublishable change leaves the cursor directly before it, even
 // inside a batch or event, and the state is clean. A later start sends no duplicates.
 func TestStopRightBeforeTheChangeI1(t *testing.T) {
-	for seed := range uint64(30) {
+	for seed := range testenv.ByTier[uint64](8, 30) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		h := randomHistory(t, rng, 60)
 		bad := h.want[rng.IntN(len(h.want))].ordinal

@@ -368,7 +368,8 @@ func TestDumpKilled(t *testing.T) {
 
 // TestLargeRows reads packets of 16 MiB and more.
 func TestLargeRows(t *testing.T) {
-	for _, kind := range testenv.ByTier([]string{"mysql"}, kinds) {
+	testenv.FullOnly(t) // see TestBounds
+	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()

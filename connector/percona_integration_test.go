@@ -12,8 +12,9 @@ import (
 // The servers are private, because statement-format DML would stop the readers
 // of other tests.
 func TestMaintenanceStatements(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql57", "mysql", "mariadb"}) {
+	for _, kind := range []string{"mysql57", "mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			t.Run("Percona Toolkit", func(t *testing.T) { testPerconaToolkit(newScenario(t, s)) })

@@ -327,6 +327,7 @@ func TestEnsemble(t *testing.T) {
 // A znode holds 1 MiB, enough for a cursor with very many partitions. A larger record is an error that
 // leaves the old one and the session intact.
 func TestSizes(t *testing.T) {
+	testenv.FullOnly(t)
 	ctx := context.Background()
 	z := testenv.ZooKeeper(t)
 	s := openFor(t, longer, root(t), z.Servers...)

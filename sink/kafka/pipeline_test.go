@@ -5,6 +5,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
 // While the broker does not answer, a backlog fills the pipeline and a trickle waits.
@@ -50,7 +52,7 @@ func TestOnlyABacklogIsPipelined(t *testing.T) {
 
 func TestLargeRequestsAreCompressedInParallel(t *testing.T) {
 	const partitions, total = 6, 30_000
-	for _, codec := range []string{"gzip", "snappy", "lz4", "zstd"} {
+	for _, codec := range []string{"lz4", "gzip", "snappy", "zstd"}[:testenv.ByTier(1, 4)] {
 		cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "shop"))
 		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Compression: codec})
 		var f fates

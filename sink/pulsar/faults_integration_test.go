@@ -73,7 +73,7 @@ func retained(t testing.TB) (b *testenv.PulsarBroker, namespace string) {
 
 // I5, I7: a process that starts again with an older cursor stores nothing twice
 // and loses nothing, whenever it was cut off.
-func TestReplayAfterRestart(t *testing.T) { eachOf(t, kinds, replayAfterRestart) }
+func TestReplayAfterRestart(t *testing.T) { eachOf(t, tierKinds, replayAfterRestart) }
 
 func replayAfterRestart(t *testing.T, k kind) {
 	b, ns := retained(t)

@@ -139,6 +139,7 @@ var compressions = []string{"none", "gzip", "snappy", "lz4", "zstd"}
 // TestJavaReadsEveryShapeFromKafka proves that keys, values, tombstones and headers of every shape reach Kafka's own
 // consumer unchanged (it checks the CRC of each batch), in order, with each compression.
 func TestJavaReadsEveryShapeFromKafka(t *testing.T) {
+	testenv.FullOnly(t)
 	k := testenv.Kafka(t)
 	sent := map[string][]sink.Message{}
 	var topics []string
@@ -166,6 +167,7 @@ func TestJavaReadsEveryShapeFromKafka(t *testing.T) {
 
 // TestJavaReadsEveryShapeFromPulsar proves the same of Pulsar's own reader.
 func TestJavaReadsEveryShapeFromPulsar(t *testing.T) {
+	testenv.FullOnly(t)
 	p := testenv.Pulsar(t)
 	sent := map[string][]sink.Message{}
 	var topics []string

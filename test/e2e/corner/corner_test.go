@@ -170,7 +170,7 @@ func list(lines []string) string {
 // I3, I4, I6: every case gives its messages, in order and in full.
 func TestCases(t *testing.T) {
 	cases := load(t)
-	for _, kind := range testenv.ByTier([]string{"mysql", "mariadb"}, testenv.Kinds) {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			db := testenv.NewMySQL(t, kind) // its own: some cases set global variables

@@ -260,7 +260,7 @@ func TestOneDeadSinkDoesNotStopTheOther(t *testing.T) {
 	r.settle(p)
 
 	broker.Kill(1)
-	r.write(ws, testenv.ByTier(20, 70), nil)
+	r.write(ws, 70, nil)
 	p.Await("the live sink, and a dead one that shows", 10*time.Minute, func(rep *admin.Report) bool {
 		d := rep.Destinations[0]
 		return d.Sinks[1].Behind == 0 && d.LagKnown && d.LagBytes == 0 && d.Sinks[0].Behind > 0 && !d.Sinks[0].Healthy() && d.Sinks[1].Healthy() && !rep.Healthy()

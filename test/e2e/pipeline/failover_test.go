@@ -265,8 +265,9 @@ var gtidKinds = []string{"mysql84", "mariadb"}
 // the transactions differently and adds its own. The cursors are at different positions, one inside a
 // transaction. Each change is published once. A server that lacks published changes is rejected.
 func TestFailoverAndBack(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mariadb"}, gtidKinds) {
+	for _, kind := range gtidKinds {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(*seed, 7))

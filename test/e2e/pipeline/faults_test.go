@@ -76,7 +76,7 @@ func flakyLink(t *testing.T, to string) (addr string, cuts *atomic.Int64, heal f
 func TestLinkCutI4I7(t *testing.T) {
 	testenv.FullOnly(t) // the connector's TestDumpKilled cuts the link in the quick tier
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"file positions"}, []string{"file positions", "mysql84", "mariadb", "mariadb11"}) {
+	for _, kind := range []string{"file positions", "mysql84", "mariadb", "mariadb11"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			rng := rand.New(rand.NewPCG(*seed, 2))

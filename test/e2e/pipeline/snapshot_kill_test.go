@@ -37,12 +37,13 @@ var rangedTables = []struct {
 // TestParallelSnapshotKills kills the process while it reads several tables and
 // ranges under writes. BINLOGMQ_SNAPSHOT_KILLS is the total for both servers.
 func TestParallelSnapshotKills(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
-	total := testenv.ByTier(4, 12)
+	total := 12
 	if n, err := strconv.Atoi(os.Getenv("BINLOGMQ_SNAPSHOT_KILLS")); err == nil {
 		total = n
 	}
-	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql84"}) { // without and with GTIDs
+	for _, kind := range []string{"mysql", "mysql84"} { // without and with GTIDs
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			r := newRun(t, testenv.MySQL(t, kind), &kafkaTarget{testenv.Kafka(t), testenv.Name(t), "canal-json"})

@@ -27,6 +27,7 @@ func newFamily(t *testing.T, server *testenv.Server, kilobytes int) *pipeline {
 }
 
 func TestLostIndexCostsNoApproval(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p, temp := newFamily(t, testenv.MySQL(t, "mysql"), 8), t.TempDir()
 	sink := p.kafka("k", "sequenced", mirror+quickMirror)

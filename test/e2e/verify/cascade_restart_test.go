@@ -16,6 +16,7 @@ import (
 )
 
 func TestCascadesSurviveRestartsAndReloads(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"))
 	g.begin(keysWait)
@@ -50,6 +51,7 @@ func TestReloadsDoNotFailARound(t *testing.T) {
 }
 
 func TestCascadesSurviveKillPoints(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	binary := testenv.Binary(t, "-tags=chaos")
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"))
@@ -63,7 +65,7 @@ func TestCascadesSurviveKillPoints(t *testing.T) {
 		{"cascade.saved:1", repairNow, "1m"},     // the children's keys are, and no child is deleted yet
 		{"snapshot.appended:1", repairNow, "1m"}, // their deletes are in the stream
 	}
-	for _, c := range testenv.ByTier(cases[:1], cases) {
+	for _, c := range cases {
 		id := g.addParent()
 		g.catchUp(1)
 		g.child.Await("no saved keys", patience, func(*admin.Report) bool { return g.savedKeys() == "" })

@@ -84,6 +84,7 @@ func TestMirrorFollowsMigrations(t *testing.T) {
 }
 
 func TestCascadesConvergeUnderRules(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("parent")...)
 	for i, name := range []string{"filtered", "custom", "hashed", "stubbed", "item_1", "item_2"} {
