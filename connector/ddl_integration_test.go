@@ -281,7 +281,8 @@ ALTER TABLE oldtimes DROP COLUMN c2
 
 // After each logged statement, the derived definitions match the server's.
 func TestStatementsFollowed(t *testing.T) {
-	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
+	testenv.FullOnly(t)
+	for _, kind := range testenv.Kinds {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			db := s.Database()

@@ -882,6 +882,7 @@ func TestSeveralReads(t *testing.T) {
 
 // TestChecksumNone: binlogs without checksums, and files that change from one to the other.
 func TestChecksumNone(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {

@@ -94,6 +94,7 @@ func TestDisorderOfMariaDB(t *testing.T) {
 // is mistaken for that of a binlog without GTIDs. If the source refuses to send events in some mode,
 // the error names the fix.
 func TestGTIDsSwitchedOn(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql84", "--gtid-mode=OFF")
 	s.Exec("RESET BINARY LOGS AND GTIDS")

@@ -167,6 +167,7 @@ func TestSchemaFollowsMigrations(t *testing.T) {
 // IF NOT EXISTS says nothing about a database that existed while it was not
 // captured, or while the account could not see it.
 func TestSchemaOfExistingDatabaseIsNotAssumed(t *testing.T) {
+	testenv.FullOnly(t)
 	for _, cause := range []string{"not captured", "created later", "not granted"} {
 		t.Run(cause, func(t *testing.T) {
 			f := newSchemaFixture(t, "mysql57")
@@ -306,6 +307,7 @@ func TestSchemaStopsAtIrreversibleStatements(t *testing.T) {
 }
 
 func TestSchemaWithUnloggedCharset(t *testing.T) {
+	testenv.FullOnly(t)
 	eachSchemaFixture(t, func(t *testing.T, f *schemaFixture) {
 		from := f.begin()
 		if f.s.Kind == "mysql56" { // does not flag the copy, so only a different width is noticed

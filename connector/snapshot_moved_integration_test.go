@@ -17,6 +17,7 @@ import (
 // I3: a row whose key moves into the range already read is still delivered in full, even if the binlog
 // has only its key.
 func TestSnapshotOfRowsThatMove(t *testing.T) {
+	testenv.FullOnly(t)
 	for kind, image := range map[string]string{"mysql": "MINIMAL", "mariadb": "NOBLOB"} {
 		t.Run(kind+" "+image, func(t *testing.T) {
 			t.Parallel()

@@ -43,8 +43,9 @@ var sessionKeys = map[string][]string{
 // Conditions and virtual columns see what an ordinary session sees. Other values and
 // key ranges are the same in every session, so saved progress stays valid.
 func TestSnapshotUsesTheServersDefaults(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mariadb", "mariadb11"}) {
+	for _, kind := range []string{"mysql", "mysql57", "mariadb", "mariadb11"} {
 		t.Run(kind, func(t *testing.T) {
 			s := easternServer(t, kind)
 			x := newExcerpts(t, s, func(*Options) {})

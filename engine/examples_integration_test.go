@@ -44,6 +44,7 @@ func buildExamples(t *testing.T) string {
 
 // The row that precedes the ALTER can only be decoded with the saved schema history.
 func TestExamplesResumeAcrossASchemaChange(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	bin := buildExamples(t)
 	for name, want := range map[string][3]string{

@@ -69,6 +69,7 @@ func TestSavedProducerIsFoundInAnyDeliveryMode(t *testing.T) {
 }
 
 func TestScanNoticesCompactedTombstones(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	k, ctx := testenv.Kafka(t), ctxFor(t, patience)
 	topic := k.Topic(1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0", "delete.retention.ms=1", lagSetting+"=3600000")

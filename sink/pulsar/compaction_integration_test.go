@@ -154,7 +154,8 @@ func (f *follower) expect(keys int, overtaken bool) {
 }
 
 func TestCompactionDuringAScan(t *testing.T) {
-	for _, reader := range testenv.ByTier([]string{"admin", "no admin"}, []string{"admin", "no admin", "uninterrupted"}) {
+	testenv.FullOnly(t)
+	for _, reader := range []string{"admin", "no admin", "uninterrupted"} {
 		t.Run(reader, func(t *testing.T) {
 			// An interruption discards what the broker has sent ahead. Without one, the topic must be longer than that.
 			keys, interruption := 10, errors.New("interrupted")

@@ -18,6 +18,7 @@ import (
 // destination's tables exclude; in any case, and also of tables that nobody had asked for when they were changed. A client without a filter sees the
 // destination's tables. With narrow, the default, it is what both let through.
 func TestCanalsFiltersReplaceTables(t *testing.T) {
+	testenv.FullOnly(t)
 	db := testenv.NewMySQL(t, "mariadb") // all tables of the server are read, others' too
 	schema, other := db.Database(), "Elsewhere"
 	db.Exec("CREATE DATABASE " + other)

@@ -118,6 +118,7 @@ func TestAlteredKeysKeepTheirPartitions(t *testing.T) {
 
 // TestWarningsAboutMovingKeys changes each kind of setting that moves keys.
 func TestWarningsAboutMovingKeys(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db, k := testenv.MySQL(t, "mysql"), testenv.Kafka(t)
 	s := newSetup(t, db)

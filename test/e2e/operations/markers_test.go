@@ -245,9 +245,10 @@ func (r *markerRun) disturb(how string) {
 // I16: a protected value is never published under another name or in a copy.
 // BINLOGMQ_TEST_SEED selects other schedules.
 func TestRulesFollowMigrations(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	first, _ := strconv.ParseUint(os.Getenv("BINLOGMQ_TEST_SEED"), 10, 64)
-	for i, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mariadb", "mysql84"}) {
+	for i, kind := range []string{"mysql", "mysql57", "mariadb", "mysql84"} {
 		t.Run(kind, func(t *testing.T) {
 			db, kafka := testenv.MySQL(t, kind), testenv.Kafka(t)
 			m := &migrator{db: db, database: db.Database(), elsewhere: db.Database(), rand: rand.New(rand.NewPCG(first+uint64(i), 1)), tables: []markedTable{{"users", "password", "phone"}}}
@@ -260,11 +261,11 @@ func TestRulesFollowMigrations(t *testing.T) {
 			r.begin = fmt.Sprintf("%s:%d", file, offset)
 			m.insert("users")
 
-			for range testenv.ByTier(1, 2) {
+			for range 2 {
 				faults := []string{"kill", "takeover", "reload", "rewind", "snapshot"}
 				for n, i := range m.rand.Perm(len(faults)) {
 					m.step(false)
-					m.step(testenv.Full() && n == 2)
+					m.step(n == 2)
 					r.disturb(faults[i])
 				}
 			}

@@ -160,6 +160,7 @@ func TestMessageKeysSurviveResetsAndLostState(t *testing.T) {
 }
 
 func TestIllegalTopicNamesAreEscaped(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, to := range []string{"kafka", "pulsar"} {
 		r := newSmallRun(t, "mysql", to)

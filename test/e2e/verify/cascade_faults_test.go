@@ -135,6 +135,7 @@ func (p *pipeline) turnOver() (stop func()) {
 }
 
 func TestOnlyCascadesAreExemptFromTheDeleteLimit(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newFamily(t, testenv.MySQL(t, "mysql"), 0)
 	p.startMirrors(t.TempDir(), p.kafka("k", "sequenced", mirror+"mirror: true, auto_repair: {delay: 200ms, every: 1s, load: 100%}"))

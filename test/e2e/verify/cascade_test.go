@@ -104,6 +104,7 @@ func TestCascadesBetweenCharAndPaddedVarchar(t *testing.T) {
 }
 
 func TestCascadesThatNeedFullComparisons(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), shop...)
 	p.startMirrors(t.TempDir(),

@@ -70,6 +70,7 @@ func TestRepairsAGap(t *testing.T) {
 }
 
 func TestMirrorReportsATableWhoseDropItMissed(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), slices.Concat(threeRows("hidden"), threeRows("logged"), threeRows("kept"))...)
 	sink := p.flatSink("k", "", "mirror: true, auto_repair: {delay: 500ms, load: 100%}")
