@@ -51,7 +51,7 @@ func TestStoredFormats(t *testing.T) {
 	forReleasesSince(t, release03, func(t *testing.T, r release) {
 		t.Run("in place", func(t *testing.T) { resumeFormats(t, r, false) })
 		t.Run("imported", func(t *testing.T) {
-			r.fullOnlyBefore(t, release04)
+			r.fullOnlyUnlessLast(t)
 			resumeFormats(t, r, true)
 		})
 	})

@@ -28,7 +28,7 @@ var keyTables = map[string]string{
 // before its table's first row after the upgrade must keep its partition.
 func TestUpgradeKeepsKeys(t *testing.T) {
 	forEachRelease(t, func(t *testing.T, r release) {
-		r.fullOnlyBefore(t, release04)
+		r.fullOnlyUnlessLast(t)
 		t.Parallel()
 		keyTables := maps.Clone(keyTables)
 		if r.commit == release01 {

@@ -31,9 +31,9 @@ func (r release) since(t *testing.T, commit string) bool {
 	return slices.Contains(releasesSince(t, commit), r.commit)
 }
 
-// fullOnlyBefore moves a test of the releases before a commit to the full tier.
-func (r release) fullOnlyBefore(t *testing.T, commit string) {
-	if !r.since(t, commit) {
+// fullOnlyUnlessLast applies the rule of comparedSince to a subtest of forEachRelease.
+func (r release) fullOnlyUnlessLast(t *testing.T) {
+	if !slices.Contains(comparedSince(t, release01), r.commit) {
 		testenv.FullOnly(t)
 	}
 }

@@ -43,7 +43,7 @@ func TestGoAPI(t *testing.T) {
 	current := filepath.Join(t.TempDir(), "api")
 	output(t, repository, "go", "run", apidiff, "-m", "-w", current, module)
 	forEachRelease(t, func(t *testing.T, r release) {
-		r.fullOnlyBefore(t, release04)
+		r.fullOnlyUnlessLast(t)
 		changes := output(t, repository, "go", "run", apidiff, "-m", "-incompatible", releasedAPI(t, r), current)
 		if changes = changedTypes.ReplaceAllString(movedSuites.ReplaceAllString(changes, ""), ""); changes != "" {
 			t.Errorf("incompatible changes:\n%s", changes)
@@ -123,7 +123,7 @@ func TestCommandsAndFlags(t *testing.T) {
 func TestRoutesAndMetrics(t *testing.T) {
 	current := httpSurface(t, process.Binary(t))
 	forEachRelease(t, func(t *testing.T, r release) {
-		r.fullOnlyBefore(t, release04)
+		r.fullOnlyUnlessLast(t)
 		requireAll(t, httpSurface(t, r.binary), current)
 	})
 }

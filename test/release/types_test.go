@@ -21,7 +21,7 @@ import (
 func TestGoTypes(t *testing.T) {
 	current := publicPackages(t, repository)
 	forEachRelease(t, func(t *testing.T, r release) {
-		r.fullOnlyBefore(t, release04)
+		r.fullOnlyUnlessLast(t)
 		c := &typeComparison{successors: map[*types.TypeName]*types.TypeName{}}
 		for path, released := range publicPackages(t, r.dir) {
 			c.packages(released, current[path])
