@@ -16,21 +16,43 @@ import (
 type groupSink struct {
 	nullSink
 	mu       sync.Mutex
-	held     []*sink.Message
-	groups   [][]int64 // ordinals confirmed together
+	held     []*sink.Message // of the open transaction
+	ended    []*sink.Message // of complete transactions
+	delay    int64           // transactions that end before this ordinal are confirmed only at a yield
+	groups   [][]int64       // ordinals confirmed together
 	yielded  map[int64]bool
 	finished int
 }
 
 func (s *groupSink) KeepsTransactions() bool { return true }
 
-func (s *groupSink) release(err error) (ordinals []int64) {
+func (s *groupSink) release(err error) {
 	for _, m := range s.held {
-		ordinals = append(ordinals, m.Sequence)
 		m.Done(err)
 	}
 	s.held = nil
-	return ordinals
+}
+
+func (s *groupSink) commit() {
+	for _, m := range s.ended {
+		m.Done(nil)
+	}
+	s.ended = nil
+}
+
+func (s *groupSink) end() {
+	if len(s.held) == 0 {
+		return
+	}
+	var ordinals []int64
+	for _, m := range s.held {
+		ordinals = append(ordinals, m.Sequence)
+	}
+	s.groups = append(s.groups, ordinals)
+	s.ended, s.held = append(s.ended, s.held...), nil
+	if ordinals[len(ordinals)-1] >= s.delay {
+		s.commit()
+	}
 }
 
 func (s *groupSink) Publish(_ context.Context, msgs []sink.Message) (int, error) {
@@ -40,7 +62,7 @@ func (s *groupSink) Publish(_ context.Context, msgs []sink.Message) (int, error)
 	for i := range n {
 		more := msgs[i].More // the slab may be reused after the last one
 		if s.held = append(s.held, &msgs[i]); !more {
-			s.groups = append(s.groups, s.release(nil))
+			s.end()
 		}
 	}
 	return n, nil
@@ -49,19 +71,23 @@ func (s *groupSink) Publish(_ context.Context, msgs []sink.Message) (int, error)
 func (s *groupSink) EndTransaction() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.held) > 0 {
-		s.groups = append(s.groups, s.release(nil))
-	}
+	s.end()
 }
 
-func (s *groupSink) Yield() {
+func (s *groupSink) Yield() { s.YieldIf(func() bool { return true }) }
+
+// YieldIf first completes a delayed commit, as if that had just overtaken the call.
+func (s *groupSink) YieldIf(full func() bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.held) > 0 {
-		for _, o := range s.release(nil) {
-			s.yielded[o] = true
-		}
+	s.commit()
+	if !full() {
+		return
 	}
+	for _, m := range s.held {
+		s.yielded[m.Sequence] = true
+	}
+	s.release(nil)
 }
 
 func (s *groupSink) Finish(context.Context) error {
@@ -94,6 +120,9 @@ func TestSourceTransactionsAreDistinguished(t *testing.T) {
 			events[i], begin = end-begin, end
 		}
 		s := &groupSink{nullSink: nullSink{3}, yielded: map[int64]bool{}}
+		if seed >= 6 {
+			s.delay = h.want[len(h.want)-1].ordinal
+		}
 		// The ring stalls some runs, the window others.
 		r := newRig(t, h, new(meta.Memory), time.Hour, 40+30*int(seed%2))
 		r.run(func(o *Options) { o.Sink, o.BatchEvents, o.WindowBatches = s, 7, 8 })
@@ -130,6 +159,23 @@ func TestSourceTransactionsAreDistinguished(t *testing.T) {
 		}
 		if s.finished != 1 {
 			t.Errorf("seed %d: finished %d times", seed, s.finished)
+		}
+	}
+}
+
+// A sink without YieldIf also gets through transactions that do not fit.
+func TestUnconditionalYield(t *testing.T) {
+	for _, ringEvents := range []int{40, 70} {
+		h := randomHistory(t, rand.New(rand.NewPCG(0, 11)), 120)
+		s := &groupSink{nullSink: nullSink{3}, yielded: map[int64]bool{}}
+		r := newRig(t, h, new(meta.Memory), time.Hour, ringEvents)
+		r.run(func(o *Options) { o.Sink, o.BatchEvents, o.WindowBatches = struct{ sink.Transactional }{s}, 7, 8 })
+		r.wait(h.want[len(h.want)-1].ordinal)
+		if err := r.stop(); err != nil {
+			t.Fatal(err)
+		}
+		if len(s.yielded) == 0 {
+			t.Errorf("ring of %d events: no transaction was split", ringEvents)
 		}
 	}
 }

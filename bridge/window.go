@@ -3,6 +3,8 @@ package bridge
 import (
 	"context"
 	"time"
+
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 // held returns how many batches are open and the bytes of their events.
@@ -26,19 +28,23 @@ func (s *session) awaitAcknowledged(ctx context.Context) bool {
 	}
 }
 
+// windowFull reports whether the window has reached one of its limits. Caller holds mu.
+func (s *session) windowFull() bool {
+	return s.ledger.pending() >= s.b.o.WindowBatches || s.ledger.bytes+s.encoded.Load() >= s.b.o.WindowBytes
+}
+
 // awaitRoom waits until the window has room for one batch more (I9).
 func (s *session) awaitRoom(ctx context.Context) bool {
 	for {
-		batches, bytes := s.held()
-		fits := batches < s.b.o.WindowBatches && bytes+s.encoded.Load() < s.b.o.WindowBytes
+		s.mu.Lock()
+		fits := !s.windowFull()
+		s.mu.Unlock()
 		if fits && s.withinBudget() {
 			return ctx.Err() == nil
 		}
 		var later <-chan time.Time
-		if t := s.b.transactional; t != nil && !fits {
-			if s.unpublished.Load() == 0 && !s.acknowledging() {
-				t.Yield() // or the sink would wait for the rest of a transaction that cannot fit
-			}
+		if s.b.transactional != nil && !fits {
+			s.yieldIf(s.windowFull) // or the sink would wait for the rest of a transaction that cannot fit
 			later = time.After(yieldPeriod)
 		}
 		select {
@@ -93,13 +99,20 @@ func (s *session) batchBytes() int64 {
 // the sink waits for a transaction to end.
 const yieldPeriod = 5 * time.Millisecond
 
-// acknowledging reports whether the oldest batch is confirmed and about to free
-// space.
-func (s *session) acknowledging() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	_, _, ready := s.ledger.ready()
-	return ready
+// yieldIf makes the sink yield if only the sink can make room: full holds, everything is
+// published, and no batch is about to be acknowledged. It calls full with mu held.
+func (s *session) yieldIf(full func() bool) {
+	blocked := func() bool {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		_, _, ready := s.ledger.ready()
+		return s.unpublished.Load() == 0 && !ready && full()
+	}
+	if y, ok := s.b.transactional.(sink.ConditionalYielder); ok {
+		y.YieldIf(blocked)
+	} else if blocked() {
+		s.b.transactional.Yield()
+	}
 }
 
 // ring is a client that can report whether the server's reader has stalled.
@@ -123,15 +136,12 @@ func (s *session) yieldToRing(ctx context.Context, r ring) {
 		if s.outstanding.Load() == 0 || s.unpublished.Load() != 0 {
 			continue
 		}
-		handed, stalled := r.Stalled()
-		if !stalled {
-			continue
-		}
 		s.mu.Lock()
-		all := s.ledger.sealed() == handed
+		oldest := s.ledger.base
 		s.mu.Unlock()
-		if all && s.unpublished.Load() == 0 && !s.acknowledging() { // order matters: delivered batches are queued by now
-			s.b.transactional.Yield()
+		if handed, stalled := r.Stalled(); stalled {
+			// An acknowledgement since then has made room in the ring.
+			s.yieldIf(func() bool { return s.ledger.base == oldest && s.ledger.sealed() == handed })
 		}
 	}
 }

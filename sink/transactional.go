@@ -28,3 +28,11 @@ type Transactional interface {
 	// ends the session.
 	Finish(ctx context.Context) error
 }
+
+// ConditionalYielder is a Transactional sink that confirms messages in the background. A commit
+// can then free the owner's buffer just before Yield, which would split a transaction needlessly.
+type ConditionalYielder interface {
+	// YieldIf is Yield if full returns true. The sink confirms nothing between calling full
+	// and yielding. full must not call the sink.
+	YieldIf(full func() bool)
+}

@@ -453,6 +453,7 @@ func (t *transactor) abort() {
 }
 
 var _ sink.Transactional = (*Sink)(nil)
+var _ sink.ConditionalYielder = (*Sink)(nil)
 
 // KeepsTransactions implements sink.Transactional.
 func (s *Sink) KeepsTransactions() bool { return s.commits != nil }
@@ -475,11 +476,16 @@ func (s *Sink) EndTransaction() {
 }
 
 // Yield implements sink.Transactional.
-func (s *Sink) Yield() {
+func (s *Sink) Yield() { s.YieldIf(func() bool { return true }) }
+
+// YieldIf implements sink.ConditionalYielder.
+func (s *Sink) YieldIf(full func() bool) {
 	if t := s.transactor(); t != nil {
 		t.ses.mu.Lock()
 		defer t.ses.mu.Unlock()
-		t.requestRoom()
+		if full() {
+			t.requestRoom()
+		}
 	}
 }
 

@@ -270,6 +270,7 @@ func TestCommitsAtTransactionEnds(t *testing.T) {
 	publish(false)
 	done(12, 0)
 	publish(true)
+	s.YieldIf(func() bool { return false })
 	still(12)
 	s.EndTransaction() // what followed it yields no message
 	done(13, 0)

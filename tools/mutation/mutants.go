@@ -205,7 +205,7 @@ var streamMutants = []mutant{
 		"	case a.Code == wire.CodeInvalidEpoch || a.Code == wire.CodeFenced:\n", "	case false:\n", "./sink/kafka"},
 
 	{"I9", "the bridge's window is bounded", "bridge/window.go",
-		"fits := batches < s.b.o.WindowBatches && bytes+s.encoded.Load() < s.b.o.WindowBytes", "fits := batches >= 0 && bytes >= 0", "./bridge"},
+		"fits := !s.windowFull()", "fits := true", "./bridge"},
 	{"I9", "the budget limits a window", "bridge/window.go",
 		"if fits && s.withinBudget() {", "if fits {", "-run TestBudget ./bridge"},
 	{"I9", "the budget limits reading ahead", "server/readahead.go",
