@@ -1,0 +1,259 @@
+// Package link is a proxy for tests that stands for the network to one MySQL or MariaDB
+// server without TLS. It delays and cuts connections, and records what they carry.
+package link
+
+import (
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+)
+
+// Dump is the text of a command that requests the binlog.
+const Dump = "BINLOG DUMP"
+
+// Faults describes a network. The zero value is a perfect one.
+type Faults struct {
+	RoundTrip      time.Duration
+	BytesPerSecond int64 // from the server, per connection
+	CutAfter       int64 // ends each connection after this many bytes from the server
+	Refuse         bool  // ends new connections at once
+	Mute           bool  // drops all that the server sends
+
+	// Silence returns how long the server seems to work on a command before it answers.
+	Silence func(command string) time.Duration
+}
+
+// Traffic is what a Link has carried.
+type Traffic struct {
+	Connections int
+	Cuts        int      // by Faults.CutAfter
+	Bytes       int64    // from the server
+	Commands    []string // the text of each query, Dump, or "" for other commands
+}
+
+// RoundTrips counts the commands, and two for each login.
+func (t Traffic) RoundTrips() int { return len(t.Commands) + 2*t.Connections }
+
+// Count returns the number of commands that contain text.
+func (t Traffic) Count(text string) (n int) {
+	for _, command := range t.Commands {
+		if strings.Contains(command, text) {
+			n++
+		}
+	}
+	return n
+}
+
+// Link forwards connections to a server. It is safe for concurrent use.
+type Link struct {
+	Addr string
+
+	mu      sync.Mutex
+	faults  Faults
+	traffic Traffic
+	open    map[*connection]bool
+}
+
+// Start runs a Link until the test ends.
+func Start(t testing.TB, server string) *Link {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l := &Link{Addr: listener.Addr().String(), open: map[*connection]bool{}}
+	var tasks sync.WaitGroup
+	tasks.Go(func() {
+		defer l.Disconnect()
+		for {
+			client, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			if c := l.connect(client, server); c != nil {
+				tasks.Go(c.forwardCommands)
+				tasks.Go(c.receive)
+				tasks.Go(c.deliver)
+			}
+		}
+	})
+	t.Cleanup(func() {
+		listener.Close()
+		tasks.Wait()
+	})
+	return l
+}
+
+// Set changes the network, also for open connections.
+func (l *Link) Set(f Faults) { l.locked(func() { l.faults = f }) }
+
+// Traffic returns what the Link has carried since the last Reset.
+func (l *Link) Traffic() (t Traffic) {
+	l.locked(func() { t = l.traffic })
+	t.Commands = slices.Clip(t.Commands)
+	return t
+}
+
+// Reset forgets the traffic.
+func (l *Link) Reset() { l.locked(func() { l.traffic = Traffic{} }) }
+
+// Disconnect ends all open connections.
+func (l *Link) Disconnect() {
+	l.locked(func() {
+		for c := range l.open {
+			c.close()
+		}
+	})
+}
+
+func (l *Link) current() (f Faults) {
+	l.locked(func() { f = l.faults })
+	return f
+}
+
+func (l *Link) locked(f func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f()
+}
+
+// The data in flight on one connection is at most maxChunks times chunkSize.
+const (
+	chunkSize = 64 << 10
+	maxChunks = 64
+)
+
+type chunk struct {
+	data []byte
+	due  time.Time
+}
+
+type connection struct {
+	link           *Link
+	client, server net.Conn
+	inFlight       chan chunk
+	closed         chan struct{}
+	close          func()
+}
+
+func (l *Link) connect(client net.Conn, address string) *connection {
+	if l.current().Refuse {
+		client.Close()
+		return nil
+	}
+	server, err := net.Dial("tcp", address)
+	if err != nil {
+		client.Close()
+		return nil
+	}
+	c := &connection{link: l, client: client, server: server, inFlight: make(chan chunk, maxChunks), closed: make(chan struct{})}
+	c.close = sync.OnceFunc(func() {
+		close(c.closed)
+		client.Close()
+		server.Close()
+	})
+	l.locked(func() {
+		l.open[c] = true
+		l.traffic.Connections++
+	})
+	return c
+}
+
+func (c *connection) sleep(d time.Duration) {
+	if d <= 0 {
+		return
+	}
+	select {
+	case <-time.After(d):
+	case <-c.closed:
+	}
+}
+
+func (c *connection) forwardCommands() {
+	defer c.close()
+	for {
+		packet := make([]byte, 4)
+		if _, err := io.ReadFull(c.client, packet); err != nil {
+			return
+		}
+		packet = append(packet, make([]byte, mysql.FixedLengthInt(packet[:3]))...)
+		if _, err := io.ReadFull(c.client, packet[4:]); err != nil {
+			return
+		}
+		if sequence := packet[3]; sequence == 0 && len(packet) > 4 {
+			c.record(packet[4], packet[5:])
+		}
+		if _, err := c.server.Write(packet); err != nil {
+			return
+		}
+	}
+}
+
+func (c *connection) record(kind byte, body []byte) {
+	command := ""
+	switch kind {
+	case mysql.COM_QUERY, mysql.COM_STMT_PREPARE:
+		command = strings.TrimPrefix(string(body), "\x00\x01") // an empty list of query attributes
+	case mysql.COM_BINLOG_DUMP, mysql.COM_BINLOG_DUMP_GTID:
+		command = Dump
+	}
+	l := c.link
+	l.locked(func() { l.traffic.Commands = append(l.traffic.Commands, command) })
+	if silence := l.current().Silence; silence != nil {
+		c.sleep(silence(command))
+	}
+}
+
+// receive reads the server's data. This direction has the whole delay of a round trip.
+func (c *connection) receive() {
+	defer close(c.inFlight)
+	buffer := make([]byte, chunkSize)
+	for {
+		n, err := c.server.Read(buffer)
+		if err != nil {
+			return
+		}
+		select {
+		case c.inFlight <- chunk{slices.Clone(buffer[:n]), time.Now().Add(c.link.current().RoundTrip)}:
+		case <-c.closed:
+			return
+		}
+		if len(c.inFlight) > maxChunks/2 { // let small writes add up, so that they do not limit the bandwidth
+			c.sleep(time.Millisecond)
+		}
+	}
+}
+
+func (c *connection) deliver() {
+	l := c.link
+	defer l.locked(func() { delete(l.open, c) })
+	defer c.close()
+	var total int64
+	for next := range c.inFlight {
+		c.sleep(time.Until(next.due))
+		faults := l.current()
+		if faults.Mute {
+			continue
+		}
+		cut := faults.CutAfter > 0 && total+int64(len(next.data)) > faults.CutAfter
+		if cut {
+			next.data = next.data[:max(0, faults.CutAfter-total)]
+			l.locked(func() { l.traffic.Cuts++ })
+		}
+		n, err := c.client.Write(next.data)
+		total += int64(n)
+		l.locked(func() { l.traffic.Bytes += int64(n) })
+		if err != nil || cut {
+			return
+		}
+		if faults.BytesPerSecond > 0 {
+			c.sleep(time.Duration(n) * time.Second / time.Duration(faults.BytesPerSecond))
+		}
+	}
+}
