@@ -77,10 +77,13 @@ func (c *Child) Update(ctx context.Context, x *TopicIndex) error {
 	}
 	hasChildren, mayBeTrimmed := len(c.referenced) > 0, slices.ContainsFunc(x.partitions, func(p *partition) bool { return !p.Untrimmed })
 	if !x.built && hasChildren && mayBeTrimmed {
-		ctx, cancel := context.WithTimeout(ctx, v.brokerWait())
+		bounded, cancel := context.WithTimeout(ctx, v.brokerWait())
 		defer cancel()
-		command, err := v.broker.CompactCommand(ctx, v.topic.name)
-		x.expired = command != "" || err != nil
+		command, err := v.broker.CompactCommand(bounded, v.topic.name)
+		if err != nil {
+			return topicError(ctx, err)
+		}
+		x.expired = command != ""
 	}
 	x.built = true
 	return nil
