@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/repair"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
@@ -127,7 +128,8 @@ func hasRead(s *connector.Status, end event.Position, asked time.Time) bool {
 func (h repairHost) Finish() *repair.Finish { return h.finish.Load() }
 
 // Publish withdraws a request that cannot finish, because its evidence would be old by then.
-func (h repairHost) Publish(ctx context.Context, o admin.SnapshotOrder) error {
+func (h repairHost) Publish(ctx context.Context, r *verify.Request, cause event.DriftCause) error {
+	o := r.Order(string(cause))
 	request, err := state.NewSnapshotRequest(h.settings.Load().Destination, &o)
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 50*time.Millisecond) {
 		// The repairs of other sinks and of cascades share the queue.

@@ -43,7 +43,7 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 			return nil
 		}
 		if failed = o.Confirm(); failed == nil {
-			failed = v.Repair(ctx, func(order admin.SnapshotOrder, _ int64) error { return o.repair(ctx, d, order, opts.Wait) })
+			failed = v.Repair(ctx, func(r *verify.Request) error { return o.repair(ctx, d, r.Order("verify"), opts.Wait) })
 		}
 		if failed == nil {
 			failed = v.Confirm(ctx, show)
@@ -102,8 +102,6 @@ func (o *Operator) describeRepairs(s *config.Sink, results []*verify.Result) (pl
 func (o *Operator) repair(ctx context.Context, d *config.Destination, order admin.SnapshotOrder, wait time.Duration) error {
 	if order.Repair == nil {
 		wait = math.MaxInt64 // a whole table
-	} else {
-		order.Repair.Reason = "verify"
 	}
 	id, target, err := o.StartSnapshot(ctx, d, order)
 	if err != nil {

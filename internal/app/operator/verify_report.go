@@ -59,7 +59,7 @@ type tableVerdicts struct{ clean, differing []drift.SinkTable }
 // verdicts trusts differences even if the run is not complete. all says that it had every table.
 func verdicts(s *config.Sink, results []*verify.Result, complete, all bool) (v tableVerdicts) {
 	for _, r := range results {
-		table := drift.SinkTable{Sink: s.Name, Schema: r.Name().Schema, Table: r.Name().Table}
+		table := drift.SinkTable{Sink: s.Name, Schema: r.Name.Schema, Table: r.Name.Table}
 		clean := r.Converged() || s.AutoRepair == nil && r.Settled()
 		switch all = all && (clean || r.Refused()); {
 		case clean && complete:

@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
@@ -36,7 +35,7 @@ func (j *job) sinkTable(n connector.TableName) drift.SinkTable {
 }
 
 func (j *job) known(r *verify.Result) *drift.Table {
-	return j.Drifts.Of(j.sinkTable(r.Name()), r.Topic)
+	return j.Drifts.Of(j.sinkTable(r.Name), r.Topic)
 }
 
 // repairTables compares whole tables. It returns the errors of single tables, or one for all.
@@ -56,7 +55,7 @@ func (s *schedule) repairTables(ctx context.Context, g *group) (failed map[drift
 	}
 	failed, found := map[drift.SinkTable]error{}, map[drift.SinkTable]bool{}
 	for _, r := range slices.DeleteFunc(c.results, isAbsent) {
-		table := s.sinkTable(r.Name())
+		table := s.sinkTable(r.Name)
 		found[table] = true
 		if err := c.conclude(ctx, r, began); err != nil {
 			failed[table] = err
@@ -105,7 +104,7 @@ func (c *convergence) repair(ctx context.Context) error {
 		if fewest = min(fewest, applicable); planned == 0 || idle > maxIdleRounds {
 			return nil
 		}
-		if err := c.verifier.Repair(ctx, func(o admin.SnapshotOrder, charged int64) error { return c.publish(ctx, o, charged) }); err != nil {
+		if err := c.verifier.Repair(ctx, func(r *verify.Request) error { return c.publish(ctx, r) }); err != nil {
 			return err
 		}
 		// Under constant events, no confirmation would be clean.
@@ -142,19 +141,16 @@ func (c *convergence) recordDifferences() {
 			continue
 		}
 		lost := r.Outcome.NoTopic && r.Outcome.Obstacle != policy.TopicExpires
-		c.report(drift.Differs{Attempt: c.attempt(c.sinkTable(r.Name()), r.Topic, r.Scanned), Problem: problem(r), TopicLost: lost})
+		c.report(drift.Differs{Attempt: c.attempt(c.sinkTable(r.Name), r.Topic, r.Scanned), Problem: problem(r), TopicLost: lost})
 	}
 }
 
 // publish counts a request before it is queued, so that a crash cannot lift the limit.
-func (c *convergence) publish(ctx context.Context, o admin.SnapshotOrder, charged int64) error {
+func (c *convergence) publish(ctx context.Context, r *verify.Request) error {
 	if _, d := c.Host.Settings(); d != c.destination || !c.Host.Ready(c.sink.Name) {
 		return errNotReady
 	}
-	r := o.Repair
-	table := drift.SinkTable{Sink: c.sink.Name, Schema: r.Schema, Table: r.Table}
-	r.Reason = string(c.cause(table))
-	c.report(drift.Published{Table: table, Rows: int64(len(r.Keys)), Deletes: int64(len(r.Deletes) + len(r.Tombstones)), Charged: charged})
+	c.report(drift.Published{Table: r.Table, Rows: int64(len(r.Keys)), Deletes: int64(len(r.Deletes) + len(r.Tombstones)), Charged: r.Charged})
 	if err := c.Drifts.Save(ctx); err != nil {
 		return err
 	}
@@ -162,7 +158,7 @@ func (c *convergence) publish(ctx context.Context, o admin.SnapshotOrder, charge
 		defer c.Pacer.idle()
 	}
 	c.Pacer.steps.Add(1)
-	return c.Host.Publish(ctx, o)
+	return c.Host.Publish(ctx, r, c.cause(r.Table))
 }
 
 // cause returns the cause that a table's repair names in its messages.
@@ -186,7 +182,7 @@ func (c *convergence) logRepairs(ctx context.Context) {
 	}
 	for _, r := range c.results {
 		if r.Repaired != (verify.Repairs{}) {
-			c.log.Log(ctx, level, "table repaired", "table", r.Table, "cause", c.cause(c.sinkTable(r.Name())), "rows", r.Repaired.Rows, "deleted_keys", r.Repaired.Deletes)
+			c.log.Log(ctx, level, "table repaired", "table", r.Table, "cause", c.cause(c.sinkTable(r.Name)), "rows", r.Repaired.Rows, "deleted_keys", r.Repaired.Deletes)
 		}
 	}
 }

@@ -22,7 +22,7 @@ func (j *job) attempt(table drift.SinkTable, topic string, began time.Time) drif
 // conclude reports what is left after the repairs. An error means that the table must be
 // compared again.
 func (c *convergence) conclude(ctx context.Context, r *verify.Result, began time.Time) (err error) {
-	table, o := c.sinkTable(r.Name()), &r.Outcome
+	table, o := c.sinkTable(r.Name), &r.Outcome
 	switch {
 	case r.Refused():
 		c.refuse(c.attempt(table, r.Topic, began), r.Err)
@@ -57,7 +57,7 @@ func (j *job) refuse(a drift.Attempt, err error) {
 // concludeKeys reports what a repair of some keys has left.
 func (c *convergence) concludeKeys(r *verify.Result) {
 	if o := &r.Outcome; !r.Converged() {
-		c.report(drift.KeysDiffer{Table: c.sinkTable(r.Name()), Topic: r.Topic, Settings: c.settings, Problem: problem(r),
+		c.report(drift.KeysDiffer{Table: c.sinkTable(r.Name), Topic: r.Topic, Settings: c.settings, Problem: problem(r),
 			Unfinished: r.Err != nil || o.Applicable+o.Unproven > 0, Obstacle: o.Obstacle, Blocked: o.Keys, DeletesWaiting: o.DeletesWaiting})
 	}
 }
@@ -74,7 +74,7 @@ func (s *schedule) concludeGone(ctx context.Context, table drift.SinkTable, bega
 	if err := s.observeAccess(ctx); err != nil || s.Drifts.Of(table, "").TableDenied != wasDenied {
 		return err
 	}
-	topic, err := s.verifier.TopicSettings(ctx, connector.TableName{Schema: table.Schema, Table: table.Table})
+	topic, err := s.verifier.Observer().TopicSettings(ctx, connector.TableName{Schema: table.Schema, Table: table.Table})
 	if err == nil {
 		s.report(drift.Gone{Attempt: s.attempt(table, "", began), HasTopic: topic != "", Basis: s.basisHash("")})
 	}

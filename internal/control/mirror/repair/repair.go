@@ -17,7 +17,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
@@ -46,7 +45,7 @@ type Host interface {
 	// AwaitRead returns once the stream has recorded the drift up to a position.
 	AwaitRead(context.Context, event.Position) error
 	// Publish returns once the sink has published a request.
-	Publish(context.Context, admin.SnapshotOrder) error
+	Publish(context.Context, *verify.Request, event.DriftCause) error
 	// Finish returns the request to report the end of the repairs, or nil.
 	Finish() *Finish
 }
@@ -160,7 +159,7 @@ func (c *connection) connect(j *job, progress func(verify.Progress)) (_ *verify.
 	if c.verifier != nil {
 		return c.verifier, nil
 	}
-	o := verify.Options{Wait: sinkWait, Drift: j.Drifts, Automatic: j.limits, Space: j.Space, AfterScan: j.afterScan}
+	o := verify.Options{Wait: sinkWait, Repair: true, DeleteExtra: true, Drift: j.Drifts, Automatic: j.limits, Space: j.Space, AfterScan: j.afterScan}
 	o.Progress = func(p verify.Progress) {
 		if p.Unit != "" {
 			j.Pacer.steps.Add(1)

@@ -56,7 +56,7 @@ func (s *schedule) listTables(ctx context.Context) error {
 		return err
 	}
 	began, version := s.Drifts.Now(), s.Drifts.TablesVersion()
-	tables, err := v.List(ctx)
+	tables, err := v.Observer().List(ctx)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (s *schedule) listTables(ctx context.Context) error {
 		l.all, l.topicOf[t.SinkTable], l.byTopic[t.Topic] = append(l.all, t), t.Topic, append(l.byTopic[t.Topic], t.SinkTable)
 	}
 	caseless := len(tables) == 0 || tables[0].Caseless
-	s.report(drift.Listed{Sink: s.sink.Name, Began: began, Tables: l.all, Settings: s.settings, Selection: selectionHash(s.sink), FirstEpoch: v.InFirstEpoch(),
+	s.report(drift.Listed{Sink: s.sink.Name, Began: began, Tables: l.all, Settings: s.settings, Selection: selectionHash(s.sink), FirstEpoch: v.Observer().InFirstEpoch(),
 		Selected: func(t drift.SinkTable) bool {
 			return selected(connector.TableName{Schema: t.Schema, Table: t.Table, Caseless: caseless})
 		}})

@@ -125,7 +125,7 @@ func (s *schedule) observeTopics(ctx context.Context, topics []string) error {
 		return err
 	}
 	for part := range slices.Chunk(topics, s.topicsAtOnce()) {
-		states, err := v.InspectTopics(ctx, part)
+		states, err := v.Observer().InspectTopics(ctx, part)
 		if err != nil {
 			return err
 		}
@@ -162,7 +162,7 @@ func (s *schedule) observeBasis(ctx context.Context, t *drift.Table) {
 func (j *job) basis(ctx context.Context, v *verify.Verifier, table drift.SinkTable, o policy.Obstacle) (_ string, err error) {
 	var topic string
 	if o == policy.TopicExpires || o == policy.TopicMissing || o == policy.Oversized || o == policy.DroppedTable {
-		topic, err = v.TopicSettings(ctx, connector.TableName{Schema: table.Schema, Table: table.Table})
+		topic, err = v.Observer().TopicSettings(ctx, connector.TableName{Schema: table.Schema, Table: table.Table})
 	}
 	return j.basisHash(topic), err
 }

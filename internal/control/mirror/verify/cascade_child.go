@@ -31,25 +31,22 @@ type Parents struct {
 	Values []foreignkey.Tuple
 }
 
-// Ping asks the source something that needs no table.
-func (v *Verifier) Ping(ctx context.Context) error { return v.reader.WaitVisible(ctx) }
-
 // OpenChild describes a table of graph.
 func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name foreignkey.Table) (*Child, error) {
-	err := v.prepare(ctx, func(n connector.TableName) bool { return foreignkey.NewTable(n.Schema, n.Table, n.Caseless) == name })
+	s, err := v.session.prepare(ctx, func(n connector.TableName) bool { return foreignkey.NewTable(n.Schema, n.Table, n.Caseless) == name })
 	switch {
 	case err != nil:
 		return nil, err
-	case len(v.tables) == 0 || v.tables[0].result.Dropped:
+	case len(s.tables) == 0 || s.tables[0].result.Dropped:
 		return nil, NotIndexed("the sink does not publish " + name.String())
-	case v.tables[0].result.Refused():
-		return nil, NotIndexed(errcode.Line(v.tables[0].result.Err))
-	case v.tables[0].result.Err != nil:
-		return nil, v.tables[0].result.Err
+	case s.tables[0].result.Refused():
+		return nil, NotIndexed(errcode.Line(s.tables[0].result.Err))
+	case s.tables[0].result.Err != nil:
+		return nil, s.tables[0].result.Err
 	}
-	c := &Child{topicReader: newTopicReader(v, v.topics[0]), table: v.tables[0], keys: graph.ByChild[name], targets: map[*foreignkey.Key]int{}}
+	c := &Child{topicReader: newTopicReader(s, s.topics[0]), table: s.tables[0], keys: graph.ByChild[name], targets: map[*foreignkey.Key]int{}}
 	for _, key := range c.keys {
-		columns, err := v.describeColumns(ctx, c.table, key.Columns)
+		columns, err := v.session.describeColumns(ctx, c.table, key.Columns)
 		if err != nil {
 			return nil, err
 		}
@@ -59,7 +56,7 @@ func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name 
 	for _, key := range graph.ByParent[name] {
 		names := foreignkey.NewTuple(key.ParentColumns)
 		if !slices.Contains(described, names) {
-			columns, err := v.describeColumns(ctx, c.table, key.ParentColumns)
+			columns, err := v.session.describeColumns(ctx, c.table, key.ParentColumns)
 			if err != nil {
 				return nil, err
 			}
@@ -67,7 +64,7 @@ func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name 
 		}
 		c.targets[key] = slices.Index(described, names)
 	}
-	c.signature = fmt.Sprintln(v.topics[0].name, v.topics[0].anonymous, c.referring, c.referenced)
+	c.signature = fmt.Sprintln(s.topics[0].name, s.topics[0].anonymous, c.referring, c.referenced)
 	return c, nil
 }
 
@@ -125,7 +122,7 @@ func (c *Child) NewSearch(ctx context.Context, p *Parents) (_ *Search, err error
 		return nil, err
 	}
 	for values := range slices.Chunk(p.Values, indexBatch) {
-		parents, err := c.referring[s.key].hash(ctx, c.topicReader.reader, values)
+		parents, err := c.referring[s.key].hash(ctx, c.topicReader.session.reader, values)
 		if err != nil {
 			return nil, err
 		}

@@ -65,16 +65,16 @@ type keyColumn struct {
 	inKey     bool   // it is part of the message key
 }
 
-func (v *Verifier) describeColumns(ctx context.Context, t *table, names []string) (k keyColumns, err error) {
-	if k.err = CheckIndexable(v.sink, &t.layout, names); k.err != nil {
+func (s *session) describeColumns(ctx context.Context, t *table, names []string) (k keyColumns, err error) {
+	if k.err = CheckIndexable(s.sink, &t.layout, names); k.err != nil {
 		return k, nil
 	}
 	for _, name := range names {
 		i := transform.FindColumn(t.definition, name)
 		c := keyColumn{Column: &t.definition.Columns[i], inKey: slices.Contains(t.layout.Key, i)}
-		c.reader = message.NewColumnReader(&v.format.Format, c.Column, t.revealed[i])
+		c.reader = message.NewColumnReader(&s.format.Format, c.Column, t.revealed[i])
 		if c.Class == event.ClassChar {
-			collations, err := v.reader.Collations(ctx, t.name)
+			collations, err := s.reader.Collations(ctx, t.name)
 			if err != nil {
 				return k, err
 			}

@@ -57,8 +57,8 @@ func (c *Child) Update(ctx context.Context, x *TopicIndex) error {
 		return ErrOutdated
 	}
 	x.partitions = append(x.partitions, v.partitions[len(x.partitions):]...)
-	progress := v.startStep(Progress{Step: "indexing topic " + v.topic.name, Unit: "messages", Whole: !x.built}, 0)
-	defer v.opts.Progress(Progress{})
+	progress := v.selection.startStep(Progress{Step: "indexing topic " + v.topic.name, Unit: "messages", Whole: !x.built}, 0)
+	defer v.session.opts.Progress(Progress{})
 	for i, p := range x.partitions {
 		p.State, p.Claim = v.partitions[i].State, v.partitions[i].Claim
 		p.History = len(c.referenced) > 0 // a row's earlier parents lead to its descendants
@@ -77,9 +77,9 @@ func (c *Child) Update(ctx context.Context, x *TopicIndex) error {
 	}
 	hasChildren, mayBeTrimmed := len(c.referenced) > 0, slices.ContainsFunc(x.partitions, func(p *partition) bool { return !p.Untrimmed })
 	if !x.built && hasChildren && mayBeTrimmed {
-		bounded, cancel := context.WithTimeout(ctx, v.brokerWait())
+		bounded, cancel := context.WithTimeout(ctx, v.session.brokerWait())
 		defer cancel()
-		command, err := v.broker.CompactCommand(bounded, v.topic.name)
+		command, err := v.session.broker.CompactCommand(bounded, v.topic.name)
 		if err != nil {
 			return topicError(ctx, err)
 		}
@@ -91,11 +91,11 @@ func (c *Child) Update(ctx context.Context, x *TopicIndex) error {
 
 // HasNews reports whether the topic of x may have messages that x lacks. It does not ask the source.
 func (v *Verifier) HasNews(ctx context.Context, x *TopicIndex) bool {
-	ctx, cancel := context.WithTimeout(ctx, v.brokerWait())
+	ctx, cancel := context.WithTimeout(ctx, v.session.brokerWait())
 	defer cancel()
 	return !x.built || slices.ContainsFunc(x.partitions, func(p *partition) bool {
 		cursor := p.ScanCursor
-		return v.broker.Scan(ctx, &cursor, func(*sink.Record) error { return io.EOF }) != nil
+		return v.session.broker.Scan(ctx, &cursor, func(*sink.Record) error { return io.EOF }) != nil
 	})
 }
 
@@ -105,7 +105,7 @@ func (c *Child) addMessage(ctx context.Context, x *TopicIndex, p *partition, r *
 	if morePartsFollow := v.applyHeaders(&e, p, r); morePartsFollow || len(r.Key) == 0 {
 		return nil
 	}
-	key, value, err := v.format.decode(ctx, p.Topic, r)
+	key, value, err := v.session.format.decode(ctx, p.Topic, r)
 	switch {
 	case err != nil:
 		return topicError(ctx, err)
@@ -145,7 +145,7 @@ func copyRecord(r *sink.Record, whole bool) sink.Record {
 }
 
 func (c *Child) readValues(m *pendingMessage, key *message.Key, row []message.Field) {
-	omitsNulls := c.topicReader.format.omitsNulls && len(row) > 0 && !c.mayHaveRenamedField(row)
+	omitsNulls := c.topicReader.session.format.omitsNulls && len(row) > 0 && !c.mayHaveRenamedField(row)
 	read := func(keys []keyColumns) []foreignkey.Tuple {
 		tuples := make([]foreignkey.Tuple, len(keys))
 		for i := range keys {
@@ -171,7 +171,7 @@ func (c *Child) storePending(ctx context.Context, x *TopicIndex) (err error) {
 				tuples[i] = m.parents[k]
 			}
 		}
-		parents, err := c.referring[k].hash(ctx, c.topicReader.reader, tuples)
+		parents, err := c.referring[k].hash(ctx, c.topicReader.session.reader, tuples)
 		if err != nil {
 			return err
 		}

@@ -28,7 +28,7 @@ func (b *unsteadyBroker) CompactCommand(context.Context, string) (string, error)
 func TestFailedLookupDoesNotExpireAnIndex(t *testing.T) {
 	c := newWorld(t, 0, "mirror: true", "orders").newComparison(Options{sortMemory: sortMemory})
 	b := &unsteadyBroker{err: io.ErrUnexpectedEOF}
-	c.broker = b
+	c.session.broker = b
 	child := &Child{topicReader: c.topicReader, table: c.topic.tables[0], referenced: make([]keyColumns, 1)}
 	x := child.NewIndex(nil)
 	if err := child.Update(t.Context(), x); !errors.Is(err, b.err) {

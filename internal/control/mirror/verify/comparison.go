@@ -10,7 +10,11 @@ import (
 
 // comparison reads one topic and its tables, in the order that makes them comparable.
 type comparison struct {
-	*topicReader
+	session     *session
+	selection   *selection
+	topic       *topic
+	topicReader *topicReader
+
 	overtaken bool       // some pass may have missed messages
 	scanned   time.Time  // before the first scan
 	ends      [][2]int64 // the segment and offset of each partition when the last stage judged its first keys
@@ -29,19 +33,19 @@ type stage interface {
 
 var fractionalClasses = []event.Class{event.ClassDecimal, event.ClassFloat, event.ClassDouble, event.ClassTime, event.ClassDatetime, event.ClassTimestamp}
 
-func newComparison(v *Verifier, topic *topic) *comparison {
-	c := &comparison{topicReader: newTopicReader(v, topic)}
+func newComparison(s *selection, topic *topic) *comparison {
+	c := &comparison{session: s.session, selection: s, topic: topic, topicReader: newTopicReader(s, topic)}
 	for i, t := range topic.tables {
 		t.tally, t.comparison, t.keyColumns, t.columns = newTally(), c, nil, new(columnSet)
-		t.others = v.opts.Drift.Of(v.sinkTable(t.name), topic.name).Others
+		t.others = c.session.opts.Drift.Of(c.session.sinkTable(t.name), topic.name).Others
 		for _, col := range t.layout.Value.Columns {
-			t.columns.add(c.digester.declare(column{v.fieldName(col.Name), slices.Contains(fractionalClasses, col.Class)}))
+			t.columns.add(c.topicReader.digester.declare(column{c.session.fieldName(col.Name), slices.Contains(fractionalClasses, col.Class)}))
 		}
 		if twin := slices.IndexFunc(topic.tables[:i], func(other *table) bool { return slices.Equal(other.columns.ids, t.columns.ids) }); twin >= 0 {
 			t.columns = topic.tables[twin].columns
 		}
 		for _, i := range t.layout.Key {
-			t.keyColumns = append(t.keyColumns, c.digester.id([]byte(v.fieldName(t.definition.Columns[i].Name))))
+			t.keyColumns = append(t.keyColumns, c.topicReader.digester.id([]byte(c.session.fieldName(t.definition.Columns[i].Name))))
 		}
 	}
 	return c
@@ -53,7 +57,7 @@ func (c *comparison) run(ctx context.Context) error {
 		return err
 	}
 	for _, t := range c.topic.tables {
-		if err := (decider{c}).decide(ctx, t); err != nil {
+		if err := newDecider(c).decide(ctx, t); err != nil {
 			return err
 		}
 	}
@@ -61,9 +65,9 @@ func (c *comparison) run(ctx context.Context) error {
 }
 
 func (c *comparison) findDifferences(ctx context.Context) error {
-	var keys selection = c.nominees
-	if c.nominees == nil {
-		if err := c.loadSnapshots(ctx); err != nil {
+	var keys keySource = c.selection.nominees
+	if c.selection.nominees == nil {
+		if err := c.topicReader.loadSnapshots(ctx); err != nil {
 			return err
 		}
 		s := newScreening(c.topicReader)
@@ -77,13 +81,13 @@ func (c *comparison) findDifferences(ctx context.Context) error {
 }
 
 func (c *comparison) runStage(ctx context.Context, s stage, p *passes) error {
-	c.passes, c.ends = p, nil
-	defer func() { c.passes = nil; p.discard() }()
+	c.selection.passes, c.ends = p, nil
+	defer func() { c.selection.passes = nil; p.discard() }()
 	for more := true; more; more = p.next() {
 		if err := c.runPass(ctx, s); err != nil {
 			return err
 		}
-		c.overtaken = c.overtaken || c.isOvertaken()
+		c.overtaken = c.overtaken || c.topicReader.isOvertaken()
 	}
 	return nil
 }
@@ -92,8 +96,8 @@ func (c *comparison) runPass(ctx context.Context, s stage) error {
 	if err := c.readUndisturbed(ctx, s); err != nil {
 		return err
 	}
-	for i := 0; c.passes.number == 1 && i < len(c.partitions); i++ {
-		c.ends = append(c.ends, [2]int64{c.partitions[i].Segment, c.partitions[i].Offset})
+	for i := 0; c.selection.passes.number == 1 && i < len(c.topicReader.partitions); i++ {
+		c.ends = append(c.ends, [2]int64{c.topicReader.partitions[i].Segment, c.topicReader.partitions[i].Offset})
 	}
 	for {
 		if again, err := s.judgeAll(ctx); err != nil || !again {
@@ -113,24 +117,24 @@ const maxReads = 3
 func (c *comparison) readUndisturbed(ctx context.Context, s stage) error {
 	for reads := 1; ; reads++ {
 		err := c.readAll(ctx, s)
-		if err != nil || !c.isOvertaken() || c.nominees != nil || reads == maxReads {
+		if err != nil || !c.topicReader.isOvertaken() || c.selection.nominees != nil || reads == maxReads {
 			return err
 		}
-		c.log.Info("messages were removed while their topic was read; reading it again", "topic", c.topic.name)
-		c.passes.discard()
+		c.session.log.Info("messages were removed while their topic was read; reading it again", "topic", c.topic.name)
+		c.selection.passes.discard()
 	}
 }
 
 func (c *comparison) readAll(ctx context.Context, s stage) error {
-	c.partitions = nil
+	c.topicReader.partitions = nil
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
-	if err := c.readTopic(ctx, phaseEarlier, s.addMessage); err != nil {
+	if err := c.topicReader.readTopic(ctx, phaseEarlier, s.addMessage); err != nil {
 		return err
 	}
 	if c.scanned.IsZero() {
-		c.scanned = c.opts.Drift.Now()
+		c.scanned = c.session.opts.Drift.Now()
 	}
 	return c.scanAndCatchUp(ctx, s)
 }
@@ -139,7 +143,7 @@ func (c *comparison) readAll(ctx context.Context, s stage) error {
 func (c *comparison) scanAndCatchUp(ctx context.Context, s stage) error {
 	// A change can be published before SELECT sees it. No row may be older than
 	// the messages read so far.
-	if err := c.reader.WaitVisible(ctx); err != nil {
+	if err := c.session.reader.WaitVisible(ctx); err != nil {
 		return err
 	}
 	if err := s.readTables(ctx); err != nil {
@@ -148,38 +152,38 @@ func (c *comparison) scanAndCatchUp(ctx context.Context, s stage) error {
 	if err := c.afterScan(ctx); err != nil {
 		return err
 	}
-	if err := c.awaitSink(ctx); err != nil {
+	if err := c.topicReader.awaitSink(ctx); err != nil {
 		return err
 	}
-	return c.readTopic(ctx, phaseLater, s.addMessage)
+	return c.topicReader.readTopic(ctx, phaseLater, s.addMessage)
 }
 
 func (c *comparison) afterScan(ctx context.Context) error {
-	if c.opts.AfterScan == nil || c.nominees != nil {
+	if c.session.opts.AfterScan == nil || c.selection.nominees != nil {
 		return nil
 	}
-	c.opts.Progress(Progress{Step: "waiting for the stream"})
-	end, err := c.binlogEnd(ctx)
+	c.session.opts.Progress(Progress{Step: "waiting for the stream"})
+	end, err := c.session.binlogEnd(ctx)
 	if err != nil {
 		return err
 	}
-	return c.opts.AfterScan(ctx, end, c.index.has)
+	return c.session.opts.AfterScan(ctx, end, c.topicReader.index.has)
 }
 
 // keysWrittenSince returns the keys that have got a message since the comparison judged any.
 func (c *comparison) keysWrittenSince(ctx context.Context) (*slotSet, error) {
 	if c.written == nil {
 		c.written = new(slotSet)
-		for i, p := range c.partitions {
+		for i, p := range c.topicReader.partitions {
 			if p.Segment, p.Offset = 0, 0; i < len(c.ends) {
 				p.Segment, p.Offset = c.ends[i][0], c.ends[i][1]
 			}
 		}
 	}
-	if err := c.awaitSink(ctx); err != nil {
+	if err := c.topicReader.awaitSink(ctx); err != nil {
 		return c.written, err
 	}
-	return c.written, c.readTopic(ctx, phaseLater, func(m *decodedMessage) error {
+	return c.written, c.topicReader.readTopic(ctx, phaseLater, func(m *decodedMessage) error {
 		if !m.is(flagDeleted) {
 			c.written.add(m.keyBytes, m.partition)
 		}

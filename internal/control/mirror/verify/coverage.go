@@ -53,12 +53,12 @@ func (c *coverage) observeOtherKey(m *entry) { c.rekeyed = c.rekeyed || m.is(fla
 func (c *topicReader) loadSnapshots(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, state.Timeout)
 	defer cancel()
-	log := state.NewSnapshotLog(c.store, c.destination.Name)
+	log := state.NewSnapshotLog(c.session.store, c.session.destination.Name)
 	if err := log.Load(ctx); err != nil {
-		return factory.ExplainStateTimeout(c.cfg, err)
+		return factory.ExplainStateTimeout(c.session.cfg, err)
 	}
-	born, _ := c.saved.Origin()
-	client := state.SinkID(c.destination.Name, c.sink.Name).Client
+	born, _ := c.session.saved.Origin()
+	client := state.SinkID(c.session.destination.Name, c.session.sink.Name).Client
 	for _, e := range log.Status().Ended {
 		r := e.Request
 		// A request for all sinks does not cover one that was added later.
@@ -75,7 +75,7 @@ func (c *topicReader) loadSnapshots(ctx context.Context) error {
 // whether the whole table was published, and whether retention may have removed messages
 // since. firstRow is their lowest index.
 func (c decider) explainAbsence(t *table, known *drift.Table, in int32, firstRow uint64) (covered, mayHaveExpired bool) {
-	if c.opts.Automatic == nil && c.sink.AutoRepair == nil {
+	if c.session.opts.Automatic == nil && c.session.sink.AutoRepair == nil {
 		known = new(drift.Table) // such a sink promises nothing about rows that it never sent, or that expired
 	}
 	if known.HasPending(event.DriftRename) || known.WasExcluded {
@@ -83,14 +83,16 @@ func (c decider) explainAbsence(t *table, known *drift.Table, in int32, firstRow
 	}
 	retainedSince := func(at time.Time) bool {
 		lossIsExplained := known.HasPending(event.DriftTopicRecreated, event.DriftCluster)
-		return lossIsExplained || len(c.partitions) > 0 && !slices.ContainsFunc(c.partitions, func(p *partition) bool { return p.mayLackMessagesFrom(at) })
+		partitions := c.topicReader.partitions
+		lostNothing := len(partitions) > 0 && !slices.ContainsFunc(partitions, func(p *partition) bool { return p.mayLackMessagesFrom(at) })
+		return lossIsExplained || lostNothing
 	}
 	since, covered := known.CoveredSince()
 	if covered && retainedSince(since) {
 		return true, false
 	}
 	mayHaveExpired = covered
-	for i, s := range c.snapshots {
+	for i, s := range c.topicReader.snapshots {
 		if !readsAll(&s, t) || !c.readFor(&s, t) {
 			continue
 		}
@@ -119,14 +121,15 @@ type fillScope struct {
 
 func (s fillScope) everyRow() bool { return s.table && s.where == "" }
 
-func (v *Verifier) fillScopeOf(t *table) fillScope {
-	s := fillScope{table: matches(v.destination.Snapshot.Tables, t.name)}
-	for name, condition := range v.destination.Snapshot.Where {
-		if name == t.result.Table || s.where == "" && strings.EqualFold(name, t.result.Table) {
-			s.where = condition
+func (s *session) fillScopeOf(t *table) fillScope {
+	scope := fillScope{table: matches(s.destination.Snapshot.Tables, t.name)}
+	for name, condition := range s.destination.Snapshot.Where {
+		isFallback := scope.where == "" && strings.EqualFold(name, t.result.Table)
+		if name == t.result.Table || isFallback {
+			scope.where = condition
 		}
 	}
-	return s
+	return scope
 }
 
 // readsAll reports whether a snapshot asked for every row of a table.
@@ -142,21 +145,22 @@ func readsAll(s *snapshot.Ended, t *table) bool {
 // readFor reports whether the sink published a table when a snapshot was requested.
 // The snapshot may have skipped it otherwise.
 func (c decider) readFor(s *snapshot.Ended, t *table) bool {
-	patterns, ok := s.Request.TablesFor(state.SinkID(c.destination.Name, c.sink.Name).Client)
+	patterns, ok := s.Request.TablesFor(state.SinkID(c.session.destination.Name, c.session.sink.Name).Client)
 	return ok && matches(patterns, t.name)
 }
 
 // reachedTopic reports whether a snapshot ran with the table's current topic,
 // key and filter.
 func (c decider) reachedTopic(number int, t *table) bool {
-	if c.saved.Settings != "" && c.snapshots[number-1].Request.At.After(c.saved.SettingsSince) && !t.rekeyed {
+	if c.session.saved.Settings != "" && c.topicReader.snapshots[number-1].Request.At.After(c.session.saved.SettingsSince) && !t.rekeyed {
 		return true
 	}
 	if current, seen := t.currentEpoch[number]; seen && (current || !t.layout.Filtered) {
 		return true
 	}
 	// The table was empty or did not exist yet, unless the settings have changed.
-	_, secondEpoch := c.saved.Origin()
-	sameSettings := c.saved.Offset < secondEpoch || !t.layout.Filtered && t.firstEpoch
+	_, secondEpoch := c.session.saved.Origin()
+	keptItsTopic := !t.layout.Filtered && t.firstEpoch
+	sameSettings := c.session.saved.Offset < secondEpoch || keptItsTopic
 	return sameSettings && t.published && !t.rekeyed
 }

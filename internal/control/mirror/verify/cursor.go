@@ -21,71 +21,71 @@ import (
 // or a start.
 const settingsGrace = 10 * time.Second
 
-// loadCursor returns the sink's saved cursor and updates v.saved.
-func (v *Verifier) loadCursor(ctx context.Context) (*event.Cursor, error) {
+// loadCursor returns the sink's saved cursor and updates s.saved.
+func (s *session) loadCursor(ctx context.Context) (*event.Cursor, error) {
 	ctx, cancel := context.WithTimeout(ctx, state.Timeout)
 	defer cancel()
-	r, err := v.store.Load(ctx, state.SinkID(v.destination.Name, v.sink.Name))
+	r, err := s.store.Load(ctx, state.SinkID(s.destination.Name, s.sink.Name))
 	if errors.Is(err, meta.ErrNotFound) || err == nil && len(r.Cursor.State) == 0 {
-		return nil, errcode.VerifySinkBehind.Errorf("the sink has no cursor in %s; fix: start binlogmq first, and run verify with access to its state", factory.StateLocation(v.cfg))
+		return nil, errcode.VerifySinkBehind.Errorf("the sink has no cursor in %s; fix: start binlogmq first, and run verify with access to its state", factory.StateLocation(s.cfg))
 	}
 	if err != nil {
-		return nil, factory.ExplainStateTimeout(v.cfg, err)
+		return nil, factory.ExplainStateTimeout(s.cfg, err)
 	}
-	v.saved, err = bridge.ParseState(r.Cursor.State)
+	s.saved, err = bridge.ParseState(r.Cursor.State)
 	return &r.Cursor, err
 }
 
 // currentCursor is like loadCursor, but prefers the running sink's cursor. It gives that a
 // moment to reach end, which is cheaper than searching the binlog.
-func (v *Verifier) currentCursor(ctx context.Context, end event.Position) (*event.Cursor, error) {
+func (s *session) currentCursor(ctx context.Context, end event.Position) (*event.Cursor, error) {
 	const polls, interval = 10, 5 * time.Millisecond
-	for i := 0; v.opts.Acknowledged != nil && i < polls; i++ {
-		if cursor := v.opts.Acknowledged(); cursor.Position.Reached(&end) {
-			_, err := v.loadCursor(ctx)
+	for i := 0; s.opts.Acknowledged != nil && i < polls; i++ {
+		if cursor := s.opts.Acknowledged(); cursor.Position.Reached(&end) {
+			_, err := s.loadCursor(ctx)
 			return &cursor, err
 		}
 		if err := retry.Sleep(ctx, interval); err != nil {
 			return nil, err
 		}
 	}
-	return v.loadCursor(ctx)
+	return s.loadCursor(ctx)
 }
 
-func (v *Verifier) binlogEnd(ctx context.Context) (event.Position, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(v.opts.Wait, state.Timeout))
+func (s *session) binlogEnd(ctx context.Context) (event.Position, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(s.opts.Wait, state.Timeout))
 	defer cancel()
-	return v.source.End(ctx)
+	return s.source.End(ctx)
 }
 
 // awaitSink returns once the broker has the finished snapshots, and all changes
 // of the tables that were logged before the call. The saved cursor proves that
 // on any node.
 func (c *topicReader) awaitSink(ctx context.Context) error {
-	end, err := c.binlogEnd(ctx)
+	end, err := c.session.binlogEnd(ctx)
 	if err != nil {
 		return err
 	}
 	last, moved := int64(-1), time.Now()
 	for backoff := (retry.Backoff{Min: 20 * time.Millisecond, Max: time.Second}); ; {
-		c.opts.Progress(Progress{Step: "waiting for sink " + c.sink.Name})
-		cursor, err := c.currentCursor(ctx, end)
+		c.session.opts.Progress(Progress{Step: "waiting for sink " + c.session.sink.Name})
+		cursor, err := c.session.currentCursor(ctx, end)
 		if err != nil {
 			return err
 		}
-		reached, stalled := cursor.Position.Reached(&end), time.Since(moved) > c.opts.Wait
+		reached, stalled := cursor.Position.Reached(&end), time.Since(moved) > c.session.opts.Wait
 		if !reached && (cursor.Last() != last || stalled) {
 			// A cursor does not follow binlog rotations, and may be saved late while
 			// only other tables change.
-			if reached, err = c.source.Unchanged(ctx, cursor.Position, end, c.index.has); err != nil {
-				if err = c.explainUnreadable(ctx, c.source.CheckPosition, cursor.Position, err); err != nil {
+			if reached, err = c.session.source.Unchanged(ctx, cursor.Position, end, c.index.has); err != nil {
+				if err = c.session.explainUnreadable(ctx, c.session.source.CheckPosition, cursor.Position, err); err != nil {
 					return err
 				}
 			}
 		}
 		switch reached = reached && cursor.Last() >= c.snapshotsEnd; {
 		case reached:
-			err := cmp.Or(c.checkNotRewinding(ctx), c.checkSettings())
+			err := cmp.Or(c.session.checkNotRewinding(ctx), c.session.checkSettings())
 			if errcode.Of(err) != errcode.VerifySettingsDiffer || stalled || time.Since(moved) > settingsGrace {
 				return err
 			}
@@ -93,7 +93,7 @@ func (c *topicReader) awaitSink(ctx context.Context) error {
 			last, moved = cursor.Last(), time.Now()
 		case stalled:
 			return errcode.VerifySinkBehind.Errorf("the sink has unpublished changes, and has stayed at %s for %v; fix: start binlogmq or resume the sink, or raise --wait; if the sink has failed, run `binlogmq recover`",
-				state.PositionText(cursor.Position), c.opts.Wait)
+				state.PositionText(cursor.Position), c.session.opts.Wait)
 		}
 		if err := backoff.Wait(ctx); err != nil {
 			return err
@@ -103,7 +103,7 @@ func (c *topicReader) awaitSink(ctx context.Context) error {
 
 // explainUnreadable handles err, a failure to read the binlog at the cursor. It
 // returns nil if the cursor's file is purged but the sink can still resume by GTID.
-func (v *Verifier) explainUnreadable(ctx context.Context, check func(context.Context, event.Position) (bool, error), at event.Position, err error) error {
+func (s *session) explainUnreadable(ctx context.Context, check func(context.Context, event.Position) (bool, error), at event.Position, err error) error {
 	if !errors.Is(err, event.ErrPurged) {
 		return err
 	}
@@ -111,25 +111,25 @@ func (v *Verifier) explainUnreadable(ctx context.Context, check func(context.Con
 		return nil
 	}
 	return errcode.SourceBinlogPurged.Errorf("the sink's cursor is at %s, which the source has purged; fix: choose a new position, then verify again; to see the choices, run: %s",
-		state.PositionText(at), executor.Command(v.cfg.Path(), v.destination.Name, v.sink.Name, ""))
+		state.PositionText(at), executor.Command(s.cfg.Path(), s.destination.Name, s.sink.Name, ""))
 }
 
 // checkNotRewinding fails while the sink republishes old changes, which its
 // cursor does not show.
-func (v *Verifier) checkNotRewinding(ctx context.Context) error {
+func (s *session) checkNotRewinding(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, state.Timeout)
 	defer cancel()
-	if active, err := state.NewRewind(v.store, state.SinkID(v.destination.Name, v.sink.Name)).Active(ctx); !active {
-		return factory.ExplainStateTimeout(v.cfg, err)
+	if active, err := state.NewRewind(s.store, state.SinkID(s.destination.Name, s.sink.Name)).Active(ctx); !active {
+		return factory.ExplainStateTimeout(s.cfg, err)
 	}
 	return errcode.VerifySinkBehind.New("the sink is rewinding, so its topics end with old values; fix: wait until binlogmq status shows that it has caught up")
 }
 
 // checkSettings rejects a configuration that the sink does not run with. It
 // would yield false differences, and repairs that were checked under other rules.
-func (v *Verifier) checkSettings() error {
-	if v.settings == nil {
-		o, err := factory.BridgeOptions(v.destination, v.sink, nil, v.broker, 0, v.log)
+func (s *session) checkSettings() error {
+	if s.settings == nil {
+		o, err := factory.BridgeOptions(s.destination, s.sink, nil, s.broker, 0, s.log)
 		if err != nil {
 			return err
 		}
@@ -137,10 +137,10 @@ func (v *Verifier) checkSettings() error {
 		if err != nil {
 			return err
 		}
-		v.settings = previewer.Settings()
+		s.settings = previewer.Settings()
 	}
-	if len(v.saved.Recipe) > 0 && !bytes.Equal(v.saved.Recipe, v.settings) {
-		return errcode.VerifySettingsDiffer.Errorf("the sink's saved output settings differ from those in %s; fix: use the file that binlogmq runs with, or apply this one with: binlogmq reload", v.cfg.Path())
+	if len(s.saved.Recipe) > 0 && !bytes.Equal(s.saved.Recipe, s.settings) {
+		return errcode.VerifySettingsDiffer.Errorf("the sink's saved output settings differ from those in %s; fix: use the file that binlogmq runs with, or apply this one with: binlogmq reload", s.cfg.Path())
 	}
 	return nil
 }

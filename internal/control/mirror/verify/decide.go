@@ -15,18 +15,30 @@ import (
 )
 
 // decider turns the differences of a finished comparison into results.
-type decider struct{ *comparison }
+type decider struct {
+	session     *session
+	selection   *selection
+	topic       *topic
+	topicReader *topicReader
+	comparison  *comparison
+}
+
+func newDecider(c *comparison) decider {
+	return decider{session: c.session, selection: c.selection, topic: c.topic, topicReader: c.topicReader, comparison: c}
+}
 
 // decide completes the facts about a table's differences, asks the policy, and sets the result.
 func (c decider) decide(ctx context.Context, t *table) error {
 	r := &t.result
-	*r = Result{name: r.name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Dropped: r.Dropped, Scanned: c.scanned}
+	*r = Result{Name: r.Name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Dropped: r.Dropped, Scanned: c.comparison.scanned}
 	if t.sharesKeys {
 		r.Err = errcode.VerifyNotComparable.New("several rows have the same message key; fix: choose unique key_columns, or set unique_keys: true on a route that merges tables")
 		return nil
 	}
-	r.Rows, r.Equal, r.Outcome.NoTopic = t.rows, t.equal, len(c.partitions) == 0
-	r.Outcome.ActiveProducers = c.producers.active()
+	r.Rows = t.rows
+	r.Equal = t.equal
+	r.Outcome.NoTopic = len(c.topicReader.partitions) == 0
+	r.Outcome.ActiveProducers = c.topicReader.producers.active()
 	if len(t.buckets) == 0 {
 		return nil
 	}
@@ -52,23 +64,24 @@ func (c decider) decide(ctx context.Context, t *table) error {
 
 // knownOf returns what the drift log knows about a table by now.
 func (c decider) knownOf(t *table) *drift.Table {
-	known := c.opts.Drift.Of(c.sinkTable(t.name), c.topic.name)
+	known := c.session.opts.Drift.Of(c.session.sinkTable(t.name), c.topic.name)
 	for _, other := range c.topic.tables {
 		if c.topic.anonymous && other != t { // a key without a row may belong to any of them
-			known.Records = append(known.Records, c.opts.Drift.Of(c.sinkTable(other.name), c.topic.name).Records...)
+			known.Records = append(known.Records, c.session.opts.Drift.Of(c.session.sinkTable(other.name), c.topic.name).Records...)
 		}
 	}
 	return known
 }
 
 func (c decider) completeDifferences(t *table, known *drift.Table) error {
-	unnamed := c.format.Envelope == message.Flat && t.layout.KeyValue == ""
-	unread := unnamed && c.opts.Drift.HasUnpublished(c.sink.Name, c.topic.name)
+	unnamed := c.session.format.Envelope == message.Flat && t.layout.KeyValue == ""
+	unread := unnamed && c.session.opts.Drift.HasUnpublished(c.session.sink.Name, c.topic.name)
 	rekeyed := known.Has(event.DriftKeyChange)
 	moved, err := c.keysMayHaveMoved(t, known)
 	adopted := t.countKeys(func(b *bucket) bool { return b.Owner == policy.Adopted })
 	for _, b := range t.buckets {
-		b.Unproven = b.changing || c.overtaken && differs(b.Last)
+		mayHaveMissedMessage := c.comparison.overtaken && differs(b.Last)
+		b.Unproven = b.changing || mayHaveMissedMessage
 		if b.Last == policy.Absent {
 			b.Covered, b.MayHaveExpired = c.explainAbsence(t, known, b.partition, b.firstRow)
 		}
@@ -77,13 +90,13 @@ func (c decider) completeDifferences(t *table, known *drift.Table) error {
 		}
 		// An adoption covers the keys that were shown, not rows that were deleted since.
 		staysAdopted := b.Owner == policy.Adopted && adopted <= known.Others.Adoptable
-		if owner := c.producers.owner(b.producer, known); owner != policy.Silent || !staysAdopted {
+		if owner := c.topicReader.producers.owner(b.producer, known); owner != policy.Silent || !staysAdopted {
 			b.Owner = owner
 		}
 		earlierForm := b.mismatch == otherFields || b.mismatch == irreversible && rekeyed
 		b.MayBeUnread, b.MayHaveMoved = unread, !b.ParentDeleted && (moved || earlierForm)
 		if earlierForm && !b.rowKnown && t.rows > 0 {
-			b.RowElsewhere = len(c.partitions) > 1
+			b.RowElsewhere = len(c.topicReader.partitions) > 1
 			b.Replaced = rekeyed && b.keys <= t.rows+c.allowedDeletes(t, known)
 		}
 	}
@@ -111,31 +124,31 @@ func (c decider) keysMayHaveMoved(t *table, known *drift.Table) (bool, error) {
 	if slices.ContainsFunc(known.Records, func(r drift.Record) bool { return slices.ContainsFunc(r.Columns, inKey) }) {
 		return true, nil
 	}
-	audit := c.nominees == nil && !known.ExplainsDifferences() && !known.NeedsFill(state.DriftSettings(c.sink))
+	audit := c.selection.nominees == nil && !known.ExplainsDifferences() && !known.NeedsFill(state.DriftSettings(c.session.sink))
 	unseenUpdates := audit || known.Has(event.DriftAudit, event.DriftSkipped, event.DriftLostPosition, event.DriftUnlogged)
-	if c.opts.Automatic == nil || !unseenUpdates || t.absentRows() == 0 {
+	if c.session.opts.Automatic == nil || !unseenUpdates || t.absentRows() == 0 {
 		return false, nil
 	}
-	return c.plan.sharesValues(t)
+	return c.selection.plan.sharesValues(t)
 }
 
 func (c decider) tableFacts(t *table, known *drift.Table) policy.Table {
-	auto := c.opts.Automatic
+	auto := c.session.opts.Automatic
 	dropped := t.result.Dropped || c.topic.anonymous && slices.ContainsFunc(c.topic.tables, func(t *table) bool { return t.result.Dropped })
-	approved, shown := c.opts.DeleteExtra, int64(0) // the command shows its own plan
+	approved, shown := c.session.opts.DeleteExtra, int64(0) // the command shows its own plan
 	if auto != nil {
 		approved, shown = known.Approved(), known.Waiting()
 	}
 	return policy.Table{
-		Mirror:      c.sink.Mirror,
+		Mirror:      c.session.sink.Mirror,
 		AfterAlter:  auto != nil && auto.AfterAlter,
-		AtLeastOnce: c.atLeastOnce(),
-		Tombstones:  factory.DeletesKeys(c.sink),
+		AtLeastOnce: c.session.atLeastOnce(),
+		Tombstones:  factory.DeletesKeys(c.session.sink),
 
 		Approved:       approved,
 		Command:        auto == nil,
 		ShownDeletes:   shown,
-		Strict:         c.opts.Strict,
+		Strict:         c.session.opts.Strict,
 		AllowedDeletes: c.allowedDeletes(t, known),
 
 		Dropped:     dropped,
@@ -147,11 +160,11 @@ func (c decider) tableFacts(t *table, known *drift.Table) policy.Table {
 	}
 }
 
-func (v *Verifier) atLeastOnce() bool { return v.sink.Kafka != nil && !factory.ExactlyOnce(v.sink) }
+func (s *session) atLeastOnce() bool { return s.sink.Kafka != nil && !factory.ExactlyOnce(s.sink) }
 
 // allowedDeletes returns what is left of a table's max_deletes.
 func (c decider) allowedDeletes(t *table, known *drift.Table) int64 {
-	if c.opts.Automatic == nil {
+	if c.session.opts.Automatic == nil {
 		return 0
 	}
 	keys := t.countKeys(func(b *bucket) bool { return b.Remove && b.producer == ownProducer })
@@ -160,36 +173,39 @@ func (c decider) allowedDeletes(t *table, known *drift.Table) int64 {
 			keys += other.rows
 		}
 	}
-	if c.nominees != nil {
-		keys = c.nominees.Keys
+	if c.selection.nominees != nil {
+		keys = c.selection.nominees.Keys
 	}
-	recent := known.RecentDeletes(c.opts.Drift.Now())
-	return c.opts.Automatic.AllowedDeletes(keys+recent) - recent
+	recent := known.RecentDeletes(c.session.opts.Drift.Now())
+	return c.session.opts.Automatic.AllowedDeletes(keys+recent) - recent
 }
 
 // addTopicFacts finds out whether the topic can take, and would keep, the rows that it lacks.
 func (c decider) addTopicFacts(ctx context.Context, t *table, known *drift.Table, facts *policy.Table) error {
-	switch kafka, name := c.sink.Kafka, c.topic.name; {
-	case t.absentRows() == 0 || c.nominees != nil:
-	case len(c.partitions) == 0 && kafka != nil:
+	switch kafka, name := c.session.sink.Kafka, c.topic.name; {
+	case t.absentRows() == 0 || c.selection.nominees != nil:
+	case len(c.topicReader.partitions) == 0 && kafka != nil:
 		snapshotted := known.Covered.IsZero() && known.Complete.IsZero() && t.countKeys(func(b *bucket) bool { return b.Covered }) > 0
 		wasCompared := known.Topic == name && (known.HasTopic || known.Obstacle == policy.TopicMissing)
-		wasUsed := !known.Has(event.DriftCluster) && (c.saved.Partitions[name] > 0 || snapshotted || wasCompared)
+		wasUsed := !known.Has(event.DriftCluster) && (c.session.saved.Partitions[name] > 0 || snapshotted || wasCompared)
 		facts.TopicUnavailable = !*kafka.Topics.Create || wasUsed && !kafka.Topics.Recreate
-	case len(c.partitions) == 0: // Pulsar deletes inactive topics by itself
-		facts.TopicExpires = !c.sink.Mirror && !c.sink.Pulsar.Topics.Compact
-	case c.opts.Automatic == nil && !c.sink.Mirror:
+	case len(c.topicReader.partitions) == 0: // Pulsar deletes inactive topics by itself
+		facts.TopicExpires = !c.session.sink.Mirror && !c.session.sink.Pulsar.Topics.Compact
+	case c.session.opts.Automatic == nil && !c.session.sink.Mirror:
 		facts.TopicExpires = true // the command republishes such rows only with Strict
 	default:
-		ctx, cancel := context.WithTimeout(ctx, c.brokerWait())
+		ctx, cancel := context.WithTimeout(ctx, c.session.brokerWait())
 		defer cancel()
-		command, err := c.broker.CompactCommand(ctx, name)
+		command, err := c.session.broker.CompactCommand(ctx, name)
 		if err != nil {
 			return topicError(ctx, err)
 		}
 		t.result.Outcome.CompactCommand = command
 		// The broker may not reveal its settings. Only a mirror assumes the best then.
-		facts.TopicExpires = command != "" || !c.sink.Mirror && len(c.broker.CompactedTopics(ctx, []string{name})) == 0
+		facts.TopicExpires = command != ""
+		if command == "" && !c.session.sink.Mirror {
+			facts.TopicExpires = len(c.session.broker.CompactedTopics(ctx, []string{name})) == 0
+		}
 	}
 	return nil
 }
@@ -212,8 +228,8 @@ func (c decider) addOutcome(r *Result, b *bucket) {
 		o.Unproven += b.keys
 	case d.Obstacle == policy.SilentProducer:
 		o.Others.Adoptable += b.keys
-		o.Others.Ends = c.ends
-		o.Others.AddProducer(c.producers.name(b.producer))
+		o.Others.Ends = c.comparison.ends
+		o.Others.AddProducer(c.topicReader.producers.name(b.producer))
 	case d.Action == policy.Ask && b.Remove && d.Obstacle != policy.Exclusion:
 		o.DeletesWaiting += b.keys
 	case d.Action == policy.Apply:

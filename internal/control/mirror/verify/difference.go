@@ -79,19 +79,19 @@ func (c *keyJudge) countRow(h *history) error {
 		return nil
 	}
 	h.resent = differs(d.Last) && d.Last != policy.Absent && !d.changing
-	return c.plan.add(h.table, b, h.row, nil)
+	return c.selection.plan.add(h.table, b, h.row, nil)
 }
 
 // countOrphan records the last message of a key without a row.
 func (c *keyJudge) countOrphan(ctx context.Context, h *history) error {
 	m := h.latest()
 	d := difference{changing: h.touched}
-	if c.opts.DeleteExtra && m.is(flagOwn|flagAdopted) {
+	if c.session.opts.DeleteExtra && m.is(flagOwn|flagAdopted) {
 		d.mismatch, d.PassesFilter = c.rehearseDelete(ctx, h.table, m)
 	}
 	d.rowKnown = d.mismatch != irreversible
-	if c.nominees != nil && !h.filtered {
-		c.nominees.reportGone(m)
+	if c.selection.nominees != nil && !h.filtered {
+		c.selection.nominees.reportGone(m)
 	}
 	return c.countRemoval(h, m, d)
 }
@@ -104,7 +104,7 @@ func (c *keyJudge) countRemoval(h *history, m *entry, d difference) error {
 	d.Replaced = h.row != nil || keyless
 	d.NeedsTombstone = d.mismatch != currentKey || d.RowFiltered
 	if m.is(flagNominated) {
-		d.ParentDeleted, d.ParentUpdated = c.nominees.Deleted, c.nominees.Updated
+		d.ParentDeleted, d.ParentUpdated = c.selection.nominees.Deleted, c.selection.nominees.Updated
 	}
 	if m.is(flagUnreadable) {
 		d.Last = policy.Undecodable
@@ -113,7 +113,7 @@ func (c *keyJudge) countRemoval(h *history, m *entry, d difference) error {
 		d.Owner = policy.Adopted
 	}
 	b := c.count(h, d, m)
-	if !c.opts.DeleteExtra {
+	if !c.session.opts.DeleteExtra {
 		return nil
 	}
 	// A database may map the key and the row's current one to the same row, so the row follows.
@@ -121,19 +121,19 @@ func (c *keyJudge) countRemoval(h *history, m *entry, d difference) error {
 	if h.resent {
 		row = nil
 	}
-	return c.plan.add(h.table, b, row, m)
+	return c.selection.plan.add(h.table, b, row, m)
 }
 
 func (c *keyJudge) count(h *history, d difference, e *entry) *bucket {
 	t := h.table
-	d.Cascaded, d.Repeated = c.nominees != nil, c.attempts.exhausted(t, e)
+	d.Cascaded, d.Repeated = c.selection.nominees != nil, c.selection.attempts.exhausted(t, e)
 	b := t.byDifference[d]
 	if b == nil {
 		b = &bucket{difference: d, id: int32(len(t.buckets)), firstRow: e.index}
 		t.byDifference[d], t.buckets = b, append(t.buckets, b)
 	}
 	b.keys, b.firstRow = b.keys+1, min(b.firstRow, e.index)
-	if len(b.examples) < c.opts.Examples && !e.is(flagProtected) && !h.screened {
+	if len(b.examples) < c.session.opts.Examples && !e.is(flagProtected) && !h.screened {
 		example := Example{Key: printable(string(e.label))}
 		if !d.Remove {
 			c.judge(h, h.latest(), &example.Columns)
@@ -147,13 +147,13 @@ func (c *keyJudge) count(h *history, d difference, e *entry) *bucket {
 // would stop the sink, and it must have exactly the message's key.
 func (c *keyJudge) rehearseDelete(ctx context.Context, of *table, m *entry) (_ mismatch, passesFilter bool) {
 	if len(m.image) == 0 {
-		return irreversible, c.hasCurrentSettings(m)
+		return irreversible, c.session.hasCurrentSettings(m)
 	}
 	t := of.definition
 	rows := &event.Event{Kind: event.Rows, Op: event.Delete, Rows: 1, Table: t, Images: event.Images{Before: t.AllColumns()}, Raw: m.image,
 		Txn: &event.Txn{Snapshot: &event.Snapshot{ID: "repair", Chunk: 1}}}
 	var got entry
-	err := c.format.preview(ctx, c.format.shaped, rows, func(sent *sink.Message, key *message.Key, value *message.Value) error {
+	err := c.session.format.preview(ctx, c.session.format.shaped, rows, func(sent *sink.Message, key *message.Key, value *message.Value) error {
 		if value.Kind == message.Delete {
 			c.digester.setKey(&got, key)
 			got.partition, passesFilter = sent.Partition, true
@@ -162,7 +162,7 @@ func (c *keyJudge) rehearseDelete(ctx context.Context, of *table, m *entry) (_ m
 	})
 	switch {
 	case err != nil || got.key != m.key || !of.keyIsUnique():
-		return irreversible, cmp.Or(passesFilter, c.hasCurrentSettings(m))
+		return irreversible, cmp.Or(passesFilter, c.session.hasCurrentSettings(m))
 	case got.sharesSlot(m):
 		return currentKey, true
 	case got.keyBytes == m.keyBytes:
@@ -172,6 +172,6 @@ func (c *keyJudge) rehearseDelete(ctx context.Context, of *table, m *entry) (_ m
 }
 
 // hasCurrentSettings reports whether the sink wrote a message under the rules that it has now.
-func (v *Verifier) hasCurrentSettings(m *entry) bool {
-	return m.is(flagOwn) && v.saved.Settings != "" && m.time >= v.saved.SettingsSince.UnixMilli()
+func (s *session) hasCurrentSettings(m *entry) bool {
+	return m.is(flagOwn) && s.saved.Settings != "" && m.time >= s.saved.SettingsSince.UnixMilli()
 }

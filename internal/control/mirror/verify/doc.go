@@ -23,6 +23,10 @@
 // takes the screening's verdict and sorts nothing for them. A stage that does not fit on the
 // disk takes several passes, each for a range of key digests.
 //
+// Each type has one lifetime. A session has a Verifier's connections, which its Observer shares.
+// A selection has the tables and the plan from a comparison to its confirmation. A comparison is
+// one read of one topic and its tables, and a decider turns it into results.
+//
 // Repairs are snapshot requests. The stream reads each row again, and publishes a delete only
 // if the row is absent, so neither overwrites a newer change. A tombstone with a key's original
 // bytes has no such condition. It is dropped if the key has got a message since the comparison,

@@ -36,57 +36,63 @@ type format struct {
 const maxFormatLoads = 100
 
 // loadFormat brings the format up to date with the sink's saved state.
-func (v *Verifier) loadFormat(ctx context.Context) (err error) {
-	if _, err := v.loadCursor(ctx); err != nil {
+func (s *session) loadFormat(ctx context.Context) (err error) {
+	if _, err := s.loadCursor(ctx); err != nil {
 		return err
 	}
-	rule, err := bridge.ParseKeyRule(v.sink.KeyRule)
+	rule, err := bridge.ParseKeyRule(s.sink.KeyRule)
 	if err != nil {
 		return err
 	}
-	f := v.format
-	if rule = rule.For(v.saved); f == nil || f.keyRule != rule || f.tablesVersion != v.opts.Drift.TablesVersion() || f.loads >= maxFormatLoads {
-		if f, err = v.newFormat(rule); err != nil {
+	f := s.format
+	rule = rule.For(s.saved)
+	if f == nil || f.keyRule != rule || f.tablesVersion != s.opts.Drift.TablesVersion() || f.loads >= maxFormatLoads {
+		if f, err = s.newFormat(rule); err != nil {
 			return err
 		}
 	}
 	// A recreated Pulsar topic reuses schema versions.
-	if f.avro, err = factory.NewAvroDecoder(v.sink, v.broker); err != nil {
+	if f.avro, err = factory.NewAvroDecoder(s.sink, s.broker); err != nil {
 		return err
 	}
 	clear(f.avroTypes)
 	clear(f.partitions)
 	for _, p := range []*encode.Previewer{f.shaped, f.unmasked, f.unfiltered} {
-		p.KeyForms, p.EarlierFilters = v.saved.KeyForms, v.saved.EarlierFilters
+		p.KeyForms, p.EarlierFilters = s.saved.KeyForms, s.saved.EarlierFilters
 	}
 	f.loads++
-	v.format = f
+	s.format = f
 	return nil
 }
 
-func (v *Verifier) newFormat(rule bridge.KeyRule) (f *format, err error) {
-	s := *v.sink
-	f = &format{omitsNulls: s.Codec == "maxwell" && !*s.Maxwell.Nulls, partitions: map[string]int32{}, avroTypes: map[string]avroSchema{}}
-	if f.Format, err = messageFormat(&s); err != nil {
+func (s *session) newFormat(rule bridge.KeyRule) (f *format, err error) {
+	settings := *s.sink
+	f = &format{omitsNulls: settings.Codec == "maxwell" && !*settings.Maxwell.Nulls, partitions: map[string]int32{}, avroTypes: map[string]avroSchema{}}
+	if f.Format, err = messageFormat(&settings); err != nil {
 		return nil, err
 	}
-	f.keyRule, f.tablesVersion = rule, v.opts.Drift.TablesVersion()
+	f.keyRule, f.tablesVersion = rule, s.opts.Drift.TablesVersion()
 	previewer := func() (*encode.Previewer, error) {
-		return factory.NewPreviewer(v.cfg, v.destination, &s, rule, func(topic string) int32 { return f.partitions[topic] })
+		return factory.NewPreviewer(s.cfg, s.destination, &settings, rule, func(topic string) int32 { return f.partitions[topic] })
 	}
 	// Each row must yield one message with all its columns.
-	s.MaxMessage, s.Maxwell.Nulls, s.Headers, s.Transactions = 0, new(true), &[]string{}, nil
-	s.Maxwell.CommitInfo = new(false) // only costs time
+	settings.MaxMessage = 0
+	settings.Maxwell.Nulls = new(true)
+	settings.Headers = &[]string{}
+	settings.Transactions = nil
+	settings.Maxwell.CommitInfo = new(false) // only costs time
 	if f.shaped, err = previewer(); err != nil {
 		return nil, err
 	}
-	s.Filters = nil
+	settings.Filters = nil
 	if f.unfiltered, err = previewer(); err != nil {
 		return nil, err
 	}
-	s.Filters, s.Columns = v.sink.Filters, slices.Clone(s.Columns)
-	for i := range s.Columns {
-		s.Columns[i].Mask, s.Columns[i].Hash, s.Columns[i].Truncate = nil, nil, nil
+	settings.Filters, settings.Columns = s.sink.Filters, slices.Clone(settings.Columns)
+	for i := range settings.Columns {
+		settings.Columns[i].Mask = nil
+		settings.Columns[i].Hash = nil
+		settings.Columns[i].Truncate = nil
 	}
 	f.unmasked, err = previewer()
 	return f, err
@@ -119,11 +125,11 @@ func messageFormat(s *config.Sink) (f message.Format, err error) {
 }
 
 // fieldName returns the name of a column in messages.
-func (v *Verifier) fieldName(column string) string {
-	switch mode := v.sink.Debezium.FieldNames; {
-	case v.format.Connect && mode == "avro_unicode":
+func (s *session) fieldName(column string) string {
+	switch mode := s.sink.Debezium.FieldNames; {
+	case s.format.Connect && mode == "avro_unicode":
 		return avro.Unicode.Field(column)
-	case v.format.Connect && mode == "avro", v.sink.Codec == "avro":
+	case s.format.Connect && mode == "avro", s.sink.Codec == "avro":
 		return avro.Underscore.Field(column)
 	}
 	return column

@@ -17,7 +17,7 @@ import (
 // each column, and all that a report or a repair needs.
 type inspection struct {
 	keyJudge
-	keys    selection
+	keys    keySource
 	rows    rowReader
 	entries *passes
 	added   uint64
@@ -27,17 +27,17 @@ type inspection struct {
 	extras  []rowExtras
 }
 
-// selection is the keys of an inspection, with the way to read them.
-type selection interface {
+// keySource is the keys of an inspection, with the way to read them.
+type keySource interface {
 	admits(*entry) bool
 	begin(context.Context, *inspection) error
 	readTable(context.Context, *inspection, *table) error
 }
 
-func newInspection(r *topicReader, keys selection) *inspection {
+func newInspection(r *topicReader, keys keySource) *inspection {
 	// The plan needs the other half.
-	entries := r.opts.newPasses(entryKeyBytes, max(r.opts.freeBytes()/2, int64(r.opts.sortMemory)))
-	c := &inspection{keys: keys, rows: rowReader{verifier: r.Verifier, digester: r.digester}, entries: entries}
+	entries := r.session.opts.newPasses(entryKeyBytes, max(r.session.opts.freeBytes()/2, int64(r.session.opts.sortMemory)))
+	c := &inspection{keys: keys, rows: rowReader{session: r.session, selection: r.selection, digester: r.digester}, entries: entries}
 	c.keyJudge = keyJudge{topicReader: r, keep: c.add}
 	return c
 }
@@ -72,21 +72,21 @@ func (c *inspection) addMessage(m *decodedMessage) error {
 
 func (c *inspection) setRow(e *entry, key *message.Key, row []message.Field) {
 	admitted := c.keys.admits(e) && c.entries.includes(&e.key)
-	if admitted && c.nominees != nil {
-		c.nominees.noteRow(c.topic.tables, e, key, row)
+	if admitted && c.selection.nominees != nil {
+		c.selection.nominees.noteRow(c.topic.tables, e, key, row)
 	}
-	if admitted || c.format.omitsNulls {
+	if admitted || c.session.format.omitsNulls {
 		c.columns = c.digester.appendColumns(c.columns[:0], row)
 		e.columns = c.columns
 	}
 	if e.table == anyTable {
 		return
 	}
-	t := c.tables[e.table]
-	if admitted && c.opts.DeleteExtra && e.is(flagOwn|flagAdopted) {
+	t := c.selection.tables[e.table]
+	if admitted && c.session.opts.DeleteExtra && e.is(flagOwn|flagAdopted) {
 		e.image = t.imager.Image(key, row, maxImageBytes)
 	}
-	for i := 0; c.format.omitsNulls && e.sequence > 0 && i < e.columns.len(); i++ {
+	for i := 0; c.session.format.omitsNulls && e.sequence > 0 && i < e.columns.len(); i++ {
 		column, _ := e.columns.at(i)
 		t.columnSince[column] = min(cmp.Or(t.columnSince[column], e.sequence), e.sequence)
 	}
@@ -106,20 +106,20 @@ func (c *inspection) readTables(ctx context.Context) error {
 // scanTable passes the entries of all rows to add.
 func (c *inspection) scanTable(ctx context.Context, t *table, add func(*entry) error) error {
 	err := c.rows.scan(ctx, t, "", func(rows *event.Event) error { return c.addRows(ctx, t, rows, add) })
-	if err != nil || !c.marksSelected(t) {
+	if err != nil || !c.session.marksSelected(t) {
 		return err
 	}
-	return c.rows.scan(ctx, t, t.fill.where, func(rows *event.Event) error { return c.markRows(ctx, t, c.format.shaped, rows, flagSelected) })
+	return c.rows.scan(ctx, t, t.fill.where, func(rows *event.Event) error { return c.markRows(ctx, t, c.session.format.shaped, rows, flagSelected) })
 }
 
 // marksSelected reports whether only some rows of a table need a message.
-func (v *Verifier) marksSelected(t *table) bool {
-	return v.sink.Mirror && t.fill.table && t.fill.where != ""
+func (s *session) marksSelected(t *table) bool {
+	return s.sink.Mirror && t.fill.table && t.fill.where != ""
 }
 
 // markRows adds entries that only attach a flag to the keys of rows.
 func (c *inspection) markRows(ctx context.Context, t *table, previewer *encode.Previewer, rows *event.Event, flag uint16) error {
-	return c.format.preview(ctx, previewer, asInserts(rows), func(_ *sink.Message, key *message.Key, _ *message.Value) error {
+	return c.session.format.preview(ctx, previewer, asInserts(rows), func(_ *sink.Message, key *message.Key, _ *message.Value) error {
 		e := entry{phase: phaseRow, table: t.id, flags: flag}
 		c.digester.setKey(&e, key)
 		e.label = nil
@@ -136,7 +136,7 @@ type rowExtras struct {
 func (c *inspection) addRows(ctx context.Context, t *table, rows *event.Event, add func(*entry) error) error {
 	c.extras = append(c.extras[:0], make([]rowExtras, rows.Rows)...)
 	if t.masks {
-		err := c.format.preview(ctx, c.format.unmasked, asInserts(rows), func(m *sink.Message, _ *message.Key, value *message.Value) error {
+		err := c.session.format.preview(ctx, c.session.format.unmasked, asInserts(rows), func(m *sink.Message, _ *message.Key, value *message.Value) error {
 			c.extras[m.Sequence].unmasked = c.digester.appendColumns(nil, value.Row)
 			return nil
 		})
@@ -144,14 +144,14 @@ func (c *inspection) addRows(ctx context.Context, t *table, rows *event.Event, a
 			return err
 		}
 	}
-	if t.layout.Filtered && c.opts.DeleteExtra {
+	if t.layout.Filtered && c.session.opts.DeleteExtra {
 		// A row that the filter drops need not be encodable. It then counts as gone, but the stream refuses its delete.
-		err := c.markRows(ctx, t, c.format.unfiltered, rows, flagFiltered)
+		err := c.markRows(ctx, t, c.session.format.unfiltered, rows, flagFiltered)
 		if _, unencodable := errors.AsType[*encode.StopError](err); err != nil && !unencodable {
 			return err
 		}
 	}
-	if c.opts.Repair {
+	if c.session.opts.Repair {
 		var scanner event.Scanner // preview reports its errors
 		for scanner.Reset(asInserts(rows)); scanner.Next(); {
 			c.extras[scanner.Row().Ordinal].image = snapshot.KeyImage(rows.Table, scanner.Row().After)
@@ -170,7 +170,7 @@ func (c *inspection) judgeAll(ctx context.Context) (again bool, err error) {
 		t.unsettled = false
 	}
 	var g keyGroup
-	err = c.entries.drain(ctx, c.Verifier, c.topic.name, func(record []byte) error {
+	err = c.entries.drain(ctx, c.selection, c.topic.name, func(record []byte) error {
 		if key := keyDigest(record); key != g.key {
 			if err := c.settle(ctx, &g); err != nil {
 				return err

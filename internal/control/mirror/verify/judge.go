@@ -95,7 +95,7 @@ func (c *keyJudge) extend(g *keyGroup, e *entry) {
 		c.applyToAny(g, e)
 		return
 	}
-	switch t := c.tables[e.table]; {
+	switch t := c.selection.tables[e.table]; {
 	case !t.hasKeyLike(e):
 		t.observeOtherKey(e)
 	case e.is(flagFiltered):
@@ -104,7 +104,7 @@ func (c *keyJudge) extend(g *keyGroup, e *entry) {
 		g.of(t).selected = true
 	case e.phase == phaseRow:
 		h := g.of(t)
-		twice := c.nominees != nil && h.row != nil && slices.Equal(h.row.image, e.image) // by its key and by its parent
+		twice := c.selection.nominees != nil && h.row != nil && slices.Equal(h.row.image, e.image) // by its key and by its parent
 		h.row, h.shared = e, h.row != nil && !twice && !t.keyIsUnique()
 	default:
 		c.apply(g.of(t), e)

@@ -34,9 +34,10 @@ func TestInterleavings(t *testing.T) {
 		"r1 l2 l3 | r4 l4 l5": "",
 	} {
 		items := &table{layout: encode.Layout{Value: new(event.Table)}}
-		v := &Verifier{opts: Options{Progress: func(Progress) {}, Drift: new(state.DriftLog), sortMemory: sortMemory}, saved: new(bridge.State), format: new(format),
-			sink: &config.Sink{Pulsar: new(config.Pulsar), Tombstones: new(true)}, tables: []*table{items}}
-		all := newComparison(v, &topic{tables: v.tables})
+		v := &session{opts: Options{Progress: func(Progress) {}, Drift: new(state.DriftLog), sortMemory: sortMemory}, saved: new(bridge.State), format: new(format),
+			sink: &config.Sink{Pulsar: new(config.Pulsar), Tombstones: new(true)}}
+		tables := []*table{items}
+		all := newComparison(&selection{session: v, tables: tables}, &topic{tables: tables})
 		c, scans := newInspection(all.topicReader, everyKey()), 1
 		for scan := range strings.SplitSeq(steps, "|") {
 			for step := range strings.FieldsSeq(scan) {
@@ -55,7 +56,7 @@ func TestInterleavings(t *testing.T) {
 				scans++
 			}
 		}
-		if err := (decider{all}).decide(t.Context(), items); err != nil {
+		if err := newDecider(all).decide(t.Context(), items); err != nil {
 			t.Fatal(err)
 		}
 		got := ""

@@ -33,7 +33,7 @@ type StoredMessage struct {
 	sink.Record
 }
 
-// nominees is the selection of the keys of a nomination.
+// nominees is the keySource of the keys of a nomination.
 type nominees struct {
 	*Nomination
 	keys      map[keyDigest]bool
@@ -42,18 +42,6 @@ type nominees struct {
 	adding    int                             // the index of the one that is being added
 	needsScan bool                            // a message does not reveal its primary key
 	growing   bool                            // the entries that are being added are nominated
-}
-
-// CompareKeys is like [Verifier.Compare], but reads only the nominated keys and the end of the topic.
-func (v *Verifier) CompareKeys(ctx context.Context, n *Nomination, report func(*Result)) error {
-	v.opts.Repair, v.opts.DeleteExtra = true, true
-	if err := v.prepare(ctx, func(name connector.TableName) bool {
-		return name.Schema == n.Table.Schema && name.Table == n.Table.Table
-	}); err != nil {
-		return err
-	}
-	v.nominees = &nominees{Nomination: n, keys: map[keyDigest]bool{}, images: map[*table]map[keyDigest][]byte{}, messages: map[keyDigest]int{}}
-	return v.comparePrepared(ctx, report)
 }
 
 func (n *nominees) admits(e *entry) bool {
@@ -132,10 +120,10 @@ func (n *nominees) readTable(ctx context.Context, c *inspection, t *table) (err 
 	defer func() { n.growing = false }()
 	visit := func(e *event.Event) error { return c.addRows(ctx, t, e, c.add) }
 	if !n.needsScan {
-		err = c.reader.Lookup(ctx, t.name, t.definition, slices.Collect(maps.Values(n.images[t])), visit)
+		err = c.session.reader.Lookup(ctx, t.name, t.definition, slices.Collect(maps.Values(n.images[t])), visit)
 	}
 	if err == nil && n.Where != "" && t == c.topic.tables[0] {
-		err = c.reader.Select(ctx, t.name, n.Where, visit)
+		err = c.session.reader.Select(ctx, t.name, n.Where, visit)
 	}
 	return err
 }

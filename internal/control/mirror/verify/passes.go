@@ -72,8 +72,8 @@ func (p *passes) add(key *keyDigest, record []byte) error {
 }
 
 // drain visits the records in order, and discards them. visit may add others for the same pass.
-func (p *passes) drain(ctx context.Context, v *Verifier, topic string, visit func(record []byte) error) error {
-	progress := v.startStep(Progress{Step: "comparing " + topic, Unit: "rows and messages", Total: p.records}, 0)
+func (p *passes) drain(ctx context.Context, s *selection, topic string, visit func(record []byte) error) error {
+	progress := s.startStep(Progress{Step: "comparing " + topic, Unit: "rows and messages", Total: p.records}, 0)
 	sorted := p.sorter
 	defer sorted.Clear()
 	p.used, p.records, p.sorter = max(p.used, sorted.Size(), 1), 0, p.newSorter()

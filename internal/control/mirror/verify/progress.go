@@ -30,10 +30,10 @@ type meter struct {
 	last    time.Time
 }
 
-func (v *Verifier) startStep(p Progress, rate int) *meter {
-	p.Pass, p.Passes = v.passes.count()
-	v.opts.Progress(p)
-	return &meter{Progress: p, report: v.opts.Progress, rate: rate, last: time.Now()}
+func (s *selection) startStep(p Progress, rate int) *meter {
+	p.Pass, p.Passes = s.passes.count()
+	s.session.opts.Progress(p)
+	return &meter{Progress: p, report: s.session.opts.Progress, rate: rate, last: time.Now()}
 }
 
 // batch returns how many items to handle at a time, so that the load is even.

@@ -10,21 +10,21 @@ import (
 
 // rowReader reads tables, and reduces each row that the sink would publish to an entry.
 type rowReader struct {
-	verifier *Verifier
-	digester *digester
-	current  entry
+	session   *session
+	selection *selection
+	digester  *digester
+	current   entry
 }
 
 // scan visits the rows of a table in batches.
 func (r *rowReader) scan(ctx context.Context, t *table, where string, visit func(*event.Event) error) error {
-	v := r.verifier
-	estimate, err := v.reader.EstimateRows(ctx, t.name)
+	estimate, err := r.session.reader.EstimateRows(ctx, t.name)
 	if err != nil {
 		return err
 	}
-	progress := v.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Total: estimate, Whole: true}, v.opts.RowRate)
+	progress := r.selection.startStep(Progress{Step: "reading table " + t.result.Table, Unit: "rows", Total: estimate, Whole: true}, r.session.opts.RowRate)
 	r.current.index = 0
-	return v.reader.Scan(ctx, t.name, where, progress.batch(), func(e *event.Event) error {
+	return r.session.reader.Scan(ctx, t.name, where, progress.batch(), func(e *event.Event) error {
 		if err := visit(e); err != nil {
 			return err
 		}
@@ -42,7 +42,7 @@ func asInserts(rows *event.Event) *event.Event {
 
 // digest visits the entry of each row, which is valid during the call, with its index in the batch.
 func (r *rowReader) digest(ctx context.Context, t *table, rows *event.Event, visit func(e *entry, row int64) error) error {
-	f, e := r.verifier.format, &r.current
+	f, e := r.session.format, &r.current
 	return f.preview(ctx, f.shaped, asInserts(rows), func(m *sink.Message, key *message.Key, value *message.Value) error {
 		*e = entry{phase: phaseRow, index: e.index + 1, table: t.id, partition: m.Partition, columns: r.digester.appendColumns(e.columns[:0], value.Row)}
 		r.digester.setKey(e, key)

@@ -32,7 +32,8 @@ type partition struct {
 
 // topicReader reads a topic, and reduces each message to an entry without its details.
 type topicReader struct {
-	*Verifier
+	session      *session
+	selection    *selection
 	topic        *topic
 	index        *tableIndex
 	digester     *digester
@@ -56,19 +57,20 @@ type decodedMessage struct {
 	upsert bool // it has, or should have, a row of a compared table
 }
 
-func newTopicReader(v *Verifier, topic *topic) *topicReader {
+func newTopicReader(selected *selection, topic *topic) *topicReader {
+	s := selected.session
 	if topic.digester == nil {
 		topic.digester = newDigester()
-		topic.digester.exact = v.sink.Mirror && v.opts.Automatic != nil && v.opts.Automatic.AfterAlter
+		topic.digester.exact = s.sink.Mirror && s.opts.Automatic != nil && s.opts.Automatic.AfterAlter
 	}
-	started, secondEpoch := v.saved.Origin()
-	return &topicReader{Verifier: v, topic: topic, index: newTableIndex(topic.tables), digester: topic.digester, ownsNothing: v.atLeastOnce(),
+	started, secondEpoch := s.saved.Origin()
+	return &topicReader{session: s, selection: selected, topic: topic, index: newTableIndex(topic.tables), digester: topic.digester, ownsNothing: s.atLeastOnce(),
 		producers: producers{started: started.UnixMilli(), numbers: map[string]int32{}}, secondEpoch: secondEpoch}
 }
 
 // readTopic visits the messages that it has not read yet.
 func (c *topicReader) readTopic(ctx context.Context, when phase, visit func(*decodedMessage) error) error {
-	progress := c.startStep(Progress{Step: "reading topic " + c.topic.name, Unit: "messages"}, c.opts.MessageRate)
+	progress := c.selection.startStep(Progress{Step: "reading topic " + c.topic.name, Unit: "messages"}, c.session.opts.MessageRate)
 	if err := c.findPartitions(ctx); err != nil {
 		return err
 	}
@@ -84,12 +86,12 @@ func (c *topicReader) readTopic(ctx context.Context, when phase, visit func(*dec
 }
 
 func (c *topicReader) findPartitions(ctx context.Context) error {
-	counts, err := c.Partitions(ctx, c.topic.name)
+	counts, err := c.session.countPartitions(ctx, c.topic.name)
 	for i := int32(len(c.partitions)); i < counts[c.topic.name]; i++ {
-		c.partitions = append(c.partitions, &partition{ScanCursor: sink.ScanCursor{Topic: c.topic.name, Partition: i, State: c.saved.Sink, Claim: c.saved.Claim}})
+		c.partitions = append(c.partitions, &partition{ScanCursor: sink.ScanCursor{Topic: c.topic.name, Partition: i, State: c.session.saved.Sink, Claim: c.session.saved.Claim}})
 	}
 	// The sink uses added partitions only from its next epoch.
-	c.format.partitions[c.topic.name] = cmp.Or(c.saved.Partitions[c.topic.name], counts[c.topic.name])
+	c.session.format.partitions[c.topic.name] = cmp.Or(c.session.saved.Partitions[c.topic.name], counts[c.topic.name])
 	return err
 }
 
@@ -103,7 +105,7 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 	for {
 		var failed error
 		before := p.Offset
-		err := c.broker.Scan(ctx, &p.ScanCursor, func(r *sink.Record) error {
+		err := c.session.broker.Scan(ctx, &p.ScanCursor, func(r *sink.Record) error {
 			failed = visit(r)
 			return failed
 		})
@@ -113,10 +115,10 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 		if p.Offset != before {
 			moved = time.Now()
 		}
-		if time.Since(moved) > c.brokerWait() || backoff.Wait(ctx) != nil || c.isDeleted(ctx, p) {
+		if time.Since(moved) > c.session.brokerWait() || backoff.Wait(ctx) != nil || c.isDeleted(ctx, p) {
 			return topicError(ctx, fmt.Errorf("partition %d: %w", p.Partition, err))
 		}
-		c.log.Warn("cannot read a topic; retrying", "topic", p.Topic, "partition", p.Partition, "error", err)
+		c.session.log.Warn("cannot read a topic; retrying", "topic", p.Topic, "partition", p.Partition, "error", err)
 	}
 }
 
@@ -124,7 +126,7 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 func (c *topicReader) isDeleted(ctx context.Context, p *partition) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	counts, err := c.broker.Recount(ctx, []string{p.Topic})
+	counts, err := c.session.broker.Recount(ctx, []string{p.Topic})
 	return err == nil && counts[p.Topic] <= p.Partition
 }
 
@@ -143,24 +145,24 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 		return nil
 	}
 	e.producer = c.producers.observe(r, e)
-	key, value, err := c.format.decode(ctx, p.Topic, r)
+	key, value, err := c.session.format.decode(ctx, p.Topic, r)
 	switch {
 	case err != nil:
 		return topicError(ctx, err)
 	case value == nil:
 		value, e.flags = new(message.Value), e.flags|flagUnreadable
-	case value.Kind == message.Truncate && !c.sink.Mirror: // a consumer that keeps the last message of each key misses it
+	case value.Kind == message.Truncate && !c.session.sink.Mirror: // a consumer that keeps the last message of each key misses it
 		if t := c.index.byName[c.index.fold(string(value.Schema), string(value.Table))]; t != nil {
 			t.truncations[when] = &entry{sequence: e.sequence, time: e.time}
 		}
 	}
 	// On a compacted Kafka topic, the rows of a table without a key have an empty one.
-	emptyKey := r.Key != nil && e.is(flagOwn) && c.sink.Kafka != nil && value.Kind != message.Truncate
+	emptyKey := r.Key != nil && e.is(flagOwn) && c.session.sink.Kafka != nil && value.Kind != message.Truncate
 	if len(r.Key) == 0 && !emptyKey || value.Kind == message.Statement {
 		return nil
 	}
 	c.digester.setKey(e, key)
-	if value.Kind == message.Delete && len(r.Value) > 0 && e.is(flagOwn) && c.outlastsCompaction(key, value) {
+	if value.Kind == message.Delete && len(r.Value) > 0 && e.is(flagOwn) && c.session.outlastsCompaction(key, value) {
 		value.Kind, value.Row = message.Upsert, nil
 	}
 	// A tombstone does not name its table, but the delete before it does.
@@ -177,7 +179,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 		return nil // the keys of the tables that were left out differ from these
 	}
 	m.record, m.parsed, m.row, m.upsert = r, key, value.Row, value.Kind == message.Upsert && e.table != otherTable
-	if err := visit(m); err != nil || e.table == otherTable || c.sink.KeyChange != "update" || !key.Revert(value.Before) {
+	if err := visit(m); err != nil || e.table == otherTable || c.session.sink.KeyChange != "update" || !key.Revert(value.Before) {
 		return err
 	}
 	// This update also stands for the delete of its old key.
@@ -223,7 +225,7 @@ func (c *topicReader) epochFlags(sequence int64) (flags uint16) {
 	if sequence < c.secondEpoch {
 		flags |= flagFirstEpoch
 	}
-	if sequence >= c.saved.Offset {
+	if sequence >= c.session.saved.Offset {
 		flags |= flagCurrentEpoch
 	}
 	return flags | flagSequenced

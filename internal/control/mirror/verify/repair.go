@@ -6,11 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
-	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 const (
@@ -18,44 +16,40 @@ const (
 	maxImageBytes = snapshot.MaxRepairBytes - imageOverhead
 )
 
-// Send returns once the sink has published a request. charged is the number of its
-// deletes that count against max_deletes.
-type Send func(request admin.SnapshotOrder, charged int64) error
-
-// Repair carries out the plans of the last comparison.
+// repair carries out the plans of the last comparison.
 //
 // Rows follow removals, because a consumer may equate a removed key with a live one.
 // If keys may have moved, the rows also go first, so that a failure loses none.
-func (v *Verifier) Repair(ctx context.Context, send Send) error {
-	if err := v.checkUnchanged(ctx); err != nil {
+func (s *selection) repair(ctx context.Context, send Send) error {
+	if err := s.session.checkUnchanged(ctx); err != nil {
 		return err
 	}
-	if err := v.nominees.beforeRepair(ctx); err != nil {
+	if err := s.nominees.beforeRepair(ctx); err != nil {
 		return err
 	}
-	v.attempts.startRound()
-	began, moving := v.opts.Drift.Now(), map[*table]bool{}
-	for _, t := range v.tables {
+	s.attempts.startRound()
+	began, moving := s.session.opts.Drift.Now(), map[*table]bool{}
+	for _, t := range s.tables {
 		moving[t] = t.countKeys(func(b *bucket) bool { return b.applied() && b.movesRows() && b.repairs.Deletes > 0 }) > 0
 	}
-	batch := repairBatch{Verifier: v, send: send}
-	err := batch.sendAll(ctx, func(t *table, _ *bucket, s step) bool { return moving[t] && s == stepRow })
+	batch := repairBatch{session: s.session, selection: s, send: send}
+	err := batch.sendAll(ctx, func(t *table, _ *bucket, kind step) bool { return moving[t] && kind == stepRow })
 	if err != nil {
 		return err
 	}
 	held, again := map[*table]bool{}, map[*table]bool{}
-	for _, t := range v.tables {
-		held[t] = moving[t] && !v.publishedAll(t, began)
+	for _, t := range s.tables {
+		held[t] = moving[t] && !s.publishedAll(t, began)
 		again[t] = moving[t] && !held[t] && !t.result.Snapshot && t.mayEquateKeys()
 	}
 	batch.repeating = moving
-	err = batch.sendAll(ctx, func(t *table, b *bucket, s step) bool {
-		if s == stepRow {
+	err = batch.sendAll(ctx, func(t *table, b *bucket, kind step) bool {
+		if kind == stepRow {
 			return !moving[t] || again[t]
 		}
 		return !held[t] || !b.movesRows()
 	})
-	for _, t := range v.tables {
+	for _, t := range s.tables {
 		if err == nil && t.result.Snapshot && !held[t] {
 			err = batch.republish(ctx, t)
 		}
@@ -67,10 +61,10 @@ func (b *bucket) applied() bool   { return b.decision.Action == policy.Apply }
 func (b *bucket) movesRows() bool { return b.MayHaveMoved || b.Replaced }
 
 // publishedAll reports whether every row of a table's plan has reached the topic.
-func (v *Verifier) publishedAll(t *table, since time.Time) bool {
+func (s *selection) publishedAll(t *table, since time.Time) bool {
 	omitted := t.countKeys(func(b *bucket) bool { return b.applied() && !b.Remove && b.repairs.Rows < b.keys })
-	oversized := v.opts.Drift.Of(v.sinkTable(t.name), t.result.Topic).HasSince(event.DriftOversized, since)
-	return omitted == 0 && (!oversized || v.sink.Oversize == "dead_letter") // that policy has sent a stub
+	oversized := s.session.opts.Drift.Of(s.session.sinkTable(t.name), t.result.Topic).HasSince(event.DriftOversized, since)
+	return omitted == 0 && (!oversized || s.session.sink.Oversize == "dead_letter") // that policy has sent a stub
 }
 
 // mayEquateKeys reports whether a database could map a removed key to a live row.
@@ -80,16 +74,17 @@ func (t *table) mayEquateKeys() bool {
 }
 
 // checkUnchanged detects a reload between the plan and its confirmation.
-func (v *Verifier) checkUnchanged(ctx context.Context) error {
-	if _, err := v.loadCursor(ctx); err != nil {
+func (s *session) checkUnchanged(ctx context.Context) error {
+	if _, err := s.loadCursor(ctx); err != nil {
 		return err
 	}
-	return v.checkSettings()
+	return s.checkSettings()
 }
 
 // repairBatch collects the content of one request after another.
 type repairBatch struct {
-	*Verifier
+	session   *session
+	selection *selection
 	send      Send
 	repeating map[*table]bool // their rows have been counted
 
@@ -105,11 +100,12 @@ type repairItem struct {
 
 // sendAll publishes the selected records of the differences that the policy allows.
 func (r *repairBatch) sendAll(ctx context.Context, selected func(*table, *bucket, step) bool) error {
-	err := r.plan.each(func(h *planHeader, data []byte) error {
-		t := r.tables[h.Table]
+	err := r.selection.plan.each(func(h *planHeader, data []byte) error {
+		t := r.selection.tables[h.Table]
 		b := t.buckets[h.Bucket]
 		wanted := b.applied() && selected(t, b, h.Step)
-		if r.attempts.note(h, wanted); !wanted {
+		r.selection.attempts.note(h, wanted)
+		if !wanted {
 			return nil
 		}
 		return r.add(ctx, t, repairItem{*h, bytes.Clone(data)})
@@ -122,12 +118,12 @@ func (r *repairBatch) sendAll(ctx context.Context, selected func(*table, *bucket
 
 // republish sends all rows of a table, after the removal of keys whose rows are unknown.
 func (r *repairBatch) republish(ctx context.Context, t *table) error {
-	r.opts.Progress(Progress{Step: "republishing " + t.result.Table})
-	if r.opts.Automatic == nil {
-		return r.send(admin.SnapshotOrder{Sinks: []string{r.sink.Name}, Tables: []string{tablefilter.Literal(t.name.Schema, t.name.Table)}}, 0)
+	r.session.opts.Progress(Progress{Step: "republishing " + t.result.Table})
+	if r.session.opts.Automatic == nil {
+		return r.send(&Request{Table: r.session.sinkTable(t.name), AllRows: true})
 	}
 	// Unlike a snapshot, repair requests obey load, and leave out a row that does not fit.
-	err := r.reader.Scan(ctx, t.name, t.fill.where, 0, func(e *event.Event) error {
+	err := r.session.reader.Scan(ctx, t.name, t.fill.where, 0, func(e *event.Event) error {
 		var scanner event.Scanner
 		for scanner.Reset(e); scanner.Next(); {
 			if err := r.add(ctx, t, repairItem{planHeader{Step: stepRow}, snapshot.KeyImage(e.Table, scanner.Row().After)}); err != nil {
@@ -163,24 +159,23 @@ func (r *repairBatch) flush(ctx context.Context) error {
 	if r.items, r.bytes = nil, 0; err != nil || len(items) == 0 {
 		return err
 	}
-	request := admin.SnapshotRepair{Schema: t.name.Schema, Table: t.name.Table, Layout: snapshot.Layout(t.definition), Former: t.former}
-	var charged int64
+	request := &Request{Table: r.session.sinkTable(t.name), Layout: snapshot.Layout(t.definition), Former: t.former}
 	for _, item := range items {
 		switch item.Step {
 		case stepTombstone:
-			request.Tombstones = append(request.Tombstones, admin.StoredKey{Partition: item.Partition, Key: item.data})
+			request.Tombstones = append(request.Tombstones, event.StoredKey{Partition: item.Partition, Key: item.data})
 		case stepDelete:
 			request.Deletes = append(request.Deletes, item.data)
 		default:
 			request.Keys = append(request.Keys, item.data)
 		}
 		if item.Step != stepRow && t.buckets[item.Bucket].decision.Charged {
-			charged++
+			request.Charged++
 		}
 	}
 	done, plan := &t.result.Repaired, t.result.Plan
-	r.opts.Progress(Progress{Step: "repairing " + t.result.Table, Unit: "keys", Done: done.Rows + done.Deletes, Total: plan.Rows + plan.Deletes})
-	if err := r.send(admin.SnapshotOrder{Sinks: []string{r.sink.Name}, Repair: &request}, charged); err != nil {
+	r.session.opts.Progress(Progress{Step: "repairing " + t.result.Table, Unit: "keys", Done: done.Rows + done.Deletes, Total: plan.Rows + plan.Deletes})
+	if err := r.send(request); err != nil {
 		return err
 	}
 	if done.Deletes += int64(len(request.Deletes) + len(request.Tombstones)); !r.repeating[t] {

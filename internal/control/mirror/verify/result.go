@@ -17,7 +17,7 @@ type Result struct {
 	Topic       string `json:"topic,omitempty"`
 	Err         error  `json:"-"` // why the table was not compared
 
-	name connector.TableName
+	Name connector.TableName `json:"-"`
 
 	Rows     int64     `json:"rows"` // that pass the sink's filters
 	Equal    int64     `json:"equal"`
@@ -62,9 +62,6 @@ type Repairs struct {
 
 // Differences counts the keys that provably differ.
 func (r *Result) Differences() int64 { return r.Missing + r.Stale + r.Extra }
-
-// Name returns the table's name.
-func (r *Result) Name() connector.TableName { return r.name }
 
 // Converged reports whether the comparison found nothing to do.
 func (r *Result) Converged() bool { return r.Err == nil && r.Outcome.Action == policy.Ignore }
@@ -111,5 +108,5 @@ func (r *Result) count(status string) *int64 {
 
 // Matches reports whether a validated pattern selects the result's table.
 func (r *Result) Matches(pattern string) bool {
-	return r.Table != "" && matches([]string{pattern}, r.name)
+	return r.Table != "" && matches([]string{pattern}, r.Name)
 }

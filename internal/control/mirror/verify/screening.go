@@ -21,7 +21,7 @@ type screening struct {
 }
 
 func newScreening(r *topicReader) *screening {
-	return &screening{topicReader: r, rows: rowReader{verifier: r.Verifier, digester: r.digester}, briefs: r.opts.newPasses(briefKeyBytes, unlimited)}
+	return &screening{topicReader: r, rows: rowReader{session: r.session, selection: r.selection, digester: r.digester}, briefs: r.session.opts.newPasses(briefKeyBytes, unlimited)}
 }
 
 func (s *screening) begin(ctx context.Context) error { return s.awaitSink(ctx) }
@@ -34,7 +34,7 @@ func (s *screening) add(b *brief) error {
 func (s *screening) addMessage(m *decodedMessage) error {
 	b := &s.current
 	b.entry, b.value, b.shape = m.entry, uint64(m.keyNames), unlisted|extraColumns
-	if mayTruncate := s.format.Connect && !s.sink.Mirror; !mayTruncate {
+	if mayTruncate := s.session.format.Connect && !s.session.sink.Mirror; !mayTruncate {
 		b.sequence = 0 // it only tells the messages before a TRUNCATE from those after it
 	}
 	if m.upsert && s.briefs.includes(&m.key) {
@@ -52,7 +52,7 @@ func (s *screening) summarize(b *brief, set *columnSet) {
 		return
 	case common == len(set.ids):
 		b.shape = allColumns
-	case s.format.omitsNulls: // an absent column may be NULL, or newer than the message
+	case s.session.format.omitsNulls: // an absent column may be NULL, or newer than the message
 		b.shape = unlisted
 	default:
 		b.shape = set.listShape(s.columns)
@@ -67,7 +67,7 @@ func (c *topicReader) columnsOf(m *entry) *columnSet {
 	if m.table == anyTable {
 		return c.topic.tables[0].columns
 	}
-	return c.tables[m.table].columns
+	return c.selection.tables[m.table].columns
 }
 
 func (s *screening) readTables(ctx context.Context) error {
@@ -99,7 +99,7 @@ func (s *screening) judgeAll(ctx context.Context) (again bool, err error) {
 	}
 	var key uint64
 	var b brief
-	err = s.briefs.drain(ctx, s.Verifier, s.topic.name, func(record []byte) error {
+	err = s.briefs.drain(ctx, s.selection, s.topic.name, func(record []byte) error {
 		if next := binary.BigEndian.Uint64(record) >> phaseBits << phaseBits; next != key {
 			group.add(key, &proof)
 			key = next

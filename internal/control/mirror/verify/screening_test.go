@@ -33,7 +33,7 @@ func everyKey() *suspects {
 // outcome describes all that a comparison has found and planned, one fact on each line.
 func (w *world) outcome(c *comparison) (facts []string) {
 	for _, t := range c.topic.tables {
-		w.must(decider{c}.decide(w.t.Context(), t))
+		w.must(newDecider(c).decide(w.t.Context(), t))
 		facts = append(facts, fmt.Sprintf("%s: %+v", t.name.Table, t.result), fmt.Sprintf("%s: %+v", t.name.Table, t.coverage))
 		for _, b := range t.buckets {
 			if b.Remove {
@@ -42,11 +42,11 @@ func (w *world) outcome(c *comparison) (facts []string) {
 			facts = append(facts, fmt.Sprintf("%s: %d keys from row %d: %+v: %+v", t.name.Table, b.keys, b.firstRow, b.difference, b.decision))
 		}
 	}
-	w.must(c.plan.each(func(h *planHeader, data []byte) error {
-		facts = append(facts, fmt.Sprintf("table %d, step %d, partition %d: %q for %+v", h.Table, h.Step, h.Partition, data, c.tables[h.Table].buckets[h.Bucket].difference))
+	w.must(c.selection.plan.each(func(h *planHeader, data []byte) error {
+		facts = append(facts, fmt.Sprintf("table %d, step %d, partition %d: %q for %+v", h.Table, h.Step, h.Partition, data, c.selection.tables[h.Table].buckets[h.Bucket].difference))
 		return nil
 	}))
-	c.plan.clear()
+	c.selection.plan.clear()
 	slices.Sort(facts)
 	return facts
 }
@@ -133,8 +133,8 @@ func TestScreeningProvesAnEqualTopicUnderWrites(t *testing.T) {
 				w.addKey(w.names[id%2], id, false)
 			}
 			c := w.newComparison(Options{sortMemory: sortMemory})
-			if keys, _ := w.screen(c); keys != nil || c.tables[1].equal != int64(len(w.rows["b"])) {
-				t.Errorf("%s, %s: %d of %d rows are proven equal; others remain: %v", codec, rule, c.tables[1].equal, len(w.rows["b"]), keys != nil)
+			if keys, _ := w.screen(c); keys != nil || c.selection.tables[1].equal != int64(len(w.rows["b"])) {
+				t.Errorf("%s, %s: %d of %d rows are proven equal; others remain: %v", codec, rule, c.selection.tables[1].equal, len(w.rows["b"]), keys != nil)
 			}
 		}
 	}
@@ -153,8 +153,8 @@ func TestNewColumnNeedsOnePass(t *testing.T) {
 	c := w.newComparison(o)
 	keys, passes := w.screen(c)
 	passes += w.inspect(c, keys)
-	if w.outcome(c); passes != 2 || c.tables[0].result.Plan.Rows != rows {
-		t.Errorf("both stages took %d passes, for the plan %+v", passes, c.tables[0].result.Plan)
+	if w.outcome(c); passes != 2 || c.selection.tables[0].result.Plan.Rows != rows {
+		t.Errorf("both stages took %d passes, for the plan %+v", passes, c.selection.tables[0].result.Plan)
 	}
 	for id := range rows {
 		w.publish(phaseEarlier, w.encoder, nil, &row{"a", id, 0b111111, len(columnHistory) - 1}, nil)
@@ -175,8 +175,8 @@ func TestPassesGrowWithTheTable(t *testing.T) {
 	for _, parts := range []int{2, 5, 9} {
 		c := w.newComparison(Options{sortMemory: 1 << 10, Space: tightSpace(int64(rows * bytesPerRow / parts))})
 		// Each pass is at least three quarters full, apart from the last.
-		if _, passes := w.screen(c); passes < parts || passes > parts*3/2+1 || c.tables[0].equal != rows {
-			t.Errorf("room for one of %d parts: %d passes prove %d rows equal", parts, passes, c.tables[0].equal)
+		if _, passes := w.screen(c); passes < parts || passes > parts*3/2+1 || c.selection.tables[0].equal != rows {
+			t.Errorf("room for one of %d parts: %d passes prove %d rows equal", parts, passes, c.selection.tables[0].equal)
 		}
 	}
 }

@@ -72,7 +72,7 @@ func (c *keyJudge) settleSlots(g *keyGroup) error {
 			}
 		case h.touched && (h.row == nil || h.row.keyBytes == m.keyBytes):
 			continue // the row may be moving
-		case d.RowElsewhere && h.row.keyBytes == m.keyBytes && c.sink.KeyChange == "update":
+		case d.RowElsewhere && h.row.keyBytes == m.keyBytes && c.session.sink.KeyChange == "update":
 			continue // that setting leaves it
 		case d.RowElsewhere, slices.ContainsFunc(g.slots, func(other *entry) bool { return other != m && other.keyBytes == m.keyBytes }):
 			d.mismatch = otherPartition
@@ -97,7 +97,7 @@ func (g *keyGroup) hasJudged(m *entry) bool {
 // tableOf returns the table of a message, or for anyTable one that could have it.
 func (c *topicReader) tableOf(m *entry) *table {
 	if m.table != anyTable {
-		return c.tables[m.table]
+		return c.selection.tables[m.table]
 	}
 	return c.topic.tables[max(0, slices.IndexFunc(c.topic.tables, func(t *table) bool { return t.hasKeyLike(m) }))]
 }

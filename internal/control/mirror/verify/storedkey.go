@@ -30,20 +30,20 @@ const (
 func (c *inspection) keepKey(m *entry, key *message.Key, stored []byte) {
 	t := c.tableOf(m)
 	if _, known := t.keyForms[m.keyNames]; !known && len(t.keyForms) < maxKeyForms {
-		t.keyForms[m.keyNames] = c.formOf(t, key)
+		t.keyForms[m.keyNames] = c.session.formOf(t, key)
 	}
 	switch {
 	case c.mayProtect(t, m, key):
 		m.flags |= flagProtected
-	case c.opts.DeleteExtra && m.is(flagOwn|flagAdopted) && len(stored)+snapshot.TombstoneOverhead <= snapshot.MaxRepairBytes:
+	case c.session.opts.DeleteExtra && m.is(flagOwn|flagAdopted) && len(stored)+snapshot.TombstoneOverhead <= snapshot.MaxRepairBytes:
 		m.stored, m.flags = stored, m.flags|flagStored
 	}
 }
 
 // outlastsCompaction reports whether a mirror keeps a delete for good. One from a time when
 // its table had no key is followed by no tombstone.
-func (v *Verifier) outlastsCompaction(key *message.Key, value *message.Value) bool {
-	return v.sink.Mirror && *v.sink.Tombstones && (len(key.Text) == 0 || string(key.Text) == string(value.Schema)+"."+string(value.Table))
+func (s *session) outlastsCompaction(key *message.Key, value *message.Value) bool {
+	return s.sink.Mirror && *s.sink.Tombstones && (len(key.Text) == 0 || string(key.Text) == string(value.Schema)+"."+string(value.Table))
 }
 
 // columnFields returns the fields of a key that hold columns.
@@ -57,17 +57,17 @@ func (t *table) columnFields(key *message.Key) (fields []message.Field) {
 }
 
 // columnOf returns the index of a field's source column, or -1.
-func (v *Verifier) columnOf(t *table, field []byte) int {
-	return slices.IndexFunc(t.definition.Columns, func(c event.Column) bool { return strings.EqualFold(v.fieldName(c.Name), string(field)) })
+func (s *session) columnOf(t *table, field []byte) int {
+	return slices.IndexFunc(t.definition.Columns, func(c event.Column) bool { return strings.EqualFold(s.fieldName(c.Name), string(field)) })
 }
 
-func (v *Verifier) formOf(t *table, key *message.Key) keyForm {
+func (s *session) formOf(t *table, key *message.Key) keyForm {
 	fields := t.columnFields(key)
 	if len(fields) == 0 {
 		return noColumns
 	}
 	inPlace := func(f message.Field, keyColumn int) bool {
-		i := v.columnOf(t, f.Name)
+		i := s.columnOf(t, f.Name)
 		return i < 0 || i == keyColumn
 	}
 	if slices.EqualFunc(fields, t.layout.Key, inPlace) {
@@ -78,13 +78,14 @@ func (v *Verifier) formOf(t *table, key *message.Key) keyForm {
 
 // mayProtect reports whether a key may show a value that column rules hide by now.
 func (c *inspection) mayProtect(t *table, m *entry, key *message.Key) bool {
-	if !t.hides || c.hasCurrentSettings(m) && len(c.destination.Columns) == 0 {
+	underCurrentRules := c.session.hasCurrentSettings(m) && len(c.session.destination.Columns) == 0
+	if !t.hides || underCurrentRules {
 		return false
 	}
 	fields := t.columnFields(key)
 	for position, f := range fields {
-		i := c.columnOf(t, f.Name)
-		if i < 0 && t.keyForms[m.keyNames] == sameColumns && position < len(t.layout.Key) && !c.rulesHide(string(f.Name)) {
+		i := c.session.columnOf(t, f.Name)
+		if i < 0 && t.keyForms[m.keyNames] == sameColumns && position < len(t.layout.Key) && !c.session.rulesHide(string(f.Name)) {
 			i = t.layout.Key[position]
 		}
 		if i < 0 || !t.publishes(&t.definition.Columns[i], f.Value) {
@@ -95,12 +96,12 @@ func (c *inspection) mayProtect(t *table, m *entry, key *message.Key) bool {
 }
 
 // rulesHide reports whether any column rule hides a column of that name.
-func (v *Verifier) rulesHide(column string) bool {
+func (s *session) rulesHide(column string) bool {
 	named := func(names ...string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, column) })
 	}
-	return slices.ContainsFunc(v.destination.Columns, func(r config.ColumnSelection) bool { return named(r.Exclude...) }) ||
-		slices.ContainsFunc(v.sink.Columns, func(r config.ColumnRule) bool { return named(slices.Concat(r.Exclude, r.Mask, r.Hash)...) })
+	return slices.ContainsFunc(s.destination.Columns, func(r config.ColumnSelection) bool { return named(r.Exclude...) }) ||
+		slices.ContainsFunc(s.sink.Columns, func(r config.ColumnRule) bool { return named(slices.Concat(r.Exclude, r.Mask, r.Hash)...) })
 }
 
 // publishes reports whether the sink's current rules could give a column this JSON value.

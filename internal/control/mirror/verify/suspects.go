@@ -8,7 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
 )
 
-// suspects is the selection of the keys that a screening has not proven equal. To bound its
+// suspects is the keySource of the keys that a screening has not proven equal. To bound its
 // memory, it has one verdict for each group of keys whose digests start with the same bits.
 // The screening has counted the keys of the equal groups, and no others.
 type suspects struct {
@@ -76,8 +76,8 @@ func (g *suspectGroup) addRow(t *table, verdict policy.Message) {
 
 func (g *suspectGroup) needsDetails(t *table, verdict policy.Message) bool {
 	t.screened[verdict]++
-	mayNeedNoMessage := verdict == policy.Absent && g.marksSelected(t)
-	return t.screened[verdict] <= g.opts.inspectedKeys || mayNeedNoMessage
+	mayNeedNoMessage := verdict == policy.Absent && g.session.marksSelected(t)
+	return t.screened[verdict] <= g.session.opts.inspectedKeys || mayNeedNoMessage
 }
 
 func (g *suspectGroup) finish() {

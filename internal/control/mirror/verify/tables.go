@@ -17,7 +17,7 @@ import (
 
 // table is a table to verify.
 type table struct {
-	id         int32 // index in Verifier.tables
+	id         int32 // index in selection.tables
 	name       connector.TableName
 	definition *event.Table
 	former     string // the definition under which it was dropped, if any
@@ -50,50 +50,20 @@ type topic struct {
 	digester *digester // repeated comparisons share it
 }
 
-// describeTables is prepare with the lineage that is known so far.
-func (v *Verifier) describeTables(ctx context.Context, selected func(connector.TableName) bool) (err error) {
-	if v.listing == nil || v.listing.version != v.opts.Drift.TablesVersion() {
-		_, err = v.List(ctx)
-	} else {
-		err = v.loadFormat(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	v.selected, v.tables, v.topics, v.nominees, v.attempts = selected, nil, nil, nil, attempts{}
-	tables := slices.Concat(v.listing.tables, v.findDropped(ctx))
-	var topics []string
-	routed := map[string][]connector.TableName{}
-	for _, t := range tables {
-		if routed[t.Topic] == nil && selected(TableName(t)) {
-			topics, routed[t.Topic] = append(topics, t.Topic), []connector.TableName{}
-		}
-	}
-	for _, t := range tables {
-		if routed[t.Topic] != nil {
-			routed[t.Topic] = append(routed[t.Topic], TableName(t))
-		}
-	}
-	for _, name := range topics {
-		v.addTopic(ctx, name, routed[name])
-	}
-	return context.Cause(ctx)
-}
-
 // findDropped returns the tables that automatic repairs compare as empty ones.
-func (v *Verifier) findDropped(ctx context.Context) (tables []drift.ListedTable) {
-	for name := range v.dropped {
-		v.reader.AssumeEmpty(name, "")
+func (s *session) findDropped(ctx context.Context) (tables []drift.ListedTable) {
+	for name := range s.dropped {
+		s.reader.AssumeEmpty(name, "")
 	}
-	v.dropped = map[connector.TableName]string{}
-	for _, r := range v.opts.Drift.Records(v.sink.Name) {
-		if r.Definition == "" || v.opts.Automatic == nil || slices.ContainsFunc(v.listing.tables, func(t drift.ListedTable) bool { return t.SinkTable == r.SinkTable }) {
+	s.dropped = map[connector.TableName]string{}
+	for _, r := range s.opts.Drift.Records(s.sink.Name) {
+		if r.Definition == "" || s.opts.Automatic == nil || slices.ContainsFunc(s.listing.tables, func(t drift.ListedTable) bool { return t.SinkTable == r.SinkTable }) {
 			continue
 		}
-		t := drift.ListedTable{SinkTable: r.SinkTable, Caseless: v.listing.caseless}
-		if name := TableName(t); matches(v.destination.Tables, name) && matches(v.sink.Tables, name) {
-			t.Topic, v.dropped[name] = v.topicOf(ctx, name), r.Definition
-			v.reader.AssumeEmpty(name, r.Definition)
+		t := drift.ListedTable{SinkTable: r.SinkTable, Caseless: s.listing.caseless}
+		if name := TableName(t); matches(s.destination.Tables, name) && matches(s.sink.Tables, name) {
+			t.Topic, s.dropped[name] = s.topicOf(ctx, name), r.Definition
+			s.reader.AssumeEmpty(name, r.Definition)
 			tables = append(tables, t)
 		}
 	}
@@ -106,50 +76,8 @@ func matches(patterns []string, name connector.TableName) bool {
 	return err == nil && f.For(name.Caseless).Match(name.Schema, name.Table)
 }
 
-func (v *Verifier) addTopic(ctx context.Context, name string, routed []connector.TableName) {
-	topic, flat := &topic{name: name}, v.format.Envelope == message.Flat
-	var tables []*table
-	origins := map[string]bool{}
-	rivals := map[connector.TableName]bool{} // their rows can have the keys of selected ones
-	for _, selected := range []bool{true, false} {
-		for _, n := range routed {
-			if v.selected(n) != selected {
-				continue
-			}
-			rivals[n] = !selected && v.canShareKeys(ctx, tables[0], n)
-			if matters := selected || rivals[n] || flat; !matters { // flat messages do not name their table
-				continue
-			}
-			t := &table{name: n, result: Result{name: n, Destination: v.destination.Name, Sink: v.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
-			t.former, t.result.Dropped = v.dropped[n]
-			t.result.Err = v.describe(ctx, t)
-			if tables = append(tables, t); len(t.layout.Key) > 0 {
-				topic.anonymous = topic.anonymous || flat && origins[t.layout.KeyValue]
-				origins[t.layout.KeyValue] = true
-			}
-		}
-	}
-	// Only the rows of all its tables explain the messages of an anonymous topic.
-	obstacle := slices.IndexFunc(tables, func(t *table) bool { return t.result.Err != nil && len(t.layout.Key) > 0 })
-	for _, t := range tables {
-		if !topic.anonymous && !v.selected(t.name) && (!rivals[t.name] || t.result.Err != nil) {
-			continue
-		}
-		if topic.anonymous && obstacle >= 0 && t.result.Err == nil {
-			t.result.Err = errcode.VerifyNotComparable.Errorf("its messages look like those of %s, which cannot be compared; fix: set unique_keys: true on a route", tables[obstacle].result.Table)
-		}
-		t.id, v.tables = int32(len(v.tables)), append(v.tables, t)
-		if t.result.Err == nil {
-			topic.tables = append(topic.tables, t)
-		}
-	}
-	if topic.partial = len(topic.tables) < len(routed); len(topic.tables) > 0 {
-		v.topics = append(v.topics, topic)
-	}
-}
-
 // canShareKeys reports whether the sink's keys fail to tell a table from another one.
-func (v *Verifier) canShareKeys(ctx context.Context, t *table, other connector.TableName) bool {
+func (s *session) canShareKeys(ctx context.Context, t *table, other connector.TableName) bool {
 	if t.definition == nil {
 		return false
 	}
@@ -158,27 +86,27 @@ func (v *Verifier) canShareKeys(ctx context.Context, t *table, other connector.T
 	if twin.Compile() != nil {
 		return true
 	}
-	own, ownErr := v.format.shaped.SampleKeys(ctx, t.definition)
-	theirs, err := v.format.shaped.SampleKeys(ctx, &twin)
+	own, ownErr := s.format.shaped.SampleKeys(ctx, t.definition)
+	theirs, err := s.format.shaped.SampleKeys(ctx, &twin)
 	return ownErr != nil || err != nil || len(own) > 0 && len(theirs) > 0 && own[0].Key == theirs[0].Key
 }
 
 // describe loads a table's definition and layout, and rejects tables whose topic
 // does not hold the state of their rows.
-func (v *Verifier) describe(ctx context.Context, t *table) (err error) {
-	if slices.ContainsFunc(v.sink.Outbox, func(o config.Outbox) bool { return matches([]string{o.Table}, t.name) }) {
+func (s *session) describe(ctx context.Context, t *table) (err error) {
+	if slices.ContainsFunc(s.sink.Outbox, func(o config.Outbox) bool { return matches([]string{o.Table}, t.name) }) {
 		t.result.Topic = ""
 		return errcode.VerifyNotComparable.New("an outbox publishes events, not the state of rows; fix: leave the table out with --tables")
 	}
-	if t.definition, err = v.reader.Table(ctx, t.name); err != nil {
+	if t.definition, err = s.reader.Table(ctx, t.name); err != nil {
 		return err
 	}
-	return v.applyRules(ctx, t)
+	return s.applyRules(ctx, t)
 }
 
 // applyRules is describe for a table that has its definition.
-func (v *Verifier) applyRules(ctx context.Context, t *table) (err error) {
-	if t.layout, err = v.format.shaped.Layout(ctx, t.definition); err != nil {
+func (s *session) applyRules(ctx context.Context, t *table) (err error) {
+	if t.layout, err = s.format.shaped.Layout(ctx, t.definition); err != nil {
 		return err
 	}
 	switch {
@@ -188,13 +116,13 @@ func (v *Verifier) applyRules(ctx context.Context, t *table) (err error) {
 		return errcode.VerifyNotComparable.New("the message key does not identify a row; fix: set key: primary_key and key_rule: unique, then take a snapshot")
 	case len(t.layout.Skipped) > 0:
 		return errcode.VerifyNotComparable.Errorf("a filter drops the table's %ss; fix: remove them from skip, or leave the table out with --tables", t.layout.Skipped[0])
-	case (v.opts.Repair || v.opts.Automatic != nil) && t.layout.SkipsSnapshots:
+	case s.opts.Repair && t.layout.SkipsSnapshots:
 		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip")
 	}
-	t.revealed, t.fill = v.revealedFields(t), v.fillScopeOf(t)
-	t.imager = message.NewImager(&v.format.Format, t.definition, t.revealed)
+	t.revealed, t.fill = s.revealedFields(t), s.fillScopeOf(t)
+	t.imager = message.NewImager(&s.format.Format, t.definition, t.revealed)
 	t.masks = slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.Masked || c.TruncatedTo > 0 })
-	t.hides = t.masks || slices.Contains(t.revealed, "") || len(v.destination.Columns) > 0
+	t.hides = t.masks || slices.Contains(t.revealed, "") || len(s.destination.Columns) > 0
 	return nil
 }
 
@@ -210,12 +138,12 @@ func (t *table) hidesPrimaryKey() bool {
 }
 
 // revealedFields returns the message field of each source column, or "".
-func (v *Verifier) revealedFields(t *table) []string {
+func (s *session) revealedFields(t *table) []string {
 	fields := make([]string, len(t.definition.Columns))
 	for i := range fields {
 		name := t.definition.Columns[i].Name
 		if slices.ContainsFunc(t.layout.Value.Columns, func(c event.Column) bool { return c.Name == name && !c.Masked }) {
-			fields[i] = v.fieldName(name)
+			fields[i] = s.fieldName(name)
 		}
 	}
 	return fields

@@ -2,12 +2,11 @@ package verify
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
@@ -15,8 +14,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/extsort"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/internal/lib/ownership"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // Buffer sizes of the sorters, which hold all data that grows with a table.
@@ -62,45 +59,11 @@ func (o *Options) newSorter(keyBytes, memory int) *extsort.Sorter {
 	return s
 }
 
-// broker is what a comparison needs of a Kafka or Pulsar sink.
-type broker interface {
-	sink.Scanner
-	sink.Limiter
-	CompactedTopics(ctx context.Context, topics []string) []string
-	CompactCommand(ctx context.Context, topic string) (string, error)
-	Ownership() ownership.Broker
-}
-
-// Verifier verifies one sink. It starts no goroutines and is not safe for
+// Verifier compares and repairs the tables of one sink. It starts no goroutines and is not safe for
 // concurrent use.
 type Verifier struct {
-	opts        Options
-	cfg         *config.Config
-	destination *config.Destination
-	sink        *config.Sink
-	log         *slog.Logger
-
-	store  state.Store
-	source *connector.Connector
-	reader *connector.TableReader
-	broker broker
-	format *format
-
-	settings []byte        // the configured output settings, encoded as in saved
-	saved    *bridge.State // as of the last loadCursor
-	listing  *listing
-
-	statements int64 // state.DriftLog.Statements when source was opened
-
-	// The current selection, from prepare.
-	selected func(connector.TableName) bool
-	dropped  map[connector.TableName]string // their last definitions
-	tables   []*table
-	topics   []*topic
-	nominees *nominees // nil means all keys
-	plan     *plan
-	attempts attempts
-	passes   *passes // of the running stage
+	session *session
+	current *selection // of the last comparison
 }
 
 // New returns a Verifier, which the caller closes. It only reads from store.
@@ -109,50 +72,67 @@ func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.
 		return nil, errcode.VerifyNotComparable.New("the sink has no topics to read; fix: choose a Kafka or Pulsar sink with --sink, or publish all rows again with `binlogmq snapshot start`")
 	}
 	opts.sortMemory, opts.inspectedKeys = sortMemory, inspectedKeys
-	v := &Verifier{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store}
-	if err := v.openSource(); err != nil {
+	v := &Verifier{session: &session{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store}, current: new(selection)}
+	if err := v.session.open(); err != nil {
 		return nil, err
 	}
-	out, err := factory.NewSink(s, factory.SinkEnv{Deployment: cfg.Deployment, Destination: d.Name, Logger: log})
-	if err != nil {
-		return nil, err
-	}
-	v.broker = out.(broker)
 	return v, nil
 }
 
 // Close frees connections and temporary files.
 func (v *Verifier) Close() {
-	v.plan.clear()
-	v.reader.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	_ = v.broker.Close(ctx) // it has published nothing
+	v.current.plan.clear()
+	v.session.close()
 }
+
+// Observer returns the Observer of the sink.
+func (v *Verifier) Observer() Observer { return Observer{v.session} }
+
+// Ping asks the source something that needs no table.
+func (v *Verifier) Ping(ctx context.Context) error { return v.session.reader.WaitVisible(ctx) }
 
 // Compare verifies Options.Tables, and reports each as soon as it is done.
 func (v *Verifier) Compare(ctx context.Context, report func(*Result)) error {
-	if err := v.prepare(ctx, factory.MatchTables(v.opts.Tables)); err != nil {
-		return err
-	}
-	return v.comparePrepared(ctx, report)
+	return v.compare(ctx, factory.MatchTables(v.session.opts.Tables), nil, report)
 }
 
-// CompareTables is like Compare for other tables, and always plans their repair.
+// CompareTables is like Compare for other tables.
 func (v *Verifier) CompareTables(ctx context.Context, selected func(connector.TableName) bool, report func(*Result)) error {
-	v.opts.Repair, v.opts.DeleteExtra = true, true
-	if err := v.prepare(ctx, selected); err != nil {
+	return v.compare(ctx, selected, nil, report)
+}
+
+// CompareKeys is like Compare, but reads only the nominated keys and the end of the topic.
+func (v *Verifier) CompareKeys(ctx context.Context, n *Nomination, report func(*Result)) error {
+	selected := func(name connector.TableName) bool {
+		return name.Schema == n.Table.Schema && name.Table == n.Table.Table
+	}
+	keys := &nominees{Nomination: n, keys: map[keyDigest]bool{}, images: map[*table]map[keyDigest][]byte{}, messages: map[keyDigest]int{}}
+	return v.compare(ctx, selected, keys, report)
+}
+
+func (v *Verifier) compare(ctx context.Context, selected func(connector.TableName) bool, keys *nominees, report func(*Result)) error {
+	s, err := v.session.prepare(ctx, selected)
+	if err != nil {
 		return err
 	}
-	return v.comparePrepared(ctx, report)
+	s.nominees = keys
+	v.current.plan.clear()
+	v.current = s
+	for _, t := range s.tables {
+		if t.result.Err != nil {
+			report(&t.result)
+		}
+	}
+	return s.compare(ctx, s.topics, report)
 }
 
 // Comparable returns the selected tables that exist and can be compared. It reads no rows.
 func (v *Verifier) Comparable(ctx context.Context, selected func(connector.TableName) bool) (names []connector.TableName, err error) {
-	if err := v.prepare(ctx, selected); err != nil {
+	s, err := v.session.prepare(ctx, selected)
+	if err != nil {
 		return nil, err
 	}
-	for _, t := range v.tables {
+	for _, t := range s.tables {
 		if !t.result.Dropped && !t.result.Refused() {
 			names = append(names, t.name)
 		}
@@ -160,38 +140,41 @@ func (v *Verifier) Comparable(ctx context.Context, selected func(connector.Table
 	return names, nil
 }
 
-func (v *Verifier) comparePrepared(ctx context.Context, report func(*Result)) error {
-	for _, t := range v.tables {
-		if t.result.Err != nil {
-			report(&t.result)
-		}
-	}
-	return v.compareTopics(ctx, v.topics, report)
-}
+// Repair carries out the plans of the last comparison.
+func (v *Verifier) Repair(ctx context.Context, send Send) error { return v.current.repair(ctx, send) }
 
 // Confirm compares the topics that had a plan again, and updates their results.
 func (v *Verifier) Confirm(ctx context.Context, report func(*Result)) error {
-	if err := v.loadFormat(ctx); err != nil { // the repair may have been the first use of a key's new form
+	if err := v.session.loadFormat(ctx); err != nil { // the repair may have been the first use of a key's new form
 		return err
 	}
-	repaired := slices.DeleteFunc(slices.Clone(v.topics), func(topic *topic) bool {
+	repaired := slices.DeleteFunc(slices.Clone(v.current.topics), func(topic *topic) bool {
 		return !slices.ContainsFunc(topic.tables, func(t *table) bool { return t.result.Plan != Repairs{} })
 	})
-	return v.compareTopics(ctx, repaired, report)
+	return v.current.compare(ctx, repaired, report)
 }
 
-func (v *Verifier) compareTopics(ctx context.Context, topics []*topic, report func(*Result)) error {
-	v.plan.clear()
-	v.plan = newPlan(&v.opts)
-	for _, topic := range topics {
-		if err := newComparison(v, topic).run(ctx); err != nil {
-			return fmt.Errorf("topic %s: %w", topic.name, err)
-		}
-		for _, t := range topic.tables {
-			report(&t.result)
+// Unreadable returns the results of the selected tables that the source hides from the account.
+func (v *Verifier) Unreadable(ctx context.Context) (results []*Result, err error) {
+	denied, err := v.session.opts.Drift.FindDenied(ctx, v.session.source, v.session.destination, v.session.sink, nil)
+	for hidden, denial := range denied {
+		if name, omitted := v.current.omitted(hidden); omitted && !denial.Parent && v.session.opts.Drift.Of(hidden, "").Dropped.IsZero() {
+			results = append(results, &Result{Name: name, Destination: v.session.destination.Name, Sink: v.session.sink.Name, Table: hidden.Name(),
+				Err: errcode.SourcePrivilegeMissing.Errorf("%s; fix: %s", denial.Problem, denial.Fix)})
 		}
 	}
-	return nil
+	slices.SortFunc(results, func(a, b *Result) int { return strings.Compare(a.Table, b.Table) })
+	return results, err
+}
+
+// Dropped returns the names of the selected tables that no longer exist, whose topics may still have keys.
+func (v *Verifier) Dropped() (tables []string) {
+	for _, r := range v.session.opts.Drift.Records(v.session.sink.Name) {
+		if _, omitted := v.current.omitted(r.SinkTable); omitted && r.Cause == event.DriftDrop {
+			tables = append(tables, r.Name())
+		}
+	}
+	return tables
 }
 
 func tempFileError(err error) error {

@@ -239,28 +239,29 @@ func (compactedBroker) CompactedTopics(_ context.Context, topics []string) []str
 func (w *world) newComparison(o Options) *comparison {
 	d := &w.cfg.Destinations[0]
 	o.Progress, o.Drift, o.Automatic, o.Repair, o.DeleteExtra = func(Progress) {}, new(state.DriftLog), d.Sinks[0].AutoRepair, true, true
-	v := &Verifier{opts: o, cfg: w.cfg, destination: d, sink: &d.Sinks[0], log: slog.New(slog.DiscardHandler), saved: w.saved, broker: compactedBroker{}}
+	v := &session{opts: o, cfg: w.cfg, destination: d, sink: &d.Sinks[0], log: slog.New(slog.DiscardHandler), saved: w.saved, broker: compactedBroker{}}
 	var err error
 	v.format, err = v.newFormat(bridge.UniqueKeys)
 	w.must(err)
-	v.format.partitions[worldTopic], v.plan = worldPartitions, newPlan(&v.opts)
+	v.format.partitions[worldTopic] = worldPartitions
+	s := &selection{session: v, plan: newPlan(&v.opts)}
 	for i, name := range w.names {
 		t := &table{id: int32(i), name: connector.TableName{Schema: "shop", Table: name}, definition: w.definition(name, len(columnHistory)-1)}
 		w.must(v.applyRules(w.t.Context(), t))
-		v.tables = append(v.tables, t)
+		s.tables = append(s.tables, t)
 	}
-	anonymous := v.format.Envelope == message.Flat && len(v.tables) > 1 && v.tables[0].layout.KeyValue == ""
-	c := newComparison(v, &topic{name: worldTopic, tables: v.tables, anonymous: anonymous})
-	c.snapshots = []snapshot.Ended{{Request: snapshot.Request{ID: "first"}}}
+	anonymous := v.format.Envelope == message.Flat && len(s.tables) > 1 && s.tables[0].layout.KeyValue == ""
+	c := newComparison(s, &topic{name: worldTopic, tables: s.tables, anonymous: anonymous})
+	c.topicReader.snapshots = []snapshot.Ended{{Request: snapshot.Request{ID: "first"}}}
 	return c
 }
 
 // play runs a stage as comparison.runStage does, and returns the number of passes.
 func (w *world) play(c *comparison, s stage, p *passes, scan func(*table)) int {
 	read := func(when phase) {
-		for i, p := range c.partitions {
+		for i, p := range c.topicReader.partitions {
 			for _, r := range w.messages[when][i] {
-				w.must(c.readMessage(w.t.Context(), p, when, &r, s.addMessage))
+				w.must(c.topicReader.readMessage(w.t.Context(), p, when, &r, s.addMessage))
 			}
 		}
 	}
@@ -276,9 +277,9 @@ func (w *world) play(c *comparison, s stage, p *passes, scan func(*table)) int {
 	}
 	defer p.discard()
 	for more := true; more; more = p.next() {
-		c.partitions = nil
+		c.topicReader.partitions = nil
 		for i := range int32(worldPartitions) {
-			c.partitions = append(c.partitions, &partition{ScanCursor: sink.ScanCursor{Partition: i}})
+			c.topicReader.partitions = append(c.topicReader.partitions, &partition{ScanCursor: sink.ScanCursor{Partition: i}})
 		}
 		read(phaseEarlier)
 		scanAll()
