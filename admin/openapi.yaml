@@ -418,6 +418,7 @@ components:
         ring_bytes_limit: {type: integer, format: int64, description: "capacity of the ring buffer"}
         sinks: {type: array, items: {$ref: "#/components/schemas/Sink"}}
         snapshot: {$ref: "#/components/schemas/Snapshot"}
+        scan: {$ref: "#/components/schemas/Scan"}
         source: {type: string, description: "the server's address"}
         owner_node: {type: string, description: "the name of the process that has the lease"}
         retention: {$ref: "#/components/schemas/Retention"}
@@ -426,6 +427,15 @@ components:
         earlier_rows: {type: integer, format: int64, description: "captured before a restart of the destination reset rows"}
         last_retention: {$ref: "#/components/schemas/Retention"}
         busiest_tables: {type: array, items: {$ref: "#/components/schemas/TableRate"}}
+    Scan:
+      type: object
+      properties:
+        purpose: {type: string, description: "what a scan of the binlog looks for, as text for people"}
+        since: {type: string, format: date-time}
+        file: {type: string, description: "how far it is; absent while the server searches"}
+        offset: {type: integer, format: int64}
+        end_file: {type: string, description: "where it will end, if that is known"}
+        end_offset: {type: integer, format: int64}
     Retention:
       type: object
       properties:

@@ -52,6 +52,7 @@ type Destination struct {
 	Sinks      []Sink  `json:"sinks"`
 
 	Snapshot *Snapshot `json:"snapshot,omitempty"` // nil while another process owns the destination
+	Scan     *Scan     `json:"scan,omitempty"`
 
 	Stalled      bool     `json:"source_stalled,omitempty"`        // changes do not reach the server that is read; Error says why
 	ReplicaDelay *float64 `json:"replica_delay_seconds,omitempty"` // of that server, if it is a replica; nil while unknown
@@ -66,6 +67,16 @@ type Destination struct {
 	Tables        []TableRate `json:"busiest_tables,omitempty"`
 	EarlierRows   int64       `json:"earlier_rows,omitempty"`   // captured before a restart of the destination reset Rows
 	LastRetention *Retention  `json:"last_retention,omitempty"` // while Retention is unknown: the last one, less the time since
+}
+
+// Scan is a read of the binlog that publishes nothing, and has run for over a second.
+type Scan struct {
+	Purpose   string    `json:"purpose"` // for people
+	Since     time.Time `json:"since"`
+	File      string    `json:"file,omitempty"` // with Offset, how far it is; "" while the server searches
+	Offset    uint64    `json:"offset,omitempty"`
+	EndFile   string    `json:"end_file,omitempty"` // with EndOffset, where it will end, if that is known
+	EndOffset uint64    `json:"end_offset,omitempty"`
 }
 
 // Retention says how long the source keeps the oldest binlog that is still needed.

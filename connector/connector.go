@@ -90,7 +90,7 @@ func assemble(opt Options) *Connector {
 	c.dumps = &dump.Client{
 		Destination: opt.Destination, Host: hostName(), Reader: opt.Reader, ServerID: opt.ServerID,
 		Seed: opt.ReplicaSeed, Nonce: rand.Text(), FormerHost: opt.FormerHost,
-		Heartbeat: opt.Heartbeat, ReadTimeout: opt.ReadTimeout, MaxEvent: opt.MaxEvent,
+		Heartbeat: opt.Heartbeat, ReadTimeout: opt.ReadTimeout, MaxEvent: opt.MaxEvent, Tasks: &opt.Selector.scans,
 		Dialer: c.dialer, Diag: c.diag, Log: c.log,
 	}
 	c.positions = &position.Inspector{

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/testenv"
@@ -59,8 +58,10 @@ func TestFileOver4GiB(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		scan := dump.Scan{Address: conn.Address, Server: sv, From: event.Position{File: last.File, Offset: 4}}
-		err = c.dumps.WithStream(ctx, scan, func(stream *binlog.Stream) error { return c.dumps.SkipTo(stream, sv, last.File, last.Next-off) })
+		stream, err := c.dumps.Open(ctx, conn, sv, dump.Identity{}, event.Position{File: last.File, Offset: 4}, c.dumps.Guard(ctx, conn, nil))
+		if err == nil {
+			err = c.dumps.SkipTo(stream, sv, last.File, last.Next-off)
+		}
 		if (err == nil) != (off == 0) || err != nil && !strings.Contains(err.Error(), "no transaction ends at") {
 			t.Errorf("to %d: %v", last.Next-off, err)
 		}

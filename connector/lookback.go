@@ -32,7 +32,8 @@ func (n *schemaSource) lookback(seen, until event.Position, feed func(*binlog.Ra
 		return nil
 	}
 	c.log.Info("scanning earlier binlog for temporary tables and triggers", "from_file", first, "file", until.File, "offset", until.Offset)
-	earlier := &prepared{ctx: n.ctx, c: c, scan: n.scanAs(dump.LookbackSlot)}
+	earlier := &prepared{ctx: n.ctx, c: c, scan: n.scanAs(dump.LookbackSlot, "temporary tables and triggers")}
+	earlier.scan.Until = until
 	_, err = earlier.read(&binlog.Prepared{File: first, Start: 4}, feed)
 	// The cursor may have been moved past an unreadable event, or the file was
 	// purged a moment ago. Neither must stop the stream.

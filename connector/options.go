@@ -57,6 +57,10 @@ type Options struct {
 	// so that the lineage of a row includes the later names of its table.
 	LaterNames bool
 
+	// RuleDigest, if set, replaces LaterNames. It identifies the current column rules, and returns
+	// "" if there are none. The digest is saved after a search, and readers with the same one skip it.
+	RuleDigest func() string
+
 	// OnStatement, if set, is called for each DDL statement that a reader emits. It
 	// must not block.
 	OnStatement func(*event.Statement)

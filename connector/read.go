@@ -45,9 +45,10 @@ type reader struct {
 	lostAt   lossPoint     // see recheckLoss
 	restores *restoreWatch // of the current stream
 
-	history      *schema.History // the destination's; a private one with schema.FromLog
-	historySaved time.Time
-	full         bool // binlog_row_metadata=FULL
+	history *schema.History // the destination's; a private one with schema.FromLog
+	view    *schema.View    // of the latest attempt
+	saves   historySaves
+	full    bool // binlog_row_metadata=FULL
 
 	skipLog     unreadRows // reports skipped rows
 	narrower    narrower
@@ -108,7 +109,7 @@ func (c *Connector) read(ctx context.Context, from event.Cursor, put func(contex
 	if r.history = c.opt.History; c.opt.SchemaFrom == schema.FromLog {
 		r.history = schema.NewHistory(nil)
 	}
-	r.historySaved = time.Now()
+	r.saves.at = time.Now()
 	if log := c.opt.Snapshots; log != nil {
 		r.chunks.log = log.Begin(from.Ordinal)
 		defer r.chunks.log.Close()

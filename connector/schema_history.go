@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 )
 
 // view returns the schema history at the reader's start position.
@@ -33,12 +34,10 @@ func (n *schemaSource) view() (*schema.View, error) {
 		}
 	}
 	v, err := n.openHistory(n.readDefinitions)
-	if err == nil && r.c.opt.LaterNames {
-		err = n.traceLaterNames(v)
-	}
 	if err != nil {
 		return nil, r.c.diag.StopOf(err)
 	}
+	r.view = v
 	r.chunkTables = chunkTables{view: v}
 	// Save now: on an idle source, a crash would otherwise lose the definitions.
 	if err := r.saveHistory(n.ctx); err != nil {
@@ -50,17 +49,21 @@ func (n *schemaSource) view() (*schema.View, error) {
 // openHistory brings the history up to the reader's position. It calls begin if
 // the history must be built from scratch.
 func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.Position, error)) (*schema.View, error) {
+	return n.r.history.Open(n.r.last, n.viewOptions(), schema.Opening{
+		Here: func() event.Position { return n.at }, Holds: n.holds, Gap: n.scanGap, Begin: begin, Databases: n.listDatabases,
+		Current: n.definitionsIn, Scan: n.scan, Previous: n.r.view,
+	})
+}
+
+func (n *schemaSource) viewOptions() schema.ViewOptions {
 	r, tables := n.r, n.r.c.opt.tables(n.sv)
-	o := schema.ViewOptions{
+	_, hasRules := r.c.opt.columnRules()
+	return schema.ViewOptions{
 		Source: n, Server: n.sv.Dialect(), Scope: n.scope, Charsets: n.charsets, Logger: r.c.log, Nameless: !r.full,
-		Lineage: r.c.opt.History, Unprotected: !r.c.opt.LaterNames && r.c.opt.Columns == nil,
+		Lineage: r.c.opt.History, Unprotected: !hasRules && r.c.opt.Columns == nil,
 		Captured: func(t ddl.Name) bool { return tables.Match(t.Schema, t.Table) },
 		Supplier: schema.Supplier{UUID: n.sv.UUID, Host: n.sv.Vars["hostname"] + ":" + n.sv.Vars["port"], ID: n.sv.ID},
 	}
-	return r.history.Open(r.last, o, schema.Opening{
-		Here: func() event.Position { return n.at }, Holds: n.holds, Gap: n.scanGap, Begin: begin, Databases: n.listDatabases,
-		Current: n.definitionsIn, Scan: n.scan,
-	})
 }
 
 func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement) error) error {
@@ -123,7 +126,7 @@ func (c *Connector) initHistory(ctx context.Context, id dump.Identity, start eve
 		return start
 	}
 	r := &reader{c: c, id: id, history: c.opt.History, last: start, hideGTIDs: start.ByFile}
-	if err := r.alignWithDefinitions(ctx); err != nil {
+	if err := r.alignWithDefinitions(stuck.Shared(ctx)); err != nil {
 		c.log.Debug("cannot load table definitions before the start", "error", err)
 	}
 	return r.last

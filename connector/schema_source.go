@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -23,6 +24,7 @@ type schemaSource struct {
 	addr     string
 	charsets map[uint32]string
 	at       event.Position // the last transaction end of the latest scan
+	purpose  string         // of the current scan, if it is not for table definitions
 }
 
 // ddlListener reports statements during a binlog scan.
@@ -74,12 +76,24 @@ func (n *schemaSource) touched(from, to event.Position, all map[ddl.Name]*ddl.Ta
 
 // Scan implements schema.Source.
 func (n *schemaSource) Scan(from, to event.Position, tell func(*binlog.Statement)) error {
-	_, err := n.scan(from, to, func(st *binlog.Statement) error {
+	last, err := n.scan(from, to, func(st *binlog.Statement) error {
 		tell(st)
 		return nil
 	}, nil)
+	if err != nil && last.File != "" {
+		return &interruptedScan{err, last}
+	}
 	return err
 }
+
+// interruptedScan lets the schema history continue a scan later; see schema.Source.
+type interruptedScan struct {
+	error
+	last event.Position
+}
+
+func (e *interruptedScan) Unwrap() error           { return e.error }
+func (e *interruptedScan) Reached() event.Position { return e.last }
 
 // request returns what to ask the server for, to scan between two positions.
 func (n *schemaSource) request(from, to event.Position) (event.Position, error) {
@@ -135,7 +149,8 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 	}
 	n.at, last = from, from
 	n.at.GTIDs, last.GTIDs = from.GTIDs.Clone(), from.GTIDs.Clone()
-	scan := n.scanAs(dump.ScanSlot)
+	scan := n.scanAs(dump.ScanSlot, cmp.Or(n.purpose, "changes of table definitions"))
+	scan.Until = to
 	scan.From, scan.Brief = request, true
 	scan.Configure = func(o *binlog.Options) {
 		o.Charsets, o.HideGTIDs, o.Skim, o.Position.GTIDs = n.charsets, n.r.hideGTIDs, true, from.GTIDs
@@ -165,7 +180,7 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 }
 
 // scanAs describes a scan under one of the reader's extra replica identities.
-func (n *schemaSource) scanAs(slot int) dump.Scan {
+func (n *schemaSource) scanAs(slot int, purpose string) dump.Scan {
 	c := n.r.c
-	return dump.Scan{Address: n.addr, Server: n.sv, Identity: c.dumps.Identity(slot + n.r.id.Slot), Bytes: &c.state.bytes}
+	return dump.Scan{Address: n.addr, Server: n.sv, Identity: c.dumps.Identity(slot + n.r.id.Slot), Bytes: &c.state.bytes, Purpose: purpose}
 }

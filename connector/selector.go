@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/servers"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -13,6 +14,7 @@ import (
 type Selector struct {
 	choice servers.Selector
 	budget budget.Budget
+	scans  dump.Tasks
 }
 
 // Divergence describes a listed server that gets transactions which the stream misses.

@@ -49,6 +49,19 @@ type Status struct {
 	// ReplicaDelay is how far that server is behind its own source, if ReplicaDelayKnown.
 	ReplicaDelay      time.Duration
 	ReplicaDelayKnown bool
+
+	// Scan is the longest running scan of the Connectors that share a Selector, or nil.
+	Scan *Scan
+}
+
+// Scan describes a read of the binlog that delivers no events.
+type Scan struct {
+	Purpose   string // for people; completes "scanning the binlog for"
+	Since     time.Time
+	File      string // with Offset, how far it is; "" while the server searches
+	Offset    uint64
+	EndFile   string // with EndOffset, where it will end; "" if that is unknown
+	EndOffset uint64
 }
 
 // Snapshot describes the progress of the active snapshot.
@@ -105,6 +118,7 @@ func (c *Connector) Status() Status {
 	defer c.state.mu.Unlock()
 	s := c.state.s
 	s.Snapshot = c.snapshotStatus()
+	s.Scan = (*Scan)(c.dumps.Tasks.Longest())
 	s.Bytes, s.Events, s.Rows = c.state.bytes.Load(), c.state.events.Load(), c.state.rows.Load()
 	w := c.watcher.Report()
 	s.File, s.Offset = w.File, w.Offset

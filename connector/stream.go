@@ -47,7 +47,7 @@ func (r *reader) attempt(ctx context.Context) error {
 	m := r.newMachine(ctx, look, view)
 	r.restores.machine = m
 	defer m.Close()
-	return r.recheckLoss(r.readStream(ctx, s, sv, m), sv)
+	return r.recheckLoss(r.readStream(ctx, s, look, m), sv)
 }
 
 // loadSnapshots verifies that all snapshot chunks after the cursor still exist.
@@ -84,7 +84,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 	c, sv, charsets := r.c, look.sv, look.charsets
 	from := r.last
 	from.GTIDs = r.last.GTIDs.Clone()
-	xa := &prepared{ctx: ctx, c: c, scan: look.scanAs(dump.RereadSlot)}
+	xa := &prepared{ctx: ctx, c: c, scan: look.scanAs(dump.RereadSlot, "the rows of a prepared or large transaction")}
 	tables := c.opt.tables(sv)
 	var ended func() error
 	if c.opt.Snapshots != nil {
@@ -111,8 +111,8 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 }
 
 // readStream requests the binlog on s and feeds it to m until an error occurs.
-func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.Server, m *binlog.Machine) (err error) {
-	c := r.c
+func (r *reader) readStream(ctx context.Context, s *source.Session, look *schemaSource, m *binlog.Machine) (err error) {
+	c, sv := r.c, look.sv
 	end := event.Position{ServerUUID: sv.UUID}
 	if r.main && c.snapshots != nil {
 		if end.File, end.Offset, _, err = s.BinlogStatus(ctx, sv); err != nil {
@@ -126,6 +126,10 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, sv *source.S
 		return err
 	}
 	killpoint.Hit("connector.dump")
+	// The request comes first, because the server does not purge a file that it is sending.
+	if err := look.traceLaterNames(r.view); err != nil {
+		return err
+	}
 	r.delivered = event.GTIDSet{}
 	if sv.MariaDB && !r.passed {
 		r.delivered = r.last.GTIDs.Clone()
@@ -177,6 +181,9 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 			}
 			if r.main {
 				r.reportPosition(m)
+			}
+			if err := r.saveHistoryIfIdle(ctx, m, raw.Type); err != nil {
+				return err
 			}
 			r.skipLog.due()
 			if r.main && r.c.watcher.TakeDoubt() {

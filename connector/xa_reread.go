@@ -33,11 +33,11 @@ func (p *prepared) read(x *binlog.Prepared, feed func(*binlog.Raw) (bool, error)
 	}
 	scan := p.scan
 	scan.From = event.Position{File: x.File, Offset: x.Start}
-	err := p.c.dumps.WithStream(p.ctx, scan, func(stream *binlog.Stream) error {
+	err := p.c.dumps.WithReader(p.ctx, scan, func(r *dump.Reader) error {
 		for {
-			raw, err := stream.Next()
-			if err != nil {
-				return dump.ExplainEOF(err)
+			var raw binlog.Raw
+			if err := r.Next(&raw); err != nil {
+				return err
 			}
 			if done, err := feed(&raw); err != nil || done {
 				return err

@@ -87,7 +87,7 @@ func (w *exposureWatch) run(ctx context.Context, source factory.Source, log *slo
 			return
 		case <-w.wake:
 		}
-		// Once it is connected, the reader has found the renames in its backlog.
+		// Once it is connected, the reader has found the renames that its rules were written for.
 		for retry.Sleep(ctx, pause) == nil && !source.Status().Connected {
 			pause = exposurePause
 		}

@@ -51,9 +51,10 @@ type completion struct {
 
 	pipeline *pipeline
 	settings *settings
-	sinks    []*sinkRunner // that can still finish
-	problems []error       // of the others
-	ordinal  int64         // that the sinks have acknowledged
+	sinks    []*sinkRunner    // that can still finish
+	problems []error          // of the others
+	ordinal  int64            // that the sinks have acknowledged
+	source   connector.Status // when the reader last delivered events
 }
 
 // run stops the destination. It returns the reasons for unfinished work that the supervisor
@@ -174,9 +175,10 @@ func (c *completion) awaitSubscriptions() error {
 // sinksReached reports whether all sinks are on the stream and have acknowledged an ordinal.
 // Only those that have not can make progress.
 func (c *completion) sinksReached(p *pipeline, sinks []*sinkRunner, ordinal int64) bool {
-	read := p.source.Status().Events
+	source := p.source.Status()
+	c.noteSourceWork(&source, !source.Connected)
 	ring, all := p.ring(), true
-	c.progress.note("events of other readers", read-ring.Events)
+	c.progress.note("events of other readers", source.Events-ring.Events)
 	for _, r := range sinks {
 		s := r.status(ring)
 		if s.State != bridge.Running.String() || s.Replaying || s.Ordinal < ordinal {
@@ -188,12 +190,32 @@ func (c *completion) sinksReached(p *pipeline, sinks []*sinkRunner, ordinal int6
 	return all
 }
 
+// noteSourceWork counts the work of readers that moves no cursor. Unless the stage waits
+// for the main reader, its lookups and bytes say nothing.
+func (c *completion) noteSourceWork(s *connector.Status, awaitsReader bool) {
+	if scan := s.Scan; scan != nil && scan.File != "" {
+		c.progress.note(fmt.Sprint("scan ", scan.Purpose, scan.File, s.Events), int64(scan.Offset))
+	} else if scan != nil { // a silent search counts once it has outlasted the earlier attempts
+		c.progress.note("search", int64(time.Since(scan.Since)))
+	}
+	// After a failure, the reader repeats its work until it delivers again.
+	if s.Events != c.source.Events {
+		c.source = *s
+	}
+	if awaitsReader && s.Err == nil && s.Reconnects == c.source.Reconnects {
+		lookups, _ := c.supervisor.monitor.Lookups()
+		c.progress.note("lookups", lookups.(int64))
+		c.progress.note("MiB read", s.Bytes>>20) // heartbeats do not add up to that
+	}
+}
+
 // awaitBinlog waits until the ring has received everything that is committed now.
 func (c *completion) awaitBinlog() error {
 	p := c.pipeline
 	var end event.Position
 	err := c.await("the source", func() bool {
-		if !p.source.Status().Connected {
+		if s := p.source.Status(); !s.Connected {
+			c.noteSourceWork(&s, true)
 			return false
 		}
 		ctx, cancel := context.WithTimeout(p.soft, time.Minute)
@@ -216,6 +238,7 @@ func (c *completion) awaitBinlog() error {
 		}
 		c.progress.note("ordinal read", ring.Put)
 		c.progress.note("offset in "+s.File, int64(s.Offset))
+		c.noteSourceWork(&s, true)
 		return false
 	})
 }

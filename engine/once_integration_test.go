@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/link"
 )
 
 // runOnce checks the error code of a run, which is "" for success.
@@ -135,4 +136,27 @@ func TestOnceFailsIfItCannotFinish(t *testing.T) {
 		}
 		cancel()
 	}
+}
+
+func TestOnceCountsAScanAsProgress(t *testing.T) {
+	t.Parallel()
+	testenv.FullOnly(t)
+	s := newShop(t)
+	network := link.Start(t, s.Addr)
+	out := fileSink(t, "out")
+	cfg := newConfig(t, s.destination(out))
+	d := &cfg.Destinations[0]
+	d.Source.Address = []string{network.Addr}
+	s.exec("CREATE TABLE $.wide (id INT PRIMARY KEY, data TEXT)")
+	runOnce(t, cfg, "")
+	for i := range 20 {
+		s.exec(fmt.Sprintf("INSERT INTO $.wide VALUES (%d, REPEAT('x', 40000))", i))
+	}
+	d.Sinks[0].Columns = []config.ColumnRule{{Table: s.name + ".wide", Exclude: []string{"data"}}}
+	network.Set(link.Faults{BytesPerSecond: 80_000})
+	e, err := New(cfg, Options{Once: true, Logger: slog.New(slog.DiscardHandler)})
+	must(t, err)
+	e.oncePatience = 6 * time.Second // the scan takes longer
+	must(t, e.Run(t.Context()))
+	hasLines(t, out, 20)
 }

@@ -98,6 +98,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	p.ConfigureParentKeys(cfg.Destination)
 	watched := p.SourceState
 	watched.WantsParents, watched.SkipsUpdates = p.repairsCascades, p.skipsUpdates
+	watched.RuleDigest = p.ruleDigest
 	drift := p.driftRecorder("")
 	watched.OnTable, watched.Drift = p.letterCase.Table, drift
 	watched.OnStatement = func(s *event.Statement) {

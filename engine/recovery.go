@@ -201,6 +201,9 @@ func (r *sinkRunner) recoverOnOneServer(ctx context.Context) error {
 			err = p.interrupt(client, step)
 		default:
 			r.rewinding.Store(false)
+			if err := p.awaitLaterNames(ctx); err != nil {
+				return err
+			}
 			if err = r.awaitAddedTables(ctx); err == nil {
 				err = r.subscribe(ctx)
 			}

@@ -91,6 +91,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 		Source: link.Address, Retention: p.retention.Load().report(),
 		RingEvents: int64(ring.RingEvents), RingBytes: ring.RingBytes, RingLimit: ring.MaxBytes,
 		Snapshot: state.SnapshotReport(p.Snapshots.Status(), main.Snapshot),
+		Scan:     (*admin.Scan)(main.Scan),
 	}
 	if out.Stalled = link.Stalled != nil; link.ReplicaDelayKnown {
 		out.ReplicaDelay = new(link.ReplicaDelay.Seconds())

@@ -101,15 +101,24 @@ function destinationPill(d) {
   if (d.retention?.purged) return pill("bad", "Binlog purged");
   if (d.snapshot?.error) return pill("bad", "Snapshot failing");
   if (isPaused(d)) return pill("warn", "Paused");
+  if (d.scan) return pill("warn", "Scanning the binlog");
   if (d.phase !== "running") return pill("neutral", d.phase);
   if (d.connected) return pill("good", "Streaming");
   return pill("neutral", d.state === "waiting" ? "Waiting for a client" : "Connecting");
+}
+
+function scanText(scan) {
+  const parts = [`Scanning for ${scan.purpose}`];
+  if (scan.file) parts.push(`at ${scan.file}:${scan.offset}`);
+  if (scan.end_file) parts.push(`ends at ${scan.end_file}:${scan.end_offset}`);
+  return parts.join("; ");
 }
 
 function flow(model, d) {
   return h("div.flow",
     h("div.stage.source",
       h("h3", "Source"), h("b", d.source), h("code.muted", { title: d.position }, d.position.split(" ")[0]),
+      d.scan && h("span.muted.scan", scanText(d.scan)),
       h("div.facts",
         fact("Rows/s", count(d.rows_per_second)), fact("Unread", d.lag_known ? bytes(d.lag_bytes) : "unknown"), fact("Binlog left", retention(retentionOf(d))))),
     h("div.stage.buffer",

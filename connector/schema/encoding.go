@@ -33,6 +33,7 @@ type savedHistory struct {
 	Databases *databaseList  `json:"databases,omitempty"`
 	Passed    []*decision    `json:"passed_over,omitempty"`
 	Lineage   []step         `json:"lineage,omitempty"`
+	Traced    *tracedRules   `json:"traced_rules,omitempty"`
 	Blank     bool           `json:"blank,omitempty"` // it has only lineage
 }
 
@@ -68,7 +69,7 @@ func (p *savedPlace) position() event.Position {
 // encode appends the history as JSON. h.mu is held.
 func (h *History) encode(dst []byte) ([]byte, error) {
 	d := &h.defs
-	s := savedHistory{Format: format, Blank: !d.known || h.saver.inMemory}
+	s := savedHistory{Format: format, Blank: !d.known || h.saver.inMemory, Traced: h.lineage.savedRules()}
 	if !s.Blank {
 		s.MariaDB, s.Caseless, s.Supplier = d.srv.MariaDB, d.srv.Caseless, h.servers.supplier
 		s.At, s.Read, s.Databases = saved(&d.at), saved(&d.read), d.databases
@@ -108,6 +109,7 @@ func (h *History) decode(data []byte) error {
 		return fmt.Errorf("unsupported format %d; the newest supported is %d", s.Format, format)
 	}
 	h.clear()
+	h.lineage.loadRules(s.Traced)
 	if _, err := h.lineage.adopt(s.Lineage); err != nil || s.Blank {
 		return err
 	}

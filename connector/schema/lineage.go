@@ -44,6 +44,7 @@ type lineage struct {
 
 	// The binlog between these has been searched for later names.
 	tracedFrom, tracedTo event.Position
+	rules                tracedRules
 }
 
 // set replaces all steps. l.mu is held.
@@ -141,6 +142,7 @@ func (l *lineage) unplace() {
 	clear(l.last)
 	l.text, l.encoded = nil, 0
 	l.tracedFrom, l.tracedTo = event.Position{}, event.Position{}
+	l.rules = tracedRules{}
 }
 
 // pruneAbove is the number of steps above which obsolete ones are removed.

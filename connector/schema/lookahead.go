@@ -1,7 +1,9 @@
 package schema
 
 import (
+	"errors"
 	"maps"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -28,46 +30,77 @@ func (u *upcoming) Names(string) []ddl.Name {
 // statementCache holds the statements from the reader's position up to a later
 // one, so that a backlog is scanned once rather than once per table.
 type statementCache struct {
-	valid bool
-	to    event.Position
-	list  []*upcoming
-	bytes int
+	valid    bool
+	from, to event.Position
+	list     []*upcoming
+	bytes    int
 }
 
 const maxCachedStatementBytes = 16 << 20
 
+// continues reports whether the cache spans a position.
+func (c *statementCache) continues(here *event.Position) bool {
+	return c.valid && here.Reached(&c.from) && c.to.Reached(here)
+}
+
+// scannedBefore returns the cache of Opening.Previous, if it describes this binlog.
+func (x *opener) scannedBefore() (statementCache, error) {
+	previous := x.op.Previous
+	if previous == nil || previous.supplier != x.o.Supplier || !previous.scanned.continues(&x.start) {
+		return statementCache{}, nil
+	}
+	if held, err := x.holds(previous.scanned.to); err != nil || !held {
+		return statementCache{}, err
+	}
+	return previous.scanned, nil
+}
+
 // scanAhead visits the statements between the reader's position and a later one.
 func (v *View) scanAhead(here, to event.Position, visit func(*upcoming)) error {
 	cache := v.scanned
-	v.scanned = statementCache{} // stays empty after an error or an overflow
-	if !cache.valid || !cache.to.Reached(&here) || here.Reached(&cache.to) {
-		cache = statementCache{valid: true, to: here}
+	v.scanned = statementCache{} // stays empty after an overflow
+	if !cache.continues(&here) {
+		here.GTIDs = here.GTIDs.Clone()
+		cache = statementCache{valid: true, from: here, to: here}
 	}
 	for _, u := range cache.list {
 		if !u.at.within(&here) && u.at.within(&to) {
 			visit(u)
 		}
 	}
+	var err error
 	if !cache.to.Reached(&to) {
-		err := v.src.Scan(cache.to, to, func(st *binlog.Statement) {
+		err = v.src.Scan(cache.to, to, func(st *binlog.Statement) {
 			u := &upcoming{at: version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next, Digest: digestOf(st)}, statement: v.statement(st)}
 			u.names = ddl.Touched(u.statement, v.srv, u)
 			visit(u)
 			cache.bytes += len(st.Text) + 512
-			if cache.valid = cache.valid && cache.bytes <= maxCachedStatementBytes && u.at.within(&to); cache.valid {
+			cache.valid = cache.valid && cache.bytes <= maxCachedStatementBytes && u.at.within(&to)
+			if cache.valid {
 				cache.list = append(cache.list, u)
 			}
 		})
-		if err != nil {
-			return err
-		}
-		cache.to = to
+		cache.to = scannedUpTo(cache.to, to, err)
+	}
+	if err != nil { // the next scan repeats an unfinished transaction
+		cache.list = slices.DeleteFunc(cache.list, func(u *upcoming) bool { return !u.at.within(&cache.to) })
 	}
 	if cache.valid {
-		cache.to.GTIDs = cache.to.GTIDs.Clone()
 		v.scanned = cache
 	}
-	return nil
+	return err
+}
+
+// scannedUpTo returns how far a Source.Scan with this result has come.
+func scannedUpTo(from, to event.Position, err error) event.Position {
+	var interrupted interface{ Reached() event.Position }
+	if errors.As(err, &interrupted) {
+		to = interrupted.Reached()
+	} else if err != nil {
+		to = from
+	}
+	to.GTIDs = to.GTIDs.Clone()
+	return to
 }
 
 // lookAhead counts, per table, the statements between the reader and the

@@ -41,6 +41,10 @@ type Opening struct {
 	// If rows is set, it gets each change to captured rows: the ID of the server
 	// that first wrote it, and the transaction end before it.
 	Scan func(from, to event.Position, tell func(*binlog.Statement) error, rows func(writer uint32, after *event.Position)) (event.Position, error)
+
+	// Previous is the view of the reader's last connection, or nil. The binlog that it
+	// has scanned ahead is not scanned again.
+	Previous *View
 }
 
 // looking is the Source of a view that only looks at statements.
@@ -68,7 +72,11 @@ func (h *History) Open(start event.Position, o ViewOptions, op Opening) (*View, 
 	if err := h.listDatabases(op); err != nil {
 		return nil, err
 	}
-	return h.View(start, o), nil
+	v := h.View(start, o)
+	if continued {
+		v.scanned, err = x.scannedBefore()
+	}
+	return v, err
 }
 
 // opener holds the arguments of one Open. h.opening is held.

@@ -38,13 +38,14 @@ type saver struct {
 	keeper Keeper     // nil: nothing outlives the process
 	busy   sync.Mutex // held during a load or save; taken before History.mu, which guards the rest
 
-	reuse    bool   // see ReuseSavedData
-	buffer   []byte // of the last save
-	loaded   bool
-	inMemory bool // definitions are no longer saved
-	changes  int64
-	saved    int64 // changes at the last save
-	added    int   // versions, steps and decisions since the last compaction
+	reuse     bool   // see ReuseSavedData
+	buffer    []byte // of the last save
+	loaded    bool
+	inMemory  bool // definitions are no longer saved
+	hasDigest bool // a rule digest was set or removed, which is worth a save of its own
+	changes   int64
+	saved     int64 // changes at the last save
+	added     int   // versions, steps and decisions since the last compaction
 
 	// What a history that is too large may omit, according to the latest reader.
 	captured    func(ddl.Name) bool // nil: all tables
@@ -148,7 +149,7 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 		}
 	}
 	changes := h.saver.changes
-	if (h.saver.inMemory || !h.defs.known) && h.lineage.len() == 0 {
+	if (h.saver.inMemory || !h.defs.known) && h.lineage.len() == 0 && !h.saver.hasDigest {
 		h.saver.saved = changes
 		h.mu.Unlock()
 		return nil

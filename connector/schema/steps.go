@@ -77,23 +77,3 @@ func (v *View) recordLineage(after *step, at *version, st *ddl.Statement) *step 
 func (v *View) Lineage(n ddl.Name) event.Lineage {
 	return v.lineage.lineage.of(v.srv.Fold(n), v.lastStep)
 }
-
-// TraceLaterNames records the renames between the view's start and a later
-// position, so that a rule for a new name protects the rows before the rename.
-func (v *View) TraceLaterNames(to event.Position) error {
-	l := &v.lineage.lineage
-	l.mu.Lock()
-	begin, from := l.tracedFrom, l.tracedTo
-	l.mu.Unlock()
-	if !v.start.Reached(&begin) || !from.Reached(&v.start) {
-		begin, from = v.start, v.start
-	}
-	last := l.reached(&from)
-	if err := v.scanAhead(from, to, func(u *upcoming) { last = v.recordLineage(last, u.at.end(), u.statement) }); err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.tracedFrom, l.tracedTo = begin, to
-	return nil
-}

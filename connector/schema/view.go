@@ -29,7 +29,8 @@ type Source interface {
 	// unknown.
 	Describe(ddl.Name) (*ddl.Table, event.Position, error)
 
-	// Scan reports every DDL statement between two positions, in order.
+	// Scan reports every DDL statement between two positions, in order. If its error has
+	// a method Reached() event.Position, the next scan continues at that transaction end.
 	Scan(from, to event.Position, tell func(*binlog.Statement)) error
 }
 

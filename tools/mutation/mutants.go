@@ -333,6 +333,8 @@ var screeningMutants = []mutant{
 		" && !(shared && p.deletes)", "", screeningTests},
 	{"I17", "a difference that changed during the scan is read again", screening + "proof.go",
 		" && !t.touched && t.best", " && t.best", screeningTests},
+	{"I16", "changed rules scan for later names", "connector/schema/later_names.go",
+		" && traced.Digest == digest", "", "-tags integration -run OnlyChangesScan|ReloadScans ./test/scale"},
 	{"I17", "a value without its mask is no other value", screening + "proof.go",
 		"case known && !t.masks:", "case known:", screeningTests},
 	{"I17", "a smaller pass forgets the keys that it leaves to the next", screening + "passes.go",

@@ -2,5 +2,6 @@
 //
 // It speaks the replication protocol of MySQL and MariaDB, gives each connection a
 // replica identity with which it evicts no other, and scans parts of the binlog without
-// decoding rows. It does not choose a server or judge a position.
+// decoding rows. A scan shows its progress, and continues after a lost connection. The
+// package does not choose a server or judge a position.
 package dump

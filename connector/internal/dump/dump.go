@@ -44,7 +44,9 @@ type Client struct {
 	Log    *slog.Logger
 
 	Slots Slots
+	Tasks *Tasks
 
+	searches    searches
 	substitutes sync.Map // from unloggedGTID to the text of a GTID
 }
 
@@ -85,7 +87,7 @@ func (c *Client) Open(ctx context.Context, s *source.Session, sv *source.Server,
 	if err := c.request(ctx, s, sv, id, from); err != nil {
 		return nil, err
 	}
-	stream := c.packetStream(g)
+	stream := c.packetStream(g, pos)
 	if from.Offset != pos.Offset {
 		return stream, c.SkipTo(stream, sv, pos.File, pos.Offset)
 	}
@@ -131,7 +133,7 @@ func (c *Client) Probe(ctx context.Context, addr string, sv *source.Server, id I
 	if err := requestBinlog(s, sv, id, pos, flagNonBlocking); err != nil {
 		return err
 	}
-	for stream := c.packetStream(c.Guard(ctx, s, nil)); ; {
+	for stream := c.packetStream(c.Guard(ctx, s, nil), pos); ; {
 		if raw, err := stream.Next(); err != nil || raw.Type == binlog.TypeFormatDescription {
 			return ExplainEOF(err)
 		}
@@ -200,11 +202,12 @@ func Register(s *source.Session, id Identity) error {
 
 // Guard returns the reading side of a dump. It adds what it reads to bytes, which may be nil.
 func (c *Client) Guard(ctx context.Context, s *source.Session, bytes *atomic.Int64) *Guard {
-	return &Guard{nc: s.NetConn(), timeout: c.ReadTimeout, ctx: ctx, bytes: bytes}
+	return &Guard{nc: s.NetConn(), client: c, ctx: ctx, bytes: bytes}
 }
 
-// packetStream splits the bytes of a dump into events.
-func (c *Client) packetStream(g *Guard) *binlog.Stream {
+// packetStream splits the bytes of a dump from pos into events.
+func (c *Client) packetStream(g *Guard, pos event.Position) *binlog.Stream {
+	g.expectSearch(pos.GTIDs)
 	st := binlog.NewStream(g)
 	st.Limit(c.MaxEvent)
 	st.OnLarge(c.OnLarge)

@@ -24,6 +24,10 @@ type Scan struct {
 	// one, the scan ends there and, like mysqlbinlog, can evict no other reader.
 	Identity Identity
 
+	// These are only shown; see [Progress].
+	Purpose string
+	Until   event.Position
+
 	Brief     bool                  // inside a transaction, yield only TABLE_MAP and payload events
 	Bytes     *atomic.Int64         // counts what is read; may be nil
 	Configure func(*binlog.Options) // adds callbacks other than Emit; may be nil
@@ -71,11 +75,12 @@ func (s *Step) Truncated() bool {
 // Events yields each event of a scan, without decoding rows. An error comes last, and has no step.
 func (c *Client) Events(ctx context.Context, scan Scan) iter.Seq2[*Step, error] {
 	return func(yield func(*Step, error) bool) {
-		err := c.WithStream(ctx, scan, func(stream *binlog.Stream) error {
+		err := c.WithReader(ctx, scan, func(r *Reader) error {
 			step := c.newStep(scan)
 			defer step.Machine.Close()
+			r.read = step.Machine.Next
 			for {
-				if err := step.next(stream); err != nil {
+				if err := step.next(r.Next); err != nil {
 					return err
 				}
 				if t := step.Raw.Type; scan.Brief && step.Machine.Open() && t != binlog.TypeTableMap && t != binlog.TypePayload {
@@ -90,21 +95,6 @@ func (c *Client) Events(ctx context.Context, scan Scan) iter.Seq2[*Step, error] 
 			yield(nil, err)
 		}
 	}
-}
-
-// WithStream calls read with the unprocessed events of a scan, and then closes its connection.
-func (c *Client) WithStream(ctx context.Context, scan Scan, read func(*binlog.Stream) error) error {
-	s, err := c.Dialer.Same(ctx, scan.Address, scan.Server)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	defer s.InterruptOn(ctx)()
-	stream, err := c.Open(ctx, s, scan.Server, scan.Identity, scan.From, c.Guard(ctx, s, scan.Bytes))
-	if err != nil {
-		return err
-	}
-	return read(stream)
 }
 
 func (c *Client) newStep(scan Scan) *Step {
@@ -129,13 +119,13 @@ func (c *Client) newStep(scan Scan) *Step {
 }
 
 // next reads and processes one event.
-func (s *Step) next(stream *binlog.Stream) error {
+func (s *Step) next(read func(*binlog.Raw) error) error {
 	if !s.Machine.Open() {
 		s.advance(&s.Before)
 	}
 	s.Emitted = s.Emitted[:0]
 	_, s.Start = s.Machine.Position()
-	if err := s.Machine.Next(stream, &s.Raw); err != nil {
+	if err := read(&s.Raw); err != nil {
 		return ExplainEOF(err)
 	}
 	if err := s.Machine.Feed(&s.Raw); err != nil {
@@ -165,8 +155,9 @@ func (s *Step) advance(boundary *event.Position) {
 func (c *Client) SkipTo(stream *binlog.Stream, sv *source.Server, file string, offset uint64) error {
 	step := c.newStep(Scan{Server: sv, From: event.Position{File: file, Offset: 4, ByFile: true}})
 	defer step.Machine.Close()
+	read := func(raw *binlog.Raw) error { return step.Machine.Next(stream, raw) }
 	for {
-		if err := step.next(stream); err != nil {
+		if err := step.next(read); err != nil {
 			return err
 		}
 		switch at := &step.After; {

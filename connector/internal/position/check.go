@@ -132,7 +132,10 @@ func (b *Binlog) CheckReset(ctx context.Context, pos *event.Position) (passed bo
 	}
 	defer own.Close()
 	if b.sv.MariaDB && !pos.GTIDs.IsEmpty() {
-		at, err := own.MariaGTIDs(ctx, pos.File, pos.Offset)
+		at, err := b.Dumps.MariaGTIDs(ctx, own, b.sv, pos.File, pos.Offset)
+		if err != nil && source.ErrorCode(err) == 0 {
+			return false, err
+		}
 		if err == nil && pos.GTIDs.Behind(at) {
 			return reset("its GTID state there is " + at.ConnectState() + ", expected " + pos.GTIDs.ConnectState())
 		}
@@ -199,7 +202,7 @@ func (b *Binlog) Holds(ctx context.Context, pos *event.Position) (bool, error) {
 		}
 	}
 	if pos.ServerUUID == b.sv.UUID && pos.File != "" {
-		end, err := b.End(ctx)
+		end, err := b.reportedEnd(ctx)
 		if err != nil {
 			return false, err
 		}

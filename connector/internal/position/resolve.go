@@ -46,27 +46,6 @@ func (r *Resolver) Resolve(ctx context.Context, at Start) (event.Position, error
 	return r.End(ctx)
 }
 
-// End returns the current end of the binlog.
-func (b *Binlog) End(ctx context.Context) (event.Position, error) {
-	s, sv := b.s, b.sv
-	pos := event.Position{ServerUUID: sv.UUID, ByFile: !sv.GTIDs}
-	file, offset, executed, err := s.BinlogStatus(ctx, sv)
-	if err != nil {
-		return pos, err
-	}
-	if file == "" {
-		return pos, b.Diag.BinlogDisabled(nil)
-	}
-	pos.File, pos.Offset = file, offset
-	switch {
-	case sv.MariaDB:
-		pos.GTIDs, err = s.MariaGTIDs(ctx, file, offset)
-	case sv.GTIDs:
-		pos.GTIDs, err = event.ParseGTIDSet(executed)
-	}
-	return pos, err
-}
-
 func (r *Resolver) earliest(ctx context.Context) (event.Position, error) {
 	pos := event.Position{ServerUUID: r.sv.UUID, Offset: 4, ByFile: !r.sv.GTIDs}
 	files, err := r.s.Binlogs(ctx)

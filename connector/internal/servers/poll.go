@@ -25,6 +25,7 @@ type poller struct {
 	sv    *source.Server
 	polls int
 
+	files     []source.BinlogFile // as last listed
 	purged    event.GTIDSet
 	stalls    stallWatch
 	filtered  error
@@ -48,6 +49,7 @@ func (w *Watcher) poll(ctx context.Context) {
 func (p *poller) disconnect() {
 	p.s.Close()
 	p.s = nil
+	p.files = nil
 }
 
 func (p *poller) update(ctx context.Context) (err error) {
@@ -90,14 +92,15 @@ func (p *poller) update(ctx context.Context) (err error) {
 }
 
 func (p *poller) reportLag(ctx context.Context, status *Report, o *Observation) (err error) {
-	var files []source.BinlogFile
-	if o.file != "" && status.File != o.file {
-		if files, err = p.s.Binlogs(ctx); err != nil {
+	// A listing opens every file and delays rotations. Closed files keep their sizes.
+	listed := len(p.files) > 0 && p.files[len(p.files)-1].Name == o.file
+	if o.file != "" && status.File != o.file && !listed {
+		if p.files, err = p.s.Binlogs(ctx); err != nil {
 			return err
 		}
 	}
 	p.w.update(func(s *Report) {
-		p.w.files, p.w.observed = files, *o
+		p.w.files, p.w.observed = p.files, *o
 		s.SourceFile, s.SourceAt, s.SourceAsked, s.LagKnown = o.file, o.offset, time.Now(), o.file != ""
 		s.ReplicaDelay, s.ReplicaDelayKnown = o.Replica.Delay()
 	})

@@ -112,6 +112,9 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 			a.field("binlog", retentionText(d.Retention))
 		}
 	}
+	if d.Scan != nil {
+		a.field("scanning", scanText(d.Scan, now))
+	}
 	if s := d.Snapshot; s != nil && len(s.Queue) > 0 {
 		a.field("snapshot", fmt.Sprintf("%d queued; %d of %d tables done, %d rows", len(s.Queue), s.Done, s.Tables, s.Rows))
 		a.printProblem("snapshot: ", s.Error, admin.PastError{}, now)
@@ -150,6 +153,17 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 			a.field("comparing", "sink "+s.Name+": "+withoutControls(comparisonText(c, now)))
 		}
 	}
+}
+
+func scanText(s *admin.Scan, now time.Time) string {
+	text := "the binlog for " + s.Purpose + ", " + secondsText(now.Sub(s.Since).Seconds()) + " so far"
+	if s.File != "" {
+		text += fmt.Sprintf("; at %s:%d", s.File, s.Offset)
+	}
+	if s.EndFile != "" {
+		text += fmt.Sprintf("; ends at %s:%d", s.EndFile, s.EndOffset)
+	}
+	return text
 }
 
 func comparisonText(c *admin.Comparison, now time.Time) string {

@@ -39,6 +39,7 @@ type SourceState struct {
 	OnStatement func(*event.Statement)     // see connector.Options; may be nil
 	Drift       event.DriftRecorder        // likewise
 
+	RuleDigest   func() string               // likewise
 	WantsParents func() bool                 // likewise
 	SkipsUpdates func(clients []string) bool // likewise
 }
@@ -118,7 +119,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Gap: k.Gap, OnGap: k.OnGap,
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
 		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
-		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates,
+		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates, RuleDigest: k.RuleDigest,
 		Drift: k.Drift, RepairsCascades: len(d.Sinks) > 0 && !slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.AutoRepair == nil }),
 	})
 	if err != nil {

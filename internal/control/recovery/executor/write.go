@@ -32,6 +32,7 @@ func (x *Executor) apply(ctx context.Context, w recovery.Write) error {
 	if err == nil {
 		err = x.ParentKeys.Discard(ctx, func(sink string) bool { return discardsParentKeys(&w, sink) })
 	}
+	do(movesCursors(&w) && !w.ForgetHistory, func() error { return x.forgetRuleDigest(ctx) })
 	do(w.Import != nil, func() error { return x.importState(ctx, w.Import) })
 	do(w.DiscardCorrupt, func() error { return x.DiscardCorrupt(ctx) })
 	do(w.ForgetHistory, func() error { return state.ForgetHistory(ctx, x.Store, x.Config.Name, x.History) })

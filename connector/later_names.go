@@ -1,0 +1,102 @@
+package connector
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// columnRules reports whether there are rules that need later names, and their digest if it is known.
+func (o *Options) columnRules() (digest string, exist bool) {
+	if o.RuleDigest == nil {
+		return "", o.LaterNames
+	}
+	digest = o.RuleDigest()
+	return digest, digest != ""
+}
+
+// traceLaterNames implements Options.LaterNames and Options.RuleDigest.
+func (n *schemaSource) traceLaterNames(v *schema.View) error {
+	c, start := n.r.c, n.r.last
+	digest, exist := c.opt.columnRules()
+	if c.opt.History.TracedFor(digest, start) {
+		return nil
+	}
+	if exist {
+		if err := n.scanForRenames(v); err != nil {
+			return c.diag.StopOf(err)
+		}
+	}
+	if current, _ := c.opt.columnRules(); current != digest { // a reload during the scan
+		return n.traceLaterNames(v)
+	}
+	return c.saveRuleDigest(n.ctx, digest, start)
+}
+
+func (c *Connector) saveRuleDigest(ctx context.Context, digest string, start event.Position) error {
+	if c.opt.RuleDigest == nil || !c.opt.History.SetTraced(digest, start) {
+		return nil
+	}
+	if err := c.opt.History.Save(ctx, event.Position{}); err != nil {
+		return &stateError{c.diag.StopOf(err)}
+	}
+	return nil
+}
+
+func (n *schemaSource) scanForRenames(v *schema.View) error {
+	var end event.Position
+	err := n.cat.WithSession(func(s *source.Session) (err error) {
+		end, err = n.r.c.positions.On(s, n.sv).End(n.ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if n.r.hideGTIDs {
+		end.GTIDs = event.GTIDSet{}
+	}
+	n.purpose = "renames that column rules follow"
+	defer func() { n.purpose = "" }()
+	return v.TraceLaterNames(end)
+}
+
+// TraceLineage adds the renames and copies between a cursor and the end of the binlog
+// to the history in memory. It serves commands that look at current tables, and is
+// safe while another process reads.
+//
+// With Options.RuleDigest, it serves rules that change during a Read, and saves the history.
+func (c *Connector) TraceLineage(ctx context.Context, from event.Position) error {
+	digest, exist := c.opt.columnRules()
+	if !exist {
+		return c.saveRuleDigest(ctx, "", from)
+	}
+	if from.File == "" && from.GTIDs.IsEmpty() {
+		return nil
+	}
+	if err := c.opt.History.Load(ctx); err != nil || c.opt.History.TracedFor(digest, from) {
+		return err
+	}
+	s, sv, err := c.servers.ConnectFor(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	if from.GTIDs.IsEmpty() && !sv.WasNamed(from.ServerUUID) {
+		return fmt.Errorf("the cursor is from server %s, but the source is now %s", from.ServerUUID, sv.UUID)
+	}
+	charsets, err := s.Charsets(ctx, sv)
+	if err != nil {
+		return err
+	}
+	cat := c.defs.Catalog(ctx, s.Address, sv)
+	defer cat.Close()
+	slot := c.dumps.Slots.Take()
+	defer c.dumps.Slots.Release(slot)
+	r := &reader{c: c, id: c.dumps.Identity(dump.CheckSlot + slot), history: c.opt.History, last: from, hideGTIDs: from.GTIDs.IsEmpty()}
+	n := &schemaSource{ctx: ctx, r: r, cat: cat, sv: sv, addr: s.Address, charsets: charsets}
+	return n.traceLaterNames(r.history.View(from, n.viewOptions()))
+}

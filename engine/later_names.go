@@ -1,0 +1,30 @@
+package engine
+
+import (
+	"context"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
+)
+
+// ruleDigest is connector.Options.RuleDigest.
+func (p *pipeline) ruleDigest() string { return factory.RuleDigest(p.settings.Load().Destination) }
+
+// awaitLaterNames holds a sink back until its rules cover the renames in the reader's backlog
+// (I16: no protected value is published under another name). A reader does that itself when it
+// connects, so this scans only after a reload.
+func (p *pipeline) awaitLaterNames(ctx context.Context) error {
+	source, ok := p.source.(*connector.Connector)
+	backoff := retry.Backoff{Min: time.Second, Max: 15 * time.Second}
+	for ok && source.Status().Connected {
+		err := source.TraceLineage(ctx, p.ring().Position)
+		if err == nil || ctx.Err() != nil {
+			break
+		}
+		p.Log.Warn("cannot search the unread binlog for renames; retrying", "destination", p.Config.Name, "error", err)
+		_ = backoff.Wait(ctx) // the next attempt notices the end of ctx
+	}
+	return ctx.Err()
+}
