@@ -5,6 +5,7 @@
 # make test-full     also test all supported server versions, run the long loops, and check the binary for races
 # make test-apps     mirror real applications, as test-full does too; APPS=wordpress,wagtail,zabbix,percona selects some
 # make test-consumers  run the manual's recipes in real consumers, as test-full does too; CONSUMERS=regexp selects tests
+# make test-scale    test at production sizes over a slow link, as test-full does too; SCALE=regexp selects tests
 # make test-deploy   run the Dockerfile, the Compose file and the systemd unit; needs root; IMAGES=official pulls the images
 # make test-unit     run only the tests that need no server
 # make lint          check formatting, vet, staticcheck, import rules and shell scripts
@@ -35,7 +36,7 @@ TAG = $(shell git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null)
 DIST_VERSION ?= $(RELEASE)$(COMMIT)$(DIRTY:%=.%)
 VERSION ?= $(if $(TAG),$(TAG:v%=%)$(DIRTY:%=+%),$(DIST_VERSION))
 TEST_TIMEOUT ?= 60m
-test-full bench bench-peers: TEST_TIMEOUT = 3h
+test-full test-scale bench bench-peers: TEST_TIMEOUT = 3h
 # With a duration, Go before 1.27 sometimes fails with "context deadline exceeded" (go.dev/issue/75804).
 FUZZTIME ?= 100000x
 SCHEDULES ?= 10000
@@ -61,7 +62,7 @@ TEST_PARALLEL ?= 2
 TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/control/factory ./meta/zookeeper ./meta/mysql
 # These suites test the binary from outside, and the race detector multiplies their run time.
 # make test leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
-TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/e2e/verify ./test/compat ./test/chaos ./test/consumers ./test/release ./test/apps ./test/e2e/... ./tools/demo
+TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/e2e/verify ./test/compat ./test/chaos ./test/consumers ./test/release ./test/apps ./test/scale/... ./test/e2e/... ./tools/demo
 test: BINARY_RACE := 0
 # The race detector makes these simulations ten times as slow. make test leaves it to the random schedules.
 test: FIXED_SCHEDULES := ^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$$
@@ -79,7 +80,7 @@ STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 ARCH_LINT := github.com/fe3dback/go-arch-lint@v1.15.0
 
-.PHONY: build dist test test-full test-apps test-consumers test-deploy test-unit lint docs bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
+.PHONY: build dist test test-full test-apps test-consumers test-scale test-deploy test-unit lint docs bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
 
 build:
 	CGO_ENABLED=0 go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/binlogmq ./cmd/binlogmq
@@ -121,6 +122,10 @@ test-consumers:
 	testenv/prepare.sh $@
 	$(STOP_SERVERS); \
 	BINLOGMQ_TEST_FULL=1 go test -tags integration -count=1 -v -timeout $(TEST_TIMEOUT) -run '$(CONSUMERS)' ./test/consumers
+
+test-scale: prepare
+	$(STOP_SERVERS); \
+	BINLOGMQ_TEST_FULL=1 go test -tags integration -count=1 -v -timeout $(TEST_TIMEOUT) -run '$(SCALE)' ./test/scale/...
 
 # This uses a private Docker engine, and none of the shared test servers.
 test-deploy:
