@@ -1,14 +1,16 @@
 package connector
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/cascade"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
-	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // UnreadableTable is a captured table that the account cannot read, or that a cascade can
@@ -48,9 +50,9 @@ func (c *Connector) Unreadable(ctx context.Context, known []TableName) (tables [
 	}
 	grants, captured := sv.UUID+privileges.Text, c.opt.tables(sv)
 	uncovered := slices.DeleteFunc(c.tablesThatMayExist(known), func(n ddl.Name) bool {
-		return !captured.Match(n.Schema, n.Table) || privileges.CanRead(tablefilter.One(sv.Folded(n.Schema), sv.Folded(n.Table)))
+		return !captured.Match(n.Schema, n.Table) || privileges.CanReadTable(sv, n)
 	})
-	denied, err := c.probes.ask(ctx, s, grants, uncovered)
+	denied, err := c.probes.ask(ctx, s, grants, uncovered, func(n ddl.Name) string { return c.defs.ReadProbe(sv, n) })
 	if err != nil {
 		return nil, err
 	}
@@ -95,25 +97,31 @@ func (p *accessProbes) forget() {
 }
 
 // ask returns those of the tables that the server denies. It does so whether or not they exist.
-func (p *accessProbes) ask(ctx context.Context, s *source.Session, grants string, tables []ddl.Name) (denied []ddl.Name, err error) {
+// After a failed probe, it asks again next time.
+func (p *accessProbes) ask(ctx context.Context, s *source.Session, grants string, tables []ddl.Name, probe func(ddl.Name) string) (denied []ddl.Name, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	answers := map[ddl.Name]bool{}
+	var unknown []ddl.Name
 	for _, n := range tables {
-		isDenied, known := p.denied[n]
-		if !known || p.grants != grants {
-			_, err := s.QueryLocking(ctx, "SELECT 1 FROM "+source.QuoteTable(n)+" LIMIT 0")
-			if err != nil && source.ErrorCode(err) == 0 {
-				return nil, err
-			}
-			isDenied = source.Denied(err)
-		}
-		if answers[n] = isDenied; isDenied {
-			denied = append(denied, n)
+		if isDenied, known := p.denied[n]; known && p.grants == grants {
+			answers[n] = isDenied
+		} else {
+			unknown = append(unknown, n)
 		}
 	}
+	var failure error
+	err = s.QueryTables(ctx, unknown, probe, func(n ddl.Name, _ source.Result, err error) {
+		switch {
+		case err == nil, source.Refused(err), source.Denied(err):
+			answers[n] = source.Denied(err)
+		case errors.Is(err, source.ErrNotAsked):
+			failure = fmt.Errorf("checking access to %s: %w", n, err)
+		default: // the server opens only tables that it lists, so reading this one reports the error
+		}
+	})
 	p.grants, p.denied = grants, answers
-	return denied, nil
+	return slices.DeleteFunc(tables, func(n ddl.Name) bool { return !answers[n] }), cmp.Or(err, failure)
 }
 
 // unreadableAncestors is [cascade.Graph.UnreadableAncestors] for a server that does not log cascades.
@@ -123,6 +131,6 @@ func (defs *definitions) unreadableAncestors(ctx context.Context, s *source.Sess
 	}
 	cat := defs.Catalog(ctx, s.Address, sv)
 	defer cat.Close()
-	src := cascade.Source{Server: sv, Catalog: cat, Captured: defs.opt.tables(sv).Match, Denied: defs.warnAboutParent(ctx)}
+	src := cascade.Source{Server: sv, Catalog: cat, Captured: defs.opt.tables(sv).Match, Denied: defs.warnAboutParent(ctx), Failed: defs.warnAboutLookup}
 	return defs.foreignKeys.UnreadableAncestors(src, s, grants)
 }

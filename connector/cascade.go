@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
@@ -17,7 +18,7 @@ func (defs *definitions) cascades(ctx context.Context, look *schemaSource) func(
 	if defs.opt.Drift == nil {
 		return nil
 	}
-	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: defs.opt.tables(look.sv).Match, Denied: defs.warnAboutParent(ctx)}
+	src := cascade.Source{Server: look.sv, Catalog: look.cat, Captured: defs.opt.tables(look.sv).Match, Denied: defs.warnAboutParent(ctx), Failed: defs.warnAboutLookup}
 	return func(schema, table string) (*binlog.Cascades, error) {
 		return defs.foreignKeys.Of(src, ddl.Name{Schema: schema, Table: table})
 	}
@@ -30,6 +31,12 @@ func (defs *definitions) warnAboutParent(ctx context.Context) func(*source.Sessi
 		logonce.Warn(defs.log, "cannot read a parent table, so cascades through it go unnoticed", "table", parent.String(),
 			"hint", defs.diag.GrantOn(parent)+"; then restart binlogmq, unless a sink has auto_repair")
 	}
+}
+
+// warnAboutLookup is cascade.Source.Failed.
+func (defs *definitions) warnAboutLookup(table ddl.Name, err error) {
+	defs.log.Warn("cannot read foreign keys, so cascades may go unnoticed; retrying", "table", cmp.Or(table, ddl.Name{Schema: "*", Table: "*"}).String(), "error", err,
+		"hint", "sinks with auto_repair compare the affected tables; for other sinks, run `binlogmq verify` afterwards")
 }
 
 // logsCascades reports whether the binlog has the rows of all cascades. That of a replica has

@@ -206,7 +206,7 @@ func (defs *definitions) capturedColumns(sv *source.Server, n ddl.Name, def *ddl
 // ReadProbe returns a query that is denied if the account lacks SELECT on a
 // table. Column-level grants suffice for a table with column rules.
 func (defs *definitions) ReadProbe(sv *source.Server, n ddl.Name) string {
-	if defs.narrows(sv.Table(n)) {
+	if defs.narrows(defs.tableNamed(sv, n)) {
 		return "SELECT 1 FROM " + source.QuoteTable(n) + " LIMIT 0"
 	}
 	return "SELECT * FROM " + source.QuoteTable(n) + " LIMIT 0"

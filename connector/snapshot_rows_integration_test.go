@@ -519,7 +519,7 @@ func TestSnapshotDefinitionsOpenTheTable(t *testing.T) {
 				t.Errorf("while the table is locked: %v", err)
 			}
 			do("UNLOCK TABLES")
-			if rows, err := session.Query(t.Context(), "SELECT @@SESSION.lock_wait_timeout=@@GLOBAL.lock_wait_timeout"); err != nil || rows[0][0] != "1" {
+			if rows, err := session.Query(t.Context(), "SELECT @@SESSION.lock_wait_timeout>=86400"); err != nil || rows[0][0] != "1" {
 				t.Errorf("the lock timeout was not restored: %v", err)
 			}
 		})

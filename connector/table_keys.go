@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 )
 
@@ -31,6 +32,8 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 	_ = c.opt.History.Load(ctx) // Check reports a corrupt history
 	filter, cat := c.opt.tables(sv), c.defs.Catalog(ctx, s.Address, sv)
 	var out []CapturedTable
+	var promoted []ddl.Name // tables that may have a unique key instead of a primary key
+	var promotedAt []int    // their indexes in out
 	var keys map[ddl.Name][]string
 	for database, table := range all {
 		if !filter.Match(database, table) {
@@ -48,11 +51,19 @@ func (c *Connector) CapturedTables(ctx context.Context) ([]CapturedTable, error)
 			t.Aliases = append(t.Aliases, TableName{a.Schema, a.Table, sv.Caseless()})
 		}
 		if hasUniqueIndex && len(primary) == 0 {
-			if t.UniqueKey, err = cat.PromotedKey(s, name); err != nil && !source.Refused(err) {
-				return nil, err
-			}
+			promoted = append(promoted, name)
+			promotedAt = append(promotedAt, len(out))
 		}
 		out = append(out, t)
+	}
+	err = cat.Each(s, promoted, func(i int, def *ddl.Table) error {
+		if def != nil {
+			out[promotedAt[i]].UniqueKey = catalog.PromotedKey(def)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return out, nil
 }

@@ -186,21 +186,3 @@ func (t *TableReader) sample(ctx context.Context, name TableName, limit int) (*e
 	}
 	return chunk.Event(), nil
 }
-
-// Sample reads the definition and up to limit rows of each table, without the
-// binlog or saved state. It calls visit with a snapshot event, or with the
-// reason why the table cannot be read. An error from visit ends it.
-func (c *Connector) Sample(ctx context.Context, tables []TableName, limit int, visit func(TableName, *event.Event, error) error) error {
-	reader := c.NewTableReader()
-	defer reader.Close()
-	for _, name := range tables {
-		e, err := reader.sample(ctx, name, limit)
-		if errors.Is(err, tableread.ErrConnect) || err != nil && ctx.Err() != nil {
-			return err
-		}
-		if err := visit(name, e, err); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -112,7 +112,37 @@ func (t *tableSession) MissingGrants(ctx context.Context, wanted *tablefilter.Fi
 	return privileges.MissingGrants(t.c.opt.tables(t.sv), wanted.For(t.sv.Caseless()), t.c.diag.AccountName()), nil
 }
 
+func (t *tableSession) GrantOn(ctx context.Context, table ddl.Name) string {
+	t.c.diag.LearnAccount(ctx, t.s)
+	return t.c.diag.GrantOn(table)
+}
+
 func (t *tableSession) Define(ctx context.Context, name ddl.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error) {
+	if former != nil {
+		return t.compile(ctx, name, former, nil)
+	}
+	cat := t.c.defs.Catalog(ctx, t.s.Address, t.sv)
+	folded := t.sv.Dialect().Fold(name)
+	all, err := cat.Read(t.s, func(string) bool { return true }, &folded)
+	if source.Refused(err) {
+		return nil, false, nil
+	}
+	def := all[folded]
+	if err != nil || def == nil {
+		return nil, false, err
+	}
+	var unique []string
+	if !slices.ContainsFunc(def.Columns, func(c ddl.Column) bool { return c.Key > 0 }) {
+		unique, err = cat.UniqueKey(t.s, name)
+		if err != nil {
+			return nil, false, err
+		}
+	}
+	return t.compile(ctx, name, def, unique)
+}
+
+// compile is Define for a definition that has been read. unique is schema.Logged.Unique.
+func (t *tableSession) compile(ctx context.Context, name ddl.Name, def *ddl.Table, unique []string) (columns *snapshot.Reader, complete bool, err error) {
 	c, sv := t.c, t.sv
 	if err := c.opt.History.Load(ctx); err != nil { // column rules need its lineage
 		return nil, false, c.diag.StopOf(err)
@@ -123,25 +153,11 @@ func (t *tableSession) Define(ctx context.Context, name ddl.Name, former *ddl.Ta
 			return nil, false, err
 		}
 	}
-	cat, folded := c.defs.Catalog(ctx, t.s.Address, sv), sv.Dialect().Fold(name)
-	def := former
-	if def == nil {
-		var all map[ddl.Name]*ddl.Table
-		all, err = cat.Read(t.s, func(string) bool { return true }, &folded)
-		if def = all[folded]; source.Refused(err) || err == nil && def == nil {
-			return nil, false, nil
-		}
-	}
-	if err == nil {
-		def, err = c.defs.capturedColumns(sv, name, def)
-	}
-	logged := schema.Logged{Metadata: sv.Vars["binlog_row_metadata"]}
-	if err == nil && former == nil && !slices.ContainsFunc(def.Columns, func(c ddl.Column) bool { return c.Key > 0 }) {
-		logged.Unique, err = cat.UniqueKey(t.s, name)
-	}
+	def, err = c.defs.capturedColumns(sv, name, def)
 	if err != nil {
 		return nil, false, err
 	}
+	logged := schema.Logged{Metadata: sv.Vars["binlog_row_metadata"], Unique: unique}
 	table, err := snapshot.Definition(name, def, schema.Options{
 		MariaDB: sv.MariaDB, Version: sv.Version, Caseless: sv.Caseless(), From: c.opt.SchemaFrom, AllVersions: c.opt.AllVersions, Charsets: t.charsets,
 		DeclaredPeriods: c.opt.DeclaredPeriods,

@@ -15,6 +15,14 @@ type TableName struct {
 	Caseless      bool // the source ignores case in table names
 }
 
+func ddlNames(tables []TableName) []ddl.Name {
+	names := make([]ddl.Name, len(tables))
+	for i, t := range tables {
+		names[i] = t.ddl()
+	}
+	return names
+}
+
 // Tables lists up to most captured tables that the account can see, by name.
 func (c *Connector) Tables(ctx context.Context, most int) ([]TableName, error) {
 	all, sv, err := c.captured(ctx)
@@ -37,13 +45,9 @@ func (c *Connector) EstimateRows(ctx context.Context, tables []TableName) map[Ta
 	if len(tables) == 0 {
 		return nil
 	}
-	names := make([]ddl.Name, len(tables))
-	for i, t := range tables {
-		names[i] = t.ddl()
-	}
 	reader := c.tableReader()
 	defer reader.Close()
-	found, estimates := reader.Estimate(ctx, "", names), map[TableName]int64{}
+	found, estimates := reader.Estimate(ctx, "", ddlNames(tables)), map[TableName]int64{}
 	for _, t := range tables {
 		if rows, known := found[t.ddl()]; known {
 			estimates[t] = rows

@@ -20,8 +20,8 @@ type Cascades struct {
 
 // KeyCascade is the effect of updating one referenced column.
 type KeyCascade struct {
-	Column   string
-	Position int // among the parent's columns, from 0; -1 if unknown
+	Column   string // "" stands for any column
+	Position int    // among the parent's columns, from 0; -1 if unknown
 	Drift    []event.Drift
 }
 
@@ -48,11 +48,12 @@ func (rr *rowsReader) reportCascades(r *Raw, h *RowsHead, d *definition) error {
 	var rows *event.Event
 	drifts := d.cascades.OnDelete
 	if h.Op == event.Update {
-		if drifts = nil; len(d.cascades.OnUpdate) > 0 {
+		drifts = nil
+		if len(d.cascades.OnUpdate) > 0 {
 			rows = rr.parentRows(r, h, d.parent)
 		}
 		for _, key := range d.cascades.OnUpdate {
-			if rows == nil || rr.mayUpdate(rows, &key) {
+			if rows == nil || key.Column == "" || rr.mayUpdate(rows, &key) {
 				drifts = append(drifts, key.Drift...)
 			}
 		}
@@ -67,7 +68,10 @@ func (rr *rowsReader) reportCascades(r *Raw, h *RowsHead, d *definition) error {
 		}
 	}
 	for _, drift := range drifts {
-		if drift.Parents = parents; rr.out.xa.open {
+		if !drift.RepairOnly { // its foreign keys are unknown, so parents do not lead to its rows
+			drift.Parents = parents
+		}
+		if rr.out.xa.open {
 			rr.out.xa.cascades.add(drift, maxHeldCascades-rr.out.xa.keptCascades)
 		} else {
 			rr.opt.Drift(drift)

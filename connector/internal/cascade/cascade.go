@@ -1,15 +1,20 @@
 // Package cascade finds the captured tables that foreign key actions change. InnoDB
 // applies those actions without logging the rows.
 //
-// It uses the server's current foreign keys, not those at the reader's position.
+// It uses the server's current foreign keys, not those at the reader's position. It lists
+// them per database. Where the server hides their rules, a key has no actions until a change
+// of an ancestor needs them. Such keys only widen the tables that count as related.
+//
+// If a lookup fails, any table may be a parent of that table. Until a retry succeeds, every
+// update and delete is therefore drift for it and its descendants. That also keeps I17: the
+// record is saved before a cursor passes the event.
 package cascade
 
 import (
+	"cmp"
 	"maps"
-	"reflect"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,15 +38,25 @@ type Graph struct {
 	// Reloads counts the times that earlier answers became outdated without a statement.
 	Reloads atomic.Int64
 
+	// RetryDelay replaces retryDelay in tests.
+	RetryDelay time.Duration
+
 	mu      sync.Mutex
 	server  string                        // the UUID of the one that was read; "" if none was
 	byChild map[ddl.Name][]foreignkey.Key // tables without any may be absent
 	keys    *foreignkey.Graph             // those of byChild
 	stale   map[ddl.Name]bool
-	dropped map[ddl.Name]bool // those of byChild that were dropped since they were read
+	dropped map[ddl.Name]bool  // those of byChild that were dropped since they were read
+	failed  map[ddl.Name]error // their keys are unknown until retryAt
 	retryAt time.Time
 	denied  map[ddl.Name]bool // their own keys are unknown
 	grants  string            // the account's, if known
+
+	unindexed bool // keys is outdated
+
+	// latest lets all answers from one listing share keys, because cascades are repaired in
+	// one batch per graph.
+	latest *atomic.Pointer[foreignkey.Graph]
 
 	// assumed has the drift of the parents whose keys were read by their current column positions.
 	assumed map[ddl.Name][]event.Drift
@@ -55,6 +70,7 @@ func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) (d
 	defer g.mu.Unlock()
 	if !s.Whole || len(g.stale) > maxStale {
 		g.server = ""
+		clear(g.stale)
 	}
 	for _, c := range s.Changes {
 		for _, n := range []event.Name{{Schema: c.Schema, Name: c.Name}, c.Old} {
@@ -65,15 +81,15 @@ func (g *Graph) Changed(s *event.Statement, inScope func(schema string) bool) (d
 		if removes(&c) {
 			g.noteDropped(&c)
 		}
-		if g.server == "" || c.Object != event.ObjectTable || c.Action == event.ActionTruncate {
+		if c.Object != event.ObjectTable || c.Action == event.ActionTruncate {
 			continue
 		}
 		for _, n := range []ddl.Name{{Schema: c.Schema, Table: c.Name}, {Schema: c.Old.Schema, Table: c.Old.Name}} {
 			if n.Table != "" && (inScope(n.Schema) || len(g.referring(n)) > 0) {
-				g.stale[n] = true
+				g.markStale(n) // also before a listing, which does not wait for the statement to end
 			}
 			for _, key := range g.referring(n) { // they follow a renamed parent or column
-				g.stale[ddl.Name(key.Child)] = true
+				g.markStale(ddl.Name(key.Child))
 			}
 		}
 	}
@@ -101,7 +117,8 @@ func tablesOf[N ddl.Name | foreignkey.Table, V any](c *event.Change, all map[N]V
 func (g *Graph) noteDropped(c *event.Change) {
 	for _, n := range tablesOf(c, g.byChild) {
 		if g.byChild[n] != nil {
-			g.dropped[n], g.stale[n] = true, true
+			g.dropped[n] = true
+			g.markStale(n)
 		}
 	}
 }
@@ -151,41 +168,63 @@ type Source struct {
 	Catalog  *catalog.Catalog
 	Captured func(schema, table string) bool
 	Denied   func(s *source.Session, parent ddl.Name) // receives the ancestors that the account cannot read
+	Failed   func(table ddl.Name, err error)          // may be nil; the empty name stands for all tables
 }
 
 // Read returns the foreign keys of the captured databases and of their ancestors.
 func Read(src Source, s *source.Session) (*foreignkey.Graph, error) {
 	var g Graph
-	err := g.refresh(src, s)
-	return g.keys, err
+	if err := g.refresh(src, s); err != nil {
+		return nil, err
+	}
+	var parents []ddl.Name
+	for parent := range g.keys.ByParent {
+		parents = append(parents, ddl.Name(parent))
+	}
+	err := g.resolve(src, s, parents)
+	return g.keys, cmp.Or(err, g.failure())
 }
 
 // Of returns the effects of changing the rows of a table, or nil if there are none.
 // Only a lost connection is an error, because drift reports must not stop the stream.
-func (g *Graph) Of(src Source, parent ddl.Name) (all *binlog.Cascades, err error) {
+func (g *Graph) Of(src Source, parent ddl.Name) (*binlog.Cascades, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	err = g.refreshIfStale(src, src.Catalog.WithSession)
 	parent = src.Server.Dialect().Fold(parent)
-	if err != nil || len(g.referring(parent)) == 0 {
+	if err := g.update(src, src.Catalog.WithSession, parent); err != nil {
 		return nil, err
 	}
-	reader := &parentReader{graph: g.keys, table: foreignkey.Table(parent)}
-	all = g.effects(src, parent)
+	all, err := g.known(src, parent)
+	if unknown := g.unknownDrift(src); len(unknown) > 0 {
+		all = cmp.Or(all, new(binlog.Cascades))
+		all.OnDelete = append(all.OnDelete, unknown...)
+		all.OnUpdate = append(all.OnUpdate, binlog.KeyCascade{Position: -1, Drift: unknown})
+	}
+	return all, err
+}
+
+// known is Of for the keys that have been read.
+func (g *Graph) known(src Source, parent ddl.Name) (*binlog.Cascades, error) {
+	if len(g.referring(parent)) == 0 {
+		return nil, nil
+	}
+	reader := &parentReader{graph: g.latest, table: foreignkey.Table(parent)}
+	all := g.effects(src, parent)
 	all.Parents = reader.read
 	reader.onAssume = sync.OnceFunc(func() { g.assume(parent, all) })
 	if len(all.OnUpdate) == 0 && src.Captured(parent.Schema, parent.Table) {
 		return all, nil
 	}
-	err = src.Catalog.WithSession(func(s *source.Session) (err error) {
+	err := src.Catalog.WithSession(func(s *source.Session) (err error) {
 		reader.positions, err = src.Catalog.ColumnPositions(s, parent)
 		for i := range all.OnUpdate {
 			all.OnUpdate[i].Position = reader.positions[all.OnUpdate[i].Column] - 1
 		}
 		return err
 	})
-	if source.ErrorCode(err) != 0 {
-		err = nil
+	if source.ErrorCode(err) != 0 { // without positions, each cascade costs a full comparison
+		g.retryLater()
+		return all, nil
 	}
 	return all, err
 }
@@ -201,11 +240,11 @@ func (g *Graph) UnreadableAncestors(src Source, s *source.Session, grants string
 		g.Reloads.Add(1)
 	}
 	g.grants = grants
-	if err := g.refreshIfStale(src, func(refresh func(*source.Session) error) error { return refresh(s) }); err != nil {
+	if err := g.update(src, func(lookup func(*source.Session) error) error { return lookup(s) }, sortedNames(g.denied)...); err != nil {
 		return nil, err
 	}
 	ancestors := map[ddl.Name]ddl.Name{}
-	for _, n := range slices.SortedFunc(maps.Keys(g.denied), compareNames) {
+	for _, n := range sortedNames(g.denied) {
 		for _, t := range g.keys.Subtree(foreignkey.Table(n))[1:] {
 			if src.Captured(t.Schema, t.Table) {
 				ancestors[ddl.Name(t)] = n
@@ -215,92 +254,12 @@ func (g *Graph) UnreadableAncestors(src Source, s *source.Session, grants string
 	return ancestors, nil
 }
 
-// refreshIfStale keeps the old keys for a while if the server refuses or delays the lookup.
-func (g *Graph) refreshIfStale(src Source, withSession func(func(*source.Session) error) error) error {
-	if current := g.server == src.Server.UUID && len(g.stale) == 0; current || time.Now().Before(g.retryAt) {
-		return nil
-	}
-	err := withSession(func(s *source.Session) error { return g.refresh(src, s) })
-	if source.ErrorCode(err) != 0 {
-		err, g.retryAt = nil, time.Now().Add(retryDelay)
-	}
-	return err
-}
-
-func compareNames(a, b ddl.Name) int { return strings.Compare(a.String(), b.String()) }
-
-func (g *Graph) refresh(src Source, s *source.Session) error {
-	changed := g.server != src.Server.UUID || g.keys == nil
-	if changed {
-		children, err := src.Catalog.Children(s)
-		if err != nil {
-			return err
-		}
-		g.server, g.byChild, g.stale = src.Server.UUID, map[ddl.Name][]foreignkey.Key{}, map[ddl.Name]bool{}
-		g.denied, g.dropped = map[ddl.Name]bool{}, map[ddl.Name]bool{}
-		for _, n := range children {
-			g.stale[n] = true
-		}
-	}
-	var unreadable []ddl.Name
-	defer func() {
-		if changed { // most statements change no key, and indexing visits all
-			g.index()
-		}
-		g.reportDenied(src, s, unreadable)
-	}()
-	for read := map[ddl.Name]bool{}; len(g.stale) > 0; {
-		for n := range g.stale {
-			keys, denied, err := src.Catalog.ForeignKeys(s, n)
-			if err != nil {
-				return err
-			}
-			if delete(g.denied, n); denied {
-				unreadable, g.denied[n] = append(unreadable, n), true
-			}
-			delete(g.stale, n)
-			delete(g.dropped, n)
-			changed = changed || len(keys)+len(g.byChild[n]) > 0 && !reflect.DeepEqual(keys, g.byChild[n])
-			if g.byChild[n], read[n] = keys, true; len(keys) == 0 {
-				delete(g.byChild, n)
-			}
-			for _, key := range keys { // an ancestor may be in another database, or hidden from the account
-				if parent := ddl.Name(key.Parent); !read[parent] && g.byChild[parent] == nil {
-					g.stale[parent] = true
-				}
-			}
-		}
-	}
-	return nil
-}
-
-func (g *Graph) index() {
-	var all []*foreignkey.Key
-	for _, keys := range g.byChild {
-		for i := range keys {
-			all = append(all, &keys[i])
-		}
-	}
-	g.keys = foreignkey.NewGraph(all)
-}
-
 // referring returns the foreign keys that refer to a table.
 func (g *Graph) referring(parent ddl.Name) []*foreignkey.Key {
 	if g.keys == nil {
 		return nil
 	}
 	return g.keys.ByParent[foreignkey.Table(parent)]
-}
-
-// reportDenied names the unreadable tables that have captured descendants.
-func (g *Graph) reportDenied(src Source, s *source.Session, tables []ddl.Name) {
-	slices.SortFunc(tables, compareNames)
-	for _, n := range tables {
-		descendants := g.keys.Subtree(foreignkey.Table(n))[1:]
-		if slices.ContainsFunc(descendants, func(t foreignkey.Table) bool { return src.Captured(t.Schema, t.Table) }) {
-			src.Denied(s, n)
-		}
-	}
 }
 
 func (g *Graph) effects(src Source, parent ddl.Name) *binlog.Cascades {

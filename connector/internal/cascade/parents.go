@@ -3,6 +3,7 @@ package cascade
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
@@ -10,7 +11,7 @@ import (
 
 // parentReader extracts the referenced values from the rows events of one table.
 type parentReader struct {
-	graph     *foreignkey.Graph
+	graph     *atomic.Pointer[foreignkey.Graph]
 	table     foreignkey.Table
 	positions map[string]int // see catalog.Catalog.ColumnPositions
 	onAssume  func()         // called when it relies on positions
@@ -19,8 +20,8 @@ type parentReader struct {
 
 // read returns nil if the event does not show all the values.
 func (p *parentReader) read(e *event.Event) *foreignkey.Trigger {
-	trigger := &foreignkey.Trigger{Graph: p.graph}
-	for _, key := range p.graph.ByParent[p.table] {
+	trigger := &foreignkey.Trigger{Graph: p.graph.Load()}
+	for _, key := range trigger.Graph.ByParent[p.table] {
 		if e.Op == event.Delete && key.OnDelete == "" || e.Op == event.Update && key.OnUpdate == "" {
 			continue
 		}

@@ -1,6 +1,7 @@
 package cascade
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
@@ -46,6 +47,9 @@ func reachOfKeys(src Source, s *source.Session, account string, table ddl.Name, 
 	}
 	var g Graph
 	if err := g.refresh(src, s); err != nil {
+		return reach, err
+	}
+	if err := cmp.Or(g.resolve(src, s, []ddl.Name{table}), g.failure()); err != nil {
 		return reach, err
 	}
 	var children []event.Drift

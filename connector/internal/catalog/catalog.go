@@ -217,15 +217,19 @@ const tablesPerQuery = 500
 
 // refresh reads the stale tables and databases into set, or all if stale is nil.
 func (k *Catalog) refresh(s *source.Session, scope func(string) bool, stale map[ddl.Name]bool, set *definitionSet) error {
-	r, err := s.Query(k.ctx, "SELECT SCHEMA_NAME, DEFAULT_CHARACTER_SET_NAME FROM information_schema.SCHEMATA")
-	if err != nil {
-		return err
-	}
-	set.remove(func(n ddl.Name) bool { return stale == nil || stale[n] || stale[ddl.Name{Schema: n.Schema}] })
 	staleTables := map[string][]string{}
 	for n := range stale {
 		staleTables[n.Schema] = append(staleTables[n.Schema], source.Literal(n.Table))
 	}
+	query := "SELECT SCHEMA_NAME, DEFAULT_CHARACTER_SET_NAME FROM information_schema.SCHEMATA"
+	if databases := slices.Collect(maps.Keys(staleTables)); len(databases) == 1 {
+		query += " WHERE SCHEMA_NAME=" + source.Literal(databases[0])
+	}
+	r, err := s.Query(k.ctx, query)
+	if err != nil {
+		return err
+	}
+	set.remove(func(n ddl.Name) bool { return stale == nil || stale[n] || stale[ddl.Name{Schema: n.Schema}] })
 	for i := range r.Rows() {
 		name := r.Owned(i, 0)
 		database := k.sv.Dialect().Fold(ddl.Name{Schema: name})
@@ -251,16 +255,47 @@ func (k *Catalog) refresh(s *source.Session, scope func(string) bool, stale map[
 		}
 		for batch := range slices.Chunk(tables, tablesPerQuery) {
 			in := "= " + source.Literal(name)
-			switch {
-			case whole && len(batch) == len(tables):
-			case len(batch) == 1: // old servers avoid a directory scan only for "="
-				in += " AND TABLE_NAME=" + batch[0]
-			default:
-				in += " AND TABLE_NAME IN (" + strings.Join(batch, ",") + ")"
+			if !whole || len(batch) < len(tables) {
+				in += onlyTables(batch)
 			}
 			if err := k.readTables(s, in, !whole, set); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// onlyTables returns the last term of a condition that selects tables by their SQL literals.
+func onlyTables(literals []string) string {
+	if len(literals) == 1 { // old servers avoid a directory scan only for "="
+		return " AND TABLE_NAME=" + literals[0]
+	}
+	return " AND TABLE_NAME IN (" + strings.Join(literals, ",") + ")"
+}
+
+// Each calls visit with the current definition of each table, or with nil if the server
+// does not show it. Adjacent tables of one database share their queries.
+func (k *Catalog) Each(s *source.Session, tables []ddl.Name, visit func(i int, def *ddl.Table) error) error {
+	for next := 0; next < len(tables); {
+		database := tables[next].Schema
+		var batch []string
+		for _, n := range tables[next:] {
+			if n.Schema != database || len(batch) == tablesPerQuery {
+				break
+			}
+			batch = append(batch, source.Literal(n.Table))
+		}
+		set := k.newDefinitionSet()
+		set.allDefaults = true
+		if err := k.readTables(s, "= "+source.Literal(database)+onlyTables(batch), false, set); err != nil && !source.Refused(err) {
+			return err
+		}
+		for range batch {
+			if err := visit(next, set.all[k.sv.Dialect().Fold(tables[next])]); err != nil {
+				return err
+			}
+			next++
 		}
 	}
 	return nil
@@ -292,6 +327,11 @@ func (k *Catalog) readTables(s *source.Session, in string, orderAll bool, set *d
 	if err := k.readColumns(s, where, tables); err != nil {
 		return err
 	}
+	if !k.sv.MariaDB && k.sv.Dialect().Version >= 80000 {
+		if err := k.correctTimestampDefaults(s, tables, set.allDefaults || len(tables) == 1); err != nil {
+			return err
+		}
+	}
 	if err := k.readIndexes(s, where, tables, memory); err != nil {
 		return err
 	}
@@ -300,18 +340,20 @@ func (k *Catalog) readTables(s *source.Session, in string, orderAll bool, set *d
 			return err
 		}
 	}
+	maps.DeleteFunc(tables, func(_ ddl.Name, t *ddl.Table) bool { return len(t.Columns) == 0 }) // the account cannot see them
+	var unordered []ddl.Name
 	for n, t := range tables {
-		if len(t.Columns) == 0 {
-			continue // the account cannot see it
-		}
 		if t.RowTimes {
 			addRowTimes(t)
 		}
 		if t.Keys.Unordered && (orderAll || !slices.ContainsFunc(t.Columns, func(c ddl.Column) bool { return c.Key > 0 })) {
-			if err := k.orderKeys(s, n, t.Keys); err != nil {
-				return err
-			}
+			unordered = append(unordered, n)
 		}
+	}
+	if err := k.orderKeys(s, unordered, tables); err != nil {
+		return err
+	}
+	for n, t := range tables {
 		if err := set.add(k.sv.Dialect().Fold(n), t); err != nil {
 			return err
 		}
@@ -336,10 +378,7 @@ func (k *Catalog) Databases(hideGTIDs bool) (databases, visible []string, at eve
 				visible = append(visible, pattern)
 			}
 		}
-		err = s.Each(k.ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA", func(name string) bool {
-			databases = append(databases, name)
-			return true
-		})
+		databases, err = s.Databases(k.ctx)
 		if err == nil {
 			at, err = k.position(s, hideGTIDs)
 		}

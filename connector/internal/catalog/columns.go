@@ -1,13 +1,18 @@
 package catalog
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
 	"strings"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Name]*ddl.Table) error {
@@ -67,11 +72,6 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 			t.MarkIncomplete()
 		}
 	}
-	if !k.sv.MariaDB && k.sv.Dialect().Version >= 80000 {
-		if err := k.correctTimestampDefaults(s, tables); err != nil {
-			return err
-		}
-	}
 	return k.resolveAmbiguities(s, doubts, tables)
 }
 
@@ -79,7 +79,7 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 func (k *Catalog) markJSONColumns(s *source.Session, where string, tables map[ddl.Name]*ddl.Table) error {
 	r, err := s.Query(k.ctx, "SELECT CONSTRAINT_SCHEMA, TABLE_NAME, CONSTRAINT_NAME, CHECK_CLAUSE FROM information_schema.CHECK_CONSTRAINTS"+where)
 	if err != nil {
-		if source.ErrorCode(err) != 0 {
+		if source.ErrorCode(err) == mysql.ER_UNKNOWN_TABLE || source.Refused(err) {
 			return nil // before 10.2 there are no checks
 		}
 		return err
@@ -101,12 +101,8 @@ func (k *Catalog) markJSONColumns(s *source.Session, where string, tables map[dd
 			}
 		}
 	}
-	for n := range renamed {
+	return k.showCreate(s, slices.Collect(maps.Keys(renamed)), func(n ddl.Name, statement string) {
 		t := tables[n]
-		statement, err := k.showCreate(s, n)
-		if err != nil {
-			return err
-		}
 		for line := range strings.SplitSeq(statement, "\n") {
 			for j := range t.Columns {
 				c := &t.Columns[j]
@@ -115,48 +111,54 @@ func (k *Catalog) markJSONColumns(s *source.Session, where string, tables map[dd
 				}
 			}
 		}
-	}
-	return nil
+	})
 }
 
-// showCreate returns a table's CREATE TABLE, or "" if it is dropped or access is denied.
-func (k *Catalog) showCreate(s *source.Session, n ddl.Name) (string, error) {
-	r, err := s.QueryLocking(k.ctx, "SHOW CREATE TABLE "+source.QuoteTable(n))
-	switch {
-	case err != nil && (source.ErrorCode(err) == 0 || tableread.Transient(err) && !source.Refused(err)): // a retry may succeed
-		return "", err
-	case err != nil || r.Rows() != 1:
-		return "", nil
-	}
-	return r.Owned(0, 1), nil
+func showCreateTable(n ddl.Name) string { return "SHOW CREATE TABLE " + source.QuoteTable(n) }
+
+// showCreate calls visit with each table's CREATE TABLE, or "" if it is dropped or access is denied.
+func (k *Catalog) showCreate(s *source.Session, tables []ddl.Name, visit func(n ddl.Name, statement string)) error {
+	var failure error
+	err := s.QueryTables(k.ctx, tables, showCreateTable, func(n ddl.Name, r source.Result, err error) {
+		switch {
+		case tableread.Transient(err) && !source.Refused(err): // a retry may succeed
+			failure = cmp.Or(failure, fmt.Errorf("reading the definition of %s: %w", n, err))
+		case r.Rows() == 1:
+			visit(n, r.Owned(0, 1))
+		default:
+			visit(n, "")
+		}
+	})
+	return cmp.Or(err, failure)
 }
 
 // correctTimestampDefaults replaces the constant TIMESTAMP defaults, which MySQL 8 shows in
-// the time zone of the session that declared them. That takes a query for each table, so a
-// read of many tables leaves them to a later lookup.
-func (k *Catalog) correctTimestampDefaults(s *source.Session, tables map[ddl.Name]*ddl.Table) error {
+// the time zone of the session that declared them. That opens each table, so unless now is
+// set, it leaves them to a later lookup.
+func (k *Catalog) correctTimestampDefaults(s *source.Session, tables map[ddl.Name]*ddl.Table, now bool) error {
+	columns := map[ddl.Name][]*ddl.Column{}
 	for n, t := range tables {
 		for i := range t.Columns {
-			c := &t.Columns[i]
-			if c.DataType != "timestamp" || c.Default.Kind != ddl.DefaultText || strings.HasPrefix(c.Default.Text, "0000") {
-				continue
-			}
-			if len(tables) > 1 {
-				c.Default, t.Defaults = ddl.Default{Kind: ddl.DefaultUnread}, ddl.DefaultsDeclared
-				continue
-			}
-			statement, err := k.showCreate(s, n)
-			if err != nil {
-				return err
-			}
-			_, definition, _ := strings.Cut(statement, "\n  "+snapshot.Quote(c.Name)+" timestamp")
-			_, literal, found := strings.Cut(definition, " DEFAULT '")
-			if c.Default.Text, _, _ = strings.Cut(literal, "'"); !found {
-				c.Default = ddl.Default{}
+			switch c := &t.Columns[i]; {
+			case c.DataType != "timestamp" || c.Default.Kind != ddl.DefaultText || strings.HasPrefix(c.Default.Text, "0000"):
+			case now:
+				columns[n] = append(columns[n], c)
+			default:
+				c.Default = ddl.Default{Kind: ddl.DefaultUnread}
+				t.Defaults = ddl.DefaultsDeclared
 			}
 		}
 	}
-	return nil
+	return k.showCreate(s, slices.Collect(maps.Keys(columns)), func(n ddl.Name, statement string) {
+		for _, c := range columns[n] {
+			_, definition, _ := strings.Cut(statement, "\n  "+snapshot.Quote(c.Name)+" timestamp")
+			_, literal, found := strings.Cut(definition, " DEFAULT '")
+			c.Default.Text, _, _ = strings.Cut(literal, "'")
+			if !found {
+				c.Default = ddl.Default{}
+			}
+		}
+	})
 }
 
 // jsonCheck is the check that MariaDB gives to a JSON column.
@@ -176,7 +178,7 @@ func (k *Catalog) columnGranted(s *source.Session, tables map[ddl.Name]*ddl.Tabl
 				return nil, err
 			}
 		}
-		if !privileges.CanRead(tablefilter.One(k.sv.Folded(n.Schema), k.sv.Folded(n.Table))) {
+		if !privileges.CanReadTable(k.sv, n) {
 			partial[n] = true
 		}
 	}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -84,17 +85,13 @@ func (k *Catalog) UniqueKey(s *source.Session, n ddl.Name) ([]string, error) {
 }
 
 // PromotedKey returns the columns of the key that the server promotes in a table
-// without a primary key. Unlike unique, it rules out virtual and long hash keys.
-func (k *Catalog) PromotedKey(s *source.Session, n ddl.Name) (columns []string, err error) {
-	set := k.newDefinitionSet()
-	err = k.readTables(s, "= "+source.Literal(n.Schema)+" AND TABLE_NAME="+source.Literal(n.Table), true, set)
-	if t := set.all[k.sv.Dialect().Fold(n)]; t != nil {
-		key, _ := t.PromotedKey()
-		for _, i := range key {
-			columns = append(columns, t.Columns[i].Name)
-		}
+// without a primary key. Unlike UniqueKey, it rules out virtual and long hash keys.
+func PromotedKey(t *ddl.Table) (columns []string) {
+	key, _ := t.PromotedKey()
+	for _, i := range key {
+		columns = append(columns, t.Columns[i].Name)
 	}
-	return columns, err
+	return columns
 }
 
 // addKeyPart records one part of a secondary index. A single part that cannot be
@@ -135,19 +132,23 @@ func isRowEnd(t *ddl.Table, column string) bool {
 
 // orderKeys sorts unique keys into the server's order, which only SHOW INDEX
 // guarantees. They stay unordered if the table is gone or access is denied.
-func (k *Catalog) orderKeys(s *source.Session, n ddl.Name, keys *ddl.Keys) error {
-	r, err := s.QueryLocking(k.ctx, "SHOW INDEX FROM "+source.QuoteTable(n))
-	if source.Refused(err) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	order := map[string]int{}
-	for i := range r.Rows() {
-		order[r.Named(i, "Key_name")] = i
-	}
-	slices.SortFunc(keys.Unique, func(a, b ddl.UniqueKey) int { return order[a.Name] - order[b.Name] })
-	keys.Unordered = false
-	return nil
+func (k *Catalog) orderKeys(s *source.Session, names []ddl.Name, tables map[ddl.Name]*ddl.Table) error {
+	var failure error
+	show := func(n ddl.Name) string { return "SHOW INDEX FROM " + source.QuoteTable(n) }
+	err := s.QueryTables(k.ctx, names, show, func(n ddl.Name, r source.Result, err error) {
+		if err != nil {
+			if failure == nil && !source.Refused(err) {
+				failure = fmt.Errorf("reading the keys of %s: %w", n, err)
+			}
+			return
+		}
+		order := map[string]int{}
+		for i := range r.Rows() {
+			order[r.Named(i, "Key_name")] = i
+		}
+		keys := tables[n].Keys
+		slices.SortFunc(keys.Unique, func(a, b ddl.UniqueKey) int { return order[a.Name] - order[b.Name] })
+		keys.Unordered = false
+	})
+	return cmp.Or(err, failure)
 }

@@ -31,6 +31,7 @@ type definitionSet struct {
 	nameBytes    int
 	captured     *tablefilter.Filter
 	capturedOnly bool
+	allDefaults  bool // no default is left to a later lookup
 	canLogNames  bool // the server has binlog_row_metadata
 }
 

@@ -167,7 +167,7 @@ func (k *inspection) run(ctx context.Context) {
 	}
 	// Tables come last, because listing them can time out and break the session.
 	if err := k.tables(ctx); err != nil {
-		k.add(Warning, "run check again when the source is less busy", "could not finish checking the captured tables: %v", err)
+		k.add(Warning, retryHint, "could not check all captured tables: %v", err)
 	}
 }
 

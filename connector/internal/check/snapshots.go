@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -13,23 +12,20 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// mostChecked limits the tables that are checked for read access.
-const mostChecked = 1000
-
 // CheckSnapshots checks at every address that the captured tables matching
 // tables can be read for a snapshot. It changes nothing on the source.
 func (c *Checker) CheckSnapshots(ctx context.Context, tables *tablefilter.Filter) []Finding {
 	return c.eachAddress(func(k *inspection) {
-		if err := k.snapshots(ctx, tables); err != nil {
+		if err := k.connect(ctx); err != nil {
 			k.failed(err)
+		} else if err := k.snapshots(ctx, tables); err != nil {
+			k.problem(Error, errcode.SourceUnreachable, retryHint, "could not check the tables selected for snapshots: %v", err)
 		}
 	})
 }
 
 func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) error {
-	if err := k.connect(ctx); err != nil {
-		return err
-	}
+	k.s.Timeout = source.CatalogTimeout
 	k.commitVisibility()
 	r, err := k.s.Query(ctx, "SELECT t.TABLE_SCHEMA, t.TABLE_NAME, e.TRANSACTIONS FROM information_schema.TABLES t LEFT JOIN information_schema.ENGINES e ON e.ENGINE=t.ENGINE "+
 		"WHERE t.TABLE_TYPE IN ('BASE TABLE','SYSTEM VERSIONED') ORDER BY 1, 2")
@@ -38,36 +34,26 @@ func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) 
 	}
 	captured, wanted := k.c.tables(k.sv), tables.For(k.sv.Caseless())
 	seen := map[string]bool{}
-	var grants, keyless, plain []string
-	n := 0
+	var selected []ddl.Name
+	var plain []string
 	for i := range r.Rows() {
 		name := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
 		if !captured.Match(name.Schema, name.Table) || !wanted.Match(name.Schema, name.Table) {
 			continue
 		}
 		seen[strings.ToLower(name.Schema)] = true
-		if n++; n > mostChecked {
-			continue
-		}
-		if _, err := k.s.Query(ctx, k.c.Definitions.ReadProbe(k.sv, name)); source.Denied(err) {
-			grants = append(grants, "GRANT SELECT ON "+source.QuoteTable(name)+" TO "+k.c.Diag.AccountName()+";")
-		} else if err != nil {
-			k.problem(Error, errcode.SnapshotTableUnreadable, "repair the table, or exclude it in snapshot.tables", "table %s cannot be read: %v", name, err)
-			if source.ErrorCode(err) == 0 {
-				return nil // the connection is gone
-			}
-		}
+		selected = append(selected, name)
 		if r.Text(i, 2) == "NO" {
 			plain = append(plain, name.String())
 		}
-		if keyed, err := k.keyed(ctx, name); err != nil {
-			return err
-		} else if !keyed {
-			keyless = append(keyless, name.String())
-		}
 	}
-	if len(grants) > 0 {
-		k.problem(Error, errcode.SourcePrivilegeMissing, strings.Join(grants[:min(len(grants), diagnose.MostNamed)], "\n"), "user %s may not read %d of the tables selected for snapshots", k.c.User, len(grants))
+	readable, err := k.readableForSnapshots(ctx, selected)
+	if err != nil {
+		return err
+	}
+	keyless, err := k.keyless(ctx, selected)
+	if err != nil {
+		return err
 	}
 	may, err := k.s.Privileges(ctx, k.sv)
 	if err != nil {
@@ -80,7 +66,7 @@ func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) 
 	}
 	if unseen := may.MissingGrants(captured, wanted, k.c.Diag.AccountName()); len(unseen) > 0 {
 		sev := Warning
-		if n == 0 {
+		if len(selected) == 0 {
 			sev = Error
 		}
 		k.problem(sev, errcode.SourcePrivilegeMissing, firstGrants(unseen), "user %s may not read all tables that the snapshot patterns can match; snapshots omit them", k.c.User)
@@ -94,10 +80,29 @@ func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) 
 		k.add(Warning, "convert them (ALTER TABLE ... ENGINE=InnoDB), or pause writes during the snapshot",
 			"%d tables are not transactional; rows written during a snapshot may be duplicated: %s", len(plain), diagnose.Names(plain))
 	}
-	if n > 0 && len(grants) == 0 {
-		k.add(OK, "", "%d %s can be read for snapshots", n, map[bool]string{true: "table", false: "tables"}[n == 1])
+	if readable > 0 {
+		k.add(OK, "", "%s can be read for snapshots", countTables(readable))
 	}
 	return nil
+}
+
+// readableForSnapshots reports the tables that cannot be opened, and counts those that can.
+func (k *inspection) readableForSnapshots(ctx context.Context, tables []ddl.Name) (readable int, err error) {
+	var grants []string
+	err = k.probe(ctx, tables, func(name ddl.Name, err error) {
+		switch {
+		case err == nil:
+			readable++
+		case source.Denied(err):
+			grants = append(grants, k.c.Diag.GrantOn(name))
+		default:
+			k.problem(Error, errcode.SnapshotTableUnreadable, "repair the table, or exclude it in snapshot.tables", "table %s cannot be read: %v", name, err)
+		}
+	})
+	if len(grants) > 0 {
+		k.problem(Error, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s may not read %d of the tables selected for snapshots", k.c.User, len(grants))
+	}
+	return readable, err
 }
 
 // nothingToSnapshot explains why no table of a database was listed, unless it has none.
@@ -125,9 +130,26 @@ func (k *inspection) commitVisibility() {
 	}
 }
 
-// keyed reports whether a table has a key that allows reading in chunks.
-func (k *inspection) keyed(ctx context.Context, n ddl.Name) (bool, error) {
-	r, err := k.s.Query(ctx, fmt.Sprintf("SELECT INDEX_NAME FROM information_schema.STATISTICS WHERE TABLE_SCHEMA=%s AND TABLE_NAME=%s AND NON_UNIQUE=0 GROUP BY INDEX_NAME HAVING SUM(NULLABLE='YES')=0 AND (INDEX_NAME='PRIMARY' OR SUM(SUB_PART IS NOT NULL)=0)",
-		source.Literal(n.Schema), source.Literal(n.Table)))
-	return err == nil && r.Rows() > 0, err
+// keyless returns the tables without a key that allows reading in chunks.
+func (k *inspection) keyless(ctx context.Context, tables []ddl.Name) (names []string, err error) {
+	listed := map[string]bool{}
+	keyed := map[ddl.Name]bool{}
+	for _, n := range tables {
+		if !listed[n.Schema] {
+			listed[n.Schema] = true
+			query := "SELECT MIN(TABLE_NAME), INDEX_NAME FROM information_schema.STATISTICS WHERE NON_UNIQUE=0 AND TABLE_SCHEMA=" + source.Literal(n.Schema) +
+				" GROUP BY HEX(TABLE_NAME), INDEX_NAME HAVING SUM(NULLABLE='YES')=0 AND (INDEX_NAME='PRIMARY' OR SUM(SUB_PART IS NOT NULL)=0)"
+			err := k.s.Each(ctx, query, func(table string) bool {
+				keyed[ddl.Name{Schema: n.Schema, Table: table}] = true
+				return true
+			})
+			if err != nil {
+				return nil, err
+			}
+		}
+		if !keyed[n] {
+			names = append(names, n.String())
+		}
+	}
+	return names, nil
 }

@@ -119,21 +119,22 @@ func (k *inspection) selectPrivileges(ctx context.Context, captured []ddl.Name) 
 	}
 	var visible []tablefilter.Range
 	var partial, grants []string
-	probes := 0
+	var uncovered []ddl.Name
 	for _, name := range captured {
 		table := tablefilter.One(k.sv.Folded(name.Schema), k.sv.Folded(name.Table))
 		visible = append(visible, table)
-		if probes == mostChecked || privileges.CanRead(table) {
-			continue
+		if !privileges.CanRead(table) {
+			uncovered = append(uncovered, name)
 		}
-		probes++
-		_, err := k.s.Query(ctx, k.c.Definitions.ReadProbe(k.sv, name))
+	}
+	err = k.probe(ctx, uncovered, func(name ddl.Name, err error) {
 		if source.Denied(err) {
 			partial = append(partial, name.String())
 			grants = append(grants, k.c.Diag.GrantOn(name))
-		} else if err != nil && source.ErrorCode(err) == 0 {
-			return err
 		}
+	})
+	if err != nil {
+		return err
 	}
 	if len(partial) > 0 {
 		k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on some or all columns of %s: %s", k.c.User, diagnose.Names(partial), effect)

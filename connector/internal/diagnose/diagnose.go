@@ -283,6 +283,10 @@ func (d *Diagnoser) CheckLogging(sv *source.Server) error {
 	if sv.Vars["log_bin"] == "OFF" {
 		return d.BinlogDisabled(nil)
 	}
+	if strings.EqualFold(sv.Vars["binlog_storage_engine"], "innodb") {
+		return d.Fatal(errcode.SourceDumpFailed, "binlog_storage_engine=innodb is not supported, because such a binlog has no file offsets",
+			"remove binlog_storage_engine from the server's configuration and restart it, or read from a replica without it", nil)
+	}
 	if f := sv.Vars["binlog_format"]; f != "" && f != "ROW" {
 		return d.Fatal(errcode.SourceBinlogFormat, "binlog_format is "+f+", so the binlog lacks row changes", sv.SetVariable("binlog_format", "ROW")+"; then reconnect the source's clients", nil)
 	}

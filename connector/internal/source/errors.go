@@ -26,3 +26,6 @@ func Denied(err error) bool {
 	}
 	return false
 }
+
+// Locked reports whether a statement gave up waiting for a lock.
+func Locked(err error) bool { return ErrorCode(err) == mysql.ER_LOCK_WAIT_TIMEOUT }

@@ -21,7 +21,9 @@ type Privileges struct {
 	all              bool // except for partial revokes
 	Granted, revoked []tablefilter.Range
 	partial          []tablefilter.Range // tables with column-level grants
-	literal          bool                // % and _ in database names are literal
+	others           []tablefilter.Range // database grants without the privilege
+	shadows          []shadow
+	literal          bool // % and _ in database names are literal
 	caseless         bool
 	privilege        *regexp.Regexp // if set, it replaces SELECT
 }
@@ -53,6 +55,9 @@ func (s *Privileges) add(line string) {
 		if strings.Contains(privileges, "SELECT ()") {
 			s.partial = append(s.partial, tablefilter.One(name(m[3]), name(m[4])))
 		}
+		if m[1] == "GRANT" && m[3] != "*" && m[4] == "*" {
+			s.others = append(s.others, tablefilter.LikeSchema(name(m[3])))
+		}
 	case m[1] == "REVOKE": // partial revoke of a global grant
 		s.revoked = append(s.revoked, tablefilter.One(name(m[3]), ""))
 	case m[3] == "*":
@@ -67,16 +72,24 @@ func (s *Privileges) add(line string) {
 }
 
 // CanRead reports whether all tables in a range are readable.
-func (s *Privileges) CanRead(r tablefilter.Range) bool {
+func (s *Privileges) CanRead(r tablefilter.Range) bool { return s.grants(r) && !s.isShadowed(r) }
+
+// CanReadTable is CanRead for one table.
+func (s *Privileges) CanReadTable(sv *Server, n ddl.Name) bool {
+	return s.CanRead(tablefilter.One(sv.Folded(n.Schema), sv.Folded(n.Table)))
+}
+
+// grants reports whether a grant covers a range, although it may be shadowed.
+func (s *Privileges) grants(r tablefilter.Range) bool {
 	if slices.ContainsFunc(s.Granted, r.Within) {
 		return true
 	}
 	return s.all && !slices.ContainsFunc(s.revoked, r.Meets)
 }
 
-// lists reports whether information_schema shows all tables in a range.
+// lists reports whether information_schema shows all tables in a range, apart from shadows.
 func (s *Privileges) lists(r tablefilter.Range) bool {
-	return s.CanRead(r) || slices.ContainsFunc(s.partial, r.Within)
+	return s.grants(r) || slices.ContainsFunc(s.partial, r.Within)
 }
 
 // MissingGrants returns the GRANT statements that the account needs to see all tables
@@ -110,18 +123,45 @@ func (s *Privileges) MissingGrants(captured, wanted *tablefilter.Filter, account
 			}
 		}
 	}
-	return grants
+	for _, x := range s.shadows {
+		affected := func(r tablefilter.Range) bool { return r.Meets(x.database) && s.isShadowed(r) }
+		if slices.ContainsFunc(captured.Ranges(), affected) && slices.ContainsFunc(wanted.Ranges(), affected) {
+			grants = append(grants, "GRANT SELECT ON "+snapshot.Quote(x.by.SchemaLike())+".* TO "+account)
+		}
+	}
+	return slices.Compact(grants)
 }
 
 // Privileges reads the account's grants, including those of active roles.
 func (s *Session) Privileges(ctx context.Context, sv *Server) (*Privileges, error) {
-	return s.grantsOf(ctx, sv, grantSelect)
+	privileges, err := s.grantsOf(ctx, sv, grantSelect)
+	if err != nil {
+		return nil, err
+	}
+	return privileges, s.findShadows(ctx, sv, privileges)
+}
+
+// ProvenPrivileges is Privileges for callers that ask the server about each table that the
+// result does not cover. It is empty if SHOW GRANTS is refused, as by some proxies.
+func (s *Session) ProvenPrivileges(ctx context.Context, sv *Server) (*Privileges, error) {
+	privileges, err := s.Privileges(ctx, sv)
+	if ErrorCode(err) != 0 {
+		return new(Privileges), nil
+	}
+	return privileges, err
 }
 
 // SeesTriggers reports whether information_schema shows the account the triggers of a table.
 func (s *Session) SeesTriggers(ctx context.Context, sv *Server, table ddl.Name) (bool, error) {
 	grants, err := s.grantsOf(ctx, sv, grantTrigger)
-	return err == nil && grants.CanRead(tablefilter.One(table.Schema, table.Table)), err
+	if err != nil {
+		return false, err
+	}
+	database := tablefilter.One(sv.Folded(table.Schema), "")
+	if rival, found := grants.rivalIn(database); found { // no harmless query tests this privilege
+		grants.shadows = []shadow{{database, rival}}
+	}
+	return grants.CanReadTable(sv, table), nil
 }
 
 func (s *Session) grantsOf(ctx context.Context, sv *Server, privilege *regexp.Regexp) (*Privileges, error) {

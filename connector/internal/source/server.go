@@ -28,7 +28,7 @@ var wantedVariables = []string{
 	"log_slave_updates", "log_replica_updates", "max_allowed_packet", "lower_case_table_names", "default_storage_engine", "innodb_page_size", "hostname", "port",
 	"read_only", "innodb_read_only", "wsrep_on", "wsrep_gtid_mode",
 	"replica_parallel_workers", "slave_parallel_workers", "replica_preserve_commit_order", "slave_preserve_commit_order",
-	"binlog_order_commits", "binlog_expire_logs_auto_purge", "innodb_native_foreign_keys",
+	"binlog_order_commits", "binlog_expire_logs_auto_purge", "innodb_native_foreign_keys", "binlog_storage_engine",
 	"basedir", "version_comment", "aurora_version", "aad_auth_only", "cloudsql_iam_authentication", "rds_release_date",
 }
 

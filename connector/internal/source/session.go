@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 )
 
@@ -27,6 +28,8 @@ type Session struct {
 	// These are the settings with which the server starts the account's sessions.
 	TimeZone, SQLMode string
 	ConnectionLimit   int // 0: none
+
+	probed *Privileges // the last ones whose shadows were looked for
 }
 
 // NewSession prepares a connection for queries. It closes conn if that fails.
@@ -41,7 +44,7 @@ func NewSession(ctx context.Context, conn *client.Conn, addr string) (*Session, 
 	// Not every server knows the login's collation. Global settings may also
 	// truncate results (I3) or pin the session to its first read view. The SQL mode
 	// is a number, because MariaDB's EMPTY_STRING_IS_NULL rejects an empty string.
-	for _, q := range []string{"SET NAMES utf8mb4", "SET SESSION sql_mode=0, time_zone='+00:00', autocommit=1, completion_type=0, sql_select_limit=18446744073709551615, sql_big_selects=1"} {
+	for _, q := range []string{"SET NAMES utf8mb4", "SET SESSION sql_mode=0, time_zone='+00:00', autocommit=1, completion_type=0, sql_select_limit=18446744073709551615, sql_big_selects=1, " + tableread.CatalogLockWait} {
 		if _, err := s.Query(ctx, q); err != nil {
 			s.Close()
 			return nil, err
@@ -126,6 +129,9 @@ func (s *Session) within(ctx context.Context, sql string, f func() error) error 
 		err = ctx.Err()
 	}
 	_ = nc.SetDeadline(time.Time{})
+	if err == nil || ErrorCode(err) != 0 {
+		silence.Progress(ctx)
+	}
 	if err != nil {
 		return fmt.Errorf("%s: %s: %w", s.Address, firstWords(sql), err)
 	}
@@ -146,20 +152,3 @@ func Literal(text string) string { return tableread.Literal(text) }
 
 // QuoteTable quotes the name of a table.
 func QuoteTable(n ddl.Name) string { return snapshot.Quote(n.Schema) + "." + snapshot.Quote(n.Table) }
-
-// QueryLocking runs a statement that opens a table and so waits for its locks. Other
-// queries keep the server's lock timeout, because old servers omit tables from
-// information_schema when the wait times out.
-func (s *Session) QueryLocking(ctx context.Context, sql string) (Result, error) {
-	if _, err := s.Query(ctx, fmt.Sprintf("SET SESSION lock_wait_timeout=%d", tableread.LockWait)); err != nil {
-		return Result{}, err
-	}
-	r, err := s.Query(ctx, sql)
-	if err != nil && ErrorCode(err) == 0 {
-		return r, err
-	}
-	if _, e := s.Query(ctx, "SET SESSION lock_wait_timeout=DEFAULT"); e != nil {
-		return r, e
-	}
-	return r, err
-}

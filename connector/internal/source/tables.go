@@ -45,6 +45,15 @@ func (s *Session) PrimaryKeys(ctx context.Context, database string) (map[ddl.Nam
 	return keys, err
 }
 
+// Databases lists the databases that the account can see.
+func (s *Session) Databases(ctx context.Context) (names []string, err error) {
+	err = s.Each(ctx, "SELECT SCHEMA_NAME FROM information_schema.SCHEMATA", func(name string) bool {
+		names = append(names, name)
+		return true
+	})
+	return names, err
+}
+
 // CapturedDatabases returns the captured databases that exist or that a pattern
 // names without wildcards.
 func (s *Session) CapturedDatabases(ctx context.Context, sv *Server, tables *tablefilter.Filter) (names []string, err error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // Definition describes how to read a table. It is immutable.
@@ -64,7 +65,8 @@ func (l *link) define(ctx context.Context, name ddl.Name) (*Definition, error) {
 	}
 	columns, complete, err := l.Define(ctx, name, nil)
 	if err == nil && denied != nil && (complete || columns == nil) {
-		err = l.unreadable(name, denied)
+		err = l.fatal(errcode.SnapshotTableUnreadable, "table "+name.String()+" cannot be read for a snapshot",
+			"run on the source: "+l.GrantOn(ctx, name)+"; or request a snapshot without the table after running: "+CancelCommand, denied)
 	}
 	if err != nil || columns == nil {
 		return nil, err

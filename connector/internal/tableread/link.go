@@ -15,6 +15,10 @@ import (
 // LockWait is how many seconds a statement waits for a table lock.
 const LockWait = 3
 
+// CatalogLockWait is the setting for queries of information_schema. It overrides a short
+// default, because MariaDB and MySQL 5.7 omit a table when the wait for it times out.
+const CatalogLockWait = "lock_wait_timeout=86400"
+
 // link is a session with what a Reader knows about it. Its settings change with its
 // use. Queries that do not choose any must work with all of them.
 type link struct {
@@ -85,7 +89,7 @@ func (l *link) apply(ctx context.Context, settings string) error {
 
 // forMetadata restores the settings of a new Session.
 func (l *link) forMetadata(ctx context.Context) error {
-	return l.apply(ctx, "SET SESSION character_set_results=utf8mb4, time_zone='+00:00', sql_mode=0, lock_wait_timeout=DEFAULT"+l.timeoutSetting(0))
+	return l.apply(ctx, "SET SESSION character_set_results=utf8mb4, time_zone='+00:00', sql_mode=0, "+CatalogLockWait+l.timeoutSetting(0))
 }
 
 // rowSettings returns the SET statement for reading a table. A timeout of 0 means none.

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -92,9 +93,9 @@ func (l *link) empty(ctx context.Context, captured, wanted *tablefilter.Filter) 
 }
 
 // Estimate returns the server's row count estimates for tables, which are grouped
-// by schema. It omits those that it cannot get within MinTimeout.
+// by schema. It omits the rest once a query takes longer than MinTimeout.
 func (r *Reader) Estimate(ctx context.Context, uuid string, names []ddl.Name) map[ddl.Name]int64 {
-	ctx, cancel := context.WithTimeout(ctx, MinTimeout)
+	ctx, cancel := silence.Limit(ctx, MinTimeout)
 	defer cancel()
 	estimates := map[ddl.Name]int64{}
 	_ = r.use(ctx, uuid, func(l *link) error { // reading the tables reports lasting errors

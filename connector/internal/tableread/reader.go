@@ -45,6 +45,8 @@ type Session interface {
 	Define(ctx context.Context, name ddl.Name, former *ddl.Table) (columns *snapshot.Reader, complete bool, err error)
 	// MissingGrants returns the statements that make all wanted tables readable.
 	MissingGrants(ctx context.Context, wanted *tablefilter.Filter) ([]string, error)
+	// GrantOn returns the statement that makes one table readable.
+	GrantOn(ctx context.Context, table ddl.Name) string
 }
 
 // Reader reads tables over connections that it opens on demand, one for each call in

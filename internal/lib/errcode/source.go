@@ -43,7 +43,7 @@ var (
 		"If a process runs from a copy of the state, stop one of the two. If a dead one has left its connection, run the `KILL` in the message. Only an unrelated replica needs [another ID](source.md#replica-id).")
 	SourceDumpFailed = define("SOURCE_DUMP_FAILED",
 		"The source cannot send its binlog.",
-		"See the source's error log; its `server_id` must not be 0. A complaint about `max_allowed_packet` usually means that the offset is inside an event.")
+		"See the source's error log; its `server_id` must not be 0, and MariaDB's `binlog_storage_engine` must not be set. A complaint about `max_allowed_packet` usually means that the offset is inside an event.")
 	SourceBinlogCorrupt = define("SOURCE_BINLOG_CORRUPT",
 		"An event was corrupt on three consecutive reads.",
 		"Read from another replica. Otherwise `binlogmq recover` skips the transaction, or resumes with a snapshot. To skip less, [move the cursor](delivery.md#moving-past-a-transaction).")
