@@ -158,7 +158,7 @@ func TestAvro(t *testing.T) {
 	r := newAvroRun(t)
 	r.exec("CREATE TABLE item (id INT PRIMARY KEY, `unit price` DECIMAL(8,2), code VARCHAR(9))", "INSERT INTO item VALUES (1, -1.50, NULL), (2, 2, NULL)")
 	r.command("preview", `"after":{"id":1,"unit_price":-1.50,"code":null}`, 3)
-	if out := r.command("check", "the schema registry is reachable", 1); strings.Contains(string(out), "[SINK_") || strings.Count(string(out), "compatibility was not") != 1 {
+	if out := r.command("check", "the schema registry is reachable", 1); strings.Contains(string(out), "[SINK_") || strings.Count(string(out), "could not check the schemas") != 1 {
 		t.Errorf("check reports a problem:\n%s", out)
 	}
 	if r.gateway.registrations.Load() != 0 {

@@ -25,9 +25,10 @@ import (
 )
 
 const (
-	indexSampleRows = 50
-	indexRowBytes   = 24 // besides the compressed message
-	indexLinkBytes  = 24 // for each foreign key of a row
+	indexSampleTables = 10
+	indexSampleRows   = 50
+	indexRowBytes     = 24 // besides the compressed message
+	indexLinkBytes    = 24 // for each foreign key of a row
 )
 
 // cascadePlan predicts how a sink repairs cascades.
@@ -36,6 +37,8 @@ type cascadePlan struct {
 	graph   *foreignkey.Graph
 	layouts map[foreignkey.Table]*encode.Layout // of the children that can be compared
 	bytes   int64                               // of their indexes
+
+	unestimated int // children of unknown size
 }
 
 // cascades estimates the disk of a sink's indexes, and names the foreign keys that they cannot serve.
@@ -56,6 +59,9 @@ func (c *checker) cascades(ctx context.Context, s *config.Sink, previewer *encod
 	available := max(0, space.DirCapacity()-c.indexBytes)
 	c.indexBytes += p.bytes
 	disk := Finding{Message: fmt.Sprintf("cascade indexes need about %d MiB in %s, where they may use %d MiB", p.bytes>>20+1, os.TempDir(), available>>20)}
+	if p.unestimated > 0 {
+		disk.Message += fmt.Sprintf("; the source gave no size for %d of their tables", p.unestimated)
+	}
 	if p.bytes > available {
 		disk.Severity = SeverityWarning
 		disk.Fix = space.Fix() + "; without an index, each cascade reads the whole topic"
@@ -80,31 +86,43 @@ func (p *cascadePlan) load(ctx context.Context, previewer *encode.Previewer, sou
 			children = append(children, t.TableName)
 		}
 	}
-	rowBytes := map[connector.TableName]int{}
-	err = source.Sample(ctx, children, indexSampleRows, func(t connector.TableName, rows *event.Event, err error) error {
+	var indexed []connector.TableName
+	err = source.Sample(ctx, children, 0, func(t connector.TableName, e *event.Event, err error) error {
 		if err != nil {
 			return nil // other checks report unreadable tables and invalid rules
 		}
-		if layout, err := previewer.Layout(ctx, rows.Table); err == nil && len(layout.Key) > 0 && len(layout.Skipped) == 0 {
-			name := foreignkey.NewTable(t.Schema, t.Table, t.Caseless)
-			p.layouts[name] = &layout
-			rowBytes[t] = compressedRowBytes(ctx, previewer, rows) + indexRowBytes + indexLinkBytes*len(p.graph.ByChild[name])
+		if layout, err := previewer.Layout(ctx, e.Table); err == nil && len(layout.Key) > 0 && len(layout.Skipped) == 0 {
+			p.layouts[foreignkey.NewTable(t.Schema, t.Table, t.Caseless)] = &layout
+			indexed = append(indexed, t)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	reader := source.NewTableReader()
-	defer reader.Close()
-	for t, size := range rowBytes {
-		rows, err := reader.EstimateRows(ctx, t)
-		if err != nil {
-			return err
+	return p.estimateBytes(ctx, previewer, source, indexed)
+}
+
+// estimateBytes samples the largest tables, and assumes their average message for the others.
+func (p *cascadePlan) estimateBytes(ctx context.Context, previewer *encode.Previewer, source *connector.Connector, tables []connector.TableName) error {
+	rows := source.EstimateRows(ctx, tables)
+	p.unestimated = len(tables) - len(rows)
+	slices.SortStableFunc(tables, func(a, b connector.TableName) int { return cmp.Compare(rows[b], rows[a]) })
+	sampled := map[connector.TableName]int{}
+	sum := 0
+	err := source.Sample(ctx, tables[:min(len(tables), indexSampleTables)], indexSampleRows, func(t connector.TableName, e *event.Event, err error) error {
+		if err == nil {
+			sampled[t] = compressedRowBytes(ctx, previewer, e)
+			sum += sampled[t]
 		}
-		p.bytes += rows * int64(size)
+		return nil
+	})
+	average := sum / max(len(sampled), 1)
+	for _, t := range tables {
+		links := len(p.graph.ByChild[foreignkey.NewTable(t.Schema, t.Table, t.Caseless)])
+		p.bytes += rows[t] * int64(cmp.Or(sampled[t], average)+indexRowBytes+indexLinkBytes*links)
 	}
-	return nil
+	return err
 }
 
 func compressedRowBytes(ctx context.Context, previewer *encode.Previewer, rows *event.Event) int {

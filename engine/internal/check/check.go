@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
@@ -23,9 +22,6 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
-
-// checkTimeout limits each step of a check.
-const checkTimeout = 30 * time.Second
 
 // Options are what a check needs from the engine.
 type Options struct {
@@ -58,7 +54,7 @@ func All(ctx context.Context, cfg *config.Config, opts Options) []Finding {
 	c.sharedFiles()
 	c.memory("/")
 	if c.store = opts.State; c.store == nil {
-		withTimeout(ctx, c.openState)
+		c.step(ctx, "the state store", c.openState)
 		defer func() { _ = c.store.Close() }() // opened for reading only
 	}
 	for i := range cfg.Destinations {
@@ -83,12 +79,6 @@ type checker struct {
 	topicUsers map[topicUse]string
 
 	indexBytes int64 // estimated for the sinks so far
-}
-
-func withTimeout(ctx context.Context, step func(context.Context)) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
-	defer cancel()
-	step(ctx)
 }
 
 // add records a finding. It moves a code or a fix from the message to its own
@@ -139,7 +129,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	c.section = fmt.Sprintf("destination %s: source %s", d.Name, strings.Join(d.Source.Address, ", "))
 	saved := &state.Destination{Config: d, Store: c.store, Log: c.log}
 	saved.Snapshots = snapshot.NewLog(nil)
-	withTimeout(ctx, func(ctx context.Context) {
+	c.step(ctx, "the saved state", func(ctx context.Context) {
 		if loaded, err := state.Open(ctx, d, c.store, nil, c.log); !c.failed(err) {
 			saved = loaded
 		}
@@ -154,25 +144,29 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	var tables []connector.CapturedTable
 	whole := c.update == nil || c.update.Whole
 	if whole {
-		withTimeout(ctx, func(ctx context.Context) { c.addFromSource(source.Check(ctx)) })
+		c.step(ctx, "the source", func(ctx context.Context) { c.addFromSource(source.Check(ctx)) })
 	}
 	if c.update == nil && !c.sectionFailed() { // a running process has read its backlog
-		withTimeout(ctx, func(ctx context.Context) { c.traceLineage(ctx, d, source) })
+		c.step(ctx, "the unread binlog", func(ctx context.Context) { c.traceLineage(ctx, d, source) })
 	}
-	withTimeout(ctx, func(ctx context.Context) {
+	c.step(ctx, "the captured tables", func(ctx context.Context) {
 		// After an error, the cause of a failure here is already listed.
 		if tables, err = source.CapturedTables(ctx); err != nil && !c.sectionFailed() {
-			c.add(Finding{Severity: SeverityWarning, Message: "failed to list the captured tables: " + errcode.Line(err)})
+			severity := SeverityError
+			if !whole { // sinks can be changed during an outage of the source
+				severity = SeverityWarning
+			}
+			c.unchecked(severity, "any table or rule", err)
 		}
 	})
-	withTimeout(ctx, func(ctx context.Context) { c.capturedColumns(ctx, d, source, tables) })
+	c.step(ctx, "the column rules", func(ctx context.Context) { c.capturedColumns(ctx, d, source, tables) })
 	if len(d.Sinks) == 0 {
 		for _, t := range tables {
 			c.addTable(TableRoute{Schema: t.Schema, Name: t.Table, Key: t.PrimaryKey}, primaryKey)
 		}
 	}
 	if filter, err := tablefilter.New(d.Snapshot.Tables); whole && d.Snapshots() && !c.failed(err) {
-		withTimeout(ctx, func(ctx context.Context) { c.addFromSource(source.CheckSnapshots(ctx, filter)) })
+		c.step(ctx, "snapshots", func(ctx context.Context) { c.addFromSource(source.CheckSnapshots(ctx, filter)) })
 	}
 	var publishers []*factory.Publisher
 	for i := range d.Sinks {
@@ -185,7 +179,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	}
 	c.caseMisses(d, misses)
 	if len(tables) > 0 {
-		withTimeout(ctx, func(ctx context.Context) { c.exposures(ctx, d, source) })
+		c.step(ctx, "copies of protected columns", func(ctx context.Context) { c.exposures(ctx, d, source) })
 	}
 	c.section = fmt.Sprintf("destination %s: saved state", d.Name)
 	if c.update != nil && c.update.Old != nil {
@@ -193,7 +187,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 		// a sink that cannot resume is no reason to refuse a change of the others.
 		sameSource := slices.Equal(c.update.Old.Source.Address, d.Source.Address)
 		first := len(c.findings)
-		withTimeout(ctx, func(ctx context.Context) { c.savedState(ctx, saved, source, publishers) })
+		c.step(ctx, "the saved state", func(ctx context.Context) { c.savedState(ctx, saved, source, publishers) })
 		for i := range c.findings[first:] {
 			if f := &c.findings[first+i]; sameSource && f.Severity == SeverityError {
 				f.Severity = SeverityWarning
@@ -201,7 +195,7 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 		}
 		return
 	}
-	withTimeout(ctx, func(ctx context.Context) {
+	c.step(ctx, "the saved state", func(ctx context.Context) {
 		c.failed(source.CheckState(ctx))
 		if empty := c.savedState(ctx, saved, source, publishers); empty {
 			c.start(ctx, d, source)

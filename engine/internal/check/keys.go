@@ -47,7 +47,7 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 	published, moved := factory.MatchTables(recipe.Tables), map[string][]string{}
 	filter := factory.MatchTables(strings.FieldsFunc(recipe.Filter, func(r rune) bool { return r == ',' }))
 	both := []ruleScope{{matches: func(t connector.TableName) bool { return published(t) && filter(t) }}}
-	_ = source.Sample(ctx, selectTables(tables, s.Tables, both), 0, func(t connector.TableName, e *event.Event, err error) error {
+	err = source.Sample(ctx, selectTables(tables, s.Tables, both), 0, func(t connector.TableName, e *event.Event, err error) error {
 		if err == nil { // the check of the rules reports errors
 			if what := keyChange(ctx, before, after, e.Table); what != "" {
 				moved[what] = append(moved[what], t.Schema+"."+t.Table)
@@ -55,6 +55,9 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 		}
 		return nil
 	})
+	if err != nil {
+		c.unchecked(SeverityWarning, "whether the changed settings move keys", err)
+	}
 	for _, what := range []string{movesTopic, movesKeys, movesPartitions} {
 		if names := moved[what]; len(names) > 0 {
 			fix := movedKeysFix[what]

@@ -47,9 +47,10 @@ func Reload(ctx context.Context, cfg *config.Config, updates []*Update, force bo
 	}
 	var problems []string
 	for i, f := range c.findings {
+		concernsServer := strings.Contains(f.Section, ": source ") && !strings.HasPrefix(f.Message, uncheckedPrefix)
 		if f.Severity == SeverityError {
 			problems = append(problems, errcode.Code(f.Code).Prefix(findingText(f)))
-		} else if f.Severity == SeverityWarning && !strings.Contains(f.Section, ": source ") { // those concern the server
+		} else if f.Severity == SeverityWarning && !concernsServer {
 			warnings = append(warnings, reloadWarning(f, c.isLasting[i]))
 		}
 	}

@@ -2,12 +2,14 @@ package check
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 )
 
 // repairCoverage names what auto_repair cannot cover, and returns the topics that
@@ -50,7 +52,10 @@ func (c *checker) repairCoverage(ctx context.Context, s *config.Sink, out factor
 
 // readPermission warns about the topics that the sink may not read, even before they exist.
 func (c *checker) readPermission(ctx context.Context, out factory.Sink, topics []string) {
-	states, _ := ownership.InspectTopics(ctx, factory.Ownership(out), topics) // the broker check reports an error
+	states, err := ownership.InspectTopics(ctx, factory.Ownership(out), topics)
+	if err != nil && !c.sectionFailed() {
+		c.unchecked(SeverityWarning, "whether the sink may read its topics", err)
+	}
 	var denied, commands []string
 	for _, topic := range topics {
 		if command := states[topic].GrantCommand; command != "" {
@@ -71,11 +76,15 @@ func (c *checker) warnRepair(what, fix string) {
 func (c *checker) retention(ctx context.Context, s *config.Sink, broker compactionChecker, topics []string) (expiring []string) {
 	compacted := broker.CompactedTopics(ctx, topics)
 	var commands, unknown []string
-	for _, topic := range topics {
+	for i, topic := range topics {
 		command, err := broker.CompactCommand(ctx, topic)
 		if err != nil {
-			break // the broker check reports it
+			if !c.sectionFailed() {
+				c.unchecked(SeverityWarning, fmt.Sprintf("the retention of %d of %d topics", len(topics)-i, len(topics)), err)
+			}
+			break
 		}
+		silence.Progress(ctx)
 		if command != "" {
 			expiring, commands = append(expiring, topic), append(commands, command)
 		} else if !slices.Contains(compacted, topic) {

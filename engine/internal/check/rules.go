@@ -198,16 +198,18 @@ func selectTables(tables []connector.CapturedTable, patterns []string, scopes []
 // eachDefinition calls visit with an event without rows for each table, or with
 // the error of a destination's column rule.
 func (c *checker) eachDefinition(ctx context.Context, source *connector.Connector, tables []connector.TableName, visit func(connector.TableName, *event.Event, error)) {
+	remaining := len(tables)
 	err := source.Sample(ctx, tables, 0, func(t connector.TableName, e *event.Event, err error) error {
+		remaining--
 		if err == nil || errcode.Of(err) == errcode.SourceColumnRule {
 			visit(t, e, err)
 		} else {
-			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("failed to verify the rules for table %s.%s: %s", t.Schema, t.Table, errcode.Line(err))})
+			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf(uncheckedPrefix+"the rules for table %s.%s: %s", t.Schema, t.Table, errcode.Line(err))})
 		}
 		return nil
 	})
 	if err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "failed to verify the rules for all tables: " + errcode.Line(err)})
+		c.unchecked(SeverityError, fmt.Sprintf("the rules for %d of %d tables", remaining, len(tables)), err)
 	}
 }
 

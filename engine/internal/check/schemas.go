@@ -10,7 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -49,7 +49,7 @@ func (c *checker) schemas(ctx context.Context, destination string, s *config.Sin
 		return
 	}
 	c.infof("the schema registry is reachable")
-	err = c.eachSchema(tables, func(t placedTable) error {
+	err = c.eachSchema(ctx, tables, func(t placedTable) error {
 		if avro.HasUnits(t.Schemas.Value.Definition) {
 			latest, _ := registry.LatestSchema(ctx, t.Topic, t.Schemas.Value) // Check reports an error
 			c.unitChanges(t, latest)
@@ -59,11 +59,9 @@ func (c *checker) schemas(ctx context.Context, destination string, s *config.Sin
 		}
 		return registry.Check(ctx, t.Topic, t.Schemas.Key)
 	})
-	if err != nil && ctx.Err() != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "ran out of time before all schemas were checked"})
-		return
+	if ctx.Err() == nil {
+		c.failed(err)
 	}
-	c.failed(err)
 }
 
 func (c *checker) brokerSchemas(ctx context.Context, destination string, s *config.Sink, tables []placedTable) {
@@ -72,16 +70,13 @@ func (c *checker) brokerSchemas(ctx context.Context, destination string, s *conf
 		return // the broker check has reported it
 	}
 	defer out.Close(ctx)
-	err = c.eachSchema(tables, func(t placedTable) error {
+	_ = c.eachSchema(ctx, tables, func(t placedTable) error { // its warning suffices
 		if avro.HasUnits(t.Schemas.Value.Definition) {
 			latest, _ := out.(sink.SchemaHistory).LatestSchema(ctx, t.Topic) // the broker check reports an error
 			c.unitChanges(t, latest.Definition)
 		}
 		return out.(schemaChecker).CheckSchema(ctx, t.Topic, &sink.Schema{Definition: t.Schemas.Value.Definition})
 	})
-	if err != nil {
-		c.add(Finding{Severity: SeverityWarning, Message: "schema compatibility was not checked: " + errcode.Line(err)})
-	}
 }
 
 func (c *checker) unitChanges(t placedTable, latest string) {
@@ -92,13 +87,15 @@ func (c *checker) unitChanges(t placedTable, latest string) {
 }
 
 // eachSchema reports rejected schemas, and stops at any other error.
-func (c *checker) eachSchema(tables []placedTable, check func(placedTable) error) error {
-	for _, t := range tables {
+func (c *checker) eachSchema(ctx context.Context, tables []placedTable, check func(placedTable) error) error {
+	for i, t := range tables {
 		if err := check(t); errors.Is(err, sink.ErrSchemaRejected) {
 			c.tableFailed(t.name, err)
 		} else if err != nil {
+			c.unchecked(SeverityWarning, fmt.Sprintf("the schemas of %d of %d tables", len(tables)-i, len(tables)), err)
 			return err
 		}
+		silence.Progress(ctx)
 	}
 	return nil
 }

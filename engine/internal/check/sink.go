@@ -30,7 +30,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	kind, _ := factory.Kind(s)
 	c.section = fmt.Sprintf("destination %s: sink %s (%s)", name, s.Name, kind)
 	var saved *bridge.State
-	withTimeout(ctx, func(ctx context.Context) { saved, _ = d.SinkState(ctx, s) }) // the check of the saved state reports an error
+	c.step(ctx, "the sink's state", func(ctx context.Context) { saved, _ = d.SinkState(ctx, s) }) // the check of the saved state reports an error
 	rule := c.keyRule(s, saved)
 	var counts map[string]int32 // of existing topics; nil if unknown
 	previewer, err := factory.NewPreviewer(c.cfg, d.Config, s, rule, func(topic string) int32 {
@@ -48,8 +48,8 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	// The rules are checked last, with partition counts if the broker provides them.
 	defer func() {
 		var placed []placedTable
-		withTimeout(ctx, func(ctx context.Context) { placed = c.rules(ctx, d.Config, s, previewer, source, tables) })
-		withTimeout(ctx, func(ctx context.Context) { c.schemas(ctx, name, s, placed) })
+		c.step(ctx, "the rules", func(ctx context.Context) { placed = c.rules(ctx, d.Config, s, previewer, source, tables) })
+		c.step(ctx, "the schemas", func(ctx context.Context) { c.schemas(ctx, name, s, placed) })
 	}()
 	var topics []string
 	c.lasting(func() { topics = c.routes(ctx, name, s, rule, previewer, tables) })
@@ -58,7 +58,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		topics = topics[:maxCheckedTopics]
 	}
 	if len(tables) > 0 {
-		withTimeout(ctx, func(ctx context.Context) { c.sinkTables(ctx, d, s, source) })
+		c.step(ctx, "the table patterns", func(ctx context.Context) { c.sinkTables(ctx, d, s, source) })
 	}
 	c.addedProtection(d.Config, s)
 	c.lasting(func() { c.omittedCopies(s, tables) })
@@ -76,23 +76,23 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	fill := fillInputs{tables: tables}
 	c.lasting(func() {
 		uses := c.declareTopics(name, s, p.Sink)
-		withTimeout(ctx, func(ctx context.Context) { c.broker(ctx, p.Sink, topics) })
+		c.step(ctx, "all topics", func(ctx context.Context) { c.broker(ctx, p.Sink, topics) })
 		if len(s.Partitioning) > 0 && len(topics) < maxCheckedTopics && !c.sectionFailed() {
-			withTimeout(ctx, func(ctx context.Context) { counts = partitionCounts(ctx, p.Sink, topics) })
+			c.step(ctx, "partition counts", func(ctx context.Context) { counts = partitionCounts(ctx, p.Sink, topics) })
 		}
-		withTimeout(ctx, func(ctx context.Context) { c.compaction(ctx, s, p.Sink, uses) })
-		withTimeout(ctx, func(ctx context.Context) { fill.expiring = c.repairCoverage(ctx, s, p.Sink) })
-		withTimeout(ctx, func(ctx context.Context) { c.cascades(ctx, s, previewer, source, tables) })
-		withTimeout(ctx, func(ctx context.Context) { c.identity(ctx, d, p) })
+		c.step(ctx, "compaction", func(ctx context.Context) { c.compaction(ctx, s, p.Sink, uses) })
+		c.step(ctx, "what auto_repair covers", func(ctx context.Context) { fill.expiring = c.repairCoverage(ctx, s, p.Sink) })
+		c.step(ctx, "cascades", func(ctx context.Context) { c.cascades(ctx, s, previewer, source, tables) })
+		c.step(ctx, "the sink's identity", func(ctx context.Context) { c.identity(ctx, d, p) })
 	})
-	withTimeout(ctx, func(ctx context.Context) {
+	c.step(ctx, "whether keys move", func(ctx context.Context) {
 		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error
 		fill.saved, fill.otherCluster = saved, c.otherCluster(ctx, saved, p)
 		c.unusedPartitions(ctx, saved, p.Sink)
 		fill.moved = c.movedKeys(ctx, d, s, saved, p, source, tables)
 	})
-	withTimeout(ctx, func(ctx context.Context) { c.estimateFill(ctx, d.Config, s, source, p.Sink, fill) })
-	withTimeout(ctx, func(ctx context.Context) {
+	c.step(ctx, "missing rows", func(ctx context.Context) { c.estimateFill(ctx, d.Config, s, source, p.Sink, fill) })
+	c.step(ctx, "that the sink closes", func(ctx context.Context) {
 		if err := p.Sink.Close(ctx); err != nil {
 			c.add(Finding{Severity: SeverityWarning, Message: errcode.Text(err)})
 		}

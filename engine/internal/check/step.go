@@ -1,0 +1,37 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
+)
+
+// stepSilence is how long a step may go without progress.
+const stepSilence = 30 * time.Second
+
+// uncheckedPrefix begins the findings about what is unknown, also those of the source.
+const uncheckedPrefix = "could not check "
+
+// step runs one part of a check for as long as it makes progress. It reports a timeout
+// itself, because many steps leave errors to an earlier step, which may have passed.
+func (c *checker) step(ctx context.Context, subject string, run func(context.Context)) {
+	ctx, cancel := silence.Limit(ctx, stepSilence)
+	defer cancel()
+	run(ctx)
+	if err := ctx.Err(); errors.Is(err, context.DeadlineExceeded) && !c.sectionFailed() {
+		c.unchecked(SeverityWarning, subject, err)
+	}
+}
+
+// unchecked reports something that has neither passed nor failed. It is an error only if
+// the source keeps rules from being checked.
+func (c *checker) unchecked(severity Severity, subject string, err error) {
+	f := Finding{Severity: severity, Message: uncheckedPrefix + subject + ": " + errcode.Line(err), Fix: "look for locks and load on the server, and try again"}
+	if severity == SeverityError {
+		f.Code = string(errcode.SourceUnreachable)
+	}
+	c.add(f)
+}

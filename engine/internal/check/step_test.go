@@ -1,0 +1,27 @@
+package check
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
+)
+
+func TestStepEndsOnlyAfterSilence(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var c checker
+		c.step(t.Context(), "slow work", func(ctx context.Context) {
+			for range 100 {
+				time.Sleep(stepSilence / 2)
+				silence.Progress(ctx)
+			}
+		})
+		c.step(t.Context(), "a silent server", func(ctx context.Context) { <-ctx.Done() })
+		if len(c.findings) != 1 || !strings.HasPrefix(c.findings[0].Message, "could not check a silent server: timed out") {
+			t.Errorf("findings: %+v", c.findings)
+		}
+	})
+}
