@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -132,7 +133,7 @@ func (b *Bridge) watchPartitions(ctx context.Context, r sink.Recounter) {
 		if len(used.Partitions) == 0 {
 			continue
 		}
-		attempt, cancel := context.WithTimeout(ctx, recountInterval)
+		attempt, cancel := silence.Limit(ctx, recountInterval)
 		grown, err := Grown(attempt, r, used)
 		if cancel(); err != nil || len(grown) == 0 { // the sink reports an outage itself
 			continue

@@ -15,6 +15,7 @@ import (
 	"github.com/segmentio/kafka-go/protocol/metadata"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/internal/findings"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
@@ -45,7 +46,7 @@ func (s *Sink) CheckTopics(ctx context.Context, topics ...string) []sink.Finding
 	slices.Sort(topics)
 	topics = slices.Compact(topics)
 	c := &checker{s: s, ctx: ctx}
-	if !c.brokers() {
+	if !c.brokers() || !c.leaders(topics) {
 		return c.result()
 	}
 	c.producerID()
@@ -72,6 +73,9 @@ func (s *Sink) CheckTopics(ctx context.Context, topics ...string) []sink.Finding
 	}
 	slices.SortFunc(res.Topics, func(a, b metadata.ResponseTopic) int { return strings.Compare(a.Name, b.Name) })
 	for i := range res.Topics {
+		if ctx.Err() != nil {
+			return append(c.result(), findings.Unchecked(c.cluster(), len(res.Topics)-i, ctx.Err()))
+		}
 		c.topic(res, &res.Topics[i])
 	}
 	c.markerTopic()
@@ -80,6 +84,15 @@ func (s *Sink) CheckTopics(ctx context.Context, topics ...string) []sink.Finding
 
 func askMetadata(ctx context.Context, t *wire.Client, topics []string) (*metadata.Response, error) {
 	return wire.Ask[*metadata.Response](ctx, t, &metadata.Request{TopicNames: topics, IncludeTopicAuthorizedOperations: true})
+}
+
+// describeOnce returns a topic's settings to a caller that does not retry, so any answer is progress.
+func (s *Sink) describeOnce(ctx context.Context, name string, settings ...string) (map[string]string, error) {
+	configs, err := s.topicAdmin.describe(ctx, name, settings...)
+	if _, refused := errors.AsType[*Error](err); refused || err == nil {
+		silence.Progress(ctx)
+	}
+	return configs, err
 }
 
 type checker struct {
@@ -128,6 +141,7 @@ func (c *checker) brokers() (any bool) {
 			}
 			conn.Close()
 		}
+		silence.Progress(c.ctx)
 		if err != nil {
 			faults = append(faults, fault{addr, err})
 			continue
@@ -270,13 +284,16 @@ func (c *checker) missing(res *metadata.Response, name string) {
 		return
 	}
 	r, err := c.s.topicAdmin.request(c.ctx, res, name, 0, true)
+	if err == nil {
+		silence.Progress(c.ctx)
+	}
 	switch {
 	case err != nil:
 		c.add(sink.SeverityWarning, where, "failed to check whether the topic can be created: "+err.Error(), "")
 	case r.ErrorCode == wire.CodeNoError:
 		c.plannedTopic(res, where, r.ResponseTopic)
 		if r.shortLag != "" {
-			c.add(sink.SeverityWarning, where, r.shortLag+": "+shortLagRisk, "keep such consumers caught up, or use a format whose deletes are tombstones")
+			c.add(sink.SeverityWarning, where, r.shortLag+": "+shortLagRisk, shortLagFix)
 		}
 	case r.ErrorCode == wire.CodeInvalidTopic: // by hand it cannot be made either
 		c.fail(errcode.KafkaTopicName, where, (&Error{Code: r.ErrorCode, Message: r.ErrorMessage}).Error(), collisionRemedy)
@@ -343,7 +360,7 @@ func (c *checker) plannedTopic(res *metadata.Response, where string, r *createto
 // settings looks at a topic's settings. more is how to have more replicas, where there is but one.
 func (c *checker) settings(res *metadata.Response, name string, replicas int, more string) {
 	where := "topic " + name
-	conf, err := c.s.topicAdmin.describe(c.ctx, name)
+	conf, err := c.s.describeOnce(c.ctx, name)
 	minISR := number(conf, configMinISR, 0) // 0: not known
 	remedy := strings.TrimSpace(more)
 	if minISR < 2 || more == "" {

@@ -40,7 +40,7 @@ func (s *Sink) SetKeyless(topic, table string, keyless bool) {
 func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) []sink.Finding {
 	c := &checker{s: s, ctx: ctx}
 	for _, name := range slices.Sorted(maps.Keys(contents)) {
-		configs, err := s.topicAdmin.describe(ctx, name, configCleanup)
+		configs, err := s.describeOnce(ctx, name, configCleanup)
 		var code *Error
 		switch {
 		case err != nil && !errors.As(err, &code):
@@ -62,7 +62,7 @@ func (s *Sink) CheckCompaction(ctx context.Context, contents map[string]string) 
 // would create so.
 func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted []string) {
 	for _, name := range topics {
-		configs, err := s.topicAdmin.describe(ctx, name, configCleanup)
+		configs, err := s.describeOnce(ctx, name, configCleanup)
 		if _, answered := errors.AsType[*Error](err); err != nil && !answered {
 			break
 		}
@@ -83,13 +83,19 @@ func (s *Sink) CompactCommand(ctx context.Context, topic string) (command string
 
 // compactCommand is CompactCommand for a topic that has been described.
 func (s *Sink) compactCommand(topic string, d description) (command string, err error) {
-	if code, answered := errors.AsType[*Error](d.err); answered && (code.Code == wire.CodeUnknownTopic || !wire.Retriable(code.Code)) {
+	if withheld(d.err) {
 		return "", nil
 	}
 	if d.err != nil || !expires(d.configs) {
 		return "", d.err
 	}
 	return s.commands.alter(topic, configCleanup+"=compact"), nil
+}
+
+// withheld reports whether the broker will not show a topic's settings on a retry either.
+func withheld(err error) bool {
+	code, answered := errors.AsType[*Error](err)
+	return answered && (code.Code == wire.CodeUnknownTopic || !wire.Retriable(code.Code))
 }
 
 // expirySettings are those that expires needs.

@@ -23,7 +23,9 @@ const (
 	// and compaction removes the delete as soon as the lag allows.
 	mirrorLag = int64(24 * time.Hour / time.Millisecond)
 
-	shortLagRisk = "compaction can remove a delete before a consumer that skips tombstones has read it"
+	lagUnsupported = "the broker does not support " + configMinLag // it omits the setting, as Redpanda does before 25.2
+	shortLagFix    = "keep such consumers caught up, or use a format whose deletes are tombstones"
+	shortLagRisk   = "compaction can remove a delete before a consumer that skips tombstones has read it"
 )
 
 // number returns a numeric setting, or fallback if it is missing or malformed.
@@ -78,6 +80,9 @@ func (c *checker) compactionLag(name string, configs map[string]string) {
 		return
 	}
 	wanted := c.s.topicAdmin.wantedLag(configs)
+	if configs[configMinLag] == "" && wanted > 0 {
+		c.add(sink.SeverityWarning, "topic "+name, lagUnsupported+": "+shortLagRisk, shortLagFix)
+	}
 	if lag := number(configs, configMinLag, wanted); lag < wanted {
 		c.add(sink.SeverityWarning, "topic "+name, fmt.Sprintf("%s is %d: %s", configMinLag, lag, shortLagRisk),
 			c.s.commands.alter(name, fmt.Sprintf("%s=%d", configMinLag, wanted)))

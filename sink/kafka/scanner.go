@@ -93,8 +93,9 @@ func (s *Sink) mayMissTombstones(ctx context.Context, c *sink.ScanCursor, read *
 	if read.lastGap.IsZero() {
 		return false
 	}
-	configs, _ := s.topicAdmin.describe(ctx, c.Topic, configTombstoneRetention) // otherwise assume the default
-	if read.lastGap.Sub(c.Since).Milliseconds() < number(configs, configTombstoneRetention, defaultTombstoneRetention.Milliseconds()) {
+	configs, err := s.topicAdmin.describe(ctx, c.Topic, configTombstoneRetention)
+	known := err == nil || withheld(err) // the latter: assume the default
+	if known && read.lastGap.Sub(c.Since).Milliseconds() < number(configs, configTombstoneRetention, defaultTombstoneRetention.Milliseconds()) {
 		return false
 	}
 	if read.from > 0 {
@@ -103,7 +104,7 @@ func (s *Sink) mayMissTombstones(ctx context.Context, c *sink.ScanCursor, read *
 	// The gaps of a first read are usually old. Without this proof, a topic that takes
 	// longer to read than it keeps tombstones could never be compared.
 	var remaining int64
-	err := s.logs.withLog(ctx, wire.PartitionID{Topic: c.Topic, Partition: c.Partition}, func(l *wire.PartitionLog) error {
+	err = s.logs.withLog(ctx, wire.PartitionID{Topic: c.Topic, Partition: c.Partition}, func(l *wire.PartitionLog) error {
 		l.Transient = true
 		for b, err := range wire.ReadBatches(l, 0, read.end) {
 			if err != nil {

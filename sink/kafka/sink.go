@@ -73,7 +73,7 @@ func assemble(options Options, mech sasl.Mechanism) *Sink {
 		s.commits, s.ready = newCommitTracker(), make(chan struct{})
 	}
 	s.dial = &wire.Dialer{
-		ClientID: o.ClientID, TLS: o.TLS, CAFile: o.CAFile, Mechanism: mech, Errors: wireErrors{}, Connect: o.Dial,
+		Seeds: o.Brokers, ClientID: o.ClientID, TLS: o.TLS, CAFile: o.CAFile, Mechanism: mech, Errors: wireErrors{}, Connect: o.Dial,
 		Timeout: min(o.RequestTimeout, 10*time.Second), RequestTimeout: o.clientTimeout(),
 	}
 	s.admin = wire.NewClient(s.dial, o.Brokers, o.RequestTimeout)

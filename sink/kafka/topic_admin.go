@@ -155,6 +155,10 @@ func (ta *topicAdmin) request(ctx context.Context, meta *metadata.Response, name
 			r.shortLag = "the broker refuses " + configMinLag + " (" + (&Error{Code: r.ErrorCode, Message: r.ErrorMessage}).Error() + ")"
 		}
 	}
+	askedForLag := slices.ContainsFunc(t.Configs, func(c createtopics.RequestConfig) bool { return c.Name == configMinLag })
+	if err == nil && ta.o.Topics.Mirror && askedForLag && len(r.Configs) > 0 && plannedConfigs(r.ResponseTopic)[configMinLag] == "" {
+		r.shortLag = lagUnsupported
+	}
 	return r, err
 }
 

@@ -131,6 +131,15 @@ func isDenied(err error) bool {
 	return isStatus(err, http.StatusUnauthorized) || isStatus(err, http.StatusForbidden)
 }
 
+// unlessWithheld returns nil for the errors that a retry would get again: the role may not
+// ask, the topic does not exist, or topic policies are disabled.
+func unlessWithheld(err error) error {
+	if isDenied(err) || isStatus(err, http.StatusNotFound) || isStatus(err, http.StatusMethodNotAllowed) {
+		return nil
+	}
+	return err
+}
+
 func (n topicName) path() string {
 	return "persistent/" + n.namespace + "/" + url.PathEscape(n.local)
 }

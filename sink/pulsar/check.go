@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/internal/findings"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
@@ -36,6 +37,9 @@ func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding 
 	usable := map[string]bool{}
 	for _, ns := range namespaces {
 		usable[ns] = c.checkAccess(ctx, back, ns)
+		if usable[ns] {
+			silence.Progress(ctx)
+		}
 	}
 	for _, name := range topics {
 		if usable[name.namespace] && ctx.Err() == nil {
@@ -56,9 +60,15 @@ func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding 
 	}
 	for _, ns := range namespaces {
 		usable[ns] = c.checkNamespace(ctx, ns) && usable[ns]
+		if usable[ns] {
+			silence.Progress(ctx)
+		}
 	}
-	for _, name := range topics {
-		if usable[name.namespace] && ctx.Err() == nil {
+	for i, name := range topics {
+		if ctx.Err() != nil {
+			return append(c.result(namespaces), findings.Unchecked(s.opt.URL, len(topics)-i, ctx.Err()))
+		}
+		if usable[name.namespace] {
 			c.checkTopic(ctx, name)
 			c.checkCompaction(ctx, name)
 			c.checkCompactionBacklog(ctx, name)
@@ -168,7 +178,11 @@ func (c *checker) checkHold(ctx context.Context, ns, topic string) {
 
 // checkSchemaType warns about a topic whose consumers expect another encoding.
 func (c *checker) checkSchemaType(ctx context.Context, name topicName) {
-	latest, _ := c.sink.LatestSchema(ctx, name.full) // checkAccess reports errors
+	latest, err := c.sink.LatestSchema(ctx, name.full)
+	if err != nil {
+		return // checkAccess reports errors
+	}
+	silence.Progress(ctx)
 	sendsAvro := c.opt.Schema != nil && *c.opt.Schema == sink.AvroSchema
 	if latest != (sink.Schema{}) && latest.Type == sink.AvroSchema && !sendsAvro {
 		c.add(sink.SeverityWarning, name.full, "the topic has an Avro schema, so its consumers will fail at messages of this codec",
@@ -181,7 +195,11 @@ func (c *checker) checkSchemaType(ctx context.Context, name topicName) {
 func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted []string) {
 	for _, topic := range topics {
 		if name, err := parseTopic(topic); err == nil && s.admin != nil {
-			if yes, _ := s.compacts(ctx, name); yes {
+			yes, err := s.compacts(ctx, name)
+			if unlessWithheld(err) == nil {
+				silence.Progress(ctx)
+			}
+			if yes {
 				compacted = append(compacted, topic)
 			}
 		}
@@ -226,7 +244,10 @@ func (c *checker) checkCompactionBacklog(ctx context.Context, name topicName) {
 	}
 	quota, err := c.admin.backlogQuota(ctx, name)
 	if isStatus(err, http.StatusNotFound) {
-		quota, _ = c.admin.backlogQuota(ctx, newTopicName(name.namespace, dedupTestTopic)) // what a new topic inherits
+		quota, err = c.admin.backlogQuota(ctx, newTopicName(name.namespace, dedupTestTopic)) // what a new topic inherits
+	}
+	if unlessWithheld(err) != nil {
+		c.add(sink.SeverityWarning, name.full, "could not check the backlog quota: "+errcode.Line(err), "")
 	}
 	if !quota.evictsByAge {
 		return
@@ -268,6 +289,7 @@ func (c *checker) checkNamespace(ctx context.Context, ns string) bool {
 	if c.opt.Schema == nil && c.admin.enforcesSchema(ctx, "namespaces/"+ns) {
 		c.add(sink.SeverityWarning, ns, "schema validation is enforced, so any topic with a schema rejects the sink", schemaFix)
 	}
+	c.checkTTL(ctx, ns)
 	// The test topic shows the effective policy, including broker defaults.
 	switch r, err := c.admin.retention(ctx, newTopicName(ns, dedupTestTopic)); {
 	case err != nil:
@@ -278,9 +300,28 @@ func (c *checker) checkNamespace(ctx context.Context, ns string) bool {
 	return true
 }
 
+// checkTTL warns of a message TTL that old brokers also apply to compaction (apache/pulsar#21865).
+func (c *checker) checkTTL(ctx context.Context, ns string) {
+	if !c.opt.Topics.wantsCompaction() {
+		return
+	}
+	var seconds int64
+	err := c.admin.do(ctx, http.MethodGet, newTopicName(ns, dedupTestTopic).path()+"/messageTTL?applied=true", nil, &seconds)
+	switch {
+	case unlessWithheld(err) != nil:
+		c.addError(sink.SeverityWarning, ns, err)
+	case seconds > 0:
+		c.add(sink.SeverityWarning, ns, "messages have a TTL, with which Pulsar before 3.0.3 or 3.2.1 loses rows that are not compacted yet",
+			"on such a version, run pulsar-admin namespaces set-message-ttl --messageTTL 0 "+ns)
+	}
+}
+
 func (c *checker) checkTopic(ctx context.Context, name topicName) {
 	want := c.opt.Topics.Partitions
 	exists, partitions, err := c.admin.lookup(ctx, name)
+	if unlessWithheld(err) == nil {
+		silence.Progress(ctx)
+	}
 	switch {
 	case err != nil:
 		c.addError(sink.SeverityWarning, name.full, err)

@@ -444,3 +444,15 @@ func TestCheckWarnsOfKeySharedBatches(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckWarnsOfAMessageTTL(t *testing.T) {
+	m := newMirrorTopic(t)
+	m.sink = open(t, m.options)
+	for _, seconds := range []int{3600, 0} {
+		must(t, m.sink.admin.do(within(t), http.MethodPost, "namespaces/"+m.name.namespace+"/messageTTL", seconds, nil))
+		found := fmt.Sprint(m.sink.CheckTopics(within(t), m.name.full))
+		if strings.Contains(found, "set-message-ttl") != (seconds > 0) {
+			t.Errorf("with a TTL of %d seconds: %s", seconds, found)
+		}
+	}
+}

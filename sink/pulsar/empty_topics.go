@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 )
 
 // EmptyTopics applies only to a mirror. Other topics are routinely deleted while they
@@ -29,6 +30,7 @@ func (v *clusterView) EmptyTopics(ctx context.Context, topics []string) (map[str
 		if err != nil {
 			return nil, err
 		}
+		silence.Progress(ctx)
 		if filled {
 			continue
 		}
@@ -72,7 +74,7 @@ func (s *Sink) content(ctx context.Context, name topicName) (exists, filled bool
 		if filled, err = client.HasEntries(ctx, where); isMissing(err) {
 			err = nil
 		} else if err == nil && !filled {
-			filled = s.wasCompacted(ctx, where)
+			filled, err = s.wasCompacted(ctx, where)
 		}
 	}
 	if isReadDenied(err) || isConsumerLimit(err) {

@@ -44,6 +44,7 @@ type heldPartition struct {
 	released int64      // the part of published that is no longer held
 	marks    []holdMark // of held messages, oldest first
 
+	quotaRetryAt   time.Time // set while the backlog quota is unknown
 	consumerSlowAt time.Time // when a consumer last filled the quota
 }
 
@@ -130,7 +131,9 @@ func (h *holder) prepareLocked(ctx context.Context, name string, p *heldPartitio
 		p.ready = true
 		return nil
 	}
-	p.ready, p.limit = true, h.limit(ctx, name)
+	p.ready = true
+	p.limit = *h.opt.Hold
+	h.applyQuota(ctx, name, p)
 	if !backlog.Oldest.IsZero() {
 		// The times of an earlier run's messages are unknown, so spread them evenly.
 		published, span := p.published.Add(backlog.Bytes), time.Since(backlog.Oldest)
@@ -141,20 +144,22 @@ func (h *holder) prepareLocked(ctx context.Context, name string, p *heldPartitio
 	return nil
 }
 
-// limit returns Options.Hold, but at most half of a backlog quota that the sink can read.
-func (h *holder) limit(ctx context.Context, partition string) Hold {
-	limit := *h.opt.Hold
+// applyQuota lowers a partition's limits to half of a backlog quota that the sink can read.
+func (h *holder) applyQuota(ctx context.Context, name string, p *heldPartition) {
 	if h.admin == nil {
-		return limit
+		return
 	}
-	quota, _ := h.admin.backlogQuota(ctx, topicOf(partition))
+	quota, err := h.admin.backlogQuota(ctx, topicOf(name))
+	p.quotaRetryAt = time.Time{}
+	if unlessWithheld(err) != nil {
+		p.quotaRetryAt = time.Now().Add(holdRetry)
+	}
 	if quota.Bytes > 0 {
-		limit.Bytes = min(limit.Bytes, quota.Bytes/2)
+		p.limit.Bytes = min(p.limit.Bytes, quota.Bytes/2)
 	}
 	if quota.Time > 0 {
-		limit.Time = min(limit.Time, quota.Time/2)
+		p.limit.Time = min(p.limit.Time, quota.Time/2)
 	}
-	return limit
 }
 
 // quotaFull makes the next tick release a partition's messages.
@@ -205,6 +210,9 @@ func (h *holder) release(ctx context.Context, name string, p *heldPartition, now
 	if p.blocked.Swap(false) && h.fillsQuota(ctx, name, p, now) {
 		return h.releaseAll(ctx, name, p, now)
 	}
+	if !p.quotaRetryAt.IsZero() && now.After(p.quotaRetryAt) {
+		h.applyQuota(ctx, name, p)
+	}
 	m, due := p.due(now)
 	if !due {
 		return nil
@@ -221,7 +229,15 @@ func (h *holder) release(ctx context.Context, name string, p *heldPartition, now
 // only the slowest subscription. The broker's refusal outlasts a consumer's backlog,
 // so that consumer remains the cause for a while.
 func (h *holder) fillsQuota(ctx context.Context, name string, p *heldPartition, now time.Time) bool {
-	if h.admin != nil && h.admin.consumerIsSlowest(ctx, name) {
+	if h.admin == nil {
+		return true
+	}
+	slowest, err := h.admin.consumerIsSlowest(ctx, name)
+	if err != nil { // a release cannot be undone, and the broker's next refusal asks again
+		logonce.Warn(h.opt.Logger, "pulsar: cannot tell which subscription fills the backlog quota; keeping held messages", "topic", name, "error", err)
+		return false
+	}
+	if slowest {
 		p.consumerSlowAt = now
 	}
 	return now.Sub(p.consumerSlowAt) > holdRetry

@@ -1,6 +1,7 @@
 package pulsar
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -96,8 +97,8 @@ func (l *lane) tryOpen() error {
 	}
 	killpoint.Hit("pulsar.opened")
 	r, err := s.recoverPartition(n.ctx, n.backend, where, prod, last)
-	if r.emptied && s.opt.OnRecreated != nil && !s.opt.Transient && !s.wasCompacted(n.ctx, where) {
-		s.opt.OnRecreated(l.topic)
+	if r.emptied && s.opt.OnRecreated != nil && !s.opt.Transient {
+		err = s.reportEmptied(n.ctx, l.topic, where)
 	}
 	if err == nil && r.emptied {
 		err = s.enableCompaction(n.ctx, info.name) // its policies were deleted too
@@ -113,6 +114,18 @@ func (l *lane) tryOpen() error {
 		return err
 	}
 	s.opt.Logger.Debug("pulsar: producer opened", "topic", where, "broker_sequence", last>>subIndexBits, "stored_sequence", r.stored>>subIndexBits)
+	return nil
+}
+
+// reportEmptied calls OnRecreated, unless compaction has emptied the partition.
+func (s *Sink) reportEmptied(ctx context.Context, topic, partition string) error {
+	compacted, err := s.wasCompacted(ctx, partition)
+	if err != nil && s.opt.Topics.wantsCompaction() { // other sinks must publish without the admin API
+		return err
+	}
+	if !compacted {
+		s.opt.OnRecreated(topic)
+	}
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -44,6 +45,7 @@ func recount(ctx context.Context, back backend, topics []string, out map[string]
 				return nil
 			}
 			if err == nil {
+				silence.Progress(ctx)
 				mu.Lock()
 				defer mu.Unlock()
 				out[topic] = int32(max(count, 1))

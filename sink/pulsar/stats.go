@@ -33,16 +33,16 @@ func (a *admin) stats(ctx context.Context, partition string) (stats partitionSta
 }
 
 // consumerIsSlowest reports whether a durable subscription keeps at least the messages
-// of a partition that the sink holds. It is false if that is unknown.
-func (a *admin) consumerIsSlowest(ctx context.Context, partition string) bool {
-	stats, _ := a.stats(ctx, partition)
+// of a partition that the sink holds. It is false if the broker withholds that.
+func (a *admin) consumerIsSlowest(ctx context.Context, partition string) (bool, error) {
+	stats, err := a.stats(ctx, partition)
 	held := stats.Subscriptions[wire.HoldSubscription].BacklogSize
 	for name, s := range stats.Subscriptions {
 		if name != wire.HoldSubscription && s.IsDurable && s.BacklogSize >= held {
-			return true
+			return true, nil
 		}
 	}
-	return false
+	return false, unlessWithheld(err)
 }
 
 type internalStats struct {
@@ -66,10 +66,10 @@ func (s internalStats) firstUnacknowledged(subscription string) (p wire.Position
 
 // wasCompacted reports whether a partition is known to have a compacted view, even an
 // empty one. Such a partition may lack messages without having been recreated.
-func (s *Sink) wasCompacted(ctx context.Context, partition string) bool {
+func (s *Sink) wasCompacted(ctx context.Context, partition string) (bool, error) {
 	if s.admin == nil {
-		return false
+		return false, nil
 	}
-	stats, _ := s.admin.internalStats(ctx, partition)
-	return stats.CompactedLedger.LedgerID > 0
+	stats, err := s.admin.internalStats(ctx, partition)
+	return stats.CompactedLedger.LedgerID > 0, unlessWithheld(err)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
@@ -30,6 +31,7 @@ func (v *clusterView) InspectTopics(ctx context.Context, topics []string) (map[s
 		case !isReadDenied(err) && !isConsumerLimit(err): // another reader may be using the last slot
 			return nil, err
 		}
+		silence.Progress(ctx)
 	}
 	return states, nil
 }

@@ -29,6 +29,7 @@ const (
 
 // Dialer opens connections. It is immutable and safe for concurrent use.
 type Dialer struct {
+	Seeds     []string // the configured addresses; brokers have advertised all others
 	ClientID  string
 	TLS       *tls.Config
 	CAFile    string
@@ -79,7 +80,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
 	}
 	raw, err := connect(ctx, "tcp", addr)
 	if err != nil {
-		return nil, errcode.KafkaUnreachable.Errorf("kafka: connecting to broker %s: %w; fix: check that the broker is running and reachable at this address", addr, err)
+		return nil, errcode.KafkaUnreachable.Errorf("kafka: connecting to broker %s: %w; fix: %s", addr, err, d.fix(addr, "check that the broker is running and reachable at this address"))
 	}
 	raw = rawsock.Wrap(raw)
 	c := &Conn{Conn: raw, Addr: addr, clientID: d.ClientID, timeout: d.RequestTimeout, errs: d.Errors}
@@ -94,18 +95,31 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
 	return c, nil
 }
 
+// AdvertisedFix is the advice for an address that comes from the cluster's metadata.
+const AdvertisedFix = "the cluster advertised this address, so if it is wrong for this host, correct advertised.listeners on the broker"
+
+// fix completes the advice for a failed connection.
+func (d *Dialer) fix(addr, advice string) string {
+	if slices.Contains(d.Seeds, addr) {
+		return advice
+	}
+	return advice + "; " + AdvertisedFix
+}
+
 func (d *Dialer) handshake(ctx context.Context, c *Conn) error {
 	if t, ok := c.Conn.(*tls.Conn); ok {
 		if err := t.HandshakeContext(ctx); err != nil {
-			return errcode.KafkaTLS.Errorf("kafka: TLS with broker %s failed: %w; fix: check kafka.tls, and that the listener uses TLS", c.Addr, err)
+			return errcode.KafkaTLS.Errorf("kafka: TLS with broker %s failed: %w; fix: %s", c.Addr, err, d.fix(c.Addr, "check kafka.tls, and that the listener uses TLS"))
 		}
 	}
 	// Version 0 is what every broker answers, whatever it is.
 	m, err := c.exchange(ctx, &apiversions.Request{}, 0)
 	if err != nil {
+		fix := "check that this address leads to a Kafka broker"
 		if d.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)) {
-			err = fmt.Errorf("%w; fix: set kafka.tls if the listener expects TLS", err)
+			fix = "set kafka.tls if the listener expects TLS"
 		}
+		err = fmt.Errorf("%w; fix: %s", err, d.fix(c.Addr, fix))
 		return errcode.KafkaUnreachable.Wrap(fmt.Errorf("kafka: handshake with broker %s failed: %w", c.Addr, err))
 	}
 	res := m.(*apiversions.Response)
