@@ -51,7 +51,8 @@ type OwnedError struct {
 }
 
 func (e *OwnedError) Error() string {
-	return errcode.StateInUse.Prefix(fmt.Sprintf("destination %s is owned by %s (epoch %d); fix: stop that process first, or use `binlogmq recover`, which works while it runs", e.Destination, e.Owner, e.Epoch))
+	return errcode.StateInUse.Prefix(fmt.Sprintf("destination %s is owned by %s (epoch %d); "+
+		"fix: use `binlogmq recover`, which works while it runs; this command needs a destination that runs on no node", e.Destination, e.Owner, e.Epoch))
 }
 
 // ErrorCode returns STATE_IN_USE.

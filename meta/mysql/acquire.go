@@ -27,7 +27,7 @@ func (s *Store) Acquire(ctx context.Context, destination string) (meta.Lease, er
 				s.log.Info("standing by; another process owns the destination", "destination", destination, "owner", row.node, "epoch", row.term)
 				loggedTerm = row.term
 			}
-		} else if v.assigned[destination] || !s.member() {
+		} else if v.isTurn(destination, s.roster.IsLastResort(destination)) || !s.member() {
 			l, err := s.TryAcquire(ctx, destination)
 			if _, owned := errors.AsType[*meta.OwnedError](err); !owned {
 				return l, err

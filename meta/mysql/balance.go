@@ -31,19 +31,20 @@ func (s *Store) Decline(destination string) {
 func (s *Store) offer() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return strings.Join(slices.Sorted(maps.Keys(s.wanted)), "\n")
+	wanted := slices.Sorted(maps.Keys(s.wanted))
+	return strings.Join(slices.DeleteFunc(wanted, s.roster.IsLastResort), "\n")
 }
 
-// readMembers returns the live nodes that offer to run a destination, and
-// deletes expired ones.
-func readMembers(c *conn) (members []placement.Member, err error) {
+// readProcesses returns the live nodes and commands, and deletes expired ones.
+func readProcesses(c *conn) (members []placement.Member, err error) {
 	expired := false
 	err = c.query(func(r row) {
 		if r.number(4) == 0 {
 			expired = true
-		} else if offer := r.text(3); offer != "" {
-			members = append(members, placement.NewMember(r.number(0), r.text(1), int(r.number(2)), strings.Split(offer, "\n")...))
+			return
 		}
+		offer := strings.FieldsFunc(r.text(3), func(c rune) bool { return c == '\n' })
+		members = append(members, placement.NewMember(r.number(0), r.text(1), int(r.number(2)), offer...))
 	}, "SELECT session, node, weight, destinations, expires_at > UTC_TIMESTAMP(6) FROM {nodes} WHERE {ours} ORDER BY session")
 	if err == nil && expired {
 		err = c.exec("DELETE FROM {nodes} WHERE {ours} AND expires_at <= UTC_TIMESTAMP(6)")
@@ -58,7 +59,7 @@ type balancer struct {
 	moving       *lease // the last one asked to hand over
 }
 
-// balance returns the destinations that this process should acquire. Once the
+// balance says for each offered destination whether this process should acquire it. Once the
 // cluster is stable, it hands over one that another process should run.
 func (b *balancer) balance(s *Store, members []placement.Member, leases map[string]leaseRow) map[string]bool {
 	now := time.Now()
@@ -69,11 +70,12 @@ func (b *balancer) balance(s *Store, members []placement.Member, leases map[stri
 			owners[name] = row.session
 		}
 	}
-	targets := placement.Assign(members, owners)
+	view := s.roster.View()
+	targets := placement.Assign(placement.KeepStops(members, view), owners)
 	assigned, unowned := map[string]bool{}, map[string]time.Time{}
 	for name, target := range targets {
 		assigned[name] = target == s.session
-		if owners[name] != 0 {
+		if owners[name] != 0 || view.Owners[name].KeepsStop {
 			continue
 		}
 		since, known := b.unownedSince[name]

@@ -3,7 +3,7 @@
 //
 //	_binlogmq_nodes   one row per process, which expires unless it is renewed
 //	_binlogmq_leases  one row per destination: its owner, term (column epoch) and revision
-//	_binlogmq_state   cursors and documents, split into parts
+//	_binlogmq_state   cursors and documents, split into parts; each node's notes
 //
 // # Leases
 //

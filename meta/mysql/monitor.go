@@ -20,6 +20,13 @@ type view struct {
 	outdated chan struct{} // closed after the next poll
 }
 
+// isTurn reports whether this process should acquire a destination that is free.
+func (v view) isTurn(destination string, lastResort bool) bool {
+	mine, offered := v.assigned[destination]
+	unwanted := v.assigned != nil && !offered
+	return mine || (lastResort && unwanted)
+}
+
 func (s *Store) currentView() view {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -106,7 +113,7 @@ func (m *monitor) poll(c *conn, next *view) (err error) {
 	if err := s.freeAbandoned(c, next.leases); err != nil {
 		return err
 	}
-	members, err := readMembers(c)
+	members, err := s.readCluster(c, next.leases)
 	if err == nil {
 		next.assigned = m.balance(s, members, next.leases)
 	}

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/binlogmq/binlogmq/internal/lib/cluster"
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
@@ -62,6 +63,7 @@ type Store struct {
 	opt     Options
 	log     *slog.Logger
 	session int64 // identifies this process; never 0
+	roster  *cluster.Roster
 	pool    pool
 	calls   *semaphore.Weighted
 	created atomic.Bool // the tables have existed
@@ -108,6 +110,7 @@ func Open(o Options) (*Store, error) {
 		view: view{outdated: make(chan struct{})},
 	}
 	s.values = newValues(s)
+	s.roster = cluster.NewRoster(s.pollNow)
 	s.pool.opt = &s.opt
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	for _, name := range o.Destinations {
@@ -152,7 +155,10 @@ func (s *Store) Close() error {
 		return nil
 	}
 	err := s.attempt(s.ctx, closeTimeout, func(c *conn) error {
-		return c.exec("DELETE FROM {nodes} WHERE {ours} AND session = %s", s.session)
+		if err := c.exec("DELETE FROM {nodes} WHERE {ours} AND session = %s", s.session); err != nil {
+			return err
+		}
+		return writeNotes(c, s.session, "")
 	})
 	if err != nil {
 		s.log.Warn("cannot leave the cluster; this node will expire", "error", err)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/binlogmq/binlogmq/internal/lib/cluster"
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 	"github.com/binlogmq/binlogmq/meta/internal/placement"
@@ -55,6 +56,9 @@ func newBalance(s *Store) *balance {
 
 // Node implements meta.Directory.
 func (s *Store) Node() string { return s.opt.Node }
+
+// Roster is for package engine. Other programs have no use for it.
+func (s *Store) Roster() *cluster.Roster { return s.roster }
 
 // Owner implements meta.Directory.
 func (s *Store) Owner(destination string) string {
@@ -149,7 +153,7 @@ func (b *balance) look(ctx context.Context) error {
 	if err := b.join(ctx, session); err != nil {
 		return err
 	}
-	members, err := b.s.readMembers(ctx)
+	members, _, err := b.s.readMembers(ctx)
 	if err != nil {
 		return err
 	}
@@ -157,8 +161,19 @@ func (b *balance) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// A node notes a stop before it releases the lease, so read the notes after the owners.
+	_, nodes, err := b.s.readMembers(ctx)
+	if err != nil {
+		return err
+	}
+	leases := map[string]cluster.Lease{}
+	for d, owner := range owners {
+		leases[d] = cluster.Lease{Session: owner, Term: names[d].Epoch}
+	}
+	view := cluster.NewView(session, nodes, leases)
+	b.s.roster.SetView(view)
 	b.stability.Observe(members, time.Now())
-	targets := placement.Assign(members, owners)
+	targets := placement.Assign(placement.KeepStops(members, view), owners)
 	b.decide(session, targets, owners, names)
 	b.move(session, targets, owners)
 	for d, owner := range owners {
@@ -180,10 +195,10 @@ func (b *balance) join(ctx context.Context, session int64) error {
 	if err := s.ensure(ctx, s.nodes(), s.acl); err != nil {
 		return err
 	}
-	d := memberData{Node: s.opt.Node, Weight: s.opt.Weight, Destinations: []string{}}
+	d := memberData{Node: s.opt.Node, Weight: s.opt.Weight, Destinations: []string{}, Notes: []byte(s.roster.Encode(session))}
 	b.mu.Lock()
 	for _, name := range b.offered {
-		if _, released := b.released[name]; !released && !b.declined[name] {
+		if _, released := b.released[name]; !released && !b.declined[name] && !s.roster.IsLastResort(name) {
 			d.Destinations = append(d.Destinations, name)
 		}
 	}
@@ -211,10 +226,10 @@ func (b *balance) join(ctx context.Context, session int64) error {
 }
 
 // readMembers reads the nodes of all processes.
-func (s *Store) readMembers(ctx context.Context) (members []placement.Member, err error) {
+func (s *Store) readMembers(ctx context.Context) (members []placement.Member, nodes []cluster.Node, err error) {
 	names, err := s.watchedChildren(ctx, s.nodes())
 	if err != nil {
-		return nil, s.explain(err, s.nodes())
+		return nil, nil, s.explain(err, s.nodes())
 	}
 	slices.Sort(names)
 	for _, name := range names {
@@ -224,17 +239,18 @@ func (s *Store) readMembers(ctx context.Context) (members []placement.Member, er
 			continue
 		}
 		if err != nil {
-			return nil, s.explain(err, at)
+			return nil, nil, s.explain(err, at)
 		}
-		m, err := parseMember(n.data)
+		m, notes, err := parseMember(n.data)
 		if err != nil || n.stat.EphemeralOwner == 0 {
 			s.log.Warn("invalid member node", "hint", "delete the node", "node", at, "error", err)
 			continue
 		}
 		m.Session = n.stat.EphemeralOwner
 		members = append(members, m)
+		nodes = append(nodes, cluster.Node{Session: m.Session, Name: m.Name, Notes: notes})
 	}
-	return members, nil
+	return members, nodes, nil
 }
 
 // allDestinations returns the distinct destinations of all members and this
@@ -271,7 +287,13 @@ func (b *balance) decide(session int64, targets, owners map[string]int64, names 
 	defer b.mu.Unlock()
 	turns := map[string]bool{}
 	by := map[string]owner{}
+	view := b.s.roster.View()
 	for _, d := range b.offered {
+		if keeper := view.Owners[d]; keeper.KeepsStop {
+			delete(b.unowned, d)
+			turns[d] = keeper.Self
+			continue
+		}
 		owner, owned := owners[d]
 		ours := owned && owner == session
 		had, released := b.released[d]
@@ -296,7 +318,9 @@ func (b *balance) decide(session int64, targets, owners map[string]int64, names 
 			released = false
 			wake.Up(b.wake) // join
 		}
-		turns[d] = !released && (targets[d] == session || late && !b.declined[d])
+		unwanted := targets[d] == 0 && b.s.roster.IsLastResort(d)
+		stepsIn := (late || unwanted) && !b.declined[d]
+		turns[d] = !released && (targets[d] == session || stepsIn)
 	}
 	if fmt.Sprint(turns, by) != fmt.Sprint(b.turns, b.by) {
 		b.turns, b.by = turns, by
@@ -310,8 +334,9 @@ func (b *balance) move(session int64, targets, owners map[string]int64) {
 	if b.stability.Age(time.Now()) < b.s.opt.RebalanceDelay {
 		return
 	}
+	view := b.s.roster.View()
 	for d := range targets {
-		if _, owned := owners[d]; !owned && slices.Contains(b.destinations(), d) {
+		if _, owned := owners[d]; !owned && !view.Owners[d].KeepsStop && slices.Contains(b.destinations(), d) {
 			return
 		}
 	}

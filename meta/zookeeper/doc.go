@@ -9,7 +9,7 @@
 //	destinations/D/epoch            the term: the number of owners so far
 //	destinations/D/subscriptions/C  the cursor of client C, compressed if large
 //	destinations/D/canal/C          Canal's last cursor of C, before binlogmq replaced it
-//	nodes/SESSION                   ephemeral: a process, its weight and its destinations
+//	nodes/SESSION                   ephemeral: a process, its weight, destinations and notes
 //
 // The owner also maintains the nodes that Canal's cluster clients read.
 //

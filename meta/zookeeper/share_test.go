@@ -14,7 +14,7 @@ func FuzzNodes(f *testing.F) {
 	f.Add([]byte(`{"node":"a","weight":1,"destinations":["shop"]}`))
 	f.Add([]byte(`{"node":"a","epoch":7,"since":"2026-01-31T12:00:00Z"}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		if m, err := parseMember(data); err == nil && (m.Name == "" || m.Weight < 0 || m.Weight > MaxWeight) {
+		if m, _, err := parseMember(data); err == nil && (m.Name == "" || m.Weight < 0 || m.Weight > MaxWeight) {
 			t.Errorf("%s: %+v", data, m)
 		}
 		if o := parseOwner(data); o.Node == "" {

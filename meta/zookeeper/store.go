@@ -20,6 +20,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"github.com/binlogmq/binlogmq/internal/lib/cluster"
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -85,6 +86,7 @@ type Store struct {
 	calls   sync.WaitGroup
 	hub     *hub
 	balance *balance // nil unless destinations are shared
+	roster  *cluster.Roster
 	canal   *canalView
 	end     context.CancelFunc // of the goroutines of both
 
@@ -126,6 +128,7 @@ func Open(o Options) (*Store, error) {
 	s.values = newValues(s)
 	s.log = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	s.hub = newHub()
+	s.roster = cluster.NewRoster(s.hub.pokeAll)
 	if len(o.Destinations) > 0 {
 		s.balance = newBalance(s)
 	}

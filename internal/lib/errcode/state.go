@@ -16,7 +16,7 @@ var (
 		"For `meta.file`, make the directory writable and free disk space. For ZooKeeper, set `meta.zookeeper.auth` to the user that created the nodes. For MySQL, check the login in `meta.mysql` and run the `GRANT` in the message.")
 	StateInUse = define("STATE_IN_USE",
 		"Another process has locked the state directory or owns the destination.",
-		"Stop that process before changing cursors. To run several processes for one destination, use `meta.mysql` or `meta.zookeeper`.")
+		"Use `recover` or `sink rewind`, which work while it runs. Other changes of cursors need a destination that runs nowhere. To run several processes for one destination, use `meta.mysql` or `meta.zookeeper`.")
 	StateLeaseLost = define("STATE_LEASE_LOST",
 		"This process no longer owns the destination, so it sends and saves nothing more.",
 		"No action is needed: it stands by and resumes when it gets the lease again. If this recurs, check the state store, or raise `meta.mysql.lease_timeout` or `meta.zookeeper.session_timeout`.")

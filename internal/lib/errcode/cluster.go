@@ -1,0 +1,11 @@
+package errcode
+
+// Codes of requests between the nodes of a cluster.
+var (
+	ClusterNodeUnreachable = define("CLUSTER_NODE_UNREACHABLE", "Another node does not answer at its advertised address, or has another admin token.",
+		"Check that node, its `admin.advertise` and its token. A node that has crashed leaves the cluster when its lease times out.")
+	ClusterResultUnknown = define("CLUSTER_RESULT_UNKNOWN", "A change was sent to another node, but no answer came back. It is not sent again.",
+		"Use `binlogmq status` to see whether it took effect.")
+	ClusterSettingsDiffer = define("CLUSTER_SETTINGS_DIFFER", "The nodes' files have different destination settings, so the reload changed nothing.",
+		"Give every node the same file, and reload again. If they differ on purpose, run `binlogmq reload --local` on each node.")
+)
