@@ -121,7 +121,7 @@ services:
       - cursors:/data
     ports: ["127.0.0.1:8088:8088"]
     healthcheck:
-      test: [CMD, /usr/bin/binlogmq, status, --require-healthy, --config, /etc/binlogmq/config.yaml]
+      test: [CMD, /usr/bin/binlogmq, status, --local, --require-healthy, --config, /etc/binlogmq/config.yaml]
       interval: 5s
       timeout: 10s
       retries: 12

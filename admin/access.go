@@ -48,6 +48,7 @@ type router struct {
 	host     string // in the configured address
 	loopback bool   // the bound address
 	log      *slog.Logger
+	peers    peers
 }
 
 func (r *router) handleOpen(pattern string, h http.HandlerFunc) {
@@ -55,14 +56,20 @@ func (r *router) handleOpen(pattern string, h http.HandlerFunc) {
 	r.mux.Handle(pattern, h)
 }
 
-// HandleFunc adds a protected route.
+// HandleFunc adds a protected route. In a cluster, the owner answers if it names a destination.
 func (r *router) HandleFunc(pattern string, h http.HandlerFunc) {
 	r.handleOpen(pattern, func(w http.ResponseWriter, q *http.Request) {
 		if err := r.authorize(q); err != nil {
 			refuse(w, err)
 			return
 		}
-		h(w, q)
+		if err := r.peers.checkRecipient(q); err != nil {
+			refuse(w, err)
+			return
+		}
+		if !r.peers.forward(w, q, q.PathValue("destination")) {
+			h(w, q)
+		}
 	})
 }
 
@@ -114,8 +121,8 @@ func (r *router) authenticate(access Access, q *http.Request) error {
 	if access.Token == nil {
 		return nil
 	}
-	scheme, given, _ := strings.Cut(q.Header.Get("Authorization"), " ")
-	if given = strings.TrimSpace(given); given == "" || !strings.EqualFold(scheme, "Bearer") {
+	given := bearerToken(q)
+	if given == "" {
 		return errUnauthorized
 	}
 	token, err := access.Token(q.Context())
@@ -129,6 +136,14 @@ func (r *router) authenticate(access Access, q *http.Request) error {
 		return errUnauthorized
 	}
 	return nil
+}
+
+func bearerToken(q *http.Request) string {
+	scheme, token, _ := strings.Cut(q.Header.Get("Authorization"), " ")
+	if !strings.EqualFold(scheme, "Bearer") {
+		return ""
+	}
+	return strings.TrimSpace(token)
 }
 
 // rejectWebPages rejects what another site could make a browser send: cross-

@@ -50,6 +50,9 @@ type ReloadRequest struct {
 	DryRun bool `json:"dry_run,omitempty"`
 	Force  bool `json:"force,omitempty"` // skip the check of sources and brokers, and accept older settings
 	Prune  bool `json:"prune,omitempty"` // delete the cursors of removed sinks
+
+	// Digest, from the result of the last dry run, applies what that has checked instead of the file.
+	Digest string `json:"digest,omitempty"`
 }
 
 // ReloadResult describes a valid reload.
@@ -59,10 +62,16 @@ type ReloadResult struct {
 	Changes  []Change `json:"changes,omitempty"`
 	Actions  []string `json:"actions,omitempty"` // such as "restart sink shop/orders"
 	Warnings []string `json:"warnings,omitempty"`
-	Errors   []string `json:"errors,omitempty"` // of destinations that did not start afterwards
+	Errors   []string `json:"errors,omitempty"` // of destinations that did not start afterwards, and of nodes
 
 	// Repeated has those of Warnings whose cause an earlier reload or another warning has reported.
 	Repeated []string `json:"repeated_warnings,omitempty"`
+
+	NotChecked []NotChecked `json:"not_checked,omitempty"`
+
+	// Only a node with admin.advertise sets these.
+	Nodes  []Node `json:"nodes,omitempty"`
+	Digest string `json:"digest,omitempty"` // of the destinations' settings
 }
 
 // Change is one changed configuration key. Secrets appear as "***".
@@ -72,38 +81,43 @@ type Change struct {
 	New string `json:"new,omitempty"`
 }
 
-const (
-	// controlTimeout leaves room for checks, and for draining up to stop_timeout.
-	controlTimeout = time.Hour
-	// retentionTimeout limits how long an unreachable source delays the status.
-	retentionTimeout = 3 * time.Second
-)
+// retentionTimeout limits how long an unreachable source delays the status.
+const retentionTimeout = 3 * time.Second
 
 func statusHandlers(r *router, c Controller, m *monitor, events *watcher) {
 	r.HandleFunc("GET /api/status", func(w http.ResponseWriter, q *http.Request) {
-		ctx, cancel := context.WithTimeout(q.Context(), retentionTimeout)
-		defer cancel()
-		c.RefreshRetention(ctx)
-		report := m.status()
-		report.ReadOnly = r.access().ReadOnly || r.exposed()
-		if wantsBrief(q) {
-			abridge(&report)
+		local := func() Report {
+			ctx, cancel := context.WithTimeout(q.Context(), retentionTimeout)
+			defer cancel()
+			c.RefreshRetention(ctx)
+			report := m.status()
+			report.ReadOnly = r.access().ReadOnly || r.exposed()
+			if wantsBrief(q) {
+				abridge(&report)
+			}
+			return report
 		}
-		answer(w, http.StatusOK, report)
+		if !r.peers.forward(w, q, q.URL.Query().Get("owner_of")) {
+			answer(w, http.StatusOK, r.peers.status(q, local))
+		}
 	})
-	r.HandleFunc("GET /api/history", func(w http.ResponseWriter, _ *http.Request) { answer(w, http.StatusOK, m.history()) })
+	r.HandleFunc("GET /api/history", func(w http.ResponseWriter, q *http.Request) {
+		answer(w, http.StatusOK, r.peers.history(q, m.history))
+	})
 	r.HandleFunc("GET /api/events", func(w http.ResponseWriter, q *http.Request) {
-		if wantsBrief(q) {
-			answer(w, http.StatusOK, briefEvents(events.log.list()))
-			return
+		local := func() []event {
+			if wantsBrief(q) {
+				return briefEvents(events.log.list())
+			}
+			events.observe()
+			return events.log.list()
 		}
-		events.observe()
-		answer(w, http.StatusOK, events.log.list())
+		answer(w, http.StatusOK, r.peers.events(q, local))
 	})
 }
 
 func controlHandlers(r *router, c Controller) {
-	handleChange(r, "/api/reload", func(q *http.Request, request ReloadRequest) (any, error) { return c.Reload(q.Context(), request) })
+	handleChange(r, "/api/reload", func(q *http.Request, request ReloadRequest) (any, error) { return r.peers.reload(q, c, request) })
 	const destination, sink = "/api/destinations/{destination}", "/api/destinations/{destination}/sinks/{sink}"
 	for _, target := range []string{destination, sink} {
 		handleChange(r, target+"/pause", func(q *http.Request, _ struct{}) (any, error) {
@@ -144,7 +158,7 @@ func handlePost[T any](r *router, path string, change func(*http.Request, T) (an
 			err = body(w, q, &request)
 		}
 		if err == nil {
-			extendDeadline(w, controlTimeout)
+			liftDeadline(w)
 			result, err = change(q, request)
 		}
 		if err != nil {

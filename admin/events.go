@@ -29,6 +29,7 @@ type event struct {
 	Time        time.Time `json:"time"` // of the last occurrence
 	Kind        string    `json:"kind"`
 	Level       string    `json:"level"`
+	Node        string    `json:"node,omitempty"` // in the list of a cluster
 	Destination string    `json:"destination,omitempty"`
 	Sink        string    `json:"sink,omitempty"`
 	Message     string    `json:"message"`

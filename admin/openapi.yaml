@@ -4,7 +4,8 @@ info:
   version: "1"
   description: |
     `admin.listen` serves the dashboard, probes, metrics, status and live control of one binlogmq process.
-    In a cluster, send a destination's requests to its owner. Send bodies as `application/json`.
+    With `admin.advertise`, `/api/` [covers the cluster](deployment.md#any-node-answers), unless the query has `local=true`.
+    Without it, send a destination's requests to its owner. Send bodies as `application/json`.
 
     ```sh
     curl -H "Authorization: Bearer $TOKEN" https://cdc-1:8088/api/status
@@ -39,7 +40,7 @@ info:
 
     ## Dashboard
 
-    Open `/` in a browser. The page shows each pipeline that the node owns, five minutes of rate and lag, the busiest
+    Open `/` in a browser. The page shows each pipeline, five minutes of rate and lag, the busiest
     tables, snapshots, errors with their fixes, each destination's owner, and recent events. It can pause, resume, snapshot
     and recover. A destination's badge says "Streaming" only while its source, sinks and snapshots all work.
 
@@ -106,6 +107,19 @@ paths:
         "503":
           description: A destination is not ready.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
+  /rolloutz:
+    get:
+      operationId: getRollout
+      summary: Readiness probe for rolling updates
+      description: Once it has passed, it stays passed. See [Rollouts](deployment.md#rollouts).
+      security: []
+      responses:
+        "200":
+          description: This node can use every source and sink that works on another node.
+          content: {application/json: {}}
+        "503":
+          description: It cannot, or does not know yet.
+          content: {application/json: {}}
   /healthz:
     get:
       operationId: getHealth
@@ -140,7 +154,9 @@ paths:
   /api/status:
     get:
       operationId: getStatus
-      parameters: [{$ref: "#/components/parameters/brief"}]
+      parameters:
+        - {$ref: "#/components/parameters/brief"}
+        - {name: owner_of, in: query, schema: {type: string}, description: "a destination; only its owner's report, instead of the cluster's"}
       summary: The health report, with rates, last errors and the busiest tables
       responses:
         "200":
@@ -151,7 +167,7 @@ paths:
     get:
       operationId: getTables
       summary: The tables of each sink, with topic, rate and mirror state
-      description: It covers this node's destinations. A request asks the source for its tables after DDL, a reload, or five minutes.
+      description: A request asks the source for its tables after DDL, a reload, or five minutes.
       parameters:
         - {name: search, in: query, schema: {type: string}, description: "words that must each occur in the table, topic, sink or destination, in any letter case"}
         - {name: state, in: query, schema: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge]}, description: "only this mirror state"}
@@ -178,7 +194,7 @@ paths:
       parameters: [{$ref: "#/components/parameters/brief"}]
       summary: Recent failures, recoveries, requests and snapshots
       description: |
-        - The list is in memory, and each node has its own. The log is the permanent record.
+        - The list is in memory. The log is the permanent record.
         - An event that recurs within 30 minutes is listed once, with a `count`. A full list first drops the oldest events of the
           noisiest kind and subject, so a flapping sink does not displace the rest.
         - The status is compared every two seconds and around each request, so a shorter failure can be missed.
@@ -368,6 +384,7 @@ components:
         time: {type: string, format: date-time, description: "of the last occurrence"}
         kind: {type: string}
         level: {type: string, description: "info, warning or error"}
+        node: {type: string, description: "in the list of a cluster"}
         destination: {type: string, description: "absent for the whole process"}
         sink: {type: string, description: "a sink or client; absent for the whole destination"}
         message: {type: string}
@@ -387,6 +404,16 @@ components:
         node: {type: string, description: "this process's name"}
         time: {type: string, format: date-time}
         read_only: {type: boolean, description: "control requests are refused"}
+        nodes: {type: array, items: {$ref: "#/components/schemas/Node"}, description: "if the report covers a cluster"}
+    Node:
+      type: object
+      properties:
+        name: {type: string}
+        url: {type: string, description: "a node without one is not checked"}
+        error: {type: string}
+        version: {type: string, description: "in a status"}
+        warning: {type: string, description: "in a status: the destinations that it could not take over"}
+        outcome: {type: string, description: "of a reload: checked, applied, not applied, unknown or not checked"}
     Destination:
       type: object
       properties:
@@ -420,11 +447,12 @@ components:
         snapshot: {$ref: "#/components/schemas/Snapshot"}
         scan: {$ref: "#/components/schemas/Scan"}
         source: {type: string, description: "the server's address"}
-        owner_node: {type: string, description: "the name of the process that has the lease"}
+        owner_node: {type: string, description: "the name of the process that has the lease, or keeps a stop"}
         retention: {$ref: "#/components/schemas/Retention"}
         rows_per_second: {type: number, description: "only in /api/status"}
         last_error: {$ref: "#/components/schemas/PastError"}
         earlier_rows: {type: integer, format: int64, description: "captured before a restart of the destination reset rows"}
+        reported_by: {type: string, description: "a node, if the report covers a cluster"}
         last_retention: {$ref: "#/components/schemas/Retention"}
         busiest_tables: {type: array, items: {$ref: "#/components/schemas/TableRate"}}
     Scan:
@@ -668,6 +696,7 @@ components:
         transaction: {type: string, description: "the one that the choice skip would skip"}
         choices: {type: array, items: {$ref: "#/components/schemas/Choice"}, description: "safest first"}
         applied: {type: string, description: "the choice that this request applied"}
+        node: {type: string, description: "where it has stopped, with admin.advertise"}
         recommended: {$ref: "#/components/schemas/Action"}
     Action:
       type: object
@@ -697,6 +726,7 @@ components:
         dry_run: {type: boolean, description: "only report what would change"}
         force: {type: boolean, description: "skip the check of sources and brokers, and accept older settings"}
         prune: {type: boolean, description: "delete the cursors of removed sinks"}
+        digest: {type: string, description: "from the last dry run; applies what that has checked instead of the file"}
     ReloadResult:
       type: object
       properties:
@@ -705,8 +735,16 @@ components:
         changes: {type: array, items: {$ref: "#/components/schemas/Change"}}
         actions: {type: array, items: {type: string}, description: "such as 'restart sink shop/orders'"}
         warnings: {type: array, items: {type: string}}
-        errors: {type: array, items: {type: string}, description: "of destinations that did not start afterwards"}
+        errors: {type: array, items: {type: string}, description: "of destinations that did not start afterwards, and of nodes"}
         repeated_warnings: {type: array, items: {type: string}, description: "those of warnings whose cause an earlier reload or another warning has reported"}
+        not_checked: {type: array, items: {$ref: "#/components/schemas/NotChecked"}, description: "destinations whose owner was not reloaded"}
+        nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
+        digest: {type: string, description: "of the destinations' settings, with admin.advertise"}
+    NotChecked:
+      type: object
+      properties:
+        destination: {type: string}
+        owner: {type: string}
     Change:
       type: object
       properties:

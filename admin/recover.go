@@ -69,6 +69,7 @@ type Stop struct {
 	Applied     string    `json:"applied,omitempty"`     // the choice that this request applied
 
 	Recommended Action `json:"recommended,omitzero"` // Error ends with it too
+	Node        string `json:"node,omitempty"`       // where it has stopped, with admin.advertise
 }
 
 // Action is the recommended way to end a [Stop]. It follows the fix that the error names.
@@ -115,7 +116,7 @@ func recoverHandlers(r *router, c Recoverer) {
 			refuse(w, fmt.Errorf("%w: GET only lists the choices; fix: send the choice in the body of a POST", ErrOrder))
 			return
 		}
-		extendDeadline(w, controlTimeout)
+		liftDeadline(w)
 		result, err := run(q, RecoverRequest{Sink: query.Get("sink")})
 		if err != nil {
 			refuse(w, err)

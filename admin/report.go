@@ -21,6 +21,7 @@ type Report struct {
 	// Only /api/status sets these.
 	Time     time.Time `json:"time,omitzero"`
 	ReadOnly bool      `json:"read_only,omitempty"` // control requests are refused
+	Nodes    []Node    `json:"nodes,omitempty"`     // if the report covers a cluster
 }
 
 // Destination is the status of one destination.
@@ -58,7 +59,7 @@ type Destination struct {
 	ReplicaDelay *float64 `json:"replica_delay_seconds,omitempty"` // of that server, if it is a replica; nil while unknown
 
 	Source    string     `json:"source,omitempty"`     // the server's address
-	OwnerNode string     `json:"owner_node,omitempty"` // the name of the process that has the lease
+	OwnerNode string     `json:"owner_node,omitempty"` // the name of the process that has the lease, or keeps a stop
 	Retention *Retention `json:"retention,omitempty"`  // nil while unknown
 
 	// Only /api/status sets these.
@@ -67,6 +68,7 @@ type Destination struct {
 	Tables        []TableRate `json:"busiest_tables,omitempty"`
 	EarlierRows   int64       `json:"earlier_rows,omitempty"`   // captured before a restart of the destination reset Rows
 	LastRetention *Retention  `json:"last_retention,omitempty"` // while Retention is unknown: the last one, less the time since
+	ReportedBy    string      `json:"reported_by,omitempty"`    // a node, if the report covers a cluster
 }
 
 // Scan is a read of the binlog that publishes nothing, and has run for over a second.
@@ -254,7 +256,7 @@ func (r *Report) Healthy() bool {
 			return false
 		}
 	}
-	return true
+	return !slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Error != "" })
 }
 
 // Ready reports whether every destination is connected to its source, or is

@@ -56,6 +56,7 @@ func Listen(address string, report func() Report, orders Snapshots, log *slog.Lo
 //	/livez    200 while the process responds, whatever its dependencies do
 //	/readyz   200 if [Report.Ready], else 503; the body is the report
 //	/healthz  200 if [Report.Healthy], else 503; the body is the report
+//	/rolloutz 200 once this node may replace another one, else 503
 //	/metrics  Prometheus metrics
 //	/api/     the routes in openapi.yaml, subject to [Access]
 //	/         the dashboard
@@ -86,7 +87,12 @@ func Serve(o Options) (*Server, error) {
 	}}
 	s.http.RegisterOnShutdown(cancel)
 	r.handleOpen("GET /metrics", promhttp.HandlerFor(reg, promhttp.HandlerOpts{}).ServeHTTP)
-	probeHandlers(r, o.Report)
+	rollout := func() error { return nil }
+	if node, ok := o.Controller.(member); ok {
+		r.peers = peers{client: node.Peers(), report: o.Report}
+		rollout = node.Rollout
+	}
+	probeHandlers(r, o.Report, rollout)
 	pprofHandlers(r)
 	if o.Controller != nil {
 		w := &watcher{report: o.Report}
@@ -110,7 +116,7 @@ func Serve(o Options) (*Server, error) {
 	return s, nil
 }
 
-func probeHandlers(r *router, report func() Report) {
+func probeHandlers(r *router, report func() Report, rollout func() error) {
 	show := func(ok func(*Report) bool) http.HandlerFunc {
 		return func(w http.ResponseWriter, q *http.Request) {
 			now, code := report(), http.StatusOK
@@ -126,6 +132,13 @@ func probeHandlers(r *router, report func() Report) {
 	r.handleOpen("GET /livez", func(w http.ResponseWriter, _ *http.Request) {
 		answer(w, http.StatusOK, map[string]string{"status": "ok"})
 	})
+	r.handleOpen("GET /rolloutz", func(w http.ResponseWriter, _ *http.Request) {
+		if err := rollout(); err != nil {
+			answer(w, http.StatusServiceUnavailable, map[string]string{"status": err.Error()})
+			return
+		}
+		answer(w, http.StatusOK, map[string]string{"status": "ok"})
+	})
 	r.handleOpen("GET /healthz", show((*Report).Healthy))
 	r.handleOpen("GET /readyz", show((*Report).Ready))
 }
@@ -134,6 +147,13 @@ func probeHandlers(r *router, report func() Report) {
 func extendDeadline(w http.ResponseWriter, by time.Duration) {
 	c, deadline := http.NewResponseController(w), time.Now().Add(by+requestTimeout)
 	_, _ = c.SetReadDeadline(deadline), c.SetWriteDeadline(deadline) // they fail only if the client is gone
+}
+
+// liftDeadline is extendDeadline for work that grows with the data, such as the checks of a reload.
+func liftDeadline(w http.ResponseWriter) {
+	c := http.NewResponseController(w)
+	_ = c.SetReadDeadline(time.Time{}) // both fail only if the client is gone
+	_ = c.SetWriteDeadline(time.Time{})
 }
 
 // Addr is the address bound.

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -137,7 +138,7 @@ func snapshotHandlers(mux *router, report func() Report, s Snapshots, log *slog.
 		case i < 0:
 			refuse(w, fmt.Errorf("destination %q: %w", name, ErrUnknown))
 		case r.Destinations[i].Snapshot == nil:
-			refuse(w, fmt.Errorf("destination %s: %w; fix: send the request to its owner", name, ErrElsewhere))
+			refuse(w, fmt.Errorf("destination %s: %w; fix: send the request to its owner (%s)", name, ErrElsewhere, cmp.Or(r.Destinations[i].OwnerNode, "none yet")))
 		default:
 			answer(w, http.StatusOK, r.Destinations[i].Snapshot)
 		}

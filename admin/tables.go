@@ -74,7 +74,7 @@ type tableQuery struct {
 	offset, limit int
 }
 
-func parseTableQuery(values url.Values) (q tableQuery, err error) {
+func parseTableQuery(values url.Values, maxLimit int) (q tableQuery, err error) {
 	q = tableQuery{words: strings.Fields(strings.ToLower(values.Get("search"))), state: values.Get("state"), sort: values.Get("sort")}
 	states := []string{TableEqual, TableUnchecked, TableRepairing, TableNeedsApproval, TableCannotConverge}
 	if q.state != "" && !slices.Contains(states, q.state) {
@@ -86,7 +86,7 @@ func parseTableQuery(values url.Values) (q tableQuery, err error) {
 	if q.offset, err = queryNumber(values, "offset", 0, math.MaxInt32); err != nil {
 		return q, err
 	}
-	q.limit, err = queryNumber(values, "limit", defaultPageSize, maxPageSize)
+	q.limit, err = queryNumber(values, "limit", defaultPageSize, maxLimit)
 	return q, err
 }
 
@@ -131,16 +131,23 @@ func (q *tableQuery) page(all []Table) tablePage {
 // tableHandlers lists with the server's context, so that a client that hangs up does
 // not cancel the list that others wait for.
 func tableHandlers(ctx context.Context, r *router, cache *tableCache) {
+	local := func(query tableQuery) tablePage {
+		all, err := cache.get(ctx)
+		page := query.page(all)
+		page.Warning = errcode.Text(err)
+		return page
+	}
 	r.HandleFunc("GET /api/tables", func(w http.ResponseWriter, q *http.Request) {
-		query, err := parseTableQuery(q.URL.Query())
+		maxLimit := maxPageSize
+		if isForwarded(q) {
+			maxLimit = math.MaxInt // the other node merges the pages
+		}
+		query, err := parseTableQuery(q.URL.Query(), maxLimit)
 		if err != nil {
 			refuse(w, err)
 			return
 		}
 		extendDeadline(w, tablesTimeout)
-		all, err := cache.get(ctx)
-		page := query.page(all)
-		page.Warning = errcode.Text(err)
-		answer(w, http.StatusOK, page)
+		answer(w, http.StatusOK, r.peers.tables(q, query, local))
 	})
 }

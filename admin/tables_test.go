@@ -43,7 +43,7 @@ func FuzzTableQuery(f *testing.F) {
 	f.Fuzz(func(t *testing.T, query string) {
 		values, _ := url.ParseQuery(query)
 		all, _ := someTables(t.Context())
-		if q, err := parseTableQuery(values); err == nil && len(q.page(all).Tables) > q.limit {
+		if q, err := parseTableQuery(values, maxPageSize); err == nil && len(q.page(all).Tables) > q.limit {
 			t.Error("the page exceeds its limit")
 		}
 	})

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"net"
 	"strings"
 )
@@ -11,6 +12,7 @@ const adminPort = "8088"
 // dashboard.
 type Admin struct {
 	Listen             string     `yaml:"listen"`
+	Advertise          string     `yaml:"advertise"`
 	Token              Secret     `yaml:"token"`
 	TokenFile          string     `yaml:"token_file"`
 	TLS                *ServerTLS `yaml:"tls"`
@@ -46,6 +48,34 @@ func (r *report) checkAdmin(a *Admin) {
 	r.require(!strings.ContainsFunc(token, func(c rune) bool { return c < ' ' || c > '~' }), "admin.token",
 		"must be printable ASCII; fix: generate one with: openssl rand -hex 32")
 	r.require(a.TLS == nil || a.TLS.Cert != "" && a.TLS.Key != "", "admin.tls", "cert and key are required")
+}
+
+// normalize adds the default ports.
+func (a *Admin) normalize() {
+	a.Listen = withPort(a.Listen, adminPort)
+	_, port, _ := net.SplitHostPort(a.Listen)
+	port = cmp.Or(port, adminPort)
+	if net.ParseIP(a.Advertise) != nil { // a pod's IPv6 address has no brackets
+		a.Advertise = net.JoinHostPort(a.Advertise, port)
+	}
+	a.Advertise = withPort(a.Advertise, port)
+}
+
+func (r *report) checkAdvertise(c *Config) {
+	const key = "admin.advertise"
+	a := &c.Admin
+	if a.Advertise == "" || !r.checkAddress(key, a.Advertise, false) {
+		return
+	}
+	host, _, _ := net.SplitHostPort(a.Advertise)
+	reachable := hostName.MatchString(host)
+	if ip := net.ParseIP(host); ip != nil {
+		reachable = !ip.IsUnspecified()
+	}
+	r.require(reachable, key, "other nodes cannot connect to %s; fix: use this node's host name or IP address", show(host))
+	r.require(a.Listen != "", key, "requires admin.listen")
+	r.require(a.HasToken(), key, "requires admin.token or admin.token_file, with the same token on all nodes")
+	r.require(c.Meta.Shared(), key, "requires meta.mysql or meta.zookeeper")
 }
 
 func (r *report) warnAdmin(a *Admin) {

@@ -19,7 +19,7 @@ func (r *report) normalize(c *Config) {
 		c.Log.Level = "warn"
 	}
 	r.normalizeEnums("", reflect.ValueOf(c), nil)
-	c.Admin.Listen = withPort(c.Admin.Listen, adminPort)
+	c.Admin.normalize()
 	if z := c.Meta.ZooKeeper; z != nil {
 		z.Servers = normalizeAddresses(z.Servers, "2181")
 	}

@@ -47,6 +47,7 @@ func (r *report) check(c *Config) {
 		r.require(c.Meta.File.Directory == "" && c.Meta.ZooKeeper == nil, "meta", "file, mysql and zookeeper are mutually exclusive")
 	}
 	r.checkAdmin(&c.Admin)
+	r.checkAdvertise(c)
 	names := map[string]string{}
 	for i := range c.Destinations {
 		d, key := &c.Destinations[i], indexKey("destinations", i)

@@ -4,10 +4,12 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"os"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/cluster"
 )
 
 func (e *Engine) serveAdmin() (*admin.Server, error) {
@@ -16,9 +18,33 @@ func (e *Engine) serveAdmin() (*admin.Server, error) {
 		return nil, err
 	}
 	return admin.Serve(admin.Options{
-		Address: e.cfg.Admin.Listen, TLS: tlsConfig, Report: e.Status, Tables: e.tables, Snapshots: e, Controller: e, Logger: e.log,
+		Address: e.cfg.Admin.Listen, TLS: tlsConfig, Report: e.Status, Tables: e.tables, Snapshots: e, Controller: controller{e}, Logger: e.log,
 		Access: func() admin.Access { return adminAccess(&e.current.Load().Admin) },
 	})
+}
+
+// controller adds what the admin server needs in a cluster, without adding it to the engine's API.
+type controller struct{ *Engine }
+
+// Rollout is the verdict of the rollout probe.
+func (c controller) Rollout() error { return c.member.rollout.verdict() }
+
+// Peers returns nil unless this node answers for the cluster.
+func (c controller) Peers() *cluster.Client {
+	if !c.member.advertises() {
+		return nil
+	}
+	var certificate string
+	if c.cfg.Admin.TLS != nil {
+		certificate = c.cfg.Admin.TLS.Cert
+	}
+	return &cluster.Client{
+		View:       c.member.view,
+		MaxSilence: cluster.MaxSilence,
+		TLS: func(host string) (*tls.Config, error) {
+			return credential.AdminTLS(host, os.Getenv(credential.AdminCAVariable), certificate)
+		},
+	}
 }
 
 // loadAdminFiles verifies that the token is readable, and loads the certificate.

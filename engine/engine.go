@@ -90,6 +90,7 @@ type Engine struct {
 	log     *slog.Logger
 	started time.Time
 	store   meta.Backend
+	member  *member
 	server  *server.Server
 	limiter *memlimit.Limiter
 	budget  *store.Budget
@@ -103,6 +104,7 @@ type Engine struct {
 	reloading      cancelable.Mutex // held to replace the next two fields
 	current        atomic.Pointer[config.Config]
 	supervisorList atomic.Pointer[[]*supervisor]
+	checked        *checkedConfig // by the last dry run; guarded by reloading
 	totals         totals
 	reported       logonce.Set // the lasting warnings that reloads have returned
 
@@ -150,6 +152,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		e.limiter = memlimit.Start(cfg)
 	}
 	e.scope = newScope(context.Background(), context.Background())
+	e.member = newMember(e)
 	cursors := state.CursorStore{Store: e.store, ParentKeys: e.parentKeys}
 	e.server = server.New(server.Options{Meta: cursors, Logger: e.log, SaveInterval: cfg.Meta.SaveInterval.Value(), IdleSaveInterval: factory.IdleSaveInterval(e.store)})
 	var all []*supervisor
@@ -216,6 +219,7 @@ func (e *Engine) Run(ctx context.Context) (err error) {
 	if e.drivers == nil && !e.opts.Once {
 		wg.Go(func() { e.announceReady(dashboard) })
 	}
+	wg.Go(e.member.run)
 	err = e.supervise()
 	wg.Wait()
 	return errors.Join(err, canalErr)
@@ -279,11 +283,15 @@ func (e *Engine) close() error {
 	return errors.Join(errs...)
 }
 
-// stopIfAllFailed ends Run once no destination works or stands by, unless on_failure
-// is wait. Outdated settings do not count, because a reload fixes them.
+// stopIfAllFailed ends Run once each destination has failed here or stopped on another node, unless
+// on_failure is wait. Outdated settings do not count, because a reload fixes them.
 func (e *Engine) stopIfAllFailed() {
 	if !e.waitsOnFailure() && !slices.ContainsFunc(e.supervisors(), func(s *supervisor) bool {
 		now := s.observe()
+		if now.phase == standby {
+			owner, _ := e.member.roster.View().OtherOwner(s.name)
+			return !owner.KeepsStop
+		}
 		return now.phase != failed || isOutdated(now.err)
 	}) {
 		e.scope.stop(ErrClosed)

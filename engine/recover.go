@@ -41,6 +41,11 @@ func (e *Engine) Recover(ctx context.Context, destination string, request admin.
 	if result = x.Report(stops, request.Sink, e.process(true)); err != nil {
 		return result, err
 	}
+	if e.member.advertises() {
+		for i := range result.Stops {
+			result.Stops[i].Node = e.node
+		}
+	}
 	if request.Choice == "" {
 		err = x.Drifts.ApplyChoice(ctx, e.cfg.Path(), s.settings.Load().Destination, request, &result)
 		return result, err

@@ -25,6 +25,7 @@ const startTimeout = 2 * time.Minute
 // Reload loads the configuration again (see [Options.LoadConfig]), validates it,
 // and gracefully restarts the sinks and destinations whose settings changed. After
 // an error, nothing has changed. The end of ctx interrupts only the validation.
+// In a cluster, it reloads only this node.
 func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin.ReloadResult, error) {
 	e.reloading.Lock()
 	defer e.reloading.Unlock()
@@ -37,18 +38,12 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(e.scope.soft, cancel)()
-	var plan *reloadPlan
-	cfg, err := e.loadConfig()
-	if err == nil {
-		plan, err = e.planReload(cfg, request.Force)
-	}
-	if err == nil {
-		err = e.validateReload(ctx, plan, request.Force)
-	}
+	plan, err := e.prepareReload(ctx, request)
 	if err != nil {
 		e.log.Warn("reload refused", "error", errcode.Line(err))
 		return admin.ReloadResult{}, errcode.ConfigInvalid.Wrap(fmt.Errorf("%w, so nothing was changed: %w", admin.ErrOrder, err))
 	}
+	cfg := plan.cfg
 	plan.Config = cfg.Path()
 	for _, w := range cfg.Warnings() {
 		plan.found = append(plan.found, check.Warning{Text: w.String(), Condition: w.Key + ": " + w.Message})
@@ -101,6 +96,7 @@ func (e *Engine) applyReload(plan *reloadPlan) {
 		e.log.Info("setting changed", "key", c.Key, "old", c.Old, "new", c.New)
 	}
 	e.current.Store(plan.cfg)
+	e.member.advertise()
 	e.limiter.Resize(plan.cfg)
 	e.budget.Resize(plan.cfg.BufferBudget())
 	if level := e.opts.LogLevel; level != nil {

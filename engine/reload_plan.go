@@ -29,6 +29,17 @@ type reloadPlan struct {
 	admin.ReloadResult
 }
 
+func (plan *reloadPlan) runsElsewhere(destination string) bool {
+	return slices.ContainsFunc(plan.NotChecked, func(n admin.NotChecked) bool { return n.Destination == destination })
+}
+
+// addActions omits those of another node's destination, because a setting applies only once the owner has it.
+func (plan *reloadPlan) addActions(destination string, actions ...string) {
+	if !plan.runsElsewhere(destination) {
+		plan.Actions = append(plan.Actions, actions...)
+	}
+}
+
 // update is the change of one destination.
 type update struct {
 	supervisor *supervisor // nil until an added destination is launched
@@ -86,10 +97,15 @@ func (u *update) actions() (actions []string) {
 func (e *Engine) planReload(cfg *config.Config, force bool) (*reloadPlan, error) {
 	plan, running := &reloadPlan{cfg: cfg}, *e.current.Load()
 	running.Destinations = nil
+	view := e.member.roster.View()
 	for _, s := range e.supervisors() {
 		running.Destinations = append(running.Destinations, *s.settings.Load().Destination)
+		if owner, found := view.OtherOwner(s.name); found && !s.observe().phase.holdsLease() {
+			plan.NotChecked = append(plan.NotChecked, admin.NotChecked{Destination: s.name, Owner: owner.Name})
+		}
 		if findDestination(cfg, s.name) == nil {
-			plan.removed, plan.Actions = append(plan.removed, s), append(plan.Actions, "stop destination "+s.name)
+			plan.removed = append(plan.removed, s)
+			plan.addActions(s.name, "stop destination "+s.name)
 		}
 	}
 	var fixed []string
@@ -113,7 +129,8 @@ func (e *Engine) planReload(cfg *config.Config, force bool) (*reloadPlan, error)
 			actions = []string{"retry destination " + u.next.Name}
 		}
 		if len(actions) > 0 {
-			plan.updates, plan.Actions = append(plan.updates, u), append(plan.Actions, actions...)
+			plan.updates = append(plan.updates, u)
+			plan.addActions(u.next.Name, actions...)
 		}
 		if !e.canalServerAccepts(u.next) {
 			fixed = append(fixed, "destination "+u.next.Name+" of the Canal server")
@@ -149,6 +166,9 @@ func (e *Engine) validateReload(ctx context.Context, plan *reloadPlan, force boo
 		update := &check.Update{Next: u.next.Destination, Whole: u.restartsWhole(), ChangesSink: u.changesSink}
 		if u.old != nil {
 			update.Old = u.old.Destination
+		}
+		if plan.runsElsewhere(u.next.Name) {
+			update.Next = withoutReplicaID(update.Next)
 		}
 		updates = append(updates, update)
 	}

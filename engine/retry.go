@@ -22,16 +22,20 @@ func newRestartTimer() *restartTimer {
 // wait blocks until the next attempt after err is due. It returns false if ctx
 // ends first.
 func (r *restartTimer) wait(ctx context.Context, err error) bool {
-	var due <-chan time.Time
-	if recovery.Temporary(err) {
-		due = time.After(r.backoff.Next())
-	}
 	select {
-	case <-due:
+	case <-r.due(err):
 	case <-r.manual:
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil
+}
+
+// due starts the timer of an automatic attempt. It returns nil if err needs an operator.
+func (r *restartTimer) due(err error) <-chan time.Time {
+	if !recovery.Temporary(err) {
+		return nil
+	}
+	return time.After(r.backoff.Next())
 }
 
 // trigger makes the next attempt due now. Any goroutine may call it.

@@ -49,7 +49,7 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 	out.Owner = now.phase.holdsLease() && now.pipeline.Lease.Err() == nil
 	out.Source = cmp.Or(out.Source, strings.Join(s.settings.Load().Source.Address, ", "))
 	if out.OwnerNode = s.engine.node; !out.Owner {
-		out.OwnerNode = s.otherOwner()
+		out.OwnerNode = cmp.Or(s.otherOwner(), s.engine.member.roster.View().Owners[s.name].Name)
 	}
 	switch {
 	case now.phase == standby:

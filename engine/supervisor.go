@@ -25,8 +25,9 @@ import (
 //	                                           -> restarting  failover, reload or request
 //	                                           -> failed      error
 //
-// Both restarting and failed lead back to starting. The lease is held in
-// starting, running, draining and restarting.
+// Both restarting and failed lead back to starting. Once another node has the
+// destination, failed leads to standby. The lease is held in starting, running,
+// draining and restarting.
 type phase string
 
 const (
@@ -63,6 +64,7 @@ type supervisor struct {
 	lease      meta.Lease // nil unless held
 	leaseScope scope
 	watcher    sync.WaitGroup
+	failover   failover
 
 	mu sync.Mutex
 	observation
@@ -85,6 +87,7 @@ func newSupervisor(e *Engine, cfg *settings) *supervisor {
 		observation:  observation{phase: standby, changed: make(chan struct{})},
 		onLargeEvent: e.limiter.Track(1), failures: newFailures(), edits: make(chan *edit, 1),
 	}
+	s.failover = newFailover(s)
 	s.monitor.Log = s.log
 	s.settings.Store(cfg)
 	return s
@@ -98,6 +101,9 @@ func (s *supervisor) attempt(cfg *settings) {
 
 // otherOwner names the node that owns the destination, if that is known.
 func (s *supervisor) otherOwner() string {
+	if owner, found := s.engine.member.roster.View().OtherOwner(s.name); found {
+		return owner.Name
+	}
 	if directory, ok := s.engine.store.(meta.Directory); ok {
 		return directory.Owner(s.name)
 	}
@@ -137,6 +143,7 @@ func (s *supervisor) enter(next phase) {
 // run returns when the scope stops. err then holds any unresolved failure.
 func (s *supervisor) run() {
 	defer close(s.done)
+	defer s.failover.reset()
 	for {
 		switch s.phase {
 		case standby:
@@ -190,6 +197,7 @@ func (s *supervisor) start() phase {
 		p.failStart(err)
 		return draining
 	}
+	s.failover.reset()
 	return running
 }
 
@@ -252,14 +260,17 @@ func (s *supervisor) awaitRetry() phase {
 	e := s.engine
 	if s.attempted == s.settings.Load() {
 		e.stopIfAllFailed()
-		if !s.retry.wait(s.scope.soft, s.err) {
+		if takenOver := s.failover.wait(); takenOver {
+			return standby
+		}
+		if s.scope.stopping() {
 			return stopped
 		}
 	}
 	if s.attempted != s.settings.Load() {
 		return standby // the failure belongs to the settings before a reload
 	}
-	// The destination was declined, so take it only if no other process has.
+	// Another process may have the destination by now.
 	lease, err := e.store.TryAcquire(s.scope.soft, s.name)
 	if err != nil {
 		s.log.Debug("destination not retried", "error", err)
@@ -278,10 +289,12 @@ func (s *supervisor) finish(err error) phase {
 	moved := s.lease != nil && (s.leaseScope.stopping() || s.lease.Err() != nil)
 	if err != nil && !moved {
 		err = s.explain(err)
+		s.failover.noteFailure(err)
 	}
 	err = errors.Join(err, s.release())
 	shutdown := s.scope.stopping()
 	if moved && !shutdown {
+		s.failover.reset()
 		if s.failures.forget(); err != nil {
 			s.log.Warn("error while giving up the destination", "error", errcode.Line(err))
 		}
@@ -295,7 +308,7 @@ func (s *supervisor) finish(err error) phase {
 	if shutdown {
 		return stopped
 	}
-	if placement, ok := s.engine.store.(meta.Placement); ok {
+	if placement, ok := s.engine.store.(meta.Placement); ok && !s.failover.keepsStop {
 		placement.Decline(s.name)
 	}
 	if len(s.engine.supervisors()) > 1 || isOutdated(err) || s.engine.waitsOnFailure() { // otherwise Run is about to return the error
@@ -322,6 +335,7 @@ func (s *supervisor) acquire() error {
 // adopt loads the saved state under a new lease and builds the pipeline. The
 // caller must call release even after an error.
 func (s *supervisor) adopt(lease meta.Lease) error {
+	s.failover.stopProbation()
 	leaseScope := s.scope.child()
 	s.lease, s.leaseScope = lease, leaseScope
 	s.watcher.Go(func() { leaseScope.watchLease(lease) })

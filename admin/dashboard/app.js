@@ -26,9 +26,9 @@ async function poll(refill = !model.history) {
   clearTimeout(timer);
   const current = ++polls;
   try {
-    const history = refill ? new Map((await get("history")).map((s) => [seriesKey(s.destination, s.sink), s.samples])) : model.history;
-    const report = await get("status?brief=true");
-    const events = await get("events?brief=true");
+    // In a cluster, each request waits for a silent node.
+    const [series, report, events] = await Promise.all([refill && get("history"), get("status?brief=true"), get("events?brief=true")]);
+    const history = refill ? new Map(series.map((s) => [seriesKey(s.destination, s.sink), s.samples])) : model.history;
     if (current !== polls) return;
     Object.assign(model, { report, events, history: extend(history, report) });
     model.stops.update(report);
@@ -172,8 +172,10 @@ async function resume(target) {
 async function reload({ destination }) {
   const plan = await post("reload", { dry_run: true });
   if (!await ask(reloadView(plan), { name: "configuration", safe: true })) return;
-  await post("reload", {});
+  const { nodes = [] } = await post("reload", { digest: plan.digest });
   model.stops.forget(destination);
+  const others = nodes.filter((node) => node.outcome !== "applied").map((node) => `node ${node.name}: ${node.outcome}`);
+  if (others.length) throw Object.assign(new Error(others.join(", ")), { title: "The reload is incomplete" });
 }
 
 const actions = {

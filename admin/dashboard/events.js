@@ -14,9 +14,9 @@ export function eventsView({ events, allEvents, report }, incidents) {
   const isCurrent = (e) => incidents.flat().some((f) => f.d.name === e.destination && f.message.code === e.code);
   const row = (e) => h("li",
     h("time.muted", { datetime: e.time, title: clock.format(Date.parse(e.time)) }, ago(report, e.time)),
-    h("b", h(`i.swatch.${tones[e.level] ?? "color-source"}`, { role: "img", "aria-label": e.level }), [e.destination, e.sink].filter(Boolean).join("/") || "Process"),
+    h("b", h(`i.swatch.${tones[e.level] ?? "color-source"}`, { role: "img", "aria-label": e.level }), [e.destination, e.sink].filter(Boolean).join("/") || e.node || "Process"),
     h("div",
-      h("span", e.message), e.code && h(`code.${tones[e.level] ?? "muted"}`, e.code), e.count > 1 && h("span.chip.neutral", `${e.count} times, first ${ago(report, e.first)}`),
+      h("span", e.message), e.node && e.destination && h("span.muted", `on ${e.node}`), e.code && h(`code.${tones[e.level] ?? "muted"}`, e.code), e.count > 1 && h("span.chip.neutral", `${e.count} times, first ${ago(report, e.first)}`),
       e.error && !isCurrent(e) && h("p.muted", { title: e.error }, prose(parseError(e.error).problem))));
   return h("section.card.panel", { id: "events" },
     h("header", h("h3", "Recent events"),

@@ -93,12 +93,13 @@ export function confirmationView(destination, stop, choice) {
 }
 
 /** Returns the content of the dialog that confirms a reload, from its dry run. */
-export function reloadView({ config, changes = [], actions = [], warnings = [] }) {
+export function reloadView({ config, changes = [], actions = [], warnings = [], not_checked: notChecked = [] }) {
   return [
     h("h2", { id: "confirm-title" }, "Reload the configuration?"),
     h("code.muted", config),
     !changes.length && h("p", "The file has not changed."),
     h("ul.effects", changes.map((c) => h("li", h("code", c.key), `: ${c.old ?? "not set"} → ${c.new ?? "not set"}`)), actions.map((text) => h("li", text))),
     warnings.map((text) => problem("warn", "Warning", text)),
+    notChecked.length > 0 && problem("warn", "Not checked", notChecked.map((d) => `${d.destination} on ${d.owner}`).join(", ")),
   ];
 }

@@ -9,8 +9,13 @@ export const sinkFailed = (s) => Boolean(s.error) && ["stopped", "idle", "rewind
 export const hasProblem = (d) => Boolean(d.error || d.snapshot?.error || d.retention?.purged || sinksOf(d).some((s) => s.error));
 export const retentionOf = (d) => d.retention ?? d.last_retention;
 
-/** A destination that has failed gives up its lease, but stays here until another node takes it. */
-export const isLocal = (d) => d.owner || d.state !== "standby" && !d.owner_node;
+/** Is true if the figures come from the owner. A failed destination has no lease, but stays until another node takes it. */
+export const isCovered = (report, d) => {
+  const hasMoved = d.owner_node && d.owner_node !== (d.reported_by ?? report.node);
+  return d.owner || (d.state !== "standby" && !hasMoved);
+};
+export const isControllable = (d) => d.owner || (Boolean(d.reported_by) && !["standby", "failed", "stopped"].includes(d.phase));
+export const failingNodes = (report) => (report.nodes ?? []).filter((node) => node.error);
 
 /** Returns the first tables of a sink that wait for an operator. waitingTables counts all. */
 export const tablesOf = (s) => [...(s.table_states ?? []), ...driftApprovals(s)];

@@ -6,8 +6,8 @@ import { bytes, count, counted, duration, secondsBetween } from "./format.js";
 import { mirrorView, waitingView } from "./mirrors.js";
 import { notesView } from "./notes.js";
 import { incidentView } from "./problems.js";
-import { controllableSinks, destinationFailed, hasProblem, isLocal, isPaused, retentionOf, seriesKey, sinkFailed, sinksOf, waitingTables } from "./report.js";
-import { button, pill } from "./widgets.js";
+import { controllableSinks, destinationFailed, failingNodes, hasProblem, isControllable, isCovered, isPaused, retentionOf, seriesKey, sinkFailed, sinksOf, waitingTables } from "./report.js";
+import { button, pill, problem } from "./widgets.js";
 
 const kinds = { kafka: "Kafka", pulsar: "Pulsar", file: "File", canal: "Canal client", embedded: "Embedded client" };
 const shownTables = 6;
@@ -20,8 +20,11 @@ const bar = (label, value, max) => h("progress", { value, max: Math.max(max, val
 
 export function processView({ report }) {
   const waiting = report.destinations.flatMap(sinksOf).reduce((sum, s) => sum + waitingTables(s), 0);
+  const unhealthy = report.destinations.some(hasProblem) || failingNodes(report).length > 0;
+  const unchecked = report.destinations.filter((d) => d.state === "standby").length;
   return [
-    report.destinations.some(hasProblem) ? pill("bad", "Needs attention") : !waiting && pill("good", "Healthy"),
+    unhealthy ? pill("bad", "Needs attention") : !waiting && pill("good", "Healthy"),
+    unchecked > 0 && pill("neutral", `${counted(unchecked, "destination")} not checked`),
     waiting > 0 && pill("warn", waiting === 1 ? "1 table needs attention" : `${count(waiting)} tables need attention`),
     report.read_only && pill("neutral", "Read-only"),
     h("span.muted", [report.deployment, report.version, `up ${duration(secondsBetween(report.started, report.time))}`].filter(Boolean).join(" · ")),
@@ -31,7 +34,7 @@ export function processView({ report }) {
 export function pageView(model, incidents) {
   const { destinations } = model.report;
   return [
-    h("section.stack", { id: "incidents", "aria-label": "Incidents" },
+    h("section.stack", { id: "incidents", "aria-label": "Incidents" }, nodeProblems(model.report),
       incidents.map((faults) => incidentView(model, faults)), destinations.map((d) => sinksOf(d).map((s) => waitingView(model, d, s)))),
     summary(model.report), destinations.map((d) => destination(model, d)),
   ];
@@ -46,11 +49,11 @@ function lagOf(report, d) {
 }
 
 function summary(report) {
-  const local = report.destinations.filter(isLocal);
-  const [lag] = local.map((d) => lagOf(report, d)).filter(Boolean).sort((a, b) => b.seconds - a.seconds);
+  const covered = report.destinations.filter((d) => isCovered(report, d));
+  const [lag] = covered.map((d) => lagOf(report, d)).filter(Boolean).sort((a, b) => b.seconds - a.seconds);
   const left = (d) => (retentionOf(d).forever ? Number.MAX_VALUE : retentionOf(d).seconds_left);
-  const [tightest] = local.filter(retentionOf).sort((a, b) => left(a) - left(b));
-  const total = (field) => local.reduce((sum, d) => sum + (d[field] ?? 0), 0);
+  const [tightest] = covered.filter(retentionOf).sort((a, b) => left(a) - left(b));
+  const total = (field) => covered.reduce((sum, d) => sum + (d[field] ?? 0), 0);
   const tile = (label, value, note) => h("div.card.tile", h("h3", label), h("strong", value), h("span.muted", note));
   return h("div.tiles",
     tile("Rows read per second", count(total("rows_per_second")), `${count(total("rows") + total("earlier_rows"))} in total`),
@@ -61,14 +64,26 @@ function summary(report) {
 }
 
 function nodes(report) {
-  const owned = new Map([[report.node, []]]);
+  const owned = new Map((report.nodes ?? [{ name: report.node }]).map((node) => [node.name, []]));
   for (const d of report.destinations) {
-    const node = isLocal(d) ? report.node : d.owner_node ?? "No owner";
+    const node = isCovered(report, d) ? d.reported_by ?? report.node : d.owner_node ?? "No owner";
     owned.set(node, [...(owned.get(node) ?? []), d]);
   }
   return h("div.card.tile.nodes", h("h3", "Owners"), [...owned].map(([node, destinations]) => h("div",
-    h("b", node), node === report.node && h("span.muted", "this node"),
+    h("b", node), node === report.node && h("span.muted", "this node"), report.nodes?.filter((n) => n.name === node).map(nodePill),
     destinations.map((d) => h(hasProblem(d) ? "a.chip.bad" : "a.chip", { href: `#destination-${d.name}` }, d.name)))));
+}
+
+function nodePill(node) {
+  if (node.error) return pill("bad", node.version ? "Failing" : "No answer");
+  if (node.warning) return h("span.pill.warn", { title: node.warning }, "Cannot take over");
+  return !node.url && pill("neutral", "Not checked");
+}
+
+/** Shows the errors of nodes that no destination has as an incident. */
+function nodeProblems(report) {
+  return failingNodes(report).filter((node) => !report.destinations.some((d) => d.error === node.error))
+    .map((node) => problem("bad", `Node ${node.name}`, node.error));
 }
 
 function retention(r) {
@@ -79,14 +94,14 @@ function retention(r) {
 }
 
 function destination(model, d) {
-  const sinks = d.owner ? controllableSinks(d) : [];
+  const sinks = isControllable(d) ? controllableSinks(d) : [];
   return h("article.card.destination", { id: `destination-${d.name}` },
     h("header", h("h2", d.name), destinationPill(d), h("span.muted", d.owner_node && `on ${d.owner_node}`),
       h("div.actions",
         destinationFailed(d) && button(model, "Retry", "retry", d),
         sinks.some(isPaused) && button(model, "Resume all", "resume", d),
         !sinks.every(isPaused) && button(model, "Pause all", "pause", d),
-        d.owner && button(model, "Snapshot…", "snapshot", d))),
+        isControllable(d) && button(model, "Snapshot…", "snapshot", d))),
     notesView(model, d),
     d.state === "standby"
       ? h("p.panel.muted", `This node is standing by for ${d.source}. The owner's dashboard shows the pipeline.`)
@@ -132,7 +147,7 @@ function sink(model, d, s, index) {
     h("div.fact.name", h("span.muted", kinds[s.kind]), h("b", h(`i.swatch.${sinkColor(index)}`), s.name)),
     sinkPill(model.report, s),
     fact("Rows/s", count(s.rows_per_second)), fact("Lag", duration(s.lag_seconds)), fact("In flight", count(s.in_flight_messages)),
-    d.owner && controllableSinks(d).includes(s) && button(model, label, action, d, s));
+    isControllable(d) && controllableSinks(d).includes(s) && button(model, label, action, d, s));
 }
 
 function sinkPill(report, s) {

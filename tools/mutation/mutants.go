@@ -240,6 +240,15 @@ var streamMutants = []mutant{
 	{"I8", "a retry after fencing is not safe", "internal/control/recovery/choices.go",
 		"\tcase conflict:\n\t\tsummary =", "\tcase conflict:\n\t\tchoice.Safe = true\n\t\tsummary =", "./internal/control/recovery"},
 
+	{"I8", "the admin token goes only to a signed address", "internal/lib/cluster/client.go",
+		"if !hmac.Equal(", "if false && !hmac.Equal(", "./internal/lib/cluster"},
+	{"I16", "a cluster reloads only equal settings", "admin/cluster_reload.go",
+		"if len(byDigest) == 1 {", "if len(byDigest) >= 1 {", "-run Cluster ./admin"},
+	{"I16", "no node answers in place of another", "admin/access.go",
+		"r.peers.checkRecipient(q); err != nil", "r.peers.checkRecipient(q); false", "-run Cluster ./admin"},
+	{"I13", "a silent node is not healthy", "admin/report.go",
+		"func(n Node) bool { return n.Error", "func(n Node) bool { return false && n.Error", "-run Cluster ./admin"},
+
 	// A wider excuse in the simulation would hide these.
 	{"I14", "a large row stops only its own sink", "engine/sinkrunner.go",
 		"p.stopIfAllSinksFailed()", "p.stop(err)", "-run ExcuseLimits ./engine"},

@@ -43,6 +43,7 @@ type app struct {
 	out, errs io.Writer
 
 	outIsTerminal bool // otherwise a script may read the output, and expect all lines of earlier releases
+	local         bool
 	namesUnknown  bool // no valid file lists the destinations and sinks
 
 	configPath  string

@@ -29,6 +29,7 @@ func (a *app) onProcess(cmd *cobra.Command, run func(context.Context, *operator.
 		cfg, invalid := config.LoadWithoutSecrets(a.configPath)
 		o := a.newOperator(cmd.Context(), cmp.Or(cfg, new(config.Config)))
 		o.AnyProcess = a.adminURL != "" && !cmd.Flag("config").Changed
+		o.Local = a.local
 		a.namesUnknown = invalid != nil
 		switch needsOnlyAdmin := slices.Contains(incidentCommands, cmd.Name()); {
 		case invalid == nil:

@@ -41,7 +41,7 @@ It also lists the tables that differ from their topics. Three choices apply to t
   adopt        deletes another producer's keys that have no row; needs --tables
 
 The command works on the running process, or on the saved state if none runs.
-The exit code is 1 if a stop remains.`,
+The exit code is 1 if a stop remains, or a destination's owner does not answer.`,
 		Example: `  binlogmq recover
   binlogmq recover --choice skip --yes
   binlogmq recover --sink orders --choice snapshot`,
@@ -55,6 +55,7 @@ The exit code is 1 if a stop remains.`,
 	completeValues(cmd, "choice", recovery.Names...)
 	a.yesFlag(cmd)
 	a.jsonFlag(cmd)
+	a.localFlag(cmd)
 	a.destinationFlag(cmd, "only the destination with this `name`")
 	a.onProcess(cmd, r.run)
 	return cmd
@@ -65,9 +66,11 @@ type recoverRun struct {
 	*app
 	sink, choice, at, tables string
 
-	operator  *operator.Operator
-	unhealthy bool // the whole process
-	output    struct {
+	operator   *operator.Operator
+	unhealthy  bool // the whole process
+	incomplete bool // the owner of a selected destination does not answer
+	skipped    bool // a selected destination was not checked, for any reason
+	output     struct {
 		operator.Target
 		Stops     []admin.Stop `json:"stops"`             // before any choice
 		Remaining []admin.Stop `json:"remaining"`         // afterwards
@@ -131,6 +134,9 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 	} else if applied {
 		r.printOutcome()
 	}
+	if err == nil && r.incomplete {
+		return errReported
+	}
 	// A choice has done its work even if the next transaction stops the pipeline again.
 	if err == nil && slices.ContainsFunc(out.Remaining, func(now admin.Stop) bool {
 		return slices.ContainsFunc(out.Stops, func(was admin.Stop) bool { return was.ID == now.ID && was.Destination == now.Destination })
@@ -170,7 +176,14 @@ func (r *recoverRun) list(ctx context.Context, destinations []*config.Destinatio
 	stops := []admin.Stop{}
 	var elsewhere []error
 	r.output.Drift, r.output.Tables = nil, nil
+	silent := r.silentOwners(ctx)
+	r.incomplete = false
 	for _, d := range destinations {
+		if err := silent[d.Name]; err != nil {
+			r.incomplete = true
+			elsewhere = append(elsewhere, err)
+			continue
+		}
 		result, target, err := r.operator.Recover(ctx, d, admin.RecoverRequest{Sink: r.sink})
 		if err != nil && strings.Contains(err.Error(), admin.ErrElsewhere.Error()) {
 			elsewhere = append(elsewhere, err)
@@ -184,6 +197,7 @@ func (r *recoverRun) list(ctx context.Context, destinations []*config.Destinatio
 	if len(elsewhere) == len(destinations) {
 		return nil, errors.Join(elsewhere...)
 	}
+	r.skipped = len(elsewhere) > 0
 	for _, err := range elsewhere {
 		fmt.Fprintf(r.errs, "not checked: %v\n", err)
 	}

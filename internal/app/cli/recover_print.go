@@ -24,6 +24,7 @@ func (r *recoverRun) printStops(stops []admin.Stop, chosen string) {
 			continue
 		}
 		r.printf("%s has stopped (%s)", withoutControls(subjectText(s.Destination, s.Sink)), targetText(r.output.Target))
+		r.field("owner", withoutControls(s.Node))
 		r.printProblem("", s.Error, admin.PastError{}, time.Time{})
 		r.printf("\n  Choices, safest first:")
 		for _, c := range s.Choices {
@@ -47,6 +48,9 @@ func subjectText(destination, sink string) string {
 // showStop puts the recommended action first. Once the user has chosen, it shows only that choice.
 func (r *recoverRun) showStop(s admin.Stop, chosen string) {
 	heading := subjectName(s.Destination, s.Sink) + ": stopped"
+	if s.Node != "" {
+		heading += " on " + withoutControls(s.Node)
+	}
 	s.Error = withoutSubject(s.Error, s.Destination, s.Sink)
 	index := func(name string) int {
 		return slices.IndexFunc(s.Choices, func(c admin.Choice) bool { return c.Name == name })

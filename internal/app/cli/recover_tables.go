@@ -17,6 +17,8 @@ func (r *recoverRun) printNoStops() {
 	}
 	summary := "nothing to recover"
 	switch {
+	case r.incomplete:
+		summary = "nothing has stopped on the nodes that answer"
 	case len(out.Blocked) > 0:
 		summary = "nothing has stopped, but a sink cannot publish"
 	case slices.ContainsFunc(out.Drift, func(d admin.SinkDrift) bool { return d.NeedsApproval }):
@@ -29,6 +31,8 @@ func (r *recoverRun) printNoStops() {
 		summary = "nothing has stopped, but a topic may differ from its table"
 	case r.unhealthy:
 		summary = "nothing that you selected has stopped"
+	case r.skipped && r.outIsTerminal:
+		summary = "nothing to recover in the destinations that were checked"
 	}
 	r.printf("%s (%s)", summary, targetText(out.Target))
 	if r.unhealthy && (len(out.Blocked) == 0 || !r.outIsTerminal) {

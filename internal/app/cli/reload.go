@@ -24,7 +24,10 @@ func (a *app) reloadCommand() *cobra.Command {
 		Short: "Apply the edited configuration file without a restart",
 		Long: `Make the running process reread the file that it was started with. It checks the
 new settings against the sources and brokers, then restarts only the sinks and
-destinations that changed. A bad file changes nothing. Reload each cluster node.`,
+destinations that changed. A bad file changes nothing.
+
+With admin.advertise, all nodes check their files, and then all apply them.
+Without it, reload each node of a cluster.`,
 		Example: "  binlogmq reload --dry-run\n  binlogmq reload",
 	}
 	var request admin.ReloadRequest
@@ -32,6 +35,7 @@ destinations that changed. A bad file changes nothing. Reload each cluster node.
 	cmd.Flags().BoolVar(&request.Force, "force", false, "do not check sources and brokers, and accept\nsettings that another node has replaced")
 	cmd.Flags().BoolVar(&request.Prune, "prune", false, "delete the cursors of removed sinks")
 	a.jsonFlag(cmd)
+	a.localFlag(cmd)
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
 		result, err := o.Reload(ctx, request)
 		switch rejection, rejected := errors.AsType[*operator.Rejection](err); {
@@ -43,6 +47,9 @@ destinations that changed. A bad file changes nothing. Reload each cluster node.
 			err = a.printJSON(result)
 		default:
 			a.printReload(result)
+		}
+		for _, d := range result.NotChecked {
+			a.printNotChecked(d.Destination, d.Owner)
 		}
 		if err == nil && len(result.Errors) > 0 {
 			return errReported
@@ -79,6 +86,12 @@ func (a *app) printReload(r admin.ReloadResult) {
 			a.printf("warning: %s", withoutControls(warning))
 		} else if !slices.Contains(r.Repeated, warning) && !slices.Contains(r.Warnings[:i], warning) {
 			a.showReloadWarning(warning, r.Config)
+		}
+	}
+	for _, node := range r.Nodes {
+		a.printf("node %s: %s", withoutControls(node.Name), node.Outcome)
+		if node.Error != "" || (r.Applied && node.URL == "") {
+			outcome = "not all nodes have confirmed the reload"
 		}
 	}
 	a.printf("%s", outcome)

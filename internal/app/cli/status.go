@@ -25,11 +25,12 @@ func (a *app) statusCommand() *cobra.Command {
 		Short: "Show the state, lag, rate and errors of the running process",
 		Long: `Show each destination and sink, and how long the source keeps the binlog that
 they still need. The exit code is 0 if the process answers, even if unhealthy,
-unless you pass --require-healthy.`,
+unless you pass --require-healthy. With admin.advertise, it covers the cluster.`,
 		Example: "  binlogmq status\n  binlogmq status --admin https://cdc-1:8088 --json",
 	}
 	strict := cmd.Flags().Bool("require-healthy", false, "exit with 1 if the process is unhealthy")
 	a.jsonFlag(cmd)
+	a.localFlag(cmd)
 	a.destinationFlag(cmd, "only the destination with this `name`")
 	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
 		report, err := o.Status(ctx)
@@ -50,6 +51,11 @@ unless you pass --require-healthy.`,
 			}
 			report.Destinations = report.Destinations[i : i+1]
 		}
+		for _, d := range report.Destinations {
+			if d.State == admin.Standby {
+				a.printNotChecked(d.Name, d.OwnerNode)
+			}
+		}
 		health := "healthy"
 		if !report.Healthy() {
 			if health = "UNHEALTHY"; *strict {
@@ -60,6 +66,7 @@ unless you pass --require-healthy.`,
 			return cmp.Or(a.printJSON(report), err)
 		}
 		a.printf("binlogmq %s on %s, up %s: %s", report.Version, report.Node, secondsText(report.Time.Sub(report.Started).Seconds()), health)
+		a.printNodes(&report)
 		for i := range report.Destinations {
 			a.printDestination(&report.Destinations[i], report.Time)
 		}
@@ -90,9 +97,13 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 	} else if state == "reading" && !d.Connected {
 		state = "connecting"
 	}
+	if d.State == admin.Standby && d.ReportedBy != "" {
+		state = "not checked"
+	}
 	a.printf("\n%s: %s", d.Name, state)
 	a.field("source", d.Source)
-	if !d.Owner && (d.OwnerNode != "" || d.State == admin.Standby || !a.outIsTerminal) {
+	ownedElsewhere := !d.Owner && (d.OwnerNode != "" || d.State == admin.Standby || !a.outIsTerminal)
+	if ownedElsewhere || d.ReportedBy != "" {
 		a.field("owner", cmp.Or(d.OwnerNode, "none"))
 	}
 	if d.State != admin.Standby {

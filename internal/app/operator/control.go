@@ -173,7 +173,8 @@ func (o *Operator) editStopped(ctx context.Context, d *config.Destination, unrea
 	}
 	err := o.withLease(ctx, d.Name, change)
 	if owned, ok := errors.AsType[*meta.OwnedError](err); ok {
-		return fmt.Errorf("destination %s runs on %s: %w", d.Name, owned.Owner, unreachable)
+		return errcode.CLIAdminUnreachable.Errorf("destination %s runs on %s, which this configuration does not lead to; "+
+			"fix: pass that node's admin.listen address with --admin", d.Name, owned.Owner)
 	}
 	if errcode.Of(err) == errcode.StateInUse {
 		return unreachable

@@ -28,6 +28,7 @@ type Operator struct {
 	AdminURL   string // of the running process; "" derives it from admin.listen
 	AnyProcess bool   // AdminURL need not belong to Config, which the user has not named
 	AdminCA    string // file with the authorities of its certificate
+	Local      bool   // the process answers only for itself, not for its cluster
 	Log        *slog.Logger
 	Drivers    *factory.Drivers
 

@@ -209,6 +209,11 @@ func (o *Operator) send(ctx context.Context, path, token string, request any) (s
 	if err != nil {
 		return 0, nil, err
 	}
+	if o.Local {
+		query := req.URL.Query()
+		query.Set("local", "true")
+		req.URL.RawQuery = query.Encode()
+	}
 	req.Header.Set("Content-Type", "application/json")
 	if token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/admin"
@@ -70,7 +71,7 @@ func (o *Operator) changeSnapshots(ctx context.Context, destination string, onli
 	}
 	err := online()
 	if err != nil && owned != nil {
-		err = errors.Join(err, owned) // names the node to ask
+		err = fmt.Errorf("destination %s runs on %s: %w", destination, owned.Owner, err)
 	}
 	return Target{Running: true, Location: o.adminURL()}, err
 }

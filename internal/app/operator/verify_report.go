@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"errors"
+	"net/url"
 	"slices"
 	"time"
 
@@ -31,7 +32,7 @@ func (o *Operator) liveSink(ctx context.Context, d *config.Destination, s *confi
 	if o.adminURL() == "" {
 		return liveSink{err: errors.New("admin.listen is not set")}
 	}
-	live := liveSink{err: o.callAPI(ctx, "/api/status", nil, &report), doubted: map[string]bool{}}
+	live := liveSink{err: o.callAPI(ctx, "/api/status?owner_of="+url.QueryEscape(d.Name), nil, &report), doubted: map[string]bool{}}
 	live.started = report.Started
 	stamps := []time.Time{report.Time}
 	for _, destination := range report.Destinations {

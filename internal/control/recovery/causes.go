@@ -3,6 +3,7 @@ package recovery
 import (
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/bridge"
@@ -80,6 +81,26 @@ func kindOf(code errcode.Code) kind {
 func Temporary(err error) bool {
 	codes := codesIn(err)
 	return len(codes) > 0 && !slices.ContainsFunc(codes, func(c errcode.Code) bool { return !slices.Contains(temporary, c) })
+}
+
+// connectionFailures are the failures of a login or the network that are not of the kind external.
+var connectionFailures = []errcode.Code{
+	errcode.SourceUnreachable, errcode.SourceDumpFailed, errcode.StateLeaseLost, errcode.KafkaTLS,
+	errcode.PulsarTLS, errcode.PulsarRequestFailed, errcode.PulsarAdminFailed, errcode.SinkRegistryUnavailable, errcode.SinkRegistryDenied,
+}
+
+// ConcernsNode reports whether another node may succeed where err occurred, because a login,
+// the network, a disk or the node's settings caused it. Data and saved state stop every node.
+func ConcernsNode(err error) bool {
+	return slices.ContainsFunc(codesIn(errcode.EngineFailed.Wrap(err)), func(code errcode.Code) bool {
+		switch {
+		case code == errcode.StateTooLarge, code == errcode.SchemaHistoryTooLarge:
+			return false
+		case strings.HasPrefix(string(code), "FILE_"), strings.HasPrefix(string(code), "CONFIG_"):
+			return true
+		}
+		return kindOf(code) == external || slices.Contains(connectionFailures, code)
+	})
 }
 
 // Conflict reports whether only an operator may try again after err, even if the

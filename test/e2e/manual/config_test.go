@@ -26,7 +26,12 @@ func (r *reader) encode(keys section) string {
 }
 
 func (r *reader) validated(text string) *config.Config {
-	cfg, err := config.Parse([]byte(text), func(string) (string, bool) { return "a-secret-from-the-environment", true })
+	cfg, err := config.Parse([]byte(text), func(name string) (string, bool) {
+		if name == "ADDRESS" {
+			return r.admin, true
+		}
+		return "a-secret-from-the-environment", true
+	})
 	must(r.t, err)
 	return cfg
 }

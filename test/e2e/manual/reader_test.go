@@ -40,6 +40,7 @@ var plans = map[string]struct {
 	"mirrors":         {after: running, equal: true},
 	"consuming":       {after: configured, equal: true},
 	"operating":       {after: running, recipes: true, equal: true, quick: true},
+	"cluster":         {after: configured, equal: true},
 	"runbook":         {after: running, recipes: true, equal: true},
 	"migrating":       {after: account},
 }
@@ -110,6 +111,7 @@ func newReader(t *testing.T, page string) *reader {
 		`"3306"`, `"` + port + `"`,
 		"127.0.0.1:9092", testenv.Kafka(t).Bootstrap[0],
 		"127.0.0.1:25249", r.admin,
+		"127.0.0.1:25250", process.FreeAddress(t),
 		"127.0.0.1:11111", process.FreeAddress(t),
 	}
 	if address := "new-kafka.example.com:9092"; strings.Contains(page, address) {

@@ -64,6 +64,8 @@ func (r *reader) enter(c command, exitCode int) {
 	case c.line == "binlogmq run":
 		r.run()
 		r.awaitOutput(r.pipeline, c.output)
+	case strings.HasSuffix(c.line, " binlogmq run"): // another node
+		r.awaitOutput(r.start(c.line), "binlogmq is ready")
 	case strings.HasPrefix(c.line, "binlogmq tail "):
 		r.awaitOutput(r.watch(c), "Waiting for changes")
 	case strings.HasPrefix(c.line, "kafka-console-consumer.sh "):
