@@ -14,6 +14,11 @@ config: {}
 # More than one replica requires meta.mysql or meta.zookeeper.
 replicaCount: 1
 
+cluster:
+  # Any pod answers for all of them (admin.advertise), and a new pod is ready only once it can
+  # use the sources and sinks that work on the others. Requires meta.mysql or meta.zookeeper.
+  enabled: false
+
 maintenance:
   # A binlogmq command that needs the process stopped, as words or as a list. While it is set,
   # the workload has no pods, and a Job runs the command with their volume, configuration and
@@ -34,8 +39,16 @@ admin:
   existingSecret: ""
 
 persistence:
-  size: 1Gi
+  size: 1Gi # an upgrade cannot change it; to grow the volume, edit its claim
   storageClass: ""
+
+tmp:
+  # Reserves and limits /tmp, such as 4Gi. Sinks with auto_repair then use at most half of it.
+  size: ""
+
+# For example, a CA in a ConfigMap, or secrets from a CSI driver.
+extraVolumes: []
+extraVolumeMounts: []
 
 serviceAccount:
   annotations: {} # such as an IAM role

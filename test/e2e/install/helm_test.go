@@ -158,6 +158,7 @@ config:
 func TestHelmChart(t *testing.T) {
 	testenv.FullOnly(t)
 	c := newCluster(t)
+	t.Run("from 0.5 to a cluster", c.upgradeToCluster)
 	t.Run("volume", func(t *testing.T) {
 		j := newJob(t)
 		c.install(t, "volume", "statefulset", "", j, "--set=secrets.mysql="+j.db.ReplPassword)
@@ -169,8 +170,9 @@ func TestHelmChart(t *testing.T) {
 	t.Run("diskless", func(t *testing.T) {
 		j := newJob(t)
 		run(t, "", c.kubectl, "create", "secret", "generic", "logins", "--from-literal=mysql="+j.db.ReplPassword)
+		t.Setenv("BINLOGMQ_POD_IP", "127.0.0.1")
 		meta := fmt.Sprintf("meta: {mysql: {address: %q, user: %s, password: %q, database: %s}}", j.db.Addr, j.db.User, j.db.Password, j.db.Database())
-		c.install(t, "diskless", "deployment", meta, j, "--set=replicaCount=2", "--set=existingSecrets={logins}")
+		c.install(t, "diskless", "deployment", meta, j, "--set=replicaCount=2", "--set=cluster.enabled=true", "--set=existingSecrets={logins}")
 		// The namespace admits only pods that meet the restricted security standard.
 		pod := `{"apiVersion":"v1","kind":"Pod","metadata":{"name":"pod"},"spec":` + c.get(t, "deployment/diskless-binlogmq", ".spec.template.spec") + "}"
 		run(t, "", c.kubectl, "create", "--filename", writeFile(t, t.TempDir()+"/pod.json", pod))

@@ -5,6 +5,14 @@
 {{- $name := include "binlogmq.name" . -}}
 {{- $diskless := include "binlogmq.diskless" . -}}
 {{- $scheme := empty (.Values.config.admin).tls | ternary "HTTP" "HTTPS" -}}
+{{- $container := pick .Values "env" "envFrom" "resources" | deepCopy -}}
+{{- if (.Values.cluster).enabled -}}
+{{- $address := dict "name" "BINLOGMQ_POD_IP" "valueFrom" (dict "fieldRef" (dict "fieldPath" "status.podIP")) -}}
+{{- $_ := set $container "env" (prepend (.Values.env | default list) $address) -}}
+{{- end -}}
+{{- with (.Values.tmp).size -}}
+{{- $_ := merge $container (dict "resources" (dict "requests" (dict "ephemeral-storage" .))) -}}
+{{- end -}}
 serviceAccountName: {{ $name }}
 # Service variables such as MYSQL_PORT would override defaults in the configuration.
 enableServiceLinks: false
@@ -17,18 +25,18 @@ containers:
     args: {{ $command | default (list "run") | toJson }}
     # Commands in "kubectl exec" find config.yaml here too.
     workingDir: /etc/binlogmq/config
-    {{- pick .Values "env" "envFrom" "resources" | toYaml | nindent 4 }}
+    {{- toYaml $container | nindent 4 }}
     {{- if not $command }}
     ports:
       - name: admin
         containerPort: {{ .Values.admin.port }}
-    # A process that waits for recovery is live, but not ready.
+    # A process that waits for recovery is live.
     livenessProbe:
       httpGet: { path: /livez, port: admin, scheme: {{ $scheme }} }
       timeoutSeconds: 5
       failureThreshold: 6
     readinessProbe:
-      httpGet: { path: /readyz, port: admin, scheme: {{ $scheme }} }
+      httpGet: { path: {{ if (.Values.cluster).enabled }}/rolloutz{{ else }}/readyz{{ end }}, port: admin, scheme: {{ $scheme }} }
       timeoutSeconds: 5
       periodSeconds: 5
     {{- end }}
@@ -40,6 +48,9 @@ containers:
       - { name: config, mountPath: /etc/binlogmq/config, readOnly: true }
       - { name: secrets, mountPath: /etc/binlogmq/secrets, readOnly: true }
       - { name: tmp, mountPath: /tmp }
+      {{- range .Values.extraVolumeMounts }}
+      - {{ toJson . }}
+      {{- end }}
       {{- if not $diskless }}
       - { name: data, mountPath: /data }
       {{- end }}
@@ -54,7 +65,10 @@ volumes:
         - secret: { name: {{ quote . }} }
         {{- end }}
   - name: tmp
-    emptyDir: {}
+    emptyDir: { {{- with (.Values.tmp).size }} sizeLimit: {{ toJson . }} {{ end -}} }
+  {{- range .Values.extraVolumes }}
+  - {{ toJson . }}
+  {{- end }}
   {{- if and $command (not $diskless) }}
   - name: data
     persistentVolumeClaim: { claimName: data-{{ $name }}-0 }
