@@ -167,6 +167,24 @@ func lastDefinition(t *testing.T, c *Connector, tables []TableName, rows int) (p
 	return parts
 }
 
+func TestDescribingATableListsOnlyItsDatabase(t *testing.T) {
+	w := newLookupWorld(t, "mysql")
+	lastDefinition(t, w.connector(), []TableName{{Schema: w.db, Table: "top"}}, 1)
+	commands := slices.DeleteFunc(w.link.Traffic().Commands, func(c string) bool { return !strings.Contains(c, "SCHEMATA") })
+	if len(commands) != 1 {
+		t.Fatalf("queries: %q", commands)
+	}
+	query := commands[0][strings.Index(commands[0], "SELECT"):]
+	const table, accessType = 2, 4 // columns of EXPLAIN
+	for _, step := range w.server.Query("EXPLAIN " + query) {
+		if step[table] == "sch" && (step[accessType] == "const" || step[accessType] == "eq_ref") {
+			return
+		}
+		t.Log(step)
+	}
+	t.Error("the server does not look up the database by its name")
+}
+
 func TestCheckCountsLockedTables(t *testing.T) {
 	w := newLookupWorld(t, "mysql")
 	w.exec("CREATE TABLE a (id INT PRIMARY KEY)", "CREATE TABLE b LIKE a", "LOCK TABLES b WRITE")
@@ -177,6 +195,23 @@ func TestCheckCountsLockedTables(t *testing.T) {
 		if !strings.Contains(found, want) || strings.Contains(found, "repair") {
 			t.Errorf("want %q in %s", want, found)
 		}
+	}
+}
+
+func TestCheckGivesUpOnManyLockedTables(t *testing.T) {
+	testenv.FullOnly(t)
+	w := newLookupWorld(t, "mariadb")
+	locks := []string{"top WRITE"}
+	for i := range 9 {
+		w.exec(fmt.Sprintf("CREATE TABLE t%d LIKE top", i))
+		locks = append(locks, fmt.Sprintf("t%d WRITE", i))
+	}
+	w.exec("LOCK TABLES " + strings.Join(locks, ", "))
+	defer w.exec("UNLOCK TABLES")
+	c := w.connector()
+	found := fmt.Sprint(c.CheckSnapshots(t.Context(), c.opt.Tables))
+	if waits := w.link.Traffic().Count("LIMIT 0"); waits != 3 || !strings.Contains(found, "could not check 10 of 10 tables") {
+		t.Errorf("after %d waits: %s", waits, found)
 	}
 }
 

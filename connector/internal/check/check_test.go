@@ -30,6 +30,14 @@ func TestCheckComparesSizes(t *testing.T) {
 	}
 }
 
+func TestCheckRejectsABinlogInInnoDB(t *testing.T) {
+	k := &inspection{c: &Checker{Diag: new(diagnose.Diagnoser)}, sv: &source.Server{Vars: map[string]string{"binlog_storage_engine": "innodb"}}}
+	k.logging()
+	if f := k.found[0]; f.Severity != Error || !strings.Contains(f.What, "binlog_storage_engine=innodb is not supported") {
+		t.Errorf("%+v", k.found)
+	}
+}
+
 // The grants cover the databases that the patterns name, one statement per line.
 func TestSelectGrants(t *testing.T) {
 	for _, c := range []struct {
