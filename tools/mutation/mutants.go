@@ -73,7 +73,7 @@ var streamMutants = []mutant{
 	{"I17", "Pulsar: a scan notices that compaction has removed its end", "sink/pulsar/wire/read.go",
 		"if from.Compacted && r.viewEndsBefore(next) {", "if false && r.viewEndsBefore(next) {", "-tags integration -run TestCompactionRemovesTheEndOfAScan ./sink/pulsar"},
 	{"I17", "Pulsar: a compacted topic does not count as recreated", "sink/pulsar/open.go",
-		" && !s.wasCompacted(n.ctx, where) {", " {", "-tags integration -run TestOnlyADeletedTopicIsReportedAsRecreated ./sink/pulsar"},
+		"if !compacted {", "if !compacted || true {", "-tags integration -run TestOnlyADeletedTopicIsReportedAsRecreated ./sink/pulsar"},
 	{"I3", "Pulsar: Publish waits for compaction before a quota evicts rows", "sink/pulsar/compactor.go",
 		"return limit > 0 && b.estimate() >= limit", "return false && limit > 0", "-tags integration -run TestCompactionBacklogStaysBelowASizeQuota ./sink/pulsar"},
 	{"I17", "parent keys are saved before the cursor", "internal/control/state/parent_keys.go",

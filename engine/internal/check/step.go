@@ -1,6 +1,7 @@
 package check
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -29,9 +30,13 @@ func (c *checker) step(ctx context.Context, subject string, run func(context.Con
 // unchecked reports something that has neither passed nor failed. It is an error only if
 // the source keeps rules from being checked.
 func (c *checker) unchecked(severity Severity, subject string, err error) {
-	f := Finding{Severity: severity, Message: uncheckedPrefix + subject + ": " + errcode.Line(err), Fix: "look for locks and load on the server, and try again"}
+	problem, fix := errcode.Split(errcode.Line(err))
+	f := Finding{Severity: severity, Message: uncheckedPrefix + subject + ": " + problem, Fix: fix}
+	if errors.Is(err, context.DeadlineExceeded) {
+		f.Fix = "look for locks and load on the server, and try again"
+	}
 	if severity == SeverityError {
-		f.Code = string(errcode.SourceUnreachable)
+		f.Code = string(cmp.Or(errcode.Of(err), errcode.SourceUnreachable))
 	}
 	c.add(f)
 }
