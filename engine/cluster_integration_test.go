@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/app/operator"
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/control/state"
@@ -201,5 +202,27 @@ func TestClusterReloadClaimsOnlyWhatItDid(t *testing.T) {
 		if topic := a.current.Load().Destinations[0].Sinks[0].Topic; topic != "checked" {
 			t.Errorf("the topic is %q", topic)
 		}
+	})
+}
+
+func TestClusterChangesItsTokenOverTLS(t *testing.T) {
+	withEachStore(t, func(t *testing.T, c testCluster) {
+		certs := testenv.NewCertificates(t)
+		secure := func(cfg *config.Config) { cfg.Admin.TLS = &config.ServerTLS{Cert: certs.Cert, Key: certs.Key} }
+		nodes := []*reloadable{c.join("a", 1, c.advertising, secure), c.join("b", 0, c.advertising, secure)}
+		command := func() *operator.Operator { return &operator.Operator{Config: nodes[1].current.Load()} }
+		bothAnswer := func() bool {
+			report, err := command().Status(t.Context())
+			return err == nil && len(report.Nodes) == 2 && report.Nodes[0].URL != "" && report.Healthy()
+		}
+		eventually(t, "both nodes", bothAnswer)
+		for _, node := range nodes {
+			node.edit(func(cfg *config.Config, _ *config.Destination) { cfg.Admin.Token = "new" })
+		}
+		result, err := command().Reload(t.Context(), admin.ReloadRequest{})
+		if err != nil || len(result.Errors) > 0 {
+			t.Fatalf("got %+v, %v", result, err)
+		}
+		eventually(t, "both nodes, with the new token", bothAnswer)
 	})
 }
