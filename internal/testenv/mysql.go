@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -241,6 +242,20 @@ func (s *Server) KillDumps() (killed int) {
 		}
 	}
 	return killed
+}
+
+// PurgeBinlog begins a new binlog file, and deletes all others. It ends the dumps that hold them open.
+func (s *Server) PurgeBinlog() {
+	s.t.Helper()
+	s.Exec("FLUSH BINARY LOGS")
+	file, _ := s.LogEnd()
+	for deadline := time.Now().Add(time.Minute); len(s.Query("SHOW BINARY LOGS")) > 1; time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			s.t.Fatalf("the server keeps binlog files before %s", file)
+		}
+		s.KillDumps()
+		s.Exec("PURGE BINARY LOGS TO '" + file + "'")
+	}
 }
 
 func (s *Server) disconnect() {

@@ -38,6 +38,8 @@ var commandLines = map[string][]struct{ since, line string }{
 		{release02, "pause --sink unknown"},
 		{release04, "status --require-healthy"},
 		{release04, "run --once"},
+		{release05, "status -c typo.yaml"},
+		{release05, "recover --json -c typo.yaml"},
 		{release03, "recover --json"},
 		{release03, "recover --choice delete --yes --json"},
 		{release03, "recover --choice unknown --yes"},
@@ -82,6 +84,7 @@ func observeCommands(tr *trial) {
     sinks:
       - { name: kafka, kafka: { brokers: ["$KAFKA"], topics: { partitions: 1 } } }
       - { name: lines, file: { path: $DIR/lines } }`)
+	tr.write("typo.yaml", strings.Replace(tr.read("config.yaml"), "start:", "strat:", 1))
 	runStage("new")
 
 	p := tr.start(tr.binary)

@@ -52,7 +52,12 @@ var sampleSinks = []struct{ name, since, keys string }{
 	{"masked", release02, `codec: flat, columns: [{ table: "*.kinds", exclude: [doc], mask: [words] }]`},
 }
 
-var tailArguments = []string{"", "--format canal-json --ddl", "--format maxwell --envelope"}
+var tailArguments = []struct{ since, line string }{
+	{release02, ""},
+	{release02, "--format canal-json --ddl"},
+	{release02, "--format maxwell --envelope"},
+	{release05, "--format flat"},
+}
 
 // sample is a part of the binlog that all binaries read, so that positions and
 // commit times are equal in their messages.
@@ -136,7 +141,9 @@ func (tr *trial) describe(m workload.Message) map[string]any {
 // observeTail records the lines that a pipe gets.
 func (s sample) observeTail(tr *trial) {
 	for _, arguments := range tailArguments {
-		tr.observe(strings.TrimSpace("tail "+arguments), s.tail(tr, arguments))
+		if tr.since(arguments.since) {
+			tr.observe(strings.TrimSpace("tail "+arguments.line), s.tail(tr, arguments.line))
+		}
 	}
 }
 

@@ -42,6 +42,11 @@ var storedFormats = map[string]map[string]string{
 		"drift 1":             `"name":"drift".*"version":1`,
 		"failures 1":          `"name":"failures"`,
 	},
+	release05: { // formats05_test.go has its new formats, which need other sources and sinks
+		"cursor record 4": `"binlogmq_cursor": ?4`,
+		"bridge state 7":  `\{"v":7,`,
+		"drift 1":         `"name":"drift".*"version":1`,
+	},
 }
 
 // TestStoredFormats makes a release write the formats that only some pipelines need.
@@ -76,19 +81,8 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	})
 	p.Kill()
 	w.write("export.json", w.mustRun(r.binary, "cursor export"))
-	stored := w.storedText()
-	for format, pattern := range storedFormats[r.commit] {
-		if !regexp.MustCompile(pattern).MatchString(stored) {
-			t.Fatalf("the release did not write %s:\n%q", format, stored)
-		}
-	}
-	for _, line := range []string{"cursor show --json", "schema show --json", "recover --json"} {
-		was, _ := w.run(r.binary, line)
-		now, _ := w.run(current, line)
-		for _, d := range compareValues(line, stableJSON("", decodeJSON(was)), stableJSON("", decodeJSON(now)), true) {
-			t.Errorf("the release reads %s as %s, and the current binary as %s", d.at, d.was, d.now)
-		}
-	}
+	w.requireFormats(storedFormats[r.commit])
+	w.requireSameState(r.binary, current)
 	epochs := w.epochs(r.binary)
 	if imported {
 		w.write("config.yaml", strings.Replace(w.read("config.yaml"), "/data", "/imported", 1))
@@ -113,6 +107,29 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	consume.Pulsar(t, pulsar.URL, w.expand("persistent://public/default/$DB.t"), func(m workload.Message) { keys = append(keys, string(m.Key)) })
 	if want := slices.Repeat([]string{`{"id":"1"}`, `{"id":"2"}`, `{"id":"3"}`}, 2); !slices.Equal(keys, want) {
 		t.Errorf("Kafka and Pulsar have %s, want %s", keys, want)
+	}
+}
+
+// requireFormats fails unless the stored state matches the pattern of each format.
+func (w *workspace) requireFormats(patterns map[string]string) {
+	w.t.Helper()
+	stored := w.storedText()
+	for format, pattern := range patterns {
+		if !regexp.MustCompile(pattern).MatchString(stored) {
+			w.t.Fatalf("the state lacks %s:\n%q", format, stored)
+		}
+	}
+}
+
+// requireSameState fails unless both binaries show the same stored state.
+func (w *workspace) requireSameState(released, current string) {
+	w.t.Helper()
+	for _, line := range []string{"cursor show --json", "schema show --json", "recover --json"} {
+		was, _ := w.run(released, line)
+		now, _ := w.run(current, line)
+		for _, d := range compareValues(line, stableJSON("", decodeJSON(was)), stableJSON("", decodeJSON(now)), true) {
+			w.t.Errorf("the release reads %s as %s, and the current binary as %s", d.at, d.was, d.now)
+		}
 	}
 }
 

@@ -40,6 +40,9 @@ func upgradeMirror(t *testing.T, r release, stop func(*process.Child)) {
 		w.sql("CREATE TABLE "+table+" (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES parent (id) ON DELETE "+action+")",
 			"INSERT INTO "+table+" SELECT id, id FROM parent")
 	}
+	if r.since(t, release05) { // its cascades delete keys without an approval
+		w.sql("ALTER TABLE emptied DROP FOREIGN KEY emptied_ibfk_1")
+	}
 	w.sql("CREATE TABLE settled (id INT PRIMARY KEY, p INT)")
 	w.mustRun(r.binary, "init mysql://$USER@$HOST:$PORT/$DB --mirror --kafka $KAFKA --admin $ADMIN --no-check")
 	written := w.read("config.yaml")
@@ -57,10 +60,13 @@ func upgradeMirror(t *testing.T, r release, stop func(*process.Child)) {
 		}
 	}
 	w.sql("SET sql_log_bin = 0", "DELETE FROM emptied", "SET sql_log_bin = 1", "DROP TABLE dropped", "DELETE FROM parent WHERE id = 1")
+	if r.since(t, release05) { // it repairs a cascade by its keys, and needs another reason to compare
+		w.sql("REPAIR TABLE emptied")
+	}
 	w.sql("TRUNCATE settled", "INSERT INTO settled VALUES (1, 1)")
 	w.saveAndStop(p, (*process.Child).Stop)
 
-	p = start(r.binary, "1s") // after a restart, a cascade compares whole tables
+	p = start(r.binary, "1s") // before 0.5, after a restart, a cascade compares whole tables
 	w.awaitWaitingDeletes(p, "emptied", "dropped")
 	w.awaitRepaired(p, "cascaded", "nulled", "truncated", "settled")
 	proof := w.awaitProof(p, "settled")

@@ -21,6 +21,7 @@ const (
 	release02 = "fc42e70"
 	release03 = "d17cdc88"
 	release04 = "e99c10d3"
+	release05 = "a0339403"
 )
 
 // release is a checkout of a released commit.
