@@ -278,6 +278,8 @@ var streamMutants = []mutant{
 		"event.FormatUUID(last.GTID.SID) != o.Replica.Group.Name", "true", "-run OutsideItsGroup ./connector/internal/servers"},
 	{"I3", "a request by GTID set skips no transactions without GTIDs", "connector/resume.go",
 		"binlog.Request(ctx, r.last, r.byOffset)", "r.last, error(nil)", "-tags integration -run TransactionsWithoutGTIDs ./connector"},
+	{"I3", "a file is taken for empty only if it has the size of an empty one", "connector/internal/position/listing.go",
+		"slices.Contains(*empty, file.Size)", "slices.Contains(*empty, file.Size) || len(*empty) > 0", "-tags integration -run UnreadFiles ./connector"},
 	{"I3", "every file after a position is checked for its gtid_mode", "connector/internal/position/gtid_mode.go",
 		"all[:len(all)-1]", "all[:0]", "-tags integration -run TestGTIDGap ./test/e2e/topology"},
 	{"I3", "the purge of refused transactions without GTIDs is noticed", "connector/internal/position/gtid_mode.go",

@@ -19,9 +19,10 @@
 //
 // Asked for a GTID set, MySQL begins at the newest file whose earlier GTIDs the set contains.
 // Transactions without a GTID add nothing to a set, so it skips their files without an error.
-// [Binlog.Request] therefore lists the first unread transaction of every closed file after a
-// position. It asks by file and offset whenever a GTID set would not work. On another server, the
-// position is after the last read transaction, so older files do not count.
+// [Binlog.Request] therefore lists the closed files after a position, up to the first unread
+// transaction. From there on, the server checks each file as it sends it, and the request after a
+// refusal lists them all. It asks by file and offset whenever a GTID set would not work. On another
+// server, the position is after the last read transaction, so older files do not count.
 //
 // # Failover without GTIDs
 //

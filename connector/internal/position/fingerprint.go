@@ -224,17 +224,37 @@ func (b *Binlog) fileOf(ctx context.Context, g event.GTID) (string, error) {
 	return b.newestFile(ctx, func(before event.GTIDSet) bool { return !before.Contains(g) })
 }
 
-// newestFile returns the newest file whose earlier transactions are accepted, or "".
+// newestFile returns the newest file whose earlier transactions are accepted, or "". If accept
+// holds for a file, it must hold for all older ones. It also sees the file after the result.
 func (b *Binlog) newestFile(ctx context.Context, accept func(before event.GTIDSet) bool) (string, error) {
 	files, err := b.s.Binlogs(ctx)
-	for _, file := range slices.Backward(files) {
-		header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, file.Name)
-		if err != nil {
-			return "", err
-		}
-		if accept(header.Before) {
-			return file.Name, nil
+	if err != nil {
+		return "", err
+	}
+	i, err := lastAccepted(files, func(file string) (bool, error) {
+		header, err := b.Dumps.ReadHeader(ctx, b.s.Address, b.sv, file)
+		return err == nil && accept(header.Before), err
+	})
+	if err != nil || i < 0 {
+		return "", err
+	}
+	return files[i].Name, nil
+}
+
+// lastAccepted bisects files, of which the older ones are accepted, and returns an index or -1.
+// It tries the newest first, which is the usual answer.
+func lastAccepted(files []source.BinlogFile, accept func(file string) (bool, error)) (int, error) {
+	accepted, rejected := -1, len(files)
+	for i := len(files) - 1; accepted+1 < rejected; i = (accepted + rejected + 1) / 2 {
+		ok, err := accept(files[i].Name)
+		switch {
+		case err != nil:
+			return -1, err
+		case ok:
+			accepted = i
+		default:
+			rejected = i
 		}
 	}
-	return "", err
+	return accepted, nil
 }

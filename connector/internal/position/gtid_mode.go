@@ -10,24 +10,57 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// Request returns what to ask the server for, so that it sends every transaction after pos:
+// Request returns what to ask the server for, so that it skips no transaction after pos:
 // pos itself, or a file and an offset. It fails if gtid_mode keeps the server from sending
-// one of them. byOffset rules out a request by GTID set.
-func (b *Binlog) Request(ctx context.Context, pos event.Position, byOffset bool) (event.Position, error) {
+// the next one. refused means that the server has ended a dump by GTID set.
+func (b *Binlog) Request(ctx context.Context, pos event.Position, refused bool) (event.Position, error) {
 	if b.sv.MariaDB {
 		return pos, nil
 	}
+	// A dump by offset does not report a later gap in a form that could be remembered.
+	resumesGTIDs := b.sv.GTIDs && (pos.Suspended != nil || pos.BeforeFirstGTID())
+	return b.request(ctx, pos, requestOptions{
+		byOffset:  refused || !b.sv.GTIDs,
+		everyFile: refused || resumesGTIDs || !b.checksGTIDMode(),
+	})
+}
+
+// CheckBacklog fails if gtid_mode would stop a stream anywhere after pos. It may list every unread file.
+func (b *Binlog) CheckBacklog(ctx context.Context, pos event.Position) error {
+	moved := pos.GTIDs.IsEmpty() && pos.ServerUUID != "" && !b.isOwn(&pos)
+	if b.sv.MariaDB || moved {
+		return nil
+	}
+	mode, err := b.modeSince(ctx, &pos)
+	if err == nil && mode != modeKept {
+		_, err = b.request(ctx, pos, requestOptions{byOffset: !b.sv.GTIDs, everyFile: true})
+	}
+	return b.Diag.Classify(err)
+}
+
+// checksGTIDMode reports whether a dump fails at a transaction that it cannot send.
+// MySQL 5.6 skips the whole file instead.
+func (b *Binlog) checksGTIDMode() bool { return b.sv.Dialect().Version >= 50706 }
+
+type requestOptions struct {
+	byOffset  bool // rules out a request by GTID set
+	everyFile bool // also checks the files after that of the first unread transaction
+}
+
+func (b *Binlog) request(ctx context.Context, pos event.Position, opt requestOptions) (event.Position, error) {
 	all, err := b.s.Binlogs(ctx)
 	if len(all) == 0 {
 		return pos, err
 	}
-	byOffset = byOffset || !b.sv.GTIDs
-	from, err := b.locate(ctx, &pos, all, byOffset)
+	from, err := b.locate(ctx, &pos, all, opt.byOffset)
 	if err != nil {
 		return pos, err
 	}
 	if err := b.checkPurgedFiles(ctx, &pos, all); err != nil {
 		return pos, err
+	}
+	if opt.byOffset && !b.sv.Refuses(true) && !b.sv.Refuses(false) {
+		return from, nil
 	}
 	// Each change of gtid_mode begins a file. So the first transaction of a file shows
 	// its mode, and the last file has the current one.
@@ -39,11 +72,14 @@ func (b *Binlog) Request(ctx context.Context, pos event.Position, byOffset bool)
 			b.rememberGap(ctx, first)
 			return pos, b.Diag.GTIDModeRefusal(first.anonymous(), first.String(), nil)
 		}
-		if first.anonymous() && !byOffset { // MySQL 5.6 sends it by offset in any mode
+		if first.anonymous() && !opt.byOffset { // MySQL 5.6 sends it by offset in any mode
 			return b.Request(ctx, pos, true)
 		}
+		if !opt.everyFile {
+			break
+		}
 	}
-	if byOffset {
+	if opt.byOffset {
 		return from, nil
 	}
 	return pos, nil
@@ -150,11 +186,12 @@ func (b *Binlog) SuspendIfAnonymous(ctx context.Context, pos *event.Position) er
 		return nil
 	}
 	files, err := b.s.Binlogs(ctx)
+	var empty emptyFiles
 	for _, file := range slices.Backward(files[:1+slices.IndexFunc(files, func(f source.BinlogFile) bool { return f.Name == pos.File })]) {
 		if file.Name == pos.File {
 			file.Size = pos.Offset
 		}
-		for first, err := range b.transactions(ctx, file, fileStart) {
+		for first, err := range b.transactionsUnless(ctx, &empty, file, fileStart) {
 			if err == nil && first.anonymous() {
 				pos.GTIDs, pos.ByFile, pos.Suspended = event.GTIDSet{}, true, new(pos.GTIDs)
 			}

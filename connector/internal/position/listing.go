@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -35,7 +36,10 @@ func (b *Binlog) transactions(ctx context.Context, file source.BinlogFile, offse
 		begun := false
 		for limit := firstPage; offset < file.Size; limit = laterPages {
 			r, err := b.s.Query(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d LIMIT %d", nameEscaper.Replace(file.Name), offset, limit))
-			if err != nil && source.ErrorCode(err) != mysql.ER_ERROR_WHEN_EXECUTING_COMMAND { // the stream reports a corrupt file
+			if source.ErrorCode(err) == mysql.ER_ERROR_WHEN_EXECUTING_COMMAND { // the stream reports a corrupt file
+				err = b.checkListed(ctx, file.Name)
+			}
+			if err != nil {
 				yield(listedTxn{}, err)
 			}
 			if err != nil || r.Rows() == 0 {
@@ -63,11 +67,43 @@ func (b *Binlog) transactions(ctx context.Context, file source.BinlogFile, offse
 	}
 }
 
+// checkListed returns a temporary error if a file has been purged since it was listed.
+func (b *Binlog) checkListed(ctx context.Context, file string) error {
+	files, err := b.s.Binlogs(ctx)
+	if err == nil && source.SizeOf(files, file) == 0 {
+		return fmt.Errorf("%s: %s expired while it was checked", b.s.Address, file)
+	}
+	return err
+}
+
+// emptyFiles holds the sizes in a run of adjacent files without transactions, as an idle server
+// writes them. Their headers are equal, so the next file is empty too if it has such a size.
+type emptyFiles []uint64
+
+// transactionsUnless is [Binlog.transactions] for a series of adjacent files. It lists none that is known to be empty.
+func (b *Binlog) transactionsUnless(ctx context.Context, empty *emptyFiles, file source.BinlogFile, offset uint64) iter.Seq2[listedTxn, error] {
+	return func(yield func(listedTxn, error) bool) {
+		if slices.Contains(*empty, file.Size) {
+			return
+		}
+		if offset == fileStart && b.checksGTIDMode() { // MySQL 5.6 has a shorter header without GTIDs
+			*empty = append(*empty, file.Size)
+		}
+		for t, err := range b.transactions(ctx, file, offset) {
+			*empty = nil
+			if !yield(t, err) {
+				return
+			}
+		}
+	}
+}
+
 var nameEscaper = strings.NewReplacer(`'`, `''`, `\`, `\\`)
 
 // firstUnread yields, for each file from a position on, its first transaction that is not in read.
 func (b *Binlog) firstUnread(ctx context.Context, files []source.BinlogFile, from event.Position, read event.GTIDSet) iter.Seq2[listedTxn, error] {
 	return func(yield func(listedTxn, error) bool) {
+		var empty emptyFiles
 		for _, file := range files {
 			offset := uint64(fileStart)
 			if file.Name == from.File {
@@ -75,7 +111,7 @@ func (b *Binlog) firstUnread(ctx context.Context, files []source.BinlogFile, fro
 			} else if event.FileNumber(file.Name) < event.FileNumber(from.File) {
 				continue
 			}
-			for t, err := range b.transactions(ctx, file, offset) {
+			for t, err := range b.transactionsUnless(ctx, &empty, file, offset) {
 				if err == nil && !t.anonymous() && read.Contains(t.gtid) {
 					continue
 				}

@@ -35,7 +35,11 @@ func (l *List) Patience(secondary bool) *Patience {
 
 // CanResume is [Patience.Judge] for a check, which asks once and chooses no server.
 func (l *List) CanResume(ctx context.Context, s *source.Session, sv *source.Server, pos event.Position) error {
-	err := l.Positions.On(s, sv).CanResume(ctx, pos)
+	log := l.Positions.On(s, sv)
+	err := log.CanResume(ctx, pos)
+	if err == nil {
+		err = log.CheckBacklog(ctx, pos)
+	}
 	if !position.IsLost(err) {
 		return err
 	}
