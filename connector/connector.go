@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 // Connector reads one source. It is safe for concurrent use.
@@ -42,7 +43,8 @@ type Connector struct {
 	primary       primaryRole
 	state         status
 	probes        accessProbes
-	tableWarnings sync.Once // warnings about table patterns and privileges
+	purges        logonce.Set // that reportPurge has reported
+	tableWarnings sync.Once   // warnings about table patterns and privileges
 }
 
 // New validates the options and returns a Connector. It does not connect.

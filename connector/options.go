@@ -103,6 +103,11 @@ type Options struct {
 	// Pass the last one as Gap. Once its file is purged, nothing else shows that it was not read.
 	OnGap func(context.Context, event.TxnID) error
 	Gap   event.TxnID
+
+	// OnPurge, if set, saves that Drift has a record for purged files which may hide such a
+	// transaction. Pass the last value as Purge, so that a restart does not report them again.
+	OnPurge func(context.Context, string) error
+	Purge   string
 }
 
 // SnapshotOptions limits snapshot reads. The zero value selects the defaults.

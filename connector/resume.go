@@ -18,6 +18,9 @@ func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.
 	if r.passed, err = binlog.Check(ctx, &r.last); err == nil {
 		r.request, err = binlog.Request(ctx, r.last, r.byOffset)
 	}
+	if err == nil {
+		err = r.reportPurge(ctx, binlog, sv)
+	}
 	switch {
 	case err != nil:
 		return err

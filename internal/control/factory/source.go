@@ -31,6 +31,8 @@ type SourceState struct {
 	FormerHost  string                                   // likewise
 	Gap         event.TxnID                              // likewise
 	OnGap       func(context.Context, event.TxnID) error // likewise
+	Purge       string                                   // likewise
+	OnPurge     func(context.Context, string) error      // likewise
 
 	Replay *bridge.Recipe       // the saved output settings, for the reader of a replay
 	Line   func(key string) int // see DestinationLines; may be nil
@@ -116,7 +118,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Snapshot: connector.SnapshotOptions{
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
 		},
-		Gap: k.Gap, OnGap: k.OnGap,
+		Gap: k.Gap, OnGap: k.OnGap, Purge: k.Purge, OnPurge: k.OnPurge,
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
 		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: hasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
 		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates, RuleDigest: k.RuleDigest,

@@ -19,6 +19,7 @@
 //     configured ID.
 //   - Gap: the last transaction without a GTID that the source refused to send, so that its purge
 //     is noticed.
+//   - Purge: the last purge that may hide such a transaction, so that it is reported once.
 //   - Pauses: the paused sinks.
 //   - Generation: the digest of the newest output settings, which keeps an outdated node from
 //     taking over.
