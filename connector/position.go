@@ -87,6 +87,20 @@ func (c *Connector) Translate(ctx context.Context, cursor event.Cursor) (pos eve
 	return pos, err
 }
 
+// AcceptLocalChanges lets [Connector.Translate] pass the changes that a new server made by itself
+// before a cursor without GTIDs. They will never be read. It saves their renames and copies in
+// Options.History, and returns the position to give the cursor. It does not retry.
+func (c *Connector) AcceptLocalChanges(ctx context.Context, cursor event.Cursor) (event.Position, error) {
+	s, sv, err := c.servers.ConnectFor(ctx, cursor.Position)
+	if err != nil {
+		return cursor.Position, err
+	}
+	defer s.Close()
+	position.DropStaleFingerprint(&cursor.Position)
+	pos, err := c.positions.On(s, sv).AcceptLocalChanges(ctx, cursor)
+	return pos, c.diag.Classify(err)
+}
+
 // Unchanged reports whether the binlog between two positions provably changes
 // no rows of the matching tables. It reads only up to the first such change.
 func (c *Connector) Unchanged(ctx context.Context, from, to event.Position, match func(schema, table string) bool) (_ bool, err error) {

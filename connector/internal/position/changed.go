@@ -74,13 +74,17 @@ func (w *changeWatch) ended(s *dump.Step) (t event.Stamp, captured bool) {
 	return s.Stamp(), captured
 }
 
-func (w *changeWatch) touches(s *dump.Step) bool {
+func (w *changeWatch) touchesRows(s *dump.Step) bool {
 	if s.Raw.Type == binlog.TypeTableMap {
 		t, err := binlog.ParseTableMap(s.Raw.Body())
 		return err != nil || w.tables.Match(string(t.Schema), string(t.Table))
 	}
-	// A compressed transaction hides its tables. Account statements change none.
-	return s.Raw.Type == binlog.TypePayload || commitsXA(&s.Raw) || slices.ContainsFunc(s.Emitted, func(e *event.Event) bool {
+	return s.Raw.Type == binlog.TypePayload || commitsXA(&s.Raw) // a compressed transaction hides its tables
+}
+
+func (w *changeWatch) touches(s *dump.Step) bool {
+	// Account statements change no table.
+	return w.touchesRows(s) || slices.ContainsFunc(s.Emitted, func(e *event.Event) bool {
 		return e.Kind == event.DDL && e.Stmt != nil && len(e.Stmt.Changes) > 0 && e.Stmt.Concerns(w.tables.Match, w.tables.MatchSchema)
 	})
 }

@@ -29,5 +29,6 @@
 // The cursor moves to the end of the one transaction that matches its stamp. It also
 // remembers the last commit of up to four origins, which shows whether the new server has
 // earlier changes that were never read. That search assumes that clocks differ by less
-// than an hour.
+// than an hour. DDL that keeps rows, keys and lineage is passed. If an operator accepts the other
+// changes, the fingerprint takes their last commit as that of their origin.
 package position

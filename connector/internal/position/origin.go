@@ -7,22 +7,23 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 const (
 	// clockSkew is how far the clocks of two servers may differ.
 	clockSkew = time.Hour
-	// searchForLocalWrites is how much binlog before the file with the position is
-	// searched for changes that only the new server has.
-	searchForLocalWrites = 1 << 30
+	// longestLocalRun is how much a lagging replica may log by itself between two replicated
+	// transactions. After more, it counts as promoted.
+	longestLocalRun = 64 << 20
 )
 
 // originSearch looks for the last transaction of a fingerprint, newest file first.
 type originSearch struct {
 	*Binlog
-	read event.Fingerprint
+	read  event.Fingerprint
+	files []source.BinlogFile
 
 	// filtered also accepts an earlier transaction, if no captured change was read after it.
 	// A replica applies the transactions of one origin in order, so it then has them all.
@@ -31,7 +32,6 @@ type originSearch struct {
 	matches int
 	at      event.Position // after the match
 	next    event.Stamp    // the first change after the match
-	unread  event.Stamp    // a change before the match that the fingerprint does not cover
 	purged  bool           // the binlog begins after the transaction
 
 	earlier, later bool // such transactions from the same origin have been seen
@@ -39,11 +39,18 @@ type originSearch struct {
 
 // findOrigin searches for the position of a fingerprint from another server.
 func (b *Binlog) findOrigin(ctx context.Context, read event.Fingerprint) (*originSearch, error) {
-	exact := &originSearch{Binlog: b, read: read}
+	files, err := b.s.Binlogs(ctx)
+	if err != nil {
+		return nil, err
+	}
+	exact := &originSearch{Binlog: b, read: read, files: files}
+	if err := exact.searchLikelyFile(ctx); err != nil || exact.matches > 0 {
+		return exact, err
+	}
 	if err := exact.run(ctx); err != nil || exact.matches > 0 || read.Captured.Commit == 0 || read.Captured == read.Last.Origin {
 		return exact, err
 	}
-	filtered := &originSearch{Binlog: b, read: read, filtered: true}
+	filtered := &originSearch{Binlog: b, read: read, files: files, filtered: true}
 	return filtered, filtered.run(ctx)
 }
 
@@ -61,31 +68,39 @@ func (o *originSearch) readAfterCaptured(t event.Origin) bool {
 	return o.filtered && t.ServerID == o.read.Captured.ServerID && t.Commit > o.read.Captured.Commit && o.read.Covers(t)
 }
 
-func (o *originSearch) run(ctx context.Context) error {
-	files, err := o.s.Binlogs(ctx)
-	if err != nil {
-		return err
+// searchLikelyFile skips a backlog by bisection, and reads on from there. It can miss the match if
+// commit times are out of order.
+func (o *originSearch) searchLikelyFile(ctx context.Context) error {
+	i, err := lastAccepted(o.files, func(file string) (bool, error) {
+		for s, err := range o.Dumps.Events(ctx, o.scan(startOf(file))) {
+			if err != nil {
+				return true, withoutServerError(err)
+			}
+			if first := s.Stamp(); !first.IsZero() {
+				return first.Commit <= o.read.Last.Commit, nil
+			}
+		}
+		return false, nil
+	})
+	i = max(i, 0)
+	if err == nil && i < len(o.files)-1 { // run begins with the newest
+		_, err = o.searchFile(ctx, o.files[i].Name, true)
 	}
-	var searched uint64
-	for _, file := range slices.Backward(files) {
-		if o.matches > 0 {
-			searched += file.Size
-		}
-		matched := o.matches > 0
-		created, err := o.searchFile(ctx, file.Name)
-		if matched && errcode.Of(o.Diag.Classify(err)) == errcode.SourceGTIDModeChanged {
-			return nil // a file from before a change of gtid_mode must not stop a failover
-		}
-		if err != nil {
+	if o.matches == 0 {
+		return withoutServerError(err)
+	}
+	return err
+}
+
+func (o *originSearch) run(ctx context.Context) error {
+	for _, file := range slices.Backward(o.files) {
+		created, err := o.searchFile(ctx, file.Name, false)
+		if err != nil || o.matches > 0 {
 			return err
 		}
 		begin := time.Unix(int64(created), 0)
 		o.purged = begin.After(time.UnixMicro(o.read.Last.Commit).Add(clockSkew))
-		oldest := o.wanted().Commit
-		if o.matches > 0 {
-			oldest = min(oldest, o.read.Since)
-		}
-		if searched > searchForLocalWrites || begin.Add(clockSkew).Before(time.UnixMicro(oldest)) {
+		if begin.Add(clockSkew).Before(time.UnixMicro(o.wanted().Commit)) {
 			return nil
 		}
 	}
@@ -93,10 +108,10 @@ func (o *originSearch) run(ctx context.Context) error {
 	return nil
 }
 
-// searchFile reads one file. After the match, it reads on until the match is unique.
-func (o *originSearch) searchFile(ctx context.Context, file string) (created uint32, err error) {
-	last, earlierFile := o.read.Last, o.matches > 0
-	var unread event.Stamp
+// searchFile reads one file, or with onward also later ones. After the match, it reads on until the match is unique.
+func (o *originSearch) searchFile(ctx context.Context, file string, onward bool) (created uint32, err error) {
+	last := o.read.Last
+	var localRun uint64 // bytes since the latest transaction from the same origin
 	changes := changeWatch{tables: o.captured()}
 	for s, err := range o.Dumps.Events(ctx, o.scan(event.Position{File: file, Offset: 4, ByFile: true})) {
 		if err != nil {
@@ -105,38 +120,36 @@ func (o *originSearch) searchFile(ctx context.Context, file string) (created uin
 		if created == 0 && s.Raw.Type == binlog.TypeFormatDescription {
 			created = s.Raw.Time
 		}
-		afterMatch := o.matches > 0 && !earlierFile
-		if current, _ := s.Machine.Position(); current != file && !afterMatch {
+		afterMatch := o.matches > 0
+		if current, _ := s.Machine.Position(); current != file && !afterMatch && !onward {
 			break
 		}
+		localRun += uint64(s.Raw.Size)
 		t, captured := changes.ended(s)
-		between := o.readAfterCaptured(t.Origin)
 		switch {
 		case t.IsZero():
 			continue
-		case t.Origin == o.wanted() && o.filtered && earlierFile: // a later transaction has matched
 		case t.Origin == o.wanted():
 			o.matches++
 			o.moveAfter(s)
-		case between && !captured && !earlierFile:
+		case o.readAfterCaptured(t.Origin) && !captured:
 			o.matches = max(o.matches, 1)
 			o.moveAfter(s)
 		case afterMatch:
 			o.next = t
-		case captured && (between || !o.read.Covers(t.Origin)): // a clock that went back can put it between
-			unread = t
 		}
 		if t.ServerID == last.ServerID {
 			o.earlier, o.later = o.earlier || t.Commit < last.Commit, o.later || t.Commit > last.Commit
+			localRun = 0
 		}
-		// A match after such a transaction would be out of order, or would be refused.
-		past := t.Commit > last.Commit && (t.ServerID == last.ServerID || captured) || t.Commit > last.Commit+clockSkew.Microseconds()
-		if o.next == t || o.matches == 0 && past {
+		// A match after such a transaction would be out of order.
+		promoted := captured && localRun > longestLocalRun
+		later := t.Commit > last.Commit && (t.ServerID == last.ServerID || promoted)
+		laterDespiteSkew := t.Commit > last.Commit+clockSkew.Microseconds()
+		missed := o.matches == 0 && (later || laterDespiteSkew)
+		if o.next == t || missed {
 			break
 		}
-	}
-	if o.matches > 0 && o.unread.IsZero() {
-		o.unread = unread
 	}
 	return created, nil
 }

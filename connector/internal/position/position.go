@@ -9,18 +9,21 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/dial"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // Inspector holds what all inspections of a destination need. It is safe for concurrent use.
 type Inspector struct {
-	Tables   *tablefilter.Filter // the captured tables
-	Failover bool                // other servers are listed
-	Dialer   *dial.Dialer
-	Dumps    *dump.Client
-	Diag     *diagnose.Diagnoser
-	Log      *slog.Logger
+	Tables    *tablefilter.Filter // the captured tables
+	Failover  bool                // other servers are listed
+	Protected bool                // the destination has column rules
+	History   *schema.History
+	Dialer    *dial.Dialer
+	Dumps     *dump.Client
+	Diag      *diagnose.Diagnoser
+	Log       *slog.Logger
 
 	Gap   atomic.Pointer[event.TxnID]              // the last transaction without a GTID that a server refused to send; not nil
 	OnGap func(context.Context, event.TxnID) error // saves Gap; may be nil

@@ -50,15 +50,20 @@ func (b *Binlog) Translate(ctx context.Context, cursor *event.Cursor) (pos event
 	case search.matches == 0:
 		_, _, err := refuse(event.ErrNoPosition, "it lacks the last transaction that was read, %s", describeOrigin(search.wanted()))
 		return pos, false, &behindError{err}
-	case search.matches > 1:
+	}
+	local, err := search.findLocalChanges(ctx)
+	switch {
+	case err != nil:
+		return pos, false, err
+	case search.matches > 1, local.matches > 1:
 		return refuse(event.ErrNoPosition, "it has several transactions that were %s", describeOrigin(search.wanted()))
-	case !search.unread.IsZero():
-		return refuse(event.ErrNoPosition, "it changed captured tables at %s:%d, before that position, in a transaction that has not been read", search.unread.File, search.unread.Start)
 	case cursor.Progress > 0 && search.next.IsZero():
 		_, _, err := refuse(event.ErrNoPosition, "it lacks a partly published transaction")
 		return pos, false, &behindError{err}
 	case cursor.Progress > 0 && (search.next.ServerID != last.ServerID || search.filtered && old.Fingerprint.Covers(search.next.Origin)):
 		return refuse(event.ErrNoPosition, "its next transaction may not be the one that is partly published")
+	case !local.first.IsZero():
+		return pos, false, local.stop(old)
 	}
 	return search.at, !search.next.IsZero(), nil
 }

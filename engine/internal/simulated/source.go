@@ -109,6 +109,11 @@ func (s *Source) check(at event.Position) error {
 	return nil
 }
 
+// AcceptLocalChanges implements factory.Source. Replicas make no changes of their own.
+func (s *Source) AcceptLocalChanges(_ context.Context, c event.Cursor) (event.Position, error) {
+	return c.Position, nil
+}
+
 // Translate implements factory.Source.
 func (s *Source) Translate(_ context.Context, c event.Cursor) (event.Position, error) {
 	s.db.mu.Lock()

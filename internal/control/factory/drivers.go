@@ -23,6 +23,7 @@ type Source interface {
 	FindPosition(context.Context, event.Position) error
 	Keeps(context.Context, event.Position) (bool, error)
 	Translate(context.Context, event.Cursor) (event.Position, error)
+	AcceptLocalChanges(context.Context, event.Cursor) (event.Position, error)
 	Fingerprint(context.Context, event.Position) event.Position
 	Recount(context.Context) error
 	Retention(context.Context, event.Position) (connector.Retention, error)

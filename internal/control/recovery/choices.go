@@ -21,6 +21,7 @@ const (
 	Reconciled   = "reconcile"
 	ReloadSchema = "reload-schema"
 	Reset        = "reset"
+	Continue     = "continue"
 	Skip         = "skip"
 	Snapshot     = "snapshot"
 	FromEarliest = "earliest"
@@ -31,7 +32,7 @@ const (
 )
 
 // Names lists all choices.
-var Names = []string{Retry, Reconciled, ReloadSchema, Reset, Skip, Snapshot, FromEarliest, FromLatest, CancelRewind, Discard, Forget, drift.Acknowledge, drift.ApproveDelete, drift.Adopt}
+var Names = []string{Retry, Reconciled, ReloadSchema, Reset, Continue, Skip, Snapshot, FromEarliest, FromLatest, CancelRewind, Discard, Forget, drift.Acknowledge, drift.ApproveDelete, drift.Adopt}
 
 // Choice is one way to end a failure.
 type Choice struct {
@@ -85,6 +86,9 @@ func (e Editor) Update(f state.Failure) state.Failure {
 			return f
 		}
 	}
+	if errcode.Of(lost) == f.Code && errcode.CureOf(lost) == errcode.Continue { // an earlier release may have saved f
+		f.Cure = errcode.Continue
+	}
 	if lost == nil || errcode.Of(lost) == f.Code || kindOf(f.Code) == conflict {
 		return f
 	}
@@ -111,6 +115,8 @@ func (e Editor) Choices(f state.Failure, sink string) []Choice {
 	switch kind {
 	case epoch, conflict:
 		c.reset()
+	case otherBinlog:
+		c.continueAtMatch()
 	case noCursor:
 		c.move(Reconciled)
 	case snapshotState:

@@ -60,7 +60,7 @@ func Recommend(f state.Failure, choices []Choice) Recommendation {
 	case kind == epoch:
 		return firstOf(true, Reconciled, Reset, Snapshot)
 	case slices.Contains(rarelyReadable, f.Code), kind != content && kind != external && kind != conflict:
-		return firstOf(true, Skip, Discard, ReloadSchema, Snapshot, CancelRewind)
+		return firstOf(true, Continue, Skip, Discard, ReloadSchema, Snapshot, CancelRewind)
 	}
 	return Recommendation{Choice: Retry}
 }
@@ -73,6 +73,7 @@ func (r Recommendation) Action() string {
 		Reconciled:   "continue, and omit the changes that the topics already hold",
 		Reset:        "continue, and accept that some messages may repeat",
 		ReloadSchema: "read the table definitions from the source again",
+		Continue:     "continue on the new server, without its own earlier changes",
 		Skip:         "skip the transaction",
 		Snapshot:     "skip to the end of the binlog, and publish all rows again",
 		CancelRewind: "end the rewind",

@@ -2,13 +2,14 @@ package errcode
 
 import "errors"
 
-// Cure says what ends a failure without a loss, if its code does not. The values are stored.
+// Cure says what ends a failure with the least loss, if its code does not. The values are stored.
 type Cure string
 
 // The cures.
 const (
-	Edit  Cure = "edit"  // another value in the configuration
-	Grant Cure = "grant" // a privilege on the source
+	Edit     Cure = "edit"     // another value in the configuration
+	Grant    Cure = "grant"    // a privilege on the source
+	Continue Cure = "continue" // accepting the changes that a new server made by itself
 )
 
 // Mark returns err with this cure. Its text stays the same.

@@ -123,6 +123,10 @@ func (x *Executor) planChoice(ctx context.Context, editor recovery.Editor, surve
 		return none, errcode.ControlChoiceInvalid.Errorf("%w: %q no longer applies; fix: review the choices again with: binlogmq recover", admin.ErrConflict, request.Choice)
 	case (choice.Moves || choice.Skips) && (state.IsEmpty(*survey.Facts.End) || state.IsEmpty(*survey.Facts.Earliest)):
 		return none, errcode.SourceUnreachable.Errorf("%q needs the source of destination %s, which does not answer; fix: run binlogmq check", request.Choice, x.Config.Name)
+	case choice.Name == recovery.Continue:
+		if err := x.acceptLocalChanges(ctx, slices.Concat(choice.Write.Cursors, choice.Write.Rewinds)); err != nil {
+			return none, err
+		}
 	case choice.Skips:
 		before := editor.Before(f.Transaction)
 		if len(before) == 0 {
@@ -136,4 +140,24 @@ func (x *Executor) planChoice(ctx context.Context, editor recovery.Editor, surve
 	}
 	x.Log.Warn("applying a recovery choice", "destination", x.Config.Name, "client", f.Client, "code", f.Code, "choice", choice.Name)
 	return choice.Write, nil
+}
+
+// acceptLocalChanges completes the records of the choice to continue. A cursor that is lost for
+// another reason stays as it is, and stops only its own subscription (I14).
+func (x *Executor) acceptLocalChanges(ctx context.Context, changes []recovery.Change) error {
+	var lost []error
+	for _, c := range changes {
+		switch at, err := x.Source.AcceptLocalChanges(ctx, c.Record.Cursor); {
+		case recovery.PositionLost(err):
+			lost = append(lost, err)
+		case err != nil:
+			return err
+		default:
+			c.Record.Cursor.Position = at
+		}
+	}
+	if len(lost) > 0 && len(lost) == len(changes) {
+		return lost[0]
+	}
+	return nil
 }

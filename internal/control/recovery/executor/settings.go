@@ -51,6 +51,6 @@ func For(cfg *config.Config, saved *state.Destination, drivers *factory.Drivers)
 		return x, nil
 	}
 	var err error
-	x.Source, err = x.newScanner(factory.SourceState{Selector: saved.Selector})
+	x.Source, err = x.newScanner(factory.SourceState{Selector: saved.Selector, History: saved.History})
 	return x, err
 }
