@@ -45,7 +45,11 @@ func (sr *statementReader) stopAtDML(q *Query, start uint64, reach Reach) error 
 	if reach.Grant != "" {
 		return errcode.Grant.Mark(sr.at.stop(errcode.BinlogStatementFormat, start, problem, reach.Grant))
 	}
-	return sr.at.stop(errcode.BinlogStatementFormat, start, problem, "set binlog_format=ROW in that client")
+	fix := "set binlog_format=ROW in that client"
+	if sr.opt.Server.MariaDB { // it logs such a table as statements in every format
+		fix += ", or exclude the table if it is system-versioned by transaction ID"
+	}
+	return sr.at.stop(errcode.BinlogStatementFormat, start, problem, fix)
 }
 
 // resetsMemoryTable recognizes the DELETE that MySQL 5.7 logs inside whichever

@@ -118,7 +118,7 @@ var harmless = []string{"ANALYZE", "OPTIMIZE", "REPAIR", "CHECK", "CHECKSUM", "F
 
 // others lists the non-table objects of CREATE, ALTER and DROP.
 var others = []string{"VIEW", "TRIGGER", "PROCEDURE", "FUNCTION", "EVENT", "USER", "ROLE", "SERVER", "LOGFILE", "TABLESPACE", "SPATIAL", "RESOURCE", "INSTANCE", "PACKAGE",
-	"LIBRARY", "JSON"}
+	"LIBRARY", "JSON", "MASKING"}
 
 // statement applies the whole statement; it returns false when it does not understand it.
 func (a *applier) statement() bool {

@@ -200,6 +200,7 @@ func (e *editor) alterClause(p *parser) bool {
 		c.Default, e.setsDefault = e.reader(nil).declaredDefault(c, p.t[p.i:]), true
 	case p.word("DROP", "DEFAULT"):
 		e.table.Columns[i].Default = Default{}
+	case p.word("SET", "MASKING", "POLICY"), p.word("DROP", "MASKING", "POLICY"):
 	default:
 		return false
 	}

@@ -482,6 +482,8 @@ func (r *reader) attributes(d *definition) bool {
 			d.unique = true
 		case "COMMENT":
 			ok = p.next().kind == text
+		case "MASKING":
+			ok = p.word("POLICY") && p.next().kind != end
 		case "COLLATE":
 			ok = d.collated(p.next().s)
 		case "CHARACTER", "CHARSET":
@@ -559,7 +561,7 @@ func (r *reader) jsonCheck(d *definition, check []token) bool {
 
 // afterExpression are the words that end a default without parentheses.
 var afterExpression = []string{"NOT", "NULL", "DEFAULT", "ON", "AUTO_INCREMENT", "PRIMARY", "KEY", "UNIQUE", "COMMENT", "COLLATE", "COLUMN_FORMAT", "STORAGE", "REFERENCES",
-	"CHECK", "CONSTRAINT", "INVISIBLE", "VISIBLE", "FIRST", "AFTER", "GENERATED", "AS", "CHARACTER", "SERIAL", "ENGINE_ATTRIBUTE", "SRID", "WITH", "WITHOUT", "REF_SYSTEM_ID"}
+	"CHECK", "CONSTRAINT", "INVISIBLE", "VISIBLE", "FIRST", "AFTER", "GENERATED", "AS", "CHARACTER", "SERIAL", "ENGINE_ATTRIBUTE", "SRID", "WITH", "WITHOUT", "REF_SYSTEM_ID", "MASKING"}
 
 // expression skips a default value.
 func (r *reader) expression() bool {

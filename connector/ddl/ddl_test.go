@@ -80,6 +80,28 @@ func brief(changes []Change) string {
 	return strings.Join(out, "; ")
 }
 
+func TestVectorIndexesAndMaskingPolicies(t *testing.T) {
+	for sql, want := range map[string]string{
+		"CREATE TABLE n (v VECTOR(3) NOT NULL, VECTOR (v))":          "shop.n (v)",
+		"CREATE TABLE n (v VECTOR(3) NOT NULL, VECTOR i (v) M=8)":    "shop.n (v)",
+		"ALTER TABLE u ADD VECTOR IF NOT EXISTS i (x)":               "shop.u (x)",
+		"ALTER TABLE u ADD vector VECTOR(3)":                         "shop.u (x vector)",
+		"ALTER TABLE u ADD vector ENUM(0x41)":                        "shop.u (x vector)",
+		"CREATE TABLE n (a INT MASKING POLICY p PRIMARY KEY)":        "shop.n (a#1)",
+		"ALTER TABLE u ADD y INT DEFAULT 1 MASKING POLICY `p` FIRST": "shop.u (y x)",
+		"ALTER TABLE u ALTER x SET MASKING POLICY p":                 "shop.u (x)",
+		"ALTER TABLE u ALTER COLUMN x DROP MASKING POLICY":           "shop.u (x)",
+		"CREATE MASKING POLICY u (t) CASE WHEN 1 THEN t ELSE 0 END":  "",
+		"DROP MASKING POLICY u":                                      "",
+	} {
+		st := &Statement{Text: sql, Schema: "shop"}
+		srv := Server{Version: 90700}
+		if got := brief(Apply(st, srv, shop())); got != want || !Describe(st, srv).Whole {
+			t.Errorf("%s: got %q, want %q from a fully parsed statement", sql, got, want)
+		}
+	}
+}
+
 // I6: a temporary table, which only its session sees, may be what a statement names.
 func TestTemporaryTables(t *testing.T) {
 	for sql, want := range map[string]string{

@@ -146,7 +146,7 @@ func (d *describer) routine(a event.Action) bool {
 }
 
 // unnamed are the kinds of things whose name is no concern of tables.
-var unnamed = []string{"TABLESPACE", "LOGFILE", "UNDO", "RESOURCE", "INSTANCE", "USER", "ROLE", "SERVER"}
+var unnamed = []string{"TABLESPACE", "LOGFILE", "UNDO", "RESOURCE", "INSTANCE", "USER", "ROLE", "SERVER", "MASKING"}
 
 func (d *describer) create() bool {
 	p := &d.p

@@ -49,7 +49,7 @@ func (d *describer) clauseImpact(p *parser) event.Impact {
 		if p.oneOf("PRIMARY", "UNIQUE") {
 			return event.ImpactDefinition
 		}
-		return impactIf(p.oneOf("INDEX", "KEY", "FULLTEXT", "SPATIAL", "FOREIGN", "CHECK") || p.word("VECTOR", "INDEX") || p.word("VECTOR", "KEY"), event.ImpactNone)
+		return impactIf(p.oneOf("INDEX", "KEY", "FULLTEXT", "SPATIAL", "FOREIGN", "CHECK") || p.vectorIndex(), event.ImpactNone)
 	case p.word("DROP"):
 		if p.oneOf("FOREIGN", "CHECK") {
 			return event.ImpactNone

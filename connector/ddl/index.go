@@ -56,7 +56,7 @@ func (e *editor) key(c []token) (key, ok bool) {
 	case p.word("UNIQUE"):
 		unique = true
 		p.oneOf("INDEX", "KEY")
-	case p.word("VECTOR", "INDEX"), p.word("VECTOR", "KEY"):
+	case p.vectorIndex():
 	case p.oneOf("FULLTEXT", "SPATIAL"):
 		p.oneOf("INDEX", "KEY")
 	case p.oneOf("INDEX", "KEY"):
@@ -64,6 +64,19 @@ func (e *editor) key(c []token) (key, ok bool) {
 		return false, false
 	}
 	return true, e.secondaryIndex(&p, name, unique)
+}
+
+// vectorIndex consumes the keywords of MariaDB's vector index. Elsewhere VECTOR can name a column,
+// but a type has no name in its parentheses: compare VECTOR i (v) with vector CHAR (3).
+func (p *parser) vectorIndex() bool {
+	if p.word("VECTOR", "INDEX") || p.word("VECTOR", "KEY") {
+		return true
+	}
+	opens := token{sign, "("}
+	part := p.at(3)
+	isName := strings.Trim(part.s, "0123456789") != ""
+	named := p.at(2) == opens && isName && !p.at(1).is("ENUM") && !p.at(1).is("SET")
+	return (named || p.at(1) == opens || p.at(1).is("IF")) && p.word("VECTOR")
 }
 
 // secondaryIndex reads the name, parts and options of an index.
