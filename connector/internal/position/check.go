@@ -149,6 +149,9 @@ func (b *Binlog) CheckReset(ctx context.Context, pos *event.Position) (passed bo
 		}
 		return reset("no event begins there")
 	}
+	if err != nil && source.ErrorCode(err) == 0 && !proven { // nothing else has checked the position
+		return false, err
+	}
 	if err != nil || r.Rows() == 0 {
 		return passed, ctx.Err()
 	}

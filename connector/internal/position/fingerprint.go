@@ -187,7 +187,11 @@ func (b *Binlog) hasSameFiles(ctx context.Context, pos *event.Position) (bool, e
 	}
 	// A replica that began a file in the same second has the same first transaction, but a longer one.
 	_, err = b.stampAt(ctx, pos.File, pos.Offset)
-	return !noEventThere(err), nil
+	if noEventThere(err) {
+		return false, nil
+	}
+	err = withoutServerError(err)
+	return err == nil, err
 }
 
 // findGTID returns the stamp of a transaction, or zero if the binlog lacks it.

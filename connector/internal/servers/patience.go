@@ -97,6 +97,8 @@ func (p *Patience) ask(ctx context.Context, s *source.Session, sv *source.Server
 		current.prospect = behind
 		if o, err := p.list.Observe(ctx, s, sv); err == nil {
 			current.prospect = p.progress(&o, pos.GTIDs, pos.ServerUUID)
+		} else if source.ErrorCode(err) == 0 { // it may be catching up
+			current.prospect = silent
 		}
 	}
 	var others []answer
@@ -140,8 +142,15 @@ func (p *Patience) prospectOf(ctx context.Context, s *source.Session, sv *source
 		return p.progress(&o, pos.GTIDs.Union(gap), pos.ServerUUID)
 	}
 	// All sinks move together, so the server also needs what the others have published.
-	if saved := p.list.Selector.OrSaved(ctx, event.Position{}); saved.ServerUUID != "" && !pos.Reached(&saved) && position.IsBehind(log.CanResume(ctx, saved)) {
+	saved := p.list.Selector.OrSaved(ctx, event.Position{})
+	if saved.ServerUUID == "" || pos.Reached(&saved) {
+		return has
+	}
+	switch err := log.CanResume(ctx, saved); {
+	case position.IsBehind(err):
 		return outdated
+	case err != nil && !errors.As(err, new(*binlog.StopError)):
+		return silent
 	}
 	return has
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 )
 
 // optionalTimeout limits a question whose answer recovery can do without.
@@ -134,12 +135,14 @@ func (x *Executor) Survey(ctx context.Context) (s Survey, err error) {
 	if s.Saved, err = x.load(ctx, s.Facts); err != nil {
 		return s, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*optionalTimeout)
+	brief, cancel := context.WithTimeout(ctx, 3*optionalTimeout)
 	defer cancel()
-	if s.Reachable, _ = x.Source.CheckPosition(ctx, event.Position{}); s.Reachable {
-		*s.Facts.End, _ = x.Source.End(ctx) // they stay empty after an error
-		*s.Facts.Earliest, _ = x.Source.Earliest(ctx)
-		s.Reachable, s.Unsure = x.probe(ctx, s.Saved, s.Facts, "")
+	if s.Reachable, _ = x.Source.CheckPosition(brief, event.Position{}); s.Reachable {
+		*s.Facts.End, _ = x.Source.End(brief) // they stay empty after an error
+		*s.Facts.Earliest, _ = x.Source.Earliest(brief)
+		patient, cancel := silence.Limit(ctx, 3*optionalTimeout) // checking a position may search the binlog
+		defer cancel()
+		s.Reachable, s.Unsure = x.probe(patient, s.Saved, s.Facts, "")
 	}
 	if d := x.Selector.Divergence(); d != nil {
 		s.Facts.Rival, s.Diverged = &d.End, d.Err
