@@ -115,6 +115,8 @@ func (s *script) line(line string) {
 			extra = append(extra, x...)
 		}
 		s.feed(TypeMariaGTID, 0, mariaGTIDBody(0, num(0), byte(num(1)), extra...))
+	case "mariadb": // the dialect from here on
+		s.m.opt.Server.MariaDB = true
 	case "pass": // statement-format DML from here on
 		s.m.opt.Passed = func(p *Passed) {
 			fmt.Fprintf(&s.out, "passed %s [%s] at %s:%d %s\n", p.Verb, p.Schema, p.File, p.Start, p.GTID)
