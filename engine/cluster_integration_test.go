@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/app/operator"
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/app/operator"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
