@@ -476,6 +476,7 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 	case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate:
 		l.answered(false)
 		l.noteStored(a.Offset)
+		l.noteConfirmed(bt, a)
 		if l.first < 0 {
 			l.first = a.Offset
 		}

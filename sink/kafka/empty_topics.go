@@ -48,9 +48,9 @@ func (v clusterView) removeFilled(ctx context.Context, names []string, empty map
 			delete(empty, t.Name)
 		}
 	}
-	return v.eachOffset(ctx, res, wire.LatestOffset, func(topic string, end int64, known bool) {
+	return v.eachOffset(ctx, res, wire.LatestOffset, func(id wire.PartitionID, end int64, known bool) {
 		if end > 0 || !known {
-			delete(empty, topic)
+			delete(empty, id.Topic)
 		}
 	})
 }

@@ -89,6 +89,7 @@ func (s *Sink) chooseState(ctx context.Context, cluster string, state []byte, ho
 	case was.deployment != s.o.Deployment || was.destination != s.o.Destination || was.sink != s.o.Sink:
 		return next, fmt.Sprintf("saved state belongs to %s/%s/%s", was.deployment, was.destination, was.sink), nil
 	case how == sink.Same:
+		s.restoreConfirmations(&saved)
 		return saved, "", nil
 	case how == sink.Changed:
 		return sequencedState{id: was}, "configuration changed", s.verifyDrained(ctx, &saved)

@@ -10,6 +10,7 @@ import (
 	"github.com/segmentio/kafka-go/sasl"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -28,6 +29,8 @@ type Sink struct {
 	topics      *topicCache
 	marker      *markerClient
 	cursors     *cursorLog // used by transactional delivery only
+
+	confirmations ownership.Confirmations
 
 	restored bool // owned by the goroutine that calls Restore
 

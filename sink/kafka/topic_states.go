@@ -36,25 +36,68 @@ func (v clusterView) InspectTopics(ctx context.Context, topics []string) (map[st
 		return nil, err
 	}
 	starts, unknown := map[string]int64{}, map[string]bool{}
-	err = v.eachOffset(ctx, res, wire.EarliestOffset, func(topic string, start int64, known bool) {
-		starts[topic], unknown[topic] = starts[topic]+start, unknown[topic] || !known
+	err = v.eachOffset(ctx, res, wire.EarliestOffset, func(id wire.PartitionID, start int64, known bool) {
+		starts[id.Topic] += start
+		unknown[id.Topic] = unknown[id.Topic] || !known
 	})
+	if err != nil {
+		return nil, err
+	}
+	ends, err := v.endOffsets(ctx, res)
 	for _, topic := range readable {
 		if command, err := v.s.compactCommand(topic, described[topic]); err == nil && !unknown[topic] {
-			states[topic] = ownership.TopicState{Exists: true, Start: starts[topic], CompactCommand: command}
+			states[topic] = ownership.TopicState{Exists: true, Start: starts[topic], Ends: ends[topic], CompactCommand: command}
 		}
 	}
 	return states, err
 }
 
+// endOffsets returns ownership.TopicState.Ends for each topic in res.
+func (v clusterView) endOffsets(ctx context.Context, res *metadata.Response) (map[string][]int64, error) {
+	ends := map[string][]int64{}
+	for _, t := range res.Topics {
+		ends[t.Name] = slices.Repeat([]int64{-1}, len(t.Partitions))
+	}
+	return ends, v.eachOffset(ctx, res, wire.LatestOffset, func(id wire.PartitionID, end int64, known bool) {
+		if known && uint(id.Partition) < uint(len(ends[id.Topic])) {
+			ends[id.Topic][id.Partition] = end
+		}
+	})
+}
+
+func (v clusterView) Confirmed(topic string) ownership.Confirmed { return v.s.confirmations.Of(topic) }
+
+// noteConfirmed records where the broker has stored a batch.
+func (l *lane) noteConfirmed(bt *batch, a *wire.ProduceResult) {
+	if a.Code != wire.CodeNoError || a.Offset < 0 {
+		return
+	}
+	first := a.Offset
+	if bt.repeated || l.seq != nil { // sequenced delivery stops by itself if it overwrites messages
+		first = ownership.Unordered
+	}
+	l.ses.s.confirmations.Add(l.t.name, l.partition, first, a.Offset+int64(len(bt.entries)))
+}
+
+// restoreConfirmations adds those of earlier runs.
+func (s *Sink) restoreConfirmations(saved *sequencedState) {
+	for _, t := range saved.topics {
+		for i := range t.partitions {
+			if p := &t.partitions[i]; p.acked > p.base {
+				s.confirmations.Add(t.topic, int32(i), ownership.Unordered, p.acked+p.lag)
+			}
+		}
+	}
+}
+
 // eachOffset asks the leaders for an offset of each partition in res.
-func (v clusterView) eachOffset(ctx context.Context, res *metadata.Response, timestamp int64, visit func(topic string, offset int64, known bool)) error {
+func (v clusterView) eachOffset(ctx context.Context, res *metadata.Response, timestamp int64, visit func(id wire.PartitionID, offset int64, known bool)) error {
 	byLeader := map[string][]wire.PartitionID{}
 	for _, t := range res.Topics {
 		for _, p := range t.Partitions {
 			i := slices.IndexFunc(res.Brokers, func(b metadata.ResponseBroker) bool { return b.NodeID == p.LeaderID })
 			if i < 0 {
-				visit(t.Name, 0, false)
+				visit(wire.PartitionID{Topic: t.Name, Partition: p.PartitionIndex}, 0, false)
 				continue
 			}
 			addr := wire.BrokerAddr(res.Brokers[i])
@@ -63,7 +106,7 @@ func (v clusterView) eachOffset(ctx context.Context, res *metadata.Response, tim
 	}
 	for addr, ids := range byLeader {
 		err := v.s.logs.conns.With(ctx, addr, func(c *wire.Conn) error {
-			return c.EndOffsets(ctx, timestamp, ids, func(i int, offset int64, code int16) { visit(ids[i].Topic, offset, code == wire.CodeNoError) })
+			return c.EndOffsets(ctx, timestamp, ids, func(i int, offset int64, code int16) { visit(ids[i], offset, code == wire.CodeNoError) })
 		})
 		if err != nil {
 			return err

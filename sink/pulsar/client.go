@@ -182,6 +182,9 @@ func (c *client) open(ctx context.Context, topic string, r receiver) (producer, 
 		c.answered.Store(int64(time.Since(c.begun)))
 		if err == nil {
 			cp.confirmed.Store(*pm.SequenceID)
+			if id != nil {
+				wireReceiver{r}.StoredAt(wire.Position{Ledger: id.LedgerID(), Entry: id.EntryID()})
+			}
 		} else {
 			cp.connects(false) // it has closed itself
 			if cause := cp.refusal.Load(); cause != nil && errors.Is(err, pulsarclient.ErrProducerClosed) {

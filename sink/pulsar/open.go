@@ -97,6 +97,9 @@ func (l *lane) tryOpen() error {
 	}
 	killpoint.Hit("pulsar.opened")
 	r, err := s.recoverPartition(n.ctx, n.backend, where, prod, last)
+	if r.shortened {
+		s.confirmations.AddLoss(l.topic)
+	}
 	if r.emptied && s.opt.OnRecreated != nil && !s.opt.Transient {
 		err = s.reportEmptied(n.ctx, l.topic, where)
 	}

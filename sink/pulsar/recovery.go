@@ -12,7 +12,8 @@ type recovery struct {
 	stored  int64 // messages up to this ID are not sent again
 	highest int64 // highest ID that the broker has accepted under the producer name
 
-	emptied bool // neither the broker nor the topic knows of the confirmed messages
+	emptied   bool // neither the broker nor the topic knows of the confirmed messages
+	shortened bool // the topic has only earlier ones
 
 	// noEvidence is set if neither the deduplication state nor the topic shows
 	// what is stored. It fails the session if a message may have been in flight.
@@ -46,6 +47,7 @@ func (s *Sink) recoverPartition(ctx context.Context, back backend, where string,
 		r.stored, r.highest = tail, tail
 	default:
 		r.emptied = true
+		r.shortened = tail >= 0
 		r.noEvidence = &DeliveryError{Code: string(errcode.PulsarDeliveryUnknown), Topic: where, Remedy: "set a retention longer than your longest outage",
 			Err: fmt.Errorf("cannot determine whether messages after sequence %d were stored: %w", confirmed>>subIndexBits, ErrLostMessages)}
 	}

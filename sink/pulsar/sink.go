@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -31,7 +32,8 @@ type Sink struct {
 	claims  claimCache
 	holder  holder
 
-	compactor compactor
+	compactor     compactor
+	confirmations ownership.Confirmations // of a mirror
 
 	retries    atomic.Int64
 	duplicates atomic.Int64

@@ -3,6 +3,7 @@ package pulsar
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
@@ -43,10 +44,11 @@ func (v *clusterView) inspect(ctx context.Context, name topicName) (state owners
 		return state, nil
 	}
 	partitions := name.partitions(int32(count))
-	if state.Exists = true; err == nil {
-		_, err = client.HasEntries(ctx, partitions[0]) // it needs the permission to read
+	state.Exists = true
+	if err == nil {
+		state.Ends, err = v.ends(ctx, partitions) // it needs the permission to read
 	}
-	if err != nil && !isMissing(err) {
+	if err != nil {
 		return state, err
 	}
 	if !v.s.opt.Topics.Mirror || v.s.admin == nil {
@@ -68,4 +70,37 @@ func (v *clusterView) inspect(ctx context.Context, name topicName) (state owners
 		}
 	}
 	return state, nil
+}
+
+// ends returns ownership.TopicState.Ends.
+func (v *clusterView) ends(ctx context.Context, partitions []string) ([]int64, error) {
+	ends := slices.Repeat([]int64{-1}, len(partitions))
+	for i, where := range partitions {
+		last, err := v.s.marker.client.LastEntry(ctx, where)
+		if err == nil {
+			ends[i] = endAfter(last)
+		} else if !isMissing(err) {
+			return nil, err
+		}
+		silence.Progress(ctx)
+	}
+	return ends, nil
+}
+
+// endAfter returns -1 without an entry. A compacted topic has none once its ledgers are gone.
+func endAfter(last wire.Position) int64 {
+	if last.Ledger < 0 || last.Entry < 0 {
+		return -1
+	}
+	const entryBits = 24
+	return last.Ledger<<entryBits + min(last.Entry+1, 1<<entryBits-1)
+}
+
+func (v *clusterView) Confirmed(topic string) ownership.Confirmed { return v.s.confirmations.Of(topic) }
+
+// StoredAt records the position of a receipt.
+func (w wireReceiver) StoredAt(at wire.Position) {
+	if l, ok := w.r.(*lane); ok && l.s.sink.opt.Topics.Mirror && endAfter(at) >= 0 {
+		l.s.sink.confirmations.Add(l.topic, max(l.partition, 0), ownership.Unordered, endAfter(at))
+	}
 }

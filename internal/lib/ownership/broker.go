@@ -27,6 +27,9 @@ type Inspector interface {
 	// InspectTopics omits the topics whose state is unknown at the moment. It makes one
 	// attempt, and needs no running sink.
 	InspectTopics(ctx context.Context, topics []string) (map[string]TopicState, error)
+
+	// Confirmed returns what the broker has confirmed to this sink. It does no I/O.
+	Confirmed(topic string) Confirmed
 }
 
 // InspectTopics returns no states unless b is an Inspector.
@@ -40,9 +43,10 @@ func InspectTopics(ctx context.Context, b Broker, topics []string) (map[string]T
 // TopicState says whether a topic keeps its messages, and whether the sink can read them.
 type TopicState struct {
 	Exists         bool
-	Start          int64  // changes when messages are removed other than by compaction
-	CompactCommand string // if it expires messages
-	GrantCommand   string // if the sink may not read it; the other fields are then unknown
+	Start          int64   // changes when messages are removed other than by compaction
+	Ends           []int64 // by partition; each rises with its messages, and is negative if unknown
+	CompactCommand string  // if it expires messages
+	GrantCommand   string  // if the sink may not read it; the other fields are then unknown
 }
 
 // Cluster identifies a cluster of brokers.

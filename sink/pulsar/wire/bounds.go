@@ -41,6 +41,11 @@ func (c *Client) HasEntries(ctx context.Context, topic string) (found bool, err 
 	return err == nil && last.Ledger >= 0 && last.Entry >= 0, err
 }
 
+// LastEntry returns the position of a topic's newest entry. Its Entry is negative if there is none.
+func (c *Client) LastEntry(ctx context.Context, topic string) (Position, error) {
+	return c.lastEntry(ctx, topic, false)
+}
+
 // lastEntry returns the last entry that a consumer would get. Its Entry is negative if there is none.
 func (c *Client) lastEntry(ctx context.Context, topic string, compacted bool) (last Position, err error) {
 	err = c.withScanner(ctx, topic, func(r *scanner) error {

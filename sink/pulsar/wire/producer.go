@@ -469,6 +469,9 @@ func (p *Producer) receipt(n *conn, r *reader, id uint64, seq int64, duplicate b
 		p.wakeWriter()
 	}
 	p.mu.Unlock()
+	if tracker, ok := p.r.(interface{ StoredAt(Position) }); ok && !duplicate {
+		tracker.StoredAt(Position{r.id.int(1, -1), r.id.int(2, -1)})
+	}
 	for _, id := range r.done {
 		p.r.Receipt(id, duplicate || id <= last, nil)
 	}
