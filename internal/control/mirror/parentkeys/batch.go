@@ -32,6 +32,7 @@ type Batch struct {
 	since  time.Time
 	until  time.Time // on the clock of the drift records
 	sealed bool      // later cascades go to another batch
+	parked bool      // see Store.Park
 	lists  []*keyList
 	byKey  map[*foreignkey.Key]*keyList
 	bytes  int
@@ -127,11 +128,14 @@ type Task struct {
 }
 
 // Next returns the most urgent task, or nil. Its keys remain until it is done.
-func (b *Batch) Next() *Task {
+func (b *Batch) Next(skipped ...foreignkey.Table) *Task {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for f := range fates {
 		for _, l := range b.lists {
+			if slices.Contains(skipped, l.key.Child) {
+				continue
+			}
 			if f == Suspect {
 				l.todo[f] = slices.DeleteFunc(l.todo[f], func(v foreignkey.Tuple) bool { return l.seen[v][Deleted] })
 			}

@@ -107,9 +107,13 @@ func (s *Store) Keep(sink string, e event.Drift) bool {
 	return b.addTrigger(e.Parents, b.bytes+room)
 }
 
-func (s *Store) addBatch(sink string, graph *foreignkey.Graph, since time.Time) *Batch {
-	b := &Batch{Graph: graph, mu: &s.mu, since: since,
+func (s *Store) newBatch(graph *foreignkey.Graph, since time.Time) *Batch {
+	return &Batch{Graph: graph, mu: &s.mu, since: since,
 		tables: map[foreignkey.Table]bool{}, byKey: map[*foreignkey.Key]*keyList{}, hidden: map[foreignkey.Tuple]bool{}}
+}
+
+func (s *Store) addBatch(sink string, graph *foreignkey.Graph, since time.Time) *Batch {
+	b := s.newBatch(graph, since)
 	s.queues[sink] = append(s.queues[sink], b)
 	return b
 }
@@ -131,26 +135,48 @@ func (s *Store) Oldest(sink string) (at time.Time, waiting bool) {
 	return s.queues[sink][0].since, true
 }
 
-// Begin returns a sink's oldest batch, or nil. It stays the oldest until Finish or Abandon.
+// IsDue reports whether Begin would return a batch with a cascade that was read by a time.
+func (s *Store) IsDue(sink string, readBy time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := s.next(sink)
+	return b != nil && !b.since.After(readBy)
+}
+
+// Begin returns a sink's oldest batch that is not parked, or nil. It remains until Finish, Abandon or Park.
 func (s *Store) Begin(sink string) *Batch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.queues[sink]) == 0 {
-		return nil
-	}
-	b := s.queues[sink][0]
+	b := s.next(sink)
 	s.seal(b)
 	return b
+}
+
+func (s *Store) next(sink string) *Batch {
+	for _, b := range s.queues[sink] {
+		if !b.parked {
+			return b
+		}
+	}
+	return nil
 }
 
 // Finish removes a batch that has been repaired, and clears its drift.
 func (s *Store) Finish(sink string, b *Batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.finish(sink, b)
+}
+
+func (s *Store) finish(sink string, b *Batch) {
+	position := slices.Index(s.queues[sink], b)
 	if !s.remove(sink, b) {
 		return
 	}
 	for table := range b.tables {
+		if slices.ContainsFunc(s.queues[sink][:position], func(earlier *Batch) bool { return earlier.tables[table] }) {
+			continue
+		}
 		upTo := b.until
 		if !s.concerns(sink, table) {
 			upTo = s.drift.Now() // an event gets its time just after it is kept
@@ -174,13 +200,14 @@ func (s *Store) abandon(sink string, b *Batch) {
 	}
 }
 
-// remove reports whether b was still the sink's oldest batch.
+// remove reports whether b was still in the sink's queue.
 func (s *Store) remove(sink string, b *Batch) bool {
 	queue := s.queues[sink]
-	if len(queue) == 0 || queue[0] != b {
+	i := slices.Index(queue, b)
+	if i < 0 {
 		return false
 	}
-	s.queues[sink], s.changes = slices.Delete(queue, 0, 1), s.changes+b.added+1
+	s.queues[sink], s.changes = slices.Delete(queue, i, i+1), s.changes+b.added+1
 	b.lists = nil // this ends a repair that is under way
 	return true
 }
