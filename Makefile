@@ -13,7 +13,7 @@
 # make bench         run the benchmarks; prints "figure NAME VALUE UNIT" lines
 # make bench-peers   compare with Maxwell and Debezium; writes a table and a chart to bin/bench
 # make chaos         run the long fault injection test; see the variables below
-# make simulate      run SCHEDULES random fault schedules against the engine, without servers; SEED repeats a run
+# make simulate      run SCHEDULES random fault schedules against the engine and the mirror, without servers; SEED repeats a run
 # make soak          check that memory, goroutines and descriptors stay flat; DURATION defaults to 30m
 # make mutants       remove safety checks one at a time and expect tests to fail; MUTANTS=regexp selects some
 # make fuzz          run each fuzz target for FUZZTIME: a count, such as 100000x, or a duration
@@ -180,7 +180,8 @@ chaos: prepare chaos-repair
 	go test $(if $(filter 1,$(RACE)),-race) -tags integration -count=1 -v -timeout 24h -run '^TestChaos$$' ./test/chaos
 
 simulate:
-	BINLOGMQ_SIM_SCHEDULES=$(SCHEDULES) BINLOGMQ_SIM_SEED=$(SEED) go test -count=1 -v -timeout 2h -run '^TestSimulation$$' ./engine
+	BINLOGMQ_SIM_SCHEDULES=$(SCHEDULES) BINLOGMQ_SIM_SEED=$(SEED) go test -count=1 -v -timeout 2h -run '^TestSimulation$$' ./engine ./internal/control/mirror/repair
+	BINLOGMQ_MODEL_SEEDS=$$((10 * $(SCHEDULES))) BINLOGMQ_SIM_SEED=$(SEED) go test -count=1 -timeout 2h -run '^TestModel$$' ./internal/control/mirror/drift
 
 soak: prepare
 	$(STOP_SERVERS); \

@@ -12,16 +12,21 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/repair"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-const repairPatience = 10 * time.Minute // for one request
+const (
+	repairPatience = 10 * time.Minute // for one request
+	lockPatience   = 5 * time.Second  // for one whose table is locked, which holds up all later ones
+)
 
 // driftRecorder returns the recorder for one sink, or for "" all.
 func (p *pipeline) driftRecorder(sink string) *state.DriftRecorder {
@@ -60,7 +65,7 @@ func (e *Engine) parentKeys(destination string) *parentkeys.Store {
 func (p *pipeline) runRepairs() {
 	if p.engine.drivers == nil { // a simulated source has no tables to compare
 		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Space: p.engine.space, Log: p.Log,
-			NoDelay: p.engine.opts.Once, FlushCascades: p.cascades.Flush}
+			Once: p.engine.opts.Once, FlushCascades: p.cascades.Flush}
 		p.tasks.Go(func() { p.cascades.Run(p.soft, r) })
 		r.Run(p.soft)
 	}
@@ -88,6 +93,26 @@ func (h repairHost) Published(sink string, since time.Time) (tables []drift.Sink
 	return tables
 }
 
+func (h repairHost) LastChange(t drift.SinkTable) time.Time {
+	if r := h.sink(t.Sink); r != nil {
+		return r.traffic.LastChange(t.Schema, t.Table)
+	}
+	return time.Time{}
+}
+
+func (h repairHost) Confirmed(sink, topic string) ownership.Confirmed {
+	if r := h.sink(sink); r != nil {
+		if broker, ok := factory.Ownership(r.publisher.Load().Sink).(ownership.Inspector); ok {
+			return broker.Confirmed(topic)
+		}
+	}
+	return ownership.Confirmed{}
+}
+
+func (h repairHost) RowImage(ctx context.Context) (image, fix string, err error) {
+	return h.source.(*connector.Connector).RowImage(ctx)
+}
+
 func (h repairHost) Ready(sink string) bool {
 	d := h.status(h.ring())
 	snapshotting := slices.ContainsFunc(d.Snapshot.Queue, func(o admin.SnapshotOrder) bool { return o.Reason != snapshot.ReasonRepair })
@@ -106,12 +131,16 @@ func (h repairHost) Acknowledged(sink string) event.Cursor {
 }
 
 func (h repairHost) AwaitRead(ctx context.Context, end event.Position) (err error) {
+	read, moved := uint64(0), time.Now()
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 10*time.Millisecond) {
 		s := h.source.Status()
+		if s.Offset != read {
+			read, moved = s.Offset, time.Now()
+		}
 		switch {
 		case hasRead(&s, end, began):
 			return nil
-		case !s.Connected || time.Since(began) > repairPatience:
+		case !s.Connected || time.Since(moved) > repairPatience:
 			return errors.New("the stream has not reached the end of the binlog")
 		}
 	}
@@ -139,6 +168,8 @@ func (h repairHost) Publish(ctx context.Context, r *verify.Request, cause event.
 	}
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 50*time.Millisecond) {
 		status, acknowledged := h.Snapshots.Status(), h.Acknowledged(o.Sinks[0])
+		source := h.source.Status()
+		isFirst := len(status.Queue) > 0 && status.Queue[0].ID == request.ID
 		i := slices.IndexFunc(status.Ended, func(e snapshot.Ended) bool { return e.Request.ID == request.ID })
 		switch {
 		case i >= 0 && status.Ended[i].Cancelled:
@@ -147,7 +178,9 @@ func (h repairHost) Publish(ctx context.Context, r *verify.Request, cause event.
 			return nil
 		case i >= 0 && status.Ended[i].End > 0 && acknowledged.Last() >= status.Ended[i].End:
 			return nil // the snapshot log learns of that only at the cursor's next save
-		case h.source.Status().Stalled != nil || time.Since(began) > repairPatience:
+		case isFirst && repair.IsLocked(source.Snapshot.Err) && time.Since(began) > lockPatience:
+			return errors.Join(source.Snapshot.Err, h.Snapshots.Cancel(ctx, request.ID))
+		case source.Stalled != nil || time.Since(began) > repairPatience:
 			return errors.Join(errors.New("the repair was not published; the source is stalled, or the sink is not running"), h.Snapshots.Cancel(ctx, request.ID))
 		}
 	}

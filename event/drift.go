@@ -57,6 +57,7 @@ const (
 	DriftCluster        DriftCause = "cluster_changed"  // the sink now publishes to another cluster
 	DriftOversized      DriftCause = "oversized"        // a repair or a fill left out a row that does not fit its topic
 	DriftFill           DriftCause = "fill"             // a mirror lacks rows that are older than its settings
+	DriftPartialRow     DriftCause = "partial_row"      // a message lacks columns that its row image did not have
 )
 
 // DriftRecorder receives drift. It is safe for concurrent use.

@@ -1,8 +1,11 @@
 package main
 
-const driftDir = "internal/control/mirror/drift/"
+const (
+	driftDir  = "internal/control/mirror/drift/"
+	repairDir = "internal/control/mirror/repair/"
+)
 
-// tableStateMutants break the rules that the model of package drift checks.
+// tableStateMutants break the rules that the simulations of packages drift and repair check.
 var tableStateMutants = []mutant{
 	{"I17", "table states: a scan leaves a later reason for a scan", driftDir + "apply.go",
 		"if !e.Due.After(began) {", "if true {", "./" + driftDir},
@@ -25,31 +28,51 @@ var tableStateMutants = []mutant{
 	{"I17", "table states: stamps never go back across a restart", driftDir + "clock.go",
 		"c.last = later(c.last, last) }", "}", "./" + driftDir},
 	{"I17", "table states: a scan under other settings proves nothing", driftDir + "results.go",
-		"return a.Digest != c.sinks[a.Table.Sink].Digest", "return false", "./" + driftDir},
+		"IsReconfiguredSince(a.Started)", "IsReconfiguredSince(c.now)", "./" + driftDir},
 	{"I17", "table states: deletes are counted before they are published", driftDir + "results.go",
 		"e.charge(in.Charged, c.now)\n\t\tc.save(SaveNow)", "e.charge(in.Charged, c.now)", "./" + driftDir},
 	{"I17", "table states: an unreadable table is not gone", driftDir + "results.go",
 		"if in.outdated(c) || t.PreventsWork() {", "if in.outdated(c) {", "./" + driftDir},
 	{"I17", "table states: repaired keys do not clear a cascade that needs a scan", driftDir + "results.go",
 		"case r == nil || r.Needs == Scan:", "case r == nil:", "./" + driftDir},
-	{"I17", "table states: other settings void the proofs", driftDir + "observations.go",
+	{"I17", "table states: other settings void the proofs", driftDir + "settings.go",
 		"\t\ts.Output.Since = c.now\n", "", "./" + driftDir},
 	{"I17", "table states: a returned grant voids the proof", driftDir + "observations.go",
 		"\t\tc.void(e.SinkTable, voidAccess, true)\n\t} else", "\t} else", "./" + driftDir},
 	{"I17", "table states: a lost message voids the proof", driftDir + "observations.go",
 		"\t\t\tc.void(table, voidTopicLoss, true)\n", "", "./" + driftDir},
-	{"I17", "table states: a failed verify voids the proof", driftDir + "choices.go",
-		"c.void(t.SinkTable, voidVerify, false)", "_ = c", "./" + driftDir},
-	{"I17", "table states: a failed verify starts no repair", driftDir + "choices.go",
+	{"I17", "table states: a failed verify voids the proof", driftDir + "verified.go",
+		"c.void(t.SinkTable, voidVerify, false)", "c.edit(t.SinkTable, SaveNow)", "./" + driftDir},
+	{"I17", "table states: a failed verify starts no repair", driftDir + "verified.go",
 		"c.void(t.SinkTable, voidVerify, false)", "c.void(t.SinkTable, voidVerify, true)", "./" + driftDir},
 	{"I17", "table states: a table that leaves the list is not forgotten", driftDir + "observations.go",
 		"case in.Settings.Mirror && e.expectsTable():", "case false:", "-run DisappearsWithoutADrop ./" + driftDir},
 	{"I17", "table states: a missed DROP is reported", driftDir + "results.go",
 		"in.HasTopic && in.isUnexplained(c, t)", "false", "-run DisappearsWithoutADrop ./" + driftDir},
 	{"I17", "table states: an approval covers only the tables that were shown", driftDir + "choices.go",
-		"(in.shown == nil || wasShown && ", "(true || wasShown && ", "./" + driftDir},
+		"if in.Shown == nil {", "if true {", "./" + driftDir},
 	{"I17", "table states: an approval covers only the keys that were shown", driftDir + "choices.go",
-		"cmp.Or(in.shown[[2]string{table.Sink, table.Name()}], ", "cmp.Or(", "./" + driftDir},
+		"cmp.Or(in.Shown[[2]string{table.Sink, table.Name()}], ", "cmp.Or(", "./" + driftDir},
 	{"I17", "table states: an acknowledgment covers only the events that were shown", driftDir + "choices.go",
-		"upTo := cmp.Or(in.request.UpTo, c.now)", "upTo := c.now", "./" + driftDir},
+		"upTo := c.clamp(in.UpTo)", "upTo := c.now", "./" + driftDir},
+	{"I17", "table states: a sink that lost changes is not equal", driftDir + "decide.go",
+		" && !s.Interrupted", "", "./" + driftDir},
+	{"I17", "table states: a table with a due scan is not equal", driftDir + "decide.go",
+		" && t.Due.IsZero() &&", " &&", "./" + driftDir},
+	{"I17", "table states: the third failure is an obstacle", driftDir + "results.go",
+		"e.Obstacle = Failing", "", "./" + driftDir},
+	{"I17", "table states: a denial is saved at once", driftDir + "observations.go",
+		"c.forgetFill(e.Sink)\n\t\tc.save(SaveNow)", "c.forgetFill(e.Sink)", "./" + driftDir},
+	{"I17", "table states: a late result changes nothing", driftDir + "apply.go",
+		"e != nil && e.Checked.After(began)", "e != nil && false", "./" + driftDir},
+	{"I17", "table states: a scan leaves later partial rows", driftDir + "apply.go",
+		"if e.Partial.Last.After(began) {", "if false {", "./" + driftDir},
+	{"I17", "table states: a rule voids the proof of its table", driftDir + "settings.go",
+		"e.Changed = c.now", "", "./" + driftDir},
+	{"I17", "table states: a topic must have what was confirmed", repairDir + "watch_topics.go",
+		"confirmed[topic].Shortfall(t.Ends)", "0", "./" + repairDir},
+	{"I17", "table states: the scan after a failed verify repairs nothing", repairDir + "scan.go",
+		"if s.readOnly {", "if false {", "./" + repairDir},
+	{"I17", "table states: nothing is deleted while rows come back", "internal/control/mirror/policy/policy.go",
+		"charged+withheld < t.WaitingDeletes", "withheld < 0", "./" + repairDir},
 }

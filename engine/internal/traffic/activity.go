@@ -20,6 +20,7 @@ type activity struct {
 	rows              int64
 	window            int64 // of current, counted from the Counter's start
 	current, previous int64
+	changed           time.Duration // when its last change was confirmed, from the Counter's start
 }
 
 func (a *activity) add(rows, window int64) {
@@ -78,4 +79,14 @@ func (c *Counter) Activity(schema, table string, now time.Time) (rows int64, per
 	a.add(0, c.windowAt(now))
 	span := max(min(age, rateWindow+age%rateWindow), time.Second)
 	return a.rows, math.Round(float64(a.previous+a.current)/span.Seconds()*10) / 10
+}
+
+// LastChange returns when a table last had a row that was not a snapshot's, or the zero time.
+func (c *Counter) LastChange(schema, table string) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if a := c.activities[tableName{schema, table}]; a != nil && a.changed > 0 {
+		return c.since.Add(a.changed)
+	}
+	return time.Time{}
 }

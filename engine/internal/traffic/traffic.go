@@ -56,6 +56,7 @@ func New() *Counter {
 func (c *Counter) Add(events []*event.Event) {
 	now := time.Now()
 	micros, window := now.UnixMicro(), c.windowAt(now)
+	age := now.Sub(c.since)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	var table *event.Table
@@ -82,6 +83,7 @@ func (c *Counter) Add(events []*event.Event) {
 		default:
 			counts.Deletes += rows
 		}
+		recent.changed = age
 		seconds := float64(max(0, micros-e.Txn.Time)) / 1e6 // the source's clock may be ahead
 		bucket, _ := slices.BinarySearch(latencyBounds[:], seconds)
 		c.buckets[bucket] += uint64(rows)

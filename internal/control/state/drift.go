@@ -18,8 +18,6 @@ const DriftDocument = "drift"
 // lazySaveDelay is how long a change that can wait does so, for each table of the document.
 const lazySaveDelay = 10 * time.Millisecond
 
-var processStart = time.Now()
-
 // DriftLog stamps, locks and saves a [drift.Ledger]. It is safe for concurrent use. Changes
 // are durable after Save.
 type DriftLog struct {
@@ -34,6 +32,7 @@ type DriftLog struct {
 	mu      sync.Mutex
 	ledger  drift.Ledger
 	clock   drift.Clock
+	started time.Time // when the clock was first read
 	changes int64
 	noted   time.Time // of the oldest change that can wait
 }
@@ -57,7 +56,10 @@ func LoadDrift(ctx context.Context, store meta.Documents, destination string) (*
 
 func (l *DriftLog) stamp() time.Time {
 	now := time.Now()
-	return l.clock.Stamp(now, now.Sub(processStart))
+	if l.started.IsZero() {
+		l.started = now
+	}
+	return l.clock.Stamp(now, now.Sub(l.started))
 }
 
 // read calls f with the lock held.
@@ -168,9 +170,34 @@ func (l *DriftLog) Tables(sink string) []*drift.Table {
 	return read(l, func() []*drift.Table { return l.ledger.Tables(sink) })
 }
 
-// Unlisted is [drift.Ledger.Unlisted].
-func (l *DriftLog) Unlisted(sink string) []drift.SinkTable {
-	return read(l, func() []drift.SinkTable { return l.ledger.Unlisted(sink) })
+// SweepOrder is [drift.Ledger.SweepOrder].
+func (l *DriftLog) SweepOrder(sink string) []drift.ListedTable {
+	return read(l, func() []drift.ListedTable { return l.ledger.SweepOrder(sink) })
+}
+
+// CannotList is [drift.Ledger.CannotList].
+func (l *DriftLog) CannotList(sink string) bool {
+	return read(l, func() bool { return l.ledger.CannotList(sink) })
+}
+
+// NeedsRowImage is [drift.Ledger.NeedsRowImage].
+func (l *DriftLog) NeedsRowImage(sink string) bool {
+	return read(l, func() bool { return l.ledger.NeedsRowImage(sink) })
+}
+
+// Promised is [drift.Ledger.Promised].
+func (l *DriftLog) Promised(sink string, s drift.Settings, after, upTo time.Time) []drift.Record {
+	return read(l, func() []drift.Record { return l.ledger.Promised(sink, s, after, upTo) })
+}
+
+// HasWorkBefore is [drift.Ledger.HasWorkBefore].
+func (l *DriftLog) HasWorkBefore(sink string, s drift.Settings, cutoff time.Time) bool {
+	return read(l, func() bool { return l.ledger.HasWorkBefore(sink, s, cutoff) })
+}
+
+// Unrepaired is [drift.Ledger.Unrepaired].
+func (l *DriftLog) Unrepaired(sink string, s drift.Settings) []*drift.Table {
+	return read(l, func() []*drift.Table { return l.ledger.Unrepaired(sink, s) })
 }
 
 // Compared is [drift.Ledger.Compared].

@@ -80,6 +80,10 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 	case r.Only != "" && s.Name != r.Only, e.RepairOnly && s.AutoRepair == nil:
 	case e.Cause == event.DriftAlter && (s.AutoRepair == nil || s.File != nil && !s.AutoRepair.AfterAlter):
 	case e.Table != "" && !r.takes[sink](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
+	case e.Cause == event.DriftPartialRow:
+		if s.File == nil {
+			r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}})
+		}
 	case s.AutoRepair != nil && e.Tables != nil && len(e.Tables) <= drift.MaxRecords/2: // repairs work on tables
 		for _, table := range e.Tables {
 			r.recordFor(sink, table)

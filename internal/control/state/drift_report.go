@@ -1,7 +1,6 @@
 package state
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -58,33 +57,4 @@ func (l *DriftLog) Report(log *slog.Logger, path string, d *config.Destination, 
 			log.Warn("topic does not converge to its table", "table", s.Table, "state", s.State, "reason", s.Reason, "hint", s.Fix)
 		}
 	}
-}
-
-// ApplyChoice applies a choice for drift to what a request selects, and adds that to result
-// as it was. With another choice, it changes nothing.
-func (l *DriftLog) ApplyChoice(ctx context.Context, path string, d *config.Destination, request admin.RecoverRequest, result *admin.RecoverResult) error {
-	sinks := map[string]drift.Settings{}
-	for i := range d.Sinks {
-		sinks[d.Sinks[i].Name] = DriftSettings(&d.Sinks[i])
-	}
-	choice, err := drift.NewChoice(request, sinks)
-	if err != nil {
-		return err
-	}
-	l.mu.Lock()
-	for _, r := range choice.Records(&l.ledger) {
-		result.Drift = append(result.Drift, admin.SinkDrift{Destination: d.Name, Sink: r.Sink, Drift: NewDescriber(path, d, r.Sink).Record(&l.ledger, &r)})
-	}
-	for _, s := range d.Sinks {
-		for _, t := range choice.Tables(&l.ledger, s.Name) {
-			result.Tables = append(result.Tables, admin.SinkTableState{Destination: d.Name, Sink: s.Name, TableState: NewDescriber(path, d, s.Name).Table(t)})
-		}
-	}
-	if !drift.IsChoice(request.Choice) {
-		l.mu.Unlock()
-		return nil
-	}
-	effect := l.apply(choice)
-	l.mu.Unlock()
-	return cmp.Or(effect.Err, l.Save(ctx))
 }

@@ -208,7 +208,6 @@ func TestCascadeBeforeAChangeOfForeignKeys(t *testing.T) {
 
 // I17: the keys that are saved exempt only their own descendants from max_deletes.
 func TestEmptySourceCannotEmptyATopicAcrossRestarts(t *testing.T) {
-	testenv.FullOnly(t)
 	t.Parallel()
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"))
 	g.addParent()

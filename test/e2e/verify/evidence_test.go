@@ -239,7 +239,6 @@ func (p *pipeline) trim(topic string) {
 }
 
 func TestKafkaTopicThatLostMessages(t *testing.T) {
-	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...)
 	p.start("snapshot", p.flatSink("k", "", unauditedMirror))

@@ -51,7 +51,8 @@ func (c *change) save(u Urgency) { c.Save = max(c.Save, u) }
 
 // edit returns the entry of a table, which it adds if necessary.
 func (c *change) edit(name SinkTable, u Urgency) *Entry {
-	if c.save(u); c.entries == nil {
+	c.save(u)
+	if c.entries == nil {
 		c.entries = map[SinkTable]*Entry{}
 	}
 	if c.entries[name] == nil {
@@ -61,7 +62,8 @@ func (c *change) edit(name SinkTable, u Urgency) *Entry {
 }
 
 func (c *change) setSink(name string, s Sink) {
-	if c.save(SaveNow); c.sinks == nil {
+	c.save(SaveNow)
+	if c.sinks == nil {
 		c.sinks = map[string]Sink{}
 	}
 	c.sinks[name] = s
@@ -93,7 +95,8 @@ func (c *change) find(table SinkTable, cause event.DriftCause) *Record {
 
 func (c *change) deleteRecords(selected func(Record) bool) {
 	before := len(c.records)
-	if c.records = slices.DeleteFunc(c.records, selected); len(c.records) < before {
+	c.records = slices.DeleteFunc(c.records, selected)
+	if len(c.records) < before {
 		c.save(SaveNow)
 	}
 }
@@ -111,7 +114,8 @@ func (c *change) doubt(e Record) {
 	if e.Definition != "" && (e.IsShared() || !c.hasRoomFor(e.Definition)) {
 		e.Definition = ""
 	}
-	if e.Detail = shorten(e.Detail); r != nil {
+	e.Detail = shorten(e.Detail)
+	if r != nil {
 		c.merge(r, &e)
 		return
 	}
@@ -124,7 +128,10 @@ func (c *change) merge(r, e *Record) {
 	was := *r
 	earlier := e
 	if e.Last.After(r.Last) {
-		earlier, r.Last, r.Needs, r.Detail = &was, e.Last, e.Needs, e.Detail
+		earlier = &was
+		r.Last = e.Last
+		r.Needs = e.Needs
+		r.Detail = e.Detail
 	}
 	switch {
 	case earlier.Needs != Scan || r.Needs == Scan:
@@ -148,7 +155,7 @@ func (c *change) merge(r, e *Record) {
 	r.Definition, r.Requested = cmp.Or(e.Definition, r.Definition), r.Requested || e.Requested
 
 	// Most events only repeat the last one, and cost no write.
-	needsMore := r.Needs > was.Needs && c.dueOf(r.SinkTable).IsZero() || was.Needs == Nothing && r.Needs != Nothing
+	needsMore := r.Needs > was.Needs && (was.Needs == Nothing || c.dueOf(r.SinkTable).IsZero())
 	saysMore := r.Topics != was.Topics || len(r.Columns) > len(was.Columns) || r.Definition != was.Definition || r.Requested != was.Requested
 	if needsMore || saysMore {
 		c.save(SaveNow)
@@ -199,7 +206,7 @@ func (c *change) reopen(table SinkTable) {
 
 // void ends a table's proof, and with rescan asks for a new one.
 func (c *change) void(table SinkTable, reason VoidReason, rescan bool) {
-	c.edit(table, SaveNow).Void = Void{c.now, reason}
+	c.edit(table, SaveNow).Void = Void{At: c.now, Reason: reason}
 	if rescan {
 		c.reopen(table)
 		c.forgetFill(table.Sink)
@@ -227,10 +234,19 @@ func (c *change) resolve(selected func(*Record) bool, upTo time.Time) {
 	c.deleteRecords(func(r Record) bool { return selected(&r) && !r.Last.After(upTo) })
 	for i := range c.records {
 		if r := &c.records[i]; selected(r) && !r.Since.After(upTo) {
-			r.Since, r.Waiting, r.Approved = upTo, 0, false
+			r.Since = upTo
+			r.Waiting = 0
+			r.Approved = false
 			c.save(SaveNow)
 		}
 	}
+}
+
+// isLate reports whether a result that began at a stamp must be ignored, because a later scan or
+// choice has already judged the table. Other results change only what is older than they are.
+func (c *change) isLate(table SinkTable, began time.Time) bool {
+	e := c.entries[table]
+	return e != nil && e.Checked.After(began)
 }
 
 // settle clears all doubts about a table up to a stamp, and its obstacle.
@@ -238,7 +254,17 @@ func (c *change) settle(table SinkTable, upTo time.Time) {
 	c.resolve(func(r *Record) bool { return r.SinkTable == table }, upTo)
 	e := c.edit(table, SaveLater)
 	e.unblock()
-	if c.scanned(e, upTo); e.Due.IsZero() { // later cascades that were repaired meanwhile
+	c.scanned(e, upTo)
+	if e.worsened.After(upTo) { // only the obstacle stood for those keys
+		c.setDue(table, e.worsened)
+	}
+}
+
+// settleScan is settle for a scan that left no difference. It also clears the later cascades that
+// were repaired meanwhile.
+func (c *change) settleScan(table SinkTable, began time.Time) {
+	c.settle(table, began)
+	if c.dueOf(table).IsZero() {
 		c.deleteRecords(func(r Record) bool { return r.SinkTable == table && r.Needs == Nothing })
 	}
 }
@@ -252,6 +278,11 @@ func (c *change) scanned(e *Entry, began time.Time) {
 	if !e.Void.At.After(began) {
 		e.Void = Void{}
 	}
+	if e.Partial.Last.After(began) {
+		e.Partial.Since = later(e.Partial.Since, began)
+	} else {
+		e.Partial = PartialRows{}
+	}
 }
 
 // block gives a table an obstacle. Its records remain, but the events up to a stamp need no
@@ -259,7 +290,11 @@ func (c *change) scanned(e *Entry, began time.Time) {
 func (c *change) block(table SinkTable, upTo time.Time, v Verdict, waiting int64) {
 	before := c.Of(table, "")
 	e := c.edit(table, SaveNow)
-	e.Problem, e.Obstacle, e.Blocked, e.Fix, e.Basis = shorten(v.Problem), v.Obstacle, v.Blocked, v.Fix, v.Basis
+	e.Problem = shorten(v.Problem)
+	e.Obstacle = v.Obstacle
+	e.Blocked = v.Blocked
+	e.Fix = v.Fix
+	e.Basis = v.Basis
 	c.scanned(e, upTo)
 
 	// An approval that came too late for this comparison stays, but must not cover more keys.
@@ -301,6 +336,7 @@ func (f Forgotten) apply(c *change) {
 	maps.DeleteFunc(c.entries, func(t SinkTable, _ *Entry) bool { return t.Sink == f.Sink })
 	delete(c.sinks, f.Sink)
 	delete(c.listed, f.Sink)
+	delete(c.selectors, f.Sink)
 	if len(c.entries)+len(c.sinks) < before {
 		c.save(SaveNow)
 	}

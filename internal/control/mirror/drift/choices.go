@@ -2,13 +2,12 @@ package drift
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
-	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // The choices of a recovery request that apply to drift.
@@ -24,176 +23,163 @@ func IsChoice(choice string) bool {
 	return choice == Acknowledge || choice == ApproveDelete || choice == Adopt || choice == Differ
 }
 
-// Choice is an operator's request. One that does not apply to drift changes nothing.
-type Choice struct {
-	request  admin.RecoverRequest
-	filter   *tablefilter.Filter
-	patterns map[string]bool
-	shown    map[[2]string]int64 // by sink and table name; nil if the request has no list
-	sinks    map[string]Settings
+// Scope is the tables to which an operator's choice, or a result of verify, applies.
+type Scope struct {
+	Sinks   map[string]Settings // all those of the destination
+	Selects func(SinkTable) bool
 }
 
-// NewChoice checks a request to a destination with these sinks.
-func NewChoice(request admin.RecoverRequest, sinks map[string]Settings) (*Choice, error) {
-	filter, err := tablefilter.New(request.Tables)
-	if err != nil {
-		return nil, errcode.ControlChoiceInvalid.Errorf("%w: tables: %w", admin.ErrOrder, err)
-	}
-	if request.Choice == Adopt && len(request.Tables) == 0 {
-		return nil, errcode.ControlChoiceInvalid.Errorf("%w: adopt deletes the keys of other producers; fix: name the tables with --tables", admin.ErrOrder)
-	}
-	in := &Choice{request: request, filter: filter, patterns: map[string]bool{}, sinks: sinks}
-	for _, pattern := range request.Tables {
-		in.patterns[pattern] = true
-	}
-	if request.Shown != nil {
-		in.shown = map[[2]string]int64{}
-	}
-	for _, t := range request.Shown {
-		in.shown[[2]string{t.Sink, t.Table}] += max(t.Deletes, 0)
-	}
-	return in, nil
+// Records returns the records in the scope.
+func (s Scope) Records(l *Ledger) []Record {
+	return slices.DeleteFunc(l.Records(""), func(r Record) bool { return !s.Selects(r.SinkTable) })
 }
 
-func (in *Choice) selects(t SinkTable) bool {
-	matches := !t.IsShared() && !in.request.Exact && in.filter.Match(t.Schema, t.Table)
-	named := len(in.patterns) == 0 || in.patterns[t.Pattern()] || matches
-	return named && (in.request.Sink == "" || t.Sink == in.request.Sink)
-}
-
-// approves reports whether the request covers a record's deletes.
-func (in *Choice) approves(r *Record) bool {
-	keys, wasShown := in.shown[[2]string{r.Sink, r.Name()}]
-	// Only a dropped table can be shown before its keys are counted.
-	return r.approvable() && (in.shown == nil || wasShown && (keys > 0 || r.Definition != "" || r.Waiting == 0))
-}
-
-// Records returns the records that the request concerns.
-func (in *Choice) Records(l *Ledger) []Record {
-	return slices.DeleteFunc(l.Records(in.request.Sink), func(r Record) bool {
-		return !in.selects(r.SinkTable) || in.request.Choice == ApproveDelete && !in.approves(&r)
-	})
-}
-
-// Tables returns those of a sink's tables that the request selects and that need attention.
-func (in *Choice) Tables(l *Ledger, sink string) []*Table {
-	s := in.sinks[sink]
+// Notable returns those of a sink's tables in the scope that need attention.
+func (s Scope) Notable(l *Ledger, sink string) []*Table {
+	settings := s.Sinks[sink]
 	return slices.DeleteFunc(l.Tables(sink), func(t *Table) bool {
-		repairing := s.AutoRepair && s.HasTopics && len(t.Records) > 0
-		notable := repairing || t.Obstacle != "" || t.Others.Keys > 0 || t.hasDenial() || t.Void.Reason == voidVerify || t.Void.Reason == voidTopicLoss
-		return !notable || !in.selects(t.SinkTable)
+		repairing := settings.AutoRepair && settings.HasTopics && (len(t.Records) > 0 || t.Partial.exist())
+		blocked := t.Obstacle != "" || t.Others.Keys > 0 || t.hasDenial()
+		refuted := t.Void.Reason == voidVerify || t.Void.Reason == voidTopicLoss
+		return !(repairing || blocked || refuted) || !s.Selects(t.SinkTable)
 	})
 }
 
-func (in *Choice) apply(c *change) {
-	var tables []*Table
-	for sink := range in.sinks {
-		tables = append(tables, c.Tables(sink)...)
+func (s Scope) tables(l *Ledger) (tables []*Table) {
+	for sink := range s.Sinks {
+		tables = append(tables, l.Tables(sink)...)
 	}
-	tables = slices.DeleteFunc(tables, func(t *Table) bool { return !in.selects(t.SinkTable) })
-	switch in.request.Choice {
-	case Acknowledge:
-		in.acknowledge(c, tables)
-	case ApproveDelete:
-		in.approve(c)
-	case Adopt:
-		c.Err = in.adopt(c, tables)
-	case Differ:
-		in.refute(c, tables)
-	}
+	return slices.DeleteFunc(tables, func(t *Table) bool { return !s.Selects(t.SinkTable) })
 }
 
-// refute ends the proofs of tables in which verify has found differences. It starts nothing,
-// because the topic may be the last good copy.
-func (in *Choice) refute(c *change, tables []*Table) {
-	for name, e := range c.entries { // right after a start, the tables are not listed yet
-		if _, listed := c.listed[name.Sink]; !listed && in.selects(name) && !e.Equal.IsZero() {
-			tables = append(tables, c.Of(name, ""))
-		}
-	}
-	for _, t := range tables {
-		if in.sinks[t.Sink].AutoRepair {
-			c.void(t.SinkTable, voidVerify, false)
-		}
-	}
+// hasState is false for a table about which only its records need to be kept.
+func (s Scope) hasState(t *Table) bool {
+	return s.Sinks[t.Sink].AutoRepair || t.Obstacle != "" || t.Others.Keys > 0
 }
 
-// acknowledge clears the doubts up to the request's stamp. It leaves their tables unchecked,
-// unless a comparison has found them equal.
-func (in *Choice) acknowledge(c *change, tables []*Table) {
-	upTo := cmp.Or(in.request.UpTo, c.now)
-	if upTo.After(c.now) {
-		upTo = c.now
+func (t *Table) hadRecordsAt(at time.Time) bool {
+	return slices.ContainsFunc(t.Records, func(r Record) bool { return !r.Since.After(at) })
+}
+
+// clamp returns the current stamp in place of a client's that is missing or in the future.
+func (c *change) clamp(at time.Time) time.Time {
+	if at.IsZero() || at.After(c.now) {
+		return c.now
 	}
-	c.resolve(func(r *Record) bool { return in.selects(r.SinkTable) }, upTo)
+	return at
+}
+
+// Acknowledged clears the doubts up to a stamp, and leaves their tables unchecked.
+type Acknowledged struct {
+	Scope
+	UpTo time.Time
+}
+
+func (in Acknowledged) apply(c *change) {
+	upTo := c.clamp(in.UpTo)
+	tables := in.tables(c.Ledger)
+	c.resolve(func(r *Record) bool { return in.Selects(r.SinkTable) }, upTo)
 	for _, t := range tables {
-		hadDoubts := slices.ContainsFunc(t.Records, func(r Record) bool { return !r.Since.After(upTo) })
-		restored := in.request.Equal && t.Void != Void{}
-		if !hadDoubts && !restored || !in.sinks[t.Sink].AutoRepair && t.Obstacle == "" && t.Others.Keys == 0 {
+		if !t.hadRecordsAt(upTo) || !in.hasState(t) {
 			continue
 		}
 		e := c.edit(t.SinkTable, SaveNow)
-		if !e.Void.At.After(upTo) {
+		if !e.Incomparable() || t.IsShared() {
+			c.settle(t.SinkTable, upTo)
+			e.Problem = "its drift was acknowledged"
+			e.Others = OtherKeys{}
+			e.Waived = c.now
+			e.Void = cmp.Or(e.Void, Void{At: upTo, Reason: voidAcknowledged})
+		} else if !e.Due.After(upTo) {
 			e.Due = time.Time{}
-		}
-		switch {
-		case in.request.Equal:
-			c.settle(t.SinkTable, upTo)
-			e.Equal, e.Problem, e.Others, e.WasExcluded = later(e.Equal, upTo), "", OtherKeys{}, false
-		case !e.Incomparable() || t.IsShared():
-			c.settle(t.SinkTable, upTo)
-			e.Problem, e.Others, e.Waived = "its drift was acknowledged", OtherKeys{}, c.now
-			e.Void = cmp.Or(e.Void, Void{upTo, voidAcknowledged})
 		}
 		ScanNeeded{t.SinkTable}.apply(c) // for records that are newer than the request
 	}
 }
 
-// approve lets the next repair of each table delete the keys that were shown, plus its limit.
-func (in *Choice) approve(c *change) {
+// Approved lets the next repair of each table delete the keys that were shown, plus its limit.
+type Approved struct {
+	Scope
+	Shown map[[2]string]int64 // by sink and table name; nil means all that wait
+}
+
+// Records returns the records whose deletes the approval covers.
+func (in Approved) Records(l *Ledger) []Record {
+	return slices.DeleteFunc(in.Scope.Records(l), func(r Record) bool { return !r.approvable() || !in.wasShown(&r) })
+}
+
+func (in Approved) wasShown(r *Record) bool {
+	if in.Shown == nil {
+		return true
+	}
+	keys, listed := in.Shown[[2]string{r.Sink, r.Name()}]
+	// Only a dropped table can be shown before its keys are counted.
+	return listed && (keys > 0 || r.Definition != "" || r.Waiting == 0)
+}
+
+func (in Approved) apply(c *change) {
 	for _, shown := range in.Records(c.Ledger) {
 		table := shown.SinkTable
 		if c.Of(table, "").Approved() && !c.find(table, shown.Cause).approvable() {
 			continue // with an earlier record
 		}
-		keys := cmp.Or(in.shown[[2]string{table.Sink, table.Name()}], c.Of(table, "").Waiting())
+		keys := cmp.Or(in.Shown[[2]string{table.Sink, table.Name()}], c.Of(table, "").Waiting())
 		for r := range c.own(table) {
 			if r.approvable() {
-				r.Approved, r.Waiting, keys = true, keys, 0
+				r.Approved = true
+				r.Waiting = keys
+				keys = 0
 			}
 		}
 		e := c.edit(table, SaveNow)
-		if e.Charged, e.RetryAt = nil, (time.Time{}); remedies[e.Obstacle].Choice == ApproveDelete {
+		e.Charged = nil
+		e.RetryAt = time.Time{}
+		if remedies[e.Obstacle].Choice == ApproveDelete {
 			e.unblock()
 		}
 		c.reopen(table)
 	}
 }
 
-// adopt lets the next repair delete the other producers' keys that were counted. It
+// ErrRecounted refuses an adoption whose number of keys is outdated.
+var ErrRecounted = errors.New("the number of keys has changed; fix: run the command again")
+
+// Adopted lets the next repair delete the other producers' keys that were counted. It
 // changes all tables or none.
-func (in *Choice) adopt(c *change, tables []*Table) error {
-	tables = slices.DeleteFunc(tables, func(t *Table) bool { return t.Others.Keys == 0 })
+type Adopted struct {
+	Scope
+	Counted time.Time // the latest OtherKeys.Counted that was shown; zero means any
+}
+
+func (in Adopted) apply(c *change) {
+	tables := slices.DeleteFunc(in.tables(c.Ledger), func(t *Table) bool { return t.Others.Keys == 0 })
 	for _, t := range tables {
-		switch {
-		case t.Others.Adoptable == 0 || t.hasActiveProducer():
-			r := remedies[policy.ActiveProducer]
-			reason := "their producer is a running sink, or has written since this sink first started"
-			if t.Obstacle == policy.AtLeastOnce || t.Obstacle == policy.ProtectedKey {
-				r, reason = remedies[t.Obstacle], "the sink's settings do not allow it to delete them"
-			}
-			return errcode.ControlChoiceInvalid.Errorf("%w: sink %s, table %s: cannot adopt %d keys, because %s; fix: %s",
-				admin.ErrOrder, t.Sink, t.Name(), t.Others.Keys, reason, r.Change)
-		case !in.request.UpTo.IsZero() && t.Others.Counted.After(in.request.UpTo):
-			return errcode.ControlChoiceInvalid.Errorf("%w: sink %s, table %s: the number of keys has changed; fix: run the command again", admin.ErrConflict, t.Sink, t.Name())
+		if err := in.check(t); err != nil {
+			c.Err = fmt.Errorf("sink %s, table %s: %w", t.Sink, t.Name(), err)
+			return
 		}
 	}
 	for _, t := range tables {
 		e := c.edit(t.SinkTable, SaveNow)
-		if e.Others.Adopted = true; e.Obstacle == policy.SilentProducer {
+		e.Others.Adopted = true
+		if e.Obstacle == policy.SilentProducer {
 			e.unblock()
 		}
 		ScanNeeded{t.SinkTable}.apply(c)
+	}
+}
+
+func (in Adopted) check(t *Table) error {
+	switch {
+	case t.Others.Adoptable == 0 || t.hasActiveProducer():
+		r := remedies[policy.ActiveProducer]
+		reason := "their producer is a running sink, or has written since this sink first started"
+		if t.Obstacle == policy.AtLeastOnce || t.Obstacle == policy.ProtectedKey {
+			r, reason = remedies[t.Obstacle], "the sink's settings do not allow it to delete them"
+		}
+		return fmt.Errorf("cannot adopt %d keys, because %s; fix: %s", t.Others.Keys, reason, r.Change)
+	case !in.Counted.IsZero() && t.Others.Counted.After(in.Counted):
+		return ErrRecounted
 	}
 	return nil
 }

@@ -17,8 +17,9 @@ type Decision struct {
 	Reason string
 	Fix    Fix
 
-	Work Work
-	At   time.Time // the stamp from which a Scan is due
+	Work     Work
+	At       time.Time // the stamp from which a Scan is due
+	ReadOnly bool      // the Scan may repair nothing
 }
 
 // Fix is what an operator can do about a state. At most one field is set.
@@ -33,6 +34,12 @@ type Fix struct {
 func Decide(t *Table, s Settings) Decision {
 	d := t.state(s)
 	d.Work, d.At = t.work(s)
+	if d.Work != Scan && t.Void.Recheck && !t.PreventsWork() {
+		// Differences that outlast the repairs have another cause, and the topic may be the last good copy.
+		d.Work = Scan
+		d.At = later(t.RetryAt, t.Void.At.Add(s.Delay))
+		d.ReadOnly = true
+	}
 	return d
 }
 
@@ -56,14 +63,21 @@ func (t *Table) state(s Settings) Decision {
 		return t.blocked(cmp.Or(oldest, t.Checked))
 	case t.TableDenied != Denial{}:
 		return denied(t.TableDenied)
+	case t.serverLogsPartialRows():
+		return t.partialState(s)
 	case len(t.Records) > 0:
 		return Decision{State: admin.TableRepairing, Since: oldest, Reason: string(t.Records[0].Cause) + ": " + t.Records[0].Detail}
+	case t.Partial.exist():
+		return t.partialState(s)
 	case t.Void != Void{}:
 		return t.voided()
 	}
 	d := Decision{State: admin.TableUnchecked}
 	if t.isProven() && !s.Interrupted {
 		d.State, d.Since = admin.TableEqual, t.Equal
+	}
+	if !t.Equal.IsZero() && t.IsReconfiguredSince(t.Equal) {
+		d.Reason = "its settings have changed since it was compared"
 	}
 	if t.CompactCommand != "" {
 		d.Reason, d.Fix.Change = "the topic expires messages, so it will lose rows", t.CompactCommand
@@ -72,7 +86,7 @@ func (t *Table) state(s Settings) Decision {
 }
 
 func (t *Table) isProven() bool {
-	return t.Problem == "" && t.Due.IsZero() && t.Equal.After(t.All.Output.Since)
+	return t.Problem == "" && t.Due.IsZero() && t.Equal.After(t.settingsSince())
 }
 
 func (t *Table) voided() Decision {
@@ -80,6 +94,11 @@ func (t *Table) voided() Decision {
 	switch t.Void.Reason {
 	case voidVerify:
 		d.Reason, d.Fix.Command = "verify found differences; check that the source is right", repairCommand
+		if t.Void.Recheck {
+			d.Reason = "verify found differences while repairs were due, so it will be compared again"
+		}
+	case voidRewind:
+		d.Reason = "a rewind has repeated its changes, so it will be compared"
 	case voidTopicLoss:
 		d.Reason, d.Fix.Change = "the topic has lost messages since it was compared", t.CompactCommand
 	case voidAccess:
@@ -120,7 +139,7 @@ func (t *Table) work(s Settings) (Work, time.Time) {
 	// A scan serves all records, so the oldest one that waits for it sets the time.
 	oldest := slices.IndexFunc(t.Records, func(r Record) bool { return s.Repairs(&r) && (r.Needs == Scan || !t.Due.IsZero()) })
 	switch {
-	case t.PreventsWork():
+	case t.PreventsWork() || t.Unpublished:
 		return Nothing, time.Time{}
 	case oldest >= 0 && t.Approved():
 		return Scan, t.RetryAt
@@ -130,8 +149,12 @@ func (t *Table) work(s Settings) (Work, time.Time) {
 		return Scan, t.RetryAt
 	case t.NeedsFill(s):
 		return Scan, later(t.RetryAt, t.Covered.Add(s.Delay)) // the rows of a new table may still be arriving
+	case t.scansForPartialRows(s):
+		return Scan, later(t.RetryAt, t.Partial.Since.Add(s.Delay))
 	case !t.Due.IsZero() && s.AutoRepair:
 		return Scan, later(t.RetryAt, t.Checked.Add(t.lossPause()))
+	case t.awaitsRecount():
+		return Scan, later(t.RetryAt, t.Recount.dueAt(s))
 	case slices.ContainsFunc(t.Records, func(r Record) bool { return r.Needs == Keys }):
 		return Keys, time.Time{}
 	}
@@ -142,8 +165,8 @@ func (t *Table) awaitsAudit() bool { return t.All.Auditing && t.Checked.Before(t
 
 // lossPause keeps a topic that expires messages all the time from being scanned all the time.
 func (t *Table) lossPause() time.Duration {
-	if t.losses <= 1 {
+	if t.losses == 0 {
 		return 0
 	}
-	return min(time.Minute<<min(t.losses-2, 11), 24*time.Hour)
+	return doubled(time.Minute, t.losses-1)
 }

@@ -2,6 +2,7 @@ package drift
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/admin"
@@ -23,10 +24,14 @@ const (
 	strictCommand = repairCommand + " --strict" // also publishes the rows that verify cannot judge
 )
 
+// NoKeyProblem is why a table without a key cannot be compared.
+const NoKeyProblem = "the table has no key"
+
 var approval = Fix{Choice: ApproveDelete}
 
 var remedies = map[policy.Obstacle]remedy{
 	policy.DeleteLimit:    {"%d deletes exceed auto_repair.max_deletes; check that the source is right", approval},
+	policy.RowsReturning:  {"%d keys have no row, but rows are coming back; it will be compared again", approval},
 	policy.DroppedTable:   {"the table was dropped or renamed, and %d of its keys remain", approval},
 	policy.NoTombstones:   {"only tombstones can remove %d keys, and the sink's consumers get none otherwise", approval},
 	policy.OtherPartition: {"%d keys may be in another partition than their rows; a consumer that reads their tombstones last loses the rows", approval},
@@ -74,6 +79,8 @@ func (w Describer) Table(t *Table) admin.TableState {
 		out.Fix = w.command(t.SinkTable, d.Fix.Command)
 	case d.Fix.Change == "" && d.State == admin.TableCannotConverge:
 		out.Fix = "delete its keys or its topic, then run: " + w.choice(t.SinkTable, Acknowledge)
+	case t.Obstacle == NotComparable && strings.HasSuffix(d.Reason, NoKeyProblem):
+		out.Fix += fmt.Sprintf(", or exclude the table: add %q to the end of tables, and reload", "!"+t.Pattern())
 	}
 	if !t.Others.Adopted && !t.hasActiveProducer() {
 		out.AdoptableKeys, out.Counted = t.Others.Adoptable, t.Others.Counted
@@ -90,13 +97,14 @@ func (w Describer) Table(t *Table) admin.TableState {
 func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	t := l.view(r.SinkTable, "", nil, nil)
 	l.inheritObstacle(t)
-	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, Last: r.Last, NeedsApproval: r.needsApproval()}
+	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, NeedsApproval: r.needsApproval()}
+	out.Last = later(r.Last, later(t.Due, t.worsened)) // an acknowledgment covers only what is older
 	comparable := w.Settings.HasTopics && !t.Incomparable()
 	out.Automatic = comparable && w.Settings.Repairs(r) && t.Obstacle == "" && !t.PreventsWork() && !out.NeedsApproval
 	switch {
 	case out.NeedsApproval:
 		out.Fix, out.DeletesWaiting = w.choice(r.SinkTable, ApproveDelete), r.Waiting
-	case t.PreventsWork() || comparable && t.Obstacle != "": // a repair would meet the same obstacle
+	case t.PreventsWork(), comparable && t.Obstacle != "": // a repair would meet the same obstacle
 		out.Fix = w.Table(t).Fix
 	case out.Automatic && r.Cause == event.DriftDrop: // acknowledging would cancel the repair, and keep the keys
 		out.Fix = errcode.Command("recover", w.Path)

@@ -27,9 +27,14 @@
 //	Input            Effect                                          State
 //	Event            adds or extends a Record                        repairing
 //	Created          voids the proof, lifts the obstacle             unchecked
-//	Configured       other settings void all proofs                  unchecked; a mirror scans
-//	Listed           forgets the tables that are not selected;
-//	                 voids the proof of a mirror's that are missing  unchecked, and a scan
+//	Rewound          voids the proof                                 unchecked, and a scan
+//	PartialRowPublished, RowImageObserved
+//	                 void the proof; if the server is the cause,     repairing, or cannot converge
+//	                 only an audit scans
+//	RowsPublished    has waiting deletes counted again, after a pause
+//	Configured       voids the proofs that rest on other settings;   unchecked; a mirror scans
+//	                 forgets the tables that leave or return
+//	Listed           voids the proof of a mirror's that are missing  unchecked, and a scan
 //	AccessObserved   sets a denial; its end voids the proof          cannot converge; then a scan
 //	TopicObserved    likewise; a lost message voids the proof        unchecked, and a scan
 //	BasisChanged     asks for a scan despite the obstacle
@@ -43,13 +48,19 @@
 //	KeysDiffer       asks for a scan, or adds to the obstacle
 //	ScanNeeded       gives up on the parent keys
 //	Tick, Swept      begin and end an audit, a fill, or a Record for several tables
-//	Choice           approves, adopts, acknowledges, or voids        repairing, or unchecked
+//	Approved         lets the next repair delete what was shown      repairing
+//	Adopted          likewise, for another producer's keys           repairing
+//	Acknowledged     clears older doubts                             unchecked
+//	Verified         is a clean Compared from the verify command     equal, unless doubts remain
+//	Refuted          voids the proof, and starts no repair           unchecked
+//	Forgotten        deletes all that is known about a sink
 //
 // # Why it is right
 //
 // Every input has a stamp from a [Clock], which never goes back. A comparison has the stamp
-// of its beginning, and clears only what is older. Three rules follow, which model_test.go
-// checks under crashes, reloads, late results and clock steps.
+// of its beginning, and clears only what is older. It is ignored if a later one has already
+// reported. Three rules follow, which model_test.go checks with every input, under
+// crashes, reloads, late results and clock steps.
 //
 // A table is never equal against known evidence. Evidence is kept as a Record, a void proof
 // or a denial, and saved at once. Comparing the present with the proof would not do, because

@@ -15,12 +15,13 @@ const version = 1
 const (
 	MaxRecords          = 1000 // further tables share a record for all tables
 	maxEntries          = 1500
-	maxEntriesBytes     = 400 << 10
+	maxEntriesBytes     = 440 << 10
 	maxTopicsBytes      = 16 << 10
 	maxDetailBytes      = 200
 	maxDefinitionBytes  = 64 << 10 // half of a repair request
 	maxDefinitionsBytes = 192 << 10
-	maxProducers        = 32 // in each list
+	maxRules            = 1000 // of one sink
+	maxProducers        = 32   // in each list
 )
 
 // Document is the saved form of a Ledger.
@@ -79,7 +80,8 @@ func (l *Ledger) entriesToSave(now time.Time) (saved []savedEntry) {
 	for _, e := range slices.SortedFunc(maps.Values(l.entries), order) {
 		entry := savedEntry{*e, e.Incomparable() && !(e.IsShared() && e.Obstacle == Missing)}
 		text, _ := json.Marshal(entry) // plain data
-		if bytes += len(text); !e.restricts(now) && (bytes > maxEntriesBytes || len(saved) >= maxEntries) {
+		bytes += len(text)
+		if !e.restricts(now) && (bytes > maxEntriesBytes || len(saved) >= maxEntries) {
 			break
 		}
 		saved = append(saved, entry)
@@ -98,7 +100,7 @@ func (d *Document) Newest() (newest time.Time) {
 	}
 	for i := range d.Entries {
 		e := &d.Entries[i]
-		note(e.Checked, e.Equal, e.Waived, e.Void.At, e.Due, e.Covered, e.Complete, e.Dropped, e.Others.Counted)
+		note(e.Checked, e.Equal, e.Waived, e.Changed, e.Partial.Since, e.Recount.Asked, e.Void.At, e.Due, e.Covered, e.Complete, e.Dropped, e.Others.Counted)
 	}
 	for _, s := range d.Sinks {
 		note(s.AuditStarted, s.Output.Since, s.Selection.Since)
@@ -115,8 +117,12 @@ func Decode(d *Document, now time.Time) (*Ledger, error) {
 	c := change{Ledger: &Ledger{sinks: d.Sinks}, now: now}
 	for _, saved := range d.Entries {
 		e := c.edit(saved.SinkTable, Unchanged)
-		if *e = saved.Entry; !e.Due.IsZero() {
+		*e = saved.Entry
+		if !e.Due.IsZero() {
 			e.Due = now
+		}
+		if e.Partial.exist() {
+			e.Partial.Last = now
 		}
 		// Releases up to 0.4 had a flag and a text instead of these obstacles.
 		switch {

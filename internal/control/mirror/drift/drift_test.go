@@ -2,8 +2,8 @@ package drift
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -37,7 +37,7 @@ func (f *fixture) now() time.Time {
 func (f *fixture) apply(in Input) Effect { return Apply(f.Ledger, in, f.now()) }
 
 func (f *fixture) attempt(table SinkTable) Attempt {
-	return Attempt{Table: table, Topic: table.Table, Began: f.now(), Digest: f.Sink("k").Digest, Settings: mirror}
+	return Attempt{Table: table, Topic: table.Table, Began: f.now(), Started: f.last, Settings: mirror}
 }
 
 func (f *fixture) prove(table SinkTable) {
@@ -48,12 +48,11 @@ func (f *fixture) withhold(table SinkTable, keys int64) {
 	f.apply(Compared{Attempt: f.attempt(table), DeletesWaiting: keys, Verdict: Verdict{Problem: "extra", Obstacle: policy.DeleteLimit, Blocked: keys}})
 }
 
-func (f *fixture) choose(request admin.RecoverRequest) error {
-	choice, err := NewChoice(request, map[string]Settings{"k": mirror})
-	if err != nil {
-		return err
-	}
-	return f.apply(choice).Err
+func (f *fixture) choose(in Input) error { return f.apply(in).Err }
+
+// scope selects some tables of the mirror, or all if there are none.
+func scope(tables ...SinkTable) Scope {
+	return Scope{Sinks: map[string]Settings{"k": mirror}, Selects: func(t SinkTable) bool { return len(tables) == 0 || slices.Contains(tables, t) }}
 }
 
 func (f *fixture) decide(table SinkTable) Decision { return Decide(f.Of(table, table.Table), mirror) }
@@ -114,8 +113,7 @@ func TestSinkWithoutAutoRepairKeepsOnlyRecords(t *testing.T) {
 	for _, cause := range []event.DriftCause{event.DriftCascade, event.DriftCascade, event.DriftDrop, event.DriftRename, event.DriftTruncate} {
 		f.apply(Event{Table: orders, Cause: cause})
 	}
-	choice, _ := NewChoice(admin.RecoverRequest{Choice: Acknowledge}, map[string]Settings{"k": {HasTopics: true}})
-	f.apply(choice)
+	f.apply(Acknowledged{Scope: Scope{Sinks: map[string]Settings{"k": {HasTopics: true}}, Selects: scope().Selects}})
 	if data, _ := Encode(f.Ledger, f.now()); data != nil {
 		t.Errorf("the document remains: %s", data)
 	}
@@ -158,7 +156,7 @@ func TestApprovalCoversWhatWasShown(t *testing.T) {
 		return Event{Table: table, Cause: event.DriftDrop, Definition: "{}", AutoRepair: true}
 	}
 	approve := func(f *fixture, keys int64) {
-		if err := f.choose(admin.RecoverRequest{Choice: ApproveDelete, Shown: []admin.ShownTable{{Sink: "k", Table: "db.orders", Deletes: keys}}}); err != nil {
+		if err := f.choose(Approved{scope(), map[[2]string]int64{{"k", "db.orders"}: keys}}); err != nil {
 			f.t.Fatal(err)
 		}
 	}
@@ -192,7 +190,7 @@ func TestApprovalCoversWhatWasShown(t *testing.T) {
 		f := newFixture(t)
 		f.withhold(orders, 500)
 		f.apply(drop(items))
-		if err := f.choose(admin.RecoverRequest{Choice: ApproveDelete}); err != nil || !f.Of(orders, "").Approved() || !f.Of(items, "").Approved() {
+		if err := f.choose(Approved{Scope: scope()}); err != nil || !f.Of(orders, "").Approved() || !f.Of(items, "").Approved() {
 			t.Errorf("%v: %+v", err, f.Records("k"))
 		}
 	})
@@ -204,7 +202,7 @@ func TestAcknowledgmentCoversWhatWasShown(t *testing.T) {
 	f.withhold(orders, 500)
 	shown := f.Records("k")[0].Last
 	f.withhold(items, 700)
-	if err := f.choose(admin.RecoverRequest{Choice: Acknowledge, UpTo: shown}); err != nil {
+	if err := f.choose(Acknowledged{Scope: scope(), UpTo: shown}); err != nil {
 		t.Fatal(err)
 	}
 	f.expect(orders, admin.TableUnchecked, Nothing)
@@ -213,23 +211,21 @@ func TestAcknowledgmentCoversWhatWasShown(t *testing.T) {
 
 func TestAdoptionCoversWhatWasShown(t *testing.T) {
 	for name, c := range map[string]struct {
-		tables []string
 		age    time.Duration // of the count that was shown
 		active []string
-		want   error
+		want   string // in the error
 	}{
-		"without tables":          {nil, 0, nil, admin.ErrOrder},
-		"after a new count":       {[]string{"db.*"}, time.Second, nil, admin.ErrConflict},
-		"active in another topic": {[]string{"db.*"}, 0, []string{"7"}, admin.ErrOrder},
-		"silent":                  {[]string{"db.*"}, 0, []string{"8"}, nil},
+		"after a new count":       {time.Second, nil, "has changed"},
+		"active in another topic": {0, []string{"7"}, "cannot adopt"},
+		"silent":                  {0, []string{"8"}, ""},
 	} {
 		f := newFixture(t)
 		count := f.attempt(orders)
 		f.apply(Compared{Attempt: count, ActiveProducers: c.active, Verdict: Verdict{Problem: "extra", Obstacle: policy.SilentProducer,
 			Others: OtherKeys{Keys: 2, Adoptable: 2, Producers: []string{"7"}, Ends: [][2]int64{{0, 5}}}}})
-		err := f.choose(admin.RecoverRequest{Choice: Adopt, Tables: c.tables, UpTo: count.Began.Add(-c.age)})
+		err := f.choose(Adopted{Scope: scope(), Counted: count.Began.Add(-c.age)})
 		f.restart()
-		if o := f.Of(orders, "").Others; !errors.Is(err, c.want) || o.IsAdopted(0, 0, 4) != (c.want == nil) || o.IsAdopted(0, 0, 5) || o.IsAdopted(1, 0, 0) {
+		if o := f.Of(orders, "").Others; (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) || o.IsAdopted(0, 0, 4) != (c.want == "") || o.IsAdopted(0, 0, 5) || o.IsAdopted(1, 0, 0) {
 			t.Errorf("%s: %v, %+v", name, err, o)
 		}
 	}
@@ -273,7 +269,7 @@ func newUnlistedFixture(t *testing.T) *fixture {
 }
 
 func (f *fixture) list(tables ...ListedTable) {
-	f.apply(Listed{Sink: "k", Began: f.now(), Tables: tables, Selected: func(SinkTable) bool { return true }, Settings: mirror})
+	f.apply(Listed{Sink: "k", Began: f.now(), Tables: tables, Settings: mirror})
 }
 
 // miss reports a scan that does not find the table, after a pause.
@@ -292,7 +288,7 @@ func TestTableThatDisappearsWithoutADrop(t *testing.T) {
 		f.restart()
 		f.list()
 		f.expect(orders, admin.TableCannotConverge, Nothing)
-		if err := f.choose(admin.RecoverRequest{Choice: Acknowledge}); err != nil {
+		if err := f.choose(Acknowledged{Scope: scope()}); err != nil {
 			t.Fatal(err)
 		}
 		if f.list(); len(f.Tables("k")) > 0 {
@@ -469,7 +465,7 @@ func TestDifferencesCountBeforeTheTablesAreListed(t *testing.T) {
 	f := newFixture(t)
 	f.prove(orders)
 	f.restart()
-	if err := f.choose(admin.RecoverRequest{Choice: Differ, Exact: true, Tables: []string{orders.Pattern()}}); err != nil {
+	if err := f.choose(Refuted{Scope: scope(orders)}); err != nil {
 		t.Fatal(err)
 	}
 	f.expect(orders, admin.TableUnchecked, Nothing)

@@ -47,10 +47,14 @@ func (e Event) noteLastingEffects(c *change) {
 	case event.DriftRename:
 		t := c.edit(e.Table, SaveNow)
 		t.unblock()
-		t.Covered, t.WasExcluded, t.Dropped = c.now, e.FromExcluded, time.Time{}
+		t.Covered = c.now
+		t.WasExcluded = e.FromExcluded
+		t.Dropped = time.Time{}
 	case event.DriftDrop:
 		t := c.edit(e.Table, SaveNow)
-		t.Dropped, t.TableDenied, t.RetryAt = c.now, Denial{}, time.Time{}
+		t.Dropped = c.now
+		t.TableDenied = Denial{}
+		t.RetryAt = time.Time{}
 		if t.Obstacle == Missing && e.Definition != "" { // a scan was ahead of the stream
 			t.unblock()
 		}
@@ -69,8 +73,14 @@ type Created struct {
 
 func (in Created) apply(c *change) {
 	e := c.edit(in.Table, SaveLater)
+	if !e.Dropped.IsZero() { // the grants of a dropped table are not watched
+		c.save(SaveNow)
+	}
 	e.unblock()
-	e.Checked, e.Equal, e.Waived, e.Dropped = time.Time{}, time.Time{}, time.Time{}, time.Time{}
+	e.Checked = time.Time{}
+	e.Equal = time.Time{}
+	e.Waived = time.Time{}
+	e.Dropped = time.Time{}
 	if in.IsNew {
 		e.Covered, e.WasExcluded = c.now, false
 	}
@@ -85,3 +95,8 @@ func (in ScanNeeded) apply(c *change) {
 		c.reopen(in.Table)
 	}
 }
+
+// Rewound says that a rewind is about to repeat changes of a table, which can undo its repairs.
+type Rewound struct{ Table SinkTable }
+
+func (in Rewound) apply(c *change) { c.void(in.Table, voidRewind, true) }

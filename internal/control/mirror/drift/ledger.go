@@ -14,7 +14,10 @@ type Ledger struct {
 	records []Record // oldest first
 	entries map[SinkTable]*Entry
 	sinks   map[string]Sink
-	listed  map[string]listing // by sink; not saved
+
+	// By sink; not saved.
+	listed    map[string]listing
+	selectors map[string]Selector
 }
 
 type listing struct {
@@ -96,8 +99,10 @@ func (l *Ledger) Tables(sink string) (all []*Table) {
 	}
 	listed, running := l.listed[sink]
 	for name, e := range l.entries {
-		notable := e.Obstacle != "" || e.Others.Keys > 0 || e.Void.Reason == voidVerify
-		if _, ok := own[name]; !ok && name.Sink == sink && (e.hasDenial() || e.isUnlisted() || notable && !running) {
+		notable := e.Obstacle != "" || e.Others.Keys > 0 || e.Void.Reason == voidVerify || e.Partial.exist()
+		awaitsListing := notable && !running
+		shown := e.hasDenial() || e.isUnlisted() || awaitsListing
+		if _, ok := own[name]; !ok && name.Sink == sink && shown {
 			own[name] = nil
 		}
 	}
@@ -118,21 +123,27 @@ func (l *Ledger) Tables(sink string) (all []*Table) {
 	return all
 }
 
-// Unlisted returns the tables that the source has stopped listing, for a reason that no scan has found yet.
-func (l *Ledger) Unlisted(sink string) (tables []SinkTable) {
+// SweepOrder returns the listed tables of a sink. They are followed, without a topic, by those that
+// the source has stopped listing for a reason that no scan has found yet.
+func (l *Ledger) SweepOrder(sink string) []ListedTable {
+	listed := l.listed[sink].tables
+	var unlisted []ListedTable
 	for name, e := range l.entries {
-		if name.Sink == sink && e.isUnlisted() {
-			tables = append(tables, name)
+		if name.Sink == sink && e.isUnlisted() && !slices.ContainsFunc(listed, func(t ListedTable) bool { return t.SinkTable == name }) {
+			unlisted = append(unlisted, ListedTable{SinkTable: name})
 		}
 	}
-	slices.SortFunc(tables, func(a, b SinkTable) int { return cmp.Compare(a.Name(), b.Name()) })
-	return tables
+	slices.SortFunc(unlisted, func(a, b ListedTable) int { return cmp.Compare(a.Name(), b.Name()) })
+	return slices.Concat(listed, unlisted)
 }
 
 // inheritObstacle applies an obstacle of the whole sink to one of its tables.
 func (l *Ledger) inheritObstacle(t *Table) {
-	if whole := l.entries[SinkTable{Sink: t.Sink}]; whole != nil && (whole.Obstacle == NotComparable || whole.Obstacle == Failing) {
-		t.Obstacle, t.Problem, t.Fix = whole.Obstacle, whole.Problem, whole.Fix
+	if l.CannotList(t.Sink) {
+		whole := l.entries[SinkTable{Sink: t.Sink}]
+		t.Obstacle = whole.Obstacle
+		t.Problem = whole.Problem
+		t.Fix = whole.Fix
 	}
 }
 
@@ -213,12 +224,21 @@ func (t *Table) NeedsScan() bool { return t.NeedsScanAfter(time.Time{}) }
 // ExplainsDifferences reports whether a record gives a cause for what a scan finds. One that
 // needs only keys does not, because their repair would clear it.
 func (t *Table) ExplainsDifferences() bool {
-	return len(t.Records) > 0 && (t.NeedsScan() || t.Obstacle != "" && t.Obstacle != Failing)
+	knownToDiffer := t.Obstacle != "" && t.Obstacle != Failing
+	return len(t.Records) > 0 && (t.NeedsScan() || knownToDiffer)
 }
 
 // NeedsFill reports whether a mirror has yet to compare the table under its current settings.
 func (t *Table) NeedsFill(s Settings) bool {
-	return s.Mirror && !later(t.Checked, t.Waived).After(t.All.Output.Since)
+	return s.Mirror && !later(t.Checked, t.Waived).After(t.settingsSince())
+}
+
+// settingsSince returns when the settings that the table's proof rests on last changed.
+func (t *Table) settingsSince() time.Time { return later(t.All.Output.Since, t.Changed) }
+
+// IsReconfiguredSince reports whether the settings at a stamp no longer apply to the table.
+func (t *Table) IsReconfiguredSince(at time.Time) bool {
+	return t.Unpublished || t.settingsSince().After(at)
 }
 
 // CoveredSince returns a time at or after which every row has got a message, if there is one.

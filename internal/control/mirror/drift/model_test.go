@@ -1,11 +1,16 @@
 package drift
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +31,7 @@ type flaw struct {
 	known   bool  // the ledger was told
 	keyed   bool  // a cascade whose parent keys are kept
 	emptied bool  // a TRUNCATE
+	foreign bool  // another producer's keys
 	what    string
 }
 
@@ -36,7 +42,13 @@ type modelTable struct {
 
 	hidden, seenHidden bool // from the account
 	start, seenStart   int64
+	end, shortfall     int64
+	shortened          bool // since the last observation
 	acknowledged       bool
+
+	keyless, dropped, excluded bool
+	rule                       int
+	configured                 int // the step at which its settings last changed
 
 	granted int64 // the keys of an unused approval, or -1
 	charged []DeleteCount
@@ -54,7 +66,8 @@ type pendingScan struct {
 type world struct {
 	t    *testing.T
 	rand *rand.Rand
-	log  []string
+	log  []note
+	sent map[reflect.Type]bool
 	step int
 
 	wall    time.Time
@@ -62,19 +75,26 @@ type world struct {
 	elapsed time.Duration // true time
 	clock   Clock
 
-	ledger *Ledger
-	saved  Ledger
-	digest int
-	tables []*modelTable
+	ledger   *Ledger
+	saved    Ledger
+	digest   int
+	rowImage RowImage
+	tables   []*modelTable
 
 	scan, verify *pendingScan
-	shown        *admin.RecoverRequest
+	shown        Input // the choice that an operator is about to confirm
 }
 
-func newWorld(t *testing.T, seed uint64) *world {
-	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 0)), wall: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), ledger: new(Ledger)}
+// note is formatted only after a failure.
+type note struct {
+	format string
+	args   []any
+}
+
+func newWorld(t *testing.T, seed uint64, sent map[reflect.Type]bool) *world {
+	w := &world{t: t, sent: sent, rand: rand.New(rand.NewPCG(seed, 0)), wall: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), ledger: new(Ledger)}
 	for _, name := range []string{"a", "b", "c"} {
-		w.tables = append(w.tables, &modelTable{SinkTable: SinkTable{"k", "db", name}, granted: -1})
+		w.tables = append(w.tables, &modelTable{SinkTable: SinkTable{"k", "db", name}, granted: -1, end: 1000})
 	}
 	w.notef("seed %d", seed)
 	w.startSink()
@@ -83,12 +103,16 @@ func newWorld(t *testing.T, seed uint64) *world {
 
 func (w *world) notef(format string, args ...any) {
 	w.step++
-	w.log = append(w.log, fmt.Sprintf(format, args...))
+	w.log = append(w.log, note{format, args})
 }
 
 func (w *world) failf(format string, args ...any) {
 	w.t.Helper()
-	w.t.Fatalf("%s\n%s", fmt.Sprintf(format, args...), strings.Join(slices.Compact(w.log), "\n"))
+	var lines []string
+	for _, n := range w.log {
+		lines = append(lines, fmt.Sprintf(n.format, n.args...))
+	}
+	w.t.Fatalf("%s\n%s", fmt.Sprintf(format, args...), strings.Join(slices.Compact(lines), "\n"))
 }
 
 func (w *world) now() time.Time { return w.clock.Stamp(w.wall, w.uptime) }
@@ -99,6 +123,7 @@ func (w *world) pass(d time.Duration) {
 
 // apply saves only what the effect says must be saved.
 func (w *world) apply(in Input) Effect {
+	w.sent[reflect.TypeOf(in)] = true
 	effect := Apply(w.ledger, in, w.now())
 	if effect.Save == SaveNow {
 		w.save()
@@ -117,7 +142,7 @@ func (w *world) save() {
 func (w *world) view(m *modelTable) *Table { return w.ledger.Of(m.SinkTable, m.Table) }
 
 func (w *world) startSink() {
-	w.apply(Configured{Sink: "k", Digest: fmt.Sprint("digest", w.digest), Mirror: true})
+	w.configure()
 	w.observe()
 }
 
@@ -175,6 +200,9 @@ func (w *world) observe() {
 	denied, began := map[SinkTable]Denial{}, w.now()
 	var listed []ListedTable
 	for _, m := range w.tables {
+		if m.dropped || m.excluded {
+			continue
+		}
 		if m.hidden {
 			denied[m.SinkTable] = Denial{Problem: "unreadable", Fix: "GRANT"}
 		} else {
@@ -185,25 +213,27 @@ func (w *world) observe() {
 		}
 		m.seenHidden = m.hidden
 	}
+	w.apply(RowImageObserved{Sink: "k", Began: began, RowImage: w.rowImage})
 	w.apply(AccessObserved{Sink: "k", Denied: denied})
-	w.apply(Listed{Sink: "k", Began: began, Tables: listed, Settings: mirror, Selected: func(SinkTable) bool { return true }, Selection: "s", FirstEpoch: true})
+	w.apply(Listed{Sink: "k", Began: began, Tables: listed, Settings: mirror, Selection: "s", FirstEpoch: true})
 	for _, m := range w.tables {
-		if !m.hidden {
+		if m.isListed() {
 			w.observeTopic(m)
 		}
 	}
 }
 
 func (w *world) observeTopic(m *modelTable) {
-	if m.start != m.seenStart {
+	if m.start != m.seenStart || m.shortened {
 		w.addFlaw(m, flaw{known: true, what: "seen a lost message"})
 	}
 	m.seenStart = m.start
-	w.apply(TopicObserved{Topic: m.Table, Tables: []SinkTable{m.SinkTable}, Settings: mirror, Exists: true, Start: m.start})
+	m.shortened = false
+	w.apply(TopicObserved{Topic: m.Table, Tables: []SinkTable{m.SinkTable}, Settings: mirror, Exists: true, Began: w.now(), Start: m.start, End: m.end, Shortfall: m.shortfall})
 }
 
 func (w *world) attempt(m *modelTable) *pendingScan {
-	return &pendingScan{table: m, step: w.step, Attempt: Attempt{Table: m.SinkTable, Topic: m.Table, Began: w.now(), Digest: w.ledger.Sink("k").Digest, Settings: mirror}}
+	return &pendingScan{table: m, step: w.step, Attempt: Attempt{Table: m.SinkTable, Topic: m.Table, Started: w.now(), Began: w.now(), Settings: mirror}}
 }
 
 // work begins or does what Decide asks for, and reports whether there was anything.
@@ -214,6 +244,7 @@ func (w *world) work(m *modelTable) bool {
 		w.observeTopic(m)
 		w.notef("%s: scan begins", m.Table)
 		w.scan = w.attempt(m)
+		w.scan.ReadOnly = d.ReadOnly
 	default:
 		return false
 	}
@@ -235,6 +266,10 @@ func (w *world) repairKeys(m *modelTable) bool {
 	}
 	w.notef("%s: keys repaired", m.Table)
 	m.flaws = slices.DeleteFunc(m.flaws, keyed)
+	if w.rand.IntN(5) == 0 && !m.keyless && !m.dropped {
+		w.addFlaw(m, flaw{known: true, extra: 150, what: "keys differ"})
+		w.apply(KeysDiffer{Table: m.SinkTable, Topic: m.Table, Settings: mirror, Problem: "extra keys", Obstacle: policy.DeleteLimit, Blocked: 150, DeletesWaiting: 150})
+	}
 	w.apply(KeysRepaired{m.SinkTable, w.now()})
 	return true
 }
@@ -267,9 +302,12 @@ func (w *world) finishScan(mayFail bool) {
 		return
 	}
 	result := Compared{Attempt: s.Attempt, HasTopic: true}
-	if s.Digest != w.ledger.Sink("k").Digest { // it has found nothing under the old settings
+	if m.configured > s.step { // it has found nothing under the old settings
 		w.notef("%s: outdated scan ends", m.Table)
 		w.apply(result)
+		return
+	}
+	if w.finishWithoutRepair(s) {
 		return
 	}
 	extra, emptied := s.seen()
@@ -279,6 +317,9 @@ func (w *world) finishScan(mayFail bool) {
 	t := w.view(m)
 	facts := policy.Table{Mirror: true, Tombstones: true, Approved: t.Approved(), ShownDeletes: t.Waiting(),
 		AllowedDeletes: deleteLimit - t.RecentDeletes(w.now()), Emptied: t.HasPending(event.DriftTruncate)}
+	if !facts.Approved {
+		facts.WaitingDeletes = t.Waiting()
+	}
 	decision := policy.Decide(facts, []policy.Counted{{Difference: policy.Difference{Remove: true, Last: policy.Orphan}, Keys: extra}})[0]
 	w.notef("%s: scan ends with %d extra keys: %+v", m.Table, extra, decision)
 	if extra > 0 && decision.Action == policy.Ask {
@@ -317,45 +358,43 @@ func (w *world) checkRight(m *modelTable, keys int64, emptied bool) {
 	}
 }
 
-func (w *world) choose(request admin.RecoverRequest) {
-	choice, err := NewChoice(request, map[string]Settings{"k": mirror})
-	if err != nil {
-		w.failf("%v", err)
-	}
-	w.apply(choice)
-}
-
 // show lists what waits, as recover does before it asks.
 func (w *world) show(choice string) {
-	w.shown = &admin.RecoverRequest{Choice: choice, UpTo: time.Unix(0, 0), Shown: []admin.ShownTable{}}
+	upTo, deletes := time.Unix(0, 0), map[[2]string]int64{}
 	for _, r := range w.ledger.Records("k") {
-		if w.shown.UpTo = later(w.shown.UpTo, r.Last); r.needsApproval() {
-			w.shown.Shown = append(w.shown.Shown, admin.ShownTable{Sink: "k", Table: r.Name(), Deletes: r.Waiting})
+		upTo = later(upTo, r.Last)
+		if r.needsApproval() {
+			deletes[[2]string{"k", r.Name()}] += r.Waiting
 		}
 	}
-	w.notef("shown for %s: %v", choice, w.shown.Shown)
+	w.shown = Approved{scope(), deletes}
+	if choice == Acknowledge {
+		w.shown = Acknowledged{scope(), upTo}
+	}
+	w.notef("shown for %s: %v", choice, deletes)
 }
 
 func (w *world) confirm() {
-	request := w.shown
-	if w.shown = nil; request == nil {
+	if w.shown == nil {
 		return
 	}
-	w.notef("confirmed: %s", request.Choice)
+	w.notef("confirmed: %T", w.shown)
 	for _, m := range w.tables {
-		for _, shown := range request.Shown {
-			if request.Choice == ApproveDelete && shown.Table == m.Name() {
-				m.granted, m.charged = max(m.granted, shown.Deletes), nil
+		switch in := w.shown.(type) {
+		case Approved:
+			if keys, shown := in.Shown[[2]string{"k", m.Name()}]; shown {
+				m.granted, m.charged = max(m.granted, keys), nil
 			}
+		case Acknowledged:
+			m.acknowledged = m.acknowledged || w.view(m).hadRecordsAt(in.UpTo)
 		}
-		doubted := slices.ContainsFunc(w.view(m).Records, func(r Record) bool { return !r.Since.After(request.UpTo) })
-		m.acknowledged = m.acknowledged || request.Choice == Acknowledge && doubted
 	}
-	w.choose(*request)
+	w.apply(w.shown)
+	w.shown = nil
 }
 
 func (w *world) beginVerify(m *modelTable) {
-	if w.verify == nil && !m.hidden {
+	if w.verify == nil && m.isListed() && !m.keyless {
 		w.notef("%s: verify begins", m.Table)
 		w.verify = w.attempt(m)
 	}
@@ -367,21 +406,25 @@ func (w *world) finishVerify(repair bool) {
 	if w.verify = nil; s == nil {
 		return
 	}
-	request := admin.RecoverRequest{Choice: Acknowledge, Equal: true, UpTo: s.Began, Exact: true, Tables: []string{s.Table.Pattern()}}
-	if extra, _ := s.seen(); extra > 0 && !repair {
-		w.addFlaw(s.table, flaw{known: true, what: "verify differs"})
-		request.Choice = Differ
-	} else if s.restarted {
-		return
-	} else {
-		w.notef("%s: verify is clean", s.table.Table)
+	m := s.table
+	switch extra, _ := s.seen(); {
+	case !m.isListed():
+	case extra > 0 && !repair:
+		w.observe()
+		w.addFlaw(m, flaw{known: true, what: "verify differs"})
+		before := Decide(w.view(m), mirror)
+		w.apply(Refuted{scope(m.SinkTable), s.Began})
+		if after := Decide(w.view(m), mirror); after.repairs() && !before.repairs() {
+			w.failf("%s: a failed verify has started a repair", m.Table)
+		}
+	case !s.restarted:
+		w.notef("%s: verify is clean", m.Table)
 		s.removeFlaws()
-	}
-	before := Decide(w.view(s.table), mirror)
-	if w.choose(request); request.Choice == Differ && Decide(w.view(s.table), mirror).Work != before.Work {
-		w.failf("%s: a failed verify has started work", s.table.Table)
+		w.apply(Verified{scope(m.SinkTable), s.Began})
 	}
 }
+
+func (d Decision) repairs() bool { return d.Work == Scan && !d.ReadOnly }
 
 // checkEvidence is the rule that no table is equal against known evidence.
 func (w *world) checkEvidence() {
@@ -395,7 +438,15 @@ func (w *world) checkEvidence() {
 
 func (w *world) randomStep() {
 	m := w.tables[w.rand.IntN(len(w.tables))]
-	switch n := w.rand.IntN(100); {
+	if m.excluded {
+		w.toggleExclusion(m)
+		return
+	}
+	switch n := w.rand.IntN(118); {
+	case n >= 100:
+		w.rareStep(m)
+	case m.dropped && n < 16:
+		w.create(m)
 	case n < 16:
 		w.stream(m)
 	case n < 40:
@@ -415,11 +466,12 @@ func (w *world) randomStep() {
 		w.digest = 1 - w.digest
 		for _, m := range w.tables {
 			w.addFlaw(m, flaw{known: true, what: "other settings"})
+			m.configured = w.step
 		}
 		w.startSink()
 	case n < 80:
 		w.notef("%s: hidden is now %v", m.Table, !m.hidden)
-		m.hidden = !m.hidden
+		m.hidden = !m.hidden && !m.dropped
 	case n < 82:
 		m.start++
 		w.addFlaw(m, flaw{what: "trimmed"})
@@ -442,7 +494,7 @@ func (w *world) randomStep() {
 // quiesce does all work, without new events.
 func (w *world) quiesce() {
 	for range 3 {
-		w.pass(2 * time.Hour)
+		w.pass(25 * time.Hour)
 		w.observe()
 		for _, m := range w.tables {
 			for w.finishScan(false); w.work(m); {
@@ -459,18 +511,35 @@ func (w *world) quiesce() {
 // checkConvergence is the rule that each table ends equal, or with a fix that makes it so.
 func (w *world) checkConvergence() {
 	w.finishVerify(false)
+	for _, m := range w.tables {
+		if m.excluded {
+			w.toggleExclusion(m)
+		}
+		if m.dropped {
+			w.create(m)
+		}
+	}
 	w.quiesce()
-	for range 4 { // a table can need a grant, a command and an approval
+	for range 6 { // a table can need each of the fixes
 		for _, m := range w.tables {
 			switch d := Decide(w.view(m), mirror); {
 			case d.State == admin.TableEqual:
 				continue
 			case d.Fix.Change == "GRANT":
 				m.hidden = false
+			case d.Fix.Change == "add a key":
+				w.toggleKey(m)
+			case strings.HasPrefix(d.Fix.Change, "FULL"):
+				w.rowImage = RowImage{}
+			case d.Fix.Choice == Adopt:
+				w.apply(Adopted{Scope: scope(m.SinkTable)})
 			case d.Fix.Choice == ApproveDelete:
 				w.show(ApproveDelete)
 				w.confirm()
 			case d.Fix.Command == repairCommand, d.Reason != "" && m.acknowledged && d.State == admin.TableUnchecked:
+				if m.keyless { // verify refuses, and names this fix
+					w.toggleKey(m)
+				}
 				w.beginVerify(m)
 				w.finishVerify(true)
 			default:
@@ -489,13 +558,35 @@ func (w *world) checkConvergence() {
 	}
 }
 
+// TestModel runs BINLOGMQ_MODEL_SEEDS seeds, from BINLOGMQ_SIM_SEED upward.
 func TestModel(t *testing.T) {
-	for seed := range uint64(600) {
-		w := newWorld(t, seed)
+	first, _ := strconv.ParseUint(os.Getenv("BINLOGMQ_SIM_SEED"), 10, 64)
+	count, _ := strconv.ParseUint(os.Getenv("BINLOGMQ_MODEL_SEEDS"), 10, 64)
+	sent := map[reflect.Type]bool{}
+	for seed := first; seed < first+cmp.Or(count, 1000); seed++ {
+		w := newWorld(t, seed, sent)
 		for range 20 + seed%200 {
 			w.randomStep()
 			w.checkEvidence()
 		}
 		w.checkConvergence()
 	}
+	if declared := countInputs(t); len(sent) != declared {
+		t.Errorf("the model sent only %d of %d kinds of input: %v", len(sent), declared, sent)
+	}
+}
+
+// countInputs counts the types in the package that implement Input.
+func countInputs(t *testing.T) (count int) {
+	files, _ := filepath.Glob("*.go") // the pattern is valid
+	for _, name := range files {
+		source, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !strings.HasSuffix(name, "_test.go") {
+			count += strings.Count(string(source), ") apply(c *change)")
+		}
+	}
+	return count
 }

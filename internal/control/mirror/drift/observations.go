@@ -1,63 +1,17 @@
 package drift
 
 import (
-	"encoding/json"
-	"hash/fnv"
-	"slices"
-	"strconv"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
 )
 
-// Hash returns the short hash of plain data that the document stores.
-func Hash(parts ...any) string {
-	h := fnv.New64a()
-	_ = json.NewEncoder(h).Encode(parts) // plain data
-	return strconv.FormatUint(h.Sum64(), 36)
-}
-
-// Configured gives the settings with which a sink is about to run.
-type Configured struct {
-	Sink   string
-	Digest string // see Sink
-	Mirror bool
-
-	// Release 0.4 saved no digest. If its hash of the settings is still LegacyHash, its
-	// proofs rest on LegacyDigest, the digest of the settings in the sink's cursor.
-	LegacyHash, LegacyDigest string
-}
-
-func (in Configured) apply(c *change) {
-	for _, e := range c.entries {
-		if e.Sink == in.Sink { // a reload retries at once
-			e.Failures, e.RetryAt = 0, time.Time{}
-		}
-	}
-	s := c.sinks[in.Sink]
-	if s.Digest == "" && in.LegacyHash != "" && s.Output.Hash == in.LegacyHash {
-		s.Digest = in.LegacyDigest
-		c.setSink(in.Sink, s)
-	}
-	tracked := s.Output.Hash != ""
-	if s.Digest == in.Digest && tracked == (in.Digest != "") {
-		return
-	}
-	// Release 0.3 tracked no settings. Its proofs stand, unless the sink becomes a mirror.
-	if s.Output != (SettingsHash{}) || in.Mirror {
-		s.Output.Since = c.now
-	}
-	s.Digest, s.Output.Hash = in.Digest, in.Digest
-	c.setSink(in.Sink, s)
-}
-
 // Listed gives the tables that a sink publishes and the source shows.
 type Listed struct {
 	Sink     string
 	Began    time.Time
-	Tables   []ListedTable        // the ledger keeps the slice
-	Selected func(SinkTable) bool // by the sink's patterns
+	Tables   []ListedTable // the ledger keeps the slice
 	Settings Settings
 
 	Selection  string // a hash of the settings that decide which rows have which keys in which topics
@@ -72,7 +26,7 @@ func (in Listed) apply(c *change) {
 		s.Selection.Hash = in.Selection
 		c.setSink(in.Sink, s)
 	}
-	in.forgetUnselected(c)
+	c.followSelection(in.Sink, len(in.Tables) == 0 || in.Tables[0].Caseless)
 	in.reviewUnlisted(c)
 	if whole := c.entries[SinkTable{Sink: in.Sink}]; whole != nil && whole.Obstacle != Missing {
 		delete(c.entries, whole.SinkTable) // it has the failures of earlier listings
@@ -104,23 +58,6 @@ func (in Listed) apply(c *change) {
 			c.edit(t.SinkTable, SaveLater).Waived = c.now
 		}
 	}
-}
-
-// forgetUnselected drops the drift of the tables that the sink's patterns no longer select.
-func (in Listed) forgetUnselected(c *change) {
-	removed := func(t SinkTable) bool { return t.Sink == in.Sink && !t.IsShared() && !in.Selected(t) }
-	for _, t := range c.listed[in.Sink].tables {
-		if removed(t.SinkTable) {
-			c.edit(t.SinkTable, Unchanged).Topic = t.Topic
-		}
-	}
-	for name, e := range c.entries {
-		if name.Sink == in.Sink && removed(name) != e.Unpublished {
-			*e = Entry{SinkTable: name, Topic: e.Topic, Rights: Rights{Charged: e.Charged, Unpublished: !e.Unpublished}}
-			c.save(SaveNow)
-		}
-	}
-	c.deleteRecords(func(r Record) bool { return removed(r.SinkTable) })
 }
 
 // reviewUnlisted asks for a scan of each table that has left the list without a DROP, which may
@@ -171,7 +108,8 @@ func (c *change) setDenial(e *Entry, field *Denial, d Denial) (changed bool) {
 	if *field == d {
 		return false
 	}
-	if *field = d; d == (Denial{}) {
+	*field = d
+	if d == (Denial{}) {
 		e.Failures, e.RetryAt = 0, time.Time{}
 		c.void(e.SinkTable, voidAccess, true)
 	} else {
@@ -185,11 +123,14 @@ func (c *change) setDenial(e *Entry, field *Denial, d Denial) (changed bool) {
 // TopicObserved is what the broker says about a topic.
 type TopicObserved struct {
 	Topic    string
+	Began    time.Time
 	Tables   []SinkTable // that the sink publishes to it
 	Settings Settings
 
 	Exists         bool
 	Start          int64  // changes when the topic loses messages other than by compaction
+	End            int64  // falls only when it loses its newest ones; negative if unknown
+	Shortfall      int64  // rises when it lacks messages that the broker has confirmed
 	CompactCommand string // if it expires messages
 	Denied         Denial
 }
@@ -197,94 +138,48 @@ type TopicObserved struct {
 func (in TopicObserved) apply(c *change) {
 	for _, table := range in.Tables {
 		e := c.edit(table, Unchanged)
+		if e.Unpublished {
+			continue
+		}
 		c.setDenial(e, &e.TopicDenied, in.Denied)
 		if !in.Settings.Mirror || in.Denied != (Denial{}) {
 			continue
 		}
-		t, moved := c.Of(table, in.Topic), e.Start != nil && *e.Start != in.Start
-		if e.Start == nil || moved {
-			e.Start = new(in.Start)
-			c.save(SaveLater)
-		}
-		if e.CompactCommand = in.CompactCommand; in.CompactCommand == "" {
+		lost := in.noteOffsets(c, e)
+		e.CompactCommand = in.CompactCommand
+		if in.CompactCommand == "" {
 			e.losses = 0
 		}
-		switch wasFilled := !t.NeedsFill(in.Settings) && !t.Incomparable(); {
-		case !in.Exists && wasFilled && t.HasTopic && !t.NeedsScan():
+		t := c.Of(table, in.Topic)
+		wasFilled := t.HasTopic && !t.NeedsFill(in.Settings) && !c.isLate(table, in.Began)
+		switch {
+		case t.Incomparable():
+		case !in.Exists && wasFilled && !t.NeedsScan():
 			c.doubt(Record{SinkTable: SinkTable{Sink: table.Sink}, Cause: event.DriftTopicRecreated, Detail: "topic " + in.Topic + " is missing", Last: c.now, Topics: in.Topic})
-		case moved && !t.Incomparable() && t.Obstacle != policy.TopicExpires:
-			if e.Void.Reason != voidTopicLoss {
-				e.losses++
-			}
+		case lost && t.Obstacle != policy.TopicExpires:
 			c.void(table, voidTopicLoss, true)
 		}
 	}
+}
+
+// noteOffsets reports whether the topic has lost messages since the last observation.
+func (in TopicObserved) noteOffsets(c *change, e *Entry) (lost bool) {
+	lost = in.Shortfall > e.shortfall
+	e.shortfall = in.Shortfall
+	if e.Start == nil || *e.Start != in.Start {
+		lost = lost || e.Start != nil
+		e.Start = new(in.Start)
+		c.save(SaveLater)
+	}
+	if in.End >= 0 && in.End != e.End {
+		lost = lost || in.End < e.End
+		e.End = in.End
+		c.save(SaveLater)
+	}
+	return lost
 }
 
 // BasisChanged says that the settings behind a table's obstacle have changed.
 type BasisChanged struct{ Table SinkTable }
 
 func (in BasisChanged) apply(c *change) { c.reopen(in.Table) }
-
-// Tick begins an audit if one is due.
-type Tick struct {
-	Sink     string
-	Settings Settings
-}
-
-func (in Tick) apply(c *change) {
-	if s := c.sinks[in.Sink]; !s.Auditing && in.Settings.Every > 0 && c.now.Sub(s.AuditStarted) >= in.Settings.Every {
-		first := s.AuditStarted.IsZero() // only the interval begins
-		s.AuditStarted, s.Auditing = c.now, !first
-		c.setSink(in.Sink, s)
-	}
-}
-
-// Swept ends the audit, the fill and the records for several tables, as far as their tables
-// have been compared.
-type Swept struct {
-	Sink     string
-	Settings Settings
-}
-
-func (in Swept) apply(c *change) {
-	s, listed := c.sinks[in.Sink], c.listed[in.Sink]
-	none := func(remains func(*Table) bool) bool {
-		return !slices.ContainsFunc(listed.tables, func(t ListedTable) bool { return remains(c.Of(t.SinkTable, t.Topic)) })
-	}
-	// A table with doubts or a denial gets its scan anyway.
-	if s.Auditing && none(func(t *Table) bool { return t.awaitsAudit() && !t.NeedsScan() && !t.PreventsWork() }) {
-		s.Auditing = false
-		c.setSink(in.Sink, s)
-	}
-	unfilled := func(t *Table) bool {
-		return t.NeedsFill(in.Settings) || t.hasDenial() || t.Void.At.After(t.Checked) && !t.Due.IsZero()
-	}
-	if in.Settings.Mirror && s.Filled != listed.hash && none(unfilled) {
-		s.Filled = listed.hash
-		c.setSink(in.Sink, s)
-	}
-	for _, r := range c.Records(in.Sink) {
-		if r.IsShared() && r.Needs == Scan && in.Settings.Repairs(&r) {
-			in.finishShared(c, &r)
-		}
-	}
-}
-
-// finishShared clears a record for several tables as far as they have been compared.
-// Those that still differ have their own records by then.
-func (in Swept) finishShared(c *change, r *Record) {
-	c.Relist = c.Relist || c.listed[in.Sink].began.Before(r.Last)
-	upTo := c.listed[in.Sink].began
-	for _, table := range c.listed[in.Sink].tables {
-		if t := c.view(table.SinkTable, "", nil, nil); r.Includes(t.SinkTable, table.Topic) && !t.PreventsWork() && t.Checked.Before(upTo) {
-			upTo = t.Checked
-		}
-	}
-	switch {
-	case r.Cause == event.DriftDrop && upTo.After(r.Last):
-		c.block(r.SinkTable, upTo, Verdict{Obstacle: Missing, Problem: "tables were dropped whose definitions are unknown, so their keys remain"}, 0)
-	case r.Cause != event.DriftDrop && upTo.After(r.Since):
-		c.resolve(func(other *Record) bool { return other.SinkTable == r.SinkTable && other.Cause == r.Cause }, upTo)
-	}
-}

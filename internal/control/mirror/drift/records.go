@@ -88,7 +88,7 @@ func (r *Record) needsApproval() bool { return !r.Approved && r.Waiting > 0 }
 // isUncountedDrop reports whether the table was dropped, and its keys have yet to be counted.
 func (r *Record) isUncountedDrop() bool { return r.Definition != "" && r.Needs != Nothing }
 
-func (r *Record) approvable() bool { return r.needsApproval() || !r.Approved && r.isUncountedDrop() }
+func (r *Record) approvable() bool { return !r.Approved && (r.Waiting > 0 || r.isUncountedDrop()) }
 
 // Entry is what is known about a table apart from its records.
 type Entry struct {
@@ -105,11 +105,13 @@ type Entry struct {
 
 // Proof is the evidence that a table is equal to its topic.
 type Proof struct {
-	Checked time.Time `json:"checked,omitzero"` // when the last scan began, or was given up
-	Equal   time.Time `json:"equal,omitzero"`   // when the last clean one began
-	Waived  time.Time `json:"waived,omitzero"`  // when a mirror's fill was found or declared unnecessary
-	Void    Void      `json:"void,omitzero"`
-	Due     time.Time `json:"due,omitzero"` // the latest reason for a scan that no Record has
+	Checked time.Time   `json:"checked,omitzero"` // when the last scan began, or was given up
+	Equal   time.Time   `json:"equal,omitzero"`   // when the last clean one began
+	Waived  time.Time   `json:"waived,omitzero"`  // when a mirror's fill was found or declared unnecessary
+	Changed time.Time   `json:"changed,omitzero"` // when its own rules last changed, or it left or joined the sink
+	Void    Void        `json:"void,omitzero"`
+	Partial PartialRows `json:"partial,omitzero"`
+	Due     time.Time   `json:"due,omitzero"` // the latest reason for a scan that no Record has
 
 	HasTopic bool  `json:"has_topic,omitempty"` // it existed at the last scan
 	Absent   int64 `json:"absent,omitempty"`    // rows that had no message, and need none
@@ -121,6 +123,9 @@ func (p *Proof) isUnlisted() bool { return p.Void.Reason == voidUnlisted }
 type Void struct {
 	At     time.Time  `json:"at"`
 	Reason VoidReason `json:"reason"`
+
+	// Recheck means that repairs may have removed the differences that verify found.
+	Recheck bool `json:"recheck,omitempty"`
 }
 
 // VoidReason says why a proof is void. Its values are stored.
@@ -132,6 +137,7 @@ const (
 	voidTopicLoss    VoidReason = "topic_loss"
 	voidAccess       VoidReason = "access"
 	voidUnlisted     VoidReason = "unlisted"
+	voidRewind       VoidReason = "rewind"
 )
 
 // Verdict is what the last attempt to compare a table has left.
@@ -142,9 +148,14 @@ type Verdict struct {
 	Fix      string          `json:"fix,omitempty"`      // if the obstacle does not imply it
 	Basis    string          `json:"basis,omitempty"`    // a hash of the settings that may remove the obstacle
 	Others   OtherKeys       `json:"others,omitzero"`
+	Recount  Recount         `json:"recount,omitzero"`
 
 	Failures int       `json:"-"` // attempts in a row
 	RetryAt  time.Time `json:"-"`
+
+	// No result outlasts a restart, so these need not be saved.
+	repaired time.Time // when a repair last ended
+	worsened time.Time // when a repair of some keys last added to the obstacle
 }
 
 // The obstacles that prevent a comparison. Verdict.Problem describes them.
@@ -154,7 +165,13 @@ const (
 	Missing       policy.Obstacle = "missing" // the table is gone, and nothing says which keys were its own
 )
 
-func (v *Verdict) unblock() { v.Obstacle, v.Blocked, v.Fix, v.Basis = "", 0, "", "" }
+func (v *Verdict) unblock() {
+	v.Obstacle = ""
+	v.Blocked = 0
+	v.Fix = ""
+	v.Basis = ""
+	v.Recount = Recount{}
+}
 
 // Incomparable reports whether a comparison of the table would have no meaning.
 func (v *Verdict) Incomparable() bool { return v.Obstacle == NotComparable || v.Obstacle == Missing }
@@ -233,9 +250,11 @@ type Observations struct {
 	TableDenied Denial    `json:"table_denied,omitzero"`
 	TopicDenied Denial    `json:"topic_denied,omitzero"`
 	Start       *int64    `json:"start,omitempty"` // see TopicObserved; nil before the first
+	End         int64     `json:"end,omitempty"`   // see TopicObserved
 
 	CompactCommand string `json:"-"` // if a mirror's topic expires messages
-	losses         int    // how often it has since the process started
+	losses         int    // the scans that this has caused since the process started
+	shortfall      int64  // see TopicObserved
 }
 
 // Denial is a missing permission to read.
@@ -250,7 +269,8 @@ func (o *Observations) expectsTable() bool { return o.Start != nil && o.Dropped.
 
 // PreventsWork reports whether the table or its topic cannot be read.
 func (o *Observations) PreventsWork() bool {
-	return o.TopicDenied != Denial{} || o.TableDenied != Denial{} && !o.TableDenied.Parent
+	unreadable := o.TableDenied != Denial{} && !o.TableDenied.Parent
+	return unreadable || o.TopicDenied != Denial{}
 }
 
 func (o *Observations) hasDenial() bool { return cmp.Or(o.TableDenied, o.TopicDenied) != Denial{} }
@@ -263,6 +283,13 @@ type Sink struct {
 	Digest    string       `json:"digest,omitempty"`   // of the settings that a proof rests on; "" without auto_repair
 	Output    SettingsHash `json:"output,omitzero"`    // names these settings; a proof from before them is void
 	Selection SettingsHash `json:"selection,omitzero"` // earlier messages do not show which rows belong in a topic
+
+	// Base and Rules are the two parts of Digest. Base is "" if they are unknown.
+	Base  string `json:"base,omitempty"`
+	Rules []Rule `json:"rules,omitempty"`
+
+	RowImage     RowImage `json:"row_image,omitzero"`
+	rowImageSeen time.Time
 
 	Filled          string   `json:"filled,omitempty"`           // a hash of the tables and settings of a mirror's last complete fill
 	ActiveProducers []string `json:"active_producers,omitempty"` // others that have written since the sink first started
@@ -284,6 +311,7 @@ type Settings struct {
 	HasTopics  bool          // a file cannot be compared
 	Delay      time.Duration // from the first event to its repair
 	Every      time.Duration // between audits; 0 means never
+	Once       bool          // the process ends after its repairs, so it postpones none
 
 	// Interrupted means that the sink has lost changes, or has not seen its cluster yet.
 	// Either becomes a Record only when the sink runs again.

@@ -15,6 +15,9 @@ const (
 	MaxFailures = 3
 	maxBackoff  = time.Hour
 
+	// lockPause keeps the waits for a locked table from slowing the scans of the others.
+	lockPause = 15 * time.Second
+
 	// MaxLag is how far behind a sink may be when a scan begins.
 	MaxLag = 10 * time.Second
 )
@@ -24,18 +27,23 @@ type Attempt struct {
 	Table    SinkTable
 	Topic    string
 	Began    time.Time // it has seen everything that happened before this stamp
-	Digest   string    // see Sink
+	Started  time.Time // it has the settings that applied at this stamp
+	ReadOnly bool      // see Decision
 	Settings Settings
 }
 
-// outdated reports whether the scan ran under earlier settings, so that it proves nothing.
-func (a *Attempt) outdated(c *change) bool { return a.Digest != c.sinks[a.Table.Sink].Digest }
+// outdated reports whether the scan is late or ran under earlier settings, so that it proves nothing.
+func (a *Attempt) outdated(c *change) bool {
+	return c.isLate(a.Table, a.Began) || c.view(a.Table, "", nil, nil).IsReconfiguredSince(a.Started)
+}
 
 // explain gives the table a record for the differences that the scan has found.
 func (a *Attempt) explain(c *change, cause event.DriftCause, detail string) {
 	t := c.Of(a.Table, a.Topic)
 	if t.NeedsFill(a.Settings) {
 		cause = event.DriftFill
+	} else if cause == event.DriftAudit && t.Partial.exist() {
+		cause = event.DriftPartialRow
 	}
 	c.explain(t, Record{Cause: cause, Detail: detail, Last: a.Began, Requested: !a.Settings.AutoRepair})
 }
@@ -44,7 +52,7 @@ func (a *Attempt) explain(c *change, cause event.DriftCause, detail string) {
 func (a *Attempt) finish(c *change) {
 	t, e := c.Of(a.Table, a.Topic), c.edit(a.Table, SaveLater)
 	e.Failures, e.RetryAt = 0, time.Time{}
-	if !t.Approved() && (t.NeedsScan() || t.Has(event.DriftCascade)) {
+	if !t.Approved() && (t.NeedsScan() || t.Has(event.DriftCascade) || t.Partial.exist()) {
 		e.RetryAt = c.now.Add(a.Settings.Delay)
 	}
 }
@@ -59,6 +67,10 @@ type Differs struct {
 func (in Differs) apply(c *change) {
 	switch {
 	case in.outdated(c):
+	case in.ReadOnly:
+		if !c.Of(in.Table, "").Void.At.After(in.Began) {
+			c.void(in.Table, voidVerify, false)
+		}
 	case in.TopicLost:
 		in.explain(c, event.DriftTopicRecreated, in.Problem)
 	default:
@@ -102,13 +114,21 @@ func (in Compared) apply(c *change) {
 	in.noteProducers(c)
 	before := c.Of(in.Table, in.Topic)
 	if in.Obstacle == "" {
-		c.settle(in.Table, in.Began)
+		c.settleScan(in.Table, in.Began)
 	} else {
 		in.explain(c, event.DriftAudit, in.Problem) // an approval needs a record
 		c.block(in.Table, in.Began, in.Verdict, in.DeletesWaiting)
+		c.entries[in.Table].Recount.scanned(in.Obstacle, in.Began, c.now)
 	}
 	e := c.entries[in.Table]
-	e.Topic, e.HasTopic, e.Absent, e.Problem = in.Topic, in.HasTopic, in.Absent, shorten(in.Problem)
+	e.Topic = in.Topic
+	e.HasTopic = in.HasTopic
+	e.Absent = in.Absent
+	e.Problem = shorten(in.Problem)
+	e.repaired = c.now
+	if before.Void.Reason == voidTopicLoss && e.CompactCommand != "" {
+		e.losses++
+	}
 	if !in.keepsAdoption(&e.Others) {
 		e.Others = in.recounted(&e.Others)
 	}
@@ -144,7 +164,8 @@ func (in *Compared) keepsAdoption(old *OtherKeys) bool {
 
 func (in *Compared) recounted(old *OtherKeys) OtherKeys {
 	others := in.Others
-	if others.Counted = old.Counted; others.Adoptable != old.Adoptable {
+	others.Counted = old.Counted
+	if others.Adoptable != old.Adoptable {
 		others.Counted = in.Began
 	}
 	return others
@@ -186,7 +207,8 @@ func (in Gone) apply(c *change) {
 		// The stream gets time to deliver a DROP that the source has already applied.
 		c.voidUnlisted(in.Table)
 		e := c.entries[in.Table]
-		if e.RetryAt = e.Void.At.Add(MaxLag); in.Began.Before(e.RetryAt) {
+		e.RetryAt = e.Void.At.Add(MaxLag)
+		if in.Began.Before(e.RetryAt) {
 			return
 		}
 		c.doubt(Record{SinkTable: in.Table, Cause: event.DriftDrop, Detail: "the statement was skipped, or not logged", Last: in.Began, Needs: Scan})
@@ -195,7 +217,7 @@ func (in Gone) apply(c *change) {
 		c.block(in.Table, in.Began, Verdict{Obstacle: Missing, Problem: missingProblem, Basis: in.Basis}, 0)
 		c.Relist = true // that lifts the obstacle if the table was hidden only for a moment
 	} else {
-		c.settle(in.Table, in.Began)
+		c.settleScan(in.Table, in.Began)
 		c.entries[in.Table].HasTopic, c.entries[in.Table].Equal = false, time.Time{}
 	}
 	if e := c.entries[in.Table]; !e.Covered.After(in.Began) { // unless it was created meanwhile
@@ -217,22 +239,35 @@ type Failed struct {
 	Attempt
 	Problem, Fix string
 	Outage       bool // it has its own report, and says nothing about the table
+	Locked       bool // likewise
 }
 
 func (in Failed) apply(c *change) {
 	t, e := c.Of(in.Table, in.Topic), c.edit(in.Table, Unchanged)
 	pause := max(in.Settings.Delay, time.Second)
-	if e.RetryAt = c.now.Add(pause); in.Outage || in.outdated(c) || t.PreventsWork() {
+	if in.Locked {
+		pause = max(pause, lockPause)
+	}
+	e.RetryAt = c.now.Add(pause)
+	if in.Outage || in.Locked || in.outdated(c) || t.PreventsWork() {
 		return
 	}
 	e.RetryAt = c.now.Add(max(pause, min(pause<<min(e.Failures, 12), maxBackoff)))
-	if e.Failures++; e.Failures < MaxFailures {
+	e.Failures++
+	if e.Failures < MaxFailures {
+		return
+	}
+	if in.ReadOnly { // a record would start a repair
+		c.void(in.Table, voidVerify, false)
 		return
 	}
 	if !in.Table.IsShared() { // the record keeps the attempts going after the sweep has ended
 		c.explain(t, Record{Cause: event.DriftAudit, Detail: in.Problem, Last: c.now, Requested: !in.Settings.AutoRepair})
+		c.setDue(in.Table, c.now) // the records of an earlier obstacle need no scan
 	}
-	e.Checked, e.Obstacle, e.Problem = c.now, Failing, shorten(in.Problem)
+	e.Checked = c.now
+	e.Obstacle = Failing
+	e.Problem = shorten(in.Problem)
 	e.Fix = cmp.Or(in.Fix, "remove the cause; binlogmq keeps trying, and a reload retries at once")
 	c.save(SaveNow)
 }
@@ -245,6 +280,9 @@ type KeysRepaired struct {
 
 func (in KeysRepaired) apply(c *change) {
 	r, t := c.find(in.Table, event.DriftCascade), c.view(in.Table, "", nil, nil)
+	if e := c.entries[in.Table]; e != nil {
+		e.repaired = c.now
+	}
 	switch {
 	case r == nil || r.Needs == Scan:
 	case t.Obstacle == "" && t.Due.IsZero():
@@ -276,6 +314,7 @@ func (in KeysDiffer) apply(c *change) {
 		c.reopen(in.Table) // a state has the numbers of the whole table
 		return
 	}
+	c.edit(in.Table, Unchanged).worsened = c.now
 	if in.Obstacle == t.Obstacle && in.Obstacle != policy.SilentProducer { // only a scan counts keys to adopt
 		c.edit(in.Table, SaveLater).Blocked += in.Blocked
 	}

@@ -5,13 +5,15 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
 )
 
 func TestScanUnderEarlierSettingsProvesNothing(t *testing.T) {
 	f := newFixture(t)
+	started := f.now()
 	f.apply(Configured{Sink: "k", Digest: "new", Mirror: true})
 	late := f.attempt(orders)
-	late.Digest = "old"
+	late.Started = started
 	f.apply(Compared{Attempt: late, HasTopic: true})
 	if d := f.decide(orders); d.State == admin.TableEqual {
 		t.Errorf("after the outdated scan: %+v", d)
@@ -50,13 +52,80 @@ func TestEvidenceAndChargesAreSavedAtOnce(t *testing.T) {
 	f := newFixture(t)
 	f.list(ListedTable{SinkTable: orders, Topic: "orders"})
 	f.prove(orders)
-	differ, err := NewChoice(admin.RecoverRequest{Choice: Differ, Exact: true, Tables: []string{orders.Pattern()}}, map[string]Settings{"k": mirror})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, in := range []Input{differ, Published{Table: orders, Deletes: 1, Charged: 1}} {
+	denied := AccessObserved{Sink: "k", Denied: map[SinkTable]Denial{orders: {Problem: "unreadable"}}}
+	for _, in := range []Input{Refuted{Scope: scope(orders)}, denied, PartialRowPublished{orders},
+		Event{Table: items, Cause: event.DriftDrop, AutoRepair: true}, ScanNeeded{items}, Created{Table: items}, Published{Table: orders, Deletes: 1, Charged: 1}} {
 		if got := f.apply(in).Save; got != SaveNow {
 			t.Errorf("%T: urgency %d", in, got)
 		}
 	}
+}
+
+func TestLateVerifyKeepsNewerEvidence(t *testing.T) {
+	f := newFixture(t)
+	f.apply(Event{Table: orders, Cause: event.DriftAlter, AutoRepair: true})
+	began := f.now()
+	f.apply(Event{Table: orders, Cause: event.DriftSkipped, AutoRepair: true})
+	f.withhold(orders, 400)
+	f.apply(Verified{scope(orders), began})
+	f.expect(orders, admin.TableNeedsApproval, Nothing)
+	if waiting := f.Of(orders, "").Waiting(); waiting != 400 {
+		t.Errorf("%d deletes wait", waiting)
+	}
+}
+
+func TestLateScanKeepsWhatARepairOfKeysFound(t *testing.T) {
+	f := newFixture(t)
+	f.withhold(orders, 400)
+	scan := f.attempt(orders)
+	f.apply(KeysDiffer{Table: orders, Settings: mirror, Obstacle: policy.DeleteLimit, Blocked: 200, DeletesWaiting: 200})
+	f.apply(Compared{Attempt: scan, HasTopic: true})
+	f.expect(orders, admin.TableUnchecked, Scan)
+}
+
+func TestInterruptedSinkHasNoEqualTable(t *testing.T) {
+	f := newFixture(t)
+	f.prove(orders)
+	interrupted := mirror
+	interrupted.Interrupted = true
+	if d := Decide(f.Of(orders, ""), interrupted); d.State != admin.TableUnchecked {
+		t.Errorf("%+v", d)
+	}
+}
+
+func TestThirdFailureIsAnObstacle(t *testing.T) {
+	f := newFixture(t)
+	f.prove(orders)
+	for range MaxFailures {
+		f.expect(orders, admin.TableEqual, Nothing)
+		f.apply(Failed{Attempt: f.attempt(orders), Locked: true})
+		f.apply(Failed{Attempt: f.attempt(orders), Outage: true})
+		f.apply(Failed{Attempt: f.attempt(orders), Problem: "broken"})
+	}
+	f.expect(orders, admin.TableCannotConverge, Scan)
+}
+
+func TestRulesOfRelease05AreAdoptedWithoutAScan(t *testing.T) {
+	f := newFixture(t)
+	f.apply(Configured{Sink: "k", Mirror: true, Digest: "d"})
+	f.prove(orders)
+	f.prove(items)
+	in := Configured{Sink: "k", Mirror: true, Digest: "d", Base: "b", Rules: []Rule{{"orders", "1"}}, MayApply: appliesByName}
+	f.apply(in)
+	f.restart()
+	f.expect(orders, admin.TableEqual, Nothing)
+	in.Digest, in.Rules = "e", nil
+	f.apply(in)
+	f.restart()
+	f.expect(orders, admin.TableUnchecked, Scan)
+	f.expect(items, admin.TableEqual, Nothing)
+}
+
+func TestFailingAuditOfABlockedTableIsRetried(t *testing.T) {
+	f := newFixture(t)
+	f.withhold(orders, 400)
+	for range MaxFailures {
+		f.apply(Failed{Attempt: f.attempt(orders), Problem: "broken"})
+	}
+	f.expect(orders, admin.TableCannotConverge, Scan)
 }

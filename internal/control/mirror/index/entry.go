@@ -27,7 +27,8 @@ type Entry struct {
 // Visitor receives a row that refers to a parent. For a row that did so earlier, last is nil.
 // Such rows are visited only if they have referenced values, because a row that was deleted
 // and inserted again has still lost its children. The visitor may keep its arguments.
-type Visitor func(last *Entry, referenced []byte) error
+// deleted means that the last message of its key is known to be a delete.
+type Visitor func(last *Entry, referenced []byte, deleted bool) error
 
 // Messages is a [Table] or a [Filter]. A Visitor may call its methods.
 type Messages interface {

@@ -83,9 +83,9 @@ func (f *Filter) Lookup(_ int, parent Parent, visit Visitor) (err error) {
 		switch {
 		case err != nil:
 		case last != nil && last.Parents[f.foreignKey] == parent && string(last.Referenced) == l.referenced:
-			err = visit(last, last.Referenced)
+			err = visit(last, last.Referenced, false)
 		case l.referenced != "":
-			err = visit(nil, []byte(l.referenced))
+			err = visit(nil, []byte(l.referenced), false)
 		}
 		if err != nil {
 			return err

@@ -145,9 +145,9 @@ func (t *Table) Lookup(foreignKey int, parent Parent, visit Visitor) error {
 				if links == t.oldLinks {
 					return nil
 				}
-				return visit(last, referenced)
+				return visit(last, referenced, false)
 			case len(referenced) > 0:
-				err = visit(nil, referenced)
+				err = visit(nil, referenced, last == nil)
 			}
 			if err == nil && parent == Unknown { // every cascade would visit it again
 				err = t.store.wrote(t.store.batch.Delete(slices.Concat(prefix, link), nil))

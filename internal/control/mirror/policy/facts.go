@@ -6,6 +6,7 @@ type Difference struct {
 	Unproven bool // changes or retention disturbed the comparison of the key
 	Cascaded bool // its message or its row has a parent key of a logged cascade
 	Repeated bool // it remained after it was repaired
+	Partial  bool // it has OlderColumns because of a partial row image
 	Last     Message
 
 	// Facts about a row without a message.
@@ -70,6 +71,7 @@ type Table struct {
 	Approved       bool  // an operator has approved the removals
 	Command        bool  // with verify --delete-extra, which does not remove rows that exist
 	ShownDeletes   int64 // their number at that time; 0 if they were not counted
+	WaitingDeletes int64 // those that the last scan withheld, if this is a scan too and they are not approved
 	Strict         bool  // an operator has asked for every row that is not proven equal
 	AllowedDeletes int64 // what is left of max_deletes
 

@@ -21,6 +21,7 @@ type Obstacle string
 // The obstacles that one command overcomes.
 const (
 	DeleteLimit    Obstacle = "delete_limit"
+	RowsReturning  Obstacle = "rows_returning"
 	DroppedTable   Obstacle = "dropped_table"
 	NoTombstones   Obstacle = "no_tombstones"
 	OtherPartition Obstacle = "other_partition"
@@ -111,11 +112,13 @@ func (t Table) publish(d Difference, needed bool) Decision {
 		return report(TopicExpires)
 	case d.Repeated && t.Oversized:
 		return report(Oversized)
-	case d.Repeated:
+	case d.Repeated && d.Partial && d.Cascaded: // it was written again, which the table's state shows
+		return ignore
+	case d.Repeated && !d.Partial:
 		return report(Ineffective)
 	case t.WasExcluded:
 		return ask(Exclusion)
-	case d.Last == OlderColumns && !t.AfterAlter:
+	case d.Last == OlderColumns && !t.AfterAlter && !d.Partial:
 		return report(ColumnsChanged)
 	}
 	return apply
@@ -192,17 +195,23 @@ func (t Table) protectMovedRows(differences []Counted, decisions []Decision) {
 }
 
 // limitDeletes allows all counted removals or none, so that a wrong source does not
-// drain the topic a little every day.
+// drain the topic a little every day. It allows none while their number falls, as during a load.
 func (t Table) limitDeletes(differences []Counted, decisions []Decision) {
-	var charged int64
+	var charged, withheld int64
 	for i, d := range differences {
 		if decisions[i].Charged {
 			charged += d.Keys
+		} else if d.Remove && decisions[i].Action == Ask && d.Owner != Silent {
+			withheld += d.Keys
 		}
 	}
 	for i := range decisions {
-		if decisions[i].Charged && charged > t.AllowedDeletes {
+		switch {
+		case !decisions[i].Charged:
+		case charged > t.AllowedDeletes:
 			decisions[i] = ask(DeleteLimit)
+		case charged+withheld < t.WaitingDeletes:
+			decisions[i] = ask(RowsReturning)
 		}
 	}
 }

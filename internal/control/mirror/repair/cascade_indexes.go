@@ -100,7 +100,8 @@ func (s *indexSet) get(ctx context.Context, graph *foreignkey.Graph, name foreig
 		if !errors.Is(err, index.ErrUnusable) {
 			return x, err
 		}
-		if s.discard(err); fresh {
+		s.discard(err)
+		if fresh {
 			s.unindexed[name] = time.Now().Add(unindexedFor)
 		}
 	}
@@ -155,7 +156,7 @@ func (s *indexSet) needMaintenance(host Host, sink string) bool {
 
 // maintain follows topics between cascades, for about one tick. No cascade from before oldest is waiting.
 func (s *indexSet) maintain(ctx context.Context, v *verify.Verifier, oldest time.Time) (err error) {
-	for began := time.Now(); err == nil && len(s.due) > 0 && time.Since(began) < tick; s.due = s.due[1:] {
+	for began := time.Now(); err == nil && len(s.due) > 0 && time.Since(began) < defaultTick; s.due = s.due[1:] {
 		if x := s.tables[s.due[0]]; x != nil && v.HasNews(ctx, x.topic) {
 			err = s.follow(ctx, v, x, oldest)
 		}

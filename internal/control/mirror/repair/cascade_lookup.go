@@ -89,6 +89,11 @@ func (l *lookup) repair(ctx context.Context, m *verify.Matches, fates ...parentk
 		fates[i] = fates[i].Unproven()
 	}
 	l.passDown(true, m.Earlier, parentkeys.Suspect)
+	// A rewind can bring back the children of a row whose own key stays deleted.
+	l.passDown(true, m.Removed, parentkeys.Suspect)
+	if fates[0] == parentkeys.Deleted {
+		l.passDown(true, m.Removed, parentkeys.Deleted)
+	}
 	l.passDown(false, m.Rows, fates...)
 	if len(m.Messages) == 0 && m.Where == "" {
 		return nil

@@ -19,6 +19,7 @@ type cascadeRound struct {
 	children    map[foreignkey.Table]*verify.Child
 	givenUp     map[foreignkey.Table]bool
 	unknownDone map[*foreignkey.Key]bool // the messages that do not show their parent have been compared
+	blocked     []foreignkey.Table       // the locked tables and their descendants
 }
 
 func newCascadeRound(w *cascadeWorker, b *parentkeys.Batch) *cascadeRound {
@@ -45,10 +46,16 @@ func (r *cascadeRound) requireScan(table foreignkey.Table) bool {
 
 func (r *cascadeRound) run(ctx context.Context) error {
 	r.children = map[foreignkey.Table]*verify.Child{}
-	for t := r.batch.Next(); t != nil; t = r.batch.Next() {
+	r.blocked = nil
+	for t := r.batch.Next(); t != nil; t = r.batch.Next(r.blocked...) {
 		err := r.do(ctx, t)
 		if errors.Is(err, index.ErrUnusable) || errors.Is(err, verify.ErrOutdated) {
 			err = r.do(ctx, t) // with a new index
+		}
+		if IsLocked(err) {
+			r.worker.noteLock(t.Key.Child)
+			r.blocked = append(r.blocked, r.batch.Graph.Subtree(t.Key.Child)...)
+			continue
 		}
 		if err != nil && !needsScan(err) {
 			return err
@@ -76,6 +83,9 @@ func (r *cascadeRound) child(ctx context.Context, name foreignkey.Table) (*verif
 }
 
 func (r *cascadeRound) do(ctx context.Context, t *parentkeys.Task) (err error) {
+	if r.worker.locked[t.Key.Child] {
+		return errCascadesLocked
+	}
 	l := &lookup{Task: t, round: r}
 	if l.child, err = r.child(ctx, t.Key.Child); err != nil {
 		return err

@@ -1,8 +1,8 @@
 package repair
 
 import (
-	"cmp"
 	"context"
+	"errors"
 	"reflect"
 	"slices"
 	"time"
@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 )
 
 const (
@@ -18,10 +19,12 @@ const (
 	// show the failure in the states of their tables.
 	maxRoundFailures = 4
 
-	// outagePatience is how long a source may refuse a round's connections while the stream
-	// seems well, as during its shutdown, before those failures count.
-	outagePatience = 5 * time.Minute
+	// Each look at a locked table holds up the others for seconds, so each adds a pause before the next.
+	lockPause    = 10 * time.Second
+	maxLockPause = 2 * time.Minute
 )
+
+var errCascadesLocked = errors.New("the table's cascades wait for a table lock")
 
 // cascadeWorker repairs the cascades of one sink. It needs no turn from the process's Pacer,
 // so it continues during an audit.
@@ -31,47 +34,41 @@ type cascadeWorker struct {
 	flushes  chan flushRequest
 	repairer *Repairer
 
-	job     *job // nil while the sink has no auto_repair
-	pacer   *Pacer
-	indexes *indexSet
-	connection
+	job      *job // nil while the sink has no auto_repair
+	pacer    *Pacer
+	indexes  *indexSet
+	verifier *verify.Verifier // nil without work
 
 	round *cascadeRound // unfinished
 	retry roundRetry
+
+	locked      map[foreignkey.Table]bool // the rounds skip these tables
+	lockedUntil time.Time
 }
 
-// roundRetry counts the failures of a round since the last outage or reload.
+// roundRetry counts the failures of a round since the sink was last reloaded or not ready.
 type roundRetry struct {
 	failures  int
-	since     time.Time
+	outage    bool // it has been logged
 	notBefore time.Time
-}
-
-// fail notes a failure, and reports whether the round should be given up.
-func (r *roundRetry) fail(sourceAnswers bool) (giveUp bool) {
-	r.since, r.notBefore = cmp.Or(r.since, time.Now()), time.Now().Add(time.Second<<r.failures)
-	if sourceAnswers || time.Since(r.since) > outagePatience {
-		r.failures++
-	}
-	return r.failures == maxRoundFailures
 }
 
 // run works until ctx ends. The keys that still wait remain for the next pipeline.
 func (w *cascadeWorker) run(ctx context.Context) {
 	w.pacer = NewPacer()
 	defer w.stop()
-	ticker := time.NewTicker(tick)
+	ticker := time.NewTicker(defaultTick)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case request := <-w.flushes:
-			request.done <- w.flush(ctx, request.before)
+			request.done <- w.flush(ctx, request)
 		case <-ticker.C:
 			select {
 			case request := <-w.flushes: // a comparison must not wait for rounds that it does not need
-				request.done <- w.flush(ctx, request.before)
+				request.done <- w.flush(ctx, request)
 			default:
 				w.step(ctx)
 			}
@@ -92,7 +89,7 @@ func (w *cascadeWorker) configure() bool {
 	}
 	w.rest()
 	j := w.repairer.newJob(cfg, d, &d.Sinks[i])
-	if w.job == nil || !reflect.DeepEqual(w.job.sink, j.sink) {
+	if w.job == nil || !sharesIndexes(*w.job.sink, *j.sink) {
 		w.indexes.close()
 		w.indexes = newIndexSet(j.Space, j.log)
 	}
@@ -100,23 +97,44 @@ func (w *cascadeWorker) configure() bool {
 	return true
 }
 
+// sharesIndexes reports whether two sinks differ at most in their limits.
+func sharesIndexes(a, b config.Sink) bool {
+	sameSpace := a.AutoRepair.TempBytes == b.AutoRepair.TempBytes // more may make room for another index
+	a.AutoRepair = b.AutoRepair
+	return sameSpace && reflect.DeepEqual(a, b)
+}
+
 // stop frees everything but the keys.
 func (w *cascadeWorker) stop() {
 	w.rest()
 	w.indexes.close()
-	w.job, w.indexes, w.round = nil, nil, nil
+	w.job = nil
+	w.indexes = nil
+	w.round = nil
 }
 
 // open returns the verifier. Only its reads of whole tables and topics obey the sink's load.
-func (w *cascadeWorker) open(ctx context.Context) (*verify.Verifier, error) {
-	pace := w.pacer.pace(ctx, w.job.limits.LoadShare())
-	return w.connect(w.job, func(p verify.Progress) {
+func (w *cascadeWorker) open(ctx context.Context) (_ *verify.Verifier, err error) {
+	if w.verifier != nil {
+		return w.verifier, nil
+	}
+	pace := w.pacer.pace(ctx, defaultTick, w.job.currentLoad)
+	w.verifier, err = w.job.newVerifier(w.job.verifyOptions(func(p verify.Progress) {
 		if p.Whole {
 			pace(p)
 		} else {
 			w.pacer.idle()
 		}
-	})
+	}))
+	return w.verifier, err
+}
+
+// rest closes the verifier's connections.
+func (w *cascadeWorker) rest() {
+	if w.verifier != nil {
+		w.verifier.Close()
+		w.verifier = nil
+	}
 }
 
 func (w *cascadeWorker) step(ctx context.Context) {
@@ -124,11 +142,12 @@ func (w *cascadeWorker) step(ctx context.Context) {
 		return
 	}
 	w.indexes.check()
-	if w.roundIsDue() {
-		_ = w.finishRound(ctx) // it is retried, and logged if that does not help
+	if time.Now().After(w.retry.notBefore) {
+		_ = w.repairUpTo(ctx, time.Now().Add(-w.job.settings.Delay)) // it is retried, and logged if that does not help
 	}
 	oldest, waiting := w.keys.Oldest(w.sink)
 	switch {
+	case w.job == nil: // a reload has ended its repairs
 	case w.round == nil && w.indexes.needMaintenance(w.job.Host, w.sink):
 		if v, err := w.open(ctx); err != nil || w.indexes.maintain(ctx, v, oldest) != nil {
 			w.rest()
@@ -138,20 +157,21 @@ func (w *cascadeWorker) step(ctx context.Context) {
 	}
 }
 
-func (w *cascadeWorker) roundIsDue() bool {
-	if w.round != nil {
-		return time.Now().After(w.retry.notBefore)
+func (w *cascadeWorker) flush(ctx context.Context, request flushRequest) error {
+	err := w.repairUpTo(ctx, request.before)
+	if err == nil && w.keys.IsParked(w.sink, request.matters) {
+		return errCascadesLocked
 	}
-	oldest, waiting := w.keys.Oldest(w.sink)
-	return waiting && time.Since(oldest) >= w.job.limits.Delay.Value()
+	return err
 }
 
-// flush repairs the cascades that were read before a time.
-func (w *cascadeWorker) flush(ctx context.Context, before time.Time) error {
-	for w.configure() {
-		if oldest, waiting := w.keys.Oldest(w.sink); !waiting || oldest.After(before) {
-			break
-		}
+// repairUpTo repairs the cascades that were read by a time, unless they wait for a lock.
+func (w *cascadeWorker) repairUpTo(ctx context.Context, readBy time.Time) error {
+	if w.round == nil && len(w.locked) > 0 && time.Now().After(w.lockedUntil) {
+		clear(w.locked)
+		w.keys.Resume(w.sink)
+	}
+	for w.configure() && (w.round != nil || w.keys.IsDue(w.sink, readBy)) {
 		if err := w.finishRound(ctx); err != nil {
 			return err
 		}
@@ -181,7 +201,11 @@ func (w *cascadeWorker) finishRound(ctx context.Context) error {
 		w.noteFailure(ctx, err)
 		return err
 	}
-	w.keys.Finish(w.sink, w.round.batch)
+	if len(w.round.blocked) > 0 {
+		w.keys.Park(w.sink, w.round.batch, w.round.blocked)
+	} else {
+		w.keys.Finish(w.sink, w.round.batch)
+	}
 	w.round = nil
 	_ = w.keys.Save(ctx) // the next cursor save retries, and reports the error
 	return nil
@@ -195,15 +219,32 @@ func (w *cascadeWorker) noteFailure(ctx context.Context, err error) {
 	switch {
 	case ctx.Err() != nil, reloaded, !w.job.Host.Ready(w.sink): // that says nothing about the round
 		w.retry = roundRetry{}
-	case w.retry.fail(w.sourceAnswers(ctx)):
+	case !w.servicesAnswer(ctx): // nor does an outage, however long
+		if !w.retry.outage {
+			w.job.log.Warn("cascades wait for the source, the broker or the state store", "error", errcode.Line(err))
+		}
+		w.retry.outage = true
+		w.retry.notBefore = time.Now().Add(time.Second)
+	case w.retry.failures+1 < maxRoundFailures:
+		w.retry.notBefore = time.Now().Add(time.Second << w.retry.failures)
+		w.retry.failures++
+	default:
 		w.job.log.Warn("cannot repair cascades by key; comparing whole tables", "error", errcode.Line(err))
 		w.keys.Abandon(w.sink, w.round.batch)
 		w.round = nil
 	}
 }
 
-// sourceAnswers reports whether the source serves a new connection.
-func (w *cascadeWorker) sourceAnswers(ctx context.Context) bool {
+func (w *cascadeWorker) noteLock(table foreignkey.Table) {
+	if !w.locked[table] {
+		w.job.log.Info("cascades wait for a table lock", "table", table.String())
+		w.locked[table] = true
+		w.lockedUntil = time.Now().Add(min(time.Duration(len(w.locked))*lockPause, maxLockPause))
+	}
+}
+
+// servicesAnswer reports whether all that a round needs serves a new connection.
+func (w *cascadeWorker) servicesAnswer(ctx context.Context) bool {
 	defer w.rest()
 	v, err := w.open(ctx)
 	return err == nil && v.Ping(ctx) == nil

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
+	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 )
 
@@ -30,7 +31,7 @@ func (c *Cascades) worker(sink string) *cascadeWorker {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.workers[sink] == nil {
-		c.workers[sink] = &cascadeWorker{sink: sink, keys: c.keys, flushes: make(chan flushRequest)}
+		c.workers[sink] = &cascadeWorker{sink: sink, keys: c.keys, locked: map[foreignkey.Table]bool{}, flushes: make(chan flushRequest)}
 		wake.Up(c.added)
 	}
 	return c.workers[sink]
@@ -44,19 +45,25 @@ func (c *Cascades) Keep(sink string, e event.Drift) bool {
 
 // flushRequest asks a worker to repair the cascades that were read before a time.
 type flushRequest struct {
-	before time.Time
-	done   chan error
+	before  time.Time
+	matters func(schema, table string) bool
+	done    chan error
 }
 
 // Flush is Repairer.FlushCascades. ctx must end with that of Run.
-func (c *Cascades) Flush(ctx context.Context, sink string) error {
+func (c *Cascades) Flush(ctx context.Context, sink string, matters func(schema, table string) bool) error {
 	if _, waiting := c.keys.Oldest(sink); !waiting {
 		return nil
 	}
-	request := flushRequest{time.Now(), make(chan error, 1)}
+	request := flushRequest{time.Now(), matters, make(chan error, 1)}
 	select {
 	case c.worker(sink).flushes <- request:
-		return <-request.done
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	select {
+	case err := <-request.done:
+		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}

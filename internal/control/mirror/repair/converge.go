@@ -10,7 +10,6 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
-	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 )
 
@@ -22,8 +21,8 @@ var errNotReady = errors.New("the sink or the source is no longer ready")
 // convergence compares some tables of one topic, and repairs them until nothing more applies.
 type convergence struct {
 	*job
-	verifier  *verify.Verifier
-	nominated bool             // only some keys are compared
+	comparer  comparer
+	scan      *scan            // nil if only some keys are compared
 	results   []*verify.Result // each comparison updates them
 	overtaken bool             // the last plan was carried out, and newer events will have it confirmed
 }
@@ -38,46 +37,12 @@ func (j *job) known(r *verify.Result) *drift.Table {
 	return j.Drifts.Of(j.sinkTable(r.Name), r.Topic)
 }
 
-// repairTables compares whole tables. It returns the errors of single tables, or one for all.
-func (s *schedule) repairTables(ctx context.Context, g *group) (failed map[drift.SinkTable]error, err error) {
-	v, err := s.open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	c, began := &convergence{job: s.job, verifier: v}, s.Drifts.Now()
-	selected := func(n connector.TableName) bool { return g.tables[s.sinkTable(n)] }
-	err = v.CompareTables(ctx, selected, c.collect)
-	if err == nil {
-		err = c.repair(ctx)
-	}
-	if err != nil {
-		return nil, err
-	}
-	failed, found := map[drift.SinkTable]error{}, map[drift.SinkTable]bool{}
-	for _, r := range slices.DeleteFunc(c.results, isAbsent) {
-		table := s.sinkTable(r.Name)
-		found[table] = true
-		if err := c.conclude(ctx, r, began); err != nil {
-			failed[table] = err
-		}
-	}
-	for table := range g.tables {
-		if found[table] {
-			continue
-		}
-		if err := s.concludeGone(ctx, table, began); err != nil {
-			failed[table] = err
-		}
-	}
-	return failed, nil
-}
-
 // repairKeys compares the keys that a cascade nominates. It may run during a full comparison.
 func (j *job) repairKeys(ctx context.Context, v *verify.Verifier, n *verify.Nomination) error {
 	if j.Drifts.Of(j.sinkTable(n.Table), "").Incomparable() {
 		return nil
 	}
-	c := &convergence{job: j, verifier: v, nominated: true}
+	c := &convergence{job: j, comparer: v}
 	if err := v.CompareKeys(ctx, n, c.collect); err != nil {
 		return err
 	}
@@ -94,25 +59,27 @@ func (j *job) repairKeys(ctx context.Context, v *verify.Verifier, n *verify.Nomi
 func (c *convergence) repair(ctx context.Context) error {
 	defer c.logRepairs(ctx)
 	for fewest, idle := int64(math.MaxInt64), 0; ; {
-		if !c.nominated {
-			c.recordDifferences()
+		if c.scan != nil {
+			c.scan.recordDifferences(c.results)
 		}
 		planned, applicable, before := c.totals()
 		if applicable >= fewest {
 			idle++
 		}
-		if fewest = min(fewest, applicable); planned == 0 || idle > maxIdleRounds {
+		fewest = min(fewest, applicable)
+		if planned == 0 || idle > maxIdleRounds {
 			return nil
 		}
-		if err := c.verifier.Repair(ctx, func(r *verify.Request) error { return c.publish(ctx, r) }); err != nil {
+		if err := c.comparer.Repair(ctx, func(r *verify.Request) error { return c.publish(ctx, r) }); err != nil {
 			return err
 		}
 		// Under constant events, no confirmation would be clean.
 		_, _, after := c.totals()
-		if c.overtaken = after-before >= max(planned, applicable) && !slices.ContainsFunc(c.results, c.needsConfirmation); c.overtaken {
+		c.overtaken = after-before >= max(planned, applicable) && !slices.ContainsFunc(c.results, c.needsConfirmation)
+		if c.overtaken {
 			return nil
 		}
-		if err := c.verifier.Confirm(ctx, func(*verify.Result) {}); err != nil {
+		if err := c.comparer.Confirm(ctx, func(*verify.Result) {}); err != nil {
 			return err
 		}
 	}
@@ -130,45 +97,47 @@ func (c *convergence) totals() (planned, applicable, repaired int64) {
 func (c *convergence) needsConfirmation(r *verify.Result) bool {
 	known := c.known(r)
 	newerEvent := slices.ContainsFunc(known.Records, func(d drift.Record) bool { return c.settings.Repairs(&d) && d.Last.After(r.Scanned) })
-	nextScanConfirms := newerEvent && known.NeedsScanAfter(r.Scanned) && !c.nominated && !known.Has(event.DriftOversized)
+	scanFollows := newerEvent && known.NeedsScanAfter(r.Scanned)
+	undoneByPartialRows := known.Partial.Last.After(r.Scanned) && r.Plan.Deletes == 0
+	nextScanConfirms := (scanFollows || undoneByPartialRows) && c.scan != nil && !known.Has(event.DriftOversized)
 	return r.Outcome.Applicable > 0 && !nextScanConfirms
-}
-
-// recordDifferences gives each table that differs a record.
-func (c *convergence) recordDifferences() {
-	for _, r := range c.results {
-		if r.Err != nil || r.Converged() {
-			continue
-		}
-		lost := r.Outcome.NoTopic && r.Outcome.Obstacle != policy.TopicExpires
-		c.report(drift.Differs{Attempt: c.attempt(c.sinkTable(r.Name), r.Topic, r.Scanned), Problem: problem(r), TopicLost: lost})
-	}
 }
 
 // publish counts a request before it is queued, so that a crash cannot lift the limit.
 func (c *convergence) publish(ctx context.Context, r *verify.Request) error {
-	if _, d := c.Host.Settings(); d != c.destination || !c.Host.Ready(c.sink.Name) {
-		return errNotReady
+	if err := c.awaitSink(ctx); err != nil {
+		return err
 	}
 	c.report(drift.Published{Table: r.Table, Rows: int64(len(r.Keys)), Deletes: int64(len(r.Deletes) + len(r.Tombstones)), Charged: r.Charged})
 	if err := c.Drifts.Save(ctx); err != nil {
 		return err
 	}
-	if !c.nominated && len(r.Keys) == 0 { // the stream reads rows on the comparison's behalf
+	if c.scan != nil && len(r.Keys) == 0 { // the stream reads rows on the comparison's behalf
 		defer c.Pacer.idle()
 	}
 	c.Pacer.steps.Add(1)
 	return c.Host.Publish(ctx, r, c.cause(r.Table))
 }
 
+func (c *convergence) awaitSink(ctx context.Context) error {
+	if c.scan != nil {
+		return c.scan.awaitSink(ctx)
+	}
+	if _, d := c.Host.Settings(); d != c.destination || !c.Host.Ready(c.sink.Name) {
+		return errNotReady // a round can resume
+	}
+	return nil
+}
+
 // cause returns the cause that a table's repair names in its messages.
 func (c *convergence) cause(table drift.SinkTable) event.DriftCause {
-	if c.nominated {
+	if c.scan == nil {
 		return event.DriftCascade
 	}
 	t := c.Drifts.Of(table, "")
 	for _, r := range t.Records {
-		if r.Needs == drift.Scan || r.Needs == drift.Keys && !t.Due.IsZero() {
+		leftToScan := r.Needs == drift.Keys && !t.Due.IsZero()
+		if r.Needs == drift.Scan || leftToScan {
 			return r.Cause
 		}
 	}
@@ -177,7 +146,7 @@ func (c *convergence) cause(table drift.SinkTable) event.DriftCause {
 
 func (c *convergence) logRepairs(ctx context.Context) {
 	level := slog.LevelInfo
-	if c.nominated {
+	if c.scan == nil {
 		level = slog.LevelDebug
 	}
 	for _, r := range c.results {

@@ -15,36 +15,47 @@ import (
 
 func (j *job) report(input drift.Input) { j.Drifts.Report(j.Log, j.cfg.Path(), j.destination, input) }
 
-func (j *job) attempt(table drift.SinkTable, topic string, began time.Time) drift.Attempt {
-	return drift.Attempt{Table: table, Topic: topic, Began: began, Digest: j.digest, Settings: j.settings}
+// recordDifferences gives each table that differs a record.
+func (s *scan) recordDifferences(results []*verify.Result) {
+	for _, r := range results {
+		if r.Err != nil || r.Converged() {
+			continue
+		}
+		lost := r.Outcome.NoTopic && r.Outcome.Obstacle != policy.TopicExpires
+		s.report(drift.Differs{Attempt: s.attempt(s.sinkTable(r.Name), r.Topic, r.Scanned), Problem: problem(r), TopicLost: lost})
+	}
 }
 
 // conclude reports what is left after the repairs. An error means that the table must be
 // compared again.
-func (c *convergence) conclude(ctx context.Context, r *verify.Result, began time.Time) (err error) {
-	table, o := c.sinkTable(r.Name), &r.Outcome
+func (s *scan) conclude(ctx context.Context, r *verify.Result, began time.Time, overtaken bool) (err error) {
+	table, o := s.sinkTable(r.Name), &r.Outcome
 	switch {
 	case r.Refused():
-		c.refuse(c.attempt(table, r.Topic, began), r.Err)
+		s.refuse(s.attempt(table, r.Topic, began), r.Err)
 		return nil
 	case r.Err != nil:
 		return r.Err
-	case o.Unproven > 0 || o.Applicable > 0 && !c.overtaken:
+	case s.readOnly && !r.Converged():
+		return nil
+	case o.Unproven > 0, o.Applicable > 0 && !overtaken:
 		return errors.New(problem(r))
 	}
-	in := drift.Compared{Attempt: c.attempt(table, r.Topic, r.Scanned), Verdict: drift.Verdict{Problem: problem(r), Others: o.Others},
+	in := drift.Compared{Attempt: s.attempt(table, r.Topic, r.Scanned), Verdict: drift.Verdict{Problem: problem(r), Others: o.Others},
 		Absent: o.AbsentRows, HasTopic: !o.NoTopic, Dropped: r.Dropped, ActiveProducers: o.ActiveProducers}
 	// A sink without auto_repair promises nothing about rows that cannot be judged.
-	if o.Action >= policy.Ask && (c.settings.AutoRepair || r.Differences() > 0) {
-		in.Obstacle, in.Blocked, in.DeletesWaiting = o.Obstacle, o.Keys, o.DeletesWaiting
+	if o.Action >= policy.Ask && (s.settings.AutoRepair || r.Differences() > 0) {
+		in.Obstacle = o.Obstacle
+		in.Blocked = o.Keys
+		in.DeletesWaiting = o.DeletesWaiting
 		if o.Obstacle == policy.TopicExpires {
 			in.Fix = o.CompactCommand
 		}
-		if in.Basis, err = c.basis(ctx, c.verifier, table, o.Obstacle); err != nil {
+		if in.Basis, err = s.basis(ctx, s.schedule.conn.observer, table, o.Obstacle); err != nil {
 			return err
 		}
 	}
-	c.report(in)
+	s.report(in)
 	return nil
 }
 
@@ -69,12 +80,12 @@ func isAbsent(r *verify.Result) bool {
 
 // concludeGone handles a table that the source does not list. It is gone only if the account
 // could see it, or its DROP was read.
-func (s *schedule) concludeGone(ctx context.Context, table drift.SinkTable, began time.Time) error {
+func (s *scan) concludeGone(ctx context.Context, table drift.SinkTable, began time.Time) error {
 	wasDenied := s.Drifts.Of(table, "").TableDenied
-	if err := s.observeAccess(ctx); err != nil || s.Drifts.Of(table, "").TableDenied != wasDenied {
+	if err := s.schedule.worker.current().observeAccess(ctx); err != nil || s.Drifts.Of(table, "").TableDenied != wasDenied {
 		return err
 	}
-	topic, err := s.verifier.Observer().TopicSettings(ctx, connector.TableName{Schema: table.Schema, Table: table.Table})
+	topic, err := s.schedule.conn.observer.TopicSettings(ctx, connector.TableName{Schema: table.Schema, Table: table.Table})
 	if err == nil {
 		s.report(drift.Gone{Attempt: s.attempt(table, "", began), HasTopic: topic != "", Basis: s.basisHash("")})
 	}
@@ -93,4 +104,21 @@ func problem(r *verify.Result) string {
 	}
 	f := r.Findings[0]
 	return fmt.Sprintf("%d %s: %s", f.Count, f.Status, f.Description)
+}
+
+// noteFailure delays a table's next comparison, or for a shared name the next listing.
+func (j *job) noteFailure(a drift.Attempt, err error) {
+	in := drift.Failed{Attempt: a, Outage: !j.Host.Ready(j.sink.Name), Locked: IsLocked(err)}
+	in.Problem, in.Fix = errcode.Split(errcode.Text(err))
+	before := j.Drifts.Of(a.Table, "").Failures
+	j.report(in)
+	switch failures := j.Drifts.Of(a.Table, "").Failures; {
+	case in.Locked:
+		j.log.Info("comparison waits for a table lock", "table", a.Table.Name())
+	case failures == before:
+	case failures < drift.MaxFailures:
+		j.log.Info("comparison failed; it is retried", "table", a.Table.Name(), "error", errcode.Line(err))
+	case failures == drift.MaxFailures:
+		j.log.Warn("cannot repair a table", "table", a.Table.Name(), "error", errcode.Line(err))
+	}
 }

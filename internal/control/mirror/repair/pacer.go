@@ -56,12 +56,15 @@ func (p *Pacer) acquire(ctx context.Context) (release func(), err error) {
 // idle says that the time since the last progress report was spent waiting.
 func (p *Pacer) idle() { p.working = false }
 
-// pace returns a progress callback that pauses the comparison.
-func (p *Pacer) pace(ctx context.Context, share float64) func(verify.Progress) {
+// pace returns a progress callback that pauses the comparison. It reads the share at each tick,
+// so that a new one also ends a long pause.
+func (p *Pacer) pace(ctx context.Context, tick time.Duration, share func() float64) func(verify.Progress) {
 	return func(at verify.Progress) {
-		_ = retry.Sleep(ctx, p.account(time.Now(), share)) // the comparison reports the end of ctx
+		pause := p.account(time.Now(), share())
 		p.working = false
-		p.account(time.Now(), share)
+		for pause >= time.Millisecond && retry.Sleep(ctx, min(pause, tick)) == nil { // the comparison reports the end of ctx
+			pause = p.account(time.Now(), share())
+		}
 		p.working = at.Unit != ""
 	}
 }
@@ -69,7 +72,8 @@ func (p *Pacer) pace(ctx context.Context, share float64) func(verify.Progress) {
 // account books the time up to now, and returns the pause that is owed.
 func (p *Pacer) account(now time.Time, share float64) time.Duration {
 	elapsed := now.Sub(p.last)
-	if p.last = now; p.working {
+	p.last = now
+	if p.working {
 		p.spent += elapsed
 	}
 	p.spent = max(0, p.spent-time.Duration(float64(elapsed)*share))

@@ -6,14 +6,26 @@
 // records take turns with a sweep over all tables. The sweep serves audits, records for
 // several tables, void proofs, and the fills of a mirror.
 //
+// # Goroutines
+//
+// A scan can take hours, so nothing else waits for one. They share only the drift log and a watcher.
+//
+//	Goroutine            Job                                          A reload
+//	Repairer.Run         follows the settings, saves the drift log    starts the others
+//	watcher.watchSource  lists tables, reads grants and the row image  replaces it
+//	watcher.watchTopics  looks for lost messages and changed settings  replaces it
+//	schedule.run         runs one sink's scans, one at a time         keeps it
+//	scan.guard           cancels a scan that a reload has outdated
+//	cascadeWorker.run    repairs one sink's cascades                  keeps it
+//
 // A cascade whose parent keys are kept needs no full comparison. [Cascades] looks the keys up
 // in an index of the topic, and compares only the rows that it finds.
 package repair
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"time"
 
@@ -23,12 +35,13 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/scratch"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
 const (
-	tick     = 250 * time.Millisecond
-	sinkWait = time.Minute // see verify.Options.Wait
+	defaultTick = 250 * time.Millisecond
+	sinkWait    = time.Minute // see verify.Options.Wait
 )
 
 // Host is the running destination.
@@ -36,6 +49,12 @@ type Host interface {
 	state.Access
 	// Published returns the tables of which a sink has published rows since a time.
 	Published(sink string, since time.Time) []drift.SinkTable
+	// LastChange returns when a sink last published a change of a table, or the zero time.
+	LastChange(drift.SinkTable) time.Time
+	// Confirmed is ownership.Inspector.Confirmed of the running sink.
+	Confirmed(sink, topic string) ownership.Confirmed
+	// RowImage is connector.Connector.RowImage.
+	RowImage(context.Context) (image, fix string, err error)
 	Settings() (*config.Config, *config.Destination)
 	// Ready reports whether a sink is healthy and close to a source that is not stalled,
 	// and no snapshot is queued.
@@ -50,7 +69,7 @@ type Host interface {
 	Finish() *Finish
 }
 
-// Repairer works on the sinks of one destination, on the goroutine that calls Run.
+// Repairer works on the sinks of one destination.
 type Repairer struct {
 	Host   Host
 	Store  state.Store
@@ -59,11 +78,16 @@ type Repairer struct {
 	Space  *scratch.Space
 	Log    *slog.Logger
 
-	// NoDelay overrides the delay of all sinks.
-	NoDelay bool
+	// Once is drift.Settings.Once. It also overrides the delay of all sinks.
+	Once bool
 
-	// FlushCascades, if set, repairs the parent keys that wait for a sink.
-	FlushCascades func(ctx context.Context, sink string) error
+	// FlushCascades, if set, repairs the parent keys that wait for a sink. It fails if a lock holds
+	// back those of a table that matters.
+	FlushCascades func(ctx context.Context, sink string, matters func(schema, table string) bool) error
+
+	// A simulation sets these.
+	tick time.Duration
+	dial func(*job, verify.Options) *connection
 }
 
 // job is the work for one sink under one configuration. It is immutable.
@@ -80,37 +104,53 @@ type job struct {
 
 // Run works until ctx ends.
 func (r *Repairer) Run(ctx context.Context) {
-	schedules := map[string]*schedule{}
-	defer func() {
-		for _, s := range schedules {
-			s.rest()
-		}
-	}()
-	for pause := time.Duration(0); retry.Sleep(ctx, pause) == nil && ctx.Err() == nil; {
+	workers := map[string]*sinkWorker{}
+	r.repeat(ctx, func() {
 		cfg, d := r.Host.Settings()
 		r.Space.SetLimit(LargestTempBytes(cfg))
-		maps.DeleteFunc(schedules, func(_ string, s *schedule) bool {
-			outdated := s.destination != d || !r.repairs(s.sink)
-			if outdated {
-				s.rest()
-			}
-			return outdated
-		})
-		pause = tick
+		finish := r.Host.Finish()
 		for i := range d.Sinks {
 			sink := &d.Sinks[i]
-			if schedules[sink.Name] == nil && r.repairs(sink) {
-				schedules[sink.Name] = &schedule{job: r.newJob(cfg, d, sink)}
-			}
-			if s := schedules[sink.Name]; s != nil && s.step(ctx) {
-				pause = 0
-			}
-			if finish := r.Host.Finish(); finish != nil {
-				finish.review(ctx, sink.Name, schedules[sink.Name])
+			switch w := workers[sink.Name]; {
+			case !r.repairs(sink):
+				finish.skip(sink.Name)
+			case w == nil:
+				workers[sink.Name] = startSinkWorker(ctx, r.newJob(cfg, d, sink))
+			case w.current().destination != d:
+				w.watch(ctx, r.newJob(cfg, d, sink))
 			}
 		}
-		if len(schedules) > 0 {
+		for name, w := range workers {
+			if now := w.current(); now.destination == d && r.repairs(now.sink) {
+				now.observeChanges()
+			} else {
+				w.stop()
+				delete(workers, name)
+			}
+		}
+		if len(workers) > 0 {
 			_ = r.Drifts.Flush(ctx) // the reader retries, and reports the error
+		}
+	})
+	for _, w := range workers {
+		w.stop()
+	}
+}
+
+// sleep waits for the next tick.
+func (r *Repairer) sleep(ctx context.Context) error { return retry.Sleep(ctx, r.interval()) }
+
+func (r *Repairer) interval() time.Duration { return cmp.Or(r.tick, defaultTick) }
+
+// repeat calls step at each tick, until ctx ends.
+func (r *Repairer) repeat(ctx context.Context, step func()) {
+	ticker := time.NewTicker(r.interval())
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		step()
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
 		}
 	}
 }
@@ -142,52 +182,43 @@ func (r *Repairer) newJob(cfg *config.Config, d *config.Destination, s *config.S
 		limits = config.DefaultAutoRepair()
 		*limits.Every = 0
 	}
-	if r.NoDelay {
+	if r.Once {
 		limits = new(*limits)
 		limits.Delay = new(config.Duration)
 	}
 	settings := state.DriftSettings(s)
 	settings.Delay = limits.Delay.Value()
+	settings.Once = r.Once
 	return &job{r, cfg, d, s, limits, settings, currentDigest(cfg, d, s), r.Log.With("destination", d.Name, "sink", s.Name)}
 }
 
-// connection has a verifier while there is work.
-type connection struct{ verifier *verify.Verifier }
-
-// connect returns the verifier, and opens it if necessary.
-func (c *connection) connect(j *job, progress func(verify.Progress)) (_ *verify.Verifier, err error) {
-	if c.verifier != nil {
-		return c.verifier, nil
-	}
-	o := verify.Options{Wait: sinkWait, Repair: true, DeleteExtra: true, Drift: j.Drifts, Automatic: j.limits, Space: j.Space, AfterScan: j.afterScan}
-	o.Progress = func(p verify.Progress) {
-		if p.Unit != "" {
-			j.Pacer.steps.Add(1)
+// currentLoad returns the sink's load under the latest settings, which may be newer than the job.
+func (j *job) currentLoad() float64 {
+	_, d := j.Host.Settings()
+	for i := range d.Sinks {
+		if s := &d.Sinks[i]; s.Name == j.sink.Name && s.AutoRepair != nil {
+			return s.AutoRepair.LoadShare()
 		}
-		progress(p)
 	}
-	o.Acknowledged = func() event.Cursor { return j.Host.Acknowledged(j.sink.Name) }
-	c.verifier, err = verify.New(j.cfg, j.destination, j.sink, j.Store, o, slog.New(slog.DiscardHandler))
-	return c.verifier, err
-}
-
-// rest closes the verifier's connections.
-func (c *connection) rest() {
-	if c.verifier != nil {
-		c.verifier.Close()
-		c.verifier = nil
-	}
+	return j.limits.LoadShare()
 }
 
 // afterScan lets a comparison know of every event that its scan can have seen. Once the
 // cascades among them are repaired, the remaining differences have other causes.
 func (j *job) afterScan(ctx context.Context, end event.Position, compared func(schema, table string) bool) error {
-	if err := j.Host.AwaitRead(ctx, end); err != nil || j.FlushCascades == nil {
+	if err := j.Host.AwaitRead(ctx, end); err != nil {
 		return err
+	}
+	return j.flushCascades(ctx, compared)
+}
+
+func (j *job) flushCascades(ctx context.Context, compared func(schema, table string) bool) error {
+	if j.FlushCascades == nil {
+		return nil
 	}
 	for _, r := range j.Drifts.Records(j.sink.Name) {
 		if r.Cause == event.DriftCascade && (r.IsShared() || compared(r.Schema, r.Table)) {
-			return j.FlushCascades(ctx, j.sink.Name)
+			return j.FlushCascades(ctx, j.sink.Name, compared)
 		}
 	}
 	return nil

@@ -10,21 +10,22 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
-// schedule picks the next comparison of one sink. A reload replaces it.
+// schedule picks and runs the scans of one sink.
 type schedule struct {
-	*job
-	connection
-	running admin.Comparison // the zero value between comparisons
-	warned  logonce.Set      // of the warnings about the cost
+	*watcher // it changes only between scans
+	worker   *sinkWorker
+	list     *tableList // as of the current step
+	conn     connection
 
-	tables tableList
+	running admin.Comparison      // the zero value between scans
+	pace    func(verify.Progress) // of the running scan
+	warned  logonce.Set           // of the warnings about the cost
+
 	sweep  sweep
-	watch  watch
-	swept  bool      // the last comparison was the sweep's
+	swept  bool      // the last scan was the sweep's
 	probed time.Time // see probe
 
 	finishing finishing
@@ -36,18 +37,22 @@ type sweep struct {
 	notBefore time.Time
 }
 
-// group is tables of one topic.
-type group struct {
-	topic  string // "" for a table that is not listed
-	tables map[drift.SinkTable]bool
+// run works until ctx ends.
+func (s *schedule) run(ctx context.Context) {
+	s.repeat(ctx, func() {
+		defer s.conn.close()
+		for busy := true; busy && ctx.Err() == nil; {
+			busy = s.step(ctx)
+			s.reviewFinish(ctx)
+		}
+	})
 }
 
-// open returns the verifier, which obeys the sink's load and shows its progress.
-func (s *schedule) open(ctx context.Context) (*verify.Verifier, error) {
-	pace := s.Pacer.pace(ctx, s.limits.LoadShare())
-	return s.connect(s.job, func(at verify.Progress) {
+// connect opens a connection that obeys the sink's current load and shows its progress.
+func (s *schedule) connect() error {
+	return s.conn.open(s.job, func(at verify.Progress) {
 		s.show(at)
-		pace(at)
+		s.pace(at)
 	})
 }
 
@@ -57,7 +62,11 @@ func (s *schedule) show(at verify.Progress) {
 		return
 	}
 	c := &s.running
-	if c.Step, c.Unit, c.Done, c.Total = at.Step, at.Unit, at.Done, at.Total; at.Passes > 0 {
+	c.Step = at.Step
+	c.Unit = at.Unit
+	c.Done = at.Done
+	c.Total = at.Total
+	if at.Passes > 0 {
 		c.Pass, c.Passes = at.Pass, at.Passes
 	}
 	s.Pacer.running.Store(&running{s.destination.Name, s.sink.Name, *c})
@@ -66,17 +75,34 @@ func (s *schedule) show(at verify.Progress) {
 	}
 }
 
-// step does the sink's next comparison, and reports whether there was one.
+// step does the sink's next scan, and reports whether there was one.
 func (s *schedule) step(ctx context.Context) bool {
-	if s.updateTables(ctx) {
-		s.observe(ctx)
-		if g := s.next(ctx); g != nil {
-			s.compare(ctx, g)
-			return true
-		}
+	if current := s.worker.current(); current != s.watcher {
+		s.conn.close()
+		*s = schedule{watcher: current, worker: s.worker}
 	}
-	s.rest()
-	return false
+	s.list = s.tables.Load()
+	started := s.Drifts.Now()
+	reloading := s.Drifts.Sink(s.sink.Name).Digest != s.digest
+	if s.list == nil || reloading {
+		return false
+	}
+	table, due := s.next(ctx)
+	if !due {
+		return false
+	}
+	wasDue := s.isDue(s.Drifts.Of(table, s.list.topicOf[table])) // a probe is early
+	release, err := s.Pacer.acquire(ctx)
+	if err != nil {
+		return false
+	}
+	defer release()
+	// Other sinks may have had the turn for hours.
+	stillWanted := !wasDue || s.isDue(s.Drifts.Of(table, s.list.topicOf[table]))
+	if stillWanted && s.worker.current() == s.watcher {
+		s.newScan(table, started).run(ctx)
+	}
+	return true
 }
 
 // isDue reports whether a table should be compared now.
@@ -86,7 +112,7 @@ func (j *job) isDue(t *drift.Table) bool {
 }
 
 // next lets the records and the sweep take turns, so that neither starves the other.
-func (s *schedule) next(ctx context.Context) *group {
+func (s *schedule) next(ctx context.Context) (_ drift.SinkTable, due bool) {
 	table, recorded := s.nextRecorded()
 	sweeping := false
 	if !recorded || !s.swept {
@@ -96,28 +122,29 @@ func (s *schedule) next(ctx context.Context) *group {
 	}
 	if !recorded && (!sweeping || s.swept) {
 		if next, due := s.probe(ctx); due {
-			table, recorded, sweeping = next, true, false
+			table = next
+			recorded = true
+			sweeping = false
 		}
 	}
-	if !recorded && !sweeping || !s.Host.Ready(s.sink.Name) {
-		return nil
+	found := recorded || sweeping
+	if !found || !s.Host.Ready(s.sink.Name) {
+		return table, false
 	}
-	if s.swept = sweeping; sweeping {
+	s.swept = sweeping
+	if sweeping {
 		s.sweep.next++
 	}
-	g := &group{topic: s.tables.topicOf[table], tables: map[drift.SinkTable]bool{table: true}}
-	for _, other := range s.tables.byTopic[g.topic] { // they share the read of the topic
-		if s.isDue(s.Drifts.Of(other, g.topic)) {
-			g.tables[other] = true
-		}
-	}
-	return g
+	return table, true
 }
 
 // nextRecorded returns the table with records that has waited longest.
 func (s *schedule) nextRecorded() (table drift.SinkTable, due bool) {
 	var first *drift.Table
 	for _, t := range s.Drifts.Doubted(s.sink.Name) {
+		if _, listed := s.list.topicOf[t.SinkTable]; !listed && s.list.mayLack(t.Records[0].Since, s.Drifts) {
+			continue // its topic is not known yet
+		}
 		if t.NeedsScan() && s.isDue(t) && (first == nil || t.RetryAt.Before(first.RetryAt)) {
 			first = t
 		}
@@ -135,8 +162,8 @@ func (s *schedule) nextInSweep() (table drift.SinkTable, due bool) {
 		return table, false
 	}
 	s.Drifts.Apply(drift.Tick{Sink: s.sink.Name, Settings: s.settings})
-	for ; s.sweep.next < len(s.tables.all); s.sweep.next++ {
-		if t := s.tables.all[s.sweep.next]; s.isDue(s.Drifts.Of(t.SinkTable, t.Topic)) {
+	for ; s.sweep.next < len(s.list.all); s.sweep.next++ {
+		if t := s.list.all[s.sweep.next]; s.isDue(s.Drifts.Of(t.SinkTable, t.Topic)) {
 			return t.SinkTable, true
 		}
 	}
@@ -144,34 +171,32 @@ func (s *schedule) nextInSweep() (table drift.SinkTable, due bool) {
 	s.report(drift.Swept{Sink: s.sink.Name, Settings: s.settings})
 	if before.Auditing && !s.Drifts.Sink(s.sink.Name).Auditing {
 		took := s.Drifts.Now().Sub(before.AuditStarted)
-		s.log.Info("audit finished", "tables", len(s.tables.all), "took", took.Round(time.Second))
+		s.log.Info("audit finished", "tables", len(s.list.all), "took", took.Round(time.Second))
 		if s.settings.Every > 0 && took > s.settings.Every && s.warned.Add("") {
 			s.log.Warn("an audit takes longer than its interval, so the next one follows at once", "took", took.Round(time.Second), "every", s.settings.Every,
 				"hint", "raise auto_repair.every, or auto_repair.load")
 		}
 	}
-	s.sweep = sweep{notBefore: idleUntil(began, 0)}
+	s.sweep = sweep{notBefore: idleUntil(began)}
 	return table, false
 }
 
 // idleUntil returns when to repeat a periodic task, so that it takes a small share of the time.
-func idleUntil(began time.Time, atLeast time.Duration) time.Time {
-	return time.Now().Add(max(atLeast, min(20*time.Since(began), 10*time.Second), 4*time.Since(began)))
+func idleUntil(began time.Time) time.Time {
+	return time.Now().Add(max(min(20*time.Since(began), 10*time.Second), 4*time.Since(began)))
 }
 
 // probe returns a table whose new record can lead to no repair. It skips the delay, during
 // which its state would promise one. Each record is probed once, oldest first.
 func (s *schedule) probe(ctx context.Context) (table drift.SinkTable, due bool) {
 	settled := s.Drifts.Now().Add(-time.Second) // a table that is being replaced is absent for a moment
-	records := slices.DeleteFunc(s.Drifts.Records(s.sink.Name), func(r drift.Record) bool {
-		return r.IsShared() || r.Needs != drift.Scan || !s.settings.Repairs(&r) || !r.Since.After(s.probed) || r.Since.After(settled)
-	})
+	records := s.Drifts.Promised(s.sink.Name, s.settings, s.probed, settled)
 	if len(records) == 0 || !s.Host.Ready(s.sink.Name) {
 		return table, false
 	}
-	slices.SortFunc(records, func(a, b drift.Record) int { return a.Since.Compare(b.Since) })
 	for _, r := range records {
-		if s.probed = r.Since; s.isHopeless(ctx, &r) {
+		s.probed = r.Since
+		if s.isHopeless(ctx, &r) {
 			return r.SinkTable, true
 		}
 	}
@@ -179,62 +204,13 @@ func (s *schedule) probe(ctx context.Context) (table drift.SinkTable, due bool) 
 }
 
 func (s *schedule) isHopeless(ctx context.Context, r *drift.Record) bool {
-	switch t := s.Drifts.Of(r.SinkTable, ""); {
-	case t.PreventsWork() || t.Failures > 0:
-		return false
-	case r.Cause == event.DriftRename && t.WasExcluded:
+	if r.Cause == event.DriftRename && s.Drifts.Of(r.SinkTable, "").WasExcluded {
 		return true
 	}
-	v, err := s.open(ctx)
-	if err != nil {
+	if s.connect() != nil {
 		return false
 	}
 	selected := func(n connector.TableName) bool { return s.sinkTable(n) == r.SinkTable }
-	names, err := v.Comparable(ctx, selected)
+	names, err := s.conn.comparer.Comparable(ctx, selected)
 	return err == nil && !slices.ContainsFunc(names, selected)
-}
-
-func (s *schedule) compare(ctx context.Context, g *group) {
-	release, err := s.Pacer.acquire(ctx)
-	if err != nil {
-		return
-	}
-	defer release()
-	if s.observeGroup(ctx, g); len(g.tables) == 0 {
-		return
-	}
-	s.running = admin.Comparison{Started: time.Now()}
-	for table := range g.tables {
-		s.running.Tables = append(s.running.Tables, table.Name())
-	}
-	slices.Sort(s.running.Tables)
-	failed, err := s.repairTables(ctx, g)
-	s.running = admin.Comparison{}
-	if ctx.Err() != nil || err == nil && len(failed) == 0 {
-		return
-	}
-	s.rest()
-	_ = s.observeAccess(ctx) // a denial explains the failure better
-	for table := range g.tables {
-		if err != nil {
-			s.noteFailure(table, g.topic, err)
-		} else if failed[table] != nil {
-			s.noteFailure(table, g.topic, failed[table])
-		}
-	}
-}
-
-// noteFailure delays a table's next comparison, or for a shared name the next listing.
-func (j *job) noteFailure(table drift.SinkTable, topic string, err error) {
-	in := drift.Failed{Attempt: j.attempt(table, topic, time.Time{}), Outage: !j.Host.Ready(j.sink.Name)}
-	in.Problem, in.Fix = errcode.Split(errcode.Text(err))
-	before := j.Drifts.Of(table, "").Failures
-	j.report(in)
-	switch failures := j.Drifts.Of(table, "").Failures; {
-	case failures == before:
-	case failures < drift.MaxFailures:
-		j.log.Info("comparison failed; it is retried", "table", table.Name(), "error", errcode.Line(err))
-	case failures == drift.MaxFailures:
-		j.log.Warn("cannot repair a table", "table", table.Name(), "error", errcode.Line(err))
-	}
 }

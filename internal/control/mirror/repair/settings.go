@@ -3,10 +3,12 @@ package repair
 import (
 	"context"
 	"errors"
+	"reflect"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/state"
@@ -17,7 +19,12 @@ import (
 func TrackSettings(ctx context.Context, saved *state.Destination, cfg *config.Config, d *config.Destination) error {
 	for i := range d.Sinks {
 		s := &d.Sinks[i]
-		in := drift.Configured{Sink: s.Name, Digest: currentDigest(cfg, d, s), Mirror: factory.Fills(s)}
+		in := drift.Configured{Sink: s.Name, Mirror: factory.Fills(s), Selects: selectorOf(d, s)}
+		if recipe := currentRecipe(cfg, d, s); recipe != nil {
+			in.Digest = digest(*recipe, d, s)
+			in.Base, in.Rules = splitRules(*recipe, d, s)
+			in.MayApply = ruleMatcher(ctx, saved.History)
+		}
 		if known := saved.Drifts.Sink(s.Name); in.Digest != "" && known.Digest == "" && known.Output.Hash != "" {
 			in.LegacyHash, in.LegacyDigest = legacyHash(d, s), in.Digest
 			recipe, err := savedRecipe(ctx, saved.Store, state.SinkID(d.Name, s.Name))
@@ -31,6 +38,20 @@ func TrackSettings(ctx context.Context, saved *state.Destination, cfg *config.Co
 		saved.Drifts.Apply(in)
 	}
 	return saved.Drifts.Save(ctx)
+}
+
+func selectorOf(d *config.Destination, s *config.Sink) drift.Selector {
+	selected := factory.MatchTables(d.Tables, s.Tables, state.WithoutOutboxes(s))
+	return func(t drift.SinkTable, caseless bool) bool {
+		return selected(connector.TableName{Schema: t.Schema, Table: t.Table, Caseless: caseless})
+	}
+}
+
+// comparesLike reports whether a scan would read and repair in the same way under other settings.
+// The drift log tracks those that shape the messages.
+func (j *job) comparesLike(other *job) bool {
+	access := func(s *config.Sink) []any { return []any{s.Kafka, s.Pulsar, s.Avro, s.Outbox, s.AutoRepair == nil} }
+	return reflect.DeepEqual(access(j.sink), access(other.sink)) && j.basisHash("") == other.basisHash("")
 }
 
 // savedRecipe returns the output settings in a sink's cursor, or nil. Recovery reports a corrupt one.
@@ -48,31 +69,54 @@ func savedRecipe(ctx context.Context, store state.Store, id meta.Identity) (*bri
 	return recipe, nil
 }
 
-// currentDigest returns [drift.Sink.Digest]. Building the sink reports invalid settings.
+// currentDigest returns [drift.Sink.Digest].
 func currentDigest(cfg *config.Config, d *config.Destination, s *config.Sink) string {
+	if recipe := currentRecipe(cfg, d, s); recipe != nil {
+		return digest(*recipe, d, s)
+	}
+	return ""
+}
+
+// currentRecipe returns nil if the sink keeps no proofs. Building the sink reports invalid settings.
+func currentRecipe(cfg *config.Config, d *config.Destination, s *config.Sink) *bridge.Recipe {
 	if s.AutoRepair == nil || s.File != nil {
-		return ""
+		return nil
 	}
 	rule, _ := bridge.ParseKeyRule(s.KeyRule)
 	previewer, err := factory.NewPreviewer(cfg, d, s, rule, nil)
 	if err != nil {
-		return ""
+		return nil
 	}
 	recipe, err := bridge.ParseRecipe(previewer.Settings())
 	if err != nil {
-		return ""
+		return nil
 	}
-	return digest(*recipe, d, s)
+	return recipe
 }
 
 // digest covers all that decides what the last message of a row should be, and which rows
 // need one. A new field of a recipe counts unless it is cleared here.
 func digest(r bridge.Recipe, d *config.Destination, s *config.Sink) string {
-	r.Version, r.Rule, r.Semantics = 0, "", 0                    // an upgrade changes no row
-	r.Tables, r.Filter, r.Rules.Outbox = nil, "", nil            // another table leaves these alone
-	r.DDLTopic, r.DDL, r.Transactions = "", "", nil              // messages that are not rows
-	r.Delivery, r.Headers, r.SkipUnchanged = "", nil, false      // the last key and value stay the same
-	r.Oversize, r.MaxMessageBytes, r.DeadLetterTopic = "", 0, "" // earlier messages stay right; see basisHash
+	// An upgrade changes no row.
+	r.Version = 0
+	r.Rule = ""
+	r.Semantics = 0
+	// Another table leaves these alone.
+	r.Tables = nil
+	r.Filter = ""
+	r.Rules.Outbox = nil
+	// Messages that are not rows.
+	r.DDLTopic = ""
+	r.DDL = ""
+	r.Transactions = nil
+	// The last key and value stay the same.
+	r.Delivery = ""
+	r.Headers = nil
+	r.SkipUnchanged = false
+	// Earlier messages stay right; see basisHash.
+	r.Oversize = ""
+	r.MaxMessageBytes = 0
+	r.DeadLetterTopic = ""
 	return drift.Hash(r, s.Mirror, fillScope(d, s).Tables, fillScope(d, s).Where)
 }
 

@@ -155,6 +155,7 @@ type Matches struct {
 	Nomination
 	Rows    []Referenced // for each of Messages
 	Earlier []Referenced // of the rows whose earlier messages referred to the parents
+	Removed []Referenced // likewise, if the topic has deleted them since
 	Last    bool         // no batch follows
 	Certain bool         // no message can belong to another table
 }
@@ -172,16 +173,19 @@ func (s *Search) Run(ctx context.Context, x *TopicIndex, visit func(*Matches) er
 		}
 		return visit(m)
 	}
-	collect := func(last *index.Entry, referenced []byte) error {
+	collect := func(last *index.Entry, referenced []byte, deleted bool) error {
 		size += len(referenced)
-		if last == nil {
+		switch {
+		case deleted:
+			m.Removed = append(m.Removed, referenced)
+		case last == nil:
 			m.Earlier = append(m.Earlier, referenced)
-		} else {
+		default:
 			m.Messages = append(m.Messages, StoredMessage{last.Partition, last.Record})
 			m.Rows = append(m.Rows, referenced)
 			size += len(last.Key) + len(last.Value)
 		}
-		if len(m.Rows)+len(m.Earlier) < maxMatches && size < maxMatchBytes {
+		if len(m.Rows)+len(m.Earlier)+len(m.Removed) < maxMatches && size < maxMatchBytes {
 			return nil
 		}
 		if err := deliver(); err != nil {

@@ -66,6 +66,11 @@ type keyColumn struct {
 }
 
 func (s *session) describeColumns(ctx context.Context, t *table, names []string) (k keyColumns, err error) {
+	for _, name := range names {
+		if transform.FindColumn(t.definition, name) < 0 && len(s.destination.Columns) == 0 {
+			return keyColumns{err: NotIndexed("column " + name + " was renamed or dropped")}, nil
+		}
+	}
 	if k.err = CheckIndexable(s.sink, &t.layout, names); k.err != nil {
 		return k, nil
 	}

@@ -16,7 +16,7 @@ type comparison struct {
 	topicReader *topicReader
 
 	overtaken bool       // some pass may have missed messages
-	scanned   time.Time  // before the first scan
+	scanned   time.Time  // before the first read
 	ends      [][2]int64 // the segment and offset of each partition when the last stage judged its first keys
 	written   *slotSet   // see keysWrittenSince
 }
@@ -130,11 +130,12 @@ func (c *comparison) readAll(ctx context.Context, s stage) error {
 	if err := s.begin(ctx); err != nil {
 		return err
 	}
-	if err := c.topicReader.readTopic(ctx, phaseEarlier, s.addMessage); err != nil {
-		return err
-	}
+	// What happens to the topic while it is read must count as newer than the result.
 	if c.scanned.IsZero() {
 		c.scanned = c.session.opts.Drift.Now()
+	}
+	if err := c.topicReader.readTopic(ctx, phaseEarlier, s.addMessage); err != nil {
+		return err
 	}
 	return c.scanAndCatchUp(ctx, s)
 }
@@ -149,7 +150,7 @@ func (c *comparison) scanAndCatchUp(ctx context.Context, s stage) error {
 	if err := s.readTables(ctx); err != nil {
 		return err
 	}
-	if err := c.afterScan(ctx); err != nil {
+	if err := c.afterScan(ctx, s); err != nil {
 		return err
 	}
 	if err := c.topicReader.awaitSink(ctx); err != nil {
@@ -158,7 +159,11 @@ func (c *comparison) scanAndCatchUp(ctx context.Context, s stage) error {
 	return c.topicReader.readTopic(ctx, phaseLater, s.addMessage)
 }
 
-func (c *comparison) afterScan(ctx context.Context) error {
+func (c *comparison) afterScan(ctx context.Context, s stage) error {
+	// The command cannot hurry a cascade's repair, so it waits only once there are suspects.
+	if _, screens := s.(*screening); screens && c.session.opts.Automatic == nil {
+		return nil
+	}
 	if c.session.opts.AfterScan == nil || c.selection.nominees != nil {
 		return nil
 	}

@@ -128,6 +128,9 @@ func (s *session) checkNotRewinding(ctx context.Context) error {
 // checkSettings rejects a configuration that the sink does not run with. It
 // would yield false differences, and repairs that were checked under other rules.
 func (s *session) checkSettings() error {
+	if s.matched && s.opts.OutlastsReloads {
+		return nil
+	}
 	if s.settings == nil {
 		o, err := factory.BridgeOptions(s.destination, s.sink, nil, s.broker, 0, s.log)
 		if err != nil {
@@ -142,5 +145,6 @@ func (s *session) checkSettings() error {
 	if len(s.saved.Recipe) > 0 && !bytes.Equal(s.saved.Recipe, s.settings) {
 		return errcode.VerifySettingsDiffer.Errorf("the sink's saved output settings differ from those in %s; fix: use the file that binlogmq runs with, or apply this one with: binlogmq reload", s.cfg.Path())
 	}
+	s.matched = true
 	return nil
 }

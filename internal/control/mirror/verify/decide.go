@@ -2,6 +2,7 @@ package verify
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/meta"
 )
 
 // decider turns the differences of a finished comparison into results.
@@ -44,6 +46,9 @@ func (c decider) decide(ctx context.Context, t *table) error {
 	}
 	known := c.knownOf(t)
 	if err := c.completeDifferences(t, known); err != nil {
+		return err
+	}
+	if err := c.markPartialRows(ctx, t, known); err != nil {
 		return err
 	}
 	facts := c.tableFacts(t, known)
@@ -103,6 +108,31 @@ func (c decider) completeDifferences(t *table, known *drift.Table) error {
 	return err
 }
 
+// markPartialRows finds out why messages lack columns, which they do not show themselves.
+func (c decider) markPartialRows(ctx context.Context, t *table, known *drift.Table) error {
+	s := c.session
+	if s.sink.AutoRepair == nil || t.countKeys(func(b *bucket) bool { return b.Last == policy.OlderColumns }) == 0 {
+		return nil
+	}
+	if s.opts.Automatic == nil && !s.sink.Mirror {
+		return nil
+	}
+	partial := known.HasPartialRows(s.sink.AutoRepair.AfterAlter)
+	if !partial && s.opts.Automatic == nil { // the command's drift log is from its start
+		ctx, cancel := context.WithTimeout(ctx, state.Timeout)
+		defer cancel()
+		latest, err := state.LoadDrift(ctx, s.store, s.destination.Name)
+		if err != nil && !errors.Is(err, meta.ErrDamaged) {
+			return err
+		}
+		partial = latest.Of(known.SinkTable, "").HasPartialRows(s.sink.AutoRepair.AfterAlter)
+	}
+	for _, b := range t.buckets {
+		b.Partial = partial && b.Last == policy.OlderColumns
+	}
+	return nil
+}
+
 func (t *table) countKeys(selected func(*bucket) bool) (keys int64) {
 	for _, b := range t.buckets {
 		if selected(b) {
@@ -139,6 +169,10 @@ func (c decider) tableFacts(t *table, known *drift.Table) policy.Table {
 	if auto != nil {
 		approved, shown = known.Approved(), known.Waiting()
 	}
+	var waiting int64
+	if !approved && c.selection.nominees == nil {
+		waiting = shown
+	}
 	return policy.Table{
 		Mirror:      c.session.sink.Mirror,
 		AfterAlter:  auto != nil && auto.AfterAlter,
@@ -148,6 +182,7 @@ func (c decider) tableFacts(t *table, known *drift.Table) policy.Table {
 		Approved:       approved,
 		Command:        auto == nil,
 		ShownDeletes:   shown,
+		WaitingDeletes: waiting,
 		Strict:         c.session.opts.Strict,
 		AllowedDeletes: c.allowedDeletes(t, known),
 

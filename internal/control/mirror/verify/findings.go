@@ -25,6 +25,7 @@ var labels = []struct{ status, reason, text string }{
 	{Missing, "deleted", "the row exists, but its last message is a delete"},
 	{Stale, "values", "the last message differs from the row"},
 	{Stale, "format", "the last message is not in the sink's format"},
+	{Stale, "partial_row", "the last message lacks columns, because binlog_row_image was not FULL"},
 	{Extra, "no_row", "the key has no row"},
 	{Extra, "other_producer", "the key has no row, and nothing proves that this sink wrote its last message"},
 	{Extra, "not_deletable", "the key has no row, and only a tombstone with its original bytes can remove it"},
@@ -62,6 +63,8 @@ func (d *difference) reason(mirror bool) string {
 		return "protected_key"
 	case d.Remove:
 		return keyReasons[d.mismatch]
+	case d.Partial:
+		return "partial_row"
 	case d.Last != policy.Absent:
 		return rowReasons[d.Last]
 	case mirror && !d.Selected, !mirror && !d.Covered && !d.MayHaveExpired:

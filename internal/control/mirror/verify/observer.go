@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 )
 
 // Observer reads the metadata of a sink's tables and topics, and never a row or a message.
@@ -24,7 +25,7 @@ func (o Observer) InFirstEpoch() bool {
 
 // InspectTopics returns the state of topics.
 func (o Observer) InspectTopics(ctx context.Context, topics []string) (map[string]ownership.TopicState, error) {
-	bounded, cancel := context.WithTimeout(ctx, o.session.brokerWait())
+	bounded, cancel := silence.Limit(ctx, o.session.brokerWait())
 	defer cancel()
 	states, err := ownership.InspectTopics(bounded, o.session.broker.Ownership(), topics)
 	if err != nil {

@@ -27,6 +27,9 @@ type Result struct {
 	Unknown  int64     `json:"unknown"`
 	Findings []Finding `json:"findings,omitempty"`
 
+	// CascadesWaiting means that a repair which is already queued may remove the differences.
+	CascadesWaiting bool `json:"cascades_waiting,omitempty"`
+
 	Scanned  time.Time `json:"-"` // the comparison covers all that was committed before it
 	Dropped  bool      `json:"-"` // the table does not exist, and is compared as an empty one
 	Outcome  Outcome   `json:"-"`

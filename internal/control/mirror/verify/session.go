@@ -38,6 +38,7 @@ type session struct {
 
 	format     *format
 	settings   []byte        // the configured output settings, encoded as in saved
+	matched    bool          // the sink has been seen to run with them
 	saved      *bridge.State // as of the last loadCursor
 	listing    *listing
 	dropped    map[connector.TableName]string // the last definitions of the tables that reader takes as empty

@@ -111,7 +111,7 @@ func (s *session) applyRules(ctx context.Context, t *table) (err error) {
 	}
 	switch {
 	case len(t.definition.WithUniqueKey().Key) == 0:
-		return errcode.VerifyNotComparable.New("the table has no key; fix: add a primary key")
+		return errcode.VerifyNotComparable.New(drift.NoKeyProblem + "; fix: add a primary key")
 	case len(t.layout.Key) == 0:
 		return errcode.VerifyNotComparable.New("the message key does not identify a row; fix: set key: primary_key and key_rule: unique, then take a snapshot")
 	case len(t.layout.Skipped) > 0:

@@ -49,6 +49,8 @@ type Options struct {
 	AfterScan func(ctx context.Context, binlogEnd event.Position, compared func(schema, table string) bool) error
 	// Acknowledged, if set, returns the sink's current cursor, which is saved only now and then.
 	Acknowledged func() event.Cursor
+	// OutlastsReloads means that the caller ends a comparison if a reload affects it.
+	OutlastsReloads bool
 
 	sortMemory, inspectedKeys int // the constants, which tests lower
 }
@@ -88,8 +90,18 @@ func (v *Verifier) Close() {
 // Observer returns the Observer of the sink.
 func (v *Verifier) Observer() Observer { return Observer{v.session} }
 
-// Ping asks the source something that needs no table.
-func (v *Verifier) Ping(ctx context.Context) error { return v.session.reader.WaitVisible(ctx) }
+// Ping asks the source, the state store and the broker for metadata.
+func (v *Verifier) Ping(ctx context.Context) error {
+	s := v.session
+	if err := s.reader.WaitVisible(ctx); err != nil {
+		return err
+	}
+	tables, err := s.list(ctx)
+	if len(tables) > 0 {
+		_, err = s.countPartitions(ctx, tables[0].Topic)
+	}
+	return err
+}
 
 // Compare verifies Options.Tables, and reports each as soon as it is done.
 func (v *Verifier) Compare(ctx context.Context, report func(*Result)) error {

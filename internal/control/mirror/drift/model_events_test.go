@@ -1,0 +1,148 @@
+package drift
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
+)
+
+func (m *modelTable) isListed() bool { return !m.hidden && !m.dropped && !m.excluded }
+
+func appliesByName(r Rule, t SinkTable) bool { return r.Tables == t.Table }
+
+func (w *world) configure() {
+	in := Configured{Sink: "k", Mirror: true, Base: strconv.Itoa(w.digest), MayApply: appliesByName}
+	in.Digest = in.Base
+	var selected []SinkTable
+	for _, m := range w.tables {
+		in.Rules = append(in.Rules, Rule{m.Table, strconv.Itoa(m.rule)})
+		in.Digest += strconv.Itoa(m.rule)
+		if !m.excluded {
+			selected = append(selected, m.SinkTable)
+		}
+	}
+	in.Selects = func(t SinkTable, _ bool) bool { return slices.Contains(selected, t) }
+	w.apply(in)
+}
+
+// reconfigure is a reload that concerns one table. No listing follows it.
+func (w *world) reconfigure(m *modelTable, what string) {
+	w.addFlaw(m, flaw{known: true, what: what})
+	m.configured = w.step
+	w.configure()
+}
+
+func (w *world) toggleExclusion(m *modelTable) {
+	m.excluded = !m.excluded
+	w.reconfigure(m, fmt.Sprint("excluded=", m.excluded))
+}
+
+func (w *world) toggleKey(m *modelTable) {
+	m.keyless = !m.keyless
+	w.event(m, event.DriftKeyChange)
+}
+
+func (w *world) event(m *modelTable, cause event.DriftCause) {
+	w.addFlaw(m, flaw{known: true, what: string(cause)})
+	w.apply(Event{Table: m.SinkTable, Cause: cause, AutoRepair: true})
+}
+
+func (w *world) create(m *modelTable) {
+	m.dropped = false
+	if w.rand.IntN(2) == 0 {
+		w.event(m, event.DriftRename)
+		return
+	}
+	w.notef("%s: created", m.Table)
+	w.apply(Created{Table: m.SinkTable, IsNew: true})
+}
+
+// rareStep has the events that would otherwise keep all tables from ever being equal.
+func (w *world) rareStep(m *modelTable) {
+	if !m.isListed() {
+		return
+	}
+	switch w.rand.IntN(14) {
+	case 0:
+		m.dropped = true
+		w.event(m, event.DriftDrop)
+	case 1:
+		w.toggleKey(m)
+	case 2:
+		w.toggleExclusion(m)
+	case 3:
+		m.rule = 1 - m.rule
+		w.reconfigure(m, "another rule")
+	case 4:
+		w.addFlaw(m, flaw{known: true, what: "rewound"})
+		w.apply(Rewound{m.SinkTable})
+	case 5, 6:
+		w.addFlaw(m, flaw{known: true, what: "partial row"})
+		w.apply(PartialRowPublished{m.SinkTable})
+	case 7:
+		w.notef("the server logs partial rows")
+		w.rowImage = RowImage{Value: "MINIMAL", Fix: "FULL"}
+	case 8:
+		w.addFlaw(m, flaw{what: "shortened"})
+		m.shortened = true
+		m.shortfall++
+		m.end -= w.rand.Int64N(2)
+	case 9:
+		w.notef("%s: rows come back", m.Table)
+		for i := range m.flaws {
+			m.flaws[i].extra /= 5
+		}
+		w.apply(RowsPublished{Table: m.SinkTable})
+	case 10:
+		w.notef("an audit may begin")
+		w.apply(Tick{Sink: "k", Settings: Settings{Every: time.Minute}})
+	case 11:
+		w.notef("%s: other limits", m.Table)
+		w.apply(BasisChanged{m.SinkTable})
+	case 12:
+		w.addFlaw(m, flaw{foreign: true, what: "keys of another producer"})
+	case 13:
+		w.replaceSink()
+	}
+}
+
+// replaceSink removes the sink with its state, and adds it again.
+func (w *world) replaceSink() {
+	w.notef("the sink is replaced")
+	w.apply(Forgotten{"k"})
+	w.scan = nil
+	for _, m := range w.tables {
+		m.charged = nil
+	}
+	w.startSink()
+}
+
+// finishWithoutRepair reports whether a scan ends before the policy weighs any deletes.
+func (w *world) finishWithoutRepair(s *pendingScan) bool {
+	m := s.table
+	extra, _ := s.seen()
+	foreign := slices.IndexFunc(m.flaws, func(f flaw) bool { return f.foreign && f.step <= s.step })
+	switch {
+	case m.dropped:
+		w.notef("%s: the scan finds no table", m.Table)
+		w.apply(Gone{Attempt: s.Attempt, HasTopic: true})
+	case m.keyless:
+		w.notef("%s: the scan is refused", m.Table)
+		w.apply(Refused{Attempt: s.Attempt, Problem: NoKeyProblem, Fix: "add a key"})
+	case s.ReadOnly && (extra > 0 || foreign >= 0):
+		w.notef("%s: the read-only scan finds differences", m.Table)
+		w.apply(Differs{Attempt: s.Attempt})
+	case foreign >= 0 && !w.view(m).Others.Adopted:
+		w.notef("%s: the scan finds keys to adopt", m.Table)
+		m.flaws[foreign].known = true
+		w.apply(Compared{Attempt: s.Attempt, HasTopic: true, Verdict: Verdict{Problem: "other keys", Obstacle: policy.SilentProducer, Others: OtherKeys{Keys: 2, Adoptable: 2}}})
+	default:
+		m.flaws = slices.DeleteFunc(m.flaws, func(f flaw) bool { return f.foreign && f.step <= s.step })
+		return false
+	}
+	return true
+}

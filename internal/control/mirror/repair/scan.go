@@ -1,0 +1,169 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
+)
+
+// scan is one full comparison of some tables of one topic, with its repairs.
+type scan struct {
+	*job
+	schedule *schedule
+
+	topic    string // "" for a table that is not listed
+	tables   map[drift.SinkTable]bool
+	siblings []drift.SinkTable // all listed tables of the topic
+	started  time.Time         // see drift.Attempt
+	readOnly bool              // likewise
+}
+
+// newScan includes the other tables of the topic that are due, so that it is read once.
+func (s *schedule) newScan(table drift.SinkTable, started time.Time) *scan {
+	topic := s.list.topicOf[table]
+	sc := &scan{job: s.job, schedule: s, topic: topic, tables: map[drift.SinkTable]bool{table: true}, siblings: s.list.byTopic[topic], started: started}
+	sc.readOnly = drift.Decide(s.Drifts.Of(table, topic), s.settings).ReadOnly
+	for _, other := range sc.siblings {
+		if t := s.Drifts.Of(other, topic); s.isDue(t) && drift.Decide(t, s.settings).ReadOnly == sc.readOnly {
+			sc.tables[other] = true
+		}
+	}
+	return sc
+}
+
+func (s *scan) attempt(table drift.SinkTable, topic string, began time.Time) drift.Attempt {
+	return drift.Attempt{Table: table, Topic: topic, Began: began, Started: s.started, ReadOnly: s.readOnly, Settings: s.settings}
+}
+
+func (s *scan) run(ctx context.Context) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s.schedule.pace = s.Pacer.pace(ctx, s.interval(), s.currentLoad)
+	var failed map[drift.SinkTable]error
+	err := s.schedule.connect()
+	if err == nil {
+		s.observeTopic(ctx)
+		stop := start(ctx, func(ctx context.Context) { s.guard(ctx, cancel) })
+		failed, err = s.compare(ctx)
+		stop()
+	}
+	if err == nil && len(failed) == 0 {
+		return
+	}
+	s.schedule.conn.close()
+	if ctx.Err() != nil || s.isOutdated() {
+		return
+	}
+	_ = s.schedule.worker.current().observeAccess(ctx) // a denial explains the failure better
+	for table := range s.tables {
+		if err := cmp.Or(err, failed[table]); err != nil {
+			s.noteFailure(s.attempt(table, s.topic, s.Drifts.Now()), err)
+		}
+	}
+}
+
+// observeTopic comes first, because a proof rests on the topic as it is now. It removes
+// the tables that cannot be compared after all.
+func (s *scan) observeTopic(ctx context.Context) {
+	_ = s.schedule.observeTopics(ctx, s.schedule.conn.observer, []string{s.topic}) // the comparison reports a broker that fails
+	maps.DeleteFunc(s.tables, func(t drift.SinkTable, _ bool) bool { return s.Drifts.Of(t, "").PreventsWork() })
+}
+
+func (s *scan) guard(ctx context.Context, cancel func()) {
+	s.repeat(ctx, func() {
+		if s.isOutdated() {
+			s.log.Info("comparison canceled, because its settings have changed", "topic", s.topic)
+			cancel()
+		}
+	})
+}
+
+// isOutdated reports whether a reload has changed what the scan would find, or what it may do.
+func (s *scan) isOutdated() bool {
+	current := s.schedule.worker.current()
+	if current.job == s.job {
+		return false
+	}
+	reconfigured := func(t drift.SinkTable) bool { return s.Drifts.Of(t, "").IsReconfiguredSince(s.started) }
+	// The keys of a table that has joined the topic would look like leftovers.
+	list := current.tables.Load()
+	regrouped := list != nil && !slices.Equal(list.byTopic[s.topic], s.siblings)
+	return s.topic == "" || regrouped || !s.comparesLike(current.job) || slices.ContainsFunc(s.siblings, reconfigured)
+}
+
+// awaitSink returns once the scan may publish. A reload restarts the sink, which must not cost
+// a scan its work.
+func (s *scan) awaitSink(ctx context.Context) error {
+	for began := time.Now(); ; {
+		ready := s.Host.Ready(s.sink.Name)
+		_, d := s.Host.Settings()
+		current := s.schedule.worker.current()
+		caughtUp := current.destination == d && current.tables.Load() != nil
+		switch {
+		case s.isOutdated():
+			return errNotReady
+		case ready && caughtUp:
+			return nil
+		case time.Since(began) > sinkWait:
+			return errNotReady
+		}
+		s.Pacer.idle()
+		if err := s.sleep(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// compare returns the errors of single tables, or one for all.
+func (s *scan) compare(ctx context.Context) (failed map[drift.SinkTable]error, err error) {
+	if len(s.tables) == 0 {
+		return nil, nil
+	}
+	shown := &s.schedule.running
+	*shown = admin.Comparison{Started: time.Now()}
+	defer func() { *shown = admin.Comparison{} }()
+	for table := range s.tables {
+		shown.Tables = append(shown.Tables, table.Name())
+	}
+	slices.Sort(shown.Tables)
+
+	// Cascades that wait for a lock would fail the scan at its end.
+	compared := func(schema, table string) bool {
+		return s.tables[drift.SinkTable{Sink: s.sink.Name, Schema: schema, Table: table}]
+	}
+	if err := s.flushCascades(ctx, compared); err != nil {
+		return nil, err
+	}
+	began := s.Drifts.Now()
+	c := &convergence{job: s.job, comparer: s.schedule.conn.comparer, scan: s}
+	selected := func(n connector.TableName) bool { return s.tables[s.sinkTable(n)] }
+	if err := c.comparer.CompareTables(ctx, selected, c.collect); err != nil {
+		return nil, err
+	}
+	if s.readOnly {
+		s.recordDifferences(c.results)
+	} else if err := c.repair(ctx); err != nil {
+		return nil, err
+	}
+	failed = map[drift.SinkTable]error{}
+	missing := maps.Clone(s.tables)
+	for _, r := range slices.DeleteFunc(c.results, isAbsent) {
+		table := s.sinkTable(r.Name)
+		delete(missing, table)
+		if err := s.conclude(ctx, r, began, c.overtaken); err != nil {
+			failed[table] = err
+		}
+	}
+	for table := range missing {
+		if err := s.concludeGone(ctx, table, began); err != nil {
+			failed[table] = err
+		}
+	}
+	return failed, nil
+}

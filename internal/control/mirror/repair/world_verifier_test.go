@@ -1,0 +1,170 @@
+package repair
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
+)
+
+// simVerifier implements observer and comparer. It uses the real policy.
+type simVerifier struct {
+	world   *world
+	options verify.Options
+
+	table   *simTable
+	result  verify.Result
+	seen    []*damage
+	charged int64
+}
+
+func (w *world) dial(_ *job, o verify.Options) *connection {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.connections++
+	v := &simVerifier{world: w, options: o}
+	return &connection{v, v}
+}
+
+func (v *simVerifier) Close() {
+	v.world.mu.Lock()
+	defer v.world.mu.Unlock()
+	v.world.connections--
+}
+
+func (*simVerifier) InFirstEpoch() bool { return true }
+
+func (v *simVerifier) TopicSettings(context.Context, connector.TableName) (string, error) {
+	return "compact", v.world.ask(func() {})
+}
+
+func (v *simVerifier) List(context.Context) (tables []drift.ListedTable, err error) {
+	err = v.world.ask(func() {
+		for _, t := range v.world.tables {
+			if !t.hidden {
+				tables = append(tables, drift.ListedTable{SinkTable: t.SinkTable, Topic: t.Table})
+			}
+		}
+	})
+	return tables, err
+}
+
+func (v *simVerifier) InspectTopics(_ context.Context, topics []string) (map[string]ownership.TopicState, error) {
+	states := map[string]ownership.TopicState{}
+	return states, v.world.ask(func() {
+		for _, topic := range topics {
+			t := v.world.table(topic)
+			states[topic] = ownership.TopicState{Exists: true, Start: t.start, Ends: []int64{t.end}}
+		}
+	})
+}
+
+func (v *simVerifier) Comparable(ctx context.Context, selected func(connector.TableName) bool) (names []connector.TableName, err error) {
+	tables, err := v.List(ctx)
+	for _, t := range tables {
+		if selected(verify.TableName(t)) {
+			names = append(names, verify.TableName(t))
+		}
+	}
+	return names, err
+}
+
+func (v *simVerifier) CompareTables(ctx context.Context, selected func(connector.TableName) bool, report func(*verify.Result)) error {
+	names, err := v.Comparable(ctx, selected)
+	if len(names) == 0 {
+		return err
+	}
+	v.table = v.world.table(names[0].Table)
+	v.result = verify.Result{}
+	if err := v.world.ask(func() { v.table.scans = append(v.table.scans, time.Now()) }); err != nil {
+		return err
+	}
+	return v.Confirm(ctx, report)
+}
+
+// Confirm sees only the damage from before it began.
+func (v *simVerifier) Confirm(ctx context.Context, report func(*verify.Result)) error {
+	t := v.table
+	var stale, extra int64
+	var work time.Duration
+	err := v.world.ask(func() {
+		v.result = verify.Result{Name: t.name(), Table: t.Name(), Topic: t.Table, Scanned: v.options.Drift.Now(), Repaired: v.result.Repaired}
+		v.seen = slices.Clone(t.damages)
+		work = t.work
+		for _, d := range v.seen {
+			stale += d.stale
+			extra += d.extra
+		}
+	})
+	for ; work > 0 && err == nil; work -= time.Minute {
+		v.options.Progress(verify.Progress{Unit: "rows"})
+		err = cmp.Or(retry.Sleep(ctx, min(work, time.Minute)), locked(v.world, v.readError))
+	}
+	if err != nil {
+		return err
+	}
+	v.options.Progress(verify.Progress{})
+	v.judge(stale, extra)
+	report(&v.result)
+	return ctx.Err()
+}
+
+func (v *simVerifier) readError() error {
+	switch {
+	case v.table.locked:
+		return mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT, "locked")
+	case v.table.hidden || v.table.broken || v.world.outage:
+		return errors.New("cannot read the table")
+	}
+	return nil
+}
+
+func (v *simVerifier) judge(stale, extra int64) {
+	r, known := &v.result, v.options.Drift.Of(v.table.SinkTable, "")
+	r.Stale, r.Extra = stale, extra
+	r.Plan.Rows = stale
+	facts := policy.Table{Mirror: true, Tombstones: true, Approved: known.Approved(), ShownDeletes: known.Waiting(),
+		AllowedDeletes: deleteLimit - known.RecentDeletes(v.options.Drift.Now())}
+	if !facts.Approved {
+		facts.WaitingDeletes = known.Waiting()
+	}
+	d := policy.Decide(facts, []policy.Counted{{Difference: policy.Difference{Remove: true, Last: policy.Orphan}, Keys: extra}})[0]
+	if d.Action == policy.Ask && extra > 0 {
+		r.Outcome = verify.Outcome{Action: d.Action, Obstacle: d.Obstacle, Keys: extra, DeletesWaiting: extra}
+	} else if stale+extra > 0 {
+		r.Outcome.Action = policy.Apply
+		r.Plan.Deletes = extra
+	}
+	r.Outcome.Applicable = r.Plan.Rows + r.Plan.Deletes
+	v.charged = 0
+	if d.Charged {
+		v.charged = extra
+	}
+}
+
+func (v *simVerifier) Repair(_ context.Context, send verify.Send) error {
+	plan := v.result.Plan
+	if err := send(&verify.Request{Table: v.table.SinkTable, Keys: make([][]byte, plan.Rows), Deletes: make([][]byte, plan.Deletes), Charged: v.charged}); err != nil {
+		return err
+	}
+	v.result.Repaired.Rows += plan.Rows
+	v.result.Repaired.Deletes += plan.Deletes
+	return v.world.ask(func() {
+		for _, d := range v.seen {
+			d.stale = 0
+			if plan.Deletes > 0 {
+				d.extra = 0
+			}
+		}
+	})
+}

@@ -1,0 +1,60 @@
+//go:build integration
+
+package verify
+
+import (
+	"cmp"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/testenv"
+)
+
+func TestReloadsAndLossesDuringALongComparison(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), append(threeRows("t", "trimmed"), "CREATE TABLE seed (n INT PRIMARY KEY) SELECT n FROM "+numbers(600),
+		"CREATE TABLE big ("+shopColumns+") SELECT a.n*1000+b.n id FROM seed a, seed b")...)
+	sink := func(load, excluded string) string {
+		return p.flatSink("k", "", fmt.Sprintf(`mirror: true, auto_repair: {delay: 200ms, load: %s}, tables: ["$DB.*", "!$DB.%s"]`, load, excluded))
+	}
+	reload := func(load, excluded string) {
+		p.child.WriteConfig(p.configure("snapshot", sink(load, excluded)))
+		p.control("reload")
+	}
+	p.start("snapshot", sink("100%", "none"))
+	p.awaitProofs()
+	reload("1%", "none")
+	p.exec("ALTER TABLE big ADD note INT NOT NULL DEFAULT 1")
+	var started time.Time
+	isComparing := func(n admin.SinkNotes) bool {
+		c := n.Comparing
+		if c == nil || c.Tables[0] != p.db+".big" {
+			return false
+		}
+		started = cmp.Or(started, c.Started)
+		if !c.Started.Equal(started) {
+			t.Fatal("the comparison started again")
+		}
+		return c.Done > 0
+	}
+	p.awaitNotes("the comparison", isComparing)
+
+	reload("1%", "t")
+	p.exec("UPDATE t SET v=v+3", "DELETE FROM t WHERE id=1")
+	p.catchUp(1)
+	reload("1%", "none")
+	p.reach("k", "t", admin.TableUnchecked, "")
+	p.setCleanupPolicy("k.trimmed", "delete")
+	p.trim("k.trimmed")
+	p.setCleanupPolicy("k.trimmed", "compact")
+	p.reach("k", "trimmed", admin.TableUnchecked, "lost messages")
+	p.awaitNotes("the same comparison", isComparing)
+
+	reload("100%", "none")
+	p.awaitNotes("its end", func(n admin.SinkNotes) bool { return !isComparing(n) && len(n.Drift) == 0 })
+	p.awaitProofs()
+	p.holds("k.t", "5 6")
+}
