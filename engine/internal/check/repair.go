@@ -44,7 +44,7 @@ func (c *checker) repairCoverage(ctx context.Context, s *config.Sink, out factor
 	}
 	if len(keyless) > 0 {
 		c.warnRepair("cannot cover tables without a unique message key: "+listNames(keyless),
-			"their changes are still published; add a primary key if the schema is yours, or move them to a sink without auto_repair")
+			"their changes are still published; add a primary key if the schema is yours, exclude them in tables, or move them to a sink without auto_repair")
 	}
 	c.readPermission(ctx, out, firstTopics(keyed))
 	return c.retention(ctx, s, broker, firstTopics(keyed))

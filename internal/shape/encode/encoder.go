@@ -12,6 +12,8 @@ type Encoder struct {
 	c        compiled
 	newStubs bool // see adoptStubs
 	counters counters
+
+	warnedOfPartialRows atomic.Bool
 }
 
 // New compiles the options. The error lists every invalid one.

@@ -54,7 +54,7 @@ func (s *Session) planOmissions(e *event.Event) *snapshotRows {
 }
 
 // MayOmit reports whether writing the part can call [Omissions].
-func (p *Part) MayOmit() bool { return p.snapshot != nil }
+func (p *Part) MayOmit() bool { return p.snapshot != nil || p.partial }
 
 // optional reports whether the current event's rows are optional.
 func (x *Writer) optional() bool { return x.snapshot != nil && x.snapshot.optional }

@@ -25,6 +25,7 @@ type plan struct {
 	name       []byte // "schema.table"
 	schema     []byte
 	tableName  []byte
+	needed     []byte // see neededColumns
 
 	omitsDeletes bool // see codec.Flattener
 
@@ -187,6 +188,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 		return nil, err
 	}
 	p.logRules(t, pl.filter)
+	pl.needed = pl.neededColumns()
 	topic := pl.routing.Topic
 	p.declareKeys(pl)
 	if pl.to, err = p.resolve(ctx, topic, p.o.MaxMessageBytes); err != nil {

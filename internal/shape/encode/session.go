@@ -148,6 +148,7 @@ type Part struct {
 
 	plan     *plan         // of rows, of a truncate for the table's topic, or of transaction metadata; else nil
 	ddl      bool          // the statement is published
+	partial  bool          // its messages lack columns
 	snapshot *snapshotRows // nil unless rows can be omitted
 }
 
@@ -165,6 +166,7 @@ func (s *Session) Plan(ctx context.Context, e *event.Event, last int64) (part Pa
 		if part.plan, err = p.of(ctx, e.Table); err == nil && part.plan.replay != nil && len(part.plan.replay.checks) > 0 {
 			s.withholding.extend(p.topics, last)
 		}
+		part.partial = err == nil && part.plan.lacksColumns(e) && s.omissions != nil && part.snapshot == nil
 	case e.Kind == event.DDL:
 		p.followForms(e.Stmt)
 		if err = p.followKeys(ctx, e.Stmt); err != nil {

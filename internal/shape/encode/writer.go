@@ -114,6 +114,9 @@ func (x *Writer) part(p *Part) (failed int64, err error) {
 		}
 		return e.Ordinal, err
 	}
+	if p.partial {
+		return x.partialRows(p)
+	}
 	return x.rows(p)
 }
 
