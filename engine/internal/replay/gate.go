@@ -20,6 +20,8 @@ type gate struct {
 	// hides, if set, selects transactions whose changes keep their ordinals but are
 	// not published.
 	hides func(*event.Txn) bool
+	// beforePut, if set, sees the events that have passed the gate.
+	beforePut func(context.Context, []*event.Event) error
 
 	mu    sync.Mutex
 	high  int64 // highest ordinal that any reader has delivered
@@ -43,7 +45,13 @@ func (g *gate) until(from event.Cursor, put func(context.Context, []*event.Event
 		if !ended {
 			var open []*event.Event
 			if open, ended = g.pass(events, &end); len(open) > 0 {
-				if err := put(ctx, g.hide(open)); err != nil {
+				open = g.hide(open)
+				if g.beforePut != nil {
+					if err := g.beforePut(ctx, open); err != nil {
+						return err
+					}
+				}
+				if err := put(ctx, open); err != nil {
 					return err
 				}
 			}

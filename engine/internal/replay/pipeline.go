@@ -19,6 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/engine/internal/memlimit"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
@@ -73,6 +74,9 @@ type pipeline struct {
 
 // open builds the reader and the ring. The caller adds the sink, and calls close.
 func (r *Replayer) open(job Job, d *config.Destination, k factory.SourceState, cursors meta.Store) (*pipeline, error) {
+	k.Drift = job.Env.Drift
+	k.WantsParents = func() bool { return job.Config.AutoRepair != nil }
+	cursors = state.CursorStore{Store: cursors, ParentKeys: func(string) *parentkeys.Store { return r.ParentKeys }}
 	source, err := job.Env.Drivers.NewReader(d, k, r.Log, 2+job.Index)
 	if err != nil {
 		return nil, err

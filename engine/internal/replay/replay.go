@@ -11,9 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
-	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
-	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -25,13 +23,11 @@ var ErrStalled = errors.New("the replay makes no progress")
 // patience is positive, it gives up after that long without an acknowledgment.
 func (r *Replayer) Replay(job Job, step recovery.Replay, successor *bridge.Recipe, patience time.Duration) (err error) {
 	recipe, previous, k := step.Saved.Recipe, *r.Config, r.SourceState
-	k.Drift, k.WantsParents = job.Env.Drift, func() bool { return job.Config.AutoRepair != nil }
 	previous.Tables, previous.Versioned, k.Replay = recipe.Tables, factory.Versioned(recipe), recipe
 	if !step.Saved.Attached {
 		k.Snapshots = nil // its chunks belong to another numbering
 	}
-	cursors := state.CursorStore{Store: r.Store, ParentKeys: func(string) *parentkeys.Store { return r.ParentKeys }}
-	p, err := r.open(job, &previous, k, cursors)
+	p, err := r.open(job, &previous, k, r.Store)
 	if err != nil {
 		return err
 	}

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sync"
 	"sync/atomic"
 
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/server"
@@ -21,13 +24,19 @@ func (r *Replayer) Rewind(job Job, step recovery.Rewind) (err error) {
 	w := &rewind{end: step.Until, read: step.From, source: step.Server}
 	w.arrived.Store(w.read.Reached(&w.end))
 	shared := factory.SourceState{
-		History: state.NewHistory(store, id.Destination), Skips: r.Skips, Drift: job.Env.Drift,
+		History: state.NewHistory(store, id.Destination), Skips: r.Skips,
 		Selector: r.Selector, ReplicaSeed: r.ReplicaSeed,
 	}
 	if w.pipeline, err = r.open(job, r.Config, shared, store); err != nil {
 		return err
 	}
 	w.gate.closesBefore, w.gate.hides = w.isAfterEnd, w.isUnpublished
+	if job.Config.File == nil && job.Config.AutoRepair != nil {
+		w.gate.beforePut = w.voidProofs
+	} else if job.Config.File == nil {
+		r.Log.Warn("a rewind can undo repairs and bring back rows that cascades deleted", "destination", id.Destination, "sink", job.Config.Name,
+			"hint", "if the topics must equal their tables, run binlogmq verify afterwards")
+	}
 	publisher, err := factory.NewPublisher(r.Global, r.Config, job.Config, w.server.Client(id), w.gate.Source, job.Env)
 	var stopped error
 	if err == nil {
@@ -51,6 +60,24 @@ type rewind struct {
 
 	read    event.Position // last transaction end that passed the gate
 	arrived atomic.Bool    // the gate has let the reader reach end
+
+	repeated sync.Map // has the connector.TableName of each table that it has read changes of
+}
+
+// voidProofs ends the proofs of the tables whose changes are about to be repeated (I17). Once is
+// enough, because no comparison begins during a rewind.
+func (w *rewind) voidProofs(ctx context.Context, events []*event.Event) error {
+	s := w.Job.Config
+	for _, e := range events {
+		if e.Kind != event.Rows || e.Table == nil {
+			continue
+		}
+		name := connector.TableName{Schema: e.Table.Schema, Table: e.Table.Name, Caseless: e.Table.Caseless}
+		if _, seen := w.repeated.LoadOrStore(name, nil); !seen && factory.MatchTables(s.Tables, state.WithoutOutboxes(s))(name) {
+			w.Drifts.Apply(drift.Rewound{Table: drift.SinkTable{Sink: s.Name, Schema: name.Schema, Table: name.Table}})
+		}
+	}
+	return w.Drifts.Save(ctx)
 }
 
 // failedOver reports whether the rewind would continue on another server now. A reader at
