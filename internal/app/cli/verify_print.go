@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -103,6 +104,9 @@ func (p *verifyPrinter) result(r *verify.Result) {
 			a.printf("      and %d more", more)
 		}
 	}
+	if r.CascadesWaiting {
+		a.printf("    Cascades into this table wait for their automatic repair, which may remove these differences.")
+	}
 }
 
 func countsText(r *verify.Result) string {
@@ -116,10 +120,12 @@ type verifyTotals struct {
 	mostlyUnknown                   []string // tables
 	othersKeys                      int64    // the part of Extra that the sinks did not provably write
 	adoptableKeys                   int64    // the part of those whose producers have been silent
+	cascadesWaiting                 bool     // in all tables that differ
 }
 
 func sumResults(results []*verify.Result) *verifyTotals {
 	t := new(verifyTotals)
+	t.cascadesWaiting = !slices.ContainsFunc(results, func(r *verify.Result) bool { return r.Differences() > 0 && !r.CascadesWaiting })
 	for _, r := range results {
 		switch {
 		case r.Err == nil:
@@ -161,6 +167,10 @@ func (p *verifyPrinter) summary(t *verifyTotals, opts *verify.Options) {
 	}
 	if t.refusedTables > 0 {
 		a.printf("Tables that cannot be compared: %d.", t.refusedTables)
+	}
+	if t.Differences() > 0 && t.cascadesWaiting {
+		a.printf("Verify again after the cascades are repaired, or set --wait above auto_repair.delay.")
+		return
 	}
 	if t.Missing+t.Stale > 0 && !opts.Repair {
 		a.printf("To republish missing and stale rows, use --repair.")

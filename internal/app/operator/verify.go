@@ -8,6 +8,8 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -19,6 +21,10 @@ import (
 // error, it returns the results that it has.
 func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.Sink, opts verify.Options, show func(*verify.Result)) (results []*verify.Result, failed error) {
 	live := o.liveSink(ctx, d, s)
+	cascades := o.newCascadeWaiter(d, s, &opts)
+	if s.AutoRepair != nil && live.err == nil {
+		opts.AfterScan = cascades.afterScan
+	}
 	// The verifier limits each access to the store, not the whole run.
 	_, err := o.inspect(ctx, func(bounded context.Context, store state.Store) (err error) {
 		if opts.Drift, err = state.LoadDrift(bounded, store, d.Name); err != nil && !errors.Is(err, meta.ErrDamaged) {
@@ -30,6 +36,9 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 		}
 		defer v.Close()
 		failed = v.Compare(ctx, func(r *verify.Result) {
+			saved := opts.Drift.Of(drift.SinkTable{Sink: s.Name, Schema: r.Name.Schema, Table: r.Name.Table}, "")
+			awaitsProcess := live.err != nil && s.AutoRepair != nil && saved.HasPending(event.DriftCascade)
+			r.CascadesWaiting = r.Differences() > 0 && (cascades.waiting[r.Table] || awaitsProcess)
 			results = append(results, r)
 			show(r)
 		})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/control/state"
@@ -23,6 +24,9 @@ type liveSink struct {
 	doubted map[string]bool // the tables that a clean comparison would change
 	started time.Time       // of the process
 	upTo    time.Time       // no later event or observation has an earlier stamp
+
+	lag      time.Duration        // of the sink
+	cascades map[string]time.Time // Drift.Since of those whose repair is queued, by table
 }
 
 func (o *Operator) liveSink(ctx context.Context, d *config.Destination, s *config.Sink) liveSink {
@@ -32,7 +36,7 @@ func (o *Operator) liveSink(ctx context.Context, d *config.Destination, s *confi
 	if o.adminURL() == "" {
 		return liveSink{err: errors.New("admin.listen is not set")}
 	}
-	live := liveSink{err: o.callAPI(ctx, "/api/status?owner_of="+url.QueryEscape(d.Name), nil, &report), doubted: map[string]bool{}}
+	live := liveSink{err: o.callAPI(ctx, "/api/status?owner_of="+url.QueryEscape(d.Name), nil, &report), doubted: map[string]bool{}, cascades: map[string]time.Time{}}
 	live.started = report.Started
 	stamps := []time.Time{report.Time}
 	for _, destination := range report.Destinations {
@@ -40,11 +44,15 @@ func (o *Operator) liveSink(ctx context.Context, d *config.Destination, s *confi
 			if destination.Name != d.Name || sink.Name != s.Name {
 				continue
 			}
+			live.lag = time.Duration(sink.LagSeconds * float64(time.Second))
 			for _, r := range sink.Notes().Drift {
+				if r.Automatic && r.Cause == string(event.DriftCascade) {
+					live.cascades[r.Table] = r.Since
+				}
 				live.doubted[r.Table], stamps = true, append(stamps, r.Last)
 			}
 			for _, t := range sink.Notes().Tables {
-				if t.State == admin.TableUnchecked && !t.Since.IsZero() { // its proof is void
+				if t.State != admin.TableEqual && !t.Since.IsZero() { // its proof is void
 					live.doubted[t.Table], stamps = true, append(stamps, t.Since)
 				}
 			}
@@ -100,7 +108,7 @@ func (o *Operator) reportResults(ctx context.Context, d *config.Destination, s *
 			}
 		}
 	}
-	send(v.differing, admin.RecoverRequest{Choice: drift.Differ})
+	send(v.differing, admin.RecoverRequest{Choice: drift.Differ, UpTo: live.upTo})
 	// The stamps of two processes are not comparable if the clock was set back between them.
 	if err == nil && len(v.clean) > 0 && !o.liveSink(ctx, d, s).started.Equal(live.started) {
 		err = errors.New("it has restarted during the comparison")
