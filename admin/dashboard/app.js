@@ -32,7 +32,7 @@ async function poll(refill = !model.history) {
     if (current !== polls) return;
     Object.assign(model, { report, events, history: extend(history, report) });
     model.stops.update(report);
-    tableList.refresh();
+    tableList.refresh(report);
     byId("offline").hidden = byId("login").hidden = true;
   } catch (error) {
     if (current !== polls) return;

@@ -13,7 +13,14 @@ const buttonLabels = { delete: "Approve…", adopt: "Adopt…" };
 const adoptWarning = "Adopting deletes keys that another producer wrote. Use it only if that producer is gone for good.";
 
 const stateName = (state) => state.replaceAll("_", " ");
-export const statePill = (state) => pill(tones[state], stateName(state));
+export const isPublishing = (d, sink) => sink?.state === "running" && !sink.error && d.connected;
+
+/** Returns the tone and the name of a state. A proof says nothing about changes that are not published. */
+function lookOf(state, publishing) {
+  return state === "equal" && !publishing ? ["neutral", "last equal"] : [tones[state], stateName(state)];
+}
+
+export const statePill = (state, publishing) => pill(...lookOf(state, publishing));
 
 /** Returns the pattern that selects only this table, or null if its name is ambiguous. */
 export function patternOf(table) {
@@ -21,14 +28,15 @@ export function patternOf(table) {
 }
 
 /** Counts the tables of a sink by state. Each count filters the list of tables. */
-export function mirrorView(sink) {
+export function mirrorView(d, sink) {
   return sink.table_counts && h("section.panel.table-states",
-    h("header", h("h3", `Mirror of sink ${sink.name}`), byUrgency.toReversed().map((state) => stateFilter(sink, state))));
+    h("header", h("h3", `Mirror of sink ${sink.name}`), byUrgency.toReversed().map((state) => stateFilter(sink, state, isPublishing(d, sink)))));
 }
 
-function stateFilter({ table_counts: counts }, state) {
-  const name = counts?.[state] > 1 ? stateName(state).replace("needs", "need") : stateName(state);
-  return counts?.[state] && h(`button.pill.${tones[state]}`, { "data-action": "showState", "data-state": state }, `${exact(counts[state])} ${name}`);
+function stateFilter({ table_counts: counts }, state, publishing) {
+  const [tone, singular] = lookOf(state, publishing);
+  const name = counts?.[state] > 1 ? singular.replace("needs", "need") : singular;
+  return counts?.[state] && h(`button.pill.${tone}`, { "data-action": "showState", "data-state": state }, `${exact(counts[state])} ${name}`);
 }
 
 /** Shows the tables of a sink that wait for an operator, as one incident. */
@@ -37,16 +45,22 @@ export function waitingView(model, d, sink) {
   const causes = groupBy(tables, (t) => JSON.stringify([details(t), t.fix])).slice(0, shownCauses);
   const more = waitingTables(sink) - causes.flat().length;
   return causes.length > 0 && h("article.card.incident.waiting",
-    h("header", pill("warn", tables[0].state === "equal" ? "Topics will differ" : "Topics differ"), h("h2", `${d.name}/${sink.name}`)),
+    h("header", pill("warn", headline(tables)), h("h2", `${d.name}/${sink.name}`)),
     causes.map((group) => causeView(model, d, sink, group)),
     more > 0 && h("header", h("span.muted", `And ${exact(more)} more.`), stateFilter(sink, "needs_approval"), stateFilter(sink, "cannot_converge")));
+}
+
+function headline(tables) {
+  const compared = tables.find((t) => !t.reason?.endsWith("the table has no key"));
+  if (!compared) return "Tables not compared";
+  return compared.state === "equal" ? "Topics will differ" : "Topics differ";
 }
 
 function causeView(model, d, sink, tables) {
   const [t] = tables;
   const offered = t.choice && patternOf(t.table) && !model.report.read_only;
   return h("div.recommended",
-    h("header", h("b", tables.map((each) => each.table).join(", ")), statePill(t.state)),
+    h("header", h("b", tables.map((each) => each.table).join(", ")), statePill(t.state, isPublishing(d, sink))),
     h("p", sentence(details(t))),
     t.choice === "adopt" && h("p.warn", adoptWarning),
     h("div.action",

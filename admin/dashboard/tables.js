@@ -3,8 +3,8 @@
 import { get } from "./api.js";
 import { h, patch } from "./dom.js";
 import { count, exact } from "./format.js";
-import { details, fixView, statePill } from "./mirrors.js";
-import { parseError } from "./report.js";
+import { details, fixView, isPublishing, statePill } from "./mirrors.js";
+import { parseError, sinksOf } from "./report.js";
 import { prose } from "./widgets.js";
 
 const pageSize = matchMedia("(max-width: 640px)").matches ? 10 : 20;
@@ -14,6 +14,7 @@ const listTimeout = 90_000;
 export class TableList {
   #section;
   #form;
+  #report;
   #offset = 0;
   #loading = false;
   #expires = 0;
@@ -25,7 +26,8 @@ export class TableList {
     this.#form.addEventListener("submit", (event) => event.preventDefault());
   }
 
-  refresh() {
+  refresh(report) {
+    this.#report = report;
     if (Date.now() >= this.#expires) this.#load();
   }
 
@@ -57,33 +59,35 @@ export class TableList {
     if (page.offset > 0 && !page.tables.length) return this.turnTo(0); // the list has shrunk
     const warning = page.warning && h("span", { title: parseError(page.warning).text }, "The tables cannot be listed now, so this list may be out of date.");
     patch(this.#section.querySelector("#tables-warning"), [warning]);
-    if (page.tables) patch(this.#section.querySelector("#tables-page"), pageView(page));
+    if (page.tables) patch(this.#section.querySelector("#tables-page"), pageView(page, this.#report));
   }
 }
 
-function pageView({ tables, offset, matched, total }) {
+function pageView({ tables, offset, matched, total }, report) {
   if (!tables.length) return [h("p.muted", total ? "No table matches." : "This node publishes no tables.")];
   const end = offset + tables.length;
   const turn = (label, to, disabled) => h("button", { "data-action": "turnPage", "data-offset": to, disabled }, label);
   return [
     h("table",
       h("thead", h("tr", h("th", "Table"), h("th", "Sink"), h("th", "Topic"), h("th.number", "Rows/s"), h("th.number", "Rows"), h("th", "Mirror"))),
-      h("tbody", tables.map(rowView))),
+      h("tbody", tables.map((t) => rowView(t, report)))),
     h("footer", h("span.muted", `${exact(offset + 1)}–${exact(end)} of ${exact(matched)}`),
       matched > pageSize && h("div.actions", turn("Previous", offset - pageSize, offset === 0), turn("Next", end, end === matched))),
   ];
 }
 
-function rowView(t) {
+function rowView(t, report) {
   const number = (label, value) => h(value ? "td.number" : "td.number.muted", { "data-label": label }, t.sink ? count(value) : "–");
   return h("tr", { id: `table-${t.destination}/${t.sink}/${encodeURIComponent(t.table)}` },
     h("td.name", h("b", t.table)),
     h("td.wide", { "data-label": "Sink" }, h("span.muted", t.destination), t.sink && [h("span.muted", "/"), t.sink]),
     h("td.wide", { "data-label": "Topic" }, h("code", t.topic ?? "–")),
-    number("Rows/s", t.rows_per_second), number("Rows", t.rows), h("td.mirror", mirrorView(t)));
+    number("Rows/s", t.rows_per_second), number("Rows", t.rows), h("td.mirror", mirrorView(t, report)));
 }
 
-function mirrorView(t) {
+function mirrorView(t, report) {
   if (!t.state) return h("span.muted", "Not mirrored");
-  return details(t) ? h("details", h("summary", statePill(t.state)), h("p", prose(details(t))), fixView(t)) : statePill(t.state);
+  const d = report?.destinations.find(({ name }) => name === t.destination) ?? {};
+  const badge = statePill(t.state, isPublishing(d, sinksOf(d).find(({ name }) => name === t.sink)));
+  return details(t) ? h("details", h("summary", badge), h("p", prose(details(t))), fixView(t)) : badge;
 }

@@ -105,7 +105,7 @@ function destination(model, d) {
     notesView(model, d),
     d.state === "standby"
       ? h("p.panel.muted", `This node is standing by for ${d.source}. The owner's dashboard shows the pipeline.`)
-      : [flow(model, d), sinksOf(d).map(mirrorView), trends(model, d), snapshot(model, d)]);
+      : [flow(model, d), sinksOf(d).map((s) => mirrorView(d, s)), trends(model, d), snapshot(model, d)]);
 }
 
 function destinationPill(d) {

@@ -157,7 +157,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		a.printProblem("sink "+s.Name+": ", a.errorOf(d.Name, s.Name, s.Error), s.LastError, now)
 	}
 	for _, s := range d.Sinks { // last, so that scripts find the other lines in place
-		a.printTableStates(s.Name, s.Notes().Tables, now)
+		a.printTableStates(&s, now)
 	}
 	for _, s := range d.Sinks {
 		if c := s.Notes().Comparing; c != nil && len(c.Tables) > 0 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 )
 
@@ -73,11 +74,16 @@ func (a *app) printTableFix(t admin.TableState) {
 }
 
 // printTableStates prints a count per state, and the tables that need attention.
-func (a *app) printTableStates(sink string, tables []admin.TableState, now time.Time) {
+func (a *app) printTableStates(s *admin.Sink, now time.Time) {
+	sink, tables := s.Name, s.Notes().Tables
 	if len(tables) == 0 {
 		return
 	}
-	a.field("tables", "sink "+sink+": "+stateCounts(tables))
+	counts := stateCounts(tables)
+	if a.outIsTerminal && (s.State != bridge.Running.String() || s.Error != "") {
+		counts = strings.Replace(counts, admin.TableEqual, "last equal (the sink is not publishing)", 1)
+	}
+	a.field("tables", "sink "+sink+": "+counts)
 	notable := slices.DeleteFunc(slices.Clone(tables), func(t admin.TableState) bool { return !differs(t) && t.Fix == "" && t.AbsentRows+t.OtherKeys == 0 })
 	slices.SortStableFunc(notable, compareUrgency)
 	for _, t := range notable[:min(len(notable), maxShownTables)] {

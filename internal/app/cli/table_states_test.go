@@ -38,13 +38,23 @@ func TestStatusShowsTableStates(t *testing.T) {
 	for terminal, mentions := range map[bool]int{true: 1, false: 3} {
 		var out strings.Builder
 		a := &app{out: &out, outIsTerminal: terminal}
-		a.printDestination(&admin.Destination{Sinks: []admin.Sink{{Name: "out", SinkNotes: notes}}}, time.Now())
+		a.printDestination(&admin.Destination{Sinks: []admin.Sink{{Name: "out", State: "running", SinkNotes: notes}}}, time.Now())
 		expectText(t, strings.Join(strings.Fields(out.String()), " "),
 			"20 equal, 1 unchecked, 1 cannot converge, 1 needs approval", "shop.z: cannot converge: it expires fix COMPACT",
 			"other producers' keys: 4", adoptWarning, "!fix ADOPT", "shop.a0: equal; rows without a message: 3", "and 12 more", "!shop.x")
 		if got := strings.Count(out.String(), "shop.z"); got != mentions {
 			t.Errorf("terminal %t: %d lines about shop.z, want %d", terminal, got, mentions)
 		}
+	}
+}
+
+func TestStoppedSinkHasNoPlainEqualOnATerminal(t *testing.T) {
+	notes := &admin.SinkNotes{Tables: []admin.TableState{{Table: "shop.a", State: admin.TableEqual}}}
+	for terminal, want := range map[bool]string{true: "1 last equal (the sink is not publishing)", false: "sink out: 1 equal\n"} {
+		var out strings.Builder
+		a := &app{out: &out, outIsTerminal: terminal}
+		a.printDestination(&admin.Destination{Sinks: []admin.Sink{{Name: "out", State: "stopped", SinkNotes: notes}}}, time.Now())
+		expectText(t, out.String(), want)
 	}
 }
 

@@ -54,6 +54,7 @@ func TestDashboardWithAFakeEngine(t *testing.T) {
 		"snapshots":                showSnapshots,
 		"drift":                    showDrift,
 		"table states":             showTableStates,
+		"stopped mirror":           showStoppedMirror,
 		"search tables":            searchTables,
 		"fallback":                 showFallback,
 		"blocked sinks":            showBlockedSinks,

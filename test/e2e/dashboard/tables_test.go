@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 )
 
 func showTableStates(t *testing.T, b *browser) {
@@ -52,6 +53,19 @@ func showTableStates(t *testing.T, b *browser) {
 	defer b.emulate(1280, "light")
 	b.await("innerWidth === 390 && " + fitsTheView)
 	b.screenshot("tables-phone")
+}
+
+func showStoppedMirror(t *testing.T, b *browser) {
+	e := newFakeEngine()
+	equal := admin.TableState{Table: "shop.orders", State: admin.TableEqual}
+	keyless := admin.TableState{Table: "shop.log", State: admin.TableCannotConverge, Reason: drift.NoKeyProblem, Fix: "add a primary key"}
+	e.destination.Sinks[0].State = "stopped"
+	e.destination.Sinks[0].SinkNotes = &admin.SinkNotes{Tables: []admin.TableState{equal, keyless}}
+	e.tables = []admin.Table{{SinkTableState: admin.SinkTableState{Destination: "shop", Sink: "search", TableState: equal}}}
+	e.show(t, b, admin.Access{})
+	b.see(".table-states .neutral", "1 last equal")
+	b.see("#tables .mirror .neutral", "last equal")
+	b.see(".incident.waiting", "Tables not compared")
 }
 
 func searchTables(t *testing.T, b *browser) {
