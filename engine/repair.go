@@ -25,6 +25,7 @@ import (
 
 const (
 	repairPatience = 10 * time.Minute // for one request
+	sinkPatience   = time.Minute      // for one whose sink is not ready, which holds up the scans of all sinks
 	lockPatience   = 5 * time.Second  // for one whose table is locked, which holds up all later ones
 )
 
@@ -169,6 +170,7 @@ func (h repairHost) Publish(ctx context.Context, r *verify.Request, cause event.
 	for began := time.Now(); err == nil; err = retry.Sleep(ctx, 50*time.Millisecond) {
 		status, acknowledged := h.Snapshots.Status(), h.Acknowledged(o.Sinks[0])
 		source := h.source.Status()
+		sinkIsDown := time.Since(began) > sinkPatience && !h.Ready(r.Table.Sink)
 		isFirst := len(status.Queue) > 0 && status.Queue[0].ID == request.ID
 		i := slices.IndexFunc(status.Ended, func(e snapshot.Ended) bool { return e.Request.ID == request.ID })
 		switch {
@@ -180,7 +182,7 @@ func (h repairHost) Publish(ctx context.Context, r *verify.Request, cause event.
 			return nil // the snapshot log learns of that only at the cursor's next save
 		case isFirst && repair.IsLocked(source.Snapshot.Err) && time.Since(began) > lockPatience:
 			return errors.Join(source.Snapshot.Err, h.Snapshots.Cancel(ctx, request.ID))
-		case source.Stalled != nil || time.Since(began) > repairPatience:
+		case source.Stalled != nil || sinkIsDown || time.Since(began) > repairPatience:
 			return errors.Join(errors.New("the repair was not published; the source is stalled, or the sink is not running"), h.Snapshots.Cancel(ctx, request.ID))
 		}
 	}

@@ -45,8 +45,8 @@ func restoreAfter(t *testing.T, changes, stop, restart func(), dirs ...string) {
 func (p *pipeline) expectRecovery() {
 	p.child.Await("repaired tables", patience, func(r *admin.Report) bool {
 		return !slices.ContainsFunc(r.Destinations[0].Sinks, func(s admin.Sink) bool {
-			if s.State == "stopped" && strings.Contains(s.Error, "--choice reconcile") {
-				p.control("recover --choice reconcile --yes --sink " + s.Name)
+			if _, command, stopped := strings.Cut(s.Error, "(recommended): binlogmq "); stopped {
+				p.control(command)
 			}
 			n := s.Notes()
 			return len(n.Tables) == 0 || n.Checked[0].Rows == 0 || n.Tables[0].State != admin.TableEqual

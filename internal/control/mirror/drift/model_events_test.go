@@ -69,6 +69,7 @@ func (w *world) rareStep(m *modelTable) {
 	switch w.rand.IntN(14) {
 	case 0:
 		m.dropped = true
+		m.seenHidden = false
 		w.event(m, event.DriftDrop)
 	case 1:
 		w.toggleKey(m)
