@@ -28,9 +28,6 @@ type PartialRowPublished struct{ Table SinkTable }
 
 func (in PartialRowPublished) apply(c *change) {
 	e := c.edit(in.Table, Unchanged)
-	if e.Obstacle == NotComparable {
-		return
-	}
 	if !e.Partial.exist() {
 		e.Partial.Since = c.now
 		c.save(SaveNow)
@@ -81,7 +78,7 @@ func (t *Table) serverLogsPartialRows() bool {
 // scansForPartialRows is false while the server may be their cause, because each write would undo the repair.
 func (t *Table) scansForPartialRows(s Settings) bool {
 	fromSession := t.All.rowImageSeen.After(t.Partial.Since) && !t.serverLogsPartialRows()
-	return s.AutoRepair && t.Partial.exist() && (fromSession || s.Once)
+	return s.AutoRepair && t.Partial.exist() && !t.Incomparable() && (fromSession || s.Once)
 }
 
 func (t *Table) partialState(s Settings) Decision {
