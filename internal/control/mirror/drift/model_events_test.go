@@ -38,6 +38,7 @@ func (w *world) reconfigure(m *modelTable, what string) {
 
 func (w *world) toggleExclusion(m *modelTable) {
 	m.excluded = !m.excluded
+	m.seenHidden = false
 	w.reconfigure(m, fmt.Sprint("excluded=", m.excluded))
 }
 
