@@ -21,7 +21,7 @@ func (r *reader) reportPurge(ctx context.Context, binlog *position.Binlog, sv *s
 		return err
 	}
 	logonce.Warn(c.log, "purged binlog files may have had unread transactions without GTIDs", "files", purge.Files, "reason", purge.Reason,
-		"hint", "nothing is missing if gtid_mode was always ON; otherwise run binlogmq verify for sinks without auto_repair")
+		"hint", "nothing is missing if gtid_mode was always ON; otherwise, for sinks without auto_repair, run: binlogmq verify")
 	if drift := c.opt.Drift; drift != nil {
 		drift.Record(event.Drift{Cause: event.DriftSkipped, Detail: "purged binlog files that may have had transactions without GTIDs", RepairOnly: true})
 		err = drift.Save(ctx)

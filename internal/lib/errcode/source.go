@@ -67,7 +67,7 @@ var (
 		"Increase binlog retention. Then run `binlogmq recover --choice snapshot`. `on_lost_position` resumes automatically.")
 	SourcePositionLost = define("SOURCE_POSITION_LOST",
 		"The binlog does not contain the saved position: it was reset or restored from a backup, lost transactions, or belongs to another server.",
-		"Correct `source.address`, and reload. After a [blue/green switchover](../guide/source.md#bluegreen-switchovers), run `binlogmq recover --choice continue` if it is offered. Otherwise run `binlogmq recover --choice snapshot`. `on_lost_position` resumes automatically.")
+		"Correct `source.address`, and reload. Otherwise run `binlogmq recover`, and choose `continue` if it is offered, or `snapshot`. `on_lost_position` resumes automatically.")
 	SourceInvalidPosition = define("SOURCE_INVALID_POSITION",
 		"The requested position is not a transaction end in this server's binlog.",
 		"Correct `start` or `--at`. Use an offset from `SHOW BINLOG EVENTS`, or a GTID set between `gtid_purged` and `gtid_executed`.")
