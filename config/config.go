@@ -319,7 +319,7 @@ type Debezium struct {
 	Prefix         string `yaml:"topic.prefix"`
 	Schemas        *bool  `yaml:"schemas.enable"`
 	Decimal        string `yaml:"decimal.handling.mode" enum:"precise,string,double"`
-	Time           string `yaml:"time.precision.mode" enum:"adaptive_time_microseconds,microseconds,connect"`
+	Time           string `yaml:"time.precision.mode" enum:"adaptive_time_microseconds,microseconds,connect,isostring"`
 	BigintUnsigned string `yaml:"bigint.unsigned.handling.mode" enum:"long,precise"`
 	Binary         string `yaml:"binary.handling.mode" enum:"bytes,base64,base64-url-safe,hex"`
 	Failure        string `yaml:"event.converting.failure.handling.mode" enum:"warn,fail"`
@@ -332,7 +332,10 @@ type Debezium struct {
 	FieldNames   string  `yaml:"field.name.adjustment.mode" enum:"none,avro,avro_unicode"`
 	Unwrap       *Unwrap `yaml:"unwrap"`
 
-	TimestampDefaults bool `yaml:"timestamp_defaults" json:",omitzero"` // saved hashes of this type predate it
+	// Saved hashes of this type predate these fields.
+	TimestampDefaults bool `yaml:"timestamp_defaults" json:",omitzero"`
+	PortableSchemas   bool `yaml:"portable_schemas" json:",omitzero"`
+	Booleans          bool `yaml:"booleans" json:",omitzero"`
 }
 
 // Meta configures the state store for cursors, schema history and snapshots.

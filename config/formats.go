@@ -16,6 +16,10 @@ type Flat struct {
 	Metadata []string `yaml:"metadata" enum:"op,database,table,ts_ms,gtid,position,row,server_id"`
 	Prefix   *string  `yaml:"prefix"`
 	Decimal  string   `yaml:"decimal" enum:"number,string"`
+
+	// Saved hashes of this type predate these fields.
+	Booleans    bool `yaml:"booleans" json:",omitzero"`
+	JSONStrings bool `yaml:"json_strings" json:",omitzero"`
 }
 
 // Unwrap holds the options of Debezium's ExtractNewRecordState transform, under
@@ -152,6 +156,19 @@ func (r *report) checkFormat(key string, s *Sink) {
 	if s.Codec == "avro" {
 		r.checkAvro(key, s)
 	}
+	if s.Debezium.PortableSchemas && s.followsDebezium() {
+		r.checkPortableSchemas(key+".debezium.portable_schemas", s)
+	}
+}
+
+func (r *report) checkPortableSchemas(key string, s *Sink) {
+	d := &s.Debezium
+	enabled := func(option *bool) bool { return option == nil || *option }
+	hasSchemas := s.Codec == "debezium" && d.KeyConverter == "json" && enabled(d.Schemas) && enabled(d.KeySchemas)
+	r.require(hasSchemas, key, "needs codec: debezium with schemas in JSON keys and values; fix: remove the key, or use the default converters")
+	r.require(s.Compatibility != CompatibleDebezium, key, "changes keys, so it contradicts compatibility: debezium; fix: remove one of them")
+	r.require(s.AutoRepair != nil && s.AutoRepair.AfterAlter, key,
+		"needs auto_repair.after_alter, or a copy's older rows would keep NULL in a new column; fix: set mirror: true, or auto_repair: {after_alter: true}")
 }
 
 func (r *report) checkAvro(key string, s *Sink) {
@@ -162,7 +179,7 @@ func (r *report) checkAvro(key string, s *Sink) {
 	if d := &s.Debezium; s.Avro.Types == "stable" {
 		const fix = "contradicts avro.types: stable; fix: remove one of them"
 		r.require(d.Decimal != "double", key+".debezium.decimal.handling.mode", fix)
-		r.require(d.Time != "connect", key+".debezium.time.precision.mode", fix)
+		r.require(d.Time != "connect" && d.Time != "isostring", key+".debezium.time.precision.mode", fix)
 		r.require(d.BigintUnsigned != "precise", key+".debezium.bigint.unsigned.handling.mode", fix)
 	}
 	switch {

@@ -138,3 +138,13 @@ func TestTimestampDefaultsNeedAfterAlter(t *testing.T) {
 		}
 	}
 }
+
+func TestPortableSchemasNeedSchemasAndRepairs(t *testing.T) {
+	const sink = onKafka + "codec: debezium, debezium: {portable_schemas: true"
+	mirrorConfig(t, "", sink+"}")
+	for _, rest := range []string{"}, auto_repair: false", "}, compatibility: debezium", ", schemas.enable: false}", ", key.converter: string}"} {
+		if _, err := parseMirror("", sink+rest); err == nil || !strings.Contains(err.Error(), "debezium.portable_schemas") {
+			t.Errorf("%s: %v", rest, err)
+		}
+	}
+}

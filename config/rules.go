@@ -60,7 +60,7 @@ type PartitionRule struct {
 	By         string   `yaml:"by" enum:"key,columns,table,database,fixed"`
 	Columns    []string `yaml:"columns"`
 	Fallback   string   `yaml:"fallback" enum:"key,table,database"`
-	Hash       string   `yaml:"hash" enum:"murmur2,collation,maxwell,maxwell_murmur3,canal,canal_no_database"`
+	Hash       string   `yaml:"hash" enum:"murmur2,collation,collation_if_text,maxwell,maxwell_murmur3,canal,canal_no_database"`
 	Partition  *int32   `yaml:"partition"`
 	Partitions int32    `yaml:"partitions"`
 }

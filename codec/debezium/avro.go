@@ -14,7 +14,7 @@ import (
 
 func (c *Codec) appendAvroKey(dst []byte, p *plan, r *event.Row, key []int) (_ []byte, err error) {
 	for _, k := range key {
-		v, col := keyValue(r, k), &p.columns[k]
+		v, col := keyValue(r, k), &p.keys[k]
 		if col.nullable {
 			if v.IsNull() {
 				dst = append(dst, avro.Null)
@@ -173,7 +173,7 @@ func (c *Codec) appendAvroImage(dst []byte, columns []column, values, fallback [
 		// The most common encodings save the call of appendAvroValue.
 		case columns[i].encoding == utf8 && spans == nil && isASCII(v.Raw()):
 			dst = avro.AppendBytes(append(dst, avro.Present), v.Raw())
-		case v.Column().Class == event.ClassInt:
+		case v.Column().Class == event.ClassInt && columns[i].encoding != flag:
 			n, _ := v.Int64() // it fails only for other classes
 			dst = avro.AppendLong(append(dst, avro.Present), n)
 		default:

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 	unicode "unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -30,10 +31,12 @@ func (c *Codec) appendAvroValue(dst []byte, v *event.Value, col *column) (_ []by
 			return appendAvroVector(dst, v)
 		}
 		n, err := v.Uint64()
-		return avro.AppendLong(dst, int64(n)), err
+		return avro.AppendLong(dst, col.signed(n)), err
 	case flag:
-		n, err := v.Uint64()
-		return append(dst, byte(min(n, 1))), err
+		if col.loss.Boolean(v) {
+			return append(dst, 1), nil
+		}
+		return append(dst, 0), nil
 	case bits8:
 		dst = avro.AppendBytes(dst, raw)
 		slices.Reverse(dst[at+1:])
@@ -54,8 +57,8 @@ func (c *Codec) appendAvroValue(dst []byte, v *event.Value, col *column) (_ []by
 			return c.avroInvalid(dst, v, col)
 		}
 		return avro.AppendLong(dst, n), err
-	case zoned:
-		dst, valid, err := appendZoned(avro.Open(dst), v)
+	case zoned, isoDate, isoTime, isoDatetime:
+		dst, valid, err := appendISO(avro.Open(dst), v, col)
 		if err == nil && !valid {
 			return c.avroInvalid(dst[:at], v, col)
 		}
@@ -91,13 +94,14 @@ func isASCII(text []byte) bool {
 
 // avroInvalid is the counterpart of invalid.
 func (c *Codec) avroInvalid(dst []byte, v *event.Value, col *column) ([]byte, error) {
-	switch {
-	case c.fail:
-		return nil, conversionError(v)
-	case col.nullable:
+	if err := c.reportInvalid(v, col); err != nil {
+		return nil, err
+	}
+	if col.nullable {
 		return append(dst[:len(dst)-1], avro.Null), nil
-	case col.encoding == zoned:
-		return avro.AppendBytes(dst, zeroTime), nil
+	}
+	if epoch := col.encoding.epoch(); epoch != "0" {
+		return avro.AppendBytes(dst, strings.Trim(epoch, `"`)), nil
 	}
 	return avro.AppendLong(dst, 0), nil
 }

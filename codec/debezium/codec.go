@@ -6,11 +6,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
+	"github.com/binlogmq/binlogmq/codec/internal/loss"
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
@@ -28,7 +30,7 @@ type Options struct {
 	Name           string // topic.prefix: the source's name in messages and in the names of schemas
 	Schemas        bool   // schemas.enable: keys and values include their schema
 	Decimal        string // decimal.handling.mode: "precise" (default), "string" or "double"
-	Time           string // time.precision.mode: "adaptive_time_microseconds" (default), "microseconds" or "connect"
+	Time           string // time.precision.mode: "adaptive_time_microseconds" (default), "microseconds", "connect" or "isostring"
 	BigintUnsigned string // bigint.unsigned.handling.mode: "long" (default) or "precise"
 	Binary         string // binary.handling.mode: "bytes" (default), "base64", "base64-url-safe" or "hex"
 	Skipped        string // skipped.operations: "t" (default), or "none" to publish TRUNCATE on the table's topic
@@ -54,12 +56,22 @@ type Options struct {
 	// TimestampDefaults gives NOT NULL columns with DEFAULT CURRENT_TIMESTAMP a default
 	// in 1970 in JSON value schemas, as Debezium does.
 	TimestampDefaults bool
+
+	// PortableSchemas writes schemas with which a JDBC sink follows migrations: optional
+	// value fields without defaults, and wide, plain types. It needs Schemas.
+	PortableSchemas bool
+
+	// Booleans writes TINYINT(1) as a boolean. Keys keep the number, so they stay distinct.
+	Booleans bool
+
+	// Logger, if set, gets one warning for each column of which the format changes a value.
+	Logger *slog.Logger
 }
 
 // The values of the options that are not free text, the defaults first.
 var (
 	decimalModes    = []string{"precise", "string", "double"}
-	timeModes       = []string{"adaptive_time_microseconds", "microseconds", "connect"}
+	timeModes       = []string{"adaptive_time_microseconds", "microseconds", "connect", "isostring"}
 	bigintModes     = []string{"long", "precise"}
 	binaryModes     = []string{"bytes", "base64", "base64-url-safe", "hex"}
 	failureModes    = []string{"warn", "fail"}
@@ -79,6 +91,7 @@ type Codec struct {
 	decimals        int
 	adaptive        bool // time: milliseconds where they suffice
 	connectTime     bool
+	isoTime         bool
 	preciseUnsigned bool
 	binaryText      bool // byte strings are strings to Connect
 	appendBinary    func(dst, content []byte) []byte
@@ -98,6 +111,9 @@ type Codec struct {
 	schemaNames, fieldNames avro.Adjustment
 	exactKeys, stableTypes  bool
 	timestampDefaults       bool
+	portable                bool
+	booleans                bool
+	losses                  *loss.Log
 	earlier                 bool // see Earlier
 }
 
@@ -137,6 +153,10 @@ func New(o Options) (*Codec, error) {
 	c.fieldNames = avro.Adjustment(mode("field.name.adjustment.mode", o.FieldNames, adjustmentModes))
 	c.exactKeys, c.stableTypes = o.ExactKeys, o.StableTypes && o.Avro
 	c.timestampDefaults = o.TimestampDefaults
+	c.isoTime = precision == "isostring"
+	c.portable = o.PortableSchemas && c.schemas
+	c.booleans = o.Booleans
+	c.losses = loss.NewLog(o.Logger)
 	if o.Avro {
 		c.avroHeads.mysql, c.avroHeads.mariadb = avroSourceHead(mysql, o.Name), avroSourceHead(mariadb, o.Name)
 		c.schemaNames, c.fieldNames = max(c.schemaNames, avro.Underscore), max(c.fieldNames, avro.Underscore)

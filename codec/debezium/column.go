@@ -11,5 +11,5 @@ func (c *Codec) AppendColumn(dst []byte, r *event.Row, i int) ([]byte, error) {
 
 // AppendColumnSchema implements codec.ColumnEncoder.
 func (c *Codec) AppendColumnSchema(dst []byte, col *event.Column) []byte {
-	return append(dst, c.newColumn(col).schema...)
+	return append(dst, c.newValueColumn(*col).schema...)
 }

@@ -20,7 +20,7 @@ const earlyTimestamp = "1970-01-02T00:00:00Z"
 // Avro values need no defaults, because all their fields are optional.
 func (c *Codec) defaults(source *event.Column, col *column) (inValue, inKey string) {
 	d := source.Default
-	if d == nil || c.earlier {
+	if d == nil || c.earlier || c.portable {
 		return "", ""
 	}
 	strict, strictColumn := *c, *col
@@ -36,7 +36,7 @@ func (c *Codec) defaults(source *event.Column, col *column) (inValue, inKey stri
 	case d.Now && c.timestampDefaults && col.encoding == zoned:
 		inValue = label + `"` + earlyTimestamp + `"`
 	case d.Now && c.timestampDefaults:
-		inValue = label + "0"
+		inValue = label + col.encoding.epoch()
 	case len(text) > 0:
 		inValue = label + string(text)
 		if source.Class == event.ClassChar && !c.exactKeys && len(d.Value.Raw()) > 0 {
@@ -47,10 +47,8 @@ func (c *Codec) defaults(source *event.Column, col *column) (inValue, inKey stri
 	case !c.exactKeys || col.nullable && c.keys == avroKeys:
 	case len(text) > 0:
 		inKey = label + sqlEscapes.Replace(string(text))
-	case col.encoding == zoned:
-		inKey = label + `"` + zeroTime + `"`
-	case d.Now || !col.nullable:
-		inKey = label + "0"
+	case col.encoding == zoned, d.Now, !col.nullable:
+		inKey = label + col.encoding.epoch()
 	}
 	return inValue, inKey
 }

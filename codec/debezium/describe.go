@@ -120,7 +120,7 @@ func (c *Codec) checkValueNames(t *event.Table, p *plan) error {
 func (c *Codec) checkKey(t *event.Table, p *plan, key []int) error {
 	names := fieldNames{}
 	for _, k := range key {
-		col := &p.columns[k]
+		col := &p.keys[k]
 		if err := names.add(col.fieldName, t.Columns[k].Name); err != nil {
 			return err
 		}

@@ -70,11 +70,11 @@ func (c *Codec) keyColumns(p *plan, key []int) ([]int, error) {
 
 func (c *Codec) appendKeySchema(dst []byte, p *plan, key []int) []byte {
 	if c.keyField != "" {
-		return append(dst, p.columns[key[0]].keySchema...)
+		return append(dst, p.keys[key[0]].keySchema...)
 	}
-	dst = append(append(dst, structOf...), p.columns[key[0]].keyField[1:]...)
+	dst = append(append(dst, structOf...), p.keys[key[0]].keyField[1:]...)
 	for _, k := range key[1:] {
-		dst = append(dst, p.columns[k].keyField...)
+		dst = append(dst, p.keys[k].keyField...)
 	}
 	return append(dst, p.keyTail...)
 }
@@ -87,9 +87,9 @@ func (c *Codec) appendJSONKey(dst []byte, p *plan, r *event.Row, key []int) (_ [
 	start, object := len(dst), c.keyField == ""
 	for _, k := range key {
 		if object {
-			dst = append(dst, p.columns[k].name...)
+			dst = append(dst, p.keys[k].name...)
 		}
-		if dst, err = c.appendKeyValue(dst, keyValue(r, k), &p.columns[k]); err != nil {
+		if dst, err = c.appendKeyValue(dst, keyValue(r, k), &p.keys[k]); err != nil {
 			return nil, err
 		}
 	}
@@ -121,7 +121,7 @@ func (c *Codec) appendStringKey(dst []byte, p *plan, r *event.Row, key []int) (_
 	}
 	start := len(dst)
 	for _, k := range key {
-		v, col := keyValue(r, k), &p.columns[k]
+		v, col := keyValue(r, k), &p.keys[k]
 		if v.IsNull() {
 			continue
 		}

@@ -35,7 +35,7 @@ var headerEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 func (c *Codec) appendHeaderKey(dst []byte, p *plan, r *event.Row, key []int) (_ []byte, err error) {
 	separator := `{"`
 	for _, k := range key {
-		v, col := keyValue(r, k), &p.columns[k]
+		v, col := keyValue(r, k), &p.keys[k]
 		dst, separator = append(dst, separator+headerEscapes.Replace(col.fieldName)+`":`...), `,"`
 		switch e := col.encoding; {
 		case v.IsNull():

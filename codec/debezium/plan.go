@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
+	"github.com/binlogmq/binlogmq/codec/internal/loss"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
@@ -23,7 +24,7 @@ const (
 	wrapped                      // BIGINT UNSIGNED in a field that is declared int64
 	float                        // a number that must look like one that can have a fraction
 	integer                      // the value's unsigned number: YEAR, whose text has leading zeros
-	flag                         // BIT(1)
+	flag                         // BIT(1), and TINYINT(1) as a boolean
 	bits8                        // BIT(n): base64 of its bytes, the least significant first
 	unscaled                     // base64 of the number without its point, in two's complement
 	plain                        // the text in quotes, never in need of escaping
@@ -40,6 +41,10 @@ const (
 	point                        // {"x","y","wkb","srid"}
 	trimmed                      // DECIMAL: its text in quotes, without trailing zeros
 	widened                      // FLOAT in a field that is declared double
+	clockOfDay                   // TIME: microseconds, in one day only
+	isoDate                      // DATE in ISO 8601
+	isoTime                      // TIME in ISO 8601, in one day only
+	isoDatetime                  // DATETIME in ISO 8601, as if in UTC
 )
 
 type column struct {
@@ -54,11 +59,14 @@ type column struct {
 	keyField  []byte
 	absent    []byte // placeholder for a value missing from both images; nil if none
 	empty     uint64 // bit of a SET's empty value; 0 if it has none
+
+	loss *loss.Warning // nil in keys, which are also encoded for invented rows
 }
 
 // plan holds the data shared by all rows of a table.
 type plan struct {
 	columns []column
+	keys    []column // the same columns, as keys have them
 	image   jsonvalue.Object
 	schema  []byte // value: from the start to the connector's name in its schema, or to an unwrapped row; empty without schemas
 	rest    []byte // value: from there to the value of before
@@ -116,11 +124,13 @@ func quoted(dst []byte, s string) []byte { return jsontext.AppendString(dst, []b
 
 func (c *Codec) newPlan(t *event.Table) (*plan, int) {
 	p := &plan{columns: make([]column, len(t.Columns)), image: make(jsonvalue.Object, len(t.Columns)), keyField: -1}
+	p.keys = make([]column, len(t.Columns))
 	weight := 200
 	for i := range t.Columns {
-		p.columns[i] = c.newColumn(&t.Columns[i])
+		p.keys[i] = c.newColumn(&t.Columns[i])
+		c.setValueColumn(p, t, i)
 		p.image[i] = c.newMember(&p.columns[i])
-		weight += jsonvalue.MemberBytes + 450 + 4*len(p.columns[i].field)
+		weight += jsonvalue.MemberBytes + 750 + 4*len(p.columns[i].field)
 		if p.columns[i].fieldName == c.keyField {
 			p.keyField = i
 		}
@@ -148,13 +158,37 @@ func (c *Codec) newPlan(t *event.Table) (*plan, int) {
 	return p, weight + len(p.schema) + len(p.rest) + len(p.nullRow) + len(p.keyTail) + len(p.db) + len(p.read) + len(p.table)
 }
 
+// setValueColumn derives p.columns[i] from p.keys[i].
+func (c *Codec) setValueColumn(p *plan, t *event.Table, i int) {
+	col := &p.columns[i]
+	*col = p.keys[i]
+	if c.portable || c.booleans {
+		*col = c.newValueColumn(t.Columns[i])
+	}
+	col.loss = c.losses.Column(t, i)
+	col.write = c.writer(&t.Columns[i], col)
+}
+
+// newValueColumn is like newColumn, with the options that do not apply to keys.
+func (c *Codec) newValueColumn(col event.Column) column {
+	col.Nullable = col.Nullable || c.portable
+	if c.booleans && col.Logical == event.LogicalBool {
+		return c.newColumnAs(&col, flag, basic("boolean"))
+	}
+	return c.newColumn(&col)
+}
+
 func (c *Codec) newColumn(col *event.Column) column {
 	enc, schema := c.encodingOf(col)
+	return c.newColumnAs(col, enc, schema)
+}
+
+func (c *Codec) newColumnAs(col *event.Column, enc encoding, schema fieldSchema) column {
 	out := column{fieldName: c.fieldNames.Field(col.Name), encoding: enc, nullable: col.Nullable, absent: c.absent(col)}
 	if strings.HasPrefix(col.Name, "__dbz__") && c.fieldNames == avro.Unicode {
 		out.fieldName = avro.Underscore.Field(col.Name) // Debezium's router adds its key field after the adjustment
 	}
-	if n := slices.Index(col.Members, ""); col.Class == event.ClassSet && n >= 0 {
+	if n := slices.Index(col.Members, ""); col.Class == event.ClassSet && n >= 0 && !c.portable {
 		out.empty = 1 << n
 	}
 	out.write = c.writer(col, &out)
@@ -164,6 +198,9 @@ func (c *Codec) newColumn(col *event.Column) column {
 		return append(quoted([]byte(","+open+defaultValue+`,"field":`), out.fieldName), '}')
 	}
 	inValue, inKey := c.defaults(col, &out)
+	if c.portable && enc == blob && !c.binaryText {
+		inKey = binaryKeyParameters
+	}
 	out.schema, out.field = []byte(open+"}"), field(inValue)
 	if out.keySchema, out.keyField = out.schema, out.field; inKey != inValue || inKey != "" {
 		out.keySchema, out.keyField = []byte(open+inKey+"}"), field(inKey)
@@ -285,6 +322,9 @@ func members(name string, labels []string) fieldSchema {
 
 // encodingOf returns a column's value encoding and field schema.
 func (c *Codec) encodingOf(col *event.Column) (encoding, fieldSchema) {
+	if c.portable {
+		return c.portableEncoding(col)
+	}
 	if c.stableTypes {
 		switch col.Class {
 		case event.ClassInt:
@@ -308,6 +348,9 @@ func basic(typ string) fieldSchema { return fieldSchema{typ: `"` + typ + `"`} }
 
 // declaredEncoding follows the column's declared type, as Debezium does.
 func (c *Codec) declaredEncoding(col *event.Column) (encoding, fieldSchema) {
+	if enc, schema, applies := isoEncoding(col.Class); applies && c.isoTime {
+		return enc, schema
+	}
 	switch col.Class {
 	case event.ClassInt:
 		switch col.Type {

@@ -45,20 +45,20 @@ func (c *Codec) writer(source *event.Column, col *column) jsonvalue.Writer {
 		return appendTrimmed
 	case unscaled:
 		return appendUnscaled
-	case zoned:
+	case zoned, isoDate, isoTime, isoDatetime:
 		return func(dst []byte, v *event.Value) ([]byte, error) {
 			at := len(dst)
-			dst, valid, err := appendZoned(append(dst, '"'), v)
+			dst, valid, err := appendISO(append(dst, '"'), v, col)
 			if err == nil && !valid {
-				return c.invalid(dst[:at], v, col, `"`+zeroTime+`"`)
+				return c.invalid(dst[:at], v, col)
 			}
 			return append(dst, '"'), err
 		}
-	case date, moment, momentMillis, clock, clockMillis:
+	case date, moment, momentMillis, clock, clockMillis, clockOfDay:
 		return func(dst []byte, v *event.Value) ([]byte, error) {
 			dst, n, valid, err := temporal(dst, v, col)
 			if err == nil && !valid {
-				return c.invalid(dst, v, col, "0")
+				return c.invalid(dst, v, col)
 			}
 			return inttext.AppendInt(dst, n), err
 		}
@@ -67,9 +67,14 @@ func (c *Codec) writer(source *event.Column, col *column) jsonvalue.Writer {
 			return jsonvalue.AppendEncoded(dst, v, c.appendBinary)
 		}
 	case wrapped, integer:
-		return appendInteger
+		return func(dst []byte, v *event.Value) ([]byte, error) {
+			n, err := v.Uint64()
+			return inttext.AppendInt(dst, col.signed(n)), err
+		}
 	case flag:
-		return appendFlag
+		return func(dst []byte, v *event.Value) ([]byte, error) {
+			return strconv.AppendBool(dst, col.loss.Boolean(v)), nil
+		}
 	case bits8:
 		return appendBits
 	case geometry, point:
@@ -87,14 +92,12 @@ func appendTrimmed(dst []byte, v *event.Value) ([]byte, error) {
 	return append(dst, '"'), err
 }
 
-func appendInteger(dst []byte, v *event.Value) ([]byte, error) {
-	n, err := v.Uint64()
-	return inttext.AppendInt(dst, int64(n)), err
-}
-
-func appendFlag(dst []byte, v *event.Value) ([]byte, error) {
-	n, err := v.Uint64()
-	return strconv.AppendBool(dst, n != 0), err
+// signed converts a number for a field that is declared int64.
+func (col *column) signed(n uint64) int64 {
+	if n > math.MaxInt64 {
+		col.loss.Report("numbers from 2^63 turn negative", "set debezium.bigint.unsigned.handling.mode: precise, without avro.types: stable")
+	}
+	return int64(n)
 }
 
 func appendBits(dst []byte, v *event.Value) ([]byte, error) {
@@ -121,26 +124,33 @@ func (col *column) appendSetComma(dst []byte, v *event.Value) []byte {
 	return dst
 }
 
-func conversionError(v *event.Value) error {
-	return fmt.Errorf("column %q: the value does not fit its field type: set event.converting.failure.handling.mode: warn to send null in its place, or exclude the table", v.Column().Name)
+// reportInvalid warns about a value that its field cannot hold, or returns an error if so configured.
+func (c *Codec) reportInvalid(v *event.Value, col *column) error {
+	const hint = "correct such values in the source, or use codec: flat, which keeps them"
+	switch {
+	case c.fail:
+		return fmt.Errorf("column %q: the value does not fit its field type: set event.converting.failure.handling.mode: warn to send null in its place, or exclude the table", v.Column().Name)
+	case v.Column().Class == event.ClassTime:
+		col.loss.Report("a time outside one day becomes null, or midnight in a required field", hint)
+	default:
+		col.loss.Report("a zero or invalid date becomes null, or 1970-01-01 in a required field", hint)
+	}
+	return nil
 }
 
 // invalid appends Debezium's substitute for a value that the field's type
 // cannot hold: null, or zero in a NOT NULL column.
-func (c *Codec) invalid(dst []byte, v *event.Value, col *column, zero string) ([]byte, error) {
-	switch {
-	case c.fail:
-		return nil, conversionError(v)
-	case col.nullable:
+func (c *Codec) invalid(dst []byte, v *event.Value, col *column) ([]byte, error) {
+	if err := c.reportInvalid(v, col); err != nil {
+		return nil, err
+	}
+	if col.nullable {
 		return append(dst, "null"...), nil
 	}
-	return append(dst, zero...), nil
+	return append(dst, col.encoding.epoch()...), nil
 }
 
-const (
-	day      = int64(86400e6) // in microseconds
-	zeroTime = "1970-01-01T00:00:00Z"
-)
+const day = int64(86400e6) // in microseconds
 
 // appendZoned appends a TIMESTAMP in ISO 8601. valid is false for the zero value.
 func appendZoned(dst []byte, v *event.Value) (_ []byte, valid bool, err error) {
@@ -162,7 +172,8 @@ func temporal(dst []byte, v *event.Value, col *column) (_ []byte, n int64, valid
 			return dst, 0, false, err
 		}
 		text := dst[at:]
-		if dst = dst[:at]; col.encoding != clock && col.encoding != clockMillis {
+		dst = dst[:at]
+		if v.Column().Class != event.ClassTime {
 			y, m, d, text = digitsOf(text[:4]), digitsOf(text[5:7]), digitsOf(text[8:10]), text[min(len(text), len("yyyy-mm-dd ")):]
 		}
 		if micros, err = clockOf(text); err != nil {
@@ -173,14 +184,30 @@ func temporal(dst []byte, v *event.Value, col *column) (_ []byte, n int64, valid
 	switch col.encoding {
 	case clock:
 		return dst, micros, true, nil
+	case clockOfDay:
+		return dst, micros, micros >= 0 && micros < day, nil
+	case isoTime:
+		if micros == day {
+			col.loss.Report("24:00:00 becomes 00:00:00", otherTimeMode)
+		}
+		return dst, micros, micros >= 0 && micros <= day, nil
 	case clockMillis:
-		return dst, micros / 1000, micros >= 0 && micros <= day, nil
+		return dst, col.millis(micros), micros >= 0 && micros <= day, nil
 	case date:
 		return dst, days, valid, nil
 	case momentMillis:
-		return dst, floorDiv(days*day+micros, 1000), valid, nil
+		return dst, col.millis(days*day + micros), valid, nil
 	}
 	return dst, days*day + micros, valid, nil
+}
+
+const otherTimeMode = "remove debezium.time.precision.mode"
+
+func (col *column) millis(micros int64) int64 {
+	if micros%1000 != 0 {
+		col.loss.Report("microseconds are dropped", otherTimeMode)
+	}
+	return floorDiv(micros, 1000)
 }
 
 func floorDiv(a, b int64) int64 {

@@ -5,6 +5,7 @@ package flat
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -30,6 +31,9 @@ type Options struct {
 	Prefix         string         // of the metadata fields and "deleted"
 	DecimalStrings bool           // write DECIMAL as a string instead of a number
 	Location       *time.Location // time zone of TIMESTAMP values; nil is UTC
+	Booleans       bool           // write TINYINT(1) as a boolean, except in keys
+	JSONStrings    bool           // write JSON as a string instead of a nested value
+	Logger         *slog.Logger   // gets one warning for each column of which the format changes a value; may be nil
 }
 
 // Codec writes flat rows. It is safe for concurrent use.
@@ -50,7 +54,7 @@ var (
 
 // New returns a codec, or an error that names the invalid option.
 func New(o Options) (*Codec, error) {
-	notation, err := maxwell.New(maxwell.Options{Nulls: true, Location: o.Location})
+	notation, err := maxwell.New(maxwell.Options{Nulls: true, Location: o.Location, Booleans: o.Booleans, JSONStrings: o.JSONStrings, Logger: o.Logger})
 	if err != nil {
 		return nil, err
 	}

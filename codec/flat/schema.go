@@ -21,7 +21,7 @@ type schemaField struct {
 var zeros = map[string]any{"int": 0, "long": 0, "float": 0, "double": 0, "boolean": false, "string": ""}
 
 // DescribeJSON implements [codec.JSONDescriber]. It leaves out the columns that Avro
-// cannot name, and JSON columns, whose values have no fixed type.
+// cannot name, and nested JSON columns, whose values have no fixed type.
 func (c *Codec) DescribeJSON(t *event.Table, keyed bool) string {
 	fields := []schemaField{}
 	add := func(name, avroType string, nullable bool) {
@@ -57,6 +57,13 @@ func (c *Codec) DescribeJSON(t *event.Table, keyed bool) string {
 
 // avroType returns the narrowest type of a column's values, which suits most readers.
 func (c *Codec) avroType(column *event.Column) string {
+	isJSON := column.Class == event.ClassJSON || column.Logical == event.LogicalJSON
+	if isJSON && !c.o.JSONStrings {
+		return ""
+	}
+	if column.Logical == event.LogicalBool && c.o.Booleans {
+		return "boolean"
+	}
 	switch column.Class {
 	case event.ClassInt, event.ClassUint:
 		if column.Type == event.TypeLongLong || column.Type == event.TypeLong && column.Unsigned {
@@ -80,10 +87,7 @@ func (c *Codec) avroType(column *event.Column) string {
 		}
 	case event.ClassSet:
 		return "array"
-	case event.ClassJSON, event.ClassVector:
-		return ""
-	}
-	if column.Logical == event.LogicalJSON {
+	case event.ClassVector:
 		return ""
 	}
 	return "string"

@@ -3,12 +3,15 @@ package maxwell
 import (
 	"cmp"
 	"fmt"
+	"log/slog"
 	"math/bits"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
+	"github.com/binlogmq/binlogmq/codec/internal/loss"
 	"github.com/binlogmq/binlogmq/codec/internal/plans"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
@@ -36,6 +39,13 @@ type Options struct {
 
 	// Location is the time zone of TIMESTAMP values; nil is UTC, as in Maxwell.
 	Location *time.Location
+
+	// Maxwell has no such settings. They serve the flat format.
+	Booleans    bool // TINYINT(1) is a boolean, except in keys
+	JSONStrings bool // a JSON column is a string instead of a nested value
+
+	// Logger, if set, gets one warning for each column of which the format changes a value.
+	Logger *slog.Logger
 }
 
 // Defaults returns Maxwell's defaults.
@@ -46,15 +56,16 @@ func Defaults() Options {
 // Codec writes maxwell JSON. It implements [codec.Codec].
 type Codec struct {
 	Options
-	array bool
-	plans *plans.Cache[plan]
+	array  bool
+	losses *loss.Log
+	plans  *plans.Cache[plan]
 }
 
 var _ codec.Definer = (*Codec)(nil)
 
 // New returns a codec, or an error that names the invalid option.
 func New(o Options) (*Codec, error) {
-	c := &Codec{Options: o, array: o.KeyFormat == "array"}
+	c := &Codec{Options: o, array: o.KeyFormat == "array", losses: loss.NewLog(o.Logger)}
 	c.plans = plans.New(func(t *event.Table) (*plan, int) { return c.newPlan(t, false) })
 	c.Location = cmp.Or(c.Location, time.UTC)
 	if !slices.Contains([]string{"", "hash", "array"}, o.KeyFormat) {
@@ -176,14 +187,18 @@ func appendGTID(dst []byte, e *event.Event) []byte {
 	return append(dst, '"')
 }
 
-func (c *Codec) writer(col *event.Column, enc encoding) jsonvalue.Writer {
+func (c *Codec) writer(col *event.Column, enc encoding, warning *loss.Warning) jsonvalue.Writer {
 	switch enc {
+	case boolean:
+		return func(dst []byte, v *event.Value) ([]byte, error) {
+			return strconv.AppendBool(dst, warning.Boolean(v)), nil
+		}
 	case number, document:
 		return jsonvalue.Bare(col)
 	case utf8, text:
 		return jsonvalue.String(col)
 	case date:
-		return c.dateWriter()
+		return c.dateWriter(warning)
 	case float:
 		return jsonvalue.AppendFloat
 	case unsigned:
@@ -195,7 +210,7 @@ func (c *Codec) writer(col *event.Column, enc encoding) jsonvalue.Writer {
 	case likely:
 		return appendLikely
 	case geometry:
-		return appendGeometry
+		return func(dst []byte, v *event.Value) ([]byte, error) { return appendGeometry(dst, v, warning) }
 	}
 	return jsonvalue.Quoted(time.UTC)
 }
@@ -205,11 +220,12 @@ func appendUnsigned(dst []byte, v *event.Value) ([]byte, error) {
 	return inttext.AppendUint(dst, n), err
 }
 
-func (c *Codec) dateWriter() jsonvalue.Writer {
+func (c *Codec) dateWriter(warning *loss.Warning) jsonvalue.Writer {
 	return func(dst []byte, v *event.Value) ([]byte, error) {
 		at := len(dst)
 		dst, err := v.AppendTextIn(append(dst, '"'), c.Location)
 		if c.NullZeroDates && zeroDate(dst[at+1:]) {
+			warning.Report("a zero date becomes null", "remove maxwell.output_null_zerodates")
 			return append(dst[:at], "null"...), err
 		}
 		return append(dst, '"'), err
@@ -275,12 +291,15 @@ func appendLikely(dst []byte, v *event.Value) ([]byte, error) {
 	return dst[:len(dst)-1], nil
 }
 
-func appendGeometry(dst []byte, v *event.Value) ([]byte, error) {
+func appendGeometry(dst []byte, v *event.Value, warning *loss.Warning) ([]byte, error) {
 	dst = append(dst, '"')
 	if raw := v.Raw(); len(raw) > 0 { // MariaDB stores '' where it has to invent a value
 		var err error
 		if dst, err = appendWKT(dst, raw); err != nil {
 			return nil, fmt.Errorf("column %q: %w", v.Column().Name, err)
+		}
+		if srid := [4]byte(raw); srid != [4]byte{} {
+			warning.Report("a geometry loses its SRID", "if consumers need it, use codec: debezium")
 		}
 	}
 	return append(dst, '"'), nil
@@ -331,7 +350,7 @@ func (c *Codec) appendKey(dst []byte, r *event.Row, key []int) ([]byte, error) {
 		if skip = 0; c.ExactKeys && p.encodings[k] == float && !v.IsNull() {
 			dst, err = jsonvalue.AppendJavaFloat(dst, v)
 		} else {
-			dst, err = p.columns[k].AppendValue(dst, v)
+			dst, err = p.keys[k].AppendValue(dst, v)
 		}
 		if err != nil {
 			return nil, wrap(r, err)

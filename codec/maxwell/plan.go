@@ -25,11 +25,13 @@ const (
 	document                 // the text is JSON
 	likely                   // the text should be JSON, but nothing promises it
 	geometry                 // WKT
+	boolean                  // TINYINT(1)
 )
 
 // plan holds the data shared by all rows of a table.
 type plan struct {
 	columns   jsonvalue.Object
+	keys      jsonvalue.Object         // the same columns, as keys have them
 	encodings []encoding               // by column
 	head      [event.Delete + 1][]byte // by Op: from the start to the value of ts
 	read      []byte                   // the same of a snapshot's rows
@@ -43,20 +45,30 @@ type plan struct {
 func (c *Codec) newPlan(t *event.Table, decimalStrings bool) (*plan, int) {
 	n := len(t.Columns)
 	p := &plan{columns: make(jsonvalue.Object, n), encodings: make([]encoding, n), keyName: make([][]byte, n), arrName: make([][]byte, n)}
+	p.keys = make(jsonvalue.Object, n)
 	weight := 0
 	for i := range t.Columns {
 		col := &t.Columns[i]
-		if p.encodings[i] = encodingOf(col); decimalStrings && col.Class == event.ClassDecimal {
-			p.encodings[i] = plain
+		enc := encodingOf(col)
+		switch {
+		case decimalStrings && col.Class == event.ClassDecimal:
+			enc = plain
+		case c.JSONStrings && (enc == document || enc == likely):
+			enc = text
 		}
-		p.columns[i] = jsonvalue.NewMember(col.Name, c.writer(col, p.encodings[i]))
+		p.keys[i] = jsonvalue.NewMember(col.Name, c.writer(col, enc, nil))
+		if c.Booleans && col.Logical == event.LogicalBool {
+			enc = boolean // in a key, it would merge the rows 1 and 2
+		}
+		p.encodings[i] = enc
+		p.columns[i] = jsonvalue.NewMember(col.Name, c.writer(col, enc, c.losses.Column(t, i)))
 		lower := strings.ToLower(col.Name)
 		p.keyName[i] = fmt.Appendf(nil, `,%s:`, jsontext.Quote("pk."+lower))
 		p.arrName[i] = fmt.Appendf(nil, `,{%s:`, jsontext.Quote(lower))
-		weight += jsonvalue.MemberBytes + 120 + 4*len(col.Name)
+		weight += 2*jsonvalue.MemberBytes + 150 + 5*len(col.Name)
 		if col.Class == event.ClassSet {
 			for _, m := range col.Members {
-				weight += 32 + len(m)
+				weight += 2 * (32 + len(m))
 			}
 		}
 	}

@@ -25,9 +25,9 @@ func (w *Values) AppendObject(dst []byte, r *event.Row, spans *codec.Spans) ([]b
 	return w.plan.columns.Append(dst, &jsonvalue.Image{Values: r.Values(), Other: r.Before, OmitNulls: !w.codec.Nulls, Spans: spans})
 }
 
-// AppendField appends a comma, the name of column i and a value.
+// AppendField appends a comma, the name of column i and a value, as in a key.
 func (w *Values) AppendField(dst []byte, i int, v *event.Value) ([]byte, error) {
-	col := &w.plan.columns[i]
+	col := &w.plan.keys[i]
 	return col.AppendValue(col.AppendName(dst), v)
 }
 

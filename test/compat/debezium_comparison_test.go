@@ -33,6 +33,12 @@ type published struct{ key, value, headers any }
 // order, keys, headers, schemas, rows and binlog positions. Only processing times and versions may
 // differ, and the empty message that Debezium sends after a keyless delete.
 func TestSameMessagesAsDebezium(t *testing.T) {
+	for _, timeMode := range []string{"adaptive_time_microseconds", "microseconds", "isostring"} {
+		t.Run(timeMode, func(t *testing.T) { compareWithDebezium(t, timeMode) })
+	}
+}
+
+func compareWithDebezium(t *testing.T, timeMode string) {
 	db := testenv.NewMySQL(t, "mysql84")
 	schema := db.Database()
 	conn := db.Connect("")
@@ -41,6 +47,7 @@ func TestSameMessagesAsDebezium(t *testing.T) {
 	}
 	db.Exec("CREATE TABLE " + schema + ".edge " + edge)
 	db.Exec("CREATE TABLE " + schema + ".labels (id INT PRIMARY KEY, s SET('','x','y'), m SET('x','','y'))")
+	db.Exec("CREATE TABLE " + schema + ".times (d DATE, at DATETIME(6), t TIME(6), whole DATETIME, PRIMARY KEY (d, at))")
 	db.Exec("CREATE TABLE " + schema + ".hello (id INT AUTO_INCREMENT PRIMARY KEY)")
 	db.Exec("CREATE TABLE " + schema + ".done (id INT)")
 
@@ -52,14 +59,14 @@ destinations:
     source: { address: %q, user: %s, password: %s }
     tables: ["%s.*"]
     sinks:
-      - { name: lines, codec: debezium, file: { path: %q } }
-`, filepath.Join(t.TempDir(), "meta"), db.Addr, db.ReplUser, db.ReplPassword, schema, lines))
+      - { name: lines, codec: debezium, debezium: { time.precision.mode: %s }, file: { path: %q } }
+`, filepath.Join(t.TempDir(), "meta"), db.Addr, db.ReplUser, db.ReplPassword, schema, timeMode, lines))
 	child.AwaitReady()
 
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	host, port, _ := strings.Cut(db.Addr, ":")
-	cmd := testenv.Java(t, ctx, debeziumEngine, filepath.Join("java", "DebeziumReader.java"), host, port, db.User, db.Password, schema, "beside")
+	cmd := testenv.Java(t, ctx, debeziumEngine, filepath.Join("java", "DebeziumReader.java"), host, port, db.User, db.Password, schema, "beside", timeMode)
 	defer time.AfterFunc(patience, cancel).Stop()
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
@@ -107,6 +114,9 @@ destinations:
 	db.Exec("ALTER TABLE " + schema + ".moves ADD COLUMN added VARCHAR(20) AFTER v, RENAME COLUMN ver TO version")
 	db.Exec("UPDATE " + schema + ".moves SET added='x', version=version+1")
 	db.Exec("INSERT INTO " + schema + ".labels VALUES (0,0,0),(1,1,1),(2,2,2),(3,3,3),(4,4,4),(5,5,5),(6,6,6),(7,7,7)")
+	db.Exec("SET sql_mode = ''")
+	db.Exec("INSERT INTO " + schema + `.times VALUES ('1965-03-04', '1965-03-04 05:06:07.120', '09:00:00.5', '2024-01-01'),
+		('2024-02-29', '9999-12-31 23:59:59.999999', '24:00:00', NULL), (0, 0, '37:30:00', 0), ('1000-01-01', '1000-01-01', '-01:00:00', 0)`)
 	db.Exec("INSERT INTO " + schema + ".done VALUES (1)")
 	theirs := <-read
 	if err := cmd.Wait(); err != nil {

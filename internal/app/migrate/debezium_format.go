@@ -47,7 +47,7 @@ func (d *debezium) readConverter(side string) converter {
 // debeziumModes are the options that keep their names, with Debezium's default first.
 var debeziumModes = [][]string{
 	{"decimal.handling.mode", "precise", "string", "double"},
-	{"time.precision.mode", "adaptive_time_microseconds", "connect"},
+	{"time.precision.mode", "adaptive_time_microseconds", "microseconds", "connect", "isostring"},
 	{"bigint.unsigned.handling.mode", "long", "precise"},
 	{"binary.handling.mode", "bytes", "base64", "base64-url-safe", "hex"},
 }

@@ -135,7 +135,7 @@ func TestMappedOptions(t *testing.T) {
 func TestUnsupportedOptions(t *testing.T) {
 	for _, text := range []string{
 		connectorBase + "include.query=true",
-		connectorBase + "time.precision.mode=isostring",
+		connectorBase + "time.precision.mode=nanoseconds",
 		connectorBase + "column.future.option=1",
 		connectorBase + "converters=boolean",
 		connectorBase + "producer.override.partitioner.class=Custom",

@@ -25,13 +25,21 @@ func TopicNames(s *config.Sink, template, destination string) (topic func(schema
 	return encode.TopicNames(template, destination, names, profiles[s.Compatibility] != "")
 }
 
+// sinkLogger returns nil for nil.
+func sinkLogger(log *slog.Logger, d *config.Destination, s *config.Sink) *slog.Logger {
+	if log == nil {
+		return nil
+	}
+	return log.With("destination", d.Name, "sink", s.Name)
+}
+
 // BridgeOptions returns the options that connect a subscription, a codec and a
 // sink.
 func BridgeOptions(d *config.Destination, s *config.Sink, c bridge.Client, out sink.Sink, drain time.Duration, log *slog.Logger) (bridge.Options, error) {
 	fail := func(err error) (bridge.Options, error) {
 		return bridge.Options{}, fmt.Errorf("destination %s, sink %s: %w", d.Name, s.Name, err)
 	}
-	cd, err := newCodec(s)
+	cd, err := newCodec(s, sinkLogger(log, d, s))
 	if err != nil {
 		return fail(err)
 	}

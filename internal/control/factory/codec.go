@@ -2,6 +2,7 @@ package factory
 
 import (
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/binlogmq/binlogmq/codec"
@@ -14,7 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
 )
 
-func newCodec(s *config.Sink) (codec.Codec, error) {
+func newCodec(s *config.Sink, log *slog.Logger) (codec.Codec, error) {
 	zone, err := units.ParseZone(s.TimeZone)
 	if err != nil {
 		return nil, err
@@ -30,24 +31,28 @@ func newCodec(s *config.Sink) (codec.Codec, error) {
 			Nulls: *m.Nulls, CommitInfo: *m.CommitInfo, XOffset: *m.Xoffset, BinlogPosition: m.BinlogPosition, GTIDPosition: m.GTIDPosition,
 			ServerID: m.ServerID, ThreadID: m.ThreadID, PrimaryKeys: m.PrimaryKeys, PrimaryKeyColumns: m.PrimaryKeyColumns,
 			NullZeroDates: m.NullZeroDates, KeyFormat: m.KeyFormat, Definitions: *s.Definitions, Location: zone,
-			ExactKeys: s.Compatibility == config.CompatibleMaxwell,
+			ExactKeys: s.Compatibility == config.CompatibleMaxwell, Logger: log,
 		})
 	case "debezium", "avro":
-		return newDebezium(s)
+		return newDebezium(s, log)
 	case "flat":
 		f := &s.Flat
-		return flat.New(flat.Options{Deletes: f.Deletes, Metadata: f.Metadata, Prefix: *f.Prefix, DecimalStrings: f.Decimal == "string", Location: zone})
+		return flat.New(flat.Options{
+			Deletes: f.Deletes, Metadata: f.Metadata, Prefix: *f.Prefix, DecimalStrings: f.Decimal == "string", Location: zone,
+			Booleans: f.Booleans, JSONStrings: f.JSONStrings, Logger: log,
+		})
 	}
 	return nil, fmt.Errorf("unknown codec %q", s.Codec)
 }
 
-func newDebezium(s *config.Sink) (*debezium.Codec, error) {
+func newDebezium(s *config.Sink, log *slog.Logger) (*debezium.Codec, error) {
 	d := &s.Debezium
 	o := debezium.Options{
 		Name: d.Prefix, Schemas: *d.Schemas, Decimal: d.Decimal, Time: d.Time, BigintUnsigned: d.BigintUnsigned,
 		Binary: d.Binary, Failure: d.Failure, Skipped: d.Skipped, Definitions: *s.Definitions, Avro: s.Codec == "avro",
 		KeyConverter: d.KeyConverter, KeySchemas: d.KeySchemas, KeyField: d.KeyField, SchemaNames: d.SchemaNames, FieldNames: d.FieldNames,
 		ExactKeys: s.Compatibility == config.CompatibleDebezium, StableTypes: s.Avro.Types == "stable", TimestampDefaults: d.TimestampDefaults,
+		PortableSchemas: d.PortableSchemas, Booleans: d.Booleans, Logger: log,
 	}
 	if u := d.Unwrap; u != nil {
 		o.Unwrap = &debezium.Unwrap{Deletes: u.Deletes, Fields: u.Fields, FieldPrefix: *u.FieldPrefix,

@@ -70,6 +70,8 @@ type debeziumID struct {
 	Unwrap       *unwrapID `json:"Unwrap,omitempty"`
 
 	TimestampDefaults bool `json:"TimestampDefaults,omitempty"`
+	PortableSchemas   bool `json:"PortableSchemas,omitempty"`
+	Booleans          bool `json:"Booleans,omitempty"`
 }
 
 type unwrapID struct {
@@ -86,6 +88,9 @@ type flatID struct {
 	Metadata []string `json:"Metadata,omitempty"`
 	Prefix   *string  `json:"Prefix"`
 	Decimal  string   `json:"Decimal"`
+
+	Booleans    bool `json:"Booleans,omitempty"`
+	JSONStrings bool `json:"JSONStrings,omitempty"`
 }
 
 // registryID lets a replay find the registry after the sink has stopped using Avro.
@@ -106,7 +111,7 @@ func identifyDebezium(d *config.Debezium) *debeziumID {
 		Prefix: d.Prefix, Schemas: d.Schemas, Decimal: d.Decimal, Time: d.Time, BigintUnsigned: d.BigintUnsigned, Binary: d.Binary,
 		Failure: d.Failure, Skipped: d.Skipped, KeyConverter: unless(d.KeyConverter, "json"), KeySchemas: d.KeySchemas, KeyField: d.KeyField,
 		SchemaNames: unless(d.SchemaNames, "none"), FieldNames: unless(d.FieldNames, "none"), Unwrap: (*unwrapID)(d.Unwrap),
-		TimestampDefaults: d.TimestampDefaults,
+		TimestampDefaults: d.TimestampDefaults, PortableSchemas: d.PortableSchemas, Booleans: d.Booleans,
 	}
 }
 
@@ -115,7 +120,7 @@ func (d *debeziumID) restore() config.Debezium {
 		Prefix: d.Prefix, Schemas: d.Schemas, Decimal: d.Decimal, Time: d.Time, BigintUnsigned: d.BigintUnsigned, Binary: d.Binary,
 		Failure: d.Failure, Skipped: d.Skipped, KeyConverter: cmp.Or(d.KeyConverter, "json"), KeySchemas: d.KeySchemas, KeyField: d.KeyField,
 		SchemaNames: cmp.Or(d.SchemaNames, "none"), FieldNames: cmp.Or(d.FieldNames, "none"), Unwrap: (*config.Unwrap)(d.Unwrap),
-		TimestampDefaults: d.TimestampDefaults,
+		TimestampDefaults: d.TimestampDefaults, PortableSchemas: d.PortableSchemas, Booleans: d.Booleans,
 	}
 }
 

@@ -97,7 +97,7 @@ func compareCodecDefaults(t *testing.T) {
 		"debezium":       made(debezium.New(debezium.Options{Name: "shop", Schemas: true})),
 		"flat":           made(flat.New(flat.Options{Prefix: "__"})),
 	} {
-		file := made(newCodec(&defaultConfig(t, name).Destinations[0].Sinks[0]))
+		file := made(newCodec(&defaultConfig(t, name).Destinations[0].Sinks[0], nil))
 		for _, c := range codectest.Cases() {
 			cells := []codectest.Cell{codectest.V(codectest.Le(1, 8)), codectest.V([]byte("k")), codectest.V(c.Edges[len(c.Edges)-1].Raw)}
 			row := codectest.Row(t, codectest.Table(t, c), nil, cells)

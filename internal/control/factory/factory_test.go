@@ -43,7 +43,7 @@ func TestPreviousSink(t *testing.T) {
 	if got, err = PreviousSink(now, &bridge.Recipe{Codec: dbz, Delivery: "kafka sequenced"}); err != nil || !*got.Debezium.Schemas || got.Debezium.Binary != "hex" {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if _, err := newCodec(got); err != nil {
+	if _, err := newCodec(got, nil); err != nil {
 		t.Error(err)
 	}
 	before.Definitions = &yes

@@ -24,7 +24,7 @@ type PartitionRule struct {
 	By         string   `json:"by"` // key, columns, table, database or fixed
 	Columns    []string `json:"columns,omitempty"`
 	Fallback   string   `json:"fallback,omitempty"` // replaces By if Columns are missing or empty
-	Hash       string   `json:"hash,omitempty"`     // murmur2 (default), collation, maxwell, maxwell_murmur3, canal or canal_no_database
+	Hash       string   `json:"hash,omitempty"`     // murmur2 (default), collation, collation_if_text, maxwell, maxwell_murmur3, canal or canal_no_database
 	Partition  int32    `json:"partition,omitempty"`
 	Partitions int32    `json:"partitions,omitempty"` // use only this many
 	TimeZone   string   `json:"time_zone,omitempty"`  // of hashed TIMESTAMP values; UTC by default
@@ -34,7 +34,7 @@ type partitionRule struct {
 	PartitionRule
 	entry
 	maxwell, canal bool
-	folds          bool // hash: collation
+	folds          bool // hash: collation or collation_if_text
 	reduce         func(text []byte, partitions int32) int32
 	zone           *time.Location
 }
@@ -45,7 +45,7 @@ func newPartitionRule(spec PartitionRule, e entry) (r *partitionRule, err error)
 	switch r.Hash {
 	case "", "murmur2":
 		r.reduce = sink.Partition
-	case "collation":
+	case "collation", "collation_if_text":
 		r.folds, r.reduce = true, sink.Partition
 	case "maxwell":
 		r.maxwell = true
@@ -70,7 +70,7 @@ func newPartitionRule(spec PartitionRule, e entry) (r *partitionRule, err error)
 type Partitioner struct {
 	rule     *partitionRule
 	columns  []int
-	byKey    bool   // hash the encoded message key
+	byKey    bool   // hash the encoded message key, unless one of columns is text
 	constant []byte // hashed if there are no columns
 	ifEmpty  []byte // hashed if all columns are empty
 	seed     int32  // Canal's hash of the database
@@ -117,6 +117,7 @@ func (r *partitionRule) bind(by string, t *event.Table, key []int) *Partitioner 
 		p.constant = database
 	case r.folds && by == "key":
 		p.columns = key
+		p.byKey = r.Hash == "collation_if_text" && len(key) > 0
 	case !r.maxwell && !r.canal:
 		p.byKey = by == "key" && len(key) > 0
 	case by == "table":
@@ -177,7 +178,7 @@ func (p *Partitioner) Partition(r *event.Row, values []event.Value, key []byte, 
 	switch {
 	case rule.By == "fixed":
 		return rule.Partition, nil
-	case p.byKey:
+	case p.byKey && !hasText(values):
 		return rule.reduce(key, n), nil
 	case len(p.columns) == 0:
 		return rule.reduce(p.constant, n), nil
@@ -212,6 +213,17 @@ func (p *Partitioner) Partition(r *event.Row, values []event.Value, key []byte, 
 		text = p.ifEmpty
 	}
 	return rule.reduce(text, n), nil
+}
+
+// hasText looks at values, not at the table, because they have the oldest form that can
+// hold them. A row therefore keeps its hash when a key column turns into text, or back.
+func hasText(values []event.Value) bool {
+	for i := range values {
+		if c := values[i].Column(); c != nil && hasClass(c, event.ClassChar, event.ClassText) {
+			return true
+		}
+	}
+	return false
 }
 
 // appendValue appends the text that the hash's original sees for a value.

@@ -14,7 +14,7 @@ import java.util.concurrent.Executors;
  * Reads a database with Debezium itself, from the present on, and prints one JSON object a row message: topic, key, value and
  * headers as Debezium would publish them. It ends behind the first row of the table done.
  *
- * <p>Arguments: HOST PORT USER PASSWORD DATABASE PREFIX
+ * <p>Arguments: HOST PORT USER PASSWORD DATABASE PREFIX TIME_PRECISION_MODE
  */
 public class DebeziumReader {
   public static void main(String[] args) throws Exception {
@@ -32,6 +32,7 @@ public class DebeziumReader {
     p.setProperty("database.include.list", args[4]);
     p.setProperty("include.schema.changes", "false");
     p.setProperty("snapshot.mode", "no_data");
+    p.setProperty("time.precision.mode", args[6]);
     p.setProperty("poll.interval.ms", "20");
     PrintStream out = new PrintStream(System.out, true, StandardCharsets.UTF_8);
     CountDownLatch done = new CountDownLatch(1);

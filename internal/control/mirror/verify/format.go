@@ -106,6 +106,8 @@ func messageFormat(s *config.Sink) (f message.Format, err error) {
 		f = message.Format{Envelope: message.CanalProtobuf, Binary: "latin1", EnumOrdinals: s.CanalProtobuf.Enum != "label"}
 	case "maxwell":
 		f.Envelope = message.Maxwell
+	case "flat":
+		f.JSONStrings = s.Flat.JSONStrings
 	case "debezium", "avro":
 		d, asJSON := &s.Debezium, s.Codec == "debezium" // decoded Avro has readable decimals
 		f = message.Format{Envelope: message.Debezium, Connect: true, Binary: d.Binary, TimePrecision: d.Time,

@@ -22,6 +22,19 @@ type Field struct {
 // IsNull reports whether the column is NULL.
 func (f *Field) IsNull() bool { return isNull(f.Value) }
 
+func isBoolean(text []byte) bool { return string(text) == "true" || string(text) == "false" }
+
+// booleanAsNumber returns any other text unchanged.
+func booleanAsNumber(text []byte) []byte {
+	switch string(text) {
+	case "true":
+		return []byte("1")
+	case "false":
+		return []byte("0")
+	}
+	return text
+}
+
 const unavailable = "__debezium_unavailable_value"
 
 var (

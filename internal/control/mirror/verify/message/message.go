@@ -32,6 +32,7 @@ type Format struct {
 	NumericTimestamps bool   // TIMESTAMP is written like DATETIME
 	Binary            string // latin1, hex or base64-url-safe; anything else means base64
 	EnumOrdinals      bool
+	JSONStrings       bool           // a Flat row has JSON columns as strings
 	Zone              *time.Location // of TIMESTAMP values
 }
 
@@ -81,8 +82,20 @@ func (k *Key) Field(name string) []byte {
 func (k *Key) Revert(before []Field) (changed bool) {
 	for i := range k.Fields {
 		f := &k.Fields[i]
-		if old := find(before, string(f.Name)); old != nil && !bytes.Equal(old.Value, f.Value) {
-			f.Value, changed = old.Value, true
+		old := find(before, string(f.Name))
+		if old == nil {
+			continue
+		}
+		value := old.Value
+		if isBoolean(value) && !isBoolean(f.Value) { // a key keeps the number of a TINYINT(1)
+			value = booleanAsNumber(value)
+			if string(value) == "1" && string(f.Value) != "0" {
+				continue
+			}
+		}
+		if !bytes.Equal(value, f.Value) {
+			f.Value = value
+			changed = true
 		}
 	}
 	return changed

@@ -36,6 +36,11 @@ func variants() map[string]variant {
 		"protobuf": {must(canalpb.New(canalpb.Options{Enum: "label"}, canal)), Format{Envelope: CanalProtobuf, Binary: "latin1", Zone: time.UTC}},
 		"maxwell":  {must(maxwell.New(maxwell.Defaults())), Format{Envelope: Maxwell, Zone: time.UTC}},
 		"schemas":  {must(debezium.New(debezium.Options{Name: "p", Schemas: true})), Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, Zone: zone}},
+		"iso": {must(debezium.New(debezium.Options{Name: "p", Time: "isostring", Booleans: true})),
+			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, TimePrecision: "isostring", Zone: zone}},
+		"portable": {must(debezium.New(debezium.Options{Name: "p", Schemas: true, PortableSchemas: true})),
+			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, Zone: zone}},
+		"JSON strings": {must(maxwell.New(maxwell.Options{Nulls: true, Booleans: true, JSONStrings: true})), Format{Envelope: Maxwell, JSONStrings: true, Zone: time.UTC}},
 		"modes": {must(debezium.New(debezium.Options{Name: "p", Time: "connect", Binary: "hex", BigintUnsigned: "precise"})),
 			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, UnscaledUnsigned: true, TimePrecision: "connect", Binary: "hex", Zone: zone}},
 	}
@@ -97,6 +102,16 @@ func TestUnrecoverableColumnsStillEncode(t *testing.T) {
 			if imager.Image(new(Key), nil, 1<<20) != nil {
 				t.Errorf("%s: invented a key", name)
 			}
+		}
+	}
+}
+
+func TestRevertKeepsNumbersForBooleans(t *testing.T) {
+	for _, c := range []struct{ key, before, want string }{{"2", "true", "2"}, {"0", "false", "0"}, {"0", "true", "1"}, {"1", "false", "0"}, {"true", "false", "false"}} {
+		key := Key{Fields: []Field{{Name: []byte("ok"), Value: []byte(c.key)}}}
+		changed := key.Revert([]Field{{Name: []byte("ok"), Value: []byte(c.before)}})
+		if got := string(key.Fields[0].Value); got != c.want || changed != (c.want != c.key) {
+			t.Errorf("%+v: got %s, changed %t", c, got, changed)
 		}
 	}
 }

@@ -25,13 +25,13 @@ var errUnfit = errors.New("the value does not fit its column")
 // appendValue appends a field that is not NULL to a row image.
 func (f *Format) appendValue(dst []byte, c *event.Column, field *Field) (_ []byte, err error) {
 	text := unquote(field.Value)
-	nestsJSON := !f.Connect && (f.Envelope == Maxwell || f.Envelope == Flat)
+	nestsJSON := !f.Connect && !f.JSONStrings && (f.Envelope == Maxwell || f.Envelope == Flat)
 	if nestsJSON && (c.Class == event.ClassJSON || c.Logical == event.LogicalJSON) {
 		text = field.Value
 	}
 	switch c.Class {
 	case event.ClassInt, event.ClassUint, event.ClassYear:
-		n, negative, err := f.integer(c, text)
+		n, negative, err := f.integer(c, booleanAsNumber(text))
 		dst, fits := sqlvalue.AppendInteger(dst, c, n, negative)
 		return dst, cmp.Or(err, fitError(fits))
 	case event.ClassFloat, event.ClassDouble:
@@ -40,7 +40,7 @@ func (f *Format) appendValue(dst []byte, c *event.Column, field *Field) (_ []byt
 		}
 		err = ErrFormat
 	case event.ClassBit:
-		n, err := f.bits(text)
+		n, err := f.bits(field)
 		return sqlvalue.AppendBit(dst, c, n), err
 	case event.ClassEnum, event.ClassSet:
 		n, err := f.ordinal(c, field.Value)
@@ -107,14 +107,10 @@ func (f *Format) integer(c *event.Column, text []byte) (_ uint64, negative bool,
 	return uint64(n), n < 0 && !c.Unsigned, err // an unsigned value wraps around in an int64 field
 }
 
-func (f *Format) bits(text []byte) (uint64, error) {
-	switch {
-	case !f.Connect:
-		return strconv.ParseUint(string(text), 10, 64)
-	case string(text) == "false":
-		return 0, nil
-	case string(text) == "true":
-		return 1, nil
+func (f *Format) bits(field *Field) (uint64, error) {
+	text := field.Canonical(false)
+	if !f.Connect || field.unit.unscaled || !enclosed(field.Value, '"', '"') {
+		return strconv.ParseUint(string(booleanAsNumber(text)), 10, 64)
 	}
 	raw, err := base64.StdEncoding.AppendDecode(nil, text)
 	return binary.LittleEndian.Uint64(append(raw, make([]byte, 8)...)), err
@@ -174,6 +170,9 @@ func (f *Format) temporal(c *event.Column, text string, millis bool) ([]byte, er
 	}
 	if !f.Connect {
 		return withFraction(c, text), nil
+	}
+	if f.TimePrecision == "isostring" {
+		return withFraction(c, strings.Replace(strings.TrimSuffix(text, "Z"), "T", " ", 1)), nil
 	}
 	n, err := timeCount(c, text)
 	if c.Class == event.ClassDate {
