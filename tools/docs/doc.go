@@ -1,4 +1,4 @@
-// Command docs generates five pages of docs/reference, and config.schema.json.
+// Command docs generates six pages of docs/reference, and config.schema.json.
 // Run it from the repository's root, with "make docs".
 //
 //	Page              Source
@@ -7,6 +7,7 @@
 //	errors.md         the definitions in internal/lib/errcode
 //	metrics.md        the instruments that package admin registers
 //	api.md            admin/openapi.yaml
+//	recipes.md        the types of internal/app/recipe
 //
 // The templates in the pages directory hold each page's layout and its longer
 // explanations. Links in all these sources are relative to docs/reference.

@@ -33,6 +33,7 @@ func generate() (map[string]string, error) {
 		"docs/reference/errors.md":        errorsPage,
 		"docs/reference/metrics.md":       metricsPage,
 		"docs/reference/api.md":           apiPage,
+		"docs/reference/recipes.md":       recipesPage,
 	}
 	files := map[string]string{}
 	for name, generator := range generators {

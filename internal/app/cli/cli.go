@@ -102,7 +102,7 @@ Exit codes: 0 success, 1 failure, 2 invalid arguments or configuration.`,
 	root.PersistentFlags().StringVarP(&a.configPath, "config", "c", "config.yaml", "configuration `file`")
 	_ = root.MarkPersistentFlagFilename("config", "yaml", "yml") // the flag exists
 	root.AddCommand(a.runCommand(), a.checkCommand(), a.previewCommand(), a.verifyCommand(), a.initCommand(), a.migrateCommand(), a.tailCommand(),
-		a.cursorCommand(), a.sinkCommand(), a.schemaCommand(), a.snapshotCommand(), a.versionCommand())
+		a.cursorCommand(), a.sinkCommand(), a.schemaCommand(), a.snapshotCommand(), a.recipeCommand(), a.versionCommand())
 	root.AddCommand(a.statusCommand(), a.pauseCommand(), a.resumeCommand(), a.reloadCommand(), a.recoverCommand(), a.retireCommand())
 	root.InitDefaultCompletionCmd()
 	walk(root, func(cmd *cobra.Command) {

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/app/recipe"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -24,10 +25,12 @@ type initOptions struct {
 	kafka, pulsar, pulsarAdmin, file string
 	registry                         string
 	force, noCheck, mirror           bool
+	target                           recipe.Target // empty without --for
 }
 
 func (a *app) initCommand() *cobra.Command {
 	var o initOptions
+	var target string
 	cmd := &cobra.Command{
 		Use:   "init [URL]",
 		Short: "Write a configuration file and check it",
@@ -41,6 +44,7 @@ The file enables the dashboard and commands such as status on a free loopback
 port. Their token is in a private file next to it. An existing token is kept.`,
 		Example: `  binlogmq init
   binlogmq init mysql://user@db:3306/shop --kafka kafka:9092 --snapshot
+  binlogmq init mysql://user@db/shop --kafka kafka:9092 --for clickhouse
   binlogmq init mysql://user@db/shop --pulsar pulsar://mq:6650 -c shop.yaml`,
 		Args: maxArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -49,6 +53,11 @@ port. Their token is in a private file next to it. An existing token is kept.`,
 					return errcode.CLIUsage.New("pass the URL either as an argument or with --source")
 				}
 				o.url = args[0]
+			}
+			if cmd.Flags().Changed("for") {
+				if err := o.setTarget(target, cmd.Flags().Changed("format")); err != nil {
+					return err
+				}
 			}
 			return a.initialize(cmd.Context(), &o)
 		},
@@ -65,9 +74,27 @@ port. Their token is in a private file next to it. An existing token is kept.`,
 	f.StringVar(&o.stateDir, "state-dir", "", "state `directory` (default: data, next to the file)")
 	f.StringVar(&o.admin, "admin", "", "dashboard and live control `address`, or off (default: a free port)")
 	f.BoolVar(&o.mirror, "mirror", false, "keep the topics equal to the tables: write mirror: true, for existing rows, compaction, tombstones and auto_repair")
+	f.StringVar(&target, "for", "", "write a Kafka mirror for this `target` of the recipe command: "+strings.Join(recipe.Targets, ", "))
+	completeValues(cmd, "for", recipe.Targets...)
 	f.BoolVar(&o.force, "force", false, "overwrite an existing file")
 	f.BoolVar(&o.noCheck, "no-check", false, "do not check the result")
 	return cmd
+}
+
+// setTarget applies --for.
+func (o *initOptions) setTarget(name string, hasFormat bool) (err error) {
+	o.target, err = recipe.ParseTarget(name)
+	switch {
+	case err != nil:
+		return err
+	case o.kafka == "" || o.pulsar+o.pulsarAdmin+o.file != "":
+		return errcode.CLIUsage.Errorf("--for needs --kafka, and no other sink; for other consumers, see %s", recipe.Guide)
+	case hasFormat && !strings.EqualFold(o.format, o.target.Codec()):
+		return errcode.CLIUsage.Errorf("--for %s needs the format %s; fix: remove --format", o.target, o.target.Codec())
+	}
+	o.format = o.target.Codec()
+	o.mirror = true
+	return nil
 }
 
 func (a *app) initialize(ctx context.Context, o *initOptions) error {
@@ -92,7 +119,7 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 		}
 		source.Password = cmp.Or(config.Secret(typed), source.Password)
 	}
-	if err := a.writeInitFiles(cfg); err != nil {
+	if err := a.writeInitFiles(cfg, o.target); err != nil {
 		return err
 	}
 	if o.mirror && !a.outIsTerminal { // the file says so too
@@ -111,6 +138,9 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 		err = a.check(ctx, a.printCheck)
 	}
 	a.printNextSteps(cfg, err == nil)
+	if o.target != "" {
+		a.printf("Print the consumer's side with: binlogmq recipe %s --config %s", o.target, errcode.ShellWord(a.configPath))
+	}
 	return err
 }
 
@@ -133,14 +163,14 @@ func (a *app) printNextSteps(cfg *config.Config, works bool) {
 func isPulsarMirror(s config.Sink) bool { return s.Mirror && s.Pulsar != nil }
 
 // writeInitFiles writes the configuration and its admin token, or neither.
-func (a *app) writeInitFiles(cfg *config.Config) (err error) {
+func (a *app) writeInitFiles(cfg *config.Config, target recipe.Target) (err error) {
 	token, newToken := cfg.Admin.TokenFile, false
 	if token != "" {
 		if newToken, err = ensureToken(token); err != nil {
 			return fmt.Errorf("cannot write the admin token: %w", err)
 		}
 	}
-	if err := writeConfig(a.configPath, cfg); err != nil {
+	if err := writeConfig(a.configPath, cfg, target); err != nil {
 		if newToken {
 			err = errors.Join(err, os.Remove(token))
 		}
@@ -214,6 +244,9 @@ func (a *app) interview(ctx context.Context, o *initOptions) (err error) {
 	ask("Source (mysql://user@host:3306/database)", "", set(&o.url))
 	if o.tables == "" {
 		ask("Tables (comma-separated; Enter for all)", "", set(&o.tables))
+	}
+	if o.target != "" { // it decides the rest
+		return err
 	}
 	var kind, existing string
 	if o.kafka+o.pulsar+o.file == "" {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"text/template"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/app/recipe"
 )
 
 const configTemplate = `# binlogmq configuration. docs/reference/configuration.md describes every key.
@@ -45,7 +47,7 @@ destinations:
         {{- with .Kafka}}
         kafka:
           brokers: {{list .Brokers}}
-          compression: snappy  # a sixth of the traffic and storage, for little CPU
+          compression: snappy  # a sixth of the traffic and storage, for little CPU; kafkajs needs a snappy codec, or gzip here
         {{- end}}
         {{- with .Pulsar}}
         pulsar:
@@ -64,6 +66,9 @@ destinations:
           path: {{quote .Path}}
         {{- end}}
         codec: {{.Codec}}
+        {{- range targetSettings .}}
+        {{.}}
+        {{- end}}
         {{- if eq .Codec "avro"}}
         avro:
           types: {{.Avro.Types}}  # widening a column changes no field's type
@@ -103,8 +108,14 @@ on_failure: {{.OnFailure}}
 `
 
 // writeConfig replaces path atomically. A file with a password is private.
-func writeConfig(path string, cfg *config.Config) error {
-	t := template.Must(template.New("config").Funcs(template.FuncMap{"quote": quoteValue, "list": quoteList}).Parse(configTemplate))
+func writeConfig(path string, cfg *config.Config, target recipe.Target) error {
+	targetSettings := func(s *config.Sink) []string {
+		if target == "" {
+			return nil
+		}
+		return append([]string{fmt.Sprintf(`# What "binlogmq recipe %s" needs:`, target)}, target.MissingSettings(s)...)
+	}
+	t := template.Must(template.New("config").Funcs(template.FuncMap{"quote": quoteValue, "list": quoteList, "targetSettings": targetSettings}).Parse(configTemplate))
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		return errors.New("not a regular file")
 	}

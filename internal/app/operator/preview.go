@@ -60,28 +60,9 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 		return err
 	}
 	previewer.EarlierFilters = o.earlierFilters(ctx, d, s)
-	history, cursor := o.savedLineage(ctx, d, s)
-	source, err := factory.NewSource(d, factory.SourceState{History: history, Line: factory.DestinationLines(o.Config, d)}, o.Log)
+	source, tables, err := o.publishedTables(ctx, d, s, opts.Tables)
 	if err != nil {
 		return err
-	}
-	tables, err := source.Tables(ctx, math.MaxInt)
-	if err != nil {
-		return err
-	}
-	// After the listing, so that no table is newer than its lineage.
-	if err := source.TraceLineage(ctx, cursor); err != nil {
-		o.Log.Warn("cannot search the unread binlog for renames", "error", err, "hint", lineageHint)
-	}
-	if err := o.warnAboutUnusedRules(ctx, source, d, s); err != nil {
-		return err
-	}
-	for _, patterns := range [][]string{s.Tables, opts.Tables} {
-		f, err := tablefilter.New(patterns)
-		if err != nil {
-			return err
-		}
-		tables = slices.DeleteFunc(tables, func(t connector.TableName) bool { return !f.For(t.Caseless).Match(t.Schema, t.Table) })
 	}
 	rows := opts.Limit
 	if len(s.Filters) > 0 {
@@ -107,7 +88,35 @@ func (o *Operator) Preview(ctx context.Context, d *config.Destination, s *config
 	return errors.Join(append(failures, err)...)
 }
 
-const lineageHint = "the preview ignores the rules that renamed or copied tables inherit"
+// publishedTables returns a sink's tables that match the patterns in only, and a source that knows their lineage.
+func (o *Operator) publishedTables(ctx context.Context, d *config.Destination, s *config.Sink, only []string) (*connector.Connector, []connector.TableName, error) {
+	history, cursor := o.savedLineage(ctx, d, s)
+	source, err := factory.NewSource(d, factory.SourceState{History: history, Line: factory.DestinationLines(o.Config, d)}, o.Log)
+	if err != nil {
+		return nil, nil, err
+	}
+	tables, err := source.Tables(ctx, math.MaxInt)
+	if err != nil {
+		return nil, nil, err
+	}
+	// After the listing, so that no table is newer than its lineage.
+	if err := source.TraceLineage(ctx, cursor); err != nil {
+		o.Log.Warn("cannot search the unread binlog for renames", "error", err, "hint", lineageHint)
+	}
+	if err := o.warnAboutUnusedRules(ctx, source, d, s); err != nil {
+		return nil, nil, err
+	}
+	for _, patterns := range [][]string{s.Tables, only} {
+		f, err := tablefilter.New(patterns)
+		if err != nil {
+			return nil, nil, err
+		}
+		tables = slices.DeleteFunc(tables, func(t connector.TableName) bool { return !f.For(t.Caseless).Match(t.Schema, t.Table) })
+	}
+	return source, tables, nil
+}
+
+const lineageHint = "the output ignores the rules that renamed or copied tables inherit"
 
 // savedLineage returns the loaded schema history and the position that has been
 // read, if column rules may need them.

@@ -24,13 +24,43 @@ func (v *Previewer) Layout(ctx context.Context, t *event.Table) (Layout, error) 
 	if err != nil {
 		return Layout{}, err
 	}
-	l := Layout{KeyField: p.routing.KeyField, KeyValue: p.routing.KeyValue(), Key: p.key,
-		Filtered: p.filter.HasConditions(), SkipsSnapshots: p.filter.SkipsSnapshots()}
-	l.Value, _ = p.valueTable()
+	return p.layout(), nil
+}
+
+func (pl *plan) layout() Layout {
+	l := Layout{KeyField: pl.routing.KeyField, KeyValue: pl.routing.KeyValue(), Key: pl.key,
+		Filtered: pl.filter.HasConditions(), SkipsSnapshots: pl.filter.SkipsSnapshots()}
+	l.Value, _ = pl.valueTable()
 	for op := event.Insert; op <= event.Delete; op++ {
-		if p.filter.Skips(op) {
+		if pl.filter.Skips(op) {
 			l.Skipped = append(l.Skipped, op)
 		}
+	}
+	return l
+}
+
+// MessageLayout adds to a Layout what a consumer must know.
+type MessageLayout struct {
+	Layout
+	Topic            string
+	Outbox           bool
+	KeyColumns       []*event.Column // the fields of message keys, including KeyField
+	PartitionColumns []int           // source columns that choose the partition
+}
+
+// MessageLayout applies the rules to a table.
+func (v *Previewer) MessageLayout(ctx context.Context, t *event.Table) (MessageLayout, error) {
+	p, err := v.session().planner.of(ctx, t)
+	if err != nil {
+		return MessageLayout{}, err
+	}
+	l := MessageLayout{Layout: p.layout(), Topic: p.routing.Topic, Outbox: p.outbox != nil}
+	keyTable, key := p.keyTable()
+	for _, i := range key {
+		l.KeyColumns = append(l.KeyColumns, &keyTable.Columns[i])
+	}
+	if p.partitioner != nil {
+		l.PartitionColumns = p.partitioner.Columns()
 	}
 	return l, nil
 }

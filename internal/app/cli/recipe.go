@@ -1,0 +1,105 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/app/recipe"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+func (a *app) recipeCommand() *cobra.Command {
+	var sink, tables string
+	cmd := &cobra.Command{
+		Use:   "recipe TARGET",
+		Short: "Print the set-up of a consumer that copies a mirror's tables",
+		Long: `Print the consumer's side of a Kafka mirror, for the current tables and the
+sink's routes, column rules and keys. The targets clickhouse and flink get SQL.
+postgres and mysql get the configuration of Debezium's JDBC sink. "init --for"
+writes a sink that fits a target.
+
+Warnings on standard error name the tables that are left out, the values that
+the target cannot hold, and the placeholders to replace.
+
+recipe changes nothing, and connects to neither Kafka nor the consumer.`,
+		Example: `  binlogmq recipe clickhouse | clickhouse-client --multiquery
+  binlogmq recipe postgres --tables shop.orders > connector.json`,
+		Args:      maxArgs(1),
+		ValidArgs: recipe.Targets,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return errcode.CLIUsage.Errorf("a target is required: %s", strings.Join(recipe.Targets, ", "))
+			}
+			target, err := recipe.ParseTarget(args[0])
+			if err != nil {
+				return err
+			}
+			patterns := tablefilter.SplitList(tables)
+			selection, err := tablefilter.New(patterns)
+			if err := cmp.Or(err, tablefilter.Check(patterns)); err != nil {
+				return errcode.CLIUsage.Errorf("--tables: %w", err)
+			}
+			return a.printRecipe(cmd.Context(), target, sink, selection)
+		},
+	}
+	a.destinationFlag(cmd, "the destination with this `name`")
+	cmd.Flags().StringVar(&sink, "sink", "", "the sink with this `name` (default: the only one that fits)")
+	cmd.Flags().StringVar(&tables, "tables", "", "only these tables, as comma-separated `patterns`")
+	a.completeSinks(cmd, "sink")
+	return cmd
+}
+
+func (a *app) printRecipe(ctx context.Context, target recipe.Target, sink string, selection *tablefilter.Filter) error {
+	cfg, err := config.LoadWithoutSecrets(a.configPath)
+	if err != nil {
+		return configError{err}
+	}
+	candidates, err := a.selectSinks(cfg, sink)
+	if err != nil {
+		return err
+	}
+	s, err := sinkFor(target, candidates)
+	if err != nil {
+		return err
+	}
+	if err := s.requireSecrets(cfg, ".columns"); err != nil {
+		return err
+	}
+	sources, err := a.newOperator(ctx, cfg).RecipeSources(ctx, s.destination, s.sink, selection)
+	if err != nil {
+		return err
+	}
+	r, err := target.Write(s.sink, sources)
+	if err == nil {
+		_, err = fmt.Fprint(a.out, r.Text)
+	}
+	for _, warning := range r.Warnings {
+		fmt.Fprintln(a.errs, "warning:", warning)
+	}
+	return err
+}
+
+// sinkFor returns the only candidate that fits a target.
+func sinkFor(target recipe.Target, candidates []selectedSink) (selectedSink, error) {
+	if len(candidates) == 1 {
+		return candidates[0], target.Check(candidates[0].sink)
+	}
+	var fitting []selectedSink
+	var choices []string
+	for _, s := range candidates {
+		choices = append(choices, fmt.Sprintf("--destination %s --sink %s", s.destination.Name, s.sink.Name))
+		if target.Check(s.sink) == nil {
+			fitting = append(fitting, s)
+		}
+	}
+	if len(fitting) != 1 {
+		return selectedSink{}, errcode.CLIUsage.Errorf("%d sinks fit the target %s; fix: pass one of: %s", len(fitting), target, strings.Join(choices, ", "))
+	}
+	return fitting[0], nil
+}

@@ -1,0 +1,47 @@
+package operator
+
+import (
+	"context"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/internal/app/recipe"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// RecipeSources returns the layout of each table that a sink publishes. It reads no rows, and
+// connects to no broker.
+func (o *Operator) RecipeSources(ctx context.Context, d *config.Destination, s *config.Sink, selection *tablefilter.Filter) (sources []recipe.Source, err error) {
+	rule, err := bridge.ParseKeyRule(s.KeyRule)
+	if err != nil {
+		return nil, err
+	}
+	_, err = o.inspect(ctx, func(ctx context.Context, store state.Store) error {
+		saved, err := state.LoadSinkState(ctx, store, state.SinkID(d.Name, s.Name))
+		rule = rule.For(saved)
+		return err
+	})
+	if err != nil {
+		o.Log.Warn("cannot read the saved state", "error", err, "hint", "keys are chosen as in a new sink")
+	}
+	previewer, err := factory.NewPreviewer(o.Config, d, s, rule, func(string) int32 { return 0 })
+	if err != nil {
+		return nil, err
+	}
+	previewer.EarlierFilters = o.earlierFilters(ctx, d, s)
+	source, tables, err := o.publishedTables(ctx, d, s, nil)
+	if err != nil {
+		return nil, err
+	}
+	err = source.Describe(ctx, tables, func(t connector.Description) {
+		next := recipe.Source{Schema: t.Schema, Table: t.Table, Selected: selection.For(t.Caseless).Match(t.Schema, t.Table), UniqueKeys: t.UniqueKeys, Err: t.Err}
+		if t.Err == nil {
+			next.Layout, next.Err = previewer.MessageLayout(ctx, t.Definition)
+		}
+		sources = append(sources, next)
+	})
+	return sources, err
+}

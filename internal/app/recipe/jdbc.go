@@ -1,0 +1,117 @@
+package recipe
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
+)
+
+const (
+	keyColumnLength  = 255 // of text and bytes, as the JDBC sink creates them in MySQL
+	maxMySQLKeyBytes = 3072
+)
+
+// unusableColumn matches the names that the JDBC sink fails to escape, or takes for quoted already.
+var unusableColumn = map[Target]*regexp.Regexp{
+	Postgres: regexp.MustCompile("[\"\\\\]|^[`[].*[]`]$"),
+	MySQL:    regexp.MustCompile("[`\\\\{}?:]|^[\"[].*[]\"]$"),
+}
+
+func (w *writer) checkForJDBC(t *table) error {
+	for _, c := range t.Columns {
+		if w.Sink.Debezium.FieldNames == "none" && unusableColumn[w.Target].MatchString(c.Name) {
+			return fmt.Errorf("the connector cannot quote column %q; fix: set debezium.field.name.adjustment.mode: avro, or exclude the column", c.Name)
+		}
+		if w.Target == Postgres && len(c.Name) > maxNameBytes {
+			return fmt.Errorf("the name of column %q is too long for PostgreSQL; fix: rename or exclude the column", c.Name)
+		}
+	}
+	keyBytes := 0
+	for _, c := range t.Key {
+		keyBytes += mysqlKeyBytes(c)
+	}
+	if w.Target == MySQL && keyBytes > maxMySQLKeyBytes {
+		return errors.New("the connector would create a key that is too long for MySQL; fix: choose key_columns with at most two text columns, " +
+			"or create the table yourself and add its topic to the connector")
+	}
+	return nil
+}
+
+// mysqlKeyBytes returns an upper bound for a column's part of the copy's key.
+func mysqlKeyBytes(c *column) int {
+	switch {
+	case c.Type == "longtext":
+		return 4 * keyColumnLength
+	case c.Type == "longblob":
+		return keyColumnLength
+	case strings.HasPrefix(c.Type, "decimal"):
+		return 18
+	}
+	return 8
+}
+
+// warnAboutKey names the values with which a key column fails in Flink or a database.
+func (w *writer) warnAboutKey(c *column) {
+	if c.Nullable {
+		w.warnings.add("NULL in these key columns stops the consumer", c.origins...)
+	}
+	temporal := c.sourceType == "TIME(n)" || slices.Contains(dateTypes, c.sourceType)
+	if w.Target.usesJDBC() && temporal {
+		w.warnings.add("in keys, invalid dates become 1970-01-01 and times outside one day 00:00:00, which can merge rows", c.origins...)
+	}
+	if c.Type == "longtext" {
+		w.warnings.add("create the copy's database with COLLATE utf8mb4_0900_bin, or keys that differ only in case or accents become one row", c.origins...)
+	}
+	unbounded := c.source.Class == event.ClassText || c.source.Class == event.ClassBlob
+	if w.Target == MySQL && (unbounded || sqlvalue.Argument(c.source.SQLType, 0, 0) > keyColumnLength) {
+		w.warnings.add("a key value longer than 255 stops the connector until you widen the copy's column", c.origins...)
+	}
+}
+
+// TopicPattern matches the topics. With a list, the consumer could create those of empty tables.
+func (w *writer) TopicPattern() string {
+	var topics []string
+	for _, t := range w.Tables {
+		topics = append(topics, regexp.QuoteMeta(t.Topic))
+	}
+	return strings.Join(topics, "|")
+}
+
+// router is a RegexRouter that turns topics into the names of their tables, by replacing a prefix.
+type router struct {
+	topicPrefix, namePrefix string
+	endings                 []string
+}
+
+// Routers usually returns one router for each database.
+func (w *writer) Routers() (routers []*router) {
+	for _, t := range w.Tables {
+		ending := t.sources[0].Table
+		if !strings.HasSuffix(t.Topic, ending) || !strings.HasSuffix(t.Name, ending) {
+			ending = ""
+		}
+		own := &router{topicPrefix: strings.TrimSuffix(t.Topic, ending), namePrefix: strings.TrimSuffix(t.Name, ending)}
+		i := slices.IndexFunc(routers, func(r *router) bool { return r.topicPrefix == own.topicPrefix && r.namePrefix == own.namePrefix })
+		if i < 0 {
+			i = len(routers)
+			routers = append(routers, own)
+		}
+		routers[i].endings = append(routers[i].endings, regexp.QuoteMeta(ending))
+	}
+	return routers
+}
+
+// Pattern is anchored, or the router would replace only "order" in "order_items".
+func (r *router) Pattern() string {
+	return regexp.QuoteMeta(r.topicPrefix) + "(" + strings.Join(r.endings, "|") + ")$"
+}
+
+// Replacement quotes the name, so that it can have spaces, and no later router matches it.
+func (r *router) Replacement() string {
+	return `"` + strings.ReplaceAll(r.namePrefix, "$", `\$`) + `$1"`
+}

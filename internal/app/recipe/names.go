@@ -1,0 +1,71 @@
+package recipe
+
+import (
+	"fmt"
+	"hash/crc32"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+)
+
+// identifier quotes a name in the target's SQL.
+func (t Target) identifier(name string) string { return t.quote(name, "`") }
+
+// literal quotes a string in the target's SQL or JSON.
+func (t Target) literal(text string) string {
+	if t.usesJDBC() {
+		return jsontext.Quote(text)
+	}
+	return t.quote(text, "'")
+}
+
+func (t Target) quote(text, mark string) string {
+	if t == ClickHouse {
+		text = strings.ReplaceAll(text, `\`, `\\`)
+	}
+	return mark + strings.ReplaceAll(text, mark, mark+mark) + mark
+}
+
+// maxNameBytes is PostgreSQL's limit, which is the lowest.
+const maxNameBytes = 63
+
+// unusableInJDBCTable matches what the JDBC sink misreads in the name of a table.
+var unusableInJDBCTable = regexp.MustCompile("[.\"`\\\\{}?:%[]|''")
+
+// nameTables gives each table a name of its own. A name that the target cannot take, or that
+// another object has, ends with a checksum of its topic.
+func (t Target) nameTables(tables []*table) {
+	severalDatabases := slices.ContainsFunc(tables, func(other *table) bool { return other.sources[0].Schema != tables[0].sources[0].Schema })
+	uses := map[string]int{}
+	for _, table := range tables {
+		first := table.sources[0]
+		switch {
+		case len(table.sources) > 1 || first.Layout.KeyField != "":
+			table.Name = strings.ReplaceAll(table.Topic, ".", "_")
+		case severalDatabases:
+			table.Name = first.Schema + "_" + first.Table
+		default:
+			table.Name = first.Table
+		}
+		table.expectedName = table.Name
+		if t.usesJDBC() {
+			table.Name = unusableInJDBCTable.ReplaceAllString(table.Name, "_")
+		}
+		folded := strings.ToLower(table.Name)
+		uses[folded]++
+		if t == ClickHouse {
+			uses[folded+"__queue"]++
+			uses[folded+"__feed"]++
+		}
+	}
+	for _, table := range tables {
+		tooLong := t.usesJDBC() && len(table.Name) > maxNameBytes
+		if tooLong || uses[strings.ToLower(table.Name)] > 1 {
+			suffix := fmt.Sprintf("_%08x", crc32.ChecksumIEEE([]byte(table.Topic)))
+			start := table.Name[:min(len(table.Name), maxNameBytes-len(suffix))]
+			table.Name = strings.ToValidUTF8(start, "") + suffix
+		}
+	}
+}

@@ -1,0 +1,245 @@
+package recipe
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+)
+
+// Source is a table that a sink publishes.
+type Source struct {
+	Schema, Table string
+	Selected      bool
+	Layout        encode.MessageLayout
+	UniqueKeys    [][]string // the columns of its primary key and its unique keys
+	Err           error      // why it has no Layout
+}
+
+func (s *Source) String() string { return s.Schema + "." + s.Table }
+
+// table is the copy of one topic, which has several sources if a route merges them.
+type table struct {
+	Name, Topic string
+	Columns     []*column
+	Key         []*column
+
+	sources      []*Source
+	expectedName string
+}
+
+type column struct {
+	Name, Type string
+	Nullable   bool
+	OnlyInKey  bool // message values lack it, or have it in another form
+
+	sourceType string
+	source     *event.Column
+	inKey      bool
+	origins    []string // as schema.table.column
+}
+
+func (t *table) column(name string) *column {
+	for _, c := range t.Columns {
+		if c.Name == name {
+			return c
+		}
+	}
+	return nil
+}
+
+// addTables adds each topic that has a selected source, unless its copy cannot work.
+func (w *writer) addTables(sources []Source) error {
+	tables := w.groupByTopic(sources)
+	w.Target.nameTables(tables)
+	for _, t := range tables {
+		if !slices.ContainsFunc(t.sources, func(s *Source) bool { return s.Selected }) {
+			continue
+		}
+		if err := w.define(t); err != nil {
+			w.leaveOut(err, t.sources...)
+			continue
+		}
+		w.Tables = append(w.Tables, t)
+	}
+	if len(w.Tables) == 0 {
+		return errcode.CLIRecipeUnfit.New("there is no table to copy; fix: follow the warnings, correct --tables, or list the tables with: binlogmq check --verbose")
+	}
+	for _, t := range w.Tables {
+		w.warnAbout(t)
+	}
+	return nil
+}
+
+func (w *writer) leaveOut(reason error, sources ...*Source) {
+	for _, s := range sources {
+		w.warnings.add("left out: "+reason.Error(), s.String())
+	}
+}
+
+func (w *writer) groupByTopic(sources []Source) (tables []*table) {
+	byTopic := map[string]*table{}
+	for i := range sources {
+		s := &sources[i]
+		if s.Err != nil {
+			if s.Selected {
+				w.leaveOut(s.Err, s)
+			}
+			continue
+		}
+		topic := s.Layout.Topic
+		if byTopic[topic] == nil {
+			byTopic[topic] = &table{Topic: topic}
+			tables = append(tables, byTopic[topic])
+		}
+		byTopic[topic].sources = append(byTopic[topic].sources, s)
+	}
+	return tables
+}
+
+// define gives a table the columns of all its sources, or returns why it cannot work.
+func (w *writer) define(t *table) error {
+	keyValues := map[string]bool{}
+	for _, s := range t.sources {
+		if err := s.checkKey(); err != nil {
+			return err
+		}
+		if keyValues[s.Layout.KeyValue] {
+			return errors.New("tables share a topic, and their keys can collide; fix: merge them with a route that has unique_keys: true and a distinct key_value, or give each a topic")
+		}
+		keyValues[s.Layout.KeyValue] = true
+		if err := t.merge(w.columnsOf(s)); err != nil {
+			return err
+		}
+	}
+	for _, c := range t.Columns {
+		c.Nullable = c.Nullable || len(c.origins) < len(t.sources)
+	}
+	switch {
+	case w.Target == ClickHouse:
+		return checkForClickHouse(t)
+	case w.Target.usesJDBC():
+		return w.checkForJDBC(t)
+	}
+	return nil
+}
+
+// checkKey returns an error unless the last message of each key is a row of the table.
+func (s *Source) checkKey() error {
+	l := &s.Layout
+	identifies := func(unique []string) bool {
+		for _, name := range unique {
+			if !slices.ContainsFunc(l.KeyColumns, func(c *event.Column) bool { return c.Name == name && !c.Nullable }) {
+				return false
+			}
+		}
+		return true
+	}
+	switch {
+	case l.Outbox:
+		return errors.New("an outbox publishes events, not rows; fix: copy the table through another sink")
+	case len(l.Key) == 0:
+		return errors.New("messages have no key; fix: add a primary key, or name unique columns in the sink's key_columns")
+	case len(s.UniqueKeys) > 0 && !slices.ContainsFunc(s.UniqueKeys, identifies):
+		return errors.New("rows can share a message key; fix: include a unique key of NOT NULL columns in key_columns")
+	case slices.ContainsFunc(l.PartitionColumns, func(i int) bool { return !slices.Contains(l.Key, i) }):
+		return errors.New("a key can move between partitions, which loses its order; fix: use only key columns in partitioning")
+	}
+	return nil
+}
+
+// columnsOf returns the fields of a source's messages. If a key and a value differ in a
+// column, the copy gets that of the key, which keeps rows distinct.
+func (w *writer) columnsOf(s *Source) *table {
+	t := new(table)
+	booleans := w.Sink.Flat.Booleans
+	if w.Target.usesJDBC() {
+		booleans = w.Sink.Debezium.Booleans
+	}
+	newColumn := func(c *event.Column, booleans bool) *column {
+		source := sourceType(c, booleans)
+		return &column{Name: c.Name, Type: w.Target.typeOf(source, c), Nullable: c.Nullable, sourceType: source, source: c, origins: []string{s.String() + "." + c.Name}}
+	}
+	for i := range s.Layout.Value.Columns {
+		t.Columns = append(t.Columns, newColumn(&s.Layout.Value.Columns[i], booleans))
+	}
+	for _, c := range s.Layout.KeyColumns {
+		key := newColumn(c, false)
+		key.inKey = true
+		if w.Target == Flink && slices.Contains(dateTypes, key.sourceType) {
+			key.Type = "STRING" // zero and partial dates would all be NULL
+		}
+		t.Key = append(t.Key, key)
+		value := t.column(c.Name)
+		if value == nil {
+			key.OnlyInKey = true
+			t.Columns = append(t.Columns, key)
+			continue
+		}
+		key.OnlyInKey = value.sourceType != key.sourceType || value.source.Masked || value.source.TruncatedTo > 0
+		t.Columns[slices.Index(t.Columns, value)] = key
+	}
+	return t
+}
+
+// merge adds the columns of one source.
+func (t *table) merge(other *table) error {
+	const fix = "fix: align the tables, or give each a topic"
+	if t.Key == nil {
+		t.Key = other.Key
+	}
+	if !slices.EqualFunc(t.Key, other.Key, func(a, b *column) bool { return a.Name == b.Name }) {
+		return errors.New("tables share a topic, but have different keys; " + fix)
+	}
+	for _, c := range other.Columns {
+		known := t.column(c.Name)
+		if known == nil {
+			t.Columns = append(t.Columns, c)
+			continue
+		}
+		if known.Type != c.Type || clickHouseConversions[known.sourceType] != clickHouseConversions[c.sourceType] {
+			return fmt.Errorf("tables share a topic, but differ in the type of column %q; %s", c.Name, fix)
+		}
+		known.Nullable = known.Nullable || c.Nullable
+		known.OnlyInKey = known.OnlyInKey || c.OnlyInKey
+		known.origins = append(known.origins, c.origins...)
+	}
+	return nil
+}
+
+// HasDates reports whether values can have zero dates.
+func (t *table) HasDates() bool {
+	return slices.ContainsFunc(t.Columns, func(c *column) bool { return !c.inKey && slices.Contains(dateTypes, c.sourceType) })
+}
+
+// warnAbout names what can make a table's copy differ from its sources.
+func (w *writer) warnAbout(t *table) {
+	if t.Name != t.expectedName {
+		w.warnings.add("these names are taken or unusable, so the copies get others", t.sources[0].String()+" as "+t.Name)
+	}
+	for _, s := range t.sources {
+		if len(s.UniqueKeys) == 0 {
+			w.warnings.add("no index makes key_columns unique, and rows that share them become one", s.String())
+		}
+		if len(s.Layout.Skipped) > 0 || s.Layout.SkipsSnapshots {
+			w.warnings.add("the copy misses the changes that the sink's filters skip", s.String())
+		}
+		hashedKey := slices.ContainsFunc(s.Layout.KeyColumns, func(c *event.Column) bool { return c.Masked })
+		if w.Target != Flink && (hashedKey || s.Layout.Filtered) {
+			w.warnings.add("with a hashed key or a filter, a repair may delete a row with only a tombstone, which this consumer skips", s.String())
+		}
+	}
+	for _, c := range t.Columns {
+		if c.inKey && w.Target != ClickHouse {
+			w.warnAboutKey(c)
+		}
+		for _, limit := range Limits {
+			if slices.Contains(limit.Targets, w.Target) && slices.Contains(limit.Sources, c.sourceType) {
+				w.warnings.add(limit.Text, c.origins...)
+			}
+		}
+	}
+}

@@ -1,0 +1,7 @@
+package main
+
+import "github.com/binlogmq/binlogmq/internal/app/recipe"
+
+func recipesPage() (string, error) {
+	return renderPage("recipes", map[string]any{"Types": recipe.Types, "Limits": recipe.Limits})
+}
