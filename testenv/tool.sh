@@ -2,7 +2,7 @@
 # Installs a pinned tool into the cache directory and prints its path.
 #
 #   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd   from conda-forge
-#   tool.sh docker-compose                                from conda-forge
+#   tool.sh docker-compose|postgres                       from conda-forge
 #   tool.sh haproxy|galera                                from Debian bookworm; galera is a library
 #   tool.sh wordpress|zabbix                              from Debian bookworm; directories of PHP and SQL files
 #   tool.sh mysqlrouter                                   from Debian sid
@@ -16,6 +16,7 @@ case ${1:-} in
   goreleaser) package=goreleaser=2.11.2 ;;
   helm) package=kubernetes-helm=4.2.0 ;;
   docker-compose) package=docker-compose=2.39.2 ;;
+  postgres) package=postgresql=17.10 ;;
   kubectl) package=kubernetes-client=1.34.3 ;;
   kube-apiserver) package=kubernetes-server=1.34.3 ;;
   etcd) package=etcd=3.4.16 ;;
@@ -26,6 +27,10 @@ case ${1:-} in
   zabbix) package=zabbix-server-mysql debian=bookworm path=usr/share/zabbix-server-mysql ;;
   *) usage ;;
 esac
+# PostgreSQL refuses to run as root, and another user cannot read root's home directory.
+if [ "$1" = postgres ] && [ "$(id -u)" = 0 ]; then
+  CACHE=/var/cache
+fi
 dir=$CACHE/binlogmq-tools/${package/=/-}
 lock "$dir.lock"
 if [ ! -f "$dir/installed" ]; then

@@ -42,7 +42,7 @@ INSERT INTO customer (email) VALUES ('new@example.com')
 UPDATE line SET n = 2 WHERE order_id % 2 = 0
 DELETE FROM handle WHERE customer > 50`}
 
-// TestJDBCSinkCopiesADatabase runs a Kafka Connect worker with the manual's settings.
+// TestJDBCSinkCopiesADatabase runs a Kafka Connect worker with the settings from the manual of release 0.5.
 func TestJDBCSinkCopiesADatabase(t *testing.T) {
 	testenv.FullOnly(t)
 	const section = "Another database"

@@ -9,10 +9,10 @@ import (
 )
 
 // manualExample returns the first code block of a language after a heading of
-// docs/guide/consuming.md. replacements are pairs of texts, which must occur.
+// the recipes of release 0.5. replacements are pairs of texts, which must occur.
 func manualExample(t *testing.T, heading, language string, replacements ...string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/guide/consuming.md")
+	page, err := os.ReadFile("../consumers/testdata/advice-0.5.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,19 +3,21 @@
 package consumers
 
 import (
+	"cmp"
 	"encoding/json"
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
-	"github.com/binlogmq/binlogmq/test/process"
 )
 
 // chDB is ClickHouse's own embedded build. Its version 26.9 cannot create a Kafka table:
 // importing the module already shuts down the registry of streaming tables.
 var clickHousePython = []string{"chdb-core==26.1.0", "pandas==2.3.3", "pyarrow==21.0.0"}
 
-// The recipe's columns after id, with and without their types.
+// In the recipe of release 0.5, the columns after id, with and without their types.
 const (
 	recipeTypes = "customer_id Nullable(Int32), status Nullable(String), total Nullable(Decimal(8, 2)), note Nullable(String)"
 	recipeNames = "customer_id, status, total, note"
@@ -35,17 +37,11 @@ var (
 	wideCopy   = clickHouseCopy{"growing", "orders", recipeTypes + ", channel String, created DateTime", recipeNames + ", channel, created"}
 )
 
-func TestClickHouse(t *testing.T) {
-	testenv.FullOnly(t)
-	kafka := kafkaBroker{KafkaCluster: testenv.Kafka(t)}
-	m := startMirror(t, process.Binary(t), readRecipe(t, guide, "ClickHouse"), kafka)
-	m.play(requireEqual, startClickHouse(m, kafka))
-}
-
 // A clickHouse pauses by shutting down, and resumes in a new process with the same data.
 type clickHouse struct {
 	t         *testing.T
 	directory string
+	settings  string // the server's XML file, if any
 	process   *program
 	script    func(clickHouseCopy) []string // creates the table, the queue and the view, and then selects
 	selects   map[string]string             // by name
@@ -67,7 +63,7 @@ func startClickHouse(m *mirror, kafka kafkaBroker) func(timing) consumer {
 		for _, use := range append([]clickHouseCopy{growing}, clickHouseCopies...) {
 			c.create(use, c.script(use))
 		}
-		return c
+		return handwrittenClickHouse{c}
 	}
 }
 
@@ -79,7 +75,10 @@ func (c *clickHouse) create(use clickHouseCopy, script []string) {
 	c.selects[use.name], c.inMySQL[use.name] = script[last], "SELECT id, "+use.names+" FROM "+use.table
 }
 
-func (c *clickHouse) addColumns() {
+// handwrittenClickHouse must declare new columns.
+type handwrittenClickHouse struct{ *clickHouse }
+
+func (c handwrittenClickHouse) addColumns() {
 	c.create(wideCopy, append([]string{"DROP VIEW growing_feed", "DROP TABLE growing_queue",
 		"ALTER TABLE growing ADD COLUMN channel String, ADD COLUMN created DateTime"}, c.script(wideCopy)[1:]...))
 }
@@ -94,11 +93,60 @@ func (c *clickHouse) pause() {
 }
 
 func (c *clickHouse) resume() {
-	c.process = startProgram(c.t, testenv.Python(c.t, c.t.Context(), clickHousePython, "testdata/embedded_clickhouse.py", c.directory))
+	c.process = startProgram(c.t, testenv.Python(c.t, c.t.Context(), clickHousePython, "testdata/embedded_clickhouse.py", c.directory, c.settings))
 }
 
 func (c *clickHouse) run(statements map[string]string) (results, error) {
 	line, err := json.Marshal(statements)
 	must(c.t, err)
 	return c.process.ask(string(line))
+}
+
+// A generatedClickHouse runs the output of the recipe command.
+type generatedClickHouse struct {
+	*clickHouse
+	m      *mirror
+	tables map[string]sourceTable
+}
+
+func clickHouseTarget(m *mirror) func(timing) consumer {
+	return func(timing) consumer {
+		c := &generatedClickHouse{&clickHouse{t: m.t, directory: m.t.TempDir(), selects: map[string]string{}}, m, map[string]sourceTable{}}
+		_, warnings := m.runRecipe()
+		xml := cmp.Or(regexp.MustCompile("<clickhouse>.*").FindString(warnings), "<clickhouse><kafka></kafka></clickhouse>")
+		// By default, it takes five minutes to find the topic of a table that was empty.
+		xml = strings.Replace(xml, "<kafka>", "<kafka><topic_metadata_refresh_interval_ms>10000</topic_metadata_refresh_interval_ms>", 1)
+		c.settings = writeFile(m.t, "kafka.xml", xml)
+		c.resume()
+		c.addTables()
+		return c
+	}
+}
+
+func (c *generatedClickHouse) sources() map[string]sourceTable { return c.tables }
+
+func (c *generatedClickHouse) migrate(table string) {
+	_, err := c.run(map[string]string{"drop": fmt.Sprintf("DROP TABLE %[1]s__feed, %[1]s__queue, %[1]s", table)})
+	must(c.t, err)
+	delete(c.tables, table)
+	c.addTables()
+}
+
+func (c *generatedClickHouse) addTables() {
+	first := len(c.tables) == 0
+	var flags []string
+	quote := func(name string) string { return quoteName(strings.ReplaceAll(name, `\`, `\\`)) }
+	expressions := map[string]string{"binary": "hex(%s)", "varbinary": "hex(%s)", "blob": "hex(%s)", "timestamp": "toTimeZone(%s, 'UTC')"}
+	for name, source := range c.m.sourceTables() {
+		if _, exists := c.tables[name]; !exists {
+			c.tables[name] = source
+			c.selects[name] = "SELECT " + source.selection(quote, expressions) + " FROM " + quote(name) + " FINAL"
+			if !first {
+				flags = []string{"--tables", source.schema + "." + source.name}
+			}
+		}
+	}
+	script, _ := c.m.runRecipe(flags...)
+	_, err := c.run(map[string]string{"create": script})
+	must(c.t, err)
 }

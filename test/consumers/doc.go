@@ -5,9 +5,11 @@
 // copies of its consumer: one from the start, one that is paused while the broker compacts,
 // and one that starts after the compaction.
 //
-// The page's table gives a recipe's init flags and links to its section. The section's YAML
-// goes into the sink, and its other code blocks configure the consumer. The tests replace
-// only names and addresses.
+// TestTargets runs the output of init --for and recipe, also on the tables of schema_test.go.
+//
+// For the clients, the page's table gives a recipe's init flags and links to its section.
+// The section's YAML goes into the sink, and its other code blocks configure the consumer.
+// The tests replace only names and addresses.
 //
 // TestOldAdviceFails shows that the scenario can fail. It runs release 0.4 with that
 // release's advice, and expects the wrong results that users got.

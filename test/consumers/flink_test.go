@@ -3,8 +3,10 @@
 package consumers
 
 import (
+	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -30,13 +32,6 @@ var flinkQueries = map[string]string{
 	"filter":    "SELECT id, total FROM orders WHERE status = 'paid'",
 	"outer join": `SELECT c.name, COUNT(o.id) AS n, MAX(a.total) AS highest
 		FROM customers c LEFT JOIN orders o ON o.customer_id = c.id LEFT JOIN archive a ON a.id = o.id GROUP BY c.name`,
-}
-
-func TestFlink(t *testing.T) {
-	testenv.FullOnly(t)
-	kafka := kafkaBroker{KafkaCluster: testenv.Kafka(t), readsTombstones: true}
-	m := startMirror(t, process.Binary(t), readRecipe(t, guide, "Flink SQL"), kafka)
-	m.play(requireEqual, startFlink(m, kafka))
 }
 
 func TestFlinkWithDebeziumFormat(t *testing.T) {
@@ -72,14 +67,55 @@ func startFlink(m *mirror, kafka kafkaBroker) func(timing) consumer {
 	script = append(script[:last],
 		fmt.Sprintf("CREATE TABLE archive WITH ('topic' = '%s.archive') LIKE orders (OVERWRITING OPTIONS)", m.schema),
 		"ALTER TABLE orders ADD channel STRING")
-	args := []string{m.t.TempDir(), strings.Join(script, ";")}
-	for name, query := range queries {
-		args = append(args, name, query)
-	}
-	jvm := startProgram(m.t, testenv.Java(m.t, m.t.Context(), flinkLibraries, "testdata/FlinkJobs.java", args...))
+	jvm := startProgram(m.t, testenv.Java(m.t, m.t.Context(), flinkLibraries, "testdata/FlinkJobs.java", m.t.TempDir()))
 	return func(when timing) consumer {
 		job := flinkJob{jvm, when, queries}
-		job.do("start")
+		job.create(script, queries)
 		return job
 	}
 }
+
+// create starts or replaces the job, without state.
+func (j flinkJob) create(script []string, queries map[string]string) {
+	definition, err := json.Marshal(map[string]any{"script": script, "queries": queries})
+	must(j.t, err)
+	_, err = j.ask(fmt.Sprintf("create %s %s", j.name, definition))
+	must(j.t, err)
+}
+
+// A generatedFlinkJob runs the output of the recipe command.
+type generatedFlinkJob struct {
+	flinkJob
+	m      *mirror
+	tables map[string]sourceTable
+}
+
+func flinkTarget(m *mirror) func(timing) consumer {
+	libraries := slices.Clone(flinkLibraries)
+	if m.kafkaPassword != "" { // the login's class is that of the SQL client's jar
+		libraries[len(libraries)-1] = "org.apache.flink:flink-sql-connector-kafka:4.0.1-2.0"
+	}
+	jvm := startProgram(m.t, testenv.Java(m.t, m.t.Context(), libraries, "testdata/FlinkJobs.java", m.t.TempDir()))
+	return func(when timing) consumer {
+		job := &generatedFlinkJob{flinkJob: flinkJob{program: jvm, name: when}, m: m}
+		job.addTables()
+		return job
+	}
+}
+
+func (j *generatedFlinkJob) addTables() {
+	j.tables = j.m.sourceTables()
+	if _, inScenario := j.tables["orders"]; inScenario {
+		j.sql = map[string]string{"filter": flinkQueries["filter"], "outer join": flinkQueries["outer join"]}
+	}
+	queries := map[string]string{}
+	maps.Copy(queries, j.sql)
+	for name := range j.tables {
+		queries[name] = "SELECT * FROM " + quoteName(name)
+	}
+	script, _ := j.m.runRecipe()
+	j.create(strings.Split(strings.TrimSuffix(script, ";\n"), ";\n"), queries)
+}
+
+func (j *generatedFlinkJob) sources() map[string]sourceTable { return j.tables }
+func (j *generatedFlinkJob) migrate(string)                  { j.addTables() }

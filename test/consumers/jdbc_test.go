@@ -17,13 +17,6 @@ import (
 
 var jdbcLibraries = []string{"org.apache.kafka:connect-runtime:4.3.1", "io.debezium:debezium-connector-jdbc:3.4.0.Final", "com.mysql:mysql-connector-j:9.7.0"}
 
-func TestJDBCSink(t *testing.T) {
-	testenv.FullOnly(t)
-	kafka := kafkaBroker{KafkaCluster: testenv.Kafka(t)}
-	m := startMirror(t, process.Binary(t), readRecipe(t, guide, "Another database"), kafka)
-	m.play(requireEqual, startConnect(m, kafka))
-}
-
 // A jdbcSink is a connector with a database of its own. All connectors of a test share one worker.
 type jdbcSink struct {
 	t      *testing.T
@@ -32,20 +25,27 @@ type jdbcSink struct {
 	schema string
 }
 
-func startConnect(m *mirror, kafka kafkaBroker) func(timing) consumer {
-	t, rest := m.t, process.FreeAddress(m.t)
-	worker := writeFile(t, "worker.properties", m.recipe.code("properties")+fmt.Sprintf(`
+// startWorker returns the URL under which a new worker has its connectors.
+func startWorker(t *testing.T, kafka kafkaBroker, settings string) string {
+	rest := process.FreeAddress(t)
+	worker := writeFile(t, "worker.properties", settings+fmt.Sprintf(`
 bootstrap.servers=%s
 listeners=http://%s
 offset.storage.file.filename=%s/offsets
+offset.flush.interval.ms=3000
 plugin.discovery=service_load
 consumer.enable.metrics.push=false`, kafka.Bootstrap[0], rest, t.TempDir()))
-	target := testenv.MySQL(t, "mysql84")
+	startProgram(t, testenv.Java(t, t.Context(), jdbcLibraries, "../compat/java/ConnectWorker.java", worker))
+	return "http://" + rest + "/connectors/"
+}
+
+func startConnect(m *mirror, kafka kafkaBroker) func(timing) consumer {
+	target := testenv.MySQL(m.t, "mysql84")
 	// These are dropped after the worker has ended, which could hold their locks.
 	schemas := map[timing]string{continuous: target.Database(), paused: target.Database(), late: target.Database()}
-	startProgram(t, testenv.Java(t, t.Context(), jdbcLibraries, "../compat/java/ConnectWorker.java", worker))
+	connectors := startWorker(m.t, kafka, m.recipe.code("properties"))
 	return func(when timing) consumer {
-		s := jdbcSink{t, "http://" + rest + "/connectors/" + schemas[when], target, schemas[when]}
+		s := jdbcSink{m.t, connectors + schemas[when], target, schemas[when]}
 		s.put("/config", m.recipe.code("json", "shop", m.schema, "replica:3306/copy", target.Addr+"/"+s.schema,
 			`"sink"`, `"`+target.User+`"`, "secret", target.Password))
 		return s
@@ -66,18 +66,22 @@ func (s jdbcSink) pause() {
 	})
 }
 
-func (s jdbcSink) read() (results, error) {
+func (s jdbcSink) failure() error {
 	status := s.status()
 	for _, part := range append(status.Tasks, status.Connector) {
 		if part.State == "FAILED" {
-			return nil, errors.New(part.Trace)
+			return errors.New(part.Trace)
 		}
 	}
+	return nil
+}
+
+func (s jdbcSink) read() (results, error) {
 	queries := map[string]string{}
 	for _, table := range s.db.Query("SHOW TABLES FROM " + s.schema) {
 		queries[table[0]] = "SELECT * FROM " + s.schema + "." + table[0]
 	}
-	return selectAll(s.db, queries), nil
+	return selectAll(s.db, queries), s.failure()
 }
 
 type connectState struct{ State, Trace string }
@@ -112,4 +116,79 @@ func (s jdbcSink) request(method, path, body string) (answer []byte) {
 		return err
 	})
 	return answer
+}
+
+// A databaseCopy is a connector that runs the output of the recipe command.
+type databaseCopy struct {
+	jdbcSink
+	database
+	m *mirror
+}
+
+// otherConverters shows that a connector does not depend on those of its worker.
+const otherConverters = `
+key.converter=org.apache.kafka.connect.storage.StringConverter
+value.converter=org.apache.kafka.connect.storage.StringConverter`
+
+func jdbcTarget(m *mirror) func(timing) consumer {
+	startServer := startMySQL
+	if m.target == "postgres" {
+		startServer = startPostgres
+	}
+	newDatabase := startServer(m.t)
+	connectors := startWorker(m.t, m.broker.(kafkaBroker), otherConverters)
+	return func(when timing) consumer {
+		c := &databaseCopy{jdbcSink{t: m.t, url: connectors + m.schema + "-" + string(when)}, newDatabase(), m}
+		c.addTables()
+		return c
+	}
+}
+
+func (c *databaseCopy) read() (results, error)          { return c.rows(), c.failure() }
+func (c *databaseCopy) queries() map[string]string      { return nil }
+func (c *databaseCopy) sources() map[string]sourceTable { return c.m.sourceTables() }
+func (c *databaseCopy) migrate(string)                  {} // it follows unattended
+func (c *databaseCopy) addTables()                      { c.put("/config", c.configuration()) }
+
+func (c *databaseCopy) configuration() string {
+	text, _ := c.m.runRecipe()
+	return c.placeholders().Replace(text)
+}
+
+// requireManualTypes compares the columns that the connector has created with the manual.
+func (c *databaseCopy) requireManualTypes(cases []typeCase, table string) {
+	for _, column := range cases {
+		want := strings.ReplaceAll(column.typeIn(c.t, c.m.target), ", ", ",")
+		if got := c.typeOf(table, column.column); got != want {
+			c.t.Errorf("%s becomes %s, but the manual says %s", column.declaration, got, want)
+		}
+	}
+}
+
+// requireAnnouncedStops tries the values that stop the connector, and the remedies in their warnings.
+func (c *databaseCopy) requireAnnouncedStops() {
+	c.stopWith("wide", "1e30", "more than 38 digits")
+	c.setType("every_type", "wide", "DECIMAL(65, 30)")
+	c.request(http.MethodPost, "/tasks/0/restart", "")
+	eventually(c.t, c.failure)
+	requireCopy(c.m, continuous, c)
+	if c.m.target != "postgres" {
+		return
+	}
+	c.stopWith("words", `'a\0b'`, "a zero byte")
+	c.put("/config", strings.Replace(c.configuration(), "{", `{"field.exclude.list": "\"every_type\":words",`, 1))
+	c.m.exec("UPDATE every_type SET words = NULL, i8 = 1 WHERE id = 106")
+	eventually(c.t, c.failure)
+	requireCopy(c.m, continuous, c)
+}
+
+func (c *databaseCopy) stopWith(column, value, warning string) {
+	c.m.exec(fmt.Sprintf("UPDATE every_type SET %s = %s WHERE id = 106", column, value))
+	eventually(c.t, func() error {
+		if c.failure() == nil {
+			return fmt.Errorf("%s has not stopped the connector", value)
+		}
+		return nil
+	})
+	c.t.Logf("every_type.%s: %s stops the connector; announced as: %s", column, value, c.m.requireWarning(warning, "every_type."+column))
 }

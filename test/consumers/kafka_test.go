@@ -100,7 +100,9 @@ func (k kafkaBroker) awaitCompaction(t *testing.T, topics []string, mark func())
 func (k kafkaBroker) topics(m *mirror) []string {
 	listed, err := k.Admin().ListTopics(m.t.Context())
 	must(m.t, err)
-	topics := slices.DeleteFunc(listed.Names(), func(name string) bool { return !strings.Contains(name, m.schema+".") })
+	topics := slices.DeleteFunc(listed.Names(), func(name string) bool {
+		return !slices.ContainsFunc(tables, func(table string) bool { return strings.HasSuffix(name, m.schema+"."+table) })
+	})
 	if len(topics) != len(tables) {
 		m.t.Fatalf("the mirror has the topics %v", topics)
 	}

@@ -36,6 +36,11 @@ type mirror struct {
 	binary, file, admin string
 	child               *process.Child
 	marks               int
+
+	// For the recipe command.
+	target        string
+	secondSchema  string // another database that it publishes, if any
+	kafkaPassword string
 }
 
 // A broker holds a mirror's topics.
@@ -52,29 +57,53 @@ type broker interface {
 
 // startMirror creates the tables, and returns when their snapshot is published.
 func startMirror(t *testing.T, binary string, r recipe, b broker) *mirror {
-	db := testenv.MySQL(t, "mysql")
+	m := newMirror(t, binary, "mysql", r, b)
+	m.exec(createTables)
+	m.publish(r.block("yaml"))
+	return m
+}
+
+func newMirror(t *testing.T, binary, server string, r recipe, b broker) *mirror {
+	db := testenv.MySQL(t, server)
 	m := &mirror{
 		t: t, recipe: r, broker: b, db: db, schema: db.Database(),
 		binary: binary, file: filepath.Join(t.TempDir(), "config.yaml"), admin: process.FreeAddress(t),
 	}
-	m.exec("USE " + m.schema + "; SET NAMES utf8mb4;" + createTables)
-	source := fmt.Sprintf("mysql://%s:%s@%s/%s", db.ReplUser, db.ReplPassword, db.Addr, m.schema)
-	m.run(append([]string{"init", source, "--admin", m.admin}, strings.Fields(b.addresses().Replace(r.flags))...)...)
-	m.configure()
+	m.exec("USE " + m.schema + "; SET NAMES utf8mb4")
+	return m
+}
+
+func (m *mirror) expand(text string) string { return strings.ReplaceAll(text, "$DB", m.schema) }
+
+// initialize runs init, and adds settings to its sink.
+func (m *mirror) initialize(settings string) {
+	source := fmt.Sprintf("mysql://%s:%s@%s/%s", m.db.ReplUser, m.db.ReplPassword, m.db.Addr, m.schema)
+	m.run(append([]string{"init", source, "--admin", m.admin}, strings.Fields(m.broker.addresses().Replace(m.recipe.flags))...)...)
+	m.configure(settings)
+}
+
+// publish initializes the mirror, and returns when its snapshot is published.
+func (m *mirror) publish(settings string) {
+	m.initialize(settings)
 	m.start()
 	m.settle()
-	return m
 }
 
 type section = map[string]any
 
 // configure adds the recipe's settings and several partitions, and speeds up repairs.
-func (m *mirror) configure() {
+func (m *mirror) configure(added string) {
 	var file, settings section
 	must(m.t, yaml.Unmarshal([]byte(readFile(m.t, m.file)), &file))
-	must(m.t, yaml.Unmarshal([]byte(m.recipe.block("yaml")), &settings))
+	must(m.t, yaml.Unmarshal([]byte(added), &settings))
 	sink := file["destinations"].([]any)[0].(section)["sinks"].([]any)[0].(section)
-	maps.Copy(sink, settings)
+	for key, value := range settings {
+		if options, exists := sink[key].(section); exists {
+			maps.Copy(options, value.(section))
+		} else {
+			sink[key] = value
+		}
+	}
 	sink["auto_repair"] = section{"delay": "1s", "load": "100%"}
 	brokerKeys := sink[sink["name"].(string)].(section) // init names a sink after its broker
 	brokerKeys["topics"] = section{"partitions": partitions}
@@ -116,9 +145,11 @@ func (m *mirror) settle() {
 	m.t.Helper()
 	file, offset := m.db.LogEnd()
 	m.child.AwaitAcknowledged(file, offset, patience)
+	count := len(m.db.Query("SELECT 1 FROM information_schema.TABLES WHERE TABLE_TYPE = 'BASE TABLE' AND TABLE_SCHEMA IN (?, ?)", m.schema, m.secondSchema))
+	unequal := func(s admin.TableState) bool { return s.State != admin.TableEqual && s.Table != m.schema+".keyless" }
 	m.child.Await("equal tables", patience, func(r *admin.Report) bool {
 		states := r.Destinations[0].Sinks[0].Notes().Tables
-		return len(states) == len(tables) && !slices.ContainsFunc(states, func(s admin.TableState) bool { return s.State != admin.TableEqual })
+		return len(states) == count && !slices.ContainsFunc(states, unequal)
 	})
 }
 

@@ -46,7 +46,7 @@ func TestOldAdviceFails(t *testing.T) {
 		onKafka(t, guide, "Flink SQL, from Debezium's format", startFlink, keepsDeletedRows)
 	})
 	t.Run("a paused ClickHouse keeps deleted rows", func(t *testing.T) {
-		onKafka(t, guide, "ClickHouse", startClickHouse, keepsDeletedRows)
+		onKafka(t, "testdata/advice-0.5.md", "ClickHouse", startClickHouse, keepsDeletedRows)
 	})
 	t.Run("a new column stops the JDBC sink", func(t *testing.T) {
 		onKafka(t, oldAdvice, "Another database", startConnect, fault{continuous, func(_ difference, stopped error) bool {

@@ -34,7 +34,7 @@ func startProgram(t *testing.T, cmd *exec.Cmd) *program {
 	p := &program{t: t, cmd: cmd, answers: answers, decoder: json.NewDecoder(answers)}
 	p.decoder.UseNumber()
 	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = &p.log, &p.log, []*os.File{childEnd}
-	cmd.Env = append(cmd.Environ(), "TZ=UTC", "PYTHONUTF8=1", "PYTHONFAULTHANDLER=1", "JDK_JAVA_OPTIONS=-Dfile.encoding=UTF-8")
+	cmd.Env = append(cmd.Environ(), "TZ=Europe/Berlin", "PYTHONUTF8=1", "PYTHONFAULTHANDLER=1", "JDK_JAVA_OPTIONS=-Dfile.encoding=UTF-8")
 	p.commands, err = cmd.StdinPipe()
 	must(t, err)
 	must(t, cmd.Start())
@@ -54,7 +54,7 @@ func (p *program) ask(command string) (answer results, err error) {
 		err = p.decoder.Decode(&answer)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("no answer to %q: %w", command, err)
+		return nil, fmt.Errorf("no answer to %.200q: %w", command, err)
 	}
 	return answer, nil
 }

@@ -1,6 +1,8 @@
 """Runs ClickHouse in this process, with its data in a directory.
 
-Usage: embedded_clickhouse.py DIRECTORY
+Usage: embedded_clickhouse.py DIRECTORY SETTINGS
+
+SETTINGS is the path of an XML configuration, or empty.
 
 Each input line is a JSON object of named statements, and is answered with their rows.
 The line "stop" shuts ClickHouse down.
@@ -13,11 +15,12 @@ import sys
 from chdb.session import Session
 
 
-def main(directory: str) -> None:
-    session = Session(directory)
+def main(directory: str, settings: str) -> None:
+    session = Session(f"{directory}?config-file={settings}" if settings else directory)
     for statement in ("CREATE DATABASE IF NOT EXISTS copy", "USE copy", "SET output_format_decimal_trailing_zeros = 1"):
         session.query(statement)
-    with os.fdopen(3, "w") as answers:
+    # The descriptor stays open until a traceback is printed, because the test kills the process at its end.
+    with os.fdopen(3, "w", closefd=False) as answers:
         for line in sys.stdin:
             if line == "stop\n":
                 session.close()
@@ -31,4 +34,4 @@ def main(directory: str) -> None:
 
 
 if __name__ == "__main__":
-    main(sys.argv[1])
+    main(*sys.argv[1:])

@@ -1,0 +1,130 @@
+//go:build integration
+
+package consumers
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/process"
+)
+
+// newIdleMirror returns a mirror with a file from init --for. It never runs, and its broker does not exist.
+func newIdleMirror(t *testing.T, target, script, settings string) *mirror {
+	m := newTargetMirror(t, target, "mysql", &testenv.KafkaCluster{Bootstrap: []string{process.FreeAddress(t)}})
+	m.recipe.flags += " --no-check"
+	m.exec(script)
+	m.initialize(m.expand(settings))
+	return m
+}
+
+func TestRecipeLeavesOutWhatCannotWork(t *testing.T) {
+	m := newIdleMirror(t, "mysql", `
+CREATE TABLE good (id INT PRIMARY KEY, code INT NOT NULL UNIQUE, optional INT UNIQUE, n INT NOT NULL);
+CREATE TABLE keyless (a INT NOT NULL);
+CREATE TABLE unproven LIKE keyless;
+CREATE TABLE ambiguous LIKE good;
+CREATE TABLE nullable LIKE good;
+CREATE TABLE moving LIKE good;
+CREATE TABLE hidden LIKE good;
+CREATE TABLE colliding_1 LIKE good;
+CREATE TABLE colliding_2 LIKE good;
+CREATE TABLE unlike_1 LIKE good;
+CREATE TABLE unlike_2 (id INT PRIMARY KEY, n TEXT);
+CREATE TABLE long_key (a CHAR, b CHAR, c CHAR, d CHAR, PRIMARY KEY (a, b, c, d));
+CREATE TABLE outbox (id INT PRIMARY KEY, aggregateid TEXT, aggregatetype TEXT, payload TEXT)`, `
+key_columns:
+  - {table: $DB.good, columns: [code]}
+  - {table: $DB.unproven, columns: [a]}
+  - {table: $DB.ambiguous, columns: [n]}
+  - {table: $DB.nullable, columns: [optional]}
+partitioning: [{table: $DB.moving, columns: [n], hash: collation}, {hash: collation_if_text}]
+columns: [{table: $DB.hidden, exclude: [id]}]
+routes: [{table: "$DB.colliding_*", topic: colliding, unique_keys: false}, {table: "$DB.unlike_*", topic: unlike}]
+outbox: [{table: $DB.outbox}]`)
+	for table, reason := range map[string]string{
+		"keyless":     "have no key",
+		"unproven":    "no index makes key_columns unique",
+		"ambiguous":   "share a message key",
+		"nullable":    "share a message key",
+		"moving":      "between partitions",
+		"hidden":      "key needs column",
+		"colliding_1": "keys can collide",
+		"unlike_2":    `type of column "n"`,
+		"long_key":    "too long for MySQL",
+		"outbox":      "events, not rows",
+	} {
+		m.requireWarning(reason, table)
+	}
+	text, _ := m.runRecipe()
+	var connector map[string]string
+	must(t, json.Unmarshal([]byte(text), &connector))
+	if got, want := connector["topics.regex"], m.expand(`$DB\.$DB\.good|$DB\.$DB\.unproven`); got != want {
+		t.Errorf("the topics are %s, want %s", got, want)
+	}
+	out, err := exec.Command(m.binary, "recipe", "mysql", "-c", m.file, "--tables", m.schema+".colliding_1").Output()
+	if err == nil || len(out) > 0 {
+		t.Errorf("without a usable table: %v\n%s", err, out)
+	}
+	if entries, _ := os.ReadDir(filepath.Join(filepath.Dir(m.file), "data")); len(entries) > 0 {
+		t.Errorf("recipe has saved %v", entries)
+	}
+}
+
+func TestRecipeKeepsNamesDistinct(t *testing.T) {
+	m := newIdleMirror(t, "clickhouse", "CREATE TABLE a (id INT PRIMARY KEY); CREATE TABLE a__queue LIKE a; CREATE TABLE b LIKE a; CREATE TABLE B LIKE a", "")
+	all, _ := m.runRecipe()
+	names := map[string]bool{}
+	for _, statement := range statements(all) {
+		names[strings.ToLower(strings.Split(statement, "`")[1])] = true
+	}
+	if len(names) != 12 || !names["a"] {
+		t.Errorf("want three objects for each table, got %v", names)
+	}
+	if one, _ := m.runRecipe("--tables", m.schema+".a__queue"); len(statements(one)) != 3 || !strings.Contains(all, one) {
+		t.Errorf("--tables does not select a part of the whole:\n%s", one)
+	}
+}
+
+func TestRecipeHasNoSecrets(t *testing.T) {
+	for login, want := range map[string]string{
+		`{mechanism: plain, user: "o'neil", password: hunter2}`:                                                           `PlainLoginModule required username="o''neil"`,
+		`{mechanism: oauthbearer, oauth: {token_url: "https://login.invalid/t", client_id: app, client_secret: hunter2}}`: `clientId="app" clientSecret="<KAFKA_CLIENT_SECRET>"`,
+	} {
+		m := newIdleMirror(t, "flink", "CREATE TABLE a (id INT PRIMARY KEY)", "kafka: {tls: {}, sasl: "+login+"}")
+		text, warnings := m.runRecipe()
+		if !strings.Contains(text, want) || !strings.Contains(text, "SASL_SSL") || strings.Contains(text+warnings, "hunter2") {
+			t.Errorf("want %s and no secret:\n%s%s", want, text, warnings)
+		}
+	}
+}
+
+func TestRecipeAsksPerDatabase(t *testing.T) {
+	m := newIdleMirror(t, "flink", "CREATE TABLE t (id INT PRIMARY KEY, email TEXT, at TIMESTAMP DEFAULT NOW()); CREATE TABLE u (id INT NOT NULL UNIQUE)",
+		`columns: [{table: "$DB.t*", mask: [email]}]`)
+	questions := func() int {
+		n, err := strconv.Atoi(m.db.Query("SHOW GLOBAL STATUS LIKE 'Questions'")[0][1])
+		must(t, err)
+		return n
+	}
+	cost := func() int {
+		before := questions()
+		m.runRecipe()
+		return questions() - before
+	}
+	few := cost()
+	const copies = 20
+	for i := range copies {
+		m.exec(fmt.Sprintf("CREATE TABLE t%d LIKE t; CREATE TABLE u%[1]d LIKE u", i))
+	}
+	if many := cost(); many >= few+copies {
+		t.Errorf("%d queries for 2 tables, and %d for %d more", few, many, 2*copies)
+	}
+}
