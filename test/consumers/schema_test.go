@@ -116,6 +116,7 @@ var edges = []edge{
 	{"flink spark postgres mysql", "every_type.ts", zeroDate, nil, "dates become NULL"},
 	{"flink postgres mysql", "wp_posts.post_date_gmt", zeroDate, nil, "dates become NULL"},
 	{"flink postgres mysql", "wp_posts.checked", zeroDate, nil, "dates become NULL"},
+	{"mysql", "every_type.ts", "2024-10-27 00:30:00", "2024-10-27 01:30:00", "summer time"},
 	{"postgres mysql", "every_type.t", "37:30:00", nil, "from 24:00:00"},
 	{"postgres mysql", "every_type.t", "-00:00:01.5", nil, "negative times"},
 }

@@ -40,7 +40,8 @@ func requireCommand(t *testing.T, command string) {
 	if err == nil {
 		err = cmd.ParseFlags(rest)
 	}
-	if err != nil || cmd.HasSubCommands() || cmd.Flags().NArg() > 0 || placeholder.MatchString(command) {
+	arguments := min(len(cmd.ValidArgs), 1) // the target of recipe
+	if err != nil || cmd.HasSubCommands() || cmd.Flags().NArg() > arguments || placeholder.MatchString(command) {
 		t.Fatalf("%q cannot be pasted: %v", command, err)
 	}
 	if cmd.Name() == "cancel" && !cmd.Flags().Changed("id") || cmd.Flags().Changed("delete-extra") && !cmd.Flags().Changed("sink") {

@@ -69,6 +69,7 @@ var Limits = []Limit{
 	{[]Target{Flink}, dateTypes, "zero dates become NULL, and invalid ones NULL or other dates"},
 	{[]Target{Postgres, MySQL}, dateTypes, "zero or invalid dates become NULL"},
 	{[]Target{Flink}, []string{"TIMESTAMP(n)"}, "a TIMESTAMP has its time in UTC, whatever the session's zone"},
+	{[]Target{MySQL}, []string{"TIMESTAMP(n)"}, "if the worker's zone has summer time, MySQL's driver moves its last hour one hour ahead; run the worker with -Duser.timezone=UTC"},
 	{[]Target{Postgres, MySQL}, []string{"TIME(n)"}, "negative times and those from 24:00:00 become NULL"},
 	{[]Target{Postgres, MySQL}, []string{wideDecimal}, "a number of more than 38 digits, including its scale, stops the connector until you widen the copy's column"},
 	{[]Target{Postgres, MySQL}, []string{"Geometry"}, "a geometry arrives as bytes: a four-byte SRID and WKB"},

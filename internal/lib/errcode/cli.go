@@ -8,8 +8,8 @@ var (
 		"Fix the cause in the message and rerun the command.")
 	CLINotConfirmed = define("CLI_NOT_CONFIRMED", "The prompt was not answered with `yes`. Nothing was changed.",
 		"Type `yes`, or pass `--yes` in scripts.")
-	CLIRecipeUnfit = define("CLI_RECIPE_UNFIT", "`binlogmq recipe` cannot write a correct copy from this sink.",
-		"Set the keys in the message, or follow the warnings about the tables. `binlogmq init --for` writes a [sink that fits](../guide/consuming.md).")
+	CLIRecipeUnfit = define("CLI_RECIPE_UNFIT", "`recipe` cannot write a correct copy from this sink.",
+		"Set the keys in the message, or follow the warnings about the tables. `init --for` writes a [sink that fits](../guide/consuming.md).")
 	CLIFileExists = define("CLI_FILE_EXISTS", "`binlogmq init` would overwrite a file.",
 		"Choose another path with `--config`, or pass `--force`. A token file is never overwritten: delete it, or make it private.")
 	CLINotFound = define("CLI_NOT_FOUND", "The cursor, table, snapshot or transaction that a command names does not exist.",
