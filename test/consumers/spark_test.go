@@ -16,7 +16,7 @@ var sparkLibraries = []string{"org.apache.spark:spark-sql_2.13:4.0.1"}
 // TestSparkTypes reads a topic's values with from_json and the manual's types.
 func TestSparkTypes(t *testing.T) {
 	testenv.FullOnly(t)
-	t.Run("mysql", func(t *testing.T) { readWithSpark(t, "mysql", mysqlTypes, "") })
+	t.Run("mysql", func(t *testing.T) { readWithSpark(t, "mysql", mysqlTypes, "flat: {decimal: string}") })
 	t.Run("mariadb", func(t *testing.T) { readWithSpark(t, "mariadb11", mariaDBTypes, "flat: {booleans: true}") })
 }
 
