@@ -112,6 +112,9 @@ func (j *generatedFlinkJob) addTables() {
 	maps.Copy(queries, j.sql)
 	for name := range j.tables {
 		queries[name] = "SELECT * FROM " + quoteName(name)
+		if name == "failed_jobs" { // it starts empty, and connector 5.0 looks for its topic only every five minutes
+			queries[name] += " /*+ OPTIONS('scan.topic-partition-discovery.interval' = '10 s') */"
+		}
 	}
 	script, _ := j.m.runRecipe()
 	j.create(strings.Split(strings.TrimSuffix(script, ";\n"), ";\n"), queries)
