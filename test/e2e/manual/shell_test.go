@@ -86,7 +86,9 @@ func (r *reader) enter(c command, exitCode int) {
 
 // parse checks the flags of a command that cannot run here.
 func (r *reader) parse(c command) {
-	if line, _, _ := strings.Cut(c.line, " > "); strings.HasPrefix(line, "binlogmq ") {
+	line, _, _ := strings.Cut(c.line, " > ")
+	line, _, _ = strings.Cut(line, " | ")
+	if strings.HasPrefix(line, "binlogmq ") {
 		must(r.t, r.try(command{line + " --help", "Usage: binlogmq " + strings.Fields(line)[1]}, 0))
 	}
 }
