@@ -118,7 +118,8 @@ func (w *watcher) observeTopics(ctx context.Context, o observer, topics []string
 
 // awaitsFix reports whether a table has an obstacle, and no scan is due that would notice its end.
 func (j *job) awaitsFix(t *drift.Table) bool {
-	ownObstacle := t.Obstacle != "" && !t.IsShared() && !j.Drifts.CannotList(j.sink.Name)
+	// t may have inherited the obstacle of a failed listing.
+	ownObstacle := t.Obstacle != "" && !t.IsShared() && j.Drifts.Of(t.SinkTable, "").Obstacle == t.Obstacle
 	return ownObstacle && !t.NeedsScan() && !t.PreventsWork()
 }
 
