@@ -100,8 +100,10 @@ func (s *selection) addTopic(ctx context.Context, name string, routed []connecto
 			t := &table{name: n, result: Result{Name: n, Destination: s.session.destination.Name, Sink: s.session.sink.Name, Table: n.Schema + "." + n.Table, Topic: name}}
 			t.former, t.result.Dropped = s.session.dropped[n]
 			t.result.Err = s.session.describe(ctx, t)
-			if tables = append(tables, t); len(t.layout.Key) > 0 {
-				topic.anonymous = topic.anonymous || flat && origins[t.layout.KeyValue]
+			tables = append(tables, t)
+			if len(t.layout.Key) > 0 {
+				looksLikeAnother := flat && origins[t.layout.KeyValue]
+				topic.anonymous = topic.anonymous || looksLikeAnother
 				origins[t.layout.KeyValue] = true
 			}
 		}
@@ -120,7 +122,8 @@ func (s *selection) addTopic(ctx context.Context, name string, routed []connecto
 			topic.tables = append(topic.tables, t)
 		}
 	}
-	if topic.partial = len(topic.tables) < len(routed); len(topic.tables) > 0 {
+	topic.partial = len(topic.tables) < len(routed)
+	if len(topic.tables) > 0 {
 		s.topics = append(s.topics, topic)
 	}
 }

@@ -68,7 +68,9 @@ func (s *session) openSource() error {
 	if s.reader != nil {
 		s.reader.Close()
 	}
-	s.source, s.reader, s.statements = source, source.NewTableReader(), s.opts.Drift.Statements()
+	s.source = source
+	s.reader = source.NewTableReader()
+	s.statements = s.opts.Drift.Statements()
 	return nil
 }
 
