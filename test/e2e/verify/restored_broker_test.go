@@ -49,7 +49,8 @@ func (p *pipeline) expectRecovery() {
 				p.control(command)
 			}
 			n := s.Notes()
-			return len(n.Tables) == 0 || n.Checked[0].Rows == 0 || n.Tables[0].State != admin.TableEqual
+			repaired := len(n.Tables) > 0 && n.Checked[0].Rows > 0 && n.Tables[0].State == admin.TableEqual
+			return !repaired && s.Name != "unharmed"
 		})
 	})
 	p.expect(0, "--strict", nil)
@@ -63,11 +64,12 @@ func TestKafkaTopicThatLostItsNewestMessages(t *testing.T) {
 	sink := func(delivery string) string {
 		return fmt.Sprintf(`{name: %[1]s, topic: "%[1]s.{table}", kafka: {brokers: %[2]q, delivery: %[1]s}, %[3]s}`, delivery, broker.Bootstrap[0], unauditedMirror)
 	}
-	p.start("snapshot", sink("sequenced"), sink("transactional"))
+	// The process would exit if all its sinks stopped.
+	p.start("snapshot", sink("sequenced"), sink("transactional"), p.flatSink("unharmed", "", unauditedMirror))
 	p.awaitProofs()
 	restoreAfter(t, func() {
 		p.exec("UPDATE t SET v=v+1", "DELETE FROM t WHERE id=3")
-		p.catchUp(2)
+		p.catchUp(3)
 	}, func() { broker.Kill(1) }, func() { broker.Restart(1) }, broker.LogDir(1))
 	p.expectRecovery()
 }
