@@ -193,6 +193,9 @@ func topics(t *testing.T, lines [][]byte, ours bool) map[string][]published {
 		for name, v := range m.Headers {
 			if strings.HasPrefix(name, "__debezium.") {
 				headers[name] = inner(v)
+				if !ours { // unlike Connect's default header converter, the embedded engine adds a schema
+					headers[name] = headers[name].(map[string]any)["payload"]
+				}
 			}
 		}
 		p.headers = headers
