@@ -78,6 +78,11 @@ type Acknowledged struct {
 func (in Acknowledged) apply(c *change) {
 	upTo := c.clamp(in.UpTo)
 	tables := in.tables(c.Ledger)
+	for name, e := range c.entries { // a record for several tables also concerns those that are not listed yet
+		if in.Selects(name) && !e.Equal.IsZero() && e.Dropped.IsZero() {
+			tables = append(tables, c.Of(name, e.Topic))
+		}
+	}
 	c.resolve(func(r *Record) bool { return in.Selects(r.SinkTable) }, upTo)
 	for _, t := range tables {
 		if !t.hadRecordsAt(upTo) || !in.hasState(t) {

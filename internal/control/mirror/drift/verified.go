@@ -14,8 +14,8 @@ func (in Verified) apply(c *change) {
 	c.resolve(func(r *Record) bool { return in.Selects(r.SinkTable) && !c.isLate(r.SinkTable, began) }, began)
 	for _, t := range tables {
 		doubted := t.hadRecordsAt(began) || t.Void != Void{} || t.Partial.exist()
-		// Without the topic's offsets, its next loss would go unnoticed. The fill observes them first.
-		unwatched := t.Start == nil && t.Obstacle == "" && t.NeedsFill(in.Sinks[t.Sink])
+		// Before the fill, the topic's offsets may be unknown, so a loss would go unnoticed.
+		unwatched := t.Obstacle == "" && t.NeedsFill(in.Sinks[t.Sink])
 		if !doubted || unwatched || !in.hasState(t) || c.isLate(t.SinkTable, began) {
 			continue
 		}
