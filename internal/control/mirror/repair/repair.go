@@ -85,6 +85,8 @@ type Repairer struct {
 	// back those of a table that matters.
 	FlushCascades func(ctx context.Context, sink string, matters func(schema, table string) bool) error
 
+	observed chan struct{} // asks Run to save the drift log before its next tick
+
 	// A simulation sets these.
 	tick time.Duration
 	dial func(*job, verify.Options) *connection
@@ -105,7 +107,8 @@ type job struct {
 // Run works until ctx ends.
 func (r *Repairer) Run(ctx context.Context) {
 	workers := map[string]*sinkWorker{}
-	r.repeat(ctx, func() {
+	r.observed = make(chan struct{}, 1)
+	r.repeatOn(ctx, r.observed, func() {
 		cfg, d := r.Host.Settings()
 		r.Space.SetLimit(LargestTempBytes(cfg))
 		finish := r.Host.Finish()
@@ -143,13 +146,17 @@ func (r *Repairer) sleep(ctx context.Context) error { return retry.Sleep(ctx, r.
 func (r *Repairer) interval() time.Duration { return cmp.Or(r.tick, defaultTick) }
 
 // repeat calls step at each tick, until ctx ends.
-func (r *Repairer) repeat(ctx context.Context, step func()) {
+func (r *Repairer) repeat(ctx context.Context, step func()) { r.repeatOn(ctx, nil, step) }
+
+// repeatOn is like repeat, and also calls step at each signal.
+func (r *Repairer) repeatOn(ctx context.Context, signal <-chan struct{}, step func()) {
 	ticker := time.NewTicker(r.interval())
 	defer ticker.Stop()
 	for ctx.Err() == nil {
 		step()
 		select {
 		case <-ticker.C:
+		case <-signal:
 		case <-ctx.Done():
 		}
 	}

@@ -19,6 +19,20 @@ func TestWatchingContinuesDuringAScan(t *testing.T) {
 	})
 }
 
+func TestObservationSurvivesAnImmediateCrash(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.brokerLatency = time.Second // the answer comes between two periodic saves
+		w.small.end--
+		for range 20 {
+			if w.decide(w.small).State == admin.TableEqual {
+				w.sleep(time.Second)
+			}
+		}
+		w.restart()
+		w.expect(w.small, admin.TableUnchecked, 0)
+	})
+}
+
 func TestReloadKeepsAScanThatItDoesNotAffect(t *testing.T) {
 	simulate(t, func(w *world) {
 		w.beginLongScan()

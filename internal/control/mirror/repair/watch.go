@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
+	"github.com/binlogmq/binlogmq/internal/lib/wake"
 )
 
 // Bounds for the interval between observations, which otherwise is the delay.
@@ -32,6 +33,15 @@ type watcher struct {
 func (w *watcher) nextRound(began time.Time) time.Time {
 	interval := min(max(w.settings.Delay, minWatchInterval), maxWatchInterval)
 	return began.Add(max(interval, 2*time.Since(began)))
+}
+
+// record reports observations, and has them saved at once. After a crash, a table would
+// otherwise be equal again until the next round.
+func (w *watcher) record(observations ...drift.Input) {
+	for _, in := range observations {
+		w.report(in)
+	}
+	wake.Up(w.observed)
 }
 
 // observeChanges notes new rows of the tables whose deletes wait. It does no I/O.

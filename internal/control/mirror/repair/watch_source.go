@@ -107,7 +107,7 @@ func (w *watcher) listTables(ctx context.Context) error {
 		l.topicOf[t.SinkTable] = t.Topic
 		l.byTopic[t.Topic] = append(l.byTopic[t.Topic], t.SinkTable)
 	}
-	w.report(drift.Listed{Sink: w.sink.Name, Began: l.listed, Tables: tables, Settings: w.settings, Selection: selectionHash(w.sink), FirstEpoch: c.observer.InFirstEpoch()})
+	w.record(drift.Listed{Sink: w.sink.Name, Began: l.listed, Tables: tables, Settings: w.settings, Selection: selectionHash(w.sink), FirstEpoch: c.observer.InFirstEpoch()})
 	l.all = w.Drifts.SweepOrder(w.sink.Name)
 	w.tables.Store(l)
 	return nil
@@ -129,7 +129,7 @@ func (w *watcher) observeAccess(ctx context.Context) error {
 	denied, err := w.Drifts.FindDenied(ctx, w.Host, w.destination, w.sink, w.Host.Published(w.sink.Name, w.accessSeen))
 	if err == nil {
 		w.accessSeen = began
-		w.report(drift.AccessObserved{Sink: w.sink.Name, Denied: denied})
+		w.record(drift.AccessObserved{Sink: w.sink.Name, Denied: denied})
 	}
 	return err
 }
@@ -144,5 +144,5 @@ func (w *watcher) observeRowImage(ctx context.Context) {
 	if fix != "" {
 		in.RowImage = drift.RowImage{Value: image, Fix: fix}
 	}
-	w.report(in)
+	w.record(in)
 }

@@ -72,6 +72,7 @@ type world struct {
 	cfg                *config.Config
 	confirmations      ownership.Confirmations
 	outage, streamDown bool
+	brokerLatency      time.Duration
 	rowImageFix        string
 	finish             *Finish
 	connections        int

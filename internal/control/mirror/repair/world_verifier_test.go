@@ -59,7 +59,10 @@ func (v *simVerifier) List(context.Context) (tables []drift.ListedTable, err err
 	return tables, err
 }
 
-func (v *simVerifier) InspectTopics(_ context.Context, topics []string) (map[string]ownership.TopicState, error) {
+func (v *simVerifier) InspectTopics(ctx context.Context, topics []string) (map[string]ownership.TopicState, error) {
+	if err := retry.Sleep(ctx, locked(v.world, func() time.Duration { return v.world.brokerLatency })); err != nil {
+		return nil, err
+	}
 	states := map[string]ownership.TopicState{}
 	return states, v.world.ask(func() {
 		for _, topic := range topics {
