@@ -212,8 +212,8 @@ func TestEmptySourceCannotEmptyATopicAcrossRestarts(t *testing.T) {
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"))
 	g.addParent()
 	g.begin("500ms")
-	stop := g.turnOverFamilies()
 	g.unlogged("SET foreign_key_checks=0", "DELETE FROM grandchild", "DELETE FROM child", "DELETE FROM parent WHERE id < 100")
+	stop := g.turnOverFamilies() // not earlier: it would deadlock with these deletes
 	consumer := g.copyOf("k", "grandchild")
 	for _, end := range []func(*process.Child){(*process.Child).Stop, (*process.Child).Kill, (*process.Child).Stop, (*process.Child).Kill} {
 		repaired := consumer.repairs("cascade")
