@@ -8,12 +8,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -33,7 +33,7 @@ func main() {
 	addresses := flag.String("addresses", "", "file of lines 'mysql DSN', 'kafka HOST:PORT', 'pulsar URL ADMIN-URL'")
 	dir := flag.String("dir", "", "directory for the configuration, the cursors and the log")
 	binary := flag.String("binary", "bin/binlogmq", "path of the binlogmq binary")
-	oneshot := flag.Bool("oneshot", false, "run a fixed workload, verify it and exit")
+	oneshot := flag.Bool("oneshot", false, "run a fixed workload with a crash, verify it and exit")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -96,6 +96,9 @@ func run(ctx context.Context, addresses, dir, binary string, oneshot bool) error
 	if err := trade(ctx, s, committed, oneshot, program, kafka, pulsar); err != nil {
 		return err
 	}
+	if err := program.awaitReady(context.WithoutCancel(ctx), s.Admin); err != nil {
+		return err
+	}
 	// The user may have paused a sink on the dashboard.
 	if out, err := exec.Command(binary, "resume", "--config", filepath.Join(dir, "config.yaml")).CombinedOutput(); err != nil {
 		return fmt.Errorf("resuming the sinks: %w: %s", err, out)
@@ -149,9 +152,16 @@ func freeAddress() (string, error) {
 	return l.Addr().String(), nil
 }
 
-// trade lets the clerks work: a fixed amount, or leisurely until ctx ends.
+// trade lets the clerks work: a fixed amount with a crash halfway, or slowly until ctx ends.
 func trade(ctx context.Context, at settings, committed *history, oneshot bool, program *child, inboxes ...*inbox) error {
-	amount, pause := oneshotWork, func(context.Context) {}
+	amount := oneshotWork
+	halfway := make(chan struct{}, 1)
+	var transactions atomic.Int64
+	pause := func(context.Context) {
+		if transactions.Add(1) == clerks*oneshotWork/2 {
+			halfway <- struct{}{}
+		}
+	}
 	if !oneshot {
 		amount = 1 << 30
 		pause = func(ctx context.Context) {
@@ -171,8 +181,12 @@ func trade(ctx context.Context, at settings, committed *history, oneshot bool, p
 	tick := time.NewTicker(5 * time.Second)
 	defer tick.Stop()
 	var first error
-	for left := clerks; left > 0; {
+	for left := clerks; left > 0 || len(halfway) > 0; {
 		select {
+		case <-halfway:
+			if err := program.crash(); err != nil {
+				return err
+			}
 		case err := <-results:
 			left--
 			if err != nil && first == nil {
@@ -278,95 +292,4 @@ func printCounts(committed *history, inboxes ...*inbox) {
 		fmt.Printf(" %22d", b.total())
 	}
 	fmt.Print("\nA primary key change produces two messages: a delete and an insert.\n\n")
-}
-
-// child is the running binlogmq.
-type child struct {
-	cmd  *exec.Cmd
-	log  string
-	done chan struct{} // closed when it has ended
-	err  error         // why, set before done is closed
-}
-
-func start(s settings, dir, binary string) (*child, error) {
-	text, err := s.config()
-	if err != nil {
-		return nil, err
-	}
-	file := filepath.Join(dir, "config.yaml")
-	if err := os.WriteFile(file, text, 0o644); err != nil {
-		return nil, err
-	}
-	fmt.Printf("demo: %s run -c %s with this configuration:\n\n%s\n", binary, file, text)
-	c := &child{log: filepath.Join(dir, "binlogmq.log"), done: make(chan struct{})}
-	out, err := os.Create(c.log)
-	if err != nil {
-		return nil, err
-	}
-	defer out.Close()
-	c.cmd = exec.Command(binary, "run", "-c", file)
-	c.cmd.Stdout, c.cmd.Stderr = out, out
-	// A group of its own: Ctrl-C at the terminal is for the demo, which stops the program when it is done with it.
-	c.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := c.cmd.Start(); err != nil {
-		return nil, err
-	}
-	go func() {
-		c.err = c.cmd.Wait()
-		close(c.done)
-	}()
-	return c, os.WriteFile(filepath.Join(dir, "binlogmq.pid"), fmt.Append(nil, c.cmd.Process.Pid), 0o644)
-}
-
-func (c *child) awaitReady(ctx context.Context, address string) error {
-	deadline := time.Now().Add(startTimeout)
-	for {
-		if answer, err := http.Get("http://" + address + "/readyz"); err == nil {
-			answer.Body.Close()
-			if answer.StatusCode == http.StatusOK {
-				return nil
-			}
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-c.done:
-			c.printLog()
-			return fmt.Errorf("binlogmq did not start: %w", c.err)
-		case <-time.After(50 * time.Millisecond):
-		}
-		if time.Now().After(deadline) {
-			c.printLog()
-			return fmt.Errorf("binlogmq is not ready after %v", startTimeout)
-		}
-	}
-}
-
-// stop shuts binlogmq down gracefully and reports any other exit as an error.
-func (c *child) stop() error {
-	_ = c.cmd.Process.Signal(syscall.SIGTERM) // if it already exited, c.err reports that
-	select {
-	case <-c.done:
-		if c.err != nil {
-			return fmt.Errorf("binlogmq: %w", c.err)
-		}
-		return nil
-	case <-time.After(stopTimeout):
-		return fmt.Errorf("binlogmq did not stop within %v", stopTimeout)
-	}
-}
-
-// kill sends SIGKILL and waits for the exit.
-func (c *child) kill() {
-	_ = c.cmd.Process.Kill() // it may have ended
-	<-c.done
-}
-
-func (c *child) printLog() {
-	text, err := os.ReadFile(c.log)
-	if err != nil {
-		return
-	}
-	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
-	fmt.Fprintf(os.Stderr, "demo: last lines of the binlogmq log:\n%s\n", strings.Join(lines[max(0, len(lines)-20):], "\n"))
 }

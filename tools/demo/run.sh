@@ -16,6 +16,7 @@ trap 'exit 130' INT TERM
 
 mkdir -p "$BINLOGMQ_TESTENV_DIR"
 CGO_ENABLED=0 go build -o "$BINLOGMQ_TESTENV_DIR/demo" ./tools/demo
+echo "demo: starting MySQL, Kafka and Pulsar"
 testenv/servers.sh up mysql84 kafka pulsar | tee "$BINLOGMQ_TESTENV_DIR/addresses"
 oneshot=()
 [ -z "${ONESHOT:-}" ] || oneshot=(-oneshot)
