@@ -10,7 +10,7 @@ exclude: [test, tools, testenv, internal/testenv, engine/internal/simulated, cod
 excludeFiles: ['.*_test\.go$']
 
 components:
-  app: { in: [cmd/**, examples/**, internal/app/**] }
+  app: { in: [., cmd/**, examples/**, internal/app/**] }
   engine: { in: engine/** }
   control: { in: internal/control/** }
   factory: { in: internal/control/factory }

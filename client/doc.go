@@ -1,5 +1,6 @@
 // Package client is a Go client with the semantics of Canal's CanalConnector:
 // connect, subscribe, fetch batches, and acknowledge or roll them back later.
+// Most programs use package engine instead.
 //
 // [Connector] has three implementations: [Embedded] for an in-process server,
 // [TCP] for one remote server, and [Cluster] for several servers, one of which

@@ -1,5 +1,6 @@
 // Package connector reads the binlog of a MySQL or MariaDB server as a replica
 // and delivers its events.
+// Most programs use package engine instead.
 //
 // Each [Connector.Read] has its own dump connection and runs on the calling
 // goroutine. The primary Read also owns goroutines that measure lag and read

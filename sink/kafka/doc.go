@@ -1,4 +1,5 @@
 // Package kafka publishes messages to Apache Kafka.
+// Most programs use package engine instead.
 //
 // # Delivery modes
 //

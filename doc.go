@@ -1,0 +1,12 @@
+// Package binlogmq is change data capture for MySQL and MariaDB. It publishes each row change
+// to Kafka or Pulsar, exactly once and in order per key. This package has no code.
+//
+// Most Go programs need only two packages:
+//
+//   - [github.com/binlogmq/binlogmq/config] loads a configuration.
+//   - [github.com/binlogmq/binlogmq/engine] runs it. Its Consume calls your function for each
+//     change, and New and Run do what the binlogmq command does.
+//
+// The other packages are the engine's parts. Used alone, they lack some of its guarantees.
+// The examples directory has complete programs, and cmd/binlogmq is the command.
+package binlogmq
