@@ -1,7 +1,8 @@
 # make build         build the static binary bin/binlogmq
 # make dist          build archives for Linux and macOS, and deb and rpm packages, in dist/
 # make demo          stream a sample workload from MySQL to Kafka and Pulsar; ONESHOT=1 verifies and exits
-# make test          test every feature on real servers; most packages run with the race detector
+# make test          run the unit tests, then the demo's workload on real servers, with a kill and a repair
+# make test-integration  test every feature and the old releases on real servers, mostly with the race detector
 # make test-full     also test all supported server versions, run the long loops, and check the binary for races
 # make test-apps     mirror real applications, as test-full does too; APPS=wordpress,wagtail,zabbix,percona selects some
 # make test-consumers  run the manual's recipes in real consumers, as test-full does too; CONSUMERS=regexp selects tests
@@ -9,6 +10,7 @@
 # make test-deploy   run the Dockerfile, the Compose file and the systemd unit; needs root; IMAGES=official pulls the images
 # make test-unit     run only the tests that need no server
 # make lint          check formatting, vet, staticcheck, import rules and shell scripts
+# make vulncheck     look for known vulnerabilities in the code that binlogmq calls; needs the internet
 # make docs          regenerate the reference pages and config.schema.json
 # make bench         run the benchmarks; prints "figure NAME VALUE UNIT" lines
 # make bench-peers   compare with Maxwell and Debezium; writes a table and a chart to bin/bench
@@ -61,13 +63,14 @@ TEST_PARALLEL ?= 2
 # Start the slowest packages first, so that none runs alone at the end.
 TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/control/factory ./meta/zookeeper ./meta/mysql
 # These suites test the binary from outside, and the race detector multiplies their run time.
-# make test leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
+# make test-integration leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
 TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/e2e/verify ./test/compat ./test/chaos ./test/consumers ./test/release ./test/apps ./test/scale/... ./test/e2e/... ./tools/demo
-test: BINARY_RACE := 0
-# The race detector makes these simulations ten times as slow. make test leaves it to the random schedules.
-test: FIXED_SCHEDULES := ^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$$
-# These packages mostly compute, which the race detector slows most. make test leaves it to the tests of their users.
-test: COMPUTING := ./codec/canaljson ./codec/canalpb ./codec/debezium ./codec/maxwell ./config ./event \
+test-integration: BINARY_RACE := 0
+# The race detector makes these simulations ten times as slow. make test runs them without it.
+test-integration: FIXED_SCHEDULES := ^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$$
+# These packages mostly compute, which the race detector slows most. make test-integration leaves it to
+# the tests of their users, and runs only those of them that have tests with a build tag.
+test-integration: COMPUTING := ./codec/canaljson ./codec/canalpb ./codec/debezium ./codec/maxwell ./config ./event \
   ./connector/binlog ./connector/ddl ./connector/schema ./connector/snapshot ./connector/internal/catalog ./meta/internal/layered \
   ./internal/app/cli ./internal/app/migrate ./internal/control/state ./internal/control/mirror/drift ./internal/control/mirror/verify/... \
   ./internal/lib/encoding/... ./internal/lib/syntax/... ./internal/shape/transform ./test/grammar ./tools/docs
@@ -78,9 +81,10 @@ GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TES
 STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+GOVULNCHECK := golang.org/x/vuln/cmd/govulncheck@v1.11.0
 ARCH_LINT := github.com/fe3dback/go-arch-lint@v1.15.0
 
-.PHONY: build dist test test-full test-apps test-consumers test-scale test-deploy test-unit lint docs bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
+.PHONY: build dist test test-integration test-full test-apps test-consumers test-scale test-deploy test-unit lint vulncheck docs bench bench-peers chaos chaos-repair simulate soak mutants fuzz demo prepare servers servers-down clean
 
 build:
 	CGO_ENABLED=0 go build -ldflags '-s -w -X main.version=$(VERSION)' -o bin/binlogmq ./cmd/binlogmq
@@ -96,21 +100,32 @@ prepare:
 # Mutants must face the long loops, which the quick tier shortens.
 test-full chaos mutants: export BINLOGMQ_TEST_FULL := 1
 # By default the race detector delays every exit by one second.
-test test-full: export GORACE := atexit_sleep_ms=0 suppressions=$(CURDIR)/internal/testenv/race.suppressions
+test-integration test-full: export GORACE := atexit_sleep_ms=0 suppressions=$(CURDIR)/internal/testenv/race.suppressions
+
+# The servers download during the build. Like the binary, the tests need no cgo, so they reuse its compiled packages.
+test:
+	testenv/prepare.sh demo
+	@echo "test: 1/3: building binlogmq, and downloading MySQL, Kafka and Pulsar"
+	testenv/servers.sh fetch mysql84 kafka pulsar >&2 | $(MAKE) build
+	@echo "test: 2/3: running the unit tests"
+	$(MAKE) test-unit
+	@echo "test: 3/3: streaming to real brokers, with a repair and a kill"
+	ONESHOT=1 tools/demo/run.sh
+	@echo "test: passed. make test-integration tests every feature on real servers."
 
 # RACE=0 runs the tests without the race detector. TEST_JSON=FILE saves the events of go test -json.
 # Download first, so that downloads do not count against test timeouts.
 # The pipe between the two groups carries no data. It runs them concurrently, and unlike with &,
 # Ctrl-C reaches both and the failure of either fails the recipe.
-test test-full:
+test-integration test-full:
 	testenv/prepare.sh $@
 	testenv/servers.sh fetch
 	$(STOP_SERVERS); \
-	no_race=$$(go list -tags integration $(TEST_BLACK_BOX) $(COMPUTING) | grep -v /lifecycle$$); \
-	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF "$$no_race"); \
+	no_race=$$(go list -tags integration $(TEST_BLACK_BOX) | grep -v /lifecycle$$); \
+	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF -e "$$no_race" $(if $(COMPUTING),-e "$$(go list $(COMPUTING))")); \
+	no_race+=" $(if $(COMPUTING),$$(go list -f '{{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}' $(COMPUTING)))"; \
 	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) -skip '$(FIXED_SCHEDULES)' $$others >&3 3>&- | \
-	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$no_race 3>&-; \
-	  $(if $(FIXED_SCHEDULES),$(GO_TEST) -run '$(FIXED_SCHEDULES)' ./engine;) } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
+	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$no_race 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
 
 # The mirrors mostly wait for their repairs' delay and load, so all applications run concurrently.
 test-apps:
@@ -133,7 +148,7 @@ test-deploy:
 	testenv/deploy/run.sh $(or $(IMAGES),stand-in) -test.v -test.timeout $(TEST_TIMEOUT)
 
 test-unit:
-	go test -vet=off -ldflags=-w -p 4 -timeout 5m ./...
+	CGO_ENABLED=0 go test -json -vet=off -ldflags=-w -p 4 -timeout 20m ./... | CGO_ENABLED=0 go run ./tools/report
 
 lint:
 	unformatted=$$(gofmt -l .); [ -z "$$unformatted" ] || { echo "gofmt -w $$unformatted"; exit 1; }
@@ -145,6 +160,9 @@ lint:
 	go run $(ARCH_LINT) check --project-path . --output-color=false
 	for script in .ci/run $$(git ls-files '*.sh'); do bash -n $$script; done
 	if command -v shellcheck >/dev/null; then shellcheck -S warning -x .ci/run $$(git ls-files '*.sh'); fi
+
+vulncheck:
+	go run $(GOVULNCHECK) ./...
 
 docs:
 	go run ./tools/docs

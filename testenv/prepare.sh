@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Installs missing tools with apt-get. Without root, prints the command to run instead.
 #
-#   prepare.sh [bench|demo|test|test-apps|test-consumers|test-deploy|test-full]     the make target to prepare for (default: test)
+#   prepare.sh [bench|demo|test-integration|test-apps|test-consumers|test-deploy|test-full]     the make target to prepare for (default: test-integration)
 #
 # If Go is missing or older than go.mod requires, it is downloaded from conda-forge into the cache
 # directory. The Makefile adds it to PATH.
@@ -10,8 +10,9 @@ here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 # shellcheck source=testenv/lib.sh
 . "$here/lib.sh"
 
-want=${1:-test}
-case $want in bench | demo | test | test-apps | test-consumers | test-deploy | test-full) ;; *) usage ;; esac
+want=${1:-test-integration}
+[ "$want" != test ] || want=demo
+case $want in bench | demo | test-integration | test-apps | test-consumers | test-deploy | test-full) ;; *) usage ;; esac
 GO_DIR=$CACHE/binlogmq-go
 PATH=$GO_DIR/bin:$PATH
 
@@ -79,7 +80,7 @@ elif [ "$want" != demo ]; then
   need zstd zstd
   need pt-table-checksum percona-toolkit
 fi
-if [ "$want" = test ] || [ "$want" = test-full ]; then
+if [ "$want" = test-integration ] || [ "$want" = test-full ]; then
   need "${BINLOGMQ_TEST_CHROMIUM:-chromium}" chromium
   need gcc gcc libc6-dev # the race detector
   need shellcheck shellcheck

@@ -6,7 +6,7 @@
 #                                KIND is kafka, pulsar, zookeeper, registry or a kind of mysql.sh
 #   servers.sh status            list the servers
 #   servers.sh down              kill all servers, shared and private, and delete their data
-#   servers.sh fetch [KIND...]   only download; by default the servers of make test, or those of
+#   servers.sh fetch [KIND...]   only download; by default the servers of make test-integration, or those of
 #                                make test-full if BINLOGMQ_TEST_FULL=1
 NAME=servers
 here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)

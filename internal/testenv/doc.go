@@ -3,7 +3,7 @@
 //
 // MySQL, Kafka, Pulsar and ZooKeeper return shared servers: the first user starts one, under a file
 // lock, and later users find it running. A database serves one package at a time. The servers live below .testenv in the
-// repository, or in $BINLOGMQ_TESTENV_DIR, until "testenv/servers.sh down" ends them; make test does
+// repository, or in $BINLOGMQ_TESTENV_DIR, until "testenv/servers.sh down" ends them; make test-integration does
 // that. A test on a shared server takes names of its own from [Name] and never stops the server nor changes
 // its global settings. NewMySQL, NewKafka, NewPulsar, NewPulsarCluster and NewZooKeeper start one for a single test, with settings of its
 // own; it may be killed, paused and restarted, and is wiped when the test ends.

@@ -17,7 +17,7 @@ func FullOnly(t testing.TB) {
 	}
 }
 
-// ByTier returns quick in make test and full in make test-full.
+// ByTier returns quick in make test-integration and full in make test-full.
 func ByTier[T any](quick, full T) T {
 	if Full() {
 		return full

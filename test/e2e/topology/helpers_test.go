@@ -37,7 +37,7 @@ var flavors = map[string]flavor{
 	"mariadb": {"mariadb", []string{"--log-slave-updates", "--binlog-row-metadata=NO_LOG"}},
 }
 
-// eachFlavor runs the quick flavors in make test, and the others only in make test-full.
+// eachFlavor runs the quick flavors in make test-integration, and the others only in make test-full.
 func eachFlavor(t *testing.T, quick, full string, test func(*testing.T, flavor)) {
 	t.Parallel()
 	for name := range strings.FieldsSeq(quick + " " + full) {
