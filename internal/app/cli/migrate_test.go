@@ -17,6 +17,9 @@ func TestMigrate(t *testing.T) {
 		{"host=db\nencrypt=all", "-", 1, "", "[MIGRATE_UNSUPPORTED]"},
 		{"host=db\nencrypt=all", "- --set password=s3cr3t --widen", 1, "", "with: binlogmq migrate - --set password=SECRET --widen --ignore encrypt"},
 		{"host=db\nencrypt=all", "- --ignore encrypt", 0, "codec: maxwell", "ignored"},
+		{"host=db\nfilter=exclude: a.b.c = 1", "-", 1, "", "Without filter, hidden tables or columns could be published"},
+		{"host=db\nfilter=exclude: a.b.c = 1", "- --ignore filter", 0, "codec: maxwell", "warning: --ignore filter exposes"},
+		{"", "../migrate/testdata/connector.json ../migrate/testdata/compose-connect.yaml", 0, "codec: avro", "KAFKA_PASSWORD"},
 		{"", "missing.json", 2, "", "[MIGRATE_UNREADABLE]"},
 		{"", "", 2, "", "[CLI_USAGE]"},
 	} {

@@ -24,8 +24,8 @@ func RelatedFiles(f File) (paths []string) {
 		paths = []string{filepath.Join(dir, "..", "canal.properties")}
 	case "canal.properties":
 		var t translator
-		options, _ := parseFile(f, "") // Translate reports the error
-		t.use(optionFile{options: options})
+		parsed, _ := parseFile(f, "") // Translate reports the error
+		t.use(parsed.optionFile)
 		entries, _ := os.ReadDir(dir) // Translate reports that there is no instance
 		scan, listed := t.peek("canal.auto.scan").boolean(false), t.peek("canal.destinations").list(",")
 		for _, entry := range entries {
@@ -138,12 +138,8 @@ func (t *translator) canalStart(gtids bool) string {
 
 func (t *translator) canalMode() string {
 	o := t.take("sinks, canal", "canal.serverMode")
-	if t.in.Brokers != "" {
-		o.resolve(Unnecessary, "overridden by --kafka")
-		return "kafka"
-	}
-	mode := o.choice("tcp", "kafka", "pulsarmq")
-	if o.value == "" && t.peek("canal.port").value == "" {
+	mode := t.sinkKind(o, "tcp", "kafka", "pulsarmq")
+	if mode == "tcp" && o.value == "" && t.peek("canal.port").value == "" {
 		// The shipped instance file has the topic "example" in every mode.
 		if t.peek("canal.mq.dynamicTopic", "canal.mq.partitionHash", "canal.mq.topic").or("example") != "example" {
 			mode = "kafka"

@@ -17,7 +17,7 @@ func (t *translator) translateCanalProducer(mode string) {
 		}
 		broker = t.addKafkaSink("canal.mq.", "canal.mq.properties.", "kafka.")
 	} else {
-		broker = t.addPulsarSink("pulsarmq.serverUrl", "pulsarmq.roleToken").
+		broker = t.addPulsarSink("pulsarmq.roleToken", "pulsarmq.serverUrl").
 			set("admin_url", t.setting(t.takeRaw("pulsar.admin_url", "pulsarmq.adminServerUrl"), "PULSAR_ADMIN_URL", "http://pulsar:8080")).
 			set("compression", t.take("pulsar.compression", "pulsarmq.compressionType").choice("none", "lz4", "zlib", "zstd", "snappy"))
 		tenant := t.take("topic", "pulsarmq.topicTenantPrefix").or("public/default")

@@ -143,7 +143,7 @@ func (k kafkaClient) setSASL(sasl *section) {
 	}
 }
 
-func (t *translator) addPulsarSink(urlKey, tokenKey string) *section {
-	return t.addSink("pulsar").set("url", t.requiredSetting(t.takeRaw("pulsar.url", urlKey), "PULSAR_URL", "pulsar://pulsar:6650")).
+func (t *translator) addPulsarSink(tokenKey string, urlKeys ...string) *section {
+	return t.addSink("pulsar").set("url", t.requiredSetting(t.takeRaw("pulsar.url", urlKeys...), "PULSAR_URL", "pulsar://pulsar:6650")).
 		set("token", t.secret(t.takeRaw("pulsar.token", tokenKey), "PULSAR_TOKEN"))
 }

@@ -19,7 +19,9 @@ var mysqlConnector = regexp.MustCompile(`^(io\.debezium\.connector\.\w+\.)?(MySq
 // debezium translates one connector.
 type debezium struct {
 	*translator
-	version int // major*100 + minor; 0 for an unknown version after 1.x
+	version  int    // major*100 + minor; 0 for an unknown version after 1.x
+	release  string // the version as it was given; empty if it is inferred
+	inPulsar bool   // Pulsar's Debezium source runs the connector
 
 	prefix, delimiter string
 	namespace         string   // of Pulsar topics
@@ -45,15 +47,16 @@ func (t *translator) translateDebezium(files []optionFile, overrides optionFile)
 	if class := t.take("source", "connector.class").or("MySql"); !mysqlConnector.MatchString(class) {
 		return errcode.MigrateUnsupported.Errorf("connector.class is %q; fix: pass a configuration of Debezium's MySQL or MariaDB connector", class)
 	}
-	t.apply(unnecessary("comment_* comment.* _comment* #* //*", "a comment"))
+	t.apply(unnecessary("comment_* comment.* _* #* //*", "a comment"))
 	d := &debezium{translator: t}
-	d.prefix = t.take("topic, debezium.topic.prefix", "topic.prefix", "database.server.name").value
+	d.inPulsar = t.mentions(pulsarSchema) && t.in.Brokers == ""
+	if err := d.detectVersion(); err != nil {
+		return err
+	}
+	d.prefix = d.takePrefix()
 	d.delimiter = t.take("topic", "topic.delimiter").or(".")
 	if d.prefix == "" || t.peek("database.hostname").value == "" {
 		return errors.New("database.hostname and topic.prefix (1.x: database.server.name) are required; fix: add them with --set OPTION=VALUE")
-	}
-	if err := d.detectVersion(); err != nil {
-		return err
 	}
 	t.addDestination(t.takeRaw("name", "name").or(d.prefix))
 	d.translateSource()
@@ -131,25 +134,6 @@ func (t *translator) useConnector(files []optionFile, overrides optionFile) erro
 	return nil
 }
 
-func (d *debezium) detectVersion() error {
-	if d.in.DebeziumVersion != "" {
-		var major, minor int
-		if _, err := fmt.Sscanf(strings.TrimPrefix(d.in.DebeziumVersion, "v"), "%d.%d", &major, &minor); err != nil {
-			return errcode.CLIUsage.New("--debezium-version expects MAJOR.MINOR, such as 2.7")
-		}
-		d.version = major*100 + minor
-	} else if d.peek("topic.prefix").value == "" {
-		d.version = 109
-	}
-	if d.before(206) {
-		d.warn("envelopes have the fields of Debezium 3.6, including ts_us and ts_ns")
-	}
-	return nil
-}
-
-// before reports whether the connector is known to be older than version.
-func (d *debezium) before(version int) bool { return d.version != 0 && d.version < version }
-
 func (d *debezium) translateSource() {
 	d.setSource(d.address(d.takeRaw("source.address", "database.hostname"), d.takeRaw("source.address", "database.port")), "database.user", "database.password")
 	mode := d.take("source.tls", "database.ssl.mode", "database.sslMode")
@@ -162,12 +146,16 @@ func (d *debezium) translateSource() {
 }
 
 func (d *debezium) translateBroker() {
-	if d.take("sinks", "debezium.sink.type").choice("kafka", "pulsar") == "pulsar" {
+	if d.inPulsar {
+		d.translatePulsarSource()
+		return
+	}
+	if d.sinkKind(d.takeRaw("sinks", "debezium.sink.type"), "kafka", "pulsar") == "pulsar" {
 		const pulsar = "debezium.sink.pulsar."
 		if o := d.take("pulsar.token", pulsar+"client.authPluginClassName"); !strings.HasSuffix(o.or("Token"), "Token") {
 			o.reject("only tokens are translated; ignore this option and authParams, then set pulsar.oauth or pulsar.tls")
 		}
-		d.addPulsarSink(pulsar+"client.serviceUrl", pulsar+"client.authParams")
+		d.addPulsarSink(pulsar+"client.authParams", pulsar+"client.serviceUrl")
 		d.namespace = "persistent://" + d.take("topic", pulsar+"tenant").or("public") + "/" + d.take("topic", pulsar+"namespace").or("default") + "/"
 		d.warn("keys of partitioned Pulsar topics move to other partitions; let consumers catch up before you switch")
 		return

@@ -38,8 +38,8 @@ func (d *debezium) readConverter(side string) converter {
 	case "bytes":
 		d.apply(unnecessary(key+".delegate.*", "messages other than outbox events are JSON"))
 	}
-	if c.class.value == "" && d.peek("debezium.sink.type", "offset.storage").value == "" {
-		d.warn("the worker chooses %s and its options; assuming JSON with schemas.enable=%t. Pass the worker's properties as a second file", key, c.schemas)
+	if c.class.value == "" && d.peek("debezium.sink.type", "offset.storage").value == "" && !d.inPulsar {
+		d.warn("the worker chooses %s and its options; assuming JSON with schemas.enable=%t. Pass its properties, Compose file or KafkaConnect resource as a second file", key, c.schemas)
 	}
 	return c
 }
@@ -55,6 +55,9 @@ var debeziumModes = [][]string{
 func (d *debezium) translateFormat() {
 	d.key, d.value = d.readConverter("key"), d.readConverter("value")
 	d.tombstones = d.take("tombstones", "tombstones.on.delete").boolean(true)
+	if d.inPulsar {
+		d.translatePulsarFormat()
+	}
 	strategy := d.take("topic", "topic.naming.strategy")
 	if name := simpleName(strategy.value); name != "" && name != "DefaultTopicNamingStrategy" {
 		strategy.reject("only DefaultTopicNamingStrategy is supported; use routes")
@@ -64,6 +67,7 @@ func (d *debezium) translateFormat() {
 	for _, mode := range debeziumModes {
 		format.set(mode[0], d.take("debezium."+mode[0], mode[0]).choice(mode[1:]...))
 	}
+	d.translateCustomConverters(format)
 	const failures = "event.converting.failure.handling.mode"
 	if d.take("debezium."+failures, failures).choice("warn", "skip", "fail") == "fail" {
 		format.set(failures, "fail")
@@ -80,6 +84,43 @@ func (d *debezium) translateFormat() {
 	if d.value.kind == "json" && !d.value.schemas && !d.key.schemas {
 		d.apply(unnecessary("*.propagate.source.type", "messages have no schemas"))
 	}
+}
+
+var booleanConverter = regexp.MustCompile(`^io\.debezium\.connector\.\w+\.converters\.TinyIntOneToBooleanConverter$`)
+
+// translateCustomConverters maps the converters of column types, of which only the boolean one has an equivalent.
+func (d *debezium) translateCustomConverters(format *section) {
+	const target = "debezium.booleans"
+	names := d.take("see each converter", "converters")
+	for _, name := range names.list(",") {
+		class := d.take(target, name+".type")
+		switch {
+		case !d.spend(stepsPerExpansion + len(d.all)):
+			return
+		case !d.mentions(name + ".type"):
+			names.reject("converter " + name + " has no type")
+		case booleanConverter.MatchString(class.value):
+			format.set("booleans", true)
+			d.warn("%s: a TINYINT(1) column stays a number in keys, and a negative value is true", class.Option)
+			if selector := d.take(target, name+".selector"); !d.selectsAllColumns(selector) {
+				selector.reject("every TINYINT(1) column becomes a boolean, or none")
+			}
+			d.apply(rejectedUnless("true", name+".length.checker"))
+		default:
+			class.reject("Java plugins do not run; only TinyIntOneToBooleanConverter has an equivalent")
+		}
+	}
+}
+
+// selectsAllColumns reports whether a list of columns is empty, or has every column of the captured tables.
+func (d *debezium) selectsAllColumns(o *option) bool {
+	var tables []string
+	for _, column := range d.includeList(o, 3) {
+		if table, ok := strings.CutSuffix(column, ".*"); ok {
+			tables = append(tables, table)
+		}
+	}
+	return d.covers(tables, d.captured)
 }
 
 func (d *debezium) defaultTopic(table string) string {

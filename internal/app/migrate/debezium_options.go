@@ -13,10 +13,11 @@ var debeziumVerdicts = []verdict{
 	rejectedUnless("org.apache.kafka.connect.storage.SimpleHeaderConverter", "header.converter"),
 	rejectedUnless("io.debezium.connector.mysql.MySqlSourceInfoStructMaker", "sourceinfo.struct.maker"),
 	rejectedUnless("io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory", "transaction.metadata.factory"),
-	rejected("converters post.processors", "Java plugins do not run"),
+	rejected("post.processors", "Java plugins do not run"),
 	rejected("column.propagate.source.type datatype.propagate.source.type", "schemas have no source type parameters"),
 	rejected("gtid.source.includes gtid.source.excludes", "transactions cannot be filtered by their origin"),
 
+	unnecessary("pulsar.* topic.namespace json-with-envelope", reasonUnused),
 	unnecessary("include.delete", "Debezium has no such option; deletes are always published"),
 	dropped("include.schema.comments", "schemas have no comments of tables or columns"),
 	dropped("enable.time.adjuster", "years below 100 are never adjusted"),
@@ -40,7 +41,8 @@ var debeziumVerdicts = []verdict{
 	unnecessary("database.* driver.* connector.adapter", "specific to the JDBC driver"),
 	unnecessary("max.* poll.* connect.* connection.* errors.* retriable.* binlog.* gtid.* query.* streaming.* executor.* guardrail.* "+
 		"producer.* consumer.* admin.* debezium.sink.* record.processing.* topic.cache.size *converter.schemas.cache.* use.nongraceful.disconnect", reasonTuning),
-	unnecessary("task* group.id plugin.* rest.* listeners* config.* internal.* quarkus.* topic.tracking.* ddl.parser.* memory.management.* custom.sanitize.pattern", "specific to the Java runtime"),
+	unnecessary("task* group.id plugin.* rest.* listeners* config.* internal.* quarkus.* topic.tracking.* ddl.parser.* memory.management.* custom.sanitize.pattern "+
+		"log4j.* connector.client.config.override.policy", "specific to the Java runtime"),
 	unnecessary("transforms.* predicates* topic.heartbeat.* heartbeat.* topic.transaction transaction.topic header.converter.* "+
-		"*converter.schemas.enable* *converter.schema.* *converter.basic.auth.* *converter.apicurio.* *converter.enhanced.avro.schema.support", reasonUnused),
+		"*converter.schemas.enable* *converter.schema.* *converter.delegate.* *converter.basic.auth.* *converter.apicurio.* *converter.enhanced.avro.schema.support", reasonUnused),
 }

@@ -12,8 +12,8 @@ import (
 
 // translateTables combines the database and table lists. A table must pass both.
 func (d *debezium) translateTables() {
-	databases := product(d.includeList(d.take("tables", "database.include.list", "database.whitelist"), 1), ".", []string{"*"})
-	include := d.take("tables", "table.include.list", "table.whitelist")
+	databases := product(d.includeList(d.takeList("tables", "database.include.list", "database.whitelist"), 1), ".", []string{"*"})
+	include := d.takeList("tables", "table.include.list", "table.whitelist")
 	databaseRanges := d.tableRanges(databases)
 	for _, table := range d.includeList(include, 2) {
 		if !d.spend(stepsPerMatch * len(databases)) {
@@ -36,14 +36,18 @@ func (d *debezium) translateTables() {
 	if d.captured = unique(d.captured); len(d.captured) == 0 && len(databases) > 0 {
 		include.reject("matches no table of the included databases")
 	}
-	excluded := product(d.patternList(d.take("tables", "database.exclude.list", "database.blacklist"), 1), ".", []string{"*"})
-	excluded = append(excluded, d.patternList(d.take("tables", "table.exclude.list", "table.blacklist"), 2)...)
+	excluded := product(d.patternList(d.takeList("tables", "database.exclude.list", "database.blacklist"), 1), ".", []string{"*"})
+	excluded = append(excluded, d.patternList(d.takeList("tables", "table.exclude.list", "table.blacklist"), 2)...)
 	d.destination.set("tables", anyCase(slices.Concat(d.captured, exclusions(excluded))))
 }
 
 func (d *debezium) translateStart() (err error) {
 	start := "latest"
-	switch d.take("start", "snapshot.mode").choice("initial", "when_needed", "no_data", "schema_only", "recovery", "schema_only_recovery", "never") {
+	mode := d.take("start", "snapshot.mode")
+	if strings.EqualFold(mode.value, "initial_only") {
+		mode.reject("binlogmq continues with the binlog after a snapshot; if that is acceptable, pass --set snapshot.mode=initial")
+	}
+	switch mode.choice("initial", "when_needed", "no_data", "schema_only", "recovery", "schema_only_recovery", "never") {
 	case "initial":
 		start = "snapshot"
 	case "when_needed":
@@ -83,12 +87,12 @@ var (
 )
 
 func (d *debezium) translateColumns() {
-	include := d.take("columns.include", "column.include.list", "column.whitelist")
+	include := d.takeList("columns.include", "column.include.list", "column.whitelist")
 	tables := d.addColumnRules(include, func(rule *section, columns []string) { rule.set("include", columns) })
 	if include.value != "" && !d.covers(tables, d.captured) {
 		include.reject("Debezium publishes empty rows for captured tables that are not in this list; remove those with table.include.list")
 	}
-	d.addColumnRules(d.take("columns.exclude", "column.exclude.list", "column.blacklist"), func(rule *section, columns []string) { rule.set("exclude", columns) })
+	d.addColumnRules(d.takeList("columns.exclude", "column.exclude.list", "column.blacklist"), func(rule *section, columns []string) { rule.set("exclude", columns) })
 	var salts []string
 	changed := map[string]bool{}
 	for _, o := range d.pending("column.mask.* column.truncate.*") {

@@ -27,7 +27,7 @@ func (d *debezium) translateTransforms() {
 		}
 		s := smt{debezium: d, keyPrefix: "transforms." + name + "."}
 		if s.class = s.option("", "type"); s.class.value == "" {
-			if !slices.ContainsFunc(d.all, func(o *option) bool { return o.key == s.keyPrefix+"type" }) {
+			if !d.mentions(s.keyPrefix + "type") {
 				chain.reject("transform " + name + " has no type")
 			}
 			continue
@@ -79,7 +79,7 @@ func (s smt) translate() {
 		}
 		s.class.reject("snapshot rows have op r; pass --offsets to continue without a snapshot")
 	case "Filter":
-		s.class.reject("conditions are not translated; ignore this option and write the condition in filters")
+		s.class.reject("conditions are not translated; remove it from transforms with --set, and write the condition in filters")
 	default:
 		s.class.reject(s.class.value + " has no equivalent")
 	}

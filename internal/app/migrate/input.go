@@ -40,35 +40,60 @@ func decodeText(data []byte) string {
 var (
 	jsonConnector = regexp.MustCompile(`(?m)^[^#\n]*["'“](connector\.class|database\.hostname)\\?["'”]\s*:|\A\s*\{`)
 	yamlFileName  = regexp.MustCompile(`(?i)\.ya?ml$`)
-	yamlResource  = regexp.MustCompile(`(?m)^kind:`)
+	yamlResource  = regexp.MustCompile(`(?m)^(?:kind|services|configs):`)
 )
 
-func parseFile(f File, connectorName string) ([]*option, error) {
+// inputFile is the content of one file.
+type inputFile struct {
+	optionFile
+	cluster    string // the KafkaConnect resource that runs the connector
+	containers []container
+}
+
+func parseFile(f File, connectorName string) (parsed inputFile, err error) {
+	parsed.name = f.Name
 	text := decodeText(f.Data)
 	if err := userfile.CheckValues("the file", text); err != nil {
-		return nil, err
+		return parsed, err
 	}
 	isJSON := jsonConnector.MatchString(text)
-	if yamlFileName.MatchString(f.Name) || yamlResource.MatchString(text) {
-		documents, err := parseYAML(text)
-		if found := findConnectors(documents, ""); len(found) > 0 || err == nil && !isJSON {
-			return chooseConnector(found, connectorName)
-		} else if !isJSON {
-			return nil, err
+	isYAML := yamlFileName.MatchString(f.Name) || yamlResource.MatchString(text)
+	if !isJSON && !isYAML {
+		parsed.options, err = parseProperties(text)
+		return parsed, err
+	}
+	var documents []any
+	if isYAML {
+		documents, err = parseYAML(text)
+	}
+	found := findConnectors(documents, nil, connector{})
+	parsed.containers = findContainers(documents)
+	if found == nil && isJSON {
+		documents, err = extractJSON(text)
+		found = findConnectors(documents, nil, connector{})
+		if parsed.containers == nil {
+			parsed.containers = findContainers(documents)
 		}
 	}
-	if !isJSON {
-		return parseProperties(text)
-	}
-	objects, err := extractJSON(text)
 	if err != nil {
-		return nil, err
+		return parsed, err
 	}
-	return chooseConnector(findConnectors(objects, ""), connectorName)
+	if len(found) > 1 || parsed.containers != nil {
+		found = slices.DeleteFunc(found, func(c connector) bool { return !mysqlConnector.MatchString(optionText(c.options["connector.class"])) })
+	}
+	if len(found) == 0 && parsed.containers != nil {
+		return parsed, nil
+	}
+	chosen, err := chooseConnector(found, connectorName)
+	parsed.options = mapOptions(chosen.options)
+	parsed.cluster = chosen.cluster
+	return parsed, err
 }
 
 // quotedValue matches a value that was copied from a command line or an environment file.
 var quotedValue = regexp.MustCompile(`^(?:"([^"]*)"|'([^']*)')\s*$`)
+
+func unquote(value string) string { return quotedValue.ReplaceAllString(value, "$1$2") }
 
 func parseProperties(text string) (options []*option, err error) {
 	loader := properties.Loader{Encoding: properties.UTF8, DisableExpansion: true}
@@ -80,7 +105,7 @@ func parseProperties(text string) (options []*option, err error) {
 		return nil, errTooComplex
 	}
 	for _, key := range p.Keys() {
-		options = append(options, newOption(key, quotedValue.ReplaceAllString(p.GetString(key, ""), "$1$2")))
+		options = append(options, newOption(key, unquote(p.GetString(key, ""))))
 	}
 	return options, nil
 }
@@ -185,54 +210,83 @@ func nextToken(text string) string {
 	return jsonToken.FindString(text)
 }
 
+// connector is a connector's configuration in a JSON or YAML document.
+type connector struct {
+	name, cluster string
+	options       map[string]any
+}
+
 // findConnectors returns the connector configurations anywhere in a decoded
 // document, so that requests, REST responses and Strimzi resources all work.
-func findConnectors(value any, name string) (found []map[string]any) {
+// They inherit the name and cluster of outer.
+func findConnectors(value any, parent map[string]any, outer connector) (found []connector) {
 	switch value := value.(type) {
 	case []any:
 		for _, item := range value {
-			found = append(found, findConnectors(item, name)...)
+			found = append(found, findConnectors(item, nil, outer)...)
 		}
 	case map[string]any:
-		metadata, _ := value["metadata"].(map[string]any)
-		name = cmp.Or(scalarText(value["name"]), scalarText(metadata["name"]), name)
+		metadata := object(value["metadata"])
+		outer.name = cmp.Or(scalarText(value["name"]), scalarText(metadata["name"]), outer.name)
+		outer.cluster = cmp.Or(scalarText(object(metadata["labels"])["strimzi.io/cluster"]), outer.cluster)
 		if inner, ok := value["config"].(map[string]any); ok && value["class"] != nil {
 			inner["connector.class"] = value["class"]
 		}
 		if value["connector.class"] != nil || value["database.hostname"] != nil {
-			if name != "" {
-				value["name"] = name
+			if outer.name != "" {
+				value["name"] = outer.name
 			}
-			return []map[string]any{value}
+			markPulsarSource(value, parent)
+			outer.options = value
+			return []connector{outer}
 		}
 		for _, key := range slices.Sorted(maps.Keys(value)) {
-			found = append(found, findConnectors(value[key], name)...)
+			found = append(found, findConnectors(value[key], value, outer)...)
 		}
 	}
 	return found
 }
 
-func chooseConnector(found []map[string]any, name string) (options []*option, err error) {
-	if len(found) > 1 {
-		found = slices.DeleteFunc(found, func(c map[string]any) bool { return !mysqlConnector.MatchString(optionText(c["connector.class"])) })
-	}
+func chooseConnector(found []connector, name string) (connector, error) {
 	if len(found) == 0 {
-		return nil, errors.New("no MySQL connector found; fix: pass a file with connector.class, or a properties file of Maxwell or Canal")
+		return connector{}, errors.New("no MySQL connector, Connect worker or Maxwell service found; " +
+			"fix: pass a file with connector.class, or a properties file of Maxwell or Canal")
 	}
 	var names []string
 	for _, c := range found {
-		names = append(names, optionText(c["name"]))
+		names = append(names, c.name)
 	}
-	i := 0
-	if name != "" || len(found) > 1 {
-		if i = slices.Index(names, name); i < 0 || name == "" {
-			return nil, fmt.Errorf("the file has the connectors %q; fix: choose one with --connector", names)
-		}
+	i, err := chooseName("connectors", names, name)
+	return found[i], err
+}
+
+// chooseName returns the index of the name that --connector selects, or of the only one.
+func chooseName(kind string, names []string, name string) (int, error) {
+	if name == "" && len(names) == 1 {
+		return 0, nil
 	}
-	for _, key := range slices.Sorted(maps.Keys(found[i])) {
-		options = append(options, newOption(key, optionText(found[i][key])))
+	if i := slices.Index(names, name); i >= 0 && name != "" {
+		return i, nil
 	}
-	return options, nil
+	return 0, fmt.Errorf("the file has the %s %q; fix: choose one with --connector", kind, names)
+}
+
+func mapOptions(values map[string]any) (options []*option) {
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		options = append(options, newOption(key, optionText(values[key])))
+	}
+	return options
+}
+
+// object returns nil for a decoded value of another type, as does array.
+func object(value any) map[string]any {
+	fields, _ := value.(map[string]any)
+	return fields
+}
+
+func array(value any) []any {
+	items, _ := value.([]any)
+	return items
 }
 
 // scalarText is like optionText, but returns "" for an object or a list.

@@ -24,6 +24,7 @@ func TestExpensiveInputsAreRefused(t *testing.T) {
 		"comments":  `{"connector.class":"x"}` + strings.Repeat(`{/* {"a":1}`, 10_000),
 		"keys":      "kind: A\n" + numbered("k%d: v\n", 20_000),
 		"aliases":   "kind: A\na: &a " + strings.Repeat("x", 100_000) + "\nb: [" + strings.Repeat("*a,", 1000) + "]",
+		"variables": "services:\n  m:\n    environment: {A: " + strings.Repeat("x", 100_000) + "}\n    command: bin/maxwell --host=" + strings.Repeat("$$A", 1000),
 		"recursion": "kind: A\na: &a [*a]",
 	} {
 		if _, err := Translate(Input{Files: []File{{name, []byte(text)}}}); errcode.Of(err) != errcode.ConfigFileTooLarge {

@@ -31,6 +31,15 @@ func (t *translator) translateMaxwell() error {
 	return nil
 }
 
+// translateMaxwellService is translateMaxwell for a service that came without a properties file.
+func (t *translator) translateMaxwellService() error {
+	if !t.mentions("host") && !t.mentions("replication_host") && !t.mentions("config") {
+		return fmt.Errorf("%s: %s names no MySQL host; fix: also pass Maxwell's config.properties, or add --set host=HOST", t.container.file, t.container.name)
+	}
+	t.apply(rejected("config", "Maxwell reads more options from this file; pass it as a second file"))
+	return t.translateMaxwell()
+}
+
 var jdbcTLS = regexp.MustCompile(`(?i)sslMode=(\w+)|(?:use|require)SSL=true`)
 
 func (t *translator) translateMaxwellSource() {
@@ -54,8 +63,8 @@ var maxwellTopicFields = strings.NewReplacer("%{database}", "{schema}", "%{table
 func (t *translator) translateMaxwellProducer() {
 	ddl := t.take("ddl_topic", "output_ddl")
 	ddlTopic := "maxwell"
-	switch producer := t.take("sinks", "producer").choice("stdout", "kafka", "file"); {
-	case producer == "kafka" || t.in.Brokers != "":
+	switch t.sinkKind(t.takeRaw("sinks", "producer"), "stdout", "kafka", "file") {
+	case "kafka":
 		t.addKafkaSink("kafka.")
 		o := t.take("topic", "kafka_topic")
 		topic := maxwellTopicFields.Replace(o.or("maxwell"))
@@ -65,7 +74,7 @@ func (t *translator) translateMaxwellProducer() {
 		t.sink.set("topic", topic)
 		ddlTopic = t.take("ddl_topic", "ddl_kafka_topic").or(topic)
 		t.translateMaxwellPartitioning()
-	case producer == "file":
+	case "file":
 		t.addSink("file").set("path", t.requiredSetting(t.takeRaw("file.path", "output_file"), "OUTPUT_FILE", "changes.jsonl")).set("values_only", true)
 	default:
 		t.addSink("file").set("path", "-").set("values_only", true)

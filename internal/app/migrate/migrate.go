@@ -27,7 +27,7 @@ type Input struct {
 	Offsets         *File    // Debezium's offsets or Maxwell's position table
 	Set             []string // KEY=VALUE overrides
 	Ignore          []string // names of options to leave out; * is a wildcard
-	Connector       string   // selects one of several connectors in a file
+	Connector       string   // selects one of several connectors or Maxwell services in a file
 	Brokers         string   // overrides the Kafka brokers
 	DebeziumVersion string   // MAJOR.MINOR; inferred if empty
 	Widen           bool     // approximate regular expressions with wider wildcards
@@ -74,6 +74,8 @@ type translator struct {
 	result Result
 	steps  int // see spend
 
+	container container // in which the tool runs; empty if the input has none
+
 	all     []*option          // in report order
 	options map[string]*option // those in effect for the current destination
 	active  []*option          // the same, in report order
@@ -86,22 +88,18 @@ type translator struct {
 func Translate(in Input) (Result, error) {
 	t := &translator{in: in, root: &section{}}
 	tool, err := t.translate()
+	t.markHiding()
 	if !t.spend(0) {
 		return Result{}, errTooComplex
 	}
 	if err != nil {
 		return Result{}, errcode.MigrateUnreadable.Wrap(err)
 	}
-	var fatal []string
 	for _, o := range t.all {
 		t.result.Findings = append(t.result.Findings, o.Finding)
-		if o.Fatal {
-			fatal = append(fatal, o.Option)
-		}
 	}
-	if len(fatal) > 0 {
-		return t.result, errcode.MigrateUnsupported.Errorf("cannot migrate %s; fix: replace each with --set OPTION=VALUE, "+
-			"or accept different messages with: --ignore %s", strings.Join(fatal, ", "), errcode.ShellWord(strings.Join(slices.Concat(in.Ignore, fatal), ",")))
+	if err := t.refusal(); err != nil {
+		return t.result, err
 	}
 	t.addAdmin()
 	text, err := t.render(tool)
@@ -109,24 +107,56 @@ func Translate(in Input) (Result, error) {
 		_, err = config.Parse(text, t.exampleValue)
 	}
 	if err != nil {
-		return t.result, errcode.MigrateUnsupported.Errorf("the translated configuration is invalid: %v; fix: correct the original option with --set", err)
+		problem := unprintedLocation.ReplaceAllString(err.Error(), "")
+		return t.result, errcode.MigrateUnsupported.Errorf("the translated configuration is invalid: %s; fix: correct the original option with --set", problem)
 	}
 	t.result.Config = text
 	return t.result, nil
 }
 
+// unprintedLocation matches a line of the invalid configuration, which the user never sees.
+var unprintedLocation = regexp.MustCompile(`\bline \d+: `)
+
+// essentialKeys say where messages go, so a translation without them is of no use.
+var essentialKeys = keyPatterns("topic.prefix database.server.name producer debezium.sink.type canal.serverMode")
+
+// refusal returns the error for the options that cannot be translated, if there are any.
+func (t *translator) refusal() error {
+	var fatal, hiding []string
+	essential := false
+	for _, o := range t.all {
+		if !o.Fatal {
+			continue
+		}
+		fatal = append(fatal, o.Option)
+		essential = essential || essentialKeys.MatchString(o.key)
+		if o.hides != "" {
+			hiding = append(hiding, o.Option)
+		}
+	}
+	advice := "replace each with --set OPTION=VALUE"
+	switch {
+	case fatal == nil:
+		return nil
+	case hiding != nil:
+		advice += ". Without " + strings.Join(hiding, " or ") + ", hidden tables or columns could be published"
+	case !essential:
+		advice += ", or accept different messages with: --ignore " + errcode.ShellWord(strings.Join(slices.Concat(t.in.Ignore, fatal), ","))
+	}
+	return errcode.MigrateUnsupported.Errorf("cannot migrate %s; fix: %s", strings.Join(fatal, ", "), advice)
+}
+
 // translate detects the original tool, fills t.root and returns the tool's name.
 func (t *translator) translate() (string, error) {
-	var files []optionFile
-	for _, f := range t.in.Files {
-		options, err := parseFile(f, t.in.Connector)
-		if err != nil {
-			return "", fmt.Errorf("%s: %w", f.Name, err)
-		}
-		files = append(files, optionFile{f.Name, options})
-		if t.all = append(t.all, options...); len(t.all) > maxOptions {
-			return "", errTooComplex
-		}
+	files, err := t.readFiles()
+	if err != nil {
+		return "", err
+	}
+	for _, f := range files {
+		t.all = append(t.all, f.options...)
+	}
+	if len(t.all) > maxOptions {
+		return "", errTooComplex
 	}
 	var overrides optionFile
 	for _, assignment := range t.in.Set {
@@ -149,8 +179,11 @@ func (t *translator) translate() (string, error) {
 		return "Debezium", t.translateDebezium(files, overrides)
 	case all.has("canal.*"):
 		return "Canal", t.translateCanal(files, overrides)
-	case all.has("producer host replication_host kafka_topic schema_database"):
+	case all.has("producer host replication_host kafka_topic schema_database") || t.container.service != nil:
 		t.use(append(files, overrides)...)
+		if len(files) == 1 && t.container.service != nil {
+			return "Maxwell", t.translateMaxwellService()
+		}
 		return "Maxwell", t.translateMaxwell()
 	}
 	return "", errcode.MigrateUnreadable.New("the input has no options of Debezium, Maxwell or Canal; " +
@@ -185,6 +218,18 @@ func (t *translator) addDestination(name string) {
 func (t *translator) addSink(kind string) *section {
 	t.sink = t.destination.add("sinks").set("name", kind)
 	return t.sink.child(kind)
+}
+
+// sinkKind returns the original's kind of sink, unless --kafka overrides it.
+func (t *translator) sinkKind(o *option, choices ...string) string {
+	if t.in.Brokers != "" {
+		o.resolve(Unnecessary, "overridden by --kafka")
+		return "kafka"
+	}
+	if value := strings.ToLower(o.or(choices[0])); !slices.Contains(choices, value) {
+		o.reject("the supported values are " + strings.Join(choices, ", ") + "; to publish to Kafka instead, pass --kafka")
+	}
+	return o.choice(choices...)
 }
 
 func (t *translator) warn(format string, args ...any) {

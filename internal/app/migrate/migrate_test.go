@@ -12,7 +12,8 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-var samples = []string{"testdata/connector.json", "testdata/maxwell.properties", "testdata/canal/canal.properties"}
+var samples = []string{"testdata/connector.json", "testdata/maxwell.properties", "testdata/canal/canal.properties",
+	"testdata/strimzi.yaml", "testdata/compose-maxwell.yaml"}
 
 // The smallest valid files.
 const (
@@ -33,8 +34,8 @@ func load(t testing.TB, path string) File {
 // describe returns everything that a user would see.
 func describe(t *testing.T, in Input, texts ...string) string {
 	t.Helper()
-	for _, text := range texts {
-		in.Files = append(in.Files, File{"input", []byte(text)})
+	for i, text := range texts {
+		in.Files = append(in.Files, File{"input" + strings.Repeat("+", i), []byte(text)})
 	}
 	result, err := Translate(in)
 	text := string(result.Config) + "\n"
@@ -65,6 +66,14 @@ func expect(t *testing.T, got, want string) {
 	}
 }
 
+// reject looks for text that must be absent.
+func reject(t *testing.T, got, unwanted string) {
+	t.Helper()
+	if strings.Contains(got, unwanted) {
+		t.Errorf("unexpected %q in:\n%s", unwanted, got)
+	}
+}
+
 func TestSamples(t *testing.T) {
 	for _, path := range samples {
 		in := Input{Files: []File{load(t, path)}}
@@ -88,8 +97,9 @@ const (
 	outboxBase = connectorBase + "transforms=t\ntransforms.t.type=io.debezium.transforms.outbox.EventRouter\n"
 	routerBase = connectorBase + "transforms=a,b\ntransforms.a.type=org.apache.kafka.connect.transforms.RegexRouter\n" +
 		"transforms.b.type=org.apache.kafka.connect.transforms.RegexRouter\ntransforms.a.regex=app.shop.(.*)\ntransforms.a.replacement=s.$1\ntransforms.b.replacement=b.$1\n"
-	avroOption = "value.converter=io.confluent.connect.avro.AvroConverter\n"
-	saslBase   = connectorBase + "security.protocol=SASL_SSL\n"
+	booleanBase = connectorBase + "converters=b\nb.type=io.debezium.connector.binlog.converters.TinyIntOneToBooleanConverter\n"
+	avroOption  = "value.converter=io.confluent.connect.avro.AvroConverter\n"
+	saslBase    = connectorBase + "security.protocol=SASL_SSL\n"
 )
 
 func TestMappedOptions(t *testing.T) {
@@ -103,6 +113,12 @@ func TestMappedOptions(t *testing.T) {
 		{connectorBase + "column.mask.with.3.chars=shop.t_.*.pin", "table: (?i)shop.t_* mask: [pin, '*pin']"},
 		{connectorBase + "snapshot.mode=when_needed", "on_lost_position: snapshot"},
 		{connectorBase + "skip.messages.without.change=true", "skip_unchanged: true"},
+		{connectorBase + "time.precision.mode=isostring", "time.precision.mode: isostring"},
+		{connectorBase + "time.precision.mode=microseconds", "time.precision.mode: microseconds"},
+		{booleanBase, "booleans: true ... stays a number in keys"},
+		{booleanBase + avroOption + "b.length.checker=true\nb.selector=.*", "codec: avro ... booleans: true"},
+		{booleanBase + "b.type=io.debezium.connector.mysql.converters.TinyIntOneToBooleanConverter\ndatabase.include.list=a\nb.selector=a[.].*", "booleans: true"},
+		{connectorBase + "_transforms.t.delete.handling.mode=none\nvalue.converter.delegate.converter.type=Json", "unnecessary _transforms ... unnecessary value.converter.delegate"},
 		{connectorBase + "skipped.operations=u", "skip: [update] ... skipped.operations: none"},
 		{connectorBase + "comment_time.precision.mode=x\ninclude.delete=true\ninclude.schema.comments=true", "compatibility: debezium ... unnecessary comment_time"},
 		{unwrapBase + "snapshot.mode=no_data\ntransforms.t.type=io.debezium.connector.mysql.transforms.ReadToInsertEvent", "start: latest ... have op r, not c"},
@@ -138,6 +154,10 @@ func TestUnsupportedOptions(t *testing.T) {
 		connectorBase + "time.precision.mode=nanoseconds",
 		connectorBase + "column.future.option=1",
 		connectorBase + "converters=boolean",
+		connectorBase + "snapshot.mode=initial_only",
+		booleanBase + "b.selector=shop.t.active",
+		booleanBase + "b.length.checker=false",
+		booleanBase + "converters=b,time\ntime.type=com.example.TimeConverter",
 		connectorBase + "producer.override.partitioner.class=Custom",
 		connectorBase + "table.include.list=users",
 		connectorBase + "table.include.list=${TABLES}",
@@ -172,6 +192,19 @@ func TestFlags(t *testing.T) {
 	expect(t, describe(t, Input{DebeziumVersion: "3.6"}, unwrapBase+"transforms.t.delete.handling.mode=rewrite"), "mode: tombstone")
 }
 
+func TestKafkaFlagReplacesAnyBroker(t *testing.T) {
+	for _, text := range []string{maxwellBase + "producer=redis", connectorBase + "debezium.sink.type=rabbitmq", canalBase + "canal.serverMode=rocketMQ"} {
+		expect(t, describe(t, Input{}, text), "[MIGRATE_UNSUPPORTED] ... pass --kafka ... fix: replace each with --set OPTION=VALUE")
+		expect(t, describe(t, Input{Brokers: "k:1"}, text), "brokers: k:1")
+	}
+}
+
+func TestInvalidResultNamesNoLine(t *testing.T) {
+	got := describe(t, Input{}, routerBase+"transforms=a\ntransforms.a.regex=.*\ntransforms.a.replacement=all\nprovide.transaction.metadata=true")
+	expect(t, got, `[MIGRATE_UNSUPPORTED] ... transactions.topic: "all" is already used`)
+	reject(t, got, "line ")
+}
+
 func TestWorkerConverters(t *testing.T) {
 	const class = ".converter=org.apache.kafka.connect.json.JsonConverter\n"
 	worker := "bootstrap.servers=k:1\nkey" + class + "value" + class + "key.converter.schemas.enable=false\nvalue.converter.schemas.enable=false"
@@ -180,7 +213,7 @@ func TestWorkerConverters(t *testing.T) {
 }
 
 func FuzzTranslate(f *testing.F) {
-	for _, path := range append(samples, "testdata/canal/shop/instance.properties") {
+	for _, path := range append(samples, "testdata/canal/shop/instance.properties", "testdata/compose-connect.yaml", "testdata/pulsar-source.yaml") {
 		f.Add(load(f, path).Data, "")
 	}
 	f.Add([]byte(outboxBase), `{"file":"bin.000001","pos":4}`)

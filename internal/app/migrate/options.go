@@ -14,7 +14,8 @@ type option struct {
 	Finding
 	key   string // without a wrapper's prefix; unlike Option, it may contain a salt
 	value string
-	index int // in translator.all
+	index int    // in translator.all
+	hides string // the tables or columns that it keeps out of messages; see markHiding
 }
 
 var saltInKey = regexp.MustCompile(`(?is)(\.salt\.).*`)
@@ -118,6 +119,11 @@ func (t *translator) peek(keys ...string) *option {
 		}
 	}
 	return &option{}
+}
+
+// mentions reports whether the input has the option, even if it is empty or ignored.
+func (t *translator) mentions(key string) bool {
+	return slices.ContainsFunc(t.all, func(o *option) bool { return o.key == key })
 }
 
 // takeRaw is peek for an option that is mapped to target.

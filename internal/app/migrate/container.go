@@ -1,0 +1,160 @@
+package migrate
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// container is a Connect worker or a Maxwell process, as a Compose file or a Strimzi resource describes it.
+type container struct {
+	name     string
+	file     string
+	warnings []string
+
+	worker          map[string]any // Connect's properties; nil for Maxwell
+	hasDebezium     bool           // its image or plugins are known to include Debezium
+	debeziumVersion string         // empty if they do not name it
+
+	service *service // nil for Strimzi
+}
+
+const adviceResolve = "pass the output of docker compose config instead"
+
+var debeziumArtifact = regexp.MustCompile(`debezium(?:/connect|-connector-(?:mysql|mariadb))(?:[-/:]|\s[^\]]*version:)(\d+\.\d+)`)
+
+// findDebezium looks for Debezium in the names of images, downloads and Maven artifacts.
+func (c *container) findDebezium(sources ...any) {
+	text := fmt.Sprint(sources...)
+	c.hasDebezium = strings.Contains(text, "debezium")
+	if m := debeziumArtifact.FindStringSubmatch(text); m != nil {
+		c.debeziumVersion = m[1]
+	}
+}
+
+// findContainers returns the workers and Maxwell services in decoded documents.
+func findContainers(documents []any) (found []container) {
+	for _, document := range documents {
+		fields := object(document)
+		switch scalarText(fields["kind"]) {
+		case "KafkaConnect":
+			found = append(found, strimziWorker(fields))
+		case "":
+			found = append(found, composeContainers(fields)...)
+		default:
+			found = append(found, findContainers(array(fields["items"]))...) // a list from kubectl
+		}
+	}
+	return found
+}
+
+// readFiles returns the options of all files, followed by those of the container in which the tool runs.
+func (t *translator) readFiles() (files []optionFile, err error) {
+	var connector inputFile
+	var workers, maxwells []container
+	for _, f := range t.in.Files {
+		parsed, err := parseFile(f, t.in.Connector)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", f.Name, err)
+		}
+		if parsed.has(pulsarSourceKeys) && !parsed.has(pulsarSchema+" debezium.sink.type") {
+			parsed.options = append(parsed.options, newOption(pulsarSchema, "KeyValue"))
+		}
+		if parsed.options != nil || parsed.containers == nil {
+			files = append(files, parsed.optionFile)
+		}
+		if parsed.has(debeziumKeys) {
+			connector = parsed
+		}
+		for _, c := range parsed.containers {
+			c.file = f.Name
+			if c.worker != nil {
+				workers = append(workers, c)
+			} else {
+				maxwells = append(maxwells, c)
+			}
+		}
+	}
+	var options []*option
+	switch {
+	case workers == nil && maxwells == nil:
+		return files, nil
+	case slices.ContainsFunc(files, func(f optionFile) bool { return strings.HasSuffix(f.name, ".env") }):
+		return nil, errors.New("an environment file is not read; fix: " + adviceResolve)
+	case connector.options == nil:
+		options, err = t.chooseMaxwell(maxwells, files)
+	case len(files) > 1:
+		t.warn("the worker's properties file replaces the settings of Compose and Strimzi")
+	default:
+		options, err = t.chooseWorker(workers, connector)
+	}
+	for _, warning := range t.container.warnings {
+		t.warn("%s: %s: %s", t.container.file, t.container.name, warning)
+	}
+	return append(files, optionFile{t.container.file, options}), err
+}
+
+// chooseWorker returns the options of the worker that runs the connector, if the input has it.
+func (t *translator) chooseWorker(workers []container, connector inputFile) ([]*option, error) {
+	ownFile := func(c container) bool { return c.file == connector.name }
+	otherCluster := func(c container) bool { return connector.cluster != "" && c.name != connector.cluster }
+	workers = slices.DeleteFunc(workers, func(c container) bool { return ownFile(c) && otherCluster(c) })
+	withoutDebezium := func(c container) bool { return !c.hasDebezium }
+	for _, unlikely := range []func(container) bool{ownFile, otherCluster, withoutDebezium} {
+		if rest := slices.DeleteFunc(slices.Clone(workers), unlikely); len(rest) > 0 {
+			workers = rest
+		}
+	}
+	if len(workers) == 0 {
+		return nil, nil
+	}
+	first := workers[0]
+	settings := first.producerSettings()
+	if i := slices.IndexFunc(workers, func(c container) bool { return !maps.Equal(c.producerSettings(), settings) }); i >= 0 {
+		problem := fmt.Sprintf("%s: the workers %s and %s have different settings", workers[i].file, first.name, workers[i].name)
+		if !ownFile(first) {
+			return nil, errors.New(problem + "; fix: pass a file with only the connector's worker")
+		}
+		t.warn("%s, so neither is used", problem)
+		return nil, nil
+	}
+	t.container = first
+	return mapOptions(first.worker), nil
+}
+
+var producerKeys = keyPatterns("bootstrap.servers key.converter* value.converter* header.converter* producer.* security.* sasl.*")
+
+// producerSettings leaves out what differs between the workers of one cluster.
+func (c container) producerSettings() map[string]string {
+	settings := map[string]string{}
+	for key, value := range c.worker {
+		if producerKeys.MatchString(key) {
+			settings[key] = optionText(value)
+		}
+	}
+	return settings
+}
+
+// chooseMaxwell returns the options that a service adds to Maxwell's files.
+func (t *translator) chooseMaxwell(services []container, files []optionFile) ([]*option, error) {
+	if len(services) == 0 {
+		return nil, errors.New("the input has a Kafka Connect worker, but no MySQL connector; fix: also pass the connector's file")
+	}
+	var names []string
+	for _, c := range services {
+		names = append(names, c.name)
+	}
+	i, err := chooseName("Maxwell services", names, t.in.Connector)
+	if err != nil {
+		return nil, err
+	}
+	t.container = services[i]
+	options, err := t.container.service.maxwellOptions(files)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %s: %w", t.container.file, t.container.name, err)
+	}
+	return options, nil
+}
