@@ -59,15 +59,16 @@ func (d *debezium) takeList(target, current, old string) *option {
 	if d.before(103) {
 		keys[0], keys[1] = old, current
 	}
-	used, other := d.peek(keys[0]), d.peek(keys[1])
-	readsBoth := d.before(200) && !d.before(103)
-	switch {
-	case other.value == "" || other.value == used.value:
-	case used.value != "":
-		d.warn("%s has no effect, as in Debezium, because %s replaces it", other.Option, used.Option)
-	case !readsBoth:
-		d.warn("Debezium %s ignores %s, but this configuration obeys it and hides %s; to publish what Debezium does, pass --set %s",
-			cmp.Or(d.release, "since 2.0"), other.Option, hiddenBy(other), errcode.ShellWord(other.Option+"="))
+	o := d.take(target, keys...)
+	if other := d.peek(keys[1]); other.value != "" && other.value != o.value {
+		d.warn("%s has no effect, as in Debezium, because %s replaces it", other.Option, o.Option)
 	}
-	return d.take(target, keys...)
+	removed := o.key == old && !d.before(200)
+	addedLater := o.key == current || o.key == "column.whitelist" // MySQL's connector got it in 1.3 too
+	tooNew := addedLater && d.before(103)
+	if removed || tooNew {
+		d.warn("Debezium %s ignores %s, but this configuration obeys it and hides %s; to publish what Debezium does, pass --set %s",
+			cmp.Or(d.release, "since 2.0"), o.Option, hiddenBy(o), errcode.ShellWord(o.Option+"="))
+	}
+	return o
 }

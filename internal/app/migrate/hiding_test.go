@@ -64,6 +64,7 @@ func TestListsThatDebeziumIgnoresStillHide(t *testing.T) {
 		{"3.6", "debezium.source.database.blacklist=a", "'!(?i)a.*'"},
 		{"3.6", "column.blacklist=a.t.pin", "exclude: [pin]"},
 		{"3.6", "column.whitelist=.*[.].*[.]id", "include: [id]"},
+		{"1.2", "column.whitelist=.*[.].*[.]id", "include: [id]"},
 		{"1.2", "table.exclude.list=a.t", "'!(?i)a.t'"},
 	} {
 		name, _, _ := strings.Cut(c.option, "=")
