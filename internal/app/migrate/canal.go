@@ -24,7 +24,7 @@ func RelatedFiles(f File) (paths []string) {
 		paths = []string{filepath.Join(dir, "..", "canal.properties")}
 	case "canal.properties":
 		var t translator
-		parsed, _ := parseFile(f, "") // Translate reports the error
+		parsed, _ := parseFile(f, "", true) // Translate reports the error
 		t.use(parsed.optionFile)
 		entries, _ := os.ReadDir(dir) // Translate reports that there is no instance
 		scan, listed := t.peek("canal.auto.scan").boolean(false), t.peek("canal.destinations").list(",")

@@ -56,7 +56,7 @@ func (t *translator) readFiles() (files []optionFile, err error) {
 	var connector inputFile
 	var workers, maxwells []container
 	for _, f := range t.in.Files {
-		parsed, err := parseFile(f, t.in.Connector)
+		parsed, err := parseFile(f, t.in.Connector, len(t.in.Files) == 1)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", f.Name, err)
 		}

@@ -50,7 +50,9 @@ type inputFile struct {
 	containers []container
 }
 
-func parseFile(f File, connectorName string) (parsed inputFile, err error) {
+// parseFile reads one of the input's files. Unless it is the only one, it may
+// supply just a worker, whose connectors for other databases do not matter.
+func parseFile(f File, connectorName string, onlyFile bool) (parsed inputFile, err error) {
 	parsed.name = f.Name
 	text := decodeText(f.Data)
 	if err := userfile.CheckValues("the file", text); err != nil {
@@ -78,7 +80,8 @@ func parseFile(f File, connectorName string) (parsed inputFile, err error) {
 	if err != nil {
 		return parsed, err
 	}
-	if len(found) > 1 || parsed.containers != nil {
+	maySupplyWorker := parsed.containers != nil && !onlyFile
+	if len(found) > 1 || maySupplyWorker {
 		found = slices.DeleteFunc(found, func(c connector) bool { return !mysqlConnector.MatchString(optionText(c.options["connector.class"])) })
 	}
 	if len(found) == 0 && parsed.containers != nil {
