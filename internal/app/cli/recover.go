@@ -57,7 +57,13 @@ The exit code is 1 if a stop remains, or a destination's owner does not answer.`
 	a.jsonFlag(cmd)
 	a.localFlag(cmd)
 	a.destinationFlag(cmd, "only the destination with this `name`")
-	a.onProcess(cmd, r.run)
+	a.onProcess(cmd, func(ctx context.Context, o *operator.Operator) error {
+		err := r.run(ctx, o)
+		if err == nil && r.incomplete {
+			return errReported
+		}
+		return err
+	})
 	return cmd
 }
 
@@ -133,9 +139,6 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 		err = r.printJSON(out)
 	} else if applied {
 		r.printOutcome()
-	}
-	if err == nil && r.incomplete {
-		return errReported
 	}
 	// A choice has done its work even if the next transaction stops the pipeline again.
 	if err == nil && slices.ContainsFunc(out.Remaining, func(now admin.Stop) bool {

@@ -40,6 +40,7 @@ unless you pass --require-healthy. With admin.advertise, it covers the cluster.`
 		if err != nil {
 			return err
 		}
+		whole := report
 		if a.destination != "" {
 			var names []string
 			for _, d := range report.Destinations {
@@ -66,7 +67,7 @@ unless you pass --require-healthy. With admin.advertise, it covers the cluster.`
 			return cmp.Or(a.printJSON(report), err)
 		}
 		a.printf("binlogmq %s on %s, up %s: %s", report.Version, report.Node, secondsText(report.Time.Sub(report.Started).Seconds()), health)
-		a.printNodes(&report)
+		a.printNodes(&whole)
 		for i := range report.Destinations {
 			a.printDestination(&report.Destinations[i], report.Time)
 		}
