@@ -5,12 +5,15 @@ package consumers
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+
+	"gopkg.in/yaml.v3"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
@@ -75,6 +78,43 @@ outbox: [{table: $DB.outbox}]`)
 	}
 	if entries, _ := os.ReadDir(filepath.Join(filepath.Dir(m.file), "data")); len(entries) > 0 {
 		t.Errorf("recipe has saved %v", entries)
+	}
+}
+
+func TestRecipeLeavesOutReservedColumns(t *testing.T) {
+	for target, reasons := range map[string]map[string]string{
+		"clickhouse": {"_timestamp": "reserved", "_row_exists": "reserved", "__deleted": "left out: line"},
+		"postgres":   {"xmin": "reserved"},
+	} {
+		script := "CREATE TABLE good (id INT PRIMARY KEY, _version INT, XMAX INT)"
+		for column := range reasons {
+			script += fmt.Sprintf("; CREATE TABLE t%s (id INT PRIMARY KEY, %[1]s INT)", column)
+		}
+		m := newIdleMirror(t, target, script, "")
+		for column, reason := range reasons {
+			m.requireWarning(reason, "t"+column)
+		}
+	}
+}
+
+func TestRecipeWarnsAboutSettings(t *testing.T) {
+	const stubs, otherSinks = "arrive as stubs", "a database of its own"
+	m := newIdleMirror(t, "postgres", "CREATE TABLE a (id INT PRIMARY KEY)", "")
+	if _, warnings := m.runRecipe(); strings.Contains(warnings, stubs) || strings.Contains(warnings, otherSinks) {
+		t.Errorf("needless warnings:\n%s", warnings)
+	}
+	m.configure("oversize: stub")
+	var file section
+	must(t, yaml.Unmarshal([]byte(readFile(t, m.file)), &file))
+	first := file["destinations"].([]any)[0].(section)
+	second := maps.Clone(first)
+	second["name"] = "second"
+	file["destinations"] = []any{first, second}
+	text, err := yaml.Marshal(file)
+	must(t, err)
+	m.file = writeFile(t, "two.yaml", string(text))
+	if _, warnings := m.runRecipe("--destination", "second"); !strings.Contains(warnings, stubs) || !strings.Contains(warnings, otherSinks) {
+		t.Errorf("a warning is missing:\n%s", warnings)
 	}
 }
 

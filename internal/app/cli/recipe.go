@@ -79,6 +79,9 @@ func (a *app) printRecipe(ctx context.Context, target recipe.Target, sink string
 	if err == nil {
 		_, err = fmt.Fprint(a.out, r.Text)
 	}
+	if othersFit(target, cfg, s.sink) {
+		r.Warnings = append(r.Warnings, "other sinks fit this target too, and tables with the same name would share one copy; give each sink's copy a database of its own")
+	}
 	for _, warning := range r.Warnings {
 		fmt.Fprintln(a.errs, "warning:", warning)
 	}
@@ -102,4 +105,16 @@ func sinkFor(target recipe.Target, candidates []selectedSink) (selectedSink, err
 		return selectedSink{}, errcode.CLIUsage.Errorf("%d sinks fit the target %s; fix: pass one of: %s", len(fitting), target, strings.Join(choices, ", "))
 	}
 	return fitting[0], nil
+}
+
+// othersFit reports whether a second sink could feed the same consumer. A recipe does not know that sink's tables.
+func othersFit(target recipe.Target, cfg *config.Config, chosen *config.Sink) bool {
+	for _, d := range cfg.Destinations {
+		for i := range d.Sinks {
+			if other := &d.Sinks[i]; other != chosen && target.Check(other) == nil {
+				return true
+			}
+		}
+	}
+	return false
 }

@@ -2,6 +2,8 @@ package operator
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
@@ -10,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 )
 
 // RecipeSources returns the layout of each table that a sink publishes. It reads no rows, and
@@ -40,8 +43,21 @@ func (o *Operator) RecipeSources(ctx context.Context, d *config.Destination, s *
 		next := recipe.Source{Schema: t.Schema, Table: t.Table, Selected: selection.For(t.Caseless).Match(t.Schema, t.Table), UniqueKeys: t.UniqueKeys, Err: t.Err}
 		if t.Err == nil {
 			next.Layout, next.Err = previewer.MessageLayout(ctx, t.Definition)
+			next.Err = withoutStop(next.Err)
 		}
 		sources = append(sources, next)
 	})
 	return sources, err
+}
+
+// withoutStop returns the cause and the remedy of an error that would stop a sink, since none has stopped.
+func withoutStop(err error) error {
+	stop, ok := errors.AsType[*encode.StopError](err)
+	switch {
+	case !ok:
+		return err
+	case stop.Remedy == "":
+		return stop.Err
+	}
+	return fmt.Errorf("%w; fix: %s", stop.Err, stop.Remedy)
 }

@@ -16,15 +16,6 @@ var clickHouseConversions = map[string]string{
 	"VECTOR": "JSONExtract(ifNull(%s, '[]'), 'Array(Float64)')",
 }
 
-func checkForClickHouse(t *table) error {
-	for _, name := range []string{"_key", "_offset", "__key", "__version"} {
-		if t.column(name) != nil {
-			return fmt.Errorf("the recipe needs the column name %s itself; fix: rename or exclude the column", name)
-		}
-	}
-	return nil
-}
-
 // NeedsRawKey reports whether ClickHouse's types could make two message keys equal.
 func (t *table) NeedsRawKey() bool {
 	return slices.ContainsFunc(t.Key, func(c *column) bool { return c.Nullable || c.sourceType == "DATE" || c.sourceType == "DATETIME(n)" })

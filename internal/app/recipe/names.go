@@ -28,6 +28,17 @@ func (t Target) quote(text, mark string) string {
 	return mark + strings.ReplaceAll(text, mark, mark+mark) + mark
 }
 
+// reservedColumns has the names that a target, or its template, uses itself. With a virtual
+// column's name, ClickHouse creates the Kafka table, but never reads a row from it.
+var reservedColumns = map[Target][]string{
+	ClickHouse: {
+		"__key", "__version",
+		"_key", "_offset", "_topic", "_partition", "_timestamp", "_timestamp_ms", "_headers.name", "_headers.value",
+		"_row_exists", "_block_number", "_block_offset",
+	},
+	Postgres: {"xmin", "xmax", "cmin", "cmax", "ctid", "tableoid"},
+}
+
 // maxNameBytes is PostgreSQL's limit, which is the lowest.
 const maxNameBytes = 63
 

@@ -71,6 +71,9 @@ func (w *writer) addTables(sources []Source) error {
 	for _, t := range w.Tables {
 		w.warnAbout(t)
 	}
+	if w.Sink.Oversize != "stop" {
+		w.warnings.add("in a row that is too large for its topic, the largest values arrive as stubs", "oversize: "+w.Sink.Oversize)
+	}
 	return nil
 }
 
@@ -116,12 +119,12 @@ func (w *writer) define(t *table) error {
 		}
 	}
 	for _, c := range t.Columns {
+		if slices.Contains(reservedColumns[w.Target], c.Name) {
+			return fmt.Errorf("the column name %s is reserved in this target; fix: rename the column, or exclude it in the sink's columns", c.Name)
+		}
 		c.Nullable = c.Nullable || len(c.origins) < len(t.sources)
 	}
-	switch {
-	case w.Target == ClickHouse:
-		return checkForClickHouse(t)
-	case w.Target.usesJDBC():
+	if w.Target.usesJDBC() {
 		return w.checkForJDBC(t)
 	}
 	return nil
