@@ -260,3 +260,20 @@ func TestUnclosedValueIsReportedAtItsLine(t *testing.T) {
 		}
 	}
 }
+
+func TestUndoneExclusionWarns(t *testing.T) {
+	const order = `; write tables: ["a.*", "!a.b"]`
+	for in, want := range map[snippet]string{
+		{destination: "tables: ['!a.b', a.*]"}:                               "all tables of all databases are captured unless excluded" + order,
+		{destination: "snapshot: {tables: ['!a.b', a.*]}"}:                   "snapshots read all captured tables unless excluded" + order,
+		{sink: "file: {path: f}, tables: ['!a.b', a.*]"}:                     "the sink publishes all captured tables unless excluded" + order,
+		{destination: "tables: [c.*, '!a.b', a.*]"}:                          `"a.*" selects tables that "!a.b" should exclude; write tables: ["c.*", "a.*", "!a.b"]`,
+		{destination: "tables: ['!a.b', '!a.c', '*.*']"}:                     `(2 exclusions are undone); write tables: ["*.*", "!a.b", "!a.c"]`,
+		{sink: "kafka: {brokers: [k]}, mirror: true, tables: ['!a.b', a.*]"}: order,
+	} {
+		w := in.mustParse(t).Warnings()
+		if len(w) != 1 || w[0].Message != "a later pattern undoes an exclusion" || !strings.HasSuffix(w[0].Hint, want) {
+			t.Errorf("%+v\ngot  %v\nwant one warning that ends with %s", in, w, want)
+		}
+	}
+}

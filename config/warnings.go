@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -56,12 +57,33 @@ func (r *report) warnTables(key string, patterns []string, effectIfEmpty string)
 	if len(patterns) == 0 && (patterns != nil || r.lines[key] != 0) {
 		r.warn(key, "tables is empty", effectIfEmpty+"; list the tables, or remove the key if that is intended")
 	}
+	r.warnOrder(key, patterns, effectIfEmpty)
 	for i, p := range patterns {
 		if strayCharacters.MatchString(strings.TrimSpace(p)) {
 			r.warn(indexKey(key, i), "table pattern probably matches nothing", fmt.Sprintf(
 				`spaces, quotes, backticks, commas and %% in %q count as part of the name; write "schema.table" or "!schema.table", with * as the wildcard`, p))
 		}
 	}
+}
+
+// warnOrder warns once about the exclusions of a list that later patterns undo.
+func (r *report) warnOrder(key string, patterns []string, effectIfEmpty string) {
+	undone, corrected := tablefilter.Undone(patterns)
+	if len(undone) == 0 {
+		return
+	}
+	first := undone[0]
+	hint := fmt.Sprintf("the last match wins, so %q selects tables that %q should exclude", patterns[first.By], patterns[first.Exclusion])
+	if len(undone) > 1 {
+		hint += fmt.Sprintf(" (%d exclusions are undone)", len(undone))
+	}
+	if strings.HasPrefix(strings.TrimSpace(patterns[0]), "!") && !slices.Contains(patterns, "*.*") {
+		hint += "; because the list starts with an exclusion, " + effectIfEmpty + " unless excluded"
+	}
+	for i, p := range corrected {
+		corrected[i] = strconv.Quote(p)
+	}
+	r.warn(indexKey(key, first.Exclusion), "a later pattern undoes an exclusion", hint+"; write tables: ["+strings.Join(corrected, ", ")+"]")
 }
 
 func (r *report) warnSink(key string, s *Sink) {

@@ -133,9 +133,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 	}
 	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), space: scratch.New(), oncePatience: oncePatience,
 		log: logonce.Filter(opts.Logger), started: time.Now(), store: opts.State, reloading: cancelable.NewMutex(), done: make(chan struct{})}
-	for _, w := range cfg.Warnings() {
-		e.log.Warn(w.Message, "key", w.Key, "line", w.Line, "hint", w.Hint)
-	}
+	e.logWarnings(cfg)
 	if e.store == nil {
 		if e.store, err = factory.JoinState(cfg, e.log); err != nil {
 			return nil, errcode.StateAccess.Wrap(err)

@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -46,7 +47,7 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 	cfg := plan.cfg
 	plan.Config = cfg.Path()
 	for _, w := range cfg.Warnings() {
-		plan.found = append(plan.found, check.Warning{Text: w.String(), Condition: w.Key + ": " + w.Message})
+		plan.found = append(plan.found, check.Warning{Text: w.String(), Condition: w.Key + ": " + w.Message + "; " + w.Hint})
 	}
 	e.listWarnings(plan, request.DryRun)
 	if !request.DryRun {
@@ -77,6 +78,13 @@ func (e *Engine) listWarnings(plan *reloadPlan, dryRun bool) {
 	}
 }
 
+// logWarnings logs those warnings about a configuration that the log does not have yet.
+func (e *Engine) logWarnings(cfg *config.Config) {
+	for _, w := range cfg.Warnings() {
+		logonce.Warn(e.log, w.Message, "key", w.Key, "line", w.Line, "hint", w.Hint)
+	}
+}
+
 func (e *Engine) loadConfig() (*config.Config, error) {
 	if e.opts.LoadConfig == nil {
 		if e.cfg.Path() == "" {
@@ -95,6 +103,7 @@ func (e *Engine) applyReload(plan *reloadPlan) {
 	for _, c := range plan.Changes {
 		e.log.Info("setting changed", "key", c.Key, "old", c.Old, "new", c.New)
 	}
+	e.logWarnings(plan.cfg)
 	e.current.Store(plan.cfg)
 	e.member.advertise()
 	e.limiter.Resize(plan.cfg)
