@@ -2,6 +2,7 @@ package transform
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +20,15 @@ import (
 // functions lists what a condition may call, apart from operators. Time
 // functions are missing because they depend on the host's time zone database.
 var functions = []string{"bytes", "contains", "decimal", "double", "endsWith", "int", "lowerAscii", "matches", "size", "startsWith", "string", "uint"}
+
+// The default limits of CEL's parser.
+const (
+	maxConditionLength = 100_000
+	maxConditionDepth  = 250
+)
+
+// exceededLimit matches the parser's errors for those limits, which have no type.
+var exceededLimit = regexp.MustCompile(`^(expression (code point size|recursion limit)|max recursion depth)`)
 
 // environment has no macros: without loops, the cost of a condition is bounded
 // and no result depends on the iteration order of a map.
@@ -66,10 +76,14 @@ func (r *filterRule) parse() (*cel.Env, *cel.Ast, error) {
 		return nil, nil, err
 	}
 	tree, issues := env.Parse(r.Where)
-	if issues.Err() != nil {
-		return nil, nil, r.errorf("where", "%s; fix: write CEL, not SQL: == for =, && for AND, || for OR, == null for IS NULL", firstIssue(issues))
+	switch {
+	case issues.Err() == nil:
+		return env, tree, nil
+	case exceededLimit.MatchString(issues.Errors()[0].Message):
+		return nil, nil, r.errorf("where", "the condition has more than %d characters or %d levels of nesting; fix: shorten it, for example with id in [1, 2] or a range",
+			maxConditionLength, maxConditionDepth)
 	}
-	return env, tree, nil
+	return nil, nil, r.errorf("where", "%s; fix: write CEL, not SQL: == for =, && for AND, || for OR, == null for IS NULL", firstIssue(issues))
 }
 
 func firstIssue(issues *cel.Issues) string {

@@ -23,6 +23,7 @@ var (
 	orderings   = []string{operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals}
 	comparisons = append([]string{operators.Equals, operators.NotEquals, operators.In}, orderings...)
 	logic       = []string{operators.LogicalAnd, operators.LogicalOr, operators.LogicalNot}
+	searches    = []string{"contains", "startsWith", "endsWith"}
 
 	numericResults = map[string]*cel.Type{"decimal": decimalType, "double": cel.DoubleType, "uint": cel.UintType, "int": cel.IntType, "size": cel.IntType}
 	widestFirst    = []*cel.Type{decimalType, cel.DoubleType, cel.UintType, cel.IntType}
@@ -159,6 +160,9 @@ func (b *binder) bindCall(call ast.CallExpr) *cel.Type {
 			b.bind(call.Target())
 		}
 		b.bindAll(args)
+		if call.IsMemberFunction() && len(args) == 1 && slices.Contains(searches, name) {
+			b.warnAboutMembers(call.Target(), args[0], canContain)
+		}
 	default:
 		b.failf("%s is not supported; fix: use one of %s; write dates in quotes, such as '2026-01-31'", name, strings.Join(functions, ", "))
 	}

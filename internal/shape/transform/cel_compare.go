@@ -75,6 +75,12 @@ func (b *binder) compare(operator string, operands []ast.Expr) {
 	}
 	b.widen(operands, found)
 	b.warnAboutFloats(operator, operands)
+	if !slices.Contains(orderings, operator) {
+		for _, e := range operands[1:] {
+			b.warnAboutMembers(operands[0], e, canEqual)
+			b.warnAboutMembers(e, operands[0], canEqual)
+		}
+	}
 }
 
 // readYear gives a literal that is compared with a YEAR its century.

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"cel.dev/cel-go/common/ast"
 	"cel.dev/cel-go/common/operators"
@@ -83,6 +84,52 @@ func (b *binder) warnAboutFloats(operator string, operands []ast.Expr) {
 			fmt.Sprintf("use the bounds of this range: %[1]s > %[2]s && %[1]s < %[3]s", name, floatBound(stored, -1), floatBound(stored, 1)),
 		})
 	}
+}
+
+// maxListedMembers limits the values of an ENUM or SET in a warning.
+const maxListedMembers = 20
+
+// warnAboutMembers checks a literal against the values of an ENUM or SET, if the bound operands are such a pair.
+func (b *binder) warnAboutMembers(column, literal ast.Expr, possible func(*event.Column, string) bool) {
+	text, _ := literal.AsLiteral().(types.String)
+	if text == "" { // an empty SET, or an ENUM after an invalid write
+		return
+	}
+	c := b.columnOf(column)
+	if c == nil || !hasClass(c, event.ClassEnum, event.ClassSet) || len(c.Members) == 0 || possible(c, string(text)) {
+		return
+	}
+	members := "'" + strings.Join(c.Members[:min(len(c.Members), maxListedMembers)], "', '") + "'"
+	if more := len(c.Members) - maxListedMembers; more > 0 {
+		members += fmt.Sprintf(" and %d more", more)
+	}
+	kind, fix := "ENUM", "use one of its values, in the same letter case: "
+	if c.Class == event.ClassSet {
+		kind, fix = "SET", "use its values in the same letter case and order, joined by commas without spaces: "
+	}
+	b.warn(Warning{fmt.Sprintf("no value of the %s column %s matches '%s'", kind, c.Name, text), fix + members})
+}
+
+// canEqual reports whether text is a value of an ENUM or SET column.
+func canEqual(c *event.Column, text string) bool {
+	if c.Class == event.ClassEnum {
+		return slices.Contains(c.Members, text)
+	}
+	rest := c.Members
+	for part := range strings.SplitSeq(text, ",") {
+		i := slices.Index(rest, part)
+		if i < 0 {
+			return false
+		}
+		rest = rest[i+1:]
+	}
+	return true
+}
+
+// canContain reports whether text may be part of a value of an ENUM or SET column.
+func canContain(c *event.Column, text string) bool {
+	all := strings.Join(c.Members, ",")
+	return !slices.ContainsFunc(strings.Split(text, ","), func(part string) bool { return !strings.Contains(all, part) })
 }
 
 // floatBound returns a short number between v and the next FLOAT in a direction.

@@ -180,6 +180,52 @@ func TestEarlierFiltersKeepSelectingRows(t *testing.T) {
 	}
 }
 
+func TestUnknownMembersWarn(t *testing.T) {
+	table := &event.Table{Schema: "clinic", Name: "pets", Columns: []event.Column{
+		{Name: "kind", Type: event.TypeEnum, Meta: 1, Members: []string{"cat", "dog", "a,b"}},
+		{Name: "tags", Type: event.TypeSet, Meta: 1, Members: []string{"old", "shy"}},
+		{Name: "undescribed", Type: event.TypeEnum, Meta: 1},
+		textColumn("name", 20),
+	}}
+	table = codectest.Compile(t, table)
+	for where, want := range map[string]string{
+		"kind != 'Cat'":                                                  "Cat",
+		"'cow' == row.kind || kind == 'dog '":                            "cow|dog ",
+		"kind in ['cat', 'Dog'] || kind in [null, 'cow', name]":          "Dog|cow",
+		"tags == 'shy,old' || tags == 'old, shy' || tags != 'Old'":       "shy,old|old, shy|Old",
+		"tags.contains('Shy') || kind.startsWith('C')":                   "Shy|C",
+		"kind in ['cat', 'a,b', ''] || kind == null || kind > 'c'":       "",
+		"tags in ['', 'shy', 'old,shy'] || tags.contains('d,s')":         "",
+		"kind.lowerAscii() == 'x' || kind == name || name == 'Cat'":      "",
+		"kind.matches('^c') || kind.endsWith('t') || undescribed == 'x'": "",
+	} {
+		f, err := compile(t, Rules{Filters: []FilterRule{{Where: where}}}).Filter(table, nil)
+		if err != nil {
+			t.Fatalf("%s: %v", where, err)
+		}
+		var got []string
+		for _, w := range f.Warnings() {
+			_, literal, _ := strings.Cut(w.Problem, "matches ")
+			got = append(got, strings.Trim(literal, "'"))
+			if !strings.HasSuffix(w.Fix, "'cat', 'dog', 'a,b'") && !strings.HasSuffix(w.Fix, "'old', 'shy'") {
+				t.Errorf("%s: the fix does not list the values: %s", where, w.Fix)
+			}
+		}
+		if strings.Join(got, "|") != want {
+			t.Errorf("%s: got %q, want %q", where, got, want)
+		}
+	}
+}
+
+func TestOversizedConditionNamesTheLimits(t *testing.T) {
+	for _, where := range []string{"id == 1" + strings.Repeat(" ", maxConditionLength), strings.Repeat("(", maxConditionDepth) + "true" + strings.Repeat(")", maxConditionDepth)} {
+		_, err := Compile(Rules{Filters: []FilterRule{{Where: where}}})
+		if text := fmt.Sprint(err); !strings.Contains(text, "100000 characters or 250 levels") || strings.Contains(text, "SQL") {
+			t.Errorf("%.200s", text)
+		}
+	}
+}
+
 func TestConditionWarnings(t *testing.T) {
 	r := typedRow(t)
 	for where, want := range map[string]int{
