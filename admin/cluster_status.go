@@ -126,7 +126,17 @@ func (p peers) events(q *http.Request, local func() []event) []event {
 			all = append(all, e)
 		}
 	}
+	return newestEvents(all)
+}
+
+// newestEvents sorts the events of several nodes, and keeps as many as one node does. It drops repairs first.
+func newestEvents(all []event) []event {
 	slices.SortStableFunc(all, func(a, b event) int { return b.Time.Compare(a.Time) })
+	for i := len(all) - 1; i >= 0 && len(all) > keptEvents; i-- {
+		if all[i].Repairs != "" {
+			all = slices.Delete(all, i, i+1)
+		}
+	}
 	return all[:min(len(all), keptEvents)]
 }
 

@@ -32,6 +32,7 @@ type event struct {
 	Node        string    `json:"node,omitempty"` // in the list of a cluster
 	Destination string    `json:"destination,omitempty"`
 	Sink        string    `json:"sink,omitempty"`
+	Repairs     string    `json:"repairs,omitempty"` // the table, if the event is about a repair's snapshot
 	Message     string    `json:"message"`
 	Code        string    `json:"code,omitempty"`
 	Error       string    `json:"error,omitempty"`
@@ -92,9 +93,13 @@ func (l *eventLog) repeated(e *event) int {
 	return -1
 }
 
-// leastUseful returns the index of the event to evict: the oldest one of the
-// largest topic, so that one noisy subject displaces only its own events.
+// leastUseful returns the index of the event to evict: the oldest repair, because a mirror makes
+// many. Otherwise it is the oldest one of the largest topic, so that one noisy subject displaces
+// only its own events.
 func (l *eventLog) leastUseful() int {
+	if i := slices.IndexFunc(l.events, func(e event) bool { return e.Repairs != "" }); i >= 0 {
+		return i
+	}
 	counts := map[eventTopic]int{}
 	for i := range l.events {
 		counts[l.events[i].topic()]++

@@ -201,15 +201,54 @@ func TestEventsAreBounded(t *testing.T) {
 	}
 }
 
-func TestRepairsAreNoEvents(t *testing.T) {
+func TestRepairsAreEvents(t *testing.T) {
 	snapshot := &Snapshot{Ended: []SnapshotResult{{ID: "start-1"}}}
 	w := &watcher{report: func() Report { return Report{Destinations: []Destination{{Name: "shop", Snapshot: snapshot}}} }}
 	w.observe()
-	snapshot.Queue = []SnapshotOrder{{ID: "repair-1", Reason: "repair"}, {ID: "ordered-1", Reason: "ordered"}}
+	snapshot.Queue = []SnapshotOrder{
+		{ID: "repair-1", Reason: "repair", Sinks: []string{"out"}, Tables: []string{"shop.a"}},
+		{ID: "ordered-1", Reason: "ordered", Tables: []string{"shop.a"}},
+	}
 	w.observe()
-	snapshot.Queue, snapshot.Ended = nil, []SnapshotResult{{ID: "repair-1"}, {ID: "ordered-1"}}
+	snapshot.Queue = nil
+	snapshot.Ended = []SnapshotResult{{ID: "repair-1", Rows: 2, Tables: 1, Repairs: "shop.a"}, {ID: "ordered-1"}, {ID: "repair-2", Canceled: true, Repairs: "shop.b"}}
 	w.observe()
-	if text := fmt.Sprint(w.log.list()); strings.Contains(text, "repair") || strings.Count(text, "ordered-1") != 2 {
-		t.Errorf("events: %s", text)
+	var got []string
+	for _, e := range w.log.events {
+		got = append(got, e.Kind+"|"+e.Repairs+"|"+e.Message)
+	}
+	want := []string{
+		"snapshot_queued|shop.a|Snapshot repair-1 queued for out, to repair rows",
+		"snapshot_queued||Snapshot ordered-1 queued for all sinks and clients, on request",
+		"snapshot_finished|shop.a|Snapshot repair-1 finished: 2 rows in 1 table",
+		"snapshot_finished||Snapshot ordered-1 finished: 0 rows in 0 tables",
+		"snapshot_canceled|shop.b|Snapshot repair-2 canceled after 0 rows",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n%s", strings.Join(got, "\n"))
+	}
+}
+
+func TestRepairsAreEvictedFirst(t *testing.T) {
+	const others = keptEvents - 2
+	var log eventLog
+	for i := range others {
+		log.add(event{Kind: "snapshot_finished", Message: fmt.Sprint("requested ", i)})
+		log.add(event{Kind: "snapshot_finished", Message: fmt.Sprint("repair ", i), Repairs: "shop.a"})
+	}
+	repairs := slices.DeleteFunc(log.list(), func(e event) bool { return e.Repairs == "" })
+	if len(log.events) != keptEvents || len(repairs) != 2 || repairs[1].Message != fmt.Sprint("repair ", others-2) {
+		t.Errorf("%d events, with the repairs %v", len(log.events), repairs)
+	}
+}
+
+func TestClusterDropsRepairsFirst(t *testing.T) {
+	all := []event{{Kind: "failed"}}
+	for i := range 2 * keptEvents {
+		all = append(all, event{Time: time.Unix(int64(i), 0), Repairs: "shop.a"})
+	}
+	kept := newestEvents(all)
+	if len(kept) != keptEvents || kept[0].Time.Unix() != 2*keptEvents-1 || kept[keptEvents-1].Kind != "failed" {
+		t.Errorf("%d events, from %v to %v", len(kept), kept[0], kept[len(kept)-1])
 	}
 }

@@ -28,11 +28,11 @@ func (w *watcher) observe() Report {
 	for i := range report.Destinations {
 		d := &report.Destinations[i]
 		next[d.Name] = cmp.Or(w.destinations[d.Name], &destinationWatch{sinks: map[string]*sinkWatch{}})
-		next[d.Name].compare(subject{&w.log, now, d.Name, ""}, d)
+		next[d.Name].compare(subject{log: &w.log, time: now, destination: d.Name}, d)
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.destinations)) {
 		if next[name] == nil {
-			subject{&w.log, now, name, ""}.add("removed", levelInfo, "Removed")
+			subject{log: &w.log, time: now, destination: name}.add("removed", levelInfo, "Removed")
 		}
 	}
 	w.destinations = next
@@ -44,6 +44,7 @@ type subject struct {
 	log               *eventLog
 	time              time.Time
 	destination, sink string
+	repairs           string // see event
 }
 
 func (s subject) withSink(name string) subject {
@@ -54,7 +55,7 @@ func (s subject) withSink(name string) subject {
 func (s subject) add(kind, level, message string) { s.addError(kind, level, message, "") }
 
 func (s subject) addError(kind, level, message, err string) {
-	s.log.add(event{Time: s.time, Kind: kind, Level: level, Destination: s.destination, Sink: s.sink, Message: message, Error: err})
+	s.log.add(event{Time: s.time, Kind: kind, Level: level, Destination: s.destination, Sink: s.sink, Repairs: s.repairs, Message: message, Error: err})
 }
 
 func (s subject) addRequested(kind, message string) {
@@ -259,9 +260,10 @@ func (w *snapshotWatch) compare(s subject, now *Snapshot, connected bool) {
 func (w *snapshotWatch) compareRequests(s subject, now *Snapshot) {
 	queued, ended := map[string]bool{}, map[string]bool{}
 	for _, r := range now.Ended {
-		switch ended[r.ID] = true; {
+		ended[r.ID] = true
+		s.repairs = r.Repairs
+		switch {
 		case !w.loaded || w.ended[r.ID]: // it ended before this process saw it
-		case isRepair(r.ID):
 		case r.Canceled:
 			s.add("snapshot_canceled", levelWarning, fmt.Sprintf("Snapshot %s canceled after %s", r.ID, counted(r.Rows, "row")))
 		default:
@@ -269,7 +271,12 @@ func (w *snapshotWatch) compareRequests(s subject, now *Snapshot) {
 		}
 	}
 	for _, r := range now.Queue {
-		if queued[r.ID] = true; !w.queued[r.ID] && !isRepair(r.ID) {
+		queued[r.ID] = true
+		s.repairs = ""
+		if r.Reason == "repair" {
+			s.repairs = strings.Join(r.Tables, ", ") // it has one
+		}
+		if !w.queued[r.ID] {
 			recipients := cmp.Or(strings.Join(r.Sinks, ", "), "all sinks and clients")
 			s.add("snapshot_queued", levelInfo, fmt.Sprintf("Snapshot %s queued for %s%s", r.ID, recipients, describeReason(r.Reason)))
 		}
@@ -277,10 +284,13 @@ func (w *snapshotWatch) compareRequests(s subject, now *Snapshot) {
 	w.loaded, w.queued, w.ended = true, queued, ended
 }
 
-// isRepair recognizes the requests of repairs. A mirror makes so many that they would displace all other events.
-func isRepair(id string) bool { return strings.HasPrefix(id, "repair-") }
-
-var reasonTexts = map[string]string{"": "", "start": ", on the first start", "on_lost_position": ", after a lost position", "ordered": ", on request"}
+var reasonTexts = map[string]string{
+	"":                 "",
+	"start":            ", on the first start",
+	"on_lost_position": ", after a lost position",
+	"ordered":          ", on request",
+	"repair":           ", to repair rows",
+}
 
 func describeReason(reason string) string {
 	if text, known := reasonTexts[reason]; known {

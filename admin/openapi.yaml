@@ -195,7 +195,7 @@ paths:
       summary: Recent failures, recoveries, requests and snapshots
       description: |
         - The list is in memory. The log is the permanent record.
-        - An event that recurs within 30 minutes is listed once, with a `count`. A full list first drops the oldest events of the
+        - An event that recurs within 30 minutes is listed once, with a `count`. A full list first drops repairs, then the oldest events of the
           noisiest kind and subject, so a flapping sink does not displace the rest.
         - The status is compared every two seconds and around each request, so a shorter failure can be missed.
         - Reloads, choices and rewind requests are listed if they came through the admin API, as those of commands do. Dry runs are not.
@@ -387,6 +387,7 @@ components:
         node: {type: string, description: "in the list of a cluster"}
         destination: {type: string, description: "absent for the whole process"}
         sink: {type: string, description: "a sink or client; absent for the whole destination"}
+        repairs: {type: string, description: "the table, if the snapshot is a repair"}
         message: {type: string}
         code: {type: string, description: "of the error"}
         error: {type: string}

@@ -55,6 +55,7 @@ type SnapshotResult struct {
 	Tables       int64  `json:"tables"`
 	Canceled     bool   `json:"canceled,omitempty"`
 	Acknowledged bool   `json:"acknowledged"` // by all its recipients
+	Repairs      string `json:"-"`            // for events: the table, if the request was a repair
 }
 
 // SnapshotRepair limits a request to given rows; see snapshot.Repair.

@@ -2,6 +2,7 @@
 
 import { h } from "./dom.js";
 import { ago } from "./format.js";
+import { groupBy } from "./incidents.js";
 import { parseError } from "./report.js";
 import { prose } from "./widgets.js";
 
@@ -9,8 +10,21 @@ const shownEvents = 8;
 const tones = { warning: "warn", error: "bad" };
 const clock = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
 
+const repairVerbs = { snapshot_queued: "Repairing", snapshot_finished: "Repaired", snapshot_canceled: "Canceled a repair of" };
+
+/** Replaces the repair events of each table with one, in the place of the newest. */
+function foldRepairs(events) {
+  return groupBy(events, (e) => (e.repairs ? JSON.stringify([e.destination, e.repairs]) : e)).map((group) => {
+    const [newest] = group;
+    if (!newest.repairs) return newest;
+    const count = group.filter((e) => e === newest || e.kind !== "snapshot_queued").length;
+    return { ...newest, message: `${repairVerbs[newest.kind]} ${newest.repairs}`, count, first: group.at(-1).first };
+  });
+}
+
 /** The events of current incidents omit the error, which is at the top of the page. */
-export function eventsView({ events, allEvents, report }, incidents) {
+export function eventsView({ events: unfolded, allEvents, report }, incidents) {
+  const events = foldRepairs(unfolded);
   const isCurrent = (e) => incidents.flat().some((f) => f.d.name === e.destination && f.message.code === e.code);
   const row = (e) => h("li",
     h("time.muted", { datetime: e.time, title: clock.format(Date.parse(e.time)) }, ago(report, e.time)),

@@ -26,6 +26,7 @@ func SnapshotReport(st snapshot.Status, at connector.Snapshot) *admin.Snapshot {
 		}
 		out.Ended = append(out.Ended, admin.SnapshotResult{
 			ID: e.Request.ID, Rows: e.Rows, Tables: int64(e.Tables), Canceled: e.Cancelled, Acknowledged: !slices.Contains(st.Unacknowledged, e.Request.ID),
+			Repairs: repairedTable(&e.Request),
 		})
 	}
 	if r := at.Report; r != nil {
@@ -44,7 +45,7 @@ func SnapshotReport(st snapshot.Status, at connector.Snapshot) *admin.Snapshot {
 	for _, r := range st.Queue {
 		q := admin.SnapshotOrder{ID: r.ID, Reason: r.Reason, Tables: r.Tables, Where: r.Where, At: r.At.UTC().Format(time.RFC3339)}
 		if r.Repair != nil {
-			q.Tables = []string{r.Repair.Table.Schema + "." + r.Repair.Table.Name}
+			q.Tables = []string{repairedTable(&r)}
 		}
 		for _, c := range r.Recipients() {
 			q.Sinks = append(q.Sinks, strings.TrimPrefix(c, SinkPrefix))
@@ -52,4 +53,12 @@ func SnapshotReport(st snapshot.Status, at connector.Snapshot) *admin.Snapshot {
 		out.Queue = append(out.Queue, q)
 	}
 	return out
+}
+
+// repairedTable returns the table of a repair, or "" for another request.
+func repairedTable(r *snapshot.Request) string {
+	if r.Repair == nil {
+		return ""
+	}
+	return r.Repair.Table.Schema + "." + r.Repair.Table.Name
 }

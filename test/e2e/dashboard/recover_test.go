@@ -4,6 +4,7 @@ package dashboard
 
 import (
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -52,6 +53,7 @@ func TestDashboardWithAFakeEngine(t *testing.T) {
 		"no retry":                 refuseRetry,
 		"badge":                    showBadge,
 		"snapshots":                showSnapshots,
+		"repairs":                  foldRepairs,
 		"drift":                    showDrift,
 		"table states":             showTableStates,
 		"stopped mirror":           showStoppedMirror,
@@ -235,6 +237,21 @@ func showSnapshots(t *testing.T, b *browser) {
 	b.see(".snapshot-tables .name", longTable)
 	b.await("[...document.querySelectorAll('.table-row .name')].every(e => e.scrollWidth <= e.clientWidth && e.clientWidth > 300)")
 	b.screenshot("snapshots-phone")
+}
+
+func foldRepairs(t *testing.T, b *browser) {
+	e := newFakeEngine()
+	e.show(t, b, admin.Access{})
+	b.see("#events", "Connected to")
+	repairs := &admin.Snapshot{Queue: []admin.SnapshotOrder{{ID: "repair-next", Reason: "repair", Tables: []string{markup}}}}
+	for i := range 30 {
+		repairs.Ended = append(repairs.Ended, admin.SnapshotResult{ID: fmt.Sprint("repair-", i), Repairs: []string{"shop.items", "shop.items", markup}[i%3]})
+	}
+	e.update(func() { e.destination.Snapshot = repairs })
+	b.see("#events", "Repaired shop.items")
+	b.see("#events", "Repairing "+markup)
+	b.await("/11 times.*20 times.*Connected to/s.test(document.querySelector('#events').innerText) && document.querySelectorAll('#events li').length === 4")
+	b.screenshot("repair-events")
 }
 
 func showDrift(t *testing.T, b *browser) {
