@@ -222,6 +222,10 @@ func (c *checker) topic(res *metadata.Response, t *metadata.ResponseTopic) {
 	if behind > 0 {
 		c.add(sink.SeverityWarning, where, fmt.Sprintf("%d of %d partitions have replicas that are not in sync", behind, len(t.Partitions)), "start the missing brokers")
 	}
+	if want := int(c.s.o.Topics.Partitions); len(t.Partitions) < want && !c.s.topicAdmin.isInternal(t.Name) {
+		c.add(sink.SeverityWarning, where, fmt.Sprintf("the topic keeps its partition count of %d, although kafka.topics.partitions is %d", len(t.Partitions), want),
+			"the setting applies only to new topics; publish to a new one, because adding partitions moves keys")
+	}
 	var more string // replicas that are to be had
 	if replicas == 1 {
 		more = c.replicate(res, t) + "\n"

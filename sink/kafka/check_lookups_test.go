@@ -9,8 +9,10 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
 func TestUnreachableAdvertisedAddress(t *testing.T) {
@@ -41,5 +43,25 @@ func TestCheckNamesAMissingCompactionLag(t *testing.T) {
 	c.compactionLag("t", map[string]string{configCleanup: "compact"})
 	if found := fmt.Sprint(c.found); !strings.Contains(found, "does not support min.compaction.lag.ms") {
 		t.Error(found)
+	}
+}
+
+func TestCheckWarnsThatTopicsKeepTheirPartitions(t *testing.T) {
+	brokers := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop")).ListenAddrs()
+	for partitions, want := range map[int32]bool{0: false, 1: false, 2: false, 6: true} {
+		s := newSink(t, Options{Brokers: brokers, Topics: Topics{Create: true, Partitions: partitions}})
+		found := fmt.Sprint(s.CheckTopics(ctxFor(t, patience), "shop"))
+		if strings.Contains(found, "keeps its partition count of 2") != want {
+			t.Errorf("partitions: %d: %s", partitions, found)
+		}
+	}
+}
+
+func TestControllerPortIsNamed(t *testing.T) {
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(wire.ProduceKey, -1)
+	s := newSink(t, Options{Brokers: fakeCluster(t, kfake.NumBrokers(1), kfake.MaxVersions(versions)).ListenAddrs()})
+	if found := s.Check(ctxFor(t, patience)); len(found) != 1 || !strings.Contains(found[0].Remedy, "a broker's port") {
+		t.Errorf("%+v", found)
 	}
 }

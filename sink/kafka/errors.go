@@ -58,7 +58,9 @@ func (wireErrors) Auth(addr string, cause error) error { return &AuthError{addr,
 
 func (wireErrors) Unsupported(key protocol.ApiKey, cause error) error {
 	remedy := "use Apache Kafka 2.5 or newer"
-	if key == wire.FetchKey {
+	if errors.Is(cause, wire.ErrNotABroker) {
+		remedy = "use a broker's port in kafka.brokers, usually 9092"
+	} else if key == wire.FetchKey {
 		remedy += ", or set delivery: at_least_once, which does not read topics"
 	}
 	return stopError(errcode.KafkaUnsupportedBroker, wire.PartitionID{}, cause, remedy)

@@ -137,7 +137,8 @@ func (ses *session) assign(res *metadata.Response) (deleted []*topic, unresolved
 	}
 	if tracker := ses.s.sequences; tracker != nil {
 		if was := tracker.identity().cluster; res.ClusterID != was {
-			return nil, nil, stopError(errcode.KafkaClusterChanged, wire.PartitionID{}, fmt.Errorf("%w: %q instead of %q", ErrOtherCluster, res.ClusterID, was), "correct kafka.brokers")
+			return nil, nil, stopError(errcode.KafkaClusterChanged, wire.PartitionID{}, fmt.Errorf("%w: %q instead of %q", ErrOtherCluster, res.ClusterID, was),
+				"if the cluster was recreated or replaced on purpose, run `binlogmq recover --choice retry`; otherwise correct kafka.brokers")
 		}
 	}
 	addrs := make(map[int32]string, len(res.Brokers))

@@ -16,7 +16,7 @@ var (
 		"Run the `kafka-acls.sh` command in the message, or allow the IAM actions that it names.")
 	KafkaUnsupportedBroker = define("KAFKA_UNSUPPORTED_BROKER",
 		"The broker lacks a required API version.",
-		"Use Apache Kafka 2.5 or newer. If only Fetch version 11 is missing, `delivery: at_least_once` works.")
+		"Use Apache Kafka 2.5 or newer, and a broker's port, not a controller's. If only Fetch version 11 is missing, `delivery: at_least_once` works.")
 	KafkaOptionsInvalid = define("KAFKA_OPTIONS_INVALID",
 		"A setting of the Kafka sink is invalid.",
 		"Correct the setting that the message names.")
@@ -49,7 +49,7 @@ var (
 		"If it grew, let consumers catch up and restart binlogmq. If it shrank, restore the count. Otherwise `binlogmq recover` continues in a new epoch, without duplicates if it can.")
 	KafkaClusterChanged = define("KAFKA_CLUSTER_CHANGED",
 		"The cluster ID changed while the sink was running.",
-		"Correct `kafka.brokers`. If the move is intended, run `binlogmq recover --choice retry` or restart.")
+		"Correct `kafka.brokers`. If the cluster was recreated or replaced on purpose, run `binlogmq recover --choice retry` or restart.")
 	KafkaFenced = define("KAFKA_FENCED",
 		"Another process with the same deployment, destination and sink names has taken over, or the saved cursor is outdated.",
 		"Stop one process, or give each its own `deployment`, then run `binlogmq recover --choice retry`. If there is only one, restore the newer cursor, or choose `reconcile` or `reset`.")

@@ -143,6 +143,9 @@ func (c *Conn) Version(key protocol.ApiKey, lo, hi int16) (int16, error) {
 	if key >= 0 && key < maxApiKey {
 		r = c.versions[key]
 	}
+	if !r.ok && !c.versions[ProduceKey].ok {
+		return 0, c.errs.Unsupported(key, fmt.Errorf("%s is %w", c.Addr, ErrNotABroker))
+	}
 	v := min(hi, r.max)
 	if !r.ok || v < lo || v < r.min {
 		err := fmt.Errorf("broker %s supports %s versions %d to %d, but binlogmq needs %d to %d", c.Addr, key, r.min, r.max, lo, hi)

@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"errors"
+
 	"github.com/segmentio/kafka-go/protocol"
 )
 
@@ -40,6 +42,9 @@ const (
 	CodeInvalidRecord   = 87
 	CodeFenced          = 90
 )
+
+// ErrNotABroker means that a listener speaks Kafka's protocol, but has no Produce API.
+var ErrNotABroker = errors.New("not a broker, but probably a controller's listener")
 
 // Errors builds the errors that callers inspect. Their types are part of the
 // sink's public API, so this package cannot define them.
