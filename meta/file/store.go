@@ -207,7 +207,7 @@ func (s *Store) replace(path, tmp string, parts ...[]byte) (err error) {
 	}()
 	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {
-		return err
+		return s.explainMissing(err)
 	}
 	s.chown(tmp)
 	for i := 0; i < len(parts) && err == nil; i++ {
@@ -230,11 +230,20 @@ func (s *Store) replace(path, tmp string, parts ...[]byte) (err error) {
 	return s.syncDir()
 }
 
+// explainMissing adds the fix to an error that means that the directory has disappeared.
+func (s *Store) explainMissing(err error) error {
+	if !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return errcode.StateAccess.Errorf("the directory was deleted or moved while in use: %w; fix: move it back; "+
+		"or create it, and restart only once status is healthy; as the process's user, run: mkdir -p %s", err, errcode.ShellWord(s.dir))
+}
+
 // syncDir makes renames and removals durable.
 func (s *Store) syncDir() error {
 	d, err := os.Open(s.dir)
 	if err != nil {
-		return err
+		return s.explainMissing(err)
 	}
 	err = s.sync(d)
 	return errors.Join(err, d.Close())
@@ -265,7 +274,7 @@ func (s records) Delete(_ context.Context, id meta.Identity) error {
 func (s *Store) List(_ context.Context, destination string) ([]meta.Identity, error) {
 	entries, err := os.ReadDir(s.dir)
 	if err != nil {
-		return nil, errcode.StateAccess.Errorf("state directory: %w", err)
+		return nil, errcode.StateAccess.Errorf("state directory: %w", s.explainMissing(err))
 	}
 	var ids []meta.Identity
 	for _, e := range entries {

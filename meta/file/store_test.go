@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/meta/metatest"
@@ -323,4 +324,18 @@ func FuzzFileName(f *testing.F) {
 			t.Fatalf("%q taken for a cursor file", name)
 		}
 	})
+}
+
+func TestDeletedDirectoryHasAFix(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "state")
+	s := open(t, dir)
+	if err := os.RemoveAll(dir); err != nil {
+		t.Fatal(err)
+	}
+	_, listErr := s.List(t.Context(), "")
+	for _, err := range []error{listErr, s.Save(t.Context(), shop, sample(1)), s.SaveDocument(t.Context(), "shop", meta.SchemaHistory, []byte("{}"))} {
+		if _, fix := errcode.Split(errcode.Text(err)); errcode.Of(err) != errcode.StateAccess || !strings.Contains(fix, "mkdir -p "+dir) {
+			t.Error(err)
+		}
+	}
 }
