@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -28,12 +27,13 @@ const maxExportBytes = 1 << 30
 // ImportCursors saves the exported state of a destination, or of all for "".
 func (o *Operator) ImportCursors(ctx context.Context, destination, path string) error {
 	var all map[string]*imported
-	data, err := userfile.Read(path, maxExportBytes)
-	if err == nil {
-		all, err = readExport(data)
-	}
-	if errcode.Of(err) != "" && data == nil {
+	f, err := userfile.Open(path, maxExportBytes)
+	if errcode.Of(err) != "" {
 		return err
+	}
+	if err == nil {
+		defer f.Close()
+		all, err = readExport(io.LimitReader(f, maxExportBytes))
 	}
 	if err != nil {
 		return errcode.CLIImportInvalid.Errorf("cannot import %s: %w; fix: use the unchanged output of binlogmq cursor export", path, err)
@@ -81,9 +81,10 @@ type imported struct {
 	skipsRows bool // on_table_error has skipped rows
 }
 
-func readExport(data []byte) (map[string]*imported, error) {
+// readExport fails at the first byte that is not JSON, because the size limit may exceed the memory.
+func readExport(r io.Reader) (map[string]*imported, error) {
 	var all exported
-	d := json.NewDecoder(bytes.NewReader(data))
+	d := json.NewDecoder(r)
 	d.DisallowUnknownFields()
 	if err := d.Decode(&all); err != nil {
 		return nil, fmt.Errorf("invalid JSON: %w", err)

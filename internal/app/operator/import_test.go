@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -29,7 +30,7 @@ func export(t testing.TB, ids ...meta.Identity) []byte {
 
 func TestReadExport(t *testing.T) {
 	a, b := meta.Identity{Destination: "shop", Client: "sink-b"}, meta.Identity{Destination: "shop", Client: "sink-a"}
-	all, err := readExport(export(t, a, b))
+	all, err := readExport(bytes.NewReader(export(t, a, b)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +46,7 @@ func TestReadExport(t *testing.T) {
 		if bad == good {
 			t.Fatal(name)
 		}
-		if _, err := readExport([]byte(bad)); err == nil {
+		if _, err := readExport(bytes.NewReader([]byte(bad))); err == nil {
 			t.Errorf("%s: read", name)
 		}
 	}
@@ -55,7 +56,7 @@ func FuzzReadExport(f *testing.F) {
 	f.Add(export(f, meta.Identity{Destination: "shop", Client: "sink-a"}))
 	f.Add([]byte(`{"binlogmq_cursors":1,"records":[{}]}`))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		all, err := readExport(data)
+		all, err := readExport(bytes.NewReader(data))
 		if err != nil {
 			return
 		}
@@ -67,4 +68,11 @@ func FuzzReadExport(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestImportRefusesOtherDataAtOnce(t *testing.T) {
+	err := new(Operator).ImportCursors(t.Context(), "", "/dev/zero")
+	if errcode.Of(err) != errcode.CLIImportInvalid {
+		t.Error(err)
+	}
 }

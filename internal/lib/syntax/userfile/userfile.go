@@ -16,15 +16,20 @@ import (
 // [os.ReadFile] and have no code, so that the caller can add its own with
 // [errcode.Code.Wrap].
 func Read(path string, limit int64) ([]byte, error) {
-	f, err := os.Open(path)
+	f, err := Open(path, limit)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > limit {
+	return ReadFrom(f, path, limit)
+}
+
+// Open is like [Read] for a caller that parses while it reads, and so limits pipes and devices itself.
+func Open(path string, limit int64) (*os.File, error) {
+	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && info.Size() > limit {
 		return nil, TooLarge(path, limit)
 	}
-	return ReadFrom(f, path, limit)
+	return os.Open(path)
 }
 
 // ReadFrom is like [Read] for an open stream. Errors call it name.
