@@ -199,6 +199,8 @@ func TestCheckPrivilegesKeysAndCascades(t *testing.T) {
 				cascade = "!cascade"
 			}
 			wantFindings(t, c, "!error", "!lacks SELECT", cascade)
+			miscased := newConnectorWith(t, s, func(o *Options) { o.User, o.Password = user, "x" }, strings.ToUpper(db)+".*")
+			wantFindings(t, miscased, lacks, "write "+db+" instead of "+strings.ToUpper(db), "!GRANT SELECT")
 
 			tables, err := c.CapturedTables(t.Context())
 			got := ""

@@ -69,7 +69,7 @@ func (k *inspection) snapshots(ctx context.Context, tables *tablefilter.Filter) 
 		if len(selected) == 0 {
 			sev = Error
 		}
-		k.problem(sev, errcode.SourcePrivilegeMissing, firstGrants(unseen), "user %s may not read all tables that the snapshot patterns can match; snapshots omit them", k.c.User)
+		k.problem(sev, errcode.SourcePrivilegeMissing, k.spellingOr(ctx, firstGrants(unseen)), "user %s may not read all tables that the snapshot patterns can match; snapshots omit them", k.c.User)
 	}
 	if len(keyless) > 0 {
 		k.keylessConnections(keyless)
@@ -114,7 +114,7 @@ func (k *inspection) nothingToSnapshot(ctx context.Context, database string, may
 	case may.CanReadDatabase(k.sv.Folded(database)):
 		k.add(Warning, "check tables and snapshot.tables", "no table of database %s is selected for snapshots: none matches, or the database does not exist", database)
 	default:
-		k.add(Warning, "GRANT SELECT ON "+snapshot.Quote(database)+".* TO "+k.c.Diag.AccountName()+";",
+		k.add(Warning, k.spellingOr(ctx, "GRANT SELECT ON "+snapshot.Quote(database)+".* TO "+k.c.Diag.AccountName()+";"),
 			"no table of database %s is visible for snapshots: none matches, or user %s lacks SELECT", database, k.c.User)
 	}
 }

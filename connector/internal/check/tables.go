@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/diagnose"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
@@ -149,8 +151,20 @@ func (k *inspection) selectPrivileges(ctx context.Context, captured []ddl.Name) 
 	}) {
 		severity = Warning
 	}
-	k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on tables that the patterns can match: %s", k.c.User, effect)
+	k.problem(severity, errcode.SourcePrivilegeMissing, k.spellingOr(ctx, firstGrants(grants)), "user %s lacks SELECT on tables that the patterns can match: %s", k.c.User, effect)
 	return nil
+}
+
+// spellingOr returns grants, unless a pattern has a database's name in the wrong letter case. No grant would help then.
+func (k *inspection) spellingOr(ctx context.Context, grants string) string {
+	visible, _ := k.s.Databases(ctx) // without them, the grants are the best advice
+	for _, written := range k.c.Tables.Schemas() {
+		i := slices.IndexFunc(visible, func(name string) bool { return strings.EqualFold(name, written) })
+		if i >= 0 && !k.sv.Caseless() && !slices.Contains(visible, written) && strings.Contains(grants, snapshot.Quote(written)+".") {
+			return fmt.Sprintf("write %s instead of %s in tables; the source's names are case-sensitive", visible[i], written)
+		}
+	}
+	return grants
 }
 
 func firstGrants(grants []string) string {

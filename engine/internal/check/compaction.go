@@ -86,13 +86,16 @@ func (c *checker) compaction(ctx context.Context, s *config.Sink, out factory.Si
 		if uses.keyless[path.Base(strings.TrimPrefix(f.Where, "topic "))] {
 			f = adviseKey(f, s.Mirror)
 		}
-		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy})
+		c.add(Finding{Severity: severity(f.Severity), Message: f.What, Location: f.Where, Fix: f.Remedy, Brief: f.Brief})
 	}
 }
 
 // adviseKey adapts a finding to a table without a key, which may be in the middle of a migration.
 func adviseKey(f sink.Finding, mirror bool) sink.Finding {
 	const addKey = "give the table a primary key"
+	if mirror && f.Severity == sink.SeverityWarning { // the check of auto_repair names the table too
+		f.Brief = "topics of tables without a key are not compacted"
+	}
 	if mirror {
 		f.Severity, f.Remedy = sink.SeverityWarning, addKey
 	} else {
