@@ -56,11 +56,13 @@ func (o *order) step() bool {
 func (o *order) undoes(by, exclusion int) bool {
 	excluded, included := o.ranges[exclusion], o.ranges[by]
 	schema, _ := excluded.Names()
-	if o.rules[by].exclude || IsSystem(schema) && !o.rules[by].explicit {
+	outOfReach := IsSystem(schema) && !o.rules[by].explicit
+	if o.rules[by].exclude || outOfReach {
 		return false
 	}
 	if included.Within(excluded) { // an exception, unless it is the same pattern
-		included.fold, excluded.fold = false, false
+		included.fold = false
+		excluded.fold = false
 	} else if !excluded.Within(included) && !o.covered(included, false, 0, exclusion) {
 		// The pattern adds tables, as shop.* does after !*.tmp, so only its databases count.
 		narrowed := Range{schema: included.schema, table: excluded.table, fold: excluded.fold}
@@ -72,9 +74,11 @@ func (o *order) undoes(by, exclusion int) bool {
 }
 
 // covered reports whether one exclusion, or else one inclusion, between two indexes has all tables of r.
+// It is true once the steps are used up, which avoids a false warning.
 func (o *order) covered(r Range, exclude bool, from, to int) bool {
 	for i := from; i < to; i++ {
-		if !o.step() || o.rules[i].exclude == exclude && r.Within(o.ranges[i]) {
+		found := o.rules[i].exclude == exclude && r.Within(o.ranges[i])
+		if found || !o.step() {
 			return true
 		}
 	}
