@@ -21,12 +21,18 @@ func newRepairMeters(meter metric.Meter) (m repairMeters, _ error) {
 	return m, errors.Join(errs[:]...)
 }
 
+// maxDriftSeries is how many drift records of a sink get a series of their own.
+const maxDriftSeries = 1000
+
 func (m *repairMeters) observe(o metric.Observer, d *Destination, s *Sink) {
 	labels := func(table string, more ...attribute.KeyValue) metric.ObserveOption {
 		return metric.WithAttributes(append(append(sinkLabels(d, s), attribute.String("table", table)), more...)...)
 	}
 	notes := s.Notes()
-	for _, drift := range notes.Drift {
+	for i, drift := range notes.Drift {
+		if i >= maxDriftSeries && drift.DeletesWaiting == 0 {
+			drift.Table = "*.*"
+		}
 		o.ObserveInt64(m.drift, 1, labels(drift.Table, attribute.String("cause", drift.Cause)))
 		if drift.DeletesWaiting > 0 && notes.AutoRepair {
 			o.ObserveInt64(m.waiting, drift.DeletesWaiting, labels(drift.Table))

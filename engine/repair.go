@@ -69,6 +69,9 @@ func (p *pipeline) runRepairs() {
 			Once: p.engine.opts.Once, FlushCascades: p.cascades.Flush}
 		p.tasks.Go(func() { p.cascades.Run(p.soft, r) })
 		r.Run(p.soft)
+		ctx, cancel := context.WithTimeout(p.hard, saveTimeout)
+		defer cancel()
+		_ = p.Drifts.SaveAll(ctx) // a failure costs only the newest proofs
 	}
 }
 

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,16 +16,21 @@ import (
 // DriftDocument holds a destination's [drift.Ledger]. It exists only while that is not empty.
 const DriftDocument = "drift"
 
-// lazySaveDelay is how long a change that can wait does so, for each table of the document.
-const lazySaveDelay = 10 * time.Millisecond
+// How long a change that can wait does so: for each table of the document, and at most.
+const (
+	lazySaveDelay    = 10 * time.Millisecond
+	maxLazySaveDelay = 15 * time.Second
+)
 
 // DriftLog stamps, locks and saves a [drift.Ledger]. It is safe for concurrent use. Changes
 // are durable after Save.
 type DriftLog struct {
 	store       meta.Documents
 	destination string
-	saving      sync.Mutex
 	unsaved     atomic.Bool // cleared only after a successful write
+
+	saving  sync.Mutex // guards the next field
+	refused int        // the size of the last document that was too large for the store, or 0
 
 	tablesVersion atomic.Int64
 	statements    atomic.Int64
@@ -108,9 +114,22 @@ func (l *DriftLog) Save(ctx context.Context) error {
 	if !l.unsaved.Load() {
 		return nil
 	}
+	for {
+		size, err := l.write(ctx)
+		canShrink := l.refused == 0 || size < l.refused
+		if !errors.Is(err, meta.ErrTooLarge) || !canShrink {
+			return err
+		}
+		l.refused = size
+	}
+}
+
+// write saves as much of the ledger as the store is likely to take, and returns that size.
+func (l *DriftLog) write(ctx context.Context) (size int, err error) {
+	room := cmp.Or(l.refused*3/4, drift.MaxDocumentBytes)
 	l.mu.Lock()
 	changes := l.changes
-	data, err := drift.Encode(&l.ledger, l.stamp())
+	data, err := drift.Encode(&l.ledger, l.stamp(), room)
 	l.noted = time.Time{}
 	l.mu.Unlock()
 	if err == nil {
@@ -121,7 +140,7 @@ func (l *DriftLog) Save(ctx context.Context) error {
 	if err == nil && changes == l.changes {
 		l.unsaved.Store(false)
 	}
-	return err
+	return len(data), err
 }
 
 // Flush is like Save, and includes the changes that have waited long enough.
@@ -132,7 +151,8 @@ func (l *DriftLog) SaveAll(ctx context.Context) error { return l.saveAfter(ctx, 
 
 func (l *DriftLog) saveAfter(ctx context.Context, perTable time.Duration) error {
 	l.mu.Lock()
-	if !l.noted.IsZero() && time.Since(l.noted) >= time.Duration(l.ledger.SavedEntries())*perTable {
+	delay := min(time.Duration(l.ledger.Entries())*perTable, maxLazySaveDelay)
+	if !l.noted.IsZero() && time.Since(l.noted) >= delay {
 		l.markUnsaved()
 	}
 	l.mu.Unlock()
@@ -160,9 +180,19 @@ func (l *DriftLog) Of(table drift.SinkTable, topic string) *drift.Table {
 	return read(l, func() *drift.Table { return l.ledger.Of(table, topic) })
 }
 
-// Doubted is [drift.Ledger.Doubted].
-func (l *DriftLog) Doubted(sink string) []*drift.Table {
-	return read(l, func() []*drift.Table { return l.ledger.Doubted(sink) })
+// FindRecords is [drift.Ledger.FindRecords]. selected runs with the log locked.
+func (l *DriftLog) FindRecords(sink string, selected func(*drift.Record) bool) []drift.Record {
+	return read(l, func() []drift.Record { return l.ledger.FindRecords(sink, selected) })
+}
+
+// AwaitingRows is [drift.Ledger.AwaitingRows].
+func (l *DriftLog) AwaitingRows(sink string) []drift.SinkTable {
+	return read(l, func() []drift.SinkTable { return l.ledger.AwaitingRows(sink) })
+}
+
+// NextScan is [drift.Ledger.NextScan]. eligible runs with the log locked.
+func (l *DriftLog) NextScan(sink string, s drift.Settings, eligible func(*drift.Table) bool) *drift.Table {
+	return read(l, func() *drift.Table { return l.ledger.NextScan(sink, s, l.stamp(), eligible) })
 }
 
 // Tables is [drift.Ledger.Tables].

@@ -13,6 +13,9 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
+// maxDroppedTables is the size up to which a dropped database gets a record for each table.
+const maxDroppedTables = 500
+
 // DriftRecorder implements event.DriftRecorder. It gives each sink that publishes a
 // table its own record, and logs the new ones.
 type DriftRecorder struct {
@@ -84,7 +87,7 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 		if s.File == nil {
 			r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}})
 		}
-	case s.AutoRepair != nil && e.Tables != nil && len(e.Tables) <= drift.MaxRecords/2: // repairs work on tables
+	case s.AutoRepair != nil && e.Tables != nil && len(e.Tables) <= maxDroppedTables: // repairs work on tables
 		for _, table := range e.Tables {
 			r.recordFor(sink, table)
 		}

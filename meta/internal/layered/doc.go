@@ -36,7 +36,7 @@
 //
 //   - A save still copies and compares the value, and the owner keeps one copy per part.
 //   - The first save after a start encodes everything. So does each save of a rewind's
-//     cursor, the snapshot log, the drift document and the parent keys of cascades.
+//     cursor, the snapshot log and the parent keys of cascades.
 //   - A load reads the whole value. The check of binlog retention loads all cursors once
 //     a minute.
 //   - A part must fit the store's limit, so ZooKeeper holds about as much as it would

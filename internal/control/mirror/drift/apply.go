@@ -49,7 +49,8 @@ type change struct {
 
 func (c *change) save(u Urgency) { c.Save = max(c.Save, u) }
 
-// edit returns the entry of a table, which it adds if necessary.
+// edit returns the entry of a table, which it adds if necessary. Each input must call it for the
+// entries whose saved fields it changes, or [Encode] keeps their old text.
 func (c *change) edit(name SinkTable, u Urgency) *Entry {
 	c.save(u)
 	if c.entries == nil {
@@ -57,7 +58,9 @@ func (c *change) edit(name SinkTable, u Urgency) *Entry {
 	}
 	if c.entries[name] == nil {
 		c.entries[name] = &Entry{SinkTable: name}
+		c.byName = nil
 	}
+	c.entries[name].text = nil
 	return c.entries[name]
 }
 
@@ -69,34 +72,36 @@ func (c *change) setSink(name string, s Sink) {
 	c.sinks[name] = s
 }
 
-// own yields the records of exactly this name.
-func (c *change) own(table SinkTable) iter.Seq[*Record] {
-	return func(yield func(*Record) bool) {
-		for i := range c.records {
-			if c.records[i].SinkTable == table && !yield(&c.records[i]) {
-				return
-			}
-		}
-	}
+// where yields the selected records. It looks at all, unlike ownWhere.
+func (c *change) where(selected func(*Record) bool) iter.Seq[*Record] {
+	return editRecords(c.records.byAge, selected)
 }
 
-func (c *change) hasRecords(table SinkTable) bool {
-	return slices.ContainsFunc(c.records, func(r Record) bool { return r.SinkTable == table })
+// ownWhere yields the selected records of exactly this name.
+func (c *change) ownWhere(table SinkTable, selected func(*Record) bool) iter.Seq[*Record] {
+	return editRecords(c.records.byTable[table], selected)
 }
+
+func (c *change) own(table SinkTable) iter.Seq[*Record] {
+	return c.ownWhere(table, func(*Record) bool { return true })
+}
+
+func (c *change) withCause(table SinkTable, cause event.DriftCause) iter.Seq[*Record] {
+	return c.ownWhere(table, func(r *Record) bool { return r.Cause == cause })
+}
+
+func (c *change) hasRecords(table SinkTable) bool { return len(c.records.byTable[table]) > 0 }
 
 func (c *change) find(table SinkTable, cause event.DriftCause) *Record {
-	for r := range c.own(table) {
-		if r.Cause == cause {
-			return r
-		}
+	for r := range c.withCause(table, cause) {
+		return r
 	}
 	return nil
 }
 
-func (c *change) deleteRecords(selected func(Record) bool) {
-	before := len(c.records)
-	c.records = slices.DeleteFunc(c.records, selected)
-	if len(c.records) < before {
+func (c *change) deleteRecords(records iter.Seq[*Record]) {
+	for _, r := range slices.Collect(records) {
+		c.records.remove(r)
 		c.save(SaveNow)
 	}
 }
@@ -104,7 +109,7 @@ func (c *change) deleteRecords(selected func(Record) bool) {
 // doubt adds the event at e.Last to the record of its table and cause.
 func (c *change) doubt(e Record) {
 	r := c.find(e.SinkTable, e.Cause)
-	if r == nil && len(c.records) >= MaxRecords {
+	if r == nil && c.records.count >= maxRecords {
 		e.Schema, e.Table = "", ""
 		r = c.find(e.SinkTable, e.Cause)
 	}
@@ -120,7 +125,8 @@ func (c *change) doubt(e Record) {
 		return
 	}
 	e.Since = e.Last
-	c.records, c.Added = append(c.records, e), append(c.Added, e)
+	c.records.add(e)
+	c.Added = append(c.Added, e)
 	c.save(SaveNow)
 }
 
@@ -164,8 +170,8 @@ func (c *change) merge(r, e *Record) {
 
 func (c *change) hasRoomFor(definition string) bool {
 	total := len(definition)
-	for i := range c.records {
-		total += len(c.records[i].Definition)
+	for r := range c.records.all() {
+		total += len(r.Definition)
 	}
 	return len(definition) <= maxDefinitionBytes && total <= maxDefinitionsBytes
 }
@@ -196,7 +202,7 @@ func (c *change) reopen(table SinkTable) {
 	c.setDue(table, c.now)
 	for r := range c.own(table) {
 		// A removal that was dealt with must not exempt later deletes from their limit.
-		spent := !r.Approved && (r.Cause == event.DriftTruncate || r.Cause == event.DriftPartitionDrop)
+		spent := !r.Approved && r.isRemoval()
 		if r.Needs == Nothing && !spent {
 			r.Needs = Scan
 			c.save(SaveNow)
@@ -228,12 +234,15 @@ func (c *change) forgetFill(sink string) {
 	}
 }
 
-// resolve clears the events of the selected records that were read up to a stamp. A record
-// with later events remains, but its approval ends.
-func (c *change) resolve(selected func(*Record) bool, upTo time.Time) {
-	c.deleteRecords(func(r Record) bool { return selected(&r) && !r.Last.After(upTo) })
-	for i := range c.records {
-		if r := &c.records[i]; selected(r) && !r.Since.After(upTo) {
+// resolve clears the events of some records that were read up to a stamp. A record with later
+// events remains, but its approval ends.
+func (c *change) resolve(records iter.Seq[*Record], upTo time.Time) {
+	for _, r := range slices.Collect(records) {
+		switch {
+		case !r.Last.After(upTo):
+			c.records.remove(r)
+			c.save(SaveNow)
+		case !r.Since.After(upTo):
 			r.Since = upTo
 			r.Waiting = 0
 			r.Approved = false
@@ -251,7 +260,7 @@ func (c *change) isLate(table SinkTable, began time.Time) bool {
 
 // settle clears all doubts about a table up to a stamp, and its obstacle.
 func (c *change) settle(table SinkTable, upTo time.Time) {
-	c.resolve(func(r *Record) bool { return r.SinkTable == table }, upTo)
+	c.resolve(c.own(table), upTo)
 	e := c.edit(table, SaveLater)
 	e.unblock()
 	c.scanned(e, upTo)
@@ -265,7 +274,7 @@ func (c *change) settle(table SinkTable, upTo time.Time) {
 func (c *change) settleScan(table SinkTable, began time.Time) {
 	c.settle(table, began)
 	if c.dueOf(table).IsZero() {
-		c.deleteRecords(func(r Record) bool { return r.SinkTable == table && r.Needs == Nothing })
+		c.deleteRecords(c.ownWhere(table, func(r *Record) bool { return r.Needs == Nothing }))
 	}
 }
 
@@ -331,7 +340,7 @@ func (c *change) explain(t *Table, e Record) {
 type Forgotten struct{ Sink string }
 
 func (f Forgotten) apply(c *change) {
-	c.deleteRecords(func(r Record) bool { return r.Sink == f.Sink })
+	c.deleteRecords(c.where(func(r *Record) bool { return r.Sink == f.Sink }))
 	before := len(c.entries) + len(c.sinks)
 	maps.DeleteFunc(c.entries, func(t SinkTable, _ *Entry) bool { return t.Sink == f.Sink })
 	delete(c.sinks, f.Sink)

@@ -83,7 +83,7 @@ func (in Acknowledged) apply(c *change) {
 			tables = append(tables, c.Of(name, e.Topic))
 		}
 	}
-	c.resolve(func(r *Record) bool { return in.Selects(r.SinkTable) }, upTo)
+	c.resolve(c.where(func(r *Record) bool { return in.Selects(r.SinkTable) }), upTo)
 	for _, t := range tables {
 		if !t.hadRecordsAt(upTo) || !in.hasState(t) {
 			continue

@@ -6,8 +6,9 @@
 //	comparisons   ─┼─> Apply ─> Ledger ─> Decide
 //	choices       ─┘                          └─> the next work: nothing, some keys, or a scan
 //
-// [Apply] and [Decide] do no I/O and read no clock. Only Apply changes a [Ledger]; everything
-// else gets copies. Package state locks and saves the ledger, and package repair does the work.
+// [Apply] and [Decide] do no I/O and read no clock. Only Apply changes what a [Ledger] knows;
+// everything else gets copies, and [Encode] keeps the text of what has not changed. Package state
+// locks and saves the ledger, and package repair does the work.
 //
 // # Records
 //

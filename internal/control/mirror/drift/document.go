@@ -1,21 +1,19 @@
 package drift
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 )
 
 const version = 1
 
-// Limits that keep the document within a znode (I9).
+// Limits that bound the ledger and its document (I9).
 const (
-	MaxRecords          = 1000 // further tables share a record for all tables
-	maxEntries          = 1500
-	maxEntriesBytes     = 440 << 10
+	// MaxDocumentBytes is the room for [Encode]. It holds about 100,000 entries.
+	MaxDocumentBytes = 32 << 20
+
+	maxRecords          = 50_000 // further tables share a record for all tables
 	maxTopicsBytes      = 16 << 10
 	maxDetailBytes      = 200
 	maxDefinitionBytes  = 64 << 10 // half of a repair request
@@ -43,54 +41,6 @@ type savedEntry struct {
 	Entry
 	Incomparable bool `json:"uncovered,omitempty"` // release 0.3 saved only this, and no obstacle
 }
-
-// Encode returns the JSON of a ledger's Document, or nil if it is empty.
-func Encode(l *Ledger, now time.Time) ([]byte, error) {
-	d := Document{Version: version, Entries: l.entriesToSave(now), Sinks: l.sinks}
-	for _, r := range l.records {
-		// The record has the need for a scan, because the entry may not fit.
-		d.Records = append(d.Records, savedRecord{r, r.Needs == Nothing, r.Needs == Keys && l.dueOf(r.SinkTable).IsZero()})
-	}
-	if len(d.Records)+len(d.Entries)+len(d.Sinks) == 0 {
-		return nil, nil
-	}
-	return json.Marshal(d)
-}
-
-// entriesToSave returns the entries that fit the document, the most important first. A table
-// whose entry is left out has no proof.
-func (l *Ledger) entriesToSave(now time.Time) (saved []savedEntry) {
-	rank := func(e *Entry) int {
-		switch {
-		case e.restricts(now):
-			return 0
-		case e.Obstacle != "" || e.Unpublished || e.hasDenial() || e.Void != Void{}:
-			return 1
-		}
-		return 2
-	}
-	// Names break ties, so that the store finds most of the text unchanged.
-	order := func(a, b *Entry) int {
-		if c := cmp.Or(rank(a)-rank(b), b.Checked.Compare(a.Checked)); c != 0 {
-			return c
-		}
-		return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Table, b.Table), cmp.Compare(a.Sink, b.Sink))
-	}
-	bytes := 0
-	for _, e := range slices.SortedFunc(maps.Values(l.entries), order) {
-		entry := savedEntry{*e, e.Incomparable() && !(e.IsShared() && e.Obstacle == Missing)}
-		text, _ := json.Marshal(entry) // plain data
-		bytes += len(text)
-		if !e.restricts(now) && (bytes > maxEntriesBytes || len(saved) >= maxEntries) {
-			break
-		}
-		saved = append(saved, entry)
-	}
-	return saved
-}
-
-// SavedEntries returns about how many entries a document of the ledger has.
-func (l *Ledger) SavedEntries() int { return min(len(l.entries), maxEntries) }
 
 // Newest returns the latest stamp in the document.
 func (d *Document) Newest() (newest time.Time) {
@@ -144,7 +94,7 @@ func Decode(d *Document, now time.Time) (*Ledger, error) {
 			r.Needs = Nothing
 			c.setDue(r.SinkTable, now)
 		}
-		c.records = append(c.records, r)
+		c.records.add(r)
 	}
 	return c.Ledger, nil
 }

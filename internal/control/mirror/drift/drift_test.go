@@ -23,10 +23,11 @@ type fixture struct {
 	*Ledger
 	t    *testing.T
 	last time.Time
+	room int // of the document
 }
 
 func newFixture(t *testing.T) *fixture {
-	return &fixture{Ledger: new(Ledger), t: t, last: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
+	return &fixture{Ledger: new(Ledger), t: t, room: MaxDocumentBytes, last: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)}
 }
 
 func (f *fixture) now() time.Time {
@@ -79,7 +80,7 @@ func (f *fixture) load(data []byte) {
 
 func (f *fixture) restart() (size int) {
 	f.t.Helper()
-	data, err := Encode(f.Ledger, f.now())
+	data, err := Encode(f.Ledger, f.now(), f.room)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -114,29 +115,8 @@ func TestSinkWithoutAutoRepairKeepsOnlyRecords(t *testing.T) {
 		f.apply(Event{Table: orders, Cause: cause})
 	}
 	f.apply(Acknowledged{Scope: Scope{Sinks: map[string]Settings{"k": {HasTopics: true}}, Selects: scope().Selects}})
-	if data, _ := Encode(f.Ledger, f.now()); data != nil {
+	if data, _ := Encode(f.Ledger, f.now(), f.room); data != nil {
 		t.Errorf("the document remains: %s", data)
-	}
-}
-
-func TestRecordsAreBounded(t *testing.T) {
-	f := newFixture(t)
-	for i := range 2 * MaxRecords {
-		f.apply(Event{Table: SinkTable{"k", "db", fmt.Sprint(i)}, Cause: event.DriftTruncate})
-	}
-	if all := f.Records("k"); len(all) != MaxRecords+1 || all[MaxRecords].Name() != "*.*" {
-		t.Errorf("%d records, the last for %s", len(all), all[len(all)-1].Name())
-	}
-}
-
-func TestFullDocumentKeepsItsRestrictions(t *testing.T) {
-	f := newFixture(t)
-	f.apply(Event{Table: orders, Cause: event.DriftRename, AutoRepair: true, FromExcluded: true})
-	for i := range 5000 {
-		f.prove(SinkTable{"k", "db", fmt.Sprint(i)})
-	}
-	if size := f.restart(); !f.Of(orders, "").WasExcluded || size > maxEntriesBytes+4<<10 {
-		t.Errorf("%d bytes; %+v", size, f.Of(orders, ""))
 	}
 }
 

@@ -8,11 +8,15 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
+// maxCompared bounds the results in a status, each of which has metrics of its own.
+const maxCompared = 1500
+
 // Ledger is all that is known about the tables of a destination's sinks. The zero value is
 // empty. Its exported methods return copies.
 type Ledger struct {
-	records []Record // oldest first
-	entries map[SinkTable]*Entry
+	records recordList
+	entries map[SinkTable]*Entry // change them only through change.edit
+	byName  []*Entry             // for Encode; outdated unless it is as long as entries
 	sinks   map[string]Sink
 
 	// By sink; not saved.
@@ -38,15 +42,36 @@ type Table struct {
 
 // Records returns the records of a sink, or for "" of all, oldest first.
 func (l *Ledger) Records(sink string) []Record {
-	return slices.DeleteFunc(slices.Clone(l.records), func(r Record) bool { return sink != "" && r.Sink != sink })
+	return l.FindRecords(sink, func(*Record) bool { return true })
 }
+
+// FindRecords is like Records, but copies only the selected ones.
+func (l *Ledger) FindRecords(sink string, selected func(*Record) bool) (found []Record) {
+	for r := range l.records.all() {
+		if (sink == "" || r.Sink == sink) && selected(&r.Record) {
+			found = append(found, r.Record)
+		}
+	}
+	return found
+}
+
+// Entries returns the number of tables that have an entry.
+func (l *Ledger) Entries() int { return len(l.entries) }
 
 // Sink returns what applies to all tables of a sink.
 func (l *Ledger) Sink(name string) Sink { return l.sinks[name] }
 
 // Of returns what is known about a table. topic may be "" for one that does not exist.
 func (l *Ledger) Of(table SinkTable, topic string) *Table {
-	return l.view(table, topic, l.records, l.records)
+	return l.view(table, topic, l.records.of(table), l.sharedRecords(table))
+}
+
+// sharedRecords returns the records for all tables of a table's schema or sink.
+func (l *Ledger) sharedRecords(table SinkTable) []Record {
+	if table.Schema == "" {
+		return l.records.of(SinkTable{Sink: table.Sink})
+	}
+	return l.records.of(SinkTable{Sink: table.Sink}, SinkTable{Sink: table.Sink, Schema: table.Schema})
 }
 
 // view searches two lists of records: one for the table's own, and one for the others.
@@ -68,33 +93,50 @@ func (l *Ledger) view(table SinkTable, topic string, own, shared []Record) *Tabl
 	return t
 }
 
-// Doubted returns the tables of a sink that have records of their own, oldest first.
-func (l *Ledger) Doubted(sink string) (all []*Table) {
-	byName := map[SinkTable]*Table{}
-	for _, r := range l.records {
+// AwaitingRows returns the tables of a sink to which a [RowsPublished] would matter.
+func (l *Ledger) AwaitingRows(sink string) (tables []SinkTable) {
+	for _, r := range l.FindRecords(sink, (*Record).needsApproval) {
+		if !r.IsShared() && l.Of(r.SinkTable, "").AwaitsRows() {
+			tables = append(tables, r.SinkTable)
+		}
+	}
+	return tables
+}
+
+// NextScan returns the table that has waited longest, among those of a sink with records of their
+// own whose scan is due at a stamp. It returns nil if there is none that is eligible.
+func (l *Ledger) NextScan(sink string, s Settings, now time.Time, eligible func(*Table) bool) (first *Table) {
+	var unknown Entry
+	for r := range l.records.all() {
 		if r.Sink != sink || r.IsShared() {
 			continue
 		}
-		if byName[r.SinkTable] == nil {
-			byName[r.SinkTable] = l.view(r.SinkTable, "", nil, nil)
-			all = append(all, byName[r.SinkTable])
+		// Most records can be skipped without a copy of their table.
+		e := cmp.Or(l.entries[r.SinkTable], &unknown)
+		needsScan := r.Needs == Scan || !e.Due.IsZero()
+		waitedLonger := first == nil || e.RetryAt.Before(first.RetryAt)
+		if !needsScan || !waitedLonger {
+			continue
 		}
-		byName[r.SinkTable].Records = append(byName[r.SinkTable].Records, r)
+		t := l.view(r.SinkTable, "", l.records.of(r.SinkTable), nil)
+		if d := Decide(t, s); d.Work != Scan || d.At.After(now) || !eligible(t) {
+			continue
+		}
+		if t.RetryAt.IsZero() {
+			return t
+		}
+		first = t
 	}
-	return all
+	return first
 }
 
 // Tables returns each table that a sink publishes or that needs attention, by name.
 func (l *Ledger) Tables(sink string) (all []*Table) {
-	var shared []Record
 	own := map[SinkTable][]Record{}
-	for _, r := range l.records {
-		switch {
-		case r.Sink != sink:
-		case r.IsShared() && r.Needs == Scan:
-			shared = append(shared, r)
-		default:
-			own[r.SinkTable] = append(own[r.SinkTable], r)
+	for r := range l.records.all() {
+		shownInTables := r.IsShared() && r.Needs == Scan
+		if r.Sink == sink && !shownInTables {
+			own[r.SinkTable] = append(own[r.SinkTable], r.Record)
 		}
 	}
 	listed, running := l.listed[sink]
@@ -107,7 +149,7 @@ func (l *Ledger) Tables(sink string) (all []*Table) {
 		}
 	}
 	for _, table := range listed.tables {
-		t := l.view(table.SinkTable, table.Topic, own[table.SinkTable], shared)
+		t := l.Of(table.SinkTable, table.Topic)
 		t.Topic, all = table.Topic, append(all, t)
 		delete(own, table.SinkTable)
 	}
@@ -127,9 +169,13 @@ func (l *Ledger) Tables(sink string) (all []*Table) {
 // the source has stopped listing for a reason that no scan has found yet.
 func (l *Ledger) SweepOrder(sink string) []ListedTable {
 	listed := l.listed[sink].tables
+	isListed := make(map[SinkTable]bool, len(listed))
+	for _, t := range listed {
+		isListed[t.SinkTable] = true
+	}
 	var unlisted []ListedTable
 	for name, e := range l.entries {
-		if name.Sink == sink && e.isUnlisted() && !slices.ContainsFunc(listed, func(t ListedTable) bool { return t.SinkTable == name }) {
+		if name.Sink == sink && e.isUnlisted() && !isListed[name] {
 			unlisted = append(unlisted, ListedTable{SinkTable: name})
 		}
 	}
@@ -164,9 +210,9 @@ func (l *Ledger) MayExist(sink string, others []SinkTable) (tables []SinkTable) 
 			add(name)
 		}
 	}
-	for i := range l.records {
-		if l.records[i].Cause != event.DriftDrop {
-			add(l.records[i].SinkTable)
+	for r := range l.records.all() {
+		if r.Cause != event.DriftDrop {
+			add(r.SinkTable)
 		}
 	}
 	for _, name := range others {
@@ -185,7 +231,7 @@ func (l *Ledger) Compared(sink string) (all []Entry) {
 	slices.SortFunc(all, func(a, b Entry) int {
 		return cmp.Or(a.Checked.Compare(b.Checked), cmp.Compare(a.Table, b.Table))
 	})
-	return all[max(0, len(all)-maxEntries):]
+	return all[max(0, len(all)-maxCompared):]
 }
 
 // HasUnpublished reports whether a topic may have keys of a table that the sink no longer publishes.

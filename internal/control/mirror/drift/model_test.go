@@ -77,6 +77,7 @@ type world struct {
 
 	ledger   *Ledger
 	saved    Ledger
+	encodes  bool // after each input, which is slow
 	digest   int
 	rowImage RowImage
 	tables   []*modelTable
@@ -96,6 +97,7 @@ func newWorld(t *testing.T, seed uint64, sent map[reflect.Type]bool) *world {
 	for _, name := range []string{"a", "b", "c"} {
 		w.tables = append(w.tables, &modelTable{SinkTable: SinkTable{"k", "db", name}, granted: -1, end: 1000})
 	}
+	w.encodes = seed%10 == 0
 	w.notef("seed %d", seed)
 	w.startSink()
 	return w
@@ -128,14 +130,32 @@ func (w *world) apply(in Input) Effect {
 	if effect.Save == SaveNow {
 		w.save()
 	}
+	if w.encodes {
+		w.checkEncoding(in)
+	}
 	return effect
 }
 
 // save keeps a copy, which is cheaper than to encode each one.
 func (w *world) save() {
-	w.saved = Ledger{records: slices.Clone(w.ledger.records), sinks: maps.Clone(w.ledger.sinks), entries: map[SinkTable]*Entry{}}
+	w.saved = Ledger{sinks: maps.Clone(w.ledger.sinks), entries: map[SinkTable]*Entry{}}
+	for _, r := range w.ledger.Records("") {
+		w.saved.records.add(r)
+	}
 	for name, e := range w.ledger.entries {
 		w.saved.entries[name] = new(*e)
+		w.saved.entries[name].text = nil
+	}
+}
+
+// checkEncoding is the rule that Encode keeps no outdated text.
+func (w *world) checkEncoding(after Input) {
+	fresh := world{ledger: w.ledger}
+	fresh.save()
+	got, err := Encode(w.ledger, w.wall, MaxDocumentBytes)
+	want, _ := Encode(&fresh.saved, w.wall, MaxDocumentBytes)
+	if err != nil || string(got) != string(want) {
+		w.failf("%T has changed an entry without change.edit: %v\ngot  %s\nwant %s", after, err, got, want)
 	}
 }
 
@@ -149,7 +169,7 @@ func (w *world) startSink() {
 func (w *world) crash() {
 	w.notef("crash")
 	var d Document
-	data, err := Encode(&w.saved, w.now())
+	data, err := Encode(&w.saved, w.now(), MaxDocumentBytes)
 	if err == nil {
 		err = json.Unmarshal(data, &d)
 	}

@@ -42,8 +42,8 @@ func (in Listed) apply(c *change) {
 		c.listed = map[string]listing{}
 	}
 	c.listed[in.Sink] = now
-	// The document has no room for the results of very many tables. Without this, each start
-	// would compare them again. They are unchecked until the next audit.
+	// A full document lacks the results of some tables, and that of release 0.5 has at most 1,500.
+	// Without this, a start would compare the others again. They are unchecked until the next audit.
 	filled := c.sinks[in.Sink].Filled == now.hash && !running
 	for _, table := range in.Tables {
 		switch t := c.view(table.SinkTable, "", nil, nil); {
@@ -67,7 +67,7 @@ func (in Listed) reviewUnlisted(c *change) {
 	for _, t := range in.Tables {
 		needed[t.SinkTable] = true
 	}
-	for _, r := range c.records {
+	for r := range c.records.all() {
 		needed[r.SinkTable] = true
 	}
 	for name, e := range c.entries {
@@ -109,13 +109,13 @@ func (c *change) setDenial(e *Entry, field *Denial, d Denial) (changed bool) {
 		return false
 	}
 	*field = d
+	c.edit(e.SinkTable, SaveNow)
 	if d == (Denial{}) {
 		e.Failures, e.RetryAt = 0, time.Time{}
 		c.void(e.SinkTable, voidAccess, true)
 	} else {
 		c.Blocked = append(c.Blocked, e.SinkTable)
 		c.forgetFill(e.Sink)
-		c.save(SaveNow)
 	}
 	return true
 }

@@ -15,13 +15,13 @@ func (l *Ledger) CannotList(sink string) bool {
 
 // Promised returns the records from between two stamps that promise a scan of one table, oldest first.
 func (l *Ledger) Promised(sink string, s Settings, after, upTo time.Time) (records []Record) {
-	for _, r := range l.records {
+	for r := range l.records.all() {
 		isNew := r.Sink == sink && r.Since.After(after) && !r.Since.After(upTo)
-		if !isNew || r.IsShared() || r.Needs != Scan || !s.Repairs(&r) {
+		if !isNew || r.IsShared() || r.Needs != Scan || !s.Repairs(&r.Record) {
 			continue
 		}
 		if t := l.view(r.SinkTable, "", nil, nil); !t.PreventsWork() && t.Failures == 0 {
-			records = append(records, r)
+			records = append(records, r.Record)
 		}
 	}
 	slices.SortFunc(records, func(a, b Record) int { return a.Since.Compare(b.Since) })

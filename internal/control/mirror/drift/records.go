@@ -83,6 +83,11 @@ func (r *Record) Includes(table SinkTable, topic string) bool {
 	return r.Sink == table.Sink && (r.Schema == "" || r.Schema == table.Schema) && (r.Topics == "" || slices.Contains(strings.Fields(r.Topics), topic))
 }
 
+// isRemoval reports whether the cause exempts deletes from their limit.
+func (r *Record) isRemoval() bool {
+	return r.Cause == event.DriftTruncate || r.Cause == event.DriftPartitionDrop
+}
+
 func (r *Record) needsApproval() bool { return !r.Approved && r.Waiting > 0 }
 
 // isUncountedDrop reports whether the table was dropped, and its keys have yet to be counted.
@@ -101,6 +106,8 @@ type Entry struct {
 	Verdict
 	Rights
 	Observations
+
+	text []byte // its JSON; nil if it may have changed
 }
 
 // Proof is the evidence that a table is equal to its topic.

@@ -231,7 +231,7 @@ func (in Gone) isUnexplained(c *change, t *Table) bool {
 	dropsIt := func(r Record) bool {
 		return r.IsShared() && r.Cause == event.DriftDrop && r.Includes(in.Table, t.Topic)
 	}
-	return in.Settings.Mirror && t.expectsTable() && !t.Covered.After(in.Began) && !slices.ContainsFunc(c.records, dropsIt)
+	return in.Settings.Mirror && t.expectsTable() && !t.Covered.After(in.Began) && !slices.ContainsFunc(c.sharedRecords(in.Table), dropsIt)
 }
 
 // Failed says that a scan, or for a shared name the listing, ended with an error.
@@ -286,7 +286,7 @@ func (in KeysRepaired) apply(c *change) {
 	switch {
 	case r == nil || r.Needs == Scan:
 	case t.Obstacle == "" && t.Due.IsZero():
-		c.resolve(func(other *Record) bool { return other.SinkTable == in.Table && other.Cause == event.DriftCascade }, in.UpTo)
+		c.resolve(c.withCause(in.Table, event.DriftCascade), in.UpTo)
 	case r.Needs == Keys && !r.Last.After(in.UpTo): // the record stays, because the table may still differ
 		r.Needs = Nothing
 		c.save(SaveNow)

@@ -101,8 +101,8 @@ func (in Configured) voidAffectedTables(c *change, before []Rule) {
 			c.edit(t.SinkTable, Unchanged)
 		}
 	}
-	for table, e := range c.entries {
-		switch {
+	for table := range c.entries {
+		switch e := c.edit(table, Unchanged); {
 		case table.Sink != in.Sink || table.IsShared():
 		case !slices.Equal(rulesOf(table, before), rulesOf(table, in.Rules)):
 			e.Changed = c.now
@@ -137,5 +137,5 @@ func (c *change) followSelection(sink string, caseless ...bool) {
 			c.save(SaveNow)
 		}
 	}
-	c.deleteRecords(func(r Record) bool { return is(r.SinkTable, false) })
+	c.deleteRecords(c.where(func(r *Record) bool { return is(r.SinkTable, false) }))
 }

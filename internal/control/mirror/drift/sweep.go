@@ -45,8 +45,8 @@ func (in Swept) apply(c *change) {
 		s.Filled = listed.hash
 		c.setSink(in.Sink, s)
 	}
-	for _, r := range c.Records(in.Sink) {
-		if r.IsShared() && r.Needs == Scan && in.Settings.Repairs(&r) {
+	for _, r := range c.FindRecords(in.Sink, (*Record).IsShared) {
+		if r.Needs == Scan && in.Settings.Repairs(&r) {
 			in.finishShared(c, &r)
 		}
 	}
@@ -66,6 +66,6 @@ func (in Swept) finishShared(c *change, r *Record) {
 	case r.Cause == event.DriftDrop && upTo.After(r.Last):
 		c.block(r.SinkTable, upTo, Verdict{Obstacle: Missing, Problem: "tables were dropped whose definitions are unknown, so their keys remain"}, 0)
 	case r.Cause != event.DriftDrop && upTo.After(r.Since):
-		c.resolve(func(other *Record) bool { return other.SinkTable == r.SinkTable && other.Cause == r.Cause }, upTo)
+		c.resolve(c.withCause(r.SinkTable, r.Cause), upTo)
 	}
 }

@@ -11,7 +11,7 @@ type Verified struct {
 func (in Verified) apply(c *change) {
 	began := c.clamp(in.Began)
 	tables := in.tables(c.Ledger)
-	c.resolve(func(r *Record) bool { return in.Selects(r.SinkTable) && !c.isLate(r.SinkTable, began) }, began)
+	c.resolve(c.where(func(r *Record) bool { return in.Selects(r.SinkTable) && !c.isLate(r.SinkTable, began) }), began)
 	for _, t := range tables {
 		doubted := t.hadRecordsAt(began) || t.Void != Void{} || t.Partial.exist()
 		// Before the fill, the topic's offsets may be unknown, so a loss would go unnoticed.

@@ -26,7 +26,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
@@ -180,7 +179,8 @@ func LargestTempBytes(cfg *config.Config) int64 {
 
 // repairs reports whether a sink has auto_repair, or an operator has requested a repair.
 func (r *Repairer) repairs(s *config.Sink) bool {
-	return s.File == nil && (s.AutoRepair != nil || slices.ContainsFunc(r.Drifts.Records(s.Name), func(d drift.Record) bool { return d.Requested }))
+	requested := func(d *drift.Record) bool { return d.Requested }
+	return s.File == nil && (s.AutoRepair != nil || len(r.Drifts.FindRecords(s.Name, requested)) > 0)
 }
 
 func (r *Repairer) newJob(cfg *config.Config, d *config.Destination, s *config.Sink) *job {
@@ -220,13 +220,11 @@ func (j *job) afterScan(ctx context.Context, end event.Position, compared func(s
 }
 
 func (j *job) flushCascades(ctx context.Context, compared func(schema, table string) bool) error {
-	if j.FlushCascades == nil {
+	matters := func(r *drift.Record) bool {
+		return r.Cause == event.DriftCascade && (r.IsShared() || compared(r.Schema, r.Table))
+	}
+	if j.FlushCascades == nil || len(j.Drifts.FindRecords(j.sink.Name, matters)) == 0 {
 		return nil
 	}
-	for _, r := range j.Drifts.Records(j.sink.Name) {
-		if r.Cause == event.DriftCascade && (r.IsShared() || compared(r.Schema, r.Table)) {
-			return j.FlushCascades(ctx, j.sink.Name, compared)
-		}
-	}
-	return nil
+	return j.FlushCascades(ctx, j.sink.Name, compared)
 }

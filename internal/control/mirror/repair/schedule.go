@@ -140,15 +140,10 @@ func (s *schedule) next(ctx context.Context) (_ drift.SinkTable, due bool) {
 
 // nextRecorded returns the table with records that has waited longest.
 func (s *schedule) nextRecorded() (table drift.SinkTable, due bool) {
-	var first *drift.Table
-	for _, t := range s.Drifts.Doubted(s.sink.Name) {
-		if _, listed := s.list.topicOf[t.SinkTable]; !listed && s.list.mayLack(t.Records[0].Since, s.Drifts) {
-			continue // its topic is not known yet
-		}
-		if t.NeedsScan() && s.isDue(t) && (first == nil || t.RetryAt.Before(first.RetryAt)) {
-			first = t
-		}
-	}
+	first := s.Drifts.NextScan(s.sink.Name, s.settings, func(t *drift.Table) bool {
+		_, listed := s.list.topicOf[t.SinkTable]
+		return listed || !s.list.mayLack(t.Records[0].Since, s.Drifts) // otherwise its topic is not known yet
+	})
 	if first == nil {
 		return table, false
 	}

@@ -46,12 +46,9 @@ func (w *watcher) record(observations ...drift.Input) {
 
 // observeChanges notes new rows of the tables whose deletes wait. It does no I/O.
 func (w *watcher) observeChanges() {
-	for _, t := range w.Drifts.Doubted(w.sink.Name) {
-		if !t.AwaitsRows() {
-			continue
-		}
-		if last := w.Host.LastChange(t.SinkTable); !last.IsZero() {
-			w.report(drift.RowsPublished{Table: t.SinkTable, Ago: time.Since(last)})
+	for _, table := range w.Drifts.AwaitingRows(w.sink.Name) {
+		if last := w.Host.LastChange(table); !last.IsZero() {
+			w.report(drift.RowsPublished{Table: table, Ago: time.Since(last)})
 		}
 	}
 }
