@@ -85,7 +85,7 @@ var streamMutants = []mutant{
 	{"I17", "parent keys that were left out cost a scan", "internal/control/mirror/parentkeys/load.go",
 		"range saved.Unsaved {", "range saved.Unsaved[:0] {", "./internal/control/mirror/parentkeys"},
 	{"I17", "discarded parent keys exempt no more deletes", "internal/control/mirror/parentkeys/store.go",
-		"b.lists = nil", "_ = b.lists", "./internal/control/mirror/parentkeys"},
+		"b.removed = true", "_ = b.removed", "./internal/control/mirror/parentkeys"},
 	{"I17", "only an update that was read exempts its children's keys", "internal/control/mirror/parentkeys/fate.go",
 		"case f == Moved:", "case true:", "./internal/control/mirror/parentkeys"},
 	{"I17", "the keys of rows in between are saved before their deletes", "internal/control/mirror/repair/cascade_lookup.go",

@@ -16,6 +16,8 @@ func TestRepairCost(t *testing.T) {
 	t.Run("cascade", benchCascade)
 	t.Run("turnover", benchTurnover)
 	t.Run("idle", benchIdle)
+	t.Run("shared_topic", benchSharedTopic)
+	t.Run("many_tables", benchManyTables)
 	t.Run("audit", benchAudit)
 	t.Run("interference", benchInterference)
 }

@@ -1,8 +1,9 @@
 // Package index finds the last messages of the rows that refer to a parent key.
 //
 // A [Table] keeps the last message of every key on disk, so that a lookup reads nothing from
-// the broker. A [Filter] serves one lookup from memory, at the price of reading the topic.
-// Both are disposable: after any error, close the [Store] and read the topics again.
+// the broker. One read fills all tables of a [Topic]. A [Filter] serves one lookup from memory,
+// at the price of reading the topic. Both are disposable: after any error, close the [Store] and
+// read the topics again.
 //
 //   - It stores messages rather than offsets. Brokers return whole batches, so fetching
 //     scattered children would read much of the topic.

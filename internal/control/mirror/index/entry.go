@@ -22,6 +22,7 @@ type Entry struct {
 	sink.Record
 	Parents    []Parent // for each foreign key of the table
 	Referenced []byte   // the values by which other rows refer to this one; opaque
+	Ambiguous  bool     // it is put in several tables; not stored
 }
 
 // Visitor receives a row that refers to a parent. For a row that did so earlier, last is nil.

@@ -59,7 +59,7 @@ func expect(t *testing.T, m Messages, parent Parent, want ...string) {
 
 func TestLookupFindsLastMessagesAndEarlierChildren(t *testing.T) {
 	const parent, other = math.MaxUint64, 7
-	for _, m := range []Messages{open(t, nil).NewTable(), NewFilter(0, []Parent{parent})} {
+	for _, m := range []Messages{open(t, nil).NewTopic(false).NewTable(), NewFilter(0, []Parent{parent})} {
 		must(t, m.Put(row("a", "1", parent)), m.Put(row("a", "2", parent)),
 			m.Put(row("b", "1", parent)), m.Put(row("b", "2", other)),
 			m.Put(row("c", "1", parent)), m.Delete(0, []byte("c")),
@@ -73,17 +73,58 @@ func TestLookupFindsLastMessagesAndEarlierChildren(t *testing.T) {
 }
 
 func TestSweepsKeepTheLinksThatWaitingCascadesNeed(t *testing.T) {
-	table, waiting := open(t, nil).NewTable(), time.Now()
+	table, waiting := open(t, nil).NewTopic(false).NewTable(), time.Now()
 	must(t, table.Put(row("a", "1", 5)), table.Put(row("b", "1", 5)), table.Put(row("b", "2", 6)))
 	sweep := func(neededSince time.Time) {
 		table.linked += 2 * minSweepWrites
-		must(t, table.Sweep(t.Context(), neededSince))
+		must(t, table.topic.Sweep(t.Context(), neededSince))
 	}
 	sweep(waiting)
 	sweep(waiting)
 	expect(t, table, 5, "a=1", "b earlier")
 	sweep(time.Now())
 	expect(t, table, 5, "a=1")
+}
+
+func expectKeys(t *testing.T, m Messages, want int64) {
+	t.Helper()
+	if keys, err := m.Keys(); keys != want || err != nil {
+		t.Errorf("%d keys, want %d: %v", keys, want, err)
+	}
+}
+
+func TestAnyMessageReplacesTheLastOneOfItsKey(t *testing.T) {
+	topic := open(t, nil).NewTopic(false)
+	first, second := topic.NewTable(), topic.NewTable()
+	for _, key := range []string{"a", "b", "c", "d", "e"} {
+		must(t, first.Put(row(key, "1", 5)))
+	}
+	expectKeys(t, first, 5)
+	ambiguous := row("e", "2", 5)
+	ambiguous.Ambiguous = true
+	must(t, second.Put(row("a", "2", 5)), second.Delete(0, []byte("b")), topic.Delete(0, []byte("c")), topic.Delete(1, []byte("d")),
+		first.Put(ambiguous), second.Put(ambiguous))
+	expect(t, first, 5, "a earlier", "b earlier", "c earlier", "d=1", "e=2")
+	expect(t, second, 5, "a=2", "e=2")
+	expectKeys(t, first, 2)
+	expectKeys(t, second, 2)
+
+	must(t, topic.Delete(0, []byte("c")), second.Put(row("c", "3", 5)), topic.Delete(0, []byte("c")))
+	must(t, topic.Keep(func(table *Table) bool { return table == second }))
+	expect(t, second, 5, "a=2", "c earlier", "e=2")
+}
+
+func TestAnonymousTablesKeepUnknownLinksForEachOther(t *testing.T) {
+	topic := open(t, nil).NewTopic(true)
+	tables := []*Table{topic.NewTable(), topic.NewTable()}
+	for _, table := range tables {
+		must(t, table.Put(row("a", "stub", Unknown)), table.Put(row("b", "1", 5)))
+	}
+	must(t, topic.Delete(0, []byte("a")))
+	for _, table := range slices.Concat(tables, tables) {
+		expect(t, table, Unknown, "a earlier")
+		expect(t, table, 5, "b=1")
+	}
 }
 
 // fill writes incompressible rows.
@@ -99,7 +140,7 @@ func fill(m Messages, megabytes int) (err error) {
 func TestLimits(t *testing.T) {
 	space := scratch.New()
 	space.SetLimit(1 << 20)
-	if err := fill(open(t, space).NewTable(), 64); !errors.Is(err, scratch.ErrFull) {
+	if err := fill(open(t, space).NewTopic(false).NewTable(), 64); !errors.Is(err, scratch.ErrFull) {
 		t.Errorf("table: %v", err)
 	}
 	if err := fill(NewFilter(0, []Parent{5}), 64); !errors.Is(err, ErrTooMany) {
@@ -110,7 +151,7 @@ func TestLimits(t *testing.T) {
 func TestWritesFailWithoutTheDirectory(t *testing.T) {
 	s := open(t, nil)
 	must(t, os.RemoveAll(s.dir.Path()))
-	if err := fill(s.NewTable(), 64); !errors.Is(err, ErrUnusable) {
+	if err := fill(s.NewTopic(false).NewTable(), 64); !errors.Is(err, ErrUnusable) {
 		t.Errorf("got %v", err)
 	}
 }
@@ -119,7 +160,7 @@ func TestLookupsFailOnCorruptFiles(t *testing.T) {
 	for _, size := range []int{0, 8 << 20} {
 		t.Run(strconv.Itoa(size), func(t *testing.T) {
 			s := open(t, nil)
-			table := s.NewTable()
+			table := s.NewTopic(false).NewTable()
 			must(t, fill(table, 1), s.commit(), s.db.Flush())
 			files, _ := filepath.Glob(filepath.Join(s.dir.Path(), "*.sst"))
 			for _, file := range files {

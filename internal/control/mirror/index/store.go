@@ -1,6 +1,7 @@
 package index
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -113,14 +114,39 @@ func (s *Store) commit() error {
 	return err
 }
 
-// scan visits the keys with a prefix, without it. The arguments are valid during the visit only.
-func (s *Store) scan(prefix []byte, visit func(key, value []byte) error) (err error) {
+// get returns nil for a missing key.
+func (s *Store) get(key []byte) ([]byte, error) {
 	if err := s.commit(); err != nil {
-		return err
+		return nil, err
+	}
+	value, closer, err := s.db.Get(key)
+	if errors.Is(err, pebble.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, s.fail(err)
+	}
+	defer closer.Close()
+	return bytes.Clone(value), nil
+}
+
+// newIterator returns an iterator over the keys with a prefix, which the caller closes.
+func (s *Store) newIterator(prefix []byte) (*pebble.Iterator, error) {
+	if err := s.commit(); err != nil {
+		return nil, err
 	}
 	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: prefix, UpperBound: after(prefix)})
 	if err != nil {
-		return s.fail(err)
+		return nil, s.fail(err)
+	}
+	return it, nil
+}
+
+// scan visits the keys with a prefix, without it. The arguments are valid during the visit only.
+func (s *Store) scan(prefix []byte, visit func(key, value []byte) error) error {
+	it, err := s.newIterator(prefix)
+	if err != nil {
+		return err
 	}
 	for ok := it.First(); ok && err == nil; ok = it.Next() {
 		err = visit(it.Key()[len(prefix):], it.Value())

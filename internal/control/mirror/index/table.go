@@ -2,13 +2,12 @@ package index
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // minSweepWrites keeps small tables from being swept often.
@@ -16,6 +15,8 @@ const minSweepWrites = 100_000
 
 // keyRange is the prefix of a set of keys in a Store.
 type keyRange uint32
+
+const keyRangeBytes = 4
 
 func (r keyRange) append(dst []byte) []byte { return binary.BigEndian.AppendUint32(dst, uint32(r)) }
 
@@ -32,42 +33,39 @@ func (s *Store) dropRange(r keyRange) error {
 	return s.wrote(s.batch.DeleteRange(r.append(nil), (r + 1).append(nil), nil))
 }
 
+// free deletes some ranges.
+func (s *Store) free(ranges []keyRange) error {
+	if len(ranges) == 0 {
+		return nil
+	}
+	for _, r := range ranges {
+		if err := s.dropRange(r); err != nil {
+			return err
+		}
+	}
+	if err := s.commit(); err != nil {
+		return err
+	}
+	_, err := s.db.AsyncFlush() // only then does Pebble free the space
+	return s.fail(err)
+}
+
 // Table is the index of one table. Writes never read, so a row's earlier links remain
 // until two sweeps have passed.
 type Table struct {
 	store           *Store
-	messages        keyRange // slot -> entry
+	topic           *Topic
+	messages        keyRange // slot -> entry; outdated unless the table owns the slot
 	links, oldLinks keyRange // foreign key, parent, slot, referenced values -> nothing
 
 	keys      int64 // at the last count
 	uncounted int64 // writes since then
+	countedAt int64 // Topic.writes then
 	linked    int64 // entries that were written to links
 	written   int64 // bytes
 	swept     time.Time
 
 	slot, key, value []byte // scratch space
-}
-
-// NewTable adds an empty table.
-func (s *Store) NewTable() *Table {
-	return &Table{store: s, messages: s.newRange(), links: s.newRange(), oldLinks: s.newRange()}
-}
-
-// Written returns the bytes of all messages that were put.
-func (t *Table) Written() int64 { return t.written }
-
-// Drop deletes the table.
-func (t *Table) Drop() error {
-	for _, r := range []keyRange{t.messages, t.links, t.oldLinks} {
-		if err := t.store.dropRange(r); err != nil {
-			return err
-		}
-	}
-	if err := t.store.commit(); err != nil {
-		return err
-	}
-	_, err := t.store.db.AsyncFlush() // only then does Pebble free the space
-	return t.store.fail(err)
 }
 
 func (t *Table) messageKey(slot []byte) []byte {
@@ -87,6 +85,13 @@ func (t *Table) Put(e *Entry) error {
 		t.value = nil
 	}
 	if err != nil {
+		return err
+	}
+	owner := t.messages
+	if e.Ambiguous {
+		owner = anyOwner
+	}
+	if err := t.topic.own(t.slot, owner); err != nil {
 		return err
 	}
 	return t.link(t.slot, e)
@@ -110,24 +115,59 @@ func (t *Table) link(slot []byte, e *Entry) error {
 func (t *Table) Delete(partition int32, key []byte) error {
 	t.uncounted++
 	t.slot = t.store.dictionary.appendSlot(t.slot[:0], partition, key)
-	return t.store.wrote(t.store.batch.Delete(t.messageKey(t.slot), nil))
+	if err := t.topic.disown(t.slot); err != nil {
+		return err
+	}
+	return t.deleteMessage(t.slot)
+}
+
+func (t *Table) deleteMessage(slot []byte) error {
+	return t.store.wrote(t.store.batch.Delete(t.messageKey(slot), nil))
+}
+
+// isOwner reports whether a value of Topic.owners includes the table.
+func (t *Table) isOwner(value []byte) bool {
+	if len(value) != keyRangeBytes {
+		return false
+	}
+	owner := keyRange(binary.BigEndian.Uint32(value))
+	return owner == t.messages || owner == anyOwner
 }
 
 // get returns nil for a deleted key.
 func (t *Table) get(slot []byte) (*Entry, error) {
-	if err := t.store.commit(); err != nil {
+	if t.topic.IsDivided() {
+		owner, err := t.store.get(t.topic.ownerKey(slot))
+		if !t.isOwner(owner) {
+			return nil, err
+		}
+	}
+	data, err := t.store.get(t.messageKey(slot))
+	if data == nil {
 		return nil, err
 	}
-	data, closer, err := t.store.db.Get(t.messageKey(slot))
-	if errors.Is(err, pebble.ErrNotFound) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, t.store.fail(err)
-	}
-	defer closer.Close()
-	e, err := t.store.dictionary.parseEntry(slot, bytes.Clone(data))
+	e, err := t.store.dictionary.parseEntry(slot, data)
 	return e, t.store.fail(err)
+}
+
+// scanMessages visits the live messages, and deletes those whose keys the table has lost.
+func (t *Table) scanMessages(visit func(slot, data []byte) error) error {
+	s := t.store
+	if !t.topic.IsDivided() {
+		return s.scan(t.messages.append(nil), visit)
+	}
+	owners, err := s.newIterator(t.topic.owners.append(nil))
+	if err != nil {
+		return err
+	}
+	err = s.scan(t.messages.append(nil), func(slot, data []byte) error {
+		key := t.topic.ownerKey(slot)
+		if owners.SeekGE(key) && bytes.Equal(owners.Key(), key) && t.isOwner(owners.Value()) {
+			return visit(slot, data)
+		}
+		return cmp.Or(s.fail(owners.Error()), t.deleteMessage(slot))
+	})
+	return cmp.Or(s.fail(owners.Close()), err)
 }
 
 // Lookup implements Messages.
@@ -149,7 +189,8 @@ func (t *Table) Lookup(foreignKey int, parent Parent, visit Visitor) error {
 			case len(referenced) > 0:
 				err = visit(nil, referenced, last == nil)
 			}
-			if err == nil && parent == Unknown { // every cascade would visit it again
+			// Every cascade would visit it again. In an anonymous topic, other tables must do so.
+			if err == nil && parent == Unknown && !t.topic.anonymous {
 				err = t.store.wrote(t.store.batch.Delete(slices.Concat(prefix, link), nil))
 			}
 			return err
@@ -163,9 +204,12 @@ func (t *Table) Lookup(foreignKey int, parent Parent, visit Visitor) error {
 
 // Keys implements Messages. The result is within a tenth of the truth.
 func (t *Table) Keys() (_ int64, err error) {
-	if t.uncounted > t.keys/10 {
-		t.keys, t.uncounted = 0, 0
-		err = t.store.scan(t.messages.append(nil), func(_, _ []byte) error {
+	byOthers := (t.topic.writes - t.countedAt) / int64(len(t.topic.tables))
+	if t.uncounted+byOthers > t.keys/10 {
+		t.keys = 0
+		t.uncounted = 0
+		t.countedAt = t.topic.writes
+		err = t.scanMessages(func(_, _ []byte) error {
 			t.keys++
 			return nil
 		})
@@ -173,9 +217,7 @@ func (t *Table) Keys() (_ int64, err error) {
 	return t.keys, err
 }
 
-// Sweep frees the space of outdated links once they may outnumber the others. It keeps those
-// that were valid at any time since neededSince.
-func (t *Table) Sweep(ctx context.Context, neededSince time.Time) error {
+func (t *Table) sweep(ctx context.Context, neededSince time.Time) error {
 	keys, err := t.Keys()
 	if err != nil || t.linked < 2*keys+minSweepWrites || t.swept.After(neededSince) {
 		return err
@@ -186,7 +228,7 @@ func (t *Table) Sweep(ctx context.Context, neededSince time.Time) error {
 	}
 	t.oldLinks, t.links = t.links, s.newRange()
 	t.linked, t.swept = 0, time.Now()
-	return s.scan(t.messages.append(nil), func(slot, data []byte) error {
+	return t.scanMessages(func(slot, data []byte) error {
 		e, err := s.dictionary.parseEntry(slot, data)
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return s.fail(err)

@@ -27,16 +27,17 @@ var (
 type Batch struct {
 	Graph *foreignkey.Graph // the foreign keys under which they were read
 
-	mu     *sync.Mutex               // the Store's; it guards the fields below
-	tables map[foreignkey.Table]bool // those whose drift records stand for the cascades
-	since  time.Time
-	until  time.Time // on the clock of the drift records
-	sealed bool      // later cascades go to another batch
-	parked bool      // see Store.Park
-	lists  []*keyList
-	byKey  map[*foreignkey.Key]*keyList
-	bytes  int
-	added  int64 // counts the keys, once for each fate
+	mu      *sync.Mutex               // the Store's; it guards the fields below
+	tables  map[foreignkey.Table]bool // those whose drift records stand for the cascades
+	since   time.Time
+	until   time.Time // on the clock of the drift records
+	sealed  bool      // later cascades go to another batch
+	parked  bool      // see Store.Park
+	removed bool      // from its queue
+	lists   []*keyList
+	byKey   map[*foreignkey.Key]*keyList
+	bytes   int
+	added   int64 // counts the keys, once for each fate
 
 	last     *foreignkey.Trigger // it comes again for each affected table
 	lastKept bool
@@ -46,11 +47,12 @@ type Batch struct {
 
 // keyList is the part of a batch for one foreign key.
 type keyList struct {
-	key   *foreignkey.Key
-	types []foreignkey.Type
-	seen  map[foreignkey.Tuple][fates]bool
-	all   [fates][]byte // as saved: a tuple of tuples, which only grows
-	todo  [fates][]foreignkey.Tuple
+	number int // its index in Batch.lists
+	key    *foreignkey.Key
+	types  []foreignkey.Type
+	seen   map[foreignkey.Tuple][fates]bool
+	all    [fates][]byte // as saved: a tuple of tuples, which only grows
+	todo   [fates][]foreignkey.Tuple
 
 	updatedAndDeleted bool // so the children of an updated parent may have been deleted
 }
@@ -93,7 +95,7 @@ func (b *Batch) add(key *foreignkey.Key, types []foreignkey.Type, f Fate, value 
 	}
 	l := b.byKey[key]
 	if l == nil {
-		l = &keyList{key: key, types: types, seen: map[foreignkey.Tuple][fates]bool{}}
+		l = &keyList{number: len(b.lists), key: key, types: types, seen: map[foreignkey.Tuple][fates]bool{}}
 		b.byKey[key], b.lists = l, append(b.lists, l)
 	}
 	seen, known := l.seen[value]
@@ -127,15 +129,62 @@ type Task struct {
 	UpdatedAndDeleted bool
 }
 
-// Next returns the most urgent task, or nil. Its keys remain until it is done.
-func (b *Batch) Next(skipped ...foreignkey.Table) *Task {
+// Families divides the tables that the keys lead to. No key of one family leads to a table of
+// another, so each can be finished by itself. The oldest keys come first.
+func (b *Batch) Families() (families [][]foreignkey.Table) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for f := range fates {
-		for _, l := range b.lists {
-			if slices.Contains(skipped, l.key.Child) {
-				continue
+	tables := reach(b.Graph, b.lists)
+	unassigned := map[foreignkey.Table]bool{}
+	for _, table := range tables {
+		unassigned[table] = true
+	}
+	var family []foreignkey.Table
+	assign := func(table foreignkey.Table) {
+		if unassigned[table] {
+			delete(unassigned, table)
+			family = append(family, table)
+		}
+	}
+	for _, first := range tables {
+		family = nil
+		assign(first)
+		for i := 0; i < len(family); i++ {
+			for _, key := range slices.Concat(b.Graph.ByParent[family[i]], b.Graph.ByChild[family[i]]) {
+				assign(key.Parent)
+				assign(key.Child)
 			}
+		}
+		if family != nil {
+			families = append(families, family)
+		}
+	}
+	return families
+}
+
+// listsOf returns the lists of some children, oldest first.
+func (b *Batch) listsOf(children []foreignkey.Table) (lists []*keyList) {
+	for _, table := range children {
+		for _, key := range b.Graph.ByChild[table] {
+			if l := b.byKey[key]; l != nil {
+				lists = append(lists, l)
+			}
+		}
+	}
+	slices.SortFunc(lists, func(a, b *keyList) int { return a.number - b.number })
+	return lists
+}
+
+// Next returns the most urgent task for some tables, or nil. Its keys remain until it is done.
+func (b *Batch) Next(children []foreignkey.Table) *Task {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.removed {
+		return nil
+	}
+	lists := b.listsOf(children)
+	for f := range fates {
+		for _, l := range lists {
 			if f == Suspect {
 				l.todo[f] = slices.DeleteFunc(l.todo[f], func(v foreignkey.Tuple) bool { return l.seen[v][Deleted] })
 			}

@@ -46,7 +46,8 @@ func TestOnlyProvenDeletesPassDownAsDeletes(t *testing.T) {
 }
 
 func TestBatchEndsCyclesAndIsBounded(t *testing.T) {
-	b, key := newWorld(t).keys.addBatch("k", nil, time.Now()), new(foreignkey.Key)
+	w := newWorld(t)
+	b, key := w.keys.addBatch("k", w.graph, time.Now()), w.graph.All[0]
 	add := func() {
 		for _, f := range []Fate{Suspect, Deleted} {
 			if err := b.Add(key, nil, f, foreignkey.NewTuple([]string{"1"})); err != nil {
@@ -55,10 +56,10 @@ func TestBatchEndsCyclesAndIsBounded(t *testing.T) {
 		}
 	}
 	add()
-	first := b.Next()
+	first := next(b)
 	add()
-	if b.Done(first); first.Fate != Deleted || b.Next() != nil {
-		t.Errorf("got %+v, then %+v", first, b.Next())
+	if b.Done(first); first.Fate != Deleted || next(b) != nil {
+		t.Errorf("got %+v, then %+v", first, next(b))
 	}
 	if err := b.Add(key, nil, Deleted, foreignkey.Tuple(strings.Repeat("x", maxBatchBytes))); !errors.Is(err, errTooMany) {
 		t.Errorf("got %v", err)

@@ -4,6 +4,8 @@
 //
 // A [Store] has a queue of batches for each sink. A [Batch] has the cascades of one period
 // under one set of foreign keys. Its repair adds the keys of each level of children in turn.
+// Tables that have no keys in common, such as those of different tenants, are released as soon
+// as theirs are done.
 //
 // # Crashes
 //

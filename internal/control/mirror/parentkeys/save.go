@@ -151,11 +151,14 @@ func encodeBatch(b *Batch, lists []*keyList) savedBatch {
 	for _, table := range reach(b.Graph, lists) {
 		out.ForeignKeys = append(out.ForeignKeys, b.Graph.ByChild[table]...)
 	}
+	indexes := map[*foreignkey.Key]uint{}
+	for i, key := range out.ForeignKeys {
+		indexes[key] = uint(i)
+	}
 	for _, l := range lists {
-		key := uint(slices.Index(out.ForeignKeys, l.key))
 		for f, name := range fateNames {
 			if len(l.all[f]) > 0 {
-				out.Parents = append(out.Parents, savedParents{key, l.types, name, l.all[f]})
+				out.Parents = append(out.Parents, savedParents{indexes[l.key], l.types, name, l.all[f]})
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package parentkeys
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -169,11 +170,24 @@ func (s *Store) Finish(sink string, b *Batch) {
 }
 
 func (s *Store) finish(sink string, b *Batch) {
+	s.release(sink, b, slices.Collect(maps.Keys(b.tables)))
+	s.remove(sink, b)
+}
+
+// Release clears the drift of some tables of a batch, to which none of its unrepaired keys lead.
+func (s *Store) Release(sink string, b *Batch, tables []foreignkey.Table) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.release(sink, b, tables)
+}
+
+func (s *Store) release(sink string, b *Batch, tables []foreignkey.Table) {
 	position := slices.Index(s.queues[sink], b)
-	if !s.remove(sink, b) {
-		return
-	}
-	for table := range b.tables {
+	for _, table := range tables {
+		if position < 0 || !b.tables[table] {
+			continue
+		}
+		delete(b.tables, table)
 		if slices.ContainsFunc(s.queues[sink][:position], func(earlier *Batch) bool { return earlier.tables[table] }) {
 			continue
 		}
@@ -208,7 +222,7 @@ func (s *Store) remove(sink string, b *Batch) bool {
 		return false
 	}
 	s.queues[sink], s.changes = slices.Delete(queue, i, i+1), s.changes+b.added+1
-	b.lists = nil // this ends a repair that is under way
+	b.removed = true // this ends a repair that is under way
 	return true
 }
 

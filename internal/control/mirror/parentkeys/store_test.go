@@ -79,12 +79,15 @@ func (w *world) read(parent string, values ...string) {
 	w.savedRecords = maps.Clone(w.records)
 }
 
+// next returns the most urgent task of all tables.
+func next(b *Batch) *Task { return b.Next(slices.Concat(b.Families()...)) }
+
 // expect finishes all batches, and checks their keys and the tables that are left to full comparisons.
 func (w *world) expect(keys, scans string) {
 	w.t.Helper()
 	var found, scanned []string
 	for b := w.keys.Begin("k"); b != nil; b = w.keys.Begin("k") {
-		for task := b.Next(); task != nil; task = b.Next() {
+		for task := next(b); task != nil; task = next(b) {
 			for _, value := range task.Values {
 				found = append(found, fmt.Sprintf("%s:%s:%s", task.Key.Child.Table, fateNames[task.Fate], value.Values()[0]))
 			}
@@ -196,7 +199,7 @@ func TestEachBatchHasItsOwnForeignKeys(t *testing.T) {
 	w.restart()
 	for _, want := range []string{foreignkey.Cascade, foreignkey.SetNull} {
 		b := w.keys.Begin("k")
-		if task := b.Next(); task.Key.OnDelete != want || len(task.Values) != 1 {
+		if task := next(b); task.Key.OnDelete != want || len(task.Values) != 1 {
 			t.Errorf("got %+v under %+v, want %s", task, task.Key, want)
 		}
 		w.keys.Finish("k", b)
@@ -312,8 +315,8 @@ func TestDiscardEndsARepair(t *testing.T) {
 	w.read("x", "1")
 	w.save()
 	b := w.keys.Begin("k")
-	if err := w.keys.Discard(t.Context(), func(string) bool { return true }); err != nil || b.Next() != nil {
-		t.Errorf("got %v and the task %v", err, b.Next())
+	if err := w.keys.Discard(t.Context(), func(string) bool { return true }); err != nil || next(b) != nil {
+		t.Errorf("got %v and the task %v", err, next(b))
 	}
 	w.restart()
 	w.expect("", "y")

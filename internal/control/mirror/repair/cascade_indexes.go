@@ -1,6 +1,7 @@
 package repair
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -24,27 +25,31 @@ type indexSet struct {
 	space *scratch.Space
 	log   *slog.Logger
 
-	store     *index.Store // nil without tables
-	tables    map[foreignkey.Table]*tableIndex
+	store     *index.Store // nil without indexes
+	indexes   map[indexName]*topicIndex
+	split     map[string]bool                // topics whose index did not fit, so that each table gets its own
 	unindexed map[foreignkey.Table]time.Time // until when
 	explained map[foreignkey.Table]bool      // the log says why they need full comparisons
 
-	maintained time.Time          // when maintenance was last considered
-	ordinal    int64              // that the sink had acknowledged when it last began
-	due        []foreignkey.Table // what is left of it
+	maintained time.Time   // when maintenance was last considered
+	ordinal    int64       // that the sink had acknowledged when it last began
+	due        []indexName // what is left of it
 }
 
-type tableIndex struct {
-	name  foreignkey.Table
-	graph *foreignkey.Graph
-	disk  *index.Table
-	topic *verify.TopicIndex
-	built bool
+type indexName struct {
+	topic string
+	table foreignkey.Table // zero unless the topic is split
+}
+
+type topicIndex struct {
+	*verify.TopicIndex
+	name indexName
+	user foreignkey.Table // the last one
 }
 
 func newIndexSet(space *scratch.Space, log *slog.Logger) *indexSet {
-	return &indexSet{space: space, log: log, maintained: time.Now(), tables: map[foreignkey.Table]*tableIndex{},
-		unindexed: map[foreignkey.Table]time.Time{}, explained: map[foreignkey.Table]bool{}}
+	return &indexSet{space: space, log: log, maintained: time.Now(), indexes: map[indexName]*topicIndex{},
+		split: map[string]bool{}, unindexed: map[foreignkey.Table]time.Time{}, explained: map[foreignkey.Table]bool{}}
 }
 
 // close deletes all indexes. s may be nil.
@@ -56,7 +61,7 @@ func (s *indexSet) close() {
 		s.log.Warn("cannot remove the cascade index", "error", err)
 	}
 	s.store = nil
-	clear(s.tables)
+	clear(s.indexes)
 }
 
 // check discards a store that has failed.
@@ -69,39 +74,43 @@ func (s *indexSet) check() {
 	}
 }
 
-// discard deletes all indexes. If space ran out, the largest table does without one for a while.
-func (s *indexSet) discard(err error) {
+// discard deletes all indexes. If space ran out, the largest is split by table, or else its
+// table does without one for a while. It reports whether it has split one.
+func (s *indexSet) discard(err error) (split bool) {
+	defer s.close()
 	fix := "set TMPDIR to another writable directory"
 	if errors.Is(err, scratch.ErrFull) {
 		fix = s.space.Fix()
 	}
 	s.log.Warn("cascade index discarded; its topics will be read again", "error", err, "hint", "if this repeats, "+fix)
-	var largest *tableIndex
-	for _, x := range s.tables {
-		if largest == nil || x.disk.Written() > largest.disk.Written() {
-			largest = x
-		}
+	if len(s.indexes) == 0 || !errors.Is(err, scratch.ErrFull) {
+		return false
 	}
-	if largest != nil && errors.Is(err, scratch.ErrFull) {
-		s.unindexed[largest.name] = time.Now().Add(unindexedFor)
+	largest := slices.MaxFunc(slices.Collect(maps.Values(s.indexes)), func(a, b *topicIndex) int {
+		return cmp.Compare(a.Disk().Written(), b.Disk().Written())
+	})
+	if largest.Tables() <= 1 {
+		s.unindexed[largest.user] = time.Now().Add(unindexedFor)
+		return false
 	}
-	s.close()
+	s.split[largest.name.topic] = true
+	s.log.Warn("the cascade index of a shared topic does not fit, so each of its tables will read it", "topic", largest.name.topic, "hint", fix)
+	return true
 }
 
 // get returns an index that is up to date and serves a search. Without disk, that costs a
 // read of the whole topic.
-func (s *indexSet) get(ctx context.Context, graph *foreignkey.Graph, name foreignkey.Table, child *verify.Child, search *verify.Search) (*verify.TopicIndex, error) {
+func (s *indexSet) get(ctx context.Context, name foreignkey.Table, child *verify.Child, search *verify.Search) (*verify.TopicIndex, error) {
 	for time.Now().After(s.unindexed[name]) {
 		fresh := s.store == nil
-		x, err := s.update(ctx, graph, name, child)
+		x, err := s.update(ctx, name, child)
 		if errors.Is(err, verify.ErrOutdated) {
-			x, err = s.update(ctx, graph, name, child)
+			x, err = s.update(ctx, name, child)
 		}
 		if !errors.Is(err, index.ErrUnusable) {
 			return x, err
 		}
-		s.discard(err)
-		if fresh {
+		if split := s.discard(err); fresh && !split {
 			s.unindexed[name] = time.Now().Add(unindexedFor)
 		}
 	}
@@ -109,37 +118,51 @@ func (s *indexSet) get(ctx context.Context, graph *foreignkey.Graph, name foreig
 	return x, child.Update(ctx, x)
 }
 
-// update builds or extends an index. It drops an outdated one.
-func (s *indexSet) update(ctx context.Context, graph *foreignkey.Graph, name foreignkey.Table, child *verify.Child) (_ *verify.TopicIndex, err error) {
-	if s.store == nil {
-		if s.store, err = index.Open(s.space); err != nil {
-			return nil, err
-		}
+// update builds or extends the index for a table. It drops an outdated one.
+func (s *indexSet) update(ctx context.Context, table foreignkey.Table, child *verify.Child) (*verify.TopicIndex, error) {
+	x, err := s.open(table, child)
+	if err != nil {
+		return nil, err
 	}
-	x, began := s.tables[name], time.Now()
-	if x == nil {
-		x = &tableIndex{name: name, disk: s.store.NewTable()}
-		x.topic = child.NewIndex(x.disk)
-		s.tables[name] = x
-	}
-	x.graph = graph
-	if err = child.Update(ctx, x.topic); errors.Is(err, verify.ErrOutdated) {
+	began := time.Now()
+	before, _ := x.Builds()
+	err = child.Update(ctx, x.TopicIndex)
+	if errors.Is(err, verify.ErrOutdated) {
 		s.drop(x)
 	}
 	if err != nil {
 		return nil, err
 	}
-	keys, err := x.disk.Keys()
-	if err == nil && !x.built {
-		x.built = true
-		s.log.Info("cascade index built", "table", name.String(), "keys", keys, "took", time.Since(began).Round(time.Millisecond), "total_bytes", s.store.Size())
+	keys, err := child.Keys(x.TopicIndex)
+	if builds, messages := x.Builds(); err == nil && builds > before {
+		s.log.Info("cascade index built", "table", table.String(), "keys", keys, "topic", x.name.topic, "tables", x.Tables(), "messages", messages,
+			"took", time.Since(began).Round(time.Millisecond), "total_bytes", s.store.Size())
 	}
-	return x.topic, err
+	return x.TopicIndex, err
 }
 
-func (s *indexSet) drop(x *tableIndex) {
-	delete(s.tables, x.name)
-	_ = x.disk.Drop() // check reports a failed store
+// open returns the index for a table, which may be empty.
+func (s *indexSet) open(table foreignkey.Table, child *verify.Child) (_ *topicIndex, err error) {
+	if s.store == nil {
+		s.store, err = index.Open(s.space)
+		if err != nil {
+			return nil, err
+		}
+	}
+	name := indexName{topic: child.Topic()}
+	if s.split[name.topic] {
+		name.table = table
+	}
+	if s.indexes[name] == nil {
+		s.indexes[name] = &topicIndex{name: name, TopicIndex: child.NewIndex(s.store, s.split[name.topic])}
+	}
+	s.indexes[name].user = table
+	return s.indexes[name], nil
+}
+
+func (s *indexSet) drop(x *topicIndex) {
+	delete(s.indexes, x.name)
+	_ = x.Disk().Drop() // check reports a failed store
 }
 
 // needMaintenance reports whether indexes wait for maintain. They all become due together, so
@@ -148,7 +171,7 @@ func (s *indexSet) needMaintenance(host Host, sink string) bool {
 	if len(s.due) == 0 && time.Since(s.maintained) > maintainEvery {
 		s.maintained = time.Now()
 		if cursor := host.Acknowledged(sink); cursor.Last() != s.ordinal {
-			s.ordinal, s.due = cursor.Last(), slices.Collect(maps.Keys(s.tables))
+			s.ordinal, s.due = cursor.Last(), slices.Collect(maps.Keys(s.indexes))
 		}
 	}
 	return len(s.due) > 0 && host.Ready(sink)
@@ -157,25 +180,23 @@ func (s *indexSet) needMaintenance(host Host, sink string) bool {
 // maintain follows topics between cascades, for about one tick. No cascade from before oldest is waiting.
 func (s *indexSet) maintain(ctx context.Context, v *verify.Verifier, oldest time.Time) (err error) {
 	for began := time.Now(); err == nil && len(s.due) > 0 && time.Since(began) < defaultTick; s.due = s.due[1:] {
-		if x := s.tables[s.due[0]]; x != nil && v.HasNews(ctx, x.topic) {
+		if x := s.indexes[s.due[0]]; x != nil && v.HasNews(ctx, x.TopicIndex) {
 			err = s.follow(ctx, v, x, oldest)
 		}
 	}
 	return err
 }
 
-func (s *indexSet) follow(ctx context.Context, v *verify.Verifier, x *tableIndex, oldest time.Time) error {
-	child, err := v.OpenChild(ctx, x.graph, x.name)
-	if needsScan(err) {
+func (s *indexSet) follow(ctx context.Context, v *verify.Verifier, x *topicIndex, oldest time.Time) error {
+	err := v.Follow(ctx, x.TopicIndex)
+	if errors.Is(err, verify.ErrOutdated) {
 		s.drop(x)
-	}
-	if err == nil {
-		_, err = s.update(ctx, x.graph, x.name, child)
+		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return x.disk.Sweep(ctx, oldest)
+	return x.Disk().Sweep(ctx, oldest)
 }
 
 // explain logs the first reason for which a table's cascades need a full comparison.

@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/internal/control/mirror/index"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
@@ -44,17 +45,33 @@ func (r *cascadeRound) requireScan(table foreignkey.Table) bool {
 	return r.worker.keys.RequireScan(r.worker.sink, table)
 }
 
+// run repairs one family of tables after another, and clears the drift of each at once.
 func (r *cascadeRound) run(ctx context.Context) error {
-	r.children = map[foreignkey.Table]*verify.Child{}
 	r.blocked = nil
-	for t := r.batch.Next(); t != nil; t = r.batch.Next(r.blocked...) {
+	for _, family := range r.batch.Families() {
+		blocked := len(r.blocked)
+		if err := r.repairFamily(ctx, family); err != nil {
+			return err
+		}
+		if len(r.blocked) == blocked {
+			r.worker.keys.Release(r.worker.sink, r.batch, family)
+		}
+	}
+	return nil
+}
+
+func (r *cascadeRound) repairFamily(ctx context.Context, family []foreignkey.Table) error {
+	r.children = map[foreignkey.Table]*verify.Child{}
+	for t := r.batch.Next(family); t != nil; t = r.batch.Next(family) {
 		err := r.do(ctx, t)
 		if errors.Is(err, index.ErrUnusable) || errors.Is(err, verify.ErrOutdated) {
 			err = r.do(ctx, t) // with a new index
 		}
 		if IsLocked(err) {
 			r.worker.noteLock(t.Key.Child)
-			r.blocked = append(r.blocked, r.batch.Graph.Subtree(t.Key.Child)...)
+			locked := r.batch.Graph.Subtree(t.Key.Child)
+			r.blocked = append(r.blocked, locked...)
+			family = slices.DeleteFunc(slices.Clone(family), func(table foreignkey.Table) bool { return slices.Contains(locked, table) })
 			continue
 		}
 		if err != nil && !needsScan(err) {
@@ -97,7 +114,7 @@ func (r *cascadeRound) do(ctx context.Context, t *parentkeys.Task) (err error) {
 	if l.search, err = l.child.NewSearch(ctx, &verify.Parents{Key: t.Key, Types: t.Types, Values: t.Values}); err != nil {
 		return err
 	}
-	if l.index, err = r.worker.indexes.get(ctx, r.batch.Graph, t.Key.Child, l.child, l.search); err != nil {
+	if l.index, err = r.worker.indexes.get(ctx, t.Key.Child, l.child, l.search); err != nil {
 		return err
 	}
 	if t.Fate.IsNew() {

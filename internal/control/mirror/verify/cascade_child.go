@@ -3,9 +3,11 @@ package verify
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/index"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
@@ -14,14 +16,24 @@ import (
 // Child is a table that foreign keys change. It finds the messages of the rows that refer to
 // given parents. It belongs to a Verifier, and shows the table as it was when it was opened.
 type Child struct {
+	childColumns
 	topicReader *topicReader
 	table       *table
-	signature   string
+	origins     string // of an anonymous topic: the values by which keys name its tables
 
-	keys       []*foreignkey.Key
-	referring  []keyColumns            // for each of keys
-	referenced []keyColumns            // the distinct ones to which other tables refer
-	targets    map[*foreignkey.Key]int // for the keys of those tables, the index in referenced
+	graph   *foreignkey.Graph
+	keys    []*foreignkey.Key       // one for each of referring
+	targets map[*foreignkey.Key]int // for the keys of other tables, the index in referenced
+}
+
+// childColumns is what an index needs to read the messages of a table.
+type childColumns struct {
+	definition *event.Table
+	referring  []keyColumns // for each of its foreign keys
+	referenced []keyColumns // the distinct ones to which other tables refer
+
+	signature string // changes with all that gives indexed values their meaning
+	nulls     string // changes with all that tells a NULL from an unknown value
 }
 
 // Parents is a set of parent keys.
@@ -33,7 +45,7 @@ type Parents struct {
 
 // OpenChild describes a table of graph.
 func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name foreignkey.Table) (*Child, error) {
-	s, err := v.session.prepare(ctx, func(n connector.TableName) bool { return foreignkey.NewTable(n.Schema, n.Table, n.Caseless) == name })
+	s, err := v.session.prepare(ctx, func(n connector.TableName) bool { return graphName(n) == name })
 	switch {
 	case err != nil:
 		return nil, err
@@ -44,28 +56,100 @@ func (v *Verifier) OpenChild(ctx context.Context, graph *foreignkey.Graph, name 
 	case s.tables[0].result.Err != nil:
 		return nil, s.tables[0].result.Err
 	}
-	c := &Child{topicReader: newTopicReader(s, s.topics[0]), table: s.tables[0], keys: graph.ByChild[name], targets: map[*foreignkey.Key]int{}}
+	c, err := v.session.describeChild(ctx, graph, s.tables[0])
+	if err != nil {
+		return nil, err
+	}
+	c.topicReader = newTopicReader(s, s.topics[0])
+	if s.topics[0].anonymous {
+		c.origins = fmt.Sprintf("%q", slices.Sorted(maps.Keys(c.topicReader.index.byOrigin)))
+	}
+	return c, nil
+}
+
+func graphName(n connector.TableName) foreignkey.Table {
+	return foreignkey.NewTable(n.Schema, n.Table, n.Caseless)
+}
+
+// describeChild returns a Child without a topic.
+func (s *session) describeChild(ctx context.Context, graph *foreignkey.Graph, t *table) (*Child, error) {
+	c := &Child{table: t, graph: graph, keys: graph.ByChild[graphName(t.name)], targets: map[*foreignkey.Key]int{}}
+	c.definition = t.definition
 	for _, key := range c.keys {
-		columns, err := v.session.describeColumns(ctx, c.table, key.Columns)
+		columns, err := s.describeColumns(ctx, t, key.Columns)
 		if err != nil {
 			return nil, err
 		}
 		c.referring = append(c.referring, columns)
 	}
 	var described []foreignkey.Tuple
-	for _, key := range graph.ByParent[name] {
+	for _, key := range graph.ByParent[graphName(t.name)] {
 		names := foreignkey.NewTuple(key.ParentColumns)
 		if !slices.Contains(described, names) {
-			columns, err := v.session.describeColumns(ctx, c.table, key.ParentColumns)
+			columns, err := s.describeColumns(ctx, t, key.ParentColumns)
 			if err != nil {
 				return nil, err
 			}
-			described, c.referenced = append(described, names), append(c.referenced, columns)
+			described = append(described, names)
+			c.referenced = append(c.referenced, columns)
 		}
 		c.targets[key] = slices.Index(described, names)
 	}
-	c.signature = fmt.Sprintln(s.topics[0].name, s.topics[0].anonymous, c.referring, c.referenced)
+	c.signature = fmt.Sprintln(c.referring, c.referenced)
+	c.nulls = c.describeNulls(s.format.omitsNulls)
 	return c, nil
+}
+
+func (c *childColumns) describeNulls(omitted bool) string {
+	var nullable []bool
+	for _, key := range slices.Concat(c.referring, c.referenced) {
+		for _, column := range key.columns {
+			nullable = append(nullable, column.Nullable)
+		}
+	}
+	var names []string // see indexedTable.mayHaveRenamedField
+	for i := 0; omitted && i < len(c.definition.Columns); i++ {
+		names = append(names, c.definition.Columns[i].Name)
+	}
+	return fmt.Sprintf("%v %q", nullable, names)
+}
+
+// routedTo returns the listed tables of a topic.
+func (s *session) routedTo(topic string) map[connector.TableName]bool {
+	names := map[connector.TableName]bool{}
+	for _, t := range s.listing.tables {
+		if t.Topic == topic {
+			names[TableName(t)] = true
+		}
+	}
+	return names
+}
+
+// openSiblings describes the other tables of the topic that have foreign keys. It leaves out those
+// that it cannot read now, because their own cascades will try again and report the cause.
+func (c *Child) openSiblings(ctx context.Context) (siblings []*Child, _ error) {
+	s := c.topicReader.session
+	wanted := s.routedTo(c.Topic())
+	maps.DeleteFunc(wanted, func(n connector.TableName, _ bool) bool {
+		return n == c.Name() || len(c.graph.ByChild[graphName(n)]) == 0
+	})
+	if len(wanted) == 0 {
+		return nil, nil
+	}
+	selected, err := s.prepare(ctx, func(n connector.TableName) bool { return wanted[n] })
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range selected.tables {
+		if !wanted[t.name] || t.result.Err != nil || t.result.Dropped {
+			continue
+		}
+		sibling, err := s.describeChild(ctx, c.graph, t)
+		if err == nil && slices.ContainsFunc(sibling.referring, func(k keyColumns) bool { return k.err == nil }) {
+			siblings = append(siblings, sibling)
+		}
+	}
+	return siblings, context.Cause(ctx)
 }
 
 // Name returns the table's name as the source lists it.
@@ -139,7 +223,14 @@ func (s *Search) ForUnknown() *Search {
 }
 
 // NewFilter returns an index that needs no disk, and serves only s and s.ForUnknown().
-func (s *Search) NewFilter() *TopicIndex { return s.child.NewIndex(index.NewFilter(s.key, s.parents)) }
+func (s *Search) NewFilter() *TopicIndex {
+	c, filter := s.child, index.NewFilter(s.key, s.parents)
+	x := &TopicIndex{topic: c.Topic(), origins: c.origins, history: len(c.referenced) > 0, writer: indexWriter{deleteUnowned: filter.Delete}}
+	x.tables.distinct = []*indexedTable{newIndexedTable(c, filter)}
+	x.tables.put(c, x.tables.distinct[0])
+	x.tables.setTopic(c.topicReader.topic)
+	return x
+}
 
 // Condition returns the SQL that selects the parents' rows.
 func (s *Search) Condition() (string, error) { return s.child.referring[s.key].condition(s.values) }
@@ -168,7 +259,7 @@ func (s *Search) Run(ctx context.Context, x *TopicIndex, visit func(*Matches) er
 		for _, p := range x.partitions {
 			m.Read = append(m.Read, p.ScanCursor)
 		}
-		if m.Keys, err = x.messages.Keys(); err != nil {
+		if m.Keys, err = s.child.Keys(x); err != nil {
 			return err
 		}
 		return visit(m)
@@ -198,7 +289,7 @@ func (s *Search) Run(ctx context.Context, x *TopicIndex, visit func(*Matches) er
 		if err := context.Cause(ctx); err != nil {
 			return err
 		}
-		if err := x.messages.Lookup(s.key, parent, collect); err != nil {
+		if err := s.child.messagesIn(x).Lookup(s.key, parent, collect); err != nil {
 			return err
 		}
 	}

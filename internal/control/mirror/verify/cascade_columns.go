@@ -74,10 +74,11 @@ func (s *session) describeColumns(ctx context.Context, t *table, names []string)
 	if k.err = CheckIndexable(s.sink, &t.layout, names); k.err != nil {
 		return k, nil
 	}
+	format := s.format.Format // a copy, so that an index does not keep the session's encoders
 	for _, name := range names {
 		i := transform.FindColumn(t.definition, name)
 		c := keyColumn{Column: &t.definition.Columns[i], inKey: slices.Contains(t.layout.Key, i)}
-		c.reader = message.NewColumnReader(&s.format.Format, c.Column, t.revealed[i])
+		c.reader = message.NewColumnReader(&format, c.Column, t.revealed[i])
 		if c.Class == event.ClassChar {
 			collations, err := s.reader.Collations(ctx, t.name)
 			if err != nil {

@@ -1,91 +1,134 @@
 package verify
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"io"
 	"slices"
 
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/index"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/message"
-	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
-	"github.com/binlogmq/binlogmq/internal/shape/transform"
 	"github.com/binlogmq/binlogmq/sink"
-)
-
-// Messages are indexed in batches, because hashing text takes a query.
-const (
-	indexBatch      = 2000
-	indexBatchBytes = 1 << 20
 )
 
 // ErrOutdated means that a TopicIndex must be built again.
 var ErrOutdated = errors.New("the topic or the foreign keys have changed")
 
-// TopicIndex has the messages of one table, as far as its topic has been read.
+// TopicIndex has the messages of a topic's child tables, as far as the topic has been read.
+//
+// All its tables share one read position. When a table joins, or its foreign keys change, that
+// position goes back to before its first message. The other tables then get some messages
+// twice, which changes nothing once the end is reached again.
 type TopicIndex struct {
-	messages   index.Messages
-	signature  string // of the Child that fills it
+	topic   string
+	origins string // see Child
+	tables  indexedTables
+	alone   bool // no other table joins the first
+	writer  indexWriter
+
 	partitions []*partition
-	built      bool // it has reached the topic's end once
+	history    bool // they are read with replaced messages
+	starts     tableStarts
+	built      bool // it has reached the topic's end since a table last joined
 	expired    bool // retention may have removed messages before that
-
-	pending      []pendingMessage // read, but not yet in messages
-	pendingBytes int
+	builds     int
+	lastBuild  int64 // messages that it has read
 }
 
-type pendingMessage struct {
-	index.Entry
-	parents []foreignkey.Tuple // nil if the key has no live row of the table
+// NewIndex returns an index that [Child.Update] fills. Unless it is for this table alone, that
+// also fills it for the other tables of the topic that have foreign keys.
+func (c *Child) NewIndex(store *index.Store, alone bool) *TopicIndex {
+	disk := store.NewTopic(c.topicReader.topic.anonymous)
+	return &TopicIndex{topic: c.Topic(), origins: c.origins, alone: alone, tables: indexedTables{disk: disk}, writer: indexWriter{deleteUnowned: disk.Delete}}
 }
 
-// NewIndex returns an index that [Child.Update] fills.
-func (c *Child) NewIndex(messages index.Messages) *TopicIndex {
-	return &TopicIndex{messages: messages, signature: c.signature}
-}
+// Disk returns the storage of an index from [Child.NewIndex].
+func (x *TopicIndex) Disk() *index.Topic { return x.tables.disk }
 
-// Update reads the topic up to its end. After an error from the broker or the source, it can resume.
+// Tables returns the number of tables that it serves.
+func (x *TopicIndex) Tables() int { return len(x.tables.byName) }
+
+// Builds returns how often it has been filled for new tables, and how many messages the last time took.
+func (x *TopicIndex) Builds() (count int, messages int64) { return x.builds, x.lastBuild }
+
+// Keys estimates the live keys of a table in x, which must be up to date.
+func (c *Child) Keys(x *TopicIndex) (int64, error) { return c.messagesIn(x).Keys() }
+
+func (c *Child) messagesIn(x *TopicIndex) index.Messages { return x.tables.byName[c.Name()].messages }
+
+// Update makes x serve the table, and reads the topic up to its end. After an error from the
+// broker or the source, it can resume.
 func (c *Child) Update(ctx context.Context, x *TopicIndex) error {
-	v := c.topicReader
-	v.partitions = nil
-	if err := v.findPartitions(ctx); err != nil {
-		return err
-	}
-	if x.signature != c.signature || len(v.partitions) < len(x.partitions) {
+	if x.origins != c.origins {
 		return ErrOutdated
 	}
-	x.partitions = append(x.partitions, v.partitions[len(x.partitions):]...)
-	progress := v.selection.startStep(Progress{Step: "indexing topic " + v.topic.name, Unit: "messages", Whole: !x.built}, 0)
-	defer v.session.opts.Progress(Progress{})
-	for i, p := range x.partitions {
-		p.State, p.Claim = v.partitions[i].State, v.partitions[i].Claim
-		p.History = len(c.referenced) > 0 // a row's earlier parents lead to its descendants
-		err := v.readPartition(ctx, p, func(r *sink.Record) error {
-			return cmp.Or(c.addMessage(ctx, x, p, r), progress.add(ctx, 1))
-		})
+	if !x.tables.refresh(c) {
+		if err := x.admit(ctx, c); err != nil {
+			return err
+		}
+	}
+	return x.read(ctx, c.topicReader)
+}
+
+// admit adds a table, and all others that would otherwise need a read of their own.
+func (x *TopicIndex) admit(ctx context.Context, c *Child) error {
+	children := []*Child{c}
+	if !x.alone {
+		siblings, err := c.openSiblings(ctx)
 		if err != nil {
 			return err
 		}
-		if p.Overtaken {
-			return ErrOutdated
+		children = append(children, siblings...)
+	}
+	// Only the old position can show that the present tables have missed a tombstone.
+	if x.Tables() > 0 {
+		if err := x.read(ctx, c.topicReader); err != nil {
+			return err
 		}
 	}
-	if err := c.storePending(ctx, x); err != nil {
+	joined, err := x.tables.add(children)
+	if len(joined) > 0 {
+		x.rewind(joined)
+	}
+	return err
+}
+
+// rewind moves the read position to before the first message of some new tables.
+func (x *TopicIndex) rewind(joined []*Child) {
+	x.built = false
+	hasChildren := slices.ContainsFunc(joined, func(c *Child) bool { return len(c.referenced) > 0 })
+	if x.starts.areKnown() && (x.history || !hasChildren) {
+		x.partitions = x.starts.before(joined, x.partitions)
+		return
+	}
+	x.partitions = nil
+	x.history = x.history || hasChildren // a row's earlier parents lead to its descendants
+	if x.tables.disk.IsDivided() {
+		x.starts = newTableStarts()
+	}
+}
+
+// Follow reads the topic of x up to its end, and removes the tables that the sink no longer
+// publishes to it. It describes no table.
+func (v *Verifier) Follow(ctx context.Context, x *TopicIndex) error {
+	s, err := v.session.prepare(ctx, func(connector.TableName) bool { return false })
+	if err != nil {
 		return err
 	}
-	hasChildren, mayBeTrimmed := len(c.referenced) > 0, slices.ContainsFunc(x.partitions, func(p *partition) bool { return !p.Untrimmed })
-	if !x.built && hasChildren && mayBeTrimmed {
-		bounded, cancel := context.WithTimeout(ctx, v.session.brokerWait())
-		defer cancel()
-		command, err := v.session.broker.CompactCommand(bounded, v.topic.name)
-		if err != nil {
-			return topicError(ctx, err)
-		}
-		x.expired = command != ""
+	if x.Tables() == 0 {
+		return ErrOutdated
 	}
-	x.built = true
+	if err := x.read(ctx, newTopicReader(s, &topic{name: x.topic, tables: x.tables.identities})); err != nil {
+		return err
+	}
+	if err := x.tables.keep(v.session.routedTo(x.topic)); err != nil {
+		return err
+	}
+	if x.Tables() == 0 {
+		return ErrOutdated
+	}
 	return nil
 }
 
@@ -99,8 +142,56 @@ func (v *Verifier) HasNews(ctx context.Context, x *TopicIndex) bool {
 	})
 }
 
-func (c *Child) addMessage(ctx context.Context, x *TopicIndex, p *partition, r *sink.Record) error {
-	v := c.topicReader
+func (x *TopicIndex) read(ctx context.Context, v *topicReader) error {
+	v.partitions = nil
+	if err := v.findPartitions(ctx); err != nil {
+		return err
+	}
+	if len(v.partitions) < len(x.partitions) {
+		return ErrOutdated
+	}
+	x.partitions = append(x.partitions, v.partitions[len(x.partitions):]...)
+	x.starts.beginRead(x.partitions)
+	progress := v.selection.startStep(Progress{Step: "indexing topic " + x.topic, Unit: "messages", Whole: !x.built}, 0)
+	defer v.session.opts.Progress(Progress{})
+	for i, p := range x.partitions {
+		p.State = v.partitions[i].State
+		p.Claim = v.partitions[i].Claim
+		p.History = x.history
+		err := v.readPartition(ctx, p, func(r *sink.Record) error {
+			return cmp.Or(x.addMessage(ctx, v, p, r), progress.add(ctx, 1))
+		})
+		if err != nil {
+			return err
+		}
+		if p.Overtaken {
+			return ErrOutdated
+		}
+	}
+	if err := x.writer.flush(ctx, v.session.reader); err != nil || x.built {
+		return err
+	}
+	x.lastBuild = progress.Done
+	return x.finishBuild(ctx, v.session)
+}
+
+func (x *TopicIndex) finishBuild(ctx context.Context, s *session) error {
+	mayBeTrimmed := slices.ContainsFunc(x.partitions, func(p *partition) bool { return !p.Untrimmed })
+	if x.history && mayBeTrimmed {
+		bounded, cancel := context.WithTimeout(ctx, s.brokerWait())
+		defer cancel()
+		command, err := s.broker.CompactCommand(bounded, x.topic)
+		if err != nil {
+			return topicError(ctx, err)
+		}
+		x.expired = x.expired || command != ""
+	}
+	x.built = true
+	x.builds++
+	return nil
+}
+
+func (x *TopicIndex) addMessage(ctx context.Context, v *topicReader, p *partition, r *sink.Record) error {
 	var e entry
 	if morePartsFollow := v.applyHeaders(&e, p, r); morePartsFollow || len(r.Key) == 0 {
 		return nil
@@ -114,80 +205,21 @@ func (c *Child) addMessage(ctx context.Context, x *TopicIndex, p *partition, r *
 	case value.Kind == message.Statement || value.Kind == message.Truncate:
 		return nil
 	}
-	m := pendingMessage{Entry: index.Entry{Partition: p.Partition}}
-	id := v.index.find(key, value)
-	if mayBeChild := id == c.table.id || id == anyTable; mayBeChild && value.Kind == message.Upsert {
+	owners := x.tables.ownersOf(key, value)
+	if value.Kind == message.Upsert {
+		x.starts.note(x.tables.finder, key, value)
+	}
+	if value.Kind != message.Upsert || len(owners) == 0 {
+		x.writer.addDelete(owners, p.Partition, r.Key)
+	} else {
 		if e.is(flagOversized) {
 			value.Row = nil // only the key of a stub is true
 		}
-		m.Record = copyRecord(r, !e.is(flagOversized))
-		c.readValues(&m, key, value.Row)
+		stored := index.Entry{Partition: p.Partition, Record: copyRecord(r, !e.is(flagOversized))}
+		x.writer.addRow(owners, stored, key, value.Row, v.session.format.omitsNulls)
 	}
-	m.Key = bytes.Clone(r.Key)
-	x.pending = append(x.pending, m)
-	x.pendingBytes += len(m.Key) + len(m.Value)
-	if len(x.pending) < indexBatch && x.pendingBytes < indexBatchBytes {
+	if !x.writer.isFull() {
 		return nil
 	}
-	return c.storePending(ctx, x)
-}
-
-// copyRecord copies what a comparison needs of a message, except for its key.
-func copyRecord(r *sink.Record, whole bool) sink.Record {
-	out := *r
-	out.Value, out.SchemaVersion, out.Headers = bytes.Clone(r.Value), bytes.Clone(r.SchemaVersion), nil
-	for _, h := range r.Headers {
-		if h.Name == "seq" || h.Name == "stub" || h.Name == "part" && !whole {
-			out.Headers = append(out.Headers, sink.Header{Name: h.Name, Value: bytes.Clone(h.Value)})
-		}
-	}
-	return out
-}
-
-func (c *Child) readValues(m *pendingMessage, key *message.Key, row []message.Field) {
-	omitsNulls := c.topicReader.session.format.omitsNulls && len(row) > 0 && !c.mayHaveRenamedField(row)
-	read := func(keys []keyColumns) []foreignkey.Tuple {
-		tuples := make([]foreignkey.Tuple, len(keys))
-		for i := range keys {
-			tuples[i] = keys[i].read(key, row, omitsNulls)
-		}
-		return tuples
-	}
-	m.parents = read(c.referring)
-	m.Parents = make([]index.Parent, len(m.parents))
-	m.Referenced = []byte(foreignkey.NewTuple(read(c.referenced)))
-}
-
-// mayHaveRenamedField reports whether a field is no column, and so may be the earlier name of a missing one.
-func (c *Child) mayHaveRenamedField(row []message.Field) bool {
-	return slices.ContainsFunc(row, func(f message.Field) bool { return transform.FindColumn(c.table.definition, string(f.Name)) < 0 })
-}
-
-func (c *Child) storePending(ctx context.Context, x *TopicIndex) (err error) {
-	tuples := make([]foreignkey.Tuple, len(x.pending))
-	for k := range c.referring {
-		for i := range x.pending {
-			if m := &x.pending[i]; m.parents != nil {
-				tuples[i] = m.parents[k]
-			}
-		}
-		parents, err := c.referring[k].hash(ctx, c.topicReader.session.reader, tuples)
-		if err != nil {
-			return err
-		}
-		for i := range x.pending {
-			if m := &x.pending[i]; m.parents != nil {
-				m.Parents[k] = parents[i]
-			}
-		}
-	}
-	for i := 0; i < len(x.pending) && err == nil; i++ {
-		if m := &x.pending[i]; m.parents != nil {
-			err = x.messages.Put(&m.Entry)
-		} else {
-			err = x.messages.Delete(m.Partition, m.Key)
-		}
-	}
-	x.pending, x.pendingBytes = nil, 0
-	return err
+	return x.writer.flush(ctx, v.session.reader)
 }

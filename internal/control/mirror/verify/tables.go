@@ -56,8 +56,8 @@ func (s *session) findDropped(ctx context.Context) (tables []drift.ListedTable) 
 		s.reader.AssumeEmpty(name, "")
 	}
 	s.dropped = map[connector.TableName]string{}
-	for _, r := range s.opts.Drift.Records(s.sink.Name) {
-		if r.Definition == "" || s.opts.Automatic == nil || slices.ContainsFunc(s.listing.tables, func(t drift.ListedTable) bool { return t.SinkTable == r.SinkTable }) {
+	for _, r := range s.opts.Drift.FindRecords(s.sink.Name, func(r *drift.Record) bool { return r.Definition != "" }) {
+		if s.opts.Automatic == nil || slices.ContainsFunc(s.listing.tables, func(t drift.ListedTable) bool { return t.SinkTable == r.SinkTable }) {
 			continue
 		}
 		t := drift.ListedTable{SinkTable: r.SinkTable, Caseless: s.listing.caseless}
@@ -183,12 +183,17 @@ const (
 	otherTable = -2
 )
 
-// find returns the ID of a message's table.
-func (x *tableIndex) find(key *message.Key, value *message.Value) int32 {
-	var origin []byte
+// origin returns the value of a route's key field, or nil.
+func (x *tableIndex) origin(key *message.Key) (origin []byte) {
 	for i := 0; i < len(x.keyFields) && origin == nil; i++ {
 		origin = key.Field(x.keyFields[i])
 	}
+	return origin
+}
+
+// find returns the ID of a message's table.
+func (x *tableIndex) find(key *message.Key, value *message.Value) int32 {
+	origin := x.origin(key)
 	t := x.byOrigin[string(origin)]
 	if len(value.Table) > 0 {
 		if t == nil || t.name.Table != string(value.Table) || t.name.Schema != string(value.Schema) {
