@@ -44,7 +44,7 @@ func (w *tenants) database(i int) string { return fmt.Sprint(w.db, "_", i) }
 
 // launch starts the process, and returns when each table was last compared.
 func (w *tenants) launch() map[string]time.Time {
-	w.child = process.StartWith(w.t, w.config, process.Options{Env: []string{"TMPDIR=" + w.t.TempDir()}})
+	w.child = process.StartWith(w.t, w.config, process.Options{Env: []string{"TMPDIR=" + w.t.TempDir()}, Admin: "pprof: true"})
 	w.child.AwaitReady()
 	return w.awaitSettled()
 }

@@ -69,7 +69,8 @@ func copyRecord(r *sink.Record, whole bool) sink.Record {
 	out.SchemaVersion = bytes.Clone(r.SchemaVersion)
 	out.Headers = nil
 	for _, h := range r.Headers {
-		if h.Name == "seq" || h.Name == "stub" || h.Name == "part" && !whole {
+		lacksParts := h.Name == "part" && !whole
+		if h.Name == "seq" || h.Name == "stub" || lacksParts {
 			out.Headers = append(out.Headers, sink.Header{Name: h.Name, Value: bytes.Clone(h.Value)})
 		}
 	}

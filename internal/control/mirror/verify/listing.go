@@ -15,6 +15,8 @@ type listing struct {
 	tables   []drift.ListedTable
 	caseless bool
 	version  int64 // see state.DriftLog.TablesVersion
+
+	apart map[topicShape]bool // see standsApart
 }
 
 // list asks the source for the tables that the sink publishes.
@@ -22,7 +24,7 @@ func (s *session) list(ctx context.Context) ([]drift.ListedTable, error) {
 	if err := s.loadFormat(ctx); err != nil {
 		return nil, err
 	}
-	l := &listing{version: s.opts.Drift.TablesVersion()}
+	l := &listing{version: s.opts.Drift.TablesVersion(), apart: map[topicShape]bool{}}
 	names, err := s.source.Tables(ctx, math.MaxInt)
 	if err != nil {
 		return nil, err

@@ -89,6 +89,9 @@ func (s *selection) addTopic(ctx context.Context, name string, routed []connecto
 	origins := map[string]bool{}
 	rivals := map[connector.TableName]bool{} // their rows can have the keys of selected ones
 	for _, selected := range []bool{true, false} {
+		if !selected && (len(tables) == len(routed) || s.session.standsApart(ctx, tables[0], routed)) {
+			break
+		}
 		for _, n := range routed {
 			if s.selected(n) != selected {
 				continue

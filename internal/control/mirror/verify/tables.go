@@ -76,21 +76,6 @@ func matches(patterns []string, name connector.TableName) bool {
 	return err == nil && f.For(name.Caseless).Match(name.Schema, name.Table)
 }
 
-// canShareKeys reports whether the sink's keys fail to tell a table from another one.
-func (s *session) canShareKeys(ctx context.Context, t *table, other connector.TableName) bool {
-	if t.definition == nil {
-		return false
-	}
-	twin := *t.definition
-	twin.Schema, twin.Name, twin.Columns = other.Schema, other.Table, slices.Clone(twin.Columns)
-	if twin.Compile() != nil {
-		return true
-	}
-	own, ownErr := s.format.shaped.SampleKeys(ctx, t.definition)
-	theirs, err := s.format.shaped.SampleKeys(ctx, &twin)
-	return ownErr != nil || err != nil || len(own) > 0 && len(theirs) > 0 && own[0].Key == theirs[0].Key
-}
-
 // describe loads a table's definition and layout, and rejects tables whose topic
 // does not hold the state of their rows.
 func (s *session) describe(ctx context.Context, t *table) (err error) {

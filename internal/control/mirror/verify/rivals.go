@@ -1,0 +1,84 @@
+package verify
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/message"
+)
+
+// twinOf returns a table's definition under another name.
+func twinOf(t *table, name connector.TableName) (*event.Table, error) {
+	twin := *t.definition
+	twin.Schema = name.Schema
+	twin.Name = name.Table
+	twin.Columns = slices.Clone(twin.Columns)
+	return &twin, twin.Compile()
+}
+
+// canShareKeys reports whether the sink's keys fail to tell a table from another one.
+func (s *session) canShareKeys(ctx context.Context, t *table, other connector.TableName) bool {
+	if t.definition == nil {
+		return false
+	}
+	twin, err := twinOf(t, other)
+	if err != nil {
+		return true
+	}
+	own, ownErr := s.format.shaped.SampleKeys(ctx, t.definition)
+	theirs, err := s.format.shaped.SampleKeys(ctx, twin)
+	return ownErr != nil || err != nil || len(own) > 0 && len(theirs) > 0 && own[0].Key == theirs[0].Key
+}
+
+// topicShape stands for the tables of a topic that have the same definition.
+type topicShape struct {
+	topic      string
+	tables     int
+	keyRule    bridge.KeyRule
+	definition string
+}
+
+// standsApart reports that no other table of a topic can have the keys or messages of t, so that
+// its comparison need not look at them. Tenants share the answer; otherwise each would look at all.
+func (s *session) standsApart(ctx context.Context, t *table, routed []connector.TableName) bool {
+	if t.definition == nil {
+		return false
+	}
+	shape := topicShape{t.result.Topic, len(routed), s.format.keyRule, fmt.Sprint(snapshot.Layout(t.definition), t.definition.Aliases(""))}
+	apart, known := s.listing.apart[shape]
+	if !known {
+		apart = s.tellsTwinsApart(ctx, t, routed)
+		s.listing.apart[shape] = apart
+	}
+	return apart
+}
+
+// tellsTwinsApart reports whether t would have other keys and messages under each of some names.
+func (s *session) tellsTwinsApart(ctx context.Context, t *table, names []connector.TableName) bool {
+	keys, origins := map[string]bool{}, map[string]bool{}
+	for _, name := range names {
+		twin, err := twinOf(t, name)
+		if err != nil {
+			return false
+		}
+		samples, err := s.format.shaped.SampleKeys(ctx, twin)
+		if err != nil || len(samples) == 0 || keys[samples[0].Key] {
+			return false
+		}
+		keys[samples[0].Key] = true
+		if s.format.Envelope != message.Flat { // its messages name their table
+			continue
+		}
+		layout, err := s.format.shaped.Layout(ctx, twin)
+		if err != nil || len(layout.Key) == 0 || origins[layout.KeyValue] {
+			return false
+		}
+		origins[layout.KeyValue] = true
+	}
+	return true
+}
