@@ -123,12 +123,15 @@ func (d *Decoder) parseSource(source []byte) (err error) {
 func (d *Decoder) parseFlat(data []byte) (err error) {
 	v := &d.value
 	v.Row, err = appendFields(v.Row, data)
-	v.Row = slices.DeleteFunc(v.Row, func(f Field) bool {
+	for i := len(v.Row) - 1; i >= 0; i-- { // added fields come last, so nothing moves
+		f := &v.Row[i]
 		flag := string(f.Name) == d.Deleted
 		if flag && string(unquote(f.Value)) == "true" {
 			v.Kind = Delete
 		}
-		return flag || slices.Contains(d.Added, string(f.Name))
-	})
+		if flag || len(d.Added) > 0 && slices.Contains(d.Added, string(f.Name)) {
+			v.Row = slices.Delete(v.Row, i, i+1)
+		}
+	}
 	return err
 }

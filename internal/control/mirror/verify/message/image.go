@@ -1,6 +1,8 @@
 package message
 
 import (
+	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -35,14 +37,19 @@ func (m *Imager) Image(key *Key, row []Field, limit int) []byte {
 	return nil
 }
 
+// KeyImage is like Image without the values outside the primary key.
+func (m *Imager) KeyImage(key *Key, row []Field) []byte { return m.build(key, row, 0) }
+
 // build returns an image with the key and the values of at most longest bytes, or nil.
 func (m *Imager) build(key *Key, row []Field, longest int) []byte {
 	image := make([]byte, (len(m.names)+7)/8, 256+len(m.names)) // starts with the NULL bitmap
+	next := 0                                                   // fields are usually in the order of the columns
 	for i, name := range m.names {
 		c, inKey := &m.table.Columns[i], slices.Contains(m.key, i)
 		f := find(key.Fields, c.Name)
-		if f == nil && name != "" {
-			f = find(row, name)
+		if at := indexFrom(row, name, next); at >= 0 {
+			f = cmp.Or(f, &row[at])
+			next = at + 1
 		}
 		extended, err := image, ErrFormat
 		if f != nil && !f.IsNull() && (inKey || len(f.Value) <= longest && !f.IsPlaceholder()) {
@@ -62,6 +69,16 @@ func (m *Imager) build(key *Key, row []Field, longest int) []byte {
 		}
 	}
 	return image
+}
+
+// indexFrom is like find, but begins its search at start. An empty name matches nothing.
+func indexFrom(fields []Field, name string, start int) int {
+	for n := 0; name != "" && n < len(fields); n++ {
+		if i := (start + n) % len(fields); bytes.EqualFold(fields[i].Name, []byte(name)) {
+			return i
+		}
+	}
+	return -1
 }
 
 // appendEmpty appends a value that every codec and schema accepts for the column.
