@@ -5,20 +5,30 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/go-mysql-org/go-mysql/mysql"
+
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
 
-// maxLookup keeps a condition within the range optimizer's memory limit.
-const maxLookup = 256
+// These keep a condition within the range optimizer's memory limit. It keeps a copy of each key,
+// at its declared length, for every index that it considers.
+const (
+	maxLookup        = 256
+	maxIntegerLookup = 4096 // in one index
+)
 
 // Lookup reads the current rows with the keys of the given images, which have the
 // given snapshot.Layout. With absent, it instead returns the images for which no
 // row has a byte-identical key. It handles only the first Chunk.Scanned images.
 func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]byte, absent bool) (*Chunk, error) {
-	for n := min(len(images), q.Rows, maxLookup); ; n = max(1, n/4) {
+	for n := min(len(images), q.Rows, maxIntegerLookup); ; n = max(1, n/4) {
 		truncated := false
 		chunk, err := r.read(ctx, q, func(s *selection) error {
+			if !hasIntegerKey(s.def.Table) {
+				n = min(n, maxLookup)
+			}
 			condition, err := s.matchKeys(layout, images[:n])
 			if err != nil {
 				return err
@@ -27,11 +37,15 @@ func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]
 			if absent {
 				from = s.selectKeys()
 			}
+			if n > maxLookup {
+				from += " FORCE INDEX (" + snapshot.Quote(s.columns.Index()) + ")"
+			}
 			err = s.collect(ctx, from+" WHERE "+condition, s.add)
 			s.chunk.Scanned, truncated = n, s.discarded > 0
 			return err
 		})
 		switch {
+		case n > maxLookup && mysqldial.ServerCode(err) == mysql.ER_KEY_DOES_NOT_EXITS: // the index is invisible
 		case err != nil:
 			return nil, err
 		case truncated && n > 1:
@@ -41,6 +55,11 @@ func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]
 			return chunk, nil
 		}
 	}
+}
+
+func hasIntegerKey(t *event.Table) bool {
+	key := t.WithUniqueKey().Key
+	return len(key) == 1 && (t.Columns[key[0]].Class == event.ClassInt || t.Columns[key[0]].Class == event.ClassUint)
 }
 
 // matchKeys validates images and returns the condition that selects their keys.
