@@ -128,6 +128,9 @@ func statementDrift(s *event.Statement, captured *tablefilter.Filter) (all []eve
 			add(c.Schema, c.Name, event.DriftExchange, "a partition or tablespace was moved")
 		case c.Action == event.ActionAlter && !keepsRows(s, &c):
 			add(c.Schema, c.Name, event.DriftAlter, "ALTER TABLE")
+			if canDrift(captured, c.Schema, c.Name) {
+				all[len(all)-1].Columns = addedColumns(s, &c)
+			}
 		}
 	}
 	return all
@@ -145,4 +148,27 @@ func keepsRows(s *event.Statement, c *event.Change) bool {
 		return false
 	}
 	return reflect.DeepEqual(before.Columns, after.Columns) && slices.Equal(before.UniqueKey, after.UniqueKey)
+}
+
+// addedColumns returns event.Drift.Columns for an altered table.
+func addedColumns(s *event.Statement, c *event.Change) (added []string) {
+	before, after := s.Definition(c.Schema, c.Name)
+	if !s.Whole || before == nil || after == nil || !slices.Equal(before.PrimaryKey(), after.PrimaryKey()) {
+		return nil
+	}
+	if before.UniqueKeyUnknown || after.UniqueKeyUnknown || !slices.Equal(before.UniqueKey, after.UniqueKey) {
+		return nil
+	}
+	remaining := before.Columns
+	for _, column := range after.Columns {
+		if len(remaining) > 0 && reflect.DeepEqual(column, remaining[0]) {
+			remaining = remaining[1:]
+		} else {
+			added = append(added, column.Name)
+		}
+	}
+	if len(remaining) > 0 {
+		return nil
+	}
+	return added
 }

@@ -47,3 +47,23 @@ func TestStatementDrift(t *testing.T) {
 		}
 	}
 }
+
+func TestAddedColumns(t *testing.T) {
+	id, name, added := event.DefinedColumn{Name: "id", Key: 1}, event.DefinedColumn{Name: "name"}, event.DefinedColumn{Name: "added"}
+	for what, c := range map[string]struct {
+		after []event.DefinedColumn
+		want  string
+	}{
+		"at the end":       {[]event.DefinedColumn{id, name, added}, "added"},
+		"in the middle":    {[]event.DefinedColumn{id, added, name}, "added"},
+		"with a drop":      {[]event.DefinedColumn{id, added}, ""},
+		"with a new type":  {[]event.DefinedColumn{id, {Name: "name", Type: "text"}, added}, ""},
+		"as part of a key": {[]event.DefinedColumn{id, name, {Name: "added", Key: 2}}, ""},
+	} {
+		s := &event.Statement{Whole: true}
+		s.Defined = []event.Defined{{Name: "t", Before: &event.Definition{Columns: []event.DefinedColumn{id, name}}, After: &event.Definition{Columns: c.after}}}
+		if got := strings.Join(addedColumns(s, &event.Change{Name: "t"}), " "); got != c.want {
+			t.Errorf("%s: got %q, want %q", what, got, c.want)
+		}
+	}
+}

@@ -19,8 +19,11 @@ type Drift struct {
 	// RepairOnly limits the event to sinks with automatic repair, as DriftAlter always is.
 	RepairOnly bool
 
-	From    Name     // with DriftRename: the table's previous name
-	Columns []string // with DriftCascade: those that ON UPDATE CASCADE gives new values
+	From Name // with DriftRename: the table's previous name
+
+	// Columns has, with DriftCascade, those that ON UPDATE CASCADE gives new values. With
+	// DriftAlter it has the new ones, if the other columns and the key are unchanged.
+	Columns []string
 
 	// Parents has the keys that triggered a cascade, if they are wanted and known. It is
 	// opaque. The events for the tables of one cascade share it.

@@ -360,9 +360,28 @@ var screeningMutants = []mutant{
 		"case known && !t.masks:", "case known:", screeningTests},
 	{"I17", "a smaller pass forgets the keys that it leaves to the next", screening + "passes.go",
 		"uint64(p.to) << (64 - rangeBits)", "uint64(p.to)<<(64-rangeBits) + 1<<56", screeningTests},
+	{"I17", "only a scan shows that a row is gone", screening + "suspect_rows.go",
+		"err == nil && len(missing) == 0", "err == nil", shortcutTests},
+	{"I17", "a key that another table takes needs a scan", screening + "suspect_rows.go",
+		"row.contested = true", "row.contested = false", shortcutTests},
+	{"I17", "a suspect without a row needs a scan", screening + "suspects.go",
+		" || tooMany || g.needsScan {", " || tooMany {", shortcutTests},
+	{"I17", "an update of a key is decoded for the old key", screening + "readtopic.go",
+		`len(r.Key) == 0 || c.session.sink.KeyChange == "update"`, "len(r.Key) == 0", screeningTests},
+	{"I17", "a removal is confirmed in full", screening + "confirmation.go",
+		" && !b.Remove && b.repairs.Rows == b.keys", "", shortcutTests},
+	{"I17", "only an equal message confirms a row", screening + "confirmation.go",
+		"row != nil && verdict == policy.Equal", "row != nil", shortcutTests},
+	{"I17", "a key in another form confirms no row", screening + "confirmation.go",
+		" && s.keyBytes == 0", "", shortcutTests},
+	{"I17", "a new NULL column publishes nothing", screening + "new_columns.go",
+		" && !c.Nullable", "", shortcutTests},
+	{"I17", "a restart does not publish a new column again", driftDir + "results.go",
+		"c.forgetAddedColumns(c.find(in.Table, event.DriftAlter))", "", "-run AddedColumns ./" + driftDir},
 }
 
 const (
 	screening      = "internal/control/mirror/verify/"
 	screeningTests = "-run Screening|Passes ./" + screening
+	shortcutTests  = "-run Lookups|OnlyA|Confirmation|NewColumn ./" + screening
 )

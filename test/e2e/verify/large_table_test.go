@@ -3,6 +3,7 @@
 package verify
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -39,18 +40,59 @@ func TestComparesInSeveralPasses(t *testing.T) {
 	}
 }
 
-// Both stages read the table, then the repair and its confirmation do.
+// The repair lists the keys and looks them up, and one comparison follows.
 func TestNewColumnCostsOneComparison(t *testing.T) {
 	p := newLargeMirror(t, "every: 0, temp_bytes: 24MiB")
 	p.awaitProofs()
 	before := p.rowsRead()
 	p.exec("ALTER TABLE t ADD priority INT NOT NULL DEFAULT 3")
 	p.awaitProofs()
-	if reads := float64(p.rowsRead()-before) / largeRows; reads > 4.5 {
+	if reads := float64(p.rowsRead()-before) / largeRows; reads > 3.5 {
 		t.Errorf("the table was read %.1f times", reads)
 	}
 	if r, _ := p.child.Report(); r.Destinations[0].Sinks[0].Notes().Checked[0].Rows != largeRows {
 		t.Errorf("not every row was repaired once: %+v", r.Destinations[0].Sinks[0].Notes().Checked)
 	}
 	p.awaitCopy("k", "t")
+}
+
+func TestStaleRowsCostOneScan(t *testing.T) {
+	p := newLargeMirror(t, "every: 0")
+	p.awaitProofs()
+	p.unlogged("UPDATE t SET v=1 WHERE id % 3000 = 0")
+	before := p.rowsRead()
+	p.exec("ALTER TABLE t ADD note INT, ALGORITHM=INSTANT")
+	p.awaitProofs()
+	if reads := float64(p.rowsRead()-before) / largeRows; reads > 1.2 {
+		t.Errorf("the table was read %.1f times", reads)
+	}
+	p.awaitCopy("k", "t")
+}
+
+func TestOnlyANewValueIsPublishedWithoutAComparison(t *testing.T) {
+	const rows, filled = 20_000, 15_000
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+")")
+	p.fill("t", "v", rows)
+	p.exec("ANALYZE TABLE t")
+	p.destination = fmt.Sprintf(`snapshot: {where: {$DB.t: "id <= %d"}}`, filled)
+	p.start("snapshot", p.flatSink("k", "", "mirror: true, auto_repair: {delay: 100ms, load: 100%}, columns: [{table: $DB.t, exclude: [secret], if_exists: true}]"))
+	requireRepairs := func(rows, deletes int64) {
+		t.Helper()
+		p.awaitProofs()
+		r, _ := p.child.Report()
+		if got := r.Destinations[0].Sinks[0].Notes().Checked[0]; got.Rows != rows || got.Deletes != deletes {
+			t.Fatalf("want %d repaired rows and %d deletes: %+v", rows, deletes, got)
+		}
+	}
+	requireRepairs(0, 0)
+	p.exec("ALTER TABLE t ADD note INT, ADD secret INT NOT NULL DEFAULT 1")
+	requireRepairs(0, 0)
+
+	// Only the comparison that follows finds the deleted row, and the published one outside the condition.
+	p.exec(fmt.Sprintf("UPDATE t SET v=2 WHERE id=%d", rows))
+	p.unlogged("DELETE FROM t WHERE id=1")
+	p.exec("ALTER TABLE t ADD priority INT NOT NULL DEFAULT 3")
+	requireRepairs(filled, 1)
+	p.child.Await("both repairs in the log", patience, func(*admin.Report) bool { return strings.Count(p.child.Log(), "table repaired") == 2 })
 }

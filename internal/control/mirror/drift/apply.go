@@ -158,11 +158,14 @@ func (c *change) merge(r, e *Record) {
 			r.Columns = append(slices.Clip(r.Columns), column)
 		}
 	}
+	if r.Cause == event.DriftAlter && !(was.onlyAddsColumns() && e.onlyAddsColumns()) {
+		r.Columns = nil
+	}
 	r.Definition, r.Requested = cmp.Or(e.Definition, r.Definition), r.Requested || e.Requested
 
 	// Most events only repeat the last one, and cost no write.
 	needsMore := r.Needs > was.Needs && (was.Needs == Nothing || c.dueOf(r.SinkTable).IsZero())
-	saysMore := r.Topics != was.Topics || len(r.Columns) > len(was.Columns) || r.Definition != was.Definition || r.Requested != was.Requested
+	saysMore := r.Topics != was.Topics || len(r.Columns) != len(was.Columns) || r.Definition != was.Definition || r.Requested != was.Requested
 	if needsMore || saysMore {
 		c.save(SaveNow)
 	}
@@ -246,6 +249,7 @@ func (c *change) resolve(records iter.Seq[*Record], upTo time.Time) {
 			r.Since = upTo
 			r.Waiting = 0
 			r.Approved = false
+			c.forgetAddedColumns(r)
 			c.save(SaveNow)
 		}
 	}

@@ -40,7 +40,8 @@
 //	TopicObserved    likewise; a lost message voids the proof        unchecked, and a scan
 //	BasisChanged     asks for a scan despite the obstacle
 //	Differs          makes sure that there is a Record               repairing
-//	Published        counts a repair against max_deletes
+//	Published        counts a repair against max_deletes, and
+//	                 forgets the columns that an ALTER added
 //	Compared, clean  proves the table, clears older doubts           equal, unless doubts remain
 //	Compared, else   sets an obstacle; older doubts need nothing     needs approval, cannot converge
 //	Refused, Gone    likewise, without a comparison                  cannot converge

@@ -201,6 +201,9 @@ func (w *world) stream(m *modelTable) {
 		in.Cause = event.DriftTruncate
 	case 1:
 		in.Cause = event.DriftAlter
+		if extra == 0 {
+			in.Columns = []string{"added"}
+		}
 	case 2: // a cascade without its keys
 	case 3:
 		in = Event{Table: SinkTable{Sink: "k"}, Cause: event.DriftSkipped, AutoRepair: true}

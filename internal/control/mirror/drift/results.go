@@ -32,6 +32,11 @@ type Attempt struct {
 	Settings Settings
 }
 
+// HasNewsAfter reports whether a scan that began at a stamp would leave a doubt that a later one clears.
+func (t *Table) HasNewsAfter(began time.Time) bool {
+	return t.NeedsScanAfter(began) || t.Void.At.After(began) || t.Partial.Last.After(began) || t.Checked.After(began)
+}
+
 // outdated reports whether the scan is late or ran under earlier settings, so that it proves nothing.
 func (a *Attempt) outdated(c *change) bool {
 	return c.isLate(a.Table, a.Began) || c.view(a.Table, "", nil, nil).IsReconfiguredSince(a.Started)
@@ -88,6 +93,7 @@ type Published struct {
 func (in Published) apply(c *change) {
 	e := c.edit(in.Table, SaveLater)
 	e.Rows, e.Deletes = e.Rows+in.Rows, e.Deletes+in.Deletes
+	c.forgetAddedColumns(c.find(in.Table, event.DriftAlter)) // so that a restart does not publish all rows again
 	if in.Charged > 0 {
 		e.charge(in.Charged, c.now)
 		c.save(SaveNow)

@@ -27,6 +27,7 @@ type observer interface {
 type comparer interface {
 	Comparable(ctx context.Context, selected func(connector.TableName) bool) ([]connector.TableName, error)
 	CompareTables(ctx context.Context, selected func(connector.TableName) bool, report func(*verify.Result)) error
+	PublishNewColumns(ctx context.Context, selected func(connector.TableName) bool, send verify.Send, report func(*verify.Result)) error
 	Repair(context.Context, verify.Send) error
 	Confirm(ctx context.Context, report func(*verify.Result)) error
 	Close()

@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 )
 
 // scan is one full comparison of some tables of one topic, with its repairs.
@@ -120,6 +121,23 @@ func (s *scan) awaitSink(ctx context.Context) error {
 	}
 }
 
+// publishNewColumns saves the comparison that would find every row of a table outdated.
+func (s *scan) publishNewColumns(ctx context.Context) error {
+	extended := map[drift.SinkTable]bool{}
+	for table := range s.tables {
+		if len(s.Drifts.Of(table, s.topic).AddedColumns()) > 0 {
+			extended[table] = true
+		}
+	}
+	if s.readOnly || len(extended) == 0 {
+		return nil
+	}
+	c := &convergence{job: s.job, comparer: s.schedule.conn.comparer, scan: s}
+	defer c.logRepairs(ctx)
+	selected := func(n connector.TableName) bool { return extended[s.sinkTable(n)] }
+	return c.comparer.PublishNewColumns(ctx, selected, func(r *verify.Request) error { return c.publish(ctx, r) }, c.collect)
+}
+
 // compare returns the errors of single tables, or one for all.
 func (s *scan) compare(ctx context.Context) (failed map[drift.SinkTable]error, err error) {
 	if len(s.tables) == 0 {
@@ -138,6 +156,9 @@ func (s *scan) compare(ctx context.Context) (failed map[drift.SinkTable]error, e
 		return s.tables[drift.SinkTable{Sink: s.sink.Name, Schema: schema, Table: table}]
 	}
 	if err := s.flushCascades(ctx, compared); err != nil {
+		return nil, err
+	}
+	if err := s.publishNewColumns(ctx); err != nil {
 		return nil, err
 	}
 	began := s.Drifts.Now()

@@ -33,6 +33,7 @@ type action struct {
 
 var actions = []action{
 	{"alter", func(w *world, t *simTable) { w.event(t, 5, 0) }},
+	{"add a column", (*world).addColumn},
 	{"remove some rows", func(w *world, t *simTable) { w.event(t, 0, 60) }},
 	{"remove many rows", func(w *world, t *simTable) { w.event(t, 1, 400) }},
 	{"unlogged write", func(_ *world, t *simTable) { t.damages = append(t.damages, &damage{stale: 1}) }},

@@ -92,11 +92,42 @@ func (v *simVerifier) CompareTables(ctx context.Context, selected func(connector
 	if err := v.world.ask(func() { v.table.scans = append(v.table.scans, time.Now()) }); err != nil {
 		return err
 	}
-	return v.Confirm(ctx, report)
+	return v.compare(ctx, report)
 }
 
-// Confirm sees only the damage from before it began.
+// PublishNewColumns takes as long as a scan, and repairs the stale rows from before it began.
+func (v *simVerifier) PublishNewColumns(ctx context.Context, selected func(connector.TableName) bool, send verify.Send, report func(*verify.Result)) error {
+	names, err := v.Comparable(ctx, selected)
+	if len(names) == 0 {
+		return err
+	}
+	v.table = v.world.table(names[0].Table)
+	v.result = verify.Result{Name: v.table.name(), Plan: verify.Repairs{Rows: 1}}
+	v.seen = locked(v.world, func() []*damage { return slices.Clone(v.table.damages) })
+	v.charged = 0
+	if err := send(&verify.Request{Table: v.table.SinkTable, Keys: make([][]byte, 1)}); err != nil {
+		return err
+	}
+	if err := v.work(ctx, locked(v.world, func() time.Duration { return v.table.work })); err != nil {
+		return err
+	}
+	report(new(v.result))
+	return v.Repair(ctx, send)
+}
+
+// Confirm looks only at the published rows if the real one would. It then misses all newer damage.
 func (v *simVerifier) Confirm(ctx context.Context, report func(*verify.Result)) error {
+	r := &v.result
+	if r.Extra > 0 || v.options.Drift.Of(v.table.SinkTable, r.Topic).HasNewsAfter(r.Scanned) {
+		return v.compare(ctx, report)
+	}
+	*r = verify.Result{Name: r.Name, Table: r.Table, Topic: r.Topic, Scanned: r.Scanned, Repaired: r.Repaired}
+	report(r)
+	return cmp.Or(ctx.Err(), locked(v.world, v.readError))
+}
+
+// compare sees only the damage from before it began.
+func (v *simVerifier) compare(ctx context.Context, report func(*verify.Result)) error {
 	t := v.table
 	var stale, extra int64
 	var work time.Duration
@@ -109,17 +140,24 @@ func (v *simVerifier) Confirm(ctx context.Context, report func(*verify.Result)) 
 			extra += d.extra
 		}
 	})
-	for ; work > 0 && err == nil; work -= time.Minute {
-		v.options.Progress(verify.Progress{Unit: "rows"})
-		err = cmp.Or(retry.Sleep(ctx, min(work, time.Minute)), locked(v.world, v.readError))
-	}
 	if err != nil {
+		return err
+	}
+	if err := v.work(ctx, work); err != nil {
 		return err
 	}
 	v.options.Progress(verify.Progress{})
 	v.judge(stale, extra)
 	report(&v.result)
 	return ctx.Err()
+}
+
+func (v *simVerifier) work(ctx context.Context, left time.Duration) (err error) {
+	for ; left > 0 && err == nil; left -= time.Minute {
+		v.options.Progress(verify.Progress{Unit: "rows"})
+		err = cmp.Or(retry.Sleep(ctx, min(left, time.Minute)), locked(v.world, v.readError))
+	}
+	return err
 }
 
 func (v *simVerifier) readError() error {

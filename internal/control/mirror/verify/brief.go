@@ -29,13 +29,17 @@ const (
 	briefHeadBytes = 20
 	phaseBits      = 2
 	olderBytes     = 4
+	droppedKeyBits = 24 // of keyBytes
 )
+
+// briefKey returns the part of a key's digest that a brief has.
+func briefKey(digest []byte) uint64 { return binary.BigEndian.Uint64(digest) >> phaseBits << phaseBits }
 
 // append encodes b, so that briefs sort by key and phase.
 func (b *brief) append(dst []byte) []byte {
 	be := binary.BigEndian
-	dst = be.AppendUint64(dst, be.Uint64(b.key[:])>>phaseBits<<phaseBits|uint64(b.phase))
-	dst = be.AppendUint32(be.AppendUint64(dst, b.value<<16|b.keyBytes>>56<<8|uint64(uint8(b.flags))), uint32(b.keyBytes>>24))
+	dst = be.AppendUint64(dst, briefKey(b.key[:])|uint64(b.phase))
+	dst = be.AppendUint32(be.AppendUint64(dst, b.value<<16|b.keyBytes>>56<<8|uint64(uint8(b.flags))), uint32(b.keyBytes>>droppedKeyBits))
 	dst = binary.AppendUvarint(binary.AppendUvarint(dst, uint64(b.table-otherTable)), uint64(b.partition+1))
 	if b.phase == phaseRow {
 		return append(binary.AppendUvarint(dst, b.index), b.older...)
@@ -51,7 +55,7 @@ func (b *brief) decode(record []byte) {
 	be := binary.BigEndian
 	packed, rest := be.Uint64(record[briefKeyBytes:]), record[briefHeadBytes:]
 	b.phase, b.value, b.flags = phase(record[briefKeyBytes-1]%(1<<phaseBits)), packed>>16, uint16(uint8(packed))
-	b.keyBytes = packed>>8<<56 | uint64(be.Uint32(record[briefKeyBytes+8:]))<<24
+	b.keyBytes = packed>>8<<56 | uint64(be.Uint32(record[briefKeyBytes+8:]))<<droppedKeyBits
 	next := func() uint64 {
 		n, size := binary.Uvarint(rest)
 		rest = rest[size:]

@@ -25,7 +25,7 @@ type comparison struct {
 type stage interface {
 	// begin precedes the first message of a read.
 	begin(context.Context) error
-	addMessage(*decodedMessage) error
+	messageVisitor
 	readTables(context.Context) error
 	// judgeAll reports whether it needs the tables and the newer messages once more.
 	judgeAll(context.Context) (again bool, err error)
@@ -74,7 +74,7 @@ func (c *comparison) findDifferences(ctx context.Context) error {
 		if err := c.runStage(ctx, s, s.briefs); err != nil || s.suspects == nil {
 			return err
 		}
-		keys = s.suspects
+		keys = s.suspects.source()
 	}
 	in := newInspection(c.topicReader, keys)
 	return c.runStage(ctx, in, in.entries)
@@ -134,7 +134,7 @@ func (c *comparison) readAll(ctx context.Context, s stage) error {
 	if c.scanned.IsZero() {
 		c.scanned = c.session.opts.Drift.Now()
 	}
-	if err := c.topicReader.readTopic(ctx, phaseEarlier, s.addMessage); err != nil {
+	if err := c.topicReader.readTopic(ctx, phaseEarlier, s); err != nil {
 		return err
 	}
 	return c.scanAndCatchUp(ctx, s)
@@ -156,7 +156,7 @@ func (c *comparison) scanAndCatchUp(ctx context.Context, s stage) error {
 	if err := c.topicReader.awaitSink(ctx); err != nil {
 		return err
 	}
-	return c.topicReader.readTopic(ctx, phaseLater, s.addMessage)
+	return c.topicReader.readTopic(ctx, phaseLater, s)
 }
 
 func (c *comparison) afterScan(ctx context.Context, s stage) error {
@@ -188,10 +188,10 @@ func (c *comparison) keysWrittenSince(ctx context.Context) (*slotSet, error) {
 	if err := c.topicReader.awaitSink(ctx); err != nil {
 		return c.written, err
 	}
-	return c.written, c.topicReader.readTopic(ctx, phaseLater, func(m *decodedMessage) error {
+	return c.written, c.topicReader.readTopic(ctx, phaseLater, everyMessage(func(m *decodedMessage) error {
 		if !m.is(flagDeleted) {
 			c.written.add(m.keyBytes, m.partition)
 		}
 		return nil
-	})
+	}))
 }

@@ -31,17 +31,8 @@ func newDecider(c *comparison) decider {
 
 // decide completes the facts about a table's differences, asks the policy, and sets the result.
 func (c decider) decide(ctx context.Context, t *table) error {
-	r := &t.result
-	*r = Result{Name: r.Name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Dropped: r.Dropped, Scanned: c.comparison.scanned}
-	if t.sharesKeys {
-		r.Err = errcode.VerifyNotComparable.New("several rows have the same message key; fix: choose unique key_columns, or set unique_keys: true on a route that merges tables")
-		return nil
-	}
-	r.Rows = t.rows
-	r.Equal = t.equal
-	r.Outcome.NoTopic = len(c.topicReader.partitions) == 0
-	r.Outcome.ActiveProducers = c.topicReader.producers.active()
-	if len(t.buckets) == 0 {
+	c.resetResult(t)
+	if t.result.Err != nil || len(t.buckets) == 0 {
 		return nil
 	}
 	known := c.knownOf(t)
@@ -61,10 +52,30 @@ func (c decider) decide(ctx context.Context, t *table) error {
 	}
 	for i, decision := range policy.Decide(facts, counted) {
 		t.buckets[i].decision = decision
-		c.addOutcome(r, t.buckets[i])
+	}
+	c.addDecisions(t)
+	return nil
+}
+
+// resetResult sets the parts of a result that do not depend on differences.
+func (c decider) resetResult(t *table) {
+	r := &t.result
+	*r = Result{Name: r.Name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Dropped: r.Dropped, Scanned: c.comparison.scanned}
+	if t.sharesKeys {
+		r.Err = errcode.VerifyNotComparable.New("several rows have the same message key; fix: choose unique key_columns, or set unique_keys: true on a route that merges tables")
+		return
+	}
+	r.Rows = t.rows
+	r.Equal = t.equal
+	r.Outcome.NoTopic = len(c.topicReader.partitions) == 0
+	r.Outcome.ActiveProducers = c.topicReader.producers.active()
+}
+
+func (c decider) addDecisions(t *table) {
+	for _, b := range t.buckets {
+		c.addOutcome(&t.result, b)
 	}
 	c.listFindings(t)
-	return nil
 }
 
 // knownOf returns what the drift log knows about a table by now.
@@ -151,7 +162,8 @@ func (c decider) keysMayHaveMoved(t *table, known *drift.Table) (bool, error) {
 	inKey := func(column string) bool {
 		return slices.ContainsFunc(t.layout.Key, func(i int) bool { return strings.EqualFold(t.definition.Columns[i].Name, column) })
 	}
-	if slices.ContainsFunc(known.Records, func(r drift.Record) bool { return slices.ContainsFunc(r.Columns, inKey) }) {
+	changesKey := func(r drift.Record) bool { return r.Cause != event.DriftAlter && slices.ContainsFunc(r.Columns, inKey) }
+	if slices.ContainsFunc(known.Records, changesKey) {
 		return true, nil
 	}
 	audit := c.selection.nominees == nil && !known.ExplainsDifferences() && !known.NeedsFill(state.DriftSettings(c.session.sink))

@@ -15,27 +15,44 @@ import (
 // decode reads a published message. The value is nil if it is not in the sink's
 // format. An error means that a schema is unavailable.
 func (f *format) decode(ctx context.Context, topic string, r *sink.Record) (*message.Key, *message.Value, error) {
+	key, err := f.decodeKey(ctx, topic, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	value, err := f.decodeValue(ctx, topic, r)
+	return key, value, err
+}
+
+func (f *format) decodeKey(ctx context.Context, topic string, r *sink.Record) (*message.Key, error) {
 	if f.avro == nil {
-		value, _ := f.Value(r.Value)
-		return f.Key(r.Key), value, nil
+		return f.Key(r.Key), nil
 	}
 	text, err := f.avro.Key(ctx, r.Key)
 	if err != nil && errcode.Of(err) != "" {
-		return nil, nil, err
+		return nil, err
 	}
 	key := f.Key(text)
 	f.typesOf(f.avro.Definition(topic, r.Key, nil)).applyToKey(key)
-	if text, err = f.avro.Value(ctx, topic, r.Value, r.SchemaVersion); err != nil {
+	return key, nil
+}
+
+func (f *format) decodeValue(ctx context.Context, topic string, r *sink.Record) (*message.Value, error) {
+	if f.avro == nil {
+		value, _ := f.Value(r.Value)
+		return value, nil
+	}
+	text, err := f.avro.Value(ctx, topic, r.Value, r.SchemaVersion)
+	if err != nil {
 		if errcode.Of(err) == "" {
 			err = nil
 		}
-		return key, nil, err
+		return nil, err
 	}
 	value, _ := f.Value(text)
 	if value != nil {
 		f.typesOf(f.avro.Definition(topic, r.Value, r.SchemaVersion)).Apply(value.Row)
 	}
-	return key, value, nil
+	return value, nil
 }
 
 // avroSchema has what the conversion from Avro to JSON loses.

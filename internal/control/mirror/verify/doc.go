@@ -23,6 +23,14 @@
 // takes the screening's verdict and sorts nothing for them. A stage that does not fit on the
 // disk takes several passes, each for a range of key digests.
 //
+// Four shortcuts save reads. Each falls back on the full path, and a test compares it with that.
+//
+//	Shortcut           Applies to                                    Falls back if
+//	messageVisitor     values of keys that a stage does not need     a message can affect other keys
+//	suspectRows        a few suspects that each have one row         a lookup misses a row
+//	confirmation       a repair that has only published some rows    one of them is not proven equal
+//	PublishNewColumns  a mirror whose messages all lack a new value  always: a comparison follows
+//
 // Each type has one lifetime. A session has a Verifier's connections, which its Observer shares.
 // A selection has the tables and the plan from a comparison to its confirmation. A comparison is
 // one read of one topic and its tables, and a decider turns it into results.

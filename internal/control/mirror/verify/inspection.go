@@ -31,6 +31,8 @@ type inspection struct {
 type keySource interface {
 	admits(*entry) bool
 	begin(context.Context, *inspection) error
+	// noteRow receives the admitted messages that have a row.
+	noteRow(tables []*table, e *entry, key *message.Key, row []message.Field)
 	readTable(context.Context, *inspection, *table) error
 }
 
@@ -56,6 +58,11 @@ func (c *inspection) add(e *entry) error {
 	return c.entries.add(&e.key, c.record)
 }
 
+// needs is true for all keys if NULLs are omitted, because any message can show since when a column exists.
+func (c *inspection) needs(e *entry) bool {
+	return c.session.format.omitsNulls || c.keys.admits(e) && c.entries.includes(&e.key)
+}
+
 func (c *inspection) addMessage(m *decodedMessage) error {
 	e := &m.entry
 	if e.table == otherTable {
@@ -72,8 +79,8 @@ func (c *inspection) addMessage(m *decodedMessage) error {
 
 func (c *inspection) setRow(e *entry, key *message.Key, row []message.Field) {
 	admitted := c.keys.admits(e) && c.entries.includes(&e.key)
-	if admitted && c.selection.nominees != nil {
-		c.selection.nominees.noteRow(c.topic.tables, e, key, row)
+	if admitted {
+		c.keys.noteRow(c.topic.tables, e, key, row)
 	}
 	if admitted || c.session.format.omitsNulls {
 		c.columns = c.digester.appendColumns(c.columns[:0], row)

@@ -96,7 +96,7 @@ func (n *nominees) begin(ctx context.Context, c *inspection) error {
 		if int(m.Partition) >= len(c.partitions) {
 			continue // the topic was deleted
 		}
-		if err := c.readMessage(ctx, c.partitions[m.Partition], phaseEarlier, &m.Record, c.addMessage); err != nil {
+		if err := c.readMessage(ctx, c.partitions[m.Partition], phaseEarlier, &m.Record, everyMessage(c.addMessage)); err != nil {
 			return err
 		}
 	}
@@ -120,7 +120,7 @@ func (n *nominees) readTable(ctx context.Context, c *inspection, t *table) (err 
 	defer func() { n.growing = false }()
 	visit := func(e *event.Event) error { return c.addRows(ctx, t, e, c.add) }
 	if !n.needsScan {
-		err = c.session.reader.Lookup(ctx, t.name, t.definition, slices.Collect(maps.Values(n.images[t])), visit)
+		err = c.session.rows.Lookup(ctx, t.name, t.definition, slices.Collect(maps.Values(n.images[t])), visit)
 	}
 	if err == nil && n.Where != "" && t == c.topic.tables[0] {
 		err = c.session.reader.Select(ctx, t.name, n.Where, visit)

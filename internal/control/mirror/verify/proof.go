@@ -111,6 +111,14 @@ func (p *keyProof) judge(t *table, row, m *brief) policy.Message {
 	return unproven
 }
 
+// onlyRow returns the key's row, if it has exactly one, and all its messages are in that row's slot.
+func (p *keyProof) onlyRow() *brief {
+	if p.unclear || len(p.parts) != 1 || !p.parts[0].hasRow() {
+		return nil
+	}
+	return &p.parts[0].first
+}
+
 // finish visits the verdict about each row of the key, and starts the next key. It reports
 // false, without visits, if the key needs an inspection.
 func (p *keyProof) finish(visit func(*table, policy.Message)) (proven bool) {

@@ -57,6 +57,19 @@ type decodedMessage struct {
 	upsert bool // it has, or should have, a row of a compared table
 }
 
+// messageVisitor receives the messages of a read.
+type messageVisitor interface {
+	// needs reports whether the messages of e's key matter. The values of the others may not be decoded.
+	needs(e *entry) bool
+	addMessage(*decodedMessage) error
+}
+
+// everyMessage is a messageVisitor for all keys.
+type everyMessage func(*decodedMessage) error
+
+func (everyMessage) needs(*entry) bool                    { return true }
+func (f everyMessage) addMessage(m *decodedMessage) error { return f(m) }
+
 func newTopicReader(selected *selection, topic *topic) *topicReader {
 	s := selected.session
 	if topic.digester == nil {
@@ -69,14 +82,14 @@ func newTopicReader(selected *selection, topic *topic) *topicReader {
 }
 
 // readTopic visits the messages that it has not read yet.
-func (c *topicReader) readTopic(ctx context.Context, when phase, visit func(*decodedMessage) error) error {
+func (c *topicReader) readTopic(ctx context.Context, when phase, visitor messageVisitor) error {
 	progress := c.selection.startStep(Progress{Step: "reading topic " + c.topic.name, Unit: "messages"}, c.session.opts.MessageRate)
 	if err := c.findPartitions(ctx); err != nil {
 		return err
 	}
 	for _, p := range c.partitions {
 		err := c.readPartition(ctx, p, func(r *sink.Record) error {
-			return cmp.Or(c.readMessage(ctx, p, when, r, visit), progress.add(ctx, 1))
+			return cmp.Or(c.readMessage(ctx, p, when, r, visitor), progress.add(ctx, 1))
 		})
 		if err != nil {
 			return err
@@ -135,7 +148,7 @@ func topicError(ctx context.Context, err error) error {
 }
 
 // readMessage visits a record if it says something about a key.
-func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase, r *sink.Record, visit func(*decodedMessage) error) error {
+func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase, r *sink.Record, visitor messageVisitor) error {
 	if p.oldest.IsZero() {
 		p.oldest = time.UnixMilli(r.Time)
 	}
@@ -145,7 +158,18 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 		return nil
 	}
 	e.producer = c.producers.observe(r, e)
-	key, value, err := c.session.format.decode(ctx, p.Topic, r)
+	key, err := c.session.format.decodeKey(ctx, p.Topic, r)
+	if err != nil {
+		return topicError(ctx, err)
+	}
+	c.digester.setKey(e, key)
+	// A TRUNCATE has no key, and an update can stand for the delete of another one.
+	mayAffectOtherKeys := len(r.Key) == 0 || c.session.sink.KeyChange == "update"
+	if !mayAffectOtherKeys && !visitor.needs(e) {
+		p.lastDelete = 0
+		return nil
+	}
+	value, err := c.session.format.decodeValue(ctx, p.Topic, r)
 	switch {
 	case err != nil:
 		return topicError(ctx, err)
@@ -161,7 +185,6 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	if len(r.Key) == 0 && !emptyKey || value.Kind == message.Statement {
 		return nil
 	}
-	c.digester.setKey(e, key)
 	if value.Kind == message.Delete && len(r.Value) > 0 && e.is(flagOwn) && c.session.outlastsCompaction(key, value) {
 		value.Kind, value.Row = message.Upsert, nil
 	}
@@ -179,13 +202,13 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 		return nil // the keys of the tables that were left out differ from these
 	}
 	m.record, m.parsed, m.row, m.upsert = r, key, value.Row, value.Kind == message.Upsert && e.table != otherTable
-	if err := visit(m); err != nil || e.table == otherTable || c.session.sink.KeyChange != "update" || !key.Revert(value.Before) {
+	if err := visitor.addMessage(m); err != nil || e.table == otherTable || c.session.sink.KeyChange != "update" || !key.Revert(value.Before) {
 		return err
 	}
 	// This update also stands for the delete of its old key.
 	c.digester.setKey(e, key)
 	e.flags, e.keyBytes, m.upsert = e.flags|flagDeleted, 0, false
-	return visit(m)
+	return visitor.addMessage(m)
 }
 
 // applyHeaders copies a message's metadata to e. It joins split values in r, and

@@ -2,7 +2,6 @@ package verify
 
 import (
 	"context"
-	"encoding/binary"
 
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -30,6 +29,8 @@ func (s *screening) add(b *brief) error {
 	s.record = b.append(s.record[:0])
 	return s.briefs.add(&b.key, s.record)
 }
+
+func (s *screening) needs(e *entry) bool { return s.briefs.includes(&e.key) }
 
 func (s *screening) addMessage(m *decodedMessage) error {
 	b := &s.current
@@ -92,23 +93,29 @@ func (s *screening) addRows(ctx context.Context, t *table, rows *event.Event) er
 }
 
 func (s *screening) judgeAll(ctx context.Context) (again bool, err error) {
-	proof := keyProof{topicReader: s.topicReader}
 	group := suspectGroup{screening: s, bits: groupBits(s.briefs.records * allKeys / (s.briefs.to - s.briefs.from))}
 	if s.suspects != nil {
 		group.bits = s.suspects.bits
 	}
+	err = s.eachKey(ctx, group.add)
+	group.finish()
+	return false, err
+}
+
+// eachKey visits the proofs of all keys in order, and discards their briefs. visit must finish each.
+func (s *screening) eachKey(ctx context.Context, visit func(key uint64, proof *keyProof)) error {
+	proof := keyProof{topicReader: s.topicReader}
 	var key uint64
 	var b brief
-	err = s.briefs.drain(ctx, s.selection, s.topic.name, func(record []byte) error {
-		if next := binary.BigEndian.Uint64(record) >> phaseBits << phaseBits; next != key {
-			group.add(key, &proof)
+	err := s.briefs.drain(ctx, s.selection, s.topic.name, func(record []byte) error {
+		if next := briefKey(record); next != key {
+			visit(key, &proof)
 			key = next
 		}
 		b.decode(record)
 		proof.extend(&b)
 		return nil
 	})
-	group.add(key, &proof)
-	group.finish()
-	return false, err
+	visit(key, &proof)
+	return err
 }

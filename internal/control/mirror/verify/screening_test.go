@@ -24,6 +24,7 @@ var (
 		"routes: [{table: 'shop.*', topic: all, unique_keys: true}]",
 		"columns: [{table: shop.a, exclude: [qty], if_exists: true}]", // the last, because its tables have different columns
 	}
+	usualOptions = Options{sortMemory: sortMemory, inspectedKeys: inspectedKeys}
 )
 
 func everyKey() *suspects {
@@ -67,14 +68,10 @@ func (w *world) requireSameOutcome() {
 	w.inspect(whole, everyKey())
 	want := w.outcome(whole)
 	for name, o := range map[string]Options{
-		"details for all that differs": {sortMemory: sortMemory, inspectedKeys: inspectedKeys},
+		"details for all that differs": usualOptions,
 		"few details, in passes":       {sortMemory: 6 << 10, Space: tightSpace(6 << 10)},
 	} {
-		c := w.newComparison(o)
-		if keys, _ := w.screen(c); keys != nil {
-			w.inspect(c, keys)
-		}
-		if got := w.outcome(c); !slices.Equal(got, want) {
+		if got := w.outcome(w.compare(o)); !slices.Equal(got, want) {
 			w.t.Fatalf("%s: got\n%s\nwant\n%s", name, without(got, want), without(want, got))
 		}
 	}

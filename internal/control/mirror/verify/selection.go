@@ -151,3 +151,22 @@ func (s *selection) compare(ctx context.Context, topics []*topic, report func(*R
 	}
 	return nil
 }
+
+// confirm is compare after a repair.
+func (s *selection) confirm(ctx context.Context, topics []*topic, report func(*Result)) error {
+	if len(topics) != 1 {
+		return s.compare(ctx, topics, report)
+	}
+	topic := topics[0]
+	confirmed, err := topic.tables[0].comparison.confirmRows(ctx)
+	if err != nil && errcode.Of(err) != errcode.VerifyTopicUnreadable { // a full comparison handles a deleted topic
+		return fmt.Errorf("topic %s: %w", topic.name, err)
+	}
+	if !confirmed {
+		return s.compare(ctx, topics, report)
+	}
+	for _, t := range topic.tables {
+		report(&t.result)
+	}
+	return nil
+}

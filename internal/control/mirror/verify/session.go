@@ -34,6 +34,7 @@ type session struct {
 	store  state.Store
 	source *connector.Connector
 	reader *connector.TableReader
+	rows   rowSource // reader, except in tests
 	broker broker
 
 	format     *format
@@ -70,6 +71,7 @@ func (s *session) openSource() error {
 	}
 	s.source = source
 	s.reader = source.NewTableReader()
+	s.rows = s.reader
 	s.statements = s.opts.Drift.Statements()
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/message"
 )
 
 // suspects is the keySource of the keys that a screening has not proven equal. To bound its
@@ -15,6 +16,15 @@ type suspects struct {
 	bits     int
 	verdicts []policy.Message
 	counted  map[*table]bool // their rows with a verdict
+	rows     suspectRows     // nil unless they are all that must be inspected
+}
+
+// source returns the cheapest way to inspect the keys.
+func (s *suspects) source() keySource {
+	if s.rows != nil {
+		return s.rows
+	}
+	return s
 }
 
 // groupBits gives a group to about every eighth key, with at most 16 MiB for all. No group
@@ -28,6 +38,8 @@ func (s *suspects) verdict(e *entry) policy.Message {
 func (s *suspects) admits(e *entry) bool { return s.verdict(e) == unproven }
 
 func (s *suspects) begin(ctx context.Context, c *inspection) error { return c.awaitSink(ctx) }
+
+func (*suspects) noteRow([]*table, *entry, *message.Key, []message.Field) {}
 
 func (s *suspects) readTable(ctx context.Context, c *inspection, t *table) error {
 	defer func() { s.counted[t] = true }()
@@ -53,6 +65,9 @@ type suspectGroup struct {
 	number  uint64
 	verdict policy.Message
 	rows    []*table // one for each row
+
+	onlyRows  []suspectRow // of its keys with exactly one
+	needsScan bool         // they do not stand for all keys that an inspection must judge or count
 }
 
 // add takes the proof of the next key.
@@ -61,9 +76,16 @@ func (g *suspectGroup) add(key uint64, proof *keyProof) {
 		g.finish()
 		g.number = number
 	}
-	if !proof.finish(g.addRow) {
+	row, rowsBefore := proof.onlyRow(), len(g.rows)
+	if row != nil {
+		g.onlyRows = append(g.onlyRows, suspectRow{key: key, table: g.tableOf(&row.entry), index: row.index})
+	}
+	proven := proof.finish(g.addRow)
+	if !proven {
 		g.verdict = unproven
 	}
+	isGone := proven && len(g.rows) == rowsBefore
+	g.needsScan = g.needsScan || row == nil && !isGone
 }
 
 func (g *suspectGroup) addRow(t *table, verdict policy.Message) {
@@ -87,9 +109,24 @@ func (g *suspectGroup) finish() {
 		}
 	} else {
 		if g.suspects == nil {
-			g.suspects = &suspects{bits: g.bits, verdicts: make([]policy.Message, 1<<g.bits), counted: map[*table]bool{}}
+			g.suspects = &suspects{bits: g.bits, verdicts: make([]policy.Message, 1<<g.bits), counted: map[*table]bool{}, rows: suspectRows{}}
 		}
 		g.suspects.verdicts[g.number] = g.verdict
+		g.keepRows()
 	}
 	g.verdict, g.rows = policy.Equal, g.rows[:0]
+	g.onlyRows, g.needsScan = g.onlyRows[:0], false
+}
+
+// keepRows adds the group's rows to those that can be looked up, or gives up on lookups.
+func (g *suspectGroup) keepRows() {
+	s := g.suspects
+	tooMany := g.verdict != unproven || len(s.rows)+len(g.onlyRows) > g.session.opts.inspectedKeys
+	if s.rows == nil || tooMany || g.needsScan {
+		s.rows = nil
+		return
+	}
+	for _, row := range g.onlyRows {
+		s.rows[row.key] = &row
+	}
 }

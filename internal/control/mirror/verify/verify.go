@@ -155,7 +155,8 @@ func (v *Verifier) Comparable(ctx context.Context, selected func(connector.Table
 // Repair carries out the plans of the last comparison.
 func (v *Verifier) Repair(ctx context.Context, send Send) error { return v.current.repair(ctx, send) }
 
-// Confirm compares the topics that had a plan again, and updates their results.
+// Confirm compares the topics that had a plan again, and updates their results. If an automatic repair
+// has only published some rows, it may compare just those. The results then keep their Scanned.
 func (v *Verifier) Confirm(ctx context.Context, report func(*Result)) error {
 	if err := v.session.loadFormat(ctx); err != nil { // the repair may have been the first use of a key's new form
 		return err
@@ -163,7 +164,18 @@ func (v *Verifier) Confirm(ctx context.Context, report func(*Result)) error {
 	repaired := slices.DeleteFunc(slices.Clone(v.current.topics), func(topic *topic) bool {
 		return !slices.ContainsFunc(topic.tables, func(t *table) bool { return t.result.Plan != Repairs{} })
 	})
-	return v.current.compare(ctx, repaired, report)
+	return v.current.confirm(ctx, repaired, report)
+}
+
+// PublishNewColumns publishes all rows of the selected tables that have certainly gained a column in
+// every message, which saves a comparison. It reports those tables with only Result.Repaired, proves
+// nothing and removes nothing.
+func (v *Verifier) PublishNewColumns(ctx context.Context, selected func(connector.TableName) bool, send Send, report func(*Result)) error {
+	s, err := v.session.prepare(ctx, selected)
+	if err != nil {
+		return err
+	}
+	return s.publishNewColumns(ctx, send, report)
 }
 
 // Unreadable returns the results of the selected tables that the source hides from the account.

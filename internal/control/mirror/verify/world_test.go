@@ -3,6 +3,7 @@ package verify
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -43,6 +44,10 @@ type world struct {
 	definitions       map[string]*event.Table
 	rows              map[string][]*event.Event
 	messages          [phaseLater + 1][worldPartitions][]sink.Record
+
+	notNull     string // a column
+	lookupError error
+	scans       int
 }
 
 // row is a version of a row. The last of columnHistory is the table's definition now.
@@ -89,7 +94,7 @@ func (w *world) definition(name string, columns int) *event.Table {
 	if w.definitions[key] == nil {
 		t := &event.Table{Schema: "shop", Name: name, Key: []int{0}, Columns: []event.Column{{Name: "id", Type: codectest.TypeLong}}}
 		for _, column := range columnHistory[columns][1:] {
-			t.Columns = append(t.Columns, event.Column{Name: column, Type: codectest.TypeVarchar, Meta: 80, Charset: "utf8mb4", Nullable: true})
+			t.Columns = append(t.Columns, event.Column{Name: column, Type: codectest.TypeVarchar, Meta: 80, Charset: "utf8mb4", Nullable: column != w.notNull})
 		}
 		w.definitions[key] = codectest.Compile(w.t, t)
 	}
@@ -235,11 +240,33 @@ type compactedBroker struct{ broker }
 func (compactedBroker) CompactCommand(context.Context, string) (string, error)      { return "", nil }
 func (compactedBroker) CompactedTopics(_ context.Context, topics []string) []string { return topics }
 
+func (*world) EstimateRows(context.Context, connector.TableName) (int64, error) { return 0, nil }
+
+func (w *world) Scan(_ context.Context, name connector.TableName, _ string, _ int, visit func(*event.Event) error) error {
+	w.scans++
+	for _, rows := range w.rows[name.Table] {
+		w.must(visit(rows))
+	}
+	return nil
+}
+
+// idOf returns the first column of an image.
+func idOf(image []byte) int { return int(binary.LittleEndian.Uint32(image[1:])) }
+
+func (w *world) Lookup(_ context.Context, name connector.TableName, _ *event.Table, images [][]byte, visit func(*event.Event) error) error {
+	for _, rows := range w.rows[name.Table] {
+		if w.lookupError == nil && slices.ContainsFunc(images, func(image []byte) bool { return idOf(image) == idOf(rows.Raw) }) {
+			w.must(visit(rows))
+		}
+	}
+	return w.lookupError
+}
+
 // newComparison is like that of an automatic repair.
 func (w *world) newComparison(o Options) *comparison {
 	d := &w.cfg.Destinations[0]
 	o.Progress, o.Drift, o.Automatic, o.Repair, o.DeleteExtra = func(Progress) {}, new(state.DriftLog), d.Sinks[0].AutoRepair, true, true
-	v := &session{opts: o, cfg: w.cfg, destination: d, sink: &d.Sinks[0], log: slog.New(slog.DiscardHandler), saved: w.saved, broker: compactedBroker{}}
+	v := &session{opts: o, cfg: w.cfg, destination: d, sink: &d.Sinks[0], log: slog.New(slog.DiscardHandler), saved: w.saved, broker: compactedBroker{}, rows: w}
 	var err error
 	v.format, err = v.newFormat(bridge.UniqueKeys)
 	w.must(err)
@@ -257,11 +284,11 @@ func (w *world) newComparison(o Options) *comparison {
 }
 
 // play runs a stage as comparison.runStage does, and returns the number of passes.
-func (w *world) play(c *comparison, s stage, p *passes, scan func(*table)) int {
+func (w *world) play(c *comparison, s stage, p *passes) int {
 	read := func(when phase) {
 		for i, p := range c.topicReader.partitions {
 			for _, r := range w.messages[when][i] {
-				w.must(c.topicReader.readMessage(w.t.Context(), p, when, &r, s.addMessage))
+				w.must(c.topicReader.readMessage(w.t.Context(), p, when, &r, s))
 			}
 		}
 	}
@@ -270,11 +297,7 @@ func (w *world) play(c *comparison, s stage, p *passes, scan func(*table)) int {
 		w.must(err)
 		return again
 	}
-	scanAll := func() {
-		for _, t := range c.topic.tables {
-			scan(t)
-		}
-	}
+	scanAll := func() { w.must(s.readTables(w.t.Context())) }
 	defer p.discard()
 	for more := true; more; more = p.next() {
 		c.topicReader.partitions = nil
@@ -292,22 +315,20 @@ func (w *world) play(c *comparison, s stage, p *passes, scan func(*table)) int {
 
 func (w *world) screen(c *comparison) (_ *suspects, passes int) {
 	s := newScreening(c.topicReader)
-	passes = w.play(c, s, s.briefs, func(t *table) {
-		s.rows.current.index = 0
-		for _, rows := range w.rows[t.name.Table] {
-			w.must(s.addRows(w.t.Context(), t, rows))
-		}
-	})
+	passes = w.play(c, s, s.briefs)
 	return s.suspects, passes
 }
 
 func (w *world) inspect(c *comparison, keys *suspects) (passes int) {
-	in := newInspection(c.topicReader, keys)
-	return w.play(c, in, in.entries, func(t *table) {
-		add := keys.adder(in, t)
-		in.rows.current.index, keys.counted[t] = 0, true
-		for _, rows := range w.rows[t.name.Table] {
-			w.must(in.addRows(w.t.Context(), t, rows, add))
-		}
-	})
+	in := newInspection(c.topicReader, keys.source())
+	return w.play(c, in, in.entries)
+}
+
+// compare runs both stages.
+func (w *world) compare(o Options) *comparison {
+	c := w.newComparison(o)
+	if keys, _ := w.screen(c); keys != nil {
+		w.inspect(c, keys)
+	}
+	return c
 }
