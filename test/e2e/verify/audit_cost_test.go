@@ -3,9 +3,11 @@
 package verify
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -21,7 +23,7 @@ import (
 )
 
 const (
-	lastRelease     = "e99c10d3"
+	lastRelease     = "a0339403"
 	tempBytesPerRow = 84 // as the default has for 100 million rows
 
 	// The settings that make a comparison due at once, and those that leave it to an event.
@@ -38,43 +40,121 @@ type auditCost struct {
 	updatedRows int
 }
 
-// benchAudit measures full comparisons of one and ten million rows, under updates.
+// auditCases are in the order in which they can follow each other on one table.
+var auditCases = []struct {
+	name    string
+	target  float64 // CPU, relative to the release's for an equal topic
+	measure func(a *auditedTable, name string) auditCost
+}{
+	{"equal", 0.7, (*auditedTable).measureEqual},
+	{"stale", 1.2, (*auditedTable).measureStale},
+	{"new_column", 2, (*auditedTable).measureNewColumn},
+}
+
+// medians collects figures over the rounds of a scenario.
+type medians map[string][]float64
+
+func (m medians) add(name string, value float64) { m[name] = append(m[name], value) }
+
+func (m medians) of(name string) float64 {
+	return slices.Sorted(slices.Values(m[name]))[len(m[name])/2]
+}
+
+// benchAudit measures full comparisons of a million rows under updates, alternating with the last release.
 func benchAudit(t *testing.T) {
 	rows := benchSetting(t, "BINLOGMQ_BENCH_ROWS", 1_000_000)
 	_, release := testenv.Release(t, lastRelease)
-	current, tight := process.Binary(t), fmt.Sprintf(", temp_bytes: %d", tempBytesPerRow*10*rows)
-
-	small := newAuditedTable(t, rows, release, "")
-	before := small.measure("release", release, auditNow)
-	costs := small.measureAll("small", current, tight)
-	large := newAuditedTable(t, 10*rows, current, tight).measureAll("large", current, tight)
-
-	figure := figuresOf("audit")
-	for name, cost := range large {
-		figure(name+".cpu_growth", cost.cpu.Seconds()/costs[name].cpu.Seconds(), "times")
+	ratios := medians{}
+	for round := range benchSetting(t, "BINLOGMQ_BENCH_ROUNDS", 3) {
+		t.Run(fmt.Sprint("round", round+1), func(t *testing.T) {
+			released, current := newAuditedTable(t, rows, release, ""), newAuditedTable(t, rows, process.Binary(t), "")
+			var unit float64
+			for _, c := range auditCases {
+				cpu := c.measure(released, "audit.release."+c.name).cpu.Seconds()
+				unit = cmp.Or(unit, cpu)
+				ratios.add("release."+c.name, cpu/unit)
+				cost := c.measure(current, "audit."+c.name)
+				cost.checkMemory(t)
+				ratios.add(c.name, cost.cpu.Seconds()/unit)
+			}
+		})
 	}
-	figure("equal.cpu_of_release", costs["equal"].cpu.Seconds()/before.cpu.Seconds(), "times")
-	for _, cost := range []auditCost{costs["equal"], large["equal"]} {
-		if cost.rowsPerRow > 2.5 || cost.topicReads > 2.2 || cost.peakRSS > 256<<20 {
-			t.Errorf("the targets are 2.5 rows per row, 2.2 reads of the topic and 256 MiB: %+v", cost)
+	if t.Failed() {
+		return
+	}
+	figure := figuresOf("audit.median")
+	for _, c := range auditCases {
+		figure("release."+c.name, ratios.of("release."+c.name), "times the release's CPU for an equal topic")
+		figure(c.name, ratios.of(c.name), "times the release's CPU for an equal topic")
+		if ratios.of(c.name) > c.target {
+			t.Errorf("%s: the target is %v", c.name, c.target)
 		}
 	}
-	if large["equal"].cpu > 12*costs["equal"].cpu || costs["equal"].cpu > before.cpu*11/10 {
-		t.Error("the targets are 12 times the CPU for ten times the rows, and 1.1 times that of the release")
+}
+
+// benchLargeAudit compares the cost of ten million rows with that of one million.
+func benchLargeAudit(t *testing.T) {
+	rows := benchSetting(t, "BINLOGMQ_BENCH_ROWS", 1_000_000)
+	tight := fmt.Sprintf(", temp_bytes: %d", tempBytesPerRow*10*rows)
+	small, large := newAuditedTable(t, rows, process.Binary(t), tight), newAuditedTable(t, 10*rows, process.Binary(t), tight)
+	for _, c := range auditCases {
+		unit, cost := c.measure(small, "large.tenth."+c.name), c.measure(large, "large."+c.name)
+		cost.checkMemory(t)
+		figuresOf("large")(c.name+".cpu_growth", cost.cpu.Seconds()/unit.cpu.Seconds(), "times")
+		exceedsTargets := cost.cpu > 12*unit.cpu || cost.rowsPerRow > 2.5 || cost.topicReads > 2.2
+		if c.name == "equal" && exceedsTargets {
+			t.Errorf("the targets are 12 times the CPU for ten times the rows, 2.5 rows per row and 2.2 reads of the topic: %+v", cost)
+		}
 	}
 }
 
-// auditedTable is a mirror of one table with 12 columns.
-type auditedTable struct {
-	*pipeline
-	rows   int
-	broker *gateway.Gateway
+// benchWideAudit compares the cost of a new column in tables of 300 and 30 columns.
+func benchWideAudit(t *testing.T) {
+	rows := benchSetting(t, "BINLOGMQ_BENCH_ROWS", 1_000_000) / 250
+	_, release := testenv.Release(t, lastRelease)
+	ratios := medians{}
+	for round := range benchSetting(t, "BINLOGMQ_BENCH_ROUNDS", 3) {
+		t.Run(fmt.Sprint("round", round+1), func(t *testing.T) {
+			ratioOf := func(name, binary string) float64 {
+				narrow := newWideTable(t, rows, 30, binary).measureNewColumn(name + ".30")
+				wide := newWideTable(t, rows, 300, binary).measureNewColumn(name + ".300")
+				wide.checkMemory(t)
+				return wide.cpu.Seconds() / narrow.cpu.Seconds()
+			}
+			ratios.add("release", ratioOf("wide.release", release))
+			ratios.add("current", ratioOf("wide", process.Binary(t)))
+		})
+	}
+	if t.Failed() {
+		return
+	}
+	figure := figuresOf("wide.median")
+	figure("release.new_column", ratios.of("release"), "times the CPU for 30 columns")
+	figure("new_column", ratios.of("current"), "times the CPU for 30 columns")
+	if ratios.of("current") > 10 {
+		t.Error("the target is 10")
+	}
 }
 
-// newAuditedTable fills the mirror with a binary, and stops it.
+func (c auditCost) checkMemory(t *testing.T) {
+	if c.peakRSS > 256<<20 {
+		t.Errorf("the target is 256 MiB: %+v", c)
+	}
+}
+
+// auditedTable is a mirror of one table, whose process runs only while it is measured.
+type auditedTable struct {
+	*pipeline
+	rows     int
+	binary   string
+	settings string // further ones of auto_repair
+	broker   *gateway.Gateway
+}
+
+// newAuditedTable returns a table with 12 mixed columns. It has a server of its own, which counts its reads.
 func newAuditedTable(t *testing.T, rows int, binary, settings string) *auditedTable {
 	const seeds = 10_000
-	a := &auditedTable{rows: rows, broker: gateway.Start(t, testenv.Kafka(t).Bootstrap[0], gateway.Rules{}), pipeline: newPipeline(t, testenv.NewMySQL(t, "mysql84"),
+	a := &auditedTable{rows: rows, binary: binary, settings: settings, pipeline: newPipeline(t, testenv.NewMySQL(t, "mysql84"),
 		`CREATE TABLE orders (id INT PRIMARY KEY, sent BIGINT UNSIGNED NOT NULL, customer VARCHAR(40) NOT NULL, city VARCHAR(40), sku VARCHAR(20) NOT NULL,
 			created DATETIME(3) NOT NULL, updated TIMESTAMP NOT NULL, price DECIMAL(12,2) NOT NULL, attrs JSON, note TEXT, status ENUM('new','paid','shipped') NOT NULL, weight DOUBLE)`)}
 	a.unlogged(fmt.Sprintf(`INSERT INTO orders SELECT n, 1700000000000000+n*37, CONCAT('customer-', LEFT(MD5(n), 14)), ELT(1+n%%4, 'Zürich', 'Lisboa', '東京', NULL),
@@ -85,16 +165,33 @@ func newAuditedTable(t *testing.T, rows int, binary, settings string) *auditedTa
 		a.unlogged(fmt.Sprintf("INSERT INTO orders SELECT id+%d, sent+%[1]d, customer, city, sku, created, updated, price, attrs, note, status, weight FROM orders WHERE id <= %d", have, n))
 		have += n
 	}
-	a.launch(binary, noAudit+settings)
-	a.awaitProofSince(time.Time{})
-	a.child.Stop()
+	a.fillTopic()
 	return a
 }
 
-func (a *auditedTable) launch(binary, settings string) {
-	config := a.configure("snapshot", a.kafka("k", "sequenced", mirror+"mirror: true, auto_repair: {delay: 1s, load: 100%, "+settings+"}"))
+func newWideTable(t *testing.T, rows, columns int, binary string) *auditedTable {
+	create, values := "CREATE TABLE orders (id INT PRIMARY KEY, sent INT NOT NULL", "n, 0"
+	for i := 2; i < columns; i += 2 {
+		create += fmt.Sprintf(", number_%d INT, text_%[1]d VARCHAR(20)", i)
+		values += fmt.Sprintf(", n*%d, LEFT(MD5(n+%[1]d), 12)", i)
+	}
+	a := &auditedTable{rows: rows, binary: binary, pipeline: newPipeline(t, testenv.MySQL(t, "mysql84"), create+")")}
+	a.unlogged(fmt.Sprintf("INSERT INTO orders SELECT %s FROM (SELECT (high.n-1)*100+numbers.n n FROM (SELECT n FROM %s) high, %s) seeds", values, numbers(rows/100), numbers(100)))
+	a.fillTopic()
+	return a
+}
+
+func (a *auditedTable) fillTopic() {
+	a.broker = gateway.Start(a.t, testenv.Kafka(a.t).Bootstrap[0], gateway.Rules{})
+	a.launch(noAudit)
+	a.awaitProofSince(time.Time{})
+	a.child.Stop()
+}
+
+func (a *auditedTable) launch(schedule string) {
+	config := a.configure("snapshot", a.kafka("k", "sequenced", mirror+"mirror: true, auto_repair: {delay: 1s, load: 100%, "+schedule+a.settings+"}"))
 	config = strings.NewReplacer(testenv.Kafka(a.t).Bootstrap[0], a.broker.Addr, "save_interval: 20ms, ", "").Replace(config)
-	a.child = process.StartWith(a.t, config, process.Options{Binary: binary})
+	a.child = process.StartWith(a.t, config, process.Options{Binary: a.binary})
 	a.child.AwaitReady()
 }
 
@@ -105,19 +202,22 @@ func (a *auditedTable) awaitProofSince(began time.Time) {
 	})
 }
 
-func (a *auditedTable) measureAll(size, binary, space string) map[string]auditCost {
-	costs := map[string]auditCost{"equal": a.measure(size+".equal", binary, auditNow+space)}
+func (a *auditedTable) measureEqual(name string) auditCost { return a.measure(name, auditNow) }
+
+func (a *auditedTable) measureStale(name string) auditCost {
 	a.unlogged(fmt.Sprintf("UPDATE orders SET weight=-1 WHERE id %% %d = 0", a.rows/100))
-	costs["stale"] = a.measure(size+".stale", binary, auditNow+space)
-	a.exec("ALTER TABLE orders ADD priority INT NOT NULL DEFAULT 3")
-	costs["new_column"] = a.measure(size+".new_column", binary, noAudit+space)
-	return costs
+	return a.measure(name, auditNow)
 }
 
-// measure runs a binary until it has proven the table equal, with the repairs that this takes.
-func (a *auditedTable) measure(name, binary, settings string) (cost auditCost) {
+func (a *auditedTable) measureNewColumn(name string) auditCost {
+	a.exec("ALTER TABLE orders ADD priority INT NOT NULL DEFAULT 3")
+	return a.measure(name, noAudit)
+}
+
+// measure runs the binary until it has proven the table equal, with the repairs that this takes.
+func (a *auditedTable) measure(name, schedule string) (cost auditCost) {
 	began, rows, bytes := time.Now(), a.rowsRead(), a.broker.ResponseBytes.Load()
-	a.launch(binary, settings)
+	a.launch(schedule)
 	ctx, cancel := context.WithCancel(a.t.Context())
 	var updates sync.WaitGroup
 	updates.Go(func() { cost.updatedRows = a.updateOnePercent(ctx) })
@@ -131,7 +231,7 @@ func (a *auditedTable) measure(name, binary, settings string) (cost auditCost) {
 	a.child.Stop()
 	cost.topicReads = float64(bytes) / float64(a.topicBytes())
 
-	figure := figuresOf("audit." + name)
+	figure := figuresOf(name)
 	figure("time", took.Seconds(), "s")
 	figure("cpu", cost.cpu.Seconds(), "s")
 	figure("updates", 100*float64(cost.updatedRows)/float64(a.rows), "per 100 rows")

@@ -19,6 +19,8 @@ func TestRepairCost(t *testing.T) {
 	t.Run("shared_topic", benchSharedTopic)
 	t.Run("many_tables", benchManyTables)
 	t.Run("audit", benchAudit)
+	t.Run("large", benchLargeAudit)
+	t.Run("wide", benchWideAudit)
 	t.Run("interference", benchInterference)
 }
 
