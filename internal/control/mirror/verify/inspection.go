@@ -60,7 +60,8 @@ func (c *inspection) add(e *entry) error {
 
 // needs is true for all keys if NULLs are omitted, because any message can show since when a column exists.
 func (c *inspection) needs(e *entry) bool {
-	return c.session.format.omitsNulls || c.keys.admits(e) && c.entries.includes(&e.key)
+	admitted := c.keys.admits(e) && c.entries.includes(&e.key)
+	return admitted || c.session.format.omitsNulls
 }
 
 func (c *inspection) addMessage(m *decodedMessage) error {

@@ -22,7 +22,9 @@ func (c *keyJudge) fillSlot(g *keyGroup, m *entry) {
 		uses := slices.ContainsFunc(h.last, m.sharesSlot) || h.row != nil && h.row.sharesSlot(m)
 		if !belongs && uses && (m.is(flagDeleted) || h.row == nil) {
 			gone := *m
-			gone.table, gone.snapshot, gone.flags = h.table.id, 0, m.flags&^(flagTombstone|flagRecheck)|flagDeleted
+			gone.table = h.table.id
+			gone.snapshot = 0
+			gone.flags = m.flags&^(flagTombstone|flagRecheck) | flagDeleted
 			c.apply(h, &gone)
 		}
 	}

@@ -85,7 +85,9 @@ func (g *suspectGroup) add(key uint64, proof *keyProof) {
 		g.verdict = unproven
 	}
 	isGone := proven && len(g.rows) == rowsBefore
-	g.needsScan = g.needsScan || row == nil && !isGone
+	if row == nil && !isGone {
+		g.needsScan = true
+	}
 }
 
 func (g *suspectGroup) addRow(t *table, verdict policy.Message) {

@@ -129,7 +129,7 @@ func (d *Decoder) parseFlat(data []byte) (err error) {
 		if flag && string(unquote(f.Value)) == "true" {
 			v.Kind = Delete
 		}
-		if flag || len(d.Added) > 0 && slices.Contains(d.Added, string(f.Name)) {
+		if flag || slices.Contains(d.Added, string(f.Name)) {
 			v.Row = slices.Delete(v.Row, i, i+1)
 		}
 	}
