@@ -222,16 +222,21 @@ func (l *Ledger) MayExist(sink string, others []SinkTable) (tables []SinkTable) 
 }
 
 // Compared returns the entries of a sink's most recently compared tables, in that order.
-func (l *Ledger) Compared(sink string) (all []Entry) {
+func (l *Ledger) Compared(sink string) (recent []Entry) {
+	var all []*Entry
 	for _, e := range l.entries {
-		if e.Sink == sink && (!e.Checked.IsZero() || e.Problem != "" || e.Rows+e.Deletes > 0) {
-			all = append(all, *e)
+		hasResult := !e.Checked.IsZero() || e.Problem != "" || e.Rows+e.Deletes > 0
+		if e.Sink == sink && hasResult {
+			all = append(all, e)
 		}
 	}
-	slices.SortFunc(all, func(a, b Entry) int {
+	slices.SortFunc(all, func(a, b *Entry) int {
 		return cmp.Or(a.Checked.Compare(b.Checked), cmp.Compare(a.Table, b.Table))
 	})
-	return all[max(0, len(all)-maxCompared):]
+	for _, e := range all[max(0, len(all)-maxCompared):] {
+		recent = append(recent, *e)
+	}
+	return recent
 }
 
 // HasUnpublished reports whether a topic may have keys of a table that the sink no longer publishes.
