@@ -109,13 +109,14 @@ func (c *change) setDenial(e *Entry, field *Denial, d Denial) (changed bool) {
 		return false
 	}
 	*field = d
-	c.edit(e.SinkTable, SaveNow)
+	c.edit(e.SinkTable, Unchanged)
 	if d == (Denial{}) {
 		e.Failures, e.RetryAt = 0, time.Time{}
 		c.void(e.SinkTable, voidAccess, true)
 	} else {
 		c.Blocked = append(c.Blocked, e.SinkTable)
 		c.forgetFill(e.Sink)
+		c.save(SaveNow)
 	}
 	return true
 }

@@ -32,7 +32,10 @@ func (s *session) canShareKeys(ctx context.Context, t *table, other connector.Ta
 	}
 	own, ownErr := s.format.shaped.SampleKeys(ctx, t.definition)
 	theirs, err := s.format.shaped.SampleKeys(ctx, twin)
-	return ownErr != nil || err != nil || len(own) > 0 && len(theirs) > 0 && own[0].Key == theirs[0].Key
+	if ownErr != nil || err != nil {
+		return true
+	}
+	return len(own) > 0 && len(theirs) > 0 && own[0].Key == theirs[0].Key
 }
 
 // topicShape stands for the tables of a topic that have the same definition.
