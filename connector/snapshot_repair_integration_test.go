@@ -48,3 +48,41 @@ func TestSnapshotRepair(t *testing.T) {
 		t.Errorf("ended: %+v", e)
 	}
 }
+
+// Over 256 integer keys are looked up as a list.
+func TestLookupOfManyIntegerKeys(t *testing.T) {
+	s := testenv.MySQL(t, "mysql")
+	db := s.Database()
+	write := executor(t, s.Connect(db))
+	reader := minimalConnector(t, s, db, func(*Options) {}).NewTableReader()
+	defer reader.Close()
+	for name, c := range map[string]struct{ columns, id string }{
+		"signed":   {"id INT PRIMARY KEY", "n-500"},
+		"unsigned": {"id BIGINT UNSIGNED PRIMARY KEY", "IF(n%4=0, CAST(n AS UNSIGNED), 18446744073709551615-n)"},
+		"promoted": {"id INT(8) ZEROFILL NOT NULL, UNIQUE KEY u (id)", "n"},
+	} {
+		write(fmt.Sprintf("CREATE TABLE `%s` (v INT, %s)", name, c.columns),
+			fmt.Sprintf("INSERT INTO `%s` WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n+1 FROM s WHERE n < 999) SELECT n, %s FROM s", name, c.id))
+		table := TableName{Schema: db, Table: name}
+		var definition *event.Table
+		var images [][]byte
+		var want, got []byte
+		err := reader.Scan(t.Context(), table, "v % 10 > 0 OR v < 100", 0, func(e *event.Event) error {
+			definition, want = e.Table, append(want, e.Raw...)
+			var scanner event.Scanner
+			for scanner.Reset(e); scanner.Next(); {
+				images = append(images, snapshot.KeyImage(e.Table, scanner.Row().After))
+			}
+			return scanner.Err()
+		})
+		if err == nil {
+			err = reader.Lookup(t.Context(), table, definition, images, func(e *event.Event) error {
+				got = append(got, e.Raw...)
+				return nil
+			})
+		}
+		if err != nil || len(images) != 910 || !slices.Equal(got, want) {
+			t.Errorf("%s: %d keys gave %d bytes, want %d: %v", name, len(images), len(got), len(want), err)
+		}
+	}
+}

@@ -26,10 +26,11 @@ func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]
 	for n := min(len(images), q.Rows, maxIntegerLookup); ; n = max(1, n/4) {
 		truncated := false
 		chunk, err := r.read(ctx, q, func(s *selection) error {
-			if !hasIntegerKey(s.def.Table) {
+			asList := n > maxLookup && !absent && hasIntegerKey(s.def.Table)
+			if !asList {
 				n = min(n, maxLookup)
 			}
-			condition, err := s.matchKeys(layout, images[:n])
+			condition, err := s.matchKeys(layout, images[:n], asList)
 			if err != nil {
 				return err
 			}
@@ -37,7 +38,7 @@ func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]
 			if absent {
 				from = s.selectKeys()
 			}
-			if n > maxLookup {
+			if asList {
 				from += " FORCE INDEX (" + snapshot.Quote(s.columns.Index()) + ")"
 			}
 			err = s.collect(ctx, from+" WHERE "+condition, s.add)
@@ -62,23 +63,31 @@ func hasIntegerKey(t *event.Table) bool {
 	return len(key) == 1 && (t.Columns[key[0]].Class == event.ClassInt || t.Columns[key[0]].Class == event.ClassUint)
 }
 
-// matchKeys validates images and returns the condition that selects their keys.
-func (s *selection) matchKeys(layout string, images [][]byte) (string, error) {
+// matchKeys validates images and returns the condition that selects their keys. asList
+// writes integers with IN, because the server's time for OR grows faster than the number of terms.
+func (s *selection) matchKeys(layout string, images [][]byte, asList bool) (string, error) {
 	d := s.def
 	if d.Key == nil || layout != snapshot.Layout(d.Table) {
 		return "", fmt.Errorf("%w: its definition changed, or it has no key", ErrBadKeys)
 	}
-	terms := make([]string, len(images))
+	terms, key := make([]string, len(images)), d.Table.WithUniqueKey().Key[0]
 	for i, image := range images {
 		ok := false
 		one := Chunk{Definition: d, Raw: image, Ends: []int{len(image)}}
 		_, err := one.Filter(func(row []event.Value) bool {
 			terms[i], ok = s.columns.Match(row)
+			if ok && asList {
+				number, _ := row[key].AppendText(nil) // Match has checked it
+				terms[i] = string(number)
+			}
 			return true
 		})
 		if err != nil || !ok {
 			return "", fmt.Errorf("%w: a row image is invalid", ErrBadKeys)
 		}
+	}
+	if asList {
+		return snapshot.Quote(d.Table.Columns[key].Name) + " IN (" + strings.Join(terms, ",") + ")", nil
 	}
 	return strings.Join(terms, " OR "), nil
 }
