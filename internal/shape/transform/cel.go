@@ -201,7 +201,7 @@ func (v *variables) decode(value *event.Value, bound *variable) (_ ref.Val, err 
 		f, err := bound.parseFloat(string(v.text))
 		return types.Double(f), err
 	case decimalType:
-		return parseDecimal(string(v.text)), nil
+		return parseDecimal(v.text), nil
 	case cel.BytesType:
 		return types.Bytes(slices.Clone(v.text)), nil
 	}

@@ -37,7 +37,7 @@ func conversionLibrary() []cel.EnvOption {
 
 func toDouble(v ref.Val) ref.Val {
 	if x, ok := v.(exact); ok {
-		return types.Double(x.d.InexactFloat64())
+		return types.Double(x.decimal().InexactFloat64())
 	}
 	return v.ConvertToType(cel.DoubleType)
 }

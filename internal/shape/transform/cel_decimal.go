@@ -1,9 +1,11 @@
 package transform
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
+	"math"
 	"reflect"
-	"strings"
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/operators"
@@ -44,32 +46,80 @@ func toDecimal(v ref.Val) ref.Val {
 	case exact:
 		return v
 	case types.Int:
-		return exact{decimal.NewFromInt(int64(v))}
+		return exact{units: int64(v)}
 	case types.Uint:
-		return exact{decimal.NewFromUint64(uint64(v))}
+		return exactOf(decimal.NewFromUint64(uint64(v)))
 	case types.String:
-		return parseDecimal(string(v))
+		return parseDecimal([]byte(v))
 	}
 	return types.NoSuchOverloadErr()
 }
 
-func parseDecimal(text string) ref.Val {
-	if len(text) <= maxDecimalText && !strings.ContainsAny(text, "eE") {
-		if d, err := decimal.NewFromString(text); err == nil {
-			return exact{d}
+func parseDecimal(text []byte) ref.Val {
+	if x, ok := parseShortDecimal(text); ok {
+		return x
+	}
+	if len(text) <= maxDecimalText && !bytes.ContainsAny(text, "eE") {
+		if d, err := decimal.NewFromString(string(text)); err == nil {
+			return exactOf(d)
 		}
 	}
 	return types.NewErr("invalid decimal")
 }
 
-// exact is a value of decimalType. Its methods implement ref.Val and the traits.
-type exact struct{ d decimal.Decimal }
+// parseShortDecimal reads the usual form of a number with at most shortDigits.
+func parseShortDecimal(text []byte) (x exact, ok bool) {
+	digits, negative := bytes.CutPrefix(text, []byte("-"))
+	whole, fraction, _ := bytes.Cut(digits, []byte("."))
+	if len(whole) == 0 || len(whole)+len(fraction) > shortDigits {
+		return x, false
+	}
+	for _, part := range [...][]byte{whole, fraction} {
+		for _, digit := range part {
+			if digit < '0' || digit > '9' {
+				return x, false
+			}
+			x.units = x.units*10 + int64(digit-'0')
+		}
+	}
+	if negative {
+		x.units = -x.units
+	}
+	x.scale = len(fraction)
+	return x, true
+}
+
+// shortDigits always fit an int64.
+const shortDigits = 18
+
+// exact is a value of decimalType. Its methods implement ref.Val and the traits. A short
+// one is units/10^scale, so that comparing it needs no big numbers.
+type exact struct {
+	units int64
+	scale int
+	long  *decimal.Decimal // nil if it is short
+}
+
+func exactOf(d decimal.Decimal) exact { return exact{long: &d} }
+
+func (x exact) decimal() decimal.Decimal {
+	if x.long != nil {
+		return *x.long
+	}
+	return decimal.New(x.units, int32(-x.scale))
+}
+
+// split returns the parts of a short value. Both have its sign, and the fraction has shortDigits.
+func (x exact) split() (whole, fraction int64) {
+	one := int64(math.Pow10(x.scale))
+	return x.units / one, x.units % one * int64(math.Pow10(shortDigits-x.scale))
+}
 
 func (x exact) Type() ref.Type                 { return decimalType }
-func (x exact) Value() any                     { return x.d }
+func (x exact) Value() any                     { return x.decimal() }
 func (x exact) ConvertToType(ref.Type) ref.Val { return types.NoSuchOverloadErr() }
 func (x exact) Equal(o ref.Val) ref.Val        { return types.Bool(x.Compare(o) == types.IntZero) }
-func (x exact) Negate() ref.Val                { return exact{x.d.Neg()} }
+func (x exact) Negate() ref.Val                { return exactOf(x.decimal().Neg()) }
 func (x exact) Add(o ref.Val) ref.Val          { return x.apply(decimal.Decimal.Add, o) }
 func (x exact) Subtract(o ref.Val) ref.Val     { return x.apply(decimal.Decimal.Sub, o) }
 func (x exact) Multiply(o ref.Val) ref.Val     { return x.apply(decimal.Decimal.Mul, o) }
@@ -77,15 +127,21 @@ func (x exact) Multiply(o ref.Val) ref.Val     { return x.apply(decimal.Decimal.
 func (x exact) ConvertToNative(reflect.Type) (any, error) { return nil, errors.ErrUnsupported }
 
 func (x exact) Compare(o ref.Val) ref.Val {
-	if y, ok := o.(exact); ok {
-		return types.Int(x.d.Cmp(y.d))
+	y, ok := o.(exact)
+	switch {
+	case !ok:
+		return types.NoSuchOverloadErr()
+	case x.long != nil || y.long != nil:
+		return types.Int(x.decimal().Cmp(y.decimal()))
 	}
-	return types.NoSuchOverloadErr()
+	xWhole, xFraction := x.split()
+	yWhole, yFraction := y.split()
+	return types.Int(cmp.Or(cmp.Compare(xWhole, yWhole), cmp.Compare(xFraction, yFraction)))
 }
 
 func (x exact) apply(op func(a, b decimal.Decimal) decimal.Decimal, o ref.Val) ref.Val {
 	if y, ok := o.(exact); ok {
-		return exact{op(x.d, y.d)}
+		return exactOf(op(x.decimal(), y.decimal()))
 	}
 	return types.NoSuchOverloadErr()
 }
