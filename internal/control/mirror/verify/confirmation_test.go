@@ -3,7 +3,6 @@ package verify
 import (
 	"bytes"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -104,11 +103,7 @@ func TestConfirmationProvesNoFaultyRepair(t *testing.T) {
 			w.publish(phaseEarlier, w.encoder, nil, r, func(m *sink.Record, _ *int32) { m.Key = bytes.Replace(m.Key, []byte(":"), []byte(": "), 1) })
 		},
 		"the row's key has another form by now": func(w *repairedWorld, r *row) {
-			renamed := *w.definition("a", r.columns)
-			renamed.Columns = slices.Clone(renamed.Columns)
-			renamed.Columns[0].Name = "order_id"
-			w.must(renamed.Compile())
-			w.definitions[fmt.Sprint("a", r.columns)] = &renamed
+			r.id += equatedIDs
 			w.rows["a"] = nil
 			w.store(r)
 			w.republish(r)

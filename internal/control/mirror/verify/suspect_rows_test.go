@@ -51,7 +51,7 @@ func TestOnlyAScanShowsThatARowIsGone(t *testing.T) {
 	} {
 		w := newWorld(t, 1, "codec: debezium, mirror: true", "a", "b")
 		for id := range 50 {
-			w.addKey("a", id, false)
+			w.store(w.change(phaseEarlier, "a", id, nil))
 		}
 		stale := w.addStaleRow("a", 50)
 		short := w.newComparison(usualOptions)

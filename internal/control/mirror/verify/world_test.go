@@ -250,8 +250,11 @@ func (w *world) Scan(_ context.Context, name connector.TableName, _ string, _ in
 	return nil
 }
 
+// equatedIDs is the distance between keys that a lookup takes as the same, as a collation does.
+const equatedIDs = 1_000_000
+
 // idOf returns the first column of an image.
-func idOf(image []byte) int { return int(binary.LittleEndian.Uint32(image[1:])) }
+func idOf(image []byte) int { return int(binary.LittleEndian.Uint32(image[1:])) % equatedIDs }
 
 func (w *world) Lookup(_ context.Context, name connector.TableName, _ *event.Table, images [][]byte, visit func(*event.Event) error) error {
 	for _, rows := range w.rows[name.Table] {
