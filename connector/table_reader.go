@@ -61,6 +61,10 @@ func (n TableName) ddl() ddl.Name { return ddl.Name{Schema: n.Schema, Table: n.T
 // WaitVisible waits until reads see every transaction that is in the binlog now.
 func (t *TableReader) WaitVisible(ctx context.Context) error { return t.r.WaitVisible(ctx) }
 
+// End is like [Connector.End] for the server that rows are read from. It reuses their
+// connection, and does not retry.
+func (t *TableReader) End(ctx context.Context) (event.Position, error) { return t.r.End(ctx) }
+
 // EstimateRows returns the server's estimate of a table's size, or 0.
 func (t *TableReader) EstimateRows(ctx context.Context, name TableName) (int64, error) {
 	return t.r.Estimate(ctx, "", []ddl.Name{name.ddl()})[name.ddl()], ctx.Err()

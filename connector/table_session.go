@@ -103,6 +103,12 @@ func (t *tableSession) BinlogEnd(ctx context.Context) (end event.Position, err e
 	return end, err
 }
 
+func (t *tableSession) End(ctx context.Context) (event.Position, error) {
+	return t.c.positions.On(t.s, t.sv).End(ctx)
+}
+
+func (t *tableSession) RoundTrip() time.Duration { return t.s.RoundTrip }
+
 func (t *tableSession) MissingGrants(ctx context.Context, wanted *tablefilter.Filter) ([]string, error) {
 	t.c.diag.LearnAccount(ctx, t.s)
 	privileges, err := t.s.Privileges(ctx, t.sv)

@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/lib/latency"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 )
@@ -28,6 +30,9 @@ type Session struct {
 	// These are the settings with which the server starts the account's sessions.
 	TimeZone, SQLMode string
 	ConnectionLimit   int // 0: none
+
+	// RoundTrip is the time of its fastest statement, which stands for the network's delay.
+	RoundTrip time.Duration
 
 	probed *Privileges // the last ones whose shadows were looked for
 }
@@ -122,7 +127,8 @@ func (s *Session) within(ctx context.Context, sql string, f func() error) error 
 	}
 	defer stuck.Wait(ctx).End() // for the source, which may wait for a lock
 	nc := s.NetConn()
-	_ = nc.SetDeadline(time.Now().Add(s.Timeout))
+	began := time.Now()
+	_ = nc.SetDeadline(began.Add(s.Timeout))
 	stop := context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
 	err := f()
 	if !stop() && ctx.Err() != nil && err != nil {
@@ -131,6 +137,9 @@ func (s *Session) within(ctx context.Context, sql string, f func() error) error 
 	_ = nc.SetDeadline(time.Time{})
 	if err == nil || ErrorCode(err) != 0 {
 		silence.Progress(ctx)
+		took := time.Since(began)
+		s.RoundTrip = min(took, cmp.Or(s.RoundTrip, took))
+		latency.Add(ctx, s.RoundTrip)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %s: %w", s.Address, firstWords(sql), err)

@@ -39,6 +39,10 @@ type Session interface {
 	Query(ctx context.Context, sql string) ([][]string, error)
 	// BinlogEnd returns the file and offset at which the binlog ends.
 	BinlogEnd(ctx context.Context) (event.Position, error)
+	// End is like BinlogEnd, and includes the GTIDs.
+	End(ctx context.Context) (event.Position, error)
+	// RoundTrip estimates the network's delay.
+	RoundTrip() time.Duration
 	// Define returns the captured columns of a table, or nil if there is no such
 	// table. complete means that no column is excluded on purpose. former, if set,
 	// replaces the server's definition.
@@ -121,6 +125,19 @@ func (r *Reader) kill(closed *link) {
 func (r *Reader) BinlogEnd(ctx context.Context, uuid string) (end event.Position, err error) {
 	err = r.use(ctx, uuid, func(l *link) error {
 		end, err = l.BinlogEnd(ctx)
+		return err
+	})
+	return end, err
+}
+
+// End returns the end of the binlog with its GTIDs, on the server that rows are read from.
+func (r *Reader) End(ctx context.Context) (end event.Position, err error) {
+	err = r.use(ctx, "", func(l *link) error {
+		if err := l.forMetadata(ctx); err != nil {
+			return err
+		}
+		end, err = l.End(ctx)
+		l.broken = l.broken || err != nil
 		return err
 	})
 	return end, err

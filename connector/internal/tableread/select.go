@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/latency"
 )
 
 // selection runs the statements of one Query and collects their rows.
@@ -86,6 +87,7 @@ func (s *selection) run(ctx context.Context, sql string, visit func([]mysql.Fiel
 	}
 	_ = conn.SetDeadline(time.Time{})
 	if err == nil {
+		latency.Add(ctx, s.RoundTrip())
 		return nil
 	}
 	code := mysqldial.ServerCode(err)

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
+	"github.com/binlogmq/binlogmq/internal/lib/latency"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -19,6 +20,7 @@ const burst = 5 * time.Second
 type Pacer struct {
 	steps   atomic.Int64
 	running atomic.Pointer[running]
+	network latency.Meter    // of the comparison; that time is no load on the source
 	turn    cancelable.Mutex // held during a comparison; it guards the next fields
 
 	spent   time.Duration // work that pauses have not made up for
@@ -73,8 +75,9 @@ func (p *Pacer) pace(ctx context.Context, tick time.Duration, share func() float
 func (p *Pacer) account(now time.Time, share float64) time.Duration {
 	elapsed := now.Sub(p.last)
 	p.last = now
+	waited := p.network.Take()
 	if p.working {
-		p.spent += elapsed
+		p.spent += max(0, elapsed-waited)
 	}
 	p.spent = max(0, p.spent-time.Duration(float64(elapsed)*share))
 	return max(0, time.Duration(float64(p.spent-burst)/share))

@@ -3,6 +3,8 @@ package repair
 import (
 	"testing"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/latency"
 )
 
 func TestPacerKeepsTheShare(t *testing.T) {
@@ -20,5 +22,19 @@ func TestPacerKeepsTheShare(t *testing.T) {
 	}
 	if want := time.Hour/10 + burst; (worked - want).Abs() > time.Second {
 		t.Errorf("worked for %v of an hour, want %v", worked, want)
+	}
+}
+
+func TestNetworkDelayCostsNoPause(t *testing.T) {
+	const work, roundTrip, share = 5 * time.Millisecond, 80 * time.Millisecond, 0.1
+	now := time.Now()
+	p := &Pacer{last: now, working: true}
+	ctx := p.network.Attach(t.Context())
+	for i := range 10_000 {
+		latency.Add(ctx, roundTrip)
+		now = now.Add(work + roundTrip)
+		if pause := p.account(now, share); pause > 0 {
+			t.Fatalf("a pause of %v after %d queries", pause, i)
+		}
 	}
 }

@@ -43,7 +43,7 @@ func (s *scan) attempt(table drift.SinkTable, topic string, began time.Time) dri
 }
 
 func (s *scan) run(ctx context.Context) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(s.Pacer.network.Attach(ctx))
 	defer cancel()
 	s.schedule.pace = s.Pacer.pace(ctx, s.interval(), s.currentLoad)
 	var failed map[drift.SinkTable]error

@@ -55,6 +55,14 @@ func (s *session) currentCursor(ctx context.Context, end event.Position) (*event
 func (s *session) binlogEnd(ctx context.Context) (event.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, max(s.opts.Wait, state.Timeout))
 	defer cancel()
+	// A login takes more round trips than reading a small table. But only a new connection
+	// finds the source after a failover.
+	if s.opts.Acknowledged != nil {
+		end, err := s.reader.End(ctx)
+		if err == nil && end.ServerUUID == s.opts.Acknowledged().Position.ServerUUID {
+			return end, nil
+		}
+	}
 	return s.source.End(ctx)
 }
 
