@@ -217,3 +217,13 @@ func numbers(count int) string {
 	}
 	return "(SELECT 1 n" + b.String() + ") numbers"
 }
+
+// fill inserts rows with the IDs from 1, and the value 1 in one column.
+func (p *pipeline) fill(table, column string, rows int) {
+	p.unlogged(fmt.Sprintf("INSERT INTO %s (id, %s) VALUES (1, 1)", table, column))
+	for have := 1; have < rows; {
+		n := min(have, rows-have, 1<<16)
+		p.unlogged(fmt.Sprintf("INSERT INTO %[1]s (id, %[2]s) SELECT id+%[3]d, 1 FROM %[1]s WHERE id <= %[4]d", table, column, have, n))
+		have += n
+	}
+}
