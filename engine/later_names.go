@@ -14,11 +14,11 @@ func (p *pipeline) ruleDigest() string { return factory.RuleDigest(p.settings.Lo
 
 // awaitLaterNames holds a sink back until its rules cover the renames in the reader's backlog
 // (I16: no protected value is published under another name). A reader does that itself when it
-// connects, so this scans only after a reload.
+// connects, so this scans only after a reload. Without the source, the rows in the ring must wait.
 func (p *pipeline) awaitLaterNames(ctx context.Context) error {
 	source, ok := p.source.(*connector.Connector)
 	backoff := retry.Backoff{Min: time.Second, Max: 15 * time.Second}
-	for ok && source.Status().Connected {
+	for ok && (source.Status().Connected || p.ring().RingEvents > 0) {
 		err := source.TraceLineage(ctx, p.ring().Position)
 		if err == nil || ctx.Err() != nil {
 			break

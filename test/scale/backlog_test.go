@@ -154,6 +154,32 @@ func TestReloadScansForRenames(t *testing.T) {
 	})
 }
 
+// I16: during an outage of the source, the rows that were read already wait for that scan too.
+func TestReloadDuringAnOutageWaitsForRenames(t *testing.T) {
+	testenv.FullOnly(t)
+	forEachShop(t, "mariadb", func(t *testing.T, s *shop) {
+		s.start()
+		s.AwaitReady()
+		s.command("pause", "--sink", "file")
+		s.insert()
+		s.await("the row in the ring", func(d *admin.Destination) bool { return d.Rows > 0 })
+		s.link.Set(link.Faults{Refuse: true})
+		s.link.Disconnect()
+		s.await("the outage", func(d *admin.Destination) bool { return !d.Connected })
+		s.rename("people")
+		s.mask("shop.people")
+		s.command("reload", "--force")
+		s.command("resume", "--sink", "file")
+		s.await("the sink's attempt", func(d *admin.Destination) bool {
+			return d.Sinks[0].Rows > 0 || strings.Contains(s.Log(), "cannot search the unread binlog")
+		})
+		s.link.Set(link.Faults{})
+		s.await("the row", func(d *admin.Destination) bool { return d.Sinks[0].Rows > 0 })
+		s.Stop()
+		s.requireEachRowOnce(true)
+	})
+}
+
 func TestScanKeepsItsProgress(t *testing.T) {
 	forEachShop(t, "mysql84", func(t *testing.T, s *shop) {
 		backlog := s.writeBacklog(5, 4)
