@@ -37,7 +37,7 @@ func TestMirrorAtProductionSize(t *testing.T) {
 			}
 			step("init", func() { w.mirror(p) })
 			step("check", func() {
-				if out := p.command("check"); !strings.Contains(out, "2000 tables") || strings.Contains(out, "not checked") {
+				if out := p.command("check"); !strings.Contains(out, "2000 tables") || strings.Contains(out, "could not check") {
 					t.Errorf("check has not covered all tables:\n%s", out)
 				}
 			})
