@@ -19,6 +19,12 @@ func (o *Options) columnRules() (digest string, exist bool) {
 	return digest, digest != ""
 }
 
+// protectsColumns reports whether there are any column rules. A reload can change that.
+func (o *Options) protectsColumns() bool {
+	_, exist := o.columnRules()
+	return exist || o.Columns != nil
+}
+
 // traceLaterNames implements Options.LaterNames and Options.RuleDigest.
 func (n *schemaSource) traceLaterNames(v *schema.View) error {
 	c, start := n.r.c, n.r.last

@@ -39,11 +39,23 @@ func (n *schemaSource) view() (*schema.View, error) {
 	}
 	r.view = v
 	r.chunkTables = chunkTables{view: v}
+	n.recordDifferences(v)
 	// Save now: on an idle source, a crash would otherwise lose the definitions.
 	if err := r.saveHistory(n.ctx); err != nil {
 		return nil, &stateError{r.c.diag.StopOf(err)}
 	}
 	return v, nil
+}
+
+// recordDifferences records drift for the tables that a new server defines differently (I17). Whatever
+// caused that was never read. Each connect repeats this until the reader has passed the change.
+func (n *schemaSource) recordDifferences(v *schema.View) {
+	tables := n.r.c.opt.tables(n.sv)
+	for _, t := range v.Differing() {
+		if canDrift(tables, t.Schema, t.Table) {
+			n.r.c.recordDrift(event.Drift{Schema: t.Schema, Table: t.Table, Caseless: n.sv.Caseless(), Cause: event.DriftAlter, Detail: "another definition on the new source server"})
+		}
+	}
 }
 
 // openHistory brings the history up to the reader's position. It calls begin if
@@ -57,10 +69,9 @@ func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.
 
 func (n *schemaSource) viewOptions() schema.ViewOptions {
 	r, tables := n.r, n.r.c.opt.tables(n.sv)
-	_, hasRules := r.c.opt.columnRules()
 	return schema.ViewOptions{
 		Source: n, Server: n.sv.Dialect(), Scope: n.scope, Charsets: n.charsets, Logger: r.c.log, Nameless: !r.full,
-		Lineage: r.c.opt.History, Unprotected: !hasRules && r.c.opt.Columns == nil,
+		Lineage: r.c.opt.History, Unprotected: !r.c.opt.protectsColumns(),
 		Captured: func(t ddl.Name) bool { return tables.Match(t.Schema, t.Table) },
 		Supplier: schema.Supplier{UUID: n.sv.UUID, Host: n.sv.Vars["hostname"] + ":" + n.sv.Vars["port"], ID: n.sv.ID},
 	}

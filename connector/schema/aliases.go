@@ -27,6 +27,12 @@ func (t tableLineage) Aliases(column string) []event.Alias {
 	w := &walk{l: t.l, found: []event.Alias{start.alias()}, tables: map[ddl.Name]bool{t.name: true}, visited: map[visit]bool{}}
 	w.back(start, indexOf(t.last)+1)
 	w.forward(start, indexOf(t.last))
+	for _, s := range t.l.byName[t.name] {
+		// A server may have renamed the column long before a comparison found that.
+		if s.index > indexOf(t.last) && s.At != nil && s.At.Looked {
+			w.back(w.add(start.before(s)), indexOf(t.last)+1)
+		}
+	}
 	return w.found[1:]
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
 )
 
 // difference describes how a server's definition differs from a known one, or
@@ -32,6 +33,24 @@ func difference(known, shown *ddl.Table) string {
 		return "unique key"
 	}
 	return ""
+}
+
+// renamedColumns returns the columns that have another name at the same position, which is how
+// replication matches them. Either definition may be nil.
+func renamedColumns(known, shown *ddl.Table) (renamed []event.RenamedColumn) {
+	if known == nil || shown == nil {
+		return nil
+	}
+	has := func(columns []ddl.Column, name string) bool {
+		return slices.ContainsFunc(columns, func(c ddl.Column) bool { return strings.EqualFold(c.Name, name) })
+	}
+	a, b := readable(known), readable(shown)
+	for i := range min(len(a), len(b)) {
+		if !has(b, a[i].Name) && !has(a, b[i].Name) {
+			renamed = append(renamed, event.RenamedColumn{Old: a[i].Name, New: b[i].Name})
+		}
+	}
+	return renamed
 }
 
 func columnDifference(a, b *ddl.Column) string {

@@ -44,7 +44,7 @@
 //  2. Apply its remaining statements to a copy of the history, and compare the result
 //     with its information_schema.
 //  3. Add a version for each table that differs. It applies from the first unread row
-//     that the former server did not write.
+//     that the former server did not write. Renamed columns enter the lineage.
 //
 // Before that row, the new definition applies only to a table map that fits it and not
 // the old one.

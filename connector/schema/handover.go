@@ -98,10 +98,12 @@ func (x *handover) compare() error {
 	if len(differing) == 0 {
 		return nil
 	}
-	versions, err := x.newVersions(trial.View(from, x.o), differing)
+	before := trial.View(from, x.o)
+	versions, err := x.newVersions(before, differing)
 	if err != nil {
 		return err
 	}
+	x.recordRenames(before, versions)
 	x.h.mu.Lock()
 	defer x.h.mu.Unlock()
 	x.truncate(&from) // later statements must be applied to the new definitions
@@ -112,6 +114,22 @@ func (x *handover) compare() error {
 	x.h.saver.grew(len(versions))
 	x.h.servers.rewrites.Add(1)
 	return nil
+}
+
+// recordRenames lets column rules follow the renames that only the definitions show (I16).
+// Their steps precede the reader, because no statement will take it past them.
+func (x *handover) recordRenames(before *View, versions []*version) {
+	var steps []*step
+	for _, v := range versions {
+		_, ours := before.def(v.name())
+		if renamed := renamedColumns(ours, v.Def); len(renamed) > 0 {
+			steps = append(steps, &step{Kind: stepColumns, To: v.name(), Renamed: renamed})
+		}
+	}
+	at := lookedUp(ddl.Name{}, &x.start, ddl.Unknown, nil)
+	at.Start-- // or it would take the place of the next statement
+	v := x.h.View(x.start, x.o)
+	v.record(v.lastStep, at, steps)
 }
 
 // followToEnd applies the new server's unread statements to trial. It returns
@@ -160,7 +178,7 @@ func (x *handover) differing(trial *History) map[ddl.Name]bool {
 			}
 			if differing[n] = true; n.Table != "" && (x.o.Captured == nil || x.o.Captured(n)) {
 				v.log.Warn("table definition differs on the new source server", "table", n.String(), "difference", what, "server_uuid", x.o.Supplier.UUID,
-					"hint", "new rows are decoded with the new definition; published rows are not updated")
+					"hint", "new rows are decoded with the new definition; only auto_repair updates published rows")
 			}
 		}
 	}

@@ -212,6 +212,46 @@ func TestRollingSchemaChange(t *testing.T) {
 	})
 }
 
+// I16, I17: a rename that no binlog shows is followed by column rules, and is drift.
+func TestUnloggedRenameOnANewServer(t *testing.T) {
+	eachPair(t, func(t *testing.T, a, b *node, k *box) {
+		name := ddl.Name{Schema: "shop", Table: "t"}
+		a.write(b, row, row)
+		a.read(k, 2)
+		b.unlogged("ALTER TABLE t RENAME COLUMN n TO m")
+		b.write(nil, row)
+		b.read(k, 3)
+		for from := 2; from <= len(b.log); from++ {
+			v := b.open(reload(t, k), from).opt.View
+			if aliases := v.Lineage(name).Aliases("m"); !slices.Contains(aliases, event.Alias{Schema: "shop", Table: "t", Column: "n"}) {
+				t.Errorf("from %d: the aliases are %v", from, aliases)
+			}
+			if differs := slices.Contains(v.Differing(), name); differs != (from < len(b.log)) {
+				t.Errorf("from %d: differs is %v", from, differs)
+			}
+		}
+	})
+}
+
+// I16: the step of such a rename must not hide the later names from a reader before it.
+func TestUnloggedRenameKeepsEarlierSteps(t *testing.T) {
+	a := &node{t: t, id: 1, gtids: true, tables: catalog{}}
+	b := &node{t: t, id: 2, gtids: true, tables: catalog{}}
+	c := &node{t: t, id: 3, gtids: true}
+	k := &box{}
+	a.write(b, "CREATE DATABASE shop CHARSET latin1", "CREATE TABLE t (e ENUM('idle','busy'), n INT)")
+	a.read(k, 2)
+	a.write(b, "RENAME TABLE t TO u")
+	a.read(k, 2)
+	b.unlogged("ALTER TABLE u RENAME COLUMN n TO m")
+	b.read(k, 3)
+	c.tables, c.log = b.tables, b.log
+	aliases := c.open(reload(t, k), 2).opt.View.Lineage(ddl.Name{Schema: "shop", Table: "t"}).Aliases("n")
+	if !slices.Contains(aliases, event.Alias{Schema: "shop", Table: "u", Column: "m"}) {
+		t.Errorf("the aliases are %v", aliases)
+	}
+}
+
 func TestEqualDefinitionsAddNothing(t *testing.T) {
 	eachPair(t, func(t *testing.T, a, b *node, k *box) {
 		b.write(nil, row)

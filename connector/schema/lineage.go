@@ -83,7 +83,8 @@ func (l *lineage) reached(pos *event.Position) *step {
 		if s.At == nil || s.At.within(pos) {
 			return s
 		}
-		if byGTID := !s.At.GTID.IsZero() && !pos.GTIDs.IsEmpty(); !byGTID && s.At.Server != pos.ServerUUID {
+		hasGTIDs := !s.At.GTID.IsZero() || !s.At.GTIDs.IsEmpty()
+		if byGTID := hasGTIDs && !pos.GTIDs.IsEmpty(); !byGTID && s.At.Server != pos.ServerUUID {
 			return s // it was read on a former server
 		}
 	}

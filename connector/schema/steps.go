@@ -59,7 +59,10 @@ func creationOf(st *ddl.Statement, n ddl.Name, c *event.Change) (steps []*step) 
 // recordLineage records a statement that follows a step, and returns the last
 // step up to it.
 func (v *View) recordLineage(after *step, at *version, st *ddl.Statement) *step {
-	steps := stepsOf(st, v.srv)
+	return v.record(after, at, stepsOf(st, v.srv))
+}
+
+func (v *View) record(after *step, at *version, steps []*step) *step {
 	if len(steps) == 0 {
 		return after
 	}

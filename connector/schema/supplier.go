@@ -63,6 +63,18 @@ func (d *definitions) supplied() (all []*version) {
 	return all
 }
 
+// Differing returns the tables that get the definition of another server at the view's start or later.
+func (v *View) Differing() (tables []ddl.Name) {
+	v.h.mu.Lock()
+	defer v.h.mu.Unlock()
+	for _, x := range v.h.defs.supplied() {
+		if at := x.position(); x.Table != "" && at.Reached(&v.start) {
+			tables = append(tables, x.name())
+		}
+	}
+	return tables
+}
+
 // errRewritten makes a reader reconnect.
 var errRewritten = errors.New("another reader has moved the schema history to another server")
 

@@ -288,6 +288,8 @@ var streamMutants = []mutant{
 		"return modeSet, nil", "return modeKept, nil", "-tags integration -run PurgedGTIDGap ./test/e2e/topology"},
 	{"I16", "a new server's own renames enter the lineage", "connector/internal/position/local.go",
 		"local.changes.ddl.RecordLineage(local.changes.search.at)", "", "-tags integration -run BlueGreenWithLocalChanges ./test/e2e/topology"},
+	{"I16", "a rename that only a new server's definitions show enters the lineage", "connector/schema/handover.go",
+		"x.recordRenames(before, versions)", "", "-run UnloggedRename ./connector/schema"},
 	{"I3", "a new server's own change of a column is not harmless", "connector/schema/local.go",
 		"reflect.DeepEqual(before.Columns, after.Columns)", "reflect.DeepEqual(before, before)", "-run LocalDDL ./connector/schema"},
 	{"I5", "a transaction without a GTID suspends the set", "event/fingerprint.go",

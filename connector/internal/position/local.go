@@ -39,7 +39,7 @@ type localChanges struct {
 // findLocalChanges reads the binlog up to the match.
 func (o *originSearch) findLocalChanges(ctx context.Context) (*localChanges, error) {
 	found, err := o.lookBack(ctx, searchForLocalWrites)
-	if err == nil && found.exist && o.Protected && !found.complete {
+	if err == nil && found.exist && o.Protected() && !found.complete {
 		return o.lookBack(ctx, math.MaxUint64) // column rules need every rename
 	}
 	return found, err
@@ -184,7 +184,7 @@ func (l *localChanges) stop(old *event.Position) error {
 	traceable := l.complete && l.ddl.Traceable()
 	switch {
 	case l.mixed:
-	case o.Protected && !traceable:
+	case o.Protected() && !traceable:
 		why += "; column rules cannot follow all of its renames and copies"
 	default:
 		return errcode.Continue.Mark(&localError{o.otherServer(event.ErrNoPosition, old, why), l})

@@ -18,7 +18,7 @@ import (
 type Inspector struct {
 	Tables    *tablefilter.Filter // the captured tables
 	Failover  bool                // other servers are listed
-	Protected bool                // the destination has column rules
+	Protected func() bool         // the destination has column rules now
 	History   *schema.History
 	Dialer    *dial.Dialer
 	Dumps     *dump.Client

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
@@ -138,4 +139,32 @@ func TestBlueGreenWithPurgedRename(t *testing.T) {
 	}
 	plain.start()
 	plain.awaitEqual(s.green)
+}
+
+// I16, I17: green's binlog may not show a change, because it is unlogged, purged or long ago. Its definitions do.
+func TestBlueGreenWithUnseenChanges(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	s := newBlueGreen(t)
+	d := newMirror(t, s.blue.Addr)
+	d.maskEmail()
+	d.start()
+	d.AwaitReady()
+	d.insert(s.blue, 2)
+	awaitReplication(t, s.green, s.blue)
+	s.change(d.deployment, "SET sql_log_bin = 0", "ALTER TABLE shop.items RENAME COLUMN email TO contact, ADD note INT",
+		"UPDATE shop.items SET net = 77", "SET sql_log_bin = 1")
+	d.awaitMirrored(s.blue)
+	s.switchOver(d.deployment)
+	d.start()
+	d.Await("green's rows", patience, func(*admin.Report) bool {
+		rows, _ := d.published()
+		return len(rows) == d.rows
+	})
+	text, _ := os.ReadFile(d.out)
+	expect(t, string(text), `"contact":`)
+	if strings.Contains(string(text), "secret") {
+		t.Errorf("a masked value was published:\n%s", text)
+	}
+	d.awaitMirrored(s.green)
 }

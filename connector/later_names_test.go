@@ -1,0 +1,17 @@
+package connector
+
+import "testing"
+
+// I16: a switchover must not treat a destination as without rules after a reload has added one.
+func TestSwitchoverKnowsTheCurrentRules(t *testing.T) {
+	digest := ""
+	c, err := New(Options{Destination: "shop", Addresses: []string{"127.0.0.1:1"}, User: "u", RuleDigest: func() string { return digest }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, digest = range []string{"", "of a new mask", ""} {
+		if got := c.positions.Protected(); got != (digest != "") {
+			t.Errorf("with the digest %q, Protected is %v", digest, got)
+		}
+	}
+}
