@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -199,7 +198,9 @@ func TestSecondCompletionPanics(t *testing.T) {
 	b := testBridge(t, nil)
 	s := newSession(b)
 	c := s.chunk(s.ledger.begin(1, 1, 1))
-	sl := &slab{chunk: c, Slab: encode.Slab{Messages: make([]sink.Message, 2)}}
+	sl := takeSlab(true) // it ends in a pool, where other tests find it
+	sl.chunk = c
+	sl.Messages = make([]sink.Message, 2)
 	for i := range sl.Messages {
 		sl.Messages[i].Owner = sl
 	}
