@@ -125,11 +125,11 @@ func (d *Decoder) parseFlat(data []byte) (err error) {
 	v.Row, err = appendFields(v.Row, data)
 	for i := len(v.Row) - 1; i >= 0; i-- { // added fields come last, so nothing moves
 		f := &v.Row[i]
-		flag := string(f.Name) == d.Deleted
+		flag := f.isNamed(d.Deleted)
 		if flag && string(unquote(f.Value)) == "true" {
 			v.Kind = Delete
 		}
-		if flag || slices.Contains(d.Added, string(f.Name)) {
+		if flag || slices.ContainsFunc(d.Added, f.isNamed) {
 			v.Row = slices.Delete(v.Row, i, i+1)
 		}
 	}

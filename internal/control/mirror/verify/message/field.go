@@ -19,6 +19,9 @@ type Field struct {
 	unit  unit
 }
 
+// isNamed does not copy the name, as a conversion for an argument would.
+func (f *Field) isNamed(name string) bool { return string(f.Name) == name }
+
 // IsNull reports whether the column is NULL.
 func (f *Field) IsNull() bool { return isNull(f.Value) }
 
