@@ -86,3 +86,46 @@ func TestLookupOfManyIntegerKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestScanOfKeys(t *testing.T) {
+	t.Parallel()
+	s := testenv.MySQL(t, "mysql84")
+	db := s.Database()
+	write := executor(t, s.Connect(db))
+	reader := minimalConnector(t, s, db, func(*Options) {}).NewTableReader()
+	defer reader.Close()
+	for name, c := range map[string]struct {
+		keys      string
+		readsRows bool
+	}{
+		"covered":  {keys: "PRIMARY KEY (id), KEY (v)"},
+		"promoted": {keys: "UNIQUE KEY u (id)", readsRows: true},
+	} {
+		write(fmt.Sprintf("CREATE TABLE `%s` (v INT, id VARCHAR(9) NOT NULL, %s)", name, c.keys),
+			fmt.Sprintf("INSERT INTO `%s` WITH RECURSIVE s (n) AS (SELECT 0 UNION ALL SELECT n+1 FROM s WHERE n < 999) SELECT n, n FROM s", name))
+		table := TableName{Schema: db, Table: name}
+		var rows, keys, got []byte
+		err := reader.Scan(t.Context(), table, "v > 9", 0, func(e *event.Event) error {
+			rows = append(rows, e.Raw...)
+			var scanner event.Scanner
+			for scanner.Reset(e); scanner.Next(); {
+				keys = append(keys, snapshot.KeyImage(e.Table, scanner.Row().After)...)
+			}
+			return scanner.Err()
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = reader.ScanKeys(t.Context(), table, "v > 9", func(e *event.Event) error {
+			got = append(got, e.Raw...)
+			return nil
+		})
+		want := keys
+		if c.readsRows {
+			want = rows
+		}
+		if err != nil || len(got) == 0 || !slices.Equal(got, want) {
+			t.Errorf("%s: %d bytes, want %d: %v", name, len(got), len(want), err)
+		}
+	}
+}

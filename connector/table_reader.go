@@ -98,6 +98,13 @@ func (t *TableReader) Scan(ctx context.Context, name TableName, where string, ma
 	return t.scan(ctx, q, maxRows, visit)
 }
 
+// ScanKeys is like Scan, but may return NULL for the columns outside the key.
+func (t *TableReader) ScanKeys(ctx context.Context, name TableName, where string, visit func(*event.Event) error) error {
+	q := t.query(name)
+	q.Where, q.KeysOnly = where, true
+	return t.scan(ctx, q, 0, visit)
+}
+
 // Select is like Scan for a condition that an index serves. It does not walk the primary key.
 func (t *TableReader) Select(ctx context.Context, name TableName, where string, visit func(*event.Event) error) error {
 	q := t.query(name)

@@ -20,6 +20,7 @@ type Query struct {
 	After      Watermark   // changes that the rows must include
 	Where      string      // SQL condition, or ""
 	Indexed    bool        // an index serves Where
+	KeysOnly   bool        // the other columns may read as NULL
 	Former     string      // if the table does not exist, it reads as empty with this ddl.Table, in JSON
 
 	Key            []string // the Definition.Key that Range refers to; nil for the first chunk

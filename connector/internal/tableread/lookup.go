@@ -3,7 +3,6 @@ package tableread
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -39,7 +38,7 @@ func (r *Reader) Lookup(ctx context.Context, q Query, layout string, images [][]
 				from = s.selectKeys()
 			}
 			if asList {
-				from += " FORCE INDEX (" + snapshot.Quote(s.columns.Index()) + ")"
+				from += s.forceKey()
 			}
 			err = s.collect(ctx, from+" WHERE "+condition, s.add)
 			s.chunk.Scanned, truncated = n, s.discarded > 0
@@ -70,26 +69,36 @@ func (s *selection) matchKeys(layout string, images [][]byte, asList bool) (stri
 	if d.Key == nil || layout != snapshot.Layout(d.Table) {
 		return "", fmt.Errorf("%w: its definition changed, or it has no key", ErrBadKeys)
 	}
-	terms, key := make([]string, len(images)), d.Table.WithUniqueKey().Key[0]
+	key := d.Table.WithUniqueKey().Key[0]
+	opening, separator, closing := "", " OR ", ""
+	appendTerm := func(dst []byte, row []event.Value) ([]byte, bool) {
+		term, ok := s.columns.Match(row)
+		return append(dst, term...), ok
+	}
+	if asList {
+		opening, separator, closing = snapshot.Quote(d.Table.Columns[key].Name)+" IN (", ",", ")"
+		appendTerm = func(dst []byte, row []event.Value) ([]byte, bool) {
+			dst, err := row[key].AppendText(dst)
+			return dst, err == nil && !row[key].IsNull()
+		}
+	}
+	condition := []byte(opening)
+	one := (&Chunk{Definition: d, Ends: []int{0}}).Event()
+	var scanner event.Scanner
 	for i, image := range images {
+		if i > 0 {
+			condition = append(condition, separator...)
+		}
+		one.Raw = image
 		ok := false
-		one := Chunk{Definition: d, Raw: image, Ends: []int{len(image)}}
-		_, err := one.Filter(func(row []event.Value) bool {
-			terms[i], ok = s.columns.Match(row)
-			if ok && asList {
-				number, _ := row[key].AppendText(nil) // Match has checked it
-				terms[i] = string(number)
-			}
-			return true
-		})
-		if err != nil || !ok {
+		for scanner.Reset(one); scanner.Next(); {
+			condition, ok = appendTerm(condition, scanner.Row().After)
+		}
+		if scanner.Err() != nil || !ok {
 			return "", fmt.Errorf("%w: a row image is invalid", ErrBadKeys)
 		}
 	}
-	if asList {
-		return snapshot.Quote(d.Table.Columns[key].Name) + " IN (" + strings.Join(terms, ",") + ")", nil
-	}
-	return strings.Join(terms, " OR "), nil
+	return string(condition) + closing, nil
 }
 
 // complement returns a chunk of the images whose keys are not in c.

@@ -36,8 +36,7 @@ func (r *Reader) Split(ctx context.Context, q Query) (key []string, err error) {
 		if err != nil || s.def == nil || !slices.Equal(s.def.Key, q.Key) {
 			return err
 		}
-		// Without the hint, the server may sort a secondary index that covers the key.
-		key, err = s.findKey(ctx, s.selectKeys()+" FORCE INDEX ("+snapshot.Quote(s.columns.Index())+")", q.Range, false, q.Rows-1)
+		key, err = s.findKey(ctx, s.selectKeys()+s.forceKey(), q.Range, false, q.Rows-1)
 		return err
 	})
 	if slices.Equal(key, q.Most) {

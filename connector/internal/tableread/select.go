@@ -44,7 +44,17 @@ func (s *selection) applySettings(ctx context.Context) error {
 }
 
 // selectRows returns the SELECT and FROM clauses.
-func (s *selection) selectRows() string { return s.selectList(s.columns.Select()) }
+func (s *selection) selectRows() string {
+	if s.q.KeysOnly && s.columns.Index() == "PRIMARY" { // the hint fails for an invisible index
+		return s.selectKeys() + s.forceKey()
+	}
+	return s.selectList(s.columns.Select())
+}
+
+// forceKey returns the hint without which the server may sort a secondary index that covers the key.
+func (s *selection) forceKey() string {
+	return " FORCE INDEX (" + snapshot.Quote(s.columns.Index()) + ")"
+}
 
 // selectKeys is selectRows with NULL for the columns outside the key.
 func (s *selection) selectKeys() string {
