@@ -11,7 +11,6 @@ here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 . "$here/lib.sh"
 
 want=${1:-test-integration}
-[ "$want" != test ] || want=demo
 case $want in bench | demo | test-integration | test-apps | test-consumers | test-deploy | test-full) ;; *) usage ;; esac
 GO_DIR=$CACHE/binlogmq-go
 PATH=$GO_DIR/bin:$PATH
