@@ -24,10 +24,11 @@ type Limiter struct {
 	pacing        bool // the limiter also sets GOGC
 	formerPercent int  // the value to restore
 
-	mu      sync.Mutex
-	largest []int64 // memory needed for the largest recent row of each reader
-	forget  *time.Timer
-	stopped bool
+	mu        sync.Mutex
+	largest   []int64 // memory needed for the largest recent row of each reader
+	forget    *time.Timer
+	smallHeap bool // as of the last collection
+	stopped   bool
 }
 
 const (
@@ -63,7 +64,7 @@ func (l *Limiter) Resize(cfg *config.Config) {
 }
 
 func (l *Limiter) set() {
-	limit := l.fixed
+	limit := l.pacedLimit()
 	for _, n := range l.largest {
 		limit += n
 	}

@@ -24,6 +24,7 @@ destinations:
 
 func TestLimitFollowsTheLargestRowI9(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "")
+	t.Setenv("GOGC", "100") // pacing also changes the limit
 	limit := func() int64 { return debug.SetMemoryLimit(-1) }
 	before := limit()
 	t.Cleanup(func() { debug.SetMemoryLimit(before) })

@@ -39,3 +39,22 @@ func TestPacingFollowsTheLiveHeap(t *testing.T) {
 		t.Error("the limiter overrides GOGC")
 	}
 }
+
+// On one busy core, the percentage of the idle heap is still in effect after the buffers have filled.
+func TestLatePacingLeavesRoomI9(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "")
+	t.Setenv("GOGC", "")
+	runtime.GC()
+	l := Start(boundedConfig(t))
+	defer l.Stop()
+	l.mu.Lock() // pace waits
+	defer l.mu.Unlock()
+	buffers := make([]byte, heapTarget/2)
+	runtime.GC()
+	goal := []metrics.Sample{{Name: "/gc/heap/goal:bytes"}}
+	metrics.Read(goal)
+	if got := goal[0].Value.Uint64(); got > 2*heapTarget {
+		t.Errorf("the heap may grow to %d MiB", got>>20)
+	}
+	runtime.KeepAlive(buffers)
+}
