@@ -90,7 +90,7 @@ func (j *Job) confirmed(t *testing.T) (n int) {
 }
 
 // Release is the commit that the benchmarks compare with.
-const Release = "e99c10d3"
+const Release = "a0339403"
 
 // ReleaseVersion is the name of Release in reports.
 const ReleaseVersion = "0.3"
