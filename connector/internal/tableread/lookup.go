@@ -70,13 +70,16 @@ func (s *selection) matchKeys(layout string, images [][]byte, asList bool) (stri
 		return "", fmt.Errorf("%w: its definition changed, or it has no key", ErrBadKeys)
 	}
 	key := d.Table.WithUniqueKey().Key[0]
-	opening, separator, closing := "", " OR ", ""
+	var opening, closing string
+	separator := " OR "
 	appendTerm := func(dst []byte, row []event.Value) ([]byte, bool) {
 		term, ok := s.columns.Match(row)
 		return append(dst, term...), ok
 	}
 	if asList {
-		opening, separator, closing = snapshot.Quote(d.Table.Columns[key].Name)+" IN (", ",", ")"
+		opening = snapshot.Quote(d.Table.Columns[key].Name) + " IN ("
+		separator = ","
+		closing = ")"
 		appendTerm = func(dst []byte, row []event.Value) ([]byte, bool) {
 			dst, err := row[key].AppendText(dst)
 			return dst, err == nil && !row[key].IsNull()
