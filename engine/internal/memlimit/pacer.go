@@ -29,13 +29,16 @@ func (l *Limiter) startPacing() {
 func (l *Limiter) pace() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.stopped {
-		percent := gcPercent(liveHeap())
-		debug.SetGCPercent(percent)
-		l.smallHeap = percent > minPercent
-		l.set()
-		runtime.AddCleanup(new(*int), (*Limiter).pace, l) // garbage at the next collection
+	if l.stopped {
+		return
 	}
+	percent := gcPercent(liveHeap())
+	debug.SetGCPercent(percent)
+	if small := percent > minPercent; small != l.smallHeap {
+		l.smallHeap = small
+		l.set() // stops the world
+	}
+	runtime.AddCleanup(new(*int), (*Limiter).pace, l) // garbage at the next collection
 }
 
 // pacedLimit returns the limit without large rows. pace runs after a sweep, which lasts until the
