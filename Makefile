@@ -75,6 +75,8 @@ test-integration: COMPUTING := ./codec/canaljson ./codec/canalpb ./codec/debeziu
   ./internal/app/cli ./internal/app/migrate ./internal/control/state ./internal/control/mirror/drift ./internal/control/mirror/verify/... \
   ./internal/lib/encoding/... ./internal/lib/syntax/... ./internal/shape/transform ./test/grammar ./tools/docs
 test-full: BINARY_RACE := 1
+# At full size, this suite waits for a slow link for two hours. It runs beside the two groups, without the race detector.
+test-full: WAITING := ./test/scale
 GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)
 
 # Stops the test servers when a recipe exits, also on Ctrl-C.
@@ -115,8 +117,8 @@ test:
 
 # RACE=0 runs the tests without the race detector. TEST_JSON=FILE saves the events of go test -json.
 # Download first, so that downloads do not count against test timeouts.
-# The pipe between the two groups carries no data. It runs them concurrently, and unlike with &,
-# Ctrl-C reaches both and the failure of either fails the recipe.
+# The pipes between the groups carry no data. They run them concurrently, and unlike with &,
+# Ctrl-C reaches all and the failure of any fails the recipe.
 test-integration test-full:
 	testenv/prepare.sh $@
 	testenv/servers.sh fetch
@@ -124,7 +126,9 @@ test-integration test-full:
 	no_race=$$(go list -tags integration $(TEST_BLACK_BOX) | grep -v /lifecycle$$); \
 	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF -e "$$no_race" $(if $(COMPUTING),-e "$$(go list $(COMPUTING))")); \
 	no_race+=" $(if $(COMPUTING),$$(go list -f '{{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}' $(COMPUTING)))"; \
+	$(if $(WAITING),no_race=$$(grep -vxF "$$(go list -tags integration $(WAITING))" <<<"$$no_race");) \
 	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) -skip '$(FIXED_SCHEDULES)' $$others >&3 3>&- | \
+	  $(if $(WAITING),$(GO_TEST) $(WAITING) >&3 3>&- |) \
 	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$no_race 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
 
 # The mirrors mostly wait for their repairs' delay and load, so all applications run concurrently.
