@@ -55,6 +55,7 @@ func All(ctx context.Context, cfg *config.Config, opts Options) []Finding {
 	c.memory("/")
 	if c.store = opts.State; c.store == nil {
 		c.step(ctx, "the state store", c.openState)
+		c.stateUnknown = c.sectionFailed()
 		defer func() { _ = c.store.Close() }() // opened for reading only
 	}
 	for i := range cfg.Destinations {
@@ -70,6 +71,8 @@ type checker struct {
 	drivers *factory.Drivers
 	server  *server.Server // never started; bridges need a client
 	update  *Update        // set while a reload is checked
+
+	stateUnknown bool // store is empty because the real one cannot be read
 
 	stamp func(*config.Config, *config.Destination) state.Revision // nil in a reload, which chooses one now
 
@@ -180,6 +183,9 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	c.caseMisses(d, misses)
 	if len(tables) > 0 {
 		c.step(ctx, "copies of protected columns", func(ctx context.Context) { c.exposures(ctx, d, source) })
+	}
+	if c.stateUnknown {
+		return
 	}
 	c.section = fmt.Sprintf("destination %s: saved state", d.Name)
 	if c.update != nil && c.update.Old != nil {

@@ -17,7 +17,7 @@ import (
 // report unreadable state and unreachable brokers.
 func (c *checker) identity(ctx context.Context, d *state.Destination, p *factory.Publisher) {
 	saved, err := latestSinkState(ctx, d, p.Config)
-	if err != nil {
+	if err != nil || c.stateUnknown {
 		return
 	}
 	if name := d.PossibleFormerName(ctx, c.cfg); name != "" {
