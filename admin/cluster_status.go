@@ -48,9 +48,7 @@ func (p peers) status(q *http.Request, local func() Report) Report {
 		node := r.describe()
 		node.Version = r.value.Version
 		node.Error = cmp.Or(node.Error, hiddenError(&r.value, &report))
-		if names := slices.Sorted(maps.Keys(r.node.Problems)); len(names) > 0 {
-			node.Warning = "cannot use the source or a sink of " + strings.Join(names, ", ") + "; see its log"
-		}
+		node.Warning = strings.Join(nodeWarnings(r, replies, &report), ". ")
 		report.Nodes = append(report.Nodes, node)
 		for name, owner := range view.Owners {
 			d := report.destination(name)
@@ -63,6 +61,33 @@ func (p peers) status(q *http.Request, local func() Report) Report {
 	report.Nodes[0].Error = cmp.Or(errcode.Text(viewErr), report.Nodes[0].Error)
 	sortNodes(report.Nodes)
 	return report
+}
+
+// nodeWarnings returns the problems of a node that do not affect health yet.
+func nodeWarnings(r *reply[Report], all []*reply[Report], whole *Report) (warnings []string) {
+	if names := slices.Sorted(maps.Keys(r.node.Problems)); len(names) > 0 {
+		warnings = append(warnings, "cannot use the source or a sink of "+strings.Join(names, ", ")+"; see its log")
+	}
+	var differing []string
+	for _, d := range r.value.Destinations {
+		running := whole.destination(d.Name).OutputDigest
+		bothKnown := d.OutputDigest != "" && running != "" // 0.5 reports no digest
+		if bothKnown && d.OutputDigest != running {
+			differing = append(differing, d.Name)
+		}
+	}
+	if len(differing) > 0 {
+		warnings = append(warnings, "its output settings for "+strings.Join(differing, ", ")+
+			" differ from the owner's, so a takeover would change the messages or fail; give all nodes the same file, and reload")
+	}
+	// A node that has crashed is still listed for a while after its restart, but does not answer.
+	isNamesake := func(other *reply[Report]) bool {
+		return other != r && other.err == nil && other.node.Name == r.node.Name
+	}
+	if r.err == nil && slices.ContainsFunc(all, isNamesake) {
+		warnings = append(warnings, "another node has the same name; give each its own in meta")
+	}
+	return warnings
 }
 
 func sortNodes(nodes []Node) {

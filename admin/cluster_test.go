@@ -66,7 +66,7 @@ func (n *fakeNode) Reload(_ context.Context, request ReloadRequest) (ReloadResul
 func (n *fakeNode) report() Report {
 	report := Report{Node: n.name, Version: "v1"}
 	for _, name := range nodeNames {
-		d := Destination{Name: name, State: Standby, OwnerNode: name, Owner: name == n.name}
+		d := Destination{Name: name, State: Standby, OwnerNode: name, Owner: name == n.name, OutputDigest: fmt.Sprint(n.oldFile.Load())}
 		if d.Owner {
 			d.State = "reading"
 		}
@@ -201,6 +201,26 @@ func TestClusterStatus(t *testing.T) {
 	expect("GET /api/status", "a with 3 nodes, healthy false: reading reading standby")
 	c.advertise("")
 	expect("GET /api/status", "a with 3 nodes, healthy true: reading reading standby")
+}
+
+func TestClusterWarnings(t *testing.T) {
+	c := newFakeCluster(t)
+	expect := func(want ...string) {
+		t.Helper()
+		for i, node := range askNode[Report](t, c[0], "GET /api/status").Nodes {
+			if !strings.Contains(node.Warning, want[i]) || want[i] == "" && node.Warning != "" {
+				t.Errorf("node %d: got %q, want %q", i, node.Warning, want[i])
+			}
+		}
+	}
+	expect("", "", "")
+	c[1].oldFile.Store(true)
+	expect("for b differ", "for a, c differ", "for b differ")
+	c[1].oldFile.Store(false)
+	c[0].view.Load().Nodes[2].Name = "b"
+	expect("", "the same name", "the same name")
+	c.silenceLast() // as after a crash and a restart
+	expect("", "", "")
 }
 
 func TestClusterTablePages(t *testing.T) {

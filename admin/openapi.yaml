@@ -413,7 +413,7 @@ components:
         url: {type: string, description: "a node without one is not checked"}
         error: {type: string}
         version: {type: string, description: "in a status"}
-        warning: {type: string, description: "in a status: the destinations that it could not take over"}
+        warning: {type: string, description: "in a status: what could go wrong in a takeover, or a duplicate name"}
         outcome: {type: string, description: "of a reload: checked, applied, not applied, unknown or not checked"}
     Destination:
       type: object
@@ -450,6 +450,7 @@ components:
         source: {type: string, description: "the server's address"}
         owner_node: {type: string, description: "the name of the process that has the lease, or keeps a stop"}
         retention: {$ref: "#/components/schemas/Retention"}
+        output_digest: {type: string, description: "of this node's output settings, if nodes can share the state"}
         rows_per_second: {type: number, description: "only in /api/status"}
         last_error: {$ref: "#/components/schemas/PastError"}
         earlier_rows: {type: integer, format: int64, description: "captured before a restart of the destination reset rows"}

@@ -62,6 +62,8 @@ type Destination struct {
 	OwnerNode string     `json:"owner_node,omitempty"` // the name of the process that has the lease, or keeps a stop
 	Retention *Retention `json:"retention,omitempty"`  // nil while unknown
 
+	OutputDigest string `json:"output_digest,omitempty"` // of this node's output settings, if nodes can share the state
+
 	// Only /api/status sets these.
 	RowsPerSecond *float64    `json:"rows_per_second,omitempty"`
 	LastError     PastError   `json:"last_error,omitzero"`

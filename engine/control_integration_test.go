@@ -283,8 +283,15 @@ func TestTakeoverKeepsPausesAndNewerSettings(t *testing.T) {
 	}
 	must(t, first.Pause(ctx, s.name, "a"))
 	change := func(_ *config.Config, d *config.Destination) { d.Sinks[1].Topic = "new" }
+	agree := func() bool {
+		return first.Status().Destinations[0].OutputDigest == second.Status().Destinations[0].OutputDigest
+	}
+	agreed := agree()
 	first.edit(change)
 	first.reload(admin.ReloadRequest{}, "restart sink "+s.name+"/b")
+	if !agreed || agree() {
+		t.Errorf("equal digests before the reload: %t, and after it: %t", agreed, agree())
+	}
 	must(t, first.stop())
 	s.insert(1)
 

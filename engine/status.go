@@ -44,6 +44,7 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 	var storeErr error
 	if remote, ok := s.engine.store.(meta.Remote); ok {
 		storeErr = remote.Health()
+		out.OutputDigest = s.settings.Load().stamp.Digest
 	}
 	out.Phase, out.Meta, out.Lost = string(now.phase), storeErr == nil, s.relocations.Load()
 	out.Owner = now.phase.holdsLease() && now.pipeline.Lease.Err() == nil

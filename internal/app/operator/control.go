@@ -57,7 +57,11 @@ func (e *StoppedError) Error() string {
 
 func (o *Operator) explainStopped(ctx context.Context, unreachable error) error {
 	if o.adminURL() != "" {
-		unreachable = errcode.CLIAdminUnreachable.Errorf("binlogmq is not running: nothing listens at %s; fix: start it with: binlogmq run", o.adminURL())
+		fix := "start it with: binlogmq run"
+		if o.Config.Meta.Shared() {
+			fix = "if another node has taken over, pass its address with --admin; otherwise " + fix
+		}
+		unreachable = errcode.CLIAdminUnreachable.Errorf("binlogmq is not running: nothing listens at %s; fix: %s", o.adminURL(), fix)
 	}
 	stopped := &StoppedError{Unreachable: unreachable}
 	_, _ = o.inspect(ctx, func(ctx context.Context, store state.Store) error { // it only adds detail
