@@ -102,7 +102,8 @@ func TestKafkaFaults(t *testing.T) {
 			t.Errorf("%d records", n)
 		}
 		before := kafkaRows(t, k, topic)
-		want := frozenBroker(t, db, s, table, "("+k.Bootstrap[0]+") has not responded", func() { k.Pause(1) }, func() { k.Resume(1) })
+		// Either the unanswered batch or the periodic metadata request reports the broker, whichever is first.
+		want := frozenBroker(t, db, s, table, k.Bootstrap[0], func() { k.Pause(1) }, func() { k.Resume(1) })
 		if n := kafkaRows(t, k, topic) - before; n != int64(want) {
 			t.Errorf("%d records of %d around a stalled broker", n, want)
 		}
