@@ -242,7 +242,8 @@ func TestNoTableIsEqualBeforeItsNewClusterIsReached(t *testing.T) {
 	p.control("pause --sink k")
 	p.child.WriteConfig(p.configure("snapshot", strings.Replace(sink, testenv.Kafka(t).Bootstrap[0], testenv.NewKafka(t, 1).Bootstrap[0], 1)))
 	p.control("reload")
-	if out := p.control("status"); !strings.Contains(out, "1 unchecked") {
+	// The table is repairing once the mirror has seen that the new cluster lacks its topic.
+	if out := p.control("status"); !strings.Contains(out, "1 unchecked") && !strings.Contains(out, "1 repairing") {
 		t.Errorf("status:\n%s", out)
 	}
 	p.control("resume --sink k")
