@@ -20,8 +20,8 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// patience only detects hangs.
-const patience = 5 * time.Minute
+// patience only detects hangs. Beside the other suites of the full tier, Spark can take minutes to start.
+const patience = 15 * time.Minute
 
 const partitions = 3
 
