@@ -3,7 +3,7 @@
 # make demo          stream a sample workload from MySQL to Kafka and Pulsar; ONESHOT=1 verifies and exits
 # make test          run the unit tests, then the demo's workload on real servers, with a kill and a repair
 # make test-integration  test every feature and the old releases on real servers, mostly with the race detector
-# make test-full     also test all supported server versions, run the long loops, and check the binary for races
+# make test-full     also test all supported server versions, and run the long loops
 # make test-apps     mirror real applications, as test-full does too; APPS=wordpress,wagtail,zabbix,percona selects some
 # make test-consumers  run the manual's recipes in real consumers, as test-full does too; CONSUMERS=regexp selects tests
 # make test-scale    test at production sizes over a slow link, as test-full does too; SCALE=regexp selects tests
@@ -60,24 +60,28 @@ PAUSES ?= 0
 # Number of packages tested concurrently in each of two groups: with the race detector, and without.
 # Tests often wait, so the total can exceed the number of cores.
 TEST_PARALLEL ?= 2
+# The full tier has most of its work in the second group, where test/scale also waits for two hours.
+test-integration: NO_RACE_PARALLEL = $(TEST_PARALLEL)
+test-full: NO_RACE_PARALLEL = $$((2 * $(TEST_PARALLEL)))
 # Start the slowest packages first, so that none runs alone at the end.
 TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/control/factory ./meta/zookeeper ./meta/mysql
 # These suites test the binary from outside, and the race detector multiplies their run time.
-# make test-integration leaves it to test/e2e/lifecycle to run a binary with the detector; make test-full uses one for all.
-TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/e2e/verify ./test/compat ./test/chaos ./test/consumers ./test/release ./test/apps ./test/scale/... ./test/e2e/... ./tools/demo
+# Only test/e2e/lifecycle and BINARY_RACE run a binary with the detector, unless RACE=1 asks for it in all.
+TEST_BLACK_BOX := ./test/scale ./test/e2e/pipeline ./test/e2e/operations ./test/e2e/verify ./test/compat ./test/chaos \
+  ./test/consumers ./test/release ./test/apps ./test/e2e/topology ./test/scale/... ./test/e2e/... ./tools/demo
 test-integration: BINARY_RACE := 0
+test-full: BINARY_RACE := pipeline
 # The race detector makes these simulations ten times as slow. make test runs them without it.
 test-integration: FIXED_SCHEDULES := ^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$$
-# These packages mostly compute, which the race detector slows most. make test-integration leaves it to
-# the tests of their users, and runs only those of them that have tests with a build tag.
-test-integration: COMPUTING := ./codec/canaljson ./codec/canalpb ./codec/debezium ./codec/maxwell ./config ./event \
+# These packages mostly compute, which the race detector slows most, so only the tests of their users have it.
+COMPUTING := ./codec/canaljson ./codec/canalpb ./codec/debezium ./codec/maxwell ./config ./event \
   ./connector/binlog ./connector/ddl ./connector/schema ./connector/snapshot ./connector/internal/catalog ./meta/internal/layered \
   ./internal/app/cli ./internal/app/migrate ./internal/control/state ./internal/control/mirror/drift ./internal/control/mirror/verify/... \
   ./internal/lib/encoding/... ./internal/lib/syntax/... ./internal/shape/transform ./test/grammar ./tools/docs
-test-full: BINARY_RACE := 1
-# At full size, this suite waits for a slow link for two hours. It runs beside the two groups, without the race detector.
-test-full: WAITING := ./test/scale
-GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -p $(TEST_PARALLEL) -timeout $(TEST_TIMEOUT)
+# make test has already run those without a build tag.
+test-integration: COMPUTING_TO_RUN := {{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}
+test-full: COMPUTING_TO_RUN := {{.ImportPath}}
+GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -timeout $(TEST_TIMEOUT)
 
 # Stops the test servers when a recipe exits, also on Ctrl-C.
 STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
@@ -117,19 +121,17 @@ test:
 
 # RACE=0 runs the tests without the race detector. TEST_JSON=FILE saves the events of go test -json.
 # Download first, so that downloads do not count against test timeouts.
-# The pipes between the groups carry no data. They run them concurrently, and unlike with &,
-# Ctrl-C reaches all and the failure of any fails the recipe.
+# The pipe between the two groups carries no data. It runs them concurrently, and unlike with &,
+# Ctrl-C reaches both and the failure of either fails the recipe.
 test-integration test-full:
 	testenv/prepare.sh $@
 	testenv/servers.sh fetch
 	$(STOP_SERVERS); \
 	no_race=$$(go list -tags integration $(TEST_BLACK_BOX) | grep -v /lifecycle$$); \
-	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF -e "$$no_race" $(if $(COMPUTING),-e "$$(go list $(COMPUTING))")); \
-	no_race+=" $(if $(COMPUTING),$$(go list -f '{{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}' $(COMPUTING)))"; \
-	$(if $(WAITING),no_race=$$(grep -vxF "$$(go list -tags integration $(WAITING))" <<<"$$no_race");) \
-	{ $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) -skip '$(FIXED_SCHEDULES)' $$others >&3 3>&- | \
-	  $(if $(WAITING),$(GO_TEST) $(WAITING) >&3 3>&- |) \
-	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) $$no_race 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
+	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF -e "$$no_race" -e "$$(go list $(COMPUTING))"); \
+	no_race+=" $$(go list -f '$(COMPUTING_TO_RUN)' $(COMPUTING))"; \
+	{ $(GO_TEST) -p $(TEST_PARALLEL) $(if $(filter 0,$(RACE)),,-race) -skip '$(FIXED_SCHEDULES)' $$others >&3 3>&- | \
+	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) -p $(NO_RACE_PARALLEL) $$no_race 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
 
 # The mirrors mostly wait for their repairs' delay and load, so all applications run concurrently.
 test-apps:

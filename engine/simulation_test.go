@@ -144,7 +144,7 @@ func TestSimulation(t *testing.T) {
 	}
 	count := testenv.ByTier[uint64](150, 2000)
 	if testenv.RaceFlags() != nil {
-		count = testenv.ByTier[uint64](20, 500) // the race detector makes a schedule ten times as slow
+		count = testenv.ByTier[uint64](20, schedulesForCoverage) // the race detector makes a schedule ten times as slow
 	}
 	first, count := envNumber(t, "BINLOGMQ_SIM_SEED", 1), envNumber(t, "BINLOGMQ_SIM_SCHEDULES", count)
 	t.Cleanup(func() {

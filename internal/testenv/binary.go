@@ -13,9 +13,10 @@ import (
 var raceEnabled bool // set in race.go
 
 // RaceFlags returns the go build flag -race if the tests were built with it,
-// or if BINLOGMQ_TEST_RACE=1 asks for it in the binary alone.
+// or if BINLOGMQ_TEST_RACE asks for it in the binary alone: 1 in all packages, or the name of one.
 func RaceFlags() []string {
-	if raceEnabled || os.Getenv("BINLOGMQ_TEST_RACE") == "1" {
+	wanted := os.Getenv("BINLOGMQ_TEST_RACE")
+	if raceEnabled || wanted == "1" || filepath.Base(os.Args[0]) == wanted+".test" {
 		return []string{"-race"}
 	}
 	return nil
