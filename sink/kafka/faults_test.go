@@ -571,4 +571,19 @@ func TestFrozenLeader(t *testing.T) {
 	verify(t, readAll(t, cl.ListenAddrs(), "shop", 110), 110)
 }
 
+func TestUnansweredBatchNamesItsBroker(t *testing.T) {
+	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
+	s := newSink(t, Options{Brokers: cl.ListenAddrs(), RequestTimeout: time.Minute, slowAfter: 100 * time.Millisecond})
+	ctx := ctxFor(t, patience)
+	if _, err := s.Partitions(ctx, "shop"); err != nil {
+		t.Fatal(err)
+	}
+	freeze(cl, kmsg.Produce, func() bool { return true }) // metadata requests still succeed
+	if _, err := s.Publish(ctx, numbered(new(fates), "shop", 1, 0, 1)); err != nil {
+		t.Fatal(err)
+	}
+	want := "(" + cl.ListenAddrs()[0] + ") has not responded"
+	eventually(t, want, func() bool { return strings.Contains(fmt.Sprint(s.Status().Err), want) })
+}
+
 var _ sink.Sink = (*Sink)(nil)
