@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -13,6 +14,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -134,9 +136,7 @@ func (f *follower) read(midway func() error) (messages int) {
 			}
 		}
 		messages++
-		if delete(f.live, string(r.Key)); len(r.Value) > 0 {
-			f.live[string(r.Key)] = true
-		}
+		f.apply(r)
 		return nil
 	}
 	if err := f.sink.Scan(within(f.t), &f.ScanCursor, visit); err != nil {
@@ -144,6 +144,13 @@ func (f *follower) read(midway func() error) (messages int) {
 		must(f.t, f.sink.Scan(within(f.t), &f.ScanCursor, visit))
 	}
 	return messages
+}
+
+func (f *follower) apply(r *sink.Record) {
+	delete(f.live, string(r.Key))
+	if len(r.Value) > 0 {
+		f.live[string(r.Key)] = true
+	}
 }
 
 func (f *follower) expect(keys int, overtaken bool) {
@@ -189,20 +196,23 @@ func TestCompactionRemovesTheEndOfAScan(t *testing.T) {
 	m.start()
 	m.write(1, keys, 10)
 	m.compact()
-	rows := 0
-	must(t, m.sink.Scan(within(t), &sink.ScanCursor{Topic: m.name.full}, func(r *sink.Record) error {
-		if rows == 0 {
+	f := m.follow()
+	visit := func(r *sink.Record) error {
+		if len(f.live) == 0 {
 			m.write(kept+1, keys, 0)
 			m.compact()
 		}
-		if len(r.Value) > 0 {
-			rows++
-		}
+		f.apply(r)
 		return nil
-	}))
-	if rows != kept {
-		t.Errorf("%d rows, want %d", rows, kept)
 	}
+	err := m.sink.Scan(within(t), &f.ScanCursor, visit)
+	// The broker drops a reader that does not answer its pings, as during a slow compaction above.
+	if errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) {
+		t.Logf("resuming after: %v", err)
+		err = m.sink.Scan(within(t), &f.ScanCursor, visit)
+	}
+	must(t, err)
+	f.expect(kept, false)
 }
 
 func TestCompactionBetweenScans(t *testing.T) {

@@ -172,6 +172,7 @@ func startChild(t *testing.T, b *testenv.PulsarBroker, k kind, topic, dir string
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = cmd.Process.Kill() }) // a failed test would leave it publishing
 	return &child{cmd, log}
 }
 

@@ -165,6 +165,14 @@ func stalledCanalClient(t *testing.T, c *stuckCase) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// If the ring moved on during Subscribe, the client has a reader of its own until it catches up.
+	p.Await("the client to share the ring", patience, func(r *admin.Report) bool {
+		if _, err := canal.Get(t.Context(), 1000, client.NoWait); err != nil {
+			t.Fatal(err)
+		}
+		subscribers := r.Destinations[0].Sinks
+		return len(subscribers) == 2 && !subscribers[0].CatchingUp && !subscribers[1].CatchingUp
+	})
 	c.insert(300)
 	outlastThreshold()
 	if got := len(c.rows(t, "t")); got == c.inserted {

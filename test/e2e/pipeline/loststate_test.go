@@ -111,7 +111,7 @@ func TestUnreadableStateIsNotLost(t *testing.T) {
 	t.Parallel()
 	r := newSmallRun(t, "mysql84", "kafka")
 	r.publish("INSERT INTO t VALUES (1, 100)")
-	r.config = metaLine.ReplaceAllLiteralString(r.config, fmt.Sprintf("meta: { mysql: { address: %q, user: nobody, password: wrong } }", r.db.Addr))
+	r.config = metaLine.ReplaceAllLiteralString(r.config, fmt.Sprintf("meta: { mysql: { address: %q, user: %s, password: wrong } }", r.db.Addr, r.db.User))
 	out := r.expectCommand(1, "check", "--verbose")
 	if !strings.Contains(out, "ERROR 1045") || strings.Contains(out, string(errcode.SinkStateLost)) || strings.Contains(out, "no cursor is saved") {
 		t.Errorf("check must report the login, and nothing about the content of the state:\n%s", out)
