@@ -3,7 +3,7 @@
 # make demo          stream a sample workload from MySQL to Kafka and Pulsar; ONESHOT=1 verifies and exits
 # make test          run the unit tests, then the demo's workload on real servers, with a kill and a repair
 # make test-integration  test every feature and the old releases on real servers, mostly with the race detector
-# make test-full     also test all supported server versions, and run the long loops
+# make test-full     also test all supported server versions, and run the long loops; PARTS="race plain scale" selects parts
 # make test-apps     mirror real applications, as test-full does too; APPS=wordpress,wagtail,zabbix,percona selects some
 # make test-consumers  run the manual's recipes in real consumers, as test-full does too; CONSUMERS=regexp selects tests
 # make test-scale    test at production sizes over a slow link, as test-full does too; SCALE=regexp selects tests
@@ -57,12 +57,9 @@ KILLS ?= 300
 STEPS ?= 66
 SINKS ?= sequenced,compacted,transactional,at_least_once,wire,batched,client
 PAUSES ?= 0
-# Number of packages tested concurrently in each of two groups: with the race detector, and without.
+# Number of packages tested concurrently in each group: with the race detector, and without.
 # Tests often wait, so the total can exceed the number of cores.
 TEST_PARALLEL ?= 2
-# The full tier has most of its work in the second group, where test/scale also waits for two hours.
-test-integration: NO_RACE_PARALLEL = $(TEST_PARALLEL)
-test-full: NO_RACE_PARALLEL = $$((2 * $(TEST_PARALLEL)))
 # Start the slowest packages first, so that none runs alone at the end.
 TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/control/factory ./meta/zookeeper ./meta/mysql
 # These suites test the binary from outside, and the race detector multiplies their run time.
@@ -81,7 +78,7 @@ COMPUTING := ./codec/canaljson ./codec/canalpb ./codec/debezium ./codec/maxwell 
 # make test has already run those without a build tag.
 test-integration: COMPUTING_TO_RUN := {{if .IgnoredGoFiles}}{{.ImportPath}}{{end}}
 test-full: COMPUTING_TO_RUN := {{.ImportPath}}
-GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -timeout $(TEST_TIMEOUT)
+GO_TEST = go test -json -vet=off -ldflags=-w -tags integration -count=1 -timeout $(TEST_TIMEOUT) -p $(TEST_PARALLEL)
 
 # Stops the test servers when a recipe exits, also on Ctrl-C.
 STOP_SERVERS := trap 'testenv/servers.sh down' EXIT; trap 'exit 130' INT TERM
@@ -120,18 +117,36 @@ test:
 	@echo "test: passed. make test-integration tests every feature on real servers."
 
 # RACE=0 runs the tests without the race detector. TEST_JSON=FILE saves the events of go test -json.
+LIST_PACKAGES = black_box=$$(go list -tags integration $(TEST_BLACK_BOX) | grep -v /lifecycle$$); \
+  race=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF -e "$$black_box" -e "$$(go list $(COMPUTING))"); \
+  computing=$$(go list -f '$(COMPUTING_TO_RUN)' $(COMPUTING))
+WITH_RACE = $(GO_TEST) $(if $(filter 0,$(RACE)),,-race) -skip '$(FIXED_SCHEDULES)'
+WITHOUT_RACE = BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST)
+REPORT = tee $(TEST_JSON) | go run ./tools/report
+
 # Download first, so that downloads do not count against test timeouts.
 # The pipe between the two groups carries no data. It runs them concurrently, and unlike with &,
 # Ctrl-C reaches both and the failure of either fails the recipe.
-test-integration test-full:
+test-integration:
 	testenv/prepare.sh $@
 	testenv/servers.sh fetch
 	$(STOP_SERVERS); \
-	no_race=$$(go list -tags integration $(TEST_BLACK_BOX) | grep -v /lifecycle$$); \
-	others=$$(go list -tags integration $(TEST_FIRST) ./... | grep -vxF -e "$$no_race" -e "$$(go list $(COMPUTING))"); \
-	no_race+=" $$(go list -f '$(COMPUTING_TO_RUN)' $(COMPUTING))"; \
-	{ $(GO_TEST) -p $(TEST_PARALLEL) $(if $(filter 0,$(RACE)),,-race) -skip '$(FIXED_SCHEDULES)' $$others >&3 3>&- | \
-	  BINLOGMQ_TEST_RACE=$(or $(RACE),$(BINARY_RACE)) $(GO_TEST) -p $(NO_RACE_PARALLEL) $$no_race 3>&-; } 3>&1 | tee $(TEST_JSON) | go run ./tools/report
+	$(LIST_PACKAGES); \
+	{ $(WITH_RACE) $$race >&3 3>&- | $(WITHOUT_RACE) $$black_box $$computing 3>&-; } 3>&1 | $(REPORT)
+
+# The parts run in turn, each on new servers. Together they would start dozens of servers,
+# and on a small machine starve the shared ones until tests time out.
+PARTS ?= race plain scale
+PART_race = $(WITH_RACE) $$race
+PART_plain = $(WITHOUT_RACE) $$(grep -v /test/scale <<<"$$black_box") $$computing
+PART_scale = $(WITHOUT_RACE) ./test/scale/...
+RUN_PART = $(or $(PART_$(part)),$(error PARTS has "$(part)"; choose from race, plain and scale)) || failed=1; testenv/servers.sh down >&2;
+test-full:
+	testenv/prepare.sh $@
+	testenv/servers.sh fetch
+	$(STOP_SERVERS); \
+	$(LIST_PACKAGES); \
+	{ failed=0; $(foreach part,$(PARTS),$(RUN_PART)) exit $$failed; } | $(REPORT)
 
 # The mirrors mostly wait for their repairs' delay and load, so all applications run concurrently.
 test-apps:

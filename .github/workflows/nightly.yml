@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-full, chaos, simulate, mutants, fuzz, soak, vulncheck]
+        target: [test-full PARTS=race, test-full PARTS=plain, test-full PARTS=scale, chaos, simulate, mutants, fuzz, soak, vulncheck]
     container:
       image: golang:1.26-bookworm
       options: --init
