@@ -96,6 +96,8 @@ func (c *keyJudge) extend(g *keyGroup, e *entry) {
 		return
 	}
 	switch t := c.selection.tables[e.table]; {
+	case e.is(flagRecheck):
+		g.of(t).recheck = true
 	case !t.hasKeyLike(e):
 		t.observeOtherKey(e)
 	case e.is(flagFiltered):
@@ -142,7 +144,6 @@ func (c *keyJudge) apply(h *history, m *entry) {
 		}
 		h.best = min(h.best, c.judge(h, m, nil))
 	}
-	h.recheck = h.recheck || m.is(flagRecheck)
 	if i := slices.IndexFunc(h.last, m.sharesSlot); i >= 0 {
 		h.last[i] = m
 	} else {
@@ -250,7 +251,7 @@ func (c *keyJudge) settle(ctx context.Context, g *keyGroup) (err error) {
 		}
 		switch g.judgeSharedSlots(h); {
 		case h.touched && differs(h.best) && !c.rechecking:
-			err = c.postpone(h)
+			err = c.postpone(g.key, h)
 		case h.row != nil:
 			err = c.countRow(h)
 		case h.best != policy.Equal:
@@ -267,12 +268,16 @@ func (c *keyJudge) settle(ctx context.Context, g *keyGroup) (err error) {
 }
 
 // postpone keeps a key for the second scan, because a message that followed the
-// read may have removed the difference.
-func (c *keyJudge) postpone(h *history) error {
+// read may have removed the difference. The mark is an entry of its own, because
+// messages can also reach the rows of other tables, which are counted already.
+func (c *keyJudge) postpone(key keyDigest, h *history) error {
 	h.table.unsettled = true
+	if err := c.keep(&entry{key: key, phase: phaseRow, table: h.table.id, flags: flagRecheck}); err != nil {
+		return err
+	}
 	for _, last := range h.last {
 		m := *last
-		m.phase, m.flags = phaseEarlier, m.flags|flagRecheck
+		m.phase = phaseEarlier
 		if err := c.keep(&m); err != nil {
 			return err
 		}

@@ -68,3 +68,20 @@ func TestInterleavings(t *testing.T) {
 		}
 	}
 }
+
+// A flat message names no table, so it reaches every table that has a row with its key.
+func TestSecondScanCountsNoRowOfAnotherTableAgain(t *testing.T) {
+	w := newWorld(t, 1, "codec: flat", "a", "b")
+	current := len(columnHistory) - 1
+	published := &row{"b", 1, 0b010101, current}
+	w.publish(phaseLater, w.encoder, nil, published, nil)
+	w.store(published)
+	w.store(&row{"a", 1, 0b101010, current})
+
+	c := w.compare(usualOptions)
+	for _, table := range c.topic.tables {
+		if table.rows != 1 {
+			t.Errorf("the one row of table %s was counted %d times", table.name.Table, table.rows)
+		}
+	}
+}

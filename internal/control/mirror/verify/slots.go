@@ -24,7 +24,7 @@ func (c *keyJudge) fillSlot(g *keyGroup, m *entry) {
 			gone := *m
 			gone.table = h.table.id
 			gone.snapshot = 0
-			gone.flags = m.flags&^(flagTombstone|flagRecheck) | flagDeleted
+			gone.flags = m.flags&^flagTombstone | flagDeleted
 			c.apply(h, &gone)
 		}
 	}
