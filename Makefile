@@ -64,7 +64,7 @@ TEST_PARALLEL ?= 2
 TEST_FIRST := ./connector ./sink/pulsar ./sink/kafka ./test/e2e/lifecycle ./engine ./internal/control/factory ./meta/zookeeper ./meta/mysql
 # These suites test the binary from outside, and the race detector multiplies their run time.
 # Only test/e2e/lifecycle and BINARY_RACE run a binary with the detector, unless RACE=1 asks for it in all.
-TEST_BLACK_BOX := ./test/scale ./test/e2e/pipeline ./test/e2e/operations ./test/e2e/verify ./test/compat ./test/chaos \
+TEST_BLACK_BOX := ./test/e2e/pipeline ./test/e2e/operations ./test/e2e/verify ./test/compat ./test/chaos \
   ./test/consumers ./test/release ./test/apps ./test/e2e/topology ./test/scale/... ./test/e2e/... ./tools/demo
 test-integration: BINARY_RACE := 0
 test-full: BINARY_RACE := pipeline

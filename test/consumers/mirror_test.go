@@ -20,7 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// patience only detects hangs. Beside the other suites of the full tier, Spark can take minutes to start.
+// patience only detects hangs. On a busy machine, Spark can take minutes to start.
 const patience = 15 * time.Minute
 
 const partitions = 3
