@@ -3,7 +3,6 @@
 package scale
 
 import (
-	"fmt"
 	"math"
 	"strings"
 	"testing"
@@ -93,39 +92,45 @@ func TestMirrorAtProductionSize(t *testing.T) {
 func TestRestartCost(t *testing.T) {
 	testenv.FullOnly(t)
 	_, released := testenv.Release(t, "a0339403")
+	// Background queries go on while the sink starts, so their number depends on the machine.
+	// Leaving all past the limit unanswered shows whether the update needs one of them.
+	unanswered := link.Faults{Silence: func(string) time.Duration { return patience }}
+	var fast link.Faults
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			limits := map[string]int{released: math.MaxInt, process.Binary(t): math.MaxInt}
-			for _, tables := range []int{200, 2000} {
-				t.Run(fmt.Sprint(tables), func(t *testing.T) {
-					w := newWorld(t, kind, tables)
-					p := newPipeline(t, w.db)
-					p.binary = released
-					w.mirror(p, "--no-check")
-					for _, p.binary = range []string{released, process.Binary(t)} {
-						limit := limits[p.binary]
-						trips := w.restartCost(p, tables/10, limit)
-						t.Logf("%s: %d round trips", p.binary, trips)
-						if tables == 2000 && (trips > limit) != (p.binary == released) {
-							t.Errorf("%s: %d round trips, with a limit of %d", p.binary, trips, limit)
-						}
-						limits[p.binary] = trips * 3 / 2
-					}
-					w.requireEachRowOnce()
-				})
+			w, p := newReleasedMirror(t, kind, 200, released)
+			releasedLimit := w.restartCost(p, math.MaxInt, fast) * 3 / 2
+			p.binary = process.Binary(t)
+			limit := w.restartCost(p, math.MaxInt, fast) * 3 / 2
+			w.requireEachRowOnce()
+
+			w, p = newReleasedMirror(t, kind, 2000, released)
+			if trips := w.restartCost(p, releasedLimit, fast); trips <= releasedLimit {
+				t.Errorf("release 0.5 needs only %d round trips, with a limit of %d", trips, releasedLimit)
 			}
+			p.binary = process.Binary(t)
+			w.restartCost(p, limit, unanswered)
+			w.requireEachRowOnce()
 		})
 	}
 }
 
+func newReleasedMirror(t *testing.T, kind string, tables int, binary string) (*world, *pipeline) {
+	w := newWorld(t, kind, tables)
+	p := newPipeline(t, w.db)
+	p.binary = binary
+	w.mirror(p, "--no-check")
+	return w, p
+}
+
 // restartCost returns the round trips until the first update of a backlog is in its topic.
-// Past the limit, the link becomes fast, to save time.
-func (w *world) restartCost(p *pipeline, files, limit int) int {
+// The backlog has a file for every ten tables.
+func (w *world) restartCost(p *pipeline, limit int, pastLimit link.Faults) int {
 	p.start()
 	p.catchUp()
 	p.Stop()
-	w.writeFiles(files)
+	w.writeFiles(len(w.tables) / 10)
 	broker := w.kafka.Admin()
 	before := countMessages(w.t, broker, w.tables[0])
 	p.link.Reset()
@@ -133,14 +138,18 @@ func (w *world) restartCost(p *pipeline, files, limit int) int {
 	p.start()
 	for deadline := time.Now().Add(patience); countMessages(w.t, broker, w.tables[0]) == before; time.Sleep(distant.RoundTrip) {
 		if time.Now().After(deadline) {
-			w.t.Fatal("the update is not published")
+			w.t.Fatalf("the update is not published, with a limit of %d round trips", limit)
 		}
 		if p.link.Traffic().RoundTrips() > limit {
-			p.link.Set(link.Faults{})
+			p.link.Set(pastLimit)
 		}
 	}
 	trips := p.link.Traffic().RoundTrips()
+	w.t.Logf("%s with %d tables: %d round trips", p.binary, len(w.tables), trips)
 	p.link.Set(link.Faults{})
+	if pastLimit.Silence != nil {
+		p.link.Disconnect() // ends the unanswered queries
+	}
 	p.catchUp()
 	p.Stop()
 	return trips
