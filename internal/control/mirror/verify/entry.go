@@ -21,7 +21,7 @@ const (
 	flagSequenced    // a sink wrote it
 	flagFirstEpoch   // its sequence is from before any change of the sink's settings
 	flagCurrentEpoch // or from after the last one
-	flagRecheck      // it only says that the first scan did not settle the key in this table
+	flagRecheck      // the first scan did not settle the key in the tables that this entry reaches
 	flagSuperseded   // a later update changed its key
 	flagProtected    // its key may show a value that column rules hide by now
 	flagAdopted      // an operator has made it this sink's

@@ -144,6 +144,7 @@ func (c *keyJudge) apply(h *history, m *entry) {
 		}
 		h.best = min(h.best, c.judge(h, m, nil))
 	}
+	h.recheck = h.recheck || m.is(flagRecheck)
 	if i := slices.IndexFunc(h.last, m.sharesSlot); i >= 0 {
 		h.last[i] = m
 	} else {
@@ -278,6 +279,10 @@ func (c *keyJudge) postpone(key keyDigest, h *history) error {
 	for _, last := range h.last {
 		m := *last
 		m.phase = phaseEarlier
+		// The table was a guess, and none has counted a row, so the mark follows the message.
+		if h.row == nil && m.table == anyTable && c.topic.anonymous {
+			m.flags |= flagRecheck
+		}
 		if err := c.keep(&m); err != nil {
 			return err
 		}

@@ -85,3 +85,22 @@ func TestSecondScanCountsNoRowOfAnotherTableAgain(t *testing.T) {
 		}
 	}
 }
+
+// Without a row, the first scan can only guess the table of a flat message.
+func TestSecondScanJudgesRowInAnyTable(t *testing.T) {
+	for i, name := range []string{"a", "b"} {
+		w := newWorld(t, 1, "codec: flat", "a", "b")
+		current := len(columnHistory) - 1
+		inserted := &row{name, 1, 0b010101, current}
+		updated := &row{name, 1, 0b101010, current}
+		unlogged := &row{name, 1, 0b111111, current}
+		w.publish(phaseEarlier, w.encoder, nil, inserted, nil)
+		w.publish(phaseLater, w.encoder, inserted, updated, nil)
+		w.lateRows = map[string][]*event.Event{name: {w.rowEvent(unlogged)}}
+
+		table := w.compare(usualOptions).topic.tables[i]
+		if table.rows != 1 || table.equal != 0 {
+			t.Errorf("table %s has %d rows, %d of them equal; want one that differs", name, table.rows, table.equal)
+		}
+	}
+}

@@ -31,7 +31,7 @@ const (
 )
 
 // world is what a comparison reads: some tables, and their topic before and after the scan.
-// The sink's own encoder writes the messages. Every read finds the same.
+// The sink's own encoder writes the messages. Every pass finds the same.
 type world struct {
 	t      *testing.T
 	random *rand.Rand
@@ -43,11 +43,13 @@ type world struct {
 	sequence          int64
 	definitions       map[string]*event.Table
 	rows              map[string][]*event.Event
+	lateRows          map[string][]*event.Event // only a second scan finds them
 	messages          [phaseLater + 1][worldPartitions][]sink.Record
 
 	notNull     string // a column
 	lookupError error
 	scans       int
+	secondScan  bool
 }
 
 // row is a version of a row. The last of columnHistory is the table's definition now.
@@ -122,7 +124,18 @@ func (w *world) newRow(table string, id int) *row {
 }
 
 func (w *world) store(r *row) {
-	w.rows[r.table] = append(w.rows[r.table], codectest.Event(w.definition(r.table, r.columns), nil, r.cells()))
+	w.rows[r.table] = append(w.rows[r.table], w.rowEvent(r))
+}
+
+func (w *world) rowEvent(r *row) *event.Event {
+	return codectest.Event(w.definition(r.table, r.columns), nil, r.cells())
+}
+
+func (w *world) visibleRows(table string) []*event.Event {
+	if w.secondScan {
+		return slices.Concat(w.rows[table], w.lateRows[table])
+	}
+	return w.rows[table]
 }
 
 // publish adds the messages of a change. edit may change them.
@@ -244,7 +257,7 @@ func (*world) EstimateRows(context.Context, connector.TableName) (int64, error) 
 
 func (w *world) Scan(_ context.Context, name connector.TableName, _ string, _ int, visit func(*event.Event) error) error {
 	w.scans++
-	for _, rows := range w.rows[name.Table] {
+	for _, rows := range w.visibleRows(name.Table) {
 		w.must(visit(rows))
 	}
 	return nil
@@ -257,7 +270,7 @@ const equatedIDs = 1_000_000
 func idOf(image []byte) int { return int(binary.LittleEndian.Uint32(image[1:])) % equatedIDs }
 
 func (w *world) Lookup(_ context.Context, name connector.TableName, _ *event.Table, images [][]byte, visit func(*event.Event) error) error {
-	for _, rows := range w.rows[name.Table] {
+	for _, rows := range w.visibleRows(name.Table) {
 		if w.lookupError == nil && slices.ContainsFunc(images, func(image []byte) bool { return idOf(image) == idOf(rows.Raw) }) {
 			w.must(visit(rows))
 		}
@@ -310,8 +323,10 @@ func (w *world) play(c *comparison, s stage, p *passes) int {
 		read(phaseEarlier)
 		scanAll()
 		for read(phaseLater); judge(); {
+			w.secondScan = true
 			scanAll()
 		}
+		w.secondScan = false
 	}
 	return p.number
 }
