@@ -32,6 +32,8 @@ func (scenarios) state(t *testing.T) {
 		}
 	}), "bytes/row")
 
+	// ZooKeeper keeps its last 500 writes in memory, so chunks need its default heap instead of the tests' small one.
+	t.Setenv("ZOOKEEPER_HEAP", "1000m")
 	zookeeper := testenv.NewZooKeeper(t, 1)
 	mysql := testenv.NewMySQL(t, "mysql", "--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1")
 	var written []float64
