@@ -57,7 +57,7 @@ func TestCascadesSurviveKillPoints(t *testing.T) {
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"))
 	g.begin(repairNow)
 	cases := []struct{ point, delay, saveInterval string }{
-		{"cascade.task:1", repairNow, "1m"}, // no message leads to the grandchildren
+		{"cascade.task:1", repairNow, "1m"}, // the children are deleted, but not the grandchildren
 		{"cascade.task:1", repairNow, "20ms"},
 		{"cascade.task:2", repairNow, "20ms"},    // the round is done, and its records remain
 		{"cascade.save:1", keysWait, "20ms"},     // only the drift record is saved
@@ -76,6 +76,10 @@ func TestCascadesSurviveKillPoints(t *testing.T) {
 		g.exec("DELETE FROM parent WHERE id=" + id)
 		if code := g.child.Wait(patience); code != -1 {
 			t.Fatalf("%v: exit code %d", c, code)
+		}
+		// Compaction could now remove the messages that lead to the grandchildren.
+		if keys := g.savedKeys(); c.point == "snapshot.appended:1" && len(keys) < 150 {
+			t.Errorf("150 children are deleted, but the saved keys are only %q", keys)
 		}
 		g.launch(repairNow)
 		g.expectNoScan(fmt.Sprint("a kill at ", c))

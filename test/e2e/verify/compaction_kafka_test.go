@@ -7,14 +7,17 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/process"
 )
+
+var quickCompaction = []string{"cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0", "delete.retention.ms=1"}
 
 // The cascade index knows the children of parent 2. Their tombstones are gone before it is used again.
 func TestKafkaCompactionCausesNoSecondDelete(t *testing.T) {
 	testenv.FullOnly(t)
 	p := newGenerations(t)
 	topic := p.db + ".k.child"
-	testenv.Kafka(t).CreateTopic(topic, 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0", "delete.retention.ms=1")
+	testenv.Kafka(t).CreateTopic(topic, 1, quickCompaction...)
 	p.startMirrors(t.TempDir(), p.kafka("k", "sequenced", mirror+quickMirror))
 	p.awaitCopy("k", "child")
 	p.cascadeByKey("DELETE FROM parent WHERE id=1")
@@ -34,4 +37,32 @@ func TestKafkaCompactionCausesNoSecondDelete(t *testing.T) {
 		t.Errorf("%d repairs, want those of parents 1 and 3", deletes)
 	}
 	p.expect(0, "--strict", nil)
+}
+
+// I17: once the deleted children are compacted away, only their saved keys lead to the grandchildren.
+func TestCascadeSurvivesCompactionAndACrash(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"))
+	topic := g.db + ".k.child"
+	testenv.Kafka(t).CreateTopic(topic, 1, quickCompaction...)
+	g.addParent()
+	g.begin(repairNow)
+	g.child.Stop()
+
+	g.child = process.StartWith(t, g.config(repairNow), process.Options{
+		Binary: testenv.Binary(t, "-tags=chaos"),
+		Env:    []string{"BINLOGMQ_KILLPOINT=block:cascade.task:1"},
+	})
+	g.child.AwaitReady()
+	g.exec("DELETE FROM parent WHERE id=2")
+	g.child.Await("compaction", patience, func(*admin.Report) bool {
+		g.exec("UPDATE child SET v=v+1 WHERE id=1001") // only a write rolls the segment
+		g.catchUp(1)
+		return !g.hasKey(topic, `{"id":2001}`)
+	})
+	g.child.Kill()
+
+	g.launch(repairNow)
+	g.expectNoScan("compaction and a crash")
 }
