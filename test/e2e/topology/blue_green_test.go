@@ -78,7 +78,7 @@ func TestBlueGreenWithIndexes(t *testing.T) {
 	}
 }
 
-// I16, I17: after other changes, an operator can continue. A mask follows green's renames, and a mirror gets its rows.
+// I16, I17: after other changes, an operator can continue. A mask follows green's renames and copies, and a mirror gets its rows.
 func TestBlueGreenWithLocalChanges(t *testing.T) {
 	t.Parallel()
 	s := newBlueGreen(t)
@@ -88,6 +88,7 @@ func TestBlueGreenWithLocalChanges(t *testing.T) {
 	d.AwaitReady()
 	s.change(d.deployment, "CREATE TABLE shop._items_gho LIKE shop.items", "ALTER TABLE shop._items_gho RENAME COLUMN email TO contact, ADD note INT DEFAULT 5",
 		"FLUSH BINARY LOGS", "RENAME TABLE shop.items TO shop._items_del, shop._items_gho TO shop.items", "DROP TABLE shop._items_del",
+		"CREATE TABLE shop.archive LIKE shop.items", // unlike the rename, green's definitions do not reveal this copy
 		"INSERT INTO shop.items (id, net, state) VALUES (1000, 1, 'idle')")
 	d.awaitMirrored(s.blue)
 	s.switchOver(d.deployment)
@@ -105,8 +106,11 @@ func TestBlueGreenWithLocalChanges(t *testing.T) {
 	d.start()
 	s.green.Exec("UPDATE shop.items SET net = 2 WHERE id = 1000")
 	d.awaitEqual(s.green)
+	s.green.Exec("INSERT INTO shop.archive (id, net, state) VALUES (2000, 1, 'idle')")
+	file, offset := s.green.LogEnd()
+	d.AwaitAcknowledged(file, offset, patience)
 	text, _ := os.ReadFile(d.out)
-	expect(t, string(text), `"contact":`, `"note":5`)
+	expect(t, string(text), `"contact":`, `"note":5`, `"id":2000`)
 	if strings.Contains(string(text), "secret") {
 		t.Errorf("a masked value was published:\n%s", text)
 	}
