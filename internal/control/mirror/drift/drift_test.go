@@ -155,6 +155,18 @@ func TestApprovalCoversWhatWasShown(t *testing.T) {
 			t.Errorf("%+v", f.Records("k"))
 		}
 	})
+	t.Run("during a comparison", func(t *testing.T) {
+		for found, stays := range map[int64]bool{500: true, 501: false} {
+			f := newFixture(t)
+			f.withhold(orders, 500)
+			running := f.attempt(orders)
+			approve(f, 500)
+			f.apply(Compared{Attempt: running, DeletesWaiting: found, Verdict: Verdict{Problem: "extra", Obstacle: policy.DeleteLimit}})
+			if table := f.Of(orders, ""); table.Approved() != stays {
+				t.Errorf("500 deletes were approved, and %d found: %+v", found, table)
+			}
+		}
+	})
 	t.Run("before the count", func(t *testing.T) {
 		f := newFixture(t)
 		f.apply(Event{Table: orders, Cause: event.DriftCascade, AutoRepair: true})
