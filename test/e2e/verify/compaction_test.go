@@ -84,7 +84,7 @@ func TestVerifyStartsAgainAfterCompaction(t *testing.T) {
 	t.Parallel()
 	k, p := testenv.Kafka(t), newPipeline(t, testenv.MySQL(t, "mysql"), items...)
 	topic := p.db + ".k.items"
-	k.CreateTopic(topic, 1, "cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0", "delete.retention.ms=1")
+	k.CreateTopic(topic, 1, quickCompaction...)
 	p.start("snapshot", p.kafka("k", "sequenced", "codec: flat"))
 	var output lockedbuf.Buffer
 	verify := exec.CommandContext(t.Context(), process.Binary(t), "verify", "--strict", "--rate", "2", "--wait", "3m", "--admin", p.child.Admin(), "-c", p.file)
