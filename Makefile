@@ -179,6 +179,7 @@ lint:
 	go vet -C test/e2e/telemetry/collector .
 	go run $(STATICCHECK) -tags integration,bench,deploy ./...
 	go run $(ARCH_LINT) check --project-path . --output-color=false
+	if git grep -nF 'synctest.Test(' -- '*_test.go'; then echo "synctest.Test can crash the race detector; use internal/testenv/bubble"; exit 1; fi
 	for script in .ci/run $$(git ls-files '*.sh'); do bash -n $$script; done
 	if command -v shellcheck >/dev/null; then shellcheck -S warning -x .ci/run $$(git ls-files '*.sh'); fi
 

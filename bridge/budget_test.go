@@ -4,9 +4,9 @@ import (
 	"context"
 	"math/rand/v2"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/store"
@@ -54,7 +54,7 @@ func (s *stalledSink) Reset(context.Context) error {
 }
 
 func TestBudgetShrinksTheWindow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		h := randomHistory(t, rand.New(rand.NewPCG(1, 2)), 2000)
 		ample, scarce := &stalledSink{nullSink: nullSink{3}}, &stalledSink{nullSink: nullSink{3}}
 		runWithBudget(t, h, ample, store.NewBudget(64<<20))
@@ -67,7 +67,7 @@ func TestBudgetShrinksTheWindow(t *testing.T) {
 }
 
 func TestBudgetSplitsNoTransaction(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		h := randomHistory(t, rand.New(rand.NewPCG(3, 4)), 300)
 		for _, e := range h.events {
 			e.Size = 20 << 10 // two events fill the smallest share

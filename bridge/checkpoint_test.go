@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 // outageClient blocks saves during an outage of the state store.
@@ -21,7 +23,7 @@ func (c *outageClient) SaveState(ctx context.Context, _ []byte) error {
 }
 
 func TestBlockedCheckpointDoesNotBlockShutdown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		client := new(outageClient)
 		b := testBridge(t, func(o *Options) { o.Client = client })
 		go b.Run(t.Context())

@@ -7,8 +7,8 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/sink"
@@ -104,7 +104,7 @@ func (s *leaseLosingSink) Publish(ctx context.Context, msgs []sink.Message) (int
 // With a stalled broker there is no acknowledgement, so only the check before
 // each send can notice that the lease has expired.
 func TestNothingIsSentAfterTheLeaseExpires(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		out := &leaseLosingSink{stalledSink: stalledSink{nullSink: nullSink{3}}}
 		runUntilIdle(t, randomHistory(t, rand.New(rand.NewPCG(1, 2)), 200), func(o *Options) {
 			o.Sink, o.BatchBytes = out, 4<<10

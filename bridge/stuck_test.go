@@ -5,10 +5,10 @@ import (
 	"errors"
 	"log/slog"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -58,7 +58,7 @@ func TestStuckUnlessWaiting(t *testing.T) {
 		"whole transaction":       {sink: &holdingSink{transactional: true}, committed: true, stuck: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				h := new(history)
 				h.begin()
 				h.rows(testTable(t, "orders", true), change{after: &testRow{id: 1}})

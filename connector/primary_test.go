@@ -3,12 +3,13 @@ package connector
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestPrimaryRoleOutlastsASlowShutdown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var role primaryRole
 		first, cancel := context.WithCancel(t.Context())
 		if !role.acquire(first) || role.acquire(t.Context()) {

@@ -4,26 +4,17 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
-	"runtime"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
-	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 	"github.com/binlogmq/binlogmq/server"
 )
 
-func TestMain(m *testing.M) {
-	// The timers of a synctest bubble share one context of the race detector, which crashes if
-	// two fire in parallel (go.dev/issue/78156). It finds races on one processor too.
-	if testenv.RaceFlags() != nil {
-		runtime.GOMAXPROCS(1)
-	}
-	leak.Main(m)
-}
+func TestMain(m *testing.M) { leak.Main(m) }
 
 func must(t *testing.T, err error) {
 	t.Helper()

@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/engine"
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/server"
 )
 
@@ -70,7 +71,7 @@ func script(t *testing.T, text string, test func(*world)) {
 		t.Fatal(err)
 	}
 	s := parseSchedule(t, text)
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, s, new(coverage))
 		defer w.close()
 		w.apply(s.steps)

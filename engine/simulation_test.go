@@ -11,10 +11,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 // schedule is a deployment and what happens to it.
@@ -89,7 +89,7 @@ func randomSchedule(seed uint64) schedule {
 
 // run returns the first violated invariant, or "".
 func (s schedule) run(t *testing.T, counts *coverage) (violation string) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := newWorld(t, s, counts)
 		defer w.close()
 		w.apply(s.steps)

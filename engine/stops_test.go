@@ -3,16 +3,16 @@ package engine
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestShowStopWaitsForTheRecord(t *testing.T) {
 	for delay, advised := range map[time.Duration]bool{statusPatience / 2: true, 2 * statusPatience: false} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			p := &pipeline{failures: newFailures(), scope: scope{soft: t.Context(), hard: t.Context()}}
 			stop := errcode.SourceBinlogPurged.New("purged")
 			time.AfterFunc(delay, func() {

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -29,7 +30,7 @@ func (b burst) Read(ctx context.Context, from event.Cursor, put func(context.Con
 func TestFullRingResumesForALaterCursor(t *testing.T) {
 	const transactions = 20
 	for at := range int64(transactions) {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			r := newRig(t, Options{})
 			r.must(r.s.RemoveDestination(ctx, "shop"))
 			r.must(r.s.AddDestination("shop", burst{r.h, transactions}, DestinationOptions{RingEvents: 9}))
@@ -60,7 +61,7 @@ func (s purgedSource) Read(ctx context.Context, from event.Cursor, put func(cont
 // I14: It does not matter whether the later cursor connects before or after the failure.
 func TestPurgedCursorFailsAlone(t *testing.T) {
 	for _, late := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			r := newRig(t, Options{})
 			r.must(r.s.RemoveDestination(ctx, "shop"))
 			r.must(r.s.AddDestination("shop", purgedSource{r.h, 4}, DestinationOptions{}))

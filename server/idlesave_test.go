@@ -4,11 +4,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestIdleMovesAreSavedLate(t *testing.T) {
 	for _, interval := range []time.Duration{-1, time.Second} { // synchronous and periodic saves
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			r := newRig(t, Options{SaveInterval: interval, IdleSaveInterval: time.Minute})
 			c := r.subscribe("a", "")
 			r.start()

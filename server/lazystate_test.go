@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 // counting is a state that counts what is acknowledged.
@@ -23,7 +25,7 @@ func (c *counting) State() ([]byte, error) {
 
 // I2: a lazy state is that of the cursor it is saved with, and is asked for with each save, not with each acknowledgement.
 func TestLazyStateIsThatOfItsCursor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "")
 		r.start()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -182,7 +183,7 @@ func TestOtherHistory(t *testing.T) {
 }
 
 func TestSaveState(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{SaveInterval: time.Hour})
 		a := r.subscribe("a", "")
 		r.start()
@@ -238,7 +239,7 @@ func (s *held) ReadBeside(ctx context.Context, from event.Cursor, put func(conte
 // TestMainReaderMeets: a catch-up reader that got ahead rejoins when the main reader reaches it, even
 // on an idle source. Otherwise it would run forever, and no snapshot chunk could be inserted.
 func TestMainReaderMeets(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := &rig{t: t, h: newHistory(true), m: &faulty{}}
 		r.s = New(Options{Meta: r.m, SaveInterval: time.Second, DestinationOptions: DestinationOptions{RingEvents: 40}})
 		t.Cleanup(func() { r.s.Stop(ctx) })

@@ -5,11 +5,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/store"
 )
 
 func TestReadAhead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const transactions, ahead = 5000, 20_000
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{ReadAhead: ahead}})
 		a := r.subscribe("a", "")
@@ -43,7 +44,7 @@ func TestReadAhead(t *testing.T) {
 }
 
 func TestBudgetLimitsOnlyReadingAhead(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const transactions, total = 5000, 256 << 10
 		budget := store.NewBudget(total)
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{Budget: budget}})

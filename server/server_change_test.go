@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -20,7 +21,7 @@ const uuid2 = "4e11fa47-71ca-11e1-9e33-c80aa9429562"
 // delivered once, despite rollbacks and kills. The marks are dropped once passed.
 func TestDoneI7(t *testing.T) {
 	for seed := range uint64(40) {
-		synctest.Test(t, func(t *testing.T) { doneIsSkipped(t, seed) })
+		bubble.Test(t, func(t *testing.T) { doneIsSkipped(t, seed) })
 	}
 }
 
@@ -149,7 +150,7 @@ func (k *killable) Save(ctx context.Context, id Identity, r *meta.Record) error 
 // TestInsideAnotherTransactionI3: progress in one transaction is not applied to another at the same position.
 func TestInsideAnotherTransactionI3(t *testing.T) {
 	for _, server := range []string{uuid1, uuid2} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			r := newRig(t, Options{})
 			var reported []error
 			r.must(r.s.RemoveDestination(ctx, "shop"))
@@ -177,7 +178,7 @@ func TestInsideAnotherTransactionI3(t *testing.T) {
 
 // TestAnotherServerI5: every reader stops when the source server changes, and delivers nothing from the new one.
 func TestAnotherServerI5(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		r.must(r.s.RemoveDestination(ctx, "shop"))
 		prepared, fails := 0, true
@@ -283,7 +284,7 @@ func TestAnotherServerI5(t *testing.T) {
 // TestRemovedWhilePreparing: a destination can be removed and added again while clients wait for its
 // unreachable source. They get an error.
 func TestRemovedWhilePreparing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		r.must(r.s.RemoveDestination(ctx, "shop"))
 		unreachable := DestinationOptions{Prepare: func(ctx context.Context) error {
@@ -337,7 +338,7 @@ func TestFirstOfThisServer(t *testing.T) {
 // TestSubscribeUntilSaved: Subscribe waits out a temporary store failure, but not a store that another
 // process owns (I8).
 func TestSubscribeUntilSaved(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.s.Client(id("a"))
 		r.m.refuse(errors.New("away"))

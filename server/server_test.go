@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -160,7 +161,7 @@ func (r *rig) follower(at int64) *follower {
 }
 
 func TestWaits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a, b := r.subscribe("a", ""), r.subscribe("b", "")
 		r.start()
@@ -237,7 +238,7 @@ func TestWaits(t *testing.T) {
 
 // A full batch larger than the ring: what fills the ring has to do.
 func TestWaitFullRing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 10}})
 		a := r.subscribe("a", "")
 		r.start()
@@ -249,7 +250,7 @@ func TestWaitFullRing(t *testing.T) {
 }
 
 func TestGetWithAck(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "")
 		r.start()
@@ -269,7 +270,7 @@ func TestGetWithAck(t *testing.T) {
 // A stalled subscription does not block the other, and memory stays bounded. When it resumes, it
 // catches up with its own reader and rejoins the ring.
 func TestLaggard(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 50, DetachAfter: 3 * time.Second}})
 		fast, slow := r.subscribe("fast", ""), r.subscribe("slow", "")
 		r.start()
@@ -326,7 +327,7 @@ func TestLaggard(t *testing.T) {
 
 // If all subscriptions stall, none leaves the ring. They resume later.
 func TestAllStuck(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 50}})
 		a, b := r.subscribe("a", ""), r.subscribe("b", "")
 		r.start()
@@ -355,7 +356,7 @@ func TestAllStuck(t *testing.T) {
 func TestFirstToMove(t *testing.T) {
 	for name, late := range map[string]bool{"connected": false, "comes": true} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 50, DetachAfter: time.Second}})
 				r.subscribe("stuck", "")
 				var moves *Client
@@ -390,7 +391,7 @@ func TestFirstToMove(t *testing.T) {
 
 // A subscription that unblocked another in time gets the full timeout again.
 func TestHeldUpAgain(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 50, DetachAfter: time.Second}})
 		fast, slow := r.subscribe("fast", ""), r.subscribe("slow", "")
 		r.start()
@@ -431,7 +432,7 @@ func TestHeldUpAgain(t *testing.T) {
 
 // Catch-up readers are limited. A stalled subscription gives up its slot.
 func TestCatchUpLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{DestinationOptions: DestinationOptions{RingEvents: 40, CatchUpReaders: 1, DetachAfter: time.Second}})
 		r.h.write(rand.New(rand.NewPCG(1, 1)), 300)
 		first := r.subscribe("first", "")
@@ -473,7 +474,7 @@ func TestCatchUpLimit(t *testing.T) {
 
 // After a reader fails, its events are delivered before the error. Restart resumes.
 func TestSourceFails(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "")
 		r.start()
@@ -508,7 +509,7 @@ func TestSourceFails(t *testing.T) {
 
 // Cursors are saved while they move, every SaveInterval, and at Stop.
 func TestSaveInterval(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{SaveInterval: time.Second})
 		a := r.subscribe("a", "")
 		r.start()
@@ -545,7 +546,7 @@ func TestSaveInterval(t *testing.T) {
 
 // With interval 0 nothing is acknowledged that is not saved; Ack waits while the disk is full.
 func TestSaveBeforeAck(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m := &faulty{}
 		h := newHistory(true)
 		s := New(Options{Meta: m})
@@ -601,7 +602,7 @@ func TestSaveBeforeAck(t *testing.T) {
 
 // A disk that is full for a while: subscribers continue, nothing is lost.
 func TestDiskFull(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "")
 		r.start()
@@ -644,7 +645,7 @@ func TestDiskFull(t *testing.T) {
 
 // I8: once the store says that another process owns the destination, nothing is handed out or saved.
 func TestFenced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "")
 		r.start()
@@ -680,7 +681,7 @@ func TestFenced(t *testing.T) {
 
 // Batch ids rise and are never used twice, whether the server shuts down gracefully or not.
 func TestBatchIDs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		m, h := &faulty{}, newHistory(true)
 		seen := map[int64]bool{}
 		var last int64
@@ -735,7 +736,7 @@ func TestBatchIDs(t *testing.T) {
 
 // Where new subscriptions begin, and that it is saved before anything else.
 func TestFirstCursor(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "")
 		if rec, err := r.m.Load(ctx, id("a")); err != nil || rec.Cursor.Ordinal != 0 || rec.Cursor.Position.Offset != 4 {
@@ -795,7 +796,7 @@ func TestFirstCursor(t *testing.T) {
 }
 
 func TestResubscribe(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "shop.b")
 		r.start()
@@ -827,7 +828,7 @@ type matcher func(schema, table string) bool
 func (m matcher) Match(schema, table string) bool { return m(schema, table) }
 
 func TestErrors(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		nobody := r.s.Client(id("nobody"))
 		if _, err := nobody.GetWithoutAck(ctx, Size{}, WaitAny); !errors.Is(err, ErrNotSubscribed) {
@@ -921,7 +922,7 @@ func (s stubborn) Read(context.Context, event.Cursor, func(context.Context, []*e
 
 // Canal's clients get the transaction again that they have acknowledged in part.
 func TestWholeTransaction(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "")
 		r.start()
@@ -949,7 +950,7 @@ func TestWholeTransaction(t *testing.T) {
 }
 
 func TestFencingEndsAWaitingSave(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		a := r.subscribe("a", "")
 		r.m.refuse(syscall.ECONNREFUSED)

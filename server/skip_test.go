@@ -7,13 +7,14 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
 // TestSkipsI2: what the operator wrote into a record to be skipped is saved on with each move, and a new subscription takes it
 // over with its first cursor; row changes without a table only count.
 func TestSkipsI2(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t, Options{})
 		skips := []meta.Skip{{GTID: "3e110000-0000-0000-0000-000000000000:2", Ordinals: 6}}
 		r.must(r.m.Save(ctx, id("a"), &meta.Record{Cursor: r.h.cursor(0), Skips: skips}))

@@ -6,12 +6,13 @@ import (
 	"slices"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestImmediateSecondSignalDoesNotAbort(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		signals := make(chan os.Signal, 2)
 		calls := make(chan string, 2)
 		go watchSignals(signals, func(error) { calls <- "stop" }, func() { calls <- "abort" })

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -13,7 +14,7 @@ type ignoredReceipts struct{}
 func (ignoredReceipts) MessageDone(*sink.Message, error) {}
 
 func TestStatusShowsTheWaitForAPipe(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		reader, writer := io.Pipe()
 		defer writer.Close()
 		s, err := New(Options{Path: "-", Stdout: writer})

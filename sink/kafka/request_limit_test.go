@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/internal/testenv/gateway"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
@@ -60,7 +60,7 @@ func TestMessageAboveTheRequestLimitIsNamed(t *testing.T) {
 }
 
 func TestHalvedLimitExpires(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var limit requestLimit
 		b := &batch{entries: make([]wire.Entry, 100)}
 		limit.shrink(&request{batches: []*batch{b}}, DefaultBatchBytes)

@@ -2,12 +2,13 @@ package kafka
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestOnlyUnexplainedSilenceIsAnOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		const s = time.Second
 		for name, c := range map[string]struct {
 			sent, answered, pace time.Duration

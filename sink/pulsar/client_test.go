@@ -6,6 +6,8 @@ import (
 	"time"
 
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 // closing is a producer of the client's that only closes.
@@ -38,7 +40,7 @@ func TestCloseWaitsForLink(t *testing.T) {
 		}, link},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				inner := new(closing)
 				p := &clientProducer{p: inner, gone: make(chan struct{}), closed: make(chan struct{}), idle: make(chan struct{}, 1)}
 				begun := time.Now()

@@ -4,8 +4,9 @@ import (
 	"log/slog"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 var discard = slog.New(slog.DiscardHandler)
@@ -27,7 +28,7 @@ func deadBroker(t testing.TB) string {
 
 // inVirtualTime runs a subtest whose timers fire without waiting.
 func inVirtualTime(t *testing.T, name string, f func(*testing.T)) {
-	t.Run(name, func(t *testing.T) { synctest.Test(t, f) })
+	t.Run(name, func(t *testing.T) { bubble.Test(t, f) })
 }
 
 func must(t testing.TB, err error) {

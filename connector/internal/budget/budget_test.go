@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 const address = "db:3306"
@@ -30,7 +30,7 @@ type server struct {
 func run(t *testing.T, limit int, f func(*testing.T, *server)) {
 	for _, code := range []uint16{mysql.ER_CON_COUNT_ERROR, mysql.ER_TOO_MANY_USER_CONNECTIONS, mysql.ER_USER_LIMIT_REACHED} {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				f(t, &server{t: t, limit: limit, refusal: mysql.NewError(code, "max_user_connections")})
 			})
 		})

@@ -4,14 +4,14 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestStepEndsOnlyAfterSilence(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var c checker
 		c.step(t.Context(), "slow work", func(ctx context.Context) {
 			for range 100 {

@@ -3,14 +3,14 @@ package traffic
 import (
 	"fmt"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestEveryTableHasARate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		var batch []*event.Event
 		for i := range 2 * maxTables {
 			batch = append(batch, &event.Event{Kind: event.Rows, Rows: 3, Txn: new(event.Txn), Table: &event.Table{Schema: "shop", Name: fmt.Sprint(i)}})

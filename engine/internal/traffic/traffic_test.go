@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func rows(table string, op event.Op, n uint32, age time.Duration) *event.Event {
@@ -19,7 +19,7 @@ func rows(table string, op event.Op, n uint32, age time.Duration) *event.Event {
 }
 
 func TestCountsAndLatency(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		resumed, snapshot := rows("orders", event.Update, 5, time.Hour), rows("items", event.Insert, 7, 0)
 		resumed.Skip, snapshot.Txn.Snapshot = 3, &event.Snapshot{}
 		c := New()
@@ -41,7 +41,7 @@ func TestCountsAndLatency(t *testing.T) {
 }
 
 func TestTablesAreBoundedAndIdleOnesYield(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		c := New()
 		add := func(table string) { c.Add([]*event.Event{rows(table, event.Insert, 1, 0)}) }
 		for i := range 8000 {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"testing/synctest"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/codec"
@@ -16,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/flat"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta/zookeeper"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/server/canaltcp"
@@ -79,7 +79,7 @@ func TestFileAndPackagesHaveTheSameDefaults(t *testing.T) {
 
 // Codecs read an empty choice as their default, so only their output shows it.
 func TestFileAndCodecsHaveTheSameDefaults(t *testing.T) {
-	synctest.Test(t, compareCodecDefaults) // messages include the time
+	bubble.Test(t, compareCodecDefaults) // messages include the time
 }
 
 func compareCodecDefaults(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/binlogmq/binlogmq/bridge"
@@ -19,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -278,7 +278,7 @@ func (s *remoteStore) Save(ctx context.Context, id meta.Identity, r *meta.Record
 }
 
 func TestRemoteSavesAreRetriedWhileTheLeaseLasts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		store, id := &remoteStore{failures: 5}, meta.Identity{Destination: "shop", Client: "1001"}
 		d := &state.Destination{Store: store, Lease: meta.NewSole(), Log: slog.New(slog.DiscardHandler)}
 		must(t, d.SaveCursor(t.Context(), id, new(meta.Record)))

@@ -4,16 +4,16 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }
 
 func TestSleep(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		start := time.Now()
 		if err := Sleep(t.Context(), time.Hour); err != nil || time.Since(start) != time.Hour {
 			t.Errorf("%v after %v", err, time.Since(start))

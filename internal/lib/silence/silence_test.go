@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestProgressRestartsNestedLimits(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		outer, cancelOuter := Limit(t.Context(), time.Minute)
 		defer cancelOuter()
 		inner, cancelInner := Limit(outer, time.Hour)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/internal/testenv/lockedbuf"
 )
 
@@ -22,7 +23,7 @@ type fixture struct {
 }
 
 func inBubble(t *testing.T, test func(*fixture)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		f := &fixture{T: t}
 		f.monitor = &Monitor{Log: slog.New(slog.NewTextHandler(&f.log, nil))}
 		test(f)

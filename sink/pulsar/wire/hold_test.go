@@ -5,8 +5,9 @@ import (
 	"encoding/binary"
 	"net"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 // serveBacklog plays a broker whose subscription has the entries 7:first to 7:9, and which claims another count.
@@ -53,7 +54,7 @@ func TestBacklogSurvivesAWrongCount(t *testing.T) {
 		"too low and sampled": {first: 2, claimed: 0, sample: 2, want: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
 				ours, brokers := net.Pipe()
 				go serveBacklog(brokers, c.first, c.claimed)
 				r := &scanner{c: &Client{o: Options{OperationTimeout: time.Minute}}, n: &conn{nc: ours, maxMessage: 1 << 20}, br: bufio.NewReader(ours)}

@@ -7,14 +7,15 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 // A broker sends no message if a scan starts after the last one, but it keeps pinging.
 func TestPingsDoNotKeepAScanWaiting(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		ours, brokers := net.Pipe()
 		c := &Client{o: Options{OperationTimeout: time.Minute}}
 		r := &scanner{c: c, n: &conn{nc: ours, maxMessage: 1 << 20}, br: bufio.NewReader(ours)}

@@ -4,10 +4,11 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	sdktrace "go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
 func TestProtocolFor(t *testing.T) {
@@ -38,7 +39,7 @@ func TestProtocolFor(t *testing.T) {
 }
 
 func TestDefaultSamplerLimitsTheRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		sampler := defaultSampler()
 		for range 3 {
 			sampled := 0

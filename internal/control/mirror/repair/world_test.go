@@ -20,6 +20,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/scratch"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -80,7 +81,7 @@ type world struct {
 
 // simulate runs a test on an equal mirror. A scan of its big table takes over two hours.
 func simulate(t *testing.T, test func(*world)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		w := &world{t: t, store: new(meta.Memory), settings: simSettings{load: "10%", every: "0s", excluded: "none", masked: "none"}}
 		add := func(name string) *simTable {
 			table := &simTable{SinkTable: drift.SinkTable{Sink: "k", Schema: "shop", Table: name}, work: time.Second, end: 1000}
