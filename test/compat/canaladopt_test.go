@@ -186,13 +186,8 @@ destinations:
 	}
 
 	child = process.Start(t, config)
-	child.AwaitReady()
+	child.AwaitActive()
 	db.Exec("INSERT INTO " + schema + ".last1 VALUES (1)")
-	for end := time.Now().Add(patience); zookeeper && !func() bool { r, ok := child.Report(); return ok && r.Destinations[0].Owner }(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the program does not own the destination")
-		}
-	}
 	ids := javaIDs(address, 1)
 	for i := range ids {
 		if ids[i] != javaDone+1+i {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -265,10 +266,19 @@ func (c *Child) Await(what string, atMost time.Duration, f func(*admin.Report) b
 	}
 }
 
-// AwaitReady waits until every source is connected.
+// AwaitReady waits until /readyz would succeed. A node that waits for a lease is ready too.
 func (c *Child) AwaitReady() {
 	c.t.Helper()
 	c.Await("readiness", 3*time.Minute, (*admin.Report).Ready)
+}
+
+// AwaitActive waits until the node is ready and owns every destination.
+// With a shared state store, even a single node begins as a standby.
+func (c *Child) AwaitActive() {
+	c.t.Helper()
+	c.Await("readiness as the owner", 3*time.Minute, func(r *admin.Report) bool {
+		return r.Ready() && !slices.ContainsFunc(r.Destinations, func(d admin.Destination) bool { return !d.Owner })
+	})
 }
 
 // AwaitAcknowledged waits until the first destination has read the binlog up to

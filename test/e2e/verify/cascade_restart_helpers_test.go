@@ -69,7 +69,7 @@ func (g *familyMirror) config(delay string) string {
 func (g *familyMirror) launch(delay string) {
 	g.t.Helper()
 	g.child = process.Start(g.t, g.config(delay))
-	g.child.AwaitReady()
+	g.child.AwaitActive()
 }
 
 // begin fills the mirror, and leaves it running.
