@@ -76,6 +76,7 @@ func benchAudit(t *testing.T) {
 				cost := c.measure(current, "audit."+c.name)
 				cost.checkMemory(t)
 				ratios.add(c.name, cost.cpu.Seconds()/unit)
+				ratios.add("relative."+c.name, cost.cpu.Seconds()/cpu)
 			}
 		})
 	}
@@ -86,6 +87,7 @@ func benchAudit(t *testing.T) {
 	for _, c := range auditCases {
 		figure("release."+c.name, ratios.of("release."+c.name), "times the release's CPU for an equal topic")
 		figure(c.name, ratios.of(c.name), "times the release's CPU for an equal topic")
+		figure("relative."+c.name, ratios.of("relative."+c.name), "times the release's CPU for the same case")
 		if ratios.of(c.name) > c.limit {
 			t.Errorf("%s: the limit is %v", c.name, c.limit)
 		}
