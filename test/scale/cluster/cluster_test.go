@@ -129,8 +129,8 @@ func (f *fleet) control() {
 		f.expect(0, "status"+flag, "paused for")
 		f.expect(0, "resume"+flag)
 		f.expect(0, "snapshot start --wait"+flag)
-		f.awaitProgress()
-		f.awaitProgress()
+		rows := f.db.Query("SELECT id FROM " + f.table(rewound))
+		f.await("a row that the rewind will repeat", func() bool { return len(f.inserts(rewound)) > len(rows) })
 		f.expect(0, fmt.Sprintf("sink rewind --yes --at %s:%d", file, offset)+flag)
 	})
 }

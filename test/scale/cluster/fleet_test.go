@@ -208,14 +208,3 @@ func (f *fleet) awaitBalance() {
 	}
 	f.await("healthy and balanced nodes", func() bool { return !slices.ContainsFunc(f.nodes, lacksShare) })
 }
-
-// awaitProgress waits until every destination has published another row.
-func (f *fleet) awaitProgress() {
-	f.t.Helper()
-	before := f.status().Destinations
-	f.await("rows in all destinations", func() bool {
-		return slices.EqualFunc(before, f.status().Destinations, func(old, now admin.Destination) bool {
-			return len(old.Sinks) > 0 && len(now.Sinks) > 0 && now.Sinks[0].Ordinal > old.Sinks[0].Ordinal
-		})
-	})
-}

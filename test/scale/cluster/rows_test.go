@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -22,7 +23,7 @@ type writer struct {
 	stop func()
 
 	// For each table, the number of messages that its topic had when the mask was applied.
-	maskedFrom [destinationCount]int
+	maskedFrom []int
 }
 
 func (f *fleet) startWriter() {
@@ -45,16 +46,29 @@ func (f *fleet) startWriter() {
 }
 
 // noteMask records the ends of the topics, after which no message may have a clear value.
-func (f *fleet) noteMask() {
+func (f *fleet) noteMask() { f.writer.maskedFrom = f.topicEnds() }
+
+// awaitProgress waits until every destination has published another row. A sink's ordinal
+// cannot show that, because it also counts the changes of other tables.
+func (f *fleet) awaitProgress() {
+	f.t.Helper()
+	before := f.topicEnds()
+	f.await("rows in all destinations", func() bool {
+		return slices.EqualFunc(before, f.topicEnds(), func(old, now int) bool { return now > old })
+	})
+}
+
+func (f *fleet) topicEnds() (offsets []int) {
 	var topics []string
 	for i := range destinationCount {
 		topics = append(topics, f.table(i))
 	}
 	ends, err := f.kafka.Admin().ListEndOffsets(f.t.Context(), topics...)
 	must(f.t, err)
-	for i, topic := range topics {
-		f.writer.maskedFrom[i] = int(ends[topic][0].Offset)
+	for _, topic := range topics {
+		offsets = append(offsets, int(ends[topic][0].Offset))
 	}
+	return offsets
 }
 
 // inserts counts the streamed inserts of each row. Snapshots and repairs repeat rows on purpose.
@@ -69,7 +83,7 @@ func (f *fleet) inserts(i int) map[string]int {
 			}
 		}
 		must(f.t, json.Unmarshal(m.Value, &change))
-		if offset >= f.writer.maskedFrom[i] && change.Data.Secret == clearValue {
+		if f.settings.masked && offset >= f.writer.maskedFrom[i] && change.Data.Secret == clearValue {
 			f.t.Fatalf("%s: the message at offset %d is not masked", m.Topic, offset)
 		}
 		offset++
