@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/link"
 )
 
 const largeRows = 300_000 // their briefs exceed the sorter's memory
@@ -32,11 +34,28 @@ func TestComparesInSeveralPasses(t *testing.T) {
 	p.child.Await("status to show it", patience, func(*admin.Report) bool { return strings.Contains(p.control("status"), "pass 2 of about 2") })
 	p.unlogged("DELETE FROM t WHERE id % 1000 = 0", "UPDATE t SET v=1 WHERE id % 1000 = 1")
 	p.awaitCopy("k", "t")
-	p.child.Await("two audits", patience, func(*admin.Report) bool { return strings.Count(p.child.Log(), "audit finished") >= 2 })
-	for _, hint := range []string{"raise auto_repair.temp_bytes", "raise auto_repair.every"} {
-		if n := strings.Count(p.child.Log(), hint); n != 1 {
-			t.Errorf("%q was logged %d times", hint, n)
-		}
+	p.requireOneHintInAudits("raise auto_repair.temp_bytes")
+}
+
+func TestWarnsOfAuditsThatOutlastTheirInterval(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	m := newCountedMirror(t, testenv.MySQL(t, "mysql"), threeRows("t")...)
+	m.start("snapshot", m.sink("every: 1s"))
+	m.awaitProofs()
+	m.source.Set(link.Faults{RoundTrip: 250 * time.Millisecond})
+	m.requireOneHintInAudits("raise auto_repair.every")
+}
+
+// requireOneHintInAudits first waits for proofs, because an audit skips a table that is being repaired.
+func (p *pipeline) requireOneHintInAudits(hint string) {
+	p.t.Helper()
+	p.awaitProofs()
+	audits := func() int { return strings.Count(p.child.Log(), "audit finished") }
+	before := audits()
+	p.child.Await("the current audit and two more", patience, func(*admin.Report) bool { return audits() >= before+3 })
+	if n := strings.Count(p.child.Log(), hint); n != 1 {
+		p.t.Errorf("%q was logged %d times", hint, n)
 	}
 }
 
