@@ -214,11 +214,8 @@ func (m *mirror) routeToNewTopics(tables ...string) {
 // TestOldMessages meets the errors that the guide names, and follows its steps.
 func TestOldMessages(t *testing.T) {
 	errorOf := map[string]string{"flink": "Failed to deserialize", "postgres": "but expression is of type", "mysql": "Incorrect integer value"}
-	forEachTarget(t, func(t *testing.T, target string, start func(*mirror) func(timing) consumer) {
-		want, stops := errorOf[target]
-		if !stops {
-			t.Skip("no message stops this target")
-		}
+	forEachTargetThatStops(t, func(t *testing.T, target string, start func(*mirror) func(timing) consumer) {
+		want := errorOf[target]
 		if !strings.Contains(readFile(t, guide), want) {
 			t.Errorf("the guide lacks %q", want)
 		}

@@ -28,6 +28,12 @@ const withoutSync = paused
 func forEachTarget(t *testing.T, test func(t *testing.T, target string, start func(*mirror) func(timing) consumer)) {
 	testenv.FullOnly(t)
 	t.Run("clickhouse", func(t *testing.T) { test(t, "clickhouse", clickHouseTarget) })
+	forEachTargetThatStops(t, test)
+}
+
+// forEachTargetThatStops omits ClickHouse, which no message stops.
+func forEachTargetThatStops(t *testing.T, test func(t *testing.T, target string, start func(*mirror) func(timing) consumer)) {
+	testenv.FullOnly(t)
 	t.Run("flink", func(t *testing.T) { test(t, "flink", flinkTarget) })
 	t.Run("postgres", func(t *testing.T) { test(t, "postgres", jdbcTarget) })
 	t.Run("mysql", func(t *testing.T) { test(t, "mysql", jdbcTarget) })
