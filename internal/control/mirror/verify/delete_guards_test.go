@@ -48,6 +48,11 @@ func TestGuardsOnDeletes(t *testing.T) {
 			w.saved.Recipe = []byte("{}")
 			w.runSink()
 		}},
+		"a reload before a cascade's repair, which does not wait for the sink again": {want: "!", between: func(w *LiveWorld, v *Verifier) {
+			v.current.nominees = &nominees{Nomination: &Nomination{BeforeRepair: func(context.Context) error { return nil }}}
+			w.saved.Recipe = []byte("{}")
+			w.runSink()
+		}},
 		"the keys of its children cannot be saved": {want: "!", between: func(_ *LiveWorld, v *Verifier) {
 			v.current.nominees = &nominees{Nomination: &Nomination{BeforeRepair: func(context.Context) error { return io.EOF }}}
 		}},
