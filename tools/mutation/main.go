@@ -10,7 +10,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"time"
 )
@@ -81,8 +80,10 @@ func run(only string, list bool) error {
 	for _, m := range todo {
 		if timeouts[m.tests] == 0 {
 			began := time.Now()
-			switch out, ok := test(dir, m.tests, baselineTimeout); {
-			case !ok:
+			switch out, err := test(dir, m.tests, baselineTimeout); {
+			case errors.Is(err, errInterrupted):
+				return err
+			case err != nil:
 				return fmt.Errorf("%s fails with every guard in place:\n%s", m.tests, last(out))
 			case bytes.Contains(out, []byte("[no tests to run]")):
 				return fmt.Errorf("%s selects no test; check the name and the build tags", m.tests)
@@ -193,62 +194,15 @@ func (m *mutant) compileError(out []byte) error {
 // try runs the tests without the guard and returns those that failed.
 func (m *mutant) try(dir string, timeout time.Duration) (failing string, err error) {
 	err = m.during(dir, func() error {
-		switch out, ok := test(dir, m.tests, timeout); {
+		switch out, err := test(dir, m.tests, timeout); {
+		case errors.Is(err, errInterrupted):
+			return err
 		case bytes.Contains(out, []byte("[build failed]")):
 			return m.compileError(out)
-		case !ok:
+		case err != nil:
 			failing = failures(out)
 		}
 		return nil
 	})
 	return failing, err
-}
-
-// test runs packages' tests, "./server -run X ./bridge" being arguments of go test.
-func test(dir, args string, timeout time.Duration) (out []byte, ok bool) {
-	cmd := exec.Command("go", append([]string{"test", "-count=1", "-failfast", "-vet=off", "-ldflags=-w", "-timeout", timeout.String()}, strings.Fields(args)...)...)
-	cmd.Dir = dir
-	cmd.WaitDelay = 10 * time.Second
-	out, err := cmd.CombinedOutput()
-	return out, err == nil
-}
-
-var failed = regexp.MustCompile(`(?m)^--- FAIL: (\w+)`)
-
-// failures names the tests that failed, at most four, or how the run ended.
-func failures(out []byte) string {
-	var names []string
-	for _, m := range failed.FindAllSubmatch(out, -1) {
-		if name := string(m[1]); !slices.Contains(names, name) {
-			names = append(names, name)
-		}
-	}
-	switch {
-	case len(names) > 4:
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:4], ", "), len(names)-4)
-	case len(names) > 0:
-		return strings.Join(names, ", ")
-	case bytes.Contains(out, []byte("test timed out")):
-		return "they hang: " + running(out)
-	case bytes.Contains(out, []byte("panic:")):
-		return "panic in " + running(out)
-	case bytes.Contains(out, []byte("fatal error:")):
-		return "crash in " + running(out)
-	}
-	return "they end: " + strings.TrimSpace(last(out))
-}
-
-// testName matches a test in the list that a timeout prints, or in a stack trace.
-var testName = regexp.MustCompile(`running tests:\s+(Test\w+)|\.(Test\w+)\(`)
-
-// running names the test that hung or panicked.
-func running(out []byte) string {
-	if m := testName.FindSubmatch(out); m != nil {
-		return string(m[1]) + string(m[2])
-	}
-	return "the package"
-}
-
-func last(out []byte) string {
-	return string(out[max(0, len(out)-1500):])
 }
