@@ -17,9 +17,10 @@ func TestFingerprintInsideAnEvent(t *testing.T) {
 		db := f.start(t)
 		createTable(db)
 		d := &deployment{t: t}
-		// At one offset, the timestamp's low byte is read as the event type. If that is the
-		// type of a GTID event, the server's refusal proves nothing; see noEventThere.
-		db.Exec("SET timestamp = 1700000002")
+		// The timestamp's low byte and the second byte of exec_time (the clock minus the timestamp)
+		// are each read as an event type. Keep both from being that of a GTID event, because
+		// the server's refusal then proves nothing; see noEventThere.
+		db.Exec("SET timestamp = UNIX_TIMESTAMP() DIV 256 * 256")
 		d.insert(db, 1)
 		source, err := connector.New(connector.Options{Destination: "shop", Addresses: []string{db.Addr}, User: "repl", Password: "repl"})
 		if err != nil {
