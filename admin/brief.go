@@ -20,6 +20,7 @@ func abridge(r *Report) {
 	hideValues(r, omitRowKeys)
 	for i := range r.Destinations {
 		d := &r.Destinations[i]
+		d.RuleWarnings = firstItems(d.RuleWarnings)
 		for j := range d.Sinks {
 			if s := &d.Sinks[j]; s.SinkNotes != nil {
 				s.SinkNotes = s.SinkNotes.brief()

@@ -34,9 +34,11 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 	info, infoErr := meter.Int64ObservableGauge("binlogmq_build_info", metric.WithDescription("Always 1."))
 	tables, tablesErr := meter.Int64ObservableCounter("binlogmq_sink_table_rows", metric.WithDescription("Confirmed row changes. "+
 		"Beyond 100 tables per sink, the rest count as _other until a table has been idle for 10 minutes."))
+	rules, rulesErr := meter.Int64ObservableGauge("binlogmq_column_rule_warnings", metric.WithDescription(
+		"Warnings in status that protected values may be published. The reasons are unmatched, unprotected and nodes_disagree."))
 	repairs, repairsErr := newRepairMeters(meter)
 	states, statesErr := newStateMeters(meter)
-	if err := errors.Join(infoErr, tablesErr, repairsErr, statesErr); err != nil {
+	if err := errors.Join(infoErr, tablesErr, rulesErr, repairsErr, statesErr); err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}
 	all := make(instruments, len(Metrics))
@@ -51,6 +53,7 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 		o.ObserveInt64(info, 1, metric.WithAttributes(attribute.String("version", r.Version)))
 		for _, d := range r.Destinations {
 			all.observe(o, &d, nil, attribute.String("destination", d.Name))
+			observeRuleWarnings(o, rules, &d)
 			for _, s := range d.Sinks {
 				all.observe(o, nil, &s, sinkLabels(&d, &s)...)
 				repairs.observe(o, &d, &s)
@@ -61,7 +64,7 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 			}
 		}
 		return nil
-	}, slices.Concat(instruments{info, tables, repairs.drift, repairs.waiting, repairs.equal, repairs.repaired}, states.instruments(), all)...)
+	}, slices.Concat(instruments{info, tables, rules, repairs.drift, repairs.waiting, repairs.equal, repairs.repaired}, states.instruments(), all)...)
 	if err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}

@@ -452,6 +452,7 @@ components:
         retention: {$ref: "#/components/schemas/Retention"}
         output_digest: {type: string, description: "of this node's output settings, if nodes can share the state"}
         warning: {type: string, description: "how the settings of a standby are outdated"}
+        rule_warnings: {type: array, items: {$ref: "#/components/schemas/RuleWarning"}, description: They do not affect health.}
         rows_per_second: {type: number, description: "only in /api/status"}
         last_error: {$ref: "#/components/schemas/PastError"}
         earlier_rows: {type: integer, format: int64, description: "captured before a restart of the destination reset rows"}
@@ -633,6 +634,11 @@ components:
         matched: {type: integer}
         total: {type: integer}
         warning: {type: string, description: "why the list may be incomplete"}
+    RuleWarning:
+      type: object
+      properties:
+        reason: {type: string, description: "unmatched, unprotected or nodes_disagree"}
+        text: {type: string, description: "why a column rule may fail to protect its data, with the fix"}
     CheckedTable:
       type: object
       properties:

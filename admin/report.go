@@ -65,6 +65,8 @@ type Destination struct {
 	OutputDigest string `json:"output_digest,omitempty"` // of this node's output settings, if nodes can share the state
 	Warning      string `json:"warning,omitempty"`       // how the settings of a standby are outdated
 
+	RuleWarnings []RuleWarning `json:"rule_warnings,omitempty"`
+
 	// Only /api/status sets these.
 	RowsPerSecond *float64    `json:"rows_per_second,omitempty"`
 	LastError     PastError   `json:"last_error,omitzero"`

@@ -98,6 +98,14 @@ groups:
           summary: binlogmq {{ $labels.instance }} cannot reach the state store
           description: This node cannot own a destination until it reconnects.
 
+      - alert: BinlogmqColumnsUnprotected
+        expr: max by (job, destination) (binlogmq_column_rule_warnings) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Destination {{ $labels.destination }} may publish values that a column rule should protect
+          description: Run binlogmq status for the rule and the fix.
+
       - alert: BinlogmqHangingTransaction
         expr: binlogmq_sink_hanging_partitions > 0
         for: 5m

@@ -97,6 +97,23 @@ tests:
           - { labels: '{alertname="BinlogmqChangesSkipped"}', value: 1 }
 
 
+  - name: warnings about column rules cause one alert per destination
+    interval: 1m
+    input_series:
+      - { series: 'up{job="binlogmq",instance="a"}', values: 1x30 }
+      - { series: 'binlogmq_column_rule_warnings{job="binlogmq",instance="a",destination="fine",reason="unmatched"}', values: 1x10 0x20 }
+      - { series: 'binlogmq_column_rule_warnings{job="binlogmq",instance="a",destination="shop",reason="unmatched"}', values: 1x30 }
+      - { series: 'binlogmq_column_rule_warnings{job="binlogmq",instance="a",destination="shop",reason="unprotected"}', values: 2x30 }
+      - { series: 'binlogmq_column_rule_warnings{job="binlogmq",instance="b",destination="shop",reason="nodes_disagree"}', values: 1x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="BinlogmqColumnsUnprotected"}', value: 1 }
+
   - name: drift alerts only with auto_repair
     interval: 1m
     input_series:

@@ -131,6 +131,9 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		a.field("snapshot", fmt.Sprintf("%d queued; %d of %d tables done, %d rows", len(s.Queue), s.Done, s.Tables, s.Rows))
 		a.printProblem("snapshot: ", s.Error, admin.PastError{}, now)
 	}
+	for _, w := range d.RuleWarnings {
+		a.field("warning", withoutControls(w.Text))
+	}
 	if !repeatsSinks(d) {
 		a.printProblem("", withoutSubject(d.Error, d.Name, ""), d.LastError, now)
 	}
