@@ -46,6 +46,7 @@ type pipeline struct {
 	startup      startup
 	joining      cancelable.Mutex // held while a consumer finds out whether it is new, and subscribes
 	replays      sync.Map         // the cursors of running replays, by client ID
+	statements   atomic.Int64     // counts the DDL that the readers have emitted
 
 	// A reload can replace sinks, so Config.Sinks may be out of date.
 	changing cancelable.Mutex // held to change this group, and to launch or halt sinks
@@ -103,6 +104,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	drift := p.driftRecorder("")
 	watched.OnTable, watched.Drift = p.letterCase.Table, drift
 	watched.OnStatement = func(s *event.Statement) {
+		p.statements.Add(1)
 		p.exposures.statement(s)
 		p.warnAboutNewCopies(s)
 		drift.Statement(s)
@@ -162,7 +164,8 @@ func (p *pipeline) replayer(cfg *settings) *replay.Replayer {
 
 func (p *pipeline) sinkEnv() factory.SinkEnv {
 	e := p.engine
-	return factory.SinkEnv{Deployment: e.cfg.Deployment, Destination: p.Config.Name, Owner: p.Lease.Err, Stdout: e.opts.Stdout, Logger: e.log, Drivers: e.drivers, Budget: e.budget}
+	return factory.SinkEnv{Deployment: e.cfg.Deployment, Destination: p.Config.Name, Owner: p.Lease.Err, Stdout: e.opts.Stdout, Logger: e.log, Drivers: e.drivers, Budget: e.budget,
+		Statements: p.statements.Load}
 }
 
 func (p *pipeline) sink(name string) *sinkRunner {

@@ -107,7 +107,8 @@ type Options struct {
 	CheckTopics []string
 
 	// ListTopics, if set, returns the topics that the sink may use. The sink then keeps the
-	// broker from deleting them as inactive, unless it could create them again.
+	// broker from deleting them as inactive, unless it could create them again. It calls
+	// ListTopics about twice a minute, and does not modify the result.
 	ListTopics func(context.Context) ([]string, error)
 
 	// MarkerNamespace is the TENANT/NAMESPACE of the topic that holds the identity

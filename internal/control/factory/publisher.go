@@ -18,7 +18,9 @@ type Publisher struct {
 
 // NewPublisher builds a sink and its bridge. The caller closes the sink.
 func NewPublisher(cfg *config.Config, d *config.Destination, s *config.Sink, client bridge.Client, source Source, env SinkEnv) (*Publisher, error) {
-	env.listTopics = func(ctx context.Context) ([]string, error) { return ListTopics(ctx, cfg, d, s, source) }
+	env.listTopics = cacheUntilDDL(env.Statements, func(ctx context.Context) ([]string, error) {
+		return ListTopics(ctx, cfg, d, s, source)
+	})
 	out, err := NewSink(s, env)
 	if err != nil {
 		return nil, err

@@ -46,6 +46,9 @@ type SinkEnv struct {
 
 	SnapshotEnd func() int64 // likewise
 
+	// Statements counts the DDL statements read so far. It may be nil.
+	Statements func() int64
+
 	listTopics func(context.Context) ([]string, error) // see pulsar.Options
 }
 

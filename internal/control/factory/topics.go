@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"strings"
+	"sync"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
@@ -46,4 +47,31 @@ func ListTopics(ctx context.Context, cfg *config.Config, d *config.Destination, 
 		topics = append(topics, strings.ReplaceAll(s.Transactions.Topic, "{destination}", d.Name))
 	}
 	return topics, nil
+}
+
+type topicLister = func(context.Context) ([]string, error)
+
+// cacheUntilDDL reuses the result of list while the count of statements stays the same,
+// because each listing logs in to the source and reads its whole catalog.
+func cacheUntilDDL(statements func() int64, list topicLister) topicLister {
+	if statements == nil {
+		return list
+	}
+	var mu sync.Mutex
+	var cached []string
+	listedAt := int64(-1)
+	return func(ctx context.Context) ([]string, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		count := statements() // read first, so that DDL during a listing causes another one
+		if count == listedAt {
+			return cached, nil
+		}
+		topics, err := list(ctx)
+		if err == nil {
+			cached = topics
+			listedAt = count
+		}
+		return topics, err
+	}
 }
