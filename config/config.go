@@ -48,6 +48,7 @@ type Destination struct {
 	OnTableError    string `yaml:"on_table_error" enum:"stop,skip"`
 
 	Columns []ColumnSelection `yaml:"columns"`
+	Linger  Duration          `yaml:"linger"`
 
 	widened bool // Tables starts with the pattern that Config.widen added
 }

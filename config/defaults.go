@@ -54,6 +54,7 @@ func (c *Config) setDefaults() {
 		def(&d.Ring.Bytes, defaults.RingBytes)
 		def(&d.Ring.Events, defaults.RingEvents)
 		def(&d.DetachAfter, Duration(defaults.DetachAfter))
+		def(&d.Linger, Duration(defaults.Linger))
 		d.Snapshot.setDefaults(c.Meta.ZooKeeper == nil && c.Meta.MySQL == nil)
 		def(&d.Source.Heartbeat, Duration(defaults.SourceHeartbeat))
 		def(&d.Source.DialTimeout, Duration(defaults.SourceDialTimeout))

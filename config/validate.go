@@ -159,6 +159,7 @@ func (r *report) checkDestination(key string, d *Destination) {
 		r.checkColumnSelection(indexKey(key+".columns", i), &d.Columns[i], false, "include or exclude is required")
 	}
 	r.checkSnapshot(key+".snapshot", &d.Snapshot, d.Tables)
+	r.require(d.Linger.Value() <= time.Second, key+".linger", "must be at most 1s")
 	r.require(d.Ring.Events > 0, key+".ring.events", "must be positive")
 	r.require(d.Ring.Bytes >= 1<<20, key+".ring.bytes", "must be at least 1MiB")
 	names, topics := map[string]string{}, map[brokerTopic]bool{}

@@ -112,6 +112,10 @@ type Options struct {
 	// transaction. Pass the last value as Purge, so that a restart does not report them again.
 	OnPurge func(context.Context, string) error
 	Purge   string
+
+	// Linger is the least time between two reads of a reader that has caught up, so that it
+	// delivers batches. A backlog, a large transaction and a snapshot do not wait. 0 turns it off.
+	Linger time.Duration
 }
 
 // SnapshotOptions limits snapshot reads. The zero value selects the defaults.

@@ -114,13 +114,14 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 func (r *reader) readStream(ctx context.Context, s *source.Session, look *schemaSource, m *binlog.Machine) (err error) {
 	c, sv := r.c, look.sv
 	end := event.Position{ServerUUID: sv.UUID}
-	if r.main && c.snapshots != nil {
+	if r.main && c.snapshots != nil || c.opt.Linger > 0 {
 		if end.File, end.Offset, _, err = s.BinlogStatus(ctx, sv); err != nil {
 			return err
 		}
 	}
 	defer s.InterruptOn(ctx)()
 	guard := c.dumps.Guard(ctx, s, &c.state.bytes)
+	guard.Interval = c.opt.Linger
 	stream, err := c.dumps.Open(ctx, s, sv, r.id, r.request, guard)
 	if err != nil {
 		return err
@@ -151,7 +152,7 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, look *schema
 		err = r.insertChunks(ctx) // a saved chunk may follow the start position directly
 	}
 	if err == nil {
-		err = r.follow(ctx, stream, m)
+		err = r.follow(ctx, stream, m, guard, &end)
 	}
 	if errors.As(err, new(*putError)) {
 		return err
@@ -170,8 +171,8 @@ func (r *reader) finish(ctx context.Context, fault error) error {
 	return errors.Join(r.flush(ctx), fault)
 }
 
-// follow feeds the stream to m until an error occurs.
-func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Machine) error {
+// follow feeds the stream to m until an error occurs. end is that of the binlog at connection time.
+func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Machine, guard *dump.Guard, end *event.Position) error {
 	var raw binlog.Raw
 	for {
 		if !stream.Ready() {
@@ -190,6 +191,9 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 				if err := r.restores.recheck(ctx); err != nil {
 					return err
 				}
+			}
+			if guard.Interval > 0 && stream.Drained() && r.mayLinger(m, raw.Type, end) {
+				guard.Linger()
 			}
 		}
 		if err := m.Next(stream, &raw); err != nil {

@@ -99,6 +99,9 @@ func (e *TooLargeError) Error() string {
 // block.
 func (s *Stream) Ready() bool { return !s.run.done() || s.packetBuffered() }
 
+// Drained reports whether Next has returned every byte that was received.
+func (s *Stream) Drained() bool { return s.run.done() && s.br.Buffered() == 0 }
+
 func (s *Stream) packetBuffered() bool {
 	n := s.br.Buffered()
 	if n < 4 {

@@ -26,7 +26,7 @@
 // each partition in use, a goroutine that tracks leaders, and a sender and a
 // reader goroutine for each leader. All of them end before Reset or Close
 // returns. A sender encodes queued messages directly into the next Produce
-// request; there is no linger timer.
+// request. It has no timer, because the binlog reader forms the batches.
 //
 // The protocol itself is in internal/wire.
 //

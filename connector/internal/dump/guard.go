@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/dial/rawsock"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
@@ -26,6 +27,10 @@ type Guard struct {
 	// did any work, which does not count toward the timeout.
 	Idle  func() (bool, error)
 	woken atomic.Bool
+
+	// Interval is the time between two reads of a caller that uses Linger.
+	Interval  time.Duration
+	drainedAt time.Time // zero if the last read may have left bytes
 
 	gtids    string // of the request, for which the server must search; may be empty
 	received int64
@@ -82,7 +87,7 @@ func (g *Guard) readWithin(p []byte, timeout time.Duration) (int, error) {
 			continue
 		}
 		wait := stuck.Wait(g.ctx) // for the binlog
-		n, err := g.nc.Read(p)
+		n, err := g.receive(p)
 		wait.End()
 		if g.bytes != nil {
 			g.bytes.Add(int64(n))
@@ -94,6 +99,32 @@ func (g *Guard) readWithin(p []byte, timeout time.Duration) (int, error) {
 			continue // woken
 		}
 		return n, errcode.SourceUnreachable.Errorf("no event or heartbeat from %s for %v: %w; fix: check the network and the server", g.nc.RemoteAddr(), timeout, err)
+	}
+}
+
+func (g *Guard) receive(p []byte) (int, error) {
+	if g.Interval <= 0 {
+		return g.nc.Read(p)
+	}
+	n, err := rawsock.ReadArrived(g.nc, p)
+	g.drainedAt = time.Time{}
+	if n < len(p) {
+		g.drainedAt = time.Now()
+	}
+	return n, err
+}
+
+// Linger waits until Interval has passed since a read drained the connection. Bulk data,
+// Wake and a canceled context end the wait early.
+func (g *Guard) Linger() {
+	next := g.drainedAt.Add(g.Interval)
+	if time.Until(next) <= 0 {
+		return
+	}
+	// As in readWithin, this may overwrite the deadline of a cancellation or wake.
+	_ = g.nc.SetReadDeadline(next)
+	if g.ctx.Err() == nil && !g.woken.Load() {
+		rawsock.InboxOf(g.nc).Accumulate()
 	}
 }
 

@@ -13,7 +13,8 @@ import (
 )
 
 // localKey matches the keys that depend on the machine: paths, the replica ID, and a share of its memory.
-var localKey = regexp.MustCompile(`(_file|\.file\.path|\.tls\.(ca|cert|key)|^source\.(server_id|max_event))$`)
+// It also matches linger, whose default would change the stored digests.
+var localKey = regexp.MustCompile(`(_file|\.file\.path|\.tls\.(ca|cert|key)|^linger|^source\.(server_id|max_event))$`)
 
 // SharedSettings lists the keys of a destination that all nodes should have in common, as
 // additions. It does not show the values of secrets.

@@ -117,6 +117,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		History:     k.History,
 		Heartbeat:   d.Source.Heartbeat.Value(),
 		DialTimeout: d.Source.DialTimeout.Value(),
+		Linger:      d.Linger.Value(),
 		MaxEvent:    int(d.Source.MaxEvent),
 		Snapshot: connector.SnapshotOptions{
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,

@@ -34,6 +34,7 @@ const (
 	MaxEvent          = 256 << 20
 	RingBytes         = 16 << 20
 	RingEvents        = 1 << 16
+	Linger            = 10 * time.Millisecond
 	DetachAfter       = 5 * time.Second
 )
 

@@ -72,6 +72,7 @@ var destinationSettings = []setting{
 	{"start", "latest", false, ""},
 	{"schema", "log", false, ""},
 	{"ring", "{bytes: 8MiB}", false, ""},
+	{"linger", "7ms", false, ""},
 	{"detach_after", "7m", false, ""},
 	{"on_lost_position", "snapshot", false, ""}, // these three cause drift when they apply
 	{"statement_format", "skip", false, ""},

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"net"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/client"
@@ -47,11 +48,14 @@ func (d Dialer) dial(ctx context.Context, address string, wrap func(net.Conn) ne
 	if strings.HasPrefix(address, "/") {
 		network = "unix"
 	}
-	raw, err := new(net.Dialer).DialContext(ctx, network, address)
+	socket, err := new(net.Dialer).DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	raw = wrap(raw)
+	raw, err := rawsock.NewInbox(wrap(socket), socket.(syscall.Conn))
+	if err != nil {
+		return nil, errors.Join(err, socket.Close())
+	}
 	stop := context.AfterFunc(ctx, func() { _ = raw.SetDeadline(time.Unix(1, 0)) })
 	conn, err := client.ConnectWithDialer(ctx, network, address, d.User, d.Password, "", func(context.Context, string, string) (net.Conn, error) {
 		return raw, nil

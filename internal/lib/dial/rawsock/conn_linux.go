@@ -9,11 +9,6 @@ import (
 	"unsafe"
 )
 
-// bulkBytes is the size from which a transfer takes the ordinary path. Bulk
-// data keeps goroutines busy, so the monitor thread must run to preempt them.
-// A reader that keeps up with MySQL gets 16 KiB at a time, and is idle in between.
-const bulkBytes = 64 << 10
-
 type conn struct {
 	net.Conn
 	raw     syscall.RawConn
