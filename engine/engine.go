@@ -23,6 +23,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 	"github.com/binlogmq/binlogmq/store"
@@ -132,7 +133,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 		opts.Logger = factory.NewAdjustableLogger(cfg.Log, opts.LogLevel, os.Stderr)
 	}
 	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), space: scratch.New(), oncePatience: oncePatience,
-		log: logonce.Filter(opts.Logger), started: time.Now(), store: opts.State, reloading: cancelable.NewMutex(), done: make(chan struct{})}
+		log: outage.Limit(logonce.Filter(opts.Logger)), started: time.Now(), store: opts.State, reloading: cancelable.NewMutex(), done: make(chan struct{})}
 	e.logWarnings(cfg)
 	if e.store == nil {
 		if e.store, err = factory.JoinState(cfg, e.log); err != nil {

@@ -1,0 +1,84 @@
+package outage
+
+import (
+	"log/slog"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// service is what an outage affects: the state store, a destination's source, or a sink.
+type service struct{ kind, destination, sink string }
+
+// atFault returns the service at fault when a component in this scope gets an error.
+func (s service) atFault(code errcode.Code) service {
+	switch {
+	case strings.HasPrefix(string(code), "STATE_"):
+		return service{kind: "state store"}
+	case strings.HasPrefix(string(code), "SOURCE_") || s.destination != "" && s.sink == "":
+		return service{kind: "source", destination: s.destination}
+	}
+	s.kind = "sink"
+	return s
+}
+
+// limiter holds the outages of a process.
+type limiter struct {
+	mu     sync.Mutex
+	down   map[service]bool
+	warned map[errcode.Code]time.Time
+}
+
+// admit reports whether a lasting failure starts an outage, or is due as a reminder.
+func (l *limiter) admit(s service, code errcode.Code) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.down[s] && time.Since(l.warned[code]) < reminderInterval {
+		return false
+	}
+	l.down[s] = true
+	l.warned[code] = time.Now()
+	return true
+}
+
+// end reports whether the service had an outage.
+func (l *limiter) end(s service) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	wasDown := l.down[s]
+	delete(l.down, s)
+	return wasDown
+}
+
+// Limit returns a logger that shares one limiter with those derived from it. Their fields
+// "destination" and "sink" distinguish the services. With any other logger, each [Retry] limits only itself.
+func Limit(log *slog.Logger) *slog.Logger { return slog.New(handlerOf(log)) }
+
+// handler carries the limiter to every component that has a logger.
+type handler struct {
+	slog.Handler
+	limiter *limiter
+	scope   service
+}
+
+func handlerOf(log *slog.Logger) handler {
+	if h, ok := log.Handler().(handler); ok {
+		return h
+	}
+	return handler{Handler: log.Handler(), limiter: &limiter{down: map[service]bool{}, warned: map[errcode.Code]time.Time{}}}
+}
+
+func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	h.Handler = h.Handler.WithAttrs(attrs)
+	for _, a := range attrs {
+		switch a.Key {
+		case "destination":
+			h.scope.destination = a.Value.String()
+		case "sink":
+			h.scope.sink = a.Value.String()
+		}
+	}
+	return h
+}
