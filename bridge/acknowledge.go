@@ -103,12 +103,11 @@ func (s *session) acknowledge(ctx context.Context) error {
 		// I1: the oldest batch, and the broker has confirmed all of it.
 		killpoint.Hit("bridge.acknowledge")
 		version, err := s.b.saved.acknowledge(ctx, batch, mark, s.counts)
-		if err != nil {
-			if !errors.As(err, new(*server.SaveError)) {
-				return fmt.Errorf("acknowledge batch %d: %w", batch, err)
-			}
-			s.b.o.Logger.Warn("the cursor is not saved yet", "error", err)
+		// The server logs a failed save, and retries it.
+		if err != nil && !errors.As(err, new(*server.SaveError)) {
+			return fmt.Errorf("acknowledge batch %d: %w", batch, err)
 		}
+		s.b.tries.Succeeded()
 		killpoint.Hit("bridge.acknowledged")
 		s.mu.Lock()
 		err = s.ledger.acked(batch)

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/server"
@@ -27,6 +28,7 @@ type Bridge struct {
 	transactional sink.Transactional // Options.Sink, if it keeps source transactions whole
 	drains        bool               // the sink itself ensures that a configuration change needs no replay
 
+	tries      outage.Retry // of sessions
 	saved      savedState
 	topics     *topics
 	omissions  omissions
@@ -159,8 +161,7 @@ func (b *Bridge) Run(ctx context.Context) error {
 // run starts sessions until one ends intentionally.
 func (b *Bridge) run(soft, hard context.Context) error {
 	b.health.enter(Running)
-	backoff, failures := b.backoff(), 0
-	logged := "" // the failure logged last
+	backoff := b.backoff()
 	asking, stopAsking := context.WithCancel(soft)
 	var asked sync.WaitGroup
 	defer asked.Wait()
@@ -170,6 +171,9 @@ func (b *Bridge) run(soft, hard context.Context) error {
 		if !loaded {
 			err = b.load(soft, hard)
 			loaded = err == nil
+			if loaded {
+				b.tries.Succeeded()
+			}
 			if loaded && b.o.SourceEnd != nil {
 				asked.Go(func() { b.replay.fetchEnd(asking, &b.o) })
 			}
@@ -180,7 +184,7 @@ func (b *Bridge) run(soft, hard context.Context) error {
 				return nil
 			}
 			if b.stats.acks.Load() > before {
-				backoff, failures = b.backoff(), 0
+				backoff.Reset()
 			}
 			b.stats.failures.Add(1)
 			if b.learnRejection() && b.o.final(err) == nil && soft.Err() == nil {
@@ -208,13 +212,7 @@ func (b *Bridge) run(soft, hard context.Context) error {
 		}
 		b.health.enter(Retrying)
 		d := backoff.Next()
-		failures++
-		// Log a persistent failure on its 1st, 2nd, 4th, 8th... occurrence. Status
-		// always shows it.
-		if text := err.Error(); text != logged || failures&(failures-1) == 0 {
-			logged = text
-			b.o.Logger.Warn("publishing failed; retrying from the last acknowledgement", "error", err, "pause", d.Round(time.Millisecond))
-		}
+		b.tries.Failed(b.o.Logger, "publishing failed; retrying from the last acknowledgement", err, "pause", d.Round(time.Millisecond))
 		if retry.Sleep(soft, d) != nil {
 			b.stopUnused(hard)
 			return nil // nothing is in flight
@@ -318,7 +316,7 @@ func (b *Bridge) reset(s *session, hard context.Context, at *heldError) error {
 		b.health.fail(err)
 		b.health.enter(Retrying)
 		d := backoff.Next()
-		b.o.Logger.Warn("cannot reset the sink session; retrying", "error", err, "pause", d)
+		b.tries.Failed(b.o.Logger, "cannot reset the sink session; retrying", err, "pause", d)
 		if retry.Sleep(hard, d) != nil {
 			return hard.Err()
 		}

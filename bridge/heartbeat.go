@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -52,21 +53,23 @@ func (s *session) sendHeartbeats(ctx context.Context) {
 	b := s.b
 	h := &heartbeater{Heartbeat: b.o.Heartbeat, session: s, writer: s.encoding.NewHeartbeatWriter()}
 	defer h.close()
-	for pause, failures := time.Duration(0), 0; retry.Sleep(ctx, pause) == nil; {
+	var tries outage.Retry
+	for pause := time.Duration(0); retry.Sleep(ctx, pause) == nil; {
 		if h.Connected != nil && !h.Connected() {
 			pause = min(h.Interval, time.Second)
 			continue
 		}
 		started := time.Now()
 		err := h.send(ctx)
-		if pause = h.Interval - time.Since(started); err == nil || ctx.Err() != nil {
-			failures = 0
+		if ctx.Err() != nil {
+			return
+		}
+		tries.Report(b.o.Logger, "cannot publish a heartbeat", err, "topic", h.writer.Topic())
+		if err == nil {
+			pause = h.Interval - time.Since(started)
 			continue
 		}
 		b.stats.heartbeatFailures.Add(1)
-		if failures++; failures&(failures-1) == 0 {
-			b.o.Logger.Warn("cannot publish a heartbeat", "topic", h.writer.Topic(), "error", err)
-		}
 		h.close()
 		pause = max(h.Interval, time.Second)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink"
@@ -103,8 +104,9 @@ type identity struct {
 	health *health
 	stats  *stats
 
-	forbidden bool            // the broker denies access to the marker
-	revisedAt int64           // see advanceRevision
+	forbidden bool  // the broker denies access to the marker
+	revisedAt int64 // see advanceRevision
+	tries     outage.Retry
 	warned    map[string]bool // messages of warnOnce
 }
 
@@ -151,7 +153,7 @@ func (id *identity) verify(ctx context.Context, st *State) (marker, error) {
 		return marker{}, nil
 	}
 	backoff := retry.Backoff{Min: id.o.BackoffMin, Max: 2 * time.Second}
-	for attempt := 0; ; attempt++ {
+	for {
 		found, err := id.readMarker(ctx, st)
 		switch {
 		case errors.Is(err, sink.ErrMarkerUnavailable):
@@ -160,9 +162,8 @@ func (id *identity) verify(ctx context.Context, st *State) (marker, error) {
 			return found, err
 		case st != nil && st.ID != "":
 			return found, nil
-		case attempt == 0:
-			id.o.Logger.Warn("cannot read the identity marker; retrying", "error", err)
 		}
+		id.tries.Failed(id.o.Logger, "cannot read the identity marker; retrying", err)
 		id.health.fail(err)
 		if err := backoff.Wait(ctx); err != nil {
 			return found, err
@@ -231,16 +232,16 @@ func (id *identity) write(ctx context.Context, found, next marker) bool {
 			return !before.Equal(&st.Claim)
 		})
 	}
-	if next == found {
-		return true
+	if next != found {
+		ctx, cancel := context.WithTimeout(ctx, markerTimeout)
+		defer cancel()
+		if err := id.broker.WriteMarker(ctx, next.String()); err != nil {
+			id.markerFailed(ctx, err)
+			return false
+		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, markerTimeout)
-	defer cancel()
-	err := id.broker.WriteMarker(ctx, next.String())
-	if err != nil {
-		id.markerFailed(ctx, err)
-	}
-	return err == nil
+	id.tries.Succeeded()
+	return true
 }
 
 // current returns the fields of the current state that the marker uses.
@@ -274,7 +275,7 @@ func (id *identity) markerFailed(ctx context.Context, err error) {
 		id.forbidden = true
 		logonce.Warn(id.o.Logger, "identity marker unavailable; lost state will go unnoticed", "error", err)
 	case !errors.Is(ctx.Err(), context.Canceled):
-		id.warnOnce("cannot refresh the identity marker; retrying", "error", err)
+		id.tries.Failed(id.o.Logger, "cannot refresh the identity marker; retrying", err)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/server"
 )
 
@@ -15,6 +16,7 @@ import (
 func (s *session) pull(intake, ctx context.Context) {
 	b := s.b
 	backoff, failing := b.backoff(), false
+	var tries outage.Retry
 	for {
 		if !s.awaitRoom(intake) {
 			return
@@ -42,8 +44,8 @@ func (s *session) pull(intake, ctx context.Context) {
 				}
 				return
 			}
-			if !failing && !errors.As(err, &stopped) { // which the server logs
-				b.o.Logger.Warn("cannot get events from the embedded server; retrying", "error", err)
+			if !errors.As(err, &stopped) { // which the server logs
+				tries.Failed(b.o.Logger, "cannot get events from the embedded server; retrying", err)
 			}
 			failing = true
 			if backoff.Wait(intake) != nil {
@@ -53,6 +55,7 @@ func (s *session) pull(intake, ctx context.Context) {
 		}
 		if failing {
 			failing = false
+			tries.Succeeded()
 			backoff.Reset()
 			b.health.feed(nil)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 	"github.com/binlogmq/binlogmq/sink"
@@ -105,7 +106,8 @@ func (c *schemaCache) register(ctx context.Context, topic string, s codec.Schema
 	}
 	backoff := retry.Backoff{Min: min(c.o.BackoffMin, maxRegistryBackoff), Max: maxRegistryBackoff}
 	defer c.health.feed(nil)
-	for attempt := 1; ; attempt++ {
+	var tries outage.Retry
+	for {
 		if err := c.o.Owner(); err != nil { // I8
 			return 0, err
 		}
@@ -113,17 +115,13 @@ func (c *schemaCache) register(ctx context.Context, topic string, s codec.Schema
 		id, err := c.o.Registry.SchemaID(ctx, topic, s)
 		if err == nil {
 			c.warnUnits(topic, changes)
-		}
-		if err == nil && attempt > 1 {
-			c.o.Logger.Info("schema registry recovered")
+			tries.Succeeded()
 		}
 		if err == nil || ctx.Err() != nil || errors.Is(err, sink.ErrSchemaRejected) {
 			return id, err
 		}
 		c.health.feed(err)
-		if attempt&(attempt-1) == 0 {
-			c.o.Logger.Warn("waiting for the schema registry", "topic", topic, "error", err)
-		}
+		tries.Failed(c.o.Logger, "waiting for the schema registry", err, "topic", topic)
 		if err := backoff.Wait(ctx); err != nil {
 			return 0, err
 		}

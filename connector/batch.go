@@ -74,6 +74,7 @@ func (r *reader) flush(ctx context.Context) error {
 		return &putError{err}
 	}
 	r.progress = true
+	r.tries.Succeeded()
 	r.stalled = time.Since(begin) > time.Second
 	killpoint.Hit("connector.put")
 	rows := int64(0)

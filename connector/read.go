@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/servers"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 )
 
 // reader is the state of one Read.
@@ -39,6 +40,7 @@ type reader struct {
 
 	progress bool // the current attempt delivered events
 	stalled  bool // put was slow and nothing was read since, which explains a disconnect
+	tries    outage.Retry
 	claim    dump.Claim
 	corrupt  int // consecutive attempts that read a corrupt event
 	patience *servers.Patience

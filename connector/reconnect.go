@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
 )
@@ -29,6 +30,7 @@ func newBackoff() retry.Backoff { return retry.Backoff{Min: minBackOff, Max: max
 // reports the latest error.
 func (c *Connector) withRetries(ctx context.Context, f func() error) error {
 	backoff := newBackoff()
+	var tries outage.Retry
 	for {
 		err := c.diag.Classify(f())
 		if err != nil && ctx.Err() != nil {
@@ -36,10 +38,11 @@ func (c *Connector) withRetries(ctx context.Context, f func() error) error {
 		}
 		c.state.update(func(s *Status) { s.Err = cmp.Or(err, c.state.readErr) })
 		if err == nil || errors.As(err, new(*StopError)) {
+			tries.Succeeded() // the source has answered
 			return err
 		}
 		pause := backoff.Next()
-		c.log.Warn("source request failed; retrying", "error", err, "retry_in", pause.Round(time.Millisecond))
+		tries.Failed(c.log, "source request failed; retrying", err, "retry_in", pause.Round(time.Millisecond))
 		if retry.Sleep(ctx, pause) != nil {
 			return ctx.Err()
 		}
@@ -99,7 +102,7 @@ func (r *reader) run(ctx context.Context) error {
 			r.c.log.Info("source disconnected during back-pressure; reconnecting", "error", err)
 			pause = 0
 		} else {
-			r.c.log.Warn(interruption(err), "error", err, "retry_in", pause.Round(time.Millisecond))
+			r.tries.Failed(r.c.log, interruption(err), err, "retry_in", pause.Round(time.Millisecond))
 		}
 		r.stalled = false
 		if r.main {

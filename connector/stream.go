@@ -192,7 +192,9 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 					return err
 				}
 			}
-			if guard.Interval > 0 && stream.Drained() && r.mayLinger(m, raw.Type, end) {
+			if raw.Type == binlog.TypeHeartbeat || raw.Type == binlog.TypeHeartbeatV2 {
+				r.tries.Succeeded() // the source is idle, so its next change does not linger either
+			} else if guard.Interval > 0 && stream.Drained() && r.mayLinger(m, end) {
 				guard.Linger()
 			}
 		}

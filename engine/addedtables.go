@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -47,12 +48,16 @@ func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner
 // awaitAddedTables retries handleAddedTables through outages.
 func (r *sinkRunner) awaitAddedTables(ctx context.Context) error {
 	backoff := retry.Backoff{Min: time.Second, Max: 15 * time.Second}
+	var tries outage.Retry
 	for !r.tablesHandled {
 		err := r.pipeline.handleAddedTables(ctx, r)
-		if _, permanent := errors.AsType[*connector.StopError](err); err == nil || permanent || ctx.Err() != nil {
+		if _, permanent := errors.AsType[*connector.StopError](err); permanent || ctx.Err() != nil {
 			return err
 		}
-		r.log.Warn("cannot snapshot added tables; retrying", "error", err)
+		tries.Report(r.log, "cannot snapshot added tables; retrying", err)
+		if err == nil {
+			return nil
+		}
 		if err := backoff.Wait(ctx); err != nil {
 			return err
 		}

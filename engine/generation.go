@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -20,7 +21,8 @@ func (p *pipeline) claimGeneration(s *settings) (newer state.Revision, err error
 		return newer, nil
 	}
 	backoff := retry.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}
-	for attempt := 0; ; attempt++ {
+	var tries outage.Retry
+	for {
 		g, err := state.LoadGeneration(p.soft, p.Store, s.Name)
 		if err == nil {
 			if err := g.Admit(s.Name, s.stamp); err != nil {
@@ -35,12 +37,14 @@ func (p *pipeline) claimGeneration(s *settings) (newer state.Revision, err error
 		if err == nil {
 			err = g.Advance(p.soft, p.Store, s.Name, s.stamp)
 		}
-		if err == nil || errors.Is(err, meta.ErrDamaged) || errors.Is(err, meta.ErrFenced) || backoff.Wait(p.soft) != nil {
+		if err == nil {
+			tries.Succeeded()
+			return newer, nil
+		}
+		if errors.Is(err, meta.ErrDamaged) || errors.Is(err, meta.ErrFenced) || backoff.Wait(p.soft) != nil {
 			return newer, err
 		}
-		if attempt == 0 {
-			p.Log.Error("cannot record the output settings; retrying", "destination", s.Name, "error", err)
-		}
+		tries.Failed(p.Log, "cannot record the output settings; retrying", err, "destination", s.Name)
 	}
 }
 

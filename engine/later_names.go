@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -18,12 +19,16 @@ func (p *pipeline) ruleDigest() string { return factory.RuleDigest(p.settings.Lo
 func (p *pipeline) awaitLaterNames(ctx context.Context) error {
 	source, ok := p.source.(*connector.Connector)
 	backoff := retry.Backoff{Min: time.Second, Max: 15 * time.Second}
+	var tries outage.Retry
 	for ok && (source.Status().Connected || p.ring().RingEvents > 0) {
 		err := source.TraceLineage(ctx, p.ring().Position)
-		if err == nil || ctx.Err() != nil {
+		if ctx.Err() != nil {
 			break
 		}
-		p.Log.Warn("cannot search the unread binlog for renames; retrying", "destination", p.Config.Name, "error", err)
+		tries.Report(p.Log.With("destination", p.Config.Name), "cannot search the unread binlog for renames; retrying", err)
+		if err == nil {
+			break
+		}
 		_ = backoff.Wait(ctx) // the next attempt notices the end of ctx
 	}
 	return ctx.Err()

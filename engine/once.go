@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/repair"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -213,6 +214,7 @@ func (c *completion) noteSourceWork(s *connector.Status, awaitsReader bool) {
 func (c *completion) awaitBinlog() error {
 	p := c.pipeline
 	var end event.Position
+	var tries outage.Retry
 	err := c.await("the source", func() bool {
 		if s := p.source.Status(); !s.Connected {
 			c.noteSourceWork(&s, true)
@@ -222,7 +224,7 @@ func (c *completion) awaitBinlog() error {
 		defer cancel()
 		var err error
 		if end, err = p.source.End(ctx); err != nil && !p.stopping() {
-			c.supervisor.log.Warn("cannot find the end of the binlog; retrying", "error", errcode.Line(err))
+			tries.Failed(c.supervisor.log, "cannot find the end of the binlog; retrying", err)
 			_ = retry.Sleep(p.soft, 5*time.Second)
 		}
 		return err == nil
@@ -230,6 +232,7 @@ func (c *completion) awaitBinlog() error {
 	if err != nil {
 		return err
 	}
+	tries.Succeeded()
 	asked := time.Now()
 	return c.await("the end of the binlog", func() bool {
 		s, ring := p.source.Status(), p.ring()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 	"github.com/binlogmq/binlogmq/store"
 )
@@ -72,6 +73,7 @@ type subRun struct {
 	savedLast int64            // Cursor.Last of the saved record
 	savedAt   time.Time        // when the saved record last matched the acknowledged position
 	saveErr   error
+	saveTries outage.Retry
 	savedCh   chan struct{} // closed when a record is saved; nil without waiters
 }
 

@@ -69,18 +69,14 @@ func (d *destination) save(ctx context.Context, s *sub, need int64, last bool) e
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err != nil {
-		if s.run.saveErr == nil {
-			d.s.log.Error("cannot save the cursor; retrying", "destination", d.name, "client", s.id.Client, "error", err)
-		}
+		s.run.saveTries.Failed(d.s.log, "cannot save the cursor; retrying", err, "destination", d.name, "client", s.id.Client)
 		s.run.saveErr = err
 		if errors.Is(err, meta.ErrFenced) {
 			d.fence(err)
 		}
 		return err
 	}
-	if s.run.saveErr != nil {
-		d.s.log.Info("cursor saving recovered", "destination", d.name, "client", s.id.Client)
-	}
+	s.run.saveTries.Succeeded()
 	s.run.saveErr = nil
 	s.floor = r.BatchFloor
 	s.run.forgotten = last

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 	"github.com/binlogmq/binlogmq/meta/internal/bootclock"
 )
@@ -53,7 +53,7 @@ type monitor struct {
 	s       *Store
 	renewed time.Duration // boot time at which the last successful renewal was sent
 	offered string
-	failure errcode.Code // of the last poll
+	tries   outage.Retry
 	balancer
 }
 
@@ -62,7 +62,7 @@ func (m *monitor) run() {
 	for {
 		next := view{outdated: make(chan struct{})}
 		next.err = s.attempt(s.ctx, s.renewTimeout(), func(c *conn) error { return m.poll(c, &next) })
-		m.report(next.err)
+		m.tries.Report(s.log, "state database is unavailable; leases will expire", next.err)
 		s.mu.Lock()
 		close(s.view.outdated)
 		s.view = next
@@ -74,17 +74,6 @@ func (m *monitor) run() {
 		case <-time.After(min(s.opt.LeaseTimeout/18, maxPollInterval)):
 		}
 	}
-}
-
-func (m *monitor) report(err error) {
-	switch code := errcode.Of(err); {
-	case code == m.failure:
-	case err == nil:
-		m.s.log.Info("state database is available again")
-	default:
-		m.s.log.Warn("state database is unavailable; leases will expire", "error", err)
-	}
-	m.failure = errcode.Of(err)
 }
 
 func (m *monitor) poll(c *conn, next *view) (err error) {

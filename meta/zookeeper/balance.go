@@ -43,7 +43,6 @@ type balance struct {
 	// Of the loop alone.
 	stability placement.Stability
 	told      string
-	missed    bool // ZooKeeper did not answer the last time
 }
 
 func newBalance(s *Store) *balance {
@@ -126,13 +125,11 @@ func (b *balance) run(ctx context.Context) {
 		case ctx.Err() != nil:
 			return
 		case err == nil:
-			b.told, b.missed = "", false
+			b.told = ""
+			b.s.tries.Succeeded()
 		case b.told == err.Error():
-		case unreachable(err) && !b.missed:
-			b.missed = true // at a start the connection takes a moment
 		case unreachable(err):
-			b.told = err.Error()
-			b.s.log.Warn("waiting for ZooKeeper to assign destinations", "error", b.s.explain(err, b.s.opt.Root))
+			b.s.tries.Failed(b.s.log, "ZooKeeper is unreachable; leases will expire", b.s.explain(err, b.s.opt.Root))
 		default:
 			b.told = err.Error()
 			b.s.log.Error("failed to assign destinations", "error", err)

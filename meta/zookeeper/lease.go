@@ -162,6 +162,7 @@ func (s *Store) Acquire(ctx context.Context, destination string) (meta.Lease, er
 		}
 		l, changed, err := s.try(ctx, destination)
 		if err == nil {
+			s.tries.Succeeded()
 			return l, nil
 		}
 		var owned *meta.OwnedError
@@ -174,10 +175,7 @@ func (s *Store) Acquire(ctx context.Context, destination string) (meta.Lease, er
 				return nil, err
 			}
 		case unreachable(err), errors.Is(err, errLater):
-			if told != err.Error() {
-				s.log.Warn("failed to acquire lease; retrying", "destination", destination, "error", err)
-				told = err.Error()
-			}
+			s.tries.Failed(s.log, "failed to acquire lease; retrying", s.explain(err, s.opt.Root), "destination", destination)
 			if err := s.sleep(ctx, s.opt.SessionTimeout/20); err != nil {
 				return nil, err
 			}

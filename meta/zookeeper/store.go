@@ -24,6 +24,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	zkdial "github.com/binlogmq/binlogmq/internal/lib/dial/zk"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/meta"
 	leasestate "github.com/binlogmq/binlogmq/meta/internal/lease"
 )
@@ -77,6 +78,7 @@ type Options struct {
 // [meta.ErrNotFound] for a client whose only cursor was left by Canal.
 type Store struct {
 	values
+	tries   outage.Retry
 	opt     Options
 	log     *slog.Logger
 	conn    *zk.Conn
@@ -183,9 +185,10 @@ func (s *Store) event(e zk.Event) {
 	switch {
 	case !changed || closed:
 	case up:
+		s.tries.Succeeded()
 		s.log.Info("ZooKeeper is connected", "server", e.Server, "session_timeout", s.dialer.Granted())
 	default:
-		s.log.Warn("ZooKeeper is unreachable; leases will expire", "server", e.Server, "lease_duration", s.hold())
+		s.tries.Failed(s.log, "ZooKeeper is unreachable; leases will expire", s.explain(zk.ErrConnectionClosed, ""), "server", e.Server, "lease_duration", s.hold())
 	}
 }
 

@@ -120,7 +120,7 @@ func (b *broker) run() {
 		if err != nil {
 			delay := tries.next()
 			b.ses.retries.Add(1)
-			b.ses.s.retrier.warn("connect to leader", tries.n, err)
+			b.ses.s.retrier.failed("connect to leader", err)
 			if retry.Sleep(b.ses.ctx, delay) != nil {
 				return
 			}
@@ -507,7 +507,7 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 		err := ses.answerError(bt, a)
 		ses.putBack(bt, err)
 		l.pause(l.attempts.nextQuick(a.Code == wire.CodeNotEnoughReplicas || a.Code == wire.CodeConcurrentTxns))
-		ses.s.retrier.warn("produce", l.attempts.n, err)
+		ses.s.retrier.failed("produce", err)
 		if wire.MovesLeader(a.Code) {
 			ses.lookUp(l.t.name)
 		}
@@ -611,7 +611,7 @@ func (p *pipe) giveBack() {
 			if delay := l.attempts.next(); l.attempts.n > 1 {
 				l.pause(delay)
 			}
-			ses.s.retrier.warn("produce", l.attempts.n, err)
+			ses.s.retrier.failed("produce", err)
 			ses.lookUp(l.t.name)
 			l.poke()
 		}

@@ -378,7 +378,7 @@ func (l *lane) retrySearch(ctx context.Context, err error) {
 		l.trouble(err)
 		l.ses.retries.Add(1)
 		l.pause(l.attempts.next())
-		l.ses.s.retrier.warn("synchronize partition", l.attempts.n, err)
+		l.ses.s.retrier.failed("synchronize partition", err)
 		l.ses.lookUp(l.t.name)
 	}
 	l.poke()

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -48,6 +49,10 @@ type retrier struct {
 	log   *slog.Logger
 	count atomic.Int64 // all retries of the sink, including those of sessions
 
+	// The log treats the sink as one operation, which fails until all its parts work again.
+	tries           outage.Retry
+	sessionTroubled atomic.Bool
+
 	mu    sync.Mutex
 	waits map[*attempts]error // operations that are being retried
 }
@@ -62,10 +67,15 @@ func (r *retrier) err() error {
 	return nil
 }
 
-// warn logs attempt n of an operation, less often as n grows.
-func (r *retrier) warn(operation string, n int, err error) {
-	if shouldLog(n) {
-		r.log.Warn("kafka: request failed; retrying", "operation", operation, "attempt", n, "error", err)
+// failed reports a failure that will be retried.
+func (r *retrier) failed(operation string, err error) {
+	r.tries.Failed(r.log, "kafka: request failed; retrying", err, "operation", operation)
+}
+
+// succeeded ends the sink's outage, unless another operation is still failing.
+func (r *retrier) succeeded() {
+	if !r.sessionTroubled.Load() && r.err() == nil {
+		r.tries.Succeeded()
 	}
 }
 
@@ -86,13 +96,17 @@ func (r *retrier) do(ctx context.Context, operation string, f func() error) erro
 	defer r.reportWait(&tries, nil)
 	for {
 		err := f()
+		if err == nil {
+			r.reportWait(&tries, nil)
+			r.succeeded()
+		}
 		if again, _ := repeatable(err); !again {
 			return err
 		}
 		if ctx.Err() == nil {
 			r.count.Add(1)
 			r.reportWait(&tries, err)
-			r.warn(operation, tries.n+1, err)
+			r.failed(operation, err)
 		}
 		if end := tries.wait(ctx); end != nil {
 			return fmt.Errorf("%w (last error: %w)", end, err)

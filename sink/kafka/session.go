@@ -80,6 +80,10 @@ func (ses *session) setTrouble(had bool, err error) {
 	case had && !has:
 		ses.troubled--
 	}
+	if ses.err == nil {
+		ses.s.retrier.sessionTroubled.Store(ses.troubled > 0)
+		ses.s.retrier.succeeded()
+	}
 }
 
 // fail ends the session and stops the senders and the manager. Unsent messages
@@ -93,6 +97,7 @@ func (ses *session) fail(err error) {
 	}
 	ses.err = err
 	ses.lastErr = err
+	ses.s.retrier.sessionTroubled.Store(false)
 	var rest []wire.Entry
 	for _, t := range ses.topics {
 		for _, l := range t.lanes {

@@ -80,7 +80,7 @@ func (ses *session) refreshUntilResolved() {
 		if err == nil {
 			return
 		}
-		ses.s.retrier.warn("refresh metadata", tries.n+1, err)
+		ses.s.retrier.failed("refresh metadata", err)
 		if tries.wait(ses.ctx) != nil {
 			return
 		}
@@ -98,6 +98,7 @@ func (ses *session) lookUpSlow() {
 		if b.unresponsive() {
 			b.setErr(errcode.KafkaUnreachable.Errorf("kafka: broker %d (%s) has not responded for %v; fix: check the broker's load and the network",
 				b.id, b.addr, b.pipe.silence().Round(time.Second)))
+			ses.s.retrier.failed("produce", b.err)
 		}
 		for _, r := range b.pipe.sent {
 			for _, bt := range r.batches {

@@ -141,7 +141,7 @@ func (tc *topicCache) get(ctx context.Context, name string) (*topic, error) {
 		}
 		if time.Since(start) >= normal {
 			tc.retrier.reportWait(&tries, err)
-			tc.retrier.warn("open topic "+name, tries.n, err)
+			tc.retrier.failed("open topic "+name, err)
 		}
 		if end := tries.wait(ctx); end != nil {
 			return nil, fmt.Errorf("%w (last error: %w)", end, err)

@@ -422,7 +422,7 @@ func (t *transactor) retryRequest(what string, f func() error) error {
 		if !short || tries.n > quickAttempts {
 			ses.retries.Add(1)
 			trouble(fmt.Errorf("kafka: %s: %w", what, err))
-			ses.s.retrier.warn(what, tries.n, err)
+			ses.s.retrier.failed(what, err)
 		}
 		if retry.Sleep(ses.ctx, d) != nil {
 			return context.Cause(ses.ctx)

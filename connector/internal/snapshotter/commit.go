@@ -112,6 +112,7 @@ func (t *task) commit(s *Stream, rows *tableread.Chunk, read int, next tableStat
 	t.log.Debug("snapshot chunk read", "table", table.name.String(), "rows", count, "superseded_rows", read-count, "bytes", len(rows.Raw))
 	t.progress.Rows, t.progress.Done, t.progress.Again = after.Rows, after.Done, after.Again
 	table.tableState, table.failure, t.connecting = next, failure{}, failure{}
+	t.tries.Succeeded()
 	table.superseded += int64(read - count)
 	table.chunks++
 	t.advanced = true

@@ -55,7 +55,7 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 	f.count++
 	f.stale = false
 	f.backoff.Min, f.backoff.Max = 50*time.Millisecond, 15*time.Second
-	delay, level, message := f.backoff.Next(), slog.LevelWarn, "snapshot chunk failed; retrying"
+	delay, level, message := f.backoff.Next(), slog.LevelWarn, ""
 	reread := errors.Is(err, errInvalidated) || errors.Is(err, tableread.ErrYielded) || errors.Is(err, tableread.ErrRevoked)
 	err = r.Classify(err)
 	var stop *binlog.StopError
@@ -83,6 +83,10 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 		return
 	}
 	f.err = err
+	if message == "" {
+		r.tries.Failed(log, "snapshot chunk failed; retrying", err, "retry_in", delay)
+		return
+	}
 	log.Warn(message, "error", err, "retry_in", delay)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/value/removal"
@@ -74,6 +75,7 @@ type Options struct {
 // Runner runs the snapshots of one destination.
 type Runner struct {
 	Options
+	tries        outage.Retry
 	blockedDelay time.Duration // between attempts that need an operator
 	stallTimeout time.Duration // how long subscriptions may stall before that is an error
 

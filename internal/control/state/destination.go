@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
@@ -109,14 +110,16 @@ func usedAfter(a, b *meta.Record) bool {
 func (d *Destination) SaveCursor(ctx context.Context, id meta.Identity, r *meta.Record) error {
 	_, remote := d.Store.(meta.Remote)
 	backoff := retry.Backoff{Min: 100 * time.Millisecond, Max: 15 * time.Second}
-	for attempt := 0; ; attempt++ {
+	var tries outage.Retry
+	for {
 		r.SavedAt = time.Now()
 		err := d.Store.Save(ctx, id, r)
-		if err == nil || !remote || errors.Is(err, meta.ErrFenced) || ctx.Err() != nil {
+		if !remote || errors.Is(err, meta.ErrFenced) || ctx.Err() != nil {
 			return err
 		}
-		if attempt == 0 {
-			d.Log.Error("cannot save the cursor; retrying", "destination", id.Destination, "client", id.Client, "error", err)
+		tries.Report(d.Log, "cannot save the cursor; retrying", err, "destination", id.Destination, "client", id.Client)
+		if err == nil {
+			return nil
 		}
 		select {
 		case <-ctx.Done():

@@ -15,7 +15,7 @@ type service struct{ kind, destination, sink string }
 // atFault returns the service at fault when a component in this scope gets an error.
 func (s service) atFault(code errcode.Code) service {
 	switch {
-	case strings.HasPrefix(string(code), "STATE_"):
+	case strings.HasPrefix(string(code), "STATE_") || s.destination == "" && code == "":
 		return service{kind: "state store"}
 	case strings.HasPrefix(string(code), "SOURCE_") || s.destination != "" && s.sink == "":
 		return service{kind: "source", destination: s.destination}
@@ -28,6 +28,7 @@ func (s service) atFault(code errcode.Code) service {
 type limiter struct {
 	mu     sync.Mutex
 	down   map[service]bool
+	ended  map[service]time.Time
 	warned map[errcode.Code]time.Time
 }
 
@@ -35,7 +36,9 @@ type limiter struct {
 func (l *limiter) admit(s service, code errcode.Code) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.down[s] && time.Since(l.warned[code]) < reminderInterval {
+	reported := l.down[s] && time.Since(l.warned[code]) < reminderInterval
+	straggler := time.Since(l.ended[s]) < grace // it may have begun during the outage
+	if reported || straggler {
 		return false
 	}
 	l.down[s] = true
@@ -49,6 +52,7 @@ func (l *limiter) end(s service) bool {
 	defer l.mu.Unlock()
 	wasDown := l.down[s]
 	delete(l.down, s)
+	l.ended[s] = time.Now()
 	return wasDown
 }
 
@@ -67,7 +71,11 @@ func handlerOf(log *slog.Logger) handler {
 	if h, ok := log.Handler().(handler); ok {
 		return h
 	}
-	return handler{Handler: log.Handler(), limiter: &limiter{down: map[service]bool{}, warned: map[errcode.Code]time.Time{}}}
+	return handler{Handler: log.Handler(), limiter: &limiter{
+		down:   map[service]bool{},
+		ended:  map[service]time.Time{},
+		warned: map[errcode.Code]time.Time{},
+	}}
 }
 
 func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {

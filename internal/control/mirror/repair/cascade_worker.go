@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 )
 
 const (
@@ -53,7 +54,7 @@ type cascadeWorker struct {
 // roundRetry counts the failures of a round since the sink was last reloaded or not ready.
 type roundRetry struct {
 	failures  int
-	outage    bool // it has been logged
+	outage    outage.Retry
 	notBefore time.Time
 }
 
@@ -226,6 +227,7 @@ func (w *cascadeWorker) finishRound(ctx context.Context) error {
 		w.noteFailure(ctx, err)
 		return err
 	}
+	w.retry.outage.Succeeded()
 	if len(w.round.blocked) > 0 {
 		w.keys.Park(w.sink, w.round.batch, w.round.blocked)
 	} else {
@@ -245,10 +247,7 @@ func (w *cascadeWorker) noteFailure(ctx context.Context, err error) {
 	case ctx.Err() != nil, reloaded, !w.job.Host.Ready(w.sink): // that says nothing about the round
 		w.retry = roundRetry{}
 	case !w.servicesAnswer(ctx): // nor does an outage, however long
-		if !w.retry.outage {
-			w.job.log.Warn("cascades wait for the source, the broker or the state store", "error", errcode.Line(err))
-		}
-		w.retry.outage = true
+		w.retry.outage.Failed(w.job.log, "cascades wait for the source, the broker or the state store", err)
 		w.retry.notBefore = time.Now().Add(time.Second)
 	case w.retry.failures+1 < maxRoundFailures:
 		w.retry.notBefore = time.Now().Add(time.Second << w.retry.failures)

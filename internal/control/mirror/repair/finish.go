@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 )
 
 // maxNamedTables bounds the tables in the error of one sink.
@@ -32,6 +33,7 @@ type finishing struct {
 	request   *Finish
 	cutoff    time.Time // a stamp; drift from before it must be repaired
 	notBefore time.Time
+	tries     outage.Retry
 }
 
 // skip records the result of a sink that repairs nothing. f may be nil.
@@ -71,8 +73,8 @@ func (s *schedule) beginFinishing(ctx context.Context, f *Finish) {
 		if err == nil {
 			err = s.observeAll(ctx, s.conn.observer)
 		}
+		s.finishing.tries.Report(s.log, "cannot check the privileges and the topics; retrying", err)
 		if err != nil {
-			s.log.Warn("cannot check the privileges and the topics; retrying", "error", errcode.Line(err))
 			s.finishing.notBefore = time.Now().Add(5 * time.Second)
 			return
 		}

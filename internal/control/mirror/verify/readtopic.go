@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 	"github.com/binlogmq/binlogmq/sink"
@@ -131,6 +132,7 @@ func (c *topicReader) isOvertaken() bool {
 // readPartition retries broker errors until they have lasted for Options.Wait.
 func (c *topicReader) readPartition(ctx context.Context, p *partition, visit func(*sink.Record) error) error {
 	backoff, moved := retry.Backoff{Min: 100 * time.Millisecond, Max: 5 * time.Second}, time.Now()
+	var tries outage.Retry
 	for {
 		var failed error
 		before := p.Offset
@@ -139,6 +141,7 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 			return failed
 		})
 		if err == nil || failed != nil {
+			tries.Succeeded()
 			return failed
 		}
 		if errcode.Of(err) == errcode.VerifyNotComparable {
@@ -150,7 +153,7 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 		if time.Since(moved) > c.session.brokerWait() || backoff.Wait(ctx) != nil || c.isDeleted(ctx, p) {
 			return topicError(ctx, fmt.Errorf("partition %d: %w", p.Partition, err))
 		}
-		c.session.log.Warn("cannot read a topic; retrying", "topic", p.Topic, "partition", p.Partition, "error", err)
+		tries.Failed(c.session.log, "cannot read a topic; retrying", err, "topic", p.Topic, "partition", p.Partition)
 	}
 }
 
