@@ -44,6 +44,24 @@ func (s *Sink) Recount(ctx context.Context, topics []string) (map[string]int32, 
 }
 
 // Replayed implements sink.Replayer.
+//
+// It matters when the output settings change after a crash. The crashed run may have stored messages
+// that its cursor does not cover, and only the old settings produce those again. So the engine replays
+// with the old settings until passed is true. To switch earlier would publish a change twice.
+//
+// For example, the cursor covers 100 messages of partition 0, and 40 of partition 1. The process sends
+// three more to each, and is killed. The broker stores only those for partition 0.
+//
+//  1. The restored state has acked = 100 and 40. countStored finds this producer's last batch in
+//     each partition, and their sequences give the counts 103 and 40.
+//  2. The replay gives each partition the same messages in the same order (I5). The lane of partition 0
+//     makes its own search, and completes three messages without sending them. Partition 1 gets its three.
+//  3. The bridge acknowledges them. Once acked is at least 103 and 40, passed is true.
+//
+// One count per partition is enough, because a broker accepts only consecutive sequences, and so
+// holds a prefix of the messages. The replay runs during the count, and may add to it. That is
+// harmless, because acked reaches those messages too. Only a count that is too low would switch early.
+// countStored says how it avoids that. After an error, the engine replays to the end of the binlog.
 func (s *Sink) Replayed(ctx context.Context) (passed func() bool, err error) {
 	if s.ready == nil {
 		return nil, nil
@@ -91,8 +109,15 @@ func (s *sequencedState) searches(firstNew int64) map[wire.PartitionID]search {
 const goneAfter = 12
 
 // countStored returns how many messages each partition holds, leaving out
-// deleted topics. It looks twice, because the last requests of a killed process
-// may still arrive.
+// deleted topics.
+//
+// A request of a killed process may still be in the network, or wait for its replicas above the high
+// watermark. Nothing in the protocol shows that, so countStored counts again after a second. This is the
+// argument's only assumption about time: a request that takes longer is missed, and its changes may
+// be published under both settings. They cannot be lost, because the cursor does not cover them.
+//
+// A new leader can briefly report an old high watermark, and a starting broker may not know a topic.
+// So missing messages count as lost only after disagreeAfter, and a missing topic after goneAfter lookups.
 func (s *Sink) countStored(ctx context.Context, searches map[wire.PartitionID]search) (map[wire.PartitionID]int64, error) {
 	topics := map[string]int32{}
 	for id := range searches {
@@ -131,7 +156,8 @@ func (s *Sink) countStored(ctx context.Context, searches map[wire.PartitionID]se
 				return err
 			}
 			if len(missing) > 0 {
-				if misses++; misses < goneAfter {
+				misses++
+				if misses < goneAfter {
 					return s.topicAdmin.deletedError(missing[0])
 				}
 				s.o.Logger.Warn("kafka: previously used topics no longer exist", "topics", strings.Join(missing, " "))

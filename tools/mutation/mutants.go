@@ -20,7 +20,7 @@ var streamMutants = []mutant{
 		"	if !ok {\n		e.failed = true\n	}\n", "	_ = ok\n", "./bridge"},
 	{"I1", "a message that failed fails its slab", "bridge/completion.go",
 		"	if err != nil {\n		s.failed.Store(true)\n		s.chunk.session.messageFailed(m, err)\n	}\n", "	_, _ = m, err\n", "./bridge"},
-	{"I1", "Kafka: only the codes of success are a confirmation", "sink/kafka/broker.go",
+	{"I1", "Kafka: only the codes of success are a confirmation", "sink/kafka/settle.go",
 		"	switch {\n	case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate:\n		l.answered(false)", "	switch {\n	case true:\n		l.answered(false)", "./sink/kafka"},
 
 	{"I2", "retire leaves the marker of another state", "bridge/retire.go",
