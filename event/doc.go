@@ -6,6 +6,6 @@
 // them with a [Scanner] and appends text from [Value]s; nothing is boxed into
 // interfaces or maps on the way.
 //
-// The package starts no goroutine, reads no clock and does no I/O. It imports
-// no other package of this module.
+// The package starts no goroutine, reads no clock and does no I/O. Of this module,
+// it imports only internal libraries and value types.
 package event

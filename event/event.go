@@ -90,7 +90,7 @@ type Event struct {
 	Images   Images     // Rows: column bitmaps of Raw
 	Raw      []byte     // Rows: row images; DDL: statement text with secrets redacted, or nil if withheld
 	Schema   string     // DDL: default schema
-	Stmt     *Statement // DDL: the changed objects, or nil if withheld; Rows without Table: the skipped table, if known
+	Stmt     *Statement // DDL: the changed objects, or nil if withheld; Rows without Table: the skipped table, if known; other Rows: nil, or see Statement.Query
 	XID      uint64     // End: engine transaction number; 0 if not logged
 	Size     int        // bytes that the event occupies in memory, for the ring's bound
 }

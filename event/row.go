@@ -14,6 +14,10 @@ type Row struct {
 	// A sink with transaction metadata numbers a transaction's messages from 1,
 	// overall and per table. Otherwise both are 0.
 	TotalOrder, TableOrder int64
+
+	// Query is the SQL statement that caused the change, in valid UTF-8. It is empty
+	// unless the source has logged it and the sink publishes it.
+	Query []byte
 }
 
 // Values returns the image that identifies the row now: After, or Before for a delete.

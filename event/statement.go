@@ -1,5 +1,7 @@
 package event
 
+import "github.com/binlogmq/binlogmq/internal/value/rowquery"
+
 // Action is what a statement does to an object.
 type Action string
 
@@ -75,6 +77,10 @@ type Statement struct {
 
 	RenamedColumns []RenamedColumn `json:",omitempty"` // by ALTER TABLE
 	Repaired       []Name          `json:",omitempty"` // by REPAIR TABLE, which may discard rows
+
+	// Query is the SQL behind row changes, and the only field that is set for them. It is
+	// opaque; the codec of a sink that asks for it gets [Row.Query].
+	Query *rowquery.Text `json:"-"`
 }
 
 // RenamedColumn holds the names of a column before and after a statement.

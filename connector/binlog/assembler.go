@@ -18,6 +18,7 @@ type assembler struct {
 	begun         bool  // its Begin event exists
 	rows          int64 // row changes so far
 	rollback      rollbackState
+	query         rowQuery
 	held          *event.Event   // latest rows event; the next event decides its Last flag
 	buffered      []*event.Event // events that wait for the transaction end; see emit
 	bufferedBytes int            // bytes of buffered
@@ -27,6 +28,7 @@ type assembler struct {
 // reset forgets the open transaction.
 func (a *assembler) reset() {
 	a.begun, a.rows, a.held, a.streaming = false, 0, nil, false
+	a.query = rowQuery{}
 	a.clearBuffer()
 	a.xa.close()
 	a.rollback.reset()
@@ -43,6 +45,9 @@ func (a *assembler) addRows(r *Raw, e *event.Event) error {
 	e.Kind, e.ServerID, e.Time, e.File = event.Rows, r.ServerID, int64(r.Time)*1e6, a.at.file
 	e.Ordinal, e.Index, e.Txn = a.ordinal+1, a.rows, a.at.txn
 	e.Size = sizeofEvent + len(e.Raw) + len(e.Images.Before) + len(e.Images.After)
+	if a.query.statement != nil && e.Table != nil {
+		a.query.attach(e)
+	}
 	a.ordinal += int64(e.Rows)
 	a.rows += int64(e.Rows)
 	a.held = e

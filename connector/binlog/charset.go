@@ -2,6 +2,7 @@ package binlog
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -18,13 +19,15 @@ var clientCharsets = map[uint16]string{
 	38: "macce", 39: "macroman", 40: "cp852", 41: "latin7", 51: "cp1251", 57: "cp1256", 59: "cp1257", 92: "geostd8", 95: "cp932", 97: "eucjpms", 248: "gb18030",
 }
 
+// charset returns the character set of a client's collation, or "" if it is unknown.
+func (o *Options) charset(collation uint16) string {
+	return cmp.Or(o.Charsets[uint32(collation)], clientCharsets[collation])
+}
+
 // utf8 returns the statement's text in UTF-8.
 func (sr *statementReader) utf8(q *Query, text []byte) []byte {
-	name, ok := sr.opt.Charsets[uint32(q.Charset)]
-	if !ok {
-		name, ok = clientCharsets[q.Charset]
-	}
-	if !ok || name == "binary" || strings.HasPrefix(name, "utf8") || isASCII(text) {
+	name := sr.opt.charset(q.Charset)
+	if name == "" || name == "binary" || strings.HasPrefix(name, "utf8") || isASCII(text) {
 		return text
 	}
 	switch sr.author(text) {

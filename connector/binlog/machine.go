@@ -40,6 +40,8 @@ type Machine struct {
 	skip    int64      // ordinals that it takes if it is skipped; otherwise 0
 	skipped event.GTID // its GTID, if it is skipped
 	noSkip  bool       // a skip would not get past it, as for the parts of an XA transaction
+
+	collation uint16 // of its client; 0 if unknown
 }
 
 // NewMachine returns a Machine that begins at a transaction end.
@@ -150,8 +152,11 @@ func (m *Machine) step(r *Raw, start, next uint64) error {
 		return m.at.stop(errcode.BinlogIncident, start, "the source reports an incident: events are missing from its binlog ("+message+")", "find the cause in the source's error log")
 	case TypeBeginLoadQuery, TypeAppendBlock, TypeDeleteFile: // the file of a LOAD DATA whose statement follows
 		return nil
-	case TypeStop, TypeIntvar, TypeRand, TypeUserVar, TypeIgnorable, TypeRowsQuery, TypePreviousGTIDs, TypeTransactionContext, TypeViewChange,
-		TypeAnnotateRows, TypeBinlogCheckpoint, TypeMariaGTIDList, TypeStartEncryption:
+	case TypeRowsQuery, TypeAnnotateRows:
+		m.readRowQuery(r)
+		return nil
+	case TypeStop, TypeIntvar, TypeRand, TypeUserVar, TypeIgnorable, TypePreviousGTIDs, TypeTransactionContext, TypeViewChange,
+		TypeBinlogCheckpoint, TypeMariaGTIDList, TypeStartEncryption:
 		return nil
 	default:
 		if isRows(t) {

@@ -88,6 +88,10 @@ type Options struct {
 	// its Txn are valid only until the next transaction begins.
 	Skim bool
 
+	// RowQueryLength is how many characters of the SQL behind rows to keep for sinks, up
+	// to 1<<30. 0 keeps none. It affects neither ordinals nor positions.
+	RowQueryLength int
+
 	// Lookback feeds the recent events that precede until, starting at the
 	// beginning of a file, until feed returns true. It feeds nothing if that
 	// would add no events before seen, where this Machine started. The Machine

@@ -18,7 +18,7 @@ type oversizedEvent struct {
 
 // Next is [Stream.NextInto] for a stream that feeds m. It truncates an event
 // that exceeds the stream's limit if m does not need the contents, as in a
-// skipped transaction or a scan.
+// skipped transaction, a scan, or the SQL of a bulk INSERT.
 func (m *Machine) Next(s *Stream, r *Raw) error {
 	if err := s.NextInto(r); err != nil {
 		return m.truncateOversized(s, r, err)
@@ -36,7 +36,7 @@ func (m *Machine) truncateOversized(s *Stream, r *Raw, failure error) error {
 	switch {
 	case !m.holdsOnlyRows(r):
 		return failure
-	case m.skip > 0 || m.opt.Scan:
+	case m.skip > 0 || m.opt.Scan, isRowQuery(r.Type) && m.opt.rowQueryBytes() < int64(len(r.Body())):
 		return s.discardOversized()
 	}
 	return m.inTransaction(failure)

@@ -18,7 +18,8 @@ func isBegin(r *Raw) bool {
 }
 
 func (m *Machine) query(r *Raw, start, next uint64) error {
-	if m.at.state == announced && !m.out.begun && m.at.txn.ThreadID == 0 && isBegin(r) {
+	needsCharset := m.opt.RowQueryLength > 0
+	if m.at.state == announced && !m.out.begun && m.at.txn.ThreadID == 0 && !needsCharset && isBegin(r) {
 		m.at.state, m.at.txn.ThreadID = inside, le32(r.Body())
 		return nil
 	}
@@ -27,6 +28,7 @@ func (m *Machine) query(r *Raw, start, next uint64) error {
 		return err
 	}
 	s, name := classify(m.statements.utf8(&q, q.Statement), q.SQLMode) // multibyte characters may contain ASCII bytes
+	m.noteCharset(&q, s)
 	if m.at.state == between && s != stmtEmpty {
 		m.gtids.begin(event.GTID{}) // MySQL 5.6 and older without GTIDs
 		m.open(r, announced, start)

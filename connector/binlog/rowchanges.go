@@ -21,6 +21,9 @@ func (rr *rowsReader) read(r *Raw, start, next uint64) error {
 	if err := h.parse(r.Type, r.Body()); err != nil {
 		return err
 	}
+	if rr.out.query.statement != nil {
+		rr.out.query.advance(h.EndStmt)
+	}
 	ref := rr.tables.find(h.TableID)
 	if ref == nil {
 		if h.TableID == noTable {
@@ -79,7 +82,7 @@ func (rr *rowsReader) read(r *Raw, start, next uint64) error {
 		e := event.Event{Op: h.Op, Partial: h.Partial, Rows: uint32(n), Table: table, Raw: raw, Images: im, Start: start, Next: next}
 		return rr.versionedRows(r, ref.def, e)
 	}
-	e := rr.out.alloc.event(len(raw))
+	e := rr.out.alloc.event(len(raw) + rr.out.query.size)
 	e.Op, e.Partial, e.Rows, e.Table, e.Start, e.Next = h.Op, h.Partial, uint32(n), table, start, next
 	e.Raw, e.Images = rr.copyImages(r, h.compressed, im, raw)
 	return rr.out.addRows(r, e)

@@ -25,6 +25,7 @@ func (m *Machine) open(r *Raw, s state, start uint64) *event.Txn {
 func (m *Machine) reset() {
 	m.at.state, m.at.txn = between, nil
 	m.alter, m.maria, m.skip, m.noSkip = 0, 0, 0, false
+	m.collation = 0
 	m.out.reset()
 	m.tables.endTransaction()
 }

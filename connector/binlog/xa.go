@@ -86,6 +86,7 @@ func (a *assembler) hold(e *event.Event) {
 // undo takes back what the open transaction has counted.
 func (a *assembler) undo() {
 	a.ordinal, a.rows, a.begun, a.held = a.base, 0, false, nil
+	a.query = rowQuery{}
 	a.rollback.reset()
 	a.xa.close()
 }
@@ -304,6 +305,9 @@ func (m *Machine) stepReread(r *Raw, start, next uint64) error {
 		return m.tables.tableMap(r, start)
 	case TypePayload:
 		return m.payloadEvent(r, start, next)
+	case TypeRowsQuery, TypeAnnotateRows:
+		m.readRowQuery(r)
+		return nil
 	case TypeXAPrepare, TypeXID:
 		m.out.xa.done = true
 		return nil
@@ -312,7 +316,9 @@ func (m *Machine) stepReread(r *Raw, start, next uint64) error {
 		if err != nil {
 			return err
 		}
-		switch s, name := classify(m.statements.utf8(&q, q.Statement), q.SQLMode); s {
+		s, name := classify(m.statements.utf8(&q, q.Statement), q.SQLMode)
+		m.noteCharset(&q, s)
+		switch s {
 		case stmtDML:
 			if !m.out.rollback.recordOnly {
 				_, err = m.statements.dml(r, &q, start, m.out.xa.active())
