@@ -60,6 +60,11 @@ type Options struct {
 	// sink reproduces. The codec must write exact keys. It is part of the fingerprint.
 	Compatibility string
 
+	// RowQueryLength is how many characters of the SQL behind a row the codec gets; 0 means
+	// none. The source must keep as many; see connector.Options. It is part of the fingerprint,
+	// and has no effect together with column rules or filters.
+	RowQueryLength int
+
 	// Transactions enables transaction metadata. It is part of the fingerprint.
 	Transactions *Transactions
 

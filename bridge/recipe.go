@@ -34,6 +34,7 @@ func (o *Options) settings() encode.Settings {
 		Key: o.Key.String(), KeyColumns: o.KeyColumns, KeyRule: o.KeyRule.String(), KeyChange: o.KeyChange.String(),
 		Oversize: o.Oversize.String(), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic,
 		Tombstones: o.Tombstones, SkipUnchanged: o.SkipUnchanged, Rules: o.Rules, Transactions: o.Transactions, Compatibility: o.Compatibility,
+		RowQueryLength: o.RowQueryLength,
 	}
 }
 
@@ -153,6 +154,7 @@ func (r *Recipe) Follow(o *Options) error {
 	o.Tables, o.AllVersions, o.DeclaredPeriods, o.Filter = r.Tables, r.AllVersions, r.DeclaredPeriods, r.Filter
 	o.Topic, o.DDLTopic, o.KeyColumns, o.Tombstones = r.Topic, r.DDLTopic, r.KeyColumns, r.Tombstones
 	o.Rules, o.Transactions, o.SkipUnchanged = r.Rules, r.Transactions, r.SkipUnchanged
+	o.RowQueryLength = r.RowQueryLength
 	o.MaxMessageBytes, o.DeadLetterTopic = r.MaxMessageBytes, r.DeadLetterTopic
 	if r.Oversize != "" {
 		o.Headers = r.Headers

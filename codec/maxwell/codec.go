@@ -101,7 +101,13 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 		dst = append(dst, p.read...)
 		dst = inttext.AppendInt(dst, e.Time/1e6)
 	} else {
-		dst = append(dst, p.head[r.Op]...)
+		head := p.head[r.Op]
+		if len(r.Query) > 0 { // between table and type
+			dst = append(dst, p.key...)
+			dst = jsontext.AppendString(append(dst, `,"query":`...), r.Query)
+			head = head[len(p.key):]
+		}
+		dst = append(dst, head...)
 		dst = inttext.AppendInt(dst, e.Time/1e6)
 		dst = c.appendMeta(dst, r)
 	}

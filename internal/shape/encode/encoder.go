@@ -14,6 +14,7 @@ type Encoder struct {
 	counters counters
 
 	warnedOfPartialRows atomic.Bool
+	warnedOfCutQuery    atomic.Bool
 }
 
 // New compiles the options. The error lists every invalid one.
@@ -23,6 +24,7 @@ func New(o Options) (*Encoder, error) {
 		return nil, err
 	}
 	e.adoptStubs()
+	e.limitQueries()
 	return e, nil
 }
 

@@ -115,6 +115,9 @@ func (x *Writer) send(o *outgoing) (next uint16, err error) {
 	if x.c.Oversize == StopOversize || o.p != nil && o.r == nil { // a truncate message cannot shrink
 		return 0, x.tooLarge(o, size, "", "raise max_message_bytes if the topic allows it, or set oversize: stub, split or dead_letter, or exclude the table")
 	}
+	if o.content == rowContent && len(o.r.Query) > 0 {
+		return x.sendWithoutQuery(o)
+	}
 	x.o.Logger.Warn("a message is larger than its topic's limit", "oversize", x.c.Oversize.String(), "table", o.table(),
 		"size", size, "limit", o.to.limit, "topic", o.to.topic, "position", Position(o.e))
 	if x.c.Oversize == SplitOversize {

@@ -55,8 +55,8 @@ func (x *Writer) change(r *event.Row, p *plan) error {
 // splitUpdate writes an update of key or partition columns as a delete and an insert.
 func (x *Writer) splitUpdate(r *event.Row, p *plan) error {
 	// Different column bytes can still encode to the same key.
-	x.old = event.Row{Event: r.Event, Table: r.Table, Op: event.Delete, Before: r.Before, Ordinal: r.Ordinal, Index: r.Index}
-	x.new = event.Row{Event: r.Event, Table: r.Table, Op: event.Insert, After: x.complete(r), Ordinal: r.Ordinal, Index: r.Index, Last: r.Last}
+	x.old = event.Row{Event: r.Event, Table: r.Table, Op: event.Delete, Before: r.Before, Ordinal: r.Ordinal, Index: r.Index, Query: r.Query}
+	x.new = event.Row{Event: r.Event, Table: r.Table, Op: event.Insert, After: x.complete(r), Ordinal: r.Ordinal, Index: r.Index, Last: r.Last, Query: r.Query}
 	start := len(x.s.buf)
 	oldKey, err := x.key(&x.old, p)
 	if err != nil {

@@ -39,6 +39,8 @@ type Settings struct {
 	Compatibility string `json:"compatibility,omitempty"`
 
 	SkipUnchanged bool `json:"skip_unchanged,omitempty"`
+
+	RowQueryLength int `json:"row_query_length,omitempty"`
 }
 
 // compatible reports whether topics and keys are exactly those of the tool that the codec follows.

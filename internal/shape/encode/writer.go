@@ -100,7 +100,7 @@ func (x *Writer) Write(parts []Part, out Output) (r Result, err error) {
 		err = ErrAborted
 	}
 	x.s, x.out = nil, nil
-	if raw > largeRaw {
+	if raw > largeRaw || len(x.sc.Row().Query) > largeRaw {
 		x.release()
 	}
 	return r, err
@@ -129,6 +129,9 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 	e, p := part.Event, part.plan
 	prefetch(e.Raw)
 	x.sc.Reset(e)
+	if e.Stmt != nil && x.o.RowQueryLength > 0 {
+		x.sc.Row().Query = x.rowQuery(e, p)
+	}
 	x.counter = x.session.counter.forRows(e, p)
 	next = e.Ordinal + int64(e.Skip)
 	for x.sc.Next() {

@@ -113,6 +113,8 @@ func digest(r bridge.Recipe, d *config.Destination, s *config.Sink) string {
 	r.Delivery = ""
 	r.Headers = nil
 	r.SkipUnchanged = false
+	// Comparisons ignore statements.
+	r.RowQueryLength = 0
 	// Earlier messages stay right; see basisHash.
 	r.Oversize = ""
 	r.MaxMessageBytes = 0
