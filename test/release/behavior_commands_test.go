@@ -43,6 +43,7 @@ var commandLines = map[string][]struct{ since, line string }{
 		{release06, "status --local --json"},
 		{release06, "recipe clickhouse"},
 		{release06, "recipe unknown"},
+		{release07, "recipe clickhouse --sync"},
 		{release03, "recover --json"},
 		{release03, "recover --choice delete --yes --json"},
 		{release03, "recover --choice unknown --yes"},

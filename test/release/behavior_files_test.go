@@ -25,6 +25,7 @@ var initArguments = []struct{ since, line string }{
 	{release06, "--for flink --kafka kafka:9092"},
 	{release06, "--for postgres --kafka kafka:9092"},
 	{release06, "--for mysql --kafka kafka:9092"},
+	{release07, "--for postgres --pulsar pulsar://pulsar:6650 --pulsar-admin http://pulsar:8080"},
 }
 
 // migrateArguments name files in testdata/migrate.
@@ -47,6 +48,9 @@ func observeFiles(tr *trial) {
 	}
 	for _, arguments := range migrateArguments {
 		tr.observeYAML("migrate "+arguments, tr.mustRun(tr.binary, "migrate "+arguments))
+	}
+	if tr.since(release07) {
+		tr.observeYAML("migrate cloud.json", tr.mustRun(tr.binary, "migrate cloud.json --kafka kafka:9092"))
 	}
 
 	// A script goes on to use the files, with only MYSQL_PWD set.

@@ -50,6 +50,8 @@ var sampleSinks = []struct{ name, since, keys string }{
 	{"debezium", release01, "codec: debezium"},
 	{"flat", release02, "codec: flat"},
 	{"strings", release06, "codec: flat, flat: { booleans: true, json_strings: true }"},
+	{"postgres", release07, "codec: flat, flat: { postgres: true }"},
+	{"skipping", release07, `codec: flat, filters: [{ table: "*.*", skip: [insert], skip_where: "id == 1", if_exists: true }]`},
 	{"masked", release02, `codec: flat, columns: [{ table: "*.kinds", exclude: [doc], mask: [words] }]`},
 }
 

@@ -23,6 +23,7 @@ const (
 	release04 = "e99c10d3"
 	release05 = "a0339403"
 	release06 = "a501a556"
+	release07 = "85b61ea0"
 )
 
 // release is a checkout of a released commit.
