@@ -106,6 +106,12 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	p.Await("the same stop", patience, func(r *admin.Report) bool {
 		return slices.ContainsFunc(r.Destinations[0].Sinks, func(k admin.Sink) bool { return strings.Contains(k.Error, "SINK_FILTER_FAILED") })
 	})
+	for _, line := range []string{"status", "recover"} {
+		out, _ := w.run(current, line)
+		if !regexp.MustCompile("ERROR .*destination " + w.name).MatchString(out) {
+			t.Errorf("the piped error of %s does not name its destination:\n%s", line, out)
+		}
+	}
 	w.mustRun(current, "recover --sink stopped --choice skip --yes")
 	w.catchUp(p)
 	p.Stop()

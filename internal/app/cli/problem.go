@@ -100,6 +100,19 @@ func (a *app) printProse(indent, text string) {
 	}
 }
 
+// errorOf returns the error of a destination or sink for printing. A terminal shows their names in a
+// heading. A piped line names its destination, because grep drops the heading.
+func (a *app) errorOf(text, destination, sink string) string {
+	if a.outIsTerminal {
+		return withoutSubject(text, destination, sink)
+	}
+	name := "destination " + destination
+	if text == "" || strings.Contains(text, name) {
+		return text
+	}
+	return errcode.Parse(text).Code.Prefix(name + ": " + text)
+}
+
 // withoutSubject removes from an error the names that its heading shows. sink may be "".
 func withoutSubject(text, destination, sink string) string {
 	m, name := errcode.Parse(text), "destination "+destination

@@ -19,7 +19,7 @@ func (r *recoverRun) printStops(stops []admin.Stop, chosen string) {
 		if i > 0 {
 			r.printf("")
 		}
-		s.Error = withoutSubject(s.Error, s.Destination, s.Sink)
+		s.Error = r.errorOf(s.Error, s.Destination, s.Sink)
 		if r.outIsTerminal {
 			r.showStop(s, chosen)
 			continue

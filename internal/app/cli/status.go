@@ -135,7 +135,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 		a.field("warning", withoutControls(w.Text))
 	}
 	if !repeatsSinks(d) {
-		a.printProblem("", withoutSubject(d.Error, d.Name, ""), d.LastError, now)
+		a.printProblem("", a.errorOf(d.Error, d.Name, ""), d.LastError, now)
 	}
 	defer a.printProgress(d, now) // last, so that scripts find the other lines in place
 	if len(d.Sinks) == 0 {
@@ -159,7 +159,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 			notes = withoutRepeats(notes)
 		}
 		a.printRepairs(s.Name, notes, now)
-		a.printProblem("sink "+s.Name+": ", withoutSubject(s.Error, d.Name, s.Name), s.LastError, now)
+		a.printProblem("sink "+s.Name+": ", a.errorOf(s.Error, d.Name, s.Name), s.LastError, now)
 	}
 	for _, s := range d.Sinks {
 		a.printTableStates(&s, now)

@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	maxStopLine    = 200 // characters of piped output, without commands, whose paths have any length
+	maxStopLine    = 200 // characters of piped output, without commands and the destination, which have any length
 	maxStopWording = 135 // of a problem or a fix in the source, which leaves room for the code or the advice
 )
 
 var (
 	recordedStop   = regexp.MustCompile(`(?m)^error: (\[.*)`)
 	commandInLine  = regexp.MustCompile("`" + tools + " [^`]*`|binlogmq (recover|reload|run) ?(-.*)?$")
+	subjectInLine  = regexp.MustCompile(`destination shop[:,] (reading stopped: )?`)
 	streamPackages = regexp.MustCompile(`^\.\./\.\./\.\./(bridge|codec|connector|event|meta|server|sink|internal/shape|internal/control/recovery)/`)
 	// These files have queries, or the warnings of check and of the log.
 	withoutStops = regexp.MustCompile(`check|test/|meta/mysql/|/(partitions|columns|enum|provider|session|table|compaction|listing|lane_sync|hold|options)\.go`)
@@ -52,6 +53,10 @@ func TestStopsFitOnALine(t *testing.T) {
 		r.printStops([]admin.Stop{stop}, "")
 		r.printDestination(&admin.Destination{Name: "shop", Error: stop.Error}, time.Time{})
 		for line := range strings.SplitSeq(out.String(), "\n") {
+			if strings.Contains(line, "ERROR  ") && !strings.Contains(line, "destination shop") {
+				t.Errorf("a piped error does not name its destination: %s", line)
+			}
+			line = subjectInLine.ReplaceAllString(line, "")
 			if length := len(commandInLine.ReplaceAllString(line, "")); length > maxStopLine {
 				t.Errorf("%d characters: %s", length, line)
 			}
