@@ -53,7 +53,7 @@ func (e *Engine) recordSettings(ctx context.Context, s *settings, stamps state.S
 	if !e.member.clustered {
 		return nil
 	}
-	log, err := state.LoadSettingsLog(ctx, e.store, s.Name, s.stamp)
+	log, err := e.loadSettingsLog(ctx, s)
 	if err != nil {
 		return err
 	}

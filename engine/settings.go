@@ -22,6 +22,7 @@ type settings struct {
 
 	shared   state.Revision    // of all that a cluster's reload compares; zero without admin.advertise
 	keys     map[string]string // see state.SettingsLog
+	effect   string            // see state.Stamps
 	replaced []string          // the digests before the reload that loaded them
 }
 
@@ -37,12 +38,13 @@ func newSettings(cfg *config.Config, d *config.Destination) *settings {
 		s.shared = s.stamp
 		s.shared.Digest = fmt.Sprintf("%q", shared)
 		s.shared = s.shared.Folded()
+		s.effect = configdiff.Effect(s.keys)
 	}
 	return s
 }
 
 func (s *settings) stamps() state.Stamps {
-	return state.Stamps{Output: s.stamp.Folded(), Shared: s.shared}
+	return state.Stamps{Output: s.stamp.Folded(), Shared: s.shared, Effect: s.effect}
 }
 
 // succeed marks s as the result of a reload. old is nil for an added destination. Unless renew

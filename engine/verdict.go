@@ -20,11 +20,19 @@ type verdict struct {
 // judge needs no lease. Any goroutine may call it.
 func (s *supervisor) judge(ctx context.Context) (verdict, error) {
 	cfg := s.settings.Load()
-	log, err := state.LoadSettingsLog(ctx, s.engine.store, s.name, cfg.stamp)
+	log, err := s.engine.loadSettingsLog(ctx, cfg)
 	if err != nil {
 		return verdict{}, err
 	}
 	return newVerdict(cfg, log, s.engine.member.roster.View().Nodes), nil
+}
+
+func (e *Engine) loadSettingsLog(ctx context.Context, own *settings) (*state.SettingsLog, error) {
+	log, err := state.LoadSettingsLog(ctx, e.store, own.Name, own.stamp)
+	if err == nil {
+		log.Current.Effect = configdiff.Effect(log.Keys)
+	}
+	return log, err
 }
 
 func newVerdict(cfg *settings, log *state.SettingsLog, nodes []cluster.Node) verdict {
@@ -54,7 +62,7 @@ func newVerdict(cfg *settings, log *state.SettingsLog, nodes []cluster.Node) ver
 func (v verdict) isCurrent(s *settings) bool {
 	current := v.log.Current
 	sharedUnknown := s.shared.Digest == "" || current.Shared.Digest == ""
-	return s.stamps().Output.Same(current.Output) && (sharedUnknown || s.shared.Same(current.Shared))
+	return s.stamps().Output.Same(current.Output) && (sharedUnknown || v.log.HasEffectOf(s.stamps()))
 }
 
 // problem names the difference between outdated settings and the current ones.
@@ -77,12 +85,12 @@ func (s *settings) notes() cluster.Settings {
 		}
 		return cluster.Stamp{Digest: r.Digest}
 	}
-	return cluster.Settings{Output: note(s.stamps().Output), Shared: note(s.shared), Replaced: s.replaced}
+	return cluster.Settings{Output: note(s.stamps().Output), Shared: note(s.shared), Effect: s.effect, Replaced: s.replaced}
 }
 
 func notedStamps(noted cluster.Settings) state.Stamps {
 	stamp := func(s cluster.Stamp) state.Revision {
 		return state.Revision{Digest: s.Digest, Loaded: s.Reloaded, Reloaded: !s.Reloaded.IsZero()}
 	}
-	return state.Stamps{Output: stamp(noted.Output), Shared: stamp(noted.Shared)}
+	return state.Stamps{Output: stamp(noted.Output), Shared: stamp(noted.Shared), Effect: noted.Effect}
 }

@@ -239,6 +239,8 @@ var streamMutants = []mutant{
 		"return !g.Same(r) && chosen.Before(g.Loaded)", "return false && chosen.Before(g.Loaded)", "-run Simulation|KnownSchedules ./engine"},
 	{"I16", "replaced settings yield to a node with the current ones", "internal/control/state/settingslog.go",
 		"return slices.Contains(l.Known, r.Digest) ||", "return false ||", "-run Verdict ./engine"},
+	{"I12", "a harmless rollback keeps a move of brokers", "internal/control/state/settingslog.go",
+		"l.Reload = l.Current.Shared", "l.Reload = Revision{}", "-run Verdict ./engine"},
 	{"I12", "the reload of an outdated node replaces nothing", "internal/control/state/settingslog.go",
 		"if chosen && !l.Outdates(s) {", "if chosen {", "-run Verdict ./engine"},
 	{"I8", "a retry after fencing is not safe", "internal/control/recovery/choices.go",

@@ -29,3 +29,25 @@ func TestCompare(t *testing.T) {
 		t.Errorf("got  %q\nwant %q", got, want)
 	}
 }
+
+func TestEffect(t *testing.T) {
+	for key, harmful := range map[string]bool{
+		"source.address":                   false,
+		"ring.bytes":                       false,
+		"sinks[k].window":                  false,
+		"sinks[k].auto_repair":             false,
+		"sinks[k].kafka.sasl.user":         false,
+		"sinks[k].pulsar.idle_timeout":     false,
+		"snapshot.where":                   true,
+		"sinks[window]":                    true,
+		"sinks[k].kafka.brokers":           true,
+		"sinks[k].pulsar.url":              true,
+		"sinks[k].avro.registry.url":       true,
+		"sinks[k].heartbeat.topic":         true,
+		"sinks[k].window_of_a_new_release": true,
+	} {
+		if differs := Effect(map[string]string{key: "1"}) != Effect(map[string]string{}); differs != harmful {
+			t.Errorf("%s: changes the effect: %t", key, differs)
+		}
+	}
+}

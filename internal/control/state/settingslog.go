@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -32,6 +33,11 @@ func (r Revision) Folded() Revision {
 type Stamps struct {
 	Output Revision `json:"output"`          // folded
 	Shared Revision `json:"shared,omitzero"` // of all that a cluster's reload compares; only with admin.advertise
+
+	// Effect hashes the shared settings that decide what is published and where to, or is "" if those
+	// are unknown. Shared stays as wide as in 0.7, whose nodes compare it. The log's reader derives
+	// the current effect from Keys, so that it is also known if such a node has saved the log.
+	Effect string `json:"-"`
 }
 
 // SettingsLog has the current settings of a destination in a cluster, and recognizes replaced ones.
@@ -43,6 +49,10 @@ type SettingsLog struct {
 	// Since is the time of the file of the last generation that was saved without the log. What
 	// that replaced is unknown, so any older file counts as replaced.
 	Since time.Time `json:"since,omitzero"`
+
+	// Reload is the last reload, if only harmless changes have replaced its shared settings since.
+	// It keeps refusing older files with another effect.
+	Reload Revision `json:"reload,omitzero"`
 
 	// Displaced means that the generation has replaced settings: a node of 0.6 has started with
 	// them, or a crash fell between the two saves.
@@ -102,12 +112,25 @@ func (l *SettingsLog) Advance(s Stamps) {
 	switch {
 	case s.Output.Digest != "" && s.Output.Digest != l.Current.Output.Digest:
 		l.Current = s // the shared settings include the output settings
+		l.Reload = Revision{}
 	case s.Shared.Digest != "" && s.Shared.Digest != l.Current.Shared.Digest:
+		if s.Shared.Reloaded || !l.HasEffectOf(s) {
+			l.Reload = Revision{}
+		} else if l.Current.Shared.Reloaded {
+			l.Reload = l.Current.Shared
+		}
 		l.Current.Shared = s.Shared
+		l.Current.Effect = s.Effect
 	default:
 		return
 	}
 	l.Keys = nil
+}
+
+// HasEffectOf reports whether the shared settings of s differ from the current ones at most in harmless keys.
+func (l *SettingsLog) HasEffectOf(s Stamps) bool {
+	known := s.Effect != "" && l.Current.Shared.Digest != RemovedDigest
+	return s.Shared.Same(l.Current.Shared) || known && s.Effect == l.Current.Effect
 }
 
 // FollowReload makes another node's settings current if a reload has chosen them, although no
@@ -125,7 +148,11 @@ func (r Revision) reloadedAfter(other Revision) bool {
 
 // Outdates reports whether s must not run while a live node has the current settings.
 func (l *SettingsLog) Outdates(s Stamps) bool {
-	return l.outdates(l.Current.Output, s.Output) || l.outdates(l.Current.Shared, s.Shared)
+	return l.outdates(l.Current.Output, s.Output) || l.outdatesShared(s)
+}
+
+func (l *SettingsLog) outdatesShared(s Stamps) bool {
+	return !l.HasEffectOf(s) && l.outdates(l.Current.Shared, s.Shared)
 }
 
 func (l *SettingsLog) outdates(current, r Revision) bool {
@@ -137,8 +164,7 @@ func (l *SettingsLog) outdates(current, r Revision) bool {
 
 // Prefers reports whether other has the current version of what is outdated in s.
 func (l *SettingsLog) Prefers(other, s Stamps) bool {
-	hasShared := other.Shared.Same(l.Current.Shared)
-	if l.outdates(l.Current.Shared, s.Shared) && hasShared {
+	if l.outdatesShared(s) && l.HasEffectOf(other) {
 		return true
 	}
 	return l.outdates(l.Current.Output, s.Output) && other.Output.Same(l.Current.Output)
@@ -147,8 +173,9 @@ func (l *SettingsLog) Prefers(other, s Stamps) bool {
 // AdmitAlone is [Generation.Admit] for shared settings that a reload has replaced. Without a
 // reload, nodes may differ in them on purpose.
 func (l *SettingsLog) AdmitAlone(destination string, s Stamps) error {
-	if !l.Current.Shared.Reloaded || !slices.Contains(l.Known, s.Shared.Digest) {
+	last := cmp.Or(l.Reload, l.Current.Shared)
+	if !last.Reloaded || l.HasEffectOf(s) || !slices.Contains(l.Known, s.Shared.Digest) {
 		return nil
 	}
-	return Generation{l.Current.Shared}.Admit(destination, s.Shared)
+	return Generation{last}.Admit(destination, s.Shared)
 }

@@ -26,6 +26,8 @@ const patience = 2 * time.Minute
 // settings are the parts of the configuration that the tests change.
 type settings struct {
 	rule     string // for the table, in the sink
+	tuning   string // keys of the sink, each followed by a comma
+	address  string // of the source
 	kafka    *testenv.KafkaCluster
 	user     string
 	extra    bool   // a second destination
@@ -89,7 +91,7 @@ func withEachStore(t *testing.T, test func(*fleet)) {
 func (f *fleet) table() string { return f.schema + ".customers" }
 
 func (f *fleet) destinations(s settings) string {
-	source := fmt.Sprintf("source: {address: %q, user: %s, password: %q}, tables: [%s]", f.db.Addr, cmp.Or(s.user, f.db.ReplUser), f.db.ReplPassword, f.table())
+	source := fmt.Sprintf("source: {address: %q, user: %s, password: %q}, tables: [%s]", cmp.Or(s.address, f.db.Addr), cmp.Or(s.user, f.db.ReplUser), f.db.ReplPassword, f.table())
 	var rule, exclusion string
 	if s.rule != "" {
 		rule = fmt.Sprintf("{table: %s, %s}", f.table(), s.rule)
@@ -97,7 +99,7 @@ func (f *fleet) destinations(s settings) string {
 	if s.excluded != "" {
 		exclusion = fmt.Sprintf("{table: %s, exclude: [%s]}", f.table(), s.excluded)
 	}
-	sink := fmt.Sprintf("{name: k, codec: maxwell, mirror: true, topic: %s, columns: [%s], kafka: {brokers: %q}}", f.table(), rule, cmp.Or(s.kafka, f.kafka).Bootstrap[0])
+	sink := fmt.Sprintf("{name: k, %s codec: maxwell, mirror: true, topic: %s, columns: [%s], kafka: {brokers: %q}}", s.tuning, f.table(), rule, cmp.Or(s.kafka, f.kafka).Bootstrap[0])
 	text := fmt.Sprintf("destinations:\n- {name: shop, %s, sinks: [%s]}\n", source, sink)
 	if s.extra {
 		sink = fmt.Sprintf("{name: f, file: {path: %q}}", f.a.file+".out")

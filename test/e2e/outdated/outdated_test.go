@@ -12,6 +12,7 @@ import (
 
 const (
 	release06 = "a501a556"
+	release07 = "85b61ea0"
 	inColumns = "in sinks[k].columns"
 )
 

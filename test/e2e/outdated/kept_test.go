@@ -1,0 +1,77 @@
+//go:build integration
+
+package outdated
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/testenv"
+)
+
+var tuned = settings{tuning: "window: 4MiB, workers: 2, auto_repair: {delay: 5s},"}
+
+// restore restarts each node with a file that is older than every reload, like a backup of cp -p.
+func (f *fleet) restore(s settings, nodes ...*node) {
+	for _, n := range nodes {
+		n.Stop()
+		f.write(s, n)
+		if err := os.Chtimes(n.file, time.Time{}, time.Now().Add(-time.Hour)); err != nil {
+			f.t.Fatal(err)
+		}
+		f.start(n)
+	}
+}
+
+// I12: a rolling restart does not stop the stream.
+func TestKeptFileWithOtherTuning(t *testing.T) {
+	withEachStore(t, func(f *fleet) {
+		f.begin(settings{})
+		f.reload(tuned, f.a, f.b)
+		f.publish(f.kafka)
+		f.restore(settings{}, f.a, f.b)
+		f.publish(f.kafka)
+	})
+}
+
+func TestNodeWithItsOwnSourceAddress(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	f := newFleet(t, "mysql")
+	f.begin(settings{})
+	f.write(settings{address: strings.Replace(f.db.Addr, "127.0.0.1", "localhost", 1)}, f.c)
+	for range 2 { // the second time, the others' settings have replaced its own
+		f.start(f.c)
+		f.c.awaitOwnership()
+		f.publish(f.kafka)
+		f.c.Stop()
+		f.publish(f.kafka)
+	}
+}
+
+// Each release must understand the digests that the other has saved.
+func TestClusterWithNodesOf07(t *testing.T) {
+	t.Parallel()
+	_, release := testenv.Release(t, release07)
+	f := newFleet(t, "mysql")
+	f.a.binary = release
+	f.begin(settings{})
+	f.reload(tuned, f.a, f.b) // it fails unless both compute the same digest
+	f.publish(f.kafka)
+	f.restore(settings{}, f.b)
+	f.a.Stop()
+	f.publish(f.kafka)
+
+	f.reload(masked, f.b)
+	f.start(f.a)
+	f.expectStandby(f.a, f.b, "sinks[k].columns")
+	f.restart(masked, f.a)
+	f.b.Stop()
+	f.expectMask(true)
+	f.start(f.c)
+	f.expectStandby(f.c, f.a, inColumns)
+	f.a.Stop()
+	f.c.awaitRefusal()
+}
