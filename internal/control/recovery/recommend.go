@@ -13,28 +13,6 @@ type Recommendation struct {
 	Fallback bool   // it applies if the error's own fix is impossible, not after that fix
 }
 
-// needsEdit lists the failures that only other settings can end without a loss.
-var needsEdit = []errcode.Code{
-	errcode.SinkRuleInvalid, errcode.SinkRuleEscaped, errcode.SinkFilterFailed, errcode.SinkKeyColumnMissing, errcode.SinkTopicInvalid,
-	errcode.SinkOutboxRow, errcode.SinkEncodeFailed, errcode.SinkMessageTooLarge, errcode.SinkRowImageIncomplete,
-	errcode.SourceColumnRule, errcode.SourceEventTooLarge, errcode.SourceInvalidOptions, errcode.SchemaNoColumnNames,
-	errcode.SchemaUnsupportedColumn, errcode.SchemaHistoryTooLarge, errcode.SchemaSkipConflict, errcode.StateTooLarge,
-	errcode.KafkaOptionsInvalid, errcode.KafkaTopicName, errcode.PulsarOptions, errcode.PulsarSequenceGap, errcode.EngineCaptureChanged,
-}
-
-// neverReadable lists the failures whose rows the binlog lacks. Their fix only prevents the next one.
-var neverReadable = []errcode.Code{
-	errcode.BinlogStatementFormat, errcode.BinlogIncident, errcode.BinlogPartialJSON, errcode.BinlogRowImage,
-	errcode.BinlogRollbackAmbiguous, errcode.BinlogRollbackTooLarge, errcode.BinlogTransactionIncomplete,
-	errcode.BinlogXAPurged, errcode.BinlogXASkip, errcode.SourceGTIDOutOfOrder,
-}
-
-// rarelyReadable lists the failures whose fix is seldom possible, or gives up a whole table.
-var rarelyReadable = []errcode.Code{
-	errcode.SchemaAlteredLater, errcode.SchemaCharsetUnknown, errcode.SchemaHiddenPrimaryKey, errcode.SchemaVersioningUnknown,
-	errcode.SchemaTableNotFound, errcode.SourceBinlogCorrupt, errcode.BinlogUnknownEvent,
-}
-
 // Recommend picks one of a failure's choices, or an edit. It prefers what loses nothing,
 // but never what must fail again. Of the rest, it prefers what makes topics converge.
 func Recommend(f state.Failure, choices []Choice) Recommendation {
@@ -49,20 +27,21 @@ func Recommend(f state.Failure, choices []Choice) Recommendation {
 	if i := slices.IndexFunc(choices, func(c Choice) bool { return c.Preferred && c.Name != f.Tried }); i >= 0 {
 		return Recommendation{Choice: choices[i].Name}
 	}
+	outlook := classOf(f.Code).outlook
 	switch kind := kindOf(f.Code); {
-	case slices.Contains(needsEdit, f.Code), f.Cure == errcode.Edit:
+	case outlook == needsEdit, f.Cure == errcode.Edit:
 		return Recommendation{}
 	case f.Code == errcode.EngineReplayIncomplete, f.Cure == errcode.Grant:
 		return Recommendation{Choice: Retry}
 	case f.Code == errcode.SchemaMismatch:
 		return firstOf(false, ReloadSchema, Skip, Snapshot)
-	case slices.Contains(neverReadable, f.Code), kind == purge:
+	case outlook == neverReadable, kind == purge:
 		return firstOf(false, Skip, Snapshot, CancelRewind)
 	case f.Code == errcode.SinkIdentityConflict, f.Code == errcode.PulsarDeliveryUnknown: // their fix alone does not end the stop
 		return firstOf(false, Reconciled, Reset)
 	case kind == epoch:
 		return firstOf(true, Reconciled, Reset, Snapshot)
-	case slices.Contains(rarelyReadable, f.Code), kind != content && kind != external && kind != conflict:
+	case outlook == rarelyReadable, kind != content && kind != external && kind != conflict:
 		return firstOf(true, Continue, Skip, Discard, ReloadSchema, Snapshot, CancelRewind)
 	}
 	return Recommendation{Choice: Retry}
