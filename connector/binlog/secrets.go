@@ -2,7 +2,6 @@ package binlog
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,12 +13,14 @@ import (
 // expressions, and anywhere in a routine body.
 
 // hint matches what the texts of secrets have about them. Without it a text is published as it is.
-var hint = regexp.MustCompile(`(?i)identified|passw|passphrase|(\b|_)pass\b|pwd|secret|connection\W|option_list|engine_attribute|crypt|(en|de)code|asymmetric|kdf|_sign\b|private key|://`)
+var hint = newMatcher("identified", "passw", "passphrase", `(\b|_)<pass>\b`, "pwd", "secret", `<connection>\W`, "option_list",
+	"engine_attribute", "crypt", "encode", "decode", "asymmetric", "kdf", `<_sign>\b`, "private key", "://")
 
 // bodyHint is the variant of hint for routine bodies. Dynamic SQL has no
 // recognizable form, and cloud procedures take passwords as positional
 // arguments.
-var bodyHint = regexp.MustCompile(hint.String() + `|\b(prepare|immediate|options)\b|\brds_|\baz_replication|(change|external)_?(master|source)`)
+var bodyHint = slices.Concat(hint, newMatcher(`\b<prepare>\b`, `\b<immediate>\b`, `\b<options>\b`, `\b<rds_>`, `\b<az_replication>`,
+	`<change>_?(master|source)`, `<external>_?(master|source)`))
 
 // redact returns a statement's publishable text, which may be text itself. It
 // returns nil if the statement hints at a secret that cannot be located.
@@ -93,7 +94,9 @@ func (r *redactor) called(before *[4][]byte) bool {
 }
 
 // secretText matches texts that have a secret in them: a URL with a password, a private key, or a password as SPIDER has it in comments.
-var secretText = regexp.MustCompile(`(?i)private key-|://\S*:\S*@|((\b|_)pass|passw(or)?d|passphrase|pwd|secret)["'\\]*\s*[=:"'\\]`)
+var secretText = newMatcher("private key-", `<://>\S*:\S*@`, `(\b|_)<pass>`+assigned, `<pass>(w(or)?d|phrase)`+assigned, "<pwd>"+assigned, "<secret>"+assigned)
+
+const assigned = `["'\\]*\s*[=:"'\\]`
 
 func (r *redactor) scan(mode uint64) {
 	l := lexer{b: r.text, mode: mode}
