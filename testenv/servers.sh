@@ -28,6 +28,7 @@ script_of() { # DIR
 
 up() { # KIND
   local dir=$STATE/shared/$1
+  export BINLOGMQ_SHARED_SERVER=1 # see tools/suite/leftovers.go
   # As the Go helper does: one starts, the others wait.
   lock "$STATE/$1.lock"
   case $1 in

@@ -146,7 +146,9 @@ func shared(t testing.TB, name, script string, args func(dir string) []string) (
 		t.Fatal(err)
 	}
 	defer unlock()
-	if line, err = run(nil, script, args(dir)...); err != nil {
+	// The variable keeps tools/suite from ending the server with a failed package.
+	line, err = run([]string{"BINLOGMQ_SHARED_SERVER=1"}, script, args(dir)...)
+	if err != nil {
 		t.Fatal(err)
 	}
 	return line, dir

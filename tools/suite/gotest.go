@@ -44,7 +44,12 @@ func (p part) command(ctx context.Context, o options) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
 	args := []string{"test", "-json", "-vet=off", "-ldflags=-w", "-tags=integration", "-count=1", "-timeout", o.timeout.String(), "-p", fmt.Sprint(p.parallel)}
+	args = append(args, "-exec", `"`+self+`" `+superviseArgument)
 	cmd := exec.CommandContext(ctx, "go", slices.Concat(args, p.flags, p.packages)...)
 	cmd.Stderr = os.Stderr
 	// By default the race detector delays every exit by one second.

@@ -23,6 +23,7 @@ type options struct {
 }
 
 func main() {
+	superviseIfAsked()
 	var o options
 	flag.BoolVar(&o.full, "full", false, "run the full tier")
 	flag.StringVar(&o.parts, "parts", "race plain scale", "the parts of the full tier to run")

@@ -14,6 +14,11 @@ import (
 	"time"
 )
 
+func TestMain(m *testing.M) {
+	superviseIfAsked()
+	m.Run()
+}
+
 func must(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {

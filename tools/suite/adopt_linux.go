@@ -1,0 +1,5 @@
+package main
+
+import "golang.org/x/sys/unix"
+
+func adoptOrphans() error { return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
