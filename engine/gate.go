@@ -126,10 +126,9 @@ func (g *gate) wait(ctx context.Context) (alone bool) {
 }
 
 func (g *gate) warn(v verdict) {
-	const fix = "update this node's file and reload; to roll back, give all nodes the older file, and reload or restart them"
-	text := v.problem() + ", so it stands by; fix: " + fix
+	text := v.problem() + ", so it stands by; fix: " + disagreementFix
 	if g.warning.Swap(text) != text {
-		g.s.log.Warn("standing by with outdated settings", "problem", v.problem(), "hint", fix)
+		g.s.log.Warn("standing by with other settings", "problem", v.problem(), "hint", disagreementFix)
 	}
 }
 

@@ -23,6 +23,7 @@ type settings struct {
 	shared   state.Revision    // of all that a cluster's reload compares; zero without admin.advertise
 	keys     map[string]string // see state.SettingsLog
 	effect   string            // see state.Stamps
+	columns  string            // the digest of the column rules
 	replaced []string          // the digests before the reload that loaded them
 }
 
@@ -31,6 +32,7 @@ func newSettings(cfg *config.Config, d *config.Destination) *settings {
 	shared := configdiff.SharedSettings(d)
 	s := &settings{Destination: d, global: cfg, keys: configdiff.HashKeys(shared)}
 	s.stamp = state.Revision{Digest: outputDigest(cfg, d), Secrets: factory.SecretChecks(d), Loaded: now, Modified: now}
+	s.columns = configdiff.ColumnRules(shared, s.stamp.Secrets)
 	if info, err := os.Stat(cfg.Path()); err == nil {
 		s.stamp.Modified = info.ModTime()
 	}

@@ -61,6 +61,7 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 	case now.err != nil:
 		out.Error = errcode.Text(now.err)
 	}
+	out.RuleWarnings = slices.Concat(s.settings.Load().disagreement(s.engine.node, s.engine.member.roster.View().Nodes), out.RuleWarnings)
 	addIncidents(&out, s.monitor.Incidents())
 	return out
 }

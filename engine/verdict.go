@@ -70,7 +70,7 @@ func (v verdict) problem() string {
 	if v.log.Current.Shared.Digest == state.RemovedDigest {
 		return "the node still has destination " + v.cfg.Name + ", which a reload has removed"
 	}
-	text := "the node's outdated settings for " + v.cfg.Name + " differ from the current ones"
+	text := "the node's settings for " + v.cfg.Name + " differ from the active ones"
 	if keys := configdiff.DifferingKeys(v.cfg.keys, v.log.Keys); len(keys) > 0 {
 		text += " in " + strings.Join(keys, ", ")
 	}
@@ -85,7 +85,7 @@ func (s *settings) notes() cluster.Settings {
 		}
 		return cluster.Stamp{Digest: r.Digest}
 	}
-	return cluster.Settings{Output: note(s.stamps().Output), Shared: note(s.shared), Effect: s.effect, Replaced: s.replaced}
+	return cluster.Settings{Output: note(s.stamps().Output), Shared: note(s.shared), Effect: s.effect, Columns: s.columns, Replaced: s.replaced}
 }
 
 func notedStamps(noted cluster.Settings) state.Stamps {

@@ -34,3 +34,16 @@ func Effect(keys map[string]string) string {
 	maps.DeleteFunc(keys, func(key, _ string) bool { return harmless.MatchString(key) })
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Append(nil, keys))) // fmt sorts maps
 }
+
+var columnRuleKey = regexp.MustCompile(`^(sinks\[[^]]*\]\.)?columns\[`)
+
+// ColumnRules hashes the column rules among [SharedSettings], with the check value of their secrets.
+func ColumnRules(shared []Change, secrets string) string {
+	text := []byte(secrets)
+	for _, c := range shared {
+		if columnRuleKey.MatchString(c.Key) {
+			text = fmt.Appendf(text, "%q", c)
+		}
+	}
+	return fmt.Sprintf("%.8x", sha256.Sum256(text))
+}

@@ -32,6 +32,7 @@ type Settings struct {
 	Output   Stamp    `json:"output"`
 	Shared   Stamp    `json:"shared,omitzero"`    // only with admin.advertise
 	Effect   string   `json:"effect,omitempty"`   // see state.Stamps; absent before 0.8
+	Columns  string   `json:"columns,omitempty"`  // the digest of the column rules; absent before 0.8
 	Replaced []string `json:"replaced,omitempty"` // the digests before its last reload
 }
 

@@ -141,7 +141,7 @@ func TestUpgrade(t *testing.T) {
 		f.reload(masked, f.a, f.b) // only 0.6 records this
 		f.write(settings{}, f.c)
 		f.start(f.c)
-		f.expectStandby(f.c, f.c, "outdated settings for shop")
+		f.expectStandby(f.c, f.c, "settings for shop differ")
 		f.a.binary = ""
 		f.b.binary = ""
 		f.restart(masked, f.a, f.b)
