@@ -1,10 +1,17 @@
 # Prometheus alert rules. They assume one scrape job per deployment, with "binlogmq" in its name.
 # docs/guide/runbook.md says what to do when a destination or sink has stopped.
+#
+# One stop fires one critical alert, however many nodes show it. BinlogmqDestinationFailing silences
+# the other symptoms, but only after four minutes, so a failure that comes and goes hides nothing.
 groups:
   - name: binlogmq
     rules:
       - alert: BinlogmqDown
-        expr: up{job=~".*binlogmq.*"} == 0 or absent(up{job=~".*binlogmq.*"})
+        # With on_failure: exit, a stop can end all nodes. That gives one alert without an instance.
+        expr: >-
+          (max by (job, namespace) (up{job=~".*binlogmq.*"}) == 0 and count by (job, namespace) (up{job=~".*binlogmq.*"}) > 1)
+          or on (job, namespace) up{job=~".*binlogmq.*"} == 0
+          or absent(up{job=~".*binlogmq.*"})
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -12,7 +19,7 @@ groups:
           description: Check the process and its log. If it has exited, binlogmq recover shows why.
 
       - alert: BinlogmqDestinationFailing
-        expr: binlogmq_destination_up == 0
+        expr: min by (job, namespace, destination) (binlogmq_destination_up) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -20,7 +27,9 @@ groups:
           description: Run binlogmq status for the error and its fix. If the destination has stopped, run binlogmq recover.
 
       - alert: BinlogmqDestinationWithoutOwner
-        expr: sum by (job, destination) (binlogmq_lease_owner) == 0
+        expr: >-
+          sum by (job, destination) (binlogmq_lease_owner) == 0
+          unless on (job, destination) max_over_time(binlogmq_destination_up[4m]) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -28,7 +37,11 @@ groups:
           description: Check the state store, and run binlogmq status on each node.
 
       - alert: BinlogmqSinkFailing
-        expr: binlogmq_sink_up == 0
+        # Another node that has only lost the state store says nothing about this sink.
+        expr: >-
+          min by (job, namespace, destination, sink) (
+          binlogmq_sink_up == 0 unless on (job, instance, destination) max_over_time(binlogmq_destination_up[4m]) == 0)
+          unless on (job, destination) (max_over_time(binlogmq_destination_up[4m]) == 0 unless binlogmq_meta_connected == 0)
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -37,14 +50,30 @@ groups:
 
       - alert: BinlogmqBinlogExpiring
         # A current pipeline is safe even if the source keeps its binlog for under six hours.
+        # A stop has its own alert, so it pages again only if it had more time, and has used that up.
         expr: >-
-          binlogmq_binlog_retention_seconds < 6 * 3600 and on (job, instance, destination)
-          (binlogmq_lag_seconds > 300 or binlogmq_destination_up == 0 or binlogmq_sink_up == 0 or binlogmq_sink_paused == 1)
+          (binlogmq_binlog_retention_seconds < 6 * 3600 and on (job, instance, destination)
+          (binlogmq_lag_seconds > 300 or binlogmq_sink_paused == 1)
+          unless on (job, instance, destination) (max_over_time(binlogmq_destination_up[4m]) == 0 or max_over_time(binlogmq_sink_up[4m]) == 0))
+          or
+          (0 < binlogmq_binlog_retention_seconds < 6 * 3600 and max_over_time(binlogmq_binlog_retention_seconds[6h]) > 6 * 3600
+          and on (job, instance, destination) (binlogmq_destination_up == 0 or binlogmq_sink_up == 0))
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: The source may purge a binlog that {{ $labels.destination }} needs in {{ $value | humanizeDuration }}
           description: Raise the source's binlog retention, and resume or recover the slowest sink.
+
+      - alert: BinlogmqBinlogExpiring
+        expr: >-
+          binlogmq_binlog_retention_seconds < 6 * 3600
+          and on (job, instance, destination) (binlogmq_destination_up == 0 or binlogmq_sink_up == 0)
+          unless on (job, instance, destination) ALERTS{alertname="BinlogmqBinlogExpiring", severity="critical", alertstate="firing"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The source may purge a binlog that {{ $labels.destination }} needs in {{ $value | humanizeDuration }}
+          description: Raise the source's binlog retention, and end the failure.
 
       - alert: BinlogmqChangesSkipped
         # The counters can rise before the first scrape, which increase() would miss.

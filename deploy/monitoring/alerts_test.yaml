@@ -53,13 +53,57 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="BinlogmqDestinationFailing"}', value: 1 }
-          - { labels: '{alertname="BinlogmqDestinationWithoutOwner"}', value: 1 }
           - { labels: '{alertname="BinlogmqStateStoreUnreachable"}', value: 1 }
           - { labels: '{alertname="BinlogmqSnapshotFailing"}', value: 1 }
           - { labels: '{alertname="BinlogmqLagging"}', value: 1 }
           - { labels: '{alertname="BinlogmqSourceLagging"}', value: 1 }
-          - { labels: '{alertname="BinlogmqSinkFailing"}', value: 1 }
           - { labels: '{alertname="BinlogmqHangingTransaction"}', value: 1 }
+
+  - name: one stop fires one critical alert
+    interval: 1m
+    input_series:
+      - { series: 'up{job="binlogmq",instance="a"}', values: 1x90 }
+      - { series: 'up{job="binlogmq-exited",instance="a"}', values: 1x5 0x85 }
+      - { series: 'up{job="binlogmq-exited",instance="b"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="on-all-nodes"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_lease_owner{job="binlogmq",instance="a",destination="on-all-nodes"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="on-all-nodes",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_destination_up{job="binlogmq",instance="b",destination="on-all-nodes"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_lease_owner{job="binlogmq",instance="b",destination="on-all-nodes"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="b",destination="on-all-nodes",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="purged"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_lag_seconds{job="binlogmq",instance="a",destination="purged"}', values: 0+60x90 }
+      - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="purged"}', values: 600000x5 0x85 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="short-retention",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="short-retention"}', values: 10800-60x90 }
+      - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="unowned"}', values: 1x90 }
+      - { series: 'binlogmq_lease_owner{job="binlogmq",instance="a",destination="unowned"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="flapping"}', values: 1x5 0x2 1 0x2 1 0x2 1 0x2 1 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="flapping",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="neglected"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="neglected"}', values: 25200-60x90 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="two-incidents",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_destination_up{job="binlogmq",instance="b",destination="two-incidents"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_meta_connected{job="binlogmq",instance="b",destination="two-incidents"}', values: 1x5 0x85 }
+    promql_expr_test:
+      - expr: count by (alertname, destination) (max_over_time(ALERTS{alertstate="firing",severity="critical"}[20m]))
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="BinlogmqDown"}', value: 1 }
+          - { labels: '{alertname="BinlogmqDestinationFailing",destination="on-all-nodes"}', value: 1 }
+          - { labels: '{alertname="BinlogmqDestinationFailing",destination="purged"}', value: 1 }
+          - { labels: '{alertname="BinlogmqDestinationFailing",destination="neglected"}', value: 1 }
+          - { labels: '{alertname="BinlogmqDestinationFailing",destination="two-incidents"}', value: 1 }
+          - { labels: '{alertname="BinlogmqSinkFailing",destination="short-retention"}', value: 1 }
+          - { labels: '{alertname="BinlogmqSinkFailing",destination="flapping"}', value: 1 }
+          - { labels: '{alertname="BinlogmqSinkFailing",destination="two-incidents"}', value: 1 }
+          - { labels: '{alertname="BinlogmqDestinationWithoutOwner",destination="unowned"}', value: 1 }
+      - expr: count by (destination, severity) (ALERTS{alertstate="firing",alertname="BinlogmqBinlogExpiring"})
+        eval_time: 80m
+        exp_samples:
+          - { labels: '{destination="purged",severity="warning"}', value: 1 }
+          - { labels: '{destination="short-retention",severity="warning"}', value: 1 }
+          - { labels: '{destination="neglected",severity="critical"}', value: 1 }
 
   - name: a forgotten pause
     interval: 1m
