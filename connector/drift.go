@@ -20,7 +20,7 @@ func (c *Connector) recordDrift(d event.Drift) {
 
 // observeStatement records the drift that a DDL statement causes.
 func (defs *definitions) observeStatement(e *event.Event, history *schema.History, view *schema.View) {
-	if defs.opt.Drift == nil {
+	if defs.opt.Drift == nil || e.Stmt.NoEffect {
 		return
 	}
 	s := e.Stmt

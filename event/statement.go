@@ -75,6 +75,8 @@ type Statement struct {
 
 	Defined []Defined // table definitions from the schema history, where known
 
+	NoEffect bool `json:",omitempty"` // CREATE TABLE IF NOT EXISTS of a table that the schema history knows
+
 	RenamedColumns []RenamedColumn `json:",omitempty"` // by ALTER TABLE
 	Repaired       []Name          `json:",omitempty"` // by REPAIR TABLE, which may discard rows
 

@@ -54,6 +54,9 @@ type Statement struct {
 	UsedTemporary bool
 
 	Defined []event.Defined
+
+	// NoEffect is set by Tables.Changed; see event.Statement.
+	NoEffect bool
 }
 
 // Options configures a [Machine]. Match and Emit are required, and so is Tables

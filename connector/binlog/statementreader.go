@@ -53,5 +53,6 @@ func (sr *statementReader) applyDDL(r *Raw, q *Query, start, next uint64) (*even
 		return nil, e
 	}
 	about.Defined = st.Defined
+	about.NoEffect = st.NoEffect
 	return about, err
 }

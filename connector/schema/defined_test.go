@@ -191,3 +191,30 @@ func TestDefinition(t *testing.T) {
 		t.Errorf("key %v", got)
 	}
 }
+
+func TestCreateWithoutEffect(t *testing.T) {
+	h := begun(&box{}, 100, 100)
+	for _, pass := range []string{"first read", "replay"} {
+		v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
+		for i, c := range []struct {
+			text     string
+			noEffect bool
+		}{
+			{"CREATE TABLE IF NOT EXISTS t (z INT)", true},
+			{"create table /*!32312 if not exists*/ `shop`.`t` like u", true},
+			{"CREATE TABLE IF NOT EXISTS w (z INT)", false},
+			{"CREATE TABLE IF NOT EXISTS w (z INT)", true},
+			{"CREATE OR REPLACE TABLE w (z INT)", false},
+			{"CREATE TABLE w (z INT COMMENT 'IF NOT EXISTS')", false},
+			{"CREATE INDEX i ON w (z)", false},
+			{"DROP TABLE t", false},
+			{"CREATE TABLE IF NOT EXISTS t (z INT)", false},
+			{"CREATE TABLE IF NOT EXISTS unknown.t (z INT)", false},
+		} {
+			st := said(uint64(200+20*i), c.text)
+			if err := v.Changed(st); err != nil || st.NoEffect != c.noEffect {
+				t.Errorf("%s of %s: NoEffect is %t (%v)", pass, c.text, st.NoEffect, err)
+			}
+		}
+	}
+}

@@ -249,6 +249,7 @@ func (v *View) Changed(st *binlog.Statement) error {
 		}
 	}
 	st.Defined = v.defined(v.h.defs.places[place])
+	st.NoEffect = len(v.h.defs.places[place]) == 0 && v.createsKnown(ddl.Describe(v.statement(st), v.srv).First())
 	if v.behind && v.ahead != nil {
 		for _, n := range ddl.Touched(v.statement(st), v.srv, nameless{v}) {
 			v.ahead[n] = max(v.ahead[n]-1, 0)
@@ -260,6 +261,15 @@ func (v *View) Changed(st *binlog.Statement) error {
 		}
 	}
 	return nil
+}
+
+// createsKnown reports whether a change creates a table that exists. h.mu is held.
+func (v *View) createsKnown(c event.Change) bool {
+	if c.Action != event.ActionCreate || c.Object != event.ObjectTable {
+		return false
+	}
+	state, _ := v.Lookup(ddl.Name{Schema: c.Schema, Table: c.Name})
+	return state == ddl.Known
 }
 
 // prepare finds out what was before a statement if rows will depend on what it makes of that: a new table has the character set of its database.

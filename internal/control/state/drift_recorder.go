@@ -50,6 +50,9 @@ func (r *DriftRecorder) Record(e event.Drift) {
 // Statement notes the tables that a DDL statement creates, renames or drops. The stream
 // publishes every row of a table whose creation it has read.
 func (r *DriftRecorder) Statement(s *event.Statement) {
+	if s.NoEffect {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.loadSettings()
@@ -62,9 +65,9 @@ func (r *DriftRecorder) Statement(s *event.Statement) {
 		if c.Action != event.ActionCreate || c.Object != event.ObjectTable || !r.captured(name) {
 			continue
 		}
-		before, after := s.Definition(c.Schema, c.Name) // IF NOT EXISTS is logged although it does nothing
+		_, after := s.Definition(c.Schema, c.Name)
 		for i, sink := range r.settings.Sinks {
-			if sink.AutoRepair != nil && r.takes[i](name) && (before == nil || c.Replaces) {
+			if sink.AutoRepair != nil && r.takes[i](name) {
 				r.Log.Apply(drift.Created{Table: drift.SinkTable{Sink: sink.Name, Schema: c.Schema, Table: c.Name}, IsNew: after != nil})
 			}
 		}
