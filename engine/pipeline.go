@@ -97,6 +97,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	p.exposures = newExposureWatch(cfg)
 	p.cascades = repair.NewCascades(p.ParentKeys)
 	p.ConfigureParentKeys(cfg.Destination)
+	p.History.SetRuledTables(factory.RuledTables(cfg.Destination))
 	watched := p.SourceState
 	watched.WantsParents, watched.SkipsUpdates = p.repairsCascades, p.skipsUpdates
 	watched.RuleDigest = p.ruleDigest

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine/internal/check"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
@@ -238,6 +239,7 @@ func (p *pipeline) replaceSinks(u *update) error {
 	}
 	p.sinkList.Store(&all)
 	p.ConfigureParentKeys(u.next.Destination)
+	p.History.SetRuledTables(factory.RuledTables(u.next.Destination))
 	p.settings.Store(u.next)
 	p.letterCase.Follow(u.next.global, u.next.Destination)
 	p.exposures.follow(u.next)

@@ -12,7 +12,8 @@ type Lineage interface {
 type Alias struct {
 	Schema, Table, Column string
 
-	Added bool // the column was added later, so only the table had this name
+	Added   bool // the column was added later, so only the table had this name
+	Dropped bool // a table in between was dropped, so only a dump can have carried the data
 }
 
 // Aliases calls t.Lineage, if there is one.

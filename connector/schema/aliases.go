@@ -42,13 +42,14 @@ func (t tableLineage) Aliases(column string) []event.Alias {
 
 // trail is the name that a column has at some point of a walk.
 type trail struct {
-	table  ddl.Name
-	column string
-	added  bool
+	table   ddl.Name
+	column  string
+	added   bool
+	dropped bool
 }
 
 func (t trail) alias() event.Alias {
-	return event.Alias{Schema: t.table.Schema, Table: t.table.Table, Column: t.column, Added: t.added}
+	return event.Alias{Schema: t.table.Schema, Table: t.table.Table, Column: t.column, Added: t.added, Dropped: t.dropped}
 }
 
 func (t trail) in(table ddl.Name) trail {
@@ -58,7 +59,7 @@ func (t trail) in(table ddl.Name) trail {
 
 // inOrigin returns the trail in the table that a step renames or copies.
 func (t trail) inOrigin(s *step) trail {
-	if s.Columns != nil && t.column != "" && !t.isAmong(s.Columns) {
+	if t.isMissingFrom(s) {
 		t.added = true
 	}
 	return t.in(s.From)
@@ -84,6 +85,18 @@ func (t trail) before(s *step) trail {
 		t.added = true
 	}
 	return t
+}
+
+// inDropped returns the trail in the table that had its name before a drop or recreation.
+func (t trail) inDropped(s *step) trail {
+	t.dropped = true
+	t.added = t.isMissingFrom(s)
+	return t
+}
+
+// isMissingFrom reports whether the step lists its table's columns, and this is none of them.
+func (t trail) isMissingFrom(s *step) bool {
+	return s.Columns != nil && t.column != "" && !t.isAmong(s.Columns)
 }
 
 // walk collects the aliases of one column. l.mu is held.
@@ -120,7 +133,12 @@ func (w *walk) back(t trail, before int) {
 			return
 		}
 		w.visited[visit{trail: t, step: s}] = true
+		if s.leavesEmpty() {
+			t = t.inDropped(s)
+			continue
+		}
 		if s.Kind == stepColumns {
+			w.backInOlderDump(t, s)
 			t = w.add(t.before(s))
 			continue
 		}
@@ -137,9 +155,24 @@ func (w *walk) back(t trail, before int) {
 	}
 }
 
+// backInOlderDump covers a table that was restored from a dump that predates a statement, so
+// that its columns have the names that they had before it.
+func (w *walk) backInOlderDump(t trail, s *step) {
+	if !t.dropped {
+		return
+	}
+	if t.after(s) != t { // the dropped table had this column, under a newer name
+		t.added = false
+	} else if t.before(s).column == t.column {
+		return
+	}
+	w.back(w.add(t), s.index)
+}
+
 // forward follows the renames after an index, and the tables that replace this one.
 func (w *walk) forward(t trail, after int) {
 	moved := false // no table has this name at the moment
+	recreated := false
 	for _, s := range w.l.byName[t.table] {
 		if s.index <= after {
 			continue
@@ -150,6 +183,11 @@ func (w *walk) forward(t trail, after int) {
 		}
 		w.visited[here] = true
 		switch {
+		case s.Kind == stepRecreate && moved, s.Kind == stepCopy && recreated: // the name has other data now
+			return
+		case s.Kind == stepRecreate:
+			recreated = true
+			t.dropped = true
 		case s.Kind == stepColumns:
 			t = w.add(t.after(s))
 		case s.Kind == stepRename && s.To == t.table:

@@ -54,6 +54,30 @@
 //
 // Replacing versions outdates all open views, so their readers must open it again.
 //
+// # Lineage
+//
+// A column rule names one table and column, but must protect their data under every name
+// (I16). So the lineage lists, in binlog order, the steps by which data may have moved.
+// Suppose that a rule masks customers.email:
+//
+//	Statement                                        Step
+//	RENAME TABLE customers TO clients                1. rename from customers to clients
+//	ALTER TABLE clients RENAME COLUMN email TO mail  2. columns of clients: email to mail
+//	DROP TABLE clients                               3. drop of clients, with id and mail
+//	CREATE TABLE clients (id ..., mail ..., age ...) 4. recreate of clients
+//
+// For the next row, a walk goes back from clients.mail. It passes steps 4 and 3, because the
+// row may come from a dump. Step 2 gives the alias clients.email, and step 1 customers.email,
+// so the mask applies. Both aliases are marked as dropped: if mail is now a number, the sink
+// removes it instead of stopping. Step 3 marks the aliases of age as added, so an inherited
+// include list would not hide it. Further restores record nothing. A second walk goes
+// forward, so that a rule for clients.mail also covers the rows before step 1.
+//
+// A create step ends both walks. It is recorded for a copy under a vacant name. Releases
+// up to 0.7 recorded it in place of recreate too, and it keeps its meaning for their replays.
+//
+// Compaction removes the steps that no rule can need; see prune.go.
+//
 // # Unreadable columns
 //
 // With column-level grants, information_schema omits the other columns but keeps ordinal

@@ -82,7 +82,7 @@ func (h *History) compact(cursors []event.Position) {
 		return // what base holds is not proven for all
 	}
 	h.defs.moveBase(cursors[oldest])
-	h.lineage.prune(&h.defs.at, h.defs.gone)
+	h.lineage.prune(&h.defs.at, h.defs.gone, h.saver.unprotected)
 }
 
 // clear discards the definitions. h.mu is held.

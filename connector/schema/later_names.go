@@ -21,7 +21,7 @@ func (v *View) TraceLaterNames(to event.Position) error {
 		begin, from = v.start, v.start
 	}
 	last := l.reached(&from)
-	err := v.scanAhead(from, to, func(u *upcoming) { last = v.recordLineage(last, u.at.end(), u.statement) })
+	err := v.scanAhead(from, to, func(u *upcoming) { last = v.record(last, u.at.end(), stepsOf(u.statement, v.srv)) })
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.tracedFrom, l.tracedTo = begin, scannedUpTo(from, to, err)

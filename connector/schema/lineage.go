@@ -12,10 +12,12 @@ import (
 
 // Kinds of steps. They are stored.
 const (
-	stepCreate  = "create" // the name begins a new table
-	stepCopy    = "copy"
-	stepRename  = "rename"
-	stepColumns = "columns"
+	stepCreate   = "create"   // the name begins a new table, and forgets what it has inherited
+	stepRecreate = "recreate" // the name begins a new table, which may be loaded from a dump of the former one
+	stepDrop     = "drop"
+	stepCopy     = "copy"
+	stepRename   = "rename"
+	stepColumns  = "columns"
 )
 
 // step is one effect of a statement on where data came from. Only index and At
@@ -26,11 +28,16 @@ type step struct {
 	To      ddl.Name              `json:"to"`
 	Renamed []event.RenamedColumn `json:"renamed,omitempty"`
 	Added   []string              `json:"added,omitempty"`
-	Columns []string              `json:"columns,omitempty"` // all that From has, if To may have others
+	Columns []string              `json:"columns,omitempty"` // all that From or the dropped table has, if known and To may have others
 	At      *version              `json:"at,omitempty"`      // only its position is set; nil: before every reader
 
 	index int
 }
+
+// leavesEmpty reports whether the step's name has no data afterwards.
+func (s *step) leavesEmpty() bool { return s.creates() || s.Kind == stepDrop }
+
+func (s *step) creates() bool { return s.Kind == stepCreate || s.Kind == stepRecreate }
 
 // lineage records renames and copies in binlog order (I16). It outlives the
 // definitions, because it cannot be looked up again. Its lock is taken last.
@@ -46,6 +53,8 @@ type lineage struct {
 	// The binlog between these has been searched for later names.
 	tracedFrom, tracedTo event.Position
 	rules                tracedRules
+
+	ruled ruledTables
 }
 
 // set replaces all steps. l.mu is held.
@@ -110,11 +119,16 @@ func (l *lineage) record(after *step, at *version, steps []*step, follows func(s
 		}
 		return after, 0
 	}
-	if !slices.ContainsFunc(steps, func(s *step) bool { return l.matters(s, follows) }) {
+	matters := func(s *step) bool { return l.matters(s, after, follows) }
+	steps = slices.DeleteFunc(steps, func(s *step) bool { return s.Kind == stepDrop && !matters(s) })
+	if !slices.ContainsFunc(steps, matters) {
 		return after, 0
 	}
 	for _, s := range steps {
 		s.At = at
+		if s.Kind == stepRecreate && l.beginsAfresh(s.To, steps, after) {
+			s.Kind = stepCreate
+		}
 	}
 	if i := min(indexOf(after)+1, len(l.steps)); i < len(l.steps) {
 		l.set(slices.Insert(l.steps, i, steps...))
@@ -126,19 +140,29 @@ func (l *lineage) record(after *step, at *version, steps []*step, follows func(s
 	return steps[len(steps)-1], len(steps)
 }
 
-// matters reports whether a step can affect the aliases of a captured table.
-// l.mu is held.
-func (l *lineage) matters(s *step, follows func(schema string) bool) bool {
-	known := l.byName[s.To]
+// beginsAfresh reports whether a statement creates a copy under a name that is new, or whose
+// table was renamed away. Migrations use one such name for the copies of many tables, and
+// the rules of each would otherwise spread to all the others. l.mu is held.
+func (l *lineage) beginsAfresh(n ddl.Name, statement []*step, after *step) bool {
+	last := l.lastOf(n, after)
+	vacant := last == nil || last.To != n
+	return vacant && statement[len(statement)-1].Kind == stepCopy
+}
+
+// matters reports whether a step that follows another can affect the aliases of a
+// captured table. l.mu is held.
+func (l *lineage) matters(s, after *step, follows func(schema string) bool) bool {
+	last := l.lastOf(s.To, after)
 	switch {
-	case s.Kind == stepCreate, s.Kind == stepColumns && len(s.Renamed) == 0:
-		return len(known) > 0 && known[len(known)-1].Kind != stepCreate
-	case s.Kind == stepCopy && len(known) > 0:
+	case s.Kind == stepDrop:
+		return last != nil && last.To == s.To && !last.leavesEmpty()
+	case s.creates(), s.Kind == stepColumns && len(s.Renamed) == 0:
+		return last != nil && !last.creates()
+	case s.Kind == stepCopy && last != nil:
 		// Applications repeat CREATE TABLE IF NOT EXISTS ... LIKE.
-		last := known[len(known)-1]
 		return last.Kind != stepCopy || last.From != s.From
 	}
-	return len(known)+len(l.byName[s.From]) > 0 || follows(s.To.Schema) || s.From.Schema != "" && follows(s.From.Schema)
+	return len(l.byName[s.To])+len(l.byName[s.From]) > 0 || follows(s.To.Schema) || s.From.Schema != "" && follows(s.From.Schema)
 }
 
 // unplace makes all steps precede every reader, because their binlog is gone.
@@ -152,63 +176,6 @@ func (l *lineage) unplace() {
 	l.text, l.encoded = nil, 0
 	l.tracedFrom, l.tracedTo = event.Position{}, event.Position{}
 	l.rules = tracedRules{}
-}
-
-// pruneAbove is the number of steps above which obsolete ones are removed.
-const pruneAbove = 512
-
-// prune removes the steps before a position that lead only to tables that are
-// gone, or that a job has repeated since.
-func (l *lineage) prune(before *event.Position, gone func(ddl.Name) bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(l.steps) <= pruneAbove {
-		return
-	}
-	var kept []*step
-	keptAfter := map[*step]int{}   // of each removed step
-	needed := map[ddl.Name]bool{}  // whether the table with that name matters; by default, if it exists
-	next := map[ddl.Name]*step{}   // the rename that replaces it, unless something was made from it first
-	renewed := map[ddl.Name]bool{} // some rename replaces it
-	for _, s := range slices.Backward(l.steps) {
-		matters, decided := needed[s.To]
-		repeated := s.Kind == stepRename && (next[s.To] != nil && next[s.To].From == s.From || renewed[s.To] && l.swapsInPlainCopy(s))
-		if (s.At == nil || s.At.within(before)) && (repeated || decided && !matters || !decided && gone(s.To)) {
-			keptAfter[s] = len(kept)
-			continue
-		}
-		kept = append(kept, s)
-		needed[s.From], next[s.From] = true, nil
-		switch s.Kind {
-		case stepCreate:
-			needed[s.To] = false
-		case stepRename:
-			next[s.To], renewed[s.To] = s, true
-		}
-	}
-	if len(keptAfter) == 0 {
-		return
-	}
-	for s, n := range keptAfter {
-		s.index = len(kept) - n - 1 // a reader may still refer to it
-	}
-	slices.Reverse(kept)
-	l.set(kept)
-}
-
-// swapsInPlainCopy reports whether a renamed table has no lineage except the
-// table that it replaces. l.mu is held.
-func (l *lineage) swapsInPlainCopy(rename *step) bool {
-	for _, s := range slices.Backward(l.byName[rename.From]) {
-		switch {
-		case s.index >= rename.index:
-		case s.Kind == stepCreate, s.To != rename.From:
-			return true
-		case s.Kind != stepCopy || s.From != rename.To:
-			return false
-		}
-	}
-	return true
 }
 
 // clear removes all steps.
@@ -271,12 +238,17 @@ func (l *lineage) adopt(saved []step) (bool, error) {
 func (l *lineage) of(n ddl.Name, after *step) tableLineage {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return tableLineage{l, n, l.lastOf(n, after)}
+}
+
+// lastOf returns the last step of a name up to another step, or nil. l.mu is held.
+func (l *lineage) lastOf(n ddl.Name, after *step) *step {
 	list := l.byName[n]
 	i, _ := slices.BinarySearchFunc(list, indexOf(after)+1, func(s *step, index int) int { return cmp.Compare(s.index, index) })
 	if i == 0 {
-		return tableLineage{l: l, name: n}
+		return nil
 	}
-	return tableLineage{l, n, list[i-1]}
+	return list[i-1]
 }
 
 // Lineage returns the lineage of a table as of the newest known statement. The

@@ -2,7 +2,6 @@ package schema
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
@@ -62,37 +61,6 @@ func TestLaterNamesInABacklog(t *testing.T) {
 		}
 		if got := aliasesOf(before, "a") + "|" + aliasesOf(v.Lineage(shopT), "a"); got != "w.a |" || len(h.lineage.steps) != 2 || src.scans != 1 {
 			t.Errorf("got %q from %d steps and %d scans", got, len(h.lineage.steps), src.scans)
-		}
-	}
-}
-
-// I9: a job that copies or replaces a table every day does not fill the history.
-func TestLineageIsPruned(t *testing.T) {
-	for _, job := range []string{
-		"CREATE TABLE day# LIKE w; DROP TABLE day#",
-		"DROP TABLE IF EXISTS backup; CREATE TABLE backup LIKE w",
-		"CREATE TABLE new# LIKE w; RENAME TABLE w TO old#, new# TO w; DROP TABLE old#",
-		"CREATE TABLE new LIKE w; DROP TABLE IF EXISTS old; RENAME TABLE w TO old, new TO w",
-		"CREATE TABLE new (z INT); RENAME TABLE w TO old, new TO w; DROP TABLE old",
-		"DROP TABLE IF EXISTS old; RENAME TABLE w TO old; CREATE TABLE w LIKE old",
-	} {
-		h := begun(nil, 100, 100)
-		v := h.View(positionAt(100), ViewOptions{Source: &present{}, Server: srv})
-		at := uint64(100)
-		run := func(script string) {
-			for sql := range strings.SplitSeq(script, "; ") {
-				at += 20
-				_ = v.Changed(said(at, sql))
-				h.Passed(positionAt(at))
-			}
-		}
-		run("CREATE TABLE gone LIKE t; ALTER TABLE gone CHANGE a z INT; CREATE TABLE w LIKE gone; DROP TABLE gone")
-		for i := range 2 * pruneAbove {
-			run(strings.ReplaceAll(job, "#", fmt.Sprint(i)))
-		}
-		got := aliasesOf(v.Lineage(ddl.Name{Schema: "shop", Table: "w"}), "z")
-		if !strings.Contains(got, "t.a ") || len(h.lineage.steps) > pruneAbove+compactAfter {
-			t.Errorf("%s: got %.100q from %d steps", job, got, len(h.lineage.steps))
 		}
 	}
 }

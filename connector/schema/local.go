@@ -53,7 +53,7 @@ func (l *LocalDDL) Add(logged *binlog.Statement, local bool) (harmless bool) {
 	} else if len(steps) > 0 {
 		l.steps = append(l.steps, steps)
 	}
-	inherits := slices.ContainsFunc(steps, func(s *step) bool { return s.Kind != stepCreate })
+	inherits := slices.ContainsFunc(steps, func(s *step) bool { return !s.creates() })
 	return about.Whole && !inherits && !slices.ContainsFunc(about.Changes, func(c event.Change) bool { return !l.keepsRows(st, c) })
 }
 

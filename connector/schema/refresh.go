@@ -16,7 +16,7 @@ func (v *View) Refreshed(n ddl.Name) bool {
 	n = v.srv.Fold(n)
 	var fork *step
 	for _, s := range slices.Backward(l.byName[n]) {
-		takesName := s.To == n && (s.Kind == stepRename || s.Kind == stepCreate)
+		takesName := s.To == n && (s.Kind == stepRename || s.creates())
 		if !takesName || s.index > indexOf(v.lastStep) || s.index < indexOf(fork) {
 			continue
 		}

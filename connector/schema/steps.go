@@ -45,7 +45,7 @@ func stepsOf(st *ddl.Statement, srv ddl.Server) (steps []*step) {
 
 func creationOf(st *ddl.Statement, n ddl.Name, c *event.Change) (steps []*step) {
 	if st.Error == 0 && !ifNotExists.MatchString(st.Text) { // otherwise the former table may remain
-		steps = append(steps, &step{Kind: stepCreate, To: n})
+		steps = append(steps, &step{Kind: stepRecreate, To: n})
 	}
 	if c.Like != (event.Name{}) {
 		return append(steps, &step{Kind: stepCopy, From: ddl.Name{Schema: c.Like.Schema, Table: c.Like.Name}, To: n})
@@ -56,15 +56,38 @@ func creationOf(st *ddl.Statement, n ddl.Name, c *event.Change) (steps []*step) 
 	return steps
 }
 
-// recordLineage records a statement that follows a step, and returns the last
-// step up to it.
-func (v *View) recordLineage(after *step, at *version, st *ddl.Statement) *step {
-	return v.record(after, at, stepsOf(st, v.srv))
+// drops returns a step for each table that a statement drops, with the columns that it has
+// now. A replay gets none: the first read has recorded them, unless it was made by a release
+// without such steps, whose messages must not change (I5).
+func (v *View) drops(about *event.Statement, at *version) (steps []*step) {
+	v.h.mu.Lock()
+	defer v.h.mu.Unlock()
+	if len(v.h.defs.places[at.place()]) > 0 {
+		return nil
+	}
+	var names []ddl.Name
+	for _, c := range about.Changes {
+		switch {
+		case c.Action != event.ActionDrop && !c.Replaces:
+		case c.Object == event.ObjectTable:
+			names = append(names, ddl.Name{Schema: c.Schema, Table: c.Name})
+		case c.Object == event.ObjectDatabase:
+			names = v.Names(c.Schema)
+		}
+	}
+	for _, n := range names {
+		s := &step{Kind: stepDrop, To: n}
+		if state, def := v.Lookup(n); state == ddl.Known {
+			s.Columns = allColumns(def)
+		}
+		steps = append(steps, s)
+	}
+	return steps
 }
 
 // followRoster serves a view whose definitions are not kept.
-func (v *View) followRoster(st *ddl.Statement) {
-	for _, c := range ddl.Describe(st, v.srv).Changes {
+func (v *View) followRoster(about *event.Statement) {
+	for _, c := range about.Changes {
 		if c.Object != event.ObjectTable {
 			continue
 		}
@@ -75,10 +98,8 @@ func (v *View) followRoster(st *ddl.Statement) {
 	}
 }
 
+// record records a statement that follows a step, and returns the last step up to it.
 func (v *View) record(after *step, at *version, steps []*step) *step {
-	if len(steps) == 0 {
-		return after
-	}
 	last, added := v.lineage.lineage.record(after, at, steps, v.scope)
 	if added > 0 {
 		v.lineage.mu.Lock()

@@ -216,9 +216,12 @@ func (v *View) Changed(st *binlog.Statement) error {
 	if err := v.ends(st); err != nil {
 		return err
 	}
-	v.lastStep = v.recordLineage(v.lastStep, &version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next}, v.statement(st))
+	at := &version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next}
+	about := ddl.Describe(v.statement(st), v.srv)
+	steps := append(v.drops(about, at), stepsOf(v.statement(st), v.srv)...)
+	v.lastStep = v.record(v.lastStep, at, steps)
 	if v.lineage != v.h {
-		v.followRoster(v.statement(st))
+		v.followRoster(about)
 	}
 	if err := v.prepare(st); err != nil {
 		return err
@@ -232,7 +235,7 @@ func (v *View) Changed(st *binlog.Statement) error {
 	if err := v.current(); err != nil || !v.h.defs.known {
 		return err
 	}
-	place := placeOf(st.GTID, st.ServerUUID, st.File, st.Start)
+	place := at.place()
 	if old := v.h.defs.places[place]; len(old) > 0 {
 		for _, x := range old {
 			v.cur[x.name()] = x
@@ -249,7 +252,7 @@ func (v *View) Changed(st *binlog.Statement) error {
 		}
 	}
 	st.Defined = v.defined(v.h.defs.places[place])
-	st.NoEffect = len(v.h.defs.places[place]) == 0 && v.createsKnown(ddl.Describe(v.statement(st), v.srv).First())
+	st.NoEffect = len(v.h.defs.places[place]) == 0 && v.createsKnown(about.First())
 	if v.behind && v.ahead != nil {
 		for _, n := range ddl.Touched(v.statement(st), v.srv, nameless{v}) {
 			v.ahead[n] = max(v.ahead[n]-1, 0)

@@ -26,6 +26,19 @@ func HasColumnRules(d *config.Destination) bool {
 	return len(d.Columns) > 0 || slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return len(s.Columns) > 0 })
 }
 
+// RuledTables returns the table patterns of the column rules of a destination and its sinks.
+func RuledTables(d *config.Destination) (patterns []string) {
+	for _, rule := range d.Columns {
+		patterns = append(patterns, rule.Table)
+	}
+	for _, s := range d.Sinks {
+		for _, rule := range s.Columns {
+			patterns = append(patterns, rule.Table)
+		}
+	}
+	return patterns
+}
+
 // Inheritance describes the column rules that a table inherits, and the filters
 // that it does not.
 func Inheritance(cfg *config.Config, d *config.Destination, s *config.Sink, t *event.Table) (inherited, unfiltered []string, err error) {

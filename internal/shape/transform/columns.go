@@ -77,6 +77,10 @@ type treatment struct {
 	action action
 	length int // for truncated and hashed; a hash of length 0 is whole
 	rule   *columnRule
+
+	// orRemove removes a column whose type does not suit the action. A rule that has outlived
+	// its table may meet unrelated data, which is no reason to stop.
+	orRemove bool
 }
 
 func (t treatment) errorf(format string, args ...any) error {
@@ -180,7 +184,7 @@ func projectValue(t *event.Table, key []int, selectors []selector, to Routing) (
 		if how.action == hashed && (how.rule.ClearKey || !slices.Contains(key, i)) {
 			how.length = how.rule.hasher.lengthFor(column)
 		}
-		if err := p.add(i, column, how); err != nil {
+		if err := p.add(i, column, how); err != nil && !how.orRemove {
 			return nil, err
 		}
 	}

@@ -61,6 +61,7 @@ func (p *Program) selectors(t *event.Table) (all []selector) {
 // inheritColumn adds the selectors that reach a column through its aliases.
 func inheritColumn(all []selector, t *event.Table, column string, own, inherited []*columnRule) []selector {
 	add := func(how treatment, a event.Alias, name string) {
+		how.orRemove = a.Dropped
 		all = append(all, selector{treatment: how, name: name, pattern: exactly(column), via: &a})
 	}
 	var omissions []selector
@@ -132,7 +133,7 @@ func (p *Program) Unfiltered(t *event.Table) (notes []string) {
 		return nil
 	}
 	for _, a := range t.Aliases("") {
-		if lost := p.lostCondition(tableOf(a, t), t); lost != nil {
+		if lost := p.lostCondition(tableOf(a, t), t); lost != nil && !a.Dropped {
 			note := fmt.Sprintf("%s selects rows of %s.%s, but not of this table", lost.locate("where"), a.Schema, a.Table)
 			if !slices.Contains(notes, note) {
 				notes = append(notes, note)

@@ -61,8 +61,11 @@ func TestRulesFollowTheData(t *testing.T) {
 		{strings.Repeat(fmt.Sprintf(ghost, "a b")+"; ", 50) + fmt.Sprintf(ghost, "ssn tax"), "users id tax", nil, "id tax*"},
 		{fmt.Sprintf(percona, "ssn tax") + "; " + fmt.Sprintf(percona, "tax nr"), "users id nr", nil, "id nr*"},
 		{"ALTER TABLE users CHANGE ssn tax TEXT; CREATE TABLE __users_new (id INT)", "__users_new id tax", nil, "id tax*"},
+		{"CREATE TABLE a LIKE users; DROP TABLE a; CREATE TABLE a (id INT)", "a id ssn", nil, "id ssn*"},
+		{"CREATE TABLE a LIKE users; DROP TABLE a; CREATE TABLE a (id INT)", "a id ssn", []ColumnRule{mask, release("shop.a")}, "id ssn"},
 
 		// The rule has only the later name.
+		{"RENAME TABLE a TO b; ROW; DROP TABLE b; CREATE TABLE b (id INT); RENAME TABLE b TO users", "b id ssn", nil, "id ssn*"},
 		{"ROW; RENAME TABLE clients TO users", "clients id ssn", nil, "id ssn*"},
 		{"ROW; ALTER TABLE users CHANGE pin ssn TEXT", "users id pin", nil, "id pin*"},
 		{"ROW; " + fmt.Sprintf(ghost, "pin ssn"), "users id pin", nil, "id pin*"},
@@ -71,7 +74,8 @@ func TestRulesFollowTheData(t *testing.T) {
 		// Unrelated data.
 		{"CREATE TABLE users LIKE template; CREATE TABLE staff LIKE template", "staff id ssn", nil, "id ssn"},
 		{"ROW; CREATE TABLE users LIKE template", "template id ssn", nil, "id ssn"},
-		{"CREATE TABLE a LIKE users; DROP TABLE a; CREATE TABLE a (id INT)", "a id ssn", nil, "id ssn"},
+		{"CREATE TABLE new LIKE users; RENAME TABLE users TO old, new TO users; DROP TABLE IF EXISTS new; CREATE TABLE new LIKE a", "new id ssn", nil, "id ssn"},
+		{"CREATE TABLE b LIKE a; ROW; DROP TABLE b; CREATE TABLE b LIKE users; RENAME TABLE users TO old, b TO users", "b id ssn", nil, "id ssn"},
 		{"RENAME TABLE a TO users; CREATE TABLE a (id INT)", "a id ssn", nil, "id ssn"},
 		{"CREATE TABLE b LIKE a; RENAME TABLE a TO users, b TO a", "a id ssn", nil, "id ssn"},
 
@@ -118,6 +122,26 @@ func TestInheritedRuleKeepsKeys(t *testing.T) {
 	capture, _ := NewCapture(rules, nil)
 	if _, err := capture.Removed(table, 0); err == nil || !capture.Covers(table) {
 		t.Error("a destination's rule removed a key column")
+	}
+}
+
+func TestRuleOfADroppedTable(t *testing.T) {
+	p := compile(t, Rules{Columns: []ColumnRule{{Table: "shop.users", Mask: list("ssn")}}, Filters: []FilterRule{{Table: "shop.users", Where: "id > 0"}}})
+	for _, create := range []string{"TABLE", "TABLE IF NOT EXISTS"} {
+		table := tableAfter(t, "CREATE TABLE a LIKE users; DROP TABLE a; CREATE "+create+" a (id INT)", "a id ssn")
+		table.Columns[1] = event.Column{Name: "ssn", Type: event.TypeLong}
+		if err := table.Compile(); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := p.Columns(table, []int{0}, Routing{}); err != nil || len(c.Value.Table.Columns) != 1 {
+			t.Errorf("%s: a column that cannot be masked was not removed: %v", create, err)
+		}
+		if _, err := p.Columns(table, []int{1}, Routing{}); err == nil {
+			t.Errorf("%s: a protected key did not stop the sink", create)
+		}
+		if notes := p.Unfiltered(table); notes != nil {
+			t.Errorf("%s: the filter has outlived its table: %q", create, notes)
+		}
 	}
 }
 
