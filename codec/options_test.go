@@ -56,6 +56,9 @@ func TestValueOptionsAndWarnings(t *testing.T) {
 		iso      = debeziumWith(debezium.Options{Time: "isostring", Booleans: true})
 		avro     = debeziumWith(debezium.Options{Time: "isostring", Booleans: true, Avro: true})
 		portable = debeziumWith(debezium.Options{Schemas: true, PortableSchemas: true})
+		formats  = debezium.TimeFormats{Date: "dd.MM.yyyy", Time: "HHmmss,SSSSSS", Datetime: "yyyy-MM-dd HH:mm:ss"}
+		text     = debeziumWith(debezium.Options{Schemas: true, TimeFormats: formats})
+		avroText = debeziumWith(debezium.Options{Avro: true, KeyConverter: "avro", TimeFormats: formats})
 		rows     = func(log *slog.Logger) (codec.Codec, error) {
 			return flat.New(flat.Options{Booleans: true, JSONStrings: true, Logger: log})
 		}
@@ -86,6 +89,12 @@ func TestValueOptionsAndWarnings(t *testing.T) {
 		{portable, date, "0000-00-00", `{"c":0}`, `{"c":null}`, "invalid date"},
 		{portable, clock, "24:00:00.000000", "", `{"c":null}`, "outside one day"},
 		{portable, binary, "a", `column.length":"255"`, `"bytes","optional":true,"field":"c"`, ""},
+		{text, date, "1965-03-04", `{"c":"04.03.1965"}`, `{"type":"string","optional":true,"field":"c"}`, ""},
+		{text, date, "0000-00-00", "", `{"c":"01.01.1970"}`, "invalid date"},
+		{text, event.Column{Type: event.TypeDate, Nullable: true}, "2024-02-00", "", `{"c":null}`, "invalid date"},
+		{text, clock, "25:00:00.000000", "", `{"c":"000000,000000"}`, "outside one day"},
+		{text, datetime, "2024-02-29 12:34:56.120000", `{"c":"2024-02-29T12:34:56.12Z"}`, `{"c":"2024-02-29T12:34:56.12Z"}`, ""},
+		{avroText, date, "0000-00-00", "\x02\x1401.01.1970", "\x02\x1401.01.1970", "invalid date"},
 		{rows, boolean, "1", `{"c":1}`, `{"c":true}`, ""},
 		{rows, boolean, "2", `{"c":2}`, `{"c":true}`, "becomes true"},
 		{rows, document, `"42"`, "", `{"c":"\"42\""}`, ""},

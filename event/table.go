@@ -113,6 +113,9 @@ type Column struct {
 	// expression other than the current time.
 	Default *Default `json:"-"`
 
+	// InKey is set by a sink on a date or time that identifies rows, so that no format shortens it.
+	InKey bool `json:"-"`
+
 	// Set by a sink's column rules, for message schemas.
 	Masked      bool `json:"-"` // values are masks or hashes
 	TruncatedTo int  `json:"-"` // longer values are cut to this length; 0 if none are

@@ -15,7 +15,7 @@ import (
 func (c *Codec) appendAvroKey(dst []byte, p *plan, r *event.Row, key []int) (_ []byte, err error) {
 	for _, k := range key {
 		v, col := keyValue(r, k), &p.keys[k]
-		if col.nullable {
+		if col.optional {
 			if v.IsNull() {
 				dst = append(dst, avro.Null)
 				continue

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	unicode "unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/event"
@@ -99,6 +100,9 @@ func (c *Codec) avroInvalid(dst []byte, v *event.Value, col *column) ([]byte, er
 	}
 	if col.nullable {
 		return append(dst[:len(dst)-1], avro.Null), nil
+	}
+	if col.pattern != nil {
+		return avro.AppendBytes(dst, col.pattern.Append(nil, time.Unix(0, 0))), nil
 	}
 	if epoch := col.encoding.epoch(); epoch != "0" {
 		return avro.AppendBytes(dst, strings.Trim(epoch, `"`)), nil

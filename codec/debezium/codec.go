@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/internal/jsonvalue"
@@ -18,6 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // Version is the value of source.version: the Debezium release that the format
@@ -64,9 +66,18 @@ type Options struct {
 	// Booleans writes TINYINT(1) as a boolean. Keys keep the number, so they stay distinct.
 	Booleans bool
 
+	// TimeFormats writes the types that have a pattern as optional strings. It overrides the
+	// other options. A key column gets ISO 8601 instead of a pattern that would lose part of it.
+	TimeFormats TimeFormats
+	Location    *time.Location // of TimeFormats.Timestamp; nil means UTC
+
 	// Logger, if set, gets one warning for each column of which the format changes a value.
 	Logger *slog.Logger
 }
+
+// TimeFormats has a Java date pattern for each type, or "". A pattern can have literals and
+// those of the fields yyyy, MM, dd, HH, mm, ss, S to SSSSSS and XXX that its type has.
+type TimeFormats struct{ Date, Time, Datetime, Timestamp string }
 
 // The values of the options that are not free text, the defaults first.
 var (
@@ -92,6 +103,7 @@ type Codec struct {
 	adaptive        bool // time: milliseconds where they suffice
 	connectTime     bool
 	isoTime         bool
+	timeFormats     timeformat.Set
 	preciseUnsigned bool
 	binaryText      bool // byte strings are strings to Connect
 	appendBinary    func(dst, content []byte) []byte
@@ -171,6 +183,10 @@ func New(o Options) (*Codec, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	c.timeFormats, err = timeformat.Parse(timeformat.Texts(o.TimeFormats), o.Location)
+	if err != nil {
+		return nil, fmt.Errorf("debezium: time_formats: %w", err)
 	}
 	c.head = append(quoted([]byte(`","name":`), o.Name), `,"ts_ms":`...)
 	c.plans = plans.New(c.newPlan)

@@ -20,7 +20,7 @@ const earlyTimestamp = "1970-01-02T00:00:00Z"
 // Avro values need no defaults, because all their fields are optional.
 func (c *Codec) defaults(source *event.Column, col *column) (inValue, inKey string) {
 	d := source.Default
-	if d == nil || c.earlier || c.portable {
+	if d == nil || c.earlier || c.portable || c.timeFormats[source.Class] != nil {
 		return "", ""
 	}
 	strict, strictColumn := *c, *col

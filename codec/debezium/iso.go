@@ -15,16 +15,21 @@ func isoEncoding(class event.Class) (_ encoding, _ fieldSchema, applies bool) {
 		return isoTime, named("string", "io.debezium.time.IsoTime"), true
 	case event.ClassDatetime:
 		return isoDatetime, named("string", "io.debezium.time.IsoTimestamp"), true
+	case event.ClassTimestamp:
+		return zoned, named("string", "io.debezium.time.ZonedTimestamp"), true
 	}
 	return 0, fieldSchema{}, false
 }
 
-// appendISO appends a date or time in ISO 8601. valid is false if it has no such form.
+// appendISO appends a date or time in ISO 8601, or in its column's pattern. valid is false if it has no such form.
 func appendISO(dst []byte, v *event.Value, col *column) (_ []byte, valid bool, err error) {
-	if col.encoding == zoned {
+	if col.encoding == zoned && col.pattern == nil {
 		return appendZoned(dst, v)
 	}
 	dst, micros, valid, err := temporal(dst, v, col)
+	if col.pattern != nil {
+		return col.pattern.Append(dst, time.UnixMicro(micros)), valid, err
+	}
 	layout := time.RFC3339Nano
 	switch col.encoding {
 	case isoDate:

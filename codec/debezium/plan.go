@@ -13,7 +13,8 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
-	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/timepattern"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // How a value becomes JSON.
@@ -53,12 +54,15 @@ type column struct {
 	encoding  encoding
 	write     jsonvalue.Writer
 	nullable  bool
+	optional  bool   // in schemas, which a field with a time format always is
 	schema    []byte // `{"type":…}`
 	field     []byte // schema: `,{"type":…,"field":"name"}`
 	keySchema []byte // like schema and field, in a key
 	keyField  []byte
 	absent    []byte // placeholder for a value missing from both images; nil if none
 	empty     uint64 // bit of a SET's empty value; 0 if it has none
+
+	pattern *timepattern.Pattern // replaces the text of an ISO encoding, unless nil
 
 	loss *loss.Warning // nil in keys, which are also encoded for invented rows
 }
@@ -126,8 +130,10 @@ func (c *Codec) newPlan(t *event.Table) (*plan, int) {
 	p := &plan{columns: make([]column, len(t.Columns)), image: make(jsonvalue.Object, len(t.Columns)), keyField: -1}
 	p.keys = make([]column, len(t.Columns))
 	weight := 200
-	for i := range t.Columns {
-		p.keys[i] = c.newColumn(&t.Columns[i])
+	t = timeformat.MarkKeys(t)
+	for i, keyColumn := range t.Columns {
+		keyColumn.InKey = true // AppendKey takes any columns
+		p.keys[i] = c.newColumn(&keyColumn)
 		c.setValueColumn(p, t, i)
 		p.image[i] = c.newMember(&p.columns[i])
 		weight += jsonvalue.MemberBytes + 750 + 4*len(p.columns[i].field)
@@ -162,7 +168,7 @@ func (c *Codec) newPlan(t *event.Table) (*plan, int) {
 func (c *Codec) setValueColumn(p *plan, t *event.Table, i int) {
 	col := &p.columns[i]
 	*col = p.keys[i]
-	if c.portable || c.booleans {
+	if c.portable || c.booleans || c.timeFormats.Loses(&t.Columns[i]) {
 		*col = c.newValueColumn(t.Columns[i])
 	}
 	col.loss = c.losses.Column(t, i)
@@ -191,8 +197,10 @@ func (c *Codec) newColumnAs(col *event.Column, enc encoding, schema fieldSchema)
 	if n := slices.Index(col.Members, ""); col.Class == event.ClassSet && n >= 0 && !c.portable {
 		out.empty = 1 << n
 	}
+	out.pattern = c.timeFormats.For(col)
+	out.optional = col.Nullable || c.timeFormats[col.Class] != nil
 	out.write = c.writer(col, &out)
-	open := `{"type":` + schema.typ + `,"optional":` + strconv.FormatBool(col.Nullable) + schema.more + ruleParameters(col)
+	open := `{"type":` + schema.typ + `,"optional":` + strconv.FormatBool(out.optional) + schema.more + ruleParameters(col)
 	out.name = append(quoted([]byte{','}, out.fieldName), ':')
 	field := func(defaultValue string) []byte {
 		return append(quoted([]byte(","+open+defaultValue+`,"field":`), out.fieldName), '}')
@@ -322,6 +330,10 @@ func members(name string, labels []string) fieldSchema {
 
 // encodingOf returns a column's value encoding and field schema.
 func (c *Codec) encodingOf(col *event.Column) (encoding, fieldSchema) {
+	if c.timeFormats[col.Class] != nil {
+		enc, _, _ := isoEncoding(col.Class)
+		return enc, basic("string")
+	}
 	if c.portable {
 		return c.portableEncoding(col)
 	}
@@ -411,7 +423,7 @@ func (c *Codec) declaredEncoding(col *event.Column) (encoding, fieldSchema) {
 		switch {
 		case c.connectTime:
 			return momentMillis, named("int64", "org.apache.kafka.connect.data.Timestamp")
-		case c.adaptive && digits(col) <= 3:
+		case c.adaptive && timeformat.Digits(col) <= 3:
 			return momentMillis, named("int64", "io.debezium.time.Timestamp")
 		}
 		return moment, named("int64", "io.debezium.time.MicroTimestamp")
@@ -450,15 +462,6 @@ func (c *Codec) declaredEncoding(col *event.Column) (encoding, fieldSchema) {
 
 // structType is the type of a field that has fields.
 func structType(fields string) string { return `"struct","fields":[` + fields }
-
-// digits is the number of fraction digits of a DATETIME or TIMESTAMP column.
-func digits(col *event.Column) int {
-	if col.Type != event.TypeDatetime && col.Type != event.TypeTimestamp {
-		return int(col.Meta)
-	}
-	// Of the old format only the declaration knows: datetime(n).
-	return sqlvalue.Argument(col.SQLType, 0, 0)
-}
 
 // unavailable is what Debezium writes for a value that the binlog does not hold, where the field's type has room for it.
 const unavailable = "__debezium_unavailable_value"

@@ -52,6 +52,9 @@ func (c *Codec) writer(source *event.Column, col *column) jsonvalue.Writer {
 			if err == nil && !valid {
 				return c.invalid(dst[:at], v, col)
 			}
+			if err == nil && col.pattern != nil {
+				return jsontext.Close(dst, at+1), nil // its literals may need escapes
+			}
 			return append(dst, '"'), err
 		}
 	case date, moment, momentMillis, clock, clockMillis, clockOfDay:
@@ -147,6 +150,9 @@ func (c *Codec) invalid(dst []byte, v *event.Value, col *column) ([]byte, error)
 	if col.nullable {
 		return append(dst, "null"...), nil
 	}
+	if col.pattern != nil {
+		return jsontext.AppendString(dst, col.pattern.Append(nil, time.Unix(0, 0))), nil
+	}
 	return append(dst, col.encoding.epoch()...), nil
 }
 
@@ -188,7 +194,7 @@ func temporal(dst []byte, v *event.Value, col *column) (_ []byte, n int64, valid
 		return dst, micros, micros >= 0 && micros < day, nil
 	case isoTime:
 		if micros == day {
-			col.loss.Report("24:00:00 becomes 00:00:00", otherTimeMode)
+			col.loss.Report("24:00:00 becomes 00:00:00", otherTimeMode+" and debezium.time_formats.time")
 		}
 		return dst, micros, micros >= 0 && micros <= day, nil
 	case clockMillis:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // Layout describes how the sink's settings shape the rows of a table.
@@ -32,7 +33,8 @@ func (v *Previewer) Layout(ctx context.Context, t *event.Table) (Layout, error) 
 func (pl *plan) layout() Layout {
 	l := Layout{KeyField: pl.routing.KeyField, KeyValue: pl.routing.KeyValue(), Key: pl.key,
 		Filtered: pl.filter.HasConditions(), SkipsSnapshots: pl.filter.SkipsSnapshots()}
-	l.Value, _ = pl.valueTable()
+	value, _ := pl.valueTable()
+	l.Value = timeformat.MarkKeys(value)
 	for op := event.Insert; op <= event.Delete; op++ {
 		if pl.filter.Skips(op) {
 			l.Skipped = append(l.Skipped, op)

@@ -9,6 +9,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/shape/transform"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -178,6 +179,7 @@ func (p *planner) keyPlan(t *event.Table) (*plan, error) {
 			}
 			pl.key = append(pl.key, i)
 		}
+		pl.keyed = timeformat.MarkKeys(pl.keyed, pl.key...) // a codec knows only the table's own key
 		break
 	}
 	return pl, nil
