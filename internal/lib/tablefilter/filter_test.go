@@ -162,6 +162,7 @@ func TestUnmet(t *testing.T) {
 		{[]string{"shop.*", "!shop.tmp_*"}, false, "!shop.tmp_*"},
 		{[]string{"shop.*", "!(?-i)shop.Orders", "!shop.orders", "!sys.*"}, false, "!(?-i)shop.Orders"},
 		{[]string{"*.*"}, false, ""},
+		{[]string{"*.*", "!maxwell.*"}, false, ""},
 		{[]string{"shop.items", "Shop.Items", `a\.b.?`}, false, "shop.items"},
 		{[]string{"shop.items", "SHOP.ORDERS"}, true, ""},
 		{[]string{"*.user", "my?ql.user", "mysql.user"}, false, "*.user my?ql.user"},

@@ -7,7 +7,8 @@ import (
 
 // Unmet returns the patterns, including exclusions, that match none of the
 // given (schema, table) pairs. It omits exclusions of system schemas, whose
-// tables most accounts cannot list.
+// tables most accounts cannot list, and of Maxwell's own database, which migrate
+// writes whether it exists or not.
 func (f *Filter) Unmet(tables iter.Seq2[string, string]) (patterns []string) {
 	if f == nil {
 		return nil
@@ -29,7 +30,8 @@ func (f *Filter) Unmet(tables iter.Seq2[string, string]) (patterns []string) {
 	}
 	for i, p := range f.text {
 		schema, _ := f.rules[i].tables().Names()
-		if !met[i] && (!f.rules[i].exclude || !IsSystem(schema)) {
+		precaution := f.rules[i].exclude && IsSystem(schema) || p == "!maxwell.*"
+		if !met[i] && !precaution {
 			patterns = append(patterns, p)
 		}
 	}
