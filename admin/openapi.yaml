@@ -432,6 +432,7 @@ components:
         lag_seconds: {type: number, description: "age of the oldest change not yet acknowledged by every sink; 0 when there is none"}
         source_stalled: {type: boolean, description: "changes do not reach the server that is read; error says why"}
         replica_delay_seconds: {type: number, description: "how far that server is behind its own source; absent unless it is a replica that reports it"}
+        read_up_to: {type: string, format: date-time, description: "the reader has passed all that the source committed before then"}
         lag_bytes: {type: integer, format: int64, description: "binlog bytes not read yet"}
         bytes: {type: integer, format: int64, description: "binlog bytes read"}
         events: {type: integer, format: int64, description: "binlog events read"}
@@ -585,6 +586,8 @@ components:
         reason: {type: string}
         fix: {type: string, description: "the command or change that makes the table equal"}
         choice: {type: string, enum: [delete, adopt], description: "the recovery choice in fix, if any"}
+        awaits: {type: string, enum: [repair, operator], description: "present while a copy of the topic is incomplete; repair includes a fill"}
+        repaired_up_to: {type: string, format: date-time, description: "while it awaits a repair: earlier drift is repaired"}
         deletes_waiting: {type: integer, format: int64}
         absent_rows: {type: integer, format: int64, description: "have no message and need none"}
         other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
@@ -602,6 +605,8 @@ components:
         reason: {type: string}
         fix: {type: string, description: "the command or change that makes the table equal"}
         choice: {type: string, enum: [delete, adopt], description: "the recovery choice in fix, if any"}
+        awaits: {type: string, enum: [repair, operator], description: "present while a copy of the topic is incomplete; repair includes a fill"}
+        repaired_up_to: {type: string, format: date-time, description: "while it awaits a repair: earlier drift is repaired"}
         deletes_waiting: {type: integer, format: int64}
         absent_rows: {type: integer, format: int64, description: "have no message and need none"}
         other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
@@ -619,6 +624,8 @@ components:
         reason: {type: string}
         fix: {type: string, description: "the command or change that makes the table equal"}
         choice: {type: string, enum: [delete, adopt], description: "the recovery choice in fix, if any"}
+        awaits: {type: string, enum: [repair, operator], description: "present while a copy of the topic is incomplete; repair includes a fill"}
+        repaired_up_to: {type: string, format: date-time, description: "while it awaits a repair: earlier drift is repaired"}
         deletes_waiting: {type: integer, format: int64}
         absent_rows: {type: integer, format: int64, description: "have no message and need none"}
         other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}

@@ -58,6 +58,8 @@ type Destination struct {
 	Stalled      bool     `json:"source_stalled,omitempty"`        // changes do not reach the server that is read; Error says why
 	ReplicaDelay *float64 `json:"replica_delay_seconds,omitempty"` // of that server, if it is a replica; nil while unknown
 
+	ReadUpTo time.Time `json:"read_up_to,omitzero"` // the reader has passed all that the source committed before then
+
 	Source    string     `json:"source,omitempty"`     // the server's address
 	OwnerNode string     `json:"owner_node,omitempty"` // the name of the process that has the lease, or keeps a stop
 	Retention *Retention `json:"retention,omitempty"`  // nil while unknown

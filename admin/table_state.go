@@ -21,6 +21,9 @@ type TableState struct {
 	Fix    string    `json:"fix,omitempty"`
 	Choice string    `json:"choice,omitempty"` // the recovery choice in Fix, if any: delete or adopt
 
+	Awaits       string    `json:"awaits,omitempty"`        // "repair" (or fill) or "operator", while a copy of the topic is incomplete
+	RepairedUpTo time.Time `json:"repaired_up_to,omitzero"` // with "repair": earlier drift is repaired
+
 	DeletesWaiting int64 `json:"deletes_waiting,omitempty"`
 	AbsentRows     int64 `json:"absent_rows,omitempty"` // have no message and need none, such as rows older than the sink
 

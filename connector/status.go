@@ -34,6 +34,10 @@ type Status struct {
 	SourceAsked time.Time     // when the source was last asked for its position
 	Snapshot    Snapshot      // progress of the active snapshot
 
+	// ReadUpTo is a local time. The primary reader has delivered all that was committed before
+	// it, allowing for ReplicaDelay. It is zero until the source has been asked for its position.
+	ReadUpTo time.Time
+
 	// LagKnown reports whether Behind, Lag and LagBytes are current. It is false
 	// while the source is unreachable.
 	LagKnown bool
@@ -123,6 +127,7 @@ func (c *Connector) Status() Status {
 	w := c.watcher.Report()
 	s.File, s.Offset = w.File, w.Offset
 	s.SourceFile, s.SourceAt, s.SourceAsked = w.SourceFile, w.SourceAt, w.SourceAsked
+	s.ReadUpTo = w.ReadUpTo
 	s.LagBytes, s.Behind = w.LagBytes, w.Behind
 	s.LagKnown = w.LagKnown && s.Connected && time.Since(w.SourceAsked) < c.opt.PollPeriod+c.opt.ReadTimeout
 	s.ReplicaDelay, s.ReplicaDelayKnown = w.ReplicaDelay, w.ReplicaDelayKnown && s.LagKnown

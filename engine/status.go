@@ -95,6 +95,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 		RingEvents: int64(ring.RingEvents), RingBytes: ring.RingBytes, RingLimit: ring.MaxBytes,
 		Snapshot: state.SnapshotReport(p.Snapshots.Status(), main.Snapshot),
 		Scan:     (*admin.Scan)(main.Scan),
+		ReadUpTo: main.ReadUpTo,
 	}
 	if out.Stalled = link.Stalled != nil; link.ReplicaDelayKnown {
 		out.ReplicaDelay = new(link.ReplicaDelay.Seconds())

@@ -150,7 +150,7 @@ var (
 	}, "|") + `)$`)
 
 	// transientField matches measurements that are present only at times.
-	transientField = regexp.MustCompile(`\.(rows_per_second|busiest_tables|retention)$`)
+	transientField = regexp.MustCompile(`\.(rows_per_second|read_up_to|repaired_up_to|busiest_tables|retention)$`)
 )
 
 // stableJSON removes what differs between two runs of one binary.

@@ -24,6 +24,7 @@ type poller struct {
 	s     *source.Session
 	sv    *source.Server
 	polls int
+	goal  binlogEnd // see Report.advance
 
 	files     []source.BinlogFile // as last listed
 	purged    event.GTIDSet
@@ -50,6 +51,7 @@ func (p *poller) disconnect() {
 	p.s.Close()
 	p.s = nil
 	p.files = nil
+	p.goal = binlogEnd{}
 }
 
 func (p *poller) update(ctx context.Context) (err error) {
@@ -65,6 +67,7 @@ func (p *poller) update(ctx context.Context) (err error) {
 		}
 		p.sv, p.polls, p.filtersAt = read, 0, time.Time{}
 	}
+	asked := time.Now()
 	o, err := w.list.Observe(ctx, p.s, p.sv)
 	if err != nil {
 		return err
@@ -75,7 +78,7 @@ func (p *poller) update(ctx context.Context) (err error) {
 	if read, end := event.FileNumber(status.File), event.FileNumber(o.file); o.file != "" && (end < read || end == read && o.offset < status.Offset) {
 		w.doubted.Store(true)
 	}
-	if err := errors.Join(p.reportLag(ctx, &status, &o), p.noticePurge(ctx, o.Server)); err != nil {
+	if err := errors.Join(p.reportLag(ctx, &status, &o, asked), p.noticePurge(ctx, o.Server)); err != nil {
 		return err
 	}
 	if p.polls++; p.polls%pollsPerSettingsCheck == 1 {
@@ -91,7 +94,7 @@ func (p *poller) update(ctx context.Context) (err error) {
 	return err
 }
 
-func (p *poller) reportLag(ctx context.Context, status *Report, o *Observation) (err error) {
+func (p *poller) reportLag(ctx context.Context, status *Report, o *Observation, asked time.Time) (err error) {
 	// A listing opens every file and delays rotations. Closed files keep their sizes.
 	listed := len(p.files) > 0 && p.files[len(p.files)-1].Name == o.file
 	if o.file != "" && status.File != o.file && !listed {
@@ -103,6 +106,8 @@ func (p *poller) reportLag(ctx context.Context, status *Report, o *Observation) 
 		p.w.files, p.w.observed = p.files, *o
 		s.SourceFile, s.SourceAt, s.SourceAsked, s.LagKnown = o.file, o.offset, time.Now(), o.file != ""
 		s.ReplicaDelay, s.ReplicaDelayKnown = o.Replica.Delay()
+		end := event.Position{File: o.file, Offset: o.offset}
+		s.advance(&p.goal, binlogEnd{end, asked.Add(-s.ReplicaDelay)})
 	})
 	return nil
 }

@@ -42,6 +42,7 @@ type Report struct {
 	SourceFile  string // with SourceAt, the end of the binlog at SourceAsked
 	SourceAt    uint64
 	SourceAsked time.Time
+	ReadUpTo    time.Time // the reader has delivered all that was committed before then
 
 	LagKnown bool
 	Behind   bool

@@ -72,6 +72,7 @@ func (w Describer) Table(t *Table) admin.TableState {
 	d := Decide(t, w.Settings)
 	out := admin.TableState{Table: t.Name(), Topic: t.Topic, State: d.State, Since: d.Since, Reason: d.Reason, Fix: d.Fix.Change, Choice: d.Fix.Choice,
 		AbsentRows: t.Absent, OtherKeys: t.Others.Keys}
+	out.Awaits, out.RepairedUpTo = t.awaits(d, w.Settings)
 	switch {
 	case d.Fix.Choice != "":
 		out.Fix = w.choice(t.SinkTable, d.Fix.Choice)
