@@ -137,6 +137,11 @@ func (c *generatedClickHouse) update() { c.apply(c.flags...) }
 
 // apply runs the recipe, and returns what ClickHouse prints.
 func (c *generatedClickHouse) apply(flags ...string) string {
+	script, _ := c.m.runRecipe(flags...)
+	return c.applyScript(script)
+}
+
+func (c *generatedClickHouse) applyScript(script string) string {
 	quote := func(name string) string { return quoteName(strings.ReplaceAll(name, `\`, `\\`)) }
 	expressions := map[string]string{"binary": "hex(%s)", "varbinary": "hex(%s)", "blob": "hex(%s)", "timestamp": "toTimeZone(%s, 'UTC')"}
 	c.tables = c.m.sourceTables()
@@ -144,6 +149,5 @@ func (c *generatedClickHouse) apply(flags ...string) string {
 	for name, source := range c.tables {
 		c.selects[name] = "SELECT " + source.selection(quote, expressions) + " FROM " + quote(name) + " FINAL"
 	}
-	script, _ := c.m.runRecipe(flags...)
 	return c.query(script)
 }

@@ -25,6 +25,8 @@ type database interface {
 	typeOf(table, column string) string
 	// apply runs statements that end their lines, and returns what they print.
 	apply(script string) string
+	// try is like apply, and its error includes the output.
+	try(script string) (string, error)
 }
 
 type mysqlDatabase struct {
@@ -75,6 +77,21 @@ func (d mysqlDatabase) apply(script string) (output string) {
 		}
 	}
 	return output
+}
+
+func (d mysqlDatabase) try(script string) (output string, err error) {
+	conn := d.Connect(d.name)
+	defer conn.Close()
+	for statement := range strings.SplitSeq(strings.TrimSpace(script), ";\n") {
+		result, err := conn.Execute(statement)
+		if err != nil {
+			return output, fmt.Errorf("%s%w", output, err)
+		}
+		if result.HasResultset() && result.RowNumber() > 0 {
+			output += string(result.Values[0][0].AsString()) + "\n"
+		}
+	}
+	return output, nil
 }
 
 type postgresDatabase struct {
@@ -150,6 +167,14 @@ func (d postgresDatabase) rows() results {
 func (d postgresDatabase) typeOf(table, column string) string {
 	typ := d.run(fmt.Sprintf(`SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = '"%s"'::regclass AND attname = '%s'`, table, strings.ReplaceAll(column, "'", "''")))
 	return strings.TrimSuffix(string(typ), " without time zone")
+}
+
+func (d postgresDatabase) try(script string) (string, error) {
+	out, err := d.client(script).CombinedOutput()
+	if err != nil {
+		err = fmt.Errorf("%s%w", out, err)
+	}
+	return string(out), err
 }
 
 func (d postgresDatabase) apply(script string) string { return string(d.run(script)) }

@@ -6,7 +6,8 @@
 // and one that starts after the compaction.
 //
 // TestTargets runs the output of init --for and recipe, also on the tables of schema_test.go.
-// TestMigrations requires that recipe --sync brings those copies through migrations.
+// TestMigrations requires that recipe --sync brings those copies through migrations, and
+// TestDeployments that the guide's commands do so when they run immediately after each one.
 //
 // For the clients, the page's table gives a recipe's init flags and links to its section.
 // The section's YAML goes into the sink, and its other code blocks and linked examples are the consumer.

@@ -35,6 +35,7 @@ type mirror struct {
 	binary, file, admin string
 	child               *process.Child
 	marks               int
+	repairDelay         string
 
 	// For the recipe command.
 	target        string
@@ -66,7 +67,7 @@ func newMirror(t *testing.T, binary, server string, r recipe, b broker) *mirror 
 	db := testenv.MySQL(t, server)
 	m := &mirror{
 		t: t, recipe: r, broker: b, db: db, schema: db.Database(),
-		binary: binary, file: filepath.Join(t.TempDir(), "config.yaml"), admin: process.FreeAddress(t),
+		binary: binary, file: filepath.Join(t.TempDir(), "config.yaml"), admin: process.FreeAddress(t), repairDelay: "1s",
 	}
 	m.exec("USE " + m.schema + "; SET NAMES utf8mb4")
 	return m
@@ -103,7 +104,7 @@ func (m *mirror) configure(added string) {
 			sink[key] = value
 		}
 	}
-	sink["auto_repair"] = section{"delay": "1s", "load": "100%"}
+	sink["auto_repair"] = section{"delay": m.repairDelay, "load": "100%"}
 	brokerKeys := sink[sink["name"].(string)].(section) // init names a sink after its broker
 	brokerKeys["topics"] = section{"partitions": partitions}
 	maps.Copy(brokerKeys, m.recipe.brokerKeys)

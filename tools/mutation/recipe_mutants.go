@@ -2,7 +2,15 @@ package main
 
 const recipeTests = "-tags integration -run TestRecipe ./test/consumers"
 
+const waitTests = "-run TestRepairWait ./internal/app/operator"
+
 var recipeMutants = []mutant{
+	{"I17", "recipe --wait waits for the reader", "internal/app/operator/recipe_status.go",
+		"m.destination.ReadUpTo.Before(at)", "false", waitTests},
+	{"I17", "recipe --wait waits for the broker", "internal/app/operator/recipe_wait.go",
+		"m.sink.Ordinal < *w.ordinal", "false", waitTests},
+	{"I17", "recipe --wait waits for earlier drift", "internal/app/operator/recipe_wait.go",
+		"t.RepairedUpTo.After(w.cutoff)", "known", waitTests},
 	{"I3", "Pulsar's sink gets no table whose values would replace its keys", "internal/app/recipe/pulsar.go",
 		"if c.OnlyInKey && t.hasValue(c.Name) {", "if false {", recipeTests},
 	{"I17", "Pulsar: a topic with both encodings of keys is not equal", "sink/pulsar/schema_check.go",

@@ -142,10 +142,7 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 	}
 	a.printNextSteps(cfg, err == nil)
 	if o.target != "" {
-		a.printf("Print the consumer's side with: binlogmq recipe %s --config %s", o.target, errcode.ShellWord(a.configPath))
-		if a.outIsTerminal && o.target != recipe.Flink {
-			a.printf("With --sync, it prints the SQL that creates the copy's tables and follows migrations.")
-		}
+		a.printRecipeCommands(o.target)
 	}
 	return err
 }

@@ -29,6 +29,7 @@ func TestRecipeRefusals(t *testing.T) {
 	const initialize = "init mysql://u@db/shop --no-check "
 	for line, want := range map[string]string{
 		"recipe":                          "a target is required",
+		"recipe flink --wait 0s":          "positive duration",
 		"recipe spark":                    "clickhouse, flink, postgres, mysql",
 		"recipe flink -c pulsar.yaml":     recipe.Guide,
 		"recipe postgres -c pulsar.yaml":  "pulsar: {schema: key_value}, flat: {json_strings: true, postgres: true, decimal: string}",

@@ -16,9 +16,31 @@ import (
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
 )
 
-// RecipeSources returns the layout of each table that a sink publishes. It reads no rows, and
+// Recipe writes the recipe for a mirror's current tables. The warnings are also valid with an error.
+func (o *Operator) Recipe(ctx context.Context, d *config.Destination, target recipe.Target, request recipe.Request, selection *tablefilter.Filter) (r recipe.Recipe, err error) {
+	write := func(ctx context.Context) ([]*recipe.Source, error) {
+		sources, err := o.recipeSources(ctx, d, request.Sink, selection)
+		if err == nil {
+			r, err = target.Write(request, sources)
+		}
+		return r.Sources, err
+	}
+	if request.Wait > 0 {
+		if err := o.awaitRepairs(ctx, request, write); err != nil {
+			return r, err
+		}
+	}
+	// The tables may have changed during the wait. The notices then name them.
+	sources, err := write(ctx)
+	if err == nil {
+		r.Warnings = append(r.Warnings, o.repairNotices(ctx, d, request, sources)...)
+	}
+	return r, err
+}
+
+// recipeSources returns the layout of each table that a sink publishes. It reads no rows, and
 // connects to no broker.
-func (o *Operator) RecipeSources(ctx context.Context, d *config.Destination, s *config.Sink, selection *tablefilter.Filter) (sources []recipe.Source, err error) {
+func (o *Operator) recipeSources(ctx context.Context, d *config.Destination, s *config.Sink, selection *tablefilter.Filter) (sources []recipe.Source, err error) {
 	rule, err := bridge.ParseKeyRule(s.KeyRule)
 	if err != nil {
 		return nil, err

@@ -18,6 +18,8 @@ type databaseColumn struct {
 	InKey  bool   `json:"in_key"`
 	Digits int    `json:"digits"` // before the point; 0 unless it is an exact number
 	Scale  int    `json:"scale"`
+
+	Nullable bool `json:"nullable,omitempty"` // in the source; only Request.Wait needs it
 }
 
 var integerDigits = map[string]int{"smallint": 5, "integer": 10, "bigint": 19}
@@ -29,6 +31,7 @@ var mysqlKeyTypes = map[string]string{"longtext": "varchar", "longblob": "varbin
 func (w *writer) DatabaseColumns(columns []*column) (all []databaseColumn) {
 	for _, c := range columns {
 		d := databaseColumn{Name: w.fieldName(c.Name), Type: c.Type, InKey: c.inKey, Digits: integerDigits[c.Type]}
+		d.Nullable = c.Nullable && w.Wait > 0
 		if bounded := mysqlKeyTypes[c.Type]; bounded != "" && c.inKey {
 			d.Type = fmt.Sprintf("%s(%d)", bounded, keyColumnLength)
 		}
@@ -40,6 +43,13 @@ func (w *writer) DatabaseColumns(columns []*column) (all []databaseColumn) {
 		all = append(all, d)
 	}
 	return all
+}
+
+// CreateTable returns the statement that creates a table in the copy.
+func (w *writer) CreateTable(t *table) (string, error) {
+	var text strings.Builder
+	err := w.page.ExecuteTemplate(&text, string(w.Target)+" table", w.For(t))
+	return text.String(), err
 }
 
 // ColumnsAsJSON returns a table's DatabaseColumns, one on each line.

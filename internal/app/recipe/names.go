@@ -27,6 +27,9 @@ func (t Target) quote(text, mark string) string {
 	if t == ClickHouse || mysqlString {
 		text = strings.ReplaceAll(text, `\`, `\\`)
 	}
+	if mysqlString { // the mysql client drops a CR that precedes an LF
+		text = strings.ReplaceAll(text, "\r", `\r`)
+	}
 	return mark + strings.ReplaceAll(text, mark, mark+mark) + mark
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"text/template"
+	"time"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/jsontext"
@@ -48,6 +49,7 @@ func (t Target) usesJDBC() bool { return t == Postgres || t == MySQL }
 type Recipe struct {
 	Text     string
 	Warnings []string
+	Sources  []*Source // that it copies
 }
 
 // Request says which recipe to write.
@@ -55,6 +57,10 @@ type Request struct {
 	Deployment, Destination string
 	Sink                    *config.Sink
 	Sync                    bool // SQL that creates the copy's tables, or brings them up to date
+
+	// Wait is the time limit for the mirror's repairs. With one, the SQL is a deployment step: it
+	// waits only briefly for locks, and fails for a difference that would stop the connector.
+	Wait time.Duration
 }
 
 // Write returns the recipe for a sink that has passed [Target.Check]. sources are all its
@@ -67,7 +73,11 @@ func (t Target) Write(r Request, sources []Source) (Recipe, error) {
 	if err == nil {
 		err = w.render(&text)
 	}
-	return Recipe{text.String(), w.warnings.lines()}, err
+	recipe := Recipe{Text: text.String(), Warnings: w.warnings.lines()}
+	for _, table := range w.Tables {
+		recipe.Sources = append(recipe.Sources, table.sources...)
+	}
+	return recipe, err
 }
 
 // writer holds what the templates show.
@@ -77,6 +87,7 @@ type writer struct {
 	Tables    []*table // the selected ones
 	AllTables []*table
 
+	page     *template.Template
 	warnings warnings
 }
 
@@ -96,11 +107,12 @@ func (w *writer) render(out *strings.Builder) error {
 	case w.Target.usesJDBC():
 		file = "jdbc.tmpl"
 	}
-	functions := template.FuncMap{"name": w.Target.identifier, "text": w.Target.literal, "json": jsontext.Quote, "join": strings.Join, "pattern": regexp.QuoteMeta}
+	functions := template.FuncMap{"name": w.Target.identifier, "text": w.Target.literal, "json": jsontext.Quote, "join": strings.Join, "contains": strings.Contains, "pattern": regexp.QuoteMeta}
 	page, err := template.New(file).Funcs(functions).ParseFS(templates, "*.tmpl")
 	if err != nil {
 		return err
 	}
+	w.page = page
 	return page.Execute(out, w)
 }
 

@@ -77,7 +77,7 @@ var classes = map[class][]errcode.Code{
 	{kind: content, onlyDelays: true}: {
 		errcode.AdminReadOnly, errcode.AdminTokenRequired, errcode.AdminUnauthorized,
 		errcode.BinlogXALimit,
-		errcode.CLIAdminRejected, errcode.CLIAdminUnreachable, errcode.CLIFailed, errcode.CLIFileExists, errcode.CLIImportConflict,
+		errcode.CLIAdminRejected, errcode.CLIAdminUnreachable, errcode.CLICopyIncomplete, errcode.CLIFailed, errcode.CLIFileExists, errcode.CLIImportConflict,
 		errcode.CLIImportInvalid, errcode.CLINotConfirmed, errcode.CLINotFound, errcode.CLIRecipeUnfit, errcode.CLISnapshotActive,
 		errcode.CLIUncleanShutdown, errcode.CLIUsage,
 		errcode.ClusterNodeUnreachable, errcode.ClusterResultUnknown, errcode.ClusterSettingsDiffer,

@@ -10,6 +10,8 @@ var (
 		"Type `yes`, or pass `--yes` in scripts.")
 	CLIRecipeUnfit = define("CLI_RECIPE_UNFIT", "`recipe` cannot write a correct copy from this sink.",
 		"Set the keys in the message, or follow the warnings about the tables. `init --for` writes a [sink that fits](../guide/consuming.md).")
+	CLICopyIncomplete = define("CLI_COPY_INCOMPLETE", "`recipe --wait` reached its time limit, or a repair needs an operator.",
+		"Follow the fix in the message, and rerun the command. `--tables` can leave a table out.")
 	CLIFileExists = define("CLI_FILE_EXISTS", "`binlogmq init` would overwrite a file.",
 		"Choose another path with `--config`, or pass `--force`. A token file is never overwritten: delete it, or make it private.")
 	CLINotFound = define("CLI_NOT_FOUND", "The cursor, table, snapshot or transaction that a command names does not exist.",
