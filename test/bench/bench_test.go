@@ -233,6 +233,7 @@ func config(t *testing.T, db *testenv.Server, schemaName, start, sink string) st
 meta: { file: { directory: %q } }
 destinations:
   - name: bench
+    linger: 0
     source: { address: %q, user: %s, password: %s }
     tables: ["%s.orders"]
     start: %q

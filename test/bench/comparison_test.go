@@ -17,7 +17,7 @@ func (s scenarios) comparison(t *testing.T) {
 		if mode := "verify_" + codec; rig.Modes.MatchString(mode) {
 			t.Run(mode, func(t *testing.T) {
 				topic := s.job(source(), rig.Binlogmq{Binary: release, Codec: codec}).Publish(t)
-				rig.SideBySide(t, topic.Verify(process.Binary(t)), topic.Verify(release))
+				rig.BesideRelease(t, topic.Verify(process.Binary(t)), topic.Verify(release))
 			})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/test/bench/internal/rig"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 )
 
 // instructions compares the instructions per row with those of the last release.
@@ -34,4 +35,5 @@ func (s scenarios) compareInstructions(t *testing.T, mode string, source func() 
 	}
 	current, release := count(mode, ""), count("release_"+mode, rig.ReleasedBinary(t))
 	rig.Figure("instructions_"+mode+"_over_release", current/release, "times")
+	verdict.NoRegression(t, mode, current/release, verdict.Counted)
 }

@@ -59,7 +59,7 @@ func (s scenarios) regression(t *testing.T) {
 	compare := func(t *testing.T, source rig.Source, snapshot bool) {
 		current, released := s.job(source, rig.Binlogmq{}), s.job(source, release)
 		current.Snapshot, released.Snapshot = snapshot, snapshot
-		rig.SideBySide(t, current.Drain, released.Drain)
+		rig.BesideRelease(t, current.Drain, released.Drain)
 	}
 	t.Run("backlog", func(t *testing.T) { compare(t, s.mixed(), false) })
 	t.Run("single", func(t *testing.T) { compare(t, rig.Load(t, rig.WithGTIDs, rig.Single, rig.Rows/2), false) })
@@ -68,11 +68,27 @@ func (s scenarios) regression(t *testing.T) {
 
 // memory compares the peak RSS and the rate with those of the last release.
 func (s scenarios) memory(t *testing.T) {
-	var c rig.Scenario
-	for _, v := range versions(t) {
-		c.Add(v.prefix+"backlog", s.job(s.mixed(), rig.Binlogmq{Binary: v.binary}).Drain)
+	inTurnWithRelease(t, "backlog", func(b rig.Binlogmq) rig.Job { return s.job(s.mixed(), b) })
+	inTurnWithRelease(t, "snapshot", func(b rig.Binlogmq) rig.Job {
+		job := s.job(s.mixed(), b)
+		job.Snapshot = true
+		return job
+	})
+}
+
+// inTurnWithRelease compares the rate and the peak RSS of a job with those of the last release.
+func inTurnWithRelease(t *testing.T, mode string, job func(rig.Binlogmq) rig.Job) {
+	if !rig.Modes.MatchString(mode) {
+		return
 	}
-	c.Compare(t).Ratio(t, rig.Rate, "backlog", "release_backlog")
+	// The subtest's name keeps these results from replacing the peers' saved ones.
+	t.Run("rate_"+mode, func(t *testing.T) {
+		var c rig.Scenario
+		for _, v := range versions(t) {
+			c.Add(v.prefix+mode, job(rig.Binlogmq{Binary: v.binary}).Drain)
+		}
+		c.Compare(t).NoRegression(t, mode, rig.Rate, rig.RSS)
+	})
 }
 
 // vary compares a job's CPU time with that of the plain backlog.
@@ -125,34 +141,35 @@ func watchDashboard(ctx context.Context, j *rig.Job) error {
 
 // production varies what differs between a benchmark and a real deployment.
 func (s scenarios) production(t *testing.T) {
-	var defaults rig.Binlogmq
-	s.vary(t, "mysql80", func(t *testing.T) rig.Job { return s.job(rig.Load(t, rig.Defaults, rig.Mixed, rig.Rows), defaults) })
-	s.vary(t, "tls", func(*testing.T) rig.Job {
-		return s.job(s.mixed(), rig.Binlogmq{
-			Source: fmt.Sprintf("tls: {ca: %q, verify: ca}", filepath.Join(s.mixed().Dir, "data", "ca.pem")),
-			Broker: s.kafka.TLS, Kafka: fmt.Sprintf("tls: {ca: %q}", s.kafka.CA),
-		})
+	defaults := lazySource(t, rig.Defaults, rig.Mixed, rig.Rows)
+	wide := lazySource(t, rig.WithGTIDs, rig.Wide, rig.Rows/10)
+	inTurnWithRelease(t, "mysql80", func(b rig.Binlogmq) rig.Job { return s.job(defaults(), b) })
+	inTurnWithRelease(t, "tls", func(b rig.Binlogmq) rig.Job {
+		b.Source = fmt.Sprintf("tls: {ca: %q, verify: ca}", filepath.Join(s.mixed().Dir, "data", "ca.pem"))
+		b.Broker = s.kafka.TLS
+		b.Kafka = fmt.Sprintf("tls: {ca: %q}", s.kafka.CA)
+		return s.job(s.mixed(), b)
 	})
-	s.vary(t, "partitions_128", func(*testing.T) rig.Job {
-		partitioned := s.job(s.mixed(), defaults)
-		partitioned.Partitions = 128
-		return partitioned
+	inTurnWithRelease(t, "partitions_128", func(b rig.Binlogmq) rig.Job {
+		job := s.job(s.mixed(), b)
+		job.Partitions = 128
+		return job
 	})
-	s.vary(t, "columns_200", func(t *testing.T) rig.Job { return s.job(rig.Load(t, rig.WithGTIDs, rig.Wide, rig.Rows/10), defaults) })
+	inTurnWithRelease(t, "columns_200", func(b rig.Binlogmq) rig.Job { return s.job(wide(), b) })
 }
 
 // distance adds 10 ms to each round trip, to the source and to the broker.
 func (s scenarios) distance(t *testing.T) {
 	distant := s.mixed()
 	distant.Addr = rig.Delay(t, distant.Addr)
-	var c rig.Scenario
-	for _, v := range versions(t) {
-		c.Add(v.prefix+"local", s.job(s.mixed(), rig.Binlogmq{Binary: v.binary}).Drain)
-		c.Add(v.prefix+"rtt_10ms", s.job(distant, rig.Binlogmq{Binary: v.binary, Broker: s.kafka.Distant}).Drain)
+	for _, mode := range []string{"distant_backlog", "distant_snapshot"} {
+		inTurnWithRelease(t, mode, func(b rig.Binlogmq) rig.Job {
+			b.Broker = s.kafka.Distant
+			job := s.job(distant, b)
+			job.Snapshot = mode == "distant_snapshot"
+			return job
+		})
 	}
-	results := c.Compare(t)
-	results.Ratio(t, rig.Rate, "rtt_10ms", "local")
-	results.Ratio(t, rig.Rate, "release_rtt_10ms", "release_local")
 }
 
 // compression sends the default codec to a distant broker, to choose what init writes.
@@ -167,13 +184,12 @@ func (s scenarios) compression(t *testing.T) {
 // destinations gives 100 destinations a backlog each.
 func (s scenarios) destinations(t *testing.T) {
 	source := rig.Load(t, rig.WithGTIDs, rig.Mixed, rig.Rows/100)
-	var c rig.Scenario
-	for _, v := range versions(t) {
-		job := s.job(source, rig.Binlogmq{Binary: v.binary})
-		job.Copies, job.Partitions = 100, 1
-		c.Add(v.prefix+"100", job.Drain)
-	}
-	c.Compare(t).Ratio(t, rig.Rate, "100", "release_100")
+	inTurnWithRelease(t, "destinations_100", func(b rig.Binlogmq) rig.Job {
+		job := s.job(source, b)
+		job.Copies = 100
+		job.Partitions = 1
+		return job
+	})
 }
 
 // version is a binary to measure, and the prefix of its modes.
@@ -184,18 +200,16 @@ func versions(t *testing.T) []version {
 }
 
 func (s scenarios) pulsar(t *testing.T) {
-	broker := testenv.NewPulsar(t)
-	job := func(binary, keys string, rows int) rig.Job {
-		output := fmt.Sprintf(`topic: "persistent://public/default/$TOPIC", pulsar: {url: %q, %s}`, broker.URL, keys)
-		return rig.Job{Program: rig.Binlogmq{Binary: binary, Output: output}.Command, Source: s.mixed(), Limit: rows}
+	broker := rig.NewPulsar(t)
+	compare := func(mode, keys string) {
+		inTurnWithRelease(t, mode, func(b rig.Binlogmq) rig.Job {
+			job := broker.Job(s.mixed(), b, keys)
+			job.Limit = s.mixed().Changes / 2
+			return job
+		})
 	}
-	rows := s.mixed().Changes / 2
-	unbatched, asInit := job("", "", rows), job("", "batching: true, hold: {time: 24h, bytes: 1GiB}", rows)
-	var c rig.Scenario
-	c.Add("unbatched", unbatched.Drain)
-	c.Add("init", asInit.Drain)
-	c.Add("release", job(rig.ReleasedBinary(t), "", rows).Drain)
-	c.Compare(t).Ratio(t, rig.Rate, "init", "release")
+	compare("pulsar_unbatched", "")
+	compare("pulsar_init", rig.PulsarAsInit)
 }
 
 // growth shows whether the cost per row and the memory depend on the backlog's size.

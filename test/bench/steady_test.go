@@ -16,19 +16,25 @@ func (s scenarios) steady(t *testing.T) {
 	current := s.job(source, rig.Binlogmq{})
 	release := s.job(source, rig.Binlogmq{Binary: rig.ReleasedBinary(t)})
 
-	// The subtest's name keeps these results from replacing the peers' saved ones.
-	t.Run("steady_alone", func(t *testing.T) {
+	// Lingering trades latency for CPU time, and would hide a slower path.
+	t.Run("steady_latency", func(t *testing.T) {
 		var c rig.Scenario
-		c.Add("release", func(t *testing.T) rig.Result { return release.Steady(t, warmUp) })
-		c.Add("binlogmq", func(t *testing.T) rig.Result { return current.Steady(t, warmUp) })
-		results := c.Compare(t)
-		for _, m := range []rig.Metric{rig.P50, rig.Switches, rig.Reads, rig.Writes} {
-			results.Ratio(t, m, "binlogmq", "release")
+		c.Add("release_linger_0", release.Steady(warmUp))
+		c.Add("linger_0", s.job(source, rig.Binlogmq{Linger: "0"}).Steady(warmUp))
+		for _, v := range versions(t) {
+			quiet := s.job(source, rig.Binlogmq{Binary: v.binary})
+			quiet.Period = 100 * time.Millisecond
+			c.Add(v.prefix+"quiet", quiet.Steady(warmUp))
 		}
+		results := c.Compare(t)
+		results.NoRegression(t, "linger_0", rig.P50, rig.Switches, rig.Reads, rig.Writes)
+		results.NoRegression(t, "quiet", rig.P50)
 	})
-
-	source.InsertSteadily(t)
-	rig.SideBySide(t,
+	if !rig.Modes.MatchString("shared_load") {
+		return
+	}
+	current.InsertSteadily(t)
+	rig.BesideRelease(t,
 		func(t *testing.T) rig.Result { return current.Follow(t, warmUp) },
 		func(t *testing.T) rig.Result { return release.Follow(t, warmUp) })
 }

@@ -24,9 +24,17 @@ func TestPeers(t *testing.T) {
 	t.Run("snapshot", s.snapshot)
 	t.Run("tables", s.tables)
 	t.Run("steady", s.steady)
+	t.Run("steady_pulsar", steadyOnPulsar)
 }
 
-var binlogmq = rig.Binlogmq{}.Command
+// compression is what init writes. The peers use it too.
+const compression = "snappy"
+
+var binlogmq = rig.Binlogmq{Kafka: "compression: " + compression}.Command
+
+func released(t *testing.T, j *rig.Job) []string {
+	return rig.Binlogmq{Binary: rig.ReleasedBinary(t), Kafka: "compression: " + compression}.Command(t, j)
+}
 
 func (s scenarios) stream(p rig.Program, source rig.Source) rig.Job {
 	return rig.Job{Program: p, Source: source, Kafka: s.kafka}
@@ -39,7 +47,7 @@ func (s scenarios) copy(p rig.Program, source rig.Source) rig.Job {
 func (s scenarios) backlog(t *testing.T) {
 	var c rig.Scenario
 	c.Add("binlogmq", s.stream(binlogmq, s.mixed).Drain)
-	c.Add("release", s.stream(rig.Released, s.mixed).Drain)
+	c.Add("release", s.stream(released, s.mixed).Drain)
 	c.Add("maxwell", s.stream(maxwell, s.mixed).Drain)
 	c.Add("debezium", s.stream(debezium, s.mixed).Drain)
 	c.Add("zstd", s.stream(rig.Binlogmq{Kafka: "compression: zstd"}.Command, s.mixed).Drain)
@@ -51,7 +59,7 @@ func (s scenarios) single(t *testing.T) {
 	source := rig.Load(t, rig.WithGTIDs, rig.Single, rig.Rows/2)
 	var c rig.Scenario
 	c.Add("binlogmq", s.stream(binlogmq, source).Drain)
-	c.Add("release", s.stream(rig.Released, source).Drain)
+	c.Add("release", s.stream(released, source).Drain)
 	c.Compare(t)
 }
 
@@ -62,7 +70,7 @@ func (s scenarios) snapshot(t *testing.T) {
 	}
 	var c rig.Scenario
 	c.Add("binlogmq", gtids.Drain)
-	c.Add("release", s.copy(rig.Released, s.mixed).Drain)
+	c.Add("release", s.copy(released, s.mixed).Drain)
 	c.Add("select", func(t *testing.T) rig.Result { return selectAll(t, s.mixed) })
 	c.Add("no_gtids", noGTIDs.Drain)
 	c.Add("streaming", s.stream(binlogmq, s.mixed).Drain)
@@ -77,19 +85,26 @@ func (s scenarios) tables(t *testing.T) {
 	source := rig.Load(t, rig.Defaults, rig.SmallTables, max(rig.Rows/1000, 10)*rig.SmallTableRows)
 	var c rig.Scenario
 	c.Add("binlogmq", s.copy(binlogmq, source).Drain)
-	c.Add("release", s.copy(rig.Released, source).Drain)
+	c.Add("release", s.copy(released, source).Drain)
 	c.Compare(t)
 }
 
 func (s scenarios) steady(t *testing.T) {
 	source := rig.Load(t, rig.WithGTIDs, rig.Mixed, 0)
 	var c rig.Scenario
-	add := func(name string, p rig.Program, warmUp time.Duration) {
-		c.Add(name, func(t *testing.T) rig.Result { return s.stream(p, source).Steady(t, warmUp) })
-	}
 	// Maxwell needs time for its JIT compiler. It goes first to warm up the broker's too.
-	add("maxwell", maxwell, 20*time.Second)
-	add("binlogmq", binlogmq, 2*time.Second)
-	add("release", rig.Released, 2*time.Second)
+	c.Add("maxwell", s.stream(maxwell, source).Steady(20*time.Second))
+	c.Add("binlogmq", s.stream(binlogmq, source).Steady(2*time.Second))
+	c.Add("release", s.stream(released, source).Steady(2*time.Second))
+	c.Compare(t)
+}
+
+func steadyOnPulsar(t *testing.T) {
+	source := rig.Load(t, rig.WithGTIDs, rig.Mixed, 0)
+	broker := rig.NewPulsar(t)
+	var c rig.Scenario
+	// The release sends more requests, so it warms up the broker sooner.
+	c.Add("release", broker.Job(source, rig.Binlogmq{Binary: rig.ReleasedBinary(t)}, rig.PulsarAsInit).Steady(5*time.Second))
+	c.Add("binlogmq", broker.Job(source, rig.Binlogmq{}, rig.PulsarAsInit).Steady(5*time.Second))
 	c.Compare(t)
 }

@@ -33,8 +33,7 @@ kafka.linger.ms=5
 kafka.batch.size=262144
 kafka.buffer.memory=67108864
 kafka.max.request.size=16777216
-kafka.compression.type=none
-`
+kafka.compression.type=` + compression
 
 const maxwellProperties = `
 host=$HOST

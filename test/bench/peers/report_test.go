@@ -4,12 +4,14 @@ package peers
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/test/bench/internal/rig"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 )
 
 // measure is a row of the table: a mode's metric, or its ratio to another mode's.
@@ -22,20 +24,23 @@ type measure struct {
 
 var measures = []measure{
 	{"Backlog, CPU: Maxwell / binlogmq", "backlog", rig.CPU, "maxwell", "binlogmq"},
-	{"Backlog, CPU: zstd / uncompressed", "backlog", rig.CPU, "zstd", "binlogmq"},
+	{"Backlog, CPU: zstd / " + compression, "backlog", rig.CPU, "zstd", "binlogmq"},
 	{"Backlog, CPU: stdout / Kafka", "backlog", rig.CPU, "stdout", "binlogmq"},
 	{"Backlog, peak RSS in MiB", "backlog", rig.RSS, "binlogmq", ""},
-	{"Single-row transactions, CPU: binlogmq / " + rig.ReleaseVersion, "single", rig.CPU, "binlogmq", "release"},
+	{"Single-row transactions, CPU: binlogmq / " + verdict.ReleaseVersion, "single", rig.CPU, "binlogmq", "release"},
 	{"2,000 rows/s, CPU: Maxwell / binlogmq", "steady", rig.CPU, "maxwell", "binlogmq"},
-	{"2,000 rows/s, median latency in ms: binlogmq / " + rig.ReleaseVersion, "steady", rig.P50, "binlogmq", "release"},
-	{"2,000 rows/s, p99 latency in ms: binlogmq / " + rig.ReleaseVersion, "steady", rig.P99, "binlogmq", "release"},
+	{"2,000 rows/s, CPU with the broker's: binlogmq / Maxwell", "steady", rig.TotalCPU, "binlogmq", "maxwell"},
+	{"2,000 rows/s, CPU: binlogmq / " + verdict.ReleaseVersion, "steady", rig.CPU, "binlogmq", "release"},
+	{"2,000 rows/s to Pulsar, CPU with the broker's: binlogmq / " + verdict.ReleaseVersion, "steady_pulsar", rig.TotalCPU, "binlogmq", "release"},
+	{"2,000 rows/s, median latency in ms: binlogmq / " + verdict.ReleaseVersion, "steady", rig.P50, "binlogmq", "release"},
+	{"2,000 rows/s, p99 latency in ms: binlogmq / " + verdict.ReleaseVersion, "steady", rig.P99, "binlogmq", "release"},
 	{"Snapshot, seconds: binlogmq / `mysql --quick`", "snapshot", rig.Elapsed, "binlogmq", "select"},
 	{"Snapshot, rows/s: binlogmq / Debezium", "snapshot", rig.Rate, "binlogmq", "debezium_initial"},
 	{"Snapshot, CPU: snapshot / streaming", "snapshot", rig.CPU, "binlogmq", "streaming"},
 	{"Snapshot, seconds: without / with GTIDs", "snapshot", rig.Elapsed, "no_gtids", "binlogmq"},
 	{"Snapshot under writes, seconds: without / with GTIDs", "snapshot", rig.Elapsed, "writes_no_gtids", "writes"},
 	{"Snapshot, peak RSS in MiB", "snapshot", rig.RSS, "binlogmq", ""},
-	{"Snapshot of small tables, rows/s: binlogmq / " + rig.ReleaseVersion, "tables", rig.Rate, "binlogmq", "release"},
+	{"Snapshot of small tables, rows/s: binlogmq / " + verdict.ReleaseVersion, "tables", rig.Rate, "binlogmq", "release"},
 }
 
 // TestReport writes the table and the chart from each scenario's latest results.
@@ -44,9 +49,29 @@ func TestReport(t *testing.T) {
 	for _, m := range measures {
 		table += m.row(rig.Saved(t, m.scenario))
 	}
+	table += "\n" + costs(t)
 	rig.Check(t, rig.Save("benchmarks.md", []byte(table)))
 	rig.Check(t, rig.Save("benchmarks.svg", []byte(chart(t))))
 	fmt.Printf("\n%s\nMaxwell %s, Debezium %s. The table, the chart and all runs are in %s\n", table, maxwellVersion, debeziumVersion, rig.Out)
+}
+
+// costs lists what each program costs the whole system.
+func costs(t *testing.T) string {
+	table := "| Scenario | Program | Its CPU | The broker's CPU | Both | Stored bytes per row |\n|---|---|---|---|---|---|\n"
+	for _, scenario := range []string{"backlog", "single", "snapshot", "steady", "steady_pulsar"} {
+		results := rig.Saved(t, scenario)
+		for _, mode := range slices.Sorted(maps.Keys(results)) {
+			if results.Median(mode, rig.BrokerCPU) == 0 {
+				continue
+			}
+			table += "| " + scenario + " | " + mode
+			for _, m := range []rig.Metric{rig.CPU, rig.BrokerCPU, rig.TotalCPU, rig.Stored} {
+				table += " | " + rounded(results.Median(mode, m))
+			}
+			table += " |\n"
+		}
+	}
+	return table
 }
 
 // row returns "" if the modes have not run.
@@ -80,6 +105,7 @@ var panels = []struct {
 	{"Backlog: rows per second", "backlog", rig.Rate},
 	{"Backlog: peak RSS in MiB (lower is better)", "backlog", rig.RSS},
 	{"Steady 2,000 rows/s: CPU seconds per million rows (lower is better)", "steady", rig.CPU},
+	{"The same, with the broker's CPU", "steady", rig.TotalCPU},
 	{"Snapshot: rows per second", "snapshot", rig.Rate},
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
@@ -24,6 +25,7 @@ type Binlogmq struct {
 	Binary string // default: this checkout's
 	Codec  string // default: maxwell
 	Broker string // default: the job's plain Kafka listener
+	Linger string
 	Output string // replaces the kafka section
 
 	Admin, Source, Sink, Kafka string // additional keys; $TOPIC is the job's topic
@@ -47,6 +49,9 @@ func (b Binlogmq) Command(t *testing.T, j *Job) []string {
     start: %q
     sinks: [{name: out, codec: %s, %s, %s}]
 `, j.Source.Addr, b.Source, start, cmp.Or(b.Codec, "maxwell"), b.Output, b.Sink), "$TOPIC", topic)
+		if b.Linger != "" {
+			config += "    linger: " + b.Linger + "\n"
+		}
 	}
 	path := filepath.Join(t.TempDir(), "config.yaml")
 	Check(t, os.WriteFile(path, []byte(config), 0o600))
@@ -89,22 +94,11 @@ func (j *Job) confirmed(t *testing.T) (n int) {
 	return n
 }
 
-// Release is the commit that the benchmarks compare with.
-const Release = "a501a556"
-
-// ReleaseVersion is the name of Release in reports.
-const ReleaseVersion = "0.6"
-
-// Released is a [Program] that runs Release.
-func Released(t *testing.T, j *Job) []string {
-	return Binlogmq{Binary: ReleasedBinary(t)}.Command(t, j)
-}
-
-// ReleasedBinary returns the path of Release, which it builds on first use.
+// ReleasedBinary returns the path of the last release, which it builds on first use.
 func ReleasedBinary(t *testing.T) string {
-	path := filepath.Join(testenv.Root(), "bin", "binlogmq-"+Release)
+	path := filepath.Join(testenv.Root(), "bin", "binlogmq-"+verdict.Release)
 	if _, err := os.Stat(path); err != nil {
-		Output(t, "bash", "-ec", `git archive "$0" | tar -xC "$1"; CGO_ENABLED=0 go build -C "$1" -ldflags '-s -w' -o "$2" ./cmd/binlogmq`, Release, t.TempDir(), path)
+		Output(t, "bash", "-ec", `git archive "$0" | tar -xC "$1"; CGO_ENABLED=0 go build -C "$1" -ldflags '-s -w' -o "$2" ./cmd/binlogmq`, verdict.Release, t.TempDir(), path)
 	}
 	return path
 }

@@ -63,7 +63,11 @@ func (c *child) cpu() float64 { return processCPU(c.t, c.pid) }
 
 // ServerCPU returns the CPU seconds used so far by the test server in dir.
 func ServerCPU(t *testing.T, dir string) float64 {
-	text, err := os.ReadFile(filepath.Join(dir, "server.pid"))
+	return pidFileCPU(t, filepath.Join(dir, "server.pid"))
+}
+
+func pidFileCPU(t *testing.T, path string) float64 {
+	text, err := os.ReadFile(path)
 	Check(t, err)
 	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
 	Check(t, err)

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 )
 
 // Metric names a measured quantity.
@@ -28,6 +30,10 @@ const (
 	P50     Metric = "p50"
 	P99     Metric = "p99"
 
+	BrokerCPU Metric = "broker_cpu"
+	TotalCPU  Metric = "total_cpu" // of the program and the broker
+	Stored    Metric = "stored"
+
 	Switches Metric = "context_switches" // voluntary ones: a thread slept, and was woken
 	Reads    Metric = "read_calls"
 	Writes   Metric = "write_calls"
@@ -35,6 +41,7 @@ const (
 
 var units = map[Metric]string{
 	Rate: "rows/s", CPU: "cpu-s/1M-rows", Elapsed: "s", RSS: "MiB", Private: "MiB", P50: "ms", P99: "ms",
+	BrokerCPU: "cpu-s/1M-rows", TotalCPU: "cpu-s/1M-rows", Stored: "bytes/row",
 	Switches: "per-transaction", Reads: "per-transaction", Writes: "per-transaction",
 }
 
@@ -112,10 +119,24 @@ func (s *Scenario) Compare(t *testing.T) Results {
 	return results
 }
 
-// Ratio prints the quotient of two modes' medians, if both have run.
-func (r Results) Ratio(t *testing.T, m Metric, mode, over string) {
-	if a, b := r.Median(mode, m), r.Median(over, m); a > 0 && b > 0 {
-		Figure(fmt.Sprintf("%s_%s_%s_over_%s", path.Base(t.Name()), mode, m, over), a/b, "times")
+// Ratio prints and returns the quotient of two modes' medians. It is 0 unless both have run.
+func (r Results) Ratio(t *testing.T, m Metric, mode, over string) float64 {
+	a, b := r.Median(mode, m), r.Median(over, m)
+	if a == 0 || b == 0 {
+		return 0
+	}
+	Figure(fmt.Sprintf("%s_%s_%s_over_%s", path.Base(t.Name()), mode, m, over), a/b, "times")
+	return a / b
+}
+
+// NoRegression compares a mode with the one that has the prefix "release_".
+func (r Results) NoRegression(t *testing.T, mode string, metrics ...Metric) {
+	for _, m := range metrics {
+		cost := r.Ratio(t, m, mode, "release_"+mode)
+		if m == Rate && cost > 0 {
+			cost = 1 / cost
+		}
+		verdict.NoRegression(t, mode+" "+string(m), cost, verdict.InTurn)
 	}
 }
 
@@ -137,18 +158,19 @@ func Saved(t *testing.T, scenario string) (results Results) {
 	return results
 }
 
-// SideBySide runs two modes at the same time, and prints the median ratio of their CPU
+// SideBySide runs two modes at the same time, and prints and returns the median ratio of their CPU
 // time. That is far steadier than [Scenario.Compare] on a shared machine, whose speed
 // changes from run to run. It says nothing about rates.
-func SideBySide(t *testing.T, run, reference func(*testing.T) Result) {
+func SideBySide(t *testing.T, run, reference func(*testing.T) Result) float64 {
 	var ratios []float64
 	for range Rounds + 2 {
 		var a, b Result
 		var wg sync.WaitGroup
 		wg.Go(func() { t.Run("current", func(t *testing.T) { a = run(t) }) })
 		wg.Go(func() { t.Run("reference", func(t *testing.T) { b = reference(t) }) })
-		if wg.Wait(); t.Failed() {
-			return
+		wg.Wait()
+		if t.Failed() {
+			return 0
 		}
 		ratios = append(ratios, a[CPU]/b[CPU])
 	}
@@ -156,4 +178,10 @@ func SideBySide(t *testing.T, run, reference func(*testing.T) Result) {
 	Figure(name, Median(ratios), "times")
 	Figure(name+"_min", slices.Min(ratios), "times")
 	Figure(name+"_max", slices.Max(ratios), "times")
+	return Median(ratios)
+}
+
+// BesideRelease is SideBySide with the last release, and fails t for a regression.
+func BesideRelease(t *testing.T, run, released func(*testing.T) Result) {
+	verdict.NoRegression(t, "CPU", SideBySide(t, run, released), verdict.SideBySide)
 }

@@ -23,8 +23,10 @@ type Job struct {
 	Snapshot   bool   // read the tables instead of the binlog
 	Limit      int    // stop after this many rows; 0: all
 	Kafka      *Kafka // nil: another sink, whose progress binlogmq reports
-	Partitions int    // 0: 8
-	Copies     int    // publish the data this often, each copy to its own topic; 0: once
+	Pulsar     *Pulsar
+	Period     time.Duration // between the transactions of Steady; 0: 2 ms
+	Partitions int           // 0: 8
+	Copies     int           // publish the data this often, each copy to its own topic; 0: once
 
 	// Alongside runs concurrently from the first row on. ctx ends at the last row.
 	Alongside func(ctx context.Context, j *Job) error
@@ -62,9 +64,9 @@ func (j Job) Drain(t *testing.T) Result {
 		want = j.Source.Rows
 	}
 	c := j.start(t)
-	begin, cpu, rows := c.started, 0.0, 0
+	begin, cpu, rows := c.started, j.cpuTimes(t, c), 0
 	c.poll(1, func() int {
-		now, used := time.Now(), c.cpu()
+		now, used := time.Now(), j.cpuTimes(t, c)
 		if rows = j.published(t); rows == 0 {
 			begin, cpu = now, used
 		}
@@ -85,8 +87,9 @@ func (j Job) Drain(t *testing.T) Result {
 		rows = j.published(t)
 		return rows
 	})
-	return Result{
-		Rate: float64(rows) / time.Since(begin).Seconds(), CPU: (c.cpu() - cpu) * 1e6 / float64(rows),
-		Elapsed: time.Since(c.started).Seconds(), RSS: c.memory("VmHWM"), Private: c.private,
-	}
+	end := time.Now()
+	result := j.costSince(t, c, cpu, 0, rows)
+	result[Rate] = float64(rows) / end.Sub(begin).Seconds()
+	result[Elapsed] = end.Sub(c.started).Seconds()
+	return result
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
@@ -21,7 +22,8 @@ type Kafka struct {
 	Distant    string // behind a Delay
 	CA         string // path of the certificate authority for TLS
 
-	admin *kadm.Client
+	admin  *kadm.Client
+	logDir string
 }
 
 // NewKafka starts a broker for t.
@@ -38,6 +40,7 @@ func NewKafka(t *testing.T) *Kafka {
 		// Free the disk as soon as a run's topics are deleted.
 		"log.segment.delete.delay.ms=200", "log.initial.task.delay.ms=0")
 	k.Plain, k.admin = cluster.Bootstrap[0], cluster.Admin()
+	k.logDir = cluster.LogDir(1)
 	return k
 }
 
@@ -66,4 +69,31 @@ func (k *Kafka) messages(t *testing.T, topics []string) (n int, err error) {
 	}
 	ends.Each(func(o kadm.ListedOffset) { n += int(o.Offset) })
 	return n, ends.Error()
+}
+
+func (k *Kafka) cpu(t *testing.T) float64 {
+	return pidFileCPU(t, filepath.Join(filepath.Dir(k.logDir), "pid"))
+}
+
+func (k *Kafka) storedBytes(t *testing.T, topics []string) (bytes int64) {
+	for _, topic := range topics {
+		segments, err := filepath.Glob(filepath.Join(k.logDir, topic+"-*", "*.log"))
+		Check(t, err)
+		for _, segment := range segments {
+			info, err := os.Stat(segment)
+			Check(t, err)
+			bytes += info.Size()
+		}
+	}
+	return bytes
+}
+
+func (k *Kafka) consume(t *testing.T, topics []string) receiver {
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(k.Plain), kgo.ConsumeTopics(topics...))
+	Check(t, err)
+	t.Cleanup(consumer.Close)
+	return func(ctx context.Context) (values [][]byte) {
+		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { values = append(values, r.Value) })
+		return values
+	}
 }

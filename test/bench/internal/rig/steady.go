@@ -4,6 +4,7 @@ package rig
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -12,7 +13,6 @@ import (
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/client"
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // The steady load is 2,000 rows per second.
@@ -21,14 +21,14 @@ const (
 	steadyRows   = 4
 )
 
-// writeSteadily runs one statement per steadyPeriod until ctx ends.
-func (s Source) writeSteadily(ctx context.Context, statement func(i int) string) error {
+// writeSteadily runs one statement per period until ctx ends.
+func (s Source) writeSteadily(ctx context.Context, period time.Duration, statement func(i int) string) error {
 	conn, err := client.Connect(s.Addr, "root", "", "")
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	for i, next := 0, time.Now(); ctx.Err() == nil; i, next = i+1, next.Add(steadyPeriod) {
+	for i, next := 0, time.Now(); ctx.Err() == nil; i, next = i+1, next.Add(period) {
 		time.Sleep(time.Until(next))
 		if _, err := conn.Execute(statement(i)); err != nil {
 			return err
@@ -40,7 +40,7 @@ func (s Source) writeSteadily(ctx context.Context, statement func(i int) string)
 // UpdateRows updates 500 scattered rows of a Mixed data set per second. Use it
 // for Job.Alongside.
 func UpdateRows(ctx context.Context, j *Job) error {
-	return j.Source.writeSteadily(ctx, func(i int) string {
+	return j.Source.writeSteadily(ctx, steadyPeriod, func(i int) string {
 		return fmt.Sprintf("UPDATE bench.orders SET price = price + 1 WHERE id > %d ORDER BY id LIMIT 1", i*104729%j.Source.Rows)
 	})
 }
@@ -52,18 +52,21 @@ func stampedInsert(i int) string {
 }
 
 // InsertSteadily writes the steady load until t ends.
-func (s Source) InsertSteadily(t *testing.T) {
+func (j Job) InsertSteadily(t *testing.T) {
 	written := make(chan error, 1)
-	go func() { written <- s.writeSteadily(t.Context(), stampedInsert) }()
+	go func() { written <- j.Source.writeSteadily(t.Context(), cmp.Or(j.Period, steadyPeriod), stampedInsert) }()
 	t.Cleanup(func() { Check(t, <-written) })
 }
 
-// Steady measures CPU use, and the latency from INSERT to consumer, under the
+// Steady returns a run that measures CPU use, and the latency from INSERT to consumer, under the
 // steady load. The program must write Maxwell's format.
-func (j Job) Steady(t *testing.T, warmUp time.Duration) Result {
-	c := j.startAtEnd(t)
-	j.Source.InsertSteadily(t)
-	return j.measureSteady(t, c, warmUp)
+func (j Job) Steady(warmUp time.Duration) func(*testing.T) Result {
+	return func(t *testing.T) Result {
+		run := j
+		c := run.startAtEnd(t)
+		run.InsertSteadily(t)
+		return run.measureSteady(t, c, warmUp)
+	}
 }
 
 // Follow is like Steady, but the caller writes the load, so that programs can share it.
@@ -83,24 +86,21 @@ func (j *Job) startAtEnd(t *testing.T) *child {
 }
 
 func (j *Job) measureSteady(t *testing.T, c *child, warmUp time.Duration) Result {
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(j.Kafka.Plain), kgo.ConsumeTopics(j.Topics...))
-	Check(t, err)
-	defer consumer.Close()
-
-	latencies(t, consumer, warmUp)
+	receive := j.broker().consume(t, j.Topics)
+	latencies(t, receive, warmUp)
+	stored := j.broker().storedBytes(t, j.Topics)
 	before := c.counters()
-	begin, cpu := time.Now(), c.cpu()
-	ms := latencies(t, consumer, time.Duration(Seconds)*time.Second)
-	cpu, seconds := c.cpu()-cpu, time.Since(begin).Seconds()
-	after := c.counters()
+	cpu := j.cpuTimes(t, c)
+	ms := latencies(t, receive, time.Duration(Seconds)*time.Second)
 	if len(ms) == 0 {
 		t.Fatal("no rows arrived")
 	}
+	result := j.costSince(t, c, cpu, stored, len(ms))
+	after := c.counters()
 	slices.Sort(ms)
-	result := Result{
-		Rate: float64(len(ms)) / seconds, CPU: cpu * 1e6 / float64(len(ms)), P50: ms[len(ms)/2], P99: ms[len(ms)*99/100],
-		RSS: c.memory("VmHWM"), Private: max(c.private, c.memory("RssAnon")),
-	}
+	result[Rate] = float64(len(ms)) / float64(Seconds)
+	result[P50] = ms[len(ms)/2]
+	result[P99] = ms[len(ms)*99/100]
 	for m := range after {
 		result[m] = (after[m] - before[m]) * steadyRows / float64(len(ms))
 	}
@@ -108,19 +108,19 @@ func (j *Job) measureSteady(t *testing.T, c *child, warmUp time.Duration) Result
 }
 
 // latencies consumes for a while and returns each row's age in milliseconds.
-func latencies(t *testing.T, consumer *kgo.Client, d time.Duration) (ms []float64) {
+func latencies(t *testing.T, receive receiver, d time.Duration) (ms []float64) {
 	ctx, cancel := context.WithTimeout(t.Context(), d)
 	defer cancel()
 	for ctx.Err() == nil {
-		fetches := consumer.PollFetches(ctx)
+		values := receive(ctx)
 		now := time.Now().UnixMicro()
-		fetches.EachRecord(func(r *kgo.Record) {
-			_, rest, _ := bytes.Cut(r.Value, []byte(`"sent_us":`))
+		for _, value := range values {
+			_, rest, _ := bytes.Cut(value, []byte(`"sent_us":`))
 			stamp, _, _ := bytes.Cut(rest, []byte(","))
 			sent, err := strconv.ParseInt(string(stamp), 10, 64)
 			Check(t, err)
 			ms = append(ms, float64(now-sent)/1000)
-		})
+		}
 	}
 	return ms
 }
