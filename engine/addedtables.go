@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/engine/internal/keyless"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 )
 
 // handleAddedTables requests a snapshot of the tables added to the sinks, or logs how to.
@@ -45,12 +47,48 @@ func (p *pipeline) handleAddedTables(ctx context.Context, runners ...*sinkRunner
 	return nil
 }
 
-// awaitAddedTables retries handleAddedTables through outages.
+// fillKeylessTables requests the rows that a mirror cannot find by comparing. It needs the broker,
+// so each sink does it for itself, before its first message.
+func (r *sinkRunner) fillKeylessTables(ctx context.Context) error {
+	source, hasTables := r.pipeline.source.(*connector.Connector) // a simulated one has none
+	if !hasTables || !r.cfg.Mirror {
+		return nil
+	}
+	settings := r.pipeline.settings.Load()
+	d := r.pipeline.With(settings.Destination)
+	saved, err := d.SinkState(ctx, r.cfg)
+	edit := keyless.Edit{Global: settings.global, Destination: d, Publisher: r.publisher.Load(), Saved: saved}
+	if err != nil || !edit.MayFill() {
+		return err
+	}
+	tables, err := source.CapturedTables(ctx)
+	if err != nil {
+		return err
+	}
+	patient, cancel := silence.Limit(ctx, time.Minute)
+	defer cancel()
+	fill, err := edit.Plan(patient, tables)
+	if len(fill.Left) > 0 {
+		r.log.Warn(keyless.Warning, "hint", state.SnapshotCommand(settings.global.Path(), d.Config.Name, r.cfg.Name, state.Patterns(fill.Left)))
+	}
+	if len(fill.Due) == 0 {
+		return err
+	}
+	return d.RequestAddedTables(ctx, state.Patterns(fill.Due), []string{r.cfg.Name})
+}
+
+// awaitAddedTables retries handleAddedTables and fillKeylessTables through outages.
 func (r *sinkRunner) awaitAddedTables(ctx context.Context) error {
 	backoff := retry.Backoff{Min: time.Second, Max: 15 * time.Second}
 	var tries outage.Retry
-	for !r.tablesHandled {
-		err := r.pipeline.handleAddedTables(ctx, r)
+	for {
+		var err error
+		if !r.tablesHandled {
+			err = r.pipeline.handleAddedTables(ctx, r)
+		}
+		if err == nil {
+			err = r.fillKeylessTables(ctx)
+		}
 		if _, permanent := errors.AsType[*connector.StopError](err); permanent || ctx.Err() != nil {
 			return err
 		}
@@ -62,5 +100,4 @@ func (r *sinkRunner) awaitAddedTables(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
 }

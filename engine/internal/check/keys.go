@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
@@ -31,11 +30,12 @@ func (c *checker) unusedPartitions(ctx context.Context, saved *bridge.State, out
 
 // movedKeys warns if the settings give rows other topics, keys or partitions than the
 // saved ones, under which the sink has published. It returns the tables concerned.
-func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config.Sink, saved *bridge.State, p *factory.Publisher, source *connector.Connector, tables []connector.CapturedTable) (all []string) {
+func (c *checker) movedKeys(ctx context.Context, d *state.Destination, p *factory.Publisher, source *connector.Connector, in fillInputs) (all []string) {
+	s, saved := p.Config, in.saved
 	if saved == nil || s.File != nil || saved.Fingerprint == p.Bridge.Fingerprint() {
 		return nil
 	}
-	recipe := lastRecipe(saved)
+	recipe := state.LastRecipe(saved)
 	if recipe == nil {
 		return nil // the sink has not run yet
 	}
@@ -47,10 +47,14 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 	published, moved := factory.MatchTables(recipe.Tables), map[string][]string{}
 	filter := factory.MatchTables(strings.FieldsFunc(recipe.Filter, func(r rune) bool { return r == ',' }))
 	both := []ruleScope{{matches: func(t connector.TableName) bool { return published(t) && filter(t) }}}
-	err = source.Sample(ctx, selectTables(tables, s.Tables, both), 0, func(t connector.TableName, e *event.Event, err error) error {
+	var unfilled []connector.TableName
+	err = source.Sample(ctx, selectTables(in.tables, s.Tables, both), 0, func(t connector.TableName, e *event.Event, err error) error {
 		if err == nil { // the check of the rules reports errors
 			if what := keyChange(ctx, before, after, e.Table); what != "" {
 				moved[what] = append(moved[what], t.Schema+"."+t.Table)
+				if what == movesTopic && !in.fillable[t] {
+					unfilled = append(unfilled, t)
+				}
 			}
 		}
 		return nil
@@ -64,6 +68,9 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 			if factory.Fills(s) {
 				fix = movedMirrorFix[what]
 			}
+			if factory.Fills(s) && what == movesTopic && len(unfilled) > 0 {
+				fix = "before you move the consumers, publish the rows that the mirror will not: " + state.SnapshotCommand(c.cfg.Path(), d.Config.Name, s.Name, state.Patterns(unfilled))
+			}
 			all = append(all, names...)
 			c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf(what, listNames(names)), Fix: fix})
 		}
@@ -73,19 +80,6 @@ func (c *checker) movedKeys(ctx context.Context, d *state.Destination, s *config
 			Message: "changing compatibility changes the bytes and partitions of keys with emoji, control characters or empty strings"})
 	}
 	return all
-}
-
-// lastRecipe returns the output settings under which a sink last published, or nil.
-func lastRecipe(saved *bridge.State) *bridge.Recipe {
-	if saved == nil {
-		return nil
-	}
-	settings := saved.Recipe
-	if len(settings) == 0 {
-		settings = saved.LastRecipe
-	}
-	recipe, _ := bridge.ParseRecipe(settings)
-	return recipe
 }
 
 // The ways in which settings can move a table's rows.

@@ -4,13 +4,15 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/engine/internal/keyless"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
-	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/ownership"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -45,29 +47,94 @@ type fillInputs struct {
 	tables   []connector.CapturedTable
 
 	otherCluster bool
+
+	// The results of planFill.
+	fillable map[connector.TableName]bool // the mirror publishes the rows that their topics lack
+	keyless  map[connector.TableName]bool
+	left     []connector.TableName // see keyless.Fill
 }
 
-// estimateFill reports how many existing rows a mirror may publish. It reads neither
-// tables nor topics, so it also counts the rows that already have a message.
+// planFill finds the tables whose existing rows a mirror can publish.
+func (c *checker) planFill(ctx context.Context, d *state.Destination, p *factory.Publisher, in *fillInputs) {
+	if !factory.Fills(p.Config) {
+		return
+	}
+	in.fillable = map[connector.TableName]bool{}
+	in.keyless = map[connector.TableName]bool{}
+	snapshot := in.saved == nil && d.Config.StartsWithSnapshot(p.Config)
+	for _, t := range in.tables {
+		in.keyless[t.TableName] = !snapshot && !keyless.HasKey(t)
+	}
+	wanted := factory.FilledTables(d.Config, p.Config, snapshot)
+	for _, r := range c.listedRoutes() {
+		t := in.nameOf(r)
+		comparable := len(r.Key) > 0 && !in.keyless[t] && !slices.Contains(in.expiring, r.Topic)
+		in.fillable[t] = wanted(t) && (snapshot || comparable)
+	}
+	edit := keyless.Edit{Global: c.cfg, Destination: d, Publisher: p, Saved: in.saved}
+	if c.sectionFailed() || c.stateUnknown || !edit.MayFill() {
+		return
+	}
+	fill, err := edit.Plan(ctx, in.tables)
+	if err != nil {
+		c.unchecked(SeverityWarning, "whether tables without a key get a snapshot", err)
+	}
+	in.left = fill.Left
+	for _, t := range slices.Concat(fill.Due, fill.Queued) {
+		in.fillable[t] = true
+	}
+}
+
+func (in *fillInputs) nameOf(r TableRoute) connector.TableName {
+	return connector.TableName{Schema: r.Schema, Table: r.Name, Caseless: in.tables[0].Caseless}
+}
+
+// estimateFill reports how many existing rows a mirror may publish, and which it cannot. It reads
+// neither tables nor topics, so it also counts the rows that already have a message.
 func (c *checker) estimateFill(ctx context.Context, d *config.Destination, s *config.Sink, source *connector.Connector, out sink.Sink, in fillInputs) {
 	if !factory.Fills(s) || len(in.tables) == 0 || c.sectionFailed() {
 		return
 	}
 	routes := c.listedRoutes()
-	snapshot := in.saved == nil && d.StartsWithSnapshot(s)
-	wanted, skipped := factory.MatchTables(d.Snapshot.Tables), skipsRows(s, snapshot)
-	mirrored, missing := mirroredBefore(in.saved), missingTopics(ctx, out, routes)
+	mirrored, missing := factory.MirroredTables(state.LastRecipe(in.saved)), missingTopics(ctx, out, routes)
 	slices.Sort(in.moved)
-	var filled []connector.TableName
+	var filled, left, withoutTopic []connector.TableName
 	for _, r := range routes {
-		t := connector.TableName{Schema: r.Schema, Table: r.Name, Caseless: in.tables[0].Caseless}
+		t := in.nameOf(r)
 		_, moved := slices.BinarySearch(in.moved, r.Schema+"."+r.Name)
-		fillable := snapshot || len(r.Key) > 0 && !slices.Contains(in.expiring, r.Topic)
-		if wanted(t) && !skipped(t) && fillable && (!mirrored(t) || moved || in.otherCluster || missing(r.Topic)) {
+		edited := !mirrored(t) || moved || in.otherCluster || slices.Contains(in.left, t)
+		switch {
+		case !edited && !missing(r.Topic):
+		case in.fillable[t]:
 			filled = append(filled, t)
+		case in.keyless[t] && edited:
+			left = append(left, t)
+		case in.keyless[t] && c.update != nil:
+			withoutTopic = append(withoutTopic, t)
 		}
 	}
 	c.reportFill(filled, source.EstimateRows(ctx, filled))
+	estimates := source.EstimateRows(ctx, withoutTopic)
+	withoutTopic = slices.DeleteFunc(withoutTopic, func(t connector.TableName) bool { return estimates[t] == 0 })
+	if patterns := state.Patterns(append(left, withoutTopic...)); len(patterns) > 0 {
+		c.add(Finding{Severity: SeverityWarning, Message: keyless.Warning + ": " + listNames(patterns),
+			Fix: "if consumers lack them, run this after the change: " + state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, patterns)})
+	}
+}
+
+// usedTopics warns if the topics of a new mirror have messages, which another pipeline may be writing.
+func (c *checker) usedTopics(ctx context.Context, p *factory.Publisher, previewer *encode.Previewer, in fillInputs) {
+	if !p.Config.Mirror || in.saved != nil || c.stateUnknown || c.sectionFailed() {
+		return
+	}
+	hasUniqueKeys := func(r TableRoute) bool { return keyless.Place(ctx, previewer, in.nameOf(r)).KeyField != "" }
+	topics := firstTopics(slices.DeleteFunc(c.listedRoutes(), hasUniqueKeys))
+	states, _ := ownership.InspectTopics(ctx, factory.Ownership(p.Sink), topics) // readPermission reports an error
+	used := slices.DeleteFunc(topics, func(topic string) bool { return !states[topic].HasMessages() })
+	if len(used) > 0 {
+		c.add(Finding{Severity: SeverityWarning, Message: "topics of this new mirror already have messages, and it will overwrite those with the same keys: " + listNames(used),
+			Fix: "if another pipeline still writes them, give each its own topics, or use a route with unique_keys: true and a key_value for each"})
+	}
 }
 
 func (c *checker) reportFill(tables []connector.TableName, estimates map[connector.TableName]int64) {
@@ -92,29 +159,6 @@ func (c *checker) reportFill(tables []connector.TableName, estimates map[connect
 		f.Severity = SeverityWarning // a reload prints nothing less
 	}
 	c.add(f)
-}
-
-// skipsRows matches the tables whose existing rows a filter keeps out. Any skipped
-// operation prevents the comparison that a fill needs, but not a snapshot.
-func skipsRows(s *config.Sink, snapshot bool) func(connector.TableName) bool {
-	patterns := []string{"!*.*"}
-	for _, f := range s.Filters {
-		if slices.Contains(f.Skip, "snapshot") || !snapshot && len(f.Skip) > 0 {
-			patterns = append(patterns, tablefilter.IgnoreCase(f.Table))
-		}
-	}
-	return factory.MatchTables(patterns)
-}
-
-// mirroredBefore matches the tables that the sink's last run published as a mirror.
-func mirroredBefore(saved *bridge.State) func(connector.TableName) bool {
-	if recipe := lastRecipe(saved); recipe != nil {
-		patterns := strings.Split(recipe.Filter, ",")
-		if wasMirror := len(tablefilter.AsWritten(patterns)) < len(patterns); wasMirror {
-			return factory.MatchTables(recipe.Tables, patterns)
-		}
-	}
-	return func(connector.TableName) bool { return false }
 }
 
 // missingTopics matches the topics that the broker lacks. It asks about the first ones. If

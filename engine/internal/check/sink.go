@@ -95,8 +95,10 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error
 		fill.saved, fill.otherCluster = saved, c.otherCluster(ctx, saved, p)
 		c.unusedPartitions(ctx, saved, p.Sink)
-		fill.moved = c.movedKeys(ctx, d, s, saved, p, source, tables)
+		c.planFill(ctx, d, p, &fill)
+		fill.moved = c.movedKeys(ctx, d, p, source, fill)
 	})
+	c.step(ctx, "whether the topics are in use", func(ctx context.Context) { c.usedTopics(ctx, p, previewer, fill) })
 	c.step(ctx, "missing rows", func(ctx context.Context) { c.estimateFill(ctx, d.Config, s, source, p.Sink, fill) })
 	c.step(ctx, "that the sink closes", func(ctx context.Context) {
 		if err := p.Sink.Close(ctx); err != nil {

@@ -9,13 +9,15 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// reasonAdded is the stored reason of a request made by snapshot.added_tables.
+// reasonAdded is the stored reason of a request made by snapshot.added_tables, or for a mirror's tables without a key.
 const reasonAdded = "added_tables"
 
 // RequestAddedTables queues a snapshot of tables for sinks, unless it was
@@ -68,4 +70,58 @@ func LoadSinkState(ctx context.Context, store Store, id meta.Identity) (*bridge.
 	}
 	saved, _ := bridge.ParseState(record.Cursor.State)
 	return saved, nil
+}
+
+// LastRecipe returns the output settings under which a sink last published, or nil.
+func LastRecipe(saved *bridge.State) *bridge.Recipe {
+	if saved == nil {
+		return nil
+	}
+	settings := saved.Recipe
+	if len(settings) == 0 {
+		settings = saved.LastRecipe
+	}
+	recipe, _ := bridge.ParseRecipe(settings)
+	return recipe
+}
+
+// AwaitedTables matches the tables of the snapshots that a sink has yet to publish. It ignores those
+// that are older than the sink's saved settings, because their rows may have gone elsewhere.
+// It only reads the store.
+func (d *Destination) AwaitedTables(ctx context.Context, s *config.Sink, saved *bridge.State) (func(connector.TableName) bool, error) {
+	log := NewSnapshotLog(d.Store, d.Config.Name)
+	if err := log.Load(ctx); err != nil {
+		return nil, err
+	}
+	id, status := SinkID(d.Config.Name, s.Name), log.Status()
+	record, err := d.Store.Load(ctx, id)
+	if err != nil && !errors.Is(err, meta.ErrNotFound) {
+		return nil, err
+	}
+	requests := slices.Clone(status.Queue)
+	for _, e := range status.Ended {
+		if err == nil && !e.Cancelled && e.End > record.Cursor.Last() {
+			requests = append(requests, e.Request)
+		}
+	}
+	type matcher = func(connector.TableName) bool
+	var all []matcher
+	for _, r := range requests {
+		patterns, reaches := r.TablesFor(id.Client)
+		recent := saved == nil || r.At.After(saved.SettingsSince)
+		if reaches && recent && r.Repair == nil {
+			all = append(all, factory.MatchTables(r.Tables, patterns))
+		}
+	}
+	return func(t connector.TableName) bool {
+		return slices.ContainsFunc(all, func(reads matcher) bool { return reads(t) })
+	}, nil
+}
+
+// Patterns returns a pattern for each table.
+func Patterns(tables []connector.TableName) (patterns []string) {
+	for _, t := range tables {
+		patterns = append(patterns, tablefilter.Literal(t.Schema, t.Table))
+	}
+	return patterns
 }

@@ -1,6 +1,9 @@
 package ownership
 
-import "context"
+import (
+	"context"
+	"slices"
+)
 
 // Broker says where a sink's messages go, under which producer, and whether they are
 // still there. Its sink accepts markers of any length.
@@ -40,6 +43,24 @@ func InspectTopics(ctx context.Context, b Broker, topics []string) (map[string]T
 	return nil, nil
 }
 
+// UnusedTopics returns those of the topics that are known to be missing, or never to have had a message.
+func UnusedTopics(ctx context.Context, b Broker, topics []string) (map[string]bool, error) {
+	// Pulsar's ends cannot show that, and Kafka's EmptyTopics answers only with topics.recreate.
+	empty, err := b.EmptyTopics(ctx, topics)
+	if err != nil {
+		return nil, err
+	}
+	states, err := InspectTopics(ctx, b, topics)
+	unused := map[string]bool{}
+	for topic, state := range states {
+		unused[topic] = state.GrantCommand == "" && state.End() == 0
+	}
+	for topic := range empty {
+		unused[topic] = true
+	}
+	return unused, err
+}
+
 // TopicState says whether a topic keeps its messages, and whether the sink can read them.
 type TopicState struct {
 	Exists         bool
@@ -49,6 +70,11 @@ type TopicState struct {
 	PolicyUnknown  bool    // the sink cannot read whether it expires messages
 	CompactCommand string  // if it expires messages, or with PolicyUnknown if it may
 	GrantCommand   string  // if the sink may not read it; the other fields are then unknown
+}
+
+// HasMessages reports whether the offsets show a message.
+func (s TopicState) HasMessages() bool {
+	return slices.ContainsFunc(s.Ends, func(end int64) bool { return end > 0 }) && s.End() != s.Start
 }
 
 // Cluster identifies a cluster of brokers.
