@@ -135,7 +135,7 @@ func (id *identity) readMarker(ctx context.Context, st *State) (marker, error) {
 			}
 		}
 		err = stop(errcode.SinkStateLost, errors.New("the broker shows that this sink has run before, but its saved state is missing; starting here could skip changes"),
-			"restore the state; a separate pipeline needs its own deployment name")
+			"restore the state; a separate pipeline needs its own deployment name and its own topics")
 	case id.rolledBack(st, found):
 		err = id.rollbackError(st, found)
 	case st != nil && st.Marked && found.stateID != st.ID && found.source == own.source:
@@ -199,7 +199,7 @@ func (id *identity) refreshMarker(ctx context.Context, found marker) error {
 		return err
 	}
 	if found.stateID != "" && found.stateID != own.stateID && (found.topics != own.topics || found.source != own.source) {
-		id.warnOnce("another pipeline has used this sink's identity", "hint", "give each pipeline its own deployment name, so that lost state is detected")
+		id.warnOnce("another pipeline has used this sink's identity", "hint", "give each pipeline its own deployment name and topics, so that lost state is detected")
 		if st.Marked {
 			id.write(ctx, found, found)
 			return nil

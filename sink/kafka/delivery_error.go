@@ -53,7 +53,7 @@ var (
 const (
 	restoreRemedy   = "use the binlogmq version that wrote the cursor, or restore it from a backup"
 	drainRemedy     = "run the previous configuration and version until a graceful shutdown (SIGTERM), then apply the change"
-	duplicateRemedy = "stop one of the two processes, or give each its own deployment name"
+	duplicateRemedy = "stop one of the two processes, or give each its own deployment name and topics"
 	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true and reload"
 	recreatedHint   = "earlier messages were deleted with the topic; without auto_repair, run `binlogmq snapshot start` to publish the rows again"
 )

@@ -52,7 +52,7 @@ var (
 		"Correct `kafka.brokers`. If the cluster was recreated or replaced on purpose, run `binlogmq recover --choice retry` or restart.")
 	KafkaFenced = define("KAFKA_FENCED",
 		"Another process with the same deployment, destination and sink names has taken over, or the saved cursor is outdated.",
-		"Stop one process, or give each its own `deployment`, then run `binlogmq recover --choice retry`. If there is only one, restore the newer cursor, or choose `reconcile` or `reset`.")
+		"Stop one process, or give each its own `deployment` and topics, then run `binlogmq recover --choice retry`. If there is only one, restore the newer cursor, or choose `reconcile` or `reset`.")
 	KafkaSequenceRejected = define("KAFKA_SEQUENCE_REJECTED",
 		"The broker rejects the next producer sequence. The sink stops after a minute.",
 		"Check for an unclean leader election or a restored cursor, and grant READ on the topic. `binlogmq recover` continues in a new epoch, without duplicates if it can. Redpanda needs its producer state fix of August 2024 (24.2 series).")

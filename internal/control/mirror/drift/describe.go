@@ -42,6 +42,7 @@ var remedies = map[policy.Obstacle]remedy{
 	policy.Exclusion:      {"an excluded table was renamed to this name; exclude it too, or publish its %d rows", Fix{Command: strictCommand}},
 
 	policy.ActiveProducer: {"%d keys have no row, and their producer has written since this sink first started", Fix{Change: "have that producer delete them, or " + useNewTopic}},
+	policy.PeerRows:       {"another running pipeline has overwritten %d rows", Fix{Change: "give each pipeline its own topics, or use a route with unique_keys: true and a key_value for each"}},
 	policy.AtLeastOnce:    {"%d keys have no row, and at_least_once deletes nothing", Fix{Change: "set kafka.delivery: sequenced, and reload"}},
 	policy.ProtectedKey:   {"%d outdated keys may show values that column rules hide, so they are never sent again", Fix{Change: useNewTopic + ", and delete this one"}},
 	policy.ColumnsChanged: {"%d messages predate a change of columns or column rules", Fix{Change: "set auto_repair.after_alter: true, and reload"}},

@@ -7,6 +7,7 @@ import (
 )
 
 // Recount schedules further scans while deletes wait, because their rows may be coming back.
+// It also does while a peer has some rows, because nothing announces the end of its claim.
 type Recount struct {
 	Asked time.Time `json:"asked,omitzero"` // zero if none is due
 	Done  int       `json:"done,omitempty"`
@@ -30,7 +31,10 @@ func (t *Table) AwaitsRows() bool { return t.hasWaitingDeletes() && t.Recount.As
 
 func (t *Table) hasWaitingDeletes() bool { return t.Waiting() > 0 && !t.Approved() }
 
-func (t *Table) awaitsRecount() bool { return t.hasWaitingDeletes() && !t.Recount.Asked.IsZero() }
+func (t *Table) awaitsRecount() bool {
+	mayEnd := t.hasWaitingDeletes() || t.Obstacle == policy.PeerRows
+	return mayEnd && !t.Recount.Asked.IsZero()
+}
 
 func (r *Recount) dueAt(s Settings) time.Time {
 	if s.Once {
@@ -44,7 +48,7 @@ func (r *Recount) scanned(o policy.Obstacle, began, now time.Time) {
 	if !r.Asked.IsZero() && r.Asked.Before(began) {
 		*r = Recount{Done: r.Done + 1}
 	}
-	if o == policy.RowsReturning { // only another scan can show that they have stopped
+	if o == policy.RowsReturning || o == policy.PeerRows { // only another scan can show that this has ended
 		r.Asked = now
 	}
 }

@@ -9,6 +9,9 @@ type Difference struct {
 	Partial  bool // it has OlderColumns because of a partial row image
 	Last     Message
 
+	// Contested means that the last message of a row is another row, from a pipeline with a current claim.
+	Contested bool
+
 	// Facts about a row without a message.
 	Covered        bool // a snapshot or the stream has published it
 	MayHaveExpired bool // retention may have removed its message since

@@ -3,6 +3,8 @@
 // does no I/O. The most cautious rule that matches wins.
 package policy
 
+import "slices"
+
 // Action is what to do about a difference. Higher values are further from equal.
 type Action uint8
 
@@ -35,6 +37,7 @@ const (
 // The obstacles that need a change of the settings, the topic or the table.
 const (
 	ActiveProducer Obstacle = "active_producer"
+	PeerRows       Obstacle = "peer_rows"
 	AtLeastOnce    Obstacle = "at_least_once"
 	ProtectedKey   Obstacle = "protected_key"
 	ColumnsChanged Obstacle = "columns_changed"
@@ -71,6 +74,7 @@ func Decide(t Table, differences []Counted) []Decision {
 			decisions[i] = t.publish(d.Difference, t.needs(d.Difference))
 		}
 	}
+	protectPeerRows(differences, decisions)
 	t.protectMovedRows(differences, decisions)
 	t.limitDeletes(differences, decisions)
 	return decisions
@@ -100,6 +104,8 @@ func (t Table) publish(d Difference, needed bool) Decision {
 	switch {
 	case d.Last == Stub:
 		return ignore
+	case d.Contested && !t.Command: // two mirrors would take turns at overwriting it
+		return report(PeerRows)
 	case t.Strict && !t.TopicUnavailable:
 		return apply
 	case d.Last == Absent && !needed && !t.Strict:
@@ -166,6 +172,19 @@ func (t Table) remove(d Difference) Decision {
 func (t Table) exemptFromLimit(d Difference) bool {
 	parentChangeWasRead := d.ParentDeleted || d.ParentUpdated
 	return t.Emptied || d.Replaced || t.Mirror && parentChangeWasRead
+}
+
+// protectPeerRows holds back tombstones while a peer has some of the table's keys. A repair follows
+// them with their rows, or with all rows, which would overwrite those keys.
+func protectPeerRows(differences []Counted, decisions []Decision) {
+	if !slices.Contains(decisions, report(PeerRows)) {
+		return
+	}
+	for i, d := range differences {
+		if d.NeedsTombstone && decisions[i].Action == Apply {
+			decisions[i] = report(PeerRows)
+		}
+	}
 }
 
 // protectMovedRows keeps a key while a row that may be its new form gets no message.

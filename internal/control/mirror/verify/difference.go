@@ -73,6 +73,9 @@ func (c *keyJudge) countRow(h *history) error {
 	if d.Last = h.best; d.Last == policy.Absent {
 		d.partition, d.Selected = h.row.partition, h.selected || h.table.fill.everyRow()
 	}
+	if m := h.latest(); m != nil && d.Last > policy.Copied {
+		d.Contested = !m.is(flagDeleted) && c.producers.hasClaim(m.producer)
+	}
 	b := c.count(h, d, h.row)
 	if d.Last == policy.Stub {
 		return nil

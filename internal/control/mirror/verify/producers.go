@@ -19,6 +19,7 @@ type producers struct {
 	firstOwn int64 // the time of its oldest message, or 0
 	numbers  map[string]int32
 	others   []producer
+	hasPeer  bool // one of them has a current claim
 
 	copies  copies
 	hasTwin bool // the copies of an active producer's messages would look like those of this sink's
@@ -58,10 +59,16 @@ func (p *producers) observe(r *sink.Record, m *entry) int32 {
 	other.last = max(other.last, r.Time)
 	other.isSink = other.isSink || m.sequence > 0
 	other.peer = other.peer || r.Peer
+	p.hasPeer = p.hasPeer || r.Peer
 	return p.numbers[name]
 }
 
 func (p *producers) name(number int32) string { return p.others[number-1].name }
+
+// hasClaim reports whether a producer is another pipeline whose claim is current.
+func (p *producers) hasClaim(number int32) bool {
+	return number != ownProducer && p.others[number-1].peer
+}
 
 func (p *producers) owner(number int32, known *drift.Table) policy.Owner {
 	if number == ownProducer {

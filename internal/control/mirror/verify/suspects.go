@@ -101,7 +101,8 @@ func (g *suspectGroup) addRow(t *table, verdict policy.Message) {
 func (g *suspectGroup) needsDetails(t *table, verdict policy.Message) bool {
 	t.screened[verdict]++
 	mayNeedNoMessage := verdict == policy.Absent && g.session.marksSelected(t)
-	return t.screened[verdict] <= g.session.opts.inspectedKeys || mayNeedNoMessage
+	mayBeContested := verdict != policy.Absent && g.producers.hasPeer // a brief has no producer
+	return t.screened[verdict] <= g.session.opts.inspectedKeys || mayNeedNoMessage || mayBeContested
 }
 
 func (g *suspectGroup) finish() {
