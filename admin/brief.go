@@ -41,7 +41,7 @@ func (s SinkNotes) brief() *SinkNotes {
 		out.TableCounts[t.State]++
 		summarized[t.Table] = t.State != TableEqual && t.State != TableUnchecked
 		needsOperator := summarized[t.Table] && t.State != TableRepairing || t.Fix != ""
-		if needsOperator && listed[t.State] < briefItems {
+		if needsOperator && t.State != TableKept && listed[t.State] < briefItems {
 			listed[t.State]++
 			out.Tables = append(out.Tables, t)
 		}

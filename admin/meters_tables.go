@@ -12,20 +12,21 @@ const maxStateSeries = 100
 
 // stateMeters are the metrics of table states.
 type stateMeters struct {
-	tables, state, absent, otherKeys metric.Int64Observable
+	tables, state, absent, otherKeys, keyless metric.Int64Observable
 }
 
 func newStateMeters(meter metric.Meter) (m stateMeters, _ error) {
-	var errs [4]error
+	var errs [5]error
 	m.tables, errs[0] = meter.Int64ObservableGauge("binlogmq_sink_tables", metric.WithDescription("Tables of a sink with auto_repair, by state."))
 	m.state, errs[1] = meter.Int64ObservableGauge("binlogmq_sink_table_state", metric.WithDescription("1 for a table that is neither equal nor unchecked; at most 100 per state."))
 	m.absent, errs[2] = meter.Int64ObservableGauge("binlogmq_sink_absent_rows", metric.WithDescription("Rows that have no message and need none, such as those older than a sink without mirror."))
 	m.otherKeys, errs[3] = meter.Int64ObservableGauge("binlogmq_sink_other_producer_keys", metric.WithDescription("Keys without a row that another producer wrote."))
+	m.keyless, errs[4] = meter.Int64ObservableGauge("binlogmq_sink_keyless_tables", metric.WithDescription("Tables that cannot converge only because they have no key."))
 	return m, errors.Join(errs[:]...)
 }
 
 func (m *stateMeters) instruments() instruments {
-	return instruments{m.tables, m.state, m.absent, m.otherKeys}
+	return instruments{m.tables, m.state, m.absent, m.otherKeys, m.keyless}
 }
 
 func (m *stateMeters) observe(o metric.Observer, d *Destination, s *Sink) {
@@ -37,11 +38,14 @@ func (m *stateMeters) observe(o metric.Observer, d *Destination, s *Sink) {
 		return metric.WithAttributes(append(sinkLabels(d, s), more...)...)
 	}
 	counts := map[string]int64{TableUnchecked: 0, TableEqual: 0, TableRepairing: 0, TableNeedsApproval: 0, TableCannotConverge: 0}
-	var absent, otherKeys int64
+	var absent, otherKeys, keyless int64
 	for _, t := range notes.Tables {
 		counts[t.State]++
 		absent += t.AbsentRows
 		otherKeys += t.OtherKeys
+		if t.OnlyLacksKey {
+			keyless++
+		}
 		if t.State != TableEqual && t.State != TableUnchecked && counts[t.State] <= maxStateSeries {
 			o.ObserveInt64(m.state, 1, labels(attribute.String("table", t.Table), attribute.String("state", t.State)))
 		}
@@ -51,4 +55,5 @@ func (m *stateMeters) observe(o metric.Observer, d *Destination, s *Sink) {
 	}
 	o.ObserveInt64(m.absent, absent, labels())
 	o.ObserveInt64(m.otherKeys, otherKeys, labels())
+	o.ObserveInt64(m.keyless, keyless, labels())
 }

@@ -170,7 +170,7 @@ paths:
       description: A request asks the source for its tables after DDL, a reload, or five minutes.
       parameters:
         - {name: search, in: query, schema: {type: string}, description: "words that must each occur in the table, topic, sink or destination, in any letter case"}
-        - {name: state, in: query, schema: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge]}, description: "only this mirror state"}
+        - {name: state, in: query, schema: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge, kept]}, description: "only this mirror state"}
         - {name: sort, in: query, schema: {type: string, enum: [name, rate], default: name}, description: "rate lists the busiest first"}
         - {name: offset, in: query, schema: {type: integer, minimum: 0}, description: "the matches to skip"}
         - {name: limit, in: query, schema: {type: integer, minimum: 0, maximum: 1000, default: 50}, description: "the size of the page"}
@@ -581,7 +581,7 @@ components:
       properties:
         table: {type: string, description: "schema.table"}
         topic: {type: string}
-        state: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge]}
+        state: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge, kept]}
         since: {type: string, format: date-time, description: "of the oldest unresolved drift, or of the proof of equality"}
         reason: {type: string}
         fix: {type: string, description: "the command or change that makes the table equal"}
@@ -600,7 +600,7 @@ components:
         sink: {type: string}
         table: {type: string, description: "schema.table"}
         topic: {type: string}
-        state: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge]}
+        state: {type: string, enum: [unchecked, equal, repairing, needs_approval, cannot_converge, kept]}
         since: {type: string, format: date-time, description: "of the oldest unresolved drift, or of the proof of equality"}
         reason: {type: string}
         fix: {type: string, description: "the command or change that makes the table equal"}

@@ -9,6 +9,7 @@ const (
 	TableRepairing      = "repairing"       // binlogmq will make it equal without help
 	TableNeedsApproval  = "needs_approval"  // the command in Fix makes it equal
 	TableCannotConverge = "cannot_converge" // Fix names the change that it needs
+	TableKept           = "kept"            // it was dropped, and auto_repair.on_drop leaves its keys; Fix removes them
 )
 
 // TableState says whether a table equals its topic, or why not.
@@ -23,6 +24,9 @@ type TableState struct {
 
 	Awaits       string    `json:"awaits,omitempty"`        // "repair" (or fill) or "operator", while a copy of the topic is incomplete
 	RepairedUpTo time.Time `json:"repaired_up_to,omitzero"` // with "repair": earlier drift is repaired
+
+	// OnlyLacksKey means that the table has no key, and nothing else is known to be wrong. It is for metrics.
+	OnlyLacksKey bool `json:"-"`
 
 	DeletesWaiting int64 `json:"deletes_waiting,omitempty"`
 	AbsentRows     int64 `json:"absent_rows,omitempty"` // have no message and need none, such as rows older than the sink

@@ -76,7 +76,7 @@ type tableQuery struct {
 
 func parseTableQuery(values url.Values, maxLimit int) (q tableQuery, err error) {
 	q = tableQuery{words: strings.Fields(strings.ToLower(values.Get("search"))), state: values.Get("state"), sort: values.Get("sort")}
-	states := []string{TableEqual, TableUnchecked, TableRepairing, TableNeedsApproval, TableCannotConverge}
+	states := []string{TableEqual, TableUnchecked, TableRepairing, TableNeedsApproval, TableCannotConverge, TableKept}
 	if q.state != "" && !slices.Contains(states, q.state) {
 		return q, fmt.Errorf("%w: unknown state %q; fix: use one of: %s", ErrOrder, q.state, strings.Join(states, ", "))
 	}

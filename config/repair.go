@@ -16,6 +16,7 @@ type AutoRepair struct {
 	Load       string    `yaml:"load"`        // a percentage
 	TempBytes  Bytes     `yaml:"temp_bytes"`
 	AfterAlter bool      `yaml:"after_alter"`
+	OnDrop     string    `yaml:"on_drop" enum:"ask,keep"` // "" means ask
 }
 
 // minAllowedDeletes is the number of keys that MaxDeletes always allows.

@@ -7,7 +7,7 @@ import { tablesOf, waitingTables } from "./report.js";
 import { bar, button, pill, prose, sentence } from "./widgets.js";
 
 const shownCauses = 3;
-const tones = { needs_approval: "warn", cannot_converge: "bad", repairing: "neutral", unchecked: "neutral", equal: "good" };
+const tones = { needs_approval: "warn", cannot_converge: "bad", repairing: "neutral", unchecked: "neutral", kept: "neutral", equal: "good" };
 const byUrgency = Object.keys(tones);
 const buttonLabels = { delete: "Approve…", adopt: "Adopt…" };
 const adoptWarning = "Adopting deletes keys that another producer wrote. Use it only if that producer is gone for good.";

@@ -169,7 +169,10 @@ groups:
           description: Run binlogmq recover for the reason and the command.
 
       - alert: BinlogmqTableCannotConverge
-        expr: binlogmq_sink_tables{state="cannot_converge"} > 0
+        # A table without a key never converges, which alone is no incident.
+        expr: >-
+          binlogmq_sink_tables{state="cannot_converge"} > 0
+          unless binlogmq_sink_tables{state="cannot_converge"} <= ignoring (state) group_left binlogmq_sink_keyless_tables
         for: 15m
         labels: { severity: warning }
         annotations:

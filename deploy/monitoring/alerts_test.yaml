@@ -196,3 +196,18 @@ tests:
       - expr: count by (alertname, sink) (ALERTS{alertstate="firing"})
         eval_time: 25m
         exp_samples: []
+
+  - name: kept tables and tables without a key are quiet, but hide no others
+    interval: 1m
+    input_series:
+      - { series: 'up{job="binlogmq",instance="a"}', values: 1x30 }
+      - { series: 'binlogmq_sink_table_state{job="binlogmq",instance="a",destination="shop",sink="quiet",table="shop.t",state="kept"}', values: 1x30 }
+      - { series: 'binlogmq_sink_tables{job="binlogmq",instance="a",destination="shop",sink="quiet",state="cannot_converge"}', values: 2x30 }
+      - { series: 'binlogmq_sink_keyless_tables{job="binlogmq",instance="a",destination="shop",sink="quiet"}', values: 2x30 }
+      - { series: 'binlogmq_sink_tables{job="binlogmq",instance="a",destination="shop",sink="denied",state="cannot_converge"}', values: 3x30 }
+      - { series: 'binlogmq_sink_keyless_tables{job="binlogmq",instance="a",destination="shop",sink="denied"}', values: 2x30 }
+    promql_expr_test:
+      - expr: count by (alertname, sink, state) (ALERTS{alertstate="firing"})
+        eval_time: 18m
+        exp_samples:
+          - { labels: '{alertname="BinlogmqTableCannotConverge",sink="denied",state="cannot_converge"}', value: 1 }

@@ -42,11 +42,16 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 	}
 	out := &r.output
 	if r.choice == drift.ApproveDelete {
+		// The fix of a kept table is this choice too, but it applies only to tables that are named.
+		isNamedFix := func(fix string) bool {
+			return r.tables != "" && strings.HasSuffix(fix, "--choice "+drift.ApproveDelete)
+		}
+		out.Tables = slices.DeleteFunc(out.Tables, func(t admin.SinkTableState) bool { return t.Choice != drift.ApproveDelete && !isNamedFix(t.Fix) })
 		out.Drift = slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool {
 			uncounted := d.Cause == string(event.DriftDrop) && d.Automatic // a script may approve right after its DROP
-			return !d.NeedsApproval && !uncounted
+			kept := d.Cause == string(event.DriftDrop) && isNamedFix(d.Fix)
+			return !d.NeedsApproval && !uncounted && !kept
 		})
-		out.Tables = slices.DeleteFunc(out.Tables, func(t admin.SinkTableState) bool { return t.Choice != drift.ApproveDelete })
 	}
 	switch {
 	case r.json:

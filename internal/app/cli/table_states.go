@@ -13,7 +13,7 @@ import (
 )
 
 // statesByUrgency is the order in which tables are listed.
-var statesByUrgency = []string{admin.TableNeedsApproval, admin.TableCannotConverge, admin.TableRepairing, admin.TableUnchecked, admin.TableEqual}
+var statesByUrgency = []string{admin.TableNeedsApproval, admin.TableCannotConverge, admin.TableRepairing, admin.TableUnchecked, admin.TableKept, admin.TableEqual}
 
 const adoptWarning = "adopt deletes keys that another producer wrote; use it only if that producer is gone for good"
 
@@ -65,10 +65,13 @@ func tableStateText(sink string, t admin.TableState, now time.Time) string {
 
 // printTableFix never calls adopt a fix, because only the operator knows whose keys it deletes.
 func (a *app) printTableFix(t admin.TableState) {
-	if t.Choice == drift.Adopt {
+	switch {
+	case t.State == admin.TableKept:
+		a.field("  to empty", withoutControls(t.Fix))
+	case t.Choice == drift.Adopt:
 		a.field("  caution", adoptWarning)
 		a.field("  to adopt", withoutControls(t.Fix))
-	} else {
+	default:
 		a.field("  fix", withoutControls(t.Fix))
 	}
 }

@@ -84,7 +84,7 @@ func inputOf(scope drift.Scope, request *admin.RecoverRequest) drift.Input {
 	case drift.Adopt:
 		return drift.Adopted{Scope: scope, Counted: request.UpTo}
 	case drift.ApproveDelete:
-		approval := drift.Approved{Scope: scope}
+		approval := drift.Approved{Scope: scope, Named: len(request.Tables) > 0}
 		if request.Shown != nil {
 			approval.Shown = map[[2]string]int64{}
 		}

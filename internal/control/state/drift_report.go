@@ -19,6 +19,7 @@ func DriftSettings(s *config.Sink) drift.Settings {
 	out := drift.Settings{AutoRepair: s.AutoRepair != nil, Mirror: s.Mirror && s.AutoRepair != nil, HasTopics: s.File == nil}
 	if out.AutoRepair {
 		out.Delay, out.Every = s.AutoRepair.Delay.Value(), s.AutoRepair.Every.Value()
+		out.KeepDropped = s.AutoRepair.OnDrop == "keep"
 	}
 	return out
 }
@@ -56,9 +57,14 @@ func (l *DriftLog) Report(log *slog.Logger, path string, d *config.Destination, 
 	}
 	for _, table := range effect.Blocked[:min(len(effect.Blocked), maxLoggedTables)] {
 		s, log := NewDescriber(path, d, table.Sink).Table(l.Of(table, "")), log.With("destination", d.Name, "sink", table.Sink)
-		if s.Choice == drift.ApproveDelete {
+		switch {
+		case s.State == admin.TableKept:
+			log.Info("the keys of a dropped table stay in its topic", "table", s.Table)
+		case s.OnlyLacksKey:
+			log.Info("a table without a key is not compared", "table", s.Table)
+		case s.Choice == drift.ApproveDelete:
 			log.Warn("a repair's deletes wait for approval", "table", s.Table, "keys", s.DeletesWaiting, "reason", s.Reason, "hint", s.Fix)
-		} else {
+		default:
 			log.Warn("topic does not converge to its table", "table", s.Table, "state", s.State, "reason", s.Reason, "hint", s.Fix)
 		}
 	}

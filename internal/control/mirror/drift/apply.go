@@ -282,6 +282,9 @@ func (c *change) settle(table SinkTable, upTo time.Time) {
 // were repaired meanwhile.
 func (c *change) settleScan(table SinkTable, began time.Time) {
 	c.settle(table, began)
+	if e := c.entries[table]; began.After(e.NewRule) {
+		e.NewRule = time.Time{}
+	}
 	if c.dueOf(table).IsZero() {
 		c.deleteRecords(c.ownWhere(table, func(r *Record) bool { return r.Needs == Nothing }))
 	}

@@ -106,11 +106,19 @@ func (in Acknowledged) apply(c *change) {
 type Approved struct {
 	Scope
 	Shown map[[2]string]int64 // by sink and table name; nil means all that wait
+	Named bool                // the operator has selected the tables, so kept ones count too
 }
 
 // Records returns the records whose deletes the approval covers.
 func (in Approved) Records(l *Ledger) []Record {
-	return slices.DeleteFunc(in.Scope.Records(l), func(r Record) bool { return !r.approvable() || !in.wasShown(&r) })
+	return slices.DeleteFunc(in.Scope.Records(l), func(r Record) bool {
+		if in.Sinks[r.Sink].Keeps(l.Of(r.SinkTable, "")) {
+			_, listed := in.Shown[[2]string{r.Sink, r.Name()}] // without a number, because no deletes wait
+			chosen := in.Named && (listed || in.Shown == nil)
+			return !r.approvable() || !chosen
+		}
+		return !r.approvable() || !in.wasShown(&r)
+	})
 }
 
 func (in Approved) wasShown(r *Record) bool {

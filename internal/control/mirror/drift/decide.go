@@ -59,8 +59,14 @@ func (t *Table) state(s Settings) Decision {
 		return denied(t.TableDenied)
 	case t.TopicDenied != Denial{}:
 		return denied(t.TopicDenied)
+	case t.isKept(s):
+		d := t.blocked(oldest)
+		d.State = admin.TableKept
+		return d
 	case t.Obstacle != "":
-		return t.blocked(cmp.Or(oldest, t.Checked))
+		d := t.blocked(cmp.Or(oldest, t.Checked))
+		d.Reason += t.explainDrop(s)
+		return d
 	case t.TableDenied != Denial{} && !t.TableDenied.OwnKeys:
 		return denied(t.TableDenied)
 	case t.serverLogsPartialRows():

@@ -3,6 +3,7 @@ package drift
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/admin"
@@ -79,10 +80,18 @@ func (w Describer) Table(t *Table) admin.TableState {
 		out.Fix = w.choice(t.SinkTable, d.Fix.Choice)
 	case d.Fix.Command != "":
 		out.Fix = w.command(t.SinkTable, d.Fix.Command)
-	case d.Fix.Change == "" && d.State == admin.TableCannotConverge:
+	case d.Fix.Change == "" && (d.State == admin.TableCannotConverge || d.State == admin.TableKept):
 		out.Fix = "delete its keys or its topic, then run: " + w.choice(t.SinkTable, Acknowledge)
 	case t.Obstacle == NotComparable && strings.HasSuffix(d.Reason, NoKeyProblem):
 		out.Fix += fmt.Sprintf(", or exclude the table: add %q to the end of tables, and reload", "!"+t.Pattern())
+		out.OnlyLacksKey = !t.hasMissedChanges()
+		if !out.OnlyLacksKey {
+			out.Fix += "; its topic may also have missed changes, which you can accept with: " + w.choice(t.SinkTable, Acknowledge)
+		}
+	}
+	if d.State == admin.TableKept {
+		out.Choice = "" // nobody is asked
+		return out
 	}
 	if !t.Others.Adopted && !t.hasActiveProducer() {
 		out.AdoptableKeys, out.Counted = t.Others.Adoptable, t.Others.Counted
@@ -95,12 +104,23 @@ func (w Describer) Table(t *Table) admin.TableState {
 	return out
 }
 
+// hasMissedChanges reports whether the table has drift from anything but a migration or housekeeping.
+func (t *Table) hasMissedChanges() bool {
+	routine := []event.DriftCause{event.DriftDrop, event.DriftRename, event.DriftAlter}
+	return slices.ContainsFunc(t.Records, func(r Record) bool { return !r.IsShared() && !slices.Contains(routine, r.Cause) })
+}
+
 // Record returns a record with the fix that removes it.
 func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	t := l.view(r.SinkTable, "", nil, nil)
 	l.inheritObstacle(t)
 	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, NeedsApproval: r.needsApproval()}
 	out.Last = later(r.Last, later(t.Due, t.worsened)) // an acknowledgment covers only what is older
+	if whole := l.Of(r.SinkTable, ""); whole.isKept(w.Settings) {
+		out.NeedsApproval = false
+		out.Fix = w.Table(whole).Fix
+		return out
+	}
 	comparable := w.Settings.HasTopics && !t.Incomparable()
 	out.Automatic = comparable && w.Settings.Repairs(r) && t.Obstacle == "" && !t.PreventsWork() && !out.NeedsApproval
 	switch {

@@ -61,6 +61,8 @@
 //	Refuted          voids the proof, and starts no repair           unchecked
 //	Forgotten        deletes all that is known about a sink
 //
+// With on_drop: keep, Decide shows a dropped table with an obstacle as kept; see [Settings.Keeps].
+//
 // # Why it is right
 //
 // Every input has a stamp from a [Clock], which never goes back. A comparison has the stamp

@@ -17,9 +17,9 @@ const (
 	maxTopicsBytes      = 16 << 10
 	maxDetailBytes      = 200
 	maxDefinitionBytes  = 64 << 10 // half of a repair request
-	maxDefinitionsBytes = 192 << 10
-	maxRules            = 1000 // of one sink
-	maxProducers        = 32   // in each list
+	maxDefinitionsBytes = 4 << 20  // those of kept tables stay for good
+	maxRules            = 1000     // of one sink
+	maxProducers        = 32       // in each list
 )
 
 // Document is the saved form of a Ledger.
@@ -50,7 +50,7 @@ func (d *Document) Newest() (newest time.Time) {
 	}
 	for i := range d.Entries {
 		e := &d.Entries[i]
-		note(e.Checked, e.Equal, e.Waived, e.Changed, e.Partial.Since, e.Recount.Asked, e.Void.At, e.Due, e.Covered, e.Complete, e.Dropped, e.Others.Counted)
+		note(e.Checked, e.Equal, e.Waived, e.Changed, e.NewRule, e.Partial.Since, e.Recount.Asked, e.Void.At, e.Due, e.Covered, e.Complete, e.Dropped, e.Others.Counted)
 	}
 	for _, s := range d.Sinks {
 		note(s.AuditStarted, s.Output.Since, s.Selection.Since, s.Break.At)

@@ -85,7 +85,7 @@ func (t *Table) isUnrepaired(s Settings) bool {
 	switch {
 	case t.PreventsWork():
 		return s.AutoRepair
-	case t.Obstacle == "":
+	case t.Obstacle == "", t.isKept(s):
 		return false
 	case slices.ContainsFunc(t.Records, func(r Record) bool { return s.Repairs(&r) }):
 		return true

@@ -112,10 +112,11 @@ type Entry struct {
 
 // Proof is the evidence that a table is equal to its topic.
 type Proof struct {
-	Checked time.Time   `json:"checked,omitzero"` // when the last scan began, or was given up
-	Equal   time.Time   `json:"equal,omitzero"`   // when the last clean one began
-	Waived  time.Time   `json:"waived,omitzero"`  // when a mirror's fill was found or declared unnecessary
-	Changed time.Time   `json:"changed,omitzero"` // when its own rules last changed, or it left or joined the sink
+	Checked time.Time   `json:"checked,omitzero"`  // when the last scan began, or was given up
+	Equal   time.Time   `json:"equal,omitzero"`    // when the last clean one began
+	Waived  time.Time   `json:"waived,omitzero"`   // when a mirror's fill was found or declared unnecessary
+	Changed time.Time   `json:"changed,omitzero"`  // when its own rules last changed, or it left or joined the sink
+	NewRule time.Time   `json:"new_rule,omitzero"` // when it got a column rule that its messages may not obey yet
 	Void    Void        `json:"void,omitzero"`
 	Partial PartialRows `json:"partial,omitzero"`
 	Due     time.Time   `json:"due,omitzero"` // the latest reason for a scan that no Record has
@@ -322,12 +323,13 @@ func (s SettingsHash) UnchangedSince(at time.Time) bool { return s.Hash != "" &&
 
 // Settings are those of a sink that the rules depend on.
 type Settings struct {
-	AutoRepair bool
-	Mirror     bool
-	HasTopics  bool          // a file cannot be compared
-	Delay      time.Duration // from the first event to its repair
-	Every      time.Duration // between audits; 0 means never
-	Once       bool          // the process ends after its repairs, so it postpones none
+	AutoRepair  bool
+	Mirror      bool
+	KeepDropped bool          // see Keeps
+	HasTopics   bool          // a file cannot be compared
+	Delay       time.Duration // from the first event to its repair
+	Every       time.Duration // between audits; 0 means never
+	Once        bool          // the process ends after its repairs, so it postpones none
 
 	// Interrupted means that the sink has lost changes, reads another server, or has not seen its
 	// cluster yet. Each reaches the ledger only when the sink runs again.

@@ -220,7 +220,7 @@ func (in Gone) apply(c *change) {
 		if in.Began.Before(e.RetryAt) {
 			return
 		}
-		c.doubt(Record{SinkTable: in.Table, Cause: event.DriftDrop, Detail: "the statement was skipped, or not logged", Last: in.Began, Needs: Scan})
+		c.doubt(Record{SinkTable: in.Table, Cause: event.DriftDrop, Detail: unloggedDrop, Last: in.Began, Needs: Scan})
 	}
 	if in.HasTopic && c.hasRecords(in.Table) {
 		c.block(in.Table, in.Began, Verdict{Obstacle: Missing, Problem: missingProblem, Basis: in.Basis}, 0)

@@ -32,6 +32,7 @@ type Configured struct {
 
 	Digest, Base string // see Sink
 	Rules        []Rule
+	ColumnRules  []Rule // those of Rules that hide values
 	MayApply     func(Rule, SinkTable) bool
 
 	// Release 0.4 saved no digest. If its hash of the settings is still LegacyHash, its
@@ -84,6 +85,9 @@ func (in Configured) trackOutput(c *change) {
 			s.Output.Since = c.now
 		}
 		s.Output.Hash = in.Digest
+	}
+	if !unchanged {
+		in.noteNewRules(c, s.Rules)
 	}
 	s.Digest = in.Digest
 	s.Base = in.Base

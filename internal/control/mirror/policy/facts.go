@@ -29,6 +29,7 @@ type Difference struct {
 	ParentDeleted  bool  // its last message refers to a parent whose delete was read
 	ParentUpdated  bool  // likewise, whose key update was read
 	MayBeUnread    bool  // it may belong to a table that was not read
+	Kept           bool  // it is counted for a dropped table whose keys stay
 }
 
 // Message describes the last message of a key. Lower values are closer to equal.

@@ -135,7 +135,7 @@ func (t Table) remove(d Difference) Decision {
 	changeIsExplained := d.Cascaded || t.Cascaded || repairsRefill
 	filteredOut := d.RowFiltered && !(d.PassesFilter && changeIsExplained)
 	switch {
-	case d.Owner == Peer, d.MayBeUnread && !d.Cascaded:
+	case d.Kept, d.Owner == Peer, d.MayBeUnread && !d.Cascaded:
 		return ignore
 	case d.Unproven:
 		return retry

@@ -17,8 +17,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/shape/transform"
 )
 
-// splitRules returns [drift.Sink.Base] and [drift.Sink.Rules].
-func splitRules(r bridge.Recipe, d *config.Destination, s *config.Sink) (base string, rules []drift.Rule) {
+// splitRules returns [drift.Sink.Base] and [drift.Sink.Rules], and the column rules among those.
+func splitRules(r bridge.Recipe, d *config.Destination, s *config.Sink) (base string, rules, columns []drift.Rule) {
 	add := func(kind, tables string, rule any) {
 		rules = append(rules, drift.Rule{Tables: tables, Hash: drift.Hash(kind, rule)})
 	}
@@ -28,6 +28,7 @@ func splitRules(r bridge.Recipe, d *config.Destination, s *config.Sink) (base st
 	for _, rule := range r.Rules.Captured {
 		add("captured", rule.Table, rule)
 	}
+	columns = rules
 	for _, rule := range r.Rules.Routes {
 		add("route", rule.Table, rule)
 	}
@@ -54,7 +55,7 @@ func splitRules(r bridge.Recipe, d *config.Destination, s *config.Sink) (base st
 	r.KeyColumns = nil
 	unconditional := *d
 	unconditional.Snapshot.Where = nil
-	return digest(r, &unconditional, s), rules
+	return digest(r, &unconditional, s), rules, columns
 }
 
 // ruleMatcher returns [drift.Configured.MayApply]. Column rules follow renames and copies, and

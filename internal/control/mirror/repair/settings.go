@@ -22,7 +22,7 @@ func TrackSettings(ctx context.Context, saved *state.Destination, cfg *config.Co
 		in := drift.Configured{Sink: s.Name, Mirror: factory.Fills(s), Selects: selectorOf(d, s)}
 		if recipe := currentRecipe(cfg, d, s); recipe != nil {
 			in.Digest = digest(*recipe, d, s)
-			in.Base, in.Rules = splitRules(*recipe, d, s)
+			in.Base, in.Rules, in.ColumnRules = splitRules(*recipe, d, s)
 			in.MayApply = ruleMatcher(ctx, saved.History)
 		}
 		if known := saved.Drifts.Sink(s.Name); in.Digest != "" && known.Digest == "" && known.Output.Hash != "" {

@@ -41,12 +41,14 @@ func (w *watcher) watchTopics(ctx context.Context) {
 // observeRound leaves errors to a later round, which then has a new connection.
 func (w *watcher) observeRound(ctx context.Context, c *connection, round int) {
 	var topics []string
-	var blockedByTopic []*drift.Table
+	var blockedByTopic, kept []*drift.Table
 	for _, t := range w.Drifts.Tables(w.sink.Name) {
 		switch {
 		case t.TopicDenied != drift.Denial{}:
 			topics = append(topics, t.Topic)
 		case !w.awaitsFix(t):
+		case dependsOnTopic(t.Obstacle) && w.settings.Keeps(t):
+			kept = append(kept, t)
 		case dependsOnTopic(t.Obstacle):
 			blockedByTopic = append(blockedByTopic, t)
 		default:
@@ -54,6 +56,7 @@ func (w *watcher) observeRound(ctx context.Context, c *connection, round int) {
 		}
 	}
 	awaitsOperator := len(topics)+len(blockedByTopic) > 0
+	blockedByTopic = append(blockedByTopic, inTurn(kept, 1, round)...) // they last, and nobody waits for them
 	topics = inTurn(topics, w.topicsAtOnce(), round)
 	if w.settings.Mirror {
 		topics = slices.Concat(topics, inTurn(w.tables.Load().topics, w.topicsAtOnce(), round))

@@ -55,6 +55,7 @@ func (c *comparison) run(ctx context.Context) error {
 	if err := c.findDifferences(ctx); err != nil {
 		return err
 	}
+	newDecider(c).assignKeptKeys(ctx)
 	for _, t := range c.topic.tables {
 		if err := newDecider(c).decide(ctx, t); err != nil {
 			return err

@@ -52,6 +52,8 @@ var (
 func (d *difference) reason(mirror bool) string {
 	outdated := d.mismatch > irreversible
 	switch {
+	case d.Kept:
+		return ""
 	case d.changing:
 		return "changing"
 	case d.Unproven:
