@@ -113,7 +113,7 @@ func UnusedPartitions(topics []string) (problem, fix string) {
 	if len(topics) > 1 {
 		problem += fmt.Sprintf(" and %d more", len(topics)-1)
 	}
-	return problem + ": added partitions are not in use yet; the sink's next graceful restart or reload uses them, which moves keys between partitions; " + movedKeysEffect,
+	return problem + ": added partitions are not in use yet; the sink's next restart or reload uses them, which moves keys between partitions; " + movedKeysEffect,
 		movedKeysFix + " afterwards; if consumers need the order per key, let them catch up before that restart"
 }
 
@@ -139,7 +139,7 @@ func (b *Bridge) watchPartitions(ctx context.Context, r sink.Recounter) {
 			continue
 		}
 		if problem, fix := UnusedPartitions(grown); b.warnings.set(subject, problem+"; fix: "+fix) {
-			b.o.Logger.Warn("added partitions are unused until the next graceful restart, which moves keys", "topics", grown[:min(len(grown), 10)], "hint", movedKeysEffect+"; "+fix)
+			b.o.Logger.Warn("added partitions are unused until the next restart or reload, which moves keys", "topics", grown[:min(len(grown), 10)], "hint", movedKeysEffect+"; "+fix)
 		}
 	}
 }

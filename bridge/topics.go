@@ -43,7 +43,7 @@ func (t *topics) Partitions(ctx context.Context, topic string) (int32, error) {
 		return 0, stop(errcode.SinkPartitionsReduced,
 			fmt.Errorf("topic %s has %d partitions instead of %d, so it was deleted and created again", topic, n, was), "")
 	}
-	t.o.Logger.Warn("new partitions are unused until the next graceful restart", "topic", topic, "partitions", n, "used", was)
+	t.o.Logger.Warn("new partitions are unused until the next restart or reload", "topic", topic, "partitions", n, "used", was)
 	return was, nil
 }
 

@@ -9,13 +9,13 @@ import (
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
-	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-// warnAboutCopies logs those of the tables that a mirror leaves out because of their
-// names. An ordinary table can have such a name, and nothing is dropped silently (I3).
-func (p *pipeline) warnAboutCopies(tables ...connector.TableName) {
+// logCopies logs those of the tables that a mirror leaves out because of their
+// names. An ordinary table can have such a name, and nothing is dropped silently (I3). Each online schema
+// change makes such tables, so only check warns about them.
+func (p *pipeline) logCopies(tables ...connector.TableName) {
 	d := p.settings.Load().Destination
 	for i := range d.Sinks {
 		s := &d.Sinks[i]
@@ -25,7 +25,7 @@ func (p *pipeline) warnAboutCopies(tables ...connector.TableName) {
 		captured, omits := factory.MatchTables(d.Tables), factory.OmittedCopies(s)
 		for _, t := range tables {
 			if omits(t) && captured(t) {
-				logonce.Warn(p.engine.log, factory.OmittedCopyWarning, "destination", d.Name, "sink", s.Name, "table", t.Schema+"."+t.Table, "hint", factory.OmittedCopyFix(t))
+				p.engine.log.Info(factory.OmittedCopyWarning, "destination", d.Name, "sink", s.Name, "table", t.Schema+"."+t.Table, "hint", factory.OmittedCopyFix(t))
 			}
 		}
 	}
@@ -35,7 +35,7 @@ func (p *pipeline) warnAboutCopies(tables ...connector.TableName) {
 func (p *pipeline) warnAboutNewCopies(s *event.Statement) {
 	for _, c := range s.Changes {
 		if c.Object == event.ObjectTable && (c.Action == event.ActionCreate || c.Action == event.ActionRename) {
-			p.warnAboutCopies(connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless})
+			p.logCopies(connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless})
 		}
 	}
 }
@@ -47,7 +47,7 @@ func (p *pipeline) warnAboutExistingCopies() {
 	}
 	for {
 		tables, err := p.source.Tables(p.soft, math.MaxInt32) // the reader reports an outage
-		p.warnAboutCopies(tables...)
+		p.logCopies(tables...)
 		if err == nil || retry.Sleep(p.soft, time.Minute) != nil {
 			return
 		}
