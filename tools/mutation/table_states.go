@@ -7,6 +7,14 @@ const (
 
 // tableStateMutants break the rules that the simulations of packages drift and repair check.
 var tableStateMutants = []mutant{
+	{"I16", "table states: a new column rule ends on_drop: keep", driftDir + "dropped.go",
+		"!t.NewRule.IsZero() || ", "", "./" + driftDir},
+	{"I17", "table states: only an approval that names a kept table covers it", driftDir + "choices.go",
+		"in.Named && ", "", "./" + driftDir},
+	{"I17", "table states: a repair leaves the rows of a peer", "internal/control/mirror/policy/policy.go",
+		"d.Contested && !t.Command", "false", "./internal/control/mirror/policy"},
+	{"I17", "table states: a keyless table is filled only into an empty topic", "engine/internal/keyless/keyless.go",
+		"unused[t.topic]", "unused != nil", "-tags integration -run KeylessTableGetsOneSnapshot ./test/e2e/verify"},
 	{"I17", "table states: a break voids the proofs", driftDir + "decide.go",
 		" && !t.isBrokenSince(t.Equal)", "", "./" + driftDir},
 	{"I17", "table states: a scan from before a break proves nothing", driftDir + "results.go",

@@ -19,7 +19,8 @@ func Fills(s *config.Sink) bool { return s.Mirror && s.AutoRepair != nil }
 func FilledTables(d *config.Destination, s *config.Sink, bySnapshot bool) func(connector.TableName) bool {
 	patterns := []string{"!*.*"}
 	for _, f := range s.Filters {
-		if slices.Contains(f.Skip, "snapshot") || !bySnapshot && len(f.Skip) > 0 {
+		preventsComparison := !bySnapshot && len(f.Skip) > 0
+		if preventsComparison || slices.Contains(f.Skip, "snapshot") {
 			patterns = append(patterns, tablefilter.IgnoreCase(f.Table))
 		}
 	}

@@ -136,7 +136,7 @@ func TestApprovalCoversWhatWasShown(t *testing.T) {
 		return Event{Table: table, Cause: event.DriftDrop, Definition: "{}", AutoRepair: true}
 	}
 	approve := func(f *fixture, keys int64) {
-		if err := f.choose(Approved{scope(), map[[2]string]int64{{"k", "db.orders"}: keys}}); err != nil {
+		if err := f.choose(Approved{Scope: scope(), Shown: map[[2]string]int64{{"k", "db.orders"}: keys}}); err != nil {
 			f.t.Fatal(err)
 		}
 	}

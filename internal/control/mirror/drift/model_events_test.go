@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
 )
@@ -25,6 +26,7 @@ func (w *world) configure() {
 			selected = append(selected, m.SinkTable)
 		}
 	}
+	in.ColumnRules = in.Rules
 	in.Selects = func(t SinkTable, _ bool) bool { return slices.Contains(selected, t) }
 	w.apply(in)
 }
@@ -38,6 +40,7 @@ func (w *world) reconfigure(m *modelTable, what string) {
 
 func (w *world) toggleExclusion(m *modelTable) {
 	m.excluded = !m.excluded
+	m.forgetRules()
 	m.seenHidden = false
 	w.reconfigure(m, fmt.Sprint("excluded=", m.excluded))
 }
@@ -64,21 +67,29 @@ func (w *world) create(m *modelTable) {
 
 // rareStep has the events that would otherwise keep all tables from ever being equal.
 func (w *world) rareStep(m *modelTable) {
+	if m.dropped && w.rand.IntN(4) == 0 {
+		w.changeRule(m)
+	}
 	if !m.isListed() {
 		return
 	}
-	switch w.rand.IntN(16) {
-	case 0:
+	switch w.rand.IntN(18) {
+	case 0, 16:
 		m.dropped = true
 		m.seenHidden = false
-		w.event(m, event.DriftDrop)
+		m.hasDefinition = !m.keyless && w.rand.IntN(3) > 0
+		w.addFlaw(m, flaw{known: true, what: "drop"})
+		in := Event{Table: m.SinkTable, Cause: event.DriftDrop, AutoRepair: true}
+		if m.hasDefinition {
+			in.Definition = "{}"
+		}
+		w.apply(in)
 	case 1:
 		w.toggleKey(m)
 	case 2:
 		w.toggleExclusion(m)
 	case 3:
-		m.rule = 1 - m.rule
-		w.reconfigure(m, "another rule")
+		w.changeRule(m)
 	case 4:
 		w.addFlaw(m, flaw{known: true, what: "rewound"})
 		w.apply(Rewound{m.SinkTable})
@@ -114,6 +125,9 @@ func (w *world) rareStep(m *modelTable) {
 	case 15:
 		w.server++
 		w.breakStream(m, ServerObserved{Sink: "k", Server: strconv.Itoa(w.server)})
+	case 17:
+		w.notef("%s: a peer overwrites rows", m.Table)
+		m.contested = true
 	}
 }
 
@@ -134,6 +148,7 @@ func (w *world) replaceSink() {
 	w.scan = nil
 	for _, m := range w.tables {
 		m.charged = nil
+		m.forgetRules()
 	}
 	w.startSink()
 }
@@ -144,6 +159,16 @@ func (w *world) finishWithoutRepair(s *pendingScan) bool {
 	extra, _ := s.seen()
 	foreign := slices.IndexFunc(m.flaws, func(f flaw) bool { return f.foreign && f.step <= s.step })
 	switch {
+	case m.dropped && m.hasDefinition && w.view(m).Has(event.DriftDrop):
+		result := Compared{Attempt: s.Attempt, HasTopic: true, Dropped: true}
+		if w.view(m).Approved() {
+			s.removeFlaws()
+		} else {
+			result.Verdict = Verdict{Problem: "extra keys", Obstacle: policy.DroppedTable, Blocked: 5}
+			result.DeletesWaiting = 5
+		}
+		w.notef("%s: the scan leaves %d keys of a dropped table", m.Table, result.Blocked)
+		w.apply(result)
 	case m.dropped:
 		w.notef("%s: the scan finds no table", m.Table)
 		w.apply(Gone{Attempt: s.Attempt, HasTopic: true})
@@ -153,6 +178,9 @@ func (w *world) finishWithoutRepair(s *pendingScan) bool {
 	case s.ReadOnly && (extra > 0 || foreign >= 0):
 		w.notef("%s: the read-only scan finds differences", m.Table)
 		w.apply(Differs{Attempt: s.Attempt})
+	case m.contested && !s.ReadOnly:
+		w.notef("%s: the scan finds rows of a peer", m.Table)
+		w.apply(Compared{Attempt: s.Attempt, HasTopic: true, Verdict: Verdict{Problem: "stale", Obstacle: policy.PeerRows, Blocked: 3}})
 	case foreign >= 0 && !w.view(m).Others.Adopted:
 		w.notef("%s: the scan finds keys to adopt", m.Table)
 		m.flaws[foreign].known = true
@@ -162,4 +190,34 @@ func (w *world) finishWithoutRepair(s *pendingScan) bool {
 		return false
 	}
 	return true
+}
+
+func (w *world) changeRule(m *modelTable) {
+	m.rule = 1 - m.rule
+	w.addFlaw(m, flaw{known: true, unmasked: w.ledger.entries[m.SinkTable] != nil, what: "unmasked values"})
+	w.reconfigure(m, "another rule")
+}
+
+// forgetRules is for a table whose topic has left the sink's care.
+func (m *modelTable) forgetRules() {
+	for i := range m.flaws {
+		m.flaws[i].unmasked = false
+	}
+}
+
+// checkKept is the rule that on_drop: keep only silences dropped tables whose messages obey the column rules.
+func (w *world) checkKept(m *modelTable) {
+	keep, t := mirror, w.view(m)
+	keep.KeepDropped = true
+	asked, kept := Decide(t, mirror), Decide(t, keep)
+	unmasked := slices.ContainsFunc(m.flaws, func(f flaw) bool { return f.unmasked })
+	hasOnlyKeys := m.dropped && t.Obstacle == policy.DroppedTable && t.Has(event.DriftDrop) && !t.Approved() && m.configured == 0
+	switch {
+	case asked.Work != kept.Work || kept.State != asked.State && kept.State != admin.TableKept:
+		w.failf("%s: on_drop turns %+v into %+v", m.Table, asked, kept)
+	case kept.State == admin.TableKept && (!m.dropped || unmasked && !m.acknowledged):
+		w.failf("%s is kept: %+v", m.Table, t)
+	case hasOnlyKeys && kept.State != admin.TableKept:
+		w.failf("%s is not kept: %+v", m.Table, t)
+	}
 }

@@ -26,13 +26,14 @@ var mirror = Settings{AutoRepair: true, Mirror: true, HasTopics: true, Delay: 30
 
 // flaw is one way in which a topic differs from its table, or may.
 type flaw struct {
-	step    int   // when it arose; the model orders by steps, never by stamps
-	extra   int64 // keys without a row
-	known   bool  // the ledger was told
-	keyed   bool  // a cascade whose parent keys are kept
-	emptied bool  // a TRUNCATE
-	foreign bool  // another producer's keys
-	what    string
+	step     int   // when it arose; the model orders by steps, never by stamps
+	extra    int64 // keys without a row
+	known    bool  // the ledger was told
+	keyed    bool  // a cascade whose parent keys are kept
+	emptied  bool  // a TRUNCATE
+	foreign  bool  // another producer's keys
+	unmasked bool  // the messages predate a column rule
+	what     string
 }
 
 // modelTable is the truth about a table.
@@ -47,6 +48,8 @@ type modelTable struct {
 	acknowledged       bool
 
 	keyless, dropped, excluded bool
+	hasDefinition              bool // of a dropped table, so its keys can be counted
+	contested                  bool // a peer with a current claim has overwritten rows
 	rule                       int
 	configured                 int // the step at which its settings last changed
 
@@ -81,6 +84,7 @@ type world struct {
 	digest   int
 	server   int
 	rowImage RowImage
+	onDrop   Settings // those of the mirror, with either value
 	tables   []*modelTable
 
 	scan, verify *pendingScan
@@ -98,6 +102,8 @@ func newWorld(t *testing.T, seed uint64, sent map[reflect.Type]bool) *world {
 	for _, name := range []string{"a", "b", "c"} {
 		w.tables = append(w.tables, &modelTable{SinkTable: SinkTable{"k", "db", name}, granted: -1, end: 1000})
 	}
+	w.onDrop = mirror
+	w.onDrop.KeepDropped = seed%2 == 0
 	w.encodes = seed%10 == 0
 	w.notef("seed %d", seed)
 	w.startSink()
@@ -392,7 +398,7 @@ func (w *world) show(choice string) {
 			deletes[[2]string{"k", r.Name()}] += r.Waiting
 		}
 	}
-	w.shown = Approved{scope(), deletes}
+	w.shown = Approved{Scope: Scope{Sinks: map[string]Settings{"k": w.onDrop}, Selects: scope().Selects}, Shown: deletes, Named: w.rand.IntN(2) == 0}
 	if choice == Acknowledge {
 		w.shown = Acknowledged{scope(), upTo}
 	}
@@ -414,7 +420,13 @@ func (w *world) confirm() {
 			m.acknowledged = m.acknowledged || w.view(m).hadRecordsAt(in.UpTo)
 		}
 	}
+	kept := slices.DeleteFunc(slices.Clone(w.tables), func(m *modelTable) bool { return Decide(w.view(m), w.onDrop).State != admin.TableKept })
 	w.apply(w.shown)
+	for _, m := range kept {
+		if in, ok := w.shown.(Approved); ok && !in.Named && w.view(m).Approved() {
+			w.failf("%s: an approval without tables covers its kept keys", m.Table)
+		}
+	}
 	w.shown = nil
 }
 
@@ -454,6 +466,7 @@ func (d Decision) repairs() bool { return d.Work == Scan && !d.ReadOnly }
 // checkEvidence is the rule that no table is equal against known evidence.
 func (w *world) checkEvidence() {
 	for _, m := range w.tables {
+		w.checkKept(m)
 		d := Decide(w.view(m), mirror)
 		if i := slices.IndexFunc(m.flaws, func(f flaw) bool { return f.known }); i >= 0 && d.State == admin.TableEqual {
 			w.failf("%s is equal despite %+v: %+v", m.Table, m.flaws[i], w.view(m))
@@ -545,13 +558,15 @@ func (w *world) checkConvergence() {
 		}
 	}
 	w.quiesce()
-	for range 6 { // a table can need each of the fixes
+	for range 7 { // a table can need each of the fixes
 		for _, m := range w.tables {
 			switch d := Decide(w.view(m), mirror); {
 			case d.State == admin.TableEqual:
 				continue
 			case d.Fix.Change == "GRANT":
 				m.hidden = false
+			case d.Fix == remedies[policy.PeerRows].Fix:
+				m.contested = false // nothing tells the ledger
 			case d.Fix.Change == "add a key":
 				w.toggleKey(m)
 			case strings.HasPrefix(d.Fix.Change, "FULL"):

@@ -110,3 +110,17 @@ func TestDifferencesThatDependOnEachOther(t *testing.T) {
 		}
 	}
 }
+
+func TestRowsOfAPeer(t *testing.T) {
+	differences := []Counted{
+		{Difference{Last: OtherValues, Contested: true}, 1},
+		{Difference{Last: OtherValues}, 1},
+		{Difference{Remove: true, Replaced: true, NeedsTombstone: true}, 1}, // its row would follow
+	}
+	if got := Decide(Table{Tombstones: true}, differences); !slices.Equal(got, []Decision{report(PeerRows), apply, report(PeerRows)}) {
+		t.Errorf("an automatic repair: %+v", got)
+	}
+	if got := Decide(Table{Tombstones: true, Command: true}, differences); !slices.Equal(got, []Decision{apply, apply, apply}) {
+		t.Errorf("verify --repair: %+v", got)
+	}
+}

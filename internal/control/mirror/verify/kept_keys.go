@@ -3,6 +3,7 @@ package verify
 import (
 	"context"
 	"math"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
@@ -32,19 +33,29 @@ func (c decider) assignKeptKeys(ctx context.Context) {
 		return
 	}
 	kept := min(orphans, c.countKeptKeys(ctx))
-	if kept == 0 {
+	comparesDropped := slices.ContainsFunc(c.topic.tables, func(t *table) bool { return t.result.Dropped })
+	allAreExtra := kept < orphans && !comparesDropped // as for the verify command
+	if kept == 0 || allAreExtra {
 		return
 	}
+	// The table under which a key was found is a guess, so each gets the number that concerns it.
 	for _, t := range c.topic.tables {
 		for _, b := range t.buckets {
-			b.Kept = isOrphan(b) && (kept == orphans || t.result.Dropped)
+			b.Kept = isOrphan(b)
 		}
-		if t.result.Dropped { // it must be remembered, although the keys were found under another table
-			b := &bucket{id: int32(len(t.buckets)), keys: kept}
-			b.Difference = policy.Difference{Remove: true, Last: policy.Orphan}
-			t.buckets = append(t.buckets, b)
+		if t.result.Dropped {
+			t.addOrphans(kept)
+		} else if kept < orphans {
+			t.addOrphans(orphans)
 		}
 	}
+}
+
+// addOrphans counts keys without planning their removal. The comparison after an approval does that.
+func (t *table) addOrphans(keys int64) {
+	b := &bucket{id: int32(len(t.buckets)), keys: keys}
+	b.Difference = policy.Difference{Remove: true, Last: policy.Orphan}
+	t.buckets = append(t.buckets, b)
 }
 
 // countKeptKeys returns the most keys that dropped tables may have left in the topic.
