@@ -341,6 +341,8 @@ type Debezium struct {
 	TimestampDefaults bool `yaml:"timestamp_defaults" json:",omitzero"`
 	PortableSchemas   bool `yaml:"portable_schemas" json:",omitzero"`
 	Booleans          bool `yaml:"booleans" json:",omitzero"`
+
+	TimeFormats TimeFormats `yaml:"time_formats" json:",omitzero"`
 }
 
 // Meta configures the state store for cursors, schema history and snapshots.

@@ -148,3 +148,18 @@ func TestPortableSchemasNeedSchemasAndRepairs(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeFormats(t *testing.T) {
+	const sink = onKafka + "codec: debezium, time_zone: Asia/Tokyo, debezium: {time_formats: "
+	if _, err := parseMirror("", sink+"{timestamp: HHmm}}"); err != nil {
+		t.Error(err)
+	}
+	for formats, want := range map[string]string{
+		"{datetime: HHmm}}":  "time_zone: must be UTC",
+		"{timestamp: YYYY}}": `time_formats.timestamp: "YYYY" is not supported`,
+	} {
+		if _, err := parseMirror("", sink+formats); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", formats, err, want)
+		}
+	}
+}

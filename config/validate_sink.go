@@ -31,7 +31,7 @@ func (r *report) checkSink(key string, s *Sink, d *Destination) {
 	r.checkTemplate(key+".ddl_topic", s.DDLTopic, topicname.OfNone)
 	r.checkTemplate(key+".dead_letter_topic", s.DeadLetter, topicname.OfTable)
 	if s.followsDebezium() {
-		r.require(s.TimeZone == "UTC", key+".time_zone", "must be UTC, because the %s format writes every TIMESTAMP in UTC", s.Codec)
+		r.checkTimeFormats(key, s)
 		isDefault := s.Debezium.Prefix == d.Name // which has its own check
 		r.require(isDefault || debeziumPrefix.MatchString(s.Debezium.Prefix), key+".debezium.topic.prefix", "may contain only letters, digits, ., - and _")
 	}

@@ -1,6 +1,10 @@
 package main
 
 var deleteMutants = []mutant{
+	{"I17", "a date pattern does not give two rows one key", "internal/value/timeformat/timeformat.go",
+		"if c.InKey && s.Loses(c) {", "if false {", "-run ValueOptions ./codec"},
+	{"I17", "a cascade does not look a row up by the substitute for its zero date", screening + "nomination.go",
+		" || t.imager.IsAmbiguous(key, row)", "", "-tags integration -run TimeFormatsInCascades ./test/e2e/verify"},
 	{"I17", "a refill does not approve a narrower filter", screening + "comparison.go",
 		" && !known.IsReconfiguredSince(known.Equal)", "", "-run LeaveAFilter ./" + screening},
 	{"I17", "a hidden value does not pass a filter as NULL", screening + "difference.go",

@@ -68,6 +68,7 @@ func missingDebeziumOptions(d *config.Debezium) (missing entries) {
 	missing.need(d.Decimal == "precise", "decimal.handling.mode: precise")
 	missing.need(d.Binary == "bytes", "binary.handling.mode: bytes")
 	missing.need(strings.HasSuffix(d.Time, "microseconds"), "time.precision.mode: adaptive_time_microseconds")
+	missing.need(d.TimeFormats == config.TimeFormats{}, "time_formats: {}")
 	missing.need(d.Schemas == nil || *d.Schemas, "schemas.enable: true")
 	missing.need(d.KeySchemas == nil || *d.KeySchemas, "key.schemas.enable: true")
 	missing.need(d.KeyConverter == "json", "key.converter: json")

@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 func newCodec(s *config.Sink, log *slog.Logger) (codec.Codec, error) {
@@ -46,12 +47,17 @@ func newCodec(s *config.Sink, log *slog.Logger) (codec.Codec, error) {
 }
 
 func newDebezium(s *config.Sink, log *slog.Logger) (*debezium.Codec, error) {
+	zone, err := units.ParseZone(s.TimeZone)
+	if err != nil {
+		return nil, err
+	}
 	d := &s.Debezium
 	o := debezium.Options{
 		Name: d.Prefix, Schemas: *d.Schemas, Decimal: d.Decimal, Time: d.Time, BigintUnsigned: d.BigintUnsigned,
 		Binary: d.Binary, Failure: d.Failure, Skipped: d.Skipped, Definitions: *s.Definitions, Avro: s.Codec == "avro",
 		KeyConverter: d.KeyConverter, KeySchemas: d.KeySchemas, KeyField: d.KeyField, SchemaNames: d.SchemaNames, FieldNames: d.FieldNames,
 		ExactKeys: s.Compatibility == config.CompatibleDebezium, StableTypes: s.Avro.Types == "stable", TimestampDefaults: d.TimestampDefaults,
+		TimeFormats: debezium.TimeFormats(d.TimeFormats), Location: zone,
 		PortableSchemas: d.PortableSchemas, Booleans: d.Booleans, Logger: log,
 	}
 	if u := d.Unwrap; u != nil {
@@ -59,6 +65,16 @@ func newDebezium(s *config.Sink, log *slog.Logger) (*debezium.Codec, error) {
 			Headers: u.Headers, HeaderPrefix: *u.HeaderPrefix, KeepSchemaName: u.KeepSchemaName}
 	}
 	return debezium.New(o)
+}
+
+// TimeFormats returns the patterns that the codec of a valid sink uses.
+func TimeFormats(s *config.Sink) timeformat.Set {
+	if s.Codec != "debezium" && s.Codec != "avro" {
+		return nil
+	}
+	zone, _ := units.ParseZone(s.TimeZone)
+	formats, _ := timeformat.Parse(timeformat.Texts(s.Debezium.TimeFormats), zone)
+	return formats
 }
 
 // newCanalEncoder returns the encoder for Canal clients and the canal-protobuf

@@ -74,6 +74,15 @@ type debeziumID struct {
 	TimestampDefaults bool `json:"TimestampDefaults,omitempty"`
 	PortableSchemas   bool `json:"PortableSchemas,omitempty"`
 	Booleans          bool `json:"Booleans,omitempty"`
+
+	TimeFormats timeFormatsID `json:"TimeFormats,omitzero"`
+}
+
+type timeFormatsID struct {
+	Date      string `json:"Date,omitempty"`
+	Time      string `json:"Time,omitempty"`
+	Datetime  string `json:"Datetime,omitempty"`
+	Timestamp string `json:"Timestamp,omitempty"`
 }
 
 type unwrapID struct {
@@ -114,6 +123,7 @@ func identifyDebezium(d *config.Debezium) *debeziumID {
 		Prefix: d.Prefix, Schemas: d.Schemas, Decimal: d.Decimal, Time: d.Time, BigintUnsigned: d.BigintUnsigned, Binary: d.Binary,
 		Failure: d.Failure, Skipped: d.Skipped, KeyConverter: unless(d.KeyConverter, "json"), KeySchemas: d.KeySchemas, KeyField: d.KeyField,
 		SchemaNames: unless(d.SchemaNames, "none"), FieldNames: unless(d.FieldNames, "none"), Unwrap: (*unwrapID)(d.Unwrap),
+		TimeFormats:       timeFormatsID(d.TimeFormats),
 		TimestampDefaults: d.TimestampDefaults, PortableSchemas: d.PortableSchemas, Booleans: d.Booleans,
 	}
 }
@@ -123,6 +133,7 @@ func (d *debeziumID) restore() config.Debezium {
 		Prefix: d.Prefix, Schemas: d.Schemas, Decimal: d.Decimal, Time: d.Time, BigintUnsigned: d.BigintUnsigned, Binary: d.Binary,
 		Failure: d.Failure, Skipped: d.Skipped, KeyConverter: cmp.Or(d.KeyConverter, "json"), KeySchemas: d.KeySchemas, KeyField: d.KeyField,
 		SchemaNames: cmp.Or(d.SchemaNames, "none"), FieldNames: cmp.Or(d.FieldNames, "none"), Unwrap: (*config.Unwrap)(d.Unwrap),
+		TimeFormats:       config.TimeFormats(d.TimeFormats),
 		TimestampDefaults: d.TimestampDefaults, PortableSchemas: d.PortableSchemas, Booleans: d.Booleans,
 	}
 }

@@ -38,7 +38,9 @@ func newComparison(s *selection, topic *topic) *comparison {
 		t.others = known.Others
 		t.wasEqual = !known.Equal.IsZero() && !known.IsReconfiguredSince(known.Equal)
 		for _, col := range t.layout.Value.Columns {
-			t.columns.add(c.topicReader.digester.declare(column{c.session.fieldName(col.Name), slices.Contains(fractionalClasses, col.Class)}))
+			// A pattern has a fixed width, so other trailing zeros mean another pattern.
+			fractional := slices.Contains(fractionalClasses, col.Class) && c.session.format.TimeFormats.For(&col) == nil
+			t.columns.add(c.topicReader.digester.declare(column{c.session.fieldName(col.Name), fractional}))
 		}
 		if twin := slices.IndexFunc(topic.tables[:i], func(other *table) bool { return slices.Equal(other.columns.ids, t.columns.ids) }); twin >= 0 {
 			t.columns = topic.tables[twin].columns

@@ -134,6 +134,7 @@ func messageFormat(s *config.Sink) (f message.Format, err error) {
 		}
 		f.Envelope, f.Added, f.Deleted = message.Flat, flat.Added, flat.Deleted
 	}
+	f.TimeFormats = factory.TimeFormats(s)
 	f.Zone, err = units.ParseZone(s.TimeZone)
 	return f, err
 }

@@ -59,7 +59,7 @@ func (n *nominees) noteRow(tables []*table, e *entry, key *message.Key, row []me
 	}
 	for _, t := range tables {
 		image := t.imager.Image(key, row, maxImageBytes)
-		if image == nil || t.hidesPrimaryKey() {
+		if image == nil || t.hidesPrimaryKey() || t.imager.IsAmbiguous(key, row) {
 			n.needsScan = true
 			continue
 		}

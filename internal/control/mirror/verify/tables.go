@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // table is a table to verify.
@@ -93,7 +94,7 @@ func (s *shaper) applyRules(ctx context.Context, t *table) (err error) {
 		return errcode.VerifyNotComparable.New("a filter drops the table's snapshot rows, and with them all repairs; fix: remove snapshot from skip")
 	}
 	t.revealed, t.fill = s.revealedFields(t), s.fillScopeOf(t)
-	t.imager = message.NewImager(&s.format.Format, t.definition, t.revealed)
+	t.imager = message.NewImager(&s.format.Format, timeformat.MarkKeys(t.definition, t.layout.Key...), t.revealed)
 	for _, c := range t.layout.Value.Columns {
 		if c.Masked || c.TruncatedTo > 0 {
 			c.Name = s.fieldName(c.Name)

@@ -40,6 +40,15 @@ func (m *Imager) Image(key *Key, row []Field, limit int) []byte {
 // KeyImage is like Image without the values outside the primary key.
 func (m *Imager) KeyImage(key *Key, row []Field) []byte { return m.build(key, row, 0) }
 
+// IsAmbiguous reports whether rows with different primary keys can have this message.
+// A lookup of its image then does not show that the row is gone.
+func (m *Imager) IsAmbiguous(key *Key, row []Field) bool {
+	return slices.ContainsFunc(m.key, func(i int) bool {
+		f := cmp.Or(find(key.Fields, m.names[i]), find(row, m.names[i]))
+		return f != nil && m.format.mayBeSubstitute(&m.table.Columns[i], f)
+	})
+}
+
 // build returns an image with the key and the values of at most longest bytes, or nil.
 func (m *Imager) build(key *Key, row []Field, longest int) []byte {
 	image := make([]byte, (len(m.names)+7)/8, 256+len(m.names)) // starts with the NULL bitmap

@@ -5,6 +5,8 @@ package message
 import (
 	"bytes"
 	"time"
+
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // Envelope is the structure around a row.
@@ -34,6 +36,7 @@ type Format struct {
 	EnumOrdinals      bool
 	JSONStrings       bool           // a Flat row has JSON columns as strings
 	Zone              *time.Location // of TIMESTAMP values
+	TimeFormats       timeformat.Set // its columns must come from timeformat.MarkKeys
 }
 
 // Kind is the effect of a message.

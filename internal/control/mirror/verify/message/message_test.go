@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/debezium"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 func must[T any](v T, err error) T {
@@ -31,7 +32,10 @@ type variant struct {
 func variants() map[string]variant {
 	zone := time.FixedZone("", 8*3600)
 	canal := must(canaljson.New(canaljson.Options{Location: zone}))
+	patterns := timeformat.Texts{Date: "dd.MM.", Time: `HH"mm`, Datetime: "yyyyMMddHHmmssSS", Timestamp: "yyyy-MM-dd HH:mm:ssXXX"}
 	return map[string]variant{
+		"patterns": {must(debezium.New(debezium.Options{Name: "p", TimeFormats: debezium.TimeFormats(patterns), Location: zone})),
+			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, TimeFormats: must(timeformat.Parse(patterns, zone)), Zone: zone}},
 		"canal":    {canal, Format{Binary: "latin1", EnumOrdinals: true, Zone: zone}},
 		"protobuf": {must(canalpb.New(canalpb.Options{Enum: "label"}, canal)), Format{Envelope: CanalProtobuf, Binary: "latin1", Zone: time.UTC}},
 		"maxwell":  {must(maxwell.New(maxwell.Defaults())), Format{Envelope: Maxwell, Zone: time.UTC}},
@@ -102,6 +106,20 @@ func TestUnrecoverableColumnsStillEncode(t *testing.T) {
 			if imager.Image(new(Key), nil, 1<<20) != nil {
 				t.Errorf("%s: invented a key", name)
 			}
+		}
+	}
+}
+
+func TestSubstitutesInKeysAreAmbiguous(t *testing.T) {
+	table := codectest.Compile(t, &event.Table{Columns: []event.Column{{Name: "d", Type: event.TypeDate}}, Key: []int{0}})
+	for _, c := range []struct {
+		pattern, value string
+		want           bool
+	}{{"", "0", true}, {"", "10", false}, {"ddMMyyyy", `"01011970"`, true}, {"ddMMyyyy", `"10011970"`, false}} {
+		f := Format{Connect: true, TimeFormats: must(timeformat.Parse(timeformat.Texts{Date: c.pattern}, nil))}
+		key := Key{Fields: []Field{{Name: []byte("d"), Value: []byte(c.value)}}}
+		if imagerFor(&f, table).IsAmbiguous(&key, nil) != c.want {
+			t.Errorf("wrong result for %+v", c)
 		}
 	}
 }

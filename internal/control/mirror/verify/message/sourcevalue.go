@@ -17,6 +17,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // errUnfit means that a field is in the sink's format, but its column cannot hold it.
@@ -159,11 +160,37 @@ const (
 	secondsPerDay     = 24 * 60 * 60
 )
 
+var shortLayouts = map[event.Class]string{event.ClassDate: time.DateOnly, event.ClassTime: time.TimeOnly + ".000000"}
+
+// isText reports whether an option makes Debezium's format write a temporal column as text.
+func (f *Format) isText(c *event.Column) bool {
+	return f.TimePrecision == "isostring" || f.TimeFormats[c.Class] != nil
+}
+
+// mayBeSubstitute reports whether a field has the value that Debezium's format also
+// writes for a zero date, or for a time outside one day.
+func (f *Format) mayBeSubstitute(c *event.Column, field *Field) bool {
+	if !f.Connect || !timeformat.IsTemporal(c) || c.Class == event.ClassTime && !f.isText(c) {
+		return false
+	}
+	text, _ := f.temporal(c, string(unquote(field.Value)), field.unit.millis) // an unreadable field is no better
+	return strings.Trim(strings.TrimPrefix(string(text), "1970-01-01"), " 0:.") == ""
+}
+
 func (f *Format) temporal(c *event.Column, text string, millis bool) ([]byte, error) {
+	if pattern := f.TimeFormats.For(c); pattern != nil {
+		t, ok := pattern.Read(text)
+		if !ok {
+			return nil, ErrFormat
+		}
+		layout := cmp.Or(shortLayouts[c.Class], microsecondLayout)
+		return withFraction(c, t.UTC().Format(layout)), nil
+	}
 	if !f.Connect {
 		text = strings.TrimSuffix(text, "Z") // of flat.postgres
 	}
-	if c.Class == event.ClassTimestamp && !f.NumericTimestamps && !strings.HasPrefix(text, "0000") {
+	numeric := f.NumericTimestamps && !f.isText(c)
+	if c.Class == event.ClassTimestamp && !numeric && !strings.HasPrefix(text, "0000") {
 		layout := time.DateTime
 		if f.Connect {
 			layout = time.RFC3339
@@ -174,7 +201,7 @@ func (f *Format) temporal(c *event.Column, text string, millis bool) ([]byte, er
 	if !f.Connect {
 		return withFraction(c, text), nil
 	}
-	if f.TimePrecision == "isostring" {
+	if f.isText(c) {
 		return withFraction(c, strings.Replace(strings.TrimSuffix(text, "Z"), "T", " ", 1)), nil
 	}
 	n, err := timeCount(c, text)

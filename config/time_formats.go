@@ -1,0 +1,29 @@
+package config
+
+import (
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/timepattern"
+)
+
+// TimeFormats has a Java date pattern for each type that the debezium and avro codecs write as text.
+type TimeFormats struct {
+	Date      string `yaml:"date"`
+	Time      string `yaml:"time"`
+	Datetime  string `yaml:"datetime"`
+	Timestamp string `yaml:"timestamp"`
+}
+
+func (r *report) checkTimeFormats(key string, s *Sink) {
+	check := func(name, pattern string, kind timepattern.Kind) {
+		_, err := timepattern.Parse(pattern, kind, time.UTC)
+		r.require(err == nil, key+".debezium.time_formats."+name, "%v", err)
+	}
+	f := s.Debezium.TimeFormats
+	check("date", f.Date, timepattern.Date)
+	check("time", f.Time, timepattern.Time)
+	check("datetime", f.Datetime, timepattern.Datetime)
+	check("timestamp", f.Timestamp, timepattern.Timestamp)
+	r.require(s.TimeZone == "UTC" || f.Timestamp != "", key+".time_zone",
+		"must be UTC, because the %s format writes every TIMESTAMP in UTC; fix: remove the key, or set debezium.time_formats.timestamp", s.Codec)
+}
