@@ -201,7 +201,10 @@ func (s smt) useRemovedOption(old, current string) {
 		return
 	}
 	o.key = s.keyPrefix + current
-	s.use(optionFile{options: append(s.active, o)})
+	if empty := s.options[o.key]; empty != nil {
+		empty.resolve(Unnecessary, "overridden")
+	}
+	s.options[o.key] = o
 	s.warn("%s applies only before Debezium 1.3; for a later version, pass --debezium-version", o.Option)
 }
 

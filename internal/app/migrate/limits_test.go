@@ -41,3 +41,10 @@ func TestThousandsOfTablesAreTranslated(t *testing.T) {
 	text := connectorBase + "table.include.list=" + numbered("shop.t%d,", 2000) + "\ncolumn.include.list=" + numbered("shop.t%d.id,", 2000)
 	expect(t, describe(t, Input{}, text), "table: (?i)shop.t1999")
 }
+
+func TestThousandsOfTransformsAreRefused(t *testing.T) {
+	const n = 10_000
+	text := connectorBase + "transforms=" + numbered("t%d,", n) + "\n" +
+		numbered("transforms.t%[1]d.type=io.debezium.transforms.ExtractNewRecordState\ntransforms.t%[1]d.add.source.fields=db\n", n)
+	expect(t, describe(t, Input{DebeziumVersion: "1.2"}, text), "[CONFIG_FILE_TOO_LARGE]")
+}
