@@ -33,7 +33,8 @@ Standard error lists each option as mapped, unnecessary or unsupported. If an
 unsupported option would change messages, the command fails.
 
 A Compose file or a Strimzi KafkaConnect resource supplies the settings of the
-Connect worker. A Compose file also supplies Maxwell's command line.`,
+Connect worker. A Compose file also supplies Maxwell's command line, and the
+variables of Canal and Debezium Server.`,
 		Example: `  binlogmq migrate connector.json connect-distributed.properties > config.yaml
   docker compose config | binlogmq migrate connector.json -
   binlogmq migrate connector.json --offsets offsets.json --debezium-version 2.7
@@ -48,7 +49,7 @@ Connect worker. A Compose file also supplies Maxwell's command line.`,
 	f.StringVar(&in.Brokers, "kafka", "", "publish to these comma-separated Kafka `brokers`")
 	f.StringArrayVar(&in.Set, "set", nil, "override an original `option=value` (repeatable)")
 	f.StringSliceVar(&in.Ignore, "ignore", nil, "leave out these `options`; * is a wildcard")
-	f.StringVar(&in.Connector, "connector", "", "`name` of the connector or Maxwell service, if the file has several")
+	f.StringVar(&in.Connector, "connector", "", "`name` of the connector or Compose service, if the file has several")
 	f.StringVar(&in.DebeziumVersion, "debezium-version", "", "the running `version`, which decides the topic prefix and some defaults")
 	f.BoolVar(&in.Widen, "widen", false, `turn expressions such as \d+ into wider wildcards`)
 	return cmd

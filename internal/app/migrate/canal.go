@@ -187,6 +187,8 @@ func (t *translator) translateCanalFields(parent *section) {
 }
 
 var canalVerdicts = []verdict{
+	unreadVolume,
+	lingerVerdict,
 	rejectedUnless("false", "canal.instance.filter.rows canal.instance.multi.stream.on *kafka.kerberos.enable"),
 	rejected("canal.instance.master1.* canal.instance.master2.*", "a destination has one source; migrate each source separately"),
 
@@ -202,7 +204,7 @@ var canalVerdicts = []verdict{
 	unnecessary("canal.instance.tsdb.* canal.file.* canal.zookeeper.*", reasonState),
 	unnecessary("canal.instance.memory.* canal.instance.detecting.* canal.instance.network.* canal.instance.parser.* canal.instance.transaction* "+
 		"canal.instance.fallback* canal.instance.get.* canal.mq.canal* canal.mq.*thread.size canal.mq.retries canal.mq.batchSize canal.mq.maxRequestSize "+
-		"canal.mq.lingerMs canal.mq.bufferMemory canal.mq.acks canal.mq.transaction canal.mq.timeout canal.mq.fetch.* canal.mq.properties.* kafka.*", reasonTuning),
+		"canal.mq.bufferMemory canal.mq.acks canal.mq.transaction canal.mq.timeout canal.mq.fetch.* canal.mq.properties.* kafka.*", reasonTuning),
 	unnecessary("canal.id canal.conf.dir canal.withoutNetty canal.socketChannel canal.instance.global.* canal.instance.binlog.* "+
 		"canal.instance.filter.druid.ddl canal.instance.defaultDatabaseName canal.manager.*", "specific to Canal's runtime"),
 	unnecessary("canal.ip canal.port canal.register.ip canal.user canal.passwd canal.instance.master.* canal.instance.standby.* "+

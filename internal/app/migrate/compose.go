@@ -17,11 +17,12 @@ type service struct {
 	environment map[string]string
 	command     []string // with the entrypoint; $$ is not replaced yet
 	volumes     string
+	configs     string
 	incomplete  bool     // another file has more variables
 	assumed     []string // the variables whose defaults were used
 }
 
-// composeContainers returns the services that run Connect or Maxwell.
+// composeContainers returns the services that run Connect, Maxwell, Canal or Debezium Server.
 func composeContainers(document map[string]any) (found []container) {
 	services := object(document["services"])
 	if services == nil {
@@ -38,7 +39,11 @@ func composeContainers(document map[string]any) (found []container) {
 			c.warnings = append(c.warnings, "env_file and extends are not read; "+adviceResolve)
 		}
 		c.readWorker()
-		if c.worker != nil || s.runsMaxwell() {
+		known := c.worker != nil || s.runsMaxwell()
+		if !known {
+			c.server = s.serverSettings()
+		}
+		if known || c.server != nil {
 			found = append(found, c)
 		}
 	}
@@ -47,6 +52,7 @@ func composeContainers(document map[string]any) (found []container) {
 
 func readService(fields map[string]any) *service {
 	s := &service{environment: map[string]string{}, volumes: optionText(fields["volumes"])}
+	s.configs = optionText(fields["configs"])
 	s.incomplete = fields["env_file"] != nil || fields["extends"] != nil
 	s.image = s.interpolate(scalarText(fields["image"]))
 	for _, key := range []string{"entrypoint", "command"} {

@@ -9,13 +9,14 @@ import (
 	"strings"
 )
 
-// container is a Connect worker or a Maxwell process, as a Compose file or a Strimzi resource describes it.
+// container is the process in which the original tool runs, as a Compose file or a Strimzi resource describes it.
 type container struct {
 	name     string
 	file     string
 	warnings []string
 
-	worker          map[string]any // Connect's properties; nil for Maxwell
+	worker          map[string]any // Connect's properties; nil for other tools
+	server          map[string]any // likewise, the options of Canal or Debezium Server
 	hasDebezium     bool           // its image or plugins are known to include Debezium
 	debeziumVersion string         // empty if they do not name it
 
@@ -24,7 +25,7 @@ type container struct {
 
 const adviceResolve = "pass the output of docker compose config instead"
 
-var debeziumArtifact = regexp.MustCompile(`debezium(?:/connect|-connector-(?:mysql|mariadb))(?:[-/:]|\s[^\]]*version:)(\d+\.\d+)`)
+var debeziumArtifact = regexp.MustCompile(`debezium(?:/connect|/server|-connector-(?:mysql|mariadb))(?:[-/:]|\s[^\]]*version:)(\d+\.\d+)`)
 
 // findDebezium looks for Debezium in the names of images, downloads and Maven artifacts.
 func (c *container) findDebezium(sources ...any) {
@@ -35,7 +36,7 @@ func (c *container) findDebezium(sources ...any) {
 	}
 }
 
-// findContainers returns the workers and Maxwell services in decoded documents.
+// findContainers returns the containers in decoded documents.
 func findContainers(documents []any) (found []container) {
 	for _, document := range documents {
 		fields := object(document)
@@ -54,7 +55,7 @@ func findContainers(documents []any) (found []container) {
 // readFiles returns the options of all files, followed by those of the container in which the tool runs.
 func (t *translator) readFiles() (files []optionFile, err error) {
 	var connector inputFile
-	var workers, maxwells []container
+	var workers, maxwells, servers []container
 	services := map[string]container{}
 	for _, f := range t.in.Files {
 		parsed, err := parseFile(f, t.in.Connector, len(t.in.Files) == 1)
@@ -76,19 +77,27 @@ func (t *translator) readFiles() (files []optionFile, err error) {
 				return nil, fmt.Errorf("%s and %s both set the service %s, and are not merged; fix: %s", base.file, c.file, c.name, adviceResolve)
 			}
 			services[c.name] = c
-			if c.worker != nil {
+			switch {
+			case c.worker != nil:
 				workers = append(workers, c)
-			} else {
+			case c.server != nil:
+				servers = append(servers, c)
+			default:
 				maxwells = append(maxwells, c)
 			}
 		}
 	}
 	var options []*option
+	// Connect and Maxwell come first, because earlier releases saw only them.
+	named := slices.ContainsFunc(servers, func(c container) bool { return c.name == t.in.Connector })
+	inServer := servers != nil && (maxwells == nil || named) && !connector.has("connector.class database.hostname")
 	switch {
-	case workers == nil && maxwells == nil:
+	case workers == nil && maxwells == nil && !inServer:
 		return files, nil
 	case slices.ContainsFunc(files, func(f optionFile) bool { return strings.HasSuffix(f.name, ".env") }):
 		return nil, errors.New("an environment file is not read; fix: " + adviceResolve)
+	case inServer:
+		files, err = t.useServer(servers, files)
 	case connector.options == nil:
 		options, err = t.chooseMaxwell(maxwells, files)
 	case len(files) > 1:
@@ -98,6 +107,9 @@ func (t *translator) readFiles() (files []optionFile, err error) {
 	}
 	for _, warning := range t.container.warnings {
 		t.warn("%s: %s: %s", t.container.file, t.container.name, warning)
+	}
+	if inServer {
+		return files, err
 	}
 	return append(files, optionFile{t.container.file, options}), err
 }
@@ -161,18 +173,23 @@ func (t *translator) chooseMaxwell(services []container, files []optionFile) ([]
 	if len(services) == 0 {
 		return nil, errors.New("the input has a Kafka Connect worker, but no MySQL connector; fix: also pass the connector's file")
 	}
-	var names []string
-	for _, c := range services {
-		names = append(names, c.name)
-	}
-	i, err := chooseName("Maxwell services", names, t.in.Connector)
-	if err != nil {
+	if err := t.chooseService("Maxwell services", services); err != nil {
 		return nil, err
 	}
-	t.container = services[i]
 	options, err := t.container.service.maxwellOptions(files)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", t.container.file, t.container.name, err)
 	}
 	return options, nil
+}
+
+// chooseService sets t.container to the service that --connector selects, or to the only one.
+func (t *translator) chooseService(kind string, services []container) error {
+	var names []string
+	for _, c := range services {
+		names = append(names, c.name)
+	}
+	i, err := chooseName(kind, names, t.in.Connector)
+	t.container = services[i]
+	return err
 }

@@ -34,7 +34,7 @@ func TestComposeWorkers(t *testing.T) {
 		{composeFile("environment: [CONNECT_BOOTSTRAP_SERVERS=k:1]") + "  other: {environment: [CONNECT_BOOTSTRAP_SERVERS=k:2]}",
 			"[MIGRATE_UNREADABLE] ... the workers cdc and other have different settings"},
 		{composeFile("environment: [CONNECT_VALUE_CONVERTER=$CLASS]"), "[MIGRATE_UNSUPPORTED] ... contains a placeholder"},
-		{composeFile("image: mysql"), "[MIGRATE_UNREADABLE] ... no MySQL connector, Connect worker or Maxwell service"},
+		{composeFile("image: mysql"), "[MIGRATE_UNREADABLE] ... no MySQL connector, Connect worker, or service of"},
 	} {
 		expect(t, describe(t, Input{}, connector, c[0]), c[1])
 		expect(t, describe(t, Input{}, c[0], connector), c[1])

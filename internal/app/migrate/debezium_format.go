@@ -12,6 +12,9 @@ type converter struct {
 	schemas bool   // JSON includes the schema
 }
 
+// delegateKey names the converter to which Debezium's byte converters pass everything but bytes.
+func (c converter) delegateKey() string { return c.class.key + ".delegate.converter.type" }
+
 // converterKinds has Connect's class names and Debezium Server's format names.
 var converterKinds = map[string]string{
 	"json": "json", "jsonbytearray": "json", "avro": "avro", "string": "string", "simplestring": "string",
@@ -19,6 +22,9 @@ var converterKinds = map[string]string{
 }
 
 const avroConverter = "io.confluent.connect.avro.AvroConverter"
+
+// vendorClasses have formats of their own, so they do not just delegate to a supported converter.
+var vendorClasses = keyPatterns("com.amazonaws.* io.confluent.* io.apicurio.*")
 
 // simpleName returns a Java class name without its package.
 func simpleName(class string) string { return class[strings.LastIndexByte(class, '.')+1:] }
@@ -28,6 +34,9 @@ func (d *debezium) readConverter(key string) converter {
 	c.kind = converterKinds[strings.TrimSuffix(strings.ToLower(simpleName(c.class.or("json"))), "converter")]
 	switch c.kind {
 	case "":
+		if vendorClasses.MatchString(c.class.value) {
+			c.class.reject("its wire format has no equivalent; consumers must first accept JSON, or Avro with Confluent's framing") // the first reason stays
+		}
 		known := jsonConverter
 		if strings.Contains(c.class.value, "Avro") {
 			known = avroConverter
@@ -49,7 +58,7 @@ func (d *debezium) readConverter(key string) converter {
 
 // forRows returns the converter of row changes, which Debezium's byte converters pass to a delegate.
 func (d *debezium) forRows(c converter) converter {
-	delegate := c.class.key + ".delegate.converter.type"
+	delegate := c.delegateKey()
 	if c.kind != "bytes" {
 		return c
 	}
@@ -105,7 +114,7 @@ func (d *debezium) translateFormat() {
 
 var booleanConverter = regexp.MustCompile(`^io\.debezium\.connector\.\w+\.converters\.TinyIntOneToBooleanConverter$`)
 
-// translateCustomConverters maps the converters of column types, of which only the boolean one has an equivalent.
+// translateCustomConverters maps the converters of column types.
 func (d *debezium) translateCustomConverters(format *section) {
 	const target = "debezium.booleans"
 	names := d.take("see each converter", "converters")
@@ -123,10 +132,14 @@ func (d *debezium) translateCustomConverters(format *section) {
 				selector.reject("every TINYINT(1) column becomes a boolean, or none")
 			}
 			d.apply(rejectedUnless("true", name+".length.checker"))
+		case class.value == darcytechConverter, class.value == oryanmosheConverter:
+			d.translateDateConverter(name, class, format)
+		case simpleName(class.value) == simpleName(darcytechConverter):
+			class.rejectClass("Java plugins do not run", darcytechConverter)
 		case strings.Contains(class.value, "Bool"):
 			class.rejectClass("Java plugins do not run", "io.debezium.connector.binlog.converters.TinyIntOneToBooleanConverter")
 		default:
-			class.reject("Java plugins do not run; only TinyIntOneToBooleanConverter has an equivalent")
+			class.reject("Java plugins do not run; see debezium.booleans and debezium.time_formats")
 		}
 	}
 }

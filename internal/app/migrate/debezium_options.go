@@ -5,6 +5,7 @@ const debeziumMessageKeys = "column.* table.* topic.* include.* *.handling.mode 
 
 // debeziumVerdicts cover the options of Debezium 1.0 to 3.6 and of its runtimes that are not mapped.
 var debeziumVerdicts = []verdict{
+	unreadVolume,
 	rejectedUnless("false", "include.query"),
 	rejectedUnless("true", "table.ignore.builtin"),
 	rejectedUnless("v2", "source.struct.version"),
@@ -42,6 +43,7 @@ var debeziumVerdicts = []verdict{
 	unnecessary("database.dbname schema.*list plugin.name slot.* publication.* include.unknown.datatypes hstore.* interval.handling.mode table.types",
 		"belongs to another connector"),
 	unnecessary("database.* driver.* connector.adapter", "specific to the JDBC driver"),
+	lingerVerdict,
 	unnecessary("max.* poll.* connect.* connection.* errors.* retriable.* binlog.* gtid.* query.* streaming.* executor.* guardrail.* "+
 		"producer.* consumer.* admin.* debezium.sink.* record.processing.* topic.cache.size *converter.schemas.cache.* use.nongraceful.disconnect", reasonTuning),
 	unnecessary("task* group.id plugin.* rest.* listeners* config.* internal.* quarkus.* topic.tracking.* ddl.parser.* memory.management.* custom.sanitize.pattern "+

@@ -43,13 +43,14 @@ func (s smt) outboxRule() *section {
 		set("route_by", s.option("outbox.route_by", "route.by.field").or("aggregatetype"))
 	regex := s.option("outbox.route_regex", "route.topic.regex")
 	s.outboxTopic = replacement(s.takeRaw("outbox.topic", s.keyPrefix+"route.topic.replacement"), "outbox.event.$1", compile(regex, "(?<routedByValue>.*)"))
+	expand := s.option("outbox.expand_json", "table.expand.json.payload")
+	s.useOutboxDelegate(expand.boolean(false))
 	rule.set("route_regex", regex.value).set("topic", s.outboxTopic).
 		set("key_format", outboxFormat(s.key)).set("value_format", outboxFormat(s.value))
-	expand := s.option("outbox.expand_json", "table.expand.json.payload")
 	if expand.boolean(false) {
 		rule.set("expand_json", true)
 		if s.value.kind != "json" {
-			expand.reject("requires JsonConverter for values")
+			expand.reject("requires JsonConverter for values, directly or as the delegate of BinaryDataConverter")
 		}
 	}
 	if s.option("outbox.keep_nulls", "table.json.payload.null.behavior").choice("ignore", "optional_bytes") != "ignore" && rule.has("expand_json") {
@@ -63,6 +64,20 @@ func (s smt) outboxRule() *section {
 	}
 	s.addOutboxFields(rule)
 	return rule
+}
+
+// useOutboxDelegate replaces a byte converter with its delegate if events are structs.
+// Otherwise the payload's type decides, which only the source knows.
+func (s smt) useOutboxDelegate(expands bool) {
+	delegate := s.peek(s.value.delegateKey())
+	placements := strings.ToLower(s.peek(s.keyPrefix + "table.fields.additional.placement").value)
+	switch {
+	case s.value.kind != "bytes" || delegate.value == "":
+	case expands || strings.Contains(placements, ":envelope"):
+		s.value = s.readConverter(delegate.key)
+	default:
+		s.warn("assuming that the outbox's payload column is binary; Debezium passes text to %s, so for that, set outbox.value_format", delegate.Option)
+	}
 }
 
 func (s smt) addOutboxFields(rule *section) {

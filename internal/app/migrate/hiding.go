@@ -20,7 +20,7 @@ var hidingOptions = []struct {
 		"the columns outside %s"},
 	{keyPatterns("column.exclude.list column.blacklist column.mask.* column.truncate.* transforms.*.exclude transforms.*.blacklist exclude_columns canal.instance.filter.black.field"),
 		"the full values of the columns %s"},
-	{keyPatterns("filter csfle.enabled javascript config include_column_values snapshot.include.collection.list snapshot.select.statement.overrides* transforms.*.drop.fields.header.name " +
+	{keyPatterns("filter csfle.enabled javascript config volumes include_column_values snapshot.include.collection.list snapshot.select.statement.overrides* transforms.*.drop.fields.header.name " +
 		"table.*clude* table.*list column.*clude* column.*list"),
 		"every table, row and column that is hidden by %s"},
 }

@@ -252,7 +252,7 @@ func findConnectors(value any, parent map[string]any, outer connector) (found []
 
 func chooseConnector(found []connector, name string) (connector, error) {
 	if len(found) == 0 {
-		return connector{}, errors.New("no MySQL connector, Connect worker or Maxwell service found; " +
+		return connector{}, errors.New("no MySQL connector, Connect worker, or service of Maxwell, Canal or Debezium Server found; " +
 			"fix: pass a file with connector.class, or a properties file of Maxwell or Canal; for a Compose override file, " + adviceResolve)
 	}
 	var names []string

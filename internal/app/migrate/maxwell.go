@@ -102,6 +102,7 @@ func (t *translator) translateMaxwellPartitioning() {
 	rule := t.sink.add("partitioning").set("by", names[by]).set("hash", "maxwell")
 	if by == "column" {
 		rule.set("columns", take("columns").list(",")).set("fallback", names[take("by_fallback").choice("database", "table", "primary_key")])
+		t.warn("producer_partition_columns: Maxwell skips a column whose name differs in letter case, but binlogmq hashes it, which moves its rows; remove such a name from partitioning")
 	}
 	if t.take("partitioning.hash", "kafka_partition_hash").choice("default", "murmur3") == "murmur3" {
 		rule.set("hash", "maxwell_murmur3")
@@ -150,6 +151,7 @@ var maxwellVerdicts = []verdict{
 	unnecessary("gtid_mode", "binlogmq uses GTIDs if the source has them"),
 	unnecessary("*jdbc_options kafka_version daemon config", "specific to the Java runtime"),
 	unnecessary("host port user password schema_* max_schemas recapture_schema", reasonState),
+	lingerVerdict,
 	unnecessary("kafka.* producer_ack_timeout binlog_* buffer_memory_usage replication_reconnection_retries", reasonTuning),
 	unnecessary("replication_* *_partition_* *kafka_topic output_file *row_query_max_length secret_key custom_producer.* "+
 		"kinesis_* sqs_* sns_* nats_* *pubsub_* bigquery_* rabbitmq_* redis_*", reasonUnused),

@@ -27,7 +27,7 @@ type Input struct {
 	Offsets         *File    // Debezium's offsets or Maxwell's position table
 	Set             []string // KEY=VALUE overrides
 	Ignore          []string // names of options to leave out; * is a wildcard
-	Connector       string   // selects one of several connectors or Maxwell services in a file
+	Connector       string   // selects one of several connectors or services in a file
 	Brokers         string   // overrides the Kafka brokers
 	DebeziumVersion string   // MAJOR.MINOR; inferred if empty
 	Widen           bool     // approximate regular expressions with wider wildcards
@@ -156,14 +156,15 @@ func (t *translator) translate() (string, error) {
 		t.all = append(t.all, f.options...)
 	}
 	for _, given := range t.in.Files {
-		if !slices.ContainsFunc(files, func(f optionFile) bool { return f.name == given.Name && f.options != nil }) {
+		hasOptions := slices.ContainsFunc(files, func(f optionFile) bool { return f.name == given.Name && f.options != nil })
+		if !hasOptions && (t.container.server == nil || given.Name != t.container.file) {
 			t.warn("%s is not used: it has no options, or another file describes the worker or service", given.Name)
 		}
 	}
-	if len(t.all) > maxOptions {
+	overrides := optionFile{options: mapOptions(t.container.server)}
+	if len(t.all)+len(overrides.options) > maxOptions {
 		return "", errTooComplex
 	}
-	var overrides optionFile
 	for _, assignment := range t.in.Set {
 		key, value, ok := strings.Cut(assignment, "=")
 		if !ok {

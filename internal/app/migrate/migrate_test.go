@@ -13,7 +13,8 @@ import (
 var update = flag.Bool("update", false, "rewrite the golden files")
 
 var samples = []string{"testdata/connector.json", "testdata/maxwell.properties", "testdata/canal/canal.properties",
-	"testdata/strimzi.yaml", "testdata/compose-maxwell.yaml", "testdata/confluent-cloud.json"}
+	"testdata/strimzi.yaml", "testdata/compose-maxwell.yaml", "testdata/confluent-cloud.json",
+	"testdata/compose-canal.yaml", "testdata/compose-debezium.yaml"}
 
 // The smallest valid files.
 const (
@@ -115,6 +116,10 @@ func TestMappedOptions(t *testing.T) {
 		{connectorBase + "skip.messages.without.change=true", "skip_unchanged: true"},
 		{connectorBase + "time.precision.mode=isostring", "time.precision.mode: isostring"},
 		{connectorBase + "time.precision.mode=microseconds", "time.precision.mode: microseconds"},
+		{connectorBase + "producer.override.linger.ms=50", "the destination's linger"},
+		{maxwellBase + "kafka.linger.ms=50", "the destination's linger"},
+		{canalBase + "canal.serverMode=kafka\ncanal.mq.lingerMs=50", "the destination's linger"},
+		{maxwellBase + "producer_partition_by=column\nproducer_partition_columns=ID", "differs in letter case"},
 		{booleanBase, "booleans: true ... stays a number in keys"},
 		{booleanBase + avroOption + "b.length.checker=true\nb.selector=.*", "codec: avro ... booleans: true"},
 		{booleanBase + "b.type=io.debezium.connector.mysql.converters.TinyIntOneToBooleanConverter\ndatabase.include.list=a\nb.selector=a[.].*", "booleans: true"},

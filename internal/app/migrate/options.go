@@ -233,3 +233,6 @@ const (
 	adviceMetrics  = "admin.listen serves health checks and Prometheus metrics"
 	adviceErrors   = "binlogmq stops instead of skipping; see on_table_error and oversize"
 )
+
+// lingerVerdict leaves linger out of the configuration, because its default suits most pipelines.
+var lingerVerdict = unnecessary("*linger.ms canal.mq.lingerMs *.batchingMaxPublishDelay*", "binlogmq batches as it reads; to change how long it waits, set the destination's linger")
