@@ -317,6 +317,10 @@ type Maxwell struct {
 	PrimaryKeys       bool   `yaml:"output_primary_keys"`
 	PrimaryKeyColumns bool   `yaml:"output_primary_key_columns"`
 	NullZeroDates     bool   `yaml:"output_null_zerodates"`
+
+	// Saved hashes of this type predate these fields.
+	RowQuery          bool `yaml:"output_row_query" json:",omitzero"`
+	RowQueryMaxLength *int `yaml:"row_query_max_length" json:",omitzero"` // nil is the default; 0 means no limit
 }
 
 // Debezium holds the options of the debezium and avro codecs, under Debezium's own names.
@@ -341,6 +345,8 @@ type Debezium struct {
 	TimestampDefaults bool `yaml:"timestamp_defaults" json:",omitzero"`
 	PortableSchemas   bool `yaml:"portable_schemas" json:",omitzero"`
 	Booleans          bool `yaml:"booleans" json:",omitzero"`
+	IncludeQuery      bool `yaml:"include.query" json:",omitzero"`
+	RowQueryMaxLength *int `yaml:"row_query_max_length" json:",omitzero"` // as in Maxwell
 
 	TimeFormats TimeFormats `yaml:"time_formats" json:",omitzero"`
 }

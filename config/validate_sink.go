@@ -38,6 +38,7 @@ func (r *report) checkSink(key string, s *Sink, d *Destination) {
 	r.checkFormat(key, s)
 	r.checkOversize(key, s)
 	r.checkRules(key, s)
+	r.checkRowQuery(key, s, d)
 	for i, k := range s.KeyColumns {
 		entryKey := indexKey(key+".key_columns", i)
 		r.checkTables(entryKey+".table", []string{k.Table})

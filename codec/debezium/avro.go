@@ -98,7 +98,12 @@ func (c *Codec) appendAvroEnvelope(dst []byte, p *plan, r *event.Row, spans *cod
 	}
 	dst = avro.AppendBytes(dst, e.File)
 	dst = avro.AppendLong(avro.AppendLong(dst, int64(e.Start)), r.Ordinal-e.Ordinal)
-	dst = append(c.appendAvroMetadata(dst, envelope.Thread, r), avro.Null) // query
+	dst = c.appendAvroMetadata(dst, envelope.Thread, r)
+	if len(r.Query) == 0 {
+		dst = append(dst, avro.Null)
+	} else {
+		dst = avro.AppendBytes(append(dst, avro.Present), r.Query)
+	}
 
 	if r.TotalOrder == 0 {
 		dst = append(dst, avro.Null)

@@ -96,6 +96,7 @@ func everyType(t *testing.T, nullable bool) (*event.Table, []*event.Row) {
 		}
 		update := codectest.Row(t, table, before, after)
 		update.TotalOrder, update.TableOrder = int64(2*n), int64(n)
+		update.Query = bytes.Repeat([]byte(`UPDATE "é" `), n)
 		rows = append(rows, update, codectest.Row(t, table, before, nil), codectest.SnapshotRow(t, table, after))
 	}
 	return table, rows

@@ -277,6 +277,10 @@ func (c *Codec) closeEnvelope(dst []byte, p *plan, r *event.Row, op byte) []byte
 	var buf [72]byte
 	t := digitsOfTime(&buf, commitTime(e))
 	dst = c.appendSource(dst, e, t, connectorOf(e), db, p.table, r.Ordinal-e.Ordinal)
+	if len(r.Query) > 0 {
+		dst = dst[:len(dst)-len("null}")] // query is the last field
+		dst = append(jsontext.AppendString(dst, r.Query), '}')
+	}
 	dst = append(c.appendTransaction(dst, r), `,"op":"`...)
 	dst = append(dst, op)
 	dst = append(append(dst, `","ts_ms":`...), t.ms...)

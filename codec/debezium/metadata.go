@@ -36,6 +36,8 @@ func (c *Codec) appendMetadata(dst []byte, kind envelope.Kind, r *event.Row) (_ 
 		return append(dst, r.Table.Name...), true
 	case envelope.File:
 		return append(dst, e.File...), true
+	case envelope.Query:
+		return append(dst, r.Query...), len(r.Query) > 0
 	case envelope.GTID:
 		if e.Txn != nil && !e.Txn.GTID.IsZero() {
 			return e.Txn.GTID.Append(dst), true

@@ -52,6 +52,10 @@ type maxwellID struct {
 	PrimaryKeys       bool   `json:"PrimaryKeys"`
 	PrimaryKeyColumns bool   `json:"PrimaryKeyColumns"`
 	NullZeroDates     bool   `json:"NullZeroDates"`
+
+	// These are saved as Recipe.RowQueryLength.
+	RowQuery          bool `json:"-"`
+	RowQueryMaxLength *int `json:"-"`
 }
 
 type debeziumID struct {

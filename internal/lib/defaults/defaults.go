@@ -54,6 +54,7 @@ const (
 	HeartbeatInterval = 10 * time.Second
 	FlatDeletes       = "tombstone"
 	MaskLength        = 8
+	RowQueryLength    = 4096
 	HashFormat        = "hmac"
 	HashAlgorithm     = "sha-256"
 	OutboxRouteRegex  = "(.*)"
