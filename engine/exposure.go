@@ -8,10 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
-	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
 )
@@ -19,12 +19,13 @@ import (
 const (
 	maxChangedTables   = 256    // above this, all tables are searched
 	maxLoggedExposures = 10_000 // bounds the memory of a watch (I9)
+	maxShownExposures  = 100
 	exposurePause      = time.Second
 	exposureRetry      = time.Minute
 )
 
-// exposureWatch logs unprotected columns that may hold protected values. It searches
-// all tables when the rules change, and single tables after DDL.
+// exposureWatch reports column rules that match no table, and unprotected columns that may hold
+// protected values. It searches all tables when the rules change, and single tables after DDL.
 type exposureWatch struct {
 	wake chan struct{}
 
@@ -32,6 +33,7 @@ type exposureWatch struct {
 	search  *factory.ExposureSearch
 	all     bool
 	changed map[connector.TableName]bool
+	found   []factory.Exposure
 }
 
 func newExposureWatch(cfg *settings) *exposureWatch {
@@ -43,19 +45,56 @@ func newExposureWatch(cfg *settings) *exposureWatch {
 // follow switches to new settings.
 func (w *exposureWatch) follow(cfg *settings) {
 	search := factory.NewExposureSearch(cfg.global, cfg.Destination)
-	w.request(func() { w.search, w.all = search, true })
+	w.request(func() {
+		w.search = search
+		w.all = true
+		w.found = nil
+	})
 }
 
 // statement is called by readers, and does not block.
 func (w *exposureWatch) statement(s *event.Statement) {
 	for _, c := range s.Changes {
-		if c.Object == event.ObjectTable && (c.Action == event.ActionCreate || c.Action == event.ActionAlter || c.Action == event.ActionRename) {
-			w.request(func() {
-				if w.all = w.all || len(w.changed) >= maxChangedTables; !w.all {
-					w.changed[connector.TableName{Schema: c.Schema, Table: c.Name}] = true
-				}
-			})
+		hasColumns := c.Object == event.ObjectTable || c.Object == event.ObjectDatabase
+		if !hasColumns || c.Action == event.ActionTruncate || s.NoEffect {
+			continue
 		}
+		w.request(func() {
+			renames := c.Action == event.ActionRename || len(s.RenamedColumns) > 0
+			coversCopies := renames && len(w.found) > 0 // a rule for the new name now covers earlier copies too
+			w.all = w.all || coversCopies || len(w.changed) >= maxChangedTables
+			if w.all {
+				return
+			}
+			w.changed[connector.TableName{Schema: c.Schema, Table: c.Name}] = true
+			if c.Action == event.ActionRename {
+				w.changed[connector.TableName{Schema: c.Old.Schema, Table: c.Old.Name}] = true
+			}
+		})
+	}
+}
+
+// warnings returns what the last search has found.
+func (w *exposureWatch) warnings() (all []admin.RuleWarning) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, x := range w.found {
+		reason := admin.RuleBypassed
+		if x.Unmatched != "" {
+			reason = admin.RuleUnmatched
+		}
+		all = append(all, admin.RuleWarning{Reason: reason, Text: x.Problem() + "; fix: " + x.Fix})
+	}
+	return all
+}
+
+// show puts a result into the status, unless the rules have changed since.
+func (w *exposureWatch) show(search *factory.ExposureSearch, found []factory.Exposure) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.search == search {
+		found = slices.DeleteFunc(slices.Clone(found), func(x factory.Exposure) bool { return x.Expected })
+		w.found = found[:min(len(found), maxShownExposures)]
 	}
 }
 
@@ -98,19 +137,22 @@ func (w *exposureWatch) run(ctx context.Context, source factory.Source, log *slo
 		found, err := search.Run(ctx, source, tables)
 		pause = max(exposurePause, 9*time.Since(began)) // the source comes first
 		if err == nil && slices.ContainsFunc(found, func(x factory.Exposure) bool { return !logged[x] }) {
+			w.show(search, found) // a backlog can take hours, and is published meanwhile
 			found, err = confirmExposures(ctx, source, search, tables)
 		}
 		for _, x := range found {
 			if !logged[x] && len(logged) < maxLoggedExposures {
 				logged[x] = true
-				logonce.Warn(log, "column may hold protected values", "sink", x.Sink, "finding", x.Message, "hint", factory.ExposureFix)
+				x.Log(log)
 			}
 		}
 		if err != nil {
 			log.Debug("cannot search for unprotected columns", "error", err)
 			w.request(func() { w.all = true })
 			pause = exposureRetry
+			continue
 		}
+		w.show(search, found)
 	}
 }
 

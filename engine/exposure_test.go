@@ -61,5 +61,8 @@ func TestUnreadRenameIsNoExposure(t *testing.T) {
 		if text := log.String(); !strings.Contains(text, "unprotected in shop.export") || strings.Contains(text, "people") {
 			t.Errorf("the log has: %s", text)
 		}
+		if got := watch.warnings(); len(got) != 1 || strings.Contains(got[0].Text, "people") || strings.Contains(log.String(), "matches no") {
+			t.Errorf("the status has %q, and the log: %s", got, log.String())
+		}
 	})
 }

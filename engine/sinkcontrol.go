@@ -8,7 +8,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
-	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
 var errNotRunning = fmt.Errorf("%w: the destination is starting or stopping; fix: see binlogmq status, and retry", admin.ErrConflict)
@@ -48,7 +47,10 @@ func (p *pipeline) prepareSinks(runners []*sinkRunner) error {
 			subscribed = append(subscribed, r)
 		}
 	}
-	p.warnAboutUnusedRules(runners)
+	if p.engine.opts.Once { // the run may end before the exposureWatch has searched
+		search := factory.NewExposureSearch(p.settings.Load().global, p.Config)
+		_ = search.LogUnmatched(p.soft, p.source, p.engine.log.With("destination", p.Config.Name)) // the reader reports an unreachable source
+	}
 	_ = p.handleAddedTables(p.soft, subscribed...) // each sink retries on its own
 	return nil
 }
@@ -109,26 +111,5 @@ func haltSinks(runners []*sinkRunner) {
 		r.leaveRing()
 		r.close()
 		r.setFailure(nil)
-	}
-}
-
-// warnAboutUnusedRules logs column rules that protect nothing. Check reports
-// them too, but a run may start without one.
-func (p *pipeline) warnAboutUnusedRules(runners []*sinkRunner) {
-	var patterns []string
-	for _, rule := range p.Config.Columns {
-		patterns = append(patterns, rule.Table)
-	}
-	for _, r := range runners {
-		for _, rule := range r.cfg.Columns {
-			patterns = append(patterns, rule.Table)
-		}
-	}
-	if len(patterns) == 0 {
-		return
-	}
-	unmatched, _ := factory.UnusedRules(p.soft, p.source, patterns) // the reader reports an unreachable source
-	for _, pattern := range unmatched {
-		logonce.Warn(p.Log, "column rule matches no captured table", "destination", p.Config.Name, "table", pattern, "hint", "correct the pattern, unless the table will be created later")
 	}
 }

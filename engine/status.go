@@ -57,6 +57,7 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 		out.State, out.Error = admin.Standby, errcode.Text(storeErr)
 		out.Warning, _ = s.gate.warning.Load().(string)
 		out.Retention = nil
+		out.RuleWarnings = nil
 		out.Connected, out.Since, out.LagKnown, out.Sinks, out.Snapshot = false, "", false, nil, nil
 	case now.err != nil:
 		out.Error = errcode.Text(now.err)
@@ -96,6 +97,8 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 		Snapshot: state.SnapshotReport(p.Snapshots.Status(), main.Snapshot),
 		Scan:     (*admin.Scan)(main.Scan),
 		ReadUpTo: main.ReadUpTo,
+
+		RuleWarnings: p.exposures.warnings(),
 	}
 	if out.Stalled = link.Stalled != nil; link.ReplicaDelayKnown {
 		out.ReplicaDelay = new(link.ReplicaDelay.Seconds())

@@ -159,6 +159,12 @@ var streamMutants = []mutant{
 	{"I15", "definitions are compared on another server", "connector/schema/handover.go",
 		"if len(differing) == 0 {", "if true {", "./connector/schema"},
 
+	{"I16", "a rule outlives its table", "connector/schema/lineage.go",
+		"s.Kind == stepRecreate && l.beginsAfresh(s.To, steps, after)", "s.Kind == stepRecreate", "./internal/shape/transform"},
+	{"I16", "pruning keeps the rules of a dropped table", "connector/schema/prune.go",
+		"needed[n] = remembered || !gone(n)", "needed[n] = !gone(n)", "./connector/schema"},
+	{"I16", "pruning keeps a rename that brought a rule", "connector/schema/prune.go",
+		"!ruled.adds(s.From, s.To) && l.swapsInPlainCopy(s)", "l.swapsInPlainCopy(s)", "./connector/schema"},
 	{"I16", "a rule covers a column's other names", "internal/shape/transform/inherit.go",
 		"if len(own)+len(inherited) == 0 || p.released(t) {", "if true {", "./internal/shape/transform"},
 

@@ -155,7 +155,9 @@ func (c *checker) unusedRules(scopes []ruleScope, line func(string) int, code er
 			f.Message = fmt.Sprintf("line %d: %s", n, f.Message)
 		}
 		if scope.protects {
-			f.Severity, f.Code, f.Fix = SeverityError, string(code), "correct the pattern, or set if_exists: true until the table is created"
+			f.Severity = SeverityError
+			f.Code = string(code)
+			f.Fix = factory.UnmatchedFix
 		}
 		c.add(f)
 	}
@@ -186,10 +188,9 @@ func (c *checker) exposures(ctx context.Context, d *config.Destination, source *
 	c.section = fmt.Sprintf("destination %s: column rules", d.Name)
 	found, err := factory.NewExposureSearch(c.cfg, d).Run(ctx, source, nil)
 	for _, x := range found {
-		if x.Sink != "" {
-			x.Message = "sink " + x.Sink + ": " + x.Message
+		if x.Unmatched == "" { // unusedRules reports the others
+			c.add(Finding{Severity: SeverityWarning, Message: x.Problem(), Fix: x.Fix})
 		}
-		c.add(Finding{Severity: SeverityWarning, Message: x.Message, Fix: factory.ExposureFix})
 	}
 	if err != nil {
 		c.add(Finding{Severity: SeverityWarning, Message: "failed to search for unprotected copies of protected columns: " + errcode.Line(err)})

@@ -178,9 +178,6 @@ func (s *Source) Keeps(ctx context.Context, at event.Position) (bool, error) {
 	return !errors.Is(err, event.ErrNoPosition) && !errors.Is(err, event.ErrUnlogged), nil
 }
 
-// Unmet implements factory.Source.
-func (s *Source) Unmet(context.Context, ...[]string) ([]string, error) { return nil, nil }
-
 // SQLMode implements factory.Source.
 func (s *Source) SQLMode(context.Context) string { return "" }
 

@@ -103,7 +103,7 @@ func (o *Operator) publishedTables(ctx context.Context, d *config.Destination, s
 	if err := source.TraceLineage(ctx, cursor); err != nil {
 		o.Log.Warn("cannot search the unread binlog for renames", "error", err, "hint", lineageHint)
 	}
-	if err := o.warnAboutUnusedRules(ctx, source, d, s); err != nil {
+	if err := factory.NewExposureSearch(o.Config, d).LogUnmatched(ctx, source, o.Log); err != nil {
 		return nil, nil, err
 	}
 	for _, patterns := range [][]string{s.Tables, only} {
@@ -154,25 +154,6 @@ func (o *Operator) earlierFilters(ctx context.Context, d *config.Destination, s 
 		o.Log.Warn("cannot read the saved state", "error", err, "hint", "filters are applied as in a new sink")
 	}
 	return earlier
-}
-
-// warnAboutUnusedRules explains a column that a mistyped table pattern leaves exposed.
-func (o *Operator) warnAboutUnusedRules(ctx context.Context, source *connector.Connector, d *config.Destination, s *config.Sink) error {
-	var patterns []string
-	for _, rule := range d.Columns {
-		patterns = append(patterns, rule.Table)
-	}
-	for _, rule := range s.Columns {
-		patterns = append(patterns, rule.Table)
-	}
-	if len(patterns) == 0 {
-		return nil
-	}
-	unmatched, err := factory.UnusedRules(ctx, source, patterns)
-	for _, pattern := range unmatched {
-		o.Log.Warn("column rule matches no captured table", "sink", s.Name, "table", pattern, "hint", "run binlogmq check")
-	}
-	return err
 }
 
 // encode collects the messages of the first limit rows that produce any.

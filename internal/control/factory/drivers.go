@@ -29,7 +29,6 @@ type Source interface {
 	Retention(context.Context, event.Position) (connector.Retention, error)
 	Tables(ctx context.Context, most int) ([]connector.TableName, error)
 	Outlines(ctx context.Context, tables []connector.TableName, visit func(connector.Outline)) error
-	Unmet(ctx context.Context, lists ...[]string) ([]string, error)
 	CheckStart(context.Context) (at event.Position, reachable bool, err error)
 	CheckPosition(context.Context, event.Position) (reachable bool, err error)
 	CheckCondition(ctx context.Context, table, condition string) error

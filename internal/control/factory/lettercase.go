@@ -1,7 +1,6 @@
 package factory
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"sync"
@@ -85,20 +84,6 @@ func (w *CaseWatch) compare(schema, table string) {
 		w.reported[id] = true
 		w.report(CaseMiss{Key: p.key, Line: w.line(p.key), Pattern: pattern, Table: schema + "." + table})
 	}
-}
-
-// UnusedRules returns those table patterns of column rules that match no captured
-// table, in any letter case that they protect.
-func UnusedRules(ctx context.Context, source Source, patterns []string) ([]string, error) {
-	effective := make([]string, len(patterns))
-	for i, p := range patterns {
-		effective[i] = tablefilter.IgnoreCase(p)
-	}
-	unused, err := source.Unmet(ctx, effective)
-	for i, p := range unused {
-		unused[i] = patterns[slices.Index(effective, p)]
-	}
-	return unused, err
 }
 
 // protectivePatterns ignores errors, because the configuration is validated.

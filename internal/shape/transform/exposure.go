@@ -1,11 +1,11 @@
 package transform
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"unique"
 
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -14,29 +14,31 @@ import (
 const ExposureFix = "give the column a rule; if it holds other data, add an entry that names its table with inherit: false"
 
 const (
-	maxExposureNames = 1 << 17 // bounds each map of column names (I9)
+	maxExposureNames = 1 << 17 // bounds the protected names (I9)
 	maxExposedTables = 5       // that one finding names
 )
 
 // Exposures finds unprotected columns that may hold protected values. The binlog
 // does not show where the rows of CREATE TABLE ... SELECT come from, so names are
-// the only evidence. It is not safe for concurrent use.
+// the only evidence. It also finds the rules that match no table. It keeps a summary
+// of each table, so that DDL costs a lookup of its own tables only. It is not safe
+// for concurrent use.
 type Exposures struct {
 	p         *Program
-	protected map[string]string     // the rule's location, by column name in lower case
-	published map[string]*tableList // the tables in which a name is unprotected
-	computed  []string
+	protected map[string]string // the rule's location, by column name in lower case; it outlasts the table
+	tables    map[event.Name]tableExposure
 }
 
-type tableList struct {
-	first []string
-	count int
+type tableExposure struct {
+	rules     []*columnRule           // own and inherited
+	published []unique.Handle[string] // the unprotected columns, in lower case
+	computed  []string                // findings
 }
 
 // Exposures returns a search for what escapes the column rules of p. Those of the
 // destination only count as protection.
 func (p *Program) Exposures() *Exposures {
-	x := &Exposures{p: p, protected: map[string]string{}, published: map[string]*tableList{}}
+	x := &Exposures{p: p, protected: map[string]string{}, tables: map[event.Name]tableExposure{}}
 	for _, r := range p.columns {
 		for _, s := range r.selectors {
 			if s.action != included { // the account may not see the column
@@ -58,6 +60,7 @@ func (x *Exposures) protect(column string, how treatment) {
 func (x *Exposures) Add(t *event.Table, inputs map[string][]string, published bool) {
 	selectors, removed, released := x.p.selectors(t), x.p.capture.exclusions(t), x.p.released(t)
 	table := t.Schema + "." + t.Name
+	summary := tableExposure{rules: slices.Concat(x.p.rulesOf(t))}
 	for i := range t.Columns {
 		column := t.Columns[i].Name
 		if how := treatmentOf(column, selectors); how.action != included {
@@ -71,19 +74,22 @@ func (x *Exposures) Add(t *event.Table, inputs map[string][]string, published bo
 		}
 		for _, input := range inputs[column] {
 			if how := treatmentOf(input, selectors); how.action != included {
-				x.computed = append(x.computed, fmt.Sprintf("%s protects column %s of %s, but column %s is computed from it and is unprotected",
+				summary.computed = append(summary.computed, fmt.Sprintf("%s protects column %s of %s, but column %s is computed from it and is unprotected",
 					how.rule.locate(actionFields[how.action]), input, table, column))
 			}
 		}
-		name := strings.ToLower(column)
-		if x.published[name] != nil || len(x.published) < maxExposureNames || x.protected[name] != "" {
-			list := cmp.Or(x.published[name], &tableList{})
-			if list.count++; list.count <= maxExposedTables {
-				list.first = append(list.first, table)
-			}
-			x.published[name] = list
-		}
+		summary.published = append(summary.published, unique.Make(strings.ToLower(column)))
 	}
+	name := event.Name{Schema: t.Schema, Name: t.Name}
+	if t.Caseless { // as statements report it
+		name = event.Name{Schema: strings.ToLower(t.Schema), Name: strings.ToLower(t.Name)}
+	}
+	x.tables[name] = summary
+}
+
+// Forget removes the tables that may have changed.
+func (x *Exposures) Forget(changed func(event.Name) bool) {
+	maps.DeleteFunc(x.tables, func(n event.Name, _ tableExposure) bool { return changed(n) })
 }
 
 // tookOverName reports whether a column is protected only by its lineage, under a name that
@@ -98,19 +104,42 @@ func tookOverName(t *event.Table, column string, selectors []selector) bool {
 	})
 }
 
-// Findings describes the tables that were added since the last call. The protected
-// names remain known.
-func (x *Exposures) Findings() []string {
-	found := x.computed
-	for _, name := range slices.Sorted(maps.Keys(x.published)) {
-		if rule, list := x.protected[name], x.published[name]; rule != "" {
-			tables := strings.Join(list.first, ", ")
-			if more := list.count - len(list.first); more > 0 {
-				tables += fmt.Sprintf(" and %d more tables", more)
+// Findings describes the unprotected columns of all tables.
+func (x *Exposures) Findings() (found []string) {
+	exposed := map[string][]string{} // the tables in which a protected name is unprotected
+	for table, summary := range x.tables {
+		found = append(found, summary.computed...)
+		for _, column := range summary.published {
+			if name := column.Value(); x.protected[name] != "" {
+				exposed[name] = append(exposed[name], table.Schema+"."+table.Name)
 			}
-			found = append(found, fmt.Sprintf("%s protects column %s, but a column of that name is unprotected in %s", rule, name, tables))
 		}
 	}
-	x.computed, x.published = nil, map[string]*tableList{}
+	for name, all := range exposed {
+		slices.Sort(all)
+		tables := strings.Join(all[:min(len(all), maxExposedTables)], ", ")
+		if more := len(all) - maxExposedTables; more > 0 {
+			tables += fmt.Sprintf(" and %d more tables", more)
+		}
+		found = append(found, fmt.Sprintf("%s protects column %s, but a column of that name is unprotected in %s", x.protected[name], name, tables))
+	}
+	slices.Sort(found)
 	return found
+}
+
+// Unmatched calls report for each rule that no table has or inherits. That is expected if the
+// rule says so or hides nothing, or if the account sees no table at all.
+func (x *Exposures) Unmatched(report func(pattern, finding string, expected bool)) {
+	matched := map[*columnRule]bool{}
+	for _, summary := range x.tables {
+		for _, r := range summary.rules {
+			matched[r] = true
+		}
+	}
+	for _, r := range x.p.columns {
+		if !matched[r] && r.Table != "" {
+			expected := r.IfExists || len(r.selectors) == 0 || len(x.tables) == 0
+			report(r.Table, r.locate("table")+": "+r.Table+" matches no captured table", expected)
+		}
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/event"
 )
 
 func TestExposures(t *testing.T) {
@@ -37,8 +39,9 @@ func TestExposures(t *testing.T) {
 		if got := x.Findings(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
+		x.Forget(func(n event.Name) bool { return n.Name != "private" })
 		if got := x.Findings(); len(got) > 0 {
-			t.Errorf("%s: repeated %q", name, got)
+			t.Errorf("%s: dropped tables have %q", name, got)
 		}
 	}
 }
