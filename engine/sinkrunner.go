@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/changedvalues"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
@@ -28,6 +29,7 @@ type sinkRunner struct {
 	client   *server.Client
 	retry    *restartTimer
 	traffic  *traffic.Counter
+	changed  changedvalues.List
 	replayer *replay.Replayer // has the configuration that cfg belongs to
 	open     atomic.Bool      // the current publisher is not closed
 
@@ -52,6 +54,7 @@ func newSinkRunner(p *pipeline, destination *settings, cfg *config.Sink) (*sinkR
 		log:    p.Log.With("destination", p.Config.Name, "sink", cfg.Name),
 		client: p.engine.server.Client(state.SinkID(p.Config.Name, cfg.Name)),
 	}
+	r.replayer.Log = r.changed.Attach(r.replayer.Log)
 	p.built++
 	r.haltedAt.Store(-1)
 	return r, r.build()
@@ -63,6 +66,7 @@ func (r *sinkRunner) mirrors() bool { return r.cfg.AutoRepair != nil && r.cfg.Fi
 func (r *sinkRunner) env() factory.SinkEnv {
 	p := r.pipeline
 	env := p.sinkEnv()
+	env.Logger = r.changed.Attach(env.Logger)
 	env.Drift = r.driftRecorder()
 	env.Confirmed = func(events []*event.Event) {
 		r.traffic.Add(events)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/changedvalues"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
@@ -43,7 +44,7 @@ func (w *Warning) Report(change, hint string) {
 	table := w.table.Schema + "." + w.table.Name
 	column := w.table.Columns[w.column].Name
 	if w.log.reported.Add(table + "\x00" + column) {
-		logonce.Warn(w.log.logger, "format changes a value", "table", table, "column", column, "change", change, "hint", hint)
+		changedvalues.Report(w.log.logger, table, column, change, hint)
 	}
 }
 

@@ -30,6 +30,9 @@ func TestRepairsWithMessageOptions(t *testing.T) {
 	if log := p.child.Log(); strings.Count(log, "format changes a value") != 2 {
 		t.Errorf("want one warning about the column ok from each sink with booleans:\n%s", log)
 	}
+	if status := p.control("status"); strings.Count(status, "the format has changed values of "+p.db+".t.ok: ") != 2 {
+		t.Errorf("want the same warnings in the status:\n%s", status)
+	}
 }
 
 func TestCollationHashOnlyForText(t *testing.T) {
