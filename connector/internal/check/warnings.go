@@ -54,7 +54,11 @@ func (w *tableWarner) unmatchedExclusions(ctx context.Context) error {
 		return err
 	}
 	for _, pattern := range unmatched {
-		if isExclusion(pattern) {
+		switch {
+		case !isExclusion(pattern):
+		case strings.ContainsAny(tablefilter.WithoutFlag(pattern), "*?"): // it may be meant for tables that come and go
+			w.c.Log.Info("table exclusion matches no table", "pattern", pattern)
+		default:
 			logonce.Warn(w.c.Log, "table exclusion matches no table", "pattern", pattern, "hint", patternHint)
 		}
 	}
