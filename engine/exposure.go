@@ -55,8 +55,9 @@ func (w *exposureWatch) follow(cfg *settings) {
 // statement is called by readers, and does not block.
 func (w *exposureWatch) statement(s *event.Statement) {
 	for _, c := range s.Changes {
-		hasColumns := c.Object == event.ObjectTable || c.Object == event.ObjectDatabase
-		if !hasColumns || c.Action == event.ActionTruncate || s.NoEffect {
+		changesTable := c.Object == event.ObjectTable && c.Action != event.ActionTruncate && !s.NoEffect
+		dropsDatabase := c.Object == event.ObjectDatabase && (c.Action == event.ActionDrop || c.Replaces)
+		if !changesTable && !dropsDatabase {
 			continue
 		}
 		w.request(func() {

@@ -60,6 +60,7 @@ func TestDashboardWithAFakeEngine(t *testing.T) {
 		"search tables":            searchTables,
 		"fallback":                 showFallback,
 		"blocked sinks":            showBlockedSinks,
+		"rule warnings":            showRuleWarnings,
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(t, b)
@@ -69,6 +70,15 @@ func TestDashboardWithAFakeEngine(t *testing.T) {
 	if len(b.failures) > 0 {
 		t.Errorf("the browser reported %s", b.failures)
 	}
+}
+
+func showRuleWarnings(t *testing.T, b *browser) {
+	e := newFakeEngine()
+	e.destination.RuleWarnings = []admin.RuleWarning{{Reason: admin.RuleUnmatched, Text: markup + " matches no captured table; fix: correct the pattern"}}
+	e.show(t, b, admin.Access{})
+	b.see(".problem.warn", markup+" matches no captured table")
+	e.update(func() { e.destination.RuleWarnings = nil })
+	b.await("!document.querySelector('.problem.warn')")
 }
 
 // decline cancels the confirmation, and waits until its request has ended.

@@ -121,4 +121,10 @@ func TestRuleWarningsFollowDDL(t *testing.T) {
 		r := command(t, patience, "", append(brief, "-c", p.ConfigFile())...)
 		holds(t, brief[0], r.errs, "matches no captured table", s.database+".cards")
 	}
+	s.exec("CREATE TABLE $DB.export2 (id INT PRIMARY KEY, pan TEXT)")
+	p = process.Start(t, s.text())
+	await(admin.RuleUnmatched, admin.RuleBypassed)
+	s.exec("DROP DATABASE $DB", "CREATE DATABASE $DB", "CREATE TABLE $DB.other (id INT PRIMARY KEY)")
+	await(admin.RuleUnmatched)
+	p.Stop()
 }
