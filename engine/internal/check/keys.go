@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -120,4 +121,21 @@ func keyChange(ctx context.Context, before, after *encode.Previewer, t *event.Ta
 		return movesPartitions
 	}
 	return ""
+}
+
+// isoKeys names the key columns that do not get the pattern of their type.
+func (c *checker) isoKeys(ctx context.Context, formats timeformat.Set, previewer *encode.Previewer, t *event.Table) {
+	layout, err := previewer.Layout(ctx, t)
+	if err != nil {
+		return // Preview reports it
+	}
+	for _, column := range layout.Value.Columns {
+		if column.InKey && formats.Loses(&column) {
+			c.add(Finding{
+				Severity: SeverityWarning,
+				Message:  fmt.Sprintf("table %s.%s: key column %s gets ISO 8601 text, because debezium.time_formats would lose part of it", t.Schema, t.Name, column.Name),
+				Fix:      "if consumers need the pattern, give it all fields and fractional digits, and XXX for a TIMESTAMP",
+			})
+		}
+	}
 }

@@ -112,7 +112,8 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 	for _, k := range s.KeyColumns {
 		scopes = append(scopes, ruleScope{matches: factory.MatchTables([]string{k.Table})})
 	}
-	if codecInspectsTables(s) {
+	timeFormats := factory.TimeFormats(s)
+	if codecInspectsTables(s) || len(timeFormats) > 0 {
 		scopes = append(scopes, ruleScope{matches: factory.MatchTables(s.Tables)})
 	}
 	optional := map[string]bool{} // whether any table has the column
@@ -133,6 +134,9 @@ func (c *checker) rules(ctx context.Context, d *config.Destination, s *config.Si
 				c.add(Finding{Severity: SeverityWarning, Fix: "partition by key columns, unless that column never changes",
 					Message: fmt.Sprintf("table %s.%s is partitioned by a column outside its key; if that changes, a consumer can lose the row although the topic is equal", t.Schema, t.Table)})
 			}
+		}
+		if len(timeFormats) > 0 {
+			c.isoKeys(ctx, timeFormats, previewer, e.Table)
 		}
 		if placement, err := previewer.Preview(ctx, e, nil); err != nil {
 			c.tableFailed(t, err)

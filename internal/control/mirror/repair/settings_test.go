@@ -25,6 +25,7 @@ var sinkSettings = []setting{
 	{"canal_protobuf", "{enum: label}", true, "codec: canal-protobuf"},
 	{"maxwell", "{output_nulls: false}", true, "codec: maxwell"},
 	{"debezium", "{decimal.handling.mode: string}", true, "codec: debezium"},
+	{"debezium", "{time_formats: {date: yyyy}}", true, "codec: debezium"},
 	{"flat", "{deletes: flag}", true, "codec: flat"},
 	{"avro", "", true, ""},
 	{"time_zone", "Asia/Tokyo", true, ""},
