@@ -14,6 +14,7 @@ import (
 type Selector struct {
 	choice servers.Selector
 	budget budget.Budget
+	shared *budget.Budget // replaces budget; see Side
 	scans  dump.Tasks
 }
 
@@ -27,6 +28,12 @@ type Divergence struct {
 // returns. cursor may be nil, and may return an empty position.
 func NewSelector(cursor func(context.Context) (event.Position, error)) *Selector {
 	return &Selector{choice: servers.Selector{Cursor: cursor}}
+}
+
+// Side returns a Selector for reads alongside the stream of s. Its table readers share the account's
+// connections with that stream's snapshots. Its choice of a server does not affect the stream.
+func (s *Selector) Side() *Selector {
+	return &Selector{choice: servers.Selector{Cursor: s.choice.Cursor}, shared: &s.budget}
 }
 
 // Prefer makes the server with that UUID the current one, because the cursors have

@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -28,10 +29,13 @@ type tableSession struct {
 	charsets map[uint32]string // loaded on first use
 }
 
-// tableReader returns a Reader with a budget of its own, so that it never waits for a snapshot.
+// tableReader returns a Reader with a budget of its own, so that it never waits for a snapshot,
+// unless the Connector has a [Selector.Side].
 func (c *Connector) tableReader() *tableread.Reader {
 	return &tableread.Reader{
-		Destination: c.opt.Destination, Captured: c.opt.Tables, MaxRow: c.opt.MaxEvent, Settle: tableread.DefaultSettle, Connect: c.connectTo, Budget: new(budget.Budget),
+		Destination: c.opt.Destination, Captured: c.opt.Tables, MaxRow: c.opt.MaxEvent, Settle: tableread.DefaultSettle, Connect: c.connectTo,
+		Budget: cmp.Or(c.opt.Selector.shared, new(budget.Budget)),
+		Adopt:  func(s tableread.Session) { s.(*tableSession).c = c },
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -29,14 +30,30 @@ func (c *Connector) Tables(ctx context.Context, most int) ([]TableName, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []TableName
+	return firstTables(all, sv, most), nil
+}
+
+// Tables is like [Connector.Tables] for the server that rows are read from. It reuses their connection.
+func (t *TableReader) Tables(ctx context.Context, most int) (names []TableName, err error) {
+	err = t.r.Inspect(ctx, func(session tableread.Session) error {
+		on := session.(*tableSession)
+		all, err := on.c.capturedOn(ctx, on.s, on.sv)
+		if err == nil {
+			names = firstTables(all, on.sv, most)
+		}
+		return err
+	})
+	return names, err
+}
+
+func firstTables(all iter.Seq2[string, string], sv *source.Server, most int) (out []TableName) {
 	for schema, table := range all {
 		if len(out) == most {
 			break
 		}
 		out = append(out, TableName{schema, table, sv.Caseless()})
 	}
-	return out, nil
+	return out
 }
 
 // EstimateRows returns the source's estimates of the rows of tables, which are grouped
@@ -83,10 +100,17 @@ func (c *Connector) captured(ctx context.Context) (iter.Seq2[string, string], *s
 		return nil, nil, err
 	}
 	defer s.Close()
+	all, err := c.capturedOn(ctx, s, sv)
+	return all, sv, err
+}
+
+func (c *Connector) capturedOn(ctx context.Context, s *source.Session, sv *source.Server) (iter.Seq2[string, string], error) {
+	timeout := s.Timeout
 	s.Timeout = source.CatalogTimeout
 	all, err := s.TableNames(ctx)
+	s.Timeout = timeout
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	tables := c.opt.tables(sv)
 	return func(yield func(string, string) bool) {
@@ -95,5 +119,5 @@ func (c *Connector) captured(ctx context.Context) (iter.Seq2[string, string], *s
 				return
 			}
 		}
-	}, sv, nil
+	}, nil
 }

@@ -67,7 +67,7 @@ func (e *Engine) parentKeys(destination string) *parentkeys.Store {
 func (p *pipeline) runRepairs() {
 	if p.engine.drivers == nil { // a simulated source has no tables to compare
 		r := &repair.Repairer{Host: repairHost{p}, Store: p.Store, Drifts: p.Drifts, Pacer: p.engine.pacer, Space: p.engine.space, Log: p.Log,
-			Once: p.engine.opts.Once, FlushCascades: p.cascades.Flush, Cursor: p.engine.server.Cursor}
+			Once: p.engine.opts.Once, FlushCascades: p.cascades.Flush, Cursor: p.engine.server.Cursor, Selector: p.Selector}
 		p.tasks.Go(func() { p.cascades.Run(p.soft, r) })
 		p.tasks.Go(p.watchServer)
 		r.Run(p.soft)

@@ -1,9 +1,10 @@
-// Package budget shares a destination's source connections between its stream and
-// its snapshots.
+// Package budget shares a destination's source connections between its stream and the
+// readers of tables: snapshots, comparisons and repairs.
 //
-// The stream dials through [Budget.Dial] and never queues. Snapshots hold a [Lease]
-// on each connection. They get as many as the server allows, and lose them when it
-// refuses one to the stream.
+// The stream dials through [Budget.Dial] and never queues. Readers hold a [Lease] on each
+// connection. They get as many as the server allows, and lose them when it refuses one to
+// the stream. Between two queries a lease is idle, and at the limit any reader may take it.
+// So a repair that waits for a snapshot worker cannot keep that worker from connecting.
 package budget
 
 import (
@@ -22,6 +23,9 @@ import (
 // Stream is how many connections to one server a stream needs: for the binlog, the
 // watcher, table definitions, and searches in the binlog.
 const Stream = 4
+
+// Mirror is how many connections let a sink's comparison and its cascades run at the same time.
+const Mirror = 2
 
 const (
 	// settle is how long a server may still count a connection that we have closed.
@@ -46,6 +50,7 @@ type Budget struct {
 	changed chan struct{} // closed at the next change; nil if nobody waits
 
 	stream   map[string]int // the stream's open connections, by address
+	dials    int            // of the stream, so far
 	leases   []*Lease
 	closedAt time.Time // when any connection was last closed
 
@@ -97,6 +102,7 @@ func (b *Budget) Dial(ctx context.Context, addr string, dial func() error) (clos
 			b.stream = map[string]int{}
 		}
 		b.stream[addr]++
+		b.dials++
 	})
 	return sync.OnceFunc(func() {
 		b.update(func() {
@@ -182,11 +188,15 @@ func (b *Budget) learn() { b.learned, b.learnedAt = len(b.leases), time.Now() }
 // reserve is how many more connections the stream may need at the snapshots' server.
 func (b *Budget) reserve() int { return max(1, Stream-b.stream[b.address]) }
 
-// full reports whether snapshots have all the connections that they should. They may
+// full reports whether readers have all the connections that they should. They may
 // always try for one, since the stream can take it back.
 func (b *Budget) full() bool {
 	n := len(b.leases)
-	return n > 0 && (b.account > 0 && n+b.stream[b.address]+b.reserve() >= b.account || n >= b.learned && time.Since(b.learnedAt) < memory)
+	limitUnknown := b.address == "" // the first lease will show it
+	forStream := b.stream[b.address] + max(0, b.reserve()-b.count(spare))
+	atAccountLimit := b.account > 0 && n+forStream >= b.account
+	wasRefused := n >= b.learned && time.Since(b.learnedAt) < memory
+	return n > 0 && (limitUnknown || atAccountLimit || wasRefused)
 }
 
 func (b *Budget) settling() bool { return time.Since(b.closedAt) < settle }

@@ -267,3 +267,55 @@ func TestScansTakeTurns(t *testing.T) {
 		running.Wait()
 	})
 }
+
+func TestOwnersTakeTurnsWithoutLogins(t *testing.T) {
+	const owners = 3
+	for _, room := range []int{1, owners} {
+		run(t, Stream+room, func(t *testing.T, s *server) {
+			s.visible = Stream + room
+			s.stream(2)
+			for turn := range 10 * owners {
+				l, err := s.budget.Acquire(t.Context(), Request{Owner: turn % owners, Open: s.dial})
+				if err != nil {
+					t.Fatal(err)
+				}
+				l.Release(true)
+				time.Sleep(2 * maxIdle)
+			}
+			if logins := s.dials - 2; logins != room {
+				t.Errorf("%d logins for %d connections", logins, room)
+			}
+		})
+	}
+}
+
+// I15: the stream may have moved to another server.
+func TestConnectionFromBeforeAReconnectIsNotPassedOn(t *testing.T) {
+	run(t, Stream+1, func(t *testing.T, s *server) {
+		s.visible = Stream + 1
+		old := s.acquire()
+		old.Release(true)
+		s.stream(1)
+		l, err := s.budget.Acquire(t.Context(), Request{Owner: "another", Open: s.dial})
+		if err != nil || l == old {
+			t.Errorf("%+v, %v", l, err)
+		}
+	})
+}
+
+func TestScanLeavesTheMirrorsTheirShare(t *testing.T) {
+	run(t, Stream+Scan+Mirror, func(t *testing.T, s *server) {
+		s.visible = Stream + Scan + Mirror
+		s.stream(2)
+		if _, err := s.budget.AcquireScan(t.Context(), s.request()); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
+		defer cancel()
+		for range Mirror {
+			if _, err := s.budget.Acquire(ctx, s.request()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
+}

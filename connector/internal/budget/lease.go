@@ -13,10 +13,10 @@ import (
 // Scan is how many connections the scan of a table without a key cannot do without.
 const Scan = 2
 
-// maxIdle is how long an unused connection stays open while others are in use.
+// maxIdle is how long an unused connection stays open while its owner uses others.
 const maxIdle = 10 * time.Second
 
-// Conn is a snapshot's connection.
+// Conn is a reader's connection.
 type Conn interface {
 	// Origin says where the connection leads.
 	Origin() Origin
@@ -32,7 +32,7 @@ type Origin struct {
 
 // Request asks for a connection.
 type Request struct {
-	Owner any    // idle connections are reused only by their owner
+	Owner any    // idle connections are reused only by their owner, except at the limit
 	UUID  string // of the server; "" accepts any
 
 	// Open connects to that server. It must pass ctx to [Budget.Dial].
@@ -50,15 +50,16 @@ const (
 	pinned        // a scan, which cannot resume
 )
 
-// Lease is a snapshot's right to one connection.
+// Lease is a reader's right to one connection.
 type Lease struct {
 	Conn Conn
 
 	budget  *Budget
-	owner   any
+	dials   int  // Budget.dials when it was opened
 	refused bool // belongs to the goroutine that opens Conn
 
 	// Budget.mu guards these.
+	owner     any
 	origin    Origin
 	state     state
 	idleSince time.Time
@@ -120,13 +121,29 @@ func (b *Budget) reuse(r Request) (last *Lease) {
 	if last != nil {
 		last.state = busy
 	}
-	b.dropIdle(func(l *Lease) bool { return last == nil || time.Since(l.idleSince) > maxIdle })
+	b.dropIdle(func(l *Lease) bool { return l.owner == r.Owner && (last == nil || time.Since(l.idleSince) > maxIdle) })
 	return last
+}
+
+// takeIdle makes room for a request at the limit, and reports whether it could. It passes another
+// owner's connection on, because readers that take turns would otherwise log in for each query.
+// If the stream has dialed since that was opened, the source may have changed, so it is closed.
+func (b *Budget) takeIdle(r Request) bool {
+	i := slices.IndexFunc(b.leases, func(l *Lease) bool { return l.state == idle })
+	if i < 0 {
+		return false
+	}
+	l := b.leases[i]
+	l.owner = r.Owner
+	if l.dials != b.dials {
+		b.drop(l)
+	}
+	return true
 }
 
 // open dials for a new lease, and releases b.mu meanwhile.
 func (b *Budget) open(ctx context.Context, r Request) (_ *Lease, refused bool, _ error) {
-	l := &Lease{budget: b, owner: r.Owner, state: opening}
+	l := &Lease{budget: b, owner: r.Owner, dials: b.dials, state: opening}
 	b.leases = append(b.leases, l)
 	b.mu.Unlock()
 	conn, err := r.Open(context.WithValue(ctx, b, l), r.UUID)
@@ -161,6 +178,9 @@ func (b *Budget) acquire(ctx context.Context, r Request, scan bool, awaited func
 		}
 		if l := b.reuse(r); l != nil {
 			return l, nil
+		}
+		if b.full() && b.takeIdle(r) {
+			continue
 		}
 		if b.full() && (!scan || refusal != nil) && slices.ContainsFunc(b.leases, awaited) {
 			_ = b.wait(ctx)

@@ -32,6 +32,7 @@ type Checker struct {
 	SchemaFrom      string
 	MaxEvent        int
 	SnapshotWorkers int
+	Mirrors         int
 	AllVersions     bool
 	DeclaredPeriods bool
 	RepairsCascades bool

@@ -11,10 +11,10 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// connectionsWanted is how many connections let the stream and every snapshot worker
-// run at the same time.
+// connectionsWanted is how many connections let the stream, every snapshot worker and
+// every mirror run at the same time.
 func (k *inspection) connectionsWanted() int {
-	return budget.Stream + max(cmp.Or(k.c.SnapshotWorkers, snapshotter.DefaultWorkers), budget.Scan)
+	return budget.Stream + max(cmp.Or(k.c.SnapshotWorkers, snapshotter.DefaultWorkers), budget.Scan) + budget.Mirror*k.c.Mirrors
 }
 
 // connections compares the connections that a destination needs with the limits of
@@ -30,7 +30,7 @@ func (k *inspection) connections(ctx context.Context) {
 		}
 		k.problem(severity, errcode.SourceConnectionLimit, k.raiseConnectionLimit(), "user %s may open %d connections, but the stream needs up to %d", k.c.User, limit, budget.Stream)
 	case limit < wanted:
-		k.add(Warning, k.raiseConnectionLimit(), "user %s may open %d connections, but the stream and a snapshot use up to %d; snapshots run with fewer workers, and tables without a key need %d",
+		k.add(Warning, k.raiseConnectionLimit(), "user %s may open %d connections, but this destination uses up to %d; snapshots and repairs take turns, and tables without a key need %d",
 			k.c.User, limit, wanted, budget.Stream+budget.Scan)
 	default:
 		k.add(OK, "", "user %s may open %d connections; this destination needs %d", k.c.User, limit, wanted)

@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/latency"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -68,6 +69,8 @@ type Reader struct {
 	// Connect opens a session with the server that has this UUID, or with the
 	// current source for "".
 	Connect func(ctx context.Context, uuid string) (Session, error)
+	// Adopt makes a session that another Reader of the Budget has opened use this one's rules.
+	Adopt func(Session)
 }
 
 // Close closes the connections that are not in use. The next call connects again.
@@ -83,11 +86,13 @@ func (r *Reader) request(uuid string) budget.Request {
 // idle connections, so it calls f once more if a kept one turns out to be dead.
 func (r *Reader) use(ctx context.Context, uuid string, f func(*link) error) error {
 	for first := true; ; first = false {
+		began := time.Now()
 		lease, err := r.Budget.Acquire(ctx, r.request(uuid))
+		latency.Add(ctx, time.Since(began)) // waiting for a connection is no load
 		if err != nil {
 			return fmt.Errorf("%w: %w", ErrConnect, err)
 		}
-		l := lease.Conn.(*link)
+		l := r.linkOf(lease)
 		kept := l.used
 		l.used = true
 		err = r.release(lease, f(l))
@@ -95,6 +100,28 @@ func (r *Reader) use(ctx context.Context, uuid string, f func(*link) error) erro
 			return err
 		}
 	}
+}
+
+// linkOf returns the link of a lease, which another Reader may have opened.
+func (r *Reader) linkOf(lease *budget.Lease) *link {
+	l := lease.Conn.(*link)
+	if l.reader != r {
+		l.reader = r
+		r.Adopt(l.Session)
+	}
+	return l
+}
+
+// Inspect calls f with a session of the current source that has the settings of a new one.
+func (r *Reader) Inspect(ctx context.Context, f func(Session) error) error {
+	return r.use(ctx, "", func(l *link) error {
+		if err := l.forMetadata(ctx); err != nil {
+			return err
+		}
+		err := f(l.Session)
+		l.broken = l.broken || err != nil
+		return err
+	})
 }
 
 // release returns a link whose use ended with err, and returns the error to report.
@@ -144,12 +171,8 @@ func (r *Reader) BinlogEnd(ctx context.Context, uuid string) (end event.Position
 
 // End returns the end of the binlog with its GTIDs, on the server that rows are read from.
 func (r *Reader) End(ctx context.Context) (end event.Position, err error) {
-	err = r.use(ctx, "", func(l *link) error {
-		if err := l.forMetadata(ctx); err != nil {
-			return err
-		}
-		end, err = l.End(ctx)
-		l.broken = l.broken || err != nil
+	err = r.Inspect(ctx, func(s Session) error {
+		end, err = s.End(ctx)
 		return err
 	})
 	return end, err

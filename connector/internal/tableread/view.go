@@ -43,7 +43,7 @@ func (r *Reader) WithScan(ctx context.Context, uuid string, f func(*Scan) error)
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrConnect, err)
 	}
-	s := &Scan{rows: leases[0].Conn.(*link), probe: leases[1].Conn.(*link), observer: leases[budget.Scan].Conn.(*link)}
+	s := &Scan{rows: r.linkOf(leases[0]), probe: leases[1].Conn.(*link), observer: leases[budget.Scan].Conn.(*link)}
 	s.probe.settings = "" // the statement also shows that the connection is alive
 	if err = s.probe.apply(ctx, s.probe.rowSettings(1, 0)); err == nil {
 		err = f(s)

@@ -75,6 +75,7 @@ func (j *job) verifyOptions(progress func(verify.Progress)) verify.Options {
 	}
 	o.Acknowledged = func() event.Cursor { return j.Host.Acknowledged(j.sink.Name) }
 	o.Cursor = j.Cursor
+	o.Selector = j.Selector
 	return o
 }
 

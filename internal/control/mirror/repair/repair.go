@@ -31,11 +31,13 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/scratch"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
@@ -80,6 +82,8 @@ type Repairer struct {
 	Space  *scratch.Space
 	Log    *slog.Logger
 
+	Selector *connector.Selector // see verify.Options
+
 	// Once is drift.Settings.Once. It also overrides the delay of all sinks.
 	Once bool
 
@@ -87,7 +91,8 @@ type Repairer struct {
 	// back those of a table that matters.
 	FlushCascades func(ctx context.Context, sink string, matters func(schema, table string) bool) error
 
-	observed chan struct{} // asks Run to save the drift log before its next tick
+	asking   cancelable.Mutex // held for a question to Host, so that all sinks need only one connection for them
+	observed chan struct{}    // asks Run to save the drift log before its next tick
 
 	// A simulation sets these.
 	tick time.Duration
@@ -109,6 +114,7 @@ type job struct {
 // Run works until ctx ends.
 func (r *Repairer) Run(ctx context.Context) {
 	workers := map[string]*sinkWorker{}
+	r.asking = cancelable.NewMutex()
 	r.observed = make(chan struct{}, 1)
 	r.repeatOn(ctx, r.observed, func() {
 		cfg, d := r.Host.Settings()

@@ -12,14 +12,13 @@ import (
 type sinkWorker struct {
 	watcher atomic.Pointer[watcher]
 
-	// These keep observations of one kind in order, also across a reload.
-	accessLock, topicLock cancelable.Mutex
+	topicLock cancelable.Mutex // keeps observations in order, also across a reload
 
 	stopWatching, stopScanning func()
 }
 
 func startSinkWorker(ctx context.Context, j *job) *sinkWorker {
-	w := &sinkWorker{accessLock: cancelable.NewMutex(), topicLock: cancelable.NewMutex(), stopWatching: func() {}}
+	w := &sinkWorker{topicLock: cancelable.NewMutex(), stopWatching: func() {}}
 	w.watch(ctx, j)
 	w.stopScanning = start(ctx, newSchedule(w, false).run, newSchedule(w, true).run)
 	return w
@@ -31,7 +30,7 @@ func (w *sinkWorker) current() *watcher { return w.watcher.Load() }
 // watch replaces the watcher.
 func (w *sinkWorker) watch(ctx context.Context, j *job) {
 	w.stopWatching()
-	next := &watcher{job: j, accessLock: w.accessLock, topicLock: w.topicLock}
+	next := &watcher{job: j, topicLock: w.topicLock}
 	w.watcher.Store(next)
 	w.stopWatching = start(ctx, next.watchSource, next.watchTopics)
 }

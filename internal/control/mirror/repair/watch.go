@@ -24,8 +24,7 @@ type watcher struct {
 	tables atomic.Pointer[tableList] // nil before the first listing
 
 	topicLock  cancelable.Mutex
-	accessLock cancelable.Mutex // it also guards the next field
-	accessSeen time.Time
+	accessSeen time.Time // guarded by Repairer.asking
 }
 
 // nextRound returns when to repeat an observation that has just ended. A slow one takes at most

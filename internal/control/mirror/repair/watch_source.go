@@ -121,10 +121,10 @@ func (w *watcher) observeAccess(ctx context.Context) error {
 	if !w.settings.AutoRepair {
 		return nil
 	}
-	if err := w.accessLock.LockUnless(ctx); err != nil {
+	if err := w.asking.LockUnless(ctx); err != nil {
 		return err
 	}
-	defer w.accessLock.Unlock()
+	defer w.asking.Unlock()
 	began := time.Now()
 	denied, err := w.Drifts.FindDenied(ctx, w.Host, w.destination, w.sink, w.Host.Published(w.sink.Name, w.accessSeen))
 	if err == nil {
@@ -136,6 +136,10 @@ func (w *watcher) observeAccess(ctx context.Context) error {
 
 // observeRowImage leaves an error to the next round.
 func (w *watcher) observeRowImage(ctx context.Context) {
+	if w.asking.LockUnless(ctx) != nil {
+		return
+	}
+	defer w.asking.Unlock()
 	in := drift.RowImageObserved{Sink: w.sink.Name, Began: w.Drifts.Now()}
 	image, fix, err := w.Host.RowImage(ctx)
 	if err != nil {

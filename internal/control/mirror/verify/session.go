@@ -68,6 +68,9 @@ var connect = func(s *services) error {
 func (s *services) openSource() error {
 	name := s.destination.Name
 	saved := factory.SourceState{Selector: state.NewSelector(s.store, name), History: state.NewHistory(s.store, name)}
+	if s.opts.Selector != nil {
+		saved.Selector = s.opts.Selector.Side()
+	}
 	source, err := factory.NewReader(s.destination, saved, s.log, factory.SideReader())
 	if err != nil {
 		return err

@@ -44,6 +44,10 @@ func (d database) EstimateRows(ctx context.Context, name connector.TableName) (i
 	return d.TableReader.EstimateRows(ctx, name)
 }
 
+func (d database) Tables(ctx context.Context, most int) ([]connector.TableName, error) {
+	return d.TableReader.Tables(ctx, most)
+}
+
 // End avoids a login, which takes more round trips than reading a small table. But only a new
 // connection finds the source after a failover.
 func (d database) End(ctx context.Context, streamed string) (event.Position, error) {

@@ -51,6 +51,8 @@ type Options struct {
 	Acknowledged func() event.Cursor
 	// Cursor, if set, costs more than Acknowledged, but the state in its result is current too.
 	Cursor CursorFunc
+	// Selector, if set, is that of the running destination, whose connections the Verifier shares.
+	Selector *connector.Selector
 	// OutlastsReloads means that the caller ends a comparison if a reload affects it.
 	OutlastsReloads bool
 
