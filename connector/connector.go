@@ -109,7 +109,7 @@ func assemble(opt Options) *Connector {
 	c.defs = &definitions{opt: &c.opt, dialer: c.dialer, positions: c.positions, diag: c.diag, log: c.log}
 	c.checker = &check.Checker{
 		User: opt.User, Tables: opt.Tables, SchemaFrom: opt.SchemaFrom,
-		MaxEvent: opt.MaxEvent, SnapshotWorkers: opt.Snapshot.Workers,
+		MaxEvent: opt.MaxEvent, SnapshotWorkers: opt.Snapshot.Workers, Mirrors: opt.Mirrors,
 		AllVersions: opt.AllVersions, DeclaredPeriods: opt.DeclaredPeriods, RepairsCascades: opt.RepairsCascades,
 		Definitions: c.defs, Servers: c.servers, Positions: c.positions,
 		Dumps: c.dumps, Dialer: c.dialer, Diag: c.diag, Log: c.log,

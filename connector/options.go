@@ -84,6 +84,9 @@ type Options struct {
 	// RepairsCascades silences the warning of Check about foreign key actions.
 	RepairsCascades bool
 
+	// Mirrors is the number of sinks that compare and repair tables. Check counts their connections.
+	Mirrors int
+
 	// DeclaredPeriods also omits the history rows of system-versioned tables whose
 	// period columns are not called row_start and row_end. It affects ordinals.
 	DeclaredPeriods bool

@@ -94,6 +94,12 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 			byGTID[t.GTID] = skip.Ordinals
 		}
 	}
+	mirrors := 0
+	for i := range d.Sinks {
+		if d.Sinks[i].AutoRepair != nil {
+			mirrors++
+		}
+	}
 	c, err := connector.New(connector.Options{
 		Destination: d.Name,
 		Addresses:   d.Source.Address,
@@ -126,7 +132,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
 		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: HasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
 		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates, GuardRemovals: k.GuardRemovals, RuleDigest: k.RuleDigest,
-		Drift: k.Drift, RepairsCascades: len(d.Sinks) > 0 && !slices.ContainsFunc(d.Sinks, func(s config.Sink) bool { return s.AutoRepair == nil }),
+		Drift: k.Drift, Mirrors: mirrors, RepairsCascades: mirrors > 0 && mirrors == len(d.Sinks),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("destination %s: %w", d.Name, err)
