@@ -155,6 +155,31 @@ func (t *TableReader) Select(ctx context.Context, name TableName, where string, 
 	return t.scan(ctx, q, 0, visit)
 }
 
+// Indexes returns for each table an index that finds rows by the given columns, or "".
+func (t *TableReader) Indexes(ctx context.Context, columns map[TableName][]string) (map[TableName]string, error) {
+	wanted := map[ddl.Name][]string{}
+	for name, list := range columns {
+		wanted[name.ddl()] = list
+	}
+	found, err := t.r.Indexes(ctx, wanted)
+	indexes := map[TableName]string{}
+	for name := range columns {
+		indexes[name] = found[name.ddl()]
+	}
+	return indexes, err
+}
+
+// Find is like Select, but costs only one statement if no row matches. Unless index is "", the
+// server must use that index.
+func (t *TableReader) Find(ctx context.Context, name TableName, index, where string, visit func(*event.Event) error) error {
+	q := tableread.Query{Table: name.ddl(), Where: where, Indexed: true, Index: index}
+	found, err := t.r.Exists(ctx, q)
+	if err != nil || !found {
+		return err
+	}
+	return t.scan(ctx, q, 0, visit)
+}
+
 func (t *TableReader) scan(ctx context.Context, q tableread.Query, maxRows int, visit func(*event.Event) error) error {
 	if maxRows <= 0 || maxRows > tableread.DefaultChunkRows {
 		maxRows = tableread.DefaultChunkRows

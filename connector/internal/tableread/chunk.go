@@ -20,6 +20,7 @@ type Query struct {
 	After      Watermark   // changes that the rows must include
 	Where      string      // SQL condition, or ""
 	Indexed    bool        // an index serves Where
+	Index      string      // its name, if the server must use it
 	KeysOnly   bool        // the other columns may read as NULL
 	Former     string      // if the table does not exist, it reads as empty with this ddl.Table, in JSON
 

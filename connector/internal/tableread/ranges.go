@@ -121,7 +121,8 @@ func (s *selection) readRows(ctx context.Context, in snapshot.Range) ([]string, 
 	columns, key := s.columns, s.def.Table.WithUniqueKey().Key
 	last := make([]mysql.FieldValue, len(s.def.Table.Columns))
 	s.chunk.Ends = make([]int, 0, s.q.Rows)
-	sql := fmt.Sprintf("%s WHERE %s%s ORDER BY %s LIMIT %d", s.selectRows(), columns.Where(in.Last, in.Most), s.condition("AND"), columns.Order(false), s.q.Rows)
+	from := s.selectRows() + forceIndex(s.q.Index)
+	sql := fmt.Sprintf("%s WHERE %s%s ORDER BY %s LIMIT %d", from, columns.Where(in.Last, in.Most), s.condition("AND"), columns.Order(false), s.q.Rows)
 	err := s.collect(ctx, sql, func(fields []mysql.FieldValue) error {
 		if err := s.add(fields); err != nil {
 			return err

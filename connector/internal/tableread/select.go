@@ -52,8 +52,14 @@ func (s *selection) selectRows() string {
 }
 
 // forceKey returns the hint without which the server may sort a secondary index that covers the key.
-func (s *selection) forceKey() string {
-	return " FORCE INDEX (" + snapshot.Quote(s.columns.Index()) + ")"
+func (s *selection) forceKey() string { return forceIndex(s.columns.Index()) }
+
+// forceIndex returns the hint for an index, or "" without one.
+func forceIndex(name string) string {
+	if name == "" {
+		return ""
+	}
+	return " FORCE INDEX (" + snapshot.Quote(name) + ")"
 }
 
 // selectKeys is selectRows with NULL for the columns outside the key.

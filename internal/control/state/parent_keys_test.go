@@ -68,7 +68,7 @@ func TestParentKeysAreSavedBeforeTheCursor(t *testing.T) {
 	c := openCascading(t, store)
 	c.read("1")
 	c.saveCursor()
-	if c = openCascading(t, store); c.needsScan() || c.ParentKeys.Begin("k").Next([]foreignkey.Table{c.graph.All[0].Child}) == nil {
+	if c = openCascading(t, store); c.needsScan() || c.ParentKeys.Begin("k", parentkeys.Children).Next([]foreignkey.Table{c.graph.All[0].Child}) == nil {
 		t.Fatal("the key was lost")
 	}
 	c.read("2")

@@ -299,6 +299,9 @@ func (c *change) scanned(e *Entry, began time.Time) {
 	if !e.Void.At.After(began) {
 		e.Void = Void{}
 	}
+	if !e.Unsearched.After(began) {
+		e.Unsearched = time.Time{}
+	}
 	if e.Partial.Last.After(began) {
 		e.Partial.Since = later(e.Partial.Since, began)
 	} else {

@@ -77,6 +77,9 @@ func (t *Table) state(s Settings) Decision {
 		return t.partialState(s)
 	case t.Void != Void{}:
 		return t.voided()
+	case !t.Unsearched.IsZero():
+		return Decision{State: admin.TableUnchecked, Fix: Fix{Change: UnsearchedFix},
+			Reason: "no index can find the rows that move here from other tables of the topic, so it is compared at most hourly"}
 	case t.TableDenied.OwnKeys:
 		return Decision{State: admin.TableUnchecked, Reason: t.TableDenied.Problem, Fix: Fix{Change: t.TableDenied.Fix}}
 	}
@@ -175,6 +178,8 @@ func (t *Table) work(s Settings) (Work, time.Time) {
 		return Scan, later(t.RetryAt, t.Checked.Add(t.lossPause()))
 	case t.awaitsRecount():
 		return Scan, later(t.RetryAt, t.Recount.dueAt(s))
+	case t.scansForMovedRows(s):
+		return Scan, later(t.RetryAt, t.Checked.Add(unsearchedPause))
 	case slices.ContainsFunc(t.Records, func(r Record) bool { return r.Needs == Keys }):
 		return Keys, time.Time{}
 	}

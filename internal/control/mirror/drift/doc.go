@@ -35,6 +35,7 @@
 //	PartialRowPublished, RowImageObserved
 //	                 void the proof; if the server is the cause,     repairing, or cannot converge
 //	                 only an audit scans
+//	Unsearched       voids the proof                                 unchecked; a scan each hour
 //	RowsPublished    has waiting deletes counted again, after a pause
 //	Configured       voids the proofs that rest on other settings;   unchecked; a mirror scans
 //	                 forgets the tables that leave or return

@@ -71,6 +71,9 @@ func Decode(d *Document, now time.Time) (*Ledger, error) {
 		if !e.Due.IsZero() {
 			e.Due = now
 		}
+		if !e.Unsearched.IsZero() {
+			e.Unsearched = now
+		}
 		if e.Partial.exist() {
 			e.Partial.Last = now
 		}

@@ -66,7 +66,8 @@ func (t *Table) awaitsScan(s Settings, cutoff time.Time) bool {
 	}
 	isOlder := func(at time.Time) bool { return !at.IsZero() && at.Before(cutoff) }
 	unfilled := t.NeedsFill(s) && t.Covered.Before(cutoff)
-	return unfilled || d.ReadOnly || slices.ContainsFunc([]time.Time{t.Due, t.Partial.Since, t.Recount.Asked}, isOlder)
+	hourHasPassed := t.scansForMovedRows(s) && d.At.Before(cutoff)
+	return unfilled || hourHasPassed || d.ReadOnly || slices.ContainsFunc([]time.Time{t.Due, t.Partial.Since, t.Recount.Asked}, isOlder)
 }
 
 // Unrepaired returns the tables of a sink whose repair needs an operator.

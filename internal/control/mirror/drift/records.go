@@ -121,6 +121,8 @@ type Proof struct {
 	Partial PartialRows `json:"partial,omitzero"`
 	Due     time.Time   `json:"due,omitzero"` // the latest reason for a scan that no Record has
 
+	Unsearched time.Time `json:"unsearched,omitzero"` // the latest such input that no scan has covered
+
 	HasTopic bool  `json:"has_topic,omitempty"` // it existed at the last scan
 	Absent   int64 `json:"absent,omitempty"`    // rows that had no message, and need none
 }

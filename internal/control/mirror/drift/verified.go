@@ -13,7 +13,7 @@ func (in Verified) apply(c *change) {
 	tables := in.tables(c.Ledger)
 	c.resolve(c.where(func(r *Record) bool { return in.Selects(r.SinkTable) && !c.isLate(r.SinkTable, began) }), began)
 	for _, t := range tables {
-		doubted := t.hadRecordsAt(began) || t.Void != Void{} || t.Partial.exist() || t.awaitsRound() || t.awaitsNextRound()
+		doubted := t.hadRecordsAt(began) || t.Void != Void{} || t.Partial.exist() || !t.Unsearched.IsZero() || t.awaitsRound() || t.awaitsNextRound()
 		// Before the fill, the topic's offsets may be unknown, so a loss would go unnoticed.
 		unwatched := t.Obstacle == "" && t.NeedsFill(in.Sinks[t.Sink])
 		if !doubted || unwatched || !in.hasState(t) || c.isLate(t.SinkTable, began) {

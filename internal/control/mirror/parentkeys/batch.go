@@ -30,10 +30,11 @@ type Batch struct {
 	mu      *sync.Mutex               // the Store's; it guards the fields below
 	tables  map[foreignkey.Table]bool // those whose drift records stand for the cascades
 	since   time.Time
-	until   time.Time // on the clock of the drift records
-	sealed  bool      // later cascades go to another batch
-	parked  bool      // see Store.Park
-	removed bool      // from its queue
+	opened  time.Time // before its first event, on the clock of the drift records; zero if it was loaded
+	kind    Kind
+	sealed  bool // later cascades go to another batch
+	parked  bool // see Store.Park
+	removed bool // from its queue
 	lists   []*keyList
 	byKey   map[*foreignkey.Key]*keyList
 	shared  map[foreignkey.Table]*foreignkey.Key // see canonical

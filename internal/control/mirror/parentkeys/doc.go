@@ -7,8 +7,8 @@
 // Tables that have no keys in common, such as those of different tenants, are released as soon
 // as theirs are done.
 //
-// A batch also keeps the deleted message keys that other tables of a topic may have. The sink reports
-// those as a cascade into their own table.
+// The queue also has the deleted message keys that other tables of a topic may have. The sink reports
+// those as a cascade into their own table. They get batches of another [Kind], which cascades pass.
 //
 // # Crashes
 //

@@ -45,7 +45,7 @@ func Load(ctx context.Context, documents meta.Documents, destination string, dri
 // were repaired or will be read again.
 func (s *Store) adopt(r Record) {
 	if len(s.queues[r.Sink]) == 0 {
-		s.seal(s.addBatch(r.Sink, foreignkey.NewGraph(nil), time.Now()))
+		s.seal(s.addBatch(r.Sink, noGraph, time.Now()))
 	}
 	for _, b := range s.queues[r.Sink] {
 		b.tables[r.Table] = true
@@ -63,14 +63,8 @@ func (s *Store) restore(data []byte) error {
 	for sink, saved := range d.Sinks {
 		s.queues[sink] = nil
 		for i := range saved.Batches {
-			b, ok := s.restoreBatch(sink, &saved.Batches[i])
-			if !ok {
+			if !s.restoreBatch(sink, &saved.Batches[i]) {
 				return fmt.Errorf("%w: batch %d of sink %s is invalid", meta.ErrDamaged, i, sink)
-			}
-			// The loaded records stand for all these batches, so only the last one may clear them.
-			s.seal(b)
-			if i < len(saved.Batches)-1 {
-				b.until = time.Time{}
 			}
 		}
 		for _, table := range saved.Unsaved {
@@ -80,28 +74,40 @@ func (s *Store) restore(data []byte) error {
 	return nil
 }
 
-func (s *Store) restoreBatch(sink string, saved *savedBatch) (_ *Batch, ok bool) {
+func (s *Store) restoreBatch(sink string, saved *savedBatch) (ok bool) {
 	keys := saved.ForeignKeys
 	invalid := func(k *foreignkey.Key) bool {
 		return k == nil || len(k.Columns) == 0 || len(k.Columns) != len(k.ParentColumns)
 	}
 	if slices.ContainsFunc(keys, invalid) {
-		return nil, false
+		return false
 	}
 	age := max(time.Since(saved.Since), 0) // the clock may have been set back
-	b := s.addBatch(sink, foreignkey.NewGraph(slices.DeleteFunc(slices.Clone(keys), isShared)), time.Now().Add(-age))
+	graphs := [Kinds]*foreignkey.Graph{Children: foreignkey.NewGraph(slices.DeleteFunc(slices.Clone(keys), isShared)), MovedRows: noGraph}
+	var batches [Kinds]*Batch // release 0.7 saved both kinds in one
 	for _, p := range saved.Parents {
 		f := slices.Index(fateNames, p.Fate)
 		values := foreignkey.Tuple(p.Values).Values()
 		if f < 0 || len(values) == 0 || p.Key >= uint(len(keys)) || len(p.Types) != len(keys[p.Key].Columns) {
-			return nil, false
+			return false
+		}
+		kind := Children
+		if isShared(keys[p.Key]) {
+			kind = MovedRows
+		}
+		b := batches[kind]
+		if b == nil {
+			b = s.addBatch(sink, graphs[kind], time.Now().Add(-age))
+			b.kind = kind
+			b.sealed = true
+			batches[kind] = b
 		}
 		for _, value := range values {
 			tuple := foreignkey.Tuple(value)
 			if len(tuple.Values()) != len(p.Types) || b.add(keys[p.Key], p.Types, Fate(f), tuple, maxBatchBytes) != nil {
-				return nil, false
+				return false
 			}
 		}
 	}
-	return b, true
+	return true
 }

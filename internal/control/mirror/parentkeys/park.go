@@ -17,11 +17,9 @@ func (s *Store) Park(sink string, b *Batch, tables []foreignkey.Table) {
 		return
 	}
 	parked := s.parkedBefore(sink, i)
-	parked.until = b.until
 	complete := true
 	for _, l := range b.lists {
-		waits := !isShared(l.key) && slices.Contains(tables, l.key.Child)
-		if waits && parked.addAll(l) != nil {
+		if slices.Contains(tables, l.key.Child) && parked.addAll(l) != nil {
 			complete = false
 		}
 	}
@@ -41,10 +39,13 @@ func (s *Store) Park(sink string, b *Batch, tables []foreignkey.Table) {
 // a long lock from filling the queue with small batches.
 func (s *Store) parkedBefore(sink string, i int) *Batch {
 	queue := s.queues[sink]
-	if i > 0 && queue[i-1].parked && queue[i-1].Graph == queue[i].Graph {
-		return queue[i-1]
+	for _, earlier := range queue[:i] {
+		if earlier.parked && earlier.Graph == queue[i].Graph {
+			return earlier
+		}
 	}
 	b := s.newBatch(queue[i].Graph, queue[i].since)
+	b.opened = queue[i].opened
 	b.sealed = true
 	b.parked = true
 	b.bytes = batchOverhead + b.Graph.Size()
@@ -75,11 +76,15 @@ func (s *Store) Resume(sink string) {
 
 // IsParked reports whether a parked batch concerns one of the selected tables.
 func (s *Store) IsParked(sink string, selected func(schema, table string) bool) bool {
+	return s.hasBatch(sink, selected, func(b *Batch) bool { return b.parked })
+}
+
+func (s *Store) hasBatch(sink string, selected func(schema, table string) bool, matches func(*Batch) bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, b := range s.queues[sink] {
 		for table := range b.tables {
-			if b.parked && selected(table.Schema, table.Table) {
+			if matches(b) && selected(table.Schema, table.Table) {
 				return true
 			}
 		}

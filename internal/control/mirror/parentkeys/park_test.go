@@ -14,10 +14,10 @@ func TestParkedKeysOutlastLaterBatchesAndRestarts(t *testing.T) {
 		for i := range 2 * maxWaitingBytes / batchOverhead {
 			w.read("a", strconv.Itoa(i%2))
 			w.read("x", "9")
-			w.keys.Park("k", w.keys.Begin("k"), w.graph.Subtree(table("b")))
+			w.keys.Park("k", w.keys.Begin("k", Children), w.graph.Subtree(table("b")))
 		}
 		w.read("b", "5")
-		w.keys.Finish("k", w.keys.Begin("k"))
+		w.keys.Finish("k", w.keys.Begin("k", Children))
 		if want := map[foreignkey.Table]bool{table("b"): true, table("c"): true}; !maps.Equal(w.records, want) {
 			t.Errorf("the records are %v, want %v", w.records, want)
 		}

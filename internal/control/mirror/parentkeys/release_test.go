@@ -17,7 +17,7 @@ func TestFamiliesShareNoChildren(t *testing.T) {
 	w.read("a", "1")
 	w.read("other", "2")
 	w.read("x", "3")
-	if got, want := fmt.Sprint(w.keys.Begin("k").Families()), "[[db.b db.joint db.y] [db.alone]]"; got != want {
+	if got, want := fmt.Sprint(w.keys.Begin("k", Children).Families()), "[[db.b db.joint db.y] [db.alone]]"; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -26,7 +26,7 @@ func TestRepairedFamilyDoesNotWaitForTheOthers(t *testing.T) {
 	w := newWorld(t)
 	w.read("a", "1")
 	w.read("x", "2")
-	b := w.keys.Begin("k")
+	b := w.keys.Begin("k", Children)
 	w.keys.Release("k", b, b.Families()[0])
 	waiting := map[foreignkey.Table]bool{table("y"): true}
 	if !maps.Equal(w.records, waiting) {

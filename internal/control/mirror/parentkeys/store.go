@@ -13,7 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// maxWaitingBytes bounds the keys of one sink whose repair has not begun (I9).
+// maxWaitingBytes bounds the keys of one sink and kind whose repair has not begun (I9).
 const maxWaitingBytes = 18 << 20
 
 // Drift is the drift records that stand for the keys.
@@ -85,20 +85,22 @@ func (s *Store) Keep(sink string, e event.Drift) bool {
 	if e.Parents == nil || !slices.Contains(s.sinks, sink) {
 		return false
 	}
+	kind := Children
+	graph := e.Parents.Graph
+	if graph == nil {
+		kind = MovedRows
+		graph = noGraph
+	}
 	var b *Batch
 	room := maxWaitingBytes
-	for i, queued := range s.queues[sink] {
-		if b = queued; i > 0 || !b.sealed {
-			room -= b.bytes
+	for _, queued := range s.queues[sink] {
+		if queued.kind != kind {
+			continue
 		}
-	}
-	graph := e.Parents.Graph
-	switch {
-	case graph != nil:
-	case b != nil: // shared keys fit any batch
-		graph = b.Graph
-	default:
-		graph = foreignkey.NewGraph(nil)
+		if b != nil || !queued.sealed {
+			room -= queued.bytes
+		}
+		b = queued
 	}
 	if b == nil || b.sealed || b.Graph != graph {
 		overhead := batchOverhead
@@ -110,6 +112,8 @@ func (s *Store) Keep(sink string, e event.Drift) bool {
 		}
 		s.seal(b)
 		b = s.addBatch(sink, graph, time.Now())
+		b.kind = kind
+		b.opened = s.drift.Now()
 		b.bytes = overhead
 	}
 	b.tables[foreignkey.Table{Schema: e.Schema, Table: e.Table}] = true
@@ -129,41 +133,44 @@ func (s *Store) addBatch(sink string, graph *foreignkey.Graph, since time.Time) 
 
 // seal ends the period of b, which may be nil.
 func (s *Store) seal(b *Batch) {
-	if b != nil && !b.sealed {
-		b.sealed, b.until, b.last = true, s.drift.Now(), nil
+	if b != nil {
+		b.sealed = true
+		b.last = nil
 	}
 }
 
 // Oldest returns when a sink's first unfinished cascade was read, or else the current time.
-func (s *Store) Oldest(sink string) (at time.Time, waiting bool) {
+func (s *Store) Oldest(sink string, kind Kind) (at time.Time, waiting bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.queues[sink]) == 0 {
-		return time.Now(), false
+	for _, b := range s.queues[sink] {
+		if b.kind == kind {
+			return b.since, true
+		}
 	}
-	return s.queues[sink][0].since, true
+	return time.Now(), false
 }
 
 // IsDue reports whether Begin would return a batch with a cascade that was read by a time.
-func (s *Store) IsDue(sink string, readBy time.Time) bool {
+func (s *Store) IsDue(sink string, kind Kind, readBy time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := s.next(sink)
+	b := s.next(sink, kind)
 	return b != nil && !b.since.After(readBy)
 }
 
 // Begin returns a sink's oldest batch that is not parked, or nil. It remains until Finish, Abandon or Park.
-func (s *Store) Begin(sink string) *Batch {
+func (s *Store) Begin(sink string, kind Kind) *Batch {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := s.next(sink)
+	b := s.next(sink, kind)
 	s.seal(b)
 	return b
 }
 
-func (s *Store) next(sink string) *Batch {
+func (s *Store) next(sink string, kind Kind) *Batch {
 	for _, b := range s.queues[sink] {
-		if !b.parked {
+		if b.kind == kind && !b.parked {
 			return b
 		}
 	}
@@ -190,18 +197,18 @@ func (s *Store) Release(sink string, b *Batch, tables []foreignkey.Table) {
 }
 
 func (s *Store) release(sink string, b *Batch, tables []foreignkey.Table) {
-	position := slices.Index(s.queues[sink], b)
 	for _, table := range tables {
-		if position < 0 || !b.tables[table] {
+		if b.removed || !b.tables[table] {
 			continue
 		}
 		delete(b.tables, table)
-		if slices.ContainsFunc(s.queues[sink][:position], func(earlier *Batch) bool { return earlier.tables[table] }) {
-			continue
-		}
-		upTo := b.until
-		if !s.concerns(sink, table) {
-			upTo = s.drift.Now() // an event gets its time just after it is kept
+		// All events are repaired up to the oldest batch that still concerns the table. An event gets
+		// its time just after it is kept, so none of that batch's is earlier.
+		upTo := s.drift.Now()
+		for _, other := range s.queues[sink] {
+			if other.tables[table] && other.opened.Before(upTo) {
+				upTo = other.opened
+			}
 		}
 		s.drift.Resolve(sink, table, upTo)
 	}

@@ -38,13 +38,15 @@ type world struct {
 	graph *foreignkey.Graph
 
 	records, savedRecords map[foreignkey.Table]bool // true if a record needs only keys
+	lastEvent             map[foreignkey.Table]time.Time
+	clock                 time.Time
 	document              []byte
 	refuse                func(data []byte) error
 	writes                int
 }
 
 func newWorld(t testing.TB) *world {
-	w := &world{t: t, graph: newGraph(), savedRecords: map[foreignkey.Table]bool{}}
+	w := &world{t: t, graph: newGraph(), savedRecords: map[foreignkey.Table]bool{}, lastEvent: map[foreignkey.Table]time.Time{}}
 	w.restart()
 	w.save()
 	return w
@@ -75,6 +77,7 @@ func (w *world) read(parent string, values ...string) {
 	for _, child := range w.graph.Subtree(key.Child) {
 		byKeys, exists := w.records[child]
 		w.records[child] = w.keys.Keep("k", event.Drift{Schema: child.Schema, Table: child.Table, Parents: trigger}) && (byKeys || !exists)
+		w.lastEvent[child] = w.Now()
 	}
 	w.savedRecords = maps.Clone(w.records)
 }
@@ -86,7 +89,7 @@ func next(b *Batch) *Task { return b.Next(slices.Concat(b.Families()...)) }
 func (w *world) expect(keys, scans string) {
 	w.t.Helper()
 	var found, scanned []string
-	for b := w.keys.Begin("k"); b != nil; b = w.keys.Begin("k") {
+	for b := w.keys.Begin("k", Children); b != nil; b = w.keys.Begin("k", Children) {
 		for task := next(b); task != nil; task = next(b) {
 			for _, value := range task.Values {
 				found = append(found, fmt.Sprintf("%s:%s:%s", task.Key.Child.Table, fateNames[task.Fate], value.Values()[0]))
@@ -119,12 +122,15 @@ func (w *world) RequireScan(_ string, name foreignkey.Table) {
 }
 
 func (w *world) Resolve(_ string, name foreignkey.Table, upTo time.Time) {
-	if w.records[name] && !upTo.IsZero() {
+	if w.records[name] && upTo.After(w.lastEvent[name]) {
 		delete(w.records, name)
 	}
 }
 
-func (w *world) Now() time.Time { return time.Now() }
+func (w *world) Now() time.Time {
+	w.clock = w.clock.Add(1)
+	return w.clock
+}
 
 func (w *world) Save(context.Context) error {
 	w.savedRecords = maps.Clone(w.records)
@@ -149,7 +155,7 @@ func (w *world) SaveDocument(_ context.Context, _, _ string, data []byte) error 
 func TestKeysSurviveARestart(t *testing.T) {
 	w := newWorld(t)
 	w.read("a", "1", "2", "1")
-	b := w.keys.Begin("k")
+	b := w.keys.Begin("k", Children)
 	if err := b.Add(w.graph.ByChild[table("c")][0], text, Suspect, foreignkey.NewTuple([]string{"\xff\x00"})); err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +165,7 @@ func TestKeysSurviveARestart(t *testing.T) {
 		w.restart()
 		w.save()
 	}
-	if keys := w.keys.Begin("k").Graph.All; len(keys) != 2 {
+	if keys := w.keys.Begin("k", Children).Graph.All; len(keys) != 2 {
 		t.Errorf("the batch has the foreign keys %v", keys)
 	}
 	w.expect("b:deleted:1 b:deleted:2 c:suspect:\xff\x00 y:deleted:3", "")
@@ -178,11 +184,11 @@ func TestRecordWhoseKeysWillBeReadAgainNeedsNoScan(t *testing.T) {
 func TestOnlyTheLastRestoredBatchClearsARecord(t *testing.T) {
 	w := newWorld(t)
 	w.read("x", "1")
-	w.keys.Begin("k")
+	w.keys.Begin("k", Children)
 	w.read("x", "2")
 	w.save()
 	w.restart()
-	if w.keys.Finish("k", w.keys.Begin("k")); len(w.records) != 1 {
+	if w.keys.Finish("k", w.keys.Begin("k", Children)); len(w.records) != 1 {
 		t.Error("the record was cleared while keys wait")
 	}
 	w.expect("y:deleted:2", "")
@@ -198,7 +204,7 @@ func TestEachBatchHasItsOwnForeignKeys(t *testing.T) {
 	w.save()
 	w.restart()
 	for _, want := range []string{foreignkey.Cascade, foreignkey.SetNull} {
-		b := w.keys.Begin("k")
+		b := w.keys.Begin("k", Children)
 		if task := next(b); task.Key.OnDelete != want || len(task.Values) != 1 {
 			t.Errorf("got %+v under %+v, want %s", task, task.Key, want)
 		}
@@ -221,7 +227,7 @@ func TestLostDocumentCostsScans(t *testing.T) {
 func TestAbandonedKeysCostScansAfterARestart(t *testing.T) {
 	w := newWorld(t)
 	w.read("a", "1")
-	w.keys.Abandon("k", w.keys.Begin("k"))
+	w.keys.Abandon("k", w.keys.Begin("k", Children))
 	w.save()
 	w.restart()
 	w.expect("", "b c")
@@ -314,7 +320,7 @@ func TestDiscardEndsARepair(t *testing.T) {
 	w := newWorld(t)
 	w.read("x", "1")
 	w.save()
-	b := w.keys.Begin("k")
+	b := w.keys.Begin("k", Children)
 	if err := w.keys.Discard(t.Context(), func(string) bool { return true }); err != nil || next(b) != nil {
 		t.Errorf("got %v and the task %v", err, next(b))
 	}

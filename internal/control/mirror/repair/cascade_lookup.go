@@ -134,7 +134,7 @@ func (l *lookup) lacksMessages() (lasting, passing bool) {
 	j := l.round.worker.job
 	known := j.Drifts.Of(j.sinkTable(l.child.Name()), l.child.Topic())
 	lasting = l.child.MayLackRows(l.index) || known.Absent > 0 || known.Obstacle != ""
-	return lasting, known.NeedsScan()
+	return lasting, known.NeedsScan() || !known.Unsearched.IsZero()
 }
 
 // coverRowsWithoutMessages asks for full comparisons below a table whose topic may not lead to

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/index"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
@@ -19,12 +20,13 @@ type cascadeRound struct {
 	batch       *parentkeys.Batch
 	children    map[foreignkey.Table]*verify.Child
 	givenUp     map[foreignkey.Table]bool
-	unknownDone map[*foreignkey.Key]bool // the messages that do not show their parent have been compared
-	blocked     []foreignkey.Table       // the locked tables and their descendants
+	unknownDone map[*foreignkey.Key]bool     // the messages that do not show their parent have been compared
+	blocked     []foreignkey.Table           // the locked tables and their descendants
+	searched    map[connector.TableName]bool // see verify.MovedRows
 }
 
 func newCascadeRound(w *cascadeWorker, b *parentkeys.Batch) *cascadeRound {
-	return &cascadeRound{worker: w, batch: b, givenUp: map[foreignkey.Table]bool{}, unknownDone: map[*foreignkey.Key]bool{}}
+	return &cascadeRound{worker: w, batch: b, givenUp: map[foreignkey.Table]bool{}, unknownDone: map[*foreignkey.Key]bool{}, searched: map[connector.TableName]bool{}}
 }
 
 // giveUp asks for full comparisons of a table and its descendants, unless reason is nil.
@@ -47,10 +49,10 @@ func (r *cascadeRound) requireScan(table foreignkey.Table) bool {
 
 // run repairs one family of tables after another, and clears the drift of each at once.
 func (r *cascadeRound) run(ctx context.Context) error {
-	r.blocked = nil
-	if err := r.publishMovedRows(ctx); err != nil {
-		return err
+	if r.worker.kind == parentkeys.MovedRows {
+		return r.publishMovedRows(ctx)
 	}
+	r.blocked = nil
 	for _, family := range r.batch.Families() {
 		blocked := len(r.blocked)
 		if err := r.repairFamily(ctx, family); err != nil {

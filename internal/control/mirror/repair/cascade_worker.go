@@ -30,10 +30,10 @@ const (
 
 var errCascadesLocked = errors.New("the table's cascades wait for a table lock")
 
-// cascadeWorker repairs the cascades of one sink. It needs no turn from the process's Pacer,
-// so it continues during an audit.
+// cascadeWorker repairs either the cascades or the moved rows of one sink. It needs no turn from the
+// process's Pacer, so it continues during an audit.
 type cascadeWorker struct {
-	sink     string
+	workerID
 	keys     *parentkeys.Store
 	flushes  chan flushRequest
 	kept     chan struct{} // there are new keys
@@ -43,6 +43,7 @@ type cascadeWorker struct {
 	pacer    *Pacer
 	indexes  *indexSet
 	verifier *verify.Verifier // nil without work
+	opened   time.Time        // the verifier
 
 	round *cascadeRound // unfinished
 	retry roundRetry
@@ -86,7 +87,7 @@ func (w *cascadeWorker) run(ctx context.Context) {
 // nextStep returns the pause before the next step, and the signal that ends it. During a pause, a
 // comparison's flush gets its turn.
 func (w *cascadeWorker) nextStep() (time.Duration, <-chan struct{}) {
-	oldest, waiting := w.keys.Oldest(w.sink)
+	oldest, waiting := w.keys.Oldest(w.sink, w.kind)
 	maintaining := w.job != nil && len(w.indexes.due) > 0
 	repairing := w.job != nil && waiting
 	if !maintaining && !repairing {
@@ -136,17 +137,18 @@ func (w *cascadeWorker) stop() {
 	w.round = nil
 }
 
-// open returns the verifier. Only its reads of whole tables and topics obey the sink's load.
+// open returns the verifier. For cascades, only its reads of whole tables and topics obey the sink's load.
 func (w *cascadeWorker) open(ctx context.Context) (_ *verify.Verifier, err error) {
 	if w.verifier != nil {
 		return w.verifier, nil
 	}
+	w.opened = time.Now()
 	pace := w.pacer.pace(ctx, defaultTick, w.job.currentLoad)
 	w.verifier, err = w.job.newVerifier(w.job.verifyOptions(func(p verify.Progress) {
 		if p.Index {
 			w.indexes.progress.show(p)
 		}
-		if p.Whole {
+		if p.Whole || w.kind == parentkeys.MovedRows {
 			pace(p)
 		} else {
 			w.pacer.idle()
@@ -171,13 +173,14 @@ func (w *cascadeWorker) step(ctx context.Context) {
 	if time.Now().After(w.retry.notBefore) {
 		_ = w.repairUpTo(ctx, time.Now().Add(-w.job.settings.Delay)) // it is retried, and logged if that does not help
 	}
-	oldest, waiting := w.keys.Oldest(w.sink)
+	oldest, waiting := w.keys.Oldest(w.sink, w.kind)
 	switch {
 	case w.job == nil: // a reload has ended its repairs
 	case w.round == nil && w.indexes.needMaintenance(w.job.Host, w.sink):
 		if v, err := w.open(ctx); err != nil || w.indexes.maintain(ctx, v, oldest) != nil {
 			w.rest()
 		}
+	case w.kind == parentkeys.MovedRows && time.Since(w.opened) < listInterval: // the next delete needs the same definitions
 	case !waiting:
 		w.rest()
 	}
@@ -197,7 +200,7 @@ func (w *cascadeWorker) repairUpTo(ctx context.Context, readBy time.Time) error 
 		clear(w.locked)
 		w.keys.Resume(w.sink)
 	}
-	for w.configure() && (w.round != nil || w.keys.IsDue(w.sink, readBy)) {
+	for w.configure() && (w.round != nil || w.keys.IsDue(w.sink, w.kind, readBy)) {
 		if err := w.finishRound(ctx); err != nil {
 			return err
 		}
@@ -207,7 +210,7 @@ func (w *cascadeWorker) repairUpTo(ctx context.Context, readBy time.Time) error 
 
 // finishRound completes the unfinished round, or else one for the oldest batch.
 func (w *cascadeWorker) finishRound(ctx context.Context) error {
-	switch batch := w.keys.Begin(w.sink); {
+	switch batch := w.keys.Begin(w.sink, w.kind); {
 	case batch == nil: // a moved cursor has discarded it
 		w.round = nil
 		return nil

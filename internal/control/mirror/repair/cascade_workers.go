@@ -18,29 +18,48 @@ type Cascades struct {
 	added chan struct{} // there is a new worker
 
 	mu      sync.Mutex
-	workers map[string]*cascadeWorker // by sink
+	workers map[workerID]*cascadeWorker
+}
+
+// workerID gives moved rows a worker of their own, so that their pauses hold up no cascade.
+type workerID struct {
+	sink string
+	kind parentkeys.Kind
 }
 
 // NewCascades returns a Cascades that repairs keys once it runs.
 func NewCascades(keys *parentkeys.Store) *Cascades {
-	return &Cascades{keys: keys, added: make(chan struct{}, 1), workers: map[string]*cascadeWorker{}}
+	return &Cascades{keys: keys, added: make(chan struct{}, 1), workers: map[workerID]*cascadeWorker{}}
 }
 
-// worker returns the worker of a sink, which Run starts if it is new.
-func (c *Cascades) worker(sink string) *cascadeWorker {
+// worker returns a worker, which Run starts if it is new.
+func (c *Cascades) worker(id workerID) *cascadeWorker {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.workers[sink] == nil {
-		c.workers[sink] = &cascadeWorker{sink: sink, keys: c.keys, locked: map[foreignkey.Table]bool{}, flushes: make(chan flushRequest), kept: make(chan struct{}, 1)}
+	if c.workers[id] == nil {
+		c.workers[id] = &cascadeWorker{workerID: id, keys: c.keys, locked: map[foreignkey.Table]bool{}, flushes: make(chan flushRequest), kept: make(chan struct{}, 1)}
 		wake.Up(c.added)
 	}
-	return c.workers[sink]
+	return c.workers[id]
 }
 
 // Keep is state.DriftRecorder.Keep.
 func (c *Cascades) Keep(sink string, e event.Drift) bool {
-	defer wake.Up(c.worker(sink).kept)
-	return c.keys.Keep(sink, e)
+	kept := c.keys.Keep(sink, e)
+	for _, w := range c.busyWorkers(sink) {
+		wake.Up(w.kept)
+	}
+	return kept
+}
+
+// busyWorkers returns those of a sink for which keys wait.
+func (c *Cascades) busyWorkers(sink string) (workers []*cascadeWorker) {
+	for kind := range parentkeys.Kinds {
+		if _, waiting := c.keys.Oldest(sink, kind); waiting {
+			workers = append(workers, c.worker(workerID{sink, kind}))
+		}
+	}
+	return workers
 }
 
 // flushRequest asks a worker to repair the cascades that were read before a time.
@@ -52,12 +71,21 @@ type flushRequest struct {
 
 // Flush is Repairer.FlushCascades. ctx must end with that of Run.
 func (c *Cascades) Flush(ctx context.Context, sink string, matters func(schema, table string) bool) error {
-	if _, waiting := c.keys.Oldest(sink); !waiting {
-		return nil
-	}
 	request := flushRequest{time.Now(), matters, make(chan error, 1)}
+	for _, w := range c.busyWorkers(sink) {
+		if w.kind == parentkeys.MovedRows && !c.keys.HasSharedKeys(sink, matters) {
+			continue
+		}
+		if err := w.await(ctx, request); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *cascadeWorker) await(ctx context.Context, request flushRequest) error {
 	select {
-	case c.worker(sink).flushes <- request:
+	case w.flushes <- request:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -69,15 +97,13 @@ func (c *Cascades) Flush(ctx context.Context, sink string, matters func(schema, 
 	}
 }
 
-// Run works until ctx ends, with a goroutine for each sink that has had a cascade.
+// Run works until ctx ends, with a goroutine for each worker that has had keys.
 func (c *Cascades) Run(ctx context.Context, r *Repairer) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	_, d := r.Host.Settings()
 	for _, s := range d.Sinks {
-		if _, waiting := c.keys.Oldest(s.Name); waiting { // from an earlier run
-			c.worker(s.Name)
-		}
+		c.busyWorkers(s.Name) // for the keys of an earlier run
 	}
 	for {
 		select {

@@ -98,8 +98,8 @@ func (c *convergence) needsConfirmation(r *verify.Result) bool {
 	known := c.known(r)
 	newerEvent := slices.ContainsFunc(known.Records, func(d drift.Record) bool { return c.settings.Repairs(&d) && d.Last.After(r.Scanned) })
 	scanFollows := newerEvent && known.NeedsScanAfter(r.Scanned)
-	undoneByPartialRows := known.Partial.Last.After(r.Scanned) && r.Plan.Deletes == 0
-	nextScanConfirms := (scanFollows || undoneByPartialRows) && c.scan != nil && !known.Has(event.DriftOversized)
+	undoneByWrites := (known.Partial.Last.After(r.Scanned) || known.Unsearched.After(r.Scanned)) && r.Plan.Deletes == 0
+	nextScanConfirms := (scanFollows || undoneByWrites) && c.scan != nil && !known.Has(event.DriftOversized)
 	return r.Outcome.Applicable > 0 && !nextScanConfirms
 }
 

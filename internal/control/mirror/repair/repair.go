@@ -19,6 +19,7 @@
 //	schedule.run         a second one: small scans pass a long one    keeps it
 //	scan.guard           cancels a scan that a reload has outdated
 //	cascadeWorker.run    repairs one sink's cascades                  keeps it
+//	cascadeWorker.run    a second one: looks up its moved rows        keeps it
 //
 // A cascade whose parent keys are kept needs no full comparison. [Cascades] looks the keys up
 // in an index of the topic, and compares only the rows that it finds.

@@ -10,13 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 )
-
-func everyTable(connector.TableName) bool { return true }
 
 func (w *LiveWorld) inBatch() []*Result {
 	proven, err := w.newVerifier().ProveSmall(w.t.Context(), everyTable)

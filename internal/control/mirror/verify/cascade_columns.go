@@ -245,16 +245,26 @@ func (k *keyColumns) condition(parents *Parents) (string, error) {
 				terms = append(terms, fmt.Sprintf(anyPadding, snapshot.Quote(c.Name), literal, literal+" !"))
 				continue
 			}
-			switch c.Class {
-			case event.ClassInt, event.ClassUint, event.ClassDecimal, event.ClassBit, event.ClassYear:
-			case event.ClassBinary, event.ClassVarbinary:
-				literal = fmt.Sprintf("X'%x'", literal)
-			default:
-				literal = fmt.Sprintf("_utf8mb4 X'%x'", literal)
-			}
-			terms = append(terms, snapshot.Quote(c.Name)+"="+literal)
+			terms = append(terms, snapshot.Quote(c.Name)+"="+sqlLiteral(c.Column, literal))
 		}
 		alternatives = append(alternatives, strings.Join(terms, " AND "))
 	}
 	return strings.Join(alternatives, " OR "), nil
+}
+
+func isExactNumber(c *event.Column) bool {
+	return slices.Contains([]event.Class{event.ClassInt, event.ClassUint, event.ClassDecimal, event.ClassBit, event.ClassYear}, c.Class)
+}
+
+// sqlLiteral takes the text of one of the column's values.
+func sqlLiteral(c *event.Column, text string) string {
+	switch {
+	case isExactNumber(c):
+		return text
+	case c.Class == event.ClassBinary, c.Class == event.ClassVarbinary:
+		return fmt.Sprintf("X'%x'", text)
+	case c.Class == event.ClassTimestamp && !strings.HasPrefix(text, "0000"): // conditions apply in the server's time zone
+		return fmt.Sprintf("CONVERT_TZ('%s', '+00:00', @@time_zone)", text)
+	}
+	return fmt.Sprintf("_utf8mb4 X'%x'", text)
 }

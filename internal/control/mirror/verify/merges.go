@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	// sampledTables stand for all tables of a topic, which may have thousands.
-	sampledTables = 8
+	// SampledTables stand for all tables of a topic, which may have thousands.
+	SampledTables = 8
 	// maxMergeEntries bounds the memory of Merges while tables keep coming and going (I9).
 	maxMergeEntries = 200_000
 )
@@ -60,7 +60,7 @@ func (m *Merges) SharesKeys(t *event.Table, topic string) bool {
 		previewer, err := m.NewPreviewer()
 		m.verdicts[q] = err != nil || slices.ContainsFunc(samples, func(other foreignkey.Table) bool {
 			name := connector.TableName{Schema: other.Schema, Table: other.Table}
-			return other != q.table && keysIgnoreName(context.Background(), previewer, t, name) // that does no I/O
+			return other != q.table && KeysIgnoreName(context.Background(), previewer, t, name) // that does no I/O
 		})
 	}
 	return m.verdicts[q] && !m.Drift.Of(drift.SinkTable{Sink: m.Sink, Schema: t.Schema, Table: t.Name}, "").Incomparable()
@@ -83,7 +83,7 @@ func (m *Merges) followListing(caseless bool) {
 }
 
 func (m *Merges) add(topic string, name foreignkey.Table) {
-	if samples := m.samples[topic]; len(samples) < sampledTables && !slices.Contains(samples, name) {
+	if samples := m.samples[topic]; len(samples) < SampledTables && !slices.Contains(samples, name) {
 		m.samples[topic] = append(samples, name)
 	}
 }

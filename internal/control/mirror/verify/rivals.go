@@ -24,11 +24,11 @@ func twinOf(t *event.Table, name connector.TableName) (*event.Table, error) {
 
 // canShareKeys reports whether the sink's keys fail to tell a table from another one.
 func (s *shaper) canShareKeys(ctx context.Context, t *table, other connector.TableName) bool {
-	return t.definition != nil && keysIgnoreName(ctx, s.format.shaped, t.definition, other)
+	return t.definition != nil && KeysIgnoreName(ctx, s.format.shaped, t.definition, other)
 }
 
-// keysIgnoreName reports whether a table may have the same keys under another name.
-func keysIgnoreName(ctx context.Context, p *encode.Previewer, t *event.Table, other connector.TableName) bool {
+// KeysIgnoreName reports whether a table may have the same keys under another name.
+func KeysIgnoreName(ctx context.Context, p *encode.Previewer, t *event.Table, other connector.TableName) bool {
 	twin, err := twinOf(t, other)
 	if err != nil {
 		return true

@@ -15,7 +15,7 @@ import (
 type selection struct {
 	session   *session
 	selected  func(connector.TableName) bool
-	described map[connector.TableName]connector.DescribedTable // only for small tables
+	described map[connector.TableName]connector.DescribedTable // only for small and merged tables
 	tables    []*table
 	topics    []*topic
 	nominees  *nominees // nil means all keys

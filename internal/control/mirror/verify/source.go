@@ -24,6 +24,8 @@ type source interface {
 	Scan(ctx context.Context, name connector.TableName, where string, maxRows int, visit func(*event.Event) error) error
 	ScanKeys(ctx context.Context, name connector.TableName, where string, visit func(*event.Event) error) error
 	Select(ctx context.Context, name connector.TableName, where string, visit func(*event.Event) error) error
+	Indexes(context.Context, map[connector.TableName][]string) (map[connector.TableName]string, error)
+	Find(ctx context.Context, name connector.TableName, index, where string, visit func(*event.Event) error) error
 	Lookup(ctx context.Context, name connector.TableName, table *event.Table, images [][]byte, visit func(*event.Event) error) error
 
 	// End takes the UUID of the server whose changes the sink publishes.

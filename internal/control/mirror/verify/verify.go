@@ -69,7 +69,8 @@ func (o *Options) newSorter(keyBytes, memory int) *extsort.Sorter {
 // concurrent use.
 type Verifier struct {
 	session *session
-	current *selection // of the last comparison
+	current *selection               // of the last comparison
+	merged  map[string]*mergedTables // by topic
 }
 
 // New returns a Verifier, which the caller closes. It only reads from store.
@@ -78,7 +79,7 @@ func New(cfg *config.Config, d *config.Destination, s *config.Sink, store state.
 		return nil, errcode.VerifyNotComparable.New("the sink has no topics to read; fix: choose a Kafka or Pulsar sink with --sink, or publish all rows again with `binlogmq snapshot start`")
 	}
 	opts.sortMemory, opts.inspectedKeys = sortMemory, inspectedKeys
-	v := &Verifier{session: newSession(&services{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store}), current: new(selection)}
+	v := &Verifier{session: newSession(&services{opts: opts, cfg: cfg, destination: d, sink: s, log: log, store: store}), current: new(selection), merged: map[string]*mergedTables{}}
 	if err := connect(v.session.services); err != nil {
 		return nil, err
 	}

@@ -1,0 +1,65 @@
+package tableread
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+)
+
+// Indexes returns, for each table that has one, an index that finds rows by the given columns
+// without reading others. It costs one query for each database.
+func (r *Reader) Indexes(ctx context.Context, columns map[ddl.Name][]string) (map[ddl.Name]string, error) {
+	found := map[ddl.Name]string{}
+	return found, r.use(ctx, "", func(l *link) error {
+		if err := l.forMetadata(ctx); err != nil {
+			return err
+		}
+		// An expression counts as a column that matches none. MariaDB cannot search a unique hash.
+		const indexes = "SELECT TABLE_NAME, INDEX_NAME, MAX(NON_UNIQUE), GROUP_CONCAT(IFNULL(COLUMN_NAME, ' ') ORDER BY SEQ_IN_INDEX SEPARATOR '\\0') FROM information_schema.STATISTICS"
+		const usable = " AND (INDEX_NAME='PRIMARY' OR INDEX_TYPE IN ('BTREE', 'LSMTREE'))" +
+			" /*!80000 AND IS_VISIBLE='YES' */ /*M!100600 AND IGNORED='NO' */ GROUP BY 1, 2"
+		for _, part := range byDatabase(slices.Collect(maps.Keys(columns))) {
+			rows, err := l.Query(ctx, indexes+whereTables(part)+usable)
+			if err != nil {
+				return err
+			}
+			for _, row := range rows {
+				name := ddl.Name{Schema: part[0].Schema, Table: row[0]}
+				if serves(strings.Split(row[3], "\x00"), row[2] == "0", columns[name]) {
+					found[name] = row[1]
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// serves reports whether an index begins with all of some columns, or is unique in a part of them.
+func serves(index []string, unique bool, columns []string) bool {
+	for i, part := range index {
+		if !slices.ContainsFunc(columns, func(c string) bool { return strings.EqualFold(c, part) }) {
+			return i == len(columns)
+		}
+	}
+	return unique || len(index) == len(columns)
+}
+
+// Exists reports whether any row matches q.Where, with one statement and without a definition.
+func (r *Reader) Exists(ctx context.Context, q Query) (found bool, err error) {
+	q.Timeout = MinTimeout
+	table := snapshot.Quote(q.Table.Schema) + "." + snapshot.Quote(q.Table.Table)
+	err = r.use(ctx, "", func(l *link) error {
+		s := selection{link: l, q: &q, def: new(Definition), chunk: new(Chunk), evaluates: true}
+		return s.run(ctx, "SELECT 1 FROM "+table+forceIndex(q.Index)+s.condition("WHERE")+" LIMIT 1", func([]mysql.FieldValue) error {
+			found = true
+			return nil
+		})
+	})
+	return found, err
+}

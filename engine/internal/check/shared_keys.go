@@ -1,0 +1,60 @@
+package check
+
+import (
+	"context"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+)
+
+// sharedKeys names the merged tables that have no index for the keys that others delete. Without
+// key_columns, each message key comes from an index.
+func (c *checker) sharedKeys(ctx context.Context, s *config.Sink, previewer *encode.Previewer, source *connector.Connector) {
+	if s.AutoRepair == nil || s.File != nil || len(s.KeyColumns) == 0 {
+		return
+	}
+	names, err := unindexedTables(ctx, c.listedRoutes(), previewer, source)
+	if err != nil {
+		c.unchecked(SeverityWarning, "the indexes of tables that share keys", err)
+	} else if len(names) > 0 {
+		c.warnRepair("cannot look up moved rows in tables without an index for their message key; after a delete in their topic, "+
+			"they are unchecked and are compared at most hourly: "+listNames(names), drift.UnsearchedFix)
+	}
+}
+
+func unindexedTables(ctx context.Context, routes []TableRoute, previewer *encode.Previewer, source *connector.Connector) (names []string, _ error) {
+	keys := map[connector.TableName][]string{}
+	byTopic := map[string][]connector.TableName{}
+	for _, r := range routes {
+		name := connector.TableName{Schema: r.Schema, Table: r.Name}
+		if len(r.Key) > 0 {
+			keys[name] = r.Key
+			byTopic[r.Topic] = append(byTopic[r.Topic], name)
+		}
+	}
+	reader := source.NewTableReader()
+	indexes, err := reader.Indexes(ctx, keys)
+	reader.Close()
+	for _, merged := range byTopic {
+		unindexed := slices.DeleteFunc(slices.Clone(merged), func(name connector.TableName) bool { return indexes[name] != "" })
+		if err != nil || len(merged) < 2 || len(unindexed) == 0 {
+			continue
+		}
+		err = source.Sample(ctx, unindexed, 0, func(name connector.TableName, e *event.Event, err error) error {
+			sharesKeys := func(other connector.TableName) bool {
+				return other != name && verify.KeysIgnoreName(ctx, previewer, e.Table, other)
+			}
+			if err == nil && slices.ContainsFunc(merged[:min(len(merged), verify.SampledTables)], sharesKeys) { // other checks report errors
+				names = append(names, name.Schema+"."+name.Table)
+			}
+			return nil
+		})
+	}
+	slices.Sort(names)
+	return names, err
+}
