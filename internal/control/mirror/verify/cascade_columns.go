@@ -10,11 +10,13 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/index"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/internal/lib/foreignkey"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
 	"github.com/binlogmq/binlogmq/internal/shape/transform"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // NotIndexed says why only a full comparison finds the rows of a cascade.
@@ -40,6 +42,14 @@ func CheckIndexable(s *config.Sink, layout *encode.Layout, columns []string) err
 func mayRound(s *config.Sink, c *event.Column) bool {
 	const millisecondDigits = 3
 	connect := s.Codec == "debezium" || s.Codec == "avro"
+	var formats timeformat.Set
+	if timeformat.IsTemporal(c) { // this parses them, which most foreign keys do not need
+		formats = factory.TimeFormats(s)
+	}
+	if formats[c.Class] != nil {
+		// All times outside one day look alike, and so do a zero TIMESTAMP and NULL.
+		return formats.Loses(c) && !c.InKey || c.Class == event.ClassTime || c.Class == event.ClassTimestamp
+	}
 	switch c.Class {
 	case event.ClassFloat, event.ClassDouble, event.ClassTimestamp: // local times repeat
 		return true
@@ -74,9 +84,10 @@ func (s *shaper) describeColumns(ctx context.Context, t *table, names []string) 
 		return k, nil
 	}
 	format := s.format.Format // a copy, so that an index does not keep the session's encoders
+	marked := timeformat.MarkKeys(t.definition, t.layout.Key...)
 	for _, name := range names {
 		i := transform.FindColumn(t.definition, name)
-		c := keyColumn{Column: &t.definition.Columns[i], inKey: slices.Contains(t.layout.Key, i)}
+		c := keyColumn{Column: &marked.Columns[i], inKey: slices.Contains(t.layout.Key, i)}
 		c.reader = message.NewColumnReader(&format, c.Column, t.revealed[i])
 		if c.Class == event.ClassChar {
 			collations, err := s.source.Collations(ctx, t.name)
