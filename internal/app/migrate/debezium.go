@@ -80,6 +80,7 @@ func (t *translator) translateDebezium(files []optionFile, overrides optionFile)
 	d.translateColumns()
 	d.translateKeyColumns()
 	d.translateSkippedOperations()
+	d.translateRowQuery("debezium", "include.query")
 	d.translateMetadataTopics()
 	t.sink.set("tombstones", d.tombstones)
 	if d.take("skip_unchanged", "skip.messages.without.change").boolean(false) {

@@ -6,7 +6,6 @@ const debeziumMessageKeys = "column.* table.* topic.* include.* *.handling.mode 
 // debeziumVerdicts cover the options of Debezium 1.0 to 3.6 and of its runtimes that are not mapped.
 var debeziumVerdicts = []verdict{
 	unreadVolume,
-	rejectedUnless("false", "include.query"),
 	rejectedUnless("true", "table.ignore.builtin"),
 	rejectedUnless("v2", "source.struct.version"),
 	rejectedUnless("__debezium_unavailable_value", "unavailable.value.placeholder"),

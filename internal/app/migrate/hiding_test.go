@@ -31,7 +31,7 @@ func TestHidingOptionsAreNeverAdvisedAway(t *testing.T) {
 }
 
 func TestIgnoreIsAdvisedOnlyWhereItHelps(t *testing.T) {
-	reject(t, describe(t, Input{}, maxwellBase+"filter=exclude: a.b.c = 1\noutput_row_query=true"), "--ignore")
+	reject(t, describe(t, Input{}, maxwellBase+"filter=exclude: a.b.c = 1\noutput_schema_id=true"), "--ignore")
 	reject(t, describe(t, Input{}, connectorBase+"topic.prefix=\ndatabase.server.name=${NAME}"), "--ignore")
 	reject(t, describe(t, Input{}, maxwellBase+"producer=redis"), "--ignore")
 	renames := replaceBase + "transforms.r.renames=a:b"

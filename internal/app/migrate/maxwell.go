@@ -26,6 +26,7 @@ func (t *translator) translateMaxwell() error {
 	t.destination.set("start", start)
 	t.translateMaxwellProducer()
 	t.translateMaxwellFormat()
+	t.translateRowQuery("maxwell", "output_row_query", "row_query_max_length", "output_row_query_max_length")
 	t.apply(maxwellVerdicts...)
 	t.finish("output_* producer_* kafka_* include_* exclude_*")
 	return nil
@@ -133,7 +134,7 @@ func (t *translator) translateMaxwellFormat() {
 }
 
 var maxwellVerdicts = []verdict{
-	rejectedUnless("false", "output_schema_id output_row_query output_push_timestamp"),
+	rejectedUnless("false", "output_schema_id output_push_timestamp"),
 	rejectedUnless("none", "encrypt"),
 	rejected("output_naming_strategy", "columns keep their names"),
 	rejected("javascript custom_producer.factory", "scripts and plugins do not run; see filters, columns and routes"),

@@ -120,6 +120,10 @@ func TestMappedOptions(t *testing.T) {
 		{maxwellBase + "kafka.linger.ms=50", "the destination's linger"},
 		{canalBase + "canal.serverMode=kafka\ncanal.mq.lingerMs=50", "the destination's linger"},
 		{maxwellBase + "producer_partition_by=column\nproducer_partition_columns=ID", "differs in letter case"},
+		{connectorBase + "include.query=true", "include.query: true ... at 4096 characters"},
+		{maxwellBase + "output_row_query=true", "output_row_query: true ... at 4096 characters"},
+		{maxwellBase + "output_row_query=true\nrow_query_max_length=100", "output_row_query: true row_query_max_length: 100"},
+		{maxwellBase + "output_row_query=true\nrow_query_max_length=0", "row_query_max_length: 0"},
 		{booleanBase, "booleans: true ... stays a number in keys"},
 		{booleanBase + avroOption + "b.length.checker=true\nb.selector=.*", "codec: avro ... booleans: true"},
 		{booleanBase + "b.type=io.debezium.connector.mysql.converters.TinyIntOneToBooleanConverter\ndatabase.include.list=a\nb.selector=a[.].*", "booleans: true"},
@@ -155,7 +159,9 @@ func TestMappedOptions(t *testing.T) {
 // The last option of each file would change messages.
 func TestUnsupportedOptions(t *testing.T) {
 	for _, text := range []string{
-		connectorBase + "include.query=true",
+		connectorBase + "column.exclude.list=shop.t.pin\ninclude.query=true",
+		connectorBase + "skipped.operations=d\ninclude.query=true",
+		maxwellBase + "exclude_columns=pin\noutput_row_query=true",
 		connectorBase + "time.precision.mode=nanoseconds",
 		connectorBase + "column.future.option=1",
 		connectorBase + "converters=boolean",
