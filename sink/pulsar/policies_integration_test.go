@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
@@ -142,6 +143,29 @@ func TestMarker(t *testing.T) {
 			o.Sink = "other"
 			wantMarker(t, open(t, o), "")
 		})
+	}
+}
+
+// A process builds its sink again after each failure or reload.
+func TestMarkersShareOneProducerName(t *testing.T) {
+	b, ns := retained(t)
+	o := options(b, kinds[1], "marker")
+	o.MarkerNamespace = ns
+	reader := open(t, o)
+	for range 2 {
+		writer := open(t, o)
+		for _, value := range []string{"a", "b"} {
+			must(t, writer.WriteMarker(within(t), value))
+			wantMarker(t, reader, value)
+		}
+	}
+	names := map[string]int{}
+	_, err := reader.marker.client.Scan(within(t), o.markerTopic().full, wire.From{}, func(e *wire.Stored) error {
+		names[string(e.Producer)]++
+		return nil
+	})
+	if err != nil || len(names) != 1 {
+		t.Errorf("markers by producer name: %v, %v", names, err)
 	}
 }
 

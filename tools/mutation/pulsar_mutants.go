@@ -7,6 +7,8 @@ var pulsarMutants = []mutant{
 		"p.heldBySameName(refusal)) && p.owner() == nil", "p.heldBySameName(refusal))", replicationTest},
 	{"I14", "Pulsar: another application's producer is not fenced", "sink/pulsar/replication.go",
 		" || len(stats.Publishers) > 0", "", replicationTest},
+	{"I14", "Pulsar: a deduplicated marker counts as not written", "sink/pulsar/wire/register.go",
+		"if duplicate {", "if false {", "-run TestDeduplicatedRegisterWriteFails ./sink/pulsar/wire"},
 	{"I17", "Pulsar: a policy that cannot be read is not safe", "sink/pulsar/topic_states.go",
 		`state.KeepsRows = state.CompactCommand == ""`, `state.KeepsRows = state.CompactCommand == "" || state.PolicyUnknown`,
 		"-tags integration -run TestUncompactedPulsarMirrorEndsEqual ./test/e2e/verify"},

@@ -3,13 +3,24 @@ package wire
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
+	"sync/atomic"
 )
 
 const (
 	registerSubscription = "binlogmq-marker"
 	registerConsumer     = 1
 )
+
+// The broker's deduplication stores each producer name for six hours, so all writes of a
+// process share one. It is random, so that another process's sequence IDs do not count.
+var (
+	registerWriter   = rand.Text()
+	registerSequence atomic.Int64
+)
+
+var errDeduplicated = errors.New("the broker dropped the write as a duplicate")
 
 // Register stores one small value as the last message of a topic. That message
 // stays in the backlog of a durable subscription, so the broker neither trims it
@@ -68,6 +79,7 @@ func (g *Register) Close() {
 }
 
 // Write durably replaces the value. writer is the prefix of the producer name.
+// After an error, the register may have either value.
 func (g *Register) Write(ctx context.Context, writer, value string) error {
 	r, err := g.client.newScanner(ctx, g.topic)
 	if err != nil {
@@ -98,16 +110,16 @@ func (g *Register) Release(ctx context.Context) error {
 }
 
 func (g *Register) produce(ctx context.Context, writer, value string) error {
-	// With a unique name, the broker cannot drop the message as a duplicate.
 	receipt := make(receiptChan, 1)
-	p, err := g.client.Open(ctx, ProducerOptions{Topic: g.topic, Name: writer + "/" + rand.Text()}, receipt)
+	p, err := g.client.Open(ctx, ProducerOptions{Topic: g.topic, Name: writer + "/" + registerWriter}, receipt)
 	if err != nil {
 		return err
 	}
 	defer p.Close()
 	ctx, cancel := g.client.bound(ctx)
 	defer cancel()
-	p.Send(NewMessage(0, []byte(value)))
+	// Each attempt needs a higher ID, because the broker may have stored one that failed.
+	p.Send(NewMessage(registerSequence.Add(1), []byte(value)))
 	select {
 	case err := <-receipt:
 		return err
@@ -119,7 +131,11 @@ func (g *Register) produce(ctx context.Context, writer, value string) error {
 // receiptChan receives the result of one message.
 type receiptChan chan error
 
-func (c receiptChan) Receipt(_ int64, _ bool, err error) {
+func (c receiptChan) Receipt(_ int64, duplicate bool, err error) {
+	// A duplicate may not be in the topic, so Write must not release the previous value.
+	if duplicate {
+		err = errDeduplicated
+	}
 	select {
 	case c <- err:
 	default:
