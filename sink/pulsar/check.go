@@ -52,7 +52,8 @@ func (s *Sink) CheckTopics(ctx context.Context, extra ...string) []sink.Finding 
 	c.checkMissing(ctx, topics)
 	if s.admin == nil {
 		c.add(sink.SeverityWarning, s.opt.URL, "without admin_url, retention, backlog quotas, size limits and other producers are not checked, "+
-			"partitioned topics cannot be created, and two-way geo-replication blocks the sink", "set admin_url to http://BROKER:8080; otherwise use only one-way replication")
+			"partitioned topics cannot be created, and two-way geo-replication blocks the sink or builds a backlog in the other cluster",
+			"set admin_url to http://BROKER:8080, and use only one-way replication")
 		for _, name := range topics {
 			if usable[name.namespace] {
 				c.checkCompaction(ctx, name)
@@ -158,6 +159,9 @@ func (c *checker) checkAccess(ctx context.Context, back backend, ns string) bool
 	if c.opt.Hold != nil {
 		c.checkHold(ctx, ns, topic)
 	}
+	// The test topic stands for those that do not exist yet. Other checks report a failing admin API.
+	stats, _ := c.admin.stats(ctx, topic)
+	c.checkReplication(ns, stats)
 	return true
 }
 
@@ -282,7 +286,8 @@ func (c *checker) checkNamespace(ctx context.Context, ns string, usable bool) bo
 		if !c.holds[ns] && usable {
 			c.add(sink.SeverityWarning, ns, unknownRetention, c.opt.retentionFix(ns))
 		}
-		c.add(sink.SeverityWarning, ns, "the role is not a tenant admin, so policies are not checked and the sink cannot create partitioned topics", "create partitioned topics in advance, or use a tenant admin role")
+		c.add(sink.SeverityWarning, ns, "the role is not a tenant admin, so policies are not checked and the sink cannot create partitioned topics",
+			"let the namespace auto-create them, create them in advance, or use a tenant admin role")
 		return true
 	case err != nil:
 		c.addError(sink.SeverityWarning, ns, err)

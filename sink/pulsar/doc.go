@@ -39,7 +39,8 @@
 // numbered 0 or -1. Partition counts are fixed until the next Restore.
 //
 // Another cluster's replicator is a Shared producer, which blocks an Exclusive one. The
-// lease holder fences it if the topic's statistics show no other producer.
+// lease holder fences it if the topic's statistics show no other producer. Its cluster
+// then builds a replication backlog, of which Check warns.
 //
 // # Goroutines
 //

@@ -12,7 +12,11 @@ import (
 )
 
 const (
-	noReplicationBack = "nothing replicates back into the sink's topics, so publish to them in no other cluster"
+	// A replicator acknowledges even the messages that it need not send only once its producer
+	// has connected, and the sink's Exclusive producer (I8: one writer) refuses that.
+	remoteBacklog = "the sink refuses replicators, so a cluster that replicates its topics back " +
+		"keeps every message in its replication backlog, until a disk or quota is full"
+	remoteBacklogFix = "replicate the sink's topics one way only; see docs/reference/brokers.md#geo-replication"
 
 	replicationFix = "let the sink read the topic's statistics at admin_url, or replicate one way; see docs/reference/brokers.md#geo-replication"
 )
@@ -34,7 +38,8 @@ func (s *Sink) onlyReplicators(ctx context.Context, partition string) bool {
 	if err != nil || len(stats.Publishers) > 0 || !stats.hasInboundReplicator() {
 		return false
 	}
-	logonce.Warn(s.opt.Logger, "pulsar: fencing the replicators of other clusters", "namespace", namespaceOf(partition), "hint", noReplicationBack)
+	logonce.Warn(s.opt.Logger, "pulsar: fencing the replicators of other clusters", "namespace", namespaceOf(partition),
+		"hint", remoteBacklog+"; "+remoteBacklogFix)
 	return true
 }
 
@@ -42,14 +47,13 @@ func (s *Sink) onlyReplicators(ctx context.Context, partition string) bool {
 // Another producer is no error: it may stop before the sink starts.
 func (c *checker) checkProducers(ctx context.Context, name topicName, partitions int) {
 	var others []string
-	replicated := false
 	for _, where := range name.partitions(int32(partitions)) {
 		stats, err := c.admin.stats(ctx, where)
 		if isDenied(err) || unlessWithheld(err) != nil {
 			c.add(sink.SeverityWarning, name.full, "could not check for other producers and replicators, which block the sink: "+errcode.Line(err), replicationFix)
 			return
 		}
-		replicated = replicated || len(stats.Replication) > 0
+		c.checkReplication(name.namespace, stats)
 		for _, p := range stats.Publishers {
 			if p.ProducerName != c.opt.producerName() && !slices.Contains(others, p.ProducerName) {
 				others = append(others, p.ProducerName)
@@ -60,8 +64,13 @@ func (c *checker) checkProducers(ctx context.Context, name topicName, partitions
 		problem := fmt.Sprintf("another producer blocks the sink while it is connected: %q", strings.Join(others, ", "))
 		c.add(sink.SeverityWarning, name.full, errcode.PulsarFenced.Prefix(problem), "stop that producer, or publish to another topic")
 	}
-	if replicated {
-		const note = "geo-replication: " + noReplicationBack
-		c.findings = append(c.findings, sink.Finding{Severity: sink.SeverityInfo, Where: name.full, What: note, Brief: note})
+}
+
+// checkReplication warns once per namespace. It cannot rule out two-way replication,
+// because a refused replicator leaves no trace in this cluster's statistics.
+func (c *checker) checkReplication(namespace string, stats partitionStats) {
+	warning := sink.Finding{Severity: sink.SeverityWarning, Where: namespace, What: "geo-replication is on: " + remoteBacklog, Remedy: remoteBacklogFix}
+	if len(stats.Replication) > 0 && !slices.Contains(c.findings, warning) {
+		c.findings = append(c.findings, warning)
 	}
 }

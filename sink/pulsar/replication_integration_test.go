@@ -34,6 +34,9 @@ func TestOnlyReplicatorsAreFenced(t *testing.T) {
 		must(t, err)
 		shows(t, s, errcode.PulsarFenced.Tag(), "geo-replication", "one way")
 	}
+	if found := fmt.Sprint(observer.CheckTopics(within(t), replicated(t))); !strings.Contains(found, "{warning geo-replication is on") {
+		t.Errorf("want a warning of the remote backlog: %s", found)
+	}
 	for _, k := range kinds {
 		t.Run(k.name, func(t *testing.T) {
 			topic := replicated(t)
