@@ -2,6 +2,7 @@ package pulsar
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/pulsarsetup"
@@ -38,7 +39,7 @@ func (s *Sink) whyNotCreatable(ctx context.Context, name topicName) string {
 			return "topics.create is false"
 		case s.opt.Topics.Create && !isDenied(s.admin.namespace(ctx, name.namespace)):
 			return ""
-		case s.opt.Topics.Partitions > 1 && !internal:
+		case s.opt.Topics.Partitions > 1 && !internal && s.requireAutoPartitions(ctx, name) != nil:
 			return "the role is not allowed to create it"
 		}
 	}
@@ -124,7 +125,7 @@ func (k topicKeeper) run(ctx context.Context) {
 		topics, err := k.sink.opt.ListTopics(ctx)
 		delay = max(keepInterval, 20*time.Since(began)) // spares a source with many tables
 		needed := err != nil
-		namespaces, names := targets(append(topics, k.sink.opt.CheckTopics...))
+		namespaces, names := targets(slices.Concat(topics, k.sink.opt.CheckTopics))
 		for _, ns := range namespaces {
 			names = append(names, newTopicName(ns, dedupTestTopic))
 		}

@@ -61,12 +61,16 @@ func (v *survey) run(ctx context.Context, names []topicName) error {
 		return err
 	}
 	autoCreates, _ := v.sink.autoCreates(ctx, v.Name) // without access, all topics are listed
+	createsData := autoCreates && v.sink.opt.Topics.Create && names[0].local == dedupTestTopic
+	if createsData && v.sink.opt.Topics.Partitions > 1 {
+		createsData = v.sink.requireAutoPartitions(ctx, names[0]) == nil
+	}
 	v.Topics = make([]pulsarsetup.Topic, len(names))
 	var group errgroup.Group
 	group.SetLimit(maxConcurrentRecounts)
 	for i, name := range names {
 		t := &v.Topics[i]
-		*t = v.describe(name, autoCreates)
+		*t = v.describe(name, autoCreates, createsData)
 		group.Go(func() error { return v.inspect(ctx, name, t, i > maxSurveyedTables) })
 	}
 	if err := group.Wait(); err != nil {
@@ -119,7 +123,8 @@ func (v *survey) note(err error) error {
 	return nil
 }
 
-func (v *survey) describe(name topicName, autoCreates bool) pulsarsetup.Topic {
+// describe takes whether the broker creates internal topics, and data topics as configured.
+func (v *survey) describe(name topicName, autoCreates, createsData bool) pulsarsetup.Topic {
 	s := v.sink
 	t := pulsarsetup.Topic{Name: name.full, Creatable: autoCreates}
 	switch {
@@ -133,7 +138,7 @@ func (v *survey) describe(name topicName, autoCreates bool) pulsarsetup.Topic {
 		t.Use = pulsarsetup.Stream
 	}
 	t.Partitions = s.opt.Topics.Partitions
-	t.Creatable = autoCreates && s.opt.Topics.Create && t.Partitions <= 1
+	t.Creatable = createsData
 	return t
 }
 

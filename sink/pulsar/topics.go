@@ -112,7 +112,7 @@ func (s *Sink) ensureTopic(ctx context.Context, back backend, name topicName) (i
 	case isDenied(err) && want <= 1:
 		return autoCreate(ctx, back.partitions, name, want)
 	case isDenied(err):
-		return 0, missingTopic(name, "the role is not allowed to create it", pulsarsetup.Create(name.full, want)+", or use a tenant admin role")
+		return s.autoCreatePartitioned(ctx, name)
 	case isStatus(err, http.StatusNotFound):
 		return 0, missingNamespace(name.namespace, err)
 	case err != nil:
