@@ -36,6 +36,8 @@ HOME_DIR=${PULSAR_SERVERS_HOME:-$CACHE/pulsar-servers}/$VERSION
 HEAP=${PULSAR_HEAP:-512m} MEMBER_HEAP=${PULSAR_MEMBER_HEAP:-256m} JAVA_OPTS=${PULSAR_JAVA_OPTS:-$JVM_FLAGS}
 CLUSTER=standalone
 START_TIMEOUT=${START_TIMEOUT:-600}
+# Pulsar 5 needs a newer Java than the other servers.
+[[ $VERSION != 5.* ]] || JAVA=$("${BASH_SOURCE[0]%/*}/tool.sh" java)
 
 write_pom() { # ARTIFACT, and more dependencies on standard input
   pom pulsar
@@ -49,6 +51,9 @@ write_pom() { # ARTIFACT, and more dependencies on standard input
   if [[ $VERSION = 3.* ]]; then
     # Without Pulsar's own version pins, Maven takes many minutes to resolve version ranges.
     dependency org.apache.pulsar pulsar "$VERSION" <<<'<type>pom</type><scope>import</scope>'
+  elif [[ $VERSION = 5.* ]]; then
+    # Maven would pick annotations that are older than Pulsar's jackson-databind.
+    dependency com.fasterxml.jackson.core jackson-annotations 2.21 </dev/null
   else
     # Later releases of pulsar-opentelemetry do not resolve, and the proxy would get too old a jackson-core.
     dependency org.apache.pulsar pulsar-opentelemetry 4.0.0 </dev/null
@@ -60,6 +65,7 @@ write_pom() { # ARTIFACT, and more dependencies on standard input
     exclusion org.apache.pulsar jetcd-core-shaded
     exclusion io.kubernetes '*'
     exclusion io.grpc grpc-xds
+    [[ $VERSION != 5.* ]] || exclusion org.apache.distributedlog '*'
     echo '</exclusions>'
   } | dependency org.apache.pulsar "$1" "$VERSION"
   cat
@@ -467,7 +473,7 @@ case $command in
     exit
     ;;
   cluster) [ $# -ge 3 ] || usage; cluster "$@"; exit ;;
-  fetch) fetch; [[ $VERSION = 3.* ]] || fetch_proxy; exit ;;
+  fetch) fetch; [[ $VERSION != 4.* ]] || fetch_proxy; exit ;;
   classpath) fetch; cat "$HOME_DIR/classpath"; exit ;;
   stop | kill | restart | pause | resume | wipe | admin) [ $# -ge 1 ] || usage ;;
   *) usage ;;

@@ -2,7 +2,7 @@
 # Installs a pinned tool into the cache directory and prints its path.
 #
 #   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd   from conda-forge
-#   tool.sh docker-compose|postgres                       from conda-forge
+#   tool.sh docker-compose|postgres|java                  from conda-forge
 #   tool.sh haproxy|galera                                from Debian bookworm; galera is a library
 #   tool.sh wordpress|zabbix                              from Debian bookworm; directories of PHP and SQL files
 #   tool.sh mysqlrouter                                   from Debian sid
@@ -17,6 +17,7 @@ case ${1:-} in
   helm) package=kubernetes-helm=4.2.0 ;;
   docker-compose) package=docker-compose=2.39.2 ;;
   postgres) package=postgresql=17.10 ;;
+  java) package=openjdk=25.0.2 path=lib/jvm/bin/java ;;
   kubectl) package=kubernetes-client=1.34.3 ;;
   kube-apiserver) package=kubernetes-server=1.34.3 ;;
   etcd) package=etcd=3.4.16 ;;

@@ -35,10 +35,10 @@ func TestChaos(t *testing.T) {
 	runChaos(t, s)
 }
 
-// TestOlderBrokers runs the kill loop against a single broker of each older release.
-func TestOlderBrokers(t *testing.T) {
+// TestOtherBrokerVersions runs the kill loop against a single broker of each older or newer release.
+func TestOtherBrokerVersions(t *testing.T) {
 	testenv.FullOnly(t)
-	for name, sinks := range map[string][]string{"kafka-2.8.2": kafkaSinks, "kafka-3.9.1": kafkaSinks, "pulsar-3.0.7": pulsarSinks} {
+	for name, sinks := range map[string][]string{"kafka-2.8.2": kafkaSinks, "kafka-3.9.1": kafkaSinks, "pulsar-3.0.7": pulsarSinks, "pulsar-5.0.1": pulsarSinks} {
 		t.Run(name, func(t *testing.T) {
 			s := readSettings(t, 8)
 			s.sinks, s.brokers, s.idlePeriods = sinks, 1, 0
