@@ -3,7 +3,7 @@ package main
 const replicationTest = "-tags integration -run TestOnlyReplicatorsAreFenced ./sink/pulsar"
 
 var pulsarMutants = []mutant{
-	{"I8", "Pulsar: only the lease holder fences", "sink/pulsar/wire/producer.go",
+	{"I8", "Pulsar: only the lease holder fences", "sink/pulsar/wire/producer_open.go",
 		"p.heldBySameName(refusal)) && p.owner() == nil", "p.heldBySameName(refusal))", replicationTest},
 	{"I14", "Pulsar: another application's producer is not fenced", "sink/pulsar/replication.go",
 		" || len(stats.Publishers) > 0", "", replicationTest},

@@ -44,6 +44,9 @@ func (c *Client) answerChallenge(send func(typ int, body []byte) error) error {
 }
 
 func (c *Client) authResponse(token string) []byte {
-	data := appendText(appendText(nil, 1, c.authMethod()), 2, token)
-	return appendNum(appendData(appendText(nil, 1, clientVersion), 2, data), 3, protocolVersion)
+	data := appendText(nil, credentialsAuthMethodName, c.authMethod())
+	data = appendText(data, credentialsAuthData, token)
+	b := appendText(nil, authClientVersion, clientVersion)
+	b = appendData(b, authResponse, data)
+	return appendNum(b, authProtocolVersion, protocolVersion)
 }

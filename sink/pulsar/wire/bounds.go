@@ -92,7 +92,9 @@ func (r *scanner) locate(at int64, compacted bool) (last, next Position, err err
 func (r *scanner) span(consumer uint64) (last, next Position, err error) {
 	last.Ledger, last.Entry, err = r.lastPosition(consumer)
 	if err == nil {
-		err = r.id.parse(r.f.bytes(3))
+		err = r.id.parse(r.f.bytes(lastAnswerConsumerMarkDeletePosition))
 	}
-	return last, Position{r.id.int(1, -1), r.id.int(2, -1) + 1}, err
+	next = r.id.position()
+	next.Entry++
+	return last, next, err
 }

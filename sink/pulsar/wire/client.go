@@ -245,9 +245,10 @@ func (c *Client) partitions(ctx context.Context, topic string, create bool) (int
 		return 0, err
 	}
 	id := c.ids.Add(1)
-	b := appendNum(appendText(nil, 1, topic), 2, id)
+	b := appendText(nil, partitionedTopic, topic)
+	b = appendNum(b, partitionedRequestID, id)
 	if !create {
-		b = appendNum(b, 6, 0) // metadata_auto_creation_enabled
+		b = appendBool(b, partitionedMetadataAutoCreationEnabled, false)
 	}
 	a, err := n.request(ctx, "getting the partition count of", topic, cmdPartitionedMetadata, id, b)
 	if err != nil {
@@ -270,9 +271,10 @@ func (c *Client) lookup(ctx context.Context, topic string) (*conn, error) {
 	authoritative := false
 	for range maxRedirects {
 		id := c.ids.Add(1)
-		b := appendNum(appendText(nil, 1, topic), 2, id)
+		b := appendText(nil, lookupTopic, topic)
+		b = appendNum(b, lookupRequestID, id)
 		if authoritative {
-			b = appendNum(b, 3, 1)
+			b = appendBool(b, lookupAuthoritative, true)
 		}
 		a, err := n.request(ctx, op, topic, cmdLookup, id, b)
 		if err != nil {

@@ -35,24 +35,23 @@ type Decoder struct {
 type metadataLayout struct{ properties, key, keyIsBase64 protowire.Number }
 
 var (
-	entryLayout   = metadataLayout{properties: 4, key: 6, keyIsBase64: 17}
-	batchedLayout = metadataLayout{properties: 1, key: 2, keyIsBase64: 6}
+	entryLayout   = metadataLayout{properties: metadataProperties, key: metadataPartitionKey, keyIsBase64: metadataPartitionKeyB64Encoded}
+	batchedLayout = metadataLayout{properties: singleProperties, key: singlePartitionKey, keyIsBase64: singlePartitionKeyB64Encoded}
 )
 
 // Decode visits the messages of an entry, except those that compaction removed.
 func (d *Decoder) Decode(e *Stored, visit func(*sink.Record) error) error {
-	const publishTime, compression, uncompressedSize, batchSize, schemaVersion = 3, 8, 9, 11, 16
-	const payloadSize, compactedOut = 3, 4
 	f := &d.metadata
 	if err := f.parse(e.Metadata); err != nil {
 		return err
 	}
-	d.record.Time, d.record.SchemaVersion = f.int(publishTime, 0), f.bytes(schemaVersion)
-	payload, err := d.decompress(f.uint(compression), e.Payload, f.uint(uncompressedSize))
+	d.record.Time = f.int(metadataPublishTime, 0)
+	d.record.SchemaVersion = f.bytes(metadataSchemaVersion)
+	payload, err := d.decompress(f.uint(metadataCompression), e.Payload, f.uint(metadataUncompressedSize))
 	if err != nil {
 		return fmt.Errorf("decompress entry %d:%d: %w", e.Ledger, e.Entry, err)
 	}
-	count := f.int(batchSize, -1)
+	count := f.int(metadataNumMessagesInBatch, -1)
 	if count < 0 {
 		return d.emit(entryLayout, e.Metadata, payload, visit)
 	}
@@ -62,15 +61,15 @@ func (d *Decoder) Decode(e *Stored, visit func(*sink.Record) error) error {
 		}
 		metadata := payload[4:][:binary.BigEndian.Uint32(payload)]
 		payload = payload[4+len(metadata):]
-		if f.parse(metadata) != nil || f.uint(payloadSize) > uint64(len(payload)) {
+		if f.parse(metadata) != nil || f.uint(singlePayloadSize) > uint64(len(payload)) {
 			return errMalformed
 		}
-		if f.uint(compactedOut) == 0 {
-			if err := d.emit(batchedLayout, metadata, payload[:f.uint(payloadSize)], visit); err != nil {
+		if f.uint(singleCompactedOut) == 0 {
+			if err := d.emit(batchedLayout, metadata, payload[:f.uint(singlePayloadSize)], visit); err != nil {
 				return err
 			}
 		}
-		payload = payload[f.uint(payloadSize):]
+		payload = payload[f.uint(singlePayloadSize):]
 	}
 	return nil
 }
@@ -101,7 +100,7 @@ func (f *fields) appendProperties(dst []sink.Header, message []byte, field proto
 			if err := f.parse(property); err != nil {
 				return nil, err
 			}
-			dst = append(dst, sink.Header{Name: string(f.bytes(1)), Value: f.bytes(2)})
+			dst = append(dst, sink.Header{Name: string(f.bytes(propertyKey)), Value: f.bytes(propertyValue)})
 		}
 		message = message[n+protowire.ConsumeFieldValue(number, kind, message[n:]):]
 	}

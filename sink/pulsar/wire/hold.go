@@ -55,7 +55,10 @@ func (c *Client) Release(ctx context.Context, topic string, before time.Time) er
 		}
 		request := c.ids.Add(1)
 		r.seeking = true
-		return r.call(cmdSeek, request, appendNum(appendNum(appendNum(nil, 1, holdConsumer), 2, request), 4, uint64(before.UnixMilli())))
+		b := appendNum(nil, seekConsumerID, holdConsumer)
+		b = appendNum(b, seekRequestID, request)
+		b = appendNum(b, seekMessagePublishTime, uint64(before.UnixMilli()))
+		return r.call(cmdSeek, request, b)
 	})
 }
 
@@ -106,7 +109,6 @@ func (c *Client) onSubscription(ctx context.Context, topic, name string, use fun
 // Only positions say whether an entry will arrive. The broker's count of the backlog drifts
 // after a seek, and stays wrong until the topic is unloaded.
 func (r *scanner) backlog(sample int64) (b Backlog, err error) {
-	const publishTimeField = 3
 	last, next, err := r.span(holdConsumer)
 	if err != nil || last.Entry < 0 || last.Before(next) {
 		return b, err
@@ -114,7 +116,7 @@ func (r *scanner) backlog(sample int64) (b Backlog, err error) {
 	var read int64
 	for need := 1; !last.Before(next) && read < sample && b.Bytes < sampledBytes; read++ {
 		// A batch takes a permit for each of its messages.
-		if err := r.send(cmdFlow, appendNum(appendNum(nil, 1, holdConsumer), 2, uint64(need))); err != nil {
+		if err := r.flow(holdConsumer, need); err != nil {
 			return b, err
 		}
 		e, size, err := r.receive(holdConsumer)
@@ -122,7 +124,7 @@ func (r *scanner) backlog(sample int64) (b Backlog, err error) {
 			return b, err
 		}
 		if read == 0 {
-			b.Oldest = time.UnixMilli(r.f.int(publishTimeField, 0))
+			b.Oldest = time.UnixMilli(r.f.int(metadataPublishTime, 0))
 		}
 		b.Bytes, b.Messages = b.Bytes+int64(size), b.Messages+int64(e.Messages)
 		need, next = e.Messages, Position{e.Ledger, e.Entry + 1}
@@ -130,15 +132,16 @@ func (r *scanner) backlog(sample int64) (b Backlog, err error) {
 	if last.Before(next) {
 		return b, nil
 	}
-	const entriesField = 15
 	request := r.c.ids.Add(1)
-	if err := r.send(cmdConsumerStats, appendNum(appendNum(nil, 1, request), 4, holdConsumer)); err != nil {
+	body := appendNum(nil, statsRequestID, request)
+	body = appendNum(body, statsConsumerID, holdConsumer)
+	if err := r.send(cmdConsumerStats, body); err != nil {
 		return b, err
 	}
-	if _, err := r.await(cmdConsumerStatsAnswer, 1, request); err != nil {
+	if _, err := r.await(cmdConsumerStatsAnswer, statsAnswerRequestID, request); err != nil {
 		return b, err
 	}
-	entries := max(r.f.int(entriesField, 0), read+1)
+	entries := max(r.f.int(statsAnswerMsgBacklog, 0), read+1)
 	b.Messages, b.Bytes = b.Messages*entries/read, b.Bytes/read*entries
 	return b, nil
 }
@@ -147,15 +150,15 @@ func (r *scanner) backlog(sample int64) (b Backlog, err error) {
 // connection blocks nobody. A new one starts at the earliest or after the latest message.
 func (r *scanner) subscribeDurably(consumer uint64, name string, fromStart bool) error {
 	request := r.c.ids.Add(1)
-	b := appendText(nil, 1, r.topic)
-	b = appendText(b, 2, name)
-	b = appendNum(b, 3, 2)
-	b = appendNum(b, 4, consumer)
-	b = appendNum(b, 5, request)
+	b := appendText(nil, subscribeTopic, r.topic)
+	b = appendText(b, subscribeSubscription, name)
+	b = appendNum(b, subscribeSubType, subTypeFailover)
+	b = appendNum(b, subscribeConsumerID, consumer)
+	b = appendNum(b, subscribeRequestID, request)
 	if fromStart {
-		b = appendNum(b, 13, 1)
+		b = appendNum(b, subscribeInitialPosition, positionEarliest)
 	} else {
-		b = appendNum(b, 15, 0) // do not create the topic
+		b = appendBool(b, subscribeForceTopicCreation, false)
 	}
 	return r.call(cmdSubscribe, request, b)
 }
@@ -165,5 +168,8 @@ func (r *scanner) acknowledgeUpTo(consumer uint64, ledger, entry int64) error {
 	if entry < 0 {
 		return nil
 	}
-	return r.send(cmdAck, appendData(appendNum(appendNum(nil, 1, consumer), 2, 1), 3, messageID(ledger, entry)))
+	b := appendNum(nil, ackConsumerID, consumer)
+	b = appendNum(b, ackAckType, ackCumulative)
+	b = appendData(b, ackMessageID, messageID(ledger, entry))
+	return r.send(cmdAck, b)
 }

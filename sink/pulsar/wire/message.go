@@ -3,7 +3,6 @@ package wire
 import (
 	"encoding/base64"
 	"encoding/binary"
-	"hash/crc32"
 	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -63,21 +62,20 @@ func (e *Encoder) Encode(dst *Message, id int64, src *sink.Message) {
 	e.chunk = e.encode(dst, e.chunk, id, src)
 }
 
-// encode appends to b and returns it. Field numbers: MessageMetadata and
-// SingleMessageMetadata in PulsarApi.proto.
+// encode appends to b and returns it.
 func (e *Encoder) encode(dst *Message, b []byte, id int64, src *sink.Message) []byte {
 	*dst = Message{ID: id}
 	start := len(b)
 	if !e.Batching {
 		for i := range src.Headers {
-			b = appendHeader(b, 4, &src.Headers[i])
+			b = appendHeader(b, metadataProperties, &src.Headers[i])
 		}
-		b = appendKey(b, 6, 17, src)
+		b = appendKey(b, metadataPartitionKey, metadataPartitionKeyB64Encoded, src)
 		if src.Time > 0 {
-			b = appendNum(b, 12, uint64(src.Time))
+			b = appendNum(b, metadataEventTime, uint64(src.Time))
 		}
 		if src.Value == nil {
-			b = appendNum(b, 25, 1)
+			b = appendBool(b, metadataNullValue, true)
 		}
 		dst.meta = int32(len(b) - start)
 		b = append(b, src.Value...)
@@ -86,22 +84,22 @@ func (e *Encoder) encode(dst *Message, b []byte, id int64, src *sink.Message) []
 	}
 	b = append(b, 0, 0, 0, 0)
 	for i := range src.Headers {
-		b = appendHeader(b, 1, &src.Headers[i])
+		b = appendHeader(b, singleProperties, &src.Headers[i])
 	}
-	b = appendKey(b, 2, 6, src)
-	b = appendNum(b, 3, uint64(len(src.Value)))
+	b = appendKey(b, singlePartitionKey, singlePartitionKeyB64Encoded, src)
+	b = appendNum(b, singlePayloadSize, uint64(len(src.Value)))
 	if src.Time > 0 {
-		b = appendNum(b, 5, uint64(src.Time))
+		b = appendNum(b, singleEventTime, uint64(src.Time))
 	}
-	b = appendNum(b, 8, uint64(id))
+	b = appendNum(b, singleSequenceID, uint64(id))
 	if src.Value == nil {
-		b = appendNum(b, 9, 1)
+		b = appendBool(b, singleNullValue, true)
 	}
 	binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-4))
 	dst.meta = int32(len(b) - start)
 	b = append(b, src.Value...)
 	at := len(b)
-	b = appendKey(b, 6, 17, src)
+	b = appendKey(b, metadataPartitionKey, metadataPartitionKeyB64Encoded, src)
 	dst.key = int32(len(b) - at)
 	dst.data = b[start:len(b):len(b)]
 	return b
@@ -110,14 +108,14 @@ func (e *Encoder) encode(dst *Message, b []byte, id int64, src *sink.Message) []
 // appendHeader appends a KeyValue.
 func appendHeader(b []byte, n protowire.Number, h *sink.Header) []byte {
 	if size := 4 + len(h.Name) + len(h.Value); size < 1<<7 { // all lengths are of one byte
-		b = append(b, byte(n<<3|2), byte(size), 1<<3|2, byte(len(h.Name)))
-		b = append(append(b, h.Name...), 2<<3|2, byte(len(h.Value)))
+		b = append(b, byte(n<<3|lengthDelimited), byte(size), propertyKey<<3|lengthDelimited, byte(len(h.Name)))
+		b = append(append(b, h.Name...), propertyValue<<3|lengthDelimited, byte(len(h.Value)))
 		return append(b, h.Value...)
 	}
 	b = protowire.AppendTag(b, n, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(2+protowire.SizeBytes(len(h.Name))+protowire.SizeBytes(len(h.Value))))
-	b = appendText(b, 1, h.Name)
-	return appendData(b, 2, h.Value)
+	b = appendText(b, propertyKey, h.Name)
+	return appendData(b, propertyValue, h.Value)
 }
 
 func appendKey(b []byte, n, flag protowire.Number, m *sink.Message) []byte {
@@ -131,108 +129,7 @@ func appendKey(b []byte, n, flag protowire.Number, m *sink.Message) []byte {
 	b = protowire.AppendTag(b, n, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(base64.StdEncoding.EncodedLen(len(key))))
 	b = base64.StdEncoding.AppendEncode(b, key)
-	return appendNum(b, flag, 1)
-}
-
-// fixedFields encodes the metadata that all entries of a producer share.
-func fixedFields(o *ProducerOptions) []byte {
-	b := appendText(nil, 1, o.Name)
-	if o.Batching {
-		// A Key_Shared subscription routes a whole entry by its ordering key, or else
-		// by its first key. A constant keeps every key's messages in order (I4).
-		b = appendText(b, 18, o.Topic)
-	}
-	return b
-}
-
-// composer writes entries into a connection's buffer. One goroutine at a time.
-type composer struct {
-	buf  []byte // what goes to the broker next
-	raw  []byte // a batch before compression
-	comp compressor
-}
-
-// entry appends the SEND of msgs, as a batch if so asked, and returns the size that the broker's limits
-// are about: metadata and payload. If that is above limit nothing is appended.
-//
-//	[total][command size][BaseCommand SEND][0x0e01][CRC-32C of what follows][metadata size][MessageMetadata][payload]
-func (w *composer) entry(p *Producer, pid uint64, msgs []Message, publishTime int64, limit int) (int, error) {
-	first, last := &msgs[0], &msgs[len(msgs)-1]
-	payload, plain := first.data[first.meta:], 0
-	if p.o.Batching {
-		payload = nil
-		for i := range msgs {
-			plain += msgs[i].Size()
-		}
-		if p.compression != compressNone {
-			if cap(w.raw) > keepBuffer {
-				w.raw = nil
-			}
-			w.raw = w.raw[:0]
-			for i := range msgs {
-				w.raw = append(w.raw, msgs[i].body()...)
-			}
-			payload = w.raw
-		}
-	} else {
-		plain = len(payload)
-	}
-	compressed, typ, err := w.comp.compress(p.compression, payload)
-	if err != nil {
-		return 0, err
-	}
-
-	start := len(w.buf)
-	b := append(w.buf, 0, 0, 0, 0, 0, 0, 0, 0)
-	b = append(b, 1<<3, cmdSend, cmdSend<<3|2, 0)
-	send := len(b)
-	b = appendNum(b, 1, pid)
-	b = appendNum(b, 2, uint64(first.ID))
-	if p.o.Batching {
-		b = appendNum(b, 3, uint64(len(msgs)))
-		b = appendNum(b, 6, uint64(last.ID))
-	}
-	b[send-1] = byte(len(b) - send) // at most 4 fields of 11 bytes
-	binary.BigEndian.PutUint32(b[start+4:], uint32(len(b)-start-8))
-
-	b = append(b, 0x0e, 0x01, 0, 0, 0, 0)
-	checked := len(b)
-	b = append(b, 0, 0, 0, 0)
-	b = append(b, p.fixedFields...)
-	b = appendNum(b, 2, uint64(first.ID))
-	b = appendNum(b, 3, uint64(publishTime))
-	if !p.o.Batching {
-		b = append(b, first.data[:first.meta]...)
-	} else {
-		// Like other clients, use the first key for the entry.
-		b = append(b, first.data[first.Size():]...)
-		b = appendNum(b, 11, uint64(len(msgs)))
-		b = appendNum(b, 24, uint64(last.ID))
-	}
-	if first.SchemaVersion != nil {
-		b = appendText(b, 16, string(*first.SchemaVersion))
-	}
-	if typ != compressNone {
-		b = appendNum(b, 8, uint64(typ))
-	}
-	b = appendNum(b, 9, uint64(plain))
-	binary.BigEndian.PutUint32(b[checked:], uint32(len(b)-checked-4))
-	if p.o.Batching && p.compression == compressNone {
-		for i := range msgs {
-			b = append(b, msgs[i].body()...)
-		}
-	} else {
-		b = append(b, compressed...)
-	}
-	size := len(b) - checked - 4
-	w.buf = b
-	if size > limit {
-		w.buf = b[:start]
-		return size, nil
-	}
-	binary.BigEndian.PutUint32(b[start:], uint32(len(b)-start-4))
-	binary.BigEndian.PutUint32(b[checked-4:], crc32.Checksum(b[checked:], castagnoli))
-	return size, nil
+	return appendBool(b, flag, true)
 }
 
 // NewMessage returns a message of an unbatched producer with nothing but a payload.

@@ -10,50 +10,18 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// Types of commands; the command's body is the field of the same number
-// (PulsarApi.proto, BaseCommand).
-const (
-	cmdConnect             = 2
-	cmdConnected           = 3
-	cmdSubscribe           = 4
-	cmdProducer            = 5
-	cmdSend                = 6
-	cmdSendReceipt         = 7
-	cmdSendError           = 8
-	cmdMessage             = 9
-	cmdAck                 = 10
-	cmdFlow                = 11
-	cmdUnsubscribe         = 12
-	cmdSuccess             = 13
-	cmdError               = 14
-	cmdCloseProducer       = 15
-	cmdCloseConsumer       = 16
-	cmdProducerSuccess     = 17
-	cmdPing                = 18
-	cmdPong                = 19
-	cmdPartitionedMetadata = 21
-	cmdPartitionedAnswer   = 22
-	cmdLookup              = 23
-	cmdLookupAnswer        = 24
-	cmdConsumerStats       = 25
-	cmdConsumerStatsAnswer = 26
-	cmdSeek                = 28
-	cmdGetLastMessageID    = 29
-	cmdLastMessageID       = 30
-	cmdAuthChallenge       = 36
-	cmdAuthResponse        = 37
-)
-
 const (
 	protocolVersion = 19 // the newest without cluster migration (ProtocolVersion)
 	clientVersion   = "binlogmq-wire"
+
+	// lengthDelimited is protowire.BytesType, for the tags that hot paths write as one byte.
+	lengthDelimited = 2
 
 	// maxFrame bounds a command from the broker. Producers receive only small
 	// ones, the largest being error messages.
 	maxFrame = 64 << 10
 
-	// frameRoom is how far a broker's frames may exceed its maxMessageSize
-	// (Commands.MESSAGE_SIZE_FRAME_PADDING). We keep below maxMessageSize itself.
+	// defaultMaxMessage applies if the broker announces no max_message_size.
 	defaultMaxMessage = 5 << 20
 )
 
@@ -97,13 +65,16 @@ func (f *fields) parse(b []byte) error {
 	return nil
 }
 
+// has reports whether a varint field is present.
+func (f *fields) has(n protowire.Number) bool { return f.nums&(1<<n) != 0 }
+
 // uint returns a varint field, 0 if absent.
 func (f *fields) uint(n protowire.Number) uint64 { return uint64(f.int(n, 0)) }
 
 // int returns a varint field as a signed number, or the default if it is
 // absent.
 func (f *fields) int(n protowire.Number, absent int64) int64 {
-	if f.nums&(1<<n) == 0 {
+	if !f.has(n) {
 		return absent
 	}
 	return int64(f.num[n])
@@ -123,6 +94,11 @@ func (f *fields) text(n protowire.Number) string {
 	return string(b[:min(len(b), 2000)])
 }
 
+// position interprets f as a MessageIdData. Absent parts are -1.
+func (f *fields) position() Position {
+	return Position{f.int(idLedgerID, -1), f.int(idEntryID, -1)}
+}
+
 // parseCommand splits a BaseCommand into its type and its body.
 func parseCommand(b []byte) (typ int, body []byte, err error) {
 	var at protowire.Number
@@ -133,7 +109,7 @@ func parseCommand(b []byte) (typ int, body []byte, err error) {
 		}
 		b = b[n:]
 		switch {
-		case num == 1 && wt == protowire.VarintType:
+		case num == baseType && wt == protowire.VarintType:
 			var v uint64
 			if v, n = protowire.ConsumeVarint(b); v > 1<<16 {
 				return 0, nil, errMalformed
@@ -185,6 +161,10 @@ func appendNum(b []byte, n protowire.Number, v uint64) []byte {
 	return protowire.AppendVarint(protowire.AppendTag(b, n, protowire.VarintType), v)
 }
 
+func appendBool(b []byte, n protowire.Number, v bool) []byte {
+	return appendNum(b, n, protowire.EncodeBool(v))
+}
+
 func appendText(b []byte, n protowire.Number, v string) []byte {
 	return protowire.AppendString(protowire.AppendTag(b, n, protowire.BytesType), v)
 }
@@ -195,10 +175,10 @@ func appendData(b []byte, n protowire.Number, v []byte) []byte {
 
 // appendCommand appends a frame that holds a command and nothing else.
 func appendCommand(b []byte, typ int, body []byte) []byte {
-	size := protowire.SizeTag(1) + protowire.SizeVarint(uint64(typ)) +
+	size := protowire.SizeTag(baseType) + protowire.SizeVarint(uint64(typ)) +
 		protowire.SizeTag(protowire.Number(typ)) + protowire.SizeBytes(len(body))
 	b = binary.BigEndian.AppendUint32(b, uint32(size+4))
 	b = binary.BigEndian.AppendUint32(b, uint32(size))
-	b = appendNum(b, 1, uint64(typ))
+	b = appendNum(b, baseType, uint64(typ))
 	return appendData(b, protowire.Number(typ), body)
 }

@@ -7,13 +7,6 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-const (
-	cmdGetSchema               = 34
-	cmdGetSchemaAnswer         = 35
-	cmdGetOrCreateSchema       = 39
-	cmdGetOrCreateSchemaAnswer = 40
-)
-
 // SchemaVersion is the broker's opaque name for one of a topic's schemas.
 type SchemaVersion string
 
@@ -26,7 +19,7 @@ func (c *Client) RegisterSchema(ctx context.Context, topic, definition string) (
 // AddSchema is like RegisterSchema, for a schema of any type.
 func (c *Client) AddSchema(ctx context.Context, topic string, s sink.Schema) (SchemaVersion, error) {
 	f, err := c.schemaRequest(ctx, "registering a schema for", topic, cmdGetOrCreateSchema, cmdGetOrCreateSchemaAnswer, encodeSchema(s))
-	return SchemaVersion(f.bytes(4)), err
+	return SchemaVersion(f.bytes(createSchemaAnswerSchemaVersion)), err
 }
 
 // LatestSchema returns a topic's newest schema. It is zero if there is none.
@@ -49,7 +42,7 @@ func (c *Client) readSchema(ctx context.Context, topic string, version []byte) (
 	if err != nil {
 		return sink.Schema{}, err
 	}
-	return decodeSchema(answer.bytes(4))
+	return decodeSchema(answer.bytes(getSchemaAnswerSchema))
 }
 
 // schemaRequest runs either schema command, whose layouts match. It has its own
@@ -63,18 +56,19 @@ func (c *Client) schemaRequest(ctx context.Context, op, topic string, command, a
 	defer r.close()
 	err = r.do(ctx, func() error {
 		request := c.ids.Add(1)
-		body := appendText(appendNum(nil, 1, request), 2, topic)
+		body := appendNum(nil, getSchemaRequestID, request)
+		body = appendText(body, getSchemaTopic, topic)
 		if argument != nil {
-			body = appendData(body, 3, argument)
+			body = appendData(body, getSchemaSchemaVersion, argument) // or CommandGetOrCreateSchema.schema
 		}
 		if err := r.send(command, body); err != nil {
 			return err
 		}
-		_, err := r.await(answer, 1, request)
+		_, err := r.await(answer, getSchemaAnswerRequestID, request)
 		return err
 	})
-	if code := r.f.int(2, -1); err == nil && code >= 0 {
-		err = &Error{Code: int(code), Op: op, Topic: topic, Broker: r.n.addr.broker, Message: r.f.text(3)}
+	if code := r.f.int(getSchemaAnswerErrorCode, -1); err == nil && code >= 0 {
+		err = &Error{Code: int(code), Op: op, Topic: topic, Broker: r.n.addr.broker, Message: r.f.text(getSchemaAnswerErrorMessage)}
 	}
 	if err != nil {
 		return new(fields), err

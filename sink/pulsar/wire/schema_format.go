@@ -6,15 +6,8 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// Fields of the message Schema in PulsarApi.proto, and values of its type.
-const (
-	schemaName, schemaData, schemaType, schemaProperties = 1, 3, 4, 5
-
-	noSchema, keyValueSchema = 0, 15
-)
-
 var (
-	schemaNumbers = map[sink.SchemaType]uint64{sink.StringSchema: 1, sink.JSONSchema: 2, sink.AvroSchema: 4}
+	schemaNumbers = map[sink.SchemaType]uint64{sink.StringSchema: typeString, sink.JSONSchema: typeJSON, sink.AvroSchema: typeAvro}
 	schemaNames   = map[sink.SchemaType]string{sink.StringSchema: "STRING", sink.JSONSchema: "JSON", sink.AvroSchema: "AVRO", sink.BytesSchema: "BYTES"}
 )
 
@@ -29,7 +22,7 @@ const (
 func encodeSchema(s sink.Schema) []byte {
 	b := appendText(nil, schemaName, "")
 	if !s.IsKeyValue() {
-		b = appendText(b, schemaData, s.Definition)
+		b = appendText(b, schemaSchemaData, s.Definition)
 		return appendNum(b, schemaType, schemaNumbers[s.Type])
 	}
 	var data []byte
@@ -37,8 +30,8 @@ func encodeSchema(s sink.Schema) []byte {
 		data = binary.BigEndian.AppendUint32(data, uint32(len(definition)))
 		data = append(data, definition...)
 	}
-	b = appendData(b, schemaData, data)
-	b = appendNum(b, schemaType, keyValueSchema)
+	b = appendData(b, schemaSchemaData, data)
+	b = appendNum(b, schemaType, typeKeyValue)
 	for _, p := range [][2]string{{keyTypeProperty, schemaNames[s.Key.Type]}, {valueTypeProperty, schemaNames[s.Type]}, {encodingProperty, separated}} {
 		b = appendHeader(b, schemaProperties, &sink.Header{Name: p[0], Value: []byte(p[1])})
 	}
@@ -47,11 +40,11 @@ func encodeSchema(s sink.Schema) []byte {
 
 func decodeSchema(b []byte) (s sink.Schema, _ error) {
 	var f fields
-	if err := f.parse(b); err != nil || f.uint(schemaType) == noSchema {
+	if err := f.parse(b); err != nil || f.uint(schemaType) == typeNone {
 		return s, err
 	}
-	data := f.bytes(schemaData)
-	if f.uint(schemaType) != keyValueSchema {
+	data := f.bytes(schemaSchemaData)
+	if f.uint(schemaType) != typeKeyValue {
 		return sink.Schema{Definition: string(data), Type: typeOf(schemaNumbers, f.uint(schemaType))}, nil
 	}
 	list, err := f.appendProperties(nil, b, schemaProperties)

@@ -1,0 +1,139 @@
+package wire
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+)
+
+// wakeWriter puts p into its connection's list unless it is there. p.mu is held.
+func (p *Producer) wakeWriter() {
+	if p.conn != nil && !p.ready && p.queue.Len() > 0 {
+		p.ready = true
+		p.conn.enqueue(p)
+	}
+}
+
+// plan is what a producer sends in one turn.
+type plan struct {
+	msgs    []Message
+	entries []planned
+}
+
+// plan chooses the entries of a turn and counts them as sent. p.mu is held.
+func (p *Producer) plan(l *plan) {
+	for p.sent == p.skipped && p.sent < p.queue.Len() && p.queue.Slot(p.sent).ID <= p.last {
+		p.skipped++
+		p.sent++
+	}
+	bytes := 0
+	for p.sent < p.queue.Len() {
+		if p.alone && p.entries.Len() > 0 {
+			break
+		}
+		p.alone = false
+		if bytes >= turnBytes || len(l.msgs) >= turnMessages {
+			p.ready = true
+			p.conn.enqueue(p) // others first
+			return
+		}
+		n, size := 1, p.queue.Slot(p.sent).Size()
+		if p.o.Batching {
+			if n, size = p.batch(); n == 0 {
+				break
+			}
+		}
+		first := p.queue.Slot(p.sent).ID
+		for i := range n {
+			l.msgs = append(l.msgs, p.queue.At(p.sent+i))
+		}
+		l.entries = append(l.entries, planned{n})
+		p.entries.Push(entry{first, p.queue.Slot(p.sent + n - 1).ID, n, size})
+		p.sent += n
+		bytes += size
+	}
+	if p.skipped > 0 && p.entries.Len() == 0 && p.probe < 0 && p.probeTimer == nil {
+		m := p.queue.At(p.skipped - 1)
+		p.probe = m.ID
+		l.msgs = append(l.msgs, m)
+		l.entries = append(l.entries, planned{1})
+	}
+}
+
+type planned struct{ n int }
+
+func (l *plan) clear() {
+	clear(l.msgs)
+	l.msgs, l.entries = l.msgs[:0], l.entries[:0]
+}
+
+// fill writes what p has to send now. It is called by n's writer only.
+func (p *Producer) fill(n *conn, w *composer, l *plan) {
+	l.msgs, l.entries = l.msgs[:0], l.entries[:0]
+	p.mu.Lock()
+	p.ready = false
+	if p.conn != n || p.state != open {
+		p.mu.Unlock()
+		return
+	}
+	p.plan(l)
+	id := p.id
+	p.mu.Unlock()
+	killpoint.Hit("wire.send")
+	// The messages are immutable, so the lock is not needed to write them.
+	now := time.Now().UnixMilli()
+	at := 0
+	for _, e := range l.entries {
+		msgs := l.msgs[at : at+e.n]
+		at += e.n
+		size, err := w.entry(p, id, msgs, now, n.maxMessage)
+		if err == nil && size > n.maxMessage {
+			err = &Error{Code: CodeNotAllowed, Op: "sending to", Topic: p.o.Topic, Broker: n.addr.broker,
+				Message: fmt.Sprintf("an entry of %d bytes exceeds the broker's maxMessageSize of %d", size, n.maxMessage)}
+		}
+		if err != nil {
+			// I3: nothing after it is sent, so its id is not used up.
+			p.fail(msgs[0].ID, err)
+			return
+		}
+	}
+}
+
+// batch returns how many messages the next entry takes, and their size; 0 if it has to
+// wait. p.mu is held.
+func (p *Producer) batch() (n, size int) {
+	waiting := p.queue.Len() - p.sent
+	if p.border {
+		// I7: nothing but one message alone proves that no entry of an older
+		// connection comes after it.
+		if p.entries.Len() > 0 {
+			return 0, 0
+		}
+		p.alone = true
+		return 1, p.queue.Slot(p.sent).Size()
+	}
+	limit := min(p.batchCap, max(firstBatch, 2*p.largest), p.conn.maxMessage-len(p.fixedFields)-int(p.queue.Slot(p.sent).key)-64)
+	full, version := false, p.queue.Slot(p.sent).SchemaVersion
+	for n < waiting && n < batchMessages {
+		m := p.queue.Slot(p.sent + n)
+		s := m.Size()
+		if n > 0 && (size+s > limit || m.SchemaVersion != version) {
+			full = true
+			break
+		}
+		size += s
+		n++
+	}
+	if p.entries.Len() >= smallInFlight && n < batchMessages && !full {
+		return 0, 0 // it grows until a receipt comes
+	}
+	if size > p.largest {
+		// I3: a topic's own limit shows only when it refuses; nothing may follow then.
+		if p.entries.Len() > 0 {
+			return 0, 0
+		}
+		p.alone = true
+	}
+	return n, size
+}
