@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -28,11 +27,7 @@ func (s *Sink) Status() sink.Status {
 	st.ThrottledFor = time.Duration(s.throttle.total.Load())
 	s.mu.Lock()
 	n := s.current
-	for _, err := range s.problems {
-		if st.Err == nil || err.Error() < st.Err.Error() { // always the same one
-			st.Err = err
-		}
-	}
+	st.Err = s.firstProblem()
 	closed := s.closed
 	s.mu.Unlock()
 	n.mu.Lock()
@@ -46,26 +41,34 @@ func (s *Sink) Status() sink.Status {
 	return st
 }
 
+// firstProblem returns the same one of several problems each time, or nil. s.mu is held.
+func (s *Sink) firstProblem() (first error) {
+	for _, err := range s.problems {
+		if first == nil || err.Error() < first.Error() {
+			first = err
+		}
+	}
+	return first
+}
+
 // setHealth records the current problem of the activity that key identifies.
-// A nil error means that it has recovered.
+// A nil error means that it has succeeded.
+//
+// In the log, all activities share one outage. It ends with the first success that leaves
+// no problem, which is the broker probe's if the failing activities have given up.
 func (s *Sink) setHealth(key any, err error) {
 	if s.throttle.explains(err) {
 		err = nil
 	}
 	s.mu.Lock()
-	previous := s.problems[key]
 	if err == nil {
 		delete(s.problems, key)
+		err = s.firstProblem()
 	} else {
 		s.problems[key] = err
 	}
 	s.mu.Unlock()
-	switch {
-	case err != nil && (previous == nil || errcode.Of(previous) != errcode.Of(err)):
-		s.opt.Logger.Warn("pulsar: sink unhealthy", "error", err)
-	case err == nil && previous != nil:
-		s.opt.Logger.Info("pulsar: sink recovered", "previous_error", previous)
-	}
+	s.tries.Report(s.opt.Logger, "pulsar: sink unhealthy", err)
 }
 
 // clearHealth silently drops the problem of an activity that has ended.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -29,6 +30,39 @@ func TestUnreachableAtFirstStart(t *testing.T) {
 			t.Errorf("want a temporary error, got %v", err)
 		}
 		must(t, s.Close(limit(t)))
+	}
+}
+
+func TestOneOutageForAllPartitions(t *testing.T) {
+	const partitions = 20
+	for name, c := range map[string]struct {
+		lasts          time.Duration
+		warnings, ends int
+	}{
+		"brief": {time.Second, 0, 0},
+		"long":  {100 * time.Second, 2, 1},
+	} {
+		inVirtualTime(t, name, func(t *testing.T) {
+			var log strings.Builder
+			cl := newCluster()
+			cl.partitioned = map[string]int{topic: partitions}
+			cl.unreachable = errors.New("connection refused")
+			s := newFake(t, cl, func(o *Options) { o.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+			restore(t, s, nil, false)
+			for i := range int32(partitions) {
+				_, err := s.Publish(limit(t), sinktest.Messages(sinktest.NewRecorder(nil), topic, i, int64(i)+1, 1))
+				must(t, err)
+			}
+			time.Sleep(c.lasts)
+			cl.set(func() { cl.unreachable = nil })
+			must(t, s.Flush(limit(t)))
+			time.Sleep(2 * probeInterval)
+			must(t, s.Close(limit(t)))
+			text := log.String()
+			if strings.Count(text, `WARN msg="pulsar: sink unhealthy"`) != c.warnings || strings.Count(text, "outage ended") != c.ends {
+				t.Errorf("want %d warnings and %d ends:\n%s", c.warnings, c.ends, text)
+			}
+		})
 	}
 }
 

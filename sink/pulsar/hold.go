@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 )
@@ -82,7 +83,8 @@ func (p *heldPartition) due(now time.Time) (m holdMark, ok bool) {
 type holder struct {
 	opt    *Options
 	client *wire.Client
-	admin  *admin // may be nil
+	admin  *admin        // may be nil
+	tries  *outage.Retry // the sink's
 
 	mustKeep func(ctx context.Context, namespace string) (bool, error) // see Sink.mustKeep
 
@@ -283,7 +285,7 @@ func (h *holder) fillsQuota(ctx context.Context, name string, p *heldPartition, 
 	}
 	slowest, err := h.admin.consumerIsSlowest(ctx, name)
 	if err != nil { // a release cannot be undone, and the broker's next refusal asks again
-		logonce.Warn(h.opt.Logger, "pulsar: cannot tell which subscription fills the backlog quota; keeping held messages", "topic", name, "error", err)
+		h.tries.Failed(h.opt.Logger, "pulsar: cannot tell which subscription fills the backlog quota; keeping held messages", err, "topic", name)
 		return false
 	}
 	if slowest {

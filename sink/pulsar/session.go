@@ -142,7 +142,7 @@ func (n *session) fail(err error) {
 	n.err = err
 	n.mu.Unlock()
 	n.cancel()
-	n.sink.opt.Logger.Warn("pulsar: session failed", "error", err)
+	n.sink.tries.Failed(n.sink.opt.Logger, "pulsar: session failed", err)
 	for _, l := range n.all() { // with n.err set, no lane is added
 		l.abandon(err)
 	}

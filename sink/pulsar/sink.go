@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -36,6 +37,7 @@ type Sink struct {
 	throttle      throttle
 	confirmations ownership.Confirmations // of a mirror
 
+	tries      outage.Retry // see setHealth
 	retries    atomic.Int64
 	duplicates atomic.Int64
 	restored   atomic.Bool
@@ -95,7 +97,7 @@ func (s *Sink) start() error {
 	if s.marker.client, err = s.opt.wireClient(); err != nil {
 		return err
 	}
-	s.holder = holder{opt: &s.opt, client: s.marker.client, admin: s.admin, mustKeep: s.mustKeep, partitions: map[string]*heldPartition{}}
+	s.holder = holder{opt: &s.opt, client: s.marker.client, admin: s.admin, tries: &s.tries, mustKeep: s.mustKeep, partitions: map[string]*heldPartition{}}
 	s.holder.used.Store(s.opt.Hold != nil)
 	s.compactor.sink = s
 	s.current, err = s.newSession(nil)

@@ -130,8 +130,13 @@ func (d dies) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return dies{d.Handler.WithAttrs(attrs), d.armed}
 }
 
-func (d dies) Handle(ctx context.Context, r slog.Record) error {
-	err := d.Handler.Handle(ctx, r)
+// Enabled admits every level, because a failure's level depends on those before it.
+func (d dies) Enabled(context.Context, slog.Level) bool { return true }
+
+func (d dies) Handle(ctx context.Context, r slog.Record) (err error) {
+	if d.Handler.Enabled(ctx, r.Level) {
+		err = d.Handler.Handle(ctx, r)
+	}
 	if d.armed.Load() && strings.Contains(r.Message, "session failed") {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		select {}

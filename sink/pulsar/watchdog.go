@@ -113,7 +113,7 @@ func (n *session) closeUnused(now time.Time, unused []*lane) {
 func (n *session) checkStall(now time.Time, l *lane) {
 	timeout := n.sink.opt.WatchdogTimeout
 	if l == nil || now.Sub(l.waitingSince) < min(timeout/2, unhealthyAfter) {
-		n.sink.setHealth(n, nil)
+		n.sink.clearHealth(n) // no success: nothing may have been sent
 		n.aliveSince.Store(0)
 		return
 	}
