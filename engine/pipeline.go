@@ -19,6 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -46,7 +47,7 @@ type pipeline struct {
 	startup      startup
 	joining      cancelable.Mutex // held while a consumer finds out whether it is new, and subscribes
 	replays      sync.Map         // the cursors of running replays, by client ID
-	statements   atomic.Int64     // counts the DDL that the readers have emitted
+	statements   atomic.Int64     // counts the DDL on captured tables
 
 	// A reload can replace sinks, so Config.Sinks may be out of date.
 	changing cancelable.Mutex // held to change this group, and to launch or halt sinks
@@ -104,8 +105,14 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	watched.GuardRemovals = p.guardRemovals
 	drift := p.driftRecorder("")
 	watched.OnTable, watched.Drift = p.letterCase.Table, drift
+	captured, err := tablefilter.New(cfg.Tables)
+	if err != nil {
+		return nil, err
+	}
 	watched.OnStatement = func(s *event.Statement) {
-		p.statements.Add(1)
+		if f := captured.For(s.Caseless); s.Concerns(f.Match, f.MatchSchema) {
+			p.statements.Add(1)
+		}
 		p.exposures.statement(s)
 		p.warnAboutNewCopies(s)
 		drift.Statement(s)

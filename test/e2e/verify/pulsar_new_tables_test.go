@@ -55,7 +55,8 @@ func TestPulsarAutoCreatesTheConfiguredPartitions(t *testing.T) {
 	p.expectText(p.child.Log(), "!PULSAR_TOPIC_MISSING")
 }
 
-func TestKeepingPulsarTopicsAliveNeedsNoLogin(t *testing.T) {
+// Each listing costs a login. Logins are not counted, because the check of the binlog's retention has its own.
+func TestPulsarSinkListsTablesOnlyAfterDDL(t *testing.T) {
 	testenv.FullOnly(t)
 	p := newRestricted(t, "allowAutoTopicCreation=false", "brokerDeleteInactiveTopicsEnabled=false")
 	p.pipeline = newPipeline(t, testenv.NewMySQL(t, "mysql"), eightRows...) // without other tests' DDL
@@ -73,13 +74,18 @@ func TestKeepingPulsarTopicsAliveNeedsNoLogin(t *testing.T) {
 			return strings.Contains(p.broker.Admin(http.MethodGet, topic+"/subscriptions", ""), "binlogmq-hold")
 		})
 	}
+	readsCatalog := func(statement, table string) bool {
+		source.Reset()
+		p.exec(statement)
+		prepare(table) // takes the sink's next round
+		commands := strings.Join(source.Traffic().Commands, "\n")
+		return strings.Contains(strings.ToLower(commands), "information_schema.tables")
+	}
 	prepare("t")
-	p.exec("CREATE TABLE added LIKE t")
-	prepare("added")
-
-	source.Reset()
-	prepare("u")
-	if traffic := source.Traffic(); traffic.Connections > 0 {
-		t.Errorf("%d logins while no table changed: %q", traffic.Connections, traffic.Commands)
+	if !readsCatalog("CREATE TABLE added LIKE t", "added") {
+		t.Errorf("no listing after a new table: %q", source.Traffic().Commands)
+	}
+	if readsCatalog("CREATE DATABASE elsewhere", "u") {
+		t.Errorf("a listing although no table changed: %q", source.Traffic().Commands)
 	}
 }
