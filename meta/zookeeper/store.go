@@ -346,6 +346,8 @@ func (s *Store) explain(err error, at string) error {
 	switch {
 	case errors.Is(err, errClosed), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return err
+	case errcode.Of(err) == errcode.StateUnreachable:
+		return err
 	case unreachable(err):
 		return errcode.StateUnreachable.Errorf("ZooKeeper at %s is unreachable: %w", strings.Join(s.opt.Servers, ", "), err)
 	case errors.Is(err, zk.ErrNoAuth), errors.Is(err, zk.ErrInvalidACL):
