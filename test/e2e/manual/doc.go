@@ -15,7 +15,8 @@
 //
 //	<!-- exits with 1 -->     The commands must fail.
 //	<!-- file: NAME -->       The block is saved as a file.
-//	<!-- not run: REASON -->  YAML is only validated, and commands are only parsed.
+//	<!-- not run: REASON -->  YAML is only validated, and commands are only parsed. Other
+//	                          blocks wait for <!-- test: run the examples above -->.
 //
 // <!-- test: NAME --> does something that the page describes in prose, such as causing
 // an incident; see actions_test.go. To update a page's output, copy it from go test -v.

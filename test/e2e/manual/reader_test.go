@@ -89,6 +89,8 @@ type reader struct {
 	watchers []*job // tail and consumers
 	tables   []string
 	writes   int
+
+	examples []step // shown before they can run
 }
 
 func newReader(t *testing.T, page string) *reader {
@@ -163,6 +165,13 @@ func (r *reader) follow(path string, s step) {
 		r.edited(s.text)
 	case s.kind == "yaml":
 		r.configure(s.text)
+	case s.notRun:
+		r.examples = append(r.examples, s)
+	case s.kind == "action" && s.text == "run the examples above":
+		for _, example := range r.examples {
+			example.notRun = false
+			r.follow(path, example)
+		}
 	case s.kind == "sql":
 		r.sql(s.text)
 	case s.kind == "json":
