@@ -108,7 +108,7 @@ func assemble(opt Options) *Connector {
 	c.watcher = servers.NewWatcher(c.servers, opt.PollPeriod, c.state.rows.Load)
 	c.defs = &definitions{opt: &c.opt, dialer: c.dialer, positions: c.positions, diag: c.diag, log: c.log}
 	c.checker = &check.Checker{
-		User: opt.User, Tables: opt.Tables, SchemaFrom: opt.SchemaFrom,
+		User: opt.User, Tables: opt.Tables, SchemaFrom: opt.SchemaFrom, RowQueryLength: opt.RowQueryLength,
 		MaxEvent: opt.MaxEvent, SnapshotWorkers: opt.Snapshot.Workers, Mirrors: opt.Mirrors,
 		AllVersions: opt.AllVersions, DeclaredPeriods: opt.DeclaredPeriods, RepairsCascades: opt.RepairsCascades,
 		Definitions: c.defs, Servers: c.servers, Positions: c.positions,

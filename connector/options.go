@@ -95,6 +95,9 @@ type Options struct {
 	// history nor a statement determines.
 	Defaults bool
 
+	// RowQueryLength is as in [binlog.Options]. If it is set, Check also tests that the source logs the SQL.
+	RowQueryLength int
+
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
 

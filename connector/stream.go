@@ -103,7 +103,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 		Destination: c.opt.Destination, ServerUUID: sv.UUID, Server: sv.Dialect(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build),
 		Emit: func(e *event.Event) error { return r.emit(ctx, e) }, Ended: ended, HideGTIDs: r.hideGTIDs, Position: from, Behind: r.passed, Ordinal: r.ordinal,
 		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },
-		MatchSchema: tables.MatchSchema, Spared: r.uncapturedDML(),
+		MatchSchema: tables.MatchSchema, Spared: r.uncapturedDML(), RowQueryLength: c.opt.RowQueryLength,
 		Passed: r.passedDML(), Reread: xa.read, MaxEvent: c.opt.MaxEvent, OnLarge: c.dumps.OnLarge, HeldXA: c.opt.HeldXA,
 		Lookback: look.lookback, WritesIndirectly: look.cat.WritesIndirectly, Reach: c.defs.reach(look),
 		Cascades: c.defs.cascades(ctx, look), CascadesVersion: &c.defs.foreignKeys.Reloads, Drift: c.recordDrift, WantsParents: c.opt.WantsParents,

@@ -60,6 +60,7 @@ func (u *update) restartsWhole() bool {
 		return after.StartsWithSnapshot(&s) && findSink(u.old.Destination, s.Name) == nil
 	})
 	needsDefaults := factory.NeedsDefaults(u.next.Destination) && !factory.NeedsDefaults(u.old.Destination) // a setting of the reader
+	needsQueries := factory.RowQueryLength(u.next.Destination) > factory.RowQueryLength(u.old.Destination)  // likewise
 	// Chunks that are being read count on the sink to publish every update.
 	startsSkipping := slices.ContainsFunc(u.next.Sinks, func(s config.Sink) bool {
 		old := findSink(u.old.Destination, s.Name)
@@ -67,7 +68,7 @@ func (u *update) restartsWhole() bool {
 	})
 	// Without a schema history, only a reader that opens with rules keeps the table names that they need after a failover.
 	needsNames := after.Schema == "log" && factory.HasColumnRules(u.next.Destination) && !factory.HasColumnRules(u.old.Destination)
-	return needsSnapshot || needsDefaults || needsNames || startsSkipping || len(configdiff.Compare(before, after)) > 0
+	return needsSnapshot || needsDefaults || needsQueries || needsNames || startsSkipping || len(configdiff.Compare(before, after)) > 0
 }
 
 // changesSink reports whether the sink is added, removed or edited.

@@ -88,11 +88,16 @@ func TestMigratedPartitions(t *testing.T) {
 	t.Run("Canal", func(t *testing.T) { canalPartitions(t, db, k) })
 }
 
-func maxwellPartitions(t *testing.T, db *testenv.Server, k *testenv.KafkaCluster) {
+// startMaxwell runs one Maxwell for each file until ctx ends.
+func startMaxwell(ctx context.Context, t *testing.T, files ...string) {
 	// Maxwell refers to a class that Java 15 removed.
 	stub := tempFile(t, "ScriptObjectMirror.java", "package jdk.nashorn.api.scripting; public class ScriptObjectMirror {}")
 	lines(t, "javac", exec.Command("javac", "--release", "17", "-d", filepath.Dir(stub), stub), nil)
 	t.Setenv("JAVA_TOOL_OPTIONS", "-Xbootclasspath/a:"+filepath.Dir(stub))
+	startJava(ctx, t, maxwellDaemon, "MaxwellDaemons", files...)
+}
+
+func maxwellPartitions(t *testing.T, db *testenv.Server, k *testenv.KafkaCluster) {
 	schema := db.Database()
 	generatedTables, generatedChanges := generateKeyTables(3)
 	changeCount := partitionChangeCount + len(keyTypes)*keyChangesPerTable
@@ -122,7 +127,7 @@ func maxwellPartitions(t *testing.T, db *testenv.Server, k *testenv.KafkaCluster
 	}
 	ctx, kill := context.WithCancel(t.Context())
 	defer kill()
-	startJava(ctx, t, maxwellDaemon, "MaxwellDaemons", files...)
+	startMaxwell(ctx, t, files...)
 	before := positions()
 	execScript(t, db, schema, generatedChanges+strings.TrimSpace(partitionChanges))
 	_, end := db.LogEnd()

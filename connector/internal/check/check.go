@@ -31,6 +31,7 @@ type Checker struct {
 	Tables          *tablefilter.Filter
 	SchemaFrom      string
 	MaxEvent        int
+	RowQueryLength  int
 	SnapshotWorkers int
 	Mirrors         int
 	AllVersions     bool
@@ -158,6 +159,7 @@ func (k *inspection) run(ctx context.Context) {
 	k.coverage(ctx)
 	k.replication(ctx)
 	k.metadata()
+	k.rowQueries()
 	k.sizes()
 	k.connections(ctx)
 	k.retention(ctx)

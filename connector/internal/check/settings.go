@@ -71,6 +71,17 @@ func (k *inspection) metadata() {
 	}
 }
 
+// rowQueries checks that the source logs the SQL behind rows, if a sink publishes it.
+func (k *inspection) rowQueries() {
+	name := "binlog_rows_query_log_events"
+	if k.sv.MariaDB {
+		name = "binlog_annotate_row_events"
+	}
+	if k.c.RowQueryLength > 0 && k.sv.Vars[name] != "ON" {
+		k.add(Warning, k.sv.SetVariable(name, "ON"), "%s is OFF: messages lack their SQL statement until it is ON and clients have reconnected", name)
+	}
+}
+
 // sizes compares the largest row that clients can write with Checker.MaxEvent.
 func (k *inspection) sizes() {
 	packet, err := strconv.ParseInt(k.sv.Vars["max_allowed_packet"], 10, 64)

@@ -100,6 +100,10 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 			mirrors++
 		}
 	}
+	queryLength := RowQueryLength(d)
+	if k.Replay != nil {
+		queryLength = k.Replay.RowQueryLength
+	}
 	c, err := connector.New(connector.Options{
 		Destination: d.Name,
 		Addresses:   d.Source.Address,
@@ -128,7 +132,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Snapshot: connector.SnapshotOptions{
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
 		},
-		Gap: k.Gap, OnGap: k.OnGap, Purge: k.Purge, OnPurge: k.OnPurge,
+		Gap: k.Gap, OnGap: k.OnGap, Purge: k.Purge, OnPurge: k.OnPurge, RowQueryLength: queryLength,
 		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
 		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: HasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
 		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates, GuardRemovals: k.GuardRemovals, RuleDigest: k.RuleDigest,
@@ -145,6 +149,14 @@ func NeedsDefaults(d *config.Destination) bool {
 	return slices.ContainsFunc(d.Sinks, func(s config.Sink) bool {
 		return s.Compatibility == config.CompatibleDebezium || s.Codec == "debezium" && *s.Debezium.Schemas
 	})
+}
+
+// RowQueryLength returns how many characters of the SQL behind rows a destination's sinks need.
+func RowQueryLength(d *config.Destination) (longest int) {
+	for i := range d.Sinks {
+		longest = max(longest, d.Sinks[i].RowQueryLength())
+	}
+	return longest
 }
 
 // Versioned returns the value of system_versioned in saved output settings.

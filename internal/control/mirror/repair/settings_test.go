@@ -50,6 +50,8 @@ var sinkSettings = []setting{
 	{"heartbeat", "{interval: 1s}", false, "codec: debezium"},
 	{"transactions", "{empty: true}", false, "codec: debezium"},
 	{"skip_unchanged", "true", false, ""},
+	{"maxwell", "{output_row_query: true, row_query_max_length: 9}", false, "codec: maxwell"},
+	{"debezium", "{include.query: true}", false, "codec: debezium"},
 	{"headers", "[seq]", false, "oversize: stub"},
 	{"oversize", "stub", false, ""},
 	{"max_message_bytes", "64KiB", false, "oversize: stub"},
@@ -110,7 +112,7 @@ func TestEverySettingIsClassified(t *testing.T) {
 		}
 	}
 	// A new field would change every digest, unless it is omitted when empty, or digest clears it.
-	if fields := reflect.TypeFor[bridge.Recipe]().NumField(); fields != 26 {
+	if fields := reflect.TypeFor[bridge.Recipe]().NumField(); fields != 27 {
 		t.Errorf("a recipe has %d fields; decide whether digest must clear the new one", fields)
 	}
 }
