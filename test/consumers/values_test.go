@@ -108,7 +108,7 @@ func normalize(all results, sources map[string]sourceTable) results {
 
 func normalizeValue(text, dataType string) string {
 	switch dataType {
-	case "tinyint", "bit", "year", "decimal":
+	case "tinyint", "int", "bit", "year", "decimal":
 		if n, ok := new(big.Rat).SetString(strings.NewReplacer("true", "1", "false", "0").Replace(text)); ok {
 			return n.RatString()
 		}

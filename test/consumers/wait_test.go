@@ -133,6 +133,11 @@ func TestWait(t *testing.T) {
 	m.requireMessages("renamed", `"total"`, 40)
 	stop()
 
+	t.Log("adding a key, and dropping a table")
+	m.exec("ALTER TABLE keyless ADD id INT AUTO_INCREMENT PRIMARY KEY; DROP TABLE orders")
+	m.waitCommand(patience).ExpectResult(0)
+	m.requireMessages("keyless", `"id":1`, 1)
+
 	t.Log("meeting an approval")
 	m.configure(m.expand(`filters: [{table: $DB.renamed, where: "id < 5"}]`))
 	m.run("reload")

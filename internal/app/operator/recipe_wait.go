@@ -98,7 +98,8 @@ func (w *repairWait) step(ctx context.Context, m *mirrorStatus) (final bool, err
 		w.cutoff = slices.MaxFunc(stamps, time.Time.Compare)
 	}
 	lacksTable := slices.ContainsFunc(w.sources, func(s *recipe.Source) bool { return m.tables[s.String()].State == "" })
-	if w.sources == nil || lacksTable && m.report.Time.Sub(w.listed) > relistInterval {
+	relist := lacksTable && m.report.Time.Sub(w.listed) > relistInterval
+	if w.sources == nil || relist {
 		w.listed = m.report.Time
 		if w.sources, err = w.list(ctx); err != nil {
 			return true, err
