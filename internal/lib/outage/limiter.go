@@ -1,6 +1,7 @@
 package outage
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 	"sync"
@@ -58,7 +59,7 @@ func (l *limiter) end(s service) bool {
 
 // Limit returns a logger that shares one limiter with those derived from it. Their fields
 // "destination" and "sink" distinguish the services. With any other logger, each [Retry] limits only itself.
-func Limit(log *slog.Logger) *slog.Logger { return slog.New(handlerOf(log)) }
+func Limit(log *slog.Logger) *slog.Logger { return slog.New(newHandler(log)) }
 
 // handler carries the limiter to every component that has a logger.
 type handler struct {
@@ -67,15 +68,29 @@ type handler struct {
 	scope   service
 }
 
-func handlerOf(log *slog.Logger) handler {
-	if h, ok := log.Handler().(handler); ok {
-		return h
-	}
+func newHandler(log *slog.Logger) handler {
 	return handler{Handler: log.Handler(), limiter: &limiter{
 		down:   map[service]bool{},
 		ended:  map[service]time.Time{},
 		warned: map[errcode.Code]time.Time{},
 	}}
+}
+
+type lookupKey struct{}
+
+// handlerOf returns the handler of Limit, or a new one. It asks through Enabled, because
+// other handlers may wrap it, and they pass that call on.
+func handlerOf(log *slog.Logger) handler {
+	found := newHandler(log)
+	log.Enabled(context.WithValue(context.Background(), lookupKey{}, &found), slog.LevelWarn)
+	return found
+}
+
+func (h handler) Enabled(ctx context.Context, level slog.Level) bool {
+	if found, asked := ctx.Value(lookupKey{}).(*handler); asked {
+		*found = h
+	}
+	return h.Handler.Enabled(ctx, level)
 }
 
 func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {

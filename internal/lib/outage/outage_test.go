@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/testenv/bubble"
 )
 
@@ -35,7 +36,7 @@ func TestLines(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				var out strings.Builder
-				log := Limit(slog.New(slog.NewTextHandler(&out, nil)))
+				log := logonce.Filter(Limit(slog.New(slog.NewTextHandler(&out, nil)))) // stands for any wrapper
 				retries := make([]Retry, len(c.operations))
 				for range c.repeats {
 					for range c.seconds {
