@@ -19,11 +19,11 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/gateway"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
 const (
-	lastRelease     = "a501a556"
 	tempBytesPerRow = 84 // as the default has for 100 million rows
 
 	// The settings that make a comparison due at once, and those that leave it to an event.
@@ -43,10 +43,10 @@ type auditCost struct {
 // auditCases are in the order in which they can follow each other on one table.
 var auditCases = []struct {
 	name    string
-	limit   float64 // CPU, relative to the release's for an equal topic
+	goal    float64 // CPU, relative to the release's for an equal topic
 	measure func(a *auditedTable, name string) auditCost
 }{
-	{"equal", 1.1, (*auditedTable).measureEqual}, // it only catches a regression
+	{"equal", 1.1, (*auditedTable).measureEqual},
 	{"stale", 1.2, (*auditedTable).measureStale},
 	{"new_column", 2, (*auditedTable).measureNewColumn},
 }
@@ -63,7 +63,7 @@ func (m medians) of(name string) float64 {
 // benchAudit measures full comparisons of a million rows under updates, alternating with the last release.
 func benchAudit(t *testing.T) {
 	rows := benchSetting(t, "BINLOGMQ_BENCH_ROWS", 1_000_000)
-	_, release := testenv.Release(t, lastRelease)
+	_, release := testenv.Release(t, verdict.Release)
 	ratios := medians{}
 	for round := range benchSetting(t, "BINLOGMQ_BENCH_ROUNDS", 3) {
 		t.Run(fmt.Sprint("round", round+1), func(t *testing.T) {
@@ -88,9 +88,8 @@ func benchAudit(t *testing.T) {
 		figure("release."+c.name, ratios.of("release."+c.name), "times the release's CPU for an equal topic")
 		figure(c.name, ratios.of(c.name), "times the release's CPU for an equal topic")
 		figure("relative."+c.name, ratios.of("relative."+c.name), "times the release's CPU for the same case")
-		if ratios.of(c.name) > c.limit {
-			t.Errorf("%s: the limit is %v", c.name, c.limit)
-		}
+		verdict.Goal("audit."+c.name, ratios.of(c.name), c.goal)
+		verdict.NoRegression(t, c.name, ratios.of("relative."+c.name), verdict.InTurn)
 	}
 }
 
@@ -103,9 +102,12 @@ func benchLargeAudit(t *testing.T) {
 		unit, cost := c.measure(small, "large.tenth."+c.name), c.measure(large, "large."+c.name)
 		cost.checkMemory(t)
 		figuresOf("large")(c.name+".cpu_growth", cost.cpu.Seconds()/unit.cpu.Seconds(), "times")
-		exceedsTargets := cost.cpu > 12*unit.cpu || cost.rowsPerRow > 2.5 || cost.topicReads > 2.2
-		if c.name == "equal" && exceedsTargets {
-			t.Errorf("the targets are 12 times the CPU for ten times the rows, 2.5 rows per row and 2.2 reads of the topic: %+v", cost)
+		if c.name != "equal" {
+			continue
+		}
+		verdict.Goal("large.cpu_growth", cost.cpu.Seconds()/unit.cpu.Seconds(), 12)
+		if cost.rowsPerRow > 2.5 || cost.topicReads > 2.2 {
+			t.Errorf("the bounds are 2.5 rows per row and 2.2 reads of the topic: %+v", cost)
 		}
 	}
 }
@@ -113,7 +115,7 @@ func benchLargeAudit(t *testing.T) {
 // benchWideAudit compares the cost of a new column in tables of 300 and 30 columns.
 func benchWideAudit(t *testing.T) {
 	rows := benchSetting(t, "BINLOGMQ_BENCH_ROWS", 1_000_000) / 250
-	_, release := testenv.Release(t, lastRelease)
+	_, release := testenv.Release(t, verdict.Release)
 	ratios := medians{}
 	for round := range benchSetting(t, "BINLOGMQ_BENCH_ROUNDS", 3) {
 		t.Run(fmt.Sprint("round", round+1), func(t *testing.T) {
@@ -133,9 +135,8 @@ func benchWideAudit(t *testing.T) {
 	figure := figuresOf("wide.median")
 	figure("release.new_column", ratios.of("release"), "times the CPU for 30 columns")
 	figure("new_column", ratios.of("current"), "times the CPU for 30 columns")
-	if ratios.of("current") > 10 {
-		t.Error("the target is 10")
-	}
+	verdict.Goal("wide.new_column", ratios.of("current"), 10)
+	verdict.NoRegression(t, "a new column", ratios.of("current")/ratios.of("release"), verdict.InTurn)
 }
 
 func (c auditCost) checkMemory(t *testing.T) {

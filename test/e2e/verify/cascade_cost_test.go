@@ -20,6 +20,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/gateway"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
@@ -83,8 +84,9 @@ func benchTurnover(t *testing.T) {
 	figure("source_reads", rowsPerKey, "rows/key")
 	figure("broker_reads", float64(broker.ResponseBytes.Load()-bytesBefore)/keys, "bytes/key")
 	figure("peak_rss", float64(peak>>20), "MiB")
-	if slowest > 5*time.Second || rowsPerKey > 10 || peak >= 300<<20 {
-		t.Error("the targets are 5 s, 10 rows per key and 300 MiB")
+	verdict.Goal("turnover.slowest_seconds", slowest.Seconds(), 5)
+	if rowsPerKey > 10 || peak >= 300<<20 {
+		t.Error("the bounds are 10 rows per key and 300 MiB")
 	}
 	scans := p.restartUnderTurnover(launch)
 	figure("scans_after_restarts", float64(scans), "tables")

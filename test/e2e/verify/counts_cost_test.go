@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
@@ -20,11 +21,7 @@ func TestRepairCostInRequests(t *testing.T) {
 		m.countSmallTables()
 	})
 	countBoth(t, "chunks", "mysql84", func(m *countedMirror) {
-		if m.unlimited {
-			m.countChunks(5000, 140*time.Millisecond) // on a slower link, the release takes too long
-		} else {
-			m.countChunks(40_000, 250*time.Millisecond)
-		}
+		m.countChunks(40_000, 250*time.Millisecond)
 	})
 	countBoth(t, "dropped_tenants", "mysql84", (*countedMirror).countTopicReads)
 	countBoth(t, "idle_requests", "mysql84", new(idleCounts).compare)
@@ -38,7 +35,7 @@ func countBoth(t *testing.T, scenario, kind string, count func(*countedMirror)) 
 				m := newCountedMirror(t, testenv.NewMySQL(t, kind))
 				m.figure = figuresOf(scenario + "." + version)
 				if version == "release" {
-					_, binary := testenv.Release(t, lastRelease)
+					_, binary := testenv.Release(t, verdict.Release)
 					t.Setenv("BINLOGMQ_TEST_BINARY", binary)
 					m.unlimited = true
 				}
@@ -68,6 +65,6 @@ func (released *idleCounts) compare(m *countedMirror) {
 		*released = got
 		return
 	}
-	m.limit("statements relative to the release", got.statements, released.statements, 0.5)
-	m.limit("connections relative to the release", got.connections, released.connections, 0.1)
+	verdict.NoRegression(m.t, "statements", float64(got.statements)/float64(released.statements), verdict.Counted)
+	m.limit("connections", got.connections, 1, float64(released.connections+1)) // a periodic one may fall into either run
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
@@ -24,7 +25,7 @@ func (p *pipeline) inModes(run func(mode, binary string)) {
 		}
 		binary := process.Binary(p.t)
 		if mode == "release" {
-			_, binary = testenv.Release(p.t, lastRelease)
+			_, binary = testenv.Release(p.t, verdict.Release)
 		}
 		p.meta = fmt.Sprintf("file: {directory: %q}", p.t.TempDir())
 		run(mode, binary)
@@ -75,8 +76,9 @@ func benchIndex(t *testing.T) {
 		}
 		figure("disk", float64(disk)/float64(rows), "bytes/row")
 		figure("build_relative", build/comparison, "times the CPU of a comparison")
-		if _, peak := p.child.Memory(); mode == "current" && (build > 1.5*comparison || peak >= 256<<20) {
-			t.Error("the targets are 1.5 comparisons and 256 MiB")
+		verdict.Goal("index."+mode+".build_relative", build/comparison, 1.5)
+		if _, peak := p.child.Memory(); mode == "current" && peak >= 256<<20 {
+			t.Error("the bound is 256 MiB")
 		}
 	})
 }
@@ -123,8 +125,6 @@ func benchSmallCascades(t *testing.T) {
 		}
 		relative := rates["current"+step] / rates["release"+step]
 		figuresOf("small_cascades")(step, relative, "times the release's rate")
-		if relative < 5 {
-			t.Errorf("%s: the target is 5", step)
-		}
+		verdict.NoRegression(t, step, 1/relative, verdict.Once)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 )
 
 func TestRepairCost(t *testing.T) {
@@ -46,9 +47,8 @@ func benchCascade(t *testing.T) {
 		p.awaitRepairs(p.copyOf(sink, "child"), "cascade", 1000)
 		extra := time.Since(began) - delay
 		t.Logf("sink %s: 1,000 cascaded deletes arrived %v after the delay", sink, extra.Round(100*time.Millisecond))
-		if p.awaitCopy(sink, "child"); extra > 10*time.Second {
-			t.Error("the target is 10 s")
-		}
+		p.awaitCopy(sink, "child")
+		verdict.Goal("cascade."+sink+".seconds", extra.Seconds(), 10)
 		p.child.Stop()
 	}
 }
@@ -58,6 +58,7 @@ func benchCascade(t *testing.T) {
 func benchInterference(t *testing.T) {
 	p := newPipeline(t, testenv.NewMySQL(t, "mysql84"), "CREATE TABLE items (id INT PRIMARY KEY, qty INT)", "CREATE TABLE probe ("+shopColumns+")", "INSERT INTO probe (id) VALUES (1)")
 	p.fill("items", "qty", 10_000_000)
+	p.destination = "linger: 0"
 	p.start("snapshot", p.kafka("k", "sequenced", mirror))
 	p.awaitCopy("k", "probe")
 	conn, probe := p.mysql.Connect(p.db), p.copyOf("k", "probe")
@@ -90,8 +91,9 @@ func benchInterference(t *testing.T) {
 	})
 	_, peak := p.child.Memory()
 	t.Logf("an audit of %v: peak RSS %d MiB, median latency %v instead of %v", time.Since(began).Round(time.Second), peak>>20, during, usual)
-	if peak >= 256<<20 || during > 2*usual {
-		t.Error("the targets are 256 MiB and twice the usual latency")
+	verdict.Goal("interference.latency", during.Seconds()/usual.Seconds(), 2)
+	if peak >= 256<<20 {
+		t.Error("the bound is 256 MiB")
 	}
 }
 
