@@ -121,7 +121,9 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, look *schema
 	}
 	defer s.InterruptOn(ctx)()
 	guard := c.dumps.Guard(ctx, s, &c.state.bytes)
-	guard.Interval = c.opt.Linger
+	if c.opt.Linger > 0 {
+		defer guard.LingerFor(c.opt.Linger)()
+	}
 	stream, err := c.dumps.Open(ctx, s, sv, r.id, r.request, guard)
 	if err != nil {
 		return err
@@ -194,7 +196,7 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 			}
 			if raw.Type == binlog.TypeHeartbeat || raw.Type == binlog.TypeHeartbeatV2 {
 				r.tries.Succeeded() // the source is idle, so its next change does not linger either
-			} else if guard.Interval > 0 && stream.Drained() && r.mayLinger(m, end) {
+			} else if r.c.opt.Linger > 0 && stream.Drained() && r.mayLinger(m, end) {
 				guard.Linger()
 			}
 		}

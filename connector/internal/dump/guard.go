@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/dial/rawsock"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/lib/stuck"
@@ -28,9 +27,7 @@ type Guard struct {
 	Idle  func() (bool, error)
 	woken atomic.Bool
 
-	// Interval is the time between two reads of a caller that uses Linger.
-	Interval  time.Duration
-	drainedAt time.Time // zero if the last read may have left bytes
+	linger *lingering // nil without LingerFor
 
 	gtids    string // of the request, for which the server must search; may be empty
 	received int64
@@ -95,41 +92,17 @@ func (g *Guard) readWithin(p []byte, timeout time.Duration) (int, error) {
 		if !errors.Is(err, os.ErrDeadlineExceeded) || g.ctx.Err() != nil {
 			return n, err
 		}
-		if n == 0 && g.Idle != nil && time.Now().Before(until) {
-			continue // woken
+		if n == 0 && time.Now().Before(until) {
+			continue // interrupted
 		}
 		return n, errcode.SourceUnreachable.Errorf("no event or heartbeat from %s for %v: %w; fix: check the network and the server", g.nc.RemoteAddr(), timeout, err)
-	}
-}
-
-func (g *Guard) receive(p []byte) (int, error) {
-	if g.Interval <= 0 {
-		return g.nc.Read(p)
-	}
-	n, err := rawsock.ReadArrived(g.nc, p)
-	g.drainedAt = time.Time{}
-	if n < len(p) {
-		g.drainedAt = time.Now()
-	}
-	return n, err
-}
-
-// Linger waits until Interval has passed since a read drained the connection. Bulk data,
-// Wake and a canceled context end the wait early.
-func (g *Guard) Linger() {
-	next := g.drainedAt.Add(g.Interval)
-	if time.Until(next) <= 0 {
-		return
-	}
-	// As in readWithin, this may overwrite the deadline of a cancellation or wake.
-	_ = g.nc.SetReadDeadline(next)
-	if g.ctx.Err() == nil && !g.woken.Load() {
-		rawsock.InboxOf(g.nc).Accumulate()
 	}
 }
 
 // Wake ends the wait for bytes, without any harm. It may be called from any goroutine.
 func (g *Guard) Wake() {
 	g.woken.Store(true)
-	_ = g.nc.SetReadDeadline(time.Unix(1, 0))
+	g.interrupt()
 }
+
+func (g *Guard) interrupt() { _ = g.nc.SetReadDeadline(time.Unix(1, 0)) }

@@ -22,7 +22,7 @@ func Available() int { return max(runtime.GOMAXPROCS(0), int(available.Load())) 
 // InUse returns how many goroutines can run in parallel now.
 func InUse() int { return runtime.GOMAXPROCS(0) }
 
-const period = 50 * time.Millisecond
+const period = 100 * time.Millisecond
 
 // Adapt sets GOMAXPROCS by the process's load until ctx ends. It does nothing if
 // the environment sets GOMAXPROCS.

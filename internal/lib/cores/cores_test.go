@@ -13,14 +13,14 @@ func TestSelector(t *testing.T) {
 		periods int
 		single  bool
 	}{
-		{0.1, 19, false},
+		{0.1, 9, false},
 		{0.3, 1, false}, // restarts the wait
-		{0.1, 19, false},
+		{0.1, 9, false},
 		{0.1, 1, true},
 		{0.3, 100, true}, // between the thresholds, nothing changes
 		{0.5, 1, false},
 		{0.3, 100, false},
-		{0, 20, true},
+		{0, 10, true},
 	} {
 		for range step.periods {
 			g.observe(time.Duration(step.load*float64(period)), period)
