@@ -116,6 +116,8 @@ func normalizeValue(text, dataType string) string {
 		if n, err := strconv.ParseFloat(text, map[string]int{"float": 32, "double": 64}[dataType]); err == nil {
 			return fmt.Sprint(n)
 		}
+	case "date": // a copy keeps the type of a former DATETIME
+		return strings.TrimSuffix(normalizeValue(text, "datetime"), " 00:00:00")
 	case "time", "datetime", "timestamp":
 		text = strings.NewReplacer("T", " ", "Z", "", "+00", "").Replace(text)
 		if strings.Count(text, ":") == 1 { // Java omits zero seconds
