@@ -78,7 +78,7 @@ func (t *Table) state(s Settings) Decision {
 	case t.Void != Void{}:
 		return t.voided()
 	case !t.Unsearched.IsZero():
-		return Decision{State: admin.TableUnchecked, Fix: Fix{Change: UnsearchedFix},
+		return Decision{State: admin.TableUnchecked, Since: t.Unsearched, Fix: Fix{Change: UnsearchedFix},
 			Reason: "no index can find the rows that move here from other tables of the topic, so it is compared at most hourly"}
 	case t.TableDenied.OwnKeys:
 		return Decision{State: admin.TableUnchecked, Reason: t.TableDenied.Problem, Fix: Fix{Change: t.TableDenied.Fix}}
