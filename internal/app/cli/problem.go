@@ -107,7 +107,8 @@ func (a *app) errorOf(text, destination, sink string) string {
 		return withoutSubject(text, destination, sink)
 	}
 	name := "destination " + destination
-	if text == "" || strings.Contains(text, name) {
+	problem, _ := errcode.Split(text) // the fix gets another line
+	if text == "" || strings.Contains(problem, name) {
 		return text
 	}
 	return errcode.Parse(text).Code.Prefix(name + ": " + text)

@@ -129,7 +129,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 	}
 	if s := d.Snapshot; s != nil && len(s.Queue) > 0 {
 		a.field("snapshot", fmt.Sprintf("%d queued; %d of %d tables done, %d rows", len(s.Queue), s.Done, s.Tables, s.Rows))
-		a.printProblem("snapshot: ", s.Error, admin.PastError{}, now)
+		a.printProblem("snapshot: ", a.errorOf(s.Error, d.Name, ""), admin.PastError{}, now)
 	}
 	for _, w := range d.RuleWarnings {
 		a.field("warning", withoutControls(w.Text))
