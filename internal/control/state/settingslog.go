@@ -130,7 +130,8 @@ func (l *SettingsLog) Advance(s Stamps) {
 // HasEffectOf reports whether the shared settings of s differ from the current ones at most in harmless keys.
 func (l *SettingsLog) HasEffectOf(s Stamps) bool {
 	known := s.Effect != "" && l.Current.Shared.Digest != RemovedDigest
-	return s.Shared.Same(l.Current.Shared) || known && s.Effect == l.Current.Effect
+	sameEffect := known && s.Effect == l.Current.Effect
+	return sameEffect || s.Shared.Same(l.Current.Shared)
 }
 
 // FollowReload makes another node's settings current if a reload has chosen them, although no

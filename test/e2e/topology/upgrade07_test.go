@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/test/process"
 )
@@ -50,7 +51,7 @@ func TestUpgradeWithAnUnseenRename(t *testing.T) {
 	junction.expectHiddenEmail(s.green, 503)
 }
 
-// Without a running process, only the saved cure "earliest" shows that this choice loses nothing.
+// Release 0.7 saves this stop with the cure "earliest".
 func TestUpgradeAfterGreensPurge(t *testing.T) {
 	eachFlavor(t, "", "gtids", func(t *testing.T, f flavor) {
 		s := f.blueGreen(t)
@@ -63,7 +64,9 @@ func TestUpgradeAfterGreensPurge(t *testing.T) {
 		s.switchOver(d)
 		d.startRelease(release07)
 		d.awaitError("--choice earliest")
+		d.Await("a saved failure", patience, func(r *admin.Report) bool { return r.Destinations[0].Phase == "failed" })
 		d.Kill()
+		d.WriteConfig(d.config) // the end of the process removes the file
 		out, _ := d.command("recover", "--json")
 		expect(t, out, `"choice": "earliest"`)
 		if out, err := d.command("recover", "--choice", "earliest", "--yes"); err != nil {
