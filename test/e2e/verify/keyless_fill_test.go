@@ -119,11 +119,28 @@ func TestKeylessTableGetsOneSnapshot(t *testing.T) {
 func TestKeylessTableIsNotAlsoAnAddedTable(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), eightRows...)
-	p.exec("CREATE TABLE keyed LIKE t", "CREATE TABLE added AS SELECT id FROM t")
+	p.exec("CREATE TABLE added AS SELECT id FROM t", "ANALYZE TABLE added")
 	p.destination = "snapshot: {added_tables: true}"
 	p.start("latest", p.sinkNamed("k", eagerMirror+", tables: [$DB.t]"))
 	p.restartWith(p.sinkNamed("k", eagerMirror), p.sinkNamed("new", eagerMirror))
 	p.awaitSnapshots(2)
 	p.expectMessages("k", "added", "added", 8)
 	p.countMessages("new", "added", 8)
+}
+
+// The destination's tables decide the ordinals, so the sink first replays with its old settings.
+func TestKeylessTableJoinsTheDestinationAfterACrash(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), eightRows...)
+	p.exec("CREATE TABLE added AS SELECT id FROM t", "ANALYZE TABLE added")
+	sinks := []string{p.sinkNamed("k", eagerMirror), p.sinkNamed("p", eagerMirror)}
+	p.child = process.Start(t, strings.Replace(p.configure("", sinks...), p.db+".*", p.db+".t", 1))
+	p.awaitSnapshots(2)
+	p.exec("UPDATE t SET v = 1")
+	p.child.Kill()
+	p.checkSays("will publish the missing rows of $DB.added:")
+	p.start("", sinks...)
+	p.awaitSnapshots(2)
+	p.expectMessages("k", "added", "added", 8)
+	p.countMessages("p", "added", 8)
 }
