@@ -114,7 +114,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 			p.statements.Add(1)
 		}
 		p.exposures.statement(s)
-		p.warnAboutNewCopies(s)
+		p.logNewCopies(s)
 		drift.Statement(s)
 	}
 	if p.source, err = e.drivers.NewReader(p.Config, watched, e.log, 0); err != nil {
@@ -214,7 +214,7 @@ func (p *pipeline) start() error {
 	p.tasks.Go(func() { p.exposures.run(p.soft, p.source, p.engine.log.With("destination", p.Config.Name)) })
 	p.tasks.Go(p.runRepairs)
 	p.tasks.Go(p.recordOnceWorking)
-	p.tasks.Go(p.warnAboutExistingCopies)
+	p.tasks.Go(p.logExistingCopies)
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.launched = true

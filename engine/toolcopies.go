@@ -31,8 +31,8 @@ func (p *pipeline) logCopies(tables ...connector.TableName) {
 	}
 }
 
-// warnAboutNewCopies is called by readers.
-func (p *pipeline) warnAboutNewCopies(s *event.Statement) {
+// logNewCopies is called by readers.
+func (p *pipeline) logNewCopies(s *event.Statement) {
 	for _, c := range s.Changes {
 		if c.Object == event.ObjectTable && (c.Action == event.ActionCreate || c.Action == event.ActionRename) {
 			p.logCopies(connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless})
@@ -40,8 +40,8 @@ func (p *pipeline) warnAboutNewCopies(s *event.Statement) {
 	}
 }
 
-// warnAboutExistingCopies runs at a start. A reload reports them in its check.
-func (p *pipeline) warnAboutExistingCopies() {
+// logExistingCopies runs at a start. A reload reports them in its check.
+func (p *pipeline) logExistingCopies() {
 	if !slices.ContainsFunc(p.settings.Load().Sinks, func(s config.Sink) bool { return s.Mirror }) {
 		return
 	}

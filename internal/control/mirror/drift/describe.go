@@ -105,8 +105,9 @@ func (w Describer) Table(t *Table) admin.TableState {
 }
 
 // hasMissedChanges reports whether the table has drift from anything but a migration or housekeeping.
+// Without a key, the record of an audit only stands for attempts that failed.
 func (t *Table) hasMissedChanges() bool {
-	routine := []event.DriftCause{event.DriftDrop, event.DriftRename, event.DriftAlter}
+	routine := []event.DriftCause{event.DriftDrop, event.DriftRename, event.DriftAlter, event.DriftAudit}
 	return slices.ContainsFunc(t.Records, func(r Record) bool { return !r.IsShared() && !slices.Contains(routine, r.Cause) })
 }
 

@@ -114,6 +114,8 @@ func (c *convergence) publish(ctx context.Context, r *verify.Request) error {
 	}
 	if c.scan != nil && len(r.Keys) == 0 { // the stream reads rows on the comparison's behalf
 		defer c.scan.schedule.lane.pacer.idle()
+	} else if c.scan != nil {
+		defer c.scan.discountOutage(ctx)()
 	}
 	c.Pacer.steps.Add(1)
 	return c.Host.Publish(ctx, r, c.cause(r.Table))

@@ -39,6 +39,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/scratch"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
@@ -94,6 +95,8 @@ type Repairer struct {
 
 	asking   cancelable.Mutex // held for a question to Host, so that all sinks need only one connection for them
 	observed chan struct{}    // asks Run to save the drift log before its next tick
+
+	unreachable outage.Retry // of the source, for the scans and listings of all tables
 
 	// A simulation sets these.
 	tick time.Duration

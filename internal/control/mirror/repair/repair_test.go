@@ -212,3 +212,12 @@ func TestSmallScansPassALargeOne(t *testing.T) {
 		w.expect(w.big, admin.TableEqual, 1)
 	})
 }
+
+func TestWaitingForTheBrokerIsNoLoad(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.brokerRestart = time.Minute
+		w.event(w.small, 5, 0)
+		w.sleep(3 * time.Minute)
+		w.expect(w.small, admin.TableEqual, 1)
+	})
+}

@@ -90,6 +90,7 @@ func (s *scan) run(ctx context.Context) {
 		stop()
 	}
 	if err == nil && len(failed) == 0 {
+		s.unreachable.Succeeded()
 		return
 	}
 	s.schedule.conn.close()
@@ -155,6 +156,23 @@ func (s *scan) awaitSink(ctx context.Context) error {
 		s.schedule.lane.pacer.idle()
 		if err := s.sleep(ctx); err != nil {
 			return err
+		}
+	}
+}
+
+// discountOutage watches the sink until stop is called. Waiting for a broker is no load on the
+// source. Otherwise a restart of one minute would pause comparisons for nine more.
+func (s *scan) discountOutage(ctx context.Context) (stop func()) {
+	interrupted := false
+	stopWatching := start(ctx, func(ctx context.Context) {
+		for !interrupted && s.sleep(ctx) == nil {
+			interrupted = !s.Host.Ready(s.sink.Name)
+		}
+	})
+	return func() {
+		stopWatching()
+		if interrupted {
+			s.schedule.lane.pacer.idle()
 		}
 	}
 }

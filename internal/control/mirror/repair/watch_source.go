@@ -72,6 +72,7 @@ func (w *watcher) updateTables(ctx context.Context) time.Time {
 	pause := time.Second
 	switch err := w.listTables(ctx); {
 	case err == nil:
+		w.unreachable.Succeeded()
 		pause = max(pause, 4*time.Since(began))
 	case errcode.Of(err) == errcode.VerifyNotComparable:
 		w.refuse(attempt, err)

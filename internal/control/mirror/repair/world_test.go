@@ -76,6 +76,7 @@ type world struct {
 	confirmations      ownership.Confirmations
 	outage, streamDown bool
 	brokerLatency      time.Duration
+	brokerRestart      time.Duration // it begins with the next repair
 	rowImageFix        string
 	finish             *Finish
 	connections        int
@@ -249,6 +250,11 @@ func (*world) AwaitRead(context.Context, event.Position) error { return nil }
 
 // Publish checks the rule that nothing is deleted without a right.
 func (w *world) Publish(_ context.Context, r *verify.Request, _ event.DriftCause) error {
+	if restart := locked(w, func() time.Duration { return w.brokerRestart }); restart > 0 {
+		_ = w.ask(func() { w.streamDown = true })
+		time.Sleep(restart)
+		_ = w.ask(func() { w.streamDown, w.brokerRestart = false, 0 })
+	}
 	return w.ask(func() {
 		t, keys := w.table(r.Table.Table), int64(len(r.Deletes))
 		if t.approved > 0 && keys > 0 && keys <= t.approved+deleteLimit {

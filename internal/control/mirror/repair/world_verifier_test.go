@@ -215,6 +215,8 @@ func (v *simVerifier) judge(stale, extra int64) {
 
 func (v *simVerifier) Repair(_ context.Context, send verify.Send) error {
 	plan := v.result.Plan
+	v.options.Progress(verify.Progress{Unit: "keys"})
+	defer v.options.Progress(verify.Progress{})
 	if err := send(&verify.Request{Table: v.table.SinkTable, Keys: make([][]byte, plan.Rows), Deletes: make([][]byte, plan.Deletes), Charged: v.charged}); err != nil {
 		return err
 	}

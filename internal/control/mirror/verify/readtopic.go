@@ -150,6 +150,7 @@ func (c *topicReader) readPartition(ctx context.Context, p *partition, visit fun
 		if p.Offset != before {
 			moved = time.Now()
 		}
+		c.session.opts.Progress(Progress{Step: "waiting for the broker"}) // that time is no load
 		if time.Since(moved) > c.session.brokerWait() || backoff.Wait(ctx) != nil || c.isDeleted(ctx, p) {
 			return topicError(ctx, fmt.Errorf("partition %d: %w", p.Partition, err))
 		}
