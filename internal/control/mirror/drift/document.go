@@ -17,7 +17,7 @@ const (
 	maxTopicsBytes      = 16 << 10
 	maxDetailBytes      = 200
 	maxDefinitionBytes  = 64 << 10 // half of a repair request
-	maxDefinitionsBytes = 4 << 20  // those of kept tables stay for good
+	maxDefinitionsBytes = 1 << 20  // those of kept tables stay for good, and must fit ZooKeeper
 	maxRules            = 1000     // of one sink
 	maxProducers        = 32       // in each list
 )
