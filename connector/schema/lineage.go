@@ -162,7 +162,9 @@ func (l *lineage) matters(s, after *step, follows func(schema string) bool) bool
 		// Applications repeat CREATE TABLE IF NOT EXISTS ... LIKE.
 		return last.Kind != stepCopy || last.From != s.From
 	}
-	return len(l.byName[s.To])+len(l.byName[s.From]) > 0 || follows(s.To.Schema) || s.From.Schema != "" && follows(s.From.Schema)
+	hasLineage := len(l.byName[s.To])+len(l.byName[s.From]) > 0
+	fromFollowed := s.From.Schema != "" && follows(s.From.Schema)
+	return hasLineage || fromFollowed || follows(s.To.Schema)
 }
 
 // unplace makes all steps precede every reader, because their binlog is gone.

@@ -87,7 +87,8 @@ func (l *lineage) pruneUnused(passed func(*step) bool, gone func(ddl.Name) bool,
 		superseded := false
 		if s.Kind == stepRename && renewed[s.To] && !vacates {
 			repeated := next[s.To] != nil && next[s.To].From == s.From && !heirs[s.From]
-			superseded = repeated || !ruled.adds(s.From, s.To) && l.swapsInPlainCopy(s)
+			bringsNothing := !ruled.adds(s.From, s.To) && l.swapsInPlainCopy(s)
+			superseded = repeated || bringsNothing
 		}
 		if passed(s) && (superseded || !needed[s.To]) {
 			return false

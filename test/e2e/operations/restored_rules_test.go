@@ -118,7 +118,7 @@ func TestRuleWarningsFollowDDL(t *testing.T) {
 	await(admin.RuleUnmatched)
 	p.Stop()
 	for _, brief := range [][]string{{"run", "--once"}, {"preview"}} {
-		r := command(t, patience, "", append(brief, "-c", p.ConfigFile())...)
+		r := command(t, patience, "", append(brief, "-c", s.file(t))...)
 		holds(t, brief[0], r.errs, "matches no captured table", s.database+".cards")
 	}
 	s.exec("CREATE TABLE $DB.export2 (id INT PRIMARY KEY, pan TEXT)")
