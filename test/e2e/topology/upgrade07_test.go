@@ -3,6 +3,8 @@
 package topology
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -66,12 +68,12 @@ func TestUpgradeAfterGreensPurge(t *testing.T) {
 		d.awaitError("--choice earliest")
 		d.Await("a saved failure", patience, func(r *admin.Report) bool { return r.Destinations[0].Phase == "failed" })
 		d.Kill()
-		d.WriteConfig(d.config) // the end of the process removes the file
-		out, _ := d.command("recover", "--json")
-		expect(t, out, `"choice": "earliest"`)
-		if out, err := d.command("recover", "--choice", "earliest", "--yes"); err != nil {
-			t.Fatalf("recover: %v\n%s", err, out)
+		file := filepath.Join(t.TempDir(), "config.yaml") // the process's own directory is gone
+		if err := os.WriteFile(file, []byte(d.config), 0o600); err != nil {
+			t.Fatal(err)
 		}
+		expect(t, process.Command(t, "recover", "--json", "-c", file).Expect(1), `"choice": "earliest"`)
+		process.Command(t, "recover", "--choice", "earliest", "--yes", "-c", file).Expect(0)
 		d.start()
 		d.awaitEqual(s.green)
 	})
