@@ -47,7 +47,7 @@ type pipeline struct {
 	startup      startup
 	joining      cancelable.Mutex // held while a consumer finds out whether it is new, and subscribes
 	replays      sync.Map         // the cursors of running replays, by client ID
-	statements   atomic.Int64     // counts the DDL on captured tables
+	statements   atomic.Int64     // counts the DDL that may have changed the list of tables
 
 	// A reload can replace sinks, so Config.Sinks may be out of date.
 	changing cancelable.Mutex // held to change this group, and to launch or halt sinks
@@ -110,7 +110,7 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 		return nil, err
 	}
 	watched.OnStatement = func(s *event.Statement) {
-		if f := captured.For(s.Caseless); s.Concerns(f.Match, f.MatchSchema) {
+		if mayChangeTableList(s, captured) {
 			p.statements.Add(1)
 		}
 		p.exposures.statement(s)

@@ -46,7 +46,7 @@ type SinkEnv struct {
 
 	SnapshotEnd func() int64 // likewise
 
-	// Statements counts the DDL statements on captured tables so far. It may be nil.
+	// Statements counts the DDL that may have changed the list of captured tables. It may be nil.
 	Statements func() int64
 
 	listTopics func(context.Context) ([]string, error) // see pulsar.Options

@@ -74,18 +74,18 @@ func TestPulsarSinkListsTablesOnlyAfterDDL(t *testing.T) {
 			return strings.Contains(p.broker.Admin(http.MethodGet, topic+"/subscriptions", ""), "binlogmq-hold")
 		})
 	}
-	readsCatalog := func(statement, table string) bool {
+	readsCatalog := func(table string, statements ...string) bool {
 		source.Reset()
-		p.exec(statement)
+		p.exec(statements...)
 		prepare(table) // takes the sink's next round
 		commands := strings.Join(source.Traffic().Commands, "\n")
 		return strings.Contains(strings.ToLower(commands), "information_schema.tables")
 	}
 	prepare("t")
-	if !readsCatalog("CREATE TABLE added LIKE t", "added") {
+	if !readsCatalog("added", "CREATE TABLE added LIKE t") {
 		t.Errorf("no listing after a new table: %q", source.Traffic().Commands)
 	}
-	if readsCatalog("CREATE DATABASE elsewhere", "u") {
+	if readsCatalog("u", "CREATE DATABASE elsewhere", "CREATE TABLE IF NOT EXISTS t (id INT)", "TRUNCATE TABLE added") {
 		t.Errorf("a listing although no table changed: %q", source.Traffic().Commands)
 	}
 }
