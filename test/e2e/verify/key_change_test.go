@@ -76,3 +76,11 @@ func (p *pipeline) keyChanges() map[string]string {
 	})
 	return details
 }
+
+// The keys move in both directions, so some update is read before the message of its old key.
+func TestUpdatedKeysEndInEveryPartition(t *testing.T) {
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), items...)
+	p.start("snapshot", p.kafka("k", "sequenced", "codec: debezium, key_change: update"))
+	p.exec("UPDATE items SET id=id+100")
+	p.expect(0, "--strict", nil)
+}

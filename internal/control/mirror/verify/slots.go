@@ -9,8 +9,13 @@ import (
 // fillSlot puts a message in its slot. For the tables that it does not belong to, a
 // delete removes their message, and an upsert replaces one that has no row.
 func (c *keyJudge) fillSlot(g *keyGroup, m *entry) {
-	for i := 0; m.keyBytes == 0 && i < len(g.slots); i++ {
-		g.slots[i].flags |= flagSuperseded
+	// An update of the key ends the old key in every partition, also in one that is read after its own.
+	for _, other := range g.slots {
+		if m.keyBytes == 0 {
+			other.flags |= flagSuperseded
+		} else if other.keyBytes == 0 && other.follows(m) {
+			m.flags |= flagSuperseded
+		}
 	}
 	if i := slices.IndexFunc(g.slots, m.sharesSlot); i >= 0 {
 		g.slots[i] = m
