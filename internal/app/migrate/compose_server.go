@@ -40,7 +40,8 @@ func (s *service) serverSettings() map[string]any {
 			key = debeziumOption.Replace(strings.ToLower(key))
 		}
 		_, hasExactName := s.environment[key]
-		if !serverKeys.MatchString(key) || hasExactName && key != name {
+		shadowed := hasExactName && key != name
+		if shadowed || !serverKeys.MatchString(key) {
 			continue
 		}
 		if strings.HasPrefix(key, "canal.") {

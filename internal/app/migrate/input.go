@@ -120,7 +120,7 @@ func parseYAML(text string) (documents []any, err error) {
 		if err := decoder.Decode(&root); errors.Is(err, io.EOF) {
 			return documents, nil
 		} else if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w; fix: check the quotes, indent with spaces, and remove any text around the YAML", err)
 		}
 		if err := checkYAML(&root, 0, &cost); err != nil {
 			return nil, err

@@ -160,12 +160,25 @@ func (t *translator) pending(patterns string) (found []*option) {
 		return nil
 	}
 	keys := keyPatterns(patterns)
+	prefix := sharedPrefix(patterns) // it rules out the options of other transforms much faster
 	for _, o := range t.active {
-		if o.Status == "" && o.value != "" && t.options[o.key] == o && t.spend(stepsPerMatch) && keys.MatchString(o.key) {
+		open := o.Status == "" && o.value != "" && t.spend(stepsPerMatch)
+		if open && strings.HasPrefix(o.key, prefix) && t.options[o.key] == o && keys.MatchString(o.key) {
 			found = append(found, o)
 		}
 	}
 	return found
+}
+
+// sharedPrefix returns a text with which every key that matches the patterns starts.
+func sharedPrefix(patterns string) string {
+	prefix, _, _ := strings.Cut(patterns, "*")
+	for pattern := range strings.FieldsSeq(patterns) {
+		for !strings.HasPrefix(pattern, prefix) {
+			prefix = prefix[:min(len(prefix)-1, len(pattern))]
+		}
+	}
+	return prefix
 }
 
 // verdict is the outcome for a group of options that are not mapped.
