@@ -30,8 +30,8 @@ func (f *Filter) Unmet(tables iter.Seq2[string, string]) (patterns []string) {
 	}
 	for i, p := range f.text {
 		schema, _ := f.rules[i].tables().Names()
-		precaution := f.rules[i].exclude && IsSystem(schema) || p == "!maxwell.*"
-		if !met[i] && !precaution {
+		excludesSystem := f.rules[i].exclude && IsSystem(schema)
+		if !met[i] && !excludesSystem && p != "!maxwell.*" {
 			patterns = append(patterns, p)
 		}
 	}

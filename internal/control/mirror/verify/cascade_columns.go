@@ -47,8 +47,9 @@ func mayRound(s *config.Sink, c *event.Column) bool {
 		formats = factory.TimeFormats(s)
 	}
 	if formats[c.Class] != nil {
+		shortened := formats.Loses(c) && !c.InKey
 		// All times outside one day look alike, and so do a zero TIMESTAMP and NULL.
-		return formats.Loses(c) && !c.InKey || c.Class == event.ClassTime || c.Class == event.ClassTimestamp
+		return shortened || c.Class == event.ClassTime || c.Class == event.ClassTimestamp
 	}
 	switch c.Class {
 	case event.ClassFloat, event.ClassDouble, event.ClassTimestamp: // local times repeat

@@ -32,7 +32,7 @@ type variant struct {
 func variants() map[string]variant {
 	zone := time.FixedZone("", 8*3600)
 	canal := must(canaljson.New(canaljson.Options{Location: zone}))
-	patterns := timeformat.Texts{Date: "dd.MM.", Time: `HH"mm`, Datetime: "yyyyMMddHHmmssSS", Timestamp: "yyyy-MM-dd HH:mm:ssXXX"}
+	patterns := timeformat.Texts{Date: "dd.MM.", Time: `HH"mm`, Datetime: "yyyyMMddHHmmssSS", Timestamp: "yyyy-MM-dd HH:mm:ss.SSSSSSXXX"}
 	return map[string]variant{
 		"patterns": {must(debezium.New(debezium.Options{Name: "p", TimeFormats: debezium.TimeFormats(patterns), Location: zone})),
 			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, TimeFormats: must(timeformat.Parse(patterns, zone)), Zone: zone}},

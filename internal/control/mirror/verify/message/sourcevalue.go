@@ -170,7 +170,8 @@ func (f *Format) isText(c *event.Column) bool {
 // mayBeSubstitute reports whether a field has the value that Debezium's format also
 // writes for a zero date, or for a time outside one day.
 func (f *Format) mayBeSubstitute(c *event.Column, field *Field) bool {
-	if !f.Connect || !timeformat.IsTemporal(c) || c.Class == event.ClassTime && !f.isText(c) {
+	isDuration := c.Class == event.ClassTime && !f.isText(c)
+	if !f.Connect || !timeformat.IsTemporal(c) || isDuration {
 		return false
 	}
 	text, _ := f.temporal(c, string(unquote(field.Value)), field.unit.millis) // an unreadable field is no better
