@@ -22,6 +22,7 @@ type Gateway struct {
 
 	Connections atomic.Int64 // attempts, including refused ones
 	Requests    atomic.Int64
+	Producers   atomic.Int64 // requests for a producer ID or epoch
 	Enforced    atomic.Int64 // how often a rule applied
 
 	ResponseBytes atomic.Int64 // from the broker
@@ -142,6 +143,9 @@ func (g *Gateway) exchange(client, broker net.Conn) error {
 	req, err := parseRequest(frame)
 	if err != nil {
 		return err
+	}
+	if req.Key() == kmsg.InitProducerID.Int16() {
+		g.Producers.Add(1)
 	}
 	// Responses begin with their size and the request's correlation ID.
 	header := append(make([]byte, 4), frame[8:12]...)

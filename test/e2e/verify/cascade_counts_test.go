@@ -3,7 +3,6 @@
 package verify
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -11,21 +10,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/link"
 )
-
-func TestCountsOfSmallCascades(t *testing.T) {
-	t.Parallel()
-	const tables = 20
-	m := newCountedMirror(t, testenv.NewMySQL(t, "mysql84"), smallChildren(tables)...)
-	m.start("snapshot", strings.Replace(m.sink("delay: 100ms, every: 0"), "partitions: 1", "partitions: 3", 1))
-	m.awaitProofs()
-	m.reset()
-	m.cascadeByKey("DELETE FROM parent WHERE id = 1")
-	m.limit("statements per table", m.statements(), tables, 45)
-	m.limit("logins per table", m.source.Traffic().Connections, tables, 0.75)
-	m.limit("Kafka requests per table", int(m.broker.Requests.Load()), tables, 55)
-	m.limit("Kafka connections per table", int(m.broker.Connections.Load()), tables, 0.75)
-	m.expect(0, "", nil)
-}
 
 func TestCascadeDuringTheFirstComparisonCausesNoSecond(t *testing.T) {
 	testenv.FullOnly(t)

@@ -26,6 +26,12 @@ func (p *pipeline) awaitProofs() map[string]time.Time {
 	p.t.Helper()
 	report, _ := p.child.Report()
 	p.catchUp(len(report.Destinations[0].Sinks))
+	return p.awaitEqualTables()
+}
+
+// awaitEqualTables is awaitProofs for sinks that have caught up.
+func (p *pipeline) awaitEqualTables() map[string]time.Time {
+	p.t.Helper()
 	proofs := map[string]time.Time{}
 	p.child.Await("equal tables", patience, func(r *admin.Report) bool {
 		return !slices.ContainsFunc(r.Destinations[0].Sinks, func(s admin.Sink) bool {

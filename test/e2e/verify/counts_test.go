@@ -21,11 +21,11 @@ import (
 // Counts of the source need a private server, because any CREATE or DROP there causes a listing.
 type countedMirror struct {
 	*pipeline
-	source *link.Link
-	broker *gateway.Gateway
+	source   *link.Link
+	broker   *gateway.Gateway
+	onPulsar bool
 
 	// A benchmark sets these.
-	onPulsar  bool
 	unlimited bool
 	figure    func(name string, value float64, unit string)
 }
@@ -61,12 +61,16 @@ func (m *countedMirror) limit(what string, count, units int, most float64) {
 		m.figure(strings.ToLower(strings.ReplaceAll(what, " ", "_")), got, "count")
 	}
 	if got > most && !m.unlimited {
-		kinds := map[string]int{}
-		for _, command := range m.source.Traffic().Commands {
-			kinds[fmt.Sprintf("\n%.40s", command)]++
-		}
-		m.t.Errorf("%s: the limit is %v; the statements were %v", what, most, kinds)
+		m.t.Errorf("%s: the limit is %v; the statements were %v", what, most, m.statementKinds())
 	}
+}
+
+func (m *countedMirror) statementKinds() map[string]int {
+	kinds := map[string]int{}
+	for _, command := range m.source.Traffic().Commands {
+		kinds[fmt.Sprintf("\n%.40s", command)]++
+	}
+	return kinds
 }
 
 // polls counts those of the source's state, which depend on the time that a step takes.
@@ -75,23 +79,23 @@ func (m *countedMirror) polls() int {
 	return traffic.Count("REPLICA STATUS") + traffic.Count("SLAVES STATUS")
 }
 
+func (m *countedMirror) awaitPolls(n int) {
+	n += m.polls()
+	m.child.Await("the polls", patience, func(*admin.Report) bool { return m.polls() >= n })
+}
+
 const statementsPerPoll = 3
 
 func (m *countedMirror) statements() int {
 	return len(m.source.Traffic().Commands) - statementsPerPoll*m.polls()
 }
 
-func TestCountsOfSmallTables(t *testing.T) {
-	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql84"}, []string{"mysql84", "mariadb"}) {
-		t.Run(kind, func(t *testing.T) {
-			m := newCountedMirror(t, testenv.NewMySQL(t, kind))
-			m.countSmallTables()
-			m.unlogged("UPDATE t007 SET v = 0", "DELETE FROM t150 WHERE id > 1")
-			m.awaitValues("t007", "v", "0 0 0 0 0 0 0 0 0 0")
-			m.awaitValues("t150", "v", "1")
-		})
-	}
+// countAudits also shows that such cheap audits find differences.
+func (m *countedMirror) countAudits() {
+	m.countSmallTables()
+	m.unlogged("UPDATE t007 SET v = 0", "DELETE FROM t150 WHERE id > 1")
+	m.awaitValues("t007", "v", "0 0 0 0 0 0 0 0 0 0")
+	m.awaitValues("t150", "v", "1")
 }
 
 func (m *countedMirror) countSmallTables() {
@@ -125,11 +129,6 @@ func (m *countedMirror) countSmallTables() {
 	}
 }
 
-func TestCountsOfADistantTable(t *testing.T) {
-	t.Parallel()
-	newCountedMirror(t, testenv.NewMySQL(t, "mysql84")).countChunks(40_000, 250*time.Millisecond)
-}
-
 func (m *countedMirror) countChunks(rows int, roundTrip time.Duration) {
 	m.exec("CREATE TABLE big (id INT AUTO_INCREMENT PRIMARY KEY, v INT)")
 	m.fill("big", "v", rows)
@@ -153,26 +152,6 @@ func (m *countedMirror) countChunks(rows int, roundTrip time.Duration) {
 	}
 	slices.Sort(gaps)
 	m.limit("median statements per chunk", gaps[len(gaps)/2], 1, 3)
-}
-
-func TestCountsOfAnIdleMirror(t *testing.T) {
-	t.Parallel()
-	m := newCountedMirror(t, testenv.NewMySQL(t, "mysql84"), threeRows("t")...)
-	m.start("snapshot", m.sink("delay: 1s")) // it then looks at its topics as often as it polls the source
-	m.awaitProofs()
-	for _, polls := range []int{3, 15} {
-		m.reset()
-		m.child.Await("the polls", patience, func(*admin.Report) bool { return m.polls() >= polls })
-	}
-	traffic := m.source.Traffic()
-	m.limit("statements per poll", len(traffic.Commands), m.polls(), 4.5)
-	m.limit("logins per poll", traffic.Connections, m.polls(), 0.2)
-	m.limit("connections to the broker per poll", int(m.broker.Connections.Load()), m.polls(), 0.2)
-}
-
-func TestCountsOfTenantsThatComeAndGo(t *testing.T) {
-	t.Parallel()
-	newCountedMirror(t, testenv.MySQL(t, "mysql")).countTopicReads()
 }
 
 func (m *countedMirror) countTopicReads() {

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/link"
 )
 
 func TestRowsThatMoveBetweenMergedTables(t *testing.T) {
@@ -23,7 +25,11 @@ func TestRowsThatMoveBetweenMergedTables(t *testing.T) {
 				testenv.FullOnly(t)
 			}
 			t.Parallel()
-			p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+c.columns+")", "CREATE TABLE archive LIKE t", "INSERT INTO t (id) SELECT n FROM "+numbers(8))
+			server := testenv.MySQL(t, "mysql")
+			if c.name == "composite" {
+				server = testenv.NewMySQL(t, "mysql", "--default-time-zone=+05:30")
+			}
+			p := newPipeline(t, server, "CREATE TABLE t ("+c.columns+")", "CREATE TABLE archive LIKE t", "INSERT INTO t (id) SELECT n FROM "+numbers(8))
 			sinks := func(delay string) []string {
 				settings := fmt.Sprintf("%s, mirror: true, auto_repair: {delay: %s, every: 0, load: 100%%}, ", c.settings, delay)
 				return []string{p.kafka("k", "sequenced", settings+mergedRoute), p.kafka("apart", "sequenced", settings+`routes: [{table: "$DB.*", topic: "$DB.apart.t"}]`)}
@@ -62,5 +68,80 @@ func TestRowsThatMoveBetweenMergedTables(t *testing.T) {
 			endsEqual("2 3 4 5 6 7 8 9", strings.Contains(c.settings, "hash")) // hidden values are not saved
 			p.expect(0, "--strict", nil)
 		})
+	}
+}
+
+// I11: a scan for each delete would block DDL, and with it the table's writers.
+func TestMergedTableWithoutAnIndexIsNotScanned(t *testing.T) {
+	t.Parallel()
+	unusable := map[string]string{"mysql": "KEY (no) INVISIBLE", "mariadb": "KEY (no) IGNORED, UNIQUE (no) USING HASH", "mysql57": "FULLTEXT (no)"}
+	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mariadb", "mysql57"}) {
+		t.Run(kind, func(t *testing.T) {
+			const columns = " (id INT PRIMARY KEY, no VARCHAR(255) NOT NULL, v INT, "
+			m := newCountedMirror(t, testenv.MySQL(t, kind), "CREATE TABLE t"+columns+"UNIQUE (no))",
+				"CREATE TABLE archive"+columns+"KEY (v, no), "+unusable[kind]+")", "INSERT INTO t SELECT n, n, n FROM "+numbers(3))
+			m.start("snapshot", m.flatSink("k", "", `key_columns: [{table: "$DB.*", columns: ["no"]}], `+mergedRoute+", "+quickMirror))
+			m.awaitProofs()
+			warns := func() bool {
+				return strings.Contains(m.command(0, "", "check").stdout, m.expand("at most hourly: $DB.archive\n"))
+			}
+			move := func(id string) {
+				m.exec("BEGIN", "INSERT INTO archive SELECT * FROM t WHERE id = "+id, "DELETE FROM t WHERE id = "+id, "COMMIT")
+				m.catchUp(1)
+				m.reach("k", "t", admin.TableEqual, "")
+			}
+			if !warns() {
+				t.Error("check does not name the table")
+			}
+			m.reset()
+			move("1")
+			if n := m.source.Traffic().Count("`archive` "); n > 0 {
+				t.Fatalf("%d statements have read the table", n)
+			}
+			m.reach("k", "archive", admin.TableUnchecked, "hourly")
+
+			m.exec("CREATE INDEX usable ON archive (no, v)")
+			if warns() {
+				t.Error("check does not see the index")
+			}
+			move("2")
+			m.holds("k.t", "2 3")
+			m.run(0, "", "--repair --yes")
+			m.reach("k", "archive", admin.TableEqual, "")
+			m.holds("k.t", "1 2 3")
+		})
+	}
+}
+
+func TestLookupsOfMovedRowsPauseWhileCascadesContinue(t *testing.T) {
+	t.Parallel()
+	const tables = 12
+	m := newCountedMirror(t, testenv.MySQL(t, "mysql"), append(shards(tables), smallChildren(1)...)...)
+	sink := m.flatSink("k", "", `routes: [{table: "$DB.shard_*", topic: $DB.k.shards, unique_keys: false}], `+quickMirror)
+	setLoad := func(load string) {
+		m.child.WriteConfig(m.configure("snapshot", strings.Replace(sink, "100%", load, 1)))
+		m.control("reload")
+	}
+	m.start("snapshot", sink)
+	m.cascadeByKey("DELETE FROM parent WHERE id = 1") // building the index obeys load too
+	setLoad("1%")
+
+	// The lookups use up the five seconds that need no pause. Each further one costs minutes.
+	const lookup = "WHERE (`id` IN"
+	m.source.Set(link.Faults{Silence: func(command string) time.Duration {
+		return time.Duration(strings.Count(command, lookup)) * 2 * time.Second
+	}})
+	m.exec("DELETE FROM shard_0 WHERE id = 1", "DELETE FROM parent WHERE id > 2")
+	m.awaitValues("t000", "id", "2")
+	m.awaitPolls(tables) // as long as all lookups would take
+	if n := m.source.Traffic().Count(lookup); n > tables/2 {
+		t.Errorf("%d lookups have run", n)
+	}
+	m.awaitDrift("k", "shard_0 cascade")
+	m.source.Set(link.Faults{})
+	setLoad("100%")
+	m.awaitProofs()
+	if n := m.source.Traffic().Count(lookup); n < tables-1 {
+		t.Errorf("only %d tables were searched", n)
 	}
 }

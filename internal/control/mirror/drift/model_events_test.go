@@ -73,7 +73,7 @@ func (w *world) rareStep(m *modelTable) {
 	if !m.isListed() {
 		return
 	}
-	switch w.rand.IntN(18) {
+	switch w.rand.IntN(19) {
 	case 0, 16:
 		m.dropped = true
 		m.seenHidden = false
@@ -93,6 +93,9 @@ func (w *world) rareStep(m *modelTable) {
 	case 4:
 		w.addFlaw(m, flaw{known: true, what: "rewound"})
 		w.apply(Rewound{m.SinkTable})
+	case 18:
+		w.addFlaw(m, flaw{known: true, what: "moved row"})
+		w.apply(Unsearched{m.SinkTable})
 	case 5, 6:
 		w.addFlaw(m, flaw{known: true, what: "partial row"})
 		w.apply(PartialRowPublished{m.SinkTable})
