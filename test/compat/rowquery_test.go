@@ -14,19 +14,20 @@ import (
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
-// queryChanges are 8 row changes of shopTables.
+// queryChanges are 8 row changes of shopTables. Each statement has one rows event, because
+// Maxwell 1.22 forgets it after the first.
 var queryChanges = `
 SET binlog_rows_query_log_events = ON
 BEGIN
 /* from "billing" */ INSERT INTO log VALUES ('Größe'), ('a\\b')
-UPDATE log, seed SET line = 'c', price = 7 WHERE line = 'Größe' AND id = 1
+UPDATE log SET line = 'c'
 COMMIT
 INSERT INTO users (id, email, avatar) VALUES (7, '', _binary'` + "\xff\x00\xfe" + `')
 UPDATE users SET bio = '` + strings.Repeat("long ", 100) + `' WHERE id = 7
 PREPARE p FROM 'DELETE FROM users WHERE id = ?'
 SET @id = 7
 EXECUTE p USING @id
-DELETE FROM log LIMIT 1`
+DELETE FROM seed LIMIT 1`
 
 func TestRowQueriesLikeDebezium(t *testing.T) {
 	testenv.FullOnly(t)
@@ -45,7 +46,7 @@ func TestRowQueriesLikeDebezium(t *testing.T) {
 		c.child = startMigrated(t, db, c.file)
 	}
 	_, wait := startJava(t.Context(), t, debeziumWithTransforms, "DebeziumConnectors", files...)
-	execScript(t, db, "shop", queryChanges+shopChanges)
+	execScript(t, db, "shop", queryChanges+"\nUPDATE log, seed SET line = 'd', price = 7"+shopChanges)
 	if err := wait(); err != nil {
 		t.Fatal(err)
 	}
@@ -75,7 +76,7 @@ func TestRowQueriesLikeMaxwell(t *testing.T) {
 	defer kill()
 	startMaxwell(ctx, t, configFor(theirs))
 	child := startMigrated(t, db, configFor(ours))
-	execScript(t, db, "shop", queryChanges+"\nSET binlog_rows_query_log_events = OFF\nDELETE FROM log")
+	execScript(t, db, "shop", queryChanges+"\nSET binlog_rows_query_log_events = OFF\nDELETE FROM log LIMIT 1")
 	process.Eventually(t, "Maxwell's messages", patience, func() bool { return len(readTopics(t, k, theirs)) >= 9 })
 	kill()
 	catchUpAndStop(db, child)
