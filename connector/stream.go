@@ -114,7 +114,8 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 func (r *reader) readStream(ctx context.Context, s *source.Session, look *schemaSource, m *binlog.Machine) (err error) {
 	c, sv := r.c, look.sv
 	end := event.Position{ServerUUID: sv.UUID}
-	if r.main && c.snapshots != nil || c.opt.Linger > 0 {
+	takesSnapshots := r.main && c.snapshots != nil
+	if takesSnapshots || c.opt.Linger > 0 {
 		if end.File, end.Offset, _, err = s.BinlogStatus(ctx, sv); err != nil {
 			return err
 		}
