@@ -123,6 +123,8 @@ func (s *Sink) setDefaults() {
 	if s.Debezium.Skipped == "t" { // saved output settings omit the default
 		s.Debezium.Skipped = ""
 	}
+	omitDefaultLength(&s.Debezium.RowQueryMaxLength)
+	omitDefaultLength(&s.Maxwell.RowQueryMaxLength)
 	topic := "{schema}.{table}"
 	if s.followsDebezium() {
 		topic = s.Debezium.Prefix + "." + topic

@@ -30,6 +30,9 @@ func DefaultAutoRepair() *AutoRepair {
 }
 
 func (a *AutoRepair) setDefaults() {
+	if a.OnDrop == "ask" { // stored digests omit the default
+		a.OnDrop = ""
+	}
 	def(&a.Delay, new(Duration(defaults.RepairDelay)))
 	def(&a.Every, new(Duration(defaults.RepairEvery)))
 	def(&a.MaxDeletes, "10%")

@@ -22,6 +22,13 @@ func (s *Sink) RowQueryLength() int {
 	return min(*limit, longestStatement)
 }
 
+// omitDefaultLength gives a file that states the default the same stored digests as one that does not.
+func omitDefaultLength(limit **int) {
+	if *limit != nil && **limit == defaults.RowQueryLength {
+		*limit = nil
+	}
+}
+
 func (r *report) checkRowQuery(key string, s *Sink, d *Destination) {
 	length := s.RowQueryLength()
 	if length == 0 {
