@@ -22,10 +22,10 @@ func (r *Reader) Indexes(ctx context.Context, columns map[ddl.Name][]string) (ma
 		}
 		// An expression counts as a column that matches none. MariaDB cannot search a unique hash.
 		const indexes = "SELECT TABLE_NAME, INDEX_NAME, MAX(NON_UNIQUE), GROUP_CONCAT(IFNULL(COLUMN_NAME, ' ') ORDER BY SEQ_IN_INDEX SEPARATOR '\\0') FROM information_schema.STATISTICS"
-		const usable = " AND (INDEX_NAME='PRIMARY' OR INDEX_TYPE IN ('BTREE', 'LSMTREE'))" +
-			" /*!80000 AND IS_VISIBLE='YES' */ /*M!100600 AND IGNORED='NO' */ GROUP BY 1, 2"
+		const searchable = " AND (INDEX_NAME='PRIMARY' OR INDEX_TYPE IN ('BTREE', 'LSMTREE'))"
+		const visible = " /*!80000 AND IS_VISIBLE='YES' */ /*M!100600 AND IGNORED='NO' */"
 		for _, part := range byDatabase(slices.Collect(maps.Keys(columns))) {
-			rows, err := l.Query(ctx, indexes+whereTables(part)+usable)
+			rows, err := l.Query(ctx, indexes+whereTables(part)+searchable+visible+" GROUP BY 1, 2")
 			if err != nil {
 				return err
 			}

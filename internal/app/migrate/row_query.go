@@ -18,6 +18,6 @@ func (t *translator) translateRowQuery(format, key string, lengthKeys ...string)
 	if length := t.take(target, lengthKeys...); length.value != "" {
 		options.set("row_query_max_length", max(length.number(), 0))
 	} else {
-		t.warn("%s: binlogmq cuts a statement at %d characters, because each of its rows repeats it; for whole statements, set %s: 0", o.Option, defaults.RowQueryLength, target)
+		t.warn("%s: a statement is cut at %d characters, because each of its rows repeats it; for whole statements, set %s: 0", o.Option, defaults.RowQueryLength, target)
 	}
 }
