@@ -57,6 +57,8 @@ func TestAlertsAndGrafanaUseServedMetrics(t *testing.T) {
 			continue // they need auto_repair; see TestAuditsAndTheDeleteLimit
 		case "binlogmq_sink_tables", "binlogmq_sink_table_state", "binlogmq_sink_absent_rows", "binlogmq_sink_other_producer_keys":
 			continue // likewise; see TestTableStateMetrics
+		case "binlogmq_sink_keyless_tables":
+			continue // likewise; see TestHousekeepingNeedsNobody
 		}
 		p.Await("the metric "+m[1], patience, func(*admin.Report) bool {
 			p.Get("/api/status") // measures the binlog retention now, not after a minute
