@@ -49,7 +49,9 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 
 	// While an earlier batch awaits a retry, later in-flight batches of the lane
 	// are expected to be out of order.
-	case wire.Retriable(a.Code) || a.Code == wire.CodeOutOfOrder && l.draining || l.seq != nil && disagrees(a.Code):
+	case wire.Retriable(a.Code),
+		a.Code == wire.CodeOutOfOrder && l.draining,
+		l.seq != nil && disagrees(a.Code):
 		err := ses.answerError(bt, a)
 		ses.putBack(bt, err)
 		l.pause(l.attempts.nextQuick(a.Code == wire.CodeNotEnoughReplicas || a.Code == wire.CodeConcurrentTxns))

@@ -55,7 +55,9 @@ func (r *Runner) recordFailure(f *failure, err error, request string, log *slog.
 	f.count++
 	f.stale = false
 	f.backoff.Min, f.backoff.Max = 50*time.Millisecond, 15*time.Second
-	delay, level, message := f.backoff.Next(), slog.LevelWarn, ""
+	delay := f.backoff.Next()
+	level := slog.LevelWarn
+	message := "" // stays empty for an outage
 	reread := errors.Is(err, errInvalidated) || errors.Is(err, tableread.ErrYielded) || errors.Is(err, tableread.ErrRevoked)
 	err = r.Classify(err)
 	var stop *binlog.StopError

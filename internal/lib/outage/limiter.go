@@ -15,10 +15,12 @@ type service struct{ kind, destination, sink string }
 
 // atFault returns the service at fault when a component in this scope gets an error.
 func (s service) atFault(code errcode.Code) service {
+	ofProcess := s.destination == "" && code == ""
+	ofReader := s.destination != "" && s.sink == ""
 	switch {
-	case strings.HasPrefix(string(code), "STATE_") || s.destination == "" && code == "":
+	case strings.HasPrefix(string(code), "STATE_") || ofProcess:
 		return service{kind: "state store"}
-	case strings.HasPrefix(string(code), "SOURCE_") || s.destination != "" && s.sink == "":
+	case strings.HasPrefix(string(code), "SOURCE_") || ofReader:
 		return service{kind: "source", destination: s.destination}
 	}
 	s.kind = "sink"

@@ -64,7 +64,9 @@ func (j Job) Drain(t *testing.T) Result {
 		want = j.Source.Rows
 	}
 	c := j.start(t)
-	begin, cpu, rows := c.started, j.cpuTimes(t, c), 0
+	begin := c.started
+	cpu := j.cpuTimes(t, c)
+	rows := 0
 	c.poll(1, func() int {
 		now, used := time.Now(), j.cpuTimes(t, c)
 		if rows = j.published(t); rows == 0 {
