@@ -37,7 +37,7 @@ func (t *throttle) explains(err error) bool {
 
 // watchThrottle recognizes a publish limit. The broker does not announce one, but stops
 // reading the connection. It also does that when its bookies stall, so a test message
-// on another connection must be stored.
+// on another connection must be stored meanwhile.
 func (n *session) watchThrottle() {
 	s, t := n.sink, &n.sink.throttle
 	back, ownConnections := n.backend.(*wireBackend)
@@ -54,7 +54,7 @@ func (n *session) watchThrottle() {
 		quiet := since(&n.receiptAt)
 		transfer := time.Duration(bytes/max(messages, 1)) * time.Second / slowLink
 		due := quiet > throttleTick+transfer && quiet < maxThrottle && since(&t.seenAt) > throttleRecheck
-		if due && back.wire.Paused(n.ctx) && n.storesTestMessage() {
+		if due && back.wire.PausedDuring(n.ctx, n.storesTestMessage) {
 			if !t.active() {
 				logonce.Warn(s.opt.Logger, "pulsar: the broker throttles the sink; waiting", "hint", "to publish faster, raise the publish rate of the topic, namespace or broker")
 			}

@@ -103,6 +103,8 @@ type fakeConn struct {
 	nc    net.Conn
 	wmu   sync.Mutex
 	prods map[uint64]*fakeProducer
+
+	paused bool // the broker ignores its commands; b.mu guards it
 }
 
 func newBroker(t testing.TB) *broker {
@@ -286,7 +288,7 @@ func (c *fakeConn) run() {
 			return
 		}
 		c.b.mu.Lock()
-		mute := c.b.mute
+		mute := c.b.mute || c.paused
 		c.b.mu.Unlock()
 		if mute {
 			continue

@@ -11,7 +11,14 @@ const promptAnswer = 200 * time.Millisecond
 
 // Paused reports whether a broker ignores one of the client's connections while it answers a new one.
 func (c *Client) Paused(ctx context.Context) bool {
+	return c.PausedDuring(ctx, func() bool { return true })
+}
+
+// PausedDuring is like Paused, but the connection must also stay silent until work has succeeded.
+// A broker that is only slow, as after a restart, answers a ping before it finishes other work.
+func (c *Client) PausedDuring(ctx context.Context, work func() bool) bool {
 	for _, n := range c.connections() {
+		before := n.received.Load()
 		if !n.silentFor(ctx, promptAnswer) {
 			continue
 		}
@@ -22,7 +29,7 @@ func (c *Client) Paused(ctx context.Context) bool {
 		}
 		other.nc.Close()
 		if n.silentFor(ctx, promptAnswer+time.Since(began)) {
-			return true
+			return work() && n.received.Load() == before && !n.dead.Load()
 		}
 	}
 	return false
