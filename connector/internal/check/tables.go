@@ -25,7 +25,12 @@ func (k *inspection) tables(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	privileges, err := k.s.Privileges(ctx, k.sv)
+	if err != nil {
+		return err
+	}
 	filter := k.c.tables(k.sv)
+	namesGrantedDatabases := len(filter.Schemas()) > 0 && len(privileges.MissingGrants(filter, filter, k.c.Diag.AccountName())) == 0
 	var captured []ddl.Name
 	seesTables := false
 	for database, table := range all {
@@ -40,11 +45,11 @@ func (k *inspection) tables(ctx context.Context) error {
 			k.add(Warning, patternHint, "tables: exclusion %s matches no table", pattern)
 		case k.s.OnlyEmptyDatabases(ctx, k.sv, pattern):
 			k.add(OK, "", "the database of %s has no tables yet", pattern)
-		case seesTables: // otherwise the cause is a missing grant, reported below
+		case seesTables, namesGrantedDatabases: // otherwise the cause is a missing grant, reported below
 			k.add(Warning, patternHint, "tables: %s matches no table", pattern)
 		}
 	}
-	if err := k.selectPrivileges(ctx, captured); err != nil {
+	if err := k.selectPrivileges(ctx, privileges, captured); err != nil {
 		return err
 	}
 	if err := k.historySize(ctx); err != nil {
@@ -111,11 +116,7 @@ func isExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpa
 
 // selectPrivileges checks that the account can see complete definitions. The
 // server silently omits other tables and columns from information_schema.
-func (k *inspection) selectPrivileges(ctx context.Context, captured []ddl.Name) error {
-	privileges, err := k.s.Privileges(ctx, k.sv)
-	if err != nil {
-		return err
-	}
+func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Privileges, captured []ddl.Name) error {
 	severity, effect := Warning, "types that the binlog does not record (tinyint(1); on MariaDB UUID, INET and JSON) are published as their storage types"
 	if k.c.SchemaFrom == schema.FromHistory && k.sv.Vars["binlog_row_metadata"] != "FULL" {
 		severity, effect = Error, "column names cannot be read, so a change to such a table stops the destination"
@@ -130,7 +131,7 @@ func (k *inspection) selectPrivileges(ctx context.Context, captured []ddl.Name) 
 			uncovered = append(uncovered, name)
 		}
 	}
-	err = k.probe(ctx, uncovered, func(name ddl.Name, err error) {
+	err := k.probe(ctx, uncovered, func(name ddl.Name, err error) {
 		if source.Denied(err) {
 			partial = append(partial, name.String())
 			grants = append(grants, k.c.Diag.GrantOn(name))

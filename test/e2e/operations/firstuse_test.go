@@ -194,3 +194,17 @@ func TestCommandsFromAnotherDirectory(t *testing.T) {
 		t.Errorf("commands created state: %v, %v", files, err)
 	}
 }
+
+// MySQL accepts a grant on a database that does not exist.
+func TestTailOfAMissingDatabase(t *testing.T) {
+	t.Parallel()
+	db := testenv.MySQL(t, "mysql")
+	db.Exec("CREATE USER early IDENTIFIED BY 'early'")
+	t.Cleanup(func() { db.Exec("DROP USER early") })
+	db.Exec("GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO early")
+	db.Exec("GRANT SELECT ON absent.* TO early")
+	tail := shell{t, t.TempDir(), "early"}.start("tail", "mysql://early@"+db.Addr+"/absent")
+	tail.await(tail.stderr, "absent.* matches no table")
+	tail.await(tail.stderr, "Waiting for changes")
+	tail.interrupt()
+}
