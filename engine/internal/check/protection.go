@@ -25,11 +25,16 @@ func (c *checker) addedProtection(d *config.Destination, s *config.Sink) {
 			tables = append(tables, rule.Table)
 		}
 	}
-	if len(tables) > 0 {
-		c.add(Finding{Severity: SeverityWarning,
-			Message: fmt.Sprintf("published messages of %s keep the clear values that the new column rules hide, until compaction or retention removes them", listNames(tables)),
-			Fix:     "replace each row's last message with: " + state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, tables)})
+	if len(tables) == 0 {
+		return
 	}
+	fix := "replace each row's last message with: " + state.SnapshotCommand(c.cfg.Path(), d.Name, s.Name, tables)
+	if s.Mirror && s.AutoRepair != nil && s.AutoRepair.AfterAlter {
+		fix = "the mirror publishes the rows again; only if a table does not become equal, " + fix
+	}
+	c.add(Finding{Severity: SeverityWarning,
+		Message: fmt.Sprintf("published messages of %s keep the clear values that the new column rules hide, until compaction or retention removes them", listNames(tables)),
+		Fix:     fix})
 }
 
 // columnRules returns the rules of a sink and of its destination.
