@@ -86,7 +86,7 @@ destinations:
         mirror: true  # compacted topics that are filled and repaired automatically; see docs/guide/mirrors.md
         # auto_repair: {delay: 30s}  # how long a repair waits, so that it covers several changes
         # One change that is too large for its topic stops this sink. To continue instead:
-        # oversize: stub  # replaces the largest values with their length and SHA-256
+        # oversize: stub  # if a message is too large before compression, its largest values become their length and SHA-256
         {{- end}}
       {{- end}}
 {{- end}}
