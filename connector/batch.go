@@ -50,7 +50,13 @@ func (r *reader) emit(ctx context.Context, e *event.Event) error {
 		}
 	}
 	r.batch = append(r.batch, e)
-	if r.size += e.Size; len(r.batch) >= maxBatchEvents || r.size >= maxBatchBytes {
+	r.size += e.Size
+	if r.lookedUp && e.Kind == event.End {
+		// The next transactions may need lookups too, and the batch would wait for all of them.
+		r.lookedUp = false
+		return r.flush(ctx)
+	}
+	if len(r.batch) >= maxBatchEvents || r.size >= maxBatchBytes {
 		return r.flush(ctx)
 	}
 	return nil

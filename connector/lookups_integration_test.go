@@ -277,3 +277,32 @@ func TestShadowedGrantIsNamed(t *testing.T) {
 		}
 	})
 }
+
+// On MariaDB, the first change of each parent needs a lookup of its children's rules.
+func TestBacklogDoesNotWaitForLaterLookups(t *testing.T) {
+	t.Parallel()
+	const parents = 20
+	w := newLookupWorld(t, "mariadb")
+	for i := range parents {
+		w.exec(fmt.Sprintf("CREATE TABLE p%d (id INT PRIMARY KEY)", i),
+			fmt.Sprintf("CREATE TABLE c%d (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES p%[1]d (id) ON DELETE CASCADE)", i),
+			fmt.Sprintf("INSERT INTO p%d VALUES (1)", i))
+	}
+	c := w.connector()
+	from := start(t, c)
+	for i := range parents {
+		w.exec(fmt.Sprintf("DELETE FROM p%d", i))
+	}
+	w.link.Reset()
+	deletes := 0
+	readUntil(t, c, from, func(e *event.Event) bool {
+		if e.Kind != event.Rows {
+			return false
+		}
+		deletes++
+		if lookups := w.link.Traffic().Count("SHOW CREATE TABLE"); lookups != deletes {
+			t.Errorf("delete %d arrived after %d lookups", deletes, lookups)
+		}
+		return deletes == parents
+	})
+}

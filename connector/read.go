@@ -20,8 +20,9 @@ type reader struct {
 
 	background func(func(context.Context)) // runs a task that ends with the primary reader
 
-	batch []*event.Event
-	size  int // of batch, in bytes
+	batch    []*event.Event
+	size     int  // of batch, in bytes
+	lookedUp bool // the current transaction has waited for a query
 
 	// Progress that put has accepted.
 	last    event.Position // last transaction end

@@ -44,6 +44,7 @@ func (r *reader) attempt(ctx context.Context) error {
 		return err
 	}
 	r.restores = &restoreWatch{r: r, sv: sv, catalog: cat}
+	cat.OnLookup = func() { r.lookedUp = true }
 	m := r.newMachine(ctx, look, view)
 	r.restores.machine = m
 	defer m.Close()

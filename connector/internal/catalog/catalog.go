@@ -40,6 +40,9 @@ type Options struct {
 // argument use a connection of its own, which it opens at their first call. It
 // is not safe for concurrent use.
 type Catalog struct {
+	// OnLookup, if set, is called before each use of the own connection.
+	OnLookup func()
+
 	ctx context.Context
 	opt Options
 	sv  *source.Server
@@ -57,6 +60,9 @@ func (k *Catalog) Close() { k.s.Close() }
 // WithSession calls f with the own session. It retries once on a new one, because the
 // server may have closed an idle connection.
 func (k *Catalog) WithSession(f func(*source.Session) error) error {
+	if k.OnLookup != nil {
+		k.OnLookup()
+	}
 	for first := true; ; first = false {
 		fresh := k.s == nil
 		if fresh {
