@@ -116,11 +116,17 @@ func (j *job) noteFailure(a drift.Attempt, err error) {
 	case in.Locked:
 		j.log.Info("comparison waits for a table lock", "table", a.Table.Name())
 	case failures == before:
-	case errcode.Of(err) == errcode.SourceUnreachable: // a server that shuts down refuses connections before it ends the stream
+	case lacksConnection(err):
 		j.unreachable.Failed(j.log, "comparisons wait for the source", err)
 	case failures < drift.MaxFailures:
 		j.log.Info("comparison failed; it is retried", "table", a.Table.Name(), "error", errcode.Line(err))
 	case failures == drift.MaxFailures:
 		j.log.Warn("cannot repair a table", "table", a.Table.Name(), "error", errcode.Line(err))
 	}
+}
+
+// lacksConnection can be true while the stream runs: the server may be full, or shutting down.
+func lacksConnection(err error) bool {
+	code := errcode.Of(err)
+	return code == errcode.SourceUnreachable || code == errcode.SourceConnectionLimit
 }

@@ -221,3 +221,19 @@ func TestWaitingForTheBrokerIsNoLoad(t *testing.T) {
 		w.expect(w.small, admin.TableEqual, 1)
 	})
 }
+
+func TestSourceWithoutConnectionsIsNotAskedForEachTable(t *testing.T) {
+	simulate(t, func(w *world) {
+		w.settings.load = "100%"
+		w.reload()
+		w.sourceFull = true
+		w.event(w.small, 1, 0)
+		w.event(w.other, 1, 0)
+		w.sleep(2 * time.Minute)
+		if gap := w.other.scans[0].Sub(w.small.scans[0]).Abs(); gap < refusalPause {
+			w.t.Errorf("the next table was tried %v after a refusal", gap)
+		}
+		w.sourceFull = false
+		w.converge()
+	})
+}

@@ -101,6 +101,9 @@ func (s *scan) run(ctx context.Context) {
 	for table := range s.tables {
 		if err := cmp.Or(err, failed[table]); err != nil {
 			s.noteFailure(s.attempt(table, s.list.topicOf[table], s.Drifts.Now()), err)
+			if lacksConnection(err) {
+				s.schedule.refused = time.Now()
+			}
 		}
 	}
 }

@@ -32,6 +32,8 @@ type schedule struct {
 	swept  bool      // the last scan was the sweep's
 	probed time.Time // see probe
 
+	refused time.Time // when the source last refused a scan's connection
+
 	finishing finishing
 }
 
@@ -77,13 +79,16 @@ func (s *schedule) show(at verify.Progress) {
 	}
 }
 
+// refusalPause keeps a sweep from logging in once for each table while the source is down or full.
+const refusalPause = 5 * time.Second
+
 // step does the sink's next scan, and reports whether there was one.
 func (s *schedule) step(ctx context.Context) bool {
 	if s.worker.current() != s.watcher {
 		s.conn.close()
 		*s = *newSchedule(s.worker, s.lane.passes)
 	}
-	if !s.lane.isOpen() {
+	if !s.lane.isOpen() || time.Since(s.refused) < refusalPause {
 		return false
 	}
 	s.list = s.tables.Load()

@@ -79,6 +79,7 @@ type world struct {
 	brokerRestart      time.Duration // it begins with the next repair
 	rowImageFix        string
 	finish             *Finish
+	sourceFull         bool // it refuses the sessions of scans
 	connections        int
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
@@ -182,6 +183,8 @@ func (v *simVerifier) work(ctx context.Context, left time.Duration) (err error) 
 
 func (v *simVerifier) readError() error {
 	switch {
+	case v.world.sourceFull:
+		return errcode.SourceConnectionLimit.Errorf("too many connections")
 	case v.table.locked:
 		return mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT, "locked")
 	case v.table.hidden || v.table.broken || v.world.outage:
