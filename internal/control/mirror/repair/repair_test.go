@@ -230,8 +230,11 @@ func TestSourceWithoutConnectionsIsNotAskedForEachTable(t *testing.T) {
 		w.event(w.small, 1, 0)
 		w.event(w.other, 1, 0)
 		w.sleep(2 * time.Minute)
-		if gap := w.other.scans[0].Sub(w.small.scans[0]).Abs(); gap < refusalPause {
-			w.t.Errorf("the next table was tried %v after a refusal", gap)
+		// The batch of both tables comes first, and then each one's own scan.
+		for i := range 2 {
+			if gap := w.refusals[i+1].Sub(w.refusals[i]); gap < refusalPause {
+				w.t.Errorf("the next login came %v after refusal %d", gap, i)
+			}
 		}
 		w.sourceFull = false
 		w.converge()

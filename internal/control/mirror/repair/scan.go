@@ -94,6 +94,9 @@ func (s *scan) run(ctx context.Context) {
 		return
 	}
 	s.schedule.conn.close()
+	if lacksConnection(err) || slices.ContainsFunc(slices.Collect(maps.Values(failed)), lacksConnection) {
+		s.schedule.refused = time.Now()
+	}
 	if ctx.Err() != nil || s.isOutdated() || s.batch { // after a batch, each table's own scan finds the cause
 		return
 	}
@@ -101,9 +104,6 @@ func (s *scan) run(ctx context.Context) {
 	for table := range s.tables {
 		if err := cmp.Or(err, failed[table]); err != nil {
 			s.noteFailure(s.attempt(table, s.list.topicOf[table], s.Drifts.Now()), err)
-			if lacksConnection(err) {
-				s.schedule.refused = time.Now()
-			}
 		}
 	}
 }

@@ -80,6 +80,7 @@ type world struct {
 	rowImageFix        string
 	finish             *Finish
 	sourceFull         bool // it refuses the sessions of scans
+	refusals           []time.Time
 	connections        int
 }
 

@@ -98,6 +98,9 @@ func (v *simVerifier) CompareTables(ctx context.Context, selected func(connector
 
 // ProveSmall counts as a scan of the tables that it proves.
 func (v *simVerifier) ProveSmall(ctx context.Context, selected func(connector.TableName) bool) (proven []*verify.Result, _ error) {
+	if err := locked(v.world, v.world.admitSession); err != nil {
+		return nil, err
+	}
 	scanned := v.options.Drift.Now()
 	err := v.world.ask(func() {
 		for _, v.table = range v.world.tables {
@@ -181,10 +184,19 @@ func (v *simVerifier) work(ctx context.Context, left time.Duration) (err error) 
 	return err
 }
 
+func (w *world) admitSession() error {
+	if !w.sourceFull {
+		return nil
+	}
+	w.refusals = append(w.refusals, time.Now())
+	return errcode.SourceConnectionLimit.Errorf("too many connections")
+}
+
 func (v *simVerifier) readError() error {
+	if err := v.world.admitSession(); err != nil {
+		return err
+	}
 	switch {
-	case v.world.sourceFull:
-		return errcode.SourceConnectionLimit.Errorf("too many connections")
 	case v.table.locked:
 		return mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT, "locked")
 	case v.table.hidden || v.table.broken || v.world.outage:
