@@ -30,7 +30,8 @@ func (k *inspection) tables(ctx context.Context) error {
 		return err
 	}
 	filter := k.c.tables(k.sv)
-	namesGrantedDatabases := len(filter.Schemas()) > 0 && len(privileges.MissingGrants(filter, filter, k.c.Diag.AccountName())) == 0
+	missingGrants := privileges.MissingGrants(filter, filter, k.c.Diag.AccountName())
+	namesGrantedDatabases := len(filter.Schemas()) > 0 && len(missingGrants) == 0
 	var captured []ddl.Name
 	seesTables := false
 	for database, table := range all {
@@ -49,7 +50,7 @@ func (k *inspection) tables(ctx context.Context) error {
 			k.add(Warning, patternHint, "tables: %s matches no table", pattern)
 		}
 	}
-	if err := k.selectPrivileges(ctx, privileges, captured); err != nil {
+	if err := k.selectPrivileges(ctx, privileges, captured, missingGrants); err != nil {
 		return err
 	}
 	if err := k.historySize(ctx); err != nil {
@@ -116,7 +117,7 @@ func isExclusion(pattern string) bool { return strings.HasPrefix(strings.TrimSpa
 
 // selectPrivileges checks that the account can see complete definitions. The
 // server silently omits other tables and columns from information_schema.
-func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Privileges, captured []ddl.Name) error {
+func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Privileges, captured []ddl.Name, missingGrants []string) error {
 	severity, effect := Warning, "types that the binlog does not record (tinyint(1); on MariaDB UUID, INET and JSON) are published as their storage types"
 	if k.c.SchemaFrom == schema.FromHistory && k.sv.Vars["binlog_row_metadata"] != "FULL" {
 		severity, effect = Error, "column names cannot be read, so a change to such a table stops the destination"
@@ -143,17 +144,16 @@ func (k *inspection) selectPrivileges(ctx context.Context, privileges *source.Pr
 	if len(partial) > 0 {
 		k.problem(severity, errcode.SourcePrivilegeMissing, firstGrants(grants), "user %s lacks SELECT on some or all columns of %s: %s", k.c.User, diagnose.Names(partial), effect)
 	}
-	filter := k.c.tables(k.sv)
-	if grants = privileges.MissingGrants(filter, filter, k.c.Diag.AccountName()); len(grants) == 0 {
+	if len(missingGrants) == 0 {
 		return nil
 	}
 	// If each pattern has a visible table, narrower grants may cover all that exist.
-	if !slices.ContainsFunc(filter.Ranges(), func(r tablefilter.Range) bool {
+	if !slices.ContainsFunc(k.c.tables(k.sv).Ranges(), func(r tablefilter.Range) bool {
 		return !privileges.CanRead(r) && !slices.ContainsFunc(visible, r.Meets)
 	}) {
 		severity = Warning
 	}
-	k.problem(severity, errcode.SourcePrivilegeMissing, k.spellingOr(ctx, firstGrants(grants)), "user %s lacks SELECT on tables that the patterns can match: %s", k.c.User, effect)
+	k.problem(severity, errcode.SourcePrivilegeMissing, k.spellingOr(ctx, firstGrants(missingGrants)), "user %s lacks SELECT on tables that the patterns can match: %s", k.c.User, effect)
 	return nil
 }
 
