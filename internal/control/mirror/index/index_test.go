@@ -138,8 +138,7 @@ func fill(m Messages, megabytes int) (err error) {
 }
 
 func TestLimits(t *testing.T) {
-	space := scratch.New()
-	space.SetLimit(1 << 20)
+	space := scratch.Fixed(1 << 20)
 	if err := fill(open(t, space).NewTopic(false).NewTable(), 64); !errors.Is(err, scratch.ErrFull) {
 		t.Errorf("table: %v", err)
 	}

@@ -85,8 +85,7 @@ func TestKeysAfterSeveralMerges(t *testing.T) {
 }
 
 func TestBuildFitsWithoutRoomForTwoCopies(t *testing.T) {
-	space := scratch.New()
-	space.SetLimit(300 << 20) // directories get 225 MiB
+	space := scratch.Fixed(300 << 20) // directories get 225 MiB
 	s := open(t, space)
 	must(t, fill(s.NewTopic(false).NewTable(), 128), s.commit())
 }

@@ -132,7 +132,7 @@ func (w *world) start() {
 	w.drifts, err = state.LoadDrift(w.t.Context(), w.store, "shop")
 	w.must(err)
 	w.reload()
-	r := &Repairer{Host: w, Drifts: w.drifts, Pacer: NewPacer(), Space: scratch.New(), Log: slog.New(slog.DiscardHandler),
+	r := &Repairer{Host: w, Drifts: w.drifts, Pacer: NewPacer(), Space: scratch.Fixed(1 << 40), Log: slog.New(slog.DiscardHandler),
 		Once: w.finish != nil, tick: simulatedTick, dial: w.dial}
 	stop := start(w.t.Context(), r.Run)
 	w.stop = func() {

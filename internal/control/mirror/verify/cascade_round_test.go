@@ -68,7 +68,7 @@ func TestCascadeRound(t *testing.T) {
 	}
 
 	host := &cascadeHost{world: w}
-	r := &repair.Repairer{Host: host, Drifts: saved.Drifts, Pacer: repair.NewPacer(), Space: scratch.New(), Log: log}
+	r := &repair.Repairer{Host: host, Drifts: saved.Drifts, Pacer: repair.NewPacer(), Space: scratch.Fixed(1 << 40), Log: log}
 	r.Space.SetLimit(1 << 30)
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)

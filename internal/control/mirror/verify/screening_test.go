@@ -56,12 +56,6 @@ func without(facts, others []string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(facts), func(fact string) bool { return slices.Contains(others, fact) }), "\n")
 }
 
-func tightSpace(bytes int64) *scratch.Space {
-	space := scratch.New()
-	space.SetLimit(bytes)
-	return space
-}
-
 // requireSameOutcome compares a world in both stages, and in detail for every key.
 func (w *world) requireSameOutcome() {
 	whole := w.newComparison(Options{sortMemory: sortMemory})
@@ -69,7 +63,7 @@ func (w *world) requireSameOutcome() {
 	want := w.outcome(whole)
 	for name, o := range map[string]Options{
 		"details for all that differs": usualOptions,
-		"few details, in passes":       {sortMemory: 6 << 10, Space: tightSpace(6 << 10)},
+		"few details, in passes":       {sortMemory: 6 << 10, Space: scratch.Fixed(6 << 10)},
 	} {
 		if got := w.outcome(w.compare(o)); !slices.Equal(got, want) {
 			w.t.Fatalf("%s: got\n%s\nwant\n%s", name, without(got, want), without(want, got))
@@ -146,7 +140,7 @@ func TestNewColumnNeedsOnePass(t *testing.T) {
 		w.publish(phaseEarlier, w.encoder, nil, &row{"a", id, r.value, r.columns - 1}, nil)
 		w.store(r)
 	}
-	o := Options{sortMemory: 4 << 10, inspectedKeys: 10, Space: tightSpace(84 * rows)}
+	o := Options{sortMemory: 4 << 10, inspectedKeys: 10, Space: scratch.Fixed(84 * rows)}
 	c := w.newComparison(o)
 	keys, passes := w.screen(c)
 	passes += w.inspect(c, keys)
@@ -170,7 +164,7 @@ func TestPassesGrowWithTheTable(t *testing.T) {
 		w.store(r)
 	}
 	for _, parts := range []int{2, 5, 9} {
-		c := w.newComparison(Options{sortMemory: 1 << 10, Space: tightSpace(int64(rows * bytesPerRow / parts))})
+		c := w.newComparison(Options{sortMemory: 1 << 10, Space: scratch.Fixed(int64(rows * bytesPerRow / parts))})
 		// Each pass is at least three quarters full, apart from the last.
 		if _, passes := w.screen(c); passes < parts || passes > parts*3/2+1 || c.selection.tables[0].equal != rows {
 			t.Errorf("room for one of %d parts: %d passes prove %d rows equal", parts, passes, c.selection.tables[0].equal)

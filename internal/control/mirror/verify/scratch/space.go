@@ -23,6 +23,11 @@ type Space struct {
 // New returns the Space of the system's temporary directory.
 func New() *Space { return &Space{disk: measureDisk} }
 
+// Fixed returns a Space whose size does not depend on the disk.
+func Fixed(bytes int64) *Space {
+	return &Space{limit: bytes, disk: func() (int64, int64, error) { return bytes, 0, nil }}
+}
+
 func measureDisk() (free, size int64, err error) {
 	var fs unix.Statfs_t
 	err = unix.Statfs(os.TempDir(), &fs)
