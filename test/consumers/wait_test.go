@@ -77,15 +77,24 @@ func (m *mirror) requireMessages(table, text string, want int) {
 	}
 }
 
+// keepCascading takes a new row for each cascade. No comparison can prove a row that cascades
+// change faster than they are repaired, so a reused row would make the result depend on the host's speed.
 func (m *mirror) keepCascading() (stop func()) {
+	statements := []string{
+		"INSERT INTO customers (id, name) VALUES (%d, 'new')",
+		"INSERT INTO orders (id, customer_id, currency) VALUES (%[1]d, %[1]d, 'USD')",
+		"UPDATE customers SET id = -id WHERE id = %d",
+	}
 	conn := m.db.Connect(m.schema)
 	ctx, cancel := context.WithCancel(m.t.Context())
 	var writer sync.WaitGroup
 	writer.Go(func() {
-		for retry.Sleep(ctx, 200*time.Millisecond) == nil {
-			if _, err := conn.Execute("UPDATE customers SET id = id + 100 WHERE name LIKE '% 1'"); err != nil && !strings.Contains(err.Error(), "Deadlock") {
-				m.t.Error(err)
-				return
+		for id := 1000; retry.Sleep(ctx, 200*time.Millisecond) == nil; id++ {
+			for _, statement := range statements {
+				if _, err := conn.Execute(fmt.Sprintf(statement, id)); err != nil {
+					m.t.Error(err)
+					return
+				}
 			}
 		}
 	})
