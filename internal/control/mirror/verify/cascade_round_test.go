@@ -68,8 +68,7 @@ func TestCascadeRound(t *testing.T) {
 	}
 
 	host := &cascadeHost{world: w}
-	r := &repair.Repairer{Host: host, Drifts: saved.Drifts, Pacer: repair.NewPacer(), Space: scratch.Fixed(1 << 40), Log: log}
-	r.Space.SetLimit(1 << 30)
+	r := &repair.Repairer{Host: host, Drifts: saved.Drifts, Pacer: repair.NewPacer(), Space: scratch.Fixed(1 << 30), Log: log}
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	running.Go(func() { cascades.Run(t.Context(), r) })
