@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// said is a line that a test has written by itself: t.Log, t.Error and the like.
-var said = regexp.MustCompile(`^\s+\w+_test\.go:\d+: `)
+// said matches up to five lines of a test's own message: t.Log, t.Error and the like.
+var said = regexp.MustCompile(`(?m)^ +\w+_test\.go:\d+: .*(\n {8}.*){0,4}`)
 
-// Bounds of the digest: characters of a line, lines of a test, lines of a data race.
+// Bounds of the digest: characters of a line, messages of a test, lines of a data race.
 const (
 	digestLine  = 400
 	digestLines = 12
@@ -45,12 +45,8 @@ func (d *digest) output(pkg, line string) {
 // fail takes all that a failed test has printed.
 func (d *digest) fail(pkg, test, text string) {
 	d.failed = append(d.failed, fmt.Sprintf("failed: %s %s\n", pkg, test))
-	n := 0
-	for line := range strings.Lines(text) {
-		if said.MatchString(line) {
-			if n++; n > digestLines {
-				break
-			}
+	for _, message := range said.FindAllString(text, digestLines) {
+		for line := range strings.Lines(message) {
 			d.failed = append(d.failed, shorten(line))
 		}
 	}

@@ -97,4 +97,17 @@ func TestPackageFailuresAreCounted(t *testing.T) {
 	}
 }
 
+func TestDigestKeepsTheStartOfALongMessage(t *testing.T) {
+	const kept = "    b_test.go:7: exit status 1\n        warning\n        the cause\n"
+	const log = "    process.go:9: the program printed:\n        noise\n"
+	const long = "    b_test.go:8: rows\n"
+	const row = "        row\n"
+	var d digest
+	d.fail("p", "B", kept+log+long+strings.Repeat(row, 100))
+	want := "failed: p B\n" + kept + long + strings.Repeat(row, 4)
+	if got := strings.Join(d.failed, ""); got != want {
+		t.Errorf("got:\n%swant:\n%s", got, want)
+	}
+}
+
 func TestMain(m *testing.M) { leak.Main(m) }
