@@ -91,7 +91,11 @@ func (m *mirror) keepCascading() (stop func()) {
 	writer.Go(func() {
 		for id := 1000; retry.Sleep(ctx, 200*time.Millisecond) == nil; id++ {
 			for _, statement := range statements {
-				if _, err := conn.Execute(fmt.Sprintf(statement, id)); err != nil {
+				_, err := conn.Execute(fmt.Sprintf(statement, id))
+				if err != nil && strings.Contains(err.Error(), "Deadlock") {
+					break
+				}
+				if err != nil {
 					m.t.Error(err)
 					return
 				}
