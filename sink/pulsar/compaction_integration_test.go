@@ -3,7 +3,6 @@
 package pulsar
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -87,30 +86,17 @@ func (m *mirrorTopic) write(first, last, size int) {
 	must(m.t, m.tryWrite(first, last, size))
 }
 
-func (m *mirrorTopic) compact() {
-	m.broker.Admin(http.MethodPut, m.name.path()+"/compaction", "")
-	eventually(m.t, "the compaction", func() bool {
-		return strings.Contains(m.broker.Admin(http.MethodGet, m.name.path()+"/compaction", ""), "SUCCESS") && m.uncompacted() == 0
-	})
-}
+func (m *mirrorTopic) compact() { m.broker.Compact(m.name.path()) }
 
-// trim removes the ledgers that no subscription needs.
+func (m *mirrorTopic) uncompacted() int64 { return m.broker.Uncompacted(m.name.path()) }
+
+// trim removes the ledgers of a compacted topic that no subscription needs.
 func (m *mirrorTopic) trim() {
-	unload(m.t, m.broker, m.name.full)
+	m.broker.ReloadCompacted(m.name.path())
 	eventually(m.t, "the trim", func() bool {
-		m.broker.Admin(http.MethodGet, m.name.path()+"/stats", "") // loads the topic
 		m.broker.Admin(http.MethodPost, m.name.path()+"/trim", "")
 		return strings.Contains(m.broker.Admin(http.MethodGet, m.name.path()+"/stats", ""), `"storageSize":0,`)
 	})
-}
-
-// uncompacted returns the bytes in the backlog of the broker's compaction.
-func (m *mirrorTopic) uncompacted() int64 {
-	var stats struct {
-		Subscriptions map[string]struct{ BacklogSize int64 }
-	}
-	must(m.t, json.Unmarshal([]byte(m.broker.Admin(http.MethodGet, m.name.path()+"/stats", "")), &stats))
-	return stats.Subscriptions["__compaction"].BacklogSize
 }
 
 // follower keeps the live keys of a topic, as a comparison or an index does.
@@ -225,7 +211,7 @@ func TestCompactionBetweenScans(t *testing.T) {
 	for deleted := 1; deleted <= 2; deleted++ { // the second compaction removes the last entry that was read
 		m.write(deleted, deleted, 0)
 		m.compact()
-		unload(t, m.broker, m.name.full)
+		m.broker.ReloadCompacted(m.name.path())
 		if messages := f.read(nil); messages != 1 {
 			t.Errorf("%d new messages", messages)
 		}

@@ -94,7 +94,7 @@ func (p pulsarBroker) trim(t *testing.T, path string) error {
 				return fmt.Errorf("%s still needs messages of %s: %+v", name, path, stats)
 			}
 		}
-		p.Admin(http.MethodPut, path+"/unload", "") // closes the ledger
+		p.ReloadCompacted(path)
 	}
 	p.Admin(http.MethodPost, path+"/trim", "")
 	return fmt.Errorf("%s still has messages: %+v", path, stats)

@@ -279,7 +279,7 @@ func TestPulsarTopicThatLostMessages(t *testing.T) {
 		topic("{table}"), broker.URL, broker.AdminURL, unauditedMirror))
 	proofs := p.awaitProofs()
 
-	broker.Admin(http.MethodPut, topic("kept")+"/compaction", "")
+	broker.Compact(topic("kept"))
 	broker.Admin(http.MethodPost, topic("lost")+"/compactionThreshold", "0")
 	if state := p.reach("p", "lost", admin.TableEqual, "expires messages"); !strings.Contains(state.Fix, "set-compaction-threshold") {
 		t.Errorf("the fix is %q", state.Fix)
@@ -292,7 +292,7 @@ func TestPulsarTopicThatLostMessages(t *testing.T) {
 				broker.Admin(http.MethodPost, topic(table)+"/subscription/"+name+"/skip_all", "")
 			}
 		}
-		broker.Admin(http.MethodPut, topic(table)+"/unload", "") // closes the ledger
+		broker.ReloadCompacted(topic(table))
 		p.child.Await("the trimmed ledgers of "+table, patience, func(*admin.Report) bool {
 			stats := broker.Admin(http.MethodGet, topic(table)+"/stats", "") // loads the topic
 			broker.Admin(http.MethodPost, topic(table)+"/trim", "")

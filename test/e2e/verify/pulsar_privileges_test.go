@@ -37,10 +37,8 @@ func TestPulsarMirrorWithProduceAndConsume(t *testing.T) {
 	p.launch()
 	p.awaitCompactedCopy()
 	proof := p.reach("pulsar", "t", admin.TableEqual, "")
-	p.broker.Admin(http.MethodPut, p.topic("$DB.t/compaction"), "")
-	p.await("the compaction", func() bool {
-		return strings.Contains(p.broker.Admin(http.MethodGet, p.topic("$DB.t/compaction"), ""), "SUCCESS")
-	})
+	p.broker.Compact(p.topic("$DB.t"))
+	p.broker.ReloadCompacted(p.topic("$DB.t"))
 	p.expire()
 	p.awaitCompactedCopy()
 
