@@ -97,13 +97,27 @@ func (r *run) startPulsar() {
 	front := process.FreeAddress(r.t)
 	r.pulsar = testenv.NewPulsarVersion(r.t, r.brokerVersion, testenv.PulsarShortTimers(
 		"advertisedListeners=link:pulsar://"+front,
+		// Kills must meet the storage that Pulsar ships with, which is not BookKeeper's default.
+		"ledgerStorageClass=org.apache.bookkeeper.bookie.storage.ldb.DbLedgerStorage",
 		fmt.Sprint("brokerDeduplicationProducerInactivityTimeoutMinutes=", r.deduplicationMinutes()))...)
+	r.t.Cleanup(r.savePulsarLog)
 	r.pulsarAt = "pulsar://" + r.links.add("Pulsar", front, strings.TrimPrefix(r.pulsar.URL, "pulsar://"))
 	for _, table := range allTables() {
 		for _, topic := range r.topics(isPulsar, table) {
 			r.pulsar.Admin(http.MethodPut, topic+"/partitions", strconv.Itoa(pulsarPartitions))
 			r.pulsar.Admin(http.MethodPut, topic+auditSubscription, "")
 		}
+	}
+}
+
+// savePulsarLog keeps the broker's whole log, because the audit finds damage long after its cause.
+func (r *run) savePulsarLog() {
+	text, err := os.ReadFile(filepath.Join(r.pulsar.Dir, "server.log"))
+	if err == nil {
+		err = os.WriteFile(filepath.Join(r.logs, "pulsar.log"), text, 0o600)
+	}
+	if err != nil {
+		r.t.Error(err)
 	}
 }
 
