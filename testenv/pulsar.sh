@@ -36,8 +36,12 @@ HOME_DIR=${PULSAR_SERVERS_HOME:-$CACHE/pulsar-servers}/$VERSION
 HEAP=${PULSAR_HEAP:-512m} MEMBER_HEAP=${PULSAR_MEMBER_HEAP:-256m} JAVA_OPTS=${PULSAR_JAVA_OPTS:-$JVM_FLAGS}
 CLUSTER=standalone
 START_TIMEOUT=${START_TIMEOUT:-600}
-# Pulsar 5 needs a newer Java than the other servers.
-[[ $VERSION != 5.* ]] || JAVA=$("${BASH_SOURCE[0]%/*}/tool.sh" java)
+if [[ $VERSION = 5.* ]]; then
+  # Pulsar 5 needs a newer Java than the other servers.
+  JAVA=$("${BASH_SOURCE[0]%/*}/tool.sh" java)
+  # As in Pulsar's own launcher. Without Unsafe, concurrent writes corrupt the bookie's write cache.
+  JAVA_OPTS+=" --sun-misc-unsafe-memory-access=allow"
+fi
 
 write_pom() { # ARTIFACT, and more dependencies on standard input
   pom pulsar
