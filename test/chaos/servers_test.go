@@ -97,7 +97,8 @@ func (r *run) startPulsar() {
 	front := process.FreeAddress(r.t)
 	r.pulsar = testenv.NewPulsarVersion(r.t, r.brokerVersion, testenv.PulsarShortTimers(
 		"advertisedListeners=link:pulsar://"+front,
-		// Kills must meet the storage that Pulsar ships with, which is not BookKeeper's default.
+		// Pulsar ships with this storage. BookKeeper's default can damage an entry when it replays
+		// more than 64 MiB of journal, because it rolls the entry log while another thread appends.
 		"ledgerStorageClass=org.apache.bookkeeper.bookie.storage.ldb.DbLedgerStorage",
 		fmt.Sprint("brokerDeduplicationProducerInactivityTimeoutMinutes=", r.deduplicationMinutes()))...)
 	r.t.Cleanup(r.savePulsarLog)
