@@ -39,7 +39,7 @@ func (p *PulsarBroker) Compact(partition string) {
 // of its cursor is still queued.
 func (p *PulsarBroker) ReloadCompacted(partition string) {
 	p.t.Helper()
-	for {
+	for began := time.Now(); time.Since(began) < adminTimeout; {
 		p.Admin(http.MethodPut, partition+"/unload", "")
 		if p.Uncompacted(partition) == 0 {
 			return
@@ -47,4 +47,5 @@ func (p *PulsarBroker) ReloadCompacted(partition string) {
 		p.t.Logf("the unload has undone the compaction of %s", partition)
 		p.Compact(partition)
 	}
+	p.t.Fatalf("every unload has undone the compaction of %s", partition)
 }

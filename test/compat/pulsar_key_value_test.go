@@ -48,9 +48,7 @@ func TestCompactedKeyValues(t *testing.T) {
 		if format != "flat" {
 			topic = schema + "." + topic
 		}
-		compaction := "persistent/public/default/" + topic + "/compaction"
-		broker.Admin("PUT", compaction, "")
-		process.Eventually(t, "the compaction", patience, func() bool { return strings.Contains(broker.Admin("GET", compaction, ""), "SUCCESS") })
+		broker.Compact("persistent/public/default/" + topic)
 		got := readKeyValues(t, broker, 1, topic)
 		if len(got) != 1 || got[0].StoredKey != encode([]byte(`{"id":2}`)) || !strings.Contains(fmt.Sprint(got[0].Value), "nib") {
 			t.Errorf("%s: got %v", format, got)
