@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/gateway"
 	"github.com/binlogmq/binlogmq/test/process"
+	"github.com/binlogmq/binlogmq/test/workload"
 )
 
 // The limit of Azure Event Hubs, and the settings that docs/reference/brokers.md gives for it.
@@ -77,14 +78,7 @@ func TestHostedProfiles(t *testing.T) {
 				p = process.Start(t, r.config)
 			}
 			if profile.rules.MaxRequestBytes > 0 {
-				r.settle(p)
-				release := g.Hold()
-				defer release()
-				p.Await("a queue that outlasts the requests in flight", patience, func(report *admin.Report) bool {
-					r.write(ws, 10, nil)
-					return report.Destinations[0].Sinks[0].FlightBytes > 5<<20
-				})
-				release()
+				r.queueLargeRequest(p, g, ws)
 			}
 			if quota {
 				p.Await("throttling", patience, func(report *admin.Report) bool {
@@ -107,6 +101,27 @@ func TestHostedProfiles(t *testing.T) {
 			expectStop(t, process.Start(t, r.config), errcode.SinkStateLost)
 		})
 	}
+}
+
+// queueLargeRequest makes the sink queue more than eventHubsLimit for one request, with the writers'
+// changes behind it. A request takes one batch per partition, so the backlog of one table is not enough.
+func (r *run) queueLargeRequest(p *process.Child, g *gateway.Gateway, ws []*workload.Writer) {
+	// Up to five rows leave alone and fill the pipeline. Any two that share a request exceed the limit.
+	const tables, rowBytes = 5 + 2, eventHubsLimit / 2
+	for i := range tables {
+		r.db.Exec(fmt.Sprintf("CREATE TABLE %s.wide%d (id INT PRIMARY KEY, body MEDIUMTEXT)", r.schema, i))
+		r.db.Exec(fmt.Sprintf("INSERT INTO %s.wide%d VALUES (1, '')", r.schema, i))
+	}
+	r.settle(p)
+	release := g.Hold()
+	defer release()
+	for i := range tables {
+		r.db.Exec(fmt.Sprintf("UPDATE %s.wide%d SET body = REPEAT('x', %d)", r.schema, i, rowBytes))
+	}
+	r.write(ws, 60, nil)
+	p.Await("the wide rows in the sink", patience, func(report *admin.Report) bool {
+		return report.Destinations[0].Sinks[0].FlightBytes > tables*rowBytes
+	})
 }
 
 func setQuota(t *testing.T, broker *testenv.KafkaCluster, bytesPerSecond float64) {
