@@ -1,25 +1,57 @@
-# Prometheus alert rules. They assume one scrape job per deployment, with "binlogmq" in its name.
+# Prometheus alert rules. Scrape every node, in a job with "binlogmq" in its name.
 # docs/guide/runbook.md says what to do when a destination or sink has stopped.
 #
-# One stop fires one critical alert, however many nodes show it. BinlogmqDestinationFailing silences
-# the other symptoms, but only after four minutes, so a failure that comes and goes hides nothing.
+# The nodes of one deployment are the targets whose labels differ only in instance and pod. So the rules
+# name the labels to drop or ignore. A list of those to keep would lose the labels that route an alert,
+# and would mix up deployments.
+#
+# One stop fires one critical alert, however many nodes show it. Only an alert that really fires
+# silences other symptoms, so a failure that comes and goes hides nothing.
+# Keep the rules in one group and in this order, because they read the results of earlier ones.
 groups:
   - name: binlogmq
     rules:
-      - alert: BinlogmqDown
-        # With on_failure: exit, a stop can end all nodes. That gives one alert without an instance.
+      # BinlogmqDown has no "for", which would start over whenever its labels change.
+      # These rules measure its five minutes instead.
+      - record: binlogmq:no_targets
+        expr: absent(up{job=~".*binlogmq.*"})
+
+      - record: binlogmq:node_down
         expr: >-
-          (max by (job, namespace) (up{job=~".*binlogmq.*"}) == 0 and count by (job, namespace) (up{job=~".*binlogmq.*"}) > 1)
-          or on (job, namespace) up{job=~".*binlogmq.*"} == 0
-          or absent(up{job=~".*binlogmq.*"})
-        for: 5m
+          up{job=~".*binlogmq.*"} == 0
+          and up{job=~".*binlogmq.*"} offset 5m == 0
+          and max_over_time(up{job=~".*binlogmq.*"}[5m]) == 0
+
+      # With on_failure: exit, a stop ends one node after the other, so the first one's five minutes suffice.
+      # Pods that are replaced without ever answering count too. A node that keeps restarting does not.
+      # Once a node has its own alert, that stays until all others are down for good.
+      - record: binlogmq:all_nodes_down
+        expr: >-
+          (
+            max without (instance, pod) (binlogmq:node_down)
+            or
+            max without (instance, pod) (max_over_time(up{job=~".*binlogmq.*"}[5m])) == 0
+            and max without (instance, pod) (up{job=~".*binlogmq.*"} offset 5m) == 0
+          )
+          and count without (instance, pod) (up{job=~".*binlogmq.*"}) > 1
+          unless ignoring (instance, pod) (up{job=~".*binlogmq.*"} == 1 or changes(up{job=~".*binlogmq.*"}[5m]) > 1)
+          unless ignoring (instance, pod) (
+            (up{job=~".*binlogmq.*"} unless (binlogmq:node_down and changes(up{job=~".*binlogmq.*"}[15m]) < 2))
+            and ignoring (instance, pod, alertname, alertstate, severity) ALERTS{alertname="BinlogmqDown", instance!=""}
+          )
+
+      - alert: BinlogmqDown
+        expr: >-
+          binlogmq:all_nodes_down
+          or ignoring (instance, pod) binlogmq:node_down
+          or (binlogmq:no_targets offset 5m and absent_over_time(up{job=~".*binlogmq.*"}[5m]))
         labels: { severity: critical }
         annotations:
           summary: binlogmq {{ $labels.instance }} is not responding
           description: Check the process and its log. If it has exited, binlogmq recover shows why.
 
       - alert: BinlogmqDestinationFailing
-        expr: min by (job, namespace, destination) (binlogmq_destination_up) == 0
+        expr: min without (instance, pod) (binlogmq_destination_up) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -27,9 +59,16 @@ groups:
           description: Run binlogmq status for the error and its fix. If the destination has stopped, run binlogmq recover.
 
       - alert: BinlogmqDestinationWithoutOwner
+        # Any owner in the job and namespace counts. Otherwise a label such as zone would make a healthy standby page.
+        # A failure explains the missing owner if its alert came first, or if both have just begun.
         expr: >-
-          sum by (job, destination) (binlogmq_lease_owner) == 0
-          unless on (job, destination) max_over_time(binlogmq_destination_up[4m]) == 0
+          sum without (instance, pod) (binlogmq_lease_owner) == 0
+          unless on (job, namespace, destination) binlogmq_lease_owner == 1
+          unless ignoring (alertname, alertstate, severity) (
+            ALERTS{alertname="BinlogmqDestinationFailing", alertstate="firing"}
+            unless ignoring (alertname) ALERTS{alertname="BinlogmqDestinationWithoutOwner", alertstate="firing"}
+          )
+          unless ignoring (instance, pod) (binlogmq_lease_owner offset 2m == 1 and ignoring (instance, pod) binlogmq_destination_up == 0)
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -37,11 +76,17 @@ groups:
           description: Check the state store, and run binlogmq status on each node.
 
       - alert: BinlogmqSinkFailing
-        # Another node that has only lost the state store says nothing about this sink.
+        # Only a failure of the same node explains a sink's error. If both have just begun,
+        # this alert waits for two more minutes, so that the destination's fires first.
         expr: >-
-          min by (job, namespace, destination, sink) (
-          binlogmq_sink_up == 0 unless on (job, instance, destination) max_over_time(binlogmq_destination_up[4m]) == 0)
-          unless on (job, destination) (max_over_time(binlogmq_destination_up[4m]) == 0 unless binlogmq_meta_connected == 0)
+          min without (instance, pod) (
+            binlogmq_sink_up == 0
+            unless ignoring (sink, kind) (
+              binlogmq_destination_up == 0
+              and ignoring (instance, pod, alertname, alertstate, severity) ALERTS{alertname="BinlogmqDestinationFailing", alertstate="firing"}
+            )
+            unless (binlogmq_sink_up offset 2m == 1 and ignoring (sink, kind) binlogmq_destination_up == 0)
+          )
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -52,12 +97,19 @@ groups:
         # A current pipeline is safe even if the source keeps its binlog for under six hours.
         # A stop has its own alert, so it pages again only if it had more time, and has used that up.
         expr: >-
-          (binlogmq_binlog_retention_seconds < 6 * 3600 and on (job, instance, destination)
-          (binlogmq_lag_seconds > 300 or binlogmq_sink_paused == 1)
-          unless on (job, instance, destination) (max_over_time(binlogmq_destination_up[4m]) == 0 or max_over_time(binlogmq_sink_up[4m]) == 0))
-          or
-          (0 < binlogmq_binlog_retention_seconds < 6 * 3600 and max_over_time(binlogmq_binlog_retention_seconds[6h]) > 6 * 3600
-          and on (job, instance, destination) (binlogmq_destination_up == 0 or binlogmq_sink_up == 0))
+          (
+            binlogmq_binlog_retention_seconds < 6 * 3600
+            and ignoring (sink, kind) (binlogmq_lag_seconds > 300 or binlogmq_sink_paused == 1)
+            unless ignoring (sink, kind) (
+              (binlogmq_destination_up == 0 or binlogmq_sink_up == 0)
+              and ignoring (instance, pod, alertname, alertstate, severity)
+              ALERTS{alertname=~"BinlogmqDestinationFailing|BinlogmqSinkFailing", alertstate="firing"}
+            )
+          ) or (
+            0 < binlogmq_binlog_retention_seconds < 6 * 3600
+            and max_over_time(binlogmq_binlog_retention_seconds[6h]) > 6 * 3600
+            and ignoring (sink, kind) (binlogmq_destination_up == 0 or binlogmq_sink_up == 0)
+          )
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -67,8 +119,8 @@ groups:
       - alert: BinlogmqBinlogExpiring
         expr: >-
           binlogmq_binlog_retention_seconds < 6 * 3600
-          and on (job, instance, destination) (binlogmq_destination_up == 0 or binlogmq_sink_up == 0)
-          unless on (job, instance, destination) ALERTS{alertname="BinlogmqBinlogExpiring", severity="critical", alertstate="firing"}
+          and ignoring (sink, kind) (binlogmq_destination_up == 0 or binlogmq_sink_up == 0)
+          unless ignoring (alertname, alertstate, severity) ALERTS{alertname="BinlogmqBinlogExpiring", severity="critical", alertstate="firing"}
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -78,10 +130,10 @@ groups:
       - alert: BinlogmqChangesSkipped
         # The counters can rise before the first scrape, which increase() would miss.
         expr: >-
-          sum by (job, instance, destination) ({__name__=~"binlogmq_source_(lost_positions|passed_statements|unread_rows)_total"}) > 0
+          sum without () ({__name__=~"binlogmq_source_(lost_positions|passed_statements|unread_rows)_total"}) > 0
           unless
-          sum by (job, instance, destination) ({__name__=~"binlogmq_source_(lost_positions|passed_statements|unread_rows)_total"})
-          == sum by (job, instance, destination) ({__name__=~"binlogmq_source_(lost_positions|passed_statements|unread_rows)_total"} offset 30m)
+          sum without () ({__name__=~"binlogmq_source_(lost_positions|passed_statements|unread_rows)_total"})
+          == sum without () ({__name__=~"binlogmq_source_(lost_positions|passed_statements|unread_rows)_total"} offset 30m)
         labels: { severity: critical }
         annotations:
           summary: A skip policy dropped changes of {{ $labels.destination }}
@@ -128,7 +180,7 @@ groups:
           description: This node cannot own a destination until it reconnects.
 
       - alert: BinlogmqColumnsUnprotected
-        expr: max by (job, destination) (binlogmq_column_rule_warnings) > 0
+        expr: max without (instance, pod, reason) (binlogmq_column_rule_warnings) > 0
         for: 15m
         labels: { severity: warning }
         annotations:

@@ -7,7 +7,7 @@ tests:
       - { series: 'up{job="binlogmq",instance="a"}', values: 1x90 }
       - { series: 'binlogmq_lease_owner{job="binlogmq",instance="a",destination="shop"}', values: 1x5 0x85 }
       - { series: 'binlogmq_lease_owner{job="binlogmq",instance="b",destination="shop"}', values: 0x6 1x84 }
-      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="shop",sink="kafka"}', values: 1x5 0x2 1x80 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="shop",sink="kafka",kind="kafka"}', values: 1x5 0x2 1x80 }
       - { series: 'binlogmq_lag_seconds{job="binlogmq",instance="a",destination="shop"}', values: 0x90 }
       - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="shop"}', values: 3600x90 }
       - { series: 'binlogmq_source_unread_rows_total{job="binlogmq",instance="a",destination="shop"}', values: 0x90 }
@@ -43,7 +43,7 @@ tests:
       - { series: 'binlogmq_snapshot_up{job="binlogmq",instance="a",destination="shop"}', values: 0x90 }
       - { series: 'binlogmq_lag_seconds{job="binlogmq",instance="a",destination="shop"}', values: 0+60x90 }
       - { series: 'binlogmq_source_replica_delay_seconds{job="binlogmq",instance="a",destination="shop"}', values: 0+60x90 }
-      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="shop",sink="kafka"}', values: 0x90 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="shop",sink="kafka",kind="kafka"}', values: 0x90 }
       - { series: 'binlogmq_sink_hanging_partitions{job="binlogmq",instance="a",destination="shop",sink="kafka"}', values: 1x90 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
@@ -67,22 +67,22 @@ tests:
       - { series: 'up{job="binlogmq-exited",instance="b"}', values: 1x5 0x85 }
       - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="on-all-nodes"}', values: 1x5 0x85 }
       - { series: 'binlogmq_lease_owner{job="binlogmq",instance="a",destination="on-all-nodes"}', values: 1x5 0x85 }
-      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="on-all-nodes",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="on-all-nodes",sink="kafka",kind="kafka"}', values: 1x5 0x85 }
       - { series: 'binlogmq_destination_up{job="binlogmq",instance="b",destination="on-all-nodes"}', values: 1x5 0x85 }
       - { series: 'binlogmq_lease_owner{job="binlogmq",instance="b",destination="on-all-nodes"}', values: 1x5 0x85 }
-      - { series: 'binlogmq_sink_up{job="binlogmq",instance="b",destination="on-all-nodes",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="b",destination="on-all-nodes",sink="kafka",kind="kafka"}', values: 1x5 0x85 }
       - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="purged"}', values: 1x5 0x85 }
       - { series: 'binlogmq_lag_seconds{job="binlogmq",instance="a",destination="purged"}', values: 0+60x90 }
       - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="purged"}', values: 600000x5 0x85 }
-      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="short-retention",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="short-retention",sink="kafka",kind="kafka"}', values: 1x5 0x85 }
       - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="short-retention"}', values: 10800-60x90 }
       - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="unowned"}', values: 1x90 }
       - { series: 'binlogmq_lease_owner{job="binlogmq",instance="a",destination="unowned"}', values: 1x5 0x85 }
       - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="flapping"}', values: 1x5 0x2 1 0x2 1 0x2 1 0x2 1 }
-      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="flapping",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="flapping",sink="kafka",kind="kafka"}', values: 1x5 0x85 }
       - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="neglected"}', values: 1x5 0x85 }
       - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="neglected"}', values: 25200-60x90 }
-      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="two-incidents",sink="kafka"}', values: 1x5 0x85 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="two-incidents",sink="kafka",kind="kafka"}', values: 1x5 0x85 }
       - { series: 'binlogmq_destination_up{job="binlogmq",instance="b",destination="two-incidents"}', values: 1x5 0x85 }
       - { series: 'binlogmq_meta_connected{job="binlogmq",instance="b",destination="two-incidents"}', values: 1x5 0x85 }
     promql_expr_test:
@@ -109,7 +109,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'up{job="binlogmq",instance="a"}', values: 1x90 }
-      - { series: 'binlogmq_sink_paused{job="binlogmq",instance="a",destination="shop",sink="kafka"}', values: 1x90 }
+      - { series: 'binlogmq_sink_paused{job="binlogmq",instance="a",destination="shop",sink="kafka",kind="kafka"}', values: 1x90 }
       - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="shop"}', values: 25200-60x90 }
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})

@@ -25,7 +25,7 @@ func read(t *testing.T, name string) string {
 
 func TestAlertRules(t *testing.T) {
 	testenv.Promtool(t, "check", "rules", monitoring+"alerts.yaml")
-	testenv.Promtool(t, "test", "rules", monitoring+"alerts_test.yaml")
+	testenv.Promtool(t, "test", "rules", monitoring+"alerts_test.yaml", monitoring+"alerts_cluster_test.yaml")
 }
 
 func TestGrafanaQueriesAreValid(t *testing.T) {
