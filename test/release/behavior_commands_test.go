@@ -44,6 +44,7 @@ var commandLines = map[string][]struct{ since, line string }{
 		{release06, "recipe clickhouse"},
 		{release06, "recipe unknown"},
 		{release07, "recipe clickhouse --sync"},
+		{release08, "recipe clickhouse --sync --wait 1m"},
 		{release03, "recover --json"},
 		{release03, "recover --choice delete --yes --json"},
 		{release03, "recover --choice unknown --yes"},

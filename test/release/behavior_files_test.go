@@ -52,6 +52,11 @@ func observeFiles(tr *trial) {
 	if tr.since(release07) {
 		tr.observeYAML("migrate cloud.json", tr.mustRun(tr.binary, "migrate cloud.json --kafka kafka:9092"))
 	}
+	if tr.since(release08) {
+		for _, file := range []string{"compose-canal.yaml", "compose-debezium.yaml"} {
+			tr.observeYAML("migrate "+file, tr.mustRun(tr.binary, "migrate "+file))
+		}
+	}
 
 	// A script goes on to use the files, with only MYSQL_PWD set.
 	tr.sql("CREATE TABLE t (id INT PRIMARY KEY)")

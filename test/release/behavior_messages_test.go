@@ -43,15 +43,21 @@ var sampleChanges = []string{
 
 const lastValue = "the last change"
 
+const timeFormats = `{ date: dd.MM.yyyy, time: "HH:mm:ss.SS", datetime: "yyyy-MM-dd HH:mm:ss.SSSSSS", timestamp: "yyyy-MM-dd'T'HH:mm:ssXXX" }`
+
+// Debezium's default prefix is the destination's name, which would reach the keys and so the partitions.
 var sampleSinks = []struct{ name, since, keys string }{
 	{"default", release01, ""},
 	{"protobuf", release01, "codec: canal-protobuf"},
 	{"maxwell", release01, "codec: maxwell"},
-	{"debezium", release01, "codec: debezium"},
+	{"debezium", release01, "codec: debezium, debezium: { topic.prefix: shop }"},
 	{"flat", release02, "codec: flat"},
 	{"strings", release06, "codec: flat, flat: { booleans: true, json_strings: true }"},
 	{"postgres", release07, "codec: flat, flat: { postgres: true }"},
 	{"skipping", release07, `codec: flat, filters: [{ table: "*.*", skip: [insert], skip_where: "id == 1", if_exists: true }]`},
+	{"dates", release08, `codec: debezium, time_zone: "+02:00", debezium: { topic.prefix: shop, time_formats: ` + timeFormats + ` }`},
+	{"query", release08, "codec: debezium, debezium: { topic.prefix: shop, include.query: true }"},
+	{"statements", release08, "codec: maxwell, maxwell: { output_row_query: true, row_query_max_length: 110 }"},
 	{"masked", release02, `codec: flat, columns: [{ table: "*.kinds", exclude: [doc], mask: [words] }]`},
 }
 
@@ -69,6 +75,7 @@ type sample struct{ database, start string }
 func writeSample(w *workspace) sample {
 	file, offset := w.logEnd()
 	w.sql(sampleTables...)
+	w.sql("SET binlog_rows_query_log_events = ON")
 	w.sql(sampleChanges...)
 	return sample{w.name, fmt.Sprint(file, ":", offset)}
 }
@@ -85,8 +92,7 @@ func (s sample) observeMessages(tr *trial) {
           headers: [seq, gtid, row, tables, schema, table, op, position], %[2]s }`, k.name, k.keys)
 		}
 	}
-	// The default prefix is the destination's name, which would reach the keys and so the partitions.
-	tr.configure(strings.ReplaceAll(config, "codec: debezium", "codec: debezium, debezium: { topic.prefix: shop }"))
+	tr.configure(config)
 	p := tr.start(tr.binary)
 	tr.catchUp(p)
 	p.Stop()

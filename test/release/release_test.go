@@ -24,6 +24,7 @@ const (
 	release05 = "a0339403"
 	release06 = "a501a556"
 	release07 = "85b61ea0"
+	release08 = "787a52b4"
 )
 
 // release is a checkout of a released commit.

@@ -13,6 +13,7 @@ import (
 const (
 	release06 = "a501a556"
 	release07 = "85b61ea0"
+	release08 = "787a52b4"
 	inColumns = "in sinks[k].columns"
 )
 

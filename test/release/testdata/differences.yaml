@@ -1,6 +1,7 @@
 # How the current binary differs from the releases, by part of TestBehavior.
 #
-#   from       the releases: 899e6c0 is 0.1, fc42e70 is 0.2, d17cdc88 is 0.3, e99c10d3 is 0.4, a0339403 is 0.5, a501a556 is 0.6, and 85b61ea0 is 0.7
+#   from       the releases: 899e6c0 is 0.1, fc42e70 is 0.2, d17cdc88 is 0.3, e99c10d3 is 0.4, a0339403 is 0.5, a501a556 is 0.6,
+#              85b61ea0 is 0.7, and 787a52b4 is 0.8
 #   at         where, as the test prints it; each pattern must occur with each release
 #   was, now   the two values; optional
 #   accepted   why the difference stays
