@@ -6,7 +6,7 @@ test-full test-scale bench bench-peers: TEST_TIMEOUT = 3h
 # Mutants must face the long loops, which the quick tier shortens.
 test-full chaos mutants: export BINLOGMQ_TEST_FULL := 1
 
-# All supported server versions, and the long loops. RESUME=1 continues an interrupted run of this commit.
+# All supported server versions, and the long loops. RESUME=1 keeps the results of packages whose inputs have not changed.
 PARTS ?= race plain scale
 test-full:
 	testenv/prepare.sh $@

@@ -25,4 +25,4 @@ jobs:
         with:
           fetch-depth: 0 # the tests build each release
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: make ${{ matrix.target }}
+      - run: make ${{ matrix.target }} RESUME=0 # never trusts a saved pass

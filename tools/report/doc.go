@@ -1,5 +1,5 @@
 // Report summarizes the output of "go test -json" from standard input. It prints
-// one line per package and the output of each failed test. It ends with the
+// one line per package, with the commit that tools/suite names, and the output of each failed test. It ends with the
 // slowest tests, a digest of failures and data races, and the totals.
 //
 // A package that fails outside its tests counts as one failure: a goroutine leak,

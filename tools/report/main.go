@@ -22,6 +22,7 @@ type event struct {
 	FailedBuild string // the import path that did not compile
 	Output      string
 	Elapsed     float64 // seconds
+	Commit      string  // of the action "commit", which tools/suite adds
 }
 
 func main() {
@@ -57,6 +58,7 @@ type reporter struct {
 
 // packageRun is the state of one package's test binary.
 type packageRun struct {
+	commit     string // at which it ran, if known
 	started    bool
 	running    []string // tests without a result
 	testFailed bool
@@ -100,6 +102,8 @@ func (r *reporter) handle(e event) {
 		r.builds[e.ImportPath] = append(r.builds[e.ImportPath], e.Output...)
 	case "build-fail":
 		r.unclaimedBuilds[e.ImportPath] = true
+	case "commit":
+		p.commit = e.Commit
 	case "start":
 		p.started = true
 	case "run":
@@ -155,7 +159,11 @@ func (r *reporter) finishPackage(e event) {
 			r.failPackage(e.Package, reason, details)
 		}
 	}
-	fmt.Fprintf(r.out, "%-4s  %-60s %7.1f s\n", status, e.Package, e.Elapsed)
+	fmt.Fprintf(r.out, "%-4s  %-60s %7.1f s", status, e.Package, e.Elapsed)
+	if p.commit != "" {
+		fmt.Fprintf(r.out, "  at %.8s", p.commit)
+	}
+	r.out.WriteString("\n")
 }
 
 // takeOutput returns what a package printed outside of its finished tests. A

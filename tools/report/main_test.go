@@ -23,6 +23,7 @@ func TestReport(t *testing.T) {
 		not  string
 	}{
 		"passes":                        {pass, true, []string{"ok    p", "1 passed, 0 failed, 0 skipped"}, "noise"},
+		"a pass with its commit":        {`{"Action":"commit","Package":"p","Commit":"0123456789ab"}` + "\n" + pass, true, []string{"1.5 s  at 01234567\n", "1 passed, 0 failed"}, ""},
 		"nothing ran":                   {`{"Action":"pass","Package":"p"}` + "\n", false, []string{"0 passed"}, ""},
 		"a skip":                        {pass + `{"Action":"output","Package":"p","Test":"B","Output":"why\n"}` + "\n" + `{"Action":"skip","Package":"p","Test":"B"}` + "\n", false, []string{"why", "1 skipped"}, "noise"},
 		"a failure":                     {pass + `{"Action":"output","Package":"p","Test":"B","Output":"bad\n"}` + "\n" + `{"Action":"fail","Package":"p","Test":"B"}` + "\n", false, []string{"bad", "1 failed"}, "noise"},

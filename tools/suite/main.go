@@ -27,7 +27,7 @@ func main() {
 	var o options
 	flag.BoolVar(&o.full, "full", false, "run the full tier")
 	flag.StringVar(&o.parts, "parts", "race plain scale", "the parts of the full tier to run")
-	flag.BoolVar(&o.resume, "resume", false, "keep this commit's results of the full tier, also its failures")
+	flag.BoolVar(&o.resume, "resume", false, "keep the full tier's results, also its failures, for the packages whose inputs have not changed")
 	flag.StringVar(&o.race, "race", "", "0 disables the race detector; 1 enables it in the binary of every suite")
 	flag.IntVar(&o.parallel, "p", 2, "packages that a part tests concurrently")
 	flag.DurationVar(&o.timeout, "timeout", time.Hour, "time limit of a package")

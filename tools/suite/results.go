@@ -10,19 +10,19 @@ import (
 	"math"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 )
 
-// event is one line of go test -json; see "go doc test2json".
+// event is one line of go test -json; see "go doc test2json". The suite adds
+// the action "commit" before the events of a package, unless there are uncommitted changes.
 type event struct {
 	Action  string
 	Package string
-	Test    string
-	Elapsed float64 // seconds
+	Test    string  `json:",omitempty"`
+	Elapsed float64 `json:",omitempty"` // seconds
+	Commit  string
 }
 
 // parseEvent returns the zero event for other text.
@@ -38,7 +38,9 @@ func (e event) endsPackageWell() bool {
 
 // results prints the events of all parts, and saves them. It is safe for concurrent use.
 type results struct {
-	dir           string // of this commit, with a file of events per package
+	dir           string  // has a file of events for each package and digest of its inputs
+	commit        string  // "" with uncommitted changes
+	inputs        *inputs // of the commit, if there is one
 	durationsFile string
 
 	mu        sync.Mutex
@@ -64,11 +66,19 @@ func openResults(o options, out io.Writer) (*results, error) {
 		tier += "-race-" + o.race
 	}
 	r := &results{
-		dir:           filepath.Join(tier, cmp.Or(commit, "uncommitted")),
+		dir:           tier,
+		commit:        commit,
 		durationsFile: filepath.Join(tier, "durations.json"),
 		out:           out,
 		files:         map[string]*os.File{},
 		durations:     map[string]float64{},
+	}
+	if commit != "" {
+		var err error
+		r.inputs, err = readInputs(commit)
+		if err != nil {
+			return nil, err
+		}
 	}
 	// Missing or corrupt durations only change the order.
 	text, _ := os.ReadFile(r.durationsFile)
@@ -76,18 +86,12 @@ func openResults(o options, out io.Writer) (*results, error) {
 	return r, os.MkdirAll(r.dir, 0o755)
 }
 
-// cleanCommit returns "" unless the files are exactly those of a commit.
-func cleanCommit() string {
-	changes, err := exec.Command("git", "status", "--porcelain").Output()
-	if err != nil || len(changes) > 0 {
-		return ""
-	}
-	commit, _ := exec.Command("git", "rev-parse", "--verify", "HEAD").Output()
-	return strings.TrimSpace(string(commit))
-}
-
 func (r *results) path(pkg string) string {
-	return filepath.Join(r.dir, url.PathEscape(pkg)+".json")
+	digest := "uncommitted"
+	if r.commit != "" {
+		digest = r.inputs.digest(pkg)
+	}
+	return filepath.Join(r.dir, url.PathEscape(pkg)+"."+digest+".json")
 }
 
 // slowestFirst begins with the packages of unknown duration, in their given order.
@@ -112,13 +116,15 @@ func (r *results) replay(packages []string) (undecided []string, failures error)
 		events, _ := os.ReadFile(r.path(pkg))
 		events = events[:bytes.LastIndexByte(events, '\n')+1] // a crash may have cut the last line
 		var ended, failed bool
+		var commit string
 		for line := range bytes.Lines(events) {
 			e := parseEvent(line)
+			commit = cmp.Or(commit, e.Commit)
 			ended = ended || e.endsPackageWell()
 			failed = failed || e.Action == "fail"
 		}
 		if failed {
-			failures = errors.Join(failures, fmt.Errorf("%s failed in an earlier run of this commit", pkg))
+			failures = errors.Join(failures, fmt.Errorf("%s failed in an earlier run, at %.8s, and its inputs have not changed", pkg, commit))
 		}
 		if ended || failed {
 			r.write(r.out, events)
@@ -147,6 +153,10 @@ func (r *results) save(e event, line []byte) error {
 			return err
 		}
 		r.files[e.Package] = file
+		if r.commit != "" {
+			text, _ := json.Marshal(event{Action: "commit", Package: e.Package, Commit: r.commit}) // plain data
+			r.write(io.MultiWriter(file, r.out), append(text, '\n'))
+		}
 	}
 	r.write(r.files[e.Package], line)
 	if !e.endsPackageWell() {
