@@ -113,6 +113,13 @@ fetch_proxy() {
   unlock
 }
 
+# Pulsar ships with this storage. BookKeeper's default can damage an entry when it replays
+# more than 64 MiB of journal, because it rolls the entry log while another thread appends.
+LEDGER_STORAGE='ledgerStorageClass=org.apache.bookkeeper.bookie.storage.ldb.DbLedgerStorage
+dbStorage_writeCacheMaxSizeMb=32
+dbStorage_readAheadCacheMaxSizeMb=16
+dbStorage_rocksDB_blockCacheSize=8388608'
+
 # nettyMaxFrameSizeBytes: the bookie must take maxMessageSize + 10 KiB; else a large
 # message is retried for ever and wedges its topic.
 # journalWriteBufferSizeKB: a full buffer is flushed in mid-record. A SIGKILL then leaves a
@@ -133,6 +140,7 @@ managedLedgerDefaultEnsembleSize=1
 managedLedgerDefaultWriteQuorum=1
 managedLedgerDefaultAckQuorum=1
 managedLedgerCacheSizeMB=64
+$LEDGER_STORAGE
 journalSyncData=false
 journalWriteBufferSizeKB=8192
 nettyMaxFrameSizeBytes=5253120
@@ -336,10 +344,7 @@ listeningInterface=lo
 allowLoopback=true
 journalDirectories=$3/journal
 ledgerDirectories=$3/ledgers
-ledgerStorageClass=org.apache.bookkeeper.bookie.storage.ldb.DbLedgerStorage
-dbStorage_writeCacheMaxSizeMb=32
-dbStorage_readAheadCacheMaxSizeMb=16
-dbStorage_rocksDB_blockCacheSize=8388608
+$LEDGER_STORAGE
 journalSyncData=false
 journalWriteBufferSizeKB=8192
 journalPreAllocSizeMB=4

@@ -97,9 +97,6 @@ func (r *run) startPulsar() {
 	front := process.FreeAddress(r.t)
 	r.pulsar = testenv.NewPulsarVersion(r.t, r.brokerVersion, testenv.PulsarShortTimers(
 		"advertisedListeners=link:pulsar://"+front,
-		// Pulsar ships with this storage. BookKeeper's default can damage an entry when it replays
-		// more than 64 MiB of journal, because it rolls the entry log while another thread appends.
-		"ledgerStorageClass=org.apache.bookkeeper.bookie.storage.ldb.DbLedgerStorage",
 		fmt.Sprint("brokerDeduplicationProducerInactivityTimeoutMinutes=", r.deduplicationMinutes()))...)
 	r.t.Cleanup(r.savePulsarLog)
 	r.pulsarAt = "pulsar://" + r.links.add("Pulsar", front, strings.TrimPrefix(r.pulsar.URL, "pulsar://"))
