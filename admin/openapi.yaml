@@ -448,6 +448,7 @@ components:
         sinks: {type: array, items: {$ref: "#/components/schemas/Sink"}}
         snapshot: {$ref: "#/components/schemas/Snapshot"}
         scan: {$ref: "#/components/schemas/Scan"}
+        commit_wait: {type: string, description: "why the source may not have committed the next transaction, after ten seconds. It does not affect health."}
         source: {type: string, description: "the server's address"}
         owner_node: {type: string, description: "the name of the process that has the lease, or keeps a stop"}
         retention: {$ref: "#/components/schemas/Retention"}

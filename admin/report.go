@@ -58,6 +58,8 @@ type Destination struct {
 	Stalled      bool     `json:"source_stalled,omitempty"`        // changes do not reach the server that is read; Error says why
 	ReplicaDelay *float64 `json:"replica_delay_seconds,omitempty"` // of that server, if it is a replica; nil while unknown
 
+	CommitWait string `json:"commit_wait,omitempty"` // why the source may not have committed the next transaction, after ten seconds; it is no error
+
 	ReadUpTo time.Time `json:"read_up_to,omitzero"` // the reader has passed all that the source committed before then
 
 	Source    string     `json:"source,omitempty"`     // the server's address

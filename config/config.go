@@ -121,6 +121,8 @@ type Source struct {
 	Heartbeat    Duration `yaml:"heartbeat"`
 	DialTimeout  Duration `yaml:"dial_timeout"`
 	MaxEvent     Bytes    `yaml:"max_event"`
+
+	WaitForCommit string `yaml:"wait_for_commit" enum:"auto,always,never"`
 }
 
 // TLS configures an encrypted connection. An empty section means: verify the

@@ -58,6 +58,7 @@ func (c *Config) setDefaults() {
 		d.Snapshot.setDefaults(c.Meta.ZooKeeper == nil && c.Meta.MySQL == nil)
 		def(&d.Source.Heartbeat, Duration(defaults.SourceHeartbeat))
 		def(&d.Source.DialTimeout, Duration(defaults.SourceDialTimeout))
+		def(&d.Source.WaitForCommit, "auto")
 		for j := range d.Sinks {
 			def(&d.Sinks[j].Debezium.Prefix, d.Name)
 			d.Sinks[j].setDefaults()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/position"
 	"github.com/binlogmq/binlogmq/connector/internal/servers"
 	"github.com/binlogmq/binlogmq/connector/internal/snapshotter"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
@@ -60,6 +62,9 @@ func New(opt Options) (*Connector, error) {
 	if opt.SchemaFrom != schema.FromHistory && opt.SchemaFrom != schema.FromLog {
 		errs = append(errs, errors.New(`connector: SchemaFrom must be "" or "log"`))
 	}
+	if !slices.Contains([]string{"", "never", source.WaitAuto, source.WaitAlways}, opt.WaitForCommit) {
+		errs = append(errs, errors.New(`connector: WaitForCommit must be "", "never", "auto" or "always"`))
+	}
 	opt.Start = cmp.Or(opt.Start, defaults.Start)
 	if _, err := position.ParseStart(opt.Start); err != nil {
 		errs = append(errs, err)
@@ -89,6 +94,7 @@ func assemble(opt Options) *Connector {
 	c.dialer = &dial.Dialer{
 		Login:   mysqldial.Dialer{User: opt.User, Password: opt.Password, PasswordFunc: opt.PasswordFunc, TLS: opt.TLS, CAFile: opt.CAFile},
 		Timeout: opt.DialTimeout, Budget: cmp.Or(opt.Selector.shared, &opt.Selector.budget), Diag: c.diag, Log: c.log,
+		WaitForCommit: opt.WaitForCommit,
 	}
 	c.dumps = &dump.Client{
 		Destination: opt.Destination, Host: hostName(), Reader: opt.Reader, ServerID: opt.ServerID,

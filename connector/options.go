@@ -122,6 +122,11 @@ type Options struct {
 	// Linger is the least time between two reads of a reader that has caught up, so that it
 	// delivers batches. A backlog, a large transaction and a snapshot do not wait. 0 turns it off.
 	Linger time.Duration
+
+	// WaitForCommit says when a reader delivers a transaction. With "always", it does so after the
+	// transaction has committed. With "auto", it waits only on a server that commits after a semi-synchronous
+	// replica's acknowledgment. With "never" or "", it delivers whatever is logged.
+	WaitForCommit string
 }
 
 // SnapshotOptions limits snapshot reads. The zero value selects the defaults.

@@ -47,6 +47,7 @@ type reader struct {
 	patience *servers.Patience
 	lostAt   lossPoint     // see recheckLoss
 	restores *restoreWatch // of the current stream
+	commits  *commitGate   // likewise
 
 	history *schema.History // the destination's; a private one with schema.FromLog
 	view    *schema.View    // of the latest attempt

@@ -50,6 +50,10 @@ type Status struct {
 	// Reading continues.
 	Stalled error
 
+	// CommitWait says why the source may not have committed the next transaction, once the primary
+	// reader has waited ten seconds for that; see Options.WaitForCommit. It is no error.
+	CommitWait string
+
 	// ReplicaDelay is how far that server is behind its own source, if ReplicaDelayKnown.
 	ReplicaDelay      time.Duration
 	ReplicaDelayKnown bool

@@ -45,8 +45,10 @@ func (r *reader) attempt(ctx context.Context) error {
 	}
 	r.restores = &restoreWatch{r: r, sv: sv, catalog: cat}
 	cat.OnLookup = func() { r.lookedUp = true }
+	r.commits = newCommitGate(r, cat, sv)
 	m := r.newMachine(ctx, look, view)
 	r.restores.machine = m
+	r.commits.machine = m
 	defer m.Close()
 	return r.recheckLoss(r.readStream(ctx, s, look, m), sv)
 }
@@ -70,6 +72,9 @@ func (r *reader) loadSnapshots(ctx context.Context) error {
 // reader, that the source logs the captured tables.
 func (r *reader) verifySource(ctx context.Context, s *source.Session, sv *source.Server) error {
 	c := r.c
+	if err := c.diag.CheckCommitEvidence(sv); err != nil {
+		return err
+	}
 	if err := r.patience.Judge(ctx, s, sv, &r.last, r.checkServer(ctx, s, sv)); err != nil {
 		return err
 	}
@@ -100,7 +105,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 		reorders = func(origin uint32) bool { return origin != sv.ID }
 	}
 	return binlog.NewMachine(binlog.Options{
-		Reorders: reorders, Reopened: func() error { return r.restores.beforeRows(ctx) },
+		Admit: r.commits.admitter(ctx), Reorders: reorders, Reopened: func() error { return r.restores.beforeRows(ctx) },
 		Destination: c.opt.Destination, ServerUUID: sv.UUID, Server: sv.Dialect(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build),
 		Emit: func(e *event.Event) error { return r.emit(ctx, e) }, Ended: ended, HideGTIDs: r.hideGTIDs, Position: from, Behind: r.passed, Ordinal: r.ordinal,
 		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },
@@ -123,6 +128,7 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, look *schema
 	}
 	defer s.InterruptOn(ctx)()
 	guard := c.dumps.Guard(ctx, s, &c.state.bytes)
+	r.commits.guard = guard
 	if c.opt.Linger > 0 {
 		defer guard.LingerFor(c.opt.Linger)()
 	}
@@ -180,21 +186,8 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 	var raw binlog.Raw
 	for {
 		if !stream.Ready() {
-			// Deliver before blocking, so that batching adds no latency.
-			if err := r.flush(ctx); err != nil {
+			if err := r.beforeBlocking(ctx, m, raw.Type); err != nil {
 				return err
-			}
-			if r.main {
-				r.reportPosition(m)
-			}
-			if err := r.saveHistoryIfIdle(ctx, m, raw.Type); err != nil {
-				return err
-			}
-			r.skipLog.due()
-			if r.main && r.c.watcher.TakeDoubt() {
-				if err := r.restores.recheck(ctx); err != nil {
-					return err
-				}
 			}
 			if raw.Type == binlog.TypeHeartbeat || raw.Type == binlog.TypeHeartbeatV2 {
 				r.tries.Succeeded() // the source is idle, so its next change does not linger either
@@ -218,6 +211,25 @@ func (r *reader) follow(ctx context.Context, stream *binlog.Stream, m *binlog.Ma
 			return r.withPosition(m, err)
 		}
 	}
+}
+
+// beforeBlocking delivers the batch, so that batching adds no latency, and does the work
+// that must not wait for the next event. last is the type of the latest one.
+func (r *reader) beforeBlocking(ctx context.Context, m *binlog.Machine, last binlog.EventType) error {
+	if err := r.flush(ctx); err != nil {
+		return err
+	}
+	if r.main {
+		r.reportPosition(m)
+	}
+	if err := r.saveHistoryIfIdle(ctx, m, last); err != nil {
+		return err
+	}
+	r.skipLog.due()
+	if r.main && r.c.watcher.TakeDoubt() {
+		return r.restores.recheck(ctx)
+	}
+	return nil
 }
 
 // withPosition adds the binlog position to the error for an oversized event.

@@ -79,7 +79,7 @@ func (c *Connector) dialServer(ctx context.Context, addr, uuid string) (tablerea
 
 func (t *tableSession) Server() tableread.Server {
 	return tableread.Server{
-		Server: t.sv.Dialect(), Address: t.s.Address, UUID: t.sv.UUID, ID: t.sv.ID, GTIDs: t.sv.GTIDs,
+		Server: t.sv.Dialect(), Address: t.s.Address, UUID: t.sv.UUID, ID: t.sv.ID, GTIDs: t.sv.GTIDs, Commits: t.sv.Commits(),
 		TimeZone: t.s.TimeZone, SQLMode: t.s.SQLMode, ConnectionLimit: t.s.ConnectionLimit,
 	}
 }
@@ -89,14 +89,7 @@ func (t *tableSession) Conn() *client.Conn { return t.s.Conn }
 func (t *tableSession) Close() { t.s.Close() }
 
 func (t *tableSession) Query(ctx context.Context, sql string) ([][]string, error) {
-	r, err := t.s.Query(ctx, sql)
-	rows := make([][]string, r.Rows())
-	for i := range rows {
-		for column := range r.Columns() {
-			rows[i] = append(rows[i], r.Owned(i, column))
-		}
-	}
-	return rows, err
+	return t.s.Rows(ctx, sql)
 }
 
 func (t *tableSession) BinlogEnd(ctx context.Context) (end event.Position, err error) {

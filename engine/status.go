@@ -98,6 +98,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 		Scan:     (*admin.Scan)(main.Scan),
 		ReadUpTo: main.ReadUpTo,
 
+		CommitWait:   link.CommitWait,
 		RuleWarnings: p.exposures.warnings(),
 	}
 	if out.Stalled = link.Stalled != nil; link.ReplicaDelayKnown {

@@ -115,6 +115,7 @@ function destinationPill(d) {
   if (d.retention?.purged) return pill("bad", "Binlog purged");
   if (d.snapshot?.error) return pill("bad", "Snapshot failing");
   if (isPaused(d)) return pill("warn", "Paused");
+  if (d.commit_wait) return pill("warn", "Waiting for a commit");
   if (d.scan) return pill("warn", "Scanning the binlog");
   if (d.phase !== "running") return pill("neutral", d.phase);
   if (d.connected) return pill("good", "Streaming");
@@ -133,6 +134,7 @@ function flow(model, d) {
     h("div.stage.source",
       h("h3", "Source"), h("b", d.source), h("code.muted", { title: d.position }, d.position.split(" ")[0]),
       d.scan && h("span.muted.scan", scanText(d.scan)),
+      d.commit_wait && h("span.muted.scan", d.commit_wait),
       h("div.facts",
         fact("Rows/s", count(d.rows_per_second)), fact("Unread", d.lag_known ? bytes(d.lag_bytes) : "unknown"), fact("Binlog left", retention(retentionOf(d))))),
     h("div.stage.buffer",

@@ -101,6 +101,10 @@ type Options struct {
 	// calls it at most once, to find temporary tables and triggers.
 	Lookback func(seen, until event.Position, feed func(*Raw) (done bool, err error)) error
 
+	// Admit is called before each transaction that has a GTID event, and may block. g is zero for
+	// an anonymous one. Position returns its start, and Insert may be called.
+	Admit func(g event.GTID) error
+
 	// Reorders reports whether the source may log the transactions of a server in
 	// another order than that server did.
 	Reorders func(serverID uint32) bool

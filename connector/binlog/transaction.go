@@ -45,8 +45,22 @@ func (m *Machine) discardIncomplete(start uint64) error {
 	return nil
 }
 
+// admit prepares for the transaction whose GTID event begins at start.
+func (m *Machine) admit(g event.GTID, start uint64) error {
+	if err := m.discardIncomplete(start); err != nil || m.opt.Admit == nil {
+		return err
+	}
+	next := m.at.pos
+	m.at.pos = start
+	if err := m.opt.Admit(g); err != nil {
+		return err
+	}
+	m.at.pos = next
+	return nil
+}
+
 func (m *Machine) mysqlGTID(r *Raw, e *GTIDEvent, start uint64) error {
-	if err := m.discardIncomplete(start); err != nil || !m.gtids.begin(e.GTID) {
+	if err := m.admit(e.GTID, start); err != nil || !m.gtids.begin(e.GTID) {
 		return err
 	}
 	t := m.open(r, announced, start)
@@ -66,7 +80,8 @@ func (m *Machine) mariaGTID(r *Raw, start uint64) error {
 	if err != nil {
 		return err
 	}
-	if err := m.discardIncomplete(start); err != nil {
+	g := event.GTID{Domain: e.Domain, Server: r.ServerID, Seq: e.Seq}
+	if err := m.admit(g, start); err != nil {
 		return err
 	}
 	s := inside // no BEGIN follows
@@ -74,7 +89,6 @@ func (m *Machine) mariaGTID(r *Raw, start uint64) error {
 		s = standalone
 	}
 	t := m.open(r, s, start)
-	g := event.GTID{Domain: e.Domain, Server: r.ServerID, Seq: e.Seq}
 	m.findSkip(g)
 	if !m.opt.HideGTIDs {
 		t.GTID = g

@@ -164,6 +164,7 @@ func (k *inspection) run(ctx context.Context) {
 	k.connections(ctx)
 	k.retention(ctx)
 	k.durability()
+	k.commits(ctx)
 	k.gtids()
 	k.replicationPrivileges(ctx)
 	if err := k.c.Dumps.CheckIdentity(ctx, k.s, k.sv, k.id); err != nil && source.ErrorCode(err) == 0 {

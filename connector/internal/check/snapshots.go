@@ -121,12 +121,13 @@ func (k *inspection) nothingToSnapshot(ctx context.Context, database string, may
 
 // commitVisibility warns where snapshots have weak evidence that commits are visible.
 func (k *inspection) commitVisibility() {
+	problem, remedy := k.sv.MissingEvidence()
 	switch {
-	case k.sv.GTIDs:
+	case problem == "":
 	case k.sv.Dialect().Version < 50706:
-		k.add(Warning, "enable GTIDs, or upgrade to MySQL 5.7 or later", "MySQL %s without GTIDs does not report pending commits: a commit that takes over a second can make a snapshot publish an outdated row", k.sv.Version)
-	case k.sv.Vars["binlog_order_commits"] == "OFF":
-		k.add(Warning, k.sv.SetVariable("binlog_order_commits", "ON"), "binlog_order_commits and GTIDs are off: each snapshot chunk waits for a moment without commits")
+		k.add(Warning, remedy, "%s: a commit that takes over a second can make a snapshot publish an outdated row", problem)
+	default:
+		k.add(Warning, remedy, "%s: each snapshot chunk waits for a moment without commits", problem)
 	}
 }
 

@@ -23,6 +23,8 @@ type Dialer struct {
 	Budget  *budget.Budget
 	Diag    *diagnose.Diagnoser
 	Log     *slog.Logger
+
+	WaitForCommit string // as in connector.Options
 }
 
 // Dial connects to addr and logs in. If the server has no room for the connection,
@@ -45,6 +47,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*source.Session, error)
 		return nil, err
 	}
 	s.OnClose = closed
+	s.WaitForCommit = d.WaitForCommit
 	d.Log.Debug("source session opened", "address", addr, "connection_id", s.Conn.GetConnectionID(), "tls", d.Login.TLS != nil)
 	return s, nil
 }

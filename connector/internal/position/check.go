@@ -144,7 +144,7 @@ func (b *Binlog) CheckReset(ctx context.Context, pos *event.Position) (passed bo
 		}
 		passed = err == nil && !at.IsEmpty() && pos.GTIDs.ContainsSet(at)
 	}
-	r, err := own.Query(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d LIMIT 1", pos.File, pos.Offset))
+	r, err := own.QueryBinlog(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d LIMIT 1", pos.File, pos.Offset))
 	if source.ErrorCode(err) == mysql.ER_ERROR_WHEN_EXECUTING_COMMAND {
 		// It is the error of a file that has been purged meanwhile, too.
 		if files, err = own.Binlogs(ctx); err != nil || source.SizeOf(files, pos.File) == 0 {

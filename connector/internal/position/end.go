@@ -6,8 +6,8 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 )
 
-// End returns the current end of the binlog.
-func (b *Binlog) End(ctx context.Context) (event.Position, error) {
+// loggedEnd returns the end of the binlog, which may follow uncommitted transactions.
+func (b *Binlog) loggedEnd(ctx context.Context) (event.Position, error) {
 	pos, err := b.reportedEnd(ctx)
 	if err != nil || !b.sv.MariaDB {
 		return pos, err
@@ -19,7 +19,7 @@ func (b *Binlog) End(ctx context.Context) (event.Position, error) {
 	return pos, err
 }
 
-// reportedEnd is [Binlog.End] without MariaDB's GTIDs.
+// reportedEnd is [Binlog.loggedEnd] without MariaDB's GTIDs.
 func (b *Binlog) reportedEnd(ctx context.Context) (event.Position, error) {
 	file, offset, executed, err := b.s.BinlogStatus(ctx, b.sv)
 	pos := event.Position{File: file, Offset: offset, ServerUUID: b.sv.UUID, ByFile: !b.sv.GTIDs}

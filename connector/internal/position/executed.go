@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
-	"strings"
 
+	"github.com/binlogmq/binlogmq/connector/internal/commit"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -49,21 +48,5 @@ func (b *Binlog) ownedGTIDs(ctx context.Context) (event.GTIDSet, error) {
 	if b.sv.MariaDB {
 		return event.GTIDSet{}, nil
 	}
-	r, err := b.s.Query(ctx, "SELECT @@GLOBAL.gtid_owned")
-	if err != nil || r.Rows() == 0 {
-		return event.GTIDSet{}, err
-	}
-	return parseOwned(r.Text(0, 0))
-}
-
-var (
-	ownedSource = regexp.MustCompile(`[,\s]*([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})`)
-	ownedThread = regexp.MustCompile(`#\d+`)
-)
-
-// parseOwned parses gtid_owned. A thread ID follows each number, and the next UUID may
-// follow that without a separator.
-func parseOwned(text string) (event.GTIDSet, error) {
-	text = strings.TrimPrefix(ownedSource.ReplaceAllString(text, ",$1"), ",")
-	return event.ParseGTIDSet(ownedThread.ReplaceAllString(text, ""))
+	return commit.Owned(ctx, b.s.Rows)
 }

@@ -27,6 +27,8 @@ type Inspector struct {
 
 	Gap   atomic.Pointer[event.TxnID]              // the last transaction without a GTID that a server refused to send; not nil
 	OnGap func(context.Context, event.TxnID) error // saves Gap; may be nil
+
+	committed atomic.Pointer[event.Position] // see NoteCommitted
 }
 
 // Binlog is the binlog of one server. It is not safe for concurrent use.

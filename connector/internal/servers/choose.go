@@ -93,6 +93,13 @@ func (l *List) connectAt(ctx context.Context, addr string, wanted func(*source.S
 		s.Close()
 		return nil, nil, l.OutageIfBinlogOff(err)
 	}
+	// A running stream can do without the lock, and its Watcher decides when to leave.
+	if len(l.Addresses) > 1 && !l.Selector.streams(sv.UUID) {
+		if err := s.CheckBinlogLock(ctx, sv); err != nil {
+			s.Close()
+			return nil, nil, err
+		}
+	}
 	return s, sv, nil
 }
 

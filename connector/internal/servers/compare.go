@@ -176,7 +176,10 @@ func (r *rival) compare(ctx context.Context) (err error) {
 	if current, ok = w.observedSince(ctx, time.Now()); !ok {
 		return nil
 	}
-	v := r.contest.judge(&current, &other, time.Now())
+	v, err := r.judge(ctx, &current, &other)
+	if err != nil {
+		return err
+	}
 	read, caughtUp := w.readPosition()
 	if v == unknown || v == ahead && read.GTIDs.IsEmpty() {
 		if v, err = r.search(ctx, read, &current, &other); err != nil {
@@ -195,6 +198,20 @@ func (r *rival) compare(ctx context.Context) (err error) {
 		v = diverged
 	}
 	return r.report(ctx, v, &current, &other)
+}
+
+// judge is [contest.judge], but takes no lead for granted that may consist of uncommitted transactions.
+// Only MySQL's GTIDs leave those out.
+func (r *rival) judge(ctx context.Context, current, other *Observation) (verdict, error) {
+	v := r.contest.judge(current, other, time.Now())
+	byCommits := current.comparable(other) && !other.Server.MariaDB
+	if v == stay || byCommits {
+		return v, nil
+	}
+	if hang, err := r.s.Hang(ctx, other.Server); hang != nil || err != nil {
+		return stay, err
+	}
+	return v, nil
 }
 
 // observedSince waits for an observation of the current server that began after t. It

@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -75,7 +76,10 @@ func (p *poller) update(ctx context.Context) (err error) {
 	delivered, _ := w.readPosition()
 	o.forgetFormerGroup(delivered.Fingerprint.Last)
 	// The status is older than the observation, so only a reset puts it after the end.
-	if read, end := event.FileNumber(status.File), event.FileNumber(o.file); o.file != "" && (end < read || end == read && o.offset < status.Offset) {
+	at, end := event.FileNumber(status.File), event.FileNumber(o.file)
+	afterEnd := end < at || end == at && o.offset < status.Offset
+	endKnown := o.file != "" && !p.s.Hung() // MariaDB then reports only its last commit
+	if endKnown && afterEnd {
 		w.doubted.Store(true)
 	}
 	if err := errors.Join(p.reportLag(ctx, &status, &o, asked), p.noticePurge(ctx, o.Server)); err != nil {
@@ -98,12 +102,16 @@ func (p *poller) reportLag(ctx context.Context, status *Report, o *Observation, 
 	// A listing opens every file and delays rotations. Closed files keep their sizes.
 	listed := len(p.files) > 0 && p.files[len(p.files)-1].Name == o.file
 	if o.file != "" && status.File != o.file && !listed {
-		if p.files, err = p.s.Binlogs(ctx); err != nil {
+		p.files, err = p.s.Binlogs(ctx)
+		if err != nil && errcode.Of(err) != errcode.SourceCommitPending { // the sizes matter only for the lag
 			return err
 		}
 	}
 	p.w.update(func(s *Report) {
 		p.w.files, p.w.observed = p.files, *o
+		if o.Server.Is(p.w.sv) {
+			p.w.noteSettings(o.Server)
+		}
 		s.SourceFile, s.SourceAt, s.SourceAsked, s.LagKnown = o.file, o.offset, time.Now(), o.file != ""
 		s.ReplicaDelay, s.ReplicaDelayKnown = o.Replica.Delay()
 		end := event.Position{File: o.file, Offset: o.offset}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -17,6 +18,7 @@ type Selector struct {
 	mu       sync.Mutex
 	current  choice
 	read     bool                   // a stream has run
+	stream   string                 // the UUID of the running stream's server, or ""
 	diverged map[string]*Divergence // by address
 }
 
@@ -87,7 +89,27 @@ func (s *Selector) reading(address, uuid string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.current, s.read = choice{address, uuid}, true
+	s.stream = uuid
 	delete(s.diverged, address)
+}
+
+// endStream records that the primary reader's stream has ended.
+func (s *Selector) endStream() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stream = ""
+}
+
+func (s *Selector) streams(uuid string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.stream == uuid
+}
+
+// Left reports whether another server has been chosen instead of sv.
+func (s *Selector) Left(sv *source.Server) bool {
+	uuid := s.chosen().uuid
+	return uuid != "" && !sv.WasNamed(uuid)
 }
 
 func (s *Selector) hasRead() bool {

@@ -19,7 +19,8 @@ type Watcher struct {
 	period time.Duration
 	rows   func() int64 // delivered so far, for the log
 
-	doubted atomic.Bool
+	doubted  atomic.Bool
+	awaiting atomic.Pointer[source.Server] // see Awaiting
 
 	mu       sync.Mutex
 	report   Report
@@ -33,6 +34,7 @@ type Watcher struct {
 	sv            *source.Server
 	stream        net.Conn
 	delivered     event.Position // its last transaction end, without GTIDs
+	wait          *CommitWait    // nil unless it has waited long
 }
 
 // Report is what a Watcher knows about the stream and its server.
@@ -75,10 +77,12 @@ func (w *Watcher) Connected(s *source.Session, sv *source.Server) {
 	defer w.mu.Unlock()
 	w.streamAddress, w.sv, w.stream = s.Address, sv, s.NetConn()
 	w.connected, w.report.LagKnown = true, false
+	w.noteSettings(sv)
 }
 
 // Disconnected records that the stream has ended.
 func (w *Watcher) Disconnected() {
+	w.list.Selector.endStream()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.connected, w.report.LagKnown = false, false
@@ -107,6 +111,7 @@ func (w *Watcher) Report() Report {
 	defer w.mu.Unlock()
 	r := w.report
 	r.LagBytes, r.Behind = w.distance()
+	w.wait.correct(&r)
 	if d := w.list.Selector.Divergence(); d != nil {
 		r.Stalled = errors.Join(d.Err, r.Stalled)
 	}
@@ -130,11 +135,12 @@ func (w *Watcher) streamServer() (address string, sv *source.Server) {
 func (w *Watcher) lastObservation() (Observation, bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.observed, w.connected && w.observed.Server != nil && w.observed.Server.Is(w.sv)
+	return w.wait.committed(w.observed), w.connected && w.observed.Server != nil && w.observed.Server.Is(w.sv)
 }
 
 // readPosition returns the position of the primary reader. It is complete only if
-// caughtUp, because the reader then has the server's GTIDs.
+// caughtUp, because the reader then has the server's GTIDs. A reader that waits for a commit
+// has caught up, because it can get no further on this server.
 func (w *Watcher) readPosition() (pos event.Position, caughtUp bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -142,6 +148,10 @@ func (w *Watcher) readPosition() (pos event.Position, caughtUp bool) {
 	pos.ServerUUID = w.sv.UUID
 	if !pos.ByFile {
 		pos.GTIDs = w.observed.Executed
+	}
+	if w.wait != nil {
+		pos.GTIDs = w.wait.GTIDs
+		return pos, true
 	}
 	_, behind := w.distance()
 	return pos, !behind

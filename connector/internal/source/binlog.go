@@ -19,15 +19,27 @@ func (s *Session) GTIDVariable(ctx context.Context, name string) (event.GTIDSet,
 
 // ShowBinlogStatus runs SHOW MASTER STATUS in this version's spelling.
 func (s *Session) ShowBinlogStatus(ctx context.Context, sv *Server) (Result, error) {
+	return s.QueryBinlog(ctx, statusSpellings(sv)...)
+}
+
+func statusSpellings(sv *Server) []string {
 	if !sv.MariaDB && ddl.ParseVersion(sv.Version) >= 80200 {
-		return s.QuerySupported(ctx, "SHOW BINARY LOG STATUS", "SHOW MASTER STATUS")
+		return []string{"SHOW BINARY LOG STATUS", "SHOW MASTER STATUS"}
 	}
-	return s.QuerySupported(ctx, "SHOW MASTER STATUS", "SHOW BINLOG STATUS", "SHOW BINARY LOG STATUS")
+	return []string{"SHOW MASTER STATUS", "SHOW BINLOG STATUS", "SHOW BINARY LOG STATUS"}
 }
 
 // BinlogStatus returns the end of the source's binlog and, on MySQL, the transactions executed there.
+// While MariaDB's commits hang, it returns the position of a read view, because the binlog may be locked.
 func (s *Session) BinlogStatus(ctx context.Context, sv *Server) (file string, offset uint64, executed string, err error) {
-	r, err := s.ShowBinlogStatus(ctx, sv)
+	hang, err := s.mariaDBHang(ctx)
+	if err != nil {
+		return "", 0, "", err
+	}
+	if hang != nil {
+		return hang.View.File, hang.View.Offset, "", nil
+	}
+	r, err := s.QuerySupported(ctx, statusSpellings(sv)...)
 	if err != nil || r.Rows() == 0 {
 		return "", 0, "", err
 	}
@@ -42,7 +54,7 @@ type BinlogFile struct {
 
 // Binlogs lists the binlog files, oldest first.
 func (s *Session) Binlogs(ctx context.Context) ([]BinlogFile, error) {
-	r, err := s.Query(ctx, "SHOW BINARY LOGS")
+	r, err := s.QueryBinlog(ctx, "SHOW BINARY LOGS")
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,6 +21,9 @@ type Server struct {
 	ID       uint32
 	GTIDs    bool      // positions by GTID
 	Provider *Provider // nil for a self-managed server
+
+	// WaitForCommit is the destination's setting; see [Server.AwaitsCommits].
+	WaitForCommit string
 }
 
 var wantedVariables = []string{
@@ -28,18 +32,18 @@ var wantedVariables = []string{
 	"log_slave_updates", "log_replica_updates", "max_allowed_packet", "lower_case_table_names", "default_storage_engine", "innodb_page_size", "hostname", "port",
 	"read_only", "innodb_read_only", "wsrep_on", "wsrep_gtid_mode",
 	"replica_parallel_workers", "slave_parallel_workers", "replica_preserve_commit_order", "slave_preserve_commit_order",
-	"binlog_order_commits", "binlog_expire_logs_auto_purge", "innodb_native_foreign_keys", "binlog_storage_engine",
+	"binlog_expire_logs_auto_purge", "innodb_native_foreign_keys", "binlog_storage_engine",
 	"binlog_rows_query_log_events", "binlog_annotate_row_events",
 	"basedir", "version_comment", "aurora_version", "aad_auth_only", "cloudsql_iam_authentication", "rds_release_date",
 }
 
 // Server reads the server's global variables.
 func (s *Session) Server(ctx context.Context) (*Server, error) {
-	vars, err := s.globals(ctx, "VARIABLES", wantedVariables...)
+	vars, err := s.globals(ctx, "VARIABLES", slices.Concat(wantedVariables, commitVariables)...)
 	if err != nil {
 		return nil, err
 	}
-	sv := &Server{Vars: vars}
+	sv := &Server{Vars: vars, WaitForCommit: s.WaitForCommit}
 	sv.Version = sv.Vars["version"]
 	sv.Provider = DetectProvider(s.Address, sv.Vars)
 	sv.MariaDB = strings.Contains(strings.ToLower(sv.Version), "mariadb")
@@ -56,6 +60,7 @@ func (s *Session) Server(ctx context.Context) (*Server, error) {
 	if sv.Version == "" || sv.UUID == "" && !sv.MariaDB {
 		return nil, fmt.Errorf("%s: the server reports no version or UUID", s.Address)
 	}
+	s.server = sv
 	return sv, nil
 }
 
@@ -155,29 +160,23 @@ func (sv *Server) Folded(name string) string {
 // HasMySQLGTIDs reports whether the server is MySQL with gtid_mode=ON.
 func (sv *Server) HasMySQLGTIDs() bool { return sv.GTIDs && !sv.MariaDB }
 
-// Refresh returns a copy of sv with the current value of read_only. With MySQL's GTIDs, the same
-// statement reads gtid_purged, and the group's variables, because a running server can install the plugin.
+// Refresh returns a copy of sv with the current values of read_only and the commit settings. With MySQL's GTIDs,
+// the same statement reads gtid_purged and the group's variables. A running server can install the plugins.
 func (s *Session) Refresh(ctx context.Context, sv *Server) (*Server, error) {
-	now := *sv
-	now.Vars = maps.Clone(sv.Vars)
+	names := append([]string{"read_only"}, commitVariables...)
 	if sv.HasMySQLGTIDs() {
-		names := []string{"read_only", "gtid_purged", "group_replication_group_name", "group_replication_single_primary_mode"}
-		vars, err := s.globals(ctx, "VARIABLES", names...)
-		if err != nil {
-			return sv, err
-		}
-		for _, name := range names {
-			now.Vars[name] = vars[name]
-		}
-		return &now, nil
+		names = append(names, "gtid_purged", "group_replication_group_name", "group_replication_single_primary_mode")
 	}
-	r, err := s.Query(ctx, "SELECT @@GLOBAL.read_only")
-	if err != nil || r.Rows() == 0 {
+	vars, err := s.globals(ctx, "VARIABLES", names...)
+	if err != nil {
 		return sv, err
 	}
-	if now.Vars["read_only"] = "ON"; r.Text(0, 0) == "0" || r.Text(0, 0) == "OFF" {
-		now.Vars["read_only"] = "OFF"
+	now := *sv
+	now.Vars = maps.Clone(sv.Vars)
+	for _, name := range names {
+		now.Vars[name] = vars[name]
 	}
+	s.server = &now
 	return &now, nil
 }
 

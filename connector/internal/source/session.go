@@ -37,6 +37,11 @@ type Session struct {
 	// LogsAllDatabases records that the server has no binlog filter. Only a restart can add one.
 	LogsAllDatabases bool
 
+	// WaitForCommit is as in connector.Options.
+	WaitForCommit string
+
+	server *Server // as last read; may be nil
+	waiter waiter
 	probed *Privileges // the last ones whose shadows were looked for
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
+	"github.com/binlogmq/binlogmq/connector/internal/commit"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/latency"
@@ -24,6 +25,7 @@ type Server struct {
 	UUID    string
 	ID      uint32
 	GTIDs   bool
+	Commits commit.Server
 
 	TimeZone, SQLMode string // of an ordinary session
 	ConnectionLimit   int    // of the account; 0: none

@@ -2,25 +2,18 @@ package tableread
 
 import (
 	"context"
-	"fmt"
-	"math"
-	"regexp"
-	"strconv"
-	"strings"
+	"errors"
 	"time"
 
-	"github.com/go-mysql-org/go-mysql/mysql"
-
+	"github.com/binlogmq/binlogmq/connector/internal/commit"
 	"github.com/binlogmq/binlogmq/event"
-	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-// A server sends a transaction to replicas before it commits it in the storage
-// engine. With semi-synchronous replication the gap can last seconds. A chunk
-// read in that gap would publish an old row after its newer change (I4: changes
-// of a key arrive in order), so each chunk first waits for those commits.
+// The stream may have delivered a transaction that has not committed; see package commit.
+// A chunk read then would publish an old row after its newer change (I4: changes of a key
+// arrive in order), so each chunk first waits for those commits.
 
 const (
 	// visibleTimeout is how long a chunk waits before it is reported and retried.
@@ -48,6 +41,8 @@ type Watermark struct {
 
 // visibility is what a link knows about committed transactions.
 type visibility struct {
+	prover *commit.Prover // nil until the first wait
+
 	position event.Position // of the latest watermark
 	since    time.Time      // when it was first seen
 	proven   bool
@@ -79,107 +74,20 @@ func (l *link) waitVisible(ctx context.Context, w Watermark) (assumed bool, err 
 	case v.proven:
 		return false, nil
 	}
+	if v.prover == nil {
+		v.prover = &commit.Prover{Server: l.server.Commits, Query: l.Query, Poll: l.poll}
+	}
 	if l.server.MariaDB {
-		if assumed, err = l.waitXACommits(ctx, w); err == nil {
-			err = l.poll(ctx, func() (bool, error) { return l.viewIncludes(ctx, pos) })
-		}
-	} else {
-		assumed, err = l.waitMySQL(ctx, w)
+		assumed, err = l.waitXACommits(ctx, w)
+	}
+	if err == nil {
+		err = v.prover.Position(ctx, pos, w.Later)
+	}
+	if errors.Is(err, commit.ErrNoEvidence) {
+		return true, retry.Sleep(ctx, l.reader.Settle-max(w.Tracked, time.Since(v.since)))
 	}
 	v.proven = err == nil && !assumed
 	return assumed, err
-}
-
-func (l *link) waitMySQL(ctx context.Context, w Watermark) (assumed bool, err error) {
-	if gtids := w.Position.GTIDs; l.server.GTIDs && !gtids.IsEmpty() {
-		err := l.poll(ctx, func() (bool, error) {
-			subset, err := queryValue(ctx, l, "SELECT GTID_SUBSET('"+gtids.String()+"', @@GLOBAL.gtid_executed)")
-			return subset == "1", err
-		})
-		// Before 5.7, gtid_executed includes logged but uncommitted transactions.
-		if err != nil || l.server.Version >= 50700 {
-			return false, err
-		}
-	}
-	// Check both kinds, because gtid_mode can be permissive or change online.
-	if err := l.waitOwnedGTIDs(ctx); err != nil {
-		return false, err
-	}
-	return l.waitAnonymous(ctx, w)
-}
-
-// gtidOwner matches the thread IDs in gtid_owned.
-var gtidOwner = regexp.MustCompile(`#\d+`)
-
-// waitOwnedGTIDs waits for the transactions that own a GTID now. A transaction
-// owns its GTID from before it is logged until after it is committed.
-func (l *link) waitOwnedGTIDs(ctx context.Context) error {
-	var initial event.GTIDSet
-	return l.poll(ctx, func() (bool, error) {
-		text, err := queryValue(ctx, l, "SELECT @@GLOBAL.gtid_owned")
-		if err != nil {
-			return false, err
-		}
-		owned, err := event.ParseGTIDSet(gtidOwner.ReplaceAllString(text, ""))
-		if initial.IsEmpty() {
-			initial = owned
-		}
-		return owned.Intersect(initial).IsEmpty(), err
-	})
-}
-
-// waitAnonymous waits for the transactions without a GTID. The server counts them
-// from before they are logged until after they are committed.
-//
-// A count of zero proves that they are committed, but a busy server may never
-// reach zero. With binlog_order_commits, an uncommitted transaction holds back
-// all later ones. So once n transactions are logged after the watermark, a count
-// of at most n is proof too.
-func (l *link) waitAnonymous(ctx context.Context, w Watermark) (assumed bool, err error) {
-	var later uint64 // must be sampled before the server's count
-	err = l.poll(ctx, func() (bool, error) {
-		if w.Later != nil {
-			later = w.Later()
-		}
-		count, err := queryValue(ctx, l, "SHOW GLOBAL STATUS LIKE 'Ongoing_anonymous_transaction_count'")
-		if err != nil || count == "0" || count == "" && l.server.GTIDs {
-			return true, err
-		}
-		if assumed = count == ""; assumed {
-			return true, retry.Sleep(ctx, l.reader.Settle-max(w.Tracked, time.Since(l.visibility.since)))
-		}
-		if ongoing, err := strconv.ParseUint(count, 10, 64); err != nil || ongoing > later {
-			if err == nil && w.Later == nil {
-				later, err = l.countAnonymous(ctx, &w.Position, later)
-			}
-			return false, err
-		}
-		ordered, err := queryValue(ctx, l, "SELECT @@GLOBAL.binlog_order_commits")
-		return ordered == "1", err
-	})
-	return assumed, err
-}
-
-// countAnonymous adds the next transactions without a GTID to count, and moves pos
-// past them.
-func (l *link) countAnonymous(ctx context.Context, pos *event.Position, count uint64) (uint64, error) {
-	const start, kind, end = 1, 2, 4 // result columns
-	events, err := l.Query(ctx, fmt.Sprintf("SHOW BINLOG EVENTS IN '%s' FROM %d LIMIT 1000", mysql.Escape(pos.File), pos.Offset))
-	if mysqldial.ServerCode(err) != 0 {
-		return count, nil // a count of zero remains as evidence
-	}
-	for _, e := range events {
-		from, _ := strconv.ParseUint(e[start], 10, 64)
-		to, _ := strconv.ParseUint(e[end], 10, 64)
-		pos.Offset = from + uint64(uint32(to-from)) // End_log_pos wraps at 4 GiB
-		switch e[kind] {
-		case "Anonymous_Gtid":
-			count++
-		case "Rotate": // waits for all commits in its file
-			return math.MaxUint64, nil
-		}
-	}
-	return count, err
 }
 
 // waitXACommits covers MariaDB's XA COMMIT, which a consistent snapshot does not
@@ -210,28 +118,6 @@ func (l *link) waitXACommits(ctx context.Context, w Watermark) (assumed bool, er
 		return len(pending) == 0 || w.Tracked >= l.reader.Settle, err
 	})
 	return len(pending) > 0, err
-}
-
-// viewIncludes reports whether MariaDB's new read views include pos.
-func (l *link) viewIncludes(ctx context.Context, pos event.Position) (bool, error) {
-	view := event.Position{ServerUUID: l.server.UUID}
-	for _, sql := range []string{"START TRANSACTION WITH CONSISTENT SNAPSHOT", "SHOW STATUS LIKE 'binlog_snapshot_%'", "COMMIT"} {
-		rows, err := l.Query(ctx, sql)
-		if err != nil {
-			l.broken = true // later reads must not inherit the view
-			return false, err
-		}
-		for _, row := range rows {
-			switch strings.ToLower(row[0]) {
-			case "binlog_snapshot_file":
-				view.File = row[1]
-			case "binlog_snapshot_position":
-				view.Offset, _ = strconv.ParseUint(row[1], 10, 64)
-			}
-		}
-	}
-	pos.GTIDs = event.GTIDSet{}
-	return view.Reached(&pos), nil
 }
 
 // poll waits until visible returns true, for at most visibleTimeout.

@@ -13,8 +13,8 @@ import (
 )
 
 // localKey matches the keys that depend on the machine: paths, the replica ID, and a share of its memory.
-// It also matches linger, whose default would change the stored digests.
-var localKey = regexp.MustCompile(`(_file|\.file\.path|\.tls\.(ca|cert|key)|^linger|^source\.(server_id|max_event))$`)
+// It also matches linger and wait_for_commit, whose defaults would change the stored digests.
+var localKey = regexp.MustCompile(`(_file|\.file\.path|\.tls\.(ca|cert|key)|^linger|^source\.(server_id|max_event|wait_for_commit))$`)
 
 // SharedSettings lists the keys of a destination that all nodes should have in common, as
 // additions. It does not show the values of secrets.

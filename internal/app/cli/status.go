@@ -124,6 +124,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 			a.field("binlog", retentionText(d.Retention))
 		}
 	}
+	a.field("waiting", withoutControls(d.CommitWait))
 	if d.Scan != nil {
 		a.field("scanning", scanText(d.Scan, now))
 	}

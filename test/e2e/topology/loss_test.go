@@ -85,11 +85,15 @@ func purgeBinlog(db *testenv.Server) {
 	}
 }
 
+// A cursor can be after an uncommitted transaction, with wait_for_commit: never and after an upgrade.
 func TestCommitThatAwaitsSemiSync(t *testing.T) {
 	eachFlavor(t, "gtids", "files mariadb", func(t *testing.T, f flavor) {
 		db := f.start(t)
 		createTable(db)
-		d := deployStrict(t, db.Addr)
+		d := newDeployment(t, db.Addr)
+		d.config = strings.NewReplacer("    tables:", "    on_lost_position: latest\n    tables:", "heartbeat: 1s", "wait_for_commit: never").Replace(d.config)
+		d.start()
+		d.AwaitReady()
 		if !db.MariaDB() {
 			db.Exec("INSTALL PLUGIN rpl_semi_sync_master SONAME 'semisync_master.so'")
 		}
@@ -117,6 +121,7 @@ func TestCommitThatAwaitsSemiSync(t *testing.T) {
 		d.Await("the reconnect", patience, func(*admin.Report) bool { return strings.Count(d.Log(), "reading the source") > 1 })
 		d.rejectLoss()
 		d.Stop()
+		d.config = strings.Replace(d.config, "wait_for_commit: never", "wait_for_commit: auto", 1)
 		d.checkStopped("can resume", " 0 errors")
 		d.start()
 		d.awaitSource(db)

@@ -75,6 +75,9 @@ func TestServerCosts(t *testing.T) {
 	}{
 		{"kafka", "mysql84", (*countedMirror).countActivities},
 		{"pulsar", "mysql84", (*countedMirror).countActivities},
+		{"commits", "mysql84", (*countedMirror).countCommitWaits},
+		{"commits without GTIDs", "mysql", (*countedMirror).countCommitWaits},
+		{"commits on MariaDB", "mariadb", (*countedMirror).countCommitWaits},
 		// Comparisons have limits per table, chunk or topic.
 		{"small tables", "mysql84", (*countedMirror).countAudits},
 		{"small tables on MariaDB", "mariadb", (*countedMirror).countAudits},
@@ -82,7 +85,7 @@ func TestServerCosts(t *testing.T) {
 		{"tenants", "mysql84", (*countedMirror).countTopicReads},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.server == "mariadb" {
+			if c.server != "mysql84" {
 				testenv.FullOnly(t)
 			}
 			t.Parallel()

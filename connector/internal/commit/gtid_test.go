@@ -1,4 +1,4 @@
-package position
+package commit
 
 import "testing"
 

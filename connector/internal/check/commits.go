@@ -1,0 +1,51 @@
+package check
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector/internal/commit"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
+)
+
+// commits says when transactions are published, and what a failover can lose without binlogmq noticing.
+func (k *inspection) commits(ctx context.Context) {
+	const canLose = "a failover can lose transactions that were already published"
+	if err := k.c.Diag.CheckCommitEvidence(k.sv); err != nil {
+		k.failed(err)
+		return
+	}
+	_, enabled := k.sv.SemiSync("enabled")
+	point, _ := k.sv.SemiSync("wait_point")
+	problem, remedy := k.sv.MissingEvidence()
+	switch {
+	case enabled != "ON":
+		k.add(OK, "", "the server does not wait for semi-synchronous replicas, so with asynchronous replication %s", canLose)
+	case !k.sv.CommitsAfterReplicas():
+		k.add(OK, "", "the server commits before it waits for a semi-synchronous replica (%s is not AFTER_SYNC), so %s", point, canLose)
+	case k.sv.AwaitsCommits():
+		k.semiSync(ctx, canLose)
+	case k.sv.WaitForCommit == source.WaitAuto:
+		k.add(Warning, remedy, "%s: transactions are published before they have committed, so %s", problem, canLose)
+	default:
+		k.add(OK, "", "source.wait_for_commit is never: transactions are published before they have committed, so %s", canLose)
+	}
+}
+
+func (k *inspection) semiSync(ctx context.Context, canLose string) {
+	p, err := commit.Sample(ctx, k.s.Rows, k.sv.Commits())
+	if err != nil {
+		return // the next check reports a lost connection
+	}
+	if !p.SemiSync {
+		k.add(OK, "", "the server has fallen back to asynchronous replication, so until a replica catches up %s", canLose)
+		return
+	}
+	name, value := k.sv.SemiSync("timeout")
+	milliseconds, _ := strconv.ParseFloat(value, 64)
+	const year = 365 * 24 * time.Hour // the largest values overflow a Duration
+	timeout := time.Duration(min(milliseconds*float64(time.Millisecond), float64(year)))
+	k.add(OK, "", "transactions are published after a semi-synchronous replica has acknowledged them; a failover loses none, "+
+		"unless the server has waited %v for a replica (%s), or restarts as the primary", timeout, name)
+}

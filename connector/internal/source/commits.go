@@ -1,0 +1,188 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"time"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/connector/internal/commit"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
+)
+
+// The values of connector.Options.WaitForCommit that wait.
+const (
+	WaitAuto   = "auto"
+	WaitAlways = "always"
+)
+
+// commitVariables decide whether a reader waits. They can change while the server runs.
+var commitVariables = []string{
+	"binlog_order_commits",
+	"rpl_semi_sync_master_enabled", "rpl_semi_sync_master_wait_point", "rpl_semi_sync_master_timeout",
+	"rpl_semi_sync_source_enabled", "rpl_semi_sync_source_wait_point", "rpl_semi_sync_source_timeout",
+}
+
+// SemiSync returns the name and value of a semi-synchronous setting, such as "enabled".
+// MySQL has two plugins, which name their settings differently.
+func (sv *Server) SemiSync(setting string) (name, value string) {
+	name = "rpl_semi_sync_source_" + setting
+	if sv.Vars[name] == "" {
+		name = "rpl_semi_sync_master_" + setting
+	}
+	return name, sv.Vars[name]
+}
+
+// CommitsAfterReplicas reports whether the server is set to wait for a replica before it commits.
+func (sv *Server) CommitsAfterReplicas() bool {
+	_, enabled := sv.SemiSync("enabled")
+	return enabled == "ON" && sv.Commits().AfterSync
+}
+
+// Commits returns what evidence of the server's commits depends on.
+func (sv *Server) Commits() commit.Server {
+	_, point := sv.SemiSync("wait_point")
+	return commit.Server{UUID: sv.UUID, Version: ddl.ParseVersion(sv.Version), MariaDB: sv.MariaDB, GTIDs: sv.GTIDs, AfterSync: point == "AFTER_SYNC"}
+}
+
+// MissingEvidence returns why the server cannot show which transactions have committed, or "".
+func (sv *Server) MissingEvidence() (problem, remedy string) {
+	switch {
+	case sv.GTIDs:
+	case ddl.ParseVersion(sv.Version) < 50706:
+		return "MySQL " + sv.Version + " without GTIDs does not report pending commits", "enable GTIDs, or upgrade to MySQL 5.7 or later"
+	case sv.Vars["binlog_order_commits"] == "OFF":
+		return "binlog_order_commits and GTIDs are off", sv.SetVariable("binlog_order_commits", "ON")
+	}
+	return "", ""
+}
+
+// AwaitsCommits reports whether the destination treats the server's uncommitted transactions as not logged yet.
+func (sv *Server) AwaitsCommits() bool {
+	if problem, _ := sv.MissingEvidence(); problem != "" {
+		return false
+	}
+	if sv.WaitForCommit == WaitAuto {
+		return sv.CommitsAfterReplicas()
+	}
+	return sv.WaitForCommit == WaitAlways
+}
+
+// Rows is [Session.Query] for a small result. It has "" for NULL.
+func (s *Session) Rows(ctx context.Context, sql string) ([][]string, error) {
+	r, err := s.Query(ctx, sql)
+	rows := make([][]string, r.Rows())
+	for i := range rows {
+		for column := range r.Columns() {
+			rows[i] = append(rows[i], r.Owned(i, column))
+		}
+	}
+	return rows, err
+}
+
+// hangTime is how long a session must wait for a replica before the server's commits count as hanging.
+const hangTime = time.Second
+
+// Hang returns the server's state if its commits hang, because no replica acknowledges them.
+// Otherwise, and for a destination that does not wait for commits, it returns nil.
+func (s *Session) Hang(ctx context.Context, sv *Server) (*commit.Progress, error) {
+	if !sv.AwaitsCommits() || !sv.CommitsAfterReplicas() {
+		s.waiter = waiter{}
+		return nil, nil
+	}
+	pause := retry.Backoff{Min: 4 * time.Millisecond, Max: hangTime / 4}
+	for first := true; ; first = false {
+		p, err := commit.Sample(ctx, s.Rows, sv.Commits())
+		switch known := &s.waiter; {
+		case err != nil:
+			return nil, err
+		case !p.Waiting, !first && p.Released != known.released:
+			*known = waiter{}
+			return nil, nil
+		case known.since.IsZero(), p.Released != known.released:
+			*known = waiter{since: time.Now(), released: p.Released}
+		case time.Since(known.since) >= hangTime:
+			return &p, nil
+		}
+		if err := pause.Wait(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// Hung reports whether the last call of [Session.Hang] found one.
+func (s *Session) Hung() bool { return !s.waiter.since.IsZero() }
+
+// FellBack reports whether "auto" need not wait, because the server no longer waits for its replicas.
+// That matters only where a transaction that is not logged yet keeps an earlier commit from being proven.
+func (s *Session) FellBack(ctx context.Context, sv *Server) (bool, error) {
+	if sv.WaitForCommit == WaitAlways {
+		return false, nil
+	}
+	p, err := commit.Sample(ctx, s.Rows, sv.Commits())
+	return err == nil && !p.SemiSync, err
+}
+
+// waiter is a session that was seen to wait for a replica.
+type waiter struct {
+	since    time.Time // zero if there is none
+	released uint64    // as in commit.Progress
+}
+
+// CommitPending returns the temporary error for a question that must wait for the server's commits.
+func (s *Session) CommitPending(what string) error {
+	return errcode.SourceCommitPending.Errorf("%s has not committed transactions that it has logged, so %s; "+
+		"fix: check its semi-synchronous replicas", s.Address, what)
+}
+
+// lockedTime is how long a statement waits for the binlog's lock while commits hang.
+const lockedTime = 3 * time.Second
+
+// QueryBinlog is [Session.QuerySupported] for a statement that needs the binlog's lock.
+//
+// While MariaDB's commits hang, the next transaction holds that lock. A statement that waits for it cannot
+// be killed, and outlives its connection. So none follows while an earlier one waits (I11: no leftover state).
+func (s *Session) QueryBinlog(ctx context.Context, spellings ...string) (Result, error) {
+	hang, err := s.mariaDBHang(ctx)
+	if err != nil {
+		return Result{}, err
+	}
+	if hang == nil {
+		return s.QuerySupported(ctx, spellings...)
+	}
+	locked := s.CommitPending("its binlog is locked")
+	earlier, err := s.Query(ctx, "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^SHOW (MASTER STATUS|BIN)' AND TIME >= 2")
+	if err != nil || earlier.Rows() > 0 {
+		return Result{}, cmp.Or(err, locked)
+	}
+	defer func(usual time.Duration) { s.Timeout = usual }(s.Timeout)
+	s.Timeout = lockedTime
+	r, err := s.QuerySupported(ctx, spellings...)
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		s.Close() // the late answer must not be taken for that of another statement
+		return r, locked
+	}
+	return r, err
+}
+
+// CheckBinlogLock fails if hanging commits keep the server from answering questions about its binlog.
+func (s *Session) CheckBinlogLock(ctx context.Context, sv *Server) error {
+	hang, err := s.mariaDBHang(ctx)
+	if hang != nil {
+		_, err = s.ShowBinlogStatus(ctx, sv)
+	}
+	if Denied(err) {
+		return nil
+	}
+	return err
+}
+
+func (s *Session) mariaDBHang(ctx context.Context) (*commit.Progress, error) {
+	if s.server == nil || !s.server.MariaDB {
+		return nil, nil
+	}
+	return s.Hang(ctx, s.server)
+}
