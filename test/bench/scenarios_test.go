@@ -24,6 +24,7 @@ func TestScenarios(t *testing.T) {
 	t.Run("instructions", s.instructions)
 	t.Run("regression", s.regression)
 	t.Run("steady", s.steady)
+	t.Run("commits", s.commits)
 	t.Run("memory", s.memory)
 	t.Run("comparison", s.comparison)
 	t.Run("features", s.features)

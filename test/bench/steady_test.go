@@ -19,7 +19,7 @@ func (s scenarios) steady(t *testing.T) {
 	// Lingering trades latency for CPU time, and would hide a slower path.
 	t.Run("steady_latency", func(t *testing.T) {
 		var c rig.Scenario
-		c.Add("release_linger_0", release.Steady(warmUp))
+		c.Add("release_linger_0", s.job(source, rig.Binlogmq{Binary: rig.ReleasedBinary(t), Linger: "0"}).Steady(warmUp))
 		c.Add("linger_0", s.job(source, rig.Binlogmq{Linger: "0"}).Steady(warmUp))
 		for _, v := range versions(t) {
 			quiet := s.job(source, rig.Binlogmq{Binary: v.binary})

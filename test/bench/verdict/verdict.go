@@ -9,8 +9,8 @@ import (
 
 // The last release, which the benchmarks compare with.
 const (
-	Release        = "85b61ea0"
-	ReleaseVersion = "0.7"
+	Release        = "787a52b4"
+	ReleaseVersion = "0.8"
 )
 
 // Noise is the factor by which two measurements of the same binary may differ.

@@ -34,6 +34,8 @@ const (
 	TotalCPU  Metric = "total_cpu" // of the program and the broker
 	Stored    Metric = "stored"
 
+	Statements Metric = "statements" // that the program runs on the source
+
 	Switches Metric = "context_switches" // voluntary ones: a thread slept, and was woken
 	Reads    Metric = "read_calls"
 	Writes   Metric = "write_calls"
@@ -41,7 +43,7 @@ const (
 
 var units = map[Metric]string{
 	Rate: "rows/s", CPU: "cpu-s/1M-rows", Elapsed: "s", RSS: "MiB", Private: "MiB", P50: "ms", P99: "ms",
-	BrokerCPU: "cpu-s/1M-rows", TotalCPU: "cpu-s/1M-rows", Stored: "bytes/row",
+	BrokerCPU: "cpu-s/1M-rows", TotalCPU: "cpu-s/1M-rows", Stored: "bytes/row", Statements: "per-second",
 	Switches: "per-transaction", Reads: "per-transaction", Writes: "per-transaction",
 }
 

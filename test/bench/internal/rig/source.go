@@ -10,8 +10,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/testenv"
+	"github.com/binlogmq/binlogmq/internal/testenv/link"
 	"github.com/go-mysql-org/go-mysql/client"
 )
 
@@ -30,6 +32,8 @@ type Source struct {
 	Start   Position // before the data set
 	Changes int      // row changes after Start
 	Rows    int      // rows in the tables
+
+	semiSync bool // see SemiSync
 }
 
 // Position is a binlog position.
@@ -96,9 +100,36 @@ func (db DB) Position() Position {
 	}
 	Check(db.t, err)
 	field := func(i int) string {
+		if i >= r.ColumnNumber() { // MariaDB has no column of GTIDs
+			return ""
+		}
 		text, err := r.GetString(0, i)
 		Check(db.t, err)
 		return text
 	}
 	return Position{field(0), field(1), field(4)}
+}
+
+// statements returns how many statements the server has run, apart from INSERT.
+func (db DB) statements() float64 {
+	r, err := db.conn.Execute("SHOW GLOBAL STATUS WHERE Variable_name IN ('Com_insert', 'Com_insert_select', 'Questions')")
+	Check(db.t, err)
+	count := func(row int) float64 {
+		n, err := r.GetFloat(row, 1)
+		Check(db.t, err)
+		return n
+	}
+	return count(2) - count(1) - count(0)
+}
+
+// SemiSync starts a server whose commits wait for a replica, which is one round trip away.
+// Its only workload is the steady one, with one small row per transaction.
+func SemiSync(t *testing.T, kind string, roundTrip time.Duration) Source {
+	primary, replica := testenv.NewMySQL(t, kind), testenv.NewMySQL(t, kind)
+	network := link.Start(t, primary.Addr)
+	network.Set(link.Faults{RoundTrip: roundTrip})
+	replica.Acknowledge(primary, network.Addr)
+	primary.Exec("CREATE DATABASE bench")
+	primary.Exec("CREATE TABLE bench.orders (id INT AUTO_INCREMENT PRIMARY KEY, sent_us BIGINT NOT NULL, v INT)")
+	return Source{Addr: primary.Addr, semiSync: true}
 }

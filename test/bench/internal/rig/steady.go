@@ -46,16 +46,27 @@ func UpdateRows(ctx context.Context, j *Job) error {
 }
 
 // stampedInsert returns an INSERT whose rows hold the current time.
-func stampedInsert(i int) string {
+func (s Source) stampedInsert(i int) string {
+	if s.semiSync {
+		return fmt.Sprintf("INSERT INTO bench.orders VALUES (NULL, %d, %d)", time.Now().UnixMicro(), i)
+	}
 	return fmt.Sprintf("INSERT INTO bench.orders SELECT NULL, %d, %s FROM seed.orders WHERE id > %d ORDER BY id LIMIT %d",
 		time.Now().UnixMicro(), payload, i*steadyRows%seedRows, steadyRows)
 }
 
 // InsertSteadily writes the steady load until t ends.
 func (j Job) InsertSteadily(t *testing.T) {
-	written := make(chan error, 1)
-	go func() { written <- j.Source.writeSteadily(t.Context(), cmp.Or(j.Period, steadyPeriod), stampedInsert) }()
-	t.Cleanup(func() { Check(t, <-written) })
+	period, writers := cmp.Or(j.Period, steadyPeriod), 1
+	if j.Source.semiSync { // each commit takes longer than a period
+		writers = 8
+	}
+	written := make(chan error, writers)
+	for i := range writers {
+		time.AfterFunc(time.Duration(i)*period, func() {
+			written <- j.Source.writeSteadily(t.Context(), time.Duration(writers)*period, j.Source.stampedInsert)
+		})
+		t.Cleanup(func() { Check(t, <-written) })
+	}
 }
 
 // Steady returns a run that measures CPU use, and the latency from INSERT to consumer, under the
@@ -79,7 +90,7 @@ func (j Job) Follow(t *testing.T, warmUp time.Duration) Result {
 func (j *Job) startAtEnd(t *testing.T) *child {
 	db := j.Source.Connect(t)
 	j.Source.Start = db.Position()
-	db.Exec("%s", stampedInsert(0))
+	db.Exec("%s", j.Source.stampedInsert(0))
 	c := j.start(t)
 	c.poll(1, func() int { return j.published(t) })
 	return c
@@ -89,6 +100,8 @@ func (j *Job) measureSteady(t *testing.T, c *child, warmUp time.Duration) Result
 	receive := j.broker().consume(t, j.Topics)
 	latencies(t, receive, warmUp)
 	stored := j.broker().storedBytes(t, j.Topics)
+	db := j.Source.Connect(t)
+	statements := db.statements()
 	before := c.counters()
 	cpu := j.cpuTimes(t, c)
 	ms := latencies(t, receive, time.Duration(Seconds)*time.Second)
@@ -97,6 +110,7 @@ func (j *Job) measureSteady(t *testing.T, c *child, warmUp time.Duration) Result
 	}
 	result := j.costSince(t, c, cpu, stored, len(ms))
 	after := c.counters()
+	result[Statements] = (db.statements() - statements) / float64(Seconds)
 	slices.Sort(ms)
 	result[Rate] = float64(len(ms)) / float64(Seconds)
 	result[P50] = ms[len(ms)/2]
