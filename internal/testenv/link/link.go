@@ -1,13 +1,16 @@
 // Package link is a proxy for tests that stands for the network to one MySQL or MariaDB
-// server without TLS. It delays and cuts connections, and records what they carry.
+// server without TLS. It delays, cuts and loses connections, and records what they carry.
 package link
 
 import (
+	"bytes"
+	"encoding/binary"
 	"io"
 	"net"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -27,6 +30,13 @@ type Faults struct {
 
 	// Silence returns how long the server seems to work on a command before it answers.
 	Silence func(command string) time.Duration
+
+	// LoseAt reports whether a command is the last that arrives before [Link.Lose].
+	LoseAt func(command string) bool
+
+	// These imitate a database proxy.
+	ShiftIDs    uint32 // is added to the session ID that a client is told at the login
+	RefuseKills bool   // makes each KILL fail on the server
 }
 
 // Traffic is what a Link has carried.
@@ -103,7 +113,33 @@ func (l *Link) Traffic() (t Traffic) {
 // Reset forgets the traffic.
 func (l *Link) Reset() { l.locked(func() { l.traffic = Traffic{} }) }
 
-// Disconnect ends all open connections.
+// Lose makes all open connections drop everything, as a dead host or a NAT without its table
+// does. Neither side learns of it: the server's side stays open, and is no longer read.
+func (l *Link) Lose() {
+	l.locked(func() {
+		for c := range l.open {
+			c.lost.Store(true)
+		}
+	})
+}
+
+// Sessions returns the server's IDs of the connections that work, and of those that are lost.
+func (l *Link) Sessions() (live, lost []uint32) {
+	l.locked(func() {
+		for c := range l.open {
+			switch id := c.id.Load(); {
+			case id == 0:
+			case c.lost.Load():
+				lost = append(lost, id)
+			default:
+				live = append(live, id)
+			}
+		}
+	})
+	return live, lost
+}
+
+// Disconnect ends all open connections, also the lost ones.
 func (l *Link) Disconnect() {
 	l.locked(func() {
 		for c := range l.open {
@@ -140,6 +176,15 @@ type connection struct {
 	inFlight       chan chunk
 	closed         chan struct{}
 	close          func()
+	id             atomic.Uint32 // from the server's greeting
+	lost           atomic.Bool
+}
+
+// holdIfLost blocks until a lost connection is closed.
+func (c *connection) holdIfLost() {
+	if c.lost.Load() {
+		<-c.closed
+	}
 }
 
 func (l *Link) connect(client net.Conn, address string) *connection {
@@ -177,6 +222,7 @@ func (c *connection) sleep(d time.Duration) {
 
 func (c *connection) forwardCommands() {
 	defer c.close()
+	defer c.holdIfLost()
 	for {
 		packet := make([]byte, 4)
 		if _, err := io.ReadFull(c.client, packet); err != nil {
@@ -186,8 +232,18 @@ func (c *connection) forwardCommands() {
 		if _, err := io.ReadFull(c.client, packet[4:]); err != nil {
 			return
 		}
-		if sequence := packet[3]; sequence == 0 && len(packet) > 4 {
-			c.record(packet[4], packet[5:])
+		c.holdIfLost()
+		isCommand := packet[3] == 0 && len(packet) > 4
+		var command string
+		if isCommand {
+			command = c.record(packet[4], packet[5:])
+		}
+		faults := c.link.current()
+		if faults.RefuseKills && strings.HasPrefix(command, "KILL") {
+			packet = bytes.Replace(packet, []byte("KILL"), []byte("NOPE"), 1)
+		}
+		if isCommand && faults.LoseAt != nil && faults.LoseAt(command) {
+			c.link.Lose()
 		}
 		if _, err := c.server.Write(packet); err != nil {
 			return
@@ -195,8 +251,7 @@ func (c *connection) forwardCommands() {
 	}
 }
 
-func (c *connection) record(kind byte, body []byte) {
-	command := ""
+func (c *connection) record(kind byte, body []byte) (command string) {
 	switch kind {
 	case mysql.COM_QUERY, mysql.COM_STMT_PREPARE:
 		command = strings.TrimPrefix(string(body), "\x00\x01") // an empty list of query attributes
@@ -208,16 +263,33 @@ func (c *connection) record(kind byte, body []byte) {
 	if silence := l.current().Silence; silence != nil {
 		c.sleep(silence(command))
 	}
+	return command
+}
+
+// greet notes the session ID, which follows the server's version in its first packet.
+func (c *connection) greet(packet []byte) {
+	const header, protocol = 4, 10
+	if len(packet) <= header || packet[header] != protocol {
+		return // a refusal
+	}
+	if _, rest, _ := bytes.Cut(packet[header:], []byte{0}); len(rest) >= 4 {
+		c.id.Store(binary.LittleEndian.Uint32(rest))
+		binary.LittleEndian.PutUint32(rest, c.id.Load()+c.link.current().ShiftIDs)
+	}
 }
 
 // receive reads the server's data. This direction has the whole delay of a round trip.
 func (c *connection) receive() {
 	defer close(c.inFlight)
 	buffer := make([]byte, chunkSize)
-	for {
+	for first := true; ; first = false {
 		n, err := c.server.Read(buffer)
+		c.holdIfLost()
 		if err != nil {
 			return
+		}
+		if first {
+			c.greet(buffer[:n])
 		}
 		select {
 		case c.inFlight <- chunk{slices.Clone(buffer[:n]), time.Now().Add(c.link.current().RoundTrip)}:
@@ -234,9 +306,11 @@ func (c *connection) deliver() {
 	l := c.link
 	defer l.locked(func() { delete(l.open, c) })
 	defer c.close()
+	defer c.holdIfLost()
 	var total int64
 	for next := range c.inFlight {
 		c.sleep(time.Until(next.due))
+		c.holdIfLost()
 		faults := l.current()
 		if faults.Mute {
 			continue
