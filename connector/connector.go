@@ -95,6 +95,7 @@ func assemble(opt Options) *Connector {
 		Login:   mysqldial.Dialer{User: opt.User, Password: opt.Password, PasswordFunc: opt.PasswordFunc, TLS: opt.TLS, CAFile: opt.CAFile},
 		Timeout: opt.DialTimeout, Budget: cmp.Or(opt.Selector.shared, &opt.Selector.budget), Diag: c.diag, Log: c.log,
 		WaitForCommit: opt.WaitForCommit,
+		Owner:         opt.Selector.owner(),
 	}
 	c.dumps = &dump.Client{
 		Destination: opt.Destination, Host: hostName(), Reader: opt.Reader, ServerID: opt.ServerID,

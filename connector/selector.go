@@ -1,11 +1,13 @@
 package connector
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/binlogmq/binlogmq/connector/internal/budget"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/servers"
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -16,6 +18,9 @@ type Selector struct {
 	budget budget.Budget
 	shared *budget.Budget // replaces budget; see Side
 	scans  dump.Tasks
+
+	sessions       source.Owner
+	sharedSessions *source.Owner // replaces sessions; see Side
 }
 
 // Divergence describes a listed server that gets transactions which the stream misses.
@@ -33,7 +38,17 @@ func NewSelector(cursor func(context.Context) (event.Position, error)) *Selector
 // Side returns a Selector for reads alongside the stream of s. Its table readers share the account's
 // connections with that stream's snapshots. Its choice of a server does not affect the stream.
 func (s *Selector) Side() *Selector {
-	return &Selector{choice: servers.Selector{Cursor: s.choice.Cursor}, shared: &s.budget}
+	return &Selector{choice: servers.Selector{Cursor: s.choice.Cursor}, shared: &s.budget, sharedSessions: s.owner()}
+}
+
+func (s *Selector) owner() *source.Owner { return cmp.Or(s.sharedSessions, &s.sessions) }
+
+// Succeed makes the Connectors of s end the sessions that former owners of the destination have left
+// on the source. It takes the marks of those owners, and returns that of s, which the caller saves for
+// the next. Call it before the first connection, and only while no other process can own the destination.
+func (s *Selector) Succeed(former []string) (mark string) {
+	s.owner().Succeed(former)
+	return s.owner().Mark()
 }
 
 // Prefer makes the server with that UUID the current one, because the cursors have

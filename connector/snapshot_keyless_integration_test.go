@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
@@ -117,5 +118,19 @@ func TestSnapshotOfKeylessTableGivesWayToDDL(t *testing.T) {
 				t.Errorf("%d rows have the new column", rows)
 			}
 		})
+	}
+}
+
+// The server ends a session that is idle for a minute, but not one that waits for a sink.
+func TestSnapshotOfKeylessTableOutlastsAStall(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	s, db, c := keylessTable(t, "mysql")
+	rows := 0
+	for _, e := range snapshotEvents(t, s, db, c, start(t, c), func() { time.Sleep(100 * time.Second) }) {
+		rows += int(e.Rows)
+	}
+	if rows != 300 {
+		t.Errorf("%d rows of 300 were delivered", rows)
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
+	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
@@ -519,7 +520,7 @@ func TestSnapshotDefinitionsOpenTheTable(t *testing.T) {
 				t.Errorf("while the table is locked: %v", err)
 			}
 			do("UNLOCK TABLES")
-			if rows, err := session.Query(t.Context(), "SELECT @@SESSION.lock_wait_timeout>=86400"); err != nil || rows[0][0] != "1" {
+			if rows, err := session.Query(t.Context(), "SELECT CONCAT('lock_wait_timeout=', @@SESSION.lock_wait_timeout)"); err != nil || rows[0][0] != tableread.CatalogLockWait {
 				t.Errorf("the lock timeout was not restored: %v", err)
 			}
 		})

@@ -86,6 +86,12 @@ func (t *tableSession) Server() tableread.Server {
 
 func (t *tableSession) Conn() *client.Conn { return t.s.Conn }
 
+func (t *tableSession) Reserve(ctx context.Context) (func(), error) { return t.s.Reserve(ctx) }
+
+func (t *tableSession) SetScanning(ctx context.Context, scanning bool) error {
+	return t.s.SetScanning(ctx, scanning)
+}
+
 func (t *tableSession) Close() { t.s.Close() }
 
 func (t *tableSession) Query(ctx context.Context, sql string) ([][]string, error) {

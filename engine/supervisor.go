@@ -357,6 +357,9 @@ func (s *supervisor) adopt(lease meta.Lease) error {
 	if err != nil {
 		return err
 	}
+	if err := saved.TakeOverSessions(leaseScope.soft); err != nil {
+		return err
+	}
 	return s.build(saved, recovery.Facts{})
 }
 

@@ -4,6 +4,7 @@ package release
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -109,7 +110,8 @@ func TestUpgradeKeepsReplicaHost(t *testing.T) {
 		w.sql("INSERT INTO t VALUES (1)")
 		w.resume(r.binary, process.Binary(t))
 		w.requireMessages(1, "t")
-		if now := document(); now != was || !strings.Contains(was, `"host":`) {
+		withoutMarks := regexp.MustCompile(`,"marks":\[.*?\]`) // each owner adds one
+		if now := document(); withoutMarks.ReplaceAllString(now, "") != withoutMarks.ReplaceAllString(was, "") || !strings.Contains(was, `"host":`) {
 			t.Errorf("the replica document was %s and is %s, want the same one with a host", was, now)
 		}
 	})

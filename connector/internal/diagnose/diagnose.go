@@ -194,7 +194,8 @@ func (d *Diagnoser) DialFailed(err error) error {
 	return errcode.Of(classified).Wrap(err)
 }
 
-const limitRemedy = "raise the account's MAX_USER_CONNECTIONS, or the server's max_user_connections or max_connections, to what binlogmq check shows"
+const limitRemedy = "raise the account's MAX_USER_CONNECTIONS, or the server's max_user_connections or max_connections, to what binlogmq check shows; " +
+	"after a network failure, old sessions count too, until they end about a minute later"
 
 // classifyDumpError handles error 1236, whose causes differ only in the message.
 func (d *Diagnoser) classifyDumpError(err error, message string) error {

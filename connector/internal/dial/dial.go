@@ -21,6 +21,7 @@ type Dialer struct {
 	Login   mysqldial.Dialer
 	Timeout time.Duration // to connect and log in
 	Budget  *budget.Budget
+	Owner   *source.Owner
 	Diag    *diagnose.Diagnoser
 	Log     *slog.Logger
 
@@ -40,7 +41,7 @@ func (d *Dialer) Dial(ctx context.Context, addr string) (*source.Session, error)
 			return d.Diag.DialFailed(fmt.Errorf("connecting to %s: %w", addr, err))
 		}
 		d.Diag.LoggedIn()
-		s, err = source.NewSession(ctx, conn, addr)
+		s, err = source.NewSession(ctx, conn, addr, d.Owner, d.Log)
 		return err
 	})
 	if err != nil {

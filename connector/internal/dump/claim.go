@@ -72,7 +72,7 @@ func (c *Claim) Admit(ctx context.Context, s *source.Session, sv *source.Server)
 		}
 		// MySQL evicts only a connection with our UUID. One that remains does not keep us from reading.
 		if id := lockHolder(ctx, s, serverIDLock(c.id.ServerID)); id != "" {
-			_, _ = s.Query(ctx, "KILL "+id)
+			_, _ = s.Query(ctx, "KILL ("+id+")") // a proxy could take a plain number for one of its own IDs
 		}
 	}
 	silent := !sv.MariaDB && sv.Dialect().Version < 50700 // MySQL 5.6 gives no reason for an eviction

@@ -58,8 +58,6 @@ func (c *Client) prepareDump(ctx context.Context, s *source.Session, sv *source.
 		"SET @source_binlog_checksum='CRC32', @master_binlog_checksum='CRC32'",
 		fmt.Sprintf("SET @source_heartbeat_period=%d, @master_heartbeat_period=%d", ns, ns),
 		fmt.Sprintf("SET @replica_uuid='%s', @slave_uuid='%s'", id.UUID, id.UUID),
-		// A full ring stops our reading for longer than the usual minute.
-		"SET SESSION net_write_timeout=86400, net_read_timeout=86400",
 	}
 	if sv.MariaDB {
 		statements = append(statements, "SET @mariadb_slave_capability=4")
@@ -74,7 +72,7 @@ func (c *Client) prepareDump(ctx context.Context, s *source.Session, sv *source.
 			return err
 		}
 	}
-	return nil
+	return s.PrepareDump(ctx)
 }
 
 // Open turns the session into a dump connection, and returns its events after pos.

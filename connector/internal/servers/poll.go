@@ -95,7 +95,10 @@ func (p *poller) update(ctx context.Context) (err error) {
 		p.filtered, err = w.list.FindFiltered(ctx, p.s, o.Server, o.Replica)
 	}
 	w.setStalled(errors.Join(p.stalls.update(&o, delivered.Fingerprint.Last, time.Now()), p.filtered))
-	return err
+	if err != nil {
+		return err
+	}
+	return p.s.Attend(ctx)
 }
 
 func (p *poller) reportLag(ctx context.Context, status *Report, o *Observation, asked time.Time) (err error) {

@@ -16,5 +16,6 @@
 // ranges of all active tables are saved with each chunk.
 //
 // The read view of a table without a key holds a metadata lock, so a probe detects
-// waiting DDL and ends the scan.
+// waiting DDL and ends the scan. The server ends it too if it stays unread for ten minutes,
+// so a scan that is held back reads ahead into temporary files.
 package snapshotter

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 )
 
@@ -16,10 +17,10 @@ func (t *task) scanKeyless(ctx context.Context, reader Reader) error {
 	t.countKeylessScans(1)
 	defer t.countKeylessScans(-1)
 	t.query.Rows, t.query.Timeout = t.ChunkRows, 0 // the view gives way to DDL instead
-	return reader.WithScan(ctx, t.query.After.Position.ServerUUID, func(source *tableread.Scan) error { return t.scanWith(ctx, source) })
+	return reader.WithScan(ctx, t.query.After.Position.ServerUUID, func(connections *tableread.Scan) error { return t.scanWith(ctx, connections) })
 }
 
-func (t *task) scanWith(ctx context.Context, source *tableread.Scan) error {
+func (t *task) scanWith(ctx context.Context, connections *tableread.Scan) error {
 	// The scan cannot outlive its stream, and the next stream may need its connections.
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -36,7 +37,7 @@ func (t *task) scanWith(ctx context.Context, source *tableread.Scan) error {
 		if w.definition == nil {
 			err = invalidated("a statement may have changed the table")
 		} else {
-			err = source.WithView(ctx, t.query, func(ctx context.Context, view tableread.View) error {
+			err = connections.WithView(ctx, t.query, func(ctx context.Context, view tableread.View) error {
 				return scan.run(ctx, view, time.Since(begin) > quietSearch)
 			})
 		}
@@ -84,16 +85,68 @@ func (k *keylessScan) run(ctx context.Context, view tableread.View, force bool) 
 	}
 	k.mu.Unlock()
 	for err == nil && !k.done { // at most twice
-		err = view.Scan(func(chunk *tableread.Chunk) error {
-			err := k.calls.do(ctx, func(s *Stream) error { return k.insertRows(ctx, s, chunk) })
-			k.releaseLarge()
-			if err != nil || k.done {
-				return err
-			}
-			return k.waitUntil(ctx, k.mayRead)
-		})
+		err = k.pass(ctx, view)
 	}
 	return err
+}
+
+// pass reads the view once, and inserts its chunks as fast as the rate limit and the subscriptions allow.
+func (k *keylessScan) pass(ctx context.Context, view tableread.View) error {
+	ahead := newReadAhead(source.ScanTimeout())
+	defer ahead.close()
+	err := view.Scan(func(chunk *tableread.Chunk) error {
+		defer k.releaseLarge()
+		ahead.pause()
+		defer ahead.resume(len(chunk.Raw))
+		return k.deliverOrKeep(ctx, ahead, chunk)
+	})
+	for err == nil && !ahead.empty() {
+		err = k.waitUntil(ctx, k.mayRead)
+		if err == nil {
+			err = k.deliverKept(ctx, ahead)
+		}
+	}
+	return err
+}
+
+// deliverOrKeep delivers the kept chunks and then this one. If the server needs a read before
+// that, it keeps this one too. Without room for it, the rate limit gives way.
+func (k *keylessScan) deliverOrKeep(ctx context.Context, ahead *readAhead, chunk *tableread.Chunk) error {
+	for {
+		overdue := ahead.due()
+		if overdue && ahead.keep(chunk) {
+			return nil
+		}
+		var mayDeliver bool
+		err := k.waitUntil(ctx, func() bool {
+			exceedRate := overdue && !k.storeFull()
+			mayDeliver = k.mayRead() || exceedRate
+			return mayDeliver || ahead.due() != overdue
+		})
+		switch {
+		case err != nil:
+			return err
+		case !mayDeliver:
+			continue
+		case ahead.empty():
+			return k.deliver(ctx, chunk)
+		}
+		if err := k.deliverKept(ctx, ahead); err != nil {
+			return err
+		}
+	}
+}
+
+func (k *keylessScan) deliverKept(ctx context.Context, ahead *readAhead) error {
+	chunk, err := ahead.take()
+	if err != nil {
+		return err
+	}
+	return k.deliver(ctx, chunk)
+}
+
+func (k *keylessScan) deliver(ctx context.Context, chunk *tableread.Chunk) error {
+	return k.calls.do(ctx, func(s *Stream) error { return k.insertRows(ctx, s, chunk) })
 }
 
 // insertRows commits the rows that consumers lack. It runs on the stream's

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 
@@ -28,6 +29,45 @@ const (
 
 // ErrNotAsked is the result for the tables that [Session.QueryTables] gave up on.
 var ErrNotAsked error = mysql.NewError(mysql.ER_LOCK_WAIT_TIMEOUT, "not tried, because several other tables are locked")
+
+// untilUnlocked is within, but repeats a statement whose wait under CatalogLockWait has timed out.
+// So a live session waits for a lock as long as its Timeout, and a dead one soon stops.
+func (s *Session) untilUnlocked(ctx context.Context, sql string, run func() error) error {
+	listsTables := strings.Contains(sql, "information_schema.") && !strings.Contains(sql, "information_schema.PROCESSLIST")
+	if listsTables {
+		if err := s.setMarked(ctx, false); err != nil {
+			return err
+		}
+	}
+	return s.within(ctx, sql, func() error {
+		for {
+			began := time.Now()
+			err := run()
+			if time.Since(began) < tableread.CatalogLockTimeout {
+				return err
+			}
+			if err == nil && listsTables {
+				err = s.skippedLockedTable()
+			}
+			if !Locked(err) {
+				return err
+			}
+		}
+	})
+}
+
+// skippedLockedTable returns the error of a lock timeout if the last statement has it as a
+// warning. MariaDB and MySQL 5.7 then omit the table from information_schema, as if it were gone.
+func (s *Session) skippedLockedTable() error {
+	r, err := s.Conn.Execute("SHOW WARNINGS")
+	warnings := Result{r}
+	for i := range warnings.Rows() {
+		if warnings.Number(i, 1) == mysql.ER_LOCK_WAIT_TIMEOUT {
+			return mysql.NewDefaultError(mysql.ER_LOCK_WAIT_TIMEOUT)
+		}
+	}
+	return err
+}
 
 // QueryLocking runs a statement that opens a table, and waits only briefly for its locks.
 func (s *Session) QueryLocking(ctx context.Context, sql string) (r Result, err error) {

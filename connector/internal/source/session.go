@@ -5,8 +5,10 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"log/slog"
 	"net"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/client"
@@ -21,6 +23,7 @@ import (
 )
 
 // Session is one connection to the source, for statements. Not for concurrent use.
+// It pings the server while it is idle, so call [Session.Reserve] before you use Conn directly.
 type Session struct {
 	Conn    *client.Conn
 	Address string
@@ -43,33 +46,62 @@ type Session struct {
 	server *Server // as last read; may be nil
 	waiter waiter
 	probed *Privileges // the last ones whose shadows were looked for
+
+	owner                   *Owner
+	log                     *slog.Logger
+	id, serverName, version string // as the server gives them, whatever a proxy says at the login
+	marked                  bool
+
+	inUse   chan struct{} // holds a value during a statement or a ping
+	pings   *time.Timer
+	silent  atomic.Bool // it needs no more pings
+	lasting atomic.Bool // the server would keep it beyond the idle timeout
 }
 
-// NewSession prepares a connection for queries. It closes conn if that fails.
-func NewSession(ctx context.Context, conn *client.Conn, addr string) (*Session, error) {
-	s := &Session{Conn: conn, Address: addr, Timeout: 30 * time.Second}
-	r, err := s.Query(ctx, "SELECT @@SESSION.time_zone, @@SESSION.sql_mode, @@max_user_connections LIMIT 1")
-	if err != nil {
-		s.Close()
-		return nil, err
-	}
-	s.TimeZone, s.SQLMode, s.ConnectionLimit = r.Owned(0, 0), r.Owned(0, 1), int(r.Number(0, 2))
-	// Not every server knows the login's collation. Global settings may also
-	// truncate results (I3) or pin the session to its first read view. The SQL mode
-	// is a number, because MariaDB's EMPTY_STRING_IS_NULL rejects an empty string.
-	for _, q := range []string{"SET NAMES utf8mb4", "SET SESSION sql_mode=0, time_zone='+00:00', autocommit=1, completion_type=0, sql_select_limit=18446744073709551615, sql_big_selects=1, " + tableread.CatalogLockWait} {
-		if _, err := s.Query(ctx, q); err != nil {
-			s.Close()
-			return nil, err
-		}
-	}
-	// MySQL can hide generated primary keys from information_schema although the
-	// binlog includes them. Servers without that feature report an empty query.
-	if _, err := s.Query(ctx, "/*!80030 SET SESSION show_gipk_in_create_table_and_information_schema=ON */"); err != nil && ErrorCode(err) == 0 {
+// NewSession prepares a connection for queries, and ends the orphans of its owner. It closes
+// conn if that fails.
+func NewSession(ctx context.Context, conn *client.Conn, addr string, owner *Owner, log *slog.Logger) (*Session, error) {
+	s := &Session{Conn: conn, Address: addr, Timeout: 30 * time.Second, owner: owner, log: log, inUse: make(chan struct{}, 1)}
+	s.pings = time.AfterFunc(time.Hour, s.keepAlive) // each statement resets it
+	if err := s.setUp(ctx); err != nil {
 		s.Close()
 		return nil, err
 	}
 	return s, nil
+}
+
+func (s *Session) setUp(ctx context.Context) error {
+	// The timeouts come first, because the connection may be lost at any moment. MariaDB's
+	// limits for idle transactions would override them. Not every server knows the login's collation.
+	_, err := s.Query(ctx, "SET NAMES utf8mb4, SESSION "+timeouts(idleTimeout())+" /*M!100301 , idle_transaction_timeout=0, idle_readonly_transaction_timeout=0 */")
+	if err != nil {
+		return err
+	}
+	r, err := s.Query(ctx, "SELECT @@SESSION.time_zone, @@SESSION.sql_mode, @@max_user_connections, CONNECTION_ID(), CONCAT_WS(' ', @@hostname, @@port, @@server_id), @@version LIMIT 1")
+	if err != nil {
+		return err
+	}
+	s.TimeZone, s.SQLMode, s.ConnectionLimit = r.Owned(0, 0), r.Owned(0, 1), int(r.Number(0, 2))
+	s.id = r.Owned(0, 3)
+	s.serverName = r.Owned(0, 4)
+	s.version = r.Owned(0, 5)
+	s.owner.opened(s)
+
+	// Global settings may truncate results (I3) or pin the session to its first read view. The
+	// SQL mode is a number, because MariaDB's EMPTY_STRING_IS_NULL rejects an empty string.
+	settings := "SET SESSION sql_mode=0, time_zone='+00:00', autocommit=1, completion_type=0, sql_select_limit=18446744073709551615, sql_big_selects=1, " + tableread.CatalogLockWait
+	if strings.HasPrefix(s.version, "5.") || strings.Contains(s.version, "MariaDB") {
+		settings += ", max_error_count=1024" // see skippedLockedTable
+	}
+	if _, err := s.Query(ctx, settings); err != nil {
+		return err
+	}
+	// MySQL can hide generated primary keys from information_schema although the
+	// binlog includes them. Servers without that feature report an empty query.
+	if _, err := s.Query(ctx, "/*!80030 SET SESSION show_gipk_in_create_table_and_information_schema=ON */"); err != nil && ErrorCode(err) == 0 {
+		return err
+	}
+	return s.endOrphans(ctx)
 }
 
 // InterruptOn aborts the session's I/O when ctx ends, until stop is called.
@@ -87,23 +119,36 @@ func (s *Session) Close() {
 	if s == nil || s.Conn == nil {
 		return
 	}
+	s.disconnect()
+	s.pings.Stop()
+	if s.lasting.Swap(false) { // the server may never learn of it
+		s.owner.closed(s)
+	}
+	if s.OnClose != nil {
+		s.OnClose()
+	}
+}
+
+func (s *Session) disconnect() {
+	s.silent.Store(true)
 	socket := s.NetConn()
 	if secure, ok := socket.(*tls.Conn); ok {
 		socket = secure.NetConn() // closing TLS writes to the server, which can block
 	}
-	if _ = socket.Close(); s.OnClose != nil {
-		s.OnClose()
-	}
+	_ = socket.Close()
 }
 
 // Query runs a statement. A cancelled context or a slow server makes the session unusable.
 func (s *Session) Query(ctx context.Context, sql string) (Result, error) {
 	var r *mysql.Result
-	err := s.within(ctx, sql, func() (err error) {
+	err := s.untilUnlocked(ctx, sql, func() (err error) {
 		r, err = s.Conn.Execute(sql)
 		return err
 	})
-	return Result{r}, err
+	if err != nil {
+		return Result{}, err
+	}
+	return Result{r}, nil
 }
 
 // QuerySupported runs the first of several spellings that the server can parse.
@@ -116,13 +161,17 @@ func (s *Session) QuerySupported(ctx context.Context, spellings ...string) (r Re
 	return r, err
 }
 
-// Each runs a statement and emits the first field of each row, without
-// retaining it, until more returns false. It still drains the result.
+// Each runs a statement and emits the distinct values of its first column, until more
+// returns false. It retains nothing after that, but still drains the result.
 func (s *Session) Each(ctx context.Context, sql string, more func(text string) bool) error {
 	enough := false
-	return s.within(ctx, sql, func() error {
+	emitted := map[string]bool{} // the statement may be repeated
+	return s.untilUnlocked(ctx, sql, func() error {
 		return s.Conn.ExecuteSelectStreaming(sql, &mysql.Result{}, func(row []mysql.FieldValue) error {
-			enough = enough || !more(string(row[0].AsString()))
+			if text := string(row[0].AsString()); !enough && !emitted[text] {
+				emitted[text] = true
+				enough = !more(text)
+			}
 			return nil
 		}, nil)
 	})
@@ -134,11 +183,16 @@ func (s *Session) within(ctx context.Context, sql string, f func() error) error 
 		return err
 	}
 	defer stuck.Wait(ctx).End() // for the source, which may wait for a lock
+	release, err := s.Reserve(ctx)
+	if err != nil {
+		return err
+	}
+	defer release()
 	nc := s.NetConn()
 	began := time.Now()
 	_ = nc.SetDeadline(began.Add(s.Timeout))
 	stop := context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
-	err := f()
+	err = f()
 	if !stop() && ctx.Err() != nil && err != nil {
 		err = ctx.Err()
 	}

@@ -15,9 +15,12 @@ import (
 // LockWait is how many seconds a statement waits for a table lock.
 const LockWait = 3
 
-// CatalogLockWait is the setting for queries of information_schema. It overrides a short
-// default, because MariaDB and MySQL 5.7 omit a table when the wait for it times out.
-const CatalogLockWait = "lock_wait_timeout=86400"
+// CatalogLockWait is the setting for queries of information_schema. It is short, because no other
+// timeout ends the wait of a dead client. A Session repeats a query that has waited for CatalogLockTimeout.
+const (
+	CatalogLockWait    = "lock_wait_timeout=5"
+	CatalogLockTimeout = 4500 * time.Millisecond // allows for a server's fast clock, and exceeds LockWait
+)
 
 // link is a session with what a Reader knows about it. Its settings change with its
 // use. Queries that do not choose any must work with all of them.
@@ -44,12 +47,9 @@ func (r *Reader) connect(ctx context.Context, uuid string) (budget.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	// A keyless scan pauses in mid-result while the sinks catch up.
-	for _, sql := range []string{"SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", "SET SESSION net_write_timeout=86400, wait_timeout=86400"} {
-		if _, err := s.Query(ctx, sql); err != nil {
-			s.Close()
-			return nil, err
-		}
+	if _, err := s.Query(ctx, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ"); err != nil {
+		s.Close()
+		return nil, err
 	}
 	return &link{Session: s, reader: r, server: s.Server(), tag: "SELECT /* binlogmq " + rand.Text() + " */ ", results: newResultReader(s.Conn(), r.MaxRow)}, nil
 }

@@ -35,6 +35,10 @@ type Server struct {
 type Session interface {
 	Server() Server
 	Conn() *client.Conn
+	// Reserve must precede the use of Conn. It keeps pings off it until release is called.
+	Reserve(ctx context.Context) (release func(), err error)
+	// SetScanning makes the server wait longer for a silent client, or ends that.
+	SetScanning(ctx context.Context, scanning bool) error
 	// Close may be called while the session is in use.
 	Close()
 
@@ -156,7 +160,7 @@ func (r *Reader) kill(closed *link) {
 		// An ID may belong to somebody else after a restart of the server.
 		id, err := queryValue(ctx, l, "SELECT ID FROM information_schema.PROCESSLIST WHERE INFO LIKE '"+closed.tag+"%'")
 		if id != "" {
-			_, err = l.Query(ctx, "KILL "+id)
+			_, err = l.Query(ctx, "KILL ("+id+")") // a proxy could take a plain number for one of its own IDs
 		}
 		return err
 	})

@@ -88,6 +88,11 @@ func (s *selection) run(ctx context.Context, sql string, visit func([]mysql.Fiel
 	if err != nil {
 		return err
 	}
+	release, err := s.Reserve(ctx)
+	if err != nil {
+		return context.Cause(ctx)
+	}
+	defer release()
 	conn := s.Conn()
 	if timeout > 0 {
 		if s.timeoutSetting(timeout) != "" {

@@ -79,7 +79,7 @@ func (s *Scan) WithView(ctx context.Context, q Query, f func(context.Context, Vi
 	if err == nil {
 		// f has succeeded, even if the watcher has closed the connection since.
 		_, err := s.rows.Query(ctx, "COMMIT")
-		s.rows.broken = err != nil
+		s.rows.broken = err != nil || s.rows.SetScanning(ctx, false) != nil
 		return nil
 	}
 	s.rows.broken = true // disconnecting ends the transaction
@@ -122,6 +122,9 @@ func (s *Scan) watched(ctx context.Context, name ddl.Name, f func(context.Contex
 }
 
 func (s *selection) scan(ctx context.Context, empty Chunk, visit func(*Chunk) error) error {
+	if err := s.SetScanning(ctx, true); err != nil {
+		return err
+	}
 	s.chunk = new(empty)
 	flush := func(end bool) error {
 		s.seal()

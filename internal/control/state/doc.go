@@ -15,8 +15,8 @@
 //   - Chunk heads and pieces: the position and rows of each unacknowledged snapshot chunk.
 //   - Drift: drift records, and each table's proof, obstacle, denied permissions and recent deletes.
 //   - Cascades: the parent keys that wait for a repair, with their foreign keys.
-//   - Replica seed: the random part of the replica ID, and the last two hosts that used a
-//     configured ID.
+//   - Replica seed: the random part of the replica ID, the last two hosts that used a
+//     configured ID, and the marks of the last owners' sessions on the source.
 //   - Gap: the last transaction without a GTID that the source refused to send, so that its purge
 //     is noticed.
 //   - Purge: the last purge that may hide such a transaction, so that it is reported once.

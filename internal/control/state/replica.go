@@ -18,6 +18,24 @@ type replica struct {
 	// In a shared store, and with source.server_id: the last two hosts that ran the destination.
 	Host       string `json:"host,omitempty"`
 	FormerHost string `json:"former_host,omitempty"`
+
+	// The marks of the last owners' sessions on the source, oldest first.
+	Marks []string `json:"marks,omitempty"`
+}
+
+// maxMarks allows for owners that end before they have reached the source, as in a crash loop.
+const maxMarks = 16
+
+// TakeOverSessions makes this owner end the sessions that earlier ones have left on the source, and
+// lets later ones end its own. Call it once for each lease, before the first connection.
+func (d *Destination) TakeOverSessions(ctx context.Context) error {
+	var saved replica
+	if err := loadJSON(ctx, d.Store, d.Config.Name, replicaDocument, &saved); err != nil {
+		return err
+	}
+	saved.Marks = append(saved.Marks, d.Selector.Succeed(saved.Marks))
+	saved.Marks = saved.Marks[max(0, len(saved.Marks)-maxMarks):]
+	return saveJSON(ctx, d.Store, d.Config.Name, replicaDocument, saved)
 }
 
 // ensureReplicaSeed returns the seed of a destination's replica identities. New state gets one,

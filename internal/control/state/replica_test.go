@@ -1,6 +1,7 @@
 package state
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/config"
@@ -53,5 +54,30 @@ func TestTakeOverReplicaID(t *testing.T) {
 				t.Errorf("%s store, start %d on %s: former host %q, %v; want %q", name, i+1, host, d.FormerHost, err, c.want[i])
 			}
 		}
+	}
+}
+
+func TestEachOwnerSavesItsMark(t *testing.T) {
+	store := new(meta.Memory)
+	seed, err := ensureReplicaSeed(t.Context(), store, "shop", nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var marks []string
+	for range maxMarks + 2 {
+		d := &Destination{Store: store, Config: &config.Destination{Name: "shop"}}
+		d.Selector = NewSelector(store, "shop")
+		if err := d.TakeOverSessions(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		mark := d.Selector.Side().Succeed(nil)
+		if slices.Contains(marks, mark) {
+			t.Fatalf("two owners have the mark %s", mark)
+		}
+		marks = append(marks, mark)
+	}
+	var saved replica
+	if err := loadJSON(t.Context(), store, "shop", replicaDocument, &saved); err != nil || saved.Seed != seed || !slices.Equal(saved.Marks, marks[2:]) {
+		t.Errorf("saved %+v, %v; want the seed %s and %v", saved, err, seed, marks[2:])
 	}
 }

@@ -15,7 +15,7 @@ var (
 		"The source rejected the login.",
 		"Correct the user, the password or the account's host. An account with `REQUIRE SSL` also needs `source.tls`.")
 	SourceConnectionLimit = define("SOURCE_CONNECTION_LIMIT",
-		"The server or the account allows too few [connections](snapshots.md#connections). binlogmq keeps retrying.",
+		"The server or the account allows too few [connections](snapshots.md#connections). After a network failure, [old sessions](source.md#sessions) count too, for about a minute. binlogmq keeps retrying.",
 		"Raise the account's `MAX_USER_CONNECTIONS` or hourly limits, or the server's `max_user_connections` or `max_connections`.")
 	SourceHostBlocked = define("SOURCE_HOST_BLOCKED",
 		"The source blocked this host after too many failed connections.",
