@@ -1,10 +1,6 @@
 package config
 
-import (
-	"time"
-
-	"github.com/binlogmq/binlogmq/internal/lib/syntax/timepattern"
-)
+import "github.com/binlogmq/binlogmq/internal/lib/syntax/timepattern"
 
 // TimeFormats has a Java date pattern for each type that the debezium and avro codecs write as text.
 type TimeFormats struct {
@@ -16,7 +12,7 @@ type TimeFormats struct {
 
 func (r *report) checkTimeFormats(key string, s *Sink) {
 	check := func(name, pattern string, kind timepattern.Kind) {
-		_, err := timepattern.Parse(pattern, kind, time.UTC)
+		err := timepattern.Check(pattern, kind)
 		r.require(err == nil, key+".debezium.time_formats."+name, "%v", err)
 	}
 	f := s.Debezium.TimeFormats

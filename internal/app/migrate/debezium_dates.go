@@ -2,7 +2,6 @@ package migrate
 
 import (
 	"strings"
-	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/timepattern"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
@@ -47,7 +46,7 @@ func (d *debezium) translateDateConverter(name string, class *option, format *se
 			d.warn("%s: without a pattern, the converter adds a fraction that is not zero, but binlogmq drops it; to keep it, append .SSSSSS to %s.%s", key, target, t.name)
 		}
 		pattern := d.translateDatePattern(key, o.or(fallback), !darcytech)
-		if _, err := timepattern.Parse(pattern, t.kind, time.UTC); err != nil {
+		if err := timepattern.Check(pattern, t.kind); err != nil {
 			o.reject(err.Error())
 		}
 		format.child("time_formats").set(t.name, pattern)
@@ -55,6 +54,7 @@ func (d *debezium) translateDateConverter(name string, class *option, format *se
 	if darcytech {
 		d.translateConverterZone(name + ".format.timestamp.zone")
 	} else {
+		d.peek(name+".debug").resolve(Unnecessary, "it only makes the converter log each value")
 		d.warn("%s: the converter can move a DATE into its JVM's time zone, and uses the Julian calendar before 1582; binlogmq writes the stored date", class.Option)
 	}
 	d.warn("%s: a key column gets ISO 8601 text if its pattern would lose part of it; binlogmq check names such columns", class.Option)

@@ -10,6 +10,8 @@ func TestDateConverters(t *testing.T) {
 	for _, c := range [][2]string{
 		{darcytech, "date: yyyy-MM-dd time: HH:mm:ss datetime: yyyy-MM-dd'T'HH:mm:ss ... binlogmq drops it ... JVM's time zone ... have no name"},
 		{darcytech + "c.format.timestamp.zone=Asia/Shanghai\nc.format.date=uuuu 'YYYY'", "date: yyyy 'YYYY' ... time_zone: Asia/Shanghai"},
+		{darcytech + "c.format.date=2006-01-02", "[MIGRATE_UNSUPPORTED] cannot migrate c.format.date; ... has no field"},
+		{oryanmoshe + "c.debug=false", "date: yyyy-MM-dd"},
 		{darcytech + "c.format.time=hh:mm", `[MIGRATE_UNSUPPORTED] cannot migrate c.format.time; ... "hh" is not supported`},
 		{darcytech + "c.format.timestamp.zone=Mars", "[MIGRATE_UNSUPPORTED] cannot migrate c.format.timestamp.zone;"},
 		{darcytech + "c.type=com.example.MySqlDateTimeConverter", "[MIGRATE_UNSUPPORTED] ... --set c.type=" + darcytechConverter},

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 )
@@ -57,6 +58,26 @@ type Pattern struct {
 var Token = regexp.MustCompile(`(?s)'(?:[^']|'')*'|y+|M+|d+|H+|m+|s+|S+|X+|[^[:^alpha:]yMdHmsSX]+|.`)
 
 var reserved = regexp.MustCompile(`^[][{}#a-zA-Z]`)
+
+// maxLength is far more than any useful pattern has. Every date of every row repeats its literals.
+const maxLength = 256
+
+// Check reports why a pattern may not be configured. It is stricter than [Parse], which
+// must keep accepting saved patterns for their replay.
+func Check(text string, kind Kind) error {
+	if utf8.RuneCountInString(text) > maxLength {
+		return fmt.Errorf("the pattern has over %d characters; fix: shorten it", maxLength)
+	}
+	p, err := Parse(text, kind, time.UTC)
+	if err != nil {
+		return err
+	}
+	varies := func(p part) bool { return p.field != literal && p.field != offset }
+	if text != "" && !slices.ContainsFunc(p.parts, varies) {
+		return fmt.Errorf("%q has no field, so every value would become the same text; fix: use Java's letters: %s", text, kind)
+	}
+	return nil
+}
 
 // Parse returns a pattern that shows times in a zone.
 func Parse(text string, kind Kind, zone *time.Location) (*Pattern, error) {

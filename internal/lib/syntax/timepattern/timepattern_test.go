@@ -102,3 +102,18 @@ func TestMutatedPatterns(t *testing.T) {
 		return nil
 	})
 }
+
+func TestCheckIsStricterThanParse(t *testing.T) {
+	for text, valid := range map[string]bool{
+		"": true, "yyyy": true, "'Q1' SSS": true, "dd" + strings.Repeat("日", maxLength-2): true,
+		"2006-01-02 15:04:05": false, "'yyyy-MM-dd'": false, " ": false, "''": false, "2006XXX": false,
+		"dd" + strings.Repeat("-", maxLength): false,
+	} {
+		if err := Check(text, Timestamp); (err == nil) != valid {
+			t.Errorf("%.30q: %v, want valid: %t", text, err, valid)
+		}
+		if _, err := Parse(text, Timestamp, time.UTC); err != nil {
+			t.Errorf("%.30q would not replay: %v", text, err)
+		}
+	}
+}
