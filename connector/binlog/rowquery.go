@@ -53,6 +53,21 @@ func (m *Machine) noteCharset(q *Query, s statement) {
 	}
 }
 
+// queryCharset trusts the transaction's character set only for text that is not UTF-8. If a routine
+// or trigger makes the first write, MySQL logs the set of its creator instead of the client's.
+// It looks at more than is kept, so that one sink's text does not depend on the limits of others (I5).
+func (m *Machine) queryCharset(sql []byte, truncated bool) string {
+	for cut := range min(utf8.UTFMax, len(sql)) {
+		if utf8.Valid(sql[:len(sql)-cut]) {
+			return "utf8mb4"
+		}
+		if !truncated { // otherwise the last character may be incomplete
+			break
+		}
+	}
+	return m.opt.charset(m.collation)
+}
+
 // readRowQuery reads a ROWS_QUERY or ANNOTATE_ROWS event.
 func (m *Machine) readRowQuery(r *Raw) {
 	if m.opt.RowQueryLength <= 0 {
@@ -62,8 +77,9 @@ func (m *Machine) readRowQuery(r *Raw) {
 	if r.Type == TypeRowsQuery && len(sql) > 0 {
 		sql = sql[1:] // a length byte, which overflows for longer statements
 	}
+	charset := m.queryCharset(sql, r.truncated())
 	sql = sql[:min(int64(len(sql)), m.opt.rowQueryBytes())]
-	decoded, err := event.AppendUTF8(nil, m.opt.charset(m.collation), sql)
+	decoded, err := event.AppendUTF8(nil, charset, sql)
 	if err != nil { // the character set is binary or unknown
 		decoded, _ = event.AppendUTF8(nil, "utf8mb4", sql)
 	}

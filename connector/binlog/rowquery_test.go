@@ -151,3 +151,24 @@ func FuzzRowQuery(f *testing.F) {
 		}
 	})
 }
+
+func TestRowQueryCharset(t *testing.T) {
+	const latin1 = 8
+	for _, c := range []struct {
+		sql       string
+		truncated bool
+		want      string
+	}{
+		{"'Müller'", false, "utf8mb4"},
+		{"'M\xfcller'", false, "latin1"},
+		{"'Müller' -- \xe9", false, "latin1"},
+		{"'Müller', '\xf0\x9f\x98", true, "utf8mb4"},
+		{"'M\xfcller', '\xe9", true, "latin1"},
+	} {
+		m := NewMachine(Options{Charsets: map[uint32]string{latin1: "latin1"}})
+		m.collation = latin1
+		if got := m.queryCharset([]byte(c.sql), c.truncated); got != c.want {
+			t.Errorf("%q: got %s, want %s", c.sql, got, c.want)
+		}
+	}
+}
