@@ -12,7 +12,7 @@ import (
 var (
 	serverImage    = regexp.MustCompile(`canal-server|debezium/server`)
 	serverKeys     = keyPatterns("canal.* kafka.* pulsarmq.* debezium.*")
-	serverConfig   = regexp.MustCompile(`/(?:home/admin/canal-server|debezium)/conf[\w./-]*`)
+	serverConfig   = regexp.MustCompile(`/(?:home/admin/canal-server|debezium)/conf[\w./-]*|/home/admin/canal-server/?(?:$|[^\w./-])`)
 	debeziumOption = strings.NewReplacer("__", "_", "_", ".")
 
 	// identifyingKeys distinguish a server from its clients, adapters and admin console.
@@ -41,7 +41,7 @@ func (s *service) serverSettings() map[string]any {
 		}
 		_, hasExactName := s.environment[key]
 		shadowed := hasExactName && key != name
-		if shadowed || !serverKeys.MatchString(key) {
+		if shadowed || name == "DEBEZIUM_OPTS" || !serverKeys.MatchString(key) {
 			continue
 		}
 		if strings.HasPrefix(key, "canal.") {
@@ -50,10 +50,28 @@ func (s *service) serverSettings() map[string]any {
 		settings[key] = unquote(strings.TrimSpace(value))
 		isServer = isServer || identifyingKeys.MatchString(key)
 	}
+	for key, value := range s.debeziumProperties() {
+		settings[key] = value
+		isServer = isServer || identifyingKeys.MatchString(key)
+	}
 	if class := settings["debezium.source.connector.class"]; !isServer || otherConnector(optionText(class)) {
 		return nil
 	}
 	return settings
+}
+
+// debeziumProperties returns the -D options of Debezium Server, which override its variables.
+func (s *service) debeziumProperties() map[string]string {
+	properties := map[string]string{}
+	for _, variable := range []string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "DEBEZIUM_OPTS", "JAVA_OPTS"} { // the last one wins
+		for word := range strings.FieldsSeq(unquote(s.environment[variable])) {
+			key, value, _ := strings.Cut(word, "=")
+			if strings.HasPrefix(key, "-Ddebezium.") {
+				properties[strings.TrimPrefix(key, "-D")] = value
+			}
+		}
+	}
+	return properties
 }
 
 func otherConnector(class string) bool {

@@ -12,6 +12,8 @@ func TestComposeServers(t *testing.T) {
 	withMaxwell := canal + "  m: {command: bin/maxwell --host=db}"
 	twice := canal + "  second: {environment: [canal.instance.master.address=db:2]}"
 	server := composeFile("environment: [DEBEZIUM_SOURCE_TOPIC_PREFIX=variable]")
+	withProperties := composeFile("environment: [DEBEZIUM_SOURCE_TOPIC_PREFIX=variable, DEBEZIUM_OPTS=-Ddebezium.source.topic.prefix=earlier," +
+		" JAVA_OPTS=-Xmx1g -Ddebezium.source.topic.prefix=property -Ddebezium.source.column.exclude.list=shop.users.secret]")
 	for _, c := range []struct {
 		in    Input
 		files []string
@@ -30,6 +32,10 @@ func TestComposeServers(t *testing.T) {
 		{Input{}, []string{twice}, "[MIGRATE_UNREADABLE] ... choose one with --connector"},
 		{Input{Connector: "second"}, []string{twice}, "address: db:2"},
 		{Input{}, []string{server, properties}, "topic: variable."},
+		{Input{}, []string{composeFile(address, "volumes: [./canal:/home/admin/canal-server]")}, "[MIGRATE_UNSUPPORTED] cannot migrate volumes"},
+		{Input{}, []string{composeFile(address, "volumes: [./canal:/home/admin/canal-server/:ro, a:/b]")}, "[MIGRATE_UNSUPPORTED] cannot migrate volumes"},
+		{Input{}, []string{composeFile(address, "volumes: [./logs:/home/admin/canal-server/logs]")}, "address: db:1"},
+		{Input{}, []string{withProperties, properties}, "secret ... topic: property."},
 		{Input{}, []string{server, connectorBase}, "topic: app. ... input is not used"},
 	} {
 		expect(t, describe(t, c.in, c.files...), c.want)
