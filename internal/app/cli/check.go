@@ -161,8 +161,8 @@ func findingText(f engine.Finding) string {
 }
 
 func printFinding(w io.Writer, f engine.Finding) {
-	fmt.Fprintf(w, "  %-5s %s\n", severityLabels[f.Severity], findingText(f))
+	fmt.Fprintf(w, "  %-5s %s\n", severityLabels[f.Severity], withoutControls(findingText(f)))
 	for line := range strings.Lines(f.Fix) {
-		fmt.Fprintf(w, "        -> %s\n", strings.TrimRight(line, "\n"))
+		fmt.Fprintf(w, "        -> %s\n", withoutControls(line))
 	}
 }

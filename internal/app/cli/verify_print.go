@@ -40,7 +40,7 @@ func (p *verifyPrinter) progress(at verify.Progress) {
 		return
 	}
 	p.printed = now
-	line := progressText(at)
+	line := withoutControls(progressText(at))
 	if p.width > 0 {
 		fmt.Fprintf(p.a.errs, "\r\x1b[K%.*s", p.width-1, line)
 	} else {
@@ -78,21 +78,21 @@ func (p *verifyPrinter) result(r *verify.Result) {
 		a.printf("%s", heading)
 	}
 	if r.Err != nil {
-		a.printf("  %s: %v", cmp.Or(r.Table, "not verified"), errcode.CLIFailed.Wrap(r.Err))
+		a.printf("  %s: %s", cmp.Or(withoutControls(r.Table), "not verified"), withoutControls(errcode.CLIFailed.Wrap(r.Err).Error()))
 		return
 	}
 	when := ""
 	if r.Repaired != (verify.Repairs{}) {
 		when = ", after the repair"
 	}
-	a.printf("  %s -> %s%s: %s", r.Table, r.Topic, when, countsText(r))
+	a.printf("  %s -> %s%s: %s", withoutControls(r.Table), withoutControls(r.Topic), when, countsText(r))
 	for _, f := range r.Findings {
 		a.printf("    %d %s: %s", f.Count, f.Status, f.Description)
 		for _, e := range f.Examples {
 			if len(e.Columns) > 0 {
 				e.Key += " differs in " + strings.Join(e.Columns, ", ")
 			}
-			a.printf("      %s", e.Key)
+			a.printf("      %s", withoutControls(e.Key))
 		}
 		if more := f.Count - int64(len(f.Examples)); more > 0 && more < f.Count {
 			a.printf("      and %d more", more)
@@ -157,7 +157,7 @@ func (p *verifyPrinter) summary(t *verifyTotals, opts *verify.Options) {
 	}
 	a.printf("\n%s: %s.", outcome, countsText(&t.Result))
 	if n := len(t.mostlyUnknown); n > 0 {
-		a.printf("Most rows could not be judged in %d of %d tables, such as %s.", n, t.compared, t.mostlyUnknown[0])
+		a.printf("Most rows could not be judged in %d of %d tables, such as %s.", n, t.compared, withoutControls(t.mostlyUnknown[0]))
 	}
 	if t.refusedTables > 0 {
 		a.printf("Tables that cannot be compared: %d.", t.refusedTables)
