@@ -7,6 +7,6 @@ var rowQueryMutants = []mutant{
 		"e.Size += q.size", "", "-run RowQuery ./connector/binlog"},
 	{"I16", "a replay under new rules has no statements", "internal/shape/encode/rowquery.go",
 		" || next.hidesValues()", "", "-run RowQuery ./internal/shape/encode"},
-	{"I5", "a statement adds no parts", "internal/shape/encode/oversize.go",
-		"return x.sendWithoutQuery(o)", "", "-run RowQuery ./internal/shape/encode"},
+	{"I5", "a statement adds no parts", "internal/shape/encode/row.go",
+		"err = x.encodeWithQuery(&o)", "err = x.encodeValue(&o)", "-run RowQuery ./internal/shape/encode"},
 }

@@ -40,6 +40,14 @@ func (o *outgoing) position() (seq, row int64) {
 	return o.r.Ordinal, o.r.Index
 }
 
+// value returns nil for a tombstone.
+func (o *outgoing) value(buf []byte) []byte {
+	if o.until > o.from || o.empty {
+		return buf[o.from:o.until:o.until]
+	}
+	return nil
+}
+
 func (o *outgoing) table() string {
 	if o.p == nil {
 		return ""

@@ -97,10 +97,7 @@ func (p *planner) deadLetters(ctx context.Context, pl *plan) (*target, error) {
 // next sub-index. I5: The message count depends only on the row, the schema and
 // the fingerprint, which includes the limit.
 func (x *Writer) send(o *outgoing) (next uint16, err error) {
-	var value []byte // nil: tombstone
-	if o.until > o.from || o.empty {
-		value = x.s.buf[o.from:o.until:o.until]
-	}
+	value := o.value(x.s.buf)
 	m := x.put(o, o.to, value, o.sub, sink.Header{})
 	m.JSON = o.json
 	if o.to.limit <= 0 || !x.exceedsLimit(m, o.to) {
@@ -114,9 +111,6 @@ func (x *Writer) send(o *outgoing) (next uint16, err error) {
 	}
 	if x.c.Oversize == StopOversize || o.p != nil && o.r == nil { // a truncate message cannot shrink
 		return 0, x.tooLarge(o, size, "", "raise max_message_bytes if the topic allows it, or set oversize: stub, split or dead_letter, or exclude the table")
-	}
-	if o.content == rowContent && len(o.r.Query) > 0 {
-		return x.sendWithoutQuery(o)
 	}
 	x.o.Logger.Warn("a message is larger than its topic's limit", "oversize", x.c.Oversize.String(), "table", o.table(),
 		"size", size, "limit", o.to.limit, "topic", o.to.topic, "position", Position(o.e))

@@ -81,7 +81,7 @@ func (v *Previewer) Preview(ctx context.Context, e *event.Event, visit func(*sin
 	if visit, err = decodingVisitor(p, visit); err != nil {
 		return placement, err
 	}
-	_, err = s.NewWriter(ctx).Write([]Part{{Event: e, plan: p}}, visitor{&v.slab, visit})
+	_, err = s.NewWriter(ctx).Write([]Part{{Event: e, plan: p, query: s.planQuery(e)}}, visitor{&v.slab, visit})
 	return placement, err
 }
 

@@ -1,6 +1,8 @@
 package encode
 
 import (
+	"fmt"
+
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -35,9 +37,14 @@ func (x *Writer) barred(e *event.Event, ordinal int64) error {
 		return nil
 	}
 	for _, r := range x.session.rejected {
-		if r.Ordinal == ordinal {
-			return stopAt(errcode.SinkMessageTooLarge, e, r.Err, "set oversize: stub (and max_message_bytes if the limit was lowered)")
+		if r.Ordinal != ordinal {
+			continue
 		}
+		var err error = r.Err
+		if x.query != nil {
+			err = fmt.Errorf("%w; or lower row_query_max_length, because the message has %d bytes of its SQL statement", err, len(x.query.sql))
+		}
+		return stopAt(errcode.SinkMessageTooLarge, e, err, "set oversize: stub (and max_message_bytes if the limit was lowered)")
 	}
 	return nil
 }

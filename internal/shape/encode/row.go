@@ -194,13 +194,26 @@ func (x *Writer) message(r *event.Row, p *plan, key []byte, sub uint16, link sin
 			return 0, err
 		}
 	}
-	o.from = len(x.s.buf)
-	buf, err := x.appendValue(x.s.buf, o.r, p)
+	if len(o.r.Query) > 0 && o.to.limit > 0 && !o.mustFit {
+		err = x.encodeWithQuery(&o)
+	} else {
+		err = x.encodeValue(&o)
+	}
 	if err != nil {
-		return 0, stopAt(errcode.SinkEncodeFailed, r.Event, fmt.Errorf("message value: %w", err), "choose another codec or exclude the table from the sink")
+		return 0, err
+	}
+	return x.send(&o)
+}
+
+// encodeValue appends the value of o's row to the slab's buffer.
+func (x *Writer) encodeValue(o *outgoing) error {
+	o.from = len(x.s.buf)
+	buf, err := x.appendValue(x.s.buf, o.r, o.p)
+	if err != nil {
+		return stopAt(errcode.SinkEncodeFailed, o.e, fmt.Errorf("message value: %w", err), "choose another codec or exclude the table from the sink")
 	}
 	x.s.buf, o.until, o.json = buf, len(buf), x.json
-	return x.send(&o)
+	return nil
 }
 
 // tombstone writes a message with a key and no value, and returns the next sub-index.

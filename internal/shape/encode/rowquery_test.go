@@ -10,9 +10,13 @@ import (
 	"github.com/binlogmq/binlogmq/internal/value/rowquery"
 )
 
-type queryCodec struct{ stubCodec }
+type queryCodec struct {
+	stubCodec
+	queries int // rows that were encoded with a statement
+}
 
 func (c *queryCodec) AppendRow(dst []byte, r *event.Row) ([]byte, error) {
+	c.queries += min(len(r.Query), 1)
 	return c.stubCodec.AppendRow(append(dst, r.Query...), r)
 }
 
@@ -46,6 +50,8 @@ func TestRowQueryInReplays(t *testing.T) {
 	}{
 		"no replay":         {nil, 30},
 		"option removed":    {&Settings{Tables: []string{"shop.*"}}, 30},
+		"lower limit":       {&Settings{RowQueryLength: 4}, 12},
+		"higher limit":      {&Settings{RowQueryLength: 20}, 30},
 		"more tables":       {&Settings{}, 30},
 		"fewer tables":      {&Settings{Tables: []string{"shop.t"}}, 0},
 		"fewer in the sink": {&Settings{Filter: "!shop.other"}, 0},
@@ -66,7 +72,7 @@ func TestRowQueryInReplays(t *testing.T) {
 
 // I5: a replay that leaves out statements must send as many messages.
 func TestRowQueryAddsNoMessages(t *testing.T) {
-	for _, policy := range []Oversize{StubOversize, SplitOversize, DeadLetterOversize} {
+	for _, policy := range []Oversize{StopOversize, StubOversize, SplitOversize, DeadLetterOversize} {
 		limit := oversize(policy, 2048)
 		got := encodeWithQuery(t, func(o *Options) {
 			limit(o)
@@ -76,4 +82,39 @@ func TestRowQueryAddsNoMessages(t *testing.T) {
 			t.Errorf("%v: got %.80q, want %q", policy, got, want)
 		}
 	}
+}
+
+// Only the rows that keep their statement, and the first that cannot, are encoded with it.
+func TestRowQueryIsDecidedForEachRow(t *testing.T) {
+	text, _ := rowquery.New([]byte(strings.Repeat("§", 800)), 800)
+	table := testTable(t, "t", true)
+	statement := &event.Statement{Query: text}
+	large := change{nil, &testRow{1, strings.Repeat("a", 250), 1}}
+	small := change{nil, &testRow{2, "", 1}}
+	var h history
+	h.begin()
+	for range 10 {
+		h.rows(table, large, large, small, large).Stmt = statement
+	}
+	var kept int
+	for limit := 1500; limit < 2500; limit++ {
+		codec := &queryCodec{}
+		encoder := testEncoder(t, func(o *Options) {
+			oversize(StopOversize, limit)(o)
+			o.RowQueryLength = 800
+			o.Codec = codec
+		})
+		got, err := encodeAll(t, encoder, h.events)
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept = strings.Count(strings.Join(lines(got), ""), "§") / 800
+		if len(got) != 40 || codec.queries > kept+1 {
+			t.Fatalf("limit %d: %d messages, %d with the statement, and %d encodings of it", limit, len(got), kept, codec.queries)
+		}
+		if kept > 0 && kept < 40 {
+			return
+		}
+	}
+	t.Errorf("no limit leaves the statement only with the small rows; at last %d have it", kept)
 }

@@ -102,6 +102,7 @@ type Session struct {
 
 	withholding *withholding        // nil unless a replay leaves out rows
 	counter     *transactionCounter // nil without transaction metadata
+	query       *rowQuery           // the last one that Plan has seen in this transaction
 }
 
 // NewSession starts a session. In a replay it may ask the broker for message counts.
@@ -155,6 +156,7 @@ type Part struct {
 	ddl      bool          // the statement is published
 	partial  bool          // its messages lack columns
 	snapshot *snapshotRows // nil unless rows can be omitted
+	query    *rowQuery     // nil without a statement
 }
 
 // Plan prepares an event and reports whether a writer needs it. last is the
@@ -168,6 +170,7 @@ func (s *Session) Plan(ctx context.Context, e *event.Event, last int64) (part Pa
 	switch {
 	case e.Kind == event.Rows && e.Skip < e.Rows:
 		part.snapshot = s.planOmissions(e)
+		part.query = s.planQuery(e)
 		if part.plan, err = p.ofRows(ctx, e); err == nil && part.plan.replay != nil && len(part.plan.replay.checks) > 0 {
 			s.withholding.extend(p.topics, last)
 		}
@@ -182,6 +185,7 @@ func (s *Session) Plan(ctx context.Context, e *event.Event, last int64) (part Pa
 			part.plan, err = p.emptied(ctx, e)
 		}
 	case e.Kind == event.End:
+		s.query = nil
 		part.plan, err = p.ofTransaction(ctx, e)
 		needed = p.o.Transactional
 	}

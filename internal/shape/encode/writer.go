@@ -42,6 +42,7 @@ type Writer struct {
 
 	// Of the current event.
 	snapshot       *snapshotRows // nil unless rows can be omitted
+	query          *rowQuery     // nil without a statement
 	loggedOmission bool
 	deleted        deletedKeys
 
@@ -100,6 +101,7 @@ func (x *Writer) Write(parts []Part, out Output) (r Result, err error) {
 		err = ErrAborted
 	}
 	x.s, x.out = nil, nil
+	x.query = nil
 	if raw > largeRaw || len(x.sc.Row().Query) > largeRaw {
 		x.release()
 	}
@@ -129,8 +131,9 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 	e, p := part.Event, part.plan
 	prefetch(e.Raw)
 	x.sc.Reset(e)
-	if e.Stmt != nil && x.o.RowQueryLength > 0 {
-		x.sc.Row().Query = x.rowQuery(e, p)
+	x.query = part.query
+	if x.query != nil {
+		x.sc.Row().Query = x.query.sql
 	}
 	x.counter = x.session.counter.forRows(e, p)
 	next = e.Ordinal + int64(e.Skip)
