@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
 // Outline is a current table of which only the names are read.
@@ -23,6 +24,39 @@ func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func
 		return err
 	}
 	defer s.Close()
+	return c.outlines(ctx, s, sv, tables, func(t *event.Table, expressions map[string]string) {
+		visit(Outline{t, inputsOf(expressions, t.Columns)})
+	})
+}
+
+// UnloggedColumns returns, by table, the generated columns that the source leaves out of updates
+// and deletes, as MariaDB 11.8 does. It selects tables like [Connector.Outlines].
+func (c *Connector) UnloggedColumns(ctx context.Context, tables []TableName) (map[event.Name][]string, error) {
+	s, sv, err := c.servers.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	if !sv.MariaDB || sv.Dialect().Version < generated.OmittedSince {
+		return nil, nil
+	}
+	unlogged := map[event.Name][]string{}
+	err = c.outlines(ctx, s, sv, tables, func(t *event.Table, expressions map[string]string) {
+		name := event.Name{Schema: t.Schema, Name: t.Name}
+		for i := range t.Columns {
+			column := t.Columns[i].Name
+			if e := expressions[column]; e != "" && e != "ROW START" && e != "ROW END" {
+				unlogged[name] = append(unlogged[name], column)
+			}
+		}
+	})
+	return unlogged, err
+}
+
+// outlineVisitor gets a table, and the expression of each of its generated columns.
+type outlineVisitor func(t *event.Table, expressions map[string]string)
+
+func (c *Connector) outlines(ctx context.Context, s *source.Session, sv *source.Server, tables []TableName, visit outlineVisitor) error {
 	s.Timeout = source.CatalogTimeout
 	if err := c.opt.History.Load(ctx); err != nil {
 		return err
@@ -45,7 +79,7 @@ func (c *Connector) Outlines(ctx context.Context, tables []TableName, visit func
 }
 
 // readOutlines reads one table, or a database if the name has no table.
-func (defs *definitions) readOutlines(ctx context.Context, s *source.Session, sv *source.Server, n ddl.Name, visit func(Outline)) error {
+func (defs *definitions) readOutlines(ctx context.Context, s *source.Session, sv *source.Server, n ddl.Name, visit outlineVisitor) error {
 	where := " WHERE TABLE_SCHEMA=" + source.Literal(n.Schema)
 	if n.Table != "" {
 		where += " AND TABLE_NAME=" + source.Literal(n.Table)
@@ -79,7 +113,7 @@ func (defs *definitions) readOutlines(ctx context.Context, s *source.Session, sv
 		if wanted[table] {
 			t := defs.tableNamed(sv, ddl.Name{Schema: n.Schema, Table: table})
 			t.Columns = columns
-			visit(Outline{t, inputsOf(expressions, columns)})
+			visit(t, expressions)
 		}
 	}
 	return nil
@@ -88,11 +122,11 @@ func (defs *definitions) readOutlines(ctx context.Context, s *source.Session, sv
 // inputsOf relies on the server to quote every column in an expression.
 func inputsOf(expressions map[string]string, columns []event.Column) map[string][]string {
 	inputs := map[string][]string{}
-	for generated, expression := range expressions {
+	for computed, expression := range expressions {
 		for i := range columns {
 			for _, quote := range []string{"`", `"`} {
 				if name := columns[i].Name; strings.Contains(strings.ToLower(expression), quote+strings.ReplaceAll(strings.ToLower(name), quote, quote+quote)+quote) {
-					inputs[generated] = append(inputs[generated], name)
+					inputs[computed] = append(inputs[computed], name)
 				}
 			}
 		}

@@ -115,6 +115,10 @@ func (h repairHost) Confirmed(sink, topic string) ownership.Confirmed {
 	return ownership.Confirmed{}
 }
 
+func (h repairHost) UnloggedColumns(ctx context.Context, tables []connector.TableName) (map[event.Name][]string, error) {
+	return h.source.(*connector.Connector).UnloggedColumns(ctx, tables)
+}
+
 func (h repairHost) RowImage(ctx context.Context) (image, fix string, err error) {
 	return h.source.(*connector.Connector).RowImage(ctx)
 }

@@ -24,6 +24,7 @@ type Drift struct {
 
 	// Columns has, with DriftCascade, those that ON UPDATE CASCADE gives new values. With
 	// DriftAlter it has the new ones, if the other columns and the key are unchanged.
+	// With DriftPartialRow it has a missing one that may be generated.
 	Columns []string
 
 	// Parents has the keys that triggered a cascade, if they are wanted and known. It is

@@ -10,11 +10,7 @@ import (
 
 // rowImage says what partial row images would do to a sink.
 func (c *checker) rowImage(ctx context.Context, s *config.Sink, source *connector.Connector) {
-	needsAllColumns := s.Codec == "avro"
-	if s.Codec == "debezium" {
-		needsAllColumns = *s.Debezium.Schemas
-	}
-	if !needsAllColumns && !factory.Fills(s) {
+	if !needsAllColumns(s) && !factory.Fills(s) {
 		return
 	}
 	image, fix, err := source.RowImage(ctx)
@@ -25,9 +21,17 @@ func (c *checker) rowImage(ctx context.Context, s *config.Sink, source *connecto
 	case ctx.Err() != nil: // the step reports that
 	case err != nil:
 		c.unchecked(SeverityWarning, "the row image", err)
-	case image == "MINIMAL" && needsAllColumns: // NOBLOB omits only values that have a placeholder
+	case image == "MINIMAL" && needsAllColumns(s): // NOBLOB omits only values that have a placeholder
 		warn("the sink will stop at the first write that leaves out a number or a date: codec " + s.Codec + " needs those columns")
 	case factory.Fills(s) && (image == "MINIMAL" || image == "NOBLOB"):
 		warn("the mirror's rows will lose the columns that a write leaves out, and their tables cannot converge")
 	}
+}
+
+// needsAllColumns reports whether a sink's schemas would make a missing value look like NULL.
+func needsAllColumns(s *config.Sink) bool {
+	if s.Codec == "debezium" {
+		return *s.Debezium.Schemas
+	}
+	return s.Codec == "avro"
 }

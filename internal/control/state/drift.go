@@ -232,6 +232,11 @@ func (l *DriftLog) NeedsRowImage(sink string) bool {
 	return read(l, func() bool { return l.ledger.NeedsRowImage(sink) })
 }
 
+// MayLackGenerated is [drift.Ledger.MayLackGenerated].
+func (l *DriftLog) MayLackGenerated(sink string) []drift.SinkTable {
+	return read(l, func() []drift.SinkTable { return l.ledger.MayLackGenerated(sink) })
+}
+
 // Promised is [drift.Ledger.Promised].
 func (l *DriftLog) Promised(sink string, s drift.Settings, after, upTo time.Time) []drift.Record {
 	return read(l, func() []drift.Record { return l.ledger.Promised(sink, s, after, upTo) })

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -92,7 +93,7 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 	case e.Table != "" && !r.takes[sink](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
 	case e.Cause == event.DriftPartialRow:
 		if s.File == nil {
-			r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}})
+			r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}, Column: cmp.Or(e.Columns...)})
 		}
 	case s.AutoRepair != nil && e.Tables != nil && len(e.Tables) <= maxDroppedTables: // repairs work on tables
 		for _, table := range e.Tables {

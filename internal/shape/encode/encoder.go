@@ -14,6 +14,7 @@ type Encoder struct {
 	counters counters
 
 	warnedOfPartialRows atomic.Bool
+	warnedOfGenerated   atomic.Bool
 	warnedOfCutQuery    atomic.Bool
 }
 

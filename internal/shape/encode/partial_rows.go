@@ -5,6 +5,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/shape/transform"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
 // neededColumns returns the bitmap of the source columns that a row's last message must have. It is
@@ -28,8 +29,7 @@ func (pl *plan) lacksColumns(e *event.Event) bool {
 	for i := range min(len(pl.needed), len(e.Images.After)) {
 		for omitted := pl.needed[i] &^ e.Images.After[i]; omitted != 0; omitted &= omitted - 1 {
 			bit := bits.TrailingZeros8(omitted)
-			inBefore := i < len(e.Images.Before) && e.Images.Before[i]&(1<<bit) != 0
-			if !inBefore || pl.table.Columns[8*i+bit].Virtual == event.VirtualLogged {
+			if !hasColumn(e.Images.Before, 8*i+bit) || pl.table.Columns[8*i+bit].Virtual == event.VirtualLogged {
 				return true
 			}
 		}
@@ -46,10 +46,41 @@ func (x *Writer) partialRows(part *Part) (next int64, err error) {
 	}
 	d := driftOf(part.plan.table, event.DriftPartialRow, "")
 	d.RepairOnly = true
-	x.session.omissions.Report(d)
-	if !x.session.encoder.warnedOfPartialRows.Swap(true) {
-		x.o.Logger.Warn("messages lack columns that their row images do not have", "first_table", string(part.plan.name),
-			"hint", "set binlog_row_image=FULL on the source and in all sessions, unless consumers merge partial rows")
+	column := part.plan.firstUnlogged(e)
+	if column >= 0 {
+		d.Columns = []string{e.Table.Columns[column].Name}
 	}
+	x.session.omissions.Report(d)
+	x.warnOfPartialRows(part, column)
 	return next, err
+}
+
+// firstUnlogged returns the first needed column that may be missing because it is generated, or -1.
+func (pl *plan) firstUnlogged(e *event.Event) int {
+	for i := range pl.table.Columns {
+		if hasColumn(pl.needed, i) && mayBeGenerated(e, i) && !hasColumn(e.Images.After, i) {
+			return i
+		}
+	}
+	return -1
+}
+
+// warnOfPartialRows warns once for each of the two causes. column is the result of firstUnlogged.
+func (x *Writer) warnOfPartialRows(part *Part, column int) {
+	e, encoder := part.Event, x.session.encoder
+	if column >= 0 && isGenerated(e, column) {
+		if !encoder.warnedOfGenerated.Swap(true) {
+			x.o.Logger.Warn("messages lack generated columns", "first_table", string(part.plan.name), "column", e.Table.Columns[column].Name,
+				"hint", generated.Cause+"; "+generated.Fix)
+		}
+		return
+	}
+	if encoder.warnedOfPartialRows.Swap(true) {
+		return
+	}
+	hint := "set binlog_row_image=FULL on the source and in all sessions, unless consumers merge partial rows"
+	if column >= 0 {
+		hint = generated.Cause + ", and binlogmq check names them; for other columns, " + hint
+	}
+	x.o.Logger.Warn("messages lack columns that their row images do not have", "first_table", string(part.plan.name), "hint", hint)
 }

@@ -72,7 +72,8 @@ func (x *Writer) splitUpdate(r *event.Row, p *plan) error {
 		return err
 	}
 	for i := range x.new.After {
-		if x.new.After[i].IsAbsent() {
+		excluded := p.needed != nil && !hasColumn(p.needed, i)
+		if x.new.After[i].IsAbsent() && !excluded {
 			return stopAt(errcode.SinkRowImageIncomplete, r.Event, fmt.Errorf("the update changes the message key, and the row image lacks column %q", r.Table.Columns[i].Name),
 				fullImages+"for this row, set key_change: update on the sink")
 		}

@@ -152,6 +152,7 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 		}
 		if err != nil {
 			x.s.Messages, x.s.Payload = x.s.Messages[:n], payload // never send part of a change
+			explainGenerated(err, e)
 			if p.replay.mayFail() {
 				err = replayConflict(err)
 			}

@@ -98,7 +98,7 @@ func (w *world) rareStep(m *modelTable) {
 		w.apply(Unsearched{m.SinkTable})
 	case 5, 6:
 		w.addFlaw(m, flaw{known: true, what: "partial row"})
-		w.apply(PartialRowPublished{m.SinkTable})
+		w.apply(PartialRowPublished{Table: m.SinkTable})
 	case 7:
 		w.notef("the server logs partial rows")
 		w.rowImage = RowImage{Value: "MINIMAL", Fix: "FULL"}

@@ -1,11 +1,13 @@
 package drift
 
 import (
+	"slices"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
 // PartialRows is the period in which messages have lacked columns because of their row image.
@@ -13,6 +15,11 @@ import (
 type PartialRows struct {
 	Since time.Time `json:"since"`
 	Last  time.Time `json:"-"` // as in Record
+
+	// Column is a missing column that the server may omit because it is generated.
+	// Generated means that its catalog has confirmed that.
+	Column    string `json:"column,omitempty"`
+	Generated bool   `json:"generated,omitempty"`
 }
 
 func (p PartialRows) exist() bool { return !p.Since.IsZero() }
@@ -24,7 +31,10 @@ type RowImage struct {
 }
 
 // PartialRowPublished says that a message lacks a published column.
-type PartialRowPublished struct{ Table SinkTable }
+type PartialRowPublished struct {
+	Table  SinkTable
+	Column string // see PartialRows; may be ""
+}
 
 func (in PartialRowPublished) apply(c *change) {
 	e := c.edit(in.Table, Unchanged)
@@ -33,6 +43,9 @@ func (in PartialRowPublished) apply(c *change) {
 		c.save(SaveNow)
 	}
 	e.Partial.Last = c.now
+	if in.Column != "" && !e.Partial.Generated {
+		e.Partial.Column = in.Column
+	}
 }
 
 // RowImageObserved gives the server's own setting.
@@ -40,6 +53,8 @@ type RowImageObserved struct {
 	Sink  string
 	Began time.Time
 	RowImage
+
+	Unlogged map[event.Name][]string // the generated columns that it omits, for the tables of MayLackGenerated
 }
 
 func (in RowImageObserved) apply(c *change) {
@@ -50,6 +65,32 @@ func (in RowImageObserved) apply(c *change) {
 	c.setSink(in.Sink, s)
 	if !changed {
 		c.Save = Unchanged
+	}
+	for _, table := range c.MayLackGenerated(in.Sink) {
+		if slices.Contains(in.Unlogged[event.Name{Schema: table.Schema, Name: table.Table}], c.entries[table].Partial.Column) {
+			c.edit(table, SaveNow).Partial.Generated = true
+		}
+	}
+}
+
+// MayLackGenerated returns the tables whose missing column is not yet known to be generated.
+func (l *Ledger) MayLackGenerated(sink string) (tables []SinkTable) {
+	for table, e := range l.entries {
+		if e.Sink == sink && e.Partial.Column != "" && !e.Partial.Generated {
+			tables = append(tables, table)
+		}
+	}
+	return tables
+}
+
+// forgetGenerated lets a sink's tables be compared again, because its new settings may exclude their columns.
+func (c *change) forgetGenerated(sink string) {
+	for table, e := range c.entries {
+		if e.Sink == sink && e.Partial.Column != "" {
+			partial := &c.edit(table, SaveNow).Partial
+			partial.Column = ""
+			partial.Generated = false
+		}
 	}
 }
 
@@ -72,7 +113,7 @@ func (t *Table) HasPartialRows(afterAlter bool) bool {
 }
 
 func (t *Table) serverLogsPartialRows() bool {
-	return t.Partial.exist() && t.All.RowImage != RowImage{}
+	return t.Partial.exist() && (t.Partial.Generated || t.All.RowImage != RowImage{})
 }
 
 // scansForPartialRows is false while the server may be their cause, because each write would undo the repair.
@@ -88,8 +129,16 @@ func (t *Table) partialState(s Settings) Decision {
 		if s.Mirror {
 			d.State = admin.TableCannotConverge
 		}
+	}
+	switch {
+	case t.Partial.Generated:
+		d.Reason = "messages lack the column " + t.Partial.Column + ", because " + generated.Cause
+		d.Fix.Change = generated.Fix
+	case t.serverLogsPartialRows():
 		d.Reason = "messages lack columns, because the server's binlog_row_image is " + t.All.RowImage.Value
 		d.Fix.Change = t.All.RowImage.Fix + "; then reconnect the clients that write"
+	case t.Partial.Column != "":
+		d.Reason = "messages lack the column " + t.Partial.Column + ", which the server did not log"
 	}
 	return d
 }

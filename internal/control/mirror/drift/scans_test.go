@@ -53,7 +53,7 @@ func TestEvidenceAndChargesAreSavedAtOnce(t *testing.T) {
 	f.list(ListedTable{SinkTable: orders, Topic: "orders"})
 	f.prove(orders)
 	denied := AccessObserved{Sink: "k", Denied: map[SinkTable]Denial{orders: {Problem: "unreadable"}}}
-	for _, in := range []Input{Refuted{Scope: scope(orders)}, denied, PartialRowPublished{orders},
+	for _, in := range []Input{Refuted{Scope: scope(orders)}, denied, PartialRowPublished{Table: orders},
 		Event{Table: items, Cause: event.DriftDrop, AutoRepair: true}, ScanNeeded{items}, Created{Table: items}, Published{Table: orders, Deletes: 1, Charged: 1}} {
 		if got := f.apply(in).Save; got != SaveNow {
 			t.Errorf("%T: urgency %d", in, got)

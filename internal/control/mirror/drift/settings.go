@@ -88,6 +88,7 @@ func (in Configured) trackOutput(c *change) {
 	}
 	if !unchanged {
 		in.noteNewRules(c, s.Rules)
+		c.forgetGenerated(in.Sink)
 	}
 	s.Digest = in.Digest
 	s.Base = in.Base

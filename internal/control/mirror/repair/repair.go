@@ -60,6 +60,8 @@ type Host interface {
 	Confirmed(sink, topic string) ownership.Confirmed
 	// RowImage is connector.Connector.RowImage.
 	RowImage(context.Context) (image, fix string, err error)
+	// UnloggedColumns is connector.Connector.UnloggedColumns.
+	UnloggedColumns(context.Context, []connector.TableName) (map[event.Name][]string, error)
 	Settings() (*config.Config, *config.Destination)
 	// Ready reports whether a sink is healthy and close to a source that is not stalled,
 	// and no snapshot is queued.

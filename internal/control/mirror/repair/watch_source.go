@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -148,6 +149,16 @@ func (w *watcher) observeRowImage(ctx context.Context) {
 	}
 	if fix != "" {
 		in.RowImage = drift.RowImage{Value: image, Fix: fix}
+	}
+	var tables []connector.TableName
+	for _, t := range w.Drifts.MayLackGenerated(w.sink.Name) {
+		tables = append(tables, connector.TableName{Schema: t.Schema, Table: t.Table})
+	}
+	if len(tables) > 0 && fix == "" {
+		in.Unlogged, err = w.Host.UnloggedColumns(ctx, tables)
+		if err != nil {
+			return
+		}
 	}
 	w.record(in)
 }

@@ -229,6 +229,10 @@ func (w *world) Unreadable(context.Context, []connector.TableName) (hidden []con
 	return hidden, err
 }
 
+func (w *world) UnloggedColumns(context.Context, []connector.TableName) (map[event.Name][]string, error) {
+	return nil, w.ask(func() {})
+}
+
 func (w *world) RowImage(context.Context) (image, fix string, err error) {
 	err = w.ask(func() { fix = w.rowImageFix })
 	return "MINIMAL", fix, err

@@ -25,7 +25,7 @@ var labels = []struct{ status, reason, text string }{
 	{Missing, "deleted", "the row exists, but its last message is a delete"},
 	{Stale, "values", "the last message differs from the row"},
 	{Stale, "format", "the last message is not in the sink's format"},
-	{Stale, "partial_row", "the last message lacks columns, because binlog_row_image was not FULL"},
+	{Stale, "partial_row", "the last message lacks columns, because the server did not log them"},
 	{Extra, "no_row", "the key has no row"},
 	{Extra, "other_producer", "the key has no row, and nothing proves that this sink wrote its last message"},
 	{Extra, "not_deletable", "the key has no row that the sink publishes, and only a tombstone with its original bytes can remove it"},

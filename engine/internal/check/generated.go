@@ -1,0 +1,61 @@
+package check
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/transform"
+	"github.com/binlogmq/binlogmq/internal/value/generated"
+)
+
+// generatedColumns names the columns that a sink publishes, but the server does not log.
+func (c *checker) generatedColumns(ctx context.Context, s *config.Sink, previewer *encode.Previewer, source *connector.Connector, tables []connector.CapturedTable) {
+	unlogged, err := source.UnloggedColumns(ctx, nil)
+	if err != nil {
+		if ctx.Err() == nil { // the step reports that
+			c.unchecked(SeverityWarning, "generated columns", err)
+		}
+		return
+	}
+	columnsOf := func(t connector.TableName) []string { return unlogged[event.Name{Schema: t.Schema, Name: t.Table}] }
+	published := factory.MatchTables(s.Tables)
+	var affected []connector.TableName
+	for _, t := range tables {
+		if published(t.TableName) && len(columnsOf(t.TableName)) > 0 {
+			affected = append(affected, t.TableName)
+		}
+	}
+	if len(affected) == 0 {
+		return
+	}
+	var names []string
+	c.eachDefinition(ctx, source, affected, func(t connector.TableName, e *event.Event, err error) {
+		if err != nil {
+			return // capturedColumns has reported it
+		}
+		layout, err := previewer.MessageLayout(ctx, e.Table)
+		if err != nil || layout.Outbox {
+			return // the check of the rules reports the error
+		}
+		for _, column := range columnsOf(t) {
+			if transform.FindColumn(layout.Value, column) >= 0 {
+				names = append(names, t.Schema+"."+t.Table+"."+column)
+			}
+		}
+	})
+	if len(names) == 0 {
+		return
+	}
+	effect := "messages will lack them"
+	if needsAllColumns(s) {
+		effect = "the sink can stop at the first one"
+	} else if factory.Fills(s) {
+		effect += ", and their tables cannot converge"
+	}
+	c.add(Finding{Severity: SeverityWarning, Message: fmt.Sprintf("%s, so %s: %s", generated.Cause, effect, listNames(names)), Fix: generated.Fix})
+}
