@@ -46,7 +46,7 @@ type Connector struct {
 	state          status
 	probes         accessProbes
 	purges         logonce.Set // that reportPurge has reported
-	errantSearches logonce.Set // that reportErrant has completed
+	errantSearches logonce.Set // that reportErrant and reportUnread have completed
 	tableWarnings  sync.Once   // warnings about table patterns and privileges
 }
 

@@ -37,6 +37,9 @@ func (c *Connector) Keeps(ctx context.Context, pos event.Position) (held bool, e
 	}
 	defer s.Close()
 	binlog := c.positions.On(s, sv)
+	if err := binlog.Forgive(ctx, &pos); err != nil {
+		return false, err
+	}
 	if !pos.GTIDs.IsEmpty() {
 		if _, err := binlog.CheckUnlogged(ctx, pos.GTIDs); errors.Is(err, event.ErrUnlogged) {
 			return false, nil
@@ -71,7 +74,8 @@ func (c *Connector) FindPosition(ctx context.Context, pos event.Position) error 
 
 // Translate proves that the source has the history of a cursor that was saved on
 // another server. It returns the position from which the source continues that
-// history. With GTIDs, it records that server's own earlier changes in Options.Drift.
+// history. With GTIDs, that has only the errant transactions that the server has, and
+// Options.Drift gets what either server has changed by itself.
 // It retries like [Connector.Holds].
 func (c *Connector) Translate(ctx context.Context, cursor event.Cursor) (pos event.Position, err error) {
 	wait := c.servers.Patience(false)
@@ -79,22 +83,39 @@ func (c *Connector) Translate(ctx context.Context, cursor event.Cursor) (pos eve
 	err = c.withServer(ctx, cursor.Position, func(s *source.Session, sv *source.Server) (err error) {
 		binlog := c.positions.On(s, sv)
 		if pos = cursor.Position; !pos.GTIDs.IsEmpty() {
-			err = binlog.CheckGTID(ctx, &pos)
+			err = c.moveGTIDs(ctx, binlog, &pos)
 		} else {
 			pos, _, err = binlog.Translate(ctx, &cursor)
 		}
 		if err == nil {
-			err = c.reportErrant(ctx, s, sv, &cursor)
+			moved := cursor
+			moved.Position = pos
+			err = c.reportErrant(ctx, s, sv, &moved)
 		}
 		return wait.Judge(ctx, s, sv, &cursor.Position, err)
 	})
 	return pos, err
 }
 
+// moveGTIDs is [Connector.Translate] for a position with GTIDs.
+func (c *Connector) moveGTIDs(ctx context.Context, binlog *position.Binlog, pos *event.Position) error {
+	saved := *pos
+	if err := binlog.Forgive(ctx, pos); err != nil {
+		return err
+	}
+	if err := binlog.CheckGTID(ctx, pos); err != nil {
+		return err
+	}
+	return c.reportUnread(ctx, &saved, pos)
+}
+
 // AcceptLocalChanges lets [Connector.Translate] pass the changes that a new server made by itself
 // before a cursor without GTIDs. They will never be read. It saves their renames and copies in
 // Options.History, and returns the position to give the cursor. It does not retry.
 func (c *Connector) AcceptLocalChanges(ctx context.Context, cursor event.Cursor) (event.Position, error) {
+	if !cursor.Position.GTIDs.IsEmpty() {
+		return cursor.Position, nil
+	}
 	s, sv, err := c.servers.ConnectFor(ctx, cursor.Position)
 	if err != nil {
 		return cursor.Position, err

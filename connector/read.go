@@ -30,6 +30,8 @@ type reader struct {
 	done    int64          // last ordinal of any event
 	open    *event.Txn     // partly delivered transaction
 
+	unforgiven *event.Cursor // last and ordinal, before the latest attempt adapted them to its server
+
 	request event.Position // with which the current attempt asks for the binlog after last
 
 	replay    bool          // the stream is repeating the open transaction

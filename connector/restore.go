@@ -65,7 +65,13 @@ func (w *restoreWatch) recheck(ctx context.Context) error {
 // every file, but only an orderly rotation has logged one before it.
 func (w *restoreWatch) rotated(ctx context.Context, raw *binlog.Raw) error {
 	abrupt := w.inFile && raw.Flags&binlog.FlagArtificial != 0
-	if w.inFile = raw.Flags&binlog.FlagArtificial != 0; !abrupt {
+	w.inFile = raw.Flags&binlog.FlagArtificial != 0
+	if !w.inFile && w.r.last.GTIDs.IsMariaDB() { // the deletion of a domain rotates the binlog
+		return w.catalog.WithSession(func(s *source.Session) error {
+			return w.r.c.positions.On(s, w.sv).NoteDeletedDomains(ctx, &w.r.last)
+		})
+	}
+	if !abrupt {
 		return nil
 	}
 	if err := w.r.flush(ctx); err != nil {

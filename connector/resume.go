@@ -15,13 +15,25 @@ import (
 // all that follows it. Every connection of every reader passes here.
 func (r *reader) checkServer(ctx context.Context, s *source.Session, sv *source.Server) (err error) {
 	binlog := r.c.positions.On(s, sv)
+	// The next server may be the first one again, whose fingerprint only the original position has.
+	if r.unforgiven != nil && r.unforgiven.Ordinal == r.ordinal {
+		r.last = r.unforgiven.Position
+	}
+	saved := event.Cursor{Position: r.last, Ordinal: r.ordinal}
+	r.unforgiven = &saved
 	if r.passed, err = binlog.Check(ctx, &r.last); err == nil {
 		r.request, err = binlog.Request(ctx, r.last, r.byOffset)
 	}
 	if err == nil {
 		err = r.reportPurge(ctx, binlog, sv)
 	}
+	if err == nil {
+		err = binlog.NoteDeletedDomains(ctx, &r.last)
+	}
 	if err == nil { // on an idle server, nothing makes the cursors move
+		err = r.c.reportUnread(ctx, &saved.Position, &r.last)
+	}
+	if err == nil {
 		err = r.c.reportErrant(ctx, s, sv, &event.Cursor{Position: r.last})
 	}
 	switch {

@@ -67,7 +67,7 @@ func (n *schemaSource) recordDifferences(v *schema.View) {
 func (n *schemaSource) openHistory(begin func() (map[ddl.Name]*ddl.Table, event.Position, error)) (*schema.View, error) {
 	return n.r.history.Open(n.r.last, n.viewOptions(), schema.Opening{
 		Here: func() event.Position { return n.at }, Holds: n.holds, Gap: n.scanGap, Begin: begin, Databases: n.listDatabases,
-		Current: n.definitionsIn, Names: n.listTables, Scan: n.scan, Previous: n.r.view,
+		Current: n.definitionsIn, Names: n.listTables, Scan: n.scan, Executed: n.executed, Previous: n.r.view,
 	})
 }
 
@@ -133,6 +133,15 @@ func (n *schemaSource) listTables() (names []ddl.Name, err error) {
 // listDatabases implements schema.Opening.Databases.
 func (n *schemaSource) listDatabases() (databases, visible []string, at event.Position, err error) {
 	return n.cat.Databases(n.r.hideGTIDs)
+}
+
+// executed implements schema.Opening.Executed.
+func (n *schemaSource) executed() (has event.GTIDSet, err error) {
+	err = n.cat.WithSession(func(s *source.Session) (err error) {
+		has, _, err = s.ExecutedGTIDs(n.ctx, n.sv, event.GTIDSet{})
+		return err
+	})
+	return has, err
 }
 
 // holds reports whether the source's binlog still contains a position of the history.

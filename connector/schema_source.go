@@ -116,11 +116,11 @@ func (n *schemaSource) checkReaches(s *source.Session, to event.Position) error 
 	}
 	reached := end.Reached(&to)
 	if !reached && !to.GTIDs.IsEmpty() {
-		has, part, err := s.ExecutedGTIDs(n.ctx, n.sv, to.GTIDs)
+		missing, _, err := n.r.c.positions.On(s, n.sv).Missing(n.ctx, to.GTIDs)
 		if err != nil {
 			return err
 		}
-		reached = has.ContainsSet(part)
+		reached = missing.IsEmpty()
 	}
 	if !reached {
 		return fmt.Errorf("%s: cannot scan for DDL: the binlog ends at %s:%d (%s), before %s:%d (%s)", n.addr, end.File, end.Offset, end.GTIDs.String(), to.File, to.Offset, to.GTIDs.String())

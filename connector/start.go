@@ -28,7 +28,10 @@ func (c *Connector) Start(ctx context.Context) (event.Cursor, error) {
 			return event.Cursor{}, err // a cursor must not be saved without its definitions
 		}
 	}
-	pos = c.Fingerprint(ctx, pos)
+	pos, err = c.noteFirstStart(ctx, c.Fingerprint(ctx, pos))
+	if err != nil {
+		return event.Cursor{}, err
+	}
 	c.log.Info("start resolved", "start", c.opt.Start, "file", pos.File, "offset", pos.Offset, "gtids", pos.GTIDs.String())
 	start := event.Cursor{Position: pos}
 	if c.opt.Snapshots != nil { // start above the ordinals of leftover chunks

@@ -105,7 +105,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 		reorders = func(origin uint32) bool { return origin != sv.ID }
 	}
 	return binlog.NewMachine(binlog.Options{
-		Admit: r.commits.admitter(ctx), Reorders: reorders, Reopened: func() error { return r.restores.beforeRows(ctx) },
+		Admit: r.commits.admitter(ctx), Reorders: reorders, Harmless: r.wroteAsReplica(ctx, look), Reopened: func() error { return r.restores.beforeRows(ctx) },
 		Destination: c.opt.Destination, ServerUUID: sv.UUID, Server: sv.Dialect(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build),
 		Emit: func(e *event.Event) error { return r.emit(ctx, e) }, Ended: ended, HideGTIDs: r.hideGTIDs, Position: from, Behind: r.passed, Ordinal: r.ordinal,
 		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },

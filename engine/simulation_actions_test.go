@@ -13,6 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine"
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/app/operator"
 	"github.com/binlogmq/binlogmq/server"
 )
@@ -32,6 +33,7 @@ var actions = map[string]action{
 	"large":      {1, (*world).writeLarge},
 	"alter":      {2, (*world).alter},
 
+	"errant":   {3, (*world).errant},
 	"purge":    {1, (*world).purge},
 	"restore":  {1, (*world).restore},
 	"failover": {2, (*world).failover},
@@ -125,11 +127,32 @@ func (w *world) restore(int) {
 	w.losePositions(restored)
 }
 
+// errant excuses no stop. So it waits while a cursor is to be moved, whose new GTIDs would count as published.
+func (w *world) errant(int) {
+	if !slices.ContainsFunc(w.consumers, func(c *consumer) bool { return c.has(purged | restored | corrupted | wiped) }) {
+		w.db.Errant()
+	}
+}
+
 func (w *world) failover(arg int) {
-	w.db.Failover(arg%2 == 0)
+	if arg < 8 {
+		w.db.Failover(arg%2 == 0)
+	} else {
+		w.db.FailBack(arg%2 == 0, w.savedPositions())
+	}
 	for _, c := range w.consumers {
 		w.changeServer(c)
 	}
+}
+
+func (w *world) savedPositions() (positions []event.Position) {
+	store := w.store.Open(nil, false)
+	for _, c := range w.consumers {
+		if record, err := store.Load(w.t.Context(), c.id); err == nil {
+			positions = append(positions, record.Cursor.Position)
+		}
+	}
+	return positions
 }
 
 func (w *world) takeover(int) {

@@ -48,6 +48,7 @@ func (w *world) expectInitialSnapshots() {
 
 // moveCursors notes a new numbering, after which unfinished snapshots are partly read again.
 func (w *world) moveCursors() {
+	w.db.ReplicateErrant() // the GTIDs of a moved cursor count as published
 	for _, c := range w.sinks() {
 		c.snapshots.mayRepeat = true
 	}

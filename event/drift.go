@@ -19,6 +19,9 @@ type Drift struct {
 	// RepairOnly limits the event to sinks with automatic repair, as DriftAlter always is.
 	RepairOnly bool
 
+	// Clients, unless it is nil, limits the event to the sinks with these client IDs, and those with automatic repair.
+	Clients []string
+
 	From      Name // with DriftRename: the table's previous name
 	Refreshed bool // with DriftRename: it stems from the table that it replaces, as by CREATE TABLE ... LIKE
 

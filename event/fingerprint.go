@@ -20,6 +20,8 @@ type Fingerprint struct {
 	// Without GTIDs, no transaction after Captured has changed a captured table. A replica
 	// may have filtered those, and then has no trace of them.
 	Captured Origin `json:"captured,omitzero"`
+
+	Errant *Errant `json:"errant,omitempty"` // nil unless a MySQL replica with GTIDs was read
 }
 
 // Origin names a transaction by where and when it was first committed. Since MySQL
@@ -83,6 +85,7 @@ type Evidence struct {
 	OriginalTime bool   // Txn.Time is the commit time at its origin, in microseconds
 	Reordered    bool   // it comes from a replica that may change the commit order
 	CapturedDDL  bool   // without GTIDs: one of its statements concerns a captured table
+	Harmless     bool   // a replica wrote it by itself, and it changed no captured row or definition
 }
 
 // Elsewhere returns the part of f that holds on every server.
@@ -133,6 +136,9 @@ func (p *Position) Advance(end *Event) {
 	}
 	if f.Created = t.Evidence.Created; f.Created != 0 {
 		f.File, f.Offset = p.File, p.Offset
+	}
+	if t.Evidence.Harmless {
+		f.NoteHarmless(t.GTID)
 	}
 	if t.Evidence.Began == 0 {
 		return

@@ -19,8 +19,8 @@ const (
 	// recordVersion is the newest format. Version 2 added the numbering, omitted
 	// transactions and skips without a GTID. Version 3 added the fingerprint.
 	// Version 4 keeps a large state in parts, and added the fingerprint's last captured change.
-	// Version 5 added suspended GTIDs.
-	recordVersion = 5
+	// Version 5 added suspended GTIDs, and version 6 the fingerprint's errant transactions.
+	recordVersion = 6
 
 	// MaxRecord bounds an encoded record, in bytes. A record with the state of some
 	// thousand partitions takes less than a hundredth of it.
@@ -47,8 +47,11 @@ type savedRecord struct {
 
 // version returns the oldest format that holds the record.
 func (r *savedRecord) version() int {
-	if r.Cursor.Suspended != nil {
+	if r.Cursor.Fingerprint.Errant != nil {
 		return recordVersion
+	}
+	if r.Cursor.Suspended != nil {
+		return 5
 	}
 	if r.Cursor.Parts != nil || r.Cursor.Fingerprint.Captured != (event.Origin{}) {
 		return 4

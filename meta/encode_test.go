@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -78,6 +79,19 @@ func TestFingerprintNeedsVersion3(t *testing.T) {
 }
 
 // A set may be suspended before its first GTID, so an empty one differs from none.
+func TestErrantTransactionsNeedVersion6(t *testing.T) {
+	set, _ := event.ParseGTIDSet("3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5")
+	want := &event.Errant{Harmless: set, Unread: set, Omitted: set, Since: 7, Before: event.Stamp{Began: 8}}
+	at := event.Position{GTIDs: set, Fingerprint: event.Fingerprint{Errant: want}}
+	data, err := EncodeRecord(Identity{Destination: "shop", Client: "1"}, &Record{Cursor: event.Cursor{Position: at}})
+	if err != nil || !strings.Contains(string(data), `"binlogmq_cursor": 6`) {
+		t.Fatalf("%s, %v", data, err)
+	}
+	if _, got, err := DecodeRecord(data); err != nil || !reflect.DeepEqual(got.Cursor.Position.Fingerprint.Errant, want) {
+		t.Errorf("%s became %+v, %v", data, got, err)
+	}
+}
+
 func TestSuspendedGTIDsNeedVersion5(t *testing.T) {
 	for _, text := range []string{"", "3e11fa47-71ca-11e1-9e33-c80aa9429562:1-5"} {
 		set, _ := event.ParseGTIDSet(text)

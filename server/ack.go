@@ -225,7 +225,11 @@ func (s *sub) move(to int64) (freed bool, err error) {
 	if to > s.rd.Acked() {
 		s.inTransaction = r.Event(to-1).Kind != event.End
 		if c.Progress = max(c.Progress, r.Ordinal(to-1)-c.Ordinal); c.Progress > 0 {
-			c.Open = r.Event(to - 1).Txn.GTID
+			open := r.Event(to - 1).Txn
+			c.Open = open.GTID
+			if open.Evidence.Harmless { // a failover may come before its end is acknowledged
+				c.Position.Fingerprint.NoteHarmless(open.GTID)
+			}
 		}
 	}
 	return r.Ack(s.rd, to), nil

@@ -68,6 +68,7 @@ func (rr *rowsReader) reportCascades(r *Raw, h *RowsHead, d *definition) error {
 		}
 	}
 	for _, drift := range drifts {
+		rr.at.touched = true
 		if !drift.RepairOnly { // its foreign keys are unknown, so parents do not lead to its rows
 			drift.Parents = parents
 		}

@@ -14,6 +14,7 @@ func (sr *statementReader) dml(r *Raw, q *Query, start uint64, inXA bool) (state
 		return stmtDML, nil
 	}
 	if sr.opt.Scan {
+		sr.at.touched = true
 		return stmtSpared, nil
 	}
 	reach, err := sr.reach(r, q)
@@ -36,6 +37,7 @@ func (sr *statementReader) dml(r *Raw, q *Query, start uint64, inXA bool) (state
 	if sr.at.txn != nil {
 		p.GTID = sr.at.txn.GTID
 	}
+	sr.at.touched = true
 	sr.opt.Passed(&p)
 	return stmtSpared, nil
 }

@@ -109,6 +109,11 @@ type Options struct {
 	// another order than that server did.
 	Reorders func(serverID uint32) bool
 
+	// Harmless is called for each transaction with a GTID that changes no captured row or definition.
+	// statement says whether it has any. The result becomes its Evidence.Harmless. A Scan does not
+	// judge rows.
+	Harmless func(t *event.Txn, statement bool) (bool, error)
+
 	// Reopened is called before the rows of a captured table that is new to the Machine
 	// or has a new table ID. The source assigns one whenever it opens a definition.
 	Reopened func() error

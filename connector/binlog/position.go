@@ -16,6 +16,7 @@ type location struct {
 	created uint32 // Unix time at which the file was created
 	state   state
 	txn     *event.Txn // nil between transactions
+	touched bool       // txn may change captured tables in other ways than by row events
 
 	source    event.Position // file and offset of the last heartbeat
 	pastStart bool           // the stream has passed Options.Position

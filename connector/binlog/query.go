@@ -138,6 +138,9 @@ func (m *Machine) ddl(r *Raw, q *Query, s statement, start, next uint64) error {
 		if err != nil {
 			return err
 		}
+		if m.opt.Harmless != nil && m.opt.changesCaptured(applied) {
+			m.at.touched = true
+		}
 		switch {
 		case s == stmtSpared:
 		case m.opt.Scan:

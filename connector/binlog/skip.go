@@ -100,6 +100,7 @@ func (m *Machine) unskippable(start uint64) error {
 func (m *Machine) endSkipped(r *Raw, start, next uint64) error {
 	n := m.skip
 	m.skip = 0
+	m.at.touched = true
 	if m.opt.Skipped != nil {
 		m.opt.Skipped(m.skipped, n)
 	}

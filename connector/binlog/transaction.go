@@ -19,6 +19,7 @@ func (m *Machine) open(r *Raw, s state, start uint64) *event.Txn {
 	t.ServerUUID, t.ServerID, t.Time = m.opt.ServerUUID, r.ServerID, int64(r.Time)*1e6
 	t.Evidence.Created, t.Evidence.Reordered = m.at.created, m.opt.Reorders != nil && m.opt.Reorders(r.ServerID)
 	m.at.txn = t
+	m.at.touched = false
 	return t
 }
 
@@ -103,6 +104,11 @@ func (m *Machine) mariaGTID(r *Raw, start uint64) error {
 func (m *Machine) end(r *Raw, xid, start, next uint64) error {
 	if m.out.xa.open {
 		if err := m.onePhase(r, start, next); err != nil {
+			return err
+		}
+	}
+	if m.out.rows == 0 && m.opt.Harmless != nil {
+		if err := m.noteHarmless(); err != nil {
 			return err
 		}
 	}

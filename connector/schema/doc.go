@@ -36,7 +36,8 @@
 //	those are purged, or the binlog was reset    rebuild from information_schema
 //	the source server changed                    hand over, or else rebuild
 //
-// A handover has three steps:
+// Before a handover, all positions of the history omit the errant transactions that the new server
+// lacks, as the reader's start has. The handover then has three steps:
 //
 //  1. Continue the history on the new server. With GTIDs, drop the versions that it
 //     never received. Without them, rebase: recognize statements by text and time,

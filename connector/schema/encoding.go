@@ -35,6 +35,7 @@ type savedHistory struct {
 	Lineage   []step         `json:"lineage,omitempty"`
 	Traced    *tracedRules   `json:"traced_rules,omitempty"`
 	Roster    *roster        `json:"roster,omitempty"`
+	Deleted   event.GTIDSet  `json:"deleted_domains,omitzero"`
 	Blank     bool           `json:"blank,omitempty"` // it has only lineage
 }
 
@@ -70,7 +71,7 @@ func (p *savedPlace) position() event.Position {
 // encode appends the history as JSON. h.mu is held.
 func (h *History) encode(dst []byte) ([]byte, error) {
 	d := &h.defs
-	s := savedHistory{Format: format, Blank: !d.known || h.saver.inMemory, Traced: h.lineage.savedRules(), Roster: h.servers.roster}
+	s := savedHistory{Format: format, Blank: !d.known || h.saver.inMemory, Traced: h.lineage.savedRules(), Roster: h.servers.roster, Deleted: h.servers.deleted}
 	if !s.Blank {
 		s.MariaDB, s.Caseless, s.Supplier = d.srv.MariaDB, d.srv.Caseless, h.servers.supplier
 		s.At, s.Read, s.Databases = saved(&d.at), saved(&d.read), d.databases
@@ -112,6 +113,7 @@ func (h *History) decode(data []byte) error {
 	h.clear()
 	h.lineage.loadRules(s.Traced)
 	h.servers.roster = s.Roster
+	h.servers.deleted = s.Deleted
 	if _, err := h.lineage.adopt(s.Lineage); err != nil || s.Blank {
 		return err
 	}

@@ -132,6 +132,7 @@ func (h *History) Forget(n ddl.Name) bool {
 		}
 		h.clear()
 		clear(h.skips)
+		h.servers.deleted = event.GTIDSet{} // the binlog may have been reset
 		h.lineage.unplace()
 		h.saver.loaded = true // do not reload the saved history
 		return true

@@ -47,6 +47,9 @@ type Opening struct {
 	// that first wrote it, and the transaction end before it.
 	Scan func(from, to event.Position, tell func(*binlog.Statement) error, rows func(writer uint32, after *event.Position)) (event.Position, error)
 
+	// Executed returns the GTIDs that the server has. It is called like Current, and may be nil.
+	Executed func() (event.GTIDSet, error)
+
 	// Previous is the view of the reader's last connection, or nil. The binlog that it
 	// has scanned ahead is not scanned again.
 	Previous *View
@@ -66,6 +69,7 @@ func (h *History) Open(start event.Position, o ViewOptions, op Opening) (*View, 
 	h.opening.Lock()
 	defer h.opening.Unlock()
 	o.Lineage = cmp.Or(o.Lineage, h)
+	o.Lineage.forgiveLineage(&start)
 	x := &opener{h: h, start: start, o: o, op: op}
 	continued, err := x.resume()
 	if err == nil && !continued {
@@ -98,11 +102,17 @@ type opener struct {
 
 // resume continues the history up to start. It returns false if that is impossible.
 func (x *opener) resume() (bool, error) {
+	former, changed := x.h.leaves(x.o)
+	if changed {
+		if err := x.forgive(former); err != nil {
+			return false, err
+		}
+	}
 	cover, err := x.coverage()
 	if err != nil {
 		return false, err
 	}
-	if former, changed := x.h.leaves(x.o); changed {
+	if changed {
 		return (&handover{opener: x, former: former}).run(cover)
 	}
 	return x.catchUp(cover)

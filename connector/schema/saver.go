@@ -149,7 +149,8 @@ func (h *History) write(ctx context.Context, compact, shrink bool) error {
 		}
 	}
 	changes := h.saver.changes
-	if (h.saver.inMemory || !h.defs.known) && h.lineage.len() == 0 && !h.saver.hasDigest && h.servers.roster == nil {
+	knowsServers := h.servers.roster != nil || !h.servers.deleted.IsEmpty()
+	if (h.saver.inMemory || !h.defs.known) && h.lineage.len() == 0 && !h.saver.hasDigest && !knowsServers {
 		h.saver.saved = changes
 		h.mu.Unlock()
 		return nil

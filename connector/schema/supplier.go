@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/event"
 )
 
 // Supplier identifies the server that definitions came from. Another server
@@ -19,8 +20,9 @@ type Supplier struct {
 
 // serverChanges tracks which server a history follows.
 type serverChanges struct {
-	supplier Supplier // the server with which the newest definitions agree; guarded by History.mu
-	roster   *roster  // nil while it has definitions; guarded likewise
+	supplier Supplier      // the server with which the newest definitions agree; guarded by History.mu
+	roster   *roster       // nil while it has definitions; guarded likewise
+	deleted  event.GTIDSet // see History.DeletedDomains; guarded likewise
 
 	// rewrites counts the server changes that replaced versions. They outdate all views.
 	rewrites atomic.Int64

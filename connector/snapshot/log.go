@@ -476,6 +476,24 @@ func (l *Log) Status() Status {
 	return s
 }
 
+// Recipients returns the client IDs of the subscriptions that may have had rows from a snapshot.
+// It is nil if that is true of all. The log must be loaded.
+func (l *Log) Recipients() []string {
+	s := l.Status()
+	requests := slices.Clone(s.Queue)
+	for _, e := range s.Ended {
+		requests = append(requests, e.Request)
+	}
+	clients := []string{}
+	for _, r := range requests {
+		if len(r.Clients) == 0 || len(s.Ended) >= keepEnded { // earlier ones may be forgotten
+			return nil
+		}
+		clients = append(clients, r.Clients...)
+	}
+	return clients
+}
+
 // newLogID returns an ID that distinguishes documents from those saved
 // before a Reset.
 func newLogID() string { return rand.Text() }

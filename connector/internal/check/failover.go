@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/dial"
@@ -88,8 +89,12 @@ func (c *Checker) failovers(ctx context.Context) []Finding {
 	if err == nil {
 		end.Fingerprint, err = c.Positions.On(s, sv).Fingerprint(ctx, &end)
 	}
-	if saved := c.Servers.Selector.OrSaved(ctx, event.Position{}).Fingerprint; saved.Since != 0 { // what the stream has not read
-		end.Fingerprint.Since, end.Fingerprint.Others = saved.Since, saved.Others
+	saved := c.Servers.Selector.OrSaved(ctx, event.Position{})
+	if f := saved.Fingerprint; f.Since != 0 { // what the stream has not read
+		end.Fingerprint.Since, end.Fingerprint.Others = f.Since, f.Others
+	}
+	if err == nil && len(c.Servers.Addresses) > 1 {
+		err = c.Positions.On(s, sv).PredictErrant(ctx, &end, saved)
 	}
 	return c.eachAddress(func(k *inspection) {
 		if err == nil && k.addr != s.Address && k.connect(ctx) == nil && !k.sv.Is(sv) {
@@ -108,14 +113,11 @@ func (k *inspection) failover(ctx context.Context, from *source.Session, current
 		return
 	}
 	err := k.c.Positions.On(k.s, k.sv).CanResume(ctx, end)
-	if position.IsBehind(err) {
-		// A working replica is always a little behind.
-		if o, _ := k.c.Servers.Observe(ctx, k.s, k.sv); o.Server != nil && o.Replicating() {
-			err = nil
-		}
+	if position.IsBehind(err) && k.onlyLags(ctx, from, current, err) {
+		err = nil
 	}
 	if err == nil && k.sv.GTIDs && current.GTIDs && !k.sv.MariaDB {
-		k.localTransactions(ctx, from, current)
+		k.localTransactions(ctx, from, current, end.Fingerprint.Errant.Copy().Omitted)
 	}
 	switch stop, permanent := errors.AsType[*binlog.StopError](err); {
 	case err == nil:
@@ -129,11 +131,23 @@ func (k *inspection) failover(ctx context.Context, from *source.Session, current
 	}
 }
 
-// localTransactions warns about errant transactions, which a failover would publish.
-func (k *inspection) localTransactions(ctx context.Context, from *source.Session, current *source.Server) {
+// onlyLags reports whether replication will deliver what the server lacks. A working replica is
+// always a little behind, but it gets another replica's own transactions only from that one.
+func (k *inspection) onlyLags(ctx context.Context, from *source.Session, current *source.Server, behind error) bool {
 	here, err := k.c.Servers.Observe(ctx, k.s, k.sv)
 	there, otherErr := k.c.Servers.Observe(ctx, from, current)
-	if extra := here.Executed.Subtract(there.Executed); err == nil && otherErr == nil && here.Follows(&there) && !extra.IsEmpty() {
+	if err != nil || otherErr != nil || !here.Replicating() {
+		return false
+	}
+	follows := slices.ContainsFunc(here.Replica.Channels, func(c source.Channel) bool { return c.SourceID == current.ID })
+	return follows || k.c.Positions.On(from, current).MayReplicate(behind, here.Executed, position.IsReplica(there.Server, there.Replica))
+}
+
+// localTransactions warns about errant transactions, which a failover would publish unless they are forgiven.
+func (k *inspection) localTransactions(ctx context.Context, from *source.Session, current *source.Server, forgiven event.GTIDSet) {
+	here, err := k.c.Servers.Observe(ctx, k.s, k.sv)
+	there, otherErr := k.c.Servers.Observe(ctx, from, current)
+	if extra := here.Executed.Subtract(there.Executed).Subtract(forgiven); err == nil && otherErr == nil && here.Follows(&there) && !extra.IsEmpty() {
 		k.add(Warning, "make the replica read-only, and compare its tables with its primary's",
 			"this replica has transactions that %s lacks, and a failover would publish them: %s", from.Address, extra.String())
 	}

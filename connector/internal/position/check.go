@@ -18,9 +18,22 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// Check verifies that a stream can start at pos. passed is as for [Binlog.CheckReset].
+// Check verifies that a stream can start at pos, and then leaves pos as after [Binlog.Forgive].
+// passed is as for [Binlog.CheckReset].
 func (b *Binlog) Check(ctx context.Context, pos *event.Position) (passed bool, err error) {
 	DropStaleFingerprint(pos)
+	here := *pos
+	if err := b.Forgive(ctx, &here); err != nil {
+		return false, err
+	}
+	passed, err = b.check(ctx, &here)
+	if err == nil {
+		*pos = here
+	}
+	return passed, err
+}
+
+func (b *Binlog) check(ctx context.Context, pos *event.Position) (passed bool, err error) {
 	if pos.GTIDs.IsEmpty() {
 		return false, b.checkFile(ctx, pos)
 	}

@@ -30,6 +30,21 @@
 // newer ones that were read. MariaDB does so if they have a domain of their own, and otherwise skips
 // them. [Binlog.FindErrant] looks for one that changed captured rows.
 //
+// The opposite case is a replica that was read, and whose own transactions the next server lacks.
+// On MySQL, a position lists those that are forgiven; see event.Errant. [Binlog.Forgive] leaves in the
+// position only the ones that the server has, before any other check. So no request names a GTID that
+// the server could still use for another change. For example:
+//
+//	Event                                     Position       Omitted
+//	replica R runs FLUSH PRIVILEGES           P:1-9, R:1
+//	the stream moves to the primary P         P:1-9          R:1
+//	it returns to R, which has purged R:1     P:1-20, R:1
+//
+// If P had logged a row as R:1 before the move, Forgive would find that row, and still omit R:1.
+//
+// MariaDB ignores a domain that it does not know. So a deleted domain stays in the position, and
+// the schema history remembers that a server need not have it.
+//
 // # Failover without GTIDs
 //
 // The cursor moves to the end of the one transaction that matches its stamp. It also

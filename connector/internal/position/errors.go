@@ -8,7 +8,10 @@ import (
 )
 
 // behindError is a lost position that the server may still receive by replication.
-type behindError struct{ error }
+type behindError struct {
+	error
+	missing event.GTIDSet
+}
 
 func (e *behindError) Unwrap() error { return e.error }
 

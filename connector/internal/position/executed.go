@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/internal/commit"
 	"github.com/binlogmq/binlogmq/connector/internal/remedy"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
 // errCommitting means that published transactions are still in progress on this server.
@@ -20,15 +22,35 @@ func (b *Binlog) CheckExecuted(ctx context.Context, set event.GTIDSet) error {
 	if err != nil {
 		return err
 	}
-	has, part, err := b.s.ExecutedGTIDs(ctx, b.sv, set)
-	switch missing := part.Subtract(has); {
+	missing, has, err := b.Missing(ctx, set)
+	switch {
 	case err != nil || missing.IsEmpty():
 		return err
 	case committing.ContainsSet(missing):
 		return fmt.Errorf("%s: %w: %s", b.s.Address, errCommitting, missing.String())
-	default:
-		return &behindError{b.Diag.Gone(event.ErrNoPosition, "the source lacks transactions that have been published: "+missing.String(), remedy.Reset, nil)}
 	}
+	lost := b.Diag.Gone(event.ErrNoPosition, "the source lacks transactions that have been published: "+missing.String(), remedy.Reset, nil)
+	// A server has the earlier transactions of a lost primary, but none of a replica.
+	replicated := func(g event.GTID) bool { return b.wrote(g) || hasOrigin(has, g) }
+	if !missing.ContainsSet(set) && !slices.ContainsFunc(origins(missing), replicated) {
+		return &behindError{errcode.Continue.Mark(lost), missing}
+	}
+	return &behindError{lost, missing}
+}
+
+// hasOrigin reports whether a set has any transaction of the server that wrote g. On MariaDB, that is assumed.
+func hasOrigin(set event.GTIDSet, g event.GTID) bool {
+	return g.IsMariaDB() || !set.From(event.FormatUUID(g.SID)).IsEmpty()
+}
+
+// Missing returns the transactions of a set that the server lacks, apart from deleted domains, and all that it has.
+func (b *Binlog) Missing(ctx context.Context, set event.GTIDSet) (missing, has event.GTIDSet, err error) {
+	has, part, err := b.s.ExecutedGTIDs(ctx, b.sv, set)
+	if err != nil {
+		return missing, has, err
+	}
+	excused, err := b.Excused(ctx, &event.Position{GTIDs: part}, has)
+	return part.Subtract(has).Subtract(excused), has, err
 }
 
 // checkLogged is [Binlog.CheckExecuted], but accepts commits in progress that were read from

@@ -25,7 +25,12 @@ const (
 )
 
 // Fingerprint returns the fingerprint of a position of this server.
-func (b *Binlog) Fingerprint(ctx context.Context, pos *event.Position) (f event.Fingerprint, err error) {
+func (b *Binlog) Fingerprint(ctx context.Context, pos *event.Position) (event.Fingerprint, error) {
+	return b.fingerprint(ctx, pos, event.GTIDSet{})
+}
+
+// fingerprint stamps the last transaction that is not ignored.
+func (b *Binlog) fingerprint(ctx context.Context, pos *event.Position, ignored event.GTIDSet) (f event.Fingerprint, err error) {
 	files, err := b.s.Binlogs(ctx)
 	i := slices.IndexFunc(files, func(f source.BinlogFile) bool { return f.Name == pos.File })
 	if i < 0 || pos.ServerUUID != b.sv.UUID {
@@ -40,7 +45,7 @@ func (b *Binlog) Fingerprint(ctx context.Context, pos *event.Position) (f event.
 	for files[i].Size = pos.Offset; err == nil && !done && i >= 0 && files[i].Size <= budget; i-- {
 		budget -= min(budget, max(files[i].Size, searchForStamp/4)) // each file also costs a connection
 		var found fileStamps
-		found, err = b.stampsOf(ctx, files[i], pos.ByFile)
+		found, err = b.stampsOf(ctx, files[i], pos.ByFile, ignored)
 		f.Last = cmp.Or(f.Last, found.last)
 		done = !f.Last.IsZero()
 		if pos.ByFile && f.Last.Commit != 0 && b.sv.KeepsCommitOrder() {
@@ -61,7 +66,7 @@ type fileStamps struct {
 }
 
 // stampsOf reads a file up to the given size.
-func (b *Binlog) stampsOf(ctx context.Context, file source.BinlogFile, byFile bool) (found fileStamps, err error) {
+func (b *Binlog) stampsOf(ctx context.Context, file source.BinlogFile, byFile bool, ignored event.GTIDSet) (found fileStamps, err error) {
 	scan := b.scan(event.Position{File: file.Name, Offset: 4, ByFile: byFile})
 	changes := changeWatch{tables: b.captured()}
 	for step, err := range b.Dumps.Events(ctx, scan) {
@@ -72,7 +77,7 @@ func (b *Binlog) stampsOf(ctx context.Context, file source.BinlogFile, byFile bo
 		if name != file.Name || offset > file.Size {
 			break
 		}
-		if t, captured := changes.ended(step); !t.IsZero() {
+		if t, captured := changes.ended(step); !t.IsZero() && (t.GTID.IsZero() || !ignored.Contains(t.GTID)) {
 			found.first, found.last = cmp.Or(found.first, t), t
 			if captured {
 				found.captured = t
@@ -88,7 +93,7 @@ func (b *Binlog) stampsOf(ctx context.Context, file source.BinlogFile, byFile bo
 // DropStaleFingerprint serves programs that move a position without [event.Position.Advance].
 func DropStaleFingerprint(pos *event.Position) {
 	if f := &pos.Fingerprint; f.File != pos.File || f.Offset != pos.Offset {
-		*f = event.Fingerprint{}
+		*f = event.Fingerprint{Errant: f.Errant}
 	}
 }
 

@@ -33,7 +33,7 @@ func (b *Binlog) beforeFirstGTID(ctx context.Context, cursor *event.Cursor) (pos
 	case pos.File == "" || !complete:
 		return refuse(event.ErrPurged, "its binlog lacks its first transactions, which have not been read")
 	case cursor.Progress > 0 && !cursor.Open.IsZero() && cursor.Open != first:
-		return pos, false, &behindError{b.otherServer(event.ErrNoPosition, old, "its first transaction is not the one that is partly published")}
+		return pos, false, &behindError{error: b.otherServer(event.ErrNoPosition, old, "its first transaction is not the one that is partly published")}
 	}
 	pos.Fingerprint, err = b.Fingerprint(ctx, &pos)
 	return pos, !first.IsZero(), err

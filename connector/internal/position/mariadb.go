@@ -12,6 +12,9 @@ func (b *Binlog) checkMariaDB(ctx context.Context, pos *event.Position) (passed 
 	if err := b.CheckGTID(ctx, pos); err != nil {
 		return false, err
 	}
+	if err := b.checkDeletedDomains(ctx, pos); err != nil {
+		return false, err
+	}
 	moved := pos.ServerUUID != "" && !b.sv.WasNamed(pos.ServerUUID)
 	if moved {
 		if err := b.CheckExecuted(ctx, pos.GTIDs); err != nil {

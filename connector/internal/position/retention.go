@@ -30,6 +30,9 @@ func (b *Binlog) Retention(ctx context.Context, pos event.Position) (Retention, 
 	if err != nil || len(files) == 0 {
 		return r, err
 	}
+	if pos.ServerUUID != sv.UUID { // it takes back the omitted transactions that the server has
+		pos.GTIDs = pos.GTIDs.Union(pos.Fingerprint.Errant.Copy().Omitted)
+	}
 	i := slices.IndexFunc(files, func(f source.BinlogFile) bool { return f.Name == pos.File && pos.ServerUUID == sv.UUID })
 	if i < 0 && pos.GTIDs.IsEmpty() {
 		return r, nil

@@ -49,7 +49,7 @@ func (b *Binlog) Translate(ctx context.Context, cursor *event.Cursor) (pos event
 		return refuse(event.ErrPurged, "it has purged the last transaction that was read, %s", describeOrigin(search.wanted()))
 	case search.matches == 0:
 		_, _, err := refuse(event.ErrNoPosition, "it lacks the last transaction that was read, %s", describeOrigin(search.wanted()))
-		return pos, false, &behindError{err}
+		return pos, false, &behindError{error: err}
 	}
 	local, err := search.findLocalChanges(ctx)
 	switch {
@@ -59,7 +59,7 @@ func (b *Binlog) Translate(ctx context.Context, cursor *event.Cursor) (pos event
 		return refuse(event.ErrNoPosition, "it has several transactions that were %s", describeOrigin(search.wanted()))
 	case cursor.Progress > 0 && search.next.IsZero():
 		_, _, err := refuse(event.ErrNoPosition, "it lacks a partly published transaction")
-		return pos, false, &behindError{err}
+		return pos, false, &behindError{error: err}
 	case cursor.Progress > 0 && (search.next.ServerID != last.ServerID || search.filtered && old.Fingerprint.Covers(search.next.Origin)):
 		return refuse(event.ErrNoPosition, "its next transaction may not be the one that is partly published")
 	case !local.first.IsZero():

@@ -119,11 +119,14 @@ func (l *List) best(ctx context.Context, candidates []candidate, pos event.Posit
 		if err != nil {
 			continue
 		}
+		log := l.Positions.On(candidates[i].s, candidates[i].sv)
+		excused, _ := log.Excused(ctx, &pos, o.Executed) // the check of the position reports an error
+		candidates[i].holds = !pos.GTIDs.IsEmpty() && !o.Server.NumbersLocally() && o.hasBut(pos.GTIDs, excused)
 		rank := 0
-		if candidates[i].holds = !pos.GTIDs.IsEmpty() && !o.Server.NumbersLocally() && o.has(pos.GTIDs); candidates[i].holds {
+		if candidates[i].holds {
 			rank += 2
 			// A fresh copy has executed the backlog, but cannot send it.
-			if len(candidates) > 1 && l.Positions.On(candidates[i].s, candidates[i].sv).CanResume(ctx, pos) == nil {
+			if len(candidates) > 1 && log.CanResume(ctx, pos) == nil {
 				rank += 2
 			}
 		}

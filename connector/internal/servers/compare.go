@@ -176,11 +176,16 @@ func (r *rival) compare(ctx context.Context) (err error) {
 	if current, ok = w.observedSince(ctx, time.Now()); !ok {
 		return nil
 	}
+	read, caughtUp := w.readPosition()
+	excused, err := w.list.Positions.On(r.s, other.Server).Excused(ctx, &read, other.Executed)
+	if err != nil {
+		return err
+	}
+	current.Executed = current.Executed.Subtract(excused)
 	v, err := r.judge(ctx, &current, &other)
 	if err != nil {
 		return err
 	}
-	read, caughtUp := w.readPosition()
 	if v == unknown || v == ahead && read.GTIDs.IsEmpty() {
 		if v, err = r.search(ctx, read, &current, &other); err != nil {
 			return err

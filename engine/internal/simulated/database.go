@@ -16,6 +16,7 @@ type transaction struct {
 	changes    []Change
 	events     []event.Event // without ordinals and positions
 	unreadable bool
+	errant     bool
 
 	gtid       event.GTID
 	origin     event.Origin
@@ -44,6 +45,7 @@ type Database struct {
 	definitions map[string]*event.Table
 	contents    map[string][]Change // see Contents
 	changed     chan struct{}       // closed at each change
+	errants     errants
 	audit       Audit
 	delays      delays
 }
@@ -170,9 +172,14 @@ func (db *Database) Purge() {
 
 // Failover replaces the server by a replica. With reorder, the replica has applied
 // the last two transactions in the other order, if they are independent and
-// have GTIDs.
+// have GTIDs. It lacks the errant ones.
 func (db *Database) Failover(reorder bool) {
 	defer db.change()()
+	db.loseErrant()
+	db.replace(reorder)
+}
+
+func (db *Database) replace(reorder bool) {
 	old := slices.Clone(db.binlog)
 	if n := len(old); reorder && db.gtids && n > 1 && !conflict(old[n-2].changes, old[n-1].changes) {
 		old[n-2], old[n-1] = old[n-1], old[n-2]
@@ -180,7 +187,7 @@ func (db *Database) Failover(reorder bool) {
 	db.server++
 	db.binlog, db.first, db.last, db.size = nil, 1, 1, 4
 	for i, t := range old {
-		if i == 0 || t.id != 0 { // it has one file
+		if i == 0 || t.id != 0 || t.errant { // it has one file
 			db.log(t)
 		}
 	}
@@ -211,9 +218,11 @@ func (db *Database) created() uint32 {
 // begin returns a logged transaction as a reader sees it.
 func (db *Database) begin(t transaction) *event.Txn {
 	txn := &event.Txn{GTID: t.gtid, File: fileName(t.file), Start: t.start, ServerUUID: db.uuid(), ServerID: t.origin.ServerID, Time: time.Now().UnixMicro(), ByFile: !db.gtids}
-	if txn.Evidence.Created = db.created(); t.id != 0 {
+	txn.Evidence.Created = db.created()
+	if t.id != 0 || t.errant {
 		txn.Time, txn.Evidence.Began, txn.Evidence.OriginalTime = t.origin.Commit, 1, true
 	}
+	txn.Evidence.Harmless = t.errant && t.origin.ServerID == uint32(db.server)
 	return txn
 }
 

@@ -39,7 +39,7 @@ func (r *reader) step(ctx context.Context) error {
 	db := r.db
 	db.mu.Lock()
 	err, changed, end := r.check(r.at), db.changed, db.position(db.last, db.size, db.executed)
-	next, found := db.after(r.at)
+	next, found := db.after(db.forgive(r.at))
 	txn, after := db.begin(next), r.at
 	after.GTIDs = after.GTIDs.Clone()
 	db.advance(&after, next)

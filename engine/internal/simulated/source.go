@@ -52,6 +52,11 @@ func (s *Source) Start(ctx context.Context) (c event.Cursor, err error) {
 		c.Ordinal, err = s.saved.Snapshots.Floor(ctx)
 	}
 	c.Position = s.Fingerprint(ctx, c.Position)
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	if unread := c.Position.GTIDs.Intersect(s.db.errants.local); !unread.IsEmpty() {
+		c.Position.Fingerprint.Errant = &event.Errant{Unread: unread}
+	}
 	return c, err
 }
 
@@ -93,6 +98,7 @@ func (s *Source) stop(code errcode.Code, class ...error) error {
 
 func (s *Source) check(at event.Position) error {
 	db := s.db
+	at = db.forgive(at)
 	switch byFile := at.GTIDs.IsEmpty(); {
 	case byFile && at.ServerUUID != db.uuid():
 		if _, err := s.translate(at); err != nil {
@@ -100,6 +106,8 @@ func (s *Source) check(at event.Position) error {
 		}
 		return s.stop(errcode.SourcePositionLost, event.ErrNoPosition, event.ErrAnotherServer)
 	case byFile && at.Fingerprint.Created != db.created():
+		return s.stop(errcode.SourcePositionLost, event.ErrNoPosition)
+	case !db.executed.ContainsSet(at.GTIDs):
 		return s.stop(errcode.SourcePositionLost, event.ErrNoPosition)
 	case !at.GTIDs.ContainsSet(db.unlogged):
 		return s.stop(errcode.SourceUnloggedTransactions, event.ErrUnlogged)
@@ -119,7 +127,7 @@ func (s *Source) Translate(_ context.Context, c event.Cursor) (event.Position, e
 	s.db.mu.Lock()
 	defer s.db.mu.Unlock()
 	if !c.Position.GTIDs.IsEmpty() || c.Position.ServerUUID == s.db.uuid() {
-		return c.Position, nil
+		return s.db.forgive(c.Position), nil
 	}
 	return s.translate(c.Position)
 }
@@ -169,8 +177,15 @@ func (s *Source) Tables(context.Context, int) (names []connector.TableName, _ er
 	return names, nil
 }
 
-// Holds implements factory.Source. Replicas are never behind.
-func (s *Source) Holds(context.Context, event.GTIDSet) error { return nil }
+// Holds implements factory.Source. Replicas are never behind, but they lack errant transactions.
+func (s *Source) Holds(_ context.Context, set event.GTIDSet) error {
+	s.db.mu.Lock()
+	defer s.db.mu.Unlock()
+	if !s.db.executed.ContainsSet(set) {
+		return s.stop(errcode.SourcePositionLost, event.ErrNoPosition)
+	}
+	return nil
+}
 
 // Keeps implements factory.Source.
 func (s *Source) Keeps(ctx context.Context, at event.Position) (bool, error) {

@@ -43,6 +43,7 @@ type Choice struct {
 	Moves     bool // Write is valid only if the facts have both ends of the binlog
 	Exclusive bool // no reader of the destination may run
 	Preferred bool // for this failure, it loses less than the usual recommendation
+	Unadvised bool // for this failure, another choice makes the topics converge
 }
 
 // FailureID identifies a failure by its subject, cause and position.
@@ -124,7 +125,9 @@ func (e Editor) Choices(f state.Failure, sink string) []Choice {
 	case epoch, conflict:
 		c.reset()
 	case otherBinlog:
-		c.continueAtMatch()
+		if !c.continueWithout() {
+			c.continueAtMatch()
+		}
 	case noCursor:
 		c.move(Reconciled)
 	case snapshotState:

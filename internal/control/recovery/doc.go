@@ -84,6 +84,9 @@
 // transaction boundary at the GTID set of a returning sink, the destination restarts and
 // aligns its cursors again.
 //
+// Before that, each cursor omits the errant transactions that the new server lacks, and takes back
+// those that it has; see event.Errant. The choice continue adds all that the server lacks to them.
+//
 // A published transaction that reaches the new server only after on_lost_position was
 // applied is published again.
 //

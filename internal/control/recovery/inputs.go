@@ -46,6 +46,9 @@ type Facts struct {
 	Counted       *Counted
 	Translated    map[Question]event.Position // on the current server, of cursors without GTIDs
 	Rival         *event.Position             // the end of the binlog of a server that has diverged
+
+	// The latest answer to Holds takes these errant transactions out of its cursors, and back into them.
+	Omitted, Regained event.GTIDSet
 }
 
 // Question is something to find out. Client is "" for the destination.

@@ -21,6 +21,8 @@ func (p *planner) purged(at event.Position) bool {
 		return at.ServerUUID == first.ServerUUID && event.FileNumber(at.File) < event.FileNumber(first.File)
 	case first.GTIDs.IsMariaDB():
 		return at.GTIDs.Behind(first.GTIDs)
+	case at.ServerUUID != first.ServerUUID: // it takes back the omitted transactions that the server has
+		return !at.GTIDs.Union(at.Fingerprint.Errant.Copy().Omitted).ContainsSet(first.GTIDs)
 	default:
 		return !at.GTIDs.ContainsSet(first.GTIDs)
 	}
@@ -163,7 +165,7 @@ func (p *planner) relocated(s *subscription, latest bool, why error) *meta.Recor
 		}
 		if !base.IsEmpty() { // an empty set is not a position
 			r := p.rebased(s, base, done)
-			r.Cursor.Position.Fingerprint = event.Fingerprint{} // it describes the lost history
+			r.Cursor.Position.Fingerprint = event.Fingerprint{Errant: at.Fingerprint.Errant} // the rest describes the lost history
 			return r
 		}
 	}

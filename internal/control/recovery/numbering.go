@@ -51,7 +51,7 @@ func (p *planner) wanted(s *subscription) bool {
 
 // askHistory asks whether the source continues the history of s.
 func (p *planner) askHistory(s *subscription) (Step, error) {
-	return p.answer(Ask{Question: Question{Holds, s.ID.Client}, GTIDs: p.progressOf(s).touched(), Cursors: []event.Cursor{p.detached(s).Cursor}})
+	return p.answer(Ask{Question: Question{Holds, s.ID.Client}, GTIDs: p.required(s), Cursors: []event.Cursor{p.detached(s).Cursor}})
 }
 
 func (p *planner) needsTranslation(s *subscription) bool { return byFile(s) && p.onOtherServer(s) }
@@ -151,7 +151,7 @@ func (p *planner) members() []*subscription {
 // begin starts a numbering at the position that all members have passed.
 func (p *planner) begin(members []*subscription) Step {
 	rebase := len(members) > 1 || p.onOtherServer(members[0])
-	common := members[0].Record.Cursor.Position.GTIDs
+	common := p.forgiven(members[0]).Record.Cursor.Position.GTIDs
 	if rebase {
 		var published event.GTIDSet
 		var cursors []event.Cursor
@@ -159,7 +159,8 @@ func (p *planner) begin(members []*subscription) Step {
 			if p.onOtherServer(s) {
 				cursors = append(cursors, s.Record.Cursor)
 			}
-			common, published = common.Intersect(s.Record.Cursor.Position.GTIDs), published.Union(p.progressOf(s).touched())
+			common = common.Intersect(p.forgiven(s).Record.Cursor.Position.GTIDs)
+			published = published.Union(p.required(s))
 		}
 		step, err := p.answer(Ask{Question: Question{Kind: Holds}, GTIDs: published, Cursors: cursors})
 		if err != nil {
@@ -185,7 +186,8 @@ func (p *planner) begin(members []*subscription) Step {
 	for _, s := range members {
 		r := p.portable(s)
 		if rebase {
-			r = p.rebased(s, common, p.progressOf(s))
+			moved := p.forgiven(s)
+			r = p.rebased(moved, common, p.progressOf(moved))
 		}
 		p.enter(s, r, p.Numbering+1)
 		step.Members, step.Returning[s.ID.Client] = append(step.Members, Change{s.ID, r}), !s.Attached
@@ -200,7 +202,8 @@ func (p *planner) portable(s *subscription) *meta.Record {
 	case p.needsTranslation(s):
 		return p.translated(s)
 	case p.onOtherServer(s):
-		return p.rebased(s, s.Record.Cursor.Position.GTIDs, p.progressOf(s))
+		moved := p.forgiven(s)
+		return p.rebased(moved, moved.Record.Cursor.Position.GTIDs, p.progressOf(moved))
 	case p.detached(s).Numbering.Unrepeatable:
 		return p.withoutReplay(s)
 	}
@@ -226,6 +229,9 @@ func (p *planner) enter(s *subscription, r *meta.Record, numbering int64) {
 	if c := &r.Cursor; p.captureChanged(s) {
 		if c.Progress, c.Open = 0, (event.GTID{}); c.Done != nil {
 			c.Done = &event.Done{GTIDs: c.Done.GTIDs}
+		}
+		if e := c.Position.Fingerprint.Errant; e != nil { // they were harmless only to the former tables
+			p.forgiveUnread(&c.Position, e.Harmless)
 		}
 	}
 	r.Numbering, r.Skips = meta.Numbering{ID: numbering, Capture: p.settings.Capture}, p.Skips

@@ -18,7 +18,7 @@ type Recommendation struct {
 func Recommend(f state.Failure, choices []Choice) Recommendation {
 	firstOf := func(fallback bool, names ...string) Recommendation {
 		for _, name := range names {
-			if name != f.Tried && slices.ContainsFunc(choices, func(c Choice) bool { return c.Name == name }) {
+			if name != f.Tried && slices.ContainsFunc(choices, func(c Choice) bool { return c.Name == name && !c.Unadvised }) {
 				return Recommendation{name, fallback}
 			}
 		}
@@ -55,7 +55,7 @@ func (r Recommendation) Action() string {
 		Reconciled:   "continue, and omit the changes that the topics already hold",
 		Reset:        "continue, and accept that some messages may repeat",
 		ReloadSchema: "read the table definitions from the source again",
-		Continue:     "continue on the new server, without its own earlier changes",
+		Continue:     "continue on the new server, without the changes that only one server has",
 		FromEarliest: "continue on the new server, without its own purged transactions",
 		Skip:         "skip the transaction",
 		Snapshot:     "skip to the end of the binlog, and publish all rows again",

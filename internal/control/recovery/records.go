@@ -91,6 +91,7 @@ func newEpoch(encoded []byte, now time.Time, reconcile Reconcile) []byte {
 // movedTo returns the detached record of s at another position, in a new epoch.
 func (p *planner) movedTo(s *subscription, to event.Position, reconcile Reconcile) *meta.Record {
 	r := p.detached(s)
+	to.Fingerprint.Errant = omittedOf(r.Cursor.Position)
 	r.Cursor = event.Cursor{Position: to, Ordinal: r.Cursor.Last(), State: r.Cursor.State}
 	if r.Numbering.Unrepeatable = false; s.Role != state.Client {
 		r.Cursor.State = newEpoch(r.Cursor.State, p.facts.Now, reconcile)

@@ -27,6 +27,8 @@ func (p *planner) rewind(s *subscription) Step {
 		}
 	case !at.GTIDs.IsEmpty():
 		*at = event.Position{GTIDs: at.GTIDs, ServerUUID: server}
+		at.Fingerprint.Errant = s.Record.Cursor.Position.Fingerprint.Errant // the sink's own cursor has passed more of them
+		at.Forgive(p.facts.End.GTIDs)
 	case until.GTIDs.IsEmpty():
 		*at, step = p.find(Question{RewindStart, s.ID.Client}, *at)
 	default: // it is before the very first transaction
@@ -53,6 +55,7 @@ func (p *planner) rewindEnd(s *subscription) (event.Position, Step) {
 	case p.elsewhere(at) && at.GTIDs.IsEmpty():
 		return p.find(Question{RewindEnd, s.ID.Client}, at)
 	case p.elsewhere(at):
+		at.Forgive(p.facts.End.GTIDs)
 		return at, nil
 	case p.facts.Positions == nil:
 		return at, Ask{Question: Question{Positions, s.ID.Client}}

@@ -9,8 +9,8 @@
 //   - Cursor, per subscription: the position and its fingerprint, the ordinal, the numbering, a
 //     hash of the captured tables, the detached flag and skipped transactions. For a sink also its
 //     output settings, epoch, cluster, producer state and IDs, and omitted transactions.
-//   - Schema history: table definitions by position, the lineage of tables and columns, and the
-//     tables that on_table_error skips.
+//   - Schema history: table definitions by position, the lineage of tables and columns, the
+//     tables that on_table_error skips, and the GTID domains that MariaDB has deleted.
 //   - Snapshot log: requests, their progress, missed snapshots and an unfinished cursor move.
 //   - Chunk heads and pieces: the position and rows of each unacknowledged snapshot chunk.
 //   - Drift: drift records, and each table's proof, obstacle, denied permissions and recent deletes.

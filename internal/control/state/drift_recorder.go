@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"github.com/binlogmq/binlogmq/config"
@@ -89,6 +90,7 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 	concernsAll := r.Only == "" || e.Cause == event.DriftLostPosition // sinks share the state, and files have no marker
 	switch {
 	case !concernsAll && s.Name != r.Only, e.RepairOnly && s.AutoRepair == nil:
+	case e.Clients != nil && s.AutoRepair == nil && !slices.Contains(e.Clients, SinkPrefix+s.Name):
 	case e.Cause == event.DriftAlter && (s.AutoRepair == nil || s.File != nil && !s.AutoRepair.AfterAlter):
 	case e.Table != "" && !r.takes[sink](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
 	case e.Cause == event.DriftPartialRow:

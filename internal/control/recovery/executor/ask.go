@@ -71,12 +71,16 @@ func (x *Executor) holds(ctx context.Context, ask recovery.Ask, facts *recovery.
 			return err
 		}
 	}
+	facts.Omitted, facts.Regained = event.GTIDSet{}, event.GTIDSet{}
 	for _, cursor := range ask.Cursors {
 		at, err := x.Source.Translate(ctx, cursor)
 		if err != nil {
 			return err
 		}
 		if !cursor.Position.GTIDs.IsEmpty() {
+			before, after := cursor.Position.Fingerprint.Errant.Copy().Omitted, at.Fingerprint.Errant.Copy().Omitted
+			facts.Omitted = facts.Omitted.Union(after.Subtract(before))
+			facts.Regained = facts.Regained.Union(before.Subtract(after))
 			continue
 		}
 		if facts.Translated[ask.Question] = at; at.ServerUUID != facts.End.ServerUUID {

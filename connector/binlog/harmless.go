@@ -1,0 +1,27 @@
+package binlog
+
+import (
+	"slices"
+
+	"github.com/binlogmq/binlogmq/event"
+)
+
+// noteHarmless sets Evidence.Harmless of the open transaction, before any of it is emitted.
+func (m *Machine) noteHarmless() (err error) {
+	if !m.at.touched && !m.out.streaming && !m.at.txn.GTID.IsZero() {
+		m.at.txn.Evidence.Harmless, err = m.opt.Harmless(m.at.txn, m.out.begun)
+	}
+	return err
+}
+
+// changesCaptured reports whether a statement may change the rows or the definition of a
+// captured table. Accounts, statistics, views and stored programs are neither.
+func (o *Options) changesCaptured(s *event.Statement) bool {
+	captured := func(n event.Name) bool { return n != event.Name{} && o.Match(n.Schema, n.Name) }
+	return !s.Whole || slices.ContainsFunc(s.Repaired, captured) || slices.ContainsFunc(s.Changes, func(c event.Change) bool {
+		if c.Object == event.ObjectDatabase {
+			return c.Action != event.ActionCreate && o.matchSchema(c.Schema)
+		}
+		return c.Object == event.ObjectTable && (captured(event.Name{Schema: c.Schema, Name: c.Name}) || captured(c.Old))
+	})
+}
