@@ -339,7 +339,7 @@ var streamMutants = []mutant{
 	{"I11", "the original of a copied state keeps its sessions", "connector/internal/source/orphans.go",
 		"active[mark] ||", "false ||", "-tags integration -run SuccessorSparesOthers ./test/e2e/topology"},
 	{"I3", "a locked table is not omitted", "connector/internal/source/locking.go",
-		"err == nil && listsTables", "false", "-tags integration -run LockedTableIsNotOmitted ./test/e2e/topology"},
+		"err == nil && listsTables", "false", "-tags integration -run ListingOutwaits ./connector"},
 	{"I7", "a rate limit ends no scan", "connector/internal/snapshotter/readahead.go",
 		"!time.Now().Before(a.nextRead)", "false", "-tags integration -run LiveSessionsSurvive ./test/e2e/topology"},
 	{"I8", "a copied directory takes over no replica ID", "internal/control/state/replica.go",
