@@ -33,6 +33,7 @@ var actions = map[string]action{
 	"large":      {1, (*world).writeLarge},
 	"alter":      {2, (*world).alter},
 
+	"hang":     {2, (*world).hang},
 	"errant":   {3, (*world).errant},
 	"purge":    {1, (*world).purge},
 	"restore":  {1, (*world).restore},
@@ -89,7 +90,30 @@ func (w *world) alter(arg int) {
 	w.commit(false, simulated.Statement{Op: simulated.Alter, RowID: simulated.RowID{Table: allTables[arg%3]}})
 }
 
+// hang logs a transaction that commits with the next one, unless a failover comes first.
+func (w *world) hang(arg int) {
+	w.boot()
+	w.uncommitted = append(w.uncommitted, statements(simulated.Upsert, arg))
+	w.db.HoldCommit(true)
+}
+
+// endHang commits the transactions that hang if a replica has received them, and otherwise loses them.
+func (w *world) endHang(received bool) {
+	waiting := w.uncommitted
+	if len(waiting) == 0 {
+		return
+	}
+	w.uncommitted = nil
+	w.db.HoldCommit(false)
+	if received {
+		for _, list := range waiting {
+			w.commit(false, list...)
+		}
+	}
+}
+
 func (w *world) commit(unreadable bool, list ...simulated.Statement) {
+	w.endHang(true)
 	w.boot()
 	var subscribed []*consumer
 	for _, c := range w.consumers {
@@ -135,6 +159,7 @@ func (w *world) errant(int) {
 }
 
 func (w *world) failover(arg int) {
+	w.endHang(arg%3 == 0)
 	if arg < 8 {
 		w.db.Failover(arg%2 == 0)
 	} else {

@@ -54,6 +54,8 @@ type world struct {
 	gone           int64 // the binlog may lack the versions up to this one
 	standbyEdited  bool  // the owner may not have loaded the file's settings
 
+	uncommitted [][]simulated.Statement // see hang
+
 	alarms    alarms
 	counts    *coverage
 	violation string

@@ -6,6 +6,8 @@ const (
 )
 
 var commitMutants = []mutant{
+	{"I12", "by default, no cursor passes an uncommitted transaction", "config/defaults.go",
+		`WaitForCommit, "auto"`, `WaitForCommit, "never"`, "-run TestExcuseLimits ./engine"},
 	{"I4", "pending transactions without a GTID hold the reader back", commitEvidence + "anonymous.go",
 		"pending > logged:", "pending > logged+5:", "./" + commitEvidence},
 	{"I4", "a count of later transactions is proof only if commits are ordered", commitEvidence + "anonymous.go",

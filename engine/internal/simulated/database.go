@@ -46,6 +46,7 @@ type Database struct {
 	contents    map[string][]Change // see Contents
 	changed     chan struct{}       // closed at each change
 	errants     errants
+	hangs       bool // see HoldCommit
 	audit       Audit
 	delays      delays
 }

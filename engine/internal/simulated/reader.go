@@ -39,7 +39,7 @@ func (r *reader) step(ctx context.Context) error {
 	db := r.db
 	db.mu.Lock()
 	err, changed, end := r.check(r.at), db.changed, db.position(db.last, db.size, db.executed)
-	next, found := db.after(db.forgive(r.at))
+	next, found, waits := r.next()
 	txn, after := db.begin(next), r.at
 	after.GTIDs = after.GTIDs.Clone()
 	db.advance(&after, next)
@@ -47,7 +47,13 @@ func (r *reader) step(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.report(func(s *connector.Status) { s.Connected = true })
+	r.report(func(s *connector.Status) {
+		s.Connected = true
+		s.CommitWait = ""
+		if waits {
+			s.CommitWait = "the source has not committed"
+		}
+	})
 	if r.chunks != nil {
 		if chunk, err := r.chunks.At(ctx, r.ordinal, r.capture()); err != nil {
 			return err
