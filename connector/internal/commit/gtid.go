@@ -27,7 +27,8 @@ func (p *Prover) GTIDs(ctx context.Context, set event.GTIDSet) (committed event.
 func (p *Prover) Committed(ctx context.Context, awaited event.GTIDSet) (event.GTIDSet, error) {
 	sql := "SELECT @@GLOBAL.gtid_executed"
 	if p.Server.GTIDs && p.Server.Version >= 50705 && !awaited.IsEmpty() {
-		sql = fmt.Sprintf("SELECT WAIT_FOR_EXECUTED_GTID_SET('%s', %.0f), @@GLOBAL.gtid_executed", awaited.String(), LongestQuestion.Seconds())
+		// The hint overrides a server's limit for queries, which may be shorter than the wait.
+		sql = fmt.Sprintf("SELECT /*+ MAX_EXECUTION_TIME(60000) */ WAIT_FOR_EXECUTED_GTID_SET('%s', %.0f), @@GLOBAL.gtid_executed", awaited.String(), LongestQuestion.Seconds())
 	}
 	text, err := p.Query.value(ctx, sql)
 	if err != nil {

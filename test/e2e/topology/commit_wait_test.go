@@ -173,6 +173,9 @@ func TestStartDuringHangingCommit(t *testing.T) {
 func TestRestartDuringHangingCommit(t *testing.T) {
 	eachFlavor(t, "", "gtids files mariadb", func(t *testing.T, f flavor) {
 		db, d := lonePrimary(t, f)
+		if db.GTIDs() && !db.MariaDB() { // shorter than a question about commits
+			db.Exec("SET GLOBAL max_execution_time=900")
+		}
 		d.start()
 		d.AwaitReady()
 		d.turnOnSemiSync(db)
