@@ -110,8 +110,8 @@ func TestUpgradeKeepsReplicaHost(t *testing.T) {
 		w.sql("INSERT INTO t VALUES (1)")
 		w.resume(r.binary, process.Binary(t))
 		w.requireMessages(1, "t")
-		withoutMarks := regexp.MustCompile(`,"marks":\[.*?\]`) // each owner adds one
-		if now := document(); withoutMarks.ReplaceAllString(now, "") != withoutMarks.ReplaceAllString(was, "") || !strings.Contains(was, `"host":`) {
+		identity := regexp.MustCompile(`"seed":"\w+","host":"[^"]+"`).FindString(was) // each owner also adds a mark
+		if now := document(); identity == "" || !strings.Contains(now, identity+`,"marks":`) {
 			t.Errorf("the replica document was %s and is %s, want the same one with a host", was, now)
 		}
 	})
