@@ -37,7 +37,7 @@ func (s records) LoadDocument(_ context.Context, destination, name string) ([]by
 		return nil, fmt.Errorf("%s of %s: %w", name, destination, meta.ErrNotFound)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s of %s: %w", name, destination, err)
+		return nil, errcode.StateAccess.Errorf("%s of %s: %w", name, destination, err)
 	}
 	doc, err := meta.DecodeDocument(destination, name, data)
 	if err != nil {
@@ -56,10 +56,10 @@ func (s records) SaveDocument(_ context.Context, destination, name string, data 
 	}
 	path := filepath.Join(s.dir, base)
 	if data == nil {
-		if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := s.remove(path); err != nil {
 			return fmt.Errorf("%s of %s not deleted: %w", name, destination, err)
 		}
-		return s.syncDir()
+		return nil
 	}
 	out, err := meta.EncodeDocument(destination, name, data)
 	if err == nil {
@@ -69,6 +69,14 @@ func (s records) SaveDocument(_ context.Context, destination, name string, data 
 		return fmt.Errorf("%s of %s not saved: %w", name, destination, err)
 	}
 	return nil
+}
+
+func (s *Store) remove(path string) error {
+	err := os.Remove(path)
+	if err == nil || errors.Is(err, fs.ErrNotExist) {
+		err = s.syncDir()
+	}
+	return errcode.StateAccess.Wrap(err)
 }
 
 // SaveBinaryDocument implements meta.BinaryDocuments.

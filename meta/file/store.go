@@ -94,7 +94,7 @@ func (s *Store) Close() error {
 	}
 	lock := s.lock
 	s.lock = nil
-	return errors.Join(lock.Truncate(0), lock.Close())
+	return errcode.StateAccess.Wrap(errors.Join(lock.Truncate(0), lock.Close()))
 }
 
 // Directory returns the directory's path.
@@ -204,6 +204,7 @@ func (s *Store) replace(path, tmp string, parts ...[]byte) (err error) {
 		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 			err = fmt.Errorf("%w; fix: free disk space in %s", err, s.dir)
 		}
+		err = errcode.StateAccess.Wrap(err)
 	}()
 	f, err := os.OpenFile(tmp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o640)
 	if err != nil {

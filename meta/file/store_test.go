@@ -228,6 +228,32 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
+func TestEveryIOErrorHasACode(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	s := open(t, dir)
+	// A directory with content can be neither read, replaced nor deleted, even by root.
+	for _, name := range []string{"shop@sink-orders.cursor.json", "shop@drift.document.json", "shop@pauses.document.json"} {
+		if err := os.MkdirAll(filepath.Join(dir, name, "content"), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	errs := map[string]error{"save": s.Save(ctx, shop, sample(1)), "delete": s.Delete(ctx, shop)}
+	_, errs["load"] = s.Load(ctx, shop)
+	for _, name := range []string{"drift", "pauses"} { // only one of them is layered
+		_, errs["load "+name] = s.LoadDocument(ctx, "shop", name)
+		errs["save "+name] = s.SaveDocument(ctx, "shop", name, []byte("{}"))
+		errs["delete "+name] = s.SaveDocument(ctx, "shop", name, nil)
+		errs["save binary "+name] = s.SaveBinaryDocument(ctx, "shop", name, []byte("x"))
+	}
+	s.sync = func(*os.File) error { return syscall.EIO }
+	errs["sync after a delete"] = s.SaveDocument(ctx, "shop", "absent", nil)
+	for action, err := range errs {
+		if errcode.Of(err) != errcode.StateAccess {
+			t.Errorf("%s: %v", action, err)
+		}
+	}
+}
+
 func TestLock(t *testing.T) {
 	dir := t.TempDir()
 	cmd := exec.Command(os.Args[0])

@@ -2,12 +2,18 @@ package zookeeper
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"math/rand/v2"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/go-zookeeper/zk"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/testenv/leak"
+	"github.com/binlogmq/binlogmq/meta"
 )
 
 func TestMain(m *testing.M) { leak.Main(m) }
@@ -81,6 +87,22 @@ func TestOptions(t *testing.T) {
 			if s != nil {
 				_ = s.Close()
 			}
+		}
+	}
+}
+
+func TestEveryIOErrorHasACode(t *testing.T) {
+	s := new(Store)
+	for cause, want := range map[error]errcode.Code{
+		zk.ErrAPIError:           errcode.StateAccess,
+		zk.ErrAuthFailed:         errcode.StateAccess,
+		context.DeadlineExceeded: errcode.StateAccess,
+		zk.ErrConnectionClosed:   errcode.StateUnreachable,
+		meta.ErrFenced:           errcode.StateLeaseLost,
+		context.Canceled:         "",
+	} {
+		if err := s.explain(cause, "/node"); errcode.Of(err) != want || !errors.Is(err, cause) {
+			t.Errorf("%v: got %v, want %s", cause, err, want)
 		}
 	}
 }

@@ -307,7 +307,7 @@ func (s *Store) authenticate(ctx context.Context) (err error) {
 // ensure makes a directory and those above it.
 func (s *Store) ensure(ctx context.Context, dir string, acl []zk.ACL) error {
 	if err := s.authenticate(ctx); err != nil {
-		return err
+		return s.explain(err, dir)
 	}
 	s.mu.Lock()
 	there := s.made[dir]
@@ -344,7 +344,7 @@ func unreachable(err error) bool {
 // explain says what to do about an error of the client.
 func (s *Store) explain(err error, at string) error {
 	switch {
-	case errors.Is(err, errClosed), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, errClosed), errors.Is(err, context.Canceled):
 		return err
 	case errcode.Of(err) == errcode.StateUnreachable:
 		return err
@@ -353,7 +353,7 @@ func (s *Store) explain(err error, at string) error {
 	case errors.Is(err, zk.ErrNoAuth), errors.Is(err, zk.ErrInvalidACL):
 		return errcode.StateAccess.Errorf("ZooKeeper node %s: %w; fix: set meta.zookeeper.auth to the user that created it, or change meta.zookeeper.root", at, err)
 	}
-	return fmt.Errorf("ZooKeeper node %s: %w", at, err)
+	return errcode.StateAccess.Wrap(fmt.Errorf("ZooKeeper node %s: %w", at, err))
 }
 
 // retry repeats a reading that fails because ZooKeeper is unreachable, until ctx ends.
@@ -406,7 +406,7 @@ func (s records) Load(ctx context.Context, id meta.Identity) (*meta.Record, erro
 	if errors.Is(err, zk.ErrNoNode) {
 		if s.canal != nil {
 			if err := s.retry(ctx, func() error { return s.canal.left(ctx, id) }); err != nil {
-				return nil, err
+				return nil, errcode.StateAccess.Wrap(err)
 			}
 		}
 		return nil, fmt.Errorf("%s: %w", id, meta.ErrNotFound)

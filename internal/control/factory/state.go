@@ -133,6 +133,9 @@ func ExplainLostState(cfg *config.Config, err error) error {
 // ExplainStateTimeout adds the likely cause to a timeout of the state store.
 func ExplainStateTimeout(cfg *config.Config, err error) error {
 	if z := cfg.Meta.ZooKeeper; z != nil && errors.Is(err, context.DeadlineExceeded) {
+		if errcode.Of(err) == errcode.StateAccess {
+			err = context.DeadlineExceeded // one code is enough
+		}
 		return errcode.StateUnreachable.Errorf("ZooKeeper at %s is unreachable: %w; fix: check meta.zookeeper (servers, tls, auth) and the quorum",
 			strings.Join(z.Servers, ", "), err)
 	}
