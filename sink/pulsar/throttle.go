@@ -37,7 +37,8 @@ func (t *throttle) explains(err error) bool {
 
 // watchThrottle recognizes a publish limit. The broker does not announce one, but stops
 // reading the connection. It also does that when its bookies stall, so a test message
-// on another connection must be stored meanwhile.
+// on another connection must be stored meanwhile. A lost connection passes that test too,
+// so the first pause does not count: see [wire.Client.PausedDuring].
 func (n *session) watchThrottle() {
 	s, t := n.sink, &n.sink.throttle
 	back, ownConnections := n.backend.(*wireBackend)

@@ -125,7 +125,7 @@ func (n *session) checkStall(now time.Time, l *lane) {
 	problem := fmt.Sprintf("no receipt for %s, after %s, topic %s%s", describe(e, e.id), stalled.Round(time.Second), l.where, lastErrorSuffix(cause))
 	code, fix := diagnose(cause)
 	if code == "" {
-		code, fix = errcode.PulsarNoReceipt, "check the broker, its bookies and its publish limits"
+		code, fix = errcode.PulsarNoReceipt, "check the broker, its bookies and its publish limits, and whether the network has lost the connection"
 	}
 	err := n.sink.explainQuota(l.where, code.Errorf("%s; fix: %s", problem, fix))
 	if transfer := time.Duration(e.size) * time.Second / slowLink; stalled >= unhealthyAfter+min(transfer, timeout/2) {

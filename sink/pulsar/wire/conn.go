@@ -39,6 +39,7 @@ type conn struct {
 	ready     []*Producer
 	requests  map[uint64]chan answer
 	producers map[uint64]*Producer
+	pauses    pauses
 	err       error // why it is dead; nil: alive
 	dead      atomic.Bool
 }

@@ -7,16 +7,60 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-const promptAnswer = 200 * time.Millisecond
+const (
+	promptAnswer = 200 * time.Millisecond
+
+	// pauseMemory is how long a pause that has ended speaks for a later one.
+	pauseMemory = time.Minute
+
+	// pauseSlack is added to twice the longest pause so far. A longer silence may be a lost connection.
+	pauseSlack = 5 * time.Second
+)
 
 // Paused reports whether a broker ignores one of the client's connections while it answers a new one.
+// A connection that the network has lost looks the same.
 func (c *Client) Paused(ctx context.Context) bool {
-	return c.PausedDuring(ctx, func() bool { return true })
+	return c.silentDuring(ctx, func() bool { return true }) != nil
 }
 
 // PausedDuring is like Paused, but the connection must also stay silent until work has succeeded.
 // A broker that is only slow, as after a restart, answers a ping before it finishes other work.
+// The connection must also have answered again after a similar pause, which an earlier call has seen.
 func (c *Client) PausedDuring(ctx context.Context, work func() bool) bool {
+	n := c.silentDuring(ctx, work)
+	if n == nil {
+		return false
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.pauses.note(n.received.Load(), time.Now())
+}
+
+// pauses distinguishes a connection that a broker reads in turns from one that is lost.
+type pauses struct {
+	received        uint64    // commands before the latest silence
+	began, lastSeen time.Time // of that silence
+	longest         time.Duration
+	resumed         bool // the connection has answered after a recent silence
+}
+
+// note records a silence, and reports whether the earlier ones explain it.
+func (p *pauses) note(received uint64, now time.Time) bool {
+	switch {
+	case now.Sub(p.lastSeen) > pauseMemory:
+		*p = pauses{began: now}
+	case received != p.received:
+		p.resumed = true
+		p.longest = max(p.longest, p.lastSeen.Sub(p.began))
+		p.began = now
+	}
+	p.received = received
+	p.lastSeen = now
+	return p.resumed && now.Sub(p.began) <= 2*p.longest+pauseSlack
+}
+
+// silentDuring returns a connection that stays silent while a new one and work succeed, or nil.
+func (c *Client) silentDuring(ctx context.Context, work func() bool) *conn {
 	for _, n := range c.connections() {
 		before := n.received.Load()
 		if !n.silentFor(ctx, promptAnswer) {
@@ -28,11 +72,15 @@ func (c *Client) PausedDuring(ctx context.Context, work func() bool) bool {
 			continue
 		}
 		other.nc.Close()
-		if n.silentFor(ctx, promptAnswer+time.Since(began)) {
-			return work() && n.received.Load() == before && !n.dead.Load()
+		if !n.silentFor(ctx, promptAnswer+time.Since(began)) {
+			continue
 		}
+		if work() && n.received.Load() == before && !n.dead.Load() {
+			return n
+		}
+		return nil
 	}
-	return false
+	return nil
 }
 
 func (c *Client) connections() (all []*conn) {
