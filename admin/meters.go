@@ -24,12 +24,18 @@ func meters(reg prometheus.Registerer, report func() Report) (*sdk.MeterProvider
 	}
 	// The report bounds the series. The SDK's limit would merge those of many sinks.
 	provider := sdk.NewMeterProvider(sdk.WithReader(exporter), sdk.WithCardinalityLimit(0))
-	return provider, RegisterMetrics(provider, report)
+	return provider, registerMetrics(provider, report, nil) // Prometheus recognizes a reset
 }
 
 // RegisterMetrics adds binlogmq's counters and gauges to provider. Each
-// collection calls report once. See also [LatencyProducer].
+// collection calls report once. See also [LatencyProducer]. A counter keeps its
+// total when the restart of a destination or sink resets the report's.
 func RegisterMetrics(provider metric.MeterProvider, report func() Report) error {
+	return registerMetrics(provider, report, new(runningTotals))
+}
+
+// registerMetrics is RegisterMetrics. totals may be nil.
+func registerMetrics(provider metric.MeterProvider, report func() Report, totals *runningTotals) error {
 	meter := provider.Meter(meterName)
 	info, infoErr := meter.Int64ObservableGauge("binlogmq_build_info", metric.WithDescription("Always 1."))
 	tables, tablesErr := meter.Int64ObservableCounter("binlogmq_sink_table_rows", metric.WithDescription("Confirmed row changes. "+
@@ -42,13 +48,22 @@ func RegisterMetrics(provider metric.MeterProvider, report func() Report) error 
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}
 	all := make(instruments, len(Metrics))
+	counters := instruments{tables, repairs.repaired}
 	for i := range Metrics {
 		var err error
 		if all[i], err = Metrics[i].instrument(meter); err != nil {
 			return fmt.Errorf("admin: metric %s: %w", Metrics[i].Name, err)
 		}
+		if Metrics[i].Counter {
+			counters = append(counters, all[i])
+		}
 	}
 	_, err := meter.RegisterCallback(func(_ context.Context, o metric.Observer) error {
+		if totals != nil {
+			totals.mu.Lock() // an older report would look like a reset
+			defer totals.mu.Unlock()
+			o = totals.begin(o, counters)
+		}
 		r := report()
 		o.ObserveInt64(info, 1, metric.WithAttributes(attribute.String("version", r.Version)))
 		for _, d := range r.Destinations {
