@@ -68,7 +68,7 @@ func (c *checker) sinkAccess(ctx context.Context, d *config.Destination, s *conf
 		return
 	}
 	if registry, err := factory.NewRegistry(s); !c.failed(err) && registry != nil {
-		c.failed(registry.Ping(ctx))
+		c.failed(withinRateLimit(ctx, func() error { return registry.Ping(ctx) }))
 	}
 }
 

@@ -5,13 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
+	"github.com/binlogmq/binlogmq/internal/lib/retry"
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/internal/shape/encode"
+	"github.com/binlogmq/binlogmq/internal/shape/schemaregistry"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -45,22 +48,39 @@ func (c *checker) schemas(ctx context.Context, destination string, s *config.Sin
 		c.brokerSchemas(ctx, destination, s, tables)
 		return
 	}
-	if c.failed(registry.Ping(ctx)) {
+	if c.failed(withinRateLimit(ctx, func() error { return registry.Ping(ctx) })) {
 		return
 	}
 	c.infof("the schema registry is reachable")
 	err = c.eachSchema(ctx, tables, func(t placedTable) error {
 		if avro.HasUnits(t.Schemas.Value.Definition) {
-			latest, _ := registry.LatestSchema(ctx, t.Topic, t.Schemas.Value) // Check reports an error
+			var latest string
+			_ = withinRateLimit(ctx, func() (err error) { // Check reports an error
+				latest, err = registry.LatestSchema(ctx, t.Topic, t.Schemas.Value)
+				return err
+			})
 			c.unitChanges(t, latest)
 		}
-		if err := registry.Check(ctx, t.Topic, t.Schemas.Value); err != nil || t.Schemas.Key.Definition == "" {
-			return err
-		}
-		return registry.Check(ctx, t.Topic, t.Schemas.Key)
+		return withinRateLimit(ctx, func() error {
+			if err := registry.Check(ctx, t.Topic, t.Schemas.Value); err != nil || t.Schemas.Key.Definition == "" {
+				return err
+			}
+			return registry.Check(ctx, t.Topic, t.Schemas.Key)
+		})
 	})
 	if ctx.Err() == nil {
 		c.failed(err)
+	}
+}
+
+// withinRateLimit repeats a request while the registry answers with HTTP 429, until ctx ends.
+func withinRateLimit(ctx context.Context, request func() error) error {
+	backoff := retry.Backoff{Min: 200 * time.Millisecond, Max: 5 * time.Second}
+	for {
+		err := request()
+		if !errors.Is(err, schemaregistry.ErrRateLimit) || backoff.Wait(ctx) != nil {
+			return err
+		}
 	}
 }
 

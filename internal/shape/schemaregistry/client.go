@@ -29,6 +29,9 @@ const (
 	anyID            = -1
 )
 
+// ErrRateLimit is in the chain of an error for HTTP 429.
+var ErrRateLimit = errors.New("limits the rate of requests")
+
 // Options configures a [Client].
 type Options struct {
 	URLs                         []string // nodes of one registry, without credentials
@@ -200,6 +203,9 @@ func (c *Client) call(request func(*sr.Client) error) (err error) {
 		case code == http.StatusUnauthorized || code == http.StatusForbidden:
 			return errcode.SinkRegistryDenied.Errorf("schema registry %s denies access: %s; fix: check the credentials in avro.registry and their permissions",
 				c.o.URLs[i], describe(err))
+		case code == http.StatusTooManyRequests:
+			err = errcode.SinkRegistryUnavailable.Errorf("schema registry %s %w: %s; fix: wait, or raise that limit", c.o.URLs[i], ErrRateLimit, describe(err))
+			continue
 		}
 		err = errcode.SinkRegistryUnavailable.Errorf("schema registry %s is unavailable: %s; "+
 			"fix: check the registry, avro.registry.tls and avro.registry.url, which for Apicurio ends in /apis/ccompat/v6 or v7", c.o.URLs[i], describe(err))
