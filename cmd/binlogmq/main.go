@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+	_ "time/tzdata" // small images have no zone files, and others lack older names such as Asia/Calcutta
 
 	"github.com/binlogmq/binlogmq/internal/app/cli"
 )

@@ -3,6 +3,7 @@ package main
 import (
 	"os"
 	"os/signal"
+	"regexp"
 	"slices"
 	"syscall"
 	"testing"
@@ -38,5 +39,20 @@ func TestStopSignals(t *testing.T) {
 	defer signal.Reset(syscall.SIGHUP)
 	if got := stopSignals(); !slices.Equal(got, []os.Signal{syscall.SIGTERM, os.Interrupt}) {
 		t.Errorf("%v stop, though SIGHUP is ignored", got)
+	}
+}
+
+// Loading a zone proves nothing on a machine with zone files, so this looks for an entry of the built-in archive.
+func TestZonesAreBuiltIn(t *testing.T) {
+	path, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	program, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !regexp.MustCompile(`Asia/Calcut{2}aTZif`).Match(program) {
+		t.Error("the program has no time zone data")
 	}
 }
