@@ -105,3 +105,17 @@ func TestClickHouseNamesMaterializedViews(t *testing.T) {
 		t.Errorf("want a warning for one view: %s", report)
 	}
 }
+
+func TestPostgresSyncWithoutRights(t *testing.T) {
+	testenv.FullOnly(t)
+	db := startPostgres(t)()
+	m := newIdleMirror(t, "postgres", createTables, "")
+	m.syncDatabase(db)
+	db.apply("CREATE ROLE visitor; GRANT CREATE ON SCHEMA public TO visitor")
+	script, _ := m.runRecipe("--sync")
+	_, err := db.try("SET ROLE visitor;\n" + script)
+	requireTexts(t, fmt.Sprint(err), "orders: role visitor has no rights", "as the owner")
+	if strings.Contains(fmt.Sprint(err), "primary key differs") {
+		t.Errorf("it advises a rebuild: %v", err)
+	}
+}
