@@ -276,13 +276,13 @@ func (d *destination) eachFeed(do func(*feed)) {
 	}
 }
 
-// fence stops the destination because another process owns it (I8).
+// fence stops the destination because another process may own it (I8).
 func (d *destination) fence(err error) {
 	if d.fatal != nil {
 		return
 	}
 	d.fatal = &DestinationError{Destination: d.name, Err: err}
-	d.s.log.Error("destination stopped; another process owns it", "destination", d.name, "error", err)
+	d.s.log.Error("destination stopped; this process has lost its lease", "destination", d.name, "error", err)
 	d.endReaders()
 	for _, s := range d.subs {
 		s.wakeSaveWaiters()

@@ -40,7 +40,7 @@ func (p *pipe) throttle(delay time.Duration) {
 	if !s.throttled.active() {
 		if p.b.throttles++; shouldLog(p.b.throttles) {
 			s.o.Logger.Warn("kafka: produce quota exceeded; waiting", "broker", p.b.id, "delay", delay,
-				"hint", "raise producer_byte_rate for the sink's user to publish faster")
+				"hint", "raise producer_byte_rate or request_percentage for the sink's user to publish faster")
 		}
 	}
 	p.mutedUntil = now.Add(delay)

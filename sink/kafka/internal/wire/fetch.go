@@ -136,7 +136,7 @@ func (l *PartitionLog) fetchWithinQuota(offset int64, maxBytes int32) ([]BatchHe
 		}
 		if l.c.throttled++; bits.OnesCount(uint(l.c.throttled)) == 1 { // log the first, second, fourth and so on
 			l.log.Warn("kafka: read quota exceeded; waiting", "topic", l.Topic, "partition", l.Partition, "delay", throttled.delay,
-				"hint", "raise consumer_byte_rate for the sink's user to start faster")
+				"hint", "raise consumer_byte_rate or request_percentage for the sink's user to start faster")
 		}
 		if err := retry.Sleep(l.ctx, throttled.delay); err != nil {
 			return nil, err
