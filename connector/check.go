@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/binlogmq/binlogmq/connector/internal/check"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
@@ -23,6 +24,9 @@ type Finding = check.Finding
 // Check inspects the settings, privileges and captured tables at every address
 // and returns all findings. It changes nothing on the source.
 func (c *Connector) Check(ctx context.Context) []Finding {
+	if !c.opt.Origin.Configured { // the engine decides itself, because it also checks periodically
+		mysqldial.EndPauses()
+	}
 	return c.checker.Check(ctx)
 }
 
@@ -30,4 +34,33 @@ func (c *Connector) Check(ctx context.Context) []Finding {
 // tables can be read for a snapshot. It changes nothing on the source.
 func (c *Connector) CheckSnapshots(ctx context.Context, tables *tablefilter.Filter) []Finding {
 	return c.checker.CheckSnapshots(ctx, tables)
+}
+
+// Load is what a destination is expected to ask of its source.
+type Load struct {
+	Connections int   // the most at one time
+	Rows, Bytes int64 // of a snapshot, by the source's statistics
+	Unknown     int   // tables without statistics
+}
+
+// EstimateLoad returns the load with a snapshot of these tables. It reads none of their rows.
+func (c *Connector) EstimateLoad(ctx context.Context, tables []TableName) Load {
+	load := Load{Connections: c.checker.ConnectionsWanted()}
+	if len(tables) == 0 {
+		return load
+	}
+	reader := c.tableReader()
+	defer reader.Close()
+	rows := reader.Estimate(ctx, "", ddlNames(tables))
+	bytes := reader.Statistic(ctx, "", "DATA_LENGTH", ddlNames(tables))
+	for _, t := range tables {
+		n, hasRows := rows[t.ddl()]
+		size, hasBytes := bytes[t.ddl()]
+		load.Rows += n
+		load.Bytes += size
+		if !hasRows || !hasBytes {
+			load.Unknown++
+		}
+	}
+	return load
 }

@@ -92,7 +92,7 @@ func assemble(opt Options) *Connector {
 		TLS: opt.TLS != nil, Rotates: opt.PasswordFunc != nil, NoPassword: opt.Password == "" && opt.PasswordFunc == nil,
 	}
 	c.dialer = &dial.Dialer{
-		Login:   mysqldial.Dialer{User: opt.User, Password: opt.Password, PasswordFunc: opt.PasswordFunc, TLS: opt.TLS, CAFile: opt.CAFile},
+		Login:   mysqldial.Dialer{User: opt.User, Password: opt.Password, PasswordFunc: opt.PasswordFunc, TLS: opt.TLS, CAFile: opt.CAFile, Origin: opt.Origin},
 		Timeout: opt.DialTimeout, Budget: cmp.Or(opt.Selector.shared, &opt.Selector.budget), Diag: c.diag, Log: c.log,
 		WaitForCommit: opt.WaitForCommit,
 		Owner:         opt.Selector.owner(),

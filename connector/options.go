@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/value/removal"
 )
@@ -43,7 +44,8 @@ type Options struct {
 	Logger      *slog.Logger         // nil: slog.Default
 
 	// PasswordFunc, if set, replaces Password and is called for each connection.
-	// After one successful login, a rejected password is retried.
+	// After one successful login, a rejected password is retried, with growing pauses
+	// that all Connectors of the process share. Another password is tried at once.
 	PasswordFunc func(ctx context.Context, address string) (string, error)
 
 	// SkipsAt is like Skips for transactions that are identified by position. Its
@@ -100,6 +102,9 @@ type Options struct {
 
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
+
+	// Origin lets the pause after a refused login follow the secrets of a configuration file. It is opaque.
+	Origin credential.Origin
 
 	// ReplicaSeed distinguishes the replica identities of programs that have the same host
 	// name and Destination. Keep it across restarts. It is ignored if ServerID is set.

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
@@ -43,7 +44,7 @@ func (c *Connector) withRetries(ctx context.Context, f func() error) error {
 		}
 		pause := backoff.Next()
 		tries.Failed(c.log, "source request failed; retrying", err, "retry_in", pause.Round(time.Millisecond))
-		if retry.Sleep(ctx, pause) != nil {
+		if mysqldial.Sleep(ctx, pause, err) != nil {
 			return ctx.Err()
 		}
 	}
@@ -112,7 +113,7 @@ func (r *reader) run(ctx context.Context) error {
 			})
 		}
 		wait := stuck.Wait(ctx) // for the next attempt
-		err = retry.Sleep(ctx, pause)
+		err = mysqldial.Sleep(ctx, pause, err)
 		if wait.End(); err != nil {
 			return ctx.Err()
 		}

@@ -228,14 +228,14 @@ func (p *pool) switchTo(server string) {
 }
 
 func (p *pool) dialAddress(ctx context.Context, address string) (*conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
 	o := p.opt
-	dialer := mysqldial.Dialer{User: o.User, Password: o.Password, PasswordFunc: o.PasswordFunc, TLS: o.TLS, CAFile: o.CAFile}
+	dialer := mysqldial.Dialer{User: o.User, Password: o.Password, PasswordFunc: o.PasswordFunc, TLS: o.TLS, CAFile: o.CAFile, Origin: o.Origin, Timeout: dialTimeout}
 	raw, err := dialer.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
 	c := &conn{client: raw, names: o.names(), timeout: dialTimeout}
 	defer context.AfterFunc(ctx, c.close)()
 	if err := c.setUp(o.LeaseTimeout); err != nil {

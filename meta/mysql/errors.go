@@ -14,12 +14,6 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
-// Server errors that the mysql package lacks.
-const (
-	errAccountLocked     = 3118
-	errInsecureTransport = 3159
-)
-
 var errClosed = errors.New("the state store is closed")
 
 // attempt runs f once and explains its error.
@@ -81,11 +75,13 @@ func (s *Store) explain(err error) error {
 	}
 	switch mysqldial.ServerCode(err) {
 	case mysql.ER_ACCESS_DENIED_ERROR, mysql.ER_ACCESS_DENIED_NO_PASSWORD_ERROR, mysql.ER_MUST_CHANGE_PASSWORD_LOGIN,
-		mysql.ER_HOST_NOT_PRIVILEGED, errAccountLocked, errInsecureTransport:
+		mysql.ER_HOST_NOT_PRIVILEGED, mysqldial.AccountLocked, mysqldial.InsecureTransport:
 		fix = "check the user, password and tls in meta.mysql"
 		if !s.pool.loggedIn.Load() { // otherwise the password may be in rotation
 			code = errcode.StateAccess
 		}
+	case mysql.ER_HOST_IS_BLOCKED:
+		fix = "check tls in meta.mysql, and run on that server: TRUNCATE TABLE performance_schema.host_cache (older servers: FLUSH HOSTS)"
 	case mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_COLUMNACCESS_DENIED_ERROR:
 		code = errcode.StateAccess
 		fix = fmt.Sprintf("GRANT CREATE, SELECT, INSERT, UPDATE, DELETE ON %s.* TO '%s'", s.opt.quotedDatabase(), strings.ReplaceAll(s.opt.User, "'", "''"))

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
 	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -39,6 +40,9 @@ type Options struct {
 
 	// CAFile, if set, is read for each connection and replaces TLS.RootCAs.
 	CAFile string
+
+	// Origin lets the pause after a refused login follow the secrets of a configuration file. It is opaque.
+	Origin credential.Origin
 
 	Database     string        // created if it is missing; default "binlogmq"
 	Deployment   string        // default "default"

@@ -11,16 +11,16 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// connectionsWanted is how many connections let the stream, every snapshot worker and
+// ConnectionsWanted is how many connections let the stream, every snapshot worker and
 // every mirror run at the same time.
-func (k *inspection) connectionsWanted() int {
-	return budget.Stream + max(cmp.Or(k.c.SnapshotWorkers, snapshotter.DefaultWorkers), budget.Scan) + budget.Mirror*k.c.Mirrors
+func (c *Checker) ConnectionsWanted() int {
+	return budget.Stream + max(cmp.Or(c.SnapshotWorkers, snapshotter.DefaultWorkers), budget.Scan) + budget.Mirror*c.Mirrors
 }
 
 // connections compares the connections that a destination needs with the limits of
 // the account and the server.
 func (k *inspection) connections(ctx context.Context) {
-	limit, wanted := k.s.ConnectionLimit, k.connectionsWanted()
+	limit, wanted := k.s.ConnectionLimit, k.c.ConnectionsWanted()
 	switch {
 	case limit == 0:
 	case limit < budget.Stream:
@@ -62,5 +62,5 @@ func (k *inspection) raiseConnectionLimit() string {
 	if k.sv.Dialect().Version < 50706 {
 		verb = "GRANT USAGE ON *.* TO "
 	}
-	return fmt.Sprintf("%s%s WITH MAX_USER_CONNECTIONS %d;", verb, k.c.Diag.AccountName(), k.connectionsWanted())
+	return fmt.Sprintf("%s%s WITH MAX_USER_CONNECTIONS %d;", verb, k.c.Diag.AccountName(), k.c.ConnectionsWanted())
 }

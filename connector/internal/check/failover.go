@@ -52,6 +52,9 @@ func (k *inspection) replication(ctx context.Context) {
 		k.add(Warning, "GRANT SLAVE MONITOR ON *.* TO "+k.c.Diag.AccountName(),
 			"user %s may not see the server's replication: its delay is unknown, and a stopped or filtered channel can go unnoticed", k.c.User)
 	}
+	if k.c.RowQueryLength > 0 && len(o.Replica.Channels) > 0 {
+		k.add(OK, "", "the source is a replica, so messages have their SQL statement only if its primary logs it too; that is not checked")
+	}
 	if k.sv.NumbersLocally() {
 		k.add(Warning, "set wsrep_gtid_mode=ON and one wsrep_gtid_domain_id on all nodes, and give each node its own gtid_domain_id",
 			"wsrep_gtid_mode is OFF: each Galera node numbers transactions itself, so the stream stops if another node answers")

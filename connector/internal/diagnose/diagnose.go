@@ -19,6 +19,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/event"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
@@ -122,7 +123,6 @@ const (
 	DumpFailed = 1236 // of the dump thread: its text says what
 	SameID     = 4052 // MariaDB: another replica of our server id has come
 	BinlogOff  = 1381
-	insecure   = 3159 // require_secure_transport is on
 )
 
 // Classify turns a permanent source error into a *binlog.StopError. Callers retry all
@@ -144,29 +144,10 @@ func (d *Diagnoser) Classify(err error) error {
 	if errors.Is(err, ErrRegister) && code == mysql.ER_ACCESS_DENIED_ERROR || se != nil && code == mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR {
 		return d.Fatal(errcode.SourcePrivilegeMissing, "user "+d.User+" may not read the binlog", grants, err)
 	}
+	if refused := d.classifyLogin(err, code); refused != nil {
+		return refused
+	}
 	switch code {
-	case mysql.ER_ACCESS_DENIED_ERROR, 1698, 1862, 3118: // wrong, missing or expired password; locked account
-		if d.Rotates && d.loggedIn.Load() {
-			// During a rotation, the account and the file cannot change at the same moment.
-			return errcode.SourceLoginFailed.Errorf("login failed for user %s: %w; fix: update source.password_file or the IAM policy; no restart is needed", d.User, err)
-		}
-		remedy := "check the account's user name, password and host"
-		if d.NoPassword {
-			remedy = "no password was given: set source.password or its variable, such as MYSQL_PWD; if the account has none, check its name and host"
-		}
-		if d.loggedIn.Load() {
-			remedy += "; a new password needs a reload, or a restart if it is in an environment variable"
-		}
-		if !d.TLS {
-			remedy += "; if it has REQUIRE SSL, set source.tls"
-		}
-		return d.Fatal(errcode.SourceLoginFailed, "login failed for user "+d.User, remedy, err)
-	case insecure:
-		return d.Fatal(errcode.SourceTLS, "the source requires TLS", "set source.tls, with ca if a private CA signed the server certificate", err)
-	case mysql.ER_HOST_NOT_PRIVILEGED:
-		return d.Fatal(errcode.SourceLoginFailed, "the source has no account for user "+d.User+" from this host", "create one, or correct its host part", err)
-	case mysql.ER_HOST_IS_BLOCKED:
-		return d.Fatal(errcode.SourceHostBlocked, "the source has blocked this host after too many failed connections", "run on the source: TRUNCATE TABLE performance_schema.host_cache (older servers: FLUSH HOSTS)", err)
 	case mysql.ER_DBACCESS_DENIED_ERROR, mysql.ER_TABLEACCESS_DENIED_ERROR, mysql.ER_SPECIFIC_ACCESS_DENIED_ERROR:
 		return d.Fatal(errcode.SourcePrivilegeMissing, "user "+d.User+" lacks a privilege on the source", grants, err)
 	case BinlogOff:
@@ -178,7 +159,8 @@ func (d *Diagnoser) Classify(err error) error {
 	if budget.Refused(err) || errors.Is(err, budget.ErrLimit) {
 		return errcode.SourceConnectionLimit.Errorf("%w; fix: %s", err, limitRemedy)
 	}
-	if errors.As(err, new(*net.DNSError)) || errors.As(err, &dial) && dial.Op == "dial" || isTLSError(err) {
+	notConnected := errors.As(err, &dial) && dial.Op == "dial"
+	if notConnected || errors.As(err, new(*net.DNSError)) || mysqldial.IsTLSError(err) {
 		code, remedy := ConnectionRemedy(err)
 		return code.Errorf("the source cannot be reached: %w; fix: %s", err, remedy)
 	}
@@ -251,16 +233,10 @@ func ConnectionRemedy(err error) (errcode.Code, string) {
 	if _, ok := errors.AsType[x509.HostnameError](err); ok {
 		return errcode.SourceTLS, "check source.tls: set server_name, or verify: ca for a certificate without host names, such as the one that MySQL generates"
 	}
-	if isTLSError(err) {
+	if mysqldial.IsTLSError(err) {
 		return errcode.SourceTLS, "check source.tls (ca, server_name, cert and key) and the server's certificate"
 	}
 	return errcode.SourceUnreachable, "check address, port and firewall, and that the server is running"
-}
-
-// isTLSError reports whether TLS has failed, by the words of Go's package and of go-mysql.
-func isTLSError(err error) bool {
-	text := err.Error()
-	return strings.Contains(text, "tls: ") || strings.Contains(text, "does not support TLS")
 }
 
 // Evicted reports whether the source cut the stream because another replica

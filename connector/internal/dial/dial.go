@@ -32,15 +32,17 @@ type Dialer struct {
 // snapshots give up theirs.
 func (d *Dialer) Dial(ctx context.Context, addr string) (*source.Session, error) {
 	defer stuck.Wait(ctx).End() // for the source
+	login := d.Login
+	login.Timeout = d.Timeout
 	var s *source.Session
 	closed, err := d.Budget.Dial(ctx, addr, func() error {
-		ctx, cancel := context.WithTimeout(ctx, d.Timeout)
-		defer cancel()
-		conn, err := d.Login.Dial(ctx, addr)
+		conn, err := login.Dial(ctx, addr)
 		if err != nil {
 			return d.Diag.DialFailed(fmt.Errorf("connecting to %s: %w", addr, err))
 		}
 		d.Diag.LoggedIn()
+		ctx, cancel := context.WithTimeout(ctx, d.Timeout)
+		defer cancel()
 		s, err = source.NewSession(ctx, conn, addr, d.Owner, d.Log)
 		return err
 	})

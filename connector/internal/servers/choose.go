@@ -148,7 +148,7 @@ func (l *List) unreachable(errs []error) error {
 	}
 	for _, err := range errs {
 		if _, permanent := errors.AsType[*binlog.StopError](l.Diag.Classify(err)); !permanent {
-			return errors.New(diagnose.Joined(errs))
+			return diagnose.Outage(errs)
 		}
 	}
 	return errors.Join(errs...)

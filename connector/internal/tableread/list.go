@@ -96,6 +96,11 @@ func (l *link) empty(ctx context.Context, captured, wanted *tablefilter.Filter) 
 // Estimate returns the server's row count estimates for tables.
 // It omits the rest once a query takes longer than MinTimeout.
 func (r *Reader) Estimate(ctx context.Context, uuid string, names []ddl.Name) map[ddl.Name]int64 {
+	return r.Statistic(ctx, uuid, "TABLE_ROWS", names)
+}
+
+// Statistic is Estimate for any numeric column of information_schema.TABLES.
+func (r *Reader) Statistic(ctx context.Context, uuid, column string, names []ddl.Name) map[ddl.Name]int64 {
 	ctx, cancel := silence.Limit(ctx, MinTimeout)
 	defer cancel()
 	estimates := map[ddl.Name]int64{}
@@ -110,7 +115,7 @@ func (r *Reader) Estimate(ctx context.Context, uuid string, names []ddl.Name) ma
 			}
 		}
 		for _, part := range byDatabase(names) {
-			rows, err := l.Query(ctx, "SELECT TABLE_NAME, TABLE_ROWS FROM information_schema.TABLES"+whereTables(part))
+			rows, err := l.Query(ctx, "SELECT TABLE_NAME, "+column+" FROM information_schema.TABLES"+whereTables(part))
 			if err != nil {
 				return err
 			}

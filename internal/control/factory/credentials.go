@@ -34,6 +34,15 @@ func mysqlPassword(section, user, file string, iam *config.AWSIAM) (func(context
 	return func(ctx context.Context, _ string) (string, error) { return read(ctx) }, err
 }
 
+// mysqlOrigin describes the secrets of a section. Both arguments may be nil.
+func mysqlOrigin(tls *config.TLS, iam *config.AWSIAM) credential.Origin {
+	origin := credential.Origin{Configured: true, Generated: iam != nil}
+	if tls != nil {
+		origin.KeyPair = []string{tls.Cert, tls.Key}
+	}
+	return origin
+}
+
 // kafkaSecret returns the source of the SASL password or token, or nil for a
 // fixed password.
 func kafkaSecret(k *config.Kafka) (credential.Source, error) {

@@ -133,7 +133,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 			ChunkBytes: int(d.Snapshot.ChunkBytes), RowsPerSecond: int(d.Snapshot.RowsPerSecond), MaxPending: int64(d.Snapshot.MaxPending), Workers: d.Snapshot.Workers,
 		},
 		Gap: k.Gap, OnGap: k.OnGap, Purge: k.Purge, OnPurge: k.OnPurge, RowQueryLength: queryLength, WaitForCommit: d.Source.WaitForCommit,
-		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(),
+		Selector: k.Selector, Logger: log, PasswordFunc: password, CAFile: d.Source.TLS.CAFile(), Origin: mysqlOrigin(d.Source.TLS, d.Source.AWSIAM),
 		DeclaredPeriods: d.Versioned == config.VersionedCurrent, LaterNames: HasColumnRules(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
 		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates, GuardRemovals: k.GuardRemovals, RuleDigest: k.RuleDigest,
 		Drift: k.Drift, Mirrors: mirrors, RepairsCascades: mirrors > 0 && mirrors == len(d.Sinks),

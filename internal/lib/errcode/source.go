@@ -10,16 +10,16 @@ var (
 		"Check `source.address`, the firewall and the server.")
 	SourceTLS = define("SOURCE_TLS",
 		"The source requires TLS, or the TLS handshake failed.",
-		"Set `source.tls`. Check `ca`, `server_name`, `cert`, `key` and the server's certificate.")
+		"Set `source.tls`. Check `ca`, `server_name`, `cert`, `key` and the server's certificate. Attempts [slow down](deployment.md#refused-logins) meanwhile.")
 	SourceLoginFailed = define("SOURCE_LOGIN_FAILED",
 		"The source rejected the login.",
-		"Correct the user, the password or the account's host. An account with `REQUIRE SSL` also needs `source.tls`.")
+		"Correct the user, the password or the account's host. An account with `REQUIRE SSL` also needs `source.tls`. Attempts [slow down](deployment.md#refused-logins) meanwhile.")
 	SourceConnectionLimit = define("SOURCE_CONNECTION_LIMIT",
 		"The server or the account allows too few [connections](snapshots.md#connections). After a network failure, [old sessions](source.md#sessions) count too, for about a minute. binlogmq keeps retrying.",
 		"Raise the account's `MAX_USER_CONNECTIONS` or hourly limits, or the server's `max_user_connections` or `max_connections`.")
 	SourceHostBlocked = define("SOURCE_HOST_BLOCKED",
 		"The source blocked this host after too many failed connections.",
-		"Run `TRUNCATE TABLE performance_schema.host_cache` (older servers: `FLUSH HOSTS`).")
+		"Run `TRUNCATE TABLE performance_schema.host_cache` (older servers: `FLUSH HOSTS`). Then end the [pause](deployment.md#refused-logins) with `recover --choice retry`.")
 	SourcePrivilegeMissing = define("SOURCE_PRIVILEGE_MISSING",
 		"The account lacks a replication privilege, or SELECT on a captured table.",
 		"Run the `GRANT` in the message. Grants on individual columns are not enough.")

@@ -1,11 +1,11 @@
-// Package mysql logs in to a MySQL or MariaDB server with the credentials
-// and certificates that are current at that moment.
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"syscall"
@@ -15,6 +15,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/dial/rawsock"
 )
 
@@ -25,18 +26,80 @@ type Dialer struct {
 	PasswordFunc func(ctx context.Context, address string) (string, error) // replaces Password
 	TLS          *tls.Config
 	CAFile       string
+	Origin       credential.Origin
+	Timeout      time.Duration // to connect and log in; 0: 10 s
 }
 
-// Dial connects to host:port or the path of a Unix socket. ctx limits the login.
+// Dial connects to host:port or the path of a Unix socket. If the server refuses the
+// login, or has refused it and the pause is not over, the error is a *[Refusal].
 func (d Dialer) Dial(ctx context.Context, address string) (*client.Conn, error) {
-	conn, err := d.dial(ctx, address, rawsock.Wrap)
-	if ServerCode(err) == mysql.ER_HANDSHAKE_ERROR {
-		return d.dial(ctx, address, func(c net.Conn) net.Conn { return &switchingConn{Conn: rawsock.Wrap(c)} })
+	d.Timeout = cmp.Or(d.Timeout, defaults.SourceDialTimeout)
+	conn, err := d.throughGate(ctx, address)
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		refusal.isOver = func(ctx context.Context) bool {
+			_, s, err := d.current(ctx, address)
+			return err != nil || !logins.holds(s, refusal.NextAttempt)
+		}
 	}
 	return conn, err
 }
 
-func (d Dialer) dial(ctx context.Context, address string, wrap func(net.Conn) net.Conn) (*client.Conn, error) {
+func (d Dialer) throughGate(ctx context.Context, address string) (*client.Conn, error) {
+	d, s, err := d.current(ctx, address)
+	if err != nil {
+		return nil, err
+	}
+	probe := func(timeout time.Duration) error { return d.probe(context.WithoutCancel(ctx), address, timeout) }
+	if err := logins.pass(ctx, s, d.Timeout, probe); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
+	defer cancel()
+	release, err := logins.takeSlot(ctx, s)
+	if err != nil {
+		return nil, fmt.Errorf("earlier logins have not been answered: %w", err)
+	}
+	defer release()
+	if err := logins.pass(ctx, s, d.Timeout, probe); err != nil { // one of those may have been refused
+		return nil, err
+	}
+	conn, err := d.login(ctx, address, 0)
+	return conn, logins.record(s, err)
+}
+
+// current returns d with its password of this moment, unless that is generated, and the scope of its login.
+func (d Dialer) current(ctx context.Context, address string) (_ Dialer, _ scope, err error) {
+	if d.PasswordFunc != nil && !d.Origin.Generated {
+		ctx, cancel := context.WithTimeout(ctx, d.Timeout)
+		defer cancel()
+		d.Password, err = d.PasswordFunc(ctx, address)
+		d.PasswordFunc = nil
+	}
+	return d, scope{address, d.Origin.DigestTLS(d.TLS, d.CAFile), true, d.User, d.Password}, err
+}
+
+// probe logs in and out. timeout limits the wait for the server's verdict.
+func (d Dialer) probe(ctx context.Context, address string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, d.Timeout)
+	defer cancel()
+	conn, err := d.login(ctx, address, timeout)
+	if err == nil {
+		_ = conn.Quit() // keeps "Aborted connection" out of the server's log
+		_ = conn.Close()
+	}
+	return err
+}
+
+// login is limited by ctx. Once the server has sent its greeting, a positive afterGreeting replaces that limit.
+func (d Dialer) login(ctx context.Context, address string, afterGreeting time.Duration) (*client.Conn, error) {
+	conn, err := d.dial(ctx, address, afterGreeting, rawsock.Wrap)
+	if ServerCode(err) == mysql.ER_HANDSHAKE_ERROR {
+		return d.dial(ctx, address, afterGreeting, func(c net.Conn) net.Conn { return &switchingConn{Conn: rawsock.Wrap(c)} })
+	}
+	return conn, err
+}
+
+func (d Dialer) dial(ctx context.Context, address string, afterGreeting time.Duration, wrap func(net.Conn) net.Conn) (*client.Conn, error) {
 	conf, err := credential.ForAddress(d.TLS, d.CAFile, address)
 	if err == nil && d.PasswordFunc != nil {
 		d.Password, err = d.PasswordFunc(ctx, address)
@@ -52,11 +115,20 @@ func (d Dialer) dial(ctx context.Context, address string, wrap func(net.Conn) ne
 	if err != nil {
 		return nil, err
 	}
-	raw, err := rawsock.NewInbox(wrap(socket), socket.(syscall.Conn))
+	var raw net.Conn
+	raw, err = rawsock.NewInbox(wrap(socket), socket.(syscall.Conn))
 	if err != nil {
 		return nil, errors.Join(err, socket.Close())
 	}
-	stop := context.AfterFunc(ctx, func() { _ = raw.SetDeadline(time.Unix(1, 0)) })
+	stop := context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) })
+	if afterGreeting > 0 {
+		raw = &answeringConn{raw, func() {
+			if stop() {
+				stop = func() bool { return true }
+				_ = socket.SetDeadline(time.Now().Add(afterGreeting))
+			}
+		}}
+	}
 	conn, err := client.ConnectWithDialer(ctx, network, address, d.User, d.Password, "", func(context.Context, string, string) (net.Conn, error) {
 		return raw, nil
 	}, func(c *client.Conn) error {

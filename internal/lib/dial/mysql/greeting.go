@@ -41,3 +41,17 @@ func (c *switchingConn) readGreeting() ([]byte, error) {
 	binary.LittleEndian.PutUint32(header, uint32(len(payload)))
 	return append(header, payload...), nil
 }
+
+// answeringConn reports when the client answers the greeting, which is its first write.
+type answeringConn struct {
+	net.Conn
+	onAnswer func() // nil after the call
+}
+
+func (c *answeringConn) Write(p []byte) (int, error) {
+	if c.onAnswer != nil {
+		c.onAnswer()
+		c.onAnswer = nil
+	}
+	return c.Conn.Write(p)
+}
