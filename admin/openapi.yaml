@@ -102,7 +102,7 @@ paths:
       security: []
       responses:
         "200":
-          description: Every destination is connected, paused, on standby or waiting for its first client. Brokers do not count.
+          description: Every destination is connected, paused, on standby or waiting for its first client. One with sinks also needs a saved start position. Brokers do not count.
           content: {application/json: {schema: {$ref: "#/components/schemas/Report"}}}
         "503":
           description: A destination is not ready.
@@ -454,6 +454,7 @@ components:
         retention: {$ref: "#/components/schemas/Retention"}
         output_digest: {type: string, description: "of this node's output settings, if nodes can share the state"}
         warning: {type: string, description: "how the settings of a standby are outdated"}
+        start_pending: {type: boolean, description: "No node is known to have fixed the start position yet, so this one is not ready."}
         rule_warnings: {type: array, items: {$ref: "#/components/schemas/RuleWarning"}, description: They do not affect health.}
         rows_per_second: {type: number, description: "only in /api/status"}
         last_error: {$ref: "#/components/schemas/PastError"}

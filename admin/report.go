@@ -69,6 +69,8 @@ type Destination struct {
 	OutputDigest string `json:"output_digest,omitempty"` // of this node's output settings, if nodes can share the state
 	Warning      string `json:"warning,omitempty"`       // how the settings of a standby are outdated
 
+	StartPending bool `json:"start_pending,omitempty"` // no node is known to have fixed the start position yet
+
 	RuleWarnings []RuleWarning `json:"rule_warnings,omitempty"`
 
 	// Only /api/status sets these.
@@ -273,6 +275,7 @@ func (r *Report) Healthy() bool {
 
 // Ready reports whether every destination is connected to its source, or is
 // waiting without error for its lease, its first client or the end of a pause.
+// It does not count as waiting before its start position is fixed.
 func (r *Report) Ready() bool {
 	for i := range r.Destinations {
 		if d := &r.Destinations[i]; !d.Connected && !d.waitsWithoutError() {
@@ -285,5 +288,5 @@ func (r *Report) Ready() bool {
 // waitsWithoutError ignores a stuck reader, which affects only health.
 func (d *Destination) waitsWithoutError() bool {
 	waits := d.State == Standby || d.State == Waiting || d.State == Paused
-	return waits && (d.Error == "" || errcode.Parse(d.Error).Code == errcode.EngineReaderStuck)
+	return waits && !d.StartPending && (d.Error == "" || errcode.Parse(d.Error).Code == errcode.EngineReaderStuck)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/engine/internal/check"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
 
 // Severity says how a [Finding] affects a run.
@@ -28,7 +29,8 @@ type TableRoute = check.TableRoute
 // and returns all findings, grouped by section. It builds the same components as
 // [New], but takes no lock and saves nothing, so it can run alongside an engine.
 func Check(ctx context.Context, cfg *config.Config, opts Options) []Finding {
-	return check.All(ctx, cfg, check.Options{Logger: opts.Logger, State: opts.State, AdminFiles: checkAdminFiles, Revision: newStamp})
+	mysqldial.EndPauses()
+	return check.All(ctx, cfg, check.Options{Logger: opts.Logger, State: opts.State, AdminFiles: checkAdminFiles, Revision: newStamp, EstimateLoad: opts.EstimateLoad})
 }
 
 func checkAdminFiles(ctx context.Context, a *config.Admin) error {

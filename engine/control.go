@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/condition"
 	"github.com/binlogmq/binlogmq/server"
@@ -56,6 +57,7 @@ func (e *Engine) RestartDestination(destination string) error {
 	if err != nil {
 		return err
 	}
+	mysqldial.EndPauses()
 	names, _ := s.selectSinks("")
 	if s.failures.release(names...); s.observe().phase == failed {
 		s.retry.trigger()

@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/mirror/verify/scratch"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
@@ -75,6 +76,9 @@ type Options struct {
 	// the configured bound, unless GOMEMLIMIT is set. It then also adjusts GOGC,
 	// unless that is set. Both apply to the whole process.
 	LimitMemory bool
+
+	// EstimateLoad makes [Check] report the expected load on each source.
+	EstimateLoad bool
 
 	// TracerProvider receives a trace for each sampled batch. Nil disables
 	// tracing. For metrics, pass [Engine.Status] to [admin.RegisterMetrics].
@@ -135,6 +139,7 @@ func newEngine(cfg *config.Config, opts Options, drivers *factory.Drivers) (*Eng
 	e := &Engine{cfg: cfg, opts: opts, drivers: drivers, pacer: repair.NewPacer(), space: scratch.New(), oncePatience: oncePatience,
 		log: outage.Limit(logonce.Filter(opts.Logger)), started: time.Now(), store: opts.State, reloading: cancelable.NewMutex(), done: make(chan struct{})}
 	e.logWarnings(cfg)
+	mysqldial.EndPauses() // of an earlier engine in this process
 	if e.store == nil {
 		if e.store, err = factory.JoinState(cfg, e.log); err != nil {
 			return nil, errcode.StateAccess.Wrap(err)

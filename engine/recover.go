@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 )
 
 // Recover lists what has stopped in a destination, with the choices that end each
@@ -20,6 +21,12 @@ func (e *Engine) Recover(ctx context.Context, destination string, request admin.
 	s, err := e.supervisor(destination)
 	if err != nil {
 		return result, err
+	}
+	if request.Choice == recovery.Retry {
+		mysqldial.EndPauses() // first, because the rest needs the state store
+		if slices.Equal(request.Stops, []string{mysqldial.PauseID}) {
+			return result, nil
+		}
 	}
 	if now := s.observe(); now.phase != failed {
 		if _, err := e.pipeline(destination); err != nil {

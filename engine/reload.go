@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/cluster"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
@@ -41,6 +42,7 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(e.scope.soft, cancel)()
+	mysqldial.EndPauses() // for the checks
 	plan, err := e.prepareReload(ctx, request)
 	if err != nil {
 		e.log.Warn("reload refused", "error", errcode.Line(err))
@@ -54,6 +56,7 @@ func (e *Engine) Reload(ctx context.Context, request admin.ReloadRequest) (admin
 	e.listWarnings(plan, request.DryRun)
 	if !request.DryRun {
 		e.applyReload(plan)
+		e.retryRefused()
 	}
 	for i := range cfg.Destinations {
 		if err := e.pruneCursors(ctx, &cfg.Destinations[i], request, plan); err != nil {

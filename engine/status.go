@@ -54,14 +54,15 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 	}
 	switch {
 	case now.phase == standby:
-		out.State, out.Error = admin.Standby, errcode.Text(storeErr)
+		out.State, out.Error = admin.Standby, statusText(storeErr)
 		out.Warning, _ = s.gate.warning.Load().(string)
 		out.Retention = nil
 		out.RuleWarnings = nil
 		out.Connected, out.Since, out.LagKnown, out.Sinks, out.Snapshot = false, "", false, nil, nil
 	case now.err != nil:
-		out.Error = errcode.Text(now.err)
+		out.Error = statusText(now.err)
 	}
+	out.StartPending = now.phase != running && s.awaitsStart()
 	out.RuleWarnings = slices.Concat(s.settings.Load().disagreement(s.engine.node, s.engine.member.roster.View().Nodes), out.RuleWarnings)
 	addIncidents(&out, s.monitor.Incidents())
 	return out
@@ -88,7 +89,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 	}
 	out := admin.Destination{
 		Name: p.Config.Name, State: ring.State.String(), Epoch: p.Lease.Epoch(), Position: state.PositionText(ring.Position),
-		Error: errcode.Text(cmp.Or(startErr, p.showStop("", ring.Err, statusPatience), link.Err, link.Unlogged, link.Stalled)), Connected: link.Connected,
+		Error: statusText(cmp.Or(startErr, p.showStop("", ring.Err, statusPatience), link.Err, link.Unlogged, link.Stalled)), Connected: link.Connected,
 		LagKnown: link.LagKnown, LagSeconds: link.Lag.Seconds(), LagBytes: int64(link.LagBytes),
 		Bytes: main.Bytes, Events: main.Events, Rows: main.Rows, Reconnects: main.Reconnects,
 		Skipped: main.Skipped, PassedDML: main.PassedDML, Unread: main.Unread,

@@ -60,6 +60,7 @@ type supervisor struct {
 	catalog      tableCatalog
 	edits        chan *edit   // holds one that waits for the next pipeline
 	relocations  atomic.Int64 // how often on_lost_position was applied
+	startSaved   atomic.Bool  // see watchStart
 
 	lease      meta.Lease // nil unless held
 	leaseScope scope
@@ -146,6 +147,13 @@ func (s *supervisor) enter(next phase) {
 func (s *supervisor) run() {
 	defer close(s.done)
 	defer s.failover.reset()
+	var startWatch sync.WaitGroup
+	defer startWatch.Wait()
+	if s.engine.drivers == nil { // polling would slow a simulation down
+		startWatch.Go(s.watchStart)
+	} else {
+		s.startSaved.Store(true)
+	}
 	for {
 		switch s.phase {
 		case standby:

@@ -31,11 +31,13 @@ type Options struct {
 	Drivers    *factory.Drivers
 	AdminFiles func(context.Context, *config.Admin) error
 	Revision   func(*config.Config, *config.Destination) state.Revision
+
+	EstimateLoad bool
 }
 
 // All checks a whole configuration.
 func All(ctx context.Context, cfg *config.Config, opts Options) []Finding {
-	c := &checker{section: "configuration", stamp: opts.Revision}
+	c := &checker{section: "configuration", stamp: opts.Revision, estimateLoad: opts.EstimateLoad}
 	cfg, err := cfg.Resolve()
 	if c.failed(err) {
 		return c.findings
@@ -74,6 +76,7 @@ type checker struct {
 	server  *server.Server // never started; bridges need a client
 	update  *Update        // set while a reload is checked
 
+	estimateLoad bool
 	stateUnknown bool // store is empty because the real one cannot be read
 
 	stamp func(*config.Config, *config.Destination) state.Revision // nil in a reload, which chooses one now
@@ -174,6 +177,9 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	}
 	if filter, err := tablefilter.New(d.Snapshot.Tables); whole && d.Snapshots() && !c.failed(err) {
 		c.step(ctx, "snapshots", func(ctx context.Context) { c.addFromSource(source.CheckSnapshots(ctx, filter)) })
+	}
+	if c.estimateLoad && !c.sectionFailed() {
+		c.step(ctx, "the expected load", func(ctx context.Context) { c.load(ctx, d, source, tables) })
 	}
 	var publishers []*factory.Publisher
 	for i := range d.Sinks {

@@ -46,18 +46,18 @@ error, and with 0 if it finds only warnings.`,
   binlogmq check --json | jq '.findings[] | select(.severity != "info")'`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if a.outIsTerminal && !verbose {
-				return a.check(cmd.Context(), a.printBriefCheck)
+				return a.check(cmd.Context(), engine.Options{}, a.printBriefCheck)
 			}
-			return a.check(cmd.Context(), a.printCheck)
+			return a.check(cmd.Context(), engine.Options{EstimateLoad: verbose}, a.printCheck)
 		},
 	}
-	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print every check and every fix")
+	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "print every check and every fix, and the expected load on the source")
 	a.jsonFlag(cmd)
 	return cmd
 }
 
 // check passes its report to printText, unless it prints JSON.
-func (a *app) check(ctx context.Context, printText func(checkReport)) error {
+func (a *app) check(ctx context.Context, options engine.Options, printText func(checkReport)) error {
 	cfg, err := config.Load(a.configPath)
 	if err != nil {
 		if a.json {
@@ -66,7 +66,6 @@ func (a *app) check(ctx context.Context, printText func(checkReport)) error {
 		}
 		return configError{err}
 	}
-	var options engine.Options
 	if cfg.Log.Level == "debug" {
 		options.Logger = factory.NewLogger(cfg.Log, a.errs)
 	}

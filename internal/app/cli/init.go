@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/engine"
 	"github.com/binlogmq/binlogmq/internal/app/recipe"
 	"github.com/binlogmq/binlogmq/internal/control/factory"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -136,9 +137,9 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 	switch {
 	case o.noCheck:
 	case a.outIsTerminal:
-		err = a.check(ctx, func(r checkReport) { a.printProblems(r.Findings, false) })
+		err = a.check(ctx, engine.Options{}, func(r checkReport) { a.printProblems(r.Findings, false) })
 	default:
-		err = a.check(ctx, a.printCheck)
+		err = a.check(ctx, engine.Options{}, a.printCheck)
 	}
 	a.printNextSteps(cfg, err == nil)
 	if o.target != "" {

@@ -28,7 +28,8 @@ func (a *app) recoverCommand() *cobra.Command {
 the other choices.
 
 --choice applies one to the stops that offer it, and changes nothing else. --yes
-alone only retries, and not after a conflict with another process.
+alone only retries, and not after a conflict with another process. --choice retry
+also ends the pause after a refused login.
 
 It also lists the tables that differ from their topics. Three choices apply to them:
   delete       approves what a repair has withheld
@@ -110,6 +111,11 @@ func (r *recoverRun) run(ctx context.Context, o *operator.Operator) error {
 		return r.applyToDrift(ctx, destinations)
 	case r.tables != "":
 		return errcode.CLIUsage.New("--tables needs --choice acknowledge, delete or adopt")
+	}
+	if r.choice == recovery.Retry {
+		for _, d := range destinations {
+			o.EndLoginPauses(ctx, d)
+		}
 	}
 	out := &r.output
 	if out.Stops, err = r.list(ctx, destinations); err != nil {

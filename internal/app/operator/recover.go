@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/recovery/executor"
 	"github.com/binlogmq/binlogmq/internal/control/state"
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
@@ -37,6 +38,13 @@ func (o *Operator) Recover(ctx context.Context, d *config.Destination, request a
 		return err
 	}))
 	return result, Target{Location: factory.StateLocation(o.Config)}, err
+}
+
+// EndLoginPauses asks a running process to try refused logins again now. It retries no stop.
+// Errors are left to the listing that follows.
+func (o *Operator) EndLoginPauses(ctx context.Context, d *config.Destination) {
+	request := admin.RecoverRequest{Choice: recovery.Retry, Stops: []string{mysqldial.PauseID}}
+	_ = o.callAPI(ctx, sinkPath(d, "")+"/recover", request, new(admin.RecoverResult))
 }
 
 // findRollback returns the error of a store that has lost writes of a destination, or nil.

@@ -1,0 +1,47 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+)
+
+// load reports what a destination will ask of its source.
+func (c *checker) load(ctx context.Context, d *config.Destination, source *connector.Connector, tables []connector.CapturedTable) {
+	var read []connector.TableName
+	selected := c.firstSnapshot(d)
+	for _, t := range tables {
+		if selected(t.TableName) {
+			read = append(read, t.TableName)
+		}
+	}
+	load := source.EstimateLoad(ctx, read)
+	snapshot := fmt.Sprintf("the first snapshot reads about %d rows and %.1f MiB", load.Rows, float64(load.Bytes)/(1<<20))
+	switch {
+	case len(read) == 0:
+		snapshot = "no first snapshot"
+	case load.Unknown > 0:
+		snapshot += fmt.Sprintf(", without the tables that have no estimate (%d of %d)", load.Unknown, len(read))
+	}
+	c.infof("expected load: up to %d connections; %s", load.Connections, snapshot)
+}
+
+// firstSnapshot matches the captured tables whose existing rows a first start reads.
+func (c *checker) firstSnapshot(d *config.Destination) func(connector.TableName) bool {
+	if servesClients := c.cfg.Canal != nil || len(d.Sinks) == 0; servesClients && d.Start == config.StartSnapshot {
+		return factory.MatchTables(d.Snapshot.Tables)
+	}
+	var sinks []func(connector.TableName) bool
+	for i := range d.Sinks {
+		if s := &d.Sinks[i]; d.StartsWithSnapshot(s) || factory.Fills(s) {
+			sinks = append(sinks, factory.MatchTables(d.Snapshot.Tables, s.Tables))
+		}
+	}
+	return func(t connector.TableName) bool {
+		return slices.ContainsFunc(sinks, func(match func(connector.TableName) bool) bool { return match(t) })
+	}
+}

@@ -1,0 +1,35 @@
+package engine
+
+import (
+	"errors"
+	"strings"
+	"time"
+
+	mysqldial "github.com/binlogmq/binlogmq/internal/lib/dial/mysql"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// retryRefused retries the destinations that a refused login has stopped.
+func (e *Engine) retryRefused() {
+	for _, s := range e.supervisors() {
+		if now := s.observe(); now.phase == failed && errors.As(now.err, new(*mysqldial.Refusal)) {
+			s.retry.trigger()
+		}
+	}
+}
+
+// statusText is errcode.Text, and says when a refused login is tried again. The error itself
+// does not, because it may also end a command or the process.
+func statusText(err error) string {
+	text := errcode.Text(err)
+	refusal, paused := errors.AsType[*mysqldial.Refusal](err)
+	if !paused {
+		return text
+	}
+	next := "; the next attempt is due now"
+	if time.Now().Before(refusal.NextAttempt) {
+		next = "; the next attempt is at " + refusal.NextAttempt.UTC().Format(time.RFC3339)
+	}
+	problem, _ := errcode.Split(text)
+	return problem + next + strings.TrimPrefix(text, problem)
+}
