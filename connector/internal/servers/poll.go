@@ -77,7 +77,8 @@ func (p *poller) update(ctx context.Context) (err error) {
 	o.forgetFormerGroup(delivered.Fingerprint.Last)
 	// The status is older than the observation, so only a reset puts it after the end.
 	at, end := event.FileNumber(status.File), event.FileNumber(o.file)
-	afterEnd := end < at || end == at && o.offset < status.Offset
+	laterInFile := at == end && status.Offset > o.offset
+	afterEnd := at > end || laterInFile
 	endKnown := o.file != "" && !p.s.Hung() // MariaDB then reports only its last commit
 	if endKnown && afterEnd {
 		w.doubted.Store(true)
