@@ -3,9 +3,7 @@ package connector
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/internal/catalog"
@@ -50,11 +48,12 @@ func (a *commitAsker) withSession(ctx context.Context, f func(*source.Session) e
 	err := a.catalog.WithSession(func(s *source.Session) error {
 		defer func(usual time.Duration) { s.Timeout = usual }(s.Timeout)
 		s.Timeout = binlogLockTimeout
+		began := time.Now()
 		err := a.trust(ctx, s)
 		if err == nil {
 			err = f(s)
 		}
-		if errors.Is(err, os.ErrDeadlineExceeded) { // a new connection would only delay a failover
+		if s.TimedOut(err, began) && !source.IsCommitPending(err) { // a new connection would only delay a failover
 			s.Close()
 			silence = err
 			return nil

@@ -133,7 +133,11 @@ func (g *commitGate) proveMariaDB(ctx context.Context, start event.Position) (vi
 // proveAnonymous waits for all transactions without a GTID that are logged now, and returns where they end.
 func (g *commitGate) proveAnonymous(ctx context.Context, start event.Position) (end event.Position, err error) {
 	err = g.asker.withSession(ctx, func(s *source.Session) (err error) {
-		end.File, end.Offset, _, err = s.BinlogStatus(ctx, g.sv)
+		status := s.LoggedStatus
+		if s.Hung() {
+			status = s.BinlogStatus
+		}
+		end.File, end.Offset, _, err = status(ctx, g.sv)
 		return err
 	})
 	switch {

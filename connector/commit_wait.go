@@ -35,6 +35,7 @@ type commitWait struct {
 	since time.Time
 
 	long     bool
+	hung     bool // no other evidence can come until that ends, and questions could wait for the binlog's lock
 	reported bool
 
 	// The search for the last commit, which is repeated only after another commit.
@@ -55,8 +56,10 @@ func (w *commitWait) poll(ctx context.Context, proven func() (bool, error)) erro
 	pause := retry.Backoff{Min: 2 * time.Millisecond, Max: 250 * time.Millisecond}
 	for {
 		asked := time.Now()
-		if ok, err := proven(); ok || err != nil {
-			return err
+		if !w.hung {
+			if ok, err := proven(); ok || err != nil {
+				return err
+			}
 		}
 		if time.Since(w.since) >= longCommitWait {
 			if err := w.attend(ctx, asked); err != nil {
@@ -125,6 +128,7 @@ func (w *commitWait) announce(complete bool, asked time.Time) {
 func (w *commitWait) lookCloser(ctx context.Context, s *source.Session) (complete bool, err error) {
 	g, c := w.gate, w.gate.r.c
 	hang, err := s.Hang(ctx, w.sv)
+	w.hung = hang != nil
 	if err != nil {
 		return false, err
 	}

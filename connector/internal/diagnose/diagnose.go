@@ -227,6 +227,9 @@ func ConnectionRemedy(err error) (errcode.Code, string) {
 	if code := errcode.Of(err); code == errcode.ConfigAWSCredentials || code == errcode.ConfigSecretFile {
 		return code, "check source.aws_iam or source.password_file"
 	}
+	if source.IsCommitPending(err) {
+		return errcode.SourceCommitPending, source.CommitPendingRemedy
+	}
 	if budget.Refused(err) {
 		return errcode.SourceConnectionLimit, limitRemedy
 	}

@@ -56,6 +56,7 @@ func (c *CommitWait) committed(o Observation) Observation {
 	if c == nil || o.Server == nil {
 		return o
 	}
+	o.file = ""
 	o.offset = 0
 	if o.Server.MariaDB && !c.GTIDs.IsEmpty() { // MySQL counts a GTID only once it has committed
 		o.Executed = c.GTIDs

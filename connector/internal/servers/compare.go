@@ -92,6 +92,7 @@ type rival struct {
 	dialed  time.Time
 	seen    Observation // of the current server, at the last comparison
 	contest contest
+	errant  errantWatch
 
 	// The last search in its binlog.
 	searched       Observation
@@ -182,6 +183,7 @@ func (r *rival) compare(ctx context.Context) (err error) {
 		return err
 	}
 	current.Executed = current.Executed.Subtract(excused)
+	other.Executed = other.Executed.Subtract(r.errant.update(&current, &other))
 	v, err := r.judge(ctx, &current, &other)
 	if err != nil {
 		return err

@@ -33,7 +33,7 @@ func (l *List) Observe(ctx context.Context, s *source.Session, sv *source.Server
 	var executed string
 	o.file, o.offset, executed, err = s.BinlogStatus(ctx, o.Server)
 	switch {
-	case err != nil && !source.Denied(err):
+	case err != nil && !source.Denied(err) && !source.IsCommitPending(err):
 	case o.file != "" && sv.HasMySQLGTIDs():
 		o.Executed, err = event.ParseGTIDSet(executed)
 	default:

@@ -7,7 +7,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
-	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -88,7 +87,9 @@ func (p *poller) update(ctx context.Context) (err error) {
 	}
 	if p.polls++; p.polls%pollsPerSettingsCheck == 1 {
 		w.list.Log.Debug("source progress", "file", status.File, "offset", status.Offset, "source_file", o.file, "source_offset", o.offset, "rows", w.rows())
-		err = w.ReportUnlogged(ctx, p.s, o.Server)
+		if !p.s.Hung() { // the binlog may be locked
+			err = w.ReportUnlogged(ctx, p.s, o.Server)
+		}
 	}
 	// Listing the tables is costly, so new tables may take a while to count.
 	if filters := o.Replica.Filters(); err == nil && (filters != p.filters || time.Since(p.filtersAt) > filterCheckInterval) {
@@ -107,7 +108,7 @@ func (p *poller) reportLag(ctx context.Context, status *Report, o *Observation, 
 	listed := len(p.files) > 0 && p.files[len(p.files)-1].Name == o.file
 	if o.file != "" && status.File != o.file && !listed {
 		p.files, err = p.s.Binlogs(ctx)
-		if err != nil && errcode.Of(err) != errcode.SourceCommitPending { // the sizes matter only for the lag
+		if err != nil && !source.IsCommitPending(err) { // the sizes matter only for the lag
 			return err
 		}
 	}

@@ -30,16 +30,26 @@ func statusSpellings(sv *Server) []string {
 }
 
 // BinlogStatus returns the end of the source's binlog and, on MySQL, the transactions executed there.
-// While MariaDB's commits hang, it returns the position of a read view, because the binlog may be locked.
+// While MariaDB's commits hang, it returns the position of a read view, which needs no lock; see [Session.QueryBinlog].
 func (s *Session) BinlogStatus(ctx context.Context, sv *Server) (file string, offset uint64, executed string, err error) {
-	hang, err := s.mariaDBHang(ctx)
-	if err != nil {
+	hang, err := s.Hang(ctx, s.server)
+	switch {
+	case err != nil:
 		return "", 0, "", err
-	}
-	if hang != nil {
+	case hang == nil:
+		return s.LoggedStatus(ctx, sv)
+	case sv.MariaDB:
 		return hang.View.File, hang.View.Offset, "", nil
 	}
-	r, err := s.QuerySupported(ctx, statusSpellings(sv)...)
+	return parseStatus(s.queryIfUnlocked(ctx, statusSpellings(sv)))
+}
+
+// LoggedStatus is [Session.BinlogStatus] in one statement, for a caller that has just seen commits finish.
+func (s *Session) LoggedStatus(ctx context.Context, sv *Server) (file string, offset uint64, executed string, err error) {
+	return parseStatus(s.QuerySupported(ctx, statusSpellings(sv)...))
+}
+
+func parseStatus(r Result, err error) (file string, offset uint64, executed string, _ error) {
 	if err != nil || r.Rows() == 0 {
 		return "", 0, "", err
 	}

@@ -3,8 +3,6 @@ package source
 import (
 	"cmp"
 	"context"
-	"errors"
-	"os"
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -87,9 +85,9 @@ func (s *Session) Rows(ctx context.Context, sql string) ([][]string, error) {
 const hangTime = time.Second
 
 // Hang returns the server's state if its commits hang, because no replica acknowledges them.
-// Otherwise, and for a destination that does not wait for commits, it returns nil.
+// Otherwise, and for a destination that does not wait for commits, it returns nil. sv may be nil.
 func (s *Session) Hang(ctx context.Context, sv *Server) (*commit.Progress, error) {
-	if !sv.AwaitsCommits() || !sv.CommitsAfterReplicas() {
+	if sv == nil || !sv.AwaitsCommits() || !sv.CommitsAfterReplicas() {
 		s.waiter = waiter{}
 		return nil, nil
 	}
@@ -132,10 +130,21 @@ type waiter struct {
 	released uint64    // as in commit.Progress
 }
 
+// CommitPendingRemedy is the fix for [Session.CommitPending].
+const CommitPendingRemedy = "check its semi-synchronous replicas"
+
 // CommitPending returns the temporary error for a question that must wait for the server's commits.
 func (s *Session) CommitPending(what string) error {
-	return errcode.SourceCommitPending.Errorf("%s has not committed transactions that it has logged, so %s; "+
-		"fix: check its semi-synchronous replicas", s.Address, what)
+	return errcode.SourceCommitPending.Errorf("%s has not committed transactions that it has logged, so %s; fix: %s", s.Address, what, CommitPendingRemedy)
+}
+
+// IsCommitPending reports whether err is from [Session.CommitPending].
+func IsCommitPending(err error) bool { return errcode.Of(err) == errcode.SourceCommitPending }
+
+// TimedOut reports whether a statement that began then has failed at the session's Timeout.
+// The client library keeps only the text of that cause.
+func (s *Session) TimedOut(err error, began time.Time) bool {
+	return err != nil && ErrorCode(err) == 0 && time.Since(began) >= s.Timeout
 }
 
 // lockedTime is how long a statement waits for the binlog's lock while commits hang.
@@ -143,16 +152,21 @@ const lockedTime = 3 * time.Second
 
 // QueryBinlog is [Session.QuerySupported] for a statement that needs the binlog's lock.
 //
-// While MariaDB's commits hang, the next transaction holds that lock. A statement that waits for it cannot
-// be killed, and outlives its connection. So none follows while an earlier one waits (I11: no leftover state).
+// While commits hang, that lock may be held for as long: on MariaDB by the next transaction, and on MySQL by a
+// rotation. A statement that waits for it cannot be killed, and outlives its connection. So none follows
+// while an earlier one waits (I11: no leftover state).
 func (s *Session) QueryBinlog(ctx context.Context, spellings ...string) (Result, error) {
-	hang, err := s.mariaDBHang(ctx)
-	if err != nil {
+	hang, err := s.Hang(ctx, s.server)
+	switch {
+	case err != nil:
 		return Result{}, err
-	}
-	if hang == nil {
+	case hang == nil:
 		return s.QuerySupported(ctx, spellings...)
 	}
+	return s.queryIfUnlocked(ctx, spellings)
+}
+
+func (s *Session) queryIfUnlocked(ctx context.Context, spellings []string) (Result, error) {
 	locked := s.CommitPending("its binlog is locked")
 	earlier, err := s.Query(ctx, "SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO REGEXP '^SHOW (MASTER STATUS|BIN)' AND TIME >= 2")
 	if err != nil || earlier.Rows() > 0 {
@@ -160,8 +174,9 @@ func (s *Session) QueryBinlog(ctx context.Context, spellings ...string) (Result,
 	}
 	defer func(usual time.Duration) { s.Timeout = usual }(s.Timeout)
 	s.Timeout = lockedTime
+	began := time.Now()
 	r, err := s.QuerySupported(ctx, spellings...)
-	if errors.Is(err, os.ErrDeadlineExceeded) {
+	if s.TimedOut(err, began) {
 		s.Close() // the late answer must not be taken for that of another statement
 		return r, locked
 	}
@@ -170,19 +185,12 @@ func (s *Session) QueryBinlog(ctx context.Context, spellings ...string) (Result,
 
 // CheckBinlogLock fails if hanging commits keep the server from answering questions about its binlog.
 func (s *Session) CheckBinlogLock(ctx context.Context, sv *Server) error {
-	hang, err := s.mariaDBHang(ctx)
+	hang, err := s.Hang(ctx, sv)
 	if hang != nil {
-		_, err = s.ShowBinlogStatus(ctx, sv)
+		_, err = s.queryIfUnlocked(ctx, statusSpellings(sv))
 	}
 	if Denied(err) {
 		return nil
 	}
 	return err
-}
-
-func (s *Session) mariaDBHang(ctx context.Context) (*commit.Progress, error) {
-	if s.server == nil || !s.server.MariaDB {
-		return nil, nil
-	}
-	return s.Hang(ctx, s.server)
 }

@@ -191,6 +191,30 @@ func TestRestartDuringHangingCommit(t *testing.T) {
 	})
 }
 
+// A start on a server whose binlog is locked says why it must wait, and leaves at most one statement there.
+func TestStartWhileTheBinlogIsLocked(t *testing.T) {
+	eachFlavor(t, "", "gtids files mariadb", func(t *testing.T, f flavor) {
+		db, d := lonePrimary(t, f)
+		db.Exec("ALTER USER limited WITH MAX_USER_CONNECTIONS 8")
+		d.start()
+		d.AwaitReady()
+		d.Kill()
+		db.SemiSync(true)
+		release := hang(t, db, uncommittedRow, "INSERT INTO items VALUES (1001, 1, 'idle')", "FLUSH BINARY LOGS")
+		d.start()
+		d.awaitError("SOURCE_COMMIT_PENDING", "its binlog is locked")
+		out, _ := d.command("check")
+		if expect(t, out, "SOURCE_COMMIT_PENDING"); strings.Contains(out, "SOURCE_UNREACHABLE") {
+			t.Errorf("check blames the network:\n%s", out)
+		}
+		if blocked := db.Query("SELECT INFO FROM information_schema.PROCESSLIST WHERE USER='limited' AND INFO LIKE 'SHOW %' AND TIME > 1"); len(blocked) > 1 {
+			t.Errorf("statements pile up: %v", blocked)
+		}
+		release()
+		d.awaitEqual(db)
+	})
+}
+
 func TestCheckExplainsCommits(t *testing.T) {
 	t.Parallel()
 	db, d := lonePrimary(t, flavors["files"])

@@ -166,29 +166,48 @@ func (s *semiSyncSite) expectSurvivor() {
 	s.expectNoDrift()
 }
 
-// A running stream leaves an old primary too. The transactions that clients keep adding there
-// neither delay the move, nor count as a divergence afterward.
+// A running stream leaves an old primary too, but only for a promoted replica. The transactions that
+// clients keep adding there neither delay the move, nor count as a divergence afterward.
 func TestLeavingAHangingPrimary(t *testing.T) {
 	eachFlavor(t, "", "gtids files mariadb", func(t *testing.T, f flavor) {
-		s := newSemiSyncSite(t, f, 2*time.Millisecond, "")
-		s.cutReplica(20)
-		s.promoteReplica()
-		stop := s.write(s.replica)
-		var movedAt time.Time
-		s.Await("two contests between the servers", patience, func(r *admin.Report) bool {
-			s.load(s.primary, 1, 0)
-			time.Sleep(2 * time.Second)
-			if r.Destinations[0].Source != s.replica.Addr {
-				movedAt = time.Now()
-			}
-			return !movedAt.IsZero() && time.Since(movedAt) > 25*time.Second
-		})
-		stop()
-		s.expectSurvivor()
-		if log := s.Log(); strings.Contains(log, "diverged") || strings.Count(log, "reading the source") > 3 {
-			t.Error("the old primary has disturbed the stream")
+		for _, rotates := range []bool{false, true} {
+			t.Run(fmt.Sprint("rotates=", rotates), func(t *testing.T) {
+				t.Parallel()
+				s := newSemiSyncSite(t, f, 2*time.Millisecond, "")
+				if !s.replica.MariaDB() {
+					s.replica.Exec("FLUSH PRIVILEGES")
+				}
+				s.cutReplica(20)
+				s.Await("the report of the wait", patience, func(r *admin.Report) bool { return r.Destinations[0].CommitWait != "" })
+				if rotates { // MySQL then locks its binlog until the commits finish
+					hang(t, s.primary, "FLUSH BINARY LOGS")
+				}
+				s.replica.Exec("STOP SLAVE IO_THREAD")
+				s.expectToStayOn(s.primary)
+				s.promoteReplica()
+				stop := s.write(s.replica)
+				s.awaitSource(s.replica)
+				s.expectToStayOn(s.replica)
+				stop()
+				s.expectSurvivor()
+				if blocked := s.primary.Query("SELECT INFO FROM information_schema.PROCESSLIST WHERE USER='limited' AND TIME > 10 AND INFO IS NOT NULL"); len(blocked) > 2 {
+					t.Errorf("statements pile up on the old primary: %v", blocked)
+				}
+			})
 		}
 	})
+}
+
+// expectToStayOn outlasts a contest between the servers, while clients keep writing to the old primary.
+func (s *semiSyncSite) expectToStayOn(db *testenv.Server) {
+	s.t.Helper()
+	for range 11 {
+		s.load(s.primary, 1, 0)
+		time.Sleep(2 * time.Second)
+		if r := s.report(); r.Destinations[0].Source != db.Addr || !r.Healthy() {
+			s.t.Fatalf("the stream is on %s instead of %s: %s", r.Destinations[0].Source, db.Addr, r.Destinations[0].Error)
+		}
+	}
 }
 
 // TestSemiSyncFailover can fail: without the wait, the topic gets rows that no server keeps.
