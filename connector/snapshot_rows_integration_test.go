@@ -153,7 +153,12 @@ func (u *rowSuite) each(r *snapshot.Reader, more string, f func([]mysql.FieldVal
 	u.t.Helper()
 	n := 0
 	q := "SELECT " + strings.Join(r.Select(), ",") + " FROM " + r.From() + more
-	err := u.s.Conn.ExecuteSelectStreaming(q, new(mysql.Result), func(row []mysql.FieldValue) error {
+	release, err := u.s.Reserve(u.t.Context())
+	if err != nil {
+		u.t.Fatal(err)
+	}
+	defer release()
+	err = u.s.Conn.ExecuteSelectStreaming(q, new(mysql.Result), func(row []mysql.FieldValue) error {
 		n++
 		f(row)
 		return nil
