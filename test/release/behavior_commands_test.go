@@ -152,7 +152,16 @@ var (
 
 	// transientField matches measurements that are present only at times.
 	transientField = regexp.MustCompile(`\.(rows_per_second|read_up_to|repaired_up_to|busiest_tables|retention)$`)
+
+	// addedRemark matches the informational findings that check has gained since a release.
+	// They extend its output as a new field does, but would shift the findings after them.
+	addedRemark = regexp.MustCompile(`^the server does not wait for semi-synchronous replicas`)
 )
+
+func isAddedRemark(finding any) bool {
+	fields := members(finding)
+	return fields["severity"] == "info" && addedRemark.MatchString(fmt.Sprint(fields["message"]))
+}
 
 // stableJSON removes what differs between two runs of one binary.
 func stableJSON(path string, value any) any {
@@ -169,6 +178,9 @@ func stableJSON(path string, value any) any {
 			}
 		}
 	case []any:
+		if path == ".findings" {
+			value = slices.DeleteFunc(value, isAddedRemark)
+		}
 		for i, item := range value {
 			value[i] = stableJSON(path, item)
 		}
@@ -178,6 +190,7 @@ func stableJSON(path string, value any) any {
 		if strings.HasSuffix(path, ".examples") { // their order is random
 			slices.SortFunc(value, func(a, b any) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 		}
+		return value
 	case string:
 		if proseField.MatchString(path) {
 			return "(text)" + errorCode.FindString(value)
