@@ -52,6 +52,6 @@ func (s *Server) Acknowledge(primary *Server, addr string) {
 	s.installSemiSync("slave")
 	s.Exec(s.inDialect("SET GLOBAL read_only=ON, GLOBAL rpl_semi_sync_slave_enabled=ON"))
 	s.Exec(s.inDialect(fmt.Sprintf("CHANGE MASTER TO MASTER_HOST='%s', MASTER_PORT=%s, MASTER_USER='repl', MASTER_PASSWORD='repl', %s", host, port, from)))
+	primary.SemiSync(true) // a replica that connects before this can stay asynchronous
 	s.Exec(s.inDialect("START SLAVE"))
-	primary.SemiSync(true)
 }
