@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -154,6 +155,7 @@ func TestDelayedLoginsTakeTurnsAndSucceed(t *testing.T) {
 			t.Errorf("a caller has waited %v for the probe: %v", time.Since(began), err)
 		}
 		time.Sleep(m.delay)
+		synctest.Wait() // the probe has read the old answer
 
 		m.answer = nil
 		corrected := alice
