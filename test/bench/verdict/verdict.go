@@ -7,10 +7,19 @@ import (
 	"testing"
 )
 
-// The last release, which the benchmarks compare with.
+// The last release, which the benchmarks compare with. These are variables because the value of
+// an exported constant must never change.
+var (
+	Baseline        = "787a52b4"
+	BaselineVersion = "0.8"
+)
+
+// The baseline of release 0.8.
+//
+// Deprecated: Use Baseline and BaselineVersion.
 const (
-	Release        = "787a52b4"
-	ReleaseVersion = "0.8"
+	Release        = "85b61ea0"
+	ReleaseVersion = "0.7"
 )
 
 // Noise is the factor by which two measurements of the same binary may differ.
@@ -28,7 +37,7 @@ const (
 func NoRegression(t testing.TB, name string, ratio float64, noise Noise) {
 	t.Helper()
 	if ratio > float64(noise) {
-		t.Errorf("regression: %s costs %.3g times as much as in %s; the limit is %v", name, ratio, ReleaseVersion, noise)
+		t.Errorf("regression: %s costs %.3g times as much as in %s; the limit is %v", name, ratio, BaselineVersion, noise)
 	}
 }
 

@@ -96,9 +96,9 @@ func (j *Job) confirmed(t *testing.T) (n int) {
 
 // ReleasedBinary returns the path of the last release, which it builds on first use.
 func ReleasedBinary(t *testing.T) string {
-	path := filepath.Join(testenv.Root(), "bin", "binlogmq-"+verdict.Release)
+	path := filepath.Join(testenv.Root(), "bin", "binlogmq-"+verdict.Baseline)
 	if _, err := os.Stat(path); err != nil {
-		Output(t, "bash", "-ec", `git archive "$0" | tar -xC "$1"; CGO_ENABLED=0 go build -C "$1" -ldflags '-s -w' -o "$2" ./cmd/binlogmq`, verdict.Release, t.TempDir(), path)
+		Output(t, "bash", "-ec", `git archive "$0" | tar -xC "$1"; CGO_ENABLED=0 go build -C "$1" -ldflags '-s -w' -o "$2" ./cmd/binlogmq`, verdict.Baseline, t.TempDir(), path)
 	}
 	return path
 }
