@@ -63,7 +63,7 @@ func (m medians) of(name string) float64 {
 // benchAudit measures full comparisons of a million rows under updates, alternating with the last release.
 func benchAudit(t *testing.T) {
 	rows := benchSetting(t, "BINLOGMQ_BENCH_ROWS", 1_000_000)
-	_, release := testenv.Release(t, verdict.Release)
+	_, release := testenv.Release(t, verdict.Baseline)
 	ratios := medians{}
 	for round := range benchSetting(t, "BINLOGMQ_BENCH_ROUNDS", 3) {
 		t.Run(fmt.Sprint("round", round+1), func(t *testing.T) {
@@ -115,7 +115,7 @@ func benchLargeAudit(t *testing.T) {
 // benchWideAudit compares the cost of a new column in tables of 300 and 30 columns.
 func benchWideAudit(t *testing.T) {
 	rows := benchSetting(t, "BINLOGMQ_BENCH_ROWS", 1_000_000) / 250
-	_, release := testenv.Release(t, verdict.Release)
+	_, release := testenv.Release(t, verdict.Baseline)
 	ratios := medians{}
 	for round := range benchSetting(t, "BINLOGMQ_BENCH_ROUNDS", 3) {
 		t.Run(fmt.Sprint("round", round+1), func(t *testing.T) {

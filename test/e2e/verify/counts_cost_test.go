@@ -35,7 +35,7 @@ func countBoth(t *testing.T, scenario, kind string, count func(*countedMirror)) 
 				m := newCountedMirror(t, testenv.NewMySQL(t, kind))
 				m.figure = figuresOf(scenario + "." + version)
 				if version == "release" {
-					_, binary := testenv.Release(t, verdict.Release)
+					_, binary := testenv.Release(t, verdict.Baseline)
 					t.Setenv("BINLOGMQ_TEST_BINARY", binary)
 					m.unlimited = true
 				}

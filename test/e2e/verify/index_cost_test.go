@@ -25,7 +25,7 @@ func (p *pipeline) inModes(run func(mode, binary string)) {
 		}
 		binary := process.Binary(p.t)
 		if mode == "release" {
-			_, binary = testenv.Release(p.t, verdict.Release)
+			_, binary = testenv.Release(p.t, verdict.Baseline)
 		}
 		p.meta = fmt.Sprintf("file: {directory: %q}", p.t.TempDir())
 		run(mode, binary)
