@@ -176,8 +176,7 @@ func (d *Diagnoser) DialFailed(err error) error {
 	return errcode.Of(classified).Wrap(err)
 }
 
-const limitRemedy = "raise the account's MAX_USER_CONNECTIONS, or the server's max_user_connections or max_connections, to what binlogmq check shows; " +
-	"after a network failure, old sessions count too, until they end about a minute later"
+const limitRemedy = "raise MAX_USER_CONNECTIONS (account or server) or max_connections to what binlogmq check shows; old sessions count for about a minute"
 
 // classifyDumpError handles error 1236, whose causes differ only in the message.
 func (d *Diagnoser) classifyDumpError(err error, message string) error {
