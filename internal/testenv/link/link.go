@@ -165,6 +165,10 @@ const (
 	maxChunks = 64
 )
 
+// socketBuffer replaces the kernel's tuning, which can grow a buffer to 32 MiB. A result
+// of that size would then leave the server although the client does not read it.
+const socketBuffer = 1 << 20
+
 type chunk struct {
 	data []byte
 	due  time.Time
@@ -197,6 +201,8 @@ func (l *Link) connect(client net.Conn, address string) *connection {
 		client.Close()
 		return nil
 	}
+	_ = server.(*net.TCPConn).SetReadBuffer(socketBuffer)
+	_ = client.(*net.TCPConn).SetWriteBuffer(socketBuffer)
 	c := &connection{link: l, client: client, server: server, inFlight: make(chan chunk, maxChunks), closed: make(chan struct{})}
 	c.close = sync.OnceFunc(func() {
 		close(c.closed)
