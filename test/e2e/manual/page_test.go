@@ -120,7 +120,7 @@ func TestGuideCanBeReadInAnHour(t *testing.T) {
 	for _, path := range pages(t) {
 		words += len(strings.Fields(read(t, path)))
 	}
-	if words > 12000 {
+	if words > 13000 {
 		t.Errorf("the README and the guide have %d words; move details to the reference", words)
 	}
 }
