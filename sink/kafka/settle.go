@@ -67,6 +67,16 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 	return false, err
 }
 
+// acknowledged completes the messages of a batch that the broker has stored. In transactional
+// delivery, they must first be committed. The caller must not hold mu.
+func (ses *session) acknowledged(bt *batch) {
+	if ses.txn != nil {
+		ses.txn.holdUntilCommit(bt)
+		return
+	}
+	ses.done(bt.entries, nil)
+}
+
 func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 	err := fmt.Errorf("kafka: topic %s partition %d: %w", bt.l.t.name, bt.l.partition, &Error{Code: a.Code, Message: string(a.Message)})
 	switch a.Code {

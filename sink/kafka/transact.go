@@ -250,13 +250,10 @@ func (t *transactor) record(m mark) {
 	notify(t.wake)
 }
 
-// acknowledged takes a batch that the broker has stored: the commit makes it done.
-func (ses *session) acknowledged(bt *batch) {
-	t := ses.txn
-	if t == nil {
-		ses.done(bt.entries, nil)
-		return
-	}
+// holdUntilCommit keeps the messages of a stored batch, which the commit completes.
+// If the session has ended, no commit will come, so it fails them.
+func (t *transactor) holdUntilCommit(bt *batch) {
+	ses := t.ses
 	ses.mu.Lock()
 	ended := ses.err
 	if ended == nil {
