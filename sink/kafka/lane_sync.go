@@ -243,9 +243,6 @@ func (l *lane) search(log wire.LogReader, end int64) error {
 	ses.mu.Unlock()
 
 	v, err := q.run(log)
-	if o.without == searching {
-		v = verdict{count: q.count, offset: end}
-	}
 	var recreated, relocated bool
 	if err == nil && o.Topics.Recreate && q.count < q.limit && (v.outcome != found || v.count == q.count) {
 		var last verdict
@@ -305,9 +302,6 @@ func (l *lane) apply(v verdict, end int64, searchErr error) ([]wire.Entry, error
 	}
 	if v.count > before {
 		l.seq.since = time.Time{}
-	}
-	if o.without == fixedNumbering {
-		l.number = l.seq.stored
 	}
 	if err := l.verify(); err != nil {
 		return nil, err

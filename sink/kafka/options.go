@@ -100,7 +100,6 @@ type Options struct {
 	Owner func() error
 
 	// Only tests set the remaining fields.
-	without       guard         // disables a safeguard
 	pipelineBytes int64         // queued for a leader before a request is pipelined
 	slowAfter     time.Duration // until an unanswered request triggers a leader lookup
 	disagreeAfter time.Duration // until a sequence disagreement stops the sink
@@ -109,15 +108,6 @@ type Options struct {
 	idleAfter     time.Duration // minimum time without a send before a partition is idle
 	probeEvery    time.Duration // between checks that the cluster is reachable
 }
-
-type guard uint8
-
-const (
-	nothing        guard = iota
-	searching            // a lane resumes from the cursor, regardless of the partition's contents
-	fixedNumbering       // the next sequence the broker wants goes to whatever message comes next
-	skipping             // what the cursor record covers is published again
-)
 
 // SASL authenticates the connections.
 type SASL struct {

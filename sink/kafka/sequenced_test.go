@@ -30,7 +30,8 @@ type saved struct {
 
 // replays publishes messages 0..total-1 through many sinks, each of which ends at some instant and is followed by one
 // that begins at an older cursor. between is called with no sink there.
-func replays(t *testing.T, o Options, topic string, parts int32, total int, seed uint64, between func(*rand.Rand)) error {
+// With storeFirst, each sink ends only after a message is done, so that the next sink is likely to replay a stored one.
+func replays(t *testing.T, o Options, topic string, parts int32, total int, seed uint64, storeFirst bool, between func(*rand.Rand)) error {
 	rnd := rand.New(rand.NewPCG(1, seed))
 	ctx := ctxFor(t, patience)
 	cursors := []saved{{}}
@@ -59,7 +60,7 @@ func replays(t *testing.T, o Options, topic string, parts int32, total int, seed
 				return err
 			}
 		}
-		for o.without != 0 && next > from.at && ctx.Err() == nil { // stored messages cause the fault in the next run
+		for storeFirst && next > from.at && ctx.Err() == nil {
 			if ok, errs := f.count(); ok > 0 || len(errs) > 0 {
 				break
 			}
@@ -117,7 +118,7 @@ func TestReplaysStoreOnce(t *testing.T) {
 				o := o
 				o.Brokers, o.BatchBytes, o.RequestBytes = cl.ListenAddrs(), 2000, 4000
 				total := testenv.ByTier(2000, 8000)
-				if err := replays(t, o, "shop", 6, total, uint64(every)+uint64(o.RequestsInFlight), func(rnd *rand.Rand) {
+				if err := replays(t, o, "shop", 6, total, uint64(every)+uint64(o.RequestsInFlight), false, func(rnd *rand.Rand) {
 					if rnd.IntN(2) == 0 {
 						cl.ShufflePartitionLeaders()
 					}
@@ -162,34 +163,16 @@ func TestAReplayInPiecesStoresOnce(t *testing.T) {
 	verify(t, stored(t, cl, "shop", 2), 130)
 }
 
-// Each guard matters: without it messages are duplicated or lost, or the sink stops.
+// I7: replays of stored messages neither duplicate nor lose any. The mutants in tools/mutation
+// show that this needs the search of the partition, and a fixed number for each message.
 func TestGuardsMatter(t *testing.T) {
-	run := func(t *testing.T, o Options) (wrong bool, err error) {
-		cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
-		o.Brokers, o.BatchBytes = cl.ListenAddrs(), 2000
-		if o.without != 0 {
-			o.disagreeAfter = 100 * time.Millisecond
-		}
-		const total = 3000
-		err = replays(t, o, "shop", 2, total, 5, nil)
-		seen := map[string]int{}
-		for _, r := range stored(t, cl, "shop", 2) {
-			seen[string(r.Value)]++
-		}
-		for _, n := range seen {
-			wrong = wrong || n > 1
-		}
-		return wrong || len(seen) != total, err
+	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
+	const total = 3000
+	o := Options{Brokers: cl.ListenAddrs(), BatchBytes: 2000}
+	if err := replays(t, o, "shop", 2, total, 5, true, nil); err != nil {
+		t.Fatal(err)
 	}
-	if wrong, err := run(t, Options{}); wrong || err != nil {
-		t.Fatalf("with all guards: wrong %t, %v", wrong, err)
-	}
-	if wrong, err := run(t, Options{without: searching}); !wrong && err == nil {
-		t.Error("without searching nothing goes wrong")
-	}
-	if wrong, err := run(t, Options{without: fixedNumbering}); !wrong && err == nil {
-		t.Error("without fixed numbering nothing goes wrong")
-	}
+	verify(t, stored(t, cl, "shop", 2), total)
 
 	// A state that is not saved with its cursor is found out by the header seq, and does harm without it.
 	for _, headers := range []bool{true, false} {
@@ -470,7 +453,7 @@ func TestOthersWriteToo(t *testing.T) {
 	}
 	defer other.Close()
 	const total = 3000
-	if err := replays(t, Options{Brokers: cl.ListenAddrs(), BatchBytes: 2000}, "shop", 2, total, 7, func(rnd *rand.Rand) {
+	if err := replays(t, Options{Brokers: cl.ListenAddrs(), BatchBytes: 2000}, "shop", 2, total, 7, false, func(rnd *rand.Rand) {
 		for range rnd.IntN(4) {
 			if err := other.ProduceSync(ctxFor(t, patience), &kgo.Record{Topic: "shop", Partition: int32(rnd.IntN(2)), Value: []byte("other")}).FirstErr(); err != nil {
 				t.Fatal(err)

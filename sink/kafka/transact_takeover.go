@@ -53,9 +53,6 @@ func (ses *session) takeOver() error {
 	if resume.less(highest) {
 		return s.cursorBehind(resume, highest)
 	}
-	if s.o.without == skipping {
-		resume = mark{}
-	}
 	topic, err := s.topics.get(ses.ctx, s.o.cursorTopic())
 	if err != nil {
 		return err

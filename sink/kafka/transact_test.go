@@ -199,22 +199,21 @@ func (r *replayer) session(ctx context.Context, s *Sink, rnd *rand.Rand, all []s
 	return acked, err
 }
 
-// Without skipping what the cursor record covers, messages are duplicated.
+// I7: a replay skips the messages that the cursor record covers. A mutant in tools/mutation
+// shows that they would be duplicated otherwise.
 func TestTransactionalGuardMatters(t *testing.T) {
-	for without, want := range map[guard]int{nothing: 20, skipping: 30} {
-		cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
-		o := Options{Brokers: cl.ListenAddrs(), CommitInterval: -1, without: without}
-		s := newTransactional(t, o, nil, sink.Same)
-		state := s.AppendState(nil)
-		if err := firstError(t, s, "shop", 1, 0, 10); err != nil {
-			t.Fatal(err)
-		}
-		if err := firstError(t, newTransactional(t, o, state, sink.Same), "shop", 1, 0, 20); err != nil {
-			t.Fatal(err)
-		}
-		if n := len(committed(t, cl.ListenAddrs(), "shop", 1)); n != want {
-			t.Errorf("guard %d: %d messages visible, want %d", without, n, want)
-		}
+	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
+	o := Options{Brokers: cl.ListenAddrs(), CommitInterval: -1}
+	s := newTransactional(t, o, nil, sink.Same)
+	state := s.AppendState(nil)
+	if err := firstError(t, s, "shop", 1, 0, 10); err != nil {
+		t.Fatal(err)
+	}
+	if err := firstError(t, newTransactional(t, o, state, sink.Same), "shop", 1, 0, 20); err != nil {
+		t.Fatal(err)
+	}
+	if n := len(committed(t, cl.ListenAddrs(), "shop", 1)); n != 20 {
+		t.Errorf("%d messages are visible, want 20", n)
 	}
 }
 
