@@ -13,5 +13,6 @@
 // explanations. Links in all these sources are relative to docs/reference.
 //
 // The tests fail if a generated file is stale, or if any file in the repository
-// refers to a page or heading that does not exist.
+// refers to a page or heading that does not exist. They also check the functions
+// that docs/internals/architecture.md names in "The path of a row".
 package main
