@@ -23,6 +23,9 @@ var actions = map[string]func(*reader){
 	"pay an order": payOrder,
 	"copy ca.pem":  func(r *reader) { r.save("ca.pem", read(r.t, r.db.CAFile())) },
 
+	"stop, and forget the first run": forgetFirstRun,
+	"prepare crm on its own server":  prepareOtherSource,
+
 	"create crm.leads":         createLeads,
 	"expect a repeated change": func(r *reader) { r.awaitOrders(2, `"old":{"total":19.90}`) },
 	"cascade":                  cascade,
@@ -51,6 +54,26 @@ var actions = map[string]func(*reader){
 func startOver(r *reader) {
 	r.stop()
 	r.dir = r.t.TempDir()
+}
+
+// forgetFirstRun leaves a destination without state, whose sink has new topics.
+func forgetFirstRun(r *reader) {
+	r.stop()
+	r.enter(command{line: "binlogmq retire --yes"}, 0)
+	r.configure("# in the sink\ntopic: again.{schema}.{table}")
+}
+
+func prepareOtherSource(r *reader) {
+	for _, statement := range []string{
+		"CREATE DATABASE crm",
+		"CREATE TABLE crm.leads (id INT PRIMARY KEY, name TEXT)",
+		"INSERT INTO crm.leads VALUES (1, 'Cleo')",
+		"CREATE USER binlogmq IDENTIFIED BY 'change-me'",
+		"GRANT REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO binlogmq",
+		"GRANT SELECT ON crm.* TO binlogmq",
+	} {
+		r.other.Exec(r.actual.Replace(statement))
+	}
 }
 
 func payOrder(r *reader) { r.sql("UPDATE shop.orders SET status = 'paid' WHERE id = 1") }

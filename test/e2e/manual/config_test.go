@@ -42,9 +42,17 @@ func (r *reader) configure(block string) { r.save("config.yaml", r.edited(block)
 
 // edited returns the configuration with the keys of a YAML block. It must be valid.
 func (r *reader) edited(block string) string {
-	file, keys := r.decode(r.configText()), r.decode(r.actual.Replace(block))
+	file := r.decode(r.configText())
 	destination := file["destinations"].([]any)[0].(section)
+	var content any
+	must(r.t, yaml.Unmarshal([]byte(r.actual.Replace(block)), &content))
+	keys, _ := content.(section)
+	items, _ := content.([]any)
 	switch place, _, _ := strings.Cut(block, "\n"); place {
+	case "# at the end of the destinations":
+		file["destinations"] = append(file["destinations"].([]any), items...)
+	case "# at the end of the sinks":
+		destination["sinks"] = append(destination["sinks"].([]any), items...)
 	case "# at the top level":
 		maps.Copy(file, keys)
 	case "# in the destination":

@@ -6,7 +6,8 @@
 //	         numbers and spacing may differ, and "..." stands for any text.
 //	sql      The statements run as the administrator.
 //	yaml     The keys replace those of config.yaml, at the place that the first line
-//	         names. After "# config.yaml", the file must already have them.
+//	         names, and list items are appended there. After "# config.yaml", the file
+//	         must already have the keys.
 //	json     Each running tail or consumer must print this message.
 //	go       The code must be the example program, which is compiled.
 //	text     A diagram.

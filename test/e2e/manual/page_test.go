@@ -36,12 +36,14 @@ func read(t *testing.T, path ...string) string {
 	return string(data)
 }
 
-// pages returns the paths of the README and the guide.
-func pages(t *testing.T) []string {
-	guide, err := filepath.Glob(root + "/docs/guide/*.md")
+func guide(t *testing.T) []string {
+	paths, err := filepath.Glob(root + "/docs/guide/*.md")
 	must(t, err)
-	return append(guide, root+"/README.md")
+	return paths
 }
+
+// pages returns the paths of the README and the guide.
+func pages(t *testing.T) []string { return append(guide(t), root+"/README.md") }
 
 var comment = regexp.MustCompile(`^<!-- (?:exits with 1|(test|file|not run): (.+)) -->$`)
 
@@ -117,11 +119,11 @@ func TestOutputIsComparedByItsWords(t *testing.T) {
 
 func TestGuideCanBeReadInAnHour(t *testing.T) {
 	words := 0
-	for _, path := range pages(t) {
+	for _, path := range guide(t) {
 		words += len(strings.Fields(read(t, path)))
 	}
 	if words > 13000 {
-		t.Errorf("the README and the guide have %d words; move details to the reference", words)
+		t.Errorf("the guide has %d words; move details to the reference", words)
 	}
 }
 

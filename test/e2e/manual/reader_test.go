@@ -40,6 +40,7 @@ var plans = map[string]struct {
 	"mirrors":         {after: running, equal: true},
 	"consuming":       {after: configured, equal: true},
 	"operating":       {after: running, recipes: true, equal: true, quick: true},
+	"growing":         {after: running, recipes: true, equal: true},
 	"cluster":         {after: configured, equal: true},
 	"runbook":         {after: running, recipes: true, equal: true},
 	"migrating":       {after: account},
@@ -78,7 +79,8 @@ func TestPages(t *testing.T) {
 type reader struct {
 	t     *testing.T
 	db    *testenv.Server
-	admin string // replaces the address that init or migrate chooses
+	other *testenv.Server // the second source, if the page has one
+	admin string          // replaces the address that init or migrate chooses
 
 	// The page's names and addresses are replaced with the test's, and restored in output.
 	actual, shown *strings.Replacer
@@ -108,6 +110,7 @@ func newReader(t *testing.T, page string) *reader {
 		"/srv/cdc", r.dir,
 		"/opt/cdc", base + "/new",
 		"shop", "shop" + suffix, // the brokers are shared
+		"search.", "search" + suffix + ".",
 		"crm", "crm" + suffix,
 		"127.0.0.1:3306", r.db.Addr,
 		`"3306"`, `"` + port + `"`,
@@ -115,6 +118,10 @@ func newReader(t *testing.T, page string) *reader {
 		"127.0.0.1:25249", r.admin,
 		"127.0.0.1:25250", process.FreeAddress(t),
 		"127.0.0.1:11111", process.FreeAddress(t),
+	}
+	if address := "crm-db.example.com:3306"; strings.Contains(page, address) {
+		r.other = testenv.NewMySQL(t, "mysql")
+		pairs = append([]string{address, r.other.Addr}, pairs...) // before "crm", which it begins with
 	}
 	if address := "new-kafka.example.com:9092"; strings.Contains(page, address) {
 		pairs = append(pairs, address, testenv.NewKafka(t, 1).Bootstrap[0])
