@@ -24,6 +24,7 @@ func TestPeers(t *testing.T) {
 	t.Run("snapshot", s.snapshot)
 	t.Run("tables", s.tables)
 	t.Run("steady", s.steady)
+	t.Run("steady_200", s.steadyOn200Partitions)
 	t.Run("steady_pulsar", steadyOnPulsar)
 }
 
@@ -96,6 +97,22 @@ func (s scenarios) steady(t *testing.T) {
 	c.Add("maxwell", s.stream(maxwell, source).Steady(20*time.Second))
 	c.Add("binlogmq", s.stream(binlogmq, source).Steady(2*time.Second))
 	c.Add("release", s.stream(released, source).Steady(2*time.Second))
+	c.Compare(t)
+}
+
+// steadyOn200Partitions gives nearly every row a batch of its own, as many tables would.
+func (s scenarios) steadyOn200Partitions(t *testing.T) {
+	source := rig.Load(t, rig.WithGTIDs, rig.Mixed, 0)
+	job := func(p rig.Program) rig.Job {
+		j := s.stream(p, source)
+		j.Partitions = 200
+		return j
+	}
+	lingering := rig.Binlogmq{Kafka: "compression: " + compression, Linger: "50ms"}
+	var c rig.Scenario
+	c.Add("maxwell", job(maxwell).Steady(20*time.Second))
+	c.Add("binlogmq", job(binlogmq).Steady(2*time.Second))
+	c.Add("linger", job(lingering.Command).Steady(2*time.Second))
 	c.Compare(t)
 }
 

@@ -30,6 +30,7 @@ var measures = []measure{
 	{"Single-row transactions, CPU: binlogmq / " + verdict.BaselineVersion, "single", rig.CPU, "binlogmq", "release"},
 	{"2,000 rows/s, CPU: Maxwell / binlogmq", "steady", rig.CPU, "maxwell", "binlogmq"},
 	{"2,000 rows/s, CPU with the broker's: binlogmq / Maxwell", "steady", rig.TotalCPU, "binlogmq", "maxwell"},
+	{"2,000 rows/s to 200 partitions, CPU with the broker's: binlogmq / Maxwell", "steady_200", rig.TotalCPU, "binlogmq", "maxwell"},
 	{"2,000 rows/s, CPU: binlogmq / " + verdict.BaselineVersion, "steady", rig.CPU, "binlogmq", "release"},
 	{"2,000 rows/s to Pulsar, CPU with the broker's: binlogmq / " + verdict.BaselineVersion, "steady_pulsar", rig.TotalCPU, "binlogmq", "release"},
 	{"2,000 rows/s, median latency in ms: binlogmq / " + verdict.BaselineVersion, "steady", rig.P50, "binlogmq", "release"},
@@ -58,7 +59,7 @@ func TestReport(t *testing.T) {
 // costs lists what each program costs the whole system.
 func costs(t *testing.T) string {
 	table := "| Scenario | Program | Its CPU | The broker's CPU | Both | Stored bytes per row |\n|---|---|---|---|---|---|\n"
-	for _, scenario := range []string{"backlog", "single", "snapshot", "steady", "steady_pulsar"} {
+	for _, scenario := range []string{"backlog", "single", "snapshot", "steady", "steady_200", "steady_pulsar"} {
 		results := rig.Saved(t, scenario)
 		for _, mode := range slices.Sorted(maps.Keys(results)) {
 			if results.Median(mode, rig.BrokerCPU) == 0 {
