@@ -45,7 +45,8 @@ func (d *definitions) before(x *version) *event.Definition {
 	n := x.name()
 	list := d.lists[n]
 	for i := slices.Index(list, x) - 1; i >= 0; i-- {
-		if !list[i].Looked { // what was looked up between is no newer
+		// Skip looked-up versions, because they are no newer than the DDL before them.
+		if !list[i].Looked {
 			return definition(list[i].Def)
 		}
 	}

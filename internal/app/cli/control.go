@@ -37,7 +37,7 @@ func (a *app) onProcess(cmd *cobra.Command, run func(context.Context, *operator.
 			fmt.Fprintf(a.errs, "warning: the configuration is invalid, so only its section admin is used:\n%v\n", invalid)
 		case o.AnyProcess:
 		case needsOnlyAdmin && errcode.Of(invalid) != errcode.ConfigUnreadable:
-			return configError{fmt.Errorf("%w\nadmin.listen does not lead to a process that runs this file; if one is running, pass only its address, with --admin", invalid)}
+			return configError{fmt.Errorf("%w\nno process with this configuration answers at admin.listen; if one is running, pass only its address, with --admin", invalid)}
 		default:
 			return configError{invalid}
 		}
