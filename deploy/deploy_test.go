@@ -116,3 +116,28 @@ func TestShippedConfigurationsWaitForRecovery(t *testing.T) {
 		}
 	}
 }
+
+// The deployment test runs the commands in the Compose file's header.
+func TestReadmeShowsComposesOwnCommands(t *testing.T) {
+	readme, err := os.ReadFile("../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	compose, err := os.ReadFile("../docker-compose.yml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands := 0
+	for line := range strings.Lines(string(readme)) {
+		if !strings.HasPrefix(line, "docker compose ") {
+			continue
+		}
+		commands++
+		if !strings.Contains(string(compose), "#   "+line) {
+			t.Errorf("the header of docker-compose.yml lacks %s", line)
+		}
+	}
+	if commands == 0 {
+		t.Error("the README has no Compose command")
+	}
+}
