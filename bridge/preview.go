@@ -28,6 +28,7 @@ type Layout struct {
 	Filtered       bool       // a condition selects rows
 	Skipped        []event.Op // operations that filters drop
 	SkipsSnapshots bool
+	KeyHidden      bool // an inherited rule makes it a table without a key
 }
 
 // NewPreviewer returns what [Bridge.Preview] and [Bridge.Layout] use, for

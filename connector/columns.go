@@ -19,6 +19,7 @@ type ColumnSelector interface {
 
 	// Removed reports which columns of a covered table are removed. That includes
 	// all without a name. The names of up to unreadable columns are unknown.
+	// A table that loses a key column has no key.
 	Removed(t *event.Table, unreadable int) ([]bool, error)
 
 	// CheckRenames returns an error if a statement would expose a removed column.
@@ -48,7 +49,7 @@ const (
 
 // narrower removes columns from the events of one reader.
 type narrower struct {
-	tables    map[*event.Table]*event.Table // with the removed columns Hidden; nil if there are none
+	tables    map[*event.Table]*event.Table // with the removed columns Hidden, or for blankRows; nil if there are none
 	size      int
 	scratch   []byte
 	bitmaps   []byte
@@ -92,6 +93,10 @@ func (n *narrower) rows(c *Connector, e *event.Event) (err error) {
 	if marked == nil {
 		return nil
 	}
+	if marked.Shown() == marked {
+		blankRows(e, marked)
+		return nil
+	}
 	raw := e.Raw
 	if e.Snapshot() != nil || len(raw) > maxScratch { // readers share the rows of a chunk
 		_, err = marked.StripEvent(make([]byte, 0, len(raw)+len(e.Images.Before)+len(e.Images.After)), e)
@@ -103,6 +108,26 @@ func (n *narrower) rows(c *Connector, e *event.Event) (err error) {
 	e.Raw = raw[:copy(raw, e.Raw)]
 	e.Images = event.Images{Before: n.keep(e.Images.Before), After: n.keep(e.Images.After)}
 	return nil
+}
+
+// blankRows serves a table whose columns are all removed. A row needs a column, so t has
+// one, which gets empty strings.
+func blankRows(e *event.Event, t *event.Table) {
+	const imageBytes = 2 // the NULL bitmap and the length
+	e.Table = t
+	e.Partial = false
+	e.Raw = nil
+	for _, bitmap := range []*[]byte{&e.Images.Before, &e.Images.After} {
+		if *bitmap != nil {
+			*bitmap = t.AllColumns()
+			e.Raw = append(e.Raw, make([]byte, imageBytes*int(e.Rows))...)
+		}
+	}
+}
+
+// removesKey reports whether a key column is among the removed ones. The rest of the key identifies no row.
+func removesKey(t *event.Table, removed []bool) bool {
+	return slices.ContainsFunc(slices.Concat(t.Key, t.UniqueKey), func(i int) bool { return removed[i] && t.Columns[i].Name != "" })
 }
 
 // keep returns a lasting copy of a bitmap.
@@ -144,6 +169,14 @@ func (n *narrower) mark(c *Connector, e *event.Event) (*event.Table, error) {
 	marked.Columns = slices.Clone(t.Columns)
 	for i := range removed {
 		marked.Columns[i].Hidden = removed[i]
+	}
+	if removesKey(t, removed) {
+		marked.Key = nil
+		marked.UniqueKey = nil
+	}
+	if !slices.Contains(removed, false) {
+		marked.Columns = []event.Column{{Name: t.Columns[0].Name, Type: event.TypeVarchar, Meta: 4, Charset: "utf8mb4"}}
+		marked.RowEnd = 0
 	}
 	return &marked, marked.Compile()
 }
@@ -191,9 +224,19 @@ func (defs *definitions) capturedColumns(sv *source.Server, n ddl.Name, def *ddl
 	if err != nil {
 		return nil, columnRuleStop(defs.diag, t, err)
 	}
+	if !slices.Contains(removed, false) {
+		return nil, defs.diag.Fatal(errcode.SourceColumnRule, "inherited rules remove all columns of table "+n.String(), "exclude the table, or set inherit: false for it", nil)
+	}
 	captured := *def
 	captured.Columns = nil
+	keyless := removesKey(t, removed)
+	if keyless {
+		captured.Keys = &ddl.Keys{}
+	}
 	for i, k := range def.Columns {
+		if keyless {
+			k.Key = 0
+		}
 		if !removed[i] {
 			captured.Columns = append(captured.Columns, k)
 		} else if k.RowEnd && !defs.opt.AllVersions {

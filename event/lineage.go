@@ -14,6 +14,7 @@ type Alias struct {
 
 	Added   bool // the column was added later, so only the table had this name
 	Dropped bool // a table in between was dropped, so only a dump can have carried the data
+	Guessed bool // a table in between counts as a copy only because of its columns
 }
 
 // Aliases calls t.Lineage, if there is one.

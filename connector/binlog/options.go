@@ -46,13 +46,14 @@ type Statement struct {
 	Next       uint64 // offset after the event
 	Temporary  bool   // some of the tables that it names may be temporary
 	Error      uint16 // MySQL error number if it failed after partial execution
+	Selected   bool   // it is the CREATE TABLE that the server logs with the rows of CREATE TABLE ... SELECT
 
-	// Defined is set by Tables.Changed to the known table definitions before
-	// and after the statement. It must be the same in every replay.
 	// UsedTemporary is set if the statement may have used a temporary table that
 	// its text does not name. It is not set inside a transaction.
 	UsedTemporary bool
 
+	// Defined is set by Tables.Changed to the known table definitions before
+	// and after the statement. It must be the same in every replay.
 	Defined []event.Defined
 
 	// NoEffect is set by Tables.Changed; see event.Statement.

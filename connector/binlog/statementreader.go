@@ -42,6 +42,7 @@ func (sr *statementReader) applyDDL(r *Raw, q *Query, start, next uint64) (*even
 		Text: text, Schema: q.Schema, SQLMode: q.SQLMode, Collation: q.ServerCollation, Connection: q.Connection, Version: sr.opt.Server.Version,
 		ServerUUID: sr.opt.ServerUUID, File: sr.at.file, Start: start, Next: next, Temporary: use == someTemporary, Error: q.ErrorCode,
 		UsedTemporary: r.Flags&FlagThread != 0 && sr.at.state != inside, Time: r.Time,
+		Selected: sr.at.state == inside && about.First().Action == event.ActionCreate && about.First().Object == event.ObjectTable,
 	}
 	if sr.at.txn != nil {
 		st.GTID = sr.at.txn.GTID

@@ -40,16 +40,24 @@ func (t tableLineage) Aliases(column string) []event.Alias {
 	return w.found
 }
 
+// isCopy reports whether a table of this name was ever made as a copy.
+func (t tableLineage) isCopy() bool {
+	t.l.mu.Lock()
+	defer t.l.mu.Unlock()
+	return slices.ContainsFunc(t.l.byName[t.name], func(s *step) bool { return s.Kind == stepCopy })
+}
+
 // trail is the name that a column has at some point of a walk.
 type trail struct {
 	table   ddl.Name
 	column  string
 	added   bool
 	dropped bool
+	guessed bool
 }
 
 func (t trail) alias() event.Alias {
-	return event.Alias{Schema: t.table.Schema, Table: t.table.Table, Column: t.column, Added: t.added, Dropped: t.dropped}
+	return event.Alias{Schema: t.table.Schema, Table: t.table.Table, Column: t.column, Added: t.added, Dropped: t.dropped, Guessed: t.guessed}
 }
 
 func (t trail) in(table ddl.Name) trail {
@@ -62,6 +70,7 @@ func (t trail) inOrigin(s *step) trail {
 	if t.isMissingFrom(s) {
 		t.added = true
 	}
+	t.guessed = t.guessed || s.Guessed
 	return t.in(s.From)
 }
 
@@ -183,7 +192,7 @@ func (w *walk) forward(t trail, after int) {
 		}
 		w.visited[here] = true
 		switch {
-		case s.Kind == stepRecreate && moved, s.Kind == stepCopy && recreated: // the name has other data now
+		case s.Kind == stepRecreate && moved, s.Kind == stepCopy && recreated && !s.Guessed: // the name has other data now
 			return
 		case s.Kind == stepRecreate:
 			recreated = true

@@ -77,6 +77,7 @@
 // A create step ends both walks. It is recorded for a copy under a vacant name. Releases
 // up to 0.7 recorded it in place of recreate too, and it keeps its meaning for their replays.
 //
+// CREATE TABLE ... SELECT gets copy steps that are guessed from its columns; see backups.go.
 // Compaction removes the steps that no rule can need; see prune.go.
 //
 // # Unreadable columns

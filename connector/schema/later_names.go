@@ -21,7 +21,13 @@ func (v *View) TraceLaterNames(to event.Position) error {
 		begin, from = v.start, v.start
 	}
 	last := l.reached(&from)
-	err := v.scanAhead(from, to, func(u *upcoming) { last = v.record(last, u.at.end(), stepsOf(u.statement, v.srv)) })
+	err := v.scanAhead(from, to, func(u *upcoming) {
+		var guesses []*step
+		if u.selected {
+			guesses, _ = (&originalSearch{v: v, after: last}).run(u.statement, &u.at) // only a lookup can fail
+		}
+		last = v.record(last, u.at.end(), append(stepsOf(u.statement, v.srv), guesses...))
+	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.tracedFrom, l.tracedTo = begin, scannedUpTo(from, to, err)

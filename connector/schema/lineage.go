@@ -29,6 +29,7 @@ type step struct {
 	Renamed []event.RenamedColumn `json:"renamed,omitempty"`
 	Added   []string              `json:"added,omitempty"`
 	Columns []string              `json:"columns,omitempty"` // all that From or the dropped table has, if known and To may have others
+	Guessed bool                  `json:"guessed,omitempty"` // only the columns suggest this copy; see backups.go
 	At      *version              `json:"at,omitempty"`      // only its position is set; nil: before every reader
 
 	index int
@@ -38,6 +39,12 @@ type step struct {
 func (s *step) leavesEmpty() bool { return s.creates() || s.Kind == stepDrop }
 
 func (s *step) creates() bool { return s.Kind == stepCreate || s.Kind == stepRecreate }
+
+// equals reports whether two steps have the same effect.
+func (s *step) equals(o *step) bool {
+	sameTables := s.Kind == o.Kind && s.From == o.From && s.To == o.To && s.Guessed == o.Guessed
+	return sameTables && slices.Equal(s.Renamed, o.Renamed) && slices.Equal(s.Added, o.Added)
+}
 
 // lineage records renames and copies in binlog order (I16). It outlives the
 // definitions, because it cannot be looked up again. Its lock is taken last.
@@ -115,9 +122,14 @@ func (l *lineage) record(after *step, at *version, steps []*step, follows func(s
 	defer l.mu.Unlock()
 	if known := l.last[at.place()]; known != nil {
 		if known.index > indexOf(after) {
-			return known, 0
+			after = known
 		}
-		return after, 0
+		// A scan ahead has recorded the statement, but may have lacked the definitions for a guess.
+		steps = slices.DeleteFunc(steps, func(s *step) bool {
+			return !s.Guessed || slices.ContainsFunc(l.byName[s.To], func(o *step) bool {
+				return o.At != nil && o.At.place() == at.place() && s.equals(o) && slices.Equal(s.Columns, o.Columns)
+			})
+		})
 	}
 	matters := func(s *step) bool { return l.matters(s, after, follows) }
 	steps = slices.DeleteFunc(steps, func(s *step) bool { return s.Kind == stepDrop && !matters(s) })
@@ -142,11 +154,11 @@ func (l *lineage) record(after *step, at *version, steps []*step, follows func(s
 
 // beginsAfresh reports whether a statement creates a copy under a name that is new, or whose
 // table was renamed away. Migrations use one such name for the copies of many tables, and
-// the rules of each would otherwise spread to all the others. l.mu is held.
+// the rules of each would otherwise spread to all the others. A guess ends no rule. l.mu is held.
 func (l *lineage) beginsAfresh(n ddl.Name, statement []*step, after *step) bool {
 	last := l.lastOf(n, after)
 	vacant := last == nil || last.To != n
-	return vacant && statement[len(statement)-1].Kind == stepCopy
+	return vacant && slices.ContainsFunc(statement, func(s *step) bool { return s.Kind == stepCopy && !s.Guessed })
 }
 
 // matters reports whether a step that follows another can affect the aliases of a
@@ -158,7 +170,7 @@ func (l *lineage) matters(s, after *step, follows func(schema string) bool) bool
 		return last != nil && last.To == s.To && !last.leavesEmpty()
 	case s.creates(), s.Kind == stepColumns && len(s.Renamed) == 0:
 		return last != nil && !last.creates()
-	case s.Kind == stepCopy && last != nil:
+	case s.Kind == stepCopy && last != nil && !s.Guessed:
 		// Applications repeat CREATE TABLE IF NOT EXISTS ... LIKE.
 		return last.Kind != stepCopy || last.From != s.From
 	}
@@ -225,10 +237,7 @@ func (l *lineage) adopt(saved []step) (bool, error) {
 		if s.To.Table == "" || (s.Kind == stepCopy || s.Kind == stepRename) && s.From.Table == "" {
 			return false, errors.New("invalid record of lineage")
 		}
-		same := func(o *step) bool {
-			return o.Kind == s.Kind && o.From == s.From && slices.Equal(o.Renamed, s.Renamed) && slices.Equal(o.Added, s.Added)
-		}
-		if !slices.ContainsFunc(l.byName[s.To], same) {
+		if !slices.ContainsFunc(l.byName[s.To], s.equals) {
 			steps = append(steps, s)
 		}
 	}

@@ -16,6 +16,7 @@ type upcoming struct {
 	statement *ddl.Statement
 	names     []ddl.Name
 	wildcard  bool // it may change tables that it does not name, like DROP DATABASE
+	selected  bool // see binlog.Statement
 }
 
 // Lookup implements ddl.Tables.
@@ -72,6 +73,7 @@ func (v *View) scanAhead(here, to event.Position, visit func(*upcoming)) error {
 	if !cache.to.Reached(&to) {
 		err = v.src.Scan(cache.to, to, func(st *binlog.Statement) {
 			u := &upcoming{at: version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next, Digest: digestOf(st)}, statement: v.statement(st)}
+			u.selected = st.Selected
 			u.names = ddl.Touched(u.statement, v.srv, u)
 			visit(u)
 			cache.bytes += len(st.Text) + 512

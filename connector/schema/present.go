@@ -35,7 +35,10 @@ func Present(n ddl.Name, def *ddl.Table, o Options, log Logged) (*event.Table, e
 	b.wrote = ddl.ParseVersion(o.Version)
 	own := *def
 	own.Columns = slices.DeleteFunc(slices.Clone(def.Columns), func(k ddl.Column) bool { return k.Hidden != "" })
-	if log.Metadata == "FULL" && !slices.ContainsFunc(own.Columns, func(k ddl.Column) bool { return k.Key > 0 }) {
+	uniqueIsCaptured := !slices.ContainsFunc(log.Unique, func(name string) bool {
+		return !slices.ContainsFunc(own.Columns, func(k ddl.Column) bool { return k.Name == name })
+	})
+	if log.Metadata == "FULL" && uniqueIsCaptured && !slices.ContainsFunc(own.Columns, func(k ddl.Column) bool { return k.Key > 0 }) {
 		for i := range own.Columns {
 			own.Columns[i].Key = 1 + slices.Index(log.Unique, own.Columns[i].Name)
 		}

@@ -27,18 +27,22 @@ var maxGoneHeirs = 10_000
 
 // prune removes obsolete steps before a position.
 func (l *lineage) prune(before *event.Position, gone func(ddl.Name) bool, unprotected bool) {
+	ruled := l.knownRules(unprotected)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.steps) <= pruneAbove {
 		return
 	}
-	ruled := l.ruled
-	if ruled == nil && unprotected {
-		ruled = ruledTables{}
-	}
 	passed := func(s *step) bool { return s.At == nil || s.At.within(before) }
-	l.pruneUnused(passed, gone, ruled)
+	l.pruneUnused(passed, func(n ddl.Name) bool { return gone(n) || l.isDroppedBackup(n) }, ruled)
 	l.pruneRepeated(passed)
+}
+
+// isDroppedBackup needs no definitions, because guesses also concern the scratch tables of
+// databases that are not followed. l.mu is held.
+func (l *lineage) isDroppedBackup(n ddl.Name) bool {
+	list := l.byName[n]
+	return slices.ContainsFunc(list, func(s *step) bool { return s.Guessed }) && list[len(list)-1].Kind == stepDrop
 }
 
 // keepIf offers the steps from last to first, and removes the rejected ones. l.mu is held.
@@ -141,7 +145,7 @@ func (l *lineage) pruneRepeated(passed func(*step) bool) {
 			current[s.To] = &holder{}
 		}
 		h := current[s.To]
-		h.digest = sha256.Sum256(fmt.Appendf(nil, "%q", []any{h.digest, origin[s].digest, s.Kind, s.From, s.To, s.Renamed, s.Added, s.Columns}))
+		h.digest = sha256.Sum256(fmt.Appendf(nil, "%q", []any{h.digest, origin[s].digest, s.Kind, s.From, s.To, s.Renamed, s.Added, s.Columns, fmt.Sprint(s.Guessed)}))
 		h.needed = h.needed || !passed(s)
 		target[s] = h
 		if s.Kind == stepDrop {

@@ -27,7 +27,9 @@ func (s *scripted) run(rounds int, script string) {
 	for i := range rounds {
 		for sql := range strings.SplitSeq(strings.ReplaceAll(script, "#", fmt.Sprint(i)), "; ") {
 			s.at += 20
-			_ = s.Changed(said(s.at, sql))
+			st := said(s.at, sql)
+			st.Selected = strings.HasSuffix(sql, " START TRANSACTION")
+			_ = s.Changed(st)
 			s.h.Passed(positionAt(s.at))
 		}
 	}
@@ -75,6 +77,24 @@ func TestLineageIsPruned(t *testing.T) {
 			if protected && !s.inherits("w", "z") {
 				t.Errorf("%s: the rule is lost", job)
 			}
+		}
+	}
+}
+
+// I9: neither does one that makes backups, even in a database that is not followed.
+func TestBackupsArePruned(t *testing.T) {
+	lowerMaxGoneHeirs(t)
+	for job, name := range map[string]string{
+		"DROP TABLE IF EXISTS backup; CREATE TABLE backup (a INT) START TRANSACTION": "backup",
+		"CREATE TABLE work.day# (a INT) START TRANSACTION; DROP TABLE work.day#":     "kept",
+	} {
+		s := newScripted("shop.t")
+		s.scope = func(schema string) bool { return schema == "shop" }
+		s.run(1, "CREATE TABLE kept (a INT) START TRANSACTION")
+		s.run(pruneAbove, job)
+		const stepsPerBackup = 3
+		if n := s.h.lineage.len(); n > stepsPerBackup*(maxGoneHeirs+1)+compactAfter || !s.inherits(name, "a") {
+			t.Errorf("%s: %d steps; inherits: %t", job, n, s.inherits(name, "a"))
 		}
 	}
 }

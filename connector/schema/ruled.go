@@ -2,7 +2,9 @@ package schema
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
@@ -12,8 +14,9 @@ import (
 // any table may have its own.
 type ruledTables []*tablefilter.Filter
 
-// SetRuledTables gives the history the table patterns of all column rules, so that it can forget
-// the lineage that none of them follows. Until then, it assumes that every table has a rule.
+// SetRuledTables gives the history the table patterns of all column rules. It compares the result of
+// CREATE TABLE ... SELECT with those tables, and forgets the lineage that no rule follows. Until then,
+// it assumes that every table has a rule.
 func (h *History) SetRuledTables(patterns []string) {
 	ruled := ruledTables{}
 	for _, pattern := range patterns {
@@ -24,6 +27,28 @@ func (h *History) SetRuledTables(patterns []string) {
 	h.lineage.mu.Lock()
 	defer h.lineage.mu.Unlock()
 	h.lineage.ruled = ruled
+}
+
+// knownRules returns the ruled tables. unprotected means that a reader has no rules.
+func (l *lineage) knownRules(unprotected bool) ruledTables {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ruled == nil && unprotected {
+		return ruledTables{}
+	}
+	return l.ruled
+}
+
+// unlisted returns the patterns that match none of some tables, as names.
+func (r ruledTables) unlisted(tables tableSet) (names []ddl.Name) {
+	listed := slices.Collect(maps.Keys(tables))
+	for _, f := range r {
+		if !slices.ContainsFunc(listed, func(n ddl.Name) bool { return f.Match(n.Schema, n.Table) }) {
+			schema, table, _ := strings.Cut(tablefilter.WithoutFlag(f.Patterns()[0]), ".")
+			names = append(names, ddl.Name{Schema: schema, Table: table})
+		}
+	}
+	return names
 }
 
 // adds reports whether a rule may match one name but not another. No rule matches the zero Name.

@@ -59,7 +59,8 @@ type View struct {
 	pending  []*version // from other servers, after the reader
 	appeared []ddl.Name // with this server, in the place of other tables
 
-	scanned statementCache
+	scanned   statementCache
+	originals tableSet // see lookUpOriginal
 }
 
 // ViewOptions configures a View.
@@ -93,6 +94,7 @@ func (h *History) View(start event.Position, o ViewOptions) *View {
 	v := &View{h: h, src: o.Source, srv: o.Server, scope: o.Scope, charsets: o.Charsets, log: o.Logger, nameless: o.Nameless, start: start, cur: map[ddl.Name]*version{}}
 	h.saver.captured, h.saver.unprotected = o.Captured, o.Unprotected
 	v.start.GTIDs = start.GTIDs.Clone()
+	v.originals = tableSet{}
 	v.lineage = cmp.Or(o.Lineage, h)
 	v.lastStep = v.lineage.lineage.reached(&start)
 	v.supplier, v.rewrites = o.Supplier, h.servers.rewrites.Load()
@@ -218,7 +220,11 @@ func (v *View) Changed(st *binlog.Statement) error {
 	}
 	at := &version{GTID: st.GTID, Server: st.ServerUUID, File: st.File, Start: st.Start, End: st.Next}
 	about := ddl.Describe(v.statement(st), v.srv)
-	steps := append(v.drops(about, at), stepsOf(v.statement(st), v.srv)...)
+	guesses, err := v.guessOriginals(st, at)
+	if err != nil {
+		return err
+	}
+	steps := slices.Concat(v.drops(about, at), stepsOf(v.statement(st), v.srv), guesses)
 	v.lastStep = v.record(v.lastStep, at, steps)
 	if v.lineage != v.h {
 		v.followRoster(about)

@@ -167,6 +167,10 @@ var streamMutants = []mutant{
 
 	{"I16", "a rule outlives its table", "connector/schema/lineage.go",
 		"s.Kind == stepRecreate && l.beginsAfresh(s.To, steps, after)", "s.Kind == stepRecreate", "./internal/shape/transform"},
+	{"I16", "a backup copy inherits", "connector/schema/view.go",
+		"v.srv), guesses)", "v.srv), guesses[:0])", "./internal/shape/transform"},
+	{"I5", "a replay makes no new guess", "connector/schema/backups.go",
+		"if read || noRules", "if read && false || noRules", "./internal/shape/transform"},
 	{"I16", "pruning keeps the rules of a dropped table", "connector/schema/prune.go",
 		"needed[n] = remembered || !gone(n)", "needed[n] = !gone(n)", "./connector/schema"},
 	{"I16", "pruning keeps a rename that brought a rule", "connector/schema/prune.go",

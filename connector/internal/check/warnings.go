@@ -59,7 +59,7 @@ func (w *tableWarner) unmatchedExclusions(ctx context.Context) error {
 		case strings.ContainsAny(tablefilter.WithoutFlag(pattern), "*?"): // it may be meant for tables that come and go
 			w.c.Log.Info("table exclusion matches no table", "pattern", pattern)
 		default:
-			logonce.Warn(w.c.Log, "table exclusion matches no table", "pattern", pattern, "hint", patternHint)
+			logonce.Warn(w.c.Log, "table exclusion matches no table", "pattern", pattern, "hint", "remove it if the table was dropped; otherwise "+patternHint)
 		}
 	}
 	return nil

@@ -85,6 +85,7 @@ type checker struct {
 	findings   []Finding
 	isLasting  map[int]bool // by index in findings; nil except in a reload
 	topicUsers map[topicUse]string
+	hiddenKeys map[connector.TableName]bool // of the current sink
 
 	indexBytes int64 // estimated for the sinks so far
 
@@ -144,6 +145,9 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 			saved = loaded
 		}
 	})
+	if saved.History != nil {
+		saved.History.SetRuledTables(factory.RuledTables(d))
+	}
 	saved.Line = factory.DestinationLines(c.cfg, d)
 	var misses []factory.CaseMiss
 	saved.OnTable = factory.NewCaseWatch(c.cfg, d, func(m factory.CaseMiss) { misses = append(misses, m) }).Table

@@ -52,6 +52,10 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		c.step(ctx, "the rules", func(ctx context.Context) { placed = c.rules(ctx, d.Config, s, previewer, source, tables) })
 		c.step(ctx, "the schemas", func(ctx context.Context) { c.schemas(ctx, name, s, placed) })
 	}()
+	c.hiddenKeys = nil
+	if factory.HasColumnRules(d.Config) {
+		c.step(ctx, "the keys of copies", func(ctx context.Context) { c.hiddenKeys = hiddenKeys(ctx, source, previewer, tables) })
+	}
 	var topics []string
 	c.lasting(func() { topics = c.routes(ctx, name, s, rule, previewer, tables) })
 	allTopics := topics

@@ -19,6 +19,7 @@ type Layout struct {
 	Filtered       bool       // a condition selects rows
 	Skipped        []event.Op // operations that filters drop
 	SkipsSnapshots bool
+	KeyHidden      bool // an inherited rule makes it a table without a key
 }
 
 // Layout applies the rules to a table.
@@ -32,7 +33,7 @@ func (v *Previewer) Layout(ctx context.Context, t *event.Table) (Layout, error) 
 
 func (pl *plan) layout() Layout {
 	l := Layout{KeyField: pl.routing.KeyField, KeyValue: pl.routing.KeyValue(), Key: pl.key,
-		Filtered: pl.filter.HasConditions(), SkipsSnapshots: pl.filter.SkipsSnapshots()}
+		Filtered: pl.filter.HasConditions(), SkipsSnapshots: pl.filter.SkipsSnapshots(), KeyHidden: pl.keyHidden}
 	value, _ := pl.valueTable()
 	l.Value = timeformat.MarkKeys(value)
 	for op := event.Insert; op <= event.Delete; op++ {

@@ -50,7 +50,7 @@ func (p *planner) makeOutbox(ctx context.Context, t *event.Table) (_ *plan, err 
 	if err := p.bindRules(pl); err != nil {
 		return nil, err
 	}
-	p.logRules(t, pl.filter)
+	p.logRules(pl)
 	saved := pl.columns
 	if pl.replay != nil {
 		saved = pl.replay.previous

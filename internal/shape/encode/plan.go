@@ -22,6 +22,7 @@ type plan struct {
 	dead       *target  // dead-letter target for oversized messages, or nil
 	key        []int    // indexes of the key columns; nil: none, or not used
 	keyColumns []string // those of Options.KeyColumns that chose key; else nil
+	keyHidden  bool     // see dropHiddenKey
 	rule       Key
 	name       []byte // "schema.table"
 	schema     []byte
@@ -173,6 +174,10 @@ func (p *planner) keyPlan(t *event.Table) (*plan, error) {
 		pl.rule, pl.key, pl.keyColumns = PrimaryKey, nil, k.columns
 		for _, column := range k.columns {
 			i := transform.FindColumn(t, column)
+			if i < 0 && p.c.rules.GuessRemoves(t, column) {
+				pl.keyHidden = true
+				return pl, nil
+			}
 			if i < 0 {
 				return nil, &StopError{Code: string(errcode.SinkKeyColumnMissing), Table: name, Err: fmt.Errorf("key column %q is not in the table", column),
 					Remedy: "correct the sink's key columns for this table"}
@@ -190,7 +195,7 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.logRules(t, pl.filter)
+	p.logRules(pl)
 	pl.needed = pl.neededColumns()
 	topic := pl.routing.Topic
 	p.declareKeys(pl)

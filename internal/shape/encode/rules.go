@@ -103,6 +103,9 @@ type shaping struct {
 
 // bindRules completes a plan that has its routing and key.
 func (p *planner) bindRules(pl *plan) (err error) {
+	if err := p.dropHiddenKey(pl); err != nil {
+		return err
+	}
 	t, rules := pl.keyed, p.c.rules
 	if pl.partitioner, err = rules.Partitioner(t, pl.key); err != nil || len(t.Columns) == 0 {
 		return ruleError(t, err)
@@ -130,6 +133,22 @@ func (p *planner) bindRules(pl *plan) (err error) {
 	return nil
 }
 
+// dropHiddenKey makes a guessed copy a table without a key, if its rules would otherwise stop the sink.
+func (p *planner) dropHiddenKey(pl *plan) error {
+	if !pl.keyHidden && !p.c.rules.GuessHidesKey(pl.keyed, pl.key) {
+		return nil
+	}
+	pl.keyHidden = true
+	keyless := *pl.keyed
+	keyless.Columns = slices.Clone(keyless.Columns)
+	keyless.Key = nil
+	keyless.UniqueKey = nil
+	pl.keyed = &keyless
+	pl.key = nil
+	pl.keyColumns = nil
+	return keyless.Compile()
+}
+
 // bindUnchanged selects the updates to skip. A snapshot relies on the stream for a row
 // that moves to another key, and for every changed row of a table without a key.
 func (pl *plan) bindUnchanged() {
@@ -149,10 +168,11 @@ const maxRuleNotes = 10_000
 
 // logRules logs, once each, the rules that a table inherits, the conditions
 // that it does not, and the warnings about its filter and its key.
-func (p *planner) logRules(t *event.Table, filter *transform.Filter) {
+func (p *planner) logRules(pl *plan) {
 	if p.o.Logger == nil {
 		return
 	}
+	t := pl.table
 	table := t.Schema + "." + t.Name
 	first := func(note string) bool {
 		p.c.notesMu.Lock()
@@ -163,13 +183,16 @@ func (p *planner) logRules(t *event.Table, filter *transform.Filter) {
 		p.c.notes[table+note] = true
 		return true
 	}
-	for _, w := range filter.Warnings() {
+	for _, w := range pl.filter.Warnings() {
 		if first(w.Problem) {
 			p.o.Logger.Warn("filter may select other rows than intended", "table", table, "rule", w.Problem, "hint", w.Fix)
 		}
 	}
 	if p.o.SkipUnchanged && len(t.WithUniqueKey().Key) == 0 && first("skip_unchanged") {
 		p.o.Logger.Warn("skip_unchanged does not apply to a table without a key", "table", table, "hint", "add a primary key; without one, snapshots rely on every update")
+	}
+	if pl.keyHidden && first("key") {
+		p.o.Logger.Info("table is published without a key, because an inherited rule hides it", "table", table)
 	}
 	for _, note := range p.c.rules.Inherited(t) {
 		if first(note) {

@@ -67,6 +67,8 @@ func (s selector) missingFrom(t *event.Table) bool {
 		!s.rule.missesByCase(t)
 }
 
+func (s selector) isGuessed() bool { return s.guessed }
+
 func (s selector) unknownColumn(t *event.Table) error {
 	return s.errorf("unknown column %q (the table has %s); fix: correct the name; "+
 		"if some tables or older rows lack the column, list all its names and set if_exists: true", s.name, listColumns(t))
@@ -81,6 +83,9 @@ type treatment struct {
 	// orRemove removes a column whose type does not suit the action. A rule that has outlived
 	// its table may meet unrelated data, which is no reason to stop.
 	orRemove bool
+
+	// guessed means that the table may be no copy at all. Such a treatment never causes an error.
+	guessed bool
 }
 
 func (t treatment) errorf(format string, args ...any) error {
@@ -156,7 +161,7 @@ type Columns struct {
 func (p *Program) Columns(t *event.Table, key []int, to Routing) (c Columns, err error) {
 	selectors := p.selectors(t)
 	for _, s := range missing(selectors, t) {
-		if !p.capture.excludes(t, s.name) {
+		if !p.capture.excludes(t, s.name) && !p.GuessRemoves(t, s.name) {
 			return c, s.unknownColumn(t)
 		}
 	}
@@ -189,7 +194,13 @@ func projectValue(t *event.Table, key []int, selectors []selector, to Routing) (
 		}
 	}
 	if len(p.from) == 0 {
-		return nil, treatmentOf(t.Columns[0].Name, selectors).errorf("no column is left; fix: exclude the table in the sink's tables")
+		if !slices.ContainsFunc(selectors, selector.isGuessed) {
+			return nil, treatmentOf(t.Columns[0].Name, selectors).errorf("no column is left; fix: exclude the table in the sink's tables")
+		}
+		// A row needs a column, so the first remains as an empty string.
+		if err := p.add(0, &event.Column{Name: t.Columns[0].Name, Class: event.ClassText}, treatment{action: masked, rule: &columnRule{}}); err != nil {
+			return nil, err
+		}
 	}
 	p.Key = p.indexes(key)
 	if kept := p.indexes(t.Key); len(kept) == len(t.Key) {
@@ -198,8 +209,34 @@ func projectValue(t *event.Table, key []int, selectors []selector, to Routing) (
 	return p, p.Table.Compile()
 }
 
+// GuessHidesKey reports whether a guessed copy must go without its message key, because an
+// inherited rule hides one of those columns.
+func (p *Program) GuessHidesKey(t *event.Table, key []int) bool {
+	selectors := forKeys(append(p.selectors(t), p.capture.exclusions(t)...))
+	return slices.ContainsFunc(key, func(i int) bool {
+		how := treatmentOf(t.Columns[i].Name, selectors)
+		if how.guessed && how.action == hashed {
+			_, err := editedColumn(&t.Columns[i], how)
+			return err != nil
+		}
+		return how.guessed
+	})
+}
+
+// GuessRemoves reports whether the destination's rules remove such a column from a guessed copy.
+func (p *Program) GuessRemoves(t *event.Table, column string) bool {
+	probe := event.Table{Schema: t.Schema, Name: t.Name, Caseless: t.Caseless, Lineage: t.Lineage, Columns: []event.Column{{Name: column}}}
+	how := treatmentOf(column, p.capture.applied.selectors(&probe))
+	return how.guessed && how.action >= omitted
+}
+
+// forKeys returns the selectors that apply to message keys.
+func forKeys(selectors []selector) []selector {
+	return slices.DeleteFunc(slices.Clone(selectors), func(s selector) bool { return s.rule.ClearKey })
+}
+
 func projectKey(t *event.Table, key []int, selectors []selector, to Routing) (*Projection, error) {
-	selectors = slices.DeleteFunc(slices.Clone(selectors), func(s selector) bool { return s.rule.ClearKey })
+	selectors = forKeys(selectors)
 	p := newProjection(t, to)
 	for _, i := range key {
 		column := &t.Columns[i]

@@ -19,7 +19,7 @@ const (
 )
 
 // Exposures finds unprotected columns that may hold protected values. The binlog
-// does not show where the rows of CREATE TABLE ... SELECT come from, so names are
+// does not show where the rows of INSERT ... SELECT come from, so names are
 // the only evidence. It also finds the rules that match no table. It keeps a summary
 // of each table, so that DDL costs a lookup of its own tables only. It is not safe
 // for concurrent use.

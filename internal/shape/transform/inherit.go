@@ -61,7 +61,8 @@ func (p *Program) selectors(t *event.Table) (all []selector) {
 // inheritColumn adds the selectors that reach a column through its aliases.
 func inheritColumn(all []selector, t *event.Table, column string, own, inherited []*columnRule) []selector {
 	add := func(how treatment, a event.Alias, name string) {
-		how.orRemove = a.Dropped
+		how.orRemove = a.Dropped || a.Guessed
+		how.guessed = a.Guessed
 		all = append(all, selector{treatment: how, name: name, pattern: exactly(column), via: &a})
 	}
 	var omissions []selector
@@ -109,6 +110,8 @@ func missing(selectors []selector, t *event.Table) []selector {
 	})
 }
 
+const guessNote = ", which CREATE TABLE ... SELECT may have copied; if it did not, add an entry that names the new table with inherit: false"
+
 // Inherited describes the protection that t has only through its lineage.
 func (p *Program) Inherited(t *event.Table) (notes []string) {
 	selectors := p.selectors(t)
@@ -119,6 +122,9 @@ func (p *Program) Inherited(t *event.Table) (notes []string) {
 			continue
 		}
 		note := fmt.Sprintf("%s covers column %s through %s.%s.%s", s.rule.locate(actionFields[s.action]), t.Columns[i].Name, s.via.Schema, s.via.Table, s.via.Column)
+		if s.guessed {
+			note += guessNote
+		}
 		if !slices.Contains(notes, note) {
 			notes = append(notes, note)
 		}

@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -25,6 +26,10 @@ type savedReader struct {
 	binlog  []string
 	read    int // statements
 	cursor  int
+
+	ruled   string // table patterns; "": shop.users
+	scans   bool   // a restart scans the backlog first, as after a change of rules
+	release bool   // it reads like a release that makes no guesses
 }
 
 func after(statements int) event.Position {
@@ -33,6 +38,17 @@ func after(statements int) event.Position {
 
 func (r *savedReader) Here() (event.Position, error)        { return after(r.read), nil }
 func (r *savedReader) Load(context.Context) ([]byte, error) { return r.saved, nil }
+
+func (r *savedReader) Describe(ddl.Name) (*ddl.Table, event.Position, error) {
+	return nil, event.Position{}, schema.ErrNoTable
+}
+
+func (r *savedReader) Scan(from, to event.Position, tell func(*binlog.Statement)) error {
+	for i := int(from.Offset - after(0).Offset); after(i).Offset < to.Offset; i++ {
+		tell(r.statement(i))
+	}
+	return nil
+}
 
 func (r *savedReader) Save(_ context.Context, data []byte) error {
 	r.saved = data
@@ -53,15 +69,19 @@ func (r *savedReader) must(err error) {
 // restart loads the saved history, and replays the binlog from the cursor.
 func (r *savedReader) restart() {
 	r.history = schema.NewHistory(r)
-	r.history.SetRuledTables(list("shop.users"))
+	r.history.SetRuledTables(list(cmp.Or(r.ruled, "shop.users")))
 	r.must(r.history.Load(r.t.Context()))
 	r.read = r.cursor
 	begin := func() (map[ddl.Name]*ddl.Table, event.Position, error) {
 		return map[ddl.Name]*ddl.Table{{Schema: "shop"}: {Charset: "utf8mb4"}}, after(0), nil
 	}
 	var err error
-	r.view, err = r.history.Open(after(r.read), schema.ViewOptions{Source: r, Server: ddl.Server{Version: 80033}}, schema.Opening{Begin: begin})
+	options := schema.ViewOptions{Source: r, Server: ddl.Server{Version: 80033}, Scope: func(name string) bool { return name != "crm" }}
+	r.view, err = r.history.Open(after(r.read), options, schema.Opening{Begin: begin})
 	r.must(err)
+	if r.scans {
+		r.must(r.view.TraceLaterNames(after(len(r.binlog))))
+	}
 	r.catchUp()
 }
 
@@ -69,12 +89,20 @@ func (r *savedReader) log(format string, args ...any) {
 	r.binlog = append(r.binlog, strings.Split(fmt.Sprintf(format, args...), "; ")...)
 }
 
+// selected ends the statement that MySQL logs for CREATE TABLE ... SELECT.
+const selected = " START TRANSACTION"
+
+func (r *savedReader) statement(i int) *binlog.Statement {
+	at := after(i)
+	return &binlog.Statement{
+		Text: []byte(r.binlog[i]), Schema: []byte("shop"), ServerUUID: at.ServerUUID, File: at.File, Start: at.Offset, Next: at.Offset + 1,
+		Selected: strings.HasSuffix(r.binlog[i], selected) && !r.release,
+	}
+}
+
 func (r *savedReader) catchUp() {
 	for ; r.read < len(r.binlog); r.read++ {
-		at := after(r.read)
-		r.must(r.view.Changed(&binlog.Statement{
-			Text: []byte(r.binlog[r.read]), Schema: []byte("shop"), ServerUUID: at.ServerUUID, File: at.File, Start: at.Offset, Next: at.Offset + 1,
-		}))
+		r.must(r.view.Changed(r.statement(r.read)))
 	}
 	r.must(r.history.Save(r.t.Context(), after(r.read)))
 }
@@ -86,7 +114,7 @@ func (r *savedReader) published(p *Program, name string, columns ...string) (pla
 		table.Columns = append(table.Columns, textColumn(column, 10))
 	}
 	r.must(table.Compile())
-	bound, err := p.Columns(table, []int{0}, Routing{})
+	bound, err := p.Columns(table, nil, Routing{})
 	r.must(err)
 	for _, c := range bound.Value.tableOr(table).Columns {
 		if !c.Masked {
@@ -137,6 +165,20 @@ func (m *dataModel) migrate(name string, c content, column string) {
 	m.put(name, content{column, c.secret})
 }
 
+// backUp copies a table with CREATE TABLE ... SELECT, which may omit or add a column.
+func (m *dataModel) backUp(name string, c content) {
+	verb := m.pick("CREATE TABLE", "CREATE TABLE IF NOT EXISTS", "CREATE OR REPLACE TABLE")
+	switch m.random.IntN(3) {
+	case 0:
+		m.log("%s %s (id TEXT, %s TEXT)"+selected, verb, name, c.column)
+	case 1:
+		m.log("%s %s (%s TEXT)"+selected+"; ALTER TABLE %[2]s ADD id TEXT FIRST", verb, name, c.column)
+	default:
+		m.log("%s %s (id TEXT, %s TEXT, extra INT)"+selected+"; ALTER TABLE %[2]s DROP extra", verb, name, c.column)
+	}
+	m.put(name, c)
+}
+
 // act performs a random operation, if it is possible.
 func (m *dataModel) act() {
 	names := list("users plain a b c")
@@ -145,7 +187,7 @@ func (m *dataModel) act() {
 	column := m.pick(list("ssn c1 c2 c3 c4 c5")...)
 	c, exists := m.tables[name]
 	_, taken := m.tables[other]
-	switch action := m.random.IntN(11); {
+	switch action := m.random.IntN(13); {
 	case action == 0:
 		m.restart()
 	case action == 1:
@@ -172,6 +214,8 @@ func (m *dataModel) act() {
 		m.put(other, c)
 		delete(m.tables, name)
 		m.vacated[name] = true
+	case action <= 10:
+		m.backUp(other, c)
 	default:
 		if m.vacated[other] { // the documented limit: such a copy begins afresh
 			delete(m.dumps, other)

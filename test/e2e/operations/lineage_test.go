@@ -54,7 +54,7 @@ func TestWarningsAboutHiddenOrigins(t *testing.T) {
 				p.Await(want, patience, func(*admin.Report) bool { return strings.Contains(p.Log(), want) })
 			}
 			awaitLog(warnings[0])
-			s.exec("CREATE TABLE $DB.export SELECT id, phone FROM $DB.users", "ALTER TABLE $DB.users ADD area VARCHAR(3) AS (LEFT(phone, 3))")
+			s.exec("CREATE TABLE $DB.export SELECT id AS user, phone FROM $DB.users", "ALTER TABLE $DB.users ADD area VARCHAR(3) AS (LEFT(phone, 3))")
 			awaitLog(warnings[1])
 			awaitLog(warnings[2])
 			p.Stop()

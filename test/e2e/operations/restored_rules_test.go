@@ -103,7 +103,7 @@ func TestRuleWarningsFollowDDL(t *testing.T) {
 	holds(t, "metrics", p.Get("/metrics"), `reason="unmatched"} 1`, `reason="unprotected"} 0`)
 	s.exec("CREATE TABLE $DB.cards (id INT PRIMARY KEY, pan TEXT)")
 	await()
-	s.exec("RENAME TABLE $DB.cards TO $DB.payments", "CREATE TABLE $DB.export SELECT * FROM $DB.payments")
+	s.exec("RENAME TABLE $DB.cards TO $DB.payments", "CREATE TABLE $DB.export SELECT id AS payment, pan FROM $DB.payments")
 	await(admin.RuleBypassed)
 
 	p.Stop()

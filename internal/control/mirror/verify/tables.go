@@ -82,7 +82,7 @@ func (s *shaper) applyRules(ctx context.Context, t *table) (err error) {
 	if t.layout, err = s.format.shaped.Layout(ctx, t.definition); err != nil {
 		return err
 	}
-	t.keyless = len(t.definition.WithUniqueKey().Key) == 0
+	t.keyless = len(t.definition.WithUniqueKey().Key) == 0 || t.layout.KeyHidden
 	switch {
 	case t.keyless && !t.result.Dropped:
 		return errNoKey
