@@ -5,7 +5,9 @@ project_name: binlogmq
 env: [CGO_ENABLED=0, GOFLAGS=-trimpath]
 
 before:
-  hooks: [deploy/package/completions.sh]
+  hooks:
+    - go run ./tools/licenses bin/THIRD_PARTY_LICENSES
+    - deploy/package/completions.sh
 
 builds:
   - main: ./cmd/binlogmq
@@ -18,6 +20,7 @@ snapshot:
 archives:
   - files:
       - LICENSE
+      - { src: bin/THIRD_PARTY_LICENSES, strip_parent: true }
       - README.md
       - config.yaml.example
       - config.schema.json
@@ -56,6 +59,7 @@ nfpms:
       - { src: bin/completions/binlogmq.zsh, dst: /usr/share/zsh/vendor-completions/_binlogmq, packager: deb }
       - { src: bin/completions/binlogmq.zsh, dst: /usr/share/zsh/site-functions/_binlogmq, packager: rpm }
       - { src: LICENSE, dst: /usr/share/doc/binlogmq/copyright }
+      - { src: bin/THIRD_PARTY_LICENSES, dst: /usr/share/doc/binlogmq/THIRD_PARTY_LICENSES }
       - { src: README.md, dst: /usr/share/doc/binlogmq/README.md }
       - { src: config.yaml.example, dst: /usr/share/doc/binlogmq/config.yaml.example }
       - { src: config.schema.json, dst: /usr/share/doc/binlogmq/config.schema.json }
@@ -76,10 +80,12 @@ nfpms:
 dockers:
   - goarch: amd64
     use: buildx
+    extra_files: [LICENSE, bin/THIRD_PARTY_LICENSES]
     image_templates: ['{{ .Env.IMAGE }}:{{ replace .Version "+" "_" }}-amd64']
     build_flag_templates: [--platform=linux/amd64, --target=release, --provenance=false]
   - goarch: arm64
     use: buildx
+    extra_files: [LICENSE, bin/THIRD_PARTY_LICENSES]
     image_templates: ['{{ .Env.IMAGE }}:{{ replace .Version "+" "_" }}-arm64']
     build_flag_templates: [--platform=linux/arm64, --target=release, --provenance=false]
 

@@ -41,6 +41,7 @@ func (s *stack) testUp(t *testing.T) {
 		t.Errorf("Compose asked a registry:\n%s", out)
 	}
 	awaitHealthy(t)
+	expectLicenses(t, "binlogmq")
 	s.expect(t)
 	host.run(t, "curl -fsSL http://127.0.0.1:8088", "<html")
 	host.run(t, "curl -fsS -H 'Authorization: Bearer local-demo-token' http://127.0.0.1:8088/api/status", `"shop"`)

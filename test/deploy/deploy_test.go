@@ -3,6 +3,7 @@
 package deploy
 
 import (
+	"fmt"
 	"testing"
 )
 
@@ -45,4 +46,16 @@ func testDockerfile(t *testing.T) {
 	host.run(t, "docker build --tag plain .")
 	host.run(t, "docker run --rm plain version", "binlogmq ")
 	host.run(t, "docker inspect --format '{{.Config.User}}' plain", "65532:65532")
+	expectLicenses(t, "plain")
+}
+
+// expectLicenses copies the licenses out of a container, because the image has no shell.
+func expectLicenses(t *testing.T, image string) {
+	t.Helper()
+	container := host.run(t, "docker create "+image)
+	defer host.run(t, "docker rm --volumes "+container)
+	const extract = "docker cp %s:/usr/share/doc/binlogmq/%s - | tar -xO"
+	host.run(t, fmt.Sprintf(extract, container, "LICENSE"), "Apache License")
+	host.run(t, fmt.Sprintf(extract, container, "THIRD_PARTY_LICENSES")+" | grep ^Module:",
+		"Module: Go 1.", "Module: github.com/apache/pulsar-client-go v")
 }

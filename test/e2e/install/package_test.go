@@ -13,6 +13,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/testenv/packages"
 )
 
+const licensedModule = "Module: github.com/apache/pulsar-client-go v"
+
 func onlyFile(t *testing.T, pattern string) string {
 	t.Helper()
 	paths, err := filepath.Glob(pattern)
@@ -30,6 +32,10 @@ func TestDeb(t *testing.T) {
 	run(t, dist, "sha256sum", "--check", "checksums.txt")
 	onlyFile(t, dist+"/*.rpm")
 	run(t, dist, "tar", "-tf", onlyFile(t, dist+"/*.tar.gz"), "binlogmq", "completions/binlogmq.zsh", "docs/reference/deployment.md")
+	licenses := run(t, dist, "tar", "-xOf", onlyFile(t, dist+"/*.tar.gz"), "THIRD_PARTY_LICENSES")
+	if !strings.Contains(licenses, licensedModule) {
+		t.Errorf("the archive's THIRD_PARTY_LICENSES lacks %q", licensedModule)
+	}
 	run(t, dist, "dpkg-deb", "--raw-extract", onlyFile(t, dist+"/*.deb"), root)
 	for path, want := range map[string]string{
 		"DEBIAN/conffiles": "/etc/binlogmq/config.yaml",
@@ -38,6 +44,7 @@ func TestDeb(t *testing.T) {
 		"usr/share/zsh/vendor-completions/_binlogmq":          "#compdef binlogmq",
 		"usr/share/fish/vendor_completions.d/binlogmq.fish":   "complete -c binlogmq",
 		"usr/share/doc/binlogmq/docs/reference/deployment.md": "systemctl",
+		"usr/share/doc/binlogmq/THIRD_PARTY_LICENSES":         licensedModule,
 	} {
 		if !strings.Contains(readFile(t, filepath.Join(root, path)), want) {
 			t.Errorf("%s lacks %q", path, want)
