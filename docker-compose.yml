@@ -32,7 +32,7 @@ name: binlogmq
 
 services:
   mysql:
-    image: mysql:9
+    image: mysql:9.7
     command: [--binlog-row-metadata=FULL, --gtid-mode=ON, --enforce-gtid-consistency=ON, --server-id=1]
     environment:
       MYSQL_ROOT_PASSWORD: root

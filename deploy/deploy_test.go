@@ -3,6 +3,7 @@ package deploy
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -50,6 +51,9 @@ func TestComposeIsComplete(t *testing.T) {
 	for name, s := range compose.Services {
 		if first, _, found := strings.Cut(s.Image, "/"); found && strings.ContainsAny(first, ".:") {
 			t.Errorf("%s: image %s names a registry", name, s.Image)
+		}
+		if s.Build == nil && !regexp.MustCompile(`:\d+\.\d+`).MatchString(s.Image) {
+			t.Errorf("%s: the image %s names no minor version, so a pull could bring an untested one", name, s.Image)
 		}
 		if s.Build != nil && s.PullPolicy != "build" {
 			t.Errorf("%s: Compose would pull the image, or keep an outdated one", name)
