@@ -37,13 +37,18 @@ func start(s settings, dir, binary string) (*child, error) {
 
 func (c *child) logFile() string { return filepath.Join(c.dir, "binlogmq.log") }
 
+// command returns a command of binlogmq with the demo's configuration.
+func (c *child) command(args ...string) *exec.Cmd {
+	return exec.Command(c.binary, append(args, "-c", filepath.Join(c.dir, "config.yaml"))...)
+}
+
 func (c *child) launch() error {
 	out, err := os.OpenFile(c.logFile(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return err
 	}
 	defer out.Close()
-	cmd := exec.Command(c.binary, "run", "-c", filepath.Join(c.dir, "config.yaml"))
+	cmd := c.command("run")
 	cmd.Stdout = out
 	cmd.Stderr = out
 	// In its own process group, it misses the terminal's Ctrl-C. The demo stops it after the last message.

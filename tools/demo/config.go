@@ -12,7 +12,7 @@ type settings struct {
 	Dir                                  string // of cursors
 }
 
-// The example of config.yaml.example, with the demo's addresses.
+// The README's mirror, on both brokers. Repairs wait one second instead of 30.
 var configuration = template.Must(template.New("config").Parse(`# written by make demo
 deployment: demo
 destinations:
@@ -22,18 +22,18 @@ destinations:
       user: repl
       password: repl
     tables: ["shop.*"]
-    start: latest
     sinks:
-      - name: orders
+      - name: kafka
         kafka: { brokers: ["{{.Kafka}}"], topics: { partitions: 3 } }
-        codec: canal-json
+        codec: maxwell
         topic: "{schema}.{table}"
+        mirror: true
         auto_repair: { delay: 1s }
-        key: primary_key
-      - name: audit
+      - name: pulsar
         pulsar: { url: "{{.PulsarURL}}", admin_url: "{{.PulsarAdmin}}", topics: { partitions: 2 } }
         codec: maxwell
         topic: "persistent://public/default/{schema}.{table}"
+        mirror: true
         auto_repair: { delay: 1s }
 meta: { file: { directory: "{{.Dir}}" } }
 admin: { listen: "{{.Admin}}" }

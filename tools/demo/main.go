@@ -9,9 +9,9 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
-	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -21,6 +21,7 @@ import (
 )
 
 const (
+	sinks        = 2
 	clerks       = 4
 	oneshotWork  = 400 // transactions a clerk
 	startTimeout = time.Minute
@@ -58,7 +59,7 @@ func run(ctx context.Context, addresses, dir, binary string, oneshot bool) error
 		return fmt.Errorf("connecting to MySQL: %w", err)
 	}
 	defer clerk0.Close()
-	for _, statement := range schema {
+	for _, statement := range slices.Concat(schema, existingRows) {
 		if _, err := clerk0.Execute(statement); err != nil {
 			return fmt.Errorf("%s: %w", statement, err)
 		}
@@ -66,7 +67,7 @@ func run(ctx context.Context, addresses, dir, binary string, oneshot bool) error
 
 	// The consumers outlive the stop signal to receive the messages in flight.
 	reading, stopReading := context.WithCancel(context.Background())
-	kafka, pulsar := newInbox("kafka", "canal-json"), newInbox("pulsar", "maxwell")
+	kafka, pulsar := newInbox("kafka"), newInbox("pulsar")
 	waitKafka, err := readKafka(reading, s.Kafka, kafka)
 	if err != nil {
 		stopReading()
@@ -88,6 +89,10 @@ func run(ctx context.Context, addresses, dir, binary string, oneshot bool) error
 		return err
 	}
 	fmt.Printf("demo: the dashboard is at http://%s/\n", s.Admin)
+	fmt.Println("demo: the mirror publishes the existing rows, and compares each table with its topics.")
+	if err := awaitEqual(ctx, s.Admin, program, sinks); err != nil {
+		return err
+	}
 	committed := newHistory()
 	if err := showCascade(clerk0, committed, program, kafka, pulsar); err != nil {
 		return err
@@ -100,12 +105,15 @@ func run(ctx context.Context, addresses, dir, binary string, oneshot bool) error
 		return err
 	}
 	// The user may have paused a sink on the dashboard.
-	if out, err := exec.Command(binary, "resume", "--config", filepath.Join(dir, "config.yaml")).CombinedOutput(); err != nil {
+	if out, err := program.command("resume").CombinedOutput(); err != nil {
 		return fmt.Errorf("resuming the sinks: %w: %s", err, out)
 	}
-	arrived := awaitAll(committed, program, kafka, pulsar)
+	outcome := awaitAll(committed, program, kafka, pulsar)
+	if outcome == nil {
+		outcome = verifyTopics(program)
+	}
 	// Shut down gracefully, then watch for late duplicates.
-	if err := errors.Join(arrived, program.stop()); err != nil {
+	if err := errors.Join(outcome, program.stop()); err != nil {
 		program.printLog()
 		return err
 	}
@@ -117,6 +125,7 @@ func run(ctx context.Context, addresses, dir, binary string, oneshot bool) error
 		}
 	}
 	fmt.Printf("demo: all %d committed row changes arrived in Kafka and Pulsar exactly once, in order per key\n", committed.total())
+	fmt.Println("demo: every topic equals its table")
 	return nil
 }
 
@@ -219,16 +228,18 @@ func (s *shop) employ(ctx context.Context, mysql string, number uint64, amount i
 	return c.work(ctx, amount, pause)
 }
 
-// awaitAll waits until as many row changes have arrived as were committed.
+// awaitAll waits until as many messages have arrived as the committed changes need.
 func awaitAll(committed *history, program *child, inboxes ...*inbox) error {
-	want, before, progress := committed.total(), -1, time.Now()
+	want := committed.totalMessages()
+	before := -1
+	progress := time.Now()
 	for {
 		got, least := 0, want
 		for _, b := range inboxes {
 			if err := b.failure(); err != nil {
 				return err
 			}
-			n := b.total()
+			n := b.totalMessages()
 			got, least = got+n, min(least, n)
 		}
 		if least >= want {
@@ -254,10 +265,7 @@ func awaitQuiet(inboxes ...*inbox) {
 	for before, since := -1, time.Now(); time.Since(since) < quietTime; time.Sleep(50 * time.Millisecond) {
 		now := 0
 		for _, b := range inboxes {
-			for _, table := range tables {
-				_, messages := b.received(table)
-				now += messages
-			}
+			now += b.totalMessages()
 		}
 		if now != before {
 			before, since = now, time.Now()
@@ -291,5 +299,5 @@ func printCounts(committed *history, inboxes ...*inbox) {
 	for _, b := range inboxes {
 		fmt.Printf(" %22d", b.total())
 	}
-	fmt.Print("\nA primary key change produces two messages: a delete and an insert.\n\n")
+	fmt.Print("\nA primary key change becomes a delete and an insert, and a tombstone follows each delete.\n\n")
 }

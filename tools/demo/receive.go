@@ -22,48 +22,60 @@ const (
 	pulsarPartitions = 2
 )
 
+// A messageKey identifies a row to the broker.
+type messageKey struct{ topic, key string }
+
 // inbox is what one consumer has received. A consumer of Kafka or Pulsar fills it; nothing in here knows of binlogmq
-// but the format of the values and the header sub.
+// but Maxwell's format and the headers.
 type inbox struct {
-	name  string // kafka or pulsar
-	codec string
+	name string // kafka or pulsar
 
 	mu       sync.Mutex
 	steps    map[rowID][]step
-	rows     map[string]int // row changes by table: a split change of a key counts once
+	keys     map[messageKey]rowID // a tombstone has no value that names its row
+	rows     map[string]int       // row changes by table: a split change of a key counts once
 	messages map[string]int
 	err      error
-	printed  map[string]int // samples by kind
-	last     time.Time      // of the last sample
+	printed  map[string]bool // the kinds of message that have a sample
+	last     time.Time       // of the last sample
 }
 
-func newInbox(name, codec string) *inbox {
-	return &inbox{name: name, codec: codec, steps: map[rowID][]step{}, rows: map[string]int{}, messages: map[string]int{}, printed: map[string]int{}}
+func newInbox(name string) *inbox {
+	return &inbox{
+		name:     name,
+		steps:    map[rowID][]step{},
+		keys:     map[messageKey]rowID{},
+		rows:     map[string]int{},
+		messages: map[string]int{},
+		printed:  map[string]bool{},
+	}
 }
 
 // take notes a message and prints it if it is a good sample.
 func (b *inbox) take(topic string, partition int32, key, value []byte, headers map[string]string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	var change *workload.Change
+	var op string
 	var err error
-	if headers["snapshot"] == "" || headers["repair"] != "" { // rows requested on the dashboard are not changes
-		if change, err = workload.Parse(b.codec, value); err == nil {
-			err = b.note(change, headers)
-		}
+	text := string(value)
+	switch {
+	case headers["snapshot"] != "" && headers["repair"] == "": // existing rows are not changes
+		op = "snapshot"
+	case len(value) == 0:
+		op = tombstone.op
+		text = "null (a tombstone, which lets the broker compact the key away)"
+		err = b.noteTombstone(messageKey{topic, string(key)})
+	default:
+		op, err = b.noteChange(messageKey{topic, string(key)}, value, headers)
 	}
 	if err != nil && b.err == nil {
 		b.err = fmt.Errorf("%s: %w", topic, err)
 	}
-	kind := headers["sub"]
-	if change != nil {
-		kind += change.Table + change.Op
-	}
-	// Each kind of message once or twice, then one a few seconds.
-	if b.printed[kind] < 1 || time.Since(b.last) > 4*time.Second {
-		b.printed[kind]++
+	// Print the first message of each kind, and then one every few seconds.
+	kind := topic + op + headers["sub"]
+	if !b.printed[kind] || time.Since(b.last) > 4*time.Second {
+		b.printed[kind] = true
 		b.last = time.Now()
-		text := string(value)
 		if len(text) > 900 {
 			text = text[:900] + "..."
 		}
@@ -84,32 +96,57 @@ func show(headers map[string]string) string {
 	return strings.Join(parts, " ")
 }
 
-func (b *inbox) note(c *workload.Change, headers map[string]string) error {
+// noteChange notes an insert, an update or a delete, and returns which it is.
+func (b *inbox) noteChange(at messageKey, value []byte, headers map[string]string) (op string, err error) {
+	c, err := workload.Parse("maxwell", value)
+	if err != nil {
+		return "", err
+	}
 	var key []string
 	for _, column := range keyColumns[c.Table] {
 		v := c.Data[column]
 		if v == nil {
-			return fmt.Errorf("table %q has no column %s", c.Table, column)
+			return "", fmt.Errorf("table %q has no column %s", c.Table, column)
 		}
 		key = append(key, *v)
 	}
 	if key == nil {
-		return fmt.Errorf("unexpected table %q", c.Table)
+		return "", fmt.Errorf("unexpected table %q", c.Table)
 	}
 	if c.Data["version"] == nil {
-		return fmt.Errorf("table %q has no column version", c.Table)
+		return "", fmt.Errorf("table %q has no column version", c.Table)
 	}
 	var version int
 	if _, err := fmt.Sscan(*c.Data["version"], &version); err != nil {
-		return err
+		return "", err
 	}
 	id := rowID{c.Table, strings.Join(key, "|")}
+	b.keys[at] = id
 	b.steps[id] = append(b.steps[id], step{c.Op, version})
 	b.messages[c.Table]++
 	if sub := headers["sub"]; sub == "" || sub == "0" {
 		b.rows[c.Table]++
 	}
+	return c.Op, nil
+}
+
+func (b *inbox) noteTombstone(at messageKey) error {
+	id, ok := b.keys[at]
+	if !ok {
+		return fmt.Errorf("the key %s has a tombstone, but no earlier change", at.key)
+	}
+	b.steps[id] = append(b.steps[id], tombstone)
+	b.messages[id.table]++
 	return nil
+}
+
+func (b *inbox) totalMessages() (n int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, messages := range b.messages {
+		n += messages
+	}
+	return n
 }
 
 func (b *inbox) received(table string) (rows, messages int) {
@@ -174,7 +211,9 @@ func readKafka(ctx context.Context, brokers string, b *inbox) (wait func(), err 
 		return nil, err
 	}
 	defer admin.Close()
-	created, err := admin.CreateTopics(ctx, kafkaPartitions, 1, nil, topics...)
+	// The consumer starts before binlogmq, so it creates the topics as a mirror would.
+	settings := map[string]*string{"cleanup.policy": new("compact"), "min.compaction.lag.ms": new("86400000")}
+	created, err := admin.CreateTopics(ctx, kafkaPartitions, 1, settings, topics...)
 	if err == nil {
 		err = created.Error()
 	}

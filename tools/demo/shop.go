@@ -32,9 +32,12 @@ type rowID struct{ table, key string }
 
 // step is what one message must say of its row.
 type step struct {
-	op      string // insert, update, delete
+	op      string // insert, update, delete or tombstone
 	version int
 }
+
+// tombstone is the message without a value that follows each delete in a mirror.
+var tombstone = step{op: "tombstone"}
 
 // history is what each row went through, in order, and how many row changes that were. A change of the key is one
 // row change but a step of two rows: the old one ends, the new one begins.
@@ -45,6 +48,24 @@ type history struct {
 }
 
 func newHistory() *history { return &history{steps: map[rowID][]step{}, rows: map[string]int{}} }
+
+// add records a step, and the tombstone after a delete. While clerks work, the caller must hold mu.
+func (h *history) add(row rowID, s step) {
+	h.steps[row] = append(h.steps[row], s)
+	if s.op == "delete" {
+		h.steps[row] = append(h.steps[row], tombstone)
+	}
+}
+
+// totalMessages returns the number of messages that each broker must deliver.
+func (h *history) totalMessages() (n int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, steps := range h.steps {
+		n += len(steps)
+	}
+	return n
+}
 
 func (h *history) total() (n int) {
 	h.mu.Lock()
@@ -150,7 +171,7 @@ func (c *clerk) transaction() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, s := range c.steps {
-		h.steps[s.row] = append(h.steps[s.row], s.step)
+		h.add(s.row, s.step)
 	}
 	for table, n := range c.rows {
 		h.rows[table] += n
