@@ -37,7 +37,7 @@ var (
 		"If a table lacks its key only during a migration, keep compaction on and repair the topic afterwards. Otherwise give the table a primary key, use another topic, or set `cleanup.policy=delete` on the topic.")
 	KafkaMessageTooLarge = define("KAFKA_MESSAGE_TOO_LARGE",
 		"A message exceeds the topic's `max.message.bytes`.",
-		"Raise the limit and the consumers' fetch limits, or set the sink's `oversize` policy.")
+		"Raise the limit and the consumers' fetch limits, or set the sink's `oversize` policy. If the row's SQL statement makes it too large, lower `row_query_max_length`.")
 	KafkaProduceRejected = define("KAFKA_PRODUCE_REJECTED",
 		"The broker rejected a batch. binlogmq keeps retrying.",
 		"Look up the Kafka error in the message, and check the broker's log.")

@@ -37,13 +37,15 @@ var (
 		"Correct `key_columns`.")
 	SinkRowImageIncomplete = define("SINK_ROW_IMAGE_INCOMPLETE",
 		"A row was logged without a column that its message or key needs.",
-		"Set `binlog_row_image=FULL` on the source. For rows already logged, change the sink setting that the message names, and run `binlogmq reload`.")
+		"Set `binlog_row_image=FULL` on the source. For rows already logged, change the sink setting that the message names, and run `binlogmq reload`. "+
+			"Exclude a generated column that MariaDB 11.8 leaves out of updates and deletes.")
 	SinkEncodeFailed = define("SINK_ENCODE_FAILED",
 		"A row or statement cannot be decoded, or the codec cannot represent it.",
 		"Choose another codec or exclude the table from the sink. Report a row that cannot be decoded as a bug.")
 	SinkMessageTooLarge = define("SINK_MESSAGE_TOO_LARGE",
 		"A message exceeds `max_message_bytes` or the topic's limit. The cursor is before its row.",
-		"Raise the limit, set `oversize` to `stub`, `split` or `dead_letter`, or exclude the table. Or drop the transaction for this sink with `binlogmq recover --choice skip`.")
+		"Raise the limit, set `oversize` to `stub`, `split` or `dead_letter`, or exclude the table. Or drop the transaction for this sink with `binlogmq recover --choice skip`. "+
+			"If the message includes the row's SQL statement, lower `row_query_max_length`.")
 	SinkLimitUnknown = define("SINK_LIMIT_UNKNOWN",
 		"The `oversize` policy needs the topic's size limit, which cannot be read.",
 		"Grant DESCRIBE_CONFIGS on the Kafka topic, or set `max_message_bytes`.")
