@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/shape/encode"
 )
 
 // omittedRange stands for the messages with one sub-index and consecutive sequences.
@@ -32,19 +33,21 @@ func findOmitted(ranges []omittedRange, sequence int64, sub int) (at int, found 
 type sizeRule struct {
 	Limit   int    `json:"limit"`
 	Headers string `json:"headers,omitempty"` // they count toward a message's size
+
+	ExtraHeaders int `json:"extra_headers,omitempty"` // their share of that size
 }
 
 // sizeRule returns the rule for a run. Under StopOversize, the fingerprint includes neither
 // the limit nor the headers. So after a crash, the rule must still admit every message
 // that the previous one did (I5: a replay sends the same messages).
 func (o *Options) sizeRule(previous sizeRule, clean bool) sizeRule {
-	rule := sizeRule{o.MaxMessageBytes, strings.Join(o.headers(), ",")}
+	rule := sizeRule{o.MaxMessageBytes, strings.Join(o.headers(), ","), encode.FramedHeaders(o.ExtraHeaders)}
 	switch {
 	case o.Oversize != StopOversize || rule.Limit == 0:
 		return sizeRule{}
 	case clean:
 		return rule
-	case previous.Limit == 0 || previous.Headers != rule.Headers:
+	case previous.Limit == 0 || previous.Headers != rule.Headers || previous.ExtraHeaders != rule.ExtraHeaders:
 		return sizeRule{}
 	}
 	rule.Limit = max(rule.Limit, previous.Limit)

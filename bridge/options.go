@@ -78,8 +78,8 @@ type Options struct {
 	// the current ones. The replay publishes nothing that they remove or obscure.
 	Successor *Recipe
 
-	// Oversize selects how to handle a message above the size limit. The limit
-	// and Headers are part of the fingerprint unless Oversize is StopOversize.
+	// Oversize selects how to handle a message above the size limit. The limit,
+	// Headers and ExtraHeaders are part of the fingerprint unless Oversize is StopOversize.
 	Oversize        Oversize
 	MaxMessageBytes int    // limit on sink.Message.Framed; 0 = the topic's limit at its first use in the epoch
 	DeadLetterTopic string // template like Topic; receives oversized messages under DeadLetterOversize
@@ -132,6 +132,10 @@ type Options struct {
 	//
 	// A codec.KeyLinker adds its own headers. Truncate messages always have op.
 	Headers []string
+
+	// ExtraHeaders are constants that every message gets, sorted by name. They must not
+	// have the name of another header. Like Headers, they may be saved with the cursor.
+	ExtraHeaders map[string]string
 
 	// Owner returns nil while this process provably owns the destination (see
 	// meta.Lease.Err). From then on it must return an error matching

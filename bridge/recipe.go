@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
@@ -34,7 +35,7 @@ func (o *Options) settings() encode.Settings {
 		Key: o.Key.String(), KeyColumns: o.KeyColumns, KeyRule: o.KeyRule.String(), KeyChange: o.KeyChange.String(),
 		Oversize: o.Oversize.String(), MaxMessageBytes: o.MaxMessageBytes, DeadLetterTopic: o.DeadLetterTopic,
 		Tombstones: o.Tombstones, SkipUnchanged: o.SkipUnchanged, Rules: o.Rules, Transactions: o.Transactions, Compatibility: o.Compatibility,
-		RowQueryLength: o.RowQueryLength,
+		RowQueryLength: o.RowQueryLength, ExtraHeaders: maps.Clone(o.ExtraHeaders),
 	}
 }
 
@@ -56,6 +57,7 @@ func (o *Options) recipe() *Recipe {
 	}
 	if o.Oversize == StopOversize {
 		r.Oversize, r.MaxMessageBytes, r.DeadLetterTopic, r.Headers = "", 0, "", nil
+		r.ExtraHeaders = nil
 	}
 	r.Semantics = r.versioned().Semantics()
 	return &r
@@ -157,6 +159,7 @@ func (r *Recipe) Follow(o *Options) error {
 	o.RowQueryLength = r.RowQueryLength
 	o.MaxMessageBytes, o.DeadLetterTopic = r.MaxMessageBytes, r.DeadLetterTopic
 	if r.Oversize != "" {
+		o.ExtraHeaders = r.ExtraHeaders
 		o.Headers = r.Headers
 		if o.Headers == nil {
 			o.Headers = []string{}

@@ -181,6 +181,8 @@ type Sink struct {
 	Filters      []FilterRule    `yaml:"filters"`
 	Outbox       []Outbox        `yaml:"outbox"`
 
+	ExtraHeaders map[string]string `yaml:"extra_headers"`
+
 	AutoRepair   *AutoRepair   `yaml:"auto_repair"`
 	Mirror       bool          `yaml:"mirror"`
 	Heartbeat    *Heartbeat    `yaml:"heartbeat"`
@@ -217,6 +219,7 @@ type KeyColumns struct {
 // Kafka is the cluster of a Kafka sink.
 type Kafka struct {
 	Brokers          Strings     `yaml:"brokers"`
+	ClientID         string      `yaml:"client_id"` // empty means the default, so that stored digests keep their values
 	Delivery         string      `yaml:"delivery" enum:"sequenced,transactional,at_least_once"`
 	Compression      string      `yaml:"compression" enum:"none,gzip,snappy,lz4,zstd"`
 	TLS              *TLS        `yaml:"tls"`

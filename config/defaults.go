@@ -136,6 +136,9 @@ func (s *Sink) setDefaults() {
 		if k.SASL != nil && k.SASL.tokenSources() > 0 {
 			def(&k.SASL.Mechanism, oauthBearer)
 		}
+		if k.ClientID == defaults.KafkaClientID {
+			k.ClientID = ""
+		}
 		def(&k.Delivery, defaults.KafkaDelivery)
 		def(&k.Compression, defaults.Compression)
 		def(&k.Topics.Create, new(true))

@@ -2,7 +2,10 @@ package config
 
 import (
 	"regexp"
+	"strings"
 	"time"
+	"unicode"
+	"unicode/utf8"
 
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/topicname"
 )
@@ -39,6 +42,7 @@ func (r *report) checkSink(key string, s *Sink, d *Destination) {
 	r.checkOversize(key, s)
 	r.checkRules(key, s)
 	r.checkRowQuery(key, s, d)
+	r.checkExtraHeaders(key+".extra_headers", s)
 	for i, k := range s.KeyColumns {
 		entryKey := indexKey(key+".key_columns", i)
 		r.checkTables(entryKey+".table", []string{k.Table})
@@ -73,6 +77,8 @@ func (r *report) checkOversize(key string, s *Sink) {
 
 func (r *report) checkKafka(key string, k *Kafka) {
 	r.checkAddresses(key+".brokers", k.Brokers, false)
+	isText := utf8.ValidString(k.ClientID) && !strings.ContainsFunc(k.ClientID, unicode.IsControl)
+	r.require(isText && len(k.ClientID) <= 255, key+".client_id", "must be text of at most 255 bytes, without control characters")
 	r.require(k.RequestTimeout > 0, key+".request_timeout", "must be positive")
 	r.require(k.RequestsInFlight >= 1 && k.RequestsInFlight <= 5, key+".requests_in_flight", "must be between 1 and 5")
 	r.checkTLS(key+".tls", k.TLS)

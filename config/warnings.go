@@ -112,6 +112,9 @@ func (r *report) warnSink(key string, s *Sink) {
 		r.warn(key+".pulsar.producer", "producer: client is not used with zlib",
 			"Python consumers would discard its deletes, so the sink uses producer: wire; remove the key, or choose another compression")
 	}
+	if s.File != nil && s.File.ValuesOnly {
+		unused("extra_headers", "file.values_only: false")
+	}
 	if s.DDLTopic == "" && s.DDL == "all" {
 		unused("ddl", "ddl_topic")
 	}

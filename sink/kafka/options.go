@@ -157,7 +157,7 @@ func (o Options) normalize() (_ Options, mech sasl.Mechanism, err error) {
 func (o *Options) setDefaults() {
 	setDefault(&o.Delivery, defaults.LibraryKafkaDelivery)
 	setDefault(&o.Compression, defaults.Compression)
-	setDefault(&o.ClientID, "binlogmq")
+	setDefault(&o.ClientID, defaults.KafkaClientID)
 	setDefault(&o.MaxInFlightBytes, DefaultMaxInFlightBytes)
 	if o.Delivery == Transactional { // a source transaction of many small rows must fit in
 		setDefault(&o.MaxInFlightMessages, 10*DefaultMaxInFlightMessages)

@@ -16,7 +16,7 @@ const (
 	harmlessSinkKeys = `workers window auto_repair heartbeat\.interval file\.sync
 		avro\.registry\.(user|password|oauth|tls|auto_register)
 		(kafka|pulsar)\.(tls|compression|topics|\w+_timeout)
-		kafka\.(sasl|batch_bytes|requests_in_flight|commit_interval|max_transaction_bytes)
+		kafka\.(sasl|client_id|batch_bytes|requests_in_flight|commit_interval|max_transaction_bytes)
 		pulsar\.(admin_url|token|oauth|producer|batching|watchdog|hold)
 		pulsar\.(require_deduplication|deduplication_window|max_producers|max_message_bytes)`
 )

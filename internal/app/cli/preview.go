@@ -20,17 +20,20 @@ import (
 
 const maxPreviewRows = 1000
 
+// previewView selects what preview prints.
+type previewView struct{ schemas, headers bool }
+
 func (a *app) previewCommand() *cobra.Command {
 	var opts operator.PreviewOptions
 	var sink, tables string
-	var schemas bool
+	var view previewView
 	cmd := &cobra.Command{
 		Use:        "preview",
 		SuggestFor: []string{"dry-run", "sample"},
 		Short:      "Show the messages that a few existing rows would produce",
 		Long: `Read a few rows of each table and print their topics, keys and values, as a
 snapshot would publish them under the sinks' formats and rules. Avro is shown
-as JSON.
+as JSON. With --headers, the values of seq and snapshot are only examples.
 
 preview publishes and saves nothing, and needs no broker. You can run it while
 binlogmq is running.`,
@@ -47,7 +50,10 @@ binlogmq is running.`,
 			if opts.Partitions < 0 {
 				return errcode.CLIUsage.New("--partitions must be positive")
 			}
-			return a.preview(cmd.Context(), sink, schemas, opts)
+			if view.schemas && view.headers {
+				return errcode.CLIUsage.New("--schemas prints no messages; fix: remove it or --headers")
+			}
+			return a.preview(cmd.Context(), sink, view, opts)
 		},
 	}
 	a.destinationFlag(cmd, "only the destination with this `name`")
@@ -56,13 +62,14 @@ binlogmq is running.`,
 	flags.StringVar(&tables, "tables", "", "only these tables, as comma-separated `patterns`")
 	flags.IntVar(&opts.Limit, "limit", 3, "`rows` per table")
 	flags.Int32Var(&opts.Partitions, "partitions", 0, "show each message's partition, assuming this `count`")
-	flags.BoolVar(&schemas, "schemas", false, "print the Avro schemas of key and value instead of rows")
+	flags.BoolVar(&view.schemas, "schemas", false, "print the Avro schemas of key and value instead of rows")
+	flags.BoolVar(&view.headers, "headers", false, "also print each message's headers")
 	flags.BoolVar(&a.json, "json", false, "print one JSON object per message")
 	a.completeSinks(cmd, "sink")
 	return cmd
 }
 
-func (a *app) preview(ctx context.Context, sink string, schemas bool, opts operator.PreviewOptions) error {
+func (a *app) preview(ctx context.Context, sink string, view previewView, opts operator.PreviewOptions) error {
 	cfg, err := config.LoadWithoutSecrets(a.configPath)
 	if err != nil {
 		return configError{err}
@@ -80,10 +87,10 @@ func (a *app) preview(ctx context.Context, sink string, schemas bool, opts opera
 		}
 		results = append(results, o.Preview(ctx, s.destination, s.sink, opts, func(t operator.TablePreview) error {
 			shown = true
-			if schemas {
+			if view.schemas {
 				t.Messages = []operator.PreviewMessage{{Topic: t.Topic, Partition: -1, Key: []byte(cmp.Or(t.KeySchema, "null")), Value: []byte(cmp.Or(t.ValueSchema, "null"))}}
 			}
-			return a.printPreview(s.destination.Name, s.sink.Name, t)
+			return a.printPreview(s.destination.Name, s.sink.Name, t, view.headers)
 		}))
 	}
 	if err = errors.Join(results...); err == nil && !shown {
@@ -101,9 +108,11 @@ type previewLine struct {
 	Partition   *int32 `json:"partition,omitempty"`
 	Key         any    `json:"key"`
 	Value       any    `json:"value"`
+
+	Headers map[string]any `json:"headers,omitzero"` // strings, or nil for a null header
 }
 
-func (a *app) printPreview(destination, sink string, t operator.TablePreview) (err error) {
+func (a *app) printPreview(destination, sink string, t operator.TablePreview, withHeaders bool) (err error) {
 	encoder := json.NewEncoder(a.out)
 	encoder.SetEscapeHTML(false)
 	if !a.json {
@@ -113,20 +122,41 @@ func (a *app) printPreview(destination, sink string, t operator.TablePreview) (e
 		}
 	}
 	for _, m := range t.Messages {
-		line := previewLine{destination, sink, t.Table, m.Topic, nil, printable(m.Key), printable(m.Value)}
+		line := previewLine{destination, sink, t.Table, m.Topic, nil, printable(m.Key), printable(m.Value), nil}
+		headerLines := ""
+		if withHeaders {
+			line.Headers, headerLines = formatHeaders(m)
+		}
 		if m.Partition >= 0 {
 			line.Partition, m.Topic = &m.Partition, fmt.Sprintf("%s, partition %d", m.Topic, m.Partition)
 		}
 		if a.json {
 			err = encoder.Encode(line)
 		} else {
-			_, err = fmt.Fprintf(a.out, "  topic: %s\n  key:   %s\n  value: %s\n\n", m.Topic, line.Key, line.Value)
+			_, err = fmt.Fprintf(a.out, "  topic: %s\n  key:   %s\n  value: %s\n%s\n", m.Topic, line.Key, line.Value, headerLines)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// formatHeaders returns the headers of m for JSON, and as lines of text.
+func formatHeaders(m operator.PreviewMessage) (object map[string]any, lines string) {
+	object = map[string]any{}
+	if len(m.Headers) == 0 {
+		return object, "  headers: none\n"
+	}
+	lines = "  headers:\n"
+	for _, h := range m.Headers {
+		object[h.Name] = nil
+		if h.Value != nil {
+			object[h.Name] = string(h.Value)
+		}
+		lines += fmt.Sprintf("    %s: %s\n", h.Name, printable(h.Value))
+	}
+	return object, lines
 }
 
 // binaryData is a key or value that is not text.

@@ -46,6 +46,7 @@ type PreviewMessage struct {
 	Topic      string
 	Partition  int32 // -1 if unknown
 	Key, Value []byte
+	Headers    []sink.Header
 }
 
 // Preview encodes existing rows as a sink would. It connects to no broker.
@@ -156,6 +157,14 @@ func (o *Operator) earlierFilters(ctx context.Context, d *config.Destination, s 
 	return earlier
 }
 
+func copyMessage(m *sink.Message) PreviewMessage {
+	headers := slices.Clone(m.Headers)
+	for i := range headers {
+		headers[i].Value = slices.Clone(headers[i].Value)
+	}
+	return PreviewMessage{m.Topic, m.Partition, slices.Clone(m.Key), slices.Clone(m.Value), headers}
+}
+
 // encode collects the messages of the first limit rows that produce any.
 func (t *TablePreview) encode(ctx context.Context, previewer *encode.Previewer, e *event.Event, limit int) error {
 	rows := 0
@@ -164,7 +173,7 @@ func (t *TablePreview) encode(ctx context.Context, previewer *encode.Previewer, 
 			rows++
 		}
 		if rows <= limit {
-			t.Messages = append(t.Messages, PreviewMessage{m.Topic, m.Partition, slices.Clone(m.Key), slices.Clone(m.Value)})
+			t.Messages = append(t.Messages, copyMessage(m))
 		}
 	})
 	t.Topic, t.RowsRead = placement.Topic, int(e.Rows)

@@ -92,7 +92,7 @@ func newKafka(s *config.Sink, env SinkEnv, log *slog.Logger) (Sink, error) {
 		return nil, fmt.Errorf("kafka.%w", err)
 	}
 	o := kafka.Options{
-		Brokers: k.Brokers, Delivery: k.Delivery, TLS: tls, CAFile: k.TLS.CAFile(), Compression: k.Compression,
+		Brokers: k.Brokers, ClientID: k.ClientID, Delivery: k.Delivery, TLS: tls, CAFile: k.TLS.CAFile(), Compression: k.Compression,
 		Deployment: env.Deployment, Destination: env.Destination, Sink: s.Name, Owner: env.Owner,
 		Topics: kafka.Topics{
 			Create: *k.Topics.Create, Partitions: k.Topics.Partitions, ReplicationFactor: k.Topics.ReplicationFactor, Configs: k.Topics.Configs,

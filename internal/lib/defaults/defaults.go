@@ -66,6 +66,7 @@ const (
 
 // Kafka.
 const (
+	KafkaClientID           = "binlogmq"
 	KafkaDelivery           = "sequenced"
 	KafkaBatchBytes         = 1_000_000 // leaves room for the request within the limit of Azure Event Hubs
 	KafkaRequestsInFlight   = 5

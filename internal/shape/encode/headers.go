@@ -3,6 +3,7 @@ package encode
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/inttext"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
+	"github.com/binlogmq/binlogmq/sink"
 )
 
 // header indexes headername.Optional.
@@ -28,6 +30,10 @@ const (
 	headerCommitTime
 	headerEpoch
 	headerTables
+
+	// headerExtra stands for all of Options.ExtraHeaders. It is listed only if there
+	// are any, so other sinks do not check for them in each message.
+	headerExtra
 )
 
 // TruncateOp is the op of a truncate message, which always has that header.
@@ -49,6 +55,28 @@ func parseHeaders(names []string) ([]header, error) {
 		hs = append(hs, header(i))
 	}
 	return hs, nil
+}
+
+func (o *Options) compileExtraHeaders(c *compiled, fault func(string, ...any)) {
+	for _, name := range slices.Sorted(maps.Keys(o.ExtraHeaders)) {
+		value := o.ExtraHeaders[name]
+		if err := headername.CheckExtra(name, value); err != nil {
+			fault("extra headers: %w", err)
+		}
+		c.extraHeaders = append(c.extraHeaders, sink.Header{Name: name, Value: []byte(value)})
+	}
+	if err := headername.CheckExtraSize(o.ExtraHeaders); err != nil {
+		fault("extra headers: %w", err)
+	}
+	if len(c.extraHeaders) > 0 {
+		c.headers = append(c.headers, headerExtra)
+	}
+}
+
+// FramedHeaders returns how much some headers add to [sink.Message.Framed].
+func FramedHeaders(headers map[string]string) int {
+	with := sink.Message{Headers: make([]sink.Header, len(headers))}
+	return with.Framed() - new(sink.Message).Framed() + headername.ExtraBytes(headers)
 }
 
 // headers writes the enabled headers of one message. row is negative if the
@@ -84,7 +112,9 @@ func (x *Writer) headers(o *outgoing, seq, row int64, sub uint16) {
 				x.s.addHeader(headername.Tables, x.statementTables(o.e))
 			}
 		default:
-			if h != headerTable || o.p != nil {
+			if h == headerExtra {
+				x.s.hdrs = append(x.s.hdrs, x.c.extraHeaders...)
+			} else if h != headerTable || o.p != nil {
 				x.s.addHeader(headername.Optional[h], x.headerValue(h, o))
 			}
 		}

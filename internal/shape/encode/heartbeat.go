@@ -38,10 +38,11 @@ func (w *HeartbeatWriter) Register(ctx context.Context) error {
 	return err
 }
 
-// Fill makes m the heartbeat for a time in Unix milliseconds. It leaves sequence,
-// headers and owner to the caller.
+// Fill makes m the heartbeat for a time in Unix milliseconds. It appends the sink's
+// extra headers to those of m, and leaves sequence and owner to the caller.
 func (w *HeartbeatWriter) Fill(m *sink.Message, now int64) {
 	m.Topic, m.Time, m.Schema = w.Topic(), now, w.format.brokerSchema
+	m.Headers = append(m.Headers, w.planner.c.extraHeaders...)
 	m.Key = w.format.appendKey(nil, []byte(w.planner.o.Heartbeat.Name))
 	m.Value = w.format.appendValue(nil, fmt.Appendf(nil, `{"ts_ms":%d}`, now))
 }

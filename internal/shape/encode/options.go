@@ -40,12 +40,13 @@ type Options struct {
 type compiled struct {
 	Choices
 
-	destination []byte
-	topics      *router
-	dead        *router // DeadLetterOversize; else nil
-	keys        []keyOverride
-	headers     []header
-	taken       []*tablefilter.Filter // the sink receives tables that match all of these
+	destination  []byte
+	topics       *router
+	dead         *router // DeadLetterOversize; else nil
+	keys         []keyOverride
+	headers      []header
+	extraHeaders []sink.Header         // sorted by name; all messages share the values
+	taken        []*tablefilter.Filter // the sink receives tables that match all of these
 
 	ddlTopic, transactionTopic, heartbeatTopic string // "" if disabled
 
@@ -90,6 +91,7 @@ func (o *Options) compile(c *compiled) (err error) {
 	if c.headers, err = parseHeaders(o.Headers); err != nil {
 		faults = append(faults, err)
 	}
+	o.compileExtraHeaders(c, fault)
 	c.commitTime = slices.Contains(c.headers, headerCommitTime)
 	if w, ok := o.Codec.(codec.HeaderWriter); ok {
 		c.headerWriter, c.codecHeaders = w, w.HeaderNames()

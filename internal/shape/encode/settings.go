@@ -41,6 +41,8 @@ type Settings struct {
 	SkipUnchanged bool `json:"skip_unchanged,omitempty"`
 
 	RowQueryLength int `json:"row_query_length,omitempty"`
+
+	ExtraHeaders map[string]string `json:"extra_headers,omitempty"` // saved only if Headers are
 }
 
 // compatible reports whether topics and keys are exactly those of the tool that the codec follows.

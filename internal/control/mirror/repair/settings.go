@@ -112,6 +112,7 @@ func digest(r bridge.Recipe, d *config.Destination, s *config.Sink) string {
 	// The last key and value stay the same.
 	r.Delivery = ""
 	r.Headers = nil
+	r.ExtraHeaders = nil
 	r.SkipUnchanged = false
 	// Comparisons ignore statements.
 	r.RowQueryLength = 0

@@ -53,6 +53,7 @@ var sinkSettings = []setting{
 	{"maxwell", "{output_row_query: true, row_query_max_length: 9}", false, "codec: maxwell"},
 	{"debezium", "{include.query: true}", false, "codec: debezium"},
 	{"headers", "[seq]", false, "oversize: stub"},
+	{"extra_headers", "{region: eu}", false, "oversize: stub, max_message_bytes: 64KiB"},
 	{"oversize", "stub", false, ""},
 	{"max_message_bytes", "64KiB", false, "oversize: stub"},
 	{"dead_letter_topic", "", false, ""},
@@ -112,7 +113,7 @@ func TestEverySettingIsClassified(t *testing.T) {
 		}
 	}
 	// A new field would change every digest, unless it is omitted when empty, or digest clears it.
-	if fields := reflect.TypeFor[bridge.Recipe]().NumField(); fields != 27 {
+	if fields := reflect.TypeFor[bridge.Recipe]().NumField(); fields != 28 {
 		t.Errorf("a recipe has %d fields; decide whether digest must clear the new one", fields)
 	}
 }

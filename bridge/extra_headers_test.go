@@ -1,0 +1,51 @@
+package bridge
+
+import (
+	"bytes"
+	"maps"
+	"testing"
+)
+
+// I5: headers decide how a message is split, so a replay needs the saved ones.
+func TestExtraHeadersAreSavedIfSizeMatters(t *testing.T) {
+	saved := map[string]string{"region": "eu"}
+	for _, policy := range []Oversize{StopOversize, StubOversize, SplitOversize} {
+		o := Options{Oversize: policy}
+		without := o.recipe().encode()
+		if bytes.Contains(without, []byte("extra_headers")) {
+			t.Errorf("%v: the unused setting is saved: %s", policy, without)
+		}
+		o.ExtraHeaders = saved
+		with := o.recipe().encode()
+		if bytes.Equal(with, without) != (policy == StopOversize) {
+			t.Errorf("%v: saved as %s", policy, with)
+		}
+
+		current := map[string]string{"region": "a longer name"}
+		o.ExtraHeaders = current
+		recipe, err := ParseRecipe(with)
+		if err == nil {
+			err = recipe.Follow(&o)
+		}
+		want := saved
+		if policy == StopOversize {
+			want = current
+		}
+		if err != nil || !maps.Equal(o.ExtraHeaders, want) {
+			t.Errorf("%v: the replay has %v, want %v; error %v", policy, o.ExtraHeaders, want, err)
+		}
+	}
+}
+
+// I5: after a crash, longer headers must not omit a row that the previous run sent.
+func TestLongerExtraHeadersSuspendTheSizeRule(t *testing.T) {
+	o := Options{MaxMessageBytes: 2000, ExtraHeaders: map[string]string{"region": "eu"}}
+	previous := o.sizeRule(sizeRule{}, true)
+	if got := o.sizeRule(previous, false); got != previous || got.Limit != 2000 {
+		t.Errorf("with the same headers: %+v", got)
+	}
+	o.ExtraHeaders = map[string]string{"region": "eu-west"}
+	if got := o.sizeRule(previous, false); got.Limit != 0 {
+		t.Errorf("with longer headers: %+v", got)
+	}
+}
