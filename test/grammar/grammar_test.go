@@ -145,7 +145,7 @@ func TestMutatedConfigurations(t *testing.T) {
 
 func TestMutatedMigrateInputs(t *testing.T) {
 	const source = "internal/app/migrate/testdata/"
-	run(t, 300, files(t, source+"*.properties", source+"*.json", source+"*.yaml", source+"canal/*/*.properties"), func(text string) {
+	run(t, 300, files(t, source+"*.properties", source+"*.json", source+"*.yaml", source+"*.sh", source+"canal/*/*.properties"), func(text string) {
 		_, _ = migrate.Translate(migrate.Input{Files: []migrate.File{{Name: "input", Data: []byte(text)}}, Widen: true})
 	})
 }

@@ -34,12 +34,14 @@ unsupported option would change messages, the command fails.
 
 A Compose file or a Strimzi KafkaConnect resource supplies the settings of the
 Connect worker. A Compose file also supplies Maxwell's command line, and the
-variables of Canal and Debezium Server.`,
+variables of Canal and Debezium Server. A shell script that starts Maxwell is
+read, but never run.`,
 		Example: `  binlogmq migrate connector.json connect-distributed.properties > config.yaml
   docker compose config | binlogmq migrate connector.json -
   binlogmq migrate connector.json --offsets offsets.json --debezium-version 2.7
   mysql -e 'SELECT * FROM maxwell.positions' |
     binlogmq migrate config.properties --offsets -
+  binlogmq migrate start-maxwell.sh
   binlogmq migrate canal/conf/canal.properties`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, paths []string) error { return a.migrate(cmd.Context(), in, paths, offsets) },
@@ -49,7 +51,7 @@ variables of Canal and Debezium Server.`,
 	f.StringVar(&in.Brokers, "kafka", "", "publish to these comma-separated Kafka `brokers`")
 	f.StringArrayVar(&in.Set, "set", nil, "override an original `option=value` (repeatable)")
 	f.StringSliceVar(&in.Ignore, "ignore", nil, "leave out these `options`; * is a wildcard")
-	f.StringVar(&in.Connector, "connector", "", "`name` of the connector or Compose service, if the file has several")
+	f.StringVar(&in.Connector, "connector", "", "`name` of the connector, Compose service or script line, if the file has several")
 	f.StringVar(&in.DebeziumVersion, "debezium-version", "", "the running `version`, which decides the topic prefix and some defaults")
 	f.BoolVar(&in.Widen, "widen", false, `turn expressions such as \d+ into wider wildcards`)
 	return cmd

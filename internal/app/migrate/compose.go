@@ -11,7 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
-// service is a service of a Compose file.
+// service is a service of a Compose file, or a command of a script.
 type service struct {
 	image       string
 	environment map[string]string
@@ -20,6 +20,7 @@ type service struct {
 	configs     string
 	incomplete  bool     // another file has more variables
 	assumed     []string // the variables whose defaults were used
+	inScript    bool     // the command is already expanded
 }
 
 // composeContainers returns the services that run Connect, Maxwell, Canal or Debezium Server.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -84,6 +85,9 @@ func (t *translator) addKafkaSink(prefixes ...string) *section {
 	if o := k.option("compression", "compression.type"); o.value != "" {
 		kafka.set("compression", o.choice("none", "gzip", "snappy", "lz4", "zstd"))
 	}
+	// Without the producer's prefix, the ID is that of the worker or the schema history.
+	id := t.takeRaw("kafka.client_id", product(slices.DeleteFunc(slices.Clone(prefixes), ofOtherClient), "", []string{"client.id"})...)
+	kafka.set("client_id", t.setting(id, "KAFKA_PRODUCER_CLIENT_ID", "cdc"))
 	protocol := k.option("tls, kafka.sasl", "security.protocol").choice("plaintext", "ssl", "sasl_plaintext", "sasl_ssl")
 	if strings.HasSuffix(protocol, "ssl") {
 		t.setKeyStores(kafka.child("tls"), "KAFKA", k.option("tls.ca", "ssl.truststore.location", "ssl.truststore.certificates"),
@@ -99,6 +103,10 @@ func (t *translator) addKafkaSink(prefixes ...string) *section {
 		dropped(keys("interceptor.classes"), "Java interceptors do not run"),
 		unnecessary(keys("ssl.* sasl.*"), "specific to the Java client"))
 	return kafka
+}
+
+func ofOtherClient(prefix string) bool {
+	return prefix == "" || strings.HasPrefix(prefix, "schema.history.")
 }
 
 var (

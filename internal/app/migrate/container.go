@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// container is the process in which the original tool runs, as a Compose file or a Strimzi resource describes it.
+// container is the process in which the original tool runs, as a Compose file, a script or a Strimzi resource describes it.
 type container struct {
 	name     string
 	file     string
@@ -176,9 +176,17 @@ func (t *translator) chooseMaxwell(services []container, files []optionFile) ([]
 	if err := t.chooseService("Maxwell services", services); err != nil {
 		return nil, err
 	}
-	options, err := t.container.service.maxwellOptions(files)
+	s := t.container.service
+	options, err := s.maxwellOptions(files)
+	if s.inScript && errors.Is(err, errMaxwellVariables) {
+		err = errScriptVariables
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s: %w", t.container.file, t.container.name, err)
+	}
+	onHost := s.inScript && s.image == ""
+	if onHost && files == nil && !(optionFile{options: options}).has("config") {
+		t.warn("Maxwell also reads config.properties in its working directory; if that file exists, pass it as a second file")
 	}
 	return options, nil
 }

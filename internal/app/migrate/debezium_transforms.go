@@ -108,6 +108,8 @@ func (s smt) translate() {
 			o.reject("only columns can be removed")
 		}
 		s.sink.add("columns").set("table", "*.*").set("exclude", o.list(",")).set("if_exists", true).set("clear_key", true)
+	case "InsertHeader":
+		s.translateInsertHeader()
 	case "ReadToInsertEvent":
 		if !s.snapshots {
 			s.class.resolve(Unnecessary, "the migrated sink takes no snapshot")
@@ -126,7 +128,7 @@ func (s smt) translate() {
 	default:
 		s.class.reject(s.class.value + " has no equivalent")
 	}
-	if s.onlyOutbox() && !strings.HasSuffix(kind, "RecordState") {
+	if s.onlyOutbox() && !strings.HasSuffix(kind, "RecordState") && kind != "InsertHeader" {
 		s.class.reject("outbox events cannot be transformed")
 	}
 	if !s.appliesToAllRows() {

@@ -61,7 +61,10 @@ func parseFile(f File, connectorName string, onlyFile bool) (parsed inputFile, e
 	isJSON := jsonConnector.MatchString(text)
 	isYAML := yamlFileName.MatchString(f.Name) || yamlResource.MatchString(text)
 	if !isJSON && !isYAML {
-		parsed.options, err = parseProperties(text)
+		parsed.containers, err = scriptContainers(text)
+		if err == nil && parsed.containers == nil {
+			parsed.options, err = parseProperties(text)
+		}
 		return parsed, err
 	}
 	var documents []any
@@ -108,7 +111,11 @@ func parseProperties(text string) (options []*option, err error) {
 		return nil, errTooComplex
 	}
 	for _, key := range p.Keys() {
-		options = append(options, newOption(key, unquote(p.GetString(key, ""))))
+		value := p.GetString(key, "")
+		if !strings.HasSuffix(key, ".value.literal") { // InsertHeader publishes the quotes
+			value = unquote(value)
+		}
+		options = append(options, newOption(key, value))
 	}
 	return options, nil
 }

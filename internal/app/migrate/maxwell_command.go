@@ -131,6 +131,9 @@ var containerVariable = regexp.MustCompile(`\$\$(\w+|\{\w+\}|\([^()]*\))?`)
 
 // expandWords replaces $$NAME, which Compose leaves to the container's shell.
 func (s *service) expandWords(words []string) (expanded []string, err error) {
+	if s.inScript {
+		return words, nil
+	}
 	size := 0
 	for _, word := range words {
 		text := containerVariable.ReplaceAllStringFunc(word, func(reference string) string {

@@ -193,7 +193,7 @@ func (t *translator) translate() (string, error) {
 		return "Maxwell", t.translateMaxwell()
 	}
 	return "", errcode.MigrateUnreadable.New("the input has no options of Debezium, Maxwell or Canal; " +
-		"fix: pass a connector's JSON, YAML or properties file, Maxwell's config.properties, or canal.properties")
+		"fix: pass a connector's JSON, YAML or properties file, Maxwell's config.properties or start script, or canal.properties")
 }
 
 // AdminListen is the address of the admin listener in every translated configuration.

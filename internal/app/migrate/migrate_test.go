@@ -14,7 +14,7 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 
 var samples = []string{"testdata/connector.json", "testdata/maxwell.properties", "testdata/canal/canal.properties",
 	"testdata/strimzi.yaml", "testdata/compose-maxwell.yaml", "testdata/confluent-cloud.json",
-	"testdata/compose-canal.yaml", "testdata/compose-debezium.yaml"}
+	"testdata/compose-canal.yaml", "testdata/compose-debezium.yaml", "testdata/start-maxwell.sh"}
 
 // The smallest valid files.
 const (
