@@ -43,6 +43,8 @@ type RewindResult struct {
 	Moved string `json:"moved,omitempty"`
 	// Note gives the time of From, and says if the binlog does not reach back to a requested time.
 	Note string `json:"note,omitempty"`
+	// Warning names the outboxes whose events the request may skip or repeat.
+	Warning string `json:"warning,omitempty"`
 }
 
 // ReloadRequest holds the options of a reload.

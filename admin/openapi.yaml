@@ -552,6 +552,7 @@ components:
         until: {type: string, description: "the sink's cursor"}
         moved: {type: string, description: "the effect, if the cursor itself moves from until to from"}
         note: {type: string, description: "what the binlog covers, if the position is a time"}
+        warning: {type: string, description: "names the outboxes whose events the request may skip or repeat"}
     Drift:
       type: object
       properties:
@@ -561,6 +562,7 @@ components:
         since: {type: string, format: date-time, description: "the first event"}
         last: {type: string, format: date-time, description: "no event was read after it"}
         fix: {type: string, description: "a command"}
+        outbox: {type: boolean, description: "events of an outbox may be missing; only the recovery choice acknowledge clears the record"}
         automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
         needs_approval: {type: boolean, description: "the recovery choice delete applies"}
         deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}
@@ -575,6 +577,7 @@ components:
         since: {type: string, format: date-time, description: "the first event"}
         last: {type: string, format: date-time, description: "no event was read after it"}
         fix: {type: string, description: "a command"}
+        outbox: {type: boolean, description: "events of an outbox may be missing; only the recovery choice acknowledge clears the record"}
         automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
         needs_approval: {type: boolean, description: "the recovery choice delete applies"}
         deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}
@@ -682,7 +685,7 @@ components:
         choice: {type: string, description: "the name of a listed choice; none changes nothing; with differ, verify reports differences in the selected tables"}
         stops: {type: array, items: {type: string}, description: "IDs of the reviewed stops; only those are changed, and the answer is 409 if one is gone"}
         tables: {type: array, items: {type: string}, description: "table patterns for the choices acknowledge and delete, where none means all; required for adopt"}
-        exact: {type: boolean, description: "a pattern selects only the record that is written like it"}
+        exact: {type: boolean, description: "a pattern selects only the record that is written like it, and never that of an outbox"}
         up_to: {type: string, format: date-time, description: "acknowledge only the events up to this time; adopt only the keys that were counted by then"}
         equal: {type: boolean, description: "with acknowledge: a comparison has found the tables equal"}
         shown:

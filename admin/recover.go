@@ -25,7 +25,7 @@ type RecoverRequest struct {
 	// These select drift records, for the choices acknowledge, delete and adopt. With the choice
 	// differ, verify reports that it has found differences in the selected tables.
 	Tables []string  `json:"tables,omitempty"` // patterns; none means all
-	Exact  bool      `json:"exact,omitempty"`  // a pattern selects only the record that is written like it
+	Exact  bool      `json:"exact,omitempty"`  // a pattern selects only the record that is written like it, and never that of an outbox
 	UpTo   time.Time `json:"up_to,omitzero"`   // acknowledge only the events up to this Drift.Last; adopt only the keys of this TableState.Counted
 	Equal  bool      `json:"equal,omitempty"`  // with acknowledge: a comparison has found the tables equal
 

@@ -208,6 +208,7 @@ type Drift struct {
 	Last   time.Time `json:"last,omitzero"` // no event was read after it
 	Fix    string    `json:"fix,omitempty"` // a command
 
+	Outbox         bool  `json:"outbox,omitempty"`          // events may be missing; only the recovery choice acknowledge clears the record
 	Automatic      bool  `json:"automatic,omitempty"`       // a repair is queued, so Fix is optional
 	NeedsApproval  bool  `json:"needs_approval,omitempty"`  // the recovery choice delete applies
 	DeletesWaiting int64 `json:"deletes_waiting,omitempty"` // for that choice, once they are counted

@@ -78,13 +78,13 @@ func (w *unreadRows) flush() {
 
 // unread returns the options for rows whose table definition is unknown. Earlier
 // decisions apply regardless of the current settings, so that replays match (I5).
-func (r *reader) unread(b *schema.Builder) *binlog.UnreadOptions {
+func (r *reader) unread(b *schema.Builder, caseless bool) *binlog.UnreadOptions {
 	o := &binlog.UnreadOptions{Decided: b.Decided, Tell: func(u *binlog.Unread) {
 		if r.main {
 			r.c.state.update(func(s *Status) { s.Unread += int64(u.Rows) })
 		}
 		r.skipLog.take(u)
-		r.c.recordDrift(event.Drift{Schema: u.Schema, Table: u.Table, Cause: event.DriftSkipped, Detail: "rows that cannot be decoded"})
+		r.c.recordDrift(event.Drift{Schema: u.Schema, Table: u.Table, Caseless: caseless, Cause: event.DriftSkipped, Detail: "rows that cannot be decoded"})
 	}}
 	if r.c.opt.PassTables {
 		o.Decide = b.Decide

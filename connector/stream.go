@@ -106,7 +106,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 	}
 	return binlog.NewMachine(binlog.Options{
 		Admit: r.commits.admitter(ctx), Reorders: reorders, Harmless: r.wroteAsReplica(ctx, look), Reopened: func() error { return r.restores.beforeRows(ctx) },
-		Destination: c.opt.Destination, ServerUUID: sv.UUID, Server: sv.Dialect(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build),
+		Destination: c.opt.Destination, ServerUUID: sv.UUID, Server: sv.Dialect(), Match: tables.Match, Charsets: charsets, Tables: build, Unread: r.unread(build, sv.Caseless()),
 		Emit: func(e *event.Event) error { return r.emit(ctx, e) }, Ended: ended, HideGTIDs: r.hideGTIDs, Position: from, Behind: r.passed, Ordinal: r.ordinal,
 		Skip: func(g event.GTID) int64 { return c.opt.Skips[g] }, SkipAt: r.skipAt(), Skipped: func(g event.GTID, n int64) { r.skipped(m, g, n) },
 		MatchSchema: tables.MatchSchema, Spared: r.uncapturedDML(), RowQueryLength: c.opt.RowQueryLength,

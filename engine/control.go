@@ -114,6 +114,9 @@ func (e *Engine) StartSnapshot(ctx context.Context, destination string, o admin.
 	} else if errors.Is(err, snapshot.ErrUnpublished) {
 		return "", fmt.Errorf("destination %s: %w: %w", destination, admin.ErrOrder, err)
 	}
+	if err == nil {
+		state.LogOutboxesIn(e.log, p.settings.Load().Destination, &r)
+	}
 	return r.ID, err
 }
 

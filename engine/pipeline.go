@@ -39,6 +39,7 @@ type pipeline struct {
 	executor     *executor.Executor
 	failures     *failures
 	lags         *lags
+	catalog      *tableCatalog
 	monitor      *stuck.Monitor
 	letterCase   *factory.CaseWatch
 	cascades     *repair.Cascades
@@ -86,7 +87,7 @@ type allSinksFailed struct{ error }
 func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known recovery.Facts) (_ *pipeline, err error) {
 	e := s.engine
 	p := &pipeline{Destination: saved, scope: s.leaseScope.child(), engine: e, created: time.Now(), sourceFailed: make(chan error, 1),
-		failures: s.failures, lags: &s.lags, monitor: &s.monitor, changing: cancelable.NewMutex(), joining: cancelable.NewMutex(), startup: startup{known: known, lock: cancelable.NewMutex()}}
+		failures: s.failures, lags: &s.lags, catalog: &s.catalog, monitor: &s.monitor, changing: cancelable.NewMutex(), joining: cancelable.NewMutex(), startup: startup{known: known, lock: cancelable.NewMutex()}}
 	p.settings.Store(cfg)
 	p.sinkList.Store(new([]*sinkRunner))
 	defer func() {

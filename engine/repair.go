@@ -220,6 +220,9 @@ func (p *pipeline) addDrift(sinks []admin.Sink) {
 		}
 		out.Comparing = p.engine.pacer.Running(settings.Name, name)
 		out.Indexing = p.engine.pacer.Indexing(settings.Name, name)
+		for _, d := range p.Drifts.OutboxRecords(name) { // first, because short reports show only a few
+			out.Drift = append(out.Drift, state.NewDescriber(path, settings, name).OutboxRecord(&d))
+		}
 		for _, d := range p.Drifts.Records(name) {
 			out.Drift = append(out.Drift, p.Drifts.Describe(state.NewDescriber(path, settings, name), &d))
 		}

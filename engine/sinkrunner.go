@@ -68,6 +68,7 @@ func (r *sinkRunner) env() factory.SinkEnv {
 	env := p.sinkEnv()
 	env.Logger = r.changed.Attach(env.Logger)
 	env.Drift = r.driftRecorder()
+	env.TablesOf = r.tablesOf
 	env.Confirmed = func(events []*event.Event) {
 		r.traffic.Add(events)
 		p.engine.totals.add(events)

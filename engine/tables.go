@@ -27,6 +27,7 @@ const (
 	// the load on a source with frequent DDL.
 	catalogRest       = 10
 	catalogRetryDelay = 15 * time.Second
+	catalogPatience   = 5 * time.Second // of a sink that waits for a listing
 )
 
 // tables is admin.Options.Tables.
@@ -51,8 +52,14 @@ func (e *Engine) tables(ctx context.Context) ([]admin.Table, error) {
 	return slices.Concat(lists...), errors.Join(errs...)
 }
 
-// tableRoutes has the topic of each table of each sink.
-type tableRoutes map[drift.SinkTable]string
+// tableRoutes has the route of each table of each sink.
+type tableRoutes map[drift.SinkTable]tableRoute
+
+type tableRoute struct {
+	topic    string
+	caseless bool
+	outbox   bool // it has no state, and topic is a template
+}
 
 // describeTables adds traffic and mirror states. It includes dropped tables that still have drift.
 func (p *pipeline) describeTables(routes tableRoutes) []admin.Table {
@@ -66,26 +73,29 @@ func (p *pipeline) describeTables(routes tableRoutes) []admin.Table {
 		}
 	}
 	now, tables := time.Now(), make([]admin.Table, 0, len(routes))
-	add := func(name drift.SinkTable, topic string) {
+	add := func(name drift.SinkTable, route tableRoute) {
 		var t admin.Table
 		if r := p.sink(name.Sink); r != nil {
 			t.Rows, t.RowsPerSecond = r.traffic.Activity(name.Schema, name.Table, now)
-			if r.mirrors() {
+			if r.mirrors() && !route.outbox {
 				t.State = admin.TableUnchecked
 			}
 		}
 		if known, ok := states[name]; ok {
 			t.TableState = known
 		}
-		t.Destination, t.Sink, t.Table, t.Topic = p.Config.Name, name.Sink, name.Name(), topic
+		t.Destination = p.Config.Name
+		t.Sink = name.Sink
+		t.Table = name.Name()
+		t.Topic = route.topic
 		tables = append(tables, t)
 	}
-	for name, topic := range routes {
-		add(name, topic)
+	for name, route := range routes {
+		add(name, route)
 	}
 	for name, known := range states {
 		if _, listed := routes[name]; !listed {
-			add(name, known.Topic)
+			add(name, tableRoute{topic: known.Topic})
 		}
 	}
 	return tables
@@ -148,7 +158,7 @@ func listRoutes(ctx context.Context, source factory.Source, cfg *settings) (tabl
 	routes := tableRoutes{}
 	if len(cfg.Sinks) == 0 {
 		for _, name := range names {
-			routes[drift.SinkTable{Schema: name.Schema, Table: name.Table}] = ""
+			routes[drift.SinkTable{Schema: name.Schema, Table: name.Table}] = tableRoute{}
 		}
 	}
 	for i := range cfg.Sinks {
@@ -172,7 +182,23 @@ func (routes tableRoutes) addSink(ctx context.Context, cfg *settings, sink *conf
 		}
 		// A table without a valid topic is listed without one. Its first change reports the error.
 		to, _ := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless}}, nil)
-		routes[drift.SinkTable{Sink: sink.Name, Schema: name.Schema, Table: name.Table}] = to.Topic
+		routes[drift.SinkTable{Sink: sink.Name, Schema: name.Schema, Table: name.Table}] = tableRoute{to.Topic, name.Caseless, to.Outbox}
 	}
 	return nil
+}
+
+// tablesOf is factory.SinkEnv.TablesOf.
+func (r *sinkRunner) tablesOf(ctx context.Context, topic string) (tables []connector.TableName) {
+	ctx, cancel := context.WithTimeout(ctx, catalogPatience)
+	defer cancel()
+	routes, err := r.pipeline.catalog.get(ctx, r.pipeline)
+	if err != nil {
+		return nil
+	}
+	for name, route := range routes {
+		if name.Sink == r.cfg.Name && route.topic == topic {
+			tables = append(tables, connector.TableName{Schema: name.Schema, Table: name.Table, Caseless: route.caseless})
+		}
+	}
+	return tables
 }

@@ -39,7 +39,7 @@ type Drift struct {
 	Definition string
 
 	// Tables has an event for each table of a dropped database, if all their
-	// definitions are known. Otherwise it is nil.
+	// definitions are known. Otherwise it is nil. With DriftAssumed it has those of Topic.
 	Tables []Drift
 }
 
@@ -59,6 +59,7 @@ const (
 	DriftSkipped        DriftCause = "skipped"          // a transaction, a statement or unreadable rows
 	DriftLostPosition   DriftCause = "lost_position"    // the cursor was moved
 	DriftUnlogged       DriftCause = "unlogged"         // the source has transactions that it did not log
+	DriftAssumed        DriftCause = "assumed_stored"   // Kafka's recovery counted records that it could not read as the sink's own
 	DriftTopicRecreated DriftCause = "topic_recreated"  // the broker lost messages
 	DriftAudit          DriftCause = "audit"            // a comparison found differences
 	DriftPartitions     DriftCause = "partitions_added" // keys moved to other partitions

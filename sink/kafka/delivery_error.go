@@ -55,6 +55,7 @@ const (
 	drainRemedy     = "run the previous configuration and version until a graceful shutdown (SIGTERM), then apply the change"
 	duplicateRemedy = "stop one of the two processes, or give each its own deployment name and topics"
 	lostRemedy      = "if the topic was deleted on purpose, set kafka.topics.recreate: true and reload"
+	readRemedy      = "grant READ on the topic if it is missing"
 	recreatedHint   = "earlier messages were deleted with the topic; without auto_repair, run `binlogmq snapshot start` to publish the rows again"
 )
 
@@ -85,6 +86,5 @@ func refusal(id wire.PartitionID, v verdict) error {
 	case superseded:
 		return stopError(errcode.KafkaFenced, id, fmt.Errorf("%w: %s", ErrSuperseded, v.why), duplicateRemedy)
 	}
-	return stopError(errcode.KafkaRecoveryAmbiguous, id, fmt.Errorf("%w: %s", ErrUnknowable, v.why),
-		"grant READ on the topic if it is missing")
+	return stopError(errcode.KafkaRecoveryAmbiguous, id, fmt.Errorf("%w: %s", ErrUnknowable, v.why), readRemedy)
 }

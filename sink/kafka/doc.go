@@ -75,9 +75,9 @@
 // If the count is too low, the broker rejects or deduplicates the next batch. The seq
 // and sub headers of the last message found, if it has them, must match its replay.
 //
-// Only basisAssumed can count too many, which is why it logs a warning. If that count
-// covers a message committed after the crash, the lane retracts it: it lowers stored
-// to that message, and synchronizes again.
+// Only basisAssumed can count too many, so the lane reports it to Options.OnAssumed before
+// it uses the count. If that count covers a message committed after the crash, the lane
+// retracts it: it lowers stored to that message, and synchronizes again.
 //
 // The session's mutex guards lanes. The tracker's guards partition states, which
 // outlive sessions, and is locked second. A search holds neither while it reads.

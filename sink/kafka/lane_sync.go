@@ -101,7 +101,7 @@ func (l *lane) recordResponse(bt *batch, a *wire.ProduceResult) error {
 		return refusal(l.id(), verdict{outcome: superseded, why: (&Error{Code: a.Code}).Error()})
 	case disagrees(a.Code) && !l.draining:
 		if l.stuck() {
-			return stopError(errcode.KafkaSequenceRejected, l.id(), fmt.Errorf("%w: %w", ErrDisagree, &Error{Code: a.Code, Message: string(a.Message)}), "")
+			return stopError(errcode.KafkaSequenceRejected, l.id(), fmt.Errorf("%w: %w", ErrDisagree, &Error{Code: a.Code, Message: string(a.Message)}), readRemedy)
 		}
 	}
 	return nil
@@ -181,7 +181,7 @@ func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 		for i, l := range lanes {
 			var err error = &Error{Code: codes[i]}
 			if codes[i] == wire.CodeNoError {
-				err = l.search(ses.s.logs.open(ctx, c, l.id()), ends[i])
+				err = l.search(ctx, ses.s.logs.open(ctx, c, l.id()), ends[i])
 			}
 			var stop *DeliveryError
 			var code *Error
@@ -234,7 +234,7 @@ func highWatermarks(ctx context.Context, c *wire.Conn, lanes []*lane) (ends []in
 
 // search finds the lane's stored messages and completes them. The lane sends
 // nothing meanwhile.
-func (l *lane) search(log wire.LogReader, end int64) error {
+func (l *lane) search(ctx context.Context, log wire.LogReader, end int64) error {
 	ses, o := l.ses, &l.ses.s.o
 	id := ses.s.sequences.identity()
 	var q search
@@ -255,6 +255,12 @@ func (l *lane) search(log wire.LogReader, end int64) error {
 	}
 	if err == nil && v.outcome == truncated && o.Topics.Recreate {
 		if recreated, err = q.recreated(log); err != nil {
+			return err
+		}
+	}
+	// I17: the doubt is saved first, because the assumed messages are acknowledged without being sent.
+	if err == nil && v.basis == basisAssumed && o.OnAssumed != nil {
+		if err := o.OnAssumed(ctx, l.t.name); err != nil {
 			return err
 		}
 	}

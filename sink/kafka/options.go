@@ -99,6 +99,11 @@ type Options struct {
 	// nil disables the check.
 	Owner func() error
 
+	// OnAssumed, if set, is called before recovery counts records of a topic that it cannot read as
+	// the sink's own. If another producer wrote them, as many messages are never sent. After an
+	// error, nothing is counted, and recovery tries again.
+	OnAssumed func(ctx context.Context, topic string) error
+
 	// Only tests set the remaining fields.
 	pipelineBytes int64         // queued for a leader before a request is pipelined
 	slowAfter     time.Duration // until an unanswered request triggers a leader lookup

@@ -4,8 +4,10 @@ package kafka
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -149,7 +151,20 @@ func (b *policyBroker) testSharedCompactedTopic(t *testing.T) {
 
 // Graceful shutdowns before and during the replay must not hide the crash.
 func (b *policyBroker) testCrashWithoutRead(t *testing.T) {
-	d := newDriver(t, b.limited, b.topic(t, nil))
+	o := b.limited
+	var reports atomic.Int32
+	o.OnAssumed = func(context.Context, string) error {
+		if reports.Add(1) == 1 {
+			return errors.New("the state store is unreachable")
+		}
+		return nil
+	}
+	defer func() {
+		if reports.Load() < 2 {
+			t.Error("I17: recovery used an assumption that it had not reported")
+		}
+	}()
+	d := newDriver(t, o, b.topic(t, nil))
 	d.publish(5)
 	must(t, d.send(10, 0))
 	d.stop()

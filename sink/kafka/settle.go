@@ -91,7 +91,7 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 		}
 	case wire.CodeOutOfOrder, wire.CodeUnknownProducer:
 		if bt.l.seq != nil && !bt.l.draining {
-			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s", err, lostRemedy)
+			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s; or, %s", err, readRemedy, lostRemedy)
 		}
 	}
 	return ses.s.topicAdmin.explainPartitionError(bt.l.t.name, err)

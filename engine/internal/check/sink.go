@@ -68,6 +68,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		c.step(ctx, "the row image", func(ctx context.Context) { c.rowImage(ctx, s, source) })
 		c.step(ctx, "generated columns", func(ctx context.Context) { c.generatedColumns(ctx, s, previewer, source, tables) })
 	}
+	c.step(ctx, "snapshots of outboxes", func(ctx context.Context) { c.outboxSnapshot(ctx, d, s, source, tables) })
 	c.addedProtection(d.Config, s)
 	c.lasting(func() { c.omittedCopies(s, tables) })
 	c.explainFilters(s)

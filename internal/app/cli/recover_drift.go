@@ -117,6 +117,9 @@ func driftText(sink string, d admin.Drift, now time.Time) string {
 	if d.DeletesWaiting > 0 {
 		text += fmt.Sprintf("; deletes waiting for approval: %d", d.DeletesWaiting)
 	}
+	if d.Outbox {
+		text += "; outbox events may be missing, and only your application can send them again"
+	}
 	if d.Automatic {
 		text += "; an automatic repair is queued"
 	}

@@ -23,6 +23,8 @@ func (r *recoverRun) printNoStops() {
 		summary = "nothing has stopped, but a sink cannot publish"
 	case slices.ContainsFunc(out.Drift, func(d admin.SinkDrift) bool { return d.NeedsApproval }):
 		summary = "nothing has stopped, but deletes wait for approval"
+	case slices.ContainsFunc(out.Drift, func(d admin.SinkDrift) bool { return d.Outbox }):
+		summary = "nothing has stopped, but outbox events may be missing"
 	case anyTable(admin.TableNeedsApproval):
 		summary = "nothing has stopped, but a table needs approval"
 	case anyTable(admin.TableCannotConverge):

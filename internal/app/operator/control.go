@@ -158,6 +158,7 @@ func (o *Operator) confirmRewind(id meta.Identity, request admin.RewindRequest, 
 	if plan.Note != "" && o.Notes != nil {
 		fmt.Fprintf(o.Notes, "  time    %s\n", plan.Note)
 	}
+	o.warn(plan.Warning)
 	return o.Confirm()
 }
 

@@ -62,7 +62,13 @@ func (o *Operator) importDestination(ctx context.Context, name string, export *i
 		done += "Rows skipped by on_table_error stay skipped; binlogmq schema show lists the tables.\n"
 	}
 	done += fmt.Sprintf("Cursors imported: %d.", len(export.Cursors))
-	return o.editCursors(ctx, &config.Destination{Name: name}, func(_ *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
+	d := &config.Destination{Name: name}
+	for _, configured := range o.Config.Destinations {
+		if configured.Name == name { // for the records of outboxes
+			d.Tables, d.Sinks = configured.Tables, configured.Sinks
+		}
+	}
+	return o.editCursors(ctx, d, func(_ *executor.Executor, editor recovery.Editor, saved *state.Saved) (*proposal, error) {
 		w, err := editor.Import(export.Export)
 		if err != nil {
 			return nil, err

@@ -71,6 +71,7 @@ func (o *Operator) editCursors(ctx context.Context, d *config.Destination, propo
 			if p, err = propose(x, editor, saved); err != nil {
 				return recovery.Write{}, err
 			}
+			o.warnOfOutboxes(d, recovery.MovesEvents, p.write.Drift.Sinks()...)
 			return p.write, o.Confirm()
 		})
 		if err == nil {

@@ -40,6 +40,9 @@ func (o *Operator) ResetSink(ctx context.Context, d *config.Destination, sink st
 		}
 		o.printf("%s\n  position  %s (unchanged)\n  effect    %s", s.ID, state.PositionText(s.Record.Cursor.Position), effect)
 		o.describeNewEpoch(reconcile)
+		if s.State == nil || !s.State.Clean {
+			o.warnOfOutboxes(d, recovery.RepeatsEvents, sink)
+		}
 		return &proposal{w, "Sink reset. Start binlogmq to resume."}, nil
 	})
 }

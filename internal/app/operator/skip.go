@@ -39,6 +39,9 @@ func (o *Operator) SkipTransaction(ctx context.Context, d *config.Destination, t
 				o.printf("Repair the affected rows afterwards with: %s --repair --delete-extra --strict", verify)
 			}
 		}
+		for _, s := range before {
+			o.warnOfOutboxes(d, recovery.SkipsEvents, s.Name())
+		}
 		return &proposal{editor.Skip(t, extent), "Skip saved. Start binlogmq to resume."}, nil
 	})
 }

@@ -36,6 +36,7 @@ func (o *Operator) StartSnapshot(ctx context.Context, d *config.Destination, wan
 	if err != nil {
 		return "", Target{}, errcode.CLIUsage.Errorf("%w", err)
 	}
+	o.warnOfSnapshot(d, &request)
 	answer := admin.Answer{ID: request.ID}
 	target, err := o.changeSnapshots(ctx, d.Name,
 		func() error { return o.callProcess(ctx, d.Name, "/snapshot", wanted, &answer) },

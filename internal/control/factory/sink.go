@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/store"
 
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/file"
@@ -49,6 +50,9 @@ type SinkEnv struct {
 	// Statements counts the DDL that may have changed the list of captured tables. It may be nil.
 	Statements func() int64
 
+	// TablesOf returns the tables that the sink publishes to a topic, or nil if they are unknown. It may be nil.
+	TablesOf func(ctx context.Context, topic string) []connector.TableName
+
 	listTopics func(context.Context) ([]string, error) // see pulsar.Options
 }
 
@@ -61,6 +65,21 @@ func (env SinkEnv) topicRecreated(topic string) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	_ = env.Drift.Save(ctx) // the reader retries, and reports the error
+}
+
+// assumedStored is kafka.Options.OnAssumed.
+func (env SinkEnv) assumedStored(ctx context.Context, topic string) error {
+	if env.Drift == nil {
+		return nil
+	}
+	d := event.Drift{Cause: event.DriftAssumed, Topic: topic, Detail: "recovery took unreadable records for its own; it needs READ on topic " + topic}
+	if env.TablesOf != nil {
+		for _, t := range env.TablesOf(ctx, topic) {
+			d.Tables = append(d.Tables, event.Drift{Schema: t.Schema, Table: t.Table, Caseless: t.Caseless, Cause: d.Cause, Detail: d.Detail})
+		}
+	}
+	env.Drift.Record(d)
+	return env.Drift.Save(ctx)
 }
 
 // NewSink returns the broker side of a sink.
@@ -93,7 +112,7 @@ func newKafka(s *config.Sink, env SinkEnv, log *slog.Logger) (Sink, error) {
 	}
 	o := kafka.Options{
 		Brokers: k.Brokers, ClientID: k.ClientID, Delivery: k.Delivery, TLS: tls, CAFile: k.TLS.CAFile(), Compression: k.Compression,
-		Deployment: env.Deployment, Destination: env.Destination, Sink: s.Name, Owner: env.Owner,
+		Deployment: env.Deployment, Destination: env.Destination, Sink: s.Name, Owner: env.Owner, OnAssumed: env.assumedStored,
 		Topics: kafka.Topics{
 			Create: *k.Topics.Create, Partitions: k.Topics.Partitions, ReplicationFactor: k.Topics.ReplicationFactor, Configs: k.Topics.Configs,
 			Recreate: k.Topics.Recreate, Mirror: s.Mirror, OnRecreated: env.topicRecreated,

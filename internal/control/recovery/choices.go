@@ -111,12 +111,21 @@ func (e Editor) Choices(f state.Failure, sink string) []Choice {
 	if sink != "" {
 		c.subs = slices.DeleteFunc(slices.Clone(c.subs), func(s *subscription) bool { return s.Name() != sink })
 	}
+	c.offer()
+	for i := range c.choices {
+		c.nameOutboxes(&c.choices[i])
+	}
+	return c.choices
+}
+
+func (c *chooser) offer() {
+	e, f := c.Editor, c.failure
 	kind := kindOf(f.Code)
 	if len(c.subs) == 1 && f.Client != "" && c.subs[0].Record == nil {
 		kind = noCursor
 	}
 	if c.retry(kind); c.failedElsewhere() {
-		return c.choices
+		return
 	}
 	if f.Code == errcode.SchemaMismatch || kind == schemaHistory || kind == otherState && f.Client == "" && e.p.Err == nil {
 		c.reloadSchema()
@@ -148,7 +157,6 @@ func (e Editor) Choices(f state.Failure, sink string) []Choice {
 	if f.Client != "" && c.subs[0].Role == state.Client {
 		c.add(Choice{Write: e.Forget(c.subs[0])}, Forget, "delete the client's cursor", admin.Effect{Deletes: "its position"})
 	}
-	return c.choices
 }
 
 type chooser struct {
@@ -335,7 +343,7 @@ func (c *chooser) move(name string) {
 }
 
 func (c *chooser) cancelRewind() {
-	c.add(Choice{Write: Write{EndRewind: &c.subs[0].ID}}, CancelRewind, "end the rewind, and continue at the sink's own cursor",
+	c.add(Choice{Write: EndRewindEarly(c.subs[0])}, CancelRewind, "end the rewind, and continue at the sink's own cursor",
 		admin.Effect{Skips: "the rest of the rewind, so consumers may keep old values"})
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/meta"
 )
@@ -31,8 +32,13 @@ type Import struct {
 // numbering, which the imported ones need not share.
 func (e Editor) Import(export Export) (Write, error) {
 	plan := &Import{Export: export, Oldest: math.MaxInt64}
+	var moved []*subscription
 	for _, c := range export.Cursors {
-		switch s := e.p.Find(c.ID.Client); {
+		s := e.p.Find(c.ID.Client)
+		if !s.IsNew() && !staysAt(s, &c.Record.Cursor) {
+			moved = append(moved, s)
+		}
+		switch {
 		case s.Rewind != nil:
 			return Write{}, state.RewindingError(s.ID)
 		case s.Record != nil && errors.Is(s.Err, meta.ErrDamaged): // its rewind is corrupt
@@ -48,5 +54,14 @@ func (e Editor) Import(export Export) (Write, error) {
 			plan.Detached = append(plan.Detached, Change{s.ID, r})
 		}
 	}
-	return Write{Import: plan}, nil
+	return Write{Import: plan, Drift: outboxDrift(moved, "the state was imported")}, nil
+}
+
+// staysAt reports whether a cursor is where s already is.
+func staysAt(s *subscription, c *event.Cursor) bool {
+	if !s.HasPosition() {
+		return false
+	}
+	_, exactly := Reached(s.Record.Cursor.Position, c.Position)
+	return exactly && s.Record.Cursor.Progress == c.Progress
 }

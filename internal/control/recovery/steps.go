@@ -67,6 +67,8 @@ type Drift struct {
 	Detail  string
 	Clients []string
 	Repair  bool // even without auto_repair
+
+	OnlyOutboxes bool // other tables get no record
 }
 
 func driftOf(subs []*subscription, cause event.DriftCause, detail string) Drift {

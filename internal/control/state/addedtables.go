@@ -41,6 +41,7 @@ func (d *Destination) RequestAddedTables(ctx context.Context, tables, sinks []st
 		return err
 	}
 	d.Log.Info("snapshot requested", "destination", d.Config.Name, "id", r.ID, "reason", r.Reason, "subscriptions", clients, "tables", tables)
+	LogOutboxesIn(d.Log, d.Config, &r)
 	return nil
 }
 

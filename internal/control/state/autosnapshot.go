@@ -105,6 +105,7 @@ func (d *Destination) RequestSnapshot(ctx context.Context, reason string, client
 		return err
 	}
 	d.Log.Info("snapshot requested", "destination", d.Config.Name, "id", r.ID, "reason", reason, "subscriptions", cmp.Or(strings.Join(clients, ", "), "all"))
+	LogOutboxesIn(d.Log, d.Config, &r)
 	for _, id := range superseded {
 		if err := d.Snapshots.Cancel(ctx, id); err != nil {
 			return err

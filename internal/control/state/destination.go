@@ -46,7 +46,9 @@ func Open(ctx context.Context, cfg *config.Destination, store meta.Backend, leas
 	drifts, err := LoadDrift(ctx, store, cfg.Name)
 	if errors.Is(err, meta.ErrDamaged) {
 		for _, s := range cfg.Sinks {
-			drifts.Apply(drift.Event{Table: drift.SinkTable{Sink: s.Name}, Cause: event.DriftAudit, Detail: "the saved drift records were corrupt"})
+			const detail = "the saved drift records were corrupt"
+			drifts.Apply(drift.Event{Table: drift.SinkTable{Sink: s.Name}, Cause: event.DriftAudit, Detail: detail})
+			drifts.ReportOutboxes(log, "", cfg, s.Name, event.Drift{Cause: event.DriftLostPosition, Detail: detail})
 		}
 	} else if err != nil {
 		return nil, err

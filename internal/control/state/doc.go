@@ -13,7 +13,7 @@
 //     tables that on_table_error skips, and the GTID domains that MariaDB has deleted.
 //   - Snapshot log: requests, their progress, missed snapshots and an unfinished cursor move.
 //   - Chunk heads and pieces: the position and rows of each unacknowledged snapshot chunk.
-//   - Drift: drift records, and each table's proof, obstacle, denied permissions and recent deletes.
+//   - Drift: drift records, also of outboxes, and each table's proof, obstacle, denied permissions and recent deletes.
 //   - Cascades: the parent keys that wait for a repair, with their foreign keys.
 //   - Replica seed: the random part of the replica ID, the last two hosts that used a
 //     configured ID, and the marks of the last owners' sessions on the source.

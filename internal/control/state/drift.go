@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"sync"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -68,6 +70,21 @@ func VoidProofs(ctx context.Context, store meta.Documents, destination, reason s
 	}
 	l.Apply(drift.Broken{Reason: reason})
 	return l.Save(ctx)
+}
+
+// Import replaces the saved document with an exported one, to which it adds the log's records of
+// outboxes. The log must not be saved afterwards.
+func (l *DriftLog) Import(ctx context.Context, exported []byte) error {
+	kept := l.OutboxRecords("")
+	if len(kept) == 0 {
+		return l.store.SaveDocument(ctx, l.destination, DriftDocument, exported)
+	}
+	var document drift.Document
+	if err := json.Unmarshal(exported, &document); err != nil {
+		return errcode.CLIImportInvalid.Errorf("the drift records of destination %s are invalid: %w; fix: use the unchanged output of binlogmq cursor export", l.destination, err)
+	}
+	document.Outboxes = append(document.Outboxes, kept...)
+	return saveJSON(ctx, l.store, l.destination, DriftDocument, document)
 }
 
 func (l *DriftLog) stamp() time.Time {
@@ -178,6 +195,11 @@ func (l *DriftLog) Statements() int64 { return l.statements.Load() }
 // Records is [drift.Ledger.Records].
 func (l *DriftLog) Records(sink string) []drift.Record {
 	return read(l, func() []drift.Record { return l.ledger.Records(sink) })
+}
+
+// OutboxRecords is [drift.Ledger.OutboxRecords].
+func (l *DriftLog) OutboxRecords(sink string) []drift.Record {
+	return read(l, func() []drift.Record { return l.ledger.OutboxRecords(sink) })
 }
 
 // Sink is [drift.Ledger.Sink].

@@ -24,6 +24,11 @@ func (l *DriftLog) ApplyChoice(ctx context.Context, path string, d *config.Desti
 		records = approval.Records
 	}
 	l.mu.Lock()
+	for _, r := range l.ledger.OutboxRecords("") {
+		if scope.Selects(r.SinkTable) && (input == nil || acknowledgesOutboxes(&request)) {
+			result.Drift = append(result.Drift, admin.SinkDrift{Destination: d.Name, Sink: r.Sink, Drift: NewDescriber(path, d, r.Sink).OutboxRecord(&r)})
+		}
+	}
 	for _, r := range records(&l.ledger) {
 		result.Drift = append(result.Drift, admin.SinkDrift{Destination: d.Name, Sink: r.Sink, Drift: NewDescriber(path, d, r.Sink).Record(&l.ledger, &r)})
 	}
@@ -71,6 +76,11 @@ func scopeOf(d *config.Destination, request *admin.RecoverRequest) (drift.Scope,
 	return scope, nil
 }
 
+// acknowledgesOutboxes is false for the results that verify reports, which say nothing about events.
+func acknowledgesOutboxes(request *admin.RecoverRequest) bool {
+	return request.Choice == drift.Acknowledge && !request.Exact && !request.Equal
+}
+
 // inputOf returns nil if the request's choice does not apply to drift.
 func inputOf(scope drift.Scope, request *admin.RecoverRequest) drift.Input {
 	switch request.Choice {
@@ -78,7 +88,7 @@ func inputOf(scope drift.Scope, request *admin.RecoverRequest) drift.Input {
 		if request.Equal {
 			return drift.Verified{Scope: scope, Began: request.UpTo}
 		}
-		return drift.Acknowledged{Scope: scope, UpTo: request.UpTo}
+		return drift.Acknowledged{Scope: scope, UpTo: request.UpTo, Outboxes: acknowledgesOutboxes(request)}
 	case drift.Differ:
 		return drift.Refuted{Scope: scope, Began: request.UpTo}
 	case drift.Adopt:

@@ -34,6 +34,7 @@ type DriftRecorder struct {
 	settings *config.Destination
 	captured func(connector.TableName) bool
 	takes    []func(connector.TableName) bool // for each sink of settings
+	outboxes [][]outboxRule                   // likewise
 }
 
 // Record implements event.DriftRecorder.
@@ -45,7 +46,10 @@ func (r *DriftRecorder) Record(e event.Drift) {
 		r.Log.statements.Add(1)
 	}
 	for i := range r.settings.Sinks {
-		r.recordFor(i, e)
+		if r.concerns(&r.settings.Sinks[i], &e) {
+			r.recordFor(i, e)
+			r.recordOutboxes(i, &e)
+		}
 	}
 }
 
@@ -78,24 +82,42 @@ func (r *DriftRecorder) Statement(s *event.Statement) {
 
 func (r *DriftRecorder) loadSettings() {
 	if d := r.Settings(); d != r.settings {
-		r.settings, r.captured, r.takes = d, factory.MatchTables(d.Tables), nil
+		r.settings = d
+		r.captured = factory.MatchTables(d.Tables)
+		r.takes, r.outboxes = nil, nil
 		for _, s := range d.Sinks {
 			r.takes = append(r.takes, factory.MatchTables(s.Tables, WithoutOutboxes(&s)))
+			r.outboxes = append(r.outboxes, outboxesOf(d, s.Name))
 		}
+	}
+}
+
+func (r *DriftRecorder) concerns(s *config.Sink, e *event.Drift) bool {
+	concernsAll := r.Only == "" || e.Cause == event.DriftLostPosition // sinks share the state, and files have no marker
+	return concernsAll || s.Name == r.Only
+}
+
+// recordOutboxes ignores RepairOnly, because even a small doubt about an event needs a person.
+func (r *DriftRecorder) recordOutboxes(sink int, e *event.Drift) {
+	if e.Clients == nil || slices.Contains(e.Clients, SinkPrefix+r.settings.Sinks[sink].Name) {
+		r.Log.reportOutboxes(r.Logger, r.Path, r.settings, r.outboxes[sink], e)
 	}
 }
 
 func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 	s := &r.settings.Sinks[sink]
-	concernsAll := r.Only == "" || e.Cause == event.DriftLostPosition // sinks share the state, and files have no marker
 	switch {
-	case !concernsAll && s.Name != r.Only, e.RepairOnly && s.AutoRepair == nil:
+	case e.RepairOnly && s.AutoRepair == nil:
 	case e.Clients != nil && s.AutoRepair == nil && !slices.Contains(e.Clients, SinkPrefix+s.Name):
 	case e.Cause == event.DriftAlter && (s.AutoRepair == nil || s.File != nil && !s.AutoRepair.AfterAlter):
 	case e.Table != "" && !r.takes[sink](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
 	case e.Cause == event.DriftPartialRow:
 		if s.File == nil {
 			r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}, Column: cmp.Or(e.Columns...)})
+		}
+	case e.Cause == event.DriftAssumed && len(e.Tables) > 0:
+		for _, table := range e.Tables {
+			r.recordFor(sink, table)
 		}
 	case s.AutoRepair != nil && e.Tables != nil && len(e.Tables) <= maxDroppedTables: // repairs work on tables
 		for _, table := range e.Tables {
@@ -136,12 +158,3 @@ func (r *DriftRecorder) wasExcluded(s *config.Sink, e event.Drift) bool {
 
 // Save implements event.DriftRecorder.
 func (r *DriftRecorder) Save(ctx context.Context) error { return r.Log.Save(ctx) }
-
-// WithoutOutboxes returns patterns for all tables but a sink's outboxes, which have no state to compare.
-func WithoutOutboxes(s *config.Sink) []string {
-	patterns := []string{"*.*"}
-	for _, o := range s.Outbox {
-		patterns = append(patterns, "!"+o.Table)
-	}
-	return patterns
-}

@@ -3,7 +3,6 @@ package state
 import (
 	"context"
 	"log/slog"
-	"slices"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
@@ -28,8 +27,8 @@ func DriftSettings(s *config.Sink) drift.Settings {
 // configuration file, or "".
 func NewDescriber(path string, d *config.Destination, sink string) drift.Describer {
 	w := drift.Describer{Path: path, Destination: d.Name}
-	if i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == sink }); i >= 0 {
-		w.Settings = DriftSettings(&d.Sinks[i])
+	if s := findSink(d, sink); s != nil {
+		w.Settings = DriftSettings(s)
 	}
 	return w
 }
@@ -54,6 +53,10 @@ func (l *DriftLog) Report(log *slog.Logger, path string, d *config.Destination, 
 		}
 		log.Log(context.Background(), level, "topic may no longer match its table", "destination", d.Name, "sink", r.Sink, "table", r.Name(),
 			"cause", r.Cause, "detail", r.Detail, "hint", described.Fix)
+	}
+	for _, r := range effect.Gaps {
+		log.Warn("outbox events may be missing", "destination", d.Name, "sink", r.Sink, "table", r.Name(),
+			"cause", r.Cause, "detail", r.Detail, "hint", NewDescriber(path, d, r.Sink).OutboxRecord(&r).Fix)
 	}
 	for _, table := range effect.Blocked[:min(len(effect.Blocked), maxLoggedTables)] {
 		s, log := NewDescriber(path, d, table.Sink).Table(l.Of(table, "")), log.With("destination", d.Name, "sink", table.Sink)

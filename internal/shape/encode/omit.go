@@ -54,7 +54,10 @@ func (s *Session) planOmissions(e *event.Event) *snapshotRows {
 }
 
 // MayOmit reports whether writing the part can call [Omissions].
-func (p *Part) MayOmit() bool { return p.snapshot != nil || p.partial }
+func (p *Part) MayOmit() bool {
+	skipsBadRows := p.plan != nil && p.plan.outbox != nil && p.plan.outbox.OnBadRow == "skip"
+	return p.snapshot != nil || p.partial || skipsBadRows
+}
 
 // optional reports whether the current event's rows are optional.
 func (x *Writer) optional() bool { return x.snapshot != nil && x.snapshot.optional }

@@ -139,6 +139,9 @@ func (x *Writer) badRow(r *event.Row, p *plan, cause error) error {
 	x.counters.outboxBadRows.Add(1)
 	x.o.Logger.Warn("outbox row is not a valid event", "on_bad_row", box.OnBadRow, "table", string(p.name), "position", Position(r.Event), "row", r.Index, "error", cause)
 	if box.diverted == nil {
+		if omissions := x.session.omissions; omissions != nil {
+			omissions.Report(driftOf(p.table, event.DriftSkipped, "on_bad_row skipped a row at "+Position(r.Event)))
+		}
 		return nil
 	}
 	r.Table = box.diverted.keyed

@@ -72,11 +72,15 @@ func (c *change) clamp(at time.Time) time.Time {
 // Acknowledged clears the doubts up to a stamp, and leaves their tables unchecked.
 type Acknowledged struct {
 	Scope
-	UpTo time.Time
+	UpTo     time.Time
+	Outboxes bool // it also clears their records, which only an operator may
 }
 
 func (in Acknowledged) apply(c *change) {
 	upTo := c.clamp(in.UpTo)
+	if in.Outboxes {
+		c.resolveOutboxes(in.Selects, upTo)
+	}
 	tables := in.tables(c.Ledger)
 	for name, e := range c.entries { // a record for several tables also concerns those that are not listed yet
 		if in.Selects(name) && !e.Equal.IsZero() && e.Dropped.IsZero() {

@@ -21,6 +21,7 @@ type remedy struct {
 
 const (
 	useNewTopic   = "publish the table to a new topic"
+	grantReadThen = "grant READ on the topic if it is missing, then run: "
 	repairCommand = "verify --repair --delete-extra"
 	strictCommand = repairCommand + " --strict" // also publishes the rows that verify cannot judge
 )
@@ -61,8 +62,12 @@ type Describer struct {
 }
 
 func (w Describer) command(t SinkTable, line string) string {
+	return w.commandFor(t.Sink, t.Pattern(), line)
+}
+
+func (w Describer) commandFor(sink, pattern, line string) string {
 	name, flags, _ := strings.Cut(line, " ")
-	return errcode.Command(name, w.Path, "--destination", w.Destination, "--sink", t.Sink, "--tables", tablefilter.JoinList(t.Pattern())) + " " + flags
+	return errcode.Command(name, w.Path, "--destination", w.Destination, "--sink", sink, "--tables", tablefilter.JoinList(pattern)) + " " + flags
 }
 
 func (w Describer) choice(t SinkTable, choice string) string {
@@ -136,12 +141,16 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	default:
 		out.Fix = w.command(r.SinkTable, cmp.Or(commandsByCause[r.Cause], repairCommand))
 	}
+	if r.Cause == event.DriftAssumed && !out.NeedsApproval && t.Obstacle == "" && !t.PreventsWork() {
+		out.Fix = grantReadThen + out.Fix
+	}
 	return out
 }
 
 // commandsByCause has the causes after which verify finds rows that it cannot judge.
 var commandsByCause = map[event.DriftCause]string{
 	event.DriftTopicRecreated: "verify --repair --strict",
+	event.DriftAssumed:        strictCommand,
 	event.DriftCluster:        "verify --repair --strict",
 	event.DriftAlter:          strictCommand,
 	event.DriftRename:         strictCommand,

@@ -28,6 +28,8 @@ type Document struct {
 	Records []savedRecord   `json:"records,omitempty"`
 	Entries []savedEntry    `json:"tables,omitempty"`
 	Sinks   map[string]Sink `json:"audits,omitempty"`
+
+	Outboxes []Record `json:"outboxes,omitempty"`
 }
 
 // savedRecord needs a scan unless a field says otherwise.
@@ -47,6 +49,9 @@ func (d *Document) Newest() (newest time.Time) {
 	note := func(stamps ...time.Time) { newest = later(newest, slices.MaxFunc(stamps, time.Time.Compare)) }
 	for i := range d.Records {
 		note(d.Records[i].Since)
+	}
+	for i := range d.Outboxes {
+		note(d.Outboxes[i].Since)
 	}
 	for i := range d.Entries {
 		e := &d.Entries[i]
@@ -98,6 +103,9 @@ func Decode(d *Document, now time.Time) (*Ledger, error) {
 			c.setDue(r.SinkTable, now)
 		}
 		c.records.add(r)
+	}
+	for _, r := range d.Outboxes {
+		c.doubtOutbox(r)
 	}
 	return c.Ledger, nil
 }

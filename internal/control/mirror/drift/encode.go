@@ -18,9 +18,14 @@ import (
 // If the records and entries exceed room bytes, it gives up some knowledge, but no doubt and
 // no restriction.
 func Encode(l *Ledger, now time.Time, room int) ([]byte, error) {
-	if l.records.count+len(l.entries)+len(l.sinks) == 0 {
+	if l.records.count+l.outboxes.count+len(l.entries)+len(l.sinks) == 0 {
 		return nil, nil
 	}
+	outboxes, err := l.encodeOutboxes()
+	if err != nil {
+		return nil, err
+	}
+	room -= size(outboxes)
 	records, err := l.encodeRecords()
 	if err != nil {
 		return nil, err
@@ -42,10 +47,11 @@ func Encode(l *Ledger, now time.Time, room int) ([]byte, error) {
 	}
 
 	const syntaxBytes = 64
-	data := make([]byte, 0, size(records)+size(entries)+len(sinks)+syntaxBytes)
+	data := make([]byte, 0, size(records)+size(entries)+size(outboxes)+len(sinks)+syntaxBytes)
 	data = fmt.Appendf(data, `{"version":%d`, version)
 	data = appendArray(data, "records", records)
 	data = appendArray(data, "tables", entries)
+	data = appendArray(data, "outboxes", outboxes)
 	if len(l.sinks) > 0 {
 		data = fmt.Appendf(data, `,"audits":%s`, sinks)
 	}
@@ -81,6 +87,19 @@ func (l *Ledger) encodeRecords() (_ [][]byte, err error) {
 		if r.text == nil || r.textByKeys != byKeys {
 			r.textByKeys = byKeys
 			r.text, err = json.Marshal(savedRecord{r.Record, r.Needs == Nothing, byKeys})
+			if err != nil {
+				return nil, err
+			}
+		}
+		texts = append(texts, r.text)
+	}
+	return texts, nil
+}
+
+func (l *Ledger) encodeOutboxes() (texts [][]byte, err error) {
+	for r := range l.outboxes.all() {
+		if r.text == nil {
+			r.text, err = json.Marshal(r.Record)
 			if err != nil {
 				return nil, err
 			}

@@ -14,6 +14,8 @@ const maxCompared = 1500
 // Ledger is all that is known about the tables of a destination's sinks. The zero value is
 // empty. Its exported methods return copies.
 type Ledger struct {
+	outboxes recordList // see OutboxGap
+
 	records recordList
 	entries map[SinkTable]*Entry // change them only through change.edit
 	byName  []*Entry             // for Encode; outdated unless it is as long as entries

@@ -149,6 +149,9 @@ func (w *world) save() {
 	for _, r := range w.ledger.Records("") {
 		w.saved.records.add(r)
 	}
+	for _, r := range w.ledger.OutboxRecords("") {
+		w.saved.outboxes.add(r)
+	}
 	for name, e := range w.ledger.entries {
 		w.saved.entries[name] = new(*e)
 		w.saved.entries[name].text = nil
@@ -400,7 +403,7 @@ func (w *world) show(choice string) {
 	}
 	w.shown = Approved{Scope: Scope{Sinks: map[string]Settings{"k": w.onDrop}, Selects: scope().Selects}, Shown: deletes, Named: w.rand.IntN(2) == 0}
 	if choice == Acknowledge {
-		w.shown = Acknowledged{scope(), upTo}
+		w.shown = Acknowledged{Scope: scope(), UpTo: upTo}
 	}
 	w.notef("shown for %s: %v", choice, deletes)
 }
@@ -605,11 +608,15 @@ func TestModel(t *testing.T) {
 	sent := map[reflect.Type]bool{}
 	for seed := first; seed < first+cmp.Or(count, 1000); seed++ {
 		w := newWorld(t, seed, sent)
+		w.apply(OutboxGap{Outbox: SinkTable{Sink: "events", Schema: "shop", Table: "outbox"}, Cause: event.DriftSkipped})
 		for range 20 + seed%200 {
 			w.randomStep()
 			w.checkEvidence()
 		}
 		w.checkConvergence()
+		if len(w.ledger.OutboxRecords("")) != 1 {
+			w.failf("the record of an outbox has ended without an operator")
+		}
 	}
 	if declared := countInputs(t); len(sent) != declared {
 		t.Errorf("the model sent only %d of %d kinds of input: %v", len(sent), declared, sent)

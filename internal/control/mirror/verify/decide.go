@@ -173,7 +173,7 @@ func (c decider) keysMayHaveMoved(t *table, known *drift.Table) (bool, error) {
 		return true, nil
 	}
 	audit := c.selection.nominees == nil && !known.ExplainsDifferences() && !known.NeedsFill(state.DriftSettings(c.session.sink))
-	unseenUpdates := audit || known.Has(event.DriftAudit, event.DriftSkipped, event.DriftLostPosition, event.DriftUnlogged)
+	unseenUpdates := audit || known.Has(event.DriftAudit, event.DriftSkipped, event.DriftLostPosition, event.DriftUnlogged, event.DriftAssumed)
 	if c.session.opts.Automatic == nil || !unseenUpdates || t.absentRows() == 0 {
 		return false, nil
 	}

@@ -38,7 +38,7 @@ func (x *Executor) importState(ctx context.Context, plan *recovery.Import) error
 		}
 	}
 	if plan.Drift != nil {
-		if err := x.Store.SaveDocument(ctx, name, state.DriftDocument, plan.Drift); err != nil {
+		if err := x.Drifts.Import(ctx, plan.Drift); err != nil {
 			return err
 		}
 		// Nothing shows that the export is the newest state.

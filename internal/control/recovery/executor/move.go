@@ -65,7 +65,8 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 		return invalid(errors.New("no rewind is active"))
 	case request.Cancel:
 		result.From = state.PositionText(s.Rewind.Cursor.Position)
-		return result, Always(recovery.Write{Action: recovery.Rewinding, EndRewind: &id}), nil
+		result.Warning = recovery.SkipsEvents.Warning(x.current().Config, sink)
+		return result, Always(recovery.EndRewindEarly(s)), nil
 	case s.Rewind != nil:
 		return result, nil, state.RewindingError(id)
 	case s.Err != nil && !request.Move:
@@ -82,11 +83,13 @@ func (x *Executor) PlanRewind(ctx context.Context, sink string, request admin.Re
 	result.From, result.Note = state.PositionText(start), timeNote(request.At, start)
 	switch backward := s.Err == nil && !start.Reached(&cursor) && cursor.Reached(&start); {
 	case backward:
+		result.Warning = recovery.RepeatsEvents.Warning(x.current().Config, sink)
 		return result, Always(recovery.Write{Action: recovery.Rewinding, BeginRewind: &recovery.Located{ID: id, At: start}}), nil
 	case !request.Move:
 		return invalid(fmt.Errorf("%s is not before the cursor, %s; fix: choose an earlier position, or move forward with: binlogmq cursor set --sink %s", result.From, result.Until, sink))
 	}
 	result.Moved = MoveEffect(cursor, start)
+	result.Warning = recovery.MovesEvents.Warning(x.current().Config, sink)
 	return result, func(editor recovery.Editor, saved *state.Saved) (recovery.Write, error) {
 		return editor.Move([]*state.Subscription{saved.Find(id.Client)}, start, recovery.Reconcile{})
 	}, nil

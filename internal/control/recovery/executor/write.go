@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/internal/control/recovery"
 	"github.com/binlogmq/binlogmq/internal/control/state"
@@ -74,8 +75,9 @@ func (x *Executor) recordDrift(ctx context.Context, breaks []drift.Input, d reco
 	for _, broken := range breaks {
 		x.Drifts.Report(x.Log, "", x.current().Config, broken)
 	}
-	for _, client := range d.Clients {
-		if name, isSink := strings.CutPrefix(client, state.SinkPrefix); isSink {
+	for _, name := range d.Sinks() {
+		x.Drifts.ReportOutboxes(x.Log, x.Settings().Path, x.current().Config, name, event.Drift{Cause: d.Cause, Detail: d.Detail})
+		if !d.OnlyOutboxes {
 			x.Drifts.Report(x.Log, "", x.current().Config, drift.Event{Table: drift.SinkTable{Sink: name}, Cause: d.Cause, Detail: d.Detail, Requested: d.Repair})
 		}
 	}

@@ -1,0 +1,177 @@
+package state
+
+import (
+	"fmt"
+	"log/slog"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/control/factory"
+	"github.com/binlogmq/binlogmq/internal/control/mirror/drift"
+	"github.com/binlogmq/binlogmq/internal/lib/defaults"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
+)
+
+// WithoutOutboxes returns patterns for all tables but a sink's outboxes, which have no state to compare.
+func WithoutOutboxes(s *config.Sink) []string {
+	patterns := []string{"*.*"}
+	for _, o := range s.Outbox {
+		patterns = append(patterns, "!"+o.Table)
+	}
+	return patterns
+}
+
+// OutboxNames lists the outboxes that a sink publishes, as far as they are in all further lists of
+// patterns. It returns "" if there are none. A name has wildcards where the settings leave it open.
+func OutboxNames(d *config.Destination, sink string, within ...[]string) string {
+	var names []string
+	for _, rule := range outboxesOf(d, sink, within...) {
+		for _, n := range rule.tables {
+			names = append(names, n.String())
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(slices.Compact(names), ", ")
+}
+
+// SnapshotWarning describes a snapshot that publishes the rows of outboxes.
+const SnapshotWarning = "the snapshot publishes each stored outbox row as an event, even if it was delivered before"
+
+// SnapshotOutboxes is [OutboxNames] for the outboxes whose rows a snapshot of some tables publishes.
+// It also returns the setting that prevents this.
+func SnapshotOutboxes(d *config.Destination, sink string, tables ...[]string) (names, filter string) {
+	s := findSink(d, sink)
+	if s == nil {
+		return "", ""
+	}
+	var unfiltered, entries []string
+	for _, f := range s.Filters {
+		switch {
+		case !slices.Contains(f.Skip, "snapshot") || f.SkipWhere != "":
+		case f.Table == "":
+			return "", ""
+		default:
+			unfiltered = append(unfiltered, "!"+f.Table)
+		}
+	}
+	within := append(slices.Clip(tables), unfiltered)
+	for _, rule := range outboxesOf(d, sink, within...) {
+		entries = append(entries, fmt.Sprintf("{table: %s, skip: [snapshot]}", yamlText(rule.Table)))
+	}
+	return OutboxNames(d, sink, within...), "filters: [" + strings.Join(entries, ", ") + "]"
+}
+
+var plainName = regexp.MustCompile(`^\w+\.\w+$`)
+
+func yamlText(pattern string) string {
+	if plainName.MatchString(pattern) {
+		return pattern
+	}
+	return "'" + strings.ReplaceAll(pattern, "'", "''") + "'"
+}
+
+// RepeatedOutboxes are those of one sink whose rows a snapshot publishes.
+type RepeatedOutboxes struct{ Sink, Names, Filter string }
+
+// OutboxesIn is [SnapshotOutboxes] for each recipient of a request.
+func OutboxesIn(d *config.Destination, r *snapshot.Request) (all []RepeatedOutboxes) {
+	for _, s := range d.Sinks {
+		receives := len(r.Clients) == 0 || slices.Contains(r.Clients, SinkPrefix+s.Name)
+		if !receives || r.Repair != nil {
+			continue
+		}
+		if names, filter := SnapshotOutboxes(d, s.Name, r.Tables); names != "" {
+			all = append(all, RepeatedOutboxes{s.Name, names, filter})
+		}
+	}
+	return all
+}
+
+// LogOutboxesIn warns if a new request publishes the rows of outboxes.
+func LogOutboxesIn(log *slog.Logger, d *config.Destination, r *snapshot.Request) {
+	for _, o := range OutboxesIn(d, r) {
+		log.Warn(SnapshotWarning, "destination", d.Name, "sink", o.Sink, "id", r.ID, "outboxes", o.Names, "hint", "to prevent that, give the sink "+o.Filter)
+	}
+}
+
+func findSink(d *config.Destination, name string) *config.Sink {
+	if i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == name }); i >= 0 {
+		return &d.Sinks[i]
+	}
+	return nil
+}
+
+// outboxRule is a rule with the tables that it applies to.
+type outboxRule struct {
+	config.Outbox
+	sink    string
+	tables  []tablefilter.Names
+	matches func(connector.TableName) bool
+}
+
+func outboxesOf(d *config.Destination, sink string, within ...[]string) (rules []outboxRule) {
+	s := findSink(d, sink)
+	if s == nil {
+		return nil
+	}
+	lists := append([][]string{d.Tables, s.Tables}, within...)
+	for _, o := range s.Outbox {
+		if tables := tablefilter.Narrow(o.Table, lists...); len(tables) > 0 {
+			rules = append(rules, outboxRule{o, sink, tables, factory.MatchTables([]string{o.Table}, d.Tables, s.Tables)})
+		}
+	}
+	return rules
+}
+
+// eventLosses are the causes after which a topic may lack inserts. The others change only the
+// state of rows, which an outbox does not publish.
+var eventLosses = []event.DriftCause{
+	event.DriftSkipped, event.DriftLostPosition, event.DriftUnlogged, event.DriftTopicRecreated, event.DriftAssumed, event.DriftOversized,
+}
+
+// affected returns the rule's outboxes whose events may be missing after e.
+func (r *outboxRule) affected(e *event.Drift) []tablefilter.Names {
+	switch {
+	case !slices.Contains(eventLosses, e.Cause):
+		return nil
+	case e.Topic != "" && !r.mayPublishTo(e.Topic):
+		return nil
+	case e.Table == "":
+		return r.tables
+	case r.matches(connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
+		return []tablefilter.Names{{Schema: e.Schema, Table: e.Table}}
+	}
+	return nil
+}
+
+var topicPlaceholder = regexp.MustCompile(`\$\d|\{\w+\}`)
+
+// mayPublishTo ignores Pulsar's namespaces. Rows choose the topics, so it may also be true for one that none has chosen.
+func (r *outboxRule) mayPublishTo(topic string) bool {
+	if r.RouteRegex != defaults.OutboxRouteRegex { // a value that does not match is itself the topic
+		return true
+	}
+	matches, err := path.Match(topicPlaceholder.ReplaceAllString(path.Base(r.Topic), "*"), path.Base(topic))
+	return matches || err != nil
+}
+
+// ReportOutboxes gives a record to each outbox of a sink whose events may be missing after e. file is
+// the configuration, or "".
+func (l *DriftLog) ReportOutboxes(log *slog.Logger, file string, d *config.Destination, sink string, e event.Drift) {
+	l.reportOutboxes(log, file, d, outboxesOf(d, sink), &e)
+}
+
+func (l *DriftLog) reportOutboxes(log *slog.Logger, file string, d *config.Destination, rules []outboxRule, e *event.Drift) {
+	for i := range rules {
+		for _, n := range rules[i].affected(e) {
+			outbox := drift.SinkTable{Sink: rules[i].sink, Schema: n.Schema, Table: n.Table}
+			l.Report(log, file, d, drift.OutboxGap{Outbox: outbox, Cause: e.Cause, Detail: e.Detail})
+		}
+	}
+}

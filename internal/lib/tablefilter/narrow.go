@@ -1,0 +1,74 @@
+package tablefilter
+
+import (
+	"slices"
+	"strings"
+)
+
+// Names is a schema and a table for display. Either may have the wildcards * and ?, and nothing is escaped.
+type Names struct{ Schema, Table string }
+
+func (n Names) String() string { return n.Schema + "." + n.Table }
+
+// Narrow names the tables that a pattern has in common with all lists, without asking the source. For example,
+// *.outbox and the list shop.* have shop.outbox in common. The result may cover too many tables, but never
+// too few, however the source compares names. All patterns must be valid.
+func Narrow(pattern string, lists ...[]string) (names []Names) {
+	own, err := New([]string{pattern})
+	if err != nil {
+		return nil
+	}
+	ranges := own.Ranges()
+	var filters []*Filter
+	for _, patterns := range lists {
+		if f, err := New(patterns); err == nil {
+			filters = append(filters, f)
+			ranges = common(ranges, f.Ranges())
+		}
+	}
+	for _, r := range ranges {
+		lowered := Range{schema: lower(r.schema), table: lower(r.table)}
+		excludes := func(f *Filter) bool { return !f.MayTake(r) && !f.Folded().MayTake(lowered) }
+		n := Names{display(r.schema), display(r.table)}
+		if !slices.ContainsFunc(filters, excludes) && !slices.Contains(names, n) {
+			names = append(names, n)
+		}
+	}
+	return names
+}
+
+// common returns ranges that cover the tables that are in both lists.
+func common(these, those []Range) (both []Range) {
+	for _, a := range these {
+		a.fold = true
+		for _, b := range those {
+			if a.Meets(b) {
+				both = append(both, Range{schema: narrower(a.schema, b.schema), table: narrower(a.table, b.table)})
+			}
+		}
+	}
+	return both
+}
+
+// narrower returns b if it matches only a part of what a does, and otherwise a.
+func narrower(a, b []symbol) []symbol {
+	if covers(lower(a), lower(b)) && !covers(lower(b), lower(a)) {
+		return b
+	}
+	return a
+}
+
+func display(g []symbol) string {
+	var b strings.Builder
+	for _, s := range g {
+		switch s.kind {
+		case many:
+			b.WriteByte('*')
+		case one:
+			b.WriteByte('?')
+		default:
+			b.WriteRune(s.char)
+		}
+	}
+	return b.String()
+}
