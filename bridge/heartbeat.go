@@ -32,6 +32,10 @@ type Heartbeat struct {
 	// Connected reports whether the source is being read. Heartbeats pause while
 	// it is not. Nil means always.
 	Connected func() bool
+
+	// Loading returns the number of tables whose existing rows the broker may lack at a cursor.
+	// If it fails or is nil, the number is unknown, and the header is left out.
+	Loading func(context.Context, *event.Cursor) (int, error)
 }
 
 const (
@@ -46,6 +50,7 @@ type heartbeater struct {
 	producer sink.Sink // from Open; nil if none is open
 	sequence int64
 	writer   *encode.HeartbeatWriter
+	counts   outage.Retry // of Loading
 }
 
 // sendHeartbeats runs until ctx ends. A failure is logged and never delays changes.
@@ -92,7 +97,7 @@ func (h *heartbeater) send(ctx context.Context) error {
 		return err
 	}
 	done := make(receipt, 1)
-	if err := h.publish(ctx, h.message(&cursor, done)); err != nil {
+	if err := h.publish(ctx, h.message(ctx, &cursor, done)); err != nil {
 		return err
 	}
 	select {
@@ -122,7 +127,7 @@ func (h *heartbeater) publish(ctx context.Context, msgs []sink.Message) (err err
 	return err
 }
 
-func (h *heartbeater) message(cursor *event.Cursor, owner sink.Owner) []sink.Message {
+func (h *heartbeater) message(ctx context.Context, cursor *event.Cursor, owner sink.Owner) []sink.Message {
 	b, now := h.session.b, time.Now().UnixMilli()
 	headers := []sink.Header{
 		{Name: "destination", Value: []byte(b.o.Destination)},
@@ -134,6 +139,17 @@ func (h *heartbeater) message(cursor *event.Cursor, owner sink.Owner) []sink.Mes
 	}
 	if gtids := cursor.Position.GTIDs; !gtids.IsEmpty() {
 		headers = append(headers, sink.Header{Name: "watermark_gtids", Value: []byte(gtids.String())})
+	}
+	if h.Loading != nil {
+		ctx, cancel := context.WithTimeout(ctx, heartbeatTimeout/2) // a slow source must not cost the heartbeat
+		defer cancel()
+		tables, err := h.Loading(ctx, cursor)
+		if err == nil {
+			headers = append(headers, sink.Header{Name: "loading", Value: fmt.Append(nil, tables)})
+		}
+		if !errors.Is(ctx.Err(), context.Canceled) {
+			h.counts.Report(b.o.Logger, "cannot count the loading tables for heartbeats", err)
+		}
 	}
 	h.sequence = max(h.sequence+1, now) // Pulsar drops a message unless its sequence is higher
 	msgs := []sink.Message{{Sequence: h.sequence, Headers: headers, Owner: owner}}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/engine/internal/loading"
 	"github.com/binlogmq/binlogmq/engine/internal/replay"
 	"github.com/binlogmq/binlogmq/engine/internal/traffic"
 	"github.com/binlogmq/binlogmq/event"
@@ -82,6 +83,10 @@ func (r *sinkRunner) env() factory.SinkEnv {
 func (r *sinkRunner) build() error {
 	env := r.env()
 	env.SnapshotEnd = r.pipeline.Snapshots.Last
+	counter := loading.Counter{Sink: r.cfg, Saved: r.pipeline.Destination, Source: r.pipeline.source}
+	env.Loading = func(ctx context.Context, cursor *event.Cursor) (int, error) {
+		return counter.Count(ctx, r.pipeline.settings.Load().Destination, cursor)
+	}
 	publisher, err := factory.NewPublisher(r.replayer.Global, r.replayer.Config, r.cfg, r.client, r.pipeline.source, env)
 	if err != nil {
 		return err

@@ -112,6 +112,9 @@ func (l *Log) end(ctx context.Context, v *view, which func(*Request) bool, cance
 
 // forget trims what only dropped chunks needed. An ended request with retained
 // chunks stays whole, because a cursor move would queue it again.
+//
+// Old snapshots show which tables have been loaded. So while there is room, it keeps
+// the last of each kind of first snapshot, and after a cancellation of every kind.
 func (s *state) forget(chunks []entry) {
 	s.Rescans = slices.DeleteFunc(slices.Clone(s.Rescans), func(r rescan) bool { return r.Before <= s.First })
 	s.Settled = maps.Clone(s.Settled)
@@ -121,13 +124,11 @@ func (s *state) forget(chunks []entry) {
 	}
 	var kept []Ended
 	snapshots, repairs, bytes := 0, 0, 0
+	anyCancelled := slices.ContainsFunc(s.Ended, func(e Ended) bool { return e.Cancelled && e.Request.Repair == nil })
 	for _, e := range slices.Backward(s.Ended) {
 		keep := slices.ContainsFunc(chunks, func(c entry) bool { return c.request == e.Request.ID })
 		if !keep {
 			e.Request.Remaining = nil
-			if e.Request.Scope() == nil { // it skipped no table
-				e.Request.Published = nil
-			}
 		}
 		if repair := e.Request.Repair; repair != nil {
 			if !keep {
@@ -136,8 +137,15 @@ func (s *state) forget(chunks []entry) {
 			keep = keep || repairs < keepRepairs
 			repairs++
 		} else {
-			keep = keep || snapshots < keepEnded && bytes < maxEndedBytes
-			snapshots, bytes = snapshots+1, bytes+jsonSize(e)
+			showsLoad := anyCancelled || e.Request.Reason == ReasonStart
+			isEvidence := showsLoad && !slices.ContainsFunc(kept, e.sameKind)
+			if bytes < maxEndedBytes {
+				keep = keep || snapshots < keepEnded || isEvidence
+			}
+			if keep {
+				snapshots++
+				bytes += jsonSize(e)
+			}
 		}
 		if keep {
 			kept = append(kept, e)
@@ -145,6 +153,12 @@ func (s *state) forget(chunks []entry) {
 	}
 	slices.Reverse(kept)
 	s.Ended = kept
+}
+
+// sameKind reports whether two snapshots were for the same rows and clients, and ended alike.
+func (e *Ended) sameKind(o Ended) bool {
+	a, b := &e.Request, &o.Request
+	return e.Cancelled == o.Cancelled && a.Reason == b.Reason && slices.Equal(a.Clients, b.Clients) && a.SameRows(b)
 }
 
 // admits reports whether there is room for a request.

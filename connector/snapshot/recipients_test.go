@@ -12,7 +12,7 @@ func TestFinishedRequestRemembersItsScope(t *testing.T) {
 		format    int
 	}{
 		"limited":   {map[string][]string{"a": {"s.a"}, "d": {"s.d"}}, "[s.a] true", "[] false", 3},
-		"unlimited": {map[string][]string{"a": {"s.a"}, "d": nil}, "[] true", "[] true", 2},
+		"unlimited": {map[string][]string{"a": {"s.a"}, "d": nil}, "[s.a] true", "[] true", 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newScene(t)

@@ -11,7 +11,7 @@ type mutant struct {
 	tests     string // arguments of go test; one of them must fail
 }
 
-var mutants = slices.Concat(streamMutants, loginMutants, tableStateMutants, screeningMutants, batchMutants, deleteMutants, pulsarMutants, recipeMutants, rowQueryMutants, commitMutants)
+var mutants = slices.Concat(streamMutants, loginMutants, tableStateMutants, screeningMutants, batchMutants, deleteMutants, pulsarMutants, recipeMutants, rowQueryMutants, commitMutants, loadingMutants)
 
 var streamMutants = []mutant{
 	{"I1", "a batch is acknowledged when all its chunks are done", "bridge/ledger.go",

@@ -18,6 +18,7 @@ func Heartbeat(s *config.Sink, source Source, env SinkEnv) *bridge.Heartbeat {
 	h := &bridge.Heartbeat{
 		Interval: s.Heartbeat.Interval.Value(), Topic: s.Heartbeat.Topic, Name: s.Debezium.Prefix, Schemas: metadataSchemas(s),
 		Connected: func() bool { return source.Status().Connected },
+		Loading:   env.Loading,
 	}
 	producer := *s
 	switch {

@@ -47,6 +47,9 @@ type SinkEnv struct {
 
 	SnapshotEnd func() int64 // likewise
 
+	// Loading is bridge.Heartbeat.Loading. A replay or rewind has none.
+	Loading func(context.Context, *event.Cursor) (int, error)
+
 	// Statements counts the DDL that may have changed the list of captured tables. It may be nil.
 	Statements func() int64
 

@@ -17,8 +17,8 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// reasonAdded is the stored reason of a request made by snapshot.added_tables, or for a mirror's tables without a key.
-const reasonAdded = "added_tables"
+// ReasonAdded is the stored reason of a request made by snapshot.added_tables, or for a mirror's tables without a key.
+const ReasonAdded = "added_tables"
 
 // RequestAddedTables queues a snapshot of tables for sinks, unless it was
 // already queued before a crash.
@@ -30,10 +30,10 @@ func (d *Destination) RequestAddedTables(ctx context.Context, tables, sinks []st
 	if err := d.Snapshots.Load(ctx); err != nil {
 		return err
 	}
-	r := d.automaticRequest(reasonAdded, clients)
+	r := d.automaticRequest(ReasonAdded, clients)
 	r.Tables = tables
 	if slices.ContainsFunc(d.Snapshots.Status().Queue, func(q snapshot.Request) bool {
-		return q.Reason == reasonAdded && slices.Equal(q.Tables, tables) && serves(&q, &r)
+		return q.Reason == ReasonAdded && slices.Equal(q.Tables, tables) && serves(&q, &r)
 	}) {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package drift
 
 import (
-	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
@@ -19,7 +18,7 @@ const (
 //
 // An audit or a scan after a break does not count, because no difference is known.
 func (t *Table) awaits(d Decision, s Settings) (what string, repairedUpTo time.Time) {
-	keyless := strings.HasSuffix(t.Problem, NoKeyProblem)
+	keyless := t.LacksKey()
 	exempt := t.Obstacle == NotComparable && (keyless || len(t.Records) == 0)
 	blocked := d.State == admin.TableCannotConverge && !exempt
 	scanFollows := d.Work == Scan && (t.NeedsScan() || t.NeedsFill(s) || d.ReadOnly)

@@ -56,6 +56,8 @@ func (in Listed) apply(c *change) {
 			c.edit(t.SinkTable, SaveNow).Dropped = time.Time{}
 		case filled && t.Topic == "" && t.Covered.IsZero() && t.NeedsFill(in.Settings):
 			c.edit(t.SinkTable, SaveLater).Waived = c.now
+		case in.Settings.Mirror && t.Listed.IsZero() && !t.Equal.After(t.settingsSince()):
+			c.edit(t.SinkTable, SaveLater).Listed = c.now
 		}
 	}
 }

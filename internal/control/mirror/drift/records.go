@@ -256,6 +256,7 @@ func (r *Rights) restricts(now time.Time) bool { return r.WasExcluded || r.Recen
 
 // Observations are what the source and the broker have said about a table.
 type Observations struct {
+	Listed      time.Time `json:"listed,omitzero"`  // when a mirror first saw it; kept until it is equal
 	Dropped     time.Time `json:"dropped,omitzero"` // when it was last known not to exist, unless it has returned
 	TableDenied Denial    `json:"table_denied,omitzero"`
 	TopicDenied Denial    `json:"topic_denied,omitzero"`

@@ -142,6 +142,7 @@ func (in Compared) apply(c *change) {
 	}
 	if in.Obstacle == "" && in.Problem == "" {
 		e.Equal = later(e.Equal, in.Began)
+		e.Listed = time.Time{}
 		if in.Absent == 0 && !e.Covered.After(in.Began) {
 			e.WasExcluded = e.WasExcluded && in.Dropped // a copy of it may still take the name
 			e.Complete = in.Began

@@ -28,6 +28,7 @@ type Selector func(table SinkTable, caseless bool) bool
 type Configured struct {
 	Sink    string
 	Mirror  bool
+	IsNew   bool     // it has never run, so its first snapshot gets these settings, although it was requested earlier
 	Selects Selector // nil means all tables
 
 	Digest, Base string // see Sink
@@ -81,7 +82,8 @@ func (in Configured) trackOutput(c *change) {
 		s.Filled = ""
 	default:
 		// Release 0.3 tracked no settings. Its proofs stand, unless the sink becomes a mirror.
-		if s.Output != (SettingsHash{}) || in.Mirror {
+		becomesMirror := in.Mirror && !in.IsNew
+		if s.Output != (SettingsHash{}) || becomesMirror {
 			s.Output.Since = c.now
 		}
 		s.Output.Hash = in.Digest

@@ -35,6 +35,13 @@ func TrackSettings(ctx context.Context, saved *state.Destination, cfg *config.Co
 				in.LegacyDigest = digest(*recipe, d, s)
 			}
 		}
+		if in.Mirror && saved.Drifts.Sink(s.Name).Digest == "" {
+			last, err := state.LoadSinkState(ctx, saved.Store, state.SinkID(d.Name, s.Name))
+			if err != nil {
+				return err
+			}
+			in.IsNew = last == nil
+		}
 		saved.Drifts.Apply(in)
 	}
 	return saved.Drifts.Save(ctx)

@@ -154,7 +154,7 @@ func (w *world) reload() {
 	var err error
 	w.cfg, err = config.Parse(fmt.Appendf(nil, format, s.load, s.every, s.excluded, s.masked), func(string) (string, bool) { return "", false })
 	w.must(err)
-	saved := &state.Destination{Drifts: w.drifts}
+	saved := &state.Destination{Drifts: w.drifts, Store: w.store}
 	saved.History = state.NewHistory(w.store, "shop")
 	w.must(TrackSettings(w.t.Context(), saved, w.cfg, &w.cfg.Destinations[0]))
 	w.steady = time.Now().Add(2 * simulatedTick)
