@@ -6,7 +6,7 @@ workdir: .
 allow:
   depOnAnyVendor: true
   deepScan: false
-exclude: [test, tools, testenv, internal/testenv, engine/internal/simulated, codec/codectest, server/metatest, sink/sinktest]
+exclude: [examples/cache, test, tools, testenv, internal/testenv, engine/internal/simulated, codec/codectest, server/metatest, sink/sinktest]
 excludeFiles: ['.*_test\.go$']
 
 components:

@@ -34,6 +34,8 @@ archives:
       - docker-compose.yml
       - deploy/helm
       - engine/example_test.go
+      - examples/cache/main.go
+      - examples/cache/go.*
       - examples/clients
       - examples/pipeline/main.go
       - examples/subscriber/main.go
@@ -72,6 +74,9 @@ nfpms:
       - { src: docker-compose.yml, dst: /usr/share/doc/binlogmq/docker-compose.yml }
       - { src: deploy/helm, dst: /usr/share/doc/binlogmq/deploy/helm }
       - { src: engine/example_test.go, dst: /usr/share/doc/binlogmq/engine/example_test.go }
+      - { src: examples/cache/main.go, dst: /usr/share/doc/binlogmq/examples/cache/main.go }
+      - { src: examples/cache/go.mod, dst: /usr/share/doc/binlogmq/examples/cache/go.mod }
+      - { src: examples/cache/go.sum, dst: /usr/share/doc/binlogmq/examples/cache/go.sum }
       - { src: examples/clients, dst: /usr/share/doc/binlogmq/examples/clients }
       - { src: examples/pipeline/main.go, dst: /usr/share/doc/binlogmq/examples/pipeline/main.go }
       - { src: examples/subscriber/main.go, dst: /usr/share/doc/binlogmq/examples/subscriber/main.go }

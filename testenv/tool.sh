@@ -2,7 +2,7 @@
 # Installs a pinned tool into the cache directory and prints its path.
 #
 #   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd   from conda-forge
-#   tool.sh docker-compose|postgres|java                  from conda-forge
+#   tool.sh docker-compose|postgres|java|redis-server     from conda-forge
 #   tool.sh haproxy|galera                                from Debian bookworm; galera is a library
 #   tool.sh wordpress|zabbix                              from Debian bookworm; directories of PHP and SQL files
 #   tool.sh mysqlrouter                                   from Debian sid
@@ -21,6 +21,7 @@ case ${1:-} in
   kubectl) package=kubernetes-client=1.34.3 ;;
   kube-apiserver) package=kubernetes-server=1.34.3 ;;
   etcd) package=etcd=3.4.16 ;;
+  redis-server) package=redis-server=8.8.0 ;;
   haproxy) package=haproxy=2.6 debian=bookworm ;;
   mysqlrouter) package=mysql-router=9.7 debian=sid ;;
   galera) package=galera-4=26.4 debian=bookworm path=usr/lib/galera/libgalera_smm.so ;;

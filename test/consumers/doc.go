@@ -13,6 +13,8 @@
 // The section's YAML goes into the sink, and its other code blocks and linked examples are the consumer.
 // The tests replace only names and addresses.
 //
+// TestCache has a scenario of its own for examples/cache, which it builds and runs against Redis.
+//
 // TestOldAdviceFails shows that the scenario can fail. It runs release 0.4 with that
 // release's advice, and expects the wrong results that users got.
 package consumers
