@@ -32,7 +32,7 @@ type droppedRows struct {
 
 // observe starts the telemetry of a batch that was requested at the given time.
 func (s *session) observe(batch *server.Batch, rows int64, requested time.Time) *batchTrace {
-	t := startTrace(&s.b.o, batch, rows, requested)
+	t := startTrace(&s.b.o, batch, rows, s.offset, requested)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.observed = append(s.observed, observedBatch{batch.Events, rows, t})
@@ -153,7 +153,7 @@ type batchTrace struct {
 	sent   atomic.Pointer[time.Time] // when the sink last accepted messages
 }
 
-func startTrace(o *Options, batch *server.Batch, rows int64, requested time.Time) *batchTrace {
+func startTrace(o *Options, batch *server.Batch, rows, offset int64, requested time.Time) *batchTrace {
 	if o.Tracer == nil {
 		return nil
 	}
@@ -171,9 +171,37 @@ func startTrace(o *Options, batch *server.Batch, rows int64, requested time.Time
 		attribute.String("binlogmq.position", encode.Position(first)),
 		attribute.Int64("binlogmq.batch.id", batch.ID), attribute.Int64("binlogmq.batch.rows", rows),
 	)
+	root.SetAttributes(changeAttributes(batch.Events, offset)...)
 	t := &batchTrace{tracer: o.Tracer, root: root}
 	t.step("get", requested)
 	return t
+}
+
+// changeAttributes returns the range of a batch's sequences, by which a message leads to its
+// trace, and the age of its oldest change. offset turns an ordinal into a sequence.
+func changeAttributes(events []*event.Event, offset int64) []attribute.KeyValue {
+	now := time.Now().UnixMicro()
+	oldest := now
+	first := int64(math.MaxInt64)
+	last := int64(0)
+	for _, e := range events {
+		if e.Kind != event.Rows && e.Kind != event.DDL && e.Kind != event.End {
+			continue
+		}
+		first = min(first, e.Ordinal+int64(e.Skip))
+		last = e.Ordinal + int64(max(e.Rows, 1)) - 1
+		if e.Txn != nil && e.Txn.Time > 0 {
+			oldest = min(oldest, e.Txn.Time)
+		}
+	}
+	if first > last {
+		return nil
+	}
+	return []attribute.KeyValue{
+		attribute.Int64("binlogmq.batch.first_seq", first+offset),
+		attribute.Int64("binlogmq.batch.last_seq", last+offset),
+		attribute.Float64("binlogmq.batch.age_seconds", float64(now-oldest)/1e6),
+	}
 }
 
 // now returns the start time for a step.
