@@ -1,6 +1,8 @@
 package main
 
 var deleteMutants = []mutant{
+	{"I16", "verify --key hides a protected key", screening + "follow.go",
+		"t.result.hideKeys()", "", "-run FollowHides ./" + screening},
 	{"I17", "a date pattern does not give two rows one key", "internal/value/timeformat/timeformat.go",
 		"if c.InKey && s.Loses(c) {", "if false {", "-run ValueOptions ./codec"},
 	{"I17", "a cascade does not look a row up by the substitute for its zero date", screening + "nomination.go",

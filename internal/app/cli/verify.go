@@ -35,10 +35,14 @@ Without --repair, verify only reads from the source, the brokers and the state.
 It reports to the running process: a table without differences loses its drift
 records, and one with differences is no longer equal. That starts no repair.
 
+With --key, verify lists the retained messages of one key, oldest first, and
+compares only its row. That changes no table's state.
+
 Exit codes: 0 no difference, 1 a difference or a failure, 2 invalid arguments or
 a table that cannot be compared.`,
 		Example: `  binlogmq verify
   binlogmq verify --tables shop.orders --rate 20000
+  binlogmq verify --tables shop.orders --key 42
   binlogmq verify --repair --delete-extra`,
 		PreRunE: func(*cobra.Command, []string) error {
 			opts.Tables = tablefilter.SplitList(tables)
@@ -49,6 +53,7 @@ a table that cannot be compared.`,
 	flags := cmd.Flags()
 	flags.StringVar(&sink, "sink", "", "only the sink with this `name`")
 	flags.StringVar(&tables, "tables", "", "only these tables, as comma-separated `patterns`")
+	flags.StringArrayVar(&opts.Key, "key", nil, "follow only the row with this key `value`; repeat it for each key column")
 	flags.IntVar(&opts.RowRate, "rate", 0, "read at most this many `rows` per second from the source")
 	flags.IntVar(&opts.MessageRate, "topic-rate", 0, "read at most this many `messages` per second from the broker")
 	flags.DurationVar(&opts.Wait, "wait", time.Minute, "give up when the sink or the broker makes no progress for this `duration`")
@@ -71,6 +76,10 @@ func (a *app) checkVerifyFlags(opts *verify.Options) error {
 		return errcode.CLIUsage.New("--rate, --topic-rate and --wait must be positive")
 	case opts.Examples < 0 || opts.Examples > maxVerifyExamples:
 		return errcode.CLIUsage.Errorf("--examples must be between 0 and %d", maxVerifyExamples)
+	case len(opts.Key) > 0 && (opts.Repair || opts.DeleteExtra):
+		return errcode.CLIUsage.New("--key does not repair; fix: leave out --key to repair the whole table")
+	case len(opts.Key) > 0 && len(opts.Tables) == 0:
+		return errcode.CLIUsage.New("--key needs --tables, as in: binlogmq verify --tables shop.orders --key 42")
 	case opts.DeleteExtra && !opts.Repair:
 		return errcode.CLIUsage.New("--delete-extra needs --repair")
 	case a.json && opts.Repair && !a.yes:

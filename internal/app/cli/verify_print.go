@@ -77,6 +77,9 @@ func (p *verifyPrinter) result(r *verify.Result) {
 		p.heading = heading
 		a.printf("%s", heading)
 	}
+	if r.KeyHistory != nil {
+		p.history(r)
+	}
 	if r.Err != nil {
 		a.printf("  %s: %s", cmp.Or(withoutControls(r.Table), "not verified"), withoutControls(errcode.CLIFailed.Wrap(r.Err).Error()))
 		return
@@ -85,7 +88,9 @@ func (p *verifyPrinter) result(r *verify.Result) {
 	if r.Repaired != (verify.Repairs{}) {
 		when = ", after the repair"
 	}
-	a.printf("  %s -> %s%s: %s", withoutControls(r.Table), withoutControls(r.Topic), when, countsText(r))
+	if r.KeyHistory == nil {
+		a.printf("  %s -> %s%s: %s", withoutControls(r.Table), withoutControls(r.Topic), when, countsText(r))
+	}
 	for _, f := range r.Findings {
 		a.printf("    %d %s: %s", f.Count, f.Status, f.Description)
 		for _, e := range f.Examples {
@@ -124,12 +129,12 @@ func sumResults(results []*verify.Result) *verifyTotals {
 		switch {
 		case r.Err == nil:
 			t.compared++
-		case !r.Refused():
+		case !r.Refused() && errcode.Of(r.Err) != errcode.CLIUsage: // the latter is a key that does not fit the table
 			t.failed++
 		case r.Table != "":
 			t.refusedTables++
 		}
-		if r.MostlyUnknown() {
+		if r.MostlyUnknown() && r.KeyHistory == nil {
 			t.mostlyUnknown = append(t.mostlyUnknown, r.Table)
 		}
 		t.Equal += r.Equal
@@ -164,6 +169,12 @@ func (p *verifyPrinter) summary(t *verifyTotals, opts *verify.Options) {
 	}
 	if t.Differences() > 0 && t.cascadesWaiting {
 		a.printf("Verify again after the cascades are repaired, or set --wait above auto_repair.delay.")
+		return
+	}
+	if len(opts.Key) > 0 {
+		if t.Differences()+t.Unknown > 0 {
+			a.printf("To check the whole table and see how to repair it, leave out --key.")
+		}
 		return
 	}
 	if t.Missing+t.Stale > 0 && !opts.Repair {

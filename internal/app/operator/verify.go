@@ -35,7 +35,11 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 			return nil
 		}
 		defer v.Close()
-		failed = v.Compare(ctx, func(r *verify.Result) {
+		compare := v.Compare
+		if len(opts.Key) > 0 {
+			compare = v.FollowKey
+		}
+		failed = compare(ctx, func(r *verify.Result) {
 			saved := opts.Drift.Of(drift.SinkTable{Sink: s.Name, Schema: r.Name.Schema, Table: r.Name.Table}, "")
 			awaitsProcess := live.err != nil && s.AutoRepair != nil && saved.HasPending(event.DriftCascade)
 			r.CascadesWaiting = r.Differences() > 0 && (cascades.waiting[r.Table] || awaitsProcess)
@@ -60,7 +64,8 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 		return nil
 	})
 	err = errors.Join(failed, err)
-	if opts.Drift != nil && ctx.Err() == nil {
+	// One key says nothing about the state of its table.
+	if opts.Drift != nil && ctx.Err() == nil && len(opts.Key) == 0 {
 		o.reportResults(ctx, d, s, live, verdicts(s, results, err == nil, len(opts.Tables) == 0), opts.Drift)
 	}
 	return results, err

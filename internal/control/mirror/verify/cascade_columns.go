@@ -273,7 +273,7 @@ func sqlLiteral(c *event.Column, text string) string {
 	switch {
 	case isExactNumber(c):
 		return text
-	case c.Class == event.ClassBinary, c.Class == event.ClassVarbinary:
+	case c.Class == event.ClassBinary, c.Class == event.ClassVarbinary, c.Class == event.ClassBlob:
 		return fmt.Sprintf("X'%x'", text)
 	case c.Class == event.ClassTimestamp && !strings.HasPrefix(text, "0000"): // conditions apply in the server's time zone
 		return fmt.Sprintf("CONVERT_TZ('%s', '+00:00', @@time_zone)", text)

@@ -32,6 +32,8 @@
 //	confirmation       a repair that has only published some rows    one of them is not proven equal
 //	PublishNewColumns  a mirror whose messages all lack a new value  always: a comparison follows
 //
+// For one key, a follower replaces both stages. It is an inspection that also lists the messages.
+//
 // Each type has one lifetime. A session has a Verifier's connections, which its Observer shares.
 // A selection has the tables and the plan from a comparison to its confirmation. A comparison is
 // one read of one topic and its tables, and a decider turns it into results.

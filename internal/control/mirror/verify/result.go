@@ -27,6 +27,8 @@ type Result struct {
 	Unknown  int64     `json:"unknown"`
 	Findings []Finding `json:"findings,omitempty"`
 
+	*KeyHistory // only from FollowKey
+
 	// CascadesWaiting means that a repair which is already queued may remove the differences.
 	CascadesWaiting bool `json:"cascades_waiting,omitempty"`
 

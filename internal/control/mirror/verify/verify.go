@@ -29,6 +29,7 @@ const inspectedKeys = 10_000
 // Options control a verification.
 type Options struct {
 	Tables      []string      // patterns for Compare; none means all
+	Key         []string      // for FollowKey: a value for each column of the message key
 	RowRate     int           // per second; 0 means unlimited
 	MessageRate int           // per second; 0 means unlimited
 	Wait        time.Duration // how long the sink or the broker may make no progress

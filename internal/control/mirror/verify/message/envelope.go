@@ -62,6 +62,7 @@ func (d *Decoder) parseCanalOrMaxwell(data []byte) error {
 				v.Kind = Statement
 			}
 		case "type":
+			v.Op = unquote(withoutArray(f.Value))
 			if bytes.EqualFold(withoutArray(f.Value), []byte(`"delete"`)) {
 				v.Kind = Delete
 			}
@@ -93,6 +94,7 @@ func (d *Decoder) parseDebezium(data []byte) error {
 		case "ddl":
 			v.Kind = Statement
 		case "op":
+			v.Op = unquote(f.Value)
 			switch string(f.Value) {
 			case `"d"`:
 				v.Kind = Delete

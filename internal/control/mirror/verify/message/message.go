@@ -53,6 +53,7 @@ const (
 // Value is a decoded message value.
 type Value struct {
 	Kind          Kind
+	Op            []byte  // as the codec names it; empty if the message does not
 	Schema, Table []byte  // empty if the message does not name them
 	Row           []Field // of an Upsert
 	Before        []Field // of an update: at least the changed columns, if the format has them

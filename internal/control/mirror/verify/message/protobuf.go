@@ -19,6 +19,8 @@ const (
 	columnName, columnNull, columnValue = 3, 6, 8
 )
 
+var protobufOps = map[uint64][]byte{uint64(canalwire.Insert): []byte("insert"), uint64(canalwire.Update): []byte("update")}
+
 func (d *Decoder) parseProtobuf(packet []byte) (malformed error) {
 	get := func(message []byte, number protowire.Number) (found canalwire.Field) {
 		malformed = cmp.Or(malformed, canalwire.Fields(message, func(f canalwire.Field) error {
@@ -32,10 +34,12 @@ func (d *Decoder) parseProtobuf(packet []byte) (malformed error) {
 	v, entry := &d.value, get(get(packet, packetBody).Bytes, messagesEntry).Bytes
 	header, change := get(entry, entryHeader).Bytes, get(entry, entryStore).Bytes
 	v.Schema, v.Table = get(header, headerSchema).Bytes, get(header, headerTable).Bytes
+	eventType := get(change, changeType).Varint
+	v.Op = protobufOps[eventType]
 	switch {
 	case get(change, changeIsDDL).Varint != 0:
 		v.Kind = Statement
-	case get(change, changeType).Varint == uint64(canalwire.Delete):
+	case eventType == uint64(canalwire.Delete):
 		v.Kind = Delete
 	}
 	d.text = d.text[:0]
