@@ -119,6 +119,7 @@ type verifyTotals struct {
 	mostlyUnknown                   []string // tables
 	othersKeys                      int64    // the part of Extra that the sinks did not provably write
 	adoptableKeys                   int64    // the part of those whose producers have been silent
+	oversized                       int64    // the part of Unknown that no repair would change
 	cascadesWaiting                 bool     // in all tables that differ
 }
 
@@ -142,6 +143,7 @@ func sumResults(results []*verify.Result) *verifyTotals {
 		t.Stale += r.Stale
 		t.Extra += r.Extra
 		t.Unknown += r.Unknown
+		t.oversized += r.Oversized()
 		t.othersKeys += min(r.Outcome.Others.Keys, r.Extra)
 		t.adoptableKeys += min(r.Outcome.Others.Adoptable, r.Extra)
 	}
@@ -192,8 +194,11 @@ func (p *verifyPrinter) summary(t *verifyTotals, opts *verify.Options) {
 	if t.othersKeys > t.adoptableKeys {
 		a.printf("To remove those that cannot be adopted, have their producer delete them, or publish the table to a new topic.")
 	}
-	if t.Unknown > 0 && !(opts.Repair && opts.Strict) {
+	if t.Unknown > t.oversized && !(opts.Repair && opts.Strict) {
 		a.printf("To republish the rows of unknown keys, use --repair --strict, or take a snapshot.")
+	}
+	if t.oversized > 0 {
+		a.printf("To publish oversized rows whole, raise the topic's size limit, set max_message_bytes to it, reload, and use --repair.")
 	}
 }
 

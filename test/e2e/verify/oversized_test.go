@@ -89,26 +89,3 @@ func TestRestartsAfterLeavingOutARow(t *testing.T) {
 		p.awaitCopy(sink, "t")
 	}
 }
-
-// A mirror counts a stub as equal, so the runbook prescribes a snapshot once the row fits.
-func TestSnapshotReplacesStubs(t *testing.T) {
-	t.Parallel()
-	body := strings.Repeat("a", 30000)
-	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+", body TEXT)", "INSERT INTO t (id, body) VALUES (1, '"+body+"')")
-	sink := func(settings string) string {
-		return p.flatSink("k", "partitions: 1", settings+"mirror: true, "+promptly)
-	}
-	p.start("snapshot", sink("oversize: stub, max_message_bytes: 20000, "))
-	p.reach("k", "t", admin.TableEqual, "")
-
-	p.restartWith(sink(""))
-	p.expect(0, repairAll, findings{"t": "oversized=1"})
-	if got := p.liveValues("k.t", "body"); !strings.Contains(got, "binlogmq_stub") {
-		t.Fatalf("the row has no stub before the snapshot: %.200s", got)
-	}
-
-	p.control("snapshot start --wait")
-	p.awaitLive("k.t", "body", body)
-	p.expect(0, "", findings{"t": ""})
-	p.reach("k", "t", admin.TableEqual, "")
-}

@@ -303,6 +303,10 @@ type Sink struct {
 	Base  string `json:"base,omitempty"`
 	Rules []Rule `json:"rules,omitempty"`
 
+	// Oversize is a hash of the settings that decide which rows become stubs. Proofs rest on them
+	// too, but they are not in Digest, which must keep its value across an upgrade.
+	Oversize string `json:"oversize,omitempty"`
+
 	Server string `json:"server,omitempty"` // see ServerObserved
 	Break  Break  `json:"break,omitzero"`
 

@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"cmp"
 	"encoding/json"
 	"hash/fnv"
 	"slices"
@@ -36,6 +37,10 @@ type Configured struct {
 	ColumnRules  []Rule // those of Rules that hide values
 	MayApply     func(Rule, SinkTable) bool
 
+	// Oversize is as in Sink. Release 0.8 did not save it, so its proofs rest on LegacyOversize,
+	// which comes from the settings in the sink's cursor.
+	Oversize, LegacyOversize string
+
 	// Release 0.4 saved no digest. If its hash of the settings is still LegacyHash, its
 	// proofs rest on LegacyDigest, the digest of the settings in the sink's cursor.
 	LegacyHash, LegacyDigest string
@@ -48,6 +53,7 @@ func (in Configured) apply(c *change) {
 		}
 	}
 	in.trackOutput(c)
+	in.trackOversize(c)
 	if c.selectors == nil {
 		c.selectors = map[string]Selector{}
 	}
@@ -95,6 +101,19 @@ func (in Configured) trackOutput(c *change) {
 	s.Digest = in.Digest
 	s.Base = in.Base
 	s.Rules = in.Rules
+	c.setSink(in.Sink, s)
+}
+
+// trackOversize voids all proofs if stubs may have become outdated. Any table can have some.
+func (in Configured) trackOversize(c *change) {
+	s := c.sinks[in.Sink]
+	if s.Oversize == in.Oversize {
+		return
+	}
+	if before := cmp.Or(s.Oversize, in.LegacyOversize); before != "" && before != in.Oversize {
+		s.Output.Since = c.now
+	}
+	s.Oversize = in.Oversize
 	c.setSink(in.Sink, s)
 }
 

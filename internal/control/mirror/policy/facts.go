@@ -38,11 +38,12 @@ type Message uint8
 // The results of comparing a last message with its row.
 const (
 	Equal        Message = iota
-	Stub                 // it lacks large values; the others are equal
+	Stub                 // it lacks large values, and so would a new one; the others are equal
 	Copied               // it is equal, but was copied from another cluster, so the sink does not own its key
 	OlderColumns         // it predates a change of columns or column rules; the other columns are equal
 	Absent
 	Deleted
+	OutdatedStub // it lacks large values that the sink would no longer leave out
 	OtherValues
 	Undecodable
 	Orphan // there is no row

@@ -71,6 +71,7 @@ func TestRows(t *testing.T) {
 		"deleted topic":             {Table{Strict: true, TopicUnavailable: true}, Difference{Last: Absent}, report(TopicMissing)},
 		"too large":                 {Table{Oversized: true}, Difference{Last: OtherValues, Repeated: true}, report(Oversized)},
 		"stub":                      {Table{Strict: true}, Difference{Last: Stub}, ignore},
+		"outdated stub":             {Table{}, Difference{Last: OutdatedStub}, apply},
 		"out of an exclusion":       {Table{Mirror: true, Approved: true, WasExcluded: true}, Difference{Last: Absent, Selected: true}, ask(Exclusion)},
 		"older columns":             {Table{}, Difference{Last: OlderColumns}, report(ColumnsChanged)},
 		"after_alter":               {Table{AfterAlter: true}, Difference{Last: OlderColumns}, apply},

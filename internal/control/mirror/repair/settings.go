@@ -24,15 +24,9 @@ func TrackSettings(ctx context.Context, saved *state.Destination, cfg *config.Co
 			in.Digest = digest(*recipe, d, s)
 			in.Base, in.Rules, in.ColumnRules = splitRules(*recipe, d, s)
 			in.MayApply = ruleMatcher(ctx, saved.History)
-		}
-		if known := saved.Drifts.Sink(s.Name); in.Digest != "" && known.Digest == "" && known.Output.Hash != "" {
-			in.LegacyHash, in.LegacyDigest = legacyHash(d, s), in.Digest
-			recipe, err := savedRecipe(ctx, saved.Store, state.SinkID(d.Name, s.Name))
-			if err != nil {
+			in.Oversize = oversizeHash(s.Oversize, int(s.MaxMessage))
+			if err := addLegacySettings(ctx, &in, saved, d, s); err != nil {
 				return err
-			}
-			if recipe != nil {
-				in.LegacyDigest = digest(*recipe, d, s)
 			}
 		}
 		if in.Mirror && saved.Drifts.Sink(s.Name).Digest == "" {
@@ -46,6 +40,36 @@ func TrackSettings(ctx context.Context, saved *state.Destination, cfg *config.Co
 	}
 	return saved.Drifts.Save(ctx)
 }
+
+// addLegacySettings takes the settings that an earlier release did not track from the sink's cursor.
+func addLegacySettings(ctx context.Context, in *drift.Configured, saved *state.Destination, d *config.Destination, s *config.Sink) error {
+	known := saved.Drifts.Sink(s.Name)
+	if known.Output.Hash == "" || known.Oversize != "" {
+		return nil
+	}
+	recipe, err := savedRecipe(ctx, saved.Store, state.SinkID(d.Name, s.Name))
+	if err != nil {
+		return err
+	}
+	if known.Digest == "" {
+		in.LegacyHash = legacyHash(d, s)
+		in.LegacyDigest = in.Digest
+	}
+	if recipe == nil {
+		return nil
+	}
+	if known.Digest == "" {
+		in.LegacyDigest = digest(*recipe, d, s)
+	}
+	// With the policy stop, a recipe has neither the policy nor the limit.
+	if recipe.Oversize != "" || s.Oversize != "stop" {
+		in.LegacyOversize = oversizeHash(recipe.Oversize, recipe.MaxMessageBytes)
+	}
+	return nil
+}
+
+// oversizeHash returns [drift.Sink.Oversize].
+func oversizeHash(policy string, limit int) string { return drift.Hash(policy, limit) }
 
 func selectorOf(d *config.Destination, s *config.Sink) drift.Selector {
 	selected := factory.MatchTables(d.Tables, s.Tables, state.WithoutOutboxes(s))
@@ -123,7 +147,7 @@ func digest(r bridge.Recipe, d *config.Destination, s *config.Sink) string {
 	r.SkipUnchanged = false
 	// Comparisons ignore statements.
 	r.RowQueryLength = 0
-	// Earlier messages stay right; see basisHash.
+	// See oversizeHash. Dead letters are not compared.
 	r.Oversize = ""
 	r.MaxMessageBytes = 0
 	r.DeadLetterTopic = ""

@@ -54,7 +54,7 @@ var sinkSettings = []setting{
 	{"debezium", "{include.query: true}", false, "codec: debezium"},
 	{"headers", "[seq]", false, "oversize: stub"},
 	{"extra_headers", "{region: eu}", false, "oversize: stub, max_message_bytes: 64KiB"},
-	{"oversize", "stub", false, ""},
+	{"oversize", "stub", false, ""}, // these two void the proofs through oversizeHash
 	{"max_message_bytes", "64KiB", false, "oversize: stub"},
 	{"dead_letter_topic", "", false, ""},
 	{"workers", "3", false, ""},

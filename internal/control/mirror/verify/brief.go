@@ -55,7 +55,9 @@ func (b *brief) append(dst []byte) []byte {
 func (b *brief) decode(record []byte) {
 	be := binary.BigEndian
 	packed, rest := be.Uint64(record[briefKeyBytes:]), record[briefHeadBytes:]
-	b.phase, b.value, b.flags = phase(record[briefKeyBytes-1]%(1<<phaseBits)), packed>>16, uint16(uint8(packed))
+	b.phase = phase(record[briefKeyBytes-1] % (1 << phaseBits))
+	b.value = packed >> 16
+	b.flags = uint32(uint8(packed))
 	b.keyBytes = packed>>8<<56 | uint64(be.Uint32(record[briefKeyBytes+8:]))<<droppedKeyBits
 	next := func() uint64 {
 		n, size := binary.Uvarint(rest)

@@ -26,9 +26,10 @@ const (
 	flagProtected    // its key may show a value that column rules hide by now
 	flagAdopted      // an operator has made it this sink's
 	flagNominated
-	flagStored   // entry.stored is set, possibly to an empty key
-	flagFiltered // it only says that the row exists, whether or not it passes the sink's filter
-	flagSelected // it only says that snapshot.where selects the row
+	flagStored       // entry.stored is set, possibly to an empty key
+	flagFiltered     // it only says that the row exists, whether or not it passes the sink's filter
+	flagSelected     // it only says that snapshot.where selects the row
+	flagOutdatedStub // with flagOversized: the sink would publish more of the row now
 )
 
 // entry is the digest of a row or a message.
@@ -40,7 +41,7 @@ type entry struct {
 	table     int32
 	partition int32 // -1 for a row whose partition is unknown
 	producer  int32
-	flags     uint16
+	flags     uint32
 	keyBytes  uint64 // digest of the key as the broker sees it; 0 stands for all forms of the key
 	keyNames  uint32 // digest of the key's field names
 	snapshot  int    // 1-based index in topicReader.snapshots, or 0
@@ -59,19 +60,19 @@ func (e *entry) sharesSlot(other *entry) bool {
 	return e.keyBytes == other.keyBytes && (e.partition == other.partition || e.partition < 0 || other.partition < 0)
 }
 
-func (e *entry) is(flag uint16) bool { return e.flags&flag != 0 }
+func (e *entry) is(flag uint32) bool { return e.flags&flag != 0 }
 
 // Sizes in a record: of what it is sorted by, and of the fields that have fixed offsets.
 const (
 	entryKeyBytes  = keyDigestBytes + 1
-	entryHeadBytes = keyDigestBytes + 23
+	entryHeadBytes = keyDigestBytes + 25
 )
 
 // append encodes e, so that entries sort by key and phase.
 func (e *entry) append(dst []byte) []byte {
 	be := binary.BigEndian
 	dst = be.AppendUint64(append(append(dst, e.key[:]...), byte(e.phase)), e.index)
-	dst = be.AppendUint16(be.AppendUint32(be.AppendUint64(dst, e.keyBytes), e.keyNames), e.flags)
+	dst = be.AppendUint32(be.AppendUint32(be.AppendUint64(dst, e.keyBytes), e.keyNames), e.flags)
 	for _, n := range [...]int{
 		int(e.table - otherTable), int(e.partition + 1), int(e.producer), e.snapshot,
 		len(e.columns), len(e.unmasked), len(e.label), len(e.image),
@@ -89,7 +90,9 @@ func (e *entry) append(dst []byte) []byte {
 func (e *entry) decode(b []byte) {
 	be, head := binary.BigEndian, b[keyDigestBytes:entryHeadBytes]
 	e.key, e.phase, e.index = keyDigest(b), phase(head[0]), be.Uint64(head[1:])
-	e.keyBytes, e.keyNames, e.flags = be.Uint64(head[9:]), be.Uint32(head[17:]), be.Uint16(head[21:])
+	e.keyBytes = be.Uint64(head[9:])
+	e.keyNames = be.Uint32(head[17:])
+	e.flags = be.Uint32(head[21:])
 	var numbers [8]int
 	at := entryHeadBytes
 	for i := range numbers {

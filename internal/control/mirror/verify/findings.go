@@ -19,12 +19,15 @@ const (
 	Unknown = "unknown"
 )
 
+const oversizedReason = "oversized"
+
 // labels name differences in reports, in this order. No decision depends on them.
 var labels = []struct{ status, reason, text string }{
 	{Missing, "no_message", "the row has no message"},
 	{Missing, "deleted", "the row exists, but its last message is a delete"},
 	{Stale, "values", "the last message differs from the row"},
 	{Stale, "format", "the last message is not in the sink's format"},
+	{Stale, "outdated_stub", "the last message lacks large values that the sink no longer leaves out"},
 	{Stale, "partial_row", "the last message lacks columns, because the server did not log them"},
 	{Extra, "no_row", "the key has no row"},
 	{Extra, "other_producer", "the key has no row, and nothing proves that this sink wrote its last message"},
@@ -35,15 +38,15 @@ var labels = []struct{ status, reason, text string }{
 	{Extra, "protected_key", "the key is outdated, but is not sent again, because column rules may hide its value"},
 	{Unknown, "older_columns", "the last message predates a change of columns or column rules; the other columns are equal"},
 	{Unknown, "copied", "the last message was copied from another cluster, so the sink does not own its key"},
-	{Unknown, "oversized", "the last message is a stub, or lacks some of its parts"},
+	{Unknown, oversizedReason, "the last message is a stub, or lacks some of its parts"},
 	{Unknown, "not_snapshotted", "no message, and no finished snapshot is known to cover the row"},
 	{Unknown, "retention", "retention or compaction may have removed the last message"},
 	{Unknown, "changing", "the key changed during both scans, and matched none of its messages"},
 }
 
 var (
-	rowReasons = map[policy.Message]string{policy.OlderColumns: "older_columns", policy.Stub: "oversized", policy.Deleted: "deleted",
-		policy.OtherValues: "values", policy.Undecodable: "format", policy.Copied: "copied"}
+	rowReasons = map[policy.Message]string{policy.OlderColumns: "older_columns", policy.Stub: oversizedReason, policy.Deleted: "deleted",
+		policy.OtherValues: "values", policy.Undecodable: "format", policy.Copied: "copied", policy.OutdatedStub: "outdated_stub"}
 	keyReasons = map[mismatch]string{currentKey: "no_row", irreversible: "not_deletable", otherBytes: "outdated_key",
 		otherPartition: "other_partition", otherFields: "other_key_fields"}
 )

@@ -137,7 +137,7 @@ func (s *services) marksSelected(t *table) bool {
 }
 
 // markRows adds entries that only attach a flag to the keys of rows.
-func (c *inspection) markRows(ctx context.Context, t *table, previewer *encode.Previewer, rows *event.Event, flag uint16) error {
+func (c *inspection) markRows(ctx context.Context, t *table, previewer *encode.Previewer, rows *event.Event, flag uint32) error {
 	return c.session.format.preview(ctx, previewer, asInserts(rows), func(_ *sink.Message, key *message.Key, _ *message.Value) error {
 		e := entry{phase: phaseRow, table: t.id, flags: flag}
 		c.digester.setKey(&e, key)

@@ -192,7 +192,7 @@ func (c *keyJudge) judge(h *history, m *entry, differing *[]string) policy.Messa
 	case gone:
 		return policy.Deleted
 	case m.is(flagOversized) && m.columns.len() == 0:
-		return max(policy.Stub, c.producers.copies.bestVerdict(m))
+		return max(stubVerdict(m), c.producers.copies.bestVerdict(m))
 	case m.is(flagUnreadable):
 		return policy.Undecodable
 	}
@@ -202,7 +202,7 @@ func (c *keyJudge) judge(h *history, m *entry, differing *[]string) policy.Messa
 func (c *keyJudge) judgeColumns(h *history, m *entry, differing *[]string) policy.Message {
 	result, common := policy.Equal, 0
 	if m.is(flagOversized) {
-		result = policy.Stub
+		result = stubVerdict(m)
 	}
 	if len(m.columns) > 0 && bytes.Equal(m.columns, h.row.columns) {
 		return result

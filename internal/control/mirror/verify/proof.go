@@ -24,7 +24,7 @@ type tableProof struct {
 	best     policy.Message // of its last earlier message, and all later ones
 	touched  bool           // it has later ones
 	keyNames uint32
-	flags    uint16 // of all messages together
+	flags    uint32 // of all messages together
 }
 
 func (t *tableProof) hasRow() bool { return t.first.phase == phaseRow }

@@ -46,6 +46,7 @@ type topicReader struct {
 	producers   producers
 	ownsNothing bool
 	secondEpoch int64 // its first sequence
+	topicLimit  *int  // see sizeLimit; nil until the broker has been asked
 
 	current decodedMessage
 }
@@ -192,6 +193,9 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 		p.lastDelete = 0
 		return nil
 	}
+	if err := c.markOutdatedStub(ctx, e, r); err != nil {
+		return err
+	}
 	value, err := c.session.format.decodeValue(ctx, p.Topic, r)
 	switch {
 	case err != nil:
@@ -267,7 +271,7 @@ func (c *topicReader) applyHeaders(e *entry, p *partition, r *sink.Record) (pend
 	return pending
 }
 
-func (c *topicReader) epochFlags(sequence int64) (flags uint16) {
+func (c *topicReader) epochFlags(sequence int64) (flags uint32) {
 	if sequence <= 0 {
 		return 0
 	}

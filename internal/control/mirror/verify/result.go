@@ -80,6 +80,16 @@ func (r *Result) Settled() bool {
 // MostlyUnknown reports whether most rows could not be judged.
 func (r *Result) MostlyUnknown() bool { return r.Unknown > r.Rows/2 }
 
+// Oversized counts the unknown keys whose rows are still too large, so that no repair would change them.
+func (r *Result) Oversized() int64 {
+	for _, f := range r.Findings {
+		if f.Reason == oversizedReason {
+			return f.Count
+		}
+	}
+	return 0
+}
+
 // Refused reports whether a comparison would have no meaning.
 func (r *Result) Refused() bool { return errcode.Of(r.Err) == errcode.VerifyNotComparable }
 
