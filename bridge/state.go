@@ -79,6 +79,9 @@ type State struct {
 	Settings      string    `json:"settings,omitempty"`
 	SettingsSince time.Time `json:"settings_since,omitzero"`
 
+	// EarlierCodecs has the last few codecs that the sink no longer uses, oldest first. A new epoch keeps them.
+	EarlierCodecs []EarlierCodec `json:"earlier_codecs,omitempty"`
+
 	// Omitted has the unacknowledged messages of repairs and fills that were left out, and
 	// SizeRule the limit that such messages after the cursor were held to.
 	Omitted  []omittedRange `json:"omitted,omitempty"`
@@ -266,6 +269,7 @@ func (s *State) overtake(lostOffset int64) {
 
 // follow records the output settings.
 func (s *State) follow(r *Recipe) {
+	s.noteCodecChange(r.Codec)
 	s.Fingerprint, s.Recipe, s.Clean = r.fingerprint(), r.encode(), false
 	s.LastRecipe = nil
 	s.EarlierFilters = s.EarlierFilters.Within(r.Rules.Filters)

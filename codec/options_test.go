@@ -93,7 +93,7 @@ func TestValueOptionsAndWarnings(t *testing.T) {
 		{text, date, "0000-00-00", "", `{"c":"01.01.1970"}`, "invalid date"},
 		{text, event.Column{Type: event.TypeDate, Nullable: true}, "2024-02-00", "", `{"c":null}`, "invalid date"},
 		{text, clock, "25:00:00.000000", "", `{"c":"000000,000000"}`, "outside one day"},
-		{text, datetime, "2024-02-29 12:34:56.120000", `{"c":"2024-02-29T12:34:56.12Z"}`, `{"c":"2024-02-29T12:34:56.12Z"}`, ""},
+		{text, datetime, "2024-02-29 12:34:56.120000", `{"c":"2024-02-29T12:34:56.12Z"}`, `{"c":"2024-02-29T12:34:56.12Z"}`, "gets ISO 8601 text"},
 		{avroText, date, "0000-00-00", "\x02\x1401.01.1970", "\x02\x1401.01.1970", "invalid date"},
 		{rows, boolean, "1", `{"c":1}`, `{"c":true}`, ""},
 		{rows, boolean, "2", `{"c":2}`, `{"c":true}`, "becomes true"},

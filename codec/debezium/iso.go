@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 )
 
 // isoEncoding returns the encoding of a column under time.precision.mode: isostring.
@@ -23,6 +24,7 @@ func isoEncoding(class event.Class) (_ encoding, _ fieldSchema, applies bool) {
 
 // appendISO appends a date or time in ISO 8601, or in its column's pattern. valid is false if it has no such form.
 func appendISO(dst []byte, v *event.Value, col *column) (_ []byte, valid bool, err error) {
+	col.isoKey.Report("this key column gets ISO 8601 text, because debezium.time_formats would lose part of it", timeformat.KeyFix)
 	if col.encoding == zoned && col.pattern == nil {
 		return appendZoned(dst, v)
 	}

@@ -64,7 +64,8 @@ type column struct {
 
 	pattern *timepattern.Pattern // replaces the text of an ISO encoding, unless nil
 
-	loss *loss.Warning // nil in keys, which are also encoded for invented rows
+	loss   *loss.Warning // nil in keys, which are also encoded for invented rows
+	isoKey *loss.Warning // likewise; nil unless the column is in a key, and so does not get its pattern
 }
 
 // plan holds the data shared by all rows of a table.
@@ -172,6 +173,9 @@ func (c *Codec) setValueColumn(p *plan, t *event.Table, i int) {
 		*col = c.newValueColumn(t.Columns[i])
 	}
 	col.loss = c.losses.Column(t, i)
+	if col.pattern == nil && c.timeFormats[t.Columns[i].Class] != nil {
+		col.isoKey = c.losses.Column(t, i)
+	}
 	col.write = c.writer(&t.Columns[i], col)
 }
 

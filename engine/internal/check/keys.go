@@ -134,7 +134,7 @@ func (c *checker) isoKeys(ctx context.Context, formats timeformat.Set, previewer
 			c.add(Finding{
 				Severity: SeverityWarning,
 				Message:  fmt.Sprintf("table %s.%s: key column %s gets ISO 8601 text, because debezium.time_formats would lose part of it", t.Schema, t.Name, column.Name),
-				Fix:      "if consumers need the pattern, give it all fields and fractional digits, and XXX for a TIMESTAMP",
+				Fix:      timeformat.KeyFix,
 			})
 		}
 	}

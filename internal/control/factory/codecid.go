@@ -208,3 +208,9 @@ func restoreCodec(s *config.Sink, text string) error {
 	}
 	return nil
 }
+
+// WithCodec returns a copy of a sink that has the codec and the options of a saved codec ID.
+func WithCodec(s *config.Sink, id string) (*config.Sink, error) {
+	earlier := *s
+	return &earlier, restoreCodec(&earlier, id)
+}

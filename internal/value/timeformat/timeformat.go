@@ -41,6 +41,9 @@ func (s Set) Loses(c *event.Column) bool {
 	return s[c.Class] != nil && s[c.Class].Loses(Digits(c))
 }
 
+// KeyFix is the advice for a key column that does not get its pattern.
+const KeyFix = "if consumers need the pattern, give it all fields and fractional digits, and XXX for a TIMESTAMP"
+
 // For returns a column's pattern, or nil. A key column has none if the pattern of its type
 // would give two rows one key. It gets ISO text instead.
 func (s Set) For(c *event.Column) *timepattern.Pattern {

@@ -31,11 +31,16 @@ type tableCopy struct {
 	mu      sync.Mutex
 	rows    map[string]string
 	reasons map[string]int // messages by their repair header
+
+	rowOf func(key string) string // if set, keys with the same result are one row
 }
 
 func (c *tableCopy) apply(key string, value []byte, reason string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.rowOf != nil {
+		key = c.rowOf(key)
+	}
 	var row struct{ ID, Parent, Other, V json.Number }
 	if c.reasons[reason]++; len(value) == 0 {
 		delete(c.rows, key)
@@ -66,12 +71,16 @@ func (p *pipeline) copyOf(sink, table string) *tableCopy {
 	}
 	c := &tableCopy{rows: map[string]string{}, reasons: map[string]int{}}
 	p.copies[topic] = c
+	p.consume(sink, topic, c)
+	return c
+}
+
+func (p *pipeline) consume(sink, topic string, c *tableCopy) {
 	if sink == "p" {
 		p.consumePulsar(p.t.Context(), topic, c)
 	} else {
 		p.consumeKafka(p.t.Context(), topic, c)
 	}
-	return c
 }
 
 func (p *pipeline) consumeKafka(ctx context.Context, topic string, c *tableCopy) {

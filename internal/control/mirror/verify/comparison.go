@@ -77,6 +77,7 @@ func (c *comparison) findDifferences(ctx context.Context) error {
 			return err
 		}
 		keys = s.suspects.source()
+		c.findEarlierDates() // the screening has waited for the sink to save its settings
 	}
 	in := newInspection(c.topicReader, keys)
 	return c.runStage(ctx, in, in.entries)

@@ -115,11 +115,13 @@ func (c decider) completeDifferences(t *table, known *drift.Table) error {
 		if owner := c.topicReader.producers.owner(b.producer, known); owner != policy.Silent || !staysAdopted {
 			b.Owner = owner
 		}
-		earlierForm := b.mismatch == otherFields || b.mismatch == irreversible && rekeyed
+		keyWasAltered := b.mismatch == irreversible && rekeyed
+		earlierForm := b.hasOtherForm() || keyWasAltered
 		b.MayBeUnread, b.MayHaveMoved = unread, !b.ParentDeleted && (moved || earlierForm)
 		if earlierForm && !b.rowKnown && t.rows > 0 {
 			b.RowElsewhere = len(c.topicReader.partitions) > 1
-			b.Replaced = rekeyed && b.keys <= t.rows+c.allowedDeletes(t, known)
+			explained := rekeyed || b.mismatch == otherDates
+			b.Replaced = explained && b.keys <= t.rows+c.allowedDeletes(t, known)
 		}
 	}
 	return err
@@ -291,7 +293,7 @@ func (c decider) addOutcome(r *Result, b *bucket) {
 		if b.RowElsewhere {
 			r.Risky += b.repairs.Deletes
 		}
-		mayHitLiveRow := !b.rowKnown && (b.mismatch == otherFields || b.Replaced || b.RowElsewhere)
+		mayHitLiveRow := !b.rowKnown && (b.hasOtherForm() || b.Replaced || b.RowElsewhere)
 		r.Snapshot = r.Snapshot || b.repairs.Deletes > 0 && mayHitLiveRow
 	}
 }

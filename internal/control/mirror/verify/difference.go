@@ -2,6 +2,7 @@ package verify
 
 import (
 	"context"
+	"time"
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/mirror/policy"
@@ -29,7 +30,13 @@ const (
 	otherBytes              // the same values in an earlier form
 	otherPartition          // the same values in another partition
 	otherFields
+	otherDates // its dates or times have an earlier pattern or zone, so its row is unknown
 )
+
+// hasOtherForm reports whether no row can have the key any more, even if the key's row still exists.
+func (d *difference) hasOtherForm() bool {
+	return d.mismatch == otherFields || d.mismatch == otherDates
+}
 
 // bucket collects the keys with the same difference.
 type bucket struct {
@@ -53,6 +60,7 @@ type tally struct {
 	keyForms    map[uint32]keyForm     // of its messages, by keyNames
 	columnSince map[uint32]int64       // if NULLs are omitted: the first sequence with each column
 	truncations [phaseLater + 1]*entry // the last TRUNCATE message of each phase
+	datesSince  time.Time              // when the dates in its key got their present form; zero if all keys have that
 	sharesKeys  bool                   // several rows have one message key
 	unsettled   bool                   // some keys need a second scan
 	screened    [unproven]int          // the rows that a screening found to differ, by verdict
@@ -97,7 +105,10 @@ func (c *keyJudge) countOrphan(ctx context.Context, h *history) error {
 		sameFilter := h.table.wasEqual || c.session.hasCurrentSettings(m)
 		d.PassesFilter = sameFilter || imagePasses
 	}
-	d.rowKnown = d.mismatch != irreversible
+	if !h.filtered && h.table.hasEarlierDates(m) {
+		d.mismatch = otherDates
+	}
+	d.rowKnown = d.mismatch != irreversible && d.mismatch != otherDates
 	if c.selection.nominees != nil && !h.filtered {
 		c.selection.nominees.reportGone(m)
 	}

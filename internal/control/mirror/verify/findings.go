@@ -48,7 +48,7 @@ var (
 	rowReasons = map[policy.Message]string{policy.OlderColumns: "older_columns", policy.Stub: oversizedReason, policy.Deleted: "deleted",
 		policy.OtherValues: "values", policy.Undecodable: "format", policy.Copied: "copied", policy.OutdatedStub: "outdated_stub"}
 	keyReasons = map[mismatch]string{currentKey: "no_row", irreversible: "not_deletable", otherBytes: "outdated_key",
-		otherPartition: "other_partition", otherFields: "other_key_fields"}
+		otherPartition: "other_partition", otherFields: "other_key_fields", otherDates: "outdated_key"}
 )
 
 // reason returns the label of a difference, or "" if reports do not list it.

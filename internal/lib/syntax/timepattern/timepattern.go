@@ -48,6 +48,7 @@ type part struct {
 
 // Pattern is an immutable, parsed pattern.
 type Pattern struct {
+	text      string
 	parts     []part
 	zone      *time.Location
 	digits    int  // of the fraction
@@ -81,7 +82,7 @@ func Check(text string, kind Kind) error {
 
 // Parse returns a pattern that shows times in a zone.
 func Parse(text string, kind Kind, zone *time.Location) (*Pattern, error) {
-	p := &Pattern{zone: zone}
+	p := &Pattern{text: text, zone: zone}
 	fields := strings.Fields(string(kind))
 	tokens := Token.FindAllString(text, -1)
 	for _, token := range tokens {
@@ -126,6 +127,9 @@ func repeatsTimes(zone *time.Location) bool {
 
 // Loses reports whether two values with that many fractional digits can have the same text.
 func (p *Pattern) Loses(digits int) bool { return p.ambiguous || p.digits < digits }
+
+// String returns the text that the pattern was parsed from.
+func (p *Pattern) String() string { return p.text }
 
 // Append appends the text of t. Like Java, it cuts a fraction without rounding. Unlike
 // Java, it writes the year 0 as 0000, so that it differs from the year 1.

@@ -167,6 +167,23 @@ func (f *Format) isText(c *event.Column) bool {
 	return f.TimePrecision == "isostring" || f.TimeFormats[c.Class] != nil
 }
 
+// DateForm returns a text that changes with the pattern or the zone of a date or time column.
+func (f *Format) DateForm(c *event.Column) string {
+	var zone string
+	if c.Class == event.ClassTimestamp {
+		zone = f.Zone.String()
+	}
+	switch pattern := f.TimeFormats.For(c); {
+	case !f.Connect:
+		return "SQL " + zone
+	case pattern != nil:
+		return "pattern " + pattern.String() + " " + zone
+	case f.isText(c), c.Class == event.ClassTimestamp && !f.NumericTimestamps:
+		return "ISO"
+	}
+	return "number"
+}
+
 // mayBeSubstitute reports whether a field has the value that Debezium's format also
 // writes for a zero date, or for a time outside one day.
 func (f *Format) mayBeSubstitute(c *event.Column, field *Field) bool {
