@@ -223,9 +223,7 @@ func (p *pipeline) addDrift(sinks []admin.Sink) {
 		for _, d := range p.Drifts.OutboxRecords(name) { // first, because short reports show only a few
 			out.Drift = append(out.Drift, state.NewDescriber(path, settings, name).OutboxRecord(&d))
 		}
-		for _, d := range p.Drifts.Records(name) {
-			out.Drift = append(out.Drift, p.Drifts.Describe(state.NewDescriber(path, settings, name), &d))
-		}
+		out.Drift = append(out.Drift, p.Drifts.DescribeAll(state.NewDescriber(path, settings, name), name)...)
 		for _, t := range p.Drifts.Compared(name) {
 			out.Checked = append(out.Checked, admin.CheckedTable{Table: t.Name(), Equal: t.Equal, Rows: t.Rows, Deletes: t.Deletes, Problem: t.Problem, Uncovered: t.Incomparable()})
 		}

@@ -25,9 +25,15 @@ function driftView(report, sink, { table, cause, detail, since, fix, automatic, 
   return problem("neutral", `Sink ${sink.name} may differ from ${table}`, text, fixView({ fix }));
 }
 
+function proofText(report, t) {
+  if (!t.equal) return "never proven equal";
+  if (t.problem) return `last equal ${ago(report, t.equal)}`;
+  return `${t.repaired_rows + t.deleted_keys > 0 ? "equal, compared" : "equal"} ${ago(report, t.equal)}`;
+}
+
 function checkedView(report, sink) {
   const lines = sink.checked.toReversed().map((t) => [
-    `${t.table}: ${t.equal ? `${t.problem ? "last " : ""}equal ${ago(report, t.equal)}` : "never proven equal"}`,
+    `${t.table}: ${proofText(report, t)}`,
     t.repaired_rows + t.deleted_keys > 0 && `rows republished: ${t.repaired_rows}, keys deleted: ${t.deleted_keys}`, t.problem,
   ].filter(Boolean).join("; "));
   return problem("neutral", `Sink ${sink.name}, latest comparisons`, lines.join("\n"));

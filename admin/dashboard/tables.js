@@ -89,5 +89,5 @@ function mirrorView(t, report) {
   if (!t.state) return h("span.muted", "Not mirrored");
   const d = report?.destinations.find(({ name }) => name === t.destination) ?? {};
   const badge = statePill(t.state, isPublishing(d, sinksOf(d).find(({ name }) => name === t.sink)));
-  return details(t) ? h("details", h("summary", badge), h("p", prose(details(t))), fixView(t)) : badge;
+  return details(t) ? h("details", h("summary", badge), h("p", prose(details(t))), t.state !== "kept" && fixView(t)) : badge;
 }

@@ -197,6 +197,9 @@ func (r *recoverRun) list(ctx context.Context, destinations []*config.Destinatio
 			return nil, err
 		}
 		stops, r.output.Target = append(stops, result.Stops...), target
+		if !drift.IsChoice(r.choice) {
+			result.Drift = driftWithoutKept(result.Drift, result.Tables)
+		}
 		r.output.Drift = append(r.output.Drift, result.Drift...)
 		r.output.Tables = append(r.output.Tables, result.Tables...)
 	}

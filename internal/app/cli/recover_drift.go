@@ -129,8 +129,24 @@ func driftText(sink string, d admin.Drift, now time.Time) string {
 // maxShownTables limits the table states, drift records and checked tables that status lists for a sink.
 const maxShownTables = 10
 
+// proofText says when a comparison last found a table equal.
+func proofText(t admin.CheckedTable, states []admin.TableState, now time.Time) string {
+	age := secondsText(now.Sub(t.Equal).Seconds()) + " ago"
+	doubted := func(state admin.TableState) bool { return state.Table == t.Table && state.State != admin.TableEqual }
+	switch {
+	case t.Equal.IsZero():
+		return "never proven equal"
+	case t.Problem != "" || slices.ContainsFunc(states, doubted):
+		return "last equal " + age
+	case t.Rows+t.Deletes > 0: // it may have differed since, until a repair that compared only some keys
+		return "equal, compared " + age
+	}
+	return "equal " + age
+}
+
 // printRepairs prints the drift and the automatic comparisons of a sink.
 func (a *app) printRepairs(sink string, s admin.SinkNotes, now time.Time) {
+	s.Checked = checkedWithoutKept(s)
 	for _, d := range s.Drift[:min(len(s.Drift), maxShownTables)] {
 		a.field("drift", driftText(sink, d, now))
 		if d.Automatic {
@@ -140,15 +156,8 @@ func (a *app) printRepairs(sink string, s admin.SinkNotes, now time.Time) {
 		}
 	}
 	for _, t := range s.Checked[max(0, len(s.Checked)-maxShownTables):] {
-		text := "never proven equal"
-		if !t.Equal.IsZero() {
-			text = "equal " + secondsText(now.Sub(t.Equal).Seconds()) + " ago"
-			doubted := func(state admin.TableState) bool { return state.Table == t.Table && state.State != admin.TableEqual }
-			if t.Problem != "" || slices.ContainsFunc(s.Tables, doubted) {
-				text = "last " + text
-			}
-		}
-		if text += fmt.Sprintf(", rows republished: %d, keys deleted: %d", t.Rows, t.Deletes); t.Problem != "" {
+		text := fmt.Sprintf("%s, rows republished: %d, keys deleted: %d", proofText(t, s.Tables, now), t.Rows, t.Deletes)
+		if t.Problem != "" {
 			text += "; " + t.Problem
 		}
 		a.field("checked", withoutControls("sink "+sink+": table "+t.Table+": "+text))

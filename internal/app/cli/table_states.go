@@ -66,8 +66,7 @@ func tableStateText(sink string, t admin.TableState, now time.Time) string {
 // printTableFix never calls adopt a fix, because only the operator knows whose keys it deletes.
 func (a *app) printTableFix(t admin.TableState) {
 	switch {
-	case t.State == admin.TableKept:
-		a.field("  to empty", withoutControls(t.Fix))
+	case t.State == admin.TableKept: // its Fix would delete the keys that the operator has chosen to keep
 	case t.Choice == drift.Adopt:
 		a.field("  caution", adoptWarning)
 		a.field("  to adopt", withoutControls(t.Fix))
@@ -101,6 +100,24 @@ func (a *app) printTableStates(s *admin.Sink, now time.Time) {
 // inTableStates reports whether a record stands for several tables, such as those of a deleted
 // topic, and needs no command. The states of a mirror's tables show which ones it concerns.
 func inTableStates(d admin.Drift) bool { return d.Automatic && strings.HasSuffix(d.Table, ".*") }
+
+// checkedWithoutKept returns the comparisons of a sink, apart from those of kept tables.
+func checkedWithoutKept(notes admin.SinkNotes) []admin.CheckedTable {
+	kept := map[string]bool{}
+	for _, t := range notes.Tables {
+		kept[t.Table] = t.State == admin.TableKept
+	}
+	return slices.DeleteFunc(slices.Clone(notes.Checked), func(t admin.CheckedTable) bool { return kept[t.Table] })
+}
+
+// driftWithoutKept removes the records of kept tables. The server sends them, because choices apply to records.
+func driftWithoutKept(records []admin.SinkDrift, tables []admin.SinkTableState) []admin.SinkDrift {
+	kept := map[[3]string]bool{}
+	for _, t := range tables {
+		kept[[3]string{t.Destination, t.Sink, t.Table}] = t.State == admin.TableKept
+	}
+	return slices.DeleteFunc(records, func(d admin.SinkDrift) bool { return kept[[3]string{d.Destination, d.Sink, d.Table}] })
+}
 
 // withoutRepeats removes the drift records and comparisons that table states summarize.
 func withoutRepeats(notes admin.SinkNotes) admin.SinkNotes {

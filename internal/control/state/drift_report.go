@@ -38,6 +38,17 @@ func (l *DriftLog) Describe(w drift.Describer, r *drift.Record) admin.Drift {
 	return read(l, func() admin.Drift { return w.Record(&l.ledger, r) })
 }
 
+// DescribeAll returns the records of a sink for its status. Those of kept tables are no drift,
+// because the operator has chosen to leave their keys.
+func (l *DriftLog) DescribeAll(w drift.Describer, sink string) (all []admin.Drift) {
+	for _, r := range l.Records(sink) {
+		if !w.Settings.KeepDropped || drift.Decide(l.Of(r.SinkTable, ""), w.Settings).State != admin.TableKept {
+			all = append(all, l.Describe(w, &r))
+		}
+	}
+	return all
+}
+
 // Report is like Apply, and logs the new breaks, records and obstacles.
 func (l *DriftLog) Report(log *slog.Logger, path string, d *config.Destination, input drift.Input) {
 	effect := l.Apply(input)

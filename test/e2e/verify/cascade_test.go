@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 )
 
@@ -210,4 +211,17 @@ func TestUnreadableParentIsNamed(t *testing.T) {
 			t.Errorf("want %q in\n%s", grant, out)
 		}
 	}
+}
+
+// A cascade's repair compares only some keys, so the time in the status is not that since which the table is equal.
+func TestStatusAfterACascadeNamesTheComparison(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE parent (id INT PRIMARY KEY)", "INSERT INTO parent VALUES (1), (2)",
+		"CREATE TABLE t ("+shopColumns+", FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE)", "INSERT INTO t (id, parent) VALUES (1, 1), (2, 2)")
+	p.start("snapshot", p.sinkNamed("k", eagerMirror))
+	p.reach("k", "t", admin.TableEqual, "")
+	p.exec("DELETE FROM parent WHERE id = 1")
+	p.catchUp(1)
+	p.awaitDrift("k")
+	p.expectText(p.control("status"), "table $DB.t: equal, compared ", "keys deleted: 1")
 }

@@ -31,8 +31,15 @@ func TestKeptTables(t *testing.T) {
 	if now := p.reach("k", "live", admin.TableEqual, "").Since; !now.Equal(proof) {
 		t.Errorf("on_drop has replaced the proof of %s with one of %s", proof, now)
 	}
-	p.expectText(p.control("status"), "4 kept", "table $DB.early: kept", "!approval")
-	p.expectText(p.control("recover"), "nothing to recover")
+	for command, summary := range map[string]string{"status": "4 kept", "recover": "nothing to recover"} {
+		out := p.control(command)
+		p.expectText(out, summary, "table $DB.early: kept", "!approval", "!--choice delete")
+		if n := strings.Count(out, p.db+".early"); n != 1 {
+			t.Errorf("%s lists a kept table %d times:\n%s", command, n, out)
+		}
+	}
+	p.awaitDrift("k")
+	p.expectText(p.child.Get("/metrics"), "!binlogmq_sink_drift{")
 	p.expectText(p.control("recover --choice delete --yes"), "nothing to delete")
 	p.runPrinted(p.reach("k", "emptied", admin.TableKept, ""))
 	p.awaitForgotten("emptied")
