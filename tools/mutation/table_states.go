@@ -60,7 +60,7 @@ var tableStateMutants = []mutant{
 	{"I17", "table states: repaired keys do not clear a cascade that needs a scan", driftDir + "results.go",
 		"case r == nil || r.Needs == Scan:", "case r == nil:", "./" + driftDir},
 	{"I17", "table states: other settings void the proofs", driftDir + "settings.go",
-		"|| in.Mirror {\n\t\t\ts.Output.Since = c.now\n", "|| in.Mirror {\n", "./" + driftDir},
+		"|| becomesMirror {\n\t\t\ts.Output.Since = c.now\n", "|| becomesMirror {\n", "./" + driftDir},
 	{"I17", "table states: a returned grant voids the proof", driftDir + "observations.go",
 		"\t\tc.void(e.SinkTable, voidAccess, true)\n\t} else", "\t} else", "./" + driftDir},
 	{"I17", "table states: a lost message voids the proof", driftDir + "observations.go",
