@@ -30,9 +30,10 @@ func (j Job) InstructionsPerRow(t *testing.T, name string) float64 {
 func (j Job) instructions(t *testing.T, profile string) (count float64) {
 	program := j.Program
 	j.Program = func(t *testing.T, j *Job) []string {
-		// Spinning threads and preemption signals would make the count depend on timing.
+		// Spinning threads and preemption signals would make the count depend on timing. So would
+		// a concurrent garbage collection, because write barriers are on for as long as it lasts.
 		return append([]string{
-			"env", "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1",
+			"env", "GOMAXPROCS=1", "GODEBUG=asyncpreemptoff=1,gcstoptheworld=1",
 			"valgrind", "--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=" + profile,
 		}, program(t, j)...)
 	}
