@@ -1,7 +1,6 @@
 package connector
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -46,7 +45,10 @@ func (g *commitGate) admitter(ctx context.Context) func(event.GTID) error {
 		return nil
 	}
 	return func(gtid event.GTID) error {
-		current := cmp.Or(g.r.c.watcher.Awaiting(), g.own)
+		current := g.r.c.watcher.Awaiting()
+		if current == nil {
+			current = g.own
+		}
 		if current == nil || g.proven(gtid) {
 			return nil
 		}

@@ -17,6 +17,10 @@ import (
 const (
 	longCommitWait     = time.Second // from then on, the reader looks for the reason
 	reportedCommitWait = 10 * time.Second
+
+	// The pause between two questions.
+	shortestCommitPause = 2 * time.Millisecond
+	longestCommitPause  = 250 * time.Millisecond
 )
 
 var (
@@ -53,7 +57,6 @@ func newCommitWait(g *commitGate, sv *source.Server, gtid event.GTID) *commitWai
 
 // poll implements commit.Prover.Poll.
 func (w *commitWait) poll(ctx context.Context, proven func() (bool, error)) error {
-	pause := retry.Backoff{Min: 2 * time.Millisecond, Max: 250 * time.Millisecond}
 	for {
 		asked := time.Now()
 		if !w.hung {
@@ -66,7 +69,9 @@ func (w *commitWait) poll(ctx context.Context, proven func() (bool, error)) erro
 				return err
 			}
 		}
-		if err := pause.Wait(ctx); err != nil {
+		// Most commits take a few milliseconds. A pause adds at most a quarter to a longer wait.
+		pause := min(max(time.Since(w.since)/4, shortestCommitPause), longestCommitPause)
+		if err := retry.Sleep(ctx, pause); err != nil {
 			return err
 		}
 	}
