@@ -2,7 +2,7 @@
 //
 // A transaction passes through several goroutines. With more than one
 // processor, Go wakes a second thread at each hand-off, which at a low, steady
-// load costs a third of the CPU time and gains nothing.
+// load costs CPU time and gains nothing.
 package cores
 
 import (

@@ -2,10 +2,10 @@
 // that is mostly idle.
 //
 // Go announces each system call to its scheduler in case the call blocks. In an
-// idle process that wakes the runtime's monitor thread, which took a fifth of
-// all CPU time at 500 transactions per second. Go's sockets never block, so
-// short calls can skip the announcement. Waiting, deadlines and Close still go
-// through the runtime's network poller.
+// idle process that wakes the runtime's monitor thread, which costs much of the
+// CPU time under a steady load. Go's sockets never block, so short calls can skip
+// the announcement. Waiting, deadlines and Close still go through the runtime's
+// network poller.
 package rawsock
 
 // bulkBytes is the size from which a transfer takes the ordinary path. Bulk
