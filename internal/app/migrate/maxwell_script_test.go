@@ -38,6 +38,10 @@ func TestMaxwellScriptVariables(t *testing.T) {
 		{"H=a\nH=b bin/maxwell --host=$H", "address: a:3306"},
 		{"H=a\nif [ $1 = prod ]; then H=b; fi\nbin/maxwell --host=$H", "address: ${H}:3306"},
 		{"H=a\n[ -f x ] && H=b\nbin/maxwell --host=$H", "address: ${H}:3306"},
+		{"H=a\n. ./prod.env\nbin/maxwell --host=$H", "address: ${H}:3306"},
+		{"source ./prod.env\nH=a\nbin/maxwell --host=$H", "address: a:3306"},
+		{"H=a\nread -r H < host.txt\nbin/maxwell --host=$H", "address: ${H}:3306"},
+		{"H=a\nfor H in b c; do bin/maxwell --host=$H; done", "address: ${H}:3306"},
 		{"case $1 in\na) H=a;;\nb) bin/maxwell --host=$H;;\nesac", "address: ${H}:3306"},
 	} {
 		expect(t, describe(t, Input{}, c[0]), c[1])
@@ -54,6 +58,7 @@ func TestUnreadMaxwellScriptsAreRefused(t *testing.T) {
 		{"docker run --env-file env zendesk/maxwell", variables},
 		{"O=--filter=exclude:a.b; test -f x && O=; bin/maxwell --host=db $O", variables},
 		{`bin/maxwell --host=db --filter="$filter"`, "[MIGRATE_UNSUPPORTED] cannot migrate filter;"},
+		{"C=ssn\n. ./prod.env\nbin/maxwell --host=db --exclude_columns=$C", "[MIGRATE_UNSUPPORTED] cannot migrate exclude_columns;"},
 		{"bin/maxwell --host=db --config $DIR/m.properties", "[MIGRATE_UNSUPPORTED] cannot migrate config;"},
 		{"docker run -v $PWD/m:/app/config.properties zendesk/maxwell bin/maxwell --host=db", "[MIGRATE_UNSUPPORTED] cannot migrate config;"},
 		{"cd /opt/maxwell\nbin/maxwell", "[MIGRATE_UNREADABLE] ... line 2 names no MySQL host"},

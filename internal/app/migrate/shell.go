@@ -111,7 +111,31 @@ func (sh *shell) interpret(tokens []string, conditional bool) (words []string) {
 			}
 		}
 	}
+	sh.forgetChangedBy(words)
 	return words
+}
+
+// forgetChangedBy forgets the variables that a command may set without an assignment. An old
+// value could hide fewer columns than the real one.
+func (sh *shell) forgetChangedBy(command []string) {
+	if len(command) == 0 {
+		return
+	}
+	runsOtherText := slices.Contains([]string{".", "source", "eval"}, command[0])
+	setsItsArguments := slices.Contains([]string{"read", "readarray", "mapfile", "getopts", "printf", "unset"}, command[0])
+	isLoop := len(command) > 1 && command[1] == "in" // interpret has removed "for"
+	var names []string
+	switch {
+	case runsOtherText:
+		sh.variables = map[string]string{} // they are now like those of the environment
+	case setsItsArguments:
+		names = command[1:]
+	case isLoop:
+		names = command[:1]
+	}
+	for _, name := range names {
+		sh.set(name, unknownVariable(name))
+	}
 }
 
 // keyword reports whether word only introduces a command, as a keyword or a prompt does.
