@@ -170,6 +170,8 @@ func (c *cache) write(ctx context.Context, records []*kgo.Record, ends map[strin
 			key := "cache:row:" + r.Topic + ":" + string(r.Key)
 			switch {
 			case r.Attrs.IsControl():
+			case len(r.Key) == 0:
+				return fmt.Errorf("topic %s has a row without a key; give its table a primary key, and a new topic", r.Topic)
 			case r.Value == nil:
 				batch.Del(ctx, key)
 			default:
