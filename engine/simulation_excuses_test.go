@@ -23,7 +23,8 @@ import (
 //     and for new subscriptions that copy it.
 //   - A new numbering, or a sink that may be detached, excuses repeated snapshot rows, until the
 //     sink has all its snapshots and on_lost_position has no cursor left to move.
-//   - A corrupt cursor or lost state excuses STATE_CORRUPT or SINK_STATE_LOST.
+//   - A corrupt cursor or lost state excuses STATE_CORRUPT or SINK_STATE_LOST. A corrupt cursor has
+//     no position that could keep the reader running, so it also shares the reader's stops for others.
 //   - Unacknowledged messages excuse a late start of added tables. After a change of settings, or
 //     without GTIDs, they also excuse a stop for an impossible replay.
 //   - A rewind or a choice of recover excuses what it has announced. The choice reconcile repeats
@@ -103,7 +104,8 @@ func (w *world) mayStop(c *consumer, code errcode.Code, at string) (excused bool
 	case errcode.BinlogStatementFormat:
 		for _, other := range w.consumers {
 			// A failover with GTIDs returns the reader to the position that all have passed.
-			if w.gtids && other.has(failedOver) && w.hasCursor(other) {
+			returned := w.gtids && other.has(failedOver)
+			if (returned || c.has(corrupted)) && w.hasCursor(other) {
 				pending = append(pending, w.pending(other, at)...)
 			}
 		}

@@ -62,6 +62,7 @@ func TestKnownSchedules(t *testing.T) {
 		"reconcile from before the numbering":              "gtids=true on_lost_position=earliest restore:8 write:7 sink:10 wipe:7 sink:8 sink:9 sink:9",
 		"sink that catches up from the ring after a purge": "linger broker write purge check",
 		"new sink while a failover has lost every cursor":  "start=snapshot restore failover sink:2 recover:11",
+		"corrupt cursor while another stops the reader":    "gtids=true purge:1 sink:10 unreadable:8 recover:9 corrupt:0",
 		"binlog reset": "write restore write:1 recover write:2",
 		"loaded dump":  "gtids=true write restore write:1 recover write:2",
 	})
