@@ -84,7 +84,8 @@ func run(only string, list bool) error {
 			case errors.Is(err, errInterrupted):
 				return err
 			case err != nil:
-				return fmt.Errorf("%s fails with every guard in place:\n%s", m.tests, last(out))
+				// The failure can be anywhere in the output, and may take minutes to repeat.
+				return fmt.Errorf("%s fails with every guard in place:\n%s", m.tests, out)
 			case bytes.Contains(out, []byte("[no tests to run]")):
 				return fmt.Errorf("%s selects no test; check the name and the build tags", m.tests)
 			}
