@@ -33,7 +33,7 @@ func (p *pipeline) resumeProofs(ctx context.Context) error {
 func (p *pipeline) trackServer(s *settings) {
 	for i := range s.Sinks {
 		if sink := &s.Sinks[i]; sink.AutoRepair != nil && sink.File == nil {
-			p.reportDrift(drift.ServerObserved{Sink: sink.Name, Server: p.startup.end.ServerUUID})
+			p.reportDrift(drift.ServerObserved{Sink: sink.Name, Server: p.startup.end.Load().ServerUUID})
 		}
 	}
 }

@@ -245,7 +245,11 @@ func (p *pipeline) restartIfRecoverable(client string, err error) bool {
 	case errors.Is(err, event.ErrAnotherServer):
 		p.stop(&restart{error: err})
 	case recovery.PositionLost(err) && p.Config.OnLostPosition != config.LostStop:
-		p.stop(&restart{err, recovery.Facts{Lost: err, Returning: recovery.Restart{Client: client}}})
+		known := recovery.Facts{Lost: err, Returning: recovery.Restart{Client: client}}
+		if end := p.startup.end.Load(); end != nil {
+			known.StartedOn = end.ServerUUID
+		}
+		p.stop(&restart{err, known})
 	default:
 		return false
 	}

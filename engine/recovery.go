@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/binlogmq/binlogmq/bridge"
@@ -33,7 +34,7 @@ type startup struct {
 	lock  cancelable.Mutex
 	known recovery.Facts
 	done  bool
-	end   *event.Position // of the binlog, before any sink of this pipeline ran
+	end   atomic.Pointer[event.Position] // of the binlog, before any sink of this pipeline ran
 }
 
 func (p *pipeline) newExecutor(relocated func()) *executor.Executor {
@@ -119,7 +120,8 @@ func (p *pipeline) recoverDestination(ctx context.Context) error {
 		if err := errors.Join(p.source.Recount(ctx), p.RequestInitialSnapshot(ctx)); err != nil {
 			return err
 		}
-		p.startup.done, p.startup.end = true, task.Facts.End
+		p.startup.end.Store(task.Facts.End)
+		p.startup.done = true
 	}
 	return nil
 }
@@ -234,7 +236,7 @@ func (r *sinkRunner) replay(ctx context.Context, task *executor.Task, step recov
 	r.close()
 	job := r.job(ctx)
 	if !step.Saved.Attached { // it has not run in this pipeline
-		job.Sent = r.pipeline.startup.end
+		job.Sent = r.pipeline.startup.end.Load()
 	}
 	err := r.replayer.Replay(job, step, r.publisher.Load().Bridge.Recipe(), patience)
 	if ctx.Err() != nil || errors.Is(err, event.ErrAnotherServer) {

@@ -33,8 +33,9 @@ type Facts struct {
 	// InUse has the cursors that a running subscription or replay may save at any
 	// moment, by client ID. No step writes them.
 	InUse      map[string]event.Cursor
-	Reading    bool  // the destination's reader has started
-	Lost       error // a reader has lost its position, and on_lost_position applies
+	Reading    bool   // the destination's reader has started
+	Lost       error  // a reader has lost its position, and on_lost_position applies
+	StartedOn  string // the source's UUID when that reader's destination started, if known
 	Returning  Restart
 	Partitions bool // ask the broker whether topics have grown
 
@@ -99,6 +100,15 @@ type Counted struct {
 // PositionLost reports whether err means that the source lacks a position.
 func PositionLost(err error) bool {
 	return errors.Is(err, event.ErrPurged) || errors.Is(err, event.ErrNoPosition)
+}
+
+// SetEnd records the end of the binlog. After a failover, one reader's loss does not show
+// which cursors the new server has. So it is forgotten, and each cursor is looked up there.
+func (f *Facts) SetEnd(end event.Position) {
+	f.End = &end
+	if f.StartedOn != "" && f.StartedOn != end.ServerUUID {
+		f.Lost = nil
+	}
 }
 
 // Relocated forgets what was known about the cursors that a write has moved to its Server.

@@ -200,6 +200,24 @@ func TestOnLostPosition(t *testing.T) {
 	}
 }
 
+// I7: After a failover, on_lost_position moves only the cursors that the new server lacks.
+func TestLostPositionAfterAFailover(t *testing.T) {
+	for name, c := range map[string]struct {
+		startedOn, from, want string
+	}{
+		"the new server has the cursor":   {"A", sidA + ":1-5", sidA + ":1-5"},
+		"the new server lacks the cursor": {"A", "", sidA + ":1-99"},
+		"the reader started on it":        {"B", sidA + ":1-5", sidA + ":1-99"},
+	} {
+		f := newFixture(t, "on_lost_position: latest,")
+		f.save("sink-a", event.Cursor{Position: at(t, "A", c.from), Ordinal: 7})
+		must(t, f.start(recovery.Facts{Lost: event.ErrNoPosition, StartedOn: c.startedOn}))
+		if got := f.cursor("sink-a").Position.GTIDs; !got.Equal(gtids(t, c.want)) {
+			t.Errorf("%s: the cursor is at %s, want %s", name, got, c.want)
+		}
+	}
+}
+
 // Without GTIDs in common, the position must still name an offset in the binlog.
 func TestLostPositionOnAnUnrelatedServer(t *testing.T) {
 	f := newFixture(t, "on_lost_position: earliest,")

@@ -24,7 +24,7 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 		if err == nil && facts.Lost != nil { // cursors may move there
 			end = x.Source.Fingerprint(ctx, end)
 		}
-		facts.End = &end
+		facts.SetEnd(end)
 		return err
 	case recovery.Earliest:
 		limited, cancel := context.WithTimeout(ctx, optionalTimeout)

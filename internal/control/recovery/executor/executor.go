@@ -108,7 +108,7 @@ func (x *Executor) Run(ctx context.Context, t *Task) (recovery.Step, error) {
 		case recovery.Ask:
 			err = x.ask(ctx, step, &t.Facts)
 		case recovery.Count:
-			t.Facts.Counted = x.count(ctx, step)
+			t.Facts.Counted = x.countOn(ctx, t.Facts.End.ServerUUID, step)
 			err = ctx.Err()
 		}
 		if err != nil {

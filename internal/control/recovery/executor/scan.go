@@ -87,6 +87,19 @@ func checkEnds(ctx context.Context, source factory.Source, step recovery.Count) 
 	return nil
 }
 
+// countOn performs a count that was planned for a server. After a failover, a lost position
+// may be the anchor's, and the facts describe the former server. So recovery must start over.
+func (x *Executor) countOn(ctx context.Context, server string, step recovery.Count) *recovery.Counted {
+	counted := x.count(ctx, step)
+	if server == "" || !recovery.PositionLost(counted.Err) {
+		return counted
+	}
+	if end, err := x.Source.End(ctx); err == nil && end.ServerUUID != server {
+		counted.Err = event.ErrAnotherServer
+	}
+	return counted
+}
+
 func (x *Executor) count(ctx context.Context, step recovery.Count) *recovery.Counted {
 	k := x.SourceState
 	if step.Backward {
