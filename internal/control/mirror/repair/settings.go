@@ -2,7 +2,6 @@ package repair
 
 import (
 	"context"
-	"errors"
 	"reflect"
 	"slices"
 
@@ -87,16 +86,11 @@ func (j *job) comparesLike(other *job) bool {
 
 // savedRecipe returns the output settings in a sink's cursor, or nil. Recovery reports a corrupt one.
 func savedRecipe(ctx context.Context, store state.Store, id meta.Identity) (*bridge.Recipe, error) {
-	r, err := store.Load(ctx, id)
-	if errors.Is(err, meta.ErrNotFound) || errors.Is(err, meta.ErrDamaged) {
-		return nil, nil
-	} else if err != nil {
+	saved, err := state.LoadSinkState(ctx, store, id)
+	if saved == nil {
 		return nil, err
 	}
-	var recipe *bridge.Recipe
-	if s, err := bridge.ParseState(r.Cursor.State); err == nil {
-		recipe, _ = bridge.ParseRecipe(s.Recipe)
-	}
+	recipe, _ := bridge.ParseRecipe(saved.Recipe)
 	return recipe, nil
 }
 
