@@ -30,8 +30,12 @@ func WithoutOutboxes(s *config.Sink) []string {
 // OutboxNames lists the outboxes that a sink publishes, as far as they are in all further lists of
 // patterns. It returns "" if there are none. A name has wildcards where the settings leave it open.
 func OutboxNames(d *config.Destination, sink string, within ...[]string) string {
+	return namesOf(outboxesOf(d, sink, within...))
+}
+
+func namesOf(rules []outboxRule) string {
 	var names []string
-	for _, rule := range outboxesOf(d, sink, within...) {
+	for _, rule := range rules {
 		for _, n := range rule.tables {
 			names = append(names, n.String())
 		}
@@ -60,11 +64,11 @@ func SnapshotOutboxes(d *config.Destination, sink string, tables ...[]string) (n
 			unfiltered = append(unfiltered, "!"+f.Table)
 		}
 	}
-	within := append(slices.Clip(tables), unfiltered)
-	for _, rule := range outboxesOf(d, sink, within...) {
+	rules := outboxesOf(d, sink, append(slices.Clip(tables), unfiltered)...)
+	for _, rule := range rules {
 		entries = append(entries, fmt.Sprintf("{table: %s, skip: [snapshot]}", yamlText(rule.Table)))
 	}
-	return OutboxNames(d, sink, within...), "filters: [" + strings.Join(entries, ", ") + "]"
+	return namesOf(rules), "filters: [" + strings.Join(entries, ", ") + "]"
 }
 
 var plainName = regexp.MustCompile(`^\w+\.\w+$`)
