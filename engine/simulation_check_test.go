@@ -34,6 +34,8 @@ func (w *world) observe() {
 		w.excuseAddedTables(c)
 		if publishesFromCursor {
 			w.checkCursor(c, record.Cursor.Position)
+		} else if err == nil {
+			w.noteRewind(c, record.Cursor.Position)
 		}
 	}
 	w.checkResources()
@@ -112,6 +114,9 @@ func (w *world) checkStop(c *consumer, problem string) {
 	if w.cluster && c.has(absent) && len(listed.Stops) == 0 {
 		return // a destination that has failed saves no settings for its next owner
 	}
+	if len(listed.Stops) == 0 && w.stoppedWithDestination(c) {
+		return
+	}
 	w.require(stopsListed, len(listed.Stops) > 0, "sink %s: %s (error: %v)", c.name, problem, err)
 	for _, stop := range listed.Stops {
 		if !strings.Contains(problem, stop.Code) || !strings.Contains(cmp.Or(w.owner().status().Error, problem), stop.Code) {
@@ -119,6 +124,15 @@ func (w *world) checkStop(c *consumer, problem string) {
 		}
 		w.require(stopsExcused, w.mayStop(c, errcode.Code(stop.Code), transactionOf(stop)), "sink %s, at %q: %s", c.name, stop.Transaction, stop.Error)
 	}
+}
+
+// stoppedWithDestination reports whether c waits at an unreadable transaction, while recover lists
+// only a later failure of the shared reader. The reader meets that transaction again afterwards.
+func (w *world) stoppedWithDestination(c *consumer) bool {
+	listed, _ := w.owner().engine.Recover(w.t.Context(), destination, admin.RecoverRequest{})
+	failed := w.owner().status().Error
+	explained := slices.ContainsFunc(listed.Stops, func(s admin.Stop) bool { return strings.Contains(failed, s.Code) })
+	return explained && slices.ContainsFunc(w.db.Changes(), func(m simulated.Change) bool { return m.Unreadable && m.Version > c.passed })
 }
 
 func (w *world) checkComplete(c *consumer, rule invariant) {

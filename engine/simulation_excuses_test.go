@@ -7,6 +7,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/meta"
@@ -18,7 +19,8 @@ import (
 //   - A large row or an unreadable transaction excuses a stop at that transaction or snapshot chunk,
 //     for those that have yet to pass it. After a failover with GTIDs, it also excuses the others.
 //   - A purge or restore excuses a stop of those that lost their position. It excuses the gap only
-//     after recover, or with on_lost_position.
+//     after recover, or with on_lost_position. Its earliest repeats unacknowledged messages if the
+//     cursor is before the very first GTID.
 //   - A failover excuses the same, for a cursor whose last transaction the new server cannot find,
 //     and for new subscriptions that copy it.
 //   - A new numbering, or a sink that may be detached, excuses repeated snapshot rows, until the
@@ -34,6 +36,9 @@ type excuses struct {
 	passed    int64   // transactions up to this version cannot stop it
 	skipped   []int64 // nor can these
 	mayRepeat int64   // versions up to this one, after a rewind or reset
+
+	// The changes before its own cursor, as last seen during a rewind. A failover may hide that cursor.
+	rewinding []simulated.Change
 
 	// A reconciliation up to this version repeats only the keys for which it has filled a gap.
 	reconciles int64
@@ -62,6 +67,13 @@ func (e *excuses) has(incidents incident) bool { return e.incidents&incidents !=
 
 // moveBack notes that the subscription may meet old transactions again.
 func (e *excuses) moveBack() { e.passed, e.skipped = 0, nil }
+
+// noteRewind remembers what cancel-rewind would skip.
+func (w *world) noteRewind(c *consumer, ownCursor event.Position) {
+	if changes := w.db.Before(ownCursor); len(changes) > 0 {
+		c.rewinding = changes
+	}
+}
 
 // excusesRepeat reports whether a change that has just arrived may be a duplicate or out of order.
 func (c *consumer) excusesRepeat(m simulated.Change) bool {
@@ -185,7 +197,16 @@ func (w *world) losePositions(cause incident) {
 		if w.onLost != "stop" {
 			clear(c.missing)
 		}
+		if w.onLost == "earliest" && w.unconfirmed(c) && w.beforeFirstGTID(c) {
+			c.mayRepeat = w.newest()
+		}
 	}
+}
+
+// beforeFirstGTID reports whether the source has GTIDs, but none tells where c is.
+func (w *world) beforeFirstGTID(c *consumer) bool {
+	record, err := w.store.Open(nil, false).Load(w.t.Context(), c.id)
+	return w.gtids && err == nil && record.Cursor.Position.GTIDs.IsEmpty()
 }
 
 // changeServer notes a failover. What only an offset names is not found on the new server:
@@ -242,6 +263,10 @@ func (w *world) accept(stop admin.Stop, choice admin.Choice, effect admin.Effect
 				c.snapshots.forget(func(row simulated.RowID) bool { return row.Table == m.Table })
 				c.incidents |= skippedChunk
 			}
+		}
+	case choice.Name == "cancel-rewind": // a sink that rejoins by a rewind has not published these changes
+		for _, m := range c.rewinding {
+			delete(c.missing, m.Version)
 		}
 	case movesBack(choice):
 		c.moveBack()
