@@ -63,6 +63,10 @@ func TestKnownSchedules(t *testing.T) {
 		"sink that catches up from the ring after a purge": "linger broker write purge check",
 		"new sink while a failover has lost every cursor":  "start=snapshot restore failover sink:2 recover:11",
 		"corrupt cursor while another stops the reader":    "gtids=true purge:1 sink:10 unreadable:8 recover:9 corrupt:0",
+		"canceled rewind of a sink that rejoins":           "write:0 broker:4 write:3 corrupt:1 broker:4 broker:4 recover:4 recover:2 failover:8",
+		"purge of a rewinding sink's own cursor":           "rewind:9 broker:0 purge:0 unreadable:3",
+		"dump while a sink is before the first GTID":       "gtids=true on_lost_position=earliest large:11 corrupt:4 broker:5 recover:5 write:6 sink:8 restore:3 restore:8",
+		"return of a sink that a crash kept from moving":   "cluster=true on_lost_position=earliest alter:1 sink:3 tables:2 write:2 sink:3 sink:10 restore:0 pause:0 crash:7 pause:6 write:9",
 		"binlog reset": "write restore write:1 recover write:2",
 		"loaded dump":  "gtids=true write restore write:1 recover write:2",
 	})

@@ -25,6 +25,9 @@ import (
 
 const sidA, sidB = "3e11fa47-71ca-11e1-9e33-c80aa9429562", "4e11fa47-71ca-11e1-9e33-c80aa9429562"
 
+// foundOffset is the only position without GTIDs that the source finds after a failover.
+const foundOffset = 4242
+
 func TestMain(m *testing.M) { leak.Main(m) }
 
 func must(t *testing.T, err error) {
@@ -88,6 +91,9 @@ func (f *fixture) Start(context.Context) (event.Cursor, error) {
 }
 func (f *fixture) Holds(context.Context, event.GTIDSet) error { return nil }
 func (f *fixture) Translate(_ context.Context, c event.Cursor) (event.Position, error) {
+	if c.Position.Offset == foundOffset {
+		return at(f.t, f.end.ServerUUID, ""), nil
+	}
 	if c.Position.GTIDs.IsEmpty() {
 		return event.Position{}, errcode.SourcePositionLost.Wrap(event.ErrNoPosition)
 	}

@@ -78,12 +78,15 @@ func (p *planner) handleLoss(s *subscription, why error) Step {
 	return p.relocate([]*subscription{s}, why)
 }
 
-// loseAll handles a binlog that is not the one which the cursors were saved for.
-func (p *planner) loseAll(why error) Step {
+// loseAll handles a binlog that is not the one which the cursors of lost were saved for. If none
+// of them is in the current numbering, that numbering may be from this binlog, so its cursors stay.
+func (p *planner) loseAll(lost []*subscription, why error) Step {
 	if !PositionLost(why) || p.settings.OnLostPosition == config.LostStop {
 		return Stop{why}
 	}
-	return p.relocate(p.all(func(s *subscription) bool { return s.Err == nil && s.HasPosition() }), why)
+	numberingLost := slices.ContainsFunc(lost, p.current)
+	moves := func(s *subscription) bool { return s.Err == nil && s.HasPosition() && (numberingLost || !p.current(s)) }
+	return p.relocate(p.all(moves), why)
 }
 
 // applyLostPosition applies on_lost_position after a reader has failed. A purge
@@ -94,7 +97,8 @@ func (p *planner) applyLostPosition() Step {
 	case why == nil:
 		return nil
 	case !errors.Is(why, event.ErrPurged):
-		return p.loseAll(why)
+		reader := p.facts.Returning.Client // "" for the reader that all share
+		return p.loseAll(p.all(func(s *subscription) bool { return reader == "" || s.ID.Client == reader }), why)
 	case p.facts.Earliest == nil:
 		return p.askEarliest()
 	case p.facts.Positions == nil:

@@ -56,8 +56,8 @@ func (p *planner) askHistory(s *subscription) (Step, error) {
 
 func (p *planner) needsTranslation(s *subscription) bool { return byFile(s) && p.onOtherServer(s) }
 
-// translate looks for the running cursors without GTIDs on a new server. If it has
-// any of them, the others stop only their own subscriptions.
+// translate looks for the cursors without GTIDs on a new server. If it has any of them, the others
+// stop only their own subscriptions. It looks for absent ones only if all that run are lost.
 func (p *planner) translate() Step {
 	var lost error
 	running, failed := p.all(p.wanted), 0
@@ -73,10 +73,18 @@ func (p *planner) translate() Step {
 			lost, failed = err, failed+1
 		}
 	}
-	if failed > 0 && failed == len(running) {
-		return p.loseAll(lost)
+	if failed == 0 || failed < len(running) {
+		return nil
 	}
-	return nil
+	absent := p.all(func(s *subscription) bool {
+		return !p.wanted(s) && s.Err == nil && s.HasPosition() && p.needsTranslation(s)
+	})
+	for _, s := range absent {
+		if step, err := p.askHistory(s); err == nil {
+			return step
+		}
+	}
+	return p.loseAll(running, lost)
 }
 
 // renumber begins a new numbering if the old one has become invalid, and detaches
@@ -164,7 +172,7 @@ func (p *planner) begin(members []*subscription) Step {
 		}
 		step, err := p.answer(Ask{Question: Question{Kind: Holds}, GTIDs: published, Cursors: cursors})
 		if err != nil {
-			return p.loseAll(err)
+			return p.loseAll(members, err)
 		}
 		if step != nil {
 			return step

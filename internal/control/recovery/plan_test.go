@@ -218,6 +218,58 @@ func TestLostPositionAfterAFailover(t *testing.T) {
 	}
 }
 
+// I7: A cursor from before the current numbering says nothing about the cursors in it.
+func TestLossOfADetachedCursor(t *testing.T) {
+	const kept, end = sidA + ":1-50", sidA + ":1-99"
+	lostBy := func(client string) recovery.Facts {
+		return recovery.Facts{Lost: event.ErrNoPosition, Returning: recovery.Restart{Client: client}}
+	}
+	for name, c := range map[string]struct {
+		facts        recovery.Facts
+		server       string // of b's cursor
+		paused, want string // want is the position of a
+	}{
+		"its own reader fails":      {facts: lostBy("sink-b"), server: "B", want: kept},
+		"the new server lacks it":   {server: "A", paused: "a", want: kept},
+		"the attached reader fails": {facts: lostBy("sink-a"), server: "B", want: end},
+		"the reader that all share": {facts: lostBy(""), server: "B", want: end},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, "on_lost_position: latest,")
+			f.save("sink-a", event.Cursor{Position: at(t, "B", kept), Ordinal: 9})
+			detached := &meta.Record{Cursor: event.Cursor{Position: at(t, c.server, ""), Ordinal: 7}, Numbering: meta.Numbering{Detached: true}}
+			must(t, f.store.Save(t.Context(), meta.Identity{Destination: "shop", Client: "sink-b"}, detached))
+			if c.paused != "" {
+				must(t, f.executor().Pauses.Set(t.Context(), true, c.paused))
+			}
+			must(t, f.start(c.facts))
+			if got := f.cursor("sink-a").Position.GTIDs; !got.Equal(gtids(t, c.want)) {
+				t.Errorf("a is at %s, want %s", got, c.want)
+			}
+			if got := f.cursor("sink-b").Position.GTIDs; !got.Equal(gtids(t, end)) {
+				t.Errorf("b is at %s, want %s", got, end)
+			}
+		})
+	}
+}
+
+// I1: A paused sink keeps a cursor that the new server has, although the running one has lost its own.
+func TestPausedSinkAfterAFailoverWithoutGTIDs(t *testing.T) {
+	f := newFixture(t, "on_lost_position: latest,")
+	paused := at(t, "A", "")
+	paused.Offset = foundOffset
+	f.save("sink-a", event.Cursor{Position: at(t, "A", ""), Ordinal: 7})
+	f.save("sink-b", event.Cursor{Position: paused, Ordinal: 9})
+	must(t, f.executor().Pauses.Set(t.Context(), true, "b"))
+	must(t, f.start(recovery.Facts{}))
+	if got := f.cursor("sink-a").Position; !got.GTIDs.Equal(f.end.GTIDs) {
+		t.Errorf("a is at %+v, want the end", got)
+	}
+	if got := f.cursor("sink-b").Position; got.Offset != foundOffset || got.ServerUUID != "A" {
+		t.Errorf("b has moved to %+v", got)
+	}
+}
+
 // Without GTIDs in common, the position must still name an offset in the binlog.
 func TestLostPositionOnAnUnrelatedServer(t *testing.T) {
 	f := newFixture(t, "on_lost_position: earliest,")
