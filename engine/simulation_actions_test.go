@@ -167,6 +167,9 @@ func (w *world) failover(arg int) {
 	}
 	for _, c := range w.consumers {
 		w.changeServer(c)
+		if w.gtids && arg%2 == 0 {
+			c.incidents |= reordered
+		}
 	}
 }
 

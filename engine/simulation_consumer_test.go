@@ -78,7 +78,7 @@ func (w *world) consume(c *consumer, m simulated.Message) {
 	if c.protected && change.Op != simulated.Alter {
 		w.require(masksHold, !bytes.Contains(m.Value, []byte(simulated.Secret)), "sink %s has it in version %d", c.name, version)
 	}
-	if c.excusesRepeat(change) {
+	if c.excusesRepeat(change, snapshot) {
 		w.counts.add("a message that may repeat", 1)
 	} else if last != 0 {
 		if !snapshot {

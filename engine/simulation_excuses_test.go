@@ -19,8 +19,8 @@ import (
 //   - A large row or an unreadable transaction excuses a stop at that transaction or snapshot chunk,
 //     for those that have yet to pass it. After a failover with GTIDs, it also excuses the others.
 //   - A purge or restore excuses a stop of those that lost their position. It excuses the gap only
-//     after recover, or with on_lost_position. Its earliest repeats unacknowledged messages if the
-//     cursor is before the very first GTID.
+//     after recover, or with on_lost_position. Its earliest reconciles unacknowledged messages, or
+//     repeats them if the cursor is before the very first GTID.
 //   - A failover excuses the same, for a cursor whose last transaction the new server cannot find,
 //     and for new subscriptions that copy it.
 //   - A new numbering, or a sink that may be detached, excuses repeated snapshot rows, until the
@@ -57,7 +57,8 @@ const (
 	stopped                            // a check has found it stopped
 	absent                             // it was paused, added or removed
 	failedOver                         // the source server has changed
-	tablesChanged                      // so have the captured tables
+	reordered                          // and has transactions in another order
+	tablesChanged                      // the captured tables have changed
 	outputChanged                      // so have its output settings
 	skippedChunk                       // snapshots wait for it while it is stopped
 )
@@ -76,8 +77,9 @@ func (w *world) noteRewind(c *consumer, ownCursor event.Position) {
 }
 
 // excusesRepeat reports whether a change that has just arrived may be a duplicate or out of order.
-func (c *consumer) excusesRepeat(m simulated.Change) bool {
-	if m.Version <= c.reconciles && (!c.published[m.Version] || m.Version <= c.mayRepeat) {
+// A snapshot row fills a gap too, because a reconciliation cannot recognize it.
+func (c *consumer) excusesRepeat(m simulated.Change, snapshot bool) bool {
+	if m.Version <= c.reconciles && (snapshot || !c.published[m.Version] || m.Version <= c.mayRepeat) {
 		c.refilled = append(c.refilled, m.RowID)
 	}
 	return m.Version <= c.mayRepeat || m.Version <= c.reconciles && slices.Contains(c.refilled, m.RowID)
@@ -154,9 +156,10 @@ func (w *world) mayStop(c *consumer, code errcode.Code, at string) (excused bool
 	return excused
 }
 
-// excuseAddedTables lets a sink that must first replay switch to added tables later.
+// excuseAddedTables lets a sink that must first replay switch to added tables later. So it does
+// if a new server has put later transactions before the one that the sink must finish.
 func (w *world) excuseAddedTables(c *consumer) {
-	if w.unconfirmed(c) {
+	if w.unconfirmed(c) || c.has(reordered) && c.has(tablesChanged) {
 		maps.DeleteFunc(c.missing, func(_ int64, m simulated.Change) bool { return !slices.Contains(c.captured, m.Table) })
 	}
 }
@@ -197,16 +200,19 @@ func (w *world) losePositions(cause incident) {
 		if w.onLost != "stop" {
 			clear(c.missing)
 		}
-		if w.onLost == "earliest" && w.unconfirmed(c) && w.beforeFirstGTID(c) {
-			c.mayRepeat = w.newest()
+		if w.onLost == "earliest" && w.gtids && w.unconfirmed(c) {
+			c.reconciles = w.newest()
+			if w.beforeFirstGTID(c) {
+				c.mayRepeat = w.newest()
+			}
 		}
 	}
 }
 
-// beforeFirstGTID reports whether the source has GTIDs, but none tells where c is.
+// beforeFirstGTID reports whether the cursor of c is too early to name a transaction.
 func (w *world) beforeFirstGTID(c *consumer) bool {
 	record, err := w.store.Open(nil, false).Load(w.t.Context(), c.id)
-	return w.gtids && err == nil && record.Cursor.Position.GTIDs.IsEmpty()
+	return err == nil && record.Cursor.Position.GTIDs.IsEmpty()
 }
 
 // changeServer notes a failover. What only an offset names is not found on the new server:
@@ -303,6 +309,9 @@ func (w *world) recovered(c *consumer, stop admin.Stop, choice admin.Choice) {
 	case choice.Name == "snapshot", choice.Name == "latest":
 		c.incidents &^= positionLost
 		c.passed = w.newest()
+		if w.onLost == "earliest" && slices.ContainsFunc(w.consumers, func(o *consumer) bool { return o.has(restored) }) {
+			c.moveBack() // with all others, when one of them meets its loss
+		}
 	case movesBack(choice):
 		c.incidents &^= positionLost
 	case choice.Name == "forget":

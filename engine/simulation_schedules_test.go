@@ -67,6 +67,10 @@ func TestKnownSchedules(t *testing.T) {
 		"purge of a rewinding sink's own cursor":           "rewind:9 broker:0 purge:0 unreadable:3",
 		"dump while a sink is before the first GTID":       "gtids=true on_lost_position=earliest large:11 corrupt:4 broker:5 recover:5 write:6 sink:8 restore:3 restore:8",
 		"return of a sink that a crash kept from moving":   "cluster=true on_lost_position=earliest alter:1 sink:3 tables:2 write:2 sink:3 sink:10 restore:0 pause:0 crash:7 pause:6 write:9",
+		"second dump while a sink reconciles a snapshot":   "gtids=true on_lost_position=earliest large:11 corrupt:4 mask:5 broker:5 tables:1 pause:0 recover:5 write:6 sink:8 restore:3 restore:8",
+		"on_lost_position after another sink's choice":     "on_lost_position=earliest large:11 restore:10 write:3",
+		"added table on a server with another order":       "gtids=true rekey:4 tables:11 rekey:2 failover:2",
+		"purge for one sink, and a loss for the other":     "cluster=true start=snapshot pause:7 failover:10 check:4 large:4 purge:3",
 		"binlog reset": "write restore write:1 recover write:2",
 		"loaded dump":  "gtids=true write restore write:1 recover write:2",
 	})
