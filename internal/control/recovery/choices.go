@@ -89,7 +89,9 @@ func (e Editor) Update(f state.Failure) state.Failure {
 		if !PositionLost(err) {
 			return f
 		}
-		if lost == nil || errcode.CureOf(err) != errcode.Earliest { // that cure must suit all
+		// The cure earliest must suit all. Another code would widen a purge to every subscription.
+		stillApplies := errcode.Of(lost) == f.Code && errcode.CureOf(lost) != errcode.Earliest
+		if lost == nil || errcode.CureOf(err) != errcode.Earliest && !stillApplies {
 			lost = err
 		}
 	}

@@ -97,6 +97,7 @@ func (f *fixture) Translate(_ context.Context, c event.Cursor) (event.Position, 
 	if c.Position.GTIDs.IsEmpty() {
 		return event.Position{}, errcode.SourcePositionLost.Wrap(event.ErrNoPosition)
 	}
+	c.Position.Forgive(f.end.GTIDs)
 	return c.Position, nil
 }
 func (f *fixture) Fingerprint(_ context.Context, p event.Position) event.Position { return p }

@@ -49,15 +49,9 @@ func (p *planner) join(s *subscription) Step {
 		return step
 	}
 	if p.onOtherServer(s) {
-		step, err := p.askHistory(s)
-		if err != nil {
-			return p.handleLoss(s, err)
-		}
-		if step != nil {
-			return step
-		}
+		return p.followServer(s)
 	}
-	if p.onOtherServer(s) || s.Record.Numbering.Unrepeatable {
+	if s.Record.Numbering.Unrepeatable {
 		return p.savePortable(s)
 	}
 	anchors := p.anchors()

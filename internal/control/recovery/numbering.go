@@ -218,6 +218,19 @@ func (p *planner) portable(s *subscription) *meta.Record {
 	return p.detached(s)
 }
 
+// followServer moves the cursor of s to the current server, if that continues its history.
+// The answer also names the errant transactions that the cursor must omit there.
+func (p *planner) followServer(s *subscription) Step {
+	step, err := p.askHistory(s)
+	switch {
+	case err != nil:
+		return p.handleLoss(s, err)
+	case step != nil:
+		return step
+	}
+	return p.savePortable(s)
+}
+
 // savePortable saves the portable record of s, and logs a change of server. That change has
 // already voided the proofs; see drift.ServerObserved.
 func (p *planner) savePortable(s *subscription) Write {

@@ -131,6 +131,39 @@ func TestSinkThatCannotFollowAFailover(t *testing.T) {
 	}
 }
 
+// I12: A sink that must finish a transaction with its former tables omits errant transactions like any other.
+func TestFailoverInsideATransactionOfOtherTables(t *testing.T) {
+	f := newFixture(t, "")
+	f.cfg.Destinations[0].Sinks = f.cfg.Destinations[0].Sinks[:1]
+	open, err := event.ParseGTID(sidA + ":6")
+	must(t, err)
+	from := at(t, "A", sidA+":1-5,"+sidB+":1")
+	from.Fingerprint.Errant = &event.Errant{Unread: gtids(t, sidB+":1")}
+	f.save("sink-a", event.Cursor{Position: from, Ordinal: 7, Progress: 3, Open: open, State: sinkState(t, true, "other.*")})
+	must(t, f.start(recovery.Facts{}))
+	step, err := f.executor().Run(t.Context(), &executor.Task{Client: "sink-a"})
+	if _, replays := step.(recovery.Replay); !replays {
+		t.Fatalf("got %+v, %v", step, err)
+	}
+	if got := f.cursor("sink-a").Position; got.ServerUUID != "B" || !got.GTIDs.Equal(gtids(t, sidA+":1-5")) {
+		t.Errorf("the replay starts at %s on server %s", got.GTIDs, got.ServerUUID)
+	}
+}
+
+// I14: The choices for a purge spare other sinks, also if one of its sinks has a second problem.
+func TestPurgeOutlastsAnotherLoss(t *testing.T) {
+	purge, loss := errcode.SourceBinlogPurged.Wrap(event.ErrPurged), errcode.SourcePositionLost.Wrap(event.ErrNoPosition)
+	for _, positions := range []map[string]error{{"sink-a": purge, "sink-b": loss}, {"sink-a": loss, "sink-b": purge}} {
+		f := newFixture(t, "")
+		f.save("sink-a", event.Cursor{Position: at(t, "B", sidA+":1-5"), Ordinal: 7})
+		f.save("sink-b", event.Cursor{Position: at(t, "B", sidA+":1-5"), Ordinal: 7})
+		editor := recovery.Edit(f.load(), f.executor().Settings(), &recovery.Facts{End: &f.end, Earliest: &f.first, Positions: positions})
+		if got := editor.Update(recovery.NewFailure("", purge, time.Now())); got.Code != errcode.SourceBinlogPurged {
+			t.Errorf("%v: the failure became %s", positions, got.Code)
+		}
+	}
+}
+
 // After a crash, a transactional sink asks its broker first, and so follows a failover by other steps.
 func TestFailoverIsLoggedOnce(t *testing.T) {
 	for _, clean := range []bool{true, false} {

@@ -118,7 +118,7 @@ func (p *planner) finishOldNumbering(s *subscription) Step {
 	case repeatable && s.Recipe != nil && (unfinished || splits):
 		return p.replay(s)
 	case splits && moved && !unclean(s) && (c.Progress == 0 || !c.Open.IsZero()): // it can finish on this server
-		return p.savePortable(s)
+		return p.followServer(s)
 	case splits:
 		return stopInsideTransaction(s)
 	case moved && c.Progress > 0 && !s.InChunk && c.Open.IsZero() && !byFile(s):
