@@ -79,10 +79,14 @@ func (w *world) noteRewind(c *consumer, ownCursor event.Position) {
 // excusesRepeat reports whether a change that has just arrived may be a duplicate or out of order.
 // A snapshot row fills a gap too, because a reconciliation cannot recognize it.
 func (c *consumer) excusesRepeat(m simulated.Change, snapshot bool) bool {
-	if m.Version <= c.reconciles && (snapshot || !c.published[m.Version] || m.Version <= c.mayRepeat) {
-		c.refilled = append(c.refilled, m.RowID)
+	key := m.RowID
+	if m.Op == simulated.Alter {
+		key.Table = "" // the statements of a database have one key
 	}
-	return m.Version <= c.mayRepeat || m.Version <= c.reconciles && slices.Contains(c.refilled, m.RowID)
+	if m.Version <= c.reconciles && (snapshot || !c.published[m.Version] || m.Version <= c.mayRepeat) {
+		c.refilled = append(c.refilled, key)
+	}
+	return m.Version <= c.mayRepeat || m.Version <= c.reconciles && slices.Contains(c.refilled, key)
 }
 
 // expose notes an incident that concerns all subscriptions.

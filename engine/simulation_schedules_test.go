@@ -71,8 +71,10 @@ func TestKnownSchedules(t *testing.T) {
 		"on_lost_position after another sink's choice":     "on_lost_position=earliest large:11 restore:10 write:3",
 		"added table on a server with another order":       "gtids=true rekey:4 tables:11 rekey:2 failover:2",
 		"purge for one sink, and a loss for the other":     "cluster=true start=snapshot pause:7 failover:10 check:4 large:4 purge:3",
-		"binlog reset": "write restore write:1 recover write:2",
-		"loaded dump":  "gtids=true write restore write:1 recover write:2",
+		"purged cursor with an errant transaction":         "gtids=true on_lost_position=earliest errant:7 write:1 corrupt:10 pause:3 recover:9 failover:5 restore:7 tables:5",
+		"reconcile fills a gap among statements":           "gtids=true on_lost_position=earliest alter:8 tables:8 alter:1 restore:10 wipe:5",
+		"binlog reset":                                     "write restore write:1 recover write:2",
+		"loaded dump":                                      "gtids=true write restore write:1 recover write:2",
 	})
 }
 

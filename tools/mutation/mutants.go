@@ -269,6 +269,8 @@ var streamMutants = []mutant{
 		"for _, s := range absent {", "for _, s := range absent[:0] {", "-run PausedSinkAfterAFailover ./internal/control/recovery"},
 	{"I12", "a sink inside a transaction omits errant ones after a failover", "internal/control/recovery/replay.go",
 		"return p.followServer(s)", "return p.savePortable(s)", "-run OfOtherTables ./internal/control/recovery"},
+	{"I7", "a purged cursor omits errant transactions after a failover", "internal/control/recovery/lost.go",
+		"s = p.withoutErrant(s)", "_ = p.withoutErrant(s)", "-run KnownSchedules/purged_cursor ./engine"},
 	{"I3", "a sink that rejoins gets the snapshots that it missed", "internal/control/recovery/executor/write.go",
 		"x.Snapshots.Rejoin(ctx, step.ID.Client, step.Was, ordinal, step.Oldest)", "x.Snapshots.Rejoin(ctx, \"nobody\", step.Was, ordinal, step.Oldest)", "-run Simulation|KnownSchedules ./engine"},
 	{"I8", "settings that never ran can be outdated", "internal/control/state/generation.go",

@@ -45,6 +45,19 @@ func (p *planner) forgiven(s *subscription) *subscription {
 	return &moved
 }
 
+// withoutErrant returns s without the errant transactions that the current server lacks. Unlike
+// forgiven, it needs no answer to Holds, and so takes none back. It leaves the saved state alone.
+func (p *planner) withoutErrant(s *subscription) *subscription {
+	if !p.elsewhere(s.Record.Cursor.Position) {
+		return s
+	}
+	moved := *s
+	moved.Record = s.Record.Clone()
+	at := &moved.Record.Cursor.Position
+	at.Forgive(at.GTIDs.Intersect(p.facts.End.GTIDs))
+	return &moved
+}
+
 // omittedOf returns what a cursor still knows after it was moved by hand. Its new GTIDs count as
 // published, but it must be able to return to a server whose transactions it has omitted.
 func omittedOf(at event.Position) *event.Errant {

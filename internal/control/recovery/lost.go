@@ -154,8 +154,11 @@ func (p *planner) recipients(subs []*subscription) (clients []string) {
 // relocated returns the record of s at the start of the binlog, or with latest at
 // its end. Where GTIDs identify what s has acknowledged, that is not repeated.
 func (p *planner) relocated(s *subscription, latest bool, why error) *meta.Record {
-	first, end, at := *p.facts.Earliest, *p.facts.End, s.Record.Cursor.Position
 	purged := errors.Is(why, event.ErrPurged)
+	if purged {
+		s = p.withoutErrant(s)
+	}
+	first, end, at := *p.facts.Earliest, *p.facts.End, s.Record.Cursor.Position
 	// GTIDs identify nothing after a binlog reset, which reuses them, or across
 	// diverged MariaDB servers, which number transactions alike.
 	if !at.GTIDs.IsEmpty() && (purged || at.ServerUUID != end.ServerUUID && !end.GTIDs.IsMariaDB()) {
