@@ -19,7 +19,7 @@ var commitMutants = []mutant{
 	{"I4", "a rotation does not prove the commit that has caused it", "connector/internal/position/committed.go",
 		"== binlog.TypeBinlogCheckpoint", "== binlog.TypeStop", hangingTests},
 	{"I4", "MariaDB's view does not prove a transaction that is logged later", "connector/commit_gate.go",
-		"return g.gtids.Contains(gtid) && g.beforeProof()", "return g.beforeProof()", "-tags integration -run ReadBack/mariadb ./test/e2e/topology"},
+		"return g.gtids.Contains(gtid) && g.beforeProof()", "return g.beforeProof()", "-run MariaDBProof ./connector"},
 	{"I3", "a first start is before the commits that hang", "connector/internal/position/committed.go",
 		"if !b.sv.AwaitsCommits() {", "if true {", hangingTests},
 }
