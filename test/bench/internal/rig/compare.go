@@ -99,8 +99,12 @@ func (s *Scenario) Compare(t *testing.T) Results {
 	}
 	scenario, results := path.Base(t.Name()), Results{}
 	t.Run("warm_up", func(t *testing.T) { s.runs[0](t) })
-	for range Rounds {
-		for i, name := range s.names {
+	for round := range Rounds {
+		order := slices.All(s.names)
+		if round%2 == 1 { // a broker's JVM speeds up for several runs, which would favor the last mode
+			order = slices.Backward(s.names)
+		}
+		for i, name := range order {
 			t.Run(name, func(t *testing.T) { results[name] = append(results[name], s.runs[i](t)) })
 		}
 	}
