@@ -91,7 +91,8 @@ func (e Editor) Update(f state.Failure) state.Failure {
 		}
 		// The cure earliest must suit all. Another code would widen a purge to every subscription.
 		stillApplies := errcode.Of(lost) == f.Code && errcode.CureOf(lost) != errcode.Earliest
-		if lost == nil || errcode.CureOf(err) != errcode.Earliest && !stillApplies {
+		replaces := errcode.CureOf(err) != errcode.Earliest && !stillApplies
+		if lost == nil || replaces {
 			lost = err
 		}
 	}

@@ -158,7 +158,9 @@ func (p *planner) relocated(s *subscription, latest bool, why error) *meta.Recor
 	if purged {
 		s = p.withoutErrant(s)
 	}
-	first, end, at := *p.facts.Earliest, *p.facts.End, s.Record.Cursor.Position
+	first := *p.facts.Earliest
+	end := *p.facts.End
+	at := s.Record.Cursor.Position
 	// GTIDs identify nothing after a binlog reset, which reuses them, or across
 	// diverged MariaDB servers, which number transactions alike.
 	if !at.GTIDs.IsEmpty() && (purged || at.ServerUUID != end.ServerUUID && !end.GTIDs.IsMariaDB()) {
