@@ -74,7 +74,7 @@ func (d *deployment) followAdvice(db *modeServer, others ...func() map[string]st
 			if stops++; stops > 1 || advised == nil || !advisedRetry.MatchString(problem) {
 				d.t.Fatalf("stop %d: %s", stops, problem)
 			}
-			db.Exec("SET GLOBAL gtid_mode=" + advised[1])
+			db.stepTo(advised[1], func() {}) // the mode may have moved on since the stop
 			if out, err := d.command("recover", "--choice", "retry", "--yes"); err != nil {
 				d.t.Fatalf("recover: %v\n%s", err, out)
 			}
@@ -195,6 +195,23 @@ func TestGTIDModeChanges(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The advice is for the mode at the time of the stop. It still holds when the mode has changed again.
+func TestGTIDModeChangesAfterAStop(t *testing.T) {
+	testenv.FullOnly(t)
+	t.Parallel()
+	db := newModeServer(t, "mysql", false)
+	d := deploy(t, db.Addr)
+	d.Stop()
+	db.switchTo("OFF")
+	d.start()
+	d.awaitError("fix: SET GLOBAL gtid_mode=OFF_PERMISSIVE", "--choice retry")
+	db.switchTo("ON")
+	if stops := d.followAdvice(db); stops != 1 {
+		t.Errorf("%d stops", stops)
+	}
+	d.expectGTIDs(db)
 }
 
 // I5, I7: a replay that crosses a gap in another gtid_mode numbers its messages alike.
