@@ -21,6 +21,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/internal/testenv"
 	"github.com/binlogmq/binlogmq/internal/testenv/link"
+	"github.com/binlogmq/binlogmq/internal/testenv/lockedbuf"
 	"github.com/binlogmq/binlogmq/test/process"
 )
 
@@ -513,12 +514,7 @@ func TestSuccessorSparesOthers(t *testing.T) {
 		clone.start()
 		others = append(others, awaitScans(clone)...)
 
-		tail := process.Command(t, "tail", "mysql://"+s.user+"@"+s.Addr+"/"+s.db)
-		tail.Env = []string{"MYSQL_PWD=secret"}
-		if err := tail.Start(); err != nil {
-			t.Fatal(err)
-		}
-		others = append(others, s.awaitSession(fmt.Sprintf("%s AND ID>%d", isDump, slices.Max(others))))
+		others = append(others, s.startTail(slices.Max(others)))
 
 		deposed, successor := s.pair(slowSnapshot)
 		deposed.start()
@@ -535,6 +531,29 @@ func TestSuccessorSparesOthers(t *testing.T) {
 		successor.awaitFlow()
 		s.expectAlive(others)
 	})
+}
+
+// startTail returns the dump through which a new tail command streams. All other lasting dumps have IDs up to newest.
+func (s *tenant) startTail(newest uint32) uint32 {
+	var printed lockedbuf.Buffer
+	tail := process.Command(s.t, "tail", "mysql://"+s.user+"@"+s.Addr+"/"+s.db)
+	tail.Env = []string{"MYSQL_PWD=secret"}
+	tail.Stdout = &printed
+	if err := tail.Start(); err != nil {
+		s.t.Fatal(err)
+	}
+	// A start also opens short dumps. Only a printed row shows that the lasting one is open.
+	var dumps []uint32
+	process.Eventually(s.t, "the stream of tail", patience, func() bool {
+		if printed.String() == "" {
+			s.items++
+			s.Exec(fmt.Sprintf("INSERT INTO items VALUES (%d)", s.items))
+			return false
+		}
+		dumps = s.sessions(fmt.Sprintf("%s AND ID>%d", isDump, newest))
+		return len(dumps) == 1
+	})
+	return dumps[0]
 }
 
 // unlock replaces a file with a copy, on which a frozen process has no lock.
