@@ -52,6 +52,8 @@ var (
 	reports = regexp.MustCompile(`^binlogmq (status|recover$)| --describe `)
 	// writesConfig matches the commands that choose an admin address.
 	writesConfig = regexp.MustCompile(`^binlogmq (init|migrate) `)
+	// runsOtherNode matches the command that starts a further node, and captures its name.
+	runsOtherNode = regexp.MustCompile(`^NODE=(\S+) .*binlogmq run$`)
 )
 
 // enter types a command, and compares its output with the page.
@@ -64,8 +66,8 @@ func (r *reader) enter(c command, exitCode int) {
 	case c.line == "binlogmq run":
 		r.run()
 		r.awaitOutput(r.pipeline, c.output)
-	case strings.HasSuffix(c.line, " binlogmq run"): // another node
-		r.awaitOutput(r.start(c.line), "binlogmq is ready")
+	case runsOtherNode.MatchString(c.line):
+		r.runOtherNode(c.line)
 	case strings.HasPrefix(c.line, "binlogmq tail "):
 		r.awaitOutput(r.watch(c), "Waiting for changes")
 	case strings.HasPrefix(c.line, "kafka-console-consumer.sh "):
@@ -127,6 +129,13 @@ func (r *reader) stopWatchers() {
 func (r *reader) run() {
 	r.pipeline = r.start("exec binlogmq run")
 	r.awaitOutput(r.pipeline, "binlogmq is ready")
+}
+
+// runOtherNode also waits until the first node lists the new one, which it learns by polling the state store.
+func (r *reader) runOtherNode(line string) {
+	r.awaitOutput(r.start(line), "binlogmq is ready")
+	name := runsOtherNode.FindStringSubmatch(line)[1]
+	r.enter(command{line: "binlogmq status | grep '^node " + name + ":'"}, 0) // compare would ignore the name's digits
 }
 
 // stop shuts the pipeline down gracefully, after it has caught up.
