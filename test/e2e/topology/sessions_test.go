@@ -68,6 +68,11 @@ func newTenant(t *testing.T, kind string) *tenant {
 	return s
 }
 
+func (s *tenant) addItem() {
+	s.items++
+	s.Exec(fmt.Sprintf("INSERT INTO items VALUES (%d)", s.items))
+}
+
 // wideRows of 100 kB exceed the network's buffers.
 const wideRows = 240
 
@@ -229,8 +234,7 @@ func (n *node) published(table string) (ids []int) {
 func (n *node) awaitFlow() {
 	s := n.tenant
 	s.t.Helper()
-	s.items++
-	s.Exec(fmt.Sprintf("INSERT INTO items VALUES (%d)", s.items))
+	s.addItem()
 	process.Retry(s.t, recoveryLimit, func() error {
 		if !slices.Contains(n.published("items"), s.items) {
 			return fmt.Errorf("row %d is not published", s.items)
@@ -546,8 +550,7 @@ func (s *tenant) startTail(newest uint32) uint32 {
 	var dumps []uint32
 	process.Eventually(s.t, "the stream of tail", patience, func() bool {
 		if printed.String() == "" {
-			s.items++
-			s.Exec(fmt.Sprintf("INSERT INTO items VALUES (%d)", s.items))
+			s.addItem()
 			return false
 		}
 		dumps = s.sessions(fmt.Sprintf("%s AND ID>%d", isDump, newest))
