@@ -47,6 +47,7 @@
 //
 // In the last case, the bridge or the sink refuses with an error. The engine avoids
 // that by first replaying with the saved settings until the state is clean.
+// A renamed deployment also starts a new epoch, and is refused unless the state is clean.
 //
 // Reconciliation replaces a replay that cannot be exact. It reads the topics, and skips
 // the changes that their headers identify. It ends at the binlog end recorded at its

@@ -12,6 +12,7 @@ import (
 // EpochFacts describes a sink as it is configured now.
 type EpochFacts struct {
 	Fingerprint   string // of its output settings; "" if unknown, which matches any settings
+	Deployment    string // see Options.Deployment
 	Exact         bool   // its broker deduplicates
 	Readable      bool   // it can read its topics, to reconcile
 	Drains        bool   // it refuses new settings itself while the broker holds messages after the cursor
@@ -39,6 +40,12 @@ func PlanEpoch(st *State, at event.Position, now EpochFacts) (EpochPlan, error) 
 	switch {
 	case st.Fingerprint == MovedFingerprint:
 		plan.Reason, plan.Continuation = "the sink was reset or its cursor was moved", sink.Moved
+	case st.Deployment != "" && now.Deployment != "" && st.Deployment != now.Deployment:
+		if !st.Clean {
+			// The broker takes the sink for another producer, and would not drop what it repeats.
+			return plan, stop(errcode.SinkReplayRequired, fmt.Errorf("deployment %s may have published messages after the cursor", st.Deployment), unfinishedRemedy)
+		}
+		plan.Reason, plan.Continuation = "the deployment changed", sink.Moved
 	case st.Fingerprint == elsewhereFingerprint, now.Fingerprint != "" && st.Fingerprint != now.Fingerprint && !st.upgradesTo(now.Fingerprint):
 		if !st.Clean && !now.Drains && now.Exact {
 			// The broker would not recognize stored messages under new sequences.

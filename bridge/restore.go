@@ -116,12 +116,8 @@ func (b *Bridge) readCursor(ctx context.Context) (cursor event.Cursor, st *State
 // planEpoch gathers the facts for PlanEpoch. It asks the broker only if that can change the plan.
 func (b *Bridge) planEpoch(ctx context.Context, st *State, at event.Position) (EpochPlan, error) {
 	facts := EpochFacts{
-		Fingerprint: b.fingerprint, Exact: b.o.Exact, Drains: b.drains, Transactional: b.transactional != nil,
+		Fingerprint: b.fingerprint, Deployment: b.o.Deployment, Exact: b.o.Exact, Drains: b.drains, Transactional: b.transactional != nil,
 		Readable: b.broker != nil && b.broker.Traits().Readable && b.o.SourceEnd != nil,
-	}
-	renamed := st != nil && st.Deployment != "" && b.o.Deployment != "" && st.Deployment != b.o.Deployment
-	if renamed && st.Fingerprint != MovedFingerprint {
-		return planRename(st)
 	}
 	if st != nil && st.Clean && (st.Fingerprint == b.fingerprint || st.upgradesTo(b.fingerprint)) {
 		grown, err := b.grown(ctx, st)
@@ -132,15 +128,6 @@ func (b *Bridge) planEpoch(ctx context.Context, st *State, at event.Position) (E
 		}
 	}
 	return PlanEpoch(st, at, facts)
-}
-
-// planRename starts a new epoch, because the broker takes a renamed sink for another
-// producer. It would therefore not drop the messages that a replay repeats.
-func planRename(st *State) (EpochPlan, error) {
-	if !st.Clean {
-		return EpochPlan{}, stop(errcode.SinkReplayRequired, fmt.Errorf("deployment %s may have published messages after the cursor", st.Deployment), unfinishedRemedy)
-	}
-	return EpochPlan{Reason: "the deployment changed", Continuation: sink.Moved, Drained: true}, nil
 }
 
 // restore passes the saved state to the sink. st is nil if the cursor has none.

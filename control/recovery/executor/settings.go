@@ -21,6 +21,7 @@ func NewSettings(cfg *config.Config, d *config.Destination, publishers []*factor
 	for i := range d.Sinks {
 		sink := &d.Sinks[i]
 		output := recovery.SinkSettings{Exact: factory.ExactlyOnce(sink), Transactional: factory.Transactional(sink)}
+		output.Deployment = factory.SavedDeployment(cfg, sink)
 		output.Drains = output.Exact && sink.Kafka != nil
 		output.Readable = sink.File == nil && !output.Transactional
 		for _, p := range publishers {

@@ -140,7 +140,10 @@ func TestRenamedDeploymentWithFileState(t *testing.T) {
 			}
 			r.db.Exec("UPDATE t SET balance = 300")
 			if c.crashes {
-				expectStop(t, process.Start(t, "deployment: production"+r.config), errcode.SinkReplayRequired)
+				r.addDeployment()
+				r.expectOutput(1, "may have published messages after the cursor", "check")
+				expectStop(t, process.Start(t, r.config), errcode.SinkReplayRequired)
+				r.replace("deployment: production", "")
 				r.publish()
 			}
 			r.addDeployment()
