@@ -36,8 +36,9 @@ func (r *sinkRunner) awaitDefaults(ctx context.Context) (changed bool, err error
 		return false, nil
 	}
 	settings := p.settings.Load()
-	err = r.throughOutages(ctx, "cannot tell whether a changed default affects the sink; retrying", func() (err error) {
-		changed, err = p.With(settings.Destination).CheckDefaults(ctx, source, settings.global, r.cfg)
+	err = r.throughOutages(ctx, "cannot tell whether a changed default affects the sink; retrying", func() error {
+		changes, err := p.With(settings.Destination).CheckDefaults(ctx, source, settings.global, r.cfg)
+		changed = len(changes) > 0
 		return err
 	}, errcode.EngineDefaultChanged)
 	return changed, err

@@ -9,14 +9,14 @@ import (
 )
 
 // CheckDefaults returns the stop of a sink whose messages a changed default would alter.
-// changed reports whether any default differs from what the sink last ran with.
-func (d *Destination) CheckDefaults(ctx context.Context, source factory.Describer, cfg *config.Config, s *config.Sink) (changed bool, _ error) {
+// changes are the defaults that differ from what the sink last ran with.
+func (d *Destination) CheckDefaults(ctx context.Context, source factory.Describer, cfg *config.Config, s *config.Sink) (changes []factory.DefaultChange, _ error) {
 	saved, err := d.SinkState(ctx, s)
-	changes := factory.DefaultChanges(s, LastRecipe(saved))
+	changes = factory.DefaultChanges(s, LastRecipe(saved))
 	if len(changes) == 0 {
-		return false, err
+		return nil, err
 	}
-	return true, factory.CheckDefaultChanges(ctx, source, cfg, d.Config, s, saved, changes)
+	return changes, factory.CheckDefaultChanges(ctx, source, cfg, d.Config, s, saved, changes)
 }
 
 // KeepingDefaults returns the configuration as if each sink that keeps proofs had the lines

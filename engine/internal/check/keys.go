@@ -32,13 +32,13 @@ func (c *checker) unusedPartitions(ctx context.Context, saved *bridge.State, out
 
 // changedDefaults reports the stop of a sink whose messages a default would change. After a stop, it
 // returns the sink with the lines that keep them, so that other checks do not report that change too.
-func (c *checker) changedDefaults(ctx context.Context, d *state.Destination, s *config.Sink, saved *bridge.State, source *connector.Connector) *config.Sink {
-	_, err := d.CheckDefaults(ctx, source, c.cfg, withoutFilters(s))
+func (c *checker) changedDefaults(ctx context.Context, d *state.Destination, s *config.Sink, source *connector.Connector) *config.Sink {
+	changes, err := d.CheckDefaults(ctx, source, c.cfg, withoutFilters(s))
 	if err == nil {
 		return s
 	}
 	c.failedEach(err)
-	return factory.Keeping(s, factory.DefaultChanges(s, state.LastRecipe(saved))...)
+	return factory.Keeping(s, changes...)
 }
 
 // movedKeys warns if the settings give rows other topics, keys or partitions than the

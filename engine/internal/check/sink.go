@@ -28,7 +28,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	var saved *bridge.State
 	c.step(ctx, "the sink's state", func(ctx context.Context) { saved, _ = d.SinkState(ctx, s) }) // the check of the saved state reports an error
 	if len(tables) > 0 && !c.stateUnknown {
-		c.step(ctx, "changed defaults", func(ctx context.Context) { s = c.changedDefaults(ctx, d, s, saved, source) })
+		c.step(ctx, "changed defaults", func(ctx context.Context) { s = c.changedDefaults(ctx, d, s, source) })
 	}
 	rule := c.keyRule(s, saved)
 	var counts map[string]int32 // of existing topics; nil if unknown

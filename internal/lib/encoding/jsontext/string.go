@@ -13,10 +13,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/bytetable"
 )
 
-const (
-	lsb = 0x0101010101010101 // the lowest bit of each byte of a word
-	msb = 0x8080808080808080 // the highest one
-)
+const lsb = 0x0101010101010101 // the lowest bit of each byte of a word
 
 // escape returns a character's text in a JSON string.
 func escape(char string) string {
@@ -40,7 +37,7 @@ func isPlain(c byte) bool { return fromLatin1.Len(c) == 1 }
 // special has the highest bit set in each byte of w that cannot be copied into
 // a JSON string as it is, or that begins or continues a multi-byte rune. Only
 // the lowest bit set is exact: borrows can mark bytes above it too.
-func special(w uint64) uint64 { return marks(w) & msb }
+func special(w uint64) uint64 { return marks(w) & bytetable.HighBits }
 
 // marks is special, with arbitrary lower bits in each byte.
 func marks(w uint64) uint64 {
@@ -120,7 +117,7 @@ func allPlain(s []byte) bool {
 		return found == 0
 	}
 	for b := (*[32]byte)(s[len(s)-32:]); ; b, s = (*[32]byte)(s), s[32:] {
-		if (marks(le.Uint64(b[:]))|marks(le.Uint64(b[8:]))|marks(le.Uint64(b[16:]))|marks(le.Uint64(b[24:])))&msb != 0 {
+		if (marks(le.Uint64(b[:]))|marks(le.Uint64(b[8:]))|marks(le.Uint64(b[16:]))|marks(le.Uint64(b[24:])))&bytetable.HighBits != 0 {
 			return false
 		}
 		if len(s) <= 32 {
