@@ -26,7 +26,7 @@ var (
 )
 
 const machineRules = `filters: [{table: $DB.filtered, where: "other != null"}], key_columns: [{table: $DB.coded, columns: [code]}], ` +
-	`columns: [{table: $DB.hashed, hash: [id], hash_secret: pepper}], `
+	`columns: [{table: $DB.hashed, hash: [id], hash_secret: pepper, keep: [code]}], `
 
 func machineSchema() []string {
 	const code = ", code INT AS (id + 1000) STORED NOT NULL UNIQUE"
