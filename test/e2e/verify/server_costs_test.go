@@ -35,12 +35,19 @@ type serverCost struct {
 // With a delay of one second, a mirror looks at all its topics every two.
 var idleSecond = serverCost{sourceCost{2, 5, 0.01}, brokerCost{5, 0, 0.02}, brokerCost{152, 0, 0.7}}
 
-// listing is what a mirror adds every five minutes, which only a slow run sees.
-var listing = sourceCost{30, 2000, 1}
+// A round of background work lists the tables once, and looks at each of the three partitions of about
+// as many topics as there are children. It adds that to whichever activities run at the time.
+var (
+	roundOnSource = sourceCost{30, 2000, 1}
+	roundOnBroker = brokerCost{requests: 3 * 10 * cascadeChildren, connections: 12}
+)
 
-// erasureRound is what a mirror adds once, a minute after its start, during whichever activities run then.
-// It looks at each of the three partitions of about as many topics as there are children.
-var erasureRound = brokerCost{requests: 3 * 10 * cascadeChildren, connections: 12}
+// roundsWithin counts the background rounds of a mirror. It maintains its cascade indexes each
+// minute, looks for messages to erase after the first, and lists its tables every five.
+func roundsWithin(uptime time.Duration) float64 {
+	minutes := uptime / time.Minute
+	return float64(minutes + min(minutes, 1) + minutes/5)
+}
 
 // activity is a row of limits for one mirror.
 type activity struct {
@@ -107,7 +114,8 @@ type everydayMirror struct {
 	pulsar   *pulsarCounter
 	config   string
 	launched time.Time
-	erasure  brokerCost // what is left of erasureRound
+
+	background map[string]float64 // what the activities have been excused for rounds, by measure
 }
 
 // shards creates tables with 100 rows each, whose IDs do not overlap.
@@ -136,7 +144,7 @@ func (m *countedMirror) countActivities() {
 		e.config = strings.Replace(e.config, "batching: true", "batching: true, topics: {create: false}", 1)
 	}
 	e.launched = time.Now()
-	e.erasure = erasureRound
+	e.background = map[string]float64{}
 	e.launch()
 	for _, a := range activities {
 		e.measure(a)
@@ -195,33 +203,28 @@ func (e *everydayMirror) measure(a activity) {
 	source, broker := e.totals()
 	seconds := time.Since(began).Seconds()
 
-	if time.Since(e.launched) > 5*time.Minute {
-		a.limit.source.statements += listing.statements
-		a.limit.source.rowsExamined += listing.rowsExamined
-		a.limit.source.logins += listing.logins
-	}
 	limit, idle := a.limit.kafka, idleSecond.kafka
 	if e.onPulsar {
 		limit, idle = a.limit.pulsar, idleSecond.pulsar
 	}
 	limit.requests += further
-	if time.Since(e.launched) > time.Minute {
-		limit.requests += takeUpTo(&e.erasure.requests, broker.requests-brokerBefore.requests-limit.requests-idle.requests*seconds)
-		limit.connections += takeUpTo(&e.erasure.connections, broker.connections-brokerBefore.connections-limit.connections-idle.connections*seconds)
-	}
+	rounds := roundsWithin(time.Since(e.launched))
 	summary := fmt.Sprintf("%s, in %.0f s", a.name, seconds)
 	exceeded := false
-	check := func(what string, count, limit, perSecond float64) {
+	check := func(what string, count, limit, perSecond, perRound float64) {
 		limit += perSecond * seconds
+		background := min(rounds*perRound-e.background[what], max(0, math.Ceil(count-limit)))
+		e.background[what] += background
+		limit += background
 		summary += fmt.Sprintf("; %s: %v of %d", what, count, int(limit))
 		exceeded = exceeded || count > limit
 	}
-	check("statements", source.statements-sourceBefore.statements, a.limit.source.statements, idleSecond.source.statements)
-	check("rows examined", source.rowsExamined-sourceBefore.rowsExamined, a.limit.source.rowsExamined, idleSecond.source.rowsExamined)
-	check("logins", source.logins-sourceBefore.logins, a.limit.source.logins, idleSecond.source.logins)
-	check("requests", broker.requests-brokerBefore.requests, limit.requests, idle.requests)
-	check("producers", broker.producers-brokerBefore.producers, limit.producers, idle.producers)
-	check("connections", broker.connections-brokerBefore.connections, limit.connections, idle.connections)
+	check("statements", source.statements-sourceBefore.statements, a.limit.source.statements, idleSecond.source.statements, roundOnSource.statements)
+	check("rows examined", source.rowsExamined-sourceBefore.rowsExamined, a.limit.source.rowsExamined, idleSecond.source.rowsExamined, roundOnSource.rowsExamined)
+	check("logins", source.logins-sourceBefore.logins, a.limit.source.logins, idleSecond.source.logins, roundOnSource.logins)
+	check("requests", broker.requests-brokerBefore.requests, limit.requests, idle.requests, roundOnBroker.requests)
+	check("producers", broker.producers-brokerBefore.producers, limit.producers, idle.producers, roundOnBroker.producers)
+	check("connections", broker.connections-brokerBefore.connections, limit.connections, idle.connections, roundOnBroker.connections)
 	e.t.Log(summary)
 	if exceeded {
 		e.t.Errorf("%s costs too much; the statements were %v", a.name, e.statementKinds())
@@ -231,13 +234,6 @@ func (e *everydayMirror) measure(a activity) {
 			e.t.Errorf("after %s, %s was compared in full", a.name, table)
 		}
 	}
-}
-
-// takeUpTo takes an excess from a budget, as far as that lasts.
-func takeUpTo(budget *float64, excess float64) float64 {
-	taken := min(*budget, max(0, math.Ceil(excess)))
-	*budget -= taken
-	return taken
 }
 
 // idle lasts for over half a minute, the period of most background work.
