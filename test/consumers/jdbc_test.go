@@ -53,7 +53,6 @@ func startConnect(m *mirror, kafka kafkaBroker) func(timing) consumer {
 }
 
 func (s jdbcSink) String() string             { return "in Kafka Connect" }
-func (s jdbcSink) resume()                    { s.put("/resume", "") }
 func (s jdbcSink) queries() map[string]string { return tableQueries() }
 
 func (s jdbcSink) pause() {
@@ -61,6 +60,18 @@ func (s jdbcSink) pause() {
 	process.Retry(s.t, patience, func() error {
 		if status := s.status(); status.Connector.State != "STOPPED" || len(status.Tasks) > 0 {
 			return fmt.Errorf("the connector has not stopped: %+v", status)
+		}
+		return nil
+	})
+}
+
+// resume waits for the tasks. A standalone worker creates them in the background, and skips that
+// if the connector is restarting at that moment.
+func (s jdbcSink) resume() {
+	s.put("/resume", "")
+	process.Retry(s.t, patience, func() error {
+		if status := s.status(); len(status.Tasks) == 0 {
+			return fmt.Errorf("the connector has no task: %+v", status)
 		}
 		return nil
 	})
