@@ -1,6 +1,7 @@
 package factory
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -129,6 +130,31 @@ func (s *Selection) Copies() (names []connector.TableName) {
 		}
 	}
 	return names
+}
+
+// UndefinedCopies asks the source for the columns of the copies whose definitions the history
+// lacks, as after an ALTER with schema: log. The history must be loaded, or nil.
+func UndefinedCopies(ctx context.Context, source Source, history *schema.History) (map[ddl.Name][]string, error) {
+	if history == nil {
+		return nil, nil
+	}
+	var undefined []connector.TableName
+	for _, n := range history.Copies() {
+		if known, _ := history.Latest(n); known == nil {
+			undefined = append(undefined, connector.TableName{Schema: n.Schema, Table: n.Table})
+		}
+	}
+	if len(undefined) == 0 {
+		return nil, nil
+	}
+	columns := map[ddl.Name][]string{}
+	err := source.Outlines(ctx, undefined, func(o connector.Outline) {
+		n := Folded(connector.TableName{Schema: o.Table.Schema, Table: o.Table.Name, Caseless: o.Table.Caseless})
+		for i := range o.Table.Columns {
+			columns[n] = append(columns[n], o.Table.Columns[i].Name)
+		}
+	})
+	return columns, err
 }
 
 // Folded returns a table's name as the schema history has it.

@@ -59,15 +59,19 @@ func (p *planner) addedTo(s *subscription, sink *config.Sink) (added []string) {
 	now := factory.NewSelection(d, sink, p.facts.History)
 	wants := factory.MatchTables(d.Snapshot.Tables, state.WithoutOutboxes(sink))
 	isDue := func(t connector.TableName) bool {
+		columns := p.facts.Columns[factory.Folded(t)]
+		if now.Hold(t, columns) != nil {
+			return false
+		}
 		if before.Matches(t) {
-			return before.Hold(t, nil) != nil // the edit has released it
+			return before.Hold(t, columns) != nil // the edit has released it
 		}
 		return d.LoadsAddedTables(sink)
 	}
 	// A named table that the source does not list may only lack its grant, for which the snapshot waits.
 	named := factory.UnlistedTables(*p.facts.Tables, d.Tables, sink.Tables, d.Snapshot.Tables)
 	for _, t := range slices.Concat(*p.facts.Tables, named) {
-		if now.Publishes(t) && wants(t) && isDue(t) {
+		if now.Matches(t) && wants(t) && isDue(t) {
 			added = append(added, tablefilter.Literal(t.Schema, t.Table))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
@@ -45,6 +46,7 @@ type Facts struct {
 	Start         *event.Cursor
 	Tables        *[]connector.TableName // that are captured
 	History       *schema.History        // has their lineage; may be nil
+	Columns       map[ddl.Name][]string  // of the copies among them that History does not define
 	Positions     map[string]error       // why reading cannot resume, by client ID
 	Answers       map[Question]error     // nil for "all is well"
 	Predecessor   *Predecessor           // if that is the answer to Preceded

@@ -47,8 +47,12 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 		return x.askPredecessor(ctx, facts, leaseExpiry(x.Settings().Global))
 	case recovery.Tables:
 		tables, err := x.Source.Tables(ctx, math.MaxInt32)
+		if err != nil {
+			return err
+		}
 		facts.Tables = &tables
 		facts.History = x.History
+		facts.Columns, err = factory.UndefinedCopies(ctx, x.Source, x.History)
 		return err
 	case recovery.Positions:
 		saved, err := x.Load(ctx)

@@ -170,10 +170,6 @@ func TestExclusionsAndFiltersFollowCopies(t *testing.T) {
 			s.sink = `filters: [{table: $DB.orders, where: "tenant == 1"}, {table: $DB.notes, inherit: false}]`
 			p.WriteConfig(s.text())
 			s.run(p, 0, "reload")
-			if fromLog { // without its definition, the release cannot tell that notes was held back
-				s.awaitRow(p, "vault", `{"id":3,"pan":"`+secret+`"}`)
-				s.run(p, 0, "snapshot start --wait --tables "+s.expand("$DB.notes"))
-			}
 			s.awaitRow(p, "notes", `{"id":1,"note":"ours"}`)
 			s.exec("INSERT INTO $DB.notes VALUES (3, 'new')")
 			s.awaitRow(p, "vault", `{"id":3,"pan":"`+secret+`"}`)
