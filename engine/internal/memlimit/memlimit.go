@@ -38,6 +38,10 @@ const (
 	forgetAfter = 30 * time.Second
 )
 
+// rowLimit returns the collector's limit for large rows that may take n bytes. The limit is soft: the
+// allocation that crosses it succeeds before anything is freed, and can be twice as large as a row.
+func rowLimit(n int64) int64 { return n - n/4 }
+
 // Start sets the initial limit. It returns nil if GOMEMLIMIT is set.
 func Start(cfg *config.Config) *Limiter {
 	releaseExecutable()
@@ -59,16 +63,17 @@ func (l *Limiter) Resize(cfg *config.Config) {
 	m := cfg.MemoryBound()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.fixed, l.bound = m.Total()-m.Rows-outsideHeap, m.Total()-outsideHeap
+	l.fixed = m.Total() - m.Rows - outsideHeap
+	l.bound = l.fixed + rowLimit(m.Rows)
 	l.set()
 }
 
 func (l *Limiter) set() {
 	limit := l.pacedLimit()
 	for _, n := range l.largest {
-		limit += n
+		limit += rowLimit(n)
 	}
-	debug.SetMemoryLimit(min(limit, max(l.bound, l.fixed)))
+	debug.SetMemoryLimit(min(limit, l.bound))
 }
 
 // Track returns the callback through which one reader announces large events.

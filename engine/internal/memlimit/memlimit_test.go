@@ -33,16 +33,17 @@ func TestLimitFollowsTheLargestRowI9(t *testing.T) {
 	low := limit()
 	f := l.Track(cfg.Destinations[0].RowFactor())
 	f(50 << 20)
-	if got := limit(); got != low+8*50<<20 {
+	if got := limit(); got != low+6*50<<20 {
 		t.Errorf("limit %d MiB above %d MiB with a row of 50 MiB", got>>20, low>>20)
 	}
 	f(20 << 20)
 	l.Track(12)(10 << 20) // another destination, with two sinks
-	if got := limit(); got != low+(8*50+12*10)<<20 {
+	if got := limit(); got != low+(6*50+9*10)<<20 {
 		t.Errorf("limit %d MiB above %d MiB with rows of 50 and 10 MiB", got>>20, low>>20)
 	}
 	f(1000 << 20)
-	if m := cfg.MemoryBound(); limit() != m.Total()-outsideHeap {
+	const twoRows = 2 * 100 << 20 // one allocation can exceed the limit by that much
+	if m := cfg.MemoryBound(); limit() != m.Total()-outsideHeap-twoRows {
 		t.Errorf("limit %d MiB, the bound is %v", limit()>>20, m)
 	}
 	l.shrink()
