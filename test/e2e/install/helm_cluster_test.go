@@ -3,6 +3,7 @@
 package install
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -46,10 +47,10 @@ func (c cluster) upgradeToCluster(t *testing.T) {
 	released, _ := testenv.Release(t, verdict.Baseline)
 	values := writeFile(t, t.TempDir()+"/values.yaml", releasedValues)
 	run(t, "", c.helm, "install", "old", released+"/deploy/helm/binlogmq", "--values", values, "--set=image.tag=test")
-	before := c.get(t, workload, ".spec")
+	before := c.effect(t, "old-binlogmq")
 	notes := run(t, "", c.helm, "upgrade", "old", chart, "--reuse-values")
 	notes += run(t, "", c.helm, "install", "new", chart, "--values", values, "--dry-run=client")
-	if after := c.get(t, workload, ".spec"); after != before || strings.Contains(notes, "WARNING") {
+	if after := c.effect(t, "old-binlogmq"); after != before || strings.Contains(notes, "WARNING") {
 		t.Errorf("the old values have another effect:\n%s\n%s\n%s", before, after, notes)
 	}
 
@@ -70,9 +71,7 @@ func (c cluster) upgradeToCluster(t *testing.T) {
 			t.Errorf("%s is %q, want %q", path, got, want)
 		}
 	}
-	text := c.get(t, "configmap/old-binlogmq", `.data.config\.yaml`)
-	cfg, err := config.Parse([]byte(text), func(name string) (string, bool) { return "fd00::7", name == "BINLOGMQ_POD_IP" })
-	must(t, err)
+	cfg := c.config(t, "old-binlogmq")
 	got := cfg.Admin.Advertise
 	for _, s := range cfg.Destinations[0].Sinks {
 		if s.AutoRepair != nil {
@@ -82,4 +81,23 @@ func (c cluster) upgradeToCluster(t *testing.T) {
 	if want := "[fd00::7]:8088 mirror=768 enabled=768 empty=768 small=100 large=768"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
+}
+
+// config returns the configuration that the pods of a workload load.
+func (c cluster) config(t *testing.T, name string) *config.Config {
+	t.Helper()
+	text := c.get(t, "configmap/"+name, `.data.config\.yaml`)
+	cfg, err := config.Parse([]byte(text), func(name string) (string, bool) { return "fd00::7", name == "BINLOGMQ_POD_IP" })
+	must(t, err)
+	return cfg
+}
+
+// effect returns the spec of a Deployment, with its settings in place of their file's checksum,
+// which also changes when the chart stops spelling out a default.
+func (c cluster) effect(t *testing.T, name string) string {
+	t.Helper()
+	settings, err := json.Marshal(c.config(t, name))
+	must(t, err)
+	checksum := c.get(t, "deployment/"+name, ".spec.template.metadata.annotations.checksum/config")
+	return strings.Replace(c.get(t, "deployment/"+name, ".spec"), checksum, string(settings), 1)
 }
