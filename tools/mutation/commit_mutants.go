@@ -19,4 +19,6 @@ var commitMutants = []mutant{
 		"return g.gtids.Contains(gtid) && g.beforeProof()", "return g.beforeProof()", "-run MariaDBProof connector"},
 	{"I3", "a first start is before the commits that hang", "position.Binlog.end",
 		"if !b.sv.AwaitsCommits() {", "if true {", hangingTests},
+	{"I12", "a primary's waiting transactions are no reason to leave it", "servers.rival.judge",
+		"other.echoes(current, read)", "false", "-tags integration -run UncommittedTransactionsAreNoLead/gtids topology"},
 }

@@ -189,7 +189,7 @@ func (r *rival) compare(ctx context.Context) (err error) {
 	}
 	current.Executed = current.Executed.Subtract(excused)
 	other.Executed = other.Executed.Subtract(r.errant.update(&current, &other))
-	v, err := r.judge(ctx, &current, &other)
+	v, err := r.judge(ctx, &read, &current, &other)
 	if err != nil {
 		return err
 	}
@@ -214,9 +214,12 @@ func (r *rival) compare(ctx context.Context) (err error) {
 }
 
 // judge is [contest.judge], but takes no lead for granted that may consist of uncommitted transactions.
-// Only MySQL's GTIDs leave those out.
-func (r *rival) judge(ctx context.Context, current, other *Observation) (verdict, error) {
+// Those are the current server's, or else the other's own, which only MySQL's GTIDs leave out.
+func (r *rival) judge(ctx context.Context, read *event.Position, current, other *Observation) (verdict, error) {
 	v := r.contest.judge(current, other, time.Now())
+	if r.w.list.formerPrimary().is(current.Server) && other.echoes(current, read) {
+		return stay, nil
+	}
 	byCommits := current.comparable(other) && !other.Server.MariaDB
 	if v == stay || byCommits {
 		return v, nil

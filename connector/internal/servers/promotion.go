@@ -25,11 +25,43 @@ func (o *Observation) promoted(pos *event.Position) bool {
 		return false
 	case !o.Replica.Applying(), pos.Fingerprint.Last.ServerID == o.Server.ID:
 		return true
-	case o.Server.MariaDB:
-		unread := o.Executed.LastOfDomains().Subtract(pos.GTIDs)
-		return strings.Contains(unread.String(), fmt.Sprintf("-%d-", o.Server.ID))
 	}
-	return !pos.GTIDs.ContainsSet(o.Executed.From(o.Server.UUID))
+	own, _ := o.writersBeyond(pos.GTIDs, o.Server)
+	return own
+}
+
+// mayBePromoted also accepts any writable server without GTIDs, because only those show its own writes.
+func (o *Observation) mayBePromoted(pos *event.Position) bool {
+	return o.promoted(pos) || !o.Server.GTIDs && !o.Server.ReadOnly()
+}
+
+// writersBeyond reports whether the observed server has transactions outside known that sv wrote,
+// and any that other servers wrote. On MariaDB, the last one of each domain stands for all.
+func (o *Observation) writersBeyond(known event.GTIDSet, sv *source.Server) (bySv, byOthers bool) {
+	if !o.Server.MariaDB {
+		beyond := o.Executed.Subtract(known)
+		own := beyond.From(sv.UUID)
+		return !own.IsEmpty(), !own.Equal(beyond)
+	}
+	beyond := o.Executed.LastOfDomains().Subtract(known)
+	if beyond.IsEmpty() {
+		return false, false
+	}
+	gtids := beyond.String()
+	own := strings.Count(gtids, fmt.Sprintf("-%d-", sv.ID))
+	return own > 0, own <= strings.Count(gtids, ",")
+}
+
+// echoes reports whether the server is a replica whose lead may be only what primary has yet to commit.
+func (o *Observation) echoes(primary *Observation, pos *event.Position) bool {
+	if o.mayBePromoted(pos) {
+		return false
+	}
+	if !o.comparable(primary) {
+		return !o.Replicating() // or else it may follow a new primary
+	}
+	_, byOthers := o.writersBeyond(primary.Executed, primary.Server)
+	return !byOthers
 }
 
 // decides reports whether the server's commits are those of the cluster, after former was its primary.
@@ -42,7 +74,7 @@ func (l *List) decides(ctx context.Context, former Primary, c candidate, pos *ev
 		return false
 	}
 	o, err := l.Observe(ctx, c.s, c.sv)
-	return err == nil && (o.promoted(pos) || !c.sv.GTIDs) // only GTIDs show a server's own writes
+	return err == nil && o.mayBePromoted(pos)
 }
 
 // eligible returns the candidates that cannot make a reader at pos publish what only former has

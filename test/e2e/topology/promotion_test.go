@@ -143,6 +143,29 @@ func TestEndingTheWaitForAPrimary(t *testing.T) {
 	})
 }
 
+// A replica that has applied waiting transactions is not ahead of their primary, even after its
+// replication breaks. Neither is a replica of that replica, which only GTIDs can show.
+func TestUncommittedTransactionsAreNoLead(t *testing.T) {
+	eachFlavor(t, "", "gtids files mariadb", func(t *testing.T, f flavor) {
+		async := f.start(t)
+		chained := f.start(t)
+		replicate(chained, async)
+		s := newSemiSyncPair(t, f, 2*time.Millisecond, async)
+		addresses := []string{s.primary.Addr, async.Addr}
+		if s.primary.MariaDB() || s.primary.GTIDs() {
+			addresses = append(addresses, chained.Addr)
+		}
+		s.deploy("", addresses...)
+		s.cutReplica(20)
+		process.Eventually(t, "an uncommitted row on the replicas", patience, func() bool {
+			return len(selectAll(chained)) > len(selectAll(s.primary))
+		})
+		s.Await("the report of the wait", patience, func(r *admin.Report) bool { return r.Destinations[0].CommitWait != "" })
+		async.Exec("STOP SLAVE IO_THREAD")
+		s.expectToStayOn(s.primary)
+	})
+}
+
 // A new primary that was not listed ends the wait with a reload.
 func TestListingTheNewPrimary(t *testing.T) {
 	eachFlavor(t, "", "gtids", func(t *testing.T, f flavor) {
