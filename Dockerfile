@@ -1,6 +1,6 @@
 # The image contains only a static binary, its licenses, CA certificates and time zone data.
 # Every RUN step uses the build platform, so other architectures need no emulation.
-FROM --platform=$BUILDPLATFORM golang:1.26 AS tools
+FROM --platform=$BUILDPLATFORM golang:1.27 AS tools
 RUN mkdir -p /out/data /out/compose && ln -s deploy/compose.yaml /out/compose/config.yaml
 
 FROM tools AS build

@@ -83,7 +83,6 @@ mutants:
 	go run ./tools/mutation -run '$(MUTANTS)'
 
 # Runs each fuzz target of PACKAGES for FUZZTIME, which is a count or a duration.
-# With a duration, Go before 1.27 sometimes fails with "context deadline exceeded" (go.dev/issue/75804).
 FUZZTIME ?= 100000x
 PACKAGES ?= ./...
 fuzz:

@@ -23,7 +23,7 @@ orphans=$(comm -23 <(echo "$libraries") <(echo "$imported"))
 product=$(packages true -deps ./cmd/... $documented)
 
 # shellcheck disable=SC2086 # the lists have one package per word
-dead=$(go run golang.org/x/tools/cmd/deadcode@v0.51.0 -filter "^($(echo $product $orphans | tr ' ' '|'))\$" $programs $orphans)
+dead=$(go run golang.org/x/tools/cmd/deadcode@v0.54.0 -filter "^($(echo $product $orphans | tr ' ' '|'))\$" $programs $orphans)
 if [ -n "$dead" ]; then
   echo "$dead"
   echo "delete these functions, or move them to the tests that call them"

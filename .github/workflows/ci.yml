@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 90
     # The scripts install Debian 12's packages as root. An init process reaps the servers that tests kill.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v5

@@ -18,7 +18,7 @@ jobs:
       matrix:
         target: [test-full PARTS=race, test-full PARTS=plain, test-full PARTS=scale, chaos, simulate, mutants, fuzz, soak, vulncheck]
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --init
     steps:
       - uses: actions/checkout@v5

@@ -3,6 +3,6 @@
 // host; see testenv/deploy/run.sh.
 //
 // They have run on Docker 20.10 with Compose 2.39, and under systemd 252. The stand-in images
-// have the users, paths and variables of the official ones. They run Go 1.26, MySQL 9.7,
+// have the users, paths and variables of the official ones. They run Go 1.27, MySQL 9.7,
 // Kafka 4.4.0 (the Compose file names 4.1.0) and Pulsar 4.0.8.
 package deploy

@@ -60,12 +60,13 @@ func (g *Guard) pending() []*transform.Protection {
 
 // Stop is the error of a guard. It ends without an operator.
 type Stop struct {
-	error
+	err        error
 	guard      *Guard
 	protection *transform.Protection
 }
 
-func (s *Stop) Unwrap() error { return s.error }
+func (s *Stop) Error() string { return s.err.Error() }
+func (s *Stop) Unwrap() error { return s.err }
 
 // Lasts reports whether the protection still has no table. It only lists names.
 func (s *Stop) Lasts(ctx context.Context) bool {
@@ -175,7 +176,7 @@ func (g *Guard) Admit(ctx context.Context, events []*event.Event) error {
 	if _, isStop := err.(*Stop); isStop || err == nil {
 		return err
 	}
-	return &Stop{error: errcode.SinkRuleUnmatched.Errorf("cannot find out whether the tables of new rules exist: %s", errcode.Line(err)), guard: g}
+	return &Stop{err: errcode.SinkRuleUnmatched.Errorf("cannot find out whether the tables of new rules exist: %s", errcode.Line(err)), guard: g}
 }
 
 func (g *Guard) admitTable(ctx context.Context, t *event.Table) error {
