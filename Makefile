@@ -4,7 +4,7 @@
 SHELL := bash
 .SHELLFLAGS := -eu -o pipefail -c
 CACHE := $(or $(BINLOGMQ_CACHE),$(XDG_CACHE_HOME),$(HOME)/.cache)
-export PATH := $(CACHE)/binlogmq-go/bin:$(PATH)
+export PATH := $(CACHE)/binlogmq-toolchains:$(PATH)
 
 RELEASE := $(shell sed -n 's/^const release = "\(.*\)"/\1/p' app/cli/version.go)
 COMMIT = $(shell git log -1 --format=+%ct.g%H 2>/dev/null | sed -E 's/(g.{8}).*/\1/')

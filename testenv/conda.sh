@@ -14,7 +14,8 @@ here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 if command -v micromamba >/dev/null; then
   installer=(micromamba create -q -y --override-channels -c conda-forge -p)
 else
-  installer=("$here/python.sh" run py-rattler==0.30.0 "$here/conda_install.py")
+  # With the system's Python, because the tests' own may come from conda-forge.
+  installer=(env BINLOGMQ_PYTHON=python3 "$here/python.sh" run py-rattler==0.30.2 "$here/conda_install.py")
 fi
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT

@@ -4,7 +4,7 @@
 #   java.sh run GROUP:ARTIFACT:VERSION[,...] FILE.java [ARG...]      FILE names the main class
 #   java.sh classpath GROUP:ARTIFACT:VERSION[,...]      print the class path; resolved once, then from the cache
 #
-# Needs a JDK 17 or newer, and Maven for the first call with a list of libraries.
+# Needs JDK 25, and Maven for the first call with a list of libraries.
 NAME=java
 # shellcheck source=testenv/lib.sh
 . "${BASH_SOURCE[0]%/*}/lib.sh"
@@ -25,7 +25,7 @@ classpath() { # LIBRARIES
         pom java
         echo '<dependencies>'
         # Without a logger the libraries warn about that. First, so that its version of the interface counts.
-        dependency org.slf4j slf4j-nop 2.0.17 </dev/null
+        dependency org.slf4j slf4j-nop 2.0.20 </dev/null
         for library in ${1//,/ }; do
           IFS=: read -ra words <<<"$library"
           [ ${#words[@]} = 3 ] || die "'$library' is not GROUP:ARTIFACT:VERSION"
@@ -44,11 +44,11 @@ classpath() { # LIBRARIES
 # the classes are cached by source text, class path and Java version.
 classes() { # CLASSPATH FILE
   local dir
-  dir=$CACHE/binlogmq-java/classes/$({ "$JAVA" -fullversion 2>&1 && echo "$1" && cat "$2"; } | sha256sum | cut -c1-32)
+  dir=$CACHE/binlogmq-java/classes/$({ "${JAVA[@]}" -fullversion 2>&1 && echo "$1" && cat "$2"; } | sha256sum | cut -c1-32)
   lock "$dir.lock"
   if [ ! -d "$dir" ]; then
     rm -rf "$dir.new"
-    "$JAVA" "${FLAGS[@]}" -m jdk.compiler/com.sun.tools.javac.Main -encoding UTF-8 -proc:none -nowarn \
+    "${JAVA[@]}" "${FLAGS[@]}" -m jdk.compiler/com.sun.tools.javac.Main -encoding UTF-8 -proc:none -nowarn \
       -cp "$1" -d "$dir.new" "$2" >"$dir.log" 2>&1 </dev/null || tail_and_die "$2 does not compile" "$dir.log"
     mv "$dir.new" "$dir"
   fi
@@ -61,6 +61,6 @@ case ${1:-} in
   run) [ $# -ge 3 ] || usage
     path=$(classpath "$2")
     program=$(classes "$path" "$3")
-    exec "$JAVA" "${FLAGS[@]}" "-Djava.io.tmpdir=${TMPDIR:-/tmp}" -cp "$program:$path" "$(basename "$3" .java)" "${@:4}" ;;
+    exec "${JAVA[@]}" "${FLAGS[@]}" "-Djava.io.tmpdir=${TMPDIR:-/tmp}" -cp "$program:$path" "$(basename "$3" .java)" "${@:4}" ;;
   *) usage ;;
 esac

@@ -19,7 +19,7 @@
 # `start` leaves running brokers alone and restarts stopped ones with their data. It prints the
 # bootstrap servers.
 #
-# Requires Java 17 or later and Maven. Environment: KAFKA_VERSION, KAFKA_HEAP_OPTS, KAFKA_JVM_OPTS.
+# Requires Java 25 and Maven. Environment: KAFKA_VERSION, KAFKA_HEAP_OPTS, KAFKA_JVM_OPTS.
 NAME=kafka
 # shellcheck source=testenv/lib.sh
 . "${BASH_SOURCE[0]%/*}/lib.sh"
@@ -91,7 +91,7 @@ LOG
 }
 
 java_run() { # CLASS ARGS...: a short-lived tool
-  "$JAVA" -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "-XX:SharedArchiveFile=$HOME_DIR/classes.jsa" -cp "$HOME_DIR/lib/*" \
+  "${JAVA[@]}" -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "-XX:SharedArchiveFile=$HOME_DIR/classes.jsa" -cp "$HOME_DIR/lib/*" \
     -Dlog4j2.configurationFile="$HOME_DIR/log4j2.properties" "$@"
 }
 
@@ -179,7 +179,7 @@ launch_broker() { # DIR ID: start the JVM, return at once
   fi
   [ ! -f "$dir/server.log" ] || mv "$dir/server.log" "$dir/server.log.old"
   # shellcheck disable=SC2086
-  launch "$dir/pid" "$dir/server.log" "$JAVA" $HEAP_OPTS $JVM_OPTS "$ARCHIVE" -cp "$HOME_DIR/lib/*" -Dkafka.log.level=INFO \
+  launch "$dir/pid" "$dir/server.log" "${JAVA[@]}" $HEAP_OPTS $JVM_OPTS "$ARCHIVE" -cp "$HOME_DIR/lib/*" -Dkafka.log.level=INFO \
     -Dlog4j2.configurationFile="$HOME_DIR/log4j2.properties" kafka.Kafka "$dir/server.properties"
 }
 

@@ -4,7 +4,15 @@ set -euo pipefail
 export LC_ALL=C
 
 CACHE=${BINLOGMQ_CACHE:-${XDG_CACHE_HOME:-${HOME:?set HOME}/.cache}}
-JAVA=${JAVA_HOME:+$JAVA_HOME/bin/}java
+# prepare.sh links the Go, Java and Python that it downloads here. The Makefile uses them too.
+TOOLCHAINS=$CACHE/binlogmq-toolchains
+PATH=$TOOLCHAINS:$PATH
+# shellcheck disable=SC2034
+PYTHON=python$(cat "${BASH_SOURCE[0]%/*}/../.python-version")
+# As in Pulsar's own launcher. Without Unsafe, concurrent writes corrupt the bookie's write cache.
+# Other programs would only print warnings.
+# shellcheck disable=SC2034
+JAVA=(java --sun-misc-unsafe-memory-access=allow --enable-native-access=ALL-UNNAMED)
 # Test servers are short-lived, so the optimizing compiler costs more CPU than it saves.
 # shellcheck disable=SC2034
 JVM_FLAGS=${BINLOGMQ_JVM_FLAGS:--XX:+UseSerialGC -XX:TieredStopAtLevel=1}
@@ -131,7 +139,7 @@ last_wins() {
 }
 
 need_java() {
-  command -v "$JAVA" >/dev/null || die "no java found: run testenv/prepare.sh, or set JAVA_HOME"
+  "${JAVA[@]}" -version 2>/dev/null || die "no Java 25 found: run testenv/prepare.sh"
   command -v mvn >/dev/null || die "no mvn found: run testenv/prepare.sh"
 }
 

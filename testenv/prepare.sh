@@ -3,8 +3,8 @@
 #
 #   prepare.sh [bench|demo|test-integration|test-apps|test-consumers|test-deploy|test-full]     the make target to prepare for (default: test-integration)
 #
-# If Go is missing or older than go.mod requires, it is downloaded from conda-forge into the cache
-# directory. The Makefile adds it to PATH.
+# Debian has no Go as new as go.mod requires, no Java 25, and not the Python of .python-version.
+# Those that the machine lacks are downloaded into the cache directory.
 NAME=prepare
 here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 # shellcheck source=testenv/lib.sh
@@ -12,40 +12,34 @@ here=$(cd "${BASH_SOURCE[0]%/*}" && pwd -P)
 
 want=${1:-test-integration}
 case $want in bench | demo | test-integration | test-apps | test-consumers | test-deploy | test-full) ;; *) usage ;; esac
-GO_DIR=$CACHE/binlogmq-go
-PATH=$GO_DIR/bin:$PATH
+go_version=$(sed -n 's/^go //p' "${here%/*}/go.mod")
 
 missing=() # Debian packages
 need() { # COMMAND PACKAGE...: unless COMMAND is there, PACKAGEs are missing
   command -v "$1" >/dev/null || missing+=("${@:2}")
 }
-java_is_new() { # 17 or newer, with the compiler that runs programs from source
-  command -v javac >/dev/null && [ "$("$JAVA" -version 2>&1 | sed -n '1s/[^"]*"\([0-9]*\).*/\1/p')" -ge 17 ] 2>/dev/null
+java_is_new() { # with the compiler, for the programs of the tests
+  [ "$(javac -version 2>/dev/null | sed 's/javac \([0-9]*\).*/\1/')" -ge 25 ] 2>/dev/null
 }
+python_is_new() { "$PYTHON" -c 'import ensurepip, venv' 2>/dev/null; }
 go_is_new() {
-  local wanted have
-  wanted=$(sed -n 's/^go //p' "${here%/*}/go.mod")
+  local have
   have=$(cd / && GOTOOLCHAIN=local go env GOVERSION 2>/dev/null | sed 's/^go//; s/[^0-9.].*//')
-  [ -n "$have" ] && [ "$(printf '%s\n' "$wanted" "$have" | sort -V | head -n 1)" = "$wanted" ]
+  [ -n "$have" ] && [ "$(printf '%s\n' "$go_version" "$have" | sort -V | head -n 1)" = "$go_version" ]
 }
 
+link_toolchain() { # PROGRAM...
+  mkdir -p "$TOOLCHAINS"
+  ln -sf "$@" "$TOOLCHAINS/"
+  hash -r
+}
+
+# Any go command downloads another release, and verifies its checksum.
 fetch_go() {
-  local series
-  series=$(sed -n 's/^go \([0-9]*\.[0-9]*\).*/\1/p' "${here%/*}/go.mod")
-  lock "$CACHE/binlogmq-go.lock"
-  if ! go_is_new; then
-    rm -rf "$GO_DIR"
-    "$here/conda.sh" "$GO_DIR/tree" "go=$series"
-    mkdir "$GO_DIR/bin"
-    ln -s ../tree/bin/go ../tree/bin/gofmt "$GO_DIR/bin/"
-    # The race detector needs cgo, and conda-forge's build defaults to conda's own C compiler.
-    printf '\n%s\n' CC=gcc CXX=g++ CGO_ENABLED=1 >>"$GO_DIR/go.env"
-    cat "$GO_DIR/tree/go/go.env" >>"$GO_DIR/go.env"
-    mv "$GO_DIR/go.env" "$GO_DIR/tree/go/go.env"
-    hash -r
-    go_is_new || die "the downloaded Go is older than go.mod requires; install Go manually"
-  fi
-  unlock
+  local go root
+  go=$(command -v go || "$here/tool.sh" go)
+  root=$(cd / && GOTOOLCHAIN=go$go_version "$go" env GOROOT) || die "cannot download Go $go_version; install it manually"
+  link_toolchain "$root"/bin/{go,gofmt}
 }
 
 need git git
@@ -54,8 +48,7 @@ need curl curl ca-certificates
 need flock util-linux
 need setsid util-linux
 need mvn maven
-java_is_new || missing+=(default-jdk-headless)
-if [ "$want" != demo ] || ! command -v micromamba >/dev/null; then
+if ! command -v micromamba >/dev/null; then # see conda.sh
   need python3 python3
   python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
 fi
@@ -97,6 +90,13 @@ if [ ${#missing[@]} -gt 0 ]; then
   { apt-get -q -o Acquire::Retries=3 update && apt-get -q -o Acquire::Retries=3 install -y --no-install-recommends "${missing[@]}"; } >"$log" 2>&1 </dev/null ||
     tail_and_die "apt-get failed" "$log"
   rm -f "$log"
-  java_is_new || die "Java 17 or later is required; install it and set JAVA_HOME"
 fi
 go_is_new || fetch_go
+if ! java_is_new; then
+  java=$("$here/tool.sh" java)
+  link_toolchain "$java" "${java}c"
+fi
+if [ "$want" != demo ] && ! python_is_new; then
+  python=$("$here/tool.sh" python)
+  link_toolchain "$python"
+fi

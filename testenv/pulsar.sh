@@ -24,7 +24,7 @@
 # `start` leaves a running broker alone and restarts a stopped one with its data. It prints the
 # service URL and the admin URL.
 #
-# Requires JDK 17 or later and Maven. Environment: PULSAR_VERSION, PULSAR_HEAP, PULSAR_JAVA_OPTS,
+# Requires Java 25 and Maven. Environment: PULSAR_VERSION, PULSAR_HEAP, PULSAR_JAVA_OPTS,
 # and PULSAR_ADMIN_TOKEN for brokers with authentication. PULSAR_CONNECTOR, such as jdbc-postgres,
 # makes `start` add a function worker with that built-in connector.
 NAME=pulsar
@@ -36,12 +36,6 @@ HOME_DIR=${PULSAR_SERVERS_HOME:-$CACHE/pulsar-servers}/$VERSION
 HEAP=${PULSAR_HEAP:-512m} MEMBER_HEAP=${PULSAR_MEMBER_HEAP:-256m} JAVA_OPTS=${PULSAR_JAVA_OPTS:-$JVM_FLAGS}
 CLUSTER=standalone
 START_TIMEOUT=${START_TIMEOUT:-600}
-if [[ $VERSION = 5.* ]]; then
-  # Pulsar 5 needs a newer Java than the other servers.
-  JAVA=$("${BASH_SOURCE[0]%/*}/tool.sh" java)
-  # As in Pulsar's own launcher. Without Unsafe, concurrent writes corrupt the bookie's write cache.
-  JAVA_OPTS+=" --sun-misc-unsafe-memory-access=allow"
-fi
 
 write_pom() { # ARTIFACT, and more dependencies on standard input
   pom pulsar
@@ -197,7 +191,7 @@ java_server() {
   else archive=-XX:ArchiveClassesAtExit=$archive; fi
   # shellcheck disable=SC2086
   launch "$dir/server.pid" "$dir/server.log" \
-    "$JAVA" -Xms64m "-Xmx$heap" "-XX:MaxDirectMemorySize=$heap" -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError \
+    "${JAVA[@]}" -Xms64m "-Xmx$heap" "-XX:MaxDirectMemorySize=$heap" -XX:+UseSerialGC -XX:+ExitOnOutOfMemoryError \
     "$archive" -Xshare:auto -Xlog:cds=off -Xlog:cds+dynamic=off "${opens[@]}" \
     -Dio.netty.tryReflectionSetAccessible=true "-Dlog4j2.configurationFile=$dir/log4j2.xml" $JAVA_OPTS \
     -cp "$(cat "$HOME_DIR/classpath")" "$@"
@@ -225,7 +219,7 @@ await_broker() {
 # "Not enough non-faulty bookies". So remove the registration before the broker starts.
 unregister_bookie() { # DIR
   [ -f "$1/metadata/CURRENT" ] || return 0
-  "$JAVA" -Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(tr : '\n' <"$HOME_DIR/classpath" | grep /rocksdbjni/)" \
+  "${JAVA[@]}" -Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -cp "$(tr : '\n' <"$HOME_DIR/classpath" | grep /rocksdbjni/)" \
     "${BASH_SOURCE[0]%/*}/UnregisterBookie.java" "$1/metadata" "127.0.0.1:$(cat "$1/bookie.port")" ||
     die "cannot remove the bookie's registration from $1/metadata"
 }
@@ -327,7 +321,7 @@ cluster() { # BROKERS ZOOKEEPER DIR [KEY=VALUE...]
 
 setup() { # ZOOKEEPER HTTP_PORT PORT DIR
   write_logging >"$4/log4j2.xml"
-  "$JAVA" -Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "-Dlog4j2.configurationFile=$4/log4j2.xml" \
+  "${JAVA[@]}" -Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 "-Dlog4j2.configurationFile=$4/log4j2.xml" \
     --add-opens java.base/java.nio=ALL-UNNAMED --add-opens java.base/jdk.internal.misc=ALL-UNNAMED \
     -cp "$(cat "$HOME_DIR/classpath")" org.apache.pulsar.PulsarClusterMetadataSetup \
     --cluster "$CLUSTER" --metadata-store "zk:$1" --configuration-metadata-store "zk:$1" \
@@ -409,7 +403,7 @@ END
   write_logging >"$dir/log4j2.xml"
   begin=$(now_ms)
   launch "$dir/server.pid" "$dir/server.log" \
-    "$JAVA" -Xms32m -Xmx256m -XX:MaxDirectMemorySize=256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+    "${JAVA[@]}" -Xms32m -Xmx256m -XX:MaxDirectMemorySize=256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
     --add-opens java.base/java.nio=ALL-UNNAMED --add-opens java.base/jdk.internal.misc=ALL-UNNAMED \
     -Dio.netty.tryReflectionSetAccessible=true "-Dlog4j2.configurationFile=$dir/log4j2.xml" \
     -cp "$(cat "$HOME_DIR/proxy/classpath")" org.apache.pulsar.proxy.server.ProxyServiceStarter -c "$dir/proxy.conf"

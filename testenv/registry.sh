@@ -6,7 +6,7 @@
 #   registry.sh fetch        only download it
 #
 # Like Confluent's registry, it requires BACKWARD compatibility by default.
-# Requires Java 11 or later and Maven.
+# Requires Java 25 and Maven.
 NAME=registry
 # shellcheck source=testenv/lib.sh
 . "${BASH_SOURCE[0]%/*}/lib.sh"
@@ -42,7 +42,7 @@ start() { # DIR
   url=http://127.0.0.1:$port/apis/ccompat/v6
   if ! pid_of server.pid "-Djava.io.tmpdir=$1" >/dev/null; then
     # shellcheck disable=SC2086
-    launch server.pid server.log "$JAVA" -Xmx256m $JVM_FLAGS "-Djava.io.tmpdir=$1" -Dquarkus.log.level=WARN \
+    launch server.pid server.log "${JAVA[@]}" -Xmx256m $JVM_FLAGS "-Djava.io.tmpdir=$1" -Dquarkus.log.level=WARN \
       -Dquarkus.http.host=127.0.0.1 "-Dquarkus.http.port=$port" -Dregistry.rules.global.compatibility=BACKWARD -jar "$APP-runner.jar"
   fi
   # The first registration creates the ID sequences, which fails if several race.

@@ -2,7 +2,8 @@
 # Installs a pinned tool into the cache directory and prints its path.
 #
 #   tool.sh goreleaser|helm|kubectl|kube-apiserver|etcd   from conda-forge
-#   tool.sh docker-compose|postgres|java|redis-server     from conda-forge
+#   tool.sh docker-compose|postgres|redis-server          from conda-forge
+#   tool.sh go|java|python                                from conda-forge, for prepare.sh
 #   tool.sh opensearch                                    from conda-forge; its home directory
 #   tool.sh haproxy|galera                                from Debian bookworm; galera is a library
 #   tool.sh wordpress|zabbix                              from Debian bookworm; directories of PHP and SQL files
@@ -18,6 +19,8 @@ case ${1:-} in
   helm) package=kubernetes-helm=4.2.0 ;;
   docker-compose) package=docker-compose=2.39.2 ;;
   postgres) package=postgresql=17.10 ;;
+  go) package=go-nocgo=1.26.3 ;; # only to download the release of go.mod
+  python) package=python=${PYTHON#python} path=bin/$PYTHON ;;
   java) package=openjdk=25.0.2 path=lib/jvm/bin/java ;;
   kubectl) package=kubernetes-client=1.34.3 ;;
   kube-apiserver) package=kubernetes-server=1.34.3 ;;

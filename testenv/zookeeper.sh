@@ -13,7 +13,7 @@
 # `start` leaves running servers alone and restarts stopped ones with their data. It prints the
 # connect string. The tick is 500 ms, so sessions can be as short as 1 s.
 #
-# Requires Java 11 or later and Maven.
+# Requires Java 25 and Maven.
 NAME=zookeeper
 # shellcheck source=testenv/lib.sh
 . "${BASH_SOURCE[0]%/*}/lib.sh"
@@ -96,7 +96,7 @@ start() { # PORTS DIR [KEY=VALUE...]
     echo "$n" >"$dir/$n/myid"
     write_config "$dir" "$n" "${ports[n - 1]}" "$@" >"$dir/$n/zoo.cfg"
     launch "$dir/$n/server.pid" "$dir/$n/server.log" \
-      "$JAVA" -Xms16m "-Xmx$HEAP" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+      "${JAVA[@]}" -Xms16m "-Xmx$HEAP" -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
       "-Dorg.slf4j.simpleLogger.defaultLogLevel=${ZOOKEEPER_LOG_LEVEL:-warn}" \
       -cp "$(cat "$HOME_DIR/classpath")" org.apache.zookeeper.server.quorum.QuorumPeerMain "$dir/$n/zoo.cfg"
   done

@@ -35,7 +35,7 @@ stand_ins() { # ROOT
   link "$(realpath "$(go env GOROOT)")" "$opt/go"
   rm -rf "$opt"/go/{api,test,src/cmd}
   copy_build_cache "$opt/go-build"
-  path=$(realpath "$(command -v "$JAVA")")
+  path=$(realpath "$(command -v java)")
   mkdir "$opt/java"
   tar -C "${path%/bin/java}" -ch --exclude=src.zip --ignore-failed-read bin conf lib | tar -x -C "$opt/java"
   path=$(testenv/mysql.sh bin mysql97)

@@ -2,6 +2,7 @@
 # Stands in for the programs of the apachepulsar/pulsar image. The name that it is called by selects one.
 set -eu
 java=(/opt/java/bin/java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dio.netty.tryReflectionSetAccessible=true)
+java+=(--sun-misc-unsafe-memory-access=allow --enable-native-access=ALL-UNNAMED)
 for package in java.base/{java.io,java.nio,java.util.zip,jdk.internal.misc,jdk.internal.platform,sun.net} \
   java.management/sun.management jdk.management/com.sun.management.internal; do
   java+=(--add-opens "$package=ALL-UNNAMED")
