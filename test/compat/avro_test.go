@@ -30,8 +30,8 @@ import (
 )
 
 var (
-	confluentKafka = []string{"confluent-kafka[avro]==2.16.2", "fastavro==1.14.0"}
-	pulsarPython   = []string{"pulsar-client[avro]==3.13.0", "fastavro==1.14.0"}
+	confluentKafka = []string{"confluent-kafka[avro]==2.16.2", "fastavro==1.16.0"}
+	pulsarPython   = []string{"pulsar-client[avro]==3.13.0", "fastavro==1.16.0"}
 )
 
 // registryGateway puts TLS, basic authentication and outages in front of the real registry.

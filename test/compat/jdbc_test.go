@@ -15,7 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
-var jdbcSink = []string{"org.apache.kafka:connect-runtime:4.3.1", "io.debezium:debezium-connector-jdbc:3.4.0.Final", "com.mysql:mysql-connector-j:9.7.0"}
+var jdbcSink = []string{"org.apache.kafka:connect-runtime:4.4.0", "io.debezium:debezium-connector-jdbc:3.4.0.Final", "com.mysql:mysql-connector-j:26.10.0"}
 
 const storeTables = `
 CREATE TABLE customer (id INT AUTO_INCREMENT PRIMARY KEY, email VARCHAR(80) NOT NULL, country CHAR(2) NULL DEFAULT 'DE', born DATE, tier ENUM('basic','gold') NOT NULL DEFAULT 'basic', active TINYINT(1) NOT NULL DEFAULT 1, created TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP)

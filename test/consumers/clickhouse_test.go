@@ -15,7 +15,7 @@ import (
 
 // chDB is ClickHouse's own embedded build. Its version 26.9 cannot create a Kafka table:
 // importing the module already shuts down the registry of streaming tables.
-var clickHousePython = []string{"chdb-core==26.1.0", "pandas==2.3.3", "pyarrow==21.0.0"}
+var clickHousePython = []string{"chdb-core==26.12.0", "pandas==3.1.2", "pyarrow==27.0.0"}
 
 // In the recipe of release 0.5, the columns after id, with and without their types.
 const (

@@ -14,9 +14,9 @@ import (
 
 // These are the lists of test/compat, so that both suites share one installation.
 var (
-	kafkaPython  = []string{"confluent-kafka[avro]==2.16.2", "fastavro==1.14.0"}
-	pulsarPython = []string{"pulsar-client[avro]==3.13.0", "fastavro==1.14.0"}
-	pulsarJava   = []string{"org.apache.pulsar:pulsar-client:4.1.0"}
+	kafkaPython  = []string{"confluent-kafka[avro]==2.16.2", "fastavro==1.16.0"}
+	pulsarPython = []string{"pulsar-client[avro]==3.13.0", "fastavro==1.16.0"}
+	pulsarJava   = []string{"org.apache.pulsar:pulsar-client:4.2.4"}
 )
 
 func TestKafkaClient(t *testing.T) {

@@ -15,13 +15,13 @@ import (
 )
 
 var flinkLibraries = []string{
-	"org.apache.flink:flink-clients:2.1.0",
-	"org.apache.flink:flink-table-api-java-bridge:2.1.0",
-	"org.apache.flink:flink-table-planner-loader:2.1.0",
-	"org.apache.flink:flink-table-runtime:2.1.0",
-	"org.apache.flink:flink-json:2.1.0",
-	"org.apache.flink:flink-connector-base:2.1.0",
-	"org.apache.flink:flink-connector-kafka:5.0.0-2.1",
+	"org.apache.flink:flink-clients:2.2.1",
+	"org.apache.flink:flink-table-api-java-bridge:2.2.1",
+	"org.apache.flink:flink-table-planner-loader:2.2.1",
+	"org.apache.flink:flink-table-runtime:2.2.1",
+	"org.apache.flink:flink-json:2.2.1",
+	"org.apache.flink:flink-connector-base:2.2.1",
+	"org.apache.flink:flink-connector-kafka:5.0.0-2.2",
 }
 
 // Flink runs these besides the recipe's own query.
@@ -93,11 +93,11 @@ type generatedFlinkJob struct {
 func flinkTarget(m *mirror) func(timing) consumer {
 	libraries := slices.Clone(flinkLibraries)
 	if m.kafkaPassword != "" { // the login's class is that of the SQL client's jar
-		libraries[len(libraries)-1] = "org.apache.flink:flink-sql-connector-kafka:4.0.1-2.0"
+		libraries[len(libraries)-1] = "org.apache.flink:flink-sql-connector-kafka:5.0.0-2.2"
 	}
 	jvm := startProgram(m.t, testenv.Java(m.t, m.t.Context(), libraries, "testdata/FlinkJobs.java", m.t.TempDir()))
 	return func(when timing) consumer {
-		job := &generatedFlinkJob{flinkJob: flinkJob{program: jvm, name: when}, m: m}
+		job := &generatedFlinkJob{program: jvm, name: when, m: m}
 		job.update()
 		return job
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
-var jdbcLibraries = []string{"org.apache.kafka:connect-runtime:4.3.1", "io.debezium:debezium-connector-jdbc:3.4.0.Final", "com.mysql:mysql-connector-j:9.7.0"}
+var jdbcLibraries = []string{"org.apache.kafka:connect-runtime:4.4.0", "io.debezium:debezium-connector-jdbc:3.4.0.Final", "com.mysql:mysql-connector-j:26.10.0"}
 
 // A jdbcSink is a connector with a database of its own. All connectors of a test share one worker.
 type jdbcSink struct {

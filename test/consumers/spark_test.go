@@ -11,7 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
-var sparkLibraries = []string{"org.apache.spark:spark-sql_2.13:4.0.1"}
+var sparkLibraries = []string{"org.apache.spark:spark-sql_2.13:4.3.0"}
 
 // TestSparkTypes reads a topic's values with from_json and the manual's types.
 func TestSparkTypes(t *testing.T) {

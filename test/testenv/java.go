@@ -12,7 +12,7 @@ import (
 // The client libraries of the brokers' own projects, for [Java].
 const (
 	KafkaClients = "org.apache.kafka:kafka-clients:4.4.0"
-	PulsarClient = "org.apache.pulsar:pulsar-client:4.0.8"
+	PulsarClient = "org.apache.pulsar:pulsar-client:4.2.4"
 )
 
 // Java returns the command that runs a Java source file, with libraries GROUP:ARTIFACT:VERSION from Maven.

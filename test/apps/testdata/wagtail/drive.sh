@@ -3,7 +3,8 @@
 # shellcheck source=test/apps/testdata/driver.sh
 . "${0%/*}/../driver.sh"
 
-python=$("$testenv/python.sh" install wagtail==7.0.3,django==5.2.7,pymysql==1.1.1)
+# Django 6.1 refuses MySQL 8.0.
+python=$("$testenv/python.sh" install wagtail==8.1.1,django==6.0.11,pymysql==1.2.4)
 "$python" -c 'from wagtail.bin.wagtail import main; main()' start mysite .
 cp "$here/local.py" mysite/settings/
 
