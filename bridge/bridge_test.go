@@ -431,8 +431,7 @@ func TestStopI3(t *testing.T) {
 		}}
 	})
 	err := r.exit()
-	var stop *encode.StopError
-	if !errors.As(err, &stop) {
+	if _, ok := errors.AsType[*encode.StopError](err); !ok {
 		t.Fatalf("Run returned %v", err)
 	}
 	for _, want := range []string{"destination d", "sink s", "table shop.", "position log.1:", "cannot be said", "fix: "} {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/codec/debezium"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -19,7 +18,7 @@ func TestOutboxTopicLimitSurvivesRestarts(t *testing.T) {
 		h.end()
 		h.want = nil
 		r := start(t, h, saved, broker, 0, func(o *Options) {
-			o.OutboxEncoder = built(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p"}}))
+			o.OutboxEncoder = built(debezium.New(debezium.Options{Prefix: "p"}))
 			o.Rules.Outbox = []transform.OutboxRule{{ID: "id", Key: "id", Payload: "n", RouteBy: "v", Topic: "$1", MaxTopics: 2, OnBadRow: "divert"}}
 		})
 		r.wait(h.ord)

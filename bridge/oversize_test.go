@@ -332,8 +332,7 @@ func TestRefusedCountsNothingI2(t *testing.T) {
 		s := &lateSink{&countSink{faultSink: fs}, 390}
 		r := start(t, h, &meta.Memory{}, fs, 0, func(o *Options) { o.Sink, o.BatchEvents = s, batch })
 		err := r.exit()
-		var large *sink.TooLargeError
-		if !errors.As(err, &large) {
+		if _, ok := errors.AsType[*sink.TooLargeError](err); !ok {
 			t.Fatalf("Run returned %v", err)
 		}
 		s.countSink.mu.Lock()

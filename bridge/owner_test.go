@@ -106,7 +106,7 @@ func (s *leaseLosingSink) Publish(ctx context.Context, msgs []sink.Message) (int
 // each send can notice that the lease has expired.
 func TestNothingIsSentAfterTheLeaseExpires(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		out := &leaseLosingSink{stalledSink: stalledSink{nullSink: nullSink{3}}}
+		out := &leaseLosingSink{nullSink: nullSink{3}}
 		runUntilIdle(t, randomHistory(t, rand.New(rand.NewPCG(1, 2)), 200), func(o *Options) {
 			o.Sink, o.BatchBytes = out, 4<<10
 			o.Owner = func() error {

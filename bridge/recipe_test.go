@@ -189,7 +189,6 @@ func TestStopRightBeforeTheChangeI1(t *testing.T) {
 		}
 		r := start()
 		err := r.exit()
-		var stop *encode.StopError
 		isDDL := false
 		for _, w := range h.want {
 			isDDL = isDDL || w.ordinal == bad && strings.HasPrefix(w.value, "ddl")
@@ -197,7 +196,7 @@ func TestStopRightBeforeTheChangeI1(t *testing.T) {
 		if isDDL { // which the codec always writes
 			continue
 		}
-		if !errors.As(err, &stop) {
+		if _, ok := errors.AsType[*encode.StopError](err); !ok {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
 		if err := r.stop(); err != nil {

@@ -12,7 +12,6 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/codec/debezium"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -61,7 +60,7 @@ func TestReplayWithNewColumnRules(t *testing.T) {
 	} {
 		options := func(rules transform.Rules) Options {
 			return testOptions(func(o *Options) {
-				o.Codec, o.Sink = built(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p"}})), nullSink{1000}
+				o.Codec, o.Sink = built(debezium.New(debezium.Options{Prefix: "p"})), nullSink{1000}
 				o.Rules, o.Tombstones, o.Oversize, o.MaxMessageBytes = rules, true, encode.SplitOversize, 3000
 			})
 		}

@@ -124,7 +124,7 @@ func TestSinkStateI2(t *testing.T) {
 		mem := new(meta.Memory)
 		broker := newFaultSink(seed, 40)
 		for round := 0; ; round++ {
-			j := &judge{killableStore: killableStore{Memory: mem}, t: t, h: h}
+			j := &judge{Memory: mem, t: t, h: h}
 			s := &countSink{faultSink: broker}
 			save := []time.Duration{0, time.Millisecond, time.Hour}[rng.IntN(3)]
 			r := startStateful(t, h, j, s, save)

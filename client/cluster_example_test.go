@@ -14,9 +14,9 @@ import (
 func ExampleCluster() {
 	ctx := context.Background()
 	c, err := client.NewCluster(client.ClusterOptions{
-		TCPOptions: client.TCPOptions{Destination: "shop", User: "canal", Password: "canal"},
-		ZooKeeper:  []string{"zk1:2181", "zk2:2181", "zk3:2181"}, // or Addresses, of the nodes
-		Retries:    -1,
+		Destination: "shop", User: "canal", Password: "canal",
+		ZooKeeper: []string{"zk1:2181", "zk2:2181", "zk3:2181"}, // or Addresses, of the nodes
+		Retries:   -1,
 	})
 	if err != nil {
 		log.Fatal(err)

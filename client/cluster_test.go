@@ -124,7 +124,7 @@ func TestClusterFollowsItsDestination(t *testing.T) {
 	m, src := &meta.Memory{}, &source{table: codectest.Shop(t), n: 300}
 	a, b := newNode(t, m, src), newNode(t, m, src)
 	c, err := NewCluster(ClusterOptions{
-		TCPOptions: TCPOptions{Destination: "shop"}, Addresses: []string{b.address, a.address}, Retries: -1, RetryInterval: time.Millisecond,
+		Destination: "shop", Addresses: []string{b.address, a.address}, Retries: -1, RetryInterval: time.Millisecond,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -199,7 +199,7 @@ func TestClusterFollowsItsDestination(t *testing.T) {
 
 func TestClusterGivesUp(t *testing.T) {
 	const nobody = "127.0.0.1:1"
-	c, err := NewCluster(ClusterOptions{TCPOptions: TCPOptions{Destination: "shop"}, Addresses: []string{nobody}, RetryInterval: time.Millisecond})
+	c, err := NewCluster(ClusterOptions{Destination: "shop", Addresses: []string{nobody}, RetryInterval: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -73,7 +73,7 @@ func TestOneProcessHoldsTheClientID(t *testing.T) {
 	open := func() *Cluster {
 		t.Helper()
 		c, err := NewCluster(ClusterOptions{
-			TCPOptions: TCPOptions{Destination: "shop"}, ZooKeeper: servers, Root: root, SessionTimeout: 10 * time.Second, Retries: -1, RetryInterval: 10 * time.Millisecond,
+			Destination: "shop", ZooKeeper: servers, Root: root, SessionTimeout: 10 * time.Second, Retries: -1, RetryInterval: 10 * time.Millisecond,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -173,7 +173,7 @@ func TestMissedWatch(t *testing.T) {
 	t.Parallel()
 	servers := testenv.ZooKeeper(t).Servers
 	o := ClusterOptions{
-		TCPOptions: TCPOptions{Destination: "shop", ClientID: DefaultClientID}, ZooKeeper: servers,
+		Destination: "shop", ClientID: DefaultClientID, ZooKeeper: servers,
 		Root: fmt.Sprintf("/binlogmq-test-watch-%d", time.Now().UnixNano()), SessionTimeout: 10 * time.Second,
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)

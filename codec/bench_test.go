@@ -29,8 +29,8 @@ func BenchmarkFormats(b *testing.B) {
 	}{
 		{"maxwell", must(maxwell.New(maxwell.Options{Maxwell: configtest.Sink("").Maxwell}))},
 		{"flat", must(flat.New(flat.Options{Flat: configtest.Sink("").Flat}))},
-		{"avro", must(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "bench", KeyConverter: "avro"}, Avro: true}))},
-		{"avro_flat", must(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "bench", KeyConverter: "avro", Unwrap: &config.Unwrap{}}, Avro: true}))},
+		{"avro", must(debezium.New(debezium.Options{Prefix: "bench", KeyConverter: "avro", Avro: true}))},
+		{"avro_flat", must(debezium.New(debezium.Options{Prefix: "bench", KeyConverter: "avro", Unwrap: &config.Unwrap{}, Avro: true}))},
 	}
 	inserts := codectest.Bench(b)
 	// Each update changes one byte of the last column.

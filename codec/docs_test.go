@@ -36,9 +36,9 @@ func TestDocs(t *testing.T) {
 	mw, err2 := maxwell.New(defining)
 	mwFull, err3 := maxwell.New(full)
 	mwArray, err4 := maxwell.New(array)
-	dbz, err5 := debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "shopdb"}, Definitions: true})
-	dbzFull, err6 := debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "shopdb", Schemas: new(true)}})
-	unwrapped, err7 := debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "shopdb", Unwrap: &config.Unwrap{Deletes: "rewrite", Fields: []string{"op", "source.ts_ms", "db:shard"}, FieldPrefix: new("__")}}})
+	dbz, err5 := debezium.New(debezium.Options{Prefix: "shopdb", Definitions: true})
+	dbzFull, err6 := debezium.New(debezium.Options{Prefix: "shopdb", Schemas: new(true)})
+	unwrapped, err7 := debezium.New(debezium.Options{Prefix: "shopdb", Unwrap: &config.Unwrap{Deletes: "rewrite", Fields: []string{"op", "source.ts_ms", "db:shard"}, FieldPrefix: new("__")}})
 	flagged, err8 := flat.New(flat.Options{Flat: configtest.Sink("codec: flat, flat: {deletes: flag, metadata: [op, table, ts_ms]}").Flat})
 	for _, err := range []error{err1, err2, err3, err4, err5, err6, err7, err8} {
 		if err != nil {

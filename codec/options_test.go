@@ -51,11 +51,11 @@ func TestSafeguards(t *testing.T) {
 		stamp    = event.Column{Type: event.TypeTimestamp2}
 		clock    = event.Column{Type: event.TypeTime2}
 
-		schemas = debezium.Options{Debezium: config.Debezium{Schemas: new(true)}}
-		avro    = debezium.Options{Debezium: config.Debezium{KeyConverter: "avro"}, Avro: true}
-		stable  = debezium.Options{Debezium: config.Debezium{KeyConverter: "avro"}, Avro: true, StableTypes: true}
-		precise = debezium.Options{Debezium: config.Debezium{KeyConverter: "avro", BigintUnsigned: "precise"}, Avro: true, StableTypes: true}
-		text    = debezium.Options{Debezium: config.Debezium{KeyConverter: "string", Time: "isostring"}}
+		schemas = debezium.Options{Schemas: new(true)}
+		avro    = debezium.Options{KeyConverter: "avro", Avro: true}
+		stable  = debezium.Options{KeyConverter: "avro", Avro: true, StableTypes: true}
+		precise = debezium.Options{KeyConverter: "avro", BigintUnsigned: "precise", Avro: true, StableTypes: true}
+		text    = debezium.Options{KeyConverter: "string", Time: "isostring"}
 	)
 	const decimal, nullField = "\x12\x00\xff\xff\xff\xff\xff\xff\xff\xff", "\x00\x02\x00"
 	for _, test := range []struct {
@@ -107,14 +107,14 @@ func TestValueOptionsAndWarnings(t *testing.T) {
 		document = event.Column{Type: event.TypeBlob, Meta: 4, Charset: "utf8mb4", Logical: event.LogicalJSON}
 		geometry = event.Column{Type: event.TypeGeometry, Meta: 4}
 
-		standard = debeziumWith(debezium.Options{Debezium: config.Debezium{Schemas: new(true)}})
-		connect  = debeziumWith(debezium.Options{Debezium: config.Debezium{Time: "connect"}})
-		iso      = debeziumWith(debezium.Options{Debezium: config.Debezium{Time: "isostring", Booleans: true}})
-		avro     = debeziumWith(debezium.Options{Debezium: config.Debezium{Time: "isostring", Booleans: true}, Avro: true})
-		portable = debeziumWith(debezium.Options{Debezium: config.Debezium{Schemas: new(true), PortableSchemas: true}})
+		standard = debeziumWith(debezium.Options{Schemas: new(true)})
+		connect  = debeziumWith(debezium.Options{Time: "connect"})
+		iso      = debeziumWith(debezium.Options{Time: "isostring", Booleans: true})
+		avro     = debeziumWith(debezium.Options{Time: "isostring", Booleans: true, Avro: true})
+		portable = debeziumWith(debezium.Options{Schemas: new(true), PortableSchemas: true})
 		formats  = config.TimeFormats{Date: "dd.MM.yyyy", Time: "HHmmss,SSSSSS", Datetime: "yyyy-MM-dd HH:mm:ss"}
-		text     = debeziumWith(debezium.Options{Debezium: config.Debezium{Schemas: new(true), TimeFormats: formats}})
-		avroText = debeziumWith(debezium.Options{Debezium: config.Debezium{KeyConverter: "avro", TimeFormats: formats}, Avro: true})
+		text     = debeziumWith(debezium.Options{Schemas: new(true), TimeFormats: formats})
+		avroText = debeziumWith(debezium.Options{KeyConverter: "avro", TimeFormats: formats, Avro: true})
 		rows     = func(log *slog.Logger) (codec.Codec, error) {
 			return flat.New(flat.Options{Flat: configtest.Sink("codec: flat, flat: {booleans: true, json_strings: true}").Flat, Logger: log})
 		}

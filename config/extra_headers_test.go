@@ -33,7 +33,7 @@ func TestInvalidExtraHeaders(t *testing.T) {
 		"{type: a}, outbox: [{table: a.b, fields: [{column: type}]}]":               "outbox[0].fields already sets",
 		"{__table: a}, codec: debezium, debezium: {unwrap: {add.headers: [table]}}": "add.headers already sets",
 	}
-	for _, name := range strings.Fields("seq sub table part stub repair origin_txn sink watermark_seq loading __debezium.newkey") {
+	for name := range strings.FieldsSeq("seq sub table part stub repair origin_txn sink watermark_seq loading __debezium.newkey") {
 		cases["{"+name+": a}, headers: []"] = "one of binlogmq's own headers"
 	}
 	for headers, want := range cases {

@@ -34,13 +34,13 @@ func Load(path string) (*Config, error) {
 // passwords and tokens. It is for tools that connect to only some of the
 // configured services. They call [Config.RequireSecrets] for those.
 func LoadWithoutSecrets(path string) (*Config, error) {
-	return load(path, &decoder{env: os.LookupEnv, report: report{optionalSecrets: true}})
+	return load(path, &decoder{env: os.LookupEnv, optionalSecrets: true})
 }
 
 // LoadForCheck is like [Load], but also returns a configuration whose only problems are
 // [Config.Refusals]. Such a configuration can be checked, but [Config.Resolve] fails, so it cannot run.
 func LoadForCheck(path string) (*Config, error) {
-	return load(path, &decoder{env: os.LookupEnv, report: report{forCheck: true}})
+	return load(path, &decoder{env: os.LookupEnv, forCheck: true})
 }
 
 // Refusals returns the problems that [LoadForCheck] has passed. Each concerns a setting that is
@@ -54,7 +54,7 @@ var processSections = regexp.MustCompile(`(?m)^(?:admin|meta) *:.*(?:\n(?:[ \t#]
 // has become invalid. It leaves out what it cannot read: Listen is empty unless the file sets a
 // valid address. Secrets may be unset, as with [LoadWithoutSecrets].
 func LoadAdmin(path string) (*Config, error) {
-	d := &decoder{env: os.LookupEnv, report: report{optionalSecrets: true}}
+	d := &decoder{env: os.LookupEnv, optionalSecrets: true}
 	data, err := d.readFile(path)
 	if err != nil {
 		return nil, err

@@ -46,7 +46,7 @@ func TestLoneEntriesAreNamed(t *testing.T) {
 
 // Commands such as status run without the password, and must find the same state.
 func TestDefaultNameNeedsNoSecret(t *testing.T) {
-	cfg, err := parse([]byte(fourLines), &decoder{env: env(nil), report: report{optionalSecrets: true}})
+	cfg, err := parse([]byte(fourLines), &decoder{env: env(nil), optionalSecrets: true})
 	if err != nil || cfg.Destinations[0].Name != "shop" {
 		t.Errorf("got %+v, %v", cfg, err)
 	}

@@ -322,7 +322,7 @@ func TestStatementsFollowed(t *testing.T) {
 				t.Fatal(err)
 			}
 			text := strings.ReplaceAll(statementsOfDDL, "# x INT\n", "# x INT\x00")
-			for _, line := range strings.Split(text, "\n") {
+			for line := range strings.SplitSeq(text, "\n") {
 				line, loose := strings.CutPrefix(strings.ReplaceAll(line, "\x00", "\n"), "? ")
 				if line == "" {
 					continue

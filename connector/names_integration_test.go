@@ -306,8 +306,8 @@ func advanceCursor(c *event.Cursor, es []*event.Event) {
 
 // complete drops the events of a transaction that has not ended.
 func complete(es []*event.Event) []*event.Event {
-	for i := len(es) - 1; i >= 0; i-- {
-		if es[i].Kind == event.End {
+	for i, e := range slices.Backward(es) {
+		if e.Kind == event.End {
 			return es[:i+1]
 		}
 	}

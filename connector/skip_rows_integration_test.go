@@ -159,7 +159,7 @@ var firstNumber = regexp.MustCompile(` \d+\*`)
 // tablesOf leaves the names of what numbersOf returns.
 func tablesOf(numbers string) string {
 	var names []string
-	for _, s := range strings.Split(numbers, "; ") {
+	for s := range strings.SplitSeq(numbers, "; ") {
 		name, _, _ := strings.Cut(s, " ")
 		names = append(names, name)
 	}

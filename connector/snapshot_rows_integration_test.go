@@ -79,11 +79,11 @@ func newRowSuite(t *testing.T, s *testenv.Server, change func(*Options)) *rowSui
 	}
 	canal, err := canaljson.New(canaljson.Options{})
 	add("canal-json", canal, err)
-	readable, err := canaljson.New(canaljson.Options{CanalJSON: config.CanalJSON{Binary: "base64", Enum: "label"}})
+	readable, err := canaljson.New(canaljson.Options{Binary: "base64", Enum: "label"})
 	add("canal-json readable", readable, err)
 	pb, err := canalpb.New(canalpb.Options{}, canal)
 	add("canal-protobuf", pb, err)
-	dbz, err := debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "rows"}})
+	dbz, err := debezium.New(debezium.Options{Prefix: "rows"})
 	add("debezium", dbz, err)
 	mx, err := maxwell.New(maxwell.Options{Maxwell: configtest.Sink("").Maxwell})
 	add("maxwell", mx, err)

@@ -88,7 +88,7 @@ func (w *world) writeLarge(arg int) {
 }
 
 func (w *world) alter(arg int) {
-	w.commit(false, simulated.Statement{Op: simulated.Alter, RowID: simulated.RowID{Table: allTables[arg%3]}})
+	w.commit(false, simulated.Statement{Op: simulated.Alter, Table: allTables[arg%3]})
 }
 
 // hang logs a transaction that commits with the next one, unless a failover comes first.

@@ -13,7 +13,7 @@ import (
 func TestShowStopWaitsForTheRecord(t *testing.T) {
 	for delay, advised := range map[time.Duration]bool{statusPatience / 2: true, 2 * statusPatience: false} {
 		bubble.Test(t, func(t *testing.T) {
-			p := &pipeline{failures: newFailures(), scope: scope{soft: t.Context(), hard: t.Context()}}
+			p := &pipeline{failures: newFailures(), soft: t.Context(), hard: t.Context()}
 			stop := errcode.SourceBinlogPurged.New("purged")
 			time.AfterFunc(delay, func() {
 				p.failures.add(failure{state.Failure{Error: "purged"}, errcode.Advice{Command: "COMMAND"}}, stop)

@@ -66,7 +66,7 @@ func FuzzRecord(f *testing.F) {
 }
 
 func TestFingerprintRoundTrip(t *testing.T) {
-	last := event.Stamp{Origin: event.Origin{ServerID: 1, Commit: 5}, Began: 2, Sum: 3, File: "binlog.1", Start: 4}
+	last := event.Stamp{ServerID: 1, Commit: 5, Began: 2, Sum: 3, File: "binlog.1", Start: 4}
 	want := event.Fingerprint{File: "binlog.2", Offset: 126, Created: 7, Last: last, Since: 1, Others: [3]event.Origin{{ServerID: 2, Commit: 4}}}
 	data, err := EncodeRecord(Identity{Destination: "shop", Client: "1"}, &Record{Cursor: event.Cursor{Position: event.Position{Fingerprint: want}}})
 	if err != nil {

@@ -102,9 +102,7 @@ func bench(b *testing.B, rows, subs int, filter string) {
 	}
 	var wg sync.WaitGroup
 	for _, c := range clients {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
+		wg.Go(func() {
 			var out []int64
 			for done := 0; done < b.N; {
 				x, err := c.GetWithoutAck(ctx, Size{Events: 1024, Rows: 4096}, WaitAny)
@@ -128,7 +126,7 @@ func bench(b *testing.B, rows, subs int, filter string) {
 					b.Error(err)
 				}
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	b.StopTimer()

@@ -72,9 +72,7 @@ func crashes(t *testing.T, seed uint64) {
 		}
 		stop := make(chan struct{})
 		var wg, writer sync.WaitGroup
-		writer.Add(1)
-		go func() {
-			defer writer.Done()
+		writer.Go(func() {
 			rng := rand.New(rand.NewPCG(seed, uint64(100+round)))
 			for range 40 {
 				h.write(rng, 5)
@@ -88,16 +86,14 @@ func crashes(t *testing.T, seed uint64) {
 				}
 				time.Sleep(time.Millisecond)
 			}
-		}()
+		})
 		for i, n := range names {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
+			wg.Go(func() {
 				err := subscriber(s.Client(id(n)), follow[i], filters[i], rand.New(rand.NewPCG(seed, uint64(1000*round+i))), stop)
 				if err != nil {
 					t.Errorf("round %d: %s: %v", round, n, err)
 				}
-			}()
+			})
 		}
 		writer.Wait()
 		time.Sleep(time.Duration(rng.IntN(20)) * time.Millisecond)
@@ -186,9 +182,8 @@ func subscriber(c *Client, w *follower, filter string, rng *rand.Rand, stop <-ch
 		}
 		size := []Size{{Events: 1 + rng.IntN(20)}, {Rows: 1 + rng.IntN(20)}, {Bytes: 1 + rng.Int64N(1000)}}[rng.IntN(3)]
 		wait := []Wait{NoWait, WaitAtMost(time.Millisecond), WaitAtMost(5 * time.Millisecond)}[rng.IntN(3)]
-		var de *DestinationError
 		b, err := c.GetWithoutAck(ctx, size, wait)
-		if errors.As(err, &de) {
+		if _, ok := errors.AsType[*DestinationError](err); ok {
 			time.Sleep(time.Millisecond)
 			b, err = &Batch{ID: NoBatch}, nil
 		}

@@ -229,8 +229,8 @@ func (d *destination) waitRoom(ctx context.Context, f *feed, now, deadline time.
 
 // toLastEnd returns the events up to the last transaction end among them; all when there is none.
 func toLastEnd(events []*event.Event) []*event.Event {
-	for i := len(events) - 1; i >= 0; i-- {
-		if events[i].Kind == event.End {
+	for i, e := range slices.Backward(events) {
+		if e.Kind == event.End {
 			return events[:i+1]
 		}
 	}

@@ -351,11 +351,9 @@ func TestAllStuck(t *testing.T) {
 		}
 		var wg sync.WaitGroup
 		for _, c := range []*Client{a, b} {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
+			wg.Go(func() {
 				r.follow(c, r.follower(0))
-			}()
+			})
 		}
 		wg.Wait()
 		if r.h.count(&r.h.reads) != 1 || r.h.count(&r.h.live) != 1 {
@@ -460,11 +458,9 @@ func TestCatchUpLimit(t *testing.T) {
 		}
 		var wg sync.WaitGroup
 		for _, x := range []*Client{c, d} {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
+			wg.Go(func() {
 				r.follow(x, r.follower(0))
-			}()
+			})
 		}
 		synctest.Wait()
 		if c, d := r.sub("c"), r.sub("d"); c.Feed != FeedQueued || d.Feed != FeedQueued {

@@ -68,7 +68,7 @@ func (p recoverServer) run(t *testing.T, input string, flags ...string) (code in
 	for _, table := range p.tables {
 		result.Tables = append(result.Tables, admin.SinkTableState{Destination: "shop", Sink: "out", TableState: table})
 		if table.Choice == "delete" {
-			result.Drift = append(result.Drift, admin.SinkDrift{Destination: "shop", Sink: "out", Drift: admin.Drift{Table: table.Table, NeedsApproval: true}})
+			result.Drift = append(result.Drift, admin.SinkDrift{Destination: "shop", Sink: "out", Table: table.Table, NeedsApproval: true})
 		}
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {

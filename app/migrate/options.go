@@ -24,7 +24,7 @@ var saltInKey = regexp.MustCompile(`(?is)(\.salt\.).*`)
 
 func newOption(key, value string) *option {
 	key = strings.TrimSpace(key)
-	return &option{Finding: Finding{Option: saltInKey.ReplaceAllString(key, "${1}***")}, key: key, value: strings.TrimSpace(value)}
+	return &option{Option: saltInKey.ReplaceAllString(key, "${1}***"), key: key, value: strings.TrimSpace(value)}
 }
 
 // resolve records an outcome, unless the option is already rejected or ignored.

@@ -182,7 +182,7 @@ func pickClients(clients []canalzk.ClientData, only, where string) ([]canalzk.Cl
 		return clients, nil
 	}
 	var out []canalzk.ClientData
-	for _, text := range strings.Split(only, ",") {
+	for text := range strings.SplitSeq(only, ",") {
 		id, err := strconv.ParseInt(strings.TrimSpace(text), 10, 16)
 		if err != nil {
 			return nil, errcode.CLIUsage.Errorf("--clients: %q is not a client ID", text)

@@ -104,7 +104,7 @@ func readExport(r io.Reader) (map[string]*imported, error) {
 	byDestination := map[string]*imported{}
 	of := func(name string) *imported {
 		if byDestination[name] == nil {
-			byDestination[name] = &imported{Export: recovery.Export{Paused: all.Paused[name], Drift: all.Drift[name], CurrentRows: slices.Contains(all.CurrentRows, name)}}
+			byDestination[name] = &imported{Paused: all.Paused[name], Drift: all.Drift[name], CurrentRows: slices.Contains(all.CurrentRows, name)}
 		}
 		return byDestination[name]
 	}

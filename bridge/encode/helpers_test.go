@@ -306,8 +306,8 @@ type limitedSink struct {
 func (s limitedSink) MessageLimit(context.Context, string) (int, error) { return s.limit, nil }
 
 func testOptions(change func(*Options)) Options {
-	o := Options{Sink: fixedSink{partitions: 3}, Codec: &textCodec{}, Names: KafkaNames, Logger: slog.New(slog.DiscardHandler)}
-	o.Settings = NewSettings(configtest.Destination(""), configtest.Sink("ddl_topic: ddl"))
+	o := Options{Sink: fixedSink{partitions: 3}, Codec: &textCodec{}, Names: KafkaNames, Logger: slog.New(slog.DiscardHandler),
+		Settings: NewSettings(configtest.Destination(""), configtest.Sink("ddl_topic: ddl"))}
 	if change != nil {
 		change(&o)
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/codec/debezium"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -31,7 +30,7 @@ func outboxInsert(t *testing.T, route, payload string) *event.Event {
 func outboxMessages(t *testing.T, e *event.Event, rule transform.OutboxRule, change func(*Options)) (got string) {
 	rule.Table, rule.ID, rule.Key, rule.Payload, rule.RouteBy, rule.Topic, rule.MaxTopics = "shop.outbox", "id", "k", "body", "route", "e.$1", 1
 	enc := testEncoder(t, func(o *Options) {
-		o.Rules.Outbox, o.OutboxEncoder, o.Headers = []transform.OutboxRule{rule}, built(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p"}})), []string{}
+		o.Rules.Outbox, o.OutboxEncoder, o.Headers = []transform.OutboxRule{rule}, built(debezium.New(debezium.Options{Prefix: "p"})), []string{}
 		change(o)
 	})
 	_, err := enc.NewPreviewer(true, nil).Preview(t.Context(), e, func(m *sink.Message) {
@@ -103,7 +102,7 @@ func TestOutboxReplayWithNewColumnRules(t *testing.T) {
 
 func TestOutboxStub(t *testing.T) {
 	got := outboxMessages(t, outboxInsert(t, "a", strings.Repeat("v", 2000)), transform.OutboxRule{}, func(o *Options) {
-		o.Codec, o.Oversize, o.MaxMessageBytes = built(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p"}})), StubOversize, 1000
+		o.Codec, o.Oversize, o.MaxMessageBytes = built(debezium.New(debezium.Options{Prefix: "p"})), StubOversize, 1000
 	})
 	if !strings.HasPrefix(got, "e.a [{id 2} {stub ") || !strings.Contains(got, `k {"binlogmq_stub":{"bytes":2000,`) {
 		t.Error(got)

@@ -169,7 +169,7 @@ func TestStubs(t *testing.T) {
 			h.ddl("alter table a " + strings.Repeat("y", 400))
 			h.end()
 			h.chunk(keyed, &testRow{4, big, 0}, &testRow{5, "small", 0})
-			s := limitedSink{fixedSink: fixedSink{partitions: 3}, limit: deadLimit}
+			s := limitedSink{partitions: 3, limit: deadLimit}
 			change := func(o *Options) { oversize(how, limit)(o); o.Tombstones = true; o.Sink = s }
 			enc := testEncoder(t, change)
 			want, err := encodeAll(t, testEncoder(t, func(o *Options) { o.Tombstones = true }), h.events)

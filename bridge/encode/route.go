@@ -55,11 +55,11 @@ func checkKafka(topic string) error {
 // "-partition-N" names a partition.
 func checkPulsar(topic string) error {
 	rest, local := topic, topic
-	if i := strings.Index(rest, "://"); i >= 0 {
-		if d := rest[:i]; d != "persistent" {
-			return fmt.Errorf("topic name %q: domain %q is not \"persistent\"", topic, d)
+	if domain, path, ok := strings.Cut(rest, "://"); ok {
+		if domain != "persistent" {
+			return fmt.Errorf("topic name %q: domain %q is not \"persistent\"", topic, domain)
 		}
-		parts := strings.Split(rest[i+3:], "/")
+		parts := strings.Split(path, "/")
 		if len(parts) != 3 {
 			return fmt.Errorf("topic name %q is not persistent://tenant/namespace/topic", topic)
 		}

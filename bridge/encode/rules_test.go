@@ -13,7 +13,6 @@ import (
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/codec/debezium"
 	"github.com/binlogmq/binlogmq/codec/maxwell"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -102,7 +101,7 @@ func userRules(secret string) transform.Rules {
 func TestColumnRulesCoverEveryMessagePart(t *testing.T) {
 	canal := built(canaljson.New(canaljson.Options{}))
 	for _, format := range []codec.Codec{canal, built(canalpb.New(canalpb.Options{}, canal)),
-		built(maxwell.New(maxwell.Options{Maxwell: config.Maxwell{PrimaryKeys: true}})), built(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p"}}))} {
+		built(maxwell.New(maxwell.Options{PrimaryKeys: true})), built(debezium.New(debezium.Options{Prefix: "p"}))} {
 		for _, policy := range []string{StubOversize, SplitOversize, DeadLetterOversize} {
 			enc := testEncoder(t, func(o *Options) {
 				o.Codec, o.Rules, o.Tombstones, o.Oversize, o.MaxMessageBytes = format, userRules(""), true, policy, 3000

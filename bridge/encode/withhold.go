@@ -55,7 +55,7 @@ func newWithholding(ctx context.Context, o *Options, saved []Selection) (*withho
 	}
 	broker, counts := o.Sink.(sink.Broker)
 	if next := o.Successor; next != nil {
-		s := &selection{Selection: Selection{Tables: next.Tables, Filter: next.Filter}, current: true}
+		s := &selection{Tables: next.Tables, Filter: next.Filter, current: true}
 		s.sameFilters = reflect.DeepEqual(next.Rules.Filters, o.Rules.Filters)
 		if o.Rules.ByName || !s.sameFilters {
 			s.Filters = next.Rules.Filters

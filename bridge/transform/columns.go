@@ -114,7 +114,7 @@ func newColumnRule(spec ColumnRule, e entry) (r *columnRule, err error) {
 	lists := [...][]string{included: r.Include, truncated: slices.Sorted(maps.Keys(r.Truncate)), hashed: r.Hash, masked: r.Mask, excluded: r.Exclude}
 	for a, names := range lists {
 		for _, name := range names {
-			s := selector{treatment: treatment{action: action(a), rule: r}, name: name}
+			s := selector{action: action(a), rule: r, name: name}
 			if s.action == truncated {
 				s.length = max(r.Truncate[name], 0)
 			}

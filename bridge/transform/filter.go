@@ -59,7 +59,7 @@ func newFilterRule(spec FilterRule, e entry) (*filterRule, error) {
 			return nil, r.errorf("skip", "unknown operation %q", name)
 		}
 	}
-	r.skipWhere = &filterRule{FilterRule: FilterRule{Where: r.SkipWhere, IfExists: r.IfExists}, entry: e, field: "skip_where"}
+	r.skipWhere = &filterRule{Where: r.SkipWhere, IfExists: r.IfExists, entry: e, field: "skip_where"}
 	return r, cmp.Or(r.compile(), r.skipWhere.compile(), r.protectTables(r.Table))
 }
 

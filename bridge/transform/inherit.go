@@ -81,7 +81,7 @@ func inheritColumn(all []selector, t *event.Table, column string, own, inherited
 					if named {
 						listedIn[event.Name{Schema: a.Schema, Name: a.Table}] = true
 					} else if !a.Added { // it hides only what it hid in the original
-						omissions = append(omissions, selector{treatment: treatment{action: omitted, rule: r}, via: &a})
+						omissions = append(omissions, selector{action: omitted, rule: r, via: &a})
 					}
 				case named && !(isOwn && s.pattern.MatchString(column)):
 					add(s.treatment, a, s.name)

@@ -68,7 +68,7 @@ func Protections(r Rules, tables []string, publishes func(*event.Table) bool) (a
 	}
 	for i, pattern := range tables {
 		if name, excludes := strings.CutPrefix(strings.TrimSpace(pattern), "!"); excludes && isSpelledOut(name) {
-			x := &Protection{ID: protectionID(pattern), Pattern: name, entry: entry{key: fmt.Sprintf("tables[%d]", i), line: r.Line}, named: tables}
+			x := &Protection{ID: protectionID(pattern), Pattern: name, key: fmt.Sprintf("tables[%d]", i), line: r.Line, named: tables}
 			if err := x.protectTables(name); err != nil {
 				return nil, err
 			}

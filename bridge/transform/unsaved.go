@@ -58,7 +58,7 @@ func (p *Program) Deciding(t *event.Table) (columns []int, err error) {
 }
 
 // unsavedRule stands for the rules under which a chunk was saved.
-var unsavedRule = &columnRule{entry: entry{key: "columns", code: errcode.SinkRuleInvalid}}
+var unsavedRule = &columnRule{key: "columns", code: errcode.SinkRuleInvalid}
 
 // unsavedSelectors remove the columns whose values a chunk lacks. key indexes the message key.
 func unsavedSelectors(t *event.Table, key []int) (all []selector, err error) {
@@ -70,7 +70,7 @@ func unsavedSelectors(t *event.Table, key []int) (all []selector, err error) {
 		if slices.Contains(key, i) {
 			return nil, unsavedColumn("key_columns", c)
 		}
-		all = append(all, selector{treatment: treatment{action: excluded, rule: unsavedRule}, name: c.Name, pattern: exactly(c.Name)})
+		all = append(all, selector{action: excluded, rule: unsavedRule, name: c.Name, pattern: exactly(c.Name)})
 	}
 	return all, nil
 }

@@ -39,7 +39,7 @@ func read(parts ...string) func(value []byte) (codectest.Message, error) {
 }
 
 func TestConformance(t *testing.T) {
-	for _, o := range []Options{{}, {CanalJSON: config.CanalJSON{Binary: "base64", Enum: "label"}}} {
+	for _, o := range []Options{{}, {Binary: "base64", Enum: "label"}} {
 		t.Run(fmt.Sprintf("%s%s", o.Binary, o.Enum), func(t *testing.T) {
 			if o.Enum != "" {
 				testenv.FullOnly(t)
@@ -65,7 +65,7 @@ func TestGolden(t *testing.T) {
 func FuzzRow(f *testing.F) { codectest.Fuzz(f, newCodec(f, Options{}), nil) }
 
 func TestOptions(t *testing.T) {
-	for _, o := range []Options{{CanalJSON: config.CanalJSON{Binary: "hex"}}, {CanalJSON: config.CanalJSON{Enum: "number"}}} {
+	for _, o := range []Options{{Binary: "hex"}, {Enum: "number"}} {
 		if _, err := New(o); err == nil {
 			t.Errorf("%+v: no error", o)
 		}

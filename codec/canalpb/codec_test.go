@@ -13,7 +13,6 @@ import (
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/canaljson"
 	"github.com/binlogmq/binlogmq/codec/codectest"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 	"github.com/binlogmq/binlogmq/test/testenv"
@@ -24,7 +23,7 @@ func TestMain(m *testing.M) { leak.Main(m) }
 
 func newCodec(t testing.TB, o Options) *Codec {
 	t.Helper()
-	keys, err := canaljson.New(canaljson.Options{CanalJSON: config.CanalJSON{Enum: o.Enum}, Location: o.Location})
+	keys, err := canaljson.New(canaljson.Options{Enum: o.Enum, Location: o.Location})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +89,7 @@ func properties(header codectest.Fields) (map[string]string, error) {
 }
 
 func TestConformance(t *testing.T) {
-	for _, o := range []Options{{}, {CanalProtobuf: config.CanalProtobuf{Enum: "label"}}} {
+	for _, o := range []Options{{}, {Enum: "label"}} {
 		t.Run(o.Enum, func(t *testing.T) {
 			if o.Enum != "" {
 				testenv.FullOnly(t)

@@ -105,9 +105,9 @@ func everyType(t *testing.T, nullable bool) (*event.Table, []*event.Row) {
 
 func TestAvroEqualsJSON(t *testing.T) {
 	for i, o := range []Options{
-		{Debezium: config.Debezium{Decimal: "string"}},
-		{Debezium: config.Debezium{Decimal: "double", Binary: "hex", Time: "microseconds"}},
-		{Debezium: config.Debezium{Decimal: "string", Unwrap: &config.Unwrap{Deletes: "rewrite", Fields: everyField, FieldPrefix: new("__")}}},
+		{Decimal: "string"},
+		{Decimal: "double", Binary: "hex", Time: "microseconds"},
+		{Decimal: "string", Unwrap: &config.Unwrap{Deletes: "rewrite", Fields: everyField, FieldPrefix: new("__")}},
 	} {
 		o.Prefix, o.Schemas, o.FieldNames, o.Definitions = "peer", new(true), "avro", true
 		reference := newCodec(t, o)
@@ -135,7 +135,7 @@ func TestAvroEqualsJSON(t *testing.T) {
 }
 
 func TestAvroDecimalsAreExact(t *testing.T) {
-	c, rng := newCodec(t, Options{Debezium: config.Debezium{Prefix: "peer", Unwrap: &config.Unwrap{}}, Avro: true}), rand.New(rand.NewPCG(3, 4))
+	c, rng := newCodec(t, Options{Prefix: "peer", Unwrap: &config.Unwrap{}, Avro: true}), rand.New(rand.NewPCG(3, 4))
 	for range 500 {
 		precision := 1 + rng.IntN(65)
 		scale, digits := rng.IntN(min(precision, 31)), "1"
@@ -162,14 +162,14 @@ func TestAvroKeySchemaIsStable(t *testing.T) {
 		`{"name":"n","type":{"type":"int","connect.type":"int16"}},{"name":"d","type":{"type":"bytes","scale":2,"precision":8,"connect.version":1,` +
 		`"connect.parameters":{"scale":"2","connect.decimal.precision":"8"},"connect.name":"org.apache.kafka.connect.data.Decimal","logicalType":"decimal"}}],` +
 		`"connect.name":"db_1.shop.item.Key"}`
-	schemas, err := newCodec(t, Options{Debezium: config.Debezium{Prefix: "db-1", KeyConverter: "avro"}, Avro: true}).Describe(table, table, []int{0, 1, 2})
+	schemas, err := newCodec(t, Options{Prefix: "db-1", KeyConverter: "avro", Avro: true}).Describe(table, table, []int{0, 1, 2})
 	if err != nil || schemas.Key.Definition != want {
 		t.Errorf("got %s (%v)", schemas.Key.Definition, err)
 	}
 }
 
 func TestAvroStubsAndPartialImages(t *testing.T) {
-	c, table := newCodec(t, Options{Debezium: config.Debezium{Prefix: "peer"}, Avro: true}), codectest.Shop(t)
+	c, table := newCodec(t, Options{Prefix: "peer", Avro: true}), codectest.Shop(t)
 	schemas, _ := c.Describe(table, table, nil)
 	cells := []codectest.Cell{codectest.V(codectest.Le(7, 4)), codectest.Absent, codectest.Null, codectest.V(make([]byte, 9000))}
 	got := string(avroReader(t, schemas.Value)(c.AppendStub(nil, codectest.Row(t, table, cells, cells), nil, 1000)))
@@ -208,7 +208,7 @@ func TestNoAllocationsInAnyLayout(t *testing.T) {
 	row, buf := codectest.Scan(t, codectest.Bench(t)), make([]byte, 0, 1<<16)
 	row.Op, row.Before = event.Update, row.After
 	unwrap := &config.Unwrap{Deletes: "rewrite", Fields: everyField, FieldPrefix: new("__")}
-	for _, o := range []Options{{Debezium: config.Debezium{KeyConverter: "avro"}, Avro: true}, {Debezium: config.Debezium{Unwrap: unwrap}, Avro: true}, {Debezium: config.Debezium{Unwrap: unwrap, KeyConverter: "string"}}} {
+	for _, o := range []Options{{KeyConverter: "avro", Avro: true}, {Unwrap: unwrap, Avro: true}, {Unwrap: unwrap, KeyConverter: "string"}} {
 		o.Prefix = "peer"
 		c := newCodec(t, o)
 		if n := testing.AllocsPerRun(20, func() { c.AppendKey(buf, row, row.Table.Key); c.AppendRow(buf, row) }); n != 0 {

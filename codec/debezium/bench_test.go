@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/codec/codectest"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -12,14 +11,14 @@ import (
 func BenchmarkRow(b *testing.B) {
 	for name, schemas := range map[string]bool{"plain": false, "schemas": true} {
 		b.Run(name, func(b *testing.B) {
-			codectest.Benchmark(b, codectest.Bench(b), newCodec(b, Options{Debezium: config.Debezium{Prefix: "bench", Schemas: new(schemas)}}).AppendRow)
+			codectest.Benchmark(b, codectest.Bench(b), newCodec(b, Options{Prefix: "bench", Schemas: new(schemas)}).AppendRow)
 		})
 	}
 }
 
 // BenchmarkKey scans the same rows and encodes their keys.
 func BenchmarkKey(b *testing.B) {
-	c := newCodec(b, Options{Debezium: config.Debezium{Prefix: "bench"}})
+	c := newCodec(b, Options{Prefix: "bench"})
 	key := []int{0}
 	codectest.Benchmark(b, codectest.Bench(b), func(dst []byte, r *event.Row) ([]byte, error) { return c.AppendKey(dst, r, key) })
 }

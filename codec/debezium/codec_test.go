@@ -30,10 +30,10 @@ func newCodec(t testing.TB, o Options) *Codec {
 }
 
 var (
-	plainOptions  = Options{Debezium: config.Debezium{Prefix: "peer"}}
-	schemaOptions = Options{Debezium: config.Debezium{Prefix: "peer", Schemas: new(true)}}
-	otherOptions  = Options{Debezium: config.Debezium{Prefix: "peer", Decimal: "string", Time: "connect", BigintUnsigned: "precise", Binary: "hex"}}
-	thirdOptions  = Options{Debezium: config.Debezium{Prefix: "peer", Schemas: new(true), Decimal: "double", Time: "microseconds", Binary: "base64-url-safe"}}
+	plainOptions  = Options{Prefix: "peer"}
+	schemaOptions = Options{Prefix: "peer", Schemas: new(true)}
+	otherOptions  = Options{Prefix: "peer", Decimal: "string", Time: "connect", BigintUnsigned: "precise", Binary: "hex"}
+	thirdOptions  = Options{Prefix: "peer", Schemas: new(true), Decimal: "double", Time: "microseconds", Binary: "base64-url-safe"}
 )
 
 type parsedEnvelope struct {
@@ -243,12 +243,12 @@ func TestInvalid(t *testing.T) {
 		{date, Options{}, codectest.Le(0, 3), "0"},
 		{date, Options{}, codectest.Le(2024<<9|2<<5|31, 3), "0"},
 		{date, Options{}, codectest.Le(2023<<9|2<<5|29, 3), "0"},
-		{date, Options{Debezium: config.Debezium{Time: "connect"}}, codectest.Le(2024<<9|2<<5, 3), "0"},
+		{date, Options{Time: "connect"}, codectest.Le(2024<<9|2<<5, 3), "0"},
 		{datetime, Options{}, packed(0, 0, 0), "0"},
 		{datetime, Options{}, packed(2024, 4, 31), "0"},
 		{timestamp, Options{}, codectest.Be(0, 4), `"1970-01-01T00:00:00Z"`},
-		{clock, Options{Debezium: config.Debezium{Time: "connect"}}, codectest.Be(0x800000-1, 3), "0"},
-		{clock, Options{Debezium: config.Debezium{Time: "connect"}}, codectest.Be(0x800000+(24<<12|1), 3), "0"},
+		{clock, Options{Time: "connect"}, codectest.Be(0x800000-1, 3), "0"},
+		{clock, Options{Time: "connect"}, codectest.Be(0x800000+(24<<12|1), 3), "0"},
 	} {
 		for _, nullable := range []bool{true, false} {
 			col, o, want := x.col, x.o, x.zero

@@ -4,12 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 )
 
 func TestInvalidDateIsNoDefault(t *testing.T) {
-	c, err := New(Options{Debezium: config.Debezium{Prefix: "p"}})
+	c, err := New(Options{Prefix: "p"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/codectest"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 )
 
@@ -34,7 +33,7 @@ func TestDefinitionsAgainstDebezium(t *testing.T) {
 	}
 	unknown := map[string]int{}
 	for _, schemas := range []bool{false, true} {
-		c := newCodec(t, Options{Debezium: config.Debezium{Prefix: "peer", Schemas: new(schemas)}, Definitions: true})
+		c := newCodec(t, Options{Prefix: "peer", Schemas: new(schemas), Definitions: true})
 		for i, e := range codectest.Statements(t, "edge", statements...) {
 			out, err := c.AppendDDL(nil, e)
 			if err != nil {
@@ -96,7 +95,7 @@ func alike(t *testing.T, statement, path string, got, want json.RawMessage, unkn
 // TestDefinitions: each table's definition is published, or null if it is unknown, disabled or too large.
 func TestDefinitions(t *testing.T) {
 	events := codectest.Statements(t, "shop", "CREATE TABLE t (a INT)", "ALTER TABLE t ADD b INT, RENAME u", "CREATE TABLE v LIKE u", "RENAME TABLE u TO w, v TO u", "ALTER TABLE w FROBNICATE", "DROP TABLE u, w")
-	c := newCodec(t, Options{Debezium: config.Debezium{Prefix: "peer"}, Definitions: true})
+	c := newCodec(t, Options{Prefix: "peer", Definitions: true})
 	type change struct {
 		Type, ID string
 		Table    *struct{ Columns []struct{ Name string } }

@@ -139,7 +139,7 @@ func TestSchemas(t *testing.T) {
 	}
 	defaults := regexp.MustCompile(`,"default":("[^"]*"|\d+)(,"field":"[^s])`) // but that of snapshot
 	seen := 0
-	for _, line := range bytes.Split(bytes.TrimSpace(file), []byte("\n")) {
+	for line := range bytes.SplitSeq(bytes.TrimSpace(file), []byte("\n")) {
 		var peer struct {
 			Table      string
 			Key, Value json.RawMessage

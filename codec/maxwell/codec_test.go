@@ -9,7 +9,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/codectest"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/test/testenv/configtest"
 	"github.com/binlogmq/binlogmq/test/testenv/leak"
@@ -87,7 +86,7 @@ func TestGolden(t *testing.T) {
 func FuzzRow(f *testing.F) { codectest.Fuzz(f, newCodec(f, defaults()), nil) }
 
 func TestOptions(t *testing.T) {
-	if _, err := New(Options{Maxwell: config.Maxwell{KeyFormat: "map"}}); err == nil {
+	if _, err := New(Options{KeyFormat: "map"}); err == nil {
 		t.Error("no error")
 	}
 	tab := codectest.Shop(t)
@@ -99,8 +98,8 @@ func TestOptions(t *testing.T) {
 	}{
 		{defaults(), false, `"xid":23,"xoffset":2,"data":{"id":7,"name":null,"qty":null}}`},
 		{defaults(), true, `"xid":23,"commit":true,"data":{"id":7,"name":null,"qty":null}}`},
-		{Options{Maxwell: config.Maxwell{Nulls: new(true), CommitInfo: new(true)}}, false, `"xid":23,"data":{"id":7,"name":null,"qty":null}}`},
-		{Options{Maxwell: config.Maxwell{Xoffset: new(true)}}, true, `"data":{"id":7}}`},
+		{Options{Nulls: new(true), CommitInfo: new(true)}, false, `"xid":23,"data":{"id":7,"name":null,"qty":null}}`},
+		{Options{Xoffset: new(true)}, true, `"data":{"id":7}}`},
 	} {
 		r.Last = x.last
 		out, err := newCodec(t, x.o).AppendRow(nil, r)

@@ -19,7 +19,7 @@ type tableReference struct {
 // statement does not qualify its targets, all its tables count. It returns
 // false if the text does not determine them, as for CALL.
 func written(text []byte, mode uint64) (tables []tableName, ok bool) {
-	l := names{lexer: lexer{b: text, mode: mode}}
+	l := names{b: text, mode: mode}
 	if l.next(); l.word() == "WITH" {
 		l.skipTo("UPDATE", "DELETE", "SELECT")
 	}
@@ -273,7 +273,7 @@ func resolveTargets(targets []string, refs []tableReference) (tables []tableName
 // referenced returns the tables in all FROM clauses of a statement, and in the
 // table list of an UPDATE or DELETE.
 func referenced(text []byte, mode uint64) (tables []tableName) {
-	l := names{lexer: lexer{b: text, mode: mode}}
+	l := names{b: text, mode: mode}
 	previous := ""
 	for l.next(); l.tok != nil; {
 		w := l.word()
@@ -296,7 +296,7 @@ func referenced(text []byte, mode uint64) (tables []tableName) {
 // changesRows reports whether a statement can delete and update existing rows, which is
 // when foreign keys act.
 func changesRows(text []byte, mode uint64) (deletes, updates bool) {
-	l := names{lexer: lexer{b: text, mode: mode}}
+	l := names{b: text, mode: mode}
 	for l.next(); l.tok != nil; {
 		w := l.word()
 		l.next()
@@ -309,7 +309,7 @@ func changesRows(text []byte, mode uint64) (deletes, updates bool) {
 // mayCallStoredFunction reports whether a parenthesis follows a name that is
 // not a known keyword or built-in function, nor the target of an INSERT.
 func mayCallStoredFunction(text []byte, mode uint64) bool {
-	l := names{lexer: lexer{b: text, mode: mode}}
+	l := names{b: text, mode: mode}
 	if l.next(); l.word() == "INSERT" || l.word() == "REPLACE" || l.word() == "CREATE" {
 		l.pass("LOW_PRIORITY", "DELAYED", "HIGH_PRIORITY", "IGNORE", "INTO", "TABLE", "IF", "NOT", "EXISTS")
 		l.name()

@@ -354,7 +354,7 @@ func FuzzParsers(f *testing.F) {
 			var r payloadReader
 			defer r.close()
 			if r.reset(&p) == nil {
-				for n := 0; n < 1000; n++ {
+				for range 1000 {
 					if _, err := r.next(sizeLimit{}); err != nil {
 						break
 					}

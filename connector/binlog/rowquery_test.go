@@ -141,7 +141,7 @@ func FuzzRowQuery(f *testing.F) {
 		read := func(kept int) ([]byte, bool) {
 			m := NewMachine(Options{RowQueryLength: kept})
 			m.collation = uint16(collation)
-			m.readRowQuery(&Raw{Header: Header{Type: TypeRowsQuery}, Data: append(make([]byte, HeaderSize), body...)})
+			m.readRowQuery(&Raw{Type: TypeRowsQuery, Data: append(make([]byte, HeaderSize), body...)})
 			return rowquery.Cut(m.out.query.statement.Query, length)
 		}
 		got, cut := read(length)

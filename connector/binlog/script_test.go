@@ -79,8 +79,7 @@ func (s *script) raw(e []byte) {
 	}
 	if err != nil {
 		fmt.Fprintf(&s.out, "error: %v\n", err)
-		var stop *StopError
-		if !errors.As(err, &stop) {
+		if _, ok := errors.AsType[*StopError](err); !ok {
 			fmt.Fprintf(&s.out, "       (no stop: malformed=%v)\n", errors.Is(err, ErrMalformed))
 		}
 		s.done = true

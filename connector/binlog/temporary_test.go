@@ -37,7 +37,7 @@ func TestPassedCreationsI6(t *testing.T) {
 				if skipped {
 					step = m.querySkipped
 				}
-				if err := step(&Raw{Header: Header{Type: TypeQuery, Flags: FlagThread}, Data: append(make([]byte, 19), body...)}, 4, 5); err != nil {
+				if err := step(&Raw{Type: TypeQuery, Flags: FlagThread, Data: append(make([]byte, 19), body...)}, 4, 5); err != nil {
 					t.Fatal(err)
 				}
 				if f.reports != want {
@@ -64,7 +64,7 @@ func TestOnlyTheCreatingSessionSeesATemporaryTable(t *testing.T) {
 			m := NewMachine(Options{Tables: history, Server: ddl.Server{MariaDB: true}})
 			apply := func(sql string, flags uint16, server, thread uint32) *event.Statement {
 				history.reports = 0
-				about, err := m.statements.applyDDL(&Raw{Header: Header{Flags: flags, ServerID: server}}, &Query{ThreadID: thread, Statement: []byte(sql), Schema: []byte("d")}, 4, 5)
+				about, err := m.statements.applyDDL(&Raw{Flags: flags, ServerID: server}, &Query{ThreadID: thread, Statement: []byte(sql), Schema: []byte("d")}, 4, 5)
 				if err != nil {
 					t.Fatal(err)
 				}

@@ -156,7 +156,7 @@ func (p *parser) setStatement() bool {
 // isOtherObject reports whether the statement's object is not a table.
 func (a *applier) isOtherObject() bool {
 	p := &a.p
-	for i := 0; i < 32; i++ {
+	for i := range 32 {
 		t := p.at(i)
 		switch {
 		case t.kind == word && slices.ContainsFunc(others, t.is):

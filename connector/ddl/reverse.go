@@ -40,7 +40,7 @@ func reverse(st *Statement, srv Server, n Name, partial bool) (after Name, undo 
 	if st.Temporary && list != nil {
 		return n, nil // the statement may have altered a temporary table instead
 	}
-	r := &reversal{editor: editor{a: a, table: &Table{Charset: "binary"}}}
+	r := &reversal{a: a, table: &Table{Charset: "binary"}}
 	reversible := a.p.budget.within(func() bool {
 		r.charge(len(list))
 		return !slices.ContainsFunc(list, func(c []token) bool { return !r.read(c) && !(partial && r.readRedefinition(c)) })

@@ -226,7 +226,7 @@ func TestCrashI5I7(t *testing.T) {
 			must(t, w.l.Order(ctx, Request{ID: crashRequest}))
 			w.k.left, w.k.saved = n/2+1, n%2 == 1
 			dead := false
-			for i := 0; i < 250; i++ {
+			for range 250 {
 				err := w.act()
 				if err == nil {
 					continue

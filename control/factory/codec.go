@@ -67,11 +67,11 @@ func TimeFormats(s *config.Sink) timeformat.Set {
 // newCanalEncoder returns the encoder for Canal clients and the canal-protobuf
 // codec.
 func newCanalEncoder(enum string, zone *time.Location, keyOffsets bool) (*canalpb.Codec, error) {
-	keys, err := canaljson.New(canaljson.Options{CanalJSON: config.CanalJSON{Enum: enum}, Location: zone, KeyOffsets: keyOffsets})
+	keys, err := canaljson.New(canaljson.Options{Enum: enum, Location: zone, KeyOffsets: keyOffsets})
 	if err != nil {
 		return nil, err
 	}
-	return canalpb.New(canalpb.Options{CanalProtobuf: config.CanalProtobuf{Enum: enum}, Location: zone}, keys)
+	return canalpb.New(canalpb.Options{Enum: enum, Location: zone}, keys)
 }
 
 // DeletesKeys reports whether a delete ends with a null value, which compaction honors.

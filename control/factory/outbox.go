@@ -34,5 +34,5 @@ func outboxEncoder(c codec.Codec) (codec.ColumnEncoder, error) {
 	if encoder, ok := c.(codec.ColumnEncoder); ok {
 		return encoder, nil
 	}
-	return debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "outbox", Decimal: "string"}})
+	return debezium.New(debezium.Options{Prefix: "outbox", Decimal: "string"})
 }

@@ -31,7 +31,7 @@ func AddedTables(saved *state.Saved, settings *Settings, facts *Facts, sinks []s
 			continue
 		}
 		if facts.Tables == nil {
-			return nil, &Ask{Question: Question{Kind: Tables}}
+			return nil, &Ask{Kind: Tables}
 		}
 		added := p.addedTo(s, sink)
 		if same := slices.IndexFunc(all, func(a Addition) bool { return slices.Equal(a.Tables, added) }); same >= 0 {

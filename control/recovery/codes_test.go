@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -22,7 +21,7 @@ func TestUnknownCodeWaitsForAnOperator(t *testing.T) {
 func answers(code errcode.Code) string {
 	var choices []Choice
 	for _, name := range []string{Retry, Reconciled, Reset, ReloadSchema, Continue, Skip, Snapshot, Discard} {
-		choices = append(choices, Choice{Choice: admin.Choice{Name: name}})
+		choices = append(choices, Choice{Name: name})
 	}
 	recommended := Recommend(state.Failure{Code: code}, choices)
 	kindNames := strings.Fields("content external conflict epoch purge otherBinlog noCursor schemaHistory snapshotState otherState")

@@ -15,7 +15,7 @@ func TestImportIgnoresAbandonedCursors(t *testing.T) {
 	for client, server := range map[string]string{"sink-a": "B", "sink-removed": "B", "1": "B", "2": "A"} {
 		f.save(client, event.Cursor{Position: at(t, server, ""), Ordinal: 7})
 	}
-	added := []recovery.ImportedPosition{{Located: recovery.Located{ID: meta.Identity{Destination: "shop", Client: "3"}, At: at(t, "B", "")}}}
+	added := []recovery.ImportedPosition{{ID: meta.Identity{Destination: "shop", Client: "3"}, At: at(t, "B", "")}}
 	begin := func() (*recovery.PositionImport, error) {
 		return recovery.Edit(f.load(), f.executor().Settings(), new(recovery.Facts)).ImportPositions(added)
 	}

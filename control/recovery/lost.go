@@ -94,7 +94,7 @@ func (p *planner) loseAll(lost []*subscription, why error) Step {
 		return !s.Attached && !p.onOtherServer(s) && !PositionLost(p.facts.Positions[s.ID.Client])
 	}
 	if p.facts.Positions == nil && slices.ContainsFunc(subs, mayStay) {
-		return Ask{Question: Question{Kind: Positions}}
+		return Ask{Kind: Positions}
 	}
 	// A reader can find a loss that the check of a position misses. Its cursor must move then.
 	confirmed := slices.ContainsFunc(lost, func(s *subscription) bool { return slices.Contains(subs, s) && !mayStay(s) })
@@ -115,7 +115,7 @@ func (p *planner) readerLost() Step {
 	case p.facts.Earliest == nil:
 		return p.askEarliest()
 	case p.facts.Positions == nil:
-		return Ask{Question: Question{Kind: Positions}}
+		return Ask{Kind: Positions}
 	}
 	skipping := p.all(func(s *subscription) bool { return p.wanted(s) && SkipsErrant(p.settings.Destination, p.loss(s)) })
 	if len(skipping) > 0 {
@@ -151,7 +151,7 @@ func (p *planner) answerLoss(subs []*subscription, why error, numberingLost bool
 		return step
 	}
 	if len(p.Skips) > 0 && p.facts.Positions == nil && !errors.Is(why, event.ErrPurged) { // for firstAfterReset
-		return Ask{Question: Question{Kind: Positions}}
+		return Ask{Kind: Positions}
 	}
 	choice := p.settings.OnLostPosition
 	alone := !p.facts.Reading && len(p.facts.InUse) == 0

@@ -170,7 +170,7 @@ func (p *planner) begin(members []*subscription) Step {
 			common = common.Intersect(p.forgiven(s).Record.Cursor.Position.GTIDs)
 			published = published.Union(p.required(s))
 		}
-		step, err := p.answer(Ask{Question: Question{Kind: Holds}, GTIDs: published, Cursors: cursors})
+		step, err := p.answer(Ask{Kind: Holds, GTIDs: published, Cursors: cursors})
 		if err != nil {
 			return p.loseAll(members, err)
 		}

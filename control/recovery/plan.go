@@ -54,14 +54,14 @@ func (p *planner) answer(ask Ask) (Step, error) {
 
 func (p *planner) askEnd() Step {
 	if p.facts.End == nil {
-		return Ask{Question: Question{Kind: End}}
+		return Ask{Kind: End}
 	}
 	return nil
 }
 
 func (p *planner) askEarliest() Step {
 	if p.facts.Earliest == nil {
-		return Ask{Question: Question{Kind: Earliest}}
+		return Ask{Kind: Earliest}
 	}
 	return nil
 }
@@ -81,7 +81,7 @@ func (p *planner) checkLostState() Step {
 	if !p.NeverRan() {
 		return nil
 	}
-	step, err := p.answer(Ask{Question: Question{Kind: LostState}})
+	step, err := p.answer(Ask{Kind: LostState})
 	if err != nil {
 		return Stop{err}
 	}
@@ -157,7 +157,7 @@ func (p *planner) firstRecord() (*meta.Record, Step) {
 	case oldest != nil:
 		return oldest, nil
 	case p.facts.Start == nil:
-		return nil, Ask{Question: Question{Kind: Start}}
+		return nil, Ask{Kind: Start}
 	}
 	return &meta.Record{Cursor: *p.facts.Start, Numbering: meta.Numbering{ID: p.Numbering, Capture: p.settings.Capture, Detached: !p.NeverRan()}}, nil
 }

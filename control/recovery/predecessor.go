@@ -116,7 +116,7 @@ func (p *planner) checkPredecessor() Step {
 	if !p.NeverRan() {
 		return nil
 	}
-	step, err := p.answer(Ask{Question: Question{Kind: Preceded}})
+	step, err := p.answer(Ask{Kind: Preceded})
 	if err != nil {
 		return Stop{err}
 	}
@@ -135,7 +135,7 @@ func (c *chooser) takeOver() {
 		return
 	}
 	w := &choice.Write
-	w.Import = &Import{Export: Export{Drift: found.Drift, CurrentRows: found.CurrentRows}, Documents: found.Documents, Oldest: math.MaxInt64}
+	w.Import = &Import{Drift: found.Drift, CurrentRows: found.CurrentRows, Documents: found.Documents, Oldest: math.MaxInt64}
 	w.FirstStart = true
 	for _, heir := range found.Heirs {
 		s := *heir.From

@@ -15,7 +15,7 @@ func TestChoicesPromiseOnlyPossibleRepairs(t *testing.T) {
 		{Name: "keyless", Key: "none"},
 	}
 	outputs := map[string]SinkSettings{"auto": {Exact: true}, "manual": {Exact: true}, "keyless": {Exact: true}}
-	c := &chooser{Editor: Editor{p: &planner{settings: &Settings{Destination: &config.Destination{Sinks: sinks}, Outputs: outputs}}}}
+	c := &chooser{p: &planner{settings: &Settings{Destination: &config.Destination{Sinks: sinks}, Outputs: outputs}}}
 	var subs []*subscription
 	for _, s := range sinks {
 		sub := new(subscription)

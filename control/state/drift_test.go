@@ -31,7 +31,7 @@ func loadDrift(t *testing.T, store meta.Documents) *DriftLog {
 func proveTenants(t *testing.T, l *DriftLog, tables int) {
 	t.Helper()
 	for i := range tables {
-		l.Apply(drift.Compared{Attempt: drift.Attempt{Table: tenantTable(i), Topic: "sessions", Began: l.Now()}, HasTopic: true})
+		l.Apply(drift.Compared{Table: tenantTable(i), Topic: "sessions", Began: l.Now(), HasTopic: true})
 	}
 	if err := l.SaveAll(t.Context()); err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ func TestGenerationOutdates(t *testing.T) {
 		"reload of a restored file":  {true, Revision{Digest: "old", Loaded: after, Modified: before, Reloaded: true}, false},
 		"standby that missed a step": {true, Revision{Digest: "old", Loaded: before, Reloaded: true}, true},
 	} {
-		store, first := new(meta.Memory), Generation{Revision: Revision{Digest: "old"}}
+		store, first := new(meta.Memory), Generation{Digest: "old"}
 		if err := first.Advance(t.Context(), store, "shop", Revision{Digest: "new", Secrets: "new", Loaded: change, Modified: before.Add(1), Reloaded: c.byReload}); err != nil {
 			t.Fatal(err)
 		}

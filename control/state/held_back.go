@@ -66,7 +66,7 @@ func (r *DriftRecorder) reviewChange(s *event.Statement, c *event.Change) {
 }
 
 func (r *DriftRecorder) reviewCopy(sink int, name connector.TableName, columns []string) {
-	in := drift.HeldBack{SinkTable: drift.SinkTable{Sink: r.settings.Sinks[sink].Name, Schema: name.Schema, Table: name.Table}}
+	in := drift.HeldBack{Sink: r.settings.Sinks[sink].Name, Schema: name.Schema, Table: name.Table}
 	known, gone := r.History.Latest(factory.Folded(name))
 	hold := r.selections[sink].Hold(name, columns)
 	if hold != nil && !gone && r.selections[sink].Matches(name) {

@@ -32,7 +32,7 @@ func openCascading(t *testing.T, store meta.Backend) *cascading {
 	}
 	d.ConfigureParentKeys(cfg)
 	if len(d.Drifts.Records("k")) == 0 {
-		d.Drifts.Apply(drift.Compared{Attempt: drift.Attempt{Table: drift.SinkTable{Sink: "k", Schema: "db", Table: "child"}, Began: d.Drifts.Now()}})
+		d.Drifts.Apply(drift.Compared{Table: drift.SinkTable{Sink: "k", Schema: "db", Table: "child"}, Began: d.Drifts.Now()})
 	}
 	key := &foreignkey.Key{Child: foreignkey.Table{Schema: "db", Table: "child"}, Parent: foreignkey.Table{Schema: "db", Table: "parent"},
 		Columns: []string{"parent"}, ParentColumns: []string{"id"}, OnDelete: foreignkey.Cascade}

@@ -123,9 +123,7 @@ func Run(t *testing.T, keeps bool, open func(t *testing.T) (s meta.Store, closeI
 		var wg sync.WaitGroup
 		var mu sync.Mutex
 		for n, i := range ids {
-			wg.Add(1)
-			go func() {
-				defer wg.Done()
+			wg.Go(func() {
 				rng := rand.New(rand.NewPCG(3, uint64(n)))
 				for range 5 {
 					r := randomRecord(rng)
@@ -140,7 +138,7 @@ func Run(t *testing.T, keeps bool, open func(t *testing.T) (s meta.Store, closeI
 					want[i] = r
 					mu.Unlock()
 				}
-			}()
+			})
 		}
 		wg.Wait()
 		check(t, s, want)

@@ -14,7 +14,6 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"github.com/binlogmq/binlogmq/config"
 	canalwire "github.com/binlogmq/binlogmq/internal/lib/canal/wire"
 )
 
@@ -154,7 +153,7 @@ func TestForeignHabits(t *testing.T) {
 		{name: "Java", user: "canal", password: scrambled("secret"), login: []field{{3, 60000}, {4, 3600000}}, get: []field{{4, -1}, {5, 2}, {6, 0}}, rollbackFirst: true},
 	} {
 		t.Run(h.name, func(t *testing.T) {
-			o := Options{Canal: config.Canal{User: h.user, AllowClearText: true}}
+			o := Options{User: h.user, AllowClearText: true}
 			if h.user != "" {
 				o.Password = "secret"
 			}

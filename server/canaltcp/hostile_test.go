@@ -22,7 +22,7 @@ import (
 
 // TestHostile: whatever some clients send, or do not, another one is served (I9).
 func TestHostile(t *testing.T) {
-	r := newRig(t, Options{Canal: config.Canal{MaxConnections: 60}})
+	r := newRig(t, Options{MaxConnections: 60})
 	good := r.connect(1001, "")
 	login := canalwire.AppendPacket(nil, canalwire.Authentication, false, nil)
 	after := func(p []byte) []byte { return append(bytes.Clone(login), p...) }
@@ -136,7 +136,7 @@ func TestFlood(t *testing.T) {
 
 // TestSlowReader: a client that does not read its response is disconnected, which frees its memory.
 func TestSlowReader(t *testing.T) {
-	r := newRig(t, Options{Canal: config.Canal{Memory: 1 << 20}, patience: 500 * time.Millisecond})
+	r := newRig(t, Options{Memory: 1 << 20, patience: 500 * time.Millisecond})
 	p := r.servePipes()
 	r.h.write(1000)
 	good := r.connect(1001, "")
@@ -190,7 +190,7 @@ func TestTimeouts(t *testing.T) {
 // timesOut reports whether the connection stayed open long enough. It must close afterwards.
 func timesOut(t *testing.T, clients bool, timeout time.Duration) bool {
 	t.Helper()
-	o, ms := Options{Canal: config.Canal{IdleTimeout: config.Duration(timeout)}}, int(timeout.Milliseconds())
+	o, ms := Options{IdleTimeout: config.Duration(timeout)}, int(timeout.Milliseconds())
 	var login []field
 	if clients {
 		o, login = Options{}, []field{{3, ms}, {4, ms / 2}}

@@ -5,11 +5,10 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/client"
-	"github.com/binlogmq/binlogmq/config"
 )
 
 func TestReconnectRepeatsNoAcknowledgedEntry(t *testing.T) {
-	r := newRig(t, Options{Canal: config.Canal{Batch: "events"}})
+	r := newRig(t, Options{Batch: "events"})
 	r.h.write(5)
 	c := r.connect(1001, "")
 	var ids []string

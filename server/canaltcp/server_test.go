@@ -318,7 +318,7 @@ func TestFilters(t *testing.T) {
 
 // TestRollback: what was not acknowledged comes again, after a rollback and after a lost connection (I1, I2).
 func TestRollback(t *testing.T) {
-	r := newRig(t, Options{Canal: config.Canal{Batch: "events"}})
+	r := newRig(t, Options{Batch: "events"})
 	r.h.write(10)
 	c := r.connect(1001, "")
 	get := func(n int) *client.Message {
@@ -525,15 +525,15 @@ func TestLogin(t *testing.T) {
 	}{
 		{"nobody asks", Options{}, "", "", false, true},
 		{"nobody asks, and somebody answers", Options{}, "canal", "x", false, true},
-		{"right", Options{Canal: config.Canal{User: "canal", Password: "secret"}}, "canal", "secret", false, true},
-		{"hashed in the configuration", Options{Canal: config.Canal{User: "canal", Password: config.Secret(canalwire.HashPassword("secret"))}}, "canal", "secret", false, true},
-		{"wrong password", Options{Canal: config.Canal{User: "canal", Password: "secret"}}, "canal", "Secret", false, false},
-		{"wrong user", Options{Canal: config.Canal{User: "canal", Password: "secret"}}, "root", "secret", false, false},
-		{"nothing", Options{Canal: config.Canal{User: "canal", Password: "secret"}}, "", "", false, false},
-		{"clear text, off", Options{Canal: config.Canal{User: "canal", Password: "secret"}}, "canal", "secret", true, false},
-		{"clear text, on", Options{Canal: config.Canal{User: "canal", Password: "secret", AllowClearText: true}}, "canal", "secret", true, true},
-		{"clear text, wrong", Options{Canal: config.Canal{User: "canal", Password: "secret", AllowClearText: true}}, "canal", "secret ", true, false},
-		{"scramble where clear text is on", Options{Canal: config.Canal{User: "canal", Password: "secret", AllowClearText: true}}, "canal", "secret", false, true},
+		{"right", Options{User: "canal", Password: "secret"}, "canal", "secret", false, true},
+		{"hashed in the configuration", Options{User: "canal", Password: config.Secret(canalwire.HashPassword("secret"))}, "canal", "secret", false, true},
+		{"wrong password", Options{User: "canal", Password: "secret"}, "canal", "Secret", false, false},
+		{"wrong user", Options{User: "canal", Password: "secret"}, "root", "secret", false, false},
+		{"nothing", Options{User: "canal", Password: "secret"}, "", "", false, false},
+		{"clear text, off", Options{User: "canal", Password: "secret"}, "canal", "secret", true, false},
+		{"clear text, on", Options{User: "canal", Password: "secret", AllowClearText: true}, "canal", "secret", true, true},
+		{"clear text, wrong", Options{User: "canal", Password: "secret", AllowClearText: true}, "canal", "secret ", true, false},
+		{"scramble where clear text is on", Options{User: "canal", Password: "secret", AllowClearText: true}, "canal", "secret", false, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newRig(t, c.o)

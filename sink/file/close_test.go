@@ -6,7 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
@@ -17,7 +16,7 @@ func TestAbortedCloseReleasesTheFile(t *testing.T) {
 		cancel()
 		path := filepath.Join(t.TempDir(), "out")
 		for range 20 {
-			s, err := newSink(Options{File: config.File{Path: path}})
+			s, err := newSink(Options{Path: path})
 			if err != nil {
 				t.Fatal(err)
 			}

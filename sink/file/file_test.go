@@ -19,7 +19,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
@@ -111,7 +110,7 @@ func TestConformanceOfAFile(t *testing.T) {
 		t.Run(fmt.Sprintf("no sync %t", noSync), func(t *testing.T) {
 			sinktest.Run(t, sinktest.Harness{
 				Open: func(t testing.TB, b sinktest.Bounds) sink.Sink {
-					s, err := newSink(Options{File: config.File{Path: path(t), Sync: new(!noSync)}, Env: sink.Env{Window: b.Bytes}, maxMessages: int64(b.Messages)})
+					s, err := newSink(Options{Path: path(t), Sync: new(!noSync), Window: b.Bytes, maxMessages: int64(b.Messages)})
 					if err != nil {
 						t.Fatal(err)
 					}
@@ -200,7 +199,7 @@ func TestConformanceOfAPipe(t *testing.T) {
 	name := topics()
 	sinktest.Run(t, sinktest.Harness{
 		Open: func(t testing.TB, b sinktest.Bounds) sink.Sink {
-			s, err := newSink(Options{File: config.File{Path: p.path}, Env: sink.Env{Window: b.Bytes}, maxMessages: int64(b.Messages)})
+			s, err := newSink(Options{Path: p.path, Window: b.Bytes, maxMessages: int64(b.Messages)})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -337,7 +336,7 @@ func TestHalfALineIsCutOff(t *testing.T) {
 			if err := os.WriteFile(path, []byte(c.before), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			s, err := newSink(Options{File: config.File{Path: path, ValuesOnly: c.values}})
+			s, err := newSink(Options{Path: path, ValuesOnly: c.values})
 			if (err != nil) != c.fails {
 				t.Fatalf("New: %v", err)
 			}
@@ -360,7 +359,7 @@ func TestOpenErrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	held := filepath.Join(dir, "held")
-	s, err := newSink(Options{File: config.File{Path: held}})
+	s, err := newSink(Options{Path: held})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -370,10 +369,10 @@ func TestOpenErrors(t *testing.T) {
 		opt  Options
 		want string
 	}{
-		{"folder", Options{File: config.File{Path: dir}}, errcode.FileOpenFailed.Tag()},
-		{"no such folder", Options{File: config.File{Path: filepath.Join(dir, "no", "f")}}, "no such file"},
-		{"in use", Options{File: config.File{Path: held}}, "in use by another process"},
-		{"pipe without reader", Options{File: config.File{Path: fifo}}, errcode.FileNoReader.Tag()},
+		{"folder", Options{Path: dir}, errcode.FileOpenFailed.Tag()},
+		{"no such folder", Options{Path: filepath.Join(dir, "no", "f")}, "no such file"},
+		{"in use", Options{Path: held}, "in use by another process"},
+		{"pipe without reader", Options{Path: fifo}, errcode.FileNoReader.Tag()},
 	} {
 		if _, err := newSink(c.opt); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", c.name, err, c.want)
@@ -384,7 +383,7 @@ func TestOpenErrors(t *testing.T) {
 // A reader that leaves ends the session with a clear error, and not the process.
 func TestNobodyReads(t *testing.T) {
 	p := newPipe(t)
-	s, err := newSink(Options{File: config.File{Path: p.path}})
+	s, err := newSink(Options{Path: p.path})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -413,7 +412,7 @@ func TestNobodyReads(t *testing.T) {
 
 // writeToStdout is the child of TestStandardOutput.
 func writeToStdout() {
-	s, err := newSink(Options{File: config.File{Path: "-"}})
+	s, err := newSink(Options{Path: "-"})
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
@@ -460,7 +459,7 @@ func TestStandardOutput(t *testing.T) {
 func BenchmarkPublish(b *testing.B) {
 	for _, noSync := range []bool{true, false} {
 		b.Run(fmt.Sprintf("sync=%t", !noSync), func(b *testing.B) {
-			s, err := newSink(Options{File: config.File{Path: filepath.Join(b.TempDir(), "f"), Sync: new(!noSync)}})
+			s, err := newSink(Options{Path: filepath.Join(b.TempDir(), "f"), Sync: new(!noSync)})
 			if err != nil {
 				b.Fatal(err)
 			}

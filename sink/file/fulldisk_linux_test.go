@@ -10,7 +10,6 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
@@ -25,7 +24,7 @@ func TestFullDisk(t *testing.T) {
 	if err := os.WriteFile(ballast, make([]byte, 200<<10), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s, err := newSink(Options{File: config.File{Path: path}})
+	s, err := newSink(Options{Path: path})
 	if err != nil {
 		t.Fatal(err)
 	}

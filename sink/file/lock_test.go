@@ -7,21 +7,19 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-
-	"github.com/binlogmq/binlogmq/config"
 )
 
 func TestProbeLeavesTheFileAlone(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "out")
 	must(t, os.WriteFile(path, []byte(lineStart), 0o600))
-	probe, err := newSink(Options{File: config.File{Path: path}, Probe: true})
+	probe, err := newSink(Options{Path: path, Probe: true})
 	must(t, err)
 	defer probe.Close(within(t))
 	if data, _ := os.ReadFile(path); string(data) != lineStart {
 		t.Errorf("the probe has left %q", data)
 	}
 	openSink(t, path)
-	if _, err := newSink(Options{File: config.File{Path: path}, Probe: true}); !errors.Is(err, ErrInUse) {
+	if _, err := newSink(Options{Path: path, Probe: true}); !errors.Is(err, ErrInUse) {
 		t.Errorf("the probe does not see the writer: %v", err)
 	}
 }
@@ -34,13 +32,13 @@ func TestReopensDuringProbes(t *testing.T) {
 	defer cancel()
 	probes.Go(func() {
 		for ctx.Err() == nil {
-			if probe, err := newSink(Options{File: config.File{Path: path, Sync: new(false)}, Probe: true}); err == nil {
+			if probe, err := newSink(Options{Path: path, Sync: new(false), Probe: true}); err == nil {
 				_ = probe.Close(t.Context())
 			}
 		}
 	})
 	for range 2000 {
-		writer, err := newSink(Options{File: config.File{Path: path, Sync: new(false)}})
+		writer, err := newSink(Options{Path: path, Sync: new(false)})
 		must(t, err)
 		must(t, writer.Close(t.Context()))
 	}

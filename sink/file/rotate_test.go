@@ -6,14 +6,13 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 )
 
 func openSink(t *testing.T, path string) *Sink {
 	t.Helper()
-	s, err := newSink(Options{File: config.File{Path: path}})
+	s, err := newSink(Options{Path: path})
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close(within(t))) })
 	return s
@@ -55,7 +54,7 @@ func TestRotation(t *testing.T) {
 				data, err := os.ReadFile(path)
 				must(t, err)
 				sinktest.CheckExact(t, name, parse(t, data, "t"), []int64{sequence})
-				if _, err := newSink(Options{File: config.File{Path: path}}); !errors.Is(err, ErrInUse) {
+				if _, err := newSink(Options{Path: path}); !errors.Is(err, ErrInUse) {
 					t.Fatalf("the file is not locked: %v", err)
 				}
 				must(t, rotate(path))

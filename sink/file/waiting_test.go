@@ -5,7 +5,6 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
@@ -18,7 +17,7 @@ func TestStatusShowsTheWaitForAPipe(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		reader, writer := io.Pipe()
 		defer writer.Close()
-		s, err := newSink(Options{File: config.File{Path: "-"}, Stdout: writer})
+		s, err := newSink(Options{Path: "-", Stdout: writer})
 		if err != nil {
 			t.Fatal(err)
 		}

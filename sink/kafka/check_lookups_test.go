@@ -25,7 +25,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 		}
 		return new(net.Dialer).DialContext(ctx, network, cl.ListenAddrs()[0])
 	}
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{bootstrap}, Topics: config.KafkaTopics{Create: new(true)}}, Dial: onlyBootstrap})
+	s := newSink(t, Options{Brokers: []string{bootstrap}, Topics: config.KafkaTopics{Create: new(true)}, Dial: onlyBootstrap})
 	ctx := ctxFor(t, patience)
 	for _, topics := range [][]string{nil, {"existing"}, {"new"}} {
 		found := s.Check(ctx, topics...)
@@ -40,7 +40,7 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 }
 
 func TestCheckNamesAMissingCompactionLag(t *testing.T) {
-	c := &checker{s: newSink(t, Options{Kafka: config.Kafka{Brokers: fakeCluster(t).ListenAddrs()}, Env: sink.Env{Mirror: true}})}
+	c := &checker{s: newSink(t, Options{Brokers: fakeCluster(t).ListenAddrs(), Mirror: true})}
 	c.compactionLag("t", map[string]string{configCleanup: "compact"})
 	if found := fmt.Sprint(c.found); !strings.Contains(found, "does not support min.compaction.lag.ms") {
 		t.Error(found)
@@ -50,7 +50,7 @@ func TestCheckNamesAMissingCompactionLag(t *testing.T) {
 func TestCheckWarnsThatTopicsKeepTheirPartitions(t *testing.T) {
 	brokers := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop")).ListenAddrs()
 	for partitions, want := range map[int32]bool{0: false, 1: false, 2: false, 6: true} {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: brokers, Topics: config.KafkaTopics{Create: new(true), Partitions: partitions}}})
+		s := newSink(t, Options{Brokers: brokers, Topics: config.KafkaTopics{Create: new(true), Partitions: partitions}})
 		found := fmt.Sprint(s.Check(ctxFor(t, patience), "shop"))
 		if strings.Contains(found, "keeps its partition count of 2") != want {
 			t.Errorf("partitions: %d: %s", partitions, found)

@@ -82,7 +82,7 @@ func TestTLSAndSASL(t *testing.T) {
 		{Mechanism: "SCRAM-SHA-512", User: "carol", Password: "secret-5"},
 	} {
 		t.Run(c.Mechanism, func(t *testing.T) {
-			s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), SASL: &c}, TLSConfig: conf})
+			s := newSink(t, Options{Brokers: cl.ListenAddrs(), SASL: &c, TLSConfig: conf})
 			ctx := ctxFor(t, patience)
 			if n, err := s.Partitions(ctx, "shop"); n != 2 || err != nil {
 				t.Fatalf("Partitions = %d, %v", n, err)
@@ -110,8 +110,8 @@ func TestTLSAndSASL(t *testing.T) {
 			{Mechanism: "scram-sha-512", User: "nobody", Password: "wrong-word"},
 		} {
 			s := newSink(t, Options{
-				Kafka:     config.Kafka{Brokers: cl.ListenAddrs(), SASL: &c},
-				Env:       sink.Env{Logger: slog.New(slog.NewTextHandler(&log, nil))},
+				Brokers: cl.ListenAddrs(), SASL: &c,
+				Logger:    slog.New(slog.NewTextHandler(&log, nil)),
 				TLSConfig: conf,
 			})
 			found := s.Check(ctxFor(t, patience))
@@ -148,18 +148,18 @@ func TestTLSAndSASL(t *testing.T) {
 		}
 	})
 	t.Run("unknown authority", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs()}, TLSConfig: &tls.Config{}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), TLSConfig: &tls.Config{}})
 		if found := s.Check(ctxFor(t, patience)); !hasError(found) || !strings.Contains(found[0].What, "certificate") {
 			t.Errorf("findings %+v", found)
 		}
 	})
 	t.Run("TLS alone", func(t *testing.T) {
 		open := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"), kfake.TLS(&tls.Config{Certificates: []tls.Certificate{cert}}))
-		roundTripThrough(t, Options{Kafka: config.Kafka{Brokers: open.ListenAddrs()}, TLSConfig: conf}, kgo.DialTLSConfig(conf))
+		roundTripThrough(t, Options{Brokers: open.ListenAddrs(), TLSConfig: conf}, kgo.DialTLSConfig(conf))
 	})
 	t.Run("PLAIN without TLS", func(t *testing.T) {
 		open := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "secret-p"))
-		roundTripThrough(t, Options{Kafka: config.Kafka{Brokers: open.ListenAddrs(), SASL: &config.SASL{Mechanism: "plain", User: "alice", Password: "secret-p"}}}, kgo.SASL(plain.Auth{User: "alice", Pass: "secret-p"}.AsMechanism()))
+		roundTripThrough(t, Options{Brokers: open.ListenAddrs(), SASL: &config.SASL{Mechanism: "plain", User: "alice", Password: "secret-p"}}, kgo.SASL(plain.Auth{User: "alice", Pass: "secret-p"}.AsMechanism()))
 	})
 }
 
@@ -173,7 +173,7 @@ func hasError(found []sink.Finding) bool {
 }
 
 func TestUnusablePasswordIsNotShown(t *testing.T) {
-	_, err := New(complete(Options{Kafka: config.Kafka{SASL: &config.SASL{Mechanism: "scram-sha-256", User: "u", Password: "hidden\x07"}}}))
+	_, err := New(complete(Options{SASL: &config.SASL{Mechanism: "scram-sha-256", User: "u", Password: "hidden\x07"}}))
 	if errcode.Of(err) != errcode.KafkaOptionsInvalid || strings.Contains(err.Error(), "hidden") {
 		t.Errorf("error %v", err)
 	}
@@ -209,7 +209,7 @@ func TestCheck(t *testing.T) {
 		expect(t, found, sink.SeverityError, "bad/name", "KAFKA_TOPIC_NAME")
 	})
 	t.Run("creating", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}})
 		expect(t, s.Check(ctx, "missing"), sink.SeverityWarning, "missing", "replication factor 1")
 		if cl.TopicInfo("missing") != nil {
 			t.Error("check has created the topic")
@@ -218,7 +218,7 @@ func TestCheck(t *testing.T) {
 		expect(t, s.Check(ctx, "missing"), sink.SeverityError, "missing", "Policy")
 	})
 	t.Run("a shared problem is reported once", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}})
 		found := s.Check(ctx, "e", "d", "c", "b", "a")
 		if len(found) != 1 || found[0].Where != "5 topics: a, b, c and 2 more" {
 			t.Errorf("findings %+v", found)
@@ -240,8 +240,8 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s\nwant\n%s", got, want)
 		}
 		k.s = newSink(t, Options{
-			Kafka: config.Kafka{Brokers: []string{"b:9092"}, Delivery: Transactional},
-			Env:   sink.Env{Deployment: "test", Destination: "shop", Sink: "out"},
+			Brokers: []string{"b:9092"}, Delivery: Transactional,
+			Deployment: "test", Destination: "shop", Sink: "out",
 		})
 		for name, want := range map[string]string{
 			"one":               "--topic one --replication-factor 3 --config min.insync.replicas=2",

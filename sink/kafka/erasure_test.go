@@ -4,12 +4,10 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 func weeklyErasure() *topicAdmin {
-	return &topicAdmin{o: &Options{Env: sink.Env{Mirror: true, EraseWithin: 7 * 24 * time.Hour}}}
+	return &topicAdmin{o: &Options{Mirror: true, EraseWithin: 7 * 24 * time.Hour}}
 }
 
 func TestErasureNeverLowersTheMinimumLag(t *testing.T) {

@@ -108,7 +108,7 @@ func TestFaultsLoseNothing(t *testing.T) {
 				if c.early {
 					faults = cl.Fault(c.faults...)
 				}
-				o := Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), RequestsInFlight: inflight, BatchBytes: 2000}, requestBytes: 4000}
+				o := Options{Brokers: cl.ListenAddrs(), RequestsInFlight: inflight, BatchBytes: 2000, requestBytes: 4000}
 				var s *Sink
 				if sequenced {
 					s = newSequenced(t, o, nil, sink.Same)
@@ -164,7 +164,7 @@ func TestFaultsLoseNothing(t *testing.T) {
 // without state takes any sequence (I4).
 func TestFirstBatchAlone(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), RequestsInFlight: 5, BatchBytes: 1024}})
+	s := newSink(t, Options{Brokers: cl.ListenAddrs(), RequestsInFlight: 5, BatchBytes: 1024})
 	ctx := ctxFor(t, patience)
 	if _, err := s.Partitions(ctx, "shop"); err != nil {
 		t.Fatal(err)
@@ -205,7 +205,7 @@ func TestFatalCodesEndTheSession(t *testing.T) {
 		t.Run(e.Message, func(t *testing.T) {
 			t.Parallel()
 			cl := fakeCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(4, "shop"))
-			s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), BatchBytes: 1024}})
+			s := newSink(t, Options{Brokers: cl.ListenAddrs(), BatchBytes: 1024})
 			ctx := ctxFor(t, patience)
 			if _, err := s.Partitions(ctx, "shop"); err != nil {
 				t.Fatal(err)
@@ -291,7 +291,7 @@ func TestTooLargeIsHalved(t *testing.T) {
 				}
 				return false
 			}})
-			s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), RequestsInFlight: 3}})
+			s := newSink(t, Options{Brokers: cl.ListenAddrs(), RequestsInFlight: 3})
 			ctx := ctxFor(t, patience)
 			if _, err := s.Partitions(ctx, "shop"); err != nil {
 				t.Fatal(err)
@@ -366,7 +366,7 @@ func TestTopics(t *testing.T) {
 		}
 	})
 	t.Run("created", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), Partitions: 5, ReplicationFactor: 1, Configs: map[string]string{"retention.ms": "1234567", "max.message.bytes": "4321"}}}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), Partitions: 5, ReplicationFactor: 1, Configs: map[string]string{"retention.ms": "1234567", "max.message.bytes": "4321"}}})
 		n, err := s.Partitions(ctx, "created")
 		if n != 5 || err != nil {
 			t.Fatalf("Partitions = %d, %v", n, err)
@@ -377,13 +377,13 @@ func TestTopics(t *testing.T) {
 		}
 	})
 	t.Run("created by the broker's defaults", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true)}}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true)}})
 		if n, err := s.Partitions(ctx, "defaults"); n != 7 || err != nil {
 			t.Fatalf("Partitions = %d, %v", n, err)
 		}
 	})
 	t.Run("bad names", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true)}}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true)}})
 		for _, name := range []string{"", ".", "..", "a/b", "ü", "a b", strings.Repeat("x", 250)} {
 			if _, err := s.Partitions(ctx, name); err == nil || !strings.Contains(err.Error(), "template") {
 				t.Errorf("%q: %v", name, err)
@@ -391,14 +391,14 @@ func TestTopics(t *testing.T) {
 		}
 	})
 	t.Run("not allowed", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true)}}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true)}})
 		cl.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAuthorizationFailed})
 		if _, err := s.Partitions(ctx, "forbidden"); err == nil || !strings.Contains(err.Error(), "kafka-acls.sh") {
 			t.Errorf("error %v", err)
 		}
 	})
 	t.Run("created by somebody else meanwhile", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), Partitions: 3}}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), Partitions: 3}})
 		h := cl.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: "created", Err: kerr.UnknownTopicOrPartition, Count: 2})
 		defer h.Remove()
 		if n, err := s.Partitions(ctx, "created"); n != 5 || err != nil {
@@ -425,7 +425,7 @@ func TestTopics(t *testing.T) {
 // I5: partition counts are pinned.
 func TestPartitionsChanged(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(3, "shop"))
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs()}, metadataEvery: 20 * time.Millisecond})
+	s := newSink(t, Options{Brokers: cl.ListenAddrs(), metadataEvery: 20 * time.Millisecond})
 	ctx := ctxFor(t, patience)
 	if _, err := s.Partitions(ctx, "shop"); err != nil {
 		t.Fatal(err)
@@ -461,7 +461,7 @@ func TestPartitionsChanged(t *testing.T) {
 func TestBrokerComesLate(t *testing.T) {
 	port := freePort(t)
 	addr := fmt.Sprintf("127.0.0.1:%d", port)
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{addr}}, maxMessages: 100})
+	s := newSink(t, Options{Brokers: []string{addr}, maxMessages: 100})
 	for short := 200 * time.Millisecond; ; short *= 4 { // which a busy machine may need for the first attempt
 		_, err := s.Partitions(ctxFor(t, short), "shop")
 		if errors.Is(err, context.DeadlineExceeded) && strings.Contains(err.Error(), addr) {
@@ -518,7 +518,7 @@ func TestBrokerComesLate(t *testing.T) {
 func TestCloseWhilePartitionsWaits(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	asked := freeze(cl, kmsg.Metadata, func() bool { return true })
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), RequestTimeout: config.Duration(time.Hour)}})
+	s := newSink(t, Options{Brokers: cl.ListenAddrs(), RequestTimeout: config.Duration(time.Hour)})
 	done := make(chan error, 1)
 	go func() {
 		_, err := s.Partitions(context.Background(), "shop")
@@ -542,7 +542,7 @@ func TestCloseWhilePartitionsWaits(t *testing.T) {
 // A frozen broker is left as soon as another one leads.
 func TestFrozenLeader(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(1, "shop"))
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), RequestTimeout: config.Duration(time.Minute)}, slowAfter: 100 * time.Millisecond})
+	s := newSink(t, Options{Brokers: cl.ListenAddrs(), RequestTimeout: config.Duration(time.Minute), slowAfter: 100 * time.Millisecond})
 	ctx := ctxFor(t, patience)
 	if _, err := s.Partitions(ctx, "shop"); err != nil {
 		t.Fatal(err)
@@ -574,7 +574,7 @@ func TestFrozenLeader(t *testing.T) {
 
 func TestUnansweredBatchNamesItsBroker(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), RequestTimeout: config.Duration(time.Minute)}, slowAfter: 100 * time.Millisecond})
+	s := newSink(t, Options{Brokers: cl.ListenAddrs(), RequestTimeout: config.Duration(time.Minute), slowAfter: 100 * time.Millisecond})
 	ctx := ctxFor(t, patience)
 	if _, err := s.Partitions(ctx, "shop"); err != nil {
 		t.Fatal(err)

@@ -262,12 +262,12 @@ func (s *settled) Close(ctx context.Context) error {
 
 func TestConformanceFake(t *testing.T) {
 	for _, o := range []Options{
-		{Kafka: config.Kafka{RequestsInFlight: 1}},
-		{Kafka: config.Kafka{RequestsInFlight: 5}},
-		{Kafka: config.Kafka{RequestsInFlight: 1, Delivery: Sequenced}},
-		{Kafka: config.Kafka{RequestsInFlight: 5, Delivery: Sequenced}},
-		{Kafka: config.Kafka{RequestsInFlight: 1, Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true)}}},
-		{Kafka: config.Kafka{RequestsInFlight: 5, Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true)}}},
+		{RequestsInFlight: 1},
+		{RequestsInFlight: 5},
+		{RequestsInFlight: 1, Delivery: Sequenced},
+		{RequestsInFlight: 5, Delivery: Sequenced},
+		{RequestsInFlight: 1, Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true)}},
+		{RequestsInFlight: 5, Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true)}},
 	} {
 		t.Run(fmt.Sprintf("%s/%d in flight", o.Delivery, o.RequestsInFlight), func(t *testing.T) {
 			if o.Delivery != Sequenced || o.RequestsInFlight > 1 {

@@ -80,7 +80,7 @@ func TestOnlyACompactedTopicMayLackItsEnd(t *testing.T) {
 		return err
 	})
 	writer := newSink(t, at(broker))
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{g.Addr}, RequestTimeout: config.Duration(2 * time.Second)}})
+	s := newSink(t, Options{Brokers: []string{g.Addr}, RequestTimeout: config.Duration(2 * time.Second)})
 	for _, topic := range []string{"shop", "compacted"} {
 		publishAll(t, writer, numbered(nil, topic, 1, 0, 10))
 		if _, err := countRecords(ctxFor(t, patience), s, topic); hasCode(err, wire.CodeRequestTimedOut) != (topic == "shop") {
@@ -115,7 +115,7 @@ func TestCheckValidatesTheMarkerTopic(t *testing.T) {
 
 func TestConnectionsAreReused(t *testing.T) {
 	_, g := hosted(t, 1, gateway.Rules{})
-	s := newSequenced(t, Options{Kafka: config.Kafka{Brokers: []string{g.Addr}, Topics: config.KafkaTopics{Create: new(true), Partitions: 1}}}, nil, sink.Same)
+	s := newSequenced(t, Options{Brokers: []string{g.Addr}, Topics: config.KafkaTopics{Create: new(true), Partitions: 1}}, nil, sink.Same)
 	for i := range 30 {
 		publishAll(t, s, numbered(nil, fmt.Sprint("table", i), 1, i, 1))
 	}
@@ -146,7 +146,7 @@ func TestOverlappingRequestsReuseTheirConnections(t *testing.T) {
 func TestQuotaIsNotAnOutage(t *testing.T) {
 	const timeout, delay = 2 * time.Second, 3500 * time.Millisecond
 	_, g := hosted(t, 1, gateway.Rules{Throttle: delay})
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{g.Addr}, RequestTimeout: config.Duration(timeout)}})
+	s := newSink(t, Options{Brokers: []string{g.Addr}, RequestTimeout: config.Duration(timeout)})
 	publishAll(t, s, numbered(nil, "shop", 1, 0, 1))
 	before := s.Status()
 	publishAll(t, s, numbered(nil, "shop", 1, 1, 1))

@@ -38,9 +38,9 @@ func TestConformance(t *testing.T) {
 		k = testenv.NewKafka(t, 1)
 	}
 	for _, o := range []Options{
-		{Kafka: config.Kafka{Delivery: AtLeastOnce}},
-		{Kafka: config.Kafka{Delivery: Sequenced, RequestsInFlight: 3}},
-		{Kafka: config.Kafka{Delivery: Transactional, RequestsInFlight: 3, Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}}},
+		{Delivery: AtLeastOnce},
+		{Delivery: Sequenced, RequestsInFlight: 3},
+		{Delivery: Transactional, RequestsInFlight: 3, Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}},
 	} {
 		t.Run(o.Delivery, func(t *testing.T) {
 			o := o
@@ -62,7 +62,7 @@ func TestCompressions(t *testing.T) {
 	k := testenv.Kafka(t)
 	for _, codec := range []string{"none", "gzip", "snappy", "lz4", "zstd"} {
 		t.Run(codec, func(t *testing.T) {
-			s := newSink(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Compression: codec, Topics: config.KafkaTopics{Create: new(true), Partitions: 3, ReplicationFactor: 1}}})
+			s := newSink(t, Options{Brokers: k.Bootstrap, Compression: codec, Topics: config.KafkaTopics{Create: new(true), Partitions: 3, ReplicationFactor: 1}})
 			ctx := ctxFor(t, patience)
 			topic := testenv.Name(t)
 			if n, err := s.Partitions(ctx, topic); n != 3 || err != nil {
@@ -86,7 +86,7 @@ func TestLargeMessages(t *testing.T) {
 	k := testenv.Kafka(t)
 	ctx := ctxFor(t, patience)
 	topic := k.Topic(2) // all goes to the first partition
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Compression: "zstd"}})
+	s := newSink(t, Options{Brokers: k.Bootstrap, Compression: "zstd"})
 	if _, err := s.Partitions(ctx, topic); err != nil {
 		t.Fatal(err)
 	}
@@ -205,7 +205,7 @@ func TestThreeBrokers(t *testing.T) {
 	for _, inflight := range []int{1, 5} {
 		t.Run(fmt.Sprintf("%d in flight", inflight), func(t *testing.T) {
 			topic := k.Topic(6)
-			s := newSink(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, RequestsInFlight: inflight, Compression: "lz4"}})
+			s := newSink(t, Options{Brokers: k.Bootstrap, RequestsInFlight: inflight, Compression: "lz4"})
 			ctx := ctxFor(t, 10*time.Minute)
 			if _, err := s.Partitions(ctx, topic); err != nil {
 				t.Fatal(err)
@@ -285,7 +285,7 @@ func TestOneBrokerKilled(t *testing.T) {
 	testenv.FullOnly(t)
 	k := testenv.NewKafka(t, 1)
 	topic := k.Topic(3)
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, RequestsInFlight: 2}})
+	s := newSink(t, Options{Brokers: k.Bootstrap, RequestsInFlight: 2})
 	ctx := ctxFor(t, 10*time.Minute)
 	if _, err := s.Partitions(ctx, topic); err != nil {
 		t.Fatal(err)
@@ -343,8 +343,8 @@ func TestMarkerTwice(t *testing.T) {
 	k := testenv.Kafka(t)
 	name := testenv.Name(t)
 	o := Options{
-		Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}},
-		Env:   sink.Env{Deployment: "test", Destination: name, Sink: "out"},
+		Brokers: k.Bootstrap, Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1},
+		Deployment: "test", Destination: name, Sink: "out",
 	}
 	s := newSink(t, o)
 	ctx := ctxFor(t, patience)
@@ -440,7 +440,7 @@ func TestSecurity(t *testing.T) {
 			topics := []string{writable(), writable(), writable()}
 			t.Run(fmt.Sprintf("TLS %v %s", c.tls != nil, c.mech), func(t *testing.T) {
 				t.Parallel()
-				o := Options{Kafka: config.Kafka{Brokers: []string{c.addr}}, TLSConfig: c.tls}
+				o := Options{Brokers: []string{c.addr}, TLSConfig: c.tls}
 				if c.mech != "" {
 					o.SASL = &config.SASL{Mechanism: c.mech, User: k.User, Password: config.Secret(k.Password)}
 				}
@@ -487,7 +487,7 @@ func TestSecurity(t *testing.T) {
 		}
 	})
 	t.Run("a long read logs in again", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{k.SASL}, SASL: &config.SASL{Mechanism: "plain", User: k.User, Password: config.Secret(k.Password)}}})
+		s := newSink(t, Options{Brokers: []string{k.SASL}, SASL: &config.SASL{Mechanism: "plain", User: k.User, Password: config.Secret(k.Password)}})
 		err := s.logs.conns.With(ctx, k.SASL, func(c *wire.Conn) error {
 			c.Expires = time.Unix(1, 0)
 			err := c.EndOffsets(ctx, wire.LatestOffset, []wire.PartitionID{{Topic: topic, Partition: 0}}, func(int, int64, int16) {})
@@ -501,7 +501,7 @@ func TestSecurity(t *testing.T) {
 		}
 	})
 	t.Run("no right to write", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{k.SASL}, SASL: &config.SASL{Mechanism: "scram-sha-512", User: "eve", Password: "secret-e"}}})
+		s := newSink(t, Options{Brokers: []string{k.SASL}, SASL: &config.SASL{Mechanism: "scram-sha-512", User: "eve", Password: "secret-e"}})
 		found := fmt.Sprintf("%+v", s.Check(ctx, topic, "unseen"))
 		for _, part := range []string{"no WRITE permission", "producer ID", "kafka-acls.sh", "topic unseen"} {
 			if !strings.Contains(found, part) {
@@ -518,7 +518,7 @@ func TestSecurity(t *testing.T) {
 		}
 	})
 	t.Run("wrong password", func(t *testing.T) {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{k.SASLTLS}, SASL: &config.SASL{Mechanism: "scram-sha-512", User: k.User, Password: "wrong-word"}}, TLSConfig: conf})
+		s := newSink(t, Options{Brokers: []string{k.SASLTLS}, SASL: &config.SASL{Mechanism: "scram-sha-512", User: k.User, Password: "wrong-word"}, TLSConfig: conf})
 		found := s.Check(ctx)
 		if !hasError(found) || strings.Contains(fmt.Sprint(found), "wrong-word") || !strings.Contains(found[0].What, "KAFKA_AUTHENTICATION") {
 			t.Errorf("findings %+v", found)
@@ -526,7 +526,7 @@ func TestSecurity(t *testing.T) {
 	})
 	for name, addr := range map[string]string{"no TLS": k.TLS, "no SASL": k.SASL} {
 		t.Run(name, func(t *testing.T) {
-			s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{addr}, RequestTimeout: config.Duration(6 * time.Second)}})
+			s := newSink(t, Options{Brokers: []string{addr}, RequestTimeout: config.Duration(6 * time.Second)})
 			found := s.Check(ctx)
 			if !hasError(found) || !strings.Contains(found[0].What+found[0].Remedy, strings.Fields(name)[1]) {
 				t.Errorf("findings %+v", found)
@@ -538,7 +538,7 @@ func TestSecurity(t *testing.T) {
 func TestRealCheck(t *testing.T) {
 	k := testenv.Kafka(t)
 	topic := k.Topic(2, "retention.ms=60000", "max.message.bytes=20000")
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), Partitions: 2, ReplicationFactor: 5}}})
+	s := newSink(t, Options{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), Partitions: 2, ReplicationFactor: 5}})
 	found := fmt.Sprintf("%+v", s.Check(ctxFor(t, patience), topic, "not_there_yet"))
 	for _, part := range []string{"replication factor is 1", "after 1m0s", "max.message.bytes is 20000", "topic not_there_yet", "eplication factor"} {
 		if !strings.Contains(found, part) {
@@ -546,8 +546,8 @@ func TestRealCheck(t *testing.T) {
 		}
 	}
 	tx := newSink(t, Options{
-		Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true)}},
-		Env:   sink.Env{Deployment: "test", Destination: "shop", Sink: testenv.Name(t)},
+		Brokers: k.Bootstrap, Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true)},
+		Deployment: "test", Destination: "shop", Sink: testenv.Name(t),
 	})
 	all := tx.Check(ctxFor(t, patience), topic)
 	found = fmt.Sprintf("%+v", all)
@@ -569,7 +569,7 @@ func TestRealCheck(t *testing.T) {
 func TestTopicsThatKafkaTakesForOne(t *testing.T) {
 	k := testenv.Kafka(t)
 	ctx := ctxFor(t, patience)
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}}})
+	s := newSink(t, Options{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1}})
 	one := testenv.Name(t) + "_x.t"
 	other := strings.ReplaceAll(one, "_", ".")
 	for _, name := range []string{one, strings.ToUpper(one)} { // Kafka distinguishes these
@@ -620,7 +620,7 @@ func BenchmarkBroker(b *testing.B) {
 	for _, c := range [][2]string{{AtLeastOnce, "none"}, {Sequenced, "none"}, {Transactional, "none"}, {AtLeastOnce, "lz4"}, {Sequenced, "lz4"}, {AtLeastOnce, "snappy"}, {AtLeastOnce, "zstd"}, {AtLeastOnce, "gzip"}} {
 		b.Run(c[0]+"/"+c[1], func(b *testing.B) {
 			const total, parts = 1_000_000, 6
-			s := either(b, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: c[0], Compression: c[1], Topics: config.KafkaTopics{Create: new(true), Partitions: parts, ReplicationFactor: 1, Configs: map[string]string{"retention.bytes": "50000000", "segment.bytes": "50000000"}}}})
+			s := either(b, Options{Brokers: k.Bootstrap, Delivery: c[0], Compression: c[1], Topics: config.KafkaTopics{Create: new(true), Partitions: parts, ReplicationFactor: 1, Configs: map[string]string{"retention.bytes": "50000000", "segment.bytes": "50000000"}}})
 			ctx := ctxFor(b, 5*time.Minute)
 			topic := testenv.Name(b)
 			if _, err := s.Partitions(ctx, topic); err != nil {
@@ -690,7 +690,7 @@ func BenchmarkLatency(b *testing.B) {
 	k := testenv.Kafka(b)
 	for _, delivery := range []string{AtLeastOnce, Sequenced, Transactional} {
 		b.Run(delivery, func(b *testing.B) {
-			latency(b, either(b, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true), Partitions: 6, ReplicationFactor: 1}}}))
+			latency(b, either(b, Options{Brokers: k.Bootstrap, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true), Partitions: 6, ReplicationFactor: 1}}))
 		})
 	}
 }
@@ -752,7 +752,7 @@ func BenchmarkManyLanes(b *testing.B) {
 		runtime.GC()
 		runtime.ReadMemStats(&m0)
 		begin, cpu := time.Now(), cpuSeconds()
-		s := newStateful(b, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: Sequenced}}, state, sink.Same)
+		s := newStateful(b, Options{Brokers: k.Bootstrap, Delivery: Sequenced}, state, sink.Same)
 		if _, err := s.Partitions(ctx, topic); err != nil {
 			b.Fatal(err)
 		}

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv/leak"
@@ -86,7 +85,7 @@ func freePort(t testing.TB) int {
 }
 
 // at returns options that name only the brokers.
-func at(brokers []string) Options { return Options{Kafka: config.Kafka{Brokers: brokers}} }
+func at(brokers []string) Options { return Options{Brokers: brokers} }
 
 func setDefault[T comparable](p *T, v T) { *p = cmp.Or(*p, v) }
 

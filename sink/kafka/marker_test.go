@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -19,7 +18,7 @@ func TestMarkerAfterClosedConnection(t *testing.T) {
 		c.ControlKey(int16(key), func(kmsg.Request) (kmsg.Response, error, bool) {
 			return nil, errors.New("close the connection"), true
 		})
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: c.ListenAddrs()}, Env: sink.Env{Deployment: "test", Destination: "shop", Sink: "out"}})
+		s := newSink(t, Options{Brokers: c.ListenAddrs(), Deployment: "test", Destination: "shop", Sink: "out"})
 		ctx := ctxFor(t, patience)
 		if err := s.WriteMarker(ctx, "one"); !errors.Is(err, io.EOF) || errors.Is(err, sink.ErrMarkerUnavailable) {
 			t.Errorf("closed during %s: %v; want a temporary error", key.Name(), err)

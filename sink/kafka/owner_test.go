@@ -6,9 +6,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kfake"
-
-	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // TestOwnerI8: a sink whose owner has lost the lease sends nothing more, on the connection that it has or on another, and says why.
@@ -19,13 +16,13 @@ func TestOwnerI8(t *testing.T) {
 			cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
 			var lost atomic.Bool
 			s := newSink(t, Options{
-				Kafka: config.Kafka{Brokers: cl.ListenAddrs()},
-				Env: sink.Env{Owner: func() error {
+				Brokers: cl.ListenAddrs(),
+				Owner: func() error {
 					if lost.Load() {
 						return notOwner
 					}
 					return nil
-				}},
+				},
 			})
 			ctx := ctxFor(t, patience)
 			if _, err := s.Partitions(ctx, "shop"); err != nil {

@@ -13,7 +13,7 @@ import (
 // While the broker does not answer, a backlog fills the pipeline and a trickle waits.
 func TestOnlyABacklogIsPipelined(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), BatchBytes: 4096, RequestTimeout: config.Duration(patience)}})
+	s := newSink(t, Options{Brokers: cl.ListenAddrs(), BatchBytes: 4096, RequestTimeout: config.Duration(patience)})
 	ctx, next := ctxFor(t, patience), 0
 	var f fates
 	publish := func(n int) {
@@ -55,7 +55,7 @@ func TestLargeRequestsAreCompressedInParallel(t *testing.T) {
 	const partitions, total = 6, 30_000
 	for _, codec := range []string{"lz4", "gzip", "snappy", "zstd"}[:testenv.ByTier(1, 4)] {
 		cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(partitions, "shop"))
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Compression: codec}})
+		s := newSink(t, Options{Brokers: cl.ListenAddrs(), Compression: codec})
 		var f fates
 		ctx := ctxFor(t, patience)
 		_, err := s.Publish(ctx, numbered(&f, "shop", partitions, 0, total))

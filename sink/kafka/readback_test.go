@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 )
 
@@ -36,7 +35,7 @@ func seqs(t *testing.T, s *Sink, partition int32, from sink.From) (out []string)
 func TestReadBack(t *testing.T) {
 	for _, compression := range []string{"none", "zstd"} {
 		cl := fakeCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(2, "shop"))
-		o := Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Compression: compression}}
+		o := Options{Brokers: cl.ListenAddrs(), Compression: compression}
 		s := newSequenced(t, o, nil, sink.Same)
 		if err := firstError(t, s, "shop", 2, 0, 40); err != nil {
 			t.Fatal(err)

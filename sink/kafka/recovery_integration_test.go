@@ -32,7 +32,7 @@ type policyBroker struct {
 
 func (b *policyBroker) topic(t *testing.T, configs map[string]string) string {
 	name := testenv.Name(t)
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: b.brokers, Topics: config.KafkaTopics{Create: new(true), Partitions: 1, Configs: configs}}})
+	s := newSink(t, Options{Brokers: b.brokers, Topics: config.KafkaTopics{Create: new(true), Partitions: 1, Configs: configs}})
 	_, err := s.Partitions(ctxFor(t, patience), name)
 	must(t, err)
 	return name
@@ -69,8 +69,8 @@ func TestBrokerPolicies(t *testing.T) {
 	// would store a resent batch twice. Neither side may give up on a slow request.
 	k := testenv.NewSecureKafka(t, testenv.KafkaShortTimers("connections.max.idle.ms=600000",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS", "quota.window.num=3")...)
-	full := Options{Kafka: config.Kafka{Brokers: k.Bootstrap, RequestTimeout: config.Duration(patience)}}
-	limited := Options{Kafka: config.Kafka{Brokers: []string{k.SASL}, RequestTimeout: config.Duration(patience), SASL: &config.SASL{Mechanism: "plain", User: k.User, Password: config.Secret(k.Password)}}}
+	full := Options{Brokers: k.Bootstrap, RequestTimeout: config.Duration(patience)}
+	limited := Options{Brokers: []string{k.SASL}, RequestTimeout: config.Duration(patience), SASL: &config.SASL{Mechanism: "plain", User: k.User, Password: config.Secret(k.Password)}}
 	b := &policyBroker{k.Bootstrap, k.Admin(), full, limited}
 	_, err := b.admin.CreateACLs(t.Context(), kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:"+k.User).AllowHosts("*").Operations(kadm.OpWrite))
 	must(t, err)
@@ -83,13 +83,13 @@ func TestBrokerPolicies(t *testing.T) {
 	t.Run("outage", func(t *testing.T) {
 		var sinks []*Sink
 		for _, delivery := range []string{AtLeastOnce, Sequenced, Transactional} {
-			o := Options{Kafka: config.Kafka{Brokers: b.brokers, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true)}}, probeEvery: 100 * time.Millisecond}
+			o := Options{Brokers: b.brokers, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true)}, probeEvery: 100 * time.Millisecond}
 			d := newDriver(t, o, b.topic(t, nil))
 			d.publish(1)
 			healed(t, d.s)
 			sinks = append(sinks, d.s)
 		}
-		opening := newSequenced(t, Options{Kafka: config.Kafka{Brokers: b.brokers}, probeEvery: time.Hour}, nil, sink.Same)
+		opening := newSequenced(t, Options{Brokers: b.brokers, probeEvery: time.Hour}, nil, sink.Same)
 		k.Kill(1)
 		go opening.Partitions(t.Context(), "unused") //nolint:errcheck // ends with the test
 		for _, s := range append(sinks, opening) {
@@ -274,7 +274,7 @@ func TestDepartedLeader(t *testing.T) {
 	k := testenv.NewKafka(t, 3)
 	var drivers []*driver
 	for _, delivery := range []string{AtLeastOnce, Sequenced, Transactional} {
-		d := newDriver(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true)}}, metadataEvery: time.Hour}, k.Topic(1))
+		d := newDriver(t, Options{Brokers: k.Bootstrap, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true)}, metadataEvery: time.Hour}, k.Topic(1))
 		d.publish(5)
 		k.MoveLeader(d.topic, 0, 3)
 		d.publish(5)

@@ -19,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
@@ -176,7 +175,7 @@ func writeForeign(t testing.TB, brokers []string, topic string, n, size int) {
 
 func TestIdlePartitionSendsOnlyAfterASave(t *testing.T) {
 	brokers := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop")).ListenAddrs()
-	d := newDriver(t, Options{Kafka: config.Kafka{Brokers: brokers}, idleAfter: 20 * time.Millisecond}, "shop")
+	d := newDriver(t, Options{Brokers: brokers, idleAfter: 20 * time.Millisecond}, "shop")
 	d.publish(5)
 	d.awaitIdleFlag()
 	failSaves := func(err error) {
@@ -213,13 +212,13 @@ func TestOldFetchVersionIsRefusedAtTheStart(t *testing.T) {
 	versions.SetMaxKeyVersion(wire.FetchKey, 6)
 	brokers := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"), kfake.MaxVersions(versions)).ListenAddrs()
 	for _, delivery := range []string{Sequenced, Transactional} {
-		s := newSink(t, Options{Kafka: config.Kafka{Brokers: brokers, Delivery: delivery}, Env: sink.Env{Deployment: "a", Destination: "b", Sink: "c"}})
+		s := newSink(t, Options{Brokers: brokers, Delivery: delivery, Deployment: "a", Destination: "b", Sink: "c"})
 		_, err := s.Restore(ctxFor(t, patience), nil, sink.Same)
 		if errcode.Of(err) != errcode.KafkaUnsupportedBroker || !permanent(err) || !strings.Contains(err.Error(), AtLeastOnce) {
 			t.Errorf("%s: %v", delivery, err)
 		}
 	}
-	newDriver(t, Options{Kafka: config.Kafka{Brokers: brokers, Delivery: AtLeastOnce}}, "shop").publish(5)
+	newDriver(t, Options{Brokers: brokers, Delivery: AtLeastOnce}, "shop").publish(5)
 }
 
 func TestReplayCheckUsesTheSurvivingRecord(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
@@ -19,7 +18,7 @@ func TestRefusedAndKilled(t *testing.T) {
 	k := testenv.Kafka(t)
 	ctx := ctxFor(t, patience)
 	topic := k.Topic(2) // all goes to the first partition
-	o := Options{Kafka: config.Kafka{Brokers: k.Bootstrap, RequestsInFlight: 5, BatchBytes: 1024}}
+	o := Options{Brokers: k.Bootstrap, RequestsInFlight: 5, BatchBytes: 1024}
 	// publish waits for the fates of n messages, of which so many are to be done.
 	publish := func(s *Sink, first, n, done int) {
 		t.Helper()

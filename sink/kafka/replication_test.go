@@ -72,7 +72,7 @@ func TestReplicasOfNewTopics(t *testing.T) {
 			})
 
 			c.topics.Create = new(true)
-			s := newTransactional(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: c.topics}}, nil, sink.Same)
+			s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), Topics: c.topics}, nil, sink.Same)
 			publishAll(t, s, numbered(nil, "shop", 1, 0, 1))
 			if err := s.WriteMarker(ctxFor(t, patience), "owner"); err != nil {
 				t.Fatal(err)

@@ -21,8 +21,8 @@ func TestReaderGetsCurrentAnswers(t *testing.T) {
 	d := newDriver(t, at(k.Bootstrap), k.Topic(1, "max.message.bytes=5000", "retention.ms=3600000"))
 	d.publish(5)
 	reader, err := New(complete(Options{
-		Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: Sequenced, Topics: config.KafkaTopics{Create: new(true)}},
-		Env:   sink.Env{Deployment: "d", Destination: "d", Sink: "s"},
+		Brokers: k.Bootstrap, Delivery: Sequenced, Topics: config.KafkaTopics{Create: new(true)},
+		Deployment: "d", Destination: "d", Sink: "s",
 	}))
 	must(t, err)
 	defer reader.Close(ctx)
@@ -60,12 +60,12 @@ func TestReaderGetsCurrentAnswers(t *testing.T) {
 func TestSavedProducerIsFoundInAnyDeliveryMode(t *testing.T) {
 	k, ctx := testenv.Kafka(t), ctxFor(t, patience)
 	for _, delivery := range []string{Sequenced, Transactional} {
-		d := newDriver(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true)}}}, k.Topic(1))
+		d := newDriver(t, Options{Brokers: k.Bootstrap, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true)}}, k.Topic(1))
 		d.publish(1)
 		want, _ := d.s.Ownership().Producer(ctx)
 		next, err := New(complete(Options{
-			Kafka: config.Kafka{Brokers: k.Bootstrap},
-			Env:   sink.Env{Deployment: d.s.o.Deployment, Destination: d.s.o.Destination, Sink: d.s.o.Sink},
+			Brokers:    k.Bootstrap,
+			Deployment: d.s.o.Deployment, Destination: d.s.o.Destination, Sink: d.s.o.Sink,
 		}))
 		must(t, err)
 		if got, err := next.Ownership().SavedProducer(ctx, d.s.AppendState(nil)); got != want || got.ID == "" || err != nil {

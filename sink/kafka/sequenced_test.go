@@ -16,7 +16,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
@@ -110,9 +109,9 @@ func stored(t *testing.T, cl *kfake.Cluster, topic string, parts int32) (out []*
 // cursor stores each message once, in order.
 func TestReplaysStoreOnce(t *testing.T) {
 	for _, o := range []Options{
-		{Kafka: config.Kafka{RequestsInFlight: 1}},
-		{Kafka: config.Kafka{RequestsInFlight: 5, Compression: "zstd"}},
-		{Kafka: config.Kafka{RequestsInFlight: 5, Compression: "lz4"}},
+		{RequestsInFlight: 1},
+		{RequestsInFlight: 5, Compression: "zstd"},
+		{RequestsInFlight: 5, Compression: "lz4"},
 	} {
 		for _, every := range []int64{0, 60} {
 			t.Run(fmt.Sprintf("%d in flight, %s, cut every %d", o.RequestsInFlight, o.Compression, every), func(t *testing.T) {
@@ -173,7 +172,7 @@ func TestAReplayInPiecesStoresOnce(t *testing.T) {
 func TestGuardsMatter(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
 	const total = 3000
-	o := Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), BatchBytes: 2000}}
+	o := Options{Brokers: cl.ListenAddrs(), BatchBytes: 2000}
 	if err := replays(t, o, "shop", 2, total, 5, true, nil); err != nil {
 		t.Fatal(err)
 	}
@@ -268,7 +267,7 @@ func TestBrokerDisagrees(t *testing.T) {
 		if err := s.Close(ctxFor(t, patience)); err != nil {
 			t.Fatal(err)
 		}
-		s = newSequenced(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs()}, disagreeAfter: 300 * time.Millisecond}, state, sink.Same)
+		s = newSequenced(t, Options{Brokers: cl.ListenAddrs(), disagreeAfter: 300 * time.Millisecond}, state, sink.Same)
 		h := cl.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "shop", Partitions: []int32{1}, Err: code, Count: -1})
 		err := firstError(t, s, "shop", 2, 100, 100)
 		h.Remove()
@@ -362,7 +361,7 @@ func TestLostMessagesStopTheSink(t *testing.T) {
 		_, err := c.CreateTopic(ctx, 1, 1, nil, "shop")
 		return err
 	})
-	s = newSequenced(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs()}, disagreeAfter: 100 * time.Millisecond}, state, sink.Same)
+	s = newSequenced(t, Options{Brokers: cl.ListenAddrs(), disagreeAfter: 100 * time.Millisecond}, state, sink.Same)
 	err := firstError(t, s, "shop", 1, 10, 10)
 	if !errors.Is(err, ErrLostMessages) || !permanent(err) {
 		t.Error(err)
@@ -387,7 +386,7 @@ func TestChangedConfiguration(t *testing.T) {
 	s.Acknowledge(mark)
 	drained := s.AppendState(nil)
 
-	again := newSink(t, Options{Kafka: config.Kafka{Brokers: o.Brokers, Delivery: Sequenced}, Env: sink.Env{Deployment: "test", Destination: "shop", Sink: "out"}})
+	again := newSink(t, Options{Brokers: o.Brokers, Delivery: Sequenced, Deployment: "test", Destination: "shop", Sink: "out"})
 	ctx := ctxFor(t, patience)
 	if _, err := again.Restore(ctx, behind, sink.Changed); !errors.Is(err, ErrNotDrained) || !permanent(err) || !strings.Contains(err.Error(), "SIGTERM") {
 		t.Fatalf("a message is stored and not acknowledged: %v", err)
@@ -416,7 +415,7 @@ func TestChangedConfiguration(t *testing.T) {
 		_, err := c.DeleteTopics(ctx, "shop")
 		return err
 	})
-	if fresh, err := newSink(t, Options{Kafka: config.Kafka{Brokers: o.Brokers, Delivery: Sequenced}, Env: sink.Env{Deployment: "test", Destination: "shop", Sink: "out"}}).Restore(ctx, behind, sink.Changed); err != nil || !fresh {
+	if fresh, err := newSink(t, Options{Brokers: o.Brokers, Delivery: Sequenced, Deployment: "test", Destination: "shop", Sink: "out"}).Restore(ctx, behind, sink.Changed); err != nil || !fresh {
 		t.Errorf("the topic is gone: %v", err)
 	}
 	if _, err := again.Restore(ctx, []byte{9}, sink.Same); !permanent(err) {
@@ -427,7 +426,7 @@ func TestChangedConfiguration(t *testing.T) {
 // D9: while no broker answers, the state waits and the status says why.
 func TestRestoreWaits(t *testing.T) {
 	const addr = "127.0.0.1:1"
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: []string{addr}, Delivery: Sequenced}, Env: sink.Env{Deployment: "test", Destination: "shop", Sink: "out"}})
+	s := newSink(t, Options{Brokers: []string{addr}, Delivery: Sequenced, Deployment: "test", Destination: "shop", Sink: "out"})
 	ctx, cancel := context.WithCancel(ctxFor(t, patience))
 	done := make(chan error, 1)
 	go func() {
@@ -458,7 +457,7 @@ func TestOthersWriteToo(t *testing.T) {
 	}
 	defer other.Close()
 	const total = 3000
-	if err := replays(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), BatchBytes: 2000}}, "shop", 2, total, 7, false, func(rnd *rand.Rand) {
+	if err := replays(t, Options{Brokers: cl.ListenAddrs(), BatchBytes: 2000}, "shop", 2, total, 7, false, func(rnd *rand.Rand) {
 		for range rnd.IntN(4) {
 			if err := other.ProduceSync(ctxFor(t, patience), &kgo.Record{Topic: "shop", Partition: int32(rnd.IntN(2)), Value: []byte("other")}).FirstErr(); err != nil {
 				t.Fatal(err)
@@ -527,7 +526,7 @@ func TestDeletedRecords(t *testing.T) {
 // I5: a producer identity continues with the partitions that a topic had.
 func TestMorePartitions(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(3, "shop"))
-	o := Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs()}, metadataEvery: 20 * time.Millisecond}
+	o := Options{Brokers: cl.ListenAddrs(), metadataEvery: 20 * time.Millisecond}
 	s := newSequenced(t, o, nil, sink.Same)
 	if err := firstError(t, s, "shop", 3, 0, 30); err != nil {
 		t.Fatal(err)
@@ -611,7 +610,7 @@ func FuzzLastMark(f *testing.F) {
 
 func TestRecreatedTopicIsExplainedFromTheStart(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
-	s := newSequenced(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs()}, disagreeAfter: time.Hour}, nil, sink.Same)
+	s := newSequenced(t, Options{Brokers: cl.ListenAddrs(), disagreeAfter: time.Hour}, nil, sink.Same)
 	ctx := ctxFor(t, patience)
 	var f fates
 	publish := func(first int) {

@@ -29,7 +29,7 @@ func TestInspectTopicsHandlesEachDescribeError(t *testing.T) {
 		}
 		return response, nil, true
 	})
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: cluster.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), Configs: map[string]string{configCleanup: "compact"}}}})
+	s := newSink(t, Options{Brokers: cluster.ListenAddrs(), Topics: config.KafkaTopics{Create: new(true), Configs: map[string]string{configCleanup: "compact"}}})
 	if compacted := s.CompactedTopics(ctxFor(t, patience), topics); len(compacted) > 0 {
 		t.Errorf("%q count as compacted", compacted)
 	}

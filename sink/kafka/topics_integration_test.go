@@ -36,7 +36,7 @@ func TestDeletedTopicIsRecreated(t *testing.T) {
 	for _, delivery := range []string{AtLeastOnce, Sequenced, Transactional} {
 		for _, when := range []string{"running", "restarted", "replaced"} {
 			tests[delivery+", "+when] = func(t *testing.T) {
-				o := Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true), Recreate: true, Partitions: 2}}}
+				o := Options{Brokers: k.Bootstrap, Delivery: delivery, Topics: config.KafkaTopics{Create: new(true), Recreate: true, Partitions: 2}}
 				d := newDriver(t, o, testenv.Name(t))
 				d.publish(10)
 				d.expect(k.Bootstrap, 0, 10)
@@ -72,7 +72,7 @@ func TestDeletedTopicIsRecreated(t *testing.T) {
 
 func TestDeletedTopicMattersOnlyWithMessages(t *testing.T) {
 	k := testenv.Kafka(t)
-	d := newDriver(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true)}}}, k.Topic(1))
+	d := newDriver(t, Options{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true)}}, k.Topic(1))
 	d.publish(5)
 	deleteTopic(t, k.Admin(), d.s, d.topic)
 	k.Topic(1) // the broker applies changes in order, so the old log is gone now
@@ -85,7 +85,7 @@ func TestDeletedTopicMattersOnlyWithMessages(t *testing.T) {
 func TestTopicsThatMustNotBeCompacted(t *testing.T) {
 	k := testenv.Kafka(t)
 	ctx := ctxFor(t, patience)
-	d := newDriver(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), Configs: map[string]string{configCleanup: "compact"}}}}, testenv.Name(t))
+	d := newDriver(t, Options{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), Configs: map[string]string{configCleanup: "compact"}}}, testenv.Name(t))
 	ddl := d.topic + "-ddl"
 	found := d.s.CheckCompaction(ctx, map[string]string{d.topic: "rows of shop.log", ddl: "DDL statements", k.Topic(1): "dead letters"})
 	if len(found) != 2 || found[0].Severity != sink.SeverityError || !strings.Contains(found[0].What, "shop.log") ||
@@ -111,7 +111,7 @@ func TestTopicsThatMustNotBeCompacted(t *testing.T) {
 func TestCrashAfterWritingToARecreatedTopic(t *testing.T) {
 	k := testenv.Kafka(t)
 	for _, n := range []int{5, 10, 15} { // the new topic ends before, at and after the saved offset
-		d := newDriver(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), Recreate: true}}}, k.Topic(1))
+		d := newDriver(t, Options{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), Recreate: true}}, k.Topic(1))
 		d.publish(10)
 		deleteTopic(t, k.Admin(), d.s, d.topic)
 		k.CreateTopic(d.topic, 1)
@@ -127,7 +127,7 @@ func TestCrashAfterWritingToARecreatedTopic(t *testing.T) {
 func TestCheckAcceptsACappedMinISR(t *testing.T) {
 	t.Parallel()
 	k, topic := testenv.Kafka(t), testenv.Name(t)
-	s := newSink(t, Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1, Configs: map[string]string{configMinISR: "2"}}}})
+	s := newSink(t, Options{Brokers: k.Bootstrap, Topics: config.KafkaTopics{Create: new(true), ReplicationFactor: 1, Configs: map[string]string{configMinISR: "2"}}})
 	publishAll(t, s, numbered(nil, topic, 1, 0, 1))
 	found := s.Check(ctxFor(t, patience), topic)
 	if text := fmt.Sprint(found); hasError(found) || strings.Contains(text, configMinISR+"=") {
@@ -139,8 +139,8 @@ func TestSlowTopicCreationIsNoFailure(t *testing.T) {
 	t.Parallel()
 	var log lockedbuf.Buffer
 	s := newSink(t, Options{
-		Kafka:     config.Kafka{Brokers: testenv.Kafka(t).Bootstrap, Topics: config.KafkaTopics{Create: new(true)}, RequestTimeout: config.Duration(patience)},
-		Env:       sink.Env{Logger: slog.New(slog.NewTextHandler(&log, nil))},
+		Brokers: testenv.Kafka(t).Bootstrap, Topics: config.KafkaTopics{Create: new(true)}, RequestTimeout: config.Duration(patience),
+		Logger:    slog.New(slog.NewTextHandler(&log, nil)),
 		slowAfter: time.Millisecond,
 	})
 	if _, err := s.Partitions(ctxFor(t, patience), testenv.Name(t)); err != nil || strings.Contains(log.String(), "open topic") {

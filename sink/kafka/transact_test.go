@@ -88,7 +88,7 @@ func TestTransactionalReplays(t *testing.T) {
 					h = cl.Fault(c.faults...)
 				}
 				cut.every.Store(c.cut)
-				o := Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), BatchBytes: 2000, RequestsInFlight: inflight, CommitInterval: config.Duration(3 * time.Millisecond), RequestTimeout: config.Duration(5 * time.Second)}}
+				o := Options{Brokers: cl.ListenAddrs(), BatchBytes: 2000, RequestsInFlight: inflight, CommitInterval: config.Duration(3 * time.Millisecond), RequestTimeout: config.Duration(5 * time.Second)}
 				total := testenv.ByTier(1500, 3000)
 				r := replayer{o: o, topic: "shop", parts: 6, total: total, seed: uint64(inflight)}
 				if err := r.run(t, func(rnd *rand.Rand) {
@@ -204,7 +204,7 @@ func (r *replayer) session(ctx context.Context, s *Sink, rnd *rand.Rand, all []s
 // shows that they would be duplicated otherwise.
 func TestTransactionalGuardMatters(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
-	o := Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), CommitInterval: -1}}
+	o := Options{Brokers: cl.ListenAddrs(), CommitInterval: -1}
 	s := newTransactional(t, o, nil, sink.Same)
 	state := s.AppendState(nil)
 	if err := firstError(t, s, "shop", 1, 0, 10); err != nil {
@@ -228,7 +228,7 @@ func one(owner sink.Owner, seq int, more bool) []sink.Message {
 func TestCommitsAtTransactionEnds(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	ctx := ctxFor(t, patience)
-	s := newTransactional(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), CommitInterval: config.Duration(time.Millisecond), MaxTransactionBytes: 4000}}, nil, sink.Same)
+	s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), CommitInterval: config.Duration(time.Millisecond), MaxTransactionBytes: 4000}, nil, sink.Same)
 	var f fates
 	seq := 0
 	publish := func(more bool) {
@@ -319,7 +319,7 @@ func TestCommitsAtTransactionEnds(t *testing.T) {
 func TestSlowTransactionIsSpread(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	ctx := ctxFor(t, patience)
-	s := newTransactional(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), CommitInterval: config.Duration(time.Millisecond), TransactionTimeout: config.Duration(5 * time.Second)}}, nil, sink.Same)
+	s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), CommitInterval: config.Duration(time.Millisecond), TransactionTimeout: config.Duration(5 * time.Second)}, nil, sink.Same)
 	var f fates
 	if _, err := s.Publish(ctx, one(&f, 0, true)); err != nil {
 		t.Fatal(err)
@@ -515,7 +515,7 @@ func TestCursorScan(t *testing.T) {
 func TestCursorIsFound(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	ctx := ctxFor(t, patience)
-	s := newTransactional(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), CommitInterval: -1}}, nil, sink.Same)
+	s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), CommitInterval: -1}, nil, sink.Same)
 	for i := range 5 {
 		if err := firstError(t, s, "shop", 1, i, 1); err != nil {
 			t.Fatal(err)
@@ -554,7 +554,7 @@ func TestCursorIsFound(t *testing.T) {
 func TestHangingTransaction(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
 	ctx := ctxFor(t, patience)
-	o := Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs()}, watchEvery: 10 * time.Millisecond, hangAfter: 50 * time.Millisecond}
+	o := Options{Brokers: cl.ListenAddrs(), watchEvery: 10 * time.Millisecond, hangAfter: 50 * time.Millisecond}
 	s := newTransactional(t, o, nil, sink.Same)
 	if err := firstError(t, s, "shop", 2, 0, 10); err != nil {
 		t.Fatal(err)
@@ -599,7 +599,7 @@ func TestHangingTransaction(t *testing.T) {
 func TestOwnTransactionDoesNotHang(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	ctx := ctxFor(t, patience)
-	s := newTransactional(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs()}, watchEvery: 5 * time.Millisecond, hangAfter: 20 * time.Millisecond}, nil, sink.Same)
+	s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), watchEvery: 5 * time.Millisecond, hangAfter: 20 * time.Millisecond}, nil, sink.Same)
 	var f fates
 	if _, err := s.Publish(ctx, one(&f, 0, true)); err != nil {
 		t.Fatal(err)
@@ -632,7 +632,7 @@ func TestCursorTopic(t *testing.T) {
 		_, err := c.DeleteTopics(ctx, "binlogmq.test.shop.out.cursor")
 		return err
 	})
-	s := newTransactional(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Partitions: 7}}}, nil, sink.Same)
+	s := newTransactional(t, Options{Brokers: cl.ListenAddrs(), Topics: config.KafkaTopics{Partitions: 7}}, nil, sink.Same)
 	conf, err := s.topicAdmin.describe(ctxFor(t, patience), s.o.cursorTopic(), configCleanup)
 	if err != nil || conf[configCleanup] != "compact" {
 		t.Errorf("%v, %v", conf, err)
@@ -643,8 +643,8 @@ func TestCursorTopic(t *testing.T) {
 func TestTransactionalCheck(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
 	o := Options{
-		Kafka: config.Kafka{Brokers: cl.ListenAddrs(), Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true)}},
-		Env:   sink.Env{Deployment: "test", Destination: "shop", Sink: "out"},
+		Brokers: cl.ListenAddrs(), Delivery: Transactional, Topics: config.KafkaTopics{Create: new(true)},
+		Deployment: "test", Destination: "shop", Sink: "out",
 	}
 	s := newSink(t, o)
 	found := fmt.Sprintf("%+v", s.Check(ctxFor(t, patience), "shop"))

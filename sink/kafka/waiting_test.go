@@ -15,7 +15,7 @@ import (
 func TestStatusShowsASearch(t *testing.T) {
 	t.Parallel()
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop"))
-	s, ctx := newSequenced(t, Options{Kafka: config.Kafka{Brokers: cl.ListenAddrs(), RequestTimeout: config.Duration(time.Hour)}}, nil, sink.Same), ctxFor(t, patience)
+	s, ctx := newSequenced(t, Options{Brokers: cl.ListenAddrs(), RequestTimeout: config.Duration(time.Hour)}, nil, sink.Same), ctxFor(t, patience)
 	if _, err := s.Partitions(ctx, "shop"); err != nil {
 		t.Fatal(err)
 	}

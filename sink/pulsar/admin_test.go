@@ -6,8 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-
-	"github.com/binlogmq/binlogmq/config"
 )
 
 // redirectTo redirects to a test server under another host name.
@@ -35,7 +33,7 @@ func TestAdminTokenOnRedirect(t *testing.T) {
 			defer owner.Close()
 			first := c.server(redirectTo(owner.URL, c.status))
 			defer first.Close()
-			a := newAdmin(&Options{Pulsar: config.Pulsar{AdminURL: first.URL, Token: "token"}})
+			a := newAdmin(&Options{AdminURL: first.URL, Token: "token"})
 			a.http.Transport = first.Client().Transport
 			_, err := a.policies(limit(t), defaultNamespace)
 			if forwarded.Load() != c.forwarded || (err != nil) != (first.TLS != nil) {

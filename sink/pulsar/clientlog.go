@@ -74,26 +74,26 @@ func (l *clientLog) with(fields clientlog.Fields) *clientLog {
 
 func (l *clientLog) SubLogger(f clientlog.Fields) clientlog.Logger { return l.with(f) }
 func (l *clientLog) WithFields(f clientlog.Fields) clientlog.Entry { return l.with(f) }
-func (l *clientLog) WithField(string, interface{}) clientlog.Entry { return l }
-func (l *clientLog) Debug(...interface{})                          {}
-func (l *clientLog) Debugf(string, ...interface{})                 {}
-func (l *clientLog) Warn(args ...interface{})                      { l.record(true, fmt.Sprint(args...)) }
-func (l *clientLog) Warnf(format string, args ...interface{}) {
+func (l *clientLog) WithField(string, any) clientlog.Entry         { return l }
+func (l *clientLog) Debug(...any)                                  {}
+func (l *clientLog) Debugf(string, ...any)                         {}
+func (l *clientLog) Warn(args ...any)                              { l.record(true, fmt.Sprint(args...)) }
+func (l *clientLog) Warnf(format string, args ...any) {
 	l.record(true, fmt.Sprintf(format, args...))
 }
-func (l *clientLog) Error(args ...interface{}) { l.record(true, fmt.Sprint(args...)) }
-func (l *clientLog) Errorf(format string, args ...interface{}) {
+func (l *clientLog) Error(args ...any) { l.record(true, fmt.Sprint(args...)) }
+func (l *clientLog) Errorf(format string, args ...any) {
 	l.record(true, fmt.Sprintf(format, args...))
 }
 func (l *clientLog) WithError(err error) clientlog.Entry { return &clientLog{l.log, l.memory, err} }
 
-func (l *clientLog) Info(args ...interface{}) {
+func (l *clientLog) Info(args ...any) {
 	if l.enabled() {
 		l.record(false, strings.TrimSpace(fmt.Sprint(args...)))
 	}
 }
 
-func (l *clientLog) Infof(format string, args ...interface{}) {
+func (l *clientLog) Infof(format string, args ...any) {
 	if l.enabled() {
 		l.record(false, fmt.Sprintf(format, args...))
 	}

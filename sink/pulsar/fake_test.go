@@ -257,8 +257,8 @@ func complete(o Options) Options {
 func newFake(t testing.TB, c *cluster, change func(*Options)) *Sink {
 	t.Helper()
 	o := Options{
-		Pulsar: config.Pulsar{URL: "pulsar://localhost"},
-		Env:    sink.Env{Deployment: "test", Destination: "shop", Sink: "s", Logger: discard},
+		URL:        "pulsar://localhost",
+		Deployment: "test", Destination: "shop", Sink: "s", Logger: discard,
 	}
 	if change != nil {
 		change(&o)

@@ -53,8 +53,7 @@ func send(t testing.TB, s *Sink, topic string, first, last int64) {
 		if first <= last {
 			err := s.Status().Err
 			t.Logf("reset at %d: %.300v", first, err)
-			var stop *DeliveryError
-			if errors.As(err, &stop) {
+			if _, ok := errors.AsType[*DeliveryError](err); ok {
 				t.Fatal("it stops for good")
 			}
 			if err := s.Reset(within(t)); err != nil {
@@ -395,7 +394,7 @@ func refusedAndRestarted(t *testing.T, b *testenv.PulsarBroker, k kind, i int) b
 func limitTo(t testing.TB, b *testenv.PulsarBroker, name topicName, size int) {
 	t.Helper()
 	rest(t, b, http.MethodPost, name.path()+"/maxMessageSize", strconv.Itoa(size))
-	a := newAdmin(&Options{Pulsar: config.Pulsar{AdminURL: b.AdminURL}})
+	a := newAdmin(&Options{AdminURL: b.AdminURL})
 	defer a.close()
 	for {
 		if got, err := a.maxMessageSize(within(t), name); err == nil && got == size {

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
@@ -24,8 +23,8 @@ func TestUnreachableAtFirstStart(t *testing.T) {
 	t.Parallel()
 	for _, producer := range []string{ProducerWire, ProducerClient} {
 		s, err := New(Options{
-			Pulsar: config.Pulsar{URL: deadBroker(t), Producer: producer},
-			Env:    sink.Env{Deployment: "a", Destination: "b", Sink: "c", Logger: discard},
+			URL: deadBroker(t), Producer: producer,
+			Deployment: "a", Destination: "b", Sink: "c", Logger: discard,
 		})
 		must(t, err)
 		restore(t, s, nil, false)

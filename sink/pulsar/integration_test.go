@@ -15,7 +15,6 @@ import (
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv"
@@ -55,8 +54,8 @@ func eachOf(t *testing.T, kinds []kind, f func(t *testing.T, k kind)) {
 
 func options(b *testenv.PulsarBroker, k kind, name string) Options {
 	return Options{
-		Pulsar:         config.Pulsar{URL: b.URL, AdminURL: b.AdminURL, Producer: k.producer, Batching: k.batching},
-		Env:            sink.Env{Deployment: "test", Destination: "shop", Sink: name},
+		URL: b.URL, AdminURL: b.AdminURL, Producer: k.producer, Batching: k.batching,
+		Deployment: "test", Destination: "shop", Sink: name,
 		requestTimeout: time.Minute,
 	} // many tests make single attempts, on a broker that shares two cores
 }

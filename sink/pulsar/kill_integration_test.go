@@ -18,7 +18,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv"
@@ -83,8 +82,8 @@ func TestKillChild(t *testing.T) {
 	topic, dir := args[2], args[5]
 	total, _ := strconv.ParseInt(args[6], 10, 64)
 	o := Options{
-		Pulsar: config.Pulsar{URL: args[0], AdminURL: args[1], Producer: args[3], Batching: args[4] == "true"},
-		Env:    sink.Env{Deployment: "test", Destination: "shop", Sink: "kill", Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))},
+		URL: args[0], AdminURL: args[1], Producer: args[3], Batching: args[4] == "true",
+		Deployment: "test", Destination: "shop", Sink: "kill", Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}
 	s, err := New(complete(o))
 	if err != nil {

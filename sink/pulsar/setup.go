@@ -39,7 +39,7 @@ func (s *Sink) Setup(ctx context.Context, topics []string) (needs []pulsarsetup.
 		if s.administers(ctx, ns) {
 			continue
 		}
-		v := survey{sink: s, back: back, Namespace: pulsarsetup.Namespace{URL: s.opt.URL, Name: ns, Role: s.opt.role(ctx)}}
+		v := survey{sink: s, back: back, URL: s.opt.URL, Name: ns, Role: s.opt.role(ctx)}
 		if err := v.run(ctx, byNamespace[ns]); err != nil {
 			return nil, err
 		}

@@ -15,7 +15,7 @@ func FuzzRole(f *testing.F) {
 		f.Add("e30." + base64.RawURLEncoding.EncodeToString([]byte(claims)) + ".x")
 	}
 	f.Fuzz(func(t *testing.T, token string) {
-		o := Options{Pulsar: config.Pulsar{Token: config.Secret(token)}}
+		o := Options{Token: config.Secret(token)}
 		if role := o.role(t.Context()); strings.ContainsAny(role, "\r\n") || role != "" && role == token {
 			t.Errorf("role %q", role)
 		}

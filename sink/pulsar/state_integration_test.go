@@ -58,8 +58,7 @@ func stops(t testing.TB, s *Sink, topic string, first, last int64) error {
 				t.Fatal("nothing refuses")
 			}
 		}
-		var stop *DeliveryError
-		if errors.As(err, &stop) {
+		if _, ok := errors.AsType[*DeliveryError](err); ok {
 			t.Log(err)
 			return err
 		}
@@ -271,7 +270,7 @@ func topicTrimmed(t *testing.T, b *testenv.PulsarBroker, k kind) {
 	topic := "persistent://" + ns + "/t"
 	name, _ := parseTopic(topic)
 	c := testClient(t, b)
-	reader, err := (&Options{Pulsar: config.Pulsar{URL: b.URL}, Env: sink.Env{Logger: discard}, requestTimeout: time.Minute}).wireClient()
+	reader, err := (&Options{URL: b.URL, Logger: discard, requestTimeout: time.Minute}).wireClient()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -292,8 +292,8 @@ func TestIdleLanes(t *testing.T) {
 // I8: nothing is opened for a process that is not the owner.
 func TestOwnerIsAsked(t *testing.T) {
 	o := Options{
-		Pulsar: config.Pulsar{URL: "pulsar://localhost"},
-		Env:    sink.Env{Deployment: "a", Destination: "b", Sink: "c", Logger: discard, Owner: func() error { return context.Canceled }},
+		URL:        "pulsar://localhost",
+		Deployment: "a", Destination: "b", Sink: "c", Logger: discard, Owner: func() error { return context.Canceled },
 	}
 	o = complete(o)
 	o.derive()

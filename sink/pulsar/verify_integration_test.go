@@ -19,7 +19,6 @@ import (
 
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv"
@@ -194,8 +193,8 @@ func TestRefusalChild(t *testing.T) {
 	topic, dir := args[1], args[4]
 	log := dies{slog.NewTextHandler(os.Stderr, nil), new(atomic.Bool)}
 	s := open(t, Options{
-		Pulsar: config.Pulsar{URL: args[0], Producer: args[2], Batching: args[3] == "true"},
-		Env:    sink.Env{Deployment: "test", Destination: "shop", Sink: "killed", Logger: slog.New(log)},
+		URL: args[0], Producer: args[2], Batching: args[3] == "true",
+		Deployment: "test", Destination: "shop", Sink: "killed", Logger: slog.New(log),
 	})
 	_, msgs := refusable(topic, 1, 10)
 	if _, err := s.Publish(within(t), msgs); err != nil {

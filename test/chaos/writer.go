@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -528,9 +529,7 @@ func (w *writer) ddl() error {
 
 func cloneRow(r row) row {
 	out := make(row, len(r))
-	for k, v := range r {
-		out[k] = v
-	}
+	maps.Copy(out, r)
 	return out
 }
 

@@ -15,7 +15,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/codec/codectest"
 	"github.com/binlogmq/binlogmq/codec/debezium"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
@@ -111,9 +110,9 @@ func TestConnectReadsEveryValue(t *testing.T) {
 	var messages []message
 	var input []string
 	for _, o := range []debezium.Options{
-		{Debezium: config.Debezium{Schemas: new(true)}},
-		{Debezium: config.Debezium{Schemas: new(true), Decimal: "string", Time: "microseconds", BigintUnsigned: "precise", Binary: "hex"}},
-		{Debezium: config.Debezium{Schemas: new(true), Decimal: "double", Binary: "base64-url-safe"}},
+		{Schemas: new(true)},
+		{Schemas: new(true), Decimal: "string", Time: "microseconds", BigintUnsigned: "precise", Binary: "hex"},
+		{Schemas: new(true), Decimal: "double", Binary: "base64-url-safe"},
 	}[:testenv.ByTier(1, 3)] {
 		o.Prefix = "peer"
 		c, err := debezium.New(o)

@@ -147,7 +147,7 @@ func TestJavaReadsEveryShapeFromKafka(t *testing.T) {
 	for _, c := range compressions {
 		topic := testenv.Name(t) + "_" + c
 		k.CreateTopic(topic, 3, "max.message.bytes=4000000")
-		o := kafka.Options{Kafka: config.Kafka{Brokers: k.Bootstrap, Compression: c, Delivery: kafka.AtLeastOnce}}
+		o := kafka.Options{Brokers: k.Bootstrap, Compression: c, Delivery: kafka.AtLeastOnce}
 		sinktest.Complete(&o.Kafka, &o.Env)
 		s, err := kafka.New(o)
 		if err != nil {
@@ -177,8 +177,8 @@ func TestJavaReadsEveryShapeFromPulsar(t *testing.T) {
 	for _, c := range []string{"none", "lz4", "zlib", "zstd", "snappy"} {
 		topic := p.Topic() + "_" + c
 		o := pulsar.Options{
-			Pulsar: config.Pulsar{URL: p.URL, AdminURL: p.AdminURL, Compression: c, Topics: config.PulsarTopics{Partitions: 2}, DisableHold: true},
-			Env:    sink.Env{Deployment: "test", Destination: "compat", Sink: testenv.Name(t)},
+			URL: p.URL, AdminURL: p.AdminURL, Compression: c, Topics: config.PulsarTopics{Partitions: 2}, DisableHold: true,
+			Deployment: "test", Destination: "compat", Sink: testenv.Name(t),
 		}
 		sinktest.Complete(&o.Pulsar, &o.Env)
 		s, err := pulsar.New(o)

@@ -74,7 +74,7 @@ func TestTimeFormatsEqualJavas(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o := debezium.Options{Debezium: config.Debezium{Prefix: "p", Unwrap: &config.Unwrap{}}, Location: zone}
+		o := debezium.Options{Prefix: "p", Unwrap: &config.Unwrap{}, Location: zone}
 		add := func(kind string, option *string, column event.Column, patterns []string, values ...string) {
 			for _, pattern := range patterns {
 				*option = pattern

@@ -4,6 +4,7 @@ package consumers
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -162,9 +163,7 @@ func requireCopy(m *mirror, when timing, c consumer) (done bool) {
 	m.t.Helper()
 	sources := c.(targetCopy).sources()
 	want, _ := m.selectSources(sources)
-	for name, rows := range selectAll(m.db, c.queries()) {
-		want[name] = rows
-	}
+	maps.Copy(want, selectAll(m.db, c.queries()))
 	if len(want) == 0 {
 		m.t.Fatal("there are no rows to compare")
 	}

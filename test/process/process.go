@@ -229,8 +229,7 @@ func (c *Child) Wait(atMost time.Duration) int {
 		<-c.done
 		c.t.Fatalf("the program did not end within %v", atMost)
 	}
-	var exit *exec.ExitError
-	if errors.As(c.err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](c.err); ok {
 		return exit.ExitCode()
 	}
 	if c.err != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strings"
 
@@ -113,9 +114,7 @@ func (w *Writer) Transaction() error {
 	var next [3]map[int64]int64
 	for i := range next {
 		next[i] = make(map[int64]int64, len(w.live[i]))
-		for k, v := range w.live[i] {
-			next[i][k] = v
-		}
+		maps.Copy(next[i], w.live[i])
 	}
 	statements := 1 + w.rng.IntN(5)
 	changes := int64(0)

@@ -48,8 +48,7 @@ func TestInsideAnEvent(t *testing.T) {
 func TestJudge(t *testing.T) {
 	d := &Diagnoser{}
 	stops := func(err error) string {
-		var stop *binlog.StopError
-		if errors.As(d.Classify(err), &stop) {
+		if stop, ok := errors.AsType[*binlog.StopError](d.Classify(err)); ok {
 			if stop.Remedy == "" {
 				t.Errorf("no remedy: %v", stop)
 			}

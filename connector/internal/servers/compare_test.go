@@ -78,7 +78,7 @@ func TestContest(t *testing.T) {
 }
 
 func TestStallWatch(t *testing.T) {
-	own, replicated := event.Stamp{Began: 1, Origin: event.Origin{ServerID: 1}}, event.Stamp{Began: 1, Origin: event.Origin{ServerID: 2}}
+	own, replicated := event.Stamp{Began: 1, ServerID: 1}, event.Stamp{Began: 1, ServerID: 2}
 	for name, c := range map[string]struct {
 		before, now string
 		last        event.Stamp
@@ -122,7 +122,7 @@ func TestServerOutsideItsGroup(t *testing.T) {
 			t.Fatal(err)
 		}
 		o := observed(t, 1, c.state)
-		o.forgetFormerGroup(event.Stamp{Began: 1, GTID: gtid, Origin: event.Origin{ServerID: 1}})
+		o.forgetFormerGroup(event.Stamp{Began: 1, GTID: gtid, ServerID: 1})
 		if err := stallOf(o, true); (err != nil) != c.stalled || o.live() == c.stalled {
 			t.Errorf("%s: live is %t: %v", name, o.live(), err)
 		}

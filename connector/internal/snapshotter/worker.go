@@ -164,8 +164,8 @@ func (t *task) splitSpan(ctx context.Context) {
 		t.span.short = true
 	case t.current():
 		t.table.spans = t.table.replace(t.span,
-			&span{Range: snapshot.Range{Last: t.span.Last, Most: middle}, short: true},
-			&span{Range: snapshot.Range{Last: middle, Most: t.span.Most}})
+			&span{Last: t.span.Last, Most: middle, short: true},
+			&span{Last: middle, Most: t.span.Most})
 	}
 }
 

@@ -47,7 +47,7 @@ func TestMissingGrants(t *testing.T) {
 			s.add(g)
 		}
 		var want []string
-		for _, on := range strings.Fields(c.want) {
+		for on := range strings.FieldsSeq(c.want) {
 			want = append(want, "GRANT SELECT ON "+on+" TO x")
 		}
 		if got := s.MissingGrants(filter(c.captured).For(c.fold), filter(c.wanted).For(c.fold), "x"); strings.Join(got, ";") != strings.Join(want, ";") {

@@ -21,7 +21,7 @@ func TestAwaits(t *testing.T) {
 	cascade := Event{Table: table, Cause: event.DriftCascade, AutoRepair: true, HasKeys: true}
 	drop := Event{Table: table, Cause: event.DriftDrop, AutoRepair: true}
 	keyless := Refused{Attempt: attempt(2), Problem: NoKeyProblem}
-	blockedBy := func(o policy.Obstacle) Input { return Compared{Attempt: attempt(2), Verdict: Verdict{Obstacle: o}} }
+	blockedBy := func(o policy.Obstacle) Input { return Compared{Attempt: attempt(2), Obstacle: o} }
 	for name, c := range map[string]struct {
 		inputs []Input
 		awaits string

@@ -99,7 +99,7 @@ func TestOldCascadesOutlastDefaultRepairs(t *testing.T) {
 
 	shown := f.now()
 	f.apply(newCascade)
-	f.apply(Acknowledged{Scope: Scope{Sinks: map[string]Settings{"k": byDefault}, Selects: func(SinkTable) bool { return true }}, UpTo: shown})
+	f.apply(Acknowledged{Sinks: map[string]Settings{"k": byDefault}, Selects: func(SinkTable) bool { return true }, UpTo: shown})
 	f.expectDefault("an acknowledgment under steady cascades", "a scan")
 	f.apply(ScannedByDefault{Attempt: f.defaultAttempt(orders)})
 	f.expectDefault("that scan", "nothing")

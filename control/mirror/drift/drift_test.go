@@ -46,7 +46,7 @@ func (f *fixture) prove(table SinkTable) {
 }
 
 func (f *fixture) withhold(table SinkTable, keys int64) {
-	f.apply(Compared{Attempt: f.attempt(table), DeletesWaiting: keys, Verdict: Verdict{Problem: "extra", Obstacle: policy.DeleteLimit, Blocked: keys}})
+	f.apply(Compared{Attempt: f.attempt(table), DeletesWaiting: keys, Problem: "extra", Obstacle: policy.DeleteLimit, Blocked: keys})
 }
 
 func (f *fixture) choose(in Input) error { return f.apply(in).Err }
@@ -114,7 +114,7 @@ func TestSinkWithoutAutoRepairKeepsOnlyRecords(t *testing.T) {
 	for _, cause := range []event.DriftCause{event.DriftCascade, event.DriftCascade, event.DriftDrop, event.DriftRename, event.DriftTruncate} {
 		f.apply(Event{Table: orders, Cause: cause})
 	}
-	f.apply(Acknowledged{Scope: Scope{Sinks: map[string]Settings{"k": {HasTopics: true}}, Selects: scope().Selects}})
+	f.apply(Acknowledged{Sinks: map[string]Settings{"k": {HasTopics: true}}, Selects: scope().Selects})
 	if data, _ := Encode(f.Ledger, f.now(), f.room); data != nil {
 		t.Errorf("the document remains: %s", data)
 	}
@@ -161,7 +161,7 @@ func TestApprovalCoversWhatWasShown(t *testing.T) {
 			f.withhold(orders, 500)
 			running := f.attempt(orders)
 			approve(f, 500)
-			f.apply(Compared{Attempt: running, DeletesWaiting: found, Verdict: Verdict{Problem: "extra", Obstacle: policy.DeleteLimit}})
+			f.apply(Compared{Attempt: running, DeletesWaiting: found, Problem: "extra", Obstacle: policy.DeleteLimit})
 			if table := f.Of(orders, ""); table.Approved() != stays {
 				t.Errorf("500 deletes were approved, and %d found: %+v", found, table)
 			}
@@ -173,7 +173,7 @@ func TestApprovalCoversWhatWasShown(t *testing.T) {
 		f.apply(drop(orders))
 		counting := f.attempt(orders)
 		approve(f, 0)
-		f.apply(Compared{Attempt: counting, Dropped: true, DeletesWaiting: 9000, Verdict: Verdict{Problem: "extra", Obstacle: policy.DroppedTable}})
+		f.apply(Compared{Attempt: counting, Dropped: true, DeletesWaiting: 9000, Problem: "extra", Obstacle: policy.DroppedTable})
 		if table := f.Of(orders, ""); !table.Approved() || f.decide(orders).Work != Scan {
 			t.Errorf("%+v", table)
 		}
@@ -213,8 +213,8 @@ func TestAdoptionCoversWhatWasShown(t *testing.T) {
 	} {
 		f := newFixture(t)
 		count := f.attempt(orders)
-		f.apply(Compared{Attempt: count, ActiveProducers: c.active, Verdict: Verdict{Problem: "extra", Obstacle: policy.SilentProducer,
-			Others: OtherKeys{Keys: 2, Adoptable: 2, Producers: []string{"7"}, Ends: [][2]int64{{0, 5}}}}})
+		f.apply(Compared{Attempt: count, ActiveProducers: c.active, Problem: "extra", Obstacle: policy.SilentProducer,
+			Others: OtherKeys{Keys: 2, Adoptable: 2, Producers: []string{"7"}, Ends: [][2]int64{{0, 5}}}})
 		err := f.choose(Adopted{Scope: scope(), Counted: count.Began.Add(-c.age)})
 		f.restart()
 		if o := f.Of(orders, "").Others; (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) || o.IsAdopted(0, 0, 4) != (c.want == "") || o.IsAdopted(0, 0, 5) || o.IsAdopted(1, 0, 0) {
@@ -225,7 +225,7 @@ func TestAdoptionCoversWhatWasShown(t *testing.T) {
 
 func TestObstacleOutlastsCascadesAndRestarts(t *testing.T) {
 	f := newFixture(t)
-	f.apply(Compared{Attempt: f.attempt(orders), Verdict: Verdict{Problem: "missing", Obstacle: policy.Oversized}})
+	f.apply(Compared{Attempt: f.attempt(orders), Problem: "missing", Obstacle: policy.Oversized})
 	f.apply(Event{Table: orders, Cause: event.DriftCascade, AutoRepair: true, HasKeys: true})
 	f.restart()
 	f.expect(orders, admin.TableCannotConverge, Keys)
@@ -414,7 +414,7 @@ func TestRecordHasAFixThatWorks(t *testing.T) {
 		f := newFixture(t)
 		f.apply(Event{Table: orders, Cause: event.DriftAlter, AutoRepair: true})
 		if obstacle != "" {
-			f.apply(Compared{Attempt: f.attempt(orders), Verdict: Verdict{Problem: "differs", Obstacle: obstacle}})
+			f.apply(Compared{Attempt: f.attempt(orders), Problem: "differs", Obstacle: obstacle})
 		}
 		got := Describer{Destination: "d", Settings: mirror}.Record(f.Ledger, &f.Records("k")[0])
 		if !strings.HasSuffix(got.Fix, want) || got.Automatic != (obstacle == "") {

@@ -144,7 +144,7 @@ func (l *Ledger) foldRecords(room int) *Ledger {
 			c.records.add(r.Record)
 			continue
 		}
-		shared := Record{SinkTable: SinkTable{Sink: r.Sink}, Cause: r.Cause, Detail: r.Detail, Last: r.Since, Columns: r.Columns, Requested: r.Requested}
+		shared := Record{Sink: r.Sink, Cause: r.Cause, Detail: r.Detail, Last: r.Since, Columns: r.Columns, Requested: r.Requested}
 		if r.isRemoval() { // it must not exempt the deletes of other tables from their limit
 			shared.Cause = event.DriftAudit
 		}

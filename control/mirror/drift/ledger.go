@@ -79,7 +79,7 @@ func (l *Ledger) sharedRecords(table SinkTable) []Record {
 
 // view searches two lists of records: one for the table's own, and one for the others.
 func (l *Ledger) view(table SinkTable, topic string, own, shared []Record) *Table {
-	t := &Table{Entry: Entry{SinkTable: table}, All: l.sinks[table.Sink]}
+	t := &Table{SinkTable: table, All: l.sinks[table.Sink]}
 	if e := l.entries[table]; e != nil {
 		t.Entry = *e
 	}

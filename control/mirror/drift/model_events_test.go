@@ -183,11 +183,11 @@ func (w *world) finishWithoutRepair(s *pendingScan) bool {
 		w.apply(Differs{Attempt: s.Attempt})
 	case m.contested && !s.ReadOnly:
 		w.notef("%s: the scan finds rows of a peer", m.Table)
-		w.apply(Compared{Attempt: s.Attempt, HasTopic: true, Verdict: Verdict{Problem: "stale", Obstacle: policy.PeerRows, Blocked: 3}})
+		w.apply(Compared{Attempt: s.Attempt, HasTopic: true, Problem: "stale", Obstacle: policy.PeerRows, Blocked: 3})
 	case foreign >= 0 && !w.view(m).Others.Adopted:
 		w.notef("%s: the scan finds keys to adopt", m.Table)
 		m.flaws[foreign].known = true
-		w.apply(Compared{Attempt: s.Attempt, HasTopic: true, Verdict: Verdict{Problem: "other keys", Obstacle: policy.SilentProducer, Others: OtherKeys{Keys: 2, Adoptable: 2}}})
+		w.apply(Compared{Attempt: s.Attempt, HasTopic: true, Problem: "other keys", Obstacle: policy.SilentProducer, Others: OtherKeys{Keys: 2, Adoptable: 2}})
 	default:
 		m.flaws = slices.DeleteFunc(m.flaws, func(f flaw) bool { return f.foreign && f.step <= s.step })
 		return false

@@ -268,7 +268,7 @@ func (w *world) observeTopic(m *modelTable) {
 }
 
 func (w *world) attempt(m *modelTable) *pendingScan {
-	return &pendingScan{table: m, step: w.step, Attempt: Attempt{Table: m.SinkTable, Topic: m.Table, Started: w.now(), Began: w.now(), Settings: mirror}}
+	return &pendingScan{table: m, step: w.step, Table: m.SinkTable, Topic: m.Table, Started: w.now(), Began: w.now(), Settings: mirror}
 }
 
 // work begins or does what Decide asks for, and reports whether there was anything.
@@ -355,7 +355,7 @@ func (w *world) finishScan(mayFail bool) {
 	if !facts.Approved {
 		facts.WaitingDeletes = t.Waiting()
 	}
-	decision := policy.Decide(facts, []policy.Counted{{Difference: policy.Difference{Remove: true, Last: policy.Orphan}, Keys: extra}})[0]
+	decision := policy.Decide(facts, []policy.Counted{{Remove: true, Last: policy.Orphan, Keys: extra}})[0]
 	w.notef("%s: scan ends with %d extra keys: %+v", m.Table, extra, decision)
 	if extra > 0 && decision.Action == policy.Ask {
 		result.Verdict, result.DeletesWaiting = Verdict{Problem: "extra keys", Obstacle: decision.Obstacle, Blocked: extra}, extra
@@ -402,7 +402,7 @@ func (w *world) show(choice string) {
 			deletes[[2]string{"k", r.Name()}] += r.Waiting
 		}
 	}
-	w.shown = Approved{Scope: Scope{Sinks: map[string]Settings{"k": w.onDrop}, Selects: scope().Selects}, Shown: deletes, Named: w.rand.IntN(2) == 0}
+	w.shown = Approved{Sinks: map[string]Settings{"k": w.onDrop}, Selects: scope().Selects, Shown: deletes, Named: w.rand.IntN(2) == 0}
 	if choice == Acknowledge {
 		w.shown = Acknowledged{Scope: scope(), UpTo: upTo}
 	}
@@ -609,7 +609,7 @@ func (w *world) checkDefaultRepairs() {
 	w.apply(Event{Table: table, Cause: event.DriftCascade, ByDefault: true, HasKeys: true})
 	w.apply(CascadeLeft{Table: table, Problem: TopicIncomplete})
 	w.apply(Event{Table: table, Cause: event.DriftTruncate, ByDefault: true})
-	w.apply(ScannedByDefault{Attempt: Attempt{Table: table, Topic: "a", Started: w.now(), Began: w.now(), Settings: byDefault}})
+	w.apply(ScannedByDefault{Table: table, Topic: "a", Started: w.now(), Began: w.now(), Settings: byDefault})
 	records := w.ledger.Records("")
 	if len(records) != 1 || records[0].Cause != event.DriftCascade || records[0].ByDefault {
 		w.failf("after default repairs, the records are %+v", records)
@@ -623,7 +623,7 @@ func TestModel(t *testing.T) {
 	for seed := first; seed < first+count; seed++ {
 		w := newWorld(t, seed, sent)
 		w.apply(OutboxGap{Outbox: SinkTable{Sink: "events", Schema: "shop", Table: "outbox"}, Cause: event.DriftSkipped})
-		w.apply(HeldBack{SinkTable: SinkTable{Sink: "events", Schema: "shop", Table: "cards_bak"}, Reason: "a copy"})
+		w.apply(HeldBack{Sink: "events", Schema: "shop", Table: "cards_bak", Reason: "a copy"})
 		for range 20 + seed%200 {
 			w.randomStep()
 			w.checkEvidence()

@@ -167,7 +167,7 @@ func (in TopicObserved) apply(c *change) {
 		switch {
 		case t.Incomparable():
 		case !in.Exists && wasFilled && !t.NeedsScan():
-			c.doubt(Record{SinkTable: SinkTable{Sink: table.Sink}, Cause: event.DriftTopicRecreated, Detail: "topic " + in.Topic + " is missing", Last: c.now, Topics: in.Topic})
+			c.doubt(Record{Sink: table.Sink, Cause: event.DriftTopicRecreated, Detail: "topic " + in.Topic + " is missing", Last: c.now, Topics: in.Topic})
 		case lost && t.Obstacle != policy.TopicExpires:
 			c.void(table, voidTopicLoss, true)
 		}

@@ -38,7 +38,7 @@ func open(t testing.TB, space *scratch.Space) *Store {
 }
 
 func row(key, value string, parent Parent) *Entry {
-	return &Entry{Record: sink.Record{Key: []byte(key), Value: []byte(value)}, Parents: []Parent{parent}, Referenced: []byte(key)}
+	return &Entry{Key: []byte(key), Value: []byte(value), Parents: []Parent{parent}, Referenced: []byte(key)}
 }
 
 func expect(t *testing.T, m Messages, parent Parent, want ...string) {
@@ -179,8 +179,8 @@ func FuzzEntry(f *testing.F) {
 		var d dictionary
 		_, _ = d.parseEntry(key, value) // must not panic
 		key, value = append([]byte(nil), key...), append([]byte(nil), value...)
-		want := &Entry{Partition: 3, Parents: []Parent{Null, Parent(n)}, Referenced: key, Record: sink.Record{Key: key, Value: value, Time: n, Own: true, Peer: true,
-			Producer: "p", SchemaVersion: key, Segment: 1, Offset: 2, Headers: []sink.Header{{Name: "h", Value: value}}}}
+		want := &Entry{Partition: 3, Parents: []Parent{Null, Parent(n)}, Referenced: key, Key: key, Value: value, Time: n, Own: true, Peer: true,
+			Producer: "p", SchemaVersion: key, Segment: 1, Offset: 2, Headers: []sink.Header{{Name: "h", Value: value}}}
 		if got, err := d.parseEntry(d.appendSlot(nil, 3, key), d.appendEntry(nil, want)); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("got %+v, %v", got, err)
 		}

@@ -8,14 +8,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/binlogmq/binlogmq/sink"
 )
 
 // build puts Maxwell's messages with random keys, 100 for each parent.
 func build(t testing.TB, s *Store, rows int) {
 	table := s.NewTopic(false).NewTable()
-	e := &Entry{Parents: make([]Parent, 1), Record: sink.Record{Own: true}}
+	e := &Entry{Parents: make([]Parent, 1), Own: true}
 	for i := range rows {
 		id := strconv.FormatUint(rand.Uint64()|1<<63, 32) + "0123456789abc"
 		parent := rand.IntN(rows / 100)

@@ -89,7 +89,7 @@ func simulate(t *testing.T, test func(*world)) {
 	bubble.Test(t, func(t *testing.T) {
 		w := &world{t: t, store: new(meta.Memory), settings: simSettings{load: "10%", every: "0s", excluded: "none", masked: "none"}}
 		add := func(name string) *simTable {
-			table := &simTable{SinkTable: drift.SinkTable{Sink: "k", Schema: "shop", Table: name}, work: time.Second, end: 1000}
+			table := &simTable{Sink: "k", Schema: "shop", Table: name, work: time.Second, end: 1000}
 			w.tables = append(w.tables, table)
 			return table
 		}

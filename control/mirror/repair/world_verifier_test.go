@@ -214,7 +214,7 @@ func (v *simVerifier) judge(stale, extra int64) {
 	if !facts.Approved {
 		facts.WaitingDeletes = known.Waiting()
 	}
-	d := policy.Decide(facts, []policy.Counted{{Difference: policy.Difference{Remove: true, Last: policy.Orphan}, Keys: extra}})[0]
+	d := policy.Decide(facts, []policy.Counted{{Remove: true, Last: policy.Orphan, Keys: extra}})[0]
 	if d.Action == policy.Ask && extra > 0 {
 		r.Outcome = verify.Outcome{Action: d.Action, Obstacle: d.Obstacle, Keys: extra, DeletesWaiting: extra}
 	} else if stale+extra > 0 {

@@ -31,7 +31,7 @@ func TestFailedLookupDoesNotExpireAnIndex(t *testing.T) {
 	c := newWorld(t, 0, "mirror: true", "orders").newComparison(Options{sortMemory: sortMemory})
 	b := &unsteadyBroker{err: io.ErrUnexpectedEOF}
 	c.session.broker = b
-	child := &Child{topicReader: c.topicReader, table: c.topic.tables[0], childColumns: childColumns{referenced: make([]keyColumns, 1)}}
+	child := &Child{topicReader: c.topicReader, table: c.topic.tables[0], referenced: make([]keyColumns, 1)}
 	x := (&Search{child: child}).NewFilter()
 	if err := child.Update(t.Context(), x); !errors.Is(err, b.err) {
 		t.Errorf("the update returned %v, want the broker's error", err)

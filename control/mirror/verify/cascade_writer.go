@@ -52,7 +52,7 @@ func (w *indexWriter) release() { *w = indexWriter{deleteUnowned: w.deleteUnowne
 
 // addDelete adds a message that is no live row of an indexed table.
 func (w *indexWriter) addDelete(owners []*indexedTable, partition int32, key []byte) {
-	m := pendingMessage{Entry: index.Entry{Partition: partition, Record: sink.Record{Key: w.clone(key)}}}
+	m := pendingMessage{Partition: partition, Key: w.clone(key)}
 	if len(owners) == 1 {
 		m.table = owners[0]
 	}

@@ -68,7 +68,7 @@ type tally struct {
 
 func newTally() tally {
 	return tally{byDifference: map[difference]*bucket{}, keyForms: map[uint32]keyForm{}, columnSince: map[uint32]int64{},
-		coverage: coverage{currentEpoch: map[int]bool{}, firstRow: map[snapshotPartition]uint64{}}}
+		currentEpoch: map[int]bool{}, firstRow: map[snapshotPartition]uint64{}}
 }
 
 // countRow records how a row compares with its last message.

@@ -140,7 +140,7 @@ func (s *session) readTail(ctx context.Context, topic string, partition int32, e
 	defer cancel()
 	for offsets := int64(tailOffsets); ; offsets *= 8 {
 		from := max(0, end-offsets)
-		tail := &partitionTail{ScanCursor: sink.ScanCursor{Topic: topic, Partition: partition, Offset: from, State: s.saved.Sink, Claim: s.saved.Claim}}
+		tail := &partitionTail{Topic: topic, Partition: partition, Offset: from, State: s.saved.Sink, Claim: s.saved.Claim}
 		err := s.broker.Scan(ctx, &tail.ScanCursor, func(r *sink.Record) error {
 			tail.add(r)
 			return nil

@@ -52,8 +52,8 @@ func (s *services) mustPublishEveryRow(t *table) bool {
 		TopicUnavailable: !known.HasTopic,
 	}
 	rows := []policy.Counted{
-		{Difference: policy.Difference{Last: policy.OlderColumns}},
-		{Difference: policy.Difference{Last: policy.Absent, Selected: true}},
+		{Last: policy.OlderColumns},
+		{Last: policy.Absent, Selected: true},
 	}
 	return !slices.ContainsFunc(policy.Decide(facts, rows), func(d policy.Decision) bool { return d.Action != policy.Apply })
 }

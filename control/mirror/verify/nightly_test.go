@@ -43,7 +43,7 @@ func TestRowsThatLeaveAFilter(t *testing.T) {
 		w := NewLiveWorld(t, `filters: [{table: shop.a, where: "name == 'text 1'"}]`+c.rules)
 		log := w.options.Drift
 		if c.wasEqual {
-			log.Apply(drift.Compared{Attempt: drift.Attempt{Table: a, Began: log.Now()}})
+			log.Apply(drift.Compared{Table: a, Began: log.Now()})
 		}
 		if c.newFilter != "" {
 			w.cfg.Destinations[0].Sinks[0].Filters[0].Where = c.newFilter

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
-	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
@@ -20,7 +19,7 @@ func TestSizeOfAKafkaTopic(t *testing.T) {
 		"trimmed":   {5100, ownership.TopicState{Start: 10_000, Ends: []int64{5400, 5600}}, 1000},
 		"unknown":   {100, ownership.TopicState{}, 0},
 	} {
-		partitions := []*partition{{ScanCursor: sink.ScanCursor{Offset: c.offset}}, {}}
+		partitions := []*partition{{Offset: c.offset}, {}}
 		if got := extrapolate(100, partitions, c.bounds); got != c.want {
 			t.Errorf("%s: got %d, want %d", name, got, c.want)
 		}

@@ -121,7 +121,7 @@ func (c *topicReader) findPartitions(ctx context.Context) error {
 
 func (c *topicReader) addPartitions(count int32) {
 	for i := int32(len(c.partitions)); i < count; i++ {
-		c.partitions = append(c.partitions, &partition{ScanCursor: sink.ScanCursor{Topic: c.topic.name, Partition: i, State: c.session.saved.Sink, Claim: c.session.saved.Claim}})
+		c.partitions = append(c.partitions, &partition{Topic: c.topic.name, Partition: i, State: c.session.saved.Sink, Claim: c.session.saved.Claim})
 	}
 	// The sink uses added partitions only from its next epoch.
 	c.session.format.partitions[c.topic.name] = cmp.Or(c.session.saved.Partitions[c.topic.name], count)

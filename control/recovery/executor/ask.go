@@ -189,7 +189,7 @@ func (x *Executor) Survey(ctx context.Context) (s Survey, err error) {
 	}
 	for _, sub := range s.Saved.Subscriptions {
 		if s.Reachable && sub.LastRules().IsEarlier() { // after an error, a rehearsal assumes that all is well
-			_ = x.ask(ctx, recovery.Ask{Question: recovery.Question{Kind: recovery.Generated, Client: sub.ID.Client}}, s.Facts)
+			_ = x.ask(ctx, recovery.Ask{Kind: recovery.Generated, Client: sub.ID.Client}, s.Facts)
 		}
 	}
 	if d := x.Selector.Divergence(); d != nil {

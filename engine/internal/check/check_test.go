@@ -156,9 +156,9 @@ func TestCheckComparesMemory(t *testing.T) {
 		"cgroup v2": {map[string]string{"proc/meminfo": "MemTotal:       16000000 kB\n", "sys/fs/cgroup/memory.max": "268435456\n"}, "set memory: 192MiB", 1},
 		"cgroup v1": {map[string]string{"proc/meminfo": "MemTotal:       16000000 kB\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "268435456\n"}, "the control group has only 256 MiB", 1},
 		"systemd slice": {map[string]string{
-			"proc/meminfo":                       "MemTotal: 16000000 kB\n",
-			"proc/self/cgroup":                   "0::/cdc.slice/binlogmq.service\n",
-			"sys/fs/cgroup/cdc.slice/memory.max": "268435456\n",
+			"proc/meminfo":                                        "MemTotal: 16000000 kB\n",
+			"proc/self/cgroup":                                    "0::/cdc.slice/binlogmq.service\n",
+			"sys/fs/cgroup/cdc.slice/memory.max":                  "268435456\n",
 			"sys/fs/cgroup/cdc.slice/binlogmq.service/memory.max": "max\n",
 		}, "the control group has only 256 MiB", 1},
 		"nested cgroup v1": {map[string]string{
@@ -200,7 +200,7 @@ func count(findings []Finding, s Severity) (n int) {
 func TestRoutesReportTopicCollisions(t *testing.T) {
 	var tables []connector.CapturedTable
 	for _, n := range [][2]string{{"a.b", "c"}, {"a", "b.c"}, {"a", "d"}, {"x", "y"}} {
-		tables = append(tables, connector.CapturedTable{TableName: connector.TableName{Schema: n[0], Table: n[1]}})
+		tables = append(tables, connector.CapturedTable{Schema: n[0], Table: n[1]})
 	}
 	c := &checker{}
 	s := &config.Sink{Topic: "{destination}.{schema}.{table}", DDLTopic: "{destination}.ddl", Tables: []string{"a*.*"}, Kafka: &config.Kafka{}}

@@ -11,7 +11,6 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/policy"
 	"github.com/binlogmq/binlogmq/control/state"
@@ -35,7 +34,7 @@ func newScene(t *testing.T, mirror bool) *scene {
 	s := &scene{t: t, names: []string{"a", "b"}}
 	s.Counter = Counter{
 		Sink:   &config.Sink{Name: "k", Tables: []string{"db.*"}},
-		Saved:  &state.Destination{SourceState: factory.SourceState{Snapshots: snapshot.NewLog(nil)}, Drifts: new(state.DriftLog)},
+		Saved:  &state.Destination{Snapshots: snapshot.NewLog(nil), Drifts: new(state.DriftLog)},
 		Source: s,
 	}
 	if mirror {
@@ -121,7 +120,7 @@ func (s *scene) attempt(name string) drift.Attempt {
 }
 
 func (s *scene) scan(name string, left policy.Obstacle) {
-	s.apply(drift.Compared{Attempt: s.attempt(name), Verdict: drift.Verdict{Obstacle: left, Problem: string(left)}})
+	s.apply(drift.Compared{Attempt: s.attempt(name), Obstacle: left, Problem: string(left)})
 }
 
 func (s *scene) giveUp(name string) {

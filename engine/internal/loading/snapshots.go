@@ -64,7 +64,7 @@ func (c *Counter) loads(d *config.Destination, ordinal int64, born time.Time) *l
 		}
 	}
 	for _, r := range status.Queue {
-		l := load{Ended: snapshot.Ended{Request: r}}
+		l := load{Request: r}
 		if current := status.ProgressOf(r.ID); current != nil && r.ID == c.confirmed.progress.Request {
 			l.confirmed = []snapshot.Progress{c.confirmed.progress, *current} // DDL or a cursor move can reopen a table
 		}

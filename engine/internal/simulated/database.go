@@ -65,7 +65,7 @@ func NewDatabase(gtids bool, tables ...string) *Database {
 	db.Rotate()
 	for _, table := range tables {
 		db.definitions[table] = definition(table, firstColumns)
-		db.Commit(false, Statement{RowID: RowID{Table: table}})
+		db.Commit(false, Statement{Table: table})
 	}
 	return db
 }

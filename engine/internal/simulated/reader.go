@@ -123,7 +123,7 @@ func (r *reader) emitChunk(ctx context.Context, c *snapshot.Chunk) error {
 		e := &event.Event{Kind: event.Rows, Op: event.Insert, Table: c.Table, Rows: uint32(part.Rows), Raw: part.Raw}
 		e.Images.After = c.Table.AllColumns()
 		events = append(events, e)
-		contents = append(contents, Change{RowID: RowID{Table: c.Table.Name}, Large: len(part.Raw) > messageLimit})
+		contents = append(contents, Change{Table: c.Table.Name, Large: len(part.Raw) > messageLimit})
 	}
 	id := txn.ID().String()
 	r.db.mu.Lock()

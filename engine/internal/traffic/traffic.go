@@ -103,7 +103,7 @@ func (c *Counter) countsOf(t *event.Table, now time.Time) (*admin.TableRows, *ac
 		if len(c.tables) == maxTables {
 			return &c.other, c.activityOf(name)
 		}
-		counter = &tableCounter{TableRows: admin.TableRows{Schema: t.Schema, Table: t.Name}, activity: c.activityOf(name)}
+		counter = &tableCounter{Schema: t.Schema, Table: t.Name, activity: c.activityOf(name)}
 		c.tables[name] = counter
 	}
 	counter.lastUsed = now

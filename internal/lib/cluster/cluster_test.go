@@ -98,8 +98,8 @@ func TestSlowNodeIsNotSilent(t *testing.T) {
 func TestOwners(t *testing.T) {
 	const command = 9
 	view := NewView(1, []Node{
-		{Session: 1, Name: "a", Notes: Notes{Stopped: map[string]int64{"stopped twice": 4, "recovered": 4, "edited": 4}}},
-		{Session: 2, Name: "b", Notes: Notes{Stopped: map[string]int64{"stopped twice": 5}}},
+		{Session: 1, Name: "a", Stopped: map[string]int64{"stopped twice": 4, "recovered": 4, "edited": 4}},
+		{Session: 2, Name: "b", Stopped: map[string]int64{"stopped twice": 5}},
 	}, map[string]Lease{"recovered": {2, 5}, "edited": {command, 5}, "free": {command, 1}})
 	for destination, want := range map[string]string{"stopped twice": "b", "recovered": "b", "edited": "a", "free": ""} {
 		if got := view.Owners[destination].Name; got != want {

@@ -17,7 +17,7 @@ func start(marker *Claims, c *Claim, producer string) {
 }
 
 func newClaim(state, source, topics string) *Claim {
-	return &Claim{Pipeline: Pipeline{State: state, Source: source, Topics: topics, Rows: source}}
+	return &Claim{State: state, Source: source, Topics: topics, Rows: source}
 }
 
 func TestInheritsOnlyWithTheSameSourceAndTopics(t *testing.T) {

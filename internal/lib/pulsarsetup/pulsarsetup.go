@@ -76,7 +76,7 @@ func Script(needs []Namespace) string {
 		if slices.ContainsFunc(needs[:i], same) {
 			continue
 		}
-		s := script{Namespace: Namespace{Name: first.Name}}
+		s := script{Name: first.Name}
 		for _, n := range needs[i:] {
 			if same(n) {
 				s.addSink(n)

@@ -34,7 +34,7 @@ func TestMatch(t *testing.T) {
 		check := func(full string, want bool) {
 			schema, table, _ := strings.Cut(full, ".")
 			schema = strings.ReplaceAll(schema, "\x00", ".")
-			for i := 0; i < 2; i++ { // the second answer comes from the cache
+			for range 2 { // the second answer comes from the cache
 				if got := f.Match(schema, table); got != want {
 					t.Errorf("%q: Match(%s, %s) = %v, want %v", tt.patterns, schema, table, got, want)
 				}
@@ -92,7 +92,7 @@ func TestMatchSchema(t *testing.T) {
 			t.Fatal(err)
 		}
 		for want, list := range map[bool]string{true: c.may, false: c.not} {
-			for _, schema := range strings.Fields(list) {
+			for schema := range strings.FieldsSeq(list) {
 				if got := f.MatchSchema(schema); got != want {
 					t.Errorf("%q: MatchSchema(%s) = %v", c.patterns, schema, got)
 				}

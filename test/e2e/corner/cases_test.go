@@ -121,7 +121,7 @@ var groups = map[string]string{
 
 // kinds are those of a list; nil where one is unknown.
 func kinds(list string) (all []string) {
-	for _, word := range strings.Split(list, ",") {
+	for word := range strings.SplitSeq(list, ",") {
 		if group, ok := groups[word]; ok {
 			all = append(all, kinds(group)...)
 			continue

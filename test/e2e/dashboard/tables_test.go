@@ -63,7 +63,7 @@ func showStoppedMirror(t *testing.T, b *browser) {
 	keyless := admin.TableState{Table: "shop.log", State: admin.TableCannotConverge, Reason: drift.NoKeyProblem, Fix: "add a primary key"}
 	e.destination.Sinks[0].State = "stopped"
 	e.destination.Sinks[0].SinkNotes = &admin.SinkNotes{Tables: []admin.TableState{equal, keyless}}
-	e.tables = []admin.Table{{SinkTableState: admin.SinkTableState{Destination: "shop", Sink: "search", TableState: equal}}}
+	e.tables = []admin.Table{{Destination: "shop", Sink: "search", TableState: equal}}
 	e.show(t, b, admin.Access{})
 	b.see(".table-states .neutral", "1 last equal")
 	b.see("#tables .mirror .neutral", "last equal")

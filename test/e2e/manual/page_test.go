@@ -106,10 +106,10 @@ func TestOutputIsComparedByItsWords(t *testing.T) {
 	const printed = "up 1m3.5s: healthy\r\n  lag   250ms at binlog.000002:4\r\n"
 	for shown, want := range map[string]string{
 		"up 2s: healthy\nlag 0s at binlog.000001:157": "",
-		"up ... at binlog":                            "",
-		"up 2s: unhealthy":                            "up 2s: unhealthy",
-		"lag 0s\nhealthy":                             "healthy",
-		"healthy\nlag unknown":                        "lag unknown",
+		"up ... at binlog":     "",
+		"up 2s: unhealthy":     "up 2s: unhealthy",
+		"lag 0s\nhealthy":      "healthy",
+		"healthy\nlag unknown": "lag unknown",
 	} {
 		if got := missing(shown, printed); got != want {
 			t.Errorf("%q: missing %q, want %q", shown, got, want)

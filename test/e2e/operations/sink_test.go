@@ -77,7 +77,7 @@ func TestKafkaFaults(t *testing.T) {
 		if n := kafkaRows(t, k, topic); n != 1 {
 			t.Errorf("%d records, not the one before the large row", n)
 		}
-		_, err := k.Admin().AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "max.message.bytes", Value: ref("1000000")}}, topic)
+		_, err := k.Admin().AlterTopicConfigs(context.Background(), []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "max.message.bytes", Value: new("1000000")}}, topic)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,8 +109,6 @@ func TestKafkaFaults(t *testing.T) {
 		}
 	})
 }
-
-func ref(s string) *string { return &s }
 
 // deadBroker runs the program while its broker is dead at the start, dies in the middle, and is dead
 // when the program shuts down.

@@ -282,7 +282,7 @@ func (p rowPosition) compare(q rowPosition) int {
 func (c *clusterRun) consume(name string) *consumer {
 	c.t.Helper()
 	o := client.ClusterOptions{
-		TCPOptions: client.TCPOptions{Destination: name, Timeout: 10 * time.Second}, SessionTimeout: 10 * time.Second, Retries: -1, RetryInterval: 100 * time.Millisecond,
+		Destination: name, Timeout: 10 * time.Second, SessionTimeout: 10 * time.Second, Retries: -1, RetryInterval: 100 * time.Millisecond,
 	}
 	if c.zoo != nil {
 		o.ZooKeeper = c.zoo.Servers

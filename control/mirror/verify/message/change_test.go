@@ -11,7 +11,7 @@ func TestUpdateShowsItsTimeAndColumns(t *testing.T) {
 		Maxwell:   `{"type":"update","ts":5,"data":{"id":1},"old":{"a":1}}`, // without NULLs
 		Debezium:  `{"before":{"id":1,"a":1},"after":{"id":1,"a":2},"source":{"ts_ms":5000},"op":"u","ts_ms":9000}`,
 	} {
-		d := Decoder{Format: Format{Envelope: envelope}}
+		d := Decoder{Envelope: envelope}
 		value, err := d.Value([]byte(text))
 		if err != nil {
 			t.Fatal(err)

@@ -36,18 +36,18 @@ func variants() map[string]variant {
 	canal := must(canaljson.New(canaljson.Options{Location: zone}))
 	patterns := timeformat.Texts{Date: "dd.MM.", Time: `HH"mm`, Datetime: "yyyyMMddHHmmssSS", Timestamp: "yyyy-MM-dd HH:mm:ss.SSSSSSXXX"}
 	return map[string]variant{
-		"patterns": {must(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p", TimeFormats: config.TimeFormats(patterns)}, Location: zone})),
+		"patterns": {must(debezium.New(debezium.Options{Prefix: "p", TimeFormats: config.TimeFormats(patterns), Location: zone})),
 			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, TimeFormats: must(timeformat.Parse(patterns, zone)), Zone: zone}},
 		"canal":    {canal, Format{Binary: "latin1", EnumOrdinals: true, Zone: zone}},
-		"protobuf": {must(canalpb.New(canalpb.Options{CanalProtobuf: config.CanalProtobuf{Enum: "label"}}, canal)), Format{Envelope: CanalProtobuf, Binary: "latin1", Zone: time.UTC}},
+		"protobuf": {must(canalpb.New(canalpb.Options{Enum: "label"}, canal)), Format{Envelope: CanalProtobuf, Binary: "latin1", Zone: time.UTC}},
 		"maxwell":  {must(maxwell.New(maxwell.Options{Maxwell: configtest.Sink("").Maxwell})), Format{Envelope: Maxwell, Zone: time.UTC}},
-		"schemas":  {must(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p", Schemas: new(true)}})), Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, Zone: zone}},
-		"iso": {must(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p", Time: "isostring", Booleans: true}})),
+		"schemas":  {must(debezium.New(debezium.Options{Prefix: "p", Schemas: new(true)})), Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, Zone: zone}},
+		"iso": {must(debezium.New(debezium.Options{Prefix: "p", Time: "isostring", Booleans: true})),
 			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, TimePrecision: "isostring", Zone: zone}},
-		"portable": {must(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p", Schemas: new(true), PortableSchemas: true}})),
+		"portable": {must(debezium.New(debezium.Options{Prefix: "p", Schemas: new(true), PortableSchemas: true})),
 			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, Zone: zone}},
-		"JSON strings": {must(maxwell.New(maxwell.Options{Maxwell: config.Maxwell{Nulls: new(true)}, Flat: config.Flat{Booleans: true, JSONStrings: true}})), Format{Envelope: Maxwell, JSONStrings: true, Zone: time.UTC}},
-		"modes": {must(debezium.New(debezium.Options{Debezium: config.Debezium{Prefix: "p", Time: "connect", Binary: "hex", BigintUnsigned: "precise"}})),
+		"JSON strings": {must(maxwell.New(maxwell.Options{Nulls: new(true), Flat: config.Flat{Booleans: true, JSONStrings: true}})), Format{Envelope: Maxwell, JSONStrings: true, Zone: time.UTC}},
+		"modes": {must(debezium.New(debezium.Options{Prefix: "p", Time: "connect", Binary: "hex", BigintUnsigned: "precise"})),
 			Format{Envelope: Debezium, Connect: true, UnscaledDecimals: true, UnscaledUnsigned: true, TimePrecision: "connect", Binary: "hex", Zone: zone}},
 	}
 }

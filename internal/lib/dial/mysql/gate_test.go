@@ -42,7 +42,7 @@ type model struct {
 
 func withModel(t *testing.T, answer error, test func(*testing.T, *model)) {
 	bubble.Test(t, func(t *testing.T) {
-		test(t, &model{gate: gate{pauses: map[scope]*pause{}, hosts: map[string]*host{}}, answer: answer})
+		test(t, &model{pauses: map[scope]*pause{}, hosts: map[string]*host{}, answer: answer})
 	})
 }
 

@@ -70,7 +70,7 @@ func TestFailedLoginsTakeTurns(t *testing.T) {
 	const offlineMode = 3032
 	for _, code := range []uint16{offlineMode, mysql.ER_USER_LIMIT_REACHED, mysql.ER_TOO_MANY_USER_CONNECTIONS} {
 		bubble.Test(t, func(t *testing.T) {
-			c := &controlled{turns: turns{queues: map[account]*queue{}}, answer: mysql.NewError(code, "not now")}
+			c := &controlled{queues: map[account]*queue{}, answer: mysql.NewError(code, "not now")}
 			_ = c.dial(c.try, false)
 			var callers sync.WaitGroup
 			for range 10 {
@@ -101,7 +101,7 @@ func TestFailedLoginsTakeTurns(t *testing.T) {
 
 func TestYieldingLoginsGoLast(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		c := &controlled{turns: turns{queues: map[account]*queue{}}}
+		c := &controlled{queues: map[account]*queue{}}
 		var order []string
 		as := func(name string) attempt {
 			return func(context.Context, time.Duration) (*client.Conn, error) {

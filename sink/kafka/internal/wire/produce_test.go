@@ -18,11 +18,11 @@ func sampleResponse(version int16) []byte {
 			tp.Partition, tp.ErrorCode, tp.BaseOffset, tp.LogAppendTime, tp.LogStartOffset = p, int16(p)*5, 1<<40+int64(p), -1, 7
 			if p == 2 {
 				e := kmsg.NewProduceResponseTopicPartitionErrorRecord()
-				e.RelativeOffset, e.ErrorMessage = 3, kmsg.StringPtr("record 3")
+				e.RelativeOffset, e.ErrorMessage = 3, new("record 3")
 				tp.ErrorRecords = append(tp.ErrorRecords, e)
 			}
 			if p == 1 {
-				tp.ErrorMessage = kmsg.StringPtr("whole batch")
+				tp.ErrorMessage = new("whole batch")
 			}
 			t.Partitions = append(t.Partitions, tp)
 		}

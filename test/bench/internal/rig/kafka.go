@@ -48,7 +48,7 @@ func NewKafka(t *testing.T) *Kafka {
 func (k *Kafka) createTopics(t *testing.T, partitions int, compacted bool, topics ...string) {
 	configs := map[string]*string{}
 	if compacted {
-		configs["cleanup.policy"] = kadm.StringPtr("compact")
+		configs["cleanup.policy"] = new("compact")
 	}
 	created, err := k.admin.CreateTopics(t.Context(), int32(partitions), 1, configs, topics...)
 	Check(t, err)
