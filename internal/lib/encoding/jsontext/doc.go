@@ -2,7 +2,7 @@
 //
 // It exists because the codecs write JSON by appending: no reflection, no
 // encoder state, no allocation beyond the growth of the destination. Strings
-// come out byte for byte as encoding/json writes them with HTML escaping off;
+// of valid UTF-8 come out as encoding/json writes them with HTML escaping off;
 // a fuzz target holds it to that.
 //
 // Its functions may overwrite up to eight bytes of spare capacity after their

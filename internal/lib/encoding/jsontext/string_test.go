@@ -14,9 +14,14 @@ import (
 
 func TestMain(m *testing.M) { leak.Main(m) }
 
-// reference is what encoding/json writes without HTML escaping.
+// reference is what encoding/json writes without HTML escaping, but with an escape for each invalid byte.
 func reference(t testing.TB, s []byte) string {
 	t.Helper()
+	for i, r := range string(s) {
+		if r == utf8.RuneError && !bytes.HasPrefix(s[i:], []byte("\ufffd")) {
+			return strings.TrimSuffix(reference(t, s[:i]), `"`) + `\ufffd` + reference(t, s[i+1:])[1:]
+		}
+	}
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
