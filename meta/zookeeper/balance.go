@@ -115,8 +115,9 @@ func (b *balance) turn(destination string) (mine bool, by owner, changed <-chan 
 
 func (b *balance) run(ctx context.Context) {
 	defer close(b.ended)
-	began := time.Now()
+	began, hadSession := time.Now(), false
 	for {
+		hadSession = hadSession || b.s.conn.SessionID() != 0 // before the look, which may fail just before the session begins
 		err := b.look(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -125,7 +126,7 @@ func (b *balance) run(ctx context.Context) {
 			b.told = ""
 			b.s.tries.Succeeded()
 		case b.told == err.Error():
-		case unreachable(err) && b.s.dialer.Granted() == 0 && time.Since(began) < b.s.opt.SessionTimeout.Value(): // the first connection is still being made
+		case unreachable(err) && !hadSession && time.Since(began) < b.s.opt.SessionTimeout.Value(): // the first connection is still being made
 		case unreachable(err):
 			b.s.tries.Failed(b.s.log, "ZooKeeper is unreachable; leases will expire", b.s.explain(err, b.s.root))
 		default:
