@@ -52,6 +52,10 @@ destinations:
 			p.AwaitReady()
 			insert("orders", 1, 2, 3)
 			p.CatchUp(db, patience)
+			// A first start reconciles if other tests write meanwhile. A kill during that gives a drift record on Kafka too.
+			if strings.Contains(p.Log(), "topic read for reconciliation") {
+				process.Eventually(t, "the end of the reconciliation", patience, func() bool { return strings.Contains(p.Log(), "reconciliation complete") })
+			}
 			p.Kill()
 			insert("added", 1, 2)
 			insert("orders", 4)
