@@ -15,7 +15,8 @@ import (
 
 // chDB is ClickHouse's own embedded build. Its version 26.9 cannot create a Kafka table:
 // importing the module already shuts down the registry of streaming tables.
-var clickHousePython = []string{"chdb-core==26.12.0", "pandas==3.1.2", "pyarrow==27.0.0"}
+// Since 26.3, the Kafka engine waits for the end of a server's start, which chDB never reports.
+var clickHousePython = []string{"chdb-core==26.1.0", "pandas==3.1.2", "pyarrow==27.0.0"}
 
 // In the recipe of release 0.5, the columns after id, with and without their types.
 const (
