@@ -3,6 +3,7 @@ package servers
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
@@ -130,11 +131,25 @@ func roleOf(ctx context.Context, s *source.Session, o *Observation, pos *event.P
 	if !isPrimary || !isSemiSync(o.Server) {
 		return known.withoutRole(o.Server), nil
 	}
-	started, now, err := s.Clock(ctx)
+	started, now, err := afterStart(ctx, s.Clock)
 	if stillPrimary && known.Address == s.Address && started < known.Seen {
 		return known, err
 	}
 	return Primary{UUID: o.Server.UUID, Address: s.Address, Seen: now}, err
+}
+
+// afterStart reads a server's clock once that has left its start behind. Both have whole seconds, so
+// a server that was seen any earlier would count as restarted from then on.
+func afterStart(ctx context.Context, clock func(context.Context) (started, now int64, err error)) (started, now int64, err error) {
+	const minUptime = 2 // started may err by a second
+	started, now, err = clock(ctx)
+	if err != nil || now-started >= minUptime {
+		return started, now, err
+	}
+	if err := retry.Sleep(ctx, minUptime*time.Second); err != nil {
+		return 0, 0, err
+	}
+	return clock(ctx)
 }
 
 // isSemiSync reports whether the destination relies on the server to commit only what a replica has.
