@@ -32,7 +32,8 @@ func (o *Observation) promoted(pos *event.Position) bool {
 
 // mayBePromoted also accepts any writable server without GTIDs, because only those show its own writes.
 func (o *Observation) mayBePromoted(pos *event.Position) bool {
-	return o.promoted(pos) || !o.Server.GTIDs && !o.Server.ReadOnly()
+	writableWithoutGTIDs := !o.Server.GTIDs && !o.Server.ReadOnly()
+	return o.promoted(pos) || writableWithoutGTIDs
 }
 
 // writersBeyond reports whether the observed server has transactions outside known that sv wrote,
