@@ -13,9 +13,8 @@ import (
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
-// chDB is ClickHouse's own embedded build. Its version 26.9 cannot create a Kafka table:
-// importing the module already shuts down the registry of streaming tables.
-// Since 26.3, the Kafka engine waits for the end of a server's start, which chDB never reports.
+// chDB is ClickHouse's own embedded build. Later versions cannot read Kafka: 26.9 cannot create the
+// table, and in 26.12 it never polls. Since 26.3, ClickHouse first waits for a server to finish its start.
 var clickHousePython = []string{"chdb-core==26.1.0", "pandas==3.1.2", "pyarrow==27.0.0"}
 
 // In the recipe of release 0.5, the columns after id, with and without their types.
