@@ -1,0 +1,30 @@
+package engine_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/binlogmq/binlogmq/engine/internal/simulated"
+)
+
+// A catch-up reader may wait for its turn, or search for its position, before it delivers a change.
+func TestLagWhileACatchUpReaderDeliversNothing(t *testing.T) {
+	script(t, "write check pause:1 write:3 write:3 write:3 write:3 check", func(w *world) {
+		release := w.db.Hang(func(r simulated.Reader) bool { return r.Number != 0 || r.Beside })
+		w.do("pause:1")
+		e := w.owner().engine
+		const wait = stuckAfter / 4
+		time.Sleep(wait)
+		e.Status()
+		time.Sleep(wait)
+		d := e.Status().Destinations[0]
+		if sink := d.Sinks[1]; !sink.CatchingUp || sink.Error != "" || min(sink.LagSeconds, d.LagSeconds) < wait.Seconds() {
+			w.t.Errorf("want a sink that catches up without an error, at least %s behind; the destination's lag is %v s, and the sink is %+v", wait, d.LagSeconds, sink)
+		}
+		release()
+		time.Sleep(wait)
+		if d := e.Status().Destinations[0]; d.LagSeconds != 0 {
+			w.t.Errorf("the lag stays after the catch-up: %+v", d)
+		}
+	})
+}
