@@ -185,7 +185,7 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 	}
 	out.Error = errcode.Text(errors.Join(sub.SaveErr, cmp.Or(err, r.pipeline.purgedError(id.Client))))
 	// The ring knows the age of a backlog only while the sink is subscribed and fed.
-	awaitsReader := out.CatchingUp && sub.OldestEvent.IsZero()
+	awaitsReader := out.CatchingUp && out.Behind > 0 && sub.OldestEvent.IsZero()
 	fed := sub.Identity == id && err == nil && ring.Err == nil && !awaitsReader
 	pausedAtHead := out.State == admin.Paused && out.Behind == 0 && ring.State == server.Reading
 	out.LagSeconds = r.pipeline.lags.steady(r.cfg.Name, out.Ordinal, out.LagSeconds, fed || pausedAtHead)
