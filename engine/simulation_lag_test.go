@@ -28,3 +28,35 @@ func TestLagWhileACatchUpReaderDeliversNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestLagOfAClientWhoseCatchUpReaderDeliversNothing(t *testing.T) {
+	script(t, "write client write:3 write:3 write:3 write:3 check", func(w *world) {
+		release := w.db.Hang(func(r simulated.Reader) bool { return r.Number != 0 || r.Beside })
+		e := w.owner().engine
+		client := e.Server().Client(w.client().id)
+		w.must(client.Subscribe(w.t.Context(), ""))
+		const wait = stuckAfter / 4
+		time.Sleep(wait)
+		e.Status()
+		time.Sleep(wait)
+		d := e.Status().Destinations[0]
+		if c := d.Sinks[len(d.Sinks)-1]; c.Kind != "embedded" || !c.CatchingUp || min(c.LagSeconds, d.LagSeconds) < wait.Seconds() {
+			w.t.Errorf("want a client that catches up, at least %s behind; the destination's lag is %v s, and the client is %+v", wait, d.LagSeconds, c)
+		}
+		release()
+		w.must(client.Disconnect(w.t.Context()))
+		e.Status()
+
+		// It catches up between two reports, and then needs a reader again.
+		w.do("client write:3 write:3 write:3 write:3 check")
+		release = w.db.Hang(func(r simulated.Reader) bool { return r.Number != 0 || r.Beside })
+		defer release()
+		w.must(client.Subscribe(w.t.Context(), ""))
+		time.Sleep(wait)
+		d = e.Status().Destinations[0]
+		if c := d.Sinks[len(d.Sinks)-1]; !c.CatchingUp || c.LagSeconds > wait.Seconds() {
+			w.t.Errorf("want a client that catches up, without the lag of its earlier connection: %+v", c)
+		}
+		w.must(client.Disconnect(w.t.Context()))
+	})
+}

@@ -184,11 +184,9 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 		err = nil // the destination shows it
 	}
 	out.Error = errcode.Text(errors.Join(sub.SaveErr, cmp.Or(err, r.pipeline.purgedError(id.Client))))
-	// The ring knows the age of a backlog only while the sink is subscribed and fed.
-	awaitsReader := out.CatchingUp && out.Behind > 0 && sub.OldestEvent.IsZero()
-	fed := sub.Identity == id && err == nil && ring.Err == nil && !awaitsReader
+	fed := sub.Identity == id && err == nil && knowsLag(&ring, &sub)
 	pausedAtHead := out.State == admin.Paused && out.Behind == 0 && ring.State == server.Reading
-	out.LagSeconds = r.pipeline.lags.steady(r.cfg.Name, out.Ordinal, out.LagSeconds, fed || pausedAtHead)
+	out.LagSeconds = r.pipeline.lags.steady(id.Client, out.Ordinal, out.LagSeconds, fed || pausedAtHead)
 	return out
 }
 
@@ -204,14 +202,16 @@ func (p *pipeline) clientStatus(ring server.DestinationStatus) (clients []admin.
 		}
 		out := admin.Sink{Name: sub.Identity.Client, Kind: kind, State: "connected", Error: errcode.Text(errors.Join(sub.Err, sub.SaveErr))}
 		addSubscription(&out, &sub)
+		out.LagSeconds = p.lags.steady(out.Name, out.Ordinal, out.LagSeconds, knowsLag(&ring, &sub))
 		clients = append(clients, out)
 	}
+	p.lags.forgetClients(clients)
 	return clients
 }
 
 func addSubscription(out *admin.Sink, sub *server.SubscriptionStatus) {
 	out.Rows, out.Ordinal, out.Behind = sub.Rows, sub.Cursor.Last(), sub.Lag
-	out.CatchingUp = sub.Feed == server.FeedCatchUp || sub.Feed == server.FeedQueued || sub.Feed == server.FeedOwn
+	out.CatchingUp = catchesUp(sub)
 	if !sub.OldestEvent.IsZero() {
 		out.LagSeconds = max(0, time.Since(sub.OldestEvent).Seconds())
 	}
