@@ -15,6 +15,7 @@ import (
 	pulsarclient "github.com/apache/pulsar-client-go/pulsar"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv"
@@ -140,7 +141,9 @@ const emptyZstd = "(\xb5/\xfd \x00\x01\x00\x00"
 // read returns everything stored in a topic partition.
 func read(t testing.TB, c pulsarclient.Client, topic string) []sinktest.Stored {
 	t.Helper()
-	ctx := within(t)
+	// The slower the machine, the more a sender writes before a test stops it.
+	ctx, cancel := silence.Limit(context.Background(), wait)
+	defer cancel()
 	var r pulsarclient.Reader
 	for {
 		var err error
@@ -166,8 +169,9 @@ func read(t testing.TB, c pulsarclient.Client, topic string) []sinktest.Stored {
 	for {
 		m, err := r.Next(ctx)
 		if err != nil {
-			t.Fatal(err)
+			t.Fatalf("%s, after %d messages and before entry %v: %v", topic, len(out), last, err)
 		}
+		silence.Progress(ctx)
 		s := sinktest.Stored{Value: m.Payload()}
 		if s.Value == nil && !m.IsNullValue() || string(s.Value) == emptyZstd {
 			s.Value = []byte{}
