@@ -12,7 +12,13 @@ import (
 // joinReady attaches the sinks that need neither their broker nor a count. Each of
 // the others continues on its own once the destination runs.
 func (p *planner) joinReady() Step {
-	for _, s := range p.all(func(s *subscription) bool { return p.wanted(s) && (!s.Attached || s.Record.Cursor.Done != nil) }) {
+	waiting := p.all(func(s *subscription) bool { return p.wanted(s) && (!s.Attached || s.Record.Cursor.Done != nil) })
+	// A cursor without a file detaches an anchor without GTIDs to begin a numbering. It goes first,
+	// or else that anchor would begin the numbering again.
+	hasFile := func(s *subscription) bool { return s.Record.Cursor.Position.File != "" }
+	withoutFile := slices.DeleteFunc(slices.Clone(waiting), hasFile)
+	withFile := slices.DeleteFunc(waiting, func(s *subscription) bool { return !hasFile(s) })
+	for _, s := range slices.Concat(withoutFile, withFile) {
 		switch step := p.join(s).(type) {
 		case Write, Renumber, Join:
 			return step
