@@ -11,6 +11,7 @@ func TestKnownSchedules(t *testing.T) {
 	runSchedules(t, map[string]string{
 		"crash after a purge, without GTIDs":               "on_lost_position=earliest broker:4 alter:1 purge:3 crash:11 write:0 write:7",
 		"kill right after an added table is read":          "gtids=true cluster=true start=snapshot recover:1 write:4 delete:9 tables:4 check:7 tables:3 kill:6",
+		"takeover right after an added table is read":      "cluster=true start=snapshot kafka=a recover:5 tables:4 rekey:2 check:6 tables:0 takeover:3",
 		"one cursor has only a file, and one only GTIDs":   "gtids=true cluster=true start=snapshot on_lost_position=earliest kafka=a takeover:6 broker:9 wipe:2 recover:4 sink:0 large:0 tables:5 restore:7",
 		"a restore removes an unreadable transaction":      "cluster=true broker:10 unreadable:4 restore:2 write:5 unreadable:1 write:2 delete:2",
 		"crash while lost cursors are replaced":            "gtids=true start=snapshot on_lost_position=earliest kill:3 sink:8 wipe:10 write:4 crash:11 tables:10 tables:2 restore:3 sink:4 tables:10 recover:2",

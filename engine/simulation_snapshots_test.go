@@ -6,6 +6,9 @@ import (
 	"strings"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/control/factory"
+	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
 	"github.com/binlogmq/binlogmq/event"
 )
@@ -73,12 +76,20 @@ func (w *world) allowAddedTables(tables []string) {
 	}
 }
 
-// allowAddedTablesAgain is for a crash. A table counts as added until the sink has saved its
+// allowAddedTablesAgain is for any stop. A table counts as added until the sink has saved its
 // new settings, so the next start may request the rows of a pending chunk once more.
 func (w *world) allowAddedTablesAgain() {
 	for _, c := range w.sinks() {
-		c.snapshots.allow(w.chunks.pendingAddedTables(c.id))
+		c.snapshots.allow(slices.DeleteFunc(w.chunks.pendingAddedTables(c.id), func(table string) bool { return w.hasSavedTable(c, table) }))
 	}
+}
+
+// hasSavedTable reports whether the saved settings of a sink select a table.
+func (w *world) hasSavedTable(c *consumer, table string) bool {
+	saved, err := state.LoadSinkState(w.t.Context(), w.store.Open(nil, false), c.id)
+	w.must(err)
+	recipe := state.LastRecipe(saved)
+	return recipe != nil && factory.SavedSelection(recipe, nil).Matches(connector.TableName{Schema: simulated.Schema, Table: table})
 }
 
 // allowSnapshotRows allows the snapshot rows that a choice has announced.

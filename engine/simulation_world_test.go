@@ -274,8 +274,8 @@ func (w *world) stop(n *node) {
 		if n.process.Dead() {
 			w.crashes++
 			w.expose(interrupted)
-			w.allowAddedTablesAgain()
 		}
+		w.allowAddedTablesAgain()
 		n.process.Kill()
 		n.engine = nil
 	}
