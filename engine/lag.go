@@ -37,7 +37,8 @@ func (l *lags) steady(client string, ordinal int64, seconds float64, measured bo
 	if l.waiting == nil {
 		l.waiting = map[string]backlog{}
 	}
-	if l.waiting[client] = (backlog{ordinal, since}); measured && seconds == 0 {
+	l.waiting[client] = backlog{ordinal, since}
+	if measured && seconds == 0 {
 		delete(l.waiting, client)
 	}
 	return now.Sub(since).Seconds()
