@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -96,10 +97,12 @@ func (s *Store) Delete(ctx context.Context, id meta.Identity) error {
 // LoadDocument implements meta.Documents.
 func (s *Store) LoadDocument(ctx context.Context, destination, name string) ([]byte, error) {
 	at := s.document(destination, name)
-	if !canGrow(name) {
-		return at.loadHead(ctx)
+	if canGrow(name) {
+		return s.load(ctx, at)
 	}
-	return s.load(ctx, at)
+	data, err := at.loadHead(ctx)
+	reportProgress(ctx, err)
+	return data, err
 }
 
 // SaveDocument implements meta.Documents.
@@ -116,6 +119,7 @@ func (s *Store) SaveDocument(ctx context.Context, destination, name string, data
 
 func (s *Store) load(ctx context.Context, at *location) ([]byte, error) {
 	value, _, err := read(ctx, at)
+	reportProgress(ctx, err)
 	if !errors.As(err, new(*brokenError)) {
 		return value, err
 	}
@@ -124,6 +128,14 @@ func (s *Store) load(ctx context.Context, at *location) ([]byte, error) {
 		return nil, errcode.StateCorrupt.Errorf("document %s of %s is %w: %v", at.name, at.destination, meta.ErrDamaged, err)
 	}
 	return nil, errcode.StateCorrupt.Errorf("the cursor of %s is %w: %v; fix: restore the whole state from a backup", at.identity(), meta.ErrDamaged, err)
+}
+
+// reportProgress restarts the caller's limits on silence if a load has its answer. Single records
+// do not count, because read starts over for as long as a writer replaces parts.
+func reportProgress(ctx context.Context, loadErr error) {
+	if loadErr == nil || errors.Is(loadErr, meta.ErrNotFound) {
+		silence.Progress(ctx)
+	}
 }
 
 // writer returns a value's writer for the current lease. What an earlier one knows is
