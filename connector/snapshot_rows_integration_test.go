@@ -150,29 +150,36 @@ func (u *rowSuite) reader(n ddl.Name) *snapshot.Reader {
 	return r
 }
 
-// each selects rows.
+// each calls f for each selected row, and returns their number. It reads all rows first: the session
+// cannot ping during a statement, so the server would end it while a slow f compares large values.
 func (u *rowSuite) each(r *snapshot.Reader, more string, f func([]snapshot.Field)) int {
 	u.t.Helper()
-	n := 0
-	q := "SELECT " + strings.Join(r.Select(), ",") + " FROM " + r.From() + more
+	rows := u.selectRows("SELECT " + strings.Join(r.Select(), ",") + " FROM " + r.From() + more)
+	for _, row := range rows {
+		f(row)
+	}
+	return len(rows)
+}
+
+func (u *rowSuite) selectRows(query string) (rows [][]snapshot.Field) {
+	u.t.Helper()
 	release, err := u.s.Reserve(u.t.Context())
 	if err != nil {
 		u.t.Fatal(err)
 	}
 	defer release()
-	err = u.s.Conn.ExecuteSelectStreaming(q, new(mysql.Result), func(row []mysql.FieldValue) error {
-		n++
+	err = u.s.Conn.ExecuteSelectStreaming(query, new(mysql.Result), func(row []mysql.FieldValue) error {
 		fields := make([]snapshot.Field, len(row))
 		for i := range row {
-			fields[i] = snapshot.Field{Type: row[i].Type, Bits: row[i].AsUint64(), Text: row[i].AsString()}
+			fields[i] = snapshot.Field{Type: row[i].Type, Bits: row[i].AsUint64(), Text: bytes.Clone(row[i].AsString())}
 		}
-		f(fields)
+		rows = append(rows, fields)
 		return nil
 	}, nil)
 	if err != nil {
-		u.t.Fatalf("%v\n%.3000s", err, q)
+		u.t.Fatalf("%v\n%.3000s", err, query)
 	}
-	return n
+	return rows
 }
 
 // same compares a definition with the table of the stream.
