@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/silence"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
 const (
@@ -74,7 +74,7 @@ func TestAnswersAreProgress(t *testing.T) {
 	for kind, load := range loads {
 		for _, store := range stores {
 			t.Run(store.name+" "+kind, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				bubble.Test(t, func(t *testing.T) {
 					s := &Store{Open: func() Records { return store.records }, Threshold: DefaultThreshold}
 					ctx, cancel := silence.Limit(t.Context(), silenceLimit)
 					defer cancel()
