@@ -197,6 +197,23 @@ func TestFailoverInsideAChunkReadsItAgain(t *testing.T) {
 	}
 }
 
+// I3: By default, a sink that returns after a purge stops, and its cursor waits for the operator's choice.
+func TestPurgeStopsByDefault(t *testing.T) {
+	const behind = sidA + ":1-5"
+	f := newFixture(t, "")
+	f.first.GTIDs = gtids(t, sidA+":1-10")
+	f.save("sink-a", event.Cursor{Position: at(t, "B", sidA+":1-12"), Ordinal: 9})
+	detached := &meta.Record{Cursor: event.Cursor{Position: at(t, "B", behind), Ordinal: 7}, Numbering: meta.Numbering{Detached: true}}
+	must(t, f.store.Save(t.Context(), meta.Identity{Destination: "shop", Client: "sink-b"}, detached))
+	must(t, f.start(recovery.Facts{}))
+	if step, err := f.next("sink-b"); errcode.Of(err) != errcode.SourceBinlogPurged {
+		t.Errorf("b continues: %+v, %v", step, err)
+	}
+	if got := f.cursor("sink-b").Position.GTIDs; !got.Equal(gtids(t, behind)) {
+		t.Errorf("b has moved to %s", got)
+	}
+}
+
 func TestOnLostPosition(t *testing.T) {
 	all := []string{}
 	for name, c := range map[string]struct {

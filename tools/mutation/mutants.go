@@ -275,7 +275,7 @@ var streamMutants = []mutant{
 	{"I7", "a detached cursor's loss moves no attached one", "recovery.planner.loseAll",
 		"(numberingLost || !p.current(s))", "(numberingLost || true)", "-run LossOfADetached recovery"},
 	{"I3", "only on_lost_position skips purged changes", "recovery.planner.passPurge",
-		"p.missedNothing(s, why)", "p.missedNothing(s, why) || !byFile(s)", "-run StopsAreFound recovery"},
+		"p.missedNothing(s, why)", "p.missedNothing(s, why) || !byFile(s)", "-run PurgeStopsByDefault recovery"},
 	{"I14", "on_lost_position keeps the position that an operator has chosen", "recovery.planner.loseAll",
 		"!s.Attached &&", "false && !s.Attached &&", "-run KeepsAChosen recovery"},
 	{"I3", "the first sink that recovers from a binlog reset ends all skips", "recovery.planner.resume",
