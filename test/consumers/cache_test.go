@@ -35,6 +35,7 @@ type cache struct {
 	client, port  string // of redis-cli
 	flags, topics []string
 	copying       *exampleRun
+	inserted      int // orders, by all calls of write
 }
 
 func newCache(m *mirror, kafka string, tables ...string) *cache {
@@ -131,12 +132,14 @@ func (c *cache) write() (stop func()) {
 	var writer sync.WaitGroup
 	writer.Go(func() {
 		defer conn.Close()
-		for i := 0; ; i++ {
+		for {
 			select {
 			case <-done:
 				return
 			case <-time.After(50 * time.Millisecond):
 			}
+			i := c.inserted
+			c.inserted++
 			for _, statement := range []string{
 				fmt.Sprintf("UPDATE orders SET total = %d WHERE id = %d", i, 1000001+i*7919%oldOrders),
 				fmt.Sprintf("INSERT INTO orders (id, total) VALUES (%d, 1)", 2000000+i),
