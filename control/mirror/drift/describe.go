@@ -128,16 +128,19 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 		out.Fix = w.Table(whole).Fix
 		return out
 	}
+	if out.NeedsApproval { // a client must send this number back, whatever the cause
+		out.Fix = w.choice(r.SinkTable, ApproveDelete)
+		out.DeletesWaiting = r.Waiting
+		out.Pattern = r.Pattern()
+		return out
+	}
 	if r.Cause == event.DriftRepeated { // without a key, no comparison finds duplicates
 		out.Fix = "if a consumer keeps a copy, empty it and snapshot the table again; then run: " + w.choice(r.SinkTable, Acknowledge)
 		return out
 	}
 	comparable := w.Settings.HasTopics && !t.Incomparable()
-	out.Automatic = comparable && w.Settings.Repairs(r) && t.Obstacle == "" && !t.PreventsWork() && !out.NeedsApproval
+	out.Automatic = comparable && w.Settings.Repairs(r) && t.Obstacle == "" && !t.PreventsWork()
 	switch {
-	case out.NeedsApproval:
-		out.Fix, out.DeletesWaiting = w.choice(r.SinkTable, ApproveDelete), r.Waiting
-		out.Pattern = r.Pattern()
 	case r.Cause == event.DriftUnkept:
 		out.Fix = "run the broker commands that " + errcode.Command("check", w.Path) + " prints, if any, then run: " + w.choice(r.SinkTable, Acknowledge)
 	case t.PreventsWork(), comparable && t.Obstacle != "": // a repair would meet the same obstacle
@@ -149,7 +152,7 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	default:
 		out.Fix = w.command(r.SinkTable, cmp.Or(commandsByCause[r.Cause], repairCommand))
 	}
-	if r.Cause == event.DriftAssumed && !out.NeedsApproval && t.Obstacle == "" && !t.PreventsWork() {
+	if r.Cause == event.DriftAssumed && t.Obstacle == "" && !t.PreventsWork() {
 		out.Fix = grantReadThen + out.Fix
 	}
 	return out

@@ -423,6 +423,26 @@ func TestRecordHasAFixThatWorks(t *testing.T) {
 	}
 }
 
+// A table's oldest record holds its waiting deletes, whatever its cause.
+func TestShownRecordCanBeApproved(t *testing.T) {
+	for _, cause := range []event.DriftCause{event.DriftCascade, event.DriftAssumed, event.DriftUnkept, event.DriftRepeated} {
+		t.Run(string(cause), func(t *testing.T) {
+			f := newFixture(t)
+			f.apply(Event{Table: orders, Cause: cause, AutoRepair: true})
+			f.apply(Event{Table: orders, Cause: event.DriftKeyChange, AutoRepair: true})
+			f.withhold(orders, 18)
+			shown := Describer{Destination: "d", Settings: mirror}.Record(f.Ledger, &f.Records("k")[0])
+			if !strings.HasSuffix(shown.Fix, "--choice delete") || shown.DeletesWaiting != 18 || shown.Pattern != "db.orders" {
+				t.Errorf("shown as %+v", shown)
+			}
+			if err := f.choose(Approved{Scope: scope(), Shown: map[[2]string]int64{{"k", shown.Table}: shown.DeletesWaiting}}); err != nil {
+				t.Fatal(err)
+			}
+			f.expect(orders, admin.TableRepairing, Scan)
+		})
+	}
+}
+
 func TestQueuedRepairOfADropDoesNotAdviseKeepingTheKeys(t *testing.T) {
 	for want, settings := range map[string]Settings{"binlogmq recover": mirror, "--choice acknowledge": {HasTopics: true}} {
 		f := newFixture(t)
