@@ -45,10 +45,8 @@ docs:
 lint:
 	tools/lint.sh
 
-# Runs govulncheck. It accepts only GO-2026-5046, GO-2026-5047 and GO-2026-5048, which concern an
-# Avro decoder that the Pulsar client links and binlogmq never uses; see SECURITY.md.
 vulncheck:
-	go run ./tools/vulncheck ./...
+	CGO_ENABLED=0 go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
 # The tests that need no server. Without cgo, they reuse the binary's compiled packages.
 test-unit:

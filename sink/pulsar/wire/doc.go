@@ -1,7 +1,7 @@
 // Package wire is a producer for Apache Pulsar's binary protocol
 // (https://pulsar.apache.org/docs/developing-binary-protocol/). It provides what
-// pulsar-client-go hides: the broker's last_sequence_id, the highest_sequence_id
-// of a batch, ExclusiveWithFencing, and the codes of send errors. It can also read
+// pulsar-client-go lacks: control over the batches that are resent,
+// ExclusiveWithFencing, and the codes of send errors. It can also read
 // the end of a topic; see [Client.Scan] and [Client.Tail].
 //
 // # Deduplication
