@@ -26,7 +26,7 @@ func RaceFlags() []string {
 // builtBinaries holds the paths that this process has brought up to date.
 var builtBinaries sync.Map
 
-// Binary builds binlogmq with the given go build flags and returns its path.
+// Binary builds binlogmq as make build does, with more go build flags, and returns its path.
 // All test packages share the file, so go build links it only when it is stale.
 func Binary(t testing.TB, flags ...string) string {
 	t.Helper()
@@ -43,11 +43,22 @@ func Binary(t testing.TB, flags ...string) string {
 	if _, ok := builtBinaries.Load(path); ok {
 		return path
 	}
-	cmd := exec.Command("go", slices.Concat([]string{"build", "-ldflags=-w", "-o", path}, flags, []string{"./cmd/binlogmq"})...)
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
+	if out, err := goBuild(dir, path, flags...).CombinedOutput(); err != nil {
 		t.Fatalf("building binlogmq: %v\n%s", err, out)
 	}
 	builtBinaries.Store(path, true)
 	return path
+}
+
+// goBuild returns the command that builds the source in dir. Releases have no cgo, which would change
+// Pebble's allocator, the zstd library and the name resolver. Only the race detector needs it.
+func goBuild(dir, path string, flags ...string) *exec.Cmd {
+	cgo := "CGO_ENABLED=0"
+	if slices.Contains(flags, "-race") {
+		cgo = "CGO_ENABLED=1"
+	}
+	cmd := exec.Command("go", slices.Concat([]string{"build", "-ldflags=-s -w", "-o", path}, flags, []string{"./cmd/binlogmq"})...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), cgo)
+	return cmd
 }

@@ -30,13 +30,11 @@ func Release(t testing.TB, commit string) (dir, binary string) {
 	}
 	t.Log("building the release; a shallow clone needs git fetch --unshallow first")
 	archive := filepath.Join(t.TempDir(), "release.tar")
-	for _, args := range [][]string{
-		{"git", "-C", Root(), "archive", "-o", archive, commit},
-		{"tar", "xf", archive},
-		{"go", "build", "-o", binary, "./cmd/binlogmq"},
+	for _, cmd := range []*exec.Cmd{
+		exec.Command("git", "-C", Root(), "archive", "-o", archive, commit),
+		exec.Command("tar", "-C", dir, "-xf", archive),
+		goBuild(dir, binary),
 	} {
-		cmd := exec.Command(args[0], args[1:]...)
-		cmd.Dir = dir
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", cmd, err, out)
 		}
