@@ -15,6 +15,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/sink/kafka"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/lockedbuf"
 )
@@ -47,7 +48,7 @@ type Child struct {
 	configFile, adminKeys string
 	token                 string // of the admin listener at the start; may be empty
 	tempDir               string // removed when the program ends; may be empty
-	isRelease             bool   // an earlier one, which may not know on_failure, and exits by default
+	omitsOnFailure        bool   // the binary may not know on_failure, and exits by default
 }
 
 // Options change how a program is started.
@@ -77,7 +78,7 @@ func StartWith(t testing.TB, config string, o Options) *Child {
 	if !o.NoToken && !strings.Contains(o.Admin, "token") {
 		c.adminKeys = "token: " + Token + ", " + o.Admin
 	}
-	c.isRelease = o.Binary != "" && o.Binary != Binary(t)
+	c.omitsOnFailure = o.Binary != "" && o.Binary != Binary(t) && !strings.Contains(o.Binary, verdict.Baseline)
 	c.WriteConfig(config)
 	return c.start(o)
 }
@@ -155,7 +156,7 @@ func (c *Child) ConfigFile() string { return c.configFile }
 // on_failure, the program exits after a failure, as it would without that section.
 func (c *Child) WriteConfig(config string) {
 	c.t.Helper()
-	if !c.isRelease && !strings.Contains(config, "on_failure:") {
+	if !c.omitsOnFailure && !strings.Contains(config, "on_failure:") {
 		config += "\non_failure: exit"
 	}
 	if err := os.WriteFile(c.configFile, fmt.Appendf(nil, "%s\nadmin: { listen: %q, %s }\n", config, c.admin, c.adminKeys), 0o600); err != nil {

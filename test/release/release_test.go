@@ -27,6 +27,7 @@ const (
 	release07 = "85b61ea0"
 	release08 = "787a52b4"
 	release09 = "c59c06bf"
+	release10 = "ba34538f"
 )
 
 // release is a checkout of a released commit.

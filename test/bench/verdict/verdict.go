@@ -9,8 +9,8 @@ import (
 
 // The last release, which the benchmarks compare with, and which rolling upgrades start from.
 const (
-	Baseline        = "c59c06bf"
-	BaselineVersion = "0.9"
+	Baseline        = "ba34538f"
+	BaselineVersion = "1.0"
 )
 
 // Noise is the factor by which two measurements of the same binary may differ.
