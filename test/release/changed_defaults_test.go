@@ -32,7 +32,7 @@ func (w *workspace) requireChangedDefault(binary string) (keep, change string) {
 	return lines[1], lines[2]
 }
 
-// crashAfter kills a release before it has saved the cursor after the statements.
+// crashAfter kills a binary before it has saved the cursor after the statements.
 func (w *workspace) crashAfter(binary string, statements ...string) (epochs []int64) {
 	w.edit("/data } }", "/data }, save_interval: 1m }")
 	p := w.start(binary)
@@ -40,6 +40,13 @@ func (w *workspace) crashAfter(binary string, statements ...string) (epochs []in
 	w.catchUp(p)
 	p.Kill()
 	return w.epochs(binary)
+}
+
+// crashRelease is crashAfter for a release, whose state becomes a fixture.
+func (w *workspace) crashRelease(r release, statements ...string) (epochs []int64) {
+	epochs = w.crashAfter(r.binary, statements...)
+	w.saveFixture(r)
+	return epochs
 }
 
 // keysOf returns the keys of a topic's messages. Each topic here has one partition.
@@ -84,7 +91,7 @@ func TestUpgradeWithAChangedDefault(t *testing.T) {
 				}
 				w.sql("CREATE TABLE t" + c.table)
 				w.configureOneSink("tables: [$DB.*]", c.sink)
-				epochs := w.crashAfter(checkout(t, release09).binary, "INSERT INTO t (id, v) VALUES (1, 1)", "UPDATE t SET v = 2")
+				epochs := w.crashRelease(checkout(t, release09), "INSERT INTO t (id, v) VALUES (1, 1)", "UPDATE t SET v = 2")
 				published := w.keysOf("$DB.t")
 
 				keep, change := w.requireChangedDefault(current)
@@ -124,7 +131,7 @@ func TestUpgradeWithKeysInARepeatedHour(t *testing.T) {
     sinks:
       - { name: k, tables: [$DB.t], ` + common + ` }
       - { name: other, tables: [$DB.other], ` + common + ` }`)
-		epochs := w.crashAfter(checkout(t, release09).binary, "INSERT INTO t VALUES ('2026-10-25 01:30:00', 1)", "INSERT INTO other VALUES (1, NULL)")
+		epochs := w.crashRelease(checkout(t, release09), "INSERT INTO t VALUES ('2026-10-25 01:30:00', 1)", "INSERT INTO other VALUES (1, NULL)")
 		keep, change := w.requireChangedDefault(current)
 		w.edit("name: k,", "name: k, "+map[bool]string{true: keep, false: change}[keeps]+",")
 		p := w.start(current)
@@ -150,7 +157,7 @@ func TestUpgradeWithAvroOnPulsar(t *testing.T) {
     sinks:
       - { name: wide, tables: [$DB.wide], ` + pulsar + ` }
       - { name: narrow, tables: [$DB.narrow], ` + pulsar + ` }`)
-	w.crashAfter(checkout(t, release09).binary, "INSERT INTO wide VALUES (1, 'a')", "INSERT INTO narrow VALUES (1, 12.34)")
+	w.crashRelease(checkout(t, release09), "INSERT INTO wide VALUES (1, 'a')", "INSERT INTO narrow VALUES (1, 12.34)")
 	keep, _ := w.requireChangedDefault(current)
 	w.edit("name: narrow,", "name: narrow, avro: { "+keep+" },")
 	w.sql("INSERT INTO wide VALUES (2, 'b')", "INSERT INTO narrow VALUES (2, 1)")
@@ -181,7 +188,7 @@ func TestUpgradeWithoutDeclaredPeriods(t *testing.T) {
 	w, current := newWorkspace(t, testenv.MySQL(t, "mariadb")), process.Binary(t)
 	w.sql("CREATE TABLE t (id INT PRIMARY KEY) WITH SYSTEM VERSIONING")
 	w.configureOneSink("tables: [$DB.*]", "codec: flat")
-	epochs := w.crashAfter(checkout(t, release09).binary, "INSERT INTO t VALUES (1)")
+	epochs := w.crashRelease(checkout(t, release09), "INSERT INTO t VALUES (1)")
 	w.mustRun(current, "check")
 	w.crashAfter(current, "CREATE TABLE later"+declaredPeriod, "INSERT INTO later (id, v) VALUES (1, 1)", "UPDATE later SET v = 2")
 

@@ -129,6 +129,7 @@ func resumeWithLines(t *testing.T, db *testenv.Server, old release) {
 	w.sql("INSERT INTO t VALUES (2, 'text')")
 	w.catchUp(p)
 	p.Kill()
+	w.saveFixture(old)
 	before := stored(old.binary)
 
 	configure("\n    tables: [\"*.*\"]", ", hash_format: plain")

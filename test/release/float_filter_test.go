@@ -31,7 +31,9 @@ func TestFloatFilterOfRelease02(t *testing.T) {
 		return p
 	}
 	configure("mg == 1.1")
-	publish(checkout(t, release02).binary, 1).Kill()
+	old := checkout(t, release02)
+	publish(old.binary, 1).Kill()
+	w.saveFixture(old)
 	w.sql(insert)
 	publish(current, 3).Stop()
 	publish(current, 4).Stop()

@@ -33,14 +33,14 @@ func TestUpgradeWithGTIDGap(t *testing.T) {
 		p := live.start(r.binary)
 		live.sql("SET GLOBAL gtid_mode=ON_PERMISSIVE", "SET GLOBAL gtid_mode=OFF_PERMISSIVE", "INSERT INTO t VALUES (1)")
 		live.saveAndStop(p, (*process.Child).Kill)
-		live.requireFormats(map[string]string{"cursor record 5": `(?s)"binlogmq_cursor": ?5.*"suspended_gtids"`})
+		live.requireWritten(r, map[string]string{"cursor record 5": `(?s)"binlogmq_cursor": ?5.*"suspended_gtids"`})
 		live.sql("INSERT INTO t VALUES (2)", "SET GLOBAL gtid_mode=ON_PERMISSIVE")
 		live.resume(r.binary, current)
 		live.requireMessages(2, "t")
 
 		db.Exec("SET GLOBAL gtid_mode=ON")
 		stopped.requireStop(r.binary, "SOURCE_GTID_MODE_CHANGED")
-		stopped.requireFormats(map[string]string{"gap 1": `"name":"gap"`})
+		stopped.requireWritten(r, map[string]string{"gap 1": `"name":"gap"`})
 		db.PurgeBinlog()
 		stopped.requireStop(current, "purged unread transactions without GTIDs")
 	})
@@ -55,7 +55,7 @@ func TestUpgradeWithUnusualDefinitions(t *testing.T) {
 		p := w.start(r.binary)
 		w.sql("CREATE TABLE hashed (id INT NOT NULL, UNIQUE (id) USING HASH)", "CREATE TABLE copied LIKE information_schema.character_sets")
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{"a hash index": `"hash":true`, "a copy of a system table": `"may_copy_system_table":true`})
+		w.requireWritten(r, map[string]string{"a hash index": `"hash":true`, "a copy of a system table": `"may_copy_system_table":true`})
 		w.sql("INSERT INTO hashed VALUES (1)", "INSERT INTO copied SELECT * FROM information_schema.character_sets LIMIT 1", "DROP TABLE hashed, copied")
 		w.resume(r.binary, process.Binary(t))
 		w.requireMessages(1, "hashed", "copied")
@@ -78,7 +78,7 @@ func TestUpgradeWithWaitingCascade(t *testing.T) {
 		w.awaitProof(p, "child")
 		w.sql("DELETE FROM parent WHERE id > 1")
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{
+		w.requireWritten(r, map[string]string{
 			"cascades 1":            `"name":"cascades".*"version":1.*"fate":"deleted"`,
 			"new fields of drift 1": `"name":"drift".*"by_keys":true.*"digest":`,
 		})

@@ -34,7 +34,7 @@ func TestUpgradeWithUnfinishedMirrorWork(t *testing.T) {
 			w.awaitProof(p, "t")
 			w.sql("SET binlog_row_image = MINIMAL", c.change)
 			w.saveAndStop(p, (*process.Child).Kill)
-			w.requireFormats(map[string]string{
+			w.requireWritten(r, map[string]string{
 				"new fields of drift 1": `"name":"drift".*` + c.drift + `.*"base":.*"rules":`,
 				"output settings":       c.option,
 			})
@@ -61,6 +61,9 @@ func TestUpgradeAfterAReportedPurge(t *testing.T) {
 				t.Fatalf("%s: %v\n%s", binary, err, out)
 			}
 			w.requireFormats(map[string]string{"purge 1": `"name":"purge"`})
+			if binary == r.binary {
+				w.saveFixture(r)
+			}
 		}
 	})
 }

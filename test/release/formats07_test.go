@@ -32,7 +32,7 @@ func TestUpgradeWithOptionalFilter(t *testing.T) {
 		p := w.start(r.binary)
 		w.sql("INSERT INTO t VALUES (1, 0), (2, 1)")
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{
+		w.requireWritten(r, map[string]string{
 			"output settings":       `"skip_where":.*"if_exists":true`,
 			"new field of bridge 7": `"filter_columns":`,
 		})
@@ -54,7 +54,7 @@ func TestUpgradeWithKeyValueSchema(t *testing.T) {
 		p := w.start(r.binary)
 		w.awaitSnapshot(p)
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{"key_value": `key_value\\?":true`, "Postgres": `Postgres\\?":true`})
+		w.requireWritten(r, map[string]string{"key_value": `key_value\\?":true`, "Postgres": `Postgres\\?":true`})
 		w.sql("UPDATE t SET p = 2")
 		w.resume(r.binary, process.Binary(t))
 		var keys []string
@@ -78,7 +78,7 @@ func TestUpgradeWithMovedRow(t *testing.T) {
 		w.awaitProof(p, "archive")
 		w.sql("INSERT INTO archive VALUES (1, 1)", "DELETE FROM t WHERE id = 1")
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{
+		w.requireWritten(r, map[string]string{
 			"a key without an action": `"name":"cascades".*"parent_columns":\["id"\]\}`,
 			"the server of drift 1":   `"name":"drift".*"server":`,
 		})
@@ -100,7 +100,7 @@ func TestUpgradeAfterABreak(t *testing.T) {
 		w.mustRun(r.binary, "run --once")
 		w.sql("UPDATE t SET p = 2")
 		w.mustRun(r.binary, "cursor set --at latest --yes")
-		w.requireFormats(map[string]string{"the break of drift 1": `"name":"drift".*"break":`})
+		w.requireWritten(r, map[string]string{"the break of drift 1": `"name":"drift".*"break":`})
 		w.requireSameState(r.binary, process.Binary(t))
 		w.mustRun(process.Binary(t), "run --once")
 		w.requireMirrored("t")
@@ -121,7 +121,7 @@ func TestUpgradeAfterAMoveOfBrokers(t *testing.T) {
 		p := w.start(r.binary)
 		w.sql("INSERT INTO t VALUES (2, 2)")
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{"the move of drift 1": `"name":"drift".*"moved":`})
+		w.requireWritten(r, map[string]string{"the move of drift 1": `"name":"drift".*"moved":`})
 		w.resume(r.binary, process.Binary(t))
 		w.requireMirrored("t")
 		w.requireFormats(map[string]string{"the move, after the upgrade": `"name":"drift".*"moved":`})
@@ -141,7 +141,7 @@ func TestUpgradeWithHiddenForeignKeys(t *testing.T) {
 		w.edit("start: snapshot", "start: snapshot\n    columns: [{ table: $DB.t, exclude: [secret] }]")
 		w.mustRun(r.binary, "run --once")
 		ownKeys := map[string]string{"own_keys of drift 1": `"name":"drift".*"own_keys":true`}
-		w.requireFormats(ownKeys)
+		w.requireWritten(r, ownKeys)
 		w.sql("UPDATE t SET p = 2")
 		w.resume(r.binary, process.Binary(t))
 		w.requireFormats(ownKeys)
@@ -159,7 +159,7 @@ func TestUpgradeWithClientColumns(t *testing.T) {
 		w.configure(kafkaDestination + rule + fmt.Sprintf("\ncanal: { listen: %q }", process.FreeAddress(t)))
 		w.edit("name: kafka,", "name: kafka, tables: [$DB.other],")
 		w.saveAndStop(w.start(r.binary), (*process.Child).Stop)
-		w.requireFormats(map[string]string{"client-columns": `"name":"client-columns"`})
+		w.requireWritten(r, map[string]string{"client-columns": `"name":"client-columns"`})
 		w.edit(rule, "")
 		p := w.start(process.Binary(t))
 		p.Await("the revealed column", patience, func(*admin.Report) bool { return strings.Contains(p.Log(), "columns=secret") })
@@ -187,7 +187,7 @@ func TestUpgradeWithQueuedRemoval(t *testing.T) {
 		order, _ := json.Marshal(admin.SnapshotOrder{Sinks: []string{"kafka"}, Repair: repair})
 		request(t, http.MethodPost, w.expand("http://$ADMIN/api/destinations/$DB/snapshot"), string(order))
 		p.Kill()
-		w.requireFormats(map[string]string{"new field of snapshot state 3": `"compared":\[\[0,1\]\]`})
+		w.requireWritten(r, map[string]string{"new field of snapshot state 3": `"compared":\[\[0,1\]\]`})
 		w.mustRun(process.Binary(t), "resume")
 		w.mustRun(process.Binary(t), "run --once")
 		w.requireKeys(1, "t")

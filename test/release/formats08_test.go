@@ -27,7 +27,7 @@ func TestUpgradeWithRulesOfDroppedTables(t *testing.T) {
 		p := w.start(r.binary)
 		w.sql("RENAME TABLE users1 TO early, users2 TO late", "DROP TABLE early, late", "CREATE TABLE early"+columns)
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{
+		w.requireWritten(r, map[string]string{
 			"the step drop of schema history 3":     `"kind":"drop"`,
 			"the step recreate of schema history 3": `"kind":"recreate"`,
 		})
@@ -64,6 +64,9 @@ func TestUpgradeWithKeptTables(t *testing.T) {
 			w.awaitTableState(p, "plain", admin.TableKept, "")
 			w.saveAndStop(p, (*process.Child).Kill)
 			w.requireFormats(map[string]string{"new_rule of drift 1": `"name":"drift".*"new_rule":`})
+			if binary == r.binary {
+				w.saveFixture(r)
+			}
 		}
 		w.requireKeys(1, "plain", "masked")
 	})
@@ -86,7 +89,7 @@ func TestUpgradeWithUnsearchedTable(t *testing.T) {
 		w.sql("INSERT INTO archive VALUES (1, 1, 1)", "DELETE FROM t WHERE id = 1")
 		w.awaitTableState(p, "archive", admin.TableUnchecked, "hourly")
 		w.saveAndStop(p, (*process.Child).Stop)
-		w.requireFormats(map[string]string{"unsearched of drift 1": `"name":"drift".*"unsearched":`})
+		w.requireWritten(r, map[string]string{"unsearched of drift 1": `"name":"drift".*"unsearched":`})
 		w.requireKeys(1, "t")
 
 		w.resume(r.binary, process.Binary(t))
@@ -116,7 +119,7 @@ func TestUpgradeWithRowsOfAPeer(t *testing.T) {
 		w.awaitTableState(p, "t", admin.TableCannotConverge, "another running pipeline")
 		p.Stop()
 		obstacle := map[string]string{"the obstacle peer_rows of drift 1": `"name":"drift".*"peer_rows"`}
-		w.requireFormats(obstacle)
+		w.requireWritten(r, obstacle)
 		w.requireSameState(r.binary, process.Binary(t))
 
 		p = w.start(process.Binary(t))
@@ -138,7 +141,7 @@ func TestUpgradeWithDatesAndStatements(t *testing.T) {
 		p := w.start(r.binary)
 		w.sql("INSERT INTO t VALUES (1, '2024-02-29')")
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{"TimeFormats": `TimeFormats.*dd\.MM\.yyyy`, "row_query_length": `"row_query_length":13`})
+		w.requireWritten(r, map[string]string{"TimeFormats": `TimeFormats.*dd\.MM\.yyyy`, "row_query_length": `"row_query_length":13`})
 		w.sql("INSERT INTO t VALUES (2, '2024-02-29')")
 		w.resume(r.binary, process.Binary(t))
 		messages := w.topic("$DB.$DB.t")
@@ -172,7 +175,7 @@ func TestUpgradeWithQueuedKeylessFill(t *testing.T) {
 		w.sql("INSERT INTO t VALUES (1)")
 		w.saveAndStop(p, (*process.Child).Kill)
 		w.sql("UNLOCK TABLES")
-		w.requireFormats(map[string]string{"the request in snapshot state 3": `"name":"snapshot".*"added_tables"`})
+		w.requireWritten(r, map[string]string{"the request in snapshot state 3": `"name":"snapshot".*"added_tables"`})
 		w.resume(r.binary, process.Binary(t))
 		w.requireMessages(2, "added")
 	})

@@ -26,7 +26,7 @@ func TestUpgradeWithOutboxRecord(t *testing.T) {
 		w.sql("INSERT INTO box VALUES (1, 'order', '1', '{}')")
 		w.mustRun(r.binary, "cursor set --at latest --yes")
 		w.saveAndStop(w.start(r.binary), (*process.Child).Kill)
-		w.requireFormats(map[string]string{"outboxes of drift 1": `"name":"drift".*"outboxes":`})
+		w.requireWritten(r, map[string]string{"outboxes of drift 1": `"name":"drift".*"outboxes":`})
 		w.requireSameState(r.binary, current)
 
 		p := w.start(current)
@@ -52,7 +52,7 @@ func TestUpgradeWithExtraHeaders(t *testing.T) {
 			p := w.start(r.binary)
 			w.sql("INSERT INTO t VALUES (1)")
 			w.saveAndStop(p, (*process.Child).Kill)
-			w.requireFormats(map[string]string{"extra_headers of bridge state 7": pattern})
+			w.requireWritten(r, map[string]string{"extra_headers of bridge state 7": pattern})
 			w.sql("INSERT INTO t VALUES (2)")
 			w.resume(r.binary, process.Binary(t))
 			w.requireMessages(2, "t")
@@ -76,7 +76,7 @@ func TestUpgradeWithBackupCopy(t *testing.T) {
 		p := w.start(r.binary)
 		w.sql("CREATE TABLE backup SELECT * FROM users")
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{"a guessed step of schema history 3": `"guessed":true`})
+		w.requireWritten(r, map[string]string{"a guessed step of schema history 3": `"guessed":true`})
 		w.sql("INSERT INTO backup VALUES (2, 'hidden')")
 		w.resume(r.binary, process.Binary(t))
 		w.requireMessages(2, "backup")
@@ -102,7 +102,7 @@ func TestUpgradeWithDeletedDomain(t *testing.T) {
 		db.PurgeBinlog()
 		w.sql("FLUSH BINARY LOGS DELETE_DOMAIN_ID = (11)", "INSERT INTO t VALUES (2)")
 		w.saveAndStop(p, (*process.Child).Kill)
-		w.requireFormats(map[string]string{"deleted_domains of schema history 3": `"deleted_domains":`})
+		w.requireWritten(r, map[string]string{"deleted_domains of schema history 3": `"deleted_domains":`})
 		w.sql("INSERT INTO t VALUES (3)", "DROP TABLE t")
 		w.resume(r.binary, process.Binary(t))
 		w.requireMessages(3, "t")
@@ -120,7 +120,7 @@ func TestUpgradeDuringTheFirstLoad(t *testing.T) {
 		p.Await("the listing", patience, func(r *admin.Report) bool { return len(r.Destinations[0].Sinks[0].Notes().Tables) > 0 })
 		p.Stop()
 		w.sql("UNLOCK TABLES")
-		w.requireFormats(map[string]string{"listed of drift 1": `"name":"drift".*"listed":`})
+		w.requireWritten(r, map[string]string{"listed of drift 1": `"name":"drift".*"listed":`})
 		w.resume(r.binary, process.Binary(t))
 		w.requireMessages(1, "t")
 		w.requireMirrored("t")
@@ -139,7 +139,7 @@ func TestUpgradeKeepsStubs(t *testing.T) {
 		p := w.start(r.binary)
 		proof := w.awaitProof(p, "t")
 		p.Kill()
-		w.requireFormats(map[string]string{"oversize of drift 1": `"name":"drift".*"oversize":"`})
+		w.requireWritten(r, map[string]string{"oversize of drift 1": `"name":"drift".*"oversize":"`})
 
 		w.resume(r.binary, current)
 		p = w.start(current)
@@ -168,7 +168,7 @@ func TestUpgradeAfterANewDatePattern(t *testing.T) {
 		w.sql("LOCK TABLES t WRITE") // the release must not begin the repair
 		w.saveAndStop(w.start(r.binary), (*process.Child).Kill)
 		w.sql("UNLOCK TABLES")
-		w.requireFormats(map[string]string{"earlier_codecs of bridge state 7": `"earlier_codecs":`})
+		w.requireWritten(r, map[string]string{"earlier_codecs of bridge state 7": `"earlier_codecs":`})
 		w.resume(r.binary, process.Binary(t))
 
 		keys := map[string]bool{}
@@ -201,7 +201,7 @@ func TestUpgradeWithUnloggedGeneratedColumn(t *testing.T) {
 		w.sql("UPDATE t SET p = 2")
 		w.awaitTableState(p, "t", admin.TableCannotConverge, cause)
 		w.saveAndStop(p, (*process.Child).Stop)
-		w.requireFormats(map[string]string{"partial of drift 1": `"name":"drift".*"column":"twice","generated":true`})
+		w.requireWritten(r, map[string]string{"partial of drift 1": `"name":"drift".*"column":"twice","generated":true`})
 
 		p = w.start(process.Binary(t))
 		w.awaitTableState(p, "t", admin.TableCannotConverge, cause)

@@ -105,7 +105,7 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	})
 	p.Kill()
 	w.write("export.json", w.mustRun(r.binary, "cursor export"))
-	w.requireFormats(storedFormats[r.commit])
+	w.requireWritten(r, storedFormats[r.commit])
 	w.requireSameState(r.binary, current)
 	epochs := w.epochs(r.binary)
 	if imported {

@@ -55,6 +55,7 @@ func TestUpgradeWithGeneratedColumns(t *testing.T) {
 			w.sql("INSERT INTO users (id, email) VALUES (1, 'OLD')", "UPDATE users SET email = 'OLDER'")
 			w.catchUp(p)
 			p.Kill()
+			w.saveFixture(checkout(t, release09))
 			epochs := w.epochs(old)
 
 			w.sql("INSERT INTO users (id, email) VALUES (2, 'NEW')")

@@ -103,6 +103,7 @@ func (c initCase) upgrade(t *testing.T, r release) {
 		return p
 	}
 	publishMore(r.binary).Kill()
+	w.saveFixture(r)
 	epochs := w.epochs(r.binary)
 	p := publishMore(current)
 	writer.stop()

@@ -76,6 +76,7 @@ func upgradeMirror(t *testing.T, r release, stop func(*process.Child)) {
 	w.sql("DELETE FROM parent WHERE id = 2", "TRUNCATE truncated")
 	w.saveAndStop(p, stop)
 	w.requireKeys(119, "cascaded", "truncated")
+	w.saveFixture(r)
 	epochs := w.epochs(r.binary)
 
 	p = start(current, "1s")

@@ -40,6 +40,7 @@ func TestSafeguardsWaitForTheReplay(t *testing.T) {
 	write("2") // no new topic saves the cursor
 	w.catchUp(p)
 	p.Kill()
+	w.saveFixture(old)
 	epochs := w.epochs(old.binary)
 
 	p = w.start(current)
