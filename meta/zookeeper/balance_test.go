@@ -300,7 +300,12 @@ func TestCanalsNodes(t *testing.T) {
 	if got, err := canalzk.ParseCursor([]byte(content(t, c, cursor))); err != nil || got.Offset != 4711 {
 		t.Errorf("the last cursor of the first owner: %+v, %v", got, err)
 	}
-	// It may be released back, and a server that dies leaves nothing.
+	// It may be released back, and a server that dies leaves nothing. The first owner
+	// wants it again only once it has seen another, or after a session timeout.
+	await(t, "the first owner to see the second", func() bool {
+		_, by, _ := a.balance.turn("shop")
+		return by.Node == "b"
+	})
 	set(`{"active":false,"address":"10.0.0.2:11111"}`)
 	await(t, "the first owner again", func() bool { return len(a.has()) == 1 && says("10.0.0.1:11111")() })
 	if err := c.Delete(running, -1); err != nil { // comes back
