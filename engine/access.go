@@ -25,7 +25,7 @@ const (
 //
 // A node notes its problems, and the owner answers by running the same check. Its health
 // would not do: a brief error would excuse a problem for good, and a check also finds errors
-// that stop nothing. An owner of an older release never answers, so it counts as working.
+// that stop nothing. An owner that does not answer counts as working.
 type accessChecks struct {
 	member *member
 	slots  *semaphore.Weighted

@@ -60,9 +60,5 @@ func differingDestinations(own, other map[string]cluster.Settings, changes []adm
 }
 
 func sameSettings(own, other cluster.Settings) bool {
-	digest := cmp.Or(other.All, other.Shared.Digest)
-	if digest == "" { // 0.9 without admin.advertise
-		return own.Output.Digest == other.Output.Digest
-	}
-	return digest == cmp.Or(own.All, own.Shared.Digest)
+	return cmp.Or(own.All, own.Shared.Digest) == cmp.Or(other.All, other.Shared.Digest)
 }

@@ -32,8 +32,6 @@ func TestDifferingDestinations(t *testing.T) {
 		"with admin.advertise":    {node{"shop": notes("b:1", "p", kafka)}, nil, nil},
 		"a mask":                  {node{"shop": masked}, nil, []string{"shop"}},
 		"other brokers":           {node{"shop": notes("", "p", "kafka: {brokers: other}")}, nil, []string{"shop"}},
-		"0.9":                     {node{"shop": {Output: own.Output}}, nil, nil},
-		"0.9 with a mask":         {node{"shop": {Output: masked.Output}}, nil, []string{"shop"}},
 		"a removed destination":   {node{"shop": own, "extra": own}, ofExtra, []string{"extra"}},
 		"an added destination":    {node{"extra": own}, []admin.Change{{Key: "destinations[shop]"}}, []string{"shop"}},
 		"destinations of its own": {node{"extra": own}, nil, nil},

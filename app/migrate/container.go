@@ -88,7 +88,7 @@ func (t *translator) readFiles() (files []optionFile, err error) {
 		}
 	}
 	var options []*option
-	// Connect and Maxwell come first, because earlier releases saw only them.
+	// A file that also has Connect or Maxwell selects a server only by its name.
 	named := slices.ContainsFunc(servers, func(c container) bool { return c.name == t.in.Connector })
 	inServer := servers != nil && (maxwells == nil || named) && !connector.has("connector.class database.hostname")
 	switch {

@@ -13,7 +13,6 @@ import (
 )
 
 const (
-	// The log is not part of the generation, because a node of 0.6 would drop it from there.
 	settingsDocument = "settings"
 	maxKnownSettings = 1000
 )
@@ -35,8 +34,7 @@ type Stamps struct {
 	Shared Revision `json:"shared,omitzero"` // of all that a cluster's reload compares; only with admin.advertise
 
 	// Effect hashes the shared settings that decide what is published and where to, or is "" if those
-	// are unknown. Shared stays as wide as in 0.7, whose nodes compare it. The log's reader derives
-	// the current effect from Keys, so that it is also known if such a node has saved the log.
+	// are unknown. It is not stored, because the log's reader derives it from Keys.
 	Effect string `json:"-"`
 }
 
@@ -54,15 +52,14 @@ type SettingsLog struct {
 	// It keeps refusing older files with another effect.
 	Reload Revision `json:"reload,omitzero"`
 
-	// Displaced means that the generation has replaced settings: a node of 0.6 has started with
-	// them, or a crash fell between the two saves.
+	// Displaced means that the generation has replaced settings, as after a crash between the two saves.
 	Displaced bool `json:"-"`
 	// Corrupt means that the saved log was unreadable, so this one begins at the generation.
 	Corrupt bool `json:"-"`
 }
 
 // LoadSettingsLog returns the log for a node with the given output settings. It includes a
-// generation that was saved without the log, as by an older release.
+// generation that was saved without the log, as in state from before 0.7.
 func LoadSettingsLog(ctx context.Context, store meta.Documents, destination string, own Revision) (*SettingsLog, error) {
 	l := new(SettingsLog)
 	err := loadJSON(ctx, store, destination, settingsDocument, l)

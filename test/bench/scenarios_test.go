@@ -173,7 +173,7 @@ func (s scenarios) pulsar(t *testing.T) {
 			return job
 		})
 	}
-	compare("pulsar_unbatched", rig.PulsarHold)
+	compare("pulsar_unbatched", "batching: false")
 	compare("pulsar_init", rig.PulsarAsInit)
 }
 

@@ -176,7 +176,7 @@ func TestCache(t *testing.T) {
 func testCache(t *testing.T, delivery string) {
 	kafka, r := kafkaBroker{KafkaCluster: testenv.Kafka(t)}, readRecipe(t, guide, "Redis, as a cache")
 	r.brokerKeys = section{"delivery": delivery}
-	m := newMirror(t, process.Binary(t), "mysql", r, kafka)
+	m := newMirror(t, "mysql", r, kafka)
 	m.exec(createTables)
 	m.insertOldOrders()
 	m.initialize(r.block("yaml"))
@@ -246,7 +246,7 @@ func TestCacheIsReadyOnlyWhileRight(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
 	kafka, r := kafkaBroker{KafkaCluster: testenv.Kafka(t)}, readRecipe(t, guide, "Redis, as a cache")
-	m := newMirror(t, process.Binary(t), "mysql", r, kafka)
+	m := newMirror(t, "mysql", r, kafka)
 	m.exec(createTables + "; CREATE TABLE later LIKE customers")
 	m.publish(r.block("yaml"))
 	c := newCache(m, kafka.Bootstrap[0], "customers", "orders", "later")
@@ -322,7 +322,7 @@ func TestOrdersWithTheirItems(t *testing.T) {
 	t.Parallel()
 	kafka, r := kafkaBroker{KafkaCluster: testenv.Kafka(t)}, readRecipe(t, guide, "My program, from Kafka")
 	_, r.text, _ = strings.Cut(readFile(t, searchPage), "\n## An order and its items\n")
-	m := newMirror(t, process.Binary(t), "mysql", r, kafka)
+	m := newMirror(t, "mysql", r, kafka)
 	m.exec(`CREATE TABLE orders (id BIGINT PRIMARY KEY);
 		CREATE TABLE items (id INT PRIMARY KEY, order_id BIGINT NOT NULL, FOREIGN KEY (order_id) REFERENCES orders (id) ON DELETE CASCADE);
 		INSERT INTO orders WITH RECURSIVE s(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM s WHERE n < 20) SELECT n FROM s;

@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/test/process"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -22,7 +21,7 @@ var (
 func TestKafkaClient(t *testing.T) {
 	t.Parallel()
 	kafka := kafkaBroker{KafkaCluster: testenv.Kafka(t), readsTombstones: true}
-	m := startMirror(t, process.Binary(t), readRecipe(t, guide, "My program, from Kafka"), kafka)
+	m := startMirror(t, readRecipe(t, guide, "My program, from Kafka"), kafka)
 	m.play(requireEqual, func(timing) consumer {
 		return startPython(m, kafkaPython, "127.0.0.1:9092", kafka.Bootstrap[0])
 	})
@@ -32,7 +31,7 @@ func TestPulsarClients(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
 	pulsar := newPulsar(t)
-	m := startMirror(t, process.Binary(t), readRecipe(t, guide, "My program, from Pulsar"), pulsar)
+	m := startMirror(t, readRecipe(t, guide, "My program, from Pulsar"), pulsar)
 	m.play(requireEqual, pulsarInPython(m, pulsar), pulsarInJava(m, pulsar))
 }
 
@@ -45,7 +44,7 @@ func TestPulsarKeyShared(t *testing.T) {
 	}
 	r.text = strings.Replace(r.text, follow, readFile(t, "testdata/key_shared.py"), 1)
 	r.brokerKeys = section{"batching": false}
-	m := startMirror(t, process.Binary(t), r, pulsar)
+	m := startMirror(t, r, pulsar)
 	m.play(requireEqual, pulsarInPython(m, pulsar))
 }
 

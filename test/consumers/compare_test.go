@@ -83,7 +83,7 @@ func (d difference) String() string {
 }
 
 // requireEqual is the judge of a correct recipe.
-func requireEqual(m *mirror, when timing, c consumer) (done bool) {
+func requireEqual(m *mirror, when timing, c consumer) {
 	m.t.Helper()
 	want := selectAll(m.db, c.queries())
 	if len(want["orders"]) == 0 {
@@ -99,7 +99,6 @@ func requireEqual(m *mirror, when timing, c consumer) (done bool) {
 		}
 		return nil
 	})
-	return false
 }
 
 // catchUp waits until each consumer has read every partition to its end, or has stopped. Its copy may be wrong.

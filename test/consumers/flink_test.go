@@ -10,7 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/binlogmq/binlogmq/test/process"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -37,7 +36,7 @@ var flinkQueries = map[string]string{
 func TestFlinkWithDebeziumFormat(t *testing.T) {
 	testenv.FullOnly(t)
 	kafka := kafkaBroker{KafkaCluster: testenv.Kafka(t)}
-	m := startMirror(t, process.Binary(t), readRecipe(t, guide, "Flink SQL, from Debezium's format"), kafka)
+	m := startMirror(t, readRecipe(t, guide, "Flink SQL, from Debezium's format"), kafka)
 	m.play(requireEqual, startFlink(m, kafka))
 }
 

@@ -56,18 +56,18 @@ type broker interface {
 }
 
 // startMirror creates the tables, and returns when their snapshot is published.
-func startMirror(t *testing.T, binary string, r recipe, b broker) *mirror {
-	m := newMirror(t, binary, "mysql", r, b)
+func startMirror(t *testing.T, r recipe, b broker) *mirror {
+	m := newMirror(t, "mysql", r, b)
 	m.exec(createTables)
 	m.publish(r.block("yaml"))
 	return m
 }
 
-func newMirror(t *testing.T, binary, server string, r recipe, b broker) *mirror {
+func newMirror(t *testing.T, server string, r recipe, b broker) *mirror {
 	db := testenv.MySQL(t, server)
 	m := &mirror{
 		t: t, recipe: r, broker: b, db: db, schema: db.Database(),
-		binary: binary, file: filepath.Join(t.TempDir(), "config.yaml"), admin: process.FreeAddress(t), repairDelay: "1s",
+		binary: process.Binary(t), file: filepath.Join(t.TempDir(), "config.yaml"), admin: process.FreeAddress(t), repairDelay: "1s",
 	}
 	m.exec("USE " + m.schema + "; SET NAMES utf8mb4")
 	return m

@@ -46,7 +46,7 @@ func TestPulsarBacklogQuotas(t *testing.T) {
 			path := "namespaces/public/default/backlogQuota?backlogQuotaType=" + c.kind
 			pulsar.Admin(http.MethodPost, path, fmt.Sprintf(`{"limitSize": %d, "limitTime": %.0f, "policy": %q}`, maxBytes, maxAge.Seconds(), c.policy))
 			defer pulsar.Admin(http.MethodDelete, path, "")
-			m := startMirror(t, process.Binary(t), readRecipe(t, guide, "My program, from Pulsar"), pulsar)
+			m := startMirror(t, readRecipe(t, guide, "My program, from Pulsar"), pulsar)
 			c.exceed(m)
 			m.child.Stop() // the broker applies a quota to a new producer at once
 			m.start()
@@ -62,7 +62,7 @@ func TestPulsarHoldEnds(t *testing.T) {
 	testenv.FullOnly(t)
 	pulsar, r := newPulsar(t), readRecipe(t, guide, "My program, from Pulsar")
 	r.brokerKeys = section{"hold": section{"time": "1s"}}
-	m := startMirror(t, process.Binary(t), r, pulsar)
+	m := startMirror(t, r, pulsar)
 	awaitRelease := func() {
 		t.Helper()
 		for _, path := range pulsar.partitions(m) {

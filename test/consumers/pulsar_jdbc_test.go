@@ -38,7 +38,7 @@ func (c pulsarCopy) deploy(tables string) {
 func newPulsarCopy(t *testing.T, server, script, settings string) pulsarCopy {
 	testenv.FullOnly(t)
 	broker := pulsarBroker{testenv.NewPulsarIO(t, "jdbc-postgres", withoutRetention...)}
-	m := newMirror(t, process.Binary(t), server, readRecipe(t, guide, "PostgreSQL, from Pulsar"), broker)
+	m := newMirror(t, server, readRecipe(t, guide, "PostgreSQL, from Pulsar"), broker)
 	m.target = "postgres"
 	m.exec(script)
 	m.publish(settings)
@@ -102,7 +102,7 @@ func TestPulsarJDBCSinkOnMariaDB(t *testing.T) {
 func TestRecipeForPulsarKeepsRowsDistinct(t *testing.T) {
 	address := process.FreeAddress(t)
 	unused := pulsarBroker{&testenv.PulsarBroker{URL: address, AdminURL: address}}
-	m := newMirror(t, process.Binary(t), "mysql", readRecipe(t, guide, "PostgreSQL, from Pulsar"), unused)
+	m := newMirror(t, "mysql", readRecipe(t, guide, "PostgreSQL, from Pulsar"), unused)
 	m.target = "postgres"
 	m.exec("CREATE TABLE masked (email CHAR(9) PRIMARY KEY); CREATE TABLE shard_1 LIKE masked; CREATE TABLE shard_2 LIKE masked;" +
 		"CREATE TABLE clash (`a b` INT PRIMARY KEY, a_b INT)")

@@ -56,7 +56,7 @@ func TestPulsarCompactionDuringTheLoad(t *testing.T) {
 
 // startLargeMirror gives each partition's compacted view more orders than the 1,000 that a client fetches ahead.
 func startLargeMirror(t *testing.T, pulsar pulsarBroker) *mirror {
-	m := startMirror(t, process.Binary(t), readRecipe(t, guide, "My program, from Pulsar"), pulsar)
+	m := startMirror(t, readRecipe(t, guide, "My program, from Pulsar"), pulsar)
 	m.recipe.text = waitAtGate.Replace(m.recipe.text)
 	m.exec("INSERT INTO orders (id, total) SELECT 1000 * a.id + b.id, b.id FROM orders a, orders b WHERE a.id BETWEEN 10 AND 109 ORDER BY 1")
 	m.settle()

@@ -119,8 +119,8 @@ type consumer interface {
 // A declarer is a consumer that must learn of the scenario's new columns before MySQL has them.
 type declarer interface{ addColumns() }
 
-// A judge checks a consumer while no changes are made. It may end the scenario.
-type judge func(m *mirror, when timing, c consumer) (done bool)
+// A judge checks a consumer while no changes are made.
+type judge func(m *mirror, when timing, c consumer)
 
 // play runs the scenario for each kind of consumer, which its function starts.
 func (m *mirror) play(check judge, kinds ...func(timing) consumer) {
@@ -130,15 +130,12 @@ func (m *mirror) play(check judge, kinds ...func(timing) consumer) {
 			running[when] = append(running[when], kind(when))
 		}
 	}
-	done := func(timings ...timing) bool {
+	checkAll := func(timings ...timing) {
 		for _, when := range timings {
 			for _, c := range running[when] {
-				if check(m, when, c) {
-					return true
-				}
+				check(m, when, c)
 			}
 		}
-		return false
 	}
 
 	m.t.Log("starting the consumers")
@@ -160,23 +157,17 @@ func (m *mirror) play(check judge, kinds ...func(timing) consumer) {
 	m.t.Log("changing rows during the pause")
 	m.broker.disconnect(m)
 	m.change(duringPause)
-	if done(continuous) {
-		return
-	}
+	checkAll(continuous)
 	m.broker.compact(m)
 	for _, c := range running[paused] {
 		c.resume()
 	}
-	if done(paused, continuous) {
-		return
-	}
+	checkAll(paused, continuous)
 
 	m.t.Log("starting late")
 	m.broker.age(m)
 	start(late)
-	if done(late) {
-		return
-	}
+	checkAll(late)
 	m.exec(afterLateStart)
-	done(continuous, paused, late)
+	checkAll(continuous, paused, late)
 }

@@ -196,7 +196,7 @@ func newSearch(t *testing.T) *search {
 		t.Fatalf("%s has no init command", searchPage)
 	}
 	kafka, r := kafkaBroker{KafkaCluster: testenv.Kafka(t)}, recipe{t: t, flags: "--kafka BROKERS " + flags[1], text: page}
-	m := newMirror(t, process.Binary(t), "mysql", r, kafka)
+	m := newMirror(t, "mysql", r, kafka)
 	m.exec(fmt.Sprintf(`CREATE TABLE customers (id INT PRIMARY KEY);
 		CREATE TABLE orders (id BIGINT PRIMARY KEY, customer_id INT, status ENUM('new', 'paid'), total DECIMAL(8, 2), note TEXT,
 			FOREIGN KEY (customer_id) REFERENCES customers (id) ON DELETE CASCADE);

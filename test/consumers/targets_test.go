@@ -43,7 +43,7 @@ func forEachTargetThatStops(t *testing.T, test func(t *testing.T, target string,
 // newTargetMirror returns a mirror for init --for, without tables.
 func newTargetMirror(t *testing.T, target, server string, kafka *testenv.KafkaCluster) *mirror {
 	r := recipe{t: t, flags: "--kafka BROKERS --for " + target}
-	m := newMirror(t, process.Binary(t), server, r, kafkaBroker{KafkaCluster: kafka, readsTombstones: target == "flink"})
+	m := newMirror(t, server, r, kafkaBroker{KafkaCluster: kafka, readsTombstones: target == "flink"})
 	m.target = target
 	return m
 }
@@ -159,7 +159,7 @@ func (m *mirror) requireAnnouncedEdges() {
 }
 
 // requireCopy is the judge of a targetCopy.
-func requireCopy(m *mirror, when timing, c consumer) (done bool) {
+func requireCopy(m *mirror, when timing, c consumer) {
 	m.t.Helper()
 	sources := c.(targetCopy).sources()
 	want, _ := m.selectSources(sources)
@@ -177,5 +177,4 @@ func requireCopy(m *mirror, when timing, c consumer) (done bool) {
 		}
 		return nil
 	})
-	return false
 }

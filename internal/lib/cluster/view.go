@@ -31,7 +31,7 @@ type Notes struct {
 type Settings struct {
 	Output   Stamp    `json:"output"`
 	Shared   Stamp    `json:"shared,omitzero"`    // only with admin.advertise
-	All      string   `json:"all,omitempty"`      // the digest of Shared, only without admin.advertise; absent up to 0.9
+	All      string   `json:"all,omitempty"`      // the digest of Shared, only without admin.advertise
 	Effect   string   `json:"effect,omitempty"`   // see state.Stamps
 	Columns  string   `json:"columns,omitempty"`  // the digest of the column rules
 	Replaced []string `json:"replaced,omitempty"` // the digests before its last reload

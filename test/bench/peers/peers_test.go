@@ -32,7 +32,7 @@ func TestPeers(t *testing.T) {
 const compression = "snappy"
 
 // Each program keeps its default for TLS to the source. binlogmq and Debezium use it,
-// while Maxwell and 0.9 do not. clearText shows what that costs binlogmq.
+// while Maxwell does not. clearText shows what that costs binlogmq.
 var (
 	binlogmq  = rig.Binlogmq{DefaultTLS: true, Kafka: "compression: " + compression}.Command
 	clearText = rig.Binlogmq{Kafka: "compression: " + compression}.Command

@@ -42,10 +42,8 @@ func (b Binlogmq) Command(t *testing.T, j *Job) []string {
 		start = "snapshot"
 	}
 	if b.Output == "" {
-		b.Output = fmt.Sprintf("topic: $TOPIC, kafka: {brokers: [%q], %s}", cmp.Or(b.Broker, j.Kafka.Plain), b.Kafka)
-		if b.Binary == "" { // the same keys as the last release and the other tools
-			b.Output += ", unique_keys: false"
-		}
+		// The keys are those of the other tools.
+		b.Output = fmt.Sprintf("topic: $TOPIC, unique_keys: false, kafka: {brokers: [%q], %s}", cmp.Or(b.Broker, j.Kafka.Plain), b.Kafka)
 	}
 	if !b.DefaultTLS && !strings.Contains(b.Source, "tls:") {
 		b.Source = "tls: false, " + b.Source

@@ -14,12 +14,8 @@ import (
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
-const (
-	// PulsarHold spells out the default hold, which 0.9 has only on request.
-	PulsarHold = "hold: {time: 24h, bytes: 1GiB}"
-	// PulsarAsInit holds the settings that the file from init has for Pulsar, in every release.
-	PulsarAsInit = "batching: true, " + PulsarHold
-)
+// PulsarAsInit holds the settings that the file from init has for Pulsar.
+const PulsarAsInit = "batching: true"
 
 // Pulsar is a standalone broker, whose process includes its storage.
 type Pulsar struct{ server *testenv.PulsarBroker }
