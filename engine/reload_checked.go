@@ -63,7 +63,7 @@ func (e *Engine) planChecked(ctx context.Context, request admin.ReloadRequest) (
 func destinationsDigest(destinations []*config.Destination) string {
 	var all []string
 	for _, d := range destinations {
-		all = append(all, fmt.Sprintf("%q %q", configdiff.SharedSettings(factory.WithoutWaivers(d)), factory.SecretChecks(d)))
+		all = append(all, fmt.Sprintf("%q %q", configdiff.SharedSettings(factory.WithFrozenSafeguards(d)), factory.SecretChecks(d)))
 	}
 	slices.Sort(all)
 	return fmt.Sprintf("%.16x", sha256.Sum256(fmt.Append(nil, all)))

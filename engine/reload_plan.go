@@ -18,7 +18,7 @@ import (
 // reloadPlan is the difference between the running configuration and cfg.
 type reloadPlan struct {
 	cfg      *config.Config
-	compared []*config.Destination // those of cfg; see asCompared
+	compared []*config.Destination // those of cfg; see frozenForm
 	updates  []*update
 	removed  []*supervisor
 	found    []check.Warning
@@ -157,7 +157,7 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 		if err != nil {
 			return nil, err
 		}
-		plan.compared = append(plan.compared, asCompared(cfg, next.Destination))
+		plan.compared = append(plan.compared, frozenForm(cfg, next.Destination))
 		u := &update{next: next}
 		if u.supervisor, _ = e.supervisor(u.next.Name); u.supervisor != nil {
 			u.old = u.supervisor.settings.Load()

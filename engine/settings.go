@@ -32,7 +32,7 @@ type settings struct {
 
 func newSettings(cfg *config.Config, d *config.Destination) *settings {
 	now := time.Now()
-	compared := asCompared(cfg, d)
+	compared := frozenForm(cfg, d)
 	shared := configdiff.SharedSettings(compared)
 	s := &settings{Destination: d, global: cfg, keys: configdiff.HashKeys(shared)}
 	s.stamp = state.Revision{Digest: outputDigest(cfg, compared), Secrets: factory.SecretChecks(compared), Loaded: now, Modified: now}
@@ -51,14 +51,14 @@ func newSettings(cfg *config.Config, d *config.Destination) *settings {
 	return s
 }
 
-// asCompared returns what the nodes of a cluster compare. Neither an upgrade nor a line that keeps
-// the behavior of release 0.9 changes it.
-func asCompared(cfg *config.Config, d *config.Destination) *config.Destination {
-	compared := factory.WithoutWaivers(factory.WithoutKeep(d))
+// frozenForm returns the form of a destination from which a cluster's digests are computed. Nodes save and
+// compare those, so the form never changes: not with a release, nor with a line that keeps a former behavior.
+func frozenForm(cfg *config.Config, d *config.Destination) *config.Destination {
+	compared := factory.WithFrozenSafeguards(factory.WithFrozenColumnRules(d))
 	if written := findDestination(cfg, d.Name); written != nil {
 		compared.Versioned = written.Versioned // see state.KeepVersioned
 	}
-	return factory.WithFormerDefaults(compared)
+	return factory.WithFrozenDefaults(compared)
 }
 
 // loadSettings is newSettings with the tables spelled as in the saved state.

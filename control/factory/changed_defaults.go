@@ -26,7 +26,7 @@ import (
 type sinkDefault struct {
 	place, key string // where the key belongs in a file, and its name there
 	changes    string // the part of the messages that depends on it
-	former     string // the default of release 0.9
+	former     string // the first default, which the digests still assume
 
 	omitted func(*config.Sink) bool
 	set     func(s *config.Sink, value string)
@@ -68,9 +68,9 @@ func hasTimestampKey(t *event.Table, l encode.Layout) bool {
 	})
 }
 
-// WithFormerDefaults returns a destination as release 0.9 resolves it. Nodes compare that, so neither
-// an upgrade nor a line that keeps a former default changes a cluster's digests.
-func WithFormerDefaults(d *config.Destination) *config.Destination {
+// WithFrozenDefaults returns a destination with the defaults that a cluster's digests assume. Neither
+// a new default nor a line that keeps the former one then changes those digests.
+func WithFrozenDefaults(d *config.Destination) *config.Destination {
 	former := *d
 	former.Versioned = cmp.Or(d.Versioned, config.VersionedLive)
 	former.Sinks = slices.Clone(d.Sinks)

@@ -78,9 +78,9 @@ func (u *undecided) stop(s *config.Sink, owner string) error {
 		s.Name, strings.Join(u.columns, ", "), owner, strings.Join(u.exclude, ", "), strings.Join(u.keep, ", "))
 }
 
-// WithoutKeep returns a destination as it was before the user added keep to its column rules. Nodes
-// compare that, so that those of release 0.9, which refuse the key, can remain during an upgrade.
-func WithoutKeep(d *config.Destination) *config.Destination {
+// WithFrozenColumnRules returns a destination without keep in its column rules. The digests that a
+// cluster has saved omit that key, so an upgraded node must omit it too.
+func WithFrozenColumnRules(d *config.Destination) *config.Destination {
 	plain := *d
 	plain.Columns = nil
 	for _, c := range d.Columns {

@@ -48,9 +48,9 @@ func Safeguards(s *config.Sink) (all codec.Safeguards) {
 	return all
 }
 
-// WithoutWaivers returns a copy of a destination in which no sink waives a safeguard. Like
-// [WithoutKeep], it keeps such a line from changing the digests that nodes compare.
-func WithoutWaivers(d *config.Destination) *config.Destination {
+// WithFrozenSafeguards returns a copy of a destination in which no sink waives a safeguard. Like
+// [WithFrozenColumnRules], it keeps such a line out of the digests that nodes compare.
+func WithFrozenSafeguards(d *config.Destination) *config.Destination {
 	plain := *d
 	plain.Sinks = slices.Clone(d.Sinks)
 	for i := range plain.Sinks {
