@@ -71,6 +71,7 @@ func (w *workspace) configureOneSink(destinationKeys, sinkKeys string) {
 // TestUpgradeWithAChangedDefault applies each line that a stop offers after a crash of 0.9. The replay
 // must add no message (I5), and the line that keeps the messages must keep the epoch.
 func TestUpgradeWithAChangedDefault(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		server, table, sink string
@@ -86,7 +87,6 @@ func TestUpgradeWithAChangedDefault(t *testing.T) {
 				t.Parallel()
 				w, current := newWorkspace(t, testenv.MySQL(t, c.server)), process.Binary(t)
 				if name == "avro.types" {
-					testenv.FullOnly(t) // TestUpgradeWithAvroOnPulsar needs no registry
 					w.placeholders = append(w.placeholders, "$REGISTRY", testenv.SchemaRegistry(t).URL)
 				}
 				w.sql("CREATE TABLE t" + c.table)
@@ -120,6 +120,7 @@ func TestUpgradeWithAChangedDefault(t *testing.T) {
 
 // TestUpgradeWithKeysInARepeatedHour stops only a sink with a TIMESTAMP in a key. The replay must add no message (I5).
 func TestUpgradeWithKeysInARepeatedHour(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const plain = `{"at":"2026-10-25 02:30:00"}`
 	for next, keeps := range map[string]bool{plain: true, `{"at":"2026-10-25 02:30:00+01:00"}`: false} {
@@ -148,6 +149,7 @@ func TestUpgradeWithKeysInARepeatedHour(t *testing.T) {
 
 // TestUpgradeWithAvroOnPulsar stops only the sink whose table has a column that gets another type.
 func TestUpgradeWithAvroOnPulsar(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	w, current := newWorkspace(t, testenv.MySQL(t, "mysql")), process.Binary(t)
 	w.sql("CREATE TABLE wide (id BIGINT PRIMARY KEY, v TEXT)", "CREATE TABLE narrow (id BIGINT PRIMARY KEY, v DECIMAL(4,2))")
@@ -166,6 +168,7 @@ func TestUpgradeWithAvroOnPulsar(t *testing.T) {
 
 // TestUpgradeOfAMirrorWithMergedTables changes a row without logging that, so that a comparison would show in the topic.
 func TestUpgradeOfAMirrorWithMergedTables(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	w, current := newWorkspace(t, testenv.MySQL(t, "mysql")), process.Binary(t)
 	w.sql("CREATE TABLE t (id INT PRIMARY KEY, p INT)", "INSERT INTO t VALUES (1, 1)")
@@ -184,6 +187,7 @@ func TestUpgradeOfAMirrorWithMergedTables(t *testing.T) {
 
 // TestUpgradeWithoutDeclaredPeriods expects the same epoch, and current rows of a table that is created later.
 func TestUpgradeWithoutDeclaredPeriods(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	w, current := newWorkspace(t, testenv.MySQL(t, "mariadb")), process.Binary(t)
 	w.sql("CREATE TABLE t (id INT PRIMARY KEY) WITH SYSTEM VERSIONING")

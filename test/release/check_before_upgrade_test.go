@@ -114,6 +114,7 @@ func (w *workspace) requireDistinctKeys(topic string, want int) {
 
 // TestCheckBeforeUpgradeWithFileState ends 0.9 with a crash, so the sinks first replay with the settings that are now refused (I5).
 func TestCheckBeforeUpgradeWithFileState(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	w := newWorkspace(t, testenv.MySQL(t, "mysql"))
 	w.sql("CREATE TABLE cards (id INT PRIMARY KEY)", "CREATE TABLE unused (id INT PRIMARY KEY)",
@@ -217,6 +218,7 @@ func (w *workspace) filesAndTopics() map[string]string {
 }
 
 func TestCheckBeforeUpgradeWithStateInMySQL(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db := testenv.NewMySQL(t, "mariadb") // private, because all its databases are captured
 	w := newWorkspace(t, db)
@@ -249,6 +251,7 @@ destinations:
 }
 
 func TestCheckBeforeUpgradeWithStateInZooKeeper(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	w, servers, broker := newWorkspace(t, testenv.MySQL(t, "mysql")), testenv.ZooKeeper(t).Servers, testenv.Pulsar(t)
 	w.placeholders = append(w.placeholders, "$ZOOKEEPER", servers[0], "$PULSAR", broker.URL)

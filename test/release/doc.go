@@ -8,10 +8,7 @@
 // the test unless testdata/differences.yaml lists it, and so does an entry that no longer
 // occurs. The flag -observations logs everything that is compared.
 //
-// To add a release:
-//
-//  1. Append its commit to releases.txt, and make it the Baseline of test/bench/verdict.
-//  2. Remove the entries of testdata/differences.yaml.
-//  3. Add the Go names that its user docs introduce to testdata/documented.
-//  4. Add its formats to TestStoredFormats, or to a new formats*_test.go file.
+// The quick tier upgrades from the last release, and TestUpgrade also from the first. The
+// tests can save a release's state for package fixtures, which checks the others without servers.
+// docs/internals/testing.md says how to add a release.
 package release

@@ -13,6 +13,7 @@ import (
 // A FLOAT filter from 0.2 selects the same rows in a replay, after restarts, and in
 // every command, until it is edited.
 func TestFloatFilterOfRelease02(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	w, current := newWorkspace(t, testenv.NewMySQL(t, "mysql")), process.Binary(t)
 	w.sql("CREATE TABLE dose (id SERIAL PRIMARY KEY, mg FLOAT)")

@@ -33,7 +33,7 @@ func TestUpgradeWithGTIDGap(t *testing.T) {
 		p := live.start(r.binary)
 		live.sql("SET GLOBAL gtid_mode=ON_PERMISSIVE", "SET GLOBAL gtid_mode=OFF_PERMISSIVE", "INSERT INTO t VALUES (1)")
 		live.saveAndStop(p, (*process.Child).Kill)
-		live.requireWritten(r, map[string]string{"cursor record 5": `(?s)"binlogmq_cursor": ?5.*"suspended_gtids"`})
+		live.requireWritten(r, map[string]string{"cursor record 5 or 6": `(?s)"binlogmq_cursor": ?[56].*"suspended_gtids"`})
 		live.sql("INSERT INTO t VALUES (2)", "SET GLOBAL gtid_mode=ON_PERMISSIVE")
 		live.resume(r.binary, current)
 		live.requireMessages(2, "t")

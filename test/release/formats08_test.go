@@ -47,7 +47,7 @@ func TestUpgradeWithKeptTables(t *testing.T) {
 	t.Parallel()
 	forReleasesSince(t, release08, func(t *testing.T, r release) {
 		w := newWorkspace(t, testenv.MySQL(t, "mysql"))
-		w.sql("CREATE TABLE plain (id INT PRIMARY KEY, p TEXT)", "CREATE TABLE masked LIKE plain", "CREATE TABLE t LIKE plain",
+		w.sql("CREATE TABLE plain (id INT PRIMARY KEY, p TEXT)", "CREATE TABLE masked LIKE plain", "CREATE TABLE t (id INT PRIMARY KEY, q TEXT)",
 			"INSERT INTO plain VALUES (1, 'a')", "INSERT INTO masked VALUES (1, 'a')")
 		w.configureMirror("tables: [$DB.*]")
 		w.edit("delay: 1h", "delay: 1s, on_drop: keep")
@@ -175,7 +175,7 @@ func TestUpgradeWithQueuedKeylessFill(t *testing.T) {
 		w.sql("INSERT INTO t VALUES (1)")
 		w.saveAndStop(p, (*process.Child).Kill)
 		w.sql("UNLOCK TABLES")
-		w.requireWritten(r, map[string]string{"the request in snapshot state 3": `"name":"snapshot".*"added_tables"`})
+		w.requireWritten(r, map[string]string{"the request in snapshot state 3": `"name":"snapshot".*"(added_tables|fill)"`})
 		w.resume(r.binary, process.Binary(t))
 		w.requireMessages(2, "added")
 	})

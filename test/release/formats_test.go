@@ -42,35 +42,14 @@ var storedFormats = map[string]map[string]string{
 		"drift 1":             `"name":"drift".*"version":1`,
 		"failures 1":          `"name":"failures"`,
 	},
-	release05: { // formats05_test.go has its new formats, which need other sources and sinks
-		"cursor record 4": `"binlogmq_cursor": ?4`,
-		"bridge state 7":  `\{"v":7,`,
-		"drift 1":         `"name":"drift".*"version":1`,
-	},
-	release06: { // likewise formats06_test.go
-		"cursor record 4": `"binlogmq_cursor": ?4`,
-		"bridge state 7":  `\{"v":7,`,
-		"drift 1":         `"name":"drift".*"version":1`,
-		"failures 1":      `"name":"failures"`,
-	},
-	release07: { // likewise formats07_test.go
-		"cursor record 4": `"binlogmq_cursor": ?4`,
-		"bridge state 7":  `\{"v":7,`,
-		"drift 1":         `"name":"drift".*"version":1`,
-		"failures 1":      `"name":"failures"`,
-	},
-	release08: { // likewise formats08_test.go
-		"cursor record 4": `"binlogmq_cursor": ?4`,
-		"bridge state 7":  `\{"v":7,`,
-		"drift 1":         `"name":"drift".*"version":1`,
-		"failures 1":      `"name":"failures"`,
-	},
-	release09: { // likewise formats09_test.go
-		"cursor record 4": `"binlogmq_cursor": ?4`,
-		"bridge state 7":  `\{"v":7,`,
-		"drift 1":         `"name":"drift".*"version":1`,
-		"failures 1":      `"name":"failures"`,
-	},
+}
+
+// laterFormats is for the later releases. Their new formats need other sources and sinks; see formats*_test.go.
+var laterFormats = map[string]string{
+	"cursor record 4 or 6": `"binlogmq_cursor": ?[46]`,
+	"bridge state 7":       `\{"v":7,`,
+	"drift 1":              `"name":"drift".*"version":1`,
+	"failures 1":           `"name":"failures"`,
 }
 
 // TestStoredFormats makes a release write the formats that only some pipelines need.
@@ -79,10 +58,7 @@ func TestStoredFormats(t *testing.T) {
 	t.Parallel()
 	forReleasesSince(t, release03, func(t *testing.T, r release) {
 		t.Run("in place", func(t *testing.T) { resumeFormats(t, r, false) })
-		t.Run("imported", func(t *testing.T) {
-			r.fullOnlyUnlessLast(t)
-			resumeFormats(t, r, true)
-		})
+		t.Run("imported", func(t *testing.T) { resumeFormats(t, r, true) })
 	})
 }
 
@@ -105,7 +81,14 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	})
 	p.Kill()
 	w.write("export.json", w.mustRun(r.binary, "cursor export"))
-	w.requireWritten(r, storedFormats[r.commit])
+	if r.since(t, release05) {
+		w.requireFormats(laterFormats)
+	} else {
+		w.requireFormats(storedFormats[r.commit])
+	}
+	if !imported {
+		w.saveFixture(r)
+	}
 	w.requireSameState(r.binary, current)
 	epochs := w.epochs(r.binary)
 	if imported {

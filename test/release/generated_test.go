@@ -35,6 +35,7 @@ func (w *workspace) awaitUndecided(binary string) (remove, keep string) {
 // TestUpgradeWithGeneratedColumns crashes 0.9 before it has saved its cursor. Only the generated column makes
 // an update visible, so a replay that skipped it would lose a later message (I5).
 func TestUpgradeWithGeneratedColumns(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, name := range []string{"sink keeps", "sink removes", "destination keeps", "destination removes"} {
 		t.Run(name, func(t *testing.T) {
@@ -92,6 +93,7 @@ func TestUpgradeWithGeneratedColumns(t *testing.T) {
 
 // TestUpgradeOfAMirrorWithGeneratedColumns changes a row without logging that, so that a comparison would show in the topic.
 func TestUpgradeOfAMirrorWithGeneratedColumns(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	w, old, current := newWorkspace(t, testenv.MySQL(t, "mysql")), checkout(t, release09).binary, process.Binary(t)
 	w.sql("CREATE TABLE t (id INT PRIMARY KEY, p INT, email TEXT, lc TEXT AS (LOWER(email)))", "INSERT INTO t (id, p, email) VALUES (1, 1, 'A')")
@@ -125,6 +127,7 @@ func TestUpgradeOfAMirrorWithGeneratedColumns(t *testing.T) {
 
 // TestUpgradeWithACopyOfAGeneratedColumn has a plain column that only the saved lineage connects with its input.
 func TestUpgradeWithACopyOfAGeneratedColumn(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	w, current := newWorkspace(t, testenv.MySQL(t, "mysql")), process.Binary(t)
 	w.sql("CREATE TABLE users (id INT PRIMARY KEY, email TEXT, lc TEXT AS (LOWER(email)))")

@@ -27,8 +27,7 @@ var keyTables = map[string]string{
 // Both updates must have the same topic, key and partition. A key that is widened
 // before its table's first row after the upgrade must keep its partition.
 func TestUpgradeKeepsKeys(t *testing.T) {
-	forEachRelease(t, func(t *testing.T, r release) {
-		r.fullOnlyUnlessLast(t)
+	forReleasesSince(t, release01, func(t *testing.T, r release) {
 		t.Parallel()
 		keyTables := maps.Clone(keyTables)
 		if r.commit == release01 {

@@ -17,7 +17,6 @@ import (
 func TestUpgradeComparesNoTable(t *testing.T) {
 	t.Parallel()
 	forReleasesSince(t, release03, func(t *testing.T, r release) {
-		r.fullOnlyUnlessLast(t)
 		w, current := newWorkspace(t, testenv.MySQL(t, "mysql")), process.Binary(t)
 		w.sql("CREATE TABLE settled (id INT PRIMARY KEY, p INT)", "CREATE TABLE dropped LIKE settled", "INSERT INTO dropped VALUES (1, 1)")
 		w.mustRun(r.binary, "init mysql://$USER@$HOST:$PORT/$DB --mirror --kafka $KAFKA --admin $ADMIN --no-check")

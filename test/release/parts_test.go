@@ -23,7 +23,7 @@ const manyTables = 220
 func TestLargeStateMigrates(t *testing.T) {
 	testenv.FullOnly(t)
 	current := testenv.Binary(t, "-tags=chaos")
-	forEachRelease(t, func(t *testing.T, r release) {
+	forReleasesSince(t, release01, func(t *testing.T, r release) {
 		w := newWorkspace(t, testenv.NewMySQL(t, "mysql"))
 		table := func(i int) string { return fmt.Sprintf("t%060d", i) }
 		for i := range manyTables {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 	"github.com/binlogmq/binlogmq/test/process"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
@@ -18,7 +19,7 @@ const repository = "../.."
 
 // The commits of releases.txt.
 const (
-	release01 = "899e6c0" // has no live control, no admin token and no state in MySQL
+	release01 = testenv.FirstRelease // has no live control, no admin token and no state in MySQL
 	release02 = "fc42e70"
 	release03 = "d17cdc88"
 	release04 = "e99c10d3"
@@ -45,25 +46,20 @@ func (r release) options() process.Options {
 
 // lastRelease returns the baseline for behavior and for rolling upgrades.
 func lastRelease(t *testing.T) release {
-	all := readLines(t, "releases.txt")
-	return checkout(t, all[len(all)-1])
-}
-
-// fullOnlyUnlessLast keeps a slow subtest of forEachRelease in the quick tier only for the last release.
-func (r release) fullOnlyUnlessLast(t *testing.T) {
-	if len(releasesSince(t, r.commit)) > 1 {
-		testenv.FullOnly(t)
+	if all := readLines(t, "releases.txt"); all[len(all)-1] != verdict.Baseline {
+		t.Fatalf("releases.txt does not end with verdict.Baseline, which is %s", verdict.Baseline)
 	}
+	return checkout(t, verdict.Baseline)
 }
 
-// forEachRelease runs f as a subtest for every released commit.
-func forEachRelease(t *testing.T, f func(*testing.T, release)) {
-	forReleasesSince(t, release01, f)
-}
-
-// forReleasesSince runs f as a subtest for a release and each later one.
+// forReleasesSince runs f as a subtest for a release and each later one. The quick tier
+// has only the last, and leaves the state of the others to package fixtures.
 func forReleasesSince(t *testing.T, first string, f func(*testing.T, release)) {
-	for _, commit := range releasesSince(t, first) {
+	forReleases(t, testenv.ByTier([]string{verdict.Baseline}, releasesSince(t, first)), f)
+}
+
+func forReleases(t *testing.T, commits []string, f func(*testing.T, release)) {
+	for _, commit := range commits {
 		t.Run(commit, func(t *testing.T) { f(t, checkout(t, commit)) })
 	}
 }

@@ -14,6 +14,7 @@ import (
 // TestSafeguardsWaitForTheReplay expects the wrong messages that 0.9 sent after its cursor to be
 // repeated (I5), and the next ones to stop their sinks.
 func TestSafeguardsWaitForTheReplay(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	old, current := checkout(t, release09), process.Binary(t)
 	w := newWorkspace(t, testenv.MySQL(t, "mysql"))

@@ -5,6 +5,7 @@ package release
 import (
 	"cmp"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
+	"github.com/binlogmq/binlogmq/test/bench/verdict"
 	"github.com/binlogmq/binlogmq/test/consume"
 	"github.com/binlogmq/binlogmq/test/process"
 	"github.com/binlogmq/binlogmq/test/testenv"
@@ -38,12 +40,26 @@ type scenario struct {
 	controlled bool
 }
 
+var crashInSnapshot = scenario{server: "mysql", killed: true, snapshot: true}
+
+// saveCrashInSnapshot keeps the state of every delivery mode as a fixture, with its export.
+func saveCrashInSnapshot(t *testing.T, r release, config, stateDir string) {
+	path := filepath.Join(t.TempDir(), "config.yaml")
+	if err := os.WriteFile(path, []byte(config), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	files := stateFiles(t, stateDir)
+	files["config.yaml"] = config
+	files["export.json"] = output(t, ".", r.binary, "cursor", "export", "-c", path)
+	saveFixture(t, r, "delivery-modes", files)
+}
+
 // TestUpgrade replaces a released binary with the current one under writes.
 func TestUpgrade(t *testing.T) {
 	// The first four scenarios cover every pair of the three conditions.
 	scenarios := []scenario{
 		{server: "mysql"},
-		{server: "mysql", killed: true, snapshot: true},
+		crashInSnapshot,
 		{server: "mysql", zookeeper: true, killed: true},
 		{server: "mysql84", zookeeper: true, snapshot: true},
 		{server: "mariadb", killed: true},
@@ -51,7 +67,8 @@ func TestUpgrade(t *testing.T) {
 		{server: "mariadb", zookeeper: true},
 		{server: "mysql84", zookeeper: true, killed: true, snapshot: true},
 	}
-	forEachRelease(t, func(t *testing.T, r release) {
+	commits := testenv.ByTier([]string{release01, verdict.Baseline}, releasesSince(t, release01))
+	forReleases(t, commits, func(t *testing.T, r release) {
 		selected := testenv.ByTier(scenarios[1:2], scenarios)
 		if r.commit != release01 {
 			controlled := []scenario{{server: "mysql", controlled: true, killed: true}, {server: "mysql84", controlled: true, snapshot: true}}
@@ -73,7 +90,7 @@ func TestUpgradeFromInterimFormats(t *testing.T) {
 	testenv.FullOnly(t)
 	for format, commit := range map[string]string{"cursor record 2": "aab46da0", "bridge state 4": "7a9dc106"} {
 		t.Run(format, func(t *testing.T) {
-			scenario{server: "mysql", killed: true, snapshot: true}.run(t, checkout(t, commit))
+			crashInSnapshot.run(t, checkout(t, commit))
 		})
 	}
 }
@@ -91,7 +108,8 @@ func (s scenario) run(t *testing.T, r release) {
 			t.Error(err)
 		}
 	}
-	config := s.config(t, db, schema)
+	stateDir := t.TempDir()
+	config := s.config(t, db, schema, stateDir)
 	oldConfig := config
 	if s.snapshot {
 		write(600)
@@ -123,6 +141,9 @@ func (s scenario) run(t *testing.T, r release) {
 		p.Kill()
 	} else {
 		p.Stop()
+	}
+	if s == crashInSnapshot {
+		saveCrashInSnapshot(t, r, config, stateDir)
 	}
 
 	p = process.Start(t, config)
@@ -156,8 +177,8 @@ func awaitPublished(p *process.Child, db *testenv.Server) {
 	})
 }
 
-func (s scenario) config(t *testing.T, db *testenv.Server, schema string) string {
-	store, start := fmt.Sprintf("file: { directory: %q }", t.TempDir()), "latest"
+func (s scenario) config(t *testing.T, db *testenv.Server, schema, stateDir string) string {
+	store, start := fmt.Sprintf("file: { directory: %q }", stateDir), "latest"
 	if s.zookeeper {
 		store = fmt.Sprintf("zookeeper: { auth: {user: binlogmq, password: test}, servers: [%q], session_timeout: 10s, root: /%s }", testenv.ZooKeeper(t).Servers[0], schema)
 	}

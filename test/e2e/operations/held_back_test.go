@@ -198,8 +198,28 @@ func TestBackupsUnderAnyName(t *testing.T) {
 	}
 }
 
-// A new exclusion, or an upgrade, must not silence a topic that consumers rely on.
+// A new exclusion must not silence a topic that consumers rely on.
+func TestNewExclusionStopsAtAPublishedCopy(t *testing.T) {
+	t.Parallel()
+	s := newShop(t, "mysql84")
+	excluding := s.tables
+	s.tables = `"$DB.*"`
+	p := s.start(process.Options{})
+	s.exec("CREATE TABLE $DB.vault LIKE $DB.cards", "INSERT INTO $DB.vault VALUES (1, 'old')")
+	s.awaitRow(p, "vault", `{"id":1,"pan":"old"}`)
+
+	s.tables = excluding
+	lines := []string{"SINK_RULE_ESCAPED", s.expand(`"!$DB.vault"`)}
+	p.WriteConfig(s.text())
+	holds(t, "reload", s.run(p, 1, "reload"), lines...)
+	p.Stop()
+	holds(t, "check", s.run(nil, 1, "check"), lines...)
+	holds(t, "the log", strings.ReplaceAll(s.run(nil, 1, "run"), `\"`, `"`), lines...)
+}
+
+// Neither may an upgrade.
 func TestPublishedCopyStopsItsSink(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	_, earlier := testenv.Release(t, releaseWithoutInheritance)
 	s := newShop(t, "mysql84")
@@ -243,6 +263,7 @@ func TestPublishedCopyStopsItsSink(t *testing.T) {
 
 // The replay after the upgrade follows the saved settings, but publishes no copy that is newer than the crash.
 func TestUpgradeHoldsBackCopiesInTheBacklog(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	_, earlier := testenv.Release(t, releaseWithoutInheritance)
 	s := newShop(t, "mysql84")

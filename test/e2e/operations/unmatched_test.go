@@ -150,6 +150,7 @@ func TestStopEndsWhenTheTableIsCreated(t *testing.T) {
 }
 
 func TestProtectionOfAnEarlierReleaseStopsNothing(t *testing.T) {
+	testenv.FullOnly(t)
 	eachMisspelling(t, "mysql", func(t *testing.T, s cardShop, m misspelling) {
 		config := s.with(m)
 		s.create("cards")

@@ -85,7 +85,7 @@ func (f *fleet) expectNoDuplicates() {
 // TestUpgradeOfAStoppedCluster expects the saved settings of a release to keep an outdated file from running.
 func TestUpgradeOfAStoppedCluster(t *testing.T) {
 	t.Parallel()
-	for _, commit := range testenv.ByTier([]string{release07}, []string{release06, release07, release08, release09}) {
+	for _, commit := range testenv.ByTier([]string{verdict.Baseline}, []string{release06, release07, release08, release09, verdict.Baseline}) {
 		t.Run(commit, func(t *testing.T) {
 			_, release := testenv.Release(t, commit)
 			withEachStore(t, func(f *fleet) {
@@ -130,7 +130,7 @@ func TestMaskFromBeforeTheUpgrade(t *testing.T) {
 func TestUpgradeAfterAReloadAndAnEdit(t *testing.T) {
 	t.Parallel()
 	f := newFleet(t, "mysql")
-	_, f.a.binary = testenv.Release(t, release08)
+	_, f.a.binary = testenv.Release(t, testenv.OldOrLast(release08))
 	f.write(settings{}, f.a, f.c)
 	f.start(f.a)
 	f.a.awaitOwnership()

@@ -139,7 +139,7 @@ func TestIdleSwitchoverVoidsProofs(t *testing.T) {
 func TestUpgradeDuringASwitchover(t *testing.T) {
 	eachFlavor(t, "files", "gtids", func(t *testing.T, f flavor) {
 		s := newSite(t, f, false)
-		_, s.binary = testenv.Release(t, release06)
+		_, s.binary = testenv.Release(t, testenv.OldOrLast(release06))
 		s.start()
 		s.awaitTrulyEqual()
 		if s.blue.GTIDs() {
@@ -167,7 +167,7 @@ func TestUnbrokenStreamReadsNoTable(t *testing.T) {
 		reads := func() string {
 			return s.blue.Query("SELECT COUNT(*) FROM mysql.general_log WHERE user_host LIKE 'limited%' AND argument LIKE 'SELECT%FROM `shop`.%' AND argument NOT LIKE '%LIMIT 0%'")[0][0]
 		}
-		_, s.binary = testenv.Release(t, release06)
+		_, s.binary = testenv.Release(t, testenv.OldOrLast(release06))
 		s.start()
 		s.awaitTrulyEqual()
 		s.Stop()

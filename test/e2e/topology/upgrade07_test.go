@@ -15,8 +15,9 @@ import (
 
 const release07 = "85b61ea0"
 
+// startRelease starts the last release instead in the quick tier.
 func (d *deployment) startRelease(commit string) {
-	_, binary := testenv.Release(d.t, commit)
+	_, binary := testenv.Release(d.t, testenv.OldOrLast(commit))
 	d.Child = process.StartWith(d.t, d.config, process.Options{Binary: binary})
 }
 

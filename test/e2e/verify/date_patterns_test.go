@@ -23,7 +23,14 @@ func TestConstantDatePatterns(t *testing.T) {
 		p.expectText(o.stdout+o.stderr, "time_formats.date", want)
 	}
 
-	t.Log("I5: the settings that 0.8 has saved still replay after a crash")
+	if testenv.Full() {
+		p.replayPatternOf08(sink)
+	}
+}
+
+// replayPatternOf08 expects an invalid pattern that 0.8 has saved to replay after a crash (I5).
+func (p *pipeline) replayPatternOf08(sink func(pattern string) string) {
+	t := p.t
 	_, release := testenv.Release(t, "787a52b4")
 	config := strings.Replace(p.configure("latest", sink("2006-01-02")), "save_interval: 20ms", "save_interval: 1m", 1)
 	p.child = process.StartWith(t, config, process.Options{Binary: release})

@@ -93,6 +93,7 @@ func TestVerifyRepairsOutdatedStubs(t *testing.T) {
 
 // Release 0.8 did not save the settings that make stubs with its proofs.
 func TestUpgradeWithStubs(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), longNumbers, "INSERT INTO t (id, other) VALUES (1, REPEAT('1', 30000))")
 	const stubs = eagerMirror + ", oversize: stub, max_message_bytes: 20000"

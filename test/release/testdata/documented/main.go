@@ -47,6 +47,9 @@ func consume(c engine.Change) {
 	is[engine.Row](c.Before, c.After, map[string]any{})
 	is[bool](c.Snapshot)
 	is[time.Time](c.Time)
+	is[string](c.Position.File, c.Position.GTID)
+	is[uint64](c.Position.Offset)
+	is[int64](c.Position.Row)
 	is[func(any) error](c.After.Scan)
 }
 
@@ -110,7 +113,11 @@ func subscribe(ctx context.Context, e *engine.Engine) {
 	batch, err := c.GetWithoutAck(ctx, server.Size{Rows: 100}, server.WaitAny)
 	is[*server.Batch](batch)
 	is[[]*event.Event](batch.Events)
-	is[error](err, c.Subscribe(ctx, ""), c.Ack(ctx, batch.ID, nil), c.Rollback(ctx))
+	is[error](err, c.Subscribe(ctx, ""), c.Ack(ctx, batch.ID, nil), c.Rollback(ctx), c.Disconnect(ctx))
+	for change, err := range engine.Changes(batch.Events...) {
+		is[engine.Change](change)
+		is[error](err)
+	}
 }
 
 func scan(e *event.Event) {
