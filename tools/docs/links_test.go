@@ -89,7 +89,9 @@ func readTree(t *testing.T, root fs.FS) tree {
 		}
 		doc := &document{}
 		files[name] = doc
-		if !entry.Type().IsRegular() || name == "tools/docs/links_test.go" { // it has broken examples
+		hasBrokenExamples := name == "tools/docs/links_test.go"
+		isFromARelease := strings.HasPrefix(name, "test/fixtures/testdata/")
+		if !entry.Type().IsRegular() || hasBrokenExamples || isFromARelease {
 			return nil
 		}
 		content, err := fs.ReadFile(root, name)
