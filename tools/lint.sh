@@ -2,6 +2,9 @@
 # The checks of make lint.
 set -euo pipefail
 cd "${BASH_SOURCE[0]%/*}/.."
+# Without cgo, the checks share their compiled packages with make build and the tests.
+# The tools allocate much and live briefly, so rarer collections save CPU time.
+export CGO_ENABLED=0 GOGC=300
 
 unformatted=$(gofmt -l .)
 if [ -n "$unformatted" ]; then
@@ -10,7 +13,6 @@ if [ -n "$unformatted" ]; then
 fi
 
 tags=integration,bench,deploy
-go vet ./...
 go vet -tags $tags ./...
 go vet -C test/bench/peers -tags bench .
 go vet -C test/e2e/telemetry/collector .

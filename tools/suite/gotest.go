@@ -55,6 +55,9 @@ func (p part) command(ctx context.Context, o options) (*exec.Cmd, error) {
 	// By default the race detector delays every exit by one second.
 	cmd.Env = append(os.Environ(), "GORACE=atexit_sleep_ms=0 suppressions="+suppressions)
 	cmd.Env = append(cmd.Env, p.env...)
+	if !slices.Contains(p.flags, "-race") {
+		cmd.Env = append(cmd.Env, "CGO_ENABLED=0") // like a release, whose compiled packages it then shares
+	}
 	if o.full {
 		cmd.Env = append(cmd.Env, "BINLOGMQ_TEST_FULL=1")
 	}

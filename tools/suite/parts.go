@@ -26,10 +26,12 @@ var (
 	// computing are slowed most by the race detector, so only the tests of their users have it.
 	computing = []string{
 		"./codec/canaljson", "./codec/canalpb", "./codec/debezium", "./codec/maxwell", "./config", "./event",
+		"./control/recovery", "./app/recipe",
 		"./connector/binlog", "./connector/ddl", "./connector/schema", "./connector/snapshot", "./connector/internal/catalog",
 		"./meta/internal/layered", "./app/cli", "./app/migrate", "./control/state",
-		"./control/mirror/drift", "./control/mirror/verify/...", "./internal/lib/encoding/...",
-		"./internal/lib/syntax/...", "./bridge/transform", "./test/grammar", "./tools/docs",
+		"./control/mirror/drift", "./control/mirror/policy", "./control/mirror/verify/...", "./internal/lib/encoding/...",
+		"./internal/lib/syntax/...", "./bridge/transform", "./internal/lib/errcode", "./internal/value/...",
+		"./test/grammar", "./test/fixtures", "./tools/docs", "./tools/licenses", "./tools/mutation",
 	}
 )
 
@@ -37,8 +39,10 @@ const (
 	scale = "./test/scale/..."
 	// In the full tier, these suites of blackBox run a binary with the race detector.
 	binaryWithRace = "pipeline,chaos"
-	// The race detector makes these simulations ten times as slow. make test runs them without it.
-	fixedSchedules = "^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck)$"
+	// These tests of other packages mostly compute, and the race detector makes them up to ten times as slow.
+	// make test runs them without it, and the full tier with it.
+	computingTests = "^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck|Golden.*|Fixtures.*|ADayWithAWrongCAFile|" +
+		"WaitingDeletesAreRecountedLessAndLess|BriefAnswersAreSmallAndNameNoRow)$"
 )
 
 // part is one run of go test.
@@ -63,7 +67,7 @@ func plan(o options) ([]part, error) {
 		race.flags = []string{"-race"}
 	}
 	if !o.full {
-		race.flags = append(race.flags, "-skip", fixedSchedules)
+		race.flags = append(race.flags, "-skip", computingTests)
 		plain.packages = without(plain.packages, l.listUntagged(computing...)) // make test has run them
 		plain.env = []string{"BINLOGMQ_TEST_RACE=" + cmp.Or(o.race, "0")}
 		return []part{race, plain}, l.err
