@@ -17,70 +17,14 @@ import (
 // table, and in 26.12 it never polls. Since 26.3, ClickHouse first waits for a server to finish its start.
 var clickHousePython = []string{"chdb-core==26.1.0", "pandas==3.1.2", "pyarrow==27.0.0"}
 
-// In the recipe of release 0.5, the columns after id, with and without their types.
-const (
-	recipeTypes = "customer_id Nullable(Int32), status Nullable(String), total Nullable(Decimal(8, 2)), note Nullable(String)"
-	recipeNames = "customer_id, status, total, note"
-)
-
-// A clickHouseCopy is a use of the recipe, under a name, for a table and its columns after id.
-type clickHouseCopy struct{ name, table, types, names string }
-
-var (
-	clickHouseCopies = []clickHouseCopy{
-		{"orders", "orders", recipeTypes, recipeNames},
-		{"archive", "archive", recipeTypes, recipeNames},
-		{"customers", "customers", "name String, email Nullable(String), phone Nullable(String)", "name, email, phone"},
-	}
-	// One more copy gets the scenario's new columns.
-	narrowCopy = clickHouseCopy{"growing", "orders", recipeTypes, recipeNames}
-	wideCopy   = clickHouseCopy{"growing", "orders", recipeTypes + ", channel String, created DateTime", recipeNames + ", channel, created"}
-)
-
 // A clickHouse pauses by shutting down, and resumes in a new process with the same data.
 type clickHouse struct {
 	t         *testing.T
 	directory string
 	settings  string // the server's XML file, if any
 	process   *program
-	script    func(clickHouseCopy) []string // creates the table, the queue and the view, and then selects
-	selects   map[string]string             // by name
+	selects   map[string]string // by name
 	inMySQL   map[string]string
-}
-
-func startClickHouse(m *mirror, kafka kafkaBroker) func(timing) consumer {
-	return func(when timing) consumer {
-		c := &clickHouse{t: m.t, directory: m.t.TempDir(), selects: map[string]string{}, inMySQL: map[string]string{}}
-		c.script = func(use clickHouseCopy) []string {
-			return statements(m.recipe.code("sql", "127.0.0.1:9092", kafka.Bootstrap[0], "shop.orders", m.schema+"."+use.table,
-				"clickhouse-", m.schema+"-"+string(when)+"-", "orders", use.name, recipeTypes, use.types, recipeNames, use.names))
-		}
-		c.resume()
-		growing := narrowCopy
-		if when == late {
-			growing = wideCopy
-		}
-		for _, use := range append([]clickHouseCopy{growing}, clickHouseCopies...) {
-			c.create(use, c.script(use))
-		}
-		return handwrittenClickHouse{c}
-	}
-}
-
-// create runs a script up to its last statement, which gives the copy's result.
-func (c *clickHouse) create(use clickHouseCopy, script []string) {
-	last := len(script) - 1
-	_, err := c.run(map[string]string{"create": strings.Join(script[:last], ";")})
-	must(c.t, err)
-	c.selects[use.name], c.inMySQL[use.name] = script[last], "SELECT id, "+use.names+" FROM "+use.table
-}
-
-// handwrittenClickHouse must declare new columns.
-type handwrittenClickHouse struct{ *clickHouse }
-
-func (c handwrittenClickHouse) addColumns() {
-	c.create(wideCopy, append([]string{"DROP VIEW growing_feed", "DROP TABLE growing_queue",
-		"ALTER TABLE growing ADD COLUMN channel String, ADD COLUMN created DateTime"}, c.script(wideCopy)[1:]...))
 }
 
 func (c *clickHouse) String() string             { return "in ClickHouse" }

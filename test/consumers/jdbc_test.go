@@ -17,12 +17,10 @@ import (
 
 var jdbcLibraries = []string{"org.apache.kafka:connect-runtime:4.4.0", "io.debezium:debezium-connector-jdbc:3.4.0.Final", "com.mysql:mysql-connector-j:26.10.0"}
 
-// A jdbcSink is a connector with a database of its own. All connectors of a test share one worker.
+// A jdbcSink is a connector. All connectors of a test share one worker.
 type jdbcSink struct {
-	t      *testing.T
-	url    string
-	db     *testenv.Server
-	schema string
+	t   *testing.T
+	url string
 }
 
 // startWorker returns the URL under which a new worker has its connectors.
@@ -39,21 +37,7 @@ consumer.enable.metrics.push=false`, kafka.Bootstrap[0], rest, t.TempDir()))
 	return "http://" + rest + "/connectors/"
 }
 
-func startConnect(m *mirror, kafka kafkaBroker) func(timing) consumer {
-	target := testenv.MySQL(m.t, "mysql84")
-	// These are dropped after the worker has ended, which could hold their locks.
-	schemas := map[timing]string{continuous: target.Database(), paused: target.Database(), late: target.Database()}
-	connectors := startWorker(m.t, kafka, m.recipe.code("properties"))
-	return func(when timing) consumer {
-		s := jdbcSink{m.t, connectors + schemas[when], target, schemas[when]}
-		s.put("/config", m.recipe.code("json", "shop", m.schema, "replica:3306/copy", target.Addr+"/"+s.schema,
-			`"sink"`, `"`+target.User+`"`, "secret", target.Password))
-		return s
-	}
-}
-
-func (s jdbcSink) String() string             { return "in Kafka Connect" }
-func (s jdbcSink) queries() map[string]string { return tableQueries() }
+func (s jdbcSink) String() string { return "in Kafka Connect" }
 
 func (s jdbcSink) pause() {
 	s.put("/stop", "")
@@ -85,14 +69,6 @@ func (s jdbcSink) failure() error {
 		}
 	}
 	return nil
-}
-
-func (s jdbcSink) read() (results, error) {
-	queries := map[string]string{}
-	for _, table := range s.db.Query("SHOW TABLES FROM " + s.schema) {
-		queries[table[0]] = "SELECT * FROM " + s.schema + "." + table[0]
-	}
-	return selectAll(s.db, queries), s.failure()
 }
 
 type connectState struct{ State, Trace string }

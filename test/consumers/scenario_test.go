@@ -116,9 +116,6 @@ type consumer interface {
 	queries() map[string]string
 }
 
-// A declarer is a consumer that must learn of the scenario's new columns before MySQL has them.
-type declarer interface{ addColumns() }
-
 // A judge checks a consumer while no changes are made.
 type judge func(m *mirror, when timing, c consumer)
 
@@ -141,13 +138,7 @@ func (m *mirror) play(check judge, kinds ...func(timing) consumer) {
 	m.t.Log("starting the consumers")
 	start(continuous)
 	start(paused)
-	early := slices.Concat(running[continuous], running[paused])
-	m.catchUp(early...)
-	for _, c := range early {
-		if d, ok := c.(declarer); ok {
-			d.addColumns()
-		}
-	}
+	m.catchUp(slices.Concat(running[continuous], running[paused])...)
 	m.change(beforePause)
 	m.catchUp(running[paused]...)
 	for _, c := range running[paused] {
