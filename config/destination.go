@@ -18,7 +18,7 @@ type Destination struct {
 	// Position when no cursor is saved: `earliest`, `latest`, `gtid:SET`, `FILE:OFFSET` or a time. A purged time is a lost
 	// position. `snapshot` is `latest` plus a snapshot for each sink without a cursor, including sinks added later. Without
 	// this key, only sinks with `mirror` get that snapshot. Keep `snapshot` after the first run, because it also turns on
-	// the [default repairs](repair.md#default-repairs) and `snapshot.added_tables`.
+	// `snapshot.added_tables`. Under `snapshot`, each broker sink must [say whether it is a mirror](repair.md#two-kinds-of-sink).
 	Start string `yaml:"start" default:"latest" effect:"tuning"`
 	// With `history`, column names and keys come from the binlog with `binlog_row_metadata=FULL`, otherwise from the
 	// schema history, which is checked against the binlog. `log` uses only the binlog and keeps no history.

@@ -12,6 +12,7 @@ import (
 type mirrorState struct {
 	applied  bool
 	snapshot bool // the destination had no explicit start
+	declined bool // the file has mirror: false, which changes no setting and so no digest
 }
 
 // ErasureDeadline returns the EraseWithin that is in effect, or 0 if the sink has no deadline.
@@ -62,6 +63,9 @@ func (r *report) applyMirrors(c *Config) {
 			if s.Mirror && !s.mirror.applied {
 				r.applyMirror(key, d, s)
 			}
+			if !s.Mirror && r.given(key+".mirror") {
+				s.mirror.declined = true
+			}
 			r.require(s.Mirror || s.EraseWithin <= 0, key+".erase_within", "needs a mirror; fix: set mirror: true, or remove the key")
 		}
 	}
@@ -95,6 +99,28 @@ func (r *report) applyMirror(key string, d *Destination, s *Sink) {
 	}
 	r.require(s.File == nil, key+".mirror", "needs kafka or pulsar, because a file cannot be compared with its tables; "+
 		"fix: remove the key, and use start: snapshot for the existing rows")
+}
+
+// kindsOfSink has the promise and the cost of each answer.
+const kindsOfSink = `
+  mirror: true   keeps each key's last message equal to its row, at the cost of daily comparisons, tombstones, approvals, and compaction after a day
+  mirror: false  publishes the existing rows and each logged change, but only records cascades and TRUNCATE, so a copy can drift`
+
+// requireKind refuses a broker sink that begins with the existing rows, and does not say whether it is
+// a mirror. Either default would harm some users: a change log is no copy, and a mirror loses history.
+func (r *report) requireKind(key string, s *Sink, d *Destination) {
+	onBroker := s.Kafka != nil || s.Pulsar != nil
+	setsMirror := s.Mirror || s.mirror.declined
+	setsRepairs := s.AutoRepair != nil || s.DisableAutoRepair
+	answered := setsMirror || setsRepairs || s.Compatibility != CompatibleNone
+	if d.Start != StartSnapshot || !onBroker || answered {
+		return
+	}
+	fix := "add one of these to the sink:"
+	if r.lines == nil { // it was built in code
+		fix = "set the sink's Mirror, or DisableAutoRepair for false:"
+	}
+	r.refuse(key, "under start: snapshot, a sink must say whether it is a mirror or a change log; fix: %s%s", fix, kindsOfSink)
 }
 
 // warnMirror reports explicit keys that defeat the purpose of a mirror.

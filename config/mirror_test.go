@@ -16,7 +16,7 @@ const (
 
 func parseMirror(destination, sink string) (*Config, error) {
 	return Parse([]byte("destinations: [{name: shop, source: {address: a, user: u}, "+destination+
-		" sinks: [{name: m, mirror: true, "+sink+"}, {name: other, "+onKafka+"}]}]"), env(nil))
+		" sinks: [{name: m, mirror: true, "+sink+"}, {name: other, mirror: false, "+onKafka+"}]}]"), env(nil))
 }
 
 // mirrorConfig also checks that resolving again changes nothing.

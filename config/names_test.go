@@ -10,7 +10,7 @@ import (
 const fourLines = `destinations:
   - source: mysql://binlogmq:${USER}@db/shop
     start: snapshot
-    sinks: [{pulsar: {url: "pulsar://broker:6650"}}]
+    sinks: [{pulsar: {url: "pulsar://broker:6650"}, mirror: false}]
 `
 
 // edited parses fourLines after replacing each old text with the one that follows it.
@@ -58,8 +58,8 @@ func TestSecondEntryNeedsTheNameOfTheFirst(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ end, second, key, first string }{
-		{"}}]", "}}, {name: more, file: {path: f}}]", "destinations[0].sinks[0].name", "pulsar: {"},
-		{"}}]", "}}]\n  - {name: more, source: 'mysql://u@db/crm'}", "destinations[0].name", "start: "},
+		{"false}]", "false}, {name: more, file: {path: f}}]", "destinations[0].sinks[0].name", "pulsar: {"},
+		{"false}]", "false}]\n  - {name: more, source: 'mysql://u@db/crm'}", "destinations[0].name", "start: "},
 	} {
 		_, err := edited(c.end, c.second)
 		problem, line, _ := strings.Cut(fmt.Sprint(err), "keeps its cursor with ")

@@ -38,13 +38,6 @@ func DefaultAutoRepair() *AutoRepair {
 	return a
 }
 
-// RepairsByDefault reports whether a sink that has no AutoRepair still repairs new cascades,
-// TRUNCATE and dropped partitions. A sink that began with a snapshot is meant to be a copy.
-func (d *Destination) RepairsByDefault(s *Sink) bool {
-	isUnset := s.AutoRepair == nil && !s.DisableAutoRepair
-	return isUnset && d.Start == StartSnapshot && s.File == nil && s.Compatibility == CompatibleNone
-}
-
 // AllowedDeletes returns how many of a table's keys may be deleted in 24 hours.
 func (a *AutoRepair) AllowedDeletes(keys int64) int64 {
 	n, _ := strconv.ParseInt(a.MaxDeletes, 10, 64)

@@ -108,12 +108,12 @@ type Sink struct {
 	// Let a `flat`, unwrapped or mirrored sink publish [partial rows](formats.md#partial-rows).
 	AllowPartialRows bool `yaml:"allow_partial_rows" effect:"messages"`
 
-	// [Repair the topics automatically](repair.md). Without this key, `start: snapshot` gives the
-	// [default repairs](repair.md#default-repairs). `false` gives a pure change log.
+	// [Repair the topics automatically](repair.md).
 	// Default: on with `mirror`.
 	AutoRepair *AutoRepair `yaml:"auto_repair" effect:"tuning" accepts:"bool" empty:"error"`
-	// [Keep every selected row in its topic](../guide/mirrors.md). It changes [several defaults](repair.md#mirrors).
-	Mirror bool `yaml:"mirror" effect:"rows"`
+	// `true` [keeps every selected row in its topic](../guide/mirrors.md), and changes [several defaults](repair.md#mirrors).
+	// `false` gives a change log. Under `start: snapshot`, a Kafka or Pulsar sink [needs this key](repair.md#two-kinds-of-sink).
+	Mirror bool `yaml:"mirror" effect:"rows"` // for a change log under StartSnapshot, set DisableAutoRepair
 	// The time within which the [messages of a deleted row](../guide/erasure.md) leave a mirror's topic. `0` means no
 	// deadline.
 	// Default: seven days with `mirror`.
@@ -125,8 +125,8 @@ type Sink struct {
 	// Default: off.
 	Transactions *Transactions `yaml:"transactions" effect:"messages" accepts:"bool"`
 
-	// DisableAutoRepair stands for "auto_repair: false". Without it, a nil AutoRepair leaves
-	// the repairs of [Destination.RepairsByDefault].
+	// DisableAutoRepair stands for "auto_repair: false". Under [StartSnapshot], a Kafka or Pulsar sink
+	// must say whether it is a mirror. A false Mirror looks like no answer, so a change log sets this field.
 	DisableAutoRepair bool `yaml:"-" diff:"auto_repair.off" effect:"local"`
 
 	mirror  mirrorState

@@ -35,6 +35,7 @@ func (r *report) checkSink(key string, s *Sink, d *Destination) {
 		r.require(s.File.Path != "", key+".file.path", `required; use "-" for standard output`)
 	}
 	r.require(kinds == 1, key, "exactly one of kafka, pulsar and file is required, found %d", kinds)
+	r.requireKind(key, s, d)
 	r.checkTemplate(key+".topic", s.Topic, topicname.OfTable)
 	r.checkTemplate(key+".ddl_topic", s.DDLTopic, topicname.OfNone)
 	r.checkTemplate(key+".dead_letter_topic", s.DeadLetter, topicname.OfTable)

@@ -14,8 +14,6 @@ import (
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/control/mirror/drift"
-	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/control/mirror/repair"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -27,8 +25,7 @@ const (
 	oncePatience = 5 * time.Minute // without progress
 	oncePoll     = 50 * time.Millisecond
 
-	defaultRepairShare = 5  // default repairs get this fraction of the patience
-	refusalShare       = 20 // likewise a refusal, because a new grant or password takes a moment to spread
+	refusalShare = 20 // a refusal gets this fraction of the patience, because a new grant or password takes a moment to spread
 )
 
 var (
@@ -102,7 +99,7 @@ func (c *completion) runStages() error {
 	if len(c.supervisor.settings.Load().Sinks) == 0 {
 		return errNoSinks
 	}
-	stages := []func() error{c.awaitStart, c.awaitSubscriptions, c.awaitBinlog, c.awaitSnapshots, c.awaitReceipts, c.awaitParentKeys, c.awaitRepairs}
+	stages := []func() error{c.awaitStart, c.awaitSubscriptions, c.awaitBinlog, c.awaitSnapshots, c.awaitReceipts, c.awaitRepairs}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
 			return err
@@ -325,51 +322,22 @@ func (c *completion) awaitReceipts() error {
 	return c.await("the brokers to confirm", func() bool { return c.sinksReached(p, c.sinks, c.ordinal) })
 }
 
-// mayLeaveRepairs reports whether a sink has only default repairs, and they have stalled. Those
-// change no exit code, so their records wait for the next run.
-func (c *completion) mayLeaveRepairs(r *sinkRunner) bool {
-	if !c.settings.RepairsByDefault(r.cfg) || c.progress.idle() <= c.supervisor.engine.oncePatience/defaultRepairShare {
-		return false
-	}
-	return len(c.pipeline.Drifts.FindRecords(r.cfg.Name, func(d *drift.Record) bool { return d.Requested })) == 0
-}
-
-// awaitUnlessStalled is await for repairs, which publish nothing from a stalled replica.
-func (c *completion) awaitUnlessStalled(what string, done func() bool) error {
-	var stall error
-	err := c.await(what, func() bool {
-		if s := c.pipeline.source.Status(); s.StallLasts {
-			stall = s.Stalled
-		}
-		return stall != nil || done()
-	})
-	return cmp.Or(err, stall)
-}
-
-// awaitParentKeys waits for the cascades that default repairs look up by key. Their records cannot
-// show the end of that work, because some stay.
-func (c *completion) awaitParentKeys() error {
-	p, began := c.pipeline, time.Now()
-	return c.awaitUnlessStalled("repairs of cascades", func() bool {
-		c.progress.note("repair steps", p.engine.pacer.Steps())
-		return !slices.ContainsFunc(c.sinks, func(r *sinkRunner) bool {
-			oldest, waiting := p.ParentKeys.Oldest(r.cfg.Name, parentkeys.Children)
-			return c.settings.RepairsByDefault(r.cfg) && waiting && oldest.Before(began) && !c.mayLeaveRepairs(r)
-		})
-	})
-}
-
 func (c *completion) awaitRepairs() error {
 	p, finish := c.pipeline, new(repair.Finish)
 	p.finish.Store(finish)
-	err := c.awaitUnlessStalled("repairs", func() bool {
+	var stall error // repairs publish nothing from a stalled replica
+	err := c.await("repairs", func() bool {
+		if s := p.source.Status(); s.StallLasts {
+			stall = s.Stalled
+			return true
+		}
 		c.progress.note("repair steps", p.engine.pacer.Steps())
 		return !slices.ContainsFunc(c.sinks, func(r *sinkRunner) bool {
 			done, _ := finish.Result(r.cfg.Name)
-			return !done && !c.mayLeaveRepairs(r)
+			return !done
 		})
 	})
-	if err != nil {
+	if err = cmp.Or(err, stall); err != nil {
 		return err
 	}
 	for _, r := range c.sinks {

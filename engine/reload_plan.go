@@ -104,29 +104,16 @@ func (u *update) startWarning() string {
 	if u.old == nil || u.old.Start != config.StartSnapshot || u.next.Start == config.StartSnapshot {
 		return ""
 	}
-	var repairs, loads bool
 	for i := range u.next.Sinks {
 		s := &u.next.Sinks[i]
-		if old := findSink(u.old.Destination, s.Name); old != nil {
-			repairs = repairs || u.old.RepairsByDefault(s)
-			stillLoads := u.next.LoadsAddedTables(s) || factory.Fills(s)
-			if u.old.LoadsAddedTables(old) && !stillLoads {
-				loads = true
-			}
+		old := findSink(u.old.Destination, s.Name)
+		stillLoads := u.next.LoadsAddedTables(s) || factory.Fills(s)
+		if old != nil && u.old.LoadsAddedTables(old) && !stillLoads {
+			return "removing start: snapshot from destination " + u.next.Name + " ends the loads of added tables" +
+				"; fix: to keep them, restore the line; docs/guide/growing.md shows how to add a sink without a snapshot"
 		}
 	}
-	var ended []string
-	if repairs {
-		ended = append(ended, "the repairs of cascades, TRUNCATE and dropped partitions")
-	}
-	if loads {
-		ended = append(ended, "the loads of added tables")
-	}
-	if len(ended) == 0 {
-		return ""
-	}
-	return "removing start: snapshot from destination " + u.next.Name + " ends " + strings.Join(ended, ", and ") +
-		"; fix: to keep them, restore the line; docs/guide/growing.md shows how to add a sink without a snapshot"
+	return ""
 }
 
 func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request admin.ReloadRequest) (*reloadPlan, error) {

@@ -37,9 +37,9 @@ func (p *pipeline) driftRecorder(sink string) *state.DriftRecorder {
 
 // repairsCascades reports whether any sink needs the parent keys of cascades.
 func (p *pipeline) repairsCascades() bool {
-	d := p.settings.Load().Destination
-	for i := range d.Sinks {
-		if factory.Repairs(d, &d.Sinks[i]) {
+	sinks := p.settings.Load().Sinks
+	for i := range sinks {
+		if sinks[i].AutoRepair != nil {
 			return true
 		}
 	}
@@ -117,17 +117,6 @@ func (r *sinkRunner) erasureWarnings() (warnings []string) {
 		warnings = append(warnings, text)
 	}
 	return warnings
-}
-
-// snapshotReport shows the error of a default repair as a warning, because such a repair must not
-// make the destination unhealthy. Its drift record stays.
-func (p *pipeline) snapshotReport(at connector.Snapshot) *admin.Snapshot {
-	saved := p.Snapshots.Status()
-	out := state.SnapshotReport(saved, at)
-	if out.Error != "" && len(saved.Queue) > 0 && state.AreDefaultRepairs(p.settings.Load().Destination, saved.Queue) {
-		out.Warning, out.Error = out.Error, ""
-	}
-	return out
 }
 
 // repairHost implements repair.Host.

@@ -151,7 +151,7 @@ destinations:
 			broker = fmt.Sprintf(`kafka: { brokers: ["%s:9092"], compression: none }`, c.name)
 		}
 		if c.configured {
-			text += fmt.Sprintf("      - { name: %[1]s, topic: %[1]s, ddl_topic: %[1]s-ddl, ddl_definitions: false, codec: maxwell, workers: 1, tombstones: %t, %s %s }\n",
+			text += fmt.Sprintf("      - { name: %[1]s, topic: %[1]s, ddl_topic: %[1]s-ddl, ddl_definitions: false, codec: maxwell, mirror: false, workers: 1, tombstones: %t, %s %s }\n",
 				c.name, w.tombstones, columns, broker)
 		}
 	}

@@ -95,7 +95,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 		Skipped: main.Skipped, PassedDML: main.PassedDML, Unread: main.Unread,
 		Source: link.Address, Retention: p.retention.Load().report(),
 		RingEvents: int64(ring.RingEvents), RingBytes: ring.RingBytes, RingLimit: ring.MaxBytes,
-		Snapshot: p.snapshotReport(main.Snapshot),
+		Snapshot: state.SnapshotReport(p.Snapshots.Status(), main.Snapshot),
 		Scan:     (*admin.Scan)(main.Scan),
 		ReadUpTo: main.ReadUpTo,
 

@@ -41,14 +41,14 @@ type Drift struct {
 	Definition string
 
 	// Tables has an event for each table of a dropped database, if all their
-	// definitions are known. Otherwise it is nil. With DriftAssumed and DriftUnkept it has those of Topic.
+	// definitions are known. Otherwise it is nil. With Topic, it has the tables of that topic, if they are known.
 	Tables []Drift
 }
 
 // DriftCause classifies a [Drift]. Its values are stored, and shown to users.
 type DriftCause string
 
-// The causes of drift.
+// The causes of drift. Each has a row of traits in control/mirror/drift/causes.go.
 const (
 	DriftCascade        DriftCause = "cascade"          // a foreign key action
 	DriftTruncate       DriftCause = "truncate"         // TRUNCATE TABLE

@@ -37,6 +37,9 @@ func (a *app) initCommand() *cobra.Command {
 		Long: `Write a short configuration file, then check it. Without a source URL, init asks
 questions. Without a sink, the configuration prints changes to standard output.
 
+With --snapshot, a Kafka or Pulsar sink is a change log that begins with the
+existing rows. With --mirror, its topics also stay equal to the tables.
+
 The file reads the password from MYSQL_PWD. A password that you type or put in
 the URL is stored in the file instead, which only you can read.
 
@@ -156,6 +159,10 @@ func (a *app) printNextSteps(cfg *config.Config, works bool) {
 	if cfg.Admin.Listen != "" {
 		a.printf("While it runs, the dashboard is at %s", factory.DashboardURL(cfg.Admin.Listen, false))
 		a.printf("Sign in with the token in %s", cfg.Admin.TokenFile)
+	}
+	if slices.ContainsFunc(cfg.Destinations[0].Sinks, func(s config.Sink) bool { return s.DisableAutoRepair }) {
+		a.printf("\nThe file has mirror: false, so cascades and TRUNCATE are recorded, but not repaired.")
+		a.printf("If consumers keep a copy of the tables, use --mirror. See docs/guide/mirrors.md")
 	}
 	if slices.ContainsFunc(cfg.Destinations[0].Sinks, isPulsarMirror) {
 		a.printf("\nA plain Pulsar subscription misses a mirror's older rows, so consumers must also read")
@@ -311,6 +318,7 @@ func (o *initOptions) config(path string) (*config.Config, error) {
 	for i := range d.Sinks {
 		s := &d.Sinks[i]
 		s.Name = s.Kind()
+		s.DisableAutoRepair = o.snapshot && !o.mirror && s.File == nil // the file gets mirror: false
 		if o.format == "avro" && s.Pulsar == nil {
 			if o.registry == "" {
 				return nil, errcode.CLIUsage.New("--format avro needs --registry, except on Pulsar")

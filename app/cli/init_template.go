@@ -85,6 +85,8 @@ destinations:
         # auto_repair: {delay: 30s}  # how long a repair waits, so that it covers several changes
         # One change that is too large for its topic stops this sink. To continue instead:
         # oversize: stub  # if a message is too large before compression, its largest values become their length and SHA-256
+        {{- else if .DisableAutoRepair}}
+        mirror: false  # a change log: cascades and TRUNCATE are only recorded; true keeps a copy right, see docs/guide/mirrors.md
         {{- end}}
       {{- end}}
 {{- end}}

@@ -71,6 +71,25 @@ func TestInitMirror(t *testing.T) {
 	}
 }
 
+func TestInitWritesTheKindOfEachSink(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for flags, want := range map[string]int{
+		"--snapshot --kafka localhost --pulsar localhost --file out": 2,
+		"--snapshot --mirror --kafka localhost":                      0,
+		"--snapshot":                                                 0,
+		"--kafka localhost":                                          0,
+	} {
+		_, out := runInit(t, "config.yaml", strings.Fields("--force "+flags)...)
+		text, err := os.ReadFile("config.yaml")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Count(string(text), "mirror: false"); got != want || strings.Contains(out, "use --mirror") != (want > 0) {
+			t.Errorf("%s: want %d change logs, got:\n%s\n%s", flags, want, text, out)
+		}
+	}
+}
+
 func TestInitPointsToThePulsarRecipe(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const pulsar = "--pulsar localhost --pulsar-admin localhost:8080"

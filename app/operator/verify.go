@@ -8,7 +8,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/control/state"
@@ -23,7 +22,7 @@ import (
 func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.Sink, opts verify.Options, show func(*verify.Result)) (results []*verify.Result, failed error) {
 	live := o.liveSink(ctx, d, s)
 	cascades := o.newCascadeWaiter(d, s, &opts)
-	if factory.Repairs(d, s) && live.err == nil {
+	if s.AutoRepair != nil && live.err == nil {
 		opts.AfterScan = cascades.afterScan
 	}
 	// The verifier limits each access to the store, not the whole run.
@@ -49,9 +48,6 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 		failed = compare(ctx, func(r *verify.Result) {
 			saved := opts.Drift.Of(drift.SinkTable{Sink: s.Name, Schema: r.Name.Schema, Table: r.Name.Table}, "")
 			queued := s.AutoRepair != nil && saved.HasPending(event.DriftCascade)
-			if d.RepairsByDefault(s) {
-				queued = saved.HasDefault(event.DriftCascade)
-			}
 			awaitsProcess := live.err != nil && queued
 			r.CascadesWaiting = r.Differences() > 0 && (cascades.waiting[r.Table] || awaitsProcess)
 			results = append(results, r)

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -24,7 +23,7 @@ type cascadeWaiter struct {
 
 func (o *Operator) newCascadeWaiter(d *config.Destination, s *config.Sink, opts *verify.Options) *cascadeWaiter {
 	w := &cascadeWaiter{status: func(ctx context.Context) liveSink { return o.liveSink(ctx, d, s) }, progress: opts.Progress, waiting: map[string]bool{}}
-	if cmp.Or(s.AutoRepair, config.DefaultAutoRepair()).Delay.Value() < opts.Wait {
+	if s.AutoRepair != nil && s.AutoRepair.Delay.Value() < opts.Wait {
 		w.patience = opts.Wait
 	}
 	return w

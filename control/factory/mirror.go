@@ -15,11 +15,6 @@ import (
 // Fills reports whether a sink publishes missing rows without a command.
 func Fills(s *config.Sink) bool { return s.Mirror && s.AutoRepair != nil }
 
-// Repairs reports whether a sink repairs drift without a command, with auto_repair or by default.
-func Repairs(d *config.Destination, s *config.Sink) bool {
-	return s.AutoRepair != nil || d.RepairsByDefault(s)
-}
-
 // FilledTables matches the tables whose existing rows the settings let a sink publish. Any skipped
 // operation prevents the comparison that a fill needs, but not a snapshot.
 func FilledTables(d *config.Destination, s *config.Sink, bySnapshot bool) func(connector.TableName) bool {

@@ -90,7 +90,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 	}
 	mirrors := 0
 	for i := range d.Sinks {
-		if Repairs(d, &d.Sinks[i]) {
+		if d.Sinks[i].AutoRepair != nil {
 			mirrors++
 		}
 	}

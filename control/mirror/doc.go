@@ -26,8 +26,7 @@
 //     publishes it in order, so a repair never overwrites a newer change.
 //  5. A second comparison finds what is left. drift.Apply turns that into a proof or an obstacle.
 //
-// A sink with start: snapshot and no auto_repair goes this way only for new cascades and removals,
-// and keeps no proofs. The files by_default.go in drift and verify have the differences.
+// A change log stops after step 1: its records stay until verify or an operator clears them.
 //
 // Read drift first, then policy and verify. Each has an overview of its own.
 package mirror

@@ -269,11 +269,6 @@ func (l *DriftLog) HasWorkBefore(sink string, s drift.Settings, cutoff time.Time
 	return read(l, func() bool { return l.ledger.HasWorkBefore(sink, s, cutoff) })
 }
 
-// AwaitsDefaultScan is [drift.Ledger.AwaitsDefaultScan].
-func (l *DriftLog) AwaitsDefaultScan(sink string) bool {
-	return read(l, func() bool { return l.ledger.AwaitsDefaultScan(sink) })
-}
-
 // Unrepaired is [drift.Ledger.Unrepaired].
 func (l *DriftLog) Unrepaired(sink string, s drift.Settings) []*drift.Table {
 	return read(l, func() []*drift.Table { return l.ledger.Unrepaired(sink, s) })

@@ -67,7 +67,7 @@ func scopeOf(d *config.Destination, request *admin.RecoverRequest) (drift.Scope,
 		return scope, errcode.ControlChoiceInvalid.Errorf("%w: adopt deletes the keys of other producers; fix: name the tables with --tables", admin.ErrOrder)
 	}
 	for i := range d.Sinks {
-		scope.Sinks[d.Sinks[i].Name] = DriftSettings(d, &d.Sinks[i])
+		scope.Sinks[d.Sinks[i].Name] = DriftSettings(&d.Sinks[i])
 	}
 	patterns := map[string]bool{}
 	for _, pattern := range request.Tables {

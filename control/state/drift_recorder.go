@@ -114,9 +114,8 @@ func (r *DriftRecorder) recordOutboxes(sink int, e *event.Drift) {
 
 func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 	s := &r.settings.Sinks[sink]
-	mayBeCascade := e.Cause == event.DriftCascade && e.Table != "" && r.settings.RepairsByDefault(s)
 	switch {
-	case e.RepairOnly && s.AutoRepair == nil && !mayBeCascade:
+	case e.RepairOnly && s.AutoRepair == nil:
 	case e.Clients != nil && s.AutoRepair == nil && !slices.Contains(e.Clients, SinkPrefix+s.Name):
 	case e.Cause == event.DriftRepeated && !getsDuplicates(s, &e):
 	case e.Cause == event.DriftAlter && (s.AutoRepair == nil || s.File != nil && !s.AutoRepair.AfterAlter):
@@ -125,7 +124,7 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 		if s.File == nil {
 			r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}, Column: cmp.Or(e.Columns...)})
 		}
-	case (e.Cause == event.DriftAssumed || e.Cause == event.DriftUnkept) && len(e.Tables) > 0:
+	case e.Topic != "" && len(e.Tables) > 0:
 		for _, table := range e.Tables {
 			r.recordFor(sink, table)
 		}
@@ -141,18 +140,15 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 			}
 		}
 	default:
-		if e.Cause == event.DriftCluster || e.Cause == event.DriftLostPosition {
+		if drift.HasTrait(e.Cause, drift.VoidsProofs) {
 			r.Log.Apply(drift.Broken{Sink: s.Name, Reason: e.Detail})
 		}
 		in := drift.Event{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}, Cause: e.Cause, Detail: e.Detail, Topic: e.Topic, Columns: e.Columns}
 		in.Swapped = e.Swapped
 		in.AutoRepair = s.AutoRepair != nil
-		in.ByDefault = r.settings.RepairsByDefault(s)
-		if e.Cause == event.DriftCascade && r.Keep != nil && factory.Repairs(r.settings, s) {
-			in.HasKeys = r.Keep(s.Name, e)
-		}
 		if in.AutoRepair {
 			in.Definition = e.Definition
+			in.HasKeys = e.Cause == event.DriftCascade && r.Keep != nil && r.Keep(s.Name, e)
 			in.FromExcluded = e.Cause == event.DriftRename && r.wasExcluded(sink, e)
 		}
 		r.Log.Report(r.Logger, r.Path, r.settings, in)

@@ -14,9 +14,8 @@ import (
 const maxLoggedTables = 10
 
 // DriftSettings returns the settings of a sink that the rules of package drift depend on.
-func DriftSettings(d *config.Destination, s *config.Sink) drift.Settings {
+func DriftSettings(s *config.Sink) drift.Settings {
 	out := drift.Settings{AutoRepair: s.AutoRepair != nil, Mirror: s.Mirror && s.AutoRepair != nil, HasTopics: s.File == nil}
-	out.ByDefault = d.RepairsByDefault(s)
 	if out.AutoRepair {
 		out.Delay, out.Every = s.AutoRepair.Delay.Value(), s.AutoRepair.Every.Value()
 		out.KeepDropped = s.AutoRepair.OnDrop == "keep"
@@ -29,7 +28,7 @@ func DriftSettings(d *config.Destination, s *config.Sink) drift.Settings {
 func NewDescriber(path string, d *config.Destination, sink string) drift.Describer {
 	w := drift.Describer{Path: path, Destination: d.Name}
 	if s := findSink(d, sink); s != nil {
-		w.Settings = DriftSettings(d, s)
+		w.Settings = DriftSettings(s)
 	}
 	return w
 }
@@ -68,10 +67,6 @@ func (l *DriftLog) Report(log *slog.Logger, path string, d *config.Destination, 
 		}
 		log.Log(context.Background(), level, "topic may no longer match its table", "destination", d.Name, "sink", r.Sink, "table", r.Name(),
 			"cause", r.Cause, "detail", r.Detail, "hint", described.Fix)
-	}
-	for _, r := range effect.Left {
-		log.Info("drift record stays after its repair", "destination", d.Name, "sink", r.Sink, "table", r.Name(),
-			"cause", r.Cause, "detail", r.Detail, "hint", l.Describe(NewDescriber(path, d, r.Sink), &r).Fix)
 	}
 	for _, r := range effect.Gaps {
 		log.Warn("outbox events may be missing", "destination", d.Name, "sink", r.Sink, "table", r.Name(),

@@ -197,16 +197,10 @@ func outboxesOf(d *config.Destination, sink string, within ...[]string) (rules [
 	return rules
 }
 
-// eventLosses are the causes after which a topic may lack inserts. The others change only the
-// state of rows, which an outbox does not publish.
-var eventLosses = []event.DriftCause{
-	event.DriftSkipped, event.DriftLostPosition, event.DriftUnlogged, event.DriftTopicRecreated, event.DriftAssumed, event.DriftOversized,
-}
-
 // affected returns the rule's outboxes whose events may be missing after e.
 func (r *outboxRule) affected(e *event.Drift) []tablefilter.Names {
 	switch {
-	case !slices.Contains(eventLosses, e.Cause):
+	case !drift.HasTrait(e.Cause, drift.LosesEvents): // it changes only the state of rows, which an outbox does not publish
 		return nil
 	case e.Topic != "" && !factory.OutboxMayUse(r.Outbox, e.Topic):
 		return nil

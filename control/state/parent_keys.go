@@ -18,7 +18,7 @@ import (
 func (d *Destination) ConfigureParentKeys(cfg *config.Destination) {
 	var sinks []string
 	for _, s := range cfg.Sinks {
-		if factory.Repairs(cfg, &s) && s.File == nil {
+		if s.AutoRepair != nil && s.File == nil {
 			sinks = append(sinks, s.Name)
 		}
 	}

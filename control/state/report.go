@@ -6,11 +6,8 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
-	"github.com/binlogmq/binlogmq/control/mirror/drift"
-	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
@@ -56,19 +53,6 @@ func SnapshotReport(st snapshot.Status, at connector.Snapshot) *admin.Snapshot {
 		out.Queue = append(out.Queue, q)
 	}
 	return out
-}
-
-// AreDefaultRepairs reports whether default repairs have made all these requests.
-func AreDefaultRepairs(d *config.Destination, requests []snapshot.Request) bool {
-	for _, r := range requests {
-		if r.Repair == nil || len(r.Clients) != 1 || !drift.IsDefaultCause(event.DriftCause(r.Repair.Reason)) {
-			return false
-		}
-		if s := findSink(d, strings.TrimPrefix(r.Clients[0], SinkPrefix)); s == nil || !d.RepairsByDefault(s) {
-			return false
-		}
-	}
-	return true
 }
 
 // repairedTable returns the table of a repair, or "" for another request.

@@ -28,7 +28,6 @@ const (
 type Effect struct {
 	Save    Urgency
 	Added   []Record    // new records, to log
-	Left    []Record    // records that default repairs have given up, to log
 	Gaps    []Record    // new records of outboxes, to log
 	Held    []HeldBack  // newly held-back tables, to log
 	Blocked []SinkTable // tables with a new obstacle or denial, to log
@@ -119,7 +118,6 @@ func (c *change) doubt(e Record) {
 	}
 	if e.IsShared() {
 		e.Needs = Scan
-		e.ByDefault = false
 		e.Swapped = false // it must not exempt the deletes of other tables from their limit
 	}
 	if e.Definition != "" && (e.IsShared() || !c.hasRoomFor(e.Definition)) {
@@ -168,7 +166,6 @@ func (c *change) merge(r, e *Record) {
 		r.Columns = nil
 	}
 	r.Definition, r.Requested = cmp.Or(e.Definition, r.Definition), r.Requested || e.Requested
-	r.ByDefault = r.ByDefault || e.ByDefault
 	r.Swapped = r.Swapped && e.Swapped
 
 	// Most events only repeat the last one, and cost no write.
@@ -178,7 +175,7 @@ func (c *change) merge(r, e *Record) {
 	if movedAgain {
 		c.Added = append(c.Added, *r)
 	}
-	if needsMore || saysMore || movedAgain || r.ByDefault != was.ByDefault || r.Swapped != was.Swapped {
+	if needsMore || saysMore || movedAgain || r.Swapped != was.Swapped {
 		c.save(SaveNow)
 	}
 }

@@ -88,7 +88,6 @@ func (in Acknowledged) apply(c *change) {
 		}
 	}
 	c.resolve(c.where(func(r *Record) bool { return in.Selects(r.SinkTable) }), upTo)
-	c.resumeDefault(in.Scope, upTo)
 	for _, t := range tables {
 		if !t.hadRecordsAt(upTo) || !in.hasState(t) {
 			continue

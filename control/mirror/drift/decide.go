@@ -34,7 +34,7 @@ type Fix struct {
 func Decide(t *Table, s Settings) Decision {
 	d := t.state(s)
 	d.Work, d.At = t.work(s)
-	if d.Work != Scan && t.Void.Recheck && !t.PreventsWork() && !t.RepairsByDefault(s) {
+	if d.Work != Scan && t.Void.Recheck && !t.PreventsWork() {
 		// Differences that outlast the repairs have another cause, and the topic may be the last good copy.
 		d.Work = Scan
 		d.At = later(t.RetryAt, t.Void.At.Add(s.Delay))
@@ -166,8 +166,6 @@ func (t *Table) work(s Settings) (Work, time.Time) {
 		return Scan, t.RetryAt
 	case oldest >= 0:
 		return Scan, later(t.RetryAt, t.Records[oldest].Since.Add(s.Delay))
-	case t.RepairsByDefault(s): // an earlier auto_repair may have left other reasons for a scan
-		return Nothing, time.Time{}
 	case t.awaitsAudit():
 		return Scan, t.RetryAt
 	case t.NeedsFill(s):

@@ -1,7 +1,6 @@
 package drift
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -111,10 +110,8 @@ func (w Describer) Table(t *Table) admin.TableState {
 }
 
 // hasMissedChanges reports whether the table has drift from anything but a migration or housekeeping.
-// Without a key, the record of an audit only stands for attempts that failed.
 func (t *Table) hasMissedChanges() bool {
-	routine := []event.DriftCause{event.DriftDrop, event.DriftRename, event.DriftAlter, event.DriftAudit}
-	return slices.ContainsFunc(t.Records, func(r Record) bool { return !r.IsShared() && !slices.Contains(routine, r.Cause) })
+	return slices.ContainsFunc(t.Records, func(r Record) bool { return !r.IsShared() && !HasTrait(r.Cause, Routine) })
 }
 
 // Record returns a record with the fix that removes it.
@@ -150,7 +147,7 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	case !comparable || r.Cause == event.DriftDrop:
 		out.Fix = w.choice(r.SinkTable, Acknowledge)
 	default:
-		out.Fix = w.command(r.SinkTable, cmp.Or(commandsByCause[r.Cause], repairCommand))
+		out.Fix = w.command(r.SinkTable, commandAfter(r.Cause))
 	}
 	if r.Cause == event.DriftAssumed && t.Obstacle == "" && !t.PreventsWork() {
 		out.Fix = grantReadThen + out.Fix
@@ -158,12 +155,13 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	return out
 }
 
-// commandsByCause has the causes after which verify finds rows that it cannot judge.
-var commandsByCause = map[event.DriftCause]string{
-	event.DriftTopicRecreated: "verify --repair --strict",
-	event.DriftAssumed:        strictCommand,
-	event.DriftCluster:        "verify --repair --strict",
-	event.DriftAlter:          strictCommand,
-	event.DriftRename:         strictCommand,
-	event.DriftExchange:       strictCommand,
+// commandAfter returns the command that repairs the drift of a cause.
+func commandAfter(cause event.DriftCause) string {
+	switch {
+	case HasTrait(cause, EmptiesTopic): // it has no extra keys
+		return "verify --repair --strict"
+	case HasTrait(cause, NeedsStrict):
+		return strictCommand
+	}
+	return repairCommand
 }

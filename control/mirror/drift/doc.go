@@ -15,6 +15,7 @@
 //	Record        A doubt: events of one cause that may have made a table differ. It needs a
 //	              scan, a repair of some parent keys, or nothing because repairs have done
 //	              what they can. It also has the deletes that wait, and their approval.
+//	              The table in causes.go gives each cause its traits.
 //	Proof         When the table was last compared and found equal, why that proof is void,
 //	              and whether a scan is due for a reason that no Record has.
 //	Verdict       What the last comparison left: an obstacle, its keys, and a hash of the
@@ -55,8 +56,6 @@
 //	KeysRepaired     clears the cascades up to a time                as before them
 //	KeysDiffer       asks for a scan, or adds to the obstacle
 //	ScanNeeded       gives up on the parent keys
-//	ScannedByDefault, CascadeLeft
-//	                 clear a record, or leave it to an operator      none; see by_default.go
 //	Tick, Swept      begin and end an audit, a fill, the scans after a break, or a Record for
 //	                 several tables
 //	Approved         lets the next repair delete what was shown      repairing

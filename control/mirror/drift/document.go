@@ -38,6 +38,9 @@ type savedRecord struct {
 	Record
 	NeedsNothing bool `json:"compared,omitempty"`
 	NeedsKeys    bool `json:"by_keys,omitempty"`
+
+	// ByDefault is only read. Release 1.0 repaired such a record without auto_repair.
+	ByDefault bool `json:"by_default,omitempty"`
 }
 
 type savedEntry struct {
@@ -97,6 +100,11 @@ func Decode(d *Document, now time.Time) (*Ledger, error) {
 		switch blocked := c.view(r.SinkTable, "", nil, nil).Obstacle != ""; {
 		case saved.NeedsKeys && !r.IsShared():
 			r.Needs = Keys
+			// A table's first cascade asks for a scan, because parent keys do not lead to the rows
+			// that have no message. Under 1.0's default repairs, it did not.
+			if saved.ByDefault {
+				c.setDue(r.SinkTable, now)
+			}
 		case saved.NeedsNothing && blocked:
 			r.Needs = Nothing
 		case saved.NeedsNothing && !r.IsShared(): // its entry did not fit, or the obstacle was lifted

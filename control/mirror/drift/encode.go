@@ -92,7 +92,7 @@ func (l *Ledger) encodeRecords() (_ [][]byte, err error) {
 		byKeys := r.Needs == Keys && l.dueOf(r.SinkTable).IsZero()
 		if r.text == nil || r.textByKeys != byKeys {
 			r.textByKeys = byKeys
-			r.text, err = json.Marshal(savedRecord{r.Record, r.Needs == Nothing, byKeys})
+			r.text, err = json.Marshal(savedRecord{Record: r.Record, NeedsNothing: r.Needs == Nothing, NeedsKeys: byKeys})
 			if err != nil {
 				return nil, err
 			}

@@ -19,7 +19,6 @@ type Event struct {
 	Requested  bool     // see Record
 
 	AutoRepair   bool // the sink has it, so the event's lasting effects matter
-	ByDefault    bool // see Settings
 	HasKeys      bool // the parent keys of this cascade are kept
 	FromExcluded bool // the table was renamed from an excluded name
 }
@@ -30,9 +29,7 @@ func (e Event) apply(c *change) {
 	if e.HasKeys {
 		r.Needs = Keys
 	}
-	if e.ByDefault {
-		c.markDefault(&r)
-	} else if e.HasKeys && c.awaitsFirstScan(e.Table) {
+	if e.HasKeys && c.awaitsFirstScan(e.Table) {
 		// The keys repair the cascade, so a scan that is already running will do.
 		c.setDue(e.Table, later(time.Unix(1, 0), c.edit(e.Table, Unchanged).Covered))
 	}

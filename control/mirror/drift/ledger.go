@@ -252,14 +252,14 @@ func (l *Ledger) HasUnpublished(sink, topic string) bool {
 	return false
 }
 
-// Has reports whether a record has one of the causes.
-func (t *Table) Has(causes ...event.DriftCause) bool {
-	return slices.ContainsFunc(t.Records, func(r Record) bool { return slices.Contains(causes, r.Cause) })
+// Has reports whether a record has a cause. For several causes, see [Trait].
+func (t *Table) Has(cause event.DriftCause) bool {
+	return slices.ContainsFunc(t.Records, func(r Record) bool { return r.Cause == cause })
 }
 
 // HasPending is like Has, but ignores the events that repairs have dealt with as far as they can.
-func (t *Table) HasPending(causes ...event.DriftCause) bool {
-	return slices.ContainsFunc(t.Records, func(r Record) bool { return r.Needs != Nothing && slices.Contains(causes, r.Cause) })
+func (t *Table) HasPending(cause event.DriftCause) bool {
+	return slices.ContainsFunc(t.Records, func(r Record) bool { return r.Needs != Nothing && r.Cause == cause })
 }
 
 // HasSince reports whether an event with a cause was read after a stamp.

@@ -602,20 +602,6 @@ func (w *world) checkConvergence() {
 	}
 }
 
-// checkDefaultRepairs adds a sink without auto_repair. Its scan must clear a removal, but not
-// a cascade that was left to an operator.
-func (w *world) checkDefaultRepairs() {
-	table := SinkTable{Sink: "plain", Schema: "db", Table: "a"}
-	w.apply(Event{Table: table, Cause: event.DriftCascade, ByDefault: true, HasKeys: true})
-	w.apply(CascadeLeft{Table: table, Problem: TopicIncomplete})
-	w.apply(Event{Table: table, Cause: event.DriftTruncate, ByDefault: true})
-	w.apply(ScannedByDefault{Table: table, Topic: "a", Started: w.now(), Began: w.now(), Settings: byDefault})
-	records := w.ledger.Records("")
-	if len(records) != 1 || records[0].Cause != event.DriftCascade || records[0].ByDefault {
-		w.failf("after default repairs, the records are %+v", records)
-	}
-}
-
 // TestModel runs BINLOGMQ_MODEL_SEEDS seeds; see testenv.Seeds.
 func TestModel(t *testing.T) {
 	first, count := testenv.Seeds(t, "BINLOGMQ_MODEL_SEEDS", 1000)
@@ -635,7 +621,6 @@ func TestModel(t *testing.T) {
 		if len(w.ledger.HeldBack("")) != 1 {
 			w.failf("the record of a held-back table has ended")
 		}
-		w.checkDefaultRepairs()
 	}
 	if declared := countInputs(t); len(sent) != declared {
 		t.Errorf("the model sent only %d of %d kinds of input: %v", len(sent), declared, sent)

@@ -32,7 +32,7 @@ func (l *Ledger) Promised(sink string, s Settings, after, upTo time.Time) (recor
 
 // HasWorkBefore reports whether a scan or repair that was due at a stamp is unfinished.
 func (l *Ledger) HasWorkBefore(sink string, s Settings, cutoff time.Time) bool {
-	if all := l.sinks[sink]; all.Auditing && all.AuditStarted.Before(cutoff) && !s.ByDefault {
+	if all := l.sinks[sink]; all.Auditing && all.AuditStarted.Before(cutoff) {
 		return true
 	}
 	if !l.sinks[sink].Break.Round.IsZero() && s.AutoRepair {
@@ -52,8 +52,6 @@ func (t *Table) awaitsRepair(r *Record, s Settings, cutoff time.Time) bool {
 		return false
 	case t.Failures > 0: // the comparison may have added the record itself
 		return true
-	case !s.promises(r) && t.RetryAt.After(cutoff): // it has met a lock or an outage, and a later run continues
-		return false
 	case t.Obstacle != "":
 		return r.Since.Before(cutoff) && t.NeedsScan() && t.Checked.Before(cutoff)
 	}
@@ -63,7 +61,7 @@ func (t *Table) awaitsRepair(r *Record, s Settings, cutoff time.Time) bool {
 // awaitsScan covers the reasons for a scan that no record has.
 func (t *Table) awaitsScan(s Settings, cutoff time.Time) bool {
 	d := Decide(t, s)
-	if d.Work != Scan || t.Failures >= MaxFailures || t.RepairsByDefault(s) {
+	if d.Work != Scan || t.Failures >= MaxFailures {
 		return false
 	}
 	isOlder := func(at time.Time) bool { return !at.IsZero() && at.Before(cutoff) }
@@ -90,7 +88,7 @@ func (t *Table) isUnrepaired(s Settings) bool {
 		return s.AutoRepair
 	case t.Obstacle == "", t.isKept(s):
 		return false
-	case slices.ContainsFunc(t.Records, func(r Record) bool { return s.promises(&r) }):
+	case slices.ContainsFunc(t.Records, func(r Record) bool { return s.Repairs(&r) }):
 		return true
 	}
 	return s.AutoRepair && (t.Obstacle == Failing || Decide(t, s).State == admin.TableNeedsApproval)

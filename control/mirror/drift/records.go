@@ -79,8 +79,6 @@ type Record struct {
 	Requested bool  `json:"requested,omitempty"` // an operator asked for a repair, so it needs no auto_repair
 	Waiting   int64 `json:"waiting,omitempty"`   // deletes that need approval, or that it covers
 	Approved  bool  `json:"approved,omitempty"`
-
-	ByDefault bool `json:"by_default,omitempty"` // a default repair is working on it
 }
 
 // Includes reports whether a record for several tables applies to one.
@@ -89,9 +87,7 @@ func (r *Record) Includes(table SinkTable, topic string) bool {
 }
 
 // isRemoval reports whether the cause exempts deletes from their limit.
-func (r *Record) isRemoval() bool {
-	return r.Cause == event.DriftTruncate || r.Cause == event.DriftPartitionDrop || r.Swapped
-}
+func (r *Record) isRemoval() bool { return HasTrait(r.Cause, RemovesRows) || r.Swapped }
 
 // HasPendingRemoval reports whether a logged statement has removed rows, and repairs have yet to deal with that.
 func (t *Table) HasPendingRemoval() bool {
@@ -343,7 +339,6 @@ func (s SettingsHash) UnchangedSince(at time.Time) bool { return s.Hash != "" &&
 // Settings are those of a sink that the rules depend on.
 type Settings struct {
 	AutoRepair  bool
-	ByDefault   bool // it has no AutoRepair, but repairs new cascades and removals
 	Mirror      bool
 	KeepDropped bool          // see Keeps
 	HasTopics   bool          // a file cannot be compared
@@ -357,10 +352,4 @@ type Settings struct {
 }
 
 // Repairs reports whether the sink is expected to repair a record.
-func (s Settings) Repairs(r *Record) bool {
-	byDefault := s.ByDefault && r.ByDefault
-	return byDefault || s.promises(r)
-}
-
-// promises reports whether a failure to repair a record needs an operator.
-func (s Settings) promises(r *Record) bool { return s.HasTopics && (s.AutoRepair || r.Requested) }
+func (s Settings) Repairs(r *Record) bool { return s.HasTopics && (s.AutoRepair || r.Requested) }

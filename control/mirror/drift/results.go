@@ -73,7 +73,7 @@ type Differs struct {
 
 func (in Differs) apply(c *change) {
 	switch {
-	case in.outdated(c), in.isDefault(c):
+	case in.outdated(c):
 	case in.ReadOnly:
 		if !c.Of(in.Table, "").Void.At.After(in.Began) {
 			c.void(in.Table, voidVerify, false)
@@ -190,8 +190,6 @@ type Refused struct {
 func (in Refused) apply(c *change) {
 	switch {
 	case in.outdated(c):
-	case in.isDefault(c):
-		c.leaveAll(in.Table, in.Problem)
 	case in.Table.IsShared():
 		c.edit(in.Table, SaveNow).Verdict = Verdict{Obstacle: NotComparable, Problem: shorten(in.Problem), Fix: in.Fix}
 	default:
@@ -213,10 +211,6 @@ type Gone struct {
 func (in Gone) apply(c *change) {
 	t := c.Of(in.Table, "")
 	if in.outdated(c) || t.PreventsWork() {
-		return
-	}
-	if in.isDefault(c) {
-		c.leaveAll(in.Table, "the source does not list the table")
 		return
 	}
 	if in.HasTopic && in.isUnexplained(c, t) {
@@ -273,10 +267,6 @@ func (in Failed) apply(c *change) {
 	if e.Failures < MaxFailures {
 		return
 	}
-	if in.isDefault(c) {
-		c.leaveAll(in.Table, in.Problem)
-		return
-	}
 	if in.ReadOnly { // a record would start a repair
 		c.void(in.Table, voidVerify, false)
 		return
@@ -328,14 +318,6 @@ type KeysDiffer struct {
 
 func (in KeysDiffer) apply(c *change) {
 	t := c.Of(in.Table, in.Topic)
-	if t.RepairsByDefault(in.Settings) {
-		if in.Unfinished {
-			ScanNeeded{in.Table}.apply(c)
-		} else {
-			CascadeLeft{in.Table, in.Problem}.apply(c)
-		}
-		return
-	}
 	c.explain(t, Record{Cause: event.DriftCascade, Detail: in.Problem, Last: c.now, Requested: !in.Settings.AutoRepair})
 	stateSaysSo := t.Obstacle != "" && (in.DeletesWaiting == 0 || t.Waiting() > 0)
 	if in.Unfinished || !stateSaysSo {

@@ -71,7 +71,6 @@ type Counted struct {
 // Table has the facts that apply to all differences of a table.
 type Table struct {
 	Mirror      bool
-	ByDefault   bool // only the effects of cascades and removals are to be repaired
 	AfterAlter  bool
 	AtLeastOnce bool
 	Tombstones  bool // the sink sends them, so its consumers expect them

@@ -104,8 +104,6 @@ func (t Table) publish(d Difference, needed bool) Decision {
 	switch {
 	case d.Last == Stub:
 		return ignore
-	case t.ByDefault && !d.Cascaded && (!t.Cascaded || d.Last == OlderColumns): // it has another cause
-		return ignore
 	case d.Contested && !t.Command: // two mirrors would take turns at overwriting it
 		return report(PeerRows)
 	case t.Strict && !t.TopicUnavailable:
@@ -126,7 +124,7 @@ func (t Table) publish(d Difference, needed bool) Decision {
 		return report(Ineffective)
 	case t.WasExcluded:
 		return ask(Exclusion)
-	case d.Last == OlderColumns && !t.AfterAlter && !d.Partial && !t.ByDefault:
+	case d.Last == OlderColumns && !t.AfterAlter && !d.Partial:
 		return report(ColumnsChanged)
 	}
 	return apply
@@ -173,7 +171,7 @@ func (t Table) remove(d Difference) Decision {
 // removal, so that a wrong source cannot have caused it.
 func (t Table) exemptFromLimit(d Difference) bool {
 	parentChangeWasRead := d.ParentDeleted || d.ParentUpdated
-	followsCascade := parentChangeWasRead && (t.Mirror || t.ByDefault)
+	followsCascade := parentChangeWasRead && t.Mirror
 	return t.Emptied || d.Replaced || d.Rekeyed || followsCascade
 }
 

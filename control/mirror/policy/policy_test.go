@@ -41,7 +41,6 @@ func TestRemovals(t *testing.T) {
 		"earlier form of a live row":  {Table{}, Difference{Replaced: true}, apply},
 		"cascade":                     {Table{}, Difference{ParentDeleted: true}, charged},
 		"cascade in a mirror":         {Table{Mirror: true}, Difference{ParentDeleted: true}, apply},
-		"cascade by default":          {Table{ByDefault: true}, Difference{ParentDeleted: true}, apply},
 		"key update":                  {Table{}, Difference{ParentUpdated: true}, charged},
 		"key update in a mirror":      {Table{Mirror: true}, Difference{ParentUpdated: true}, apply},
 		"changing key":                {Table{Approved: true}, Difference{Unproven: true}, retry},
@@ -61,10 +60,6 @@ func TestRows(t *testing.T) {
 		want  Decision
 	}{
 		"stale":                     {Table{TopicExpires: true}, Difference{Last: OtherValues}, apply},
-		"stale, after a TRUNCATE":   {Table{ByDefault: true, Emptied: true}, Difference{Last: OtherValues}, ignore},
-		"stale, after a cascade":    {Table{ByDefault: true, Cascaded: true}, Difference{Last: OtherValues}, apply},
-		"altered, after a cascade":  {Table{ByDefault: true, Cascaded: true}, Difference{Last: OlderColumns}, ignore},
-		"altered, with its key":     {Table{ByDefault: true, Cascaded: true}, Difference{Last: OlderColumns, Cascaded: true}, apply},
 		"older than the sink":       {Table{}, Difference{Last: Absent, Selected: true}, ignore},
 		"strict":                    {Table{Strict: true, WasExcluded: true}, Difference{Last: Absent}, apply},
 		"covered":                   {Table{TopicExpires: true}, Difference{Last: Absent, Covered: true}, apply},

@@ -39,7 +39,7 @@ func (s *scan) admit(topic string) bool {
 	needsOwnScan := func(name drift.SinkTable) bool {
 		t := s.Drifts.Of(name, topic)
 		troubled := t.Obstacle != "" || t.Failures > 0 || t.Has(event.DriftCascade)
-		return troubled || t.RepairsByDefault(s.settings) || !s.isDue(t) || drift.Decide(t, s.settings).ReadOnly
+		return troubled || !s.isDue(t) || drift.Decide(t, s.settings).ReadOnly
 	}
 	fits := len(s.tables)+len(tables) <= verify.BatchTables && len(s.topics) < s.topicsAtOnce()
 	if topic == "" || !fits || !s.schedule.lane.admits(topic) || s.schedule.batched[topic] || slices.ContainsFunc(tables, needsOwnScan) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/index"
 	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
@@ -22,24 +21,6 @@ type lookup struct {
 
 // below returns the foreign keys that refer to the table.
 func (l *lookup) below() []*foreignkey.Key { return l.round.batch.Graph.ByParent[l.Key.Child] }
-
-func (l *lookup) known() *drift.Table {
-	j := l.round.worker.job
-	return j.Drifts.Of(j.sinkTable(l.child.Name()), l.child.Topic())
-}
-
-// noteLoss keeps the record of a default repair whose index may lack keys. The others are still repaired.
-func (l *lookup) noteLoss(ctx context.Context) error {
-	j := l.round.worker.job
-	if !j.settings.ByDefault {
-		return nil
-	}
-	lost, err := l.child.MayHaveLost(ctx, l.index)
-	if lost {
-		j.report(drift.CascadeLeft{Table: j.sinkTable(l.child.Name()), Problem: drift.TopicIncomplete})
-	}
-	return err
-}
 
 // oldFates returns what may have happened to the parents that old messages refer to.
 func (l *lookup) oldFates() []parentkeys.Fate {
@@ -150,7 +131,8 @@ func (l *lookup) add(below *foreignkey.Key, f parentkeys.Fate, rows []verify.Ref
 // lacksMessages reports whether rows may have no current message: for good, or until a full
 // comparison that is already due.
 func (l *lookup) lacksMessages() (lasting, passing bool) {
-	known := l.known()
+	j := l.round.worker.job
+	known := j.Drifts.Of(j.sinkTable(l.child.Name()), l.child.Topic())
 	lasting = l.child.MayLackRows(l.index) || known.Absent > 0 || known.Obstacle != ""
 	return lasting, known.NeedsScan() || !known.Unsearched.IsZero()
 }
@@ -160,16 +142,11 @@ func (l *lookup) lacksMessages() (lasting, passing bool) {
 func (l *lookup) coverRowsWithoutMessages() {
 	r, table := l.round, l.Key.Child
 	lasting, passing := l.lacksMessages()
-	// With auto_repair, the first scan of each table counts its rows without a message.
-	uncounted := r.worker.job.settings.ByDefault && !l.child.IsCovered(l.known())
 	for _, below := range l.below() {
 		switch _, affected := l.Fate.PassDown(l.Key, below, false); {
 		case affected && lasting:
 			r.giveUp(below.Child, verify.NotIndexed("rows of "+table.String()+" may have no message"))
-		case affected && (passing || uncounted):
-			if uncounted {
-				r.requireScan(table)
-			}
+		case affected && passing:
 			for _, descendant := range r.batch.Graph.Subtree(below.Child) {
 				// In a cycle, each comparison would cause the next.
 				if !slices.Contains(r.batch.Graph.Subtree(descendant), table) {

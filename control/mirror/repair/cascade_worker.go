@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/config"
-	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/parentkeys"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
@@ -107,7 +106,7 @@ func (w *cascadeWorker) configure() bool {
 	if w.job != nil && w.job.destination == d {
 		return true
 	}
-	i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == w.sink && factory.Repairs(d, &s) && s.File == nil })
+	i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == w.sink && s.AutoRepair != nil && s.File == nil })
 	if i < 0 {
 		w.stop()
 		return false

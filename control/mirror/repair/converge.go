@@ -138,11 +138,6 @@ func (c *convergence) cause(table drift.SinkTable) event.DriftCause {
 	}
 	t := c.Drifts.Of(table, "")
 	for _, r := range t.Records {
-		if r.ByDefault && t.RepairsByDefault(c.settings) {
-			return r.Cause
-		}
-	}
-	for _, r := range t.Records {
 		firstCascade := r.Cause == event.DriftCascade && t.Checked.IsZero()
 		leftToScan := (r.Needs == drift.Keys || firstCascade) && !t.Due.IsZero()
 		if r.Needs == drift.Scan || leftToScan {

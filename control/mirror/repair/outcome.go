@@ -40,9 +40,6 @@ func (s *scan) conclude(ctx context.Context, r *verify.Result, began time.Time, 
 		return nil
 	case o.Unproven > 0, o.Applicable > 0 && !overtaken:
 		return errors.New(problem(r))
-	case s.known(r).RepairsByDefault(s.settings):
-		s.concludeDefault(r)
-		return nil
 	}
 	in := drift.Compared{Attempt: s.attempt(table, r.Topic, r.Scanned), Verdict: drift.Verdict{Problem: problem(r), Others: o.Others},
 		Absent: o.AbsentRows, HasTopic: !o.NoTopic, Dropped: r.Dropped, ActiveProducers: o.ActiveProducers}
@@ -60,16 +57,6 @@ func (s *scan) conclude(ctx context.Context, r *verify.Result, began time.Time, 
 	}
 	s.report(in)
 	return nil
-}
-
-func (s *scan) concludeDefault(r *verify.Result) {
-	in := drift.ScannedByDefault{Attempt: s.attempt(s.sinkTable(r.Name), r.Topic, r.Scanned), Complete: r.Converged() && r.Outcome.AbsentRows == 0}
-	if r.MayHaveLost {
-		in.Problem = drift.TopicIncomplete
-	} else if r.Outcome.Action >= policy.Ask {
-		in.Problem = problem(r)
-	}
-	s.report(in)
 }
 
 func (j *job) refuse(a drift.Attempt, err error) {

@@ -25,8 +25,8 @@
 // A cascade whose parent keys are kept needs no full comparison. [Cascades] looks the keys up
 // in an index of the topic, and compares only the rows that it finds.
 //
-// The default repairs of a sink without auto_repair use the same goroutines. Each starts with its
-// first work, and the watchers and schedules end with their last scan.
+// A sink without auto_repair has watchers and schedules only while a repair that an operator has
+// requested is unfinished.
 package repair
 
 import (
@@ -147,7 +147,7 @@ func (r *Repairer) Run(ctx context.Context) {
 		for i := range d.Sinks {
 			sink := &d.Sinks[i]
 			switch w := workers[sink.Name]; {
-			case !r.repairs(d, sink):
+			case !r.repairs(sink):
 				finish.skip(sink.Name)
 			case w == nil:
 				workers[sink.Name] = startSinkWorker(ctx, r.newJob(cfg, d, sink))
@@ -156,7 +156,7 @@ func (r *Repairer) Run(ctx context.Context) {
 			}
 		}
 		for name, w := range workers {
-			if now := w.current(); now.destination == d && r.repairs(d, now.sink) {
+			if now := w.current(); now.destination == d && r.repairs(now.sink) {
 				now.observeChanges()
 			} else {
 				w.stop()
@@ -213,11 +213,8 @@ func LargestTempBytes(cfg *config.Config) int64 {
 }
 
 // repairs reports whether a sink needs a sinkWorker. Without auto_repair, it has one only while
-// a scan is wanted, so that an idle sink costs the source and the broker nothing.
-func (r *Repairer) repairs(d *config.Destination, s *config.Sink) bool {
-	if d.RepairsByDefault(s) && r.Drifts.AwaitsDefaultScan(s.Name) {
-		return true
-	}
+// a repair is requested, so that an idle sink costs the source and the broker nothing.
+func (r *Repairer) repairs(s *config.Sink) bool {
 	requested := func(record *drift.Record) bool { return record.Requested }
 	return s.File == nil && (s.AutoRepair != nil || len(r.Drifts.FindRecords(s.Name, requested)) > 0)
 }
@@ -233,7 +230,7 @@ func (r *Repairer) newJob(cfg *config.Config, d *config.Destination, s *config.S
 		limits = new(*limits)
 		limits.Delay = new(config.Duration)
 	}
-	settings := state.DriftSettings(d, s)
+	settings := state.DriftSettings(s)
 	settings.Delay = limits.Delay.Value()
 	settings.Once = r.Once
 	return &job{r, cfg, d, s, limits, settings, currentDigest(cfg, d, s), r.Log.With("destination", d.Name, "sink", s.Name)}

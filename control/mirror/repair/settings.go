@@ -91,8 +91,7 @@ func selectorOf(d *config.Destination, s *config.Sink, history *schema.History) 
 // The drift log tracks those that shape the messages.
 func (j *job) comparesLike(other *job) bool {
 	access := func(s *config.Sink) []any { return []any{s.Kafka, s.Pulsar, s.Avro, s.Outbox, s.AutoRepair == nil} }
-	sameAccess := reflect.DeepEqual(access(j.sink), access(other.sink))
-	return sameAccess && j.settings.ByDefault == other.settings.ByDefault && j.basisHash("") == other.basisHash("")
+	return reflect.DeepEqual(access(j.sink), access(other.sink)) && j.basisHash("") == other.basisHash("")
 }
 
 // savedRecipe returns the output settings in a sink's cursor, or nil. Recovery reports a corrupt one.

@@ -177,12 +177,12 @@ func (w *world) event(t *simTable, stale, extra int64) *damage {
 func (t *simTable) spoil() { t.damages = append(t.damages, &damage{stale: 1, evident: true}) }
 
 func (w *world) scope(t *simTable) drift.Scope {
-	return drift.Scope{Sinks: map[string]drift.Settings{"k": state.DriftSettings(&w.cfg.Destinations[0], &w.cfg.Destinations[0].Sinks[0])},
+	return drift.Scope{Sinks: map[string]drift.Settings{"k": state.DriftSettings(&w.cfg.Destinations[0].Sinks[0])},
 		Selects: func(name drift.SinkTable) bool { return name == t.SinkTable }}
 }
 
 func (w *world) decide(t *simTable) drift.Decision {
-	return drift.Decide(w.drifts.Of(t.SinkTable, t.Table), state.DriftSettings(&w.cfg.Destinations[0], &w.cfg.Destinations[0].Sinks[0]))
+	return drift.Decide(w.drifts.Of(t.SinkTable, t.Table), state.DriftSettings(&w.cfg.Destinations[0].Sinks[0]))
 }
 
 func (w *world) expect(t *simTable, state string, scans int) {

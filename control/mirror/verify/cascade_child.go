@@ -158,8 +158,7 @@ func (c *Child) AwaitSink(ctx context.Context) error {
 // MayLackRows reports whether filters, retention or shared keys can leave a row out of x.
 func (c *Child) MayLackRows(x *TopicIndex) bool {
 	rowsMayShareKeys := len(c.topicReader.topic.tables) > 1 || !c.table.keyIsUnique()
-	expired := x.expired && !x.intact
-	return expired || c.table.layout.Filtered || rowsMayShareKeys
+	return x.expired || c.table.layout.Filtered || rowsMayShareKeys
 }
 
 // IsRekeyedBy reports whether a foreign key shares a column with the message key.

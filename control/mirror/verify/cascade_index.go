@@ -33,7 +33,6 @@ type TopicIndex struct {
 	starts     tableStarts
 	built      bool // it has reached the topic's end since a table last joined
 	expired    bool // retention may have removed messages before that
-	intact     bool // Child.MayHaveLost has ruled that out
 	builds     int
 	lastBuild  int64 // messages that it has read
 }

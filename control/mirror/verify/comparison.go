@@ -57,9 +57,6 @@ func (c *comparison) run(ctx context.Context) error {
 	if err := c.findDifferences(ctx); err != nil {
 		return err
 	}
-	if err := c.noteLoss(ctx); err != nil {
-		return err
-	}
 	newDecider(c).assignKeptKeys(ctx)
 	for _, t := range c.topic.tables {
 		if err := newDecider(c).decide(ctx, t); err != nil {

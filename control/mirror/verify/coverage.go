@@ -88,7 +88,7 @@ func (c decider) explainAbsence(t *table, known *drift.Table, in int32, firstRow
 		return true, false
 	}
 	retainedSince := func(at time.Time) bool {
-		lossIsExplained := known.HasPending(event.DriftTopicRecreated, event.DriftCluster)
+		lossIsExplained := known.HasPendingTrait(drift.EmptiesTopic)
 		partitions := c.topicReader.partitions
 		lostNothing := len(partitions) > 0 && !slices.ContainsFunc(partitions, func(p *partition) bool { return p.mayLackMessagesFrom(at) })
 		return lossIsExplained || lostNothing

@@ -42,9 +42,6 @@ func (c decider) decide(ctx context.Context, t *table) error {
 		return err
 	}
 	facts := c.tableFacts(t, known)
-	if c.session.repairsByDefault(known) {
-		c.narrowToDefault(&facts, t, known)
-	}
 	if err := c.addTopicFacts(ctx, t, known, &facts); err != nil {
 		return err
 	}
@@ -62,8 +59,7 @@ func (c decider) decide(ctx context.Context, t *table) error {
 // resetResult sets the parts of a result that do not depend on differences.
 func (c decider) resetResult(t *table) {
 	r := &t.result
-	*r = Result{Name: r.Name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Dropped: r.Dropped, Scanned: c.comparison.scanned,
-		MayHaveLost: r.MayHaveLost}
+	*r = Result{Name: r.Name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Dropped: r.Dropped, Scanned: c.comparison.scanned}
 	if t.sharedKey != nil {
 		r.Err = t.sharedKey
 		return
@@ -183,7 +179,7 @@ func (c decider) keysMayHaveMoved(t *table, known *drift.Table) (bool, error) {
 		return true, nil
 	}
 	audit := c.selection.nominees == nil && !known.ExplainsDifferences() && !known.NeedsFill(c.session.driftSettings())
-	unseenUpdates := audit || known.Has(event.DriftAudit, event.DriftSkipped, event.DriftLostPosition, event.DriftUnlogged, event.DriftAssumed)
+	unseenUpdates := audit || known.HasTrait(drift.HidesUpdates)
 	if c.session.opts.Automatic == nil || !unseenUpdates || t.absentRows() == 0 {
 		return false, nil
 	}
@@ -217,7 +213,7 @@ func (c decider) tableFacts(t *table, known *drift.Table) policy.Table {
 		Dropped:     dropped,
 		Recreated:   !dropped && known.Has(event.DriftDrop),
 		Emptied:     known.HasPendingRemoval(),
-		Refilled:    known.Has(event.DriftTruncate, event.DriftPartitionDrop, event.DriftExchange, event.DriftRename, event.DriftDrop, event.DriftAlter),
+		Refilled:    known.HasTrait(drift.RewritesRows),
 		Cascaded:    known.Has(event.DriftCascade),
 		WasExcluded: known.WasExcluded,
 		Oversized:   known.Has(event.DriftOversized),

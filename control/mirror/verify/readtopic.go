@@ -25,7 +25,6 @@ const minBrokerWait = 10 * time.Second
 type partition struct {
 	sink.ScanCursor
 	oldest     time.Time // when its first remaining message was published
-	bytes      int64     // of the messages that were read
 	lastDelete uint64    // keyBytes of the previous message, if that was a delete
 
 	parts    []byte // of the split value that is being read
@@ -248,9 +247,7 @@ func (c *topicReader) applyHeaders(e *entry, p *partition, r *sink.Record) (pend
 	if r.Own && !c.ownsNothing {
 		e.flags |= flagOwn
 	}
-	p.bytes += int64(len(r.Key) + len(r.Value))
 	for _, h := range r.Headers {
-		p.bytes += int64(len(h.Name) + len(h.Value))
 		switch h.Name {
 		case headername.Seq:
 			e.sequence, _ = strconv.ParseInt(string(h.Value), 10, 64) // 0 if it is another producer's

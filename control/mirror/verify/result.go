@@ -32,9 +32,6 @@ type Result struct {
 	// CascadesWaiting means that a repair which is already queued may remove the differences.
 	CascadesWaiting bool `json:"cascades_waiting,omitempty"`
 
-	// MayHaveLost means that a consumer may have keys whose messages are gone. Only default repairs set it.
-	MayHaveLost bool `json:"-"`
-
 	Scanned  time.Time `json:"-"` // the comparison covers all that was committed before it
 	Dropped  bool      `json:"-"` // the table does not exist, and is compared as an empty one
 	Outcome  Outcome   `json:"-"`

@@ -97,6 +97,8 @@ func (s *services) countPartitions(ctx context.Context, topics ...string) (map[s
 	return counts, nil
 }
 
+func (s *services) driftSettings() drift.Settings { return state.DriftSettings(s.sink) }
+
 func (s *services) sinkTable(name connector.TableName) drift.SinkTable {
 	return drift.SinkTable{Sink: s.sink.Name, Schema: name.Schema, Table: name.Table}
 }

@@ -38,7 +38,9 @@ type Options struct {
 // All checks a whole configuration.
 func All(ctx context.Context, cfg *config.Config, opts Options) []Finding {
 	c := &checker{section: "configuration", stamp: opts.Revision, estimateLoad: opts.EstimateLoad}
-	c.failedAll(cfg.Refusals())
+	for _, refusal := range cfg.Refusals() { // unlike failed, this keeps the lines of a fix apart
+		c.add(Finding{Severity: SeverityError, Message: refusal.Error()})
+	}
 	if len(cfg.Refusals()) == 0 { // with refusals, it was loaded and is resolved
 		var err error
 		cfg, err = cfg.Resolve()

@@ -54,6 +54,21 @@ func TestAutoRepairOffIsAChangeButNotShared(t *testing.T) {
 	}
 }
 
+// A node of 1.0 reads "mirror: false" as no key, so the line must change nothing that nodes compare.
+func TestMirrorFalseIsNoChange(t *testing.T) {
+	parse := func(keys string) config.Destination {
+		cfg, err := config.Parse([]byte("destinations: [{source: 'mysql://u@db/shop', sinks: [{kafka: {brokers: k}, "+keys+"}]}]"), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return cfg.Destinations[0]
+	}
+	without, with := parse(""), parse("mirror: false")
+	if changes := Compare(without, with); len(changes) > 0 || !slices.Equal(SharedSettings(&without), SharedSettings(&with)) {
+		t.Errorf("the changes are %q, and the shared settings %q", changes, SharedSettings(&with))
+	}
+}
+
 func TestEffect(t *testing.T) {
 	for key, harmful := range map[string]bool{
 		"source.address":                   false,

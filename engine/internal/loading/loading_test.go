@@ -107,7 +107,7 @@ func table(name string) drift.SinkTable { return drift.SinkTable{Sink: "k", Sche
 func (s *scene) show(names ...string) {
 	s.names = names
 	s.listed = time.Time{}
-	in := drift.Listed{Sink: "k", Began: s.Saved.Drifts.Now(), Settings: state.DriftSettings(new(config.Destination), s.Sink)}
+	in := drift.Listed{Sink: "k", Began: s.Saved.Drifts.Now(), Settings: state.DriftSettings(s.Sink)}
 	for _, name := range names {
 		in.Tables = append(in.Tables, drift.ListedTable{SinkTable: table(name), Topic: name})
 	}
@@ -116,7 +116,7 @@ func (s *scene) show(names ...string) {
 
 func (s *scene) attempt(name string) drift.Attempt {
 	now := s.Saved.Drifts.Now()
-	return drift.Attempt{Table: table(name), Topic: name, Began: now, Started: now, Settings: state.DriftSettings(new(config.Destination), s.Sink)}
+	return drift.Attempt{Table: table(name), Topic: name, Began: now, Started: now, Settings: state.DriftSettings(s.Sink)}
 }
 
 func (s *scene) scan(name string, left policy.Obstacle) {

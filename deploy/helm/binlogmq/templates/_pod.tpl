@@ -11,7 +11,7 @@
 {{- $_ := set $container "env" (prepend (.Values.env | default list) $address) -}}
 {{- end -}}
 {{- with (.Values.tmp).size -}}
-{{- /* It limits the default repairs, which have no temp_bytes. */ -}}
+{{- /* It limits the requested repairs of sinks without auto_repair, which have no temp_bytes. */ -}}
 {{- $limit := dict "name" "BINLOGMQ_TEMP_BYTES" "value" (printf "%dKiB" (div (include "binlogmq.bytes" .) 2048)) -}}
 {{- $_ := set $container "env" (prepend ($container.env | default list) $limit) -}}
 {{- $_ := merge $container (dict "resources" (dict "requests" (dict "ephemeral-storage" .))) -}}
