@@ -238,6 +238,7 @@ destinations:
     start: %q
     sinks:
       - name: out
+        mirror: false
         %s
 `, filepath.Join(t.TempDir(), "meta"), db.Addr, db.ReplUser, db.ReplPassword, schemaName, start, sink)
 }

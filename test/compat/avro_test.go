@@ -99,6 +99,7 @@ destinations:
     start: snapshot
     sinks:
       - name: kafka
+        mirror: false
         kafka: {brokers: [%q], topics: {partitions: 7}}
         topic: $DB
         ddl_topic: $DB.ddl
@@ -107,6 +108,7 @@ destinations:
         heartbeat: {interval: 1s}
         avro: {types: declared, registry: {url: ["$REGISTRY/broken", "$REGISTRY"], user: cdc, password_file: $DIR/password, tls: {ca: $DIR/ca.pem}}}
       - name: pulsar
+        mirror: false
         pulsar: {url: %q, admin_url: %q, batching: true, topics: {partitions: 2}}
         topic: persistent://public/$DB/item
         codec: avro

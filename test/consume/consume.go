@@ -131,6 +131,17 @@ func transient(err error) bool {
 // order. A missing topic is empty.
 func Pulsar(t testing.TB, url, topic string, each func(workload.Message)) {
 	t.Helper()
+	readPulsar(t, url, topic, false, each)
+}
+
+// PulsarCompacted is like [Pulsar], but begins with the compacted view, as the consumer of a mirror must.
+func PulsarCompacted(t testing.TB, url, topic string, each func(workload.Message)) {
+	t.Helper()
+	readPulsar(t, url, topic, true, each)
+}
+
+func readPulsar(t testing.TB, url, topic string, compacted bool, each func(workload.Message)) {
+	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	c, err := pulsar.NewClient(pulsar.ClientOptions{URL: url, Logger: plog.NewLoggerWithSlog(slog.New(slog.DiscardHandler))})
@@ -150,7 +161,7 @@ func Pulsar(t testing.TB, url, topic string, each func(workload.Message)) {
 		var r pulsar.Reader
 		var last pulsar.MessageID
 		for {
-			if r, err = c.CreateReader(pulsar.ReaderOptions{Topic: part, StartMessageID: pulsar.EarliestMessageID()}); err == nil {
+			if r, err = c.CreateReader(pulsar.ReaderOptions{Topic: part, StartMessageID: pulsar.EarliestMessageID(), ReadCompacted: compacted}); err == nil {
 				if last, err = r.GetLastMessageID(); err == nil {
 					break
 				}

@@ -45,7 +45,7 @@ func TestRunOnceDoesNotWaitForAMissingTopic(t *testing.T) {
 	s := newSetup(t, db)
 	db.Exec("INSERT INTO " + s.table(t, db) + " VALUES (1, '')")
 	s.start = "snapshot"
-	s.sink = fmt.Sprintf("kafka: { brokers: [%q], topics: { create: false } }", kafka.Bootstrap[0])
+	s.sink = fmt.Sprintf("kafka: { brokers: [%q], topics: { create: false } }\n        mirror: false", kafka.Bootstrap[0])
 	out := process.Command(t, "run", "--once", "-c", s.file(t)).Within(2 * time.Minute).Expect(1)
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	holds(t, "the last line", lines[len(lines)-1], "KAFKA_TOPIC_MISSING")

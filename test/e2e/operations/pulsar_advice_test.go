@@ -20,7 +20,7 @@ func TestCheckNamesPulsarPolicies(t *testing.T) {
 		"inactive_topic_policies": {"inactiveTopicDeleteMode": "delete_when_subscriptions_caught_up", "maxInactiveDurationSeconds": 3600, "deleteWhileInactive": true}}`)
 	s := newSetup(t, db)
 	s.tables, s.start = db.Database()+".t", "snapshot"
-	s.sink = fmt.Sprintf("pulsar: {url: %q, admin_url: %q, schema: string}\n        topic: %s/{table}", broker.URL, broker.AdminURL, namespace)
+	s.sink = fmt.Sprintf("pulsar: {url: %q, admin_url: %q, schema: string}\n        topic: %s/{table}\n        mirror: false", broker.URL, broker.AdminURL, namespace)
 	db.Exec("CREATE TABLE " + s.tables + " (id INT PRIMARY KEY)")
 	db.Exec("INSERT INTO " + s.tables + " VALUES (1)")
 	run := func(args ...string) *process.Cmd { return process.Command(t, append(args, "-c", s.file(t))...) }

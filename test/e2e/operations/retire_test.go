@@ -53,7 +53,8 @@ func newRetiree(t *testing.T, delivery string) retiree {
 	r.topic = r.table(t, r.db)
 	r.sink = fmt.Sprintf(`kafka: { brokers: %q, delivery: %s }
         topic: "{schema}.{table}"
-      - { name: held, topic: "{schema}.{table}", pulsar: { url: %q, admin_url: %q } }`, r.kafka.Bootstrap[0], delivery, r.pulsar.URL, r.pulsar.AdminURL)
+        mirror: false
+      - { name: held, mirror: false, topic: "{schema}.{table}", pulsar: { url: %q, admin_url: %q } }`, r.kafka.Bootstrap[0], delivery, r.pulsar.URL, r.pulsar.AdminURL)
 	return r
 }
 

@@ -77,6 +77,12 @@ destinations:
 	return r
 }
 
+// startWithSnapshot makes the sink "out" a change log that begins with the existing rows. It also adds keys to the destination.
+func (r *run) startWithSnapshot(keys ...string) {
+	lines := strings.Join(append(keys, "start: snapshot", "ring:"), "\n    ")
+	r.config = strings.NewReplacer("    ring:", "    "+lines, "- name: out\n", "- name: out\n        mirror: false\n").Replace(r.config)
+}
+
 // writers makes the sessions that write.
 func (r *run) writers(large int) []*workload.Writer {
 	r.t.Helper()

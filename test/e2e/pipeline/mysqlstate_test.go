@@ -34,7 +34,8 @@ func TestStateInTheSourceIsNotCapturedAndCausesNoSaveLoop(t *testing.T) {
 	r := newSmallRun(t, "mysql", "kafka")
 	r.keepStateInSource()
 	r.db.Exec("INSERT INTO " + r.schema + ".t VALUES (1, 100)")
-	p := process.Start(t, strings.Replace(r.config, "    ring:", "    start: snapshot\n    ring:", 1))
+	r.startWithSnapshot()
+	p := process.Start(t, r.config)
 	awaitStreaming(p)
 	p.Await("the snapshot", patience, func(rep *admin.Report) bool { return rep.Destinations[0].Sinks[0].Rows > 0 })
 	revision := func() int {

@@ -203,7 +203,7 @@ destinations:
 		if strings.Contains(settings, "codec: avro") {
 			settings += s.registry()
 		}
-		r.config += strings.ReplaceAll(fmt.Sprintf("      - { <<: { topic: '$TOPIC.{table}', tables: [%s] }, name: s%d-%s, %s, %s }\n",
+		r.config += strings.ReplaceAll(fmt.Sprintf("      - { <<: { topic: '$TOPIC.{table}', mirror: false, tables: [%s] }, name: s%d-%s, %s, %s }\n",
 			cmp.Or(s.tables, "$DB.a, $DB.b"), i, s.broker, s.connection(), settings), "$TOPIC", s.prefix)
 	}
 	var captured []string

@@ -32,7 +32,7 @@ func TestSnapshotFailover(t *testing.T) {
 				return &sequencedTarget{&kafkaTarget{cluster, prefix, "canal-json"}, ", topics: { partitions: 3 }"}
 			}, func(string) target { return &fileTarget{filepath.Join(t.TempDir(), "moves.jsonl"), "maxwell"} })
 			p.group(one, two)
-			p.r.config = strings.Replace(p.r.config, "    ring:", "    start: snapshot\n    snapshot: { chunk_bytes: 16KiB, rows_per_second: 300 }\n    ring:", 1)
+			p.r.startWithSnapshot("snapshot: { chunk_bytes: 16KiB, rows_per_second: 300 }")
 			moves := p.r.schema + ".moves"
 			var values []string
 			for i := range rows {

@@ -46,7 +46,7 @@ func TestParallelSnapshotKills(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			r := newRun(t, testenv.MySQL(t, kind), &kafkaTarget{testenv.Kafka(t), testenv.Name(t), "canal-json"})
-			r.config = strings.Replace(r.config, "    ring:", "    start: snapshot\n    snapshot: { workers: 4, chunk_bytes: 16KiB, max_pending: 512KiB }\n    ring:", 1)
+			r.startWithSnapshot("snapshot: { workers: 4, chunk_bytes: 16KiB, max_pending: 512KiB }")
 			r.createRangedTables()
 			p := process.Start(t, r.config)
 			p.AwaitReady()

@@ -31,7 +31,7 @@ func TestSnapshots(t *testing.T) {
 			s.lines = &fileTarget{filepath.Join(t.TempDir(), "lines.jsonl"), "maxwell"}
 			s.run = newRun(t, testenv.NewMySQL(t, kind), s.kafka) // others need the binlog that is purged here
 			s.config += fmt.Sprintf("      - name: lines\n        codec: %s\n        %s\n", s.lines.codec(), s.lines.sink())
-			s.config = strings.Replace(s.config, "    ring:", "    start: snapshot\n    on_lost_position: snapshot\n    snapshot: { chunk_bytes: 16KiB }\n    ring:", 1)
+			s.startWithSnapshot("on_lost_position: snapshot", "snapshot: { chunk_bytes: 16KiB }")
 			s.ws = s.writers(300)
 			s.write(s.ws, 150, nil)
 			had := s.rows()
@@ -163,7 +163,7 @@ func (s *snapshots) added() {
 	s.t.Helper()
 	had, kafka := s.read(s.kafka, 0, false)
 	later := &fileTarget{filepath.Join(s.t.TempDir(), "later.jsonl"), "debezium"}
-	s.config += fmt.Sprintf("      - name: later\n        codec: %s\n        tombstones: false\n        %s\n", later.codec(), later.sink())
+	s.config += fmt.Sprintf("      - name: later\n        mirror: false\n        codec: %s\n        tombstones: false\n        %s\n", later.codec(), later.sink())
 	p := process.Start(s.t, s.config)
 	p.AwaitReady()
 	before := s.changes()

@@ -147,7 +147,7 @@ func deployExact(t *testing.T, address, start string) *busyDeployment {
 	k := testenv.Kafka(t)
 	d := &busyDeployment{deployment: newDeployment(t, address), brokers: k.Bootstrap, topic: k.Topic(1)}
 	d.startAt(start)
-	d.config = fmt.Sprintf("deployment: %s%s      - { name: exact, codec: maxwell, tombstones: false, topic: %[1]s, kafka: { brokers: [%[3]q] } }\n", d.topic, d.config, k.Bootstrap[0])
+	d.config = fmt.Sprintf("deployment: %s%s      - { name: exact, mirror: false, codec: maxwell, tombstones: false, topic: %[1]s, kafka: { brokers: [%[3]q] } }\n", d.topic, d.config, k.Bootstrap[0])
 	d.start()
 	d.AwaitReady()
 	return d

@@ -23,8 +23,8 @@ import (
 // mirror has the settings of a sink whose topics a tableCopy can read.
 const mirror = "codec: flat, "
 
-// changeLog turns off the default repairs of start: snapshot.
-const changeLog = "auto_repair: false"
+// changeLog has the settings of a sink that only records its drift.
+const changeLog = "mirror: false"
 
 const shopColumns = "id INT PRIMARY KEY, parent INT, other INT, v INT NOT NULL DEFAULT 0"
 

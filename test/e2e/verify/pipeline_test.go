@@ -78,8 +78,14 @@ func (p *pipeline) pulsar(name, options, settings string) string {
 		name, broker.URL, broker.AdminURL, options, settings)
 }
 
-// configure writes the configuration for commands and returns it.
+// configure writes the configuration for commands and returns it. A sink that does not name its kind is a change log.
 func (p *pipeline) configure(start string, sinks ...string) string {
+	sinks = slices.Clone(sinks)
+	for i, sink := range sinks {
+		if start == "snapshot" && !strings.Contains(sink, "mirror:") {
+			sinks[i] = "{" + changeLog + ", " + strings.TrimPrefix(sink, "{")
+		}
+	}
 	text := p.expand(fmt.Sprintf(`deployment: $DB
 meta: {save_interval: 20ms, %s}
 destinations:

@@ -40,6 +40,9 @@ func (b Binlogmq) Command(t *testing.T, j *Job) []string {
 	start := j.Source.Start.String()
 	if j.Snapshot {
 		start = "snapshot"
+		if !strings.Contains(b.Sink, "mirror:") {
+			b.Sink = "mirror: false, " + b.Sink
+		}
 	}
 	if b.Output == "" {
 		// The keys are those of the other tools.
