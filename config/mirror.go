@@ -12,7 +12,7 @@ import (
 type mirrorState struct {
 	applied  bool
 	snapshot bool // the destination had no explicit start
-	declined bool // the file has mirror: false, which changes no setting and so no digest
+	declined bool // the file answers start: snapshot with mirror: false; no digest has this
 }
 
 // ErasureDeadline returns the EraseWithin that is in effect, or 0 if the sink has no deadline.
@@ -63,7 +63,7 @@ func (r *report) applyMirrors(c *Config) {
 			if s.Mirror && !s.mirror.applied {
 				r.applyMirror(key, d, s)
 			}
-			if !s.Mirror && r.given(key+".mirror") {
+			if d.Start == StartSnapshot && !s.Mirror && r.given(key+".mirror") {
 				s.mirror.declined = true
 			}
 			r.require(s.Mirror || s.EraseWithin <= 0, key+".erase_within", "needs a mirror; fix: set mirror: true, or remove the key")
