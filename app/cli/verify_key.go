@@ -36,7 +36,7 @@ func (p *verifyPrinter) history(r *verify.Result) {
 		a.printf("    The last message equals the row.")
 	case r.RowExists && r.Rows == 0:
 		a.printf("    The row exists, but the sink's filter leaves it out.")
-	case len(r.Findings) > 0:
+	case len(r.Findings) > 0, r.ValuesRemain:
 	case len(r.Messages) == 0:
 		a.printf("    The key has neither a row nor a message.")
 	default:
@@ -44,6 +44,9 @@ func (p *verifyPrinter) history(r *verify.Result) {
 	}
 	if n := len(r.Messages); n > 0 && len(r.Messages[n-1].Changed) > 0 {
 		a.printf("    The last message also has the previous values of the changed columns.")
+	}
+	if r.ValuesRemain {
+		a.printf("    The row's values remain in the last message, a delete that no tombstone follows.")
 	}
 	if r.Earlier > 0 {
 		a.printf("    Earlier messages with values remain in the topic: %d.", r.Earlier)

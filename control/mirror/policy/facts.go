@@ -20,6 +20,7 @@ type Difference struct {
 	// Facts about a key to remove.
 	Owner          Owner // of its last message
 	NeedsTombstone bool  // the sink's usual delete would not remove it
+	AlreadyDeleted bool  // its last message is a delete, which only lacks its tombstone
 	Protected      bool  // its bytes may show a value that column rules hide
 	RowElsewhere   bool  // its row is, or may be, live in another partition
 	RowFiltered    bool  // its row exists outside the sink's filter

@@ -157,7 +157,7 @@ func (t Table) remove(d Difference) Decision {
 		return ask(OtherPartition)
 	case d.NeedsTombstone && !t.Tombstones:
 		return ask(NoTombstones)
-	case d.Owner == Adopted:
+	case d.Owner == Adopted, d.AlreadyDeleted:
 		return apply
 	case t.Dropped, t.Recreated && !t.Mirror:
 		return ask(DroppedTable)

@@ -116,7 +116,9 @@ func (c decider) completeDifferences(t *table, known *drift.Table) error {
 		}
 		keyWasAltered := b.mismatch == irreversible && rekeyed
 		earlierForm := b.hasOtherForm() || keyWasAltered
-		b.MayBeUnread, b.MayHaveMoved = unread, !b.ParentDeleted && (moved || earlierForm)
+		knownToBeGone := b.ParentDeleted || b.AlreadyDeleted
+		b.MayBeUnread = unread
+		b.MayHaveMoved = !knownToBeGone && (moved || earlierForm)
 		if earlierForm && !b.rowKnown && t.rows > 0 {
 			b.RowElsewhere = len(c.topicReader.partitions) > 1
 			explained := rekeyed || b.mismatch == otherDates
@@ -225,7 +227,7 @@ func (c decider) allowedDeletes(t *table, known *drift.Table) int64 {
 	if c.session.opts.Automatic == nil {
 		return 0
 	}
-	keys := t.countKeys(func(b *bucket) bool { return b.Remove && b.producer == ownProducer })
+	keys := t.countKeys((*bucket).isLiveKeyOfSink)
 	for _, other := range c.topic.tables {
 		if other == t || c.topic.anonymous {
 			keys += other.rows

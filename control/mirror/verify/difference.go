@@ -49,6 +49,11 @@ type bucket struct {
 	decision policy.Decision
 }
 
+// isLiveKeyOfSink reports whether its keys are to be removed, and have a row that this sink wrote.
+func (b *bucket) isLiveKeyOfSink() bool {
+	return b.Remove && !b.AlreadyDeleted && b.producer == ownProducer
+}
+
 // tally is what a comparison has learned about a table.
 type tally struct {
 	coverage
@@ -121,7 +126,8 @@ func (c *keyJudge) countRemoval(h *history, m *entry, d difference) error {
 		return nil
 	}
 	d.Remove, d.Last, d.producer = true, policy.Orphan, m.producer
-	d.RowFiltered, d.Protected = h.filtered, m.is(flagProtected)
+	d.RowFiltered = h.filtered && !d.AlreadyDeleted
+	d.Protected = m.is(flagProtected)
 	keyless := d.mismatch == otherFields && h.table.keyForms[m.keyNames] == noColumns
 	d.Replaced = h.row != nil || keyless
 	d.NeedsTombstone = d.mismatch != currentKey || d.RowFiltered
@@ -142,6 +148,8 @@ func (c *keyJudge) countRemoval(h *history, m *entry, d difference) error {
 	row := h.row
 	if h.resent {
 		row = nil
+	} else if row == nil && d.AlreadyDeleted && len(m.image) > 0 {
+		row = m // see keepDelete
 	}
 	return c.selection.plan.add(h.table, b, row, m)
 }

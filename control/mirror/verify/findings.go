@@ -30,6 +30,7 @@ var labels = []struct{ status, reason, text string }{
 	{Stale, "outdated_stub", "the last message lacks large values that the sink no longer leaves out"},
 	{Stale, "partial_row", "the last message lacks columns, because the server did not log them"},
 	{Extra, "no_row", "the key has no row"},
+	{Extra, "no_tombstone", "the key's last message is a delete, whose values remain until a tombstone follows"},
 	{Extra, "other_producer", "the key has no row, and nothing proves that this sink wrote its last message"},
 	{Extra, "not_deletable", "the key has no row that the sink publishes, and only a tombstone with its original bytes can remove it"},
 	{Extra, "outdated_key", "the key has an earlier form, so no change of the row replaces it"},
@@ -67,6 +68,8 @@ func (d *difference) reason(mirror bool) string {
 		return "other_producer"
 	case d.Remove && d.Protected && outdated:
 		return "protected_key"
+	case d.AlreadyDeleted:
+		return "no_tombstone"
 	case d.Remove:
 		return keyReasons[d.mismatch]
 	case d.Partial:

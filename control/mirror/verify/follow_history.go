@@ -26,6 +26,9 @@ type KeyHistory struct {
 	// Earlier counts the replaced messages that have values which the last message lacks.
 	Earlier int64 `json:"earlier_messages"`
 	Outbox  bool  `json:"outbox,omitempty"` // the messages are events, which replace nothing
+
+	// ValuesRemain means that the last message is a delete that has the row's values.
+	ValuesRemain bool `json:"values_remain,omitempty"`
 }
 
 // KeyMessage says where and when a message was published. It has no values but its key.
@@ -48,6 +51,8 @@ type KeyMessage struct {
 	digests [2]keyDigest // of its key, and of the one before an update
 	row     string       // a digest of its columns, or "" if it has no row
 	order   [3]int64     // its sequence, sub-index and time, unless an earlier message of its partition has higher ones
+
+	deletesValues bool // it is a delete with the row's last values
 }
 
 // Operations that codecs do not name.
@@ -80,6 +85,7 @@ func (s *session) newKeyMessage(partition int32, r *sink.Record, key *message.Ke
 		m.Op = opUnknown
 	case value.Kind == message.Delete:
 		m.Op = "delete"
+		m.deletesValues = s.format.Envelope != message.Flat || len(value.Row) > 0 // a flat one may be the text null
 	case value.Kind == message.Truncate:
 		m.Op = opTruncate
 	case headers[headername.Snapshot] != "":
@@ -158,6 +164,7 @@ func (l *messageList) historyOf(t *table, key *rowKey) *KeyHistory {
 		}
 	}
 	h.Earlier = h.Omitted + countEarlier(h.Messages)
+	h.ValuesRemain = len(h.Messages) > 0 && h.Messages[len(h.Messages)-1].deletesValues
 	return h
 }
 

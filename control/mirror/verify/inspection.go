@@ -85,6 +85,8 @@ func (c *inspection) addMessage(m *decodedMessage) error {
 	if m.upsert {
 		c.setRow(e, m.parsed, m.row)
 		c.keepKey(e, m.parsed, m.record.Key)
+	} else if c.lingers(e) {
+		c.keepDelete(m)
 	}
 	return c.add(e)
 }

@@ -23,7 +23,7 @@ func (c decider) assignKeptKeys(ctx context.Context) {
 	if !c.session.driftSettings().KeepDropped || !unnamed || onlyDropped || c.selection.nominees != nil {
 		return
 	}
-	isOrphan := func(b *bucket) bool { return b.Remove && !b.Replaced && b.producer == ownProducer }
+	isOrphan := func(b *bucket) bool { return b.isLiveKeyOfSink() && !b.Replaced }
 	var orphans int64
 	for _, t := range c.topic.tables {
 		orphans += t.countKeys(isOrphan)

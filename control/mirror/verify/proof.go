@@ -75,6 +75,8 @@ func (p *keyProof) addMessage(t *tableProof, m *brief) {
 		}
 		table.observe(&t.first.entry, &m.entry)
 		verdict = p.judge(table, &t.first, m)
+	case p.lingers(&m.entry): // unless a tombstone follows
+		t.keyNames = uint32(m.value)
 	case m.is(flagDeleted):
 		verdict, t.keyNames = policy.Equal, uint32(m.value)
 	case t.first.table == otherTable && m.table == otherTable:

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/snapshot"
+	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
@@ -48,6 +49,8 @@ type topicReader struct {
 	secondEpoch int64 // its first sequence
 	topicLimit  *int  // see sizeLimit; nil until the broker has been asked
 
+	needsTombstones bool // see lingers
+
 	current decodedMessage
 }
 
@@ -81,7 +84,8 @@ func newTopicReader(selected *selection, topic *topic) *topicReader {
 	}
 	started, secondEpoch := s.saved.Origin()
 	return &topicReader{session: s, selection: selected, topic: topic, index: newTableIndex(topic.tables), digester: topic.digester, ownsNothing: s.atLeastOnce(),
-		producers: producers{started: started.UnixMilli(), numbers: map[string]int32{}, copies: newCopies(s)}, secondEpoch: secondEpoch}
+		producers: producers{started: started.UnixMilli(), numbers: map[string]int32{}, copies: newCopies(s)}, secondEpoch: secondEpoch,
+		needsTombstones: s.sink.Mirror && factory.DeletesKeys(s.sink)}
 }
 
 // awaitSink returns once the topic has the finished snapshots, and the changes that are logged now.
@@ -212,11 +216,8 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	if len(r.Key) == 0 && !emptyKey || value.Kind == message.Statement {
 		return nil
 	}
-	if value.Kind == message.Delete && len(r.Value) > 0 && e.is(flagOwn) && c.session.outlastsCompaction(key, value) {
-		value.Kind, value.Row = message.Upsert, nil
-	}
 	// A tombstone does not name its table, but the delete before it does.
-	if len(r.Value) == 0 && e.keyBytes == p.lastDelete {
+	if len(r.Value) == 0 && e.keyBytes == p.lastDelete && !c.needsTombstones {
 		return nil
 	}
 	if p.lastDelete = 0; value.Kind == message.Delete {

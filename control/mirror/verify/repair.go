@@ -69,8 +69,7 @@ func (s *selection) publishedAll(t *table, since time.Time) bool {
 
 // mayEquateKeys reports whether a database could map a removed key to a live row.
 func (t *table) mayEquateKeys() bool {
-	return t.countKeys(func(b *bucket) bool { return b.NeedsTombstone }) > 0 ||
-		slices.ContainsFunc(t.layout.Key, func(i int) bool { return t.definition.Columns[i].Charset != "" })
+	return t.countKeys(func(b *bucket) bool { return b.NeedsTombstone }) > 0 || t.hasTextKey()
 }
 
 // checkUnchanged detects a reload between the plan and its confirmation.

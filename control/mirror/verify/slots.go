@@ -51,12 +51,13 @@ func (g *keyGroup) judgeSharedSlots(h *history) {
 	}
 }
 
-// settleSlots counts the live messages that no change of a row will ever
+// settleSlots counts the live messages and lingering deletes that no change of a row will ever
 // replace. The histories have judged all others.
 func (c *keyJudge) settleSlots(g *keyGroup) error {
 	for _, m := range g.slots {
 		wasLive := !m.is(flagDeleted|flagSuperseded) && m.phase != phaseLater
-		if !wasLive || m.table == otherTable || g.hasJudged(m) {
+		lingers := c.lingers(m)
+		if !(wasLive || lingers) || m.table == otherTable || g.hasJudged(m) {
 			continue
 		}
 		t := c.tableOf(m)
@@ -70,6 +71,7 @@ func (c *keyJudge) settleSlots(g *keyGroup) error {
 			h = g.histories[i]
 		}
 		d := difference{mismatch: otherBytes, rowKnown: true}
+		d.AlreadyDeleted = lingers
 		d.RowElsewhere = h.row != nil && h.row.partition >= 0 && h.row.partition != m.partition
 		switch {
 		case !t.hasKeyLike(m):
@@ -79,6 +81,8 @@ func (c *keyJudge) settleSlots(g *keyGroup) error {
 			}
 		case h.touched && (h.row == nil || h.row.keyBytes == m.keyBytes):
 			continue // the row may be moving
+		case lingers && h.row == nil && t.hasEarlierDates(m):
+			d.mismatch, d.rowKnown = otherDates, false
 		case d.RowElsewhere && h.row.keyBytes == m.keyBytes && c.session.sink.KeyChange == "update":
 			continue // that setting leaves it
 		case d.RowElsewhere, slices.ContainsFunc(g.slots, func(other *entry) bool { return other != m && other.keyBytes == m.keyBytes }):
@@ -91,13 +95,13 @@ func (c *keyJudge) settleSlots(g *keyGroup) error {
 	return nil
 }
 
-// hasJudged reports whether a message is in the slot of a row, or is the last one of a key without a row.
+// hasJudged reports whether a message is in the slot of a row, or is the last and live one of a key without a row.
 func (g *keyGroup) hasJudged(m *entry) bool {
 	return slices.ContainsFunc(g.histories, func(h *history) bool {
 		if h.row != nil {
 			return h.row.sharesSlot(m)
 		}
-		return h.latest() == m
+		return h.latest() == m && !m.is(flagDeleted)
 	})
 }
 

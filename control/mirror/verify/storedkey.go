@@ -40,12 +40,6 @@ func (c *inspection) keepKey(m *entry, key *message.Key, stored []byte) {
 	}
 }
 
-// outlastsCompaction reports whether a mirror keeps a delete for good. One from a time when
-// its table had no key is followed by no tombstone.
-func (s *shaper) outlastsCompaction(key *message.Key, value *message.Value) bool {
-	return s.sink.Mirror && *s.sink.Tombstones && (len(key.Text) == 0 || string(key.Text) == string(value.Schema)+"."+string(value.Table))
-}
-
 // columnFields returns the fields of a key that hold columns.
 func (t *table) columnFields(key *message.Key) (fields []message.Field) {
 	for _, f := range key.Fields {

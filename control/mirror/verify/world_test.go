@@ -216,7 +216,7 @@ func (w *world) addKey(table string, id int, faulty bool) {
 func (w *world) addFault(table string, id int, published *row) *row {
 	r := w.newRow(table, id)
 	insert := func(edit func(*sink.Record, *int32)) { w.publish(phaseEarlier, w.encoder, nil, r, edit) }
-	switch w.random.IntN(14) {
+	switch w.random.IntN(15) {
 	case 0: // an unlogged write
 	case 1:
 		return nil
@@ -257,8 +257,30 @@ func (w *world) addFault(table string, id int, published *row) *row {
 		insert(nil)
 		w.publish(phaseEarlier, w.encoder, r, &moved, nil)
 		return &moved
+	case 14: // a delete from before the sink sent tombstones
+		insert(nil)
+		w.deleteWithoutTombstone(phaseEarlier, r, nil)
+		return nil
 	}
 	return r
+}
+
+// deleteWithoutTombstone returns a function that publishes the tombstone, if the sink sends one.
+func (w *world) deleteWithoutTombstone(when phase, r *row, edit func(*sink.Record, *int32)) (publishRest func(phase)) {
+	var in int32
+	w.publish(when, w.encoder, r, nil, func(m *sink.Record, partition *int32) {
+		if edit != nil {
+			edit(m, partition)
+		}
+		in = *partition
+	})
+	all := w.messages[when][in]
+	if len(all) == 0 || all[len(all)-1].Value != nil {
+		return nil
+	}
+	tombstone := all[len(all)-1]
+	w.messages[when][in] = all[:len(all)-1]
+	return func(when phase) { w.messages[when][in] = append(w.messages[when][in], tombstone) }
 }
 
 func (w *world) truncate(table string) {
