@@ -688,6 +688,7 @@ components:
         exact: {type: boolean, x-internal: true, description: "a pattern selects only the record that is written like it, and never that of an outbox"}
         up_to: {type: string, format: date-time, description: "acknowledge only the events up to this time; adopt only the keys that were counted by then"}
         equal: {type: boolean, x-internal: true, description: "with acknowledge: a comparison has found the tables equal"}
+        unreachable: {type: string, x-internal: true, description: "with differ: why verify cannot see the keys of the tables' removed rows"}
         shown:
           type: array
           description: "Limits the choice delete to these tables, and for each to this number of keys plus its max_deletes. Without it, the choice covers all that waits."

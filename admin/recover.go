@@ -21,6 +21,9 @@ type RecoverRequest struct {
 	UpTo   time.Time `json:"up_to,omitzero"`   // acknowledge only the events up to this Drift.Last; adopt only the keys of this TableState.Counted
 	Equal  bool      `json:"equal,omitempty"`  // with acknowledge: a comparison has found the tables equal
 
+	// Unreachable, with differ, is why verify cannot see the keys of the tables' removed rows.
+	Unreachable string `json:"unreachable,omitempty"`
+
 	// Shown, if it is not nil, limits the choice delete to what the operator has reviewed.
 	Shown []ShownTable `json:"shown,omitzero"`
 }

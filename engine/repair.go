@@ -85,6 +85,7 @@ func (p *pipeline) runRepairs() {
 			Once: p.engine.opts.Once, FlushCascades: p.cascades.Flush, Cursor: p.engine.server.Cursor, Selector: p.Selector, History: p.History}
 		r.TempBytes = p.engine.tempBytes
 		r.OnLateErasures = p.noteLateErasures
+		r.OnTopicCommands = p.noteTopicCommands
 		p.tasks.Go(func() { p.cascades.Run(p.soft, r) })
 		p.tasks.Go(p.watchServer)
 		r.Run(p.soft)
@@ -100,14 +101,23 @@ func (p *pipeline) noteLateErasures(sink string, late []factory.LateErasure) {
 	}
 }
 
-// erasureWarnings has one fix for each problem. The command check prints all.
-func (r *sinkRunner) erasureWarnings() (warnings []string) {
+func (p *pipeline) noteTopicCommands(sink, warning string) {
+	if r := p.sink(sink); r != nil {
+		r.topicCommands.Store(&warning)
+	}
+}
+
+// topicWarnings has the commands for a mirror's topics, and one fix for each other reason for a late erasure.
+func (r *sinkRunner) topicWarnings() (warnings []string) {
+	if commands := r.topicCommands.Load(); commands != nil && *commands != "" {
+		warnings = append(warnings, *commands)
+	}
 	late := r.lateErasures.Load()
 	if r.cfg.AutoRepair == nil && r.cfg.ErasureDeadline() > 0 { // nothing watches its topics
 		late = new(factory.LateErasures(r.cfg, nil))
 	}
 	if late == nil {
-		return nil
+		return warnings
 	}
 	for _, l := range *late {
 		text := l.Message + "; fix: " + l.Fixes[0]

@@ -48,7 +48,8 @@ type sinkRunner struct {
 	publisher atomic.Pointer[factory.Publisher]
 	replaying atomic.Pointer[replay.Parts] // set during a replay or rewind
 
-	lateErasures atomic.Pointer[[]factory.LateErasure]
+	lateErasures  atomic.Pointer[[]factory.LateErasure]
+	topicCommands atomic.Pointer[string]
 
 	mu          sync.Mutex
 	stopAttempt context.CancelFunc // nil before the first attempt

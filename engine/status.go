@@ -154,7 +154,7 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 		Rollbacks: b.Failures, Stubs: b.Stubs, Splits: b.Splits, DeadLetters: b.DeadLetters, InternalErrors: b.Bugs,
 		OutboxBadRows: b.OutboxBadRows, OutboxUpdates: b.OutboxUpdates, HeartbeatFailures: b.HeartbeatFailures,
 	}
-	out.SinkNotes = &admin.SinkNotes{Warnings: slices.Concat(active.Warnings(), r.changed.Warnings(), r.erasureWarnings()), AutoRepair: r.mirrors()}
+	out.SinkNotes = &admin.SinkNotes{Warnings: slices.Concat(active.Warnings(), r.changed.Warnings(), r.topicWarnings()), AutoRepair: r.mirrors()}
 	addSubscription(&out, &sub)
 	if sub.Identity != id && r.haltedAt.Load() >= 0 { // halted, and not subscribed again yet
 		out.Ordinal = r.haltedAt.Load()

@@ -3,6 +3,8 @@ package sink
 import (
 	"context"
 	"errors"
+	"math"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 )
@@ -39,6 +41,9 @@ const (
 // ErrMarkerUnavailable means that the broker's ACLs or policies do not allow
 // an identity marker. The sink can still publish.
 var ErrMarkerUnavailable = errors.New("the broker does not allow an identity marker")
+
+// Forever is a result of [Broker.KeepsKeysFor].
+const Forever = time.Duration(math.MaxInt64)
 
 // Broker is a sink whose messages stay in topics: Kafka or Pulsar. Its methods are the
 // safeguards against loss and duplicates, so a kind of sink cannot leave one out.
@@ -160,7 +165,16 @@ type Broker interface {
 	// It is "" if the topic does so already, or does not exist. It makes one attempt and creates nothing.
 	CompactCommand(ctx context.Context, topic string) (string, error)
 
+	// KeepsKeysFor returns how long an existing topic is known to keep the last message of each key. It
+	// may be 0 instead of a limited time if Scan sets Untrimmed. It makes one attempt.
+	KeepsKeysFor(ctx context.Context, topic string) (time.Duration, error)
+
+	// MirrorCommands returns the commands that give existing topics the settings of a mirror's new ones,
+	// in their order. It omits the topics that need none. It makes one attempt and changes nothing.
+	MirrorCommands(ctx context.Context, topics []string) (map[string][]string, error)
+
 	// InspectErasure judges topics by Env.EraseWithin, which must be positive. They need not exist.
+	// It leaves out the problems that MirrorCommands fixes.
 	// It makes one attempt and changes nothing.
 	InspectErasure(ctx context.Context, topics []string) (map[string]Erasure, error)
 }

@@ -109,6 +109,8 @@ func (a *app) check(ctx context.Context, options engine.Options, printText func(
 
 func isSetupScript(f engine.Finding) bool { return f.Code == string(errcode.PulsarSetupNeeded) }
 
+func isTopicCommands(f engine.Finding) bool { return f.Code == string(errcode.MirrorTopicSettings) }
+
 // sortWarnings orders adjacent warnings about a destination, because brokers
 // list topics in no particular order. Those about tables or the file are in order.
 func sortWarnings(findings []engine.Finding) {
@@ -170,6 +172,10 @@ func findingText(f engine.Finding) string {
 
 func printFinding(w io.Writer, f engine.Finding) {
 	fmt.Fprintf(w, "  %-5s %s\n", severityLabels[f.Severity], withoutControls(findingText(f)))
+	if isTopicCommands(f) {
+		writeCommands(w, f.Fix)
+		return
+	}
 	for line := range strings.Lines(f.Fix) {
 		fmt.Fprintf(w, "        -> %s\n", withoutControls(line))
 	}

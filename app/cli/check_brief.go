@@ -38,6 +38,8 @@ func showFinding(w io.Writer, f engine.Finding) {
 	writeWrapped(&text, indent, withoutControls(findingText(f)))
 	fmt.Fprintf(w, "  %-5s %s", severityLabels[f.Severity], strings.TrimPrefix(text.String(), indent))
 	switch {
+	case isTopicCommands(f):
+		writeCommands(w, f.Fix)
 	case strings.Contains(f.Fix, "\n") || strings.HasSuffix(f.Fix, ";"):
 		label := "Fix: "
 		for line := range strings.Lines(f.Fix) {

@@ -82,14 +82,16 @@ func (a *app) printReload(r admin.ReloadResult) {
 	}
 	for i, warning := range r.Warnings {
 		repeated := slices.Contains(r.Repeated, warning) || slices.Contains(r.Warnings[:i], warning)
+		warning, commands := cutTopicCommands(warning)
 		switch {
 		case !a.outIsTerminal && repeated:
 			a.printf("warning: (repeated) %s", withoutControls(warning))
 		case !a.outIsTerminal:
 			a.printf("warning: %s", withoutControls(warning))
-		case !repeated:
+		case !repeated || commands != "":
 			a.showReloadWarning(warning, r.Config)
 		}
+		writeCommands(a.out, commands)
 	}
 	for _, node := range r.Nodes {
 		a.printf("node %s: %s", withoutControls(node.Name), node.Outcome)

@@ -153,7 +153,9 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 			a.field("warning", fmt.Sprintf("sink %s is %s, which holds up a snapshot", s.Name, s.State))
 		}
 		for _, text := range s.Notes().Warnings {
-			a.field("warning", "sink "+s.Name+": "+withoutControls(text))
+			problem, commands := cutTopicCommands(text)
+			a.field("warning", "sink "+s.Name+": "+withoutControls(problem))
+			writeCommands(a.out, commands)
 		}
 		a.printRepairs(s.Name, withoutRepeats(s.Notes()), now)
 		a.printProblem("sink "+s.Name+": ", a.errorOf(s.Error, d.Name, s.Name), s.LastError, now)

@@ -34,6 +34,7 @@ func (a *app) verifyCommand() *cobra.Command {
 Without --repair, verify only reads from the source, the brokers and the state.
 It reports to the running process: a table without differences loses its drift
 records, and one with differences is no longer equal. That starts no repair.
+A record of removed rows stays if the topic may no longer have their keys.
 
 With --key, verify lists the retained messages of one key, oldest first, and
 compares only its row. That changes no table's state.

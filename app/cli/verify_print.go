@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
@@ -111,6 +112,11 @@ func (p *verifyPrinter) table(r *verify.Result) {
 		if more := f.Count - int64(len(f.Examples)); more > 0 && more < f.Count {
 			a.printf("      and %d more", more)
 		}
+	}
+	if r.Unreachable != "" {
+		table := drift.SinkTable{Sink: r.Sink, Schema: r.Name.Schema, Table: r.Name.Table}
+		a.printProse("    ", "Its drift record stays, because "+r.Unreachable+".")
+		a.printProse("    ", "Fix: "+drift.Describer{Path: a.configPath, Destination: r.Destination}.UnreachableFix(table))
 	}
 	if r.CascadesWaiting {
 		a.printf("    Cascades into this table wait for their automatic repair, which may remove these differences.")

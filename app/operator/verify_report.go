@@ -60,12 +60,19 @@ func (o *Operator) liveSink(ctx context.Context, d *config.Destination, s *confi
 }
 
 // tableVerdicts are the tables about which a run of verify has learned something.
-type tableVerdicts struct{ clean, differing []drift.SinkTable }
+type tableVerdicts struct {
+	clean, differing []drift.SinkTable
+	unreachable      map[string][]drift.SinkTable // by verify.Result.Unreachable; they may be clean too
+}
 
 // verdicts trusts differences even if the run is not complete. all says that it had every table.
 func verdicts(s *config.Sink, results []*verify.Result, complete, all bool) (v tableVerdicts) {
+	v.unreachable = map[string][]drift.SinkTable{}
 	for _, r := range results {
 		table := drift.SinkTable{Sink: s.Name, Schema: r.Name.Schema, Table: r.Name.Table}
+		if r.Unreachable != "" {
+			v.unreachable[r.Unreachable] = append(v.unreachable[r.Unreachable], table)
+		}
 		clean := r.Converged() || s.AutoRepair == nil && r.Settled()
 		switch all = all && (clean || r.Refused()); {
 		case clean && complete:
@@ -90,7 +97,7 @@ func (o *Operator) reportResults(ctx context.Context, d *config.Destination, s *
 		}
 		return !live.doubted[t.Name()]
 	})
-	if len(v.clean)+len(v.differing) == 0 {
+	if len(v.clean)+len(v.differing)+len(v.unreachable) == 0 {
 		return
 	}
 	err := live.err
@@ -106,6 +113,9 @@ func (o *Operator) reportResults(ctx context.Context, d *config.Destination, s *
 		}
 	}
 	send(v.differing, admin.RecoverRequest{Choice: drift.Differ, UpTo: live.upTo})
+	for reason, tables := range v.unreachable { // before the clean tables lose their records
+		send(tables, admin.RecoverRequest{Choice: drift.Differ, Unreachable: reason})
+	}
 	// The stamps of two processes are not comparable if the clock was set back between them.
 	if err == nil && len(v.clean) > 0 && !o.liveSink(ctx, d, s).started.Equal(live.started) {
 		err = errors.New("it has restarted during the comparison")

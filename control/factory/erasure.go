@@ -18,13 +18,15 @@ type LateErasure struct {
 
 // LateErasures groups the problems of a mirror's topics, and adds those of its settings.
 func LateErasures(s *config.Sink, topics map[string]sink.Erasure) (all []LateErasure) {
-	const shown = 3
 	add := func(where, problem string, fixes ...string) {
 		message := fmt.Sprintf("deleted rows can stay in %s for longer than erase_within: %s", where, problem)
 		all = append(all, LateErasure{message, slices.Compact(fixes)})
 	}
 	if !DeletesKeys(s) {
 		add("the topics", "the sink sends no tombstones, so the last message of a key can keep the row", "set tombstones: true")
+	}
+	if s.Oversize == "split" {
+		add("the topics", "with oversize: split, they are not compacted", "choose another oversize; or limit their retention, and set erase_within: 0")
 	}
 	if s.AutoRepair == nil {
 		add("the topics", "without auto_repair, nothing has idle topics compacted", "remove auto_repair: false, or set erase_within: 0")
@@ -37,15 +39,21 @@ func LateErasures(s *config.Sink, topics map[string]sink.Erasure) (all []LateEra
 	}
 	for _, problem := range slices.Sorted(maps.Keys(byProblem)) {
 		names := byProblem[problem]
-		where := "topic " + strings.Join(names[:min(len(names), shown)], ", ")
-		if len(names) > shown {
-			where += fmt.Sprintf(" and %d more", len(names)-shown)
-		}
 		var fixes []string
 		for _, topic := range names {
 			fixes = append(fixes, topics[topic].Fix)
 		}
-		add(where, problem, fixes...)
+		add(nameTopics(names), problem, fixes...)
 	}
 	return all
+}
+
+// nameTopics names the first few.
+func nameTopics(names []string) string {
+	const shown = 3
+	text := "topic " + strings.Join(names[:min(len(names), shown)], ", ")
+	if len(names) > shown {
+		text += fmt.Sprintf(" and %d more", len(names)-shown)
+	}
+	return text
 }

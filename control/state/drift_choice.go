@@ -25,7 +25,7 @@ func (l *DriftLog) ApplyChoice(ctx context.Context, path string, d *config.Desti
 	}
 	l.mu.Lock()
 	for _, r := range l.ledger.OutboxRecords("") {
-		if scope.Selects(r.SinkTable) && (input == nil || acknowledgesOutboxes(&request)) {
+		if scope.Selects(r.SinkTable) && (input == nil || isOperatorsAcknowledgment(&request)) {
 			result.Drift = append(result.Drift, admin.SinkDrift{Destination: d.Name, Sink: r.Sink, Drift: NewDescriber(path, d, r.Sink).OutboxRecord(&r)})
 		}
 	}
@@ -81,8 +81,8 @@ func scopeOf(d *config.Destination, request *admin.RecoverRequest) (drift.Scope,
 	return scope, nil
 }
 
-// acknowledgesOutboxes is false for the results that verify reports, which say nothing about events.
-func acknowledgesOutboxes(request *admin.RecoverRequest) bool {
+// isOperatorsAcknowledgment is false for the results that verify reports, which say nothing about events or lost keys.
+func isOperatorsAcknowledgment(request *admin.RecoverRequest) bool {
 	return request.Choice == drift.Acknowledge && !request.Exact && !request.Equal
 }
 
@@ -93,8 +93,11 @@ func inputOf(scope drift.Scope, request *admin.RecoverRequest) drift.Input {
 		if request.Equal {
 			return drift.Verified{Scope: scope, Began: request.UpTo}
 		}
-		return drift.Acknowledged{Scope: scope, UpTo: request.UpTo, Outboxes: acknowledgesOutboxes(request)}
+		return drift.Acknowledged{Scope: scope, UpTo: request.UpTo, ByOperator: isOperatorsAcknowledgment(request)}
 	case drift.Differ:
+		if request.Unreachable != "" {
+			return drift.KeysUnreachable{Scope: scope, Reason: request.Unreachable}
+		}
 		return drift.Refuted{Scope: scope, Began: request.UpTo}
 	case drift.Adopt:
 		return drift.Adopted{Scope: scope, Counted: request.UpTo}

@@ -376,7 +376,7 @@ func (c *checker) settings(res *metadata.Response, name string, replicas int, mo
 	if conf[configUnclean] == "true" {
 		c.add(sink.SeverityWarning, where, "unclean leader election is on: confirmed messages can be lost when a broker dies", alter(configUnclean+"=false"))
 	}
-	deletes := strings.Contains(conf[configCleanup], "delete")
+	deletes := strings.Contains(conf[configCleanup], "delete") && !c.s.topicAdmin.mirrors(name) // MirrorCommands ends that
 	if ms := number(conf, configRetention, -1); deletes && ms >= 0 && time.Duration(ms)*time.Millisecond < shortRetention {
 		c.add(sink.SeverityWarning, where, fmt.Sprintf("messages are deleted after %v (retention.ms)", time.Duration(ms)*time.Millisecond), alter(configRetention+"=604800000"))
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
@@ -95,7 +96,7 @@ func (s *Sink) CompactedTopics(ctx context.Context, topics []string) (compacted 
 // each key. It is "" if the topic does so already or does not exist, or if the broker
 // withholds its settings. It makes one attempt and creates nothing.
 func (s *Sink) CompactCommand(ctx context.Context, topic string) (command string, err error) {
-	configs, err := s.topicAdmin.describe(ctx, topic, expirySettings...)
+	configs, err := s.topicAdmin.describe(ctx, topic, s.topicAdmin.judgedSettings()...)
 	return s.compactCommand(topic, description{configs, err})
 }
 
@@ -107,7 +108,19 @@ func (s *Sink) compactCommand(topic string, d description) (command string, err 
 	if d.err != nil || !expires(d.configs) {
 		return "", d.err
 	}
-	return s.commands.alter(topic, configCleanup+"=compact"), nil
+	return s.topicAdmin.keepKeysCommand(topic, d.configs), nil
+}
+
+// KeepsKeysFor implements sink.Broker. For a topic that expires messages, its offsets are better evidence.
+func (s *Sink) KeepsKeysFor(ctx context.Context, topic string) (time.Duration, error) {
+	configs, err := s.topicAdmin.describe(ctx, topic, configCleanup, configRetention, configRetentionBytes)
+	switch {
+	case withheld(err):
+		return 0, nil
+	case err != nil || expires(configs):
+		return 0, err
+	}
+	return sink.Forever, nil
 }
 
 // withheld reports whether the broker will not show a topic's settings on a retry either.
@@ -115,9 +128,6 @@ func withheld(err error) bool {
 	code, answered := errors.AsType[*wire.Error](err)
 	return answered && (code.Code == wire.CodeUnknownTopic || !wire.Retriable(code.Code))
 }
-
-// expirySettings are those that expires needs.
-var expirySettings = []string{configCleanup, "retention.ms", "retention.bytes"}
 
 // expires reports whether retention is known to remove messages.
 func expires(configs map[string]string) bool {

@@ -3,7 +3,6 @@ package kafka
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -82,17 +81,11 @@ func (ta *topicAdmin) defaultLags(ctx context.Context, meta *metadata.Response, 
 	return map[string]string{}
 }
 
-// compactionLag warns of an existing topic of a mirror that is compacted too early.
+// compactionLag warns if an existing topic of a mirror cannot delay its compaction.
 func (c *checker) compactionLag(name string, configs map[string]string) {
-	if !c.s.o.Mirror || !compacts(configs) || c.s.topicAdmin.isInternal(name) {
-		return
-	}
-	wanted := c.s.topicAdmin.wantedLag(configs)
-	if configs[configMinLag] == "" && wanted > 0 {
+	ta := c.s.topicAdmin
+	unsupported := configs[configMinLag] == "" && ta.wantedLag(configs) > 0
+	if unsupported && ta.mirrors(name) && compacts(configs) {
 		c.add(sink.SeverityWarning, "topic "+name, lagUnsupported+": "+shortLagRisk, shortLagFix)
-	}
-	if lag := number(configs, configMinLag, wanted); lag < wanted {
-		c.add(sink.SeverityWarning, "topic "+name, fmt.Sprintf("%s is %d: %s", configMinLag, lag, shortLagRisk),
-			c.s.commands.alter(name, fmt.Sprintf("%s=%d", configMinLag, wanted)))
 	}
 }

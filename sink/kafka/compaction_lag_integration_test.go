@@ -90,20 +90,23 @@ func TestLongerDefaultLagWins(t *testing.T) {
 	}
 }
 
-func TestCheckPrintsTheLagCommand(t *testing.T) {
+func TestOnlyAShortLagNeedsACommand(t *testing.T) {
 	k := testenv.Kafka(t)
 	short, long := k.Topic(1, "cleanup.policy=compact"), k.Topic(1, "cleanup.policy=compact", lagSetting+"=86400000")
 	s := newSink(t, mirrorOptions(k.Bootstrap, nil))
 	if got := createdLag(t, s, short); got != "0" {
 		t.Errorf("the existing topic was altered to %s", got)
 	}
-	command := "--entity-name " + short + " --add-config " + lagSetting + "=86400000"
-	if found := s.Check(ctxFor(t, patience), short); hasError(found) || !strings.Contains(fmt.Sprint(found), command) {
-		t.Errorf("want a warning with %q: %v", command, found)
+	events := k.Topic(1)
+	s.KeepAllMessages(events)
+	commands, err := s.MirrorCommands(ctxFor(t, patience), []string{short, long, events, testenv.Name(t)})
+	want := "--entity-name " + short + " --add-config " + lagSetting + "=86400000]"
+	if err != nil || len(commands) != 1 || !strings.HasSuffix(fmt.Sprint(commands[short]), want) {
+		t.Errorf("want only %q: %v, %v", want, commands, err)
 	}
 	explicit := newSink(t, mirrorOptions(k.Bootstrap, map[string]string{lagSetting: "0"}))
-	if text := fmt.Sprint(s.Check(ctxFor(t, patience), long), explicit.Check(ctxFor(t, patience), short)); strings.Contains(text, lagSetting) {
-		t.Errorf("a needless warning: %s", text)
+	if commands, err := explicit.MirrorCommands(ctxFor(t, patience), []string{short, long}); err != nil || len(commands) > 0 {
+		t.Errorf("needless commands: %v, %v", commands, err)
 	}
 }
 

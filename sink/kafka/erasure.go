@@ -12,8 +12,6 @@ import (
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
 
-const configSegmentTime = "segment.ms"
-
 // erasureLag returns the longest maximum compaction lag that meets the deadline, in milliseconds.
 //
 // Kafka never cleans the active segment, and rolls it only at a write. A segment takes messages for
@@ -36,8 +34,7 @@ func (ta *topicAdmin) withErasureLag(configs, defaults map[string]string) map[st
 
 // InspectErasure implements sink.Broker.
 func (s *Sink) InspectErasure(ctx context.Context, topics []string) (map[string]sink.Erasure, error) {
-	settings := []string{configCleanup, configMinLag, configMaxLag, configRetention, configSegmentTime}
-	described, err := s.topicAdmin.describeAll(ctx, topics, settings)
+	described, err := s.topicAdmin.describeAll(ctx, topics, []string{configCleanup, configMinLag, configMaxLag})
 	if err != nil {
 		return nil, err
 	}
@@ -63,34 +60,23 @@ func (s *Sink) InspectErasure(ctx context.Context, topics []string) (map[string]
 
 // erasureOf judges the settings of an existing topic.
 func (ta *topicAdmin) erasureOf(topic string, configs map[string]string) (e sink.Erasure) {
-	deadline := ta.o.EraseWithin.Milliseconds()
+	if !compacts(configs) {
+		return ta.plannedErasure(topic) // it will get those settings
+	}
 	wanted := ta.o.erasureLag()
 	minLag := number(configs, configMinLag, 0)
 	maxLag := number(configs, configMaxLag, math.MaxInt64)
-	setLag := fmt.Sprintf("%s=%d", configMaxLag, max(wanted, minLag))
-	if !compacts(configs) {
-		retention := number(configs, configRetention, -1)
-		if retention < 0 || retention > deadline-number(configs, configSegmentTime, 0) {
-			e.Problem = "the topic is not compacted, and " + configRetention + " plus " + configSegmentTime + " is longer"
-			e.Fix = ta.commands.alter(topic, configCleanup+"=compact,"+setLag)
-		}
-		return e
-	}
-	if maxLag <= max(deadline, minLag) { // late is better than never
+	if maxLag <= max(ta.o.EraseWithin.Milliseconds(), minLag) { // late is better than never
 		e.RollsAfter = milliseconds(maxLag)
 	}
-	switch {
+	switch configured := number(ta.o.Topics.Configs, configMaxLag, 0); {
 	case minLag > wanted:
 		e.Problem, e.Fix = longLag(configMinLag, minLag)
-		if maxLag > minLag {
-			e.Fix += ", and run " + ta.commands.alter(topic, setLag)
-		}
 	case configs[configMaxLag] == "":
 		e.Problem = "the broker does not support " + configMaxLag
 		e.Fix = "upgrade the broker, or set erase_within: 0"
-	case maxLag > wanted:
-		e.Problem = configMaxLag + " is more than a third of that time"
-		e.Fix = ta.commands.alter(topic, setLag)
+	case maxLag > wanted && configured > wanted:
+		e.Problem, e.Fix = longLag(configMaxLag, configured)
 	}
 	return e
 }
@@ -111,7 +97,7 @@ func (ta *topicAdmin) plannedErasure(topic string) (e sink.Erasure) {
 
 func longLag(setting string, lag int64) (problem, fix string) {
 	problem = fmt.Sprintf("%s is %d, which is more than a third of that time", setting, lag)
-	return problem, fmt.Sprintf("set erase_within: %v, or lower the topic's %s", 3*min(milliseconds(lag), math.MaxInt64/3), setting)
+	return problem, fmt.Sprintf("set erase_within: %v, or a lower %s in kafka.topics.configs", 3*min(milliseconds(lag), math.MaxInt64/3), setting)
 }
 
 func milliseconds(n int64) time.Duration {

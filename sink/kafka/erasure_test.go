@@ -28,22 +28,18 @@ func TestErasureNeverLowersTheMinimumLag(t *testing.T) {
 }
 
 func TestLateErasureHasAFix(t *testing.T) {
-	const never = "9223372036854775807"
 	for _, test := range []struct {
-		cleanup, minLag, maxLag, retention string
-		fix                                string
-		rollsAfter                         time.Duration
+		cleanup, minLag, maxLag string
+		fix                     string
+		rollsAfter              time.Duration
 	}{
-		{"compact", "86400000", "201600000", "-1", "", 56 * time.Hour},
-		{"compact", "86400000", never, "-1", "--add-config max.compaction.lag.ms=201600000", 0},
-		{"compact", "864000000", "864000000", "-1", "set erase_within: 720h", 240 * time.Hour},
-		{"compact", "0", "", "-1", "upgrade the broker", 0},
-		{"delete", "0", never, "86400000", "", 0},
-		{"delete", "0", never, "604800000", "cleanup.policy=compact,max.compaction.lag.ms=201600000", 0},
+		{"compact", "86400000", "201600000", "", 56 * time.Hour},
+		{"compact", "864000000", "864000000", "set erase_within: 720h", 240 * time.Hour},
+		{"compact", "0", "", "upgrade the broker", 0},
+		{"compact", "86400000", never, "", 0}, // MirrorCommands fixes these two
+		{"delete", "0", never, "", 0},
 	} {
-		e := weeklyErasure().erasureOf("t", map[string]string{
-			configCleanup: test.cleanup, configMinLag: test.minLag, configMaxLag: test.maxLag, configRetention: test.retention, configSegmentTime: "86400000",
-		})
+		e := weeklyErasure().erasureOf("t", map[string]string{configCleanup: test.cleanup, configMinLag: test.minLag, configMaxLag: test.maxLag})
 		if !strings.Contains(e.Fix, test.fix) || (e.Problem == "") != (test.fix == "") || e.RollsAfter != test.rollsAfter {
 			t.Errorf("%+v: got %+v", test, e)
 		}

@@ -29,7 +29,7 @@ func (v clusterView) InspectTopics(ctx context.Context, topics []string) (map[st
 			readable = append(readable, t.Name)
 		}
 	}
-	described, err := v.s.topicAdmin.describeAll(ctx, readable, expirySettings)
+	described, err := v.s.topicAdmin.describeAll(ctx, readable, v.s.topicAdmin.judgedSettings())
 	if err != nil {
 		return nil, err
 	}
@@ -51,7 +51,7 @@ func (v clusterView) InspectTopics(ctx context.Context, topics []string) (map[st
 		state := ownership.TopicState{Exists: true, Start: starts[topic], Ends: ends[topic], CompactCommand: command}
 		state.PolicyUnknown = described[topic].err != nil
 		if state.PolicyUnknown && state.Start > 0 { // something has removed messages
-			state.CompactCommand = v.s.commands.alter(topic, configCleanup+"=compact")
+			state.CompactCommand = v.s.topicAdmin.keepKeysCommand(topic, nil)
 		}
 		states[topic] = state
 	}

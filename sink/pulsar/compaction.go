@@ -220,16 +220,12 @@ func (a *admin) compactCommand(ctx context.Context, n topicName) (string, error)
 	if exists, _, err := a.lookup(ctx, n); !exists {
 		return "", err
 	}
-	group, target := "topicPolicies", n.full
-	r, err := a.retention(ctx, n)
-	if isStatus(err, http.StatusMethodNotAllowed) { // topic policies are disabled
-		group, target = "namespaces", n.namespace
-		err = a.do(ctx, http.MethodGet, "namespaces/"+n.namespace+"/retention", nil, &r)
-	}
-	if err != nil || r.Minutes < 0 && r.MB < 0 {
+	p, err := a.retentionPolicy(ctx, n)
+	unlimited := p.Minutes < 0 && p.MB < 0
+	if err != nil || unlimited {
 		return "", err
 	}
-	return fmt.Sprintf("pulsar-admin %s set-compaction-threshold --threshold %dM %s", group, compactionThreshold>>20, shellQuote(target)), nil
+	return p.compactCommand(), nil
 }
 
 func shellQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

@@ -63,15 +63,8 @@ func (s *Sink) inspectErasure(ctx context.Context, n topicName, e *sink.Erasure)
 	if err != nil || !exists {
 		return err
 	}
-	allowed, err := s.mayCompact(ctx, n)
-	if err != nil {
+	if allowed, err := s.mayCompact(ctx, n); !allowed {
 		return err
-	}
-	if !allowed {
-		e.Problem = "the topic is not compacted"
-		e.Fix = fmt.Sprintf("if each of its messages has the key of a row, run pulsar-admin topicPolicies set-compaction-threshold --threshold %dM %s",
-			compactionThreshold>>20, errcode.ShellWord(n.full))
-		return nil
 	}
 	all := n.partitions(int32(partitions))
 	if err := s.inspectBacklogs(ctx, all, e); err != nil {
@@ -83,7 +76,7 @@ func (s *Sink) inspectErasure(ctx context.Context, n topicName, e *sink.Erasure)
 		e.Compact = nil
 		return err
 	}
-	return s.inspectRetention(ctx, n, e)
+	return nil
 }
 
 // inspectBacklogs finds the partitions that need a compaction, and the subscriptions that keep old messages.
@@ -115,21 +108,6 @@ func (s *Sink) inspectBacklogs(ctx context.Context, partitions []string, e *sink
 		e.Compact = func(ctx context.Context) error { return s.admin.startCompactions(ctx, due) }
 	}
 	return nil
-}
-
-func (s *Sink) inspectRetention(ctx context.Context, n topicName, e *sink.Erasure) error {
-	group, target := "topicPolicies", n.full
-	r, err := s.admin.retention(ctx, n)
-	if isStatus(err, http.StatusMethodNotAllowed) { // topic policies are disabled
-		group, target = "namespaces", n.namespace
-		err = s.admin.do(ctx, http.MethodGet, "namespaces/"+n.namespace+"/retention", nil, &r)
-	}
-	tooLong := r.Minutes < 0 || r.Minutes > int64(s.opt.longestKeep()/time.Minute)
-	if err == nil && tooLong && r.MB != 0 {
-		e.Problem = "the topic's retention keeps replaced messages"
-		e.Fix = fmt.Sprintf("pulsar-admin %s set-retention --time 0 --size 0 %s", group, errcode.ShellWord(target))
-	}
-	return err
 }
 
 // backlogAges returns the age of the oldest unacknowledged message of each durable subscription that has one.

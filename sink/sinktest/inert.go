@@ -3,6 +3,7 @@ package sinktest
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/ownership"
 	"github.com/binlogmq/binlogmq/sink"
@@ -91,6 +92,12 @@ func (Inert) CompactedTopics(context.Context, []string) []string { return nil }
 
 // CompactCommand implements sink.Broker.
 func (Inert) CompactCommand(context.Context, string) (string, error) { return "", nil }
+
+// KeepsKeysFor implements sink.Broker.
+func (Inert) KeepsKeysFor(context.Context, string) (time.Duration, error) { return sink.Forever, nil }
+
+// MirrorCommands implements sink.Broker.
+func (Inert) MirrorCommands(context.Context, []string) (map[string][]string, error) { return nil, nil }
 
 // InspectErasure finds no problem, and nothing to do.
 func (Inert) InspectErasure(context.Context, []string) (map[string]sink.Erasure, error) {

@@ -10,7 +10,7 @@ var tableStateMutants = []mutant{
 		"d.Contested && !t.Command", "false", "policy"},
 	{"I17", "table states: a keyless table is filled only into an empty topic", "keyless.Edit.Plan",
 		"unused[t.topic]", "unused != nil", "-tags integration -run KeylessTableGetsOneSnapshot verify"},
-	{"I17", "table states: verify leaves the record of an outbox", "state.acknowledgesOutboxes",
+	{"I17", "table states: verify leaves the record of an outbox", "state.isOperatorsAcknowledgment",
 		"&& !request.Exact && !request.Equal", "", "-run OutboxRecord state"},
 	{"I17", "table states: a skip gives an outbox a record", "state.DriftRecorder.Record",
 		"r.recordOutboxes(i, &e)", "", "-run WhichOutboxes state"},

@@ -247,10 +247,11 @@ func (c *change) forgetFill(sink string) {
 }
 
 // resolve clears the events of some records that were read up to a stamp. A record with later
-// events remains, but its approval ends.
+// events remains, but its approval ends. One with unreachable keys stays as it is.
 func (c *change) resolve(records iter.Seq[*Record], upTo time.Time) {
 	for _, r := range slices.Collect(records) {
 		switch {
+		case r.isUnreachable():
 		case !r.Last.After(upTo):
 			c.records.remove(r)
 			c.save(SaveNow)
@@ -290,8 +291,9 @@ func (c *change) settleScan(table SinkTable, began time.Time) {
 		e.NewRule = time.Time{}
 	}
 	if c.dueOf(table).IsZero() {
-		c.deleteRecords(c.ownWhere(table, func(r *Record) bool { return r.Needs == Nothing }))
+		c.deleteRecords(c.ownWhere(table, func(r *Record) bool { return r.Needs == Nothing && !r.isUnreachable() }))
 	}
+	c.keepUnreachable(table, began)
 }
 
 // scanned notes that the table was looked at as a whole, as it was at a stamp.

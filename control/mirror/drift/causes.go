@@ -8,7 +8,7 @@ import (
 
 // Trait is something that several causes of drift have in common. Code that treats several causes
 // alike asks for a trait, so a new cause needs only its row in the table below.
-type Trait uint8
+type Trait uint16
 
 // The traits. The first four allow more than is usual, and the others demand more.
 const (
@@ -20,17 +20,18 @@ const (
 	LosesEvents                    // a topic may lack inserts, so an outbox gets a record
 	VoidsProofs                    // no table of the sink stays equal
 	NeedsStrict                    // verify finds rows that it cannot judge, and only --strict publishes them
+	LeavesKeys                     // rows may be gone without a delete, and only the topic knows their keys
 )
 
 // safestTraits are those of an unknown cause, such as one that a later release has saved.
-const safestTraits = HidesUpdates | LosesEvents | VoidsProofs | NeedsStrict
+const safestTraits = HidesUpdates | LosesEvents | VoidsProofs | NeedsStrict | LeavesKeys
 
 var traits = map[event.DriftCause]Trait{
-	event.DriftCascade:        0,
-	event.DriftTruncate:       RemovesRows | RewritesRows,
-	event.DriftPartitionDrop:  RemovesRows | RewritesRows,
-	event.DriftExchange:       RewritesRows | NeedsStrict,
-	event.DriftDrop:           RewritesRows | Routine,
+	event.DriftCascade:        LeavesKeys,
+	event.DriftTruncate:       RemovesRows | RewritesRows | LeavesKeys,
+	event.DriftPartitionDrop:  RemovesRows | RewritesRows | LeavesKeys,
+	event.DriftExchange:       RewritesRows | NeedsStrict | LeavesKeys,
+	event.DriftDrop:           RewritesRows | Routine | LeavesKeys,
 	event.DriftRename:         RewritesRows | Routine | NeedsStrict,
 	event.DriftAlter:          RewritesRows | Routine | NeedsStrict,
 	event.DriftKeyChange:      0,

@@ -20,6 +20,7 @@ func TestCausesOfEachTrait(t *testing.T) {
 		HidesUpdates: "assumed_stored audit lost_position skipped unlogged",
 		LosesEvents:  "assumed_stored lost_position oversized skipped topic_recreated unlogged",
 		VoidsProofs:  "cluster_changed lost_position",
+		LeavesKeys:   "cascade drop exchange partition_drop truncate",
 		NeedsStrict:  "alter assumed_stored cluster_changed exchange rename topic_recreated",
 	} {
 		var causes []string
@@ -57,7 +58,7 @@ func TestUnknownCauseAllowsNothing(t *testing.T) {
 	if table.HasPendingRemoval() || table.HasTrait(RewritesRows|EmptiesTopic) || !table.hasMissedChanges() {
 		t.Error("it allows more than other causes")
 	}
-	for _, demand := range []Trait{HidesUpdates, LosesEvents, VoidsProofs, NeedsStrict} {
+	for _, demand := range []Trait{HidesUpdates, LosesEvents, VoidsProofs, NeedsStrict, LeavesKeys} {
 		if !table.HasTrait(demand) {
 			t.Errorf("it lacks the trait %b", demand)
 		}

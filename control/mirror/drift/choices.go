@@ -72,14 +72,15 @@ func (c *change) clamp(at time.Time) time.Time {
 // Acknowledged clears the doubts up to a stamp, and leaves their tables unchecked.
 type Acknowledged struct {
 	Scope
-	UpTo     time.Time
-	Outboxes bool // it also clears their records, which only an operator may
+	UpTo       time.Time
+	ByOperator bool // it also clears the records that no comparison can: those of outboxes and of unreachable keys
 }
 
 func (in Acknowledged) apply(c *change) {
 	upTo := c.clamp(in.UpTo)
-	if in.Outboxes {
+	if in.ByOperator {
 		c.resolveOutboxes(in.Selects, upTo)
+		c.acceptUnreachable(in.Scope, upTo)
 	}
 	tables := in.tables(c.Ledger)
 	for name, e := range c.entries { // a record for several tables also concerns those that are not listed yet

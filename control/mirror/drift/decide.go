@@ -137,6 +137,8 @@ func (t *Table) blocked(since time.Time) Decision {
 	d := Decision{State: admin.TableCannotConverge, Since: since, Reason: t.Problem, Fix: r.Fix}
 	if known {
 		d.Reason = fmt.Sprintf(r.reason, t.Blocked)
+	} else if t.Obstacle == UnreachableKeys {
+		d.Reason = t.Unreachable()
 	}
 	if r.Choice != "" || r.Command != "" {
 		d.State = admin.TableNeedsApproval

@@ -85,6 +85,8 @@ func (w Describer) Table(t *Table) admin.TableState {
 		out.Pattern = t.Pattern()
 	case d.Fix.Command != "":
 		out.Fix = w.command(t.SinkTable, d.Fix.Command)
+	case t.Obstacle == UnreachableKeys && d.Fix.Change == "":
+		out.Fix = w.UnreachableFix(t.SinkTable)
 	case d.Fix.Change == "" && (d.State == admin.TableCannotConverge || d.State == admin.TableKept):
 		out.Fix = "delete its keys or its topic, then run: " + w.choice(t.SinkTable, Acknowledge)
 	case t.Obstacle == NotComparable && strings.HasSuffix(d.Reason, NoKeyProblem):
@@ -120,6 +122,9 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	l.inheritObstacle(t)
 	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, NeedsApproval: r.needsApproval()}
 	out.Last = later(r.Last, later(t.Due, t.worsened)) // an acknowledgment covers only what is older
+	if r.isUnreachable() {
+		out.Detail += "; " + r.Unreachable
+	}
 	if whole := l.Of(r.SinkTable, ""); whole.isKept(w.Settings) {
 		out.NeedsApproval = false
 		out.Fix = w.Table(whole).Fix
@@ -142,6 +147,8 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 		out.Fix = "run the broker commands that " + errcode.Command("check", w.Path) + " prints, if any, then run: " + w.choice(r.SinkTable, Acknowledge)
 	case t.PreventsWork(), comparable && t.Obstacle != "": // a repair would meet the same obstacle
 		out.Fix = w.Table(t).Fix
+	case r.isUnreachable() && !out.Automatic:
+		out.Fix = w.UnreachableFix(r.SinkTable)
 	case out.Automatic && r.Cause == event.DriftDrop: // acknowledging would cancel the repair, and keep the keys
 		out.Fix = errcode.Command("recover", w.Path)
 	case !comparable || r.Cause == event.DriftDrop:

@@ -55,6 +55,7 @@
 //	Failed           delays the next scan; the third is an obstacle  cannot converge
 //	KeysRepaired     clears the cascades up to a time                as before them
 //	KeysDiffer       asks for a scan, or adds to the obstacle
+//	KeysUnreachable  marks the records that only an operator clears  cannot converge
 //	ScanNeeded       gives up on the parent keys
 //	Tick, Swept      begin and end an audit, a fill, the scans after a break, or a Record for
 //	                 several tables

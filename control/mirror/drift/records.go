@@ -79,6 +79,8 @@ type Record struct {
 	Requested bool  `json:"requested,omitempty"` // an operator asked for a repair, so it needs no auto_repair
 	Waiting   int64 `json:"waiting,omitempty"`   // deletes that need approval, or that it covers
 	Approved  bool  `json:"approved,omitempty"`
+
+	Unreachable string `json:"unreachable,omitempty"` // why no comparison clears it; see KeysUnreachable
 }
 
 // Includes reports whether a record for several tables applies to one.

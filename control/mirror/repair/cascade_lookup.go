@@ -22,6 +22,17 @@ type lookup struct {
 // below returns the foreign keys that refer to the table.
 func (l *lookup) below() []*foreignkey.Key { return l.round.batch.Graph.ByParent[l.Key.Child] }
 
+// noteUnreachable keeps the cascade's record if the index may lack keys. Those that it has are still repaired.
+func (l *lookup) noteUnreachable(ctx context.Context) error {
+	j := l.round.worker.job
+	reason, err := l.child.Unreachable(ctx, l.index)
+	j.noteUnreachable(j.sinkTable(l.child.Name()), reason)
+	if err == nil && reason == "" && l.child.MayCollide() {
+		l.round.requireScan(l.Key.Child)
+	}
+	return err
+}
+
 // oldFates returns what may have happened to the parents that old messages refer to.
 func (l *lookup) oldFates() []parentkeys.Fate {
 	switch {

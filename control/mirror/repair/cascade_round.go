@@ -122,6 +122,9 @@ func (r *cascadeRound) do(ctx context.Context, t *parentkeys.Task) (err error) {
 	if l.index, err = r.worker.indexes.get(ctx, t.Key.Child, l.child, l.search); err != nil {
 		return err
 	}
+	if err := l.noteUnreachable(ctx); err != nil {
+		return err
+	}
 	if t.Fate.IsNew() {
 		err = l.repairNewChildren(ctx)
 	} else {

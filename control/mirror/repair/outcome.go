@@ -30,6 +30,7 @@ func (s *scan) recordDifferences(results []*verify.Result) {
 // compared again.
 func (s *scan) conclude(ctx context.Context, r *verify.Result, began time.Time, overtaken bool) (err error) {
 	table, o := s.sinkTable(r.Name), &r.Outcome
+	s.noteUnreachable(table, r.Unreachable)
 	switch {
 	case r.Refused():
 		s.refuse(s.attempt(table, r.Topic, began), r.Err)
@@ -57,6 +58,15 @@ func (s *scan) conclude(ctx context.Context, r *verify.Result, began time.Time, 
 	}
 	s.report(in)
 	return nil
+}
+
+// noteUnreachable keeps a table's records of removed rows, unless reason is "".
+func (j *job) noteUnreachable(table drift.SinkTable, reason string) {
+	if reason == "" {
+		return
+	}
+	scope := drift.Scope{Sinks: map[string]drift.Settings{table.Sink: j.settings}, Selects: func(t drift.SinkTable) bool { return t == table }}
+	j.report(drift.KeysUnreachable{Scope: scope, Reason: reason})
 }
 
 func (j *job) refuse(a drift.Attempt, err error) {

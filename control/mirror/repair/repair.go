@@ -112,6 +112,9 @@ type Repairer struct {
 	// is nil, nothing is done for that deadline.
 	OnLateErasures func(sink string, late []factory.LateErasure)
 
+	// OnTopicCommands, if set, receives the text of [factory.TopicCommands] for a mirror, or "".
+	OnTopicCommands func(sink, warning string)
+
 	asking   cancelable.Mutex // held for a question to Host, so that all sinks need only one connection for them
 	observed chan struct{}    // asks Run to save the drift log before its next tick
 

@@ -32,7 +32,7 @@ func (w *sinkWorker) watch(ctx context.Context, j *job) {
 	w.stopWatching()
 	next := &watcher{job: j, topicLock: w.topicLock}
 	w.watcher.Store(next)
-	w.stopWatching = start(ctx, next.watchSource, next.watchTopics, next.watchErasure)
+	w.stopWatching = start(ctx, next.watchSource, next.watchTopics, next.watchSettings, next.watchErasure)
 }
 
 func (w *sinkWorker) stop() {

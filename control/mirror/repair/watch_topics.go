@@ -129,7 +129,8 @@ func (w *watcher) observeTopics(ctx context.Context, o observer, topics []string
 func (j *job) awaitsFix(t *drift.Table) bool {
 	// t may have inherited the obstacle of a failed listing.
 	ownObstacle := t.Obstacle != "" && !t.IsShared() && j.Drifts.Of(t.SinkTable, "").Obstacle == t.Obstacle
-	return ownObstacle && !t.NeedsScan() && !t.PreventsWork()
+	needsAcknowledgment := t.Obstacle == drift.UnreachableKeys // no setting ends it
+	return ownObstacle && !needsAcknowledgment && !t.NeedsScan() && !t.PreventsWork()
 }
 
 // observeBasis asks for a comparison if the settings behind a table's obstacle have changed.

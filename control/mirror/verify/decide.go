@@ -31,8 +31,11 @@ func newDecider(c *comparison) decider {
 // decide completes the facts about a table's differences, asks the policy, and sets the result.
 func (c decider) decide(ctx context.Context, t *table) error {
 	c.resetResult(t)
-	if t.result.Err != nil || len(t.buckets) == 0 {
+	if t.result.Err != nil {
 		return nil
+	}
+	if err := c.noteUnreachable(ctx, t); err != nil || len(t.buckets) == 0 {
+		return err
 	}
 	known := c.knownOf(t)
 	if err := c.completeDifferences(t, known); err != nil {
@@ -59,7 +62,8 @@ func (c decider) decide(ctx context.Context, t *table) error {
 // resetResult sets the parts of a result that do not depend on differences.
 func (c decider) resetResult(t *table) {
 	r := &t.result
-	*r = Result{Name: r.Name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Dropped: r.Dropped, Scanned: c.comparison.scanned}
+	*r = Result{Name: r.Name, Destination: r.Destination, Sink: r.Sink, Table: r.Table, Topic: r.Topic, Repaired: r.Repaired, Dropped: r.Dropped, Scanned: c.comparison.scanned,
+		Unreachable: r.Unreachable}
 	if t.sharedKey != nil {
 		r.Err = t.sharedKey
 		return

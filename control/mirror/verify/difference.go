@@ -67,6 +67,7 @@ type tally struct {
 	truncations [phaseLater + 1]*entry // the last TRUNCATE message of each phase
 	datesSince  time.Time              // when the dates in its key got their present form; zero if all keys have that
 	sharedKey   error                  // names two rows that have one message key
+	hasCollided bool                   // another table has taken the key of a row that got no delete
 	unsettled   bool                   // some keys need a second scan
 	screened    [unproven]int          // the rows that a screening found to differ, by verdict
 }

@@ -64,6 +64,8 @@ type history struct {
 	resent   bool // a repair republishes the row
 	screened bool // a screening has judged it, so its messages are unknown
 
+	displaced bool // it has no row, and another table's message has replaced its last one, which was live
+
 	touched bool           // messages arrived during the scan
 	best    policy.Message // if touched, of all states that the scan can have seen
 }
@@ -107,7 +109,9 @@ func (c *keyJudge) extend(g *keyGroup, e *entry) {
 	case e.phase == phaseRow:
 		c.addRow(g, g.of(t), e)
 	default:
-		c.apply(g.of(t), e)
+		h := g.of(t)
+		h.displaced = false
+		c.apply(h, e)
 	}
 }
 
@@ -249,6 +253,7 @@ func (c *keyJudge) settle(ctx context.Context, g *keyGroup) (err error) {
 		if h.filtered = h.filtered && h.row == nil; !h.touched {
 			h.best = c.judge(h, h.latest(), nil)
 		}
+		h.table.hasCollided = h.table.hasCollided || h.displaced
 		// A row may have handed its key to another during one scan.
 		mayBeHandover := h.twin != nil && h.touched && !c.rechecking
 		if h.twin != nil && !mayBeHandover {

@@ -87,3 +87,20 @@ func TestOldDeletesNeitherCountAgainstTheLimitNorRaiseIt(t *testing.T) {
 		t.Errorf("the plan is %+v, and %d deletes wait", r.Plan, r.Outcome.DeletesWaiting)
 	}
 }
+
+func TestKeysFromBeforeUniqueKeysAreOutdated(t *testing.T) {
+	earlier := newWorld(t, 1, "codec: canal-json", "a", "b")
+	w := newWorld(t, 1, "codec: canal-json, mirror: true, routes: [{table: 'shop.*', topic: all, unique_keys: true}]", "a", "b")
+	live, deleted := rowOf("a", 1, firstValue), rowOf("a", 2, firstValue)
+	w.publish(phaseEarlier, earlier.encoder, nil, live, nil)
+	w.publish(phaseEarlier, earlier.encoder, deleted, nil, nil)
+	w.publish(phaseEarlier, w.encoder, nil, live, nil)
+	w.store(live)
+
+	compared := w.compare(usualOptions)
+	w.outcome(compared)
+	// A database may map an old key to a live row, which is now in another partition.
+	if r := compared.topic.tables[0].result; r.Equal != 1 || r.Extra != 2 || r.Outcome.Obstacle != policy.OtherPartition {
+		t.Errorf("got %+v", r)
+	}
+}

@@ -226,7 +226,14 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	if len(r.Value) == 0 {
 		e.flags |= flagTombstone
 	}
-	if e.table = c.index.find(key, value); e.table == otherTable && e.is(flagOwn) && c.topic.partial {
+	e.table = c.index.find(key, value)
+	switch unmatched := e.table == otherTable && e.is(flagOwn); {
+	case unmatched && c.session.sink.Mirror && c.index.lacksOrigin(key):
+		// It is from before unique_keys, so no newer message replaces it, and compaction would keep it for good.
+		if t := c.index.byName[c.index.fold(string(value.Schema), string(value.Table))]; t != nil {
+			e.table = t.id
+		}
+	case unmatched && c.topic.partial:
 		return nil // the keys of the tables that were left out differ from these
 	}
 	if len(value.Before) > 0 && e.table >= 0 {

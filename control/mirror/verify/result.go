@@ -32,6 +32,9 @@ type Result struct {
 	// CascadesWaiting means that a repair which is already queued may remove the differences.
 	CascadesWaiting bool `json:"cascades_waiting,omitempty"`
 
+	// Unreachable is why the table's records of removed rows stay, even if it has no difference.
+	Unreachable string `json:"unreachable_keys,omitempty"`
+
 	Scanned  time.Time `json:"-"` // the comparison covers all that was committed before it
 	Dropped  bool      `json:"-"` // the table does not exist, and is compared as an empty one
 	Outcome  Outcome   `json:"-"`

@@ -26,6 +26,7 @@ func (c *keyJudge) fillSlot(g *keyGroup, m *entry) {
 		belongs := !m.is(flagTombstone) && (m.table == anyTable || m.table == h.table.id)
 		uses := slices.ContainsFunc(h.last, m.sharesSlot) || h.row != nil && h.row.sharesSlot(m)
 		if !belongs && uses && (m.is(flagDeleted) || h.row == nil) {
+			h.displaced = h.displaced || h.isDisplacedBy(m)
 			gone := *m
 			gone.table = h.table.id
 			gone.snapshot = 0
@@ -33,6 +34,15 @@ func (c *keyJudge) fillSlot(g *keyGroup, m *entry) {
 			c.apply(h, &gone)
 		}
 	}
+}
+
+// isDisplacedBy reports whether another table's message replaces one that no delete has followed.
+func (h *history) isDisplacedBy(m *entry) bool {
+	isLive := func(last *entry) bool {
+		truncated := h.table.truncations[phaseEarlier].follows(last) || h.table.truncations[phaseLater].follows(last)
+		return last.sharesSlot(m) && !last.is(flagDeleted) && !truncated
+	}
+	return h.row == nil && !m.is(flagTombstone) && slices.ContainsFunc(h.last, isLive)
 }
 
 // judgeSharedSlots corrects the result if a gone row's message hides another table's

@@ -64,7 +64,8 @@ func (s *shaper) formOf(t *table, key *message.Key) keyForm {
 		i := s.columnOf(t, f.Name)
 		return i < 0 || i == keyColumn
 	}
-	if slices.EqualFunc(fields, t.layout.Key, inPlace) {
+	lacksOrigin := t.layout.KeyField != "" && key.Field(t.layout.KeyField) == nil // its row's key has one more value
+	if !lacksOrigin && slices.EqualFunc(fields, t.layout.Key, inPlace) {
 		return sameColumns
 	}
 	return otherColumns

@@ -177,6 +177,11 @@ func (x *tableIndex) origin(key *message.Key) (origin []byte) {
 	return origin
 }
 
+// lacksOrigin reports whether a key does not name its table, although those of the sink do.
+func (x *tableIndex) lacksOrigin(key *message.Key) bool {
+	return len(x.keyFields) > 0 && x.origin(key) == nil
+}
+
 // find returns the ID of a message's table.
 func (x *tableIndex) find(key *message.Key, value *message.Value) int32 {
 	origin := x.origin(key)

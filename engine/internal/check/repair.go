@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -77,6 +78,28 @@ func (c *checker) erasure(ctx context.Context, s *config.Sink, out sink.Sink) {
 	}
 }
 
+// mirrorSettings prints the commands for a mirror's existing topics. Unlike the other checks of topics, it covers all.
+func (c *checker) mirrorSettings(ctx context.Context, s *config.Sink, out sink.Sink) {
+	broker, hasTopics := out.(sink.Broker)
+	if !hasTopics || !factory.CompactsTopics(s) || c.sectionFailed() {
+		return
+	}
+	hasRows := factory.MatchTables(state.WithoutOutboxes(s))
+	topics := map[string]bool{}
+	for _, t := range c.listedRoutes() {
+		if len(t.Key) > 0 && hasRows(connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: true}) {
+			topics[t.Topic] = true
+		}
+	}
+	commands, err := broker.MirrorCommands(ctx, slices.Sorted(maps.Keys(topics)))
+	if err != nil {
+		c.unchecked(SeverityWarning, "the settings of the mirror's topics", err)
+	}
+	if warning, ok := factory.TopicCommands(commands); ok {
+		c.add(Finding{Severity: SeverityWarning, Code: string(warning.Code), Message: warning.Problem, Fix: warning.Fix})
+	}
+}
+
 // readPermission warns about the topics that the sink may not read, even before they exist.
 func (c *checker) readPermission(ctx context.Context, out sink.Sink, topics []string) {
 	states, err := ownership.InspectTopics(ctx, factory.Ownership(out), topics)
@@ -118,7 +141,7 @@ func (c *checker) retention(ctx context.Context, s *config.Sink, broker sink.Bro
 			unknown = append(unknown, topic)
 		}
 	}
-	if len(expiring) > 0 {
+	if len(expiring) > 0 && !factory.CompactsTopics(s) { // mirrorSettings has those commands
 		c.warnRepair("does not refill topics that expire messages, so they cannot converge: "+listNames(expiring), strings.Join(slices.Compact(commands), "\n"))
 	}
 	if len(unknown) > 0 {

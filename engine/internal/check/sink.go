@@ -94,6 +94,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		}
 		c.step(ctx, "compaction", func(ctx context.Context) { c.compaction(ctx, s, p.Sink, uses) })
 		c.step(ctx, "what auto_repair covers", func(ctx context.Context) { fill.expiring = c.repairCoverage(ctx, s, p.Sink) })
+		c.step(ctx, "the settings of the mirror's topics", func(ctx context.Context) { c.mirrorSettings(ctx, s, p.Sink) })
 		c.step(ctx, "erasure", func(ctx context.Context) { c.erasure(ctx, s, p.Sink) })
 		c.step(ctx, "cascades", func(ctx context.Context) { c.cascades(ctx, s, previewer, source, tables) })
 		c.step(ctx, "tables that share keys", func(ctx context.Context) { c.sharedKeys(ctx, s, previewer, source) })

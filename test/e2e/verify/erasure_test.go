@@ -86,7 +86,7 @@ func TestKafkaMirrorErasesFromIdleTopics(t *testing.T) {
       kafka: {brokers: %q, compression: none, topics: {partitions: 1, configs: {min.compaction.lag.ms: "1000"}}}}`, unauditedMirror, kafka.Bootstrap[0])
 	p.start("snapshot", sink)
 	p.awaitProofs()
-	p.awaitWarning("topic $DB.older for longer than erase_within", "--entity-name $DB.older --add-config max.compaction.lag.ms=5000")
+	p.awaitWarning("erase_within, in topic $DB.older", "--entity-name $DB.older --add-config max.compaction.lag.ms=5000")
 	onDisk := func(table string) []byte { return segmentFiles(t, kafka.LogDir(1), p.db+"."+table+"-0") }
 	if !bytes.Contains(onDisk("deleted"), []byte(erasedEmail)) {
 		t.Fatal("the segment files do not show the email")
@@ -207,7 +207,7 @@ func TestPulsarMirrorErasesFromIdleTopics(t *testing.T) {
 	p.erasePeople()
 	p.child.Kill()
 	p.start("snapshot", sink)
-	p.awaitWarning("the topic's retention keeps replaced messages", "set-retention --time 0 --size 0")
+	p.awaitWarning("for longer than erase_within, in topic", "set-retention --time 0 --size 0")
 
 	client, err := pulsar.NewClient(pulsar.ClientOptions{URL: broker.URL, Logger: pulsarlog.DefaultNopLogger()})
 	if err != nil {

@@ -62,7 +62,7 @@ func TestMirrorAlongsideAnotherSink(t *testing.T) {
 
 	// The other sink's topic of a expires messages.
 	p.configure("", p.kafka("plain", "sequenced", settings))
-	p.checkSays("rows of $DB.b: up to about 5 rows", "cannot converge: $DB.plain.a", "cleanup.policy=compact")
+	p.checkSays("rows of $DB.b: up to about 5 rows", "--entity-name $DB.plain.a --add-config cleanup.policy=compact")
 }
 
 func TestOneCommandApprovesManyTables(t *testing.T) {

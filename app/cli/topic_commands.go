@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+)
+
+// cutTopicCommands splits a warning whose fix is the block of commands for a mirror's topics.
+// It returns any other warning whole.
+func cutTopicCommands(warning string) (problem, commands string) {
+	if !strings.Contains(warning, errcode.MirrorTopicSettings.Tag()) {
+		return warning, ""
+	}
+	return errcode.Split(warning)
+}
+
+// writeCommands prints a block that can be pasted, so its lines have no label and are never wrapped.
+func writeCommands(w io.Writer, commands string) {
+	for line := range strings.Lines(commands) {
+		fmt.Fprintln(w, "          "+withoutControls(line))
+	}
+}
