@@ -118,6 +118,8 @@ type impliedDefaults struct {
 	uniqueKeys    bool
 	declaredTypes bool // the file chooses how decimals or times are written
 	timeZone      bool // the key is omitted
+
+	unwrappedTombstones bool
 }
 
 // OmitsTimeZone reports whether TimeZone is UTC only by default.

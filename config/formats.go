@@ -121,7 +121,10 @@ func (s *Sink) setFormatDefaults() {
 		}
 		def(&u.Deletes, "tombstone")
 	}
-	def(&s.Tombstones, new(s.needsTombstones()))
+	if s.Tombstones == nil {
+		s.implied.unwrappedTombstones = s.mirrorsUnwrappedDeletes()
+		s.Tombstones = new(s.needsTombstones())
+	}
 	if r := s.Avro.Registry; r != nil {
 		r.normalizeURLs()
 	}
@@ -133,9 +136,25 @@ func (s *Sink) needsTombstones() bool {
 	case s.Codec == "flat":
 		return s.Flat.Deletes == "tombstone" || s.Mirror && s.Flat.Deletes == "flag"
 	case s.followsDebezium():
-		return s.Debezium.Unwrap == nil || s.Debezium.Unwrap.Deletes == "rewrite-with-tombstone"
+		return s.Debezium.Unwrap == nil || s.Debezium.Unwrap.Deletes == "rewrite-with-tombstone" || s.mirrorsUnwrappedDeletes()
 	}
 	return s.Mirror
+}
+
+// mirrorsUnwrappedDeletes reports whether a mirror's unwrapped deletes have a value, which compaction
+// would keep for good. With compatibility, Debezium's behavior is the right one.
+func (s *Sink) mirrorsUnwrappedDeletes() bool {
+	u := s.Debezium.Unwrap
+	if u == nil || !s.followsDebezium() || !s.Mirror || s.Compatibility != CompatibleNone {
+		return false
+	}
+	isTextNull := u.Deletes == "tombstone" && s.Codec == "debezium"
+	return isTextNull || u.Deletes == "rewrite"
+}
+
+// ImpliesUnwrappedTombstones reports whether a sink of unwrapped rows has Tombstones only because it is a mirror.
+func (s *Sink) ImpliesUnwrappedTombstones() bool {
+	return s.implied.unwrappedTombstones && *s.Tombstones
 }
 
 func (s *Sink) setAvroDefaults() {

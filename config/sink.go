@@ -62,10 +62,10 @@ type Sink struct {
 	// Default: true if `topic` can merge tables, and messages are flat or have tombstones.
 	UniqueKeys *bool `yaml:"unique_keys" effect:"rows" implied:"false" empty:"error"` // stays nil if omitted; see KeyRoute
 	// When an update changes the key, `split` publishes a delete and an insert. `update` publishes one message under
-	// the new key, so the old key is never deleted.
+	// the new key, and only a mirror with tombstones deletes the old key.
 	KeyChange string `yaml:"key_change" enum:"split,update" default:"split" effect:"rows"`
 	// Follow each delete with a null-valued message, for compacted topics.
-	// Default: `false`; true for debezium and avro envelopes, for delete modes that need it, and with `mirror` unless rows are unwrapped.
+	// Default: `false`; true for debezium and avro envelopes, for delete modes that need it, and with `mirror`, [except for some unwrapped rows](formats.md#unwrapped-rows).
 	Tombstones *bool `yaml:"tombstones" effect:"rows" empty:"error"`
 	// Drop [updates that change nothing that the sink publishes](rules.md#unchanged-rows).
 	SkipUnchanged bool `yaml:"skip_unchanged" effect:"messages"`

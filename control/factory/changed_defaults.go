@@ -33,9 +33,12 @@ type sinkDefault struct {
 	value   func(*config.Sink) string // in effect, also if omitted
 
 	// These are optional.
+	caveat    string                                 // of the new value, if it is not newTopicsCaveat
 	overruled func(earlier, now *config.Sink) bool   // the user has chosen other messages anyway
 	affects   func(*event.Table, encode.Layout) bool // for a difference that sample rows do not show
 }
+
+const newTopicsCaveat = "and use new topics if consumers keep rows by key"
 
 // sinkDefaults is the only place that a new one needs, provided that [savedSink] restores its value.
 var sinkDefaults = []sinkDefault{
@@ -59,6 +62,20 @@ var sinkDefaults = []sinkDefault{
 		overruled: func(earlier, now *config.Sink) bool { return earlier.TimeZone != now.TimeZone },
 		affects:   hasTimestampKey,
 	},
+	{
+		place: "the sink", key: "tombstones", changes: "deletes", former: "false",
+		omitted:   (*config.Sink).ImpliesUnwrappedTombstones,
+		set:       func(s *config.Sink, value string) { s.Tombstones = new(value == "true") },
+		value:     func(s *config.Sink) string { return fmt.Sprint(*s.Tombstones) },
+		caveat:    "which erases deleted rows from the topics, but needs consumers that accept null values",
+		overruled: changesDeleteMode,
+		affects:   func(_ *event.Table, l encode.Layout) bool { return len(l.Key) > 0 },
+	},
+}
+
+func changesDeleteMode(earlier, now *config.Sink) bool {
+	a, b := earlier.Debezium.Unwrap, now.Debezium.Unwrap
+	return a == nil || b == nil || a.Deletes != b.Deletes
 }
 
 func hasTimestampKey(t *event.Table, l encode.Layout) bool {
@@ -88,6 +105,7 @@ func WithFrozenDefaults(d *config.Destination) *config.Destination {
 func savedSink(s *config.Sink, saved *bridge.Recipe) (*config.Sink, error) {
 	earlier, err := WithCodec(s, saved.CodecID)
 	earlier.UniqueKeys = new(slices.ContainsFunc(saved.Rules.Routes, func(r transform.Route) bool { return r.Topic == "" }))
+	earlier.Tombstones = new(saved.Tombstones)
 	return earlier, err
 }
 
@@ -144,8 +162,8 @@ func (c DefaultChange) Stop(publisher string, tables []connector.TableName) erro
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
 	return errcode.EngineDefaultChanged.Errorf("%[1]s has published with %[2]s: %[3]s, and the default is now %[4]s, which would change the %[5]s of %[6]s; "+
-		"fix: to keep them, add to %[7]s: `%[2]s: %[3]s`; to change them, add `%[2]s: %[4]s`, and use new topics if consumers keep rows by key",
-		publisher, c.key, c.was, c.now, c.changes, strings.Join(names, ", "), c.place)
+		"fix: to keep them, add to %[7]s: `%[2]s: %[3]s`; to change them, add `%[2]s: %[4]s`, %[8]s",
+		publisher, c.key, c.was, c.now, c.changes, strings.Join(names, ", "), c.place, cmp.Or(c.caveat, newTopicsCaveat))
 }
 
 // Describer is the part of a connector that lists the definitions of tables.

@@ -18,8 +18,8 @@ var (
 		"`tables`, `system_versioned` or the version changed while a sink was inside a transaction or had yet to reconcile, or sinks last ran with different values.",
 		"Run the previous settings until a graceful shutdown, then change them. To get past a failing table, exclude it in the sink's own `tables`.")
 	EngineDefaultChanged = define("ENGINE_DEFAULT_CHANGED", NeedsEdit|OnlyDelays,
-		"The file omits `unique_keys`, `key_offsets`, `avro.types` or `system_versioned`, and an upgrade or an edit has changed its default. "+
-			"That would change a published table's keys or values.",
+		"The file omits `unique_keys`, `key_offsets`, `tombstones`, `avro.types` or `system_versioned`, and an upgrade or an edit has changed its default. "+
+			"That would change a published table's keys, values or deletes.",
 		"Add one of the two lines in the message, and run `binlogmq reload`. The first keeps the messages as they are. The second starts a new epoch, and new keys do not replace the earlier ones in a compacted topic.")
 	EngineFailoverAmbiguous = define("ENGINE_FAILOVER_AMBIGUOUS", KindEpoch,
 		"The source server changed, and binlogmq cannot determine which changes after the cursor are already published.",
