@@ -227,6 +227,9 @@ func (r *sinkRunner) recover(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := r.recordChangedKeys(ctx); err != nil {
+		return err
+	}
 	for {
 		err := r.recoverOnOneServer(ctx)
 		if err == nil && newDefaults {

@@ -183,15 +183,10 @@ func CheckDefaultChanges(ctx context.Context, source Describer, cfg *config.Conf
 	if err != nil {
 		return nil // building the sink reports it
 	}
-	tables, err := source.Tables(ctx, math.MaxInt32)
+	tables, err := tablesInUsedTopics(ctx, source, s, saved, now)
 	if err != nil {
 		return err
 	}
-	published := MatchTables(s.Tables)
-	tables = slices.DeleteFunc(tables, func(t connector.TableName) bool {
-		to, _ := now.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
-		return !published(t) || !saved.HasUsed(to.Topic)
-	})
 	var stops []error
 	for _, c := range changes {
 		kept, err := previewer(Keeping(s, c))
@@ -210,6 +205,16 @@ func CheckDefaultChanges(ctx context.Context, source Describer, cfg *config.Conf
 		stops = append(stops, c.Stop("sink "+s.Name, affected))
 	}
 	return errors.Join(stops...)
+}
+
+// tablesInUsedTopics returns those of a sink's tables that a previewer routes to a topic that the sink has used.
+func tablesInUsedTopics(ctx context.Context, source Describer, s *config.Sink, saved *bridge.State, previewer *encode.Previewer) ([]connector.TableName, error) {
+	tables, err := source.Tables(ctx, math.MaxInt32)
+	published := MatchTables(s.Tables)
+	return slices.DeleteFunc(tables, func(t connector.TableName) bool {
+		to, _ := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
+		return !published(t) || !saved.HasUsed(to.Topic)
+	}), err
 }
 
 // messagesDiffer compares the keys and the schemas of a table. An error is the same for both
