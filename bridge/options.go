@@ -51,6 +51,9 @@ type Options struct {
 	// topic is left out and reported to Drift, instead of stopping the sink.
 	Mirror bool
 
+	// AllowPartialRows means that consumers merge messages that lack columns.
+	AllowPartialRows bool
+
 	// Safeguards stop the sink before it publishes wrong data. They are not part of the fingerprint.
 	Safeguards codec.Safeguards
 
@@ -121,7 +124,10 @@ type Options struct {
 
 // NewOptions returns the options that the keys of a validated sink determine.
 func NewOptions(d *config.Destination, s *config.Sink) Options {
-	return Options{Settings: encode.NewSettings(d, s), Name: s.Name, Mirror: s.Mirror, Workers: s.Workers, WindowBytes: int64(s.Window)}
+	return Options{
+		Settings: encode.NewSettings(d, s), Name: s.Name, Mirror: s.Mirror, Workers: s.Workers, WindowBytes: int64(s.Window),
+		AllowPartialRows: s.AllowPartialRows,
+	}
 }
 
 // chunkBytes is the raw data per encoding task: large enough to amortize the
@@ -163,6 +169,7 @@ func (o *Options) newEncoder() (*encode.Encoder, error) {
 		Settings: o.Settings, Successor: (*encode.Settings)(o.Successor), Sink: o.Sink, Codec: o.Codec, Logger: o.Logger,
 		Registry: o.Registry != nil, TextSchema: o.TextSchema, KeyValue: o.KeyValue, Transactional: o.transactionalSink() != nil,
 		Names: o.Names, OutboxEncoder: o.OutboxEncoder, Mirror: o.Mirror, Safeguards: o.Safeguards,
+		AllowPartialRows: o.AllowPartialRows,
 	}
 	if o.FindRenames != nil {
 		e.FindRenames = o.findRenames

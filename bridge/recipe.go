@@ -77,7 +77,9 @@ func (r *Recipe) encode() []byte {
 // is the same in releases that give them different meanings.
 func (r *Recipe) digest() string {
 	written := *r
-	if written.Semantics = 0; !r.Rules.IsZero() {
+	written.OldKeyTombstones = false // no key sets it, and release 1.0 lacks it
+	written.Semantics = 0
+	if !r.Rules.IsZero() {
 		written.Semantics = 1
 	}
 	b, _ := json.Marshal(&written)

@@ -105,7 +105,8 @@ type Sink struct {
 	// [Constant headers](formats.md#extra-headers) for every message, as a map of names and values.
 	ExtraHeaders map[string]string `yaml:"extra_headers" effect:"messages"`
 
-	// Let a `flat`, unwrapped or mirrored sink publish [partial rows](formats.md#partial-rows).
+	// Consumers merge [partial rows](formats.md#partial-rows). A `flat`, unwrapped or mirrored sink then publishes them,
+	// and a change log does not record them as drift.
 	AllowPartialRows bool `yaml:"allow_partial_rows" effect:"messages"`
 
 	// [Repair the topics automatically](repair.md).

@@ -37,6 +37,8 @@ type Options struct {
 	Mirror        bool
 	Safeguards    codec.Safeguards
 
+	AllowPartialRows bool
+
 	// FindRenames adds the renames in the unread binlog to the lineage of tables. It is called
 	// before a rule stops the sink at a missing column. It may be nil.
 	FindRenames func(context.Context) error

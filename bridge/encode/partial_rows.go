@@ -10,31 +10,22 @@ import (
 	"github.com/binlogmq/binlogmq/internal/value/generated"
 )
 
-// neededColumns returns the bitmap of the source columns that a row's last message must have. It is
-// nil if no message replaces another.
-func (pl *plan) neededColumns() []byte {
-	if len(pl.key) == 0 {
-		return nil
-	}
-	return pl.publishedColumns()
-}
-
 // publishedColumns returns the bitmap of the source columns in a message's value.
 func (pl *plan) publishedColumns() []byte {
-	published, _ := pl.valueTable()
-	needed := make([]byte, (len(pl.table.Columns)+7)/8)
+	value, _ := pl.valueTable()
+	bitmap := make([]byte, (len(pl.table.Columns)+7)/8)
 	for i := range pl.table.Columns {
-		if published == pl.keyed || transform.FindColumn(published, pl.table.Columns[i].Name) >= 0 {
-			needed[i/8] |= 1 << (i % 8)
+		if value == pl.keyed || transform.FindColumn(value, pl.table.Columns[i].Name) >= 0 {
+			bitmap[i/8] |= 1 << (i % 8)
 		}
 	}
-	return needed
+	return bitmap
 }
 
-// lacksColumns reports whether the row images of an event omit a needed column.
+// lacksColumns reports whether the row images of an event omit a published column.
 func (pl *plan) lacksColumns(e *event.Event) bool {
-	for i := range min(len(pl.needed), len(e.Images.After)) {
-		for omitted := pl.needed[i] &^ e.Images.After[i]; omitted != 0; omitted &= omitted - 1 {
+	for i := range min(len(pl.published), len(e.Images.After)) {
+		for omitted := pl.published[i] &^ e.Images.After[i]; omitted != 0; omitted &= omitted - 1 {
 			bit := bits.TrailingZeros8(omitted)
 			if !hasColumn(e.Images.Before, 8*i+bit) || pl.table.Columns[8*i+bit].Virtual == event.VirtualLogged {
 				return true
@@ -44,10 +35,10 @@ func (pl *plan) lacksColumns(e *event.Event) bool {
 	return false
 }
 
-// firstOmitted returns the first column of pl.whole that binlog_row_image has left out of an event, or nil.
+// firstOmitted returns the first published column that binlog_row_image has left out of an event, or nil.
 func (pl *plan) firstOmitted(e *event.Event) *event.Column {
-	for i := range min(len(pl.whole), len(e.Images.After)) {
-		for omitted := pl.whole[i] &^ e.Images.After[i]; omitted != 0; omitted &= omitted - 1 {
+	for i := range min(len(pl.published), len(e.Images.After)) {
+		for omitted := pl.published[i] &^ e.Images.After[i]; omitted != 0; omitted &= omitted - 1 {
 			column := 8*i + bits.TrailingZeros8(omitted)
 			if !hasColumn(e.Images.Before, column) && !isNeverLogged(e, column) {
 				return &e.Table.Columns[column]
@@ -64,15 +55,22 @@ func partialRowStop(e *event.Event, omitted *event.Column) error {
 		"write with binlog_row_image=FULL; for this row, set auto_repair: true to publish it whole, or allow_partial_rows: true and snapshot it")
 }
 
-// partialRows is like rows, and reports that its messages lack columns.
+// partialRows is like rows, and reports that its messages lack columns. Without repairs, that is
+// no drift if consumers merge each message into their row. But they cannot merge a new key:
+// after "UPDATE t SET id = 9 WHERE id = 3", they delete row 3 and get only the ID of row 9.
 func (x *Writer) partialRows(part *Part) (next int64, err error) {
+	x.endedKey = false
 	next, err = x.rows(part)
 	e := part.Event
 	if written := next - e.Ordinal - int64(e.Skip+part.Dropped); written <= 0 {
 		return next, err
 	}
 	d := driftOf(part.plan.table, event.DriftPartialRow, "")
-	d.RepairOnly = true
+	d.RepairOnly = true // for a generated column that the server never logs
+	if omitted := part.plan.firstOmitted(e); omitted != nil {
+		d.Detail = "messages lack the column " + omitted.Name + ", because binlog_row_image was not FULL for some writes"
+		d.RepairOnly = x.o.AllowPartialRows && !x.endedKey
+	}
 	column := part.plan.firstUnlogged(e)
 	if column >= 0 {
 		d.Columns = []string{e.Table.Columns[column].Name}
@@ -82,10 +80,10 @@ func (x *Writer) partialRows(part *Part) (next int64, err error) {
 	return next, err
 }
 
-// firstUnlogged returns the first needed column that may be missing because it is generated, or -1.
+// firstUnlogged returns the first published column that may be missing because it is generated, or -1.
 func (pl *plan) firstUnlogged(e *event.Event) int {
 	for i := range pl.table.Columns {
-		if hasColumn(pl.needed, i) && mayBeGenerated(e, i) && !hasColumn(e.Images.After, i) {
+		if hasColumn(pl.published, i) && mayBeGenerated(e, i) && !hasColumn(e.Images.After, i) {
 			return i
 		}
 	}
@@ -105,7 +103,7 @@ func (x *Writer) warnOfPartialRows(part *Part, column int) {
 	if encoder.warnedOfPartialRows.Swap(true) {
 		return
 	}
-	hint := "set binlog_row_image=FULL on the source and in all sessions, unless consumers merge partial rows"
+	hint := "set binlog_row_image=FULL on the source and in all sessions, or allow_partial_rows: true if consumers merge partial rows"
 	if column >= 0 {
 		hint = generated.Cause + ", and binlogmq check names them; for other columns, " + hint
 	}

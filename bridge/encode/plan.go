@@ -29,8 +29,8 @@ type plan struct {
 	name       []byte // "schema.table"
 	schema     []byte
 	tableName  []byte
-	needed     []byte // see neededColumns
-	whole      []byte // the published columns, under codec.WholeRows; else nil
+	published  []byte // see publishedColumns
+	wholeRows  bool   // see codec.WholeRows
 
 	omitsDeletes bool // see codec.Flattener
 	heldBack     bool // the rows get no messages, and no other field but table is set
@@ -241,10 +241,8 @@ func (p *planner) make(ctx context.Context, t *event.Table) (*plan, error) {
 		return nil, err
 	}
 	p.logRules(pl)
-	pl.needed = pl.neededColumns()
-	if p.safeguards.Has(codec.WholeRows) {
-		pl.whole = pl.publishedColumns()
-	}
+	pl.published = pl.publishedColumns()
+	pl.wholeRows = p.safeguards.Has(codec.WholeRows)
 	topic := pl.routing.Topic
 	p.declareKeys(pl)
 	if p.merges != nil {

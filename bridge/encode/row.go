@@ -46,14 +46,15 @@ func (x *Writer) change(r *event.Row, p *plan) error {
 	if err != nil {
 		return err
 	}
-	if !changed || x.o.KeyChange == UpdateKeyChange {
+	leavesOldKey := x.o.KeyChange == UpdateKeyChange && !x.o.OldKeyTombstones
+	if !changed || leavesOldKey {
 		return x.messages(r, p)
 	}
-	return x.splitUpdate(r, p)
+	return x.moveRow(r, p)
 }
 
-// splitUpdate writes an update of key or partition columns as a delete and an insert.
-func (x *Writer) splitUpdate(r *event.Row, p *plan) error {
+// moveRow writes an update of key or partition columns.
+func (x *Writer) moveRow(r *event.Row, p *plan) error {
 	// Different column bytes can still encode to the same key.
 	x.old = event.Row{Event: r.Event, Table: r.Table, Op: event.Delete, Before: r.Before, Ordinal: r.Ordinal, Index: r.Index, Query: r.Query}
 	x.new = event.Row{Event: r.Event, Table: r.Table, Op: event.Insert, After: x.complete(r), Ordinal: r.Ordinal, Index: r.Index, Last: r.Last, Query: r.Query}
@@ -71,13 +72,33 @@ func (x *Writer) splitUpdate(r *event.Row, p *plan) error {
 		_, err := x.message(r, p, x.s.buf[start:len(x.s.buf):len(x.s.buf)], 0, sink.Header{})
 		return err
 	}
-	for i := range x.new.After {
-		excluded := p.needed != nil && !hasColumn(p.needed, i)
-		if x.new.After[i].IsAbsent() && !excluded && !isNeverLogged(r.Event, i) {
-			return stopAt(errcode.SinkRowImageIncomplete, r.Event, fmt.Errorf("the update changes the message key, and the row image lacks column %q", r.Table.Columns[i].Name),
-				fullImages+"for this row, set key_change: update on the sink")
+	x.endedKey = true
+	if x.o.KeyChange == UpdateKeyChange {
+		return x.updateAfterTombstone(r, p, oldKey, newKey)
+	}
+	return x.splitUpdate(r, p, oldKey, newKey)
+}
+
+// updateAfterTombstone ends the key of x.old, and then writes the whole update. In the other order, a
+// consumer that ignores letter case would lose a row whose key has changed from "a" to "A".
+func (x *Writer) updateAfterTombstone(r *event.Row, p *plan, oldKey, newKey []byte) error {
+	skipsOld, err := p.filter.SkipsRow(&x.old, &x.buffers.filter)
+	if err != nil {
+		return stopAt(errcode.SinkFilterFailed, r.Event, err, "")
+	}
+	sub := uint16(0)
+	if !skipsOld {
+		x.noteDelete(&x.old, p)
+		if sub, err = x.tombstone(&x.old, p, oldKey, 0, sink.Header{}); err != nil {
+			return err
 		}
 	}
+	_, err = x.message(r, p, newKey, sub, sink.Header{})
+	return err
+}
+
+// splitUpdate writes an update as the delete x.old and the insert x.new.
+func (x *Writer) splitUpdate(r *event.Row, p *plan, oldKey, newKey []byte) error {
 	skipsOld, oldErr := p.filter.SkipsRow(&x.old, &x.buffers.filter)
 	skipsNew, newErr := p.filter.SkipsRow(&x.new, &x.buffers.filter)
 	if err := cmp.Or(oldErr, newErr); err != nil {
@@ -104,10 +125,6 @@ func (x *Writer) splitUpdate(r *event.Row, p *plan) error {
 	return err
 }
 
-// fullImages is the advice for disabling partial row images. It works on every
-// server.
-const fullImages = "run SET GLOBAL binlog_row_image = FULL on the source and add it to the option file; "
-
 // keyChanged reports whether an update changes key columns. A column missing
 // from the after image (when row images are not FULL) is unchanged.
 func (x *Writer) keyChanged(r *event.Row, p *plan) (bool, error) {
@@ -118,7 +135,7 @@ func (x *Writer) keyChanged(r *event.Row, p *plan) (bool, error) {
 		}
 		if r.Before[i].IsAbsent() {
 			return false, stopAt(errcode.SinkRowImageIncomplete, r.Event, fmt.Errorf("the before image lacks key column %q", r.Table.Columns[i].Name),
-				fullImages+"for this row, use key: primary_key for the table")
+				"write with binlog_row_image=FULL, in all sessions; for this row, use key: primary_key for the table")
 		}
 		changed = changed || !r.After[i].Equal(r.Before[i])
 	}

@@ -56,13 +56,16 @@ type Settings struct {
 
 	// ExtraHeaders are constants that every message gets. They are saved only if Headers are.
 	ExtraHeaders map[string]string `json:"extra_headers,omitempty"`
+
+	// OldKeyTombstones means that under UpdateKeyChange, a tombstone for the old key precedes the update.
+	OldKeyTombstones bool `json:"old_key_tombstones,omitempty"`
 }
 
 // profiles has the current version of each value of config.Sink.Compatibility.
 var profiles = map[string]string{config.CompatibleDebezium: DebeziumProfile, config.CompatibleMaxwell: MaxwellProfile}
 
 // NewSettings returns the output settings of a validated sink. The caller adds Delivery,
-// CodecID, Rules and Transactions, which depend on the kinds of the sink and the codec.
+// CodecID, Rules, Transactions and OldKeyTombstones, which depend on the kinds of the sink and the codec.
 func NewSettings(d *config.Destination, s *config.Sink) Settings {
 	var columns []KeyColumns
 	for _, k := range s.KeyColumns {

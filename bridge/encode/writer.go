@@ -43,7 +43,8 @@ type Writer struct {
 	// Of the current event.
 	snapshot       *snapshotRows // nil unless rows can be omitted
 	query          *rowQuery     // nil without a statement
-	omitted        *event.Column // see firstOmitted
+	omitted        *event.Column // see firstOmitted; nil unless it stops the sink
+	endedKey       bool          // an update has deleted its old key; see partialRows
 	loggedOmission bool
 	deleted        deletedKeys
 
@@ -136,7 +137,10 @@ func (x *Writer) rows(part *Part) (next int64, err error) {
 	e, p := part.Event, part.plan
 	prefetch(e.Raw)
 	x.sc.Reset(e)
-	x.omitted = p.firstOmitted(e)
+	x.omitted = nil
+	if p.wholeRows {
+		x.omitted = p.firstOmitted(e)
+	}
 	x.query = part.query
 	if x.query != nil {
 		x.sc.Row().Query = x.query.sql

@@ -243,7 +243,7 @@ func partial(t *testing.T, tab *event.Table, h *history, before, after byte, c c
 	return e
 }
 
-// A partial row image is published if its messages are correct, and stops the sink otherwise.
+// A partial row image is published if it has the keys of its messages, and stops the sink otherwise.
 func TestPartialImagesI3(t *testing.T) {
 	same := change{&testRow{1, "x", 5}, &testRow{1, "y", 5}}
 	moved := change{&testRow{1, "x", 5}, &testRow{2, "x", 5}}
@@ -257,7 +257,7 @@ func TestPartialImagesI3(t *testing.T) {
 	}{
 		{"minimal", 1, 2, same, nil, []string{"[a/1] update a 1,?,?>?,y,?"}, ""},
 		{"noblob moved", 7, 5, moved, nil, []string{"[a/1] delete a 1,x,5>-", "[a/2] insert a ->2,x,5"}, ""},
-		{"minimal moved", 1, 1, moved, nil, nil, `lacks column "v"`},
+		{"minimal moved", 1, 1, moved, nil, []string{"[a/1] delete a 1,?,?>-", "[a/2] insert a ->2,?,?"}, ""},
 		{"minimal moved, update", 1, 1, moved, func(o *Options) { o.KeyChange = "update" }, []string{"[a/2] update a 1,?,?>2,?,?"}, ""},
 		{"other key", 1, 2, same, func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{"shop.a"}, []string{"v"}}} }, nil, `lacks key column "v"`},
 		{"key in no image", 1, 2, same, func(o *Options) { o.KeyColumns = []KeyColumns{{[]string{"shop.a"}, []string{"n"}}} }, nil, "message key"},

@@ -53,6 +53,7 @@ func BridgeOptions(d *config.Destination, s *config.Sink, c bridge.Client, out s
 	o.Delivery, o.Exact = delivery(s), ExactlyOnce(s)
 	o.Rules = rules(d, s)
 	o.Transactions = transactions(s)
+	o.OldKeyTombstones = DeletesOldKeys(s)
 	o.Safeguards = Safeguards(s)
 	o.TextSchema, o.KeyValue = textSchema(s), keyValue(s)
 	_, o.Names = Kind(s)

@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/codec/canaljson"
 	"github.com/binlogmq/binlogmq/codec/canalpb"
@@ -83,4 +84,10 @@ func DeletesKeys(s *config.Sink) bool {
 	}
 	deleteIsNull := u.Deletes == "tombstone" && s.Codec == "avro"
 	return *s.Tombstones || u.Deletes == "delete-to-tombstone" || deleteIsNull
+}
+
+// DeletesOldKeys reports whether an update that key_change leaves whole comes with a tombstone for its
+// old key. A mirror needs that, because compaction does not know that the update has ended the old key.
+func DeletesOldKeys(s *config.Sink) bool {
+	return s.Mirror && s.KeyChange == encode.UpdateKeyChange && DeletesKeys(s)
 }

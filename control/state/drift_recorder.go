@@ -120,10 +120,8 @@ func (r *DriftRecorder) recordFor(sink int, e event.Drift) {
 	case e.Cause == event.DriftRepeated && !getsDuplicates(s, &e):
 	case e.Cause == event.DriftAlter && (s.AutoRepair == nil || s.File != nil && !s.AutoRepair.AfterAlter):
 	case e.Table != "" && !r.takes[sink](connector.TableName{Schema: e.Schema, Table: e.Table, Caseless: e.Caseless}):
-	case e.Cause == event.DriftPartialRow:
-		if s.File == nil {
-			r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}, Column: cmp.Or(e.Columns...)})
-		}
+	case e.Cause == event.DriftPartialRow && s.AutoRepair != nil && s.File == nil:
+		r.Log.Apply(drift.PartialRowPublished{Table: drift.SinkTable{Sink: s.Name, Schema: e.Schema, Table: e.Table}, Column: cmp.Or(e.Columns...)})
 	case e.Topic != "" && len(e.Tables) > 0:
 		for _, table := range e.Tables {
 			r.recordFor(sink, table)

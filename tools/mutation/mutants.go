@@ -466,7 +466,7 @@ var screeningMutants = []mutant{
 	{"I17", "a suspect without a row needs a scan", "verify.suspectGroup.keepRows",
 		"|| tooMany || g.needsScan {", "|| tooMany {", shortcutTests},
 	{"I17", "an update of a key is decoded for the old key", "verify.topicReader.readMessage",
-		`len(r.Key) == 0 || c.session.sink.KeyChange == "update"`, "len(r.Key) == 0", screeningTests},
+		"len(r.Key) == 0 || c.updatesEndKeys", "len(r.Key) == 0", screeningTests},
 	{"I17", "a removal is confirmed in full", "verify.comparison.publishedFewRows",
 		"&& !b.Remove && b.repairs.Rows == b.keys", "", shortcutTests},
 	{"I17", "only an equal message confirms a row", "verify.confirmation.judgeAll",

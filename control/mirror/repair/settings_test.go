@@ -125,7 +125,7 @@ func TestEveryOutputSettingHasASample(t *testing.T) {
 	check(sinkKeys, sinkSettings)
 	check(destinationKeys, destinationSettings)
 	// A new field would change every digest, unless it is omitted when empty, or digest clears it.
-	if fields := reflect.TypeFor[bridge.Recipe]().NumField(); fields != 28 {
+	if fields := reflect.TypeFor[bridge.Recipe]().NumField(); fields != 29 {
 		t.Errorf("a recipe has %d fields; decide whether digest must clear the new one", fields)
 	}
 }

@@ -140,14 +140,16 @@ func (c decider) completeDifferences(t *table, known *drift.Table) error {
 // markPartialRows finds out why messages lack columns, which they do not show themselves.
 func (c decider) markPartialRows(ctx context.Context, t *table, known *drift.Table) error {
 	s := c.session
-	if s.sink.AutoRepair == nil || t.countKeys(func(b *bucket) bool { return b.Last == policy.OlderColumns }) == 0 {
+	if t.countKeys(func(b *bucket) bool { return b.Last == policy.OlderColumns }) == 0 {
 		return nil
 	}
-	if s.opts.Automatic == nil && !s.sink.Mirror {
-		return nil
+	partial := known.Has(event.DriftPartialRow) // all that a sink without repairs knows
+	repairs := s.sink.AutoRepair != nil
+	if repairs {
+		mayJudge := s.opts.Automatic != nil || s.sink.Mirror
+		partial = mayJudge && known.HasPartialRows(s.sink.AutoRepair.AfterAlter)
 	}
-	partial := known.HasPartialRows(s.sink.AutoRepair.AfterAlter)
-	if !partial && s.opts.Automatic == nil { // the command's drift log is from its start
+	if !partial && repairs && s.sink.Mirror && s.opts.Automatic == nil { // the command's drift log is from its start
 		ctx, cancel := context.WithTimeout(ctx, state.Timeout)
 		defer cancel()
 		latest, err := state.LoadDrift(ctx, s.store, s.destination.Name)

@@ -44,6 +44,8 @@ type topicReader struct {
 	snapshotsEnd int64            // the ordinal of their last chunk
 	partitions   []*partition
 
+	updatesEndKeys bool // an update of the key is the only message that ends the old one
+
 	producers   producers
 	ownsNothing bool
 	secondEpoch int64 // its first sequence
@@ -85,7 +87,8 @@ func newTopicReader(selected *selection, topic *topic) *topicReader {
 	started, secondEpoch := s.saved.Origin()
 	return &topicReader{session: s, selection: selected, topic: topic, index: newTableIndex(topic.tables), digester: topic.digester, ownsNothing: s.atLeastOnce(),
 		producers: producers{started: started.UnixMilli(), numbers: map[string]int32{}, copies: newCopies(s)}, secondEpoch: secondEpoch,
-		needsTombstones: s.sink.Mirror && factory.DeletesKeys(s.sink)}
+		needsTombstones: s.sink.Mirror && factory.DeletesKeys(s.sink),
+		updatesEndKeys:  s.sink.KeyChange == "update" && !factory.DeletesOldKeys(s.sink)}
 }
 
 // awaitSink returns once the topic has the finished snapshots, and the changes that are logged now.
@@ -192,7 +195,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 	}
 	c.digester.setKey(e, key)
 	// A TRUNCATE has no key, and an update can stand for the delete of another one.
-	mayAffectOtherKeys := len(r.Key) == 0 || c.session.sink.KeyChange == "update"
+	mayAffectOtherKeys := len(r.Key) == 0 || c.updatesEndKeys
 	if !mayAffectOtherKeys && !visitor.needs(e) {
 		p.lastDelete = 0
 		return nil
@@ -240,7 +243,7 @@ func (c *topicReader) readMessage(ctx context.Context, p *partition, when phase,
 		c.surfaceHiddenValues(c.tableOf(e), e, value)
 	}
 	m.record, m.parsed, m.row, m.upsert = r, key, value.Row, value.Kind == message.Upsert && e.table != otherTable
-	if err := visitor.addMessage(m); err != nil || e.table == otherTable || c.session.sink.KeyChange != "update" || !key.Revert(value.Before) {
+	if err := visitor.addMessage(m); err != nil || e.table == otherTable || !c.updatesEndKeys || !key.Revert(value.Before) {
 		return err
 	}
 	// This update also stands for the delete of its old key.
