@@ -86,7 +86,7 @@ func (b *Bridge) followCluster(ctx context.Context, st *State) (ownership.Claim,
 	b.o.Logger.Warn("publishing to another cluster", "move", move,
 		"hint", "its topics lack the earlier messages; without auto_repair, run `binlogmq snapshot start`")
 	if replays := !st.Clean && b.o.Exact && !b.drains; !replays { // I5: a replay keeps its partition counts
-		st.forget()
+		st.forget(b.o.PartitionPolicy)
 		st.EarlierPartitions, st.EmptyTopics = nil, nil
 	}
 	return claim, b.o.saveDrift(ctx, event.Drift{Cause: event.DriftCluster, Detail: move})

@@ -37,7 +37,7 @@
 //
 //	Fingerprint  Clean  Action
 //	no state            start above earlier sequences, by the clock; see NewState
-//	same         yes    continue; start a new epoch if topics gained partitions
+//	same         yes    continue; start a new epoch to use added partitions; see PartitionPolicy
 //	same         no     replay in the same epoch
 //	"moved"             start a new epoch; reconcile if State.Reconciling is set
 //	any other    yes    start a new epoch

@@ -17,7 +17,7 @@ type EpochFacts struct {
 	Readable      bool   // it can read its topics, to reconcile
 	Drains        bool   // it refuses new settings itself while the broker holds messages after the cursor
 	Transactional bool   // its broker records what it has committed
-	Grown         string // says which topic has gained partitions, or is ""
+	Grown         string // says which topic has added partitions that the sink will use, or is ""
 }
 
 // EpochPlan says how a sink continues from its saved state.

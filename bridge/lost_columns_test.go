@@ -75,7 +75,7 @@ func TestLostColumnStopsEveryReplayAtTheSameRow(t *testing.T) {
 					}
 				}
 				saved.Epoch++
-				saved.forget()
+				saved.forget(PartitionPolicy{})
 			}
 		}
 	}

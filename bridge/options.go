@@ -54,6 +54,9 @@ type Options struct {
 	// AllowPartialRows means that consumers merge messages that lack columns.
 	AllowPartialRows bool
 
+	// PartitionPolicy decides whether the sink uses partitions that are added to its topics.
+	PartitionPolicy PartitionPolicy
+
 	// Safeguards stop the sink before it publishes wrong data. They are not part of the fingerprint.
 	Safeguards codec.Safeguards
 
@@ -126,7 +129,7 @@ type Options struct {
 func NewOptions(d *config.Destination, s *config.Sink) Options {
 	return Options{
 		Settings: encode.NewSettings(d, s), Name: s.Name, Mirror: s.Mirror, Workers: s.Workers, WindowBytes: int64(s.Window),
-		AllowPartialRows: s.AllowPartialRows,
+		AllowPartialRows: s.AllowPartialRows, PartitionPolicy: NewPartitionPolicy(s),
 	}
 }
 

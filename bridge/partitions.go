@@ -2,7 +2,6 @@ package bridge
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -31,7 +30,7 @@ func (b *Bridge) repartition(ctx context.Context, re *repartitionError) error {
 		if _, err := b.stateful.Restore(ctx, b.stateful.AppendState(nil), sink.Changed); err != nil {
 			return err
 		}
-		st.forget() // fetched again, as in the sink
+		st.forget(b.o.PartitionPolicy) // fetched again, as in the sink
 	} else {
 		clear(st.Limits)
 	}
@@ -40,6 +39,7 @@ func (b *Bridge) repartition(ctx context.Context, re *repartitionError) error {
 		return err
 	}
 	b.stats.epochs.Add(1)
+	b.warnOfUnused(UnusedPartitions{})
 	b.o.Logger.Warn("partition count changed; starting a new epoch", "hint", "a key may move to another partition",
 		"topic", re.topic, "old_partitions", re.was, "partitions", re.now, "old_epoch", was, "epoch", st.Epoch, "offset", st.Offset)
 	return nil
@@ -55,7 +55,8 @@ func (b *Bridge) recount(ctx context.Context, st *State) error {
 	attempt, cancel := context.WithTimeout(ctx, recountPatience)
 	defer cancel()
 	counts, _ := b.broker.Recount(attempt, slices.Sorted(maps.Keys(st.Partitions)))
-	for topic, now := range counts {
+	for topic, available := range counts {
+		now := b.o.PartitionPolicy.choose(st.Partitions[topic], available)
 		if now <= st.Partitions[topic] {
 			continue
 		}
@@ -67,52 +68,20 @@ func (b *Bridge) recount(ctx context.Context, st *State) error {
 	return nil
 }
 
-// grown returns a topic whose partition count exceeds the saved one.
+// grown returns a topic whose added partitions the sink is about to use.
 func (b *Bridge) grown(ctx context.Context, st *State) (*repartitionError, error) {
 	if b.broker == nil || len(st.Partitions) == 0 {
 		return nil, nil
 	}
-	more, err := Grown(ctx, b.broker, st)
-	if err != nil || len(more) == 0 {
-		return nil, err
-	}
-	now, err := b.broker.Recount(ctx, more[:1])
+	unused, err := b.o.PartitionPolicy.Unused(ctx, b.broker, st)
 	if err != nil {
 		return nil, err
 	}
-	return &repartitionError{more[0], st.Partitions[more[0]], now[more[0]]}, nil
-}
-
-// Grown returns the sorted topics whose partition count exceeds the saved one.
-// Using the new partitions starts a new epoch.
-func Grown(ctx context.Context, broker sink.Broker, st *State) ([]string, error) {
-	now, err := broker.Recount(ctx, slices.Sorted(maps.Keys(st.Partitions)))
-	if err != nil {
-		return nil, fmt.Errorf("count the partitions of the topics in use: %w", err)
+	if unused.Pending() {
+		return &unused.pending[0], nil
 	}
-	var more []string
-	for topic, was := range st.Partitions {
-		if now[topic] > was {
-			more = append(more, topic)
-		}
-	}
-	slices.Sort(more)
-	return more, nil
-}
-
-const (
-	movedKeysEffect = "a compacted topic keeps the old message of a moved key, even after its row is deleted"
-	movedKeysFix    = "set partitioning[].partitions to the old count to keep keys where they are, or remove the old messages with the command that `binlogmq recover` shows"
-)
-
-// UnusedPartitions describes the result of Grown, which must not be empty.
-func UnusedPartitions(topics []string) (problem, fix string) {
-	problem = "topic " + topics[0]
-	if len(topics) > 1 {
-		problem += fmt.Sprintf(" and %d more", len(topics)-1)
-	}
-	return problem + ": added partitions are not in use yet; the sink's next restart or reload uses them, which moves keys between partitions; " + movedKeysEffect,
-		movedKeysFix + " afterwards; if consumers need the order per key, let them catch up before that restart"
+	b.warnOfUnused(unused)
+	return nil, nil
 }
 
 const (
@@ -124,20 +93,27 @@ func pollInterval(topics int) time.Duration { return recountInterval * time.Dura
 
 // watchPartitions warns while topics have partitions that the sink does not use.
 func (b *Bridge) watchPartitions(ctx context.Context) {
-	const subject = "partitions"
-	b.warnings.set(subject, "")
 	for used := new(State); retry.Sleep(ctx, pollInterval(len(used.Partitions))) == nil; {
 		b.saved.read(func(st *State) { used.Partitions = maps.Clone(st.Partitions) })
 		if len(used.Partitions) == 0 {
 			continue
 		}
 		attempt, cancel := silence.Limit(ctx, recountInterval)
-		grown, err := Grown(attempt, b.broker, used)
-		if cancel(); err != nil || len(grown) == 0 { // the sink reports an outage itself
-			continue
+		unused, err := b.o.PartitionPolicy.Unused(attempt, b.broker, used)
+		cancel()
+		if err == nil { // the sink reports an outage itself
+			b.warnOfUnused(unused)
 		}
-		if problem, fix := UnusedPartitions(grown); b.warnings.set(subject, problem+"; fix: "+fix) {
-			b.o.Logger.Warn("added partitions are unused until the next restart or reload, which moves keys", "topics", grown[:min(len(grown), 10)], "hint", movedKeysEffect+"; "+fix)
-		}
+	}
+}
+
+// warnOfUnused replaces the warning about partitions, and logs it if it is new.
+func (b *Bridge) warnOfUnused(unused UnusedPartitions) {
+	const subject = "partitions"
+	problem, fix := unused.Describe()
+	if problem == "" {
+		b.warnings.set(subject, "")
+	} else if b.warnings.set(subject, problem+"; fix: "+fix) {
+		b.o.Logger.Warn("added partitions are unused", "problem", problem, "hint", fix)
 	}
 }

@@ -62,11 +62,11 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 		st.Reconciling, st.Settings = b.reconciler.lost, b.fingerprint
 	case changed:
 		st.nextEpoch(b.recipe)
-		st.forget()
+		st.forget(b.o.PartitionPolicy)
 		b.stats.epochs.Add(1)
 		b.logEpoch(st, plan.Reason, plan.Drained)
 	case fresh:
-		st.forget() // the sink looks up its topics again
+		st.forget(b.o.PartitionPolicy) // the sink looks up its topics again
 	}
 	st.Origins = st.Origins || clean && cursor.Position.GTIDs.IsEmpty()
 	if clean {

@@ -31,6 +31,7 @@ const (
 	epochStride = 1 << 32
 
 	// maxEarlierTopics bounds the topics that are remembered after a whole epoch without use.
+	// A mirror remembers all, because it needs their partition counts.
 	maxEarlierTopics = 2000
 )
 
@@ -238,8 +239,9 @@ func (s *State) clone() *State {
 }
 
 // forget clears the per-topic state at the start of an epoch.
-func (s *State) forget() {
-	if s.EarlierPartitions == nil || len(s.EarlierPartitions) > maxEarlierTopics {
+func (s *State) forget(policy PartitionPolicy) {
+	tooMany := len(s.EarlierPartitions) > maxEarlierTopics && !policy.keepsCounts
+	if s.EarlierPartitions == nil || tooMany {
 		s.EarlierPartitions = map[string]int32{}
 	}
 	maps.Copy(s.EarlierPartitions, s.Partitions)

@@ -33,7 +33,7 @@ func TestEncodedStateFollowsChanges(t *testing.T) {
 			})
 		}
 		if step%200 == 100 {
-			s.update(func(st *State) bool { st.forget(); return true })
+			s.update(func(st *State) bool { st.forget(PartitionPolicy{}); return true })
 		}
 		want := s.state
 		want.Sink = make([]byte, maxInlineSink+step%2)

@@ -1,6 +1,7 @@
 package bridge
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -47,7 +48,7 @@ func (t *topics) Partitions(ctx context.Context, topic string) (int32, error) {
 	return was, nil
 }
 
-// pinPartitions returns a topic's saved partition count and the sink's. It first
+// pinPartitions returns a topic's saved partition count and the one for a new epoch. It first
 // records what has happened to the topic since its last use.
 func (t *topics) pinPartitions(ctx context.Context, topic string) (pinned, now int32, err error) {
 	var earlier int32
@@ -61,6 +62,7 @@ func (t *topics) pinPartitions(ctx context.Context, topic string) (pinned, now i
 		isEmpty = len(empty) > 0
 	}
 	if now, err = t.o.Sink.Partitions(ctx, topic); err == nil && !isEmpty {
+		now = t.o.PartitionPolicy.choose(cmp.Or(pinned, earlier), now)
 		err = t.reportResized(ctx, topic, earlier, now)
 	}
 	if err != nil {

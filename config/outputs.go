@@ -71,7 +71,8 @@ type KafkaTopics struct {
 	// If a topic in use is deleted, recreate it and continue with a warning.
 	// Default: `false`; true with `mirror`.
 	Recreate bool `yaml:"recreate"`
-	// Partitions of a new topic; 0 uses the broker's default.
+	// Partitions of a new topic; 0 uses the broker's default. A mirror uses [added partitions](brokers.md#kafka-topics)
+	// only in topics that have this count.
 	// Default: `0`.
 	Partitions int32 `yaml:"partitions"`
 	// Replicas of a new topic. 0 uses the broker's default, or [up to three](brokers.md#kafka-topics) if that is one.
@@ -149,7 +150,8 @@ type PulsarHold struct {
 type PulsarTopics struct {
 	// Create missing topics.
 	Create *bool `yaml:"create" default:"true"`
-	// Partitions of a new topic.
+	// Partitions of a new topic. A mirror uses [added partitions](brokers.md#kafka-topics) only in topics that have
+	// this count.
 	Partitions int32 `yaml:"partitions" default:"1"`
 	// Give each topic a compaction threshold of 64 MiB, unless it has its own, and compact it before it fills a
 	// [backlog quota](brokers.md#backlog-quotas). Needs `admin_url` and topic policies.

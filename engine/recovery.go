@@ -92,7 +92,8 @@ func (p *pipeline) askBroker(ctx context.Context, ask recovery.Ask) error {
 	if ask.Kind == recovery.LostState {
 		return p.findLostState(ctx)
 	}
-	out := p.sink(strings.TrimPrefix(ask.Client, state.SinkPrefix)).publisher.Load().Sink
+	publisher := p.sink(strings.TrimPrefix(ask.Client, state.SinkPrefix)).publisher.Load()
+	out := publisher.Sink
 	saved, err := bridge.ParseState(ask.State)
 	if err != nil {
 		return err
@@ -101,7 +102,8 @@ func (p *pipeline) askBroker(ctx context.Context, ask recovery.Ask) error {
 		return broker.Settled(ctx, saved.Sink)
 	}
 	if broker, ok := out.(sink.Broker); ok && ask.Kind == recovery.Grown {
-		if grown, err := bridge.Grown(ctx, broker, saved); err != nil || len(grown) > 0 {
+		unused, err := bridge.NewPartitionPolicy(publisher.Config).Unused(ctx, broker, saved)
+		if err != nil || unused.Pending() {
 			return cmp.Or(err, recovery.ErrGrown)
 		}
 	}

@@ -167,7 +167,8 @@ func (p *Partitioner) HashesKey() bool { return p.byKey || p.fallback != nil && 
 // CheckCount returns an error if the rule needs more than a topic's n partitions.
 func (p *Partitioner) CheckCount(topic string, n int32) error {
 	if needed := max(p.rule.Partition+1, p.rule.Partitions); n > 0 && n < needed {
-		return p.rule.errorf("partition", "the rule needs %d partitions, but topic %s has %d; fix: add partitions, or lower the number in the rule", needed, topic, n)
+		return p.rule.errorf("partition", "the rule needs %d partitions, but topic %s has %d in use; "+
+			"fix: add partitions, and for a mirror set topics.partitions to the new count; or lower the number in the rule", needed, topic, n)
 	}
 	return nil
 }

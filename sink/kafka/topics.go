@@ -232,6 +232,8 @@ func (tc *topicCache) track(ctx context.Context, t *topic) error {
 	switch {
 	case t.partitions < n:
 		return fewPartitions(t.name, n, int(t.partitions))
+	case t.partitions > n && tc.o.Mirror: // a restart would not use them; the bridge warns
+		t.partitions = n
 	case t.partitions > n:
 		tc.o.Logger.Warn("kafka: added partitions are not used yet",
 			"topic", t.name, "partitions", t.partitions, "used", n, "hint", "restart gracefully to use them; keys will move between partitions")

@@ -2,7 +2,6 @@ package verify
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -76,7 +75,7 @@ func (v *Verifier) RollSegments(ctx context.Context, idle IdleTopic, send Send) 
 		return nil // the states of its tables say why they cannot be repaired
 	}
 	tables := selected.topics[i].tables
-	s.format.partitions[idle.Name] = cmp.Or(s.saved.Partitions[idle.Name], int32(len(idle.Ends)))
+	s.setPartitions(idle.Name, int32(len(idle.Ends)))
 	var skipped error
 	for _, tail := range due {
 		var request *Request

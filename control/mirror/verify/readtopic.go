@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/verify/message"
@@ -129,8 +130,12 @@ func (c *topicReader) addPartitions(count int32) {
 	for i := int32(len(c.partitions)); i < count; i++ {
 		c.partitions = append(c.partitions, &partition{Topic: c.topic.name, Partition: i, State: c.session.saved.Sink, Claim: c.session.saved.Claim})
 	}
-	// The sink uses added partitions only from its next epoch.
-	c.session.format.partitions[c.topic.name] = cmp.Or(c.session.saved.Partitions[c.topic.name], count)
+	c.session.setPartitions(c.topic.name, count)
+}
+
+// setPartitions lets the format place rows as the sink does in a topic with count partitions.
+func (s *session) setPartitions(topic string, count int32) {
+	s.format.partitions[topic] = bridge.NewPartitionPolicy(s.sink).InUse(s.saved, topic, count)
 }
 
 func (c *topicReader) isOvertaken() bool {

@@ -18,14 +18,14 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 )
 
-// unusedPartitions warns that the sink's next start will move keys.
-func (c *checker) unusedPartitions(ctx context.Context, saved *bridge.State, out sink.Sink) {
+// unusedPartitions warns that the sink's next start will move keys, or that a mirror leaves partitions empty.
+func (c *checker) unusedPartitions(ctx context.Context, s *config.Sink, saved *bridge.State, out sink.Sink) {
 	broker, ok := out.(sink.Broker)
 	if !ok || saved == nil || len(saved.Partitions) == 0 || c.sectionFailed() {
 		return
 	}
-	if grown, _ := bridge.Grown(ctx, broker, saved); len(grown) > 0 { // the broker check reports an error
-		problem, fix := bridge.UnusedPartitions(grown)
+	unused, _ := bridge.NewPartitionPolicy(s).Unused(ctx, broker, saved) // the broker check reports an error
+	if problem, fix := unused.Describe(); problem != "" {
 		c.add(Finding{Severity: SeverityWarning, Message: problem, Fix: fix})
 	}
 }

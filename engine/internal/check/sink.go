@@ -104,7 +104,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	c.step(ctx, "whether keys move", func(ctx context.Context) {
 		saved, _ := latestSinkState(ctx, d, s) // the check of the saved state reports an error
 		fill.saved, fill.otherCluster = saved, c.otherCluster(ctx, saved, p)
-		c.unusedPartitions(ctx, saved, p.Sink)
+		c.unusedPartitions(ctx, s, saved, p.Sink)
 		c.planFill(ctx, d, p, &fill)
 		fill.moved = c.movedKeys(ctx, d, p, source, fill)
 	})

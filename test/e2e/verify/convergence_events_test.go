@@ -113,7 +113,7 @@ func (m *machine) loseState() {
 	m.setMark()
 }
 
-// addPartitions restarts the process, which makes the sink use them.
+// addPartitions restarts the process, after which the mirror must still keep its rows where they are.
 func (m *machine) addPartitions() {
 	added, err := testenv.Kafka(m.t).Admin().CreatePartitions(m.t.Context(), 1, m.topic("k", m.pick(machineTables...)))
 	if err != nil {

@@ -81,6 +81,9 @@ func TestMirrorConvergesOnAddedPartitions(t *testing.T) {
 	p.catchUp(len(sinks))
 	p.child.Stop()
 	p.exec("DELETE FROM t WHERE id > 10", "UPDATE t SET v=1 WHERE id < 5")
+	for i := range sinks {
+		sinks[i] = strings.Replace(sinks[i], "partitions: 2", "partitions: 5", 1)
+	}
 	p.start("snapshot", sinks...)
 	for _, name := range []string{"s", "x", "p"} {
 		p.child.Await("the request for approval", patience, func(r *admin.Report) bool {
