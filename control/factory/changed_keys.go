@@ -68,5 +68,6 @@ func keysDiffer(ctx context.Context, before, after *encode.Previewer, t *event.T
 		return false
 	}
 	sameKeys := slices.EqualFunc(old, now, func(a, b encode.KeySample) bool { return a.Key == b.Key })
-	return !sameKeys || offsetsDiffer && hasTimestampKey(t, layout)
+	otherOffsets := offsetsDiffer && hasTimestampKey(t, layout)
+	return !sameKeys || otherOffsets
 }
