@@ -60,7 +60,8 @@ func TestMirrorDefaults(t *testing.T) {
 		{onKafka + "codec: flat", all, 0},
 		{onKafka + "codec: flat, flat: {deletes: flag}", all, 0},
 		{onKafka + "codec: flat, flat: {deletes: drop}", "compact recreate repair alter", 1},
-		{onKafka + "codec: debezium, debezium: {unwrap: true}", "compact recreate repair alter", 0}, // as in Debezium; check warns
+		{onKafka + "codec: debezium, debezium: {unwrap: true}", all, 0},
+		{onKafka + "codec: debezium, compatibility: debezium, debezium: {unwrap: true}", "compact recreate repair alter", 0}, // check warns
 		{onKafka + "key: none", all, 1},
 		{onKafka + "tombstones: false", "compact recreate repair alter", 0},
 		{onKafka + "auto_repair: true", all, 0},
