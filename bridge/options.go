@@ -57,7 +57,7 @@ type Options struct {
 	// PartitionPolicy decides whether the sink uses partitions that are added to its topics.
 	PartitionPolicy PartitionPolicy
 
-	// Safeguards stop the sink before it publishes wrong data. They are not part of the fingerprint.
+	// Safeguards keep the sink from publishing wrong data. They are not part of the fingerprint.
 	Safeguards codec.Safeguards
 
 	// Exact means that the broker deduplicates by sequence and consumers rely on

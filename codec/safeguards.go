@@ -12,8 +12,10 @@ const (
 	UnsignedNumbers
 	// KeyDates refuses a key with a date or time that its field cannot hold.
 	KeyDates
-	// NullDates writes such a date or time as null in every field of an Avro value.
+	// NullDates writes such a date or time as null in every field of a value. Release 1.0 set it only for Avro.
 	NullDates
+	// NoWorkTables leaves out the rows of the work tables of migration tools. The caller of a codec enforces it.
+	NoWorkTables
 )
 
 // Has reports whether the set has a safeguard.

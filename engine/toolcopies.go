@@ -10,6 +10,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // logCopies logs those of the tables that a mirror leaves out because of their
@@ -20,12 +21,12 @@ func (p *pipeline) logCopies(tables ...connector.TableName) {
 	for i := range d.Sinks {
 		s := &d.Sinks[i]
 		if !s.Mirror {
-			continue
+			continue // its encoder gets the rows, and logs the table
 		}
-		captured, omits := factory.MatchTables(d.Tables), factory.OmittedCopies(s)
+		captured, omits := factory.MatchTables(d.Tables), factory.OmittedCopies(d, s)
 		for _, t := range tables {
 			if omits(t) && captured(t) {
-				p.engine.log.Info(factory.OmittedCopyWarning, "destination", d.Name, "sink", s.Name, "table", t.Schema+"."+t.Table, "hint", factory.OmittedCopyFix(t))
+				p.engine.log.Info(tablefilter.CopyWarning, "destination", d.Name, "sink", s.Name, "table", t.Schema+"."+t.Table, "hint", tablefilter.CopyFix(t.Schema, t.Table))
 			}
 		}
 	}

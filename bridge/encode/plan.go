@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/internal/value/timeformat"
 	"github.com/binlogmq/binlogmq/sink"
 )
@@ -96,8 +97,14 @@ func (p *planner) build(ctx context.Context, t *event.Table) (*plan, error) {
 	return p.make(ctx, t)
 }
 
-// buildUnlessHeldBack does not even create the topic of a held-back table.
+// buildUnlessHeldBack does not even create the topic of a held-back table, or of a work table.
 func (p *planner) buildUnlessHeldBack(ctx context.Context, t *event.Table) (*plan, error) {
+	if p.isWorkTable(t) {
+		if p.o.Logger != nil && !p.previewing {
+			p.o.Logger.Info(tablefilter.CopyWarning, "table", t.Schema+"."+t.Name, "hint", tablefilter.CopyFix(t.Schema, t.Name))
+		}
+		return &plan{table: t, heldBack: true}, nil
+	}
 	hold := p.c.rules.Hold(t, p.c.tables.exclusions)
 	if hold == nil {
 		return p.build(ctx, t)

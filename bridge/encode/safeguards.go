@@ -1,6 +1,9 @@
 package encode
 
-import "github.com/binlogmq/binlogmq/codec"
+import (
+	"github.com/binlogmq/binlogmq/codec"
+	"github.com/binlogmq/binlogmq/event"
+)
 
 // Safeguards says which safeguards apply to which changes. Its JSON is stored.
 type Safeguards struct {
@@ -22,6 +25,11 @@ func guard(c codec.Codec, safeguards codec.Safeguards) codec.Codec {
 		return guarded.With(safeguards)
 	}
 	return c
+}
+
+// isWorkTable reports whether the current safeguards leave out a table's rows.
+func (p *planner) isWorkTable(t *event.Table) bool {
+	return p.safeguards.Has(codec.NoWorkTables) && p.c.tables.copies.Has(t.Schema, t.Name, t.Caseless)
 }
 
 // outboxEncoder returns Options.OutboxEncoder with the current safeguards, if it is the sink's codec.

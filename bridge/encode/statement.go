@@ -54,7 +54,7 @@ func (p *planner) emptied(ctx context.Context, e *event.Event) (*plan, error) {
 		return nil, nil
 	}
 	t := &event.Table{Schema: first.Schema, Name: first.Name, Caseless: e.Stmt.Caseless}
-	if p.c.rules.IsOutbox(t) {
+	if p.c.rules.IsOutbox(t) || p.isWorkTable(t) {
 		return nil, nil
 	}
 	// The message has no key, so it is partitioned like keyless rows.

@@ -12,6 +12,7 @@ import (
 type tableSelection struct {
 	lists      []*tablefilter.Filter // the sink receives the tables that match all of them
 	exclusions transform.Exclusions
+	copies     tablefilter.Copies // see codec.NoWorkTables
 }
 
 // compileTables compiles the sink's table filters.
@@ -36,6 +37,7 @@ func selectTables(tables []string, filter string) (tableSelection, error) {
 		}
 		s.lists = append(s.lists, f)
 	}
+	s.copies = tablefilter.NewCopies(own, tables)
 	return s, nil
 }
 

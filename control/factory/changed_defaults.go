@@ -183,7 +183,7 @@ func CheckDefaultChanges(ctx context.Context, source Describer, cfg *config.Conf
 	if err != nil {
 		return nil // building the sink reports it
 	}
-	tables, err := tablesInUsedTopics(ctx, source, s, saved, now)
+	tables, err := tablesInUsedTopics(ctx, source, d, s, saved, now)
 	if err != nil {
 		return err
 	}
@@ -208,9 +208,9 @@ func CheckDefaultChanges(ctx context.Context, source Describer, cfg *config.Conf
 }
 
 // tablesInUsedTopics returns those of a sink's tables that a previewer routes to a topic that the sink has used.
-func tablesInUsedTopics(ctx context.Context, source Describer, s *config.Sink, saved *bridge.State, previewer *encode.Previewer) ([]connector.TableName, error) {
+func tablesInUsedTopics(ctx context.Context, source Describer, d *config.Destination, s *config.Sink, saved *bridge.State, previewer *encode.Previewer) ([]connector.TableName, error) {
 	tables, err := source.Tables(ctx, math.MaxInt32)
-	published := MatchTables(s.Tables)
+	published := MatchTables(PublishedTables(d, s))
 	return slices.DeleteFunc(tables, func(t connector.TableName) bool {
 		to, _ := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
 		return !published(t) || !saved.HasUsed(to.Topic)

@@ -34,7 +34,7 @@ func ChangedKeys(ctx context.Context, source Describer, cfg *config.Config, d *c
 	if err != nil {
 		return nil, nil // the sink is of another kind now, or building it reports the error
 	}
-	tables, err := tablesInUsedTopics(ctx, source, s, saved, after)
+	tables, err := tablesInUsedTopics(ctx, source, d, s, saved, after)
 	if err != nil {
 		return nil, err
 	}

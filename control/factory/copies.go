@@ -53,7 +53,7 @@ type Selection struct {
 
 // NewSelection needs a loaded history, or nil. A zero Sink stands for the destination's clients.
 func NewSelection(d *config.Destination, s *config.Sink, history *schema.History) *Selection {
-	return newSelection(d.Tables, s.Tables, transform.Rules{Filters: rules(d, s).Filters}, history)
+	return newSelection(d.Tables, PublishedTables(d, s), transform.Rules{Filters: rules(d, s).Filters}, history)
 }
 
 // SavedSelection is like [NewSelection] for saved output settings.

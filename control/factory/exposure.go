@@ -64,7 +64,7 @@ func NewExposureSearch(cfg *config.Config, d *config.Destination) *ExposureSearc
 		s := &d.Sinks[i]
 		r := rules(d, s)
 		r.Line = SinkLines(cfg, d, s)
-		add(s.Name, s.Tables, r)
+		add(s.Name, PublishedTables(d, s), r)
 	}
 	return x
 }

@@ -1,7 +1,6 @@
 package factory
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -38,18 +37,4 @@ func MirroredTables(recipe *bridge.Recipe, history *schema.History) func(connect
 		}
 	}
 	return func(connector.TableName) bool { return false }
-}
-
-// OmittedCopies matches the tables that a sink leaves out only because it is a mirror.
-func OmittedCopies(s *config.Sink) func(connector.TableName) bool {
-	written, effective := MatchTables(tablefilter.AsWritten(s.Tables)), MatchTables(s.Tables)
-	return func(t connector.TableName) bool { return s.Mirror && !effective(t) && written(t) }
-}
-
-// OmittedCopyWarning describes a table that [OmittedCopies] matches.
-const OmittedCopyWarning = "mirror leaves out a table that is named like a migration tool's copy"
-
-// OmittedCopyFix goes with [OmittedCopyWarning].
-func OmittedCopyFix(t connector.TableName) string {
-	return fmt.Sprintf("if it is an ordinary table, add %q to the destination's tables, after the patterns for the others", tablefilter.Literal(t.Schema, t.Table))
 }

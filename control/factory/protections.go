@@ -19,7 +19,7 @@ func Protections(cfg *config.Config, d *config.Destination, s *config.Sink) []*t
 		r = rules(d, s)
 		r.Line = SinkLines(cfg, d, s)
 		written = tablefilter.AsWritten(s.Tables)
-		takes = MatchTables(d.Tables, s.Tables)
+		takes = MatchTables(d.Tables, PublishedTables(d, s))
 		exclusions = transform.NewExclusions(d.Tables, s.Tables)
 	}
 	all, _ := transform.Protections(r, written, func(t *event.Table) bool { // an invalid rule has an error of its own

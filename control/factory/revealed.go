@@ -24,7 +24,7 @@ func NewRuleChange(d *config.Destination, s *config.Sink, before transform.Rules
 	if s == nil {
 		s = new(config.Sink)
 	}
-	return RuleChange{Sink: s.Name, Before: columnRules(before), After: columnRules(rules(d, s)), tables: s.Tables}
+	return RuleChange{Sink: s.Name, Before: columnRules(before), After: columnRules(rules(d, s)), tables: PublishedTables(d, s)}
 }
 
 func columnRules(r transform.Rules) transform.Rules {

@@ -29,6 +29,7 @@ func Safeguards(s *config.Sink) (all codec.Safeguards) {
 	if s.Compatibility != config.CompatibleNone {
 		return 0
 	}
+	all = codec.NoWorkTables
 	repairsRows := s.AutoRepair != nil && s.File == nil
 	if NeedsWholeRows(s) && !repairsRows {
 		all |= codec.WholeRows

@@ -32,7 +32,7 @@ func ListTopics(ctx context.Context, cfg *config.Config, d *config.Destination, 
 			sideTopics = append(sideTopics, topicOf)
 		}
 	}
-	published := MatchTables(s.Tables)
+	published := MatchTables(PublishedTables(d, s))
 	for _, t := range tables {
 		to, err := previewer.Preview(ctx, &event.Event{Table: &event.Table{Schema: t.Schema, Name: t.Table, Caseless: t.Caseless}}, nil)
 		if err != nil || !published(t) { // the table's first change reports the error

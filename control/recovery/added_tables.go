@@ -56,6 +56,7 @@ func (p *planner) mayLackRows(s *subscription, sink *config.Sink) bool {
 func (p *planner) addedTo(s *subscription, sink *config.Sink) (added []string) {
 	d := p.settings.Destination
 	before := factory.SavedSelection(s.Recipe, p.facts.History)
+	wasLeftOut := factory.SavedCopies(s.State, s.Recipe)
 	now := factory.NewSelection(d, sink, p.facts.History)
 	wants := factory.MatchTables(d.Snapshot.Tables, state.WithoutOutboxes(sink))
 	isDue := func(t connector.TableName) bool {
@@ -63,7 +64,7 @@ func (p *planner) addedTo(s *subscription, sink *config.Sink) (added []string) {
 		if now.Hold(t, columns) != nil {
 			return false
 		}
-		if before.Matches(t) {
+		if before.Matches(t) && !wasLeftOut(t) {
 			return before.Hold(t, columns) != nil // the edit has released it
 		}
 		return d.LoadsAddedTables(sink)

@@ -28,7 +28,7 @@ func (l *DriftLog) FindDenied(ctx context.Context, source Access, d *config.Dest
 		known = append(known, connector.TableName{Schema: t.Schema, Table: t.Table})
 	}
 	unreadable, err := source.Unreadable(ctx, known)
-	published, denied := factory.MatchTables(s.Tables, WithoutOutboxes(s)), map[drift.SinkTable]drift.Denial{}
+	published, denied := factory.MatchTables(factory.PublishedTables(d, s), WithoutOutboxes(s)), map[drift.SinkTable]drift.Denial{}
 	for _, u := range unreadable {
 		denial := drift.Denial{Problem: "the source's account cannot read the table", Fix: u.Grant}
 		if u.Ancestor != "" {

@@ -92,7 +92,7 @@ func (r *DriftRecorder) loadSettings() {
 		r.outboxes = nil
 		r.selections = nil
 		for _, s := range d.Sinks {
-			matches, selection := factory.MatchTables(s.Tables, WithoutOutboxes(&s)), factory.NewSelection(d, &s, r.History)
+			matches, selection := factory.MatchTables(factory.PublishedTables(d, &s), WithoutOutboxes(&s)), factory.NewSelection(d, &s, r.History)
 			r.takes = append(r.takes, func(t connector.TableName) bool { return matches(t) && selection.Hold(t, nil) == nil })
 			r.selections = append(r.selections, selection)
 			r.outboxes = append(r.outboxes, outboxesOf(d, s.Name))

@@ -89,7 +89,7 @@ func (s *catalog) findDropped(ctx context.Context) (tables []drift.ListedTable) 
 			continue
 		}
 		t := drift.ListedTable{SinkTable: r.SinkTable, Caseless: s.listing.caseless}
-		if name := TableName(t); matches(s.destination.Tables, name) && matches(s.sink.Tables, name) {
+		if name := TableName(t); matches(s.destination.Tables, name) && matches(factory.PublishedTables(s.destination, s.sink), name) {
 			t.Topic, s.dropped[name] = s.topicOf(ctx, name), r.Definition
 			s.source.AssumeEmpty(name, r.Definition)
 			tables = append(tables, t)

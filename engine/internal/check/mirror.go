@@ -20,16 +20,6 @@ func createsCompacted(s *config.Sink) bool {
 	return s.Kafka != nil && s.Kafka.Topics.Configs["cleanup.policy"] == "compact" || s.Pulsar != nil && s.Pulsar.Topics.Compact
 }
 
-// omittedCopies names the tables that a mirror takes for a migration tool's.
-func (c *checker) omittedCopies(s *config.Sink, tables []connector.CapturedTable) {
-	omits := factory.OmittedCopies(s)
-	for _, t := range tables {
-		if omits(t.TableName) {
-			c.add(Finding{Severity: SeverityWarning, Message: factory.OmittedCopyWarning + ": " + t.Schema + "." + t.Table, Fix: factory.OmittedCopyFix(t.TableName)})
-		}
-	}
-}
-
 // fillInputs are the results of earlier steps that decide which tables a mirror fills.
 type fillInputs struct {
 	saved    *bridge.State // nil before the sink's first run

@@ -25,6 +25,8 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	kind, _ := factory.Kind(s)
 	c.section = fmt.Sprintf("destination %s: sink %s (%s)", name, s.Name, kind)
 	c.step(ctx, "held-back tables", func(ctx context.Context) { tables = c.withoutHeldBack(ctx, d, s, tables) })
+	c.lasting(func() { c.omittedCopies(d.Config, s, tables) })
+	tables = withoutCopies(d.Config, s, tables)
 	var saved *bridge.State
 	c.step(ctx, "the sink's state", func(ctx context.Context) { saved, _ = d.SinkState(ctx, s) }) // the check of the saved state reports an error
 	if len(tables) > 0 && !c.stateUnknown {
@@ -72,7 +74,6 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	}
 	c.step(ctx, "snapshots of outboxes", func(ctx context.Context) { c.outboxSnapshot(ctx, d, s, tables) })
 	c.addedProtection(d.Config, s)
-	c.lasting(func() { c.omittedCopies(s, tables) })
 	c.explainFilters(s)
 	c.commitMark(d.Config, s, tables)
 	defer factory.OutputCleanup(s)()

@@ -69,7 +69,7 @@ func (c *Counter) Count(ctx context.Context, d *config.Destination, cursor *even
 		return 0, err
 	}
 
-	published := factory.MatchTables(c.Sink.Tables, state.WithoutOutboxes(c.Sink))
+	published := factory.MatchTables(factory.PublishedTables(d, c.Sink), state.WithoutOutboxes(c.Sink))
 	selection := factory.NewSelection(d, c.Sink, c.Saved.History)
 	hasSnapshotRows := factory.FilledTables(new(config.Destination), c.Sink, true)
 	fills := factory.FilledTables(d, c.Sink, false)

@@ -1,12 +1,14 @@
 package tablefilter
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 )
 
 // copyExclusions match the working tables of pt-online-schema-change and gh-ost. They
-// become part of saved output settings, so a change here starts a new epoch.
+// become part of a mirror's saved output settings, and decide what any other sink's replay
+// leaves out. So a change here needs a new epoch for all sinks.
 var copyExclusions = []string{
 	"!(?-i)*._?*_new", "!(?-i)*._?*_old", "!(?-i)*._?*_gho", "!(?-i)*._?*_ghc", "!(?-i)*._?*_ghk", "!(?-i)*._?*_del",
 }
@@ -44,4 +46,28 @@ func AsWritten(patterns []string) []string {
 		return append([]string(nil), patterns[:i]...) // nil if there were none
 	}
 	return patterns
+}
+
+// Copies are the tables that a sink's patterns select, and that [ExcludeCopies] leaves out.
+type Copies struct{ written, extended *Filter }
+
+// NewCopies takes validated patterns. Those of the sink may already be extended.
+func NewCopies(sink, destination []string) Copies {
+	sink = AsWritten(sink)
+	written, _ := New(sink)
+	extended, _ := New(ExcludeCopies(sink, destination))
+	return Copies{written, extended}
+}
+
+// Has reports whether a table is one of them.
+func (c Copies) Has(schema, table string, caseless bool) bool {
+	return c.written.For(caseless).Match(schema, table) && !c.extended.For(caseless).Match(schema, table)
+}
+
+// CopyWarning describes a table that is left out as one of [Copies].
+const CopyWarning = "sink leaves out a table that is named like a migration tool's copy"
+
+// CopyFix goes with [CopyWarning].
+func CopyFix(schema, table string) string {
+	return fmt.Sprintf("if it is an ordinary table, add %q to the destination's tables, after the patterns for the others", Literal(schema, table))
 }
