@@ -69,8 +69,7 @@ type Debezium struct {
 	// Binary values as `bytes`, `base64` (the same text, typed as a string), `base64-url-safe` or `hex`.
 	Binary string `yaml:"binary.handling.mode" enum:"bytes,base64,base64-url-safe,hex" default:"bytes"`
 	// For [values that do not fit their type](formats.md#values-that-do-not-fit), such as zero dates. `warn` writes
-	// null, or zero in a required field. `fail` stops the sink. So does such a value in a key, unless `warn` is
-	// explicit.
+	// null. `fail` stops the sink. So does such a value in a key, unless `warn` is explicit.
 	// Default: warn, except in keys.
 	Failure string `yaml:"event.converting.failure.handling.mode" enum:"warn,fail"` // see WithModes
 	// `t` skips TRUNCATE events. `none` publishes them to the table's topic.

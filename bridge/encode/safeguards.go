@@ -33,9 +33,10 @@ func (p *planner) isWorkTable(t *event.Table) bool {
 }
 
 // outboxEncoder returns Options.OutboxEncoder with the current safeguards, if it is the sink's codec.
+// It lacks NullDates, because an outbox also makes keys and topics of its columns, and has fixed schemas.
 func (p *planner) outboxEncoder() codec.ColumnEncoder {
 	if own, ok := p.o.Codec.(codec.ColumnEncoder); ok && own == p.o.OutboxEncoder {
-		return p.rows.codec.(codec.ColumnEncoder)
+		return guard(p.o.Codec, p.safeguards&^codec.NullDates).(codec.ColumnEncoder)
 	}
 	return p.o.OutboxEncoder
 }

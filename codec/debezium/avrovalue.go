@@ -99,8 +99,7 @@ func (c *Codec) avroInvalid(dst []byte, v *event.Value, col *column) ([]byte, er
 	if err := c.reportInvalid(v, col); err != nil {
 		return nil, err
 	}
-	nullInValue := col.inValue && c.safeguards.Has(codec.NullDates) // every field of a value is optional
-	if col.nullable || nullInValue {
+	if col.nullable || c.nullsInvalid(col) { // every field of a value is optional
 		return append(dst[:len(dst)-1], avro.Null), nil
 	}
 	if col.pattern != nil {

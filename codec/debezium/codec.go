@@ -215,7 +215,7 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 	if r.Op < event.Insert || r.Op > event.Delete {
 		return nil, fmt.Errorf("debezium: table %s.%s: unknown operation %d", r.Table.Schema, r.Table.Name, r.Op)
 	}
-	p, e := c.plans.Get(r.Table), r.Event
+	p := c.plans.Get(r.Table)
 	n := len(p.columns)
 	if hasBefore, hasAfter := r.Op != event.Insert, r.Op != event.Delete; hasBefore && len(r.Before) != n || hasAfter && len(r.After) != n {
 		return nil, fmt.Errorf("debezium: table %s.%s: row with %d and %d values, table with %d columns",
@@ -229,7 +229,7 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 	case c.unwrap != nil:
 		return c.appendUnwrapped(dst, p, r, spans)
 	}
-	dst = c.openEnvelope(dst, p, e)
+	dst = c.openEnvelope(dst, p, r)
 	var err error
 	if r.Op == event.Insert {
 		dst = append(dst, "null"...)
@@ -246,10 +246,10 @@ func (c *Codec) appendRow(dst []byte, r *event.Row, spans *codec.Spans) ([]byte,
 }
 
 // openEnvelope appends the text that precedes the "before" value.
-func (c *Codec) openEnvelope(dst []byte, p *plan, e *event.Event) []byte {
+func (c *Codec) openEnvelope(dst []byte, p *plan, r *event.Row) []byte {
 	if c.schemas {
-		dst = append(dst, p.schema...)
-		dst = append(dst, connectorOf(e)...)
+		dst = c.appendSchema(dst, p, r)
+		dst = append(dst, connectorOf(r.Event)...)
 	}
 	return append(dst, p.rest...)
 }
@@ -286,8 +286,9 @@ func (c *Codec) Truncates() bool { return c.truncates }
 // columns.
 func (c *Codec) AppendTruncate(dst []byte, e *event.Event, schema, table string) []byte {
 	p, _ := c.newPlan(&event.Table{Schema: schema, Name: table})
-	dst = append(c.openEnvelope(dst, p, e), `null,"after":null`...)
-	return c.closeEnvelope(dst, p, &event.Row{Event: e, Ordinal: e.Ordinal}, 't')
+	r := &event.Row{Event: e, Ordinal: e.Ordinal}
+	dst = append(c.openEnvelope(dst, p, r), `null,"after":null`...)
+	return c.closeEnvelope(dst, p, r, 't')
 }
 
 // appendImage appends the columns of an image, completed from fallback where that is given.

@@ -83,6 +83,8 @@ type plan struct {
 
 	keyField int    // index of the column that key.field names, or -1
 	nullRow  []byte // the value of a delete that is unwrapped but not rewritten
+
+	requiredDates []requiredDate
 }
 
 // Schema fragments shared by all tables, derived from Debezium's actual output.
@@ -143,6 +145,7 @@ func (c *Codec) newPlan(t *event.Table) (*plan, int) {
 			p.keyField = i
 		}
 	}
+	p.requiredDates = c.requiredDates(t, p)
 	p.keyTail = append(quoted([]byte(`],"optional":false,"name":`), c.recordName(t, t.SchemaName, "Key")), '}')
 	switch {
 	case c.avro:

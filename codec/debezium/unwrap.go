@@ -86,7 +86,7 @@ func (c *Codec) appendUnwrapped(dst []byte, p *plan, r *event.Row, spans *codec.
 	if deleted && u.deletes != rewriteDelete {
 		return append(dst, p.nullRow...), nil
 	}
-	dst = append(dst, p.schema...)
+	dst = c.appendSchema(dst, p, r)
 	start := len(dst)
 	if dst, err = c.appendImage(dst, p, r.Values(), r.Before, spans); err != nil {
 		return nil, wrap(r, err)

@@ -149,6 +149,8 @@ func (c *Codec) reportInvalid(v *event.Value, col *column) error {
 	case c.safeguards.Has(codec.KeyDates) && !col.inValue:
 		return fmt.Errorf("column %q: a zero or invalid date, or a time outside one day, would give the row another key; "+
 			"fix: set codec: flat, or exclude the table; or let rows share a key with debezium: {event.converting.failure.handling.mode: warn}", v.Column().Name)
+	case c.nullsInvalid(col):
+		col.loss.Report("a zero or invalid date, or a time outside one day, becomes null", hint)
 	case v.Column().Class == event.ClassTime:
 		col.loss.Report("a time outside one day becomes null, or midnight in a required field", hint)
 	default:
@@ -157,13 +159,13 @@ func (c *Codec) reportInvalid(v *event.Value, col *column) error {
 	return nil
 }
 
-// invalid appends Debezium's substitute for a value that the field's type
-// cannot hold: null, or zero in a NOT NULL column.
+// invalid appends the substitute for a value that the field's type cannot hold.
+// That is null, but Debezium's is zero in a NOT NULL column.
 func (c *Codec) invalid(dst []byte, v *event.Value, col *column) ([]byte, error) {
 	if err := c.reportInvalid(v, col); err != nil {
 		return nil, err
 	}
-	if col.nullable {
+	if col.nullable || c.nullsInvalid(col) {
 		return append(dst, "null"...), nil
 	}
 	if col.pattern != nil {

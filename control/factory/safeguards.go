@@ -43,10 +43,7 @@ func Safeguards(s *config.Sink) (all codec.Safeguards) {
 	if s.Debezium.Failure == "" {
 		all |= codec.KeyDates
 	}
-	if s.Codec == "avro" {
-		all |= codec.NullDates
-	}
-	return all
+	return all | codec.NullDates
 }
 
 // WithFrozenSafeguards returns a copy of a destination in which no sink waives a safeguard. Like
