@@ -12,7 +12,7 @@ type Kafka struct {
 	// The [delivery mode](../guide/brokers.md#delivery-modes). Even at least once, the producer is idempotent with
 	// `acks=all`, and duplicates keep their sequence.
 	Delivery string `yaml:"delivery" enum:"sequenced,transactional,at_least_once" default:"sequenced" effect:"messages"`
-	// Batch compression.
+	// Batch compression. If you omit it, a [message that is too large](#large-messages) for its topic gets `gzip`.
 	Compression string `yaml:"compression" enum:"none,gzip,snappy,lz4,zstd" default:"none" effect:"tuning"`
 	// See [TLS](#tls).
 	// Default: off.
@@ -40,6 +40,8 @@ type Kafka struct {
 	// Transactional only. Brokers abort a transaction after this time. A source transaction is split after half of it.
 	// Default: `1m`.
 	TransactionTimeout Duration `yaml:"transaction_timeout" effect:"tuning"`
+
+	explicitCompression bool // the file has the key
 }
 
 // SASL authenticates against Kafka.
@@ -136,13 +138,16 @@ type Pulsar struct {
 
 	// DisableHold stands for "hold: false".
 	DisableHold bool `yaml:"-" diff:"hold.off" effect:"local"`
+
+	explicitHoldBytes bool // the file has the key
 }
 
 // PulsarHold keeps recent messages for consumers that subscribe later.
 type PulsarHold struct {
 	// How long a message is held.
 	Time Duration `yaml:"time" default:"24h"`
-	// The most that each partition holds. The oldest messages are released first.
+	// The most that each partition holds. The oldest messages are released first. The default does not limit a
+	// [snapshot that nobody has subscribed to](brokers.md#retention).
 	Bytes Bytes `yaml:"bytes" default:"1GiB"`
 }
 

@@ -30,6 +30,7 @@ func (c *Config) finish(r *report) (*Config, error) {
 	r.normalize(c)
 	r.applyMirrors(c)
 	r.noteDeclinedLoads(c)
+	r.noteExplicitDefaults(c)
 	c.setDefaults()
 	r.check(c)
 	if r.forCheck && r.onlyRefusals() {

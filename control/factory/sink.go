@@ -118,7 +118,7 @@ func NewSink(s *config.Sink, env SinkEnv) (out sink.Sink, err error) {
 }
 
 func newKafka(s *config.Sink, env SinkEnv, common sink.Env) (_ sink.Sink, err error) {
-	o := kafka.Options{Kafka: *s.Kafka, Env: common, OnAssumed: env.assumedStored}
+	o := kafka.Options{Kafka: *s.Kafka, Env: common, OnAssumed: env.assumedStored, GzipLarge: s.CompressesLargeMessages()}
 	if o.TLSConfig, err = o.TLS.Client(); err != nil {
 		return nil, fmt.Errorf("kafka.%w", err)
 	}

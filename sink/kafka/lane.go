@@ -11,7 +11,7 @@ import (
 )
 
 // topic holds a topic's metadata for the sink's lifetime. The session's mu
-// guards batchBytes.
+// guards batchBytes, learnedLimit and refusesGzip.
 type topic struct {
 	name       string
 	partitions int32       // pinned on first use of the topic
@@ -21,6 +21,9 @@ type topic struct {
 	compacted  atomic.Bool
 	written    atomic.Bool // with Topics.Recreate: a message was confirmed since the topic was last found empty
 	confirmed  []mark      // at_least_once, by partition: the last message that a broker has acknowledged
+
+	learnedLimit int // just below the smallest uncompressed message that the broker has rejected; 0: none
+	refusesGzip  bool
 }
 
 // mark is the number of a message; the zero value comes before all.
@@ -103,6 +106,7 @@ type batch struct {
 	entries []wire.Entry
 	time    int64 // of its records, in Unix milliseconds; 0 until it is sent
 	encoded int   // bytes, as last sent
+	gzip    bool  // as last sent; see needsGzip
 
 	base     int64 // the message with sequence 0
 	repeated bool  // an earlier attempt may have stored some of the messages
@@ -184,6 +188,7 @@ func (l *lane) next() *batch {
 	l.sentAt = now
 	l.inflight++
 	b := l.takeBatch()
+	b.gzip = l.needsGzip(b)
 	l.oversized = len(b.wholes) > 0 || len(b.entries) == 1 && b.size() > max(l.t.limit, l.t.batchBytes)
 	if l.seq != nil {
 		l.withState(func(p *partitionState) {

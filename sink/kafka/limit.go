@@ -54,9 +54,13 @@ func (s *Sink) mayPublish() bool {
 // recordTooLarge returns the error for a batch of one message that has size bytes as sent.
 func (ses *session) recordTooLarge(bt *batch, size int) error {
 	l, m := bt.l, bt.entries[0].Message
-	excess := &sink.Excess{Size: size, Rejects: ses.s.atLeastAsLarge(l.id(), size)}
+	excess := &sink.Excess{Size: size, Rejects: atLeastAsLarge(l.id(), size, ses.s.compressorsFor(bt))}
 	limit := "max.message.bytes is unknown without the DescribeConfigs permission"
-	remedy := "run `" + ses.s.commands.alter(l.t.name, fmt.Sprintf("%s=%d", configMaxMessage, roundUp(size))) + "` and raise the consumers' fetch limits"
+	needed := size
+	if bt.gzip { // the broker may have unpacked it
+		needed = bt.size()
+	}
+	remedy := "run `" + ses.s.commands.alter(l.t.name, fmt.Sprintf("%s=%d", configMaxMessage, roundUp(needed))) + "` and raise the consumers' fetch limits"
 	switch was := l.t.limit; {
 	case size > maxBatchBytes:
 		limit, excess.Limit = fmt.Sprintf("a request is limited to %d", maxBatchBytes), maxBatchBytes
@@ -66,7 +70,7 @@ func (ses *session) recordTooLarge(bt *batch, size int) error {
 	case was > 0:
 		limit, excess.Limit = fmt.Sprintf("max.message.bytes is %d", was), was
 	}
-	if ses.s.o.Compression == "none" {
+	if ses.s.o.Compression == "none" && !ses.s.o.GzipLarge {
 		remedy += ", or enable compression"
 	}
 	err := errcode.KafkaMessageTooLarge.Errorf("%w (%d bytes; %s), topic %s; fix: %s", ErrRecordTooLarge, size, limit, l.t.name, remedy)
@@ -75,7 +79,7 @@ func (ses *session) recordTooLarge(bt *batch, size int) error {
 
 // atLeastAsLarge returns sink.Excess.Rejects. It covers only the rejected message's
 // partition, because others may have stored later messages under an earlier limit.
-func (s *Sink) atLeastAsLarge(id wire.PartitionID, rejected int) func(*sink.Message) (int, bool) {
+func atLeastAsLarge(id wire.PartitionID, rejected int, compressors *wire.Compressors) func(*sink.Message) (int, bool) {
 	return func(m *sink.Message) (int, bool) {
 		if m.Partition != id.Partition || m.Topic != id.Topic || m.Framed() < rejected {
 			return 0, false
@@ -83,7 +87,7 @@ func (s *Sink) atLeastAsLarge(id wire.PartitionID, rejected int) func(*sink.Mess
 		if m.Size() > wire.MaxPayload {
 			return m.Size(), true
 		}
-		encoded, err := s.compressors.AppendBatch(nil, wire.BatchParams{}, []wire.Entry{wire.NewEntry(m, m.Size())})
+		encoded, err := compressors.AppendBatch(nil, wire.BatchParams{}, []wire.Entry{wire.NewEntry(m, m.Size())})
 		return len(encoded), err == nil && len(encoded) >= rejected
 	}
 }

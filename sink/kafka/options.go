@@ -49,6 +49,9 @@ type Options struct {
 	// error, nothing is counted, and recovery tries again.
 	OnAssumed func(ctx context.Context, topic string) error
 
+	// GzipLarge compresses a message that does not fit its topic otherwise; see gzip.go.
+	GzipLarge bool
+
 	// The remaining fields have no key. Only tests replace the values that derive gives them.
 	maxMessages   int64         // unconfirmed, at which Publish blocks
 	requestBytes  int           // at which a Produce request is full

@@ -146,5 +146,5 @@ func (e *encoder) appendBatch(dst []byte, bt *batch) ([]byte, error) {
 		ProducerID: ses.producerID, // does not change once the session has started
 		Epoch:      ses.epoch, Sequence: bt.sequence(), Time: bt.time, Transactional: ses.txn != nil,
 	}
-	return ses.s.compressors.AppendBatch(dst, params, bt.entries)
+	return ses.s.compressorsFor(bt).AppendBatch(dst, params, bt.entries)
 }

@@ -38,6 +38,12 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 		l.poke()
 		return true, nil
 
+	case bt.showsGzipRefused(a.Code):
+		l.t.refusesGzip = true
+		ses.putBack(bt, l.err)
+		l.poke()
+		return false, nil
+
 	case a.Code == wire.CodeMessageTooLarge || a.Code == wire.CodeRecordListTooLarge:
 		return false, ses.tooLarge(bt)
 
@@ -126,6 +132,10 @@ func (ses *session) tooLarge(bt *batch) error {
 		return nil
 	}
 	l.putBack(bt)
+	if l.switchesToGzip(bt) {
+		l.poke()
+		return nil
+	}
 	if l.inflight > 0 {
 		return nil // it is sent again alone; see lane.oversized
 	}

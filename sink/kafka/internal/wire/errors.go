@@ -32,6 +32,7 @@ const (
 	CodeInvalidConfig      = 40
 	CodeNotController      = 41
 	CodeInvalidRequest     = 42
+	CodeUnsupportedFormat  = 43
 	CodePolicyViolation    = 44
 	CodeOutOfOrder         = 45
 	CodeDuplicate          = 46
@@ -42,9 +43,10 @@ const (
 	CodeTransactionalIDNotAuth = 53
 	CodeNotAttempted           = 55
 
-	CodeUnknownProducer = 59
-	CodeInvalidRecord   = 87
-	CodeFenced          = 90
+	CodeUnknownProducer        = 59
+	CodeUnsupportedCompression = 76
+	CodeInvalidRecord          = 87
+	CodeFenced                 = 90
 )
 
 // Error is an error code from a broker.
@@ -138,7 +140,8 @@ func Retriable(code int16) bool {
 func RejectedBeforeAppend(code int16) bool {
 	switch code {
 	case CodeCorruptMessage, CodeMessageTooLarge, CodeRecordListTooLarge, CodeNotEnoughReplicas,
-		CodeTopicNotAuthorized, CodeOutOfOrder, CodeUnknownProducer, CodeInvalidRecord:
+		CodeTopicNotAuthorized, CodeOutOfOrder, CodeUnknownProducer, CodeInvalidRecord,
+		CodeUnsupportedFormat, CodeUnsupportedCompression:
 		return true
 	}
 	return false
