@@ -18,9 +18,9 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 )
 
-// RequestAddedTables queues a snapshot of tables for sinks, except of those that are already queued.
-// A table counts as added until the sink has saved its new settings, so a crash or a second edit
-// can bring it here again.
+// RequestAddedTables queues a snapshot of tables for sinks, except of those that an earlier request
+// will deliver. A table counts as added until the sink has reached its broker and saved its new
+// settings, so a stop, a crash or a second edit can bring it here again.
 func (d *Destination) RequestAddedTables(ctx context.Context, reason string, tables, sinks []string) error {
 	if err := d.Snapshots.Load(ctx); err != nil {
 		return err
@@ -29,7 +29,10 @@ func (d *Destination) RequestAddedTables(ctx context.Context, reason string, tab
 	var groups []group
 	for _, name := range sinks {
 		client := SinkPrefix + name
-		due := d.withoutWaiting(reason, tables, client)
+		due, err := d.withoutRequested(ctx, reason, tables, name)
+		if err != nil {
+			return err
+		}
 		same := slices.IndexFunc(groups, func(g group) bool { return slices.Equal(g.tables, due) })
 		if same >= 0 {
 			groups[same].clients = append(groups[same].clients, client)
@@ -45,21 +48,28 @@ func (d *Destination) RequestAddedTables(ctx context.Context, reason string, tab
 	return nil
 }
 
-// withoutWaiting omits the tables that a client will get from a request that has not begun. One that
-// has begun may have passed a table while the sink excluded it.
-func (d *Destination) withoutWaiting(reason string, tables []string, client string) []string {
-	status := d.Snapshots.Status()
-	where := d.automaticRequest(reason, []string{client}).Where
+// withoutRequested omits the tables whose rows a sink will all get from a saved request. That may
+// have ended long ago, because chunks wait for the sink. But if the sink has passed any of its rows,
+// it may have done so while it excluded the table.
+func (d *Destination) withoutRequested(ctx context.Context, reason string, tables []string, sink string) ([]string, error) {
+	id := SinkID(d.Config.Name, sink)
+	var passed int64
+	if record, err := d.Store.Load(ctx, id); err == nil {
+		passed = record.Cursor.Last()
+	} else if !errors.Is(err, meta.ErrNotFound) {
+		return nil, err
+	}
+	requests, err := d.Snapshots.Undelivered(ctx, id.Client, passed, reason)
+	if err != nil {
+		return nil, err
+	}
 	due := slices.Clone(tables)
-	for _, q := range status.Queue {
-		progress := status.ProgressOf(q.ID)
-		begun := progress != nil && progress.Begun()
-		sameKind := q.Reason == reason && maps.Equal(q.Where, where)
-		if sameKind && !begun && slices.Contains(q.Recipients(), client) {
-			due = slices.DeleteFunc(due, func(table string) bool { return slices.Contains(q.Tables, table) })
+	for _, r := range requests {
+		if maps.Equal(r.Where, d.Config.Snapshot.Where) {
+			due = slices.DeleteFunc(due, func(table string) bool { return slices.Contains(r.Tables, table) })
 		}
 	}
-	return due
+	return due, nil
 }
 
 func (d *Destination) requestTables(ctx context.Context, reason string, tables, clients []string) error {
