@@ -62,7 +62,7 @@ const (
 	DriftLostPosition   DriftCause = "lost_position"    // the cursor was moved
 	DriftUnlogged       DriftCause = "unlogged"         // the source has transactions that it did not log
 	DriftAssumed        DriftCause = "assumed_stored"   // Kafka's recovery counted records that it could not read as the sink's own
-	DriftUnkept         DriftCause = "rows_not_kept"    // the broker may discard the rows of a table without a key
+	DriftUnkept         DriftCause = "rows_not_kept"    // the broker may discard an unread snapshot, or the rows of a table without a key
 	DriftTopicRecreated DriftCause = "topic_recreated"  // the broker lost messages
 	DriftAudit          DriftCause = "audit"            // a comparison found differences
 	DriftPartitions     DriftCause = "partitions_added" // keys moved to other partitions

@@ -33,6 +33,7 @@ type Message struct {
 	More      bool    // messages of the same source transaction may follow; only a Transactional sink looks at it
 	JSON      bool    // Value is known to be valid JSON on one line
 	UTF8      bool    // Value is known to be valid UTF-8
+	Snapshot  bool    // it has a row of a snapshot that is no repair
 
 	// NullHeaders makes nil header values null instead of empty, on Kafka.
 	NullHeaders bool

@@ -96,6 +96,7 @@ func (x *Writer) put(o *outgoing, to *target, value []byte, sub uint16, extra si
 	m.Key, m.Value, m.Headers, m.Owner = o.key, value, s.hdrs[start:len(s.hdrs):len(s.hdrs)], s.Owner
 	m.More = o.r != nil && x.o.Transactional // until its transaction's end is met
 	m.Schema, m.NullHeaders = to.brokerSchema, len(x.c.codecHeaders)+len(o.fields) > 0
+	m.Snapshot = x.snapshot != nil && x.snapshot.loads
 	s.Payload += int64(m.Size())
 	return m
 }

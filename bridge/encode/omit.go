@@ -32,6 +32,7 @@ const wholeRow = -1
 // snapshotRows is the plan for omitting rows of one snapshot event.
 type snapshotRows struct {
 	optional bool         // otherwise, only earlier omissions are repeated
+	loads    bool         // it is no repair
 	rejected []*Rejection // in the same snapshot, oldest first
 }
 
@@ -41,7 +42,7 @@ func (s *Session) planOmissions(e *event.Event) *snapshotRows {
 	if snapshot == nil || s.omissions == nil {
 		return nil
 	}
-	rows := &snapshotRows{optional: snapshot.Reason != "" || s.encoder.o.Mirror}
+	rows := &snapshotRows{optional: snapshot.Reason != "" || s.encoder.o.Mirror, loads: snapshot.Reason == ""}
 	for _, r := range s.rejected {
 		if e.Ordinal <= r.Ordinal && r.Ordinal < e.Ordinal+int64(e.Rows) {
 			r.snapshot = snapshot.ID

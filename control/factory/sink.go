@@ -79,6 +79,12 @@ func (env SinkEnv) rowsUnkept(ctx context.Context, topic, reason string) error {
 	return env.recordForTopic(ctx, event.Drift{Cause: event.DriftUnkept, Topic: topic, Detail: "rows without a key may be lost, because " + reason})
 }
 
+// snapshotReleased is pulsar.Options.OnReleased.
+func (env SinkEnv) snapshotReleased(ctx context.Context, topic, reason string) error {
+	detail := "later subscribers miss rows of a snapshot, which pulsar.hold released early because " + reason
+	return env.recordForTopic(ctx, event.Drift{Cause: event.DriftUnkept, Topic: topic, Detail: detail})
+}
+
 // recordForTopic saves a record for each table of d.Topic.
 func (env SinkEnv) recordForTopic(ctx context.Context, d event.Drift) error {
 	if env.Drift == nil {
@@ -138,6 +144,7 @@ func newPulsar(s *config.Sink, env SinkEnv, common sink.Env) (_ sink.Sink, err e
 	o := pulsar.Options{
 		Pulsar: *s.Pulsar, Env: common, Transient: env.Transient,
 		CheckTopics: TopicTemplates(s, env.Destination), ListTopics: env.listTopics, MayRouteTo: mayRouteTo(s),
+		SnapshotBytes: int64(s.Pulsar.ExplicitHoldBytes()), OnReleased: env.snapshotReleased,
 	}
 	if o.TLSConfig, err = o.TLS.Client(); err != nil {
 		return nil, fmt.Errorf("pulsar.%w", err)

@@ -1,9 +1,11 @@
 package pulsar
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -47,13 +49,14 @@ type heldPartition struct {
 	keepOnly bool       // it holds no messages, and only keeps the topic alive
 	ended    bool       // the sink has no subscription to manage, until a lane prepares it
 	retryAt  time.Time
-	limit    backlogLimit
-	released int64      // the part of published that is no longer held
-	marks    []holdMark // of held messages, oldest first
+	limit    backlogLimit // from hold.time, an explicit hold.bytes and the backlog quota
+	released int64        // the part of published that is no longer held
+	marks    []holdMark   // of held messages, oldest first
 
 	emptiedAt      time.Time // with keepOnly
 	quotaRetryAt   time.Time // set while the backlog quota is unknown
 	consumerSlowAt time.Time // when a consumer last filled the quota
+	unsubscribedAt time.Time // when it was last found without another subscription
 }
 
 // isIdle reports a subscription that holds nothing, and that no producer needs. p.mu is held.
@@ -68,17 +71,17 @@ type holdMark struct {
 }
 
 // due returns the latest mark that is past a limit, and removes no mark.
-func (p *heldPartition) due(now time.Time) (m holdMark, ok bool) {
+func (p *heldPartition) due(now time.Time, limit backlogLimit) (m holdMark, ok bool) {
 	published, last := p.published.Load(), holdMark{bytes: p.released}
 	if n := len(p.marks); n > 0 {
 		last = p.marks[n-1]
 	}
-	if added := published - last.bytes; added > p.limit.Bytes/holdSteps || added > 0 && now.Sub(last.before) > p.limit.Time/holdSteps {
+	if added := published - last.bytes; added > limit.Bytes/holdSteps || added > 0 && now.Sub(last.before) > limit.Time/holdSteps {
 		p.marks = append(p.marks, holdMark{now, published})
 	}
 	start := p.released
 	for _, next := range p.marks {
-		if now.Sub(next.before) < p.limit.Time && published-start <= p.limit.Bytes {
+		if now.Sub(next.before) < limit.Time && published-start <= limit.Bytes {
 			break
 		}
 		m, ok, start = next, true, next.bytes
@@ -215,7 +218,7 @@ func (h *holder) prepareLocked(ctx context.Context, name string, p *heldPartitio
 		return nil
 	}
 	p.ready = true
-	p.limit = backlogLimit{Time: h.opt.Hold.Time.Value(), Bytes: int64(h.opt.Hold.Bytes)}
+	p.limit = backlogLimit{Time: h.opt.Hold.Time.Value(), Bytes: cmp.Or(h.opt.SnapshotBytes, math.MaxInt64)}
 	h.applyQuota(ctx, name, p)
 	if !backlog.Oldest.IsZero() {
 		// The times of an earlier run's messages are unknown, so spread them evenly.
@@ -296,9 +299,9 @@ func (h *holder) release(ctx context.Context, name string, p *heldPartition, now
 	if !p.quotaRetryAt.IsZero() && now.After(p.quotaRetryAt) {
 		h.applyQuota(ctx, name, p)
 	}
-	m, due := p.due(now)
-	if !due {
-		return nil
+	m, due, err := h.dueMark(ctx, name, p, now)
+	if err != nil || !due {
+		return err
 	}
 	if err := h.client.Release(ctx, name, m.before); err != nil && !isMissing(err) {
 		return err
@@ -347,6 +350,13 @@ func (h *holder) fillsQuota(ctx context.Context, name string, p *heldPartition, 
 // held, so that the quota is not reached again.
 func (h *holder) releaseAll(ctx context.Context, name string, p *heldPartition, now time.Time) error {
 	published := p.published.Load()
+	unread, err := h.holdsUnreadSnapshot(ctx, name, p, now)
+	if unread {
+		err = h.reportRelease(ctx, name, "the backlog quota is full")
+	}
+	if err != nil {
+		return err
+	}
 	if err := h.client.ReleaseAll(ctx, name); err != nil || published == p.released {
 		return err
 	}

@@ -188,7 +188,7 @@ func (l *lane) recoverHead() error {
 		l.mu.Unlock()
 		return l.prove(e.id)
 	case unconfirmed:
-		l.confirm(e.id)
+		l.confirm(e)
 	}
 	l.queue.Pop()
 	l.mu.Unlock()
@@ -197,10 +197,13 @@ func (l *lane) recoverHead() error {
 	return nil
 }
 
-// confirm records that all messages up to id are stored. l.mu is held.
-func (l *lane) confirm(id int64) {
-	l.s.sink.tracker.confirm(l.state, id)
-	if l.suspect >= 0 && id >= l.suspect {
+// confirm records that all messages up to e are stored. l.mu is held.
+func (l *lane) confirm(e *entry) {
+	if e.m.Snapshot && l.s.sink.opt.holdsSnapshots() {
+		l.state.snapshotAt.Store(time.Now().Unix())
+	}
+	l.s.sink.tracker.confirm(l.state, e.id)
+	if l.suspect >= 0 && e.id >= l.suspect {
 		l.suspect = -1
 		l.s.sink.tracker.clearSuspect(l.state)
 	}
@@ -276,7 +279,7 @@ func (l *lane) take(id int64, duplicate bool) {
 	l.sent--
 	l.receipts++
 	l.lastReceipt = id
-	l.confirm(id)
+	l.confirm(e)
 	l.largest = max(l.largest, e.wire)
 	if l.held != nil {
 		l.held.published.Add(int64(e.wire + metadataRoom))

@@ -46,6 +46,12 @@ type Options struct {
 	// MayRouteTo, if set, reports whether rows may choose a topic that ListTopics does not know.
 	MayRouteTo func(topic string) bool
 
+	// SnapshotBytes replaces Hold.Bytes while a partition holds a snapshot for its first subscriber. 0 means no limit.
+	SnapshotBytes int64
+
+	// OnReleased, if set, is called before the sink releases such a snapshot early. After an error, it keeps the messages.
+	OnReleased func(ctx context.Context, topic, reason string) error
+
 	// Transient means that messages matter only to current subscribers.
 	Transient bool
 

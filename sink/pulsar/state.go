@@ -1,6 +1,7 @@
 package pulsar
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -18,6 +19,8 @@ import (
 // after that many lists. Version 4 is version 3, and means that partitions
 // may have the subscription of pulsar.hold. Such a partition keeps an entry with the
 // confirmed ID -1 when the cursor moves, so that later runs still release its messages.
+// Version 5 is version 4 with a fourth list, of partitionState.snapshotAt. It is written only
+// while that list has entries.
 //
 // A list is a count followed by entries sorted by partition name. An entry is
 // the length of the prefix shared with the previous name, the length of the
@@ -27,6 +30,7 @@ const (
 	suspectsVersion = 2
 	phasesVersion   = 3
 	holdVersion     = 4
+	snapshotVersion = 5
 
 	maxSavedPartitions = 1 << 24
 )
@@ -45,6 +49,7 @@ type savedState struct {
 	confirmed   map[string]int64
 	suspects    map[string]int64
 	phases      map[string]int64
+	snapshots   map[string]int64
 	held        bool
 }
 
@@ -57,11 +62,18 @@ func (t *tracker) append(dst []byte, held bool) []byte {
 	}
 	t.updateLists()
 	version := byte(phasesVersion)
-	if held {
+	lists := []*paged.Map[int64]{&t.lists.confirmed, &t.lists.suspects, &t.lists.phases, &t.lists.snapshots}
+	switch {
+	case t.lists.snapshots.Len() > 0:
+		version = snapshotVersion
+	case held:
 		version = holdVersion
 	}
+	if version < snapshotVersion {
+		lists = lists[:3]
+	}
 	dst = binary.AppendUvarint(append(dst, version), uint64(t.lastReceipt))
-	for _, list := range []*paged.Map[int64]{&t.lists.confirmed, &t.lists.suspects, &t.lists.phases} {
+	for _, list := range lists {
 		dst = list.Append(binary.AppendUvarint(dst, uint64(list.Len())), appendEntry)
 	}
 	return dst
@@ -84,6 +96,7 @@ func (t *tracker) updateLists() {
 		}
 		set(&t.lists.suspects, p.name, p.suspect.Load())
 		set(&t.lists.phases, p.name, t.savedPhase(p))
+		set(&t.lists.snapshots, p.name, cmp.Or(p.snapshotAt.Load(), -1))
 	}
 	t.changed = t.changed[:0]
 }
@@ -121,7 +134,7 @@ func parseState(b []byte) (savedState, error) {
 		return savedState{}, ErrBadState
 	}
 	version, r := b[0], statecodec.NewReader(b[1:])
-	s := savedState{lastReceipt: int64(r.Number(math.MaxInt64)), held: version == holdVersion}
+	s := savedState{lastReceipt: int64(r.Number(math.MaxInt64)), held: version >= holdVersion}
 	s.confirmed = readList(r)
 	if version >= suspectsVersion {
 		s.suspects = readList(r)
@@ -129,7 +142,10 @@ func parseState(b []byte) (savedState, error) {
 	if version >= phasesVersion {
 		s.phases = readList(r)
 	}
-	if version < stateVersion || version > holdVersion || !r.Done() {
+	if version >= snapshotVersion {
+		s.snapshots = readList(r)
+	}
+	if version < stateVersion || version > snapshotVersion || !r.Done() {
 		return savedState{}, fmt.Errorf("%w (version %d, %d bytes)", ErrBadState, version, len(b))
 	}
 	return s, nil
@@ -237,6 +253,9 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 		for name := range saved.confirmed {
 			s.tracker.setHeld(name, true)
 			s.holder.partition(name)
+			if s.opt.holdsSnapshots() {
+				s.tracker.setSnapshotAt(s.tracker.partition(name), 0, saved.snapshots[name])
+			}
 		}
 	}
 	s.opt.Logger.Debug("pulsar: state restored", "partitions", len(from.confirmed), "drained", o.drained,

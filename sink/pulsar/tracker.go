@@ -28,6 +28,10 @@ type partitionState struct {
 	listed    atomic.Bool  // in tracker.changed
 	name      string
 
+	// snapshotAt is when the last row of a snapshot was stored, in Unix seconds. It is 0
+	// unless pulsar.hold may still keep that row.
+	snapshotAt atomic.Int64
+
 	// The tracker's mutex guards the remaining fields.
 	phase       phase
 	highest     int64 // highest ID that earlier sessions may have stored
@@ -53,7 +57,7 @@ type origin struct {
 }
 
 // savedLists are the lists of the saved state, by partition name.
-type savedLists struct{ confirmed, suspects, phases paged.Map[int64] }
+type savedLists struct{ confirmed, suspects, phases, snapshots paged.Map[int64] }
 
 // tracker holds the state of all partitions, which is saved with the cursor.
 // It is safe for concurrent use. Callers may hold a lane's mutex.
@@ -129,6 +133,13 @@ func (t *tracker) setHeld(name string, held bool) {
 	p := t.partitionLocked(name)
 	p.held = held
 	t.touchLocked(p)
+}
+
+// setSnapshotAt sets partitionState.snapshotAt, unless that has changed from old.
+func (t *tracker) setSnapshotAt(p *partitionState, old, at int64) {
+	if p.snapshotAt.CompareAndSwap(old, at) {
+		t.touch(p)
+	}
 }
 
 // markSuspect records that id counts as stored only if the topic contains it.
