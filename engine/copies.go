@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 	"github.com/binlogmq/binlogmq/meta"
 )
 
@@ -37,10 +38,11 @@ func (p *pipeline) heldBackFromClients() func(meta.Identity, *event.Table) bool 
 	}
 }
 
-// heldBackFromAll is connector.Options.HeldBack.
+// heldBackFromAll is connector.Options.HeldBack. It also matches the work tables that nobody publishes.
 func (p *pipeline) heldBackFromAll(clients []string) func(connector.TableName) bool {
 	d := p.settings.Load().Destination
 	var recipients []*factory.Selection
+	copies := tablefilter.NewCopies(nil, nil)
 	for i := range d.Sinks {
 		if len(clients) == 0 || slices.Contains(clients, state.SinkPrefix+d.Sinks[i].Name) {
 			recipients = append(recipients, factory.NewSelection(d, &d.Sinks[i], p.History))
@@ -53,7 +55,8 @@ func (p *pipeline) heldBackFromAll(clients []string) func(connector.TableName) b
 	return func(t connector.TableName) bool {
 		holds := func(s *factory.Selection) bool { return s.Hold(t, nil) != nil }
 		publishes := func(s *factory.Selection) bool { return s.Publishes(t) }
-		return slices.ContainsFunc(recipients, holds) && !slices.ContainsFunc(recipients, publishes)
+		withheld := slices.ContainsFunc(recipients, holds) || copies.Has(t.Schema, t.Table, t.Caseless)
+		return withheld && !slices.ContainsFunc(recipients, publishes)
 	}
 }
 

@@ -38,7 +38,7 @@ func (c *checker) firstSnapshot(d *config.Destination) func(connector.TableName)
 	var sinks []func(connector.TableName) bool
 	for i := range d.Sinks {
 		if s := &d.Sinks[i]; d.StartsWithSnapshot(s) || factory.Fills(s) {
-			sinks = append(sinks, factory.MatchTables(d.Snapshot.Tables, s.Tables))
+			sinks = append(sinks, factory.MatchTables(d.Snapshot.Tables, factory.PublishedTables(d, s)))
 		}
 	}
 	return func(t connector.TableName) bool {
