@@ -70,11 +70,11 @@ func TestSafeguards(t *testing.T) {
 		{stable, unsigned, largest, "would turn negative", "would turn negative"},
 		{precise, unsigned, largest, decimal, decimal},
 		{schemas, date, "1970-01-01", `{"c":0}`, `{"c":0}`},
-		{schemas, date, "2024-01-00", "another key", `{"c":0}`},
+		{schemas, date, "2024-01-00", "another key", `{"c":null}`},
 		{avro, date, "0000-00-00", "another key", nullField},
 		{stable, stamp, "0000-00-00 00:00:00", "another key", nullField},
-		{text, date, "2024-02-30", "another key", "1970-01-01Z"},
-		{text, clock, "25:00:00", "another key", "00:00:00Z"},
+		{text, date, "2024-02-30", "another key", `{"c":null}`},
+		{text, clock, "25:00:00", "another key", `{"c":null}`},
 	} {
 		plain, err := debeziumWith(test.options)(nil)
 		if err != nil {

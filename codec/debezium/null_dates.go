@@ -46,10 +46,12 @@ func (c *Codec) appendSchema(dst []byte, p *plan, r *event.Row) []byte {
 	for _, d := range p.requiredDates {
 		// An unwrapped row has the earlier value only if the row lacks a later one.
 		hasAfter := r.Op != event.Delete && !r.After[d.index].IsAbsent()
-		hasBefore := r.Op != event.Insert && (c.unwrap == nil || !hasAfter)
+		showsBefore := c.unwrap == nil || !hasAfter
+		hasBefore := r.Op != event.Insert && showsBefore
 		col := &p.columns[d.index]
 		nullAfter := hasAfter && col.becomesNull(dst, &r.After[d.index])
-		if nullAfter || hasBefore && col.becomesNull(dst, &r.Before[d.index]) {
+		nullBefore := hasBefore && col.becomesNull(dst, &r.Before[d.index])
+		if nullAfter || nullBefore {
 			schema = bytes.ReplaceAll(schema, d.required, d.optional)
 		}
 	}

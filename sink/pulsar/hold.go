@@ -76,7 +76,9 @@ func (p *heldPartition) due(now time.Time, limit backlogLimit) (m holdMark, ok b
 	if n := len(p.marks); n > 0 {
 		last = p.marks[n-1]
 	}
-	if added := published - last.bytes; added > limit.Bytes/holdSteps || added > 0 && now.Sub(last.before) > limit.Time/holdSteps {
+	added := published - last.bytes
+	stepPassed := added > 0 && now.Sub(last.before) > limit.Time/holdSteps
+	if added > limit.Bytes/holdSteps || stepPassed {
 		p.marks = append(p.marks, holdMark{now, published})
 	}
 	start := p.released

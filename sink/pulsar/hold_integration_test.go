@@ -3,6 +3,7 @@
 package pulsar
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -13,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
+	"github.com/binlogmq/binlogmq/sink/sinktest"
 	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
@@ -82,6 +84,45 @@ func TestHold(t *testing.T) {
 	})
 	if after := policies(); after != before {
 		t.Errorf("the policies changed from %s to %s", before, after)
+	}
+}
+
+// A later run knows the snapshot only from the saved state.
+func TestHoldKeepsASnapshotAcrossRestarts(t *testing.T) {
+	t.Parallel()
+	b, ns := retained(t)
+	topic, released := newTopicName(ns, "t"), 0
+	o := options(b, kinds[0], "snapshot")
+	o.Hold = &config.PulsarHold{Time: config.Duration(time.Hour), Bytes: 1 << 10}
+	o.OnReleased = func(context.Context, string, string) error { released++; return nil }
+	release := func(s *Sink, quotaFull bool) {
+		p := s.holder.partition(topic.full)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.blocked.Store(quotaFull)
+		must(t, s.holder.release(within(t), topic.full, p, time.Now()))
+	}
+	s := resume(t, o, nil)
+	rows := sinktest.Messages(sinktest.NewRecorder(nil), topic.full, 0, 1, 100)
+	for i := range rows {
+		rows[i].Snapshot = true
+	}
+	_, err := s.Publish(within(t), rows)
+	must(t, err)
+	must(t, s.Flush(within(t)))
+	release(s, false)
+	state := s.AppendState(nil)
+	must(t, s.Close(within(t)))
+
+	s = resume(t, o, state)
+	release(s, false)
+	if held := heldEntries(t, b, topic); held != len(rows) || released > 0 {
+		t.Fatalf("%d messages are held, after %d reports", held, released)
+	}
+	release(s, true)
+	eventually(t, "the release", func() bool { return heldEntries(t, b, topic) == 0 })
+	if version := s.AppendState(nil)[0]; released != 1 || version != holdVersion {
+		t.Errorf("a full quota gave %d reports, and left a state of version %d", released, version)
 	}
 }
 

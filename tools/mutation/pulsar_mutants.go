@@ -3,6 +3,8 @@ package main
 const replicationTest = "-tags integration -run TestOnlyReplicatorsAreFenced pulsar"
 
 var pulsarMutants = []mutant{
+	{"I17", "Pulsar: a snapshot is released early only after its record", "pulsar.holder.dueMark",
+		"due && early {", "false && early {", "-run TestUnreadSnapshot pulsar"},
 	{"I8", "Pulsar: only the lease holder fences", "wire.Producer.mayFence",
 		"p.heldBySameName(refusal)) && p.owner() == nil", "p.heldBySameName(refusal))", replicationTest},
 	{"I14", "Pulsar: another application's producer is not fenced", "pulsar.Sink.onlyReplicators",

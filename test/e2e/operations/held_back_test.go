@@ -137,7 +137,8 @@ func TestExclusionsAndFiltersFollowCopies(t *testing.T) {
 			}
 			p := s.start(process.Options{})
 			s.exec("CREATE TABLE $DB._cards_gho LIKE $DB.cards", "INSERT INTO $DB._cards_gho SELECT * FROM $DB.cards")
-			s.heldBack(p, "_cards_gho")
+			p.CatchUp(s.db, patience)
+			s.heldBack(p) // a work table is left out anyway, so it needs no person
 			s.exec("RENAME TABLE $DB.cards TO $DB._cards_del, $DB._cards_gho TO $DB.cards", "DROP TABLE $DB._cards_del",
 				"CREATE TABLE $DB.cards_bak AS SELECT * FROM $DB.cards",
 				"CREATE TABLE $DB.archive LIKE $DB.orders", "INSERT INTO $DB.archive SELECT * FROM $DB.orders",

@@ -174,7 +174,7 @@ func TestRecoverSkipsForOneSink(t *testing.T) {
 	s := newSetup(t, db)
 	table, topic := s.table(t, db), testenv.Name(t)
 	s.top = "on_failure: wait"
-	s.sink = fmt.Sprintf("codec: maxwell\n        file: { path: %q, sync: false }\n      - { name: second, codec: maxwell, topic: %s, kafka: { brokers: [%q], topics: { partitions: 1 } } }",
+	s.sink = fmt.Sprintf("codec: maxwell\n        file: { path: %q, sync: false }\n      - { name: second, codec: maxwell, topic: %s, kafka: { brokers: [%q], compression: none, topics: { partitions: 1 } } }",
 		s.lines, topic, kafka.Bootstrap[0])
 	p := process.Start(t, s.text())
 	green(t, p)

@@ -123,8 +123,8 @@ func TestRulesStopBeforeTheRow(t *testing.T) {
 	s.set(rule, filter)
 	p := process.Start(t, s.text())
 	p.AwaitReady()
-	s.exec("CREATE TABLE $DB._users_new LIKE $DB.users")
-	s.insert("_users_new", 4)
+	s.exec("CREATE TABLE $DB.users_new LIKE $DB.users")
+	s.insert("users_new", 4)
 	settled(t, s.db, p)
 	p.Stop()
 

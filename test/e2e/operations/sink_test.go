@@ -66,7 +66,7 @@ func TestKafkaFaults(t *testing.T) {
 		topic := k.Topic(1, "max.message.bytes=100000")
 		s := newSetup(t, db)
 		table := s.table(t, db)
-		s.sink = strings.Replace(kafkaSink(k, topic, "create: false"), "request_timeout: 2s, ", "", 1) // on a busy machine more would be said than that
+		s.sink = strings.Replace(kafkaSink(k, topic, "create: false"), "request_timeout: 2s, ", "compression: none, ", 1) // on a busy machine more would be said than that
 		p := process.Start(t, s.text())
 		p.AwaitReady()
 		db.Exec("INSERT INTO " + table + " VALUES (1, 'a')")

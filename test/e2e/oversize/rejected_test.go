@@ -19,7 +19,7 @@ func TestStubAfterRejection(t *testing.T) {
 	outlets := []*outlet{{name: "pulsar", sink: fmt.Sprintf("pulsar: { url: %q, max_message_bytes: 1MiB }", b.URL), broker: b, topic: "persistent://public/default/" + name}}
 	for _, delivery := range []string{"sequenced", "transactional"} {
 		outlets = append(outlets, &outlet{name: delivery, cluster: k, topic: name + "." + delivery,
-			sink: fmt.Sprintf("kafka: { brokers: [%s], delivery: %s, topics: { partitions: 3 } }", quoted(k.Bootstrap), delivery)})
+			sink: fmt.Sprintf("kafka: { brokers: [%s], delivery: %s, compression: none, topics: { partitions: 3 } }", quoted(k.Bootstrap), delivery)})
 	}
 	for _, o := range outlets {
 		o.how, o.codec = "stop", "maxwell"

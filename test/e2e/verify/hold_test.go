@@ -49,6 +49,15 @@ func TestPulsarHoldsMessagesByDefault(t *testing.T) {
 	p.expectText(p.broker.Admin(http.MethodGet, p.topic("$DB.held.t/stats"), ""), `"msgBacklog":8`)
 }
 
+func TestEarlyReleaseOfASnapshotLeavesARecord(t *testing.T) {
+	t.Parallel()
+	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t SELECT n FROM "+numbers(50),
+		"CREATE TABLE small (id INT PRIMARY KEY)", "INSERT INTO small VALUES (1)")
+	p.start("snapshot", p.pulsar("p", "hold: {bytes: 4KiB}", "mirror: false"))
+	record := p.awaitDrift("p", "t rows_not_kept").Drift[0]
+	p.expectText(record.Detail, "hold.bytes")
+}
+
 func TestHoldEndsOnUnusedTopics(t *testing.T) {
 	t.Parallel()
 	broker := testenv.Pulsar(t)

@@ -77,7 +77,7 @@ func TestRestartsAfterLeavingOutARow(t *testing.T) {
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+", body LONGTEXT)", "INSERT INTO t (id, body) VALUES (1, ''), (2, REPEAT('a', 2000000))")
 	sinks := func(settings string) []string {
 		settings += mirror + "mirror: true, " + promptly
-		return []string{p.kafka("k", "sequenced", settings), p.kafka("x", "transactional", settings)}
+		return []string{p.kafka("k", "sequenced, compression: none", settings), p.kafka("x", "transactional, compression: none", settings)}
 	}
 	p.start("snapshot", sinks("")...)
 	for _, sink := range []string{"k", "x"} {

@@ -93,7 +93,7 @@ func (f *fleet) writeConfig(n *node, s settings) {
   - name: %[1]s
     source: {address: %[2]q, user: %[1]s, password: password}
     tables: [%[3]s]
-    sinks: [{name: k, codec: maxwell, mirror: true, topic: %[3]s, columns: [%[4]s], kafka: {brokers: %[5]q}}]
+    sinks: [{name: k, codec: maxwell, mirror: true, topic: %[3]s, columns: [%[4]s], kafka: {brokers: %[5]q, compression: none}}]
 `, destination(i), f.db.Addr, f.table(i), rules, s.broker)
 	}
 	must(f.t, os.WriteFile(n.file, []byte(text), 0o600))
