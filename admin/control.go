@@ -79,7 +79,7 @@ type ReloadResult struct {
 	Digest string `json:"digest,omitempty"` // of the destinations' settings
 }
 
-// Change is one changed configuration key. Secrets appear as "***".
+// Change is one key that was edited in the file. Secrets appear as "***".
 type Change struct {
 	Key string `json:"key"`
 	Old string `json:"old,omitempty"`

@@ -72,10 +72,10 @@ func (c recordedController) Rewind(ctx context.Context, destination, sink string
 func (c recordedController) Reload(ctx context.Context, request ReloadRequest) (result ReloadResult, err error) {
 	c.watcher.request(func(Report) []event {
 		switch result, err = c.Controller.Reload(ctx, request); {
+		case err != nil: // the reloads of the dashboard and of a cluster fail in their dry run
+			return []event{{Kind: "reload_refused", Level: levelWarning, Message: "Reload refused", Error: err.Error()}}
 		case request.DryRun:
 			return nil
-		case err != nil:
-			return []event{{Kind: "reload_refused", Level: levelWarning, Message: "Reload refused", Error: err.Error()}}
 		}
 		return []event{reloadEvent(&result)}
 	})

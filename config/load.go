@@ -19,6 +19,7 @@ const maxFileBytes = 8 << 20
 type origin struct {
 	path           string         // absolute
 	lines          map[string]int // by key path, for each key in the file
+	written        map[string]any // see [Config.Written]
 	warnings       []Warning
 	missingSecrets []problem
 	refusals       []error

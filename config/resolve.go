@@ -28,6 +28,10 @@ func (c *Config) newReport() *report {
 // that the user sees them all at once.
 func (c *Config) finish(r *report) (*Config, error) {
 	r.normalize(c)
+	if justDecoded := r.lines != nil && r.written == nil; justDecoded {
+		r.written = map[string]any{}
+		r.noteWritten("", "", reflect.ValueOf(c).Elem())
+	}
 	r.applyMirrors(c)
 	r.noteDeclinedLoads(c)
 	r.noteExplicitDefaults(c)

@@ -133,11 +133,17 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 		}
 	}
 	var fixed []string
-	for _, c := range configdiff.Compare(&running, cfg) {
-		plan.Changes = append(plan.Changes, admin.Change(c))
+	changes := configdiff.Compare(&running, cfg)
+	for _, c := range changes {
 		if configdiff.NeedsRestart(c.Key) {
 			fixed = append(fixed, c.Key)
 		}
+	}
+	if edits := e.edits(cfg); len(edits) > 0 { // otherwise any change is from a program's code
+		changes = edits
+	}
+	for _, c := range changes {
+		plan.Changes = append(plan.Changes, admin.Change(c))
 	}
 	for i := range cfg.Destinations {
 		next, err := e.loadSettings(ctx, cfg, &cfg.Destinations[i])

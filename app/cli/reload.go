@@ -5,14 +5,12 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/app/operator"
-	"github.com/binlogmq/binlogmq/internal/lib/defaults"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 )
 
@@ -61,7 +59,6 @@ still has other settings afterwards, unless you pass --local.`,
 }
 
 func (a *app) printReload(r admin.ReloadResult) {
-	r.Changes = slices.DeleteFunc(r.Changes, isRuleDefault)
 	a.printf("%s: %s", r.Config, counted(len(r.Changes), "change"))
 	for _, c := range r.Changes {
 		switch {
@@ -126,16 +123,6 @@ func (a *app) showReloadWarning(text, configPath string) {
 	if m.Fix != "" {
 		writeProse(a.out, "  ", "Fix: "+withoutControls(m.Hint()))
 	}
-}
-
-// ruleDefaults are the values that every column rule gets without the user writing them.
-var ruleDefaults = map[string]string{
-	"mask_length": strconv.Itoa(defaults.MaskLength), "hash_format": defaults.HashFormat, "hash_algorithm": defaults.HashAlgorithm,
-}
-
-// isRuleDefault reports whether a key only comes or goes with its rule.
-func isRuleDefault(c admin.Change) bool {
-	return ruleDefaults[c.Key[strings.LastIndexByte(c.Key, '.')+1:]] == c.Old+c.New
 }
 
 // printRefusal puts the causes of a refused reload before the line that sums them up.

@@ -1,4 +1,4 @@
-// Package configdiff lists the differences between two resolved configurations,
+// Package configdiff lists the differences between two configurations,
 // without revealing secrets.
 package configdiff
 
@@ -87,12 +87,16 @@ func entries(list reflect.Value) map[string]reflect.Value {
 
 var userInfo = regexp.MustCompile(`://[^/\s]*@`)
 
-// text formats a value. A config.Secret hides itself.
+// text formats a value, or returns "" if it is not set.
 func text(v reflect.Value) string {
 	if k := v.Kind(); v.IsZero() || (k == reflect.Slice || k == reflect.Map) && v.Len() == 0 {
 		return ""
 	}
-	value := reflect.Indirect(v).Interface()
+	return format(reflect.Indirect(v).Interface())
+}
+
+// format never returns "". A config.Secret hides itself.
+func format(value any) string {
 	switch typed := value.(type) {
 	case config.Duration:
 		value = typed.Value()
