@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/internal/servers"
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/retry"
 )
 
@@ -175,7 +176,7 @@ func (w *commitWait) report(ctx context.Context) error {
 	}
 	w.reported = true
 	r, cause := w.gate.r, causeOfWait(p)
-	r.c.log.Warn("the source has not committed the next transaction", "file", w.start.File, "offset", w.start.Offset, "hint", cause)
+	outage.WarnOfSource(r.c.log, "the source has not committed the next transaction", "file", w.start.File, "offset", w.start.Offset, "hint", cause)
 	if r.main {
 		text := fmt.Sprintf("the source has not committed the transaction at %s:%d; %s", w.start.File, w.start.Offset, cause)
 		r.c.state.update(func(s *Status) { s.CommitWait = text })

@@ -241,6 +241,9 @@ func (s *supervisor) drain() phase {
 	return s.finish(err)
 }
 
+// repeatedRestartDelay is exceeded only after several restarts in quick succession.
+const repeatedRestartDelay = 2 * time.Second
+
 // restart replaces the pipeline under the same lease.
 func (s *supervisor) restart() phase {
 	old := s.pipeline
@@ -250,7 +253,10 @@ func (s *supervisor) restart() phase {
 	}
 	level, delay := slog.LevelInfo, time.Duration(0)
 	if _, requested := reason.(requestedRestart); !requested {
-		level, delay = slog.LevelWarn, s.restartDelay.Next()
+		delay = s.restartDelay.Next()
+	}
+	if delay > repeatedRestartDelay { // otherwise the recovery logs what has happened
+		level = slog.LevelWarn
 	}
 	s.log.Log(s.scope.hard, level, "restarting destination", "reason", errcode.Line(reason), "delay", delay.Round(time.Millisecond))
 	if retry.Sleep(s.leaseScope.soft, delay) != nil || s.leaseScope.stopping() {

@@ -82,8 +82,8 @@ func (d *destination) readEnded(f *feed, err error) {
 		if client != "" {
 			at = append(at, "client", client)
 		}
-		if errors.Is(err, event.ErrAnotherServer) { // the owner realigns the cursors
-			d.s.log.Warn("reading stopped", at...)
+		if errors.Is(err, event.ErrAnotherServer) { // the owner realigns the cursors, and logs that
+			d.s.log.Info("reading stopped", at...)
 		} else {
 			d.s.log.Error("reading stopped", at...)
 		}

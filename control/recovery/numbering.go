@@ -241,6 +241,7 @@ func (p *planner) savePortable(s *subscription) Write {
 	case p.onOtherServer(s):
 		w.Message = FailoverMessage
 	}
+	w.Failover = w.Message != ""
 	return w
 }
 

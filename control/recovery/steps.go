@@ -41,6 +41,8 @@ type Write struct {
 	Cause   error  // the lost position, if this applies on_lost_position
 	Server  string // the server to which it moves the cursors, or ""
 
+	Failover bool // Message says that Cursors follow the source to another server
+
 	Drift Drift
 
 	Import          *Import

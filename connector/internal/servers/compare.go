@@ -202,7 +202,7 @@ func (r *rival) compare(ctx context.Context) (err error) {
 	}
 	if v == ahead && caughtUp { // what remains to be read is safest where it is
 		if err := r.canServe(ctx, read, &other); err == nil {
-			w.list.Log.Warn("leaving a server that no longer receives changes", "address", current.address, "next", other.address)
+			w.list.Log.Info("leaving a server that no longer receives changes", "address", current.address, "next", other.address)
 			w.moveTo(&other)
 			return nil
 		} else if _, permanent := errors.AsType[*binlog.StopError](err); !permanent {

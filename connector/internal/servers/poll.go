@@ -145,7 +145,7 @@ func (p *poller) noticePurge(ctx context.Context, sv *source.Server) error {
 	return err
 }
 
-// setStalled updates Report.Stalled, and logs when it changes.
+// setStalled updates Report.Stalled, and logs a stall as an outage.
 func (w *Watcher) setStalled(stall error, lasts, unknown bool) {
 	var previous error
 	w.update(func(s *Report) {
@@ -154,10 +154,8 @@ func (w *Watcher) setStalled(stall error, lasts, unknown bool) {
 		s.StallLasts = lasts
 		s.StallUnknown = unknown
 	})
-	switch {
-	case stall != nil && (previous == nil || previous.Error() != stall.Error()):
-		w.list.Log.Warn("changes do not reach the source", "error", stall)
-	case stall == nil && previous != nil:
+	w.stall.Report(w.list.Log, "changes do not reach the source", stall)
+	if stall == nil && previous != nil {
 		w.list.Log.Info("changes reach the source again")
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/internal/source"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 )
 
 // Watcher watches the listed servers on behalf of the primary reader, which reports its
@@ -21,6 +22,7 @@ type Watcher struct {
 
 	doubted  atomic.Bool
 	awaiting atomic.Pointer[source.Server] // see Awaiting
+	stall    outage.Retry
 
 	mu       sync.Mutex
 	report   Report

@@ -2,7 +2,6 @@ package executor
 
 import (
 	"context"
-	"log/slog"
 	"slices"
 	"strings"
 
@@ -11,11 +10,14 @@ import (
 	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/killpoint"
+	"github.com/binlogmq/binlogmq/internal/lib/outage"
 )
 
 // apply performs a write. The caller holds the lock.
 func (x *Executor) apply(ctx context.Context, w recovery.Write) error {
-	if w.Message != "" {
+	if w.Failover {
+		x.logFailover(w.Message, w.Cursors)
+	} else if w.Message != "" {
 		args := []any{"destination", x.Config.Name, "subscriptions", clientsOf(w.Cursors)}
 		if w.Cause != nil {
 			args = append(args, "on_lost_position", x.Config.OnLostPosition, "reason", w.Cause, "position", state.PositionText(w.Cursors[0].Record.Cursor.Position))
@@ -113,6 +115,18 @@ func (x *Executor) recordDrift(ctx context.Context, breaks []drift.Input, d reco
 	return x.Drifts.Save(ctx)
 }
 
+// logFailover logs that cursors move to another server.
+func (x *Executor) logFailover(message string, moved []recovery.Change) {
+	server := moved[0].Record.Cursor.Position.ServerUUID
+	outage.Failover(x.Log.With("destination", x.Config.Name), server, message, positionFields(moved)...)
+}
+
+// positionFields describes cursors that are at one position, for the log.
+func positionFields(changes []recovery.Change) []any {
+	at := changes[0].Record.Cursor.Position
+	return []any{"server_uuid", at.ServerUUID, "position", state.PositionText(at), "subscriptions", clientsOf(changes)}
+}
+
 func clientsOf(changes []recovery.Change) string {
 	var clients []string
 	for _, c := range changes {
@@ -139,12 +153,11 @@ func (x *Executor) renumber(ctx context.Context, step recovery.Renumber) error {
 	if err != nil {
 		return err
 	}
-	level, message := slog.LevelInfo, "starting a new numbering"
 	if step.Failover {
-		level, message = slog.LevelWarn, recovery.FailoverMessage
+		x.logFailover(recovery.FailoverMessage, step.Members)
+	} else {
+		x.Log.Info("starting a new numbering", append([]any{"destination", x.Config.Name}, positionFields(step.Members)...)...)
 	}
-	at := step.Members[0].Record.Cursor.Position
-	x.Log.Log(ctx, level, message, "destination", x.Config.Name, "server_uuid", at.ServerUUID, "position", state.PositionText(at), "subscriptions", clientsOf(step.Members))
 	for _, m := range step.Members {
 		killpoint.Hit("recovery.renumber")
 		m.Record.Cursor.Ordinal = max(step.Ordinal, floor, above) + step.Gap

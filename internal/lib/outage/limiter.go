@@ -21,11 +21,13 @@ func (s service) atFault(code errcode.Code) service {
 	case strings.HasPrefix(string(code), "STATE_") || ofProcess:
 		return service{kind: "state store"}
 	case strings.HasPrefix(string(code), "SOURCE_") || ofReader:
-		return service{kind: "source", destination: s.destination}
+		return s.source()
 	}
 	s.kind = "sink"
 	return s
 }
+
+func (s service) source() service { return service{kind: "source", destination: s.destination} }
 
 // limiter holds the outages of a process.
 type limiter struct {
@@ -33,6 +35,9 @@ type limiter struct {
 	down   map[service]bool
 	ended  map[service]time.Time
 	warned map[errcode.Code]time.Time
+
+	lastWarning map[service]time.Time
+	failovers   map[service]failover
 }
 
 // admit reports whether a lasting failure starts an outage, or is due as a reminder.
@@ -41,11 +46,13 @@ func (l *limiter) admit(s service, code errcode.Code) bool {
 	defer l.mu.Unlock()
 	reported := l.down[s] && time.Since(l.warned[code]) < reminderInterval
 	straggler := time.Since(l.ended[s]) < grace // it may have begun during the outage
-	if reported || straggler {
+	failingOver := time.Since(l.failovers[s].at) < reminderInterval
+	if reported || straggler || failingOver {
 		return false
 	}
 	l.down[s] = true
 	l.warned[code] = time.Now()
+	l.lastWarning[s] = time.Now()
 	return true
 }
 
@@ -75,6 +82,9 @@ func newHandler(log *slog.Logger) handler {
 		down:   map[service]bool{},
 		ended:  map[service]time.Time{},
 		warned: map[errcode.Code]time.Time{},
+
+		lastWarning: map[service]time.Time{},
+		failovers:   map[service]failover{},
 	}}
 }
 

@@ -5,6 +5,7 @@
 // reminder per error code and minute, and its end with the duration.
 //
 // Many operations fail in one outage, so all whose loggers derive from one [Limit] share these lines.
+// An outage that ends in a [Failover] also shares its warning with that.
 package outage
 
 import (

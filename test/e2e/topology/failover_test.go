@@ -15,6 +15,15 @@ import (
 	"github.com/binlogmq/binlogmq/test/workload"
 )
 
+// expectOneWarningAfter fails unless the log has gained exactly one warning, and no error.
+func (d *deployment) expectOneWarningAfter(earlier string) {
+	d.t.Helper()
+	added := strings.TrimPrefix(d.Log(), earlier)
+	if strings.Count(added, "level=WARN") != 1 || strings.Contains(added, "level=ERROR") {
+		d.t.Errorf("want one warning for the failover:\n%s", added)
+	}
+}
+
 func TestCrashFailover(t *testing.T) {
 	eachFlavor(t, "files", "gtids mariadb", func(t *testing.T, f flavor) {
 		a, b := f.pair(t)
@@ -24,10 +33,12 @@ func TestCrashFailover(t *testing.T) {
 		d.check("a failover from " + a.Addr + " to this server would work")
 		d.insert(a, 20)
 		awaitReplication(t, b, a)
+		before := d.Log()
 		a.Kill()
 		promote(b)
 		d.insert(b, 5)
 		d.awaitEqual(b)
+		d.expectOneWarningAfter(before)
 
 		// The old primary returns, stale and first in the list.
 		a.Restart()
@@ -47,6 +58,7 @@ func TestSwitchoverAndBack(t *testing.T) {
 		a, b := f.pair(t)
 		d := deploy(t, a.Addr, b.Addr)
 		d.insert(a, 20)
+		before := d.Log()
 		a.Exec("SET GLOBAL read_only=ON")
 		awaitReplication(t, b, a)
 		promote(b)
@@ -56,6 +68,7 @@ func TestSwitchoverAndBack(t *testing.T) {
 		d.awaitSource(b)
 		stop()
 		d.awaitEqual(b)
+		d.expectOneWarningAfter(before)
 
 		a.Exec("START SLAVE")
 		b.Exec("SET GLOBAL read_only=ON")
