@@ -117,7 +117,9 @@ func (t *task) commit(s *Stream, rows *tableread.Chunk, read int, next tableStat
 	table.chunks++
 	t.advanced = true
 	if len(next.spans) == 0 {
-		t.logStep("snapshot table finished", "table", table.name.String(), "rows", table.rows, "superseded_rows", table.superseded, "took", table.speed.elapsed())
+		if table.rows+table.superseded > 0 { // most tables of a young application are empty
+			t.logStep("snapshot table finished", "table", table.name.String(), "rows", table.rows, "superseded_rows", table.superseded, "took", table.speed.elapsed())
+		}
 		t.deactivate(true)
 		t.reportDone(table)
 		delete(t.vanished, table.name)

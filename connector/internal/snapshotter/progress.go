@@ -86,7 +86,7 @@ func (j *job) restore(saved snapshot.Progress) {
 
 // activate starts or resumes a table.
 func (j *job) activate(name ddl.Name, state tableState) *table {
-	j.logStep("snapshot table started", "table", name.String(), "resumed", len(state.spans) > 0)
+	j.log.Debug("snapshot table started", "table", name.String(), "resumed", len(state.spans) > 0)
 	if len(state.spans) == 0 {
 		state.spans = []*span{{}}
 	}

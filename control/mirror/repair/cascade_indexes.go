@@ -79,11 +79,7 @@ func (s *indexSet) check() {
 // table does without one for a while. It reports whether it has split one.
 func (s *indexSet) discard(err error) (split bool) {
 	defer s.close()
-	fix := "set TMPDIR to another writable directory"
-	if errors.Is(err, scratch.ErrFull) {
-		fix = s.space.Fix()
-	}
-	s.log.Warn("cascade index discarded; its topics will be read again", "error", err, "hint", "if this repeats, "+fix)
+	s.log.Info("cascade index discarded; its topics will be read again", "error", err)
 	if len(s.indexes) == 0 || !errors.Is(err, scratch.ErrFull) {
 		return false
 	}
@@ -91,12 +87,25 @@ func (s *indexSet) discard(err error) (split bool) {
 		return cmp.Compare(a.Disk().Written(), b.Disk().Written())
 	})
 	if largest.Tables() <= 1 {
-		s.unindexed[largest.user] = time.Now().Add(unindexedFor)
+		s.doWithout(largest.user, err)
 		return false
 	}
 	s.split[largest.name.topic] = true
-	s.log.Warn("the cascade index of a shared topic does not fit, so each of its tables will read it", "topic", largest.name.topic, "hint", fix)
+	s.log.Info("the cascade index of a shared topic does not fit, so each of its tables will read it", "topic", largest.name.topic, "hint", s.space.Fix())
 	return true
+}
+
+// doWithout gives up a table's index for a while. Unlike an index that is built again, that needs a person.
+func (s *indexSet) doWithout(table foreignkey.Table, cause error) {
+	if time.Now().Before(s.unindexed[table]) {
+		return
+	}
+	s.unindexed[table] = time.Now().Add(unindexedFor)
+	fix := "set TMPDIR to another writable directory"
+	if errors.Is(cause, scratch.ErrFull) {
+		fix = s.space.Fix()
+	}
+	s.log.Warn("cannot keep a cascade index, so each cascade reads the whole topic", "table", table.String(), "error", cause, "hint", fix)
 }
 
 // get returns an index that is up to date and serves a search. Without disk, that costs a
@@ -113,7 +122,7 @@ func (s *indexSet) get(ctx context.Context, name foreignkey.Table, child *verify
 			return x, err
 		}
 		if split := s.discard(err); fresh && !split {
-			s.unindexed[name] = time.Now().Add(unindexedFor)
+			s.doWithout(name, err)
 		}
 	}
 	x := search.NewFilter()

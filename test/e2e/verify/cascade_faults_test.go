@@ -39,9 +39,7 @@ func TestLostIndexCostsNoApproval(t *testing.T) {
 		}
 	}
 	p.cascadeByKey("DELETE FROM parent WHERE id=2")
-	if !strings.Contains(p.child.Log(), "cascade index discarded") {
-		t.Error("the corruption went unnoticed")
-	}
+	p.expectText(p.child.Log(), `level=INFO msg="cascade index discarded`, "!cannot keep a cascade index")
 
 	p.child.Kill()
 	abandoned := filesIn(temp)
@@ -77,6 +75,7 @@ func TestCascadesWithoutDisk(t *testing.T) {
 			if n, files := strings.Count(p.child.Log(), "cascade index discarded"), filesIn(temp); n != 1 || len(files) > 0 {
 				t.Errorf("%d indexes were discarded, and these files remain: %v", n, files)
 			}
+			p.expectText(p.child.Log(), `level=WARN msg="cannot keep a cascade index`)
 		})
 	}
 }
