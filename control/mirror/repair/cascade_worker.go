@@ -144,11 +144,14 @@ func (w *cascadeWorker) open(ctx context.Context) (_ *verify.Verifier, err error
 		return w.verifier, nil
 	}
 	w.opened = time.Now()
-	pace := w.pacer.pace(ctx, defaultTick, w.job.currentLoad)
-	w.verifier, err = w.job.newVerifier(w.job.verifyOptions(func(p verify.Progress) {
+	show := func(p verify.Progress) {
 		if p.Index {
 			w.indexes.progress.show(p)
 		}
+	}
+	pace := w.pacer.pace(ctx, defaultTick, w.job.currentLoad, show)
+	w.verifier, err = w.job.newVerifier(w.job.verifyOptions(func(p verify.Progress) {
+		show(p)
 		if p.Whole || w.kind == parentkeys.MovedRows {
 			pace(p)
 		} else {

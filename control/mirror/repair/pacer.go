@@ -71,11 +71,15 @@ func (p *Pacer) acquire(ctx context.Context) (release func(), err error) {
 func (p *Pacer) idle() { p.working = false }
 
 // pace returns a progress callback that pauses the comparison. It reads the share at each tick,
-// so that a new one also ends a long pause.
-func (p *Pacer) pace(ctx context.Context, tick time.Duration, share func() float64) func(verify.Progress) {
+// so that a new one also ends a long pause. It passes the start and the end of a pause to show.
+func (p *Pacer) pace(ctx context.Context, tick time.Duration, share func() float64, show func(verify.Progress)) func(verify.Progress) {
 	return func(at verify.Progress) {
 		pause := p.account(time.Now(), share())
 		p.working = false
+		if pause >= time.Millisecond {
+			show(whilePaused(at))
+			defer show(at)
+		}
 		for pause >= time.Millisecond && retry.Sleep(ctx, min(pause, tick)) == nil { // the comparison reports the end of ctx
 			pause = p.account(time.Now(), share())
 		}

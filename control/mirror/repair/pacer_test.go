@@ -1,10 +1,13 @@
 package repair
 
 import (
+	"slices"
 	"testing"
 	"time"
 
+	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/internal/lib/latency"
+	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
 func TestPacerKeepsTheShare(t *testing.T) {
@@ -36,5 +39,24 @@ func TestNetworkDelayCostsNoPause(t *testing.T) {
 		if pause := p.account(now, share); pause > 0 {
 			t.Fatalf("a pause of %v after %d queries", pause, i)
 		}
+	}
+}
+
+func TestPauseSaysWhy(t *testing.T) {
+	for at, want := range map[verify.Progress]string{
+		{Step: "waiting for the stream"}:        "paused for auto_repair.load",
+		{Step: "reading table a", Unit: "rows"}: "reading table a (paused for auto_repair.load)",
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			p := NewPacer()
+			var shown []string
+			pace := p.pace(t.Context(), time.Second, func() float64 { return 0.1 }, func(at verify.Progress) { shown = append(shown, at.Step) })
+			pace(at)
+			p.spent = 2 * burst
+			pace(at)
+			if !slices.Equal(shown, []string{want, at.Step}) {
+				t.Errorf("shown: %q", shown)
+			}
+		})
 	}
 }

@@ -88,7 +88,7 @@ func (l *lane) enter(ctx context.Context, s *scan, cancel func()) (pace func(ver
 		}
 		return s.currentLoad()
 	}
-	pause := l.pacer.pace(ctx, s.interval(), share)
+	pause := l.pacer.pace(ctx, s.interval(), share, s.schedule.show)
 	if !l.passes {
 		l.passing.leading.Store(&leadingScan{time.Now(), topics})
 		return pause, func() { l.passing.leading.Store(nil) }

@@ -21,6 +21,18 @@ func setProgress(c *admin.Comparison, at verify.Progress) {
 	}
 }
 
+// whilePaused returns the progress to show during a pause. A step without a unit, such as
+// "waiting for the stream", begins only after the pause, and would name the wrong cause.
+func whilePaused(at verify.Progress) verify.Progress {
+	const paused = "paused for auto_repair.load"
+	if at.Unit == "" {
+		at.Step = paused
+	} else {
+		at.Step += " (" + paused + ")"
+	}
+	return at
+}
+
 // indexProgress shows the build of one sink's cascade index.
 type indexProgress struct {
 	process           *Pacer
