@@ -589,6 +589,7 @@ components:
         awaits: {type: string, enum: [repair, operator], description: "present while a copy of the topic is incomplete; repair includes a fill"}
         repaired_up_to: {type: string, format: date-time, description: "while it awaits a repair: earlier drift is repaired"}
         deletes_waiting: {type: integer, format: int64}
+        keyless: {type: boolean, description: "it has no key, and no message is known to be missing; status only counts it"}
         absent_rows: {type: integer, format: int64, description: "have no message and need none"}
         other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
         adoptable_keys: {type: integer, format: int64, description: "those that the choice adopt would delete"}
@@ -610,6 +611,7 @@ components:
         awaits: {type: string, enum: [repair, operator], description: "present while a copy of the topic is incomplete; repair includes a fill"}
         repaired_up_to: {type: string, format: date-time, description: "while it awaits a repair: earlier drift is repaired"}
         deletes_waiting: {type: integer, format: int64}
+        keyless: {type: boolean, description: "it has no key, and no message is known to be missing; status only counts it"}
         absent_rows: {type: integer, format: int64, description: "have no message and need none"}
         other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
         adoptable_keys: {type: integer, format: int64, description: "those that the choice adopt would delete"}
@@ -631,6 +633,7 @@ components:
         awaits: {type: string, enum: [repair, operator], description: "present while a copy of the topic is incomplete; repair includes a fill"}
         repaired_up_to: {type: string, format: date-time, description: "while it awaits a repair: earlier drift is repaired"}
         deletes_waiting: {type: integer, format: int64}
+        keyless: {type: boolean, description: "it has no key, and no message is known to be missing; status only counts it"}
         absent_rows: {type: integer, format: int64, description: "have no message and need none"}
         other_producer_keys: {type: integer, format: int64, description: "have no row, and another producer wrote them"}
         adoptable_keys: {type: integer, format: int64, description: "those that the choice adopt would delete"}

@@ -26,6 +26,9 @@ type TableState struct {
 	Awaits       string    `json:"awaits,omitempty"`        // "repair" (or fill) or "operator", while a copy of the topic is incomplete
 	RepairedUpTo time.Time `json:"repaired_up_to,omitzero"` // with "repair": earlier drift is repaired
 
+	// Keyless means that the table cannot converge, but needs nobody: it has no key, and no message is known to be missing.
+	Keyless bool `json:"keyless,omitempty"`
+
 	// OnlyLacksKey means that the table has no key, and nothing else is known to be wrong. It is for metrics.
 	OnlyLacksKey bool `json:"-"`
 

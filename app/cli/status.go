@@ -24,7 +24,10 @@ func (a *app) statusCommand() *cobra.Command {
 		Short: "Show the state, lag, rate and errors of the running process",
 		Long: `Show each destination and sink, and how long the source keeps the binlog that
 they still need. The exit code is 0 if the process answers, even if unhealthy,
-unless you pass --require-healthy. With admin.advertise, it covers the cluster.`,
+unless you pass --require-healthy. With admin.advertise, it covers the cluster.
+
+Tables and drift records that need a person are listed, each with its fix. The
+rest are only counted: recover lists those that may differ, and --json has all.`,
 		Example: "  binlogmq status\n  binlogmq status --admin https://cdc-1:8088 --json",
 	}
 	strict := cmd.Flags().Bool("require-healthy", false, "exit with 1 if the process is unhealthy")
@@ -128,17 +131,13 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 	if d.Scan != nil {
 		a.field("scanning", scanText(d.Scan, now))
 	}
-	if s := d.Snapshot; s != nil && len(s.Queue) > 0 {
-		a.field("snapshot", fmt.Sprintf("%d queued; %d of %d tables done, %d rows", len(s.Queue), s.Done, s.Tables, s.Rows))
-		a.printProblem("snapshot: ", a.errorOf(s.Error, d.Name, ""), admin.PastError{}, now)
-	}
+	a.printSnapshot(d, now)
 	for _, w := range d.RuleWarnings {
 		a.field("warning", withoutControls(w.Text))
 	}
 	if !repeatsSinks(d) {
 		a.printProblem("", a.errorOf(d.Error, d.Name, ""), d.LastError, now)
 	}
-	defer a.printProgress(d, now)
 	if len(d.Sinks) == 0 {
 		return
 	}
@@ -157,11 +156,10 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 			a.field("warning", "sink "+s.Name+": "+withoutControls(problem))
 			writeCommands(a.out, commands)
 		}
-		a.printRepairs(s.Name, withoutRepeats(s.Notes()), now)
 		a.printProblem("sink "+s.Name+": ", a.errorOf(s.Error, d.Name, s.Name), s.LastError, now)
 	}
 	for _, s := range d.Sinks {
-		a.printTableStates(&s, now)
+		a.printSinkTables(&s, now)
 	}
 }
 

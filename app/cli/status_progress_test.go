@@ -17,10 +17,6 @@ func TestStatusShowsTheTimeLeft(t *testing.T) {
 	snapshot := &admin.Snapshot{Queue: []admin.SnapshotOrder{{}}, EstimatedRows: 900, SecondsLeft: 61}
 	var out strings.Builder
 	(&app{out: &out}).printDestination(&admin.Destination{Snapshot: snapshot, Sinks: []admin.Sink{{Name: "out", SinkNotes: notes}}}, now)
-	const want = "25% time left about 1m 30s for this step " +
-		"cascades sink out: indexing topic b: 1 messages, 50% time left about 1h 0m for this step " +
-		"time left about 1m 1s for the snapshot of about 900 rows"
-	if got := strings.Join(strings.Fields(out.String()), " "); !strings.HasSuffix(got, want) {
-		t.Error(out.String())
-	}
+	expectText(t, out.String(), "reading topic a: 1 messages, 25%, about 1m 30s left; indexing topic b: 1 messages, 50%, about 1h 0m left\n",
+		"about 1m 1s for the snapshot of about 900 rows")
 }

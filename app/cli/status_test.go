@@ -54,7 +54,7 @@ func TestStatusShowsARunningComparison(t *testing.T) {
 	now := time.Now()
 	c := &admin.Comparison{Tables: []string{"shop.a", "shop.b"}, Started: now.Add(-90 * time.Second), Step: "reading table shop.b", Unit: "rows", Done: 250, Total: 1000, Pass: 2, Passes: 3}
 	(&app{out: &out}).printDestination(&admin.Destination{Sinks: []admin.Sink{{Name: "out", SinkNotes: &admin.SinkNotes{Comparing: c}}}}, now)
-	if want := "sink out: shop.a and 1 more for 1m 30s, pass 2 of about 3; reading table shop.b: 250 rows, 25%\n"; !strings.HasSuffix(out.String(), want) {
+	if want := "sink out: comparing shop.a and 1 more for 1m 30s, pass 2 of about 3: reading table shop.b: 250 rows, 25%\n"; !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got\n%s\nwant it to end with\n%s", &out, want)
 	}
 }
@@ -69,13 +69,10 @@ func TestStatusEstimatesTheRetentionOfASilentSource(t *testing.T) {
 }
 
 func TestStatusDoesNotCallADifferingTableEqual(t *testing.T) {
-	var out strings.Builder
 	now := time.Now()
-	checked := []admin.CheckedTable{{Table: "shop.a", Equal: now}, {Table: "shop.b", Equal: now, Problem: "500 extra"}, {Table: "shop.c", Equal: now, Deletes: 1}}
-	(&app{out: &out}).printRepairs("out", admin.SinkNotes{Checked: checked}, now)
-	for _, want := range []string{"shop.a: equal ", "shop.b: last equal ", "shop.c: equal, compared "} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("no %q in:\n%s", want, &out)
-		}
+	notes := admin.SinkNotes{
+		Checked: []admin.CheckedTable{{Table: "shop.a", Equal: now}, {Table: "shop.b", Equal: now, Problem: "500 extra"}, {Table: "shop.c"}},
+		Drift:   []admin.Drift{{Table: "shop.b", Cause: "cascade"}},
 	}
+	expectText(t, tableLines(notes, now), "sink out: 1 equal when last compared\n", "shop.b: cascade", "its last comparison: 500 extra")
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/admin"
-	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 )
 
@@ -26,21 +25,6 @@ func stateName(state string) string { return strings.ReplaceAll(state, "_", " ")
 // differs reports whether a table is known or suspected to differ from its topic.
 func differs(t admin.TableState) bool {
 	return t.State != admin.TableEqual && t.State != admin.TableUnchecked
-}
-
-// stateCounts returns a text such as "40 equal, 1 repairing".
-func stateCounts(tables []admin.TableState) string {
-	counts := map[string]int{}
-	for _, t := range tables {
-		counts[t.State]++
-	}
-	var parts []string
-	for _, state := range slices.Backward(statesByUrgency) {
-		if counts[state] > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", counts[state], stateName(state)))
-		}
-	}
-	return strings.Join(parts, ", ")
 }
 
 func tableStateText(sink string, t admin.TableState, now time.Time) string {
@@ -75,28 +59,6 @@ func (a *app) printTableFix(t admin.TableState) {
 	}
 }
 
-// printTableStates prints a count per state, and the tables that need attention.
-func (a *app) printTableStates(s *admin.Sink, now time.Time) {
-	sink, tables := s.Name, s.Notes().Tables
-	if len(tables) == 0 {
-		return
-	}
-	counts := stateCounts(tables)
-	if s.State != bridge.Running.String() || s.Error != "" {
-		counts = strings.Replace(counts, admin.TableEqual, "last equal (the sink is not publishing)", 1)
-	}
-	a.field("tables", "sink "+sink+": "+counts)
-	notable := slices.DeleteFunc(slices.Clone(tables), func(t admin.TableState) bool { return !differs(t) && t.Fix == "" && t.AbsentRows+t.OtherKeys == 0 })
-	slices.SortStableFunc(notable, compareUrgency)
-	for _, t := range notable[:min(len(notable), maxShownTables)] {
-		a.field("state", tableStateText(sink, t, now))
-		a.printTableFix(t)
-	}
-	if hidden := len(notable) - maxShownTables; hidden > 0 {
-		a.field("state", fmt.Sprintf("sink %s: and %d more; see binlogmq recover, or --json", sink, hidden))
-	}
-}
-
 // inTableStates reports whether a record stands for several tables, such as those of a deleted
 // topic, and needs no command. The states of a mirror's tables show which ones it concerns.
 func inTableStates(d admin.Drift) bool { return d.Automatic && strings.HasSuffix(d.Table, ".*") }
@@ -108,18 +70,4 @@ func driftWithoutKept(records []admin.SinkDrift, tables []admin.SinkTableState) 
 		kept[[3]string{t.Destination, t.Sink, t.Table}] = t.State == admin.TableKept
 	}
 	return slices.DeleteFunc(records, func(d admin.SinkDrift) bool { return kept[[3]string{d.Destination, d.Sink, d.Table}] })
-}
-
-// withoutRepeats removes the drift records and comparisons that table states summarize.
-func withoutRepeats(notes admin.SinkNotes) admin.SinkNotes {
-	if len(notes.Tables) == 0 {
-		return notes
-	}
-	shown := map[string]bool{}
-	for _, t := range notes.Tables {
-		shown[t.Table] = differs(t)
-	}
-	notes.Checked = nil
-	notes.Drift = slices.DeleteFunc(slices.Clone(notes.Drift), func(d admin.Drift) bool { return shown[d.Table] || inTableStates(d) })
-	return notes
 }

@@ -40,10 +40,18 @@ func TestStatusShowsTableStates(t *testing.T) {
 	a.printDestination(&admin.Destination{Sinks: []admin.Sink{{Name: "out", State: "running", SinkNotes: notes}}}, time.Now())
 	expectText(t, strings.Join(strings.Fields(out.String()), " "),
 		"20 equal, 1 unchecked, 1 cannot converge, 1 needs approval", "shop.z: cannot converge: it expires fix COMPACT",
-		"other producers' keys: 4", adoptWarning, "!fix ADOPT", "shop.a0: equal; rows without a message: 3", "and 12 more", "!shop.x")
+		"other producers' keys: 4", adoptWarning, "!fix ADOPT", "rows without a message: 60", "!shop.a0", "!shop.x")
 	if got := strings.Count(out.String(), "shop.z"); got != 1 {
 		t.Errorf("%d lines about shop.z, want 1", got)
 	}
+}
+
+func TestStatusLimitsItsTables(t *testing.T) {
+	var notes admin.SinkNotes
+	for i := range maxShownTables + 2 {
+		notes.Tables = append(notes.Tables, admin.TableState{Table: fmt.Sprint("shop.a", i), State: admin.TableNeedsApproval})
+	}
+	expectText(t, tableLines(notes, time.Now()), "shop.a9", "!shop.a10", "and 2 more")
 }
 
 func TestStoppedSinkHasNoPlainEqual(t *testing.T) {
@@ -153,7 +161,7 @@ func TestDeletedTopicShowsOnlyItsTable(t *testing.T) {
 		r := &recoverRun{app: &app{out: &out, outIsTerminal: true}}
 		notes := &admin.SinkNotes{Drift: []admin.Drift{drift}, Tables: []admin.TableState{table}}
 		r.printDestination(&admin.Destination{Sinks: []admin.Sink{{SinkNotes: notes}}}, time.Now())
-		expectText(t, out.String(), "shop.a: repairing", want)
+		expectText(t, out.String(), "1 repairing", want)
 
 		out.Reset()
 		r.output.Drift, r.output.Tables = []admin.SinkDrift{{Drift: drift}}, []admin.SinkTableState{{TableState: table}}

@@ -92,6 +92,7 @@ func (w Describer) Table(t *Table) admin.TableState {
 	case t.Obstacle == NotComparable && strings.HasSuffix(d.Reason, NoKeyProblem):
 		out.Fix += fmt.Sprintf(", or exclude the table: add %q to the end of tables, and reload", "!"+t.Pattern())
 		out.OnlyLacksKey = !t.hasMissedChanges()
+		out.Keyless = out.OnlyLacksKey || t.onlyCascadesIntoNothing()
 		if !out.OnlyLacksKey {
 			out.Fix += "; its topic may also have missed changes, which you can accept with: " + w.choice(t.SinkTable, Acknowledge)
 		}
@@ -114,6 +115,12 @@ func (w Describer) Table(t *Table) admin.TableState {
 // hasMissedChanges reports whether the table has drift from anything but a migration or housekeeping.
 func (t *Table) hasMissedChanges() bool {
 	return slices.ContainsFunc(t.Records, func(r Record) bool { return !r.IsShared() && !HasTrait(r.Cause, Routine) })
+}
+
+// onlyCascadesIntoNothing reports whether all drift is from cascades into a table that has never had
+// a row to publish. Each delete from its parent makes such a record.
+func (t *Table) onlyCascadesIntoNothing() bool {
+	return t.topicAbsent && !slices.ContainsFunc(t.Records, func(r Record) bool { return r.Cause != event.DriftCascade })
 }
 
 // Record returns a record with the fix that removes it.

@@ -159,6 +159,7 @@ func (in TopicObserved) apply(c *change) {
 		lost := in.noteOffsets(c, e)
 		e.CompactCommand = in.CompactCommand
 		e.PolicyUnknown = in.PolicyUnknown
+		e.topicAbsent = !in.Exists
 		if in.CompactCommand == "" {
 			e.losses = 0
 		}

@@ -275,6 +275,7 @@ type Observations struct {
 
 	CompactCommand string `json:"-"` // if a mirror's topic expires messages
 	PolicyUnknown  bool   `json:"-"` // it only may
+	topicAbsent    bool   // a mirror's topic did not exist at the last look
 	losses         int    // the scans that this has caused since the process started
 	shortfall      int64  // see TopicObserved
 }

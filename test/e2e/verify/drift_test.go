@@ -84,9 +84,8 @@ func TestVerifyClearsDrift(t *testing.T) {
 	p.catchUp(1)
 	p.awaitDrift("k", "payment cascade", "rental cascade")
 	fix := p.expand("--tables $DB.rental --repair --delete-extra")
-	if status := p.control("status"); !strings.Contains(status, fix) || !strings.Contains(status, "a delete from "+p.db+".customer") {
-		t.Errorf("status lacks the cause or the command:\n%s", status)
-	}
+	p.expectText(p.control("status"), "2 drift records (2 cascade)")
+	p.expectText(p.control("recover"), fix, "a delete from $DB.customer")
 	if log := p.child.Log(); strings.Count(log, fix) != 1 {
 		t.Errorf("want one log line with the command:\n%s", log)
 	}

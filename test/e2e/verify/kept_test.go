@@ -31,12 +31,11 @@ func TestKeptTables(t *testing.T) {
 	if now := p.reach("k", "live", admin.TableEqual, "").Since; !now.Equal(proof) {
 		t.Errorf("on_drop has replaced the proof of %s with one of %s", proof, now)
 	}
-	for command, summary := range map[string]string{"status": "4 kept", "recover": "nothing to recover"} {
-		out := p.control(command)
-		p.expectText(out, summary, "table $DB.early: kept", "!approval", "!--choice delete")
-		if n := strings.Count(out, p.db+".early"); n != 1 {
-			t.Errorf("%s lists a kept table %d times:\n%s", command, n, out)
-		}
+	p.expectText(p.control("status"), "4 kept", "!$DB.early", "!approval", "!--choice delete")
+	out := p.control("recover")
+	p.expectText(out, "nothing to recover", "table $DB.early: kept", "!approval", "!--choice delete")
+	if n := strings.Count(out, p.db+".early"); n != 1 {
+		t.Errorf("recover lists a kept table %d times:\n%s", n, out)
 	}
 	p.awaitDrift("k")
 	p.expectText(p.child.Get("/metrics"), "!binlogmq_sink_drift{")

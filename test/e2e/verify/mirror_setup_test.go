@@ -75,12 +75,12 @@ func TestOneCommandApprovesManyTables(t *testing.T) {
 		p.child.Await(counts, patience, func(*admin.Report) bool { return strings.Contains(p.control("status"), "sink k: "+counts+"\n") })
 	}
 	p.exec("DROP TABLE a, b")
-	awaitStatus("1 equal, 1 cannot converge, 2 needs approval")
+	awaitStatus("1 equal, 2 needs approval, 1 without a key")
 	if out := p.control("recover"); !strings.HasSuffix(out, "--sink k --choice delete\n") {
 		t.Fatalf("no command for all tables in\n%s", out)
 	}
 	p.control("recover --sink k --choice delete --yes")
-	awaitStatus("1 equal, 1 cannot converge")
+	awaitStatus("1 equal, 1 without a key")
 	if out := p.control("recover"); !strings.Contains(out, "but a table cannot converge") {
 		t.Errorf("recover omits the keyless table:\n%s", out)
 	}
