@@ -5,7 +5,7 @@ import "testing"
 func TestExplicitDefaults(t *testing.T) {
 	sinkOf := func(keys string) *Sink {
 		t.Helper()
-		c, err := Parse([]byte("destinations: [{source: 'mysql://u:p@db/shop', sinks: [{" + keys + "}]}]"), nil)
+		c, err := Parse([]byte("destinations: [{source: 'mysql://u:p@db/shop', sinks: [{"+keys+"}]}]"), nil)
 		if err != nil {
 			t.Fatal(err)
 		}

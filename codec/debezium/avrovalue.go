@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/binlogmq/binlogmq/codec"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/avro"
 	"github.com/binlogmq/binlogmq/internal/lib/encoding/bytetable"

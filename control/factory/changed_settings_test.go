@@ -125,7 +125,7 @@ func TestNewTombstonesStopAMirrorThatHasPublished(t *testing.T) {
 	}
 
 	_, d, s, _ := sinkWith(t, rewrites)
-	if compared := WithFormerDefaults(d).Sinks[0]; *compared.Tombstones || !*s.Tombstones {
+	if compared := WithFrozenDefaults(d).Sinks[0]; *compared.Tombstones || !*s.Tombstones {
 		t.Errorf("nodes compare tombstones: %t, and the sink runs with %t", *compared.Tombstones, *s.Tombstones)
 	}
 }

@@ -220,7 +220,7 @@ func (a *admin) compactCommand(ctx context.Context, n topicName) (string, error)
 	if exists, _, err := a.lookup(ctx, n); !exists {
 		return "", err
 	}
-	p, err := a.retentionPolicy(ctx, n)
+	p, err := a.retentionScope(ctx, n)
 	unlimited := p.Minutes < 0 && p.MB < 0
 	if err != nil || unlimited {
 		return "", err

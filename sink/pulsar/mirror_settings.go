@@ -44,7 +44,7 @@ func (s *Sink) mirrorCommands(ctx context.Context, n topicName) (commands []stri
 	if !exists {
 		return commands, unlessWithheld(err)
 	}
-	p, err := s.admin.retentionPolicy(ctx, n)
+	p, err := s.admin.retentionScope(ctx, n)
 	tooLong := p.Minutes < 0 || p.Minutes > int64(s.opt.longestKeep()/time.Minute)
 	if err != nil || !tooLong || p.MB == 0 {
 		return commands, unlessWithheld(err)
@@ -73,7 +73,7 @@ func (s *Sink) KeepsKeysFor(ctx context.Context, topic string) (time.Duration, e
 	if command == "" {
 		return sink.Forever, nil
 	}
-	p, err := s.admin.retentionPolicy(ctx, name)
+	p, err := s.admin.retentionScope(ctx, name)
 	switch {
 	case errors.Is(err, errNoAdmin):
 		return 0, nil
@@ -83,13 +83,13 @@ func (s *Sink) KeepsKeysFor(ctx context.Context, topic string) (time.Duration, e
 	return time.Duration(max(p.Minutes, 0)) * time.Minute, nil
 }
 
-// retentionPolicy is the retention of a topic, with the level at which its policies can be changed.
-type retentionPolicy struct {
+// retentionScope is the retention of a topic, with the level at which its policies can be changed.
+type retentionScope struct {
 	retention
 	group, target string // words of a pulsar-admin command
 }
 
-func (a *admin) retentionPolicy(ctx context.Context, n topicName) (p retentionPolicy, err error) {
+func (a *admin) retentionScope(ctx context.Context, n topicName) (p retentionScope, err error) {
 	if a == nil {
 		return p, errNoAdmin
 	}
@@ -102,6 +102,6 @@ func (a *admin) retentionPolicy(ctx context.Context, n topicName) (p retentionPo
 	return p, err
 }
 
-func (p retentionPolicy) compactCommand() string {
+func (p retentionScope) compactCommand() string {
 	return fmt.Sprintf("pulsar-admin %s set-compaction-threshold --threshold %dM %s", p.group, compactionThreshold>>20, shellQuote(p.target))
 }

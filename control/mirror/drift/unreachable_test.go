@@ -21,7 +21,7 @@ func TestOnlyAnOperatorClearsUnreachableKeys(t *testing.T) {
 	for name, step := range map[string]func(){
 		"an audit":  func() { f.prove(orders) },
 		"verify":    func() { f.apply(Verified{Scope: scope(), Began: f.now()}) },
-		"a restart": f.restart,
+		"a restart": func() { f.restart() },
 		"a later cascade": func() {
 			f.apply(Event{Table: orders, Cause: event.DriftCascade, HasKeys: true, AutoRepair: true})
 			f.apply(KeysRepaired{orders, f.now()})
