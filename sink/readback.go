@@ -6,7 +6,7 @@ import "time"
 // first message.
 type From struct {
 	State []byte    // the sink's saved state; start after its acknowledged position
-	After int64     // messages up to this Sequence may be skipped; 0 skips none
+	After int64     // if it is set, only the messages up to this Sequence may be skipped
 	Since time.Time // messages stored earlier may be skipped
 }
 

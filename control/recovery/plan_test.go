@@ -197,6 +197,18 @@ func TestFailoverInsideAChunkReadsItAgain(t *testing.T) {
 	}
 }
 
+// I4: The acknowledged rows of a chunk come again, so a reconciliation must look for them too.
+func TestReconciliationInsideAChunkStartsBeforeIt(t *testing.T) {
+	f := newFixture(t, "")
+	f.save("sink-a", event.Cursor{Position: at(t, "A", sidA+":1-5"), Ordinal: 10, Progress: 1, State: sinkState(t, false, "shop.*")})
+	f.appendChunk(10)
+	must(t, f.start(recovery.Facts{}))
+	st := f.load().Find("sink-a").State
+	if st.Reconciling == nil || st.Reconciling.After != 1<<40+10 {
+		t.Errorf("it reconciles with %+v", st.Reconciling)
+	}
+}
+
 // I3: By default, a sink that returns after a purge stops, and its cursor waits for the operator's choice.
 func TestPurgeStopsByDefault(t *testing.T) {
 	const behind = sidA + ":1-5"

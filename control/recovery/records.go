@@ -193,7 +193,7 @@ func (p *planner) withoutReplay(s *subscription) *meta.Record {
 	r.Numbering.Unrepeatable = false
 	r.Cursor.State = editState(r.Cursor.State, func(st *bridge.State) {
 		st.Clean = st.Clean || asked && settled == nil
-		st.Elsewhere(s.Record.Cursor.Last(), out.Exact, out.Readable)
+		st.Elsewhere(r.Cursor.Last(), out.Exact, out.Readable) // without the rows of a chunk that come again
 	})
 	return r
 }

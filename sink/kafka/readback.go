@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
@@ -71,12 +73,55 @@ func readBackStart(l *wire.PartitionLog, from sink.From) (int64, error) {
 			continue
 		}
 		c := &a.partitions[l.Partition]
-		if at := c.acked + c.lag; at >= start && at <= end {
+		switch at := c.acked + c.lag; {
+		case at < start || at > end: // the saved offset is outside the partition, so read all of it
+		case from.After > 0 && c.acked > 0:
+			return offsetAfter(l, state.id.producerID, from.After, start, at)
+		default:
 			return at, nil
 		}
-		// The saved offset is outside the partition, so read all of it.
 	}
 	return start, nil
+}
+
+// offsetAfter returns the offset that follows a producer's last message with a sequence of at
+// most after, between start and end.
+//
+// That is usually the acknowledged offset, end. But a cursor that is detached inside a snapshot
+// chunk gets the chunk's acknowledged rows again. If reconciliation did not find those, it would
+// publish them after newer changes of their keys (I4: a key's messages are in order).
+func offsetAfter(l *wire.PartitionLog, producerID, after, start, end int64) (int64, error) {
+	for window := int64(1); end > start; window *= 8 {
+		from, found := max(start, end-window), int64(-1)
+		for b, err := range wire.ReadBatches(l, from, end) {
+			if err == nil && b.ProducerID == producerID {
+				err = eachHeaders(b, func(offset int64, headers []sink.Header) error {
+					if offset < end && sequenceOf(headers) <= after {
+						found = offset + 1
+					}
+					return nil
+				})
+			}
+			if err != nil {
+				return 0, err
+			}
+		}
+		if found >= 0 {
+			return found, nil
+		}
+		end = from
+	}
+	return start, nil
+}
+
+// sequenceOf returns 0 for a message without that header.
+func sequenceOf(headers []sink.Header) (sequence int64) {
+	for _, h := range headers {
+		if h.Name == headername.Seq {
+			sequence, _ = strconv.ParseInt(string(h.Value), 10, 64)
+		}
+	}
+	return sequence
 }
 
 // readBack visits the messages from offset at on, and advances at.
@@ -101,12 +146,21 @@ func readBack(l *wire.PartitionLog, at *int64, own producerIdentity, visit func(
 }
 
 func visitBatch(b *wire.BatchHeader, from int64, visit func(*sink.Stored) error) error {
-	var headers []sink.Header
-	return wire.EachRecord(b.Raw, func(r wire.Record) (err error) {
-		offset := b.Base + r.OffsetDelta
-		if headers, err = r.AppendHeaders(headers[:0]); err != nil || offset < from {
-			return err
+	return eachHeaders(b, func(offset int64, headers []sink.Header) error {
+		if offset < from {
+			return nil
 		}
 		return visit(&sink.Stored{Place: fmt.Sprintf("offset %d", offset), Headers: headers})
+	})
+}
+
+// eachHeaders visits the records of a batch. The headers are valid only during the visit.
+func eachHeaders(b *wire.BatchHeader, visit func(offset int64, headers []sink.Header) error) error {
+	var headers []sink.Header
+	return wire.EachRecord(b.Raw, func(r wire.Record) (err error) {
+		if headers, err = r.AppendHeaders(headers[:0]); err != nil {
+			return err
+		}
+		return visit(b.Base+r.OffsetDelta, headers)
 	})
 }

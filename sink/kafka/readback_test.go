@@ -94,6 +94,30 @@ func TestReadBack(t *testing.T) {
 	}
 }
 
+// I4: A cursor that is detached inside a snapshot chunk gets acknowledged rows again, so they must be found.
+func TestReadBackFindsAcknowledgedMessagesAfterASequence(t *testing.T) {
+	o := at(fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(1, "shop")).ListenAddrs())
+	s, other := newSequenced(t, o, nil, sink.Same), newSequenced(t, o, nil, sink.Same)
+	for first := 1; first < 40; first += 4 {
+		if err := firstError(t, s, "shop", 1, first, 4); err != nil {
+			t.Fatal(err)
+		}
+		if first == 17 { // its low sequence must not end the search
+			if err := firstError(t, other, "shop", 1, 1, 1); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	s.Acknowledge(31)
+	state := s.AppendState(nil)
+	again := newSequenced(t, o, state, sink.Moved)
+	for _, after := range []int64{30, 29, 28, 19, 2} {
+		if got := seqs(t, again, 0, sink.From{State: state, After: after}); got[0] != fmt.Sprint(after+1) {
+			t.Errorf("after the sequence %d, it reads %s", after, got)
+		}
+	}
+}
+
 // TestReplayed: a replay has passed what was stored when all of it is acknowledged, and not before.
 func TestReplayed(t *testing.T) {
 	cl := fakeCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(3, "shop"))
