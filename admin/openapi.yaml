@@ -554,6 +554,7 @@ components:
         last: {type: string, format: date-time, description: "no event was read after it"}
         fix: {type: string, description: "a command"}
         outbox: {type: boolean, description: "events of an outbox may be missing; only the recovery choice acknowledge clears the record"}
+        expected: {type: boolean, description: "every application causes it, so status only counts it"}
         automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
         needs_approval: {type: boolean, description: "the recovery choice delete applies"}
         deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}
@@ -571,6 +572,7 @@ components:
         last: {type: string, format: date-time, description: "no event was read after it"}
         fix: {type: string, description: "a command"}
         outbox: {type: boolean, description: "events of an outbox may be missing; only the recovery choice acknowledge clears the record"}
+        expected: {type: boolean, description: "every application causes it, so status only counts it"}
         automatic: {type: boolean, description: "a repair is queued, so fix is optional"}
         needs_approval: {type: boolean, description: "the recovery choice delete applies"}
         deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}

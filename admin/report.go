@@ -215,6 +215,7 @@ type Drift struct {
 	Fix    string    `json:"fix,omitempty"` // a command
 
 	Outbox         bool  `json:"outbox,omitempty"`          // events may be missing; only the recovery choice acknowledge clears the record
+	Expected       bool  `json:"expected,omitempty"`        // every application causes it, so status only counts it
 	Automatic      bool  `json:"automatic,omitempty"`       // a repair is queued, so Fix is optional
 	NeedsApproval  bool  `json:"needs_approval,omitempty"`  // the recovery choice delete applies
 	DeletesWaiting int64 `json:"deletes_waiting,omitempty"` // for that choice, once they are counted

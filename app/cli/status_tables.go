@@ -9,7 +9,6 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/bridge"
-	"github.com/binlogmq/binlogmq/event"
 )
 
 const (
@@ -33,20 +32,17 @@ func tableNeedsPerson(t admin.TableState, now time.Time) bool {
 	return differs(t) || t.Fix != ""
 }
 
-// recordNeedsPerson reports whether status lists a drift record. Every application causes cascades,
-// drops and renames, which a change log omits by design. Their records would crowd out those of a loss.
+// recordNeedsPerson reports whether status lists a drift record. The expected ones of a change log,
+// such as cascades, would crowd out those of a loss.
 // problem is what the table's last comparison could not resolve, or "".
 func recordNeedsPerson(d admin.Drift, problem string, now time.Time) bool {
-	switch cause := event.DriftCause(d.Cause); {
+	switch {
 	case d.NeedsApproval, d.Outbox:
 		return true
 	case d.Automatic:
 		return isOverdue(d.Since, now)
-	case problem != "":
-		return true
-	default:
-		return cause != event.DriftCascade && cause != event.DriftDrop && cause != event.DriftRename
 	}
+	return problem != "" || !d.Expected
 }
 
 // printSinkTables sums up the tables of a sink in one line, and then lists what needs a person.

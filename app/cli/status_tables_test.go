@@ -38,7 +38,7 @@ func TestRoutineWorkTakesOneLine(t *testing.T) {
 			{Table: "shop.a", State: admin.TableEqual, AbsentRows: 3}, {Table: "shop.b", State: admin.TableEqual, AbsentRows: 4, OtherKeys: 1},
 		}},
 		"5 drift records (2 cascade, 1 drop, 1 rename, 1 repairing), which binlogmq recover lists": {Drift: []admin.Drift{
-			{Table: "shop.a", Cause: "cascade"}, {Table: "shop.b", Cause: "cascade"}, {Table: "shop.c", Cause: "drop"}, {Table: "shop.d", Cause: "rename"},
+			{Table: "shop.a", Cause: "cascade", Expected: true}, {Table: "shop.b", Cause: "cascade", Expected: true}, {Table: "shop.c", Cause: "drop", Expected: true}, {Table: "shop.d", Cause: "rename", Expected: true},
 			{Table: "shop.e", Cause: "lost_position", Automatic: true, Since: now},
 		}},
 	} {
@@ -51,7 +51,7 @@ func TestRoutineWorkTakesOneLine(t *testing.T) {
 func TestRoutineRecordsCrowdOutNoLoss(t *testing.T) {
 	var notes admin.SinkNotes
 	for i := range 2 * maxShownTables {
-		notes.Drift = append(notes.Drift, admin.Drift{Table: fmt.Sprint("shop.child", i), Cause: "cascade"})
+		notes.Drift = append(notes.Drift, admin.Drift{Table: fmt.Sprint("shop.child", i), Cause: "cascade", Expected: true})
 	}
 	notes.Drift = append(notes.Drift,
 		admin.Drift{Table: "shop.lost", Cause: "skipped", Fix: "REPAIR"},

@@ -10,12 +10,13 @@ import (
 // alike asks for a trait, so a new cause needs only its row in the table below.
 type Trait uint16
 
-// The traits. The first four allow more than is usual, and the others demand more.
+// The traits. The first five allow more than is usual, and the others demand more.
 const (
 	RemovesRows  Trait = 1 << iota // a logged statement removed them, so their deletes are exempt from max_deletes
 	RewritesRows                   // a logged statement may have changed any row, which explains one that has left a filter
 	EmptiesTopic                   // the messages are gone for a known reason, so rows without one are published again
 	Routine                        // a migration or housekeeping, after which a table without a key has missed no change
+	Expected                       // every application causes it, so on a change log it needs nobody
 	HidesUpdates                   // rows may have moved to keys that have no message, so their old keys are protected
 	LosesEvents                    // a topic may lack inserts, so an outbox gets a record
 	VoidsProofs                    // no table of the sink stays equal
@@ -27,12 +28,12 @@ const (
 const safestTraits = HidesUpdates | LosesEvents | VoidsProofs | NeedsStrict | LeavesKeys
 
 var traits = map[event.DriftCause]Trait{
-	event.DriftCascade:        LeavesKeys,
+	event.DriftCascade:        Expected | LeavesKeys,
 	event.DriftTruncate:       RemovesRows | RewritesRows | LeavesKeys,
 	event.DriftPartitionDrop:  RemovesRows | RewritesRows | LeavesKeys,
 	event.DriftExchange:       RewritesRows | NeedsStrict | LeavesKeys,
-	event.DriftDrop:           RewritesRows | Routine | LeavesKeys,
-	event.DriftRename:         RewritesRows | Routine | NeedsStrict,
+	event.DriftDrop:           RewritesRows | Routine | Expected | LeavesKeys,
+	event.DriftRename:         RewritesRows | Routine | Expected | NeedsStrict,
 	event.DriftAlter:          RewritesRows | Routine | NeedsStrict,
 	event.DriftKeyChange:      0,
 	event.DriftSkipped:        HidesUpdates | LosesEvents,

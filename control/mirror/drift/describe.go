@@ -129,6 +129,7 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	l.inheritObstacle(t)
 	out := admin.Drift{Table: r.Name(), Cause: string(r.Cause), Detail: r.Detail, Since: r.Since, NeedsApproval: r.needsApproval()}
 	out.Last = later(r.Last, later(t.Due, t.worsened)) // an acknowledgment covers only what is older
+	out.Expected = HasTrait(r.Cause, Expected) && !r.isUnreachable()
 	if r.isUnreachable() {
 		out.Detail += "; " + r.Unreachable
 	}
@@ -151,7 +152,8 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 	out.Automatic = comparable && w.Settings.Repairs(r) && t.Obstacle == "" && !t.PreventsWork()
 	switch {
 	case r.Cause == event.DriftUnkept:
-		out.Fix = "run the broker commands that " + errcode.Command("check", w.Path) + " prints, if any, then run: " + w.choice(r.SinkTable, Acknowledge)
+		out.Fix = "run the broker commands that " + errcode.Command("check", w.Path) + " prints, if any; " +
+			"if a consumer needs the lost rows, snapshot the table again; then run: " + w.choice(r.SinkTable, Acknowledge)
 	case t.PreventsWork(), comparable && t.Obstacle != "": // a repair would meet the same obstacle
 		out.Fix = w.Table(t).Fix
 	case r.isUnreachable() && !out.Automatic:
