@@ -89,6 +89,8 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	if !imported {
 		w.saveFixture(r)
 	}
+	w.edit("name: kafka,", "name: kafka, mirror: false,")
+	w.edit("name: pulsar,", "name: pulsar, mirror: false,")
 	w.requireSameState(r.binary, current)
 	epochs := w.epochs(r.binary)
 	if imported {

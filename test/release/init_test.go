@@ -105,6 +105,9 @@ func (c initCase) upgrade(t *testing.T, r release) {
 	publishMore(r.binary).Kill()
 	w.saveFixture(r)
 	epochs := w.epochs(r.binary)
+	if c.has("--snapshot") && c.has(toKafka) { // the exception in the changelog
+		w.edit("codec: maxwell", "codec: maxwell\n        mirror: false")
+	}
 	p := publishMore(current)
 	writer.stop()
 	if !c.has("--admin off") {

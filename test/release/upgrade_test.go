@@ -110,10 +110,14 @@ func (s scenario) run(t *testing.T, r release) {
 	}
 	stateDir := t.TempDir()
 	config := s.config(t, db, schema, stateDir)
-	oldConfig := config
+	released := config
+	if !r.since(t, release10) { // the first releases do not know the key
+		released = strings.ReplaceAll(config, "mirror: false, ", "")
+	}
+	oldConfig := released
 	if s.snapshot {
 		write(600)
-		oldConfig = strings.Replace(config, "chunk_bytes:", "rows_per_second: 2, chunk_bytes:", 1)
+		oldConfig = strings.Replace(released, "chunk_bytes:", "rows_per_second: 2, chunk_bytes:", 1)
 	}
 	before := writer.Changes
 	if s.controlled {
@@ -142,8 +146,8 @@ func (s scenario) run(t *testing.T, r release) {
 	} else {
 		p.Stop()
 	}
-	if s == crashInSnapshot {
-		saveCrashInSnapshot(t, r, config, stateDir)
+	if s == crashInSnapshot && fixtureDirectory != "" {
+		saveCrashInSnapshot(t, r, released, stateDir)
 	}
 
 	p = process.Start(t, config)
@@ -206,7 +210,7 @@ destinations:
 		if k.pulsar != "" {
 			broker = fmt.Sprintf("pulsar: { url: %q, admin_url: %q, %s", pulsar.URL, pulsar.AdminURL, k.pulsar)
 		}
-		config += fmt.Sprintf("      - { name: %[1]s, topic: %[2]s.%[1]s, codec: %[3]s, tombstones: false, headers: [seq, gtid, row, epoch], %[4]s, topics: { partitions: 2 } } }\n",
+		config += fmt.Sprintf("      - { name: %[1]s, topic: %[2]s.%[1]s, codec: %[3]s, mirror: false, tombstones: false, headers: [seq, gtid, row, epoch], %[4]s, topics: { partitions: 2 } } }\n",
 			k.name, schema, k.codec, broker)
 	}
 	return config
