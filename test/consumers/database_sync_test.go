@@ -66,6 +66,7 @@ func testDatabaseSync(t *testing.T, target string, db database) {
 }
 
 func TestMySQLSyncWithWideTablesAndKeys(t *testing.T) {
+	testenv.FullOnly(t)
 	script := "CREATE TABLE z (id VARCHAR(700) PRIMARY KEY)"
 	for columns := 194; columns <= 200; columns++ {
 		script += fmt.Sprintf("; CREATE TABLE wide%d (id INT PRIMARY KEY", columns)

@@ -111,6 +111,7 @@ func (m *mirror) keepCascading() (stop func()) {
 }
 
 func TestWait(t *testing.T) {
+	t.Parallel()
 	m := newTargetMirror(t, "clickhouse", "mysql", testenv.Kafka(t))
 	m.exec(createTables + "; CREATE TABLE keyless SELECT 1 AS n")
 	m.initialize("")

@@ -12,6 +12,7 @@ import (
 )
 
 func TestDeletesOnlyItsOwnKeys(t *testing.T) {
+	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), items...)
 	p.start("snapshot", p.kafka("k", "sequenced", "codec: flat"), p.kafka("unproven", "at_least_once", ""),
 		p.kafka("hashed", "sequenced", "columns: [{table: $DB.items, hash: [id], hash_secret: pepper}]"))
@@ -41,6 +42,7 @@ func TestDeletesOnlyItsOwnKeys(t *testing.T) {
 }
 
 func TestRetentionIsNotLoss(t *testing.T) {
+	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), items...)
 	p.start("snapshot", p.kafka("k", "sequenced", ""), p.pulsar("p", "", ""))
 	kafka := testenv.Kafka(t).Admin()

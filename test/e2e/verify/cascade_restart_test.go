@@ -179,6 +179,7 @@ func TestRunOnceUnderSteadyCascades(t *testing.T) {
 }
 
 func TestMovedKeysNeedNoApproval(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"), "CREATE TABLE tag (n VARCHAR(20) PRIMARY KEY)", "INSERT INTO tag VALUES ('a'), ('b'), ('c')",
 		"CREATE TABLE tagged (p INT, n VARCHAR(20), PRIMARY KEY (p, n), FOREIGN KEY (n) REFERENCES tag (n)"+cascadesBoth+")",

@@ -11,6 +11,7 @@ import (
 )
 
 func TestPulsarMirrorOutlastsAClearedBacklog(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for name, compacted := range map[string]bool{"never compacted": false, "compacted before": true} {
 		t.Run(name, func(t *testing.T) {

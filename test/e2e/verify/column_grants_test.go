@@ -24,8 +24,9 @@ func withColumnGrants(t *testing.T, kind, foreignKey string) *pipeline {
 
 // I17: MySQL denies SHOW CREATE TABLE, but lists the key.
 func TestCascadeWithColumnGrants(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mysql84"}) {
+	for _, kind := range []string{"mysql", "mysql57", "mysql84"} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			p := withColumnGrants(t, kind, "v")

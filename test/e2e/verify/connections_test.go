@@ -16,6 +16,9 @@ func TestMirrorsShareLimitedConnections(t *testing.T) {
 	t.Parallel()
 	for limit, verdict := range map[int]string{12: "this destination needs 12", 6: "WITH MAX_USER_CONNECTIONS 12;"} {
 		t.Run(fmt.Sprint(limit), func(t *testing.T) {
+			if limit == 12 {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			m := newCountedMirror(t, testenv.MySQL(t, "mysql"), smallChildren(4)...)
 			m.exec("CREATE TABLE keyless (id INT, v INT)", "INSERT INTO keyless VALUES (1, 1), (2, 2)")

@@ -49,6 +49,7 @@ func (p *pipeline) holdsIDs(k *testenv.KafkaCluster, topic, want string) {
 }
 
 func TestMirrorOwnsItsKeysInCopiedTopics(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	from, to := testenv.Kafka(t), testenv.NewKafka(t, 1)
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE parent (id INT PRIMARY KEY)", "INSERT INTO parent VALUES (1), (2), (3)")

@@ -61,7 +61,7 @@ func TestNewDateFormsOutdateKeys(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			onBothBrokers(t, func(t *testing.T, sink string) {
-				if sink == "p" && name == "zone" {
+				if sink == "p" {
 					testenv.FullOnly(t)
 				}
 				p := newEventPipeline(t, c.dateType)
@@ -87,6 +87,7 @@ func TestNewDateFormsOutdateKeys(t *testing.T) {
 }
 
 func TestVerifyRemovesKeysWithEarlierDates(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newEventPipeline(t, "DATETIME")
 	p.start("snapshot", p.sinkNamed("k", plainDebezium))
@@ -100,6 +101,7 @@ func TestVerifyRemovesKeysWithEarlierDates(t *testing.T) {
 
 // No order holds between partitions, so outdated keys wait there, whatever has changed them.
 func TestNewDateFormsInSeveralPartitions(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newEventPipeline(t, "DATETIME")
 	p.start("snapshot", p.kafka("k", "sequenced", plainDebezium+quickMirror))

@@ -12,6 +12,7 @@ import (
 )
 
 func TestConstantDatePatterns(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY, day DATE)")
 	sink := func(pattern string) string {

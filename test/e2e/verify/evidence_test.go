@@ -129,6 +129,7 @@ func TestLostGrantFailsRunOnceAndVerify(t *testing.T) {
 }
 
 func TestUnreadableTablesCannotConverge(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeLevels()...)
 	account := p.useAccount("$DB.top", "$DB.middle", "$DB.leaf")
@@ -157,6 +158,7 @@ func TestUnreadableTablesCannotConverge(t *testing.T) {
 }
 
 func TestNewHashSecretEndsEqual(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY, v VARCHAR(64))", "INSERT INTO t VALUES (1, 'a')")
 	sink := func(secret string) string {

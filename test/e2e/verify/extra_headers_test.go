@@ -96,6 +96,7 @@ func TestExtraHeadersOnEveryMessage(t *testing.T) {
 }
 
 func TestChangedExtraHeadersRepublishNothing(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (0)")
 	// With this policy, the headers are among the saved output settings.

@@ -12,6 +12,7 @@ import (
 )
 
 func TestWaitingDeletesEndWhenTheRowsComeBack(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	create, load := "CREATE TABLE t ("+shopColumns+")", "INSERT INTO t (id) SELECT n FROM "+numbers(300)
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), create, load)
@@ -26,6 +27,7 @@ func TestWaitingDeletesEndWhenTheRowsComeBack(t *testing.T) {
 }
 
 func TestVerifyAllowsForWaitingCascades(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"))
 	g.begin("3s")

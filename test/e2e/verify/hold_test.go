@@ -28,6 +28,7 @@ func (p *pipeline) pulsarPath(topic string) string {
 
 // The broker has Pulsar's default policies on short timers. Its deletion of a topic without hold shows that they apply.
 func TestPulsarHoldsMessagesByDefault(t *testing.T) {
+	testenv.FullOnly(t)
 	p := newRestricted(t, testenv.PulsarShortTimers()...)
 	p.allow()
 	p.broker.Admin(http.MethodPost, "namespaces/public/default/permissions/writer", `["produce"]`)

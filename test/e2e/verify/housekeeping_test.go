@@ -43,6 +43,7 @@ tests:
 
 // I12: ordinary operation needs no operator.
 func TestHousekeepingNeedsNobody(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	source, broker, address := testenv.NewMySQL(t, "mysql"), testenv.NewKafka(t, 1), process.FreeAddress(t)
 	p := newPipeline(t, source, eightRows...)

@@ -62,6 +62,7 @@ func TestKeptTables(t *testing.T) {
 
 // Flat messages do not say which table a key belongs to, unlike those of maxwell.
 func TestKeptKeysInASharedTopic(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE a (id INT PRIMARY KEY, v TEXT)", "CREATE TABLE b LIKE a", "CREATE TABLE c LIKE a",
 		"INSERT INTO a VALUES (1, 'a'), (2, 'a')", "INSERT INTO b VALUES (3, 'b')", "INSERT INTO c VALUES (4, 'c')")

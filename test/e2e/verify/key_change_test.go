@@ -11,6 +11,7 @@ import (
 )
 
 func TestKeyChangesAreRecordedWithoutARow(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const keyed, unique = "id INT PRIMARY KEY, n INT NOT NULL", "id INT NOT NULL UNIQUE, n INT NOT NULL"
 	const online = "CREATE TABLE _$T_gho LIKE $T; ALTER TABLE _$T_gho "

@@ -69,6 +69,9 @@ func (p *pipeline) countMessages(sink, topic string, want int) {
 func TestKeylessTableGetsOneSnapshot(t *testing.T) {
 	const promise, refusal = "will publish the missing rows of ", "which have no key: "
 	onBothBrokers(t, func(t *testing.T, name string) {
+		if name == "p" {
+			testenv.FullOnly(t)
+		}
 		p := newPipeline(t, testenv.MySQL(t, "mysql"))
 		for _, table := range []string{"idle", "busy", "added", "unwanted", "skipped", "secret"} {
 			p.exec("CREATE TABLE "+table+" (id INT)", "INSERT INTO "+table+" SELECT n FROM "+numbers(30), "ANALYZE TABLE "+table)
@@ -117,6 +120,7 @@ func TestKeylessTableGetsOneSnapshot(t *testing.T) {
 }
 
 func TestKeylessTableIsNotAlsoAnAddedTable(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), eightRows...)
 	p.exec("CREATE TABLE added AS SELECT id FROM t", "ANALYZE TABLE added")
@@ -130,6 +134,7 @@ func TestKeylessTableIsNotAlsoAnAddedTable(t *testing.T) {
 
 // The destination's tables decide the ordinals, so the sink first replays with its old settings.
 func TestKeylessTableJoinsTheDestinationAfterACrash(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), eightRows...)
 	p.exec("CREATE TABLE added AS SELECT id FROM t", "ANALYZE TABLE added")

@@ -67,6 +67,7 @@ func TestPulsarCompactsOnlyTablesWithKeys(t *testing.T) {
 
 // The test gives two idle topics the policies that release 0.9 left.
 func TestPulsarCorrectsCompactedKeylessTopics(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	broker := testenv.Pulsar(t)
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), append(keylessLog, "CREATE TABLE lost SELECT * FROM log")...)

@@ -24,6 +24,7 @@ func TestKeepsALiveRowOfAnotherTable(t *testing.T) {
 }
 
 func TestFindsAnEmptiedTopic(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), items...)
 	p.start("latest", p.kafka("k", "sequenced", "codec: maxwell"))

@@ -89,6 +89,7 @@ func TestStaleRowsCostOneScan(t *testing.T) {
 }
 
 func TestOnlyANewValueIsPublishedWithoutAComparison(t *testing.T) {
+	testenv.FullOnly(t)
 	const rows, filled = 20_000, 15_000
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+")")

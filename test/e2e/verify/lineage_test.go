@@ -10,6 +10,7 @@ import (
 )
 
 func TestComparisonFollowsRenamesAfterTheSavedHistory(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY, pw TEXT)", "INSERT INTO t VALUES (1, 'secret')")
 	p.destination = "columns: [{table: $DB.t, exclude: [pw]}]"

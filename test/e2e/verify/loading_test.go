@@ -144,6 +144,7 @@ func TestLoadingAcrossATakeover(t *testing.T) {
 }
 
 func TestLoadingInARunningMirror(t *testing.T) {
+	testenv.FullOnly(t)
 	l := newLoader(t)
 	l.start("", l.sink(eagerMirror+", tables: [$DB.a]"))
 	l.awaitLoaded("a")

@@ -14,6 +14,7 @@ import (
 
 // I17: the waiting ALTER blocks the lookup of the table's foreign keys, and then adds one.
 func TestForeignKeyThatWaitedForALock(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"))
 	for _, table := range []string{"users", "posts", "other"} {

@@ -34,6 +34,7 @@ func TestMirrorOfAnEmptyDatabase(t *testing.T) {
 }
 
 func TestMirrorAlongsideAnotherSink(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE a (id INT PRIMARY KEY)", "CREATE TABLE b LIKE a",
 		"INSERT INTO a VALUES (1),(2),(3)", "INSERT INTO b VALUES (1),(2),(3),(4),(5)", "ANALYZE TABLE a, b")

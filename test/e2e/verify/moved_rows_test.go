@@ -73,9 +73,10 @@ func TestRowsThatMoveBetweenMergedTables(t *testing.T) {
 
 // I11: a scan for each delete would block DDL, and with it the table's writers.
 func TestMergedTableWithoutAnIndexIsNotScanned(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	unusable := map[string]string{"mysql": "KEY (no) INVISIBLE", "mariadb": "KEY (no) IGNORED, UNIQUE (no) USING HASH", "mysql57": "FULLTEXT (no)"}
-	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mariadb", "mysql57"}) {
+	for _, kind := range []string{"mysql", "mariadb", "mysql57"} {
 		t.Run(kind, func(t *testing.T) {
 			const columns = " (id INT PRIMARY KEY, no VARCHAR(255) NOT NULL, v INT, "
 			m := newCountedMirror(t, testenv.MySQL(t, kind), "CREATE TABLE t"+columns+"UNIQUE (no))",
@@ -114,6 +115,7 @@ func TestMergedTableWithoutAnIndexIsNotScanned(t *testing.T) {
 }
 
 func TestLookupsOfMovedRowsPauseWhileCascadesContinue(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const tables = 12
 	m := newCountedMirror(t, testenv.MySQL(t, "mysql"), append(shards(tables), smallChildren(1)...)...)

@@ -37,8 +37,9 @@ func refresh(table, rows string) []string {
 }
 
 func TestNightlyRefreshes(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
-	for _, server := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql84", "mariadb"}) {
+	for _, server := range []string{"mysql", "mysql84", "mariadb"} {
 		t.Run(server, func(t *testing.T) {
 			p := newPipeline(t, testenv.MySQL(t, server), threeRows("t")...)
 			if server == "mysql84" {
@@ -136,6 +137,7 @@ func (p *pipeline) awaitForgotten(tables ...string) {
 }
 
 func TestDroppedTablesWaitOnlyWhileKeysRemain(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t", "truncated", "unkeyed")...)
 	sinks := []string{p.flatSink("k", "", "mirror: true, "+promptly)}

@@ -99,6 +99,7 @@ func fileWithOutbox(t *testing.T, rule string) string {
 }
 
 func TestEverySkipRecordsTheOutbox(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.NewMySQL(t, "mysql"), ordersWithOutbox...) // other tests must not meet its statements
 	sink := fileWithOutbox(t, "on_bad_row: skip")

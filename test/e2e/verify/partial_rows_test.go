@@ -46,6 +46,7 @@ func (p *pipeline) awaitFile(dir, sink, text string) {
 }
 
 func TestWholeRowsNeedTheServersFullImage(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.NewMySQL(t, "mysql", "--binlog-row-image=MINIMAL"), wideRows...)
 	out := t.TempDir()

@@ -13,6 +13,9 @@ import (
 // The pipelines take turns, because Pulsar allows one producer. A claim outlasts a stop.
 func TestMirrorLeavesTheRowsOfAnotherPipeline(t *testing.T) {
 	onBothBrokers(t, func(t *testing.T, name string) {
+		if name == "p" {
+			testenv.FullOnly(t)
+		}
 		server := testenv.MySQL(t, "mysql")
 		a, b := newPipeline(t, server, eightRows[0]), newPipeline(t, server, eightRows[0])
 		a.fill("t", "v", 12_010)

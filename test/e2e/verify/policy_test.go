@@ -29,6 +29,7 @@ func threeRows(tables ...string) (statements []string) {
 }
 
 func TestMovedKeysKeepTheirRows(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("parent", "older")...)
 	p.start("latest", p.flatSink("k", compactTopics, withAudits))
@@ -170,6 +171,7 @@ func TestMirrorFillsWhatIsMissing(t *testing.T) {
 }
 
 func TestAuditFindsADeletedTopic(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...)
 	p.start("snapshot", p.flatSink("k", compactTopics, withAudits))
@@ -196,6 +198,7 @@ func (p *pipeline) produceAsOther(topic, key, value string, at time.Time) {
 }
 
 func TestVerifyListsAnotherProducersKeysInAMirror(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p, k := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t")...), testenv.Kafka(t)
 	k.CreateTopic(p.db+".k.t", 1)
@@ -238,6 +241,7 @@ func TestAdoptsOnlyTheKeysOfAReplacedProducer(t *testing.T) {
 }
 
 func TestAuditsGetTurnsAmongConstantEvents(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("a", "b", "c", "quiet")...)
 	p.start("snapshot", p.flatSink("k", "", "auto_repair: {delay: 0s, every: 1s, load: 100%}"))
@@ -249,6 +253,7 @@ func TestAuditsGetTurnsAmongConstantEvents(t *testing.T) {
 }
 
 func TestApprovalResetsTheDeleteLimit(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+")", "INSERT INTO t (id) SELECT n FROM "+numbers(300))
 	p.start("snapshot", p.flatSink("k", "", withAudits))
@@ -275,6 +280,7 @@ func TestDroppingAnEmptyDatabaseIsNoDrift(t *testing.T) {
 }
 
 func TestMirrorCatchesUpOnWhatItCouldNotSee(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("a", "b", "of_a", "of_b")...)
 	p.exec("ALTER TABLE of_a ADD FOREIGN KEY (v) REFERENCES a (id) ON DELETE CASCADE", "ALTER TABLE of_b ADD CONSTRAINT f FOREIGN KEY (v) REFERENCES b (id) ON DELETE CASCADE")

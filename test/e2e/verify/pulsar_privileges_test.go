@@ -15,6 +15,7 @@ import (
 const compactNamespace = "pulsar-admin namespaces set-compaction-threshold --threshold 64M public/default"
 
 func TestPulsarMirrorWithProduceAndConsume(t *testing.T) {
+	testenv.FullOnly(t)
 	p := newRestricted(t)
 	p.exec("CREATE TABLE keyless (n INT)")
 	script := p.initialize("--mirror")

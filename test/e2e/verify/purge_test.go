@@ -14,6 +14,7 @@ import (
 )
 
 func TestPurgedCursor(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.NewMySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
 	p.start("snapshot", p.kafka("out", "sequenced", ""))
@@ -58,6 +59,9 @@ func TestRepairsAGap(t *testing.T) {
 	lose("1")
 	p.start("snapshot", sink)
 	p.awaitCopies("k")
+	if !testenv.Full() {
+		return // the second gap is a slow variant
+	}
 
 	// The choice also works for a sink without auto_repair.
 	lose("2")

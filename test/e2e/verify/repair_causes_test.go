@@ -28,7 +28,11 @@ func TestDeletesTheKeysOfADroppedTable(t *testing.T) {
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t ("+shopColumns+", note VARCHAR(20) NOT NULL DEFAULT 'x', secret TEXT)",
 		"INSERT INTO t (id) SELECT n FROM "+numbers(10))
-	sinks := append(p.everyCodec(promptly), p.kafka("k", "sequenced", mirror+promptly+`, columns: [{table: $DB.t, mask: [secret]}], filters: [{table: $DB.t, where: "id > 0"}]`))
+	var sinks []string
+	if testenv.Full() {
+		sinks = p.everyCodec(promptly)
+	}
+	sinks = append(sinks, p.kafka("k", "sequenced", mirror+promptly+`, columns: [{table: $DB.t, mask: [secret]}], filters: [{table: $DB.t, where: "id > 0"}]`))
 	p.start("snapshot", sinks...)
 	p.awaitCopy("k", "t")
 	p.exec("DROP TABLE t", "DROP TABLE IF EXISTS t")
@@ -130,6 +134,7 @@ func TestMovesTheRowsOfARenamedTable(t *testing.T) {
 }
 
 func TestRepairsTheTablesOfARestoredDatabase(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE kept ("+shopColumns+")", "CREATE TABLE gone ("+shopColumns+")",
 		"INSERT INTO kept (id) VALUES (1), (2), (3)", "INSERT INTO gone (id) VALUES (1), (2), (3)")

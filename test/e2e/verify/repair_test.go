@@ -104,6 +104,7 @@ func TestCascadesConvergeUnderKills(t *testing.T) {
 }
 
 func TestRepairsWithEveryCodec(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), shop...)
 	sinks := p.everyCodec(`tables: ["$DB.payment"], auto_repair: {delay: 100ms, load: 100%}`)
@@ -172,6 +173,7 @@ func TestAuditsAndTheDeleteLimit(t *testing.T) {
 }
 
 func TestCheckNamesWhatRepairsMiss(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), shop...)
 	const settings = mirror + "tombstones: true, auto_repair: true"

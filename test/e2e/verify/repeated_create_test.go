@@ -11,6 +11,7 @@ import (
 )
 
 func TestRepeatedCreateKeepsProofs(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const (
 		parent = "CREATE TABLE IF NOT EXISTS parent (id INT PRIMARY KEY)"

@@ -21,7 +21,7 @@ func TestKeysOfTheRepeatedHourDiffer(t *testing.T) {
 	const settings = "time_zone: Europe/Berlin, " + unauditedMirror
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), inUTC, readings, repeatedHour)
 	sinks := []string{p.flatSink("k", "", settings)}
-	for _, codec := range []string{"canal-json", "canal-protobuf", "maxwell"} {
+	for _, codec := range testenv.ByTier([]string{"canal-json"}, []string{"canal-json", "canal-protobuf", "maxwell"}) {
 		sinks = append(sinks, p.kafka(codec, "sequenced", "codec: "+codec+", "+settings))
 	}
 	p.start("snapshot", sinks...)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestRewindEndsEqualWithoutAnApproval(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"), threeRows("t", "idle")...)
 	g.addParent()

@@ -27,6 +27,9 @@ func TestLoggedChangesAreExemptFromTheDeleteLimit(t *testing.T) {
 		"new key in another partition": {statements: newKey, partitions: 2, rows: 300, asks: "partition"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "exchange" {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			const columns = " (id INT PRIMARY KEY, v INT)"
 			p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE archive"+columns,

@@ -42,6 +42,9 @@ func TestBulkInsertGoesWithoutItsStatement(t *testing.T) {
 
 func TestBrokerRejectsARowWithItsStatement(t *testing.T) {
 	onBothBrokers(t, func(t *testing.T, name string) {
+		if name == "k" {
+			testenv.FullOnly(t)
+		}
 		p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id INT PRIMARY KEY)")
 		other := fileSink(t.TempDir(), "other", "codec: maxwell")
 		p.start("latest", p.sinkNamed(name, wholeQueries), other)

@@ -67,7 +67,7 @@ func expectQueries(t *testing.T, dir, sink string, length int, want []string) {
 
 func TestRowQueries(t *testing.T) {
 	t.Parallel()
-	for _, server := range testenv.ByTier([]string{"mysql", "mariadb"}, []string{"mysql", "mariadb", "mysql57", "mysql84"}) {
+	for _, server := range testenv.ByTier([]string{"mariadb"}, []string{"mysql", "mariadb", "mysql57", "mysql84"}) {
 		t.Run(server, func(t *testing.T) { testRowQueries(t, server) })
 	}
 }
@@ -204,6 +204,7 @@ func TestRowQueriesAfterCrash(t *testing.T) {
 }
 
 func TestMirrorWithRowQueriesAndTimeFormats(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE parent (id INT PRIMARY KEY)",
 		"CREATE TABLE t (id INT, at DATETIME(6), parent INT, seen TIMESTAMP(3) NULL, PRIMARY KEY (id, at),"+

@@ -97,7 +97,7 @@ func TestServerCosts(t *testing.T) {
 		{"tenants", "mysql84", (*countedMirror).countTopicReads},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if c.server != "mysql84" {
+			if c.name != "kafka" {
 				testenv.FullOnly(t)
 			}
 			t.Parallel()

@@ -48,6 +48,9 @@ func TestRowsWithOneMessageKeyAreNeverEqual(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "hidden primary key" && name != "merged tables" {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			p := newPipeline(t, testenv.MySQL(t, "mysql"), c.statements...)
 			sink := func(settings string) string {

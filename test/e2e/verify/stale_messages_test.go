@@ -46,6 +46,7 @@ func TestHiddenValuesLeaveBeforeImages(t *testing.T) {
 }
 
 func TestMessagesOfADeletedSchemaAreStale(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), threeRows("t", "u")...)
 	registry := testenv.SchemaRegistry(t).URL

@@ -96,6 +96,7 @@ func TestReplacedDatabaseEndsEqual(t *testing.T) {
 
 // In a backlog, the source no longer shows the foreign key that led to the dropped table.
 func TestCascadeThroughADroppedTable(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const child = " (id INT PRIMARY KEY, FOREIGN KEY (id) REFERENCES "
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE top (id INT PRIMARY KEY) SELECT n id FROM "+numbers(2),

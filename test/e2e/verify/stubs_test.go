@@ -50,10 +50,8 @@ func TestMirrorReplacesOutdatedStubs(t *testing.T) {
 }
 
 func TestOutdatedStubWhoseRowDoesNotFit(t *testing.T) {
+	testenv.FullOnly(t)
 	onBothBrokers(t, func(t *testing.T, sink string) {
-		if sink == "p" {
-			testenv.FullOnly(t)
-		}
 		p := newPipeline(t, testenv.MySQL(t, "mysql"), longNumbers, "INSERT INTO t (id, other) VALUES (1, '1')")
 		p.start("snapshot", p.sinkNamed(sink, eagerMirror))
 		p.limitTopic(sink, "20000")
@@ -79,6 +77,7 @@ func TestOutdatedStubWhoseRowDoesNotFit(t *testing.T) {
 }
 
 func TestVerifyRepairsOutdatedStubs(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), longNumbers, "INSERT INTO t (id, other) VALUES (1, REPEAT('1', 30000))")
 	p.start("snapshot", p.sinkNamed("k", mirror+"oversize: dead_letter, dead_letter_topic: $DB.dead, max_message_bytes: 20000"))

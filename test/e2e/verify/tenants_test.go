@@ -52,6 +52,7 @@ func (p *pipeline) indexBuilds(sink string) (messages []int) {
 }
 
 func TestTenantsShareOneReadOfTheirTopic(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), slices.Concat(newTenant(1, "INT"), newTenant(2, "INT"), newTenant(3, "VARCHAR(9)"))...)
 	sinks := []string{

@@ -31,7 +31,8 @@ func (p *pipeline) awaitLive(topic, field, want string) {
 }
 
 func TestTimeFormatsInRepairs(t *testing.T) {
-	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mariadb"}) {
+	testenv.FullOnly(t)
+	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) { testTimeFormatsInRepairs(t, kind) })
 	}
 }
@@ -76,6 +77,7 @@ func testTimeFormatsInRepairs(t *testing.T, kind string) {
 }
 
 func TestTimeFormatsInCascades(t *testing.T) {
+	t.Parallel()
 	const (
 		first, second = "'2024-01-02 03:04:05.1'", "'2024-01-02 03:04:05.2'" // the pattern shows them alike
 		references    = "v INT, FOREIGN KEY (at) REFERENCES parent (at) ON DELETE CASCADE)"
@@ -89,7 +91,7 @@ func TestTimeFormatsInCascades(t *testing.T) {
 		"INSERT INTO in_key SELECT at, id FROM parent",
 		"INSERT INTO in_value SELECT id, at, id FROM parent",
 		"INSERT INTO zero VALUES ('0000-00-00', 1), ('2024-01-01', 1), ('2024-01-02', 2)")
-	sink := p.kafka("k", "sequenced", "mirror: true, "+inBerlin("debezium", sharesKeys+", "+plainRows+shortFormats))
+	sink := p.kafka("k", "sequenced", unauditedMirror+", "+inBerlin("debezium", sharesKeys+", "+plainRows+shortFormats))
 	p.start("snapshot", sink)
 	for _, table := range []string{"in_key", "in_value", "zero"} {
 		p.reach("k", table, admin.TableEqual, "")

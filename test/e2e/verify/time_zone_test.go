@@ -11,6 +11,7 @@ import (
 )
 
 func TestTimeZoneAdviceCanBeFollowed(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.NewMySQL(t, "mysql", "--default-time-zone=-03:30"),
 		"CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL)", "INSERT INTO t VALUES (1, '2026-05-01 03:00:00')")

@@ -227,7 +227,7 @@ func TestNoTableIsEqualBeforeItsNewTopicIsFilled(t *testing.T) {
 	sink := p.flatSink("k", "", "mirror: true, "+promptly)
 	p.start("snapshot", sink)
 	p.endsEqual("k", "t", "1 2 3")
-	for _, prefix := range []string{"second", "third", "fourth"} {
+	for _, prefix := range testenv.ByTier([]string{"second"}, []string{"second", "third", "fourth"}) {
 		p.child.WriteConfig(p.configure("snapshot", strings.Replace(sink, "$DB.k.", "$DB."+prefix+".", 1)))
 		p.control("reload")
 		p.reach("k", "t", admin.TableEqual, "")

@@ -20,6 +20,7 @@ const (
 )
 
 func TestLargeUnsignedStopsTheSink(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), "CREATE TABLE t (id BIGINT UNSIGNED PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 1)",
 		"CREATE TABLE hidden (id INT PRIMARY KEY, token BIGINT UNSIGNED, n BIGINT UNSIGNED)", "INSERT INTO hidden VALUES (1, ~0, 0), (2, 0, ~0)")
@@ -95,6 +96,7 @@ func TestComparisonsRefuseUnfitValues(t *testing.T) {
 }
 
 func TestZeroDateIsNullInAvro(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"), inUTC,
 		"CREATE TABLE t (id INT PRIMARY KEY, d DATE NOT NULL, at DATETIME NOT NULL, ts TIMESTAMP NOT NULL)", "INSERT INTO t VALUES (1, 0, '2024-01-00', 0), (2, 0, 0, 0)")

@@ -39,6 +39,7 @@ func (p *pipeline) everyCodec(settings string) []string {
 }
 
 func TestFindsAndRepairsUnloggedChanges(t *testing.T) {
+	t.Parallel()
 	p := newPipeline(t, testenv.MySQL(t, "mysql"),
 		"CREATE TABLE users (id INT PRIMARY KEY)",
 		"INSERT INTO users SELECT n FROM "+numbers(20),
@@ -96,6 +97,7 @@ func (p *pipeline) write() {
 }
 
 func TestNoFalseAlarmUnderLoad(t *testing.T) {
+	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57", "mysql84", "mariadb"}) {
 		t.Run(kind, func(t *testing.T) {
 			p := newPipeline(t, testenv.MySQL(t, kind), items...)
