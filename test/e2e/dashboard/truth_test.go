@@ -88,6 +88,9 @@ func TestPausedSinkIsNotGreen(t *testing.T) {
 func TestSnapshotIsFinishedOnceItIsStored(t *testing.T) {
 	for name, sinks := range map[string]string{"only sink": oneFile, "one of two": twoFiles} {
 		t.Run(name, func(t *testing.T) {
+			if sinks == oneFile {
+				testenv.FullOnly(t)
+			}
 			s := openSite(t, testenv.MySQL(t, "mysql"), sinks)
 			s.click("[data-sink=a][data-action=pause]")
 			s.await(idle)
@@ -120,6 +123,7 @@ func TestSnapshotDialog(t *testing.T) {
 }
 
 func TestBusiestOfManyTables(t *testing.T) {
+	testenv.FullOnly(t)
 	s := openSite(t, testenv.MySQL(t, "mysql"), oneFile)
 	for i := range 105 { // more than the metrics count
 		s.exec(fmt.Sprintf("CREATE TABLE t%d (id INT PRIMARY KEY) SELECT 0 AS id", i))
@@ -143,6 +147,7 @@ func TestFailedRequestEndsWithItsCause(t *testing.T) {
 }
 
 func TestHopelessRetryIsNotGreen(t *testing.T) {
+	testenv.FullOnly(t)
 	s := openSite(t, testenv.MySQL(t, "mysql"), oneFile+`, {name: b, file: {path: "%[1]s/b"}, key_columns: [{table: "*.late", columns: [missing]}]}`)
 	s.exec("CREATE TABLE late (id INT PRIMARY KEY)", "INSERT INTO late VALUES (1)")
 	s.click("[data-sink=b][data-action=retry]")
@@ -150,6 +155,7 @@ func TestHopelessRetryIsNotGreen(t *testing.T) {
 }
 
 func TestMirrorIncidents(t *testing.T) {
+	testenv.FullOnly(t)
 	kafka := testenv.NewKafka(t, 1)
 	sink := fmt.Sprintf(`{name: a, mirror: true, auto_repair: {load: 100%%%%, delay: 1s}, kafka: {brokers: [%q]}}`, kafka.Bootstrap[0])
 	dropped := []string{"a", "b", "c", "d", "`e.f`"}

@@ -17,13 +17,21 @@ import (
 
 var tables = []string{"users", "orders"}
 
-const (
-	keys  = 500
-	phone = "555-0100"
+const phone = "555-0100"
+
+// load is the number of rows in each table, and the pause after each statement of five rows.
+type load struct {
+	keys  int
+	pause time.Duration
+}
+
+var (
+	lightLoad = load{keys: 100, pause: 100 * time.Millisecond} // about 50 rows per second
+	heavyLoad = load{keys: 500, pause: 25 * time.Millisecond}  // about 200
 )
 
-// startLoad writes about 200 rows per second. Each change adds one to its row's version.
-func (d *deployment) startLoad() (stop func()) {
+// startLoad writes to both tables in turn. Each change adds one to its row's version.
+func (d *deployment) startLoad(l load) (stop func()) {
 	conn := d.db.Connect(d.schema)
 	ctx, cancel := context.WithCancel(d.t.Context())
 	var wg sync.WaitGroup
@@ -31,13 +39,13 @@ func (d *deployment) startLoad() (stop func()) {
 		for n := 0; ctx.Err() == nil; n++ {
 			var rows []string
 			for i := range 5 {
-				rows = append(rows, fmt.Sprintf("(%d, '%s', 1)", (n/2*5+i)%keys, phone))
+				rows = append(rows, fmt.Sprintf("(%d, '%s', 1)", (n/2*5+i)%l.keys, phone))
 			}
 			if _, err := conn.Execute("INSERT INTO " + tables[n%2] + " VALUES " + strings.Join(rows, ",") + " ON DUPLICATE KEY UPDATE version = version + 1"); err != nil {
 				d.t.Error(err)
 				return
 			}
-			time.Sleep(25 * time.Millisecond)
+			time.Sleep(l.pause)
 		}
 	})
 	stop = func() { cancel(); wg.Wait() }

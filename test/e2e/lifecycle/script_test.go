@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/test/process"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 const kafkaSink, pulsarSink = 0, 1
@@ -16,7 +17,7 @@ const kafkaSink, pulsarSink = 0, 1
 func TestOperatorsDay(t *testing.T) {
 	d := deploy(t)
 	d.db.Exec("INSERT INTO " + d.schema + ".orders VALUES (-1, '" + phone + "', 1)") // only a snapshot can publish it
-	stopLoad := d.startLoad()
+	stopLoad := d.startLoad(testenv.ByTier(lightLoad, heavyLoad))
 	step := func(name string, do func()) {
 		t.Log(name)
 		do()

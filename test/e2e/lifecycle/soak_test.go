@@ -17,7 +17,7 @@ func TestSoak(t *testing.T) {
 	duration, err := time.ParseDuration(cmp.Or(os.Getenv("BINLOGMQ_SOAK_DURATION"), "30m"))
 	must(t, err)
 	d := deploy(t)
-	stopLoad := d.startLoad()
+	stopLoad := d.startLoad(heavyLoad)
 	d.addOrders()
 	var samples []map[string]float64
 	for round, end := 0, time.Now().Add(duration); time.Now().Before(end); round++ {

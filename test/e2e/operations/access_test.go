@@ -152,6 +152,7 @@ func TestCommandsReachTheProcessWithoutAdminKeys(t *testing.T) {
 }
 
 func TestCommandsSayWhyThereIsNoSocket(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db, address := testenv.MySQL(t, "mysql"), process.FreeAddress(t)
 	s, sh := newSetup(t, db), shell{t: t, dir: t.TempDir()}

@@ -30,7 +30,7 @@ func maskedUser(id int) string { return fmt.Sprintf(`{"id":%d,"phone":"********"
 // I16: CREATE TABLE ... SELECT publishes nothing that its original hides.
 func TestBackupCopyKeepsItsMasks(t *testing.T) {
 	t.Parallel()
-	for _, name := range testenv.ByTier([]string{"mysql84", "mariadb", "mysql84 log"}, []string{"mysql84", "mariadb", "mysql84 log", "mysql"}) {
+	for _, name := range testenv.ByTier([]string{"mysql84 log"}, []string{"mysql84", "mariadb", "mysql84 log", "mysql"}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kind, fromLog := strings.CutSuffix(name, " log")

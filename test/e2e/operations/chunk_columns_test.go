@@ -108,6 +108,9 @@ func TestChunkForCanalClients(t *testing.T) {
 		"only the sink":   {[]string{"--sinks", "out"}, "name"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "all subscribers" {
+				testenv.FullOnly(t)
+			}
 			c := newChunkRun(t)
 			c.top = fmt.Sprintf("canal: {listen: %q}", process.FreeAddress(t))
 			c.rules("columns: [{table: $T, include: [id, name]}]")
@@ -126,6 +129,7 @@ func TestChunkFollowsInheritedRules(t *testing.T) {
 
 // A format with schemas can express neither a missing value nor NULL in these columns.
 func TestChunkStaysWithoutColumns(t *testing.T) {
+	testenv.FullOnly(t)
 	c := newChunkRun(t)
 	c.rules("codec: debezium", "columns: [{table: $T, exclude: [ssn, pin]}]")
 	p := c.startPaused()

@@ -12,6 +12,7 @@ import (
 )
 
 func TestFiltersOnColumnsThatSomeTablesLack(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {

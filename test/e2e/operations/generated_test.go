@@ -13,8 +13,7 @@ import (
 // I16: a generated column publishes nothing that its inputs hide.
 func TestGeneratedColumnsOfHiddenOnes(t *testing.T) {
 	t.Parallel()
-	quick := []string{"mysql", "mariadb", "mysql84 log"}
-	for _, name := range testenv.ByTier(quick, append(quick, "mysql84")) {
+	for _, name := range testenv.ByTier([]string{"mariadb"}, []string{"mysql", "mariadb", "mysql84 log", "mysql84"}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kind, fromLog := strings.CutSuffix(name, " log")

@@ -127,7 +127,7 @@ const ourOrder = `{"id":1,"tenant":1,"note":"ours"}`
 // I16: migrations and backups publish nothing that an exclusion or a filter hides.
 func TestExclusionsAndFiltersFollowCopies(t *testing.T) {
 	t.Parallel()
-	for _, name := range testenv.ByTier([]string{"mysql84", "mysql57"}, []string{"mysql84", "mysql84 log", "mysql57", "mariadb"}) {
+	for _, name := range testenv.ByTier([]string{"mysql57"}, []string{"mysql84", "mysql84 log", "mysql57", "mariadb"}) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			kind, fromLog := strings.CutSuffix(name, " log")

@@ -169,6 +169,7 @@ func TestRefusedLoginsPause(t *testing.T) {
 	db := testenv.NewMySQL(t, "mysql84", "--ssl-ca="+right.CA, "--ssl-cert="+right.Cert, "--ssl-key="+right.Key)
 
 	t.Run("another authority", func(t *testing.T) {
+		testenv.FullOnly(t)
 		l := newLogins(t, db, 5)
 		l.copy("ca", right.CA)
 		l.start("$LOGIN, tls: {ca: $DIR/ca}", "")
@@ -183,6 +184,7 @@ func TestRefusedLoginsPause(t *testing.T) {
 		t.Log("resumed after", time.Since(corrected))
 	})
 	t.Run("client certificate", func(t *testing.T) {
+		testenv.FullOnly(t)
 		l := newLogins(t, db, 2)
 		l.limitFailures()
 		l.copy("cert", wrong.Cert)
@@ -277,6 +279,7 @@ func serveBlocked(t *testing.T) (address string, connections *atomic.Int64) {
 
 // A pause for the first address delays neither the source's second one nor the state store's.
 func TestPauseDelaysNoOtherAddress(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql84")
 	blocked, connections := serveBlocked(t)

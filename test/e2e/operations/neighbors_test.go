@@ -28,6 +28,7 @@ import (
 
 // connection_control delays each of these logins for longer than source.dial_timeout.
 func TestOfflineModeDoesNotFillTheSource(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db := testenv.NewMySQL(t, "mysql84", "--plugin-load-add=connection_control.so",
 		"--connection-control-failed-connections-threshold=1", "--connection-control-min-connection-delay=3000",
@@ -150,6 +151,7 @@ func TestMalformedGreetingIsRetried(t *testing.T) {
 }
 
 func TestRestoredZooKeeper(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for name, want := range map[string]string{"restored": `"cause":"lost_position"`, "rebuilt": "SINK_STATE_LOST"} {
 		t.Run(name, func(t *testing.T) {
@@ -264,6 +266,7 @@ func TestFrozenCanalClientsStallNobody(t *testing.T) {
 }
 
 func TestManyRulesOverManyTables(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql")
 	schema, tables := db.Database(), testenv.ByTier(1000, 3000)

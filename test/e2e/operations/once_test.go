@@ -40,6 +40,7 @@ func TestRunOnceReportsItsOutcome(t *testing.T) {
 }
 
 func TestRunOnceDoesNotWaitForAMissingTopic(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db, kafka := testenv.MySQL(t, "mysql"), testenv.Kafka(t)
 	s := newSetup(t, db)

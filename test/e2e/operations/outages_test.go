@@ -33,6 +33,7 @@ func TestOutageLogsFewLines(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*testing.T, *testenv.Server, *setup) (config string, o outage){
 		"source": func(t *testing.T, db *testenv.Server, s *setup) (_ string, o outage) {
+			testenv.FullOnly(t)
 			s.address, o = cutOff(t, db)
 			return s.text(), o
 		},

@@ -197,6 +197,7 @@ func TestRecoverSkipsForOneSink(t *testing.T) {
 
 // I14: A sink returns, and another is moved forward, after the tables have changed.
 func TestSinkReturnsAfterATableChange(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql84", "mariadb"}) {
 		t.Run(kind, func(t *testing.T) {

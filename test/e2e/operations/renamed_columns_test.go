@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/test/process"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // Each file must fit the rows on both sides of a rename that happened while binlogmq was down.
 func TestRulesFollowARenamedColumn(t *testing.T) {
 	t.Parallel()
+	quickColumn := map[string]string{"key": "parent", "filter": "owner"}
 	for name, c := range map[string]struct {
 		rule     string
 		messages int
@@ -26,6 +28,9 @@ func TestRulesFollowARenamedColumn(t *testing.T) {
 	} {
 		for _, column := range []string{"parent", "owner"} {
 			t.Run(name+" names "+column, func(t *testing.T) {
+				if column != quickColumn[name] {
+					testenv.FullOnly(t)
+				}
 				t.Parallel()
 				s := newRuledSink(t, "mysql")
 				s.exec("CREATE TABLE $DB.items (id INT PRIMARY KEY, parent INT NOT NULL)")

@@ -70,6 +70,7 @@ func TestProcessWithAListenerOutlastsAFailure(t *testing.T) {
 }
 
 func TestPrintedNamesKeepTheCursorOfALoneEntry(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	f := newShortFile(t)
 	text := f.text()

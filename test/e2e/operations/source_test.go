@@ -153,6 +153,7 @@ func TestLogThatCannotBeRead(t *testing.T) {
 	t.Parallel()
 	db := testenv.NewMySQL(t, "mysql84")
 	t.Run("statement format", func(t *testing.T) {
+		testenv.FullOnly(t)
 		stopsAt(t, db, nil, func(table string) []string {
 			return []string{"SET SESSION binlog_format=STATEMENT", "INSERT INTO " + table + " VALUES (2, 'statement')"}
 		}, []string{"statement-format DML", "--choice skip"}, func(s *setup, _ string) { moveTo(t, s, "latest") })
@@ -255,6 +256,9 @@ func positionGone(t *testing.T, db *testenv.Server) {
 	}
 	for _, to := range []string{"earliest", "latest"} {
 		t.Run("purged, "+to, func(t *testing.T) {
+			if to == "latest" {
+				testenv.FullOnly(t)
+			}
 			s, table := saved(t)
 			s.more = "on_lost_position: " + to
 			db.Exec("INSERT INTO " + table + " VALUES (2, 'lost')")

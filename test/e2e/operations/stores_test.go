@@ -21,6 +21,7 @@ import (
 // are the same at every start. All of that survives moving the cursors to another store. The commands
 // work on both stores, and refuse while the destination has an owner.
 func TestSkipAndMoveI5(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql84")
 	s := newSetup(t, db)

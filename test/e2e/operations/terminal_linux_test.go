@@ -39,6 +39,7 @@ func (s shell) onTerminal(code int, keys string, args ...string) string {
 }
 
 func TestQuietStart(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db, broker := testenv.MySQL(t, "mysql"), testenv.Kafka(t).Bootstrap[0]
 	table := newSetup(t, db).table(t, db)

@@ -184,6 +184,7 @@ const (
 )
 
 func TestTLSOfMySQL57(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	cert, key := rsaCertificate(t)
 	db := testenv.NewMySQL(t, "mysql57", "--ssl-cert="+cert, "--ssl-key="+key)
@@ -226,6 +227,7 @@ func TestOldCiphersOfANewServer(t *testing.T) {
 }
 
 func TestFailedNegotiationsOfOtherServers(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db := testenv.MySQL(t, "mysql84")
 	pair, err := tls.LoadX509KeyPair(rsaCertificate(t))

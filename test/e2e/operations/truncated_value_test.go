@@ -14,6 +14,7 @@ import (
 )
 
 func TestTruncatedValueIsReadAgain(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const length = 1_500_000
 	db := testenv.NewMySQL(t, "mysql")

@@ -5,6 +5,7 @@ package operations
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -75,10 +76,14 @@ func (s cardShop) awaitStop(t *testing.T, p *process.Child) {
 	}
 }
 
-func eachMisspelling(t *testing.T, kind string, test func(*testing.T, cardShop, misspelling)) {
+// eachMisspelling runs test with every misspelling in the full tier, and with those named in quick otherwise.
+func eachMisspelling(t *testing.T, kind string, quick []string, test func(*testing.T, cardShop, misspelling)) {
 	t.Parallel()
 	for _, m := range misspellings {
 		t.Run(m.name, func(t *testing.T) {
+			if !slices.Contains(quick, m.name) {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			test(t, newCardShop(t, kind), m)
 		})
@@ -86,7 +91,7 @@ func eachMisspelling(t *testing.T, kind string, test func(*testing.T, cardShop, 
 }
 
 func TestMisspelledProtectionStopsBeforeTheSnapshot(t *testing.T) {
-	eachMisspelling(t, "mysql", func(t *testing.T, s cardShop, m misspelling) {
+	eachMisspelling(t, "mysql", []string{"column rule", "destination's exclusion"}, func(t *testing.T, s cardShop, m misspelling) {
 		s.start = "snapshot"
 		s.create("cards")
 		s.addCard(secret)
@@ -106,7 +111,7 @@ func TestMisspelledProtectionStopsBeforeTheSnapshot(t *testing.T) {
 }
 
 func TestMisspelledProtectionStopsAtALaterTable(t *testing.T) {
-	eachMisspelling(t, "mariadb", func(t *testing.T, s cardShop, m misspelling) {
+	eachMisspelling(t, "mariadb", []string{"filter", "destination's rule"}, func(t *testing.T, s cardShop, m misspelling) {
 		config := s.with(m)
 		s.run(t, config, 0, "check")
 		p := process.Start(t, config)
@@ -130,7 +135,7 @@ func TestMisspelledProtectionStopsAtALaterTable(t *testing.T) {
 }
 
 func TestStopEndsWhenTheTableIsCreated(t *testing.T) {
-	eachMisspelling(t, "mysql", func(t *testing.T, s cardShop, m misspelling) {
+	eachMisspelling(t, "mysql", []string{"sink's exclusion"}, func(t *testing.T, s cardShop, m misspelling) {
 		s.create("cards")
 		config := s.with(m)
 		p := process.Start(t, config)
@@ -151,7 +156,7 @@ func TestStopEndsWhenTheTableIsCreated(t *testing.T) {
 
 func TestProtectionOfAnEarlierReleaseStopsNothing(t *testing.T) {
 	testenv.FullOnly(t)
-	eachMisspelling(t, "mysql", func(t *testing.T, s cardShop, m misspelling) {
+	eachMisspelling(t, "mysql", nil, func(t *testing.T, s cardShop, m misspelling) {
 		config := s.with(m)
 		s.create("cards")
 		_, release := testenv.Release(t, "c59c06bf") // 0.9

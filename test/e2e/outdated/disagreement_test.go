@@ -27,7 +27,7 @@ func (f *fleet) expectDisagreement(want bool, nodes ...*node) {
 
 // Node c misses a new mask, and is then alone for a moment.
 func TestNodesDisagreeOnColumnRules(t *testing.T) {
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "zookeeper", func(f *fleet) {
 		f.begin(settings{})
 		f.restart(masked, f.a, f.b)
 		f.expectMask(true)

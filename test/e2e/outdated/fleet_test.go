@@ -78,10 +78,14 @@ func newFleet(t *testing.T, store string) *fleet {
 	return f
 }
 
-func withEachStore(t *testing.T, test func(*fleet)) {
+// withEachStore runs test with both state stores in the full tier, and with those named in quick otherwise.
+func withEachStore(t *testing.T, quick string, test func(*fleet)) {
 	t.Parallel()
 	for _, store := range []string{"mysql", "zookeeper"} {
 		t.Run(store, func(t *testing.T) {
+			if !strings.Contains(quick, store) {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			test(newFleet(t, store))
 		})

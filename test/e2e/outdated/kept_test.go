@@ -27,7 +27,7 @@ func (f *fleet) restore(s settings, nodes ...*node) {
 
 // I12: a rolling restart does not stop the stream.
 func TestKeptFileWithOtherTuning(t *testing.T) {
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "zookeeper", func(f *fleet) {
 		f.begin(settings{})
 		f.reload(tuned, f.a, f.b)
 		f.publish(f.kafka)

@@ -21,7 +21,7 @@ func (f *fleet) returnWithOldFile(difference string) {
 }
 
 func TestRewrittenFileKeepsMask(t *testing.T) {
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "mysql", func(f *fleet) {
 		f.begin(settings{})
 		f.reload(masked, f.a, f.b)
 		f.write(settings{}, f.c)
@@ -37,7 +37,7 @@ func TestRewrittenFileKeepsMask(t *testing.T) {
 
 func TestUntouchedFileKeepsMask(t *testing.T) {
 	testenv.FullOnly(t)
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "", func(f *fleet) {
 		f.begin(settings{})
 		f.reload(masked, f.a, f.b)
 		f.returnWithOldFile(inColumns)
@@ -58,7 +58,7 @@ func TestRollingRestarts(t *testing.T) {
 	t.Parallel()
 	for name, advertise := range map[string]bool{"advertised": true, "plain": false} {
 		t.Run(name, func(t *testing.T) {
-			withEachStore(t, func(f *fleet) {
+			withEachStore(t, "", func(f *fleet) {
 				f.advertise = advertise
 				f.begin(settings{})
 				f.restart(masked, f.a, f.b)
@@ -79,7 +79,7 @@ func TestRollingRestarts(t *testing.T) {
 func TestMoveOfBrokers(t *testing.T) {
 	testenv.FullOnly(t)
 	moved := settings{kafka: testenv.NewKafka(t, 1)}
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "", func(f *fleet) {
 		f.begin(settings{})
 		f.reload(moved, f.a, f.b)
 		f.returnWithOldFile("in sinks[k].kafka.brokers")
@@ -93,7 +93,7 @@ func TestMoveOfBrokers(t *testing.T) {
 }
 
 func TestRemovedDestination(t *testing.T) {
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "mysql", func(f *fleet) {
 		f.begin(settings{extra: true})
 		f.reload(settings{}, f.a, f.b)
 		f.start(f.c)
@@ -110,7 +110,7 @@ func TestRemovedDestination(t *testing.T) {
 
 func TestSettingsThatFailReplaceNothing(t *testing.T) {
 	testenv.FullOnly(t)
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "", func(f *fleet) {
 		f.begin(settings{})
 		f.b.Stop()
 		f.a.Stop()

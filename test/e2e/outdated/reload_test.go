@@ -20,7 +20,7 @@ func (f *fleet) expectUnreached(n, other *node) {
 }
 
 func TestReloadNamesANodeWithOtherSettings(t *testing.T) {
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "zookeeper", func(f *fleet) {
 		f.advertise = false
 		f.begin(settings{})
 

@@ -24,7 +24,7 @@ const (
 // version must understand the notes and digests of the other.
 func TestRollingUpgrade(t *testing.T) {
 	_, release := testenv.Release(t, verdict.Baseline)
-	withEachStore(t, func(f *fleet) {
+	withEachStore(t, "mysql zookeeper", func(f *fleet) {
 		f.a.binary = release
 		f.b.binary = release
 		f.begin(settings{})
@@ -88,7 +88,7 @@ func TestUpgradeOfAStoppedCluster(t *testing.T) {
 	for _, commit := range testenv.ByTier([]string{verdict.Baseline}, []string{release06, release07, release08, release09, verdict.Baseline}) {
 		t.Run(commit, func(t *testing.T) {
 			_, release := testenv.Release(t, commit)
-			withEachStore(t, func(f *fleet) {
+			withEachStore(t, "mysql", func(f *fleet) {
 				f.a.binary = release
 				f.b.binary = release
 				f.begin(settings{})

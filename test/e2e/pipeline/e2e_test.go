@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -146,6 +147,9 @@ func (r *run) verify(from target, ws []*workload.Writer, replays bool) *workload
 	return check
 }
 
+// quickRestartKinds are the targets of TestStopAndRestart in the quick tier, where TestEveryChangeOnceInOrder takes the others.
+var quickRestartKinds = []string{"kafka", "pulsar-wire", "file"}
+
 // kinds returns the targets of a database's tests: some for one database only.
 func kinds(db string) []string {
 	if db == databases[0] {
@@ -188,6 +192,9 @@ func TestEveryChangeOnceInOrder(t *testing.T) {
 	perDatabase(t, testenv.ByTier([]string{"mysql", "mariadb"}, []string{"mysql", "mysql57", "mysql84", "mariadb", "mysql97", "mariadb11"}), func(t *testing.T, db string) {
 		for _, to := range kinds(db) {
 			t.Run(to, func(t *testing.T) {
+				if db == databases[0] && slices.Contains(quickRestartKinds, to) {
+					testenv.FullOnly(t)
+				}
 				r := newRun(t, testenv.MySQL(t, db), targets(t, to))
 				p := process.Start(t, r.config)
 				p.AwaitReady()
@@ -207,7 +214,7 @@ func TestEveryChangeOnceInOrder(t *testing.T) {
 // nothing, and duplicates keep their sequences.
 func TestStopAndRestart(t *testing.T) {
 	perDatabase(t, databases, func(t *testing.T, db string) {
-		for _, to := range testenv.ByTier([]string{"kafka", "pulsar-wire", "file"}, kinds(db)) {
+		for _, to := range testenv.ByTier(quickRestartKinds, kinds(db)) {
 			t.Run(to, func(t *testing.T) {
 				rng := rand.New(rand.NewPCG(*seed, 1))
 				r := newRun(t, testenv.MySQL(t, db), targets(t, to))

@@ -85,6 +85,9 @@ func TestRenamedPipelineTakesOver(t *testing.T) {
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "deployment" {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			r := newMinimalRun(t, testenv.MySQL(t, "mysql84"), c.store, c.to)
 			r.replace("meta: {", "meta: { save_interval: 1h,")
@@ -125,6 +128,9 @@ func TestRenamedDeploymentWithFileState(t *testing.T) {
 		"transactional after crash": {"kafka", "transactional", true},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "pulsar" && name != "sequenced after crash" {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			r := newMinimalRun(t, testenv.MySQL(t, "mysql84"), "file", c.to)
 			r.replace("meta: {", "meta: { save_interval: 1h,")
@@ -166,6 +172,7 @@ func TestRenamedDeploymentWithFileState(t *testing.T) {
 }
 
 func TestTakeoverAfterARenamingReload(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, store := range []string{"file", "mysql"} {
 		r := newMinimalRun(t, testenv.MySQL(t, "mysql84"), store, "file")
@@ -209,6 +216,7 @@ func TestTakeoverKeepsTheSchemaHistory(t *testing.T) {
 }
 
 func TestNewPipelineAlongsideAnUnusedOne(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	r := newMinimalRun(t, testenv.MySQL(t, "mysql84"), "mysql", "kafka")
 	r.publish("INSERT INTO t VALUES (1, 100)")
@@ -311,6 +319,7 @@ func TestFirstCanalClientBeginsAtTheSavedStart(t *testing.T) {
 }
 
 func TestPurgedStartTimeIsALostPosition(t *testing.T) {
+	testenv.FullOnly(t)
 	const past = "2001-01-01T00:00:00Z"
 	perDatabase(t, testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql84", "mariadb"}), func(t *testing.T, kind string) {
 		db := testenv.NewMySQL(t, kind)

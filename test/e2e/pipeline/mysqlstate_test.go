@@ -112,6 +112,7 @@ func TestStateMovesBetweenAllStores(t *testing.T) {
 // The source, the state store and the Canal server share one password file. The
 // connections use the certificate that MySQL generates, which has no host name.
 func TestPasswordRotation(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	r := newSmallRun(t, "mysql84", "kafka")
 	user, file, canal := "u"+rand.Text()[:12], filepath.Join(t.TempDir(), "password"), process.FreeAddress(t)

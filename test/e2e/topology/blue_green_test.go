@@ -85,6 +85,7 @@ func TestBlueGreenWithIndexes(t *testing.T) {
 
 // I16, I17: after other changes, an operator can continue. A mask follows green's renames and copies, and a mirror gets its rows.
 func TestBlueGreenWithLocalChanges(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s := newBlueGreen(t)
 	d := newMirror(t, s.blue.Addr)

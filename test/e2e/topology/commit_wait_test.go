@@ -70,7 +70,7 @@ func (d *deployment) runOnce() {
 }
 
 func TestHangingCommit(t *testing.T) {
-	eachFlavor(t, "gtids mariadb", "files", func(t *testing.T, f flavor) {
+	eachFlavor(t, "gtids", "mariadb files", func(t *testing.T, f flavor) {
 		db, d := lonePrimary(t, f)
 		d.start()
 		d.AwaitReady()
@@ -152,7 +152,7 @@ func TestKindsOfHangingCommits(t *testing.T) {
 
 // A first start at the binlog's end begins before the transactions that hang.
 func TestStartDuringHangingCommit(t *testing.T) {
-	eachFlavor(t, "files", "gtids mariadb", func(t *testing.T, f flavor) {
+	eachFlavor(t, "", "files gtids mariadb", func(t *testing.T, f flavor) {
 		db, d := lonePrimary(t, f)
 		db.Exec("INSERT INTO shop.items VALUES (900, 1, 'idle')")
 		db.SemiSync(true)
@@ -218,6 +218,7 @@ func TestStartWhileTheBinlogIsLocked(t *testing.T) {
 
 // A blocked applier counts as a pending transaction, which can hide only the last commit.
 func TestBlockedApplierHoldsBackNoBacklog(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const backlog = 200 // at one transaction a second, it would outlast the test's patience
 	primary, replica := flavors["files"].pair(t)
@@ -252,7 +253,7 @@ func TestBlockedApplierHoldsBackNoBacklog(t *testing.T) {
 
 // Each server has the settings of a semi-synchronous primary, as one does that is ready for promotion.
 func TestCheckPromisesNoLossOnlyForThePrimary(t *testing.T) {
-	eachFlavor(t, "gtids mariadb", "", func(t *testing.T, f flavor) {
+	eachFlavor(t, "mariadb", "gtids", func(t *testing.T, f flavor) {
 		const promise = "a failover loses none"
 		primary, replica := f.pair(t)
 		primary.SemiSync(true)

@@ -35,7 +35,7 @@ func (d *deployment) awaitOutput(want string) string {
 
 // I17: green's test row has the ID of a later real one. Its old delete must not remove that row for good.
 func TestGreensOwnWritesAreDrift(t *testing.T) {
-	eachFlavor(t, "gtids mariadb", "", func(t *testing.T, f flavor) {
+	eachFlavor(t, "mariadb", "gtids", func(t *testing.T, f flavor) {
 		s := f.blueGreen(t)
 		d := newMirror(t, s.blue.Addr)
 		d.start()
@@ -63,6 +63,7 @@ func TestGreensOwnWritesAreDrift(t *testing.T) {
 
 // I12, I17: only changes of captured rows count, in whatever form the server logs them.
 func TestWhichOfGreensChangesAreDrift(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const (
 		harmless = "CREATE DATABASE other; CREATE TABLE other.t (id INT); INSERT INTO other.t VALUES (1); ANALYZE TABLE shop.items; CREATE INDEX i ON shop.items (net)"
@@ -158,7 +159,7 @@ func TestGreenHasPurgedItsOwnStatement(t *testing.T) {
 
 // I12, I16: the dead primary never had the replica's statement, so nobody waits for it.
 func TestFailoverToAReplicaThatPurgedItsOwnStatement(t *testing.T) {
-	eachFlavor(t, "gtids", "mariadb", func(t *testing.T, f flavor) {
+	eachFlavor(t, "", "gtids mariadb", func(t *testing.T, f flavor) {
 		s := f.blueGreen(t)
 		primary, replica := s.blue, s.green
 		if replica.MariaDB() {

@@ -163,6 +163,7 @@ func TestHarmlessStatementsOnAReplica(t *testing.T) {
 
 // I12: these statements name a captured table, but change neither its rows nor its definition.
 func TestMaintenanceOnAReplica(t *testing.T) {
+	testenv.FullOnly(t)
 	c := newCluster(t)
 	c.primary.Exec("ALTER TABLE shop.items PARTITION BY HASH (id) PARTITIONS 2")
 	awaitReplication(t, c.replica, c.primary)
@@ -176,12 +177,10 @@ func TestMaintenanceOnAReplica(t *testing.T) {
 
 // I12, I3: the replica's old row must not come after newer ones, and its purge is no gap.
 func TestReturnToAForgivenReplica(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, purge := range []bool{true, false} {
 		t.Run(fmt.Sprint("purge=", purge), func(t *testing.T) {
-			if !purge {
-				testenv.FullOnly(t)
-			}
 			c := newCluster(t)
 			c.replica.Exec("INSERT INTO shop.items (id) VALUES (1000)")
 			c.replica.Exec("DELETE FROM shop.items")
@@ -325,6 +324,7 @@ func TestForgivingStillProvesThePosition(t *testing.T) {
 
 // I17: only a sink with a snapshot can have rows from before the first start.
 func TestUnreadErrantRowsAreDrift(t *testing.T) {
+	testenv.FullOnly(t)
 	c := newCluster(t)
 	c.replica.Exec("INSERT INTO shop.items (id, net, state) VALUES (1000, 1, 'idle')")
 	d := c.deployment()
@@ -401,12 +401,10 @@ func TestSecondReplicaLacksErrantTransactions(t *testing.T) {
 
 // I3, I17: GTIDs that binlogmq has not read itself count as published, and an operator can continue without them.
 func TestContinueWithoutErrantTransactions(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, origin := range []string{"cursor set", "upgrade"} {
 		t.Run(origin, func(t *testing.T) {
-			if origin == "upgrade" {
-				testenv.FullOnly(t)
-			}
 			c := newCluster(t)
 			d := c.deployment()
 			if origin == "upgrade" {

@@ -24,7 +24,7 @@ var incidents = []struct {
 	happen        func(*site)
 }{
 	{name: "switchover", drift: "none", happen: (*site).switchOver},
-	{name: "logged writes on green", quick: "gtids", happen: func(s *site) {
+	{name: "logged writes on green", happen: func(s *site) {
 		s.writeOnGreen()
 		s.switchOver()
 	}},
@@ -137,7 +137,7 @@ func TestIdleSwitchoverVoidsProofs(t *testing.T) {
 
 // Release 0.6 saved no server with its proofs. Without GTIDs, it also leaves a stop with the cure "continue".
 func TestUpgradeDuringASwitchover(t *testing.T) {
-	eachFlavor(t, "files", "gtids", func(t *testing.T, f flavor) {
+	eachFlavor(t, "", "files gtids", func(t *testing.T, f flavor) {
 		s := newSite(t, f, false)
 		_, s.binary = testenv.Release(t, testenv.OldOrLast(release06))
 		s.start()
@@ -161,7 +161,7 @@ func TestUpgradeDuringASwitchover(t *testing.T) {
 }
 
 func TestUnbrokenStreamReadsNoTable(t *testing.T) {
-	eachFlavor(t, "gtids", "files mariadb", func(t *testing.T, f flavor) {
+	eachFlavor(t, "", "gtids files mariadb", func(t *testing.T, f flavor) {
 		s := newSite(t, f, true)
 		s.blue.Exec("SET GLOBAL log_output = 'TABLE', general_log = ON")
 		reads := func() string {

@@ -87,7 +87,7 @@ func purgeBinlog(db *testenv.Server) {
 
 // A cursor can be after an uncommitted transaction, with wait_for_commit: never and after an upgrade.
 func TestCommitThatAwaitsSemiSync(t *testing.T) {
-	eachFlavor(t, "gtids", "files mariadb", func(t *testing.T, f flavor) {
+	eachFlavor(t, "", "gtids files mariadb", func(t *testing.T, f flavor) {
 		db := f.start(t)
 		createTable(db)
 		d := newDeployment(t, db.Addr)

@@ -12,7 +12,7 @@ import (
 )
 
 func TestOnceOnAStalledReplica(t *testing.T) {
-	eachFlavor(t, "gtids", "mariadb", func(t *testing.T, f flavor) {
+	eachFlavor(t, "", "gtids mariadb", func(t *testing.T, f flavor) {
 		a, b := f.pair(t)
 		b.Exec("STOP SLAVE")
 		if b.MariaDB() {

@@ -40,7 +40,7 @@ func TestCrashesOfASemiSyncPrimary(t *testing.T) {
 	t.Parallel()
 	seed := testenv.Seed()
 	t.Logf("seed %d", seed)
-	for round := range testenv.ByTier(3, 30) {
+	for round := range testenv.ByTier(1, 30) {
 		name := []string{"mariadb", "files", "gtids"}[round%3]
 		restart := []string{"never", "while binlogmq waits", "while binlogmq is down"}[(round+round/3)%3]
 		t.Run(fmt.Sprintf("%d %s restart %s", round, name, restart), func(t *testing.T) {
@@ -190,7 +190,7 @@ func TestListingTheNewPrimary(t *testing.T) {
 
 // Neither an ordinary restart, nor a demotion, nor reading a replica leaves a destination waiting.
 func TestSemiSyncMaintenanceNeedsNobody(t *testing.T) {
-	eachFlavor(t, "gtids", "files mariadb", func(t *testing.T, f flavor) {
+	eachFlavor(t, "", "gtids files mariadb", func(t *testing.T, f flavor) {
 		s := newSemiSyncSite(t, f, 0, "")
 		s.insert(s.primary, 2)
 		s.CatchUp(s.primary, patience)

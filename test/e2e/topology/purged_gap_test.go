@@ -38,6 +38,7 @@ func (d *busyDeployment) awaitMirrored(db *testenv.Server) {
 
 // I3, I17: purged files that may hide a GTID gap cause one warning and a repair, but no stop.
 func TestPurgedGTIDGap(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	const warning = "may have had unread transactions without GTIDs"
 	db := newModeServer(t, "mysql", false)

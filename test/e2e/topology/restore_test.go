@@ -23,7 +23,7 @@ func single(t *testing.T, f flavor) (*testenv.Server, *deployment) {
 
 // The server does not end the dump, and the next file has the expected name.
 func TestBinlogResetWhileReading(t *testing.T) {
-	eachFlavor(t, "files", "gtids mariadb", func(t *testing.T, f flavor) {
+	eachFlavor(t, "", "files gtids mariadb", func(t *testing.T, f flavor) {
 		db, d := single(t, f)
 		for _, afterReset := range []func(){
 			func() { d.insert(db, 1) },

@@ -137,7 +137,7 @@ func (s *semiSyncSite) promoteReplica() {
 // I7, I12: a failover that loses nothing for the application needs no operator, and leaves no
 // row in the topic that was never committed.
 func TestSemiSyncFailover(t *testing.T) {
-	eachFlavor(t, "gtids files mariadb", "", func(t *testing.T, f flavor) {
+	eachFlavor(t, "gtids files", "mariadb", func(t *testing.T, f flavor) {
 		for round := range testenv.ByTier(1, 20) {
 			// MariaDB's old primary is the harder case while it runs, because its binlog is locked.
 			running := (round%2 == 0) == (f.kind == "mariadb")

@@ -298,7 +298,7 @@ func (s *tenant) takeOver(settings string, begin func(owner *node) uint32, unblo
 }
 
 func TestHostDiesDuringAKeylessScan(t *testing.T) {
-	eachKind(t, 3, func(t *testing.T, s *tenant) {
+	eachKind(t, 1, func(t *testing.T, s *tenant) {
 		s.createBig("", slowRows, wideRows)
 		s.takeOver(slowSnapshot, func(owner *node) uint32 {
 			owner.start()
@@ -308,7 +308,7 @@ func TestHostDiesDuringAKeylessScan(t *testing.T) {
 }
 
 func TestHostDiesDuringAChunk(t *testing.T) {
-	eachKind(t, 1, func(t *testing.T, s *tenant) {
+	eachKind(t, 0, func(t *testing.T, s *tenant) {
 		s.createBig("PRIMARY KEY", 0, wideRows)
 		s.takeOver("start: snapshot,", func(owner *node) uint32 {
 			await := owner.loseAt("`big` FORCE INDEX")
@@ -320,7 +320,7 @@ func TestHostDiesDuringAChunk(t *testing.T) {
 }
 
 func TestHostDiesDuringAComparison(t *testing.T) {
-	eachKind(t, 1, func(t *testing.T, s *tenant) {
+	eachKind(t, 0, func(t *testing.T, s *tenant) {
 		s.createBig("PRIMARY KEY", 100, 10)
 		s.sinks = fmt.Sprintf(`, {name: mirror, codec: maxwell, topic: "%s.{table}", mirror: true, auto_repair: {delay: 1s, every: 1s}, kafka: {brokers: [%q]}}`,
 			s.db, testenv.Kafka(t).Bootstrap[0])
@@ -354,6 +354,9 @@ func TestHostDiesDuringALockWait(t *testing.T) {
 	t.Parallel()
 	for _, kind := range sessionKinds[1:] {
 		t.Run(kind, func(t *testing.T) {
+			if kind != "mariadb" {
+				testenv.FullOnly(t)
+			}
 			t.Parallel()
 			s := newTenant(t, kind)
 			s.createBig("PRIMARY KEY", 1, 0)
@@ -408,7 +411,7 @@ func TestRestartEndsOldSessions(t *testing.T) {
 }
 
 func TestLossesAtTheConnectionLimit(t *testing.T) {
-	eachKind(t, 1, func(t *testing.T, s *tenant) {
+	eachKind(t, 0, func(t *testing.T, s *tenant) {
 		s.createBig("", slowRows, wideRows)
 		n := s.node(slowSnapshot)
 		s.Exec("ALTER USER " + s.user + " WITH MAX_USER_CONNECTIONS 6") // what check prints for two workers
@@ -430,6 +433,7 @@ func TestLossesAtTheConnectionLimit(t *testing.T) {
 
 // Without the server's word, the lookup would wait for ten minutes.
 func TestLossDuringALookup(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s := newTenant(t, "mysql57")
 	n := s.node("")
@@ -449,6 +453,9 @@ func TestLiveSessionsSurvive(t *testing.T) {
 	const rate = 100
 	for name, wide := range map[string]int{"a result that blocks the server": wideRows, "a result that fits the buffers": 0} {
 		t.Run(name, func(t *testing.T) {
+			if wide == 0 {
+				testenv.FullOnly(t)
+			}
 			eachKind(t, 1, func(t *testing.T, s *tenant) {
 				narrow := int(1.2 * rate * scanTimeout.Seconds())
 				s.createBig("", narrow, wide)
@@ -474,7 +481,7 @@ func TestLiveSessionsSurvive(t *testing.T) {
 }
 
 func TestLockedTableIsNotOmitted(t *testing.T) {
-	eachKind(t, 3, func(t *testing.T, s *tenant) {
+	eachKind(t, 2, func(t *testing.T, s *tenant) {
 		s.createBig("PRIMARY KEY", 3, 0)
 		release := s.blockCatalog()
 		n := s.node("start: snapshot,")

@@ -2,12 +2,17 @@
 
 package topology
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/binlogmq/binlogmq/test/testenv"
+)
 
 const release09 = "c59c06bf"
 
 // I12: only the cursor record of 0.9 shows that the replica's own transaction was harmless.
 func TestUpgradeWithAnErrantTransaction(t *testing.T) {
+	testenv.FullOnly(t)
 	c := newCluster(t)
 	d := c.deployment()
 	d.startRelease(release09)
