@@ -97,6 +97,7 @@ type modelBatch struct {
 // TestRandomCompletionsI1 completes the messages of many batches in random order through all
 // layers, some with errors, and compares what may be acknowledged with a naive model after every one.
 func TestRandomCompletionsI1(t *testing.T) {
+	skipRaceInQuickTier(t)
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		b := testBridge(t, nil)

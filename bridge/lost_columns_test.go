@@ -56,6 +56,7 @@ func planFrom(t *testing.T, st *State, options func(*Options), events []*event.E
 
 // I5: Only the last row stops the sink, wherever a replay or a rewind begins.
 func TestLostColumnStopsEveryReplayAtTheSameRow(t *testing.T) {
+	skipRaceInQuickTier(t)
 	for _, steps := range [][]string{
 		{"-a", "+a", "-b", "-a"},
 		{"-b", "a: ALTER TABLE a DROP n", "-a"},

@@ -130,6 +130,9 @@ func frameOf(r *record) int {
 func TestLimitIsKeptI5(t *testing.T) {
 	for i, how := range []string{encode.StubOversize, encode.SplitOversize, encode.DeadLetterOversize} {
 		t.Run(how, func(t *testing.T) {
+			if how != encode.SplitOversize {
+				skipRaceInQuickTier(t)
+			}
 			rng := rand.New(rand.NewPCG(7, uint64(i+1)))
 			h := wideHistory(t, rng, 300)
 			mem := &meta.Memory{}

@@ -12,6 +12,7 @@ import (
 
 // I5: Whatever was pinned since the last save is in the next one.
 func TestEncodedStateFollowsChanges(t *testing.T) {
+	skipRaceInQuickTier(t)
 	s := &savedState{o: &Options{}, state: *NewState(time.Time{})}
 	topics, random := &topics{saved: s}, rand.New(rand.NewPCG(1, 1))
 	for step := range 600 {
@@ -45,6 +46,7 @@ func TestEncodedStateFollowsChanges(t *testing.T) {
 }
 
 func TestEncodingDoesNotGrowWithTheTables(t *testing.T) {
+	skipRaceInQuickTier(t)
 	allocations := func(tables int) float64 {
 		s := &savedState{o: &Options{}, state: *NewState(time.Time{})}
 		topics, next := &topics{saved: s}, 0

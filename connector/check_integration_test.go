@@ -109,6 +109,7 @@ func TestOldServersNeverSeeTheReplicaListUsed(t *testing.T) {
 
 // This verifies the version bounds of hasSafeReplicaList.
 func TestNewServersDropAnOrphanedRegistration(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	for _, kind := range []string{"mysql8020", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {

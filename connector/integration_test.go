@@ -251,7 +251,7 @@ func workload(s *testenv.Server) {
 // TestReplay reads everything, then again from every transaction end: every number and every byte is the same (I5).
 func TestReplay(t *testing.T) {
 	t.Parallel()
-	for _, kind := range testenv.InTier("mysql", "mysql84", "mariadb", "mysql97", "mariadb11") {
+	for _, kind := range testenv.ByTier([]string{"mysql84", "mariadb"}, []string{"mysql", "mysql84", "mariadb", "mysql97", "mariadb11"}) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			con := newConnector(t, s, "latest", "shop.*")
@@ -325,7 +325,7 @@ func TestReplay(t *testing.T) {
 // 20,000 rows: nothing is lost, nothing comes twice (D2).
 func TestDumpKilled(t *testing.T) {
 	t.Parallel()
-	for _, kind := range kinds {
+	for _, kind := range testenv.ByTier([]string{"mariadb"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			s.Exec("CREATE DATABASE shop")
@@ -417,7 +417,7 @@ func TestLargeRows(t *testing.T) {
 
 func TestStartAtTimeAndGTID(t *testing.T) {
 	t.Parallel()
-	for _, kind := range gtidKinds {
+	for _, kind := range testenv.ByTier([]string{"mysql84"}, gtidKinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			s.Exec("CREATE DATABASE shop")
@@ -552,7 +552,7 @@ func wait(t *testing.T, ok func() bool) {
 // TestStops: each of these ends Read with one message that says what, where and what to do.
 func TestStops(t *testing.T) {
 	t.Parallel()
-	for _, kind := range gtidKinds {
+	for _, kind := range testenv.ByTier([]string{"mariadb"}, gtidKinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			s.Exec("CREATE DATABASE shop")
@@ -675,6 +675,7 @@ func TestIdentityClash(t *testing.T) {
 // TestLogins: covers each way to authenticate and to verify the server. The first login after FLUSH
 // PRIVILEGES needs full authentication, and later ones use the server's cache.
 func TestLogins(t *testing.T) {
+	testenv.FullOnly(t) // internal/lib/dial/mysql tests the logins in the quick tier
 	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql")
 	for _, plugin := range []string{"caching_sha2_password", "sha256_password"} {
@@ -771,6 +772,7 @@ func TestReadersLeaveNothing(t *testing.T) {
 func TestFirstStartAfterPurge(t *testing.T) {
 	t.Parallel()
 	t.Run("mysql84", func(t *testing.T) {
+		testenv.FullOnly(t)
 		const purged = "11111111-1111-4111-8111-111111111111:1-5:8-10:15,22222222-2222-4222-8222-222222222222:1-3:tag:2-4:6"
 		s := testenv.NewMySQL(t, "mysql84")
 		s.Exec("RESET BINARY LOGS AND GTIDS")
@@ -845,7 +847,7 @@ func readAfterPurge(t *testing.T, s *testenv.Server, purged, earliest string) {
 
 // TestSeveralReads: several readers of one connector do not evict each other.
 func TestSeveralReads(t *testing.T) {
-	for _, kind := range kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.MySQL(t, kind)
 			con := newConnectorWith(t, s, func(o *Options) { o.Config.Source.Heartbeat = config.Duration(10 * time.Second) }, "nothing.*")

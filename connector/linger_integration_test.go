@@ -125,6 +125,7 @@ func (l *lingering) settle() {
 }
 
 func TestBatchesGrowWithTime(t *testing.T) {
+	testenv.FullOnly(t)
 	const linger = 500 * time.Millisecond
 	overEachLink(t, linger, func(t *testing.T, l *lingering) {
 		l.read()

@@ -15,7 +15,7 @@ import (
 // I3: these servers omit a table from information_schema when the wait for its lock times out,
 // and do not wait at all for a session that has a user lock.
 func TestListingOutwaitsALockedTable(t *testing.T) {
-	for _, kind := range []string{"mysql57", "mariadb"} {
+	for _, kind := range testenv.ByTier([]string{"mysql57"}, []string{"mysql57", "mariadb"}) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.MySQL(t, kind)

@@ -19,7 +19,7 @@ import (
 // start at the same position.
 func TestLocate(t *testing.T) {
 	t.Parallel()
-	for _, kind := range gtidKinds {
+	for _, kind := range testenv.ByTier([]string{"mariadb"}, gtidKinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind) // its binlog is short and does not rotate
 			db := s.Database()

@@ -249,7 +249,7 @@ func TestNamelessBacklog(t *testing.T) {
 			cur.Position.GTIDs = at.Position.GTIDs.Clone()
 			var pieces []*event.Event
 			for n := 1; ; n++ {
-				part, done := readSome(t, open(), cur, n%7+1, markerIn(db, "ended"))
+				part, done := readSome(t, open(), cur, (n%7+1)*testenv.ByTier(3, 1), markerIn(db, "ended"))
 				advanceCursor(&cur, part)
 				pieces = append(pieces, complete(part)...)
 				if done {
@@ -340,7 +340,8 @@ func readSome(t *testing.T, c *Connector, from event.Cursor, n int, enough func(
 
 // I6: where names cannot be proven the destination stops, and says what to do.
 func TestNamelessStops(t *testing.T) {
-	for _, k := range testenv.ByTier(namelessKinds[:1], namelessKinds) {
+	testenv.FullOnly(t) // a variant of TestSchemaStopsAtIrreversibleStatements
+	for _, k := range namelessKinds {
 		if k.options != nil || k.kind == "mariadb114" {
 			continue
 		}

@@ -99,7 +99,8 @@ func (x *scenario) expect(want ...string) []*event.Event {
 }
 
 func TestDDLInStoredProcedures(t *testing.T) {
-	eachScenario(t, testenv.ByTier([]string{"mysql84"}, testenv.Kinds), func(t *testing.T, x *scenario) {
+	testenv.FullOnly(t)
+	eachScenario(t, testenv.Kinds, func(t *testing.T, x *scenario) {
 		// Each prelude sets the thread flag for the rest of the CALL on some server.
 		for _, prelude := range []string{
 			"CREATE TEMPORARY TABLE x (i INT); INSERT INTO x VALUES (1)",

@@ -18,6 +18,9 @@ func TestNamelessBinlogReset(t *testing.T) {
 			continue
 		}
 		t.Run(k.name, func(t *testing.T) {
+			if k.name != "mariadb" {
+				testenv.FullOnly(t)
+			}
 			s, db := nameless(t, k.kind, []string{}) // private, because its binlog is reset
 			sql := s.Connect(db)
 			defer func() { _ = sql.Close() }()

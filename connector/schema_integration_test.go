@@ -34,7 +34,7 @@ type schemaFixture struct {
 // eachSchemaFixture runs a test on the shared servers without FULL metadata, and
 // in the full tier on every server.
 func eachSchemaFixture(t *testing.T, test func(*testing.T, *schemaFixture)) {
-	for _, kind := range testenv.ByTier([]string{"mysql", "mysql57"}, testenv.Kinds) {
+	for _, kind := range testenv.ByTier([]string{"mysql57"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			test(t, newSchemaFixture(t, kind))

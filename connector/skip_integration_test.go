@@ -14,6 +14,7 @@ import (
 
 // TestSkipWithoutGTIDs skips each transaction that a stop names, and no other.
 func TestSkipWithoutGTIDs(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql", "--gtid-mode=OFF")
 	run := executor(t, s.Connect(""))

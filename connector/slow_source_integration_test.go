@@ -19,6 +19,7 @@ import (
 )
 
 func TestSlowGTIDSearch(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s := testenv.NewMySQL(t, "mariadb")
 	s.Exec("CREATE DATABASE shop")
@@ -108,7 +109,7 @@ func TestEndOfALargeMariaDBFile(t *testing.T) {
 // A scan yields the same events wherever its connections end, also inside a transaction.
 func TestScanResumesAfterCuts(t *testing.T) {
 	t.Parallel()
-	for _, kind := range kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql"}, kinds) {
 		t.Run(kind, func(t *testing.T) {
 			s := testenv.NewMySQL(t, kind)
 			network := link.Start(t, s.Addr)

@@ -261,8 +261,9 @@ func TestSnapshotOfALivingTable(t *testing.T) {
 
 // I7: nor does it lose or double anything when the server dies meanwhile.
 func TestSnapshotOutlivesTheServer(t *testing.T) {
+	testenv.FullOnly(t) // a variant of TestSnapshotOfALivingTable
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mariadb"}, kinds) {
+	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.NewMySQL(t, kind)

@@ -351,8 +351,9 @@ func TestSnapshotChunks(t *testing.T) {
 
 // TestSnapshotStatementsAreDisturbed: what is locked, slow or killed is given up, and read by the next attempt.
 func TestSnapshotStatementsAreDisturbed(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql"}, testenv.Kinds) {
+	for _, kind := range testenv.Kinds {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
 			s := testenv.MySQL(t, kind)

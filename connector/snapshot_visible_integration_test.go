@@ -100,8 +100,9 @@ func TestSnapshotProceedsWhileCommitsArePending(t *testing.T) {
 
 // Idle appliers and prepared XA transactions must not count as pending commits.
 func TestSnapshotFromIdleReplica(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql"}, []string{"mysql", "mysql57"}) {
+	for _, kind := range []string{"mysql", "mysql57"} {
 		t.Run(kind, func(t *testing.T) {
 			primary, replica := testenv.NewMySQL(t, kind), testenv.NewMySQL(t, kind, "--log-slave-updates")
 			host, port, _ := net.SplitHostPort(primary.Addr)

@@ -22,6 +22,7 @@ import (
 // I13: a reader names its waits for a lock, for another reader's lookup and for an idle source.
 // Its background queries do not hide that it hangs.
 func TestReadersNameTheirWaits(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s := testenv.NewMySQL(t, "mariadb") // its information_schema waits for metadata locks
 	db := s.Database()

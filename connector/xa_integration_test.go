@@ -93,6 +93,7 @@ func TestPreparedXA(t *testing.T) {
 			want := transcript(t, all)
 			pos := from
 			pos.Position.GTIDs = from.Position.GTIDs.Clone()
+			ends := 0
 			for i, e := range all {
 				if e.Kind != event.End || i == len(all)-1 {
 					continue
@@ -100,6 +101,10 @@ func TestPreparedXA(t *testing.T) {
 				pos.Ordinal = e.Ordinal
 				pos.Position.File, pos.Position.Offset = e.File, e.Next
 				pos.Position.GTIDs.Add(e.Txn.GTID)
+				ends++
+				if ends%testenv.ByTier(4, 1) != 0 { // each replay reads megabytes
+					continue
+				}
 				got := transcript(t, readUntil(t, con, pos, marker("shop.done")))
 				if !slices.Equal(got, want[i+1:]) {
 					t.Fatalf("from %s:%d:\n got %s\nwant %s", e.File, e.Next, strings.Join(got, "\n     "), strings.Join(want[i+1:], "\n     "))
@@ -135,6 +140,7 @@ func fileBefore(s *testenv.Server) string {
 
 // TestIdleRotation proves I3 without GTIDs: a source that only begins new files, and purges the old ones, loses nothing.
 func TestIdleRotation(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s := testenv.NewMySQL(t, "mysql", "--gtid-mode=OFF", "--enforce-gtid-consistency=OFF")
 	s.Exec("CREATE DATABASE shop")

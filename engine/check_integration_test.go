@@ -12,6 +12,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func expectFindings(t *testing.T, cfg *config.Config, errs int, texts ...string) {
@@ -43,6 +44,7 @@ func TestCheckRejectsAMissingStartPosition(t *testing.T) {
 }
 
 func TestCheckFindsEveryCorruptStateFile(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s, out := newShop(t), fileSink(t, "out")
 	s.exec("INSERT INTO $.items VALUES (1)")

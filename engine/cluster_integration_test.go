@@ -23,9 +23,10 @@ type testCluster struct {
 	cfg *config.Config
 }
 
-func withEachStore(t *testing.T, test func(*testing.T, testCluster)) {
+// withEachStore runs test with each shared state store, or in the quick tier only with quickStore.
+func withEachStore(t *testing.T, quickStore string, test func(*testing.T, testCluster)) {
 	t.Parallel()
-	for _, store := range []string{"mysql", "zookeeper"} {
+	for _, store := range testenv.ByTier([]string{quickStore}, []string{"mysql", "zookeeper"}) {
 		t.Run(store, func(t *testing.T) {
 			t.Parallel()
 			c := testCluster{shop: newShop(t), t: t, out: valuesSink(t, "out")}
@@ -80,7 +81,7 @@ func missingKey(s shop) []config.KeyColumns {
 }
 
 func TestClusterKeepsAStopWithItsOwner(t *testing.T) {
-	withEachStore(t, func(t *testing.T, c testCluster) {
+	withEachStore(t, "mysql", func(t *testing.T, c testCluster) {
 		c.cfg.Destinations[0].Sinks[0].KeyColumns = missingKey(c.shop)
 		a := c.join("a", 1)
 		a.await("the source", connected)
@@ -111,7 +112,7 @@ func TestClusterKeepsAStopWithItsOwner(t *testing.T) {
 }
 
 func TestClusterExitsOnceAllDestinationsHaveStopped(t *testing.T) {
-	withEachStore(t, func(t *testing.T, c testCluster) {
+	withEachStore(t, "zookeeper", func(t *testing.T, c testCluster) {
 		c.cfg.OnFailure = config.FailureExit
 		other := c.destination(fileSink(t, "out"))
 		other.Name += "-2"
@@ -132,7 +133,7 @@ func TestClusterExitsOnceAllDestinationsHaveStopped(t *testing.T) {
 }
 
 func TestClusterNodeStandsByAgainAfterAFailure(t *testing.T) {
-	withEachStore(t, func(t *testing.T, c testCluster) {
+	withEachStore(t, "zookeeper", func(t *testing.T, c testCluster) {
 		var allow func(bool)
 		a := c.join("a", 1, func(cfg *config.Config) { allow = lockedAccount(t, c.shop, &cfg.Destinations[0]) })
 		a.await("the failed login", hasFailed)
@@ -153,7 +154,7 @@ func TestClusterNodeStandsByAgainAfterAFailure(t *testing.T) {
 }
 
 func TestClusterRolloutProbe(t *testing.T) {
-	withEachStore(t, func(t *testing.T, c testCluster) {
+	withEachStore(t, "mysql", func(t *testing.T, c testCluster) {
 		allow := lockedAccount(t, c.shop, &c.cfg.Destinations[0])
 		allow(true)
 		old := c.join("old", 0, c.advertising)
@@ -176,7 +177,7 @@ func TestClusterRolloutProbe(t *testing.T) {
 }
 
 func TestClusterReloadClaimsOnlyWhatItDid(t *testing.T) {
-	withEachStore(t, func(t *testing.T, c testCluster) {
+	withEachStore(t, "zookeeper", func(t *testing.T, c testCluster) {
 		a := c.join("a", 1, c.advertising)
 		a.await("the source", connected)
 		b := c.join("b", 0, c.advertising)
@@ -206,7 +207,7 @@ func TestClusterReloadClaimsOnlyWhatItDid(t *testing.T) {
 }
 
 func TestClusterChangesItsTokenOverTLS(t *testing.T) {
-	withEachStore(t, func(t *testing.T, c testCluster) {
+	withEachStore(t, "mysql", func(t *testing.T, c testCluster) {
 		certs := testenv.NewCertificates(t)
 		secure := func(cfg *config.Config) { cfg.Admin.TLS = &config.ServerTLS{Cert: certs.Cert, Key: certs.Key} }
 		nodes := []*reloadable{c.join("a", 1, c.advertising, secure), c.join("b", 0, c.advertising, secure)}

@@ -186,6 +186,7 @@ func TestReloadRestartsOnlyWhatChanged(t *testing.T) {
 }
 
 func TestAddedTablesAreSnapshottedAfterAPause(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s, a, b, ctx := newShop(t), valuesSink(t, "a"), valuesSink(t, "b"), t.Context()
 	s.exec("CREATE TABLE $.`more.items` (id INT PRIMARY KEY)")
@@ -219,7 +220,7 @@ func TestAddedTablesAreSnapshottedAfterAPause(t *testing.T) {
 
 func TestRewindRepeatsOneSink(t *testing.T) {
 	t.Parallel()
-	for _, kind := range testenv.ByTier([]string{"mysql", "mysql84"}, []string{"mysql", "mysql84", "mysql57", "mariadb"}) {
+	for _, kind := range testenv.ByTier([]string{"mysql84"}, []string{"mysql", "mysql84", "mysql57", "mariadb"}) {
 		t.Run(kind, func(t *testing.T) {
 			db, a, b, ctx := testenv.MySQL(t, kind), valuesSink(t, "a"), valuesSink(t, "b"), t.Context()
 			s := shop{db, db.Database()}
@@ -267,6 +268,7 @@ func TestRewindRepeatsOneSink(t *testing.T) {
 }
 
 func TestTakeoverKeepsPausesAndNewerSettings(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s, other, a, b, c, ctx := newShop(t), newShop(t), valuesSink(t, "a"), valuesSink(t, "b"), valuesSink(t, "c"), t.Context()
 	cfg := newConfig(t, s.destination(a, b))

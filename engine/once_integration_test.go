@@ -117,6 +117,7 @@ func TestOnceDoesNotWaitForALease(t *testing.T) {
 }
 
 func TestOnceFailsIfItCannotFinish(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	s := newShop(t)
 	s.exec("INSERT INTO $.items VALUES (1)")

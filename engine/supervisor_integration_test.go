@@ -90,7 +90,7 @@ func useZooKeeper(t *testing.T, cfg *config.Config) {
 
 func TestFailedDestinationRecoversWhileAnotherRuns(t *testing.T) {
 	t.Parallel()
-	for _, store := range []string{"file", "zookeeper"} {
+	for _, store := range testenv.ByTier([]string{"file"}, []string{"file", "zookeeper"}) {
 		t.Run(store, func(t *testing.T) {
 			s, out := newShop(t), fileSink(t, "out")
 			d := s.destination(out)
@@ -148,6 +148,7 @@ func TestSubscriberOutlivesASourceFailure(t *testing.T) {
 }
 
 func TestHandoverToAnotherEngine(t *testing.T) {
+	testenv.FullOnly(t) // TestClusterNodeStandsByAgainAfterAFailure has handovers in the quick tier
 	t.Parallel()
 	s, out := newShop(t), fileSink(t, "out")
 	cfg := newConfig(t, s.destination(out))

@@ -11,13 +11,18 @@ import (
 
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/meta"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // TestCrashes runs the server repeatedly, with concurrent writes, failing readers, and subscribers
 // that get, acknowledge, roll back, stall, leave and return. Each run ends in a shutdown or a crash.
 // I1, I2, I7: nothing is lost or reordered, and nothing before a saved cursor is redelivered.
 func TestCrashes(t *testing.T) {
-	for seed := range uint64(4) {
+	seeds := uint64(4)
+	if testenv.RaceFlags() != nil {
+		seeds = testenv.ByTier(2, seeds) // make test-unit runs all without the race detector
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			crashes(t, seed)

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestRulesForGeneratedColumns(t *testing.T) {
@@ -239,7 +240,11 @@ func (m *generatedModel) act() {
 // I16: no value that is computed from a protected one is published, and no other column is removed.
 func TestNoComputedSecretIsPublished(t *testing.T) {
 	var hidden, shown int
+	covered := func() bool { return shown >= hidden/2 && hidden >= shown/2 }
 	for seed := range uint64(40) {
+		if !testenv.Full() && seed >= 16 && covered() {
+			break
+		}
 		pattern := []string{"shop.users", "shop.*"}[seed%2]
 		p := compile(t, Rules{Columns: []ColumnRule{{Table: pattern, Mask: list("ssn"), IfExists: true}}})
 		m := &generatedModel{savedReader: &savedReader{t: t, ruled: pattern}, random: rand.New(rand.NewPCG(seed, 0)), sources: map[string][]string{}}
@@ -272,7 +277,7 @@ func TestNoComputedSecretIsPublished(t *testing.T) {
 			}
 		}
 	}
-	if shown < hidden/2 || hidden < shown/2 {
+	if !covered() {
 		t.Errorf("%d values were hidden, and %d published", hidden, shown)
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 var (
@@ -200,7 +201,11 @@ func TestOnlyHiddenRowsAreHeldBack(t *testing.T) {
 	p := compile(t, Rules{Filters: rowFilters})
 	want := map[string]string{"cards": "held", "orders": "filtered", "items": "published"}
 	copies := map[string]int{}
+	covered := func() bool { return min(copies["cards"], copies["orders"], copies["items"]) >= 1000 }
 	for seed := range uint64(100) {
+		if !testenv.Full() && seed >= 24 && covered() {
+			break
+		}
 		m := &rowModel{savedReader: newRowReader(t), random: rand.New(rand.NewPCG(seed, 0)), tables: map[string]string{}, published: map[string]bool{}}
 		m.scans = seed%3 == 1
 		for kind := range rowColumns {
@@ -227,7 +232,7 @@ func TestOnlyHiddenRowsAreHeldBack(t *testing.T) {
 			m.check()
 		}
 	}
-	if min(copies["cards"], copies["orders"], copies["items"]) < 1000 {
+	if !covered() {
 		t.Errorf("too few tables were checked: %v", copies)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // savedReader applies statements to a real history, and is its store and its source.
@@ -242,7 +243,11 @@ func TestNoProtectedValueIsPublished(t *testing.T) {
 		compile(t, Rules{Columns: []ColumnRule{{Table: "shop.users", Include: list("id")}}}),
 	}
 	var hidden, shown int
+	covered := func() bool { return shown >= hidden/2 && hidden > 0 }
 	for seed := range uint64(100) {
+		if !testenv.Full() && seed >= 24 && covered() {
+			break
+		}
 		m := &dataModel{&savedReader{t: t}, rand.New(rand.NewPCG(seed, 0)), map[string]content{}, map[string][]content{}, map[string]bool{}}
 		m.restart()
 		m.restore("users", content{"ssn", true})
@@ -267,7 +272,7 @@ func TestNoProtectedValueIsPublished(t *testing.T) {
 			}
 		}
 	}
-	if shown < hidden/2 || hidden == 0 {
+	if !covered() {
 		t.Errorf("%d protected values were hidden, and %d others published", hidden, shown)
 	}
 }

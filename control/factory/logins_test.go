@@ -67,7 +67,7 @@ func TestADayWithAWrongCAFile(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var readers sync.WaitGroup
 		var sources []*connector.Connector
-		for i := range 5 {
+		for i := range testenv.ByTier(2, 5) { // two exceed the limit unless they share their pause
 			d := configtest.Reading(fmt.Sprint("shop", i), address, fmt.Sprint("user", i), "")
 			d.Source.TLS = &config.TLS{CA: otherCA}
 			source, err := NewSource(&d, SourceState{}, slog.New(slog.DiscardHandler))

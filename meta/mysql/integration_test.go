@@ -80,7 +80,7 @@ func expectCode(t *testing.T, err error, code errcode.Code) {
 }
 
 func eachKind(t *testing.T, f func(*testing.T, *testenv.Server)) {
-	for _, kind := range testenv.Kinds {
+	for _, kind := range testenv.ByTier([]string{"mysql84", "mariadb"}, testenv.Kinds) {
 		t.Run(kind, func(t *testing.T) { f(t, testenv.MySQL(t, kind)) })
 	}
 }

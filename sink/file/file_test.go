@@ -106,7 +106,7 @@ func TestConformanceOfAFile(t *testing.T) {
 	path := func(t testing.TB) string { // one a test, for the reader's sake
 		return filepath.Join(dir, strings.NewReplacer("/", "_", " ", "_").Replace(t.Name()))
 	}
-	for _, noSync := range []bool{false, true} {
+	for _, noSync := range byRace([]bool{false}, []bool{false, true}) {
 		t.Run(fmt.Sprintf("no sync %t", noSync), func(t *testing.T) {
 			sinktest.Run(t, sinktest.Harness{
 				Open: func(t testing.TB, b sinktest.Bounds) sink.Sink {

@@ -37,7 +37,7 @@ func TestReopensDuringProbes(t *testing.T) {
 			}
 		}
 	})
-	for range 2000 {
+	for range byRace(200, 2000) {
 		writer, err := newSink(Options{Path: path, Sync: new(false)})
 		must(t, err)
 		must(t, writer.Close(t.Context()))

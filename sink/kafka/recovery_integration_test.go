@@ -197,6 +197,7 @@ func (b *policyBroker) testNewChangesAfterCrash(t *testing.T) {
 }
 
 func (b *policyBroker) testReadQuota(t *testing.T) {
+	testenv.FullOnly(t)
 	client := "throttled"
 	_, err := b.admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: &client}},

@@ -311,6 +311,7 @@ func TestCompactionBacklogStaysBelowASizeQuota(t *testing.T) {
 }
 
 func TestCompactionBacklogStaysBelowAnAgeQuota(t *testing.T) {
+	testenv.FullOnly(t) // a variant of TestCompactionBacklogStaysBelowASizeQuota
 	m := newMirrorTopic(t)
 	m.start()
 	m.write(1, 5, 10)
@@ -366,6 +367,7 @@ func (m *mirrorTopic) forbid(suffix string) {
 }
 
 func TestDeniedCompactionNamesItsCommand(t *testing.T) {
+	testenv.FullOnly(t)
 	m := newMirrorTopic(t)
 	m.setQuota("destination_storage", `{"limitSize": 100000, "policy": "consumer_backlog_eviction"}`)
 	m.forbid("/compaction")

@@ -128,6 +128,7 @@ func TestHoldKeepsASnapshotAcrossRestarts(t *testing.T) {
 
 // Held messages must not block the sink, even if it cannot read the quota.
 func TestHoldYieldsToBacklogQuota(t *testing.T) {
+	testenv.FullOnly(t)
 	each(t, func(t *testing.T, k kind) {
 		b, ns := testenv.Pulsar(t), "public/"+testenv.Name(t)
 		rest(t, b, http.MethodPut, "namespaces/"+ns, "{}")

@@ -16,7 +16,10 @@ func TestPrivateBroker(t *testing.T) {
 		"brokerDeleteInactiveTopicsMaxInactiveDurationSeconds=3600", "backlogQuotaCheckIntervalInSeconds=1",
 		"brokerDeduplicationSnapshotFrequencyInSeconds=1", "brokerDeduplicationSnapshotIntervalSeconds=1")
 	// The suite looks for leaked goroutines, so no other test may run meanwhile.
-	t.Run("conformance", func(t *testing.T) { conformance(t, b) })
+	t.Run("conformance", func(t *testing.T) {
+		testenv.FullOnly(t) // the quick tier has TestConformanceOnFake, and the kills below
+		conformance(t, b)
+	})
 	t.Parallel()
 	t.Run("policies", func(t *testing.T) {
 		// These mostly wait for the broker's timers, so they all run at once.

@@ -38,7 +38,7 @@ func TestSecure(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, k := range kinds {
+	for _, k := range tierKinds {
 		for how, certificates := range map[string][]tls.Certificate{"token": nil, "certificate": {pair}} {
 			t.Run(k.name+" "+how, func(t *testing.T) {
 				o := options(b.PulsarBroker, k, k.name+how)

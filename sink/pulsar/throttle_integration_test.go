@@ -8,9 +8,11 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/sink/sinktest"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestPublishLimitIsThrottling(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	b, ns := retained(t)
 	rest(t, b, http.MethodPost, "namespaces/"+ns+"/publishRate", `{"publishThrottlingRateInMsg": 10, "publishThrottlingRateInByte": -1}`)

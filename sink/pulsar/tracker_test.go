@@ -15,6 +15,7 @@ import (
 )
 
 func TestState(t *testing.T) {
+	skipRaceInQuickTier(t)
 	b := newTracker()
 	want := map[string]int64{}
 	for i := range 300 {

@@ -19,6 +19,7 @@ import (
 
 // I3, I9: a scan of a topic's end reports only stored messages, and never reports unread ones as missing.
 func TestProof(t *testing.T) {
+	skipRaceInQuickTier(t)
 	if (*proof)(nil).shows(0) || (&proof{}).shows(0) {
 		t.Error("nothing was seen, and shows something")
 	}

@@ -219,6 +219,7 @@ func TestAvro(t *testing.T) {
 // TestAvroStableTypes widens every kind of number. Nothing may stop, and a reader with
 // the first schema must see the right values.
 func TestAvroStableTypes(t *testing.T) {
+	testenv.FullOnly(t) // a variant of TestAvro
 	r := newAvroRun(t)
 	r.config = strings.NewReplacer("types: declared, ", "", "types: declared", "", "codec: avro}", "codec: avro, tables: [none.none]}").Replace(r.config)
 	r.write("config.yaml", r.config)
@@ -248,6 +249,7 @@ func TestAvroStableTypes(t *testing.T) {
 
 // TestAvroReportsUnitChanges makes changes that registries accept although they alter values.
 func TestAvroReportsUnitChanges(t *testing.T) {
+	testenv.FullOnly(t) // a variant of TestAvro
 	r := newAvroRun(t)
 	r.exec("CREATE TABLE item (id INT PRIMARY KEY, price DECIMAL(10,2), sold DATETIME)", "INSERT INTO item VALUES (1, 12.34, NOW())")
 	p := process.Start(t, r.config)

@@ -29,6 +29,7 @@ func (quietLog) Printf(string, ...any) {}
 // Canal's nodes in ZooKeeper, and follow it when that one is killed, and when an operator has it moved: every row comes at least once, and none before one that was
 // committed earlier (I2). The Python client, which knows no cluster, does so by a list of addresses.
 func TestCanalsClusterClients(t *testing.T) {
+	testenv.FullOnly(t)
 	t.Parallel()
 	db, zoo := testenv.MySQL(t, "mysql"), testenv.ZooKeeper(t)
 	schema, name := db.Database(), testenv.Name(t)
@@ -109,7 +110,7 @@ destinations:
 		{"Python", func(last string) [][]byte {
 			return python(t, canalPython, "canal_client", "127.0.0.1", strings.Join(ports, ","), name, "canal", "canal", `.*\..*`, last)
 		}},
-	}[:testenv.ByTier(1, 3)] {
+	} {
 		from := next
 		lines, ended := make(chan [][]byte, 1), make(chan struct{})
 		go func() {

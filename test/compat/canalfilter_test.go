@@ -8,10 +8,12 @@ import (
 	"testing"
 
 	canalfilter "github.com/binlogmq/binlogmq/internal/lib/canal/filter"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // TestFiltersAsCanal holds the verdicts of our filters to those of Canal's own class.
 func TestFiltersAsCanal(t *testing.T) {
+	testenv.FullOnly(t)
 	names := []string{
 		"shop.item", "shop.items", "SHOP.Item", "shop.order_1", "shop.order_12", "shop.order_x", "shopx.item", "my.shop.item", "canal.test1", "canal.canal_a", "mysql.user", "canal.test10",
 		"a.b", "Ä.ö", "shop.it-em", "shop.a,b", "shop.b", "shop.a",

@@ -286,7 +286,8 @@ func comparable(entries []map[string]string, schema string, begins bool) (out []
 // same binlog. Every attribute of each row change, statement and transaction end must match, except as
 // listed in docs/reference/compatibility.md.
 func TestSameEntriesAsCanal(t *testing.T) {
-	for _, kind := range testenv.ByTier([]string{"mysql84"}, []string{"mysql84", "mariadb"}) {
+	testenv.FullOnly(t)
+	for _, kind := range []string{"mysql84", "mariadb"} {
 		t.Run(kind, func(t *testing.T) { sameEntries(t, kind) })
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/codec/canalpb"
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // canalStatements are statements in the database shop.
@@ -54,6 +55,7 @@ var canalDrops = map[string]string{
 
 // TestStatementsAsCanal holds type, database and table that we say of statements to what Canal's own parser says.
 func TestStatementsAsCanal(t *testing.T) {
+	testenv.FullOnly(t)
 	keys, err := canaljson.New(canaljson.Options{})
 	if err != nil {
 		t.Fatal(err)

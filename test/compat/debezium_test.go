@@ -102,6 +102,7 @@ func connectReads(t *testing.T, o *output, all []record, conn *client.Conn, pref
 // class of column and each of its edge values, using the message's schema, in every form that the
 // codec can give it.
 func TestConnectReadsEveryValue(t *testing.T) {
+	testenv.FullOnly(t) // TestForeignClientsReadTheProgramsMessages runs Connect in the quick tier
 	type message struct {
 		o    debezium.Options
 		col  *event.Column
@@ -113,7 +114,7 @@ func TestConnectReadsEveryValue(t *testing.T) {
 		{Schemas: new(true)},
 		{Schemas: new(true), Decimal: "string", Time: "microseconds", BigintUnsigned: "precise", Binary: "hex"},
 		{Schemas: new(true), Decimal: "double", Binary: "base64-url-safe"},
-	}[:testenv.ByTier(1, 3)] {
+	} {
 		o.Prefix = "peer"
 		c, err := debezium.New(o)
 		if err != nil {

@@ -6,11 +6,14 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // TestFlinkConditions shows what a table declared in Flink SQL must heed: rules of
 // Flink's for any message of these formats.
 func TestFlinkConditions(t *testing.T) {
+	testenv.FullOnly(t)
 	const refused = "refused"
 	tests := []struct {
 		name, format, row, value string

@@ -21,6 +21,7 @@ import (
 // TestMigratedInsertHeader requires that migrate either reproduces the header of Connect's
 // own transform or refuses it, and that it refuses no ordinary text.
 func TestMigratedInsertHeader(t *testing.T) {
+	testenv.FullOnly(t)
 	ordinary := []string{
 		"eu-west-1", "Best App Ever", " padded ", "", "Größe 東京", "true", "False", "NULL", "42", "-7", "0", "v1.0", "1.2.3", "10.0.0.1:3306", "1st", "-x",
 		"550e8400-e29b-41d4-a716-446655440000", "https://a.example/b?c=d#e", "a,b", "a: b", `"quoted"`, `back\slash`, "$1", "a$$b", "null,x", "a\nb", "~",
@@ -29,7 +30,7 @@ func TestMigratedInsertHeader(t *testing.T) {
 		"2024-01-02T03:04:05.678Z", "03:04:05.678Z", "99999999999999999999", "٤٢", ".50", "-.50", "1.")
 	pieces := []string{"0", "1", "12", "2024", "-", "-", "+", ".", ".", ":", ",", " ", "e", "E", "x", "T", "Z", `"`, `\`, "[", "]", "{", "}", "null", "true"}
 	rng := rand.New(rand.NewPCG(testenv.Seed(), 0))
-	for range testenv.ByTier(300, 5000) {
+	for range 5000 {
 		literal := ""
 		for range 1 + rng.IntN(6) {
 			literal += pieces[rng.IntN(len(pieces))]

@@ -245,7 +245,7 @@ destinations:
 	}
 
 	t.Run("Java producer's partitions", func(t *testing.T) {
-		testenv.FullOnly(t) // see TestJavaProducerChoosesTheSamePartition
+		testenv.FullOnly(t)
 		partitions := map[string]int32{}
 		for i := range byJava {
 			r := &byJava[i]
@@ -271,6 +271,7 @@ destinations:
 	})
 
 	t.Run("Canal's FlatMessage", func(t *testing.T) {
+		testenv.FullOnly(t) // Flink reads canal-json in the quick tier
 		var values [][]byte
 		var input []string
 		for i := range byJava {

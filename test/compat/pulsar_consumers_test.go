@@ -87,7 +87,7 @@ func startTypedConsumer(t *testing.T, language string, p *testenv.PulsarBroker, 
 // topic exists, and the other one after it has messages.
 func TestTypedPulsarConsumers(t *testing.T) {
 	orders := [][2]string{{"", "python"}, {"", "java"}, {"python", "java"}, {"java", "python"}}
-	for _, order := range testenv.ByTier(orders[2:3], orders) {
+	for _, order := range testenv.ByTier(orders[:1], orders) {
 		t.Run(order[0]+"-binlogmq-"+order[1], func(t *testing.T) {
 			db, broker := testenv.MySQL(t, "mysql"), testenv.Pulsar(t)
 			schema := newItemTable(t, db)

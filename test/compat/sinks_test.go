@@ -219,6 +219,7 @@ func ofTopic(rs []record, topic string) []record {
 // TestJavaProducerChoosesTheSamePartition proves that a Java producer with default settings and ours agree where a key
 // belongs, whatever its length and bytes.
 func TestJavaProducerChoosesTheSamePartition(t *testing.T) {
+	testenv.FullOnly(t) // the quick tier has TestMurmur2JavaVectors in package sink
 	k := testenv.Kafka(t)
 	rng := rand.New(rand.NewPCG(1, 2))
 	var keys [][]byte
@@ -229,7 +230,7 @@ func TestJavaProducerChoosesTheSamePartition(t *testing.T) {
 		}
 		keys = append(keys, key, fmt.Appendf(nil, `{"id":"%d"}`, n))
 	}
-	for _, n := range testenv.ByTier([]int32{7}, []int32{1, 2, 3, 7, 12}) {
+	for _, n := range []int32{1, 2, 3, 7, 12} {
 		topic := k.Topic(int(n))
 		for i, p := range partitionsByJava(t, k, topic, keys) {
 			if want := sink.Partition(keys[i], n); p != want {

@@ -17,6 +17,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
 	"github.com/binlogmq/binlogmq/internal/value/sqlvalue"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // edgeInstants returns the limits of TIMESTAMP, New Year, and the instants around each change of a zone's clocks in 2024.
@@ -65,6 +66,7 @@ func formatted(t *testing.T, o debezium.Options, column event.Column, text strin
 }
 
 func TestTimeFormatsEqualJavas(t *testing.T) {
+	testenv.FullOnly(t)
 	dates := []string{"yyyy-MM-dd", "ddMMyyyy", "yyyy年MM月dd日", `'Jan 2, 2006' "MM\dd" '' '''' '[d]'`}
 	times := []string{"HH:mm:ss", "HH 'o''clock'", "HHmmssSSS", "S SS SSS SSSS SSSSS SSSSSS"}
 	both := slices.Concat(dates, times, []string{"yyyy-MM-dd HH:mm:ss", "yyyy-MM-dd'T'HH:mm:ss.SSS'Z'"})

@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // visitShopMessages encodes one change of each kind under some debezium options.
@@ -48,6 +49,7 @@ func visitShopMessages(t *testing.T, options string, visit func(*sink.Message)) 
 // TestUnwrapEqualsDebeziums compares keys, values and headers, byte for byte,
 // with those that the real transform and converters make from our envelopes.
 func TestUnwrapEqualsDebeziums(t *testing.T) {
+	testenv.FullOnly(t)
 	const fields = "op,table,source.ts_ms,db:x,version,connector,name,snapshot,sequence,gtid,file,query,id,ts_us,ts_ns,server_id,pos,row,thread,transaction.total_order"
 	text := func(data []byte) string {
 		if data == nil {

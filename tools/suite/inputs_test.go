@@ -18,6 +18,7 @@ func commitLine(t *testing.T, name, line string) string {
 }
 
 func TestWhatAChangeReruns(t *testing.T) {
+	skipRaceInQuickTier(t)
 	enterSample(t)
 	commitLine(t, "c/sample_test.go", `const page = "../README.md"`)
 	all := []string{"a", "a/nested", "c", "connector", "tools/docs"}
@@ -65,6 +66,7 @@ func TestWhatAChangeReruns(t *testing.T) {
 }
 
 func TestResultsOutlastUnrelatedCommits(t *testing.T) {
+	skipRaceInQuickTier(t)
 	enterSample(t)
 	first := cleanCommit()
 	expectRun(t, fresh, "b-fails", false)

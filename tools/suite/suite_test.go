@@ -27,6 +27,7 @@ func must(t *testing.T, err error) {
 }
 
 func TestEachPackageIsInOnePart(t *testing.T) {
+	skipRaceInQuickTier(t)
 	t.Chdir("../..")
 	var l lister
 	all := slices.Sorted(slices.Values(l.list("./...")))
@@ -136,6 +137,7 @@ func TestInterruptedRunResumes(t *testing.T) {
 }
 
 func TestFailureBeforeAnInterruptionStaysWithItsCommit(t *testing.T) {
+	skipRaceInQuickTier(t)
 	enterSample(t)
 	expectRun(t, fresh, "b-fails b-hangs", false)
 	expectRun(t, resumed, "second", false, "sample/b failed in an earlier run", "b in b-fails", "c in second")

@@ -12,6 +12,7 @@ import (
 )
 
 func TestReadAheadKeepsOrderWithinItsSpace(t *testing.T) {
+	skipRaceInQuickTier(t)
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	ahead := newReadAhead(time.Minute)

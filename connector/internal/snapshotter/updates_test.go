@@ -27,6 +27,7 @@ func TestWindowKeepsUpdatedRows(t *testing.T) {
 
 // I9: the updated values of a window are bounded.
 func TestWindowBoundsUpdates(t *testing.T) {
+	skipRaceInQuickTier(t)
 	tab, all := stock(t, 0), []byte{3}
 	var images [][]byte
 	for id := range uint32(maxUpdateBytes / (keyOverhead + valueOverhead)) {

@@ -127,6 +127,7 @@ func stockWindow(chunk *tableread.Chunk) *window {
 
 // I9: tracked keys and event sizes are bounded.
 func TestWindowBounds(t *testing.T) {
+	skipRaceInQuickTier(t)
 	tab := stock(t, 0)
 	many := chunkOf(tab, upTo(maxWindowBytes/keyOverhead)...)
 	reading, waiting := stockWindow(nil), stockWindow(chunkOf(tab, 0, 2, len(many.Ends)))

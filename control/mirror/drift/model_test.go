@@ -604,9 +604,15 @@ func (w *world) checkConvergence() {
 
 // TestModel runs BINLOGMQ_MODEL_SEEDS seeds; see testenv.Seeds.
 func TestModel(t *testing.T) {
-	first, count := testenv.Seeds(t, "BINLOGMQ_MODEL_SEEDS", 1000)
+	const fullSeeds = 1000
+	first, count := testenv.Seeds(t, "BINLOGMQ_MODEL_SEEDS", testenv.ByTier[uint64](300, fullSeeds))
+	declared := countInputs(t)
 	sent := map[reflect.Type]bool{}
-	for seed := first; seed < first+count; seed++ {
+	for n := range max(count, fullSeeds) {
+		if n >= count && len(sent) == declared { // a short run continues until it has sent each kind of input
+			break
+		}
+		seed := first + n
 		w := newWorld(t, seed, sent)
 		w.apply(OutboxGap{Outbox: SinkTable{Sink: "events", Schema: "shop", Table: "outbox"}, Cause: event.DriftSkipped})
 		w.apply(HeldBack{Sink: "events", Schema: "shop", Table: "cards_bak", Reason: "a copy"})
@@ -622,7 +628,7 @@ func TestModel(t *testing.T) {
 			w.failf("the record of a held-back table has ended")
 		}
 	}
-	if declared := countInputs(t); len(sent) != declared {
+	if len(sent) != declared {
 		t.Errorf("the model sent only %d of %d kinds of input: %v", len(sent), declared, sent)
 	}
 }

@@ -17,7 +17,11 @@ import (
 // the three rules of package drift, and two more: evidence shows within the documented time, and
 // an outage alone causes no scan.
 func TestSimulation(t *testing.T) {
-	first, count := testenv.Seeds(t, "BINLOGMQ_SIM_SCHEDULES", 30)
+	count := uint64(30)
+	if testenv.RaceFlags() != nil {
+		count = testenv.ByTier(5, count) // make test-unit runs all without the race detector
+	}
+	first, count := testenv.Seeds(t, "BINLOGMQ_SIM_SCHEDULES", count)
 	for seed := first; seed < first+count && !t.Failed(); seed++ {
 		simulate(t, func(w *world) { w.runSchedule(seed) })
 	}

@@ -17,7 +17,7 @@ var passwords = []string{"", "secret", strings.Repeat("a", 19), strings.Repeat("
 // TestLogins tries each plugin as the server's default, and after a switch from each other one.
 func TestLogins(t *testing.T) {
 	plugins := []string{"mysql_native_password", "caching_sha2_password", "sha256_password"}
-	for _, offered := range plugins {
+	for _, offered := range testenv.ByTier(plugins[:1], plugins) {
 		t.Run("offered "+offered, func(t *testing.T) {
 			db := testenv.NewMySQL(t, "mysql", "--default-authentication-plugin="+offered)
 			for _, plugin := range plugins {

@@ -17,18 +17,28 @@ func TestMain(m *testing.M) { leak.Main(m) }
 // reference is what encoding/json writes without HTML escaping, but with an escape for each invalid byte.
 func reference(t testing.TB, s []byte) string {
 	t.Helper()
+	var parts []string
+	from := 0
 	for i, r := range string(s) {
 		if r == utf8.RuneError && !bytes.HasPrefix(s[i:], []byte("\ufffd")) {
-			return strings.TrimSuffix(reference(t, s[:i]), `"`) + `\ufffd` + reference(t, s[i+1:])[1:]
+			parts = append(parts, escapeValid(t, s[from:i]))
+			from = i + 1
 		}
 	}
+	parts = append(parts, escapeValid(t, s[from:]))
+	return `"` + strings.Join(parts, `\ufffd`) + `"`
+}
+
+// escapeValid returns what encoding/json writes between the quotes for valid UTF-8.
+func escapeValid(t testing.TB, s []byte) string {
+	t.Helper()
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(string(s)); err != nil {
 		t.Fatal(err)
 	}
-	return strings.TrimSuffix(b.String(), "\n")
+	return strings.TrimSuffix(b.String(), "\"\n")[1:]
 }
 
 var samples = []string{
