@@ -5,9 +5,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestBriefAnswersAreSmallAndNameNoRow(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	const problem = `[SINK_FAILED] stopped at table shop.users, key {"email":"private"}: too large; fix: raise the limit`
 	notes, snapshot := new(SinkNotes), &Snapshot{Queue: []SnapshotOrder{{ID: "s1"}}}
 	for i := range 50_000 {

@@ -367,7 +367,7 @@ func TestFaultsI1I2I4I5(t *testing.T) {
 // TestKillsI7 kills the process repeatedly at random moments. Each run resumes at the saved cursor,
 // loses nothing and gives every message the same sequence.
 func TestKillsI7(t *testing.T) {
-	for seed := range byRace(1, testenv.ByTier[uint64](3, 8)) {
+	for seed := range testenv.ByRace(1, testenv.ByTier[uint64](3, 8)) {
 		rng := rand.New(rand.NewPCG(seed, 4))
 		h := randomHistory(t, rng, 120)
 		disk := &meta.Memory{}
@@ -515,7 +515,7 @@ func TestOutageI9(t *testing.T) {
 	for name, bound := range map[string]struct{ batches, bytes, most int }{"batches": {4, 1 << 30, 4}, "bytes": {1 << 20, 1, 1}} {
 		t.Run(name, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(6, 6))
-			h := randomHistory(t, rng, byRace(30, 120))
+			h := randomHistory(t, rng, testenv.ByRace(30, 120))
 			s := newFaultSink(1, 0)
 			s.limit = 1
 			s.set(func() { s.stalled = true })

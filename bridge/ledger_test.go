@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // TestLedgerScripts runs scripts of steps and compares the transcripts (I1).
@@ -97,7 +98,7 @@ type modelBatch struct {
 // TestRandomCompletionsI1 completes the messages of many batches in random order through all
 // layers, some with errors, and compares what may be acknowledged with a naive model after every one.
 func TestRandomCompletionsI1(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		b := testBridge(t, nil)

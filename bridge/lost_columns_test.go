@@ -11,6 +11,7 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func optionalN(o *Options) {
@@ -56,7 +57,7 @@ func planFrom(t *testing.T, st *State, options func(*Options), events []*event.E
 
 // I5: Only the last row stops the sink, wherever a replay or a rewind begins.
 func TestLostColumnStopsEveryReplayAtTheSameRow(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	for _, steps := range [][]string{
 		{"-a", "+a", "-b", "-a"},
 		{"-b", "a: ALTER TABLE a DROP n", "-a"},

@@ -18,6 +18,7 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // stubCodec is textCodec with stubs of a fixed size.
@@ -131,7 +132,7 @@ func TestLimitIsKeptI5(t *testing.T) {
 	for i, how := range []string{encode.StubOversize, encode.SplitOversize, encode.DeadLetterOversize} {
 		t.Run(how, func(t *testing.T) {
 			if how != encode.SplitOversize {
-				skipRaceInQuickTier(t)
+				testenv.FullOnlyWithRace(t)
 			}
 			rng := rand.New(rand.NewPCG(7, uint64(i+1)))
 			h := wideHistory(t, rng, 300)

@@ -15,6 +15,7 @@ import (
 	"github.com/binlogmq/binlogmq/meta"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // TestPresentIsExactI7 compares the spans with a plain set.
@@ -161,7 +162,7 @@ func (s *readableSink) ReadBack(_ context.Context, topic string, partition int32
 // TestReconcileI7: whatever of the replay topics hold already, and however often the process is killed while it compares, each change
 // is stored once.
 func TestReconcileI7(t *testing.T) {
-	for seed := range byRace[uint64](2, 8) {
+	for seed := range testenv.ByRace[uint64](2, 8) {
 		rng := rand.New(rand.NewPCG(seed, 3))
 		h := randomHistory(t, rng, 60)
 		broker := &readableSink{faultSink: newFaultSink(seed, 80)}
@@ -248,7 +249,7 @@ func (s chunkReader) ReadBack(_ context.Context, _ string, _ int32, _ sink.From,
 // TestManyChunksI9: snapshot rows never stop a reconciliation. Above the limit, the oldest are
 // forgotten, but all binlog changes stay tracked.
 func TestManyChunksI9(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	const size = txnBytes + subBytes + spanBytes + 1 // of a chunk of snapshot s with one row
 	chunks := maxSnapshots/size + 1000
 	b := testBridge(t, func(o *Options) { o.Sink = chunkReader{chunks: chunks} })

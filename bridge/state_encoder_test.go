@@ -8,11 +8,12 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/value/keyform"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // I5: Whatever was pinned since the last save is in the next one.
 func TestEncodedStateFollowsChanges(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	s := &savedState{o: &Options{}, state: *NewState(time.Time{})}
 	topics, random := &topics{saved: s}, rand.New(rand.NewPCG(1, 1))
 	for step := range 600 {
@@ -46,7 +47,7 @@ func TestEncodedStateFollowsChanges(t *testing.T) {
 }
 
 func TestEncodingDoesNotGrowWithTheTables(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	allocations := func(tables int) float64 {
 		s := &savedState{o: &Options{}, state: *NewState(time.Time{})}
 		topics, next := &topics{saved: s}, 0

@@ -4,10 +4,12 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // TestKnownSchedules repeats minimal schedules that have failed.
 func TestKnownSchedules(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	runSchedules(t, map[string]string{
 		"crash after a purge, without GTIDs":               "on_lost_position=earliest broker:4 alter:1 purge:3 crash:11 write:0 write:7",
 		"kill right after an added table is read":          "gtids=true cluster=true start=snapshot recover:1 write:4 delete:9 tables:4 check:7 tables:3 kill:6",
@@ -102,6 +104,7 @@ func TestKnownSchedules(t *testing.T) {
 // TestExcuseLimits has schedules in which an excuse nearly applies. They kill the mutants
 // that a wider excuse would hide.
 func TestExcuseLimits(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	runSchedules(t, map[string]string{
 		"large row that one sink excludes":        "mask:1 check large check write",
 		"sink after an unreadable transaction":    "write check pause:1 unreadable write recover:8 check pause:1 check takeover write",
@@ -134,6 +137,7 @@ func TestExcuseLimits(t *testing.T) {
 
 // A drift record would excuse a loss in these schedules, but without a crash or failover there must be none.
 func TestGracefulChangesLoseNothing(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	counts := runSchedules(t, map[string]string{
 		"added table right after a reload":                "write:5 tables:5 write:7",
 		"added table and a takeover inside a transaction": "cluster=true write:10 tables:2 write:5 takeover:7",

@@ -16,6 +16,7 @@ import (
 	"github.com/binlogmq/binlogmq/engine/internal/simulated"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/server"
+	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/bubble"
 )
 
@@ -152,6 +153,7 @@ func TestStuckSink(t *testing.T) {
 
 // Slow work and waits with a cause are never reported as stuck. The final checks see any report.
 func TestSlowIsNotStuck(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	const fillRing = "write:3 write:3 write:3 write:3 write:3 write:3 "
 	for name, test := range map[string]func(*world){
 		"idle source":     func(w *world) { w.do("linger linger") },

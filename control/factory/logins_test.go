@@ -59,6 +59,7 @@ func serveHandshakes(t *testing.T, certificates testenv.Certificates) (address s
 
 // I11: a server blocks the whole host after 100 failed handshakes.
 func TestADayWithAWrongCAFile(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	address, failed := serveHandshakes(t, testenv.NewCertificates(t))
 	otherCA := testenv.NewCertificates(t).CA
 	today := time.Now()

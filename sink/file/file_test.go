@@ -22,6 +22,7 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
+	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/leak"
 )
 
@@ -106,7 +107,7 @@ func TestConformanceOfAFile(t *testing.T) {
 	path := func(t testing.TB) string { // one a test, for the reader's sake
 		return filepath.Join(dir, strings.NewReplacer("/", "_", " ", "_").Replace(t.Name()))
 	}
-	for _, noSync := range byRace([]bool{false}, []bool{false, true}) {
+	for _, noSync := range testenv.ByRace([]bool{false}, []bool{false, true}) {
 		t.Run(fmt.Sprintf("no sync %t", noSync), func(t *testing.T) {
 			sinktest.Run(t, sinktest.Harness{
 				Open: func(t testing.TB, b sinktest.Bounds) sink.Sink {

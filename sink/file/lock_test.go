@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestProbeLeavesTheFileAlone(t *testing.T) {
@@ -37,7 +39,7 @@ func TestReopensDuringProbes(t *testing.T) {
 			}
 		}
 	})
-	for range byRace(200, 2000) {
+	for range testenv.ByRace(200, 2000) {
 		writer, err := newSink(Options{Path: path, Sync: new(false)})
 		must(t, err)
 		must(t, writer.Close(t.Context()))

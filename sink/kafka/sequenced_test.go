@@ -116,7 +116,7 @@ func TestReplaysStoreOnce(t *testing.T) {
 		for _, every := range []int64{0, 60} {
 			t.Run(fmt.Sprintf("%d in flight, %s, cut every %d", o.RequestsInFlight, o.Compression, every), func(t *testing.T) {
 				if every == 0 || o.Compression != "lz4" {
-					skipRaceInQuickTier(t)
+					testenv.FullOnlyWithRace(t)
 				}
 				t.Parallel()
 				var cut cutter
@@ -173,7 +173,7 @@ func TestAReplayInPiecesStoresOnce(t *testing.T) {
 // I7: replays of stored messages neither duplicate nor lose any. The mutants in tools/mutation
 // show that this needs the search of the partition, and a fixed number for each message.
 func TestGuardsMatter(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
 	const total = 3000
 	o := Options{Brokers: cl.ListenAddrs(), BatchBytes: 2000}
@@ -377,7 +377,7 @@ func TestLostMessagesStopTheSink(t *testing.T) {
 
 // I5: under another configuration a new producer identity begins, if all that was stored is acknowledged.
 func TestChangedConfiguration(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	t.Parallel()
 	cl := fakeCluster(t, kfake.NumBrokers(2), kfake.SeedTopics(3, "shop"))
 	o := at(cl.ListenAddrs())
@@ -455,7 +455,7 @@ func TestRestoreWaits(t *testing.T) {
 
 // Other writers are walked over; what they wrote is never taken for ours.
 func TestOthersWriteToo(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	cl := fakeCluster(t, kfake.NumBrokers(1), kfake.SeedTopics(2, "shop"))
 	other, err := kgo.NewClient(kgo.SeedBrokers(cl.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {

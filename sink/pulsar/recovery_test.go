@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/sink/sinktest"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // TestRecoveryModel mixes crashes, graceful stops, idle periods, expiry and
 // retention. No row may be lost or duplicated, and the sink may stop only if a
 // crash interrupted it and the broker then lost all evidence.
 func TestRecoveryModel(t *testing.T) {
-	for seed := range byRace[uint64](10, 100) {
+	for seed := range testenv.ByRace[uint64](10, 100) {
 		inVirtualTime(t, fmt.Sprint(seed), func(t *testing.T) { recoveryModel(t, rand.New(rand.NewPCG(seed, 0))) })
 	}
 }

@@ -12,10 +12,11 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestState(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	b := newTracker()
 	want := map[string]int64{}
 	for i := range 300 {

@@ -15,11 +15,12 @@ import (
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/pulsar/wire"
 	"github.com/binlogmq/binlogmq/sink/sinktest"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // I3, I9: a scan of a topic's end reports only stored messages, and never reports unread ones as missing.
 func TestProof(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	if (*proof)(nil).shows(0) || (&proof{}).shows(0) {
 		t.Error("nothing was seen, and shows something")
 	}

@@ -82,7 +82,7 @@ func runChaos(t *testing.T, s settings) {
 	r := &run{
 		settings: s, t: t, rng: rand.New(rand.NewPCG(s.seed, 1)), h: newHistory(), repair: func() {},
 		removed: map[string][]workload.Message{}, did: map[string]int{},
-		binary: testenv.Binary(t, append(testenv.RaceFlags(), "-tags=chaos")...), logs: logDirectory(t),
+		binary: testenv.KillableBinary(t, testenv.RaceFlags()...), logs: logDirectory(t),
 	}
 	r.startServers()
 	steps := plan(rand.New(rand.NewPCG(s.seed, 2)), s.kills, len(r.links.all), s.pauses, s.components())

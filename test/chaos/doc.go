@@ -4,7 +4,7 @@
 //
 // A seed determines the fault schedule and the workload, but not how they
 // interleave. test/suites.mk documents the variables of "make chaos". The tests
-// build binlogmq with the tag chaos, which enables package killpoint.
+// link binlogmq with package killpoint armed.
 //
 // This package exists for binlogmq's own tests. It is not a supported API.
 package chaos

@@ -22,7 +22,7 @@ const manyTables = 220
 // state into parts, unless the release has split it. It then resumes, in place and from an export.
 func TestLargeStateMigrates(t *testing.T) {
 	testenv.FullOnly(t)
-	current := testenv.Binary(t, "-tags=chaos")
+	current := testenv.KillableBinary(t)
 	forReleasesSince(t, release01, func(t *testing.T, r release) {
 		w := newWorkspace(t, testenv.NewMySQL(t, "mysql"))
 		table := func(i int) string { return fmt.Sprintf("t%060d", i) }

@@ -30,11 +30,23 @@ var builtBinaries sync.Map
 // All test packages share the file, so go build links it only when it is stale.
 func Binary(t testing.TB, flags ...string) string {
 	t.Helper()
+	return binary(t, "test"+strings.Join(flags, ""), flags)
+}
+
+// KillableBinary is like [Binary], but the program obeys BINLOGMQ_KILLPOINT.
+func KillableBinary(t testing.TB, flags ...string) string {
+	t.Helper()
+	const arm = "-ldflags=-s -w -X github.com/binlogmq/binlogmq/internal/lib/killpoint.armed=1"
+	return binary(t, "killable"+strings.Join(flags, ""), append(flags, arm))
+}
+
+func binary(t testing.TB, name string, flags []string) string {
+	t.Helper()
 	dir, err := root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(dir, "bin", "test"+strings.Join(flags, ""), "binlogmq")
+	path := filepath.Join(dir, "bin", name, "binlogmq")
 	unlock, err := lock(path + ".lock")
 	if err != nil {
 		t.Fatal(err)

@@ -12,12 +12,29 @@ import (
 // version matrix and the long loops.
 func Full() bool { return os.Getenv("BINLOGMQ_TEST_FULL") == "1" }
 
-// FullOnly assigns a test to the full tier.
+// FullOnly assigns a test to the full tier. With BINLOGMQ_TEST_ALL=1, it also runs at the size of the quick tier.
 func FullOnly(t testing.TB) {
 	t.Helper()
-	if !Full() {
+	if !Full() && os.Getenv("BINLOGMQ_TEST_ALL") != "1" {
 		t.Skip("runs in make test-full")
 	}
+}
+
+// FullOnlyWithRace is for a test without servers that the race detector slows too much.
+// make test-unit runs it without the detector, and the full tier with it.
+func FullOnlyWithRace(t testing.TB) {
+	t.Helper()
+	if raceEnabled {
+		FullOnly(t)
+	}
+}
+
+// ByRace returns small under the race detector in the quick tier, and otherwise normal.
+func ByRace[T any](small, normal T) T {
+	if raceEnabled {
+		return ByTier(small, normal)
+	}
+	return normal
 }
 
 // ByTier returns quick in make test-integration and full in make test-full.

@@ -27,6 +27,7 @@ func test(dir, args string, timeout time.Duration) ([]byte, error) {
 	cmd := exec.CommandContext(ctx, "go", "test", "-count=1", "-failfast", "-vet=off", "-ldflags=-w", "-timeout", timeout.String())
 	cmd.Args = append(cmd.Args, strings.Fields(args)...)
 	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "BINLOGMQ_TEST_ALL=1") // a skipped test kills no mutant
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.WaitDelay = 10 * time.Second

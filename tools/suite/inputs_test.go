@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // commitLine appends a line to a file, and returns the new commit.
@@ -18,7 +20,7 @@ func commitLine(t *testing.T, name, line string) string {
 }
 
 func TestWhatAChangeReruns(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	enterSample(t)
 	commitLine(t, "c/sample_test.go", `const page = "../README.md"`)
 	all := []string{"a", "a/nested", "c", "connector", "tools/docs"}
@@ -66,7 +68,7 @@ func TestWhatAChangeReruns(t *testing.T) {
 }
 
 func TestResultsOutlastUnrelatedCommits(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	enterSample(t)
 	first := cleanCommit()
 	expectRun(t, fresh, "b-fails", false)

@@ -39,10 +39,8 @@ const (
 	scale = "./test/scale/..."
 	// In the full tier, these suites of blackBox run a binary with the race detector.
 	binaryWithRace = "pipeline,chaos"
-	// These tests of other packages mostly compute, and the race detector makes them up to ten times as slow.
-	// make test runs them without it, and the full tier with it.
-	computingTests = "^Test(KnownSchedules|ExcuseLimits|SlowIsNotStuck|Golden.*|Fixtures.*|ADayWithAWrongCAFile|" +
-		"WaitingDeletesAreRecountedLessAndLess|BriefAnswersAreSmallAndNameNoRow)$"
+	// These tests only decode files. make test runs them without the race detector, and the full tier with it.
+	decodingTests = "^Test(Golden|Fixtures)"
 )
 
 // part is one run of go test.
@@ -67,7 +65,7 @@ func plan(o options) ([]part, error) {
 		race.flags = []string{"-race"}
 	}
 	if !o.full {
-		race.flags = append(race.flags, "-skip", computingTests)
+		race.flags = append(race.flags, "-skip", decodingTests)
 		plain.packages = without(plain.packages, l.listUntagged(computing...)) // make test has run them
 		plain.env = []string{"BINLOGMQ_TEST_RACE=" + cmp.Or(o.race, "0")}
 		return []part{race, plain}, l.err

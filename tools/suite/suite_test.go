@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestMain(m *testing.M) {
@@ -27,7 +29,7 @@ func must(t *testing.T, err error) {
 }
 
 func TestEachPackageIsInOnePart(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	t.Chdir("../..")
 	var l lister
 	all := slices.Sorted(slices.Values(l.list("./...")))
@@ -137,7 +139,7 @@ func TestInterruptedRunResumes(t *testing.T) {
 }
 
 func TestFailureBeforeAnInterruptionStaysWithItsCommit(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	enterSample(t)
 	expectRun(t, fresh, "b-fails b-hangs", false)
 	expectRun(t, resumed, "second", false, "sample/b failed in an earlier run", "b in b-fails", "c in second")

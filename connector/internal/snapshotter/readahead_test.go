@@ -9,10 +9,11 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestReadAheadKeepsOrderWithinItsSpace(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	dir := t.TempDir()
 	t.Setenv("TMPDIR", dir)
 	ahead := newReadAhead(time.Minute)

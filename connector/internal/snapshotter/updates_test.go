@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestWindowKeepsUpdatedRows(t *testing.T) {
@@ -27,7 +28,7 @@ func TestWindowKeepsUpdatedRows(t *testing.T) {
 
 // I9: the updated values of a window are bounded.
 func TestWindowBoundsUpdates(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	tab, all := stock(t, 0), []byte{3}
 	var images [][]byte
 	for id := range uint32(maxUpdateBytes / (keyOverhead + valueOverhead)) {

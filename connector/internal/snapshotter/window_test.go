@@ -12,6 +12,7 @@ import (
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/connector/internal/tableread"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // stock is a table of two columns.
@@ -127,7 +128,7 @@ func stockWindow(chunk *tableread.Chunk) *window {
 
 // I9: tracked keys and event sizes are bounded.
 func TestWindowBounds(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	tab := stock(t, 0)
 	many := chunkOf(tab, upTo(maxWindowBytes/keyOverhead)...)
 	reading, waiting := stockWindow(nil), stockWindow(chunkOf(tab, 0, 2, len(many.Ends)))

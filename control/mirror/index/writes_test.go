@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // build puts Maxwell's messages with random keys, 100 for each parent.
@@ -42,7 +44,7 @@ func BenchmarkBuild(b *testing.B) {
 }
 
 func TestBuildRewritesNothing(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	s := open(t, nil)
 	build(t, s, 100_000)
 	if m := s.db.Metrics(); m.Flush.Count+m.Compact.Count > 0 {
@@ -52,7 +54,7 @@ func TestBuildRewritesNothing(t *testing.T) {
 
 // The rounds go to the memtable, to files, and to files by way of several runs.
 func TestLastWriteWins(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	s := open(t, nil)
 	random := rand.New(rand.NewPCG(1, 2))
 	want := map[string]string{}
@@ -84,14 +86,14 @@ func TestKeysAfterSeveralMerges(t *testing.T) {
 }
 
 func TestBuildFitsWithoutRoomForTwoCopies(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	space := fixedSpace(300 << 20) // directories get 225 MiB
 	s := open(t, space)
 	must(t, fill(s.NewTopic(false).NewTable(), 128), s.commit())
 }
 
 func TestLongRecordsLimitTheRunsOfAMerge(t *testing.T) {
-	skipRaceInQuickTier(t)
+	testenv.FullOnlyWithRace(t)
 	s := open(t, nil)
 	value := make([]byte, mergeBytes/4)
 	for i := range 16 {

@@ -7,6 +7,7 @@ import (
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 func TestWatchingContinuesDuringAScan(t *testing.T) {
@@ -67,6 +68,7 @@ func TestReloadCancelsAScanThatItAffects(t *testing.T) {
 }
 
 func TestWaitingDeletesAreRecountedLessAndLess(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	simulate(t, func(w *world) {
 		w.event(w.small, 0, 1000)
 		w.sleep(time.Hour)

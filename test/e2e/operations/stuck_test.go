@@ -24,7 +24,7 @@ const stuckMessage = `msg="pipeline is stuck"`
 func TestStuckPipeline(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
-	binary := testenv.Binary(t, append(testenv.RaceFlags(), "-tags=chaos")...)
+	binary := testenv.KillableBinary(t, testenv.RaceFlags()...)
 	var cases sync.WaitGroup
 	defer cases.Wait()
 	for name, test := range map[string]func(*testing.T, *stuckCase){

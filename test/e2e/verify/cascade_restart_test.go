@@ -53,7 +53,7 @@ func TestReloadsDoNotFailARound(t *testing.T) {
 func TestCascadesSurviveKillPoints(t *testing.T) {
 	testenv.FullOnly(t)
 	t.Parallel()
-	binary := testenv.Binary(t, "-tags=chaos")
+	binary := testenv.KillableBinary(t)
 	g := newFamilyMirror(t, testenv.MySQL(t, "mysql"))
 	g.begin(repairNow)
 	cases := []struct{ point, delay, saveInterval string }{

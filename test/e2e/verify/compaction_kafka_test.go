@@ -51,7 +51,7 @@ func TestCascadeSurvivesCompactionAndACrash(t *testing.T) {
 	g.child.Stop()
 
 	g.child = process.StartWith(t, g.config(repairNow), process.Options{
-		Binary: testenv.Binary(t, "-tags=chaos"),
+		Binary: testenv.KillableBinary(t),
 		Env:    []string{"BINLOGMQ_KILLPOINT=block:cascade.task:1"},
 	})
 	g.child.AwaitReady()
