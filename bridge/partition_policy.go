@@ -96,7 +96,7 @@ func (u UnusedPartitions) Describe() (problem, fix string) {
 		first := u.kept[0]
 		alike := slices.DeleteFunc(slices.Clone(u.kept), func(r repartitionError) bool { return r.now != first.now })
 		return fmt.Sprintf("%s: the mirror uses only %d of %d partitions, so that each row stays in the partition of its earlier messages", nameTopics(alike), first.was, first.now),
-			fmt.Sprintf("to use all, let consumers catch up, set `%s: %d` on the sink, and reload; that moves keys, and deleting them from their old partitions needs an approval", u.key, first.now)
+			fmt.Sprintf("to use all, let consumers catch up, set `%s: %d` on the sink, and reload; deleting the moved keys needs an approval", u.key, first.now)
 	}
 	return "", ""
 }

@@ -115,6 +115,13 @@ func parsed(t *testing.T, c map[string]any) *Config {
 	for _, d := range out.Destinations {
 		for i := range d.Sinks {
 			d.Sinks[i].implied.timeZone = false // it only causes a warning
+			// The reference says what these two keys mean if they are omitted.
+			if k := d.Sinks[i].Kafka; k != nil {
+				k.explicitCompression = false
+			}
+			if p := d.Sinks[i].Pulsar; p != nil {
+				p.explicitHoldBytes = false
+			}
 		}
 	}
 	return out

@@ -102,11 +102,10 @@ func (c *Codec) signed(v *event.Value, col *column) (int64, error) {
 	if n <= math.MaxInt64 {
 		return int64(n), err
 	}
-	hint := "set debezium: {bigint.unsigned.handling.mode: precise} on the sink, which makes every BIGINT UNSIGNED a decimal"
+	const precise = "set debezium: {bigint.unsigned.handling.mode: precise} on the sink, which makes every BIGINT UNSIGNED a decimal"
+	hint := precise + ", and a new topic if a key has such a column, because deletes would miss the earlier keys"
 	if c.avro {
-		hint += ", and a new topic, because the schemas are incompatible"
-	} else {
-		hint += ", and a new topic if a key has such a column, because deletes would miss the earlier keys"
+		hint = precise + ", and a new topic, because the schemas are incompatible"
 	}
 	if c.safeguards.Has(codec.UnsignedNumbers) {
 		return 0, fmt.Errorf("column %q: a number from 2^63 would turn negative; fix: %s; or accept negative numbers with debezium: {bigint.unsigned.handling.mode: long}",

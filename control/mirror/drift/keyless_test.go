@@ -19,7 +19,7 @@ func TestKeylessTableNeedsAPersonOnlyIfItMissedChanges(t *testing.T) {
 		f := newFixture(t)
 		f.apply(TopicObserved{Topic: "orders", Tables: []SinkTable{orders}, Settings: mirror, Exists: c.hasTopic})
 		f.apply(Event{Table: orders, Cause: c.cause, AutoRepair: true})
-		f.apply(Refused{Attempt: f.attempt(orders), Problem: NoKeyProblem})
+		f.apply(Refused{Attempt: f.attempt(orders), Problem: NoKeyProblem, Fix: "add a key"})
 		if got := (Describer{Settings: mirror}).Table(f.Of(orders, "orders")); got.Keyless != c.keyless {
 			t.Errorf("%s: %+v", name, got)
 		}

@@ -46,6 +46,7 @@ type modelTable struct {
 	end, shortfall     int64
 	shortened          bool // since the last observation
 	acknowledged       bool
+	unreachable        bool // a consumer may keep removed rows
 
 	keyless, dropped, excluded bool
 	hasDefinition              bool // of a dropped table, so its keys can be counted
@@ -299,6 +300,11 @@ func (w *world) repairKeys(m *modelTable) bool {
 		w.apply(ScanNeeded{m.SinkTable})
 		return true
 	}
+	if w.rand.IntN(10) == 0 {
+		w.notef("%s: the topic has lost keys", m.Table)
+		w.apply(KeysUnreachable{scope(m.SinkTable), KeysLost})
+		m.unreachable = w.view(m).Unreachable() != ""
+	}
 	w.notef("%s: keys repaired", m.Table)
 	m.flaws = slices.DeleteFunc(m.flaws, keyed)
 	if w.rand.IntN(5) == 0 && !m.keyless && !m.dropped {
@@ -404,7 +410,7 @@ func (w *world) show(choice string) {
 	}
 	w.shown = Approved{Sinks: map[string]Settings{"k": w.onDrop}, Selects: scope().Selects, Shown: deletes, Named: w.rand.IntN(2) == 0}
 	if choice == Acknowledge {
-		w.shown = Acknowledged{Scope: scope(), UpTo: upTo}
+		w.shown = Acknowledged{Scope: scope(), UpTo: upTo, ByOperator: true}
 	}
 	w.notef("shown for %s: %v", choice, deletes)
 }
@@ -422,6 +428,7 @@ func (w *world) confirm() {
 			}
 		case Acknowledged:
 			m.acknowledged = m.acknowledged || w.view(m).hadRecordsAt(in.UpTo)
+			m.unreachable = m.unreachable && !w.view(m).hadRecordsAt(in.UpTo)
 		}
 	}
 	kept := slices.DeleteFunc(slices.Clone(w.tables), func(m *modelTable) bool { return Decide(w.view(m), w.onDrop).State != admin.TableKept })
@@ -474,6 +481,10 @@ func (w *world) checkEvidence() {
 		d := Decide(w.view(m), mirror)
 		if i := slices.IndexFunc(m.flaws, func(f flaw) bool { return f.known }); i >= 0 && d.State == admin.TableEqual {
 			w.failf("%s is equal despite %+v: %+v", m.Table, m.flaws[i], w.view(m))
+		}
+		m.unreachable = m.unreachable && !m.excluded && !m.dropped
+		if m.unreachable && d.State == admin.TableEqual {
+			w.failf("%s is equal despite unreachable keys: %+v", m.Table, w.view(m))
 		}
 	}
 }
@@ -562,7 +573,7 @@ func (w *world) checkConvergence() {
 		}
 	}
 	w.quiesce()
-	for range 7 { // a table can need each of the fixes
+	for range 8 { // a table can need each of the fixes
 		for _, m := range w.tables {
 			switch d := Decide(w.view(m), mirror); {
 			case d.State == admin.TableEqual:
@@ -575,6 +586,9 @@ func (w *world) checkConvergence() {
 				w.toggleKey(m)
 			case strings.HasPrefix(d.Fix.Change, "FULL"):
 				w.rowImage = RowImage{}
+			case d.Reason == KeysLost:
+				w.show(Acknowledge)
+				w.confirm()
 			case d.Fix.Choice == Adopt:
 				w.apply(Adopted{Scope: scope(m.SinkTable)})
 			case d.Fix.Choice == ApproveDelete:
