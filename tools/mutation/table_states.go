@@ -41,7 +41,7 @@ var tableStateMutants = []mutant{
 	{"I17", "table states: a TRUNCATE exempts deletes once", "drift.change.reopen",
 		"r.Needs == Nothing && !spent", "r.Needs == Nothing && (!spent || true)", "drift"},
 	{"I17", "table states: repaired cascades do not outlast the scan", "drift.change.settleScan",
-		"return r.Needs == Nothing }))", "return false }))", "drift"},
+		"return r.Needs == Nothing && !r.isUnreachable() }))", "return false }))", "drift"},
 	{"I17", "table states: stamps never go back", "drift.Clock.Stamp",
 		"c.last = later(wall.UTC(), c.last.Add(max(uptime-c.uptime, time.Nanosecond)))", "c.last = wall.UTC()", "drift"},
 	{"I17", "table states: stamps never go back across a restart", "drift.Clock.Resume",
