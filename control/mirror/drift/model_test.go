@@ -410,7 +410,9 @@ func (w *world) show(choice string) {
 	}
 	w.shown = Approved{Sinks: map[string]Settings{"k": w.onDrop}, Selects: scope().Selects, Shown: deletes, Named: w.rand.IntN(2) == 0}
 	if choice == Acknowledge {
-		w.shown = Acknowledged{Scope: scope(), UpTo: upTo, ByOperator: true}
+		ofMirror := scope()
+		ofMirror.Selects = func(t SinkTable) bool { return t.Sink == "k" }
+		w.shown = Acknowledged{Scope: ofMirror, UpTo: upTo, ByOperator: true}
 	}
 	w.notef("shown for %s: %v", choice, deletes)
 }
