@@ -151,6 +151,7 @@ func (w *world) replaceSink() {
 	w.scan = nil
 	for _, m := range w.tables {
 		m.charged = nil
+		m.unreachable = false
 		m.forgetRules()
 	}
 	w.startSink()
