@@ -115,7 +115,7 @@ destinations:
         avro: {types: declared}
         transactions: true
         heartbeat: {interval: 1s}
-      - {name: no-admin, pulsar: {url: %[5]q}, topic: "persistent://public/$DB/auto", avro: {types: declared}, codec: avro}
+      - {name: no-admin, mirror: false, pulsar: {url: %[5]q}, topic: "persistent://public/$DB/auto", avro: {types: declared}, codec: avro}
 `, db.Addr, db.ReplUser, db.ReplPassword, testenv.Kafka(t).Bootstrap[0], r.pulsar.URL, r.pulsar.AdminURL))
 	r.write("config.yaml", r.config)
 	r.write("password", "right")

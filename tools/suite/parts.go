@@ -15,8 +15,8 @@ import (
 var (
 	// slowWithRace have the race detector, like every package in no list.
 	slowWithRace = []string{
-		"./connector", "./sink/pulsar", "./sink/kafka", "./test/e2e/lifecycle", "./engine",
-		"./control/factory", "./meta/zookeeper", "./meta/mysql",
+		"./connector", "./sink/pulsar", "./sink/kafka", "./engine", "./control/factory", "./meta/zookeeper", "./meta/mysql",
+		"./test/e2e/lifecycle", // its binary then needs few packages that are not compiled yet
 	}
 	// blackBox test the binary from outside, and the race detector multiplies their run time.
 	blackBox = []string{

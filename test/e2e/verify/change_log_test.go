@@ -26,7 +26,7 @@ func TestChangeLogLeavesOutWorkTables(t *testing.T) {
 	p.start("snapshot", sink)
 	// These are the statements of pt-online-schema-change.
 	p.exec("CREATE TABLE _t_new LIKE t", "ALTER TABLE _t_new ADD note INT", "INSERT INTO _t_new SELECT *, NULL FROM t",
-		"RENAME TABLE t TO _t_old, _t_new TO t", "DROP TABLE _t_old", "INSERT INTO t (id, note) VALUES (4, 7)")
+		"RENAME TABLE t TO _t_old, _t_new TO t", "DROP TABLE _t_old", "INSERT INTO t VALUES (4, 4, 7)")
 	p.catchUp(1)
 	p.expectText(p.kafkaValues("$DB.k.all"), `"note":7`, "!_t_new", "!_notes_old")
 	p.expectText(p.child.Log(), "migration tool's copy", "$DB._t_new", "!_notes_old") // no snapshot has read that one

@@ -38,6 +38,7 @@ func TestAdviceThatChangesKeysLeavesARecord(t *testing.T) {
 		settings := "codec: debezium, debezium: {" + options + "}, "
 		return []string{p.kafka("log", "sequenced", settings+"mirror: false"), p.sinkNamed("k", settings+unauditedMirror)}
 	}
+	p.destination = "\non_failure: wait" // both sinks stop
 	p.start("snapshot", sinks("")...)
 	p.reach("k", "t", admin.TableEqual, "")
 	p.exec("INSERT INTO t VALUES ("+largestUnsigned+")", "DELETE FROM t WHERE id=1")
