@@ -89,8 +89,12 @@ func resumeFormats(t *testing.T, r release, imported bool) {
 	if !imported {
 		w.saveFixture(r)
 	}
-	w.edit("name: kafka,", "name: kafka, mirror: false,")
-	w.edit("name: pulsar,", "name: pulsar, mirror: false,")
+	changeLog := "mirror: false,"
+	if r.since(t, release10) { // 1.0 would show its default repairs
+		changeLog = "auto_repair: false,"
+	}
+	w.edit("name: kafka,", "name: kafka, "+changeLog)
+	w.edit("name: pulsar,", "name: pulsar, "+changeLog)
 	w.requireSameState(r.binary, current)
 	epochs := w.epochs(r.binary)
 	if imported {

@@ -19,7 +19,7 @@ func TestUpgradeOfTheShortFile(t *testing.T) {
 	t.Parallel()
 	for broker, flags := range map[string]string{"Kafka": toKafka, "Pulsar": toPulsar} {
 		for _, line := range []string{"mirror: true", "mirror: false", "auto_repair: {every: 0}"} {
-			t.Run(broker+"/"+line, func(t *testing.T) {
+			t.Run(broker+"/"+strings.Split(line, ": {")[0], func(t *testing.T) { // braces in a path would break the file
 				if flags == toPulsar {
 					testenv.FullOnly(t)
 				}

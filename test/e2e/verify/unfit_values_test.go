@@ -80,7 +80,7 @@ func TestInvalidDateInAKeyStopsTheSink(t *testing.T) {
 
 	p.child.WriteConfig(p.configure("snapshot", sinks("codec: flat", sharesKeys)...))
 	p.control("reload")
-	p.awaitFile(out, "accepted", `{"d":0,"v":2}`)
+	p.awaitFile(out, "accepted", `{"d":null,"v":2}`)
 	p.endsEqual("kept", "t", "1 2")
 }
 

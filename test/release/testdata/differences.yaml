@@ -20,3 +20,6 @@ auto-repair:
 commands:
 
 files:
+  - at: ["init * --snapshot *: file.destinations.0.sinks.0.mirror"]
+    now: "false"
+    accepted: The file says that its sink is a change log, so it promises no copy.
