@@ -14,6 +14,7 @@ import (
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/headername"
 	"github.com/binlogmq/binlogmq/sink"
+	"github.com/binlogmq/binlogmq/test/testenv"
 	"github.com/binlogmq/binlogmq/test/testenv/lockedbuf"
 )
 
@@ -108,6 +109,7 @@ func consecutive(t *testing.T, rs []*record) {
 // At any limit, the joined parts equal the unsplit messages. Parts fit the limit,
 // share a key and a partition, and have consecutive sub-indexes.
 func TestSplitI5(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	total := 0
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 3))

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/binlogmq/binlogmq/event"
+	"github.com/binlogmq/binlogmq/test/testenv"
 )
 
 // A statement is published if any of its tables belongs to the sink.
@@ -169,6 +170,7 @@ func (c *definingCodec) AppendDDLKey(dst []byte, e *event.Event) []byte {
 // Table definitions are left out if they do not fit, so they never change the
 // number of messages.
 func TestDefinitionsKeepMessageCountI5(t *testing.T) {
+	testenv.FullOnlyWithRace(t)
 	const limit = 500
 	cut := 0
 	for _, how := range []string{StopOversize, StubOversize, SplitOversize, DeadLetterOversize} {
