@@ -13,14 +13,19 @@ import (
 const FirstRelease = "899e6c0"
 
 // OldOrLast returns the commit of an old release in the full tier, and that of the last release in the quick tier.
-func OldOrLast(commit string) string { return ByTier(verdict.Baseline, commit) }
+func OldOrLast(commit string) string {
+	if runsAll() {
+		return commit
+	}
+	return verdict.Baseline
+}
 
 // Release extracts and builds a commit once, in the user's cache directory. It returns
 // the source directory and the binary. The quick tier may use only the first and the last
 // release, so that it does not grow with each one.
 func Release(t testing.TB, commit string) (dir, binary string) {
 	t.Helper()
-	if !Full() && commit != FirstRelease && commit != verdict.Baseline {
+	if !runsAll() && commit != FirstRelease && commit != verdict.Baseline {
 		t.Fatalf("the quick tier does not build %s; use testenv.OldOrLast or testenv.FullOnly", commit)
 	}
 	cache, err := os.UserCacheDir()

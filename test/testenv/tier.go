@@ -15,10 +15,12 @@ func Full() bool { return os.Getenv("BINLOGMQ_TEST_FULL") == "1" }
 // FullOnly assigns a test to the full tier. With BINLOGMQ_TEST_ALL=1, it also runs at the size of the quick tier.
 func FullOnly(t testing.TB) {
 	t.Helper()
-	if !Full() && os.Getenv("BINLOGMQ_TEST_ALL") != "1" {
+	if !runsAll() {
 		t.Skip("runs in make test-full")
 	}
 }
+
+func runsAll() bool { return Full() || os.Getenv("BINLOGMQ_TEST_ALL") == "1" }
 
 // FullOnlyWithRace is for a test without servers that the race detector slows too much.
 // make test-unit runs it without the detector, and the full tier with it.
