@@ -58,8 +58,7 @@ func (a *app) printSinkTables(s *admin.Sink, now time.Time) {
 	counts := stateCounts(notes.Tables)
 	if s.State != bridge.Running.String() || s.Error != "" {
 		counts = strings.Replace(counts, admin.TableEqual, "last equal (the sink is not publishing)", 1)
-	}
-	if len(notes.Tables) == 0 {
+	} else if len(notes.Tables) == 0 && !notes.AutoRepair {
 		counts = comparedCount(notes.Checked)
 	}
 	summary := slices.Concat([]string{counts, recordCounts(otherRecords)}, keyCounts(otherTables), workTexts(notes, now))
