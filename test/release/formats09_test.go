@@ -100,6 +100,9 @@ func TestUpgradeWithDeletedDomain(t *testing.T) {
 		w.sql("SET gtid_domain_id = 11", "INSERT INTO t VALUES (1)", "SET gtid_domain_id = 0")
 		w.catchUp(p)
 		db.PurgeBinlog()
+		// The purge may cut the stream, and a deletion in the middle of a reconnect would rebuild the history.
+		w.sql("CREATE TABLE after_the_purge LIKE t")
+		w.catchUp(p)
 		w.sql("FLUSH BINARY LOGS DELETE_DOMAIN_ID = (11)", "INSERT INTO t VALUES (2)")
 		w.saveAndStop(p, (*process.Child).Kill)
 		w.requireWritten(r, map[string]string{"deleted_domains of schema history 3": `"deleted_domains":`})
