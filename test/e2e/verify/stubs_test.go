@@ -64,7 +64,8 @@ func TestOutdatedStubWhoseRowDoesNotFit(t *testing.T) {
 		p.expect(0, "", findings{"t": "oversized=1"})
 		p.limitTopic(sink, "20000")
 
-		p.reloadSinks(p.sinkNamed(sink, eagerMirror))
+		// By default, Kafka would get the row with gzip.
+		p.reloadSinks(strings.Replace(p.sinkNamed(sink, eagerMirror), "sequenced", "sequenced, compression: none", 1))
 		p.expect(1, "", findings{"t": "outdated_stub=1"})
 		p.reach(sink, "t", admin.TableCannotConverge, "do not fit")
 		p.exec("UPDATE t SET v = 1 WHERE id = 1")
