@@ -21,6 +21,7 @@ func abridge(r *Report) {
 	for i := range r.Destinations {
 		d := &r.Destinations[i]
 		d.RuleWarnings = firstItems(d.RuleWarnings)
+		d.InheritedRules = firstItems(d.InheritedRules)
 		for j := range d.Sinks {
 			if s := &d.Sinks[j]; s.SinkNotes != nil {
 				s.SinkNotes = s.SinkNotes.brief()

@@ -79,7 +79,7 @@ func registerMetrics(provider metric.MeterProvider, report func() Report, totals
 			}
 		}
 		return nil
-	}, slices.Concat(instruments{info, tables, rules, repairs.drift, repairs.waiting, repairs.equal, repairs.repaired}, states.instruments(), all)...)
+	}, slices.Concat(instruments{info, tables, rules, repairs.drift, repairs.waiting, repairs.equal, repairs.repaired, repairs.heldBack}, states.instruments(), all)...)
 	if err != nil {
 		return fmt.Errorf("admin: register metrics: %w", err)
 	}

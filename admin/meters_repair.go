@@ -9,15 +9,16 @@ import (
 
 // repairMeters are the metrics of drift and repairs, which have a series per table.
 type repairMeters struct {
-	drift, waiting, equal, repaired metric.Int64Observable
+	drift, waiting, equal, repaired, heldBack metric.Int64Observable
 }
 
 func newRepairMeters(meter metric.Meter) (m repairMeters, _ error) {
-	var errs [4]error
+	var errs [5]error
 	m.drift, errs[0] = meter.Int64ObservableGauge("binlogmq_sink_drift", metric.WithDescription("1 while a topic may not match its table."))
 	m.waiting, errs[1] = meter.Int64ObservableGauge("binlogmq_sink_deletes_waiting", metric.WithDescription("Deletes of a repair that need approval."))
 	m.equal, errs[2] = meter.Int64ObservableGauge("binlogmq_sink_table_equal_timestamp_seconds", metric.WithDescription("When a table was last proven equal to its topic."))
 	m.repaired, errs[3] = meter.Int64ObservableCounter("binlogmq_sink_repaired_keys", metric.WithDescription("Keys that automatic repairs have published."))
+	m.heldBack, errs[4] = meter.Int64ObservableGauge("binlogmq_sink_held_back_tables", metric.WithDescription("Held-back tables that have rows, or were dropped with rows. Absent if there are none."))
 	return m, errors.Join(errs[:]...)
 }
 
@@ -29,7 +30,11 @@ func (m *repairMeters) observe(o metric.Observer, d *Destination, s *Sink) {
 		return metric.WithAttributes(append(append(sinkLabels(d, s), attribute.String("table", table)), more...)...)
 	}
 	notes := s.Notes()
+	var heldBack int64
 	for i, drift := range notes.Drift {
+		if drift.HasRows {
+			heldBack++
+		}
 		if i >= maxDriftSeries && drift.DeletesWaiting == 0 {
 			drift.Table = "*.*"
 		}
@@ -37,6 +42,9 @@ func (m *repairMeters) observe(o metric.Observer, d *Destination, s *Sink) {
 		if drift.DeletesWaiting > 0 && notes.AutoRepair {
 			o.ObserveInt64(m.waiting, drift.DeletesWaiting, labels(drift.Table))
 		}
+	}
+	if heldBack > 0 {
+		o.ObserveInt64(m.heldBack, heldBack, metric.WithAttributes(sinkLabels(d, s)...))
 	}
 	for _, t := range notes.Checked {
 		if !t.Equal.IsZero() {

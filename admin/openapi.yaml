@@ -447,6 +447,7 @@ components:
         warning: {type: string, description: "how the settings of a standby are outdated"}
         start_pending: {type: boolean, description: "No node is known to have fixed the start position yet, so this one is not ready."}
         rule_warnings: {type: array, items: {$ref: "#/components/schemas/RuleWarning"}, description: They do not affect health.}
+        inherited_rules: {type: array, items: {type: string}, description: "the tables that inherit each rule, and how to confirm or end that"}
         rows_per_second: {type: number, description: "only in /api/status"}
         last_error: {$ref: "#/components/schemas/PastError"}
         earlier_rows: {type: integer, format: int64, description: "captured before a restart of the destination reset rows"}
@@ -559,6 +560,9 @@ components:
         needs_approval: {type: boolean, description: "the recovery choice delete applies"}
         deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}
         pattern: {type: string, description: "selects the table for that choice"}
+        original: {type: string, description: "the table that a held-back one was made from"}
+        has_rows: {type: boolean, description: "a held-back table has had rows, or cannot be read"}
+        dropped: {type: boolean, description: "a held-back table was dropped with rows; the recovery choice acknowledge clears the record"}
     SinkDrift:
       type: object
       x-extends: Drift
@@ -577,6 +581,9 @@ components:
         needs_approval: {type: boolean, description: "the recovery choice delete applies"}
         deletes_waiting: {type: integer, format: int64, description: "for that choice, once they are counted"}
         pattern: {type: string, description: "selects the table for that choice"}
+        original: {type: string, description: "the table that a held-back one was made from"}
+        has_rows: {type: boolean, description: "a held-back table has had rows, or cannot be read"}
+        dropped: {type: boolean, description: "a held-back table was dropped with rows; the recovery choice acknowledge clears the record"}
     TableState:
       type: object
       properties:

@@ -74,6 +74,9 @@ type Destination struct {
 
 	RuleWarnings []RuleWarning `json:"rule_warnings,omitempty"`
 
+	// InheritedRules names, for each rule, the tables that have it only because of their origin, and how to confirm or end that.
+	InheritedRules []string `json:"inherited_rules,omitempty"`
+
 	// Only /api/status sets these.
 	RowsPerSecond *float64    `json:"rows_per_second,omitempty"`
 	LastError     PastError   `json:"last_error,omitzero"`
@@ -221,6 +224,11 @@ type Drift struct {
 	DeletesWaiting int64 `json:"deletes_waiting,omitempty"` // for that choice, once they are counted
 
 	Pattern string `json:"pattern,omitempty"` // selects the table for that choice
+
+	// These describe a held-back table.
+	Original string `json:"original,omitempty"` // the table that it was made from
+	HasRows  bool   `json:"has_rows,omitempty"`
+	Dropped  bool   `json:"dropped,omitempty"` // the recovery choice acknowledge clears the record
 }
 
 // CheckedTable is the outcome of the automatic comparisons of one table.

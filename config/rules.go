@@ -32,8 +32,8 @@ type ColumnRule struct {
 	// Allow named columns, or [the table](rules.md#rules-that-match-no-table), to be missing. A misspelled name then
 	// protects nothing.
 	IfExists bool `yaml:"if_exists"`
-	// `false` releases the table from the rules of its other names and of the tables that it was copied from. `table`
-	// must name it exactly.
+	// `false` releases the table from the rules of its other names and of the tables that it was copied from. With
+	// wildcards, it also covers future tables.
 	// Default: `true`.
 	Inherit *bool `yaml:"inherit" empty:"error"` // nil means true
 	// Keep the original values in message keys, as Debezium does.
@@ -71,8 +71,8 @@ type ColumnSelection struct {
 	// Allow named columns, or [the table](rules.md#rules-that-match-no-table), to be missing. A misspelled name then
 	// protects nothing.
 	IfExists bool `yaml:"if_exists"`
-	// `false` releases the table from the rules of its other names and of the tables that it was copied from. `table`
-	// must name it exactly.
+	// `false` releases the table from the rules of its other names and of the tables that it was copied from. With
+	// wildcards, it also covers future tables.
 	// Default: `true`.
 	Inherit *bool `yaml:"inherit" empty:"error"` // nil means true
 }
@@ -148,7 +148,7 @@ type FilterRule struct {
 	// table to be missing. A misspelled name then filters nothing.
 	IfExists bool `yaml:"if_exists" json:",omitzero"`
 	// `false` releases the table from the filters of the tables that it was
-	// [copied or renamed from](rules.md#copies-of-excluded-and-filtered-tables). `table` must name it exactly.
+	// [copied or renamed from](rules.md#copies-of-excluded-and-filtered-tables). With wildcards, it also covers future tables.
 	// Default: `true`.
 	Inherit *bool `yaml:"inherit" json:",omitzero" empty:"error"`
 }
@@ -270,8 +270,7 @@ func (r *report) checkColumnSelection(key string, c *ColumnSelection, transforms
 // checkRelease reports whether a rule has inherit: false.
 func (r *report) checkRelease(rule, pattern string, inherit *bool) bool {
 	releases := inherit != nil && !*inherit
-	namesOne := pattern != "" && !strings.ContainsAny(tablefilter.WithoutFlag(pattern), "*?")
-	r.require(!releases || namesOne, rule+".inherit", "false needs a table without wildcards; fix: add an entry for each table")
+	r.require(!releases || pattern != "", rule+".inherit", "false needs a table; fix: add a name or a pattern as table")
 	return releases
 }
 

@@ -87,6 +87,10 @@ func (n *schemaSource) scanForRenames(v *schema.View) error {
 // With Options.RuleDigest, it serves rules that change during a Read, and saves the history.
 func (c *Connector) TraceLineage(ctx context.Context, from event.Position) error {
 	digest, exist := c.opt.columnRules()
+	hasNoCursor := from.File == "" && from.GTIDs.IsEmpty()
+	if hasNoCursor && c.opt.RuleDigest == nil { // a command shows what the first start will do
+		return c.FindCopies(ctx, c.opt.History)
+	}
 	switch {
 	case exist:
 		if err := c.opt.History.Load(ctx); err != nil {

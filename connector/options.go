@@ -63,6 +63,9 @@ type Options struct {
 	// must not block.
 	OnStatement func(*event.Statement)
 
+	// OnRows, if set, is called before a table's first rows, and again if its definition or lineage changes. It must not block.
+	OnRows func(*event.Table)
+
 	// Drift, if set, receives the events that change captured tables without row events.
 	// Readers save them before they deliver later events.
 	Drift event.DriftRecorder

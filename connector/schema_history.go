@@ -3,6 +3,7 @@ package connector
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/ddl"
@@ -82,7 +83,9 @@ func (n *schemaSource) viewOptions() schema.ViewOptions {
 }
 
 func (n *schemaSource) scanGap(from event.Position, visit func(*binlog.Statement) error) error {
+	n.inGap = true
 	_, err := n.scan(from, n.r.last, visit, nil)
+	n.inGap = false
 	if errors.As(n.r.c.diag.Classify(err), new(*StopError)) {
 		n.r.c.log.Warn("cannot update the schema history; rebuilding it", "error", err)
 		return schema.ErrNoGap
@@ -116,18 +119,10 @@ func (n *schemaSource) definitionsIn(scope func(string) bool) (map[ddl.Name]*ddl
 // listTables implements schema.Opening.Names.
 func (n *schemaSource) listTables() (names []ddl.Name, err error) {
 	err = n.cat.WithSession(func(s *source.Session) error {
-		all, err := s.TableNames(n.ctx)
-		if err != nil {
-			return err
-		}
-		for database, table := range all {
-			if n.scope(database) {
-				names = append(names, n.sv.Dialect().Fold(ddl.Name{Schema: database, Table: table}))
-			}
-		}
-		return nil
+		names, err = tableNames(n.ctx, s, n.sv)
+		return err
 	})
-	return names, err
+	return slices.DeleteFunc(names, func(t ddl.Name) bool { return !n.scope(t.Schema) }), err
 }
 
 // listDatabases implements schema.Opening.Databases.

@@ -24,6 +24,7 @@ type schemaSource struct {
 	addr     string
 	charsets map[uint32]string
 	at       event.Position // the last transaction end of the latest scan
+	inGap    bool           // the current scan stands in for a reader, so the history must learn of its writes
 	purpose  string         // of the current scan, if it is not for table definitions
 }
 
@@ -138,6 +139,20 @@ func (n *schemaSource) changesCaptured(raw *binlog.Raw) bool {
 	return err == nil && n.r.c.opt.tables(n.sv).Match(string(t.Schema), string(t.Table))
 }
 
+// noteWrite is binlog.Options.Wrote for a scan, which reads neither rows nor compressed transactions.
+func (n *schemaSource) noteWrite(raw *binlog.Raw) {
+	switch raw.Type {
+	case binlog.TypePayload:
+		n.r.history.WroteUnseen(nil)
+	case binlog.TypeTableMap:
+		if t, err := binlog.ParseTableMap(raw.Body()); err == nil {
+			n.r.history.Wrote(string(t.Schema), string(t.Table))
+		} else {
+			n.r.history.WroteUnseen(nil)
+		}
+	}
+}
+
 // scan implements schema.Opening.Scan.
 func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement) error, rows func(uint32, *event.Position)) (last event.Position, err error) {
 	if from.Reached(&to) {
@@ -155,10 +170,16 @@ func (n *schemaSource) scan(from, to event.Position, tell func(*binlog.Statement
 	scan.Configure = func(o *binlog.Options) {
 		o.Charsets, o.HideGTIDs, o.Skim, o.Position.GTIDs = n.charsets, n.r.hideGTIDs, true, from.GTIDs
 		o.Tables, o.MatchSchema, o.Lookback = ddlListener{tell}, n.scope, n.lookback
+		if n.inGap {
+			o.WroteSQL = n.r.history.WroteUnseen
+		}
 	}
 	for step, err := range n.r.c.dumps.Events(n.ctx, scan) {
 		if err != nil {
 			return last, err
+		}
+		if n.inGap {
+			n.noteWrite(&step.Raw)
 		}
 		if rows != nil && n.changesCaptured(&step.Raw) {
 			rows(step.Raw.ServerID, &last)

@@ -19,6 +19,7 @@ func (r *reader) skipAt() func(event.TxnID) int64 {
 
 // skipped logs and counts a skipped transaction that m has read to its end.
 func (r *reader) skipped(m *binlog.Machine, g event.GTID, ordinals int64) {
+	r.history.WroteUnseen(nil)
 	file, offset := m.Position()
 	r.c.log.Warn("skipping transaction as requested by cursor skip", "gtid", g.String(), "ordinals", ordinals, "file", file, "end_offset", offset)
 	r.c.recordDrift(event.Drift{Cause: event.DriftSkipped, Detail: fmt.Sprintf("the transaction that ends at %s:%d", file, offset)})

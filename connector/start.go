@@ -22,6 +22,9 @@ func (c *Connector) Start(ctx context.Context) (event.Cursor, error) {
 	if err != nil {
 		return event.Cursor{}, err
 	}
+	if err := c.protectExistingCopies(ctx); err != nil {
+		return event.Cursor{}, err
+	}
 	if at.IsLatest() {
 		pos = c.initHistory(ctx, c.dumps.Identity(slot), pos)
 		if err := ctx.Err(); err != nil {

@@ -104,7 +104,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 	}
 	build := schema.New(schema.Options{
 		MariaDB: sv.MariaDB, Version: sv.Version, Caseless: sv.Caseless(), From: c.opt.Config.Schema, AllVersions: c.opt.allVersions(), Charsets: charsets, View: view,
-		Narrowed: c.defs.narrows, DeclaredPeriods: c.opt.declaredPeriods(), Defaults: c.opt.Defaults,
+		Narrowed: c.defs.narrows, DeclaredPeriods: c.opt.declaredPeriods(), Defaults: c.opt.Defaults, Built: c.opt.OnRows,
 	})
 	var reorders func(uint32) bool
 	if !sv.KeepsCommitOrder() {
@@ -119,6 +119,7 @@ func (r *reader) newMachine(ctx context.Context, look *schemaSource, view *schem
 		Passed: r.passedDML(), Reread: xa.read, MaxEvent: int(c.opt.Config.Source.MaxEvent), OnLarge: c.dumps.OnLarge, HeldXA: c.opt.HeldXA,
 		Lookback: look.lookback, WritesIndirectly: look.cat.WritesIndirectly, Reach: c.defs.reach(look),
 		Cascades: c.defs.cascades(ctx, look), CascadesVersion: &c.defs.foreignKeys.Reloads, Drift: c.recordDrift, WantsParents: c.opt.WantsParents,
+		Wrote: r.history.Wrote, WroteSQL: r.history.WroteUnseen,
 	})
 }
 
@@ -146,6 +147,12 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, look *schema
 	// The request comes first, because the server does not purge a file that it is sending.
 	if err := look.traceLaterNames(r.view); err != nil {
 		return err
+	}
+	if r.main && c.opt.History.HasRowRules() {
+		c.findTemplates(look.ctx, r.history)
+		if err := r.saveHistoryIfChanged(ctx); err != nil {
+			return err
+		}
 	}
 	r.delivered = event.GTIDSet{}
 	if sv.MariaDB && !r.passed {

@@ -24,16 +24,17 @@ const (
 	exposureRetry      = time.Minute
 )
 
-// exposureWatch reports column rules that match no table, and unprotected columns that may hold
-// protected values. It searches all tables when the rules change, and single tables after DDL.
+// exposureWatch reports column rules that match no table, unprotected columns that may hold protected
+// values, and inherited rules. It searches all tables when the rules change, and single tables after DDL.
 type exposureWatch struct {
 	wake chan struct{}
 
-	mu      sync.Mutex
-	search  *factory.ExposureSearch
-	all     bool
-	changed map[connector.TableName]bool
-	found   []factory.Exposure
+	mu        sync.Mutex
+	search    *factory.ExposureSearch
+	all       bool
+	changed   map[connector.TableName]bool
+	found     []factory.Exposure
+	inherited []string // the rules that tables inherit, with their fixes
 }
 
 func newExposureWatch(cfg *settings) *exposureWatch {
@@ -49,6 +50,7 @@ func (w *exposureWatch) follow(cfg *settings) {
 		w.search = search
 		w.all = true
 		w.found = nil
+		w.inherited = nil
 	})
 }
 
@@ -89,12 +91,25 @@ func (w *exposureWatch) warnings() (all []admin.RuleWarning) {
 	return all
 }
 
+// inheritedRules returns those that the last search has found.
+func (w *exposureWatch) inheritedRules() []string {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.inherited
+}
+
 // show puts a result into the status, unless the rules have changed since.
 func (w *exposureWatch) show(search *factory.ExposureSearch, found []factory.Exposure) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.search == search {
-		found = slices.DeleteFunc(slices.Clone(found), func(x factory.Exposure) bool { return x.Expected })
+		w.inherited = nil
+		for _, x := range found {
+			if x.Inherited {
+				w.inherited = append(w.inherited, x.Problem()+"; fix: "+x.Fix)
+			}
+		}
+		found = slices.DeleteFunc(slices.Clone(found), func(x factory.Exposure) bool { return x.Expected || x.Inherited })
 		w.found = found[:min(len(found), maxShownExposures)]
 	}
 }
@@ -121,6 +136,7 @@ func (w *exposureWatch) take() (search *factory.ExposureSearch, tables []connect
 // run searches until ctx ends.
 func (w *exposureWatch) run(ctx context.Context, source factory.Source, log *slog.Logger) {
 	logged := map[factory.Exposure]bool{}
+	isNew := func(x factory.Exposure) bool { return !logged[x] && !x.Inherited } // sinks log what they inherit
 	for pause := exposurePause; ; {
 		select {
 		case <-ctx.Done():
@@ -137,12 +153,12 @@ func (w *exposureWatch) run(ctx context.Context, source factory.Source, log *slo
 		began := time.Now()
 		found, err := search.Run(ctx, source, tables)
 		pause = max(exposurePause, 9*time.Since(began)) // the source comes first
-		if err == nil && slices.ContainsFunc(found, func(x factory.Exposure) bool { return !logged[x] }) {
+		if err == nil && slices.ContainsFunc(found, isNew) {
 			w.show(search, found) // a backlog can take hours, and is published meanwhile
 			found, err = confirmExposures(ctx, source, search, tables)
 		}
 		for _, x := range found {
-			if !logged[x] && len(logged) < maxLoggedExposures {
+			if isNew(x) && len(logged) < maxLoggedExposures {
 				logged[x] = true
 				x.Log(log)
 			}

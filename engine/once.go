@@ -99,7 +99,7 @@ func (c *completion) runStages() error {
 	if len(c.supervisor.settings.Load().Sinks) == 0 {
 		return errNoSinks
 	}
-	stages := []func() error{c.awaitStart, c.awaitSubscriptions, c.awaitBinlog, c.awaitSnapshots, c.awaitReceipts, c.awaitRepairs}
+	stages := []func() error{c.awaitStart, c.awaitSubscriptions, c.awaitBinlog, c.awaitSnapshots, c.awaitReceipts, c.awaitRepairs, c.reportHeldBack}
 	for _, stage := range stages {
 		if err := stage(); err != nil {
 			return err

@@ -46,6 +46,7 @@ type pipeline struct {
 	cascades     *repair.Cascades
 	finish       atomic.Pointer[repair.Finish] // see Options.Once
 	exposures    *exposureWatch
+	recorder     *state.DriftRecorder // the readers'; a review that shares it cannot overwrite a later statement's result
 	guard        *unmatched.Guard
 	matched      func() (*state.Matched, error) // loaded for the first rule
 	startup      startup
@@ -112,6 +113,8 @@ func newPipeline(s *supervisor, cfg *settings, saved *state.Destination, known r
 	watched.NeededColumns = p.neededColumns
 	drift := p.driftRecorder("")
 	watched.OnTable, watched.Drift = p.letterCase.Table, drift
+	p.recorder = drift
+	watched.OnRows = drift.Rows
 	captured, err := tablefilter.New(cfg.Tables)
 	if err != nil {
 		return nil, err
@@ -229,6 +232,7 @@ func (p *pipeline) start() error {
 	p.tasks.Go(p.runRepairs)
 	p.tasks.Go(p.recordOnceWorking)
 	p.tasks.Go(p.logExistingCopies)
+	p.tasks.Go(p.watchHeldBack)
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.launched = true

@@ -247,6 +247,7 @@ func (p *pipeline) replaceSinks(u *update) error {
 	p.settings.Store(u.next)
 	p.letterCase.Follow(u.next.global, u.next.Destination)
 	p.exposures.follow(u.next)
+	p.tasks.Go(p.watchHeldBack)
 	if err := p.prepareSinks(added); err != nil {
 		return err
 	}

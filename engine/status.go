@@ -58,6 +58,7 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 		out.Warning, _ = s.gate.warning.Load().(string)
 		out.Retention = nil
 		out.RuleWarnings = nil
+		out.InheritedRules = nil
 		out.Connected, out.Since, out.LagKnown, out.Sinks, out.Snapshot = false, "", false, nil, nil
 	case now.err != nil:
 		out.Error = statusText(now.err)
@@ -100,7 +101,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 		ReadUpTo: main.ReadUpTo,
 
 		CommitWait:   link.CommitWait,
-		RuleWarnings: p.exposures.warnings(),
+		RuleWarnings: p.exposures.warnings(), InheritedRules: p.exposures.inheritedRules(),
 	}
 	if out.Stalled = link.Stalled != nil; link.ReplicaDelayKnown {
 		out.ReplicaDelay = new(link.ReplicaDelay.Seconds())

@@ -28,6 +28,9 @@ type OriginSearch struct {
 
 	// PastTakeovers also searches a table that has replaced one without a wanted origin.
 	PastTakeovers bool
+
+	SkipsEmpty  bool // a table that was empty when it was copied is not wanted, but its origins may be
+	OnlyRenames bool // a copy has no origins, unless it has taken the place of its original
 }
 
 // Aliases calls t.Lineage, if there is one.

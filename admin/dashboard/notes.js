@@ -9,6 +9,7 @@ import { problem } from "./widgets.js";
 export function notesView({ report }, d) {
   return h("div.problems",
     (d.rule_warnings ?? []).map(({ text }) => problem("warn", "Column rules", text)),
+    (d.inherited_rules ?? []).map((text) => problem("warn", "Inherited rule", text)),
     d.snapshot?.warning && problem("warn", "Snapshot", d.snapshot.warning),
     sinksOf(d).map((s) => [
       s.holds_snapshot && problem("warn", `Sink ${s.name}`, `A snapshot cannot finish while this sink is ${s.state}.`),

@@ -41,6 +41,8 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 		return err
 	}
 	out := &r.output
+	// Only the file can end the record of a held-back table that still exists.
+	out.Drift = slices.DeleteFunc(out.Drift, func(d admin.SinkDrift) bool { return d.Cause == string(event.DriftHeldBack) && !d.Dropped })
 	if r.choice == drift.ApproveDelete {
 		// The fix of a kept table is this choice too, but it applies only to tables that are named.
 		isNamedFix := func(fix string) bool {
@@ -116,6 +118,9 @@ func driftText(sink string, d admin.Drift, now time.Time) string {
 	text := fmt.Sprintf("sink %s: table %s: %s %s ago: %s", sink, d.Table, d.Cause, secondsText(now.Sub(d.Since).Seconds()), d.Detail)
 	if d.DeletesWaiting > 0 {
 		text += fmt.Sprintf("; deletes waiting for approval: %d", d.DeletesWaiting)
+	}
+	if d.HasRows && !d.Dropped {
+		text += "; it has rows"
 	}
 	if d.Outbox {
 		text += "; outbox events may be missing, and only your application can send them again"

@@ -135,6 +135,9 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 	for _, w := range d.RuleWarnings {
 		a.field("warning", withoutControls(w.Text))
 	}
+	for _, text := range d.InheritedRules {
+		a.field("inherited", withoutControls(text))
+	}
 	if !repeatsSinks(d) {
 		a.printProblem("", a.errorOf(d.Error, d.Name, ""), d.LastError, now)
 	}

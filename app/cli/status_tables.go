@@ -53,7 +53,7 @@ func (a *app) printSinkTables(s *admin.Sink, now time.Time) {
 		problems[t.Table] = t.Problem
 	}
 	tables, otherTables := partition(notes.Tables, func(t admin.TableState) bool { return tableNeedsPerson(t, now) })
-	records, otherRecords := partition(withoutRepeats(notes), func(d admin.Drift) bool { return recordNeedsPerson(d, problems[d.Table], now) })
+	records, otherRecords := partition(admin.GroupHeldBack(withoutRepeats(notes)), func(d admin.Drift) bool { return recordNeedsPerson(d, problems[d.Table], now) })
 
 	counts := stateCounts(notes.Tables)
 	if s.State != bridge.Running.String() || s.Error != "" {

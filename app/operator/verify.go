@@ -8,6 +8,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
 	"github.com/binlogmq/binlogmq/control/state"
@@ -74,6 +75,11 @@ func (o *Operator) Verify(ctx context.Context, d *config.Destination, s *config.
 	// One key says nothing about the state of its table.
 	if opts.Drift != nil && ctx.Err() == nil && len(opts.Key) == 0 {
 		o.reportResults(ctx, d, s, live, verdicts(s, results, err == nil, len(opts.Tables) == 0), opts.Drift)
+		// They come last, because they say nothing about the tables that were compared.
+		for _, problem := range opts.Drift.HeldBackErrors(state.NewDescriber(o.Config.Path(), d, s.Name), s.Name, factory.MatchTables(opts.Tables)) {
+			results = append(results, &verify.Result{Destination: d.Name, Sink: s.Name, Err: problem})
+			show(results[len(results)-1])
+		}
 	}
 	return results, err
 }

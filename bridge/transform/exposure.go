@@ -32,6 +32,7 @@ type Exposures struct {
 type tableExposure struct {
 	rules     []*columnRule           // own and inherited
 	published []unique.Handle[string] // the unprotected columns, in lower case
+	inherited []*entry                // see Program.inheritedRules
 }
 
 // Exposures returns a search for what escapes the column rules of p. Those of the
@@ -56,8 +57,11 @@ func (x *Exposures) protect(column string, how treatment) {
 
 // Add examines a captured table.
 func (x *Exposures) Add(t *event.Table, published bool) {
-	selectors, removed, released := x.p.selectors(t), x.p.capture.exclusions(t), x.p.released(t)
+	selectors, removed, released := x.p.selectors(t), x.p.capture.exclusions(t), x.p.inheritsNothing(t)
 	summary := tableExposure{rules: slices.Concat(x.p.rulesOf(t))}
+	if published {
+		summary.inherited = x.p.inheritedRules(t)
+	}
 	for i := range t.Columns {
 		column := t.Columns[i].Name
 		if how := treatmentOf(column, selectors); how.action != included {
@@ -106,12 +110,7 @@ func (x *Exposures) Findings() (found []string) {
 		}
 	}
 	for name, all := range exposed {
-		slices.Sort(all)
-		tables := strings.Join(all[:min(len(all), maxExposedTables)], ", ")
-		if more := len(all) - maxExposedTables; more > 0 {
-			tables += fmt.Sprintf(" and %d more tables", more)
-		}
-		found = append(found, fmt.Sprintf("%s protects column %s, but a column of that name is unprotected in %s", x.protected[name], name, tables))
+		found = append(found, fmt.Sprintf("%s protects column %s, but a column of that name is unprotected in %s", x.protected[name], name, ListTables(all)))
 	}
 	slices.Sort(found)
 	return found

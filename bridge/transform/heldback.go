@@ -34,8 +34,9 @@ func NewExclusions(destination, sink []string) Exclusions {
 
 // Hold says why a captured table is not published, and how to end that.
 type Hold struct {
-	Reason string
-	Fix    string
+	Reason   string
+	Fix      string
+	Original string // schema.table
 }
 
 // Hold returns nil unless t is a copy of an excluded table.
@@ -48,12 +49,17 @@ func (x Exclusions) Hold(t *event.Table) *Hold {
 		original, found := t.Origin(event.OriginSearch{
 			Wanted: func(n event.Name) bool { return excluded.Match(n.Schema, n.Name) },
 			EndsAt: func(n event.Name) bool { return named.Match(n.Schema, n.Name) },
+
+			SkipsEmpty: true,
 		})
 		if found {
 			pattern := tablefilter.Literal(t.Schema, t.Name)
+			written, only := tablefilter.Only(excluded, original.Schema, original.Name)
 			return &Hold{
-				Reason: fmt.Sprintf("it was copied or renamed from the excluded table %s.%s, or created with its columns", original.Schema, original.Name),
-				Fix:    fmt.Sprintf("add %q to the end of the %s's tables to exclude it too, or %q to publish it", "!"+pattern, list.owner, pattern),
+				Original: original.Schema + "." + original.Name,
+				Reason:   fmt.Sprintf("it was copied or renamed from the excluded table %s.%s, or created with its columns", original.Schema, original.Name),
+				Fix: fmt.Sprintf("add %q to the end of the %s's tables to exclude it too, or %q to publish it", "!"+pattern, list.owner, pattern) +
+					fmt.Sprintf("; to publish all such tables, change %q to %q", written, only),
 			}
 		}
 	}
@@ -79,14 +85,21 @@ func (p *Program) Hold(t *event.Table, x Exclusions) *Hold {
 			}
 			pattern := tablefilter.Literal(t.Schema, t.Name)
 			return &Hold{
-				Reason: fmt.Sprintf("it lacks column %s of the filter that it inherits from %s.%s", condition.columns[lacking], r.original.Schema, r.original.Name),
-				Fix:    fmt.Sprintf("add %q to the end of the sink's tables to exclude it, or %s to its filters to publish it", "!"+pattern, releaseLine(t)),
+				Original: r.original.Schema + "." + r.original.Name,
+				Reason:   fmt.Sprintf("it lacks column %s of the filter that it inherits from %s.%s", condition.columns[lacking], r.original.Schema, r.original.Name),
+				Fix:      fmt.Sprintf("add %q to the end of the sink's tables to exclude it, or %s to its filters to publish it", "!"+pattern, releaseLine(t)),
 			}
 		}
 	}
 	return nil
 }
 
+// releaseLine returns the entry that releases a table from filters, and the one for all of its kind if that differs.
 func releaseLine(t *event.Table) string {
-	return fmt.Sprintf("{table: %q, inherit: false}", tablefilter.Literal(t.Schema, t.Name))
+	const entry = "{table: %q, inherit: false}"
+	pattern, family := tablefilter.Literal(t.Schema, t.Name), tablefilter.Family(t.Schema, t.Name)
+	if family == pattern {
+		return fmt.Sprintf(entry, pattern)
+	}
+	return fmt.Sprintf(entry+" (for all such tables, "+entry+")", pattern, family)
 }

@@ -2,6 +2,7 @@ package transform
 
 import (
 	"fmt"
+	"iter"
 	"regexp"
 	"slices"
 
@@ -16,6 +17,12 @@ func (p *Program) released(t *event.Table) bool {
 	return slices.ContainsFunc(p.columns, func(r *columnRule) bool { return r.NoInherit && r.names(r.Table, t) })
 }
 
+// inheritsNothing is like released, but also accepts wildcards. These can match the table of a rule too,
+// so that rule still follows its renamed columns.
+func (p *Program) inheritsNothing(t *event.Table) bool {
+	return slices.ContainsFunc(p.columns, func(r *columnRule) bool { return r.NoInherit && r.releases(t) })
+}
+
 // rulesOf returns the column rules that apply to a table by its present name, and
 // those that it inherits from its other names.
 func (p *Program) rulesOf(t *event.Table) (own, inherited []*columnRule) {
@@ -25,7 +32,10 @@ func (p *Program) rulesOf(t *event.Table) (own, inherited []*columnRule) {
 	if p.released(t) {
 		return slices.DeleteFunc(slices.Clone(p.columns), func(r *columnRule) bool { return !r.matches(t) }), nil
 	}
-	aliases := t.Aliases("")
+	var aliases []event.Alias
+	if !p.inheritsNothing(t) {
+		aliases = t.Aliases("")
+	}
 	for _, r := range p.columns {
 		if r.protects(t) {
 			own = append(own, r)
@@ -112,16 +122,26 @@ func missing(selectors []selector, t *event.Table) []selector {
 
 const guessNote = ", because the columns suggest a copy; if it is none, add an entry that names the new table with inherit: false"
 
+// inheritedSelectors yields the selectors that reach a column through an alias, with that
+// column. It omits those that a rule for the column's own name makes needless.
+func (p *Program) inheritedSelectors(t *event.Table) iter.Seq2[selector, string] {
+	return func(yield func(selector, string) bool) {
+		selectors := p.selectors(t)
+		own := slices.DeleteFunc(slices.Clone(selectors), func(s selector) bool { return s.via != nil })
+		for _, s := range selectors {
+			i := slices.IndexFunc(t.Columns, func(c event.Column) bool { return s.via != nil && s.pattern.MatchString(c.Name) })
+			adds := i >= 0 && s.action > treatmentOf(t.Columns[i].Name, own).action
+			if adds && !yield(s, t.Columns[i].Name) {
+				return
+			}
+		}
+	}
+}
+
 // Inherited describes the protection that t has only through its lineage.
 func (p *Program) Inherited(t *event.Table) (notes []string) {
-	selectors := p.selectors(t)
-	own := slices.DeleteFunc(slices.Clone(selectors), func(s selector) bool { return s.via != nil })
-	for _, s := range selectors {
-		i := slices.IndexFunc(t.Columns, func(c event.Column) bool { return s.via != nil && s.pattern.MatchString(c.Name) })
-		if i < 0 || s.action <= treatmentOf(t.Columns[i].Name, own).action {
-			continue
-		}
-		note := fmt.Sprintf("%s covers column %s through %s.%s.%s", s.rule.locate(actionFields[s.action]), t.Columns[i].Name, s.via.Schema, s.via.Table, s.via.Column)
+	for s, column := range p.inheritedSelectors(t) {
+		note := fmt.Sprintf("%s covers column %s through %s.%s.%s", s.rule.locate(actionFields[s.action]), column, s.via.Schema, s.via.Table, s.via.Column)
 		if s.guessed {
 			note += guessNote
 		}

@@ -59,6 +59,8 @@ func (p *Program) inheritedFilters(t *event.Table) (all []inheritedFilter) {
 			EndsAt: func(n event.Name) bool { return p.releasedFromFilters(named(n)) },
 			// Rows that a condition hides stay hidden under any name. A skip alone works like an exclusion.
 			PastTakeovers: r.Where != "",
+			// Such a rule hides no rows. It keeps those of one table in its consumers, and a copy has its own.
+			OnlyRenames: r.Where == "" && slices.Equal(r.Skip, []string{"delete"}),
 		}
 		original, found := t.Origin(search)
 		for _, name := range toolcopy.Originals(t.Name) { // the migration may have begun before the first start
@@ -75,7 +77,7 @@ func (p *Program) inheritedFilters(t *event.Table) (all []inheritedFilter) {
 }
 
 func (p *Program) releasedFromFilters(t *event.Table) bool {
-	return slices.ContainsFunc(p.filters, func(r *filterRule) bool { return r.NoInherit && r.names(r.Table, t) })
+	return slices.ContainsFunc(p.filters, func(r *filterRule) bool { return r.NoInherit && r.releases(t) })
 }
 
 func (r FilterRule) isOnlyRelease() bool { return r.Where == "" && len(r.Skip) == 0 }
@@ -109,8 +111,9 @@ func (p *Program) NewlyFiltered(t *event.Table) *Hold {
 			line += fmt.Sprintf(", skip_where: %q", r.SkipWhere)
 		}
 		return &Hold{
-			Reason: fmt.Sprintf("it inherits the filter of %s.%s", r.original.Schema, r.original.Name),
-			Fix:    fmt.Sprintf("add {%s} to the sink's filters to filter it too, or %s to publish all its changes", line, releaseLine(t)),
+			Original: r.original.Schema + "." + r.original.Name,
+			Reason:   fmt.Sprintf("it inherits the filter of %s.%s", r.original.Schema, r.original.Name),
+			Fix:      fmt.Sprintf("add {%s} to the sink's filters to filter it too, or %s to publish all its changes", line, releaseLine(t)),
 		}
 	}
 	return nil

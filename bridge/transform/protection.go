@@ -91,7 +91,7 @@ func (p *Program) hasColumnRule(t *event.Table, column string) bool {
 	own := p.selectors(t)
 	listed := slices.ContainsFunc(own, func(s selector) bool { return s.pattern.MatchString(column) })
 	removed := treatmentOf(column, own).action != included || treatmentOf(column, p.capture.checked.selectors(t)).action != included
-	return listed || removed || p.released(t)
+	return listed || removed || p.inheritsNothing(t)
 }
 
 func (p *Program) hasCondition(t *event.Table, column string) bool {

@@ -127,7 +127,12 @@ func (e *entry) protects(t *event.Table) bool {
 
 // names reports whether the entry's pattern is the table's name, without wildcards.
 func (e *entry) names(pattern string, t *event.Table) bool {
-	return pattern != "" && !strings.ContainsAny(tablefilter.WithoutFlag(pattern), "*?") && e.matches(t) && !e.missesByCase(t)
+	return !strings.ContainsAny(tablefilter.WithoutFlag(pattern), "*?") && e.releases(t)
+}
+
+// releases is like matches for an entry with inherit: false. That reveals data, so letter case counts.
+func (e *entry) releases(t *event.Table) bool {
+	return e.tables != nil && e.matches(t) && !e.missesByCase(t)
 }
 
 func (e *entry) locate(field string) string { return e.locateKey(e.key + "." + field) }

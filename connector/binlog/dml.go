@@ -10,6 +10,9 @@ import (
 // dml handles statement-format DML. It returns stmtSpared if the statement is
 // skipped, and stmtDML if it is published as a TRUNCATE.
 func (sr *statementReader) dml(r *Raw, q *Query, start uint64, inXA bool) (statement, error) {
+	if sr.opt.WroteSQL != nil {
+		sr.opt.WroteSQL(q.Statement)
+	}
 	if (sr.opt.Scan || sr.at.state != inside) && emptied(q.Statement) {
 		return stmtDML, nil
 	}

@@ -88,6 +88,11 @@ type Options struct {
 	Behind      bool                     // skip events up to the file and offset of Position
 	Ordinal     int64                    // ordinal of the transaction end at Position
 
+	// Wrote is called for each rows event, also of tables that are not captured. WroteSQL is
+	// called for statement-format DML, and only that one also in a Skim. Both may be nil.
+	Wrote    func(schema, table string)
+	WroteSQL func(statement []byte)
+
 	// Skim makes a Scan cheaper. It ignores rows and records no stamps. An event and
 	// its Txn are valid only until the next transaction begins.
 	Skim bool

@@ -31,6 +31,9 @@ func (rr *rowsReader) read(r *Raw, start, next uint64) error {
 		}
 		return malformed("rows event of table id %d, which no table map names", h.TableID)
 	}
+	if rr.opt.Wrote != nil {
+		rr.opt.Wrote(ref.def.schema, ref.def.name)
+	}
 	if h.Op != event.Insert && !h.NoForeignKeyChecks && (!h.logsCascades || rr.opt.Server.MariaDB) {
 		if err := rr.reportCascades(r, &h, ref.def); err != nil {
 			return err

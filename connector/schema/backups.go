@@ -14,11 +14,7 @@ import (
 // counts as a copy of each table with column rules that has all of its columns, or only columns
 // that it has too (I16). Such a step is marked as guessed.
 //
-// Any other new table may be filled by INSERT ... SELECT or from a dump. It counts as a copy of each
-// such table whose known columns it all has.
-
-// minTellingColumns keeps a small table, such as one with an ID and a name, from matching by chance.
-const minTellingColumns = 4
+// For any other new table, see resemblance.go.
 
 // originalSearch finds the possible originals of one table.
 type originalSearch struct {
@@ -27,14 +23,18 @@ type originalSearch struct {
 	selected bool  // the statement is CREATE TABLE ... SELECT
 	looksUp  bool  // it may ask the source; otherwise, only known definitions are compared
 	ruled    ruledTables
+	rowRuled ruledTables
+}
+
+func (v *View) newSearch(after *step, selected bool) *originalSearch {
+	v.h.mu.Lock()
+	defer v.h.mu.Unlock()
+	l := &v.lineage.lineage
+	return &originalSearch{v: v, after: after, selected: selected, ruled: l.knownRules(v.h.saver.unprotected), rowRuled: l.rowRules()}
 }
 
 // forColumnRules returns the steps that column rules follow.
 func (s *originalSearch) forColumnRules(backup ddl.Change) (steps []*step, err error) {
-	h := s.v.h
-	h.mu.Lock()
-	s.ruled = s.v.lineage.lineage.knownRules(h.saver.unprotected)
-	h.mu.Unlock()
 	noRules := s.ruled != nil && len(s.ruled) == 0
 	if noRules || backup.Name.Table == "" {
 		return nil, nil
@@ -55,8 +55,7 @@ func (s *originalSearch) forColumnRules(backup ddl.Change) (steps []*step, err e
 		if err != nil {
 			return nil, err
 		}
-		matches := hasColumnsOf(def, backup.Table) || hasColumnsOf(backup.Table, def)
-		if !possible || !matches {
+		if !possible || !s.explains(ddl.Change{Name: n, Table: def}, backup) {
 			continue
 		}
 		guess := &step{Kind: stepCopy, From: n, To: backup.Name, Columns: allColumns(def), Guessed: true}
@@ -69,14 +68,35 @@ func (s *originalSearch) forColumnRules(backup ddl.Change) (steps []*step, err e
 	return steps, nil
 }
 
-// candidates returns the tables that have or inherit rules, the likeliest originals first.
+// explains reports whether a new table takes the column rules of a possible original.
+func (s *originalSearch) explains(original, created ddl.Change) bool {
+	if s.selected {
+		return hasColumnsOf(original.Table, created.Table) || hasColumnsOf(created.Table, original.Table)
+	}
+	return resemble(original, created) != unrelated
+}
+
+// candidates returns enough of the tables that have or inherit rules, the likeliest originals first.
 func (s *originalSearch) candidates(created ddl.Change) []ddl.Name {
 	kept, backup := s.v.lineage, created.Name
-	var tables tableSet
+	x := s.index()
+	tables := tableSet{}
 	if s.selected {
-		tables = s.allTables(s.ruled)
+		s.addUnlisted(tables, x.columnPatterns)
+		for _, c := range x.classes {
+			if c.columnRule && (!c.proven || s.explains(ddl.Change{Table: c.def}, created)) {
+				c.addOriginals(tables, backup)
+			}
+		}
 	} else {
-		tables = s.v.tablesWithin(created.Table)
+		for _, column := range allColumns(created.Table) {
+			for _, c := range x.byColumn[strings.ToLower(column)] {
+				if hasColumnsOf(created.Table, c.def) {
+					c.addSamples(tables, backup)
+					c.addNamesakes(tables, backup)
+				}
+			}
+		}
 	}
 	rank := map[ddl.Name]int{}
 	for n := range tables {
@@ -94,46 +114,15 @@ func (s *originalSearch) candidates(created ddl.Change) []ddl.Name {
 	return slices.SortedFunc(maps.Keys(rank), func(a, b ddl.Name) int { return cmp.Or(rank[a]-rank[b], compareNames(a, b)) })
 }
 
-// allTables returns the tables that may exist, and the names or patterns of those that only the rules mention.
-func (s *originalSearch) allTables(rules ruledTables) tableSet {
-	kept := s.v.lineage
-	tables := s.v.tables()
-	maps.Copy(tables, kept.rosterAndLineage(s.after))
-	for _, n := range rules.unlisted(tables) {
+// addUnlisted adds the names or patterns of the tables that only the rules mention.
+func (s *originalSearch) addUnlisted(to tableSet, patterns []*rulePattern) {
+	for _, p := range patterns {
 		// A history with definitions lists all tables of the captured databases.
-		if kept != s.v.h || !s.v.scope(n.Schema) || !strings.ContainsAny(n.Schema, "*?") {
-			tables[s.v.srv.Fold(n)] = nil
+		allListed := s.v.lineage == s.v.h && s.v.scope(p.name.Schema) && strings.ContainsAny(p.name.Schema, "*?")
+		if p.tables == 0 && !allListed {
+			to[s.v.srv.Fold(p.name)] = nil
 		}
 	}
-	return tables
-}
-
-// tablesWithin returns the known tables that have enough columns, all of which a new table has too.
-func (v *View) tablesWithin(created *ddl.Table) tableSet {
-	tables := tableSet{}
-	if allColumns(created) == nil || visibleColumns(created) < minTellingColumns {
-		return tables
-	}
-	fits := map[*ddl.Table]bool{nil: false} // tenants share their definitions
-	consider := func(n ddl.Name, def *ddl.Table) {
-		if _, known := fits[def]; !known {
-			fits[def] = hasColumnsOf(created, def) && visibleColumns(def) >= minTellingColumns && allColumns(def) != nil
-		}
-		if fits[def] && v.probableDefinition(n) == def {
-			tables[n] = def
-		}
-	}
-	v.h.mu.Lock()
-	defer v.h.mu.Unlock()
-	for n, def := range v.h.defs.base {
-		consider(n, def)
-	}
-	for n, versions := range v.h.defs.lists {
-		for _, x := range versions {
-			consider(n, x.Def)
-		}
-	}
-	return tables
 }
 
 func (v *View) probable(n ddl.Name) *ddl.Table {
@@ -208,6 +197,7 @@ func (v *View) lookUpOriginal(n ddl.Name) (def *ddl.Table, mayExist bool, err er
 	v.h.mu.Lock()
 	defer v.h.mu.Unlock()
 	v.originals[n] = v.h.defs.pool.Intern(def)
+	v.index.changed(n)
 	return def, true, nil
 }
 

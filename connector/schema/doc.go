@@ -77,8 +77,10 @@
 // A create step ends both walks. It is recorded for a copy under a vacant name. Releases
 // up to 0.7 recorded it in place of recreate too, and it keeps its meaning for their replays.
 //
-// A new table gets copy steps that are guessed from its columns; see backups.go and row_sources.go.
-// Exclusions and filters have a narrower walk; see origins.go.
+// A new table gets copy steps that are guessed from its columns; see resemblance.go, and for
+// CREATE TABLE ... SELECT backups.go and row_sources.go. table_index.go keeps that search short, and
+// existing_copies.go makes it for a first start.
+// Exclusions and filters have a narrower walk; see origins.go. An empty original passes no exclusion; see empty.go.
 // Steps also say what generated columns are computed from; see generated.go.
 // Compaction removes the steps that no rule can need; see prune.go.
 //

@@ -35,6 +35,7 @@ type savedHistory struct {
 	Lineage   []step         `json:"lineage,omitempty"`
 	Generated savedGenerated `json:"generated,omitzero"`
 	Traced    *tracedRules   `json:"traced_rules,omitempty"`
+	Empty     []*emptyTable  `json:"empty_tables,omitempty"`
 	Roster    *roster        `json:"roster,omitempty"`
 	Deleted   event.GTIDSet  `json:"deleted_domains,omitzero"`
 	Blank     bool           `json:"blank,omitempty"` // it has only lineage
@@ -76,6 +77,7 @@ func (h *History) encode(dst []byte) ([]byte, error) {
 	if !s.Blank {
 		s.MariaDB, s.Caseless, s.Supplier = d.srv.MariaDB, d.srv.Caseless, h.servers.supplier
 		s.At, s.Read, s.Databases = saved(&d.at), saved(&d.read), d.databases
+		s.Empty = h.empty.saved()
 		for _, n := range slices.SortedFunc(maps.Keys(h.skips), compareNames) {
 			s.Passed = append(s.Passed, h.skips[n]...)
 		}
@@ -137,6 +139,11 @@ func (h *History) decode(data []byte) error {
 	h.defs.at, h.defs.read = s.At.position(), s.Read.position()
 	if h.servers.supplier = s.Supplier; s.Format < 3 {
 		h.servers.supplier = Supplier{UUID: s.At.ServerUUID}
+	}
+	for _, t := range s.Empty {
+		if t != nil {
+			h.empty.add(t)
+		}
 	}
 	h.defs.known = true
 	h.saver.added = len(s.Versions) + len(s.Passed)

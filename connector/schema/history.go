@@ -22,6 +22,7 @@ type History struct {
 	defs    definitions
 	skips   skips
 	servers serverChanges
+	empty   emptyTables
 	saver   saver
 
 	lineage lineage // has its own lock
@@ -86,7 +87,11 @@ func (h *History) compact(cursors []event.Position) {
 }
 
 // clear discards the definitions. h.mu is held.
-func (h *History) clear() { h.defs, h.saver.added = newDefinitions(), 0 }
+func (h *History) clear() {
+	h.defs = newDefinitions()
+	h.saver.added = 0
+	h.empty.clear()
+}
 
 // span returns the positions of the base and of the last statement processed.
 func (h *History) span() (at, read event.Position) {

@@ -24,16 +24,18 @@ func (v *View) TraceLaterNames(to event.Position) error {
 		begin, from = v.start, v.start
 	}
 	last := l.reached(&from)
+	v.index = nil // it describes the reader's position
 	err := v.scanAhead(from, to, func(u *upcoming) {
 		var guesses []*step
 		if u.selected && !v.wasRead(&u.at) {
-			search := originalSearch{v: v, after: last, selected: true}
+			search := v.newSearch(last, true)
 			guesses, _ = search.forColumnRules(v.createdBy(u.statement, ddl.Describe(u.statement, v.srv))) // only a lookup can fail
 		}
 		last = v.record(last, u.at.end(), append(stepsOf(u.statement, v.srv), guesses...))
 	})
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.revision++
 	l.tracedFrom, l.tracedTo = begin, scannedUpTo(from, to, err)
 	return err
 }

@@ -41,9 +41,14 @@ type step struct {
 	Existing bool `json:"existing,omitempty"` // the copy went into a table that has other rows
 	Replaces bool `json:"replaces,omitempty"` // the table takes the place of an earlier one of its name
 	Repeats  bool `json:"repeats,omitempty"`  // that one had the same origin, and took over from none
+	Empty    bool `json:"empty,omitempty"`    // the original had no rows; see empty.go
 
-	index  int
-	listed bool // until a drop is recorded: the roster had its table, and nothing else will show that
+	// OwnDeletes means that the copy inherits no skip of deletes. The steps of 1.0 lack it, and keep their meaning (I5).
+	OwnDeletes bool `json:"own_deletes,omitempty"`
+
+	ambiguous bool // until it is recorded: another table explains this guess as well
+	index     int
+	listed    bool // until a drop is recorded: the roster had its table, and nothing else will show that
 }
 
 // leavesEmpty reports whether the step's name has no data afterwards.
@@ -72,9 +77,11 @@ type lineage struct {
 	tracedFrom, tracedTo event.Position
 	rules                tracedRules
 
-	ruled    ruledTables // of column rules
-	rowRuled ruledTables // of exclusions and filters
-	shown    shownGenerated
+	ruled      ruledTables // of column rules
+	rowRuled   ruledTables // of exclusions and filters
+	exclusions ruledTables
+	revision   int // rises if any table's rules may have changed without a statement
+	shown      shownGenerated
 }
 
 // set replaces all steps. l.mu is held.
@@ -165,6 +172,7 @@ func (l *lineage) record(after *step, at *version, steps []*step, follows func(s
 	for _, s := range steps {
 		s.At = at
 		s.listed = false
+		s.OwnDeletes = s.Kind == stepCopy && !isJunction(s.From) && !isJunction(s.To)
 		if s.Kind == stepRecreate && l.beginsAfresh(s.To, steps, after) {
 			s.Kind = stepCreate
 		}
@@ -199,10 +207,11 @@ func (s *step) takeMarks(o *step) bool {
 	s.Likely = s.Likely || o.Likely
 	s.Existing = s.Existing || o.Existing
 	s.Replaces = s.Replaces || o.Replaces
+	s.Empty = s.Empty || o.Empty
 	return s.marks() != before
 }
 
-func (s *step) marks() [3]bool { return [3]bool{s.Likely, s.Existing, s.Replaces} }
+func (s *step) marks() [4]bool { return [4]bool{s.Likely, s.Existing, s.Replaces, s.Empty} }
 
 // beginsAfresh reports whether a statement creates a copy under a name that is new, or whose
 // table was renamed away. Migrations use one such name for the copies of many tables, and
@@ -302,6 +311,7 @@ func (l *lineage) adopt(saved []step) (bool, error) {
 		}
 	}
 	l.set(append(steps, l.steps...))
+	l.revision++
 	return len(steps) > 0, nil
 }
 

@@ -113,6 +113,8 @@ func (x *opener) resume() (bool, error) {
 		return false, err
 	}
 	if changed {
+		defer x.h.leaveServer()
+		x.h.leaveServer()
 		return (&handover{opener: x, former: former}).run(cover)
 	}
 	return x.catchUp(cover)

@@ -33,15 +33,17 @@ func (t tableLineage) Origin(search event.OriginSearch) (event.Name, bool) {
 type originWalk struct {
 	l         *lineage
 	search    event.OriginSearch
-	fruitless map[*step]bool // each swap doubles the paths to earlier steps
+	fruitless map[*step]bool    // each swap doubles the paths to earlier steps
+	names     map[ddl.Name]bool // that the search has passed
 }
 
 func (l *lineage) walk(search event.OriginSearch) *originWalk {
-	return &originWalk{l: l, search: search, fruitless: map[*step]bool{}}
+	return &originWalk{l: l, search: search, fruitless: map[*step]bool{}, names: map[ddl.Name]bool{}}
 }
 
 // of searches the origins of the last table that had a name before an index.
 func (w *originWalk) of(n ddl.Name, before int) ddl.Name {
+	w.names[n] = true
 	b := w.l.beginningOf(n, before)
 	if len(b.sources) == 0 && b.restored {
 		return w.of(n, b.index)
@@ -66,8 +68,12 @@ func (w *originWalk) of(n ddl.Name, before int) ddl.Name {
 // through searches the table that a step copies or renames, and then its origins.
 func (w *originWalk) through(s *step) ddl.Name {
 	from := event.Name{Schema: s.From.Schema, Name: s.From.Table}
+	tookItsPlace := w.names[s.From] // as in a migration, so the copy is the same table
+	hidesNothing := s.Empty && w.search.SkipsEmpty
 	switch {
-	case w.search.Wanted(from):
+	case w.search.OnlyRenames && s.OwnDeletes && !tookItsPlace:
+		return ddl.Name{}
+	case w.search.Wanted(from) && !hidesNothing:
 		return s.From
 	case w.search.EndsAt != nil && w.search.EndsAt(from):
 		return ddl.Name{}
@@ -137,7 +143,7 @@ func (l *lineage) markRepeats(passed func(*step) bool) {
 		former := l.beginningOf(s.To, begins)
 		s.Repeats = slices.ContainsFunc(former.sources, func(earlier *step) bool {
 			sameRules := s.Kind == stepCopy && l.haveSameRules(earlier, s)
-			sameOrigin := earlier.From == s.From || sameRules
+			sameOrigin := (earlier.From == s.From || sameRules) && earlier.Empty == s.Empty
 			return sameOrigin && passed(earlier) && !l.takesOver(earlier, former.index)
 		})
 		if s.Repeats {
@@ -202,4 +208,11 @@ func (h *History) Latest(n ddl.Name) (columns []string, gone bool) {
 		return allColumns(h.defs.baseDefinition(n)), gone
 	}
 	return allColumns(list[len(list)-1].Def), gone
+}
+
+// Dropped reports whether the newest known statement about a name has dropped its table, as
+// opposed to renaming it. The history must be loaded.
+func (h *History) Dropped(n ddl.Name) bool {
+	last := h.Lineage(n).(tableLineage).last
+	return last != nil && last.Kind == stepDrop
 }

@@ -151,7 +151,7 @@ func (l *lineage) pruneRepeated(passed func(*step) bool) {
 			current[s.To] = &holder{}
 		}
 		h := current[s.To]
-		h.digest = sha256.Sum256(fmt.Appendf(nil, "%q", []any{h.digest, origin[s].digest, s.Kind, s.From, s.To, s.Renamed, s.Added, s.Columns, s.Generated, fmt.Sprint(s.Guessed, s.Unsure, s.marks(), s.Repeats)}))
+		h.digest = sha256.Sum256(fmt.Appendf(nil, "%q", []any{h.digest, origin[s].digest, s.Kind, s.From, s.To, s.Renamed, s.Added, s.Columns, s.Generated, fmt.Sprint(s.Guessed, s.Unsure, s.marks(), s.Repeats, s.OwnDeletes)}))
 		h.needed = h.needed || !passed(s)
 		target[s] = h
 		if s.Kind == stepDrop {

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
@@ -17,20 +16,19 @@ import (
 //	SELECT id, pan, 1 FROM cards     cards has most of them, and no table has more
 //	SELECT id FROM orders            cards has it too, but one column proves nothing: no step
 //
-// A plain CREATE TABLE may be the same migration in another database. It counts only with all
-// the original's columns and a name such as cards_archive.
+// A plain CREATE TABLE counts only if its name says so too; see resemblance.go.
 
 // likelySources returns the steps that exclusions and filters follow.
-func (s *originalSearch) likelySources(created ddl.Change, rules ruledTables) (steps []*step, err error) {
-	if len(rules) == 0 || allColumns(created.Table) == nil {
+func (s *originalSearch) likelySources(created ddl.Change) (steps []*step, err error) {
+	if len(s.rowRuled) == 0 || allColumns(created.Table) == nil {
 		return nil, nil
 	}
-	tables, err := s.possibleSources(created.Name, rules)
+	tables, err := s.possibleSources(created)
 	if err != nil {
 		return nil, err
 	}
 	best, shared := s.bestMatches(created, tables)
-	for _, rule := range rules {
+	for _, rule := range s.rowRuled {
 		hidden := slices.DeleteFunc(slices.Clone(best), func(n ddl.Name) bool { return !s.reaches(rule, n) })
 		ambiguous := shared == 1 && len(hidden) < len(best)
 		if len(hidden) == 0 || ambiguous {
@@ -39,24 +37,43 @@ func (s *originalSearch) likelySources(created ddl.Change, rules ruledTables) (s
 		// The user may have released a copy, so the rule's own table is the safer origin.
 		from := hidden[max(0, slices.IndexFunc(hidden, func(n ddl.Name) bool { return rule.Match(n.Schema, n.Table) }))]
 		if !slices.ContainsFunc(steps, func(known *step) bool { return known.From == from }) {
-			steps = append(steps, &step{Kind: stepCopy, From: from, To: created.Name, Columns: allColumns(tables[from]), Guessed: true, Likely: true})
+			steps = append(steps, &step{Kind: stepCopy, From: from, To: created.Name, Columns: allColumns(tables[from]), Guessed: true, Likely: true, ambiguous: len(hidden) > 1})
 		}
 	}
 	return steps, nil
 }
 
-// possibleSources returns the known tables, after a lookup of those that the rules match.
-func (s *originalSearch) possibleSources(created ddl.Name, rules ruledTables) (tableSet, error) {
+// possibleSources returns enough of the known tables, after a lookup of those that the rules reach.
+func (s *originalSearch) possibleSources(created ddl.Change) (tableSet, error) {
+	tables := s.v.namesakes(created.Name)
 	if !s.selected {
-		return s.v.namesakes(created), nil
+		maps.DeleteFunc(tables, func(n ddl.Name, def *ddl.Table) bool {
+			return resemble(ddl.Change{Name: n, Table: def}, created) != namedCopy
+		})
+		return tables, nil
 	}
-	tables := s.allTables(rules)
-	delete(tables, created)
+	x := s.index()
+	maps.DeleteFunc(tables, func(n ddl.Name, _ *ddl.Table) bool { return x.tables[n].class == nil })
+	s.addUnlisted(tables, x.rowPatterns)
+	for _, c := range x.classes {
+		if c.rowRule && (!c.proven || overlapOf(c.def, created.Table).explainsSelect()) {
+			c.addOriginals(tables, created.Name)
+		}
+	}
+	if len(tables) == 0 {
+		return nil, nil
+	}
+	for _, c := range x.classes { // any table may explain the columns better
+		c.addSamples(tables, created.Name)
+	}
+	delete(tables, created.Name)
 	for n := range tables {
 		state, def := s.v.def(n)
 		tables[n] = def
-		ruled := slices.ContainsFunc(rules, func(rule *tablefilter.Filter) bool { return s.reaches(rule, n) })
-		if state != ddl.Unknown || !ruled || strings.ContainsAny(n.String(), "*?") {
+		if state != ddl.Unknown || strings.ContainsAny(n.String(), "*?") {
+			continue
+		}
+		if !slices.ContainsFunc(s.rowRuled, func(rule *tablefilter.Filter) bool { return s.reaches(rule, n) }) {
 			continue
 		}
 		var err error
@@ -68,16 +85,12 @@ func (s *originalSearch) possibleSources(created ddl.Name, rules ruledTables) (t
 	return tables, nil
 }
 
-// namesakes returns the known tables whose names are whole words of another's in the same database.
+// namesakes returns the other names of a database that are within a table's, with their definitions if they are known.
 func (v *View) namesakes(of ddl.Name) tableSet {
 	tables := tableSet{}
-	name := of.Table
-	isLetter := func(i int) bool { return i >= 0 && i < len(name) && unicode.IsLetter(rune(name[i])) }
-	for from := range len(name) {
-		for to := from + 1; to <= len(name) && !isLetter(from-1); to++ {
-			if n := (ddl.Name{Schema: of.Schema, Table: name[from:to]}); n != of && !isLetter(to) {
-				tables[n] = v.probable(n)
-			}
+	for _, word := range wordsOf(of.Table) {
+		if n := (ddl.Name{Schema: of.Schema, Table: word}); n != of {
+			tables[n] = v.probable(n)
 		}
 	}
 	return tables
@@ -99,9 +112,6 @@ func (s *originalSearch) bestMatches(created ddl.Change, tables tableSet) (best 
 		}
 		o := overlapOf(tables[n], created.Table)
 		_, o.namesake = namesakes[n]
-		if !s.selected && !o.explainsPlainCreate() {
-			continue
-		}
 		order := slices.Compare(o.rank(), top.rank())
 		if order > 0 {
 			top = o
@@ -155,8 +165,4 @@ func (o overlap) rank() []int {
 func (o overlap) explainsSelect() bool {
 	wholeOriginal := o.shared > 1 && o.omitted == 0
 	return wholeOriginal || o.shared > o.added
-}
-
-func (o overlap) explainsPlainCreate() bool {
-	return o.omitted == 0 && (o.added == 0 || o.shared >= minTellingColumns)
 }

@@ -2,7 +2,6 @@ package schema
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -25,15 +24,18 @@ type Rules struct {
 // no rule follows. Until then, it assumes that every table has a column rule.
 func (h *History) SetRules(rules Rules) {
 	columns, rows := tablesOfRules(rules.Columns), tablesOfRules(rules.Filters)
+	exclusions := ruledTables{}
 	for _, patterns := range rules.Lists {
 		if f := tablefilter.Exclusions(patterns); len(f.Patterns()) > 0 {
-			rows = append(rows, f.For(true))
+			exclusions = append(exclusions, f.For(true))
 		}
 	}
 	h.lineage.mu.Lock()
 	defer h.lineage.mu.Unlock()
 	h.lineage.ruled = columns
-	h.lineage.rowRuled = rows
+	h.lineage.rowRuled = append(rows, exclusions...)
+	h.lineage.exclusions = exclusions
+	h.lineage.revision++
 }
 
 func tablesOfRules(patterns []string) ruledTables {
@@ -55,6 +57,19 @@ func (l *lineage) rowRules() ruledTables {
 	return l.rowRuled
 }
 
+// exclusionRules is never nil.
+func (l *lineage) exclusionRules() ruledTables {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return append(ruledTables{}, l.exclusions...)
+}
+
+func (l *lineage) currentRevision() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.revision
+}
+
 // knownRules returns the tables of the column rules. unprotected means that a reader has no rules.
 func (l *lineage) knownRules(unprotected bool) ruledTables {
 	l.mu.Lock()
@@ -65,18 +80,21 @@ func (l *lineage) knownRules(unprotected bool) ruledTables {
 	return l.ruled
 }
 
-// unlisted returns the patterns that match none of some tables, as names.
-func (r ruledTables) unlisted(tables tableSet) (names []ddl.Name) {
-	listed := slices.Collect(maps.Keys(tables))
+// rulePattern is one pattern of a rule. If it matches no known table, it may stand for one that the account cannot see.
+type rulePattern struct {
+	name   ddl.Name // with the wildcards
+	filter *tablefilter.Filter
+	tables int // that it matches in a tableIndex
+}
+
+func (r ruledTables) patterns() (all []*rulePattern) {
 	for _, rule := range r {
 		for _, f := range tablesOfRules(rule.Patterns()) {
-			if !slices.ContainsFunc(listed, func(n ddl.Name) bool { return f.Match(n.Schema, n.Table) }) {
-				schema, table, _ := strings.Cut(tablefilter.WithoutFlag(f.Patterns()[0]), ".")
-				names = append(names, ddl.Name{Schema: schema, Table: table})
-			}
+			schema, table, _ := strings.Cut(tablefilter.WithoutFlag(f.Patterns()[0]), ".")
+			all = append(all, &rulePattern{name: ddl.Name{Schema: schema, Table: table}, filter: f})
 		}
 	}
-	return names
+	return all
 }
 
 // adds reports whether a rule may match one name but not another. No rule matches the zero Name.

@@ -41,6 +41,9 @@ type Options struct {
 	// Narrowed reports whether a table may have columns that the account cannot
 	// see. They get no name, and the caller must remove them. It may be nil.
 	Narrowed func(*event.Table) bool
+
+	// Built is called when a table is about to get rows, at least once for each definition and lineage. It may be nil.
+	Built func(*event.Table)
 }
 
 // Builder builds and caches tables from TABLE_MAP events. It implements
@@ -177,6 +180,9 @@ func (b *Builder) Table(t *binlog.TableMap) (*event.Table, error) {
 		e = &entry{table: table, from: b.origin(n), weight: len(t.Definition) + 256}
 		if table != nil {
 			e.weight += table.Memory()
+		}
+		if table != nil && b.opt.Built != nil {
+			b.opt.Built(table)
 		}
 	}
 	if b.weight+e.weight > b.limit {

@@ -51,6 +51,7 @@ func (v *View) stepsAt(st *binlog.Statement, about *event.Statement, at *version
 	if len(v.originals) > 0 {
 		for _, n := range v.touched(st) {
 			delete(v.originals, n)
+			v.index.changed(n)
 		}
 	}
 	parsed := v.statement(st)
@@ -69,21 +70,38 @@ func (v *View) stepsAt(st *binlog.Statement, about *event.Statement, at *version
 			s.Replaces = v.hadTable(s.To)
 		}
 	}
-	lacksOrigin := !exists && toolcopy.Originals(created.Name.Table) == nil
-	needsGuess := st.Selected || lacksOrigin
-	if created.Name.Table == "" || !needsGuess {
-		return steps, nil
+	v.followEmpty(parsed, about, created)
+	guesses, err := v.guess(st.Selected, created, exists, steps)
+	if err != nil {
+		return nil, err
 	}
-	search := originalSearch{v: v, after: v.lastStep, selected: st.Selected, looksUp: st.Selected}
+	steps = append(steps, guesses...)
+	v.markEmpty(steps, at)
+	return steps, nil
+}
+
+// guess returns the steps from the probable originals of a new table. statement has its other steps.
+func (v *View) guess(selected bool, created ddl.Change, exists bool, statement []*step) ([]*step, error) {
+	if created.Name.Table == "" {
+		return nil, nil
+	}
+	// A table that replaces its equal, as from a dump, keeps the rules of that one.
+	restored := v.resemblesFormer(created.Name, created.Table, statement)
+	hasOrigin := exists || restored || toolcopy.Originals(created.Name.Table) != nil
+	if hasOrigin && !selected {
+		return nil, nil
+	}
+	search := v.newSearch(v.lastStep, selected)
+	search.looksUp = selected
 	guesses, err := search.forColumnRules(created)
 	if err != nil || exists {
-		return append(steps, guesses...), err
+		return guesses, err
 	}
-	likely, err := search.likelySources(created, v.lineage.lineage.rowRules())
+	likely, err := search.likelySources(created)
 	for _, s := range likely {
-		s.Replaces = v.resemblesFormer(s.To, created.Table, steps)
+		s.Replaces = restored
 	}
-	return slices.Concat(steps, withLikely(guesses, likely)), err
+	return withLikely(guesses, likely), err
 }
 
 // withLikely merges two lists of guesses.
@@ -91,6 +109,7 @@ func withLikely(guesses, likely []*step) []*step {
 	for _, s := range likely {
 		if i := slices.IndexFunc(guesses, s.equals); i >= 0 {
 			guesses[i].takeMarks(s)
+			guesses[i].ambiguous = s.ambiguous
 		} else {
 			guesses = append(guesses, s)
 		}
@@ -168,6 +187,12 @@ func (v *View) followRoster(about *event.Statement) {
 
 // record records a statement that follows a step, and returns the last step up to it.
 func (v *View) record(after *step, at *version, steps []*step) *step {
+	for _, s := range steps {
+		v.index.follow(s)
+	}
+	if v.index.isOutdated() {
+		v.index = nil
+	}
 	last, added := v.lineage.lineage.record(after, at, steps, v.scope)
 	if added > 0 {
 		v.lineage.mu.Lock()

@@ -60,7 +60,8 @@ type View struct {
 	appeared []ddl.Name // with this server, in the place of other tables
 
 	scanned   statementCache
-	originals tableSet // see lookUpOriginal
+	originals tableSet    // see lookUpOriginal
+	index     *tableIndex // nil until a search for originals needs it
 }
 
 // ViewOptions configures a View.
@@ -256,6 +257,9 @@ func (v *View) Changed(st *binlog.Statement) error {
 			}
 		}
 	}
+	for _, x := range v.h.defs.places[place] {
+		v.index.changed(x.name())
+	}
 	st.Defined = v.defined(v.h.defs.places[place])
 	st.NoEffect = len(v.h.defs.places[place]) == 0 && v.createsKnown(about.First())
 	if v.behind && v.ahead != nil {
@@ -351,6 +355,7 @@ func (v *View) found(n ddl.Name, here *event.Position) *version {
 	for i := slices.Index(list, x) + 1; i < len(list) && list[i].Looked && list[i].within(here); i++ {
 		x = list[i]
 		v.cur[n] = x
+		v.index.changed(n)
 	}
 	return x
 }
@@ -406,6 +411,7 @@ func (v *View) remember(n ddl.Name, t *ddl.Table, state ddl.State, here *event.P
 		return
 	}
 	t = v.h.defs.pool.Intern(t)
+	v.index.changed(n)
 	x := v.at(n)
 	if x != nil && x.State == ddl.Unknown && (!x.Looked || state == ddl.Unknown) {
 		v.h.defs.redefine(x, state, t)

@@ -35,6 +35,13 @@ func FollowedRules(d *config.Destination) schema.Rules {
 	return all
 }
 
+// FirstHistory returns a history with a destination's rules that has read nothing, and is not saved.
+func FirstHistory(d *config.Destination) *schema.History {
+	h := schema.NewHistory(nil)
+	h.SetRules(FollowedRules(d))
+	return h
+}
+
 // HasRowRules reports whether a destination or one of its sinks has an exclusion or a filter.
 func HasRowRules(d *config.Destination) bool {
 	hasRules := func(s config.Sink) bool { return len(s.Filters)+len(transform.NewExclusions(nil, s.Tables)) > 0 }
@@ -74,6 +81,18 @@ func SameSelection(r *bridge.Recipe, d *config.Destination, s *config.Sink) bool
 	return sameFilters && slices.Equal(r.Tables, d.Tables) && r.Filter == Filter(s)
 }
 
+// Released returns nil unless a sink has an entry with inherit: false that saved output settings lack. Its
+// result reports whether that ends a rule which a table inherited. The history must be loaded, or nil.
+func Released(r *bridge.Recipe, d *config.Destination, s *config.Sink) func(connector.TableName, *schema.History) bool {
+	releases := transform.NewReleases(r.Rules, rules(d, s))
+	if releases == nil {
+		return nil
+	}
+	return func(name connector.TableName, history *schema.History) bool {
+		return history != nil && releases.Has(&event.Table{Schema: name.Schema, Name: name.Table, Caseless: name.Caseless, Lineage: history.Lineage(Folded(name))})
+	}
+}
+
 func newSelection(captured, own []string, filters transform.Rules, history *schema.History) *Selection {
 	s := &Selection{Matches: MatchTables(captured, own), exclusions: transform.NewExclusions(captured, own)}
 	var err error
@@ -95,6 +114,14 @@ func (s *Selection) Hold(name connector.TableName, columns []string) *transform.
 		return nil
 	}
 	return s.filters.Hold(s.outline(name, columns), s.exclusions)
+}
+
+// HoldAt is like Hold, but goes by the lineage and the columns that t has at its position in the stream.
+func (s *Selection) HoldAt(t *event.Table) *transform.Hold {
+	if s.history == nil {
+		return nil
+	}
+	return s.filters.Hold(t, s.exclusions)
 }
 
 // NewlyFiltered is [transform.Program.NewlyFiltered].

@@ -3,6 +3,7 @@ package factory
 import (
 	"context"
 	"log/slog"
+	"slices"
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
@@ -11,8 +12,8 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/logonce"
 )
 
-// Exposure describes unprotected columns that may hold protected values, or a column
-// rule that matches no table.
+// Exposure describes unprotected columns that may hold protected values, a column
+// rule that matches no table, or a rule that other tables inherit.
 type Exposure struct {
 	Sink    string // "" for a rule of the destination
 	Message string
@@ -20,6 +21,7 @@ type Exposure struct {
 
 	Unmatched string // the rule's table pattern
 	Expected  bool   // it needs no operator
+	Inherited bool
 }
 
 // Problem returns the message with its sink.
@@ -46,17 +48,19 @@ const unmatchedFix = "correct the pattern, or set if_exists: true until the tabl
 type ExposureSearch struct{ scopes []exposureScope }
 
 type exposureScope struct {
-	sink      string
-	publishes func(connector.TableName) bool
+	sink       string
+	publishes  func(connector.TableName) bool
+	exclusions transform.Exclusions
 	*transform.Exposures
 }
 
 // NewExposureSearch skips invalid rules, which stop their sink or destination.
 func NewExposureSearch(cfg *config.Config, d *config.Destination) *ExposureSearch {
 	x := &ExposureSearch{}
+	hasTable := func(f transform.FilterRule) bool { return f.Table != "" }
 	add := func(sink string, tables []string, r transform.Rules) {
-		if p, err := transform.Compile(r); err == nil && len(r.Columns) > 0 {
-			x.scopes = append(x.scopes, exposureScope{sink, MatchTables(tables), p.Exposures()})
+		if p, err := transform.Compile(r); err == nil && (len(r.Columns) > 0 || slices.ContainsFunc(r.Filters, hasTable)) {
+			x.scopes = append(x.scopes, exposureScope{sink, MatchTables(tables), transform.NewExclusions(d.Tables, tables), p.Exposures()})
 		}
 	}
 	add("", nil, transform.Rules{Columns: capturedColumns(d), Line: DestinationLines(cfg, d)})
@@ -86,7 +90,8 @@ func (x *ExposureSearch) Run(ctx context.Context, source Source, tables []connec
 	}
 	err = source.Outlines(ctx, tables, func(o connector.Outline) {
 		for _, s := range x.scopes {
-			s.Add(o.Table, s.publishes(connector.TableName{Schema: o.Table.Schema, Table: o.Table.Name, Caseless: o.Table.Caseless}))
+			selected := s.publishes(connector.TableName{Schema: o.Table.Schema, Table: o.Table.Name, Caseless: o.Table.Caseless})
+			s.Add(o.Table, selected && s.exclusions.Hold(o.Table) == nil)
 		}
 	})
 	if err != nil {
@@ -99,6 +104,9 @@ func (x *ExposureSearch) Run(ctx context.Context, source Source, tables []connec
 		for _, message := range s.Findings() {
 			found = append(found, Exposure{Sink: s.sink, Message: message, Fix: transform.ExposureFix})
 		}
+		s.Inheritances(func(message, fix string) {
+			found = append(found, Exposure{Sink: s.sink, Message: message, Fix: fix, Inherited: true})
+		})
 	}
 	return found, nil
 }

@@ -38,6 +38,7 @@ type SourceState struct {
 
 	OnTable     func(schema, table string) // see tablefilter.Observe; may be nil
 	OnStatement func(*event.Statement)     // see connector.Options; may be nil
+	OnRows      func(*event.Table)         // likewise
 	Drift       event.DriftRecorder        // likewise
 
 	RuleDigest   func() string               // likewise
@@ -103,7 +104,7 @@ func NewReader(d *config.Destination, k SourceState, log *slog.Logger, number in
 		Tables: tables, Columns: columns, RowQueryLength: queryLength, Reader: number, Logger: log,
 		History: k.History, Snapshots: k.Snapshots, Selector: k.Selector, Skips: byGTID, SkipsAt: byPosition,
 		ReplicaSeed: k.ReplicaSeed, FormerHost: k.FormerHost, Gap: k.Gap, OnGap: k.OnGap, Purge: k.Purge, OnPurge: k.OnPurge,
-		LaterNames: HasColumnRules(d), RulesNameColumns: NamesColumns(d), OnStatement: k.OnStatement, Defaults: NeedsDefaults(d),
+		LaterNames: HasColumnRules(d), RulesNameColumns: NamesColumns(d), OnStatement: k.OnStatement, OnRows: k.OnRows, Defaults: NeedsDefaults(d),
 		WantsParents: k.WantsParents, SkipsUpdates: k.SkipsUpdates, GuardRemovals: k.GuardRemovals, RuleDigest: k.RuleDigest,
 		NeededColumns: k.NeededColumns, HeldBack: k.HeldBack, Recipients: k.Recipients,
 		Drift: k.Drift, Mirrors: mirrors, RepairsCascades: mirrors > 0 && mirrors == len(d.Sinks),

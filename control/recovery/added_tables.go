@@ -49,6 +49,9 @@ func (p *planner) mayLackRows(s *subscription, sink *config.Sink) bool {
 	if s.Recipe == nil {
 		return false
 	}
+	if d.LoadsReleasedTables(sink) && factory.Released(s.Recipe, d, sink) != nil {
+		return true
+	}
 	mayRelease := d.LoadsReleasedTables(sink) && factory.MayHaveHeldBack(s.Recipe)
 	return (d.LoadsAddedTables(sink) || mayRelease) && !factory.SameSelection(s.Recipe, d, sink)
 }
@@ -59,13 +62,15 @@ func (p *planner) addedTo(s *subscription, sink *config.Sink) (added []string) {
 	wasLeftOut := factory.SavedCopies(s.State, s.Recipe)
 	now := factory.NewSelection(d, sink, p.facts.History)
 	wants := factory.MatchTables(d.Snapshot.Tables, state.WithoutOutboxes(sink))
+	released := factory.Released(s.Recipe, d, sink)
 	isDue := func(t connector.TableName) bool {
 		columns := p.facts.Columns[factory.Folded(t)]
 		if now.Hold(t, columns) != nil {
 			return false
 		}
 		if before.Matches(t) && !wasLeftOut(t) {
-			return before.Hold(t, columns) != nil // the edit has released it
+			endsRule := released != nil && released(t, p.facts.History)
+			return endsRule || before.Hold(t, columns) != nil // the edit has released it
 		}
 		return d.LoadsAddedTables(sink)
 	}

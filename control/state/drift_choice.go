@@ -30,8 +30,9 @@ func (l *DriftLog) ApplyChoice(ctx context.Context, path string, d *config.Desti
 		}
 	}
 	for _, h := range l.ledger.HeldBack("") {
-		if scope.Selects(h.SinkTable) && input == nil { // only the file can end it
-			result.Drift = append(result.Drift, admin.SinkDrift{Destination: d.Name, Sink: h.Sink, Drift: h.Describe()})
+		ends := h.Dropped && isOperatorsAcknowledgment(&request) // otherwise, only the file can end it
+		if scope.Selects(h.SinkTable) && (input == nil || ends) {
+			result.Drift = append(result.Drift, admin.SinkDrift{Destination: d.Name, Sink: h.Sink, Drift: NewDescriber(path, d, h.Sink).HeldBack(h)})
 		}
 	}
 	for _, r := range records(&l.ledger) {

@@ -42,7 +42,7 @@ func (l *DriftLog) Describe(w drift.Describer, r *drift.Record) admin.Drift {
 // because the operator has chosen to leave their keys.
 func (l *DriftLog) DescribeAll(w drift.Describer, sink string) (all []admin.Drift) {
 	for _, h := range l.HeldBack(sink) {
-		all = append(all, h.Describe())
+		all = append(all, w.HeldBack(h))
 	}
 	for _, r := range l.Records(sink) {
 		if !w.Settings.KeepDropped || drift.Decide(l.Of(r.SinkTable, ""), w.Settings).State != admin.TableKept {

@@ -6,13 +6,17 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/connector/ddl"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/drift"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/errcode"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
 )
 
 // HeldBack is [drift.Ledger.HeldBack].
@@ -28,7 +32,7 @@ func (r *DriftRecorder) ReviewCopies() {
 	r.reviewRecords()
 	for i, selection := range r.selections {
 		for _, name := range selection.Copies() {
-			r.reviewCopy(i, name, nil)
+			r.reviewCopy(i, name, nil, false)
 		}
 	}
 }
@@ -38,7 +42,7 @@ func (r *DriftRecorder) reviewRecords() {
 	for i, s := range r.settings.Sinks {
 		for _, h := range r.Log.HeldBack(s.Name) {
 			caseless := h.Name() == strings.ToLower(h.Name())
-			r.reviewCopy(i, connector.TableName{Schema: h.Schema, Table: h.Table, Caseless: caseless}, h.Columns)
+			r.reviewCopy(i, connector.TableName{Schema: h.Schema, Table: h.Table, Caseless: caseless}, h.Columns, false)
 		}
 	}
 }
@@ -48,6 +52,7 @@ func (r *DriftRecorder) reviewChange(s *event.Statement, c *event.Change) {
 	if r.History == nil || c.Action == event.ActionTruncate {
 		return
 	}
+	empty := r.emptyRecords(c.Old) // before the review ends them
 	if c.Action == event.ActionRename || c.Object == event.ObjectDatabase {
 		r.reviewRecords()
 	}
@@ -60,23 +65,118 @@ func (r *DriftRecorder) reviewChange(s *event.Statement, c *event.Change) {
 			columns = append(columns, column.Name)
 		}
 	}
-	for i := range r.selections {
-		r.reviewCopy(i, connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless}, columns)
+	for i, sink := range r.settings.Sinks {
+		if c.Replaces {
+			r.Log.Apply(drift.HeldBack{Sink: sink.Name, Schema: c.Schema, Table: c.Name, Dropped: true})
+		}
+		bringsRows := c.Moved || c.Action == event.ActionRename && !empty[sink.Name] // or may
+		r.reviewCopy(i, connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless}, columns, bringsRows)
 	}
 }
 
-func (r *DriftRecorder) reviewCopy(sink int, name connector.TableName, columns []string) {
-	in := drift.HeldBack{Sink: r.settings.Sinks[sink].Name, Schema: name.Schema, Table: name.Table}
+// emptyRecords returns the sinks that hold back a table, and know that it has no rows.
+func (r *DriftRecorder) emptyRecords(n event.Name) map[string]bool {
+	sinks := map[string]bool{}
+	if n.Name == "" || isWorkTable(n.Name) {
+		return sinks
+	}
+	for _, h := range r.Log.HeldBack("") {
+		if h.Schema == n.Schema && h.Table == n.Name {
+			sinks[h.Sink] = !h.HasRows
+		}
+	}
+	return sinks
+}
+
+// isWorkTable reports whether a table's rows need no person, because a migration tool will rename or drop it.
+func isWorkTable(name string) bool { return toolcopy.Originals(name) != nil }
+
+// Rows is connector.Options.OnRows. It goes by the table's own lineage, because after a crash the
+// history may already know that the table was dropped.
+func (r *DriftRecorder) Rows(t *event.Table) {
+	if r.History == nil || isWorkTable(t.Name) {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.loadSettings()
+	name := connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}
+	for i, selection := range r.selections {
+		if hold := selection.HoldAt(t); hold != nil && selection.Matches(name) {
+			in := r.recordOf(i, name, hold, true)
+			if known, _ := r.History.Latest(factory.Folded(name)); known == nil {
+				for j := range t.Columns {
+					in.Columns = append(in.Columns, t.Columns[j].Name)
+				}
+			}
+			r.Log.Report(r.Logger, r.Path, r.settings, in)
+		}
+	}
+}
+
+// FindRows asks the source about the held-back tables that have had no row event.
+func (r *DriftRecorder) FindRows(ctx context.Context, withRows func(context.Context, []ddl.Name) ([]ddl.Name, error)) error {
+	nameOf := func(h drift.HeldBack) ddl.Name { return ddl.Name{Schema: h.Schema, Table: h.Table} }
+	var asked []ddl.Name
+	for _, h := range r.Log.HeldBack("") {
+		if !h.HasRows && !isWorkTable(h.Table) && !slices.Contains(asked, nameOf(h)) {
+			asked = append(asked, nameOf(h))
+		}
+	}
+	if len(asked) == 0 {
+		return nil
+	}
+	found, err := withRows(ctx, asked)
+	if err != nil {
+		return err
+	}
+	for _, h := range r.Log.HeldBack("") {
+		if slices.Contains(found, nameOf(h)) {
+			r.Log.Apply(drift.HeldBackRows{Table: h.SinkTable})
+		}
+	}
+	return r.Log.Save(ctx)
+}
+
+// HeldBackErrors returns an error for each original whose held-back tables have rows. selected may be nil.
+func (l *DriftLog) HeldBackErrors(w drift.Describer, sink string, selected func(connector.TableName) bool) (errs []error) {
+	var records []admin.Drift
+	for _, h := range l.HeldBack(sink) {
+		if h.HasRows && (selected == nil || selected(connector.TableName{Schema: h.Schema, Table: h.Table})) {
+			records = append(records, w.HeldBack(h))
+		}
+	}
+	for _, d := range admin.GroupHeldBack(records) {
+		errs = append(errs, errcode.SinkTableHeldBack.Errorf("sink %s holds back the rows of table %s: %s; fix: %s", sink, d.Table, d.Detail, d.Fix))
+	}
+	return errs
+}
+
+func (r *DriftRecorder) reviewCopy(sink int, name connector.TableName, columns []string, hasRows bool) {
 	known, gone := r.History.Latest(factory.Folded(name))
 	hold := r.selections[sink].Hold(name, columns)
-	if hold != nil && !gone && r.selections[sink].Matches(name) {
-		in.Reason = hold.Reason
-		in.Fix = hold.Fix
+	if gone || !r.selections[sink].Matches(name) {
+		hold = nil
 	}
+	in := r.recordOf(sink, name, hold, hasRows)
+	in.Dropped = r.History.Dropped(factory.Folded(name))
 	if known == nil {
 		in.Columns = columns
 	}
 	r.Log.Report(r.Logger, r.Path, r.settings, in)
+}
+
+// recordOf returns the input that says whether a table is held back. hold may be nil.
+func (r *DriftRecorder) recordOf(sink int, name connector.TableName, hold *transform.Hold, hasRows bool) drift.HeldBack {
+	n := factory.Folded(name)
+	in := drift.HeldBack{Sink: r.settings.Sinks[sink].Name, Schema: n.Schema, Table: n.Table}
+	if hold != nil {
+		in.Reason = hold.Reason
+		in.Fix = hold.Fix
+		in.Original = hold.Original
+		in.HasRows = hasRows && !isWorkTable(n.Table)
+	}
+	return in
 }
 
 // CheckPublishedCopies returns an error for each table that a sink has published, and that would now

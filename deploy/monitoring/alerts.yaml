@@ -187,6 +187,14 @@ groups:
           summary: Destination {{ $labels.destination }} may publish values that a column rule should protect
           description: Run binlogmq status for the rule and the fix.
 
+      - alert: BinlogmqTablesHeldBack
+        expr: max without (instance, pod, sink) (binlogmq_sink_held_back_tables) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: Destination {{ $labels.destination }} holds back the rows of tables that were made from excluded or filtered ones
+          description: Run binlogmq status for the tables, and for the line that publishes or excludes them.
+
       - alert: BinlogmqHangingTransaction
         expr: binlogmq_sink_hanging_partitions > 0
         for: 5m

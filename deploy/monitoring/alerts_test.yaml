@@ -158,6 +158,18 @@ tests:
         exp_samples:
           - { labels: '{alertname="BinlogmqColumnsUnprotected"}', value: 1 }
 
+  - name: held-back tables with rows raise one alert
+    interval: 1m
+    input_series:
+      - { series: 'up{job="binlogmq",instance="a"}', values: 1x30 }
+      - { series: 'binlogmq_sink_held_back_tables{job="binlogmq",instance="a",destination="shop",sink="a"}', values: 3x30 }
+      - { series: 'binlogmq_sink_held_back_tables{job="binlogmq",instance="a",destination="shop",sink="b"}', values: 3x30 }
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - { labels: '{alertname="BinlogmqTablesHeldBack"}', value: 1 }
+
   - name: drift alerts only with auto_repair
     interval: 1m
     input_series:

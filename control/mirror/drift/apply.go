@@ -363,9 +363,7 @@ type Forgotten struct{ Sink string }
 func (f Forgotten) apply(c *change) {
 	c.deleteRecords(c.where(func(r *Record) bool { return r.Sink == f.Sink }))
 	c.resolveOutboxes(func(t SinkTable) bool { return t.Sink == f.Sink }, c.now)
-	for _, h := range c.HeldBack(f.Sink) {
-		HeldBack{SinkTable: h.SinkTable}.apply(c)
-	}
+	c.deleteHeldBack(func(h HeldBack) bool { return h.Sink == f.Sink })
 	before := len(c.entries) + len(c.sinks)
 	maps.DeleteFunc(c.entries, func(t SinkTable, _ *Entry) bool { return t.Sink == f.Sink })
 	delete(c.sinks, f.Sink)

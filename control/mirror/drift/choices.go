@@ -73,7 +73,7 @@ func (c *change) clamp(at time.Time) time.Time {
 type Acknowledged struct {
 	Scope
 	UpTo       time.Time
-	ByOperator bool // it also clears the records that no comparison can: those of outboxes and of unreachable keys
+	ByOperator bool // it also clears the records that no comparison can: those of outboxes, unreachable keys and dropped held-back tables
 }
 
 func (in Acknowledged) apply(c *change) {
@@ -81,6 +81,7 @@ func (in Acknowledged) apply(c *change) {
 	if in.ByOperator {
 		c.resolveOutboxes(in.Selects, upTo)
 		c.acceptUnreachable(in.Scope, upTo)
+		c.deleteHeldBack(func(h HeldBack) bool { return h.Dropped && in.Selects(h.SinkTable) && !h.Since.After(upTo) })
 	}
 	tables := in.tables(c.Ledger)
 	for name, e := range c.entries { // a record for several tables also concerns those that are not listed yet

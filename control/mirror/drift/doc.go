@@ -31,6 +31,7 @@
 //	Event            adds or extends a Record                        repairing
 //	OutboxGap        adds or extends the record of an outbox         none; it is no Table
 //	HeldBack         adds or removes the record of a held-back table none; likewise
+//	HeldBackRows     notes that such a table has rows                none; likewise
 //	Created          voids the proof, lifts the obstacle             unchecked
 //	Broken           voids all proofs of a sink                      unchecked, and a scan
 //	ServerObserved   is Broken if the server has changed

@@ -50,6 +50,11 @@ func (x *Executor) ask(ctx context.Context, ask recovery.Ask, facts *recovery.Fa
 		if err != nil {
 			return err
 		}
+		if x.History != nil {
+			if err := x.History.Load(ctx); err != nil {
+				return err
+			}
+		}
 		facts.Tables = &tables
 		facts.History = x.History
 		facts.Columns, err = factory.UndefinedCopies(ctx, x.Source, x.History)

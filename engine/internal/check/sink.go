@@ -24,7 +24,7 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 	name := d.Config.Name
 	kind, _ := factory.Kind(s)
 	c.section = fmt.Sprintf("destination %s: sink %s (%s)", name, s.Name, kind)
-	c.step(ctx, "held-back tables", func(ctx context.Context) { tables = c.withoutHeldBack(ctx, d, s, tables) })
+	c.step(ctx, "held-back tables", func(ctx context.Context) { tables = c.withoutHeldBack(ctx, d, s, source, tables) })
 	c.lasting(func() { c.omittedCopies(d.Config, s, tables) })
 	tables = withoutCopies(d.Config, s, tables)
 	var saved *bridge.State

@@ -11,6 +11,9 @@ var (
 	SinkRuleEscaped = define("SINK_RULE_ESCAPED", NeedsEdit|OnlyDelays,
 		"The sink has published a [copy of an excluded or filtered table](rules.md#copies-of-excluded-and-filtered-tables), and would hold it back or filter it.",
 		"Add one of the two lines in the message, and run `binlogmq reload`. Earlier messages stay in the topic.")
+	SinkTableHeldBack = define("SINK_TABLE_HELD_BACK", NeedsEdit|OnlyDelays,
+		"A [held-back table](rules.md#held-back-tables) has rows, so `run --once` and `verify` fail. Nothing has stopped.",
+		"Add one of the lines in the message, and run `binlogmq reload`. If the table was dropped, acknowledge its record.")
 	SinkGeneratedColumn = define("SINK_GENERATED_COLUMN", NeedsEdit|OnlyDelays,
 		"The sink has published a [generated column](rules.md#generated-columns) that is computed from a hidden column, and would remove it. It does not start until a rule names that column.",
 		"Add one of the entries in the message to `columns`, and run `binlogmq reload`.")

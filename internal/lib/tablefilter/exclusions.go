@@ -1,17 +1,21 @@
 package tablefilter
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 )
 
-// Exclusions returns a filter of the tables that an exclusion hides, as opposed to those that no
-// pattern selects. Its patterns are the exclusions without their "!". It skips invalid ones.
+// onlyFlag follows the ! of an exclusion whose tables are no secret, so that those made from them are published.
+const onlyFlag = "(?only)"
+
+// Exclusions returns a filter of the tables that an exclusion hides, as opposed to those that no pattern
+// selects. Its patterns are the exclusions without their "!". It skips invalid ones, and those with (?only).
 func Exclusions(patterns []string) *Filter {
 	f := new(Filter)
 	for _, p := range patterns {
 		r, err := parse(p, false)
-		if err != nil {
+		if err != nil || r.only {
 			continue
 		}
 		if r.exclude {
@@ -21,6 +25,25 @@ func Exclusions(patterns []string) *Filter {
 		f.rules = append(f.rules, r)
 	}
 	return f
+}
+
+// Only returns the first pattern of the result of [Exclusions] that matches a table, as it
+// was written and with (?only).
+func Only(exclusions *Filter, schema, table string) (written, only string) {
+	for _, pattern := range exclusions.text {
+		if f, err := NewProtective(pattern); err == nil && f.For(exclusions.fold).Match(schema, table) {
+			return "!" + pattern, "!" + onlyFlag + pattern
+		}
+	}
+	return "", ""
+}
+
+var numberInName = regexp.MustCompile(`(_\d+)+`)
+
+// Family returns a pattern for a table and for those that differ in the numbers after
+// an underscore, such as each month's or each tenant's.
+func Family(schema, table string) string {
+	return numberInName.ReplaceAllString(Literal(schema, table), "_*")
 }
 
 // Named returns a filter of the tables that the patterns select without wildcards.

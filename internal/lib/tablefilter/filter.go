@@ -35,6 +35,7 @@ type name struct{ schema, table string }
 
 type rule struct {
 	exclude       bool
+	only          bool // see onlyFlag
 	schema, table glob
 	explicit      bool // the schema is spelled out: may name a system schema
 
@@ -246,7 +247,11 @@ func parse(p string, wary bool) (rule, error) {
 		return r, fmt.Errorf("table pattern is empty: write schema.table, such as \"shop.*\"")
 	}
 	r.exclude = s[0] == '!'
+	r.only = strings.HasPrefix(s, "!"+onlyFlag)
 	_, r.flag, s = split(s)
+	if wary && strings.Contains(s, onlyFlag) {
+		return r, fmt.Errorf("table pattern %q has a misplaced flag; write it right after the !, as in \"!(?only)shop.template\"", p)
+	}
 	if wary && (strings.Contains(s, ignoreCase) || strings.Contains(s, exactCase) || r.flag != "" && strings.HasPrefix(s, "!")) {
 		return r, fmt.Errorf("table pattern %q has a misplaced flag; write it once, before the schema, as in \"(?i)shop.*\" or \"!(?i)shop.tmp\"", p)
 	}

@@ -13,9 +13,12 @@ const (
 	exactCase  = "(?-i)"
 )
 
-// split divides a pattern into its leading space and !, its flag and its names.
+// split divides a pattern into its leading space, ! and onlyFlag, its flag for letter case and its names.
 func split(pattern string) (head, flag, names string) {
-	names = strings.TrimPrefix(strings.TrimLeft(pattern, " \t\r\n"), "!")
+	names, excludes := strings.CutPrefix(strings.TrimLeft(pattern, " \t\r\n"), "!")
+	if excludes {
+		names = strings.TrimPrefix(names, onlyFlag)
+	}
 	head = pattern[:len(pattern)-len(names)]
 	for _, flag := range []string{ignoreCase, exactCase} {
 		if rest, ok := strings.CutPrefix(names, flag); ok {
@@ -70,7 +73,7 @@ func MapExclusions(patterns []string, change func(string) string) []string {
 // the list of an older version only if both select the same tables, so ordinals
 // are never reused for other rows (I5).
 func Identity(patterns []string) []string {
-	return MapExclusions(patterns, func(p string) string { return Unpin(IgnoreCase(p)) })
+	return MapExclusions(patterns, func(p string) string { return Unpin(IgnoreCase(strings.Replace(p, "!"+onlyFlag, "!", 1))) })
 }
 
 // NewProtective compiles the table pattern of a rule that hides data.

@@ -1,0 +1,110 @@
+package schema
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/binlogmq/binlogmq/connector/ddl"
+	"github.com/binlogmq/binlogmq/internal/lib/syntax/toolcopy"
+)
+
+// Catalog describes the tables that exist now.
+type Catalog struct {
+	Tables   func() ([]ddl.Name, error) // all that the account can see
+	Captured func(ddl.Name) bool
+
+	// Definitions returns those of the selected databases.
+	Definitions func(selected func(schema string) bool) (map[ddl.Name]*ddl.Table, error)
+}
+
+// HasRules reports whether [History.SetRules] was given any rule.
+func (h *History) HasRules() bool { return len(h.lineage.knownRules(true)) > 0 || h.HasRowRules() }
+
+// FindCopies serves a first start, before which no statement was read. It links each captured table to a
+// protected original if it is named like that one's work table, or has exactly its columns and contains
+// its name. Without a name that says so, an existing table is more likely a sibling than a copy.
+// The history must be loaded. A second call adds nothing twice.
+func (h *History) FindCopies(c Catalog) error {
+	names, err := c.Tables()
+	if err != nil {
+		return err
+	}
+	steps, guesses := h.lineage.linksByName(names, c.Captured)
+	databases := map[string]bool{}
+	for _, s := range guesses {
+		databases[s.From.Schema] = true
+		databases[s.To.Schema] = true
+	}
+	var defs tableSet
+	if len(databases) > 0 {
+		defs, err = c.Definitions(func(schema string) bool { return databases[schema] })
+		if err != nil {
+			return err
+		}
+	}
+	for _, s := range guesses {
+		r := resemble(ddl.Change{Name: s.From, Table: defs[s.From]}, ddl.Change{Name: s.To, Table: defs[s.To]})
+		if r != unrelated && overlapOf(defs[s.From], defs[s.To]).added == 0 {
+			s.Columns = allColumns(defs[s.From])
+			s.Likely = r == namedCopy
+			steps = append(steps, s)
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	added, err := h.lineage.adopt(steps)
+	if added {
+		h.saver.changed()
+	}
+	return err
+}
+
+// linksByName returns the steps for work tables, and the guesses that the columns have yet to confirm.
+func (l *lineage) linksByName(names []ddl.Name, captured func(ddl.Name) bool) (work, guesses []step) {
+	columns, rows, exclusions := l.knownRules(true), l.rowRules(), l.exclusionRules()
+	tables := setOf(names)
+	names = slices.SortedFunc(maps.Keys(tables), compareNames)
+
+	// Column rules also reach other databases. One tenant stands for all that have a table of that name.
+	elsewhere := map[string][]ddl.Name{}
+	for _, rule := range columns {
+		seen := map[string]bool{}
+		for _, n := range names {
+			if !seen[n.Table] && rule.Match(n.Schema, n.Table) {
+				seen[n.Table] = true
+				elsewhere[n.Table] = append(elsewhere[n.Table], n)
+			}
+		}
+	}
+	for _, n := range names {
+		if !captured(n) {
+			continue
+		}
+		if originals := toolcopy.Originals(n.Table); originals != nil { // other rules know these names themselves
+			for _, table := range originals {
+				if from := (ddl.Name{Schema: n.Schema, Table: table}); exclusions.adds(from, n) {
+					work = append(work, step{Kind: stepCopy, From: from, To: n})
+				}
+			}
+			continue
+		}
+		originals := tableSet{}
+		for _, word := range wordsOf(n.Table) {
+			near := ddl.Name{Schema: n.Schema, Table: word}
+			_, exists := tables[near]
+			if exists && (columns.adds(near, n) || rows.adds(near, n)) {
+				originals[near] = nil
+			}
+			for _, far := range elsewhere[word] {
+				sameRules := exists && !columns.adds(far, near) && near != n
+				if !sameRules && columns.adds(far, n) {
+					originals[far] = nil
+				}
+			}
+		}
+		for _, from := range slices.SortedFunc(maps.Keys(originals), compareNames) {
+			guesses = append(guesses, step{Kind: stepCopy, From: from, To: n, Guessed: true, OwnDeletes: true})
+		}
+	}
+	return work, guesses
+}
