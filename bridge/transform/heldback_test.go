@@ -29,7 +29,7 @@ func newRowReader(t *testing.T) *savedReader {
 	r := &savedReader{t: t, lists: [][]string{rowTables}, filtered: list("shop.orders")}
 	r.restart()
 	for _, name := range slices.Sorted(maps.Keys(rowColumns)) {
-		r.log("CREATE TABLE %s %s", name, definitionOf(rowColumns[name]))
+		r.log("CREATE TABLE %s %s; INSERT INTO %[1]s", name, definitionOf(rowColumns[name]))
 	}
 	return r
 }
@@ -84,7 +84,7 @@ func TestExclusionsAndFiltersFollowCopies(t *testing.T) {
 		{"CREATE TABLE tmp_a " + definitionOf(items) + "; CREATE TABLE items_bak " + definitionOf(items) + selected, "items_bak", items, "published"},
 		{"CREATE TABLE a " + definitionOf("id pan a b c") + selected, "a", "id pan a b c", "published"},
 		{"CREATE TABLE discards " + definitionOf(cards), "discards", cards, "published"},
-		{"CREATE TABLE cards_log " + definitionOf(cards+" day"), "cards_log", cards + " day", "published"},
+		{"CREATE TABLE gift_cards " + definitionOf(cards+" day"), "gift_cards", cards + " day", "published"},
 		{"CREATE TABLE a LIKE cards; DROP TABLE a; CREATE TABLE a (id TEXT)", "a", "id", "published"},
 		{"CREATE TABLE a LIKE cards; DROP TABLE a; CREATE TABLE IF NOT EXISTS a (id TEXT)", "a", "id", "published"},
 		{"CREATE TABLE a LIKE cards; DROP TABLE a; CREATE TABLE IF NOT EXISTS a LIKE items", "a", items, "published"},
@@ -179,7 +179,7 @@ func (m *rowModel) act() {
 		m.log("DROP TABLE %s", name)
 		delete(m.tables, name)
 	case action == 3:
-		m.log("DROP TABLE IF EXISTS %s; CREATE TABLE%s %[1]s %[3]s", name, m.pick("", " IF NOT EXISTS"), definitionOf(rowColumns[kind]))
+		m.log("DROP TABLE IF EXISTS %s; CREATE TABLE%s %[1]s %[3]s; INSERT INTO %[1]s", name, m.pick("", " IF NOT EXISTS"), definitionOf(rowColumns[kind]))
 	case action <= 6:
 		m.migrate(name, kind)
 	case taken:
@@ -266,7 +266,7 @@ func TestNightlyJobsSurvivePruning(t *testing.T) {
 	}
 }
 
-// I16: a table with all the columns of a protected one inherits its rules, however it was created.
+// I16: a table with exactly the columns of a protected one inherits its rules, however it was created.
 func TestTableWithTheSameColumnsInherits(t *testing.T) {
 	p := compile(t, Rules{Columns: []ColumnRule{{Table: "shop.users", Mask: list("ssn")}}})
 	for _, c := range []struct {
@@ -274,7 +274,8 @@ func TestTableWithTheSameColumnsInherits(t *testing.T) {
 		inherits       bool
 	}{
 		{"id INT, ssn TEXT, a INT, b INT", "id INT, ssn TEXT, a INT, b INT", true},
-		{"id INT, ssn TEXT, a INT, b INT", "day DATE, B INT, a INT, ssn TEXT, id INT", true},
+		{"id INT, ssn TEXT, a INT, b INT", "B INT, a INT, ssn TEXT, id INT", true},
+		{"id INT, ssn TEXT, a INT, b INT", "day DATE, B INT, a INT, ssn TEXT, id INT", false},
 		{"id INT, ssn TEXT, a INT, b INT", "id INT, ssn TEXT, a INT, c INT", false},
 		{"id INT, ssn TEXT, a INT, b INT", "id INT, ssn TEXT, a INT, b DATE", false},
 		{"id INT, ssn TEXT, a INT", "id INT, ssn TEXT, a INT, b INT", false},

@@ -81,7 +81,7 @@ func TestRulesFollowTheData(t *testing.T) {
 
 		{"RENAME TABLE users TO old", "old id ssn", []ColumnRule{mask, {Table: "shop.old", Exclude: list("id"), IfExists: true}}, "ssn*"},
 		{"RENAME TABLE users TO old", "old id ssn", []ColumnRule{mask, release("shop.old")}, "id ssn"},
-		{"RENAME TABLE users TO old", "old id ssn", []ColumnRule{mask, release("shop.o*")}, "id ssn*"},
+		{"RENAME TABLE users TO old", "old id ssn", []ColumnRule{mask, release("shop.o*")}, "id ssn"},
 		{"RENAME TABLE users TO old", "old id ssn", []ColumnRule{mask, release("shop.OLD")}, "id ssn*"},
 
 		{"CREATE TABLE a LIKE users; ALTER TABLE a ADD note TEXT, CHANGE ssn tax TEXT, CHANGE name title TEXT", "a id title tax note", []ColumnRule{include}, "id title note"},

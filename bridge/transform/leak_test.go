@@ -48,7 +48,9 @@ func (r *savedReader) Describe(ddl.Name) (*ddl.Table, event.Position, error) {
 
 func (r *savedReader) Scan(from, to event.Position, tell func(*binlog.Statement)) error {
 	for i := int(from.Offset - after(0).Offset); after(i).Offset < to.Offset; i++ {
-		tell(r.statement(i))
+		if !strings.HasPrefix(r.binlog[i], rowEvent) {
+			tell(r.statement(i))
+		}
 	}
 	return nil
 }
@@ -92,6 +94,9 @@ func (r *savedReader) log(format string, args ...any) {
 	r.binlog = append(r.binlog, strings.Split(fmt.Sprintf(format, args...), "; ")...)
 }
 
+// rowEvent, followed by the name of a table, stands for its rows.
+const rowEvent = "INSERT INTO "
+
 // selected ends the statement that MySQL logs for CREATE TABLE ... SELECT.
 const selected = " START TRANSACTION"
 
@@ -105,7 +110,11 @@ func (r *savedReader) statement(i int) *binlog.Statement {
 
 func (r *savedReader) catchUp() {
 	for ; r.read < len(r.binlog); r.read++ {
-		r.must(r.view.Changed(r.statement(r.read)))
+		if table, isRow := strings.CutPrefix(r.binlog[r.read], rowEvent); isRow {
+			r.history.Wrote("shop", table)
+		} else {
+			r.must(r.view.Changed(r.statement(r.read)))
+		}
 	}
 	r.must(r.history.Save(r.t.Context(), after(r.read)))
 }

@@ -91,7 +91,7 @@ func (r *DriftRecorder) emptyRecords(n event.Name) map[string]bool {
 // isWorkTable reports whether a table's rows need no person, because a migration tool will rename or drop it.
 func isWorkTable(name string) bool { return toolcopy.Originals(name) != nil }
 
-// Rows is connector.Options.OnRows. It goes by the table's own lineage, because after a crash the
+// Rows is connector.Options.OnRows. It goes by the table's own lineage, because in a replay the
 // history may already know that the table was dropped.
 func (r *DriftRecorder) Rows(t *event.Table) {
 	if r.History == nil || isWorkTable(t.Name) {
@@ -102,14 +102,20 @@ func (r *DriftRecorder) Rows(t *event.Table) {
 	r.loadSettings()
 	name := connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}
 	for i, selection := range r.selections {
-		if hold := selection.HoldAt(t); hold != nil && selection.Matches(name) {
-			in := r.recordOf(i, name, hold, true)
-			if known, _ := r.History.Latest(factory.Folded(name)); known == nil {
-				for j := range t.Columns {
-					in.Columns = append(in.Columns, t.Columns[j].Name)
-				}
+		hold := selection.HoldAt(t)
+		if hold == nil || !selection.Matches(name) {
+			continue
+		}
+		in := r.recordOf(i, name, hold, true)
+		known, gone := r.History.Latest(factory.Folded(name))
+		if known == nil {
+			for j := range t.Columns {
+				in.Columns = append(in.Columns, t.Columns[j].Name)
 			}
-			r.Log.Report(r.Logger, r.Path, r.settings, in)
+		}
+		r.Log.Report(r.Logger, r.Path, r.settings, in)
+		if gone {
+			r.reviewCopy(i, name, in.Columns, false)
 		}
 	}
 }

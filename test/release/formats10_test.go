@@ -4,6 +4,7 @@ package release
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -44,7 +45,13 @@ func TestUpgradeWithProtectedCopies(t *testing.T) {
 			"matched-rules":                 `"name":"matched-rules"`,
 		})
 		w.sql("INSERT INTO cards_copy VALUES (2)", "INSERT INTO users_bak (id, email) VALUES (2, 'hidden')", "DROP TABLE cards_copy")
-		w.resume(r.binary, process.Binary(t))
+		current := process.Binary(t)
+		w.requireSameState(r.binary, current)
+		epochs := w.epochs(r.binary)
+		w.requireStop(current, "SINK_TABLE_HELD_BACK") // after it has published all else
+		if now := w.epochs(current); !slices.Equal(now, epochs) {
+			t.Errorf("the epochs changed from %d to %d", epochs, now)
+		}
 		w.requireMessages(0, "cards_copy")
 		w.requireMessages(2, "users_bak")
 		for _, m := range w.topic("$DB.users_bak") {

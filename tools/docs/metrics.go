@@ -81,7 +81,7 @@ func scrape() ([]metric, error) {
 func sampleReport() admin.Report {
 	notes := &admin.SinkNotes{
 		AutoRepair: true,
-		Drift:      []admin.Drift{{DeletesWaiting: 1}},
+		Drift:      []admin.Drift{{DeletesWaiting: 1, HasRows: true}},
 		Checked:    []admin.CheckedTable{{Equal: time.Unix(1, 0), Rows: 1}},
 		Tables:     []admin.TableState{{State: admin.TableRepairing}},
 	}

@@ -83,6 +83,9 @@ type pipeline struct {
 // open builds the reader and the ring. The caller adds the sink, and calls close.
 func (r *Replayer) open(job Job, d *config.Destination, k factory.SourceState, cursors meta.Store) (*pipeline, error) {
 	k.Drift = job.Env.Drift
+	if recorder, ok := job.Env.Drift.(interface{ Rows(*event.Table) }); ok { // no other reader may see these rows
+		k.OnRows = recorder.Rows
+	}
 	k.WantsParents = func() bool { return job.Config.AutoRepair != nil }
 	cursors = state.CursorStore{Store: cursors, ParentKeys: func(string) *parentkeys.Store { return r.ParentKeys }}
 	source, err := job.Env.Drivers.NewReader(d, k, r.Log, 2+job.Index)

@@ -147,9 +147,6 @@ func TestExclusionsAndFiltersFollowCopies(t *testing.T) {
 				"INSERT INTO $DB.items VALUES (1, 'a')")
 			s.awaitRow(p, "items", `{"id":1,"sku":"a"}`)
 			held := []string{"cards_bak", "notes"}
-			if fromLog { // only the log has notes, because the ALTER's result is unknown
-				held = held[:1]
-			}
 			holds(t, "the records", s.heldBack(p, held...), s.expand("excluded table $DB.cards"), s.expand(`"!$DB.cards_bak"`), s.expand(`or "$DB.cards_bak"`))
 
 			p.Kill()
@@ -324,11 +321,11 @@ func TestTableWithTheSameColumnsKeepsItsMasks(t *testing.T) {
 	s.exec("CREATE TABLE $DB.users (id INT PRIMARY KEY, email VARCHAR(30), ssn VARCHAR(30), age INT)", "INSERT INTO $DB.users VALUES (1, '"+secret+"', '"+secret+"', 7)")
 	s.sink = "columns: [{table: $DB.users, mask: [email], exclude: [ssn]}]"
 	p := s.start(process.Options{})
-	s.exec("CREATE TABLE $DB.former (id INT PRIMARY KEY, email VARCHAR(50), ssn VARCHAR(50), age INT, year INT)", "INSERT INTO $DB.former SELECT *, 2027 FROM $DB.users",
+	s.exec("CREATE TABLE $DB.users_former (id INT PRIMARY KEY, email VARCHAR(50), ssn VARCHAR(50), age INT, year INT)", "INSERT INTO $DB.users_former SELECT *, 2027 FROM $DB.users",
 		"CREATE TABLE $DB.saved AS SELECT * FROM $DB.users",
 		"CREATE TABLE $DB.suppliers (id INT PRIMARY KEY, email VARCHAR(30))", "INSERT INTO $DB.suppliers VALUES (1, 'clear')")
 	s.awaitRow(p, "suppliers", `{"id":1,"email":"clear"}`)
-	s.expectRows("former", `{"id":1,"email":"********","age":7,"year":2027}`)
+	s.expectRows("users_former", `{"id":1,"email":"********","age":7,"year":2027}`)
 	s.expectRows("saved", `{"id":1,"email":"********","age":7}`)
 	p.Stop()
 }

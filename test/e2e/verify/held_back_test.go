@@ -4,7 +4,6 @@ package verify
 
 import (
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/binlogmq/binlogmq/admin"
@@ -22,9 +21,8 @@ func TestMirrorHoldsBackCopies(t *testing.T) {
 	p.endsEqual("k", "t", "1 2")
 	p.exec("CREATE TABLE vault LIKE cards", "INSERT INTO vault SELECT * FROM cards", "CREATE TABLE archive LIKE t", "INSERT INTO archive SELECT * FROM t")
 	p.endsEqual("k", "archive", "1 2")
-	if out := p.control("verify"); strings.Contains(out, "vault") {
-		t.Errorf("verify compares a held-back table:\n%s", out)
-	}
+	p.catchUp(1)
+	p.expectText(p.command(1, "", "verify --admin "+p.child.Admin()).stdout, "SINK_TABLE_HELD_BACK", "$DB.vault", "!k.vault")
 	p.child.Await("only a record of the copy", patience, func(r *admin.Report) bool {
 		notes := r.Destinations[0].Sinks[0].Notes()
 		hasState := slices.ContainsFunc(notes.Tables, func(s admin.TableState) bool { return s.Table == p.db+".vault" })
