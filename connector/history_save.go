@@ -90,6 +90,9 @@ func (r *reader) saveHistory(ctx context.Context) error {
 func (r *reader) saveHistoryOnExit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 	defer cancel()
+	if r.history.KnowsEmptyTables() {
+		r.history.Advance(r.last)
+	}
 	if err := r.saveHistory(ctx); err != nil {
 		r.c.log.Info("could not save schema history at shutdown", "hint", "the next start rescans more of the binlog", "error", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/binlogmq/binlogmq/bridge/encode"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/mirror/verify"
+	"github.com/binlogmq/binlogmq/control/state"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/value/removal"
 )
@@ -40,7 +41,7 @@ func (r *sinkRunner) driftRecorder() event.DriftRecorder {
 		return factory.NewPreviewer(s.global, s.Destination, r.cfg, bridge.UniqueKeys, func(string) int32 { return 0 })
 	}}
 	return struct {
-		event.DriftRecorder
+		*state.DriftRecorder
 		encode.Merges
 	}{recorder, merges}
 }

@@ -57,7 +57,9 @@ func (x *Exposures) protect(column string, how treatment) {
 
 // Add examines a captured table.
 func (x *Exposures) Add(t *event.Table, published bool) {
-	selectors, removed, released := x.p.selectors(t), x.p.capture.exclusions(t), x.p.inheritsNothing(t)
+	selectors := x.p.selectors(t)
+	removed := x.p.capture.exclusions(t)
+	released := x.p.inheritsNothing(t)
 	summary := tableExposure{rules: slices.Concat(x.p.rulesOf(t))}
 	if published {
 		summary.inherited = x.p.inheritedRules(t)

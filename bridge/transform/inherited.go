@@ -116,7 +116,9 @@ func (r *Releases) Has(t *event.Table) bool {
 	for i, before := range r.before {
 		_, inherited := before.rulesOf(t)
 		hadColumnRule := slices.ContainsFunc(inherited, func(rule *columnRule) bool { return len(rule.selectors) > 0 })
-		if hadColumnRule && r.after[i].inheritsNothing(t) || before.InheritsFilter(t) && r.after[i].releasedFromFilters(t) {
+		endsColumnRule := hadColumnRule && r.after[i].inheritsNothing(t)
+		endsFilter := before.InheritsFilter(t) && r.after[i].releasedFromFilters(t)
+		if endsColumnRule || endsFilter {
 			return true
 		}
 	}

@@ -103,6 +103,10 @@ func (h *History) WroteUnseen(sql []byte) {
 	}
 }
 
+// KnowsEmptyTables reports whether a restart should not depend on a scan from the history's position to
+// its cursor. Such a scan cannot see into compressed transactions, and would forget those tables.
+func (h *History) KnowsEmptyTables() bool { return h.empty.any.Load() }
+
 // EmptyQuery asks the source which of the tables that wanted accepts are empty. It also returns
 // the end of the binlog after its last query.
 type EmptyQuery func(wanted func(ddl.Name) bool) (empty []ddl.Name, end event.Position, err error)
@@ -162,7 +166,9 @@ func (v *View) followEmpty(st *ddl.Statement, about *event.Statement, created dd
 	movesRows := slices.ContainsFunc(about.Changes, func(c event.Change) bool { return c.Moved })
 	for _, c := range about.Changes {
 		n := ddl.Name{Schema: c.Schema, Table: c.Name}
-		addsNoRows := c.Action == event.ActionAlter || c.Action == event.ActionTruncate || c.Action == event.ActionCreate && !c.Replaces
+		keepsTable := c.Action == event.ActionAlter || c.Action == event.ActionTruncate
+		onlyCreates := c.Action == event.ActionCreate && !c.Replaces
+		addsNoRows := keepsTable || onlyCreates
 		switch {
 		case addsNoRows && !movesRows:
 		case c.Object == event.ObjectDatabase:

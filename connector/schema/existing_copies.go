@@ -61,7 +61,9 @@ func (h *History) FindCopies(c Catalog) error {
 
 // linksByName returns the steps for work tables, and the guesses that the columns have yet to confirm.
 func (l *lineage) linksByName(names []ddl.Name, captured func(ddl.Name) bool) (work, guesses []step) {
-	columns, rows, exclusions := l.knownRules(true), l.rowRules(), l.exclusionRules()
+	columns := l.knownRules(true)
+	rows := l.rowRules()
+	exclusions := l.exclusionRules()
 	tables := setOf(names)
 	names = slices.SortedFunc(maps.Keys(tables), compareNames)
 

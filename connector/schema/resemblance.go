@@ -48,7 +48,8 @@ func resemble(original, created ddl.Change) resemblance {
 	exact := o.added == 0
 	nameWithin := slices.Contains(wordsOf(created.Name.Table), original.Name.Table)
 	extends := o.shared > 1 && nameWithin && strings.HasPrefix(created.Name.Table, original.Name.Table)
-	named := exact && nameWithin || extends
+	repeats := exact && nameWithin
+	named := repeats || extends
 	switch {
 	case named && original.Name.Schema == created.Name.Schema:
 		return namedCopy

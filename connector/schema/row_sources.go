@@ -34,6 +34,14 @@ func (s *originalSearch) likelySources(created ddl.Change) (steps []*step, err e
 		if len(hidden) == 0 || ambiguous {
 			continue
 		}
+		// A tenant's copy is most likely of that tenant's table.
+		distance := func(n ddl.Name) int {
+			if n.Schema == created.Name.Schema {
+				return 0
+			}
+			return 1
+		}
+		slices.SortStableFunc(hidden, func(a, b ddl.Name) int { return distance(a) - distance(b) })
 		// The user may have released a copy, so the rule's own table is the safer origin.
 		from := hidden[max(0, slices.IndexFunc(hidden, func(n ddl.Name) bool { return rule.Match(n.Schema, n.Table) }))]
 		if !slices.ContainsFunc(steps, func(known *step) bool { return known.From == from }) {

@@ -157,8 +157,9 @@ func (s *originalSearch) classify(x *tableIndex, n ddl.Name) {
 	state, _ := s.v.def(n)
 	lookedUp := s.v.originals[n]
 	def := cmp.Or(lookedUp, s.v.probable(n))
-	known := lineage.last != nil || s.v.scope(n.Schema)
-	mayExist := def != nil || known && !lineage.last.vacates(n)
+	followed := lineage.last != nil || s.v.scope(n.Schema)
+	undefined := followed && !lineage.last.vacates(n)
+	mayExist := def != nil || undefined
 	if state == ddl.Absent || !mayExist {
 		return
 	}

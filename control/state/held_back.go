@@ -31,8 +31,14 @@ func (r *DriftRecorder) ReviewCopies() {
 	r.loadSettings()
 	r.reviewRecords()
 	for i, selection := range r.selections {
+		reviewed := map[string]bool{} // with the columns that only their records may know
+		for _, h := range r.Log.HeldBack(r.settings.Sinks[i].Name) {
+			reviewed[h.Name()] = !h.Dropped
+		}
 		for _, name := range selection.Copies() {
-			r.reviewCopy(i, name, nil, false)
+			if !reviewed[factory.Folded(name).String()] {
+				r.reviewCopy(i, name, nil, false)
+			}
 		}
 	}
 }
@@ -69,8 +75,8 @@ func (r *DriftRecorder) reviewChange(s *event.Statement, c *event.Change) {
 		if c.Replaces {
 			r.Log.Apply(drift.HeldBack{Sink: sink.Name, Schema: c.Schema, Table: c.Name, Dropped: true})
 		}
-		bringsRows := c.Moved || c.Action == event.ActionRename && !empty[sink.Name] // or may
-		r.reviewCopy(i, connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless}, columns, bringsRows)
+		mayKeepRows := c.Action == event.ActionRename && !empty[sink.Name]
+		r.reviewCopy(i, connector.TableName{Schema: c.Schema, Table: c.Name, Caseless: s.Caseless}, columns, c.Moved || mayKeepRows)
 	}
 }
 
