@@ -3,8 +3,12 @@ package bridge
 // Restore parses s.Recipe or s.LastRecipe, and gives it the meaning that it had for the sink.
 func (s *State) Restore(saved []byte) (*Recipe, error) {
 	r, err := ParseRecipe(saved)
-	if err == nil && !s.RemovesGenerated {
+	switch {
+	case err != nil:
+	case !s.RemovesGenerated:
 		r.Rules = r.Rules.Earlier()
+	case !s.RemovesDerived:
+		r.Rules = r.Rules.WithoutDerived()
 	}
 	return r, err
 }

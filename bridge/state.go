@@ -106,6 +106,9 @@ type State struct {
 	// RemovesGenerated means that the saved column rules also remove the columns that are computed from hidden ones.
 	RemovesGenerated bool `json:"removes_generated,omitempty"`
 
+	// RemovesDerived means that they also follow the inputs that release 1.0 missed; see transform.Rules.WithoutDerived.
+	RemovesDerived bool `json:"removes_derived,omitempty"`
+
 	// LastRecipe is the Recipe from before a reset, until the sink runs again.
 	LastRecipe json.RawMessage `json:"last_recipe,omitempty"`
 
@@ -280,6 +283,7 @@ func (s *State) follow(r *Recipe) {
 	s.Fingerprint, s.Recipe, s.Clean = r.fingerprint(), r.encode(), false
 	s.LastRecipe = nil
 	s.RemovesGenerated = len(r.Rules.Columns)+len(r.Rules.Captured) > 0 && !r.Rules.IsEarlier()
+	s.RemovesDerived = s.RemovesGenerated && !r.Rules.RemovesLess()
 	s.EarlierFilters = s.EarlierFilters.Within(r.Rules.Filters)
 	if r.Transactions == nil {
 		s.Transaction = nil

@@ -106,19 +106,21 @@ func (defs *definitions) readOutlines(ctx context.Context, s *source.Session, sv
 	if err != nil {
 		return err
 	}
-	r, err := s.Query(ctx, "SELECT TABLE_NAME, COLUMN_NAME, "+catalog.GenerationExpression(sv)+" FROM information_schema.COLUMNS"+where+" ORDER BY BINARY TABLE_NAME, ORDINAL_POSITION")
+	r, err := s.Query(ctx, "SELECT TABLE_NAME, COLUMN_NAME, "+catalog.GenerationExpression(sv)+", COLUMN_DEFAULT, EXTRA"+
+		" FROM information_schema.COLUMNS"+where+" ORDER BY BINARY TABLE_NAME, ORDINAL_POSITION")
 	if err != nil {
 		return err
 	}
 	for row := 0; row < r.Rows(); {
 		table := r.Owned(row, 0)
 		var columns []event.Column
-		computed := ddl.Generated{}
+		var shown []ddl.ShownColumn
 		for ; row < r.Rows() && r.Text(row, 0) == table; row++ {
 			name := r.Owned(row, 1)
 			columns = append(columns, event.Column{Name: name})
-			computed.AddShown(name, r.Owned(row, 2), sv.Dialect())
+			shown = append(shown, ddl.ShownColumn{Name: name, Generation: r.Owned(row, 2), Default: r.Owned(row, 3), Extra: r.Text(row, 4)})
 		}
+		computed := ddl.ShownGenerated(shown, sv.Dialect())
 		defs.opt.History.ShowGenerated(sv.Dialect().Fold(ddl.Name{Schema: n.Schema, Table: table}), computed)
 		if wanted[table] {
 			t := defs.tableNamed(sv, ddl.Name{Schema: n.Schema, Table: table})

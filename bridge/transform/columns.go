@@ -30,7 +30,8 @@ type ColumnRule struct {
 	HashSecret    string `json:"-"`
 	SecretCheck   string `json:"secret_check,omitempty"` // derived from HashSecret and saved in its place
 
-	earlier bool // see Rules.Earlier
+	earlier      bool // see Rules.Earlier
+	omitsDerived bool // see Rules.WithoutDerived
 }
 
 // action is what happens to a column. Of two actions, the higher one wins.

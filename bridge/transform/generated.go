@@ -11,16 +11,18 @@ import (
 
 // A generated column can repeat a hidden value, as LOWER(email) does. So it is removed if one
 // of its inputs is hidden in any way (I16), unless a rule says what to do with it.
+// A column with such an expression in its DEFAULT is treated alike.
 
 // inputLineage is an event.Lineage that knows the generated columns, as that of the schema history does.
 type inputLineage interface {
 	Inputs(column string, ever bool) []string
+	GeneratedInputs(column string, ever bool) []string // without the derived ones
 }
 
-// IsGenerated reports whether a table's lineage knows that a column is computed from others.
+// IsGenerated reports whether a table's lineage knows that the server computes a column whenever its inputs change.
 func IsGenerated(t *event.Table, column string) bool {
 	lineage, ok := t.Lineage.(inputLineage)
-	return ok && len(lineage.Inputs(column, false)) > 0
+	return ok && len(lineage.GeneratedInputs(column, false)) > 0
 }
 
 // generatedColumn is a column that is removed because a rule hides one of its inputs.
@@ -46,9 +48,13 @@ func (p *Program) generatedColumns(t *event.Table) (found []generatedColumn) {
 	if !ok || !p.covers(t) || slices.ContainsFunc(p.columns, isEarlier) {
 		return nil
 	}
+	inputsOf := func(column string, ever bool) []string { return spelledAsIn(t, lineage.Inputs(column, ever)) }
+	if slices.ContainsFunc(p.columns, omitsDerived) {
+		inputsOf = lineage.GeneratedInputs
+	}
 	for i := range t.Columns {
 		name := t.Columns[i].Name
-		inputs := slices.Clone(lineage.Inputs(name, false))
+		inputs := slices.Clone(inputsOf(name, false))
 		if len(inputs) == 0 || p.namedTreatment(t, name).action >= hashed || p.keeps(t, name) {
 			continue
 		}
@@ -58,11 +64,23 @@ func (p *Program) generatedColumns(t *event.Table) (found []generatedColumn) {
 				found = append(found, generatedColumn{name, input, how})
 			} else if !p.keeps(t, input) {
 				// A column that has become a plain one keeps its values when this input is redefined.
-				inputs = appendNew(inputs, lineage.Inputs(input, true))
+				inputs = appendNew(inputs, inputsOf(input, true))
 			}
 		}
 	}
 	return found
+}
+
+// spelledAsIn gives names in lower case the spelling of t's columns. A rule ignores case,
+// but one for İsim does not match its lower case, isim.
+func spelledAsIn(t *event.Table, names []string) (spelled []string) {
+	for _, name := range names {
+		if i := slices.IndexFunc(t.Columns, func(c event.Column) bool { return strings.ToLower(c.Name) == name }); i >= 0 {
+			name = t.Columns[i].Name
+		}
+		spelled = append(spelled, name)
+	}
+	return spelled
 }
 
 func appendNew(list, items []string) []string {

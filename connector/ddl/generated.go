@@ -7,9 +7,35 @@ import (
 )
 
 // Generated has the columns that each generated column is computed from. All names are in lower case.
+//
+// A column can also have derived inputs: those of an expression in DEFAULT, and those that
+// information_schema shows under a wrong name. They differ in two ways. They do not make it a column that
+// the server recomputes, and release 1.0 did not follow them, which its replays must repeat (I5).
+// So they have a key of their own: the column's name and a space, in which no name can end.
 type Generated map[string][]string
 
-// DeclaredGenerated returns the generated columns that CREATE TABLE or ALTER TABLE defines. It
+const derivedSuffix = " "
+
+// ColumnOf returns the column that a key of [Generated] is about.
+func ColumnOf(key string) string { return strings.TrimSuffix(key, derivedSuffix) }
+
+// Inputs returns the inputs of a column, with or without the derived ones.
+func (g Generated) Inputs(column string, derived bool) []string {
+	if more := g[column+derivedSuffix]; derived && more != nil {
+		return slices.Concat(g[column], more)
+	}
+	return g[column]
+}
+
+func (g Generated) addDerived(column string, inputs []string) {
+	inputs = slices.DeleteFunc(inputs, func(input string) bool { return input == column || slices.Contains(g[column], input) })
+	if len(inputs) > 0 {
+		slices.Sort(inputs)
+		g[column+derivedSuffix] = slices.Compact(inputs)
+	}
+}
+
+// DeclaredGenerated returns the computed columns that CREATE TABLE or ALTER TABLE defines. It
 // needs no definition of the table, and accepts column types that [Apply] does not know.
 func DeclaredGenerated(st *Statement, srv Server) Generated {
 	if st.Version > 0 {
@@ -41,7 +67,7 @@ func DeclaredGenerated(st *Statement, srv Server) Generated {
 // readClause reads one clause of ALTER TABLE.
 func (g Generated) readClause(p parser) {
 	renames := p.word("CHANGE")
-	if !renames && !p.oneOf("ADD", "MODIFY") {
+	if !renames && !p.oneOf("ADD", "MODIFY", "ALTER") {
 		return
 	}
 	p.word("COLUMN")
@@ -60,11 +86,19 @@ func (g Generated) readAll(list parser) {
 	for _, element := range clauses(list.t[list.i:]) {
 		p := list.over(element)
 		name, _ := p.column()
+		name = strings.ToLower(name)
 		for !p.done() {
+			if p.word("SERIAL", "DEFAULT", "VALUE") {
+				continue
+			}
+			if p.word("DEFAULT") {
+				g.addDerived(name, columnsIn(defaultExpression(&p)))
+				continue
+			}
 			generates := p.word("AS")
 			inner, ok := p.parens()
 			if ok && generates {
-				g[strings.ToLower(name)] = columnsIn(inner)
+				g[name] = columnsIn(inner)
 			}
 			if !ok {
 				p.next()
@@ -73,18 +107,31 @@ func (g Generated) readAll(list parser) {
 	}
 }
 
-var unescapeShown = strings.NewReplacer(`\\`, `\`, `\'`, `'`)
+// defaultKeywords are reserved words that can follow DEFAULT, mostly functions without parentheses.
+var defaultKeywords = strings.Fields("CURRENT_TIMESTAMP CURRENT_DATE CURRENT_TIME CURRENT_USER CURRENT_ROLE " +
+	"LOCALTIME LOCALTIMESTAMP UTC_TIMESTAMP UTC_DATE UTC_TIME ON")
 
-// AddShown adds a column with its GENERATION_EXPRESSION in information_schema, which may be empty.
-func (g Generated) AddShown(column, expression string, srv Server) {
-	if expression == "" || expression == "ROW START" || expression == "ROW END" {
-		return
+// defaultExpression consumes what follows DEFAULT, and returns it with NULL for each keyword.
+// MariaDB needs no parentheses around a column, a call or a CASE.
+func defaultExpression(p *parser) []token {
+	from := p.i
+	switch {
+	case p.at(0) == token{sign, "("}:
+	case p.word("CASE"):
+		p.skipPast("END")
+	default:
+		p.column()
 	}
-	if i := strings.IndexByte(expression, '\''); i > 0 && expression[i-1] == '\\' { // MySQL 8 escapes the whole text again
-		expression = unescapeShown.Replace(expression)
+	if _, isCall := p.parens(); !isCall && p.at(0).kind == text { // as in DATE '2026-01-31'
+		p.next()
 	}
-	list, _ := tokens(expression, modeAnsiQuotes, srv)
-	g[strings.ToLower(column)] = columnsIn(list)
+	expression := slices.Clone(p.t[from:p.i])
+	for i, t := range expression {
+		if slices.ContainsFunc(defaultKeywords, t.is) {
+			expression[i] = token{word, "NULL"}
+		}
+	}
+	return expression
 }
 
 var (
@@ -98,8 +145,17 @@ var (
 	unitFunctions = strings.Fields("EXTRACT TIMESTAMPADD TIMESTAMPDIFF GET_FORMAT")
 )
 
-// columnsIn returns the columns that an expression reads. In doubt, a word counts as a column.
+// columnsIn returns the columns that an expression reads.
 func columnsIn(expression []token) (names []string) {
+	for _, i := range columnTokens(expression) {
+		names = append(names, strings.ToLower(expression[i].s))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// columnTokens returns the indexes of the tokens that are columns. In doubt, a word counts as a column.
+func columnTokens(expression []token) (indexes []int) {
 	padded := slices.Concat([]token{{}, {}}, expression, []token{{}})
 	afterOperand := false // so a word is a keyword, like DAY in INTERVAL 1 DAY
 	for i, t := range expression {
@@ -112,10 +168,9 @@ func columnsIn(expression []token) (names []string) {
 		isBareName := t.kind == word && !isKeyword && !isLiteral
 		isColumn := !qualifies && (t.kind == quoted || isBareName)
 		if isColumn {
-			names = append(names, strings.ToLower(t.s))
+			indexes = append(indexes, i)
 		}
 		afterOperand = isColumn || isLiteral || t == token{sign, ")"}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return indexes
 }

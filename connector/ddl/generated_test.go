@@ -7,7 +7,7 @@ import (
 
 var generatedCases = map[string]string{
 	"CREATE TABLE t (a INT, `G` INT AS (A + 1) STORED, h mytype GENERATED ALWAYS AS (`g` * t.b), CHECK (CAST(a AS CHAR) > ''))": "map[g:[a] h:[b g]]",
-	"CREATE OR REPLACE TABLE s.t (a INT DEFAULT (b), s TIMESTAMP(6) AS ROW START, KEY ((a + 1)))":                               "map[]",
+	"CREATE OR REPLACE TABLE s.t (a INT DEFAULT (b), s TIMESTAMP(6) AS ROW START, KEY ((a + 1)))":                               "map[a :[b]]",
 	"CREATE TABLE t AS (SELECT a AS b FROM u)": "map[]",
 	"ALTER TABLE t ADD g INT AS (a), ADD COLUMN (h INT AS (b), i INT), MODIFY j INT AS (c), CHANGE COLUMN k l INT AS (d) FIRST": "map[g:[a] h:[b] j:[c] l:[d]]",
 	"SET STATEMENT x=1 FOR ALTER ONLINE TABLE IF EXISTS t WAIT 1 ADD COLUMN IF NOT EXISTS g INT /*!50700 AS (a) */":             "map[g:[a]]",
@@ -37,8 +37,7 @@ func TestShownGenerated(t *testing.T) {
 		"ROW END":                                      "map[]",
 		"":                                             "map[]",
 	} {
-		got := Generated{}
-		got.AddShown("G", expression, Server{Version: 80400})
+		got := ShownGenerated([]ShownColumn{{Name: "a"}, {Name: "b"}, {Name: "b`c"}, {Name: "G", Generation: expression}}, Server{Version: 80400})
 		if fmt.Sprint(got) != want {
 			t.Errorf("%s: got %v, want %s", expression, got, want)
 		}
@@ -51,8 +50,8 @@ func FuzzGenerated(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, sql string, mode uint64) {
 		found := DeclaredGenerated(&Statement{Text: sql, SQLMode: mode}, Server{Version: 80400})
-		found.AddShown("g", sql, Server{Version: 80400})
-		if len(found) > len(sql) {
+		shown := ShownGenerated([]ShownColumn{{Name: "g", Generation: sql}}, Server{Version: 80400})
+		if len(found) > len(sql) || len(shown) > 2 {
 			t.Errorf("%q has the columns %v", sql, found)
 		}
 	})

@@ -20,14 +20,16 @@ import (
 
 // shownGenerated has the generated columns that information_schema has ever shown. lineage.mu guards it.
 type shownGenerated struct {
-	tables map[ddl.Name]ddl.Generated
-	listed bool   // all captured databases were read, which release 0.9 did not do
-	text   []byte // the JSON of savedGenerated, or nil if it is outdated
+	tables  map[ddl.Name]ddl.Generated
+	listed  bool   // all captured databases were read, which release 0.9 did not do
+	derived bool   // that included the derived inputs, which release 1.0 did not know
+	text    []byte // the JSON of savedGenerated, or nil if it is outdated
 }
 
 type savedGenerated struct {
-	Listed bool             `json:"listed,omitempty"`
-	Tables []generatedTable `json:"tables,omitempty"`
+	Listed  bool             `json:"listed,omitempty"`
+	Derived bool             `json:"derived,omitempty"`
+	Tables  []generatedTable `json:"tables,omitempty"`
 }
 
 type generatedTable struct {
@@ -41,7 +43,7 @@ func (g *shownGenerated) appendSaved(dst []byte) []byte {
 		return dst
 	}
 	if g.text == nil {
-		saved := savedGenerated{Listed: g.listed}
+		saved := savedGenerated{Listed: g.listed, Derived: g.derived}
 		for _, n := range slices.SortedFunc(maps.Keys(g.tables), compareNames) {
 			saved.Tables = append(saved.Tables, generatedTable{n, g.tables[n]})
 		}
@@ -55,6 +57,7 @@ func (l *lineage) loadGenerated(saved savedGenerated) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.shown.listed = saved.Listed
+	l.shown.derived = saved.Derived
 	l.shown.text = nil
 	earlier := l.shown.tables
 	l.shown.tables = map[ddl.Name]ddl.Generated{}
@@ -89,7 +92,7 @@ func (l *lineage) show(n ddl.Name, columns ddl.Generated) (changed bool) {
 		}
 		// The step may come from release 0.9, or a later statement may have been missed.
 		for _, s := range slices.Backward(l.byName[n]) {
-			if !s.defines(column) {
+			if !s.defines(column) && !s.defines(ddl.ColumnOf(column)) {
 				continue
 			}
 			if !containsAll(s.Generated[column], inputs) {
@@ -122,7 +125,7 @@ func containsAll(list, items []string) bool {
 func (h *History) GeneratedListed() bool {
 	h.lineage.mu.Lock()
 	defer h.lineage.mu.Unlock()
-	return h.lineage.shown.listed
+	return h.lineage.shown.listed && h.lineage.shown.derived
 }
 
 // SetGeneratedListed records that [History.ShowGenerated] was called for all captured tables.
@@ -132,6 +135,7 @@ func (h *History) SetGeneratedListed() {
 	h.lineage.mu.Lock()
 	defer h.lineage.mu.Unlock()
 	h.lineage.shown.listed = true
+	h.lineage.shown.derived = true
 	h.lineage.shown.text = nil
 	h.saver.hasDigest = true
 	h.saver.changed()
@@ -165,26 +169,35 @@ func (s *step) defines(column string) bool {
 
 // changesInputs reports whether a step that follows another can affect the inputs of a column. l.mu is held.
 func (l *lineage) changesInputs(s, after *step) bool {
-	w := newInputWalk(l, false)
-	for column, inputs := range s.Generated {
+	w := newInputWalk(l, false, true)
+	for key, inputs := range s.Generated {
 		// Applications repeat CREATE TABLE IF NOT EXISTS.
-		if !s.Unsure || !containsAll(w.back(s.To, column, indexOf(after)+1), inputs) {
+		if !s.Unsure || !containsAll(w.back(s.To, ddl.ColumnOf(key), indexOf(after)+1), inputs) {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.Added, func(column string) bool { return l.shown.tables[s.To][strings.ToLower(column)] != nil })
+	return slices.ContainsFunc(s.Added, func(column string) bool { return w.of(l.shown.tables[s.To], strings.ToLower(column)) != nil })
 }
 
 // Inputs returns the columns that the values of a column are computed from, in lower case. For a copy
 // they are those of its original, so it may lack them. A renamed input has both names. With ever,
 // the column's earlier definitions count too.
 func (t tableLineage) Inputs(column string, ever bool) []string {
+	return t.inputs(column, newInputWalk(t.l, ever, true))
+}
+
+// GeneratedInputs is Inputs without the derived ones; see [ddl.Generated].
+func (t tableLineage) GeneratedInputs(column string, ever bool) []string {
+	return t.inputs(column, newInputWalk(t.l, ever, false))
+}
+
+func (t tableLineage) inputs(column string, w inputWalk) []string {
 	l := t.l
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	column = strings.ToLower(column)
 	at := indexOf(t.last)
-	inputs := newInputWalk(l, ever).back(t.name, column, at+1)
+	inputs := w.back(t.name, column, at+1)
 	if len(l.byName[t.name]) == 0 {
 		return inputs
 	}
@@ -195,7 +208,7 @@ func (t tableLineage) Inputs(column string, ever bool) []string {
 	later.forward(start, at)
 	for _, a := range later.found {
 		if !a.Dropped {
-			inputs = union(inputs, l.shown.tables[ddl.Name{Schema: a.Schema, Table: a.Table}][strings.ToLower(a.Column)])
+			inputs = union(inputs, w.of(l.shown.tables[ddl.Name{Schema: a.Schema, Table: a.Table}], strings.ToLower(a.Column)))
 		}
 	}
 	for _, s := range slices.Backward(l.byName[t.name]) {
@@ -217,23 +230,28 @@ func withNames(columns []string, s *step, cross func(trail, *step) trail) []stri
 
 // inputWalk finds the inputs of columns. l.mu is held.
 type inputWalk struct {
-	l     *lineage
-	ever  bool
-	known map[visit][]string // each swap doubles the paths to earlier steps
+	l       *lineage
+	ever    bool
+	derived bool
+	known   map[visit][]string // each swap doubles the paths to earlier steps
 }
 
-func newInputWalk(l *lineage, ever bool) inputWalk { return inputWalk{l, ever, map[visit][]string{}} }
+func newInputWalk(l *lineage, ever, derived bool) inputWalk {
+	return inputWalk{l, ever, derived, map[visit][]string{}}
+}
+
+func (w inputWalk) of(g ddl.Generated, column string) []string { return g.Inputs(column, w.derived) }
 
 // back returns the inputs that a column has before the step with an index. A column that was
 // generated keeps them when it becomes a plain one, because it also keeps its values.
 func (w inputWalk) back(n ddl.Name, column string, before int) (inputs []string) {
-	shown := w.l.shown.tables[n][column]
+	shown := w.of(w.l.shown.tables[n], column)
 	s := w.l.lastOf(n, &step{index: before - 1})
 	if s == nil || s.Kind == stepCreate {
 		return shown
 	}
 	if s.defines(column) && !w.ever {
-		return s.Generated[column]
+		return w.of(s.Generated, column)
 	}
 	t := trail{table: n, column: column}
 	here := visit{trail: t, step: s}
@@ -246,7 +264,7 @@ func (w inputWalk) back(n ddl.Name, column string, before int) (inputs []string)
 	case former != column:
 		inputs = union(inputs, shown)
 	case s.Kind == stepColumns:
-		inputs = union(inputs, s.Generated[column])
+		inputs = union(inputs, w.of(s.Generated, column))
 	case s.To == n && !s.leavesEmpty() && !t.isMissingFrom(s):
 		inputs = union(inputs, w.back(s.From, column, s.index))
 	}

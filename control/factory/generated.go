@@ -18,7 +18,7 @@ import (
 // MaxNamedTables bounds the tables that the error of a stop names.
 const MaxNamedTables = 10
 
-// UndecidedColumns returns the stops of a sink that ran under release 0.9 with the earlier settings,
+// UndecidedColumns returns the stops of a sink that ran under release 0.9 or 1.0 with the earlier settings,
 // and would now lose a generated column that no rule names: first for the destination's rules, then
 // for its own. Each names up to maxTables. err means that the source did not answer.
 func UndecidedColumns(ctx context.Context, source Source, d *config.Destination, s *config.Sink, earlier *bridge.Recipe, maxTables int) (stops []error, err error) {

@@ -186,9 +186,9 @@ func (p *planner) inUse(s *subscription) bool {
 	return ok
 }
 
-// checkGenerated stops a sink of release 0.9 that would lose a generated column.
+// checkGenerated stops a sink of release 0.9 or 1.0 that would lose a generated column.
 func (p *planner) checkGenerated(s *subscription) Step {
-	if s.Err != nil || !s.LastRules().IsEarlier() {
+	if s.Err != nil || !s.LastRules().RemovesLess() {
 		return nil
 	}
 	step, err := p.answer(Ask{Question: Question{Generated, s.ID.Client}})

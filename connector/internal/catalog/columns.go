@@ -39,7 +39,7 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 		return err
 	}
 	var doubts []ambiguity
-	generated := map[ddl.Name]ddl.Generated{}
+	shown := map[*ddl.Table][]ddl.ShownColumn{}
 	for i := range r.Rows() {
 		n := ddl.Name{Schema: r.Text(i, 0), Table: r.Text(i, 1)}
 		t := tables[n]
@@ -68,23 +68,19 @@ func (k *Catalog) readColumns(s *source.Session, where string, tables map[ddl.Na
 		if r.Number(i, 15) == 1 {
 			c.Default = ddl.ShownDefault(&c, r.Owned(i, 14), r.Text(i, 11), k.sv.Dialect())
 		}
-		switch expression := r.Text(i, 12); expression {
-		case "":
+		switch r.Text(i, 12) {
 		case "ROW START":
 			t.RowTimes = false // the versioning columns are explicit
 		case "ROW END":
 			c.RowEnd = true
-		default:
-			name := ddl.Name{Schema: r.Owned(i, 0), Table: r.Owned(i, 1)}
-			if generated[name] == nil {
-				generated[name] = ddl.Generated{}
-			}
-			generated[name].AddShown(c.Name, strings.Clone(expression), k.sv.Dialect())
 		}
 		t.Columns = append(t.Columns, c)
+		shown[t] = append(shown[t], ddl.ShownColumn{Name: c.Name, Generation: r.Owned(i, 12), Default: r.Owned(i, 14), Extra: r.Text(i, 11)})
 	}
-	for n, columns := range generated {
-		k.opt.OnGenerated(k.sv.Dialect().Fold(n), columns)
+	for n, t := range tables {
+		if columns := ddl.ShownGenerated(shown[t], k.sv.Dialect()); len(columns) > 0 {
+			k.opt.OnGenerated(k.sv.Dialect().Fold(n), columns)
+		}
 	}
 	for n := range partial {
 		if t := tables[n]; len(t.Columns) > 0 {

@@ -97,7 +97,7 @@ func (x *Executor) UndecidedColumns(ctx context.Context, client string, maxTable
 	}
 	d, sub := x.Settings().Destination, saved.Find(client)
 	i := slices.IndexFunc(d.Sinks, func(s config.Sink) bool { return s.Name == sub.Name() })
-	if i < 0 || !sub.LastRules().IsEarlier() {
+	if i < 0 || !sub.LastRules().RemovesLess() {
 		return nil, nil
 	}
 	return factory.UndecidedColumns(ctx, x.Source, d, &d.Sinks[i], sub.LastRecipe(), maxTables)
@@ -193,7 +193,7 @@ func (x *Executor) Survey(ctx context.Context) (s Survey, err error) {
 		}
 	}
 	for _, sub := range s.Saved.Subscriptions {
-		if s.Reachable && sub.LastRules().IsEarlier() { // after an error, a rehearsal assumes that all is well
+		if s.Reachable && sub.LastRules().RemovesLess() { // after an error, a rehearsal assumes that all is well
 			_ = x.ask(ctx, recovery.Ask{Kind: recovery.Generated, Client: sub.ID.Client}, s.Facts)
 		}
 	}
