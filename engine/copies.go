@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/config"
 	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
@@ -22,15 +21,15 @@ import (
 // heldBackFromClients is server.DestinationOptions.HeldBack. Sinks decide for themselves,
 // because a replay must select the rows that the saved settings did (I5).
 func (p *pipeline) heldBackFromClients() func(meta.Identity, *event.Table) bool {
-	exclusions := transform.NewExclusions(p.Config.Tables, nil)
-	if len(exclusions) == 0 {
+	holdOf := factory.ClientHolds(p.Config)
+	if holdOf == nil {
 		return nil
 	}
 	return func(id meta.Identity, t *event.Table) bool {
 		if strings.HasPrefix(id.Client, state.SinkPrefix) {
 			return false
 		}
-		hold := exclusions.Hold(t)
+		hold := holdOf(t)
 		if hold != nil {
 			logonce.Warn(p.engine.log, "table is held back from clients", "destination", id.Destination, "table", t.Schema+"."+t.Name, "reason", hold.Reason, "hint", hold.Fix)
 		}

@@ -54,7 +54,7 @@ func (p *pipeline) trackSettings(s *settings) error {
 	if err := p.SaveFiles(ctx, s.Sinks); err != nil {
 		return errcode.StateAccess.Wrap(err)
 	}
-	if factory.HasRowRules(s.Destination) {
+	if factory.MayHoldBack(s.Destination) {
 		if err := p.History.Load(ctx); err != nil {
 			return errcode.StateAccess.Wrap(err)
 		}

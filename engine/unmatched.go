@@ -6,6 +6,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge"
 	"github.com/binlogmq/binlogmq/config"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/engine/internal/unmatched"
 	"github.com/binlogmq/binlogmq/event"
@@ -24,7 +25,22 @@ func (p *pipeline) newGuard(cfg *settings, s *config.Sink) (*unmatched.Guard, er
 	if err != nil {
 		return nil, errcode.StateAccess.Wrap(err)
 	}
-	return unmatched.New(protections, matched, catalog), nil
+	return unmatched.New(protections, matched, catalog, p.holdBackSuspect), nil
+}
+
+// holdBackSuspect is an [unmatched.HoldBack]. It saves the mark and the record before any row of the
+// table passes (I17: a drift record is saved before a cursor passes its event).
+func (p *pipeline) holdBackSuspect(ctx context.Context, t *event.Table, mark string) error {
+	if err := p.History.Load(ctx); err != nil {
+		return err
+	}
+	p.History.Suspect(factory.Folded(connector.TableName{Schema: t.Schema, Table: t.Name, Caseless: t.Caseless}), mark)
+	if err := p.History.Save(ctx, event.Position{}); err != nil {
+		return err
+	}
+	recorder := p.driftRecorder("")
+	recorder.ReviewCopies()
+	return recorder.Save(ctx)
 }
 
 // awaitsTable reports whether err is a guard's stop. The process outlives that, so that it can continue.

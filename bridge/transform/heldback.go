@@ -46,6 +46,9 @@ func (x Exclusions) Hold(t *event.Table) *Hold {
 		if named.Match(t.Schema, t.Name) {
 			continue
 		}
+		if hold := list.holdSuspect(t); hold != nil {
+			return hold
+		}
 		original, found := t.Origin(event.OriginSearch{
 			Wanted: func(n event.Name) bool { return excluded.Match(n.Schema, n.Name) },
 			EndsAt: func(n event.Name) bool { return named.Match(n.Schema, n.Name) },
@@ -71,6 +74,9 @@ func (x Exclusions) Hold(t *event.Table) *Hold {
 func (p *Program) Hold(t *event.Table, x Exclusions) *Hold {
 	if p.byName {
 		return nil
+	}
+	if hold := p.holdSuspect(t); hold != nil {
+		return hold
 	}
 	if hold := x.Hold(t); hold != nil || len(t.Columns) == 0 {
 		return hold

@@ -2,6 +2,7 @@ package transform
 
 import (
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,11 +13,17 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// Protection is a column rule, a filter's where, or an exclusion without wildcards. If its
+// Protection is a column rule, a filter's where, or an exclusion that names its tables. If its
 // table is misspelled, it publishes what it should hide.
 type Protection struct {
-	ID      string // changes with the table, the columns or the condition; it is stored
-	Pattern string // of its tables
+	ID       string // changes with the table, the columns or the condition; it is stored
+	Mark     string // likewise; the schema history has it for the tables that this holds back
+	Settings string // changes with any rule or table pattern of its sink or destination; it is stored
+	Pattern  string // of its tables
+
+	// Misplaced is true for an exclusion in a database that is not captured. Its table, even if
+	// that exists, does not prove that the exclusion does what it was written for.
+	Misplaced bool
 
 	entry
 	columns   []string                                 // that it names
@@ -50,47 +57,61 @@ func ProtectionIDs(r Rules, tables []string) (ids []string) {
 }
 
 // Protections returns those of a sink or a destination that have no if_exists. tables is its own
-// list, and publishes reports whether it gets a table.
-func Protections(r Rules, tables []string, publishes func(*event.Table) bool) (all []*Protection, err error) {
+// list, captured is the destination's, and publishes reports whether it gets a table.
+func Protections(r Rules, tables, captured []string, publishes func(*event.Table) bool) ([]*Protection, error) {
 	p, err := Compile(r)
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range p.columns {
-		if names := c.columnNames(); len(names) > 0 && c.Table != "" && !c.IfExists {
-			all = append(all, &Protection{ID: protectionID(c.Table, names), Pattern: c.Table, entry: c.entry, columns: names, hasRule: p.hasColumnRule})
-		}
-	}
-	for _, f := range p.filters {
-		if f.Where != "" && f.Table != "" && !f.IfExists {
-			all = append(all, &Protection{ID: protectionID(f.Table, f.Where), Pattern: f.Table, entry: f.entry, columns: f.columns, hasRule: p.hasCondition})
-		}
-	}
+	all := p.protections()
 	for i, pattern := range tables {
-		if name, excludes := strings.CutPrefix(strings.TrimSpace(pattern), "!"); excludes && isSpelledOut(name) {
-			x := &Protection{ID: protectionID(pattern), Pattern: name, key: fmt.Sprintf("tables[%d]", i), line: r.Line, named: tables}
-			if err := x.protectTables(name); err != nil {
-				return nil, err
-			}
-			all = append(all, x)
+		name, excludes := strings.CutPrefix(strings.TrimSpace(pattern), "!")
+		_, table := tablefilter.Spelled(name)
+		misplaced := tablefilter.Misplaced(name, captured)
+		if !excludes || table == "" && !misplaced {
+			continue
 		}
+		x := &Protection{ID: protectionID(pattern), Mark: protectionID(name), Pattern: name, Misplaced: misplaced,
+			key: fmt.Sprintf("tables[%d]", i), line: r.Line, named: tables}
+		if err := x.protectTables(name); err != nil {
+			return nil, err
+		}
+		all = append(all, x)
 	}
+	rules, _ := json.Marshal(Rules{Columns: r.Columns, Captured: r.Captured, Filters: r.Filters}) // plain data, without secrets
+	settings := protectionID("", rules, tables, captured)
 	for _, x := range all {
 		x.publishes = publishes
+		x.Settings = settings
 	}
 	return all, nil
 }
 
-func isSpelledOut(pattern string) bool {
-	schema, table := tablefilter.Spelled(pattern)
-	return schema != "" && table != ""
+// protections returns those of the column rules and filters.
+func (p *Program) protections() (all []*Protection) {
+	for _, c := range p.columns {
+		if names := c.columnNames(); len(names) > 0 && c.Table != "" && !c.IfExists {
+			id := protectionID(c.Table, names)
+			all = append(all, &Protection{ID: id, Mark: id, Pattern: c.Table, entry: c.entry, columns: names, hasRule: p.hasColumnRule})
+		}
+	}
+	for _, f := range p.filters {
+		if f.Where != "" && f.Table != "" && !f.IfExists {
+			id := protectionID(f.Table, f.Where)
+			all = append(all, &Protection{ID: id, Mark: id, Pattern: f.Table, entry: f.entry, columns: f.columns, hasRule: p.hasCondition})
+		}
+	}
+	return all
 }
 
 // hasColumnRule goes by the name alone, because the destination may have removed the column.
 func (p *Program) hasColumnRule(t *event.Table, column string) bool {
 	own := p.selectors(t)
 	listed := slices.ContainsFunc(own, func(s selector) bool { return s.pattern.MatchString(column) })
-	removed := treatmentOf(column, own).action != included || treatmentOf(column, p.capture.checked.selectors(t)).action != included
+	removed := treatmentOf(column, own).action != included
+	if p.capture != nil { // the destination's own rules have none
+		removed = removed || treatmentOf(column, p.capture.checked.selectors(t)).action != included
+	}
 	return listed || removed || p.inheritsNothing(t)
 }
 
@@ -121,12 +142,14 @@ const (
 // Suspects judges a table, given that the protection matches none that is visible. absent
 // means that the server says that its table does not exist.
 func (x *Protection) Suspects(t *event.Table, absent bool) Suspicion {
-	if !x.publishes(t) {
+	if !x.publishes(t) || x.Holds(t) {
 		return Unrelated
 	}
 	similar := tablefilter.NearMiss(x.Pattern, t.Schema, t.Name)
 	if x.hasRule == nil {
-		if similar && absent && !x.accepts(t) {
+		namesake := x.Misplaced && tablefilter.MatchesInAnyDatabase(x.Pattern, t.Name)
+		misspelled := similar && absent
+		if (namesake || misspelled) && !x.accepts(t) {
 			return SimilarName
 		}
 		return Unrelated
@@ -134,8 +157,7 @@ func (x *Protection) Suspects(t *event.Table, absent bool) Suspicion {
 	// A table that the account cannot see may still be in the binlog, where the rule does its work.
 	schema, table := tablefilter.Spelled(x.Pattern)
 	mayWork := !absent && x.publishes(&event.Table{Schema: schema, Name: table, Caseless: t.Caseless})
-	lacks := func(name string) bool { return !hasColumn(t, name) }
-	sameColumns := !mayWork && len(x.columns) > 0 && !slices.ContainsFunc(x.columns, lacks)
+	sameColumns := !mayWork && x.hasColumns(t)
 	resembles := similar || sameColumns
 	if !resembles || x.isProtected(t) {
 		return Unrelated
@@ -144,6 +166,11 @@ func (x *Protection) Suspects(t *event.Table, absent bool) Suspicion {
 		return SimilarName
 	}
 	return SameColumns
+}
+
+// hasColumns reports whether t has all the columns that x names.
+func (x *Protection) hasColumns(t *event.Table) bool {
+	return len(x.columns) > 0 && !slices.ContainsFunc(x.columns, func(name string) bool { return !hasColumn(t, name) })
 }
 
 // accepts reports whether the list of an exclusion names t, which is thus meant to be published.
@@ -170,6 +197,10 @@ func hasColumn(t *event.Table, name string) bool {
 // Explain returns the error for a table that the protection suspects.
 func (x *Protection) Explain(t *event.Table, why Suspicion) error {
 	name := tablefilter.Literal(t.Schema, t.Name)
+	if x.Misplaced {
+		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s is in a database that is not captured, but the published table %s has its name; "+
+			"fix: write %q; or, if that table should be published, append %q to this list", x.locateKey(x.key), x.Pattern, name, "!"+name, name)
+	}
 	if x.hasRule == nil {
 		return errcode.SinkRuleUnmatched.Errorf("%s: the excluded table %s does not exist, but the published table %s has a similar name; "+
 			"fix: write %q; or, if that table should be published, append %q to this list", x.locateKey(x.key), x.Pattern, name, "!"+name, name)

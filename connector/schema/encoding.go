@@ -34,6 +34,7 @@ type savedHistory struct {
 	Passed    []*decision    `json:"passed_over,omitempty"`
 	Lineage   []step         `json:"lineage,omitempty"`
 	Generated savedGenerated `json:"generated,omitzero"`
+	Suspects  []savedSuspect `json:"suspects,omitempty"`
 	Traced    *tracedRules   `json:"traced_rules,omitempty"`
 	Empty     []*emptyTable  `json:"empty_tables,omitempty"`
 	Roster    *roster        `json:"roster,omitempty"`
@@ -74,6 +75,7 @@ func (p *savedPlace) position() event.Position {
 func (h *History) encode(dst []byte) ([]byte, error) {
 	d := &h.defs
 	s := savedHistory{Format: format, Blank: !d.known || h.saver.inMemory, Traced: h.lineage.savedRules(), Roster: h.servers.roster, Deleted: h.servers.deleted}
+	s.Suspects = h.lineage.savedSuspects()
 	if !s.Blank {
 		s.MariaDB, s.Caseless, s.Supplier = d.srv.MariaDB, d.srv.Caseless, h.servers.supplier
 		s.At, s.Read, s.Databases = saved(&d.at), saved(&d.read), d.databases
@@ -121,6 +123,7 @@ func (h *History) decode(data []byte) error {
 		return err
 	}
 	h.lineage.loadGenerated(s.Generated)
+	h.lineage.loadSuspects(s.Suspects)
 	if s.Blank {
 		return nil
 	}

@@ -82,6 +82,7 @@ type lineage struct {
 	exclusions ruledTables
 	revision   int // rises if any table's rules may have changed without a statement
 	shown      shownGenerated
+	suspects   map[ddl.Name][]string // see suspects.go
 }
 
 // set replaces all steps. l.mu is held.
@@ -353,7 +354,7 @@ func WithoutDefinitions(data []byte) []byte {
 		return nil
 	}
 	h.Forget(ddl.Name{})
-	if len(h.lineage.steps) == 0 && h.servers.roster == nil {
+	if len(h.lineage.steps)+len(h.lineage.suspects) == 0 && h.servers.roster == nil {
 		return nil
 	}
 	data, _ = h.encode(nil) // it is smaller than the input

@@ -183,7 +183,7 @@ func (l *lineage) stemsFromFormer(s *step, before int) bool {
 }
 
 // Copies returns the tables that were copied or renamed from others, and are not known to be
-// gone. The history must be loaded.
+// gone, and those of [History.Suspect]. The history must be loaded.
 func (h *History) Copies() (names []ddl.Name) {
 	l := &h.lineage
 	l.mu.Lock()
@@ -193,6 +193,7 @@ func (h *History) Copies() (names []ddl.Name) {
 			names = append(names, n)
 		}
 	}
+	names = l.withSuspects(names)
 	slices.SortFunc(names, compareNames)
 	return names
 }

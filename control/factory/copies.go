@@ -60,25 +60,26 @@ type Selection struct {
 
 // NewSelection needs a loaded history, or nil. A zero Sink stands for the destination's clients.
 func NewSelection(d *config.Destination, s *config.Sink, history *schema.History) *Selection {
-	return newSelection(d.Tables, PublishedTables(d, s), transform.Rules{Filters: rules(d, s).Filters}, history)
+	return newSelection(d.Tables, PublishedTables(d, s), protectingRules(rules(d, s)), history)
 }
 
 // SavedSelection is like [NewSelection] for saved output settings.
 func SavedSelection(r *bridge.Recipe, history *schema.History) *Selection {
 	patterns := strings.FieldsFunc(r.Filter, func(r rune) bool { return r == ',' })
-	return newSelection(r.Tables, patterns, transform.Rules{Filters: r.Rules.Filters, ByName: r.Rules.ByName}, history)
+	return newSelection(r.Tables, patterns, protectingRules(r.Rules), history)
 }
 
 // MayHaveHeldBack reports whether saved output settings have a rule that can hold back a table.
 func MayHaveHeldBack(r *bridge.Recipe) bool {
-	rules := len(r.Rules.Filters) + len(transform.NewExclusions(r.Tables, strings.Split(r.Filter, ",")))
+	rules := len(r.Rules.Filters) + len(r.Rules.Columns) + len(r.Rules.Captured) + len(transform.NewExclusions(r.Tables, strings.Split(r.Filter, ",")))
 	return rules > 0 && !r.Rules.ByName
 }
 
-// SameSelection reports whether a sink has the patterns and filters of saved output settings.
+// SameSelection reports whether a sink has the patterns, filters and column rules of saved output settings.
 func SameSelection(r *bridge.Recipe, d *config.Destination, s *config.Sink) bool {
 	sameFilters := slices.Equal(transform.IdentifyFilters(r.Rules.Filters), transform.IdentifyFilters(rules(d, s).Filters))
-	return sameFilters && slices.Equal(r.Tables, d.Tables) && r.Filter == Filter(s)
+	sameColumns := RulesText(columnRules(r.Rules)) == RulesText(columnRules(rules(d, s)))
+	return sameFilters && sameColumns && slices.Equal(r.Tables, d.Tables) && r.Filter == Filter(s)
 }
 
 // Released returns nil unless a sink has an entry with inherit: false that saved output settings lack. Its
@@ -97,7 +98,7 @@ func newSelection(captured, own []string, filters transform.Rules, history *sche
 	s := &Selection{Matches: MatchTables(captured, own), exclusions: transform.NewExclusions(captured, own)}
 	var err error
 	s.filters, err = transform.Compile(filters)
-	if err == nil && len(s.exclusions)+len(filters.Filters) > 0 { // an invalid rule stops its sink
+	if err == nil && len(s.exclusions)+len(filters.Filters)+len(filters.Columns)+len(filters.Captured) > 0 { // an invalid rule stops its sink
 		s.history = history
 	}
 	return s

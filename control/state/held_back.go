@@ -195,7 +195,7 @@ func (r *DriftRecorder) recordOf(sink int, name connector.TableName, hold *trans
 // be held back or filtered only because of its lineage. Consumers would not notice that its topic
 // has gone quiet. existing lists the source's tables, and is called only if it matters.
 func (d *Destination) CheckPublishedCopies(ctx context.Context, cfg *config.Config, s *config.Sink, existing func() ([]connector.TableName, error)) error {
-	if !factory.HasRowRules(d.Config) {
+	if !factory.MayHoldBack(d.Config) {
 		return nil
 	}
 	saved, err := d.SinkState(ctx, s)

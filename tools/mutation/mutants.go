@@ -23,7 +23,7 @@ var streamMutants = []mutant{
 	{"I1", "Kafka: only the codes of success are a confirmation", "kafka.session.settle",
 		"switch { case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate: l.answered(false)", "switch { case true: l.answered(false)", "kafka"},
 
-	{"I16", "an unmatched rule stops before the rows of a later table", "unmatched.Guard.Admit",
+	{"I16", "an unmatched rule holds back a later table before its rows", "unmatched.Guard.Admit",
 		"t != nil && !g.passed[t] {", "t != nil && g.passed[t] {", "unmatched"},
 
 	{"I2", "retire leaves the marker of another state", "bridge.withoutState",

@@ -64,6 +64,12 @@ func (s *catalog) publishedTables(ctx context.Context) (func(connector.TableName
 		}
 		history = s.history
 	}
+	if history == nil && s.history != nil && factory.HasColumnRules(s.destination) { // they hold back only what the history has marked
+		if err := s.history.Load(ctx); err != nil {
+			return nil, err
+		}
+		history = s.history
+	}
 	return factory.NewSelection(s.destination, s.sink, history).Publishes, nil
 }
 

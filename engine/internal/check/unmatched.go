@@ -19,7 +19,7 @@ func (c *checker) unmatchedRules(ctx context.Context, d *state.Destination, s *c
 	}
 	matched, err := d.LoadMatched(ctx)
 	if err == nil {
-		err = unmatched.New(protections, matched, source).Check(ctx)
+		err = unmatched.New(protections, matched, source, nil).Check(ctx)
 	}
 	if errors.As(err, new(*unmatched.Stop)) {
 		c.failed(err)

@@ -1,8 +1,11 @@
-// Package unmatched stops a sink or a destination before a misspelled rule lets data through.
+// Package unmatched keeps a misspelled rule from letting data through.
 //
-// A protection is pending until it has matched a table once, which is saved. While it is pending,
-// it is compared with the source's tables at the start, and with each table whose rows pass, because
-// tables are also created later. [transform.Protection] decides; this package does the lookups.
+// A protection is pending until it has matched a table once, which is saved. While it is pending, it
+// is compared with other tables. At the first start with its settings, a suspected table stops the
+// sink or the destination, because somebody has just edited the file. Once that start has passed, which
+// is saved too, each table is judged at its first row, and only a suspected one is held back.
+//
+// [transform.Protection] decides; this package does the lookups.
 package unmatched
 
 import (
@@ -32,12 +35,16 @@ type Record interface {
 	Add(ctx context.Context, ids ...string)
 }
 
+// HoldBack saves the mark of a protection for a table, and records that the table is held back.
+type HoldBack func(ctx context.Context, t *event.Table, mark string) error
+
 // Guard watches the protections of one sink or destination. It is safe for concurrent use.
 // A nil Guard lets everything pass.
 type Guard struct {
 	protections []*transform.Protection
 	matched     Record
 	catalog     Catalog
+	holdBack    HoldBack
 
 	mu      sync.Mutex
 	checked bool            // the source's tables have passed
@@ -45,9 +52,9 @@ type Guard struct {
 	passed  map[*event.Table]bool
 }
 
-// New returns nil if all protections have matched.
-func New(protections []*transform.Protection, matched Record, catalog Catalog) *Guard {
-	g := &Guard{protections: protections, matched: matched, catalog: catalog, passed: map[*event.Table]bool{}}
+// New returns nil if all protections have matched. Only [Guard.Admit] needs holdBack.
+func New(protections []*transform.Protection, matched Record, catalog Catalog, holdBack HoldBack) *Guard {
+	g := &Guard{protections: protections, matched: matched, catalog: catalog, holdBack: holdBack, passed: map[*event.Table]bool{}}
 	if len(g.pending()) == 0 {
 		return nil
 	}
@@ -55,8 +62,10 @@ func New(protections []*transform.Protection, matched Record, catalog Catalog) *
 }
 
 func (g *Guard) pending() []*transform.Protection {
-	return slices.DeleteFunc(slices.Clone(g.protections), func(p *transform.Protection) bool { return g.matched.Has(p.ID) })
+	return slices.DeleteFunc(slices.Clone(g.protections), g.isProven)
 }
+
+func (g *Guard) isProven(p *transform.Protection) bool { return !p.Misplaced && g.matched.Has(p.ID) }
 
 // Stop is the error of a guard. It ends without an operator.
 type Stop struct {
@@ -74,7 +83,7 @@ func (s *Stop) Lasts(ctx context.Context) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	_ = g.lookUp(ctx) // without an answer, the stop stays
-	return s.protection != nil && !g.matched.Has(s.protection.ID)
+	return s.protection != nil && !g.isProven(s.protection)
 }
 
 // Check compares the pending protections with the source's tables, until they have passed once.
@@ -95,6 +104,11 @@ func (g *Guard) check(ctx context.Context) error {
 	if err := g.lookUp(ctx); err != nil || len(g.pending()) == 0 {
 		return err
 	}
+	settings := g.protections[0].Settings
+	if g.matched.Has(settings) {
+		g.checked = true
+		return nil
+	}
 	var tables []*event.Table
 	err := g.catalog.Outlines(ctx, nil, func(o connector.Outline) {
 		g.note(ctx, o.Table) // it may inherit a rule
@@ -105,13 +119,17 @@ func (g *Guard) check(ctx context.Context) error {
 	if err == nil {
 		err = g.judge(tables...)
 	}
-	g.checked = err == nil
-	return err
+	if err != nil {
+		return err
+	}
+	g.matched.Add(ctx, settings)
+	g.checked = true
+	return nil
 }
 
 // lookUp asks the source for the tables of the pending protections.
 func (g *Guard) lookUp(ctx context.Context) error {
-	pending := g.pending()
+	pending := slices.DeleteFunc(g.pending(), func(p *transform.Protection) bool { return p.Misplaced })
 	if len(pending) == 0 {
 		return nil
 	}
@@ -160,7 +178,8 @@ func (g *Guard) judge(tables ...*event.Table) error {
 	return nil
 }
 
-// Admit returns a *Stop if events must not be published. A failed lookup is no answer, so it stops them too.
+// Admit holds back the suspected tables of events. It returns a *Stop if the events must not be
+// published. A failed lookup is no answer, so it stops them too.
 func (g *Guard) Admit(ctx context.Context, events []*event.Event) error {
 	if g == nil {
 		return nil
@@ -176,7 +195,7 @@ func (g *Guard) Admit(ctx context.Context, events []*event.Event) error {
 	if _, isStop := err.(*Stop); isStop || err == nil {
 		return err
 	}
-	return &Stop{err: errcode.SinkRuleUnmatched.Errorf("cannot find out whether the tables of new rules exist: %s", errcode.Line(err)), guard: g}
+	return &Stop{err: errcode.SinkRuleUnmatched.Errorf("cannot check the rules that have no table yet: %s", errcode.Line(err)), guard: g}
 }
 
 func (g *Guard) admitTable(ctx context.Context, t *event.Table) error {
@@ -186,8 +205,17 @@ func (g *Guard) admitTable(ctx context.Context, t *event.Table) error {
 		if err := g.lookUp(ctx); err != nil {
 			return err
 		}
-		if err := g.judge(t); err != nil {
+	}
+	for _, p := range g.pending() {
+		// A mark may be only in memory, after a failed save.
+		if !p.Holds(t) && p.Suspects(t, g.absent[p.ID]) == transform.Unrelated {
+			continue
+		}
+		if err := g.holdBack(ctx, t, p.Mark); err != nil {
 			return err
+		}
+		if !p.Holds(t) { // a rewind has a copy of the history, which its next attempt reads again
+			return &Stop{err: p.Explain(t, p.Suspects(t, g.absent[p.ID])), guard: g}
 		}
 	}
 	if len(g.passed) >= maxPassed {

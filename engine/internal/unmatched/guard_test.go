@@ -9,6 +9,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/bridge/transform"
 	"github.com/binlogmq/binlogmq/connector"
+	"github.com/binlogmq/binlogmq/connector/schema"
 	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
@@ -20,6 +21,8 @@ type world struct {
 	err     error
 	lookups int
 	matched []string
+	history *schema.History // of the tables from traced
+	saveErr error
 }
 
 func (w *world) Has(id string) bool                   { return slices.Contains(w.matched, id) }
@@ -47,11 +50,11 @@ func (w *world) Outlines(_ context.Context, _ []connector.TableName, visit func(
 
 func (w *world) guard(t *testing.T, rules transform.Rules, tables ...string) *Guard {
 	t.Helper()
-	all, err := transform.Protections(rules, tables, func(t *event.Table) bool { return t.Schema == "shop" })
+	all, err := transform.Protections(rules, tables, tables, func(t *event.Table) bool { return t.Schema == "shop" })
 	if err != nil {
 		t.Fatal(err)
 	}
-	return New(all, w, w)
+	return New(all, w, w, w.holdBack)
 }
 
 func table(name string, columns ...string) *event.Table {
@@ -122,11 +125,12 @@ func TestWhatStops(t *testing.T) {
 		"a filtered table":   {rules: filters(transform.FilterRule{Table: "shop.orders", Where: "tenant == 1"}, transform.FilterRule{Table: "shop.sales", Where: "tenant == 1"})},
 		"skip hides no rows": {rules: filters(transform.FilterRule{Table: "shop.order", Skip: []string{"delete"}})},
 
-		"exclusion":             {tables: []string{"shop.*", "!shop.order"}, want: orders},
-		"exclusion, accepted":   {tables: []string{"shop.*", "!shop.order", "shop.orders"}},
-		"exclusion, unknown":    {tables: []string{"shop.*", "!shop.order"}, denied: true},
-		"exclusion, wildcard":   {tables: []string{"shop.*", "!*.order"}},
-		"exclusion, not a miss": {tables: []string{"shop.*", "!shop.cards"}},
+		"exclusion":               {tables: []string{"shop.*", "!shop.order"}, want: orders},
+		"exclusion, accepted":     {tables: []string{"shop.*", "!shop.order", "shop.orders"}},
+		"exclusion, unknown":      {tables: []string{"shop.*", "!shop.order"}, denied: true},
+		"exclusion, wildcard":     {tables: []string{"shop.*", "!shop.order?_*"}},
+		"exclusion, any database": {tables: []string{"shop.*", "!*.order"}, want: orders},
+		"exclusion, not a miss":   {tables: []string{"shop.*", "!shop.cards"}},
 	} {
 		w := &world{tables: tables, denied: c.denied}
 		err := w.guard(t, c.rules, c.tables...).Check(t.Context())
@@ -136,29 +140,34 @@ func TestWhatStops(t *testing.T) {
 	}
 }
 
-func TestLaterTables(t *testing.T) {
-	ctx, w, rules := t.Context(), new(world), columns(hide("shop.user", "ssn"))
+func TestStopEndsWithTheRulesTable(t *testing.T) {
+	ctx, rules, users := t.Context(), columns(hide("shop.user", "ssn")), table("shop.users", "ssn")
+	w := &world{tables: []*event.Table{users}}
 	g := w.guard(t, rules)
-	for range 3 {
-		if err := g.Admit(ctx, rowsOf(table("shop.orders", "id"))); err != nil || w.lookups != 2 {
-			t.Fatalf("an unrelated table: %v after %d lookups", err, w.lookups)
-		}
-	}
-	users := rowsOf(table("shop.users", "ssn"))
-	stop, ok := errors.AsType[*Stop](g.Admit(ctx, users))
-	if !ok || !stop.Lasts(ctx) || g.Admit(ctx, users) == nil {
+	stop, ok := errors.AsType[*Stop](g.Admit(ctx, rowsOf(users)))
+	if !ok || !stop.Lasts(ctx) || g.Admit(ctx, rowsOf(users)) == nil {
 		t.Fatalf("a near miss passes: %v", stop)
 	}
 	w.tables = []*event.Table{table("shop.user", "ssn")}
-	if stop.Lasts(ctx) || g.Admit(ctx, users) != nil {
+	if stop.Lasts(ctx) || g.Admit(ctx, rowsOf(users)) != nil {
 		t.Error("the stop outlasts the creation of the table")
 	}
-	w.tables = []*event.Table{users[0].Table}
+	w.tables = []*event.Table{users}
 	if w.guard(t, rules) != nil {
 		t.Error("a rule whose table was dropped still costs lookups")
 	}
 	if w.guard(t, columns(hide("shop.user", "ssn", "email"))).Check(ctx) == nil {
 		t.Error("a changed rule counts as old")
+	}
+}
+
+func TestUnrelatedTablesCostNoLookup(t *testing.T) {
+	w := new(world)
+	g := w.guard(t, columns(hide("shop.user", "ssn")))
+	for range 3 {
+		if err := g.Admit(t.Context(), rowsOf(table("shop.orders", "id"))); err != nil || w.lookups != 2 {
+			t.Fatalf("got %v after %d lookups", err, w.lookups)
+		}
 	}
 }
 

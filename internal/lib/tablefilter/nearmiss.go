@@ -1,6 +1,7 @@
 package tablefilter
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/spelling"
@@ -22,4 +23,25 @@ func NearMiss(pattern, schema, table string) bool {
 	wrongTable := r.lowerSchema.match(strings.ToLower(schema)) && ownTable != "" && spelling.Near(ownTable, table)
 	wrongSchema := r.lowerTable.match(strings.ToLower(table)) && ownSchema != "" && spelling.Near(ownSchema, schema)
 	return (wrongTable || wrongSchema) && withoutToolTables.Match(schema, table)
+}
+
+// Misplaced reports whether a pattern selects some tables of one database, of which a list includes
+// nothing. That is what a file has after it has moved to a database of another name.
+func Misplaced(pattern string, list []string) bool {
+	r, _ := parse(pattern, false) // an invalid pattern names nothing
+	schema, _ := r.tables().Names()
+	wholeDatabase := len(r.table) == 1 && r.table[0].kind == many
+	if schema == "" || IsSystem(schema) || wholeDatabase || Implicit(list) {
+		return false
+	}
+	return !slices.ContainsFunc(list, func(other string) bool {
+		o, _ := parse(other, false)
+		return !o.exclude && o.lowerSchema.match(strings.ToLower(schema))
+	})
+}
+
+// MatchesInAnyDatabase reports whether a pattern has a table's name, in any letter case.
+func MatchesInAnyDatabase(pattern, table string) bool {
+	r, _ := parse(pattern, false) // an invalid pattern matches nothing
+	return r.lowerTable.match(strings.ToLower(table))
 }

@@ -110,7 +110,7 @@ func TestMisspelledProtectionStopsBeforeTheSnapshot(t *testing.T) {
 	})
 }
 
-func TestMisspelledProtectionStopsAtALaterTable(t *testing.T) {
+func TestMisspelledProtectionHoldsBackALaterTable(t *testing.T) {
 	eachMisspelling(t, "mariadb", []string{"filter", "destination's rule"}, func(t *testing.T, s cardShop, m misspelling) {
 		config := s.with(m)
 		s.run(t, config, 0, "check")
@@ -119,16 +119,22 @@ func TestMisspelledProtectionStopsAtALaterTable(t *testing.T) {
 		s.exec("INSERT INTO $DB.notes VALUES (1, 'before')")
 		s.awaitOutput(t, p, "before")
 		s.create("cards")
-		s.addCard(secret)
+		s.addCard("held row")
 		s.exec("INSERT INTO $DB.notes VALUES (2, 'after')")
-		s.awaitStop(t, p)
+		s.awaitOutput(t, p, "after")
 		p.Kill()
 
+		s.addCard("held row")
+		s.exec("INSERT INTO $DB.notes VALUES (3, 'restarted')")
 		p = process.Start(t, config)
-		s.awaitStop(t, p)
-		p.WriteConfig(strings.ReplaceAll(config, ".card", ".cards"))
+		if text := s.awaitOutput(t, p, "restarted"); strings.Contains(text, "held row") {
+			t.Fatalf("published:\n%s", text)
+		}
+		holds(t, "status", command(t, patience, "", "status", "-c", p.ConfigFile()).out, s.database+".cards", "may have been meant")
+
+		p.WriteConfig(s.with(misspelling{}))
 		process.Command(t, "reload", "-c", p.ConfigFile()).Expect(0)
-		s.awaitOutput(t, p, "after")
+		s.awaitOutput(t, p, "held row") // the released table is loaded
 		settled(t, s.db, p)
 		p.Stop()
 	})
@@ -183,12 +189,13 @@ func TestReloadRefusesMisspelledProtections(t *testing.T) {
 	for _, m := range misspellings {
 		holds(t, m.name, reload(1, m), "SINK_RULE_UNMATCHED", s.database+".cards")
 	}
+	holds(t, "another database", reload(1, misspelling{tables: `, "!$DBx.cards"`}), s.database+".cards has its name")
 	holds(t, "columns", reload(1, misspelling{sink: "columns: [{table: $DB.payments, mask: [pan]}]"}), s.database+".cards has no such rule")
 	for _, m := range []misspelling{
 		{sink: "columns: [{table: $DB.card, exclude: [pan], if_exists: true}]"},
 		{sink: "columns: [{table: $DB.payments, mask: [iban]}]"},
 		{tables: `, "!$DB.card", "$DB.cards"`},
-		{tables: `, "!$DBx.cards"`}, // the server does not say whether that exists
+		{tables: `, "!$DBx.cards", "$DB.cards"`},
 	} {
 		reload(0, m)
 		s.addCard("published")
