@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"maps"
 	"net"
 	"net/netip"
 	"regexp"
@@ -133,6 +134,29 @@ func (r *report) captureDatabase(key, database string, d *Destination) {
 		}
 		r.warn(key, "database in the URL is ignored", hint)
 	}
+}
+
+// noteURLDatabase copies the map, which the configuration that is being resolved shares.
+func (r *report) noteURLDatabase(destination, database string) {
+	all := map[string]string{}
+	maps.Copy(all, r.urlDatabases)
+	all[destination] = database
+	r.urlDatabases = all
+}
+
+// ImpliedDatabase returns the database of a destination's URL, if that selects its tables
+// because tables is missing or starts with an exclusion. Otherwise it returns "".
+func (c *Config) ImpliedDatabase(d *Destination) string {
+	database, tables := c.origin.urlDatabases[d.Name], d.Tables
+	if forClients := c.ClientTables(d); forClients != nil {
+		tables = forClients
+	}
+	// A program may have changed the list since it was resolved.
+	unchanged := len(tables) > 0 && tables[0] == patternEscaper.Replace(database)+".*" && tablefilter.Implicit(tables[1:])
+	if !unchanged {
+		return ""
+	}
+	return database
 }
 
 func (r *report) checkAddresses(key string, list Strings, allowSockets bool) {

@@ -23,6 +23,7 @@ type origin struct {
 	warnings       []Warning
 	missingSecrets []problem
 	refusals       []error
+	urlDatabases   map[string]string // by destination; see [Config.ImpliedDatabase]
 }
 
 // Load reads the file, expands ${NAME} from the environment, applies the

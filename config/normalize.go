@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/syntax/units"
+	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
 // normalize rewrites alternative spellings to their canonical form. Saved
@@ -39,11 +40,15 @@ func (r *report) normalize(c *Config) {
 		d, key := &c.Destinations[i], indexKey("destinations", i)
 		r.checkTableLists(key, d)
 		database := ""
+		namesNoTables := tablefilter.Implicit(d.Tables)
 		r.normalizeLogin(key+".source", &d.Source, func(urlKey, named string) {
 			database = cmp.Or(database, named)
 			r.captureDatabase(urlKey, named, d)
 		})
 		r.defaultName(key, &d.Name, destinationName(database), len(c.Destinations))
+		if database != "" && namesNoTables {
+			r.noteURLDatabase(d.Name, database)
+		}
 		if d.Schema == "history" { // the name of the default
 			d.Schema = ""
 		}

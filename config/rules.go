@@ -27,7 +27,7 @@ type ColumnRule struct {
 	// Maximum lengths in characters or bytes, such as `{bio: 100}`.
 	Truncate map[string]int `yaml:"truncate"`
 	// Publish these [generated columns](rules.md#generated-columns) as they are, although they are computed from a
-	// hidden column.
+	// hidden column. In an [added sink](rules.md#added-sinks), it also accepts columns that the other sinks hide.
 	Keep []string `yaml:"keep" json:",omitzero"`
 	// Allow named columns, or [the table](rules.md#rules-that-match-no-table), to be missing. A misspelled name then
 	// protects nothing.

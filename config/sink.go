@@ -27,7 +27,7 @@ type Sink struct {
 	// See [Avro options](#avro-options).
 	Avro Avro `yaml:"avro" effect:"rows"`
 	// Time zone of TIMESTAMP values. For debezium and avro, another zone needs `debezium.time_formats.timestamp`.
-	// DATETIME values are never converted.
+	// DATETIME values are never converted. On a server outside UTC, a new sink [may need this key](formats.md#servers-outside-utc).
 	TimeZone string `yaml:"time_zone" default:"UTC" effect:"rows"`
 	// Add the UTC offset to a TIMESTAMP in a key if it is in [a repeated hour](formats.md#the-repeated-hour). It does
 	// not apply to debezium and avro.

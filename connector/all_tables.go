@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -13,35 +14,42 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// RequireSelectOnAll returns a [StopError] unless the account has SELECT on *.*. It is for a
-// destination that includes all tables by omission: the binlog has the rows of every database,
+// RequireSelectOnAll returns a [StopError] unless the account has SELECT on a whole database, or for ""
+// on *.*. It is for a destination that includes those tables by omission: the binlog has all their rows,
 // but an account with narrower grants was probably not meant to publish them. It retries like Start.
-func (c *Connector) RequireSelectOnAll(ctx context.Context) error {
-	return c.withServer(ctx, event.Position{}, func(s *source.Session, sv *source.Server) error { return c.selectsAll(ctx, s, sv) })
+func (c *Connector) RequireSelectOnAll(ctx context.Context, database string) error {
+	return c.withServer(ctx, event.Position{}, func(s *source.Session, sv *source.Server) error { return c.selectsAll(ctx, s, sv, database) })
 }
 
 // CheckSelectOnAll is [Connector.RequireSelectOnAll] with one attempt.
-func (c *Connector) CheckSelectOnAll(ctx context.Context) error {
+func (c *Connector) CheckSelectOnAll(ctx context.Context, database string) error {
 	s, sv, err := c.servers.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	return c.selectsAll(ctx, s, sv)
+	return c.selectsAll(ctx, s, sv, database)
 }
 
-func (c *Connector) selectsAll(ctx context.Context, s *source.Session, sv *source.Server) error {
-	problem := "lacks SELECT on *.*"
+func (c *Connector) selectsAll(ctx context.Context, s *source.Session, sv *source.Server, database string) error {
+	user, problem := c.opt.Config.Source.User, "lacks SELECT on "+cmp.Or(database, "*")+".*"
 	privileges, err := s.Privileges(ctx, sv)
 	switch {
 	case source.ErrorCode(err) != 0 && !tableread.Transient(err): // as from some proxies
 		problem = "cannot list its grants"
 	case err != nil:
 		return err
-	case privileges.CanReadAll(c.opt.tables(sv)):
+	case database == "" && privileges.CanReadAll(c.opt.tables(sv)):
+		return nil
+	case database != "" && privileges.CanReadDatabase(sv.Folded(database)):
 		return nil
 	}
-	what := fmt.Sprintf("tables names no database, so all would be published, although user %s %s", c.opt.Config.Source.User, problem)
+	if database != "" {
+		what := fmt.Sprintf("the URL selects all tables of %s, with all their columns, although user %s %s", database, user, problem)
+		remedy := fmt.Sprintf("list the tables to publish in tables, or to publish all, set tables: [%s]", c.tablesLine(nil))
+		return c.diag.Fatal(errcode.ConfigTablesRequired, what, remedy, err)
+	}
+	what := fmt.Sprintf("tables names no database, so all would be published, although user %s %s", user, problem)
 	remedy := fmt.Sprintf("set tables: [%s], or to publish all databases, tables: [%s]", c.tablesLine(c.suggestedPatterns(ctx, s, sv)), c.tablesLine([]string{tablefilter.All}))
 	return c.diag.Fatal(errcode.ConfigTablesRequired, what, remedy, err)
 }

@@ -15,8 +15,14 @@ type Zone struct {
 	ChangesClocks bool
 }
 
+// IsUTC reports whether the zone shows TIMESTAMP values as they are stored, all year.
+func (z Zone) IsUTC() bool { return z.Offset == 0 && !z.ChangesClocks }
+
 // Zone returns the source's time zone.
 func (c *Connector) Zone(ctx context.Context) (Zone, error) {
+	if c.servers.SawUTC() { // sinks that start together then need no connections of their own
+		return Zone{Name: "UTC"}, nil
+	}
 	s, _, err := c.servers.Connect(ctx)
 	if err != nil {
 		return Zone{}, err

@@ -220,6 +220,9 @@ func (p *pipeline) start() error {
 	if err := p.trackSettings(p.settings.Load()); err != nil {
 		return err
 	}
+	if err := p.noteFirstSinks(); err != nil {
+		return err
+	}
 	p.tasks.Go(p.watchSnapshots)
 	// Subscribe first, so that reading starts at the oldest cursor.
 	if err := p.prepareSinks(p.sinks()); err != nil {

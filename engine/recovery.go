@@ -165,7 +165,8 @@ func (p *pipeline) requireSelectOnAll(ctx context.Context) error {
 	if !hasGrants || p.startup.selectsAll.Load() {
 		return nil
 	}
-	err := source.RequireSelectOnAll(ctx)
+	cfg := p.settings.Load()
+	err := source.RequireSelectOnAll(ctx, cfg.global.ImpliedDatabase(cfg.written()))
 	p.startup.selectsAll.Store(err == nil)
 	return err
 }
@@ -220,6 +221,9 @@ func (r *sinkRunner) recover(ctx context.Context) error {
 		return err
 	}
 	if err := r.checkRowImage(ctx); err != nil {
+		return err
+	}
+	if err := r.awaitFirstDecisions(ctx); err != nil {
 		return err
 	}
 	if err := r.awaitPublishedCopies(ctx); err != nil {

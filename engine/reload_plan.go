@@ -72,8 +72,10 @@ func (u *update) restartsWhole() bool {
 
 // changesSink reports whether the sink is added, removed or edited.
 func (u *update) changesSink(name string) bool {
-	return u.old.global.StopTimeout != u.next.global.StopTimeout ||
-		len(configdiff.Compare(findSink(u.old.Destination, name), findSink(u.next.Destination, name))) > 0
+	old, next := findSink(u.old.Destination, name), findSink(u.next.Destination, name)
+	// time_zone: UTC is the default, but it ends a stop.
+	choosesZone := old != nil && next != nil && factory.ShiftsSilently(old) && !next.OmitsTimeZone()
+	return u.old.global.StopTimeout != u.next.global.StopTimeout || choosesZone || len(configdiff.Compare(old, next)) > 0
 }
 
 func (u *update) actions() (actions []string) {

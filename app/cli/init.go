@@ -128,7 +128,7 @@ func (a *app) initialize(ctx context.Context, o *initOptions) error {
 	if err := a.chooseTables(ctx, o, cfg); err != nil {
 		return err
 	}
-	if err := a.writeInitFiles(cfg, o.target); err != nil {
+	if err := a.writeInitFiles(cfg, o.target, o.chooseTimeZone(ctx, &cfg.Destinations[0])); err != nil {
 		return err
 	}
 	if strings.HasPrefix(o.format, "canal-") {
@@ -173,14 +173,14 @@ func (a *app) printNextSteps(cfg *config.Config, works bool) {
 func isPulsarMirror(s config.Sink) bool { return s.Mirror && s.Pulsar != nil }
 
 // writeInitFiles writes the configuration and its admin token, or neither.
-func (a *app) writeInitFiles(cfg *config.Config, target recipe.Target) (err error) {
+func (a *app) writeInitFiles(cfg *config.Config, target recipe.Target, zoneLine string) (err error) {
 	token, newToken := cfg.Admin.TokenFile, false
 	if token != "" {
 		if newToken, err = ensureToken(token); err != nil {
 			return fmt.Errorf("cannot write the admin token: %w", err)
 		}
 	}
-	if err := writeConfig(a.configPath, cfg, target); err != nil {
+	if err := writeConfig(a.configPath, cfg, target, zoneLine); err != nil {
 		if newToken {
 			err = errors.Join(err, os.Remove(token))
 		}

@@ -67,6 +67,9 @@ destinations:
           path: {{quote .Path}}
         {{- end}}
         codec: {{.Codec}}
+        {{- with zoneLine}}
+        {{.}}
+        {{- end}}
         {{- range targetSettings .}}
         {{.}}
         {{- end}}
@@ -105,14 +108,16 @@ admin:
 `
 
 // writeConfig replaces path atomically. A file with a password is private.
-func writeConfig(path string, cfg *config.Config, target recipe.Target) error {
+// zoneLine may be empty. It suits all sinks, because they have one format.
+func writeConfig(path string, cfg *config.Config, target recipe.Target, zoneLine string) error {
 	targetSettings := func(s *config.Sink) []string {
 		if target == "" {
 			return nil
 		}
 		return append([]string{fmt.Sprintf(`# What "binlogmq recipe %s" needs:`, target)}, target.MissingSettings(s)...)
 	}
-	t := template.Must(template.New("config").Funcs(template.FuncMap{"quote": quoteValue, "list": quoteList, "targetSettings": targetSettings}).Parse(configTemplate))
+	funcs := template.FuncMap{"quote": quoteValue, "list": quoteList, "targetSettings": targetSettings, "zoneLine": func() string { return zoneLine }}
+	t := template.Must(template.New("config").Funcs(funcs).Parse(configTemplate))
 	if info, err := os.Lstat(path); err == nil && !info.Mode().IsRegular() {
 		return errors.New("not a regular file")
 	}

@@ -90,7 +90,7 @@ func (o *tailOptions) config() (*config.Config, error) {
 	d.Name, d.Start = "tail-"+strings.ToLower(rand.Text()[:8]), cmp.Or(d.Start, from)
 	sink := config.Sink{
 		Name: "stdout", File: &config.File{Path: "-", ValuesOnly: !o.envelope, Sync: new(false)},
-		Codec: o.format, KeyChange: "update", Tombstones: new(false), AllowPartialRows: true,
+		Codec: o.format, KeyChange: "update", Tombstones: new(false), AllowPartialRows: true, TimeZone: "UTC",
 		Debezium: config.Debezium{Prefix: "binlogmq", Schemas: new(false), BigintUnsigned: "precise", Failure: "warn"},
 	}
 	if strings.EqualFold(o.format, "flat") {
@@ -105,9 +105,12 @@ func (o *tailOptions) config() (*config.Config, error) {
 	if err != nil {
 		return nil, configError{err}
 	}
-	// tail only shows the changes, so it may include all databases whatever the grants are.
-	if d := &cfg.Destinations[0]; tablefilter.Implicit(d.Tables) {
+	// tail only shows the changes, so it names its tables, which then need no grants.
+	switch d := &cfg.Destinations[0]; {
+	case tablefilter.Implicit(d.Tables):
 		d.Tables = slices.Insert(d.Tables, 0, tablefilter.All)
+	case cfg.ImpliedDatabase(d) != "":
+		d.Tables = slices.Insert(d.Tables, 0, d.Tables[0])
 	}
 	return cfg, nil
 }

@@ -7,9 +7,13 @@ import (
 	"github.com/binlogmq/binlogmq/internal/lib/tablefilter"
 )
 
-// OmitsTables reports whether the file includes all databases in a destination without saying so.
+// OmitsTables reports whether the file includes all tables of the server, or of the URL's database,
+// in a destination without saying so.
 // d must belong to cfg, because saved state can give a copy another spelling.
 func OmitsTables(cfg *config.Config, d *config.Destination) bool {
+	if cfg.ImpliedDatabase(d) != "" {
+		return true
+	}
 	if written := cfg.ClientTables(d); written != nil {
 		return tablefilter.Implicit(written)
 	}

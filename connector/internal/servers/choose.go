@@ -28,6 +28,7 @@ type List struct {
 	Log       *slog.Logger
 
 	fullImageAt atomic.Pointer[time.Time] // of the last session, if its server had binlog_row_image=FULL
+	inUTC       atomic.Bool               // the server of the last session
 }
 
 // SawFullImage reports whether the last session is younger than age, and showed binlog_row_image=FULL.
@@ -36,7 +37,16 @@ func (l *List) SawFullImage(age time.Duration) bool {
 	return at != nil && time.Since(*at) < age
 }
 
-func (l *List) noteRowImage(sv *source.Server) {
+// SawUTC reports whether the server of the last session has the time zone UTC.
+func (l *List) SawUTC() bool { return l.inUTC.Load() }
+
+func (l *List) noteSettings(sv *source.Server) {
+	zone := sv.Vars["time_zone"]
+	if zone == "SYSTEM" {
+		zone = sv.Vars["system_time_zone"]
+	}
+	l.inUTC.Store(zone == "UTC" || zone == "+00:00")
+
 	var at *time.Time
 	if sv.Vars["binlog_row_image"] == "FULL" {
 		at = new(time.Now())
@@ -101,7 +111,7 @@ func (l *List) connectFor(ctx context.Context, pos event.Position) (*source.Sess
 			errs = append(errs, err)
 		case isWanted(sv) && isSafe(candidate{s: s, sv: sv}):
 			l.Selector.choose(addr, sv.UUID)
-			l.noteRowImage(sv)
+			l.noteSettings(sv)
 			return s, sv, nil
 		default:
 			others = append(others, candidate{s: s, sv: sv})
@@ -123,7 +133,7 @@ func (l *List) connectFor(ctx context.Context, pos event.Position) (*source.Sess
 	best := eligible[l.best(ctx, eligible, pos)]
 	others = slices.DeleteFunc(others, func(c candidate) bool { return c.s == best.s })
 	l.Diag.LearnServer(best.sv)
-	l.noteRowImage(best.sv)
+	l.noteSettings(best.sv)
 	if best.holds {
 		l.Selector.choose(best.s.Address, best.sv.UUID)
 	}

@@ -33,7 +33,7 @@ var wantedVariables = []string{
 	"read_only", "innodb_read_only", "wsrep_on", "wsrep_gtid_mode",
 	"replica_parallel_workers", "slave_parallel_workers", "replica_preserve_commit_order", "slave_preserve_commit_order",
 	"binlog_expire_logs_auto_purge", "innodb_native_foreign_keys", "binlog_storage_engine",
-	"binlog_rows_query_log_events", "binlog_annotate_row_events",
+	"binlog_rows_query_log_events", "binlog_annotate_row_events", "time_zone", "system_time_zone",
 	"basedir", "version_comment", "aurora_version", "aad_auth_only", "cloudsql_iam_authentication", "rds_release_date",
 }
 

@@ -257,13 +257,13 @@ func (c *checker) destination(ctx context.Context, d *config.Destination) {
 	})
 }
 
-// omittedTables reports a destination that would publish databases which nobody has asked for.
+// omittedTables reports a destination that would publish tables which nobody has asked for.
 func (c *checker) omittedTables(ctx context.Context, name string, source *connector.Connector) {
 	i := slices.IndexFunc(c.cfg.Destinations, func(d config.Destination) bool { return d.Name == name })
 	if !factory.PublishesAllByOmission(c.cfg, &c.cfg.Destinations[i]) {
 		return
 	}
-	err := source.CheckSelectOnAll(ctx)
+	err := source.CheckSelectOnAll(ctx, c.cfg.ImpliedDatabase(&c.cfg.Destinations[i]))
 	if errcode.Of(err) == errcode.ConfigTablesRequired {
 		c.failed(err)
 	} else if err != nil && !c.sectionFailed() {

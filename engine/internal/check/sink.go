@@ -69,7 +69,11 @@ func (c *checker) sink(ctx context.Context, d *state.Destination, s *config.Sink
 		c.step(ctx, "the table patterns", func(ctx context.Context) { c.sinkTables(ctx, d, s, source) })
 		c.step(ctx, "the row image", func(ctx context.Context) { c.rowImage(ctx, s, source) })
 		c.step(ctx, "rows that can stop the sink", func(ctx context.Context) { c.safeguards(ctx, d.Config, s, saved, source, tables) })
-		c.step(ctx, "the source's time zone", func(ctx context.Context) { c.timeZone(ctx, s, source) })
+		isNew := state.LastRecipe(saved) == nil && !c.stateUnknown
+		c.step(ctx, "the source's time zone", func(ctx context.Context) { c.timeZone(ctx, d.Config, s, isNew, source) })
+		if isNew {
+			c.step(ctx, "columns that other sinks hide", func(ctx context.Context) { c.addedSink(ctx, d, s, source) })
+		}
 		c.step(ctx, "generated columns", func(ctx context.Context) { c.generatedColumns(ctx, s, previewer, source, tables) })
 	}
 	c.step(ctx, "snapshots of outboxes", func(ctx context.Context) { c.outboxSnapshot(ctx, d, s, tables) })

@@ -17,6 +17,12 @@ var (
 	SinkGeneratedColumn = define("SINK_GENERATED_COLUMN", NeedsEdit|OnlyDelays,
 		"The sink has published a [generated column](rules.md#generated-columns) that is computed from a hidden column, and would remove it. It does not start until a rule names that column.",
 		"Add one of the entries in the message to `columns`, and run `binlogmq reload`.")
+	SinkColumnUndecided = define("SINK_COLUMN_UNDECIDED", NeedsEdit|OnlyDelays,
+		"An [added sink](rules.md#added-sinks) would publish a column that all other sinks with that table hide. It does not start until a rule names that column.",
+		"Add one of the entries in the message to the new sink's `columns`, or a mask of your own, and run `binlogmq reload`.")
+	SinkTimeZoneRequired = define("SINK_TIME_ZONE_REQUIRED", NeedsEdit|OnlyDelays,
+		"A new sink would publish TIMESTAMP values in UTC without a zone, although [the server is outside UTC](formats.md#servers-outside-utc).",
+		"Set the sink's `time_zone` to the server's zone or to `UTC`, and run `binlogmq reload`.")
 	SinkFilterFailed = define("SINK_FILTER_FAILED", NeedsEdit|OnlyDelays,
 		"A filter's `where` fails on a row, for example with a division by zero.",
 		"Guard the operation with `&&` and reload. Or drop the transaction with `binlogmq recover --choice skip`.")

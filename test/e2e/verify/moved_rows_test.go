@@ -17,7 +17,7 @@ func TestRowsThatMoveBetweenMergedTables(t *testing.T) {
 	const plain = "id INT PRIMARY KEY"
 	for _, c := range []struct{ name, columns, settings string }{
 		{"flat", plain, "codec: flat"},
-		{"composite", "id INT, a VARCHAR(9) DEFAULT 'ä''', b TIMESTAMP DEFAULT '2020-02-03 04:05:06', PRIMARY KEY (id, a, b)", "codec: canal-json"},
+		{"composite", "id INT, a VARCHAR(9) DEFAULT 'ä''', b TIMESTAMP DEFAULT '2020-02-03 04:05:06', PRIMARY KEY (id, a, b)", "codec: canal-json, time_zone: UTC"},
 		{"hashed", plain, `codec: flat, columns: [{table: "$DB.*", hash: [id], hash_secret: 0123456789abcdef0123456789abcdef}]`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -18,13 +18,16 @@ func TestTimeZoneAdviceCanBeFollowed(t *testing.T) {
 	dir := t.TempDir()
 	advice := regexp.MustCompile("`(time_zone:\\s+[^`]+)`")
 	source := "mysql://" + p.mysql.ReplUser + ":" + p.mysql.ReplPassword + "@" + p.mysql.Addr + "/" + p.db
-	out := p.command(0, "", "init --admin off --source "+source+" --file "+dir+"/unused").stdout
-	lines := advice.FindAllStringSubmatch(out, -1)
-	if len(lines) != 2 {
-		t.Fatalf("init does not offer two lines:\n%s", out)
+	if out := p.command(0, "", "init --admin off --source "+source+" --file "+dir+"/unused").stdout; strings.Contains(out, "time_zone") {
+		t.Errorf("the file of init lacks the key:\n%s", out)
 	}
-	p.configure("snapshot", fileSink(dir, "f", "codec: maxwell"))
-	p.expectText(p.command(0, "", "check").stdout, lines[0][1])
+	p.configure("snapshot", fileSink(dir, "local", "codec: maxwell"))
+	out := p.command(1, "", "check").stdout
+	lines := advice.FindAllStringSubmatch(out, -1)
+	if len(lines) != 2 || !strings.Contains(out, "SINK_TIME_ZONE_REQUIRED") {
+		t.Fatalf("check does not offer two lines:\n%s", out)
+	}
+	p.expectText(p.command(1, "", "run --once").stderr, "SINK_TIME_ZONE_REQUIRED")
 
 	p.configure("snapshot", fileSink(dir, "local", lines[0][1]), fileSink(dir, "utc", lines[1][1]), fileSink(dir, "zoned", "codec: debezium"))
 	if out := p.command(0, "", "check").stdout; strings.Contains(out, "time_zone") {
