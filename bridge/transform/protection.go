@@ -68,7 +68,8 @@ func Protections(r Rules, tables, captured []string, publishes func(*event.Table
 		name, excludes := strings.CutPrefix(strings.TrimSpace(pattern), "!")
 		_, table := tablefilter.Spelled(name)
 		misplaced := tablefilter.Misplaced(name, captured)
-		if !excludes || table == "" && !misplaced {
+		namesTables := table != "" || misplaced
+		if !excludes || !namesTables {
 			continue
 		}
 		x := &Protection{ID: protectionID(pattern), Mark: protectionID(name), Pattern: name, Misplaced: misplaced,
@@ -90,7 +91,9 @@ func Protections(r Rules, tables, captured []string, publishes func(*event.Table
 // protections returns those of the column rules and filters.
 func (p *Program) protections() (all []*Protection) {
 	for _, c := range p.columns {
-		if names := c.columnNames(); len(names) > 0 && c.Table != "" && !c.IfExists {
+		names := c.columnNames()
+		needsTable := c.Table != "" && !c.IfExists
+		if needsTable && len(names) > 0 {
 			id := protectionID(c.Table, names)
 			all = append(all, &Protection{ID: id, Mark: id, Pattern: c.Table, entry: c.entry, columns: names, hasRule: p.hasColumnRule})
 		}

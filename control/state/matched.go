@@ -17,7 +17,7 @@ const matchedDocument = "matched-rules"
 
 // Matched holds the IDs of the protections that have ever matched a table; see
 // [transform.Protection]. It also has those of the settings that have passed a first start,
-// and of the sinks of the first start. It is safe for concurrent use.
+// and of the destination's first sinks. It is safe for concurrent use.
 type Matched struct {
 	d      *Destination
 	ids    sync.Map
