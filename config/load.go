@@ -20,6 +20,7 @@ type origin struct {
 	path           string         // absolute
 	lines          map[string]int // by key path, for each key in the file
 	written        map[string]any // see [Config.Written]
+	defaultNames   defaultNames
 	warnings       []Warning
 	missingSecrets []problem
 	refusals       []error

@@ -12,6 +12,22 @@ func destinationName(database string) string {
 	return cmp.Or(usableName.FindString(database), "mysql")
 }
 
+// defaultNames has what the source URLs imply, because resolving removes them.
+type defaultNames struct {
+	byDestination map[string]string
+	implied       string // the name of a destination that the file does not name
+}
+
+// DefaultName returns the name that a destination would have if it were the only one, and had no name key.
+func (c *Config) DefaultName(destination string) string {
+	return c.origin.defaultNames.byDestination[destination]
+}
+
+// OmitsName reports whether a destination has its name only by default.
+func (c *Config) OmitsName(destination string) bool {
+	return destination == c.origin.defaultNames.implied
+}
+
 // Kind returns "kafka", "pulsar" or "file". It is also the default name of a destination's only sink.
 func (s *Sink) Kind() string {
 	switch {

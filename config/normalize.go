@@ -36,6 +36,7 @@ func (r *report) normalize(c *Config) {
 		}
 		r.normalizeZone("canal.time_zone", &k.TimeZone)
 	}
+	names := defaultNames{byDestination: map[string]string{}}
 	for i := range c.Destinations {
 		d, key := &c.Destinations[i], indexKey("destinations", i)
 		r.checkTableLists(key, d)
@@ -45,10 +46,14 @@ func (r *report) normalize(c *Config) {
 			database = cmp.Or(database, named)
 			r.captureDatabase(urlKey, named, d)
 		})
+		if d.Name == "" {
+			names.implied = destinationName(database)
+		}
 		r.defaultName(key, &d.Name, destinationName(database), len(c.Destinations))
 		if database != "" && namesNoTables {
 			r.noteURLDatabase(d.Name, database)
 		}
+		names.byDestination[d.Name] = destinationName(database)
 		if d.Schema == "history" { // the name of the default
 			d.Schema = ""
 		}
@@ -72,6 +77,9 @@ func (r *report) normalize(c *Config) {
 				s.Pulsar.normalizeURL()
 			}
 		}
+	}
+	if r.defaultNames.byDestination == nil { // a resolved configuration has no URLs left
+		r.defaultNames = names
 	}
 }
 

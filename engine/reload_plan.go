@@ -134,6 +134,9 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 			plan.addActions(s.name, "stop destination "+s.name)
 		}
 	}
+	if err := e.checkDefaultName(plan); err != nil {
+		return nil, err
+	}
 	var fixed []string
 	changes := configdiff.Compare(&running, cfg)
 	for _, c := range changes {
@@ -182,6 +185,22 @@ func (e *Engine) planReload(ctx context.Context, cfg *config.Config, request adm
 		return nil, errcode.ControlRestartRequired.Errorf("a reload cannot change %s; fix: restart binlogmq, or revert that change", strings.Join(fixed, ", "))
 	}
 	return plan, nil
+}
+
+// checkDefaultName refuses a plan that replaces a destination with one that the file does not name.
+// The user has edited the source's URL, and may not know that the cursors belong to the name.
+func (e *Engine) checkDefaultName(plan *reloadPlan) error {
+	name := plan.cfg.Destinations[0].Name
+	isRunning := slices.ContainsFunc(e.supervisors(), func(s *supervisor) bool { return s.name == name })
+	if isRunning || len(plan.removed) == 0 || !plan.cfg.OmitsName(name) {
+		return nil
+	}
+	var lines []string
+	for _, s := range plan.removed {
+		lines = append(lines, "`name: "+s.name+"`")
+	}
+	return errcode.StatePredecessor.Errorf("this edit renames the destination to its default, %s, which could skip changes; "+
+		"fix: to keep its cursors, add to the destination: %s; for a new pipeline, add `name: %[1]s`", name, strings.Join(lines, " or "))
 }
 
 // hasOutdatedSettings is false while the state store cannot tell.

@@ -21,6 +21,8 @@ import (
 type Predecessor struct {
 	*state.Neighbor
 	Heirs []Heir // oldest cursor first
+
+	lines []string // that give the destination its former names
 }
 
 // Heir is a subscription of the new destination, with the cursor that it would continue from.
@@ -29,19 +31,31 @@ type Heir struct {
 	From *state.Subscription
 }
 
-// FindPredecessor returns nil unless n has a cursor for the same source server, tables and output
-// as a subscription of the destination. end is that of the source's binlog. sameTarget reports
-// whether a cursor belongs to the file or the broker cluster of a sink.
+// FindPredecessor returns nil unless n has a cursor for the same source server and output as a
+// subscription of the destination, and for some of its tables. end is that of the source's binlog.
+// sameTarget reports whether a cursor belongs to the file or the broker cluster of a sink.
+//
+// The tables need only overlap, because one edit can change both them and the name. For example,
+// a file replaces the URL's database shop with tables: [shop.*, crm.*], and is now called mysql.
 func FindPredecessor(n *state.Neighbor, settings *Settings, end event.Position, sameTarget func(*config.Sink, *state.Subscription) bool) *Predecessor {
 	candidates := slices.DeleteFunc(slices.Clone(n.Subscriptions), func(s *subscription) bool {
-		return !s.HasPosition() || !sameSource(s.Record.Cursor.Position, end) || !sameTables(s, settings.Tables)
+		return !s.HasPosition() || !sameSource(s.Record.Cursor.Position, end)
 	})
-	found := &Predecessor{Neighbor: n}
+	found := &Predecessor{Neighbor: n, lines: formerNames(n, settings)}
+	byDefault := renamedByDefault(n, settings)
 	for i := range settings.Sinks {
 		sink := &settings.Sinks[i]
 		var from *subscription
 		for _, s := range candidates {
-			if (from == nil || s.Name() == sink.Name) && sameOutput(s, sink, settings.Name) && sameTarget(sink, s) {
+			sameName := s.Role != state.Client && s.Name() == sink.Name
+			preferred := from == nil || sameName
+			if !preferred || !sharesTables(s, sink, settings, byDefault) {
+				continue
+			}
+			// Under its former name, the sink would have resumed whatever else the edit has changed.
+			// And topics can follow the name, as Debezium's do.
+			isFormerSelf := byDefault && sameName
+			if isFormerSelf || sameOutput(s, sink, settings.Name) && sameTarget(sink, s) {
 				from = s
 			}
 		}
@@ -53,7 +67,8 @@ func FindPredecessor(n *state.Neighbor, settings *Settings, end event.Position, 
 		return nil
 	}
 	for _, s := range candidates {
-		if s.Role == state.Client {
+		sameAsHeir := slices.ContainsFunc(found.Heirs, func(h Heir) bool { return h.From.Capture == s.Capture })
+		if s.Role == state.Client && (sameAsHeir || sharesTables(s, nil, settings, byDefault)) {
 			found.Heirs = append(found.Heirs, Heir{meta.Identity{Destination: settings.Name, Client: s.ID.Client}, s})
 		}
 	}
@@ -74,6 +89,35 @@ func sameSource(at, end event.Position) bool {
 	return at.ServerUUID == end.ServerUUID || sharesHistory
 }
 
+// renamedByDefault reports whether n may be this file's destination, before an edit that changed its
+// default name or replaced it.
+func renamedByDefault(n *state.Neighbor, settings *Settings) bool {
+	cfg := settings.Global
+	fallback := cfg.DefaultName(settings.Name)
+	return n.Deployment == cfg.Deployment && !n.IsSibling() && (n.Name == fallback || settings.Name == fallback)
+}
+
+// formerNames returns the lines that undo a rename. No line does if a sink has moved between destinations.
+func formerNames(n *state.Neighbor, settings *Settings) (lines []string) {
+	if n.Deployment != settings.Global.Deployment {
+		lines = append(lines, "`deployment: "+n.Deployment+"`")
+	}
+	if n.Name != settings.Name && !n.IsSibling() {
+		lines = append(lines, "`name: "+n.Name+"` in the destination")
+	}
+	return lines
+}
+
+// sharesTables reports whether s may have published a table of a sink, which is nil for a client.
+// A cursor without output settings has only a hash of its tables. If that differs, it returns assumed.
+func sharesTables(s *subscription, sink *config.Sink, settings *Settings, assumed bool) bool {
+	recipe := s.LastRecipe()
+	if recipe == nil || sink == nil {
+		return assumed || sameTables(s, settings.Tables)
+	}
+	return len(tablefilter.Common(recipe.Tables, tablefilter.SplitFilter(recipe.Filter), settings.Tables, sink.Tables)) > 0
+}
+
 func sameTables(s *subscription, tables []string) bool {
 	for _, spelling := range append(tablefilter.Spellings(tables), tables) {
 		for _, versioned := range []string{"", config.VersionedCurrent, config.VersionedRaw} {
@@ -91,18 +135,21 @@ func sameOutput(s *subscription, sink *config.Sink, destination string) bool {
 	if recipe == nil { // it has a start position, but has never reached its broker
 		return s.Role != state.Client && s.Name() == sink.Name
 	}
-	patterns := func(filter string) []string { return tablefilter.Identity(strings.Split(filter, ",")) }
 	kind, _ := factory.Kind(sink)
 	topic := strings.ReplaceAll(recipe.Topic, "{destination}", recipe.Destination)
 	sameTopics := sink.File != nil || topic == factory.TopicTemplates(sink, destination)[0]
-	return strings.HasPrefix(recipe.Delivery, kind) && sameTopics && slices.Equal(patterns(recipe.Filter), patterns(factory.Filter(sink)))
+	return strings.HasPrefix(recipe.Delivery, kind) && sameTopics
 }
 
 // Err returns the error that stops the new destination.
 func (f *Predecessor) Err() error {
 	from := f.Heirs[0].From
-	return errcode.StatePredecessor.Errorf("no cursor is saved, but %s of deployment %s has an unused one for the same source, tables and output, at %s; "+
-		"fix: restore the former names, because a new start could skip changes", from.ID, f.Deployment, shortPosition(from.Record.Cursor.Position))
+	fix := "move the sink back to destination " + f.Name
+	if len(f.lines) > 0 {
+		fix = "keep that cursor with " + strings.Join(f.lines, " and ")
+	}
+	return errcode.StatePredecessor.Errorf("a new start could skip changes, because %s of deployment %s has an unused cursor for tables of this source, at %s; "+
+		"fix: %s", from.ID, f.Deployment, shortPosition(from.Record.Cursor.Position), fix)
 }
 
 // shortPosition omits the GTID set where it can, because that can be very long.
@@ -155,6 +202,9 @@ func (c *chooser) takeOver() {
 		}
 	}
 	outcome := "; nothing is skipped"
+	if !sameTables(found.Heirs[0].From, c.p.settings.Tables) { // the others may have had another predecessor
+		outcome = "; nothing of its tables is skipped"
+	}
 	if len(choice.Effects) == 0 {
 		outcome += " or repeated"
 	}

@@ -67,7 +67,9 @@ func TestWhatIsAPredecessor(t *testing.T) {
 		"a sibling's client":    {func(c *former) { c.id = meta.Identity{Destination: "sibling", Client: "1001"} }, false},
 		"another server":        {func(c *former) { c.position = at(t, "C", sidB+":1-5") }, false},
 		"other tables":          {func(c *former) { c.recipe.Tables = []string{"crm.*"} }, false},
-		"other tables in sinks": {func(c *former) { c.recipe.Filter = "shop.orders" }, false},
+		"more tables":           {func(c *former) { c.recipe.Tables = []string{"shop.*", "crm.*"} }, true},
+		"fewer tables in sinks": {func(c *former) { c.recipe.Filter = "shop.orders" }, true},
+		"other tables in sinks": {func(c *former) { c.recipe.Tables, c.recipe.Filter = nil, "crm.*" }, false},
 		"other topics":          {func(c *former) { c.recipe.Topic = "{destination}.{table}" }, false},
 		"another broker":        {func(c *former) { c.recipe.Delivery = "pulsar" }, false},
 	} {

@@ -83,6 +83,9 @@ func visitDeployment(ctx context.Context, store meta.Backend, deployment string,
 	return nil
 }
 
+// IsSibling reports whether the file has the neighbor's destination too.
+func (n *Neighbor) IsSibling() bool { return n.configured != nil }
+
 // isConfigured is false for a sink that was removed from a configured destination, perhaps to move it.
 func (n *Neighbor) isConfigured(id meta.Identity) bool {
 	if n.configured == nil {

@@ -24,8 +24,8 @@ var (
 		"Canal left a cursor for this client in ZooKeeper, and binlogmq has none.",
 		"Run `binlogmq cursor import-canal`, or delete the named node to start as a new client.")
 	StatePredecessor = define("STATE_PREDECESSOR", KindNoCursor,
-		"A destination without cursors has found a [predecessor](delivery.md#renamed-pipelines). Usually `deployment` or the destination's name has changed.",
-		"Restore the names, or run `binlogmq recover --choice take-over`. For a separate pipeline, choose `start-new`.")
+		"A destination without cursors has found a [predecessor](delivery.md#renamed-pipelines). Usually `deployment` or the destination's name has changed. A default name changes with the database in the source's URL.",
+		"Add the lines in the message, which restore the names, or run `binlogmq recover --choice take-over`. For a separate pipeline, choose `start-new`.")
 	StateRolledBack = define("STATE_ROLLED_BACK", KindEpoch,
 		"The state database has lost committed writes, after a lossy failover or a restore.",
 		"Point `meta.mysql` at the server with the newest state. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")

@@ -37,6 +37,34 @@ func Narrow(pattern string, lists ...[]string) (names []Names) {
 	return names
 }
 
+// Common names the tables that all lists select. It errs in the same direction as [Narrow].
+func Common(lists ...[]string) []Names { return Narrow(All, lists...) }
+
+// HasWildcards reports whether a part of [Names] may stand for several names.
+func HasWildcards(part string) bool { return strings.ContainsAny(part, "*?") }
+
+// MayEqual reports whether two parts of [Names] may stand for the same name, in any letter case.
+func MayEqual(a, b string) bool {
+	if !HasWildcards(a) && !HasWildcards(b) {
+		return strings.EqualFold(a, b)
+	}
+	return meet(lower(displayed(a)), lower(displayed(b)))
+}
+
+// displayed reverses display.
+func displayed(part string) []symbol {
+	g := chars(part)
+	for i := range g {
+		switch g[i].char {
+		case '*':
+			g[i] = symbol{kind: many}
+		case '?':
+			g[i] = symbol{kind: one}
+		}
+	}
+	return g
+}
+
 // common returns ranges that cover the tables that are in both lists.
 func common(these, those []Range) (both []Range) {
 	for _, a := range these {
