@@ -31,6 +31,14 @@ type IdentityOptions struct {
 	// created cursor. Only then may it replace a lost one. Nil means no.
 	ExplicitStart func(context.Context) (bool, error)
 
+	// HasNewTopics reports whether none of the sink's topics has had a message. A marker with
+	// another source or other tables is then another pipeline's. Without that evidence, it may be
+	// from this one, before an edit. Nil means no.
+	HasNewTopics func(context.Context) bool
+
+	// RenameFix is the advice for a sink whose names another pipeline has.
+	RenameFix string
+
 	// DetectRollback adds a revision of the saved state to the marker, and stops
 	// the sink if its state is older. It suits stores that can lose writes in a
 	// failover, and costs a save and a marker every few seconds while publishing.
@@ -134,8 +142,7 @@ func (id *identity) readMarker(ctx context.Context, st *State) (marker, error) {
 				return found, err
 			}
 		}
-		err = stop(errcode.SinkStateLost, errors.New("the broker shows that this sink has run before, but its saved state is missing; starting here could skip changes"),
-			"restore the state; a separate pipeline needs its own deployment name and its own topics")
+		err = id.unexpectedMarker(attempt, found, own)
 	case id.rolledBack(st, found):
 		err = id.rollbackError(st, found)
 	case st != nil && st.Marked && found.stateID != st.ID && found.source == own.source:
@@ -143,6 +150,17 @@ func (id *identity) readMarker(ctx context.Context, st *State) (marker, error) {
 			"stop the other process")
 	}
 	return found, id.o.final(err)
+}
+
+// unexpectedMarker returns the stop of a sink that has no state, but a marker.
+func (id *identity) unexpectedMarker(ctx context.Context, found, own marker) error {
+	o := id.o.Identity
+	if found.source != own.source && o.HasNewTopics != nil && o.HasNewTopics(ctx) {
+		return stop(errcode.SinkNameTaken, errors.New("another pipeline, with another source or other tables, has the same deployment, destination and sink name at this broker"),
+			o.RenameFix)
+	}
+	return stop(errcode.SinkStateLost, errors.New("the broker shows that this sink has run before, but its saved state is missing; starting here could skip changes"),
+		"restore the state; a separate pipeline needs its own deployment name and its own topics")
 }
 
 // verify runs before the sink is restored, because restoring can fence

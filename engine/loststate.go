@@ -14,14 +14,15 @@ import (
 // Each bridge repeats the check before it publishes.
 const lostStateTimeout = 5 * time.Second
 
-// findLostState fails if a sink of a destination without cursors has run before.
+// findLostState fails if a sink of a destination without cursors has run before, or has the names of another pipeline.
 func (p *pipeline) findLostState(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lostStateTimeout)
 	defer cancel()
 	var checks errgroup.Group
 	for _, r := range p.sinks() {
 		checks.Go(func() error {
-			if err := r.publisher.Load().Bridge.CheckIdentity(ctx, nil); errcode.Of(err) == errcode.SinkStateLost {
+			err := r.publisher.Load().Bridge.CheckIdentity(ctx, nil)
+			if code := errcode.Of(err); code == errcode.SinkStateLost || code == errcode.SinkNameTaken {
 				return err
 			}
 			return nil

@@ -152,7 +152,7 @@ func (w *world) mayStop(c *consumer, code errcode.Code, at string) (excused bool
 		}
 	case errcode.StateCorrupt:
 		excused = c.has(corrupted)
-	case errcode.SinkStateLost:
+	case errcode.SinkStateLost, errcode.SinkNameTaken: // the latter if its tables changed before its first message
 		// No cursor is created while the whole state is missing.
 		excused = c.has(wiped) || !slices.ContainsFunc(w.consumers, w.hasCursor) && slices.ContainsFunc(w.sinks(), func(o *consumer) bool { return o.has(wiped) })
 	case errcode.EngineReplayImpossible:

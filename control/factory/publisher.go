@@ -40,6 +40,8 @@ func NewPublisher(cfg *config.Config, d *config.Destination, s *config.Sink, cli
 	o.Deployment = SavedDeployment(cfg, s)
 	o.Identity = identityOptions(d, client, source)
 	o.Identity.DetectRollback = cfg.Meta.MySQL != nil
+	o.Identity.HasNewTopics = func(ctx context.Context) bool { return hasNewTopics(ctx, o.Ownership, env.listTopics) }
+	o.Identity.RenameFix = renameFix(d, s)
 	b, err := bridge.New(o)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("destination %s, sink %s: %w", d.Name, s.Name, err), out.Close(context.Background()))

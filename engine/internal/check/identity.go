@@ -27,7 +27,7 @@ func (c *checker) identity(ctx context.Context, d *state.Destination, p *factory
 		if now, _ := latestSinkState(ctx, d, p.Config); now == nil || now.Revision <= saved.Revision {
 			c.failed(err)
 		}
-	case code == errcode.SinkStateLost || code == errcode.SinkIdentityConflict:
+	case code == errcode.SinkStateLost, code == errcode.SinkNameTaken, code == errcode.SinkIdentityConflict:
 		c.failed(factory.ExplainLostState(c.cfg, err))
 	case errors.Is(err, sink.ErrMarkerUnavailable):
 		c.add(Finding{Severity: SeverityWarning, Message: "lost state will go unnoticed: " + errcode.Text(err)})

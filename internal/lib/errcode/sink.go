@@ -11,6 +11,9 @@ var (
 	SinkStateLost = define("SINK_STATE_LOST", KindNoCursor,
 		"The broker has this sink's identity marker, or its file is not empty, but the state store has no cursor for it.",
 		"[Restore the state, or recover](../guide/runbook.md#lost-state). A separate pipeline needs another `deployment` or sink name, and its own topics or file.")
+	SinkNameTaken = define("SINK_NAME_TAKEN", KindNoCursor|NeedsEdit,
+		"A new sink has the same deployment, destination and sink name as [another pipeline](delivery.md#pipelines-with-the-same-names) at its broker. Usually both files leave the names to their defaults.",
+		"Add the `name` in the message, or give one pipeline another `deployment`.")
 	SinkIdentityConflict = define("SINK_IDENTITY_CONFLICT", KindConflict,
 		"Another process with separate state uses the same deployment, destination and sink name.",
 		"Stop the other process, or let both share their state in MySQL or ZooKeeper. Then [start a new epoch](delivery.md#starting-a-new-epoch).")
