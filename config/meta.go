@@ -18,7 +18,8 @@ type Meta struct {
 // MetaFile keeps cursors in files of a directory.
 type MetaFile struct {
 	// Locked by one process at a time. Its files have mode 0600, so run commands as their owner or as root. A relative
-	// path starts at the working directory, so prefer an absolute one.
+	// path starts at the working directory, so prefer an absolute one. If it is missing there but exists next to this
+	// file, binlogmq [stops](errors.md#state_wrong_directory).
 	// Default: `./data`.
 	Directory string `yaml:"directory"`
 }

@@ -25,6 +25,9 @@ func HasState(cfg *config.Config, dir string) bool {
 
 // checkWorkingDirectory catches a relative state path that is resolved from the
 // wrong directory. Starting with empty state would silently skip changes.
+//
+// If the directory is missing here, any directory of that name next to the file counts. Its state
+// may have another destination's name, or be unreadable for this user.
 func checkWorkingDirectory(cfg *config.Config) error {
 	dir := cfg.Meta.File.Directory
 	if filepath.IsAbs(dir) || cfg.Path() == "" || HasState(cfg, dir) {
@@ -36,8 +39,11 @@ func checkWorkingDirectory(cfg *config.Config) error {
 	}
 	for _, path := range paths {
 		home := filepath.Dir(path)
-		if existing := filepath.Join(home, dir); HasState(cfg, existing) {
-			return errcode.StateWrongDirectory.Errorf("there is no state in %s, but there is in %s, next to the configuration file; "+
+		existing := filepath.Join(home, dir)
+		info, err := os.Stat(existing)
+		onlyThere := err == nil && info.IsDir() && missing(dir)
+		if onlyThere || HasState(cfg, existing) {
+			return errcode.StateWrongDirectory.Errorf("there is no state in %s, but %s exists next to the configuration file; "+
 				"fix: run the command from %s, or set meta.file.directory to an absolute path", stateDirectory(cfg), existing, home)
 		}
 	}

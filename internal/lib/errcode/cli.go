@@ -42,6 +42,6 @@ var (
 		"A Canal cursor cannot be numbered consistently with the saved cursors.",
 		"Run binlogmq until its cursors are saved again, or move them to the position in the message. Then rerun the import.")
 	StateWrongDirectory = define("STATE_WRONG_DIRECTORY", KindContent,
-		"The relative state directory has no state, but state exists next to the configuration file.",
+		"The relative state directory is missing or has no state, but it exists next to the configuration file. A relative path starts at the working directory.",
 		"Run the command from the configuration file's directory, or set `meta.file.directory` to an absolute path.")
 )
