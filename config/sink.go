@@ -58,7 +58,7 @@ type Sink struct {
 	// exactly. `migrate` sets it. Changing it can move keys.
 	Compatibility string `yaml:"compatibility" enum:"none,debezium,maxwell" default:"none" effect:"rows"`
 	// [Name the table in each key](rules.md#tables-that-share-a-topic). Routes have their own setting. The default is
-	// false for maxwell and with `compatibility`.
+	// false for maxwell and with `compatibility`. [Sinks that share a topic](rules.md#sinks-that-share-a-topic) need this key.
 	// Default: true if `topic` can merge tables, and messages are flat or have tombstones.
 	UniqueKeys *bool `yaml:"unique_keys" effect:"rows" implied:"false" empty:"error"` // stays nil if omitted; see KeyRoute
 	// When an update changes the key, `split` publishes a delete and an insert. `update` publishes one message under

@@ -35,12 +35,13 @@ func (s *Sink) KeyRoute() *Route {
 
 // needsUniqueKeys returns the default of UniqueKeys. It needs the other defaults.
 func (s *Sink) needsUniqueKeys(captured []string) bool {
-	hasRowKeys := s.Key == "primary_key" || len(s.KeyColumns) > 0
 	unwrapped := s.followsDebezium() && s.Debezium.Unwrap != nil
 	replacesRows := s.Codec == "flat" || unwrapped || *s.Tombstones
 	namesTables := s.Codec == "maxwell"
-	return s.Compatibility == CompatibleNone && hasRowKeys && replacesRows && !namesTables && s.topicMergesTables(captured)
+	return s.Compatibility == CompatibleNone && s.hasRowKeys() && replacesRows && !namesTables && s.topicMergesTables(captured)
 }
+
+func (s *Sink) hasRowKeys() bool { return s.Key == "primary_key" || len(s.KeyColumns) > 0 }
 
 // topicMergesTables reports whether Topic may get several tables. Only the
 // configuration decides, so that keys do not change when a table is created.

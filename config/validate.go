@@ -55,6 +55,7 @@ func (r *report) check(c *Config) {
 		r.checkDestination(key, d)
 	}
 	r.checkServerIDs(c.Destinations)
+	r.checkSharedKeys(c)
 	bound := c.MemoryBound()
 	r.require(c.Buffers == 0 || c.Buffers >= 1<<20, "buffers", "must be at least 1MiB")
 	r.require(c.Memory <= 0 || bound.Total() <= int64(c.Memory), "memory",
