@@ -66,3 +66,16 @@ func TestTakeoverWithMoreTables(t *testing.T) {
 		t.Errorf("the sink is at %s", got)
 	}
 }
+
+func TestTakeoverPrefersTheCursorWithTheSinksTables(t *testing.T) {
+	f := editedFile(t, secondDatabase+`sinks: [{name: new, tables: [shop.orders], kafka: {brokers: "k:1"}}]`, "{schema}.{table}")
+	f.precede(func(c *former) {
+		c.id = state.SinkID("shop", "orders")
+		c.recipe.Filter = "shop.orders"
+		c.position = at(t, "B", sidA+":1-3")
+	})
+	f.decide(recovery.TakeOver)
+	if got := f.cursor("sink-new").Position.GTIDs.String(); got != sidA+":1-3" {
+		t.Errorf("the sink is at %s", got)
+	}
+}

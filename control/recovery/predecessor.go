@@ -48,14 +48,16 @@ func FindPredecessor(n *state.Neighbor, settings *Settings, end event.Position, 
 		var from *subscription
 		for _, s := range candidates {
 			sameName := s.Role != state.Client && s.Name() == sink.Name
-			preferred := from == nil || sameName
+			preferred := from == nil || resemblance(s, sink) > resemblance(from, sink)
 			if !preferred || !sharesTables(s, sink, settings, byDefault) {
 				continue
 			}
 			// Under its former name, the sink would have resumed whatever else the edit has changed.
 			// And topics can follow the name, as Debezium's do.
 			isFormerSelf := byDefault && sameName
-			if isFormerSelf || sameOutput(s, sink, settings.Name) && sameTarget(sink, s) {
+			if isFormerSelf {
+				from = s
+			} else if sameOutput(s, sink, settings.Name) && sameTarget(sink, s) {
 				from = s
 			}
 		}
@@ -87,6 +89,18 @@ func FindPredecessor(n *state.Neighbor, settings *Settings, end event.Position, 
 func sameSource(at, end event.Position) bool {
 	sharesHistory := at.GTIDs.IsMySQL() && end.GTIDs.IsMySQL() && !at.GTIDs.Intersect(end.GTIDs).IsEmpty()
 	return at.ServerUUID == end.ServerUUID || sharesHistory
+}
+
+// resemblance ranks the cursors that a sink could continue from: first its name, then its own table patterns.
+func resemblance(s *subscription, sink *config.Sink) int {
+	patterns := func(filter string) []string { return tablefilter.Identity(strings.Split(filter, ",")) }
+	switch recipe := s.LastRecipe(); {
+	case s.Name() == sink.Name:
+		return 2
+	case recipe != nil && slices.Equal(patterns(recipe.Filter), patterns(factory.Filter(sink))):
+		return 1
+	}
+	return 0
 }
 
 // renamedByDefault reports whether n may be this file's destination, before an edit that changed its
