@@ -134,6 +134,7 @@ func newKafka(s *config.Sink, env SinkEnv, common sink.Env) (_ sink.Sink, err er
 	if s.Mirror { // it reports that the table cannot converge, and refills it once it has a key
 		o.OnUnkept = nil
 	}
+	o.ShareBrokers = env.Drivers == nil
 	if env.Drivers != nil {
 		o.Dial = func(context.Context, string, string) (net.Conn, error) { return env.Drivers.Kafka(s) }
 	}

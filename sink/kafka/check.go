@@ -112,14 +112,18 @@ func (c *checker) result() []sink.Finding {
 
 func (c *checker) cluster() string { return "Kafka at " + strings.Join(c.s.o.Brokers, ",") }
 
-// brokers connects to every configured address.
+// brokers connects to every configured address. If none answers, a running process
+// also tries those that it has learned, so that it can still reload.
 func (c *checker) brokers() (any bool) {
 	type fault struct {
 		addr string
 		err  error
 	}
 	var faults []fault
-	for _, addr := range c.s.o.Brokers {
+	for i, addr := range slices.Concat(c.s.o.Brokers, c.s.brokers.Learned()) {
+		if any && i >= len(c.s.o.Brokers) {
+			break
+		}
 		conn, err := c.s.dial.Dial(c.ctx, addr)
 		if err == nil {
 			_, err = conn.Version(wire.ProduceKey, c.s.o.minProduceVersion(), wire.MaxProduceVersion)

@@ -26,7 +26,7 @@ type coordinator struct {
 }
 
 func newCoordinator(s *Sink) *coordinator {
-	return &coordinator{s: s, ctl: wire.NewClient(s.dial, s.o.Brokers, min(s.o.RequestTimeout.Value(), 3*time.Second))}
+	return &coordinator{s: s, ctl: wire.NewClient(s.dial, s.brokers, min(s.o.RequestTimeout.Value(), 3*time.Second))}
 }
 
 func (co *coordinator) hangUp() {

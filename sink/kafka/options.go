@@ -49,6 +49,9 @@ type Options struct {
 	// error, nothing is counted, and recovery tries again.
 	OnAssumed func(ctx context.Context, topic string) error
 
+	// ShareBrokers lets the sink use the brokers that others with the same Brokers have learned in this process.
+	ShareBrokers bool
+
 	// GzipLarge compresses a message that does not fit its topic otherwise; see gzip.go.
 	GzipLarge bool
 

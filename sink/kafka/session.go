@@ -53,7 +53,7 @@ type topicLanes struct {
 func newSession(s *Sink) *session {
 	ses := &session{
 		s:       s,
-		ctl:     wire.NewClient(s.dial, s.o.Brokers, min(s.o.RequestTimeout.Value(), 3*time.Second)),
+		ctl:     wire.NewClient(s.dial, s.brokers, min(s.o.RequestTimeout.Value(), 3*time.Second)),
 		wake:    make(chan struct{}, 1),
 		space:   make(chan struct{}, 1),
 		retries: &s.retrier.count,

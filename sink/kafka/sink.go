@@ -21,6 +21,7 @@ type Sink struct {
 	dial  *wire.Dialer
 	admin *wire.Client // for requests outside a session
 
+	brokers     *wire.Brokers
 	compressors *wire.Compressors
 	commands    commands
 	retrier     *retrier
@@ -86,7 +87,8 @@ func assemble(options Options, mech sasl.Mechanism) *Sink {
 		Seeds: o.Brokers, ClientID: o.ClientID, TLS: o.TLSConfig, CAFile: o.TLS.CAFile(), Mechanism: mech, Connect: o.Dial,
 		Timeout: min(o.RequestTimeout.Value(), 10*time.Second), RequestTimeout: o.clientTimeout(),
 	}
-	s.admin = wire.NewClient(s.dial, o.Brokers, o.RequestTimeout.Value())
+	s.brokers = o.knownBrokers()
+	s.admin = wire.NewClient(s.dial, s.brokers, o.RequestTimeout.Value())
 	s.commands = commands{broker: o.Brokers[0], principal: o.principal(), iam: o.SASL != nil && o.SASL.AWSIAM != nil}
 	s.retrier = &retrier{log: o.Logger, waits: map[*attempts]error{}}
 	s.logs = &logAccess{log: o.Logger, conns: wire.NewPool(s.dial), admin: s.admin}

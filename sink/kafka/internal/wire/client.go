@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"strconv"
@@ -22,13 +21,11 @@ import (
 // connection that it keeps. Safe for concurrent use.
 type Client struct {
 	d       *Dialer
-	seeds   []string
+	brokers *Brokers
 	timeout time.Duration // for one request, and for each attempt to connect
 
-	lock  cancelable.Mutex
-	conn  *Conn
-	addrs []string // what the last metadata listed
-	next  int
+	lock cancelable.Mutex
+	conn *Conn
 
 	end  context.Context // ends with Close
 	stop context.CancelFunc
@@ -38,9 +35,8 @@ type Client struct {
 var ErrClosed = errors.New("kafka: the sink is closed")
 
 // NewClient returns a client that connects on first use.
-func NewClient(d *Dialer, seeds []string, timeout time.Duration) *Client {
-	cl := &Client{d: d, seeds: slices.Clone(seeds), timeout: timeout, lock: cancelable.NewMutex()}
-	rand.Shuffle(len(cl.seeds), func(i, j int) { cl.seeds[i], cl.seeds[j] = cl.seeds[j], cl.seeds[i] })
+func NewClient(d *Dialer, brokers *Brokers, timeout time.Duration) *Client {
+	cl := &Client{d: d, brokers: brokers, timeout: timeout, lock: cancelable.NewMutex()}
 	cl.end, cl.stop = context.WithCancel(context.Background())
 	return cl
 }
@@ -71,11 +67,12 @@ func (cl *Client) do(ctx context.Context, msg protocol.Message) (protocol.Messag
 		res, err := cl.roundTrip(ctx, msg)
 		if err == nil {
 			if m, ok := res.(*metadata.Response); ok {
-				cl.learn(m)
+				cl.brokers.learn(m)
 			}
 			return res, nil
 		}
 		addr := cl.conn.Addr
+		cl.brokers.failed(addr)
 		cl.hangUp()
 		// The broker closes connections that were idle: then, and only then, once more.
 		if !reused || ctx.Err() != nil {
@@ -109,20 +106,13 @@ func (cl *Client) roundTrip(ctx context.Context, msg protocol.Message) (protocol
 
 // connect tries every address once.
 func (cl *Client) connect(ctx context.Context) (*Conn, error) {
-	all := slices.Clone(cl.addrs)
-	for _, addr := range cl.seeds {
-		if !slices.Contains(all, addr) {
-			all = append(all, addr)
-		}
-	}
 	var errs []error
-	for range all {
-		addr := all[cl.next%len(all)]
-		cl.next++
+	for _, addr := range cl.brokers.candidates() {
 		c, err := cl.dial(ctx, addr)
 		if err == nil {
 			return c, nil
 		}
+		cl.brokers.failed(addr)
 		if !slices.ContainsFunc(errs, func(e error) bool { return e.Error() == err.Error() }) {
 			errs = append(errs, err)
 		}
@@ -137,13 +127,6 @@ func (cl *Client) dial(ctx context.Context, addr string) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, cl.timeout)
 	defer cancel()
 	return cl.d.Dial(ctx, addr)
-}
-
-func (cl *Client) learn(m *metadata.Response) {
-	cl.addrs = cl.addrs[:0]
-	for _, b := range m.Brokers {
-		cl.addrs = append(cl.addrs, BrokerAddr(b))
-	}
 }
 
 func (cl *Client) hangUp() {

@@ -2,7 +2,7 @@
 // delivery modes, and starts no goroutines.
 //
 // A [Dialer] opens a [Conn] to one broker, with TLS and SASL. A [Client] sends
-// requests that any broker can answer. [AppendBatch], [AppendProduceHeader] and
+// requests that any of its [Brokers] can answer. [AppendBatch], [AppendProduceHeader] and
 // [ParseProduce] encode and decode Produce requests in the caller's buffers. A
 // [PartitionLog] reads a partition's record batches.
 //
