@@ -72,7 +72,8 @@
 // always has the same Kafka sequence. The broker accepts only consecutive sequences.
 // The partition therefore holds a prefix of the messages, and one count describes it.
 // A search reads only below the high watermark, so it counts only replicated batches.
-// If the count is too low, the broker rejects or deduplicates the next batch. The seq
+// If the count is too low, the broker rejects or deduplicates the next batch, and the
+// lane waits for the unreplicated ones, however long that takes (stalled.go). The seq
 // and sub headers of the last message found, if it has them, must match its replay.
 //
 // Only basisAssumed can count too many, so the lane reports it to Options.OnAssumed before

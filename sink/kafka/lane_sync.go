@@ -31,6 +31,9 @@ type sequence struct {
 	listed  bool      // in broker.unknown
 	running bool      // being synchronized
 	since   time.Time // of the first disagreement since the last progress
+
+	watermark int64 // the high watermark at the last search
+	stalled   bool  // unreplicated batches explain the disagreement; see stalled.go
 }
 
 // withState calls f with the tracker locked. Caller holds mu.
@@ -137,7 +140,7 @@ func (l *lane) stuck() bool {
 	if l.seq.since.IsZero() {
 		l.seq.since = time.Now()
 	}
-	return time.Since(l.seq.since) >= l.ses.s.o.disagreeAfter
+	return !l.seq.stalled && time.Since(l.seq.since) >= l.ses.s.o.disagreeAfter
 }
 
 // synchronize searches the log for the broker's unknown lanes, over a second connection, until ctx ends.
@@ -181,6 +184,9 @@ func (p *pipe) searchFor(ctx context.Context, lanes []*lane) (fatal error) {
 		for i, l := range lanes {
 			var err error = &wire.Error{Code: codes[i]}
 			if codes[i] == wire.CodeNoError {
+				err = l.noteStall(ctx, c, ends[i])
+			}
+			if err == nil {
 				err = l.search(ctx, ses.s.logs.open(ctx, c, l.id()), ends[i])
 			}
 			var stop *wire.DeliveryError

@@ -23,8 +23,13 @@ func (s *Sink) ReadBack(ctx context.Context, topic string, partition int32, from
 	id := wire.PartitionID{Topic: topic, Partition: partition}
 	return s.retrier.do(ctx, "read back messages", func() error {
 		exists := false
-		err := s.logs.withLog(ctx, id, func(p *wire.PartitionLog) error {
+		err := s.logs.withLeader(ctx, id, func(c *wire.Conn) error {
 			exists = true
+			// Reconciliation would publish a change again that is stored, but not readable yet.
+			if err := c.AwaitReplicas(ctx, []wire.PartitionID{id}); err != nil {
+				return err
+			}
+			p := s.logs.open(ctx, c, id)
 			if at < 0 {
 				start, err := readBackStart(p, from)
 				if err != nil {

@@ -105,8 +105,8 @@ const goneAfter = 12
 // countStored returns how many messages each partition holds, leaving out
 // deleted topics.
 //
-// A request of a killed process may still be in the network, or wait for its replicas above the high
-// watermark. Nothing in the protocol shows that, so countStored counts again after a second. This is the
+// It first waits for the batches above the high watermark. But a request of a killed process may also still
+// be in the network. Nothing in the protocol shows that, so countStored counts again after a second. This is the
 // argument's only assumption about time: a request that takes longer is missed, and its changes may
 // be published under both settings. They cannot be lost, because the cursor does not cover them.
 //
@@ -158,6 +158,9 @@ func (s *Sink) countStored(ctx context.Context, searches map[wire.PartitionID]se
 				for _, name := range missing {
 					delete(topics, name)
 				}
+			}
+			if err := s.logs.awaitReplicas(ctx, by); err != nil {
+				return err
 			}
 			return s.logs.eachPartition(ctx, by, count)
 		})

@@ -88,6 +88,8 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 	switch a.Code {
 	case wire.CodeNotEnoughReplicas, 20:
 		err = errcode.KafkaReplicasUnavailable.Errorf("%w: fewer in-sync replicas than min.insync.replicas; fix: start the missing brokers", err)
+	case wire.CodeRequestTimedOut:
+		err = errcode.KafkaReplicasUnavailable.Errorf("%w: the leader is waiting for its replicas; fix: if this persists, start the missing brokers and controllers", err)
 	case wire.CodeInvalidRecord, wire.CodeCorruptMessage:
 		if slices.ContainsFunc(bt.entries, func(e wire.Entry) bool { return e.Message.Key == nil }) {
 			if a.Code == wire.CodeInvalidRecord {
@@ -96,6 +98,9 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 			err = errcode.KafkaCompactedTopic.Errorf("%w: a compacted topic rejects messages without a key, such as DDL statements and rows of a table without a key; fix: %s", err, ses.s.topicAdmin.compactionRemedy(bt.l.t.name))
 		}
 	case wire.CodeOutOfOrder, wire.CodeUnknownProducer:
+		if bt.l.seq != nil && bt.l.seq.stalled {
+			return wire.Unreplicated(bt.l.id())
+		}
 		if bt.l.seq != nil && !bt.l.draining {
 			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s; or, %s", err, readRemedy, lostRemedy)
 		}

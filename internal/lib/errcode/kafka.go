@@ -42,8 +42,8 @@ var (
 		"The broker rejected a batch. binlogmq keeps retrying.",
 		"Look up the Kafka error in the message, and check the broker's log.")
 	KafkaReplicasUnavailable = define("KAFKA_REPLICAS_UNAVAILABLE", OnlyDelays,
-		"A partition has no leader, or fewer in-sync replicas than `min.insync.replicas`. binlogmq keeps retrying.",
-		"Start the missing brokers.")
+		"A partition has no leader or fewer in-sync replicas than `min.insync.replicas`, or its replication has stalled. Or a new topic waits for brokers. binlogmq keeps retrying, also after a restart.",
+		"Start the missing brokers and controllers.")
 	KafkaPartitionsChanged = define("KAFKA_PARTITIONS_CHANGED", KindEpoch,
 		"A topic's partition count changed, which moves keys between partitions.",
 		"If it grew, let consumers catch up and restart binlogmq. If it shrank, restore the count. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
@@ -54,7 +54,7 @@ var (
 		"Another process with the same names has taken over, or the saved cursor is outdated.",
 		"Follow the [runbook](../guide/runbook.md#fencing). If there is only one process, restore the newer cursor, or [start a new epoch](delivery.md#starting-a-new-epoch).")
 	KafkaSequenceRejected = define("KAFKA_SEQUENCE_REJECTED", KindEpoch,
-		"The broker rejects the next producer sequence. The sink stops after a minute.",
+		"The broker rejects the next producer sequence, although no earlier message is waiting for its replicas. The sink stops after a minute.",
 		"Check for an unclean leader election or a restored cursor, and grant READ on the topic. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch). Redpanda needs its producer state fix of August 2024 (24.2 series).")
 	KafkaMessagesLost = define("KAFKA_MESSAGES_LOST", KindEpoch,
 		"A partition ends before messages that the broker had confirmed. The topic was recreated, or the cluster lost data. The sink stops after a minute, unless a new leader catches up.",

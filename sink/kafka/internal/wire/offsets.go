@@ -30,7 +30,11 @@ func (c *Conn) EndOffsets(ctx context.Context, timestamp int64, ids []PartitionI
 // Offsets is EndOffsets with an isolation level. For ReadCommitted, the last
 // stable offset replaces the high watermark.
 func (c *Conn) Offsets(ctx context.Context, isolation int8, timestamp int64, ids []PartitionID, each func(i int, offset int64, code int16)) error {
-	req := &listoffsets.Request{ReplicaID: -1, IsolationLevel: isolation}
+	return c.listOffsets(ctx, consumerReplica, isolation, timestamp, ids, each)
+}
+
+func (c *Conn) listOffsets(ctx context.Context, replica int32, isolation int8, timestamp int64, ids []PartitionID, each func(i int, offset int64, code int16)) error {
+	req := &listoffsets.Request{ReplicaID: replica, IsolationLevel: isolation}
 	index := make(map[PartitionID]int, len(ids))
 	at := map[string]int{}
 	for i, l := range ids {
