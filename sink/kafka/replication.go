@@ -68,8 +68,9 @@ func (ta *topicAdmin) chooseReplication(ctx context.Context, meta *metadata.Resp
 		// The topic would keep a lower factor for good, so it waits if the brokers are only down.
 		n, err := brokers()
 		if err == nil && n >= int(safer.factor) {
-			err = errcode.KafkaReplicasUnavailable.Errorf("kafka: topic %s: its creation waits for brokers: %w; fix: start the missing brokers, or set kafka.topics.replication_factor",
-				t.Name, &wire.Error{Code: r.ErrorCode, Message: r.ErrorMessage})
+			// It does not wrap the broker's error, which callers take for a permanent one.
+			err = errcode.KafkaReplicasUnavailable.Errorf("kafka: topic %s cannot get %d replicas yet (%v); fix: start the missing brokers, or set kafka.topics.replication_factor",
+				t.Name, safer.factor, &wire.Error{Code: r.ErrorCode, Message: r.ErrorMessage})
 		}
 		if err != nil {
 			return configured, nil, err
