@@ -2,7 +2,7 @@ package config
 
 // Kafka is the cluster of a Kafka sink.
 type Kafka struct {
-	// Bootstrap servers.
+	// Bootstrap servers. A start needs one of them, and then [learns the others](brokers.md#when-a-kafka-broker-is-down).
 	// Required.
 	Brokers Strings `yaml:"brokers" effect:"messages"`
 	// The client ID of all the sink's connections. Brokers use it in their logs and to select a
@@ -86,10 +86,11 @@ type KafkaTopics struct {
 
 // Pulsar is the cluster of a Pulsar sink.
 type Pulsar struct {
-	// `pulsar://host:port` or `pulsar+ssl://host:port`.
+	// `pulsar://host:port` or `pulsar+ssl://host:port`. List several brokers as `pulsar://a:6650,b:6650`.
 	// Required.
 	URL string `yaml:"url" effect:"messages"`
 	// `http://host:port` of the admin service, for creating partitioned topics and reading policies.
+	// List several as `http://a:8080,b:8080`, so that [one may fail](brokers.md#when-a-pulsar-broker-is-down).
 	AdminURL string `yaml:"admin_url" effect:"tuning"`
 	// The authentication token.
 	Token Secret `yaml:"token" effect:"tuning"`

@@ -3,6 +3,7 @@ package config
 import (
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
@@ -142,8 +143,12 @@ func (r *report) checkPulsarURLs(key string, p *Pulsar) {
 		}
 	}
 	if p.AdminURL != "" && r.checkURL(key+".admin_url", p.AdminURL, "http://", "https://") {
-		u, err := url.Parse(p.AdminURL)
-		r.require(err == nil && u.Host != "", key+".admin_url", "expected http://host:port or https://host:port")
+		scheme, _, _ := strings.Cut(p.AdminURL, "://")
+		invalid := func(address string) bool {
+			u, err := url.Parse(address)
+			return err != nil || u.Host == "" || u.Scheme != scheme
+		}
+		r.require(!slices.ContainsFunc(p.AdminURLs(), invalid), key+".admin_url", "expected http://host:port or https://host:port, or a list such as http://a:8080,b:8080")
 	}
 	unencrypted := strings.HasPrefix(p.URL, "pulsar://") && !strings.HasPrefix(p.AdminURL, "https://")
 	r.require(p.TLS == nil || !unencrypted, key+".tls", "has no effect, because pulsar:// is not encrypted; fix: write pulsar+ssl:// in url")

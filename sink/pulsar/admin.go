@@ -9,7 +9,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/internal/lib/auth/credential"
@@ -21,7 +20,7 @@ import (
 // (https://pulsar.apache.org/admin-rest-api/). Its methods may be called from
 // any goroutine.
 type admin struct {
-	base   string
+	hosts  adminHosts
 	tokens wire.TokenSource // nil: none
 	http   *http.Client
 }
@@ -32,7 +31,7 @@ const (
 )
 
 func newAdmin(o *Options) *admin {
-	return &admin{base: strings.TrimSuffix(o.AdminURL, "/") + "/admin/v2/", tokens: o.tokens(),
+	return &admin{hosts: adminHosts{urls: o.AdminURLs()}, tokens: o.tokens(),
 		http: &http.Client{Transport: credential.Transport(o.TLSConfig, o.TLS.CAFile()), Timeout: 15 * time.Second, CheckRedirect: forwardToken}}
 }
 
@@ -77,6 +76,10 @@ func (a *admin) do(ctx context.Context, method, path string, in, out any) error 
 }
 
 func (a *admin) roundTrip(ctx context.Context, method, path string, in, out any) error {
+	return a.hosts.try(ctx, func(base string) error { return a.request(ctx, method, base+"/admin/v2/"+path, in, out) })
+}
+
+func (a *admin) request(ctx context.Context, method, target string, in, out any) error {
 	var body io.Reader
 	if in != nil {
 		b, err := json.Marshal(in)
@@ -85,7 +88,7 @@ func (a *admin) roundTrip(ctx context.Context, method, path string, in, out any)
 		}
 		body = bytes.NewReader(b)
 	}
-	req, err := http.NewRequestWithContext(ctx, method, a.base+path, body)
+	req, err := http.NewRequestWithContext(ctx, method, target, body)
 	if err != nil {
 		return err
 	}
@@ -99,19 +102,23 @@ func (a *admin) roundTrip(ctx context.Context, method, path string, in, out any)
 	}
 	res, err := a.http.Do(req)
 	if err != nil {
-		return err
+		return &unansweredError{err}
 	}
 	defer res.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(res.Body, maxAdminAnswer))
 	if err != nil {
-		return err
+		return &unansweredError{err}
 	}
 	if res.StatusCode >= 300 {
 		var why struct{ Reason string }
 		if json.Unmarshal(answer, &why) != nil || why.Reason == "" {
 			why.Reason = string(answer[:min(len(answer), 200)])
 		}
-		return &statusError{res.StatusCode, why.Reason}
+		err := &statusError{res.StatusCode, why.Reason}
+		if isUnavailable(res.StatusCode) {
+			return &unansweredError{err}
+		}
+		return err
 	}
 	if out == nil || len(bytes.TrimSpace(answer)) == 0 {
 		return nil

@@ -27,6 +27,9 @@ func (v *clusterView) EmptyTopics(ctx context.Context, topics []string) (map[str
 		if err == nil && exists && !filled && open {
 			err = v.s.enableCompaction(ctx, name) // a reconnecting client may have auto-created it
 		}
+		if v.s.flowsDespite(err, name) {
+			continue // the next round asks again, and a lane notices an emptied topic by itself
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -44,6 +44,8 @@ func (s *Sink) keepKeylessRows(ctx context.Context, t *keylessTopic) (exists boo
 	switch {
 	case isStatus(err, http.StatusNotFound):
 		return false, nil
+	case isUnanswered(err) && !compacted: // nothing discards its rows meanwhile
+		return true, s.postpone(t.name, err)
 	case !isPolicyRefused(err):
 		return true, err
 	case changed != "": // an administrator has run the commands

@@ -34,6 +34,8 @@ func (s *Sink) MessageLimit(ctx context.Context, topic string) (int, error) {
 				logonce.Warn(s.opt.Logger, "pulsar: not allowed to read topic size limits", "topic", topic, "error", err,
 					"hint", "if a topic has a maxMessageSize policy, set max_message_bytes below it")
 			})
+		case s.flowsDespite(err, name):
+			limit = 0 // unknown, so the caller keeps the one that it has saved
 		case isStatus(err, http.StatusNotFound), isStatus(err, http.StatusMethodNotAllowed):
 			// The topic does not exist yet, or topic policies are disabled.
 		default:

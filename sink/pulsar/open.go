@@ -104,7 +104,7 @@ func (l *lane) tryOpen() error {
 		err = s.reportEmptied(n.ctx, l.topic, where)
 	}
 	if err == nil && r.emptied {
-		err = s.enableCompaction(n.ctx, info.name) // its policies were deleted too
+		err = s.postpone(info.name, s.enableCompaction(n.ctx, info.name)) // its policies were deleted too
 	}
 	if t := s.keyless.find(info.name); err == nil && t != nil {
 		err = s.settle(n.ctx, t, true)
@@ -126,6 +126,12 @@ func (l *lane) tryOpen() error {
 // reportEmptied calls OnRecreated, unless compaction has emptied the partition.
 func (s *Sink) reportEmptied(ctx context.Context, topic, partition string) error {
 	compacted, err := s.wasCompacted(ctx, partition)
+	// A needless report only costs a comparison. But a topic that has lost its compaction must wait for it.
+	if s.opt.wantsCompaction() && s.flowsDespite(err, topicOf(partition)) {
+		if subscribed, _ := s.marker.client.HasSubscription(ctx, partition, compactionSubscription); subscribed {
+			err = nil
+		}
+	}
 	if err != nil && s.opt.wantsCompaction() { // other sinks must publish without the admin API
 		return err
 	}

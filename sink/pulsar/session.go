@@ -83,6 +83,9 @@ func (s *Sink) newSession(previous <-chan struct{}) (*session, error) {
 	n.wg.Go(func() { s.holder.run(ctx) })
 	n.wg.Go(func() { s.holder.endUnused(ctx) })
 	n.wg.Go(func() { s.compactor.run(ctx) })
+	if s.admin != nil {
+		n.wg.Go(func() { s.checkPostponed(ctx) })
+	}
 	return n, nil
 }
 

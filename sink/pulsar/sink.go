@@ -60,6 +60,8 @@ type Sink struct {
 	opened    sync.Map   // partitions on which this sink has opened a producer
 	keeps     sync.Map   // the results of mustKeep, by namespace
 	keepAll   sync.Map   // full topic names; see KeepAllMessages
+	used      sync.Map   // full names of the topics that this run has opened, or an earlier one has published to
+	postponed sync.Map   // values of topicName; see postpone
 
 	warnUnreadable, warnLimitDenied, warnOtherSchema sync.Once
 

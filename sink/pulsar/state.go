@@ -248,7 +248,11 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 		s.compactor.partition(name) // its backlog ages without new messages
 	}
 	s.tracker.restore(from, o)
-	if saved, err := parseState(state); err == nil && (saved.held || s.opt.Hold != nil) { // also after a move
+	saved, err := parseState(state) // also after a move
+	for name := range saved.confirmed {
+		s.used.Store(topicOf(name).full, true)
+	}
+	if err == nil && (saved.held || s.opt.Hold != nil) {
 		s.holder.used.Store(true)
 		for name := range saved.confirmed {
 			s.tracker.setHeld(name, true)

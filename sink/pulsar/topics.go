@@ -49,7 +49,7 @@ func (s *Sink) resolve(ctx context.Context, back backend, topic string) (*topicI
 	}
 	count, err := s.ensureTopic(ctx, back, name)
 	if err == nil {
-		err = s.enableCompaction(ctx, name)
+		err = s.postpone(name, s.enableCompaction(ctx, name))
 	}
 	if err != nil {
 		return nil, err
@@ -57,6 +57,7 @@ func (s *Sink) resolve(ctx context.Context, back backend, topic string) (*topicI
 	if want := s.opt.Topics.Partitions; want > 1 && int32(count) != want {
 		logonce.Warn(s.opt.Logger, "pulsar: using the topic's existing partition count", "topic", topic, "partitions", count, "configured", want)
 	}
+	s.used.Store(name.full, true)
 	backlogs := s.compactor.prepare(ctx, name, int32(count))
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -88,10 +89,11 @@ func (s *Sink) ensureTopic(ctx context.Context, back backend, name topicName) (i
 	}
 	exists, count, err := s.admin.lookup(ctx, name)
 	if err != nil {
-		// An existing topic is usable without the admin API.
+		// An existing topic is usable without the admin API. But an older broker also reports no partitions for a missing one.
 		count, brokerErr := back.existingPartitions(ctx, name.full)
+		believable := count > 0 || isDenied(err) || s.flowsDespite(err, name)
 		switch {
-		case brokerErr == nil && (count > 0 || isDenied(err)):
+		case brokerErr == nil && believable:
 			return count, nil
 		case brokerErr != nil && !isMissing(brokerErr):
 			return 0, brokerErr

@@ -25,7 +25,7 @@ var (
 		"If the error persists, look for its cause in the broker's log.")
 	PulsarAdminFailed = define("PULSAR_ADMIN_FAILED", OnlyDelays|ConcernsNode,
 		"A request to the admin API failed. The sink retries.",
-		"Check `pulsar.admin_url`. Brokers redirect requests to each other, so all must be reachable. With a token, they must not redirect from HTTPS to HTTP.")
+		"Check `pulsar.admin_url`, and list several brokers there. Brokers redirect requests to each other, so all must be reachable. With a token, they must not redirect from HTTPS to HTTP.")
 	PulsarTopicName = define("PULSAR_INVALID_TOPIC", NeedsEdit|OnlyDelays,
 		"A topic name is invalid.",
 		"Use `persistent://TENANT/NAMESPACE/TOPIC`, without spaces or `-partition-`.")
