@@ -194,10 +194,10 @@ func (c *Client) conn(ctx context.Context, addr address) (*conn, error) {
 // ones.
 func (c *Client) service(ctx context.Context) (*conn, error) {
 	var errs []error
-	for range c.hosts {
+	for attempt := range c.hosts {
 		i := c.host.Load()
-		host := c.hosts[int(i)%len(c.hosts)]
-		n, err := c.conn(ctx, address{host, host})
+		hasNext := attempt < len(c.hosts)-1
+		n, err := c.serviceAt(ctx, c.hosts[int(i)%len(c.hosts)], hasNext)
 		if err == nil {
 			return n, nil
 		}
@@ -208,6 +208,17 @@ func (c *Client) service(ctx context.Context) (*conn, error) {
 		}
 	}
 	return nil, errors.Join(errs...)
+}
+
+// serviceAt connects to one of the URL's hosts. A frozen one must leave time for the next,
+// or the first request of each new client would fail.
+func (c *Client) serviceAt(ctx context.Context, host string, hasNext bool) (*conn, error) {
+	if hasNext {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.o.OperationTimeout/2)
+		defer cancel()
+	}
+	return c.conn(ctx, address{host, host})
 }
 
 // Partitions returns the partition count, or 0 for a non-partitioned topic. The
