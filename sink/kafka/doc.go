@@ -28,7 +28,7 @@
 // returns. A sender encodes queued messages directly into the next Produce
 // request. It has no timer, because the binlog reader forms the batches.
 //
-// The protocol itself is in internal/wire.
+// The protocol itself is in internal/wire. All clients share one list of brokers (known_brokers.go).
 //
 // A lane is never reordered, and a message succeeds only after all in-sync
 // replicas have it.
