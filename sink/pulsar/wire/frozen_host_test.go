@@ -3,6 +3,7 @@ package wire
 import (
 	"net"
 	"testing"
+	"time"
 )
 
 func TestFrozenHostLeavesTimeForTheNext(t *testing.T) {
@@ -12,7 +13,7 @@ func TestFrozenHostLeavesTimeForTheNext(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer frozen.Close()
-	c, err := New(Options{URL: "pulsar://" + frozen.Addr().String() + "," + newBroker(t).addr})
+	c, err := New(Options{URL: "pulsar://" + frozen.Addr().String() + "," + newBroker(t).addr, OperationTimeout: 6 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}
