@@ -5,12 +5,27 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/binlogmq/binlogmq/sink"
 	"github.com/binlogmq/binlogmq/sink/kafka/internal/wire"
 )
+
+// configRemoteWrite turns on Redpanda's tiered storage, whose compaction covers only local segments.
+const configRemoteWrite = "redpanda.remote.write"
+
+// hasFixedLags reports whether the brokers are those of MSK Serverless, where no topic can get a compaction lag.
+// Only their names show that without a change of a topic.
+func (o *Options) hasFixedLags() bool {
+	return slices.ContainsFunc(o.Brokers, func(address string) bool { return strings.Contains(address, ".kafka-serverless.") })
+}
+
+func fixedLags() (problem, fix string) {
+	return "MSK Serverless cannot set " + configMaxLag, "use a provisioned cluster, or set erase_within: 0"
+}
 
 // erasureLag returns the longest maximum compaction lag that meets the deadline, in milliseconds.
 //
@@ -34,7 +49,7 @@ func (ta *topicAdmin) withErasureLag(configs, defaults map[string]string) map[st
 
 // InspectErasure implements sink.Broker.
 func (s *Sink) InspectErasure(ctx context.Context, topics []string) (map[string]sink.Erasure, error) {
-	described, err := s.topicAdmin.describeAll(ctx, topics, []string{configCleanup, configMinLag, configMaxLag})
+	described, err := s.topicAdmin.describeAll(ctx, topics, []string{configCleanup, configMinLag, configMaxLag, configRemoteWrite})
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +85,11 @@ func (ta *topicAdmin) erasureOf(topic string, configs map[string]string) (e sink
 		e.RollsAfter = milliseconds(maxLag)
 	}
 	switch configured := number(ta.o.Topics.Configs, configMaxLag, 0); {
+	case configs[configRemoteWrite] == "true":
+		e.Problem = "Redpanda does not compact the segments that are only in tiered storage"
+		e.Fix = "move to a topic with " + configRemoteWrite + "=false in kafka.topics.configs, or set erase_within: 0"
+	case ta.o.hasFixedLags() && maxLag > wanted:
+		e.Problem, e.Fix = fixedLags()
 	case minLag > wanted:
 		e.Problem, e.Fix = longLag(configMinLag, minLag)
 	case configs[configMaxLag] == "":
@@ -87,7 +107,9 @@ func (ta *topicAdmin) plannedErasure(topic string) (e sink.Erasure) {
 	if !compacts(configs) {
 		return e
 	}
-	if lag := ta.wantedLag(configs); lag > ta.o.erasureLag() {
+	if ta.o.hasFixedLags() {
+		e.Problem, e.Fix = fixedLags()
+	} else if lag := ta.wantedLag(configs); lag > ta.o.erasureLag() {
 		e.Problem, e.Fix = longLag(configMinLag, lag)
 	} else if lag := number(configs, configMaxLag, 0); lag > ta.o.erasureLag() {
 		e.Problem, e.Fix = longLag(configMaxLag, lag)

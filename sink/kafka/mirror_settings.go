@@ -78,6 +78,10 @@ func (ta *topicAdmin) mirrorChanges(current map[string]string) map[string]string
 	if effective(configMaxLag, math.MaxInt64) < minLag {
 		wanted[configMaxLag] = strconv.FormatInt(minLag, 10)
 	}
+	if ta.o.hasFixedLags() { // the broker would refuse the whole command
+		delete(wanted, configMinLag)
+		delete(wanted, configMaxLag)
+	}
 	maps.DeleteFunc(wanted, func(name, value string) bool { return current[name] == value })
 	return wanted
 }
