@@ -289,6 +289,7 @@ func (c *checker) checkNamespace(ctx context.Context, ns string) bool {
 	}
 	c.policies[ns] = policies
 	c.checkInactiveTopics(ns)
+	c.checkSubscriptionExpiry(ns)
 	c.checkTTL(ctx, ns)
 	return true
 }

@@ -42,6 +42,11 @@
 // lease holder fences it if the topic's statistics show no other producer. Its cluster
 // then builds a replication backlog, of which Check warns.
 //
+// # Holding messages
+//
+// A durable subscription keeps messages for later consumers (hold.go). The broker may expire
+// it, so the sink visits it regularly, and restores it if it is gone (hold_visit.go).
+//
 // # Tables without a key
 //
 // Compaction keeps one message per key, so the topic of such a table gets an unlimited

@@ -53,6 +53,10 @@ type heldPartition struct {
 	released int64        // the part of published that is no longer held
 	marks    []holdMark   // of held messages, oldest first
 
+	inherited bool          // an earlier run may have held messages, and the subscription was not checked since
+	visitedAt time.Time     // when the subscription last had a consumer; see hold_visit.go
+	goneAfter time.Duration // the time since a visit after which it was last found missing
+
 	emptiedAt      time.Time // with keepOnly
 	quotaRetryAt   time.Time // set while the backlog quota is unknown
 	consumerSlowAt time.Time // when a consumer last filled the quota
@@ -106,6 +110,9 @@ type holder struct {
 
 	mu         sync.Mutex
 	partitions map[string]*heldPartition
+
+	expiryMu sync.Mutex             // held during a request
+	expiries map[string]knownExpiry // by namespace
 }
 
 // partition returns the account of a partition, or nil if the sink has never held messages.
@@ -127,9 +134,19 @@ func (h *holder) all() map[string]*heldPartition {
 	return maps.Clone(h.partitions)
 }
 
+// inherit manages a partition of an earlier run, which may have left messages in it.
+func (h *holder) inherit(name string, mayHold bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.partitions[name] == nil {
+		h.partitions[name] = &heldPartition{inherited: mayHold}
+	}
+}
+
 // abandon stops managing a partition. p.mu is held.
 func (h *holder) abandon(name string, p *heldPartition) {
 	p.ended = true
+	p.inherited = false
 	h.tracker.setHeld(name, false)
 }
 
@@ -162,7 +179,14 @@ func (h *holder) prepare(ctx context.Context, name string) error {
 	defer p.mu.Unlock()
 	p.inUse.Store(true)
 	p.ended = false
-	err = h.prepareLocked(ctx, name, p)
+	holds := p.ready && p.published.Load() > p.released
+	mayHold := holds || p.inherited
+	if h.opt.Hold != nil && mayHold {
+		_, err = h.restore(ctx, name, p)
+	}
+	if err == nil || isMissing(err) {
+		err = h.prepareLocked(ctx, name, p)
+	}
 	switch {
 	case isRefused(err):
 		return holdDenied(name, err)
@@ -174,16 +198,22 @@ func (h *holder) prepare(ctx context.Context, name string) error {
 }
 
 // resume prepares a partition that has no lane yet. It creates a subscription only to keep
-// the topic alive, because the topic may belong to another producer by now.
+// the topic alive or to restore a lost one, because the topic may belong to another producer by now.
 func (h *holder) resume(ctx context.Context, name string, p *heldPartition) error {
 	keep, err := h.mustKeep(ctx, namespaceOf(name))
 	if err != nil {
 		return err
 	}
-	if !keep {
+	if !keep || p.inherited {
 		subscribed, err := h.client.HasSubscription(ctx, name, wire.HoldSubscription)
+		if err == nil && !subscribed && p.inherited {
+			subscribed, err = h.restoreInherited(ctx, name, p)
+			if err != nil && !isMissing(err) && !isRefused(err) {
+				return err
+			}
+		}
 		unsubscribed := err == nil && !subscribed
-		if unsubscribed || isMissing(err) {
+		if !keep && (unsubscribed || isMissing(err)) {
 			h.abandon(name, p)
 			return nil
 		}
@@ -215,6 +245,8 @@ func (h *holder) prepareLocked(ctx context.Context, name string, p *heldPartitio
 	if err != nil && !isMissing(err) { // the lane prepares it again when it recreates the topic
 		return err
 	}
+	p.inherited = false
+	p.visitedAt = time.Now()
 	if p.ready || h.opt.Hold == nil {
 		p.ready = true
 		return nil
@@ -295,6 +327,9 @@ func (h *holder) release(ctx context.Context, name string, p *heldPartition, now
 	if h.opt.Hold == nil {
 		return h.empty(ctx, name, p, now)
 	}
+	if err := h.visitIfDue(ctx, name, p, now); err != nil {
+		return err
+	}
 	if p.blocked.Swap(false) && h.fillsQuota(ctx, name, p, now) {
 		return h.releaseAll(ctx, name, p, now)
 	}
@@ -303,6 +338,10 @@ func (h *holder) release(ctx context.Context, name string, p *heldPartition, now
 	}
 	m, due, err := h.dueMark(ctx, name, p, now)
 	if err != nil || !due {
+		return err
+	}
+	// A release subscribes too, which would hide that the subscription was gone.
+	if found, err := h.restore(ctx, name, p); !found && !isMissing(err) {
 		return err
 	}
 	if err := h.client.Release(ctx, name, m.before); err != nil && !isMissing(err) {

@@ -104,6 +104,7 @@ func (l *lane) tryOpen() error {
 		err = s.reportEmptied(n.ctx, l.topic, where)
 	}
 	if err == nil && r.emptied {
+		s.holder.forget(where)                                            // that loss has its own record
 		err = s.postpone(info.name, s.enableCompaction(n.ctx, info.name)) // its policies were deleted too
 	}
 	if t := s.keyless.find(info.name); err == nil && t != nil {

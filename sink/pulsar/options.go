@@ -52,6 +52,10 @@ type Options struct {
 	// OnReleased, if set, is called before the sink releases such a snapshot early. After an error, it keeps the messages.
 	OnReleased func(ctx context.Context, topic, reason string) error
 
+	// OnHoldLost, if set, is called when the subscription of Hold is gone, and may have kept messages.
+	// The sink restores the subscription once that has succeeded.
+	OnHoldLost func(ctx context.Context, topic string) error
+
 	// Transient means that messages matter only to current subscribers.
 	Transient bool
 

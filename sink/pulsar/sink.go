@@ -99,6 +99,7 @@ func (s *Sink) start() error {
 		return err
 	}
 	s.holder = holder{opt: &s.opt, client: s.marker.client, admin: s.admin, tries: &s.tries, mustKeep: s.mustKeep, tracker: s.tracker, partitions: map[string]*heldPartition{}}
+	s.holder.expiries = map[string]knownExpiry{}
 	s.holder.used.Store(s.opt.Hold != nil)
 	s.compactor.sink = s
 	s.keyless.topics = map[topicName]*keylessTopic{}

@@ -254,9 +254,13 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 	}
 	if err == nil && (saved.held || s.opt.Hold != nil) {
 		s.holder.used.Store(true)
+		// The state has the time of the last message only for the whole sink.
+		sinceReceipt := time.Since(time.UnixMilli(saved.lastReceipt))
+		recent := s.opt.Hold != nil && sinceReceipt < s.opt.Hold.Time.Value()
+		mayHold := saved.held && recent && how != sink.Moved // a move may lead to another cluster
 		for name := range saved.confirmed {
 			s.tracker.setHeld(name, true)
-			s.holder.partition(name)
+			s.holder.inherit(name, mayHold)
 			if s.opt.holdsSnapshots() {
 				s.tracker.setSnapshotAt(s.tracker.partition(name), 0, saved.snapshots[name])
 			}

@@ -46,6 +46,11 @@ func (c *Client) hold(ctx context.Context, topic string, sample int64) (b Backlo
 	return b, err
 }
 
+// Touch is Hold without reading. It also resets the time after which the broker expires the subscription.
+func (c *Client) Touch(ctx context.Context, topic string) error {
+	return c.onHold(ctx, topic, func(r *scanner) error { return r.closeConsumer(holdConsumer) })
+}
+
 // Release stops keeping the messages that were published before a time.
 func (c *Client) Release(ctx context.Context, topic string, before time.Time) error {
 	return c.onHold(ctx, topic, func(r *scanner) error {
