@@ -34,6 +34,7 @@ func (b *Bridge) load(ctx, hard context.Context) error {
 		return err
 	}
 	st.adoptKeep(b.recipe)
+	st.leaveAtLeastOnce(b.recipe)
 	plan, err := b.planEpoch(ctx, st, cursor.Position)
 	if err != nil {
 		return err
@@ -146,6 +147,18 @@ func (b *Bridge) restore(ctx context.Context, st *State, how sink.Continuation) 
 		return false, fmt.Errorf("restore the sink's state: %w", err)
 	}
 	return fresh, nil
+}
+
+// leaveAtLeastOnce drops the state of Kafka's at_least_once if the sink now has another delivery.
+// That state counts no messages, so it is of no use to the others. s may be nil.
+func (s *State) leaveAtLeastOnce(now *Recipe) {
+	const atLeastOnce = "kafka at_least_once"
+	if s == nil || now.Delivery == atLeastOnce {
+		return
+	}
+	if was, err := ParseRecipe(s.Recipe); err == nil && was.Delivery == atLeastOnce {
+		s.Sink = nil
+	}
 }
 
 // explainRefusal adds the reason for a new epoch to an error of restore.

@@ -62,8 +62,9 @@ const (
 	DriftLostPosition   DriftCause = "lost_position"    // the cursor was moved
 	DriftUnlogged       DriftCause = "unlogged"         // the source has transactions that it did not log
 	DriftAssumed        DriftCause = "assumed_stored"   // Kafka's recovery counted records that it could not read as the sink's own
-	DriftUnkept         DriftCause = "rows_not_kept"    // the broker may discard an unread snapshot, or the rows of a table without a key
-	DriftTopicRecreated DriftCause = "topic_recreated"  // the broker lost messages
+	DriftUnkept         DriftCause = "rows_not_kept"    // the broker may discard held messages, or the rows of a table without a key
+	DriftTopicRecreated DriftCause = "topic_recreated"  // the broker lost a topic, or all its messages
+	DriftMessagesLost   DriftCause = "messages_lost"    // the broker lost messages that it had confirmed
 	DriftAudit          DriftCause = "audit"            // a comparison found differences
 	DriftPartitions     DriftCause = "partitions_added" // keys moved to other partitions
 	DriftCluster        DriftCause = "cluster_changed"  // the sink now publishes to another cluster

@@ -11,8 +11,8 @@ import (
 
 // Traits say what a [Broker] does in its current configuration. They never change.
 type Traits struct {
-	// Stateful means that the sink numbers its messages, so that the broker can detect
-	// duplicates across restarts. Its owner stores the sink's state in the cursor, in the
+	// Stateful means that the sink remembers what the broker has stored, to detect duplicates
+	// and losses across restarts. Its owner stores the sink's state in the cursor, in the
 	// same write as the position (I2).
 	Stateful bool
 
@@ -79,7 +79,7 @@ type Broker interface {
 	Restore(ctx context.Context, state []byte, c Continuation) (fresh bool, err error)
 
 	// Mark returns a counter that covers everything published so far. It
-	// increases by one per accepted message, across all sessions.
+	// increases by one per accepted message, across all sessions. With Traits.Forgetful, it may stay 0.
 	Mark() int64
 
 	// Acknowledge records that the cursor has passed all messages up to the mark.

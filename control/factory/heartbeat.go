@@ -31,11 +31,11 @@ func Heartbeat(s *config.Sink, source Source, env SinkEnv) *bridge.Heartbeat {
 		p := *s.Pulsar
 		p.RequireDeduplication, p.Topics.Partitions = new(false), 1
 		p.DisableHold = true
-		env.Transient = true
 		producer.Pulsar = &p
 	default:
 		return h // a file has one writer
 	}
+	env.Transient = true
 	h.Open = func() (sink.Sink, error) { return NewSink(&producer, env) }
 	return h
 }

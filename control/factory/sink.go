@@ -74,6 +74,11 @@ func (env SinkEnv) assumedStored(ctx context.Context, topic string) error {
 	return env.recordForTopic(ctx, event.Drift{Cause: event.DriftAssumed, Topic: topic, Detail: "recovery took unreadable records for its own; it needs READ on topic " + topic})
 }
 
+// messagesLost is kafka.Options.OnLost.
+func (env SinkEnv) messagesLost(ctx context.Context, topic string) error {
+	return env.recordForTopic(ctx, event.Drift{Cause: event.DriftMessagesLost, Topic: topic, Detail: "the broker lost confirmed messages of topic " + topic})
+}
+
 // rowsUnkept is sink.Env.OnUnkept.
 func (env SinkEnv) rowsUnkept(ctx context.Context, topic, reason string) error {
 	return env.recordForTopic(ctx, event.Drift{Cause: event.DriftUnkept, Topic: topic, Detail: "rows without a key may be lost, because " + reason})
@@ -82,6 +87,12 @@ func (env SinkEnv) rowsUnkept(ctx context.Context, topic, reason string) error {
 // snapshotReleased is pulsar.Options.OnReleased.
 func (env SinkEnv) snapshotReleased(ctx context.Context, topic, reason string) error {
 	detail := "later subscribers miss rows of a snapshot, which pulsar.hold released early because " + reason
+	return env.recordForTopic(ctx, event.Drift{Cause: event.DriftUnkept, Topic: topic, Detail: detail})
+}
+
+// holdLost is pulsar.Options.OnHoldLost.
+func (env SinkEnv) holdLost(ctx context.Context, topic string) error {
+	detail := "later subscribers may miss messages, because the subscription of pulsar.hold had expired or was deleted"
 	return env.recordForTopic(ctx, event.Drift{Cause: event.DriftUnkept, Topic: topic, Detail: detail})
 }
 
@@ -131,6 +142,9 @@ func newKafka(s *config.Sink, env SinkEnv, common sink.Env) (_ sink.Sink, err er
 	if o.Secret, err = kafkaSecret(s.Kafka); err != nil {
 		return nil, err
 	}
+	if env.Drift != nil && !env.Transient {
+		o.OnLost = env.messagesLost
+	}
 	if s.Mirror { // it reports that the table cannot converge, and refills it once it has a key
 		o.OnUnkept = nil
 	}
@@ -145,7 +159,7 @@ func newPulsar(s *config.Sink, env SinkEnv, common sink.Env) (_ sink.Sink, err e
 	o := pulsar.Options{
 		Pulsar: *s.Pulsar, Env: common, Transient: env.Transient,
 		CheckTopics: TopicTemplates(s, env.Destination), ListTopics: env.listTopics, MayRouteTo: mayRouteTo(s),
-		SnapshotBytes: int64(s.Pulsar.ExplicitHoldBytes()), OnReleased: env.snapshotReleased,
+		SnapshotBytes: int64(s.Pulsar.ExplicitHoldBytes()), OnReleased: env.snapshotReleased, OnHoldLost: env.holdLost,
 	}
 	if o.TLSConfig, err = o.TLS.Client(); err != nil {
 		return nil, fmt.Errorf("pulsar.%w", err)

@@ -238,8 +238,8 @@ func (c *chooser) reset() {
 	var refill, lost string
 	var drift Drift
 	if c.failure.Code == errcode.KafkaMessagesLost {
-		refill, lost = c.afterMessageLoss(subs), "the messages that the broker lost"
-		drift = driftOf(subs, event.DriftTopicRecreated, "the broker lost messages")
+		refill, lost = c.afterGap(subs), "the messages that the broker lost"
+		drift = driftOf(subs, event.DriftMessagesLost, "the broker lost messages")
 	}
 	if c.failure.Code == errcode.StateRolledBack {
 		refill = c.afterGap(subs)

@@ -67,20 +67,6 @@ func (c *chooser) keptDeletes(subs []*subscription) string {
 	return ""
 }
 
-// afterMessageLoss says what restores the rows whose messages a broker has lost.
-func (c *chooser) afterMessageLoss(subs []*subscription) string {
-	isMirror := func(s *subscription) bool {
-		return slices.ContainsFunc(c.p.settings.Sinks, func(sink config.Sink) bool {
-			return sink.Name == s.Name() && sink.Mirror && sink.AutoRepair != nil
-		})
-	}
-	if slices.ContainsFunc(subs, func(s *subscription) bool { return !isMirror(s) }) {
-		sinks := strings.ReplaceAll(c.names(subs, func(repairAbility) bool { return true }), " ", "")
-		return "; then restore the rows that the broker lost with `" + c.command("snapshot start", "--sinks", sinks) + "`"
-	}
-	return "; the mirror then restores the rows that the broker lost"
-}
-
 // command returns a command for this destination, limited by one more flag.
 func (c *chooser) command(name, flag, value string) string {
 	d := c.p.settings

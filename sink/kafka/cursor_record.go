@@ -59,7 +59,7 @@ type producerState struct {
 
 func (t *producerState) mark() mark { return savedMark(t.Sequence, t.Sub) }
 
-// isProducerState distinguishes a transactional state from a sequenced one.
+// isProducerState distinguishes a transactional state, or that of at_least_once, from a sequenced one.
 func isProducerState(state []byte) bool { return len(state) > 0 && state[0] == '{' }
 
 func parseProducerState(state []byte) (producerState, error) {

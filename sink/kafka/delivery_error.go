@@ -49,7 +49,7 @@ func fewPartitions(topic string, was int32, now int) error {
 // possiblyLost is the error for a partition that ends too early, while it may
 // still be a new leader that is catching up. Unlike refusal's, it is retried.
 func possiblyLost(v verdict) error {
-	return errcode.KafkaMessagesLost.Errorf("%w: %s; fix: wait a minute in case a new leader is catching up; then, %s", ErrLostMessages, v.why, lostRemedy)
+	return errcode.KafkaMessagesLost.Errorf("%w: %s; fix: wait a minute in case a new leader is catching up; then follow the drift record in `binlogmq status`", ErrLostMessages, v.why)
 }
 
 // refusal returns the error for an unsuccessful search.

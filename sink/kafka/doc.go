@@ -4,6 +4,7 @@
 // # Delivery modes
 //
 // [AtLeastOnce] is an idempotent producer with a new producer ID per session.
+// Its state has only the confirmed end of each partition.
 //
 // [Sequenced] saves its producer ID and per-partition message counts with the
 // cursor, so a replayed message gets the same Kafka sequence. After a crash, it
@@ -12,6 +13,9 @@
 // and logs a warning. Otherwise it stops with a [DeliveryError].
 //
 // [Transactional] commits a cursor record with each Kafka transaction.
+//
+// In every mode, the sink reports confirmed messages that a broker has lost to Options.OnLost,
+// and continues. See losses.go and renewal.go.
 //
 // # Transactional delivery
 //
@@ -57,8 +61,8 @@
 //	running       a search reads the partition     with a verdict
 //	synchronized  it sends from message stored on  on an error, a reconnect or idleness
 //
-// A search stops the sink if confirmed messages stay missing (truncated), a newer
-// producer epoch has written (superseded), or the evidence is gone (unknowable).
+// If confirmed messages stay missing (truncated), the session renews its producer identity. A search stops
+// the sink if a newer producer epoch has written (superseded), or the evidence is gone (unknowable).
 // Otherwise it yields a count, and the basis of that count:
 //
 //	basisRead     the sequence of this producer's last batch proves it

@@ -54,16 +54,3 @@ func (v clusterView) removeFilled(ctx context.Context, names []string, empty map
 		}
 	})
 }
-
-// noteStored records a confirmed batch. A second batch at offset 0 reveals that someone
-// replaced the topic, which sequenced delivery detects by itself. Caller holds mu.
-func (l *lane) noteStored(offset int64) {
-	if !l.ses.s.o.Topics.Recreate {
-		return
-	}
-	if l.written && offset == 0 && l.seq == nil {
-		l.warnRecreated()
-	}
-	l.written = true
-	l.t.written.Store(true)
-}

@@ -19,7 +19,7 @@ type topic struct {
 	batchBytes int         // how large batches of several messages are made, before compression
 	state      *topicState // sequenced delivery: its counters
 	compacted  atomic.Bool
-	written    atomic.Bool // with Topics.Recreate: a message was confirmed since the topic was last found empty
+	written    atomic.Bool // a message was confirmed since the topic was last found empty
 	confirmed  []mark      // at_least_once, by partition: the last message that a broker has acknowledged
 
 	learnedLimit int // just below the smallest uncompressed message that the broker has rejected; 0: none
@@ -95,7 +95,7 @@ type lane struct {
 	// bridge's acknowledgement once more. One message that cannot be sent would else have all around it stored again and again.
 	stored mark
 
-	written bool // see noteStored
+	confirmedUpTo int64 // the number after the newest confirmed message
 }
 
 // batch is a run of messages with consecutive numbers. It keeps its messages and
@@ -111,6 +111,9 @@ type batch struct {
 	base     int64 // the message with sequence 0
 	repeated bool  // an earlier attempt may have stored some of the messages
 	answered bool  // the answer to its request names it
+
+	offset     int64 // at which the broker has stored it
+	overwrites bool  // confirmed messages had that offset, so the broker has lost them
 
 	wholes  []int // its earlier message counts, with which the broker may have stored it; see fit
 	rejoins int
@@ -149,6 +152,9 @@ func (l *lane) pending() bool { return l.inflight > 0 || len(l.retry) > 0 || l.q
 // sendable says whether a batch may leave now.
 func (l *lane) sendable() bool {
 	if l.broker == nil || l.waiting != nil || l.draining || len(l.retry) == 0 && l.queue.Len() == 0 {
+		return false
+	}
+	if l.ses.renewing {
 		return false
 	}
 	if l.seq != nil && !l.synchronized() || l.ses.txn != nil && !l.added {

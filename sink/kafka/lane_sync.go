@@ -53,6 +53,9 @@ func (l *lane) synchronized() bool {
 
 // unknown reports whether the lane is only waiting to be synchronized.
 func (l *lane) unknown() bool {
+	if l.ses.renewing {
+		return false
+	}
 	return l.broker != nil && l.waiting == nil && l.inflight == 0 && !l.seq.running && !l.synchronized() && (len(l.retry) > 0 || l.queue.Len() > 0)
 }
 
@@ -117,7 +120,13 @@ func (l *lane) confirm(bt *batch, offset int64) error {
 		if recreated = l.ses.s.o.Topics.Recreate && offset == 0 && bt.first > p.base; recreated {
 			p.lowerLag(-bt.first)
 		}
-		ok = p.confirm(bt.first, bt.first+int64(len(bt.entries)), offset, time.Now())
+		next := bt.first + int64(len(bt.entries))
+		ok = p.confirm(bt.first, next, offset, time.Now())
+		if !ok && l.ses.s.o.OnLost != nil { // the broker has taken the sequence, so the identity can stay
+			bt.overwrites = true
+			p.lowerLag(offset - bt.first)
+			ok = p.confirm(bt.first, next, offset, time.Now())
+		}
 	})
 	if recreated {
 		l.warnRecreated()
@@ -298,6 +307,9 @@ func (l *lane) apply(v verdict, end int64, searchErr error) ([]wire.Entry, error
 	case searchErr != nil:
 		l.withState(func(p *partitionState) { p.advance(v) })
 	case v.outcome == truncated && !l.stuck():
+		return nil, possiblyLost(v)
+	case v.outcome == truncated && o.OnLost != nil:
+		l.ses.requestRenewal()
 		return nil, possiblyLost(v)
 	case v.outcome != found:
 		return nil, refusal(l.id(), v)

@@ -52,6 +52,10 @@ type Options struct {
 	// ShareBrokers lets the sink use the brokers that others with the same Brokers have learned in this process.
 	ShareBrokers bool
 
+	// OnLost, if set, is called when a topic lacks messages that the broker had confirmed. The sink continues
+	// once that has succeeded. Without it, the sink does not look for losses, and sequenced delivery stops at one.
+	OnLost func(ctx context.Context, topic string) error
+
 	// GzipLarge compresses a message that does not fit its topic otherwise; see gzip.go.
 	GzipLarge bool
 
@@ -66,6 +70,7 @@ type Options struct {
 	hangAfter     time.Duration // until a stalled last stable offset counts as hanging
 	idleAfter     time.Duration // minimum time without a send before a partition is idle
 	probeEvery    time.Duration // between checks that the cluster is reachable
+	endsEvery     time.Duration // between checks for lost messages
 }
 
 // derive sets the values that have no key.
@@ -88,6 +93,7 @@ func (o *Options) derive() {
 	o.metadataEvery = cmp.Or(o.metadataEvery, 5*time.Minute)
 	o.idleAfter = cmp.Or(o.idleAfter, 4*time.Second)
 	o.probeEvery = cmp.Or(o.probeEvery, 5*time.Second)
+	o.endsEvery = cmp.Or(o.endsEvery, 2*time.Minute) // a loss shows within five minutes, even if one check fails
 	o.slowAfter = cmp.Or(o.slowAfter, 2*time.Second)
 	o.disagreeAfter = cmp.Or(o.disagreeAfter, time.Minute)
 	o.watchEvery = cmp.Or(o.watchEvery, 10*time.Second)

@@ -16,7 +16,7 @@ type partitionState struct {
 	// Saved with the cursor.
 	acked      int64 // count of acknowledged messages
 	lag        int64 // message n >= acked is at offset n+lag or later
-	base       int64 // the message with Kafka sequence 0; nonzero in a recreated topic
+	base       int64 // the message with Kafka sequence 0; nonzero in a recreated topic, and after a renewal
 	shared     bool  // another producer has written here
 	idle       bool  // no message from acked on has been sent
 	recovering bool  // a crashed run may have stored any number of messages

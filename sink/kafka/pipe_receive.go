@@ -51,7 +51,7 @@ func (p *pipe) handle(frame []byte) error {
 	}
 	ses.done(a.stranded, a.ended)
 	if a.fatal != nil {
-		ses.fail(a.fatal)
+		ses.fail(ses.reportGap(a.fatal))
 	}
 	p.reuse(a.request)
 	return nil

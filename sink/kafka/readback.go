@@ -62,7 +62,7 @@ func readBackStart(l *wire.PartitionLog, from sink.From) (int64, error) {
 		}
 		return at, err
 	}
-	if len(from.State) == 0 {
+	if len(from.State) == 0 || isProducerState(from.State) { // only sequenced delivery knows the cursor's offsets
 		return start, nil
 	}
 	state, err := parseState(from.State)

@@ -55,7 +55,7 @@ func (s *Sink) Recount(ctx context.Context, topics []string) (map[string]int32, 
 // One count per partition is enough, because a broker accepts only consecutive sequences, and so
 // holds a prefix of the messages. The replay runs during the count, and may add to it. That is
 // harmless, because acked reaches those messages too. Only a count that is too low would switch early.
-// countStored says how it avoids that. After an error, the engine replays to the end of the binlog.
+// searchAll says how it avoids that. After an error, the engine replays to the end of the binlog.
 func (s *Sink) Replayed(ctx context.Context) (passed func() bool, err error) {
 	if s.ready == nil {
 		return nil, nil
@@ -102,22 +102,34 @@ func (s *sequencedState) searches(firstNew int64) map[wire.PartitionID]search {
 // goneAfter is how many lookups must miss a topic before it counts as deleted.
 const goneAfter = 12
 
-// countStored returns how many messages each partition holds, leaving out
-// deleted topics.
+// countStored returns how many messages each partition holds or has lost, leaving out deleted topics.
+func (s *Sink) countStored(ctx context.Context, searches map[wire.PartitionID]search) (map[wire.PartitionID]int64, error) {
+	verdicts, err := s.searchAll(ctx, searches, s.o.disagreeAfter)
+	if err != nil {
+		return nil, err
+	}
+	stored := map[wire.PartitionID]int64{}
+	for id, v := range verdicts {
+		stored[id] = v.count
+	}
+	return stored, nil
+}
+
+// searchAll returns the successful verdict of each partition, leaving out deleted topics.
 //
 // It first waits for the batches above the high watermark. But a request of a killed process may also still
-// be in the network. Nothing in the protocol shows that, so countStored counts again after a second. This is the
+// be in the network. Nothing in the protocol shows that, so searchAll counts again after a second. This is the
 // argument's only assumption about time: a request that takes longer is missed, and its changes may
 // be published under both settings. They cannot be lost, because the cursor does not cover them.
 //
 // A new leader can briefly report an old high watermark, and a starting broker may not know a topic.
-// So missing messages count as lost only after disagreeAfter, and a missing topic after goneAfter lookups.
-func (s *Sink) countStored(ctx context.Context, searches map[wire.PartitionID]search) (map[wire.PartitionID]int64, error) {
+// So missing messages count as lost only after lostAfter, and a missing topic after goneAfter lookups.
+func (s *Sink) searchAll(ctx context.Context, searches map[wire.PartitionID]search, lostAfter time.Duration) (map[wire.PartitionID]verdict, error) {
 	topics := map[string]int32{}
 	for id := range searches {
 		topics[id.Topic]++
 	}
-	stored := map[wire.PartitionID]int64{}
+	stored := map[wire.PartitionID]verdict{}
 	misses, since := 0, time.Now()
 	count := func(id wire.PartitionID, log wire.LogReader, end int64) error {
 		q := searches[id]
@@ -127,13 +139,17 @@ func (s *Sink) countStored(ctx context.Context, searches map[wire.PartitionID]se
 		if err == nil && v.outcome == truncated && s.o.Topics.Recreate {
 			recreated, err = q.recreated(log)
 		}
+		mayCatchUp := time.Since(since) < lostAfter
+		if err == nil && !mayCatchUp && s.o.OnLost != nil {
+			v, err = q.acceptLoss(log, v)
+		}
 		switch {
 		case err != nil:
 			return topicError(id.Topic, err)
-		case recreated:
 		case v.outcome == found:
-			stored[id] = v.count
-		case v.outcome == truncated && time.Since(since) < s.o.disagreeAfter:
+			stored[id] = v
+		case recreated:
+		case v.outcome == truncated && mayCatchUp:
 			return errcode.KafkaMessagesLost.Wrap(topicError(id.Topic, fmt.Errorf("partition %d: %w", id.Partition, possiblyLost(v))))
 		default:
 			return refusal(id, v)
@@ -180,15 +196,21 @@ func (s *Sink) verifyDrained(ctx context.Context, saved *sequencedState) error {
 		// graceful shutdown, only a batch of ours counts against it.
 		firstNew = 0
 	}
-	stored, err := s.countStored(ctx, saved.searches(firstNew))
+	stored, err := s.searchAll(ctx, saved.searches(firstNew), s.o.disagreeAfter)
 	if err != nil {
 		return err
 	}
 	for _, t := range saved.topics {
 		for i := range t.partitions {
 			id := wire.PartitionID{Topic: t.topic, Partition: int32(i)}
-			if n := stored[id] - t.partitions[i].stored; n > 0 {
+			if n := stored[id].count - t.partitions[i].stored; n > 0 {
 				return stopError(errcode.KafkaNotDrained, id, fmt.Errorf("%w: %d messages", ErrNotDrained, n), drainRemedy)
+			}
+			if stored[id].lost { // the next identity will not know of those messages
+				if err := s.reportLoss(ctx, t.topic); err != nil {
+					return err
+				}
+				s.confirmations.Lower(t.topic, id.Partition, s.confirmations.End(t.topic, id.Partition), stored[id].offset)
 			}
 		}
 	}

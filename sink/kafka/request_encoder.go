@@ -143,7 +143,7 @@ func (e *encoder) compress(batches []*batch, buffers []*[]byte) ([][]byte, error
 func (e *encoder) appendBatch(dst []byte, bt *batch) ([]byte, error) {
 	ses := e.ses
 	params := wire.BatchParams{
-		ProducerID: ses.producerID, // does not change once the session has started
+		ProducerID: ses.producerID, // does not change while a batch is in flight
 		Epoch:      ses.epoch, Sequence: bt.sequence(), Time: bt.time, Transactional: ses.txn != nil,
 	}
 	return ses.s.compressorsFor(bt).AppendBatch(dst, params, bt.entries)

@@ -58,6 +58,7 @@ type verdict struct {
 	count   int64 // stored messages
 	offset  int64 // all later messages are at this offset or after it
 	check   replayCheck
+	lost    bool   // count includes messages that the broker has lost; see acceptLoss
 	why     string // for every result that is not proven
 }
 

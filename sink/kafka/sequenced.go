@@ -15,37 +15,47 @@ import (
 // Notes implements sink.Broker. The state changes only with an acknowledgement or a checkpoint.
 func (s *Sink) Notes() int64 { return 0 }
 
-// Mark implements sink.Broker.
+// Mark implements sink.Broker. The state of at_least_once follows the broker's responses, and needs no marks.
 func (s *Sink) Mark() int64 {
-	if s.commits != nil {
+	switch s.o.Delivery {
+	case Transactional:
 		return s.commits.mark()
+	case Sequenced:
+		return s.sequences.mark()
 	}
-	return s.sequences.mark()
+	return 0
 }
 
 // Acknowledge implements sink.Broker.
 func (s *Sink) Acknowledge(mark int64) {
-	if s.commits != nil {
+	switch s.o.Delivery {
+	case Transactional:
 		s.commits.acknowledge(mark)
-		return
+	case Sequenced:
+		s.sequences.acknowledge(mark)
 	}
-	s.sequences.acknowledge(mark)
 }
 
 // AppendState implements sink.Broker.
 func (s *Sink) AppendState(dst []byte) []byte {
-	if s.commits != nil {
-		return s.commits.append(dst)
+	switch s.o.Delivery {
+	case Transactional:
+		return s.addEnds(s.commits.append(dst))
+	case Sequenced:
+		return s.sequences.append(dst)
 	}
-	return s.sequences.append(dst)
+	return s.appendAtLeastOnce(dst)
 }
 
 // Restore implements sink.Broker. It resumes with the saved producer identity
 // if the replay will be the same, and starts a new one otherwise. After a
 // configuration change, that requires that nothing after the cursor is stored.
 func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation) (fresh bool, err error) {
-	if s.commits != nil {
+	switch s.o.Delivery {
+	case Transactional:
 		return s.restoreTransactional(ctx, state, how)
+	case AtLeastOnce:
+		return s.restoreAtLeastOnce(ctx, state)
 	}
 	cluster, err := s.clusterID(ctx)
 	if err != nil {
@@ -56,10 +66,7 @@ func (s *Sink) Restore(ctx context.Context, state []byte, how sink.Continuation)
 		return false, err
 	}
 	if id := &next.id; reason != "" {
-		// The same ID with a higher producer epoch fences the previous identity.
-		if id.epoch < math.MaxInt16 {
-			id.epoch++
-		} else if id.producerID, id.epoch, err = s.newProducerID(ctx, s.admin); err != nil {
+		if err := s.supersede(ctx, id); err != nil {
 			return false, err
 		}
 		s.o.Logger.Info("kafka: new producer identity", "reason", reason, "producer_id", id.producerID, "producer_epoch", id.epoch, "cluster", cluster)
@@ -97,6 +104,7 @@ func (s *Sink) chooseState(ctx context.Context, cluster string, state []byte, ho
 }
 
 // install calls replace while no session uses the state, then starts a session.
+// The first call also looks for messages that were lost while the sink was stopped.
 func (s *Sink) install(ctx context.Context, replace func()) error {
 	ses, err := s.session()
 	if err == nil && s.restored {
@@ -111,6 +119,7 @@ func (s *Sink) install(ctx context.Context, replace func()) error {
 		return s.Reset(ctx)
 	}
 	s.restored = true
+	s.checkEnds(ctx)
 	close(s.ready)
 	return nil
 }

@@ -26,10 +26,12 @@ type session struct {
 	txn     *transactor // transactional delivery; nil with other kinds
 
 	identified chan struct{} // closed once started is set
+	lossFound  chan struct{} // to watchEnds: a renewal is due
 
 	mu          sync.Mutex
 	err         error // why it ended; nil while active
 	started     bool  // producerID and epoch are valid
+	renewing    bool  // no lane may send or search, because those two are about to change; see renewal.go
 	producerID  int64
 	epoch       int16
 	recoveredAt int64 // see sequencedState
@@ -62,6 +64,7 @@ func newSession(s *Sink) *session {
 		refresh: map[string]struct{}{},
 
 		identified: make(chan struct{}),
+		lossFound:  make(chan struct{}, 1),
 	}
 	ses.ctx, ses.cancel = context.WithCancelCause(context.Background())
 	if s.commits != nil {
@@ -101,17 +104,12 @@ func (ses *session) fail(err error) {
 	ses.lastErr = err
 	ses.s.retrier.sessionTroubled.Store(false)
 	var rest []wire.Entry
-	for _, t := range ses.topics {
-		for _, l := range t.lanes {
-			if l == nil {
-				continue
-			}
-			if l.waiting != nil {
-				l.waiting.Stop()
-				l.waiting = nil
-			}
-			rest = l.drain(rest)
+	for l := range ses.eachLane {
+		if l.waiting != nil {
+			l.waiting.Stop()
+			l.waiting = nil
 		}
+		rest = l.drain(rest)
 	}
 	if ses.txn != nil {
 		rest = ses.txn.drain(rest)

@@ -23,11 +23,18 @@ func (ses *session) lookUp(topic string) {
 // manage starts the session, then keeps the lanes' leaders up to date.
 func (ses *session) manage() {
 	defer ses.ctl.Close()
-	if err := ses.start(); err != nil {
+	err := ses.start()
+	if err == nil {
+		err = ses.renewIfDue()
+	}
+	if err != nil {
 		ses.fail(err)
 		return
 	}
 	close(ses.identified)
+	if ses.s.o.OnLost != nil {
+		ses.wg.Go(ses.watchEnds)
+	}
 	slow := time.Tick(ses.s.o.slowAfter / 2)
 	all := time.Tick(ses.s.o.metadataEvery)
 	probe := time.Tick(ses.s.o.probeEvery)

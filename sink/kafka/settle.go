@@ -21,7 +21,6 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 	switch {
 	case a.Code == wire.CodeNoError || a.Code == wire.CodeDuplicate:
 		l.answered(false)
-		l.noteStored(a.Offset)
 		l.noteConfirmed(bt, a)
 		if l.first < 0 {
 			l.first = a.Offset
@@ -70,12 +69,15 @@ func (ses *session) settle(bt *batch, a *wire.ProduceResult) (acked bool, fatal 
 	}
 	err := ses.answerError(bt, a)
 	ses.putBack(bt, err)
-	return false, err
+	return false, l.markGap(bt, a.Code, err)
 }
 
 // acknowledged completes the messages of a batch that the broker has stored. In transactional
 // delivery, they must first be committed. The caller must not hold mu.
 func (ses *session) acknowledged(bt *batch) {
+	if bt.overwrites {
+		ses.reportOverwritten(bt)
+	}
 	if ses.txn != nil {
 		ses.txn.holdUntilCommit(bt)
 		return
@@ -102,7 +104,7 @@ func (ses *session) answerError(bt *batch, a *wire.ProduceResult) error {
 			return wire.Unreplicated(bt.l.id())
 		}
 		if bt.l.seq != nil && !bt.l.draining {
-			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s; or, %s", err, readRemedy, lostRemedy)
+			err = errcode.KafkaSequenceRejected.Errorf("%w; fix: wait a minute for the sink to synchronize; then, %s", err, readRemedy)
 		}
 	}
 	return ses.s.topicAdmin.explainPartitionError(bt.l.t.name, err)

@@ -31,7 +31,11 @@ type Sink struct {
 	marker      *markerClient
 	cursors     *cursorLog // used by transactional delivery only
 
+	// See losses.go.
 	confirmations ownership.Confirmations
+	savedEnds     savedEnds
+	endsCheckedAt atomic.Int64 // Unix milliseconds
+	renewal       renewal
 
 	restored bool // owned by the goroutine that calls Restore
 
@@ -58,7 +62,7 @@ var _ sink.Transactional = (*Sink)(nil)
 // cursor topic records what is committed.
 func (s *Sink) Traits() sink.Traits {
 	transactional := s.o.Delivery == Transactional
-	return sink.Traits{Stateful: s.o.Delivery != AtLeastOnce, Readable: !transactional, Transactional: transactional}
+	return sink.Traits{Stateful: true, Forgetful: s.o.Delivery == AtLeastOnce, Readable: !transactional, Transactional: transactional}
 }
 
 // New returns a sink. It does not wait for a broker: the sink connects and retries in the background.

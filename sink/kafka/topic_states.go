@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -71,32 +72,7 @@ func (v clusterView) endOffsets(ctx context.Context, res *metadata.Response) (ma
 	})
 }
 
-func (v clusterView) Confirmed(topic string) ownership.Confirmed { return v.s.confirmations.Of(topic) }
-
-// noteConfirmed records where the broker has stored a batch.
-func (l *lane) noteConfirmed(bt *batch, a *wire.ProduceResult) {
-	if a.Code != wire.CodeNoError || a.Offset < 0 {
-		return
-	}
-	first := a.Offset
-	if bt.repeated || l.seq != nil { // sequenced delivery stops by itself if it overwrites messages
-		first = ownership.Unordered
-	}
-	l.ses.s.confirmations.Add(l.t.name, l.partition, first, a.Offset+int64(len(bt.entries)))
-}
-
-// restoreConfirmations adds those of earlier runs.
-func (s *Sink) restoreConfirmations(saved *sequencedState) {
-	for _, t := range saved.topics {
-		for i := range t.partitions {
-			if p := &t.partitions[i]; p.acked > p.base {
-				s.confirmations.Add(t.topic, int32(i), ownership.Unordered, p.acked+p.lag)
-			}
-		}
-	}
-}
-
-// eachOffset asks the leaders for an offset of each partition in res.
+// eachOffset asks the leaders for an offset of each partition in res. One leader's failure does not hide the others.
 func (v clusterView) eachOffset(ctx context.Context, res *metadata.Response, timestamp int64, visit func(id wire.PartitionID, offset int64, known bool)) error {
 	byLeader := map[string][]wire.PartitionID{}
 	for _, t := range res.Topics {
@@ -110,15 +86,14 @@ func (v clusterView) eachOffset(ctx context.Context, res *metadata.Response, tim
 			byLeader[addr] = append(byLeader[addr], wire.PartitionID{Topic: t.Name, Partition: p.PartitionIndex})
 		}
 	}
+	var failure error
 	for addr, ids := range byLeader {
 		err := v.s.logs.conns.With(ctx, addr, func(c *wire.Conn) error {
 			return c.EndOffsets(ctx, timestamp, ids, func(i int, offset int64, code int16) { visit(ids[i], offset, code == wire.CodeNoError) })
 		})
-		if err != nil {
-			return err
-		}
+		failure = cmp.Or(failure, err)
 	}
-	return nil
+	return failure
 }
 
 // forbids reports whether the broker has said that the sink lacks an ACL operation on a topic.

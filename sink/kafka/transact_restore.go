@@ -86,6 +86,7 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 		t.Generation = max(was.Generation, taken.cursor.Generation) + 1
 		s.o.Logger.Info("kafka: new sequence generation", "reason", why, "generation", t.Generation, "transactional_id", s.o.transactionalID(), "cluster", cluster)
 	}
+	s.restoreEnds(state, cluster)
 	return fresh, s.install(ctx, func() { s.commits.begin(t, acked, committed, taken) })
 }
 

@@ -11,7 +11,7 @@ type mutant struct {
 	tests       string // flags of go test, then a package's name; one of these tests must fail
 }
 
-var mutants = slices.Concat(streamMutants, identityMutants, loginMutants, tableStateMutants, screeningMutants, batchMutants, deleteMutants, pulsarMutants, recipeMutants, rowQueryMutants, commitMutants, loadingMutants)
+var mutants = slices.Concat(streamMutants, identityMutants, loginMutants, tableStateMutants, screeningMutants, batchMutants, deleteMutants, pulsarMutants, recipeMutants, rowQueryMutants, commitMutants, loadingMutants, lossMutants)
 
 var streamMutants = []mutant{
 	{"I1", "a batch is acknowledged when all its chunks are done", "bridge.ledger.ready",

@@ -42,6 +42,7 @@ var traits = map[event.DriftCause]Trait{
 	event.DriftAssumed:        HidesUpdates | LosesEvents | NeedsStrict,
 	event.DriftUnkept:         0,
 	event.DriftTopicRecreated: EmptiesTopic | LosesEvents | NeedsStrict,
+	event.DriftMessagesLost:   HidesUpdates | LosesEvents | NeedsStrict,
 	event.DriftAudit:          Routine | HidesUpdates, // without a key, it only stands for attempts that failed
 	event.DriftPartitions:     0,
 	event.DriftCluster:        EmptiesTopic | VoidsProofs | NeedsStrict,

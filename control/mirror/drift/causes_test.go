@@ -17,11 +17,11 @@ func TestCausesOfEachTrait(t *testing.T) {
 		RewritesRows: "alter drop exchange partition_drop rename truncate",
 		EmptiesTopic: "cluster_changed topic_recreated",
 		Routine:      "alter audit drop rename",
-		HidesUpdates: "assumed_stored audit lost_position skipped unlogged",
-		LosesEvents:  "assumed_stored lost_position oversized skipped topic_recreated unlogged",
+		HidesUpdates: "assumed_stored audit lost_position messages_lost skipped unlogged",
+		LosesEvents:  "assumed_stored lost_position messages_lost oversized skipped topic_recreated unlogged",
 		VoidsProofs:  "cluster_changed lost_position",
 		LeavesKeys:   "cascade drop exchange partition_drop truncate",
-		NeedsStrict:  "alter assumed_stored cluster_changed exchange rename topic_recreated",
+		NeedsStrict:  "alter assumed_stored cluster_changed exchange messages_lost rename topic_recreated",
 	} {
 		var causes []string
 		for cause := range traits {
@@ -39,7 +39,7 @@ func TestCausesOfEachTrait(t *testing.T) {
 func TestCommandOfEachCause(t *testing.T) {
 	for want, causes := range map[string]string{
 		"verify --repair --strict":                "topic_recreated cluster_changed",
-		"verify --repair --delete-extra --strict": "assumed_stored alter rename exchange from_a_later_release",
+		"verify --repair --delete-extra --strict": "assumed_stored messages_lost alter rename exchange from_a_later_release",
 		"verify --repair --delete-extra":          "cascade truncate partition_drop key_change skipped lost_position unlogged audit partitions_added oversized fill partial_row",
 	} {
 		for cause := range strings.FieldsSeq(causes) {

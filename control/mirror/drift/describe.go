@@ -23,6 +23,8 @@ const (
 	grantReadThen = "grant READ on the topic if it is missing, then run: "
 	repairCommand = "verify --repair --delete-extra"
 	strictCommand = repairCommand + " --strict" // also publishes the rows that verify cannot judge
+
+	rewindAlternative = "a repair restores only the current rows; `binlogmq sink rewind` restores each change, but duplicates those that were not lost"
 )
 
 // NoKeyProblem is why a table without a key cannot be compared.
@@ -164,6 +166,9 @@ func (w Describer) Record(l *Ledger, r *Record) admin.Drift {
 		out.Fix = w.choice(r.SinkTable, Acknowledge)
 	default:
 		out.Fix = w.command(r.SinkTable, commandAfter(r.Cause))
+	}
+	if r.Cause == event.DriftMessagesLost && !out.Automatic {
+		out.Detail += "; " + rewindAlternative
 	}
 	if r.Cause == event.DriftAssumed && t.Obstacle == "" && !t.PreventsWork() {
 		out.Fix = grantReadThen + out.Fix

@@ -57,8 +57,8 @@ var (
 		"The broker rejects the next producer sequence, although no earlier message is waiting for its replicas. The sink stops after a minute.",
 		"Check for an unclean leader election or a restored cursor, and grant READ on the topic. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch). Redpanda needs its producer state fix of August 2024 (24.2 series).")
 	KafkaMessagesLost = define("KAFKA_MESSAGES_LOST", KindEpoch,
-		"A partition ends before messages that the broker had confirmed. The topic was recreated, or the cluster lost data. The sink stops after a minute, unless a new leader catches up.",
-		"If the topic was deleted on purpose, set `kafka.topics.recreate: true`. Otherwise continue with `binlogmq recover`. A [rewind](delivery.md#rewinds) or a snapshot publishes the lost rows again.")
+		"A partition ends before messages that the broker had confirmed. The topic was recreated, or the cluster lost data. Unless a new leader catches up within a minute, the sink records the drift `messages_lost` and continues.",
+		"A mirror restores its rows by itself. Otherwise run the command that `binlogmq status` prints; see [lost messages](brokers.md#lost-messages).")
 	KafkaRecoveryAmbiguous = define("KAFKA_RECOVERY_AMBIGUOUS", KindEpoch,
 		"Messages may have been in flight to a shared partition, and the records that would show their fate are deleted, compacted or unreadable.",
 		"If READ on the topic is missing, grant it and retry. Otherwise [start a new epoch](delivery.md#starting-a-new-epoch).")
