@@ -81,7 +81,11 @@ func (h *holder) expiry(ctx context.Context, namespace string, now time.Time) ti
 
 // restore creates a subscription that should exist, unless it is found. p.mu is held.
 func (h *holder) restore(ctx context.Context, name string, p *heldPartition) (found bool, err error) {
-	if found, err = h.client.HasSubscription(ctx, name, wire.HoldSubscription); found || err != nil {
+	found, err = h.client.HasSubscription(ctx, name, wire.HoldSubscription)
+	if isRefused(err) { // only the probe may be forbidden; the caller's own subscribing shows that
+		return true, nil
+	}
+	if found || err != nil {
 		return found, err
 	}
 	return false, h.replace(ctx, name, p)
