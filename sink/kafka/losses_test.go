@@ -153,6 +153,25 @@ func TestTransactionalSequenceGapIsALoss(t *testing.T) {
 	c.expectReports("after the refusal", 1)
 }
 
+func TestTransactionalMirrorOutlivesItsCursorTopic(t *testing.T) {
+	c := newLossyCluster(t)
+	o := c.options(Transactional)
+	o.Mirror = true
+	d := newDriver(t, o, "shop")
+	d.publish(10)
+	d.stop()
+	withAdmin(t, c.ListenAddrs(), func(ctx context.Context, admin *kadm.Client) error {
+		_, err := admin.DeleteTopic(ctx, d.s.o.cursorTopic())
+		return err
+	})
+	d.start(true)
+	d.publish(5)
+	d.expectLog("has lost commits", true)
+	if n := len(readCommittedPartition(t, c.ListenAddrs(), "shop", 0)); n != 15 {
+		t.Errorf("%d messages are committed", n)
+	}
+}
+
 // I7: the new producer identity repeats no message of an unharmed partition, also after a crash.
 func TestRenewalStoresEachMessageOnce(t *testing.T) {
 	c := newLossyCluster(t)

@@ -61,6 +61,9 @@ func (s *Sink) restoreTransactional(ctx context.Context, state []byte, how sink.
 	if taken.found && taken.cursor.Generation == was.Generation {
 		committed = taken.cursor.mark()
 	}
+	if committed.less(acked) && s.o.outlivesLostCommits() { // the session's takeover warns
+		committed = acked
+	}
 	switch {
 	case why != "":
 	case err != nil:
@@ -94,6 +97,10 @@ func newerSeries(there, saved int64) error {
 	return stopError(errcode.KafkaFenced, wire.PartitionID{}, fmt.Errorf("%w: the cursor in Kafka has generation %d, and the saved cursor has %d", ErrSuperseded, there, saved),
 		"stop the other process if there is one; then restore the newer cursor")
 }
+
+// outlivesLostCommits reports whether the sink continues after its last known commit if the cursor topic
+// has lost that. Later commits may be repeated then, in order, which leaves a mirror's rows as they are.
+func (o *Options) outlivesLostCommits() bool { return o.Mirror && o.OnLost != nil }
 
 func (s *Sink) cursorBehind(committed, acked mark) error {
 	return stopError(errcode.KafkaCommitLost, wire.PartitionID{Topic: s.o.cursorTopic(), Partition: 0}, fmt.Errorf("%w: sequence %d instead of %d", ErrCursorBehind, committed.sequence, acked.sequence),

@@ -51,7 +51,12 @@ func (ses *session) takeOver() error {
 		resume = taken.cursor.mark()
 	}
 	if resume.less(highest) {
-		return s.cursorBehind(resume, highest)
+		if !s.o.outlivesLostCommits() {
+			return s.cursorBehind(resume, highest)
+		}
+		s.o.Logger.Warn("kafka: the cursor topic has lost commits", "topic", s.o.cursorTopic(), "sequence", highest.sequence,
+			"hint", "the mirror continues after its last known commit, so the changes that follow it may be duplicated")
+		resume = highest
 	}
 	topic, err := s.topics.get(ses.ctx, s.o.cursorTopic())
 	if err != nil {
