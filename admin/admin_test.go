@@ -32,7 +32,7 @@ func TestHealthReadyMetrics(t *testing.T) {
 	var report atomic.Pointer[Report]
 	set := func(connected bool, sinkErr string) {
 		report.Store(&Report{Version: "v1", Destinations: []Destination{{
-			Name: "shop", State: "running", Connected: connected, LagKnown: connected, LagSeconds: 1.5, Rows: 7,
+			Name: "shop", State: "running", Connected: connected, LagKnown: connected, LagUnknown: !connected, LagSeconds: 1.5, Rows: 7,
 			Sinks: []Sink{{Name: "orders", Kind: "kafka", Error: sinkErr, Messages: 9}},
 		}}})
 	}

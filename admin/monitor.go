@@ -49,6 +49,8 @@ type sample struct {
 	Time int64   `json:"time"` // Unix milliseconds
 	Rate float64 `json:"rows_per_second"`
 	Lag  float64 `json:"lag_seconds"`
+
+	LagUnknown bool `json:"lag_unknown,omitempty"`
 }
 
 func (m *monitor) run(ctx context.Context) {
@@ -63,12 +65,12 @@ func (m *monitor) sample(now time.Time) {
 	defer m.mu.Unlock()
 	report := m.report()
 	next := map[seriesKey]*series{} // without what a reload has removed
-	add := func(key seriesKey, rows int64, lag float64, problem string) {
+	add := func(key seriesKey, rows int64, lag float64, lagUnknown bool, problem string) {
 		s := m.series[key]
 		if s == nil {
 			s = &series{Destination: key.destination, Sink: key.sink, Samples: []sample{}}
 		} else {
-			s.Samples = append(s.Samples[max(0, len(s.Samples)+1-keptSamples):], sample{now.UnixMilli(), rate(s.rows, rows, now.Sub(s.sampled)), lag})
+			s.Samples = append(s.Samples[max(0, len(s.Samples)+1-keptSamples):], sample{now.UnixMilli(), rate(s.rows, rows, now.Sub(s.sampled)), lag, lagUnknown})
 		}
 		if problem != "" && m.series != nil { // at startup, nothing is connected yet
 			s.lastError = PastError{problem, now}
@@ -77,12 +79,12 @@ func (m *monitor) sample(now time.Time) {
 		s.rows, s.sampled, next[key] = rows, now, s
 	}
 	for _, d := range report.Destinations {
-		add(seriesKey{d.Name, ""}, d.Rows, d.LagSeconds, d.Error)
+		add(seriesKey{d.Name, ""}, d.Rows, d.LagSeconds, d.LagUnknown, d.Error)
 		if source := next[seriesKey{d.Name, ""}]; d.Retention != nil || d.State == Standby {
 			source.retention, source.retentionAt = d.Retention, now
 		}
 		for _, s := range d.Sinks {
-			add(seriesKey{d.Name, s.Name}, s.Rows, s.LagSeconds, s.Error)
+			add(seriesKey{d.Name, s.Name}, s.Rows, s.LagSeconds, s.LagUnknown, s.Error)
 		}
 	}
 	m.series = next

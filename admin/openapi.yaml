@@ -48,7 +48,7 @@ info:
     and "Healthy" only while every destination streams.
 
     Each incident appears at the top, with the [choices](delivery.md#recovery-choices) of `binlogmq recover`. The page asks before it applies one,
-    and applies nothing if the stop has changed meanwhile.
+    and applies nothing if the stop has changed meanwhile. A reload applies the changes that its dialog shows, even if the file is edited again before you confirm.
 
     The page loads nothing from other hosts, and shows no row data. It keeps the token until the tab closes. Its URLs are relative,
     so a proxy can serve it under a path.
@@ -419,8 +419,9 @@ components:
         connected: {type: boolean, description: "the binlog stream is connected"}
         since: {type: string, description: "when connected last changed, RFC 3339 in UTC"}
         position: {type: string, description: "of the reader"}
-        lag_known: {type: boolean, description: "false while the source's position is unknown"}
+        lag_known: {type: boolean, description: "false while the source's position is unknown, and with it lag_bytes"}
         lag_seconds: {type: number, description: "age of the oldest change not yet acknowledged by every sink; 0 when there is none"}
+        lag_unknown: {type: boolean, description: "that age is unknown, and may exceed lag_seconds"}
         source_stalled: {type: boolean, description: "changes do not reach the server that is read; error says why"}
         replica_delay_seconds: {type: number, description: "how far that server is behind its own source; absent unless it is a replica that reports it"}
         read_up_to: {type: string, format: date-time, description: "the reader has passed all that the source committed before then"}
@@ -522,6 +523,7 @@ components:
         ordinal: {type: integer, format: int64, description: "highest acknowledged"}
         behind: {type: integer, format: int64, description: "ordinals read and not acknowledged"}
         lag_seconds: {type: number, description: "age of the oldest unacknowledged change"}
+        lag_unknown: {type: boolean, description: "that age is unknown, and lag_seconds is 0"}
         cursor_age_seconds: {type: number, description: "time since the last save of a changed cursor; 0 if saved"}
         catching_up: {type: boolean, description: "fed by a catch-up reader"}
         internal_errors: {type: integer, format: int64, description: "accounting errors, which indicate a bug"}
@@ -775,7 +777,7 @@ components:
         repeated_warnings: {type: array, items: {type: string}, description: "those of warnings whose cause an earlier reload or another warning has reported"}
         not_checked: {type: array, items: {$ref: "#/components/schemas/NotChecked"}, description: "destinations whose owner was not reloaded"}
         nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
-        digest: {type: string, x-internal: true, description: "of the destinations' settings, with admin.advertise"}
+        digest: {type: string, x-internal: true, description: "of the destinations' settings"}
     NotChecked:
       type: object
       properties:
@@ -799,6 +801,7 @@ components:
         time: {type: integer, format: int64, description: "Unix milliseconds"}
         rows_per_second: {type: number}
         lag_seconds: {type: number}
+        lag_unknown: {type: boolean}
     Snapshot:
       type: object
       properties:

@@ -35,14 +35,15 @@ type Destination struct {
 	Meta       bool    `json:"meta_connected"`  // the state store is reachable
 	Error      string  `json:"error,omitempty"` // why it is not healthy, with the remedy
 	Connected  bool    `json:"connected"`
-	Since      string  `json:"since,omitempty"` // when Connected last changed, RFC 3339 in UTC
-	Position   string  `json:"position"`        // of the reader
-	LagKnown   bool    `json:"lag_known"`       // false while the source's position is unknown
-	LagSeconds float64 `json:"lag_seconds"`     // age of the oldest change not yet acknowledged by every sink; 0 when there is none
-	LagBytes   int64   `json:"lag_bytes"`       // binlog bytes not read yet
-	Bytes      int64   `json:"bytes"`           // binlog bytes read
-	Events     int64   `json:"events"`          // binlog events read
-	Rows       int64   `json:"rows"`            // row changes captured
+	Since      string  `json:"since,omitempty"`       // when Connected last changed, RFC 3339 in UTC
+	Position   string  `json:"position"`              // of the reader
+	LagKnown   bool    `json:"lag_known"`             // false while the source's position is unknown
+	LagSeconds float64 `json:"lag_seconds"`           // age of the oldest change not yet acknowledged by every sink; 0 when there is none
+	LagUnknown bool    `json:"lag_unknown,omitempty"` // that age is unknown, and may exceed LagSeconds
+	LagBytes   int64   `json:"lag_bytes"`             // binlog bytes not read yet
+	Bytes      int64   `json:"bytes"`                 // binlog bytes read
+	Events     int64   `json:"events"`                // binlog events read
+	Rows       int64   `json:"rows"`                  // row changes captured
 	Reconnects int64   `json:"reconnects"`
 	Skipped    int64   `json:"skipped_transactions"` // by cursor skip
 	PassedDML  int64   `json:"passed_statements"`    // skipped by statement_format: skip
@@ -153,8 +154,9 @@ type Sink struct {
 	Ordinal    int64   `json:"ordinal"` // highest acknowledged
 	Behind     int64   `json:"behind"`  // ordinals read and not acknowledged
 	LagSeconds float64 `json:"lag_seconds"`
-	CursorAge  float64 `json:"cursor_age_seconds"` // time since the last save of a changed cursor; 0 if saved
-	CatchingUp bool    `json:"catching_up"`        // fed by a catch-up reader
+	LagUnknown bool    `json:"lag_unknown,omitempty"` // LagSeconds is then 0
+	CursorAge  float64 `json:"cursor_age_seconds"`    // time since the last save of a changed cursor; 0 if saved
+	CatchingUp bool    `json:"catching_up"`           // fed by a catch-up reader
 
 	InternalErrors int64 `json:"internal_errors"` // accounting errors, which indicate a bug
 

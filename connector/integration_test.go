@@ -522,7 +522,7 @@ func TestServerRestart(t *testing.T) {
 			<-got
 			wait(t, func() bool {
 				st := con.Status()
-				return st.Connected && st.SourceFile != "" && !st.Behind && st.Lag == 0 && st.Rows == 1
+				return st.Connected && st.SourceFile != "" && !st.Behind && st.OldestUnread.IsZero() && st.Rows == 1
 			})
 			s.Kill()
 			wait(t, func() bool { st := con.Status(); return !st.Connected && st.Err != nil })

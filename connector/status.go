@@ -5,41 +5,45 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
 	"github.com/binlogmq/binlogmq/connector/snapshot"
 )
 
 // Status describes a Connector's connection and progress.
 type Status struct {
-	Connected   bool          // the primary reader is streaming
-	Since       time.Time     // last change of Connected; zero before the first attempt
-	Err         error         // cause of the disconnect or stop
-	Address     string        // of the source that is read
-	Version     string        // of that server
-	ServerUUID  string        // of that server
-	Bytes       int64         // read from dump connections
-	Events      int64         // events delivered
-	Rows        int64         // row changes delivered
-	Skipped     int64         // transactions skipped by Options.Skips or SkipsAt; a reconnect can recount them
-	Unread      int64         // row changes skipped by on_table_error: skip; likewise
-	PassedDML   int64         // statements skipped by statement_format: skip; likewise
-	Reconnects  int64         // reconnection attempts
-	File        string        // binlog file of the primary reader
-	Offset      uint64        // offset in File
-	SourceFile  string        // end of the source's binlog when last asked
-	SourceAt    uint64        // offset in SourceFile
-	Behind      bool          // there was more to read when last asked
-	Lag         time.Duration // 0 unless Behind: age of the last transaction read
-	LagBytes    uint64        // binlog between the two positions
-	LastCommit  time.Time     // commit time of the last transaction read; zero before the first
-	SourceAsked time.Time     // when the source was last asked for its position
-	Snapshot    Snapshot      // progress of the active snapshot
+	Connected   bool      // the primary reader is streaming
+	Since       time.Time // last change of Connected; zero before the first attempt
+	Err         error     // cause of the disconnect or stop
+	Address     string    // of the source that is read
+	Version     string    // of that server
+	ServerUUID  string    // of that server
+	Bytes       int64     // read from dump connections
+	Events      int64     // events delivered
+	Rows        int64     // row changes delivered
+	Skipped     int64     // transactions skipped by Options.Skips or SkipsAt; a reconnect can recount them
+	Unread      int64     // row changes skipped by on_table_error: skip; likewise
+	PassedDML   int64     // statements skipped by statement_format: skip; likewise
+	Reconnects  int64     // reconnection attempts
+	File        string    // binlog file of the primary reader
+	Offset      uint64    // offset in File
+	SourceFile  string    // end of the source's binlog when last asked
+	SourceAt    uint64    // offset in SourceFile
+	Behind      bool      // there was more to read when last asked
+	LagBytes    uint64    // binlog between the two positions
+	LastCommit  time.Time // commit time of the last transaction read; zero before the first
+	SourceAsked time.Time // when the source was last asked for its position
+	Snapshot    Snapshot  // progress of the active snapshot
 
 	// ReadUpTo is a local time. The primary reader has delivered all that was committed before
 	// it, allowing for ReplicaDelay. It is zero until the source has been asked for its position.
 	ReadUpTo time.Time
 
-	// LagKnown reports whether Behind, Lag and LagBytes are current. It is false
+	// OldestUnread is the commit time of the transaction in which the primary reader has stopped. For
+	// a reader that is Behind, it is the earliest time that the next one can have. Otherwise it is zero.
+	OldestUnread time.Time
+
+	// LagKnown reports whether Behind and LagBytes are current. It is false
 	// while the source is unreachable.
 	LagKnown bool
 
@@ -112,10 +116,9 @@ type status struct {
 	events atomic.Int64
 	rows   atomic.Int64
 
-	mu          sync.Mutex
-	s           Status
-	behindSince time.Time
-	readErr     error // that the primary reader is retrying; a request that succeeds meanwhile must not hide it
+	mu      sync.Mutex
+	s       Status
+	readErr error // that the primary reader is retrying; a request that succeeds meanwhile must not hide it
 }
 
 // Status returns the current status. Lag and position refer to the primary
@@ -136,18 +139,20 @@ func (c *Connector) Status() Status {
 	s.ReplicaDelay, s.ReplicaDelayKnown = w.ReplicaDelay, w.ReplicaDelayKnown && s.LagKnown
 	s.Unlogged, s.Stalled = w.Unlogged, w.Stalled
 	s.StallLasts, s.StallUnknown = w.StallLasts, w.StallUnknown
-	switch {
-	case !s.Behind:
-		c.state.behindSince = time.Time{}
-	case !s.LastCommit.IsZero():
-		s.Lag = max(0, time.Since(s.LastCommit))
-	default:
-		if c.state.behindSince.IsZero() {
-			c.state.behindSince = time.Now()
+	if s.LagKnown && s.Behind {
+		s.OldestUnread = s.LastCommit
+		if s.ReadUpTo.After(s.LastCommit) { // the source was idle in between
+			s.OldestUnread = s.ReadUpTo
 		}
-		s.Lag = time.Since(c.state.behindSince)
 	}
 	return s
+}
+
+// noteUnread records the transaction in which the primary reader's stream has ended, if any.
+func (st *status) noteUnread(m *binlog.Machine) {
+	if txn := m.Txn(); txn != nil {
+		st.update(func(s *Status) { s.OldestUnread = time.UnixMicro(txn.Time) })
+	}
 }
 
 func (st *status) update(f func(*Status)) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/binlogmq/binlogmq/connector/binlog"
 	"github.com/binlogmq/binlogmq/connector/internal/dump"
@@ -166,7 +167,9 @@ func (r *reader) readStream(ctx context.Context, s *source.Session, look *schema
 		c.state.update(func(st *Status) {
 			st.Connected, st.Err, st.Address, st.Version, st.ServerUUID = true, nil, s.Address, sv.Version, sv.UUID
 			c.state.readErr = nil
+			st.OldestUnread = time.Time{}
 		})
+		defer c.state.noteUnread(m)
 	}
 	c.log.Info("reading the source", "address", s.Address, "version", sv.Version, "server_uuid", sv.UUID, "gtids", r.last.GTIDs.String(),
 		"file", r.last.File, "offset", r.last.Offset, "ordinal", r.ordinal, "server_id", r.id.ServerID)

@@ -219,8 +219,7 @@ func (h repairHost) AwaitRead(ctx context.Context, end event.Position) (err erro
 // hasRead reports whether the stream has passed end, which was the end of the binlog at a time.
 func hasRead(s *connector.Status, end event.Position, asked time.Time) bool {
 	at := event.Position{File: s.File, Offset: s.Offset, ServerUUID: s.ServerUUID}
-	// Behind is false until the reader first reports a position, which a backlog can delay.
-	return at.Reached(&end) || s.File != "" && s.LagKnown && !s.Behind && s.SourceAsked.After(asked)
+	return at.Reached(&end) || isAtEnd(s) && s.SourceAsked.After(asked)
 }
 
 func (h repairHost) Finish() *repair.Finish { return h.finish.Load() }

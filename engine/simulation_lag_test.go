@@ -48,13 +48,14 @@ func TestLagOfAClientWhoseCatchUpReaderDeliversNothing(t *testing.T) {
 		e.Status()
 
 		// It catches up between two reports, and then needs a reader again.
+		began := time.Now()
 		w.do("client write:3 write:3 write:3 write:3 check")
 		release = w.db.Hang(func(r simulated.Reader) bool { return r.Number != 0 || r.Beside })
 		defer release()
 		w.must(client.Subscribe(w.t.Context(), ""))
 		time.Sleep(wait)
 		d = e.Status().Destinations[0]
-		if c := d.Sinks[len(d.Sinks)-1]; !c.CatchingUp || c.LagSeconds > wait.Seconds() {
+		if c := d.Sinks[len(d.Sinks)-1]; !c.CatchingUp || c.LagSeconds < wait.Seconds() || c.LagSeconds > time.Since(began).Seconds() {
 			w.t.Errorf("want a client that catches up, without the lag of its earlier connection: %+v", c)
 		}
 		w.must(client.Disconnect(w.t.Context()))

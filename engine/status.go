@@ -10,6 +10,7 @@ import (
 
 	"github.com/binlogmq/binlogmq/admin"
 	"github.com/binlogmq/binlogmq/bridge"
+	"github.com/binlogmq/binlogmq/connector"
 	"github.com/binlogmq/binlogmq/control/factory"
 	"github.com/binlogmq/binlogmq/control/recovery"
 	"github.com/binlogmq/binlogmq/control/state"
@@ -36,7 +37,7 @@ func (e *Engine) Status() admin.Report {
 
 func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 	now := s.observe()
-	out := admin.Destination{Name: s.name, State: server.Idle.String()}
+	out := admin.Destination{Name: s.name, State: server.Idle.String(), LagUnknown: true}
 	if now.pipeline != nil {
 		out = now.pipeline.status(ring)
 		now.pipeline.addDrift(out.Sinks)
@@ -59,6 +60,8 @@ func (s *supervisor) status(ring server.DestinationStatus) admin.Destination {
 		out.Retention = nil
 		out.RuleWarnings = nil
 		out.InheritedRules = nil
+		out.LagSeconds = 0
+		out.LagUnknown = true
 		out.Connected, out.Since, out.LagKnown, out.Sinks, out.Snapshot = false, "", false, nil, nil
 	case now.err != nil:
 		out.Error = statusText(now.err)
@@ -91,7 +94,7 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 	out := admin.Destination{
 		Name: p.Config.Name, State: ring.State.String(), Epoch: p.Lease.Epoch(), Position: state.PositionText(ring.Position),
 		Error: statusText(cmp.Or(startErr, p.showStop("", ring.Err, statusPatience), link.Err, link.Unlogged, link.Stalled)), Connected: link.Connected,
-		LagKnown: link.LagKnown, LagSeconds: link.Lag.Seconds(), LagBytes: int64(link.LagBytes),
+		LagKnown: link.LagKnown, LagBytes: int64(link.LagBytes),
 		Bytes: main.Bytes, Events: main.Events, Rows: main.Rows, Reconnects: main.Reconnects,
 		Skipped: main.Skipped, PassedDML: main.PassedDML, Unread: main.Unread,
 		Source: link.Address, Retention: p.retention.Load().report(),
@@ -114,27 +117,26 @@ func (p *pipeline) status(ring server.DestinationStatus) admin.Destination {
 		out.State = admin.Waiting
 	}
 	for _, r := range p.sinks() {
-		sink := r.status(ring)
+		sink := r.status(ring, main)
 		sink.HoldsSnapshot = r.suspended() && slices.ContainsFunc(out.Snapshot.Queue, func(q admin.SnapshotOrder) bool {
 			return len(p.sinks()) == 1 || slices.Equal(q.Sinks, []string{sink.Name})
 		})
 		out.Sinks = append(out.Sinks, sink)
 	}
-	out.Sinks = append(out.Sinks, p.clientStatus(ring)...)
+	out.Sinks = append(out.Sinks, p.clientStatus(ring, &main)...)
 	if len(out.Sinks) > 0 && ring.Err == nil && !slices.ContainsFunc(out.Sinks, func(s admin.Sink) bool { return s.State != admin.Paused }) {
 		out.State = admin.Paused
 	}
-	for i := range out.Sinks {
-		out.LagSeconds = max(out.LagSeconds, out.Sinks[i].LagSeconds)
-	}
+	out.LagSeconds, out.LagUnknown = highestLag(out.Sinks, ring.Put, &link)
 	return out
 }
 
-func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
+func (r *sinkRunner) status(ring server.DestinationStatus, reader connector.Status) admin.Sink {
 	id, active := r.client.Identity(), r.publisher.Load().Bridge
 	read, parts := ring.Put, r.replaying.Load()
 	if parts != nil {
 		active, ring = parts.Bridge, destinationStatus(parts.Server.Status(), id.Destination)
+		reader = parts.Source.Status()
 	}
 	var sub server.SubscriptionStatus
 	for _, candidate := range ring.Subscriptions {
@@ -157,12 +159,18 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 	}
 	out.SinkNotes = &admin.SinkNotes{Warnings: slices.Concat(active.Warnings(), r.changed.Warnings(), r.topicWarnings()), AutoRepair: r.mirrors()}
 	addSubscription(&out, &sub)
-	if sub.Identity != id && r.haltedAt.Load() >= 0 { // halted, and not subscribed again yet
-		out.Ordinal = r.haltedAt.Load()
+	at := progress{client: id.Client, ordinal: unknownOrdinal}
+	if sub.Identity == id {
+		at = progressOf(&sub)
+	} else if halted := r.haltedAt.Load(); halted >= 0 { // and not subscribed again yet
+		out.Ordinal = halted
 		if out.Behind = max(0, read-out.Ordinal); out.Behind >= recovery.NumberingGap {
 			out.Behind = 1 // its ordinal is of an earlier numbering
 		}
+		at.ordinal = halted
+		at.behind = out.Behind
 	}
+	out.LagSeconds, out.LagUnknown = r.pipeline.lags.measure(at, &ring, &reader)
 	out.Rows = r.earlierRows.Load() + r.publisher.Load().Bridge.Status().PublishedRows
 	if parts != nil {
 		out.Rows += b.PublishedRows
@@ -173,9 +181,6 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 	}
 	if out.PausedSince = r.pipeline.Pauses.Since(r.cfg.Name); !out.PausedSince.IsZero() {
 		out.State = admin.Paused
-		if out.Behind > 0 || ring.State != server.Reading {
-			out.LagSeconds = max(0, time.Since(out.PausedSince).Seconds())
-		}
 	}
 	err := cmp.Or(r.failure(), b.Err, sub.Err)
 	if stopped := b.State == bridge.Stopped || b.Err == nil; stopped && !isSourceFailure(err) {
@@ -185,14 +190,11 @@ func (r *sinkRunner) status(ring server.DestinationStatus) admin.Sink {
 		err = nil // the destination shows it
 	}
 	out.Error = errcode.Text(errors.Join(sub.SaveErr, cmp.Or(err, r.pipeline.purgedError(id.Client))))
-	fed := sub.Identity == id && err == nil && knowsLag(&ring, &sub)
-	pausedAtHead := out.State == admin.Paused && out.Behind == 0 && ring.State == server.Reading
-	out.LagSeconds = r.pipeline.lags.steady(id.Client, out.Ordinal, out.LagSeconds, fed || pausedAtHead)
 	return out
 }
 
 // clientStatus reports the connected subscriptions that are not sinks.
-func (p *pipeline) clientStatus(ring server.DestinationStatus) (clients []admin.Sink) {
+func (p *pipeline) clientStatus(ring server.DestinationStatus, reader *connector.Status) (clients []admin.Sink) {
 	kind := "canal"
 	if p.engine.cfg.Canal == nil {
 		kind = "embedded"
@@ -203,7 +205,7 @@ func (p *pipeline) clientStatus(ring server.DestinationStatus) (clients []admin.
 		}
 		out := admin.Sink{Name: sub.Identity.Client, Kind: kind, State: "connected", Error: errcode.Text(errors.Join(sub.Err, sub.SaveErr))}
 		addSubscription(&out, &sub)
-		out.LagSeconds = p.lags.steady(out.Name, out.Ordinal, out.LagSeconds, knowsLag(&ring, &sub))
+		out.LagSeconds, out.LagUnknown = p.lags.measure(progressOf(&sub), &ring, reader)
 		clients = append(clients, out)
 	}
 	p.lags.forgetClients(clients)
@@ -213,9 +215,6 @@ func (p *pipeline) clientStatus(ring server.DestinationStatus) (clients []admin.
 func addSubscription(out *admin.Sink, sub *server.SubscriptionStatus) {
 	out.Rows, out.Ordinal, out.Behind = sub.Rows, sub.Cursor.Last(), sub.Lag
 	out.CatchingUp = catchesUp(sub)
-	if !sub.OldestEvent.IsZero() {
-		out.LagSeconds = max(0, time.Since(sub.OldestEvent).Seconds())
-	}
 	if (sub.SaveErr != nil || sub.Saved < sub.Cursor.Last()) && !sub.SavedAt.IsZero() {
 		out.CursorAge = time.Since(sub.SavedAt).Seconds()
 	}

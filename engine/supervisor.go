@@ -139,6 +139,9 @@ func (s *supervisor) enter(next phase) {
 	if next == running || next == standby {
 		s.err = nil
 	}
+	if next == standby {
+		s.lags.forget()
+	}
 	close(s.changed)
 	s.changed = make(chan struct{})
 }

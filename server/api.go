@@ -337,6 +337,9 @@ type DestinationStatus struct {
 	Bytes         int64          // bytes read into the main ring since start
 	Subscriptions []SubscriptionStatus
 	Unsaved       []Identity // disconnected subscriptions whose cursors have yet to be saved
+
+	// Left has, by client, the backlog of each subscription when it last disconnected.
+	Left map[string]Backlog
 }
 
 // SubscriptionStatus describes a connected subscription for health checks and

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/binlogmq/binlogmq/event"
 	"github.com/binlogmq/binlogmq/internal/lib/cancelable"
 	"github.com/binlogmq/binlogmq/internal/lib/outage"
 	"github.com/binlogmq/binlogmq/internal/lib/wake"
@@ -53,6 +54,7 @@ type destination struct {
 	fatal    error   // another process owns the destination; stops delivery and saves
 	catchUps int     // running catch-up readers
 	queue    []*feed // own rings that wait for a free catch-up reader
+	left     departures
 
 	subscribing atomic.Int32 // Subscribe calls in progress
 }
@@ -71,6 +73,7 @@ type feedRun struct {
 	idleUntil time.Time     // since when none has been idle; zero while one is
 	deadline  time.Time     // when a blocked put checks again; zero: only when woken
 	queued    bool
+	lastPut   *event.Txn // of the latest event
 }
 
 // subRun is the destination's runtime state for a subscription.

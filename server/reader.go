@@ -108,15 +108,18 @@ func (d *destination) put(ctx context.Context, f *feed, events []*event.Event) e
 		if f.owner != nil {
 			part = toLastEnd(events)
 		}
+		before := f.ring.Last()
 		n, err := f.accept(part)
 		events = events[n:]
 		if n > 0 {
 			since = time.Time{}
+			f.run.lastPut = part[n-1].Txn
 			if !f.run.idleSince.IsZero() && f.run.idleUntil.IsZero() {
 				f.run.idleUntil = time.Now()
 			}
 			f.wake()
 			if f == d.main {
+				d.left.notePut(before, part[0].Txn)
 				d.meet()
 				d.charge()
 			}

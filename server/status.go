@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"maps"
 	"time"
 
 	"github.com/binlogmq/binlogmq/meta"
@@ -20,7 +21,7 @@ func (s *Server) Status() []DestinationStatus {
 func (d *destination) status() DestinationStatus {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	st := DestinationStatus{Name: d.name, MaxEvents: d.maxEvents, MaxBytes: d.maxBytes, Err: d.fatal}
+	st := DestinationStatus{Name: d.name, MaxEvents: d.maxEvents, MaxBytes: d.maxBytes, Err: d.fatal, Left: maps.Clone(d.left.byClient)}
 	m := d.main
 	if m != nil {
 		tail := transactionEnd(m.tail)
@@ -80,6 +81,11 @@ func (s *sub) status(put int64) SubscriptionStatus {
 		}
 	}
 	ss.Lag = max(put, f.ring.Last()) - s.cursor.Last()
+	// A subscription that is faster than its catch-up reader often finds its ring empty.
+	awaitsReader := ss.Feed == FeedCatchUp && ss.Lag > 0 && ss.OldestEvent.IsZero()
+	if awaitsReader && f.run.lastPut != nil {
+		ss.OldestEvent = time.UnixMicro(f.run.lastPut.Time)
+	}
 	return ss
 }
 

@@ -92,6 +92,7 @@ func (s *Server) Unsubscribe(ctx context.Context, id Identity) error {
 	defer leave()
 	d.mu.Lock()
 	delete(d.ackedBegin, id.Client)
+	delete(d.left.byClient, id.Client)
 	x := d.subs[id.Client]
 	if x != nil {
 		d.drop(x)
@@ -125,6 +126,7 @@ func (s *Server) Disconnect(ctx context.Context, id Identity) error {
 		d.mu.Unlock()
 		return err
 	}
+	d.left.add(x.status(0))
 	d.drop(x)
 	if x.inTransaction {
 		d.ackedBegin[id.Client] = x.cursor.Ordinal

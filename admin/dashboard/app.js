@@ -61,9 +61,9 @@ const circumstances = () => JSON.stringify([byId("offline").hidden, model.report
 function extend(history, report) {
   const time = Date.parse(report.time);
   const next = new Map();
-  const add = (key, { rows_per_second, lag_seconds }) => {
+  const add = (key, { rows_per_second, lag_seconds, lag_unknown }) => {
     const recent = (history.get(key) ?? []).filter((s) => s.time > time - historySpan && s.time < time);
-    next.set(key, [...recent, { time, rows_per_second, lag_seconds }]);
+    next.set(key, [...recent, { time, rows_per_second, lag_seconds, lag_unknown }]);
   };
   for (const d of report.destinations) {
     add(seriesKey(d.name), d);

@@ -54,19 +54,20 @@ function lagOf(report, d) {
   // A source that does not answer may have changes from any time since it last did.
   const silence = d.error && !d.connected && !destinationFailed(d) && d.since ? Math.floor(secondsBetween(d.since, report.time)) : 0;
   if (silence > d.lag_seconds) return { seconds: silence, note: `${d.name}, since it disconnected` };
-  return d.lag_known || d.lag_seconds ? { seconds: d.lag_seconds, note: d.name } : null;
+  return !d.lag_unknown && (d.lag_known || d.lag_seconds) ? { seconds: d.lag_seconds, note: d.name } : null;
 }
 
 function summary(report) {
   const covered = report.destinations.filter((d) => isCovered(report, d));
   const [lag] = covered.map((d) => lagOf(report, d)).filter(Boolean).sort((a, b) => b.seconds - a.seconds);
+  const unknown = covered.filter((d) => !lagOf(report, d)).map((d) => d.name);
   const left = (d) => (retentionOf(d).forever ? Number.MAX_VALUE : retentionOf(d).seconds_left);
   const [tightest] = covered.filter(retentionOf).sort((a, b) => left(a) - left(b));
   const total = (field) => covered.reduce((sum, d) => sum + (d[field] ?? 0), 0);
   const tile = (label, value, note) => h("div.card.tile", h("h3", label), h("strong", value), h("span.muted", note));
   return h("div.tiles",
     tile("Rows read per second", count(total("rows_per_second")), `${count(total("rows") + total("earlier_rows"))} in total`),
-    tile("Highest lag", lag ? duration(lag.seconds) : "unknown", lag?.note),
+    tile("Highest lag", lag ? duration(lag.seconds) : "unknown", lag && unknown.length ? `${lag.note}; unknown for ${unknown.join(", ")}` : lag?.note),
     tile("Binlog time left", retention(tightest && retentionOf(tightest)),
       tightest && `${tightest.retention ? "for" : "estimated for"} ${tightest.name}/${retentionOf(tightest).needed_by}`),
     nodes(report));
@@ -167,7 +168,7 @@ function sink(model, d, s, index) {
   return h("div.stage.sink",
     h("div.fact.name", h("span.muted", kinds[s.kind]), h("b", h(`i.swatch.${sinkColor(index)}`), s.name)),
     sinkPill(model.report, s),
-    fact("Rows/s", count(s.rows_per_second)), fact("Lag", duration(s.lag_seconds)), fact("In flight", count(s.in_flight_messages)),
+    fact("Rows/s", count(s.rows_per_second)), fact("Lag", s.lag_unknown ? "unknown" : duration(s.lag_seconds)), fact("In flight", count(s.in_flight_messages)),
     isControllable(d) && controllableSinks(d).includes(s) && button(model, label, action, d, s));
 }
 
@@ -183,10 +184,11 @@ function sinkPill(report, s) {
 function trends(model, d) {
   const line = (name, color, sink) => ({ name, color, samples: model.history.get(seriesKey(d.name, sink)) ?? [] });
   const sinks = sinksOf(d).map((s, i) => line(s.name, sinkColor(i), s.name));
+  const withKnownLag = (series) => ({ ...series, samples: series.samples.filter((s) => !s.lag_unknown) });
   const now = Date.parse(model.report.time);
   return h("div.trends",
     chart("Rows per second", [line("source", "color-source"), ...sinks], "rows_per_second", count, now),
-    chart("Lag", [line("overall", "color-source"), ...sinks], "lag_seconds", duration, now),
+    chart("Lag", [line("overall", "color-source"), ...sinks].map(withKnownLag), "lag_seconds", duration, now),
     busiest((d.busiest_tables ?? []).slice(0, shownTables)));
 }
 

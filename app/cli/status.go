@@ -111,9 +111,9 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 	}
 	a.field("warning", withoutControls(d.Warning))
 	if d.State != admin.Standby {
-		lag := "unknown"
+		lag := lagText(d.LagSeconds, d.LagUnknown || !d.LagKnown && d.LagSeconds == 0)
 		if d.LagKnown {
-			lag = fmt.Sprintf("%s, %d binlog bytes unread", secondsText(d.LagSeconds), d.LagBytes)
+			lag += fmt.Sprintf(", %d binlog bytes unread", d.LagBytes)
 		}
 		a.field("position", d.Position)
 		a.field("lag", lag)
@@ -147,7 +147,7 @@ func (a *app) printDestination(d *admin.Destination, now time.Time) {
 	table := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\n  SINK\tKIND\tSTATE\tLAG\tROWS/S\tIN FLIGHT")
 	for _, s := range d.Sinks {
-		fmt.Fprintf(table, "  %s\t%s\t%s\t%s\t%s\t%d\n", s.Name, s.Kind, sinkStateText(&s, now), secondsText(s.LagSeconds), rateText(s.RowsPerSecond), s.InFlight)
+		fmt.Fprintf(table, "  %s\t%s\t%s\t%s\t%s\t%d\n", s.Name, s.Kind, sinkStateText(&s, now), lagText(s.LagSeconds, s.LagUnknown), rateText(s.RowsPerSecond), s.InFlight)
 	}
 	_ = table.Flush() // like printf
 	for _, s := range d.Sinks {
@@ -267,4 +267,11 @@ func secondsText(seconds float64) string {
 // withoutControls keeps names from the source from controlling the terminal.
 func withoutControls(text string) string {
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
+}
+
+func lagText(seconds float64, unknown bool) string {
+	if unknown {
+		return "unknown"
+	}
+	return secondsText(seconds)
 }

@@ -67,6 +67,9 @@ func (m *Machine) Position() (file string, offset uint64) { return m.at.file, m.
 // Open reports whether a transaction is open.
 func (m *Machine) Open() bool { return m.at.state != between }
 
+// Txn returns the open transaction, or nil.
+func (m *Machine) Txn() *event.Txn { return m.at.txn }
+
 // Feed processes the next event. It returns a *[StopError], an error that wraps
 // [ErrMalformed], or the error of a callback.
 func (m *Machine) Feed(r *Raw) error {

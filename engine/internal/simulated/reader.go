@@ -49,6 +49,8 @@ func (r *reader) step(ctx context.Context) error {
 	}
 	r.report(func(s *connector.Status) {
 		s.Connected = true
+		s.LagKnown = true
+		s.Behind = found
 		s.CommitWait = ""
 		if waits {
 			s.CommitWait = "the source has not committed"

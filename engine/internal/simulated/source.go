@@ -242,7 +242,7 @@ func (s *Source) read(ctx context.Context, from event.Cursor, put func(context.C
 			err = r.step(ctx)
 		}
 	}
-	r.report(func(s *connector.Status) { s.Connected = false })
+	r.report(func(s *connector.Status) { s.Connected, s.LagKnown = false, false })
 	return err
 }
 
