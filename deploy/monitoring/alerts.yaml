@@ -5,7 +5,7 @@
 # name the labels to drop or ignore. A list of those to keep would lose the labels that route an alert,
 # and would mix up deployments.
 #
-# One stop fires one critical alert, however many nodes show it. Only an alert that really fires
+# One stop or outage fires one alert, however many nodes show it. Only an alert that really fires
 # silences other symptoms, so a failure that comes and goes hides nothing.
 # Keep the rules in one group and in this order, because they read the results of earlier ones.
 groups:
@@ -51,12 +51,18 @@ groups:
           description: Check the process and its log. If it has exited, binlogmq recover shows why.
 
       - alert: BinlogmqDestinationFailing
-        expr: min without (instance, pod) (binlogmq_destination_up) == 0
+        # A retry that must fail seems to work at first, so this alert and the sink's end only after two healthy minutes.
+        expr: >-
+          min without (instance, pod) (binlogmq_destination_up) == 0
+          or (
+            min without (instance, pod) (min_over_time(binlogmq_destination_up[2m])) == 0
+            and ignoring (alertname, alertstate, severity) ALERTS{alertname="BinlogmqDestinationFailing", alertstate="firing"}
+          )
         for: 5m
         labels: { severity: critical }
         annotations:
           summary: Destination {{ $labels.destination }} is failing
-          description: Run binlogmq status for the error and its fix. If the destination has stopped, run binlogmq recover.
+          description: Run binlogmq status for the error, its fix and how long the source keeps the binlog. If the destination has stopped, run binlogmq recover.
 
       - alert: BinlogmqDestinationWithoutOwner
         # Any owner in the job and namespace counts. Otherwise a label such as zone would make a healthy standby page.
@@ -80,9 +86,15 @@ groups:
         # this alert waits for two more minutes, so that the destination's fires first.
         expr: >-
           min without (instance, pod) (
-            binlogmq_sink_up == 0
+            (
+              binlogmq_sink_up == 0
+              or (
+                min_over_time(binlogmq_sink_up[2m]) == 0
+                and ignoring (instance, pod, alertname, alertstate, severity) ALERTS{alertname="BinlogmqSinkFailing", alertstate="firing"}
+              )
+            )
             unless ignoring (sink, kind) (
-              binlogmq_destination_up == 0
+              min_over_time(binlogmq_destination_up[2m]) == 0
               and ignoring (instance, pod, alertname, alertstate, severity) ALERTS{alertname="BinlogmqDestinationFailing", alertstate="firing"}
             )
             unless (binlogmq_sink_up offset 2m == 1 and ignoring (sink, kind) binlogmq_destination_up == 0)
@@ -91,7 +103,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Sink {{ $labels.destination }}/{{ $labels.sink }} is failing
-          description: Run binlogmq status for the error and its fix. If the sink has stopped, run binlogmq recover.
+          description: Run binlogmq status for the error, its fix and how long the source keeps the binlog. If the sink has stopped, run binlogmq recover.
+
+      # One series for each destination or sink whose failure fires an alert. Its symptoms need none.
+      - record: binlogmq:failing
+        expr: >-
+          max without (alertname, alertstate, severity, kind) (
+            ALERTS{alertname=~"BinlogmqDestinationFailing|BinlogmqDestinationWithoutOwner|BinlogmqSinkFailing", alertstate="firing"}
+          )
 
       - alert: BinlogmqBinlogExpiring
         # A current pipeline is safe even if the source keeps its binlog for under six hours.
@@ -99,7 +118,7 @@ groups:
         expr: >-
           (
             binlogmq_binlog_retention_seconds < 6 * 3600
-            and ignoring (sink, kind) (binlogmq_lag_seconds > 300 or binlogmq_sink_paused == 1)
+            and ignoring (sink, kind) (binlogmq_lag_seconds > 300 or binlogmq_sink_lag_seconds > 300 or binlogmq_sink_paused == 1)
             unless ignoring (sink, kind) (
               (binlogmq_destination_up == 0 or binlogmq_sink_up == 0)
               and ignoring (instance, pod, alertname, alertstate, severity)
@@ -116,17 +135,6 @@ groups:
           summary: The source may purge a binlog that {{ $labels.destination }} needs in {{ $value | humanizeDuration }}
           description: Raise the source's binlog retention, and resume or recover the slowest sink.
 
-      - alert: BinlogmqBinlogExpiring
-        expr: >-
-          binlogmq_binlog_retention_seconds < 6 * 3600
-          and ignoring (sink, kind) (binlogmq_destination_up == 0 or binlogmq_sink_up == 0)
-          unless ignoring (alertname, alertstate, severity) ALERTS{alertname="BinlogmqBinlogExpiring", severity="critical", alertstate="firing"}
-        for: 5m
-        labels: { severity: warning }
-        annotations:
-          summary: The source may purge a binlog that {{ $labels.destination }} needs in {{ $value | humanizeDuration }}
-          description: Raise the source's binlog retention, and end the failure.
-
       - alert: BinlogmqChangesSkipped
         # The counters can rise before the first scrape, which increase() would miss.
         expr: >-
@@ -140,7 +148,13 @@ groups:
           description: The log says which. Run binlogmq verify --repair --delete-extra --strict.
 
       - alert: BinlogmqLagging
-        expr: binlogmq_lag_seconds > 300
+        expr: >-
+          max without (sink, kind) (
+            binlogmq_sink_lag_seconds > 300
+            unless binlogmq_sink_paused == 1
+            unless ignoring (instance, pod, kind) binlogmq:failing
+            unless ignoring (instance, pod, sink, kind) binlogmq:failing{sink=""}
+          )
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -148,7 +162,7 @@ groups:
           description: A full ring buffer points to a sink; an empty one to the source or the network.
 
       - alert: BinlogmqSourceLagging
-        expr: binlogmq_source_replica_delay_seconds > 300
+        expr: binlogmq_source_replica_delay_seconds > 300 unless ignoring (instance, pod) binlogmq:failing
         for: 10m
         labels: { severity: warning }
         annotations:
@@ -164,7 +178,7 @@ groups:
           description: Run binlogmq resume before the source purges its binlog.
 
       - alert: BinlogmqSnapshotFailing
-        expr: binlogmq_snapshot_up == 0
+        expr: binlogmq_snapshot_up == 0 unless ignoring (instance, pod, sink) binlogmq:failing
         for: 15m
         labels: { severity: warning }
         annotations:
@@ -172,12 +186,12 @@ groups:
           description: Run binlogmq snapshot status for the error and its fix.
 
       - alert: BinlogmqStateStoreUnreachable
-        expr: binlogmq_meta_connected == 0
+        expr: min without (instance, pod) (binlogmq_meta_connected) == 0 unless binlogmq:failing
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: binlogmq {{ $labels.instance }} cannot reach the state store
-          description: This node cannot own a destination until it reconnects.
+          summary: A node of {{ $labels.destination }} cannot reach the state store
+          description: Run binlogmq status to find the node. It cannot own a destination until it reconnects.
 
       - alert: BinlogmqColumnsUnprotected
         expr: max without (instance, pod, reason) (binlogmq_column_rule_warnings) > 0
@@ -204,7 +218,10 @@ groups:
           description: Find and abort it with kafka-transactions.sh.
 
       - alert: BinlogmqRepairOverdue
-        expr: binlogmq_sink_unrepaired_seconds > 3600
+        expr: >-
+          binlogmq_sink_unrepaired_seconds > 3600
+          unless ignoring (instance, pod, kind) binlogmq:failing
+          unless ignoring (instance, pod, sink, kind) binlogmq:failing{sink=""}
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -44,11 +44,10 @@ tests:
       - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",env="lagging",instance="a",destination="shop"}', values: 3600x30 }
       - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",env="current",instance="a",destination="shop"}', values: 3600x30 }
     promql_expr_test:
-      - expr: sum by (alertname, severity, namespace, env) (count_over_time(ALERTS{alertstate="firing",alertname!="BinlogmqLagging"}[1h]))
+      - expr: sum by (alertname, severity, namespace, env) (count_over_time(ALERTS{alertstate="firing"}[1h]))
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="BinlogmqDestinationFailing",severity="critical"}', value: 16 }
-          - { labels: '{alertname="BinlogmqBinlogExpiring",severity="warning"}', value: 16 }
           - { labels: '{alertname="BinlogmqSinkFailing",severity="critical",namespace="sink"}', value: 16 }
           - { labels: '{alertname="BinlogmqSinkFailing",severity="critical",env="sink"}', value: 16 }
           - { labels: '{alertname="BinlogmqDestinationWithoutOwner",severity="critical",namespace="unowned"}', value: 16 }

@@ -42,6 +42,7 @@ tests:
       - { series: 'binlogmq_meta_connected{job="binlogmq",instance="a",destination="shop"}', values: 0x90 }
       - { series: 'binlogmq_snapshot_up{job="binlogmq",instance="a",destination="shop"}', values: 0x90 }
       - { series: 'binlogmq_lag_seconds{job="binlogmq",instance="a",destination="shop"}', values: 0+60x90 }
+      - { series: 'binlogmq_sink_lag_seconds{job="binlogmq",instance="a",destination="shop",sink="kafka",kind="kafka"}', values: 0+60x90 }
       - { series: 'binlogmq_source_replica_delay_seconds{job="binlogmq",instance="a",destination="shop"}', values: 0+60x90 }
       - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="shop",sink="kafka",kind="kafka"}', values: 0x90 }
       - { series: 'binlogmq_sink_hanging_partitions{job="binlogmq",instance="a",destination="shop",sink="kafka"}', values: 1x90 }
@@ -53,11 +54,50 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{alertname="BinlogmqDestinationFailing"}', value: 1 }
-          - { labels: '{alertname="BinlogmqStateStoreUnreachable"}', value: 1 }
-          - { labels: '{alertname="BinlogmqSnapshotFailing"}', value: 1 }
-          - { labels: '{alertname="BinlogmqLagging"}', value: 1 }
-          - { labels: '{alertname="BinlogmqSourceLagging"}', value: 1 }
           - { labels: '{alertname="BinlogmqHangingTransaction"}', value: 1 }
+
+  - name: each symptom fires while no failure explains it
+    interval: 1m
+    input_series:
+      - { series: 'up{job="binlogmq",instance="a"}', values: 1x30 }
+      - { series: 'binlogmq_meta_connected{job="binlogmq",instance="a",destination="shop"}', values: 0x30 }
+      - { series: 'binlogmq_meta_connected{job="binlogmq",instance="b",destination="shop"}', values: 0x30 }
+      - { series: 'binlogmq_snapshot_up{job="binlogmq",instance="a",destination="shop"}', values: 0x30 }
+      - { series: 'binlogmq_source_replica_delay_seconds{job="binlogmq",instance="a",destination="shop"}', values: 900x30 }
+      - { series: 'binlogmq_sink_lag_seconds{job="binlogmq",instance="a",destination="shop",sink="a",kind="kafka"}', values: 900x30 }
+      - { series: 'binlogmq_sink_lag_seconds{job="binlogmq",instance="a",destination="shop",sink="b",kind="kafka"}', values: 900x30 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="mixed",sink="stopped",kind="kafka"}', values: 0x30 }
+      - { series: 'binlogmq_sink_lag_seconds{job="binlogmq",instance="a",destination="mixed",sink="slow",kind="kafka"}', values: 900x30 }
+    promql_expr_test:
+      - expr: count by (alertname, destination) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="BinlogmqStateStoreUnreachable",destination="shop"}', value: 1 }
+          - { labels: '{alertname="BinlogmqSnapshotFailing",destination="shop"}', value: 1 }
+          - { labels: '{alertname="BinlogmqSourceLagging",destination="shop"}', value: 1 }
+          - { labels: '{alertname="BinlogmqLagging",destination="shop"}', value: 1 }
+          - { labels: '{alertname="BinlogmqSinkFailing",destination="mixed"}', value: 1 }
+          - { labels: '{alertname="BinlogmqLagging",destination="mixed"}', value: 1 }
+
+  - name: one alert fires throughout a stop or an outage, also while a retry seems to work
+    interval: 1m
+    input_series:
+      - { series: 'up{job="binlogmq",instance="a"}', values: 1x90 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="broker",sink="k",kind="kafka"}', values: 0x29 1 0x49 1x10 }
+      - { series: 'binlogmq_sink_lag_seconds{job="binlogmq",instance="a",destination="broker",sink="k",kind="kafka"}', values: 0+60x79 0x10 }
+      - { series: 'binlogmq_sink_unrepaired_seconds{job="binlogmq",instance="a",destination="broker",sink="k",kind="kafka"}', values: 0+60x79 0x10 }
+      - { series: 'binlogmq_snapshot_up{job="binlogmq",instance="a",destination="broker"}', values: 0x79 1x10 }
+      - { series: 'binlogmq_destination_up{job="binlogmq",instance="a",destination="stop"}', values: 0x29 1 0x49 1x10 }
+      - { series: 'binlogmq_sink_up{job="binlogmq",instance="a",destination="stop",sink="k",kind="kafka"}', values: 0x29 1 0x49 1x10 }
+      - { series: 'binlogmq_sink_lag_seconds{job="binlogmq",instance="a",destination="stop",sink="k",kind="kafka"}', values: 0+60x79 0x10 }
+      - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="stop"}', values: 10800-60x90 }
+    promql_expr_test:
+      - expr: sum by (alertname, destination) (count_over_time(ALERTS{alertstate="firing"}[2h]))
+        eval_time: 75m
+        exp_samples:
+          - { labels: '{alertname="BinlogmqSinkFailing",destination="broker"}', value: 71 }
+          - { labels: '{alertname="BinlogmqDestinationFailing",destination="stop"}', value: 71 }
+      - { expr: ALERTS, eval_time: 85m, exp_samples: [] }
 
   - name: one stop fires one critical alert
     interval: 1m
@@ -101,14 +141,13 @@ tests:
       - expr: count by (destination, severity) (ALERTS{alertstate="firing",alertname="BinlogmqBinlogExpiring"})
         eval_time: 80m
         exp_samples:
-          - { labels: '{destination="purged",severity="warning"}', value: 1 }
-          - { labels: '{destination="short-retention",severity="warning"}', value: 1 }
           - { labels: '{destination="neglected",severity="critical"}', value: 1 }
 
   - name: a forgotten pause
     interval: 1m
     input_series:
       - { series: 'up{job="binlogmq",instance="a"}', values: 1x90 }
+      - { series: 'binlogmq_sink_lag_seconds{job="binlogmq",instance="a",destination="shop",sink="kafka",kind="kafka"}', values: 0+60x90 }
       - { series: 'binlogmq_sink_paused{job="binlogmq",instance="a",destination="shop",sink="kafka",kind="kafka"}', values: 1x90 }
       - { series: 'binlogmq_binlog_retention_seconds{job="binlogmq",instance="a",destination="shop"}', values: 25200-60x90 }
     promql_expr_test:
