@@ -110,7 +110,9 @@ func (c recordedController) Recover(ctx context.Context, destination string, req
 				events = append(events, choiceEvent(destination, stop))
 			}
 		}
-		if deletes := request.Choice == "delete" || request.Choice == "adopt"; deletes && err == nil && len(result.Drift)+len(result.Tables) > 0 {
+		approved := request.Choice == "delete" && len(result.Drift) > 0
+		adopted := request.Choice == "adopt" && len(result.Tables) > 0
+		if err == nil && (approved || adopted) {
 			events = append(events, event{
 				Kind: "choice_applied", Level: levelWarning, Destination: destination, Sink: request.Sink,
 				Message: fmt.Sprintf("Applied choice %q to %.256s", request.Choice, cmp.Or(strings.Join(request.Tables, ", "), "all waiting tables")),

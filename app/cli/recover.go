@@ -39,7 +39,8 @@ It also lists the tables that differ from their topics. Three choices apply to t
 The command works on the running process, or on the saved state if none runs.
 It waits up to 20 seconds for the stopped change to pass, and says so if the
 outcome is not known yet.
-The exit code is 1 if a stop remains, or a destination's owner does not answer.`,
+The exit code is 1 if a stop remains, the choice could not change a listed
+record, or a destination's owner does not answer.`,
 		Example: `  binlogmq recover
   binlogmq recover --choice skip --yes
   binlogmq recover --sink orders --choice snapshot`,
@@ -84,6 +85,8 @@ type recoverRun struct {
 
 		Drift  []admin.SinkDrift      `json:"drift,omitempty"`        // before any choice
 		Tables []admin.SinkTableState `json:"table_states,omitempty"` // likewise
+
+		Unchanged []admin.SinkDrift `json:"unchanged,omitempty"` // those of Drift that the choice could not change
 	}
 }
 

@@ -29,19 +29,22 @@ func (r *recoverRun) adopt(ctx context.Context, destinations []*config.Destinati
 			return err
 		}
 	}
+	adopted := false
 	// Without adoptable keys, the answer to the request says why there are none.
 	for _, d := range destinations {
 		if counted, found := lastCounted(out.Tables, d.Name); found {
 			request := admin.RecoverRequest{Sink: r.sink, Choice: drift.Adopt, Tables: tablefilter.SplitList(r.tables), UpTo: counted}
-			if _, _, err := r.operator.Recover(ctx, d, request); err != nil {
+			result, _, err := r.operator.Recover(ctx, d, request)
+			if err != nil {
 				return err
 			}
+			adopted = adopted || slices.ContainsFunc(result.Tables, func(t admin.SinkTableState) bool { return t.AdoptableKeys > 0 })
 		}
 	}
 	switch {
 	case r.json:
 		return r.printJSON(out)
-	case keys == 0:
+	case !adopted:
 		r.printf("nothing to adopt (%s)", targetText(out.Target))
 	default:
 		r.printf("Applied. The next repair deletes these keys.")

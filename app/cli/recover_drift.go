@@ -64,22 +64,87 @@ func (r *recoverRun) applyToDrift(ctx context.Context, destinations []*config.De
 		r.printf("\nApplying: %s", r.choice)
 	}
 	if len(out.Drift) > 0 {
-		err = r.confirm(ctx)
-	}
-	for _, d := range destinations {
-		if err == nil && slices.ContainsFunc(out.Drift, func(shown admin.SinkDrift) bool { return shown.Destination == d.Name }) {
-			_, _, err = r.operator.Recover(ctx, d, r.requestFor(d.Name))
+		if err := r.confirm(ctx); err != nil {
+			return err
 		}
 	}
-	switch {
-	case err != nil:
-		return err
-	case r.json:
-		return r.printJSON(out)
-	case len(out.Drift) > 0:
-		r.printf("Applied.")
+	applied := false
+	for _, d := range destinations {
+		changed, err := r.applyToShown(ctx, d)
+		if err != nil {
+			return err
+		}
+		applied = applied || changed
 	}
-	return nil
+	if r.json {
+		err = r.printJSON(out)
+	} else if len(out.Drift) > 0 {
+		r.printDriftOutcome(applied)
+	}
+	if err == nil && len(out.Unchanged) > 0 {
+		return errReported
+	}
+	return err
+}
+
+// applyToShown applies the choice to a destination's listed records, and reports whether it changed any.
+// It lists them again, and adds those that still need what the choice should have done to the output.
+func (r *recoverRun) applyToShown(ctx context.Context, d *config.Destination) (changed bool, err error) {
+	shown := slices.DeleteFunc(slices.Clone(r.output.Drift), func(s admin.SinkDrift) bool { return s.Destination != d.Name })
+	if len(shown) == 0 {
+		return false, nil
+	}
+	covered, _, err := r.operator.Recover(ctx, d, r.requestFor(d.Name))
+	if err != nil {
+		return false, err
+	}
+	after, target, err := r.operator.Recover(ctx, d, admin.RecoverRequest{Sink: r.sink})
+	if err != nil {
+		return false, fmt.Errorf("the choice was sent, but its outcome is unknown: %w", err)
+	}
+	for _, was := range shown {
+		_, isCovered := findRecord(covered.Drift, was)
+		now, remains := findRecord(after.Drift, was)
+		if r.choice == drift.ApproveDelete {
+			remains = now.NeedsApproval && !isCovered
+		} else if target.Running && now.Last.After(was.Last) {
+			remains = false // it now stands for later events
+		}
+		if remains {
+			r.output.Unchanged = append(r.output.Unchanged, now)
+		}
+		changed = changed || isCovered && !remains
+	}
+	return changed, nil
+}
+
+func findRecord(records []admin.SinkDrift, like admin.SinkDrift) (admin.SinkDrift, bool) {
+	for _, d := range records {
+		if d.Sink == like.Sink && d.Table == like.Table && d.Cause == like.Cause {
+			return d, true
+		}
+	}
+	return admin.SinkDrift{}, false
+}
+
+func (r *recoverRun) printDriftOutcome(applied bool) {
+	switch {
+	case len(r.output.Unchanged) > 0 && applied:
+		r.printf("Applied only in part.")
+	case len(r.output.Unchanged) > 0:
+		r.printf("Nothing was changed.")
+	case applied:
+		r.printf("Applied.")
+	default:
+		r.printf("nothing is left to %s", r.choice)
+	}
+	for _, d := range r.output.Unchanged {
+		why := "only its fix ends this record"
+		if r.choice == drift.ApproveDelete {
+			why = "its deletes were counted after the listing, so they need a new approval"
+		}
+		r.printf("  sink %s/%s: table %s: %s: %s\n    %s", d.Destination, d.Sink, withoutControls(d.Table), d.Cause, why, fixText(d.Fix))
+	}
 }
 
 // requestFor returns a request that covers the records that were shown, and no later ones.
